@@ -38,6 +38,7 @@ type Link struct {
 // LinkURLs are the forms of one link.
 type LinkURLs struct {
 	HLS    string `json:"hls,omitempty"`    // The multivariant playlist. It is absent for a link to everything.
+	DASH   string `json:"dash,omitempty"`   // The MPD. It is absent for a link to everything.
 	Player string `json:"player,omitempty"` // The player's page. It is absent while the player is off.
 	Embed  string `json:"embed,omitempty"`  // The src of an iframe. It is absent while the player is off, and for a link to everything.
 	M3U    string `json:"m3u"`              // The list for IPTV apps.

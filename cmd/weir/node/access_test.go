@@ -143,7 +143,7 @@ func TestLinksWithoutTokensArePlain(t *testing.T) {
 	c.Admin.Tokens = namedTokens()
 	e := startEdge(t, c)
 	site := "http://" + e.Addrs().Viewers
-	if l := called[api.Link](t, e, 200, "POST", api.LinksPath, `{"video": "sintel"}`); l.ID != "" || *l.URLs != (api.LinkURLs{HLS: site + "/vod/sintel/index.m3u8", M3U: site + "/playlist.m3u"}) {
+	if l := called[api.Link](t, e, 200, "POST", api.LinksPath, `{"video": "sintel"}`); l.ID != "" || *l.URLs != (api.LinkURLs{HLS: site + "/vod/sintel/index.m3u8", DASH: site + "/vod/sintel/index.mpd", M3U: site + "/playlist.m3u"}) {
 		t.Errorf("%+v", l.URLs)
 	}
 }

@@ -211,7 +211,7 @@ func linkURLs(n *api.Node, dir, signed string) *api.LinkURLs {
 	}
 	u := &api.LinkURLs{M3U: media + "/playlist.m3u"}
 	if dir != "" {
-		u.HLS = media + dir + "/index.m3u8"
+		u.HLS, u.DASH = media+dir+"/index.m3u8", media+dir+"/index.mpd"
 	}
 	if n.Player {
 		u.Player = site + "/play" + cmp.Or(dir, "/") + query

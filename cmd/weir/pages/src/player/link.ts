@@ -10,6 +10,9 @@ export interface Title {
 
 const token = new URLSearchParams(location.search).get("token");
 
+/** Whether the link asks for DASH. HLS starts sooner, and stays closer to live. */
+export const wantsDASH = new URLSearchParams(location.search).get("format") === "dash";
+
 /** A subscriber who has logged in. Their link is a prefix of paths. */
 export interface Account {
   name: string;
@@ -43,7 +46,8 @@ export function edgeURL(path: string): string {
 /** Returns the URL of a title's page, or else of the catalogue. */
 export function pageURL(title?: Title): string {
   const path = title ? `${title.kind}/${encodeURIComponent(title.name)}` : "";
-  return `/play/${path}${token ? `?${new URLSearchParams({ token })}` : ""}`;
+  const query = `${new URLSearchParams({ ...(token && { token }), ...(wantsDASH && { format: "dash" }) })}`;
+  return `/play/${path}${query && `?${query}`}`;
 }
 
 /** The paths that the token opens, each with all below it. The edge checks them: here they only shorten the lists. */

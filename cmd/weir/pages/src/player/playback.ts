@@ -1,17 +1,20 @@
-// Plays a stream in a video element, by hls.js or natively, and loads it again after a failure.
+// Plays a stream in a video element, by hls.js, Shaka or natively, and loads it again after a failure.
 
 import { signal } from "@preact/signals";
 import Hls from "hls.js";
+import { cannotDecrypt, decryption, type Locked, lockOf } from "../decrypt.ts";
+import { newShaka, type Shaka, type ShakaError, shakaLock, statusOf } from "./dash.ts";
 import { keepUp, lowLatency } from "./latency.ts";
+import { wantsDASH } from "./link.ts";
 import { inspect } from "./playlists.ts";
-import { isRefusal, type Problem, problemOf } from "./problem.ts";
+import { isFinal, isRefusal, type Problem, problemOf } from "./problem.ts";
 import { cmcd, Reports } from "./reports.ts";
 
 /** An iPhone has no MediaSource. Its own player saves power, and has AirPlay. */
 export const native = !("MediaSource" in window && Hls.isSupported());
 
 export interface Source {
-  /** The multivariant playlist. */
+  /** The multivariant playlist. The MPD lies beside it. */
   url: string;
   /** Whether this is a channel at its live edge. */
   live: boolean;
@@ -26,11 +29,12 @@ const stallReloads = 20;
 const maxAttempts = 3;
 
 export class Playback {
-  readonly native = native;
+  native = native;
   /** What keeps the stream from playing. */
   readonly problem = signal<Problem>();
-  /** A new instance with each load. */
+  /** Each load has a new instance of one of the engines. */
   readonly hls = signal<Hls>();
+  readonly shaka = signal<Shaka>();
   readonly reports: Reports;
   source: Source = { url: "", live: false };
   /** Whether the viewer wants to play. The element also pauses when it is emptied. */
@@ -38,10 +42,11 @@ export class Playback {
 
   #loads = 0;
   #attempts = 0;
-  #broken = false; // The engine has given up, though it may still have media in its buffer.
+  #broken: Problem | undefined; // The engine has given up, though it may still have media in its buffer.
   #asking = false;
   #moved = 0; // when the video last advanced
   #release: (() => void) | undefined;
+  #detached: Promise<unknown> | undefined; // Shaka takes a while to free the element.
 
   constructor(readonly video: HTMLVideoElement) {
     this.reports = new Reports(video, this);
@@ -51,7 +56,14 @@ export class Playback {
     on("loadeddata", () => (this.problem.value = undefined));
     on("ended", () => this.source.live && this.#fail());
     // A channel that has ended would play its last segments like a video.
-    on("loadedmetadata", () => native && this.source.live && Number.isFinite(video.duration) && this.#offAir());
+    on("loadedmetadata", () => this.native && this.source.live && Number.isFinite(video.duration) && this.#offAir());
+    // A native player requests no licences. An iPhone can also run hls.js, through its ManagedMediaSource.
+    on("encrypted", () => {
+      if (!this.native) return;
+      this.native = !Hls.isSupported();
+      if (this.native) this.#fail(cannotDecrypt());
+      else this.load();
+    });
     on("error", () => {
       this.reports.error(`media error ${video.error?.code}`);
       this.#fail();
@@ -62,7 +74,7 @@ export class Playback {
       time = video.currentTime;
       if (advanced && !this.#broken) this.#attempts = 0;
       if (advanced || !this.wanted || video.ended || !this.#loads) this.#moved = performance.now();
-      else if (this.#stalled > stallAsks && !isRefusal(this.problem.value ?? "")) this.#ask();
+      else if (this.#stalled > stallAsks && !isFinal(this.problem.value ?? "")) this.#ask();
     }, 500);
   }
 
@@ -72,20 +84,34 @@ export class Playback {
 
   get bitrate() {
     const hls = this.hls.value;
-    return hls?.levels[hls.currentLevel]?.bitrate;
+    return (
+      hls?.levels[hls.currentLevel]?.bitrate ?? this.shaka.value?.getVariantTracks().find((t) => t.active)?.bandwidth
+    );
   }
 
   /** The Unix seconds at which the frame on the screen was captured. */
   get date(): number | undefined {
     const video: HTMLVideoElement & { getStartDate?(): Date } = this.video;
     if (video.readyState < 1) return undefined;
-    const ms = native ? Number(video.getStartDate?.()) + 1000 * video.currentTime : Number(this.hls.value?.playingDate);
+    const shaka = this.shaka.value;
+    if (shaka?.isDynamic()) return Number(shaka.getPlayheadTimeAsDate()) / 1000;
+    // The MPD of a span that is over counts from the span's start.
+    if (shaka) return Number(/\/@(\d+)/.exec(this.url)?.[1]) + video.currentTime || undefined;
+    const ms = this.native
+      ? Number(video.getStartDate?.()) + 1000 * video.currentTime
+      : Number(this.hls.value?.playingDate);
     return ms ? ms / 1000 : undefined;
   }
 
   get latency(): number | undefined {
     const seconds = Date.now() / 1000 - (this.date ?? 0);
     return this.source.live && this.video.played.length && seconds > 0 && seconds < 3600 ? seconds : undefined;
+  }
+
+  /** The times of the video element to which it can seek. */
+  get range() {
+    const { seekable } = this.video;
+    return this.shaka.value?.seekRange() ?? { start: 0, end: seekable.length ? seekable.end(0) : 0 };
   }
 
   get #stalled() {
@@ -96,43 +122,92 @@ export class Playback {
   load(source?: Source) {
     this.#stop();
     this.source = source ?? this.source;
-    const { url, live, position } = this.source;
+    const { url, position } = this.source;
     const video = this.video;
-    this.#broken = false;
+    this.#broken = undefined;
     this.#moved = performance.now();
     this.#attempts++;
     this.reports.start();
-    if (native) {
+    if (this.native) {
       video.src = position ? `${url}#t=${position}` : url;
+      this.#play();
+    } else if (wantsDASH) {
+      this.#loadDASH();
     } else {
-      const hls = new Hls({
-        ...lowLatency,
-        cmcd: cmcd(),
-        startPosition: position ?? -1,
-        liveDurationInfinity: live,
-        capLevelToPlayerSize: true,
-      });
-      hls.once(
-        Hls.Events.LEVEL_LOADED,
-        (_, { details }) => live && !details.live && queueMicrotask(() => this.#offAir()),
-      );
-      hls.on(Hls.Events.ERROR, (_, { type, details, fatal, response }) => {
-        const failed = type === Hls.ErrorTypes.NETWORK_ERROR && details !== Hls.ErrorDetails.INTERNAL_ABORTED;
-        // The player of a channel that is off air has no error to report.
-        if ((fatal || failed) && (hls.levels.length || !response?.code)) this.reports.error(details);
-        if (fatal) this.#fail();
-        else if (response?.code === 403) this.#ask();
-      });
-      this.#release = live ? keepUp(hls, video) : undefined;
-      this.hls.value = hls;
-      hls.loadSource(url);
-      hls.attachMedia(video);
+      this.#loadHLS();
     }
-    if (this.wanted) this.#play();
+  }
+
+  #loadHLS() {
+    const { url, live, position } = this.source;
+    const hls = new Hls({
+      ...lowLatency,
+      ...decryption(Hls),
+      cmcd: cmcd(),
+      startPosition: position ?? -1,
+      liveDurationInfinity: live,
+      capLevelToPlayerSize: true,
+    });
+    hls.once(
+      Hls.Events.LEVEL_LOADED,
+      (_, { details }) => live && !details.live && queueMicrotask(() => this.#offAir()),
+    );
+    hls.on(Hls.Events.ERROR, (_, error) => {
+      const { type, details, fatal, response } = error;
+      const failed = type === Hls.ErrorTypes.NETWORK_ERROR && details !== Hls.ErrorDetails.INTERNAL_ABORTED;
+      // The player of a channel that is off air has no error to report.
+      if ((fatal || failed) && (hls.levels.length || !response?.code)) this.reports.error(details);
+      const lock = lockOf(error);
+      if (fatal || (lock && lock !== "unlicensed")) this.#fail(lock);
+      else if (response?.code === 403) this.#ask();
+    });
+    this.#release = live ? keepUp(hls, this.video) : undefined;
+    this.hls.value = hls;
+    hls.loadSource(url);
+    hls.attachMedia(this.video);
+    this.#play();
+  }
+
+  async #loadDASH() {
+    const { url, live, position } = this.source;
+    const load = this.#loads;
+    const failed = (error: ShakaError, fatal = error.severity === 2) => {
+      if (load !== this.#loads) return;
+      this.reports.error(`shaka ${error.code}`);
+      if (fatal) this.#fail(shakaLock(error));
+      else if (statusOf(error) === 403) this.#ask();
+    };
+    try {
+      const [shaka] = await Promise.all([newShaka(), this.#detached]);
+      if (load !== this.#loads) return void shaka.destroy();
+      this.shaka.value = shaka;
+      shaka.addEventListener("error", (event) => failed((event as CustomEvent).detail));
+      shaka.addEventListener("manifestparsed", () => {
+        if (!live) shaka.updateStartTime(shaka.seekRange().start + (position ?? 0));
+      });
+      await shaka.attach(this.video);
+      await shaka.load(url.replace(/\.m3u8(?=$|\?)/, ".mpd"), null, "application/dash+xml");
+      if (live && !shaka.isDynamic()) this.#offAir();
+      else this.#play();
+    } catch (thrown) {
+      const error = thrown as ShakaError;
+      if (load !== this.#loads) return;
+      if (statusOf(error) !== 404) return failed(error, true);
+      // A title in MPEG-TS or with AES-128 has no MPD. If it has no playlist either, HLS finds out why.
+      this.#detach();
+      await this.#detached;
+      if (load === this.#loads) this.#loadHLS();
+    }
+  }
+
+  #detach() {
+    this.#detached = this.shaka.value?.destroy() ?? this.#detached;
+    this.shaka.value = undefined;
   }
 
   /** Where a browser allows no sound without a click, the stream starts muted. */
   #play() {
+    if (!this.wanted) return;
     this.video.play().catch((error: DOMException) => {
       if (error.name !== "NotAllowedError") return; // A later load has aborted it, or the event error follows.
       if (this.video.muted) {
@@ -147,12 +222,14 @@ export class Playback {
   /** Frees the engine, and notes where to resume. */
   #stop() {
     const video = this.video;
-    if (!this.source.live && video.readyState > 0) this.source = { ...this.source, position: video.currentTime };
+    if (!this.source.live && video.readyState > 0)
+      this.source = { ...this.source, position: video.currentTime - this.range.start };
     this.#loads++;
     this.#asking = false;
     this.#release?.();
     this.hls.value?.destroy();
     this.hls.value = undefined;
+    this.#detach();
     if (video.hasAttribute("src")) {
       video.removeAttribute("src");
       video.load();
@@ -164,8 +241,14 @@ export class Playback {
     this.#fail();
   }
 
-  #fail() {
-    this.#broken = true;
+  #fail(lock?: Locked) {
+    if (lock === "insecure" || lock === "undecryptable") {
+      // Another load would fare no better. The engine is in the middle of an event.
+      queueMicrotask(() => this.#stop());
+      this.problem.value = lock;
+      return;
+    }
+    this.#broken ??= lock ?? "unplayable";
     this.#ask();
   }
 
@@ -192,7 +275,7 @@ export class Playback {
         problem = "off_air";
         last = { tail: "", at: 0 };
       } else if (found.ended || (last && last.tail !== found.tail)) {
-        if (this.#broken && this.#attempts >= maxAttempts && round < 5) problem = "unplayable";
+        if (this.#broken && this.#attempts >= maxAttempts && round < 5) problem = this.#broken;
         else if (this.#broken || this.problem.value || this.#stalled > stallReloads) return this.load();
         last = { tail: found.tail, at: performance.now() };
       } else {

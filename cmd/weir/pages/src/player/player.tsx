@@ -160,9 +160,10 @@ function ChannelBar({ shift }: { shift: Timeshift }) {
   const preview = ({ detail }: CustomEvent<number | null>) => {
     const oldest = shift.oldest.value;
     if (detail === null || !oldest || !canvas.current) return;
-    show.current ??= frames(canvas.current, shift.url);
+    // A browser lets no page copy a frame that it has decrypted.
+    if (!shift.playback.video.mediaKeys) show.current ??= frames(canvas.current, shift.url);
     const step = shift.now - oldest > 600 ? 10 : 2;
-    show.current(Math.max(Math.ceil(oldest), roundDown(Math.min(oldest + detail, shift.now - 2), step)));
+    show.current?.(Math.max(Math.ceil(oldest), roundDown(Math.min(oldest + detail, shift.now - 2), step)));
     setDate(oldest + detail);
   };
   return (

@@ -15,6 +15,10 @@ export const problemOf = (error: unknown): Problem => (error instanceof Failure 
 /** Whether the edge refuses this viewer. The player does not retry then: it would take the stream from another device. */
 export const isRefusal = (problem: Problem) => /^(token_|subscriber_|session_refused|refused)/.test(problem);
 
+/** Whether the player stops trying. */
+export const isFinal = (problem: Problem) =>
+  isRefusal(problem) || problem === "insecure" || problem === "undecryptable";
+
 /** Returns a successful response, or throws. The deadline allows for a channel on demand that is opening. */
 export async function request(url: string | URL, init?: RequestInit): Promise<Response> {
   const response = await fetch(url, { signal: AbortSignal.timeout(20_000), ...init });
@@ -40,6 +44,15 @@ const words: Record<Problem, Words> = {
   unknown: ["There is no catalogue here", "Use the link to a channel or a video."],
   unreachable: ["The server does not respond", "Check your connection. This page keeps trying."],
   unplayable: ["This browser cannot play the stream", "Try another browser or device."],
+  insecure: ["This stream needs a secure connection", "It is encrypted. Open this page with https:// in its address."],
+  undecryptable: [
+    "This browser cannot decrypt the stream",
+    "Allow protected content in its settings, or try another browser or device.",
+  ],
+  unlicensed: [
+    "There is no licence for this stream",
+    "This page keeps trying. If that does not help, ask your provider.",
+  ],
   token_missing: ["You need a link to watch", "Open the whole link that you were given."],
   token_expired: ["This link has expired", newLink],
   token_revoked: ["This link has been revoked", newLink],

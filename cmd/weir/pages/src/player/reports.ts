@@ -1,4 +1,4 @@
-// CMCD version 2 (CTA-5004-B). With each request, hls.js names the session and what it loads. It does not report the
+// CMCD version 2 (CTA-5004-B). With each request, an engine names the session and what it loads. It does not report the
 // first frame, the latency or the length of a stall, and native players report nothing, so the page posts those.
 
 import type { HlsConfig } from "hls.js";

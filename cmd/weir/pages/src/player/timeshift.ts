@@ -99,14 +99,15 @@ export class Timeshift {
     const { playback } = this;
     const earliest = Math.ceil(Math.max(this.oldest.value ?? Infinity, this.now - this.#depth));
     const date = Math.max(wanted, earliest);
-    const { seekable, currentTime, ended } = playback.video;
+    const { currentTime, ended } = playback.video;
+    const { start, end } = playback.range;
     const position = currentTime + date - (playback.date ?? Number.NaN);
     this.#timer = 0;
     this.#pinned = undefined;
     if (date > this.now - nearLive) {
       if (!playback.source.live || wanted === Infinity || !playback.wanted)
         playback.load({ url: this.url, live: true });
-    } else if (!playback.source.live && !ended && seekable.length && position >= 0 && position < seekable.end(0)) {
+    } else if (!playback.source.live && !ended && position >= start && position < end) {
       playback.video.currentTime = position;
     } else {
       const from = Math.max(roundDown(date, 60), earliest);

@@ -4,6 +4,7 @@
 import { CustomVideoElement } from "custom-media-element";
 import Hls from "hls.js";
 import { MediaTracksMixin } from "media-tracks";
+import type { Shaka } from "./dash.ts";
 import { Playback } from "./playback.ts";
 import { Timeshift } from "./timeshift.ts";
 
@@ -19,7 +20,13 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
   /** Prepares a stream. It is loaded by the first call of play. */
   open(url: string, live: boolean): Playback {
     const playback = new Playback(this.nativeEl);
-    playback.hls.subscribe((hls) => hls && this.#showTracks(hls));
+    playback.hls.subscribe((hls) => hls && this.#showHLS(hls));
+    playback.shaka.subscribe((shaka) => shaka && this.#showDASH(shaka));
+    // Media Chrome and the engines all use the text tracks of the video element, which each load replaces.
+    const { textTracks } = this.nativeEl;
+    textTracks.onchange = () => {
+      if (this.readyState > 1) this.#chosen.subtitles = [...textTracks].find((t) => t.mode === "showing")?.label ?? "";
+    };
     this.playback = playback;
     this.nativeEl.addEventListener("play", () => playback.url || playback.load({ url, live }), { once: true });
     if (live) this.#showTimeshift(new Timeshift(playback, url));
@@ -63,57 +70,90 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
   /** The viewer's choices, by name, which hold when the stream is loaded again. */
   #chosen: { rendition?: string; audio?: string; subtitles?: string } = {};
 
-  #showTracks(hls: Hls) {
-    const nameOf = ({ height, bitrate }: { height?: number; bitrate?: number }) => `${height || bitrate}`;
-    const showLevels = () => {
-      for (const old of [...this.videoTracks]) this.removeVideoTrack(old);
-      const track = this.addVideoTrack("main");
-      track.selected = true;
-      hls.levels.forEach((level, i) => {
-        if (!level.height || hls.levels.length < 2) return;
-        const rendition = track.addRendition(level.uri, level.width, level.height, level.videoCodec, level.bitrate);
-        rendition.id = `${i}`;
-        if (!this.videoRenditions.length || this.videoRenditions.selectedIndex < 0) {
-          rendition.selected = nameOf(level) === this.#chosen.rendition;
-        }
-      });
-    };
-    hls.on(Hls.Events.MANIFEST_PARSED, showLevels);
-    hls.on(Hls.Events.LEVELS_UPDATED, showLevels);
+  /** Fills the menu of qualities. `select` receives an index, or -1 for the engine's own choice. */
+  #showRenditions(all: Rendition[], select: (index: number) => void) {
+    const nameOf = ({ height, bitrate }: Rendition) => `${height || bitrate}`;
+    for (const old of [...this.videoTracks]) this.removeVideoTrack(old);
+    const track = this.addVideoTrack("main");
+    track.selected = true;
+    all.forEach((r, i) => {
+      if (!r.height || all.length < 2) return;
+      const rendition = track.addRendition(`${i}`, r.width, r.height, undefined, r.bitrate);
+      rendition.id = `${i}`;
+      if (!this.videoRenditions.length || this.videoRenditions.selectedIndex < 0) {
+        rendition.selected = nameOf(r) === this.#chosen.rendition;
+      }
+    });
     this.videoRenditions.onchange = () => {
       const rendition = this.videoRenditions[this.videoRenditions.selectedIndex];
       this.#chosen.rendition = rendition && nameOf(rendition);
-      if (hls.media) hls.nextLevel = Number(rendition?.id ?? -1);
+      select(Number(rendition?.id ?? -1));
     };
+  }
 
-    hls.on(Hls.Events.AUDIO_TRACKS_UPDATED, (_, { audioTracks }) => {
-      for (const old of [...this.audioTracks]) this.removeAudioTrack(old);
-      if (audioTracks.length < 2) return;
-      const chosen = audioTracks.find((t) => t.name === this.#chosen.audio) ?? audioTracks.find((t) => t.default);
-      audioTracks.forEach((audio, i) => {
-        const track = this.addAudioTrack("main", audio.name, audio.lang);
-        track.id = `${i}`;
-        track.enabled = audio === (chosen ?? audioTracks[0]);
-      });
+  #showAudio(all: { name: string; lang?: string; default: boolean }[], select: (index: number) => void) {
+    for (const old of [...this.audioTracks]) this.removeAudioTrack(old);
+    if (all.length < 2) return;
+    const chosen = all.find((t) => t.name === this.#chosen.audio) ?? all.find((t) => t.default) ?? all[0];
+    all.forEach((audio, i) => {
+      const track = this.addAudioTrack("main", audio.name, audio.lang);
+      track.id = `${i}`;
+      track.enabled = audio === chosen;
     });
     this.audioTracks.onchange = () => {
       const track = [...this.audioTracks].find((t) => t.enabled);
-      if (!track || !hls.media) return;
+      if (!track) return;
       this.#chosen.audio = track.label;
-      if (hls.audioTrack !== Number(track.id)) hls.audioTrack = Number(track.id);
+      select(Number(track.id));
     };
+  }
 
-    // Media Chrome and hls.js both use the text tracks of the video element, which each load replaces.
+  #showHLS(hls: Hls) {
+    const showLevels = () =>
+      this.#showRenditions(hls.levels, (i) => {
+        if (hls.media) hls.nextLevel = i;
+      });
+    hls.on(Hls.Events.MANIFEST_PARSED, showLevels);
+    hls.on(Hls.Events.LEVELS_UPDATED, showLevels);
+    hls.on(Hls.Events.AUDIO_TRACKS_UPDATED, (_, { audioTracks }) =>
+      this.#showAudio(audioTracks, (i) => {
+        if (hls.media && hls.audioTrack !== i) hls.audioTrack = i;
+      }),
+    );
     hls.on(Hls.Events.SUBTITLE_TRACKS_UPDATED, (_, { subtitleTracks }) => {
       const name = this.#chosen.subtitles;
       if (name !== undefined)
         queueMicrotask(() => (hls.subtitleTrack = subtitleTracks.findIndex((t) => t.name === name)));
     });
-    const { textTracks } = this.nativeEl;
-    textTracks.onchange = () => {
-      if (this.readyState > 1) this.#chosen.subtitles = [...textTracks].find((t) => t.mode === "showing")?.label ?? "";
-    };
   }
+
+  #showDASH(shaka: Shaka) {
+    shaka.addEventListener("loaded", () => {
+      const videos = shaka.getVideoTracks();
+      const audios = shaka.getAudioTracks();
+      const isPlaying = () => this.playback?.shaka.value === shaka;
+      this.#showRenditions(
+        videos.map((t) => ({ width: t.width ?? 0, height: t.height ?? 0, bitrate: t.bandwidth })),
+        (i) => {
+          if (!isPlaying()) return;
+          shaka.configure("abr.enabled", i < 0);
+          if (videos[i]) shaka.selectVideoTrack(videos[i], true, 1);
+        },
+      );
+      this.#showAudio(
+        audios.map((t) => ({ name: t.label ?? t.language, lang: t.language, default: t.active })),
+        (i) => isPlaying() && audios[i] && !shaka.getAudioTracks()[i]?.active && shaka.selectAudioTrack(audios[i]),
+      );
+      const subtitles = shaka.getTextTracks().find((t) => t.label === this.#chosen.subtitles);
+      if (subtitles) shaka.selectTextTrack(subtitles);
+    });
+  }
+}
+
+interface Rendition {
+  width?: number;
+  height?: number;
+  bitrate?: number;
 }
 
 customElements.define("weir-video", WeirVideo);

@@ -1,5 +1,5 @@
 import { api, Card, CopyField, format, has, href, Note, node, usePoll } from "../ui";
-import { MakeLink, plainURLs, type Title, URLFields } from "./make";
+import { dashHint, MakeLink, plainURLs, type Title, URLFields } from "./make";
 import { sentence } from "./parts";
 
 /** LinkPanel is a card that shows how viewers get to a channel or a video. */
@@ -10,7 +10,10 @@ export function LinkPanel(title: Title) {
     <Card title="Share">
       {has("edge") && <URLFields urls={plainURLs(title)} />}
       {!has("edge") && urls.viewers && (
-        <CopyField label="HLS URL" value={plainURLs(title).hls ?? ""} hint="It plays directly from this origin." />
+        <>
+          <CopyField label="HLS URL" value={plainURLs(title).hls ?? ""} hint="It plays directly from this origin." />
+          <CopyField label="DASH URL" value={plainURLs(title).dash ?? ""} hint={dashHint} />
+        </>
       )}
       {!has("edge") && links_error && <Note tone="dim">{sentence(links_error)}</Note>}
     </Card>
@@ -23,7 +26,10 @@ function Links({ kind, name }: Title) {
   const total = usePoll((signal) => api.GET("/api/v1/links", { params: { query }, signal }), [query], 0).data?.total;
   return (
     <Card title="Share">
-      <p>Viewers need a link to watch this {kind}. A link comes with a player page, embed code and an HLS URL.</p>
+      <p>
+        Viewers need a link to watch this {kind}. A link comes with a player page, embed code, and URLs for HLS and
+        DASH.
+      </p>
       {links_error && <Note tone="warn">{sentence(links_error)}</Note>}
       <div class="row">
         <MakeLink title={{ kind, name }} />

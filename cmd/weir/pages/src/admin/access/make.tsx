@@ -26,11 +26,14 @@ export function plainURLs(title?: Title): Schema<"LinkURLs"> {
   const dir = title ? `/${title.kind === "channel" ? "live" : "vod"}/${encodeURIComponent(title.name)}` : "";
   return {
     hls: dir && `${urls.viewers}${dir}/index.m3u8`,
+    dash: dir && `${urls.viewers}${dir}/index.mpd`,
     player: player ? `${urls.viewers}/play${dir || "/"}` : "",
     embed: player && dir ? `${urls.viewers}/embed${dir}` : "",
     m3u: title ? "" : `${urls.viewers}/playlist.m3u`,
   };
 }
+
+export const dashHint = "It is for TVs and players that need DASH. Titles in MPEG-TS or with AES-128 have only HLS.";
 
 const iframe = (url: string) =>
   `<iframe src="${url}" title="Video player" allow="autoplay; fullscreen; picture-in-picture" style="width:100%;aspect-ratio:16/9;border:0"></iframe>`;
@@ -41,6 +44,7 @@ export function URLFields({ urls }: { urls: Schema<"LinkURLs"> }) {
       {urls.player && <CopyField label="Player page" value={urls.player} hint="It plays in any browser." open />}
       {urls.embed && <CopyField label="Embed code" value={iframe(urls.embed)} hint="Paste it into your site's HTML." />}
       {urls.hls && <CopyField label="HLS URL" value={urls.hls} hint="It is for VLC, and for your own player." />}
+      {urls.dash && <CopyField label="DASH URL" value={urls.dash} hint={dashHint} />}
       {urls.m3u && (
         <CopyField label="M3U list" value={urls.m3u} hint="It is for IPTV apps, such as TiviMate or Kodi." />
       )}

@@ -2,11 +2,28 @@
 // decodes anything for the page, and the operator is not counted as a viewer.
 import type { HlsConfig } from "hls.js";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { decryption, type Locked, lockOf } from "../../decrypt";
 import { Icon, type IconName } from "../../design/icons";
 import { asError, authorization, token } from "./api";
 import { duration } from "./format";
 
 const urlOf = (path: string) => new URL(`page${path}`, document.baseURI).href;
+
+/** open opens a request of hls.js. A playlist may name any URL, so the token goes only with requests for media. */
+function open(xhr: XMLHttpRequest, url: string) {
+  if (![urlOf("/live/"), urlOf("/vod/")].some((root) => url.startsWith(root))) {
+    throw new Error("the playlist names another host or path");
+  }
+  xhr.open("GET", url);
+  for (const [name, value] of Object.entries(authorization())) xhr.setRequestHeader(name, value);
+}
+
+const locks: Record<Locked, string> = {
+  insecure: "It is encrypted, and browsers decrypt only on pages that come by HTTPS or from localhost.",
+  undecryptable:
+    "It is encrypted, and this browser has none of its key systems, or drm.key_server has no licence URL for them.",
+  unlicensed: "It is encrypted, and this browser received no licence.",
+};
 
 /** attach loads hls.js, which is most of the bundle, and plays a path until the signal aborts. */
 async function attach(video: HTMLVideoElement, path: string, signal: AbortSignal, config: Partial<HlsConfig>) {
@@ -17,15 +34,9 @@ async function attach(video: HTMLVideoElement, path: string, signal: AbortSignal
     enableWorker: false,
     lowLatencyMode: false,
     backBufferLength: 30,
+    ...decryption(Hls, open),
     ...config,
-    xhrSetup(xhr, url) {
-      // A playlist may name any URL. The token goes only with requests for media.
-      if (![urlOf("/live/"), urlOf("/vod/")].some((root) => url.startsWith(root))) {
-        throw new Error("the playlist names another host or path");
-      }
-      xhr.open("GET", url);
-      for (const [name, value] of Object.entries(authorization())) xhr.setRequestHeader(name, value);
-    },
+    xhrSetup: open,
   });
   signal.addEventListener("abort", () => hls.destroy());
   hls.loadSource(urlOf(path));
@@ -51,7 +62,10 @@ export function Preview({ path }: { path: string }) {
           const behind = hls.latestLevelDetails?.live ? `, ${duration(hls.latency)} behind the origin` : "";
           setStatus(`${size}${behind}. You are not counted as a viewer.`);
         });
-        hls.on(Events.ERROR, (_, { fatal, details, response }) => {
+        hls.on(Events.ERROR, (_, error) => {
+          const { fatal, details, response } = error;
+          const lock = lockOf(error);
+          if (lock) return setStatus(`There is no preview. ${locks[lock]}`);
           if (!fatal) return;
           if (response?.code === 401) return setStatus("Viewers need a permission here, so log in to watch.");
           const why = response?.code === 404 ? "There is nothing to play yet" : `It does not play (${details})`;
@@ -94,14 +108,21 @@ async function take(path: string, signal: AbortSignal) {
     return createImageBitmap(await response.blob(), { resizeWidth: width, resizeQuality: "medium" });
   }
   const video = Object.assign(document.createElement("video"), { muted: true, playsInline: true });
-  const config = { startLevel: 0, liveSyncDurationCount: 1, maxBufferLength: 1, maxMaxBufferLength: 1 };
+  // A browser lets no page copy a frame that it has decrypted, so a thumbnail needs no licence.
+  const config = {
+    emeEnabled: false,
+    startLevel: 0,
+    liveSyncDurationCount: 1,
+    maxBufferLength: 1,
+    maxMaxBufferLength: 1,
+  };
   const { hls, Events } = await attach(video, path, signal, config);
   hls.autoLevelCapping = 0;
   await new Promise((resolve, reject) => {
     signal.addEventListener("abort", reject);
     video.requestVideoFrameCallback(resolve);
     video.addEventListener("loadeddata", () => video.videoWidth || reject(new Error("it has no video")));
-    hls.on(Events.ERROR, (_, e) => (e.fatal || e.response) && reject(e.error));
+    hls.on(Events.ERROR, (_, e) => (e.fatal || e.response || e.frag?.encrypted) && reject(e.error));
   });
   return createImageBitmap(video, { resizeWidth: width, resizeQuality: "medium" });
 }

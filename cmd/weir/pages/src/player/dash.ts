@@ -1,0 +1,44 @@
+// Shaka, which plays DASH. Its script is as large as that of hls.js, so only a page that plays DASH loads it.
+
+import type shaka from "shaka-player/dist/shaka-player.dash-es2021";
+import { cannotDecrypt, type Locked } from "../decrypt.ts";
+import { cmcd } from "./reports.ts";
+
+export type Shaka = shaka.Player;
+export type ShakaError = shaka.util.Error;
+
+let library: Promise<typeof shaka> | undefined;
+
+/** Returns a player that is not attached yet. */
+export async function newShaka(): Promise<Shaka> {
+  library ??= new Promise((resolve, reject) => {
+    const script = document.createElement("script");
+    script.src = new URL(`shaka.js${new URL(import.meta.url).search}`, import.meta.url).href;
+    script.onload = () => resolve(Reflect.get(window, "shaka"));
+    script.onerror = () => {
+      library = undefined;
+      reject(new Error("shaka.js did not load"));
+    };
+    document.head.append(script);
+  });
+  const { Player, polyfill } = await library;
+  polyfill.installAll();
+  const player = new Player();
+  player.configure({
+    cmcd: { enabled: true, ...cmcd() },
+    abr: { restrictToElementSize: true },
+    manifest: { retryParameters: { baseDelay: 100 } },
+    streaming: { lowLatencyMode: true }, // which counts only for an MPD that offers it
+  });
+  return player;
+}
+
+/** The status of the response that an error is about. */
+export const statusOf = ({ code, data }: ShakaError): number | undefined => (code === 1001 ? data[1] : undefined);
+
+/** Returns what an error says about decryption, if anything. */
+export function shakaLock({ code, category }: ShakaError): Locked | undefined {
+  // In order: no key system of the MPD is known, supported, or starts; none has a licence URL; the browser has no EME.
+  if ([6000, 6001, 6002, 6012, 6020].includes(code)) return cannotDecrypt();
+  return category === 6 ? "unlicensed" : undefined;
+}
