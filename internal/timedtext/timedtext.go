@@ -28,6 +28,7 @@ const (
 
 // A Cue is a text that is shown for a while.
 type Cue struct {
+	ID         string // "": it has none
 	Start, End time.Duration
 	Settings   string // of WebVTT: where it is shown
 	Text       string // of WebVTT
@@ -38,6 +39,9 @@ func (c Cue) Append(b []byte) []byte {
 	start, end := Stamp(c.Start), Stamp(c.End)
 	if start == end {
 		return b
+	}
+	if c.ID != "" {
+		b = fmt.Appendf(b, "\n%s", c.ID)
 	}
 	b = fmt.Appendf(b, "\n%s --> %s", start, end)
 	if c.Settings != "" {

@@ -104,12 +104,31 @@ func (c *channel) open(ctx context.Context, h *history, r rendition, name string
 	} else {
 		f.Segment, left = media.Segment{Number: uint64(n), Timeline: uint64(s.timeline), Epoch: id, Ext: rest[len(digits):]}, left-(last-n)
 	}
+	if r.Kind == kindSubtitles { // their files do not tell which times they cover
+		if f.Segment, err = c.asListed(ctx, h, r, s, n); err != nil {
+			return none, c.unreadable(err)
+		}
+	}
 	f.Left = c.segmentDuration.at(left).duration()
 	f.Body = c.inFlight.body(sentKey{c, r, name}, data, func(ctx context.Context) ([]byte, error) {
 		data, _, err := read(ctx)
 		return data, err
 	})
 	return f, nil
+}
+
+// asListed returns segment n of a stretch as a listing has it.
+func (c *channel) asListed(ctx context.Context, h *history, r rendition, s stretch, n int64) (media.Segment, error) {
+	p, err := c.cache.get(ctx, s.of)
+	if err != nil {
+		return media.Segment{}, err
+	}
+	s.first, s.next = n, n+1
+	all, err := c.segments(h, r, []stretch{s}, []*programme{p})
+	if err != nil {
+		return media.Segment{}, err
+	}
+	return all[0], nil
 }
 
 // unreadable returns what a viewer receives if a programme could not be read.
