@@ -71,6 +71,7 @@ type Selection struct {
 type Query struct {
 	Wait bool
 	Position
+	OrWhole bool  // the wait for a part also ends when its segment is finished without it
 	Invalid error // the viewer's query could not be read; a source that can wait refuses the request
 }
 
