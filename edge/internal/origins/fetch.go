@@ -72,7 +72,7 @@ func (o *Stage) fetchWhole(ctx context.Context, some []request.Origin, r *reques
 	liveList := live && r.Class == cache.Playlist
 	// missing reports whether last is a 404 for what another origin may have. A standby may lack the channel.
 	missing := func() bool {
-		return last != nil && (r.ListedButMissing(last) || liveList && last.Status == http.StatusNotFound && from != home)
+		return last != nil && (lacks(r, last) || liveList && last.Status == http.StatusNotFound && from != home)
 	}
 	// A silent origin may only have paused. A hinted part is not worth the wait: it may never exist.
 	worthWaiting := func() bool { return missing() && (liveList || !r.Blocking) }
@@ -141,7 +141,7 @@ func (o *Stage) fetchWhole(ctx context.Context, some []request.Origin, r *reques
 			}
 			continue
 		}
-		if last != nil && r.ListedButMissing(last) && resp.Status >= 500 {
+		if last != nil && lacks(r, last) && resp.Status >= 500 {
 			resp.Close() // the earlier 404 says more
 			continue
 		}
@@ -183,6 +183,11 @@ func (o *Stage) fetchWhole(ctx context.Context, some []request.Origin, r *reques
 	}
 	o.settleIfMoved(r, last, from, home, lister)
 	return last, nil
+}
+
+// lacks reports whether an origin does not have all of an object that a playlist lists, as one that lags.
+func lacks(r *request.Request, resp *web.Response) bool {
+	return r.ListedButMissing(resp) || r.Listed && resp.Grows()
 }
 
 // errOvertaken has Fetch ask the channel's new origin.
@@ -292,7 +297,7 @@ func (o *Stage) send(ctx context.Context, one request.Origin, r *request.Request
 	if now := time.Now(); !r.Blocking && resp.Status < 500 && !wasHeld(resp) {
 		o.recordHeadTime(one.Name, r.Class, now.Sub(start), now)
 	}
-	if h, ok := resp.Body.(*exchange.UpstreamBody); ok && !o.directories.view.Load().relays(one.Name, r.Path) {
+	if h, ok := resp.Body.(*exchange.UpstreamBody); ok && !resp.Grows() && !o.directories.view.Load().relays(one.Name, r.Path) {
 		h.OnCut = func(context.Context, error) { o.reportFailure(one.Name, web.ErrAborted) }
 	}
 	return resp, nil
@@ -350,8 +355,9 @@ func (o *Stage) TryEach(ctx context.Context, req *web.Request, use func(*web.Res
 			o.recordResult(one, req.Path, nil, err)
 			continue
 		}
+		grows := resp.Grows()
 		done, cut := use(resp)
-		if cut != nil && !o.directories.view.Load().relays(one.Name, req.Path) {
+		if cut != nil && !grows && !o.directories.view.Load().relays(one.Name, req.Path) {
 			o.reportFailure(one.Name, cut)
 		}
 		if done {

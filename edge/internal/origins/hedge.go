@@ -216,7 +216,7 @@ func (o *Stage) recordHeadTime(name string, class cache.Class, took time.Duratio
 
 // wins reports whether a response is good enough to cancel the other request.
 func wins(r *request.Request, resp *web.Response, err error) bool {
-	return good(resp, err) && !r.ListedButMissing(resp)
+	return good(resp, err) && !lacks(r, resp)
 }
 
 // wasHeld reports whether an origin delayed a response on purpose, as while it opens an on-demand channel. Its time says

@@ -28,7 +28,7 @@ func (c *Playlist) list(ctx context.Context, q media.Query) (_ *media.Listing, c
 			return nil, caching, err
 		}
 		named = q.Number >= s.Window[0].Number // the URL names the version, unless its segment left the playlist
-		if s, caching.Held, err = c.park(ctx, Goal{MSN: q.Number, Part: s.partAsked(q.Position)}, response.MediaPlaylist); err != nil {
+		if s, caching.Held, err = c.park(ctx, Goal{MSN: q.Number, Part: s.partAsked(q.Position), orWhole: q.OrWhole}, response.MediaPlaylist); err != nil {
 			return nil, caching, err
 		}
 	}

@@ -44,7 +44,8 @@ type Goal struct {
 	Part int // -1: the whole segment
 	// hinted: it is the part of the preload hint, and the request waits until it is there or
 	// will never be.
-	hinted bool
+	hinted  bool
+	orWhole bool // see [media.Query]
 }
 
 // String names the segment or part.

@@ -325,7 +325,7 @@ func (s *Version) partAt(number uint64, p PartID) (*Segment, *Part) {
 func (s *Version) meets(g Goal) bool {
 	end := s.end()
 	switch {
-	case s.Ended || s.Gone:
+	case s.Ended || s.Gone, g.orWhole && end > g.MSN:
 		return true
 	case g.hinted:
 		msn, i, ok := s.Hint()

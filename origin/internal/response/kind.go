@@ -11,9 +11,10 @@ const (
 	Init
 	Segment
 	Part
+	Growing // a segment that is not finished yet
 	Kinds
 )
 
 func (k Kind) String() string {
-	return [Kinds]string{"other", "multivariant", "playlist", "init", "segment", "part"}[k]
+	return [Kinds]string{"other", "multivariant", "playlist", "init", "segment", "part", "growing"}[k]
 }

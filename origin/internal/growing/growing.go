@@ -1,0 +1,189 @@
+// Package growing serves a segment while its parts are published, as low-latency DASH needs it.
+//
+// It reads only listings and parts, so it works over any [media.Source]. It promises that a body which ends whole has
+// the bytes of the finished segment: if that is abandoned, renamed or a gap, the body is aborted.
+package growing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"time"
+
+	"weir/internal/media"
+	"weir/internal/web"
+	"weir/origin/internal/response"
+)
+
+// patience is for how long a segment may not grow. It is more than the longest part, and less than edges wait for a
+// byte, so that they do not take a stalled encoder for a stalled origin.
+const patience = 6 * time.Second
+
+// Open returns the open segment of a track, or the one that is about to open, if it has that name. It does not wait, since
+// edges take a late header for a slow origin. ok is false for any other name.
+func Open(ctx context.Context, src media.Source, track, name string) (f media.File, ok bool) {
+	l, _, err := src.List(ctx, track, media.Query{})
+	if err != nil || l.Live == nil || l.Live.NextPart == "" || time.Since(l.Live.Published) >= patience {
+		return f, false // the caller has the source's own refusal
+	}
+	last, window := newest(l)
+	if last.Name() == name { // it was finished just now
+		f, err = src.Open(ctx, track, name)
+		return f, err == nil
+	}
+	s, ok := coming(l, last, name)
+	if !ok {
+		return f, false
+	}
+	// The newest part tells the type, the urgency and what else caches need.
+	parts := l.Live.OpenParts
+	for i := len(l.Live.Parts) - 1; len(parts) == 0 && i >= 0; i-- {
+		parts = l.Live.Parts[i]
+	}
+	if len(parts) == 0 {
+		return f, false
+	}
+	if f, err = src.Open(ctx, track, parts[len(parts)-1].Name); err != nil {
+		return f, false
+	}
+	f.Body.Close()
+	f.Body = &body{src: src, track: track, name: name, number: s.Number, listing: l}
+	f.Segment, f.Header, f.Left = s, response.MediaHeader(f.Header.Get("Content-Type"), name), max(f.Left, window)
+	f.Fields = append([]string{web.GrowingField, "1"}, f.Fields...)
+	return f, true
+}
+
+// newest returns the last finished segment, and the duration of all.
+func newest(l *media.Listing) (last media.Segment, window time.Duration) {
+	for last = range l.Segments.All() {
+		window += last.Duration
+	}
+	return last, window
+}
+
+// coming returns the segment with that name, if it is open or opens next and soon.
+func coming(l *media.Listing, last media.Segment, name string) (s media.Segment, ok bool) {
+	var wait time.Duration
+	if open := l.Live.Open; open != nil {
+		if last, wait = *open, l.Target; open.Name() == name {
+			return last, true
+		}
+		for _, p := range l.Live.OpenParts {
+			wait -= p.Duration
+		}
+	}
+	s = media.Segment{Number: last.Number + 1, Epoch: last.Epoch, Ext: last.Ext, Init: last.Init}
+	return s, s.Name() == name && wait <= patience/2
+}
+
+// A body is a [web.Drainer] that holds no more than one part at a time.
+type body struct {
+	src         media.Source
+	track, name string
+	number      uint64
+	listing     *media.Listing
+}
+
+var errAbandoned = errors.New("the segment was abandoned")
+
+// Drain implements [web.Drainer].
+func (b *body) Drain(ctx context.Context, w io.Writer) (int64, error) {
+	out := &summed{to: w}
+	err := b.sendParts(ctx, out)
+	if err == nil {
+		err = b.sendRest(ctx, out)
+	}
+	if err != nil {
+		// The cause is not wrapped: its status is not that of this response.
+		return out.n, fmt.Errorf("%w: growing segment %s/%s: %v", web.ErrAborted, b.track, b.name, err)
+	}
+	return out.n, nil
+}
+
+// sendParts sends each part when it is published, until the segment is listed.
+func (b *body) sendParts(ctx context.Context, out *summed) error {
+	for l, sent := b.listing, 0; ; {
+		if last, _ := newest(l); last.Number >= b.number || l.Ended {
+			return nil
+		}
+		if open := l.Live.Open; open != nil && open.Number == b.number {
+			if open.Name() != b.name {
+				return errAbandoned
+			}
+			for ; sent < len(l.Live.OpenParts); sent++ {
+				f, err := b.src.Open(ctx, b.track, l.Live.OpenParts[sent].Name)
+				if err != nil {
+					return err
+				}
+				_, err = web.Copy(ctx, out, f.Body, 0)
+				if f.Body.Close(); err != nil {
+					return err
+				}
+			}
+		}
+		wait, cancel := context.WithTimeoutCause(ctx, patience, errAbandoned)
+		next, _, err := b.src.List(wait, b.track, media.Query{Wait: true, OrWhole: true, Position: media.Position{Number: b.number, Part: int64(sent)}})
+		if cancel(); err != nil {
+			return err
+		}
+		if next == l { // the source does not wait
+			return errAbandoned
+		}
+		l = next
+	}
+}
+
+// sendRest sends what the finished segment has beyond the parts that were sent, if it begins with those.
+func (b *body) sendRest(ctx context.Context, out *summed) error {
+	f, err := b.src.Open(ctx, b.track, b.name)
+	if err != nil {
+		return err
+	}
+	defer f.Body.Close()
+	rest := &continuation{out: out, left: out.n}
+	if _, err := web.Copy(ctx, rest, f.Body, 0); err != nil || rest.left == 0 {
+		return err
+	}
+	return errAbandoned
+}
+
+func (b *body) Len() int64                               { return -1 }
+func (b *body) View(int64) ([]byte, web.State)           { return nil, web.Aborted }
+func (b *body) File(int64) (uintptr, int64, int64, bool) { return 0, 0, 0, false }
+func (b *body) Watch(_ int64, wake func()) (stop func()) { wake(); return func() {} }
+func (b *body) Close()                                   {}
+
+// summed keeps the count and the checksum of what is written.
+type summed struct {
+	to  io.Writer
+	n   int64
+	sum uint32
+}
+
+func (s *summed) Write(p []byte) (int, error) {
+	n, err := s.to.Write(p)
+	s.n, s.sum = s.n+int64(n), crc32.Update(s.sum, crc32.IEEETable, p[:n])
+	return n, err
+}
+
+// A continuation compares its first bytes with those that out has got, and writes the others to out.
+type continuation struct {
+	out  *summed
+	left int64 // bytes to compare
+	sum  uint32
+}
+
+func (c *continuation) Write(p []byte) (int, error) {
+	k := int(min(c.left, int64(len(p))))
+	c.left, c.sum = c.left-int64(k), crc32.Update(c.sum, crc32.IEEETable, p[:k])
+	if k > 0 && c.left == 0 && c.sum != c.out.sum {
+		return 0, errAbandoned
+	}
+	if k == len(p) {
+		return k, nil
+	}
+	n, err := c.out.Write(p[k:])
+	return k + n, err
+}
