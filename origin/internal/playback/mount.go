@@ -195,7 +195,7 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 	} else if _, ok := live.ParsePart(name); ok {
 		kind = response.Part
 	}
-	f, err := sel.Open(ctx, track, name)
+	f, kind, err := open(ctx, sel, track, name, kind)
 	if err != nil {
 		return kind, nil, err
 	}
