@@ -19,6 +19,7 @@ import (
 	"weir/bench"
 	"weir/internal/blob"
 	"weir/internal/synctest"
+	"weir/internal/timedtext"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -127,7 +128,7 @@ func (l *library) add(f film) {
 		v.Subtitles = "s"
 		text := fmt.Sprintf("\ufeffWEBVTT\r\nX-TIMESTAMP-MAP=LOCAL:00:00:00.000,MPEGTS:%d\r\n\r\n", firstTime/time.Second*90000)
 		for t := time.Duration(0); t < f.length; t += time.Second {
-			text += fmt.Sprintf("%s --> %s line:1\r\n%s %s %v\r\n\r\n", cueTime(t), cueTime(t+time.Second/2), f.name, language, t)
+			text += fmt.Sprintf("%s --> %s line:1\r\n%s %s %v\r\n\r\n", timedtext.Stamp(t), timedtext.Stamp(t+time.Second/2), f.name, language, t)
 		}
 		l.files[dir+language+".vtt"] = []byte(text)
 		l.files[dir+language+".m3u8"] = (&playlist.Media{EndList: true, Segments: []playlist.Segment{{URI: language + ".vtt", Duration: f.length}}}).Append(nil)

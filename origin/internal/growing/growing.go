@@ -10,9 +10,11 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"sync"
 	"time"
 
 	"weir/internal/media"
+	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/response"
 )
@@ -84,6 +86,10 @@ type body struct {
 	track, name string
 	number      uint64
 	listing     *media.Listing
+
+	once   sync.Once // sets what follows
+	buffer *spool.Buffer
+	stop   context.CancelFunc
 }
 
 var errAbandoned = errors.New("the segment was abandoned")
@@ -149,11 +155,41 @@ func (b *body) sendRest(ctx context.Context, out *summed) error {
 	return errAbandoned
 }
 
-func (b *body) Len() int64                               { return -1 }
-func (b *body) View(int64) ([]byte, web.State)           { return nil, web.Aborted }
-func (b *body) File(int64) (uintptr, int64, int64, bool) { return 0, 0, 0, false }
-func (b *body) Watch(_ int64, wake func()) (stop func()) { wake(); return func() {} }
-func (b *body) Close()                                   {}
+// stored returns the body in memory, for a reader that does not drain it.
+func (b *body) stored() *spool.Buffer {
+	b.once.Do(func() {
+		ctx, stop := context.WithCancel(context.Background())
+		w, buffer := spool.NewSlab(spool.SlabOptions{}).New(0)
+		b.buffer, b.stop = buffer, stop
+		go func() {
+			if _, err := b.Drain(ctx, w); err != nil {
+				w.Abort(err)
+			}
+			_ = w.Complete() // it has no length to miss
+		}()
+	})
+	return b.buffer
+}
+
+// Len implements [web.Body].
+func (b *body) Len() int64 { return -1 }
+
+// View implements [web.Body].
+func (b *body) View(off int64) ([]byte, web.State) { return b.stored().View(off) }
+
+// File implements [web.Body].
+func (b *body) File(int64) (fd uintptr, pos, n int64, ok bool) { return 0, 0, 0, false }
+
+// Watch implements [web.Body].
+func (b *body) Watch(off int64, wake func()) (stop func()) { return b.stored().Watch(off, wake) }
+
+// Close implements [web.Body].
+func (b *body) Close() {
+	if b.buffer != nil {
+		b.stop()
+		b.buffer.Close()
+	}
+}
 
 // summed keeps the count and the checksum of what is written.
 type summed struct {

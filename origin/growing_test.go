@@ -1,0 +1,120 @@
+package origin
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"weir/internal/synctest"
+	"weir/internal/web"
+	"weir/origin/internal/dvr"
+)
+
+// A download is the body of a response as it arrives.
+type download struct {
+	mu    sync.Mutex
+	bytes bytes.Buffer
+	end   string
+}
+
+func (d *download) Write(p []byte) (int, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.bytes.Write(p)
+}
+
+func (d *download) state() (body, end string) {
+	synctest.Wait()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.bytes.String(), d.end
+}
+
+// ahead returns the path of the segment that is n behind the last whole one of hi.
+func (s *low) ahead(n uint64) string {
+	m, _ := s.playlist("")
+	name := m.Segments[len(m.Segments)-1].URI
+	number, _ := dvr.NumberIn(name)
+	return "/live/c/hi/" + name[:len(name)-len(fmt.Sprint(number, ".m4s"))] + fmt.Sprint(number+n, ".m4s")
+}
+
+func (s *low) download(path string) *download {
+	s.Helper()
+	resp, err := s.o.Viewers().Serve(s.Context(), &web.Request{Method: "GET", Path: path})
+	if err != nil || resp.Status != 200 || !resp.Grows() {
+		s.Fatalf("%s does not grow: %+v, %v", path, resp, err)
+	}
+	s.is("type", resp.Get("Content-Type"), "video/iso.segment")
+	s.is("tag", resp.Get("ETag"), `"`+path[len("/live/c/hi/"):]+`"`)
+	d := &download{}
+	go func() {
+		defer resp.Close()
+		_, err := web.Copy(s.Context(), d, resp.Body, 0)
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if d.end = fmt.Sprint(err); errors.Is(err, web.ErrAborted) {
+			d.end = "aborted"
+		} else if err == nil {
+			d.end = "whole"
+		}
+	}()
+	return d
+}
+
+// A DASH player receives each chunk when HLS players do, and the end when the segment is listed.
+func TestASegmentGrowsByItsParts(t *testing.T) {
+	onLow(t, Options{}, func(s *low) {
+		path := s.ahead(1)
+		s.is("too early", fmt.Sprint(s.get(s.ahead(2)).status, s.get("/live/c/hi/x"+path[len("/live/c/hi/"):]).status), "404 404")
+		all := []*download{s.download(path)} // before it opens
+		s.open(5)
+		want := ""
+		for range 5 {
+			want += string(s.hi.chunks[0])
+			s.chunk()
+			all = append(all, s.download(path))
+			for i, d := range all {
+				if body, end := d.state(); body != want || end != "" {
+					t.Fatalf("download %d has %d of %d bytes, and its end is %q", i, len(body), len(want), end)
+				}
+			}
+		}
+		s.end()
+		for i, d := range all {
+			if body, end := d.state(); body != s.get(path).body || end != "whole" {
+				t.Errorf("download %d has %d bytes, and its end is %q", i, len(body), end)
+			}
+		}
+		s.is("counted", fmt.Sprint(s.metric("weir_origin_answers_total", "growing", "2xx")), "6")
+	})
+}
+
+// What has arrived of an interrupted upload is listed as a shorter segment, so that is what the player receives.
+func TestAGrowingSegmentEndsWhereItsUploadDoes(t *testing.T) {
+	onLow(t, Options{}, func(s *low) {
+		path := s.ahead(1)
+		s.open(5)
+		s.chunk()
+		d := s.download(path)
+		s.chunk()
+		s.hi.abort()
+		if body, end := d.state(); body != s.get(path).body || end != "whole" {
+			t.Errorf("it has %d bytes, and its end is %q", len(body), end)
+		}
+	})
+}
+
+// No cache may keep a segment that never came, nor wait for it longer than for an origin.
+func TestAGrowingSegmentBreaksOffWhenItsEncoderStalls(t *testing.T) {
+	onLow(t, Options{}, func(s *low) {
+		path := s.ahead(1)
+		d := s.download(path)
+		time.Sleep(6 * time.Second)
+		_, end := d.state()
+		s.is("end", end, "aborted")
+		s.is("again", fmt.Sprint(s.get(path).status), "404")
+	})
+}
