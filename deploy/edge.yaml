@@ -573,6 +573,12 @@ subscribers:
   # subscription or a token.
   #secret_file: /etc/weir/subscribers.secret
 
+# weir's own keys of encrypted channels and videos. See docs/drm.md.
+drm:
+  # If true, viewers receive keys also where this edge checks no token, subscription
+  # or hook. Set it only if all may watch, or a CDN before the edge checks them.
+  public: false
+
 # Your own services can decide who may watch, and receive events about viewers. See
 # docs/hooks.md.
 hooks:

@@ -81,6 +81,7 @@ type Edge struct {
 	cmsd    cmsd
 	blocked blockedRequests
 	pauses  *pauses
+	keys    contentKeys
 }
 
 // New returns an Edge with only the default route: see [Edge.PrepareRoutes].

@@ -118,6 +118,9 @@ type Options struct {
 	Subscribers *subscribers.Copy
 	Public      bool
 
+	// PublicKeys has the keys of encrypted titles delivered also to viewers whom no token, subscription or Doorkeeper admits.
+	PublicKeys bool
+
 	// Plays counts the concurrent streams of subscribers, by device and channel. nil: no limit.
 	Plays *streams.Plays
 

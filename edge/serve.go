@@ -10,6 +10,7 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/apps"
 	"weir/edge/internal/request"
+	"weir/internal/contentkey"
 	"weir/internal/web"
 )
 
@@ -81,6 +82,7 @@ const (
 	admission          // the viewer may be admitted after a wait
 	passThrough        // pass the request through to an origin
 	eventReport        // read what a player reports
+	keyDelivery        // a content key, or a ClearKey licence
 	muxing             // endless MPEG-TS, or a video as one file
 	negotiation        // the request has conditions, or directives for caches
 	delivery           // the object is cached, but making the response may block
@@ -91,6 +93,12 @@ const (
 // begin does everything that does not block: it parses the request, checks the token, and only then
 // looks in the cache.
 func (e *Edge) begin(req *web.Request, q *parsedRequest) progress {
+	if contentkey.Is(req.Path) {
+		if req.Method == http.MethodOptions {
+			return progress{resp: e.reply.preflight(req)}
+		}
+		return progress{next: keyDelivery}
+	}
 	switch req.Method {
 	case http.MethodGet, http.MethodHead:
 	case http.MethodOptions:
@@ -192,6 +200,8 @@ func (e *Edge) complete(ctx context.Context, req *web.Request, q *parsedRequest,
 		return e.servePassed(ctx, req)
 	case eventReport:
 		return e.takeReport(req), nil
+	case keyDelivery:
+		return e.serveContentKey(ctx, req)
 	case muxing:
 		return e.serveProgressive(ctx, req, q, s.grant)
 	case negotiation:
@@ -205,18 +215,23 @@ func (e *Edge) complete(ctx context.Context, req *web.Request, q *parsedRequest,
 // servePassed passes a request through whose method a cache does not handle.
 func (e *Edge) servePassed(ctx context.Context, req *web.Request) (*web.Response, error) {
 	var q parsedRequest
-	err := e.access.Parse(req, &q.Request)
-	if err == nil {
-		var t access.Grant
-		if t, err = e.access.Enter(req, &q.Request); err != nil {
-			_, err = e.access.AdmitAfterWait(ctx, req, &q.Request, t, err)
-		}
-	}
-	if err != nil {
+	if err := e.admit(ctx, req, &q); err != nil {
 		return e.reply.refuse(req, q.Class, err), nil
 	}
 	q.fwd = fwdMethod
 	return e.proxy.pass(ctx, req, &q)
+}
+
+// admit reads a request, and returns why its viewer is refused. It may block.
+func (e *Edge) admit(ctx context.Context, req *web.Request, q *parsedRequest) error {
+	if err := e.access.Parse(req, &q.Request); err != nil {
+		return err
+	}
+	t, err := e.access.Enter(req, &q.Request)
+	if err != nil {
+		_, err = e.access.AdmitAfterWait(ctx, req, &q.Request, t, err)
+	}
+	return err
 }
 
 // noteForwardReason records why the cache cannot answer. If a stale object may be served while it is

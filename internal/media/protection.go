@@ -81,6 +81,8 @@ type System struct {
 	DASH string // the well-formed XML within its ContentProtection element; "": MPDs do not name it
 
 	URI, KeyFormat, KeyFormatVersions string // of its EXT-X-KEY; URI "": playlists do not name it
+
+	LicenseURL, CertificateURL string // from the config, for players; "": they have to know it
 }
 
 // A Key is a content key with what players are told of it.
@@ -90,12 +92,10 @@ type Key struct {
 }
 
 // Keys are the keys of all titles. The same arguments give the same key for ever and on every origin, because names of
-// segments contain its ID. A key never changes once it is returned. Both methods are called for requests of viewers.
+// segments contain its ID. A key never changes once it is returned. InUse is called for requests of viewers.
 type Keys interface {
 	// InUse returns the key for the segments of a track type that start at date, and until when later segments have it
 	// too; zero: for ever. Keys of all types change at the same dates. The date is zero for a title whose keys do not
 	// rotate: a video or an asset.
 	InUse(ctx context.Context, title string, scheme Scheme, kind TrackType, date time.Time) (key *Key, until time.Time, err error)
-	// ByID returns a key that InUse has returned for the title; nil without an error: the title has no such key.
-	ByID(ctx context.Context, title string, id KeyID) (*Key, error)
 }

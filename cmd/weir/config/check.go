@@ -86,6 +86,7 @@ func (c *Origin) check(s *source) {
 	c.Admin.check(s, &c.TLS)
 	c.checkPeer(s)
 	c.checkFleet(s)
+	c.DRM.check(s)
 	s.apart(c.listeners()...)
 }
 

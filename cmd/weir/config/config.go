@@ -49,6 +49,7 @@ type Origin struct {
 	Drain     Drain     `yaml:"drain"`
 
 	Subscribers Subscribers `yaml:"subscribers"`
+	DRM         DRM         `yaml:"drm"`
 
 	Database       string `yaml:"database" kind:"database"`
 	DatabaseFile   string `yaml:"database_file" kind:"file"`
@@ -201,6 +202,7 @@ type Edge struct {
 	Drain         Drain     `yaml:"drain"`
 
 	Subscribers EdgeSubscribers `yaml:"subscribers"`
+	DRM         EdgeDRM         `yaml:"drm"`
 
 	OriginKey string `yaml:"-" file:"origin_key_file" live:"true"` // the secret in OriginKeyFile
 

@@ -23,6 +23,7 @@ func DefaultOrigin() *Origin {
 		Encoder: Encoder{FFmpeg: "ffmpeg", Hardware: "auto"},
 		VOD:     defaultVOD(),
 		Catalog: defaultCatalog(),
+		DRM:     defaultDRM(),
 		Limits:  defaultLimits(),
 		Admin:   Admin{Listen: "127.0.0.1:9180"},
 		Log:     Log{Level: "info", Format: "text"},

@@ -41,6 +41,7 @@ func (c *Origin) readFiles(s *source) {
 		c.readStorage(s)
 		c.readCatalog(s)
 		c.Subscribers.readFiles(s)
+		c.DRM.readFiles(s)
 	}
 	c.TLS.readFiles(s)
 	c.Admin.readFiles(s)

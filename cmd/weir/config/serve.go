@@ -289,6 +289,7 @@ func (c *Serve) connect(s *source) {
 	if c.Public && e.Tokens.On() {
 		s.badf("public", "contradicts edge.tokens, whose keys would still be required of viewers: delete one of them")
 	}
+	e.DRM.Public = e.DRM.Public || c.Public
 	e.Origins = slices.Insert(e.Origins, 0, LocalURL(o.Listen))
 }
 

@@ -17,6 +17,7 @@ import (
 	"weir/internal/web"
 	"weir/internal/wire"
 	"weir/origin"
+	"weir/origin/drm"
 	"weir/origin/fleet"
 	"weir/origin/folder"
 	"weir/origin/link"
@@ -93,6 +94,7 @@ type originNode struct {
 
 	directory   directoryPart
 	subscribers *subscribers.Feed
+	keys        *drm.Keys
 	outputs     *restream.Restreamer
 
 	// What those parts add to the origin.
@@ -120,7 +122,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	slab := spool.NewSlab(spool.SlabOptions{Sendable: int64(cfg.Store.Memory)})
 	b.limitHeap(slab)
 	b.publishers.setFile(cfg.Ingest.Publishers)
-	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openPublishers, b.openSubscribers, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
+	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openKeys, b.openPublishers, b.openSubscribers, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
 		return err
 	}
 	peer, err := b.openLink(&cfg.Peer, append(b.shared, &b.demand)...)
@@ -173,7 +175,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		return err
 	}
 	b.life.background("timers", b.origin.Run)
-	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.openDirectory, b.serveViewers); err != nil {
+	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.openDirectory, b.runKeys, b.serveViewers); err != nil {
 		return err
 	}
 	own := admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout, scheduler{b})
@@ -207,7 +209,7 @@ func (b *originNode) adminOptions() admin.Options {
 		Reload: func() (any, error) { return b.Reload() },
 		Debug:  map[string]func() any{"streams": func() any { return b.origin.Streams() }},
 		API:    b.routes,
-		Page: admin.Page{Name: b.name, Version: b.o.Version, Media: b.public,
+		Page: admin.Page{Name: b.name, Version: b.o.Version, Media: b.keys.ToOperators(b.public),
 			Restricted: func() bool { return b.live.get().Access.Mode != config.AccessOpen }},
 	}
 }
@@ -263,7 +265,7 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 		b.unguarded = b.fleet.Router().Viewers(b.unguarded)
 		b.public = b.unguarded // the operator's page plays the channels of other origins too
 	}
-	b.unguarded = b.state.endless.Viewers(b.unguarded)
+	b.unguarded = b.keys.ToEdges(b.state.endless.Viewers(b.unguarded))
 	b.guarded.replace(originAccess(cfg.Access, b.log).Guard(b.subscribers.Before(b.directory.Before(b.unguarded))))
 	balancer := func(a netip.Addr) bool { return b.live.get().Balancers.Has(a) }
 	return b.viewers.serve(b.life, wire.FastOptions{Handler: &b.guarded, Log: b.log, Registerer: b.o.Registry, Balancer: balancer}, originLimits(cfg), identity{tls: &cfg.TLS})

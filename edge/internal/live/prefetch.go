@@ -10,6 +10,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
+	"weir/internal/contentkey"
 	"weir/edge/schedule"
 	"weir/playlist"
 )
@@ -58,7 +59,7 @@ func (p *prefetcher) prefetchNew(f *attempt, rep *schedule.Report, now time.Time
 	for _, key := range fresh {
 		if here := p.coming[key]; here != nil { // its prefetch started when it was announced
 			coming = append(coming, here)
-		} else if q := f.r.ForKey(key); q.Class != cache.Playlist && !q.Blocking { // segments, init sections and keys
+		} else if q := f.r.ForKey(key); q.Class != cache.Playlist && !q.Blocking && !contentkey.Is(q.Path) { // segments, init sections and the keys of other origins
 			more = append(more, q)
 		}
 	}

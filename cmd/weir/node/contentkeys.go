@@ -1,0 +1,40 @@
+package node
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"weir/cmd/weir/config"
+	"weir/internal/media"
+	"weir/origin/drm"
+)
+
+// openKeys makes the content keys, which serveViewers delivers behind the access check.
+func (b *originNode) openKeys(cfg *config.Origin) (err error) {
+	var settings atomic.Pointer[drm.Settings]
+	settings.Store(cfg.KeySettings(RecordsFile(cfg)))
+	b.preparers = append(b.preparers, func(c *changes, _, next *config.Origin) error {
+		c.add(func() { settings.Store(next.KeySettings(RecordsFile(next))) }, nil)
+		return nil
+	})
+	b.keys, err = drm.New(drm.Options{Settings: settings.Load, Records: b.records, Sync: b.syncRecords, Channels: b.encryptedChannels,
+		HasMetPeer: func() bool { return b.link == nil || b.pulled() },
+		Keeps: func(title string) time.Duration {
+			c := b.transcoder.lineup.settings(strings.TrimPrefix(title, "/live/"))
+			return max(c.DVR, c.Archive, c.Window+c.Retention)
+		}, Log: b.log, Registerer: b.o.Registry})
+	b.warners = append(b.warners, b.keys.Warnings)
+	return err
+}
+
+func (b *originNode) runKeys(*config.Origin) error {
+	b.life.background("content keys", b.keys.Run)
+	return nil
+}
+
+// encryptedChannels returns the schemes of the running channels that are encrypted.
+func (b *originNode) encryptedChannels(ctx context.Context) map[string]media.Scheme {
+	return nil
+}

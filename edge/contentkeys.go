@@ -1,0 +1,99 @@
+package edge
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+
+	"weir/cache"
+	"weir/edge/internal/access"
+	"weir/edge/internal/request"
+	"weir/internal/contentkey"
+	"weir/internal/web"
+	"weir/token"
+)
+
+// contentKeys are the content keys that viewers have requested, by their paths. They stay out of the edge's cache, so that
+// they reach neither the disk nor another edge. A key never changes, so none expires.
+type contentKeys struct {
+	contentkey.Cache[string, contentkey.Key]
+	fetches singleflight.Group
+}
+
+var errKeysClosed = contentkey.Refusal(http.StatusForbidden,
+	"this edge checks no tokens, so it delivers no content keys: set tokens.keys, or drm.public if all may watch")
+
+// serveContentKey responds with a key or a ClearKey licence, to a viewer who may watch the title.
+func (e *Edge) serveContentKey(ctx context.Context, req *web.Request) (*web.Response, error) {
+	var q parsedRequest
+	if err := e.admit(ctx, req, &q); err != nil {
+		return e.reply.refuse(req, cache.Other, err), nil
+	}
+	if q.Grant.Claims == nil && e.opts.Doorkeeper == nil && !e.opts.PublicKeys {
+		return e.reply.refuse(req, cache.Other, errKeysClosed), nil
+	}
+	how := cache.Hit
+	resp, err := contentkey.Respond(req, func(id contentkey.ID) (contentkey.Key, error) {
+		if !contentkey.TracksOf(id).Within(q.MaxQuality.Height) {
+			return contentkey.Key{}, access.Forbidden(token.ErrRendition)
+		}
+		path := e.titleOf(q.Path) + "/" + contentkey.Name(id)
+		if key, ok := e.keys.Get(path); ok {
+			return key, nil
+		}
+		how = cache.Miss
+		select {
+		case got := <-e.keys.fetches.DoChan(path, func() (any, error) { return e.fetchContentKey(context.WithoutCancel(ctx), path) }):
+			return got.Val.(contentkey.Key), got.Err
+		case <-ctx.Done():
+			return contentkey.Key{}, context.Cause(ctx)
+		}
+	})
+	if err != nil && web.StatusOf(err) < http.StatusInternalServerError {
+		return e.reply.refuse(req, cache.Other, err), nil
+	} else if err != nil {
+		return e.failProgressive(ctx, req, &q, err)
+	}
+	e.reply.cors.add(req, resp)
+	e.reply.count(cache.Other, outcome(how), resp.Status)
+	return resp, nil
+}
+
+// titleOf returns the directory of the channel or video that a file belongs to, as in /live/news.
+func (e *Edge) titleOf(path string) string {
+	depth := 3 + strings.Count(e.route.upstream.Strip, "/")
+	elements := strings.SplitN(path, "/", depth+1)
+	return strings.Join(elements[:len(elements)-1], "/")
+}
+
+// fetchContentKey requests a key from the origins, and remembers it.
+func (e *Edge) fetchContentKey(ctx context.Context, path string) (key contentkey.Key, _ error) {
+	if key, ok := e.keys.Get(path); ok { // a fetch has ended since the caller looked
+		return key, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*e.opts.OriginTimeout)
+	defer cancel()
+	r := request.Request{Target: e.server.parser.Own(path), Started: time.Now()}
+	r.Header = new(web.NewHeader(contentkey.RequestField, "1", "Accept-Encoding", "identity"))
+	got, err := e.origins.Fetch(ctx, &r, nil)
+	if err != nil {
+		return key, err
+	}
+	resp := got.Response
+	defer resp.Close()
+	switch {
+	case resp.Status == http.StatusNotFound:
+		return key, contentkey.Refusal(resp.Status, "this title has no such key")
+	case resp.Status != http.StatusOK || resp.Body == nil:
+		return key, contentkey.Refusal(http.StatusBadGateway, "the origin responds with %d to the request for a key: see its log and /-/ready", resp.Status)
+	}
+	body, err := web.ReadAll(ctx, resp.Body, int64(len(key)))
+	if err != nil || len(body) != len(key) {
+		return key, contentkey.Refusal(http.StatusBadGateway, "the origin's response is not a key of 16 bytes")
+	}
+	e.keys.Put(path, contentkey.Key(body))
+	return contentkey.Key(body), nil
+}

@@ -1,0 +1,75 @@
+package drm
+
+import (
+	"context"
+	"crypto/subtle"
+	"net/http"
+	"strings"
+	"time"
+
+	"weir/internal/contentkey"
+	"weir/internal/web"
+	"weir/origin/internal/access"
+	"weir/origin/internal/response"
+)
+
+// maxAhead is how long before its period a key is delivered. It leaves room for wrong clocks.
+const maxAhead = time.Hour
+
+// ToEdges returns a handler that delivers weir's own keys to edges, and passes all other requests on to next. It belongs
+// behind the access check of the viewer listener.
+func (k *Keys) ToEdges(next web.Handler) web.Handler { return k.deliver(next, k.admit) }
+
+// ToOperators is [Keys.ToEdges] for the operator's page, whose listener has admitted the request.
+func (k *Keys) ToOperators(next web.Handler) web.Handler {
+	return k.deliver(next, func(*web.Request) error { return nil })
+}
+
+// admit refuses every request for a key but that of an edge, which checks what its viewers may watch.
+func (k *Keys) admit(req *web.Request) error {
+	s, h := k.o.Settings(), &req.Header
+	loop := h.Joined("CDN-Loop") // an edge's own request names that edge alone
+	switch {
+	case s.Public:
+		return nil
+	case !h.Has(contentkey.RequestField) || !strings.Contains(loop, "; node=") || strings.Contains(loop, ",") ||
+		h.Has("Via") || h.Has("Forwarded") || h.Has("X-Forwarded-For"):
+		return contentkey.Refusal(http.StatusForbidden, "this origin delivers content keys only to edges that support them and connect without a proxy (drm.public)")
+	case !s.Guarded && !req.Remote.Addr().IsLoopback():
+		return contentkey.Refusal(http.StatusForbidden, "this origin admits every client, so it delivers content keys only to edges on its machine: set access.mode")
+	}
+	return nil
+}
+
+func (k *Keys) deliver(next web.Handler, admit func(*web.Request) error) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if !contentkey.Is(req.Path) {
+			return next.Serve(ctx, req)
+		}
+		if req.Method == http.MethodOptions {
+			return response.Preflight(req, access.PullKeyHeader), nil
+		}
+		if err := admit(req); err != nil {
+			k.quiet.Any("refused").Warn(k.o.Log, "request for a content key refused", "remote", req.Remote.Addr().String(), "error", err)
+			return nil, response.ErrorForPages(err)
+		}
+		elements := strings.SplitN(req.Path, "/", 4)
+		title := strings.Join(elements[:len(elements)-1], "/")
+		resp, err := contentkey.Respond(req, func(id contentkey.ID) (contentkey.Key, error) { return k.byID(ctx, title, id) })
+		return response.ForPages(resp), response.ErrorForPages(err)
+	})
+}
+
+// byID returns one of weir's own keys of a title. The ID of a vendor's key has another signature.
+func (k *Keys) byID(ctx context.Context, title string, id contentkey.ID) (key contentkey.Key, _ error) {
+	if k.plan.Load() != nil {
+		_, s, err := k.ready(ctx, title)
+		if err != nil {
+			return key, err
+		}
+		if want := s.keyID(title, "", id[:idHead]); subtle.ConstantTimeCompare(want[:], id[:]) == 1 && startOf(id) <= time.Now().Add(maxAhead).Unix() {
+			return s.key(id), nil
+		}
+	}
+	return key, contentkey.Refusal(http.StatusNotFound, "this title has no such key")
+}

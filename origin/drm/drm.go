@@ -1,0 +1,276 @@
+// Package drm has the content keys of an origin: weir's own, which are derived from one secret, or those that a DRM
+// vendor's key server sends.
+//
+// It promises that a date keeps its key, on every origin that shares the records and whatever the settings become; that no
+// key is made under another secret than the recorded one, unless an operator says so; and that a title which has had a
+// vendor's key keeps one while the key server is away.
+//
+// Its exported names are for cmd/weir, and may change in any release.
+package drm
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/backoff"
+	"weir/internal/contentkey"
+	"weir/internal/faultlog"
+	"weir/internal/media"
+	"weir/internal/records"
+)
+
+const (
+	// tick is how often the secret's file is read, and keys that are due are fetched.
+	tick = 2 * time.Second
+	// lead is how long before its first segment a new key is in the records, so that all origins have it by then.
+	lead = 5 * time.Second
+	// formerFor is how long viewers can go on watching a video with the key that other settings gave it.
+	formerFor = 24 * time.Hour
+)
+
+// Settings are the section drm of the config.
+type Settings struct {
+	Secret SecretFile
+	Rotate time.Duration // of channels; 0: never
+	Layout Layout
+	Server *Server // nil: all keys are weir's own
+
+	Guarded bool // the viewer listener admits only edges and CDNs
+	Public  bool // all that it admits may have weir's own keys
+}
+
+// Options configures [Keys]. All fields but Registerer are required.
+type Options struct {
+	Settings func() *Settings // returns another pointer after each change
+	Records  records.Store
+	// Sync fetches what other origins have written to Records.
+	Sync func(context.Context) error
+	// HasMetPeer reports false while a write would make Records foreign to those of the pair's other origin.
+	HasMetPeer func() bool
+	// Channels returns the schemes of the running channels that are encrypted, by their titles.
+	Channels func(context.Context) map[string]media.Scheme
+	// Keeps returns for how long a channel's media are kept.
+	Keeps func(title string) time.Duration
+
+	Log        *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// Keys are the keys of all titles. They implement [media.Keys].
+type Keys struct {
+	o       Options
+	metrics metrics
+	quiet   faultlog.Log
+	vendor  *vendor
+
+	plans  *records.Feed
+	plan   atomic.Pointer[plan]   // nil: nothing was encrypted yet
+	secret atomic.Pointer[secret] // the last one that fitted the plan
+	fault  atomic.Pointer[error]  // about the secret; nil: there is none
+	listed atomic.Int64           // the latest date that a key was requested for, in Unix seconds
+	own    contentkey.Cache[ownName, *media.Key]
+
+	settling sync.Mutex // is held while the secret or the plan is changed, and guards the rest
+	settled  time.Time
+	applied  era // the settings that this origin has last put into the plan, or found there
+}
+
+// New returns Keys that know all that the records have.
+func New(o Options) (*Keys, error) {
+	k := &Keys{o: o}
+	k.plans, k.vendor = records.NewFeed(o.Records, planKind, k.readPlan), newVendor(k)
+	k.metrics = newMetrics(o.Registerer, k)
+	return k, k.read(context.Background())
+}
+
+func (k *Keys) read(ctx context.Context) error {
+	if err := k.plans.Sync(ctx); err != nil {
+		return err
+	}
+	return k.vendor.feed.Sync(ctx)
+}
+
+// sync reads what all origins have written. An origin that cannot be reached must not keep this one from going on.
+func (k *Keys) sync(ctx context.Context) error {
+	bounded, cancel := context.WithTimeout(ctx, tick)
+	defer cancel()
+	if err := k.o.Sync(bounded); err != nil && ctx.Err() == nil {
+		k.quiet.Any("sync").Warn(k.o.Log, "the content keys of other origins cannot be read", "error", err)
+	}
+	return k.read(ctx)
+}
+
+// Run watches the secret, puts changed settings in force and fetches a vendor's keys ahead, until ctx is done.
+func (k *Keys) Run(ctx context.Context) error {
+	var all sync.WaitGroup
+	defer all.Wait()
+	report := func(err error) { k.reportRecords(ctx, err) }
+	all.Go(func() { k.plans.Run(ctx, report) })
+	all.Go(func() { k.vendor.feed.Run(ctx, report) })
+	for ok := true; ok; ok = backoff.Sleep(ctx, tick) {
+		var channels map[string]media.Scheme
+		if k.o.HasMetPeer() {
+			channels = k.o.Channels(ctx)
+		}
+		k.settle(ctx, len(channels) > 0)
+		if p, s := k.current(); s != nil {
+			report(k.applySettings(ctx, p, s, channels))
+			k.vendor.fetchAhead(ctx, k.plan.Load(), s, channels)
+			report(k.vendor.dropOld(ctx, s))
+		} else if fault := k.fault.Load(); fault != nil {
+			for title := range channels {
+				k.logUnserved(title, *fault)
+			}
+		}
+	}
+	return nil
+}
+
+func (k *Keys) reportRecords(ctx context.Context, err error) {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, records.ErrChanged) {
+		k.quiet.Any("records").Error(k.o.Log, "the records of content keys cannot be read or changed", "error", err)
+	}
+}
+
+// current returns the plan and its secret, or no secret if the origin lacks one of them.
+func (k *Keys) current() (*plan, *secret) {
+	p, s := k.plan.Load(), k.secret.Load()
+	if p == nil || s == nil || s.id != p.Secret {
+		return p, nil
+	}
+	return p, s
+}
+
+// ready is current for a title that needs keys now.
+func (k *Keys) ready(ctx context.Context, title string) (*plan, *secret, error) {
+	p, s := k.current()
+	if s == nil {
+		err := k.settle(context.WithoutCancel(ctx), true)
+		if p, s = k.current(); s == nil {
+			k.logUnserved(title, err)
+			return nil, nil, contentkey.Refusal(http.StatusServiceUnavailable, "%s is encrypted, and this origin lacks the secret of its keys (drm.secret_file)", describe(title))
+		}
+	}
+	return p, s, nil
+}
+
+func (k *Keys) logUnserved(title string, err error) {
+	k.quiet.Of("unserved", title).Error(k.o.Log, "an encrypted title is not served, because it has no key", logName(title), "error", err)
+}
+
+// InUse implements [media.Keys].
+func (k *Keys) InUse(ctx context.Context, title string, scheme media.Scheme, kind media.TrackType, date time.Time) (*media.Key, time.Time, error) {
+	p, s, err := k.ready(ctx, title)
+	if err != nil {
+		return nil, time.Time{}, err
+	}
+	t, now := stream{s.id, strings.Clone(title), scheme}, time.Now().Unix()
+	if date.IsZero() {
+		key, err := k.ofVideo(ctx, s, t, kind, p.ofVideos(now), true)
+		return key, time.Time{}, err
+	}
+	at := date.Unix()
+	for listed := k.listed.Load(); at > listed && at < now+int64(time.Hour/time.Second) && !k.listed.CompareAndSwap(listed, at); {
+		listed = k.listed.Load()
+	}
+	e, end := p.at(at)
+	end = min(end, max(at, now)+1) // new settings and keys may still come for later dates
+	if !k.isVendors(p, e, scheme) {
+		return k.ownKey(s, t, e.Layout.tracks(kind), e.periodStart(at)), time.Unix(min(end, p.next(at)), 0), nil
+	}
+	key, next, err := k.vendor.ofChannel(ctx, p, s, t, kind, at)
+	return key, time.Unix(min(end, next), 0), err
+}
+
+// Former returns the key that a video had before the settings changed within the last day; nil: there is none.
+func (k *Keys) Former(ctx context.Context, title string, scheme media.Scheme, kind media.TrackType) *media.Key {
+	p, s := k.current()
+	if s == nil {
+		return nil
+	}
+	from := p.ofVideos(time.Now().Unix()).From
+	if time.Since(time.Unix(from, 0)) > formerFor {
+		return nil
+	}
+	key, _ := k.ofVideo(ctx, s, stream{s.id, title, scheme}, kind, p.ofVideos(from-1), false) // what cannot be read is no former key
+	return key
+}
+
+func (k *Keys) ofVideo(ctx context.Context, s *secret, t stream, kind media.TrackType, e era, fetch bool) (*media.Key, error) {
+	if !k.isVendors(k.plan.Load(), e, t.scheme) {
+		return k.ownKey(s, t, e.Layout.tracks(kind), 0), nil
+	}
+	return k.vendor.ofVideo(ctx, s, t, kind, e, fetch)
+}
+
+// isVendors reports whether a scheme has a vendor's keys in an era. No DRM system plays AES128. Once the operator has given
+// up the key server, its licences are gone too, so the past gets weir's own keys.
+func (k *Keys) isVendors(p *plan, e era, scheme media.Scheme) bool {
+	now, _ := p.at(time.Now().Unix())
+	return e.Server != "" && scheme != media.AES128 && (now.Server != "" || e.From > now.From)
+}
+
+// soonest returns the earliest date at which keys may change.
+func (k *Keys) soonest() int64 {
+	return max(time.Now().Unix(), k.listed.Load()) + int64(lead/time.Second)
+}
+
+// A stream is a title in one scheme, under one secret.
+type stream struct {
+	secret, title string
+	scheme        media.Scheme
+}
+
+type ownName struct {
+	stream
+	tracks contentkey.Tracks
+	start  int64
+}
+
+func (k *Keys) ownKey(s *secret, t stream, tracks contentkey.Tracks, start int64) *media.Key {
+	key, ok := k.own.Get(ownName{t, tracks, start})
+	if !ok {
+		key = &media.Key{Protection: s.protection(t, "", tracks, start)}
+		key.Secret, key.KeyURI, key.LicenseURL = s.key(key.KeyID), contentkey.Name(key.KeyID), contentkey.LicenseName
+		k.own.Put(ownName{t, tracks, start}, key)
+	}
+	return key
+}
+
+// Warnings returns what operators have to settle.
+func (k *Keys) Warnings() (all []string) {
+	if fault := k.fault.Load(); fault != nil {
+		effect := "encrypted channels and videos are not served: "
+		if _, s := k.current(); s != nil {
+			effect = "encrypted channels and videos play only until this origin restarts: "
+		}
+		all = append(all, effect+(*fault).Error())
+	}
+	if p := k.plan.Load(); p != nil && !p.last().sameSettings(eraOf(k.o.Settings())) {
+		all = append(all, "drm.rotate, drm.keys or drm.key_server of this origin is not in force: another origin has other values, or the key server has not sent the first keys")
+	}
+	return append(all, k.vendor.warnings()...)
+}
+
+// describe returns a title as operators know it.
+func describe(title string) string {
+	if name, ok := strings.CutPrefix(title, "/live/"); ok {
+		return "channel " + name
+	}
+	return "video " + strings.TrimPrefix(title, "/vod/")
+}
+
+func logName(title string) slog.Attr {
+	if name, ok := strings.CutPrefix(title, "/live/"); ok {
+		return slog.String("channel", name)
+	}
+	return slog.String("film", strings.TrimPrefix(title, "/vod/"))
+}

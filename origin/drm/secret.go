@@ -1,0 +1,221 @@
+package drm
+
+import (
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"weir/internal/contentkey"
+	"weir/internal/disk"
+	"weir/internal/media"
+	"weir/internal/records"
+)
+
+// A secret is what keys and their IDs are derived from, and what a vendor's keys are encrypted with.
+type secret struct {
+	text string
+	id   string // public, and in the plan
+}
+
+func newSecret(text string) *secret {
+	s := &secret{text: text}
+	s.id = hex.EncodeToString(s.derive("id")[:4])
+	return s
+}
+
+// derive returns 32 bytes for a purpose and its arguments.
+func (s *secret) derive(words ...string) []byte {
+	h := hmac.New(sha256.New, []byte(s.text))
+	for _, w := range words {
+		h.Write(append(binary.AppendUvarint(nil, uint64(len(w))), w...))
+	}
+	return h.Sum(nil)
+}
+
+// A key ID starts with the scheme and the tracks in one byte, and the start of the key period in five.
+const idHead = 6
+
+// protection returns the ID and the IV of a key. server is that of its era.
+func (s *secret) protection(t stream, server string, tracks contentkey.Tracks, start int64) media.Protection {
+	scheme := slices.Index([]media.Scheme{media.CBCS, media.CENC, media.AES128}, t.scheme) + 1
+	head := binary.BigEndian.AppendUint64(nil, uint64(scheme<<4|int(tracks))<<40|uint64(start)&(1<<40-1))[8-idHead:]
+	id := s.keyID(t.title, server, head)
+	return media.Protection{Scheme: t.scheme, KeyID: id, IV: [16]byte(s.derive("iv", string(id[:])))}
+}
+
+// keyID completes an ID with a signature. So an ID shows which title it belongs to, and viewers cannot make up those of
+// keys that no playlist has named yet.
+func (s *secret) keyID(title, server string, head []byte) (id media.KeyID) {
+	copy(id[copy(id[:], head):], s.derive("key id", title, server, string(head)))
+	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80 // some key servers accept only UUIDs of version 4
+	return id
+}
+
+func startOf(id media.KeyID) int64 {
+	return int64(binary.BigEndian.Uint64(id[:]) >> (64 - 8*idHead) & (1<<40 - 1))
+}
+
+func (s *secret) key(id media.KeyID) contentkey.Key {
+	return contentkey.Key(s.derive("key", string(id[:])))
+}
+
+func (s *secret) cipher() cipher.AEAD {
+	block, _ := aes.NewCipher(s.derive("records")) // 32 bytes are a key
+	aead, _ := cipher.NewGCM(block)
+	return aead
+}
+
+// seal encrypts the value of a record. The nonce follows from the content, so two origins that have fetched the same keys
+// write the same record, which is no conflict.
+func (s *secret) seal(name string, plain []byte) []byte {
+	aead := s.cipher()
+	nonce := s.derive("nonce", name, string(plain))[:aead.NonceSize()]
+	return aead.Seal(slices.Clone(nonce), nonce, plain, []byte(name))
+}
+
+func (s *secret) open(name string, sealed []byte) ([]byte, error) {
+	aead := s.cipher()
+	if len(sealed) < aead.NonceSize() {
+		return nil, errors.New("it is too short")
+	}
+	return aead.Open(nil, sealed[:aead.NonceSize()], sealed[aead.NonceSize():], []byte(name))
+}
+
+// A SecretFile says where the secret is.
+type SecretFile struct {
+	Name string // "": the secret lasts as long as the process, like the records
+	Read func(name string) (string, error)
+	// Make has the file made when the first title is encrypted.
+	Make bool
+	// Seeds are keys that the origins of a pair share. Each makes its file from the first, so both have the same secret.
+	Seeds []string
+	// Replaces is the ID of a secret that the operator gives up.
+	Replaces string
+}
+
+// load returns the secret that fits a plan, which may be nil. It makes the file if that is needed and no secret is lost by it.
+func (f *SecretFile) load(p *plan, needed bool) (*secret, error) {
+	first := p == nil || p.Secret == f.Replaces
+	_, err := os.Stat(f.Name)
+	if !errors.Is(err, fs.ErrNotExist) {
+		text, err := f.Read(f.Name)
+		if err != nil {
+			return nil, fmt.Errorf("drm.secret_file: %w", err)
+		}
+		s := newSecret(text)
+		if !first && s.id != p.Secret {
+			return nil, fmt.Errorf("drm.secret_file: %s has the secret %s, but the keys are made with the secret %s: %s", f.Name, s.id, p.Secret, remedy(p))
+		}
+		return s, nil
+	}
+	var made []*secret
+	for _, seed := range f.Seeds {
+		made = append(made, newSecret(hex.EncodeToString(newSecret(seed).derive("secret of content keys", f.Replaces))))
+	}
+	made = append(made, newSecret(rand.Text()+rand.Text()))
+	i := slices.IndexFunc(made, func(s *secret) bool { return first || s.id == p.Secret })
+	switch {
+	case !f.Make && f.Name == "":
+		return nil, errors.New("drm.secret_file is not set, and the origins of a fleet need the same secret: make one with openssl rand -hex 32")
+	case !f.Make && first:
+		return nil, fmt.Errorf("drm.secret_file: %s does not exist: restore it, or make the first secret with openssl rand -hex 32", f.Name)
+	case !f.Make || i < 0:
+		return nil, fmt.Errorf("drm.secret_file: %s does not exist, and the keys are made with its secret %s: %s", f.Name, p.Secret, remedy(p))
+	case !needed:
+		return nil, nil
+	case f.Name != "":
+		if err := disk.Replace(disk.Private(), f.Name, []byte(made[i].text+"\n")); err != nil {
+			return nil, fmt.Errorf("drm.secret_file: %w", err)
+		}
+	}
+	return made[i], nil
+}
+
+func remedy(p *plan) string {
+	return fmt.Sprintf("copy the file from a backup or another origin, or set drm.replaces_secret: %q to give all titles new keys", p.Secret)
+}
+
+// Check returns why an origin with these records would serve no encrypted title, or else the ID of its secret; "": it has
+// none yet. It changes nothing.
+func (f *SecretFile) Check(all []records.Record) (id string, _ error) {
+	var p *plan
+	for _, r := range all {
+		if r.Kind == planKind && r.Key == planKey && r.Value != nil {
+			p = parsePlan(r)
+		}
+	}
+	s, err := f.load(p, false)
+	if s == nil {
+		return "", err
+	}
+	return s.id, nil
+}
+
+// settle reads the secret, and records it in the plan if it is the first. It returns what is wrong with it. needed says that
+// a title is encrypted.
+func (k *Keys) settle(ctx context.Context, needed bool) error {
+	k.settling.Lock()
+	defer k.settling.Unlock()
+	before := k.fault.Load()
+	if before != nil && time.Since(k.settled) < tick/2 { // viewers do not have the file read more often
+		return *before
+	}
+	k.settled = time.Now()
+	err := k.loadSecret(ctx, needed)
+	if err == nil {
+		k.fault.Store(nil)
+		return nil
+	}
+	if k.fault.Store(&err); ctx.Err() == nil && (before == nil || (*before).Error() != err.Error()) {
+		k.o.Log.Error("the secret of content keys cannot be used", "error", err)
+	}
+	return err
+}
+
+func (k *Keys) loadSecret(ctx context.Context, needed bool) error {
+	settings := k.o.Settings()
+	f := &settings.Secret
+	p, s := k.current()
+	switch {
+	case p == nil && !needed && (f.Make || f.Name == ""), s != nil && f.Name == "":
+		return nil
+	case p == nil && needed:
+		if err := k.sync(ctx); err != nil {
+			return err
+		}
+		p = k.plan.Load()
+	}
+	needed = needed || p != nil
+	s, err := f.load(p, needed)
+	if err != nil || !needed {
+		return err
+	}
+	switch {
+	case p == nil: // the title plays also if the records take no change now, and Run tries again
+		p = &plan{Secret: s.id, Eras: []era{eraOf(settings)}}
+		if k.plan.CompareAndSwap(nil, p) && k.o.HasMetPeer() {
+			k.reportRecords(ctx, k.writePlan(ctx, *p))
+		}
+	case p.Secret != s.id:
+		next := *p
+		next.Secret = s.id
+		if err := k.writePlan(ctx, next); err != nil {
+			return fmt.Errorf("drm.replaces_secret: the new secret cannot be recorded: %w", err)
+		}
+	}
+	if before := k.secret.Swap(s); before == nil || before.id != s.id {
+		k.o.Log.Info("content keys are made with this secret", "file", f.Name, "value", s.id)
+	}
+	return nil
+}
