@@ -53,6 +53,9 @@ type Options struct {
 	Defaults Channel
 	Channels map[string]Channel
 
+	// KeyRotation is how often the keys of encrypted channels rotate. Their MPDs begin a period each time.
+	KeyRotation time.Duration
+
 	// Publishers returns who may push. It is called at each request and must not block; what it
 	// returned must not be changed. nil or an empty result: no encoder may push, unless OpenIngest.
 	Publishers func() []Publisher
@@ -154,7 +157,7 @@ func New(opts Options) (*Origin, error) {
 	o := &Origin{registry: &registry{opts: opts, owners: &recording.Owners{}}}
 	o.env = packager.Env{
 		Faults: &faultlog.Log{}, Slab: opts.Slab, Seed: maphash.MakeSeed(), Full: o.memoryFull, Texts: &atomic.Int64{}, UnstoredBytes: &atomic.Int64{}, ShuttingDown: &atomic.Bool{},
-		Preambles: preamble.NewStore(opts.MaxChannels), Clock: recording.NewClock(opts.Log), Config: o.channelConfig, NewEpoch: o.epoch,
+		Preambles: preamble.NewStore(opts.MaxChannels), Clock: recording.NewClock(opts.Log), Config: o.channelConfig, NewEpoch: o.epoch, KeyRotation: opts.KeyRotation,
 	}
 	o.channels.Store(&map[string]*channel{})
 	if err := o.Configure(opts.Defaults, opts.Channels); err != nil {

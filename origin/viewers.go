@@ -83,7 +83,7 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 		}
 	}
 	kind, resp, err := o.answerAlone(ctx, req, false)
-	if (kind == response.MediaPlaylist || progressive.IsChunk(req.Path)) && c != nil && !past && req.Method == http.MethodGet { // edges probe by HEAD
+	if (kind == response.MediaPlaylist || kind == response.MPD || progressive.IsChunk(req.Path)) && c != nil && !past && req.Method == http.MethodGet { // edges probe by HEAD
 		c.role.Audience.Add()
 	}
 	lacks := err == nil && resp.Status == http.StatusNotFound || web.ReasonOf(err) == archive.Reason // the peer's disk may have it
@@ -118,7 +118,7 @@ func (o *Origin) asked(ctx context.Context, path string) (c *channel, list, past
 		return nil, false, false
 	}
 	name, file, _ := strings.Cut(rest, "/")
-	return o.viewed(ctx, name), strings.HasSuffix(file, ".m3u8") || progressive.Follows(file), strings.HasPrefix(file, playlist.SpanMark)
+	return o.viewed(ctx, name), strings.HasSuffix(file, ".m3u8") || strings.HasSuffix(file, ".mpd") || progressive.Follows(file), strings.HasPrefix(file, playlist.SpanMark)
 }
 
 func isPart(file string) bool {

@@ -21,6 +21,7 @@ type Listing struct {
 	Ended       bool          // no later listing has more
 	Publishing  string        // that the numbers belong to; "": they never start anew
 	Live        *Live         // nil: segments never leave its front
+	Runs        Runs          // nil: only its segments tell
 	Memo
 }
 
@@ -49,9 +50,10 @@ func (s Slice) All() iter.Seq[Segment] { return slices.Values(s) }
 
 // Live is what a sliding window says of its live edge.
 type Live struct {
-	Waits      bool      // requests can wait for the next segment or part
-	Updates    bool      // players can request only what has changed
-	Published  time.Time // when the listing was
+	Waits      bool          // requests can wait for the next segment or part
+	Updates    bool          // players can request only what has changed
+	Published  time.Time     // when the listing was
+	Lead       time.Duration // by which the dates of the newest segments were ahead of the clock when they arrived
 	PartTarget time.Duration
 	Parts      [][]Part // of the last segments, as many as are still played by parts
 	Open       *Segment // follows the last, and has only OpenParts yet; nil: none does

@@ -67,6 +67,9 @@ type Protection struct {
 	KeyID  KeyID
 	IV     [16]byte // of all segments under CBCS and AES128; under CENC each sample has its own
 
+	// Rotation is how often the key is replaced, at its multiples since Unix time 0; 0: never.
+	Rotation time.Duration
+
 	// KeyURI returns the 16 bytes of one of weir's own keys, and LicenseURL responds to ClearKey's requests for it. Both
 	// are names of files that every directory of the title has, so that they are relative to any playlist or MPD.
 	KeyURI, LicenseURL string
@@ -79,6 +82,8 @@ type System struct {
 	ID   string // a UUID in lower case, with hyphens
 	PSSH []byte // the whole box, for init segments; nil: it has none
 	DASH string // the well-formed XML within its ContentProtection element; "": MPDs do not name it
+
+	LicenseURL, CertificateURL string // of the vendor; "": players have to know them
 
 	URI, KeyFormat, KeyFormatVersions string // of its EXT-X-KEY; URI "": playlists do not name it
 

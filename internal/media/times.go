@@ -37,10 +37,8 @@ type mediaTimes struct {
 
 // SetTimes sets the media times of the segment. Times in nanoseconds round to the very ticks that they came from.
 func (s *Segment) SetTimes(timescale uint32, start, end time.Duration) {
-	ticks := func(d time.Duration) int64 {
-		return int64(d/time.Second)*int64(timescale) + (int64(d%time.Second)*int64(timescale)+5e8)/1e9
-	}
-	s.Timescale, s.Start, s.Ticks = timescale, ticks(start), ticks(end)-ticks(start)
+	s.Timescale, s.Start = timescale, TicksOf(start, timescale)
+	s.Ticks = TicksOf(end, timescale) - s.Start
 }
 
 // Exact returns a segment with its media times. If the source has not stated them, it reads the segment's tfdt or PTS,

@@ -10,6 +10,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/film/internal/intake"
+	"weir/origin/internal/mpd"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/playback"
 )
@@ -67,7 +68,7 @@ func (l *reader) findListed(ctx context.Context, area, name, rest string) (media
 	if area != playback.VOD {
 		return nil, "", nil
 	}
-	if _, is := l.Get(name); is && rest == intake.Index {
+	if _, is := l.Get(name); is && (rest == intake.Index || rest == mpd.Index) {
 		l.catchUp(ctx, stableLife)
 	}
 	if r, _ := l.listing.get(name); r.isFilm() {

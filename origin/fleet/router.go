@@ -150,7 +150,7 @@ func statusOf(resp *web.Response, err error) int {
 
 // isPlaylist reports whether a request follows a channel, which only its present origin can answer.
 func isPlaylist(req *web.Request) bool {
-	return strings.HasSuffix(req.Path, ".m3u8") || progressive.Follows(req.Path)
+	return strings.HasSuffix(req.Path, ".m3u8") || strings.HasSuffix(req.Path, ".mpd") || progressive.Follows(req.Path)
 }
 
 // viewersRequest returns what an origin's response depends on in a viewer's request.

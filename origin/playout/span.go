@@ -147,5 +147,5 @@ func (p *span) list(ctx context.Context, r rendition) (*media.Listing, error) {
 	if len(all) == 0 {
 		return nil, errNothing
 	}
-	return &media.Listing{Track: r.name(), Span: p.at, Segments: all, Target: c.segmentDuration.target(), Ended: over}, nil
+	return &media.Listing{Track: r.name(), Span: p.at, Segments: all, Target: c.segmentDuration.target(), Ended: over, Runs: runs{c, p.of, r, list, programmes}}, nil
 }

@@ -71,7 +71,7 @@ func (c *Playlist) keyFrames() (*media.Listing, media.Caching, error) {
 
 // listing returns a version as the model has it, with where the other renditions are at this moment.
 func (c *Playlist) listing(s *Version) *media.Listing {
-	live := &media.Live{Waits: s.blocks(), Updates: true, Published: s.made, PartTarget: s.PartTarget, Others: c.others(), Removed: daterange.IDs(s.removed)}
+	live := &media.Live{Waits: s.blocks(), Updates: true, Published: s.made, Lead: s.lead(), PartTarget: s.PartTarget, Others: c.others(), Removed: daterange.IDs(s.removed)}
 	if s.PartTarget > 0 {
 		parted := s.Window[s.parted():]
 		live.Parts = make([][]media.Part, len(parted))
@@ -89,7 +89,7 @@ func (c *Playlist) listing(s *Version) *media.Listing {
 		}
 	}
 	return &media.Listing{Track: c.name, Segments: window(s.Window), Events: daterange.Events(s.Ranges), Target: s.TargetDuration(),
-		Independent: s.Independent, Ended: s.Ended, Publishing: s.Epoch, Live: live}
+		Independent: s.Independent, Ended: s.Ended, Publishing: s.Epoch, Live: live, Runs: runs{s, c.group}}
 }
 
 func partsOf(segment string, parts []Part) []media.Part {

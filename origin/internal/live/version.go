@@ -48,9 +48,10 @@ type Version struct {
 	Independent bool      // every segment so far can be decoded without those before it
 	Edge        time.Time // where the last segment ends
 	Ended       bool
-	Gone        bool // its encoder is: the playlist is 410
-	Over        bool // what is published next, if anything, is another stream
-	Outrun      bool // the process before this one may have published more
+	Gone        bool        // its encoder is: the playlist is 410
+	Over        bool        // what is published next, if anything, is another stream
+	Outrun      bool        // the process before this one may have published more
+	Began       media.Began // of the first segment listed
 	made        time.Time
 	revision    uint64              // see Revision
 	Ranges      []daterange.Range   // that are listed; to Publish: all of the channel

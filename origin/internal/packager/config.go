@@ -99,5 +99,6 @@ type Env struct {
 	Preambles     *preamble.Store
 	Clock         *recording.Clock
 	Config        func(channel string) Config // as it is in force, for the keys that apply to running channels
+	KeyRotation   time.Duration               // of the channels that are encrypted; 0: there is none
 	NewEpoch      func(now time.Time) string
 }

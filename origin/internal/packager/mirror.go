@@ -166,6 +166,9 @@ func (r follower) applyState(x *pair.RenditionUpdate, now time.Time) {
 	if s.From < r.settled { // its own segments of a split may be shorter than the leader's
 		from = min(from, r.shortestWindow())
 	}
+	if i := r.position(s.Began.Number); i < len(r.log) && r.log[i].Number == s.Began.Number && i <= max(r.from, from) {
+		r.began = s.Began // the run may have begun before this origin followed
+	}
 	r.delist(max(r.from, from), now)
 	if r.open == nil && s.Next > 0 {
 		if r.next = max(s.Next, r.BehindLast()); !r.newWindow && len(r.log) > r.from { // a window has no holes

@@ -193,8 +193,9 @@ func (r *Rendition) publishVersion() {
 	if r.pending = r.batches > 0; r.pending {
 		return
 	}
+	r.followRun()
 	s := &live.Version{
-		Log: r.log[:len(r.log):len(r.log)], Window: r.log[r.from:len(r.log):len(r.log)],
+		Log: r.log[:len(r.log):len(r.log)], Window: r.log[r.from:len(r.log):len(r.log)], Began: r.began,
 		Open: r.open, Parts: r.parts[:len(r.parts):len(r.parts)], PartTarget: r.rule.Part, Epoch: r.rule.Epoch,
 		Inits: r.inits, Target: r.listedTarget(), Block: r.rule.Block, Next: r.next, Edge: r.date, Independent: r.independent, Ended: r.ended, Gone: r.gone, Over: r.ended || r.gone && r.newWindow, Outrun: r.outrun, Ranges: r.ranges,
 	}

@@ -62,7 +62,9 @@ func (r Writer) restore(log *recording.Restored, s *recording.RenditionState, lo
 	if i := slices.IndexFunc(segments, func(x recording.RestoredSegment) bool { return x.Number >= s.Void }); s.Void > 0 && i >= 0 {
 		segments, r.voidUntil = segments[:i], segments[len(segments)-1].Number+1
 	}
-	r.log, r.lastTags = load.Load(s, segments, r.windowStart(segments, s.From), r.View)
+	first := r.windowStart(segments, s.From)
+	r.log, r.lastTags = load.Load(s, segments, first, r.View)
+	r.began = restoredRun(s.Began, segments[:min(first+1, len(segments))], r.HasVideo(), r.rule.rotation)
 	for _, seg := range r.log {
 		if seg.Upload != nil {
 			seg.KeyFrame = leadingKeyFrame(seg.Upload)

@@ -92,7 +92,7 @@ func (all Renditions) Stored() []recording.Rendition {
 // Snapshot returns the rendition's state as it is recorded, with a reservation.
 func (r *Rendition) Snapshot(numbers recording.Reservation) recording.RenditionState {
 	s := recording.RenditionState{
-		Order: r.Order, Path: r.Path, Name: r.Name, From: r.listedFrom(), Reservation: numbers,
+		Order: r.Order, Path: r.Path, Name: r.Name, From: r.listedFrom(), Began: r.began, Reservation: numbers,
 		Tracks: recording.Tracks(r.tracks), Sets: r.ParameterSets, Map: r.MapPath, Init: r.initName(), Rate: r.rate, Solo: r.independent,
 		Gaps: r.gapCount, Longest: r.longest, Gone: r.gone, Ended: r.ended, Stem: r.Stem,
 	}

@@ -32,6 +32,7 @@ type Rule struct {
 	window    time.Duration
 	retention time.Duration
 	dvr       time.Duration // how long the playlist of an open span grows
+	rotation  time.Duration // of keys
 	archived  bool          // the disk keeps segments until the bucket has them
 	End       bool          // EXT-X-ENDLIST of the encoder ends the rendition
 	first     uint64        // media sequence number of the first segment
@@ -89,7 +90,8 @@ func (pub *Publication) Start(requested int, now time.Time) {
 // number is first.
 func (t *targets) setRule(target int, first uint64) {
 	d := &t.pub.Config
-	t.pub.rule = &Rule{Epoch: t.pub.status.Epoch, End: d.EndWithEncoder, first: first, window: d.Window, retention: d.Retention, dvr: archive.Reach(d.DVR, d.Archive), archived: d.Archive > 0}
+	t.pub.rule = &Rule{Epoch: t.pub.status.Epoch, End: d.EndWithEncoder, first: first, window: d.Window, retention: d.Retention, dvr: archive.Reach(d.DVR, d.Archive), archived: d.Archive > 0,
+		rotation: t.pub.Env.KeyRotation}
 	t.set(target)
 }
 

@@ -34,6 +34,7 @@ type window struct {
 	View       *live.Rendition // what viewers' requests read
 	log        []*live.Segment // in memory, by number
 	from       int             // index in log of the first segment listed
+	began      media.Began     // of that segment
 	delisted   []delisted
 	index      *dvr.Index // of the segments that only the disk has
 	inits      []*live.Init
@@ -153,6 +154,7 @@ func (w *window) delist(from int, now time.Time) {
 		w.delisted = append(w.delisted, k)
 	}
 	w.from = max(w.from, from)
+	w.followRun()
 }
 
 // Expire frees the delisted segments that viewers may no longer request, and passes their uploads to drop.

@@ -16,11 +16,13 @@ import (
 
 	"weir/internal/media"
 	"weir/internal/progressive"
+	"weir/internal/utc"
 	"weir/internal/web"
 	"weir/origin/encrypt"
 	"weir/origin/internal/access"
 	"weir/origin/internal/hls"
 	"weir/origin/internal/live"
+	"weir/origin/internal/mpd"
 	"weir/origin/internal/muxed"
 	"weir/origin/internal/response"
 	"weir/playlist"
@@ -40,6 +42,8 @@ func (m *Mount) outputFor(name string, sel media.Selection) output {
 	switch _, seekable := sel.Source.(media.Seekable); {
 	case name == hls.Index:
 		return hls.Serve
+	case name == mpd.Index && sel.Track == "":
+		return m.manifests.Serve
 	case name == hls.IFrames && seekable && sel.Track != "":
 		return hls.ServeIFrames
 	case name == progressive.StreamOffer:
@@ -73,9 +77,10 @@ type Mount struct {
 	// Around is called in place of [Mount.Respond], which it calls in turn; it may be nil.
 	Around func(context.Context, *web.Request) (response.Kind, *web.Response, error)
 
-	times  media.Times
-	chunks muxed.Chunks
-	files  muxed.Files
+	times     media.Times
+	chunks    muxed.Chunks
+	manifests mpd.Manifests
+	files     muxed.Files
 }
 
 // Serve implements [web.Handler].
@@ -83,6 +88,10 @@ func (m *Mount) Serve(ctx context.Context, req *web.Request) (*web.Response, err
 	if req.Method == http.MethodOptions && m.Next == nil {
 		m.Count(response.Other, http.StatusNoContent, nil)
 		return response.Preflight(req, access.PullKeyHeader), nil
+	}
+	if utc.Is(req) {
+		m.Count(response.Other, http.StatusOK, nil)
+		return response.ForPages(utc.Response(req)), nil
 	}
 	respond := m.Around
 	if respond == nil {
@@ -186,6 +195,8 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 	if render := m.outputFor(base, sel); render != nil {
 		if base == progressive.Whole || progressive.IsChunk(base) {
 			kind = response.Segment
+		} else if base == mpd.Index {
+			kind = response.MPD
 		}
 		resp, caching, err := render(ctx, req, sel, m.Renderings)
 		return kind, withCaching(resp, caching), err

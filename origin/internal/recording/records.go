@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
+	"weir/internal/media"
 	"weir/origin/internal/preamble"
 	"weir/playlist"
 )
@@ -83,6 +84,8 @@ type RenditionState struct {
 	Path  string `json:"path"`
 	Name  string `json:"name"`
 	From  uint64 `json:"from,omitempty"` // number of the first segment listed
+	// Began is where the run of that segment began. DASH names its period by that.
+	Began media.Began `json:"began,omitzero"`
 	// Void is the number from which on its entries were taken back, as a follower's after a split; 0: none were.
 	Void uint64 `json:"void,omitempty"`
 	Reservation

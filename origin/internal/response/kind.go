@@ -12,9 +12,10 @@ const (
 	Segment
 	Part
 	Growing // a segment that is not finished yet
+	MPD
 	Kinds
 )
 
 func (k Kind) String() string {
-	return [Kinds]string{"other", "multivariant", "playlist", "init", "segment", "part", "growing"}[k]
+	return [Kinds]string{"other", "multivariant", "playlist", "init", "segment", "part", "growing", "mpd"}[k]
 }

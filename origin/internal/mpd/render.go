@@ -1,0 +1,135 @@
+package mpd
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"weir/internal/cmaf"
+	"weir/internal/media"
+	"weir/internal/utc"
+)
+
+const (
+	// delaySegments is how many segments players stay behind the live edge: three as in HLS, and one for which an MPD
+	// may lie in caches.
+	delaySegments = 4
+	// minLead is from how far on the dates of a channel count as off the clock.
+	minLead = 2 * time.Second
+)
+
+// render returns the text of the MPD.
+func (d *document) render() []byte {
+	w, lead := &writer{}, d.tracks[0]
+	w.b = append(w.b, `<?xml version="1.0" encoding="UTF-8"?>`+"\n"...)
+	profile := "urn:mpeg:dash:profile:isoff-live:2011"
+	body, zero, end := &writer{depth: 1}, millis(d.periods[0].Date), time.Duration(0)
+	if lead.Live != nil {
+		zero = time.Unix(0, 0)
+	}
+	for _, p := range d.periods {
+		start := end // what is finished has no holes
+		if lead.Live != nil || !lead.Span.Start.IsZero() && lead.Span.Open() {
+			start = millis(p.Date).Sub(zero)
+		}
+		end = start + p.duration()
+		d.writePeriod(body, p, start)
+	}
+	if body.lists {
+		profile = "urn:mpeg:dash:profile:isoff-main:2011"
+	}
+	w.open("MPD").attr("xmlns", "urn:mpeg:dash:schema:mpd:2011").attr("profiles", profile)
+	if body.protected {
+		w.attr("xmlns:cenc", "urn:mpeg:cenc:2013").attr("xmlns:mspr", "urn:microsoft:playready").attr("xmlns:dashif", "https://dashif.org/CPS")
+	}
+	usual := lead.usual()
+	if w.duration("minBufferTime", usual); d.ended {
+		w.attr("type", "static").duration("mediaPresentationDuration", end)
+	} else {
+		w.attr("type", "dynamic").duration("minimumUpdatePeriod", usual).duration("suggestedPresentationDelay", max(delaySegments*usual, 2*lead.Target))
+	}
+	if !d.ended || lead.Live != nil {
+		w.date("availabilityStartTime", zero).date("publishTime", d.published())
+	}
+	if !d.ended && lead.Live != nil {
+		w.duration("timeShiftBufferDepth", max(lead.end().Sub(lead.segments[0].Date).Truncate(usual), (delaySegments+2)*usual))
+	}
+	w.children()
+	w.b = append(w.b, body.b...)
+	if !d.ended {
+		w.descriptor("UTCTiming", "urn:mpeg:dash:utc:http-iso:2014", utc.URL(d.lead()))
+	}
+	w.close("MPD")
+	return w.b
+}
+
+// usual returns the median duration of the newest segments, in whole seconds.
+func (t *track) usual() time.Duration {
+	var all []time.Duration
+	for _, s := range t.segments[max(0, len(t.segments)-9):] {
+		if !s.Gap {
+			all = append(all, s.Duration)
+		}
+	}
+	if slices.Sort(all); len(all) == 0 {
+		return t.Target
+	}
+	return max(time.Second, all[len(all)/2].Round(time.Second))
+}
+
+// lead returns by how much the newest segment's place in the MPD is ahead of the clock at which it arrived. Players take
+// the live edge from their clock, so the time source is ahead by as much: an encoder's clock drifts, and its dates may be wrong.
+func (d *document) lead() time.Duration {
+	p := d.periods[len(d.periods)-1]
+	r := p.lists[0]
+	last := &r.segments[len(r.segments)-1]
+	drift := media.DurationOf(last.Start, last.Timescale) - r.offset - last.Date.Sub(p.Date) // of the media times from the dates
+	if lead := r.datesLead() + drift; r.Live != nil && lead.Abs() >= minLead {
+		return lead
+	}
+	return 0
+}
+
+// datesLead returns by how much the dates of a live track are ahead of the clock.
+func (t *track) datesLead() time.Duration {
+	if t.Live == nil {
+		return 0
+	}
+	return t.Live.Lead
+}
+
+// published returns the publishTime: the mean of the tracks' ends, which grows with each of them and is the same on every
+// origin. Dates that are ahead of the clock will be set back, so they count only as far as minLead.
+func (d *document) published() time.Time {
+	var ends []time.Time
+	for _, t := range d.tracks {
+		end := t.end().Add(-max(0, t.datesLead()-minLead))
+		if t.Ended || t.Live != nil && t.Live.Open != nil {
+			end = end.Add(overlap)
+		}
+		if t.kind != cmaf.Text {
+			ends = append(ends, end)
+		}
+	}
+	last := slices.MaxFunc(ends, time.Time.Compare)
+	var behind time.Duration
+	for _, end := range ends {
+		behind += min(last.Sub(end), lagging*d.tracks[0].Target)
+	}
+	return last.Add(-behind / time.Duration(len(ends)))
+}
+
+func (d *document) writePeriod(w *writer, p *period, start time.Duration) {
+	w.open("Period").attr("id", strconv.FormatInt(millis(p.Date).UnixMilli(), 10)).duration("start", start)
+	if d.ended || !p.end.IsZero() && p != d.periods[len(d.periods)-1] {
+		w.duration("duration", p.duration())
+	}
+	w.children()
+	d.writeEvents(w, p)
+	sets := d.setsOf(p)
+	for _, s := range sets {
+		d.writeSet(w, s, sets)
+	}
+	d.writeThumbnails(w)
+	w.close("Period")
+}
