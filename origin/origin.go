@@ -30,6 +30,7 @@ import (
 	"weir/internal/loop"
 	"weir/internal/records"
 	"weir/internal/spool"
+	"weir/origin/encrypt"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/ingest"
 	"weir/origin/internal/live"
@@ -84,6 +85,7 @@ type Options struct {
 	Peer        *Peer                 // nil: the origin is alone
 	Memory      int64                 // bytes of memory for uploads, media and pushed playlists together. 0: 1 GiB
 	Slab        *spool.Slab           // buffers of uploads; all that is allocated from it counts against Memory. nil: a new one
+	Encrypter   *encrypt.Encrypter    // of the titles that are protected. nil: none is
 	Log         *slog.Logger          // nil: discard
 	Registerer  prometheus.Registerer // nil: metrics are kept but not registered
 }

@@ -30,6 +30,8 @@ type Film struct {
 	Subtitles    []string  `json:"subtitles,omitempty"`     // The languages of its subtitles.
 	Poster       bool      `json:"poster,omitempty"`        // True if it has poster.jpg beside its playlist.
 	Made         time.Time `json:"made"`                    // When it was made.
+
+	Encryption string `json:"encryption,omitempty" enum:"cbcs,cenc,aes-128"` // How it is encrypted, if it is.
 }
 
 // A JobRequest starts the job that makes a VOD title. The source is uploaded afterwards.
@@ -44,6 +46,8 @@ type JobRequest struct {
 	Ladder      string `json:"ladder,omitempty"` // The renditions, such as 720p or 720p:3Mbit/s,360p. The default is vod.ladder.
 	JobOptions
 	Replace bool `json:"replace,omitempty"` // True replaces a title of that name, and its job.
+	// How the title is encrypted. That is set before the job starts, and stays for the name. Without it, the name keeps its setting.
+	Encryption string `json:"encryption,omitempty" enum:"none,cbcs,cenc,aes-128"`
 }
 
 // A JobState is the step that a job is at, or how it ended.

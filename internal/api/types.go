@@ -84,6 +84,8 @@ type Channel struct {
 	Number   int      `json:"number,omitempty"`   // Its number in the catalogue.
 	Tags     []string `json:"tags,omitempty"`     // Its groups in the catalogue.
 	Warning  string   `json:"warning,omitempty"`  // In the response to a change, why a restart would forget that change.
+
+	Encryption string `json:"encryption,omitempty" enum:"cbcs,cenc,aes-128"` // How it is encrypted, if it is.
 }
 
 // The roles of an origin of a pair, for one channel.
@@ -224,8 +226,9 @@ type Asset struct {
 	Renditions []string  `json:"renditions"` // The names of its renditions.
 	Made       time.Time `json:"made"`       // When it was made.
 
-	CatalogTitle string `json:"catalog_title,omitempty"` // In a list that is searched or paged: the title that apps show.
-	Hidden       bool   `json:"hidden,omitempty"`        // In such a list: apps do not list it.
+	CatalogTitle string `json:"catalog_title,omitempty"`                       // In a list that is searched or paged: the title that apps show.
+	Hidden       bool   `json:"hidden,omitempty"`                              // In such a list: apps do not list it.
+	Encryption   string `json:"encryption,omitempty" enum:"cbcs,cenc,aes-128"` // How it is encrypted, if it is.
 }
 
 // The responses that are lists.

@@ -7,6 +7,8 @@ package directory
 import (
 	"strings"
 	"time"
+
+	"weir/internal/media"
 )
 
 // Path is where an origin's listener for viewers serves its [Directory] as JSON.
@@ -22,6 +24,26 @@ type Directory struct {
 	Fleet    string               `json:"fleet,omitempty"`
 	Self     string               `json:"self,omitempty"` // the name of the origin that responds
 	Channels map[string]Placement `json:"channels"`
+
+	Encrypted Encrypted `json:"encrypted,omitempty"`
+	Unsure    bool      `json:"unsure,omitempty"` // the origin does not know yet what is encrypted
+}
+
+// Encrypted has the schemes of the defaults, /live/ and /vod/, and of the titles that differ from theirs, such as /live/news.
+type Encrypted map[string]media.Scheme
+
+// Of returns the scheme of the title that a path belongs to.
+func (e Encrypted) Of(path string) media.Scheme {
+	for _, area := range [...]string{"/live/", "/vod/"} {
+		if rest, ok := strings.CutPrefix(path, area); ok {
+			name, _, _ := strings.Cut(rest, "/")
+			if scheme, ok := e[path[:len(area)+len(name)]]; ok {
+				return scheme
+			}
+			return e[area]
+		}
+	}
+	return media.Clear
 }
 
 // A Placement says where a channel is published. Outside a fleet it is empty.

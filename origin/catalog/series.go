@@ -213,6 +213,18 @@ func (o Overview) Film(name string) (Film, bool) {
 	return Film{}, false
 }
 
+// SeriesName returns the name in paths that the series of a title has after all its renames.
+func (o Overview) SeriesName(title string) string { return slugOf(o.v.renamed(title)) }
+
+// SeriesOf returns that name for an episode, and "" for another video.
+func (o Overview) SeriesOf(video string) (name string, exists bool) {
+	f := o.v.film(video)
+	if f != nil && f.Series != "" {
+		name = slugOf(f.Series)
+	}
+	return name, f != nil
+}
+
 func sortFilms(films []film) []*film {
 	all := make([]*film, len(films))
 	for i := range films {

@@ -38,6 +38,7 @@ import (
 	"weir/internal/blob"
 	"weir/internal/loop"
 	"weir/internal/records"
+	"weir/origin/encrypt"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/response"
 )
@@ -72,6 +73,7 @@ type Options struct {
 	Paused func() bool
 	// Assets returns the names that VOD titles cannot have. nil: none.
 	Assets     func() []string
+	Encrypter  *encrypt.Encrypter    // nil: no title is encrypted
 	Log        *slog.Logger          // nil: nothing is logged
 	Registerer prometheus.Registerer // nil: no metrics
 }

@@ -24,8 +24,8 @@ func (l *Library) Viewers(next web.Handler) web.Handler {
 	}
 	decline := web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) { return nil, nil })
 	return &viewers{next: next,
-		listed:   playback.Mount{Find: l.reader.findListed, Count: l.reader.metrics.count, Renderings: uncounted{}, Next: decline},
-		unlisted: playback.Mount{Find: l.reader.findUnlisted, Count: l.reader.metrics.count, Renderings: uncounted{}, Next: decline}}
+		listed:   playback.Mount{Find: l.reader.findListed, Count: l.reader.metrics.count, Renderings: uncounted{}, Encrypter: l.opts.Encrypter, Next: decline},
+		unlisted: playback.Mount{Find: l.reader.findUnlisted, Count: l.reader.metrics.count, Renderings: uncounted{}, Encrypter: l.opts.Encrypter, Next: decline}}
 }
 
 // viewers mounts the VOD titles on both sides of the assets, which have their paths too. A VOD title hides an asset of its name,

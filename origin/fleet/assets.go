@@ -166,7 +166,12 @@ func (a *Assets) elsewhere(v *view, path string) (name, place string) {
 
 // Viewers returns a handler that has each asset's origin serve it, and local all else. It is called once.
 func (a *Assets) Viewers(local web.Handler) web.Handler {
-	a.f.Offer(assets, local)
+	a.f.Offer(assets, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if req.Header.Has(model.InternalField) {
+			ctx = model.Internal(ctx)
+		}
+		return local.Serve(ctx, req)
+	}))
 	return assetViewers{a, local}
 }
 
@@ -182,9 +187,13 @@ func (a assetViewers) Serve(ctx context.Context, req *web.Request) (*web.Respons
 	if place == "" || req.Method != http.MethodGet && req.Method != http.MethodHead {
 		return a.next.Serve(ctx, req)
 	}
+	out := viewersRequest(req)
+	if model.IsInternal(ctx) {
+		out.Header.Set(model.InternalField, "1")
+	}
 	for _, node := range v.nodesOf(place) {
 		if v.alive(node) {
-			if resp, err := a.f.Send(ctx, node, assets, viewersRequest(req)); err == nil { // else Send has logged why
+			if resp, err := a.f.Send(ctx, node, assets, out); err == nil { // else Send has logged why
 				return resp, nil
 			}
 		}

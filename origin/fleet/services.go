@@ -16,6 +16,8 @@ type Service string
 // The services. A node passes no request on that came from another node, so none goes round in a circle.
 const (
 	API Service = "api" // the operator's, without a check of the token
+	// Encryption is the API about that.
+	Encryption Service = "encryption"
 
 	viewers    Service = "viewers"
 	publishers Service = "publishers" // uploads with a publisher's key

@@ -79,6 +79,8 @@ type Options struct {
 	Workers    int      // pieces that this machine encodes at once; 0: only other machines do
 	Fleet      *Fleet   // nil: the origin is in none
 	Partner    *Partner // nil: the origin is in no pair
+	// Protect sets the encryption that an upload names, or "", before its title can be published. It may be nil.
+	Protect    func(ctx context.Context, film, encryption string) error
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
 }
@@ -318,15 +320,27 @@ func (q *Queue) submit(ctx context.Context, req api.JobRequest, r record) (_ *jo
 	}
 	old, was := q.find(r.Film)
 	stored, exists := q.o.Library.Newest(r.Film)
+	protect := func() error {
+		if q.o.Protect == nil || r.State != api.JobUploading {
+			return nil
+		}
+		return q.o.Protect(ctx, r.Film, req.Encryption)
+	}
 	switch same := old != nil && was.sameAs(&r); {
 	case same && !was.State.Ended(), same && !req.Replace && exists && was.Version == stored.Version:
-		return old, false, nil
+		return old, false, protect()
 	case exists && !req.Replace:
 		return nil, false, api.Errorf(http.StatusConflict, "film_exists", "%s: there is a VOD title %s already: replace it, or choose another name", r.File, r.Film)
 	case same && was.Kept:
+		if err := protect(); err != nil {
+			return nil, false, err
+		}
 		return old, false, q.requeue(old, r.Replaces)
 	case old != nil && !was.State.Ended() && !req.Replace && !q.abandoned(old):
 		return nil, false, api.Errorf(http.StatusConflict, "job_exists", "%s: VOD title %s is being made of another file or with other settings: replace it, or choose another name", r.File, r.Film)
+	}
+	if err := protect(); err != nil {
+		return nil, false, err
 	}
 	j, err := q.create(ctx, r, old)
 	return j, err == nil, err

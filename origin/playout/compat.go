@@ -44,7 +44,7 @@ func (r requested) Open(ctx context.Context, track, name string) (media.File, er
 
 // request returns the body of a handler's response to a GET.
 func request(ctx context.Context, h web.Handler, path string) (web.Body, error) {
-	resp, err := h.Serve(ctx, &web.Request{Method: http.MethodGet, Path: path})
+	resp, err := h.Serve(media.Internal(ctx), &web.Request{Method: http.MethodGet, Path: path})
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ type history struct {
 	born       int64     // the first segment that this origin, or the other of its pair, has listed
 	editions   []edition // in order; at least one
 	renditions map[string]rendition
+	titles     []string // of the editions' programmes
 }
 
 // An edition is the time during which one plan is in force.
@@ -106,7 +107,7 @@ func (h *history) find(id string, n int64, isInit bool, oldest, last int64) (str
 // with returns the history with other editions. Renditions are never forgotten: a player keeps the multivariant
 // playlist that it began with.
 func (h *history) with(editions []edition) *history {
-	next := &history{born: h.born, editions: editions, renditions: map[string]rendition{}}
+	next := &history{born: h.born, editions: editions, renditions: map[string]rendition{}, titles: titlesOf(editions)}
 	for i := range editions {
 		if x := editions[i].plan; x != nil {
 			for _, r := range x.renditions {

@@ -26,6 +26,7 @@ import (
 	"weir/internal/loop"
 	"weir/internal/media"
 	"weir/internal/web"
+	"weir/origin/encrypt"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/playback"
 	"weir/origin/internal/response"
@@ -64,6 +65,7 @@ type Options struct {
 	Pair func() (ready bool, behind []string)
 	// ClockJumped is origin.Origin.ClockJumped; nil: the clock is trusted.
 	ClockJumped func(within time.Duration) time.Duration
+	Encrypter   *encrypt.Encrypter // nil: no channel is encrypted
 	Log         *slog.Logger
 	Registerer  prometheus.Registerer
 }
@@ -233,7 +235,7 @@ func (p *Playout) Dismiss() { p.dismiss() }
 
 // Viewers returns a handler that serves /live/NAME/ of scheduled channels, and leaves all else to next.
 func (p *Playout) Viewers(next web.Handler) web.Handler {
-	return &playback.Mount{Find: p.find, Renderings: p.metrics.renderings, Count: p.metrics.count, Next: next}
+	return &playback.Mount{Find: p.find, Renderings: p.metrics.renderings, Count: p.metrics.count, Encrypter: p.opts.Encrypter, Next: next}
 }
 
 // find returns a channel that has a history.

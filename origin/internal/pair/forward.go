@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
@@ -60,6 +61,9 @@ func (l *Link) Forward(ctx context.Context, req *web.Request) *web.Response {
 		if v := req.Header.Get(name); v != "" {
 			out.Header.Set(name, v)
 		}
+	}
+	if media.IsInternal(ctx) {
+		out.Header.Set(media.InternalField, "1")
 	}
 	l.opts.Metrics.forwarded.Inc()
 	resp, err := l.opts.Client.Serve(ctx, out)

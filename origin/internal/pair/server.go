@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/response"
@@ -25,6 +26,9 @@ func (l *Link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	if path, ok := strings.CutPrefix(req.Path, viewPath+"/"); ok {
 		inner := *req
 		inner.Path, inner.Sent = "/"+path, ""
+		if req.Header.Has(media.InternalField) {
+			ctx = media.Internal(ctx)
+		}
 		return l.opts.Origin.View(ctx, &inner)
 	}
 	if rest, ok := strings.CutPrefix(req.Path, sharedPath); ok {

@@ -1,0 +1,388 @@
+// Package policy decides which titles an origin encrypts, and by which scheme.
+//
+// It promises that what airs protected media is protected too, that origins which hear each other decide alike, and
+// that no title is called clear before the origin knows what the others have been told.
+//
+// A title is a path such as /live/news or /vod/sintel. The first of these that names a scheme decides:
+//
+//  1. the title's entry in a config file, of any origin;
+//  2. what the API has set for the title, or else what its last entry in a config file said;
+//  3. the strongest of the titles that it is made of, and of its series or else the defaults. A title that is set to
+//     none has neither a series nor defaults.
+//
+// Its exported names are for cmd/weir, and may change in any release.
+package policy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/api"
+	"weir/internal/backoff"
+	"weir/internal/media"
+	"weir/internal/records"
+)
+
+// The subjects of settings. A name follows all but All. Without one, Channel and Video stand for their defaults.
+const (
+	All     = "all"
+	Channel = "/live/"
+	Video   = "/vod/"
+	Series  = "series/" // its title follows
+)
+
+const (
+	// patience is how long a request waits for what the other origins know.
+	patience = 5 * time.Second
+	// keep is for how long a result serves that takes many titles to work out. A change of a setting ends it at once.
+	keep = time.Second
+)
+
+// Name returns how messages name a subject.
+func Name(subject string) string {
+	switch subject {
+	case Channel:
+		return "all channels"
+	case Video:
+		return "all videos"
+	case All:
+		return "all channels and videos"
+	}
+	for prefix, kind := range map[string]string{Channel: "channel ", Video: "video ", Series: "series "} {
+		if name, ok := strings.CutPrefix(subject, prefix); ok {
+			return kind + name
+		}
+	}
+	return subject
+}
+
+// Rules are what one config file says, by subject. They never change.
+type Rules map[string]media.Scheme
+
+// Of returns the scheme of a title, or else its default.
+func (r Rules) Of(title string) media.Scheme {
+	if scheme, ok := r[title]; ok {
+		return scheme
+	}
+	return r[areaOf(title)]
+}
+
+// Options configures a [Policy].
+type Options struct {
+	Records records.Store
+	// Known reports whether the origin has heard the other origins since its start, or has found them away.
+	Known func() bool
+	// Parts returns the titles whose media a title has. A long list is the same slice for as long as it holds.
+	Parts func(title string) []string
+	// Composed returns all titles that may have parts.
+	Composed func() []string
+	// Library returns the present state of the videos' series.
+	Library func() Library
+	// Episodes returns the names of the videos of a series, which is named by any title that it has had.
+	Episodes func(title string) []string
+}
+
+// A Library knows which videos are episodes. Series are named by their titles.
+type Library interface {
+	// SeriesName returns the same name for all spellings of a title, and for those before a rename.
+	SeriesName(title string) string
+	// SeriesOf returns that name for an episode, and "" for another video.
+	SeriesOf(video string) (name string, exists bool)
+}
+
+// A Policy is safe for concurrent use.
+type Policy struct {
+	o       Options
+	feed    *records.Feed
+	known   atomic.Bool
+	mu      sync.Mutex // is held while current is replaced
+	current atomic.Pointer[settings]
+}
+
+// settings are all that origins have been told. Only their memos change.
+type settings struct {
+	own    Rules
+	others []Rules
+	stored map[string]stored
+
+	files    Rules    // the strongest of own and others
+	series   []string // the subjects that are stored
+	protects bool     // anything
+
+	long   sync.Map // a *memo for each title of many parts
+	titles atomic.Pointer[listed]
+}
+
+// A Verdict says how a title is encrypted, and why.
+type Verdict struct {
+	Scheme media.Scheme
+	Source string // as in [api.Encryption]
+	From   string // the subject or the part that has decided, if that is not the title
+}
+
+// New returns a Policy that has read its records, and has no config file yet.
+func New(o Options) (*Policy, error) {
+	p := &Policy{o: o}
+	p.current.Store(&settings{stored: map[string]stored{}})
+	p.feed = records.NewFeed(o.Records, kind, p.follow)
+	if err := p.feed.Sync(context.Background()); err != nil {
+		return nil, fmt.Errorf("read which titles are encrypted: %w", err)
+	}
+	return p, nil
+}
+
+// Configure puts the rules of this origin's config file in force.
+func (p *Policy) Configure(own Rules) { p.change(func(s *settings) { s.own = own }) }
+
+// Learn puts the rules of the other origins in force.
+func (p *Policy) Learn(others ...Rules) {
+	if !slices.EqualFunc(others, p.current.Load().others, maps.Equal) {
+		p.change(func(s *settings) { s.others = others })
+	}
+}
+
+func (p *Policy) change(edit func(*settings)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	was := p.current.Load()
+	s := &settings{own: was.own, others: was.others, stored: was.stored, files: Rules{}}
+	edit(s)
+	for _, rules := range append([]Rules{s.own}, s.others...) {
+		for subject, scheme := range rules {
+			s.files[subject] = stronger(Verdict{Scheme: s.files[subject]}, Verdict{Scheme: scheme}).Scheme
+			s.protects = s.protects || scheme != media.Clear
+		}
+	}
+	for subject, x := range s.stored {
+		if s.protects = s.protects || x.Scheme != media.Clear; strings.HasPrefix(subject, Series) {
+			s.series = append(s.series, subject)
+		}
+	}
+	slices.Sort(s.series)
+	p.current.Store(s)
+}
+
+// stronger returns the verdict whose scheme more DRM systems can use, or else the first.
+func stronger(a, b Verdict) Verdict {
+	order := []media.Scheme{media.CBCS, media.CENC, media.AES128, media.Clear}
+	if slices.Index(order, b.Scheme) < slices.Index(order, a.Scheme) { // one of a later release is first, and is refused
+		return b
+	}
+	return a
+}
+
+// now returns the settings with all that the store has. A video's record comes after its setting, so none is ever ahead.
+func (p *Policy) now(ctx context.Context) (*settings, error) {
+	if p.feed.Behind() {
+		if err := p.feed.Sync(ctx); err != nil {
+			return nil, unknown(err)
+		}
+	}
+	return p.current.Load(), nil
+}
+
+func unknown(why error) error {
+	e := api.Errorf(http.StatusServiceUnavailable, "storage", "the origin does not know yet which titles are encrypted: %w", why)
+	e.RetryAfter = time.Second
+	return e
+}
+
+var errUnheard = fmt.Errorf("it has not heard the other origins within %v", patience)
+
+// Known reports whether the origin knows the settings of the other origins.
+func (p *Policy) Known() bool {
+	if !p.known.Load() && p.o.Known() {
+		p.known.Store(true)
+	}
+	return p.known.Load()
+}
+
+// Scheme implements [media.Policy].
+func (p *Policy) Scheme(ctx context.Context, title string) (media.Scheme, error) {
+	for waited := time.Duration(0); !p.Known(); waited += 10 * time.Millisecond {
+		if waited >= patience || !backoff.Sleep(ctx, 10*time.Millisecond) {
+			return media.Clear, unknown(errUnheard)
+		}
+	}
+	s, err := p.now(ctx)
+	if err != nil || !s.protects {
+		return media.Clear, err
+	}
+	return p.judge(s).verdict(title, 0).Scheme, nil
+}
+
+// Verdicts returns a function that explains subjects, as far as the origin knows now. It is for one goroutine.
+func (p *Policy) Verdicts(ctx context.Context) (func(subject string) Verdict, error) {
+	s, err := p.now(ctx)
+	j := p.judge(s)
+	return func(subject string) Verdict { return j.verdict(subject, 0) }, err
+}
+
+// A listed is a result of [Policy.Titles].
+type listed struct {
+	Rules *Rules
+	at    time.Time
+}
+
+// Titles returns the defaults that are not clear, and the titles that differ from their default. It returns the same
+// pointer for as long as these stay.
+func (p *Policy) Titles(ctx context.Context) (*Rules, error) {
+	s, err := p.now(ctx)
+	if err != nil {
+		return nil, err
+	}
+	last := s.titles.Load()
+	if last != nil && (!s.protects || time.Since(last.at) < keep) {
+		return last.Rules, nil
+	}
+	all := Rules{}
+	if s.protects {
+		all = p.judge(s).all()
+	}
+	if last == nil || !maps.Equal(all, *last.Rules) {
+		last = &listed{Rules: &all}
+	}
+	s.titles.Store(&listed{last.Rules, time.Now()})
+	return last.Rules, nil
+}
+
+// A judge works out verdicts from one state of the settings and the library.
+type judge struct {
+	*settings
+	o       *Options
+	library Library           // nil: it was not needed yet
+	bySlug  map[string]string // the subjects of series
+}
+
+func (p *Policy) judge(s *settings) *judge { return &judge{settings: s, o: &p.o} }
+
+// maxDepth ends a circle of channels that are each other's inputs.
+const maxDepth = 4
+
+func (j *judge) verdict(subject string, depth int) Verdict {
+	scheme, inFile := j.files[subject]
+	own, isSet := j.stored[j.keyOf(subject)]
+	former, remembered := j.stored[formerPrefix+subject]
+	var v Verdict
+	switch {
+	case subject == Channel || subject == Video:
+		return stronger(Verdict{scheme, api.ByDefault, ""}, Verdict{j.stored[All].Scheme, api.ByDefault, All})
+	case scheme != media.Clear, inFile && !isSet:
+		v = Verdict{scheme, api.ByFile, ""}
+	case isSet:
+		v = Verdict{own.Scheme, api.ByAPI, ""}
+	case remembered:
+		v = Verdict{former.Scheme, api.ByFormerFile, ""}
+	case subject == All:
+		return Verdict{Source: api.ByDefault}
+	default:
+		return stronger(j.usual(subject), j.ofParts(subject, depth))
+	}
+	if v.Scheme != media.Clear {
+		return v
+	}
+	return stronger(v, j.ofParts(subject, depth))
+}
+
+// usual returns the verdict on a title or a series that has no setting.
+func (j *judge) usual(subject string) Verdict {
+	name, isVideo := strings.CutPrefix(subject, Video)
+	v := j.verdict(areaOf(subject), 0)
+	if !isVideo || len(j.series) == 0 {
+		return v
+	}
+	switch series, exists := j.lib().SeriesOf(name); {
+	case !exists: // the media of a removed video stay for a while, and it may have been an episode
+		for _, subject := range j.series {
+			v = stronger(v, Verdict{j.stored[subject].Scheme, api.BySeries, subject})
+		}
+	case j.bySlug[series] != "":
+		v = Verdict{j.stored[j.bySlug[series]].Scheme, api.BySeries, j.bySlug[series]}
+	}
+	return v
+}
+
+func areaOf(subject string) string {
+	if strings.HasPrefix(subject, Channel) {
+		return Channel
+	}
+	return Video
+}
+
+func (j *judge) lib() Library {
+	if j.library == nil {
+		j.library, j.bySlug = j.o.Library(), make(map[string]string, len(j.series))
+		for _, subject := range j.series {
+			j.bySlug[j.library.SeriesName(subject[len(Series):])] = subject
+		}
+	}
+	return j.library
+}
+
+// keyOf returns the key under which a subject is stored. That of a series may have another title.
+func (j *judge) keyOf(subject string) string {
+	if title, ok := strings.CutPrefix(subject, Series); ok {
+		name := j.lib().SeriesName(title)
+		return cmp.Or(j.bySlug[name], subject)
+	}
+	return subject
+}
+
+// A memo is the verdict on a long list of parts.
+type memo struct {
+	Verdict
+	first *string
+	at    time.Time
+}
+
+// ofParts returns the strongest verdict on the parts of a title.
+func (j *judge) ofParts(title string, depth int) (v Verdict) {
+	const long = 8
+	if !j.protects || depth == maxDepth {
+		return v
+	}
+	parts := j.o.Parts(title)
+	if known, ok := j.long.Load(title); ok && len(parts) > long {
+		if m := known.(*memo); m.first == &parts[0] && time.Since(m.at) < keep {
+			return m.Verdict
+		}
+	}
+	for _, part := range parts {
+		v = stronger(v, Verdict{j.verdict(part, depth+1).Scheme, api.ByPart, part})
+	}
+	if len(parts) > long && depth == 0 {
+		j.long.Store(title, &memo{v, &parts[0], time.Now()})
+	}
+	return v
+}
+
+// all returns the result of [Policy.Titles].
+func (j *judge) all() Rules {
+	titles := slices.AppendSeq(j.o.Composed(), maps.Keys(j.files))
+	for key := range j.stored {
+		titles = append(titles, strings.TrimPrefix(key, formerPrefix))
+	}
+	for _, subject := range j.series {
+		for _, name := range j.o.Episodes(subject[len(Series):]) {
+			titles = append(titles, Video+name)
+		}
+	}
+	all := Rules{}
+	for _, title := range append([]string{Channel, Video}, titles...) {
+		if !strings.HasPrefix(title, "/") {
+			continue
+		}
+		if scheme := j.verdict(title, 0).Scheme; scheme != all[areaOf(title)] {
+			all[title] = scheme
+		}
+	}
+	return all
+}
