@@ -447,6 +447,11 @@ channels:
     # The RTMP, RTMPS, SRT or UDP targets that the channel is pushed on to. Set them
     # only below a channel's name. See docs/restreaming.md. (live)
     #outputs: [rtmp://live.example/app/KEY, "udp://239.1.1.1:5000"]
+    # How viewers receive the channel: none, cbcs (HLS and DASH), cenc, or aes-128 (only
+    # HLS). Its past and its assets are encrypted too. See docs/encryption.md. (live)
+    encryption: none
+    # If true, the outputs of an encrypted channel run. They are not encrypted. (live)
+    clear_outputs: false
     # In a fleet, the fleet.labels that a machine must have to encode the channel.
     # (live)
     #needs: [gpu]
@@ -560,6 +565,9 @@ vod:
   # --surround does. A scheduled channel needs that to offer surround audio. With
   # source, only files with Dolby or more than two channels get one. (live)
   surround: source
+  # How viewers receive the VOD titles and assets that have no setting of their own:
+  # none, cbcs, cenc or aes-128. See docs/encryption.md. (live)
+  encryption: none
   # How many pieces a machine encodes at once, each with one FFmpeg on one core. 0
   # means one for each core, as far as the memory beyond store.memory allows 1 GiB for
   # each (4 GiB with 2160p in the ladder), and at least one.
@@ -657,9 +665,9 @@ catalog:
   # The start of the URLs in /playlist.m3u, if a proxy or CDN is in front of the
   # origin. The default is the request's host. Edges put in their own. (live)
   #url: https://tv.example
-  # What apps receive about VOD titles and assets, instead of what their sources said.
-  # (live)
-  #films: [{name: bunny, title: Bunny, description: A rabbit, poster: "https://tv.example/b.jpg", tags: [Kids], hidden: false}]
+  # What apps receive about VOD titles and assets, instead of what their sources said,
+  # and how each is encrypted. (live)
+  #films: [{name: bunny, title: Bunny, description: A rabbit, poster: "https://tv.example/b.jpg", tags: [Kids], hidden: false, encryption: cbcs}]
 
 # Limits on the clients of listen. (all live)
 limits:

@@ -11,6 +11,7 @@ func Sections() []Section {
 		{"VOD", "VOD titles are made from files, and assets are cut from channels. They share their names, and need store.dir.", OnOrigin, vodOperations()},
 		{"Catalogue and EPG", "The catalogue is what apps and the player list.", OnOrigin, catalogOperations()},
 		{"Schedules", "A scheduled channel airs VOD titles and assets by the clock, without an encoder. It needs store.dir.", OnOrigin, scheduleOperations()},
+		{"Encryption", "A setting holds for a name, also before its title exists and after it is removed.", OnOrigin, encryptionOperations()},
 		{"Subscribers", "Subscribers are customers with a name, a password and a link, and packages say what they may watch. They need subscribers.secret_file.", OnOrigin, subscriberOperations()},
 		{"Store", "An origin keeps operators' changes in its store of records.", OnOrigin, storeOperations()},
 		{"Fleet", "Every node of a fleet serves these, and the operations about channels for the whole fleet.", OnOrigin | OnEncoder, fleetOperations()},
@@ -131,6 +132,7 @@ func vodOperations() []Operation {
 				optional("loudness", 0, "The loudness to which each audio track is levelled, from -40 to -10 LUFS."),
 				optional("surround", "", "The codec of a second audio group: source, ac3 or eac3."),
 				optional("replace", false, "True replaces a title of that name, and its job."),
+				optional("encryption", "", "How the title is encrypted: none, cbcs, cenc or aes-128. Without it, the name keeps its setting."),
 			}, Body: file, Responses: []Response{{202, Job{}, "The job that makes the title."}}},
 		{ID: "removeVOD", Route: "DELETE /api/v1/vod/{name}", Summary: "Remove a VOD title or an asset",
 			Description: "Its playlists get 410, though caches may keep them for an hour. Its media stay for as long as it plays.",
@@ -171,6 +173,19 @@ func paged(fields string) []Parameter {
 		optional("offset", 0, "How many matching items to skip."),
 		optional("limit", 0, "How many items to list at most. The default is all."),
 	}
+}
+
+func encryptionOperations() []Operation {
+	all := []Operation{{ID: "listEncryption", Route: "GET /api/v1/encryption", Summary: "List what is encrypted", Query: paged("path"), Responses: ok(Encryptions{})}}
+	for _, k := range []struct{ id, path, what string }{{"Default", "all", "all channels and videos"},
+		{"Channel", "channels/{name}", "a channel"}, {"Video", "videos/{name}", "a VOD title or an asset"}, {"Series", "series/{name}", "the episodes of a series"}} {
+		path := " /api/v1/encryption/" + k.path
+		all = append(all,
+			Operation{ID: "get" + k.id + "Encryption", Route: "GET" + path, Summary: "Get the encryption of " + k.what, Responses: ok(Encryption{})},
+			Operation{ID: "set" + k.id + "Encryption", Route: "PUT" + path, Summary: "Set the encryption of " + k.what, Body: EncryptionRequest{}, Responses: ok(Encryption{})},
+			Operation{ID: "reset" + k.id + "Encryption", Route: "DELETE" + path, Summary: "Take back the encryption of " + k.what, Responses: ok(Encryption{})})
+	}
+	return all
 }
 
 func scheduleOperations() []Operation {

@@ -160,9 +160,10 @@ type Channel struct {
 	Encoders       []string      `yaml:"encoders" kind:"encoder" words:"true" live:"true"`
 	Outputs        []string      `yaml:"outputs" kind:"output" words:"true" live:"true"`
 
-	Encoding `yaml:",embed"`
-	Playout  `yaml:",embed"`
-	Listing  `yaml:",embed"`
+	Protection `yaml:",embed"`
+	Encoding   `yaml:",embed"`
+	Playout    `yaml:",embed"`
+	Listing    `yaml:",embed"`
 }
 
 // Edge is what edge.yaml says. DefaultEdge gives the default of every key.

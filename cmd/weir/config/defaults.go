@@ -18,6 +18,7 @@ func DefaultOrigin() *Origin {
 			Retention:  60 * time.Second,
 			LowLatency: true,
 			AdMarkers:  AdMarkersDateRange,
+			Protection: Protection{Encryption: "none"},
 			Encoding:   defaultEncoding(),
 		}},
 		Encoder: Encoder{FFmpeg: "ffmpeg", Hardware: "auto"},

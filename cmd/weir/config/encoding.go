@@ -142,6 +142,7 @@ func (s *source) encoding(key string, ch *Channel, own func(...string) bool) {
 		s.badf(key+".end", "%s is not after start %s", ch.End, ch.Start)
 	}
 	s.tuning(key, ch, own)
+	s.protection(key, ch, own)
 }
 
 // tuning warns of a preset or tune that the channel's codec ignores.

@@ -23,6 +23,8 @@ type VOD struct {
 
 	api.JobOptions `yaml:",embed" live:"true"`
 
+	Encryption string `yaml:"encryption" enum:"none,cbcs,cenc,aes-128" live:"true"`
+
 	Workers  int      `yaml:"workers" min:"0" max:"1024"`
 	OnOrigin bool     `yaml:"on_origin"`
 	Encoders []string `yaml:"encoders" kind:"name" words:"true" live:"true"` // names of publishers
@@ -35,7 +37,7 @@ type VOD struct {
 
 func defaultVOD() VOD {
 	return VOD{Ladder: []string{"1080p", "720p", "480p", "360p"}, Codec: "h264", Preset: "fast", Segment: 4 * time.Second,
-		JobOptions: api.JobOptions{Surround: "source"}, MaxSize: 200 * GiB, Queue: 100, OnOrigin: true, Settle: 30 * time.Second}
+		JobOptions: api.JobOptions{Surround: "source"}, MaxSize: 200 * GiB, Queue: 100, Encryption: api.NoEncryption, OnOrigin: true, Settle: 30 * time.Second}
 }
 
 func (c *Origin) checkVOD(s *source) {

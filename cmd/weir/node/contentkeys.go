@@ -36,5 +36,12 @@ func (b *originNode) runKeys(*config.Origin) error {
 
 // encryptedChannels returns the schemes of the running channels that are encrypted.
 func (b *originNode) encryptedChannels(ctx context.Context) map[string]media.Scheme {
-	return nil
+	all := map[string]media.Scheme{}
+	verdict, _ := b.encryption.Verdicts(ctx) // /-/ready reports an error, and these are the last that could be read
+	for _, name := range append(b.origin.RunningChannels(), b.playout.Names()...) {
+		if v := verdict("/live/" + name); v.Scheme != media.Clear {
+			all["/live/"+name] = v.Scheme
+		}
+	}
+	return all
 }

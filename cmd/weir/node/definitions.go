@@ -44,7 +44,7 @@ func (d definitions) version(name, stored string) string {
 	if _, named := d.config().Channels.InFile()[name]; !named && d.added.Definition(name) == nil && !d.added.IsStopped(name) && !d.exists(name) {
 		return api.NewChannel
 	}
-	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendln(nil, stored, d.edited(name))))
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendln(nil, stored, d.edited(name), d.encryptionOf(name))))
 }
 
 // get returns how a channel is set up.
@@ -86,6 +86,9 @@ func (d definitions) get(name string) (api.Definition, error) {
 		if !isEmpty(value) && out.Version != api.NewChannel {
 			out.Settings[key] = value
 		}
+	}
+	if scheme := d.encryptionOf(name); scheme != "" && out.Settings["encryption"] == nil && out.Version != api.NewChannel {
+		out.Settings["encryption"] = scheme
 	}
 	out.Defaults["input"] = []string{}
 	return out, nil
@@ -140,6 +143,9 @@ func (d definitions) accept(name string, own api.Settings, whole bool) (json.Raw
 	}
 	if _, given := own["on_air"]; given { // a stop is recognised only as a boolean
 		own["on_air"] = c.OnAir
+	}
+	if err := d.takeEncryption(name, own, &c, whole); err != nil {
+		return nil, err
 	}
 	d.keepOnDemand(name, own, c)
 	changes, now := api.Settings{}, c.Settings()

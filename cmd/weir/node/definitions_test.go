@@ -82,7 +82,7 @@ func TestTheAPITakesEveryKeyOfAChannel(t *testing.T) {
 		"input":["srt://127.0.0.1:9","slate"],"ladder":"720p","codec":"hevc","preset":"fast","tune":"grain","stall":"3s","black":"5s","frozen":"off","silent":"1m",
 		"return_after":"1m","standby":false,"scte35":false,"on_demand":true,"linger":"1m","start":"2999-01-01T00:00:00Z","end":"2999-01-02T00:00:00Z","on_air":false,
 		"needs":["gpu"],"cost":50,"pair":true,"title":"News \ud83d\udcfa","description":"All day","logo":"https:\/\/tv.example.com/n.png","tags":["News"],"number":7,
-		"outputs":["udp://127.0.0.1:9"],"stream_id":17,"guide_id":"news.example","hidden":true,"programmes":[{"title":"Weather","description":"Rain","start":"20:15","length":"5m","days":["sat"]}]}`
+		"outputs":["udp://127.0.0.1:9"],"encryption":"cbcs","clear_outputs":true,"stream_id":17,"guide_id":"news.example","hidden":true,"programmes":[{"title":"Weather","description":"Rain","start":"20:15","length":"5m","days":["sat"]}]}`
 	o.want("200", "news", all)
 	var sent api.Settings
 	if err := json.Unmarshal([]byte(all), &sent); err != nil {

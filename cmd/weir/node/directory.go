@@ -20,7 +20,7 @@ func (b *originNode) openDirectory(*config.Origin) error {
 	if p.current == nil {
 		p.current = b.ownChannels()
 	}
-	p.Server = directory.NewServer(p.current)
+	p.Server = directory.NewServer(b.withEncrypted(p.current))
 	return nil
 }
 

@@ -23,7 +23,8 @@ type filmsPart struct {
 }
 
 func (b *originNode) openFilms(cfg *config.Origin) (err error) {
-	o := film.Options{Store: b.storage.objects, Records: b.records, Exclusive: b.storage.bucket == nil, Assets: b.assetNames, Log: b.log, Registerer: b.o.Registry}
+	o := film.Options{Store: b.storage.objects, Records: b.records, Exclusive: b.storage.bucket == nil, Assets: b.assetNames,
+		Encrypter: b.encryption.encrypter, Log: b.log, Registerer: b.o.Registry}
 	hold := &backupHold{dir: cfg.Store.Dir}
 	o.Paused, b.warners = hold.isOn, append(b.warners, hold.warnings)
 	if b.storage.bucket != nil {

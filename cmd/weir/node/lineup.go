@@ -23,6 +23,7 @@ import (
 	"weir/origin"
 	"weir/origin/catalog"
 	"weir/origin/fleet"
+	"weir/origin/policy"
 )
 
 // lineup is which channels are encoded, and how: those of the config file, which wins, and those that were added by
@@ -33,6 +34,7 @@ type lineup struct {
 	stored  *storedSchedules // nil: the node is no origin
 	origin  *origin.Origin   // that publishes the channels; nil: they are pushed to other machines
 	catalog *catalog.Catalog // of that origin
+	policy  *policy.Policy   // of that origin
 	fleet   *fleet.Fleet     // says which channels are this node's; nil: all are
 
 	definitions sync.Map    // a *definition by name, or each change of one channel would parse them all

@@ -12,6 +12,7 @@ import (
 	"weir/internal/loop"
 	"weir/origin/fleet"
 	"weir/origin/playout"
+	"weir/origin/policy"
 )
 
 // listings are what a node adds to the catalogue. The nodes of a fleet exchange them.
@@ -21,6 +22,8 @@ type listings struct {
 	Channels map[string]listing   `json:"channels,omitempty"` // that its config file names
 	Films    []config.FilmListing `json:"films,omitempty"`
 	Gone     []string             `json:"gone,omitempty"` // channels that it no longer has, and that are still placed on it
+
+	Encryption policy.Rules `json:"encryption"` // nil: the node is of a release without it
 }
 
 // A listing is what a config file says of a channel to apps.
@@ -39,7 +42,7 @@ func listingOf(c *config.Channel) listing {
 // listings returns those of this node.
 func (l *lineup) listings() listings {
 	cfg := l.config()
-	own := listings{Zone: cfg.Catalog.TimeZone, Channels: map[string]listing{}, Gone: l.gone()}
+	own := listings{Zone: cfg.Catalog.TimeZone, Channels: map[string]listing{}, Gone: l.gone(), Encryption: cfg.EncryptionRules()}
 	var schedules map[string]playout.Channel
 	if l.origin != nil {
 		own.Defaults, own.Films, schedules = new(listingOf(&cfg.Channels.Defaults)), cfg.Catalog.Films, cfg.Scheduled()
@@ -80,6 +83,9 @@ type fleetListings struct {
 	films    []config.FilmListing // a later one wins
 	room     int                  // for channels
 
+	encryption   []policy.Rules
+	unprotecting string // an origin that knows no encryption
+
 	// What they were made of.
 	view  <-chan struct{}
 	added []string
@@ -95,7 +101,10 @@ func mergeListings(l fleet.Lineup, added []string) *fleetListings {
 		if all[node] = x; json.Unmarshal(l.Listings[node], x) != nil { // a node that states none adds none
 			continue
 		}
-		m.films = append(m.films, x.Films...)
+		m.films, m.encryption = append(m.films, x.Films...), append(m.encryption, x.Encryption)
+		if x.Encryption == nil && x.Defaults != nil {
+			m.unprotecting = node
+		}
 		for name := range x.Channels {
 			m.inFile[name] = true
 		}
@@ -139,6 +148,7 @@ func (b *originNode) fleetListings() *fleetListings {
 	lineup.Listings[b.fleet.Name()] = l.encodedListings() // a reload counts here also while the database is away
 	m := mergeListings(lineup, added)
 	m.view, m.added = view, added
+	b.encryption.Learn(m.encryption...)
 	b.configureSchedules(m)
 	p.merged.Store(m)
 	return m

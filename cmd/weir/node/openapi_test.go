@@ -266,7 +266,20 @@ func (w walker) walkCatalogue() {
 		GET schedules
 		GET schedules/movies
 		GET channels/movies
-		DELETE schedules/movies`, now.Add(time.Hour).Format(time.RFC3339), now.Add(70*time.Minute).Format(time.RFC3339))
+		DELETE schedules/movies
+		PUT encryption/all {"encryption": "cbcs"}
+		GET encryption/all
+		GET encryption
+		DELETE encryption/all
+		PUT encryption/channels/spare {"encryption": "cbcs"}
+		GET encryption/channels/spare
+		DELETE encryption/channels/spare
+		PUT encryption/videos/spare {"encryption": "cbcs"}
+		GET encryption/videos/spare
+		DELETE encryption/videos/spare
+		PUT encryption/series/Spare {"encryption": "cbcs"}
+		GET encryption/series/Spare
+		DELETE encryption/series/Spare`, now.Add(time.Hour).Format(time.RFC3339), now.Add(70*time.Minute).Format(time.RFC3339))
 }
 
 func (w walker) walkStore() {

@@ -92,6 +92,8 @@ type originNode struct {
 	catalog catalogPart
 	demand  demandPart
 
+	encryption encryptionPart
+
 	directory   directoryPart
 	subscribers *subscribers.Feed
 	keys        *drm.Keys
@@ -122,7 +124,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	slab := spool.NewSlab(spool.SlabOptions{Sendable: int64(cfg.Store.Memory)})
 	b.limitHeap(slab)
 	b.publishers.setFile(cfg.Ingest.Publishers)
-	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openKeys, b.openPublishers, b.openSubscribers, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
+	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openKeys, b.openPublishers, b.openSubscribers, b.openEncryption, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
 		return err
 	}
 	peer, err := b.openLink(&cfg.Peer, append(b.shared, &b.demand)...)
@@ -145,6 +147,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		Peer:        peer,
 		Memory:      int64(cfg.Store.Memory),
 		Slab:        slab,
+		Encrypter:   b.encryption.encrypter,
 		Log:         b.log,
 		Registerer:  b.o.Registry,
 	})
@@ -154,7 +157,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	b.live.running = b.origin.RunningChannels
 	b.warners = append(b.warners, b.origin.ArchiveWarnings, b.origin.ClockWarnings)
 	b.life.onStop("store", func(context.Context) error { return b.origin.Close() })
-	channels, encoderIngest := &lineup{config: b.live.get, added: b.added, stored: b.playout.stored, origin: b.origin}, b.origin.EncoderIngest()
+	channels, encoderIngest := &lineup{config: b.live.get, added: b.added, stored: b.playout.stored, origin: b.origin, policy: b.encryption.Policy}, b.origin.EncoderIngest()
 	b.public, b.ingest, b.beforeBody, b.folderIngest = b.origin.Viewers(), b.origin.Ingest(), b.origin.BeforeBody, b.origin.LocalIngest()
 	serveFleet := func() error { return nil }
 	if b.database != nil {
@@ -180,6 +183,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	}
 	own := admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout, scheduler{b})
 	b.routes = append(channels.withFleet(admin.WithOutputs(own, b.outputs.Status), b.Node), b.routes...)
+	b.serveEncryption()
 	if err := serveFleet(); err != nil {
 		return err
 	}

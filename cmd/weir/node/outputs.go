@@ -18,7 +18,7 @@ func (b *originNode) pushOutputs(finder media.Finder) {
 	}
 	var targets map[string][]string
 	l := b.transcoder.lineup
-	b.outputs = restream.New(restream.Options{Finder: finder, Pushes: b.pushesOutputs, Log: b.log, Registerer: b.o.Registry,
+	b.outputs = restream.New(restream.Options{Finder: clearOutputs{finder, b}, Pushes: b.pushesOutputs, Log: b.log, Registerer: b.o.Registry,
 		Targets: func() map[string][]string {
 			if cfg, revision := l.config(), l.added.Revision(); cfg != from.config || revision != from.added {
 				from.config, from.added, targets = cfg, revision, map[string][]string{}

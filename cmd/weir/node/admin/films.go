@@ -118,7 +118,7 @@ func (a jobAPI) upload(r *http.Request) (int, any, error) {
 // add takes a whole source in one request.
 func (a jobAPI) add(r *http.Request) (int, any, error) {
 	asked := api.JobRequest{Film: r.PathValue("name"), Size: max(r.ContentLength, 0)}
-	names, into := []string{"file", "ladder", "replace"}, []any{&asked.File, &asked.Ladder, &asked.Replace}
+	names, into := []string{"file", "ladder", "replace", "encryption"}, []any{&asked.File, &asked.Ladder, &asked.Replace, &asked.Encryption}
 	for f, v := range reflect.ValueOf(&asked.JobOptions).Elem().Fields() {
 		names, into = append(names, f.Tag.Get("yaml")), append(into, v.Addr().Interface())
 	}

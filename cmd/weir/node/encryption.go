@@ -1,0 +1,291 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/admin"
+	"weir/internal/api"
+	"weir/internal/directory"
+	"weir/internal/faultlog"
+	"weir/internal/loop"
+	"weir/internal/media"
+	"weir/origin"
+	"weir/origin/encrypt"
+	"weir/origin/fleet"
+	"weir/origin/policy"
+)
+
+// encryptionPart decides which titles are encrypted, and encrypts them.
+type encryptionPart struct {
+	*policy.Policy
+	encrypter *encrypt.Encrypter
+	pair      *policy.Shared // nil: the origin is in no pair
+	problems  atomic.Pointer[map[string]string]
+}
+
+func (b *originNode) openEncryption(cfg *config.Origin) (err error) {
+	e := &b.encryption
+	e.problems.Store(&map[string]string{})
+	e.Policy, err = policy.New(policy.Options{Records: b.records, Known: b.hasHeardOthers, Parts: b.partsOf, Composed: b.composedTitles,
+		Library: func() policy.Library { return b.catalog.served.Overview() },
+		Episodes: func(series string) (names []string) {
+			for _, f := range b.catalog.served.Episodes(series) {
+				names = append(names, f.Name)
+			}
+			return names
+		}})
+	if err != nil {
+		return err
+	}
+	e.Configure(cfg.EncryptionRules())
+	e.encrypter = encrypt.New(e.Scheme, b.keys, b.o.Registry)
+	if cfg.Peer.On() && b.database == nil { // a fleet has the rules among its listings
+		e.pair = policy.NewShared(e.Policy)
+		b.shared = append(b.shared, e.pair)
+	}
+	b.preparers = append(b.preparers, func(c *changes, _, next *config.Origin) error {
+		c.add(func() { e.Configure(next.EncryptionRules()) }, nil)
+		return nil
+	})
+	b.warners = append(b.warners, b.encryptionWarnings)
+	return b.adoptDefinedSchemes()
+}
+
+// serveEncryption adds encryption to the API, whose other routes are complete.
+func (b *originNode) serveEncryption() {
+	a := admin.Encryption{Policy: b.encryption.Policy, Catalog: b.catalog.served, CheckName: config.CheckChannelName, Problem: b.whyNotEncrypted}
+	b.routes = append(a.Marking(b.routes, func() map[string]string { return *b.encryption.problems.Load() }), b.forwarded(fleet.Encryption, a.Routes())...)
+	b.life.background("encryption", b.watchEncryption)
+}
+
+// adoptDefinedSchemes sets what definitions say of encryption. Only an edit of encoder.channels_file puts the key there.
+func (b *originNode) adoptDefinedSchemes() error {
+	ctx := context.Background()
+	for _, name := range b.added.Names() {
+		var d struct{ Encryption string }
+		if json.Unmarshal(b.added.Definition(name), &d) != nil || d.Encryption == "" { // a broken one is reported as unusable
+			continue
+		}
+		scheme, err := api.ParseScheme(d.Encryption)
+		if own, _, _ := b.encryption.Own(ctx, policy.Channel+name); err == nil && own == nil {
+			err = b.encryption.Set(ctx, policy.Channel+name, "", &scheme)
+		}
+		if err != nil {
+			return fmt.Errorf("encoder.channels_file: channel %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// hasHeardOthers reports whether the origin has the settings of its fleet and its pair, or has found its peer away.
+func (b *originNode) hasHeardOthers() bool {
+	if b.fleet != nil {
+		return b.fleetListings() != nil
+	}
+	s := b.origin.PeerStatus()
+	return s.Ready || s.State != origin.PeerStarting && b.pulled() && !slices.Contains(s.Behind, b.encryption.pair.Name())
+}
+
+// partsOf returns the titles whose media a title has: the programmes of a schedule, the channel of an asset, and the inputs
+// that are titles of this origin.
+func (b *originNode) partsOf(title string) (parts []string) {
+	if name, ok := strings.CutPrefix(title, policy.Video); ok {
+		channels := b.origin.CutFrom(name)
+		if a, ok := b.films.assets.Asset(name); ok {
+			channels = append(channels, a.Channel)
+		}
+		for _, channel := range channels {
+			parts = append(parts, policy.Channel+channel)
+		}
+		return parts
+	}
+	name := strings.TrimPrefix(title, policy.Channel)
+	if b.playout.Has(name) {
+		return b.playout.Aired(name)
+	}
+	for _, in := range b.transcoder.lineup.settings(name).Input {
+		if m := titleInURL.FindStringSubmatch(in); m != nil && isOwnHost(b.live.get(), m[1]) {
+			parts = append(parts, m[2])
+		}
+	}
+	return parts
+}
+
+// titleInURL finds the host and the title of an input. A token or a subscriber's link may lie between them.
+var titleInURL = regexp.MustCompile(`(?i:https?)://(?:[^/@\s]*@)?([^/\s]+)(?:/[ts]/[^/\s]+)?(/(?:live|vod)/[^/\s]+)/`)
+
+// isOwnHost reports whether a host, with any port, is this machine, its peer, or the name that viewers use.
+func isOwnHost(cfg *config.Origin, authority string) bool {
+	hostOf := func(text string) string {
+		if _, rest, ok := strings.Cut(text, "://"); ok {
+			text, _, _ = strings.Cut(rest, "/")
+		}
+		return strings.ToLower((&url.URL{Host: text}).Hostname())
+	}
+	host := hostOf(authority)
+	own := slices.Concat([]string{cfg.PublicURL, cfg.Catalog.URL, cfg.Listen}, cfg.Peer.Origins, cfg.TLS.ACME.Names)
+	return config.Loopback(net.JoinHostPort(host, "0")) || slices.ContainsFunc(own, func(text string) bool { return hostOf(text) == host })
+}
+
+// composedTitles returns those for which partsOf may return any.
+func (b *originNode) composedTitles() (titles []string) {
+	for _, name := range slices.Concat(b.playout.Names(), b.added.Names(), slices.Collect(maps.Keys(b.live.get().Channels.InFile()))) {
+		titles = append(titles, policy.Channel+name)
+	}
+	for _, name := range slices.Concat(b.assetNames(), b.origin.RemovedAssets()) {
+		titles = append(titles, policy.Video+name)
+	}
+	return titles
+}
+
+// withEncrypted returns the source of a directory that also says which titles are encrypted.
+func (b *originNode) withEncrypted(channels func() *directory.Directory) func() *directory.Directory {
+	var last, from *directory.Directory
+	var listed *policy.Rules
+	return func() *directory.Directory {
+		d := channels()
+		titles, err := b.encryption.Titles(context.Background())
+		if err != nil || !b.encryption.Known() { // viewers receive the error
+			titles = nil
+		}
+		if d != nil && (d != from || titles != listed) {
+			last, from, listed = new(*d), d, titles
+			if last.Unsure = titles == nil; titles != nil {
+				last.Encrypted = directory.Encrypted(*titles)
+			}
+		}
+		return last
+	}
+}
+
+// clearOutputs is a finder for outputs, which refuses a protected channel unless its settings allow them.
+type clearOutputs struct {
+	media.Finder
+	node *originNode
+}
+
+// Source implements [media.Finder].
+func (f clearOutputs) Source(ctx context.Context, path string) (media.Source, string, error) {
+	src, file, err := f.Finder.Source(ctx, path)
+	if src == nil || err != nil {
+		return nil, "", err
+	}
+	name := directory.Channel(path)
+	scheme, err := f.node.encryption.Scheme(ctx, policy.Channel+name)
+	if scheme != media.Clear && !f.node.transcoder.lineup.settings(name).ClearOutputs {
+		err = api.Errorf(http.StatusForbidden, "encrypted", "the channel has encryption %s, and outputs are not encrypted: allow that with channels.%s.clear_outputs", scheme, name)
+	}
+	if err != nil {
+		return nil, "", err
+	}
+	return src, file, nil
+}
+
+// protectUpload sets the encryption of a video before its job starts. An episode that is replaced without one keeps that
+// of its series, which the new file may not name.
+func (b *originNode) protectUpload(ctx context.Context, name, text string) error {
+	title := policy.Video + name
+	if text == "" {
+		verdict, err := b.encryption.Verdicts(ctx)
+		if _, exists := b.films.library.Newest(name); err != nil || !exists {
+			return err
+		}
+		if v := verdict(title); v.Source == api.BySeries && v.Scheme != media.Clear {
+			return b.encryption.Set(ctx, title, "", &v.Scheme)
+		}
+		return nil
+	}
+	scheme, err := api.ParseScheme(text)
+	if err != nil {
+		return err
+	}
+	return b.encryption.Set(ctx, title, "", &scheme)
+}
+
+// watchEncryption follows the fleet's config files, remembers this one, and looks for channels that cannot be encrypted.
+func (b *originNode) watchEncryption(ctx context.Context) error {
+	var faults faultlog.Log
+	var remembered *config.Origin
+	for range loop.Every(ctx, time.Second) {
+		b.fleetListings()
+		// A store that is written to before it has met the peer's or the bucket's is foreign to them.
+		if cfg := b.live.get(); cfg != remembered && (b.link == nil || b.pulled()) && b.films.library.Loaded() {
+			if err := b.encryption.Remember(ctx, slices.Collect(maps.Keys(cfg.Channels.InFile()))); err == nil {
+				remembered = cfg
+			} else if ctx.Err() == nil {
+				faults.Any("remember").Warn(b.log, "cannot store which channels the config file encrypts, retrying", "error", err)
+			}
+		}
+		problems, known := map[string]string{}, *b.encryption.problems.Load()
+		for _, name := range slices.Concat(b.origin.RunningChannels(), b.playout.Names()) {
+			if why := b.whyNotEncrypted(ctx, policy.Channel+name); why != "" {
+				if problems[name] = why; known[name] != why {
+					b.log.Error("a channel cannot be encrypted, and is not served", "channel", name, "error", why)
+				}
+			}
+		}
+		b.encryption.problems.Store(&problems)
+	}
+	return nil
+}
+
+// whyNotEncrypted returns why a protected title cannot be served, or "".
+func (b *originNode) whyNotEncrypted(ctx context.Context, title string) string {
+	return ""
+}
+
+func (b *originNode) encryptionWarnings() (all []string) {
+	e := &b.encryption
+	problems := *e.problems.Load()
+	for _, name := range slices.Sorted(maps.Keys(problems)) {
+		all = append(all, fmt.Sprintf("channel %s is not served (channels.%[1]s.encryption): %s", name, problems[name]))
+	}
+	var ofOthers string
+	if e.pair != nil {
+		ofOthers = e.pair.Warning(b.origin.PeerStatus().State == origin.PeerInSync)
+	}
+	if titles, err := e.Titles(context.Background()); err != nil {
+		all = append(all, err.Error())
+	} else if m := b.catalog.merged.Load(); m != nil && m.unprotecting != "" && len(*titles) > 0 {
+		ofOthers = "origin " + m.unprotecting + " is of a release without encryption, and serves protected titles in the clear: upgrade it"
+	}
+	return slices.DeleteFunc(append(all, ofOthers), func(s string) bool { return s == "" })
+}
+
+// encryptionOf returns what the API has set for a channel, or "".
+func (d definitions) encryptionOf(name string) string {
+	if d.policy != nil {
+		if own, _, _ := d.policy.Own(context.Background(), policy.Channel+name); own != nil { // after an error, setting it fails too
+			return api.SchemeName(*own)
+		}
+	}
+	return ""
+}
+
+// takeEncryption moves the key encryption from a channel's checked settings to the policy. whole is as for accept.
+func (d definitions) takeEncryption(name string, own api.Settings, c *config.Channel, whole bool) error {
+	_, given := own["encryption"]
+	delete(own, "encryption")
+	scheme, _ := api.ParseScheme(c.Encryption) // it has been checked
+	switch {
+	case d.policy == nil && given && scheme != media.Clear:
+		return api.Invalid("encryption", "origins encrypt, and this is an encoder: set it by the API of an origin")
+	case d.policy != nil && given:
+		return d.policy.Set(context.Background(), policy.Channel+name, "", &scheme)
+	case whole && d.encryptionOf(name) != "" && d.version(name, "") != api.NewChannel: // a new channel may have the past of an earlier one
+		return d.policy.Set(context.Background(), policy.Channel+name, "", nil)
+	}
+	return nil
+}
