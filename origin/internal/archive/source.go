@@ -152,7 +152,7 @@ func (s *source) openSegment(ctx context.Context, track, name string) (f media.F
 			s.a.markDamaged(s.c.Name, track, e, err)
 		}
 	}
-	return f, response.Gap(name, listingAge)
+	return media.File{Segment: e.Segment}, response.Gap(name, listingAge)
 }
 
 // A past is the source for a span of a channel.

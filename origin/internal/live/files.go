@@ -64,7 +64,7 @@ func (c *Channel) openSegment(ctx context.Context, r *Rendition, name string) (f
 		return f, response.Absent("not_yet", "the segment is not published yet: "+response.Quote(name), response.Soon)
 	case seg == nil, number < r.Oldest.Load():
 	case seg.Upload == nil:
-		return f, response.Gap(name, td)
+		return media.File{Segment: seg.Past()}, response.Gap(name, td)
 	case seg.Upload.Buffer.TryRef(): // it is listed for the window, and kept for the retention
 		return media.File{Body: seg.Upload.Buffer, Segment: seg.Past(), Header: seg.Header, Left: max(td, r.Window+r.Retention-time.Since(seg.Listed))}, nil
 	}
@@ -73,7 +73,7 @@ func (c *Channel) openSegment(ctx context.Context, r *Rendition, name string) (f
 	case !ok || stored.Name() != name:
 		return f, expired(name, td)
 	case stored.Gap:
-		return f, response.Gap(name, td)
+		return media.File{Segment: stored.Segment}, response.Gap(name, td)
 	}
 	f.Body, err = c.read(ctx, r, number, name, stored.Body)
 	f.Segment, f.Header = stored.Segment, response.SegmentHeader(&stored.Segment, name)

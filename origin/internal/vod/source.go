@@ -135,7 +135,7 @@ func (p *programme) openSegment(ctx context.Context, is *load, r *rendition, nam
 	case !ok || !found || s.Name() != name:
 		return f, response.NoFile(name, time.Minute)
 	case s.Gap:
-		return f, response.Gap(name, time.Minute)
+		return media.File{Segment: s.Segment}, response.Gap(name, time.Minute)
 	}
 	buf, err := p.l.opts.Reader.Get(ctx, is.log, s.Body)
 	switch {

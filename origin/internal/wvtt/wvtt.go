@@ -139,12 +139,20 @@ func (r reader) read(ctx context.Context, number uint64) (f media.File, text str
 				break
 			}
 		}
-		if s.Number != number || s.Gap || s.Init != nil {
+		if s.Number != number || s.Init != nil {
 			return f, "", nil
 		}
 	}
-	if f, err = r.src.Open(ctx, r.track, s.Name()); err != nil {
+	if !s.Gap {
+		f, err = r.src.Open(ctx, r.track, s.Name())
+	}
+	if web.ReasonOf(err) == "gap" && f.Segment.Gap { // a source says which gap it refuses
+		s = f.Segment
+	} else if err != nil {
 		return f, "", err
+	}
+	if s.Gap { // DASH has no gaps, so its twin has no cues of its own
+		return media.File{Segment: s, Left: response.Soon}, "WEBVTT", nil
 	}
 	body := f.Body
 	if f.Body = nil; r.listing != nil {

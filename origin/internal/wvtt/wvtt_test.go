@@ -50,6 +50,9 @@ func (x *track) Open(_ context.Context, _, name string) (media.File, error) {
 	if x.segments[i].Epoch != "" {
 		f.Segment = x.segments[i]
 	}
+	if x.segments[i].Gap {
+		return f, response.Gap(name, 0)
+	}
 	return f, nil
 }
 
@@ -152,6 +155,17 @@ func TestCuesStayInTheirPeriod(t *testing.T) {
 	x.segments[1].Timeline++
 	if got := x.twins(t, 0); got[1] != "2000[]" {
 		t.Errorf("the second period has %q", got[1])
+	}
+}
+
+// A player that lacks a segment of subtitles stops.
+func TestAGapHasATwin(t *testing.T) {
+	for _, epoch := range []string{"e1", ""} {
+		x := newTrack(epoch, "WEBVTT\n\n00:01.000 --> 00:03.000\nbefore\n", "")
+		x.segments[1].Gap = true
+		if got := x.twins(t, 0); got[1] != "2000[before] 3000[]" {
+			t.Errorf("epoch %q: the gap has %q", epoch, got[1])
+		}
 	}
 }
 
