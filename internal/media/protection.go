@@ -86,8 +86,6 @@ type System struct {
 	LicenseURL, CertificateURL string // of the vendor; "": players have to know them
 
 	URI, KeyFormat, KeyFormatVersions string // of its EXT-X-KEY; URI "": playlists do not name it
-
-	LicenseURL, CertificateURL string // from the config, for players; "": they have to know it
 }
 
 // A Key is a content key with what players are told of it.
