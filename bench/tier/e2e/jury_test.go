@@ -14,7 +14,7 @@ import (
 type jury struct{ *browser }
 
 // openJury starts a Chromium that resolves no host name. It ends with the test, or by close.
-func openJury(t *testing.T) jury {
+func openJury(t *testing.T, flags ...chromedp.ExecAllocatorOption) jury {
 	t.Helper()
 	mux := judge(t, nil, "")
 	for path, file := range map[string]string{
@@ -27,7 +27,7 @@ func openJury(t *testing.T) jury {
 		}
 		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, file) })
 	}
-	return jury{open(t, serve(t, mux)+"/jury", chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))}
+	return jury{open(t, serve(t, mux)+"/jury", append(flags, chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))...)}
 }
 
 // A juror is one player of a jury.

@@ -210,8 +210,9 @@ func versionOf(l *media.Listing) uint64 {
 	for s := range l.Segments.All() {
 		add(&s)
 	}
-	if l.Live != nil && l.Live.Open != nil {
-		add(l.Live.Open)
+	if s, ok := openOf(l); ok {
+		sum++ // it has the same facts when it is finished
+		add(&s)
 	}
 	for _, e := range eventsOf(l) {
 		sum = maphash.String(seed, fmt.Sprint(sum, e))

@@ -149,7 +149,14 @@ func (t *track) isMuxed() bool {
 	return false
 }
 
-func (t *track) end() time.Time { return t.segments[len(t.segments)-1].End() }
+// end returns where the finished segments end.
+func (t *track) end() time.Time {
+	last := &t.segments[len(t.segments)-1]
+	if t.open {
+		return last.Date
+	}
+	return last.End()
+}
 
 func later(a, b time.Time) time.Time {
 	if b.After(a) {

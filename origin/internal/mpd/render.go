@@ -46,7 +46,8 @@ func (d *document) render() []byte {
 	if w.duration("minBufferTime", usual); d.ended {
 		w.attr("type", "static").duration("mediaPresentationDuration", end)
 	} else {
-		w.attr("type", "dynamic").duration("minimumUpdatePeriod", usual).duration("suggestedPresentationDelay", max(delaySegments*usual, 2*lead.Target))
+		updates, delay := d.pace(usual)
+		w.attr("type", "dynamic").duration("minimumUpdatePeriod", updates).duration("suggestedPresentationDelay", delay)
 	}
 	if !d.ended || lead.Live != nil {
 		w.date("availabilityStartTime", zero).date("publishTime", d.published())
@@ -55,6 +56,7 @@ func (d *document) render() []byte {
 		w.duration("timeShiftBufferDepth", max(lead.end().Sub(lead.segments[0].Date).Truncate(usual), (delaySegments+2)*usual))
 	}
 	w.children()
+	d.writeService(w)
 	w.b = append(w.b, body.b...)
 	if !d.ended {
 		w.descriptor("UTCTiming", "urn:mpeg:dash:utc:http-iso:2014", utc.URL(d.lead()))
@@ -104,7 +106,7 @@ func (d *document) published() time.Time {
 	var ends []time.Time
 	for _, t := range d.tracks {
 		end := t.end().Add(-max(0, t.datesLead()-minLead))
-		if t.Ended || t.Live != nil && t.Live.Open != nil {
+		if t.Ended || t.open {
 			end = end.Add(overlap)
 		}
 		if t.kind != cmaf.Text {

@@ -13,7 +13,7 @@ import (
 )
 
 // writeSegments writes a SegmentTemplate, or a SegmentList for segments whose names fit none.
-func (r *representation) writeSegments(w *writer) {
+func (d *document) writeSegments(w *writer, r *representation) {
 	first := &r.segments[0]
 	template, number, fits := r.template()
 	name := "SegmentTemplate"
@@ -24,7 +24,7 @@ func (r *representation) writeSegments(w *writer) {
 	if offset := media.TicksOf(r.offset, first.Timescale); offset > 0 {
 		w.number("presentationTimeOffset", offset)
 	}
-	if fits {
+	if d.writeAvailability(w, r); fits {
 		w.attr("initialization", literal(r.url(first.Init.Name))).attr("media", template).number("startNumber", int64(number)).children()
 	} else {
 		w.children()

@@ -226,7 +226,7 @@ func (d *document) writeRepresentation(w *writer, r *representation) {
 		w.attr("frameRate", frameRate(cmp.Or(r.variant.FrameRate, lead.FrameRate)))
 	}
 	w.positive("audioSamplingRate", lead.SampleRate).children()
-	r.writeSegments(w)
+	d.writeSegments(w, r)
 	w.close("Representation")
 }
 

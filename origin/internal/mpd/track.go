@@ -22,6 +22,7 @@ type track struct {
 	variant  media.Variant     // the smallest that has it; zero: none does
 	about    media.Alternative // zero: it is none
 	segments []media.Segment   // all have dates
+	open     bool              // the last of them still grows
 	runs     []*run
 }
 
@@ -63,6 +64,9 @@ func (in *input) newTrack(l *media.Listing, lines map[uint64]time.Time) *track {
 			s.Date = date
 			date = s.End()
 		}
+	}
+	if s, ok := openOf(l); ok {
+		t.segments, t.open = append(t.segments, s), true
 	}
 	t.cut()
 	return t
@@ -126,6 +130,7 @@ func (t *track) measure(ctx context.Context, sel media.Selection, all *inits) (e
 		t.kind = cmaf.Video
 	}
 	t.kind = cmp.Or(t.kind, cmaf.Audio)
+	t.guess()
 	return nil
 }
 

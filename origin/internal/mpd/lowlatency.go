@@ -1,0 +1,94 @@
+package mpd
+
+import (
+	"strconv"
+	"time"
+
+	"weir/internal/cmaf"
+	"weir/internal/media"
+)
+
+// A channel of low latency also lists its open segment, which players receive while it grows.
+
+const (
+	// lowUpdates is how often players request the MPD, which alone tells them that a segment has opened.
+	lowUpdates = 500 * time.Millisecond
+	// lowAge is how old their MPD can be, with the second for which an edge keeps it.
+	lowAge = time.Second + lowUpdates
+	// guessFrom is how many segments before the open one tell how long it will be.
+	guessFrom = 8
+)
+
+// openOf returns the open segment of a listing, if it has media. Its place is that of its first part, which has its times.
+func openOf(l *media.Listing) (s media.Segment, ok bool) {
+	if l.Live == nil || l.Live.Open == nil || len(l.Live.OpenParts) == 0 || l.Ended {
+		return s, false
+	}
+	s = *l.Live.Open
+	s.Place, s.Duration = &media.Place{Name: l.Live.OpenParts[0].Name}, l.Target
+	return s, true
+}
+
+// guess makes the open segment of a measured track as long as the longest before it. The next MPD corrects that. A guess
+// that is too long does no harm, but Shaka takes a segment that ends later than it was listed for a further one.
+func (t *track) guess() {
+	if !t.open {
+		return
+	}
+	n := len(t.segments) - 1
+	var longest time.Duration
+	for _, s := range t.segments[max(0, n-guessFrom):n] {
+		if s.Timescale > 0 {
+			longest = max(longest, media.DurationOf(s.Ticks, s.Timescale))
+		}
+	}
+	open := &t.segments[n]
+	if longest > 0 {
+		open.Duration = longest
+	}
+	open.Ticks = media.TicksOf(open.Duration, open.Timescale)
+}
+
+// partTarget returns how long parts are at most; 0: the MPD has no low latency.
+func (d *document) partTarget() time.Duration {
+	if l := d.tracks[0].Live; l != nil && !d.ended {
+		return l.PartTarget
+	}
+	return 0
+}
+
+// latency returns how far behind the encoder players can stay: a segment is listed with its first part, and two more
+// parts are their buffer.
+func (d *document) latency() time.Duration { return lowAge + 3*d.partTarget() }
+
+// pace returns how often players request the MPD, and how far they stay behind the newest media that it offers.
+func (d *document) pace(usual time.Duration) (updates, delay time.Duration) {
+	if part := d.partTarget(); part > 0 {
+		return lowUpdates, d.latency() - part
+	}
+	return usual, max(delaySegments*usual, 2*d.tracks[0].Target)
+}
+
+// writeService states the latency. Players may not slow down to reach it, because Shaka adds it to the delay.
+func (d *document) writeService(w *writer) {
+	if d.partTarget() == 0 {
+		return
+	}
+	w.open("ServiceDescription").number("id", 0).children()
+	w.open("Latency").number("target", d.latency().Milliseconds()).end()
+	w.open("PlaybackRate").attr("min", "1").attr("max", "1.1").end()
+	w.close("ServiceDescription")
+}
+
+// writeAvailability adds to a template that its segments can be requested from their first part on. Subtitles do not grow,
+// but Shaka uses low latency only if all templates have an offset.
+func (d *document) writeAvailability(w *writer, r *representation) {
+	part := d.partTarget()
+	if part == 0 {
+		return
+	}
+	w.attr("availabilityTimeOffset", strconv.FormatFloat(max(part, d.tracks[0].Target-part).Seconds(), 'f', 3, 64))
+	if r.kind != cmaf.Text {
+		w.attr("availabilityTimeComplete", "false")
+	}
+}
