@@ -17,6 +17,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/internal/slicing"
 	"weir/internal/faultlog"
+	"weir/internal/utc"
 	"weir/internal/web"
 	"weir/token"
 )
@@ -53,7 +54,7 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 	}
 	// The field may also be that of a playlist on disk from before steering was switched off.
 	made := resp.Get(request.SteerableField) != "" && e.writer.Steer(ctx, resp, q.ThisHostOnly || e.opts.Steering == nil)
-	if q.HandsDownToken || q.LimitsRenditions() {
+	if q.HandsDownToken || q.LimitsRenditions() || q.isMPD() {
 		own, err := e.writer.Personalise(ctx, resp, e.viewer(req, q))
 		if made = made || own; err != nil {
 			resp.Close()
@@ -109,13 +110,27 @@ func (e *Edge) viewer(req *web.Request, q *parsedRequest) *personal.Viewer {
 	if q.LimitsRenditions() {
 		v.MaxQuality = q.MaxQuality
 	}
+	if q.isMPD() {
+		v.Site, _ = e.access.Site(req, &q.Request) // with a Host that is no host name, URLs stay relative
+		v.Forwarded = req.Header.Has("X-Forwarded-Host")
+		if prefix, ok := strings.CutSuffix(req.Path, q.Path); ok && prefix != "" {
+			v.Prefix = web.EscapePath(prefix)
+		}
+		v.Steered = e.opts.Steering != nil && !q.ThisHostOnly && q.Query == ""
+	}
 	return v
 }
+
+func (q *parsedRequest) isMPD() bool { return q.Class == cache.Playlist && request.IsMPD(q.Path) }
 
 // needsRewrite reports whether the response may be a playlist that has to be rewritten for the viewer
 // and is long or still arriving, or needs the like for the catalogue or a time bar: that takes too much
 // time for an event loop.
 func (q *parsedRequest) needsRewrite(o *cache.Object) bool {
+	if q.isMPD() { // timelines compress to a hundredth
+		n := o.Len()
+		return o.Filling() || o.Passed() || n > personal.ShortBody || n > personal.ShortBody/16 && o.Header().Has("Content-Encoding")
+	}
 	if !q.HandsDownToken && !q.LimitsRenditions() && !q.Browses {
 		return false
 	}
@@ -241,6 +256,14 @@ func (r *responder) preflight(req *web.Request) *web.Response {
 		web.Preflight(req, resp)
 	}
 	r.count(cache.Other, preflight, resp.Status)
+	return resp
+}
+
+// tellTime answers a DASH player's request for the time. It needs no token, and is not forwarded.
+func (r *responder) tellTime(req *web.Request) *web.Response {
+	resp := utc.Response(req)
+	r.cors.add(req, resp)
+	r.count(cache.Other, directed, resp.Status)
 	return resp
 }
 

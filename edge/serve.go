@@ -11,6 +11,7 @@ import (
 	"weir/edge/internal/apps"
 	"weir/edge/internal/request"
 	"weir/internal/contentkey"
+	"weir/internal/utc"
 	"weir/internal/web"
 )
 
@@ -118,6 +119,9 @@ func (e *Edge) begin(req *web.Request, q *parsedRequest) progress {
 	q.Now = req.Came
 	if err := e.access.Parse(req, &q.Request); err != nil {
 		return progress{resp: e.reply.refuse(req, q.Class, err)}
+	}
+	if q.Class == cache.Other && utc.Is(req) {
+		return progress{resp: e.reply.tellTime(req)}
 	}
 	if q.steering() {
 		return progress{resp: e.steerer.steer(req, q)}

@@ -17,12 +17,13 @@ import (
 	"weir/cache"
 	"weir/edge/audience"
 	"weir/edge/internal/access"
+	"weir/edge/internal/personal"
 	"weir/edge/steering"
 	"weir/internal/web"
 	"weir/token"
 )
 
-// A Steering configures HLS Content Steering (HLSbis 7).
+// A Steering configures content steering, for HLS (HLSbis 7) and DASH (ETSI TS 103 998).
 type Steering struct {
 	TTL    time.Duration          // how often players reload the steering manifest; at least a second
 	Scheme string                 // of the URLs by which players reach the edges: "http" or "https"
@@ -82,7 +83,8 @@ type pathway struct {
 }
 
 type replacement struct {
-	Host string `json:"HOST"`
+	Host   string            `json:"HOST"`
+	Params map[string]string `json:"PARAMS,omitempty"`
 }
 
 // A steerer answers requests for steering manifests.
@@ -133,6 +135,11 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 
 	asked, _ := url.ParseQuery(req.Query) // malformed parameters are ignored
 	via, at := asked.Get(viaParameter), strings.Trim(asked.Get("_HLS_pathway"), `"`)
+	isDASH, inQuery := asked.Has(personal.DASHParameter), q.Carrier == token.Query || q.Carrier == token.SignedQuery
+	if isDASH { // the player lists all that it has used since its last request
+		at = strings.Trim(asked.Get("_DASH_pathway"), `"`)
+		at = at[strings.LastIndexByte(at, ',')+1:]
+	}
 	if via == "" { // the first request of this player
 		if via, at = viaNone, ""; direct {
 			via = pathwayID(self)
@@ -158,11 +165,17 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 		switch {
 		case edge.Name == v.At:
 			id = at // the ID that the player knows it by
-		case id == via:
+		case id == via && !isDASH: // each MPD names the edge that sends it as the entry
 			id = entryPathway
 		}
 		if id != entryPathway {
-			m.Clones = append(m.Clones, pathway{entryPathway, id, replacement{edge.Host}})
+			to := replacement{Host: edge.Host}
+			if isDASH { // dash.js keeps only the scheme and the path of a URL that it moves
+				if to.Host += port; inQuery {
+					to.Params = map[string]string{q.Parameter(): q.Token}
+				}
+			}
+			m.Clones = append(m.Clones, pathway{entryPathway, id, to})
 		}
 		m.Priority = append(m.Priority, id)
 	}
@@ -177,7 +190,10 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 	if left := edgeLeft(edges, v, why); left != "" {
 		m.Reload += "&" + leftParameter + "=" + url.QueryEscape(left)
 	}
-	if q.Carrier == token.Query || q.Carrier == token.SignedQuery {
+	if isDASH {
+		m.Reload += "&" + personal.DASHParameter + "=1"
+	}
+	if inQuery {
 		m.Reload += "&" + q.Parameter() + "=" + url.QueryEscape(q.Token)
 	}
 	return m, why

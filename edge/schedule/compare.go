@@ -90,7 +90,7 @@ func (r *rendition) compare(m mark, last string, now time.Time) Verdict {
 	how := m.compareTo(r.mark)
 	named := m.publishing != "" && r.mark.publishing != "" && m.publishing != r.mark.publishing && !(how == behind && r.sameStream(m, last))
 	resumed := r.mark.end && !m.end && m.next == r.mark.next // ENDLIST is gone, and that is all
-	lags := how == behind && !named && !resumed && r.lists(last)
+	lags := how == behind && !named && !resumed && (r.dated || r.lists(last))
 	switch {
 	case how == same && !named:
 		r.laggingSince, r.suspect = time.Time{}, suspect{}
@@ -127,6 +127,9 @@ const maxLag = 12
 // tooFarBehind reports whether m lists only segments that are older than those of any origin that
 // merely lags.
 func (r *rendition) tooFarBehind(m mark) bool {
+	if r.dated {
+		return r.mark.next-m.next > maxLag*uint64(r.target/time.Second)
+	}
 	return m.next <= r.mark.sequence || r.mark.next-m.next > maxLag
 }
 

@@ -41,6 +41,7 @@ type Report struct {
 	Late      bool          // Older: it was the newest version once, of the same publishing
 	Lagging   time.Duration // Older: since when upstream has sent nothing newer
 	Elsewhere int           // URIs that lead elsewhere
+	Tracks    []Report      // of an MPD: one for each representation
 }
 
 // lastSegments is the length of Report.Before, lastParts that of Report.Parts.
@@ -67,7 +68,7 @@ const (
 	minOutdated     = 30 * time.Second
 )
 
-// Observe handles a version of a media playlist.
+// Observe handles a version of a media playlist or an MPD.
 func (b *Book) Observe(v Version) Report {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -75,6 +76,9 @@ func (b *Book) Observe(v Version) Report {
 	m := mark{v.Publishing, l.Sequence, l.Next(), l.Discontinuity, l.Tail, l.End}
 	r := b.renditions[v.ID]
 	rep := Report{Verdict: First, Reach: l.Reach()}
+	if l.MPD != nil {
+		m, rep.Reach = l.datedMark(r)
+	}
 	last := ""
 	if n := len(l.Segments); n > 0 {
 		last = l.Segments[n-1].URI
@@ -122,14 +126,13 @@ func (b *Book) Observe(v Version) Report {
 	}
 	r.keepCopy(b, &v, m)
 	if rep.Verdict == Restarted && v.Publishing == "" {
-		rep.Former = r.keys()
-		for _, uri := range r.removedURIs { // they may still be requested, and stay cached
-			if key := v.Key(uri); key != "" {
-				rep.Former = append(rep.Former, key)
-			}
-		}
+		rep.Former = r.formerKeys(&v)
 	}
-	b.list(r, &v, &rep)
+	if l.MPD != nil {
+		b.listTracks(r, &v, &rep)
+	} else {
+		b.list(r, &v, &rep)
+	}
 	b.settlePeerMark(r, rep.Verdict, v.Now)
 	rep.Kind, rep.Target, rep.Part = r.kind, r.target, r.part
 	rep.Expired = b.expired(v.Now)
@@ -178,13 +181,18 @@ func (r *rendition) charge(b *Book, n int64) {
 	b.bytes += n
 }
 
-// keys returns what is listed.
-func (r *rendition) keys() (keys []string) {
+// formerKeys returns what is listed or was until lately, when v begins anew.
+func (r *rendition) formerKeys(v *Version) (keys []string) {
 	for _, e := range r.entries {
 		for _, o := range [...]*object{e.initSection, e.obj} {
 			if o != nil && (len(keys) == 0 || keys[len(keys)-1] != o.key) {
 				keys = append(keys, o.key)
 			}
+		}
+	}
+	for _, uri := range r.removedURIs { // they may still be requested, and stay cached
+		if key := v.Key(uri); key != "" {
+			keys = append(keys, key)
 		}
 	}
 	return keys

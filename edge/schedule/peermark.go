@@ -51,7 +51,7 @@ func (b *Book) RecordPeerMark(id string, m Mark, by string, now time.Time) Heari
 	}
 	b.mu.RLock()
 	r := b.renditions[id]
-	nothing := r != nil && r.mark.publishing == m.Publishing && !r.mark.olderThan(m)
+	nothing := r != nil && (r.mark.publishing == m.Publishing && !r.mark.olderThan(m) || r.dated && r.mark.end)
 	b.mu.RUnlock()
 	if nothing {
 		return Nothing // the usual case
@@ -121,6 +121,9 @@ func (r *rendition) targetOrDefault() time.Duration {
 // plausible reports whether a version as new as m can exist by now.
 func (r *rendition) plausible(m Mark, now time.Time) bool {
 	elapsed := max(0, now.Sub(r.since))
+	if r.dated {
+		return m.Next <= r.mark.next+uint64((elapsed+aheadMargin*r.target)/time.Second)
+	}
 	return m.Next <= r.mark.next+uint64(elapsed/max(r.typicalDuration()/2, minRetry))+aheadMargin
 }
 

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/internal/dash"
 )
 
 // Limits for one playlist. One that exceeds them is not read.
@@ -48,7 +50,8 @@ type Listing struct {
 	Parts                   []string // all parts listed
 	Last, Tail              int      // parts of the last segment, and after it
 	Hints                   []string
-	Reports                 []Reported // positions of other renditions
+	Reports                 []Reported    // positions of other renditions
+	MPD                     *Presentation // nil: it is a playlist of HLS
 }
 
 // Reported is the position of another rendition (EXT-X-RENDITION-REPORT).
@@ -101,8 +104,11 @@ type scanner struct {
 	angles      map[int]string     // the groups of alternative video renditions, by their index in Variants
 }
 
-// Scan reads a playlist.
+// Scan reads a playlist or an MPD.
 func Scan(text []byte) (*Listing, error) {
+	if dash.MayBe(text) {
+		return scanMPD(text)
+	}
 	if len(text) > MaxBytes {
 		return nil, ErrTooLarge
 	}

@@ -73,7 +73,10 @@ type rendition struct {
 	at          *list.Element
 	mark        mark
 	kind        Kind
-	iframesOnly bool // it lists key frames only, which are parts of another one's objects
+	iframesOnly bool      // it lists key frames only, which are parts of another one's objects
+	dated       bool      // it is an MPD, whose numbers are seconds
+	began       time.Time // availabilityStartTime of an MPD
+	own         bool      // it is an MPD of weir's origin, which changes with each segment
 	target      time.Duration
 	reach       Reach
 	blocks      bool          // upstream holds requests for announced objects

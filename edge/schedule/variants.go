@@ -34,23 +34,26 @@ func (b *Book) Variants(l *Listing, key func(uri string) string, now time.Time) 
 		} else if r.kind == Live {
 			live = max(live, r.target)
 		}
-		if v.Bandwidth == 0 {
-			continue
+		if v.Bandwidth > 0 {
+			b.recordVariant(b.wholeRendition(id), v, now)
 		}
-		id = b.wholeRendition(id)
-		old, known := b.variants[id]
-		if known && old.at.Equal(now) { // the same video with other audio: the lowest value counts
-			v.Bandwidth = min(v.Bandwidth, old.bandwidth)
-		}
-		if !known && len(b.variants) >= maxRates {
-			for some := range b.variants { // any
-				delete(b.variants, some)
-				break
-			}
-		}
-		b.variants[strings.Clone(id)] = variantInfo{v.Bandwidth, v.Height, now}
 	}
 	return live, all
+}
+
+// recordVariant remembers the attributes of a rendition. The caller holds b.mu.
+func (b *Book) recordVariant(id string, v Variant, now time.Time) {
+	old, known := b.variants[id]
+	if known && old.at.Equal(now) { // the same video with other audio: the lowest value counts
+		v.Bandwidth = min(v.Bandwidth, old.bandwidth)
+	}
+	if !known && len(b.variants) >= maxRates {
+		for some := range b.variants { // any
+			delete(b.variants, some)
+			break
+		}
+	}
+	b.variants[strings.Clone(id)] = variantInfo{v.Bandwidth, v.Height, now}
 }
 
 func (b *Book) wholeRendition(id string) string {

@@ -57,7 +57,7 @@ func unixSeconds(text string) int64 {
 
 var (
 	// Flussonic has its channels at the root.
-	channelFile = regexp.MustCompile(`^(/[ts]/[\w.~=-]+)?(?:/live/([\w-]+)/([\w-]+/)?|/([\w-]+)/)([\w-]+)\.(m3u8|ts)$`)
+	channelFile = regexp.MustCompile(`^(/[ts]/[\w.~=-]+)?(?:/live/([\w-]+)/([\w-]+/)?|/([\w-]+)/)([\w-]+)\.(m3u8|mpd|ts)$`)
 	archive     = regexp.MustCompile(`^(?:archive|index|video|mono)-([1-8]\d{9})-([1-9]\d{0,6}|now)$`)
 	timeshift   = regexp.MustCompile(`^(?:mono-|video-)?timeshift_(?:abs-([1-8]\d{9})|rel-(\d{1,8}))$`)
 )

@@ -27,12 +27,12 @@ type demandPart struct {
 	remote     atomic.Pointer[[]string] // the channels that have viewers at the other origin
 }
 
-// viewers returns a handler that holds requests for live playlists and MPEG-TS until their channel is open, and passes all on to next.
+// viewers returns a handler that holds requests for live playlists, MPDs and MPEG-TS until their channel is open, and passes all on to next.
 func (d *demandPart) viewers(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		rest, live := strings.CutPrefix(req.Path, "/live/")
 		name, file, _ := strings.Cut(rest, "/")
-		if !live || !strings.HasSuffix(file, ".m3u8") && !progressive.Follows(file) || strings.HasPrefix(file, playlist.SpanMark) || req.Method != http.MethodGet && req.Method != http.MethodHead {
+		if !live || !strings.HasSuffix(file, ".m3u8") && !strings.HasSuffix(file, ".mpd") && !progressive.Follows(file) || strings.HasPrefix(file, playlist.SpanMark) || req.Method != http.MethodGet && req.Method != http.MethodHead {
 			return next.Serve(ctx, req)
 		}
 		held, err := d.await(ctx, name, req)

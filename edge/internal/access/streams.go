@@ -7,6 +7,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"weir/cache"
+	"weir/edge/internal/request"
 	"weir/edge/streams"
 	"weir/edge/subscribers"
 	"weir/internal/limit"
@@ -42,7 +43,9 @@ func (a *Control) checkStreams(req *web.Request, q *Request, t Grant) error {
 		signs |= streams.Opened | streams.Media
 	case q.Class == cache.Segment:
 		signs |= streams.Media
-	case isEntry(rest) && strings.HasPrefix(title, "/live/") || rest == "/index.m3u8" && strings.HasPrefix(title, "/vod/"):
+	case request.IsMPD(rest) && !strings.HasPrefix(title, "/vod/"):
+		signs |= streams.Polled
+	case request.IsMPD(rest), isEntry(rest) && strings.HasPrefix(title, "/live/") || rest == "/index.m3u8" && strings.HasPrefix(title, "/vod/"):
 		signs = streams.Opened
 	}
 	if a.opts.Plays.Seen(&play, signs, q.Time()) {

@@ -94,6 +94,9 @@ func (f *attempt) fetchBySchedule(ctx context.Context, prior *cache.Object) (*we
 			return f.fetchBySchedule(ctx, prior)
 		}
 	}
+	if list && err == nil && request.IsMPD(f.r.Path) {
+		return f.unlessStalled(ctx, resp)
+	}
 	// Where low-latency viewers keep a playlist fresh, the other viewers cause no fetch. In a fleet the owner of the
 	// playlist has to learn of them all the same: see newestMedia.
 	if list && err == nil && (!f.r.Blocking || f.r.Directives.Part >= 0 && generationOf(resp) > 0) {

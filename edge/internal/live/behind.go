@@ -63,7 +63,10 @@ func (f *attempt) askOtherOrigins(ctx context.Context) (resp *web.Response, err 
 			other.Close()
 			return false
 		}
-		resp, err = f.judgeReplacement(ctx, other)
+		if resp, err = f.judgeReplacement(ctx, other); resp != nil && f.schedule.Stalled(f.r.Key, time.Now()) {
+			resp.Close()
+			resp = nil
+		}
 		return resp != nil || err != nil
 	})
 	if cause != nil {

@@ -70,13 +70,22 @@ func (f *attempt) newestMedia(resp *web.Response, raw []byte) (media []request.T
 	}
 	text, ok := f.stitchable(resp, raw)
 	l, err := schedule.Scan(text)
-	if !ok || err != nil || len(l.Segments) == 0 {
+	if !ok || err != nil || len(l.Segments) == 0 && l.MPD == nil {
 		return nil, 0, 0, "" // judge counts what cannot be read
 	}
 	add := func(uri string) {
 		if key := f.opts.Parser.Resolve(&f.r.Target, uri); uri != "" && key != "" && !f.schedule.Lists(key) {
 			media = append(media, f.r.ForKey(key))
 		}
+	}
+	if l.MPD != nil {
+		for _, t := range l.MPD.Tracks {
+			if n := len(t.Segments); n > 1 && f.requested.within(f.opts.Parser.Resolve(&f.r.Target, t.Segments[n-2].URI), now, 3*t.Target+time.Second) {
+				add(t.Segments[n-1].Map)
+				add(t.Segments[n-1].URI)
+			}
+		}
+		return media, l.Target, min(l.Target/4, maxMediaWait), "fetched"
 	}
 	_, before, _, _ := f.schedule.Next(id)
 	lately, last := 2*l.Target+time.Second, l.Segments[len(l.Segments)-1]

@@ -10,8 +10,8 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/contentkey"
 	"weir/edge/schedule"
+	"weir/internal/contentkey"
 	"weir/playlist"
 )
 

@@ -93,10 +93,10 @@ func (a *Stage) Quality(key, path string, graded bool) (is token.Quality, known 
 			if t.reading == nil && !t.files.due.IsZero() && now.After(t.files.due) {
 				a.titles.refresh(t.key, a.readTitle)
 			}
-			if is, found := t.files.quality(a.hashOf(path)); found {
+			if is, found := t.files.quality(path, a.hashOf(path)); found {
 				return is, true
 			}
-			if is, found := t.files.quality(a.hashOf(dirOf(path))); found && request.ClassOf(path) == cache.Segment {
+			if is, found := t.files.quality("", a.hashOf(dirOf(path))); found && request.ClassOf(path) == cache.Segment {
 				return is, true
 			}
 		}
@@ -152,7 +152,7 @@ func (a *Stage) listedQuality(key, path string) (is token.Quality) {
 
 func hasQuality(path string) bool {
 	class := request.ClassOf(path)
-	return class == cache.Playlist || class == cache.Segment
+	return class == cache.Playlist && !request.IsMPD(path) || class == cache.Segment
 }
 
 // lacksMultivariant reports whether the multivariant playlist of path has to be looked for.
@@ -167,7 +167,8 @@ func (a *Stage) lacksMultivariant(path string, listed token.Quality, titles []ti
 		return true
 	}
 	_, isMultivariant := playlistsOf(dirOf(path) + "rendition/index.m3u8")
-	return len(titles) == 0 && !(isMultivariant && strings.HasSuffix(path, "/index.m3u8"))
+	// Beside an MPD there may be a multivariant playlist with other files.
+	return !slices.ContainsFunc(titles, func(t title) bool { return !request.IsMPD(t.key) }) && !(isMultivariant && strings.HasSuffix(path, "/index.m3u8"))
 }
 
 // multivariantsOf returns where the multivariant playlist of path may be: where weir has it, and then under the usual
@@ -179,10 +180,14 @@ func multivariantsOf(path string) (paths []string) {
 	if h, ok := playlistsOf(path); ok {
 		paths = append(paths, h.multivariant)
 	}
+	var mpds []string
 	for dir, n := dirOf(path), 0; dir != "" && n < searchedDirs; dir, n = dirOf(dir[:len(dir)-1]), n+1 {
 		paths = append(paths, dir+"master.m3u8", dir+"index.m3u8", dir+"playlist.m3u8")
+		if request.ClassOf(path) == cache.Segment && !strings.HasSuffix(path, ".ts") {
+			mpds = append(mpds, dir+"manifest.mpd", dir+"index.mpd")
+		}
 	}
-	return paths
+	return append(paths, mpds...)
 }
 
 // HasPictures reports whether a multivariant playlist that was read here lists the rendition of a segment as a
@@ -230,11 +235,15 @@ func (a *Stage) LoadQuality(ctx context.Context, path string) {
 	}
 }
 
-// readMultivariant reads what a multivariant playlist says of its renditions, also one from a disk cache older than
-// this process. It returns nil if there is none at key.
+// readMultivariant reads what a multivariant playlist or an MPD says of its renditions, also one from a disk cache older
+// than this process. It returns nil if there is none at key.
 func (a *Stage) readMultivariant(ctx context.Context, key string) (*schedule.Listing, error) {
 	text, err := a.readPlaylist(ctx, key, maxLiveBytes)
 	l, _ := schedule.Scan(text) // what cannot be read is none
+	if l != nil && l.MPD != nil {
+		a.titles.add(key)
+		return l, nil
+	}
 	if l == nil || !l.Multivariant {
 		return nil, err
 	}

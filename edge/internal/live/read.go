@@ -15,6 +15,7 @@ import (
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
+	"weir/internal/dash"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -160,7 +161,9 @@ func (f *attempt) judge(ctx context.Context, resp *web.Response, raw []byte, fir
 		}
 		return resp, nil
 	}
-	l.Passed = passed
+	if l.Passed = passed; l.MPD != nil {
+		f.recordMPD(resp, l)
+	}
 	kind := schedule.Live
 	if l.End {
 		kind = schedule.VOD
@@ -214,6 +217,14 @@ func (f *attempt) textOf(raw []byte, coding string) (text []byte, passed int, di
 	}
 	if f.maxPlaylistBytes() <= schedule.MaxBytes {
 		return nil, 0, 0, schedule.ErrTooLarge
+	}
+	if request.IsMPD(f.r.Path) { // it cannot be shortened
+		if coding == "gzip" {
+			if text, err = playlistio.Gunzip(raw, dash.MaxBytes); errors.Is(err, web.ErrTooLarge) {
+				err = schedule.ErrTooLarge
+			}
+		}
+		return text, 0, maphash.Bytes(f.requested.seed, text), err
 	}
 	r := io.Reader(bytes.NewReader(raw))
 	if coding == "gzip" {
@@ -331,6 +342,10 @@ func (f *attempt) applyReport(rep *schedule.Report, now time.Time) (coming []<-c
 	}
 	if rep.Kind == schedule.Live {
 		f.prefetcher.prefetchHinted(f, rep, now) // also if only the hints have changed
+	}
+	for i := range rep.Tracks {
+		more, wait := f.applyReport(&rep.Tracks[i], now)
+		coming, patient = append(coming, more...), max(patient, wait)
 	}
 	return coming, patient
 }

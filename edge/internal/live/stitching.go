@@ -29,7 +29,7 @@ const maxRefetches = 2 + schedule.LagTargets
 // stitched returns the playlist that viewers get for upstream's response, whose body is raw: the same
 // one, unless it contradicts what this edge has shown.
 func (f *attempt) stitched(ctx context.Context, resp *web.Response, raw []byte) (*web.Response, []byte, error) {
-	if f.opts.QueryAll || request.IsRecorded(f.r.Path) {
+	if f.opts.QueryAll || request.IsRecorded(f.r.Path) || request.IsMPD(f.r.Path) {
 		return resp, raw, nil
 	}
 	f.forgetPurged(f.r.Path)

@@ -11,6 +11,7 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
+	"weir/internal/dash"
 	"weir/internal/web"
 	"weir/playlist"
 	"weir/token"
@@ -20,13 +21,14 @@ const (
 	maxTitleDirs    = 16_384
 	maxTitlesInDir  = 8
 	maxTitleFiles   = 2 << 20 // of all titles together, at 8 bytes each
+	templateFiles   = 32      // so many files take the memory of a template
 	titleTimeout    = 10 * time.Second
 	titleFetches    = 4           // media playlists of one title at once
 	rereadLiveTitle = time.Second // after which a file that nothing lists has a live title read again
 )
 
-// A title is a multivariant playlist whose paths do not say which rendition a file belongs to. Its media playlists
-// are read when a token limits the quality. The schedule cannot answer that: it knows only the playlists that viewers
+// A title is a multivariant playlist or an MPD whose paths do not say which rendition a file belongs to. Its media
+// playlists are read when a token limits the quality. The schedule cannot answer that: it knows only the playlists that viewers
 // have requested, and forgets them.
 type title struct {
 	key     string
@@ -44,7 +46,8 @@ type titleFiles struct {
 
 type variantFiles struct {
 	quality token.Quality
-	hashes  []uint64 // of the paths of its playlist, segments and parts, sorted
+	hashes  []uint64        // of the paths of its playlist, segments and parts, sorted
+	names   []dash.Template // of its segments, if it is a representation of an MPD
 	iframes bool
 	live    bool
 	failed  bool
@@ -53,7 +56,7 @@ type variantFiles struct {
 func (f *titleFiles) count() (n int) {
 	if f != nil {
 		for _, v := range f.variants {
-			n += len(v.hashes)
+			n += len(v.hashes) + templateFiles*len(v.names)
 		}
 	}
 	return n
@@ -61,10 +64,10 @@ func (f *titleFiles) count() (n int) {
 
 // quality returns the lowest quality of the variant streams that list a file. An I-frame playlist counts only for
 // files of its own, since it has a low bit rate and usually lists the segments of another rendition.
-func (f *titleFiles) quality(hash uint64) (is token.Quality, found bool) {
+func (f *titleFiles) quality(path string, hash uint64) (is token.Quality, found bool) {
 	for _, iframes := range [...]bool{false, true} {
 		for _, v := range f.variants {
-			if _, listed := slices.BinarySearch(v.hashes, hash); !listed || v.iframes != iframes {
+			if v.iframes != iframes || !v.lists(path, hash) {
 				continue
 			}
 			if !found {
@@ -77,6 +80,16 @@ func (f *titleFiles) quality(hash uint64) (is token.Quality, found bool) {
 		}
 	}
 	return is, found
+}
+
+func (v *variantFiles) lists(path string, hash uint64) bool {
+	for i := range v.names {
+		if _, ok := v.names[i].Match(path); ok {
+			return true
+		}
+	}
+	_, listed := slices.BinarySearch(v.hashes, hash)
+	return listed
 }
 
 // titleTable has the titles by the directory of their multivariant playlist.
@@ -182,7 +195,9 @@ func (a *Stage) readTitle(key string, old *titleFiles) *titleFiles {
 	defer cancel()
 	files := new(titleFiles)
 	l, err := a.readMultivariant(ctx, key)
-	if l != nil {
+	if l != nil && l.MPD != nil {
+		files.variants = a.representationFiles(key, l)
+	} else if l != nil {
 		keyOf := a.renditionKeys(new(a.opts.Parser.Own(key)))
 		variants := slices.DeleteFunc(l.Variants, func(v schedule.Variant) bool { return v.Bandwidth == 0 || keyOf(v.URI) == "" })
 		files.variants = make([]variantFiles, len(variants))

@@ -81,7 +81,7 @@ func (o *Stage) homeFirst(well []request.Origin, r *request.Request, pace stitch
 			go o.compare(other, r.Path, false)
 		}
 	}
-	if trial(well[1]) || r.Class == cache.Playlist && now.Sub(h.compared) >= compareEvery && (i > 0 || !r.Blocking && stands) {
+	if trial(well[1]) || r.Class == cache.Playlist && !request.IsMPD(r.Path) && now.Sub(h.compared) >= compareEvery && (i > 0 || !r.Blocking && stands) {
 		h.compared = now
 		go o.compare(well[1], r.Path, i > 0)
 	}

@@ -1,5 +1,5 @@
-// Package personal rewrites playlists for viewers: it adds their token to each URI, removes renditions
-// that their token is not for, and adds the steering manifest. It does the like for the catalogue's list and
+// Package personal rewrites playlists and MPDs for viewers: it adds their token to each URI, removes
+// renditions that their token is not for, and adds the steering manifest. It does the like for the catalogue's list and
 // the thumbnails of a time bar.
 //
 // It promises that each version of a playlist is parsed and compressed once, and not once for each
@@ -20,6 +20,7 @@ import (
 
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
+	"weir/internal/dash"
 	"weir/internal/web"
 	"weir/playlist"
 	"weir/playlist/rewrite"
@@ -28,15 +29,18 @@ import (
 
 // A Writer rewrites playlists for viewers, and remembers what can be shared between them.
 type Writer struct {
-	steered   *rewriteCache // adds the steering manifest
-	defined   *rewriteCache // adds the token by a variable
-	marks     memo[uint64, []rewrite.Mark]
-	gzipped   *gzippedPlaylists
-	documents memo[uint64, document]      // decompressed texts that are no playlists of HLS
-	copies    memo[string, privateCopy]   // of documents, by their entity tags
-	shared    memo[sharedKey, sharedText] // for all subscribers with the same packages
-	turns     chan struct{}               // a slot for each copy that is being made
-	reader    playlistio.Reader
+	steered         *rewriteCache // adds the steering manifest
+	defined         *rewriteCache // adds the token by a variable
+	marks           memo[uint64, []rewrite.Mark]
+	gzipped         *gzippedPlaylists
+	documents       memo[uint64, document]      // decompressed texts that are no playlists of HLS
+	copies          memo[string, privateCopy]   // of documents, by their entity tags
+	shared          memo[sharedKey, sharedText] // for all subscribers with the same packages
+	mpds            memo[uint64, *dash.MPD]
+	mpdTexts        memo[mpdKey, mpdText]
+	server, pathway string        // of content steering
+	turns           chan struct{} // a slot for each copy that is being made
+	reader          playlistio.Reader
 }
 
 // New returns a Writer. Server is the URI of the steering manifest, relative to each multivariant
@@ -51,7 +55,8 @@ func New(server, pathway string, gzipped int64, r prometheus.Registerer) *Writer
 		turns:   make(chan struct{}, max(runtime.GOMAXPROCS(0)/2, 1)),
 	}
 	w.marks.maxBytes, w.documents.maxBytes, w.copies.maxBytes = maxMarks, maxGunzipped, maxCopies
-	w.shared.maxBytes = maxShared
+	w.shared.maxBytes, w.mpds.maxBytes, w.mpdTexts.maxBytes = maxShared, maxMPDs, maxMPDs
+	w.server, w.pathway = server, pathway
 	return w
 }
 
@@ -66,6 +71,12 @@ type Viewer struct {
 	Parameter  string        // name of the query parameter for the token
 	Variables  bool          // if possible, add the token by an HLS variable (EXT-X-DEFINE), the same way for all viewers
 	MaxQuality token.Quality // the best rendition that they may have
+
+	// These are for MPDs, some of whose URLs have to be absolute.
+	Site      string // the scheme and host by which they reached the edge; "": not known
+	Forwarded bool   // Site may be from a header field that is not in the keys of caches
+	Prefix    string // their token or link before Path, escaped
+	Steered   bool   // content steering is added
 }
 
 // Personalise rewrites a response that is a playlist as v says, and reports whether it changed. Other
@@ -76,6 +87,9 @@ func (w *Writer) Personalise(ctx context.Context, resp *web.Response, v *Viewer)
 	}
 	if resp.Status != http.StatusOK || resp.Body == nil || !v.Playlist && !request.IsPlaylist(resp.Get("Content-Type")) {
 		return false, nil
+	}
+	if request.IsMPD(v.Path) || strings.HasPrefix(resp.Get("Content-Type"), dash.MIMEType) {
+		return w.personaliseMPD(ctx, resp, v)
 	}
 	if v.Token == "" && v.Media {
 		return false, nil // only renditions are to be removed, which a media playlist does not have

@@ -26,6 +26,7 @@ const (
 	ReasonClosing     = "closing"
 	ReasonNotStored   = "not_stored"
 	ReasonTooLong     = "playlist_too_long"
+	ReasonBadMPD      = "bad_mpd" // an MPD cannot be read, and renditions have to be removed from it
 	ReasonBehind      = "upstream_behind"
 	ReasonFallback    = "fallback" // the owner edges are unreachable, and direct origin requests are rate-limited
 )

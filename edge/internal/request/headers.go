@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/dash"
 	"weir/internal/subscriber"
 	"weir/internal/web"
 	"weir/playlist"
@@ -152,11 +153,11 @@ func MaxForwards(req *web.Request) (int, bool) {
 	return int(n), err == nil
 }
 
-// IsPlaylist reports whether a Content-Type is that of a playlist.
+// IsPlaylist reports whether a Content-Type is that of a playlist or an MPD.
 func IsPlaylist(contentType string) bool {
 	kind, _, _ := strings.Cut(contentType, ";")
 	switch strings.ToLower(strings.Trim(kind, " \t")) {
-	case playlist.MIMEType, "application/x-mpegurl", "application/mpegurl", "audio/mpegurl", "audio/x-mpegurl":
+	case playlist.MIMEType, "application/x-mpegurl", "application/mpegurl", "audio/mpegurl", "audio/x-mpegurl", dash.MIMEType:
 		return true
 	}
 	return false

@@ -58,7 +58,7 @@ func ClassOf(path string) cache.Class {
 		return cache.Other
 	}
 	switch name[dot+1:] {
-	case "m3u8", "m3u":
+	case "m3u8", "m3u", "mpd":
 		return cache.Playlist
 	case "mp4", "m4v", "m4a", "cmfv", "cmfa", "cmft":
 		if strings.Contains(name, "init") {
@@ -75,6 +75,9 @@ func ClassOf(path string) cache.Class {
 	}
 	return cache.Other
 }
+
+// IsMPD reports whether a path is that of an MPD, which counts as a playlist.
+func IsMPD(path string) bool { return strings.HasSuffix(path, ".mpd") }
 
 // CMCD is the query parameter with a player's measurements (CTA-5004). It differs in every request
 // and is not sent upstream.

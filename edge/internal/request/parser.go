@@ -58,7 +58,7 @@ func (p *Parser) Parse(r *Target, req *web.Request, query string) error {
 		if r.Gzip || r.Browses { // one copy of the catalogue serves all, also when the origins are dead
 			r.Header = &p.gzip
 		}
-		if query != "" && (r.Class == cache.Playlist || r.Class == cache.Other) {
+		if query != "" && (r.Class == cache.Playlist || r.Class == cache.Other) && !IsMPD(r.Path) {
 			d, err := playlist.ParseDirectives(query)
 			if err != nil {
 				return BadDirective(err)

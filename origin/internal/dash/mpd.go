@@ -5,22 +5,18 @@
 package dash
 
 import (
-	"bytes"
-	"encoding/xml"
-	"errors"
 	"fmt"
-	"io"
-	"strconv"
+	"path"
 	"strings"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/dash"
+	"weir/origin/internal/paths"
 )
 
 // Bounds of a pushed MPD. FFmpeg's has 3 KB for four renditions.
 const (
 	maxMPD             = 1 << 20
-	maxMPDDepth        = 16
 	maxRepresentations = 64
 	maxSegment         = time.Minute // a template that says more is not believed
 )
@@ -34,168 +30,52 @@ type Manifest struct {
 // A Representation is a rendition of an MPD.
 type Representation struct {
 	id              string
-	kind            string        // [cmaf.Video], [cmaf.Audio] or [cmaf.Text]; "": not stated
+	kind            string        // "": not stated
 	Language        string        // as the MPD has it
 	bandwidth       int64         // bits a second; 0: not stated
 	SegmentDuration time.Duration // about; 0: not stated
-	init            template
-	media           template
+	init            dash.Template
+	media           dash.Template
 }
 
-// mpdScope is what an element says or inherits.
-type mpdScope struct {
-	element         string
-	rep             Representation
-	init, media     string // of SegmentTemplate
-	duration, scale uint64 // likewise; 0: not stated
-}
-
-// ErrSyntax is returned for what is not an MPD.
-var ErrSyntax = errors.New("this is no MPD")
-
-// Parse reads an MPD pushed at path. Elements are known by their local names, whatever
-// namespace they are in. There are no entities but those of XML itself, and no document type:
-// so it costs a time that is linear in its bytes. Representations without a SegmentTemplate that
-// names their media, or whose files would lie outside the channel, are left out.
+// Parse reads an MPD pushed at path. Representations without a SegmentTemplate that names their
+// media, or whose files would lie outside the channel, are left out.
 func Parse(channel, path string, text []byte) (*Manifest, error) {
 	if len(text) > maxMPD {
 		return nil, fmt.Errorf("an MPD of %d bytes, at most %d are read", len(text), maxMPD)
 	}
-	d := xml.NewDecoder(bytes.NewReader(text))
-	m := &Manifest{}
-	var open []mpdScope
-	rooted := false
-	for {
-		t, err := d.RawToken()
-		if err == io.EOF {
-			break
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrSyntax, err)
-		}
-		switch t := t.(type) {
-		case xml.Directive:
-			return nil, fmt.Errorf("%w: it has a document type", ErrSyntax)
-		case xml.StartElement:
-			if len(open) == 0 && (rooted || t.Name.Local != "MPD") {
-				return nil, ErrSyntax
-			}
-			if len(open) == maxMPDDepth {
-				return nil, fmt.Errorf("an MPD with elements more than %d deep", maxMPDDepth)
-			}
-			if !rooted {
-				m.Static = isStatic(t)
-			}
-			rooted = true
-			open = append(open, enter(open, t))
-		case xml.EndElement:
-			if len(open) == 0 || open[len(open)-1].element != t.Name.Local {
-				return nil, ErrSyntax
-			}
-			s := open[len(open)-1]
-			open = open[:len(open)-1]
-			if s.element == "Representation" {
-				m.add(channel, path, s)
-			}
-		}
+	mpd, err := dash.Read(text)
+	if err != nil {
+		return nil, err
 	}
-	if len(open) > 0 || !rooted {
-		return nil, fmt.Errorf("%w: it is cut", ErrSyntax)
+	m := &Manifest{Static: mpd.Type == "static"}
+	for _, p := range mpd.Periods {
+		for i := range p.Representations {
+			m.add(channel, path, &p.Representations[i])
+		}
 	}
 	return m, nil
 }
 
-// enter returns the scope of an element: what the one around it says, and its own. What a
-// SegmentTemplate says goes to the one around it, for those that follow there.
-func enter(open []mpdScope, t xml.StartElement) mpdScope {
-	var s mpdScope
-	if len(open) > 0 {
-		s = open[len(open)-1]
-	}
-	s.element = t.Name.Local
-	switch s.element {
-	case "SegmentTemplate":
-		around := &open[len(open)-1]
-		for _, a := range t.Attr {
-			switch a.Name.Local {
-			case "initialization":
-				around.init = a.Value
-			case "media":
-				around.media = a.Value
-			case "duration":
-				around.duration, _ = strconv.ParseUint(a.Value, 10, 64)
-			case "timescale":
-				around.scale, _ = strconv.ParseUint(a.Value, 10, 32)
-			}
-		}
-	case "MPD", "Period", "AdaptationSet", "Representation":
-		for _, a := range t.Attr {
-			s.say(a)
-		}
-	}
-	return s
-}
-
-func (s *mpdScope) say(a xml.Attr) {
-	switch a.Name.Local {
-	case "id":
-		s.rep.id = ""
-		if s.element == "Representation" {
-			s.rep.id = a.Value
-		}
-	case "contentType":
-		s.rep.kind = kindOfType(a.Value)
-	case "mimeType":
-		if kind, _, _ := strings.Cut(a.Value, "/"); s.rep.kind == "" {
-			s.rep.kind = kindOfType(kind)
-		}
-	case "lang":
-		s.rep.Language = a.Value
-	case "bandwidth":
-		s.rep.bandwidth, _ = strconv.ParseInt(a.Value, 10, 63) // 0 where it is none
-	}
-}
-
-func kindOfType(s string) string {
-	switch s {
-	case "video":
-		return cmaf.Video
-	case "audio":
-		return cmaf.Audio
-	case "text":
-		return cmaf.Text
-	}
-	return ""
-}
-
-// isStatic reports whether an MPD says of itself that it does not change any more.
-func isStatic(t xml.StartElement) bool {
-	for _, a := range t.Attr {
-		if a.Name.Local == "type" {
-			return a.Value == "static"
-		}
-	}
-	return false
-}
-
-// segment is how long a segment lasts by what the template says.
-func (s *mpdScope) segment() time.Duration {
-	if d := float64(s.duration) / float64(max(1, s.scale)); d <= maxSegment.Seconds() {
-		return time.Duration(d * float64(time.Second))
-	}
-	return 0
-}
-
-// add takes in a representation that ends. A later one of the same id replaces the earlier:
+// add takes in a representation. A later one of the same id replaces the earlier:
 // "single Period" (DASH-IF Ingest 1.2).
-func (m *Manifest) add(channel, path string, s mpdScope) {
-	r := s.rep
-	r.SegmentDuration = s.segment()
+func (m *Manifest) add(channel, path string, of *dash.Representation) {
+	r := Representation{id: of.ID, kind: of.Kind, Language: of.Language, bandwidth: of.Bandwidth}
+	if of.SegmentDuration <= maxSegment {
+		r.SegmentDuration = of.SegmentDuration
+	}
+	resolve := func(url string) string {
+		p, err := paths.Resolve(channel, path, url)
+		if err != nil {
+			return ""
+		}
+		return p
+	}
 	var ok bool
-	if r.media, ok = newTemplate(channel, path, s.media, &r); !ok || len(r.media.fields) == 0 {
+	if r.media, ok = of.Template(of.Media, resolve); !ok || len(r.media.Fields) == 0 {
 		return
 	}
-	if r.init, ok = newTemplate(channel, path, s.init, &r); !ok || len(r.init.fields) > 0 {
+	if r.init, ok = of.Template(of.Init, resolve); !ok || len(r.init.Fields) > 0 {
 		return
 	}
 	for i := range m.Representations {
@@ -212,8 +92,8 @@ func (m *Manifest) add(channel, path string, s mpdScope) {
 // Key is what the rendition of a representation is pushed as: the paths of its media with a
 // star for the number.
 func (r *Representation) Key() string {
-	s := r.media.literals[0]
-	for _, l := range r.media.literals[1:] {
+	s := r.media.Literals[0]
+	for _, l := range r.media.Literals[1:] {
 		s += "*" + l
 	}
 	return s
@@ -221,10 +101,10 @@ func (r *Representation) Key() string {
 
 // InitPath is where the init segment of the representation is pushed; "": its template does not say.
 func (r *Representation) InitPath() string {
-	if r.init.literals == nil {
+	if r.init.Literals == nil {
 		return ""
 	}
-	return r.init.literals[0]
+	return r.init.Literals[0]
 }
 
 // A File is what an MPD says of a path.
@@ -241,12 +121,32 @@ func (m *Manifest) Find(path string) File {
 	}
 	for i := range m.Representations {
 		r := &m.Representations[i]
-		if _, ok := r.init.match(path); ok {
+		if _, ok := r.init.Match(path); ok {
 			return File{Representation: r, Init: true}
 		}
-		if n, ok := r.media.match(path); ok {
+		if n, ok := r.media.Match(path); ok {
 			return File{Representation: r, Number: n}
 		}
 	}
 	return File{}
+}
+
+// Playlist returns what the rendition of an MPD is called, as the path of a playlist: the
+// part of its files' names that is the same for all and no word for what they are, so that
+// FFmpeg's chunk-stream0-00001.m4s is of stream0, and video1/1.m4s of video1.
+func (r *Representation) Playlist() string {
+	dir, file := path.Split(r.media.Literals[0])
+	for _, word := range []string{"chunk", "segment", "seg", "media"} {
+		if rest, ok := strings.CutPrefix(file, word); ok && (rest == "" || strings.ContainsRune("-_.", rune(rest[0]))) {
+			file = rest
+			break
+		}
+	}
+	switch file = strings.Trim(file, "-_."); {
+	case file != "":
+		return dir + file + ".m3u8"
+	case r.id != "" && strings.HasSuffix(dir, r.id+"/"):
+		return strings.TrimSuffix(dir, "/") + ".m3u8"
+	}
+	return dir + r.id + ".m3u8"
 }

@@ -162,12 +162,12 @@ func FuzzMPD(f *testing.F) {
 		for i := range m.Representations {
 			r := &m.Representations[i]
 			// a path that is made from the template is found by it
-			p := r.media.literals[0]
-			for k, fl := range r.media.fields {
-				p += strings.Repeat("0", fl.width-1) + "1" + r.media.literals[k+1]
+			p := r.media.Literals[0]
+			for k, fl := range r.media.Fields {
+				p += strings.Repeat("0", fl.Width-1) + "1" + r.media.Literals[k+1]
 			}
-			if fl := r.media.fields; len(fl) == 1 && fl[0].width > 0 {
-				if n, ok := r.media.match(p); (!ok || n != 1) && (r.media.literals[1] == "" || r.media.literals[1][0] < '0' || r.media.literals[1][0] > '9') {
+			if fl := r.media.Fields; len(fl) == 1 && fl[0].Width > 0 {
+				if n, ok := r.media.Match(p); (!ok || n != 1) && (r.media.Literals[1] == "" || r.media.Literals[1][0] < '0' || r.media.Literals[1][0] > '9') {
 					t.Errorf("%q is none of %+v", p, r.media)
 				}
 			}
@@ -179,12 +179,11 @@ func FuzzMPD(f *testing.F) {
 func TestARepresentationIsNamedByItsFiles(t *testing.T) {
 	f := func(media, id, want string) {
 		t.Helper()
-		r := &Representation{id: id}
-		var ok bool
-		if r.media, ok = newTemplate("c", "x.mpd", media, r); !ok {
-			t.Fatal(media)
+		m, err := Parse("c", "x.mpd", []byte(`<MPD><Period><AdaptationSet><Representation id="`+id+`"><SegmentTemplate media="`+media+`"/></Representation></AdaptationSet></Period></MPD>`))
+		if err != nil || len(m.Representations) != 1 {
+			t.Fatal(media, err)
 		}
-		if got := paths.Rendition(r.Playlist()); got != want {
+		if got := paths.Rendition(m.Representations[0].Playlist()); got != want {
 			t.Errorf("%s of %s is %s, want %s", media, id, got, want)
 		}
 	}

@@ -1,0 +1,136 @@
+package personal
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"weir/edge/internal/playlistio"
+	"weir/edge/internal/request"
+	"weir/internal/dash"
+	"weir/internal/web"
+	"weir/playlist/rewrite"
+	"weir/token"
+)
+
+// DASHParameter is in the query of the steering manifest's URL for DASH players.
+const DASHParameter = "dash"
+
+// maxMPDs is how many bytes the remembered MPDs may take, as they were read and again as they are sent.
+const maxMPDs = 64 << 20
+
+// An mpdKey is all that a rewritten MPD depends on, beside the bytes that fill its holes.
+type mpdKey struct {
+	text    uint64
+	changes dash.Changes
+	fill    int // how many there are; -1: the text is not compressed
+}
+
+// An mpdText has one of two forms, or none if the MPD stays as it is.
+type mpdText struct {
+	gzipped *rewrite.Zipped
+	plain   *template
+	tag     string
+}
+
+// personaliseMPD is Personalise for an MPD. One that cannot be read stays as it is, since it may still play, unless
+// renditions have to be removed.
+func (w *Writer) personaliseMPD(ctx context.Context, resp *web.Response, v *Viewer) (made bool, err error) {
+	c := dash.Changes{Height: v.MaxQuality.Height, Bitrate: v.MaxQuality.Bitrate, Query: v.Token != "", Site: v.Site, Path: web.EscapePath(v.Path)}
+	if v.Steered {
+		c.Steering, c.Pathway = w.server+"?"+DASHParameter+"=1", w.pathway
+	}
+	fill := v.Prefix
+	if c.Query {
+		fill = v.Parameter + "=" + v.Token
+	}
+	fill = escapeForMPD(fill)
+	private := c.Query || !v.MaxQuality.Any()
+	t, err := w.reader.Text(ctx, resp, v.Path)
+	if err != nil {
+		return false, err
+	}
+	if _, once := t.Body.(*playlistio.PartialBody); once {
+		if !private {
+			return false, nil
+		}
+		_, err = t.Whole(ctx, dash.MaxBytes)
+		if resp.Body = t.Body; err != nil {
+			return false, unreadableMPD(v, err)
+		}
+	}
+	key := mpdKey{changes: c, fill: -1}
+	if key.text, _ = t.Digest(w.gzipped.seed); v.Gzip {
+		key.fill = len(fill)
+	}
+	text, err := w.mpdTexts.get(key, func() (mpdText, int, error) { return w.rewriteMPD(context.WithoutCancel(ctx), &t, key) })
+	switch {
+	case errors.Is(err, dash.ErrNothingLeft):
+		return false, token.ErrRendition
+	case err != nil && !v.MaxQuality.Any():
+		return false, unreadableMPD(v, err)
+	case text.tag == "": // the stage that fetched it has counted a malformed one
+		return false, nil
+	}
+	resp.Body.Close()
+	if v.Gzip {
+		resp.Body = gzippedBody(text.gzipped, fill)
+	} else {
+		resp.Body = filled{web.Bytes(nil), text.plain, "", fill}
+	}
+	if setRewrittenHeader(resp, text.tag); private || v.Forwarded {
+		makePrivate(resp)
+	}
+	if v.Gzip {
+		resp.Header.Set("Content-Encoding", "gzip")
+	}
+	return true, nil
+}
+
+func unreadableMPD(v *Viewer, err error) error {
+	return &web.Error{Status: http.StatusBadGateway, Reason: request.ReasonBadMPD,
+		Err: fmt.Errorf("%s cannot be rewritten for the viewer's token: %w", web.MaskPath(v.Path), err)}
+}
+
+// rewriteMPD makes the text for all viewers with the same key. Each version is parsed once for all keys.
+func (w *Writer) rewriteMPD(ctx context.Context, t *playlistio.Text, key mpdKey) (made mpdText, size int, err error) {
+	size = len(key.changes.Site) + len(key.changes.Path)
+	m, err := w.mpds.get(key.text, func() (*dash.MPD, int, error) {
+		text, err := t.Whole(ctx, dash.MaxBytes)
+		if err != nil {
+			return nil, 0, err
+		}
+		m, err := dash.Read(append([]byte(nil), text...)) // the cache may use the body's memory again
+		return m, 4 * len(text), err
+	})
+	if err != nil {
+		return made, size, err
+	}
+	text, holes, err := m.Rewrite(key.changes)
+	if text == nil {
+		return made, size, err
+	}
+	marks := make([]rewrite.Mark, len(holes))
+	for i, at := range holes {
+		marks[i].At = at
+	}
+	// A viewer whose response may be cached has the bytes for the holes in their URL.
+	if made.tag = fmt.Sprintf(`"%.12x"`, sha256.Sum256(text)); key.fill < 0 {
+		made.plain = &template{text, marks}
+		return made, size + cap(text) + 16*len(marks), nil
+	}
+	if key.fill == 0 {
+		marks = nil
+	}
+	w.gzipped.countGzipped(len(text))
+	made.gzipped, made.tag = rewrite.Zip(text, marks, key.fill), gzippedTag(made.tag)
+	return made, size + made.gzipped.Len(), nil
+}
+
+var mpdEscaper = strings.NewReplacer("$", "%24", "&", "%26", "'", "%27", `"`, "%22", "<", "%3C", ">", "%3E")
+
+// escapeForMPD escapes what has a meaning in XML or in a template.
+func escapeForMPD(url string) string { return mpdEscaper.Replace(rewrite.EscapeQuery(url)) }

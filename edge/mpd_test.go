@@ -1,0 +1,268 @@
+package edge
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/edge/internal/live"
+	"weir/edge/internal/request"
+	"weir/internal/synctest"
+	"weir/internal/web"
+	"weir/token"
+)
+
+const newsMPD = "/live/news/index.mpd"
+
+// mpdOf returns a live MPD whose last five segments of two seconds end with that number.
+func mpdOf(last int) string {
+	rep := func(id, attributes string) string {
+		return fmt.Sprintf(`<Representation id="%s" %s><SegmentTemplate initialization="%[1]s/init.mp4" media="%[1]s/1-$Number$.m4s" startNumber="%[3]d">`+
+			`<SegmentTimeline><S t="%d" d="2" r="4"/></SegmentTimeline></SegmentTemplate></Representation>`, id, attributes, last-4, 2*(last-4))
+	}
+	return `<?xml version="1.0"?>` + "\n" + `<MPD type="dynamic" availabilityStartTime="1970-01-01T00:00:00Z" minimumUpdatePeriod="PT2S" publishTime="` +
+		time.Unix(946684800+2*int64(last), 0).UTC().Format(time.RFC3339) + `"><Period id="1"><AdaptationSet contentType="video">` +
+		rep("hd", `bandwidth="5000000" height="1080"`) + rep("sd", `bandwidth="900000" height="480"`) + `</AdaptationSet><AdaptationSet contentType="audio">` +
+		rep("en", `bandwidth="100000"`) + `</AdaptationSet></Period><UTCTiming schemeIdUri="urn:mpeg:dash:utc:http-iso:2014" value="weir-time"/></MPD>`
+}
+
+// withLicense returns an MPD with the relative URL of a licence server.
+func withLicense(mpd string) string {
+	return strings.Replace(mpd, `"video">`, `"video"><ContentProtection><dashif:Laurl>weir.clearkey</dashif:Laurl></ContentProtection>`, 1)
+}
+
+// air publishes mpdOf(last) and its segments.
+func (s *studio) air(last int, pairs ...string) {
+	s.put(newsMPD, mpdOf(last), append(pairs, "Cache-Control", "max-age=3600", "ETag", fmt.Sprintf(`"%d"`, last))...)
+	for _, id := range []string{"hd", "sd", "en"} {
+		s.put("/live/news/"+id+"/init.mp4", "init")
+		for n := last - 4; n <= last; n++ {
+			s.put(fmt.Sprintf("/live/news/%s/1-%d.m4s", id, n), fmt.Sprint("segment ", n))
+		}
+	}
+}
+
+// Whatever lifetime the origin gives, players see each new segment, and the origin sees one request for all of them.
+func TestALiveMPDIsFreshAndSharedAndOutlastsItsOrigin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStudio()
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{}, s)
+		for last := 10; last < 13; last++ {
+			s.air(last)
+			for _, g := range crowd(e, 20, func(i int) *web.Request { return newRequest("GET", fmt.Sprint(newsMPD, "?_HLS_msn=", i)) }) {
+				want(t, "MPD", g.text, mpdOf(last))
+				want(t, "lifetime", g.Get("Cache-Control"), "max-age=1")
+			}
+			want(t, "requests", s.count(newsMPD), 1)
+			says(t, e, newsMPD, 304, "", "If-None-Match", fmt.Sprintf(`"%d"`, last))
+			wait(2 * time.Second)
+		}
+		s.files[newsMPD] = web.NewResponse(503, nil)
+		says(t, e, newsMPD, 200, mpdOf(12))
+		wait(3 * time.Second)
+		want(t, "after a target duration", get(t, e, newsMPD).Status, 503)
+
+		ended := strings.Replace(mpdOf(3), "dynamic", "static", 1)
+		s.put(newsMPD, ended, "Cache-Control", "max-age=3600")
+		wait(2 * time.Second)
+		want(t, "lifetime of a static one", says(t, e, newsMPD, 200, ended).Get("Cache-Control"), "max-age=3600")
+	})
+}
+
+func TestAnMPDNeverGoesBackwards(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first, second := newStudio(), newStudio()
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{}, first, second)
+		first.air(20, live.PublishingField, "a")
+		says(t, e, newsMPD, 200, mpdOf(20))
+		first.air(18, live.PublishingField, "b")
+		second.air(19, live.PublishingField, "c")
+		for range 3 {
+			wait(1100 * time.Millisecond)
+			says(t, e, newsMPD, 200, mpdOf(20))
+		}
+		second.air(21, live.PublishingField, "c")
+		wait(1100 * time.Millisecond)
+		says(t, e, newsMPD, 200, mpdOf(21))
+	})
+}
+
+func TestAnMPDThatStallsComesFromTheOtherOrigin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first, second := newStudio(), newStudio()
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{}, first, second)
+		first.air(20, live.PublishingField, "a")
+		for i, last := range []int{20, 20, 22, 23} {
+			second.air(20+i, live.PublishingField, "b")
+			says(t, e, newsMPD, 200, mpdOf(last))
+			says(t, e, fmt.Sprintf("/live/news/sd/1-%d.m4s", last), 200, fmt.Sprint("segment ", last))
+			wait(2 * time.Second)
+		}
+	})
+}
+
+func TestNoEdgeServesAnOlderMPDThanAnotherHas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lead, lag := newStudio(), newStudio()
+		s := splitOf(t, Options{}, one(lead), one(lag))
+		lead.air(21)
+		lag.air(15)
+		says(t, s.edges[0], newsMPD, 200, mpdOf(21))
+		wait(1500 * time.Millisecond)
+		says(t, s.edges[1], newsMPD, 200, mpdOf(15))
+		s.heal("e2")
+		says(t, s.edges[0], newsMPD, 200, mpdOf(21))
+		says(t, s.edges[1], newsMPD, 200, mpdOf(21))
+	})
+}
+
+func TestTheWatchedSegmentsOfAnMPDAreFetchedAhead(t *testing.T) {
+	for growing, next := range map[string]int{"": 11, ` availabilityTimeComplete="false"`: 9} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStudio()
+			e := awareEdge(t, live.PlaylistsOptions{}, Options{}, s)
+			air := func(last int) {
+				s.air(last)
+				s.put(newsMPD, strings.ReplaceAll(mpdOf(last), " startNumber", growing+" startNumber"))
+				get(t, e, newsMPD)
+			}
+			air(10)
+			get(t, e, fmt.Sprintf("/live/news/sd/1-%d.m4s", next-1))
+			get(t, e, fmt.Sprintf("/live/news/en/1-%d.m4s", next-1))
+			wait(2 * time.Second)
+			s.total()
+			air(11)
+			want(t, "video", s.count(fmt.Sprintf("/live/news/sd/1-%d.m4s", next)), 1)
+			want(t, "audio", s.count(fmt.Sprintf("/live/news/en/1-%d.m4s", next)), 1)
+			want(t, "other requests", s.total(), 1)
+			says(t, e, fmt.Sprintf("/live/news/sd/1-%d.m4s", next), 200, fmt.Sprint("segment ", next))
+			want(t, "requests for the viewer", s.total(), 0)
+		})
+	}
+}
+
+// FFmpeg begins with its old names after a restart.
+func TestSegmentsOfARestartedEncoderAreNotServedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStudio()
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{}, s)
+		s.air(10)
+		get(t, e, newsMPD)
+		says(t, e, "/live/news/sd/1-9.m4s", 200, "segment 9")
+		s.put(newsMPD, strings.Replace(mpdOf(11), "1970", "1971", 1))
+		s.put("/live/news/sd/1-9.m4s", "anew")
+		wait(2 * time.Second)
+		get(t, e, newsMPD)
+		says(t, e, "/live/news/sd/1-9.m4s", 200, "anew")
+	})
+}
+
+func TestAnMPDPassesTheViewersTokenOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, sign := signer(t)
+		s, text := newStudio(), withLicense(mpdOf(10))
+		s.put(newsMPD, gzipped(text), "Content-Encoding", "gzip", "Cache-Control", "max-age=1")
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{Tokens: src}, s)
+		named := web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			req.Host = "tv.example.com"
+			return e.Serve(ctx, req)
+		})
+		f := func(target, wanted, control string, pairs ...string) {
+			t.Helper()
+			g := get(t, named, target, pairs...)
+			want(t, target, g.text, wanted)
+			want(t, "Cache-Control", g.Get("Cache-Control"), control)
+			want(t, "with gzip", gunzipped(t, named, target, pairs...).text, wanted)
+		}
+		for _, ttl := range []time.Duration{time.Hour, 2 * time.Hour} {
+			k := sign(ttl, "/live/news/")
+			license := func(url string) string { return strings.Replace(text, "weir.clearkey", url, 1) }
+			f("/t/"+k+newsMPD, license("http://tv.example.com/t/"+k+"/live/news/weir.clearkey"), "max-age=1")
+			f(newsMPD, license("http://tv.example.com/live/news/weir.clearkey"), "max-age=1", "Authorization", "Bearer "+k)
+			f(newsMPD, license("http://tv.example.com/live/news/weir.clearkey"), "private, no-store", "Authorization", "Bearer "+k, "X-Forwarded-Host", "other")
+			f(newsMPD+"?token="+k, strings.NewReplacer(`.mp4"`, `.mp4?token=`+k+`"`, `.m4s"`, `.m4s?token=`+k+`"`).Replace(
+				license("http://tv.example.com/live/news/weir.clearkey?token="+k)), "private, no-store")
+		}
+		want(t, "requests", s.total(), 1)
+		want(t, "without a token", get(t, e, newsMPD).Status, 403)
+		g := says(t, e, "/live/news/weir-time?lead=2", 200, "2000-01-01T00:00:02.000Z")
+		want(t, "pages may read the time", g.Get(web.AllowOrigin), "*")
+		want(t, "requests for the time", s.total(), 0)
+	})
+}
+
+func TestALimitOfQualityHoldsForAnMPDAndItsSegments(t *testing.T) {
+	const ladder = "#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=5100000,RESOLUTION=1920x1080\nhd/index.m3u8\n#EXT-X-STREAM-INF:BANDWIDTH=1000000,RESOLUTION=854x480\nsd/index.m3u8\n"
+	for _, own := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			src, _, signed := signerOf(t)
+			upTo := func(q token.Quality) string {
+				return "/t/" + signed(token.Claims{Expires: time.Now().Add(time.Hour), Paths: []string{"/"}, Most: q})
+			}
+			s := newStudio()
+			if s.air(10); own {
+				s.air(10, live.PublishingField, "a")
+				s.put("/live/news/index.m3u8", ladder, "Cache-Control", "max-age=60")
+			}
+			s.put("/live/news/hd/1-2.m4s", "no longer listed")
+			for _, most := range []token.Quality{{Height: 720}, {Bitrate: 1_000_000}} {
+				for _, asksForMPD := range []bool{true, false} { // they may have it from another edge
+					e := awareEdge(t, live.PlaylistsOptions{}, Options{Tokens: src}, s)
+					if asksForMPD {
+						g := get(t, e, upTo(most)+newsMPD)
+						want(t, "hd, sd, audio", fmt.Sprint(strings.Contains(g.text, "hd/"), strings.Contains(g.text, "sd/"), strings.Contains(g.text, "en/")), "false true true")
+						want(t, "Cache-Control", g.Get("Cache-Control"), "private, no-store")
+					}
+					for file, status := range map[string]int{"hd/1-10.m4s": 403, "hd/1-2.m4s": 403, "sd/1-10.m4s": 200, "en/1-10.m4s": 200} {
+						want(t, fmt.Sprint(file, " of weir: ", own, ", after the MPD: ", asksForMPD), get(t, e, upTo(most)+"/live/news/"+file).Status, status)
+					}
+					want(t, "nothing left", get(t, e, upTo(token.Quality{Bitrate: 999_999})+newsMPD).Status, 403)
+				}
+			}
+		})
+	}
+}
+
+// Only a viewer with a limit is refused, since they could escape it.
+func TestAnMPDThatCannotBeReadIsPassedOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, _, signed := signerOf(t)
+		s, text := newStudio(), "<!DOCTYPE MPD>"+mpdOf(10)
+		s.put(newsMPD, text, "Cache-Control", "max-age=5")
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{Tokens: src}, s)
+		c := token.Claims{Expires: time.Now().Add(time.Hour), Paths: []string{"/"}}
+		says(t, e, "/t/"+signed(c)+newsMPD, 200, text)
+		says(t, e, newsMPD+"?token="+signed(c), 200, text)
+		c.Most.Height = 720
+		g := get(t, e, "/t/"+signed(c)+newsMPD)
+		want(t, g.text, g.Status == 502 && strings.HasPrefix(g.text, request.ReasonBadMPD), true)
+	})
+}
+
+func TestDASHPlayersAreSteeredOffADrainedEdge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, sign := signer(t)
+		k, s, edges := sign(time.Hour, "/live/news/"), newStudio(), threeEdges()[:2]
+		s.air(10)
+		f := launch(t, edges, Options{Tokens: src}, s)
+		text := ask(t, f, requestTo("e1.example:8090", newsMPD+"?token="+k)).text
+		const dir = "http://e1.example:8090/live/news/"
+		head := `<BaseURL serviceLocation="_entry">` + dir + `</BaseURL><Location serviceLocation="_entry">` + dir + "index.mpd?token=" + k + "</Location><Period"
+		tail := `<ContentSteering defaultServiceLocation="_entry">` + dir + "weir-steering.json?dash=1&amp;token=" + k + "</ContentSteering></MPD>"
+		if !strings.Contains(text, head) || !strings.HasSuffix(text, tail) {
+			t.Fatal(text)
+		}
+		edges[0].Closed = true
+		m := asked(t, f, requestTo("e1.example:8090", "/live/news/weir-steering.json?dash=1&token="+k))
+		want(t, "clones", fmt.Sprint(m.Priority, m.Clones), "[e2.a] [{_entry e2.a {e2.example:8090 map[token:"+k+"]}}]")
+
+		// The MPD of e2 names e2 as the entry, so the way back needs a clone too.
+		edges[0].Closed, edges[1].Closed = false, true
+		reload, _ := url.Parse(m.Reload)
+		m = asked(t, f, requestTo(reload.Host, reload.RequestURI()+`&_DASH_pathway=%22_entry,e2.a%22`))
+		want(t, "back", fmt.Sprint(m.Priority, m.Clones[0].Replacement.Host), "[e1.a]e1.example:8090")
+	})
+}

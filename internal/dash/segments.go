@@ -1,0 +1,73 @@
+package dash
+
+import (
+	"slices"
+	"time"
+)
+
+// A Segment is a media segment of a timeline.
+type Segment struct {
+	URL             string // relative to the MPD
+	Number          uint64
+	Start, Duration time.Duration // Start counts from that of the period
+}
+
+// InitURL returns the URL of the init segment, relative to the MPD; "": the template names none.
+func (r *Representation) InitURL() string {
+	if t, ok := r.Template(r.Init, r.fromBase); ok && len(t.Literals) == 1 {
+		return t.Literals[0]
+	}
+	return ""
+}
+
+// MediaTemplate returns the template of the segments. Resolve gets a URL that is relative to the MPD.
+func (r *Representation) MediaTemplate(resolve func(url string) string) (Template, bool) {
+	t, ok := r.Template(r.Media, func(url string) string { return resolve(r.fromBase(url)) })
+	return t, ok && len(t.Fields) > 0
+}
+
+func (r *Representation) fromBase(url string) string { return join(r.Base, url) }
+
+// Files returns the URLs of the media of a representation without a template, relative to the MPD.
+func (r *Representation) Files(yield func(url string) bool) {
+	if r.Media != "" || r.Base != "" && !yield(r.Base) || r.list == nil {
+		return
+	}
+	for _, e := range r.list.children {
+		if url := e.attr("media"); url != "" && !yield(r.fromBase(url)) {
+			return
+		}
+	}
+}
+
+// Segments returns the last segments of the timeline, at most n, and how many come before them. A run that is repeated
+// until the end of its period counts as one segment.
+func (r *Representation) Segments(n int) (last []Segment, before uint64) {
+	t, ok := r.MediaTemplate(func(url string) string { return url })
+	if !ok {
+		return nil, 0
+	}
+	runs := slices.Clone(r.timeline)
+	var end uint64
+	for i := range runs {
+		s := &runs[i]
+		if !s.timed {
+			s.start = end
+		}
+		if s.count == 0 && i+1 < len(runs) && runs[i+1].start > s.start && s.duration > 0 {
+			s.count = (runs[i+1].start - s.start + s.duration - 1) / s.duration
+		}
+		s.count = min(max(s.count, 1), 1<<28)
+		end, before = s.start+s.count*s.duration, before+s.count
+	}
+	for _, s := range slices.Backward(runs) {
+		for ; s.count > 0 && len(last) < n; s.count-- {
+			before--
+			number, at := r.startNumber+before, s.start+(s.count-1)*s.duration
+			start := ticks(at-min(at, r.offset), r.timescale) - ticks(r.offset-min(at, r.offset), r.timescale)
+			last = append(last, Segment{t.fill(number, at), number, start, ticks(s.duration, r.timescale)})
+		}
+	}
+	slices.Reverse(last)
+	return last, before
+}
