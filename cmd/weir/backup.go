@@ -60,6 +60,7 @@ func (f *storeDirFlags) load() (cfg *config.Origin, store backup.Store, err erro
 		return nil, backup.Store{}, withAdvice(usageError{err})
 	}
 	store.Dir, store.ChannelsFile, store.KeepFree = cfg.Store.Dir, cfg.Encoder.ChannelsFile, int64(cfg.Store.KeepFree)
+	store.SecretFile = cfg.DRM.SecretFile
 	if dir := filepath.Clean(store.Dir); !serve && filepath.Base(dir) == config.OriginDir { // weir serve may be stopped, or replaced by an origin
 		store.State = filepath.Dir(dir)
 		_, err := os.Stat(filepath.Join(store.State, config.KeysDir, config.SigningKeyFile))
@@ -91,8 +92,9 @@ type backupCmd struct {
 // Help implements kong's HelpProvider.
 func (backupCmd) Help() string {
 	return `Run it on the origin's machine, as root or as the origin's user. The origin may be running. The backup has
-store.dir, encoder.channels_file and the records of a fleet's database, with a checksum of each file. It
-does not have the config, the key files, or what is in a bucket. It may hold secrets, so only you can read it.
+store.dir, encoder.channels_file, drm.secret_file and the records of a fleet's database, with a checksum of
+each file. It does not have the config, other key files, or what is in a bucket. It may hold secrets, so only
+you can read it.
 Of weir serve it also has the keys, links, revocations and certificates in its state directory.
 
 Run again with the same directory, it copies only what is new. The former backup stays whole until the

@@ -59,6 +59,9 @@ func (c *checkCmd) Run(ctx context.Context, e env) error {
 		if !c.Quiet {
 			fmt.Fprintf(e.out, "# %s: valid\n%s", file, text)
 		}
+		if !checkContentKeys(ctx, e, file, c.Quiet) {
+			bad = true
+		}
 		if c.Inputs && !checkInputs(ctx, e, file) {
 			bad = true
 		}
@@ -112,6 +115,9 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 		var o *config.Edge
 		if o, places, err = config.LoadEdge(file); err == nil {
 			effective, warn = withSecretID(o.Effective(), &o.Subscribers.Subscribers), o.Warnings()
+			if !o.Closed() && o.Hooks.Authorize == "" && !o.DRM.Public {
+				effective = append(effective, "# This edge checks no viewer, so it refuses the keys of encrypted titles (drm.public).\n"...)
+			}
 		}
 	default:
 		return nil, nil, errors.New(file + ": no key in it is specific to origins or to edges: give --kind origin or --kind edge, or --kind serve")

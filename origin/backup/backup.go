@@ -58,10 +58,14 @@ const storePrefix = "store.dir/"
 // statePrefix is the prefix of the paths in a manifest that are below [Store.State].
 const statePrefix = "state/"
 
+// secretPath is that of [Store.SecretFile] in a manifest.
+const secretPath = "drm.secret_file"
+
 // A Store is where an origin has its files.
 type Store struct {
 	Dir          string
 	ChannelsFile string // "": it has none
+	SecretFile   string // of content keys; "": the config names none
 	KeepFree     int64  // bytes that a backup on the same file system leaves free
 	// State is the state directory of weir serve, of which a backup also takes StateDirs; "": there is none.
 	State     string
@@ -72,10 +76,14 @@ type Store struct {
 
 // others returns the files outside Dir, by their paths in a manifest.
 func (s Store) others() map[string]string {
-	if s.ChannelsFile == "" || within(s.ChannelsFile, s.Dir) {
-		return nil
+	files := map[string]string{}
+	if s.ChannelsFile != "" && !within(s.ChannelsFile, s.Dir) {
+		files["encoder.channels_file"], files["encoder.channels_file.changes"] = s.ChannelsFile, s.ChannelsFile+".changes"
 	}
-	return map[string]string{"encoder.channels_file": s.ChannelsFile, "encoder.channels_file.changes": s.ChannelsFile + ".changes"}
+	if s.SecretFile != "" && !within(s.SecretFile, s.Dir) {
+		files[secretPath] = s.SecretFile
+	}
+	return files
 }
 
 // stateFiles returns the files in StateDirs, by their paths in a manifest.

@@ -278,7 +278,7 @@ func (m *maker) write(ctx context.Context, h header, s Store) error {
 	}
 	for path, name := range s.others() {
 		if err := m.addOther(ctx, path, name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("encoder.channels_file: %w", err)
+			return fmt.Errorf("%s: %w", path, err)
 		}
 	}
 	state, err := s.stateFiles()

@@ -233,6 +233,8 @@ func (r *reader) putOther(ctx context.Context, e entry, name string) error {
 		why := name + " exists, and stays as it is; a lone origin runs the channels of that file, so for those of the backup move it away too, and restore again"
 		if name == "" {
 			why = "the config names no such file outside store.dir"
+		} else if e.path == secretPath {
+			why = name + " exists, and stays as it is"
 		}
 		r.Notes = append(r.Notes, fmt.Sprintf("%q is not restored: %s", e.path, why))
 		return r.read(ctx, e, io.Discard)

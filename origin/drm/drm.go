@@ -184,7 +184,7 @@ func (k *Keys) InUse(ctx context.Context, title string, scheme media.Scheme, kin
 	e, end := p.at(at)
 	end = min(end, max(at, now)+1) // new settings and keys may still come for later dates
 	if !k.isVendors(p, e, scheme) {
-		return k.ownKey(s, t, e.Layout.tracks(kind), e.periodStart(at)), time.Unix(min(end, p.next(at)), 0), nil
+		return k.ownKey(s, t, e.Layout.tracks(kind), e.periodStart(at), e.Rotate), time.Unix(min(end, p.next(at)), 0), nil
 	}
 	key, next, err := k.vendor.ofChannel(ctx, p, s, t, kind, at)
 	return key, time.Unix(min(end, next), 0), err
@@ -206,7 +206,7 @@ func (k *Keys) Former(ctx context.Context, title string, scheme media.Scheme, ki
 
 func (k *Keys) ofVideo(ctx context.Context, s *secret, t stream, kind media.TrackType, e era, fetch bool) (*media.Key, error) {
 	if !k.isVendors(k.plan.Load(), e, t.scheme) {
-		return k.ownKey(s, t, e.Layout.tracks(kind), 0), nil
+		return k.ownKey(s, t, e.Layout.tracks(kind), 0, 0), nil
 	}
 	return k.vendor.ofVideo(ctx, s, t, kind, e, fetch)
 }
@@ -231,16 +231,18 @@ type stream struct {
 
 type ownName struct {
 	stream
-	tracks contentkey.Tracks
-	start  int64
+	tracks        contentkey.Tracks
+	start, rotate int64
 }
 
-func (k *Keys) ownKey(s *secret, t stream, tracks contentkey.Tracks, start int64) *media.Key {
-	key, ok := k.own.Get(ownName{t, tracks, start})
+func (k *Keys) ownKey(s *secret, t stream, tracks contentkey.Tracks, start, rotate int64) *media.Key {
+	name := ownName{t, tracks, start, rotate}
+	key, ok := k.own.Get(name)
 	if !ok {
 		key = &media.Key{Protection: s.protection(t, "", tracks, start)}
 		key.Secret, key.KeyURI, key.LicenseURL = s.key(key.KeyID), contentkey.Name(key.KeyID), contentkey.LicenseName
-		k.own.Put(ownName{t, tracks, start}, key)
+		key.Rotation = time.Duration(rotate) * time.Second
+		k.own.Put(name, key)
 	}
 	return key
 }

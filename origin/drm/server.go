@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -38,6 +39,8 @@ type Server struct {
 
 	Licenses            map[string]string // the URLs for players, by system
 	FairPlayCertificate string            // likewise
+
+	dial func(ctx context.Context, network, addr string) (net.Conn, error) // of tests; nil: by the system
 }
 
 // digest changes with the settings that call for other keys. It is "" for a nil Server.
@@ -70,7 +73,7 @@ func (s *Server) request(ctx context.Context, t stream, period int64, keys []med
 
 func (s *Server) post(ctx context.Context, document []byte) ([]byte, error) {
 	c, err := upstream.New(upstream.Options{Base: &url.URL{Scheme: s.URL.Scheme, Host: s.URL.Host}, MaxBody: cpix.MaxResponse,
-		DialTimeout: s.Timeout, TLS: &tls.Config{RootCAs: s.Roots, MinVersion: tls.VersionTLS12}})
+		Dial: s.dial, DialTimeout: s.Timeout, TLS: &tls.Config{RootCAs: s.Roots, MinVersion: tls.VersionTLS12}})
 	if err != nil {
 		return nil, err
 	}

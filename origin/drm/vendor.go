@@ -253,6 +253,9 @@ func (v *vendor) store(ctx context.Context, s *secret, t stream, e era, start in
 	if err := v.k.sync(ctx); err != nil || needless() {
 		return err
 	}
+	for _, key := range set.Keys {
+		key.Rotation = time.Duration(e.Rotate) * time.Second
+	}
 	text, _ := json.Marshal(set) // these types cannot fail
 	text, _ = json.Marshal(s.seal(t.recordKey(start), text))
 	if err := v.k.o.Records.Write(ctx, records.Change{Kind: setKind, Key: t.recordKey(start), Value: text}); err != nil && !errors.Is(err, records.ErrChanged) {

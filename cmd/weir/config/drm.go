@@ -15,7 +15,7 @@ import (
 type DRM struct {
 	SecretFile     string        `yaml:"secret_file" kind:"file" live:"true"`
 	ReplacesSecret string        `yaml:"replaces_secret" kind:"name" live:"true"`
-	Rotate         time.Duration `yaml:"rotate" min:"0s" max:"8760h" live:"true"`
+	Rotate         time.Duration `yaml:"rotate" min:"0s" max:"8760h"`
 	Keys           string        `yaml:"keys" enum:"one,audio-video,quality" live:"true"`
 	Public         bool          `yaml:"public" live:"true"`
 	KeyServer      KeyServer     `yaml:"key_server"`

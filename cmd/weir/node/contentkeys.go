@@ -8,6 +8,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/internal/media"
+	"weir/internal/records"
 	"weir/origin/drm"
 )
 
@@ -27,6 +28,21 @@ func (b *originNode) openKeys(cfg *config.Origin) (err error) {
 		}, Log: b.log, Registerer: b.o.Registry})
 	b.warners = append(b.warners, b.keys.Warnings)
 	return err
+}
+
+// CheckContentSecret returns the ID of the secret with which an origin would make content keys, or why it would make none.
+// The ID is "" if there is no secret yet. It changes nothing.
+func CheckContentSecret(ctx context.Context, cfg *config.Origin) (id string, _ error) {
+	file := RecordsFile(cfg)
+	secret := cfg.KeySettings(file).Secret
+	if cfg.InFleet() {
+		file = copyFile(cfg, false)
+	}
+	var all []records.Record
+	if x, err := records.ReadExport(ctx, file); err == nil { // else the origin has not run, or this user cannot read its store
+		all = x.Records
+	}
+	return secret.Check(all)
 }
 
 func (b *originNode) runKeys(*config.Origin) error {

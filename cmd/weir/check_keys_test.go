@@ -1,0 +1,45 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestCheckNamesWhatIsWrongWithContentKeys(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, text := range map[string]string{"secret": "\uFEFF" + strings.Repeat("5e", 32) + "\r\n", "short": "5e5e", "auth": "Authorization: Bearer 4f1c\r\n", "lines": "4f1c\n4f1c"} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct {
+		code      int
+		drm, want string
+	}{
+		{0, "drm: {}", "only edges on this machine receive the keys"},
+		{0, "drm: {secret_file: secret}", "The secret of content keys has the ID"},
+		{0, "drm: {public: true}", "has to check its viewers"},
+		{0, "drm: {key_server: {url: 'https://keys.example/v2', header_file: auth, widevine_url: 'https://drm.example/wv?a=1'}}", "valid"},
+		{1, "drm: {secret_file: lost}", "lost does not exist: restore it, or make the first secret with openssl rand -hex 32; without it, channel news"},
+		{1, "drm: {secret_file: short}", "a secret is 32 to"},
+		{1, "database: postgres://weir@127.0.0.1:1/weir", "the origins of a fleet need the same secret"},
+		{1, "drm: {rotate: 5s}", "whole seconds from 10s"},
+		{1, "drm: {key_server: {url: 'http://keys.example/v2'}}", "use https"},
+		{1, "drm: {key_server: {header_file: auth}}", "drm.key_server.url: is missing"},
+		{1, "drm: {key_server: {url: 'https://keys.example', header_file: lines}}", "must have one line"},
+		{1, "drm: {key_server: {url: 'https://keys.example', systems: [Widevine]}}", "did you mean widevine"},
+		{1, "drm: {key_server: {url: 'https://keys.example', fairplay_url: drm.example}}", "fairplay_url: is not a URL"},
+	} {
+		if err := os.WriteFile("origin.yaml", []byte("store: {dir: store}\nchannels: {news: {encryption: cbcs}}\n"+c.drm), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		code, out, errs := weir(t, "", "check", "origin.yaml")
+		if all := out + errs; code != c.code || !strings.Contains(all, c.want) || strings.Contains(all, "4f1c\n") || strings.Contains(all, "5e5e") {
+			t.Errorf("%s: exit code %d, want %d and %q in\n%s", c.drm, code, c.code, c.want, errs)
+		}
+	}
+	if _, err := os.Stat("store"); err == nil {
+		t.Error("weir check has made a store")
+	}
+}

@@ -1,0 +1,131 @@
+package drm
+
+import (
+	"io"
+	"net/netip"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/contentkey"
+	"weir/internal/media"
+	"weir/internal/web"
+)
+
+func TestKeysRotateAndNewSettingsLeaveThePastAsItIs(t *testing.T) {
+	atSite(t, func(s *site) {
+		a, b, past := s.start(), s.start(), history{}
+		video := a.key(sintel, media.HD)
+		if n := past.watch(5*time.Minute, a, b); n != 5 || a.key(news, media.HD).Rotation != time.Minute || video.Rotation != 0 || a.key(news, media.AudioTrack) != a.key(news, media.UHD) {
+			s.Errorf("%d rotations, or audio has a key of its own", n)
+		}
+		a.reload(func(c *Settings) { c.Rotate = 20 * time.Second })
+		past.watch(time.Minute, a, b)
+		if n := past.watch(time.Minute, a, b); n != 3 || b.key(sintel, media.HD).Secret != video.Secret {
+			s.Errorf("%d rotations, or the video has another key", n)
+		}
+		a.warns()
+		b.warns("drm.rotate", "another origin")
+		b.reload(func(c *Settings) { c.Rotate, c.Layout = 0, Quality })
+		past.watch(time.Minute, a, b)
+		seen := map[[16]byte]bool{}
+		for _, title := range []string{news, sintel} {
+			for _, kind := range []media.TrackType{media.AudioTrack, media.SD, media.HD, media.UHD} {
+				seen[a.key(title, kind).Secret] = true
+			}
+		}
+		if n := past.watch(3*time.Minute, a, b); n != 0 || len(seen) != 8 {
+			s.Errorf("%d rotations, %d keys", n, len(seen))
+		}
+		if former := a.Former(s.Context(), sintel, media.CBCS, media.HD); former == nil || former.Secret != video.Secret {
+			s.Error("those who are watching the video lose its key")
+		}
+		a.stop()
+		b.stop()
+		time.Sleep(formerFor)
+		c := s.start()
+		if past.holds(c); c.Former(s.Context(), sintel, media.CBCS, media.HD) != nil {
+			s.Error("the video keeps its former key for ever")
+		}
+	})
+}
+
+func TestALostOrOtherSecretIsNamedAndNeverReplacedSilently(t *testing.T) {
+	atSite(t, func(s *site) {
+		a := s.start()
+		key, date := a.key(news, media.HD), time.Now()
+		text, err := os.ReadFile(s.file)
+		if info, _ := os.Stat(s.file); err != nil || info.Mode() != 0o600 || os.Remove(s.file) != nil {
+			s.Fatal(err, info)
+		}
+		time.Sleep(2 * tick)
+		a.warns("only until this origin restarts", s.file, "does not exist")
+		a.key(news, media.HD)
+		a.stop()
+
+		b, id := s.start(), a.plan.Load().Secret
+		b.refuses(news)
+		b.warns("are not served", s.file, id)
+		if _, err := os.Stat(s.file); err == nil || !strings.Contains(s.logged(), "has no key\" channel=news") {
+			s.Errorf("the file was made again, or the log does not name the channel:\n%s", s.logged())
+		}
+		for _, content := range []string{"another origin's secret", string(text)} {
+			b.refuses(news)
+			if err := os.WriteFile(s.file, []byte(content), 0o600); err != nil {
+				s.Fatal(err)
+			}
+			time.Sleep(2 * tick)
+		}
+		if b.warns(); b.key(news, media.HD, date).Secret != key.Secret {
+			s.Error("the restored file gives other keys")
+		}
+
+		os.Remove(s.file)
+		b.reload(func(c *Settings) { c.Secret.Replaces = id })
+		time.Sleep(2 * tick)
+		if b.warns(); b.key(news, media.HD, date).KeyID == key.KeyID || strings.Contains(s.logged(), strings.TrimSpace(string(text))) {
+			s.Error("a new secret keeps the names of segments, or the log has the secret")
+		}
+	})
+}
+
+func TestOnlyEdgesReceiveKeysAndOnlyThoseOfTheTitle(t *testing.T) {
+	atSite(t, func(s *site) {
+		m := s.start()
+		key := m.key(news, media.HD)
+		edge := []string{contentkey.RequestField, "1", "CDN-Loop", "weir; node=edge1"}
+		ask := func(want int, from, path string, header ...string) {
+			s.Helper()
+			req := &web.Request{Method: "GET", Path: path, Header: web.NewHeader(header...), Remote: netip.MustParseAddrPort(from + ":1")}
+			resp, err := m.ToEdges(nil).Serve(s.Context(), req)
+			if err != nil {
+				resp = web.ErrorResponse(err)
+			}
+			body, _ := io.ReadAll(web.NewReader(s.Context(), resp.Body, 0))
+			if resp.Status != want || (string(body) == string(key.Secret[:])) != (want == 200) || !strings.Contains(resp.Get("Cache-Control"), "no-store") {
+				s.Errorf("%s %v: %d %q %v", path, header, resp.Status, body, resp.Header)
+			}
+		}
+		const far, path = "192.0.2.1", news + "/hd/"
+		ask(200, far, path+key.KeyURI, edge...)
+		ask(403, far, path+key.KeyURI)
+		ask(403, far, path+key.KeyURI, edge[2:]...) // an earlier release of the edge
+		ask(403, far, path+key.KeyURI, contentkey.RequestField, "1", "CDN-Loop", "weir; node=edge1, cdn.example")
+		ask(403, far, path+key.KeyURI, append(edge, "X-Forwarded-For", far)...)
+		ask(404, far, "/live/sport/"+key.KeyURI, edge...)
+		ask(404, far, "/vod/news/"+key.KeyURI, edge...)
+		next := key.KeyID
+		next[idHead-1] += 60
+		ask(404, far, path+contentkey.Name(next), edge...)
+		ask(404, far, path+m.key(news, media.HD, time.Now().Add(2*maxAhead)).KeyURI, edge...)
+
+		m.reload(func(c *Settings) { c.Guarded = false })
+		ask(403, far, path+key.KeyURI, edge...)
+		ask(200, "127.0.0.1", path+key.KeyURI, edge...)
+		m.reload(func(c *Settings) { c.Public = true }, s.withVendor)
+		ask(200, far, path+key.KeyURI)
+		time.Sleep(2 * time.Minute)
+		ask(404, far, path+contentkey.Name(m.key(news, media.HD).KeyID), edge...)
+	})
+}

@@ -1,0 +1,174 @@
+package drm
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"weir/bench/fixture/keyserver"
+	"weir/internal/media"
+	"weir/internal/records"
+)
+
+func TestTheLastKeyStaysOnAllOriginsWhileTheServerIsAway(t *testing.T) {
+	atSite(t, func(s *site) {
+		a, b, past := s.start(s.withVendor), s.start(s.withVendor), history{}
+		if n := past.watch(5*time.Minute, a, b); n != 5 {
+			s.Fatalf("%d rotations\n%s", n, s.logged())
+		}
+		key := b.key(news, media.HD)
+		if !bytes.Equal(key.Secret[:], s.server.Key(key.KeyID.UUID())) || key.KeyURI != "" || key.Rotation != time.Minute || key.Systems[2].LicenseURL != "https://drm.example/widevine" {
+			s.Errorf("%+v", key)
+		}
+		a.warns()
+
+		s.server.Away.Store(true)
+		if n := past.watch(10*time.Minute, a, b); n != 2 {
+			s.Errorf("%d keys were fetched ahead", n)
+		}
+		b.stop()
+		b = s.start(s.withVendor)
+		b.warns("channel news keeps its last key", "503")
+		if n := past.watch(30*time.Second, b, a); n != 0 || a.vendor.failing() != 1 || testutil.ToFloat64(a.metrics.requests.WithLabelValues(resultFailed)) == 0 {
+			s.Errorf("%d rotations, or the metrics show no failure", n)
+		}
+
+		s.server.Away.Store(false)
+		if n := past.watch(3*time.Minute, a, b); n != 3 {
+			s.Errorf("%d rotations after the server is back", n)
+		}
+		a.warns()
+		b.warns()
+		stored := s.logged()
+		for r := range records.All(s.Context(), s.records, setKind) {
+			var sealed []byte
+			_ = json.Unmarshal(r.Value, &sealed)
+			stored += string(r.Value) + string(sealed)
+		}
+		asJSON, _ := json.Marshal(key.Secret)
+		for _, text := range []string{string(key.Secret[:]), string(asJSON), hex.EncodeToString(key.Secret[:]), base64.StdEncoding.EncodeToString(key.Secret[:]), keyserver.Authorization} {
+			if strings.Contains(stored, text) {
+				s.Errorf("the records or the log have %q", text)
+			}
+		}
+	})
+}
+
+func TestABadServerIsNamedWithChannelAndKey(t *testing.T) {
+	for want, answer := range map[string]func(http.ResponseWriter, []byte){
+		"no complete response within 3s": func(http.ResponseWriter, []byte) { time.Sleep(time.Minute) },
+		"not a CPIX document":            func(w http.ResponseWriter, _ []byte) { io.WriteString(w, "\x00garbage") },
+		"header_file":                    func(w http.ResponseWriter, _ []byte) { w.WriteHeader(http.StatusUnauthorized) },
+		"524288":                         func(w http.ResponseWriter, b []byte) { w.Write(append(b, make([]byte, 1<<20)...)) },
+		"the response omits it": func(w http.ResponseWriter, b []byte) {
+			w.Write(regexp.MustCompile(`<ContentKey .*</ContentKey>`).ReplaceAll(b, nil))
+		},
+	} {
+		atSite(t, func(s *site) {
+			s.instead.Store(new(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				body, _ := io.ReadAll(r.Body)
+				answer(w, s.server.Answer(body))
+			})))
+			m := s.start(s.withVendor)
+			m.refuses(news)
+			m.warns("channel news has no key", want)
+			if !regexp.MustCompile(`level=ERROR .* channel=news error="key [0-9a-f-]{36}`).MatchString(s.logged()) {
+				s.Error(s.logged())
+			}
+			s.instead.Store(nil)
+			time.Sleep(retryAfter + 2*tick)
+			m.warns()
+			m.key(news, media.HD)
+		})
+	}
+}
+
+func TestAKeyThatTheServerChangesIsKeptAndReported(t *testing.T) {
+	atSite(t, func(s *site) {
+		m, past := s.start(s.withVendor), history{}
+		past.watch(time.Minute, m)
+		s.server.Edition.Add(1)
+		past.watch(time.Minute, m)
+		m.warns("channel news", "the server has changed key")
+	})
+}
+
+func TestAVideosKeysAreFetchedOnceForAllViewersAndTracks(t *testing.T) {
+	atSite(t, func(s *site) {
+		settings := func(c *Settings) { c.Rotate, c.Layout = 0, Quality }
+		m := s.start(s.withVendor, settings)
+		before := s.server.Requests.Load()
+		var viewers sync.WaitGroup
+		for i := range 100 {
+			viewers.Go(func() { m.key(sintel, []media.TrackType{media.AudioTrack, media.SD, media.HD, media.UHD}[i%4]) })
+		}
+		viewers.Wait()
+		key := s.start(s.withVendor, settings).key(sintel, media.HD)
+		if n := s.server.Requests.Load() - before; n != 1 || key.KeyID == m.key(sintel, media.SD).KeyID {
+			s.Errorf("%d requests, or SD has the key of HD", n)
+		}
+		cenc, _, err := m.InUse(s.Context(), sintel, media.CENC, media.HD, time.Time{})
+		aes, _, _ := m.InUse(s.Context(), sintel, media.AES128, media.HD, time.Time{})
+		if err != nil || len(cenc.Systems) != 2 || cenc.KeyID == key.KeyID || aes.KeyURI == "" {
+			s.Errorf("cenc %+v, %v; aes-128 %+v", cenc, err, aes)
+		}
+
+		s.server.Away.Store(true)
+		m.reload(func(c *Settings) { c.Layout = One })
+		time.Sleep(2 * time.Minute)
+		if m.key(sintel, media.HD).KeyID != key.KeyID {
+			s.Error("the video has lost its key")
+		}
+		s.server.Away.Store(false)
+		for range 2 {
+			time.Sleep(retryAfter)
+			m.key(sintel, media.HD)
+		}
+		time.Sleep(time.Second)
+		if m.key(sintel, media.HD) != m.key(sintel, media.SD) || m.Former(s.Context(), sintel, media.CBCS, media.HD).KeyID != key.KeyID {
+			s.Error("the video has not changed to one key, or has no former one")
+		}
+	})
+}
+
+func TestARunningChannelChangesToAVendorOnlyOnceItHasAKey(t *testing.T) {
+	atSite(t, func(s *site) {
+		m, past := s.start(), history{}
+		s.server.Away.Store(true)
+		m.reload(s.withVendor)
+		past.watch(3*time.Minute, m)
+		m.warns("is not in force", "channel news")
+		s.server.Away.Store(false)
+		past.watch(2*time.Minute, m)
+		if m.warns(); m.key(news, media.HD).Systems == nil {
+			s.Error("the channel still has weir's own keys")
+		}
+	})
+}
+
+func TestKeysThatNoMediaNeedAreDropped(t *testing.T) {
+	atSite(t, func(s *site) {
+		m, past := s.start(s.withVendor, func(c *Settings) { c.Rotate = 10 * time.Minute }), history{}
+		video := m.key(sintel, media.HD)
+		time.Sleep(150 * time.Minute)
+		past.watch(31*time.Minute, m)
+		s.server.Away.Store(true)
+		n := 0
+		for range records.All(s.Context(), s.records, setKind) {
+			n++
+		}
+		if n != 14 || m.key(sintel, media.HD).Secret != video.Secret { // 100 minutes, the current period, two ahead, and the video
+			s.Errorf("%d records, or the video has lost its key", n)
+		}
+	})
+}
