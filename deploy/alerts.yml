@@ -257,6 +257,22 @@ groups:
           summary: "channels have kept moving between the nodes of the fleet for an hour"
           action: "Each move is a discontinuity for viewers. The log names the node that comes and goes: fix it, run weir fleet drain, or raise fleet.lease if the database or the network pauses."
 
+      - alert: WeirKeyServerFails
+        expr: weir_origin_key_server_failing_titles > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "the key server fails for {{ $value }} title(s) of {{ $labels.instance }}"
+          action: "Channels keep their last key, and titles that never had one are not served. /-/ready names the title, the key and the fault: check drm.key_server, and ask the vendor."
+
+      - alert: WeirKeySecretFails
+        expr: weir_origin_key_secret_failing == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} lacks the secret of its content keys"
+          action: "Encrypted titles are not served, at the latest after a restart. /-/ready names the file: copy it from a backup or another origin."
+
       - alert: WeirStoreNotAdopted
         expr: weir_records_adopted == 0
         for: 2m

@@ -948,6 +948,29 @@ tests:
               summary: "origin1 could not record a programme"
               action: "weir vod recordings says why. Record it again while the channel keeps it, or cancel it."
 
+  - name: content keys
+    interval: 1m
+    input_series:
+      - {series: 'weir_origin_key_server_failing_titles{instance="origin1"}', values: "0x4 1x10"}
+      - {series: 'weir_origin_key_secret_failing{instance="origin1"}', values: "0x4 1x10"}
+    alert_rule_test:
+      - {alertname: WeirKeyServerFails, eval_time: 4m}
+      - alertname: WeirKeyServerFails
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: page, instance: origin1}
+            exp_annotations:
+              summary: "the key server fails for 1 title(s) of origin1"
+              action: "Channels keep their last key, and titles that never had one are not served. /-/ready names the title, the key and the fault: check drm.key_server, and ask the vendor."
+      - {alertname: WeirKeySecretFails, eval_time: 4m}
+      - alertname: WeirKeySecretFails
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: page, instance: origin1}
+            exp_annotations:
+              summary: "origin1 lacks the secret of its content keys"
+              action: "Encrypted titles are not served, at the latest after a restart. /-/ready names the file: copy it from a backup or another origin."
+
   - name: a file that does not become a VOD title
     interval: 1m
     input_series:

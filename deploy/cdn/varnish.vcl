@@ -29,6 +29,7 @@ sub vcl_recv {
 	unset req.http.Cookie;
 	unset req.http.Authorization;
 	unset req.http.Weir-Pull-Key;
+	unset req.http.Weir-Key-Request;
 
 	# Before they send fields of their own (CMCD, keys) browsers ask for each file whether
 	# they may: that is no business of the origin's either.

@@ -70,6 +70,7 @@ var paths = map[string][]tier.Name{
 	"internal/cmaf":        {encoder, origin},
 	"internal/disk":        {origin, edge},
 	"internal/directory":   {origin, edge},
+	"internal/contentkey":  {origin, edge},
 	"internal/subscriber":  {origin, edge},
 	"internal/dns":         {wire},
 	"internal/duration":    {docs},

@@ -139,6 +139,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		NamedOnly:   !cfg.Ingest.Create,
 		MaxChannels: cfg.Ingest.MaxChannels,
 		MaxUpload:   int64(cfg.Ingest.MaxUpload),
+		KeyRotation: cfg.DRM.Rotate,
 		Store:       originStore(cfg.Store),
 		Bucket:      b.storage.bucket,
 		MayWrite:    b.records.MayWrite,
