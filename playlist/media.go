@@ -153,6 +153,8 @@ type ByteRange struct {
 // segment before, which was skipped: nothing is said of it.
 type Key struct {
 	Method, URI, IV, KeyFormat, KeyFormatVersions string
+	// KeyID is the attribute KEYID, which Widevine adds to the tag.
+	KeyID string `json:",omitempty"`
 	// Also are further tags for the same media, in other key formats.
 	Also []Key
 }

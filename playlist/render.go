@@ -167,6 +167,9 @@ func (k *Key) append(dst []byte) []byte {
 	}
 	dst = append(dst, `,URI="`...)
 	dst = append(syntax.AppendURI(dst, nonEmpty(k.URI)), '"')
+	if isHex(k.KeyID) {
+		dst = append(append(dst, ",KEYID="...), k.KeyID...)
+	}
 	if isHex(k.IV) {
 		dst = append(append(dst, ",IV="...), k.IV...)
 	}
@@ -181,7 +184,7 @@ func (k *Key) equal(o *Key) bool {
 		return k == o
 	}
 	same := func(a, b Key) bool {
-		return a.Method == b.Method && a.URI == b.URI && a.IV == b.IV &&
+		return a.Method == b.Method && a.URI == b.URI && a.IV == b.IV && a.KeyID == b.KeyID &&
 			a.KeyFormat == b.KeyFormat && a.KeyFormatVersions == b.KeyFormatVersions
 	}
 	return same(*k, *o) && slices.EqualFunc(k.Also, o.Also, same)

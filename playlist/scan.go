@@ -323,7 +323,7 @@ func (s *mediaScan) keyTag(value string) error {
 	}
 	k := Key{
 		Method: list.Text("METHOD"), URI: syntax.CleanURI(list.Text("URI")), IV: list.Text("IV"),
-		KeyFormat: list.Text("KEYFORMAT"), KeyFormatVersions: list.Text("KEYFORMATVERSIONS"),
+		KeyFormat: list.Text("KEYFORMAT"), KeyFormatVersions: list.Text("KEYFORMATVERSIONS"), KeyID: list.Text("KEYID"),
 	}
 	switch {
 	case k.Method == "":

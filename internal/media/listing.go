@@ -23,6 +23,11 @@ type Listing struct {
 	Live        *Live         // nil: segments never leave its front
 	Runs        Runs          // nil: only its segments tell
 	Memo
+
+	// Encrypt is for Segments that render playlists themselves, from clear segments: it makes of such a segment the one
+	// that is listed. Listings with the same Mark, which is that of their last segment, agree on that. nil: none is encrypted.
+	Encrypt func(*Segment)
+	Mark    string
 }
 
 // Dir returns the directory of the track's files, relative to the URL of the listing.

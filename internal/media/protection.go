@@ -3,6 +3,7 @@ package media
 import (
 	"context"
 	"encoding/hex"
+	"path"
 	"time"
 )
 
@@ -77,6 +78,28 @@ type Protection struct {
 	Systems []System
 }
 
+// Mark returns what the name of an encrypted file has before its extension.
+func (p *Protection) Mark() string { return "." + string(p.Scheme) + "-" + p.KeyID.String() }
+
+// CutMark returns the name that an encrypted file has in the clear, and its scheme and key. Any other name is returned
+// as it is, with the scheme Clear.
+func CutMark(name string) (clear string, scheme Scheme, id KeyID) {
+	ext := path.Ext(name)
+	stem := name[:len(name)-len(ext)]
+	mark := path.Ext(stem)
+	if digits := len(mark) - hex.EncodedLen(len(id)); digits > len(".-") {
+		_, err := hex.Decode(id[:], []byte(mark[digits:]))
+		if p := (Protection{Scheme: Scheme(mark[1 : digits-1]), KeyID: id}); err == nil && p.Mark() == mark {
+			return stem[:len(stem)-len(mark)] + ext, p.Scheme, id
+		}
+	}
+	return name, Clear, KeyID{}
+}
+
+// EncryptionField names the scheme in each response of a protected title. By it an edge tells them from what an origin
+// sends that does not know the setting yet.
+const EncryptionField = "Weir-Encryption"
+
 // A System is the signalling of one DRM system for one key, as the key server has sent it.
 type System struct {
 	ID   string // a UUID in lower case, with hyphens
@@ -95,10 +118,20 @@ type Key struct {
 }
 
 // Keys are the keys of all titles. The same arguments give the same key for ever and on every origin, because names of
-// segments contain its ID. A key never changes once it is returned. InUse is called for requests of viewers.
+// segments contain its ID. A key never changes once it is returned. The methods are called for requests of viewers.
 type Keys interface {
-	// InUse returns the key for the segments of a track type that start at date, and until when later segments have it
-	// too; zero: for ever. Keys of all types change at the same dates. The date is zero for a title whose keys do not
+	// InUse returns the key for the segments of a track type whose KeyDate is date, and until when later segments
+	// have it too; zero: for ever. Keys of all types change at the same dates. The date is zero for a title whose keys do not
 	// rotate: a video or an asset.
 	InUse(ctx context.Context, title string, scheme Scheme, kind TrackType, date time.Time) (key *Key, until time.Time, err error)
+	// ByID returns the key with an ID if InUse has returned it for these arguments, and viewers may still have playlists
+	// with it; else nil. It is for what has no date: init segments, and the segments of videos and assets.
+	ByID(ctx context.Context, title string, scheme Scheme, kind TrackType, id KeyID) (*Key, error)
 }
+
+// keyLead is how long before its time a key comes into use. Keys change at whole seconds, where segments often start, and
+// those of audio start up to a frame before or after those of video: they would get the new key a segment apart.
+const keyLead = 377 * time.Millisecond
+
+// KeyDate returns the date that decides which key the segment has.
+func (s *Segment) KeyDate() time.Time { return s.Date.Add(keyLead) }

@@ -28,8 +28,8 @@ type Segment struct {
 	Tags  *playlist.SegmentTags // the keys and ad markers that it arrived with; nil: none
 	Place *Place                // nil: it is the whole file that Epoch, Number and Ext name
 
-	// Protection is how weir has encrypted it; nil: it has not. Consecutive segments with one key share the pointer. Under
-	// CBCS and CENC, Init and Ext change with it.
+	// Protection is how weir has encrypted it; nil: it has not. Consecutive segments with one key share the pointer. Init
+	// and Ext change with it.
 	Protection *Protection
 }
 
@@ -64,6 +64,14 @@ func (s *Segment) AppendName(b []byte) []byte {
 		return append(b, s.Place.Name...)
 	}
 	return append(strconv.AppendUint(append(append(b, s.Epoch...), '-'), s.Number, 10), s.Ext...)
+}
+
+// Where returns where the segment lies.
+func (s *Segment) Where() Place {
+	if s.Place != nil {
+		return *s.Place
+	}
+	return Place{Name: s.Name()}
 }
 
 // End returns the date at which the segment ends.

@@ -46,6 +46,12 @@ type Sized interface {
 	Size(ctx context.Context, track, name string) (int64, error)
 }
 
+// A Wrapper makes its segments from those of another source, which have the same times and are cheaper to read.
+type Wrapper interface {
+	// Unwrap returns that source, and a segment as it has it. Neither is for viewers.
+	Unwrap(ctx context.Context, track string, s Segment) (Source, Segment, error)
+}
+
 // Absent is the source of a title that is not there: all its methods return Err.
 type Absent struct{ Err error }
 
@@ -97,6 +103,8 @@ type File struct {
 	Segment Segment       // that it is, or is a part of; of an init segment only Init is set
 	Header  *web.Header   // shared by all responses with it
 	Left    time.Duration // for which it can still be fetched; it never changes, unless Life is set
+	Whole   web.Body      // of a part: its segment as far as that has arrived, until Body is closed
+	Offset  int64         // of a part in Whole
 	Urgency int           // as in RFC 9218; 0: not said
 	Caching
 }

@@ -47,10 +47,7 @@ func (sel Selection) Exact(ctx context.Context, track string, s Segment) (Segmen
 	if s.Timescale != 0 || s.Gap || s.Tags.FullyEncrypted() {
 		return s, nil
 	}
-	t, at := sel.Times, Place{Name: s.Name()}
-	if s.Place != nil {
-		at = *s.Place
-	}
+	t, at := sel.Times, s.Where()
 	key := timesKey{sel.Title, track, at.Name, at.Offset}
 	t.mu.Lock()
 	x, ok := t.all[key]
@@ -72,6 +69,14 @@ func (sel Selection) Exact(ctx context.Context, track string, s Segment) (Segmen
 }
 
 func readTimes(ctx context.Context, src Source, track string, at Place, s *Segment) error {
+	if w, ok := src.(Wrapper); ok {
+		inner, stored, err := w.Unwrap(ctx, track, *s)
+		if err == nil {
+			err = readTimes(ctx, inner, track, stored.Where(), &stored)
+		}
+		s.Timescale, s.Start, s.Ticks = stored.Timescale, stored.Start, stored.Ticks
+		return err
+	}
 	p, err := Read(ctx, src, track, at)
 	if err != nil {
 		return err
@@ -114,16 +119,21 @@ func Timescale(tracks []cmaf.Track) (timescale uint32) {
 	return timescale
 }
 
+// Open returns the file at a place of a track, with only the bytes of that place.
+func Open(ctx context.Context, src Source, track string, at Place) (File, error) {
+	f, err := src.Open(ctx, track, at.Name)
+	if err == nil && at.Length > 0 {
+		f.Body = web.Section(f.Body, at.Offset, at.Length)
+	}
+	return f, err
+}
+
 // Read returns the bytes at a place of a track.
 func Read(ctx context.Context, src Source, track string, at Place) ([]byte, error) {
-	f, err := src.Open(ctx, track, at.Name)
+	f, err := Open(ctx, src, track, at)
 	if err != nil {
 		return nil, err
 	}
-	body := f.Body
-	if at.Length > 0 {
-		body = web.Section(body, at.Offset, at.Length)
-	}
-	defer body.Close()
-	return web.ReadAll(ctx, body, maxRead)
+	defer f.Body.Close()
+	return web.ReadAll(ctx, f.Body, maxRead)
 }

@@ -1,40 +1,139 @@
 // Package encrypt encrypts the media of protected titles as they leave an origin.
+//
+// Its source wraps any other. It lists segments, parts and init segments under names that contain their scheme and key
+// ID, opens those names with encrypted bytes, and refuses the clear ones. A name is served only with the key that its
+// segment is listed with, and its bytes depend on nothing but the stored media and that key, so they are the same on all
+// origins. Subtitles, pictures and chapters stay clear. There are no I-frame playlists.
 package encrypt
 
 import (
 	"context"
-	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/faultlog"
 	"weir/internal/media"
+	"weir/internal/web"
+	"weir/origin/internal/hls"
+	"weir/origin/internal/response"
+)
+
+// The reasons of refusals. Their status is 403: after a 404 an origin looks elsewhere, and after a 5xx an edge responds
+// with what it had before.
+const (
+	reasonClear  = "encrypted"
+	reasonCannot = "cannot_encrypt"
 )
 
 // An Encrypter encrypts the titles that a policy protects. All mounts of an origin share one.
 type Encrypter struct {
-	policy media.Policy
-	keys   media.Keys
+	Log *slog.Logger // of titles that cannot be encrypted; it may be replaced before the first request
+
+	policy  media.Policy
+	keys    media.Keys
+	metrics metrics
+	faults  faultlog.Log
+	files   cache // that were encrypted lately, for the other edges
+	inits   cache // in the clear, which some sources read from storage
 }
 
 // New returns an Encrypter, and registers its metrics unless reg is nil.
 func New(policy media.Policy, keys media.Keys, reg prometheus.Registerer) *Encrypter {
-	return &Encrypter{policy: policy, keys: keys}
+	return &Encrypter{Log: slog.New(slog.DiscardHandler), policy: policy, keys: keys, metrics: newMetrics(reg),
+		files: cache{limit: 32 << 20}, inits: cache{limit: 4 << 20}}
 }
 
 // Protect returns the selection as viewers receive it. A nil Encrypter protects nothing.
 func (e *Encrypter) Protect(ctx context.Context, sel media.Selection) (_ media.Selection, err error) {
-	if e == nil {
+	if e == nil || media.IsInternal(ctx) {
 		return sel, nil
 	}
-	if sel.Scheme, err = e.policy(ctx, titleOf(sel.Title)); err == nil && sel.Scheme != media.Clear {
-		err = errors.New("the title cannot be encrypted")
+	// The path of a video's source goes on with its version.
+	elements := strings.SplitN(sel.Title, "/", 4)
+	title := strings.Join(elements[:min(3, len(elements))], "/")
+	if sel.Scheme, err = e.policy(ctx, title); err != nil || sel.Scheme == media.Clear {
+		return sel, err
 	}
-	return sel, err
+	s := source{Encrypter: e, title: title, dir: sel.Title, scheme: sel.Scheme, clear: sel.Whole, whole: sel.Whole}
+	if _, s.stored = sel.Whole.(hls.Stored); s.stored {
+		sel.Source = folder{&s}
+		sel.Whole = sel.Source
+		return sel, nil
+	}
+	span := s
+	span.clear = sel.Source
+	sel.Source, sel.Whole = &span, &s
+	if _, ok := s.whole.(media.Recorded); ok {
+		sel.Whole = recorded{&s}
+	}
+	return sel, nil
 }
 
-// titleOf returns the first two elements of a path. That of a video's source goes on with its version.
-func titleOf(path string) string {
-	elements := strings.SplitN(path, "/", 4)
-	return strings.Join(elements[:min(3, len(elements))], "/")
+// Check says why the clear source of a title cannot be encrypted as the policy has it. It returns nil if it can, and if
+// the source has nothing to list now.
+func (e *Encrypter) Check(ctx context.Context, title string, src media.Source) error {
+	sel, err := e.Protect(ctx, media.Selection{Source: src, Whole: src, Title: title})
+	if err != nil || sel.Scheme == media.Clear {
+		return err
+	}
+	p, _, err := src.Describe(ctx)
+	if err != nil {
+		return nil
+	}
+	for _, track := range p.Tracks() {
+		if _, _, err := sel.List(ctx, track, media.Query{}); web.ReasonOf(err) == reasonCannot {
+			return err
+		}
+	}
+	return nil
 }
+
+// RefuseOutput stands in for an output whose format cannot be encrypted.
+func RefuseOutput(_ context.Context, _ *web.Request, sel media.Selection, _ response.Counter) (*web.Response, media.Caching, error) {
+	return nil, media.Caching{}, refusal(reasonClear, "%s is encrypted (encryption: %s), and this format cannot be: play index.m3u8", sel.Title, sel.Scheme)
+}
+
+func refusal(reason, format string, args ...any) error {
+	return &response.Refusal{Status: http.StatusForbidden, Reason: reason, Text: fmt.Sprintf(format, args...), Keep: response.Soon}
+}
+
+// A source is a title, or a span of it, as viewers receive it under a scheme.
+type source struct {
+	*Encrypter
+	title        string // that keys belong to
+	dir          string // the path of whole
+	scheme       media.Scheme
+	clear, whole media.Source // the first describes and lists, and the second has the files
+	stored       bool         // they are [hls.Stored]
+}
+
+// recorded is the source for one that is [media.Recorded].
+type recorded struct{ *source }
+
+func (r recorded) Past(text string) (_ media.Source, err error) {
+	span := *r.source
+	span.clear, err = r.whole.(media.Recorded).Past(text)
+	return &span, err
+}
+
+// cannot refuses a track that cannot be encrypted, and tells the operator.
+func (s *source) cannot(track string, why error) error {
+	s.metrics.failures.Inc()
+	s.faults.Of("cannot encrypt", s.title).Error(s.Log, "a title is not served, because it cannot be encrypted", "path", s.title, "rendition", track, "error", why)
+	return refusal(reasonCannot, "%s is not served, because its rendition %s cannot be encrypted (encryption: %s): %v", s.title, response.Quote(track), s.scheme, why)
+}
+
+// key returns the key for a segment of a type and a KeyDate, and until when later segments have it too; zero: for ever.
+func (s *source) key(ctx context.Context, kind media.TrackType, date time.Time) (*media.Key, time.Time, error) {
+	if !s.rotates() {
+		date = time.Time{}
+	}
+	return s.keys.InUse(ctx, s.title, s.scheme, kind, date)
+}
+
+func (s *source) rotates() bool { return strings.HasPrefix(s.title, "/live/") }

@@ -47,7 +47,7 @@ type title struct {
 	removed bool
 }
 
-// Playlist implements playback.Stored.
+// Playlist implements [hls.Stored].
 func (t title) Playlist(ctx context.Context, file string) (hls.Text, media.Caching, error) {
 	if !intake.IsPlaylist(file) {
 		return nil, media.Caching{}, nil

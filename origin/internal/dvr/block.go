@@ -30,6 +30,7 @@ type blockKey struct {
 	until uint64 // the last number where the playlist ends before what there is; 0: it does not
 	head  bool   // it begins the playlist
 	gzip  bool
+	mark  string // of the listing
 }
 
 // A blockVersion tells segments of one key from others, and from what they were.
@@ -53,16 +54,24 @@ type blockText struct {
 var scratch = sync.Pool{New: func() any { return new([]byte) }}
 
 // renderBlock renders segments behind another one, nil where they begin the playlist.
-func renderBlock(dir string, gzip bool, list []media.Segment, before *media.Segment) *blockText {
+func renderBlock(dir string, encrypt func(*media.Segment), gzip bool, list []media.Segment, before *media.Segment) *blockText {
 	room := scratch.Get().(*[]byte)
 	defer scratch.Put(room)
 	run, t := playlist.Run{Text: (*room)[:0]}, &blockText{}
 	lines := hls.NewLines(dir, len(list)+1)
+	var listed media.Segment
+	next := func(s *media.Segment) *playlist.Segment {
+		if encrypt != nil {
+			listed, s = *s, &listed
+			encrypt(s)
+		}
+		return lines.Next(&playlist.Segment{}, s)
+	}
 	if before != nil {
-		run.Behind(lines.Next(&playlist.Segment{}, before))
+		run.Behind(next(before))
 	}
 	for i := range list {
-		run.Add(lines.Next(&playlist.Segment{}, &list[i]))
+		run.Add(next(&list[i]))
 		t.add(list[i].Duration)
 	}
 	*room = run.Text
@@ -105,10 +114,10 @@ type blocks struct {
 }
 
 // newBlock returns a block that is rendered when its text is needed first.
-func (c *blocks) newBlock(dir string, key blockKey, is blockVersion, list []media.Segment, before *media.Segment) *block {
+func (c *blocks) newBlock(of *media.Listing, key blockKey, is blockVersion, list []media.Segment, before *media.Segment) *block {
 	return &block{key: key, is: is, once: sync.OnceValue(func() *blockText {
 		c.segments.Add(float64(len(list)))
-		return renderBlock(dir, key.gzip, list, before)
+		return renderBlock(of.Dir(), of.Encrypt, key.gzip, list, before)
 	})}
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/media"
 	"weir/internal/synctest"
 )
 
@@ -37,7 +38,7 @@ func TestReadingALongIndexDoesNotBlockPublishers(t *testing.T) {
 	p := newPastRig(10, 32<<20)
 	l := list{index: p.r.Index, to: p.at.UnixNano(), tail: noTail}
 	read := map[blockKey]*block{}
-	if l.someBlocks(&blocks{}, read, "", false); len(read) != maxRead {
+	if l.someBlocks(&blocks{}, read, &media.Listing{}, false); len(read) != maxRead {
 		t.Errorf("%d pages were read at once", len(read))
 	}
 }

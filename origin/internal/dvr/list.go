@@ -38,7 +38,7 @@ func (x *List) Playlist(of *media.Listing, gzip, delta bool) hls.Text {
 		key, is := x.identify(of, rest[:n], before, gzip, n == len(rest))
 		b := c.blocks.get(key, is)
 		if b == nil {
-			b = c.blocks.put(c.blocks.newBlock(of.Dir(), key, is, rest[:n], before))
+			b = c.blocks.put(c.blocks.newBlock(of, key, is, rest[:n], before))
 		}
 		texts, before, rest = append(texts, c.blocks.text(b)), &rest[n-1], rest[n:]
 	}
@@ -65,7 +65,7 @@ func (x *List) identify(of *media.Listing, list []media.Segment, before *media.S
 		epoch                     string
 		gap                       bool
 	}
-	key = blockKey{from: maphash.Comparable(listSeed, place{x.Channel, of.Track, list[0].Number}), head: before == nil, gzip: gzip}
+	key = blockKey{from: maphash.Comparable(listSeed, place{x.Channel, of.Track, list[0].Number}), head: before == nil, gzip: gzip, mark: of.Mark}
 	is = blockVersion{first: list[0].Number, last: list[len(list)-1].Number}
 	if last && of.Ended {
 		key.until = is.last

@@ -67,7 +67,7 @@ func (c *Cache) render(of *media.Listing, l *list, gzip, delta bool) *Playlist {
 			return c.update(of, gzip, u)
 		}
 	}
-	list, first := l.allBlocks(&c.blocks, of.Dir(), gzip)
+	list, first := l.allBlocks(&c.blocks, of, gzip)
 	if len(list) == 0 {
 		return nil
 	}
@@ -84,17 +84,17 @@ func (c *Cache) render(of *media.Listing, l *list, gzip, delta bool) *Playlist {
 func (c *Cache) update(of *media.Listing, gzip bool, u *deltaUpdate) *Playlist {
 	c.segments.Add(float64(len(u.list)))
 	skip := &playlist.Skip{Segments: uint64(u.all.n - len(u.list))}
-	return c.join(of, gzip, &u.first, u.all, skip, []*blockText{renderBlock(of.Dir(), gzip, u.list, &u.before)})
+	return c.join(of, gzip, &u.first, u.all, skip, []*blockText{renderBlock(of.Dir(), of.Encrypt, gzip, u.list, &u.before)})
 }
 
 // allBlocks returns the blocks that the playlist consists of and its first segment. There are none where
 // the playlist is empty. Each block has what the playlist lists of one page of numbers, whether that is in
 // the index or in memory: so a text is always compressed in the same pieces, and its tag names the bytes.
-func (l *list) allBlocks(kept *blocks, dir string, gzip bool) (list []*block, first media.Segment) {
+func (l *list) allBlocks(kept *blocks, of *media.Listing, gzip bool) (list []*block, first media.Segment) {
 	read := map[blockKey]*block{}
 	for {
 		n := len(read)
-		if list, first = l.someBlocks(kept, read, dir, gzip); len(read) < n+maxRead {
+		if list, first = l.someBlocks(kept, read, of, gzip); len(read) < n+maxRead {
 			return list, first // all of them as they were at one time
 		}
 	}
@@ -106,7 +106,7 @@ const maxRead = 64
 
 // someBlocks is allBlocks as far as blocks are in kept or in read. It adds at most maxRead to read; where
 // that is not enough it has to be called again.
-func (l *list) someBlocks(kept *blocks, read map[blockKey]*block, dir string, gzip bool) (list []*block, first media.Segment) {
+func (l *list) someBlocks(kept *blocks, read map[blockKey]*block, of *media.Listing, gzip bool) (list []*block, first media.Segment) {
 	x, most := l.index, len(read)+maxRead
 	x.mu.RLock()
 	defer x.mu.RUnlock()
@@ -116,7 +116,7 @@ func (l *list) someBlocks(kept *blocks, read map[blockKey]*block, dir string, gz
 		p.tail = tail[:inPage(tail, p.page)]
 		tail = tail[len(p.tail):]
 		from, to := p.ends(x)
-		key := blockKey{of: x.id, from: p.page, head: before == nil, gzip: gzip}
+		key := blockKey{of: x.id, from: p.page, head: before == nil, gzip: gzip, mark: of.Mark}
 		if key.head {
 			key.from, first = from.Number, from
 		}
@@ -132,7 +132,7 @@ func (l *list) someBlocks(kept *blocks, read map[blockKey]*block, dir string, gz
 			b = kept.get(key, is)
 		}
 		if b == nil && len(read) < most {
-			b = kept.put(kept.newBlock(dir, key, is, x.copyOf(p.indexed, p.tail), before))
+			b = kept.put(kept.newBlock(of, key, is, x.copyOf(p.indexed, p.tail), before))
 			read[key] = b
 		}
 		list, before = append(list, b), &to

@@ -29,6 +29,13 @@ type Text interface {
 	Response(req *web.Request, life media.Lifetime) *web.Response
 }
 
+// Stored is a source that arrived as a folder of HLS. Viewers receive its playlists as they are, unless it is protected.
+// Its tracks may lie in directories of any depth, and its files do not say which segments they are.
+type Stored interface {
+	// Playlist returns the playlist at a path of the folder; nil without an error: that is no playlist's name.
+	Playlist(ctx context.Context, file string) (Text, media.Caching, error)
+}
+
 // Blocks are segments so many that they keep the text of their playlist in blocks, which [Head] and [Lines] render.
 type Blocks interface {
 	// Playlist returns nil if the listing has lost its first segments since it was made.

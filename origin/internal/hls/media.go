@@ -77,6 +77,7 @@ type Lines struct {
 	started bool
 	before  media.Segment // as far as the next depends on it
 	section *playlist.Map // of before
+	key     *playlist.Key // likewise, if weir has encrypted it
 }
 
 // NewLines returns Lines for about n segments, whose URIs start with dir.
@@ -95,6 +96,14 @@ func (l *Lines) Next(x *playlist.Segment, s *media.Segment) *playlist.Segment {
 		x.Map = &playlist.Map{URI: l.dir + s.Init.Name, ByteRange: byteRange(&s.Init.Place)}
 	}
 	s.Tags.Apply(x)
+	if s.Protection != l.before.Protection {
+		l.key, l.before.Protection = keyOf(s.Protection), s.Protection
+	}
+	if l.key != nil {
+		if x.Key = l.key; x.Map != nil {
+			x.Map.Key = l.key
+		}
+	}
 	l.started, l.section = true, x.Map
 	l.before.Number, l.before.Timeline, l.before.Init, l.before.Tags = s.Number, s.Timeline, s.Init, s.Tags
 	return x

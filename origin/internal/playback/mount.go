@@ -46,6 +46,8 @@ func (m *Mount) outputFor(name string, sel media.Selection) output {
 		return m.manifests.Serve
 	case name == hls.IFrames && seekable && sel.Track != "":
 		return hls.ServeIFrames
+	case sel.Scheme != media.Clear && (name == progressive.StreamOffer || name == progressive.FileOffer || name == progressive.Whole || progressive.IsChunk(name)):
+		return encrypt.RefuseOutput
 	case name == progressive.StreamOffer:
 		return muxed.ServeStreamOffer
 	case name == progressive.FileOffer:
@@ -56,13 +58,6 @@ func (m *Mount) outputFor(name string, sel media.Selection) output {
 		return m.chunks.Serve
 	}
 	return nil
-}
-
-// Stored is a source that arrived as a folder of HLS. Viewers receive its playlists as they are, and its tracks may lie
-// in directories of any depth.
-type Stored interface {
-	// Playlist returns the playlist at a path of the folder; nil without an error: that is no playlist's name.
-	Playlist(ctx context.Context, file string) (hls.Text, media.Caching, error)
 }
 
 // A Mount is the handler for viewers of some titles.
@@ -173,13 +168,17 @@ func (m *Mount) route(ctx context.Context, req *web.Request) (response.Kind, *we
 	if sel, err = m.Encrypter.Protect(ctx, sel); err != nil {
 		return response.Other, nil, err
 	}
-	return m.serve(ctx, req, sel, file)
+	kind, resp, err := m.serve(ctx, req, sel, file)
+	if resp != nil && sel.Scheme != media.Clear {
+		resp.Header.Set(media.EncryptionField, string(sel.Scheme))
+	}
+	return kind, resp, err
 }
 
 // serve responds with a file of a selection: what an output renders, a stored playlist, or media.
 func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection, file string) (response.Kind, *web.Response, error) {
 	track, name, inTrack := strings.Cut(file, "/")
-	if stored, ok := sel.Source.(Stored); ok {
+	if stored, ok := sel.Source.(hls.Stored); ok {
 		if text, caching, err := stored.Playlist(ctx, file); err != nil {
 			return response.MediaPlaylist, nil, err
 		} else if text != nil {
@@ -201,9 +200,10 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 		resp, caching, err := render(ctx, req, sel, m.Renderings)
 		return kind, withCaching(resp, caching), err
 	}
+	clear, _, _ := media.CutMark(name)
 	if kind = response.Segment; strings.HasPrefix(name, media.InitPrefix) {
 		kind = response.Init
-	} else if _, ok := live.ParsePart(name); ok {
+	} else if _, ok := live.ParsePart(clear); ok {
 		kind = response.Part
 	}
 	f, kind, err := open(ctx, sel, track, name, kind)

@@ -1,0 +1,343 @@
+package cmaf
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/subtle"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+)
+
+// Encryption says how samples are encrypted by Common Encryption (ISO/IEC 23001-7).
+type Encryption struct {
+	Counter    bool // the scheme is cenc; else it is cbcs
+	KeyID, Key [16]byte
+	IV         [16]byte // of cbcs
+	// FirstIV is that of a segment's first sample under cenc. Its samples use up to MaxSamples from there on.
+	FirstIV uint64
+}
+
+// MaxSamples is the most samples that an encrypted segment has.
+const MaxSamples = 1 << 20
+
+// CheckEncryption says why tracks cannot be encrypted; nil: they can.
+func CheckEncryption(tracks []Track) error {
+	for i := range tracks {
+		switch t := &tracks[i]; {
+		case t.Protected:
+			return errors.New("it has arrived encrypted")
+		case t.Kind == Text:
+		case t.Kind == Video && newHeaders(t.Codec) != nil:
+		case t.Kind == Audio && slices.Contains([]string{"mp4a", "ac-3", "ec-3", "Opus", "opus", "fLaC", "flac"}, t.Codec[:4]):
+		default:
+			return fmt.Errorf("the samples of its codec %q cannot be encrypted", t.Codec)
+		}
+	}
+	return nil
+}
+
+// appendBox appends a box with the given contents.
+func appendBox(out []byte, name string, contents ...[]byte) []byte {
+	at := len(out)
+	out = append(append(out, 0, 0, 0, 0), name...)
+	for _, p := range contents {
+		out = append(out, p...)
+	}
+	be.PutUint32(out[at:], uint32(len(out)-at))
+	return out
+}
+
+// rewritten returns boxes in which f has replaced the content of those at a path.
+func rewritten(p []byte, path []string, f func(body []byte) ([]byte, error)) (out []byte, _ error) {
+	if len(path) == 0 {
+		return f(p)
+	}
+	err := raw(p, func(name string, whole, body []byte) (err error) {
+		if name == path[0] {
+			body, err = rewritten(body, path[1:], f)
+			whole = appendBox(nil, name, body)
+		}
+		out = append(out, whole...)
+		return err
+	})
+	return out, err
+}
+
+// CommonPSSH returns the box by which players with ClearKey learn a key's ID (W3C, "cenc" Initialization Data Format).
+func CommonPSSH(id [16]byte) []byte {
+	const system = "\x10\x77\xef\xec\xc0\xb2\x4d\x02\xac\xe3\x3c\x1e\x52\xe2\xfb\x4b"
+	return appendBox(nil, "pssh", []byte("\x01\x00\x00\x00"+system+"\x00\x00\x00\x01"), id[:], make([]byte, 4))
+}
+
+// Init returns the init segment for encrypted segments, with further boxes for DRM systems. It has no other boxes than
+// ftyp and moov, and so no samples.
+func (e *Encryption) Init(init, pssh []byte) (out []byte, _ error) {
+	parsed, err := ParseInit(init)
+	if err == nil {
+		err = CheckEncryption(parsed.Tracks)
+	}
+	if err != nil {
+		return nil, err
+	}
+	tracks := parsed.Tracks
+	err = raw(init, func(name string, whole, body []byte) (err error) {
+		if name == "ftyp" {
+			out = append(out, whole...)
+		} else if name == "moov" && len(tracks) > 0 {
+			body, err = rewritten(body, []string{"trak"}, func(trak []byte) ([]byte, error) {
+				kind := tracks[0].Kind
+				tracks = tracks[1:]
+				return rewritten(trak, []string{"mdia", "minf", "stbl", "stsd"}, func(stsd []byte) ([]byte, error) { return e.describe(stsd, kind) })
+			})
+			out = appendBox(out, name, body, pssh)
+		}
+		return err
+	})
+	return out, err
+}
+
+// describe returns the content of stsd for an encrypted track (ISO 14496-12 8.12, ISO/IEC 23001-7 8.2).
+func (e *Encryption) describe(stsd []byte, kind string) ([]byte, error) {
+	if kind == Text {
+		return stsd, nil
+	}
+	if len(stsd) < 8 || be.Uint32(stsd[4:]) != 1 {
+		return nil, errors.New("a track has several sample descriptions")
+	}
+	entry, _, err := next(stsd[8:])
+	name, scheme, pattern := "enca", "cbcs", byte(0)
+	if kind == Video {
+		name, pattern = "encv", 1<<4|skipped
+	}
+	tenc := slices.Concat([]byte{1, 0, 0, 0, 0, pattern, 1, 0}, e.KeyID[:], []byte{16}, e.IV[:])
+	if e.Counter {
+		scheme, tenc = "cenc", append([]byte{0, 0, 0, 0, 0, 0, 1, 8}, e.KeyID[:]...)
+	}
+	sinf := appendBox(nil, "frma", []byte(entry.name))
+	sinf = appendBox(sinf, "schm", []byte("\x00\x00\x00\x00"+scheme+"\x00\x01\x00\x00"))
+	sinf = appendBox(sinf, "schi", appendBox(nil, "tenc", tenc))
+	return appendBox(slices.Clone(stsd[:8]), name, entry.body, appendBox(nil, "sinf", sinf)), err
+}
+
+// skipped is how many blocks of video cbcs leaves clear after each that it encrypts.
+const skipped = 9
+
+// Segment returns the chunks of a segment from an offset on, encrypted. It only reads the chunks before the offset, so
+// the pieces of a segment add up to the whole. It leaves out indexes, which would be wrong, and all that is unknown.
+func (e *Encryption) Segment(init, segment []byte, from int) ([]byte, error) {
+	parsed, err := ParseInit(init)
+	if err == nil {
+		err = CheckEncryption(parsed.Tracks)
+	}
+	if err != nil {
+		return nil, err
+	}
+	s := &sealer{Encryption: e, init: parsed, segment: segment, video: map[uint32]*videoTrack{}}
+	s.block, _ = aes.NewCipher(e.Key[:]) // its size is valid
+	for i := range parsed.Tracks {
+		if t := &parsed.Tracks[i]; t.Kind == Video {
+			s.video[t.ID] = newVideoTrack(t)
+		}
+	}
+	out, at := make([]byte, 0, (len(segment)-from)*33/32+1024), 0
+	err = raw(segment, func(name string, whole, body []byte) (err error) {
+		switch {
+		case name == "moof":
+			out, err = s.fragment(out, body, at, at < from)
+		case at >= from && (name == "styp" || name == "emsg" || name == "prft"):
+			out = append(out, whole...)
+		}
+		at += len(whole)
+		return err
+	})
+	if err == nil && s.samples == 0 {
+		err = errors.New("the segment has no samples")
+	}
+	return out, err
+}
+
+// A sealer encrypts the fragments of one segment, in their order.
+type sealer struct {
+	*Encryption
+	init    *Init
+	segment []byte
+	block   cipher.Block
+	video   map[uint32]*videoTrack
+	samples uint64 // so far
+	bytes   int    // of those
+	dry     bool   // the fragment is only read
+	end     int    // in the segment, of the last sample that was read
+
+	mdat    []byte // the samples of the fragment, encrypted
+	offsets []int  // of the fields in the new moof that count from the first byte of mdat so far
+	iv      [16]byte
+}
+
+// fragment appends an encrypted fragment, with the samples in the order of their runs. Its moof begins at an offset.
+func (s *sealer) fragment(out, moof []byte, at int, dry bool) ([]byte, error) {
+	s.dry, s.end, s.mdat, s.offsets = dry, at, s.mdat[:0], s.offsets[:0]
+	start := len(out)
+	out = appendBox(out, "moof")
+	err := raw(moof, func(name string, whole, body []byte) (err error) {
+		if name == "traf" {
+			out, err = s.traf(out, body, at, start)
+		} else if name == "mfhd" {
+			out = append(out, whole...)
+		}
+		return err
+	})
+	if err != nil || dry {
+		return out[:start], err
+	}
+	be.PutUint32(out[start:], uint32(len(out)-start))
+	for _, field := range s.offsets {
+		grow(len(out)-start+8, out[field:])
+	}
+	return appendBox(out, "mdat", s.mdat), nil
+}
+
+// traf appends a track fragment. Its moof begins at one offset of the segment, and at another of out.
+func (s *sealer) traf(out, p []byte, moofAt, moofOut int) ([]byte, error) {
+	const fromMoof = 0x20000
+	var t traf
+	var track *Track
+	var sizes, aux []byte // of each sample's auxiliary information, and all of that
+	start, base := len(out), s.end
+	out = appendBox(out, "traf")
+	err := raw(p, func(name string, whole, body []byte) error {
+		switch f := (fields{p: body}); {
+		case name == "tfhd" && track == nil:
+			t.header(&f, 0)
+			if track = s.init.Track(t.track); track == nil || f.bad {
+				return errors.New("the init segment has no such track")
+			}
+			flags := be.Uint32(body)
+			if flags&1 != 0 {
+				return errors.New("its offsets do not count from the fragment (-movflags +default_base_moof)")
+			} else if flags&fromMoof != 0 {
+				base = moofAt
+			}
+			if s.end = base; !t.hasSize {
+				t.size = s.init.defaultsOf(t.track).size
+			}
+			out = appendBox(out, name, be.AppendUint32(nil, flags|fromMoof), body[4:])
+		case name == "trun" && track != nil:
+			flags, n := f.u32(), f.u32()
+			if flags&1 != 0 {
+				s.end = base + int(int32(f.u32()))
+			}
+			s.offsets = append(s.offsets, len(out)+16)
+			out = appendBox(out, name, be.AppendUint32(be.AppendUint32(be.AppendUint32(nil, flags|1), n), uint32(len(s.mdat))), f.p)
+			f.skip(int(flags & 4))
+			for range n {
+				size, entry := t.size, f.take(sampleBytes(flags))
+				if flags&0x200 != 0 && !f.bad {
+					size = be.Uint32(entry[sampleBytes(flags&0x100):])
+				}
+				was, err := len(aux), f.err()
+				if err == nil {
+					aux, err = s.sample(aux, track, int(size))
+				}
+				if err != nil {
+					return err
+				}
+				sizes = append(sizes, byte(len(aux)-was))
+			}
+			return f.err()
+		case name == "senc" || name == "saiz" || name == "saio" || name == "tfhd" || name == "trun":
+			return errors.New("the box is out of place")
+		default:
+			out = append(out, whole...)
+		}
+		return nil
+	})
+	if len(aux) > 0 { // CMAF has none of these boxes for audio under cbcs (ISO/IEC 23000-19 8.2.2.1)
+		count, flags := be.AppendUint32(nil, uint32(len(sizes))), []byte{0, 0, 0, 0}
+		if slices.Min(sizes) == slices.Max(sizes) {
+			out = appendBox(out, "saiz", flags, sizes[:1], count)
+		} else {
+			out = appendBox(out, "saiz", flags, []byte{0}, count, sizes)
+		}
+		const toAux = 20 + 16 // the size of saio, and of the head of senc
+		out = appendBox(out, "saio", flags, []byte{0, 0, 0, 1}, be.AppendUint32(nil, uint32(len(out)-moofOut+toAux)))
+		if track.Kind == Video {
+			flags[3] = 2 // it has subsamples
+		}
+		out = appendBox(out, "senc", flags, count, aux)
+	}
+	be.PutUint32(out[start:], uint32(len(out)-start))
+	return out, err
+}
+
+// sample adds the next sample to mdat, and appends its auxiliary information (ISO/IEC 23001-7 7.2).
+func (s *sealer) sample(aux []byte, t *Track, size int) ([]byte, error) {
+	if s.bytes += size; s.end < 0 || s.end+size > len(s.segment) || s.bytes > len(s.segment) {
+		return nil, errors.New("a sample is not within the segment")
+	}
+	if s.samples++; s.samples > MaxSamples {
+		return nil, fmt.Errorf("the segment has more than %d samples", MaxSamples)
+	}
+	p, was, first := s.segment[s.end:s.end+size], len(aux), len(s.mdat)
+	s.end += size
+	ranges, skip := []extent{{0, size}}, 0
+	if t.Kind == Video {
+		ranges, skip = s.video[t.ID].slices(p, s.Counter), skipped
+	}
+	if s.dry {
+		return aux, nil
+	}
+	if s.mdat = append(s.mdat, p...); t.Kind == Text {
+		return aux, nil
+	}
+	p = s.mdat[first:]
+	if s.Counter {
+		aux = be.AppendUint64(aux, s.FirstIV+s.samples-1)
+		s.iv = [16]byte{}
+		copy(s.iv[:], aux[was:])
+		stream := cipher.NewCTR(s.block, s.iv[:])
+		for _, r := range ranges {
+			stream.XORKeyStream(p[r.from:r.to], p[r.from:r.to])
+		}
+	} else {
+		for _, r := range ranges {
+			s.chain(p[r.from:r.to], skip)
+		}
+	}
+	if t.Kind == Video {
+		aux = appendSubsamples(aux, ranges, size)
+	}
+	if len(aux)-was > math.MaxUint8 { // saiz has a byte for it
+		return nil, errors.New("a picture has more than 40 slices or tiles")
+	}
+	return aux, nil
+}
+
+// chain encrypts whole blocks by CBC, and leaves so many clear after each.
+func (s *sealer) chain(p []byte, skip int) {
+	before := s.IV[:]
+	for at := 0; at+aes.BlockSize <= len(p); at += (1 + skip) * aes.BlockSize {
+		b := p[at : at+aes.BlockSize]
+		subtle.XORBytes(b, b, before)
+		s.block.Encrypt(b, b)
+		before = b
+	}
+}
+
+// appendSubsamples appends the numbers of clear and encrypted bytes of a sample in which ranges are encrypted.
+func appendSubsamples(aux []byte, ranges []extent, size int) []byte {
+	start, at := len(aux), 0
+	aux = append(aux, 0, 0)
+	if n := len(ranges); n == 0 || ranges[n-1].to < size {
+		ranges = append(ranges, extent{size, size})
+	}
+	for _, r := range ranges {
+		for ; r.from-at > math.MaxUint16; at += math.MaxUint16 {
+			aux = append(aux, 0xff, 0xff, 0, 0, 0, 0)
+		}
+		aux, at = be.AppendUint32(be.AppendUint16(aux, uint16(r.from-at)), uint32(r.to-r.from)), r.to
+	}
+	be.PutUint16(aux[start:], uint16((len(aux)-start-2)/6))
+	return aux
+}

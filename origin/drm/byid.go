@@ -1,0 +1,25 @@
+package drm
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"weir/internal/media"
+)
+
+// ByID implements [media.Keys].
+func (k *Keys) ByID(ctx context.Context, title string, scheme media.Scheme, kind media.TrackType, id media.KeyID) (*media.Key, error) {
+	var date time.Time
+	if strings.HasPrefix(title, "/live/") { // InUse takes a later date for one that is listed, and changes of keys wait for it
+		date = time.Unix(min(startOf(id), max(k.listed.Load(), time.Now().Add(lead).Unix())), 0)
+	}
+	key, _, err := k.InUse(ctx, title, scheme, kind, date)
+	if err == nil && key.KeyID != id && date.IsZero() {
+		key = k.Former(ctx, title, scheme, kind)
+	}
+	if err != nil || key == nil || key.KeyID != id {
+		return nil, err
+	}
+	return key, nil
+}

@@ -1,0 +1,246 @@
+package encrypt
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"path"
+	"sort"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/cmaf"
+	"weir/internal/media"
+	"weir/origin/internal/hls"
+)
+
+// Describe implements [media.Source].
+func (s *source) Describe(ctx context.Context) (*media.Presentation, media.Caching, error) {
+	p, caching, err := s.clear.Describe(ctx)
+	if err != nil {
+		return nil, caching, err
+	}
+	return media.Once(&p.Memo, string(s.scheme), func() *media.Presentation {
+		return &media.Presentation{Variants: p.Variants, Alternatives: p.Alternatives, Independent: p.Independent, Start: p.Start, Span: p.Span}
+	}), caching, nil
+}
+
+// List implements [media.Source]. It makes one listing of each that the clear source has.
+func (s *source) List(ctx context.Context, track string, q media.Query) (*media.Listing, media.Caching, error) {
+	l, caching, err := s.clear.List(ctx, track, q)
+	if err != nil {
+		return nil, caching, err
+	}
+	kept := media.Once(&l.Memo, string(s.scheme), func() *atomic.Pointer[listing] { return new(atomic.Pointer[listing]) })
+	was := kept.Load()
+	if was != nil && was.holds(ctx, s) {
+		return &was.Listing, caching, nil
+	}
+	x, err := s.list(ctx, track, l)
+	if err != nil {
+		return nil, caching, err
+	}
+	kept.CompareAndSwap(was, x)
+	return &kept.Load().Listing, caching, nil
+}
+
+// A listing is that of a protected track.
+type listing struct {
+	media.Listing
+	clear  media.Segments
+	stored bool
+	runs   []run // by their numbers
+}
+
+// A run is consecutive segments that have one init segment and one key.
+type run struct {
+	first       uint64
+	date, until time.Time // of the first, and from when segments have another key; zero: never
+	text        bool      // they are WebVTT, and keep their names
+	kind        media.TrackType
+	protection  *media.Protection // nil: they stay clear
+	stored      *media.Init
+	init        *media.Init // as it is listed
+	clearExt    string
+	ext         string
+}
+
+// holds reports whether the listing has the keys that are in use. Those of a video change with the settings.
+func (x *listing) holds(ctx context.Context, s *source) bool {
+	r := &x.runs[len(x.runs)-1]
+	if r.protection == nil {
+		return true
+	}
+	key, _, err := s.key(ctx, r.kind, r.date)
+	return err == nil && key.KeyID == r.protection.KeyID
+}
+
+func (s *source) list(ctx context.Context, track string, l *media.Listing) (*listing, error) {
+	x := &listing{clear: l.Segments, stored: s.stored, Listing: media.Listing{Track: l.Track, Span: l.Span, Events: l.Events, Target: l.Target,
+		Independent: l.Independent, Ended: l.Ended, Publishing: l.Publishing, Runs: l.Runs}}
+	var last media.Segment
+	for last = range l.Segments.All() {
+		if err := x.add(ctx, s, track, &last); err != nil {
+			return nil, err
+		}
+	}
+	if len(x.runs) == 0 { // the DVR has lost them since it has listed them
+		return nil, s.refuse(hls.Index)
+	}
+	x.Segments, x.Encrypt, x.Mark = x, x.encrypt, x.runs[len(x.runs)-1].ext
+	if b, ok := l.Segments.(hls.Blocks); ok {
+		x.Segments = struct {
+			media.Segments
+			hls.Blocks
+		}{x, b}
+	}
+	if l.Live == nil {
+		return x, nil
+	}
+	return x, x.addEdge(ctx, s, track, *l.Live, last)
+}
+
+// add starts a run with the next segment, unless that continues the last.
+func (x *listing) add(ctx context.Context, s *source, track string, seg *media.Segment) (err error) {
+	r := run{first: seg.Number, date: seg.KeyDate(), text: seg.Init == nil && isText(seg), stored: seg.Init, clearExt: seg.Ext}
+	if seg.Tags.Encrypted() {
+		return s.cannot(track, errArrivedEncrypted)
+	}
+	var before run
+	if n := len(x.runs); n > 0 {
+		before = x.runs[n-1]
+		if r.text == before.text && r.stored == before.stored && r.clearExt == before.clearExt &&
+			(!s.rotates() || !r.date.Before(before.date) && (before.until.IsZero() || r.date.Before(before.until))) && (seg.Gap || r.text || before.protection != nil || r.stored != nil) {
+			return nil
+		}
+	}
+	var tracks []cmaf.Track
+	if !r.text && !(seg.Gap && seg.Init == nil && s.scheme != media.AES128) {
+		if tracks, r.kind, err = s.inspect(ctx, track, seg); err != nil {
+			return err
+		}
+	}
+	mark := ""
+	if r.kind != "" {
+		key, until, err := s.key(ctx, r.kind, r.date)
+		if err != nil {
+			return err
+		}
+		if r.protection, r.until = before.protection, until; r.protection == nil || r.protection.KeyID != key.KeyID {
+			r.protection = new(key.Protection) // a copy, through which the secret cannot be reached
+		}
+		mark = key.Mark()
+	}
+	if r.ext = mark + seg.Ext; seg.Init != nil {
+		name := seg.Init.Name
+		if s.stored {
+			name = folderInit(seg.Number)
+		}
+		if r.init = (&media.Init{Place: media.Place{Name: marked(name, mark)}, Tracks: tracks}); before.init != nil && before.init.Name == r.init.Name {
+			r.init = before.init
+		}
+	}
+	x.runs = append(x.runs, r)
+	return nil
+}
+
+var errArrivedEncrypted = errors.New("it has arrived encrypted, and passes as it is only with encryption: none")
+
+// marked returns a name with a mark before its extension.
+func marked(name, mark string) string {
+	ext := path.Ext(name)
+	return strings.TrimSuffix(name, ext) + mark + ext
+}
+
+func isText(seg *media.Segment) bool {
+	ext := seg.Ext
+	if seg.Place != nil {
+		ext = path.Ext(seg.Place.Name)
+	}
+	return strings.EqualFold(ext, ".vtt") || strings.EqualFold(ext, ".webvtt")
+}
+
+func (x *listing) runOf(number uint64) *run {
+	return &x.runs[max(0, sort.Search(len(x.runs), func(i int) bool { return x.runs[i].first > number })-1)]
+}
+
+// encrypt makes of a clear segment the one that is listed.
+func (x *listing) encrypt(seg *media.Segment) {
+	r := x.runOf(seg.Number)
+	switch {
+	case r.text:
+		return
+	case x.stored:
+		seg.Place = &media.Place{Name: marked(folderName(seg), r.ext)}
+	default:
+		seg.Ext, seg.Place = r.ext, nil
+	}
+	seg.Init, seg.Protection = r.init, r.protection
+}
+
+// Len implements [media.Segments].
+func (x *listing) Len() int { return x.clear.Len() }
+
+// All implements [media.Segments].
+func (x *listing) All() iter.Seq[media.Segment] {
+	return func(yield func(media.Segment) bool) {
+		for seg := range x.clear.All() {
+			if x.encrypt(&seg); !yield(seg) {
+				return
+			}
+		}
+	}
+}
+
+// addEdge lists the parts, the open segment and the hints of a live edge. last is the last clear segment.
+func (x *listing) addEdge(ctx context.Context, s *source, track string, edge media.Live, last media.Segment) error {
+	x.Live = &edge
+	markOf := func(number uint64) string {
+		r := x.runOf(number)
+		return strings.TrimSuffix(r.ext, r.clearExt)
+	}
+	rename := func(clear []media.Part, number uint64) (parts []media.Part) {
+		for _, p := range clear {
+			p.Name = marked(p.Name, markOf(number))
+			parts = append(parts, p)
+		}
+		return parts
+	}
+	all := edge.Parts
+	edge.Parts = make([][]media.Part, len(all))
+	for i := range all {
+		edge.Parts[i] = rename(all[i], last.Number-uint64(len(all)-1-i))
+	}
+	if edge.Open != nil {
+		last, edge.Open = *edge.Open, new(*edge.Open)
+		if err := x.add(ctx, s, track, &last); err != nil {
+			return err
+		}
+		x.encrypt(edge.Open)
+		edge.OpenParts, last.Duration = rename(edge.OpenParts, last.Number), 0
+		for _, p := range edge.OpenParts {
+			last.Duration += p.Duration
+		}
+		if edge.NextInit != nil {
+			edge.NextInit = edge.Open.Init
+		}
+	}
+	if edge.NextPart == "" {
+		return nil
+	}
+	// The next segment is expected where this one ends. If it starts elsewhere and has another key, the hint is wrong,
+	// which players allow for (HLSbis 6.2.6).
+	if stem, _, _ := strings.Cut(last.Name(), "."); !strings.HasPrefix(edge.NextPart, stem+".") {
+		init := x.runOf(last.Number).init
+		last.Number, last.Date = last.Number+1, last.End()
+		if err := x.add(ctx, s, track, &last); err != nil {
+			return err
+		}
+		if next := x.runOf(last.Number).init; next != init {
+			edge.NextInit = next
+		}
+	}
+	edge.NextPart = marked(edge.NextPart, markOf(last.Number))
+	return nil
+}

@@ -1,0 +1,221 @@
+package encrypt
+
+import (
+	"bytes"
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+
+	"weir/internal/cmaf"
+	"weir/internal/media"
+	"weir/internal/web"
+	"weir/origin/internal/response"
+)
+
+// maxFile is the most bytes of a segment: it is encrypted in memory.
+const maxFile = 128 << 20
+
+// Open implements [media.Source].
+func (s *source) Open(ctx context.Context, track, name string) (media.File, error) {
+	clear, scheme, id := media.CutMark(name)
+	if scheme == media.Clear && isExtra(name) {
+		return s.openExtra(ctx, track, name)
+	} else if scheme != media.Clear && scheme != s.scheme {
+		return media.File{}, s.refuse(name)
+	}
+	f, err := s.openClear(ctx, track, clear)
+	if err != nil {
+		return media.File{}, err
+	}
+	body := f.Body
+	defer body.Close()
+	if f.Segment.Tags.Encrypted() || strings.Count(f.Segment.Ext, ".") > 1 { // the second is a schedule's I-frame
+		return media.File{}, s.refuse(name)
+	}
+	_, kind, err := s.inspect(ctx, track, &f.Segment)
+	if (kind == "") != (scheme == media.Clear) && err == nil || web.ReasonOf(err) == reasonCannot && scheme == media.Clear {
+		err = s.refuse(name)
+	}
+	var key *media.Key
+	if err == nil && kind != "" {
+		key, err = s.keyFor(ctx, &f.Segment, name, kind, id)
+	}
+	if err != nil {
+		return media.File{}, err
+	}
+	data, err := s.files.get(ctx, s.dir+"/"+track+"/"+name, func() ([]byte, error) { return s.encrypt(ctx, track, clear, &f, key) })
+	if err != nil {
+		return media.File{}, err
+	}
+	if key != nil {
+		f.Segment.Ext, f.Segment.Place = key.Mark()+f.Segment.Ext, nil
+	}
+	f.Body, f.Whole, f.Header = web.Bytes(data), nil, response.MediaHeader(f.Header.Get("Content-Type"), name)
+	return f, nil
+}
+
+// refuse refuses a name that is not listed under the title's scheme.
+func (s *source) refuse(name string) error {
+	return refusal(reasonClear, "%s is encrypted (encryption: %s), and does not list %s: load its playlist again", s.title, s.scheme, response.Quote(name))
+}
+
+// isExtra reports whether a name is that of subtitles, chapters or a picture.
+func isExtra(name string) bool {
+	return slices.Contains([]string{".vtt", ".webvtt", ".json", ".jpg", ".jpeg", ".png", ".webp"}, strings.ToLower(path.Ext(name)))
+}
+
+// openExtra opens a file that stays clear. It goes by the content too, since a folder may give any name to its media.
+func (s *source) openExtra(ctx context.Context, track, name string) (media.File, error) {
+	f, err := s.whole.Open(ctx, track, name)
+	if err != nil {
+		return f, err
+	}
+	defer f.Body.Close()
+	data, err := web.ReadAll(ctx, f.Body, maxFile)
+	if err != nil {
+		return media.File{}, err
+	}
+	if is := http.DetectContentType(data); !strings.HasPrefix(is, "text/") && !slices.Contains([]string{"image/jpeg", "image/png", "image/webp"}, is) {
+		return media.File{}, s.refuse(name)
+	}
+	f.Body = web.Bytes(data)
+	return f, nil
+}
+
+// inspect returns the tracks of a segment, as far as its init segment tells, and the type of its key; "": it has only
+// subtitles. The type follows from the media themselves, and so never changes.
+func (s *source) inspect(ctx context.Context, track string, seg *media.Segment) (tracks []cmaf.Track, kind media.TrackType, err error) {
+	why := errors.New("it is not fragmented MP4, and so needs encryption: aes-128")
+	if seg.Init != nil {
+		if tracks = seg.Init.Tracks; len(tracks) == 0 {
+			raw, err := s.clearInit(ctx, track, seg.Init)
+			if err != nil {
+				return nil, "", err
+			}
+			if init, err := cmaf.ParseInit(raw); err == nil {
+				tracks = init.Tracks
+			}
+		}
+	}
+	if len(tracks) > 0 {
+		why = cmaf.CheckEncryption(tracks)
+	}
+	if slices.ContainsFunc(tracks, func(t cmaf.Track) bool { return t.Protected }) {
+		return nil, "", s.cannot(track, errArrivedEncrypted)
+	} else if why != nil && s.scheme != media.AES128 {
+		return nil, "", s.cannot(track, why)
+	}
+	pixels, audio, unknown := 0, false, len(tracks) == 0
+	for _, t := range tracks {
+		pixels, audio = max(pixels, t.Width*t.Height), audio || t.Kind == cmaf.Audio
+		unknown = unknown || t.Kind == "" || t.Kind == cmaf.Video && t.Width*t.Height == 0
+	}
+	switch {
+	case unknown: // MPEG-TS too, of which a listing does not tell what it has
+		kind = media.VideoType(0, 0)
+	case pixels > 0:
+		kind = media.VideoType(pixels, 1)
+	case audio:
+		kind = media.AudioTrack
+	}
+	return tracks, kind, nil
+}
+
+// clearInit returns the bytes of an init segment as it is stored.
+func (s *source) clearInit(ctx context.Context, track string, i *media.Init) ([]byte, error) {
+	if i.Raw != nil {
+		return i.Raw, nil
+	}
+	return s.inits.get(ctx, fmt.Sprint(s.dir, "/", track, "/", i.Place), func() ([]byte, error) { return media.Read(ctx, s.whole, track, i.Place) })
+}
+
+// keyFor returns the key with an ID if a segment is listed with it. An init segment, which has no samples and no date, can
+// be had with any key that its track has had.
+func (s *source) keyFor(ctx context.Context, seg *media.Segment, name string, kind media.TrackType, id media.KeyID) (key *media.Key, err error) {
+	if strings.HasPrefix(name, media.InitPrefix) || !s.rotates() {
+		key, err = s.keys.ByID(ctx, s.title, s.scheme, kind, id)
+	} else {
+		key, _, err = s.key(ctx, kind, seg.KeyDate())
+	}
+	if err == nil && (key == nil || key.KeyID != id) {
+		err = s.refuse(name)
+	}
+	return key, err
+}
+
+// encrypt returns the bytes of a file that has a clear name, encrypted unless key is nil.
+func (s *source) encrypt(ctx context.Context, track, name string, f *media.File, key *media.Key) (data []byte, err error) {
+	if size := f.Body.Len(); size < 0 || size > maxFile {
+		return nil, s.cannot(track, fmt.Errorf("a segment has more than %d MiB", maxFile>>20))
+	}
+	from := 0
+	if key == nil || f.Whole == nil || s.scheme == media.AES128 {
+		room := bytes.NewBuffer(make([]byte, 0, f.Body.Len()+aes.BlockSize))
+		_, err = web.Copy(ctx, room, f.Body, 0)
+		data = room.Bytes()
+	} else {
+		data, err = head(ctx, f.Whole, f.Offset+f.Body.Len())
+		from = int(f.Offset)
+	}
+	if err != nil || key == nil {
+		return data, err
+	}
+	e := cmaf.Encryption{Counter: s.scheme == media.CENC, KeyID: key.KeyID, Key: key.Secret, IV: key.IV}
+	switch {
+	case s.scheme == media.AES128:
+		data = encryptWhole(data, key)
+	case strings.HasPrefix(name, media.InitPrefix):
+		data, err = e.Init(data, pssh(key))
+	default:
+		var init []byte
+		if init, err = s.clearInit(ctx, track, f.Segment.Init); err != nil {
+			return nil, err
+		}
+		// A directory and an epoch stand for one run of segments, which uses the IVs from a place of its own on.
+		epoch, _, _ := strings.Cut(name, "-")
+		place := sha256.Sum256([]byte(s.dir + "/" + track + "/" + epoch))
+		e.FirstIV = binary.BigEndian.Uint64(place[:]) + f.Segment.Number*cmaf.MaxSamples
+		data, err = e.Segment(init, data, from)
+	}
+	if err != nil {
+		return nil, s.cannot(track, fmt.Errorf("%s: %w", name, err))
+	}
+	s.metrics.bytes.Add(float64(len(data)))
+	return data, nil
+}
+
+// head returns the first bytes of a body, without a copy if they lie together. It does not close the body.
+func head(ctx context.Context, b web.Body, n int64) ([]byte, error) {
+	if p, _ := b.View(0); int64(len(p)) >= n {
+		return p[:n], nil
+	}
+	return web.ReadAll(ctx, web.Section(b, 0, n), maxFile)
+}
+
+// encryptWhole encrypts a file by the method AES-128 of HLS, which is CBC with the padding of PKCS #7. It takes over p.
+func encryptWhole(p []byte, key *media.Key) []byte {
+	padding := aes.BlockSize - len(p)%aes.BlockSize
+	p = append(p, slices.Repeat([]byte{byte(padding)}, padding)...)
+	block, _ := aes.NewCipher(key.Secret[:]) // its size is valid
+	cipher.NewCBCEncrypter(block, key.IV[:]).CryptBlocks(p, p)
+	return p
+}
+
+// pssh returns the boxes by which an init segment names its key to DRM systems.
+func pssh(key *media.Key) (boxes []byte) {
+	if len(key.Systems) == 0 {
+		return cmaf.CommonPSSH(key.KeyID)
+	}
+	for _, s := range key.Systems {
+		boxes = append(boxes, s.PSSH...)
+	}
+	return boxes
+}

@@ -1,0 +1,276 @@
+package playback_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/bench"
+	"weir/internal/blob"
+	"weir/internal/media"
+	"weir/internal/media/mediatest"
+	"weir/internal/synctest"
+	"weir/origin"
+	"weir/origin/encrypt"
+	"weir/playlist"
+)
+
+// keys change every ten seconds, and differ by title, scheme and track type.
+type keys struct{ systems []media.System }
+
+func (k keys) InUse(_ context.Context, title string, scheme media.Scheme, kind media.TrackType, date time.Time) (*media.Key, time.Time, error) {
+	start := date.Truncate(10 * time.Second)
+	sum := sha256.Sum256(fmt.Append(nil, title, scheme, kind, start.Unix()))
+	id := media.KeyID(sum[:16])
+	return &media.Key{Protection: media.Protection{Scheme: scheme, KeyID: id, IV: id, KeyURI: id.String() + ".key", Systems: k.systems}, Secret: secretOf(id)},
+		start.Add(10 * time.Second), nil
+}
+
+func (k keys) ByID(ctx context.Context, title string, scheme media.Scheme, kind media.TrackType, id media.KeyID) (*media.Key, error) {
+	dates := []time.Time{{}}
+	for i := -1; i < 100; i++ {
+		dates = append(dates, time.Now().Add(time.Duration(-i)*10*time.Second))
+	}
+	for _, date := range dates {
+		if key, _, _ := k.InUse(ctx, title, scheme, kind, date); key.KeyID == id {
+			return key, nil
+		}
+	}
+	return nil, nil
+}
+
+func secretOf(id media.KeyID) [16]byte {
+	sum := sha256.Sum256(id[:])
+	return [16]byte(sum[:16])
+}
+
+// encrypting returns options under which all titles have a scheme.
+func encrypting(o origin.Options, scheme *media.Scheme, k keys, reg prometheus.Registerer) origin.Options {
+	o.Encrypter = encrypt.New(func(context.Context, string) (media.Scheme, error) { return *scheme, nil }, k, reg)
+	return o
+}
+
+// body returns that of a successful response.
+func (r *rig) body(target string) []byte {
+	r.Helper()
+	a := r.request("GET", target)
+	if a.status != http.StatusOK {
+		r.Fatalf("%s: %d %s", target, a.status, a.body)
+	}
+	return a.body
+}
+
+func (r *rig) list(target string) *playlist.Media {
+	r.Helper()
+	m, err := playlist.ParseMedia(r.body(target))
+	r.must(err)
+	return m
+}
+
+func (r *rig) refused(target, says string) {
+	r.Helper()
+	if a := r.request("GET", target); a.status != http.StatusForbidden || !strings.Contains(string(a.body), says) {
+		r.Errorf("%s: %d %.200q, want 403 with %q", target, a.status, a.body, says)
+	}
+}
+
+func counted(reg *prometheus.Registry, name string) float64 {
+	families, _ := reg.Gather()
+	for _, f := range families {
+		if f.GetName() == name {
+			return f.GetMetric()[0].GetCounter().GetValue()
+		}
+	}
+	return -1
+}
+
+// A segment has one name, one key and the same bytes in the live window, in spans, and on an origin that reads it from the
+// archive. All of them conform, and no other name leads to its media.
+func TestEncryptedSegmentsAreTheSameEverywhere(t *testing.T) {
+	for _, c := range []struct {
+		scheme media.Scheme
+		ts     bool
+		method string
+	}{{media.CBCS, false, "SAMPLE-AES"}, {media.CENC, false, "SAMPLE-AES-CTR"}, {media.AES128, false, "AES-128"}, {media.AES128, true, "AES-128"}} {
+		o, scheme := recorded, c.scheme
+		o.Bucket, o.Defaults.Window, o.Defaults.Archive, o.Defaults.Retention = blob.NewMemory(), time.Minute, 10*time.Minute, 62*time.Second
+		inRig(t, encrypting(o, &scheme, keys{}, nil), &strings.Builder{}, func(r *rig) {
+			f := r.feed(bench.FeedOptions{TS: c.ts})
+			r.troubled(f)
+			sent, tags := map[string][]byte{}, map[string]*playlist.Key{}
+			for _, s := range r.list("/live/c/hi/index.m3u8").Segments {
+				clear, _, id := media.CutMark(s.URI)
+				if s.Key == nil || s.Key.Method != c.method || s.Key.URI != id.String()+".key" || (s.Key.IV == "") != (c.scheme == media.CENC) || !c.ts && !strings.Contains(s.Map.URI, id.String()) {
+					r.Fatalf("%s has %+v and %+v", s.URI, s.Key, s.Map)
+				}
+				if tags[s.URI] = s.Key; !s.Gap {
+					sent[s.URI] = r.body("/live/c/hi/" + s.URI)
+					r.refused("/live/c/hi/"+clear, "/live/c is encrypted")
+					r.checkEncrypted("/live/c/hi/", s.URI, &scheme)
+				}
+			}
+			r.push(f, 60)
+			_, err := r.MakeAsset(r.Context(), origin.AssetRequest{Asset: "a", Channel: "c", Start: r.at(0), End: r.at(30)})
+			r.must(err)
+			other := r.another(encrypting(o, &scheme, keys{}, nil))
+			for _, x := range []struct {
+				*rig
+				dir string
+			}{{r, r.span(0, 0)}, {r, r.span(0, 30)}, {other, r.span(0, 30)}} {
+				same := 0
+				for _, s := range x.list(x.dir + "hi/index.m3u8").Segments {
+					if name := strings.TrimPrefix(s.URI, "../../hi/"); sent[name] != nil {
+						if same++; !bytes.Equal(x.body("/live/c/hi/"+name), sent[name]) || s.Key.URI != tags[name].URI {
+							r.Errorf("%s of %s differs from the live segment", name, x.dir)
+						}
+					}
+				}
+				if same < len(sent)-1 {
+					r.Errorf("%s lists %d of %d segments", x.dir, same, len(sent))
+				}
+			}
+			for _, dir := range []string{"/live/c/", r.span(2, 0), "/vod/a/"} {
+				src, whole := r.source(dir)
+				title, _, _ := strings.Cut(dir, "/@")
+				sel, err := encrypting(o, &scheme, keys{}, nil).Encrypter.Protect(r.Context(), media.Selection{Source: src, Whole: whole, Title: strings.TrimSuffix(title, "/")})
+				r.must(err)
+				mediatest.Source(r.T, sel.Source, sel.Whole)
+			}
+			// The blocks of a span's playlist are not shared with those of the clear one.
+			if scheme = media.Clear; bytes.Contains(r.body(r.span(0, 30)+"hi/index.m3u8"), []byte("KEY")) {
+				r.Error("the span is still encrypted without the setting")
+			}
+		})
+	}
+}
+
+// checkEncrypted compares an encrypted file with the clear one.
+func (r *rig) checkEncrypted(dir, name string, scheme *media.Scheme) {
+	r.Helper()
+	clearName, is, id := media.CutMark(name)
+	got := r.body(dir + name)
+	*scheme = media.Clear
+	clear := r.body(dir + clearName)
+	if *scheme = is; is == media.AES128 {
+		secret := secretOf(id)
+		block, _ := aes.NewCipher(secret[:])
+		got = bytes.Clone(got)
+		cipher.NewCBCDecrypter(block, id[:]).CryptBlocks(got, got)
+		if !bytes.Equal(got[:len(got)-int(got[len(got)-1])], clear) {
+			r.Errorf("%s does not decrypt to %s", name, clearName)
+		}
+	} else if bytes.Contains(got, clear[len(clear)-64:]) {
+		r.Errorf("%s has the last sample of %s", name, clearName)
+	}
+}
+
+// Hints name the parts that come, also where the key changes, and the parts add up to their segment.
+func TestEncryptedParts(t *testing.T) {
+	for _, scheme := range []media.Scheme{media.CBCS, media.CENC, media.AES128} {
+		reg := prometheus.NewRegistry()
+		inRig(t, encrypting(origin.Options{}, &scheme, keys{}, reg), &strings.Builder{}, func(r *rig) {
+			const dir = "/live/c/hi/"
+			c, hintedInits := r.chunker(), 0
+			c.push(12)
+			for range 50 {
+				m, held := r.list(dir+"index.m3u8"), make(chan answer)
+				go func() { held <- r.request("GET", dir+m.Hints[0].URI) }()
+				synctest.Wait()
+				if c.push(1); (<-held).status != http.StatusOK || !bytes.Contains(r.body(dir+"index.m3u8"), []byte(`,URI="`+m.Hints[0].URI+`"`)) {
+					r.Fatalf("%s was hinted, and did not come", m.Hints[0].URI)
+				}
+				r.checkEncrypted(dir, m.Hints[0].URI, &scheme)
+				if len(m.Hints) > 1 {
+					if hintedInits++; r.list(dir+"index.m3u8").Partial.Map.URI != m.Hints[1].URI {
+						r.Errorf("%s was hinted, and did not come", m.Hints[1].URI)
+					}
+				}
+			}
+			m, parted := r.list(dir+"index.m3u8"), 0
+			for _, s := range m.Segments {
+				var joined []byte
+				for _, p := range s.Parts {
+					joined = append(joined, r.body(dir+p.URI)...)
+				}
+				if parted += len(s.Parts); len(s.Parts) > 0 && scheme != media.AES128 && !bytes.Equal(joined, r.body(dir+s.URI)) {
+					r.Errorf("the parts of %s are not its bytes", s.URI)
+				}
+			}
+			if parted == 0 || hintedInits != 2 || len(m.Reports) != 1 {
+				r.Errorf("%d parts, %d hints of init segments, reports %+v", parted, hintedInits, m.Reports)
+			}
+			if delta := r.body(dir + "index.m3u8?_HLS_skip=YES"); !regexp.MustCompile(`#EXT-X-SKIP:.*\n#EXT-X-KEY:METHOD=[AS]`).Match(delta) {
+				r.Errorf("the delta update is %s", delta)
+			}
+			last := dir + m.Segments[len(m.Segments)-1].URI
+			r.body(last)
+			before := counted(reg, "weir_origin_encrypted_bytes_total")
+			if r.body(last); before <= 0 || counted(reg, "weir_origin_encrypted_bytes_total") != before {
+				r.Errorf("%s was encrypted again", last)
+			}
+		})
+	}
+}
+
+func TestMadeUpNamesAreRefused(t *testing.T) {
+	scheme := media.CBCS
+	inRig(t, encrypting(origin.Options{}, &scheme, keys{}, nil), &strings.Builder{}, func(r *rig) {
+		r.push(r.feed(bench.FeedOptions{}), 8)
+		s := r.list("/live/c/hi/index.m3u8").Segments[1]
+		name, _, _ := media.CutMark(s.URI)
+		init, _, _ := media.CutMark(s.Map.URI)
+		date := (&media.Segment{Date: s.ProgramDateTime}).KeyDate()
+		with := func(title string, scheme media.Scheme, kind media.TrackType, date time.Time) string {
+			key, _, _ := keys{}.InUse(r.Context(), title, scheme, kind, date)
+			return strings.TrimSuffix(name, ".m4s") + key.Mark() + ".m4s"
+		}
+		if with("/live/c", media.CBCS, media.SD, date) != s.URI {
+			r.Fatalf("%s has not the key of SD", s.URI)
+		}
+		for _, file := range []string{name, init, with("/live/c", media.CBCS, media.AudioTrack, date), with("/live/d", media.CBCS, media.SD, date),
+			with("/live/c", media.AES128, media.SD, date), with("/live/c", media.CBCS, media.SD, date.Add(-time.Minute)), strings.Replace(s.URI, "cbcs", "cenc", 1)} {
+			r.refused("/live/c/hi/"+file, "(encryption: cbcs)")
+		}
+		for _, file := range []string{"iframes.m3u8", strings.Replace(name, ".m4s", ".vtt", 1), name + ".jpg"} {
+			if a := r.request("GET", "/live/c/hi/"+file); a.status < 400 {
+				r.Errorf("%s: %d", file, a.status)
+			}
+		}
+		if a := r.request("GET", "/live/c/index.m3u8"); bytes.Contains(a.body, []byte("I-FRAME")) || a.header.Get(media.EncryptionField) != "cbcs" {
+			r.Errorf("%v\n%s", a.header, a.body)
+		}
+	})
+}
+
+func TestWhatCannotBeEncryptedIsNotServed(t *testing.T) {
+	scheme, reg := media.Clear, prometheus.NewRegistry()
+	inRig(t, encrypting(origin.Options{}, &scheme, keys{}, reg), &strings.Builder{}, func(r *rig) {
+		r.push(r.feed(bench.FeedOptions{TS: true}), 4)
+		name := r.list("/live/c/hi/index.m3u8").Segments[0].URI
+		scheme = media.CBCS
+		r.refused("/live/c/hi/index.m3u8", `/live/c is not served, because its rendition "hi" cannot be encrypted (encryption: cbcs): it is not fragmented MP4`)
+		if n := counted(reg, "weir_origin_encryption_failures_total"); n != 1 {
+			r.Errorf("%v failures are counted", n)
+		}
+		r.refused("/live/c/hi/"+name, "/live/c")
+	})
+	inRig(t, encrypting(origin.Options{}, &scheme, keys{}, nil), &strings.Builder{}, func(r *rig) {
+		r.must(r.put("hi/0.ts", bytes.NewReader(slices.Repeat([]byte("ciphertext, 16 B"), 100))))
+		r.must(r.put("hi/index.m3u8", strings.NewReader("#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXT-X-KEY:METHOD=AES-128,URI=\"https://keys.example.com/1\"\n#EXTINF:2,\n0.ts\n")))
+		time.Sleep(10 * time.Second)
+		synctest.Wait()
+		scheme = media.AES128
+		r.refused("/live/c/hi/index.m3u8", "it has arrived encrypted, and passes as it is only with encryption: none")
+	})
+}
