@@ -122,7 +122,8 @@ func (o *Origin) asked(ctx context.Context, path string) (c *channel, list, past
 }
 
 func isPart(file string) bool {
-	_, ok := live.ParsePart(path.Base(file))
+	name, _, _ := media.CutMark(path.Base(file))
+	_, ok := live.ParsePart(name)
 	return ok
 }
 

@@ -104,7 +104,7 @@ func (c *channel) open(ctx context.Context, h *history, r rendition, name string
 	} else {
 		f.Segment, left = media.Segment{Number: uint64(n), Timeline: uint64(s.timeline), Epoch: id, Ext: rest[len(digits):]}, left-(last-n)
 	}
-	if r.Kind == kindSubtitles { // their files do not tell which times they cover
+	if !isInit && !strings.HasPrefix(f.Segment.Ext, keyFrameMark) { // subtitles and encryption need its date
 		if f.Segment, err = c.asListed(ctx, h, r, s, n); err != nil {
 			return none, c.unreadable(err)
 		}

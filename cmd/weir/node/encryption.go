@@ -51,6 +51,7 @@ func (b *originNode) openEncryption(cfg *config.Origin) (err error) {
 	}
 	e.Configure(cfg.EncryptionRules())
 	e.encrypter = encrypt.New(e.Scheme, b.keys, b.o.Registry)
+	e.encrypter.Log = b.log
 	if cfg.Peer.On() && b.database == nil { // a fleet has the rules among its listings
 		e.pair = policy.NewShared(e.Policy)
 		b.shared = append(b.shared, e.pair)

@@ -94,6 +94,7 @@ func (c *Channel) openPart(ctx context.Context, r *Rendition, p PartID) (f media
 	} else if f.Body, err = c.read(ctx, r, seg.Number, seg.Name, *at); err != nil {
 		return f, err
 	}
+	f.Whole, f.Offset = f.Body, is.From
 	f.Body, f.Segment, f.Held = web.Section(f.Body, is.From, is.To-is.From), seg.Past(), held
 	f.Header = response.MediaHeader(response.ContentType(path.Ext(p.Segment), seg.Header == nil || f.Segment.HasVideo()), p.String())
 	// It is listed for three target durations and can be fetched for as long again.
