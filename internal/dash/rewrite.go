@@ -28,6 +28,11 @@ type Changes struct {
 	Pathway  string // the service location that the MPD's own host has there
 }
 
+// Touch reports whether the changes may alter an MPD. If they cannot, it need not be read.
+func (c *Changes) Touch(text []byte) bool {
+	return *c != Changes{Site: c.Site, Path: c.Path} || bytes.Contains(text, []byte("aurl")) || bytes.Contains(text, []byte("Certurl"))
+}
+
 // ErrNothingLeft says that all representations of a period exceed the limits.
 var ErrNothingLeft = errors.New("no representation is within the limits")
 

@@ -21,7 +21,7 @@ func (f *attempt) recordMPD(resp *web.Response, l *schedule.Listing) {
 	}
 	for _, p := range l.MPD.Periods {
 		for i := range p.Representations {
-			if filmVersionOf(f.opts.Parser.Resolve(&f.r.Target, p.Representations[i].InitURL())) != "" {
+			if filmVersionOf(dirOf(f.r.Path)+p.Representations[i].ID+"/") != "" {
 				return
 			}
 		}

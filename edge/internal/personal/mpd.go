@@ -1,6 +1,7 @@
 package personal
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -98,13 +99,13 @@ func unreadableMPD(v *Viewer, err error) error {
 // rewriteMPD makes the text for all viewers with the same key. Each version is parsed once for all keys.
 func (w *Writer) rewriteMPD(ctx context.Context, t *playlistio.Text, key mpdKey) (made mpdText, size int, err error) {
 	size = len(key.changes.Site) + len(key.changes.Path)
+	source, err := t.Whole(ctx, dash.MaxBytes)
+	if err != nil || !key.changes.Touch(source) {
+		return made, size, err
+	}
 	m, err := w.mpds.get(key.text, func() (*dash.MPD, int, error) {
-		text, err := t.Whole(ctx, dash.MaxBytes)
-		if err != nil {
-			return nil, 0, err
-		}
-		m, err := dash.Read(append([]byte(nil), text...)) // the cache may use the body's memory again
-		return m, 4 * len(text), err
+		m, err := dash.Read(bytes.Clone(source)) // the cache may use the body's memory again
+		return m, 8 * len(source), err
 	})
 	if err != nil {
 		return made, size, err
