@@ -80,6 +80,7 @@ type Keys struct {
 
 	settling sync.Mutex // is held while the secret or the plan is changed, and guards the rest
 	settled  time.Time
+	needed   time.Time // when a title last lacked the secret
 	applied  era // the settings that this origin has last put into the plan, or found there
 }
 

@@ -171,8 +171,10 @@ func (k *Keys) settle(ctx context.Context, needed bool) error {
 	if before != nil && time.Since(k.settled) < tick/2 { // viewers do not have the file read more often
 		return *before
 	}
-	k.settled = time.Now()
-	err := k.loadSecret(ctx, needed)
+	if k.settled = time.Now(); needed {
+		k.needed = k.settled
+	}
+	err := k.loadSecret(ctx, time.Since(k.needed) < faultLife)
 	if err == nil {
 		k.fault.Store(nil)
 		return nil
