@@ -10,6 +10,7 @@ import (
 	"weir/cmd/weir/node/listen"
 	"weir/edge/cluster"
 	"weir/internal/api"
+	"weir/internal/contentkey"
 	"weir/internal/web"
 )
 
@@ -72,6 +73,9 @@ func (e *edgeNode) peer(name string) web.Handler {
 // cache, so that previews of channels that no viewer watches start no prefetching and count as no viewer.
 func (e *edgeNode) fetchMedia(ctx context.Context, req *web.Request) (resp *web.Response, err error) {
 	err = &web.Error{Status: http.StatusNotFound, Err: errors.New("no route has this path (routes)")}
+	if contentkey.Is(req.Path) {
+		req.Header = web.NewHeader(contentkey.RequestField, "1", "CDN-Loop", "weir; node="+e.name)
+	}
 	for _, o := range e.previewOrigins(req.Path) {
 		if resp != nil {
 			resp.Close()
