@@ -44,7 +44,7 @@ type Began struct {
 
 // Follow moves on to segment s, which follows before. That is nil if no segment precedes it.
 func (b *Began) Follow(s, before *Segment, rotation time.Duration) {
-	if before == nil || before.Number != b.Number || s.StartsRun(before, 0) {
+	if before == nil || b.Number == 0 || before.Number != b.Number || s.StartsRun(before, 0) {
 		b.Clear, b.Rotated = s.Run(), s.Run()
 	} else if s.StartsRun(before, rotation) {
 		b.Rotated = s.Run()

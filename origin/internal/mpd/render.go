@@ -27,9 +27,10 @@ func (d *document) render() []byte {
 	if lead.Live != nil {
 		zero = time.Unix(0, 0)
 	}
+	dated := lead.Live != nil || !lead.Span.Start.IsZero() && lead.Span.Open() // else it is finished, and has no holes
 	for _, p := range d.periods {
-		start := end // what is finished has no holes
-		if lead.Live != nil || !lead.Span.Start.IsZero() && lead.Span.Open() {
+		start := end
+		if dated {
 			start = millis(p.Date).Sub(zero)
 		}
 		end = start + p.duration()
@@ -49,7 +50,7 @@ func (d *document) render() []byte {
 		updates, delay := d.pace(usual)
 		w.attr("type", "dynamic").duration("minimumUpdatePeriod", updates).duration("suggestedPresentationDelay", delay)
 	}
-	if !d.ended || lead.Live != nil {
+	if dated {
 		w.date("availabilityStartTime", zero).date("publishTime", d.published())
 	}
 	if !d.ended && lead.Live != nil {
