@@ -4,6 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -116,5 +120,44 @@ func TestAGrowingSegmentBreaksOffWhenItsEncoderStalls(t *testing.T) {
 		_, end := d.state()
 		s.is("end", end, "aborted")
 		s.is("again", fmt.Sprint(s.get(path).status), "404")
+	})
+}
+
+// A DASH player learns of a segment with its first part, and the MPD corrects its guess when the segment is cut short.
+func TestTheMPDListsTheOpenSegment(t *testing.T) {
+	onLow(t, Options{}, func(s *low) {
+		var published string
+		listed := func(want string) {
+			t.Helper()
+			text := s.get("/live/c/index.mpd").body
+			_, timeline, _ := strings.Cut(text, "<SegmentTimeline>")
+			timeline, _, _ = strings.Cut(timeline, "</SegmentTimeline>")
+			var got []string
+			for _, m := range regexp.MustCompile(`d="(\d+)"(?: r="(\d+)")?`).FindAllStringSubmatch(timeline, -1) {
+				ticks, _ := strconv.Atoi(m[1])
+				more, _ := strconv.Atoi(m[2])
+				scale, _ := strconv.Atoi(regexp.MustCompile(`timescale="(\d+)"`).FindStringSubmatch(text)[1])
+				got = append(got, slices.Repeat([]string{fmt.Sprint(float64(ticks) / float64(scale))}, 1+more)...)
+			}
+			s.is("durations", strings.Join(got, " "), want)
+			if !strings.Contains(text, `availabilityTimeOffset="1.600" availabilityTimeComplete="false"`) || !strings.Contains(text, `<Latency target="2700"/>`) {
+				t.Errorf("it offers no low latency:\n%s", text)
+			}
+			now := regexp.MustCompile(`publishTime="[^"]*"`).FindString(text)
+			if now <= published {
+				t.Errorf("%s follows %s", now, published)
+			}
+			published = now
+		}
+		listed("2 2")
+		s.open(2)
+		s.chunk()
+		listed("2 2 2")
+		s.chunk()
+		s.end()
+		listed("2 2 0.8")
+		s.open(5)
+		s.chunk()
+		listed("2 2 0.8 2")
 	})
 }

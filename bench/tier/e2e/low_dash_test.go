@@ -1,0 +1,66 @@
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"weir/bench/tier"
+)
+
+// Shaka and dash.js play a channel of low latency through two edges, by segments that grow. They stay within 3 s of the
+// encoder, and the origin sends each segment once.
+func TestLowLatencyDASH(t *testing.T) {
+	story(t, tier.Players, tier.Timing)
+	tier.Need(t, "ffmpeg")
+	h, encrypted := buildLow(t, 2)
+	began := time.Now()
+	h.encodeLow(t, "live", "0.333")
+	h.settled(t, 0, "live", 3)
+	path := strings.Replace(h.path("live"), ".m3u8", ".mpd", 1)
+	j := openJury(t, chromedp.Flag("ignore-certificate-errors", true))
+	const documented = "manifest: {dash: {autoCorrectDrift: false}}, streaming: {liveSync: {enabled: true, targetLatency: 0, targetLatencyTolerance: 0.3}}"
+	players := map[string]juror{
+		"Shaka, HTTP/1.1":        j.play("shaka", h.edges[0]+path, documented),
+		"Shaka, HTTP/2":          j.play("shaka", encrypted[1]+path, documented),
+		"Shaka without settings": j.play("shaka", encrypted[0]+path, ""),
+		"dash.js":                j.play("dashjs", h.edges[1]+path, ""),
+	}
+	stalls, latencies := map[string]int{}, map[string][]time.Duration{}
+	for name, p := range players {
+		stalls[name] = p.playsOn(60).Stalls
+	}
+	// The time of an MPD counts from 1970, so the position of the video is the date of its frame.
+	for end := time.Now().Add(lasting(3*time.Second, 30*time.Second)); time.Now().Before(end); time.Sleep(250 * time.Millisecond) {
+		for name, p := range players {
+			latencies[name] = append(latencies[name], time.Duration(ask[float64](p, "Date.now() - video.currentTime * 1000"))*time.Millisecond)
+		}
+	}
+	for name, p := range players {
+		all := slices.Sorted(slices.Values(latencies[name]))
+		tier.AtMost(t, "DASH, "+name+": median latency", all[len(all)/2], 3*time.Second)
+		tier.AtMost(t, "DASH, "+name+": stalls", p.playsOn(10).Stalls-stalls[name], 1)
+	}
+	for _, p := range players {
+		p.leave()
+	}
+
+	const tracks = 4
+	answers := func(kind string) float64 {
+		return h.metric("origin", fmt.Sprintf(`weir_origin_answers_total{code_class="2xx",kind=%q}`, kind))
+	}
+	growing, whole := answers("growing"), answers("segment")
+	if published := tracks * (time.Since(began).Seconds()/2 + 1); growing == 0 || growing+whole > published {
+		t.Errorf("the origin sent %v growing and %v whole segments, and published at most %.0f", growing, whole, published)
+	}
+	for _, edge := range []string{"e1", "e2"} {
+		if up, failovers := h.metric(edge, "weir_edge_origin_up"), h.metric(edge, "weir_edge_failovers_total"); up != 1 || failovers > 0 {
+			t.Errorf("%s has %v origins up, after %v failovers", edge, up, failovers)
+		}
+		h.sawNoAbuse(t, edge)
+	}
+}
