@@ -27,7 +27,7 @@ func openJury(t *testing.T, flags ...chromedp.ExecAllocatorOption) jury {
 		}
 		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, file) })
 	}
-	return jury{open(t, serve(t, mux)+"/jury", append(flags, chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))...)}
+	return jury{open(t, serve(t, mux)+"/jury", append(flags, chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.*"))...)}
 }
 
 // A juror is one player of a jury.
