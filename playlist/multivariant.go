@@ -16,7 +16,13 @@ type Multivariant struct {
 	Variants            []Variant
 	Renditions          []Rendition
 	IFrames             []IFrameVariant
+	// SessionKeys and SessionData are written, and not parsed.
+	SessionKeys []Key
+	SessionData []SessionDatum
 }
+
+// A SessionDatum is EXT-X-SESSION-DATA with a VALUE (HLSbis 4.4.6.4).
+type SessionDatum struct{ ID, Value string }
 
 // Variant is EXT-X-STREAM-INF and its URI (HLSbis 4.4.6.2). Empty and zero fields are left
 // out of the text, except Bandwidth, which is required.
@@ -77,6 +83,15 @@ func (m *Multivariant) Append(dst []byte) []byte {
 		dst = append(dst, "#EXT-X-INDEPENDENT-SEGMENTS\n"...)
 	}
 	dst = m.Start.append(dst)
+	for _, d := range m.SessionData {
+		dst = append(syntax.AppendText(append(dst, `#EXT-X-SESSION-DATA:DATA-ID="`...), d.ID), '"')
+		dst = append(syntax.AppendQuoted(dst, "VALUE", d.Value), '\n')
+	}
+	for _, k := range m.SessionKeys {
+		for _, one := range append([]Key{k}, k.Also...) {
+			dst = one.append(dst, "#EXT-X-SESSION-KEY")
+		}
+	}
 	for i := range m.Renditions {
 		dst = m.Renditions[i].append(dst)
 	}

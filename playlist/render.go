@@ -151,15 +151,15 @@ func (now *inForce) appendKeys(dst []byte, want *Key) []byte {
 	if want == nil {
 		return dst
 	}
-	dst = want.append(dst)
+	dst = want.append(dst, "#EXT-X-KEY")
 	for i := range want.Also {
-		dst = want.Also[i].append(dst)
+		dst = want.Also[i].append(dst, "#EXT-X-KEY")
 	}
 	return dst
 }
 
-func (k *Key) append(dst []byte) []byte {
-	dst = append(dst, "#EXT-X-KEY:METHOD="...)
+func (k *Key) append(dst []byte, tag string) []byte {
+	dst = append(append(dst, tag...), ":METHOD="...)
 	if isEnumerated(k.Method) && k.Method != "NONE" {
 		dst = append(dst, k.Method...)
 	} else {

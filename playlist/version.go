@@ -63,6 +63,9 @@ func (k *Key) minimum() int {
 // minimum is the least EXT-X-VERSION that the content needs (HLSbis 8).
 func (m *Multivariant) minimum() int {
 	v := 1
+	for i := range m.SessionKeys {
+		v = max(v, m.SessionKeys[i].minimum())
+	}
 	for i := range m.Renditions {
 		switch r := &m.Renditions[i]; {
 		case r.InstreamID == "":

@@ -17,6 +17,10 @@ type Presentation struct {
 
 	Start *time.Duration // where players start, from the first segment on; nil: where they like
 	Span  playlist.Span  // in which the tracks lie, if that is not the span that was requested
+
+	// Systems are the DRM systems of a title with a vendor's keys. Keys are all of those keys, if they do not rotate.
+	Systems []System
+	Keys    []*Protection
 	Memo
 }
 

@@ -39,7 +39,7 @@ type Encrypter struct {
 	metrics metrics
 	faults  faultlog.Log
 	files   cache // that were encrypted lately, for the other edges
-	inits   cache // in the clear, which some sources read from storage
+	inits   cache // init segments in the clear, and track types: sources may read them from storage
 }
 
 // New returns an Encrypter, and registers its metrics unless reg is nil.
@@ -77,16 +77,18 @@ func (e *Encrypter) Protect(ctx context.Context, sel media.Selection) (_ media.S
 // Check says why the clear source of a title cannot be encrypted as the policy has it. It returns nil if it can, and if
 // the source has nothing to list now.
 func (e *Encrypter) Check(ctx context.Context, title string, src media.Source) error {
-	sel, err := e.Protect(ctx, media.Selection{Source: src, Whole: src, Title: title})
-	if err != nil || sel.Scheme == media.Clear {
+	scheme, err := e.policy(ctx, title)
+	if err != nil || scheme == media.Clear {
 		return err
 	}
+	s := source{Encrypter: e, title: title, dir: title, scheme: scheme, clear: src, whole: src, quiet: true}
+	_, s.stored = src.(hls.Stored)
 	p, _, err := src.Describe(ctx)
 	if err != nil {
 		return nil
 	}
 	for _, track := range p.Tracks() {
-		if _, _, err := sel.List(ctx, track, media.Query{}); web.ReasonOf(err) == reasonCannot {
+		if _, _, err := s.List(ctx, track, media.Query{}); web.ReasonOf(err) == reasonCannot {
 			return err
 		}
 	}
@@ -110,6 +112,7 @@ type source struct {
 	scheme       media.Scheme
 	clear, whole media.Source // the first describes and lists, and the second has the files
 	stored       bool         // they are [hls.Stored]
+	quiet        bool         // it is for no viewer
 }
 
 // recorded is the source for one that is [media.Recorded].
@@ -123,8 +126,10 @@ func (r recorded) Past(text string) (_ media.Source, err error) {
 
 // cannot refuses a track that cannot be encrypted, and tells the operator.
 func (s *source) cannot(track string, why error) error {
-	s.metrics.failures.Inc()
-	s.faults.Of("cannot encrypt", s.title).Error(s.Log, "a title is not served, because it cannot be encrypted", "path", s.title, "rendition", track, "error", why)
+	if !s.quiet {
+		s.metrics.failures.Inc()
+		s.faults.Of("cannot encrypt", s.title).Error(s.Log, "a title is not served, because it cannot be encrypted", "path", s.title, "rendition", track, "error", why)
+	}
 	return refusal(reasonCannot, "%s is not served, because its rendition %s cannot be encrypted (encryption: %s): %v", s.title, response.Quote(track), s.scheme, why)
 }
 

@@ -28,10 +28,10 @@ func (folder) Playlist(context.Context, string) (hls.Text, media.Caching, error)
 // folderName returns the name, without a mark, that a segment of a folder is listed by.
 func folderName(seg *media.Segment) string {
 	ext := ".m4s"
-	if seg.Init == nil {
-		if ext = strings.ToLower(path.Ext(seg.Name())); !slices.Contains([]string{".aac", ".ac3", ".ec3", ".mp3"}, ext) {
-			ext = ".ts"
-		}
+	if seg.Init == nil && isPackedAudio(seg.Name()) {
+		ext = strings.ToLower(path.Ext(seg.Name()))
+	} else if seg.Init == nil {
+		ext = ".ts"
 	}
 	return folderPrefix + strconv.FormatUint(seg.Number, 10) + ext
 }

@@ -2,9 +2,10 @@ package encrypt
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"path"
+	"reflect"
+	"slices"
 	"sort"
 	"strings"
 	"sync/atomic"
@@ -21,9 +22,32 @@ func (s *source) Describe(ctx context.Context) (*media.Presentation, media.Cachi
 	if err != nil {
 		return nil, caching, err
 	}
-	return media.Once(&p.Memo, string(s.scheme), func() *media.Presentation {
-		return &media.Presentation{Variants: p.Variants, Alternatives: p.Alternatives, Independent: p.Independent, Start: p.Start, Span: p.Span}
-	}), caching, nil
+	x := &media.Presentation{Variants: p.Variants, Alternatives: p.Alternatives, Independent: p.Independent, Start: p.Start, Span: p.Span}
+	var kinds []media.TrackType
+	for _, v := range p.Variants {
+		if v.Width > 0 {
+			kinds = append(kinds, media.VideoType(v.Width, v.Height))
+		}
+	}
+	if len(kinds) == 0 || slices.ContainsFunc(p.Alternatives, func(a media.Alternative) bool { return a.Kind == media.Audio && a.Track != "" }) {
+		kinds = append(kinds, media.AudioTrack)
+	}
+	for _, kind := range kinds {
+		key, _, err := s.key(ctx, kind, time.Now())
+		if err != nil {
+			return nil, caching, err
+		}
+		known := slices.ContainsFunc(x.Keys, func(p *media.Protection) bool { return p.KeyID == key.KeyID })
+		if x.Systems = key.Systems; len(x.Systems) > 0 && !s.rotates() && !known {
+			x.Keys = append(x.Keys, new(key.Protection))
+		}
+	}
+	kept := media.Once(&p.Memo, string(s.scheme), func() *atomic.Pointer[media.Presentation] { return new(atomic.Pointer[media.Presentation]) })
+	if was := kept.Load(); was != nil && slices.EqualFunc(was.Keys, x.Keys, func(a, b *media.Protection) bool { return a.KeyID == b.KeyID }) && reflect.DeepEqual(was.Systems, x.Systems) {
+		return was, caching, nil
+	}
+	kept.Store(x)
+	return x, caching, nil
 }
 
 // List implements [media.Source]. It makes one listing of each that the clear source has.
@@ -53,17 +77,26 @@ type listing struct {
 	runs   []run // by their numbers
 }
 
-// A run is consecutive segments that have one init segment and one key.
+// A run is consecutive segments that have one form and one key.
 type run struct {
+	form
 	first       uint64
-	date, until time.Time // of the first, and from when segments have another key; zero: never
-	text        bool      // they are WebVTT, and keep their names
+	date, until time.Time // the KeyDate of the first, and from when segments may have another key; zero: never
 	kind        media.TrackType
 	protection  *media.Protection // nil: they stay clear
-	stored      *media.Init
-	init        *media.Init // as it is listed
-	clearExt    string
-	ext         string
+	init        *media.Init       // as it is listed
+	ext         string            // likewise
+}
+
+// A form is what decides the track type of clear segments.
+type form struct {
+	stored   *media.Init
+	clearExt string
+
+	// Of segments without an init segment:
+	text, gap bool // WebVTT keeps its names
+	timeline  uint64
+	epoch     string
 }
 
 // holds reports whether the listing has the keys that are in use. Those of a video change with the settings.
@@ -103,20 +136,26 @@ func (s *source) list(ctx context.Context, track string, l *media.Listing) (*lis
 
 // add starts a run with the next segment, unless that continues the last.
 func (x *listing) add(ctx context.Context, s *source, track string, seg *media.Segment) (err error) {
-	r := run{first: seg.Number, date: seg.KeyDate(), text: seg.Init == nil && isText(seg), stored: seg.Init, clearExt: seg.Ext}
 	if seg.Tags.Encrypted() {
 		return s.cannot(track, errArrivedEncrypted)
 	}
-	var before run
+	r, before := run{first: seg.Number, date: seg.KeyDate(), form: form{stored: seg.Init, clearExt: seg.Ext}}, run{}
+	if seg.Init == nil {
+		r.text, r.gap, r.timeline, r.epoch = isText(seg), seg.Gap, seg.Timeline, seg.Epoch
+	}
 	if n := len(x.runs); n > 0 {
 		before = x.runs[n-1]
-		if r.text == before.text && r.stored == before.stored && r.clearExt == before.clearExt &&
-			(!s.rotates() || !r.date.Before(before.date) && (before.until.IsZero() || r.date.Before(before.until))) && (seg.Gap || r.text || before.protection != nil || r.stored != nil) {
+		sameKey := !s.rotates() || !r.date.Before(before.date) && (before.until.IsZero() || r.date.Before(before.until))
+		if r.form == before.form && sameKey {
 			return nil
 		}
 	}
 	var tracks []cmaf.Track
-	if !r.text && !(seg.Gap && seg.Init == nil && s.scheme != media.AES128) {
+	switch {
+	case r.text, r.gap && s.scheme != media.AES128:
+	case r.gap: // no player requests its key, but a playlist without one would look as if it had clear media
+		r.kind = media.SD
+	default:
 		if tracks, r.kind, err = s.inspect(ctx, track, seg); err != nil {
 			return err
 		}
@@ -144,8 +183,6 @@ func (x *listing) add(ctx context.Context, s *source, track string, seg *media.S
 	x.runs = append(x.runs, r)
 	return nil
 }
-
-var errArrivedEncrypted = errors.New("it has arrived encrypted, and passes as it is only with encryption: none")
 
 // marked returns a name with a mark before its extension.
 func marked(name, mark string) string {

@@ -7,7 +7,6 @@ import (
 	"crypto/cipher"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"net/http"
 	"path"
@@ -40,8 +39,10 @@ func (s *source) Open(ctx context.Context, track, name string) (media.File, erro
 	if f.Segment.Tags.Encrypted() || strings.Count(f.Segment.Ext, ".") > 1 { // the second is a schedule's I-frame
 		return media.File{}, s.refuse(name)
 	}
-	_, kind, err := s.inspect(ctx, track, &f.Segment)
-	if (kind == "") != (scheme == media.Clear) && err == nil || web.ReasonOf(err) == reasonCannot && scheme == media.Clear {
+	asked := *s
+	asked.quiet = scheme == media.Clear // of a clear name only the refusal counts
+	_, kind, err := asked.inspect(ctx, track, &f.Segment)
+	if err == nil && (kind == "") != (scheme == media.Clear) {
 		err = s.refuse(name)
 	}
 	var key *media.Key
@@ -88,53 +89,6 @@ func (s *source) openExtra(ctx context.Context, track, name string) (media.File,
 	}
 	f.Body = web.Bytes(data)
 	return f, nil
-}
-
-// inspect returns the tracks of a segment, as far as its init segment tells, and the type of its key; "": it has only
-// subtitles. The type follows from the media themselves, and so never changes.
-func (s *source) inspect(ctx context.Context, track string, seg *media.Segment) (tracks []cmaf.Track, kind media.TrackType, err error) {
-	why := errors.New("it is not fragmented MP4, and so needs encryption: aes-128")
-	if seg.Init != nil {
-		if tracks = seg.Init.Tracks; len(tracks) == 0 {
-			raw, err := s.clearInit(ctx, track, seg.Init)
-			if err != nil {
-				return nil, "", err
-			}
-			if init, err := cmaf.ParseInit(raw); err == nil {
-				tracks = init.Tracks
-			}
-		}
-	}
-	if len(tracks) > 0 {
-		why = cmaf.CheckEncryption(tracks)
-	}
-	if slices.ContainsFunc(tracks, func(t cmaf.Track) bool { return t.Protected }) {
-		return nil, "", s.cannot(track, errArrivedEncrypted)
-	} else if why != nil && s.scheme != media.AES128 {
-		return nil, "", s.cannot(track, why)
-	}
-	pixels, audio, unknown := 0, false, len(tracks) == 0
-	for _, t := range tracks {
-		pixels, audio = max(pixels, t.Width*t.Height), audio || t.Kind == cmaf.Audio
-		unknown = unknown || t.Kind == "" || t.Kind == cmaf.Video && t.Width*t.Height == 0
-	}
-	switch {
-	case unknown: // MPEG-TS too, of which a listing does not tell what it has
-		kind = media.VideoType(0, 0)
-	case pixels > 0:
-		kind = media.VideoType(pixels, 1)
-	case audio:
-		kind = media.AudioTrack
-	}
-	return tracks, kind, nil
-}
-
-// clearInit returns the bytes of an init segment as it is stored.
-func (s *source) clearInit(ctx context.Context, track string, i *media.Init) ([]byte, error) {
-	if i.Raw != nil {
-		return i.Raw, nil
-	}
-	return s.inits.get(ctx, fmt.Sprint(s.dir, "/", track, "/", i.Place), func() ([]byte, error) { return media.Read(ctx, s.whole, track, i.Place) })
 }
 
 // keyFor returns the key with an ID if a segment is listed with it. An init segment, which has no samples and no date, can

@@ -42,3 +42,22 @@ func keyOf(p *media.Protection) *playlist.Key {
 	all[0].Also = all[1:]
 	return &all[0]
 }
+
+// addSession adds the tags by which players request licences while they load the media playlists, and learn where.
+func addSession(m *playlist.Multivariant, p *media.Presentation) {
+	for _, key := range p.Keys {
+		m.SessionKeys = append(m.SessionKeys, *keyOf(key))
+	}
+	for _, s := range p.Systems {
+		name := map[string]string{ // as in Encrypted Media Extensions
+			"edef8ba9-79d6-4ace-a3c8-27dcd51d21ed": "com.widevine.alpha",
+			"9a04f079-9840-4286-ab92-e65be0885f95": "com.microsoft.playready",
+			"94ce86fb-07ff-4f43-adb8-93d2fa968ca2": "com.apple.fps",
+		}[s.ID]
+		for _, d := range []playlist.SessionDatum{{ID: "weir.licence." + name, Value: s.LicenseURL}, {ID: "weir.certificate." + name, Value: s.CertificateURL}} {
+			if name != "" && d.Value != "" {
+				m.SessionData = append(m.SessionData, d)
+			}
+		}
+	}
+}

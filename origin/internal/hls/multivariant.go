@@ -31,6 +31,7 @@ func Multivariant(p *media.Presentation) *playlist.Multivariant {
 		m.IFrames = append(m.IFrames, playlist.IFrameVariant{URI: dir + v.Track + "/" + IFrames, Bandwidth: v.Bandwidth, AverageBandwidth: v.AverageBandwidth,
 			Codecs: v.Codecs, Width: v.Width, Height: v.Height, VideoRange: v.VideoRange})
 	}
+	addSession(m, p)
 	return m
 }
 
