@@ -190,6 +190,9 @@ func (h history) holds(all ...*machine) {
 			if key := m.key(news, media.HD, date); key.KeyID != want.KeyID || key.Secret != want.Secret || key.IV != want.IV {
 				m.Fatalf("the segment of %v had key %v, and now has %v", date, want.KeyID, key.KeyID)
 			}
+			if key, err := m.ByID(m.Context(), news, media.CBCS, media.HD, want.KeyID); key == nil {
+				m.Fatalf("the init segment of %v has no key: %v", date, err)
+			}
 		}
 	}
 }

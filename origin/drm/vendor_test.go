@@ -148,9 +148,13 @@ func TestARunningChannelChangesToAVendorOnlyOnceItHasAKey(t *testing.T) {
 		m.reload(s.withVendor)
 		past.watch(3*time.Minute, m)
 		m.warns("is not in force", "channel news")
-		s.server.Away.Store(false)
+		s.instead.Store(new(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // it responds only once
+			body, _ := io.ReadAll(r.Body)
+			w.Write(s.server.Answer(body))
+			s.instead.Store(nil)
+		})))
 		past.watch(2*time.Minute, m)
-		if m.warns(); m.key(news, media.HD).Systems == nil {
+		if m.warns("keeps its last key"); m.key(news, media.HD).Systems == nil {
 			s.Error("the channel still has weir's own keys")
 		}
 	})
