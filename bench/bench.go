@@ -1,6 +1,6 @@
 // Package bench is swarms that behave like viewers and encoders.
 //
-// A [Viewer] plays a live channel the way a player does and holds every
+// A [Viewer] plays a channel or a video the way a player does and holds every
 // playlist it is given to the rules of HLS; an [Encoder] pushes one the way
 // FFmpeg does. Both speak to a web.Handler, so that the same swarm drives a
 // cluster inside one process under a fake clock or real nodes across sockets.
@@ -33,21 +33,25 @@ type answer struct {
 
 // A getter is an edge as a viewer reaches it.
 type getter interface {
-	// get requests target, a path with an optional query, and writes the response's body to body.
-	get(ctx context.Context, target string, body io.Writer) (status int, size int64, err error)
+	// get sends a request, and writes the response's body to body.
+	get(ctx context.Context, r request, body io.Writer) (status int, size int64, err error)
 }
 
 // A handler is the getter of a [web.Handler].
 type handler struct{ web.Handler }
 
-func (h handler) get(ctx context.Context, target string, body io.Writer) (status int, size int64, err error) {
-	raw, query, _ := strings.Cut(target, "?")
+func (h handler) get(ctx context.Context, r request, body io.Writer) (status int, size int64, err error) {
+	raw, query, _ := strings.Cut(r.target, "?")
 	clean, err := web.CleanPath(raw)
 	if err != nil {
 		return 0, 0, err
 	}
-	resp, err := h.Serve(ctx, &web.Request{Method: http.MethodGet, Path: clean, Query: query, Host: "bench",
-		Header: web.NewHeader("User-Agent", "weir-bench", "Accept-Encoding", "identity")})
+	req := &web.Request{Method: http.MethodGet, Path: clean, Query: query, Host: "bench",
+		Header: web.NewHeader("User-Agent", "weir-bench", "Accept-Encoding", "identity")}
+	if r.post != "" {
+		req.Method, req.Body = http.MethodPost, strings.NewReader(r.post)
+	}
+	resp, err := h.Serve(ctx, req)
 	if err != nil {
 		var e *web.Error
 		if errors.As(err, &e) {
@@ -62,11 +66,20 @@ func (h handler) get(ctx context.Context, target string, body io.Writer) (status
 	return resp.Status, size, err
 }
 
-// get requests target from an edge and reads the whole answer over a line. It keeps up to so many bytes of it; 0:
-// none, however long it is. An answer that ends before its end is an error.
-func get(ctx context.Context, edge getter, target string, keep int64, via *line) (a *answer, err error) {
-	a, w := &answer{}, io.Discard
-	if keep > 0 {
+// A request is a GET, or a POST of JSON.
+type request struct {
+	target string           // a path with an optional query
+	post   string           // the JSON
+	keep   int64            // how many bytes of the answer are kept at most; 0: none, however long it is
+	tap    func() io.Writer // returns what receives the body as it arrives, in place of keep; may be nil
+}
+
+// send reads an edge's whole answer over a line. An answer that ends before its end is an error.
+func (r request) send(ctx context.Context, edge getter, via *line) (a *answer, err error) {
+	a, w, keep := &answer{}, io.Discard, r.keep
+	if r.tap != nil {
+		w = r.tap()
+	} else if keep > 0 {
 		w = writerFunc(func(p []byte) (int, error) {
 			if int64(len(a.body)+len(p)) > keep {
 				return 0, fmt.Errorf("the body has more than %d bytes", keep)
@@ -75,8 +88,8 @@ func get(ctx context.Context, edge getter, target string, keep int64, via *line)
 			return len(p), nil
 		})
 	}
-	if a.status, a.size, err = edge.get(ctx, target, via.pace(ctx, w)); err != nil {
-		path, _, _ := strings.Cut(target, "?")
+	if a.status, a.size, err = edge.get(ctx, r, via.pace(ctx, w)); err != nil {
+		path, _, _ := strings.Cut(r.target, "?")
 		return nil, fmt.Errorf("get %s: after %d bytes: %w", path, a.size, err)
 	}
 	return a, nil

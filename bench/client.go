@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -52,11 +53,11 @@ func (c *Client) Close() {
 }
 
 // get implements [getter]. An edge that does not respond counts as status 502, or 504 after a timeout.
-func (c *Client) get(ctx context.Context, target string, body io.Writer) (status int, size int64, err error) {
+func (c *Client) get(ctx context.Context, r request, body io.Writer) (status int, size int64, err error) {
 	for {
 		conn, reused, err := c.take(ctx)
 		if err == nil {
-			if status, size, err = c.exchange(ctx, conn, target, body); status != 0 {
+			if status, size, err = c.exchange(ctx, conn, r, body); status != 0 {
 				return status, size, err
 			}
 		}
@@ -96,7 +97,7 @@ func (c *Client) take(ctx context.Context) (conn *clientConn, reused bool, err e
 }
 
 // exchange makes one request, and then keeps or closes the connection. The status is 0 if no response came.
-func (c *Client) exchange(ctx context.Context, conn *clientConn, target string, body io.Writer) (status int, size int64, err error) {
+func (c *Client) exchange(ctx context.Context, conn *clientConn, r request, body io.Writer) (status int, size int64, err error) {
 	keep, stop := false, context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer func() {
 		keep = stop() && keep
@@ -110,11 +111,15 @@ func (c *Client) exchange(ctx context.Context, conn *clientConn, target string, 
 		}
 	}()
 	wait := silence
-	if strings.Contains(target, "_HLS_msn=") {
+	if strings.Contains(r.target, "_HLS_msn=") {
 		wait = blockedSilence
 	}
 	_ = conn.SetDeadline(time.Now().Add(wait)) // it fails only where the write does
-	if _, err := io.WriteString(conn, "GET "+strings.ReplaceAll(target, " ", "%20")+" HTTP/1.1\r\nHost: "+c.Edge.Host+"\r\nUser-Agent: weir-bench\r\nAccept-Encoding: identity\r\n\r\n"); err != nil {
+	method, rest := "GET ", "\r\n"
+	if r.post != "" {
+		method, rest = "POST ", "Content-Type: application/json\r\nContent-Length: "+strconv.Itoa(len(r.post))+"\r\n\r\n"+r.post
+	}
+	if _, err := io.WriteString(conn, method+strings.ReplaceAll(r.target, " ", "%20")+" HTTP/1.1\r\nHost: "+c.Edge.Host+"\r\nUser-Agent: weir-bench\r\nAccept-Encoding: identity\r\n"+rest); err != nil {
 		return 0, 0, err
 	}
 	resp, err := conn.readResponse()

@@ -43,7 +43,7 @@ func TestAClientKeepsItsConnectionAndNoticesFaults(t *testing.T) {
 	defer c.Close()
 	f := func(ctx context.Context, path string, status int) string {
 		t.Helper()
-		a, err := get(ctx, c, path, 1<<20, nil)
+		a, err := request{target: path, keep: 1 << 20}.send(ctx, c, nil)
 		if err != nil || a.status != status {
 			t.Fatalf("%s: %+v, %v; want status %d", path, a, err, status)
 		}
@@ -57,7 +57,7 @@ func TestAClientKeepsItsConnectionAndNoticesFaults(t *testing.T) {
 	if f(t.Context(), "/", 200) == first {
 		t.Error("the closed connection has answered")
 	}
-	if _, err := get(t.Context(), c, "/cut?token=secret", 0, nil); err == nil || strings.Contains(err.Error(), "secret") {
+	if _, err := (request{target: "/cut?token=secret"}).send(t.Context(), c, nil); err == nil || strings.Contains(err.Error(), "secret") {
 		t.Errorf("a body that is cut: %v", err)
 	}
 	f(t.Context(), "/header", 502)

@@ -6,12 +6,12 @@ import (
 	"weir/playlist"
 )
 
-// Playlists parses each version of a media playlist once for all viewers who receive the same bytes. It is safe for
-// concurrent use.
+// Playlists parses each version of a media playlist or an MPD once for all viewers who receive the same bytes. It is
+// safe for concurrent use.
 type Playlists struct {
 	mu     sync.Mutex
-	parsed map[string]*playlist.Media // guarded by mu; by text
-	size   int                        // guarded by mu; of the texts
+	parsed map[string]any // guarded by mu; by text
+	size   int            // guarded by mu; of the texts
 }
 
 // maxParsed is how many bytes of playlists are remembered before all are forgotten.
@@ -19,23 +19,29 @@ const maxParsed = 4 << 20
 
 // parse returns a playlist that the caller must not change.
 func (p *Playlists) parse(text []byte) (*playlist.Media, error) {
+	return shared(p, text, playlist.ParseMedia)
+}
+
+func (p *Playlists) listing(text []byte) (*listing, error) { return shared(p, text, readListing) }
+
+func shared[T any](p *Playlists, text []byte, read func([]byte) (*T, error)) (*T, error) {
 	if p == nil {
-		return playlist.ParseMedia(text)
+		return read(text)
 	}
 	p.mu.Lock()
-	m := p.parsed[string(text)]
+	m, ok := p.parsed[string(text)].(*T)
 	p.mu.Unlock()
-	if m != nil {
+	if ok {
 		return m, nil
 	}
-	m, err := playlist.ParseMedia(text)
+	m, err := read(text)
 	if err != nil {
 		return nil, err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.size += len(text); p.parsed == nil || p.size > maxParsed {
-		p.parsed, p.size = map[string]*playlist.Media{}, len(text)
+		p.parsed, p.size = map[string]any{}, len(text)
 	}
 	p.parsed[string(text)] = m
 	return m, nil

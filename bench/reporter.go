@@ -16,6 +16,7 @@ import (
 // (CTA-5004-B). A nil reporter sends nothing.
 type reporter struct {
 	session string
+	dash    bool // it plays an MPD
 
 	mu      sync.Mutex // guards the following: a low-latency viewer loads several things at once
 	sent    int        // reports
@@ -65,10 +66,14 @@ func (r *reporter) report(target, what string, t track) (string, news) {
 
 	now, object, state := time.Now(), t.object, "s"
 	switch what {
-	case "multivariant", "playlist":
+	case "multivariant", "playlist", "mpd":
 		object = "m"
 	case "init":
 		object = "i"
+	case "key", "licence":
+		object = "k"
+	case "time":
+		object = "o"
 	}
 	if started {
 		if state = "p"; buf.stands(now) {
@@ -91,7 +96,11 @@ func (r *reporter) report(target, what string, t track) (string, news) {
 	if n.firstFrame > 0 {
 		data = fmt.Appendf(data, "msd=%d,", max(1, n.firstFrame.Milliseconds()))
 	}
-	data = fmt.Appendf(data, "ot=%s,sf=h,sid=%q,sn=%d,sta=%s,v=2", object, r.session, number, state)
+	format := "h"
+	if r.dash {
+		format = "d"
+	}
+	data = fmt.Appendf(data, "ot=%s,sf=%s,sid=%q,sn=%d,sta=%s,v=2", object, format, r.session, number, state)
 	separator := "?"
 	if strings.Contains(target, "?") {
 		separator = "&"

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -17,7 +18,7 @@ import (
 // ViewerOptions configures a [Viewer].
 type ViewerOptions struct {
 	Edges []web.Handler // at least one; when one fails the viewer goes on from the next
-	Path  string        // of the multivariant playlist, a token prefix or query included
+	Path  string        // of the multivariant playlist or the MPD, a token prefix or query included
 	Rung  int           // which variant is played, counted from the first; beyond the last is the last
 	Stats *Stats        // required
 	Low   Low           // how it plays with low latency, if it does
@@ -35,9 +36,9 @@ type ViewerOptions struct {
 // maxMedia is the largest object that is not a playlist, in bytes.
 const maxMedia = 256 << 20
 
-// A Viewer plays one live channel: the multivariant playlist, then a media
-// playlist by the cadence of HLSbis 6.3.4 and every segment of it from three
-// before the end. It decodes nothing, but it keeps a player's buffer and knows
+// A Viewer plays one title: the multivariant playlist, then a media playlist by the
+// cadence of HLSbis 6.3.4 and every segment of it, from three before the end or from
+// a video's start. It plays an MPD likewise. It decodes nothing, but it keeps a player's buffer and knows
 // when it would have stalled.
 type Viewer struct {
 	opts   ViewerOptions
@@ -63,6 +64,7 @@ func NewViewer(o ViewerOptions) (*Viewer, error) {
 	}
 	if o.CMCD {
 		v.cmcd = newReporter()
+		v.cmcd.dash = isMPD(o.Path)
 	}
 	if o.Line > 0 {
 		v.line = &line{speed: o.Line}
@@ -87,6 +89,9 @@ func (v *Viewer) Play(ctx context.Context) error {
 
 func (v *Viewer) play(ctx context.Context) error {
 	began := time.Now()
+	if isMPD(v.opts.Path) {
+		return v.playDASH(ctx, began)
+	}
 	a, err := v.fetch(ctx, v.opts.Path, "multivariant", maxPlaylist)
 	if err != nil {
 		return err
@@ -112,21 +117,21 @@ func (v *Viewer) play(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			return v.followWithAudio(ctx, target, began)
+			return v.followWithAudio(ctx, target, func(ctx context.Context, v *Viewer, counts bool) error { return v.follow(ctx, began, counts) })
 		}
 	}
 	return v.follow(ctx, began, true)
 }
 
-// followWithAudio plays the ladder and the audio playlist at target, until one of them ends.
-func (v *Viewer) followWithAudio(ctx context.Context, target string, began time.Time) error {
+// followWithAudio plays the ladder and the audio rendition, until one of them ends.
+func (v *Viewer) followWithAudio(ctx context.Context, target string, follow func(ctx context.Context, v *Viewer, counts bool) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	audio := *v // it keeps an edge of its own
 	audio.ladder = &ladder{renditions: []rendition{{target, track{object: "a"}}}}
 	errs := make(chan error, 2)
-	go func() { errs <- v.follow(ctx, began, true) }()
-	go func() { errs <- audio.follow(ctx, began, false) }()
+	go func() { errs <- follow(ctx, v, true) }()
+	go func() { errs <- follow(ctx, &audio, false) }()
 	err := <-errs
 	cancel()
 	if other := <-errs; err == nil || errors.Is(err, context.Canceled) {
@@ -144,22 +149,13 @@ func (v *Viewer) follow(ctx context.Context, began time.Time, counts bool) error
 		return (&lowPlayer{Viewer: v, rules: v.rulebook()}).play(ctx, began, counts)
 	}
 	var (
-		rules   = v.rulebook()
-		next    uint64 // the segment to fetch next
-		init    string // the initialization section it has
-		buf     buffer
-		playing bool // a segment is there
-		over    bool // the playlist has ended
+		rules = v.rulebook()
+		next  uint64 // the segment to fetch next
+		init  string // the initialization section it has
+		key   string // the URI of the key it has
 	)
-	noteStall := v.opts.Stats.stallsOf(counts)
-	defer func() {
-		if playing {
-			v.opts.Stats.play(-1)
-		}
-		if !over {
-			noteStall(buf.end(time.Now()))
-		}
-	}()
+	d := deck{Viewer: v, opened: began, counts: counts}
+	defer d.close()
 reload:
 	for {
 		loaded, from := time.Now(), v.ladder.current()
@@ -177,8 +173,8 @@ reload:
 			v.opts.Stats.breach(what)
 		}
 		end := m.MediaSequence + uint64(len(m.Segments))
-		changed := next < end
-		if next == 0 {
+		changed, video := next < end, m.Type == playlist.VOD
+		if next == 0 && !video {
 			next = m.MediaSequence + uint64(max(0, len(m.Segments)-3))
 		}
 		next = max(next, m.MediaSequence)
@@ -187,6 +183,9 @@ reload:
 			if v.adapt() {
 				rules, init = v.rulebook(), ""
 				continue reload
+			}
+			if err := v.unlock(ctx, target, keyOf(s), &key); err != nil {
+				return err
 			}
 			if s.Map != nil && s.Map.URI != init {
 				if err := v.media(ctx, target, s.Map.URI, "init"); err != nil {
@@ -199,19 +198,16 @@ reload:
 					return err
 				}
 			}
-			stalled, stallTime := buf.add(time.Now(), s.Duration, time.Duration(m.TargetDuration)*time.Second)
-			if noteStall(stalled, stallTime); !counts {
-				continue
+			d.put(s.Duration, time.Duration(m.TargetDuration)*time.Second, from.bitrate, after(dateOf(m, int(next-m.MediaSequence)), s.Duration))
+			if video {
+				if err := d.playDown(ctx, maxAhead); err != nil {
+					return err
+				}
 			}
-			v.opts.Stats.loaded(s.Duration, from.bitrate)
-			if !playing {
-				v.opts.Stats.started(time.Since(began))
-				v.opts.Stats.play(1)
-				playing = true
-			}
-			v.cmcd.loaded(buf, after(dateOf(m, int(next-m.MediaSequence)), s.Duration), stallTime, began)
 		}
-		if over = m.EndList; over {
+		if d.over = m.EndList; d.over && video {
+			return d.playDown(ctx, 0)
+		} else if d.over {
 			return nil
 		}
 		if err := pause(ctx, time.Until(loaded.Add(cadence(m, changed)))); err != nil {
@@ -247,11 +243,38 @@ func (v *Viewer) media(ctx context.Context, base, uri, what string) error {
 	return err
 }
 
+// keyOf returns the URI at which the edge has the key of a segment; "" if it is clear, or its key lies elsewhere.
+func keyOf(s *playlist.Segment) string {
+	if s.Key == nil || s.Gap {
+		return ""
+	}
+	for _, k := range append([]playlist.Key{*s.Key}, s.Key.Also...) {
+		if u, err := url.Parse(k.URI); err == nil && u.Scheme == "" && u.Host == "" && cmp.Or(k.KeyFormat, "identity") == "identity" {
+			return k.URI
+		}
+	}
+	return ""
+}
+
+// unlock requests the key at uri, unless it is the one that the track has.
+func (v *Viewer) unlock(ctx context.Context, base, uri string, has *string) error {
+	if uri == "" || uri == *has {
+		return nil
+	}
+	*has = uri
+	return v.media(ctx, base, uri, "key")
+}
+
 // fetch gets target, from the next edge when one fails. A 4xx is the answer
 // and final, as it is for players.
 func (v *Viewer) fetch(ctx context.Context, target, what string, keep int64) (*answer, error) {
+	return v.send(ctx, what, request{target: target, keep: keep})
+}
+
+// send is fetch of any request.
+func (v *Viewer) send(ctx context.Context, what string, r request) (*answer, error) {
 	var last error
-	began := time.Now()
+	began, target := time.Now(), r.target
 	for try := range v.opts.Tries {
 		if try > 0 {
 			if err := pause(ctx, patience); err != nil {
@@ -260,14 +283,15 @@ func (v *Viewer) fetch(ctx context.Context, target, what string, keep int64) (*a
 		}
 		reporting, news := v.cmcd.report(target, what, v.ladder.current().track)
 		sent := time.Now()
-		a, err := get(ctx, v.edges[v.at], reporting, keep, v.line)
+		r.target = reporting
+		a, err := r.send(ctx, v.edges[v.at], v.line)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 		if err == nil && a.status == http.StatusOK {
 			v.opts.Stats.request(a.size)
 			v.opts.Stats.wait(time.Since(began))
-			if what == "segment" || what == "part" {
+			if r.tap == nil && (what == "segment" || what == "part") {
 				v.ladder.measure(a.size, time.Since(sent))
 			}
 			return a, nil

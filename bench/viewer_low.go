@@ -32,6 +32,7 @@ type Low struct {
 type piece struct {
 	uri      string
 	section  string // the initialization section
+	key      string // the URI of its key
 	duration time.Duration
 	hold     time.Duration // how much is held before playing begins
 	gap      bool
@@ -50,13 +51,12 @@ type position struct {
 // lowPlayer is a media playlist as it is followed.
 type lowPlayer struct {
 	*Viewer
-	rules   Rulebook
-	now     *playlist.Media
-	loaded  time.Time
-	next    position
-	started bool
-	all     atomic.Bool // what it begins with is known
-	caught  atomic.Bool // and it has had all that was listed
+	rules  Rulebook
+	now    *playlist.Media
+	loaded time.Time
+	next   position
+	all    atomic.Bool // what it begins with is known
+	caught atomic.Bool // and it has had all that was listed
 
 	mu     sync.Mutex
 	hinted map[string]*ahead // by URI
@@ -235,7 +235,7 @@ func (l *lowPlayer) listed(m *playlist.Media) (pieces []piece, switched bool) {
 		}
 		s, date := &m.Segments[l.next.msn-m.MediaSequence], dateOf(m, int(l.next.msn-m.MediaSequence))
 		if len(s.Parts) == 0 {
-			pieces = append(pieces, piece{s.URI, section(s), s.Duration, time.Duration(m.TargetDuration) * 3 * time.Second, s.Gap, false, false, after(date, s.Duration), rendition{}})
+			pieces = append(pieces, piece{s.URI, section(s), keyOf(s), s.Duration, time.Duration(m.TargetDuration) * 3 * time.Second, s.Gap, false, false, after(date, s.Duration), rendition{}})
 			continue
 		}
 		pieces = append(pieces, partsOf(m, s, l.next.part, date)...)
@@ -256,7 +256,7 @@ func partsOf(m *playlist.Media, s *playlist.Segment, from int, date time.Time) (
 	for i := range s.Parts {
 		p := &s.Parts[i]
 		if date = after(date, p.Duration); i >= from {
-			pieces = append(pieces, piece{p.URI, section(s), p.Duration, hold, p.Gap, true, false, date, rendition{}})
+			pieces = append(pieces, piece{p.URI, section(s), keyOf(s), p.Duration, hold, p.Gap, true, false, date, rendition{}})
 		}
 	}
 	return pieces
@@ -273,19 +273,14 @@ func section(s *playlist.Segment) string {
 func (l *lowPlayer) media(ctx context.Context, pieces <-chan piece, began time.Time, counts bool) error {
 	var (
 		init [2]string // the playlist and the initialization section that it has
-		buf  buffer
-		over bool // the playlist has ended
+		key  string    // the URI of the key that it has
 	)
-	noteStall := l.opts.Stats.stallsOf(counts)
-	defer func() {
-		if l.started && counts {
-			l.opts.Stats.play(-1)
-		}
-		if !over {
-			noteStall(buf.end(time.Now()))
-		}
-	}()
+	d := deck{Viewer: l.Viewer, opened: began, counts: counts}
+	defer d.close()
 	for p := range pieces {
+		if err := l.unlock(ctx, p.from.target, p.key, &key); err != nil {
+			return err
+		}
 		if need := [2]string{p.from.target, p.section}; p.section != "" && need != init {
 			if err := l.Viewer.media(ctx, p.from.target, p.section, "init"); err != nil {
 				return err
@@ -297,21 +292,12 @@ func (l *lowPlayer) media(ctx context.Context, pieces <-chan piece, began time.T
 				return err
 			}
 		}
-		if !l.started && counts {
-			l.opts.Stats.started(time.Since(began))
-			l.opts.Stats.play(1)
-		}
-		l.started = true
 		if l.all.Load() && len(pieces) == 0 {
 			l.caught.Store(true)
 		}
-		stalled, stallTime := buf.add(time.Now(), p.duration, p.hold/3)
-		if noteStall(stalled, stallTime); counts {
-			l.opts.Stats.loaded(p.duration, p.from.bitrate)
-			l.cmcd.loaded(buf, p.ends, stallTime, began)
-		}
+		d.put(p.duration, p.hold/3, p.from.bitrate, p.ends)
 	}
-	over = l.now != nil && l.now.EndList
+	d.over = l.now != nil && l.now.EndList
 	return nil
 }
 
@@ -369,7 +355,7 @@ func (l *lowPlayer) hint(ctx context.Context, m *playlist.Media) {
 // failure.
 func (l *lowPlayer) ahead(ctx context.Context, target string, measured bool) bool {
 	target, news := l.cmcd.report(target, "part", l.ladder.current().track)
-	got, err := get(ctx, l.edges[l.at], target, l.kept(), l.line)
+	got, err := request{target: target, keep: l.kept()}.send(ctx, l.edges[l.at], l.line)
 	if err != nil || got.status != http.StatusOK {
 		l.cmcd.failed("", news) // the part is requested again once it is listed
 	}

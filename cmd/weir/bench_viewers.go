@@ -23,7 +23,7 @@ import (
 )
 
 type benchViewersCmd struct {
-	URL        []string       `arg:"" sep:"none" placeholder:"URL" help:"The multivariant playlist of a live channel at an edge. Viewers take several in turns."`
+	URL        []string       `arg:"" sep:"none" placeholder:"URL" help:"The index.m3u8 or index.mpd of a channel or a video at an edge. Viewers take several in turns."`
 	Count      *int           `placeholder:"N" help:"Viewers (default 100)."`
 	Ramp       *time.Duration `placeholder:"D" help:"Time over which they start; 0s is all at once (default 5s)."`
 	Steps      string         `placeholder:"LIST" help:"Numbers of viewers over time, in place of --count and --ramp: \"20k, hold 1m, 500k in 1m, 100k in 30s\"."`
@@ -32,7 +32,7 @@ type benchViewersCmd struct {
 	Stay       time.Duration  `placeholder:"D" help:"Each viewer gives way to a new one after a random time with this mean."`
 	Adaptive   bool           `help:"Choose variants by the measured throughput. Otherwise viewers take the first three in turns."`
 	Lines      string         `placeholder:"MIX" help:"Speeds of viewers' lines in bit/s: \"30%:4M,10%:800k\". The rest have no limit. Implies --adaptive."`
-	LowLatency bool           `help:"Play by parts, with blocking reload and delta updates."`
+	LowLatency bool           `help:"Play HLS by parts, with blocking reload and delta updates, and DASH by growing segments."`
 	NoCMCD     bool           `name:"no-cmcd" help:"Do not report the playback to the edges."`
 	CA         string         `placeholder:"FILE" help:"Certificates (PEM) to trust beside the system's."`
 	viewerTokenFlags
@@ -46,7 +46,8 @@ func (benchViewersCmd) Help() string {
 	return `Viewers play as players do: each has connections of its own, loads playlists by the rules of HLS and
 every segment that they list, keeps a player's buffer, and notices when it would have stalled.
 When an edge fails them, they go on from another URL with the same path. Every playlist is
-held to the rules of HLS: what breaks them is named.
+held to the rules of HLS: what breaks them is named. They play DASH likewise, and request the keys
+or ClearKey licences of an encrypted title.
 
 They report first frame, stalls, bitrate, latency and errors to the edges (CMCD version 2), so they
 appear in metrics and on the operator's page, and steering heeds them. A token with a session in the
@@ -61,6 +62,7 @@ Exit codes: 0 all played without a fault, 1 not so, 2 wrong command line.
 
 Examples:
   weir bench viewers --count 2000 --for 2m http://edge1:8090/live/news/index.m3u8
+  weir bench viewers --count 2000 http://edge1:8090/vod/sintel/index.mpd
   weir bench viewers --low-latency https://edge1/t/$TOKEN/live/news/index.m3u8 https://edge2/t/$TOKEN/live/news/index.m3u8
   weir bench viewers --steps "200, 5k in 1m" --lines 30%:4M,10%:800k --key k1.pem --html run.html https://edge{1,2}/live/{news,sport}/index.m3u8`
 }

@@ -47,7 +47,7 @@ func (r *Result) figures() []report.Figure {
 		none("Stalls of separate audio", r.Silences),
 		none("Failed requests", sum(r.Failures)),
 		none("Viewers who gave up", sum(r.GaveUp)),
-		none("Rules of HLS broken", sum(r.Broken)),
+		none("Rules of HLS or DASH broken", sum(r.Broken)),
 		{Name: "Start-up p50, p99", Value: fmt.Sprintf("%s, %s", ms(r.Startup[0]), ms(r.Startup[1]))},
 		{Name: "Time in stalls", Value: ms(r.Stalled).String()},
 		{Name: "Requests", Value: strconv.FormatInt(r.Requests, 10)},
@@ -120,8 +120,8 @@ func (r *Result) method() report.Section {
 	}
 	return report.Section{Title: "What was measured", List: []string{
 		fmt.Sprintf("The requests and responses were real. Edges: %d. Channels: %d. Load generators: %d.", len(r.ByEdge), r.Setup.Channels, len(r.Machines)),
-		"The players were simulated. Each had HTTP/1.1 connections of its own, loaded playlists and " + either(r.Setup.LowLatency, "low-latency parts", "segments") +
-			" by the rules of HLS, and kept a buffer. They decoded nothing.",
+		"The players were simulated. Each had HTTP/1.1 connections of its own, loaded playlists or MPDs and " + either(r.Setup.LowLatency, "low-latency parts", "segments") +
+			" by the rules of HLS or DASH, and kept a buffer. They decoded nothing.",
 		either(r.Setup.Tokens, "Each viewer had a token of their own.", "Viewers had no tokens of their own."),
 		either(r.Setup.Adaptive, "Players started with the lowest variant, and then chose by the throughput that they measured.", "Each player kept one of the first three variants."),
 		"Start-up is the time from a viewer's first request to the last byte of their first " + either(r.Setup.LowLatency, "part", "segment") +
