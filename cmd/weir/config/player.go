@@ -1,12 +1,31 @@
 package config
 
-import "weir/edge/routing"
+import (
+	"net/url"
+	"slices"
+
+	"weir/edge/routing"
+)
 
 // Player is the viewers' pages of an edge, below /play/ and /embed/.
 type Player struct {
 	Serve        bool     `yaml:"serve" live:"true"`
 	Hosts        []string `yaml:"hosts" kind:"routehost" live:"true"`
 	FrameOrigins []string `yaml:"frame_origins" kind:"weborigin" live:"true"`
+
+	LicenceOrigins []string `yaml:"licence_origins" kind:"weborigin" live:"true"`
+}
+
+// LicenceOrigins returns the sites of a vendor that pages have to contact.
+func (k *KeyServer) LicenceOrigins() (all []string) {
+	for _, text := range k.LicenseURLs() {
+		if u, err := url.Parse(text); err == nil { // the check reports the others
+			if site, ok := originOf(u); ok && !slices.Contains(all, site) {
+				all = append(all, site)
+			}
+		}
+	}
+	return all
 }
 
 // HostTable returns a table that matches the hosts that have the player.

@@ -101,6 +101,7 @@ func loadServe(file string, flags []Flag, keys map[string][]byte) (*Serve, Probl
 	c.checkListeners(s)
 	c.Origin.check(o)
 	c.Edge.check(e)
+	c.Edge.Player.LicenceOrigins = append(c.Edge.Player.LicenceOrigins, c.Origin.DRM.KeyServer.LicenceOrigins()...)
 	s.gather("origin", o)
 	s.gather("edge", e)
 	s.useShortKeys()

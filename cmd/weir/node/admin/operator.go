@@ -2,12 +2,14 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"crypto/sha256"
 	"encoding/hex"
 	"io/fs"
 	"net/http"
 	"path"
+	"strings"
 	"sync"
 	"time"
 
@@ -34,8 +36,9 @@ const noPage = "This binary was built without npm, so it has no operator's page.
 // Page is what the operator's page needs of a node beside its API.
 type Page struct {
 	Name, Version string
-	Media         web.Handler // serves /live/ and /vod/ as an origin does; nil: the page has no thumbnails and no preview
-	Restricted    func() bool // whether viewers need a permission, and so the operator the token; must be given with Media
+	Media         web.Handler     // serves /live/ and /vod/ as an origin does; nil: the page has no thumbnails and no preview
+	Restricted    func() bool     // whether viewers need a permission, and so the operator the token; must be given with Media
+	Licensers     func() []string // the sites of licence servers, which the preview may contact; may be nil
 
 	files fs.FS // nil: those of package pages
 }
@@ -52,6 +55,10 @@ func handlePage(mux *http.ServeMux, o *Options, g *guard) {
 		case page == nil:
 			http.Error(w, noPage, http.StatusNotImplemented)
 		default:
+			if o.Page.Licensers != nil {
+				sites := strings.Join(append([]string{"connect-src 'self'"}, o.Page.Licensers()...), " ")
+				w.Header().Set("Content-Security-Policy", strings.Replace(pagePolicy, "connect-src 'self'", sites, 1))
+			}
 			page().ServeHTTP(w, r)
 		}
 	})
@@ -98,7 +105,7 @@ func pageFile(files fs.FS, name string) http.Handler {
 		}
 		h.Add("Vary", "Accept-Encoding")
 		h.Set("Content-Type", contentTypes[path.Ext(name)])
-		h.Set("Content-Security-Policy", pagePolicy)
+		h.Set("Content-Security-Policy", cmp.Or(h.Get("Content-Security-Policy"), pagePolicy))
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("Cache-Control", "no-cache")
 		h.Set("ETag", `"`+tag+`"`)

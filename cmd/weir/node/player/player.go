@@ -33,6 +33,7 @@ type Options struct {
 type Settings struct {
 	Hosts        *routing.Table // matches the hosts that have the pages; nil: the player is off
 	FrameOrigins []string       // the sites that may frame the pages; none: all may
+	Licensers    []string       // the sites of licence servers
 	Steered      bool           // players are sent to other edges
 }
 
@@ -161,7 +162,7 @@ func (s *Settings) policy() string {
 		edges = "*"
 	}
 	p := "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; base-uri 'none'; form-action 'none'" +
-		"; connect-src " + edges + "; media-src blob: data: " + edges
+		"; connect-src " + strings.Join(append([]string{edges}, s.Licensers...), " ") + "; media-src blob: data: " + edges
 	if len(s.FrameOrigins) > 0 {
 		p += "; frame-ancestors 'self' " + strings.Join(s.FrameOrigins, " ")
 	}

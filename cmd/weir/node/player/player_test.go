@@ -116,6 +116,11 @@ func TestThePolicyFollowsTheSettings(t *testing.T) {
 	if p := resp.Get("Content-Security-Policy"); strings.Contains(p, "frame-ancestors") || strings.Contains(p, "*") || resp.Get("Referrer-Policy") != "no-referrer" {
 		t.Errorf("by default: %v", resp.Header)
 	}
+	h.Set(Settings{Hosts: h.settings.Load().Hosts, Licensers: []string{"https://drm.example"}})
+	resp, _ = send(t, h, "GET tv/embed/live/news")
+	if p := resp.Get("Content-Security-Policy"); !strings.HasSuffix(p, "connect-src 'self' https://drm.example; media-src blob: data: 'self'") {
+		t.Error(p)
+	}
 	h.Set(Settings{Hosts: h.settings.Load().Hosts, FrameOrigins: []string{"https://a.example", "https://b.example"}, Steered: true})
 	resp, _ = send(t, h, "GET tv/embed/live/news")
 	if p := resp.Get("Content-Security-Policy"); !strings.HasSuffix(p, "connect-src *; media-src blob: data: *; frame-ancestors 'self' https://a.example https://b.example") {

@@ -28,7 +28,6 @@ export function decryption(
       drmSystems[system] = { ...drmSystems[system], [kind === "licence" ? "licenseUrl" : "serverCertificateUrl"]: url };
     }
     return playlist.replace(/^#EXT-X-KEY:METHOD=SAMPLE-AES.*/gm, (tag) => {
-      if (tag.includes(clearKey)) return "";
       if (!tag.includes('KEYFORMAT="identity"')) return tag;
       drmSystems[clearKey] ??= {
         licenseUrl: "the tag's URI",

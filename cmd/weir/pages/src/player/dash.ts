@@ -27,9 +27,16 @@ export async function newShaka(): Promise<Shaka> {
   player.configure({
     cmcd: { enabled: true, ...cmcd() },
     abr: { restrictToElementSize: true },
-    manifest: { retryParameters: { baseDelay: 100 } },
+    // Shaka would take the guessed end of a growing segment for the present.
+    manifest: { retryParameters: { baseDelay: 100 }, dash: { autoCorrectDrift: false } },
     streaming: { lowLatencyMode: true }, // which counts only for an MPD that offers it
   });
+  // Otherwise Shaka stays as late as its start took. The target counts from the MPD's own distance to live.
+  const liveSync = { enabled: true, targetLatency: 0, targetLatencyTolerance: 0.3 };
+  player.addEventListener(
+    "manifestparsed",
+    () => player.getManifest()?.isLowLatency && player.configure({ streaming: { liveSync } }),
+  );
   return player;
 }
 
