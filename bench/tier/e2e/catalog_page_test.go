@@ -63,6 +63,31 @@ catalog: {max_age: 1s, films: [{name: tones, title: "`+markup+`"}]}
 	s.Do(chromedp.MouseClickXY(s.point(`document.querySelector('.poster')`, 0.5)))
 	s.ShowsIn("h1", markup)
 	s.Holds(`document.referrer === ''`)
+	s.usesEveryControl(h)
+
+	s.Go(catalogue)
+	s.Holds(listed)
+	list, err := h.get(h.edges[0] + prefix + "/playlist.m3u")
+	if err != nil || !strings.Contains(list, "\n"+h.edges[0]+prefix+"/vod/tones/index.m3u8\n") || strings.Contains(list, h.origin) {
+		t.Errorf("the list: %v\n%s", err, maskedText(list))
+	}
+	h.nodes["origin"].kill()
+	eventually(t, time.Minute, "a stale catalogue", func() error {
+		r := send(t, "GET", h.edges[0]+prefix+"/catalog/index.json", nil)
+		if status := r.header.Get("Cache-Status"); r.status != 200 || !strings.Contains(status, "ttl=-") {
+			return fmt.Errorf("%d, %s", r.status, status)
+		}
+		return nil
+	})
+	if again, err := h.get(h.edges[0] + prefix + "/playlist.m3u"); again != list {
+		t.Errorf("the list without an origin: %v\n%s", err, maskedText(again))
+	}
+	s.Go(catalogue)
+	s.Holds(listed)
+}
+
+// usesEveryControl plays the video of twoLanguages, whose page is open.
+func (s spectator) usesEveryControl(h *house) {
 	s.Holds(senses)
 	s.Holds(`video.currentTime > 0.3 && colour(video, 20, 20) === 'red' && heard(440) && subtitle() === ''`)
 	s.ShowsIn("nav", "0:00 Dawn", "0:20 "+markup)
@@ -104,26 +129,6 @@ catalog: {max_age: 1s, films: [{name: tones, title: "`+markup+`"}]}
 	s.Holds(`Math.abs(resumed - 20) < 0.2 && video.paused`)
 	s.press("play-button")
 	s.Holds(`heard(1320) && subtitle() === 'Es ist Nacht.'`)
-
-	s.Go(catalogue)
-	s.Holds(listed)
-	list, err := h.get(h.edges[0] + prefix + "/playlist.m3u")
-	if err != nil || !strings.Contains(list, "\n"+h.edges[0]+prefix+"/vod/tones/index.m3u8\n") || strings.Contains(list, h.origin) {
-		t.Errorf("the list: %v\n%s", err, maskedText(list))
-	}
-	h.nodes["origin"].kill()
-	eventually(t, time.Minute, "a stale catalogue", func() error {
-		r := send(t, "GET", h.edges[0]+prefix+"/catalog/index.json", nil)
-		if status := r.header.Get("Cache-Status"); r.status != 200 || !strings.Contains(status, "ttl=-") {
-			return fmt.Errorf("%d, %s", r.status, status)
-		}
-		return nil
-	})
-	if again, err := h.get(h.edges[0] + prefix + "/playlist.m3u"); again != list {
-		t.Errorf("the list without an origin: %v\n%s", err, maskedText(again))
-	}
-	s.Go(catalogue)
-	s.Holds(listed)
 }
 
 // twoLanguages makes tones.mkv: 20 s of red, then 20 s of blue, each a chapter with a German subtitle. The English audio

@@ -153,6 +153,7 @@ type site struct {
 	more   func(h *house, edge int) string // of each edge's config; may be nil
 	origin string                          // more of the origin's config
 	ingest string                          // and of what it says of ingest
+	admin  string                          // and of admin
 	hasty  bool                            // the edges keep their default timeouts: the story is about those
 }
 
@@ -186,9 +187,9 @@ func (s site) build(t *testing.T) *house {
 listen: %s
 access: {mode: pull-key, keys_file: pull.keys}
 ingest: {listen: %s, keys_file: publishers%s}
-admin: {listen: %s}
+admin: {listen: %s%s}
 log: {level: info}
-`, view, ingest, s.ingest, admin)+s.origin)
+`, view, ingest, s.ingest, admin, s.admin)+s.origin)
 	h.run("origin", "origin", "--config", filepath.Join(h.dir, "origin.yaml"))
 	seed := ""
 	for i := range n {

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"os"
@@ -39,20 +40,29 @@ type juror struct {
 
 // A finding is how a juror's playback stands.
 type finding struct {
-	Errors  []string
-	Stalls  int
-	Latency float64 // seconds behind live
-	Time    float64
-	Ended   bool
-	Height  int
-	Frames  int // of video that it has decoded
-	Audio   int // bytes that it has decoded
+	Errors    []string
+	Buffer    string // what it holds, for a failure's message
+	Stalls    int
+	Latency   float64 // seconds behind live
+	Date      float64 // Unix seconds of the frame that it shows of a channel
+	Encrypted bool    // it uses a key system
+	Time      float64
+	Ended     bool
+	Height    int
+	Frames    int // of video that it has decoded
+	Audio     int // bytes that it has decoded
 }
 
 // play starts "dashjs", "shaka" or "hlsjs" on a URL. The settings are a JavaScript object without its braces.
 func (j jury) play(engine, url, settings string) juror {
 	j.t.Helper()
 	seat := evaluate[int](j.browser, fmt.Sprintf("seat(%q, %q, {%s})", engine, url, settings))
+	j.t.Cleanup(func() {
+		if j.t.Failed() {
+			manifest, err := get(context.Background(), url)
+			j.t.Logf("%s is now (%v):\n%.6000s", maskedText(url), err, maskedText(manifest))
+		}
+	})
 	return juror{j.browser, engine + " on " + maskedText(url), seat}
 }
 
@@ -75,7 +85,7 @@ func (j juror) finding() finding {
 // until waits for a finding.
 func (j juror) until(what string, holds func(finding) bool) (f finding) {
 	j.t.Helper()
-	eventually(j.t, 30*time.Second, j.name+": "+what, func() error {
+	eventually(j.t, 15*time.Second, j.name+": "+what, func() error {
 		if f = j.finding(); !holds(f) {
 			return fmt.Errorf("%+v", f)
 		}

@@ -1,0 +1,110 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+
+	"weir/bench/fixture/chromium"
+	"weir/bench/tier"
+)
+
+// requested is true once the page has requested a URL that matches a regular expression.
+func requested(pattern string) string {
+	return fmt.Sprintf(`performance.getEntriesByType('resource').some((r) => new RegExp(%q).test(r.name))`, pattern)
+}
+
+// onEachPage runs a script before those of every page that the browser loads from now on.
+func (s spectator) onEachPage(t *testing.T, script string) {
+	t.Helper()
+	if _, err := chromedp.Call(s.Tab, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: script}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// With DASH the player has all the controls that it has with HLS, and keeps the viewer's choices when it loads again.
+func TestThePlayerHasEveryControlWithDASH(t *testing.T) {
+	story(t, tier.Players)
+	h := keyedHouse(t, "none")
+	h.operate("vod", "add", h.twoLanguages())
+	s := spectate(t, h.edges[0]+"/play/?format=dash&token="+h.token)
+	s.Do(chromedp.MouseClickXY(s.point(`document.querySelector('.poster')`, 0.5)))
+	s.Holds(requested(`index\.mpd`))
+	s.usesEveryControl(h)
+	s.Holds("!" + requested(`\.m3u8\?CMCD`))
+}
+
+// A viewer of DASH waits for a channel, goes back in its DVR and returns to live, until their link is revoked.
+func TestThePlayerFollowsAChannelWithDASH(t *testing.T) {
+	story(t, tier.Players)
+	h := keyedHouse(t, "none", "news: {window: 8s, "+newsListing+"}")
+	s := spectate(t, h.edges[0]+"/play/live/news?format=dash&token="+h.sign("--path /live/news/ --subject ann"))
+	s.Shows("This channel is not on air")
+	s.Holds(senses + ` && !(video.loop = false)`)
+	h.pushRedThenBlue(8)
+	s.playsOn(25)
+	s.Holds(`colour(video, 20, 20) === 'blue' && ` + control("time-range") + `?.mediaSeekableEnd > 14`)
+	s.Shows("behind live")
+	s.Do(chromedp.MouseClickXY(s.point(control("time-range"), 0.05)))
+	s.Holds(`colour(video, 20, 20) === 'red' && document.querySelector('.shifted') && ` + requested(`/@\d+/index\.mpd`))
+	s.press("live-button")
+	s.Holds(`colour(video, 20, 20) === 'blue' && !video.paused && !document.querySelector('.shifted')`)
+	s.Holds(`!!document.querySelector('weir-video').playback.shaka.value`)
+	if n := h.metric("e1", `weir_viewers{channel="news"`); n != 1 {
+		t.Errorf("the player is %v viewers", n)
+	}
+	h.weir("token", "revoke", "--subject", "ann", "--admin", h.admin["e1"], "--admin-token", h.dir+"/admin.token")
+	s.Shows("This link has been revoked")
+	s.Holds(`video.readyState === 0`)
+}
+
+// The viewers' page and the operator's preview play each scheme without a setting, and only DASH loads Shaka. A browser
+// that cannot decrypt says so.
+func TestThePagesPlayEncryptedTitles(t *testing.T) {
+	story(t, tier.Players)
+	h := keyedHouse(t, "cbcs", pattern("cbcs", "encryption: cbcs"), pattern("cenc", "encryption: cenc"), pattern("aes", "encryption: aes-128"))
+	h.addTone("tone", 5)
+	h.awaitListed("aes", 3)
+	s := spectator{chromium.Visit(t, "about:blank", chromedp.Flag("host-resolver-rules", "MAP tv.example.com 127.0.0.1"))}
+	insecure := func(url string) string { return strings.Replace(url, "127.0.0.1", "tv.example.com", 1) }
+	link := func(title, format string) string {
+		return h.edges[0] + "/play/" + title + "?format=" + format + "&token=" + h.token
+	}
+	for _, format := range []string{"hls", "dash"} {
+		for _, title := range []string{"live/cbcs", "live/cenc", "live/aes", "vod/tone"} {
+			s.Go(link(title, format))
+			s.playsOn(smokeRate)
+			got := chromium.Await[[3]bool](s.Page, `[!!`+theVideo+`.mediaKeys, `+requested(`shaka\.js`)+`, `+requested(`weir\.clearkey`)+`]`)
+			if eme, dash := title != "live/aes", format == "dash"; got != [3]bool{eme, dash, eme && dash} {
+				t.Errorf("%s as %s: a key system, Shaka's script, a licence: %v", title, format, got)
+			}
+		}
+		s.Go(insecure(link("live/cbcs", format)))
+		s.Shows("This stream needs a secure connection")
+	}
+	s.Screenshots("insecure")
+	s.Go(insecure(link("live/aes", "hls")))
+	s.playsOn(smokeRate)
+
+	s.Go(h.admin["origin"])
+	s.LogIn(pageEdgeToken)
+	for _, view := range []string{"channels/cbcs", "channels/aes"} {
+		s.Go(h.admin["origin"] + "/#/" + view)
+		s.Plays()
+	}
+	s.Holds(`[...document.querySelectorAll('input')].some((i) => i.value.endsWith('/live/aes/index.mpd'))`)
+	s.Screenshots("preview")
+
+	s.onEachPage(t, `navigator.requestMediaKeySystemAccess = () => Promise.reject(new DOMException('', 'NotSupportedError'));
+		const decodingInfo = navigator.mediaCapabilities.decodingInfo.bind(navigator.mediaCapabilities);
+		navigator.mediaCapabilities.decodingInfo = async (c) => c.keySystemConfiguration ? {supported: false, keySystemAccess: null} : decodingInfo(c);`)
+	for _, format := range []string{"hls", "dash"} {
+		s.Go(link("live/cbcs", format))
+		s.Shows("This browser cannot decrypt the stream")
+	}
+	s.Go(h.admin["origin"] + "/#/channels/cbcs")
+	s.Shows("There is no preview. It is encrypted")
+}
