@@ -87,7 +87,7 @@ test-origin: ## tier: ingest, storage, crashes, the pair, older stores
 test-edge: ## tier: caching, tokens, the cluster, other CDNs
 test-wire: ## tier: HTTP, TLS, slow and hostile clients
 test-encoder: ## tier: FFmpeg, RTMP, SRT, transcoding
-test-players: ## tier: hls.js, Shaka, Chromium, mpv, the pages
+test-players: ## tier: hls.js, Shaka, dash.js, Chromium, mpv, the pages
 test-deploy: ## tier: packages, systemd, compose, Kubernetes, dashboards; as root
 test-docs: ## tier: the commands, and the code in the manual
 test-kodi: ## tier: Kodi as a subscriber's IPTV app

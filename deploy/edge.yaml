@@ -619,6 +619,9 @@ player:
   # The sites that may show the player in an iframe; https://*.example.com stands for
   # all names below that. Without the key, all sites may.
   #frame_origins: [https://www.example.com]
+  # The sites of a DRM vendor's licence servers, which the viewers' pages and the
+  # operator's preview may contact. weir serve adds those of drm.key_server.
+  #licence_origins: [https://licence.drm.example]
 
 # The Xtream Codes API, by which IPTV apps log subscribers in with a name and a
 # password. See docs/xtream.md.                                        (all live)

@@ -51,6 +51,7 @@ func (e *edgeNode) adminOptions() admin.Options {
 		Peers:   e.reporter.Peers,
 		Linking: e.linking(),
 		Page: admin.Page{Name: e.name, Version: e.o.Version, Media: web.HandlerFunc(e.fetchMedia),
+			Licensers:  func() []string { return e.live.get().Player.LicenceOrigins },
 			Restricted: func() bool { return e.needsTokens() || e.live.get().Hooks.Authorize != "" }},
 		Tokens: e.signer,
 	}

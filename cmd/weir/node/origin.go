@@ -215,6 +215,7 @@ func (b *originNode) adminOptions() admin.Options {
 		Debug:  map[string]func() any{"streams": func() any { return b.origin.Streams() }},
 		API:    b.routes,
 		Page: admin.Page{Name: b.name, Version: b.o.Version, Media: b.keys.ToOperators(b.public),
+			Licensers:  func() []string { return b.live.get().DRM.KeyServer.LicenceOrigins() },
 			Restricted: func() bool { return b.live.get().Access.Mode != config.AccessOpen }},
 	}
 }
