@@ -205,11 +205,19 @@ func versionOf(l *media.Listing) uint64 {
 		if s.Init != nil {
 			is.init = s.Init.Name
 		}
-		sum = maphash.Comparable(seed, is)
+		if sum = maphash.Comparable(seed, is); s.Protection != nil { // a vendor's URLs can change
+			sum = maphash.String(seed, fmt.Sprint(sum, s.Protection.Systems))
+		}
 	}
-	for s := range l.Segments.All() {
-		add(&s)
+	var before media.Segment
+	for s := range l.Segments.All() { // the ends of a run stand for what lies between
+		if before.Duration == 0 || s.StartsRun(&before, 0) {
+			add(&before)
+			add(&s)
+		}
+		before = s
 	}
+	add(&before)
 	if s, ok := openOf(l); ok {
 		sum++ // it has the same facts when it is finished
 		add(&s)

@@ -187,16 +187,14 @@ func (r *run) measure(ctx context.Context, sel media.Selection, l *media.Listing
 
 // spread sets the times of the segments by their dates, with the first at a media time.
 func (r *run) spread(at time.Duration, stretch float64) {
-	first := r.segments[0].Date
-	timeOf := func(date time.Time) time.Duration {
-		if d := date.Sub(first); stretch != 1 {
-			return at + time.Duration(float64(d)*stretch)
-		}
-		return at + date.Sub(first)
+	first := r.segments[0].Date.UnixNano()
+	timeOf := func(date int64) time.Duration {
+		return at + time.Duration(float64(date-first)*stretch)
 	}
 	for i := range r.segments {
 		s := &r.segments[i]
-		s.SetTimes(r.format.lead.Timescale, timeOf(s.Date), timeOf(s.End()))
+		date := s.Date.UnixNano()
+		s.SetTimes(r.format.lead.Timescale, timeOf(date), timeOf(date+int64(s.Duration)))
 	}
 }
 
