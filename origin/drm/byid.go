@@ -18,6 +18,11 @@ func (k *Keys) ByID(ctx context.Context, title string, scheme media.Scheme, kind
 	if err == nil && key.KeyID != id && date.IsZero() {
 		key = k.Former(ctx, title, scheme, kind)
 	}
+	if err == nil && !date.IsZero() && key.KeyID != id { // a vendor's first key is fetched in the era before its own
+		if _, end := k.plan.Load().at(date.Unix()); end <= k.soonest() {
+			key, _, err = k.InUse(ctx, title, scheme, kind, time.Unix(end, 0))
+		}
+	}
 	if err != nil || key == nil || key.KeyID != id {
 		return nil, err
 	}

@@ -33,6 +33,9 @@ func keyOf(p *media.Protection) *playlist.Key {
 			if s.KeyFormat == "urn:uuid:"+s.ID {
 				one.KeyID = "0x" + p.KeyID.String()
 			}
+			if s.KeyFormat != "com.apple.streamingkeydelivery" { // FairPlay's licence has the IV
+				one.IV = key.IV
+			}
 			all = append(all, one)
 		}
 	}
