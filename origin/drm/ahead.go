@@ -100,7 +100,7 @@ func (v *vendor) verify(ctx context.Context, s *secret, t stream, at stored, e e
 	for i, key := range again {
 		if key.Secret != set.Keys[i].Secret {
 			err := fmt.Errorf("the server has changed key %s, and weir keeps the one that it received first", key.KeyID.UUID())
-			v.k.o.Log.Error("licences may not fit the media (drm.key_server)", logName(t.title), "error", err)
+			v.k.logOf(t.title).Error("licences may not fit the media (drm.key_server)", "error", err)
 			v.mu.Lock()
 			v.changed[t] = fault{err, time.Now()}
 			v.mu.Unlock()

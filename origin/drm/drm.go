@@ -164,7 +164,9 @@ func (k *Keys) ready(ctx context.Context, title string) (*plan, *secret, error) 
 }
 
 func (k *Keys) logUnserved(title string, err error) {
-	k.quiet.Of("unserved", title).Error(k.o.Log, "an encrypted title is not served, because it has no key", logName(title), "error", err)
+	if line := k.quiet.Of("unserved", title); line != nil {
+		line.Error(k.logOf(title), "an encrypted title is not served, because it has no key", "error", err)
+	}
 }
 
 // InUse implements [media.Keys].
@@ -271,9 +273,9 @@ func describe(title string) string {
 	return "video " + strings.TrimPrefix(title, "/vod/")
 }
 
-func logName(title string) slog.Attr {
+func (k *Keys) logOf(title string) *slog.Logger {
 	if name, ok := strings.CutPrefix(title, "/live/"); ok {
-		return slog.String("channel", name)
+		return k.o.Log.With("channel", name)
 	}
-	return slog.String("film", strings.TrimPrefix(title, "/vod/"))
+	return k.o.Log.With("film", strings.TrimPrefix(title, "/vod/"))
 }

@@ -224,9 +224,9 @@ func (v *vendor) fetch(s *secret, t stream, e era, start int64, channel bool) <-
 		}
 		v.mu.Unlock()
 		if err != nil {
-			v.k.quiet.Of("key server", t.title).Error(v.k.o.Log, "no new key from the key server (drm.key_server)", logName(t.title), "error", err)
+			v.k.quiet.Of("key server", t.title).Error(v.k.logOf(t.title), "no new key from the key server (drm.key_server)", "error", err)
 		} else if failed {
-			v.k.o.Log.Info("the key server sends keys again", logName(t.title))
+			v.k.logOf(t.title).Info("the key server sends keys again")
 		}
 		return nil, err
 	})

@@ -33,11 +33,15 @@ func ownKey(t *testing.T, origin string) (path, key string) {
 	t.Helper()
 	c := edgeConfig("http://" + origin)
 	c.DRM.Public = true
-	edge := startEdge(t, c).Addrs().Viewers
+	at := startEdge(t, c).Addrs()
+	edge := at.Viewers
 	path = "/live/news/main/" + regexp.MustCompile(`weir-\w+\.key`).FindString(keyTags(t, edge))
 	status, key := ask(t, "GET", "http://"+edge+path)
 	if status != http.StatusOK || len(key) != 16 {
 		t.Fatalf("%s: %d %q", path, status, key)
+	}
+	if status, preview := ask(t, "GET", "http://"+at.Admin+"/page"+path); preview != key {
+		t.Errorf("the preview of the edge's page receives %d %q", status, preview)
 	}
 	return path, hex.EncodeToString([]byte(key))
 }
