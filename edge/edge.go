@@ -122,12 +122,12 @@ func assemble(o Options, r *route) (*Edge, error) {
 
 	shown := new(stitch.Stitcher)
 	origins := origins.New(origins.Options{List: o.Origins, Shown: shown, Loop: loop, Timeouts: timeouts, Hedge: o.Hedge, Probe: o.Probe,
-		Sender: sender, Log: o.Log, Registerer: ofOrigins})
+		Encrypted: r.encrypted(&o), Sender: sender, Log: o.Log, Registerer: ofOrigins})
 	peers := peers.New(peers.Options{Node: o.Node, Cluster: o.Peers, Shield: o.Shield, Ledger: o.Ledger, Loop: loop,
 		Timeouts: timeouts, HopTimeout: o.HopTimeout, Fallback: o.Fallback, QueryAll: o.QueryAll,
 		Next: origins, Sender: sender, Log: o.Log, Registerer: o.Registerer})
 	slices, err := slicing.New(slicing.Options{Cache: r.cache, MinSize: o.SliceOver, SliceSize: o.Slice, MaxHeld: o.SliceHeld, QueryAll: o.QueryAll,
-		Owns: peers.Owns, Next: peers, Registerer: o.Registerer})
+		Owns: peers.Owns, Next: origins.Guard(peers), Registerer: o.Registerer})
 	if err != nil {
 		return nil, err
 	}

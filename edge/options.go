@@ -134,6 +134,9 @@ type Options struct {
 	// LineupFile keeps the origins' list of channels and videos over a restart. "": none does.
 	LineupFile string
 
+	// CacheDir is the directory of the cache's disk, in which the edge notes which titles are encrypted. "": there is none.
+	CacheDir string
+
 	// RenewWith returns the key that signs renewed tokens, for tokens of RFC 9246 that ask for renewal.
 	// nil, or an empty key: tokens are not renewed.
 	RenewWith func() token.Key

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -20,6 +21,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/access"
 	"weir/edge/internal/exchange"
+	"weir/edge/internal/origins"
 	"weir/edge/internal/request"
 	"weir/edge/routing"
 	"weir/internal/web"
@@ -245,6 +247,25 @@ func (e *Edge) OriginsUp() (up, all int) {
 	return up, all
 }
 
+// AwaitEncryption returns when the disk of the cache is purged of the titles that origins have begun to encrypt while the edge
+// was down, or after about a second. [Edge.RunProbes] has to run meanwhile.
+func (e *Edge) AwaitEncryption() {
+	var all sync.WaitGroup
+	for _, r := range e.byName() {
+		all.Go(r.origins.AwaitEncryption)
+	}
+	all.Wait()
+}
+
+// encrypted returns what keeps the clear media of a route's encrypted titles out of the cache.
+func (r *route) encrypted(o *Options) *origins.Encrypted {
+	e := &origins.Encrypted{Purge: o.Cache.Purge, Strip: r.upstream.Strip, Log: o.Log}
+	if o.CacheDir != "" {
+		e.File = filepath.Join(o.CacheDir, strings.TrimSuffix("ENCRYPTED."+r.upstream.ID, "."))
+	}
+	return e
+}
+
 // Warnings returns what is wrong with the origins of each route and with the subscribers, although the edge serves viewers.
 func (e *Edge) Warnings() (all []string) {
 	if e.opts.Subscribers != nil {
@@ -266,7 +287,7 @@ func (e *Edge) Warnings() (all []string) {
 	return all
 }
 
-// RunProbes reads from the origins of each route which one has which channel, and sends them health checks if the
+// RunProbes reads from the origins of each route which one has which channel and what is encrypted, and sends them health checks if the
 // route has a path for those, until ctx is done.
 func (e *Edge) RunProbes(ctx context.Context) error {
 	var all sync.WaitGroup

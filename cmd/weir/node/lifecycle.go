@@ -34,7 +34,7 @@ func newLifecycle(log *slog.Logger) *lifecycle {
 	return &lifecycle{log: log, failed: make(chan error, 1)}
 }
 
-// onStart registers what start calls. It must not block.
+// onStart registers what start calls. It may block only for moments.
 func (l *lifecycle) onStart(f func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

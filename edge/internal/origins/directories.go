@@ -25,7 +25,7 @@ const (
 	// reportKept is how long the directory of an origin counts after that has stopped responding.
 	reportKept = 2 * time.Minute
 	// An origin whose directory cannot be read is asked again after a time that grows up to retryKnown if it has had one
-	// or may belong to a fleet, and else up to retryUnknown. One that has none is asked after retryNone.
+	// or is one of weir, and else up to retryUnknown. One that has none is asked after retryNone.
 	retryKnown, retryUnknown, retryNone = 2 * time.Second, time.Minute, time.Hour
 )
 
@@ -39,6 +39,12 @@ type directories struct {
 	view    atomic.Pointer[view]            // never nil
 	first   atomic.Pointer[context.Context] // ends when each origin has been asked once; nil: run was not called
 	inFleet atomic.Bool                     // a response has named a generation
+
+	encryption *Encrypted
+	isWeir     atomic.Bool   // an origin may encrypt
+	wake       chan struct{} // for run, when that turns out
+	asked      chan struct{} // is closed when first ends
+	closeAsked func()
 
 	mu       sync.Mutex         // guards the rest
 	reports  map[string]*report // by origin
@@ -58,16 +64,17 @@ type report struct {
 func (r *report) current() bool { return r.Directory != nil && r.failing.IsZero() }
 
 // run keeps one request for the next version waiting at each origin, until ctx is done. A single origin is asked only
-// once it turns out to belong to a fleet.
+// once it turns out to be one of weir.
 func (d *directories) run(ctx context.Context) {
 	var readers sync.WaitGroup
 	defer readers.Wait()
 	first, allAsked := context.WithTimeout(ctx, firstReadTime)
 	defer allAsked()
 	d.first.Store(&first)
+	context.AfterFunc(first, d.closeAsked)
 	for {
 		all := d.list()
-		if len(all) < 2 && !d.inFleet.Load() {
+		if len(all) < 2 && !d.inFleet.Load() && !d.isWeir.Load() {
 			all = nil
 			allAsked()
 		}
@@ -98,7 +105,10 @@ func (d *directories) run(ctx context.Context) {
 		if warning != nil {
 			d.log.Warn("origins serve different channels", "error", warning)
 		}
-		if !backoff.Sleep(ctx, time.Second) {
+		select {
+		case <-time.After(time.Second):
+		case <-d.wake:
+		case <-ctx.Done():
 			return
 		}
 	}
@@ -123,7 +133,11 @@ func (d *directories) read(ctx context.Context, name string, r *report, allAsked
 		if cancel(); ctx.Err() != nil {
 			return
 		}
-		if d.record(r, got, err) {
+		asked := d.record(r, got, err)
+		if got != nil || errors.Is(err, directory.ErrNone) {
+			d.encryption.follow(d.encrypted)
+		}
+		if asked {
 			allAsked()
 		}
 		switch {
@@ -135,7 +149,7 @@ func (d *directories) read(ctx context.Context, name string, r *report, allAsked
 				d.faults.Of("directory", name).Warn(d.log, "origin sends a directory that cannot be read", "origin", name, "error", err)
 			}
 			limit := retryUnknown
-			if hadOne || d.inFleet.Load() {
+			if hadOne || d.inFleet.Load() || d.isWeir.Load() {
 				limit = retryKnown
 			}
 			retry = backoff.Next(retry, 250*time.Millisecond, limit)

@@ -20,6 +20,7 @@
 package origins
 
 import (
+	"cmp"
 	"log/slog"
 	"sync"
 	"time"
@@ -43,6 +44,8 @@ type Options struct {
 	Timeouts request.Timeouts
 	Hedge    time.Duration // how long to wait for one origin before the next is asked as well; 0: the 99th percentile of its response times; [HedgeOff]
 	Probe    Probe
+
+	Encrypted *Encrypted
 
 	Sender     *exchange.Sender
 	Log        *slog.Logger
@@ -70,6 +73,7 @@ type Stage struct {
 	metrics *originMetrics
 
 	directories directories
+	restarted   bool // the cache's disk may have media of an origin of weir
 
 	mu     sync.Mutex // guards the maps and what is in them
 	states map[string]*originState
@@ -78,9 +82,14 @@ type Stage struct {
 
 func New(o Options) *Stage {
 	o.Probe.complete()
+	o.Encrypted = cmp.Or(o.Encrypted, &Encrypted{})
 	s := &Stage{opts: o, hedges: hedgeBudget{budget: tokenBucket{max: hedgeBurst}}}
 	s.metrics = newOriginMetrics(s, o.Registerer)
-	s.directories = directories{list: o.List, log: o.Log, moves: s.metrics.moves, reports: map[string]*report{}}
+	s.directories = directories{list: o.List, log: o.Log, moves: s.metrics.moves, reports: map[string]*report{},
+		encryption: o.Encrypted, wake: make(chan struct{}, 1), asked: make(chan struct{})}
+	s.directories.closeAsked = sync.OnceFunc(func() { close(s.directories.asked) })
+	s.restarted = o.Encrypted.load()
+	s.directories.isWeir.Store(s.restarted)
 	s.directories.view.Store(&view{})
 	return s
 }

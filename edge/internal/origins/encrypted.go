@@ -1,0 +1,179 @@
+package origins
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/cache"
+	"weir/edge/internal/request"
+	"weir/internal/directory"
+	"weir/internal/disk"
+	"weir/internal/loop"
+	"weir/internal/media"
+	"weir/internal/web"
+)
+
+// Encrypted keeps the clear media of encrypted titles out of the cache, at no cost for a hit. It purges a title when the
+// origins' directories show that its scheme has changed, and from then on takes only responses that an origin has marked
+// as encrypted. So a peer that has not learned of the change cannot bring the old ones back.
+type Encrypted struct {
+	Purge func(cache.Purge) error
+	Strip string // the prefix of paths that origins do not get
+	File  string // says over a restart what the cache's disk has been purged of; "": there is no disk
+	Log   *slog.Logger
+
+	titles atomic.Pointer[directory.Encrypted] // nil: no directory has been read, in this run or an earlier one
+	mu     sync.Mutex                          // is held through a change; guards saved
+	saved  bool
+}
+
+const (
+	// maxPurges is for how many titles a change purges each. Beyond that it purges all channels and videos.
+	maxPurges = 10_000
+	// channelTag begins the tag that origins give to the assets of a channel.
+	channelTag = "weir-channel-"
+)
+
+// load reads File, and reports whether an earlier run has left one.
+func (e *Encrypted) load() bool {
+	text, err := os.ReadFile(e.File)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	var titles directory.Encrypted
+	if err == nil {
+		err = json.Unmarshal(text, &titles)
+	}
+	if e.saved = err == nil; e.saved {
+		e.titles.Store(&titles)
+	} else {
+		e.Log.Warn("cannot read which titles were encrypted, so all encrypted titles are purged", "file", e.File, "error", err)
+	}
+	return true
+}
+
+// follow puts in force what the origins that respond say now. A title is encrypted if any of them says so.
+func (e *Encrypted) follow(said func() []directory.Encrypted) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	all := said()
+	if len(all) == 0 {
+		return
+	}
+	next := directory.Encrypted{}
+	for _, one := range all {
+		for title := range one {
+			for _, other := range all {
+				next[title] = max(next[title], other.Of(title))
+			}
+		}
+	}
+	var was directory.Encrypted
+	if old := e.titles.Swap(&next); old != nil { // before the purges, which reach the fetches that have passed Guard
+		was = *old
+	}
+	changed := map[string]bool{}
+	for _, titles := range []directory.Encrypted{was, next} {
+		for title := range titles {
+			if was.Of(title) != next.Of(title) && (strings.HasPrefix(title, "/live/") || strings.HasPrefix(title, "/vod/")) {
+				changed[title] = true
+			}
+		}
+	}
+	if len(changed) > maxPurges || changed["/live/"] {
+		changed = map[string]bool{"/live/": true, "/vod/": true}
+	}
+	var err error
+	for title := range changed {
+		err = cmp.Or(e.Purge(cache.Purge{Scope: cache.Prefix, Value: e.Strip + title}), err)
+		// A channel's removed assets are in no list.
+		if channel, ok := strings.CutPrefix(title, "/live/"); ok && channel != "" {
+			err = cmp.Or(e.Purge(cache.Purge{Scope: cache.Tag, Value: channelTag + channel}), err)
+		}
+	}
+	if len(changed) > 0 {
+		e.Log.Info("purged the titles whose encryption has changed")
+	}
+	if e.File == "" || e.saved && maps.Equal(was, next) {
+		return
+	}
+	text, _ := json.Marshal(next) // they are texts
+	if err != nil {
+		text = []byte("{}") // the next start purges again
+	}
+	if err = errors.Join(err, disk.Replace(disk.Private(), e.File, text)); err != nil {
+		e.Log.Warn("cannot save which titles are encrypted, so a restart purges them again", "file", e.File, "error", err)
+	}
+	e.saved = err == nil
+}
+
+var errClear = &web.Error{Status: http.StatusServiceUnavailable, Reason: request.ReasonBad, RetryAfter: time.Second,
+	Err: errors.New("the title is encrypted, and an origin or an edge that does not know that has sent it in the clear")}
+
+// Guard returns a stage that refuses the clear responses of next for encrypted titles.
+func (o *Stage) Guard(next request.Fetcher) request.Fetcher { return guard{&o.directories, next} }
+
+type guard struct {
+	*directories
+	next request.Fetcher
+}
+
+// Fetch implements [request.Fetcher].
+func (g guard) Fetch(ctx context.Context, r *request.Request, prior *cache.Object) (request.Answer, error) {
+	a, err := g.next.Fetch(ctx, r, prior)
+	if err != nil {
+		return a, err
+	}
+	if !g.isWeir.Load() && mayEncrypt(a.Response) {
+		g.isWeir.Store(true)
+		loop.Wake(g.wake)
+	}
+	// A peer's slice has no mark. It has the ETag of a response that has passed here.
+	if titles := g.encryption.titles.Load(); titles != nil && len(*titles) > 0 && r.Range == nil && a.Response.Status < http.StatusMultipleChoices &&
+		a.Response.Get(media.EncryptionField) == "" && titles.Of(strings.TrimPrefix(r.Path, g.encryption.Strip)) != media.Clear {
+		a.Response.Close()
+		return request.Answer{Source: a.Source}, errClear
+	}
+	return a, nil
+}
+
+// encrypted returns what the origins that respond say of encryption.
+func (d *directories) encrypted() (all []directory.Encrypted) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, r := range d.reports {
+		if r.current() && !r.Unsure {
+			all = append(all, r.Encrypted)
+		} else if r.none && d.encryption.titles.Load() != nil { // another server has taken the origin's place
+			all = append(all, nil)
+		}
+	}
+	return all
+}
+
+// mayEncrypt reports whether a response is from an origin of weir, which may start to encrypt what it has sent.
+func mayEncrypt(resp *web.Response) bool {
+	return resp.Get(web.ExposeHeaders) == web.ExposedHeaders || resp.Get(media.EncryptionField) != ""
+}
+
+// AwaitEncryption returns when the cache's disk is purged of the titles that were encrypted while the edge was down, or
+// after a second without a response. [Stage.Run] has to run meanwhile.
+func (o *Stage) AwaitEncryption() {
+	if o.restarted {
+		select {
+		case <-o.directories.asked:
+		case <-time.After(firstReadTime):
+		}
+	}
+}

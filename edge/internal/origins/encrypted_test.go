@@ -1,0 +1,65 @@
+package origins
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"weir/cache"
+	"weir/edge/internal/request"
+	"weir/internal/directory"
+	"weir/internal/media"
+	"weir/internal/web"
+)
+
+// sends is a peer whose responses have that scheme.
+type sends string
+
+func (s sends) Fetch(context.Context, *request.Request, *cache.Object) (request.Answer, error) {
+	return request.Answer{Response: web.NewResponse(http.StatusOK, nil, media.EncryptionField, string(s))}, nil
+}
+
+// An edge purges a title once for each change, also over a restart, and then takes no clear copy from a peer or an origin that
+// does not know of the change.
+func TestAChangeOfEncryptionPurgesOnceAndKeepsClearCopiesOut(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "ENCRYPTED")
+	var purged []string
+	var o *Stage
+	start := func() {
+		o = New(Options{Encrypted: &Encrypted{File: file, Strip: "/tv", Log: slog.New(slog.DiscardHandler),
+			Purge: func(p cache.Purge) error { purged = append(purged, p.Value); return nil }}})
+	}
+	hears := func(said []directory.Encrypted, want ...string) {
+		t.Helper()
+		purged = nil
+		o.opts.Encrypted.follow(func() []directory.Encrypted { return said })
+		if slices.Sort(purged); !slices.Equal(purged, want) {
+			t.Errorf("%v purges %q, want %q", said, purged, want)
+		}
+	}
+	takes := func(path string, from sends, want bool) {
+		t.Helper()
+		if _, err := o.Guard(from).Fetch(t.Context(), &request.Request{Target: request.Target{Path: path}}, nil); (err == nil) != want {
+			t.Errorf("%s with %q: %v", path, from, err)
+		}
+	}
+	news := directory.Encrypted{"/live/news": media.CBCS}
+	start()
+	hears([]directory.Encrypted{nil})
+	hears([]directory.Encrypted{news, nil}, "/tv/live/news", "weir-channel-news")
+	hears([]directory.Encrypted{nil, news})
+	hears(nil) // no origin responds
+	start()
+	takes("/tv/live/news/hd/1.m4s", "", false)
+	takes("/tv/live/news/hd/1.m4s", "cbcs", true)
+	takes("/tv/live/news2/hd/1.m4s", "", true)
+	hears([]directory.Encrypted{news})
+	hears([]directory.Encrypted{{"/live/news": media.CENC, "/vod/": media.CBCS, "/vod/trailer": media.Clear}}, "/tv/live/news", "/tv/vod/", "weir-channel-news")
+	takes("/tv/vod/sintel/1.m4s", "", false)
+	takes("/tv/vod/trailer/1.m4s", "", true)
+	hears([]directory.Encrypted{{"/vod/": media.CBCS}}, "/tv/live/news", "/tv/vod/trailer", "weir-channel-news")
+	takes("/tv/live/news/hd/1.m4s", "", true)
+}
