@@ -47,10 +47,11 @@ type Entry struct {
 	ID          int      `json:"id,omitempty"`
 	Title       string   `json:"title,omitempty"`
 	Description string   `json:"description,omitempty"`
-	Image       string   `json:"image,omitempty"`  // a URL, or a path on the origin
-	Groups      []string `json:"groups,omitempty"` // its tags, each as the Name of one of the lineup's Groups
-	Series      string   `json:"series,omitempty"` // the Name of one of the lineup's Series
-	Former      []string `json:"former,omitempty"` // the titles that its series had before, which packages may still name
+	Image       string   `json:"image,omitempty"`     // a URL, or a path on the origin
+	Groups      []string `json:"groups,omitempty"`    // its tags, each as the Name of one of the lineup's Groups
+	Series      string   `json:"series,omitempty"`    // the Name of one of the lineup's Series
+	Former      []string `json:"former,omitempty"`    // the titles that its series had before, which packages may still name
+	Encrypted   bool     `json:"encrypted,omitempty"` // it is no MPEG-TS stream and no file
 
 	// Only for channels.
 	Number  int    `json:"number,omitempty"`

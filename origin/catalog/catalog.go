@@ -23,6 +23,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/directory"
 	"weir/internal/records"
 	"weir/internal/web"
 	"weir/origin/catalog/internal/guide"
@@ -68,6 +69,8 @@ type Contents struct {
 
 	MaxAge time.Duration // the longest that caches may keep an answer. 0: 10 s
 	URL    string        // what the URLs in /playlist.m3u begin with. "": the scheme and host of the request
+
+	Encrypted directory.Encrypted
 
 	Unavailable error // why viewers get 503 for now, so that caches keep what they have; nil: they do not
 }

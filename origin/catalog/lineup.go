@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/internal/lineup"
+	"weir/internal/media"
 	"weir/internal/web"
 )
 
@@ -60,6 +61,9 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 			e.Series, e.Former = f.series.name, former[f.series.slug]
 		}
 		l.Videos = append(l.Videos, e)
+	}
+	for _, e := range slices.Concat(l.Channels, l.Videos) {
+		e.Encrypted = v.contents.Encrypted.Of(e.Dir) != media.Clear
 	}
 	for _, item := range v.filmsByName() {
 		if !item.Hidden {

@@ -12,10 +12,12 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
+	"weir/internal/directory"
 	"weir/origin"
 	"weir/origin/catalog"
 	"weir/origin/film"
 	"weir/origin/fleet"
+	"weir/origin/policy"
 )
 
 // waitForFilms is for how long after a start apps get no catalogue rather than one without VOD titles. A bucket that stays
@@ -46,6 +48,7 @@ type catalogSources struct {
 	reloads     uint64
 	added       uint64
 	fleet       *fleetListings
+	encrypted   *policy.Rules
 	unavailable error
 }
 
@@ -117,7 +120,7 @@ func (b *originNode) catalogIsBehind() bool {
 // catalogContents returns what the origin has besides VOD titles and assets. The catalogue makes one call at a time.
 func (b *originNode) catalogContents() *catalog.Contents {
 	p, library := &b.catalog, b.films.library
-	from := catalogSources{reloads: p.reloads.Load(), added: b.added.Revision(), config: b.live.get(), fleet: b.fleetListings()}
+	from := catalogSources{reloads: p.reloads.Load(), added: b.added.Revision(), config: b.live.get(), fleet: b.fleetListings(), encrypted: b.encryption.listed.Load()}
 	if b.fleet != nil && from.fleet == nil {
 		from.unavailable = errCatalogJoining
 	} else if b.link != nil && b.catalogIsBehind() {
@@ -134,7 +137,8 @@ func (b *originNode) catalogContents() *catalog.Contents {
 		return p.contents
 	}
 	c := &catalog.Contents{Unavailable: from.unavailable, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL,
-		Guides: cfg.Catalog.Guide, GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages}
+		Guides: cfg.Catalog.Guide, GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
+		Encrypted: directory.Encrypted(*from.encrypted)}
 	for _, name := range channels {
 		c.Channels = append(c.Channels, p.channel(name, listingOf(new(b.transcoder.lineup.settings(name))), c.Zone))
 	}

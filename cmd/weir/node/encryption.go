@@ -17,9 +17,9 @@ import (
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
 	"weir/internal/api"
+	"weir/internal/backoff"
 	"weir/internal/directory"
 	"weir/internal/faultlog"
-	"weir/internal/loop"
 	"weir/internal/media"
 	"weir/origin"
 	"weir/origin/encrypt"
@@ -31,13 +31,18 @@ import (
 type encryptionPart struct {
 	*policy.Policy
 	encrypter *encrypt.Encrypter
+	finder    media.Finder   // of all titles, in the clear
 	pair      *policy.Shared // nil: the origin is in no pair
-	problems  atomic.Pointer[map[string]string]
+
+	// Only watchEncryption replaces these.
+	problems atomic.Pointer[map[string]string] // by channel
+	listed   atomic.Pointer[policy.Rules]      // for the catalogue, which the policy reads in turn
 }
 
 func (b *originNode) openEncryption(cfg *config.Origin) (err error) {
 	e := &b.encryption
 	e.problems.Store(&map[string]string{})
+	e.listed.Store(&policy.Rules{})
 	e.Policy, err = policy.New(policy.Options{Records: b.records, Known: b.hasHeardOthers, Parts: b.partsOf, Composed: b.composedTitles,
 		Library: func() policy.Library { return b.catalog.served.Overview() },
 		Episodes: func(series string) (names []string) {
@@ -145,7 +150,7 @@ func (b *originNode) composedTitles() (titles []string) {
 	for _, name := range slices.Concat(b.playout.Names(), b.added.Names(), slices.Collect(maps.Keys(b.live.get().Channels.InFile()))) {
 		titles = append(titles, policy.Channel+name)
 	}
-	for _, name := range slices.Concat(b.assetNames(), b.origin.RemovedAssets()) {
+	for _, name := range b.assetNames() {
 		titles = append(titles, policy.Video+name)
 	}
 	return titles
@@ -219,8 +224,11 @@ func (b *originNode) protectUpload(ctx context.Context, name, text string) error
 func (b *originNode) watchEncryption(ctx context.Context) error {
 	var faults faultlog.Log
 	var remembered *config.Origin
-	for range loop.Every(ctx, time.Second) {
+	for first := true; first || backoff.Sleep(ctx, time.Second); first = false {
 		b.fleetListings()
+		if titles, err := b.encryption.Titles(ctx); err == nil && !maps.Equal(*titles, *b.encryption.listed.Load()) { // /-/ready reports an error
+			b.encryption.listed.Store(titles)
+		}
 		// A store that is written to before it has met the peer's or the bucket's is foreign to them.
 		if cfg := b.live.get(); cfg != remembered && (b.link == nil || b.pulled()) && b.films.library.Loaded() {
 			if err := b.encryption.Remember(ctx, slices.Collect(maps.Keys(cfg.Channels.InFile()))); err == nil {
@@ -244,6 +252,18 @@ func (b *originNode) watchEncryption(ctx context.Context) error {
 
 // whyNotEncrypted returns why a protected title cannot be served, or "".
 func (b *originNode) whyNotEncrypted(ctx context.Context, title string) string {
+	if scheme, err := b.encryption.Scheme(ctx, title); err != nil || scheme == media.Clear { // viewers receive the error
+		return ""
+	}
+	src, _, _ := b.encryption.finder.Source(ctx, title+"/") // what is not there has no fault
+	if src == nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	if err := b.encryption.encrypter.Check(ctx, title, src); err != nil {
+		return err.Error()
+	}
 	return ""
 }
 

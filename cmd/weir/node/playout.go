@@ -108,7 +108,8 @@ func (b *originNode) servePlayout(cfg *config.Origin) error {
 		return nil
 	})
 	b.public = p.Viewers(b.public)
-	if b.pushOutputs(&programmeSource{Handler: b.public}); b.fleet != nil {
+	b.encryption.finder = &programmeSource{Handler: b.public}
+	if b.pushOutputs(b.encryption.finder); b.fleet != nil {
 		b.public = b.withGeneration(b.public)
 	}
 	admit := b.beforeBody

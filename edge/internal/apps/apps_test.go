@@ -18,6 +18,7 @@ import (
 	"weir/edge/internal/personal"
 	"weir/edge/internal/playlistio"
 	"weir/internal/api"
+	"weir/internal/directory"
 	"weir/internal/lineup"
 	"weir/internal/subscriber"
 	"weir/internal/synctest"
@@ -40,8 +41,11 @@ type rig struct {
 	asked  int // how often a package was
 }
 
-func newRig(t *testing.T) *rig {
-	c := catalog.Contents{}
+func newRig(t *testing.T, encrypted ...string) *rig {
+	c := catalog.Contents{Encrypted: directory.Encrypted{}}
+	for _, title := range encrypted {
+		c.Encrypted[title] = "cbcs"
+	}
 	for i := range 130 {
 		c.Channels = append(c.Channels, catalog.Channel{Name: fmt.Sprintf("%s-%d", []string{"red", "blue"}[i%2], i), CatchUp: 25 * time.Hour,
 			Listing: catalog.Listing{Number: i + 1, StreamID: i + 1, Tags: []string{[]string{"Red & Co", "Blue"}[i%2]}, GuideID: fmt.Sprint("a&b'", i)}})
@@ -285,6 +289,19 @@ func TestMediaURLsBecomeWeirsOwn(t *testing.T) {
 	if got := r.get("/live/all/PASS/1.ts") + ", " + r.api("all", ""); got != "not for apps, not for apps" {
 		t.Errorf("while the API is off: %s", got)
 	}
+}
+
+// An encrypted title is neither MPEG-TS nor a file, so apps receive its HLS, whatever they request.
+func TestAppsReceiveHLSOfEncryptedTitles(t *testing.T) {
+	r := newRig(t, "/live/red-128", "/vod/red-video-198")
+	video := r.id("/vod/red-video-198/")
+	r.has(r.get("/live/all/PASS/129.ts"), "to "+site+"/s/all/live/red-128/index.m3u8")
+	r.has(r.get("/timeshift/all/PASS/30/1795637700/129.ts"), "red-128/@1795637700-1795639500/index.m3u8")
+	r.has(r.get("/movie/all/PASS/"+video+".mp4"), "to "+site+"/s/all/vod/red-video-198/index.m3u8")
+	r.has(r.get("/movie/all/PASS/"+video+".jpg"), "poster.jpg")
+	r.has(r.api("all", "get_vod_info&vod_id="+video), `"container_extension":"m3u8"`)
+	r.has(r.get("/get.php?username=all&password=PASS"), "/129.m3u8\n", "/129.m3u8?utc=", "/128.ts\n", "/"+video+".m3u8\n")
+	r.has(r.get("/s/all/lineup.json"), "red-128/index.m3u8", "red-126/index.ts")
 }
 
 // An app that sends the EPG's start back without a zone gets that programme.

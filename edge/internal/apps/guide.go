@@ -164,14 +164,17 @@ func (s *Server) xtreamList(ctx context.Context, r *apiRequest) (*web.Response, 
 			return e != nil && e.ID != 0 && a.Opens(path)
 		},
 		Translate: func(dst []byte, path, entry string) []byte {
-			e, area, end := r.lineup.Find(entry), "/movie/", "."+container
+			e, area, end := r.lineup.Find(entry), "/movie/", live
 			switch {
 			case e == nil:
 				return append(dst, path...)
 			case e.IsChannel():
-				area, end = "/live/", live
+				area = "/live/"
 			case isEpisode(e):
 				area = "/series/"
+			}
+			if e.Encrypted || !e.IsChannel() {
+				end = "." + container(e)
 			}
 			if strings.Contains(path, "{utc}") {
 				end += "?utc={utc}&utcend={utcend}" // after a pause, Kodi reads this with the demuxer of the live stream

@@ -46,7 +46,11 @@ func (s *Server) serveTuner(ctx context.Context, req *web.Request) (*web.Respons
 		for taken[number] {
 			number++
 		}
-		all, taken[number] = append(all, channel{strconv.Itoa(number), e.Title, v.Site + v.Prefix + e.Dir + "index.ts" + v.Query}), true
+		file := "index.ts"
+		if e.Encrypted {
+			file = "index.m3u8"
+		}
+		all, taken[number] = append(all, channel{strconv.Itoa(number), e.Title, v.Site + v.Prefix + e.Dir + file + v.Query}), true
 	}
 	return jsonResponse(all)
 }

@@ -189,8 +189,13 @@ func (l *lister) channel(e *lineup.Entry, place int) any {
 	}{l.stream(e, "live", cmp.Or(e.Number, place)), e.GuideID, flag(e.CatchUp > 0), (e.CatchUp + day - 1) / day}
 }
 
-// container is the extension of a video's file.
-const container = "mp4"
+// container returns the extension of a video's URL.
+func container(e *lineup.Entry) string {
+	if e.Encrypted {
+		return "m3u8"
+	}
+	return "mp4"
+}
 
 func (l *lister) movie(e *lineup.Entry, place int) any {
 	return struct {
@@ -201,7 +206,7 @@ func (l *lister) movie(e *lineup.Entry, place int) any {
 		Rating    float64 `json:"rating"`
 		OutOfFive float64 `json:"rating_5based"`
 		Extension string  `json:"container_extension"`
-	}{l.stream(e, "movie", place), e.Title, year(e.Year), minutes(e), e.Rating, e.Rating / 2, container}
+	}{l.stream(e, "movie", place), e.Title, year(e.Year), minutes(e), e.Rating, e.Rating / 2, container(e)}
 }
 
 func year(n int) string {
@@ -262,7 +267,7 @@ func seriesInfo(_ context.Context, r *apiRequest) (*web.Response, error) {
 				seasons = append(seasons, object{"id": e.Season, "season_number": e.Season, "name": name, "overview": "", "cover": info["cover"], "cover_big": info["cover"]})
 			}
 			episodes[e.Season] = append(episodes[e.Season], object{"id": digits(e.ID), "title": e.Title, "season": e.Season,
-				"episode_num": cmp.Or(e.Episode, len(episodes[e.Season])+1), "container_extension": container, "added": digits(e.Added),
+				"episode_num": cmp.Or(e.Episode, len(episodes[e.Season])+1), "container_extension": container(e), "added": digits(e.Added),
 				"custom_sid": "", "direct_source": "", "info": l.details(e)})
 			seasons[len(seasons)-1]["episode_count"] = len(episodes[e.Season])
 		}

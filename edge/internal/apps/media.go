@@ -101,6 +101,9 @@ func (s *Server) serveMedia(ctx context.Context, req *web.Request) (*web.Respons
 	if e == nil || !a.opens(e) { // the redirect would name a title that the packages lack
 		return nil, refusal(http.StatusNotFound, "no_such_stream", "the subscription has no channel or video with this ID: reload the app's lists")
 	}
+	if e.Encrypted && m.extension != "jpg" { // many apps choose the extension themselves
+		m.extension = "m3u8"
+	}
 	path, err := m.path(e, req.Query, cmp.Or(s.opts.Xtream(), time.UTC))
 	if err != nil {
 		return nil, err

@@ -11,18 +11,3 @@ func (l *Library) CutFrom(name string) (channels []string) {
 	}
 	return channels
 }
-
-// Removed returns the names of the removed assets whose media may still be there.
-func (l *Library) Removed() (names []string) {
-	if l == nil {
-		return nil
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for name := range l.dirs {
-		if l.all[name] == nil {
-			names = append(names, name)
-		}
-	}
-	return names
-}

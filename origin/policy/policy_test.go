@@ -1,0 +1,122 @@
+package policy
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/media"
+	"weir/internal/records"
+	"weir/internal/synctest"
+	"weir/internal/web"
+)
+
+// A library has the series of each video.
+type library map[string]string
+
+func (library) SeriesName(title string) string { return strings.ToLower(title) }
+
+func (l library) SeriesOf(video string) (string, bool) {
+	series, ok := l[video]
+	return series, ok
+}
+
+func newPolicy(t *testing.T, known func() bool) *Policy {
+	db, err := records.Open(records.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { db.Close() })
+	parts := map[string][]string{"/vod/bulletin": {"/live/news"}, "/live/cinema": {"/vod/sintel", "/vod/bulletin"}, "/live/a": {"/live/b"}, "/live/b": {"/live/a"}}
+	p, err := New(Options{Records: db, Known: known, Parts: func(title string) []string { return parts[title] },
+		Composed: func() []string { return []string{"/vod/bulletin", "/live/cinema", "/live/a"} },
+		Library:  func() Library { return library{"sintel": "", "bulletin": "", "pilot": "dragons"} },
+		Episodes: func(string) []string { return []string{"pilot"} }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func TestWhichSettingDecides(t *testing.T) {
+	const cbcs, cenc, aes, none = media.CBCS, media.CENC, media.AES128, media.Clear
+	for name, c := range map[string]struct{ own, other, api, want Rules }{
+		"nothing": {},
+		"a channel protects its asset, and the schedule of that": {api: Rules{"/live/news": cenc},
+			want: Rules{"/live/news": cenc, "/vod/bulletin": cenc, "/live/cinema": cenc}},
+		"none does not disclose a part": {api: Rules{"/vod/sintel": aes, "/live/cinema": none}, want: Rules{"/vod/sintel": aes, "/live/cinema": aes}},
+		"the strongest part wins, unless the title names a scheme": {api: Rules{"/vod/sintel": cenc, "/live/news": cbcs, "/vod/bulletin": aes},
+			want: Rules{"/vod/sintel": cenc, "/live/news": cbcs, "/vod/bulletin": aes, "/live/cinema": cenc}},
+		"all, with exceptions":            {api: Rules{All: cbcs, "/vod/sintel": none}, want: Rules{Channel: cbcs, Video: cbcs, "/vod/sintel": none}},
+		"all does not weaken a file":      {own: Rules{Video: cbcs}, api: Rules{All: none}, want: Rules{Video: cbcs, "/live/cinema": cbcs}},
+		"a file wins over an earlier API": {own: Rules{"/live/b": cenc}, api: Rules{"/live/b": none}, want: Rules{"/live/a": cenc, "/live/b": cenc}},
+		"the stronger file wins":          {own: Rules{"/live/x": aes, "/live/y": none}, other: Rules{"/live/x": cenc, "/live/y": aes}, want: Rules{"/live/x": cenc, "/live/y": aes}},
+		"a series":                        {api: Rules{Series + "Dragons": cenc}, want: Rules{"/vod/pilot": cenc}},
+		"a free episode":                  {api: Rules{Series + "Dragons": cenc, "/vod/pilot": none}},
+	} {
+		p, ctx := newPolicy(t, func() bool { return true }), t.Context()
+		for subject, scheme := range c.api {
+			if err := p.Set(ctx, subject, "0", &scheme); err != nil {
+				t.Fatal(err)
+			}
+		}
+		p.Configure(c.own)
+		p.Learn(c.other)
+		if got, err := p.Titles(ctx); err != nil || !maps.Equal(*got, c.want) {
+			t.Errorf("%s: %v, %v; want %v", name, got, err, c.want)
+		}
+		for _, title := range []string{"/live/news", "/live/cinema", "/live/a", "/vod/sintel", "/vod/bulletin", "/vod/pilot"} {
+			if got, err := p.Scheme(ctx, title); err != nil || got != c.want.Of(title) {
+				t.Errorf("%s: %s has %q, %v", name, title, got, err)
+			}
+		}
+		if got, _ := p.Scheme(ctx, "/vod/removed"); c.api[Series+"Dragons"] != none && got != cenc {
+			t.Errorf("%s: what may have been an episode has %q", name, got)
+		}
+	}
+}
+
+// A viewer waits while the origin may have missed a change, and then receives an error rather than clear media.
+func TestNoTitleIsClearBeforeTheOthersAreHeard(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		heard := time.Now().Add(patience + time.Second)
+		p := newPolicy(t, func() bool { return !time.Now().Before(heard) })
+		if _, err := p.Scheme(t.Context(), "/live/news"); web.StatusOf(err) != http.StatusServiceUnavailable {
+			t.Errorf("at first: %v", err)
+		}
+		if _, err := p.Scheme(t.Context(), "/live/news"); err != nil || !time.Now().Equal(heard) {
+			t.Errorf("%v after they were heard: %v", time.Since(heard), err)
+		}
+	})
+}
+
+func TestAnOlderPeerGetsAWarning(t *testing.T) {
+	p := newPolicy(t, func() bool { return true })
+	s := NewShared(p)
+	before := s.Warning(true)
+	p.Configure(Rules{Video: media.CBCS})
+	older, starting := s.Warning(true), s.Warning(false)
+	if err := s.Pull(t.Context(), s); err != nil || before+starting+s.Warning(true) != "" || !strings.Contains(older, "upgrade it") {
+		t.Errorf("%q, %q, %q, %q, %v", before, starting, older, s.Warning(true), err)
+	}
+}
+
+// Nothing that the other origin sends takes the encryption from a title.
+func FuzzPull(f *testing.F) {
+	f.Add([]byte(`{"/live/news": "", "/live/": "later", "": "cenc"}`))
+	f.Add([]byte(`null`))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		p := newPolicy(t, func() bool { return true })
+		p.Configure(Rules{"/live/news": media.AES128})
+		s := NewShared(p)
+		err := s.Pull(t.Context(), web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+			return web.NewResponse(http.StatusOK, web.Bytes(text)), nil
+		}))
+		if titles, _ := p.Titles(t.Context()); titles.Of("/live/news") == media.Clear {
+			t.Error(titles, err)
+		}
+	})
+}
