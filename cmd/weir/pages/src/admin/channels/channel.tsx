@@ -1,6 +1,8 @@
 // The view of one channel.
+
 import { useState } from "preact/hooks";
 import { LinkPanel } from "../access";
+import { EncryptionCard } from "../access/encryption";
 import { ChannelEPG } from "../epg/ChannelEPG";
 import { PurgeButton } from "../machines";
 import { ScheduleEditor } from "../schedules/ScheduleEditor";
@@ -85,6 +87,7 @@ function Now({ of: c, definition }: { of: Channel; definition?: Definition }) {
           <div class="stack">
             {isPushed(c) && c.status !== "removed" && <PushCard of={c} byHTTP={!c.encoder} />}
             <LinkPanel kind="channel" name={c.channel} />
+            <EncryptionCard kind="channels" name={c.channel} />
           </div>
         </div>
       )}

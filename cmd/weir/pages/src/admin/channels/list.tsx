@@ -1,3 +1,4 @@
+import { EncryptAll, Encrypted } from "../access/encryption";
 import {
   api,
   Card,
@@ -69,7 +70,12 @@ export function ChannelList() {
     <View
       title="Channels"
       about={counts && `${format.count(counts.statuses.live ?? 0)} of ${format.count(counts.all)} live`}
-      actions={buttons}
+      actions={
+        <>
+          {has("origin") && <EncryptAll />}
+          {buttons}
+        </>
+      }
     >
       <Card>
         <Table
@@ -115,7 +121,7 @@ function Title({ of: c }: { of: Channel }) {
   const [problem, ...more] = c.problems ?? [];
   return (
     <>
-      <a href={href(["channels", c.channel])}>{titleOf(c)}</a>
+      <a href={href(["channels", c.channel])}>{titleOf(c)}</a> <Encrypted of={c} />
       {c.title && <small>{c.channel}</small>}
       {problem && (
         <small class="warn">

@@ -51,7 +51,8 @@ const groups: Record<string, Record<string, string>> = {
     silent: "Silent for",
     encoders: "Preferred encoders",
   },
-  Restreaming: { outputs: "Push it on to" },
+  Encryption: { encryption: "Scheme" },
+  Restreaming: { outputs: "Push it on to", clear_outputs: "Also if it is encrypted" },
   "Latency and playlists": {
     low_latency: "Low latency",
     target_duration: "Segment duration",
@@ -75,7 +76,7 @@ export const labelOf = (key: string) => labels[key] ?? format.words(key);
 export const seamless = [
   "title",
   ...Object.keys(groups["Listing in apps"] ?? {}),
-  ...["outputs", "start", "end", "return_after", "needs", "cost", "pair"],
+  ...["outputs", "clear_outputs", "start", "end", "return_after", "needs", "cost", "pair"],
 ];
 
 const isList = (p: Property) => p.type === "array" || !p.type;

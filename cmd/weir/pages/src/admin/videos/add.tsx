@@ -1,5 +1,7 @@
 // Choosing or dropping files or folders, naming them, and starting their jobs.
+
 import { useEffect, useRef, useState } from "preact/hooks";
+import { schemes } from "../access/encryption";
 import {
   ApiError,
   api,
@@ -85,6 +87,7 @@ export function useAdding() {
       loudness: Number(value("loudness")),
       surround: value("surround"),
       replace: !!value("replace"),
+      encryption: (value("encryption") || undefined) as Options["encryption"],
     };
     if (!(folder ? tree.videos : chosen).length) throw new Error("None of the files is a video.");
     if (folder) return void uploadTree(tree.videos, files, options);
@@ -156,6 +159,12 @@ export function useAdding() {
         ))}
         <Ignored all={choice.tree.ignored} />
         <Field label="Replace a video of the same name" name="replace" type="checkbox" />
+        <Field
+          label="Encryption"
+          name="encryption"
+          options={{ "": "The default", ...schemes }}
+          hint="It is set before the video is published. A video that is replaced keeps its own setting by default."
+        />
         <details>
           <summary>Encoding</summary>
           <div class="stack">

@@ -1,3 +1,4 @@
+import { EncryptAll, Encrypted } from "../access/encryption";
 import { Badge, Card, Empty, format, href, listQuery, Note, param, Table, Tabs, Thumbnail, View } from "../ui";
 import { useAdding } from "./add";
 import { Folders } from "./folders";
@@ -15,7 +16,15 @@ export function Videos({ path: [name, series] }: { path: string[] }) {
 function Library() {
   const { button, dialog } = useAdding();
   return (
-    <View title="Videos" actions={button}>
+    <View
+      title="Videos"
+      actions={
+        <>
+          <EncryptAll />
+          {button}
+        </>
+      }
+    >
       <Tabs tabs={{ "": "Library", series: "Series", jobs: "Jobs", folders: "Folders" }} />
       {dialog}
       {{ series: <SeriesList />, jobs: <AllJobs />, folders: <Folders /> }[param("tab")] ?? <List />}
@@ -26,7 +35,8 @@ function Library() {
 function Title({ video }: { video: Video }) {
   return (
     <>
-      <a href={href(["videos", nameOf(video)])}>{titleOf(video)}</a> {video.hidden && <Badge>hidden</Badge>}
+      <a href={href(["videos", nameOf(video)])}>{titleOf(video)}</a> {video.hidden && <Badge>hidden</Badge>}{" "}
+      <Encrypted of={video} />
       <small>
         {[titleOf(video) !== nameOf(video) && nameOf(video), "asset" in video && `recorded from ${video.channel}`]
           .filter(Boolean)

@@ -1,4 +1,5 @@
 // The list of series, and the view of one.
+import { EncryptionCard } from "../access/encryption";
 import {
   ApiError,
   api,
@@ -99,6 +100,7 @@ export function SeriesView({ name }: { name: string }) {
             </div>
             <div class="stack">
               <Details key={s.name} series={s} />
+              <EncryptionCard kind="series" name={s.name} />
               <PosterCard of="catalog/series" name={s.name} path={s.poster} />
             </div>
           </div>

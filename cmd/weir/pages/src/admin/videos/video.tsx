@@ -1,5 +1,7 @@
 // The view of one video.
+
 import { LinkPanel } from "../access";
+import { EncryptionCard } from "../access/encryption";
 import {
   Action,
   ApiError,
@@ -70,6 +72,7 @@ export function VideoView({ name }: { name: string }) {
             </div>
             <div class="stack">
               <LinkPanel kind="video" name={name} />
+              <EncryptionCard kind="videos" name={name} />
               <ListingCard kind="films" name={name} of={listing} />
             </div>
           </div>
