@@ -29,6 +29,7 @@ type channelAddCmd struct {
 	Pair          bool     `help:"In a fleet: place it on a pair of origins."`
 	DVR           string   `name:"dvr" placeholder:"DURATION" help:"How far back viewers can go, as in 2h."`
 	Title         string   `placeholder:"TEXT" help:"What apps call it."`
+	Encryption    string   `placeholder:"SCHEME" complete:"none,cbcs,cenc,aes-128" help:"How viewers receive it: cbcs, cenc, aes-128 or none."`
 	Set           []string `sep:"none" placeholder:"KEY=VALUE" help:"Any other key of a channel in the config file, as in low_latency=false or 'tags=[News, UK]'. May be repeated."`
 	operatorFlags `embed:""`
 }
@@ -64,7 +65,7 @@ func (c *channelAddCmd) Run(ctx context.Context, e env) error {
 	if len(c.Needs) > 0 {
 		d["needs"] = c.Needs
 	}
-	for key, value := range map[string]string{"codec": c.Codec, "start": c.Start, "end": c.End, "dvr": c.DVR, "title": c.Title} {
+	for key, value := range map[string]string{"codec": c.Codec, "start": c.Start, "end": c.End, "dvr": c.DVR, "title": c.Title, "encryption": c.Encryption} {
 		if value != "" {
 			d[key] = value
 		}

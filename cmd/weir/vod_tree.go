@@ -102,6 +102,10 @@ func (c *vodAddCmd) uploadOne(ctx context.Context, e env, client *api.Client, v 
 	}
 	if reasonOf(err) == "film_exists" && a.sendSidecars(ctx, c.File, v) == nil { // it was made of this file
 		fmt.Fprintln(e.err, v.Film, "is there already")
+		if c.Encryption != "" {
+			_, err := client.SetEncryption(ctx, "videos", v.Film, c.Encryption)
+			return nil, err
+		}
 		return nil, nil
 	} else if err != nil {
 		return nil, err
@@ -112,7 +116,7 @@ func (c *vodAddCmd) uploadOne(ctx context.Context, e env, client *api.Client, v 
 // submit starts the job of a video in dir, and gives it the video's sidecars.
 func (c *vodAddCmd) submit(ctx context.Context, a *addition, dir string, v api.TreeVideo) (err error) {
 	a.job, err = a.client.Submit(ctx, api.JobRequest{Film: v.Film, File: v.Path, Size: a.src.Size, Fingerprint: a.src.Fingerprint,
-		Ladder: c.Ladder, JobOptions: c.JobOptions, Replace: c.Replace})
+		Ladder: c.Ladder, JobOptions: c.JobOptions, Replace: c.Replace, Encryption: c.Encryption})
 	if err != nil || len(v.Sidecars) == 0 && reflect.ValueOf(v.Details).IsZero() {
 		return err
 	}
