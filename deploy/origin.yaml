@@ -599,43 +599,43 @@ subscribers:
 # The keys of encrypted channels and videos. See docs/drm.md.
 drm:
   # A file with the secret from which keys are made (openssl rand -hex 32), the same on
-  # all origins. A fleet needs it. Other origins make drm.secret in store.dir.
+  # all origins. A fleet needs it. Otherwise weir creates drm.secret in store.dir. (live)
   #secret_file: /etc/weir/drm.secret
   # The ID of a secret that is lost or has leaked, as the log names it. The origin then
-  # accepts another secret, and all titles receive new keys.
+  # accepts another secret, and all titles receive new keys. (live)
   #replaces_secret: "1a2b3c4d"
   # How often the keys of channels change, from 10s. With 0s they never do, and those of
   # videos never do in any case.
   rotate: 24h
   # Which tracks share a key. With one, all do. With audio-video, the audio has its own.
-  # With quality, audio, SD, HD and UHD each have their own.
+  # With quality, audio, SD, HD and UHD each have their own. (live)
   keys: one
   # If true, every client that access.mode admits receives weir's own keys, and not only
-  # edges. Set it for a CDN that pulls from the origin and checks its viewers.
+  # edges. Set it for a CDN that pulls from the origin and checks its viewers. (live)
   public: false
   # A DRM vendor's server, which supplies the keys for cbcs and cenc.
   key_server:
-    # Its URL for SPEKE 2.0. Without it, the keys are weir's own.
+    # Its URL for SPEKE 2.0. Without it, the keys are weir's own. (live)
     #url: https://keys.drm.example/speke/v2
-    # The header field by which weir authenticates.
+    # The header field by which weir authenticates. (live)
     header: Authorization
-    # A file with the value of that field, such as Bearer and a token.
+    # A file with the value of that field, such as Bearer and a token. (live)
     #header_file: /etc/weir/key-server.auth
-    # The certificates to trust for the server, instead of the system's.
+    # The certificates to trust for the server, instead of the system's. (live)
     #ca_file: /etc/weir/key-server-ca.pem
-    # How long a request may take.
+    # How long a request may take. (live)
     timeout: 5s
-    # The start of each content ID, which goes on with live-news or vod-sintel.
+    # The start of each content ID, which goes on with live-news or vod-sintel. (live)
     #content_prefix: example-
-    # The DRM systems for which weir requests signalling. cenc has no FairPlay.
+    # The DRM systems for which weir requests signalling. cenc has no FairPlay. (live)
     systems: [widevine, playready, fairplay]
-    # Where players request a Widevine licence.
+    # Where players request a Widevine licence. (live)
     #widevine_url: https://drm.example/widevine
-    # Where players request a PlayReady licence.
+    # Where players request a PlayReady licence. (live)
     #playready_url: https://drm.example/playready
-    # Where players request a FairPlay licence.
+    # Where players request a FairPlay licence. (live)
     #fairplay_url: https://drm.example/fairplay
-    # Where players request your FairPlay certificate.
+    # Where players request your FairPlay certificate. (live)
     #fairplay_certificate_url: https://drm.example/fairplay.cer
 
 # The lists that apps receive at /catalog.json, /playlist.m3u and /guide.xml. See
