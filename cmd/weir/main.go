@@ -198,6 +198,7 @@ type commands struct {
 	VOD     vodCmd         `cmd:"" name:"vod" help:"Add VOD titles, and cut finished programmes out of channels."`
 	Catalog catalogCmd     `cmd:"" help:"Show and change the titles and programmes that apps receive."`
 	Sched   scheduleCmd    `cmd:"" name:"schedule" help:"Make, change and remove channels that air VOD titles around the clock."`
+	Encrypt encryptionCmd  `cmd:"" name:"encryption" help:"Encrypt channels and videos, and list those that are."`
 	Store   storeCmd       `cmd:"" help:"Adopt an origin's store that is foreign or restored, move it into a database, settle conflicts."`
 	Publish publisherCmd   `cmd:"" name:"publisher" help:"Make, list and withdraw the keys with which encoders push."`
 	Subs    subscribersCmd `cmd:"" name:"subscribers" help:"Add, list, renew, suspend, import and export subscribers."`

@@ -299,7 +299,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	o := edgeOptions(cfg)
 	o.Audience = e.audience
 	o.Node = e.name
-	o.Cache = e.cache
+	o.Cache, o.CacheDir = e.cache, cfg.Cache.Disk.Dir
 	o.Endless = &e.state.endless
 	o.Origins = e.origins.List
 	o.Tokens = e.verifier.Source()
@@ -331,6 +331,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	}
 	e.life.background("revoked viewers", func(ctx context.Context) error { return e.revocations.CheckWaiting(ctx, e.edge.Readmit) })
 	e.life.background("probes", e.edge.RunProbes)
+	e.life.onStart(e.edge.AwaitEncryption) // before the listeners
 	e.life.background("overload", e.edge.Run)
 	return nil
 }
