@@ -99,8 +99,8 @@ func (v *Viewer) playDASH(ctx context.Context, began time.Time) error {
 	if err != nil {
 		return err
 	}
-	if source := l.TimeSource(); l.Dynamic() && source != "" {
-		if err := p.setClock(ctx, v, source); err != nil {
+	if l.Dynamic() && l.Clock != "" {
+		if err := p.setClock(ctx, v, l.Clock); err != nil {
 			return err
 		}
 	}

@@ -28,7 +28,8 @@ export function decryption(
       drmSystems[system] = { ...drmSystems[system], [kind === "licence" ? "licenseUrl" : "serverCertificateUrl"]: url };
     }
     return playlist.replace(/^#EXT-X-KEY:METHOD=SAMPLE-AES.*/gm, (tag) => {
-      if (!tag.includes('KEYFORMAT="identity"')) return tag;
+      const id = /URI="[^"]*weir-(\w{32})\.key/.exec(tag)?.[1];
+      if (!id) return tag;
       drmSystems[clearKey] ??= {
         licenseUrl: "the tag's URI",
         generateRequest: (_type: string, _data: unknown, { decryptdata }: { decryptdata: { keyId: Uint8Array } }) => ({
@@ -36,7 +37,7 @@ export function decryption(
           initData: json({ kids: [base64url(decryptdata.keyId)] }),
         }),
       };
-      return tag.replace('"identity"', `"${clearKey}"`);
+      return tag.replace('"identity"', `"${clearKey}",KEYID=0x${id}`);
     });
   };
 
