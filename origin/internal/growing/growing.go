@@ -51,10 +51,9 @@ func Open(ctx context.Context, src media.Source, track, name string) (f media.Fi
 		return f, false
 	}
 	f.Body.Close()
-	f.Body = &body{src: src, track: track, name: name, number: s.Number, listing: l}
-	f.Segment, f.Header, f.Left = s, response.MediaHeader(f.Header.Get("Content-Type"), name), max(f.Left, window)
 	f.Fields = append([]string{web.GrowingField, "1"}, f.Fields...)
-	return f, true
+	return media.File{Body: &body{src: src, track: track, name: name, number: s.Number, listing: l}, Segment: s,
+		Header: response.MediaHeader(f.Header.Get("Content-Type"), name), Left: max(f.Left, window), Urgency: f.Urgency, Caching: f.Caching}, true
 }
 
 // newest returns the last finished segment, and the duration of all.

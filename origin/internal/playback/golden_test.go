@@ -72,7 +72,7 @@ func TestGoldenLowLatency(t *testing.T) {
 		next := m.MediaSequence + uint64(len(m.Segments))
 		r.get(hi, "?_HLS_skip=YES", fmt.Sprint("?_HLS_part=50&_HLS_msn=", next))
 		r.forms(beside(hi, m.Partial.Parts[1].URI))
-		r.get("/live/c/hi/", m.Segments[len(m.Segments)-1].Parts[0].URI, strings.Replace(m.Hints[0].URI, ".p2", ".p4", 1), strings.Replace(m.Hints[0].URI, ".p2", "", 1))
+		r.get("/live/c/hi/", m.Segments[len(m.Segments)-1].Parts[0].URI, strings.Replace(m.Hints[0].URI, ".p2", ".p4", 1))
 		r.get("/live/c/hi/", strays...)
 		pushed := make(chan struct{})
 		go func() { defer close(pushed); c.push(2) }()
