@@ -61,6 +61,7 @@ func TestAnOperatorBacksUpAndRestoresAnOrigin(t *testing.T) {
 	}
 	add("film", 0)
 	add("other", 0)
+	says(0, "cenc", "encryption set cenc --video later"+admin)
 	added := make(chan struct{})
 	go func() {
 		defer close(added)
@@ -110,6 +111,7 @@ func TestAnOperatorBacksUpAndRestoresAnOrigin(t *testing.T) {
 		}
 	}
 
+	says(0, "later +cenc", "encryption list"+admin)
 	says(0, "", "vod remove other"+admin)
 	unlock, err := disk.LockDir("second", false) // as a backup does
 	if err != nil {

@@ -153,7 +153,11 @@ func printSchedule(e env, c *api.Channel, now time.Time) error {
 	return t.print(e.out)
 }
 
+// addOutputs adds how a channel leaves the origin.
 func addOutputs(t *table, c *api.Channel, now time.Time) {
+	if c.Encryption != "" {
+		t.line("encryption", c.Encryption)
+	}
 	for _, o := range c.Outputs {
 		t.line("output", strings.TrimSuffix(fmt.Sprintf("%s is %s since %s: %s", o.Target, o.State, at(o.Since, now), o.Error), ": "))
 	}

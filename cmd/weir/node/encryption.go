@@ -69,11 +69,14 @@ func (b *originNode) openEncryption(cfg *config.Origin) (err error) {
 	return b.adoptDefinedSchemes()
 }
 
-// serveEncryption adds encryption to the API, whose other routes are complete.
-func (b *originNode) serveEncryption() {
+// serveEncryption adds encryption to the API, whose other routes are complete but for those about channels. It returns these
+// with their encryption.
+func (b *originNode) serveEncryption(channels []admin.Route) []admin.Route {
 	a := admin.Encryption{Policy: b.encryption.Policy, Catalog: b.catalog.served, CheckName: config.CheckChannelName, Problem: b.whyNotEncrypted}
-	b.routes = append(a.Marking(b.routes, func() map[string]string { return *b.encryption.problems.Load() }), b.forwarded(fleet.Encryption, a.Routes())...)
+	problems := func() map[string]string { return *b.encryption.problems.Load() }
+	b.routes = append(a.Marking(b.routes, problems), b.forwarded(fleet.Encryption, a.Routes())...)
 	b.life.background("encryption", b.watchEncryption)
+	return a.Marking(channels, problems)
 }
 
 // adoptDefinedSchemes sets what definitions say of encryption. Only an edit of encoder.channels_file puts the key there.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -249,8 +250,8 @@ func TestAChannelThatCannotBeEncryptedIsReported(t *testing.T) {
 	}
 	push(t, base+"index.m3u8", "", []byte(list))
 	eventually(t, "the channel has a problem", func() bool {
-		c, _ := s.Channel(t.Context(), "news")
-		return strings.Contains(strings.Join(c.Problems, ""), "It is not served")
+		all, _ := s.FindChannels(t.Context(), url.Values{"state": {api.WithProblems}})
+		return all.Total == 1 && strings.Contains(strings.Join(all.Channels[0].Problems, ""), "It is not served")
 	})
 	_, ready := ask(t, "GET", "http://"+s.Addrs().Admin+"/-/ready")
 	if !strings.Contains(ready, "channels.news.encryption") || strings.Count(s.log.String(), "a channel cannot be encrypted") != 1 {

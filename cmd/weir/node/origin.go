@@ -183,8 +183,8 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		return err
 	}
 	own := admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout, scheduler{b})
+	own = b.serveEncryption(own)
 	b.routes = append(channels.withFleet(admin.WithOutputs(own, b.outputs.Status), b.Node), b.routes...)
-	b.serveEncryption()
 	if err := serveFleet(); err != nil {
 		return err
 	}

@@ -52,7 +52,7 @@ export function EncryptionCard(subject: Subject) {
   const change = e && (e.source !== "file" || e.encryption === "none") && (
     <Action label="Change encryption…" title="Change the encryption" verb="Save" submit={submit}>
       <Field
-        label="Encryption"
+        label="Scheme"
         name="encryption"
         initial={e.own}
         options={{ "": "The default", ...schemes }}
@@ -87,7 +87,7 @@ export function EncryptAll() {
       disabled={!poll.data}
     >
       <Field
-        label="Encryption"
+        label="Scheme"
         name="encryption"
         initial={poll.data?.own}
         options={{ "": "As in the config", ...others }}
