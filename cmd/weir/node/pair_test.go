@@ -274,6 +274,12 @@ func TestBothOriginsRunAnAddedChannel(t *testing.T) {
 		t.Fatalf("the channel is not added: %d", code)
 	}
 	both("live, on_air")
+	eventually(t, "both list the channel", func() bool { // a command waits only for a follower that is in sync
+		return !slices.ContainsFunc([]*pairSite{a, b}, func(s *pairSite) bool {
+			c, _ := s.Channel(t.Context(), "c")
+			return len(c.Renditions) == 0 || c.Renditions[0].Last == 0
+		})
+	})
 	b.does(b.End, "ended, stopped")
 	both("ended, stopped")
 	if _, err := a.Resume(t.Context(), "c"); err != nil {
