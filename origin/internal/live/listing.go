@@ -80,6 +80,9 @@ func (c *Playlist) listing(s *Version) *media.Listing {
 		}
 		if s.Open != nil {
 			live.Open, live.OpenParts = new(s.Open.Past()), partsOf(s.Open.Name, s.Parts)
+			if s.Open.Timed && s.Open.Init != nil {
+				live.Open.SetTimes(media.Timescale(s.Open.Init.Tracks), s.Open.Start, s.Open.Start+Total(s.Parts))
+			}
 		}
 	}
 	if msn, i, ok := s.Hint(); ok {

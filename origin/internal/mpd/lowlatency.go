@@ -19,9 +19,9 @@ const (
 	guessFrom = 8
 )
 
-// openOf returns the open segment of a listing, if it has media. Its place is that of its first part, which has its times.
+// openOf returns the open segment of a listing, if it has media. Its place is that of its first part, which can be read.
 func openOf(l *media.Listing) (s media.Segment, ok bool) {
-	if l.Live == nil || l.Live.Open == nil || len(l.Live.OpenParts) == 0 || l.Ended {
+	if l.Live == nil || l.Live.Open == nil || l.Live.Open.Timescale == 0 || len(l.Live.OpenParts) == 0 || l.Ended {
 		return s, false
 	}
 	s = *l.Live.Open
