@@ -8,8 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"weir/cache"
+	"weir/edge/audience"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
+	"weir/internal/subscriber"
 	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/token"
@@ -264,5 +267,49 @@ func TestDASHPlayersAreSteeredOffADrainedEdge(t *testing.T) {
 		reload, _ := url.Parse(m.Reload)
 		m = asked(t, f, requestTo(reload.Host, reload.RequestURI()+`&_DASH_pathway=%22_entry,e2.a%22`))
 		want(t, "back", fmt.Sprint(m.Priority, m.Clones[0].Replacement.Host), "[e1.a]e1.example:8090")
+	})
+}
+
+func TestAPurgedMPDMayBeginEarlier(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStudio()
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{}, s)
+		s.air(20)
+		get(t, e, newsMPD)
+		s.air(18)
+		want(t, "purge", e.Purge(cache.Purge{Scope: cache.URL, Value: newsMPD}), nil)
+		says(t, e, newsMPD, 200, mpdOf(18))
+	})
+}
+
+func TestAnMPDOpensOnlyForTheTimesOfItsToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, _, signed := signerOf(t)
+		wait(2 * 365 * 24 * time.Hour)
+		now := time.Now()
+		k := signed(token.Claims{Expires: now.Add(time.Hour), Paths: []string{"/"}, From: now.Add(-2 * time.Hour), Until: now.Add(-time.Hour)})
+		e := newEdge(t, Options{Tokens: src}, &fake{answer: answering(200, mpdOf(10))})
+		span := func(from, until int64) string { return fmt.Sprintf("@%d-%d/", now.Unix()-from, now.Unix()-until) }
+		for dir, status := range map[string]int{"": 403, span(7200, 3600): 200, span(7300, 3600): 403, span(7200, 60): 403} {
+			want(t, dir, get(t, e, "/t/"+k+"/live/news/"+dir+"index.mpd").Status, status)
+		}
+	})
+}
+
+func TestASubscriberWatchesDASHByTheirLinkAndIsCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, s := newRegister(t), newStudio()
+		link := r.put(subscriber.Subscriber{Name: "ann"})[0]
+		s.air(10)
+		s.put(newsMPD, withLicense(mpdOf(10)))
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{Subscribers: r.Copy, Audience: audience.New(audience.Options{})}, s)
+		g := ask(t, e, requestTo("tv.example.com", link+newsMPD))
+		want(t, g.text, strings.Contains(g.text, ">http://tv.example.com"+link+"/live/news/weir.clearkey<"), true)
+		want(t, "another package", get(t, e, link+"/live/film/index.mpd").Status, 403)
+		for _, file := range []string{"en/1-9.m4s", "sd/1-9.m4s", "en/1-10.m4s"} {
+			want(t, file, get(t, e, link+"/live/news/"+file).Status, 200)
+		}
+		c := news(e)
+		want(t, "viewers", fmt.Sprint(c.Viewers, " ", c.Groups[0].Rendition), "1 sd")
 	})
 }

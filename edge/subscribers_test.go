@@ -211,6 +211,7 @@ func TestWhichRequestsAreAStream(t *testing.T) {
 		}{
 			{"GET", "/live/sport/hd/1.m4s", false, false, "subscriber_streams"},
 			{"GET", "/live/sport/hd/index.m3u8", false, false, "subscriber_streams"},
+			{"GET", "/live/sport/index.mpd", false, false, "subscriber_streams"},
 			{"GET", "/live/news/audio/1.m4s", false, false, ""},
 			{"HEAD", "/live/sport/hd/1.m4s", false, false, ""},
 			{"GET", "/live/sport/index.m3u8", false, false, ""},

@@ -18,13 +18,18 @@ type tokenCase struct {
 }
 
 // tokenCases are hits on a live playlist of ten segments: without tokens, with one in the path,
-// and with one in the query, for which each answer is written anew, plain and gzipped.
+// and with one in the query, for which each answer is written anew, plain and gzipped. The MPD has the URL
+// of a licence server.
 func tokenCases(b *testing.B) []tokenCase {
 	text := windowOf(100, 10)
 	src, sign := signer(b)
 	origin := &fake{answer: answering(200, text, "Content-Type", "application/vnd.apple.mpegurl", "Cache-Control", "max-age=31536000")}
 	raw := sign(time.Hour, "/live/")
+	mpd := &fake{answer: answering(200, withLicense(mpdOf(10)), "Cache-Control", "max-age=31536000")}
 	return []tokenCase{
+		{"mpd-path-gzip", "/t/" + raw + newsMPD, "gzip", newEdge(b, Options{Tokens: src}, mpd)},
+		{"mpd-query", newsMPD + "?token=" + raw, "identity", newEdge(b, Options{Tokens: src}, mpd)},
+		{"mpd-query-gzip", newsMPD + "?token=" + raw, "gzip", newEdge(b, Options{Tokens: src}, mpd)},
 		{"none", "/live/news/v/index.m3u8", "identity", newEdge(b, Options{}, origin)},
 		{"path", "/t/" + raw + "/live/news/v/index.m3u8", "identity", newEdge(b, Options{Tokens: src}, origin)},
 		{"query", "/live/news/v/index.m3u8?token=" + raw, "identity", newEdge(b, Options{Tokens: src}, origin)},
@@ -37,6 +42,7 @@ func BenchmarkTokens(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			e := c.e
 			req := newRequest("GET", c.target, "Host", "edge.example", "User-Agent", strings.Repeat("Mozilla/5.0 ", 8), "Accept", "*/*", "Accept-Encoding", c.coding, "Origin", "https://player.example")
+			req.Host = "edge.example"
 			b.ReportAllocs()
 			for b.Loop() {
 				var resp *web.Response

@@ -34,10 +34,6 @@ const (
 	Media                       // it requested media
 	Closed                      // its endless response has ended
 	refused                     // it has been refused
-
-	// Polled says that it requested what a player both starts with and reloads: a live MPD. It counts as Opened if the play
-	// is ended and its player has given up. It is never in a Note.
-	Polled
 )
 
 // A Note tells the edge that counts what a player has done since the last one.
@@ -56,7 +52,6 @@ type Verdict struct {
 
 const (
 	noteEvery    = 2 * time.Second
-	gaveUp       = 8 * time.Second  // without a request, after which a player that was refused no longer retries
 	runningKept  = 15 * time.Second // how long a customer's number of streams is believed
 	maxResponses = 2 * MaxLimit     // endless ones of one device and title that are told apart
 	sparePlayers = 2                // that are told apart at one place, beyond the customer's limit
@@ -128,10 +123,7 @@ func (p *Plays) with(x *Play, f func(*play)) {
 // Seen notes what a player does, and reports whether its play is ended. Without signs it only reports that.
 func (p *Plays) Seen(x *Play, signs Signs, now time.Time) (ended bool) {
 	p.with(x, func(known *play) {
-		if signs&Polled != 0 && known.verdict.Ended && now.Sub(known.Seen) >= gaveUp {
-			signs |= Opened
-		}
-		if signs &^= Polled; signs&Opened != 0 && known.verdict.Reopens {
+		if signs&Opened != 0 && known.verdict.Reopens {
 			known.verdict = Verdict{}
 		}
 		if ended = known.verdict.Ended && x.Limit > 0; signs != 0 {

@@ -13,6 +13,7 @@ var translations = map[string]string{
 	"/news/archive-1799990000-600.m3u8?token=a.b.c":             "/live/news/@1799990000-1799990600/index.m3u8?token=a.b.c",
 	"/t/a.b-_.c/live/news/index-1799990000-now.m3u8":            "/t/a.b-_.c/live/news/@1799990000/index.m3u8",
 	"/s/abcd/news/video-1799990000-60.ts":                       "/s/abcd/live/news/@1799990000-1799990060/index.ts",
+	"/news/archive-1799990000-600.mpd":                          "/live/news/@1799990000-1799990600/index.mpd",
 	"/live/news/hd/archive-1799990000-60.m3u8":                  "/live/news/@1799990000-1799990060/hd/index.m3u8",
 	"/live/news/timeshift_abs-1799990000.ts":                    "/live/news/@1799990000-1800033200/index.ts",
 	"/live/news/mono-timeshift_rel-100.m3u8":                    "/live/news/@1799999900-1800043100/index.m3u8",

@@ -16,7 +16,7 @@ const live = "\ufeff" + `<?xml version="1.0" encoding="ISO-8859-1"?>
 <Period id="a" start="PT1M"><BaseURL>media/</BaseURL>
  <AdaptationSet mimeType="video/mp4"><ContentProtection cenc:default_KID="k"><dashif:Laurl>weir.clearkey</dashif:Laurl></ContentProtection>
   <SegmentTemplate timescale="10" presentationTimeOffset="100" startNumber="7" initialization='$RepresentationID$/init.mp4' media="$RepresentationID$/$Number%03d$-$Time$.m4s">
-   <SegmentTimeline><S t="100" d="20" r="-1"/><S t="160" d="10"/><S d="30" r="1"/></SegmentTimeline></SegmentTemplate>
+   <SegmentTimeline><S t="100" d="10" r="1" /> <S d="20" r="-1"/><S t="160" d="10"/><S d="30" r="1"/></SegmentTimeline></SegmentTemplate>
   <Representation id="hd" bandwidth="900" height="1080"/><Representation id="sd" bandwidth="400" height="480"/></AdaptationSet>
  <AdaptationSet contentType="audio"><Representation id="en" bandwidth="100"><BaseURL>en.mp4</BaseURL></Representation></AdaptationSet>
  <AdaptationSet contentType="image"><Representation id="tiles" bandwidth="9000" height="2000"/></AdaptationSet>
@@ -37,7 +37,7 @@ func TestRepresentationsInheritTemplatesAndListTheirSegments(t *testing.T) {
 	all := m.Periods[0].Representations
 	f("video 500 480 media/sd/init.mp4 weir.clearkey k", all[1].Kind, all[1].Bitrate, all[1].Height, all[1].InitURL(), all[1].License, all[1].KeyID)
 	last, before := all[1].Segments(4)
-	f("[{media/sd/009-140.m4s 9 4s 2s} {media/sd/010-160.m4s 10 6s 1s} {media/sd/011-170.m4s 11 7s 3s} {media/sd/012-200.m4s 12 10s 3s}] 2", last, before)
+	f("[{media/sd/010-140.m4s 10 4s 2s} {media/sd/011-160.m4s 11 6s 1s} {media/sd/012-170.m4s 12 7s 3s} {media/sd/013-200.m4s 13 10s 3s}] 3", last, before)
 	f("[media/en.mp4] 0 0 0", slices.Collect(all[2].Files), all[2].Bitrate, all[3].Bitrate, all[3].Height)
 }
 
@@ -150,7 +150,7 @@ func FuzzRead(f *testing.F) {
 // BenchmarkReadADay reads the MPD of a day, whose audio needs two S elements for each 8 s.
 func BenchmarkReadADay(b *testing.B) {
 	timeline := bytes.Repeat([]byte("<S d=\"96256\" r=\"2\"/>\n<S d=\"95232\"/>\n"), int(24*time.Hour/(8*time.Second)))
-	text := bytes.Replace([]byte(live), []byte(`<S t="160"`), append(timeline, `<S t="160"`...), 1)
+	text := bytes.Replace([]byte(live), []byte(`<S d="20"`), append(timeline, `<S d="20"`...), 1)
 	b.SetBytes(int64(len(text)))
 	for b.Loop() {
 		if _, err := Read(text); err != nil {

@@ -43,13 +43,14 @@ func parse(text []byte) (*element, error) {
 	if len(text) > MaxBytes {
 		return nil, fmt.Errorf("an MPD of %d bytes, at most %d are read", len(text), MaxBytes)
 	}
-	d := xml.NewDecoder(bytes.NewReader(text))
+	rest, skipped := bytes.NewReader(text), 0
+	d := xml.NewDecoder(rest)                                                          // it reads no byte beyond a start tag
 	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // what is not ASCII has to be UTF-8
 	var root *element
 	var open []*element
 	s := new(element) // stands for each S
 	for count := 0; ; {
-		at := int(d.InputOffset())
+		at := skipped + int(d.InputOffset())
 		t, err := d.RawToken()
 		switch {
 		case err == io.EOF && (len(open) > 0 || root == nil):
@@ -83,7 +84,12 @@ func parse(text []byte) (*element, error) {
 			case count == maxElements:
 				return nil, fmt.Errorf("an MPD with more than %d elements", maxElements)
 			}
-			e := &element{StartElement: t, start: at, content: int(d.InputOffset())}
+			e := &element{StartElement: t, start: at, content: skipped + int(d.InputOffset())}
+			if t.Name.Local == "SegmentTimeline" && text[e.content-2] != '/' {
+				n := e.readRuns(text[e.content:])
+				rest.Reset(text[e.content+n:])
+				skipped += n
+			}
 			if count, open = count+1, append(open, e); in == nil {
 				root = e
 			} else {
@@ -93,12 +99,41 @@ func parse(text []byte) (*element, error) {
 			if in == nil || in.Name.Local != t.Name.Local {
 				return nil, ErrSyntax
 			}
-			in.closing, in.end, open = at, int(d.InputOffset()), open[:len(open)-1]
+			in.closing, in.end, open = at, skipped+int(d.InputOffset()), open[:len(open)-1]
 			in.foreign = in.foreign || in.leadsElsewhere()
 			if in.foreign && len(open) > 0 {
 				open[len(open)-1].foreign = true
 			}
 		}
+	}
+}
+
+// readRuns reads the S elements at the beginning of a timeline that have the usual form, and returns their length. The
+// timeline of a day has 20,000 of them, for which the decoder is too slow.
+func (e *element) readRuns(text []byte) (n int) {
+	for {
+		rest, ok := bytes.CutPrefix(bytes.TrimLeft(text[n:], " \t\r\n"), []byte("<S"))
+		r := run{count: 1}
+		for ok && len(rest) > 5 && rest[0] == ' ' && rest[2] == '=' && rest[3] == '"' {
+			name, value, end := rest[1], uint64(0), 4
+			for ; end < min(len(rest)-1, 4+18) && rest[end]-'0' <= 9; end++ {
+				value = 10*value + uint64(rest[end]-'0')
+			}
+			switch ok, rest = end > 4 && rest[end] == '"', rest[end+1:]; name {
+			case 't':
+				r.start, r.timed = value, true
+			case 'd':
+				r.duration = value
+			case 'r':
+				r.count = value + 1
+			default:
+				ok = false
+			}
+		}
+		if rest = bytes.TrimPrefix(rest, []byte(" ")); !ok || !bytes.HasPrefix(rest, []byte("/>")) {
+			return n
+		}
+		e.timeline, n = append(e.timeline, r), len(text)-len(rest)+2
 	}
 }
 

@@ -43,9 +43,8 @@ func (a *Control) checkStreams(req *web.Request, q *Request, t Grant) error {
 		signs |= streams.Opened | streams.Media
 	case q.Class == cache.Segment:
 		signs |= streams.Media
-	case request.IsMPD(rest) && !strings.HasPrefix(title, "/vod/"):
-		signs |= streams.Polled
-	case request.IsMPD(rest), isEntry(rest) && strings.HasPrefix(title, "/live/") || rest == "/index.m3u8" && strings.HasPrefix(title, "/vod/"):
+	case strings.HasPrefix(title, "/live/") && isEntry(rest) && !request.IsMPD(rest), // players keep reloading a live MPD
+		strings.HasPrefix(title, "/vod/") && (rest == "/index.m3u8" || rest == "/index.mpd"):
 		signs = streams.Opened
 	}
 	if a.opts.Plays.Seen(&play, signs, q.Time()) {
