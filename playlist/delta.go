@@ -97,8 +97,10 @@ func (s *skipped) leaveOut(seg *Segment) {
 	s.set = s.set || seg.Bitrate > 0
 }
 
+// keyOf repeats a key that is in force. hls.js 1.7.4 forgets the keys among the skipped tags, and would take the
+// segments after them for clear.
 func (s *skipped) keyOf(k *Key) *Key {
-	if !s.keyed && k.equal(s.key) {
+	if !s.keyed && k == nil && s.key == nil {
 		return &unsaid
 	}
 	s.keyed = true
