@@ -4,8 +4,6 @@ import (
 	"context"
 	"net/http"
 	"net/url"
-
-	"weir/internal/media"
 )
 
 // EncryptionPath lists what is encrypted. all, channels/NAME, videos/NAME or series/NAME follows it.
@@ -48,25 +46,6 @@ type Encryptions struct {
 type EncryptionRequest struct {
 	Encryption string `json:"encryption" enum:"none,cbcs,cenc,aes-128"` // The scheme.
 	Version    string `json:"version,omitempty"`                        // With an outdated one, the request gets 409 changed.
-}
-
-// ParseScheme reads a value of the setting encryption.
-func ParseScheme(text string) (media.Scheme, error) {
-	switch s := media.Scheme(text); s {
-	case NoEncryption:
-		return media.Clear, nil
-	case media.CBCS, media.CENC, media.AES128:
-		return s, nil
-	}
-	return media.Clear, Invalid("encryption", "%.40q is not allowed: allowed are none, cbcs, cenc, aes-128", text)
-}
-
-// SchemeName undoes [ParseScheme].
-func SchemeName(s media.Scheme) string {
-	if s == media.Clear {
-		return NoEncryption
-	}
-	return string(s)
 }
 
 // Encryptions returns all that is encrypted.

@@ -7,8 +7,6 @@ package directory
 import (
 	"strings"
 	"time"
-
-	"weir/internal/media"
 )
 
 // Path is where an origin's listener for viewers serves its [Directory] as JSON.
@@ -30,10 +28,10 @@ type Directory struct {
 }
 
 // Encrypted has the schemes of the defaults, /live/ and /vod/, and of the titles that differ from theirs, such as /live/news.
-type Encrypted map[string]media.Scheme
+type Encrypted map[string]string
 
-// Of returns the scheme of the title that a path belongs to.
-func (e Encrypted) Of(path string) media.Scheme {
+// Of returns the scheme of the title that a path belongs to; "": it is clear.
+func (e Encrypted) Of(path string) string {
 	for _, area := range [...]string{"/live/", "/vod/"} {
 		if rest, ok := strings.CutPrefix(path, area); ok {
 			name, _, _ := strings.Cut(rest, "/")
@@ -43,7 +41,7 @@ func (e Encrypted) Of(path string) media.Scheme {
 			return e[area]
 		}
 	}
-	return media.Clear
+	return ""
 }
 
 // A Placement says where a channel is published. Outside a fleet it is empty.

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"weir/internal/lineup"
-	"weir/internal/media"
 	"weir/internal/web"
 )
 
@@ -63,7 +62,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 		l.Videos = append(l.Videos, e)
 	}
 	for _, e := range slices.Concat(l.Channels, l.Videos) {
-		e.Encrypted = v.contents.Encrypted.Of(e.Dir) != media.Clear
+		e.Encrypted = v.contents.Encrypted.Of(e.Dir) != ""
 	}
 	for _, item := range v.filmsByName() {
 		if !item.Hidden {

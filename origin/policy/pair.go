@@ -10,7 +10,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"weir/internal/api"
 	"weir/internal/web"
 )
 
@@ -89,7 +88,7 @@ func (s *Shared) Warning(inSync bool) string {
 	for _, subject := range slices.Sorted(maps.Keys(now.files)) {
 		if own, theirs := now.own.Of(subject), now.others[0].Of(subject); own != theirs {
 			return fmt.Sprintf("the config files of the pair differ: the encryption of %s is %s here and %s there. Both origins use %s, but one that starts alone uses its own file",
-				Name(subject), api.SchemeName(own), api.SchemeName(theirs), api.SchemeName(now.files[subject]))
+				Name(subject), SchemeName(own), SchemeName(theirs), SchemeName(now.files[subject]))
 		}
 	}
 	return ""

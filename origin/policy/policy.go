@@ -46,6 +46,25 @@ const (
 	keep = time.Second
 )
 
+// ParseScheme reads a value of the setting encryption.
+func ParseScheme(text string) (media.Scheme, error) {
+	switch s := media.Scheme(text); s {
+	case api.NoEncryption:
+		return media.Clear, nil
+	case media.CBCS, media.CENC, media.AES128:
+		return s, nil
+	}
+	return media.Clear, api.Invalid("encryption", "%.40q is not allowed: allowed are none, cbcs, cenc, aes-128", text)
+}
+
+// SchemeName undoes [ParseScheme].
+func SchemeName(s media.Scheme) string {
+	if s == media.Clear {
+		return api.NoEncryption
+	}
+	return string(s)
+}
+
 // Name returns how messages name a subject.
 func Name(subject string) string {
 	switch subject {

@@ -12,7 +12,6 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
-	"weir/internal/directory"
 	"weir/origin"
 	"weir/origin/catalog"
 	"weir/origin/film"
@@ -138,7 +137,7 @@ func (b *originNode) catalogContents() *catalog.Contents {
 	}
 	c := &catalog.Contents{Unavailable: from.unavailable, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL,
 		Guides: cfg.Catalog.Guide, GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
-		Encrypted: directory.Encrypted(*from.encrypted)}
+		Encrypted: encryptedOf(*from.encrypted)}
 	for _, name := range channels {
 		c.Channels = append(c.Channels, p.channel(name, listingOf(new(b.transcoder.lineup.settings(name))), c.Zone))
 	}

@@ -87,7 +87,7 @@ func (b *originNode) adoptDefinedSchemes() error {
 		if json.Unmarshal(b.added.Definition(name), &d) != nil || d.Encryption == "" { // a broken one is reported as unusable
 			continue
 		}
-		scheme, err := api.ParseScheme(d.Encryption)
+		scheme, err := policy.ParseScheme(d.Encryption)
 		if own, _, _ := b.encryption.Own(ctx, policy.Channel+name); err == nil && own == nil {
 			err = b.encryption.Set(ctx, policy.Channel+name, "", &scheme)
 		}
@@ -172,11 +172,19 @@ func (b *originNode) withEncrypted(channels func() *directory.Directory) func() 
 		if d != nil && (d != from || titles != listed) {
 			last, from, listed = new(*d), d, titles
 			if last.Unsure = titles == nil; titles != nil {
-				last.Encrypted = directory.Encrypted(*titles)
+				last.Encrypted = encryptedOf(*titles)
 			}
 		}
 		return last
 	}
+}
+
+func encryptedOf(titles policy.Rules) directory.Encrypted {
+	all := make(directory.Encrypted, len(titles))
+	for title, scheme := range titles {
+		all[title] = string(scheme)
+	}
+	return all
 }
 
 // clearOutputs is a finder for outputs, which refuses a protected channel unless its settings allow them.
@@ -216,7 +224,7 @@ func (b *originNode) protectUpload(ctx context.Context, name, text string) error
 		}
 		return nil
 	}
-	scheme, err := api.ParseScheme(text)
+	scheme, err := policy.ParseScheme(text)
 	if err != nil {
 		return err
 	}
@@ -292,7 +300,7 @@ func (b *originNode) encryptionWarnings() (all []string) {
 func (d definitions) encryptionOf(name string) string {
 	if d.policy != nil {
 		if own, _, _ := d.policy.Own(context.Background(), policy.Channel+name); own != nil { // after an error, setting it fails too
-			return api.SchemeName(*own)
+			return policy.SchemeName(*own)
 		}
 	}
 	return ""
@@ -302,7 +310,7 @@ func (d definitions) encryptionOf(name string) string {
 func (d definitions) takeEncryption(name string, own api.Settings, c *config.Channel, whole bool) error {
 	_, given := own["encryption"]
 	delete(own, "encryption")
-	scheme, _ := api.ParseScheme(c.Encryption) // it has been checked
+	scheme, _ := policy.ParseScheme(c.Encryption) // it has been checked
 	switch {
 	case d.policy == nil && given && scheme != media.Clear:
 		return api.Invalid("encryption", "origins encrypt, and this is an encoder: set it by the API of an origin")

@@ -141,7 +141,7 @@ func (g guard) Fetch(ctx context.Context, r *request.Request, prior *cache.Objec
 	}
 	// A peer's slice has no mark. It has the ETag of a response that has passed here.
 	if titles := g.encryption.titles.Load(); titles != nil && len(*titles) > 0 && r.Range == nil && a.Response.Status < http.StatusMultipleChoices &&
-		a.Response.Get(media.EncryptionField) == "" && titles.Of(strings.TrimPrefix(r.Path, g.encryption.Strip)) != media.Clear {
+		a.Response.Get(media.EncryptionField) == "" && titles.Of(strings.TrimPrefix(r.Path, g.encryption.Strip)) != "" {
 		a.Response.Close()
 		return request.Answer{Source: a.Source}, errClear
 	}

@@ -46,7 +46,7 @@ func TestAChangeOfEncryptionPurgesOnceAndKeepsClearCopiesOut(t *testing.T) {
 			t.Errorf("%s with %q: %v", path, from, err)
 		}
 	}
-	news := directory.Encrypted{"/live/news": media.CBCS}
+	news := directory.Encrypted{"/live/news": "cbcs"}
 	start()
 	hears([]directory.Encrypted{nil})
 	hears([]directory.Encrypted{news, nil}, "/tv/live/news", "weir-channel-news")
@@ -57,9 +57,9 @@ func TestAChangeOfEncryptionPurgesOnceAndKeepsClearCopiesOut(t *testing.T) {
 	takes("/tv/live/news/hd/1.m4s", "cbcs", true)
 	takes("/tv/live/news2/hd/1.m4s", "", true)
 	hears([]directory.Encrypted{news})
-	hears([]directory.Encrypted{{"/live/news": media.CENC, "/vod/": media.CBCS, "/vod/trailer": media.Clear}}, "/tv/live/news", "/tv/vod/", "weir-channel-news")
+	hears([]directory.Encrypted{{"/live/news": "cenc", "/vod/": "cbcs", "/vod/trailer": ""}}, "/tv/live/news", "/tv/vod/", "weir-channel-news")
 	takes("/tv/vod/sintel/1.m4s", "", false)
 	takes("/tv/vod/trailer/1.m4s", "", true)
-	hears([]directory.Encrypted{{"/vod/": media.CBCS}}, "/tv/live/news", "/tv/vod/trailer", "weir-channel-news")
+	hears([]directory.Encrypted{{"/vod/": "cbcs"}}, "/tv/live/news", "/tv/vod/trailer", "weir-channel-news")
 	takes("/tv/live/news/hd/1.m4s", "", true)
 }

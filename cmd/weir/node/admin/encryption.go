@@ -98,7 +98,7 @@ func (a Encryption) set(r *http.Request, subject string) error {
 	if err := api.ReadBody(r, &asked); err != nil {
 		return err
 	}
-	scheme, err := api.ParseScheme(asked.Encryption)
+	scheme, err := policy.ParseScheme(asked.Encryption)
 	if err != nil {
 		return err
 	}
@@ -107,9 +107,9 @@ func (a Encryption) set(r *http.Request, subject string) error {
 
 func (a Encryption) describe(ctx context.Context, subject string, v policy.Verdict) (api.Encryption, error) {
 	own, version, err := a.Policy.Own(ctx, subject)
-	out := api.Encryption{Encryption: api.SchemeName(v.Scheme), Source: v.Source, From: policy.Name(v.From), Version: version}
+	out := api.Encryption{Encryption: policy.SchemeName(v.Scheme), Source: v.Source, From: policy.Name(v.From), Version: version}
 	if own != nil {
-		out.Own = api.SchemeName(*own)
+		out.Own = policy.SchemeName(*own)
 	}
 	for kind, prefix := range encryptionKinds() {
 		if name, ok := strings.CutPrefix(subject, prefix); ok {

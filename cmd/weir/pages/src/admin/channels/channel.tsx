@@ -123,7 +123,7 @@ function Screen({ of: c }: { of: Channel }) {
   const opens = !!(c.placement || node.value.origin);
   const onDemand = opens && !!c.encoder?.on_demand && ["live", "idle", "waiting"].includes(c.status ?? "");
   if (onDemand ? opened : c.status === "live" || (c.complete && !c.gone_at && c.renditions.length > 0)) {
-    return <Preview path={pathOf(c)} />;
+    return <Preview key={c.encryption} path={pathOf(c)} />;
   }
   const encoder = "It plays here as soon as your encoder connects and sends its first segment.";
   const connected = c.encoder?.state === "on_air";

@@ -62,7 +62,7 @@ export function VideoView({ name }: { name: string }) {
           <div class="columns">
             <div class="stack">
               <Card>
-                <Preview key={`${v.version} ${"film" in v && v.subtitles}`} path={v.path} />
+                <Preview key={`${v.version} ${v.encryption} ${"film" in v && v.subtitles}`} path={v.path} />
               </Card>
               <Card title="Media">
                 <Media name={name} video={v} />
