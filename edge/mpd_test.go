@@ -199,14 +199,16 @@ func TestAnMPDPassesTheViewersTokenOn(t *testing.T) {
 
 func TestALimitOfQualityHoldsForAnMPDAndItsSegments(t *testing.T) {
 	const ladder = "#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=5100000,RESOLUTION=1920x1080\nhd/index.m3u8\n#EXT-X-STREAM-INF:BANDWIDTH=1000000,RESOLUTION=854x480\nsd/index.m3u8\n"
-	for _, own := range []bool{true, false} {
+	for _, kind := range []string{"own", "live", "static"} {
 		synctest.Test(t, func(t *testing.T) {
 			src, _, signed := signerOf(t)
 			upTo := func(q token.Quality) string {
 				return "/t/" + signed(token.Claims{Expires: time.Now().Add(time.Hour), Paths: []string{"/"}, Most: q})
 			}
 			s := newStudio()
-			if s.air(10); own {
+			if s.air(10); kind == "static" {
+				s.put(newsMPD, strings.Replace(mpdOf(10), "dynamic", "static", 1))
+			} else if kind == "own" {
 				s.air(10, live.PublishingField, "a")
 				s.put("/live/news/index.m3u8", ladder, "Cache-Control", "max-age=60")
 			}
@@ -220,7 +222,7 @@ func TestALimitOfQualityHoldsForAnMPDAndItsSegments(t *testing.T) {
 						want(t, "Cache-Control", g.Get("Cache-Control"), "private, no-store")
 					}
 					for file, status := range map[string]int{"hd/1-10.m4s": 403, "hd/1-2.m4s": 403, "sd/1-10.m4s": 200, "en/1-10.m4s": 200} {
-						want(t, fmt.Sprint(file, " of weir: ", own, ", after the MPD: ", asksForMPD), get(t, e, upTo(most)+"/live/news/"+file).Status, status)
+						want(t, fmt.Sprint(file, " of ", kind, ", after the MPD: ", asksForMPD), get(t, e, upTo(most)+"/live/news/"+file).Status, status)
 					}
 					want(t, "nothing left", get(t, e, upTo(token.Quality{Bitrate: 999_999})+newsMPD).Status, 403)
 				}
@@ -266,7 +268,7 @@ func TestDASHPlayersAreSteeredOffADrainedEdge(t *testing.T) {
 		edges[0].Closed, edges[1].Closed = false, true
 		reload, _ := url.Parse(m.Reload)
 		m = asked(t, f, requestTo(reload.Host, reload.RequestURI()+`&_DASH_pathway=%22_entry,e2.a%22`))
-		want(t, "back", fmt.Sprint(m.Priority, m.Clones[0].Replacement.Host), "[e1.a]e1.example:8090")
+		want(t, "back", fmt.Sprint(m.Priority, m.Clones), "[e1.a] [{_entry e1.a {e1.example:8090 map[token:"+k+"]}}]")
 	})
 }
 
