@@ -178,7 +178,7 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 			replaced := s.storeFolder("sintel", ".mp4")
 			defer s.origin.films.library.Hold("sintel", path.Base(replaced))()
 			s.storeFolder("sintel", ".m4s")
-			s.storeFolder("odd", ".jpg")
+			odd := s.storeFolder("odd", ".jpg")
 			s.schedule("cinema", "0", "sintel", "free")
 			eventually(t, "the schedule is on air", func() bool { status, _ := s.view("/live/cinema/index.m3u8"); return status == http.StatusOK })
 			for _, name := range []string{"bulletin", "removed"} {
@@ -222,6 +222,7 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 				}
 			}
 			w.learns = false
+			last := before[slices.IndexFunc(before, func(p string) bool { return strings.HasPrefix(p, odd) && strings.HasSuffix(p, ".jpg") })]
 			const free = "/vod/free/index.m3u8"
 			play(t, "http://"+down.Addrs().Viewers+free)
 			play(t, "http://"+down.Addrs().Viewers+free)
@@ -255,7 +256,7 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 			}
 			check("the origin", s.running)
 			for _, e := range edges {
-				eventually(t, "the edge has learned of the last change", func() bool { status, _ := w.get(e, "/vod/odd/index.ts"); return status != http.StatusOK })
+				eventually(t, "the edge has learned of the last change", func() bool { status, _ := w.get(e, last); return status == http.StatusForbidden })
 				check(e.Name(), e)
 			}
 			down = startEdge(t, withDisk)
