@@ -141,13 +141,14 @@ func (e *Encryption) Segment(init, segment []byte, from int) ([]byte, error) {
 			s.video[t.ID] = newVideoTrack(t)
 		}
 	}
-	out, at := make([]byte, 0, (len(segment)-from)*33/32+1024), 0
+	s.out = make([]byte, 0, (len(segment)-from)*17/16+256)
+	at := 0
 	err = raw(segment, func(name string, whole, body []byte) (err error) {
-		switch {
+		switch s.dry = at < from; {
 		case name == "moof":
-			out, err = s.fragment(out, body, at, at < from)
-		case at >= from && (name == "styp" || name == "emsg" || name == "prft"):
-			out = append(out, whole...)
+			err = s.fragment(body, at)
+		case !s.dry && (name == "styp" || name == "emsg" || name == "prft"):
+			s.out = append(s.out, whole...)
 		}
 		at += len(whole)
 		return err
@@ -155,7 +156,7 @@ func (e *Encryption) Segment(init, segment []byte, from int) ([]byte, error) {
 	if err == nil && s.samples == 0 {
 		err = errors.New("the segment has no samples")
 	}
-	return out, err
+	return s.out, err
 }
 
 // A sealer encrypts the fragments of one segment, in their order.
@@ -170,40 +171,45 @@ type sealer struct {
 	dry     bool   // the fragment is only read
 	end     int    // in the segment, of the last sample that was read
 
-	mdat    []byte // the samples of the fragment, encrypted
-	offsets []int  // of the fields in the new moof that count from the first byte of mdat so far
+	out     []byte
+	start   int    // in out, of the fragment's samples, which get their moof once they are all there
+	moof    []byte // that is being made
+	offsets []int  // in moof, of the fields that count from the first sample so far
+	aux     []byte // the auxiliary information of a track fragment's samples
+	sizes   []byte // of that, for each sample
 	iv      [16]byte
+	whole   [1]extent
 }
 
-// fragment appends an encrypted fragment, with the samples in the order of their runs. Its moof begins at an offset.
-func (s *sealer) fragment(out, moof []byte, at int, dry bool) ([]byte, error) {
-	s.dry, s.end, s.mdat, s.offsets = dry, at, s.mdat[:0], s.offsets[:0]
-	start := len(out)
-	out = appendBox(out, "moof")
+// fragment adds an encrypted fragment, with the samples in the order of their runs. Its moof begins at an offset.
+func (s *sealer) fragment(moof []byte, at int) error {
+	s.end, s.start, s.offsets, s.moof = at, len(s.out), s.offsets[:0], appendBox(s.moof[:0], "moof")
 	err := raw(moof, func(name string, whole, body []byte) (err error) {
 		if name == "traf" {
-			out, err = s.traf(out, body, at, start)
+			s.moof, err = s.traf(s.moof, body, at)
 		} else if name == "mfhd" {
-			out = append(out, whole...)
+			s.moof = append(s.moof, whole...)
 		}
 		return err
 	})
-	if err != nil || dry {
-		return out[:start], err
+	if err != nil || s.dry {
+		return err
 	}
-	be.PutUint32(out[start:], uint32(len(out)-start))
+	be.PutUint32(s.moof, uint32(len(s.moof)))
+	s.moof = append(be.AppendUint32(s.moof, uint32(8+len(s.out)-s.start)), "mdat"...)
 	for _, field := range s.offsets {
-		grow(len(out)-start+8, out[field:])
+		grow(len(s.moof), s.moof[field:])
 	}
-	return appendBox(out, "mdat", s.mdat), nil
+	s.out = slices.Insert(s.out, s.start, s.moof...)
+	return nil
 }
 
-// traf appends a track fragment. Its moof begins at one offset of the segment, and at another of out.
-func (s *sealer) traf(out, p []byte, moofAt, moofOut int) ([]byte, error) {
+// traf appends a track fragment to a moof. The clear one begins at an offset of the segment.
+func (s *sealer) traf(out, p []byte, moofAt int) ([]byte, error) {
 	const fromMoof = 0x20000
 	var t traf
 	var track *Track
-	var sizes, aux []byte // of each sample's auxiliary information, and all of that
+	sizes, aux := s.sizes[:0], s.aux[:0]
 	start, base := len(out), s.end
 	out = appendBox(out, "traf")
 	err := raw(p, func(name string, whole, body []byte) error {
@@ -229,7 +235,7 @@ func (s *sealer) traf(out, p []byte, moofAt, moofOut int) ([]byte, error) {
 				s.end = base + int(int32(f.u32()))
 			}
 			s.offsets = append(s.offsets, len(out)+16)
-			out = appendBox(out, name, be.AppendUint32(be.AppendUint32(be.AppendUint32(nil, flags|1), n), uint32(len(s.mdat))), f.p)
+			out = appendBox(out, name, be.AppendUint32(be.AppendUint32(be.AppendUint32(nil, flags|1), n), uint32(len(s.out)-s.start)), f.p)
 			f.skip(int(flags & 4))
 			for range n {
 				size, entry := t.size, f.take(sampleBytes(flags))
@@ -261,17 +267,18 @@ func (s *sealer) traf(out, p []byte, moofAt, moofOut int) ([]byte, error) {
 			out = appendBox(out, "saiz", flags, []byte{0}, count, sizes)
 		}
 		const toAux = 20 + 16 // the size of saio, and of the head of senc
-		out = appendBox(out, "saio", flags, []byte{0, 0, 0, 1}, be.AppendUint32(nil, uint32(len(out)-moofOut+toAux)))
+		out = appendBox(out, "saio", flags, []byte{0, 0, 0, 1}, be.AppendUint32(nil, uint32(len(out)+toAux)))
 		if track.Kind == Video {
 			flags[3] = 2 // it has subsamples
 		}
 		out = appendBox(out, "senc", flags, count, aux)
 	}
+	s.sizes, s.aux = sizes, aux
 	be.PutUint32(out[start:], uint32(len(out)-start))
 	return out, err
 }
 
-// sample adds the next sample to mdat, and appends its auxiliary information (ISO/IEC 23001-7 7.2).
+// sample adds the next sample to out, and appends its auxiliary information (ISO/IEC 23001-7 7.2).
 func (s *sealer) sample(aux []byte, t *Track, size int) ([]byte, error) {
 	if s.bytes += size; s.end < 0 || s.end+size > len(s.segment) || s.bytes > len(s.segment) {
 		return nil, errors.New("a sample is not within the segment")
@@ -279,19 +286,23 @@ func (s *sealer) sample(aux []byte, t *Track, size int) ([]byte, error) {
 	if s.samples++; s.samples > MaxSamples {
 		return nil, fmt.Errorf("the segment has more than %d samples", MaxSamples)
 	}
-	p, was, first := s.segment[s.end:s.end+size], len(aux), len(s.mdat)
+	p, was, first := s.segment[s.end:s.end+size], len(aux), len(s.out)
 	s.end += size
-	ranges, skip := []extent{{0, size}}, 0
+	s.whole[0].to = size
+	ranges, skip := s.whole[:], 0
 	if t.Kind == Video {
-		ranges, skip = s.video[t.ID].slices(p, s.Counter), skipped
+		v := s.video[t.ID]
+		if ranges, skip = v.slices(p, s.Counter, s.dry), skipped; v.wasted >= maxWasted {
+			return nil, errors.New("the headers of its slices are malformed")
+		}
 	}
 	if s.dry {
 		return aux, nil
 	}
-	if s.mdat = append(s.mdat, p...); t.Kind == Text {
+	if s.out = append(s.out, p...); t.Kind == Text {
 		return aux, nil
 	}
-	p = s.mdat[first:]
+	p = s.out[first:]
 	if s.Counter {
 		aux = be.AppendUint64(aux, s.FirstIV+s.samples-1)
 		s.iv = [16]byte{}

@@ -3,6 +3,7 @@ package cmaf
 import (
 	"bytes"
 	"crypto/aes"
+	"time"
 
 	"github.com/Eyevinn/mp4ff/av1"
 	"github.com/Eyevinn/mp4ff/avc"
@@ -14,7 +15,8 @@ import (
 const (
 	guessedHeader = 32   // bytes
 	maxHeader     = 1024 // bytes of a slice header or a parameter set that mp4ff receives
-	maxFailures   = 16   // of the parser in a segment, after which it is not called again: each may take it milliseconds
+	// maxWasted is for how long it may fail on the headers of a segment. A made-up header can take it milliseconds.
+	maxWasted = 2 * time.Second
 )
 
 // An extent is the bytes from one offset to another.
@@ -43,9 +45,9 @@ func newHeaders(codec string) any {
 
 // A videoTrack finds what is encrypted of the samples of one segment, in their order.
 type videoTrack struct {
-	codec      any // from newHeaders
-	lengthSize int // bytes before each NAL unit
-	failures   int
+	codec      any           // from newHeaders
+	lengthSize int           // bytes before each NAL unit
+	wasted     time.Duration // in calls of the parser that have failed
 	found      []extent
 }
 
@@ -88,16 +90,17 @@ func newVideoTrack(t *Track) *videoTrack {
 
 // try calls the parser, and reports whether it has succeeded.
 func (v *videoTrack) try(parse func() error) (ok bool) {
-	defer func() {
+	defer func(began time.Time) {
 		if recover() != nil || !ok {
-			v.failures++
+			v.wasted += time.Since(began)
 		}
-	}()
-	return v.failures < maxFailures && parse() == nil
+	}(time.Now())
+	return v.wasted < maxWasted && parse() == nil
 }
 
-// slices returns what is encrypted of the next sample, until the next call. whole: each extent has whole blocks.
-func (v *videoTrack) slices(sample []byte, whole bool) []extent {
+// slices returns what is encrypted of the next sample, until the next call. whole: each extent has whole blocks. dry: it
+// only reads what later samples depend on.
+func (v *videoTrack) slices(sample []byte, whole, dry bool) []extent {
 	v.found = v.found[:0]
 	add := func(from, to int) {
 		if to-from >= aes.BlockSize {
@@ -128,8 +131,10 @@ func (v *videoTrack) slices(sample []byte, whole bool) []extent {
 		}
 		at += v.lengthSize
 		nal, header := sample[at:min(at+size, len(sample))], 0
-		if size > 0 && !v.try(func() (err error) { header, err = h.read(nal); return err }) && h.isSlice(nal) || size > len(nal) {
-			header = guessedHeader
+		if size > 0 && !(dry && h.isSlice(nal)) {
+			if ok := v.try(func() (err error) { header, err = h.read(nal); return err }); !ok && h.isSlice(nal) || size > len(nal) {
+				header = guessedHeader
+			}
 		}
 		if header > 0 {
 			add(at+header+cut(len(nal)-header), at+len(nal))
@@ -163,7 +168,7 @@ func (h *avcHeaders) read(nal []byte) (int, error) {
 		slice, err := avc.ParseSliceHeader(head, h.sps, h.pps)
 		if err != nil {
 			return 0, err
-		} else if int(slice.Size) >= len(head) && len(nal) > aes.BlockSize { // it does not say that it has run out of bytes
+		} else if int(slice.Size) >= len(head) { // it does not say that it has run out of bytes
 			return 0, errCut
 		}
 		return int(slice.Size), nil

@@ -52,8 +52,8 @@ func (s *source) storedSegment(ctx context.Context, track string, number uint64)
 		}
 		return slices.Collect(l.Segments.All())
 	})
-	if i := number - all[0].Number; i < uint64(len(all)) {
-		return all[i], !all[i].Gap, nil
+	if len(all) > 0 && number-all[0].Number < uint64(len(all)) {
+		return all[number-all[0].Number], true, nil
 	}
 	return seg, false, nil
 }
@@ -63,9 +63,9 @@ func (s *source) openClear(ctx context.Context, track, name string) (media.File,
 	if !s.stored {
 		return s.whole.Open(ctx, track, name)
 	}
-	digits := strings.TrimPrefix(strings.TrimPrefix(strings.TrimSuffix(name, path.Ext(name)), media.InitPrefix), folderPrefix)
+	digits, numbered := strings.CutPrefix(strings.TrimPrefix(strings.TrimSuffix(name, path.Ext(name)), media.InitPrefix), folderPrefix)
 	number, err := strconv.ParseUint(digits, 10, 64)
-	if err != nil {
+	if err != nil || !numbered {
 		return media.File{}, s.refuse(name)
 	}
 	seg, ok, err := s.storedSegment(ctx, track, number)
@@ -75,7 +75,7 @@ func (s *source) openClear(ctx context.Context, track, name string) (media.File,
 	at := seg.Place
 	if ok && seg.Init != nil && name == folderInit(number) {
 		at = &seg.Init.Place
-	} else if !ok || name != folderName(&seg) {
+	} else if !ok || seg.Gap || name != folderName(&seg) {
 		return media.File{}, response.NoFile(name, response.Soon)
 	}
 	f, err := media.Open(ctx, s.whole, track, *at)

@@ -274,3 +274,34 @@ func TestWhatCannotBeEncryptedIsNotServed(t *testing.T) {
 		r.refused("/live/c/hi/index.m3u8", "it has arrived encrypted, and passes as it is only with encryption: none")
 	})
 }
+
+// With a vendor's keys the playlists and the init segment name its systems, and nothing leads to the key itself.
+func TestAVendorsSystemsAreSignalled(t *testing.T) {
+	const widevine = "edef8ba9-79d6-4ace-a3c8-27dcd51d21ed"
+	scheme, k := media.CBCS, keys{[]media.System{
+		{ID: widevine, PSSH: []byte("\x00\x00\x00\x10psshwidevine"), URI: "data:text/plain;base64,AAAA", KeyFormat: "urn:uuid:" + widevine, LicenseURL: "https://drm.example.com/w"},
+		{ID: "94ce86fb-07ff-4f43-adb8-93d2fa968ca2", URI: "skd://k", KeyFormat: "com.apple.streamingkeydelivery", KeyFormatVersions: "1", CertificateURL: "https://drm.example.com/c"},
+	}}
+	inRig(t, encrypting(recorded, &scheme, k, nil), &strings.Builder{}, func(r *rig) {
+		r.push(r.feed(bench.FeedOptions{}), 10)
+		_, err := r.MakeAsset(r.Context(), origin.AssetRequest{Asset: "a", Channel: "c", Start: r.at(0), End: r.at(10)})
+		r.must(err)
+		s := r.list("/vod/a/hi/index.m3u8").Segments[0]
+		_, _, id := media.CutMark(s.URI)
+		tags := `#EXT-X-KEY:METHOD=SAMPLE-AES,URI="data:text/plain;base64,AAAA",KEYID=0x` + id.String() + ",IV=0x" + id.String() + `,KEYFORMAT="urn:uuid:` + widevine + "\"\n" +
+			`#EXT-X-KEY:METHOD=SAMPLE-AES,URI="skd://k",KEYFORMAT="com.apple.streamingkeydelivery",KEYFORMATVERSIONS="1"` + "\n"
+		data := `#EXT-X-SESSION-DATA:DATA-ID="weir.licence.com.widevine.alpha",VALUE="https://drm.example.com/w"` + "\n" +
+			`#EXT-X-SESSION-DATA:DATA-ID="weir.certificate.com.apple.fps",VALUE="https://drm.example.com/c"` + "\n"
+		for target, want := range map[string]string{
+			"/vod/a/hi/index.m3u8": tags + "#EXT-X-MAP", "/vod/a/hi/" + s.Map.URI: "psshwidevine", "/live/c/hi/index.m3u8": "skd://k",
+			"/vod/a/index.m3u8": data + strings.ReplaceAll(tags, "-X-KEY", "-X-SESSION-KEY") + "#EXT-X-STREAM-INF", "/live/c/index.m3u8": data + "#EXT-X-STREAM-INF",
+		} {
+			if got := string(r.body(target)); !strings.Contains(got, want) || strings.Contains(got, ".key") || strings.Contains(got, "identity") {
+				r.Errorf("%s is\n%s\nwant\n%s", target, got, want)
+			}
+		}
+		if parsed := r.list("/vod/a/hi/index.m3u8").Append(nil); !bytes.Contains(parsed, []byte(tags)) {
+			r.Errorf("an edge would send\n%s", parsed)
+		}
+	})
+}
