@@ -64,3 +64,23 @@ func TestLowLatencyDASH(t *testing.T) {
 		h.sawNoAbuse(t, edge)
 	}
 }
+
+// Growing segments are encrypted, and players go on where the key rotates and where the encoder restarts.
+func TestLowLatencyDASHPlaysOnIntoNewPeriods(t *testing.T) {
+	story(t, tier.Players)
+	h := keyedHouse(t, "none", pattern("news", "encryption: cbcs"))
+	h.awaitListed("news", 3)
+	all := openJury(t).playAll(h.link("/live/news/"), []seating{dashjsOnDASH, shakaOnDASH})
+	for _, p := range all {
+		p.playsOn(smokeRate)
+	}
+	h.operate("channel", "stop", "news")
+	h.operate("channel", "start", "news")
+	until := time.Now().Add(4 * time.Second).Truncate(keyPeriod).Add(keyPeriod + 4*time.Second)
+	for _, p := range all {
+		p.reaches(until)
+	}
+	if h.metric("origin", `weir_origin_answers_total{code_class="2xx",kind="growing"}`) == 0 {
+		t.Error("no segment has grown")
+	}
+}
