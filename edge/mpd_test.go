@@ -29,7 +29,7 @@ func mpdOf(last int) string {
 	return `<?xml version="1.0"?>` + "\n" + `<MPD type="dynamic" availabilityStartTime="1970-01-01T00:00:00Z" minimumUpdatePeriod="PT2S" publishTime="` +
 		time.Unix(946684800+2*int64(last), 0).UTC().Format(time.RFC3339) + `"><Period id="1"><AdaptationSet contentType="video">` +
 		rep("hd", `bandwidth="5000000" height="1080"`) + rep("sd", `bandwidth="900000" height="480"`) + `</AdaptationSet><AdaptationSet contentType="audio">` +
-		rep("en", `bandwidth="100000"`) + `</AdaptationSet></Period><UTCTiming schemeIdUri="urn:mpeg:dash:utc:http-iso:2014" value="weir-time"/></MPD>`
+		rep("en", `bandwidth="100000"`) + `</AdaptationSet></Period><UTCTiming schemeIdUri="urn:mpeg:dash:utc:http-iso:2014" value="https://time.example.com/"/></MPD>`
 }
 
 // withLicense returns an MPD with the relative URL of a licence server.
@@ -194,6 +194,11 @@ func TestAnMPDPassesTheViewersTokenOn(t *testing.T) {
 		g := says(t, e, "/live/news/weir-time?lead=2", 200, "2000-01-01T00:00:02.000Z")
 		want(t, "pages may read the time", g.Get(web.AllowOrigin), "*")
 		want(t, "requests for the time", s.total(), 0)
+
+		const clock = `<UTCTiming schemeIdUri="s" value="weir-time"/>`
+		s.put("/live/news/clock.mpd", "<MPD>"+clock+"</MPD>")
+		says(t, named, "/t/"+sign(time.Hour, "/live/news/")+"/live/news/clock.mpd", 200,
+			"<MPD>"+clock+strings.Replace(clock, "weir", "http://tv.example.com/live/news/weir", 1)+"</MPD>")
 	})
 }
 

@@ -58,6 +58,15 @@ func rewritten(t testing.TB, text string, c Changes) (string, error) {
 	return string(out), err
 }
 
+func TestTheTimeSourceGetsAnAbsoluteTwin(t *testing.T) {
+	const source = `<UTCTiming schemeIdUri="s" value="weir-time?lead=2"/>`
+	c := Changes{Clock: true, Site: "https://tv", Path: "/news/index.mpd"}
+	got, err := rewritten(t, "<MPD>"+source+"</MPD>", c)
+	if want := "<MPD>" + source + strings.Replace(source, "weir", "https://tv/news/weir", 1) + "</MPD>"; got != want || err != nil || !c.Touch([]byte(source)) {
+		t.Errorf("got %s, want %s: %v", got, want, err)
+	}
+}
+
 // A token must reach each file on the MPD's own host, and no other host.
 func TestAQueryGoesIntoTheURLsOfTheOwnHost(t *testing.T) {
 	f := func(want string) {

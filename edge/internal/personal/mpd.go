@@ -41,6 +41,7 @@ type mpdText struct {
 // renditions have to be removed.
 func (w *Writer) personaliseMPD(ctx context.Context, resp *web.Response, v *Viewer) (made bool, err error) {
 	c := dash.Changes{Height: v.MaxQuality.Height, Bitrate: v.MaxQuality.Bitrate, Query: v.Token != "", Site: v.Site, Path: web.EscapePath(v.Path)}
+	c.Clock = !v.Forwarded // which would make every live MPD private
 	if v.Steered {
 		c.Steering, c.Pathway = w.server+"?"+DASHParameter+"=1", w.pathway
 	}

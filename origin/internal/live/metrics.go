@@ -24,7 +24,7 @@ type parked struct {
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	f := metric.With(reg)
 	m := &Metrics{
-		Renderings: f.Counter("weir_origin_renderings_total", "Playlists rendered: at most one for each change."),
+		Renderings: f.Counter("weir_origin_renderings_total", "Playlists and MPDs rendered: at most one for each change."),
 		Stalled:    f.Counter("weir_origin_stalled_total", "Requests that waited for what was not published in time, and were answered 503."),
 	}
 	now := f.GaugeVec("weir_origin_parked", "Requests that wait for what is not published yet, by kind of object.", "kind")

@@ -182,11 +182,11 @@ func (window) Former() [][]media.Run { return nil }
 func TestAKeyPeriodKeepsItsStart(t *testing.T) {
 	const rotation, listed = 30 * time.Second, 6
 	all := newTitle(t, simple(), 60, func(l *media.Listing, s *media.Segment) {
-		s.Date = s.Date.Add(10 * time.Millisecond)
+		s.Date = s.Date.Add(10*time.Millisecond - s.KeyDate().Sub(s.Date))
 		if l.Track == "a" {
 			s.Date = s.Date.Add(-21 * time.Millisecond)
 		}
-		key := byte(min(2, s.Date.Add(rotation).Sub(noon)/rotation))
+		key := byte(min(2, s.KeyDate().Add(rotation).Sub(noon)/rotation))
 		s.Ext, s.Protection = fmt.Sprintf(".%d.m4s", key), &media.Protection{Scheme: media.CBCS, KeyID: media.KeyID{key}, Rotation: rotation}
 	})
 	x, began, ids := newTitle(t, simple(), 0, nil), map[string]*window{"v": {}, "a": {}}, map[string]bool{}

@@ -45,6 +45,9 @@ func (d *document) render() []byte {
 	}
 	usual := lead.usual()
 	if w.duration("minBufferTime", usual); d.ended {
+		if lead.Live != nil { // it counts from the first period
+			end -= millis(d.periods[0].Date).Sub(zero)
+		}
 		w.attr("type", "static").duration("mediaPresentationDuration", end)
 	} else {
 		updates, delay := d.pace(usual)

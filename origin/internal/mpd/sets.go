@@ -222,7 +222,7 @@ func (d *document) writeRepresentation(w *writer, r *representation) {
 	lead := r.format.lead
 	w.open("Representation").attr("id", escapePath(r.Track)).number("bandwidth", d.bandwidth(r)).attr("codecs", strings.Join(codecs, ","))
 	w.positive("width", cmp.Or(r.variant.Width, lead.Width)).positive("height", cmp.Or(r.variant.Height, lead.Height))
-	if r.kind == cmaf.Video {
+	if r.kind == cmaf.Video && len(codecs) == 1 { // with a rate, dash.js asks the browser in a way that refuses two codecs
 		w.attr("frameRate", frameRate(cmp.Or(r.variant.FrameRate, lead.FrameRate)))
 	}
 	w.positive("audioSamplingRate", lead.SampleRate).children()
