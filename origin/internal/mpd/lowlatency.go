@@ -64,7 +64,7 @@ func (d *document) latency() time.Duration { return lowAge + 3*d.partTarget() }
 // pace returns how often players request the MPD, and how far they stay behind the newest media that it offers.
 func (d *document) pace(usual time.Duration) (updates, delay time.Duration) {
 	if part := d.partTarget(); part > 0 {
-		return lowUpdates, d.latency() - part
+		return lowUpdates, d.latency() - 2*part // Shaka adds one part, and the time that it takes to start
 	}
 	return usual, max(delaySegments*usual, 2*d.tracks[0].Target)
 }
