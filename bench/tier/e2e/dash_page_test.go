@@ -1,14 +1,21 @@
 package e2e
 
 import (
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
 	"fmt"
+	"net/http"
+	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
 	"weir/bench/fixture/chromium"
+	"weir/bench/fixture/keyserver"
 	"weir/bench/tier"
 )
 
@@ -79,7 +86,8 @@ func TestThePagesPlayEncryptedTitles(t *testing.T) {
 			s.playsOn(smokeRate)
 			got := chromium.Await[[3]bool](s.Page, `[!!`+theVideo+`.mediaKeys, `+requested(`shaka\.js`)+`, `+requested(`weir\.clearkey`)+`]`)
 			if eme, dash := title != "live/aes", format == "dash"; got != [3]bool{eme, dash, eme && dash} {
-				t.Errorf("%s as %s: a key system, Shaka's script, a licence: %v", title, format, got)
+				t.Errorf("%s as %s: a key system, Shaka's script, a licence: %v, after %s", title, format, got, maskedText(chromium.Await[string](s.Page,
+					`performance.getEntriesByType('resource').map((r) => r.responseStatus + ' ' + r.name.split('?')[0].split('/').pop()).join(', ')`)))
 			}
 		}
 		s.Go(insecure(link("live/cbcs", format)))
@@ -95,7 +103,6 @@ func TestThePagesPlayEncryptedTitles(t *testing.T) {
 		s.Go(h.admin["origin"] + "/#/" + view)
 		s.Plays()
 	}
-	s.Holds(`[...document.querySelectorAll('input')].some((i) => i.value.endsWith('/live/aes/index.mpd'))`)
 	s.Screenshots("preview")
 
 	s.onEachPage(t, `navigator.requestMediaKeySystemAccess = () => Promise.reject(new DOMException('', 'NotSupportedError'));
@@ -107,4 +114,79 @@ func TestThePagesPlayEncryptedTitles(t *testing.T) {
 	}
 	s.Go(h.admin["origin"] + "/#/channels/cbcs")
 	s.Shows("There is no preview. It is encrypted")
+}
+
+// widevineByClearKey has a browser without Widevine offer its ClearKey under that name. Each request for a licence names
+// the key IDs that replace KIDS.
+const widevineByClearKey = `if (navigator.requestMediaKeySystemAccess) {
+	const named = (access) => access && Object.defineProperty(access, 'keySystem', {value: 'com.widevine.alpha'});
+	const plain = (list) => list?.map(({contentType}) => ({contentType}));
+	const access = navigator.requestMediaKeySystemAccess.bind(navigator), info = navigator.mediaCapabilities.decodingInfo.bind(navigator.mediaCapabilities);
+	navigator.requestMediaKeySystemAccess = (system, [c]) => system !== 'com.widevine.alpha' ? access(system, [c]) :
+		access('org.w3.clearkey', [{videoCapabilities: plain(c.videoCapabilities), audioCapabilities: plain(c.audioCapabilities)}]).then(named);
+	navigator.mediaCapabilities.decodingInfo = async (c) => {
+		if (c.keySystemConfiguration?.keySystem !== 'com.widevine.alpha') return info(c);
+		const r = await info({...c, keySystemConfiguration: {keySystem: 'org.w3.clearkey'}});
+		return {...r, keySystemAccess: named(r.keySystemAccess)};
+	};
+	const generate = MediaKeySession.prototype.generateRequest;
+	MediaKeySession.prototype.generateRequest = function () {
+		return generate.call(this, 'keyids', new TextEncoder().encode(JSON.stringify({kids: KIDS})));
+	};
+}`
+
+// The pages request a vendor's licences at the URL in the origin's config, and say so when the vendor refuses.
+func TestThePagesRequestAVendorsLicences(t *testing.T) {
+	story(t, tier.Players)
+	var vendor keyserver.Server
+	var refuses atomic.Bool
+	b64 := base64.RawURLEncoding
+	licences := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Access-Control-Allow-Origin", "*")
+		var asked struct{ Kids []string }
+		if json.NewDecoder(r.Body).Decode(&asked) != nil || refuses.Load() {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		var keys []string
+		for _, kid := range asked.Kids {
+			id, _ := b64.DecodeString(kid)
+			keys = append(keys, fmt.Sprintf(`{"kty": "oct", "kid": %q, "k": %q}`, kid, b64.EncodeToString(vendor.Key(hex.EncodeToString(id)))))
+		}
+		fmt.Fprintf(w, `{"keys": [%s]}`, strings.Join(keys, ","))
+	}))
+	h := keyedHouse(t, "cbcs")
+	h.file("vendor.key", keyserver.Authorization+"\n")
+	h.reload(t, "origin", "keys: audio-video", fmt.Sprintf("keys: audio-video, key_server: {url: %q, header_file: vendor.key, systems: [widevine], widevine_url: %q}",
+		serve(t, &vendor), licences+"/widevine"))
+	h.reload(t, "e1", "serve: true", "serve: true, licence_origins: ["+licences+"]")
+	h.addTone("tone", 5)
+	mpd, err := h.get(h.link("/vod/tone/index.mpd"))
+	var kids []string
+	for _, found := range regexp.MustCompile(`default_KID="(.*?)"`).FindAllStringSubmatch(mpd, -1) {
+		id, _ := hex.DecodeString(strings.ReplaceAll(found[1], "-", ""))
+		kids = append(kids, b64.EncodeToString(id))
+	}
+	if err != nil || len(kids) == 0 {
+		t.Fatalf("%v: %s", err, mpd)
+	}
+
+	s := spectate(t, "about:blank")
+	s.Allow(licences)
+	each := func(check func()) {
+		for _, format := range []string{"hls", "dash"} {
+			s.Go(h.edges[0] + "/play/vod/tone?format=" + format + "&token=" + h.token)
+			check()
+		}
+	}
+	each(func() { s.Shows("This browser cannot decrypt the stream") })
+	s.onEachPage(t, strings.Replace(widevineByClearKey, "KIDS", `["`+strings.Join(kids, `","`)+`"]`, 1))
+	each(func() { s.playsOn(smokeRate); s.Holds(requested("/widevine")) })
+	s.Go(h.admin["origin"])
+	s.LogIn(pageEdgeToken)
+	s.Go(h.admin["origin"] + "/#/videos/tone")
+	s.Holds(theVideo + `?.play().then(() => true)`)
+	s.Plays()
+	refuses.Store(true)
+	each(func() { s.Shows("There is no licence for this stream") })
 }

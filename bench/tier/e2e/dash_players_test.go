@@ -1,14 +1,17 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"weir/bench/tier"
+	"weir/cmd/weir/swarm"
 )
 
 // keyPeriod is how often the keys of a keyedHouse rotate.
@@ -171,7 +174,15 @@ func TestPlayersDecryptParts(t *testing.T) {
 	h.awaitListed("aes", 3)
 	j := openJury(t)
 	low := []seating{hlsjsOnHLS, {"shaka", "index.m3u8", "streaming: {lowLatencyMode: true}, manifest: {hls: {sequenceMode: true}}"}}
-	all := append(j.playAll(h.link("/live/cbcs/"), low), j.playAll(h.link("/live/aes/"), low)...)
+	var all []juror
+	for _, directory := range []string{"/live/cbcs/", "/live/aes/"} {
+		for _, s := range low {
+			// One starts after the other, because parts are listed only for a few seconds.
+			p := j.play(s.engine, h.link(directory+s.manifest), s.settings)
+			p.playsOn(1)
+			all = append(all, p)
+		}
+	}
 	until := time.Now().Truncate(keyPeriod).Add(keyPeriod + 4*time.Second)
 	for _, p := range all {
 		p.reaches(until)
@@ -181,13 +192,38 @@ func TestPlayersDecryptParts(t *testing.T) {
 	}
 }
 
+// weir bench viewers watches encrypted titles through an edge as players do, with a token for each viewer.
+func TestBenchViewersWatchDASHAndRequestKeys(t *testing.T) {
+	story(t, tier.Players)
+	h := keyedHouse(t, "cenc", pattern("news", "encryption: cbcs"))
+	h.addTone("tone", 5)
+	h.awaitListed("news", 3)
+	delivered := func() float64 {
+		const keys = `weir_edge_requests_total{code_class="2xx",kind="other",outcome=`
+		return h.metric("e1", keys+`"hit"`) + h.metric("e1", keys+`"miss"`)
+	}
+	for _, c := range [][2]string{{"/live/news/index.mpd"}, {"/live/news/index.mpd", "--low-latency"}, {"/live/news/index.m3u8"}, {"/vod/tone/index.mpd"}, {"/vod/tone/index.m3u8"}} {
+		before := delivered()
+		// A busy machine may cause stalls, and with them the exit code 1.
+		out, _ := exec.CommandContext(t.Context(), weirBinary, strings.Fields("bench viewers --count 3 --ramp 0s --for 4s --json --key "+
+			filepath.Join(h.dir, "k1.pem")+" "+c[1]+" "+h.edges[0]+c[0])...).Output()
+		var r swarm.Result
+		if err := json.Unmarshal(out, &r); err != nil || r.Started != 3 || r.Seconds == 0 || len(r.Failures)+len(r.Broken)+len(r.GaveUp) > 0 {
+			t.Errorf("%s: %v: %.1500s", c, err, out)
+		}
+		if keys := delivered() - before; keys < 6 {
+			t.Errorf("%s: three viewers received %v keys for video and audio", c, keys)
+		}
+	}
+}
+
 // dash.js and Shaka play a schedule from one video into the other and back, with the token in the query. One of the
 // videos is protected, and so the channel is.
 func TestDASHPlayersWatchASchedule(t *testing.T) {
 	story(t, tier.Players)
 	h := keyedHouse(t, "none", "tv: {}", "pay: {}")
-	readyMade(t, filepath.Join(h.dir, "red"), "color=red:r=10:d=4", "320x180")
-	readyMade(t, filepath.Join(h.dir, "blue"), "color=blue:r=15:d=3.8", "256x144")
+	readyMade(t, filepath.Join(h.dir, "red"), "color=red:s=320x180:r=10:d=4", "320x180")
+	readyMade(t, filepath.Join(h.dir, "blue"), "color=blue:s=256x144:r=15:d=3.8", "256x144")
 	h.operate("vod", "add", filepath.Join(h.dir, "red"))
 	h.operate("vod", "add", filepath.Join(h.dir, "blue"))
 	h.reload(t, "origin", "tv: {}\n  pay: {}", "tv: {schedule: [red, blue]}\n  pay: {schedule: [red, blue], encryption: cbcs}")

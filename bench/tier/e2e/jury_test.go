@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -72,11 +74,15 @@ func ask[T any](j juror, expression string) T {
 	return evaluate[T](j.browser, fmt.Sprintf("(({player, video}) => (%s))(jurors[%d])", expression, j.seat))
 }
 
+// outwaited matches what hls.js reports, and survives, when an encoder takes longer to restart than a blocking reload may
+// wait (HLSbis 6.2.5.2).
+var outwaited = regexp.MustCompile(`status 503.*: (level|audioTrack)LoadError$`)
+
 // finding fails the test if the player has reported an error that a slow machine does not explain.
 func (j juror) finding() finding {
 	j.t.Helper()
 	f := evaluate[finding](j.browser, fmt.Sprintf("verdict(jurors[%d])", j.seat))
-	if faults := playerFaults(f.Errors); len(faults) > 0 {
+	if faults := slices.DeleteFunc(playerFaults(f.Errors), outwaited.MatchString); len(faults) > 0 {
 		j.t.Fatalf("%s at %.1f s, after %d frames: %s", j.name, f.Time, f.Frames, maskedText(fmt.Sprintf("%q", faults)))
 	}
 	return f

@@ -65,6 +65,9 @@ func TestLinksAndChangesInChromium(t *testing.T) {
 		t.Errorf("the embed code is %s", code)
 	}
 	opens(p.Value("Player page"), 200)
+	if url := p.Value("DASH URL"); url != strings.Replace(p.Value("HLS URL"), ".m3u8", ".mpd", 1) {
+		t.Errorf("the DASH URL is %s", maskedText(url))
+	}
 	p.Screenshots("link")
 	p.Click("Done")
 	p.Click("Make a link")
