@@ -192,8 +192,10 @@ export class Playback {
     } catch (thrown) {
       const error = thrown as ShakaError;
       if (load !== this.#loads) return;
-      if (statusOf(error) !== 404) return failed(error, true);
-      // A title in MPEG-TS or with AES-128 has no MPD. If it has no playlist either, HLS finds out why.
+      // The player of a channel that is off air has no error to report.
+      if (!statusOf(error)) return failed(error, true);
+      if (!`${error.data[2]}`.startsWith("no_dash")) return this.#fail();
+      // A title in MPEG-TS or with AES-128 has no MPD.
       this.#detach();
       await this.#detached;
       if (load === this.#loads) this.#loadHLS();
