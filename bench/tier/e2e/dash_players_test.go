@@ -173,7 +173,7 @@ func TestPlayersDecryptParts(t *testing.T) {
 	h.awaitListed("cbcs", 3)
 	h.awaitListed("aes", 3)
 	j := openJury(t)
-	low := []seating{hlsjsOnHLS, {"shaka", "index.m3u8", "streaming: {lowLatencyMode: true}, manifest: {hls: {sequenceMode: true}}"}}
+	low := []seating{hlsjsOnHLS, {"shaka", "index.m3u8", "streaming: {lowLatencyMode: true}, manifest: {hls: {sequenceMode: true, ignoreManifestProgramDateTime: true}}"}}
 	var all []juror
 	for _, directory := range []string{"/live/cbcs/", "/live/aes/"} {
 		for _, s := range low {
