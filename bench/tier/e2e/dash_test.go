@@ -26,7 +26,7 @@ func TestFFmpegReadsDASH(t *testing.T) {
 }
 
 // dash.js and Shaka play an encoder's muxed segments across one that is lost, and stop where the channel ends. They then play
-// its start-over, and a folder whose segments are byte ranges.
+// its start-over, its catch-up, and a folder whose segments are byte ranges.
 func TestDASHPlayersCrossAGapAndReachTheEnd(t *testing.T) {
 	story(t, tier.Players)
 	h := keyedHouse(t, "none")
@@ -58,18 +58,25 @@ func TestDASHPlayersCrossAGapAndReachTheEnd(t *testing.T) {
 		p.reaches(began.Add(7 * time.Second))
 	}
 	h.operate("channel", "end", "news")
-	// dash.js plays the last frames of a live MPD that has become static, but its video element does not end.
-	live[0].until("the last frames", func(f finding) bool { return f.Time > float64(began.Unix()+13) })
-	live[0].leave()
-	live[1].seesAll(250)
-	for path, frames := range map[string]int{"/live/news/": 25, fmt.Sprintf("/live/news/@%d/", began.Unix()+2): 200} {
+	// Both play a channel that has ended to its last frames, but their video elements do not always end.
+	finish := func(all []juror, last int64, frames int) {
+		for _, p := range all {
+			p.until("the last frames", func(f finding) bool { return f.Time > float64(last) && f.Frames >= frames })
+			p.leave()
+		}
+	}
+	fast := func(path string) []juror {
 		all := j.playAll(h.link(path), seatings)
 		for _, p := range all {
 			ask[int](p, "video.defaultPlaybackRate = video.playbackRate = 4")
 		}
-		for _, p := range all {
-			p.seesAll(frames)
-		}
+		return all
+	}
+	finish(live, began.Unix()+13, 250)
+	finish(fast("/live/news/"), began.Unix()+13, 250)
+	finish(fast(fmt.Sprintf("/live/news/@%d/", began.Unix()+2)), 11, 200)
+	for _, p := range fast(fmt.Sprintf("/live/news/@%d-%d/", began.Unix()+2, began.Unix()+13)) {
+		p.seesAll(200)
 	}
 
 	dir := t.TempDir()

@@ -45,9 +45,7 @@ func (d *document) render() []byte {
 	}
 	usual := lead.usual()
 	if w.duration("minBufferTime", usual); d.ended {
-		if lead.Live != nil { // it counts from the first period
-			end -= millis(d.periods[0].Date).Sub(zero)
-		}
+		// It counts from time 0. If it counted from the first period, Shaka could not start a channel that has ended.
 		w.attr("type", "static").duration("mediaPresentationDuration", end)
 	} else {
 		updates, delay := d.pace(usual)
