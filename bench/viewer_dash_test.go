@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/dash"
 	"weir/internal/synctest"
+	"weir/internal/utc"
 	"weir/internal/web"
 )
 
@@ -63,7 +63,7 @@ func (e *dashEdge) get(ctx context.Context, r request, body io.Writer) (int, int
 	switch {
 	case kind == ".mpd":
 		text = e.mpd(name == "video.mpd")
-	case name == dash.TimeName:
+	case name == utc.Name:
 		kind, text = "time", time.Now().Add(e.skew).Format(time.RFC3339Nano)
 	case kind == ".clearkey" && !strings.HasPrefix(r.post, `{"kids":["AAAAAAAAAAAAAAAA`):
 		return http.StatusBadRequest, 0, nil
