@@ -279,5 +279,9 @@ func (x *listing) addEdge(ctx context.Context, s *source, track string, edge med
 		}
 	}
 	edge.NextPart = marked(edge.NextPart, markOf(last.Number))
+	// No key tag can precede a hint, and Shaka would decrypt what is hinted at with the last key, or not at all.
+	if s.scheme == media.AES128 && edge.NextInit != nil {
+		edge.NextPart, edge.NextInit = "", nil
+	}
 	return nil
 }
