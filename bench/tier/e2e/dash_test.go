@@ -58,7 +58,7 @@ func TestDASHPlayersCrossAGapAndReachTheEnd(t *testing.T) {
 		p.reaches(began.Add(7 * time.Second))
 	}
 	h.operate("channel", "end", "news")
-	// Both play a channel that has ended to its last frames, but their video elements do not always end.
+	// Both play to the last frames, but their video elements do not always end: dash.js may seek back and pause.
 	finish := func(all []juror, last int64, frames int) {
 		for _, p := range all {
 			p.until("the last frames", func(f finding) bool { return f.Time > float64(last) && f.Frames >= frames })
@@ -75,15 +75,11 @@ func TestDASHPlayersCrossAGapAndReachTheEnd(t *testing.T) {
 	finish(live, began.Unix()+13, 250)
 	finish(fast("/live/news/"), began.Unix()+13, 250)
 	finish(fast(fmt.Sprintf("/live/news/@%d/", began.Unix()+2)), 11, 200)
-	for _, p := range fast(fmt.Sprintf("/live/news/@%d-%d/", began.Unix()+2, began.Unix()+13)) {
-		p.seesAll(200)
-	}
+	finish(fast(fmt.Sprintf("/live/news/@%d-%d/", began.Unix()+2, began.Unix()+13)), 9, 250)
 
 	dir := t.TempDir()
 	options := strings.Replace(smokeSource("-t 3", "160x90"), "ultrafast -tune zerolatency", "superfast", 1) + "-f hls -hls_time 1 -hls_playlist_type vod -hls_segment_type fmp4 -hls_flags single_file"
 	plays(t, launch(t, "ffmpeg making a folder", smokeFFmpeg(options, filepath.Join(dir, "index.m3u8"))), smokeBound, true)
 	h.operate("vod", "add", dir, "ranges")
-	for _, p := range j.playAll(h.link("/vod/ranges/"), seatings) {
-		p.seesAll(3 * smokeRate)
-	}
+	finish(j.playAll(h.link("/vod/ranges/"), seatings), 2, 3*smokeRate)
 }
