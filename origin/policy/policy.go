@@ -1,7 +1,7 @@
 // Package policy decides which titles an origin encrypts, and by which scheme.
 //
 // It promises that what airs protected media is protected too, that origins which hear each other decide alike, and
-// that no title is called clear before the origin knows what the others have been told.
+// that an origin which encrypts any title calls none clear before it knows the settings of the others.
 //
 // A title is a path such as /live/news or /vod/sintel. The first of these that names a scheme decides:
 //
@@ -40,7 +40,7 @@ const (
 )
 
 const (
-	// patience is how long a request waits for what the other origins know.
+	// patience is for how long after the first request an origin lets requests wait for the settings of the others.
 	patience = 5 * time.Second
 	// keep is for how long a result serves that takes many titles to work out. A change of a setting ends it at once.
 	keep = time.Second
@@ -101,7 +101,7 @@ type Options struct {
 	Known func() bool
 	// Parts returns the titles whose media a title has. A long list is the same slice for as long as it holds.
 	Parts func(title string) []string
-	// Composed returns all titles that may have parts.
+	// Composed returns all titles that may have parts, and the removed videos whose media caches may still have.
 	Composed func() []string
 	// Library returns the present state of the videos' series.
 	Library func() Library
@@ -122,7 +122,8 @@ type Policy struct {
 	o       Options
 	feed    *records.Feed
 	known   atomic.Bool
-	mu      sync.Mutex // is held while current is replaced
+	asked   func() time.Time // returns when it was first called
+	mu      sync.Mutex       // is held while current is replaced
 	current atomic.Pointer[settings]
 }
 
@@ -149,7 +150,7 @@ type Verdict struct {
 
 // New returns a Policy that has read its records, and has no config file yet.
 func New(o Options) (*Policy, error) {
-	p := &Policy{o: o}
+	p := &Policy{o: o, asked: sync.OnceValue(time.Now)}
 	p.current.Store(&settings{stored: map[string]stored{}})
 	p.feed = records.NewFeed(o.Records, kind, p.follow)
 	if err := p.feed.Sync(context.Background()); err != nil {
@@ -199,10 +200,11 @@ func stronger(a, b Verdict) Verdict {
 }
 
 // now returns the settings with all that the store has. A video's record comes after its setting, so none is ever ahead.
+// With an error, it returns the last that could be read.
 func (p *Policy) now(ctx context.Context) (*settings, error) {
 	if p.feed.Behind() {
 		if err := p.feed.Sync(ctx); err != nil {
-			return nil, unknown(err)
+			return p.current.Load(), unknown(err)
 		}
 	}
 	return p.current.Load(), nil
@@ -224,18 +226,20 @@ func (p *Policy) Known() bool {
 	return p.known.Load()
 }
 
-// Scheme implements [media.Policy].
+// Scheme implements [media.Policy]. An origin that encrypts nothing does not wait for the others, or each restart would hold
+// up viewers for a feature that is not in use. Edges refuse its clear copies of a title that it has missed.
 func (p *Policy) Scheme(ctx context.Context, title string) (media.Scheme, error) {
-	for waited := time.Duration(0); !p.Known(); waited += 10 * time.Millisecond {
-		if waited >= patience || !backoff.Sleep(ctx, 10*time.Millisecond) {
+	for {
+		known := p.Known() // before the settings, which then have what the origin has heard
+		switch s, err := p.now(ctx); {
+		case err != nil || !s.protects:
+			return media.Clear, err
+		case known:
+			return p.judge(s).verdict(title, 0).Scheme, nil
+		case time.Since(p.asked()) >= patience || !backoff.Sleep(ctx, 10*time.Millisecond):
 			return media.Clear, unknown(errUnheard)
 		}
 	}
-	s, err := p.now(ctx)
-	if err != nil || !s.protects {
-		return media.Clear, err
-	}
-	return p.judge(s).verdict(title, 0).Scheme, nil
 }
 
 // Verdicts returns a function that explains subjects, as far as the origin knows now. It is for one goroutine.

@@ -84,13 +84,42 @@ func TestNoTitleIsClearBeforeTheOthersAreHeard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		heard := time.Now().Add(patience + time.Second)
 		p := newPolicy(t, func() bool { return !time.Now().Before(heard) })
+		p.Configure(Rules{"/vod/sintel": media.CBCS})
 		if _, err := p.Scheme(t.Context(), "/live/news"); web.StatusOf(err) != http.StatusServiceUnavailable {
 			t.Errorf("at first: %v", err)
 		}
+		if _, err := p.Scheme(t.Context(), "/live/news"); err == nil || time.Until(heard) != time.Second {
+			t.Errorf("the next request keeps its edge from another origin until %v before they are heard: %v", time.Until(heard), err)
+		}
+		heard = time.Now().Add(time.Second)
+		p = newPolicy(t, p.o.Known)
+		p.Configure(Rules{"/vod/sintel": media.CBCS})
 		if _, err := p.Scheme(t.Context(), "/live/news"); err != nil || !time.Now().Equal(heard) {
 			t.Errorf("%v after they were heard: %v", time.Since(heard), err)
 		}
 	})
+}
+
+func TestAnOriginThatEncryptsNothingDoesNotWaitForTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, began := newPolicy(t, func() bool { return false }), time.Now()
+		if scheme, err := p.Scheme(t.Context(), "/vod/sintel"); scheme != media.Clear || err != nil || time.Since(began) > 0 {
+			t.Errorf("%q, %v after %v", scheme, err, time.Since(began))
+		}
+	})
+}
+
+// The API's lists mark titles by the last settings while the store cannot be read.
+func TestVerdictsOutlastTheStore(t *testing.T) {
+	p := newPolicy(t, func() bool { return true })
+	p.Configure(Rules{"/live/news": media.CBCS})
+	if err := p.Set(t.Context(), All, "", new(media.CENC)); err != nil {
+		t.Fatal(err)
+	}
+	p.o.Records.(*records.DB).Close()
+	if verdict, err := p.Verdicts(t.Context()); err == nil || verdict("/live/news").Scheme != media.CBCS {
+		t.Error(verdict("/live/news"), err)
+	}
 }
 
 func TestAnOlderPeerGetsAWarning(t *testing.T) {
