@@ -25,7 +25,8 @@ const (
 	// reportKept is how long the directory of an origin counts after that has stopped responding.
 	reportKept = 2 * time.Minute
 	// An origin whose directory cannot be read is asked again after a time that grows up to retryKnown if it has had one
-	// or is one of weir, and else up to retryUnknown. One that has none is asked after retryNone.
+	// or is one of weir, and else up to retryUnknown. One that has none is asked after retryUnknown if it may be one
+	// of weir, and else after retryNone.
 	retryKnown, retryUnknown, retryNone = 2 * time.Second, time.Minute, time.Hour
 )
 
@@ -133,16 +134,17 @@ func (d *directories) read(ctx context.Context, name string, r *report, allAsked
 		if cancel(); ctx.Err() != nil {
 			return
 		}
+		hadNone := r.none // only this goroutine changes it
 		asked := d.record(r, got, err)
-		if got != nil || errors.Is(err, directory.ErrNone) {
+		if got != nil || r.none && !hadNone {
 			d.encryption.follow(d.encrypted)
 		}
 		if asked {
 			allAsked()
 		}
 		switch {
-		case errors.Is(err, directory.ErrNone):
-			for backoff.Sleep(ctx, retryUnknown) && !d.inFleet.Load() && time.Since(began) < retryNone {
+		case errors.Is(err, directory.ErrNone): // an origin of weir may have refused a pull key, or is upgraded later
+			for backoff.Sleep(ctx, retryUnknown) && !d.inFleet.Load() && !d.isWeir.Load() && time.Since(began) < retryNone {
 			}
 		case err != nil:
 			if errors.Is(err, directory.ErrUnreadable) { // requests for viewers report an origin that cannot be reached

@@ -27,6 +27,8 @@ import (
 // Encrypted keeps the clear media of encrypted titles out of the cache, at no cost for a hit. It purges a title when the
 // origins' directories show that its scheme has changed, and from then on takes only responses that an origin has marked
 // as encrypted. So a peer that has not learned of the change cannot bring the old ones back.
+//
+// An edge whose origins have no directory, such as other edges, reads the scheme from each title's index instead.
 type Encrypted struct {
 	Purge func(cache.Purge) error
 	Strip string // the prefix of paths that origins do not get
@@ -41,6 +43,8 @@ type Encrypted struct {
 const (
 	// maxPurges is for how many titles a change purges each. Beyond that it purges all channels and videos.
 	maxPurges = 10_000
+	// maxLearned is how many encrypted titles an edge notes from responses.
+	maxLearned = 10_000
 	// channelTag begins the tag that origins give to the assets of a channel.
 	channelTag = "weir-channel-"
 )
@@ -63,6 +67,18 @@ func (e *Encrypted) load() bool {
 	return true
 }
 
+// known returns the titles that are encrypted, as far as the edge knows.
+func (e *Encrypted) known() directory.Encrypted {
+	if titles := e.titles.Load(); titles != nil {
+		return *titles
+	}
+	return nil
+}
+
+func isTitle(path string) bool {
+	return strings.HasPrefix(path, "/live/") || strings.HasPrefix(path, "/vod/")
+}
+
 // follow puts in force what the origins that respond say now. A title is encrypted if any of them says so.
 func (e *Encrypted) follow(said func() []directory.Encrypted) {
 	e.mu.Lock()
@@ -79,14 +95,12 @@ func (e *Encrypted) follow(said func() []directory.Encrypted) {
 			}
 		}
 	}
-	var was directory.Encrypted
-	if old := e.titles.Swap(&next); old != nil { // before the purges, which reach the fetches that have passed Guard
-		was = *old
-	}
+	was := e.known()
+	e.titles.Store(&next) // before the purges, which reach the fetches that have passed Guard
 	changed := map[string]bool{}
 	for _, titles := range []directory.Encrypted{was, next} {
 		for title := range titles {
-			if was.Of(title) != next.Of(title) && (strings.HasPrefix(title, "/live/") || strings.HasPrefix(title, "/vod/")) {
+			if was.Of(title) != next.Of(title) && isTitle(title) {
 				changed[title] = true
 			}
 		}
@@ -139,13 +153,50 @@ func (g guard) Fetch(ctx context.Context, r *request.Request, prior *cache.Objec
 		g.isWeir.Store(true)
 		loop.Wake(g.wake)
 	}
+	g.learn(strings.TrimPrefix(r.Path, g.encryption.Strip), a.Response)
 	// A peer's slice has no mark. It has the ETag of a response that has passed here.
-	if titles := g.encryption.titles.Load(); titles != nil && len(*titles) > 0 && r.Range == nil && a.Response.Status < http.StatusMultipleChoices &&
+	if titles := g.encryption.known(); len(titles) > 0 && r.Range == nil && a.Response.Status < http.StatusMultipleChoices &&
 		a.Response.Get(media.EncryptionField) == "" && titles.Of(strings.TrimPrefix(r.Path, g.encryption.Strip)) != "" {
 		a.Response.Close()
 		return request.Answer{Source: a.Source}, errClear
 	}
 	return a, nil
+}
+
+// learn takes the scheme of a title from the response for its index, if no origin has a directory. Players start there, and
+// caches keep it for seconds, whereas one in between may have old segments for long.
+func (d *directories) learn(path string, resp *web.Response) {
+	at := strings.LastIndexByte(path, '/')
+	title, file := path[:max(at, 0)], path[at+1:]
+	if file != "index.m3u8" && file != "index.mpd" || strings.Count(title, "/") != 2 || !isTitle(title) {
+		return
+	}
+	scheme := resp.Get(media.EncryptionField)
+	says := resp.Status == http.StatusOK || resp.Status == http.StatusNotModified && mayEncrypt(resp) // a CDN leaves fields out of a 304
+	if !says || d.encryption.known().Of(title) == scheme || !d.noneHasOne() {
+		return
+	}
+	d.encryption.follow(func() []directory.Encrypted {
+		next := directory.Encrypted{}
+		if maps.Copy(next, d.encryption.known()); scheme == "" {
+			delete(next, title)
+		} else if len(next) < maxLearned {
+			next[title] = scheme
+		}
+		return []directory.Encrypted{next}
+	})
+}
+
+// noneHasOne reports whether all origins have responded that they have no directory.
+func (d *directories) noneHasOne() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, r := range d.reports {
+		if !r.none {
+			return false
+		}
+	}
+	return len(d.reports) > 0
 }
 
 // encrypted returns what the origins that respond say of encryption.

@@ -6,12 +6,15 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/internal/directory"
 	"weir/internal/media"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 
@@ -62,4 +65,26 @@ func TestAChangeOfEncryptionPurgesOnceAndKeepsClearCopiesOut(t *testing.T) {
 	takes("/tv/vod/trailer/1.m4s", "", true)
 	hears([]directory.Encrypted{{"/vod/": "cbcs"}}, "/tv/live/news", "/tv/vod/trailer", "weir-channel-news")
 	takes("/tv/live/news/hd/1.m4s", "", true)
+}
+
+// A single origin is asked for its directory only if it is one of weir. After a refusal, as of a pull key that was being
+// changed, the edge must not miss what is encrypted for an hour.
+func TestOnlyAnOriginOfWeirIsAskedForItsDirectoryAndAgainAfterARefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var asked atomic.Int32
+		origin := request.Origin{Name: "origin1", Handler: web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+			asked.Add(1)
+			return web.NewResponse(http.StatusForbidden, nil), nil
+		})}
+		o := New(Options{List: func() []request.Origin { return []request.Origin{origin} }})
+		go o.directories.run(t.Context())
+		for i, from := range []sends{"", "cbcs"} {
+			if _, err := o.Guard(from).Fetch(t.Context(), &request.Request{}, nil); err != nil {
+				t.Fatal(err)
+			}
+			if time.Sleep(retryUnknown * 3 / 2); int(asked.Load()) != 2*i {
+				t.Errorf("%d requests after a response with %q", asked.Load(), from)
+			}
+		}
+	})
 }
