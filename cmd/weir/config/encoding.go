@@ -187,6 +187,9 @@ func (c *Origin) checkEncoder(s *source) {
 	if _, err := exec.LookPath(c.Encoder.FFmpeg); err != nil && c.Encodes() {
 		s.warnf("encoder.ffmpeg", "there is no program %s: channels with inputs have no video until it is installed, as with apt-get install ffmpeg", c.Encoder.FFmpeg)
 	}
+	if s.encoder && !c.InFleet() && c.Encrypts() {
+		s.warnf("channels", "encryption does nothing in an encoder: set it on the origins that it pushes to")
+	}
 	if c.Encoder.Key != "" && len(c.Encoder.Origins) == 0 {
 		s.warnf("encoder.key_file", "does nothing: it is for encoder.origins, to which weir encode pushes")
 	}
