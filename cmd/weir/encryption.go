@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"weir/internal/api"
 )
@@ -54,6 +55,9 @@ func (c *encryptionSubject) set(ctx context.Context, e env, scheme string) error
 	}
 	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.Encryption, error) { return a.SetEncryption(ctx, kind, name, scheme) },
 		func(e env, x api.Encryption) error {
+			if x.Absent && scheme != "" {
+				fmt.Fprintf(e.err, "warning: none of the %s is named %q now: check the spelling, unless you add it later\n", kind, name)
+			}
 			if err := printEncryption(e, x); err != nil || x.Problem == "" {
 				return err
 			}

@@ -33,6 +33,7 @@ type Encryption struct {
 	Source  string `json:"source" enum:"default,file,former_file,api,series,part"`
 	From    string `json:"from,omitempty"`    // That series, channel or video, such as "channel news".
 	Problem string `json:"problem,omitempty"` // Why it cannot be encrypted, and so is not served.
+	Absent  bool   `json:"absent,omitempty"`  // The catalogue has nothing of this name now. The setting holds for it later.
 	Version string `json:"version"`           // It differs after each change by the API, and is "0" without a setting of its own.
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 )
 
 // A listing is what the records say of each name, and what viewers get for it. A change costs the same however many
@@ -213,4 +214,16 @@ func (l *inventory) Revision() uint64 {
 	l.listing.mu.RLock()
 	defer l.listing.mu.RUnlock()
 	return l.listing.revision
+}
+
+// Removed returns the names of the VOD titles that were removed so recently that caches may have their media.
+func (l *Library) Removed() (names []string) {
+	l.listing.mu.RLock()
+	defer l.listing.mu.RUnlock()
+	for name, r := range l.listing.shown {
+		if r.Removed && time.Since(r.Made) <= goneFor {
+			names = append(names, name)
+		}
+	}
+	return names
 }

@@ -43,6 +43,7 @@ func (b *originNode) openEncryption(cfg *config.Origin) (err error) {
 	e := &b.encryption
 	e.problems.Store(&map[string]string{})
 	e.listed.Store(&policy.Rules{})
+	exportUnencryptable(b.o.Registry, func() int { return len(*e.problems.Load()) })
 	e.Policy, err = policy.New(policy.Options{Records: b.records, Known: b.hasHeardOthers, Parts: b.partsOf, Composed: b.composedTitles,
 		Library: func() policy.Library { return b.catalog.served.Overview() },
 		Episodes: func(series string) (names []string) {
@@ -148,12 +149,12 @@ func isOwnHost(cfg *config.Origin, authority string) bool {
 	return config.Loopback(net.JoinHostPort(host, "0")) || slices.ContainsFunc(own, func(text string) bool { return hostOf(text) == host })
 }
 
-// composedTitles returns those for which partsOf may return any.
+// composedTitles returns those for which partsOf may return any, and the removed videos, which may have been episodes.
 func (b *originNode) composedTitles() (titles []string) {
 	for _, name := range slices.Concat(b.playout.Names(), b.added.Names(), slices.Collect(maps.Keys(b.live.get().Channels.InFile()))) {
 		titles = append(titles, policy.Channel+name)
 	}
-	for _, name := range b.assetNames() {
+	for _, name := range append(b.films.library.Removed(), b.assetNames()...) {
 		titles = append(titles, policy.Video+name)
 	}
 	return titles
@@ -252,7 +253,7 @@ func (b *originNode) watchEncryption(ctx context.Context) error {
 		for _, name := range slices.Concat(b.origin.RunningChannels(), b.playout.Names()) {
 			if why := b.whyNotEncrypted(ctx, policy.Channel+name); why != "" {
 				if problems[name] = why; known[name] != why {
-					b.log.Error("a channel cannot be encrypted, and is not served", "channel", name, "error", why)
+					b.log.Error("a channel cannot be encrypted, and is not served", "channel", name, "keys", "channels."+name+".encryption", "error", why)
 				}
 			}
 		}

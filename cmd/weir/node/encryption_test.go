@@ -91,7 +91,9 @@ func TestAVideoKeepsItsEncryption(t *testing.T) {
 	s.upload("sintel", "replace=true", 3)
 	s.wantScheme("/vod/sintel", "cbcs")
 
-	s.encrypt("series", "Dragons", "cenc")
+	if !s.encrypt("series", "Dragons", "cenc").Absent || !s.encrypt("channels", "sintel", "").Absent || s.encrypt("videos", "sintel", "cbcs").Absent {
+		t.Error("the API does not say which names are unknown, and may be misspelt")
+	}
 	for name, query := range map[string]string{"pilot": "encryption=none", "finale": ""} {
 		s.upload(name, query, 2)
 		if _, err := s.EditListing(ctx, "film", name, api.Listing{FactChanges: api.FactChanges{Series: new("DRAGONS")}}); err != nil {
@@ -254,7 +256,8 @@ func TestAChannelThatCannotBeEncryptedIsReported(t *testing.T) {
 		return all.Total == 1 && strings.Contains(strings.Join(all.Channels[0].Problems, ""), "It is not served")
 	})
 	_, ready := ask(t, "GET", "http://"+s.Addrs().Admin+"/-/ready")
-	if !strings.Contains(ready, "channels.news.encryption") || strings.Count(s.log.String(), "a channel cannot be encrypted") != 1 {
+	if !strings.Contains(ready, "channels.news.encryption") || strings.Count(s.log.String(), "a channel cannot be encrypted") != 1 ||
+		!strings.Contains(s.log.String(), "channels.news.encryption") || s.counter(t, "weir_origin_unencryptable_channels") != 1 {
 		t.Errorf("%s\n%s", ready, s.log)
 	}
 	w := newCrawler(t)

@@ -13,14 +13,17 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/fstest"
 	"time"
 
 	"weir/bench"
+	"weir/bench/fixture/s3server"
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/internal/api"
+	"weir/internal/dash"
 	"weir/internal/media"
 	"weir/internal/progressive"
 )
@@ -37,7 +40,7 @@ func newCrawler(t *testing.T) *crawler { return &crawler{T: t, known: map[string
 
 // learn notes the end of the last samples in a clear file. It takes more than the 159 bytes in a row that cbcs can leave as they are.
 func (w *crawler) learn(body []byte) {
-	if at := bytes.LastIndex(body, []byte("mdat")); at >= 0 {
+	if at := bytes.LastIndex(body, []byte("mdat")); at >= 0 && !subtitles.Match(body) {
 		w.samples = append(w.samples, body[max(0, len(body)-400):])
 	}
 }
@@ -72,6 +75,7 @@ func (w *crawler) isClear(body []byte) bool {
 		slices.ContainsFunc(w.samples, func(s []byte) bool { return bytes.Contains(body, s) })
 }
 
+var subtitles = regexp.MustCompile(`mdat\x00\x00..vtt[ce]`)
 var uriIn = regexp.MustCompile(`(?m)^([^#\s]+)$|URI="([^"]+)"`)
 var pathInOffer = regexp.MustCompile(`"path":"([^"]+)"()`)
 
@@ -97,6 +101,8 @@ func (w *crawler) walk(n *running, roots ...string) (clear, encrypted []string) 
 		case bytes.HasPrefix(body, []byte("#EXTM3U")):
 			find = uriIn
 			body = regexp.MustCompile(`#EXT-X-PRELOAD-HINT.*`).ReplaceAll(body, nil) // that request would wait
+		case bytes.HasPrefix(body, []byte("<?xml")):
+			find, body = uriIn, []byte(strings.Join(w.namesIn(body), "\n"))
 		case !strings.HasSuffix(p, ".json"):
 			if _, scheme, _ := media.CutMark(path.Base(p)); scheme != media.Clear && len(body) > 2048 {
 				encrypted = append(encrypted, p)
@@ -112,6 +118,47 @@ func (w *crawler) walk(n *running, roots ...string) (clear, encrypted []string) 
 	return clear, encrypted
 }
 
+// namesIn returns the init segments and the segments of an MPD.
+func (w *crawler) namesIn(text []byte) (names []string) {
+	w.Helper()
+	m, err := dash.Read(text)
+	if err != nil {
+		w.Fatal(err)
+	}
+	for _, p := range m.Periods {
+		for _, r := range p.Representations {
+			names = append(names, r.InitURL())
+			segments, _ := r.Segments(10)
+			for _, s := range segments {
+				names = append(names, s.URL)
+			}
+		}
+	}
+	return names
+}
+
+// grows requests the newest segment of video in the MPD of a channel, and then the next while it grows, under both its names.
+func (w *crawler) grows(n *running, dir string) {
+	w.Helper()
+	_, text := w.get(n, dir+"index.mpd")
+	m, err := dash.Read(text)
+	if err != nil {
+		w.Fatal(err)
+	}
+	last, _ := m.Periods[len(m.Periods)-1].Representations[0].Segments(1)
+	clear, _, _ := media.CutMark(path.Base(last[0].URL))
+	for _, number := range []uint64{last[0].Number, last[0].Number + 1} {
+		name := strings.Replace(clear, fmt.Sprint("-", last[0].Number, "."), fmt.Sprint("-", number, "."), 1)
+		if status, _ := w.get(n, dir+path.Join(path.Dir(last[0].URL), name)); status != http.StatusForbidden && status != http.StatusNotFound {
+			w.Errorf("%s is %d", name, status)
+		}
+		p := dir + strings.Replace(last[0].URL, fmt.Sprint("-", last[0].Number, "."), fmt.Sprint("-", number, "."), 1)
+		if status, body := w.get(n, p); status != http.StatusOK || bytes.Count(body, []byte("senc")) < bytes.Count(body, []byte("mfhd")) {
+			w.Errorf("%s is %d, or clear", p, status)
+		}
+	}
+}
+
 // spellings returns the ways in which players and proxies write a path.
 func spellings(p string) []string {
 	dir, name := path.Split(p)
@@ -119,11 +166,12 @@ func spellings(p string) []string {
 	return []string{"/" + p, p + "?_HLS_skip=YES", p + "?x=1", p + ";x", p + "/", dir + "./" + name, dir + "/" + name, dir + "x/../" + name,
 		fmt.Sprintf("/%s/%%%02x%s", area, rest[0], rest[1:]), fmt.Sprintf("%s%%%02X%s", dir, name[0], name[1:]), strings.ToUpper(p),
 		"/" + area + "/" + strings.ToUpper(rest[:1]) + rest[1:], strings.TrimSuffix(dir, "/") + "%2F" + name,
-		strings.TrimSuffix(p, path.Ext(p)) + ".vtt", strings.TrimSuffix(p, path.Ext(p)) + ".jpg"}
+		strings.TrimSuffix(p, path.Ext(p)) + ".vtt", strings.TrimSuffix(p, path.Ext(p)) + ".jpg", dir + "wvtt-0-" + name}
 }
 
-// storeFolder stores a video whose segments have an extension, and returns the directory of its version.
-func (s *pairSite) storeFolder(name, ext string) string {
+// storeFolder stores a video whose segments have an extension, and returns the directory of its version. With variants,
+// its index is a multivariant playlist.
+func (s *pairSite) storeFolder(name, ext string, variants ...string) string {
 	s.t.Helper()
 	folder, list := fstest.MapFS{}, "#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-TARGETDURATION:2\n#EXT-X-MAP:URI=\"init.mp4\"\n"
 	for _, file := range []string{"init.mp4", "0.m4s", "1.m4s"} {
@@ -138,6 +186,13 @@ func (s *pairSite) storeFolder(name, ext string) string {
 		folder[file] = &fstest.MapFile{Data: data}
 	}
 	folder["index.m3u8"] = &fstest.MapFile{Data: []byte(list + "#EXT-X-ENDLIST\n")}
+	index := "#EXTM3U\n"
+	for _, file := range variants {
+		folder[file], index = folder["index.m3u8"], index+"#EXT-X-STREAM-INF:BANDWIDTH=200000,CODECS=\"avc1.42c00c\",RESOLUTION=256x144\n"+file+"\n"
+	}
+	if len(variants) > 0 {
+		folder["index.m3u8"] = &fstest.MapFile{Data: []byte(index)}
+	}
 	info, err := s.origin.films.library.Add(s.t.Context(), name, folder, nil)
 	if err != nil {
 		s.t.Fatal(err)
@@ -160,7 +215,7 @@ func (o operator) encrypt(kind, name, scheme string) api.Encryption {
 func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	for _, scheme := range []string{"cbcs", "aes-128"} {
+	for _, scheme := range []string{"cbcs", "cenc", "aes-128"} {
 		t.Run(scheme, func(t *testing.T) {
 			t.Parallel()
 			s, ctx, w := loneSite(t), t.Context(), newCrawler(t)
@@ -173,6 +228,19 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 				err = feed.Step(ctx, 5*time.Second)
 			}
 			if err != nil {
+				t.Fatal(err)
+			}
+			feeding, stop := context.WithCancel(ctx)
+			var fed sync.WaitGroup
+			defer fed.Wait()
+			defer stop()
+			fed.Go(func() { _ = feed.Step(feeding, time.Hour) }) // segments stop growing if it fails
+			episode := s.storeFolder("pilot", ".m4s")
+			if _, err := s.EditListing(ctx, "film", "pilot", api.Listing{FactChanges: api.FactChanges{Series: new("Dragons")}}); err != nil {
+				t.Fatal(err)
+			}
+			s.storeFolder("subtitled", ".m4s", "video.m3u8")
+			if _, err := s.SetSubtitles(ctx, "subtitled", "en", []byte("WEBVTT\n\n00:00.000 --> 00:03.000\nHello\n")); err != nil {
 				t.Fatal(err)
 			}
 			replaced := s.storeFolder("sintel", ".mp4")
@@ -202,9 +270,9 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 			down := startEdge(t, withDisk)
 
 			span := fmt.Sprintf("@%d-%d/", began.Unix()-60, time.Now().Unix()-1)
-			titles := []string{"/live/news/", "/live/cinema/", "/vod/bulletin/", "/vod/sintel/", "/vod/odd/", replaced}
+			titles := []string{"/live/news/", "/live/cinema/", "/vod/bulletin/", "/vod/sintel/", "/vod/odd/", "/vod/subtitled/", replaced}
 			var roots []string
-			for _, dir := range append(titles, "/vod/removed/", "/live/news/"+span, "/live/cinema/"+span) {
+			for _, dir := range append(titles, "/vod/removed/", episode, "/live/news/"+span, "/live/cinema/"+span) {
 				for _, file := range []string{"index.m3u8", "index.mpd", progressive.Stream, progressive.File, progressive.StreamOffer, progressive.FileOffer} {
 					roots = append(roots, dir+file)
 				}
@@ -215,7 +283,7 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 				found, _ := w.walk(n)
 				before = append(before, found...)
 			}
-			for _, kind := range slices.Concat(titles, []string{`/vod/removed/`, `news/index\.ts`, `@.*index\.ts`, `bulletin/video\.mp4`, `sintel/video\.mp4`, progressive.Whole,
+			for _, kind := range slices.Concat(titles, []string{`/vod/removed/`, episode, `news/index\.ts`, `@.*index\.ts`, `bulletin/video\.mp4`, `sintel/video\.mp4`, progressive.Whole,
 				`weir-\d+-\d+\.ts`, `news/.*\.p\d+\.m4s`, `\.jpg`}) {
 				if !slices.ContainsFunc(before, regexp.MustCompile(kind).MatchString) {
 					t.Errorf("the walk has found no clear %s before the change", kind)
@@ -231,6 +299,11 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 			if err := s.origin.origin.RemoveAsset("removed"); err != nil {
 				t.Fatal(err)
 			}
+			if err := s.origin.films.library.Remove(ctx, "pilot"); err != nil {
+				t.Fatal(err)
+			}
+			s.encrypt("series", "Dragons", scheme)
+			s.encrypt("videos", "subtitled", scheme)
 			s.encrypt("channels", "news", scheme)
 			s.encrypt("videos", "sintel", scheme)
 			s.encrypt("videos", "odd", scheme)
@@ -255,6 +328,12 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 				}
 			}
 			check("the origin", s.running)
+			if !slices.ContainsFunc(slices.Collect(maps.Keys(w.known)), regexp.MustCompile(`subtitled/.*init-wvtt`).MatchString) {
+				t.Error("the walk has found no subtitles for DASH")
+			}
+			if scheme != "aes-128" {
+				w.grows(s.running, "/live/news/")
+			}
 			for _, e := range edges {
 				eventually(t, "the edge has learned of the last change", func() bool { status, _ := w.get(e, last); return status == http.StatusForbidden })
 				check(e.Name(), e)
@@ -266,6 +345,59 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 				t.Error("the schedule's other video is no longer clear by itself, or no longer on the edge's disk")
 			}
 			t.Logf("%d URLs, of which %d were clear", len(w.known), len(slices.Compact(slices.Sorted(slices.Values(before)))))
+		})
+	}
+}
+
+// An origin with an empty disk encrypts the past of a channel that it reads from the bucket.
+func TestNoURLOfAnArchiveHasAClearSample(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	bucket, w, began := s3server.Start(t), newCrawler(t), time.Now()
+	open := func(scheme string) *running {
+		return startFilmOrigin(t, filmStore(t.TempDir(), bucket), "channels: {news: {dvr: 1m, archive: 10m, encryption: "+scheme+"}}")
+	}
+	recorder := open("none")
+	feed, err := bench.NewChunkFeed(bench.ChunkOptions{Ingest: client(t, recorder.Addrs().Ingest), Channel: "news", Clock: new(bench.Clock)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer feed.Kill()
+	eventually(t, "the bucket has a part of the channel", func() bool {
+		return feed.Step(t.Context(), time.Second) == nil && recorder.counter(t, "weir_archive_uploaded_bytes_total") > 0
+	})
+	span := fmt.Sprintf("/live/news/@%d-%d/", began.Unix()-60, time.Now().Unix()-1)
+	w.learns = true
+	reader := open("none")
+	eventually(t, "another origin serves that in the clear", func() bool {
+		clear, _ := w.walk(reader, span+"index.m3u8", span+"index.mpd", span+progressive.Stream, span+progressive.File, span+progressive.StreamOffer, span+progressive.FileOffer)
+		return len(clear) > 0
+	})
+	w.learns = false
+	for _, scheme := range []string{"cbcs", "cenc", "aes-128"} {
+		if clear, encrypted := w.walk(open(scheme)); len(clear) > 0 || len(encrypted) == 0 {
+			t.Errorf("%s: %q are clear, and %d files encrypted", scheme, clear, len(encrypted))
+		}
+	}
+}
+
+// An edge whose origin is another edge drops its clear copies too, and serves the channel again when that is no longer encrypted.
+func TestAnEdgeBehindAnEdgeKeepsNoClearSample(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	s, w := loneSite(t), newCrawler(t)
+	s.operated("channels: {defaults: {dvr: 1h}}")
+	pushClip(t, s.Addrs().Ingest, "", "news")
+	s.getsScheme("/live/news", "none")
+	c := edgeConfig("http://" + startEdge(t, edgeConfig("http://"+s.Addrs().Viewers)).Addrs().Viewers)
+	c.Name = "edge2"
+	outer := startEdge(t, c)
+	for i, scheme := range []string{"none", "cbcs", "none"} {
+		w.learns = i != 1
+		s.encrypt("channels", "news", scheme)
+		eventually(t, "the edge serves the channel with "+scheme, func() bool {
+			clear, encrypted := w.walk(outer, "/live/news/index.m3u8")
+			return (len(clear) > 0) == (scheme == "none") && (len(encrypted) > 0) == (scheme == "cbcs")
 		})
 	}
 }

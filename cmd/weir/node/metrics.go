@@ -24,6 +24,12 @@ func newStreamMetrics(reg prometheus.Registerer, l *streamLimit) prometheus.Coun
 	return auto.Counter("weir_streams_ended_total", "Such streams at this edge that were ended for being one too many.")
 }
 
+// exportUnencryptable exports the number of channels that cannot be encrypted.
+func exportUnencryptable(reg prometheus.Registerer, count func() int) {
+	metric.With(reg).GaugeFunc("weir_origin_unencryptable_channels", "Running channels that are not served because they cannot be encrypted under their scheme.",
+		func() float64 { return float64(count()) })
+}
+
 func newMetrics(reg *prometheus.Registry, version string, s *state) *metrics {
 	version = cmp.Or(version, "unknown")
 	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),

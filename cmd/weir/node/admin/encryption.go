@@ -62,12 +62,14 @@ func (a Encryption) list(r *http.Request) (int, any, error) {
 // serve changes the setting of a subject as the method says, and responds with what is in force. A title need not exist yet.
 func (a Encryption) serve(r *http.Request, prefix string) (int, any, error) {
 	ctx, name := r.Context(), r.PathValue("name")
-	var err error
+	var err, missing error
 	switch prefix {
 	case policy.Channel, policy.Video:
 		err = a.CheckName(name)
+		_, missing = a.Catalog.Listing(map[string]catalog.Kind{policy.Channel: catalog.KindChannel, policy.Video: catalog.KindFilm}[prefix], name)
 	case policy.Series:
-		if s, missing := a.Catalog.Series(name); missing == nil {
+		var s api.Series
+		if s, missing = a.Catalog.Series(name); missing == nil {
 			name = s.Title
 		}
 		err = (&catalog.Listing{Title: name}).Check()
@@ -87,7 +89,7 @@ func (a Encryption) serve(r *http.Request, prefix string) (int, any, error) {
 		return 0, nil, err
 	}
 	out, err := a.describe(ctx, subject, verdict(subject))
-	if prefix == policy.Channel || prefix == policy.Video {
+	if out.Absent = missing != nil; prefix == policy.Channel || prefix == policy.Video {
 		out.Problem = a.Problem(ctx, subject)
 	}
 	return http.StatusOK, out, err
