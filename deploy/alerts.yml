@@ -273,6 +273,14 @@ groups:
           summary: "{{ $labels.instance }} lacks the secret of its content keys"
           action: "Encrypted titles are not served, at the latest after a restart. /-/ready names the file: copy it from a backup or another origin."
 
+      - alert: WeirChannelCannotBeEncrypted
+        expr: weir_origin_unencryptable_channels > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} does not serve {{ $value }} channel(s) that it cannot encrypt"
+          action: "/-/ready names the channel and the cause. Choose encryption: aes-128, or let weir encode the channel."
+
       - alert: WeirStoreNotAdopted
         expr: weir_records_adopted == 0
         for: 2m

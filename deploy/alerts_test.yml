@@ -971,6 +971,20 @@ tests:
               summary: "origin1 lacks the secret of its content keys"
               action: "Encrypted titles are not served, at the latest after a restart. /-/ready names the file: copy it from a backup or another origin."
 
+  - name: a channel that cannot be encrypted
+    interval: 1m
+    input_series:
+      - {series: 'weir_origin_unencryptable_channels{instance="origin1"}', values: "0x4 1x10"}
+    alert_rule_test:
+      - {alertname: WeirChannelCannotBeEncrypted, eval_time: 4m}
+      - alertname: WeirChannelCannotBeEncrypted
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: page, instance: origin1}
+            exp_annotations:
+              summary: "origin1 does not serve 1 channel(s) that it cannot encrypt"
+              action: "/-/ready names the channel and the cause. Choose encryption: aes-128, or let weir encode the channel."
+
   - name: a file that does not become a VOD title
     interval: 1m
     input_series:
