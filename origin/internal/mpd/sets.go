@@ -230,7 +230,8 @@ func (d *document) writeRepresentation(w *writer, r *representation) {
 	w.close("Representation")
 }
 
-// bandwidth returns the bits a second of a representation. That of a variant includes its largest audio.
+// bandwidth returns the bits a second of a representation. That of a video is its variant's, less the lowest audio of
+// all, which edges add again for a limit of quality.
 func (d *document) bandwidth(r *representation) int64 {
 	switch {
 	case r.kind == cmaf.Text:
@@ -242,9 +243,9 @@ func (d *document) bandwidth(r *representation) int64 {
 	}
 	var audio int64
 	for _, t := range d.tracks {
-		if t.about.Kind == media.Audio && t.about.Group == r.variant.Audio {
+		if t.about.Kind == media.Audio && (r.kind == cmaf.Video || t.about.Group == r.variant.Audio) {
 			if i := slices.IndexFunc(t.runs, func(x *run) bool { return x.format != nil }); i >= 0 {
-				audio = max(audio, t.runs[i].format.bitRate)
+				audio = min(cmp.Or(audio, math.MaxInt64), t.runs[i].format.bitRate)
 			}
 		}
 	}
