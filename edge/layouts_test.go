@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/cache"
 	"weir/edge/internal/live"
 	"weir/internal/synctest"
 	"weir/token"
@@ -144,5 +145,27 @@ func TestIFramesDoNotOpenAChannelsSegments(t *testing.T) {
 		says(t, e, few+"/live/news/hd/iframes.m3u8", 200, "")
 		says(t, e, few+"/live/news/hd/seg2.ts", 403, "")
 		want(t, "requests for media playlists by the edge itself", s.count("/live/news/hd/index.m3u8"), 0)
+	})
+}
+
+// The files of a film get other names when it is encrypted, and again with other keys.
+func TestQualityLimitsHoldWhenAFilmIsEncrypted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, _, signed := signerOf(t)
+		const dir = "/vod/film/0123456789abcdef/"
+		few := "/t/" + signed(token.Claims{Expires: time.Now().Add(time.Hour), Paths: []string{"/"}, Most: token.Quality{Height: 720}})
+		s := newStudio()
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{Tokens: src}, s)
+		f := func(name string) {
+			t.Helper()
+			layout{"%s/index.m3u8", "%s/" + name}.publish(s, dir+"index.m3u8", "#EXT-X-ENDLIST\n")
+			says(t, e, few+dir+"high/"+name, 403, "")
+			says(t, e, few+dir+"low/"+name, 200, "media")
+			says(t, e, few+dir+"audio/"+name, 200, "media")
+		}
+		f("0.m4s")
+		want(t, "purge", e.Purge(cache.Purge{Scope: cache.Prefix, Value: "/vod/film/"}), nil)
+		f("s-0.cbcs-" + strings.Repeat("a", 32) + ".m4s")
+		f("s-0.cbcs-" + strings.Repeat("b", 32) + ".m4s")
 	})
 }

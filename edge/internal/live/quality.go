@@ -12,6 +12,7 @@ import (
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
+	"weir/internal/web"
 	"weir/playlist"
 	"weir/token"
 )
@@ -120,7 +121,11 @@ func (a *Stage) Quality(key, path string, graded bool) (is token.Quality, known 
 // mustRead reports whether a viewer has to wait for a title that does not list path so far. The schedule knows the
 // new segments of the live renditions that are being watched.
 func (a *Stage) mustRead(t title, path string, now time.Time) bool {
-	return t.files == nil || t.files.live && now.Sub(t.files.read) >= rereadLiveTitle &&
+	if t.files == nil {
+		return true
+	}
+	_, purged := a.opts.Cache.Purged(t.key, new(web.Header), t.files.era) // as when encryption gives the files other names
+	return purged || t.files.live && now.Sub(t.files.read) >= rereadLiveTitle &&
 		request.ClassOf(path) != cache.Playlist && a.schedule.Kind(path) == schedule.Unknown
 }
 

@@ -12,6 +12,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
 	"weir/internal/dash"
+	"weir/internal/media"
 	"weir/internal/web"
 	"weir/playlist"
 	"weir/token"
@@ -38,6 +39,7 @@ type title struct {
 
 // titleFiles has the files of a title's variant streams. It never changes.
 type titleFiles struct {
+	era      uint64 // of the cache's purges, before they were read
 	variants []variantFiles
 	live     bool
 	read     time.Time
@@ -193,7 +195,7 @@ func (t *titleTable) store(x *title, files *titleFiles) {
 func (a *Stage) readTitle(key string, old *titleFiles) *titleFiles {
 	ctx, cancel := context.WithTimeout(context.Background(), titleTimeout)
 	defer cancel()
-	files := new(titleFiles)
+	files := &titleFiles{era: a.opts.Cache.Era()}
 	l, err := a.readMultivariant(ctx, key)
 	if l != nil && l.MPD != nil {
 		files.variants = a.representationFiles(key, l)
@@ -248,8 +250,11 @@ func (a *Stage) readVariant(ctx context.Context, key string, quality token.Quali
 	return v
 }
 
-// hashOf is the same for all spellings of a path, and for all queries.
-func (a *Stage) hashOf(key string) uint64 { return maphash.String(a.requested.seed, plainPath(key)) }
+// hashOf is the same for all spellings of a path, for all queries, and for all keys that encrypt the file.
+func (a *Stage) hashOf(key string) uint64 {
+	path, _, _ := media.CutMark(plainPath(key))
+	return maphash.String(a.requested.seed, path)
+}
 
 // plainPath returns the path of a cache key, as tokens name it.
 func plainPath(key string) string {
