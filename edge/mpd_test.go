@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,8 @@ import (
 	"weir/edge/audience"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
+	"weir/edge/steering"
+	"weir/edge/streams"
 	"weir/internal/subscriber"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -274,6 +277,90 @@ func TestDASHPlayersAreSteeredOffADrainedEdge(t *testing.T) {
 		reload, _ := url.Parse(m.Reload)
 		m = asked(t, f, requestTo(reload.Host, reload.RequestURI()+`&_DASH_pathway=%22_entry,e2.a%22`))
 		want(t, "back", fmt.Sprint(m.Priority, m.Clones), "[e1.a] [{_entry e1.a {e1.example:8090 map[token:"+k+"]}}]")
+	})
+}
+
+// Shaka ignores the clones of a steering manifest. Televisions would take any of several locations.
+func TestAnMPDListsTheEdgesForPlayersInPages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, sign := signer(t)
+		k, s, edges := "/t/"+sign(time.Hour, "/live/news/"), newStudio(), make([]steering.Edge, 12)
+		for i := range edges {
+			edges[i] = steering.Edge{Name: fmt.Sprint("e", i), Run: "a", Host: fmt.Sprint("e", i, ".example"), Zone: fmt.Sprint(i % 3), Closed: i == 4}
+		}
+		s.air(10)
+		f := launch(t, edges, Options{Tokens: src}, s)
+		listed := func(pairs ...string) (ids string) {
+			text := ask(t, f, requestTo("e7.example:8090", k+newsMPD, pairs...)).text
+			for _, m := range regexp.MustCompile(`<BaseURL serviceLocation="(\w+)\.a">`).FindAllStringSubmatch(text, -1) {
+				dir := `serviceLocation="` + m[1] + `.a">http://` + m[1] + ".example:8090" + k + "/live/news/"
+				if ids += m[1] + " "; !strings.Contains(text, dir+"</BaseURL>") || !strings.Contains(text, dir+"index.mpd</Location>") {
+					t.Error(text)
+				}
+			}
+			return ids
+		}
+		want(t, "a page of another site", listed("Origin", "https://www.example.com"), "e7 e10 e1 e8 e9 e11 e0 e2 ")
+		want(t, "a page of the edge", listed("Sec-Fetch-Mode", "cors"), "e7 e10 e1 e8 e9 e11 e0 e2 ")
+		want(t, "a television", listed(), "")
+	})
+}
+
+// Behind a proxy that ends TLS and is not trusted, a BaseURL with http would keep every page from playing.
+func TestAnMPDIsNotSteeredByAnotherSchemeThanTheEdgesHave(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, o := newStudio(), Options{Node: "e1", Steering: steeringOf(threeEdges())}
+		s.air(10)
+		o.Steering.Scheme = "https"
+		e, req := awareEdge(t, live.PlaylistsOptions{}, o, s), requestTo("e1.example", newsMPD)
+		want(t, "http", ask(t, e, req).text, mpdOf(10))
+		req.TLS = true
+		want(t, "https", strings.Contains(ask(t, e, req).text, ">https://e1.example/live/news/</BaseURL>"), true)
+	})
+}
+
+// The cookie is sent for the segments and the licence, so the MPD has no token, and is renewed like a playlist.
+func TestAnMPDRenewsASignedTokenByCookie(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, key, signed := signerOf(t)
+		raw := signed(token.Claims{Expires: time.Now().Add(10 * time.Second),
+			Signed: token.Signed{Container: "regex:http://edge/live/news/.*", Renew: 30 * time.Second, Transport: 1, Depth: 2}})
+		s, cookie := newStudio(), ""
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{Tokens: src, RenewWith: func() token.Key { return key }, Steering: steeringOf(threeEdges())}, s)
+		for last := 10; last < 40; last += 10 {
+			s.put(newsMPD, withLicense(mpdOf(last)))
+			g := ask(t, e, requestTo("edge", newsMPD+"?URISigningPackage="+raw, "Cookie", cookie))
+			want(t, "MPD", g.text, strings.Replace(withLicense(mpdOf(last)), "weir.clearkey", "http://edge/live/news/weir.clearkey", 1))
+			want(t, "Cache-Control", g.Get("Cache-Control"), "private, no-store")
+			cookie, _, _ = strings.Cut(g.Get("Set-Cookie"), ";")
+			wait(20 * time.Second)
+		}
+	})
+}
+
+// A player that keeps reloading its MPD does not take its stream back. A viewer who starts again after a pause does.
+func TestAnEndedDASHStreamStartsAgainAfterAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, plays, judge := newRegister(t), streams.NewPlays(100, 1), streams.NewJudge(100)
+		e := newEdge(t, Options{Subscribers: r.Copy, Plays: plays}, &fake{answer: media})
+		link := r.put(subscriber.Subscriber{Name: "ann", Streams: 1})[0]
+		watch := func(seconds int, channels ...string) (statuses string) {
+			judging(plays, judge, seconds, func() {
+				statuses = ""
+				for _, name := range channels {
+					status := get(t, e, link+"/live/"+name+"/index.mpd").Status
+					if statuses += fmt.Sprint(status, " "); status == 200 {
+						get(t, e, link+"/live/"+name+"/sd/1.m4s")
+					}
+					wait(time.Millisecond)
+				}
+			})
+			return statuses
+		}
+		want(t, "both", watch(60, "news", "sport"), "403 200 ")
+		watch(13, "sport")
+		want(t, "after a pause", watch(1, "news"), "200 ")
+		want(t, "then", watch(30, "news", "sport"), "200 403 ")
 	})
 }
 

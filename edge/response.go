@@ -116,7 +116,10 @@ func (e *Edge) viewer(req *web.Request, q *parsedRequest) *personal.Viewer {
 		if prefix, ok := strings.CutSuffix(req.Path, q.Path); ok && prefix != "" {
 			v.Prefix = web.EscapePath(prefix)
 		}
-		v.Steered = e.opts.Steering != nil && !q.ThisHostOnly && q.Query == ""
+		// With another scheme, a proxy may have ended TLS, and pages could not load the absolute URLs.
+		if s := e.opts.Steering; s != nil && !q.ThisHostOnly && q.Query == "" && strings.HasPrefix(v.Site, s.Scheme+":") {
+			v.Steered, v.Pathways = true, e.steerer.pathways(req)
+		}
 	}
 	return v
 }

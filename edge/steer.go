@@ -19,6 +19,7 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/personal"
 	"weir/edge/steering"
+	"weir/internal/dash"
 	"weir/internal/web"
 	"weir/token"
 )
@@ -197,6 +198,24 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 		m.Reload += "&" + q.Parameter() + "=" + url.QueryEscape(q.Token)
 	}
 	return m, why
+}
+
+// pathways returns the edges that an MPD lists, because Shaka's builds ignore clones: this edge and the next ones, those
+// of its zone first. Only players in pages get them, since those of televisions may take any location of an MPD.
+func (s *steerer) pathways(req *web.Request) (listed []dash.Pathway) {
+	edges := s.opts.Edges()
+	self := slices.IndexFunc(edges, func(e steering.Edge) bool { return e.Name == s.node })
+	if self < 0 || !req.Header.Has("Origin") && !req.Header.Has("Sec-Fetch-Mode") {
+		return nil
+	}
+	for _, near := range [...]bool{true, false} {
+		for i := 0; i < len(edges) && len(listed) < dash.MaxPathways; i++ {
+			if e := &edges[(self+i)%len(edges)]; !e.Closed && near == (e.Zone == edges[self].Zone) {
+				listed = append(listed, dash.Pathway{ID: pathwayID(e), Host: e.Host})
+			}
+		}
+	}
+	return listed
 }
 
 func (s *steerer) verdicts() steering.Verdicts {

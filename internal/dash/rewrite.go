@@ -29,7 +29,16 @@ type Changes struct {
 
 	Steering string // URL of a steering server, relative to the MPD; "": none is added
 	Pathway  string // the service location that the MPD's own host has there
+
+	// Pathways are listed beside that one, for players that ignore the clones of a steering manifest. The rest is zero.
+	Pathways [MaxPathways]Pathway
 }
+
+// MaxPathways is low, since each pathway repeats the viewer's token twice in every version of a live MPD.
+const MaxPathways = 8
+
+// A Pathway is a service location with the same scheme, port and paths as the MPD's own.
+type Pathway struct{ ID, Host string }
 
 // Touch reports whether the changes may alter an MPD. If they cannot, it need not be read.
 func (c *Changes) Touch(text []byte) bool {
@@ -128,26 +137,39 @@ func (m *MPD) steerable() bool {
 		!bytes.Contains(m.text, []byte("ContentSteering")) && !bytes.Contains(m.text, []byte("serviceLocation"))
 }
 
+// siteForm matches what stands before and after the host of a Site.
+var siteForm = regexp.MustCompile(`^(\w+://).+?(:\d+)?$`)
+
 // steer adds content steering (ETSI TS 103 998). By its Location, a player also reloads the MPD where it is sent.
 func (w *rewriter) steer(m *MPD) {
-	location := ` serviceLocation="` + escape(w.Pathway) + `">`
-	head := "<BaseURL" + location + w.absolute("") + "</BaseURL>"
-	if name := w.Path[strings.LastIndexByte(w.Path, '/')+1:]; m.Dynamic() {
-		head += "<Location" + location + w.absolute(name) + w.query(name) + "</Location>"
+	var bases, locations string
+	add := func(id, site string) {
+		start := ` serviceLocation="` + escape(id) + `">`
+		bases += "<BaseURL" + start + w.absolute(site, "") + "</BaseURL>"
+		if name := w.Path[strings.LastIndexByte(w.Path, '/')+1:]; m.Dynamic() {
+			locations += "<Location" + start + w.absolute(site, name) + w.query(name) + "</Location>"
+		}
+	}
+	add(w.Pathway, w.Site)
+	site := siteForm.FindStringSubmatch(w.Site)
+	for _, p := range w.Pathways {
+		if p.ID != "" && site != nil {
+			add(p.ID, site[1]+p.Host+site[2])
+		}
 	}
 	first := m.root.children[slices.IndexFunc(m.root.children, func(e *element) bool { return e.Name.Local != "ProgramInformation" })]
-	w.replace(first.start, first.start, head)
+	w.replace(first.start, first.start, bases+locations)
 	w.replace(m.root.closing, m.root.closing, `<ContentSteering defaultServiceLocation="`+escape(w.Pathway)+`">`+
-		w.absolute(w.Steering)+w.query(w.Steering)+"</ContentSteering>")
+		w.absolute(w.Site, w.Steering)+w.query(w.Steering)+"</ContentSteering>")
 }
 
 // absolute returns a URL that is relative to the MPD's directory as an absolute one, escaped.
-func (w *rewriter) absolute(url string) string {
+func (w *rewriter) absolute(site, url string) string {
 	path := escape(w.Path[:strings.LastIndexByte(w.Path, '/')+1] + url)
 	if w.Query {
-		return escape(w.Site) + path
+		return escape(site) + path
 	}
-	return escape(w.Site) + hole + path
+	return escape(site) + hole + path
 }
 
 // query returns what has to follow a URL for it to have the viewer's query.
@@ -176,7 +198,7 @@ func (w *rewriter) urls(e *element, foreign bool) {
 		switch c.Name.Local {
 		case "Laurl", "laurl", "Certurl":
 			if url := c.value(); w.Site != "" && url != "" && onHost(url) && url[0] != '/' {
-				w.replace(c.content, c.closing, w.absolute(url)+w.query(url))
+				w.replace(c.content, c.closing, w.absolute(w.Site, url)+w.query(url))
 			}
 		case "UTCTiming":
 			if url := c.attr("value"); w.Clock && w.Site != "" && strings.HasPrefix(url, utc.Name) { // it needs no token

@@ -44,6 +44,7 @@ func (w *Writer) personaliseMPD(ctx context.Context, resp *web.Response, v *View
 	c.Clock = !v.Forwarded // which would make every live MPD private
 	if v.Steered {
 		c.Steering, c.Pathway = w.server+"?"+DASHParameter+"=1", w.pathway
+		copy(c.Pathways[:], v.Pathways)
 	}
 	fill := v.Prefix
 	if c.Query {

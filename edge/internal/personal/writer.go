@@ -73,10 +73,11 @@ type Viewer struct {
 	MaxQuality token.Quality // the best rendition that they may have
 
 	// These are for MPDs, some of whose URLs have to be absolute.
-	Site      string // the scheme and host by which they reached the edge; "": not known
-	Forwarded bool   // Site may be from a header field that is not in the keys of caches
-	Prefix    string // their token or link before Path, escaped
-	Steered   bool   // content steering is added
+	Site      string         // the scheme and host by which they reached the edge; "": not known
+	Forwarded bool           // Site may be from a header field that is not in the keys of caches
+	Prefix    string         // their token or link before Path, escaped
+	Steered   bool           // content steering is added
+	Pathways  []dash.Pathway // that it lists
 }
 
 // Personalise rewrites a response that is a playlist as v says, and reports whether it changed. Other
