@@ -39,3 +39,31 @@ func TestADASHPlayerMovesWhenItsEdgeDrains(t *testing.T) {
 	p.playsOn(50)
 	p.leave()
 }
+
+// dash.js and Shaka leave each edge that is drained before it restarts, with their segments and with their MPD.
+func TestDASHPlayersMoveWhenTheirEdgeDrains(t *testing.T) {
+	story(t, tier.Players)
+	h := steeredHouse(t, 2, "2s")
+	j := openJury(t)
+	all := j.playAll(strings.TrimSuffix(h.url(0, "steer"), "index.m3u8"), []seating{dashjsOnDASH, shakaOnDASH})
+	for _, p := range all {
+		ask[int](p, `(video.from = {}, video.note = (url) => { const u = new URL(url); video.from[u.pathname.split('.').pop()] = u.origin; },
+			player.getNetworkingEngine?.().registerResponseFilter((_, r) => video.note(r.uri)),
+			player.addResponseInterceptor?.(async (r) => (video.note(r.request.url), r)), 0)`)
+		p.playsOn(smokeRate)
+	}
+	for i := range h.edges {
+		name, other := fmt.Sprintf("e%d", i+1), h.edges[1-i]
+		h.weir("cluster", "drain", "--admin", h.admin[name], "--admin-token", filepath.Join(h.dir, "admin.token"))
+		for _, p := range all {
+			p.until("the move to "+other, func(finding) bool {
+				from := ask[map[string]string](p, "video.from")
+				return from["mpd"] == other && from["m4s"] == other && from["json"] == other
+			})
+		}
+		h.replace(name, weirBinary)
+		for _, p := range all {
+			p.playsOn(smokeRate)
+		}
+	}
+}
