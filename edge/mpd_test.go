@@ -110,6 +110,30 @@ func TestAnMPDThatStallsComesFromTheOtherOrigin(t *testing.T) {
 	})
 }
 
+// Both origins of a split pair publish, with periods of their own. Each change between them may restart players.
+func TestAnMPDDoesNotAlternateBetweenTheOriginsOfASplitPair(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first, second := newStudio(), newStudio()
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{}, first, second)
+		seen := ""
+		for last := 20; last < 40; last++ {
+			if last < 22 || last > 26 { // then it publishes alone
+				first.air(last+last%2, live.PublishingField, "a")
+			}
+			second.put(newsMPD, strings.Replace(mpdOf(last), `id="1"`, `id="2"`, 1), live.PublishingField, "b")
+			_, period, _ := strings.Cut(get(t, e, newsMPD).text, `<Period id="`)
+			if !strings.HasSuffix(seen, period[:1]) {
+				seen += period[:1]
+			}
+			wait(2 * time.Second)
+		}
+		want(t, "periods", seen, "12")
+		first.air(42, live.PublishingField, "a")
+		wait(2 * time.Second)
+		says(t, e, newsMPD, 200, mpdOf(42)) // the second has stalled in its turn
+	})
+}
+
 func TestNoEdgeServesAnOlderMPDThanAnotherHas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lead, lag := newStudio(), newStudio()

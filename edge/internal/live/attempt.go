@@ -58,6 +58,9 @@ func (f *attempt) fetchBySchedule(ctx context.Context, prior *cache.Object) (*we
 		f.r.HasStale = prior != nil && prior.StaleIfError(start) || f.copyOnError(start.Add(request.MaxPromptDelay)) != nil
 	}
 	resp, err := f.fetch(ctx, prior)
+	if list && err == nil && request.IsMPD(f.r.Path) {
+		resp, err = f.keepPublishing(ctx, resp)
+	}
 	if list {
 		resp, err = f.awaitReach(ctx, resp, err, start)
 		var done bool

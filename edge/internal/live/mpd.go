@@ -2,6 +2,7 @@ package live
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"time"
 
@@ -27,6 +28,31 @@ func (f *attempt) recordMPD(resp *web.Response, l *schedule.Listing) {
 		}
 	}
 	f.titles.add(f.r.Path)
+}
+
+// keepPublishing returns the MPD of another origin in place of resp, if only that one continues what viewers have. The
+// origins of a split pair have different periods, and each change between them may make players start again.
+func (f *attempt) keepPublishing(ctx context.Context, resp *web.Response) (*web.Response, error) {
+	is := resp.Get(PublishingField)
+	if is == "" || f.source != request.FromOrigin || !f.tracksVersions() {
+		return resp, nil
+	}
+	held, ok := f.schedule.NewestCopy(f.rendition(f.r.Key)).(*playlistCopy)
+	if !ok || held.reach.End || held.header.Get(PublishingField) == is {
+		return resp, nil
+	}
+	err := f.opts.Peers.Newer(ctx, new(f.forUpstream()), true, false, func(other *web.Response) (done bool) {
+		if done = other.Status == http.StatusOK && other.Get(PublishingField) == held.header.Get(PublishingField) && generationOf(other) == generationOf(resp); done {
+			resp, other = other, resp
+		}
+		other.Close()
+		return done
+	})
+	if err != nil {
+		resp.Close()
+		return nil, err
+	}
+	return resp, nil
 }
 
 // unlessStalled returns the MPD of another origin in place of resp, if the one of weir's origin has stopped changing:
