@@ -28,7 +28,7 @@ func CheckEncryption(tracks []Track) error {
 		switch t := &tracks[i]; {
 		case t.Protected:
 			return errors.New("it has arrived encrypted")
-		case t.Kind == Text:
+		case t.staysClear():
 		case t.Kind == Video && newHeaders(t.Codec) != nil:
 		case t.Kind == Audio && slices.Contains([]string{"mp4a", "ac-3", "ec-3", "Opus", "opus", "fLaC", "flac"}, t.Codec[:4]):
 		default:
@@ -36,6 +36,11 @@ func CheckEncryption(tracks []Track) error {
 		}
 	}
 	return nil
+}
+
+// staysClear reports whether a track has subtitles, captions or metadata, such as the time code that FFmpeg passes on.
+func (t *Track) staysClear() bool {
+	return t.Kind == Text || t.Kind == "" && slices.Contains([]string{"tmcd", "c608", "c708", "mett", "metx", "urim", "mebx", "evte"}, t.Codec)
 }
 
 // appendBox appends a box with the given contents.
@@ -87,9 +92,9 @@ func (e *Encryption) Init(init, pssh []byte) (out []byte, _ error) {
 			out = append(out, whole...)
 		} else if name == "moov" && len(tracks) > 0 {
 			body, err = rewritten(body, []string{"trak"}, func(trak []byte) ([]byte, error) {
-				kind := tracks[0].Kind
+				t := &tracks[0]
 				tracks = tracks[1:]
-				return rewritten(trak, []string{"mdia", "minf", "stbl", "stsd"}, func(stsd []byte) ([]byte, error) { return e.describe(stsd, kind) })
+				return rewritten(trak, []string{"mdia", "minf", "stbl", "stsd"}, func(stsd []byte) ([]byte, error) { return e.describe(stsd, t) })
 			})
 			out = appendBox(out, name, body, pssh)
 		}
@@ -99,8 +104,8 @@ func (e *Encryption) Init(init, pssh []byte) (out []byte, _ error) {
 }
 
 // describe returns the content of stsd for an encrypted track (ISO 14496-12 8.12, ISO/IEC 23001-7 8.2).
-func (e *Encryption) describe(stsd []byte, kind string) ([]byte, error) {
-	if kind == Text {
+func (e *Encryption) describe(stsd []byte, t *Track) ([]byte, error) {
+	if t.staysClear() {
 		return stsd, nil
 	}
 	if len(stsd) < 8 || be.Uint32(stsd[4:]) != 1 {
@@ -108,7 +113,7 @@ func (e *Encryption) describe(stsd []byte, kind string) ([]byte, error) {
 	}
 	entry, _, err := next(stsd[8:])
 	name, scheme, pattern := "enca", "cbcs", byte(0)
-	if kind == Video {
+	if t.Kind == Video {
 		name, pattern = "encv", 1<<4|skipped
 	}
 	tenc := slices.Concat([]byte{1, 0, 0, 0, 0, pattern, 1, 0}, e.KeyID[:], []byte{16}, e.IV[:])
@@ -299,7 +304,7 @@ func (s *sealer) sample(aux []byte, t *Track, size int) ([]byte, error) {
 	if s.dry {
 		return aux, nil
 	}
-	if s.out = append(s.out, p...); t.Kind == Text {
+	if s.out = append(s.out, p...); t.staysClear() {
 		return aux, nil
 	}
 	p = s.out[first:]

@@ -53,14 +53,17 @@ func TestEncryptedChunks(t *testing.T) {
 	tier.Long(t)
 	const video, audio = "-f lavfi -i testsrc2=s=192x144:r=10:d=1.2 -pix_fmt yuv420p ", "-f lavfi -i sine=d=1.2 "
 	for name, c := range map[string]struct{ options, otherInit string }{
-		"H.264":         {options: video + "-c:v libx264 -slices 3"},
-		"H.264 in band": {video + "-c:v libx264 -x264-params repeat-headers=1", video + "-c:v libx264 -preset ultrafast -g 1"},
-		"HEVC":          {options: video + "-c:v libx265 -x265-params log-level=none"},
-		"HEVC in band":  {video + "-c:v libx265 -x265-params log-level=none:repeat-headers=1", video + "-c:v libx265 -x265-params log-level=none:sao=0:wpp=0:weightp=0"},
-		"AV1":           {options: video + "-c:v libaom-av1 -cpu-used 8 -tiles 2x1"},
-		"AAC":           {options: audio + "-c:a aac"},
-		"AC-3":          {options: audio + "-c:a ac3"},
-		"E-AC-3":        {options: audio + "-c:a eac3"},
+		"H.264":           {options: video + "-c:v libx264 -slices 3"},
+		"H.264 in band":   {video + "-c:v libx264 -x264-params repeat-headers=1", video + "-c:v libx264 -preset ultrafast -g 1"},
+		"HEVC":            {options: video + "-c:v libx265 -x265-params log-level=none"},
+		"HEVC in band":    {video + "-c:v libx265 -x265-params log-level=none:repeat-headers=1", video + "-c:v libx265 -x265-params log-level=none:sao=0:wpp=0:weightp=0"},
+		"H.264 in fields": {options: video + "-c:v libx264 -flags +ildct+ilme -x264-params tff=1"},
+		"Opus":            {options: audio + "-c:a libopus -strict -2"},
+		"FLAC":            {options: audio + "-c:a flac -frame_size 1024 -strict -2"},
+		"AV1":             {options: video + "-c:v libaom-av1 -cpu-used 8 -tiles 2x1"},
+		"AAC":             {options: audio + "-c:a aac"},
+		"AC-3":            {options: audio + "-c:a ac3"},
+		"E-AC-3":          {options: audio + "-c:a eac3"},
 	} {
 		init, chunks := encoded(t, c.options)
 		given := init
@@ -110,6 +113,22 @@ func TestEncryptedChunks(t *testing.T) {
 				t.Errorf("%s does not decrypt, with a counter %v: %v", name, e.Counter, err)
 			}
 		}
+	}
+}
+
+// FFmpeg adds a track for the time code of a camera's or a broadcaster's file.
+func TestATimeCodeStaysClear(t *testing.T) {
+	tier.Long(t)
+	init, chunks := encoded(t, "-f lavfi -i testsrc2=s=192x144:r=10:d=0.5 -pix_fmt yuv420p -c:v libx264 -timecode 01:00:00:00")
+	head, err := encryption(true).Init(init, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := cmaf.ParseInit(head); err != nil || len(got.Tracks) != 2 || !got.Tracks[0].Protected || got.Tracks[1].Protected {
+		t.Errorf("%+v, %v", got, err)
+	}
+	if got, err := encryption(true).Segment(init, chunks, 0); err != nil || bytes.Contains(got, chunks[len(chunks)-64:]) {
+		t.Errorf("the video is clear: %v", err)
 	}
 }
 
@@ -167,7 +186,7 @@ func FuzzEncrypt(f *testing.F) {
 	f.Fuzz(func(t *testing.T, init, segment []byte, counter bool) {
 		e := encryption(counter)
 		if head, err := e.Init(init, nil); err == nil {
-			if parsed, err := cmaf.ParseInit(head); err == nil && slices.ContainsFunc(parsed.Tracks, func(t cmaf.Track) bool { return t.Kind != cmaf.Text && !t.Protected }) {
+			if parsed, err := cmaf.ParseInit(head); err == nil && slices.ContainsFunc(parsed.Tracks, func(t cmaf.Track) bool { return (t.Kind == cmaf.Video || t.Kind == cmaf.Audio) && !t.Protected }) {
 				t.Error("a track is not marked as encrypted")
 			}
 		}
