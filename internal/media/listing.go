@@ -25,9 +25,17 @@ type Listing struct {
 	Memo
 
 	// Encrypt is for Segments that render playlists themselves, from clear segments: it makes of such a segment the one
-	// that is listed. Listings with the same Mark, which is that of their last segment, agree on that. nil: none is encrypted.
+	// that is listed. Listings with the same Mark at a number agree on that up to there. nil: none is encrypted.
 	Encrypt func(*Segment)
-	Mark    string
+	Mark    func(number uint64) string
+}
+
+// MarkAt returns the Mark at a number, and "" for a listing without one.
+func (l *Listing) MarkAt(number uint64) string {
+	if l.Mark == nil {
+		return ""
+	}
+	return l.Mark(number)
 }
 
 // Dir returns the directory of the track's files, relative to the URL of the listing.
@@ -42,6 +50,14 @@ func (l *Listing) Dir() string {
 type Segments interface {
 	Len() int
 	All() iter.Seq[Segment]
+}
+
+// A Skipper is [Segments] that are costly to go through, and can skip those that are alike.
+type Skipper interface {
+	// Skip returns a segment after s, or the first if s is nil; false: only segments are left that it may skip. It may skip
+	// those that begin before until, unless that is zero, and have the timeline, epoch, extension, init segment and Gap of s,
+	// and did not arrive encrypted.
+	Skip(s *Segment, until time.Time) (Segment, bool)
 }
 
 // A Slice is [Segments] in memory.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/semaphore"
 
 	"weir/internal/faultlog"
 	"weir/internal/media"
@@ -38,14 +39,16 @@ type Encrypter struct {
 	keys    media.Keys
 	metrics metrics
 	faults  faultlog.Log
-	files   cache // that were encrypted lately, for the other edges
-	inits   cache // init segments in the clear, and track types: sources may read them from storage
+	files   cache               // that were encrypted lately, for the other edges
+	inits   cache               // init segments in the clear, and track types: sources may read them from storage
+	reading *semaphore.Weighted // bytes that come from storage to be encrypted
+	sending response.InFlight[string]
 }
 
 // New returns an Encrypter, and registers its metrics unless reg is nil.
 func New(policy media.Policy, keys media.Keys, reg prometheus.Registerer) *Encrypter {
 	return &Encrypter{Log: slog.New(slog.DiscardHandler), policy: policy, keys: keys, metrics: newMetrics(reg),
-		files: cache{limit: 32 << 20}, inits: cache{limit: 4 << 20}}
+		files: cache{limit: 32 << 20}, inits: cache{limit: 4 << 20}, reading: semaphore.NewWeighted(maxFile)}
 }
 
 // Protect returns the selection as viewers receive it. A nil Encrypter protects nothing.

@@ -1,6 +1,7 @@
 package encrypt
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"path"
@@ -86,6 +87,7 @@ type run struct {
 	protection  *media.Protection // nil: they stay clear
 	init        *media.Init       // as it is listed
 	ext         string            // likewise
+	lastMark    string            // its own or, without a key, that of the run before it
 }
 
 // A form is what decides the track type of clear segments.
@@ -113,7 +115,7 @@ func (s *source) list(ctx context.Context, track string, l *media.Listing) (*lis
 	x := &listing{clear: l.Segments, stored: s.stored, Listing: media.Listing{Track: l.Track, Span: l.Span, Events: l.Events, Target: l.Target,
 		Independent: l.Independent, Ended: l.Ended, Publishing: l.Publishing, Runs: l.Runs}}
 	var last media.Segment
-	for last = range l.Segments.All() {
+	for last = range x.candidates(l) {
 		if err := x.add(ctx, s, track, &last); err != nil {
 			return nil, err
 		}
@@ -121,7 +123,7 @@ func (s *source) list(ctx context.Context, track string, l *media.Listing) (*lis
 	if len(x.runs) == 0 { // the DVR has lost them since it has listed them
 		return nil, s.refuse(hls.Index)
 	}
-	x.Segments, x.Encrypt, x.Mark = x, x.encrypt, x.runs[len(x.runs)-1].ext
+	x.Segments, x.Encrypt, x.Mark = x, x.encrypt, func(number uint64) string { return x.runOf(number).lastMark }
 	if b, ok := l.Segments.(hls.Blocks); ok {
 		x.Segments = struct {
 			media.Segments
@@ -132,6 +134,24 @@ func (s *source) list(ctx context.Context, track string, l *media.Listing) (*lis
 		return x, nil
 	}
 	return x, x.addEdge(ctx, s, track, *l.Live, last)
+}
+
+// candidates returns the segments of a listing that may start a run, each once the one before it has been added. Those of a
+// live window are all of them.
+func (x *listing) candidates(l *media.Listing) iter.Seq[media.Segment] {
+	skipper, ok := l.Segments.(media.Skipper)
+	if !ok || l.Live != nil {
+		return l.Segments.All()
+	}
+	return func(yield func(media.Segment) bool) {
+		for seg, ok := skipper.Skip(nil, time.Time{}); ok && yield(seg); {
+			until := x.runs[len(x.runs)-1].until
+			if !until.IsZero() {
+				until = until.Add(seg.Date.Sub(seg.KeyDate()))
+			}
+			seg, ok = skipper.Skip(&seg, until)
+		}
+	}
 }
 
 // add starts a run with the next segment, unless that continues the last.
@@ -171,6 +191,7 @@ func (x *listing) add(ctx context.Context, s *source, track string, seg *media.S
 		}
 		mark = key.Mark()
 	}
+	r.lastMark = cmp.Or(mark, before.lastMark, string(s.scheme))
 	if r.ext = mark + seg.Ext; seg.Init != nil {
 		name := seg.Init.Name
 		if s.stored {

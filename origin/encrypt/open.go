@@ -8,6 +8,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"io"
 	"net/http"
 	"path"
 	"slices"
@@ -19,25 +20,43 @@ import (
 	"weir/origin/internal/response"
 )
 
-// maxFile is the most bytes of a segment: it is encrypted in memory.
-const maxFile = 128 << 20
+const (
+	maxFile   = 128 << 20 // bytes of a segment: it is encrypted in memory
+	smallFile = 32 << 10  // bytes that a response may hold for as long as its client takes
+)
 
 // Open implements [media.Source].
 func (s *source) Open(ctx context.Context, track, name string) (media.File, error) {
-	clear, scheme, id := media.CutMark(name)
-	if scheme == media.Clear && isExtra(name) {
+	if _, scheme, _ := media.CutMark(name); scheme == media.Clear && isExtra(name) {
 		return s.openExtra(ctx, track, name)
-	} else if scheme != media.Clear && scheme != s.scheme {
-		return media.File{}, s.refuse(name)
+	}
+	f, data, err := s.read(ctx, track, name)
+	if err != nil {
+		return media.File{}, err
+	}
+	if f.Body = web.Bytes(data); len(data) > smallFile {
+		f.Body = s.sending.Body(s.dir+"/"+track+"/"+name, data, func(ctx context.Context) ([]byte, error) {
+			_, data, err := s.read(ctx, track, name)
+			return data, err
+		})
+	}
+	return f, nil
+}
+
+// read returns a segment, a part or an init segment: the file without a body, and its bytes.
+func (s *source) read(ctx context.Context, track, name string) (none media.File, _ []byte, _ error) {
+	clear, scheme, id := media.CutMark(name)
+	if scheme != media.Clear && scheme != s.scheme {
+		return none, nil, s.refuse(name)
 	}
 	f, err := s.openClear(ctx, track, clear)
 	if err != nil {
-		return media.File{}, err
+		return none, nil, err
 	}
 	body := f.Body
 	defer body.Close()
 	if f.Segment.Tags.Encrypted() || strings.Count(f.Segment.Ext, ".") > 1 { // the second is a schedule's I-frame
-		return media.File{}, s.refuse(name)
+		return none, nil, s.refuse(name)
 	}
 	asked := *s
 	asked.quiet = scheme == media.Clear // of a clear name only the refusal counts
@@ -50,17 +69,17 @@ func (s *source) Open(ctx context.Context, track, name string) (media.File, erro
 		key, err = s.keyFor(ctx, &f.Segment, name, kind, id)
 	}
 	if err != nil {
-		return media.File{}, err
+		return none, nil, err
 	}
 	data, err := s.files.get(ctx, s.dir+"/"+track+"/"+name, func() ([]byte, error) { return s.encrypt(ctx, track, clear, &f, key) })
 	if err != nil {
-		return media.File{}, err
+		return none, nil, err
 	}
 	if key != nil {
 		f.Segment.Ext, f.Segment.Place = key.Mark()+f.Segment.Ext, nil
 	}
-	f.Body, f.Whole, f.Header = web.Bytes(data), nil, response.MediaHeader(f.Header.Get("Content-Type"), name)
-	return f, nil
+	f.Body, f.Whole, f.Header = nil, nil, response.MediaHeader(f.Header.Get("Content-Type"), name)
+	return f, data, nil
 }
 
 // refuse refuses a name that is not listed under the title's scheme.
@@ -79,13 +98,16 @@ func (s *source) openExtra(ctx context.Context, track, name string) (media.File,
 	if err != nil {
 		return f, err
 	}
-	defer f.Body.Close()
-	data, err := web.ReadAll(ctx, f.Body, maxFile)
+	large := f.Body.Len() > smallFile
+	data, err := sniff(ctx, f.Body, smallFile)
 	if err != nil {
 		return media.File{}, err
 	}
 	if is := http.DetectContentType(data); !strings.HasPrefix(is, "text/") && !slices.Contains([]string{"image/jpeg", "image/png", "image/webp"}, is) {
 		return media.File{}, s.refuse(name)
+	}
+	if large {
+		return s.whole.Open(ctx, track, name)
 	}
 	f.Body = web.Bytes(data)
 	return f, nil
@@ -109,6 +131,13 @@ func (s *source) keyFor(ctx context.Context, seg *media.Segment, name string, ki
 func (s *source) encrypt(ctx context.Context, track, name string, f *media.File, key *media.Key) (data []byte, err error) {
 	if size := f.Body.Len(); size < 0 || size > maxFile {
 		return nil, s.cannot(track, fmt.Errorf("a segment has more than %d MiB", maxFile>>20))
+	}
+	if _, stored := f.Body.(web.Drainer); stored { // live segments are in memory, and do not wait for slow storage
+		size := f.Body.Len()
+		if err := s.reading.Acquire(ctx, size); err != nil {
+			return nil, err
+		}
+		defer s.reading.Release(size)
 	}
 	from := 0
 	if key == nil || f.Whole == nil || s.scheme == media.AES128 {
@@ -146,12 +175,23 @@ func (s *source) encrypt(ctx context.Context, track, name string, f *media.File,
 	return data, nil
 }
 
-// head returns the first bytes of a body, without a copy if they lie together. It does not close the body.
+// head returns the first bytes of a body in memory, without a copy if they lie together.
 func head(ctx context.Context, b web.Body, n int64) ([]byte, error) {
 	if p, _ := b.View(0); int64(len(p)) >= n {
 		return p[:n], nil
 	}
-	return web.ReadAll(ctx, web.Section(b, 0, n), maxFile)
+	p := make([]byte, n)
+	_, err := io.ReadFull(web.NewReader(ctx, b, 0), p)
+	return p, err
+}
+
+// sniff returns at most so many of the first bytes of a body, and closes it.
+func sniff(ctx context.Context, b web.Body, most int64) ([]byte, error) {
+	if b.Len() > most {
+		b = web.Section(b, 0, most)
+	}
+	defer b.Close()
+	return web.ReadAll(ctx, b, most)
 }
 
 // encryptWhole encrypts a file by the method AES-128 of HLS, which is CBC with the padding of PKCS #7. It takes over p.

@@ -1,9 +1,11 @@
 package encrypt
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"path"
 	"slices"
 	"strings"
@@ -11,6 +13,8 @@ import (
 	"weir/internal/cmaf"
 	"weir/internal/media"
 	"weir/internal/mpegts"
+	"weir/internal/web"
+	"weir/origin/internal/response"
 )
 
 var (
@@ -65,27 +69,84 @@ func typeOf(tracks []cmaf.Track) media.TrackType {
 	return media.VideoType(pixels, 1)
 }
 
-// typeOfStream returns the type of a segment of MPEG-TS or of packed audio. It reads the start of one segment of each
-// timeline, since other tracks start another timeline.
+// typeOfStream returns the type of a segment of MPEG-TS or of packed audio. It is that of its timeline, since other tracks
+// start another timeline. Not every segment states the size of its pictures, and origins begin with different ones, so it
+// reads on until one does.
 func (s *source) typeOfStream(ctx context.Context, track string, seg *media.Segment) (media.TrackType, error) {
-	at := seg.Where()
-	if isPackedAudio(at.Name) {
+	if isPackedAudio(seg.Where().Name) {
 		return media.AudioTrack, nil
 	}
-	kind, err := s.inits.get(ctx, fmt.Sprint(s.dir, "/", track, " ", seg.Epoch, " ", seg.Timeline), func() ([]byte, error) {
-		f, err := media.Open(ctx, s.whole, track, at)
+	kind, err := s.inits.get(ctx, fmt.Sprint(s.dir, "/", track, " ", seg.Epoch, " ", seg.Timeline), func() (kind []byte, missing error) {
+		places, err := s.around(ctx, track, seg)
 		if err != nil {
 			return nil, err
 		}
-		defer f.Body.Close()
-		p, err := head(ctx, f.Body, min(f.Body.Len(), 1<<20))
-		var tracks []cmaf.Track
-		if info, err := mpegts.Inspect(p); err == nil {
-			tracks = info.Tracks
+		for _, at := range places {
+			tracks, err := s.streamTracks(ctx, track, at, seg.Timeline)
+			if web.StatusOf(err) == http.StatusNotFound || web.StatusOf(err) == http.StatusGone {
+				missing = cmp.Or(missing, err)
+				continue
+			} else if err != nil {
+				return nil, err
+			}
+			kind = []byte(typeOf(tracks))
+			if string(kind) == string(media.AudioTrack) || slices.ContainsFunc(tracks, func(t cmaf.Track) bool { return t.Width > 0 }) {
+				break
+			}
 		}
-		return []byte(typeOf(tracks)), err
+		if kind == nil {
+			return nil, cmp.Or(missing, s.refuse(seg.Name()))
+		}
+		return kind, nil
 	})
 	return media.TrackType(kind), err
+}
+
+// maxLooks is how many segments in a row may fail to state the size of their pictures.
+const maxLooks = 16
+
+// around returns the files that may tell the type of a segment's timeline. Those of a folder, whose size may change without
+// a discontinuity, are always the first of the timeline.
+func (s *source) around(ctx context.Context, track string, seg *media.Segment) (places []media.Place, _ error) {
+	if s.stored {
+		l, _, err := s.whole.List(ctx, track, media.Query{})
+		if err != nil {
+			return nil, err
+		}
+		for x := range l.Segments.All() {
+			if x.Timeline == seg.Timeline && !x.Gap && len(places) < maxLooks {
+				places = append(places, x.Where())
+			}
+		}
+		return places, nil
+	}
+	places = append(places, seg.Where())
+	for n := uint64(1); n < maxLooks; n++ {
+		for _, number := range []uint64{seg.Number - min(n, seg.Number), seg.Number + n} {
+			places = append(places, (&media.Segment{Epoch: seg.Epoch, Number: number, Ext: seg.Ext}).Where())
+		}
+	}
+	// The first segment of a timeline may have only parts yet. A channel that has ended has no listing, and no parts.
+	if l, _, err := s.whole.List(ctx, track, media.Query{}); err == nil && l.Live != nil && len(l.Live.OpenParts) > 0 {
+		places = append(places, media.Place{Name: l.Live.OpenParts[0].Name})
+	}
+	return places, nil
+}
+
+// streamTracks returns the tracks at the start of a file of a timeline; none: it is not MPEG-TS.
+func (s *source) streamTracks(ctx context.Context, track string, at media.Place, timeline uint64) ([]cmaf.Track, error) {
+	f, err := media.Open(ctx, s.whole, track, at)
+	if err != nil {
+		return nil, err
+	}
+	p, err := sniff(ctx, f.Body, 1<<20)
+	if !s.stored && f.Segment.Timeline != timeline {
+		return nil, response.NoFile(at.Name, response.Soon)
+	}
+	if info, unread := mpegts.Inspect(p); err == nil && unread == nil {
+		return info.Tracks, nil
+	}
+	return nil, err
 }
 
 func isPackedAudio(name string) bool {

@@ -147,6 +147,34 @@ func (e *cached) All() iter.Seq[media.Segment] {
 	return slices.Values(e.list.index.copyOf(e.list.extent()))
 }
 
+// Skip implements [media.Skipper].
+func (e *cached) Skip(s *media.Segment, until time.Time) (media.Segment, bool) {
+	x := e.list.index
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	listed, tail := e.list.extent()
+	p, end := listed.from, int64(math.MaxInt64)
+	if s != nil {
+		if next := x.pages.fromNumber(s.Number + 1); p.before(next) {
+			p = next
+		}
+	}
+	if !until.IsZero() {
+		end = until.UnixNano()
+	}
+	for p = x.pages.listedFrom(p); p.before(listed.to); p = x.pages.listedFrom(position{p.page, p.at + 1}) {
+		n := x.pages.at(p)
+		if s == nil || n.date >= end || n.timeline != s.Timeline || n.gap() != s.Gap || x.inits[n.init] != s.Init ||
+			x.names.at(n.name) != (nameForm{s.Epoch, s.Ext}) || x.tags[n.number].Encrypted() {
+			return x.segment(n), true
+		}
+	}
+	if i := slices.IndexFunc(tail, func(n media.Segment) bool { return s == nil || n.Number > s.Number }); i >= 0 {
+		return tail[i], true
+	}
+	return media.Segment{}, false
+}
+
 // Playlist implements [hls.Blocks].
 func (e *cached) Playlist(l *media.Listing, gzip, delta bool) hls.Text {
 	form := "plain"

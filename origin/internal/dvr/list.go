@@ -65,9 +65,9 @@ func (x *List) identify(of *media.Listing, list []media.Segment, before *media.S
 		epoch                     string
 		gap                       bool
 	}
-	key = blockKey{from: maphash.Comparable(listSeed, place{x.Channel, of.Track, list[0].Number}), head: before == nil, gzip: gzip, mark: of.Mark}
+	key = blockKey{from: maphash.Comparable(listSeed, place{x.Channel, of.Track, list[0].Number}), head: before == nil, gzip: gzip}
 	is = blockVersion{first: list[0].Number, last: list[len(list)-1].Number}
-	if last && of.Ended {
+	if key.mark = of.MarkAt(is.last); last && of.Ended {
 		key.until = is.last
 	}
 	add := func(s *media.Segment) {

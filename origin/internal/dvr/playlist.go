@@ -116,7 +116,7 @@ func (l *list) someBlocks(kept *blocks, read map[blockKey]*block, of *media.List
 		p.tail = tail[:inPage(tail, p.page)]
 		tail = tail[len(p.tail):]
 		from, to := p.ends(x)
-		key := blockKey{of: x.id, from: p.page, head: before == nil, gzip: gzip, mark: of.Mark}
+		key := blockKey{of: x.id, from: p.page, head: before == nil, gzip: gzip, mark: of.MarkAt(to.Number)}
 		if key.head {
 			key.from, first = from.Number, from
 		}
