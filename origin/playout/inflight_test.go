@@ -15,7 +15,7 @@ func TestStalledViewersHoldBoundedMemory(t *testing.T) {
 		l.mixed()
 		s := l.origin(Channel{Window: 4 * time.Minute}, nil, "a", "b")
 		s.look()
-		s.inFlight.limit = 2000
+		s.inFlight.Limit = 2000
 		stalled := map[*web.Response]string{}
 		for i, x := range s.lists[hd].Segments {
 			file := path.Join(hd, x.URI)
@@ -27,11 +27,11 @@ func TestStalledViewersHoldBoundedMemory(t *testing.T) {
 				}
 				stalled[resp] = want
 			}
-			if i == 0 && s.inFlight.recent.Len() != 1 || s.inFlight.bytes > s.inFlight.limit {
-				t.Fatalf("after segment %d: %d copies of %d bytes", i, s.inFlight.recent.Len(), s.inFlight.bytes)
+			if _, kept, bytes := s.inFlight.Held(); i == 0 && kept != 1 || bytes > s.inFlight.Limit {
+				t.Fatalf("after segment %d: %d copies of %d bytes", i, kept, bytes)
 			}
 		}
-		if s.inFlight.recent.Len() == len(s.inFlight.all) {
+		if sent, kept, _ := s.inFlight.Held(); kept == sent {
 			t.Error("no segment was dropped")
 		}
 		for resp, want := range stalled {
@@ -40,8 +40,8 @@ func TestStalledViewersHoldBoundedMemory(t *testing.T) {
 			}
 			resp.Close()
 		}
-		if s.inFlight.bytes != 0 || len(s.inFlight.all) != 0 {
-			t.Errorf("%d segments of %d bytes are left", len(s.inFlight.all), s.inFlight.bytes)
+		if sent, _, bytes := s.inFlight.Held(); bytes != 0 || sent != 0 {
+			t.Errorf("%d segments of %d bytes are left", sent, bytes)
 		}
 	})
 }

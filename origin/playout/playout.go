@@ -149,7 +149,7 @@ type common struct {
 	opts      Options
 	metrics   *metrics
 	reading   chan struct{}
-	inFlight  inFlight
+	inFlight  response.InFlight[sentKey]
 	dismissed chan struct{} // closed when no request may wait any more
 	peer      atomic.Pointer[peerState]
 }

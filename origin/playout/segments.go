@@ -17,6 +17,13 @@ const (
 	mediaZero = time.Minute
 )
 
+// A sentKey names a file that is being sent.
+type sentKey struct {
+	channel   *channel
+	rendition rendition
+	name      string
+}
+
 func segmentName(id string, n int64, extension string) string {
 	return id + "-" + strconv.FormatInt(n, 10) + extension
 }
@@ -110,7 +117,7 @@ func (c *channel) open(ctx context.Context, h *history, r rendition, name string
 		}
 	}
 	f.Left = c.segmentDuration.at(left).duration()
-	f.Body = c.inFlight.body(sentKey{c, r, name}, data, func(ctx context.Context) ([]byte, error) {
+	f.Body = c.inFlight.Body(sentKey{c, r, name}, data, func(ctx context.Context) ([]byte, error) {
 		data, _, err := read(ctx)
 		return data, err
 	})
