@@ -26,7 +26,7 @@ func TestFFmpegReadsDASH(t *testing.T) {
 }
 
 // dash.js and Shaka play an encoder's muxed segments across one that is lost, and stop where the channel ends. They then play
-// its start-over, its catch-up, and a folder whose segments are byte ranges.
+// its start-over and its catch-up.
 func TestDASHPlayersCrossAGapAndReachTheEnd(t *testing.T) {
 	story(t, tier.Players)
 	h := keyedHouse(t, "none")
@@ -76,10 +76,16 @@ func TestDASHPlayersCrossAGapAndReachTheEnd(t *testing.T) {
 	finish(fast("/live/news/"), began.Unix()+13, 250)
 	finish(fast(fmt.Sprintf("/live/news/@%d/", began.Unix()+2)), 11, 200)
 	finish(fast(fmt.Sprintf("/live/news/@%d-%d/", began.Unix()+2, began.Unix()+13)), 9, 250)
+}
 
-	dir := t.TempDir()
+// dash.js and Shaka play a folder whose segments are byte ranges of one file, and have B-frames.
+func TestDASHPlayersPlayByteRanges(t *testing.T) {
+	story(t, tier.Players)
+	h, dir := keyedHouse(t, "none"), t.TempDir()
 	options := strings.Replace(smokeSource("-t 3", "160x90"), "ultrafast -tune zerolatency", "superfast", 1) + "-f hls -hls_time 1 -hls_playlist_type vod -hls_segment_type fmp4 -hls_flags single_file"
 	plays(t, launch(t, "ffmpeg making a folder", smokeFFmpeg(options, filepath.Join(dir, "index.m3u8"))), smokeBound, true)
 	h.operate("vod", "add", dir, "ranges")
-	finish(j.playAll(h.link("/vod/ranges/"), seatings), 2, 3*smokeRate)
+	for _, p := range openJury(t).playAll(h.link("/vod/ranges/"), []seating{dashjsOnDASH, shakaOnDASH}) {
+		p.until("the last frames", func(f finding) bool { return f.Time > 2 && f.Frames >= 3*smokeRate })
+	}
 }

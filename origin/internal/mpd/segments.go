@@ -30,7 +30,7 @@ func (d *document) writeSegments(w *writer, r *representation) {
 		w.children()
 		w.open("Initialization").attr("sourceURL", r.url(first.Init.Name)).attr("range", byteRange(&first.Init.Place)).end()
 	}
-	writeTimeline(w, r.segments)
+	writeTimeline(w, r.segments, fits)
 	for i := 0; !fits && i < len(r.segments); i++ {
 		w.open("SegmentURL").attr("media", r.url(r.segments[i].Name())).attr("mediaRange", byteRange(r.segments[i].Place)).end()
 	}
@@ -38,7 +38,8 @@ func (d *document) writeSegments(w *writer, r *representation) {
 }
 
 // writeTimeline lets each segment last until the next begins: players take a hole of a few ticks for a lost segment.
-func writeTimeline(w *writer, list []media.Segment) {
+// Only a template may repeat an entry: in a list, dash.js would stop after the first segment.
+func writeTimeline(w *writer, list []media.Segment, repeat bool) {
 	duration := func(i int) int64 {
 		if i+1 < len(list) {
 			return max(1, list[i+1].Start-list[i].Start)
@@ -47,7 +48,7 @@ func writeTimeline(w *writer, list []media.Segment) {
 	}
 	w.open("SegmentTimeline").children()
 	for i, next := 0, 0; i < len(list); i = next {
-		for next++; next < len(list) && duration(next) == duration(i); {
+		for next++; repeat && next < len(list) && duration(next) == duration(i); {
 			next++
 		}
 		if w.open("S"); i == 0 {
