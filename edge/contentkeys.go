@@ -3,6 +3,7 @@ package edge
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,7 +13,9 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/request"
 	"weir/internal/contentkey"
+	model "weir/internal/media"
 	"weir/internal/web"
+	"weir/playlist"
 	"weir/token"
 )
 
@@ -23,6 +26,9 @@ type contentKeys struct {
 	fetches singleflight.Group
 }
 
+// maxMultivariant bounds the bytes of the playlist that says which keys a viewer needs.
+const maxMultivariant = 1 << 20
+
 var errKeysClosed = contentkey.Refusal(http.StatusForbidden,
 	"this edge checks no tokens, so it delivers no content keys: set tokens.keys, or drm.public if all may watch")
 
@@ -32,15 +38,18 @@ func (e *Edge) serveContentKey(ctx context.Context, req *web.Request) (*web.Resp
 	if err := e.admit(ctx, req, &q); err != nil {
 		return e.reply.refuse(req, cache.Other, err), nil
 	}
-	if q.Grant.Claims == nil && e.opts.Doorkeeper == nil && !e.opts.PublicKeys {
+	if q.Grant.Claims == nil && !e.opts.PublicKeys {
+		if ok, before := e.reply.quiet.Allow("keys closed"); ok {
+			e.reply.log.Warn("viewers cannot play an encrypted title", "path", web.MaskRequest(q.Path, e.reply.logins), "error", errKeysClosed, "suppressed", before)
+		}
 		return e.reply.refuse(req, cache.Other, errKeysClosed), nil
 	}
-	how := cache.Hit
+	title, how := e.titleOf(q.Path), cache.Hit
 	resp, err := contentkey.Respond(req, func(id contentkey.ID) (contentkey.Key, error) {
-		if !contentkey.TracksOf(id).Within(q.MaxQuality.Height) {
-			return contentkey.Key{}, access.Forbidden(token.ErrRendition)
+		if err := e.checkKeyQuality(ctx, title, contentkey.TracksOf(id), q.MaxQuality.Height); err != nil {
+			return contentkey.Key{}, err
 		}
-		path := e.titleOf(q.Path) + "/" + contentkey.Name(id)
+		path := title + "/" + contentkey.Name(id)
 		if key, ok := e.keys.Get(path); ok {
 			return key, nil
 		}
@@ -60,6 +69,33 @@ func (e *Edge) serveContentKey(ctx context.Context, req *web.Request) (*web.Resp
 	e.reply.cors.add(req, resp)
 	e.reply.count(cache.Other, outcome(how), resp.Status)
 	return resp, nil
+}
+
+// checkKeyQuality refuses a key that no rendition within a viewer's limit has. Track types go by pixels and limits by
+// height, so a wide rendition can be of a higher type than its height suggests.
+func (e *Edge) checkKeyQuality(ctx context.Context, title string, tracks contentkey.Tracks, maxHeight int) error {
+	if tracks.Within(maxHeight) {
+		return nil
+	}
+	resp, err := e.fetchShared(ctx, title+"/index.m3u8")
+	if err != nil {
+		return err
+	}
+	defer resp.Close()
+	if resp.Status != http.StatusOK || resp.Body == nil {
+		return access.Forbidden(token.ErrRendition)
+	}
+	text, err := web.ReadAll(ctx, resp.Body, maxMultivariant)
+	if err != nil {
+		return err
+	}
+	kind := map[contentkey.Tracks]model.TrackType{contentkey.HD: model.HD, contentkey.UHD: model.UHD}[tracks]
+	if m, err := playlist.ParseMultivariant(text); err != nil || !slices.ContainsFunc(m.Variants, func(v playlist.Variant) bool {
+		return v.Height > 0 && v.Height <= maxHeight && model.VideoType(v.Width, v.Height) == kind
+	}) {
+		return access.Forbidden(token.ErrRendition)
+	}
+	return nil
 }
 
 // titleOf returns the directory of the channel or video that a file belongs to, as in /live/news.
@@ -87,6 +123,8 @@ func (e *Edge) fetchContentKey(ctx context.Context, path string) (key contentkey
 	switch {
 	case resp.Status == http.StatusNotFound:
 		return key, contentkey.Refusal(resp.Status, "this title has no such key")
+	case resp.Status == http.StatusForbidden:
+		return key, contentkey.Refusal(http.StatusBadGateway, "the origin refuses keys to this edge: it needs an access.mode other than open, and drm.public if a proxy or another edge is between them")
 	case resp.Status != http.StatusOK || resp.Body == nil:
 		return key, contentkey.Refusal(http.StatusBadGateway, "the origin responds with %d to the request for a key: see its log and /-/ready", resp.Status)
 	}

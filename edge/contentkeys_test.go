@@ -134,3 +134,30 @@ func TestASurgeForAKeyIsOneRequestAndOutlivesTheOrigin(t *testing.T) {
 		}
 	})
 }
+
+func TestAWideRenditionWithinTheLimitHasItsKey(t *testing.T) {
+	src, _, sign := signerOf(t)
+	e := newEdge(t, Options{Tokens: src}, &fake{answer: func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if req.Path != "/live/news/index.m3u8" {
+			return keysOfNews(ctx, req)
+		}
+		text := "#EXTM3U\n"
+		for _, size := range []string{"640x268", "1280x536", "2560x1072"} {
+			text += fmt.Sprintf("#EXT-X-STREAM-INF:BANDWIDTH=1000,RESOLUTION=%s\n%[1]s/index.m3u8\n", size)
+		}
+		return web.NewResponse(http.StatusOK, web.String(text), "Cache-Control", "max-age=60"), nil
+	}})
+	for height, want := range map[int]int{480: 1, 536: 2, 576: 2, 720: 2, 1080: 3} {
+		dir := "/t/" + sign(token.Claims{Expires: time.Now().Add(time.Hour), Paths: []string{"/live/news/"}, Most: token.Quality{Height: height}}) + "/live/news/"
+		if g := license(t, e, dir, contentkey.SD, contentkey.HD, contentkey.UHD); strings.Count(g.text, `"k":`) != want {
+			t.Errorf("the licence up to %d: %d %s", height, g.Status, g.text)
+		}
+	}
+}
+
+func TestAKeyThatTheOriginRefusesNamesTheSettings(t *testing.T) {
+	e := newEdge(t, Options{PublicKeys: true}, &fake{answer: answering(403, "no")})
+	if g := get(t, e, "/live/news/"+keyName(contentkey.All)); g.Status != http.StatusBadGateway || !strings.Contains(g.text, "access.mode") {
+		t.Errorf("%d %q", g.Status, g.text)
+	}
+}

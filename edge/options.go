@@ -118,7 +118,8 @@ type Options struct {
 	Subscribers *subscribers.Copy
 	Public      bool
 
-	// PublicKeys has the keys of encrypted titles delivered also to viewers whom no token, subscription or Doorkeeper admits.
+	// PublicKeys has the keys of encrypted titles delivered also to viewers without a token or a subscription. Set it
+	// if all may watch, or if the Doorkeeper decides who may: one that only counts sessions admits all.
 	PublicKeys bool
 
 	// Plays counts the concurrent streams of subscribers, by device and channel. nil: no limit.

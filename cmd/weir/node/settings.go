@@ -59,7 +59,7 @@ func edgeOptions(cfg *config.Edge) edge.Options {
 	return edge.Options{
 		QueryAll:        cfg.Query == config.QueryAll,
 		CORSOrigins:     cfg.CORS.Origins,
-		PublicKeys:      cfg.DRM.Public,
+		PublicKeys:      cfg.DRM.Public || cfg.Hooks.Authorize != "",
 		SliceOver:       int64(min(cfg.Cache.SliceOver, cfg.Cache.MaxObject)),
 		Slice:           int64(cfg.Cache.Slice),
 		SliceHeld:       int64(cfg.Cache.Memory / 4),
