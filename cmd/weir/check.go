@@ -59,7 +59,7 @@ func (c *checkCmd) Run(ctx context.Context, e env) error {
 		if !c.Quiet {
 			fmt.Fprintf(e.out, "# %s: valid\n%s", file, text)
 		}
-		if !checkContentKeys(ctx, e, file, c.Quiet) {
+		if c.Kind != kindEncoder && !checkContentKeys(ctx, e, file, c.Quiet) {
 			bad = true
 		}
 		if c.Inputs && !checkInputs(ctx, e, file) {

@@ -15,11 +15,15 @@ import (
 	"weir/internal/media"
 )
 
-// checkContentKeys reports whether an origin whose config encrypts has the secret of its keys.
+// checkContentKeys reports whether an origin that encrypts, or has done so, has the secret of its keys.
 func checkContentKeys(ctx context.Context, e env, file string, quiet bool) (ok bool) {
 	cfg, _, err := loadOrigin(file)
-	if err != nil || !cfg.Encrypts() && cfg.DRM.SecretFile == "" {
-		return true // an edge, or an origin that says at its start what the API has set
+	if err != nil {
+		return true // it is an edge's
+	}
+	id, err := node.CheckContentSecret(ctx, cfg)
+	if id == "" && err == nil && !cfg.Encrypts() {
+		return true
 	}
 	if cfg.Access.Mode == config.AccessOpen && !cfg.DRM.Public {
 		fmt.Fprintf(e.err, "warning: %s: access.mode is open, so only edges on this machine receive the keys of encrypted titles: use pull-key, cidr or mtls\n", file)
@@ -31,7 +35,6 @@ func checkContentKeys(ctx context.Context, e env, file string, quiet bool) (ok b
 		fmt.Fprintf(e.err, "warning: %s: drm.secret_file is not checked: %v\n", file, err)
 		return true
 	}
-	id, err := node.CheckContentSecret(ctx, cfg)
 	if err != nil {
 		fmt.Fprintf(e.err, "%s: %v; without it, %s cannot be served\n", file, err, encryptedTitles(cfg))
 	} else if id != "" && !quiet {

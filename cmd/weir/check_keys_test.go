@@ -1,9 +1,12 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"strings"
 	"testing"
+
+	"weir/internal/records"
 )
 
 func TestCheckNamesWhatIsWrongWithContentKeys(t *testing.T) {
@@ -21,6 +24,11 @@ func TestCheckNamesWhatIsWrongWithContentKeys(t *testing.T) {
 		{0, "drm: {secret_file: secret}", "The secret of content keys has the ID"},
 		{0, "drm: {public: true}", "has to check its viewers"},
 		{0, "drm: {key_server: {url: 'https://keys.example/v2', header_file: auth, widevine_url: 'https://drm.example/wv?a=1'}}", "valid"},
+		{0, "drm: {key_server: {url: 'https://keys.example/v2?token=5e5e'}}", "https://keys.example/v2?***"},
+		{1, "drm: {key_server: {url: 'http://keys.example/v2?token=5e5e'}}", "use https"},
+		{1, "drm: {key_server: {url: 'keys.example/v2?token=5e5e'}}", "is not a URL"},
+		{1, "drm: {key_server: {url: 'https://keys.example/v2?token=5e5e 5e'}}", "%20"},
+		{1, "drm: {key_server: {url: 'https://weir:5e5e@keys.example/v2'}}", "header_file"},
 		{1, "drm: {secret_file: lost}", "lost does not exist: restore it, or make the first secret with openssl rand -hex 32; without it, channel news"},
 		{1, "drm: {secret_file: short}", "a secret is 32 to"},
 		{1, "database: postgres://weir@127.0.0.1:1/weir", "the origins of a fleet need the same secret"},
@@ -39,7 +47,35 @@ func TestCheckNamesWhatIsWrongWithContentKeys(t *testing.T) {
 			t.Errorf("%s: exit code %d, want %d and %q in\n%s", c.drm, code, c.code, c.want, errs)
 		}
 	}
+	// systemd runs this before it reloads an encoder machine, which may share its config with origins and has no secret.
+	if err := os.WriteFile("fleet.yaml", []byte("database: postgres://weir@127.0.0.1:1/weir\nchannels: {news: {encryption: cbcs}}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if code, _, errs := weir(t, "", "check", "--kind", "encoder", "fleet.yaml"); code != 0 {
+		t.Errorf("an encoder machine: exit code %d\n%s", code, errs)
+	}
 	if _, err := os.Stat("store"); err == nil {
 		t.Error("weir check has made a store")
+	}
+}
+
+func TestCheckMissesTheSecretOfTitlesThatOnlyTheAPIEncrypts(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := errors.Join(os.Mkdir("store", 0o700), os.WriteFile("origin.yaml", []byte("store: {dir: store}"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if code, _, errs := weir(t, "", "check", "origin.yaml"); code != 0 || strings.Contains(errs, "encrypted") {
+		t.Errorf("before a title is encrypted: exit code %d\n%s", code, errs)
+	}
+	db, err := records.Open(records.Options{File: "store/records.db"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	if err := db.Write(t.Context(), records.Change{Kind: "drm", Key: "plan", Value: []byte(`{"secret":"1a2b3c4d","eras":[{"keys":"one"}]}`)}); err != nil {
+		t.Fatal(err)
+	}
+	if code, _, errs := weir(t, "", "check", "origin.yaml"); code != 1 || !strings.Contains(errs, "drm.secret does not exist") {
+		t.Errorf("exit code %d\n%s", code, errs)
 	}
 }

@@ -66,6 +66,9 @@ func (v *vendor) fetchFirst(ctx context.Context, s *secret, e era, channels map[
 func (v *vendor) fetchAhead(ctx context.Context, p *plan, s *secret, channels map[string]media.Scheme) {
 	v.each(ctx, s, channels, func(t stream) error {
 		all, now := v.setsOf(t), time.Now().Unix()
+		// Later sets than these were fetched while the clock was ahead. The first one also has the dates before it.
+		near, _ := search(all, now+int64(3*maxLookAhead/time.Second))
+		all = all[:min(max(near, 1), len(all))]
 		e, _ := p.at(now)
 		start := e.periodStart(now)
 		if len(all) > 0 {

@@ -11,6 +11,7 @@ package drm
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -32,6 +33,8 @@ const (
 	tick = 2 * time.Second
 	// lead is how long before its first segment a new key is in the records, so that all origins have it by then.
 	lead = 5 * time.Second
+	// peerWait is how long after its start an origin waits for the records of its peer before it fetches keys ahead.
+	peerWait = 30 * time.Second
 	// formerFor is how long viewers can go on watching a video with the key that other settings gave it.
 	formerFor = 24 * time.Hour
 )
@@ -53,7 +56,8 @@ type Options struct {
 	Records  records.Store
 	// Sync fetches what other origins have written to Records.
 	Sync func(context.Context) error
-	// HasMetPeer reports false while a write would make Records foreign to those of the pair's other origin.
+	// HasMetPeer reports false until the origin has heard the other one of its pair. A write to empty Records would then
+	// make them foreign to the peer's.
 	HasMetPeer func() bool
 	// Channels returns the schemes of the running channels that are encrypted, by their titles.
 	Channels func(context.Context) map[string]media.Scheme
@@ -70,6 +74,7 @@ type Keys struct {
 	metrics metrics
 	quiet   faultlog.Log
 	vendor  *vendor
+	started time.Time
 
 	plans  *records.Feed
 	plan   atomic.Pointer[plan]   // nil: nothing was encrypted yet
@@ -78,15 +83,17 @@ type Keys struct {
 	listed atomic.Int64           // the latest date that a key was requested for, in Unix seconds
 	own    contentkey.Cache[ownName, *media.Key]
 
+	unserved atomic.Pointer[map[string]string] // why running channels have no key, by their titles
+
 	settling sync.Mutex // is held while the secret or the plan is changed, and guards the rest
 	settled  time.Time
 	needed   time.Time // when a title last lacked the secret
-	applied  era // the settings that this origin has last put into the plan, or found there
+	applied  era       // the settings that this origin has last put into the plan, or found there
 }
 
 // New returns Keys that know all that the records have.
 func New(o Options) (*Keys, error) {
-	k := &Keys{o: o}
+	k := &Keys{o: o, started: time.Now()}
 	k.plans, k.vendor = records.NewFeed(o.Records, planKind, k.readPlan), newVendor(k)
 	k.metrics = newMetrics(o.Registerer, k)
 	return k, k.read(context.Background())
@@ -118,21 +125,45 @@ func (k *Keys) Run(ctx context.Context) error {
 	all.Go(func() { k.vendor.feed.Run(ctx, report) })
 	for ok := true; ok; ok = backoff.Sleep(ctx, tick) {
 		var channels map[string]media.Scheme
-		if k.o.HasMetPeer() {
+		if k.mayWrite() {
 			channels = k.o.Channels(ctx)
 		}
 		k.settle(ctx, len(channels) > 0)
+		unserved := map[string]string{}
 		if p, s := k.current(); s != nil {
 			report(k.applySettings(ctx, p, s, channels))
 			k.vendor.fetchAhead(ctx, k.plan.Load(), s, channels)
 			report(k.vendor.dropOld(ctx, s))
+			now, _ := k.plan.Load().at(time.Now().Unix())
+			for title, scheme := range channels {
+				if k.isVendors(k.plan.Load(), now, scheme) && len(k.vendor.setsOf(stream{s.id, title, scheme})) == 0 {
+					unserved[title] = "the key server (drm.key_server) has not sent its first key"
+				}
+			}
 		} else if fault := k.fault.Load(); fault != nil {
 			for title := range channels {
 				k.logUnserved(title, *fault)
+				unserved[title] = "this origin lacks the secret of its keys (drm.secret_file)"
 			}
 		}
+		k.unserved.Store(&unserved)
 	}
 	return nil
+}
+
+// WhyUnserved returns why a running channel has no key, or "".
+func (k *Keys) WhyUnserved(title string) string {
+	if all := k.unserved.Load(); all != nil {
+		return (*all)[title]
+	}
+	return ""
+}
+
+// mayWrite reports whether the records may be changed. Those that have the plan are not empty, so a write cannot make them
+// foreign, and keys go on rotating on an origin that has started while its peer is down.
+func (k *Keys) mayWrite() bool {
+	p := k.plan.Load()
+	return k.o.HasMetPeer() || p != nil && p.version != 0 && time.Since(k.started) > peerWait
 }
 
 func (k *Keys) reportRecords(ctx context.Context, err error) {
@@ -259,7 +290,11 @@ func (k *Keys) Warnings() (all []string) {
 		}
 		all = append(all, effect+(*fault).Error())
 	}
-	if p := k.plan.Load(); p != nil && !p.last().sameSettings(eraOf(k.o.Settings())) {
+	p, s := k.current()
+	if f := &k.o.Settings().Secret; s != nil && s.id == f.Replaces {
+		all = append(all, fmt.Sprintf("the secret that drm.replaces_secret names is still in use: delete %s, or put a new secret into it", f.Name))
+	}
+	if p != nil && !p.last().sameSettings(eraOf(k.o.Settings())) {
 		all = append(all, "drm.rotate, drm.keys or drm.key_server of this origin is not in force: another origin has other values, or the key server has not sent the first keys")
 	}
 	return append(all, k.vendor.warnings()...)

@@ -66,7 +66,9 @@ func TestALostOrOtherSecretIsNamedAndNeverReplacedSilently(t *testing.T) {
 
 		b, id := s.start(), a.plan.Load().Secret
 		b.refuses(news)
-		b.warns("are not served", s.file, id)
+		if b.warns("are not served", s.file, id); !strings.Contains(b.WhyUnserved(news), "drm.secret_file") {
+			s.Error("the channel has no problem")
+		}
 		if _, err := os.Stat(s.file); err == nil || !strings.Contains(s.logged(), "has no key\" channel=news") {
 			s.Errorf("the file was made again, or the log does not name the channel:\n%s", s.logged())
 		}
@@ -81,8 +83,10 @@ func TestALostOrOtherSecretIsNamedAndNeverReplacedSilently(t *testing.T) {
 			s.Error("the restored file gives other keys")
 		}
 
-		os.Remove(s.file)
 		b.reload(func(c *Settings) { c.Secret.Replaces = id })
+		time.Sleep(2 * tick)
+		b.warns("drm.replaces_secret", "still in use", s.file)
+		os.Remove(s.file)
 		time.Sleep(2 * tick)
 		if b.warns(); b.key(news, media.HD, date).KeyID == key.KeyID || strings.Contains(s.logged(), strings.TrimSpace(string(text))) {
 			s.Error("a new secret keeps the names of segments, or the log has the secret")

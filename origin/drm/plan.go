@@ -159,7 +159,7 @@ func (k *Keys) writePlan(ctx context.Context, p plan) error {
 // different configs would otherwise take turns for ever.
 func (k *Keys) applySettings(ctx context.Context, p *plan, s *secret, channels map[string]media.Scheme) error {
 	want := eraOf(k.o.Settings())
-	if !k.o.HasMetPeer() {
+	if !k.mayWrite() {
 		return nil
 	} else if p.version == 0 {
 		return k.writePlan(ctx, *p)

@@ -33,6 +33,7 @@ type site struct {
 	file    string
 	server  keyserver.Server
 	instead atomic.Pointer[http.HandlerFunc] // responds for the server
+	alone   atomic.Bool                      // origins have not heard their peer
 
 	mu  sync.Mutex
 	log bytes.Buffer
@@ -106,7 +107,7 @@ func (s *site) start(changes ...func(*Settings)) *machine {
 	}}})
 	m.reload(changes...)
 	var err error
-	m.Keys, err = New(Options{Settings: m.settings.Load, Records: s.records, Sync: func(context.Context) error { return nil }, HasMetPeer: func() bool { return true },
+	m.Keys, err = New(Options{Settings: m.settings.Load, Records: s.records, Sync: func(context.Context) error { return nil }, HasMetPeer: func() bool { return !s.alone.Load() },
 		Channels: func(context.Context) map[string]media.Scheme { return map[string]media.Scheme{news: media.CBCS} },
 		Keeps:    func(string) time.Duration { return 30 * time.Minute }, Log: slog.New(slog.NewTextHandler(s, nil))})
 	if err != nil {

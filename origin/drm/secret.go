@@ -126,6 +126,8 @@ func (f *SecretFile) load(p *plan, needed bool) (*secret, error) {
 	made = append(made, newSecret(rand.Text()+rand.Text()))
 	i := slices.IndexFunc(made, func(s *secret) bool { return first || s.id == p.Secret })
 	switch {
+	case !f.Make && f.Name == "" && !first:
+		return nil, fmt.Errorf("drm.secret_file is not set, and the keys are made with the secret %s, which the first origin may have in store.dir as drm.secret: %s", p.Secret, remedy(p))
 	case !f.Make && f.Name == "":
 		return nil, errors.New("drm.secret_file is not set, and the origins of a fleet need the same secret: make one with openssl rand -hex 32")
 	case !f.Make && first:
@@ -147,13 +149,16 @@ func remedy(p *plan) string {
 }
 
 // Check returns why an origin with these records would serve no encrypted title, or else the ID of its secret; "": it has
-// none yet. It changes nothing.
-func (f *SecretFile) Check(all []records.Record) (id string, _ error) {
+// none yet, or needs none. encrypts says that it needs one even if the records know of no key. It changes nothing.
+func (f *SecretFile) Check(all []records.Record, encrypts bool) (id string, _ error) {
 	var p *plan
 	for _, r := range all {
 		if r.Kind == planKind && r.Key == planKey && r.Value != nil {
 			p = parsePlan(r)
 		}
+	}
+	if p == nil && !encrypts {
+		return "", nil
 	}
 	s, err := f.load(p, false)
 	if s == nil {

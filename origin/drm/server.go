@@ -43,12 +43,14 @@ type Server struct {
 	dial func(ctx context.Context, network, addr string) (net.Conn, error) // of tests; nil: by the system
 }
 
-// digest changes with the settings that call for other keys. It is "" for a nil Server.
+// digest changes with the settings that call for other keys. It is "" for a nil Server. Like the header field, the
+// URL's query may be a credential: it stays out of the records, and a new one changes no key.
 func (s *Server) digest() string {
 	if s == nil {
 		return ""
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", s.URL, s.ContentPrefix, slices.Sorted(slices.Values(s.Systems))))
+	address, _, _ := strings.Cut(s.URL.String(), "?")
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", address, s.ContentPrefix, slices.Sorted(slices.Values(s.Systems))))
 	return fmt.Sprintf("%x", sum[:8])
 }
 
@@ -80,6 +82,7 @@ func (s *Server) post(ctx context.Context, document []byte) ([]byte, error) {
 	defer c.Close()
 	req := &web.Request{Method: http.MethodPost, Path: "/" + strings.TrimPrefix(s.URL.Path, "/"), Body: bytes.NewReader(document), Header: web.NewHeader(
 		"Content-Type", "application/xml", "Content-Length", strconv.Itoa(len(document)), "Accept-Encoding", "identity", "X-Speke-Version", "2.0")}
+	req.Sent, req.Query = s.URL.RawPath, s.URL.RawQuery
 	if s.Value != "" {
 		req.Header.Set(s.Header, s.Value)
 	}
@@ -90,7 +93,7 @@ func (s *Server) post(ctx context.Context, document []byte) ([]byte, error) {
 	defer resp.Close()
 	switch {
 	case resp.Status == http.StatusUnauthorized, resp.Status == http.StatusForbidden:
-		return nil, fmt.Errorf("the response has status %d: check drm.key_server.header_file", resp.Status)
+		return nil, fmt.Errorf("the response has status %d: check drm.key_server.header_file, or the query of drm.key_server.url", resp.Status)
 	case resp.Status != http.StatusOK || resp.Body == nil:
 		return nil, fmt.Errorf("the response has status %d", resp.Status)
 	}

@@ -2,11 +2,14 @@ package drm
 
 import (
 	"bytes"
+	"context"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"io"
+	"net"
 	"net/http"
+	"net/url"
 	"regexp"
 	"strings"
 	"sync"
@@ -82,13 +85,18 @@ func TestABadServerIsNamedWithChannelAndKey(t *testing.T) {
 			m := s.start(s.withVendor)
 			m.refuses(news)
 			m.warns("channel news has no key", want)
+			if time.Sleep(tick); !strings.Contains(m.WhyUnserved(news), "drm.key_server") {
+				s.Error("the channel has no problem")
+			}
 			if !regexp.MustCompile(`level=ERROR .* channel=news error="key [0-9a-f-]{36}`).MatchString(s.logged()) {
 				s.Error(s.logged())
 			}
 			s.instead.Store(nil)
 			time.Sleep(retryAfter + 2*tick)
 			m.warns()
-			m.key(news, media.HD)
+			if m.key(news, media.HD); m.WhyUnserved(news) != "" {
+				s.Error("the channel keeps its problem")
+			}
 		})
 	}
 }
@@ -173,6 +181,58 @@ func TestKeysThatNoMediaNeedAreDropped(t *testing.T) {
 		}
 		if n != 14 || m.key(sintel, media.HD).Secret != video.Secret { // 100 minutes, the current period, two ahead, and the video
 			s.Errorf("%d records, or the video has lost its key", n)
+		}
+	})
+}
+
+func TestKeysRotateAfterARestartWithoutThePeer(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.start(s.withVendor).stop()
+		s.alone.Store(true)
+		if n := (history{}).watch(10*time.Minute, s.start(s.withVendor)); n != 10 {
+			s.Errorf("%d rotations", n)
+		}
+	})
+}
+
+func TestKeysRotateAfterTheClockWasAhead(t *testing.T) {
+	atSite(t, func(s *site) {
+		m := s.start(s.withVendor)
+		p, secret := m.current()
+		if got := <-m.vendor.fetch(secret, stream{secret.id, news, media.CBCS}, p.last(), time.Now().AddDate(1, 0, 0).Unix(), true); got.Err != nil {
+			s.Fatal(got.Err)
+		}
+		if n := (history{}).watch(10*time.Minute, m); n != 10 {
+			s.Errorf("%d rotations", n)
+		}
+	})
+}
+
+func TestTheQueryOfTheServerIsSentAndNeverShown(t *testing.T) {
+	atSite(t, func(s *site) {
+		const target = "/tenant%2F1/v2?token=4f1c%2B"
+		withQuery := func(c *Settings) { s.withVendor(c); c.Server.URL, _ = url.Parse("http://127.0.0.1:1" + target) }
+		s.instead.Store(new(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.RequestURI != target {
+				w.WriteHeader(http.StatusForbidden)
+			} else {
+				s.server.ServeHTTP(w, r)
+			}
+		})))
+		m := s.start(withQuery)
+		key := m.key(sintel, media.HD)
+		m.reload(withQuery, func(c *Settings) { c.Server.URL.RawQuery += "renewed" })
+		time.Sleep(3 * time.Minute)
+		m.warns("403", "the query of drm.key_server.url")
+		if len(m.plan.Load().Eras) != 1 || m.key(sintel, media.HD).KeyID != key.KeyID {
+			s.Error("a new credential changes the keys")
+		}
+		m.reload(withQuery, func(c *Settings) {
+			c.Server.dial = func(context.Context, string, string) (net.Conn, error) { return nil, io.EOF }
+		})
+		time.Sleep(time.Minute)
+		if all := s.logged() + strings.Join(m.Warnings(), ""); strings.Contains(all, "4f1c%") {
+			s.Error(all)
 		}
 	})
 }

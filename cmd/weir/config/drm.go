@@ -1,7 +1,10 @@
 package config
 
 import (
+	"errors"
+	"io/fs"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,7 +26,7 @@ type DRM struct {
 
 // KeyServer is a DRM vendor's server. It is off while URL is not given.
 type KeyServer struct {
-	URL           string        `yaml:"url" kind:"url" live:"true"`
+	URL           string        `yaml:"url" kind:"keyserver" live:"true"`
 	Header        string        `yaml:"header" kind:"name" live:"true"`
 	HeaderFile    string        `yaml:"header_file" kind:"file" live:"true"`
 	CAFile        string        `yaml:"ca_file" kind:"file" live:"true"`
@@ -54,6 +57,30 @@ const (
 func defaultDRM() DRM {
 	return DRM{Rotate: 24 * time.Hour, Keys: string(drm.One),
 		KeyServer: KeyServer{Header: "Authorization", Timeout: 5 * time.Second, Systems: []string{"widevine", "playready", "fairplay"}}}
+}
+
+const keyServerExample = "the vendor's URL for SPEKE 2.0, as in https://keys.drm.example/speke/v2"
+
+// checkKeyServer allows a query, and repeats none of the URL.
+func checkKeyServer(s string) error {
+	address, query, _ := strings.Cut(s, "?")
+	switch u, err := url.Parse(address); {
+	case err == nil && u.User != nil:
+		return errorf("must not have a user or password: put Basic and their base64 into the file that header_file names")
+	case checkURL(address) != nil:
+		return errorf("is not a URL: allowed is " + keyServerExample)
+	case strings.ContainsFunc(query, func(r rune) bool { return r <= ' ' || r > '~' || r == '#' }):
+		return errorf("its query has a character that must be percent-encoded, as in %%20 for a space")
+	}
+	return nil
+}
+
+// withoutQuery hides the query of a URL, which may be a credential.
+func withoutQuery(s string) string {
+	if address, _, ok := strings.Cut(s, "?"); ok {
+		return address + "?***"
+	}
+	return s
 }
 
 func (k *KeyServer) playerURLs() [][2]string {
@@ -105,7 +132,7 @@ func (c *DRM) check(s *source) {
 		return
 	}
 	if u, err := url.Parse(k.URL); err == nil && u.Scheme == "http" && !Loopback(u.Hostname()+":0") && u.Hostname() != "::1" {
-		s.badf("drm.key_server.url", "%s would send the keys unencrypted: use https", k.URL)
+		s.badf("drm.key_server.url", "%s would send the keys unencrypted: use https", withoutQuery(k.URL))
 	}
 	if !web.IsToken(k.Header) {
 		s.badf("drm.key_server.header", "%q is not the name of a header field", k.Header)
@@ -121,14 +148,17 @@ func (c *DRM) check(s *source) {
 	}
 }
 
-// KeySettings returns the section drm for an origin whose records are in that file; "": in memory or in a database.
+// KeySettings returns the section drm for an origin whose records are in that file; "": in memory.
 func (c *Origin) KeySettings(recordsFile string) *drm.Settings {
 	d, k := &c.DRM, &c.DRM.KeyServer
 	out := &drm.Settings{Rotate: d.Rotate, Layout: drm.Layout(d.Keys), Guarded: c.Access.Mode != AccessOpen, Public: d.Public,
 		Secret: drm.SecretFile{Name: d.SecretFile, Replaces: d.ReplacesSecret, Read: readContentSecret}}
-	if f := &out.Secret; f.Name == "" && !c.InFleet() {
-		if f.Make, f.Seeds = true, c.Peer.Keys; recordsFile != "" {
-			f.Name = filepath.Join(filepath.Dir(recordsFile), drmSecretFile)
+	if f := &out.Secret; f.Name == "" {
+		if f.Make, f.Seeds = !c.InFleet(), c.Peer.Keys; recordsFile != "" {
+			made := filepath.Join(filepath.Dir(recordsFile), drmSecretFile)
+			if _, err := os.Stat(made); f.Make || !errors.Is(err, fs.ErrNotExist) { // an origin that joins a fleet keeps its secret
+				f.Name = made
+			}
 		}
 	}
 	if u, err := url.Parse(k.URL); k.URL != "" && err == nil {

@@ -46,6 +46,7 @@ var kinds = map[string]kind{
 	"peer":      {peerExample, asIs(checkPeerAddress)},
 	"encoder":   {encoderExample, asIs(checkEncoderName)},
 	"url":       {urlExample, asIs(checkURL)},
+	"keyserver": {keyServerExample, asIs(checkKeyServer)},
 	"public":    {publicExample, publicOrigin},
 	"weborigin": {"the origin of a page, as in https://player.example or https://*.example.com", webOrigins},
 	"host":      {"a host name without a port, as in weir.example", asIs(checkHost)},

@@ -31,7 +31,7 @@ func (b *originNode) openKeys(cfg *config.Origin) (err error) {
 }
 
 // CheckContentSecret returns the ID of the secret with which an origin would make content keys, or why it would make none.
-// The ID is "" if there is no secret yet. It changes nothing.
+// The ID is "" if there is no secret yet, or nothing needs one. It changes nothing.
 func CheckContentSecret(ctx context.Context, cfg *config.Origin) (id string, _ error) {
 	file := RecordsFile(cfg)
 	secret := cfg.KeySettings(file).Secret
@@ -42,7 +42,7 @@ func CheckContentSecret(ctx context.Context, cfg *config.Origin) (id string, _ e
 	if x, err := records.ReadExport(ctx, file); err == nil { // else the origin has not run, or this user cannot read its store
 		all = x.Records
 	}
-	return secret.Check(all)
+	return secret.Check(all, cfg.Encrypts() || cfg.DRM.SecretFile != "")
 }
 
 func (b *originNode) runKeys(*config.Origin) error {

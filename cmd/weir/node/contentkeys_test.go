@@ -134,3 +134,37 @@ func TestARestoreBringsTheSecretBack(t *testing.T) {
 		t.Error("the restored origin has another key")
 	}
 }
+
+func TestOnlyAHookThatAuthorizesLetsViewersWithoutATokenHaveKeys(t *testing.T) {
+	t.Parallel()
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("sixteen bytes...")) }))
+	defer service.Close()
+	for _, c := range []struct {
+		set  func(*config.Hooks)
+		want int
+	}{
+		{func(h *config.Hooks) { h.Sessions = true }, http.StatusForbidden},
+		{func(h *config.Hooks) { h.Events = service.URL }, http.StatusForbidden},
+		{func(h *config.Hooks) { h.Authorize = service.URL }, http.StatusOK},
+	} {
+		cfg := edgeConfig(service.URL)
+		c.set(&cfg.Hooks)
+		if status, body := ask(t, "GET", "http://"+startEdge(t, cfg).Addrs().Viewers+"/live/news/weir-"+strings.Repeat("0", 32)+".key"); status != c.want {
+			t.Errorf("%+v: %d %q", cfg.Hooks, status, body)
+		}
+	}
+}
+
+func TestAnOriginThatJoinsAFleetKeepsItsSecret(t *testing.T) {
+	c := originConfig()
+	c.Store.Dir = t.TempDir()
+	if err := os.WriteFile(filepath.Join(c.Store.Dir, "drm.secret"), []byte(strings.Repeat("5e", 32)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.Channels.Defaults.Encryption = "cbcs"
+	alone, _ := CheckContentSecret(t.Context(), c)
+	c.Database = "postgres://weir@127.0.0.1:1/weir"
+	if id, err := CheckContentSecret(t.Context(), c); id != alone || id == "" {
+		t.Errorf("%q, and %q before: %v", id, alone, err)
+	}
+}
