@@ -11,6 +11,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/access"
+	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/internal/contentkey"
 	model "weir/internal/media"
@@ -85,7 +86,7 @@ func (e *Edge) checkKeyQuality(ctx context.Context, title string, tracks content
 	if resp.Status != http.StatusOK || resp.Body == nil {
 		return access.Forbidden(token.ErrRendition)
 	}
-	text, err := web.ReadAll(ctx, resp.Body, maxMultivariant)
+	text, err := playlistio.TextOf(ctx, resp, maxMultivariant)
 	if err != nil {
 		return err
 	}

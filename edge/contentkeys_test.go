@@ -1,9 +1,13 @@
 package edge
 
 import (
+	"bytes"
+	"compress/gzip"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -145,7 +149,11 @@ func TestAWideRenditionWithinTheLimitHasItsKey(t *testing.T) {
 		for _, size := range []string{"640x268", "1280x536", "2560x1072"} {
 			text += fmt.Sprintf("#EXT-X-STREAM-INF:BANDWIDTH=1000,RESOLUTION=%s\n%[1]s/index.m3u8\n", size)
 		}
-		return web.NewResponse(http.StatusOK, web.String(text), "Cache-Control", "max-age=60"), nil
+		var packed bytes.Buffer // as origins send playlists to edges
+		w := gzip.NewWriter(&packed)
+		_, err := io.WriteString(w, text)
+		err = errors.Join(err, w.Close())
+		return web.NewResponse(http.StatusOK, web.Bytes(packed.Bytes()), "Cache-Control", "max-age=60", "Content-Encoding", "gzip"), err
 	}})
 	for height, want := range map[int]int{480: 1, 536: 2, 576: 2, 720: 2, 1080: 3} {
 		dir := "/t/" + sign(token.Claims{Expires: time.Now().Add(time.Hour), Paths: []string{"/live/news/"}, Most: token.Quality{Height: height}}) + "/live/news/"
