@@ -51,6 +51,9 @@ func mappingOf(v reflect.Value) *yaml.Node {
 		if f.Tag.Get("kind") == "guide" {
 			value = reflect.ValueOf(shownGuides(value.Interface().([]string)))
 		}
+		if f.Tag.Get("kind") == "keyserver" {
+			value = reflect.ValueOf(withoutQuery(value.String()))
+		}
 		if f.Tag.Get("kind") == "database" {
 			value = reflect.ValueOf(postgres.Redacted(value.String()))
 		}
