@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -74,7 +75,9 @@ func (b *originNode) openEncryption(cfg *config.Origin) (err error) {
 // with their encryption.
 func (b *originNode) serveEncryption(channels []admin.Route) []admin.Route {
 	a := admin.Encryption{Policy: b.encryption.Policy, Catalog: b.catalog.served, CheckName: config.CheckChannelName, Problem: b.whyNotEncrypted}
-	problems := func() map[string]string { return *b.encryption.problems.Load() }
+	problems := func(name string) string {
+		return cmp.Or((*b.encryption.problems.Load())[name], b.keys.WhyUnserved(policy.Channel+name))
+	}
 	b.routes = append(a.Marking(b.routes, problems), b.forwarded(fleet.Encryption, a.Routes())...)
 	b.life.background("encryption", b.watchEncryption)
 	return a.Marking(channels, problems)

@@ -121,9 +121,9 @@ func (a Encryption) describe(ctx context.Context, subject string, v policy.Verdi
 	return out, err
 }
 
-// Marking returns routes that say of each channel and video how it is encrypted. problems returns why channels are not served.
+// Marking returns routes that say of each channel and video how it is encrypted. problem returns why a channel is not served, or "".
 // The setting of a series follows it to its new title.
-func (a Encryption) Marking(routes []Route, problems func() map[string]string) []Route {
+func (a Encryption) Marking(routes []Route, problem func(channel string) string) []Route {
 	return wrapped(routes, func(route string, call Call) Call {
 		return func(r *http.Request) (int, any, error) {
 			status, answer, err := call(r)
@@ -133,8 +133,8 @@ func (a Encryption) Marking(routes []Route, problems func() map[string]string) [
 			verdict, _ := a.Policy.Verdicts(r.Context()) // /-/ready reports an error, and these are the last that could be read
 			of := func(title string) string { return string(verdict(title).Scheme) }
 			mark := func(c *api.Channel) {
-				if c.Encryption = of(policy.Channel + c.Name); problems()[c.Name] != "" {
-					c.Problems = append(slices.Clip(c.Problems), "It is not served: "+problems()[c.Name]+".")
+				if c.Encryption = of(policy.Channel + c.Name); problem(c.Name) != "" {
+					c.Problems = append(slices.Clip(c.Problems), "It is not served: "+problem(c.Name)+".")
 				}
 			}
 			switch x := answer.(type) {
