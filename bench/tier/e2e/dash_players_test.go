@@ -183,9 +183,8 @@ func TestPlayersDecryptParts(t *testing.T) {
 			all = append(all, p)
 		}
 	}
-	until := time.Now().Truncate(keyPeriod).Add(keyPeriod + 4*time.Second)
 	for _, p := range all {
-		p.reaches(until)
+		p.until("more than a key period", func(f finding) bool { return f.Frames > int(keyPeriod.Seconds()+2)*smokeRate && f.Audio > 0 })
 	}
 	if sent, published := h.metric("origin", `weir_origin_answers_total{code_class="2xx",kind="part"}`), h.metric("origin", "weir_origin_parts_total"); sent == 0 || sent > published {
 		t.Errorf("the origin published %v parts, and sent %v", published, sent)
