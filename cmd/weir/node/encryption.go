@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -206,7 +205,7 @@ func (f clearOutputs) Source(ctx context.Context, path string) (media.Source, st
 	name := directory.Channel(path)
 	scheme, err := f.node.encryption.Scheme(ctx, policy.Channel+name)
 	if scheme != media.Clear && !f.node.transcoder.lineup.settings(name).ClearOutputs {
-		err = api.Errorf(http.StatusForbidden, "encrypted", "the channel has encryption %s, and outputs are not encrypted: allow that with channels.%s.clear_outputs", scheme, name)
+		err = fmt.Errorf("the channel has encryption %s, and outputs are not encrypted: allow that with channels.%s.clear_outputs", scheme, name)
 	}
 	if err != nil {
 		return nil, "", err
