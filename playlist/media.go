@@ -50,6 +50,9 @@ type Media struct {
 	// Partial is the segment behind Segments of which there are only parts as yet; its URI,
 	// Duration, Title, Gap and ByteRange mean nothing. nil, or without parts: there is none.
 	Partial *Segment
+	// NextKey is the key of what is hinted at, if that differs from the last segment's. It is rendered in front of
+	// the hints, unless Partial has parts, to which players would apply it.
+	NextKey *Key
 	// Hints are rendered before Reports, and both behind everything else but EXT-X-ENDLIST.
 	// With EndList neither hints nor parts are rendered.
 	Hints   []Hint

@@ -279,6 +279,8 @@ func (m *Media) open() *Segment {
 func (m *Media) appendComing(dst []byte, now *inForce) []byte {
 	if p := m.open(); p != nil {
 		dst = appendParts(now.appendHead(dst, p), p.Parts)
+	} else if m.NextKey != nil && len(m.Hints) > 0 {
+		dst = now.appendKeys(dst, m.NextKey)
 	}
 	for i := range m.Hints {
 		dst = m.Hints[i].append(dst)

@@ -187,6 +187,8 @@ func (s *mediaScan) finish() {
 		p := s.next
 		p.Key, p.Gap = s.shared, false
 		m.Partial = &p
+	} else if n := len(m.Segments); n > 0 && len(m.Hints) > 0 && !s.shared.equal(m.Segments[n-1].Key) {
+		m.NextKey = s.shared
 	}
 	if msn, part, ok := m.Last(); ok {
 		for _, i := range s.copied {

@@ -79,10 +79,11 @@ type Live struct {
 	Parts      [][]Part // of the last segments, as many as are still played by parts
 	Open       *Segment // follows the last, and has only OpenParts yet; nil: none does
 	OpenParts  []Part
-	NextPart   string   // name of the part that comes next; "": not known
-	NextInit   *Init    // that it needs, if no listed segment or part does
-	Others     []Edge   // of the other tracks
-	Removed    []string // IDs of events that were listed until lately
+	NextPart   string      // name of the part that comes next; "": not known
+	NextInit   *Init       // that it needs, if no listed segment or part does
+	NextKey    *Protection // that players need before they request it; nil: none but those listed
+	Others     []Edge      // of the other tracks
+	Removed    []string    // IDs of events that were listed until lately
 }
 
 // A Part is some of the chunks of a segment, under a name of its own.

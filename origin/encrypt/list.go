@@ -300,9 +300,12 @@ func (x *listing) addEdge(ctx context.Context, s *source, track string, edge med
 		}
 	}
 	edge.NextPart = marked(edge.NextPart, markOf(last.Number))
-	// No key tag can precede a hint, and Shaka would decrypt what is hinted at with the last key, or not at all.
+	// Shaka decrypts what is hinted at with the key of the last tag. Behind the parts of an open segment that tag cannot
+	// name the next key, because players would apply it to those parts.
 	if s.scheme == media.AES128 && edge.NextInit != nil {
-		edge.NextPart, edge.NextInit = "", nil
+		if edge.NextKey = x.runOf(last.Number).protection; len(edge.OpenParts) > 0 {
+			edge.NextPart, edge.NextInit, edge.NextKey = "", nil, nil
+		}
 	}
 	return nil
 }

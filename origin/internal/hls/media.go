@@ -144,6 +144,7 @@ func addEdge(m *playlist.Media, l *media.Listing, lines *Lines) {
 		m.Partial = lines.Next(&playlist.Segment{}, edge.Open)
 		m.Partial.Parts = parts(edge.OpenParts)
 	}
+	m.NextKey = keyOf(edge.NextKey)
 	if edge.NextPart != "" {
 		m.Hints = append(m.Hints, playlist.Hint{URI: edge.NextPart, Length: -1})
 	}

@@ -181,17 +181,10 @@ func TestEncryptedParts(t *testing.T) {
 		reg := prometheus.NewRegistry()
 		inRig(t, encrypting(origin.Options{}, &scheme, keys{}, reg), &strings.Builder{}, func(r *rig) {
 			const dir = "/live/c/hi/"
-			c, changes := r.chunker(), 0
+			c, hintedInits := r.chunker(), 0
 			c.push(12)
 			for range 50 {
 				m, held := r.list(dir+"index.m3u8"), make(chan answer)
-				if scheme == media.AES128 && len(m.Hints) == 0 { // no key tag can precede a hint
-					c.push(1)
-					if changes++; r.list(dir+"index.m3u8").Partial.Key.URI == m.Segments[len(m.Segments)-1].Key.URI {
-						r.Error("a part was not hinted, though the key stays")
-					}
-					continue
-				}
 				go func() { held <- r.request("GET", dir+m.Hints[0].URI) }()
 				synctest.Wait()
 				if c.push(1); (<-held).status != http.StatusOK || !bytes.Contains(r.body(dir+"index.m3u8"), []byte(`,URI="`+m.Hints[0].URI+`"`)) {
@@ -199,8 +192,11 @@ func TestEncryptedParts(t *testing.T) {
 				}
 				r.checkEncrypted(dir, m.Hints[0].URI, &scheme)
 				if len(m.Hints) > 1 {
-					if changes++; scheme == media.AES128 || r.list(dir+"index.m3u8").Partial.Map.URI != m.Hints[1].URI {
+					if hintedInits++; r.list(dir+"index.m3u8").Partial.Map.URI != m.Hints[1].URI {
 						r.Errorf("%s was hinted, and did not come", m.Hints[1].URI)
+					}
+					if key := r.list(dir + "index.m3u8").Partial.Key; scheme == media.AES128 && (m.NextKey == nil || m.NextKey.URI != key.URI) {
+						r.Errorf("%s was hinted under the key %+v, and came under %s", m.Hints[0].URI, m.NextKey, key.URI)
 					}
 				}
 			}
@@ -214,8 +210,8 @@ func TestEncryptedParts(t *testing.T) {
 					r.Errorf("the parts of %s are not its bytes", s.URI)
 				}
 			}
-			if parted == 0 || changes != 2 || len(m.Reports) != 1 {
-				r.Errorf("%d parts, %d changes of keys, reports %+v", parted, changes, m.Reports)
+			if parted == 0 || hintedInits != 2 || len(m.Reports) != 1 {
+				r.Errorf("%d parts, %d hints of init segments, reports %+v", parted, hintedInits, m.Reports)
 			}
 			if delta := r.body(dir + "index.m3u8?_HLS_skip=YES"); !regexp.MustCompile(`#EXT-X-SKIP:.*\n#EXT-X-KEY:METHOD=[AS]`).Match(delta) {
 				r.Errorf("the delta update is %s", delta)
