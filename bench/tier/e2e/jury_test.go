@@ -7,10 +7,13 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"weir/bench/tier"
 )
 
 // A jury is one Chromium in which dash.js, Shaka and hls.js play side by side.
@@ -59,6 +62,11 @@ type finding struct {
 func (j jury) play(engine, url, settings string) juror {
 	j.t.Helper()
 	seat := evaluate[int](j.browser, fmt.Sprintf("seat(%q, %q, {%s})", engine, url, settings))
+	if strings.Contains(url, ".mpd") {
+		if text, err := get(j.t.Context(), url); err == nil { // a player reports an MPD that it cannot load
+			tier.ValidMPD(j.t, []byte(text))
+		}
+	}
 	j.t.Cleanup(func() {
 		if j.t.Failed() {
 			manifest, err := get(context.Background(), url)

@@ -1,24 +1,19 @@
 // Package mpdtest reads MPDs as a strict player does.
-//
-// If the variable WEIR_DASH_SCHEMA names the standard's DASH-MPD.xsd, xmllint also validates each MPD against that.
 package mpdtest
 
 import (
-	"bytes"
 	"encoding/xml"
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
-	"os/exec"
 	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/cmaf"
 	"weir/internal/media"
 	"weir/internal/web"
@@ -134,7 +129,7 @@ func (p *Player) Load() *MPD {
 	} else if m.Published.Before(p.last.Published) {
 		p.T.Errorf("publishTime went back from %v to %v", p.last.Published, m.Published)
 	}
-	validate(p.T, text)
+	tier.ValidMPD(p.T, text)
 	failed := p.T.Failed()
 	for i := range m.Periods {
 		x := &m.Periods[i]
@@ -252,25 +247,4 @@ func shownAt(segment, raw []byte, init *cmaf.Init) time.Duration {
 		at += media.DurationOf(tracks[i].Shift, tracks[i].Timescale)
 	}
 	return at
-}
-
-// xlink stands in for the schema that DASH-MPD.xsd imports from the network.
-const xlink = `<schema xmlns="http://www.w3.org/2001/XMLSchema" targetNamespace="http://www.w3.org/1999/xlink">
-<attribute name="href" type="string"/><attribute name="actuate" type="string"/><attribute name="type" type="string"/><attribute name="show" type="string"/></schema>`
-
-func validate(t *testing.T, text []byte) {
-	t.Helper()
-	schema := os.Getenv("WEIR_DASH_SCHEMA")
-	if schema == "" {
-		return
-	}
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "xlink.xsd"), []byte(xlink), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command("xmllint", "--nonet", "--noent", "--noout", "--path", dir, "--schema", schema, "-")
-	cmd.Stdin = bytes.NewReader(text)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Errorf("xmllint: %v\n%s\n%s", err, out, text)
-	}
 }
