@@ -20,12 +20,12 @@ const (
 	leadKey = "lead"
 )
 
-// URL returns the relative URL of a clock that is ahead by so many whole seconds, as the dates of a channel may be.
+// URL returns the relative URL of a clock that is ahead by so much, as the dates of a channel may be.
 func URL(lead time.Duration) string {
-	if lead/time.Second == 0 {
+	if lead == 0 {
 		return Name
 	}
-	return Name + "?" + leadKey + "=" + strconv.FormatInt(int64(lead/time.Second), 10)
+	return Name + "?" + leadKey + "=" + strconv.FormatFloat(lead.Seconds(), 'f', -1, 64)
 }
 
 // Is reports whether a request is for the time.
@@ -37,8 +37,8 @@ func Is(req *web.Request) bool {
 func Response(req *web.Request) *web.Response {
 	now := time.Now()
 	query, _ := url.ParseQuery(req.Query) // it returns the parameters that it could read
-	if lead, err := strconv.ParseInt(query.Get(leadKey), 10, 32); err == nil {
-		now = now.Add(time.Duration(lead) * time.Second)
+	if lead, err := time.ParseDuration(query.Get(leadKey) + "s"); err == nil {
+		now = now.Add(lead)
 	}
 	return web.Select(req, web.NewResponse(http.StatusOK, web.Bytes(now.UTC().AppendFormat(nil, Layout)), "Content-Type", "text/plain", "Cache-Control", "no-store"))
 }

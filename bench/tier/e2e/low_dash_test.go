@@ -13,7 +13,8 @@ import (
 )
 
 // Shaka and dash.js play a channel of low latency through two edges, by segments that grow. They stay within 3 s of the
-// encoder, and the origin sends each segment once.
+// encoder, and the origin sends each segment once. Players that are not set up for it, as on a television, stay some
+// segments behind and do not stall.
 func TestLowLatencyDASH(t *testing.T) {
 	story(t, tier.Players, tier.Timing)
 	tier.Need(t, "ffmpeg")
@@ -23,12 +24,21 @@ func TestLowLatencyDASH(t *testing.T) {
 	h.settled(t, 0, "live", 3)
 	path := strings.Replace(h.path("live"), ".m3u8", ".mpd", 1)
 	j := openJury(t, chromedp.Flag("ignore-certificate-errors", true))
-	const documented = "manifest: {dash: {autoCorrectDrift: false}}, streaming: {liveSync: {enabled: true, targetLatency: 0, targetLatencyTolerance: 0.3}}"
+	const documented = "manifest: {defaultPresentationDelay: 1.8, dash: {ignoreSuggestedPresentationDelay: true, autoCorrectDrift: false}}, " +
+		"streaming: {liveSync: {enabled: true, targetLatency: 0, targetLatencyTolerance: 0.3}}"
 	players := map[string]juror{
-		"Shaka, HTTP/1.1":        j.play("shaka", h.edges[0]+path, documented),
-		"Shaka, HTTP/2":          j.play("shaka", encrypted[1]+path, documented),
-		"Shaka without settings": j.play("shaka", encrypted[0]+path, ""),
-		"dash.js":                j.play("dashjs", h.edges[1]+path, ""),
+		"Shaka, HTTP/1.1": j.play("shaka", h.edges[0]+path, documented),
+		"Shaka, HTTP/2":   j.play("shaka", encrypted[1]+path, documented),
+		"dash.js":         j.play("dashjs", h.edges[1]+path, ""),
+	}
+	h.settled(t, 0, "live", 5)
+	ordinary := []juror{
+		j.play("shaka", encrypted[0]+path, ""),
+		j.play("dashjs", h.edges[0]+path, "streaming: {applyServiceDescription: false, liveCatchup: {enabled: false}}"),
+	}
+	var before []int
+	for _, p := range ordinary {
+		before = append(before, p.playsOn(10).Stalls)
 	}
 	stalls, latencies := map[string]int{}, map[string][]time.Duration{}
 	for name, p := range players {
@@ -44,6 +54,13 @@ func TestLowLatencyDASH(t *testing.T) {
 		all := slices.Sorted(slices.Values(latencies[name]))
 		tier.AtMost(t, "DASH, "+name+": median latency", all[len(all)/2], 3*time.Second)
 		tier.AtMost(t, "DASH, "+name+": stalls", p.playsOn(10).Stalls-stalls[name], 1)
+	}
+	for i, p := range ordinary {
+		f := p.playsOn(10)
+		if tier.AtMost(t, fmt.Sprint("DASH, ordinary player ", i, ": stalls"), f.Stalls-before[i], 0); f.Latency < 6 {
+			t.Errorf("%s is only %.1f s behind the encoder, which is less than three segments", p.name, f.Latency)
+		}
+		p.leave()
 	}
 	for _, p := range players {
 		p.leave()

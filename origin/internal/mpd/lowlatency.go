@@ -15,6 +15,8 @@ const (
 	lowUpdates = 500 * time.Millisecond
 	// lowAge is how old their MPD can be, with the second for which an edge keeps it.
 	lowAge = time.Second + lowUpdates
+	// lowLead is the step in which the players' clock follows the dates. It has to be less than their buffer.
+	lowLead = 500 * time.Millisecond
 	// guessFrom is how many segments before the open one tell how long it will be.
 	guessFrom = 8
 )
@@ -61,15 +63,8 @@ func (d *document) partTarget() time.Duration {
 // parts are their buffer.
 func (d *document) latency() time.Duration { return lowAge + 3*d.partTarget() }
 
-// pace returns how often players request the MPD, and how far they stay behind the newest media that it offers.
-func (d *document) pace(usual time.Duration) (updates, delay time.Duration) {
-	if part := d.partTarget(); part > 0 {
-		return lowUpdates, d.latency() - 2*part // Shaka adds one part, and the time that it takes to start
-	}
-	return usual, max(delaySegments*usual, 2*d.tracks[0].Target)
-}
-
-// writeService states the latency. Players may not slow down to reach it, because Shaka adds it to the delay.
+// writeService states the latency for players that know low latency. The others take suggestedPresentationDelay, which
+// is as long as without parts. Players may not slow down to reach the latency, because Shaka adds it to the delay.
 func (d *document) writeService(w *writer) {
 	if d.partTarget() == 0 {
 		return

@@ -35,6 +35,8 @@ type document struct {
 	ended      bool      // no track will have more
 	edge       time.Time // the end of the video or audio that reaches farthest
 	thumbnails *thumbnails
+
+	channelLead time.Duration // [media.Live.Lead] of the channel, if this is its start-over
 }
 
 // A period has one run of each track that has media in it.
@@ -73,7 +75,7 @@ func (in *input) document(ctx context.Context, all *inits) (*document, error) {
 	if d.arrange(); len(d.periods) == 0 {
 		return nil, response.Absent("not_yet", "there is no time for which both the video and the audio are published", response.Soon)
 	}
-	return d, d.readThumbnails(ctx)
+	return d, cmp.Or(d.readLead(ctx), d.readThumbnails(ctx))
 }
 
 // choose keeps the tracks that DASH can carry, and refuses a title that would lack its video or its audio.

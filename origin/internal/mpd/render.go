@@ -1,6 +1,8 @@
 package mpd
 
 import (
+	"context"
+	"net/http"
 	"slices"
 	"strconv"
 	"time"
@@ -8,6 +10,7 @@ import (
 	"weir/internal/cmaf"
 	"weir/internal/media"
 	"weir/internal/utc"
+	"weir/internal/web"
 )
 
 const (
@@ -48,7 +51,10 @@ func (d *document) render() []byte {
 		// It counts from time 0. If it counted from the first period, Shaka could not start a channel that has ended.
 		w.attr("type", "static").duration("mediaPresentationDuration", end)
 	} else {
-		updates, delay := d.pace(usual)
+		updates, delay := usual, max(delaySegments*usual, 2*lead.Target)
+		if d.partTarget() > 0 {
+			updates = lowUpdates
+		}
 		w.attr("type", "dynamic").duration("minimumUpdatePeriod", updates).duration("suggestedPresentationDelay", delay)
 	}
 	if dated {
@@ -88,10 +94,27 @@ func (d *document) lead() time.Duration {
 	r := p.lists[0]
 	last := &r.segments[len(r.segments)-1]
 	drift := media.DurationOf(last.Start, last.Timescale) - r.offset - last.Date.Sub(p.Date) // of the media times from the dates
-	if lead := r.datesLead() + drift; r.Live != nil && lead.Abs() >= minLead {
-		return lead
+	switch lead := r.datesLead() + d.channelLead + drift; {
+	case d.partTarget() > 0:
+		return lead.Truncate(lowLead)
+	case lead.Abs() >= minLead:
+		return lead.Truncate(time.Second)
 	}
 	return 0
+}
+
+// readLead notes by how much the dates of a start-over's channel are ahead of the clock. It has the same live edge.
+func (d *document) readLead(ctx context.Context) error {
+	if d.ended || d.tracks[0].Live != nil {
+		return nil
+	}
+	l, _, err := d.sel.Whole.List(ctx, d.tracks[0].Track, media.Query{})
+	if status := web.StatusOf(err); status == http.StatusNotFound || status == http.StatusGone { // the channel no longer has the track
+		return nil
+	} else if err == nil && l.Live != nil {
+		d.channelLead = l.Live.Lead
+	}
+	return err
 }
 
 // datesLead returns by how much the dates of a live track are ahead of the clock.

@@ -2,6 +2,7 @@ package playback_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -230,6 +231,86 @@ func TestTheTimeSourceFollowsTheDatesOfAChannel(t *testing.T) {
 			if got := []string{string(a.body), a.header.Get("Cache-Control"), a.header.Get("Access-Control-Allow-Origin")}; !slices.Equal(got, []string{want, "no-store", "*"}) {
 				r.Errorf("the time%s is %q", query, got)
 			}
+		}
+	})
+}
+
+// A start-over has the same live edge as its channel, so it needs the same clock.
+func TestAStartOverHasTheClockOfItsChannel(t *testing.T) {
+	inRig(t, recorded, &strings.Builder{}, func(r *rig) {
+		r.push(r.ladder(bench.FeedOptions{Date: r.at(-20)}), 4)
+		r.says(r.dash(r.span(-20, 0)).Load().Text, `value="weir-time?lead=-20"`)
+	})
+}
+
+// Players of low latency have less than a second to spare, so their clock follows an encoder that has fallen 1.7 s behind.
+func TestTheClockOfLowLatencyIsFiner(t *testing.T) {
+	inRig(t, origin.Options{}, &strings.Builder{}, func(r *rig) {
+		c, live := r.chunker(), r.dash("/live/c/")
+		for range 16 {
+			if c.push(1); r.request("GET", live.Path).status == 200 {
+				r.says(live.Load().Text, `value="weir-time"`)
+			}
+		}
+		for range 17 {
+			time.Sleep(100 * time.Millisecond)
+			c.push(1)
+		}
+		c.push(25)
+		r.says(live.Load().Text, `value="weir-time?lead=-1.5"`)
+		if ahead := r.body("/live/c/weir-time?lead=-1.5"); string(ahead) != time.Now().Add(-1500*time.Millisecond).UTC().Format("2006-01-02T15:04:05.000Z") {
+			r.Errorf("at %v the time is %s", time.Now(), ahead)
+		}
+	})
+}
+
+// Subtitles lose a segment, and go on. They play live, as catch-up, from the archive and as an asset.
+func TestSubtitlesPlayAcrossAGapAndInThePast(t *testing.T) {
+	o := recorded
+	o.Bucket, o.Defaults.Window, o.Defaults.Retention, o.Defaults.DVR, o.Defaults.Archive = blob.NewMemory(), 24*time.Second, 26*time.Second, 3*time.Minute, 10*time.Minute
+	inRig(t, o, &strings.Builder{}, func(r *rig) {
+		f := r.feed(bench.FeedOptions{Undated: true, Rungs: []bench.Rung{{Path: "hi", Source: "hi"}}})
+		r.must(r.put("master.m3u8", strings.NewReader(`#EXTM3U
+#EXT-X-MEDIA:TYPE=SUBTITLES,GROUP-ID="s",NAME="en",LANGUAGE="en",URI="text/index.m3u8"
+#EXT-X-STREAM-INF:BANDWIDTH=100000,SUBTITLES="s"
+hi/index.m3u8
+`)))
+		list, n := "#EXTM3U\n#EXT-X-TARGETDURATION:2\n", 0
+		push := func(segments int) {
+			for range segments {
+				r.push(f, 1)
+				if list += fmt.Sprintf("#EXTINF:2,\n%d.vtt\n", n); n != 3 {
+					r.must(r.put(fmt.Sprintf("text/%d.vtt", n), strings.NewReader(fmt.Sprintf(
+						"WEBVTT\nX-TIMESTAMP-MAP=MPEGTS:0,LOCAL:00:00:00.000\n\n%02d:%02d.500 --> %02[1]d:%02[2]d.900\ncue %d.\n", 2*n/60, 2*n%60, n))))
+				}
+				r.must(r.put("text/index.m3u8", strings.NewReader(list)))
+				synctest.Wait()
+				n++
+			}
+		}
+		reads := func(p *mpdtest.Player) {
+			r.Helper()
+			m, cues := p.Load(), ""
+			for _, period := range m.Periods {
+				for _, x := range period.Representations {
+					for _, s := range x.Segments {
+						if _, body := p.Get(s.Path, ""); x.ID == "text" {
+							cues += fmt.Sprint(" ", s.Time.Round(time.Second), string(regexp.MustCompile(`cue \d+`).Find(body)))
+						}
+					}
+				}
+			}
+			if want := " 2scue 1 4scue 2 6s 8scue 4 10scue 5"; !strings.Contains(cues, want) {
+				r.Errorf("%s has%s, want%s\n%s", p.Path, cues, want, m.Text)
+			}
+		}
+		push(10)
+		reads(r.dash("/live/c/"))
+		push(60)
+		_, err := r.MakeAsset(r.Context(), origin.AssetRequest{Asset: "a", Channel: "c", Start: r.at(2), End: r.at(20)})
+		r.must(err)
+		for _, p := range []*mpdtest.Player{r.dash(r.span(0, 0)), r.dash(r.span(2, 20)), r.another(o).dash(r.span(2, 20)), r.dash("/vod/a/")} {
+			reads(p)
 		}
 	})
 }

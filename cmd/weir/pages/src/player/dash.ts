@@ -9,6 +9,18 @@ export type ShakaError = shaka.util.Error;
 
 let library: Promise<typeof shaka> | undefined;
 
+type Xml = shaka.extern.xml.Node;
+
+const child = (parent: Xml | undefined, name: string) =>
+  parent?.children.find((x): x is Xml => typeof x !== "string" && x.tagName === name);
+
+/** Shaka starts at suggestedPresentationDelay, which is for players without low latency, so this shortens it. */
+function manifestPreprocessorTXml(mpd: Xml) {
+  const target = Number(Reflect.get(child(child(mpd, "ServiceDescription"), "Latency")?.attributes ?? {}, "target"));
+  // The target is 1.5 s and three parts. Shaka needs one of those parts, since its start adds the others.
+  if (target > 0) Object.assign(mpd.attributes, { suggestedPresentationDelay: `PT${(1 + target / 3000).toFixed(3)}S` });
+}
+
 /** Returns a player that is not attached yet. */
 export async function newShaka(): Promise<Shaka> {
   library ??= new Promise((resolve, reject) => {
@@ -28,7 +40,7 @@ export async function newShaka(): Promise<Shaka> {
     cmcd: { enabled: true, ...cmcd() },
     abr: { restrictToElementSize: true },
     // Shaka would take the guessed end of a growing segment for the present.
-    manifest: { retryParameters: { baseDelay: 100 }, dash: { autoCorrectDrift: false } },
+    manifest: { retryParameters: { baseDelay: 100 }, dash: { autoCorrectDrift: false, manifestPreprocessorTXml } },
     streaming: { lowLatencyMode: true }, // which counts only for an MPD that offers it
   });
   // Otherwise Shaka stays as late as its start took. The target counts from the MPD's own distance to live.
