@@ -94,6 +94,13 @@ test-kodi: ## tier: Kodi as a subscriber's IPTV app
 $(TIERS:%=test-%):
 	@$(submake) tiers TIERS=$(@:test-%=%)
 
+test-schema: ## validate every kind of MPD against the standard's schema (DASH_SCHEMA=FILE)
+	@[ -f "$(DASH_SCHEMA)" ] || { echo "Set DASH_SCHEMA to a copy of DASH-MPD.xsd from MPEG's repository DASHSchema." >&2; exit 1; }
+	@$(submake) deps TOOLS="players schema"
+	@export WEIR_DASH_SCHEMA="$(abspath $(DASH_SCHEMA))"; \
+	go test -count=1 ./bench/tier ./origin/internal/mpd ./origin/internal/playback ./origin/playout && \
+	go test -count=1 -timeout 20m -run 'DASH|TheSamePeriods|PlayersWatchLive' ./origin/internal/pair ./bench/tier/e2e
+
 test-all: ## every test once, and the linters; as root
 	@$(submake) tiers AHEAD=lint
 
