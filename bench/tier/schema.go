@@ -8,6 +8,9 @@ import (
 	"testing"
 )
 
+// schemaKey is the variable that make test-schema sets.
+const schemaKey = "WEIR_DASH_SCHEMA"
+
 // xlink stands in for the schema that DASH-MPD.xsd imports from the network.
 const xlink = `<schema xmlns="http://www.w3.org/2001/XMLSchema" targetNamespace="http://www.w3.org/1999/xlink">
 <attribute name="href" type="string"/><attribute name="actuate" type="string"/><attribute name="type" type="string"/><attribute name="show" type="string"/></schema>`
@@ -15,17 +18,21 @@ const xlink = `<schema xmlns="http://www.w3.org/2001/XMLSchema" targetNamespace=
 // ValidMPD has xmllint validate an MPD, if the variable WEIR_DASH_SCHEMA names the standard's DASH-MPD.xsd.
 func ValidMPD(t testing.TB, text []byte) {
 	t.Helper()
-	schema := os.Getenv("WEIR_DASH_SCHEMA")
-	if schema == "" {
+	if os.Getenv(schemaKey) == "" {
 		return
 	}
+	if out, err := xmllint(t, text); err != nil {
+		t.Errorf("xmllint: %v\n%s\n%s", err, out, text)
+	}
+}
+
+func xmllint(t testing.TB, text []byte) ([]byte, error) {
+	t.Helper()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "xlink.xsd"), []byte(xlink), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("xmllint", "--nonet", "--noent", "--noout", "--path", dir, "--schema", schema, "-")
+	cmd := exec.Command("xmllint", "--nonet", "--noent", "--noout", "--path", dir, "--schema", os.Getenv(schemaKey), "-")
 	cmd.Stdin = bytes.NewReader(text)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Errorf("xmllint: %v\n%s\n%s", err, out, text)
-	}
+	return cmd.CombinedOutput()
 }

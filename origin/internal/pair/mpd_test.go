@@ -39,9 +39,13 @@ func TestBothOriginsHaveTheSamePeriods(t *testing.T) {
 				w.a.kill()
 				e.stop()
 				k.push(w, "c", 3, w.b)
-				for range 20 {
+				for i := range 20 {
 					time.Sleep(target)
-					p.Load()
+					if p.Load(); i == 3 { // Shaka requests all that it has seen, also a segment that was growing
+						listed := first.Periods[len(first.Periods)-1].Representations[0].Segments
+						status, _ := p.Get(listed[len(listed)-1].Path, "")
+						is(w, "the status of the leader's last segment", status, map[bool]int{false: 200, true: 204}[k.name == low.name])
+					}
 				}
 				is(w, "the channel goes on", p.Load().Published.Sub(first.Published) > 30*time.Second, true)
 			})

@@ -20,6 +20,7 @@ import (
 	"weir/internal/web"
 	"weir/origin/encrypt"
 	"weir/origin/internal/access"
+	"weir/origin/internal/growing"
 	"weir/origin/internal/hls"
 	"weir/origin/internal/live"
 	"weir/origin/internal/mpd"
@@ -207,7 +208,10 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 		kind = response.Part
 	}
 	f, kind, err := open(ctx, sel, track, name, kind)
-	if err != nil {
+	if kind == response.Segment && web.StatusOf(err) == http.StatusNotFound && growing.Abandoned(ctx, sel, track, name) {
+		// Shaka goes on after a response without media, and repeats a request that fails.
+		return kind, web.NewResponse(http.StatusNoContent, web.Bytes(nil), "Cache-Control", "no-store"), nil
+	} else if err != nil {
 		return kind, nil, err
 	}
 	resp, err := send(ctx, req, f)
