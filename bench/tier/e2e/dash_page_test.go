@@ -103,6 +103,8 @@ func TestThePagesPlayEncryptedTitles(t *testing.T) {
 		s.Go(h.admin["origin"] + "/#/" + view)
 		s.Plays()
 	}
+	s.Go(h.admin["origin"] + "/#/videos/tone")
+	s.Shows("160×90. You are not counted as a viewer.") // though it is paused
 	s.Screenshots("preview")
 
 	s.onEachPage(t, `navigator.requestMediaKeySystemAccess = () => Promise.reject(new DOMException('', 'NotSupportedError'));

@@ -116,6 +116,9 @@ func TestPlayersWatchLiveCatchUpAndAVideo(t *testing.T) {
 			}
 
 			from := time.Now().Add(-4 * time.Second)
+			for i := range live {
+				live[i].restarts = true
+			}
 			h.operate("channel", "stop", "news")
 			h.operate("channel", "start", "news")
 			h.eventually(smokeBound, "the restart", func() error {
@@ -174,17 +177,27 @@ func TestPlayersDecryptParts(t *testing.T) {
 	h.awaitListed("aes", 3)
 	j := openJury(t)
 	low := []seating{hlsjsOnHLS, {"shaka", "index.m3u8", "streaming: {lowLatencyMode: true}, manifest: {hls: {sequenceMode: true, ignoreManifestProgramDateTime: true}}"}}
-	var all []juror
-	for _, directory := range []string{"/live/cbcs/", "/live/aes/"} {
-		for _, s := range low {
-			// One starts after the other, because parts are listed only for a few seconds.
-			p := j.play(s.engine, h.link(directory+s.manifest), s.settings)
+	// The players take turns at each channel. A Shaka that a busy machine has delayed would otherwise get the cached
+	// responses to the blocking reloads of hls.js, one part after the other, and never reach the live edge again.
+	for _, channels := range [][]string{{"cbcs", "aes"}, {"aes", "cbcs"}} {
+		evaluate[bool](j.browser, "(performance.clearResourceTimings(), performance.setResourceTimingBufferSize(1e4), true)")
+		var all []juror
+		for i, s := range low {
+			p := j.play(s.engine, h.link("/live/"+channels[i]+"/"+s.manifest), s.settings)
 			p.playsOn(1)
 			all = append(all, p)
 		}
-	}
-	for _, p := range all {
-		p.until("more than a key period", func(f finding) bool { return f.Frames > int(keyPeriod.Seconds()+2)*smokeRate && f.Audio > 0 })
+		for i, p := range all {
+			marks := `new Set(performance.getEntriesByType('resource').flatMap((r) => /live.` + channels[i] + `.90p.*\.p\d+\.(.+)\.m4s/.exec(r.name)?.[1] ?? [])).size`
+			p.until("parts under two keys", func(finding) bool { return ask[int](p, marks) > 1 })
+		}
+		from := []finding{all[0].finding(), all[1].finding()}
+		for i, p := range all {
+			p.until("more than it had loaded under the first key", func(f finding) bool {
+				return f.Frames > from[i].Frames+4*smokeRate && f.Audio > from[i].Audio
+			})
+			p.leave()
+		}
 	}
 	if sent, published := h.metric("origin", `weir_origin_answers_total{code_class="2xx",kind="part"}`), h.metric("origin", "weir_origin_parts_total"); sent == 0 || sent > published {
 		t.Errorf("the origin published %v parts, and sent %v", published, sent)

@@ -58,10 +58,9 @@ func TestDASHPlayersCrossAGapAndReachTheEnd(t *testing.T) {
 		p.reaches(began.Add(7 * time.Second))
 	}
 	h.operate("channel", "end", "news")
-	// Both play to the last frames, but their video elements do not always end: dash.js may seek back and pause.
 	finish := func(all []juror, last int64, frames int) {
 		for _, p := range all {
-			p.until("the last frames", func(f finding) bool { return f.Time > float64(last) && f.Frames >= frames })
+			p.until("the end", func(f finding) bool { return f.Ended && f.Time > float64(last) && f.Frames >= frames })
 			p.leave()
 		}
 	}
@@ -72,7 +71,10 @@ func TestDASHPlayersCrossAGapAndReachTheEnd(t *testing.T) {
 		}
 		return all
 	}
-	finish(live, began.Unix()+13, 250)
+	finish(live[:1], began.Unix()+13, 250)
+	// When an MPD becomes static, Shaka adds the start of its seek range to the duration, and so waits at the last frame.
+	live[1].until("the last frames", func(f finding) bool { return f.Time > float64(began.Unix()+13) && f.Frames >= 250 })
+	live[1].leave()
 	finish(fast("/live/news/"), began.Unix()+13, 250)
 	finish(fast(fmt.Sprintf("/live/news/@%d/", began.Unix()+2)), 11, 200)
 	finish(fast(fmt.Sprintf("/live/news/@%d-%d/", began.Unix()+2, began.Unix()+13)), 9, 250)
@@ -86,6 +88,6 @@ func TestDASHPlayersPlayByteRanges(t *testing.T) {
 	plays(t, launch(t, "ffmpeg making a folder", smokeFFmpeg(options, filepath.Join(dir, "index.m3u8"))), smokeBound, true)
 	h.operate("vod", "add", dir, "ranges")
 	for _, p := range openJury(t).playAll(h.link("/vod/ranges/"), []seating{dashjsOnDASH, shakaOnDASH}) {
-		p.until("the last frames", func(f finding) bool { return f.Time > 2 && f.Frames >= 3*smokeRate })
+		p.seesAll(3 * smokeRate)
 	}
 }

@@ -41,6 +41,8 @@ type juror struct {
 	*browser
 	name string
 	seat int
+
+	restarts bool // its channel's encoder does
 }
 
 // A finding is how a juror's playback stands.
@@ -73,7 +75,7 @@ func (j jury) play(engine, url, settings string) juror {
 			j.t.Logf("%s is now (%v):\n%.6000s", maskedText(url), err, maskedText(manifest))
 		}
 	})
-	return juror{j.browser, engine + " on " + maskedText(url), seat}
+	return juror{browser: j.browser, name: engine + " on " + maskedText(url), seat: seat}
 }
 
 // ask returns the value of a JavaScript expression, in which player and video are the juror's.
@@ -90,7 +92,7 @@ var outwaited = regexp.MustCompile(`status 503.*: (level|audioTrack)LoadError$`)
 func (j juror) finding() finding {
 	j.t.Helper()
 	f := evaluate[finding](j.browser, fmt.Sprintf("verdict(jurors[%d])", j.seat))
-	if faults := slices.DeleteFunc(playerFaults(f.Errors), outwaited.MatchString); len(faults) > 0 {
+	if faults := slices.DeleteFunc(playerFaults(f.Errors), func(e string) bool { return j.restarts && outwaited.MatchString(e) }); len(faults) > 0 {
 		j.t.Fatalf("%s at %.1f s, after %d frames: %s", j.name, f.Time, f.Frames, maskedText(fmt.Sprintf("%q", faults)))
 	}
 	return f

@@ -37,7 +37,7 @@ func (d *document) render() []byte {
 			start = millis(p.Date).Sub(zero)
 		}
 		end = start + p.duration()
-		d.writePeriod(body, p, start)
+		d.writePeriod(body, p, start, dated)
 	}
 	if body.lists {
 		profile = "urn:mpeg:dash:profile:isoff-main:2011"
@@ -146,9 +146,11 @@ func (d *document) published() time.Time {
 	return last.Add(-behind / time.Duration(len(ends)))
 }
 
-func (d *document) writePeriod(w *writer, p *period, start time.Duration) {
+func (d *document) writePeriod(w *writer, p *period, start time.Duration, dated bool) {
 	w.open("Period").attr("id", strconv.FormatInt(millis(p.Date).UnixMilli(), 10)).duration("start", start)
-	if d.ended || !p.end.IsZero() && p != d.periods[len(d.periods)-1] {
+	// The last of dated periods ends with the MPD. If all had a duration, dash.js would take their sum for the MPD's, and
+	// never reach the end.
+	if last := p == d.periods[len(d.periods)-1]; !last && (d.ended || !p.end.IsZero()) || d.ended && !dated {
 		w.duration("duration", p.duration())
 	}
 	w.children()
