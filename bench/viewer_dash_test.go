@@ -119,7 +119,8 @@ func TestAViewerPlaysDASH(t *testing.T) {
 	}
 	live := map[string]int{".mpd": 41, "time": 1, "hi/.m4s": 23, "a/.m4s": 23, "hi/.init": 5, "a/.init": 5, ".clearkey": 10}
 	f("live", &dashEdge{}, ViewerOptions{Path: "live.mpd"}, 40*s+s/2, false, live)
-	f("a wrong clock", &dashEdge{skew: -time.Hour}, ViewerOptions{Path: "live.mpd"}, 40*s+s/2, false, live)
+	f("a clock that is ahead", &dashEdge{skew: -time.Hour}, ViewerOptions{Path: "live.mpd"}, 40*s+s/2, false, live)
+	f("a clock that is behind", &dashEdge{skew: time.Hour}, ViewerOptions{Path: "live.mpd"}, 40*s+s/2, false, live)
 	f("a slow edge", &dashEdge{slow: 4 * s}, ViewerOptions{Path: "live.mpd"}, 40*s, true, nil)
 	f("whole segments of low latency", &dashEdge{growing: true}, ViewerOptions{Path: "live.mpd"}, 40*s, false, nil)
 	f("low latency", &dashEdge{growing: true}, ViewerOptions{Path: "live.mpd", Low: Low{On: true}}, 40*s+s/4, false,
@@ -152,4 +153,32 @@ func TestAViewerPlaysAnEncryptedVideo(t *testing.T) {
 			t.Errorf("%v after %v: %v", err, time.Since(began), counts)
 		}
 	})
+}
+
+// A viewer of DASH reports an MPD that they cannot play, or that goes back in time.
+func TestAViewerJudgesMPDs(t *testing.T) {
+	for want, edit := range map[string]func(mpd string) string{
+		"no period":          func(string) string { return `<MPD type="static"></MPD>` },
+		"no SegmentTimeline": strings.NewReplacer("<S ", "<X ").Replace,
+		"gives no date":      strings.NewReplacer(utc.Name, "elsewhere").Replace,
+		"went back": func(mpd string) string {
+			return strings.Replace(mpd, "<MPD", fmt.Sprintf(`<MPD publishTime="%d-01-01T00:00:00Z"`, 1999-time.Now().Second()), 1)
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			stats, e := &Stats{}, &dashEdge{}
+			v, err := NewViewer(ViewerOptions{Path: "/live.mpd", Stats: stats, Edges: []web.Handler{web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
+				files := map[string]string{"/" + utc.Name: time.Now().Format(time.RFC3339), "/live.mpd": edit(e.mpd(false))}
+				return web.Text(http.StatusOK, files[req.Path]), nil
+			})}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			defer cancel()
+			if err := v.Play(ctx); !strings.Contains(fmt.Sprint(stats.Report().Broken), want) {
+				t.Errorf("want %q: %v: %v", want, err, stats.Report())
+			}
+		})
+	}
 }
