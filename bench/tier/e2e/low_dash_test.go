@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -9,8 +10,13 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 )
+
+// shakaForParts are the settings that docs/low-latency.md has.
+const shakaForParts = "manifest: {defaultPresentationDelay: 1.8, dash: {ignoreSuggestedPresentationDelay: true, autoCorrectDrift: false}}, " +
+	"streaming: {liveSync: {enabled: true, targetLatency: 0, targetLatencyTolerance: 0.3}}"
 
 // Shaka and dash.js play a channel of low latency through two edges, by segments that grow. They stay within 3 s of the
 // encoder, and the origin sends each segment once. Players that are not set up for it, as on a television, stay some
@@ -24,11 +30,9 @@ func TestLowLatencyDASH(t *testing.T) {
 	h.settled(t, 0, "live", 3)
 	path := strings.Replace(h.path("live"), ".m3u8", ".mpd", 1)
 	j := openJury(t, chromedp.Flag("ignore-certificate-errors", true))
-	const documented = "manifest: {defaultPresentationDelay: 1.8, dash: {ignoreSuggestedPresentationDelay: true, autoCorrectDrift: false}}, " +
-		"streaming: {liveSync: {enabled: true, targetLatency: 0, targetLatencyTolerance: 0.3}}"
 	players := map[string]juror{
-		"Shaka, HTTP/1.1": j.play("shaka", h.edges[0]+path, documented),
-		"Shaka, HTTP/2":   j.play("shaka", encrypted[1]+path, documented),
+		"Shaka, HTTP/1.1": j.play("shaka", h.edges[0]+path, shakaForParts),
+		"Shaka, HTTP/2":   j.play("shaka", encrypted[1]+path, shakaForParts),
 		"dash.js":         j.play("dashjs", h.edges[1]+path, ""),
 	}
 	h.settled(t, 0, "live", 5)
@@ -100,4 +104,55 @@ func TestLowLatencyDASHPlaysOnIntoNewPeriods(t *testing.T) {
 	if h.metric("origin", `weir_origin_answers_total{code_class="2xx",kind="growing"}`) == 0 {
 		t.Error("no segment has grown")
 	}
+}
+
+// The leader of a pair is killed while a segment grows. The other origin publishes that number under another name, and
+// players go on into its period.
+func TestLowLatencyDASHOutlivesTheLeader(t *testing.T) {
+	story(t, tier.Players)
+	tier.Need(t, "ffmpeg")
+	h := &house{t: t, dir: t.TempDir(), admin: map[string]string{}, nodes: map[string]*process{}}
+	port := testport.Loopback(t, 11)
+	run := func(kind, name, config string) {
+		admin := port()
+		h.admin[name] = "http://" + admin
+		h.file(name+".yaml", config+"admin: {listen: "+admin+"}\n")
+		h.run(name, kind, "--config", filepath.Join(h.dir, name+".yaml"))
+	}
+	h.file("peer.key", "e2e-peer-key-0123456789abcdef0123456789abcdef\n")
+	views, ingests, peers, edge := []string{port(), port()}, []string{port(), port()}, []string{port(), port()}, port()
+	for i, name := range []string{"o1", "o2"} {
+		run("origin", name, fmt.Sprintf("listen: %s\ningest: {listen: %s}\npeer: {listen: %s, origins: [%s], key_file: peer.key}\n", views[i], ingests[i], peers[i], peers[1-i]))
+	}
+	run("edge", "edge", fmt.Sprintf("listen: %s\norigins: [http://%s, http://%s]\ndrain: {delay: 0s}\n", edge, views[0], views[1]))
+	for name := range h.nodes {
+		h.eventually(20*time.Second, name+" ready", func() error { _, err := h.get(h.admin[name] + "/-/ready"); return err })
+	}
+	run("encode", "encoder", fmt.Sprintf("encoder: {origins: [http://%s, http://%s], hardware: off}\nchannels:\n  %s\n", ingests[0], ingests[1], pattern("news", "preset: ultrafast, stall: 1m")))
+	awaitListed(t, "http://"+edge+"/live/news/90p/index.m3u8", 5)
+	all := openJury(t).playAll("http://"+edge+"/live/news/", []seating{dashjsOnDASH, shakaOnDASH, {"shaka", "index.mpd", shakaForParts}})
+	for _, p := range all {
+		p.playsOn(smokeRate)
+	}
+	leader := "o1"
+	if h.metric("o2", `weir_origin_leader{channel="news"}`) == 1 {
+		leader = "o2"
+	}
+	// The leader dies when Shaka has just requested a segment, which is then still growing.
+	ask[int](all[2], `new Promise((done) => player.getNetworkingEngine().registerRequestFilter((_, r) => { if (/90p.*m4s/.test(r.uris[0])) done(0); }))`)
+	h.nodes[leader].kill()
+	until := time.Now().Add(6 * time.Second)
+	for _, p := range all {
+		p.reaches(until)
+	}
+}
+
+// The player page shortens the delay that an MPD suggests to televisions.
+func TestThePlayerStaysNearTheEncoderWithDASH(t *testing.T) {
+	story(t, tier.Players)
+	h := keyedHouse(t, "none", pattern("news", "window: 1m"))
+	h.awaitListed("news", 5)
+	s := spectate(t, h.edges[0]+"/play/live/news?format=dash&token="+h.token)
+	s.playsOn(smokeRate)
+	s.Holds(`Date.now() / 1000 - document.querySelector('weir-video').playback.shaka.value.getPlayheadTimeAsDate() / 1000 < 5`)
 }

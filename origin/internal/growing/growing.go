@@ -56,8 +56,8 @@ func Open(ctx context.Context, src media.Source, track, name string) (f media.Fi
 		Header: response.MediaHeader(f.Header.Get("Content-Type"), name), Left: max(f.Left, window), Urgency: f.Urgency, Caching: f.Caching}, true
 }
 
-// Abandoned reports whether a name is that of a segment which may have been open, and whose number then went to a gap or to
-// a segment of another name. An MPD has listed it, and Shaka forgets no segment that it has seen.
+// Abandoned reports whether a name is that of the segment that may have been open when its epoch ended, as it does when
+// an origin dies. An MPD has then listed it, and Shaka forgets no segment that it has seen.
 func Abandoned(ctx context.Context, src media.Source, track, name string) bool {
 	l, _, err := src.List(ctx, track, media.Query{})
 	if err != nil || l.Live == nil || l.Live.PartTarget == 0 {
@@ -66,18 +66,21 @@ func Abandoned(ctx context.Context, src media.Source, track, name string) bool {
 	clear, scheme, _ := media.CutMark(name) // it may have been the first with a new key
 	var before media.Segment
 	replaces := func(s *media.Segment) bool {
-		if before.Init == nil || before.Gap || !s.Gap && s.Epoch == before.Epoch && s.Number == before.Number+1 {
+		if s.Gap {
 			return false
 		}
-		next := media.Segment{Number: before.Number + 1, Epoch: before.Epoch, Ext: before.Ext}
-		is, under, _ := media.CutMark(next.Name())
+		last := before
+		if before = *s; last.Init == nil || s.Epoch == last.Epoch {
+			return false
+		}
+		last.Number, last.Place = last.Number+1, nil
+		is, under, _ := media.CutMark(last.Name())
 		return is == clear && under == scheme
 	}
 	for s := range l.Segments.All() {
 		if replaces(&s) {
 			return true
 		}
-		before = s
 	}
 	return l.Live.Open != nil && replaces(l.Live.Open)
 }
