@@ -133,6 +133,8 @@ func TestLowLatencyDASHOutlivesTheLeader(t *testing.T) {
 	all := openJury(t).playAll("http://"+edge+"/live/news/", []seating{dashjsOnDASH, shakaOnDASH, {"shaka", "index.mpd", shakaForParts}})
 	for _, p := range all {
 		p.playsOn(smokeRate)
+		// Until the other origin leads, Shaka reports failed requests for that segment, and repeats them.
+		evaluate[int](p.browser, fmt.Sprintf(`(jurors[%d].errors.push = function (e) { /^100[12] .*m4s/.test(e) || [].push.call(this, e); }, 0)`, p.seat))
 	}
 	leader := "o1"
 	if h.metric("o2", `weir_origin_leader{channel="news"}`) == 1 {

@@ -56,8 +56,8 @@ func Open(ctx context.Context, src media.Source, track, name string) (f media.Fi
 		Header: response.MediaHeader(f.Header.Get("Content-Type"), name), Left: max(f.Left, window), Urgency: f.Urgency, Caching: f.Caching}, true
 }
 
-// Abandoned reports whether a name is that of the segment that may have been open when its epoch ended, as it does when
-// an origin dies. An MPD has then listed it, and Shaka forgets no segment that it has seen.
+// Abandoned reports whether a name that the source lacks is that of the segment that may have been open when an origin
+// died: the next media have another epoch or timeline. An MPD has then listed it, and Shaka forgets no segment.
 func Abandoned(ctx context.Context, src media.Source, track, name string) bool {
 	l, _, err := src.List(ctx, track, media.Query{})
 	if err != nil || l.Live == nil || l.Live.PartTarget == 0 {
@@ -70,7 +70,7 @@ func Abandoned(ctx context.Context, src media.Source, track, name string) bool {
 			return false
 		}
 		last := before
-		if before = *s; last.Init == nil || s.Epoch == last.Epoch {
+		if before = *s; last.Init == nil || s.Epoch == last.Epoch && s.Timeline == last.Timeline {
 			return false
 		}
 		last.Number, last.Place = last.Number+1, nil
