@@ -164,3 +164,40 @@ func TestTheMPDListsTheOpenSegment(t *testing.T) {
 		listed("2 2 0.8 2")
 	})
 }
+
+// Shaka requests all that an MPD has listed until it succeeds, also the segment in which the origin was killed.
+func TestTheSegmentInWhichTheOriginDiedHasNoContent(t *testing.T) {
+	onDisk(t, 1, Options{}, func(m *machine) {
+		e := m.chunker("v", "hi")
+		e.init()
+		for range 3 {
+			e.segment(5)
+		}
+		f := e.open()
+		e.chunk(f)
+		time.Sleep(time.Second)
+		open := m.snap("v").Open.Name
+		m.disk.Kill(m.rng)
+		_ = f.cut() // the upload breaks with the process
+		m.halt()
+		m.again()
+
+		e = m.chunker("v", "hi")
+		e.init()
+		e.segment(5)
+		e.segment(5)
+		gaps := 0
+		for _, s := range m.watch("v").Segments {
+			if !s.Gap {
+				continue
+			}
+			gaps++
+			if got, want := m.get("/live/c/v/"+s.URI).status, map[bool]int{true: 204, false: 404}[s.URI == open]; got != want {
+				t.Errorf("%s is %d, want %d", s.URI, got, want)
+			}
+		}
+		if got := m.get("/live/c/v/" + open); gaps < 2 || got.status != 204 || got.header.Joined("Cache-Control") != "no-store" {
+			t.Errorf("%d gaps, and %s is %d with %v", gaps, open, got.status, got.header)
+		}
+	})
+}

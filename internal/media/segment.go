@@ -18,6 +18,7 @@ type Segment struct {
 	Date     time.Time
 	Duration time.Duration // as it is listed
 	Gap      bool
+	Skipped  bool // it is a gap for a number that an origin may have used before it died
 
 	// Start and Ticks are the media time of its first sample and the duration of all, in Timescale ticks a second.
 	// Timescale is 0 where only the bytes tell: see [Selection.Exact].

@@ -17,9 +17,9 @@ func (x listed) List(context.Context, string, media.Query) (*media.Listing, medi
 	return x.listing, media.Caching{}, nil
 }
 
-// The encoder loses segment 2. The origin dies in segment 4, and starts again. The other origin takes over in segment 7.
+// The encoder loses segment 2, and restarts. The origin dies in segment 4, and starts again. The other origin takes over in segment 7.
 func TestOnlyTheDeathOfAnOriginAbandonsASegment(t *testing.T) {
-	list := media.Slice{{}, {Gap: true}, {}, {Gap: true}, {Gap: true}, {Timeline: 1}, {Timeline: 1}}
+	list := media.Slice{{}, {Gap: true}, {Timeline: 1}, {Gap: true, Skipped: true}, {Gap: true, Skipped: true}, {Timeline: 1}, {Timeline: 1}}
 	for i := range list {
 		s := &list[i]
 		s.Number, s.Epoch, s.Ext, s.Init = uint64(i+1), "a", ".m4s", &media.Init{}

@@ -57,7 +57,7 @@ func Open(ctx context.Context, src media.Source, track, name string) (f media.Fi
 }
 
 // Abandoned reports whether a name that the source lacks is that of the segment that may have been open when an origin
-// died: the next media have another epoch or timeline. An MPD has then listed it, and Shaka forgets no segment.
+// died: its number was skipped, or the next media have another epoch. An MPD has then listed it, and Shaka forgets no segment.
 func Abandoned(ctx context.Context, src media.Source, track, name string) bool {
 	l, _, err := src.List(ctx, track, media.Query{})
 	if err != nil || l.Live == nil || l.Live.PartTarget == 0 {
@@ -66,11 +66,11 @@ func Abandoned(ctx context.Context, src media.Source, track, name string) bool {
 	clear, scheme, _ := media.CutMark(name) // it may have been the first with a new key
 	var before media.Segment
 	replaces := func(s *media.Segment) bool {
-		if s.Gap {
-			return false
-		}
 		last := before
-		if before = *s; last.Init == nil || s.Epoch == last.Epoch && s.Timeline == last.Timeline {
+		if !s.Gap {
+			before = *s
+		}
+		if last.Init == nil || !s.Skipped && (s.Gap || s.Epoch == last.Epoch) {
 			return false
 		}
 		last.Number, last.Place = last.Number+1, nil

@@ -53,6 +53,7 @@ type Segment struct {
 	Listed   time.Time             // when a playlist listed it first
 	Start    time.Duration         // media time of its first sample
 	Timed    bool                  // start is known
+	Skipped  bool                  // it is a gap for a number that an origin may have used before it died
 	Parts    []Part                // that it was published in; none: it was published whole
 	Tags     *playlist.SegmentTags // nil: it has none
 
@@ -65,7 +66,7 @@ type Segment struct {
 
 // Past returns the segment as the model has it, without its media times.
 func (s *Segment) Past() media.Segment {
-	return media.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: path.Ext(s.Name), Date: s.Date, Duration: s.Duration, Gap: s.Upload == nil, Init: s.Init.Indexed(), Tags: s.Tags}
+	return media.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: path.Ext(s.Name), Date: s.Date, Duration: s.Duration, Gap: s.Upload == nil, Skipped: s.Skipped, Init: s.Init.Indexed(), Tags: s.Tags}
 }
 
 // A Part is a Partial Segment (HLSbis 3.2): some of the chunks of its segment, one behind the

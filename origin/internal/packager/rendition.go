@@ -157,6 +157,7 @@ func (r *Rendition) gap(dur time.Duration, now time.Time) (n int, ok bool) {
 	if n = r.pieces(dur, max(1, int(r.skippedNumbers))); n == 0 {
 		return 0, false
 	}
+	skipped := r.skippedNumbers > 0
 	r.skippedNumbers = 0
 	var init *live.Init
 	if len(r.log) > 0 {
@@ -165,7 +166,7 @@ func (r *Rendition) gap(dur time.Duration, now time.Time) (n int, ok bool) {
 	for i := range time.Duration(n) {
 		from, to := dur*i/time.Duration(n), dur*(i+1)/time.Duration(n)
 		// In whole microseconds, as they are rendered.
-		r.appendSegment(&live.Segment{Duration: to.Truncate(time.Microsecond) - from.Truncate(time.Microsecond), Init: init}, now)
+		r.appendSegment(&live.Segment{Duration: to.Truncate(time.Microsecond) - from.Truncate(time.Microsecond), Init: init, Skipped: skipped}, now)
 		r.gapCount++
 	}
 	r.bandwidth.Cut()
