@@ -301,6 +301,9 @@ func TestDASHPlayersAreSteeredOffADrainedEdge(t *testing.T) {
 		reload, _ := url.Parse(m.Reload)
 		m = asked(t, f, requestTo(reload.Host, reload.RequestURI()+`&_DASH_pathway=%22_entry,e2.a%22`))
 		want(t, "back", fmt.Sprint(m.Priority, m.Clones), "[e1.a] [{_entry e1.a {e1.example:8090 map[token:"+k+"]}}]")
+		// Shaka stays at e2's entry until an MPD lists e1, and says so.
+		m = asked(t, f, requestTo(reload.Host, reload.RequestURI()+`&_DASH_pathway=_entry`))
+		want(t, "back from the entry", fmt.Sprint(m.Priority), "[e1.a]")
 	})
 }
 

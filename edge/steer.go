@@ -164,9 +164,10 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 	for _, edge := range chosen {
 		id := pathwayID(edge)
 		switch {
-		case edge.Name == v.At:
+		case edge.Name == v.At && at != entryPathway:
 			id = at // the ID that the player knows it by
-		case id == via && !isDASH: // each MPD names the edge that sends it as the entry
+		case isDASH: // each MPD names the edge that sends it as the entry, so that may no longer be the first one
+		case edge.Name == v.At || id == via:
 			id = entryPathway
 		}
 		if id != entryPathway {
