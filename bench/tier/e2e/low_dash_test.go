@@ -38,7 +38,8 @@ func TestLowLatencyDASH(t *testing.T) {
 	h.settled(t, 0, "live", 5)
 	ordinary := []juror{
 		j.play("shaka", encrypted[0]+path, ""),
-		j.play("dashjs", h.edges[0]+path, "streaming: {applyServiceDescription: false, liveCatchup: {enabled: false}}"),
+		// By the query it shares no MPD with Shaka in the browser's cache.
+		j.play("dashjs", h.edges[0]+path+"?ordinary", "streaming: {applyServiceDescription: false, liveCatchup: {enabled: false}}"),
 	}
 	var before []int
 	for _, p := range ordinary {
