@@ -19,6 +19,9 @@ func TestAListedSegmentThatStillGrowsComesFromTheNextOrigin(t *testing.T) {
 			if strings.HasSuffix(req.Path, ".m3u8") {
 				return answering(200, windowOf(10, 5), "Cache-Control", "max-age=1")(ctx, req)
 			}
+			if strings.HasSuffix(req.Path, "seg13.ts") { // it has abandoned that one
+				return web.NewResponse(204, web.Bytes(nil), "Cache-Control", "no-store"), nil
+			}
 			w, body := spool.NewSlab(spool.SlabOptions{}).New(0)
 			time.AfterFunc(6*time.Second, func() { w.Abort(web.ErrAborted) })
 			return web.NewResponse(200, body, web.GrowingField, "1"), nil
@@ -26,6 +29,7 @@ func TestAListedSegmentThatStillGrowsComesFromTheNextOrigin(t *testing.T) {
 		e := awareEdge(t, live.PlaylistsOptions{NoPrefetch: true, Hold: -1}, Options{}, lagging, web.HandlerFunc(answering(200, "whole")))
 		get(t, e, "/v/index.m3u8")
 		says(t, e, "/v/seg12.ts", 200, "whole")
+		says(t, e, "/v/seg13.ts", 200, "whole")
 		time.Sleep(time.Minute)
 	})
 }

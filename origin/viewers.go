@@ -86,7 +86,8 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 	if (kind == response.MediaPlaylist || kind == response.MPD || progressive.IsChunk(req.Path)) && c != nil && !past && req.Method == http.MethodGet { // edges probe by HEAD
 		c.role.Audience.Add()
 	}
-	lacks := err == nil && resp.Status == http.StatusNotFound || web.ReasonOf(err) == archive.Reason // the peer's disk may have it
+	// The peer may have finished a segment that still grows here, or that was abandoned. Its disk may have an archived one.
+	lacks := err == nil && (resp.Status == http.StatusNotFound || resp.Status == http.StatusNoContent || behind && resp.Grows()) || web.ReasonOf(err) == archive.Reason
 	if forwarded || !lacks || !strings.HasPrefix(req.Path, "/live/") && !strings.HasPrefix(req.Path, "/vod/") {
 		return kind, resp, err
 	}

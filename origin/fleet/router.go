@@ -127,7 +127,8 @@ func (f Router) playlist(ctx context.Context, v *view, channel string, from func
 func media(v *view, channel string, from func(*view, string) (*web.Response, error)) (*web.Response, error) {
 	p := v.placed[channel].value
 	resp, err := from(v, p.Origin)
-	lacks := statusOf(resp, err) == http.StatusNotFound || web.ReasonOf(err) == reasonNoOrigin
+	status := statusOf(resp, err) // 204: this origin takes the segment for abandoned
+	lacks := status == http.StatusNotFound || status == http.StatusNoContent || web.ReasonOf(err) == reasonNoOrigin
 	if !lacks || !slices.ContainsFunc(v.nodesOf(p.Former), func(node string) bool { return v.state(node) != Dead }) {
 		return resp, err
 	}

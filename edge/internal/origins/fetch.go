@@ -185,9 +185,10 @@ func (o *Stage) fetchWhole(ctx context.Context, some []request.Origin, r *reques
 	return last, nil
 }
 
-// lacks reports whether an origin does not have all of an object that a playlist lists, as one that lags.
+// lacks reports whether an origin does not have all of an object that a playlist lists, as one that lags, or
+// that has given the segment up in a split.
 func lacks(r *request.Request, resp *web.Response) bool {
-	return r.ListedButMissing(resp) || r.Listed && resp.Grows()
+	return r.ListedButMissing(resp) || r.Listed && (resp.Grows() || resp.Status == http.StatusNoContent)
 }
 
 // errOvertaken has Fetch ask the channel's new origin.
