@@ -143,7 +143,7 @@ func TestTheMPDListsTheOpenSegment(t *testing.T) {
 			if !strings.Contains(text, `availabilityTimeOffset="1.600" availabilityTimeComplete="false"`) || !strings.Contains(text, `<Latency target="2700"/>`) {
 				t.Errorf("it offers no low latency:\n%s", text)
 			}
-			if !strings.Contains(text, `suggestedPresentationDelay="PT8S"`) {
+			if !strings.Contains(text, `suggestedPresentationDelay="PT10S"`) {
 				t.Errorf("a television, which waits for whole segments, would stall:\n%s", text)
 			}
 			now := regexp.MustCompile(`publishTime="[^"]*"`).FindString(text)

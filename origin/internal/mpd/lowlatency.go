@@ -64,7 +64,7 @@ func (d *document) partTarget() time.Duration {
 func (d *document) latency() time.Duration { return lowAge + 3*d.partTarget() }
 
 // writeService states the latency for players that know low latency. The others take suggestedPresentationDelay, which
-// is as long as without parts. Players may not slow down to reach the latency, because Shaka adds it to the delay.
+// is several segments. Players may not slow down to reach the latency, because Shaka adds it to the delay.
 func (d *document) writeService(w *writer) {
 	if d.partTarget() == 0 {
 		return

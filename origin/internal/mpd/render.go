@@ -53,7 +53,7 @@ func (d *document) render() []byte {
 	} else {
 		updates, delay := usual, max(delaySegments*usual, 2*lead.Target)
 		if d.partTarget() > 0 {
-			updates = lowUpdates
+			updates, delay = lowUpdates, delay+usual // Shaka counts back from the guessed end of the open segment
 		}
 		w.attr("type", "dynamic").duration("minimumUpdatePeriod", updates).duration("suggestedPresentationDelay", delay)
 	}
