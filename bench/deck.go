@@ -39,6 +39,9 @@ func (d *deck) playDown(ctx context.Context, to time.Duration) error {
 	return pause(ctx, time.Until(d.until.Add(-to)))
 }
 
+// playOut plays the rest of a title, also of one that is too short to fill the buffer.
+func (d *deck) playOut(ctx context.Context) error { return pause(ctx, d.ahead(time.Now())) }
+
 func (d *deck) close() {
 	if d.playing {
 		d.opts.Stats.play(-1)

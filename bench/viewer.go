@@ -206,7 +206,7 @@ reload:
 			}
 		}
 		if d.over = m.EndList; d.over && video {
-			return d.playDown(ctx, 0)
+			return d.playOut(ctx)
 		} else if d.over {
 			return nil
 		}

@@ -233,7 +233,7 @@ func (p *dashPlayer) follow(ctx context.Context, v *Viewer, counts bool) error {
 		}
 		i := startingAfter(all, past+slack)
 		if d.over = i == len(all) && !l.Dynamic(); d.over {
-			return d.playDown(ctx, 0)
+			return d.playOut(ctx)
 		}
 		if i == len(all) {
 			if l, err = p.after(ctx, v, l); err != nil {

@@ -182,3 +182,20 @@ func TestAViewerJudgesMPDs(t *testing.T) {
 		})
 	}
 }
+
+func TestAViewerPlaysAVideoThatIsShorterThanItsBuffer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		files := map[string]string{"/m.m3u8": "#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1\nl.m3u8\n",
+			"/l.m3u8": "#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXT-X-PLAYLIST-TYPE:VOD\n#EXTINF:2,\na.ts\n#EXTINF:2,\nb.ts\n#EXT-X-ENDLIST\n"}
+		began := time.Now()
+		v, err := NewViewer(ViewerOptions{Path: "/m.m3u8", Stats: &Stats{}, Edges: []web.Handler{web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
+			return web.Text(200, files[req.Path]), nil
+		})}})
+		if err == nil {
+			err = v.Play(t.Context())
+		}
+		if err != nil || time.Since(began) != 4*time.Second {
+			t.Errorf("%v after %v", err, time.Since(began))
+		}
+	})
+}
