@@ -51,6 +51,7 @@ func TestSettingEncryptionInChromium(t *testing.T) {
 	s.Click("Videos")
 	s.Click("Upload videos")
 	s.Choose("Files", file)
+	s.Shows("It is part of the URL")
 	s.Fill("Encryption", "cbcs, for HLS and DASH")
 	s.Screenshots("encryption-upload")
 	s.Click("Upload")

@@ -35,6 +35,12 @@ export function useAdding() {
   const [dragging, setDragging] = useState(false);
   const latest = useRef(choice);
   latest.current = choice;
+  const reading = useRef(0); // how many choices are not listed yet
+
+  function read(listing: Promise<void>) {
+    reading.current++;
+    listing.catch(report).finally(() => reading.current--);
+  }
 
   /** choose resumes the files whose uploads were broken off, and lists the others, or adds them to the list. */
   async function choose(picked: File[], add = false) {
@@ -69,8 +75,8 @@ export function useAdding() {
         setDragging(type === "dragover" || (type === "dragleave" && !!e.relatedTarget));
         if (type !== "drop") return;
         const entries = [...e.dataTransfer.items].flatMap((item) => item.webkitGetAsEntry() ?? []);
-        if (entries.some((entry) => entry.isDirectory)) filesIn(entries).then(chooseFolder).catch(report);
-        else choose([...e.dataTransfer.files], true).catch(report);
+        if (entries.some((entry) => entry.isDirectory)) read(filesIn(entries).then(chooseFolder));
+        else read(choose([...e.dataTransfer.files], true));
       };
       addEventListener(type, handle, { signal: gone.signal });
     }
@@ -89,6 +95,7 @@ export function useAdding() {
       replace: !!value("replace"),
       encryption: (value("encryption") || undefined) as Options["encryption"],
     };
+    if (reading.current) throw new Error("weir is still reading the files. Upload them when they are listed.");
     if (!(folder ? tree.videos : chosen).length) throw new Error("None of the files is a video.");
     if (folder) return void uploadTree(tree.videos, files, options);
     const refused: ApiError["fields"] = [];
@@ -124,7 +131,7 @@ export function useAdding() {
             multiple
             required={!choice.files.size}
             hint="Choose videos in any format that FFmpeg reads, with their subtitles. An upload that was broken off resumes."
-            onInput={(_, files) => choose(files).catch(report)}
+            onInput={(_, files) => read(choose(files))}
           />
           <Field
             label="Folder"
@@ -132,7 +139,7 @@ export function useAdding() {
             type="file"
             webkitdirectory
             hint="Or choose a folder of movies or series, as Jellyfin, Plex and Kodi have them."
-            onInput={(_, files) => chooseFolder(new Map(files.map((f) => [f.webkitRelativePath, f]))).catch(report)}
+            onInput={(_, files) => read(chooseFolder(new Map(files.map((f) => [f.webkitRelativePath, f]))))}
           />
         </div>
         {choice.folder && <Found videos={choice.tree.videos} />}
