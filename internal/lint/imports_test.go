@@ -120,7 +120,7 @@ var fences = []fence{
 	{path: "go.yaml.in/yaml/v3", places: []string{"cmd/..."}, tests: true},
 	{path: "testing/synctest", places: []string{"internal/synctest"}}, // used directly, it can crash the race detector
 	{path: "os/signal", places: []string{"cmd/...", "bench/tier/run"}, tests: true},
-	{path: "os/exec", places: []string{"cmd/...", "bench/...", "encoder/ffmpeg", "internal/lint/released", "internal/mpegts/damagetest", "origin/internal/mpd/mpdtest"}, tests: true},
+	{path: "os/exec", places: []string{"cmd/...", "bench/...", "encoder/ffmpeg", "internal/lint/released", "internal/mpegts/damagetest"}, tests: true},
 }
 
 func (fe fence) admits(f *goFile) bool {
