@@ -27,6 +27,7 @@ func TestSettingEncryptionInChromium(t *testing.T) {
 		s.Click("Save")
 	}
 	s.Click("Channels")
+	s.Shows("Import a list", "1 of 1 live") // the overview names the channel too
 	s.Click("news")
 	set("Change encryption…", "cbcs, for HLS and DASH")
 	s.Shows("Its own setting")
