@@ -577,6 +577,7 @@ subscribers:
 drm:
   # If true, viewers receive keys also where this edge checks no token, subscription
   # or hook. Set it only if all may watch, or a CDN before the edge checks them.
+  # (live)
   public: false
 
 # Your own services can decide who may watch, and receive events about viewers. See

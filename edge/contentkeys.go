@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/singleflight"
@@ -25,7 +26,11 @@ import (
 type contentKeys struct {
 	contentkey.Cache[string, contentkey.Key]
 	fetches singleflight.Group
+	public  atomic.Bool
 }
+
+// SetPublicKeys changes [Options.PublicKeys] for the requests that follow.
+func (e *Edge) SetPublicKeys(public bool) { e.keys.public.Store(public) }
 
 // maxMultivariant bounds the bytes of the playlist that says which keys a viewer needs.
 const maxMultivariant = 1 << 20
@@ -39,7 +44,7 @@ func (e *Edge) serveContentKey(ctx context.Context, req *web.Request) (*web.Resp
 	if err := e.admit(ctx, req, &q); err != nil {
 		return e.reply.refuse(req, cache.Other, err), nil
 	}
-	if q.Grant.Claims == nil && !e.opts.PublicKeys {
+	if q.Grant.Claims == nil && !e.keys.public.Load() {
 		if ok, before := e.reply.quiet.Allow("keys closed"); ok {
 			e.reply.log.Warn("viewers cannot play an encrypted title", "path", web.MaskRequest(q.Path, e.reply.logins), "error", errKeysClosed, "suppressed", before)
 		}

@@ -104,9 +104,14 @@ func TestOnlyViewersOfATitleReceiveItsKeys(t *testing.T) {
 
 func TestAnEdgeThatChecksNoViewerDeliversKeysOnlyIfTheyArePublic(t *testing.T) {
 	for public, want := range map[bool]int{false: 403, true: 200} {
-		g := get(t, newEdge(t, Options{PublicKeys: public}, &fake{answer: keysOfNews}), "/live/news/"+keyName(contentkey.All))
+		e := newEdge(t, Options{PublicKeys: public}, &fake{answer: keysOfNews})
+		g := get(t, e, "/live/news/"+keyName(contentkey.All))
 		if g.Status != want || !public && !strings.Contains(g.text, "drm.public") {
 			t.Errorf("public %v: %d %s", public, g.Status, g.text)
+		}
+		e.SetPublicKeys(!public)
+		if g := get(t, e, "/live/news/"+keyName(contentkey.All)); g.Status == want {
+			t.Errorf("public %v after a reload: %d", !public, g.Status)
 		}
 	}
 }

@@ -149,6 +149,7 @@ func assemble(o Options, r *route) (*Edge, error) {
 		server: &peerServer{node: o.Node, cluster: o.Peers, shielded: o.Shield != nil, ledger: o.Ledger, vitals: o.Vitals, cache: r.cache,
 			parser: parser, live: playlists, slices: slices, peers: peers, shedder: shedder, reply: reply},
 	}
+	e.SetPublicKeys(e.opts.PublicKeys)
 	e.apps = newAppServer(e, parser)
 	return e, nil
 }

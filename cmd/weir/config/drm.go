@@ -45,7 +45,7 @@ type KeyServer struct {
 
 // EdgeDRM is to whom an edge delivers content keys.
 type EdgeDRM struct {
-	Public bool `yaml:"public"`
+	Public bool `yaml:"public" live:"true"`
 }
 
 const (

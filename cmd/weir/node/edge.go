@@ -464,6 +464,7 @@ func (e *edgeNode) prepare(c *changes, old, new *config.Edge) error {
 	c.add(late.commit, late.discard)
 	c.add(func() {
 		e.clients.Store(clientRules(&new.Clients))
+		e.edge.SetPublicKeys(new.DRM.Public || e.o.Config.Hooks.Authorize != "") // hooks change only with the process
 		e.setClusterSecrets(&new.Cluster)
 		setLogLevel(e.o.Level, new.Log)
 	}, nil)
