@@ -109,9 +109,10 @@ func (r *reader) follow(ctx context.Context, to chan<- arrival) error {
 			}
 		}
 		edge, _, _, _ := frames.Start(ctx, src, r.track) // the next Read reports an error
+		next := c.Next                                   // the receiver changes the chunk's times
 		select {
-		case to <- arrival{c, edge.Time > c.Next.Time}:
-			r.at, last = c.Next, time.Now()
+		case to <- arrival{c, edge.Time > next.Time}:
+			r.at, last = next, time.Now()
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
