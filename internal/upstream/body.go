@@ -180,7 +180,7 @@ func (b *body) finish() {
 	_ = b.in.Body.Close() // before cancel: a body read to its end leaves its connection usable
 	b.cancel(errClosed)
 	b.client.metrics.count(b.outcome, b.start) // before release: once nothing is in flight all is counted
-	b.client.release(b.pool)
+	b.client.release(b.in.Request.Context(), b.pool)
 }
 
 // headBody is the body of a response to HEAD: a length and no bytes.

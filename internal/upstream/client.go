@@ -178,7 +178,7 @@ func (c *Client) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 		}
 		cancel(err)
 		err = context.Cause(life)
-		c.release(p)
+		c.release(life, p)
 	}
 	if err != nil {
 		err = c.classify(ctx, life, p, err)
@@ -194,7 +194,9 @@ func (c *Client) roundTrip(life context.Context, p *pool, x *exchange, out *http
 	if err := p.limiter.acquire(life); err != nil {
 		return nil, err
 	}
-	c.metrics.inFlight.Inc()
+	if !isPoll(life) {
+		c.metrics.inFlight.Inc()
+	}
 	in, err := p.transport().RoundTrip(out)
 	for x.unsolicited() { // net/http retries by itself only if it has not yet taken that for the response
 		if err == nil {
@@ -207,13 +209,15 @@ func (c *Client) roundTrip(life context.Context, p *pool, x *exchange, out *http
 		in, err = p.transport().RoundTrip(out)
 	}
 	if err != nil {
-		c.release(p)
+		c.release(life, p)
 	}
 	return in, err
 }
 
-func (c *Client) release(p *pool) {
-	c.metrics.inFlight.Dec()
+func (c *Client) release(life context.Context, p *pool) {
+	if !isPoll(life) {
+		c.metrics.inFlight.Dec()
+	}
 	p.limiter.release()
 }
 

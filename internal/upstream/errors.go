@@ -35,7 +35,10 @@ type pollKey struct{}
 
 // Polling returns the context of requests that a node repeats by itself. A Client does not log that they find no
 // upstream, which is usual while nodes start together. It logs that for the next other request.
+// Nor does it count them as in flight, since one is always waiting.
 func Polling(ctx context.Context) context.Context { return context.WithValue(ctx, pollKey{}, true) }
+
+func isPoll(ctx context.Context) bool { return ctx.Value(pollKey{}) != nil }
 
 // fail logs that a request failed and returns the error for it.
 func (c *Client) fail(status int, reason, text string, err error) error {
@@ -45,7 +48,7 @@ func (c *Client) fail(status int, reason, text string, err error) error {
 
 // absent is [Client.fail] for an upstream that took no connection.
 func (c *Client) absent(ctx context.Context, status int, reason, text string, err error) error {
-	if ctx.Value(pollKey{}) != nil {
+	if isPoll(ctx) {
 		return c.failure(status, reason, text, err)
 	}
 	return c.fail(status, reason, text, err)
