@@ -40,7 +40,7 @@ const (
 // TracksOf returns which tracks a key encrypts.
 func TracksOf(id ID) Tracks { return Tracks(id[0] & 15) }
 
-// Within reports whether a viewer who is limited to pictures of that height may have the key of every title. 0 is no limit.
+// Within reports whether a viewer who is limited to video of that height may have the key of every title. 0 is no limit.
 func (t Tracks) Within(maxHeight int) bool {
 	return maxHeight <= 0 || t < HD || t == HD && maxHeight > 576 || maxHeight > 1088
 }

@@ -39,7 +39,7 @@ const (
 	MaxHDPixels = 1920 * 1088
 )
 
-// VideoType returns the type of a track with pictures of that size. One of unknown size has the type that fewest may watch.
+// VideoType returns the type of a video track of that resolution. One of unknown resolution has the type that fewest may watch.
 func VideoType(width, height int) TrackType {
 	switch pixels := width * height; {
 	case pixels <= 0 || pixels > MaxHDPixels:

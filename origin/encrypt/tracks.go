@@ -70,7 +70,7 @@ func typeOf(tracks []cmaf.Track) media.TrackType {
 }
 
 // typeOfStream returns the type of a segment of MPEG-TS or of packed audio. It is that of its timeline, since other tracks
-// start another timeline. Not every segment states the size of its pictures, and origins begin with different ones, so it
+// start another timeline. Not every segment states its resolution, and origins begin with different ones, so it
 // reads on until one does.
 func (s *source) typeOfStream(ctx context.Context, track string, seg *media.Segment) (media.TrackType, error) {
 	if isPackedAudio(seg.Where().Name) {

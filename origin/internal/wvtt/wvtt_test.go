@@ -126,7 +126,7 @@ func samples(p []byte, zero int64) (from, to int64, text string) {
 	return from, to, text[1:]
 }
 
-// A viewer sees each cue for as long as its file says, whoever wrote that file.
+// A viewer sees each cue for as long as its file says, whichever program wrote that file.
 func TestTwinsShowCuesAtTheTimesOfTheVideo(t *testing.T) {
 	f := func(name string, start time.Duration, texts []string, want ...string) {
 		for _, epoch := range []string{"e1", ""} {
