@@ -84,6 +84,7 @@ var fences = []fence{
 	{path: "github.com/go-jose/go-jose/v4", places: []string{"token/keyset.go", "token/jwe.go"}, tests: true}, // the second opinion of the fuzzers
 	{path: "github.com/oschwald/maxminddb-golang/v2", places: []string{"cmd/weir/config/files.go"}},
 	{path: "github.com/minio/minio-go/v7", places: []string{"internal/blob/s3"}},
+	{path: "github.com/prometheus/procfs", places: []string{"cmd/weir/machine"}, tests: true},
 	{path: "go.etcd.io/bbolt", places: []string{"internal/records"}},
 	{path: "github.com/jackc/pgx/v5", places: []string{"internal/records/postgres", "bench/fixture/pgserver"}},
 	{path: "github.com/klauspost/compress", places: []string{"origin/catalog/xmltv.go"}},

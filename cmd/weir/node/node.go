@@ -26,6 +26,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/machine"
 	"weir/cmd/weir/node/admin"
 	"weir/internal/progressive"
 	"weir/internal/spool"
@@ -82,6 +83,7 @@ type Node struct {
 	addrs   Addrs
 	log     *slog.Logger
 	metrics *metrics
+	machine *machine.Sampler
 	state   state
 	life    *lifecycle
 	up      chan struct{} // closed when the node is ready for the first time
@@ -116,6 +118,7 @@ func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node
 		o.Registry = prometheus.NewRegistry()
 	}
 	n := &Node{log: o.Log, life: newLifecycle(o.Log), up: make(chan struct{}), warnings: o.Warnings}
+	n.machine = machine.NewSampler("/", "/")
 	n.admin.observe = o.observe
 	n.metrics = newMetrics(o.Registry, o.Version, &n.state)
 	return n, nil
