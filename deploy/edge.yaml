@@ -246,8 +246,9 @@ playlists:
   max_holds: 1024
   # The memory for what the edge knows about playlists, in addition to cache.memory.
   # Each listed segment takes 200 bytes. The playlists that were refreshed least
-  # recently are forgotten first.
-  memory: 32MiB
+  # recently are forgotten first. The default is a 128th of the machine's memory, from
+  # 32MiB to 1GiB.
+  #memory: 64MiB
 
 # Requests to origins and to other edges.
 fetch:
@@ -325,7 +326,9 @@ cache:
   # socket buffers and the like, keeps Go below the rest, and logs both figures. In a
   # container of 8GiB, weir gets 7.2GiB, and this key should be 5.6GiB at most. A
   # value that cannot fit is refused. weir leaves GOMEMLIMIT as it is if that is set.
-  memory: 1GiB
+  # The default is a third of the memory of the machine, its cgroup or GOMEMLIMIT,
+  # whichever is least, and an eighth in weir serve.
+  #memory: 8GiB
   # The part of cache.memory for the newest objects, which leave it first in, first
   # out. 0B means half. It should hold the live windows of all channels that are
   # watched at once. Lower it if most viewers watch recordings.

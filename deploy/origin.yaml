@@ -256,8 +256,10 @@ store:
   # For example, 10 Mbit/s x 1.3 x 90 s are 146 MB. From 90 % on, weir shortens
   # retention. When the memory is full, weir refuses uploads, logs that, and keeps
   # what is published. Playlists of the past take up to a thirty-second more: a day of
-  # one rendition in 2 s segments takes 4 MB, or 0.3 MB gzipped.
-  memory: 1GiB
+  # one rendition in 2 s segments takes 4 MB, or 0.3 MB gzipped. The default is a third
+  # of the memory of the machine, its cgroup or GOMEMLIMIT, whichever is least, and a
+  # quarter in weir serve.
+  #memory: 8GiB
   # The directory for published media, which only one weir may use. It is needed for
   # DVR, and lets channels continue after a restart. Without it, everything is in
   # memory. Live playback never waits for the disk: a slow, full or broken one only
@@ -269,8 +271,9 @@ store:
   # ones, of whichever channel. 0B means the whole disk.
   max: 0B
   # How much of the disk stays free. weir deletes the oldest files to keep it so.
-  # Raise it if other programs write to the same disk.
-  keep_free: 1GiB
+  # Raise it if other programs write to the same disk. The default is 1GiB, or a tenth
+  # of a disk that is smaller than 10GiB.
+  #keep_free: 5GiB
   # A bucket for VOD titles and for the archive of channels. Live channels never wait
   # for it. Test it with weir check --bucket. See docs/storage.md.
   s3:

@@ -23,6 +23,7 @@ import (
 type configured interface {
 	LogConfig() config.Log
 	MemoryConfig() (key string, size config.Size)
+	Derived() []config.Derived
 }
 
 // runNode loads a config, and runs the node it describes until ctx is done. It logs errors itself, and what warnings
@@ -42,6 +43,9 @@ func runNode[C config.Origin | config.Edge | config.Serve, P interface {
 		key, size := P(cfg).MemoryConfig()
 		if err := node.TuneProcess(log, key, size); err != nil {
 			return usageError{err}
+		}
+		for _, d := range P(cfg).Derived() {
+			log.Info("default: "+d.Key+" follows "+d.From, "value", d.Value.String())
 		}
 		n, err := start(node.Options[C]{
 			Config: cfg, Log: log, Level: level, Version: buildVersion(), Registry: reg,
@@ -158,7 +162,7 @@ type nodeFlags struct {
 	TLSListen  string `placeholder:"ADDR" help:"The same over TLS (HTTP/2 and HTTP/1.1): needs --tls-cert and --tls-key. With --listen none it is the only one."`
 	TLSCert    string `placeholder:"FILE" help:"PEM file with the certificate and its intermediates."`
 	TLSKey     string `placeholder:"FILE" help:"PEM file with the certificate's key."`
-	Memory     string `placeholder:"SIZE" help:"Memory for media, as in 8GiB (default 1GiB)."`
+	Memory     string `placeholder:"SIZE" help:"Memory for media, as in 8GiB (default: a third of the machine's or the container's)."`
 	Admin      string `placeholder:"ADDR" help:"Address for metrics, health, reload and API (default on 127.0.0.1: origin 9180, edge 9190). Any other needs --admin-token."`
 	AdminToken string `placeholder:"FILE" help:"File with the token that requests which change something must send: weir channel, cluster, purge, POST /-/reload."`
 	LogLevel   string `placeholder:"LEVEL" complete:"debug,info,warn,error" help:"debug, info, warn or error (default info)."`

@@ -4,6 +4,7 @@ listen: :8080
 access: {mode: pull-key, keys_file: /run/secrets/pull.key}
 ingest: {listen: ":8081", keys_file: /run/secrets/publishers}
 peer: {origins: [origin1:8082, origin2:8082], key_file: /run/secrets/peer.key}
+# All nodes share one machine. On a machine of its own, delete memory and max.
 store: {memory: 512MiB, dir: /var/lib/weir, max: 4GiB}
 channels:
   defaults: {dvr: 2h}

@@ -122,7 +122,7 @@ ExecReload=grep -q /.control /proc/self/cgroup
 		chmod 640 tls.key
 		echo 'channels: {tv: {input: ["udp://@239.1.1.1:5000?interface=eth0"]}}' >>origin.yaml
 		echo 'channels: {test: {input: [test], ladder: [240p], preset: ultrafast}}' >>encoder.yaml
-		sed -i 's/^listen: .*/listen: :80/; s/#disk/disk/; /^#cluster/,/^$/ {/join/d; s/^#//}' edge.yaml
+		sed -i 's/^listen: .*/listen: :80/; s/^#cache/cache/; s/^#  disk/  disk/; /^#cluster/,/^$/ {/join/d; s/^#//}' edge.yaml
 		echo 'tls: {listen: ":443", cert_file: tls.pem, key_file: tls.key, http3: true}' >>edge.yaml
 		systemctl start weir-origin weir-encoder weir-edge
 		systemctl reload weir-origin weir-encoder weir-edge`)

@@ -207,7 +207,8 @@ type Edge struct {
 
 	OriginKey string `yaml:"-" file:"origin_key_file" live:"true"` // the secret in OriginKeyFile
 
-	source *source
+	source  *source
+	derived []Derived
 }
 
 // The values of Edge.Query.

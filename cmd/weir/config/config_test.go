@@ -87,12 +87,15 @@ func TestWrongFilesAreToldLineByLine(t *testing.T) {
 
 // An empty file is a config: everything has its default but an edge's origins.
 func TestEmptyFileIsTheDefaults(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "768MiB")
 	dir := write(t, "origin.yaml", "# nothing\n", "edge.yaml", "origins: [http://o:8080]\ntokens:\n  # keys: later\n")
 	o, _, err := LoadOrigin(filepath.Join(dir, "origin.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff(DefaultOrigin(), o, cmpopts.IgnoreUnexported(Origin{}, Channels{})); d != "" {
+	origin := DefaultOrigin()
+	origin.Store.Memory = 256 * MiB
+	if d := cmp.Diff(origin, o, cmpopts.IgnoreUnexported(Origin{}, Channels{})); d != "" {
 		t.Error(d)
 	}
 	e, _, err := LoadEdge(filepath.Join(dir, "edge.yaml"))
@@ -100,6 +103,7 @@ func TestEmptyFileIsTheDefaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := DefaultEdge()
+	want.Cache.Memory = 256 * MiB
 	want.Origins = []string{"http://o:8080"}
 	if d := cmp.Diff(want, e, cmpopts.IgnoreUnexported(Edge{}, token.Key{})); d != "" {
 		t.Error(d)
@@ -398,7 +402,7 @@ func TestLimitsOfIngestAreChecked(t *testing.T) {
 	f("ingest: {create: false}\nchannels: {news: {}}\n", "")
 	f("ingest: {watch: {poll: 2s}}\n", "", "ingest.watch.poll: does nothing")
 	f("ingest: {watch: {dir: spool, poll: 2s}}\n", "")
-	f("channels: {news: {memory: 2GiB}}\n", "", "channels.news.memory: 2GiB contradicts store.memory 1GiB")
+	f("channels: {news: {memory: 2GiB}}\nstore: {memory: 1GiB}\n", "", "channels.news.memory: 2GiB contradicts store.memory 1GiB")
 	f("channels: {defaults: {memory: 100KiB}}\n", "", "channels.defaults.memory: 100KiB is less than a segment")
 	f("channels: {defaults: {memory: 100MiB}, news: {memory: 0B}, sport: {}}\n", "")
 }

@@ -20,6 +20,10 @@ type Change struct {
 func Diff[T Origin | Edge](old, new *T, running ...string) []Change {
 	var out []Change
 	differ(reflect.ValueOf(old).Elem(), reflect.ValueOf(new).Elem(), "", false, running, &out)
+	// A default that follows the machine stays as it was at the start.
+	out = slices.DeleteFunc(out, func(c Change) bool {
+		return isDerived(any(old).(fitted), c.Key) && isDerived(any(new).(fitted), c.Key)
+	})
 	// With the first key, or without the last, who may reach ingest at all
 	// changes, and that is decided when its listener opens.
 	if a, ok := any(old).(*Origin); ok && a.Ingest.Keyed() != any(new).(*Origin).Ingest.Keyed() {

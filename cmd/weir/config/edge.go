@@ -21,7 +21,7 @@ type Disk struct {
 	KeepFree Size   `yaml:"keep_free" min:"0B" max:"16TiB"`
 }
 
-// DefaultMemory is the memory for media by default.
+// DefaultMemory is the memory for media in a config made in code, and where the machine's memory is not known.
 const DefaultMemory = 1 * GiB
 
 // checkTiers checks the sizes of the cache's memory and disk.

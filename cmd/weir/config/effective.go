@@ -24,10 +24,13 @@ func (c *Origin) Effective() []byte { return effective(c) }
 // names of the keys.
 func (c *Edge) Effective() []byte { return effective(c) }
 
-func effective(c any) []byte {
+func effective(c fitted) []byte {
 	text, err := yaml.Marshal(mappingOf(reflect.ValueOf(c).Elem()))
 	if err != nil {
 		panic("BUG: config: " + err.Error()) // only scalars we made
+	}
+	for _, d := range c.Derived() {
+		text = fmt.Appendf(text, "# %s is %s by default, for %s.\n", d.Key, d.Value, d.From)
 	}
 	return text
 }

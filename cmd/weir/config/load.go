@@ -39,6 +39,11 @@ func loadOrigin(file string, flags []Flag, encoder bool) (*Origin, Problems, err
 	}
 	c.source, s.encoder = s, encoder
 	c.readFiles(s)
+	most := maxMemory
+	if encoder { // it stores no media, and its FFmpegs have the memory
+		most = DefaultMemory
+	}
+	thisHost().fitOrigin(c, NodePart, most)
 	c.check(s)
 	return c, s.warn, s.err()
 }
@@ -52,6 +57,7 @@ func LoadEdge(file string, flags ...Flag) (*Edge, Problems, error) {
 	}
 	c.source = s
 	c.readFiles(s)
+	thisHost().fitEdge(c, s, NodePart, maxMemory)
 	c.check(s)
 	return c, s.warn, s.err()
 }

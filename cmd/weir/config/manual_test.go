@@ -22,6 +22,9 @@ var commentedKey = regexp.MustCompile(`(?m)^(\s*)#(\S)`)
 // key there is, no other, and the default that the code has.
 func TestManualsAreTheCode(t *testing.T) {
 	origin, edge := DefaultOrigin(), DefaultEdge()
+	// These follow the machine, so a copy of the manual must not set them.
+	origin.Store.Memory, origin.Store.KeepFree = 0, 0
+	edge.Cache.Memory, edge.Playlists.Memory = 0, 0
 	checkManual(t, "../../../deploy/origin.yaml", &Origin{}, origin)
 	edge.Origins = []string{"http://127.0.0.1:8080"} // required: the manual shows an example
 	checkManual(t, "../../../deploy/edge.yaml", &Edge{}, edge)

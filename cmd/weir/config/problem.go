@@ -65,6 +65,9 @@ type source struct {
 
 	short map[string]string // full key -> the short key of weir serve that gave it
 	serve bool              // the config is a section of weir serve's
+
+	derived []Derived
+	disk    Size // of store.dir; 0: not known
 }
 
 func newSource(file string) *source {

@@ -78,7 +78,7 @@ routes:
 	if b := c.As(&c.Routes[1]); b.OriginKey != routeSecret || len(b.Tokens.Options().Keys) != 1 {
 		t.Errorf("route b: %+v", b)
 	}
-	text := string(c.Effective())
+	text, _, _ := strings.Cut(string(c.Effective()), "# cache.memory is") // read back, it is no default
 	again, _, err := loadRoutes(t, text)
 	if err != nil || strings.Contains(text, routeSecret) || string(again.Effective()) != text {
 		t.Errorf("the effective config: %v\n%s", err, text)

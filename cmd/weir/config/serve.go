@@ -2,7 +2,6 @@ package config
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"net"
 	"os/exec"
@@ -46,9 +45,6 @@ func portOrAddress(s string) (string, error) {
 	return s, nil
 }
 
-// defaultStoreMax bounds the default DVR of weir serve.
-const defaultStoreMax = 10 * GiB
-
 // defaultServe returns the defaults that depend on no other key.
 func defaultServe() *Serve {
 	c := &Serve{State: DefaultState(), Origin: *DefaultOrigin(), Edge: *DefaultEdge()}
@@ -56,7 +52,7 @@ func defaultServe() *Serve {
 	o.Listen, o.Access.Mode = "127.0.0.1:0", AccessPullKey
 	o.Ingest.RequireKey = true
 	o.Channels.Defaults.DVR = 2 * time.Hour
-	e.Cache.Memory = DefaultMemory / 4 // a miss costs little, since the origin is here
+	e.Cache.Memory = DefaultMemory / 4
 	o.Store.Memory = DefaultMemory - e.Cache.Memory
 	e.Player.Serve = true
 	return c
@@ -64,7 +60,7 @@ func defaultServe() *Serve {
 
 // LoadServe is [LoadOrigin] for weir serve. It reads the keys in the state directory.
 func LoadServe(file string, flags ...Flag) (*Serve, Problems, error) {
-	return loadServe(file, flags, nil)
+	return loadServe(file, flags, nil, thisHost())
 }
 
 // CheckServe is [LoadServe] without the state directory, which need not exist yet: it makes up the keys.
@@ -73,10 +69,10 @@ func CheckServe(file string, flags ...Flag) (*Serve, Problems, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return loadServe(file, flags, keys)
+	return loadServe(file, flags, keys, thisHost())
 }
 
-func loadServe(file string, flags []Flag, keys map[string][]byte) (*Serve, Problems, error) {
+func loadServe(file string, flags []Flag, keys map[string][]byte, h host) (*Serve, Problems, error) {
 	c := defaultServe()
 	s, err := load(file, c, flags)
 	if err != nil {
@@ -96,6 +92,7 @@ func loadServe(file string, flags []Flag, keys map[string][]byte) (*Serve, Probl
 	c.Origin.source = o
 	c.Origin.readFiles(o)
 	c.Edge.readFiles(e)
+	h.fitServe(c, e)
 	c.useKeys(s, keys)
 	c.connect(s)
 	c.checkListeners(s)
@@ -244,35 +241,6 @@ func (c *Serve) applyState(s *source) {
 	o, e := &c.Origin, &c.Edge
 	o.Store.Dir = cmp.Or(o.Store.Dir, filepath.Join(c.State, OriginDir))
 	e.Cluster.StateDir = cmp.Or(e.Cluster.StateDir, filepath.Join(c.State, EdgeDir))
-	ownBound := func(key string) bool { return strings.HasSuffix(key, ".dvr") || key == "origin.store.max" }
-	if !s.anyKey(ownBound) {
-		o.Store.Max = defaultStoreMax
-	}
-}
-
-// hasDefaultMax reports whether store.max is the bound of weir serve, of which the operator may not know.
-func (c *Origin) hasDefaultMax() bool {
-	return c.source != nil && c.source.serve && c.Store.Max > 0 && !c.source.given("store.max")
-}
-
-const raiseMax = "set origin.store.max in the config file, and restart weir"
-
-// DVRWarnings says that the default store.max may cut a DVR that is longer than the default one.
-func (c *Origin) DVRWarnings(dvr time.Duration) []string {
-	if !c.hasDefaultMax() || dvr <= c.Channels.Defaults.DVR {
-		return nil
-	}
-	lasts := (time.Duration(c.Store.Max/(5e6/8)) * time.Second).Round(time.Hour)
-	return []string{fmt.Sprintf("dvr: viewers may get less than %s, since the DVR of all channels together is limited to %s, which is about %s at 5 Mbit/s: %s",
-		short(dvr), c.Store.Max, short(lasts), raiseMax)}
-}
-
-// FullWarnings says that the default store.max cuts the DVR, given the bytes in use. A full store swings between 96 and 100 %.
-func (c *Origin) FullWarnings(used int64) []string {
-	if !c.hasDefaultMax() || used < int64(c.Store.Max)/100*95 {
-		return nil
-	}
-	return []string{fmt.Sprintf("the channels' DVR has reached its default limit of %s, so its oldest part is deleted early: shorten dvr, or %s", c.Store.Max, raiseMax)}
 }
 
 // connect makes the origin the first one of the edge.

@@ -19,7 +19,12 @@ func serveOf(t *testing.T, text string, flags ...string) (c *Serve, said string)
 		all = append(all, Flag{Name: "--flag", Key: key, Values: []string{value}})
 	}
 	dir := write(t, "weir.yaml", text, "token", "a-token-of-the-operator-0123456789\n")
-	c, warn, err := CheckServe(filepath.Join(dir, "weir.yaml"), all...)
+	keys, err := NewKeys()
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := host{memory: 4 * GiB, disk: func(string) int64 { return int64(20 * GiB) }}
+	c, warn, err := loadServe(filepath.Join(dir, "weir.yaml"), all, keys, h)
 	warn = slices.DeleteFunc(warn, func(p Problem) bool { return p.Key == "origin.encoder.ffmpeg" }) // the machine may lack it
 	if said = warn.Error(); err != nil {
 		said = err.Error()
@@ -76,7 +81,7 @@ func TestErrorsOfServeHaveTheirLineAndFullKey(t *testing.T) {
 	f("domain: https://tv.example.com", `weir.yaml:1: domain: "https://tv.example.com" is not a DNS name`)
 	f("\nchannels: {}", "weir.yaml:2: channels: this is a key of an origin's config: put it below origin:")
 	f("origin:\n  channels:\n    news: {window: 2m}", "weir.yaml:3: origin.channels.news.retention: 1m contradicts window 2m")
-	f("edge:\n  cache: {young: 1GiB}", "weir.yaml:2: edge.cache.young: 1GiB contradicts")
+	f("edge:\n  cache: {young: 1GiB, memory: 256MiB}", "weir.yaml:2: edge.cache.young: 1GiB contradicts")
 	f("edge:\n\n  admin: {token_file: missing}", "weir.yaml:3: edge.admin.token_file: open missing")
 	f("origin:\n\n  admin: {token_file: missing}", "weir.yaml:3: origin.admin.token_file: open missing")
 	f("origin: {log: {level: warn}}\nedge: {log: {format: json}}", "weir.yaml:1: origin.log: the process has one log")

@@ -185,7 +185,7 @@ func TestLimitsAreThoseOfTheNodeAndNotOfTheShell(t *testing.T) {
 	m.run("70", "/usr/bin/weir edge --config /etc/weir/edge.yaml", "/system.slice/weir-edge.service", "65536")
 	m.set("sys/fs/cgroup/system.slice/weir-edge.service/memory.max", "2147483648")
 	m.finds(2, "weir-edge (process 70) may open 65536", `LimitNOFILE=220000\n' > /etc/systemd/system/weir-edge.service.d/`, "prlimit --pid 70 --nofile=220000",
-		"has 2.0 GiB, and needs 4.7 GiB", "systemctl set-property weir-edge MemoryMax=4794M")
+		"has 2.0 GiB, and needs 5.7 GiB", "systemctl set-property weir-edge MemoryMax=5807M")
 	m.Viewers = 5000
 	m.finds(0)
 
@@ -218,7 +218,7 @@ func TestAContainerIsToldWhatOnlyItsHostCanDo(t *testing.T) {
 		"net.core.rmem_max", gone, "net.core.wmem_max", "212992", "net.netfilter.nf_conntrack_count", "0",
 		"net.ipv4.tcp_congestion_control", "bbr", "net.ipv4.tcp_allowed_congestion_control", "reno bbr",
 		"proc/self/cgroup", "0::/", "sys/fs/cgroup/memory.max", "1073741824")
-	m.finds(2, "This is a container", "--ulimit nofile=220000", "--memory 4794m", "!ulimit -n",
+	m.finds(2, "This is a container", "--ulimit nofile=220000", "--memory 5807m", "!ulimit -n",
 		"cannot tell buffers: net.ipv4.tcp_mem cannot be seen", "cannot tell buffers: net.core.rmem_max", "cannot tell conntrack",
 		"On the host: sysctl -w net.core.wmem_max", "On the host: sysctl -w net.ipv4.tcp_allowed_congestion_control='reno bbr cubic'")
 }
@@ -243,9 +243,9 @@ func TestConfigsChangeWhatIsNeeded(t *testing.T) {
 	f(0, "!rmem_max", "edge", edge)
 	f(1, "Add memory, lower cache.memory in edge.yaml", "edge", edge+"cache: {memory: 12GiB}")
 	f(1, "need 21.0 GiB together", "edge", edge+"cache: {memory: 8GiB}", "origin", "store: {memory: 7500MiB}")
-	f(0, "needs 4.7 GiB with store.memory", "origin", "")
-	f(0, "needs 1.5 GiB with store.memory", "origin", "access: {mode: cidr, cidrs: [10.0.0.0/8]}")
-	f(0, "needs 1.5 GiB with store.memory", "origin", "listen: 127.0.0.1:8080")
+	f(0, "needs 5.7 GiB with store.memory", "origin", "")
+	f(0, "needs 589 MiB with store.memory", "origin", "access: {mode: cidr, cidrs: [10.0.0.0/8]}")
+	f(0, "needs 589 MiB with store.memory", "origin", "listen: 127.0.0.1:8080")
 	f(1, "limits.connections in edge.yaml is 50000", "edge", edge+"limits: {connections: 50000}")
 	f(1, "Sending overload.bandwidth", "edge", edge+"overload: {bandwidth: 11500MB}")
 	f(1, "are 40512", "edge", edge+"fetch: {held_connections: 20000}")

@@ -95,6 +95,7 @@ type demand struct {
 	key            string // of its media
 	media, viewers int64
 	buffers        int64 // of the kernel, for what is being sent; a control group pays for them too
+	part           int64 // media take one in so many bytes of whatever memory the node has; 0: they are configured
 }
 
 func (d demand) total() int64 { return d.media + d.viewers*viewerMemory + d.buffers + baseMemory }
@@ -115,7 +116,8 @@ func withReserve(need int64) int64 { return need * 10 / 9 }
 
 func (x *exam) memory() (found []Finding) {
 	if len(x.nodes) == 0 {
-		return x.fits(demand{key: "the default cache.memory", media: int64(config.DefaultMemory), viewers: x.Viewers}, x.standingFor(kindEdge))
+		d := demand{key: "the default cache.memory", part: config.NodePart, viewers: x.Viewers}
+		return x.fits(d, x.standingFor(kindEdge))
 	}
 	var sum int64
 	for _, n := range x.nodes {
@@ -123,14 +125,19 @@ func (x *exam) memory() (found []Finding) {
 		switch n.kind {
 		case kindEdge:
 			d = demand{key: n.key("cache.memory"), media: int64(n.edge.Cache.Memory), buffers: inFlight(int64(n.edge.Overload.Bandwidth))}
+			d.part = derivedPart(n.edge.Derived(), "cache.memory")
 		case kindOrigin:
 			d = demand{key: n.key("store.memory"), media: int64(n.origin.Store.Memory)}
+			d.part = derivedPart(n.origin.Derived(), "store.memory")
 		default:
 			found = append(found, unknown("memory", "what FFmpeg takes for the channels in %s depends on their inputs", n.file)...)
 			continue
 		}
 		if x.serves(n) {
 			d.viewers = x.Viewers
+		}
+		if d.part > 0 { // the node may have other memory than the doctor, which has read its config
+			d.media = leastMemory(x.standingFor(n.kind)).memory / d.part
 		}
 		sum += withReserve(d.total())
 		found = append(found, x.fits(d, x.standingFor(n.kind))...)
@@ -143,9 +150,26 @@ func (x *exam) memory() (found []Finding) {
 	return found
 }
 
+func derivedPart(all []config.Derived, key string) int64 {
+	for _, d := range all {
+		if d.Key == key {
+			return d.Part
+		}
+	}
+	return 0
+}
+
+func leastMemory(all []process) process {
+	return slices.MinFunc(all, func(a, b process) int { return cmp.Compare(a.memory, b.memory) })
+}
+
 // fits compares d with the least memory that one of all has.
 func (x *exam) fits(d demand, all []process) []Finding {
-	p := slices.MinFunc(all, func(a, b process) int { return cmp.Compare(a.memory, b.memory) })
+	p := leastMemory(all)
+	if d.part > 0 { // media grow with the memory: find the least of which nine tenths hold them and the rest
+		rest := d.total() - d.media
+		d.media = rest * 10 / (9*d.part - 10)
+	}
 	need := withReserve(d.total())
 	if p.memory == 0 {
 		return x.unreadable("memory", "/proc/meminfo")

@@ -2,7 +2,7 @@
 listen: :8090
 origins: [http://origin1:8080, http://origin2:8080, http://origin3:8080]
 origin_key_file: /run/secrets/pull.key
-cache: {memory: 256MiB}
+cache: {memory: 256MiB} # since all nodes share one machine; delete it on a machine of its own
 cluster:
   join: [edge1:7946, edge2:7946, edge3:7946]
   secret_file: /run/secrets/cluster.key

@@ -7,10 +7,10 @@ listen: :8090
 
 origins: [http://127.0.0.1:8080]
 
-cache:
-  # At most seven tenths of this machine's memory.
-  memory: 1GiB
-  #disk: {dir: @LOCALSTATEDIR@/cache/weir}
+# The cache takes a third of this machine's memory. Give it at most seven tenths.
+#cache:
+#  memory: 8GiB
+#  disk: {dir: @LOCALSTATEDIR@/cache/weir}
 
 # Each day's count of viewers survives a restart.
 viewers:

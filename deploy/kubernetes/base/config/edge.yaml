@@ -1,6 +1,5 @@
 # The edges that serve viewers. Every key there is: deploy/edge.yaml.
-cache:
-  memory: 1GiB # at most seven tenths of the container's memory limit
+# cache.memory is a third of the container's memory limit, and may be set to seven tenths.
 limits:
   connections: 20000 # of about 20 KiB each, which have to fit beside the cache
 # For delay an edge still accepts connections, while the nodes drop its endpoint,

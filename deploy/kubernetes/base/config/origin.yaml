@@ -1,6 +1,5 @@
 # The origins. Every key there is: deploy/origin.yaml.
-store:
-  memory: 1GiB # at most seven tenths of the container's memory limit
+# store.memory is a third of the container's memory limit, and may be set to seven tenths.
 channels:
   defaults: {dvr: 2h} # the oldest segments go earlier when the volume is full
 admin:

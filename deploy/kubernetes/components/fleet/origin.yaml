@@ -5,8 +5,7 @@ fleet: # without a name, each is named after its pod, and keeps that name when i
 ingest:
   rtmp: ":1935"
   srt: {listen: ":9710"}
-store:
-  memory: 1GiB # the FFmpegs have the rest of the container's memory limit
+# store.memory is a third of the container's memory limit, and the FFmpegs have the rest.
 channels:
   defaults: {dvr: 2h} # the oldest segments go earlier when the volume is full
 admin:
