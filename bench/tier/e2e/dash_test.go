@@ -20,7 +20,7 @@ func TestFFmpegReadsDASH(t *testing.T) {
 	h.addTone("tone", 5)
 	h.awaitListed("news", 3)
 	for path, seconds := range map[string]int{"/vod/tone/": 5, "/live/news/": 4} {
-		options := fmt.Sprintf("-xerror -threads 1 -i %s -map 0:v:0 -map 0:a:0 -frames:v %d -vsync passthrough -f framecrc -", h.link(path+"index.mpd"), seconds*smokeRate)
+		options := fmt.Sprintf("-xerror -threads 1 -i %s -map 0:v:0 -map 0:a:0 -frames:v %d -fps_mode passthrough -f framecrc -", h.link(path+"index.mpd"), seconds*smokeRate)
 		decodedAll(t, launch(t, "ffmpeg playing "+path, smokeFFmpeg(options)), seconds*smokeRate)
 	}
 }

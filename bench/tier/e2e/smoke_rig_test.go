@@ -130,7 +130,7 @@ func (a *auditor) fetch(s playlist.Segment) string {
 func smokePlayer(t *testing.T, url, options string) *process {
 	t.Helper()
 	return launch(t, "ffmpeg playing", smokeFFmpeg("-xerror -threads 1 -analyzeduration 500000 -live_start_index 0 -max_reload 100000 -m3u8_hold_counters 100000 -i "+
-		url+" "+options+" -vsync passthrough -flush_packets 1 -f framecrc -"))
+		url+" "+options+" -fps_mode passthrough -flush_packets 1 -f framecrc -"))
 }
 
 // framesOf returns how many frames of an output stream a smokePlayer has decoded.

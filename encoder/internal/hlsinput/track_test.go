@@ -78,7 +78,7 @@ func TestSamplesOfMP4BecomeElementaryStreams(t *testing.T) {
 				}
 			}
 			same(t, name+": missing samples", len(times), 0)
-			same(t, name, run(stream, "ffmpeg -f "+formats[s.Coding]+" -i - -vsync 0 -f md5 -"), run(file, fmt.Sprintf("ffmpeg -ignore_editlist 1 -i - -map 0:%d -vsync 0 -f md5 -", i)))
+			same(t, name, run(stream, "ffmpeg -f "+formats[s.Coding]+" -i - -fps_mode passthrough -f md5 -"), run(file, fmt.Sprintf("ffmpeg -ignore_editlist 1 -i - -map 0:%d -fps_mode passthrough -f md5 -", i)))
 		}
 	}
 }

@@ -15,7 +15,7 @@ type audioTrack struct {
 	stream   mpegts.Stream
 	splitter audio.Splitter
 	queue    []audioFrame
-	missing  int64 // how much the leading track has advanced since its last frame
+	interleave
 
 	// Where its frames belong.
 	begun         bool
@@ -86,7 +86,7 @@ func (a *audioTrack) add(m *Muxer, u *mpegts.Unit) {
 		if rate := int64(p.Config.Entry.Timescale); rate != a.perSec {
 			a.stamp, a.since, a.perSec = a.next(), 0, rate
 		}
-		placed := false
+		placed, expected := false, a.next()
 		if timestamp, ok := m.timestampOf(u, (!a.begun || lost) && (m.video == nil || m.timeline.begun)); ok && p.First {
 			m.timeline.anchor(timestamp, m.opts.Anchored)
 			if placed = leads; leads {
@@ -107,8 +107,10 @@ func (a *audioTrack) add(m *Muxer, u *mpegts.Unit) {
 			a.queue = slices.Delete(a.queue, 0, maxQueued/4)
 		}
 		a.queue = append(a.queue, audioFrame{at: a.next(), samples: int64(p.Samples), config: p.Config, data: slices.Clone(p.Data), lost: lost})
+		a.alone += int64(p.Samples) * second / a.perSec
+		a.arrive(abs(a.next()-expected) <= maxJitter, a.alone)
 		a.since += int64(p.Samples)
-		a.missing, a.alone, lost = 0, a.alone+int64(p.Samples)*second/a.perSec, false
+		lost = false
 	})
 	if err != nil {
 		m.err = fmt.Errorf("%w: %w", ErrConvert, err)
@@ -124,7 +126,7 @@ func (a *audioTrack) add(m *Muxer, u *mpegts.Unit) {
 func (a *audioTrack) place(t *timeline, timestamp int64) {
 	next, own := a.next(), t.time(timestamp+a.corrected, a.offset+a.bias)
 	shared := t.time(timestamp+a.corrected, t.offset)
-	fits := func(at int64) bool { return abs(t.newest-at-a.skew) < 2*second }
+	fits := func(at int64) bool { return abs(t.newest-at-a.skew) < 2*second+a.scatter() }
 	if jump := mpegts.Since(a.offset, t.offset); (jump < 0 || jump > maxOutage) && !fits(shared) && fits(shared-a.corrected) {
 		shared -= a.corrected // the source has restarted, which has undone its drift
 		a.bias, a.corrected, a.drift, a.videoDrift = a.bias+a.corrected, 0, drift{}, drift{}
@@ -133,7 +135,7 @@ func (a *audioTrack) place(t *timeline, timestamp int64) {
 	i := slices.IndexFunc(biases, func(bias int64) bool { return fits(t.time(shared, bias)) })
 	continues := abs(own-next) < second/2
 	switch behind := a.era != t.era; {
-	case !a.begun && abs(t.newest-shared) <= maxSkew:
+	case !a.begun && shared <= t.newest+maxSkew && shared >= t.newest-max(maxSkew, min(a.missing+second, maxBlock)):
 		a.adopt(t, 0)
 	case !a.begun:
 		a.adopt(t, t.newest-shared)
@@ -283,7 +285,7 @@ func (a *audioTrack) take(m *Muxer, until int64) {
 // report reports the repairs of a chunk.
 func (a *audioTrack) report(m *Muxer, filled, dropped int64) {
 	switch {
-	case filled > 0 && a.missing > maxMissing:
+	case filled > 0 && a.missing > a.patience():
 		m.report(Filled, duration(filled), "%v has stopped: viewers get silence", a)
 	case filled > 0:
 		m.report(Filled, duration(filled), "frames of %v are missing: weir adds silence", a)

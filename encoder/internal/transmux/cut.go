@@ -10,13 +10,6 @@ import (
 	"weir/internal/cmaf"
 )
 
-// How much video may come without any frame of an audio track until the video no longer waits for it.
-const (
-	maxMissing = second
-	// maxFirstMissing holds while no audio has come at all: a source that starts sends its video well ahead.
-	maxFirstMissing = 3 * second
-)
-
 // maxHeld bounds the bytes of video that wait for audio.
 const maxHeld = 48 << 20
 
@@ -73,11 +66,10 @@ func (m *Muxer) spanLength() int {
 
 // waits reports whether audio up to a time is still to come.
 func (m *Muxer) waits(until int64) bool {
-	patience := int64(maxMissing)
-	if m.header == nil && !slices.ContainsFunc(m.audio, func(a *audioTrack) bool { return a.begun }) {
-		patience = maxFirstMissing
-	}
-	return slices.ContainsFunc(m.audio, func(a *audioTrack) bool { return a.missing <= patience && (!a.begun || a.next() < until) })
+	first := m.header == nil && !slices.ContainsFunc(m.audio, func(a *audioTrack) bool { return a.begun })
+	return slices.ContainsFunc(m.audio, func(a *audioTrack) bool {
+		return (!a.begun || a.next() < until) && a.isExpected(m.arrived, first)
+	})
 }
 
 // describe makes a new header for a key frame, unless the present one fits it and the audio up to sight.

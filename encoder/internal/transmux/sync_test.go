@@ -101,6 +101,44 @@ func TestAHealthyFeedIsNeverRepaired(t *testing.T) {
 	}
 }
 
+// Fragmented MP4 has a GOP of video and then its audio, or the other way round. Viewers hear all of it from the start.
+func TestAudioThatArrivesInBlocksIsKept(t *testing.T) {
+	t.Parallel()
+	r := newReference(t, damage.Clapper{})
+	// blocks holds a track back until a little after the end of each block, whose lengths repeat.
+	blocks := func(after time.Duration, lengths ...time.Duration) damage.Curve {
+		return func(at time.Duration) time.Duration {
+			end := after
+			for i := 0; end <= at; i++ {
+				end += lengths[i%len(lengths)]
+			}
+			return end - at
+		}
+	}
+	fragments := func(second damage.Tracks, lengths ...time.Duration) damage.Feed {
+		return r.loop().Lag(second, blocks(-2*ms, lengths...)).Delay(blocks(-ms, lengths...))
+	}
+	f := func(name string, feed damage.Feed) {
+		t.Helper()
+		v := r.viewer(t).watch(feed.Until(2 * minute))
+		v.endsInSync(0.9, 0)
+		if len(v.events) > 0 || v.played < 100*sec {
+			t.Errorf("%s: %v: %v", name, v, v.events)
+		}
+	}
+	f("GOPs of 2 s", fragments(damage.Audio, 2*sec))
+	f("GOPs of 10 s", fragments(damage.Audio, 10*sec))
+	f("GOPs that vary", fragments(damage.Audio, sec, 4*sec, 400*ms, 9*sec))
+	f("audio first", fragments(damage.Video, 4*sec))
+	f("steady video", r.loop().Lag(damage.Audio, blocks(0, 2500*ms)))
+
+	stops := fragments(damage.Audio, 2*sec).Pause(damage.Audio, damage.Between(21*sec, day))
+	v := r.viewer(t).watch(stops.Until(25 * sec))
+	if v.played < 22*sec || !strings.Contains(fmt.Sprint(v.events), "has stopped") {
+		t.Errorf("the video waits for audio that has stopped: %v: %v", v, v.events)
+	}
+}
+
 // Each flaw alone costs no more than it has to, and is reported.
 func TestEachFlawIsRepaired(t *testing.T) {
 	t.Parallel()
@@ -213,7 +251,7 @@ func TestCopiedVideoDecodesStrictlyAfterLosses(t *testing.T) {
 			t.Errorf("%s: only %v are played", frames, v.played)
 		}
 		for _, file := range v.files {
-			cmd := exec.CommandContext(t.Context(), "ffmpeg", strings.Fields("-v error -xerror -err_detect explode -threads 1 -i - -an -vsync passthrough -f framecrc -")...)
+			cmd := exec.CommandContext(t.Context(), "ffmpeg", strings.Fields("-v error -xerror -err_detect explode -threads 1 -i - -an -fps_mode passthrough -f framecrc -")...)
 			cmd.Stdin = bytes.NewReader(file)
 			if out, err := cmd.CombinedOutput(); err != nil {
 				t.Errorf("%s: %v: %s", frames, err, out[max(0, len(out)-300):])

@@ -80,6 +80,7 @@ type Muxer struct {
 	scratch  []byte       // likewise, of audio
 	anchor   atomic.Pointer[anchor]
 	began    time.Time // when the first unit arrived
+	arrived  time.Time // and the newest
 	ahead    int64     // of the video's last timestamp against the clock, or else of the audio's
 	untimed  bool      // a unit had no timestamp, which was reported
 	flushing bool
@@ -169,6 +170,7 @@ func (m *Muxer) Unit(u *mpegts.Unit) {
 	if m.err != nil {
 		return
 	}
+	m.arrived = u.Arrived
 	video, i := m.video != nil && u.PID == m.video.pid, slices.IndexFunc(m.audio, func(a *audioTrack) bool { return a.stream.PID == u.PID })
 	if u.Timed && (video || i >= 0 && (m.video == nil || m.video.timed == 0)) {
 		m.ahead = mpegts.Since(u.DTS, m.clock(u))
@@ -201,7 +203,7 @@ func (m *Muxer) lead(timestamp int64) int64 {
 		}
 	}
 	for _, a := range m.audio {
-		a.missing += min(step, m.timeline.step) // a longer step is an outage of all tracks
+		a.advance(min(step, m.timeline.step), m.arrived) // a longer step is an outage of all tracks
 	}
 	if a := m.anchor.Load(); a == nil || a.offset != m.timeline.offset || at-a.at > 600*second {
 		m.anchor.Store(&anchor{offset: m.timeline.offset, at: at})

@@ -69,7 +69,7 @@ func Claps(t testing.TB, video, audio []byte) (claps []Clap) {
 	}
 	// FFmpeg prints times with six digits, so they count from the first frame of each track.
 	audioStart, videoStart := firstFrame(t, audio, "a"), firstFrame(t, video, "v")
-	_, log = ffmpeg(t, video, "-threads 1 -i - -map 0:v:0 -vf setpts=PTS-STARTPTS,scale=16:16,signalstats,metadata=print:key=lavfi.signalstats.YAVG -vsync passthrough -f null -")
+	_, log = ffmpeg(t, video, "-threads 1 -i - -map 0:v:0 -vf setpts=PTS-STARTPTS,scale=16:16,signalstats,metadata=print:key=lavfi.signalstats.YAVG -fps_mode passthrough -f null -")
 	began := time.Duration(-1)
 	for _, m := range brightness.FindAllStringSubmatch(log, -1) {
 		at := seconds(m[1])
