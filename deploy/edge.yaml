@@ -327,7 +327,7 @@ cache:
   # container of 8GiB, weir gets 7.2GiB, and this key should be 5.6GiB at most. A
   # value that cannot fit is refused. weir leaves GOMEMLIMIT as it is if that is set.
   # The default is a third of the memory of the machine, its cgroup or GOMEMLIMIT,
-  # whichever is least, and an eighth in weir serve.
+  # whichever is least, and a sixth in weir serve.
   #memory: 8GiB
   # The part of cache.memory for the newest objects, which leave it first in, first
   # out. 0B means half. It should hold the live windows of all channels that are
@@ -716,6 +716,10 @@ overload:
   # How many requests to origins and edges may be waiting for a response. 0 means as
   # many as there may be connections to them.
   fills: 0
+  # How much of the processor time that its cores and its cgroup allow this process
+  # may use. Lower it to leave time for other programs. With 0 the edge does not notice
+  # a full processor, which suits benchmarks of throughput.
+  processor_percent: 100
 
 # The admin listener serves the operator's page (docs/page.md), the API (docs/api.md),
 # /metrics, /-/healthy, /-/ready, /-/reload and /debug.

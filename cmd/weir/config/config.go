@@ -455,6 +455,8 @@ type Overload struct {
 	Bandwidth Size `yaml:"bandwidth" min:"0B" max:"1TiB" live:"true"`
 	Requests  int  `yaml:"requests" min:"0" max:"10000000" live:"true"`
 	Fills     int  `yaml:"fills" min:"0" max:"10000000" live:"true"`
+
+	ProcessorPercent int `yaml:"processor_percent" min:"0" max:"100" live:"true"`
 }
 
 // Log is the level and the format of the log.

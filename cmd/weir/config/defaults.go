@@ -82,6 +82,7 @@ func DefaultEdge() *Edge {
 		Tokens:   Tokens{Streams: StreamsEndOldest, StreamsPer: StreamsPerAddress},
 		Limits:   defaultLimits(),
 		Clients:  Clients{Burst: 200, TokenBurst: 200, Forwarded: "X-Forwarded-For", MinRatePercent: 25},
+		Overload: Overload{ProcessorPercent: 100},
 		Admin:    EdgeAdmin{Admin: Admin{Listen: "127.0.0.1:9190"}},
 		Log:      Log{Level: "info", Format: "text"},
 		Drain:    defaultDrain(),

@@ -28,12 +28,12 @@ func thisHost() host {
 	return host{memory: Size(memory), from: from, disk: machine.DiskSize}
 }
 
-// The parts of the memory that media take by default, each as one in so many bytes. They are small enough for any
-// two nodes on one machine to leave a quarter or more to connections, FFmpeg and the page cache.
+// The parts of the memory that media take by default, each as one in so many bytes. They are small enough for an
+// origin and an edge on one machine to leave a third to connections, FFmpeg and the page cache.
 const (
 	NodePart       = 3 // store.memory of weir origin, and cache.memory of weir edge
 	serveStorePart = 4
-	serveCachePart = 8 // a miss costs little, since the origin is in the same process
+	serveCachePart = 6 // a miss costs little here, but each viewer of a file holds a slice
 	playlistsPart  = 128
 )
 

@@ -31,11 +31,11 @@ func TestTheMemoriesOfServeFollowTheMachine(t *testing.T) {
 			t.Errorf("%s with %q: %s, want %s", memory, text, got, want)
 		}
 	}
-	f(24*GiB, "", "6GiB 3GiB")
-	f(512*MiB, "", "128MiB 64MiB")
+	f(24*GiB, "", "6GiB 4GiB")
+	f(512*MiB, "", "128MiB 80MiB")
 	f(32*MiB, "", "16MiB 16MiB")
 	f(0, "", "768MiB 256MiB")
-	f(24*GiB, "origin: {store: {memory: 768MiB}}", "768MiB 3GiB")
+	f(24*GiB, "origin: {store: {memory: 768MiB}}", "768MiB 4GiB")
 	f(20*GiB, "origin: {store: {memory: 13GiB}}", "13GiB 1GiB")
 	f(20*GiB, "edge: {cache: {memory: 17GiB}}", "768MiB 17GiB")
 	f(GiB, "origin: {channels: {news: {memory: 300MiB}}}\nedge: {cache: {young: 150MiB}}", "300MiB 200MiB")
