@@ -400,6 +400,7 @@ func TestPartsOutliveTheirTags(t *testing.T) {
 		e.segment(5)
 		e.segment(5)
 		seg := m.snap("v").Window[1]
+		part := string(bytesOf(seg, seg.Parts[0]))
 		gone := time.Time{}
 		for range 20 {
 			e.segment(5)
@@ -407,11 +408,11 @@ func TestPartsOutliveTheirTags(t *testing.T) {
 			if s.Window[0].Number > seg.Number && gone.IsZero() {
 				gone = time.Now()
 			}
-			has := s.Find(seg.Number, seg.Name) != nil && len(bytesOf(seg, seg.Parts[0])) > 0
+			has := m.get("/live/c/v/"+live.PartName(seg.Name, 0)).body == part
 			if since := time.Since(gone); !gone.IsZero() && since < 6*time.Second != has && since < 6*time.Second {
 				t.Fatalf("%v after it left the playlist it is there: %v", since, has)
 			} else if !gone.IsZero() && since > 12*time.Second && has {
-				t.Errorf("it is still in memory %v after it left the playlist", since)
+				t.Errorf("it is still served %v after it left the playlist", since)
 			}
 		}
 	})

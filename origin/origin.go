@@ -227,6 +227,7 @@ func (o *Origin) Run(ctx context.Context) error {
 
 func (o *Origin) tick(now time.Time) {
 	short := o.inUse() > o.opts.Memory/10*9
+	o.reader.Trim(now, short)
 	for _, c := range *o.channels.Load() {
 		if !c.Due(now) && !c.switched.Load() {
 			continue

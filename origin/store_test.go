@@ -132,6 +132,7 @@ func (m *machine) watch(name string) *playlist.Media {
 		switch {
 		case s.Gap && got.status == 200:
 			m.Errorf("%s is a gap and is served", s.URI)
+		case got.status == 503 && strings.Contains(got.body, "the process is dead"): // a real one would not respond
 		case !s.Gap && got.status != 200:
 			m.Errorf("%s is listed and is %d %s\n%s", s.URI, got.status, got.body, m.log)
 		case !s.Gap:

@@ -1,11 +1,14 @@
 package ingest
 
 import (
+	"cmp"
+	"context"
 	"path"
 	"strings"
 	"time"
 
 	"weir/internal/web"
+	"weir/origin/internal/live"
 	"weir/origin/internal/pushed"
 	"weir/origin/internal/response"
 	"weir/playlist"
@@ -126,6 +129,39 @@ func (c *Channel) pushedFile(p string) (web.Body, string) {
 		return u.Buffer, response.ContentType(strings.ToLower(path.Ext(p)), true)
 	}
 	return nil, ""
+}
+
+// publishedAs returns where viewers get a pushed file; nil: they do not.
+func (c *Channel) publishedAs(p string) (view *live.Channel, rendition, name string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	u := c.Pub.Store.Complete(c.aliases.Resolve(p))
+	if u == nil || u.Deleted {
+		return nil, "", ""
+	}
+	pub := cmp.Or(c.seq.parent, c.Pub)
+	for _, r := range pub.Renditions() {
+		for _, s := range r.Status().Log {
+			if s.Upload != nil && s.Upload.Buffer == u.Buffer {
+				return pub.View, r.Name, s.Name
+			}
+		}
+	}
+	return nil, "", ""
+}
+
+// openPushed is pushedFile, but reads from disk what has left memory.
+func (c *Channel) openPushed(ctx context.Context, p string) (web.Body, string, error) {
+	body, kind := c.pushedFile(p)
+	if body != nil {
+		return body, kind, nil
+	}
+	view, rendition, name := c.publishedAs(p)
+	if view == nil {
+		return nil, "", nil
+	}
+	f, err := view.Open(ctx, rendition, name)
+	return f.Body, response.ContentType(strings.ToLower(path.Ext(p)), true), err
 }
 
 // deletion is what a DELETE did; it is a metric label.

@@ -169,7 +169,7 @@ func (rcv *Receiver) ingest(ctx context.Context, t Target, req *web.Request, err
 	}
 	switch req.Method {
 	case http.MethodGet, http.MethodHead:
-		return rcv.readBack(t, req) // a 404 is not counted as a refusal
+		return rcv.readBack(ctx, t, req) // a 404 is not counted as a refusal
 	case http.MethodDelete:
 		if req.Header.Get(web.MediaEnd) != "?1" {
 			rcv.delete(t)
@@ -298,9 +298,13 @@ func (rcv *Receiver) pushMPD(ctx context.Context, t Target, req *web.Request) er
 }
 
 // readBack returns a pushed file to its encoder: FFmpeg's append_list fetches its own playlist.
-func (rcv *Receiver) readBack(t Target, req *web.Request) (*web.Response, error) {
+func (rcv *Receiver) readBack(ctx context.Context, t Target, req *web.Request) (*web.Response, error) {
 	if c := rcv.received(t); c != nil {
-		if body, kind := c.pushedFile(t.path); body != nil {
+		body, kind, err := c.openPushed(ctx, t.path)
+		if err != nil {
+			return nil, err
+		}
+		if body != nil {
 			return web.Select(req, web.NewResponse(http.StatusOK, body, "Content-Type", kind, "Cache-Control", "no-store")), nil
 		}
 	}

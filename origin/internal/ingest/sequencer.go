@@ -119,6 +119,7 @@ func (q *sequencer) advance(r *Input, steps []sequence.Step, now time.Time) (clo
 // apply publishes steps of an intake, after those that had to wait, as one update of the playlist.
 func (q *sequencer) apply(r *Input, steps []sequence.Step, now time.Time) {
 	for i := range steps {
+		steps[i].DropUnloaded()
 		steps[i].EachUpload(q.pub.Store.Retain)
 	}
 	r.held = append(r.held, steps...)

@@ -65,8 +65,13 @@ func (c *Channel) openSegment(ctx context.Context, r *Rendition, name string) (f
 	case seg == nil, number < r.Oldest.Load():
 	case seg.Upload == nil:
 		return media.File{Segment: seg.Past()}, response.Gap(name, td)
-	case seg.Upload.Buffer.TryRef(): // it is listed for the window, and kept for the retention
-		return media.File{Body: seg.Upload.Buffer, Segment: seg.Past(), Header: seg.Header, Left: max(td, r.Window+r.Retention-time.Since(seg.Listed))}, nil
+	default:
+		f.Body, err = c.body(ctx, r, seg)
+		if f.Body != nil || err != nil {
+			f.Segment, f.Header = seg.Past(), seg.Header
+			f.Left = max(td, r.Window+r.Retention-time.Since(seg.Listed)) // listed for the window, and then retained
+			return f, err
+		}
 	}
 	stored, ok := r.Index.Find(number)
 	switch {
@@ -87,12 +92,9 @@ func (c *Channel) openPart(ctx context.Context, r *Rendition, p PartID) (f media
 	if err != nil {
 		return f, err
 	}
-	if seg.Upload != nil && seg.Upload.Buffer.TryRef() {
-		f.Body = seg.Upload.Buffer
-	} else if at := seg.Disk.Load(); at == nil { // loaded once: the recorder clears it when it deletes the file
-		return f, expired(seg.Name, response.Soon)
-	} else if f.Body, err = c.read(ctx, r, seg.Number, seg.Name, *at); err != nil {
-		return f, err
+	f.Body, err = c.body(ctx, r, seg)
+	if f.Body == nil {
+		return f, cmp.Or(err, expired(seg.Name, response.Soon))
 	}
 	f.Whole, f.Offset = f.Body, is.From
 	f.Body, f.Segment, f.Held = web.Section(f.Body, is.From, is.To-is.From), seg.Past(), held
@@ -102,6 +104,18 @@ func (c *Channel) openPart(ctx context.Context, r *Rendition, p PartID) (f media
 		f.Left = max(f.Left, r.Window+r.Retention-time.Since(seg.Listed))
 	}
 	return f, nil
+}
+
+// body returns a segment's bytes from memory or else from disk, with a reference; nil: neither has them.
+func (c *Channel) body(ctx context.Context, r *Rendition, seg *Segment) (web.Body, error) {
+	if seg.Upload != nil && seg.Upload.Buffer.TryRef() {
+		return seg.Upload.Buffer, nil
+	}
+	at := seg.Disk.Load() // loaded once: the recorder clears it when it deletes the file
+	if at == nil {
+		return nil, nil
+	}
+	return c.read(ctx, r, seg.Number, seg.Name, *at)
 }
 
 func expired(name string, keep time.Duration) error {

@@ -38,7 +38,7 @@ func (i *Init) Indexed() *media.Init {
 }
 
 // A Segment is a published segment, or a gap where its media are missing. It does not change once it is
-// published, except that its media are released in the end.
+// published, except that its media leave memory.
 type Segment struct {
 	Number   uint64 // media sequence number
 	Timeline uint64 // discontinuity sequence number

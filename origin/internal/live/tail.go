@@ -25,8 +25,7 @@ func (t Tail) Match(other Tail, target time.Duration) (ours, theirs *Segment) {
 			if ours.Upload == nil || theirs.Upload == nil || ours.Start != theirs.Start || ours.Listed.Sub(theirs.Listed) > 2*target {
 				continue
 			}
-			a, b := ours.Upload.Buffer, theirs.Upload.Buffer
-			if a.Size() == b.Size() && pushed.SamePrefix(a, b, a.Size()) && (i == len(t.Whole)-1 || theirs.Listed.Sub(ours.Listed) < target/2) {
+			if ours.Upload.SameBytes(theirs.Upload) && (i == len(t.Whole)-1 || theirs.Listed.Sub(ours.Listed) < target/2) {
 				return ours, theirs
 			}
 		}
@@ -49,5 +48,5 @@ func (t Tail) matchOpen(other Tail) (ours, theirs *Segment) {
 // beginsLike reports whether the open segment and s have the same bytes, as far as both have parts.
 func (t Tail) beginsLike(s *Segment, parts []Part) bool {
 	n := min(len(t.Parts), len(parts))
-	return n > 0 && s.Upload != nil && t.Parts[n-1].To == parts[n-1].To && pushed.SamePrefix(t.Open.Upload.Buffer, s.Upload.Buffer, parts[n-1].To)
+	return n > 0 && s.Upload.InMemory() && t.Parts[n-1].To == parts[n-1].To && pushed.SamePrefix(t.Open.Upload.Buffer, s.Upload.Buffer, parts[n-1].To)
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"weir/internal/cmaf"
 	"weir/internal/web"
 	"weir/origin/internal/live"
 	"weir/origin/internal/pushed"
@@ -41,9 +42,11 @@ func (r Writer) Copy(x *Copy, now time.Time) bool {
 	r.independent = r.independent && from.independent
 	r.Intake.Patience = from.Intake.Patience
 	seg := &live.Segment{Epoch: x.Epoch, Duration: s.Duration, KeyFrame: s.KeyFrame, Start: s.Start, Timed: s.Timed, Parts: x.Parts, Tags: r.sharedTags(s.Tags)}
-	if s.Upload != nil {
+	if s.Upload.InMemory() {
 		pub.noteResumed(now)
 		seg.Upload = pub.share(s.Upload, x.Complete)
+	} else { // a gap, or a segment that was on air before and has left memory since
+		seg.Parts, seg.KeyFrame = nil, cmaf.KeyFrame{}
 	}
 	if s.Init != nil {
 		init := pub.share(s.Init.Upload, true)

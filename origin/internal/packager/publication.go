@@ -123,6 +123,7 @@ func (pub *Publication) share(u *pushed.Upload, complete bool) *pushed.Upload {
 	own := &pushed.Upload{Path: u.Path, Buffer: u.Buffer, Digest: u.Digest, Done: u.Done, Probe: u.Probe, Holders: 1}
 	if complete {
 		pub.Store.ChargeUpload(own)
+		u.Shared = own
 	}
 	return own
 }

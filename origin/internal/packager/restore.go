@@ -74,6 +74,7 @@ func (r Writer) restore(log *recording.Restored, s *recording.RenditionState, lo
 			r.useInit(seg.Init, r.pub.Store.Retain)
 		}
 	}
+	r.unload(now, true) // the windows of all channels may not fit together
 	if n := len(segments); n > 0 {
 		x := &segments[n-1]
 		r.next, r.timeline, r.placed, r.unproven, r.restored = x.Number+1, x.Timeline, true, true, true

@@ -55,7 +55,7 @@ type delisted struct {
 	seg            *live.Segment
 	until          time.Time // end of the retention
 	availableUntil time.Time // end of its Availability Duration: memory keeps it that long even when short
-	partsUntil     time.Time // until when its parts can be fetched, which are in memory only
+	partsUntil     time.Time // until when its parts can be fetched, which the index does not know
 }
 
 // startWindow empties the window if the next segment is to begin a new one.
@@ -159,8 +159,9 @@ func (w *window) delist(from int, now time.Time) {
 
 // Expire frees the delisted segments that viewers may no longer request, and passes their uploads to drop.
 // short: memory is short, so segments go at the end of their Availability Duration, even if the retention is longer.
-// Those on disk leave memory at once and move to the index.
+// Those on disk leave memory at once and move to the index. Listed ones on disk give up only their bytes.
 func (r Writer) Expire(now time.Time, short bool, drop func(*pushed.Upload)) {
+	r.unload(now, short)
 	n := 0
 	for _, k := range r.delisted {
 		until := k.until
@@ -213,7 +214,7 @@ func (w *window) moveToIndex(seg *live.Segment, until time.Time) {
 // bytes returns how much memory its media take.
 func (w *window) bytes() (n int64) {
 	for _, s := range w.log {
-		if s.Upload != nil {
+		if s.Upload.InMemory() {
 			n += s.Upload.Cost
 		}
 	}

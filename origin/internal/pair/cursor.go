@@ -159,13 +159,20 @@ func (c *Cursor) segment(l Log, in *Reading) (Segment, bool) {
 	return Segment{}, false
 }
 
-// describe returns a segment in memory, with a reference on its media. open are its parts if it is not complete.
+// describe returns a segment of Log.Memory, with a reference on its media or a way to load them.
+// open are its parts if it is not complete.
 func (c *Cursor) describe(s *live.Segment, in *Reading, open []live.Part) Segment {
 	x := Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: path.Ext(s.Name), Date: s.Date, Duration: s.Duration,
 		Age: in.Now.Sub(s.Listed), Start: s.Start, Timed: s.Timed, KeyFrame: s.KeyFrame, Parts: s.Parts, Tags: s.Tags}
-	if x.Gap = s.Upload == nil || !s.Upload.Buffer.TryRef(); x.Gap {
-		x.Parts = nil
-	} else if x.Media, x.Size = s.Upload.Buffer, s.Upload.Buffer.Size(); open != nil {
+	switch at, load := s.Disk.Load(), in.Load; {
+	case s.Upload != nil && s.Upload.Buffer.TryRef():
+		x.Media, x.Size = s.Upload.Buffer, s.Upload.Buffer.Size()
+	case at != nil:
+		x.Size, x.Load = at.Size, func() *spool.Buffer { return load(*at) }
+	default:
+		x.Gap, x.Parts = true, nil
+	}
+	if open != nil && !x.Gap {
 		x.Parts, x.Size, x.Age = open, open[len(open)-1].To, 0
 	}
 	if s.Name == c.open && !x.Gap {

@@ -2,7 +2,6 @@ package pair
 
 import (
 	"fmt"
-	"hash/crc32"
 	"maps"
 	"slices"
 	"strings"
@@ -105,22 +104,17 @@ type Held struct {
 	Date     int64         `json:"d"`           // Unix time in ms
 	Size     int64         `json:"b"`           // 0: it is a gap
 	Whole    bool          `json:"w,omitempty"` // it has no parts
-	Head     uint32        `json:"h,omitempty"` // checksum of its first bytes, if they are in memory
+	Head     uint32        `json:"h,omitempty"` // checksum of its first bytes, unless it is from the index
 }
 
 // HeldOf describes a segment.
 func HeldOf(s *live.Segment) Held {
 	h := Held{Number: s.Number, Epoch: s.Epoch, Timeline: s.Timeline, Start: s.Start, Date: s.Date.UnixMilli(), Whole: len(s.Parts) == 0}
 	if s.Upload != nil {
-		head, _ := s.Upload.Buffer.View(0)
-		h.Size, h.Head = s.Upload.Buffer.Size(), crc32.ChecksumIEEE(head[:min(len(head), headBytes)])
+		h.Size, h.Head = s.Upload.Buffer.Size(), s.Upload.HeadSum()
 	}
 	return h
 }
-
-// headBytes cover the first fragment's number, or the first continuity counters. Two muxers of one encoder make
-// segments that differ only in those.
-const headBytes = 512
 
 // sameMedia reports whether two segments have the same size, timeline and date, whatever their names.
 func (h Held) sameMedia(other Held) bool {

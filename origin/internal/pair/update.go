@@ -218,6 +218,8 @@ func (u *Update) encode(ctx context.Context) (io.Reader, int64, error) {
 		if s.Load != nil {
 			if s.Media = s.Load(); s.Media == nil {
 				s.Gap, s.Size = true, 0
+				s.Offset, s.Parts = 0, nil
+				s.KeyFrame = cmaf.KeyFrame{}
 			}
 		}
 		if n := s.Size - s.Offset; n > 0 {

@@ -18,7 +18,7 @@ type Upload struct {
 	Path       string
 	Generation uint64 // its number in the channel, counted as uploads begin
 	Buffer     *spool.Buffer
-	Cost       int64 // bytes of memory that Buffer holds
+	Cost       int64 // bytes of memory that Buffer holds, until it is unloaded
 	Digest     Digest
 	Begun      time.Time // when the upload began
 	Done       time.Time // when its last byte arrived
@@ -34,6 +34,9 @@ type Upload struct {
 	Renamed  bool      // it took over the path of the segment before it
 	Replaced Mark      // the upload with other bytes that it replaced at its path
 	Copied   bool      // a copy of it is published
+
+	Shared   *Upload    // has the same Buffer in the channel that it was spliced into; nil: none has
+	Unloaded *Checksums // set once only the disk has its bytes: Buffer then tells only their size
 
 	Unstored bool    // it arrived in chunks, and is not in the store yet
 	Feed     uint64  // id of the feed that publishes it chunk by chunk; 0: none does

@@ -106,6 +106,7 @@ func (l *ledger) Expire(now time.Time) (needed, available uint64) {
 		for _, s := range r.Log { // all of them: segments written again after a failure are in files out of order
 			if ref := s.Disk.Load(); ref != nil {
 				lower(&needed, ref.File)
+				lower(&available, ref.File) // its media may leave memory at any time
 			}
 		}
 	}

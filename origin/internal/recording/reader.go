@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"time"
 
 	"weir/internal/seglog"
 	"weir/internal/spool"
@@ -54,6 +55,7 @@ type read struct {
 	done chan struct{} // closed when buf or err is set
 	buf  *spool.Buffer // with a reference of its own
 	err  error
+	used time.Time // when it was requested last; guarded by the Reader's mu
 }
 
 // NewReader returns a Reader for an origin that has so many bytes of memory.
@@ -131,6 +133,7 @@ func (c *Reader) read(key readKey, r *read) {
 	default:
 		c.used = append(c.used, key)
 		c.size += r.buf.Cost()
+		r.used = time.Now()
 	}
 	gone = append(gone, c.shrink(c.limit)...)
 	c.mu.Unlock()
@@ -173,7 +176,8 @@ func resultOf(err error) string {
 func (c *Reader) touch(key readKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if i := slices.Index(c.used, key); i >= 0 && i < len(c.used)-1 {
+	if i := slices.Index(c.used, key); i >= 0 {
+		c.all[key].used = time.Now()
 		c.used = append(slices.Delete(c.used, i, i+1), key)
 	}
 }
@@ -193,6 +197,22 @@ func (c *Reader) evict() *spool.Buffer {
 	c.used = c.used[1:]
 	c.size -= r.buf.Cost()
 	return r.buf
+}
+
+// cachedFor is how long a segment stays cached after its last request. The kernel's page cache has it for longer.
+const cachedFor = 10 * time.Second
+
+// Trim evicts the segments that are no longer requested. short: memory is scarce, so it evicts all.
+func (c *Reader) Trim(now time.Time, short bool) {
+	var gone []*spool.Buffer
+	c.mu.Lock()
+	for len(c.used) > 0 && (short || now.Sub(c.all[c.used[0]].used) > cachedFor) {
+		gone = append(gone, c.evict())
+	}
+	c.mu.Unlock()
+	for _, buf := range gone {
+		buf.Close()
+	}
 }
 
 // Close releases what is cached.

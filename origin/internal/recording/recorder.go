@@ -43,7 +43,7 @@ type Publisher interface {
 	// EndWrite takes in which segments and reservations are durable now. See [Recorder.Current].
 	EndWrite(segments []Written, reserved []Reserved)
 	// Expire forgets segments that no viewer may request any more. It returns the oldest log file that
-	// has media of the others, and the oldest that has such as are not in memory and within their
+	// has media of the others, and the oldest that has such as are listed or within their
 	// Availability Duration (HLSbis 6.2.2); 0: none has.
 	Expire(now time.Time) (needed, available uint64)
 	// Forget forgets where media are that are in log files up to that one: they are removed.

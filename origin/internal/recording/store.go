@@ -14,7 +14,7 @@
 // Publishing never waits for the disk: each channel appends to its log from a bounded queue, and channels
 // take turns to sync (decision 021). A segment that was not durable at a crash returns as a gap with its
 // number and name. The clock bounds the numbers while the disk hangs (decision 011). Memory holds only the
-// window, unwritten segments and an index.
+// newest segments, unwritten ones and an index.
 package recording
 
 import (
@@ -237,8 +237,8 @@ const (
 )
 
 // Expire removes the files with media that no viewer may request any more, and the oldest of each channel that has
-// more than its bound. It returns what is left. What just left a live playlist stays, whatever the bounds
-// (HLSbis 6.2.2): memory may have released it.
+// more than its bound. It returns what is left. What a live playlist lists or just listed stays, whatever the
+// bounds (HLSbis 6.2.2): memory may have released it.
 func (s *Store) Expire(now time.Time) Files {
 	left := Files{held: map[FileID]bool{}}
 	for _, r := range s.recorders() {

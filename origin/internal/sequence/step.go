@@ -41,3 +41,11 @@ const (
 func (g GapReason) String() string {
 	return [...]string{"none", "lost", "untold", "encoder", "no_init", "filler", "silence", "restart"}[g]
 }
+
+// DropUnloaded makes a gap of a step whose file was published before, and has left memory since.
+func (s *Step) DropUnloaded() {
+	if s.Upload != nil && (!s.Upload.InMemory() || s.Init != nil && !s.Init.InMemory()) {
+		s.Upload, s.Init = nil, nil
+		s.Reason = GapLost
+	}
+}

@@ -303,7 +303,7 @@ func (t *track) inherit(s *live.Segment, parts []live.Part) bool {
 	r := t.to.Status()
 	n := len(r.Parts)
 	same := func(a, b live.Part) bool { return a.To == b.To && a.Duration == b.Duration }
-	if s.Upload == nil || len(parts) < n || !slices.EqualFunc(r.Parts, parts[:n], same) || !pushed.SamePrefix(r.Open.Upload.Buffer, s.Upload.Buffer, r.Parts[n-1].To) {
+	if !s.Upload.InMemory() || len(parts) < n || !slices.EqualFunc(r.Parts, parts[:n], same) || !pushed.SamePrefix(r.Open.Upload.Buffer, s.Upload.Buffer, r.Parts[n-1].To) {
 		return false
 	}
 	t.inherited = live.Renamed(r.Open.Name, r.Parts)

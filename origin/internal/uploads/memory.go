@@ -62,12 +62,29 @@ func (s *Store) Release(u *pushed.Upload) {
 	u.Holders--
 	s.updateWaiting(u)
 	if u.Holders == 0 {
-		s.Charge(-u.Cost)
-		u.Buffer.Close()
+		if u.InMemory() {
+			s.Charge(-u.Cost)
+			u.Buffer.Close()
+		}
 		for _, p := range u.Pieces {
 			s.Release(p)
 		}
 	}
+}
+
+// Unload frees the bytes of a published upload that the disk has with that checksum. It does nothing while the upload
+// has other holders than its segment and the store.
+func (s *Store) Unload(u *pushed.Upload, sum uint32) {
+	holders := 1
+	if u.Stored {
+		holders++
+	}
+	if u.Holders != holders {
+		return
+	}
+	u.Unloaded = &pushed.Checksums{Head: u.HeadSum(), Whole: sum}
+	s.Charge(-u.Cost)
+	u.Buffer.Close()
 }
 
 // Discard releases uploads that were removed from the store, and returns how many of them were never

@@ -152,7 +152,7 @@ func (s *Store) Remove(u *pushed.Upload) {
 // updateWaiting adds u to, or removes it from, the count of uploads that wait to be published. It is called
 // whenever u.Stored or u.Holders has changed.
 func (s *Store) updateWaiting(u *pushed.Upload) {
-	waits := u.Stored && u.Holders == 1
+	waits := u.Stored && u.Holders == 1 && u.InMemory()
 	switch {
 	case waits && !u.Counted:
 		s.Waiting, s.Bytes = s.Waiting+1, s.Bytes+u.Cost
