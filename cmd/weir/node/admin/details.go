@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -40,13 +39,7 @@ func fileOf(r *http.Request, most int64) ([]byte, error) {
 	if !isFile(r) {
 		return nil, api.BadRequest("the body must be the file itself, as curl -T FILE sends it")
 	}
-	file, err := io.ReadAll(io.LimitReader(uploadOf(r), most+1))
-	if err != nil {
-		return nil, api.BadRequest("read the body: %w", err)
-	} else if int64(len(file)) > most {
-		return nil, api.Errorf(http.StatusRequestEntityTooLarge, "too_large", "the file has more than %d MiB", most>>20)
-	}
-	return file, nil
+	return readUpTo(r, most)
 }
 
 func subtitlesOf(all []api.SubtitleTrack, err error) (int, any, error) {

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"strings"
 
@@ -51,11 +50,9 @@ func readTree(r *http.Request) (int, any, error) {
 
 // readLargeBody is [api.ReadBody] for up to [api.MaxTreeBody] bytes.
 func readLargeBody(r *http.Request, v any) error {
-	text, err := io.ReadAll(io.LimitReader(uploadOf(r), api.MaxTreeBody+1))
+	text, err := readUpTo(r, api.MaxTreeBody)
 	if err != nil {
-		return api.BadRequest("the body is incomplete: %w", err)
-	} else if len(text) > api.MaxTreeBody {
-		return api.Errorf(http.StatusRequestEntityTooLarge, "too_large", "the body has more than %d bytes", api.MaxTreeBody)
+		return err
 	}
 	return api.Decode(text, v)
 }

@@ -2,8 +2,6 @@ package admin
 
 import (
 	"encoding/json"
-	"errors"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -105,17 +103,6 @@ func (a subscriberAPI) set(r *http.Request) (int, any, error) {
 		req.Expires = new("")
 	}
 	return createdOrOK(a.Set(r.Context(), r.PathValue("name"), req, r.Method == http.MethodPut))
-}
-
-// readUpTo reads a body that may be larger than api.MaxBody.
-func readUpTo(r *http.Request, most int64) ([]byte, error) {
-	text, err := io.ReadAll(http.MaxBytesReader(nil, io.NopCloser(uploadOf(r)), most))
-	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return nil, api.Errorf(http.StatusRequestEntityTooLarge, "too_large", "the body has more than %d MiB", most>>20)
-	} else if err != nil {
-		return nil, api.BadRequest("the body is incomplete: %w", err)
-	}
-	return text, nil
 }
 
 func (a subscriberAPI) importCSV(r *http.Request) (int, any, error) {
