@@ -89,14 +89,14 @@ func (c *serveCmd) Run(ctx context.Context, e env) error {
 	return runNode(ctx, e, load, (*config.Serve).Warnings, func(o node.Options[config.Serve]) (*node.Node, error) {
 		nearby, others := nearbyStoreWarnings(o.Config.Origin.Store.Dir), o.Warnings // before the origin writes to the directory
 		warn(o.Log, nearby, nil)
-		o.Warnings = func() []string { return slices.Concat(others(), nearby, ffmpegWarnings(o.Config)) }
+		o.Warnings = func() []string { return slices.Concat(others(), nearby, dir.Warnings(), ffmpegWarnings(o.Config)) }
 		n, err := node.NewServe(o)
 		if err != nil {
 			return nil, withPortFlag(err)
 		}
 		local := statedir.Node{URL: config.LocalURL(n.Addrs().Admin), TokenFile: o.Config.Edge.Admin.TokenFile, Config: c.Config}
 		if err := dir.Announce(local); err != nil {
-			return nil, errors.Join(err, n.Close())
+			o.Log.Warn(err.Error())
 		}
 		go greetWhenUp(ctx, screen(e.out), o, n)
 		return n, nil

@@ -13,6 +13,8 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -33,6 +35,10 @@ type Dir struct {
 	path      string
 	unlock    func() error
 	announced *os.File // nil: not yet
+
+	failure     atomic.Pointer[error] // why not
+	retries     sync.WaitGroup
+	stopRetries func() // nil: there were none
 }
 
 // Open makes the directory and its keys where they are missing, and locks it.
@@ -129,34 +135,8 @@ func (n Node) Token() (string, error) {
 	return config.ParseSecret(n.TokenFile, textfile.UTF8(text), 1)
 }
 
-// Announce lets [Find] return n until Close, or until the process ends. It may be called once.
-func (d *Dir) Announce(n Node) (err error) {
-	name := filepath.Join(d.path, nodeFile)
-	for _, file := range []*string{&n.TokenFile, &n.Config} {
-		if *file == "" {
-			continue
-		}
-		if *file, err = filepath.Abs(*file); err != nil {
-			return err
-		}
-	}
-	// The file is locked before it has its name, so that no command's test of the lock is in the way.
-	if d.announced, err = os.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640); err != nil {
-		return err
-	}
-	if err := errors.Join(json.NewEncoder(d.announced).Encode(n), unix.Flock(int(d.announced.Fd()), unix.LOCK_EX|unix.LOCK_NB)); err != nil {
-		return fmt.Errorf("%s: %w", d.announced.Name(), err)
-	}
-	return os.Rename(d.announced.Name(), name)
-}
-
 // Close frees the directory for another process.
-func (d *Dir) Close() (err error) {
-	if d.announced != nil {
-		err = errors.Join(os.Remove(filepath.Join(d.path, nodeFile)), d.announced.Close())
-	}
-	return errors.Join(err, d.unlock())
-}
+func (d *Dir) Close() error { return errors.Join(d.withdraw(), d.unlock()) }
 
 // Find returns the weir serve that runs on a state directory. The error is [fs.ErrNotExist] if none does.
 func Find(path string) (n Node, err error) {
@@ -166,7 +146,7 @@ func Find(path string) (n Node, err error) {
 	}
 	defer f.Close()
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB); err == nil {
-		return n, fs.ErrNotExist // it was killed, and another program may have its port by now
+		return n, fs.ErrNotExist // it has ended, and another program may have its port by now
 	} else if !errors.Is(err, unix.EWOULDBLOCK) {
 		return n, fmt.Errorf("lock %s: %w", f.Name(), err)
 	}

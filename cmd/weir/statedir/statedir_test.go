@@ -8,8 +8,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"weir/cmd/weir/config"
+	"weir/internal/synctest"
 )
 
 func open(t *testing.T, path string) *Dir {
@@ -87,4 +89,27 @@ func TestOneProcessHasTheDirectoryAndIsFoundWhileItRuns(t *testing.T) {
 	}
 	must(t, d.unlock())
 	must(t, open(t, path).Close())
+}
+
+// Commands find a node that started on a full disk as soon as there is room.
+func TestAnAnnouncementThatFailsIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := t.TempDir()
+		d := open(t, path)
+		obstacle := filepath.Join(path, nodeFile)
+		must(t, os.Mkdir(obstacle, 0o700))
+		err := d.Announce(Node{URL: "http://127.0.0.1:1"})
+		if err == nil || len(d.Warnings()) != 1 {
+			t.Errorf("%v, with the warnings %q", err, d.Warnings())
+		}
+		must(t, os.Remove(obstacle))
+		time.Sleep(2 * time.Second)
+		if n, err := Find(path); n.URL != "http://127.0.0.1:1" || len(d.Warnings()) > 0 {
+			t.Errorf("%+v, %v, with the warnings %q", n, err, d.Warnings())
+		}
+		must(t, d.Close())
+		if n, err := Find(path); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("a stopped node is found: %+v, %v", n, err)
+		}
+	})
 }
