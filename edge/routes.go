@@ -42,6 +42,7 @@ type Route struct {
 
 	Tokens      *token.Source // nil: viewers need no token
 	Subscribers bool          // those of Options may watch too
+	NoXtream    bool          // the paths of Options.Xtream belong to the origins
 	NoRenew     bool          // Options.RenewWith is not a key of Tokens
 	TTL         time.Duration // lifetime of objects that state none; 0: as for the default route
 	Override    bool          // TTL, also 0, replaces the lifetime that objects state
@@ -159,6 +160,9 @@ func (e *Edge) newRoute(r Route) (_ *route, err error) {
 	if !r.Subscribers {
 		o.Subscribers = nil
 	}
+	if r.NoXtream {
+		o.Xtream = nil
+	}
 	if r.NoRenew {
 		o.RenewWith = nil
 	}
@@ -204,6 +208,13 @@ func (e *Edge) routeOf(host, path string) (*Edge, error) {
 		return e, errNoRoute
 	}
 	return e, nil
+}
+
+// RouteAt reports whether a route other than the default one serves a host and path, and whether subscribers may watch
+// there. It is for cmd/weir.
+func (e *Edge) RouteAt(host, path string) (routed, subscribers bool) {
+	r, err := e.routeOf(host, path)
+	return r != e, err == nil && r.opts.Subscribers != nil
 }
 
 // onlyRoutes reports whether the edge has routes, and no default one.

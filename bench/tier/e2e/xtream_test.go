@@ -49,7 +49,7 @@ func startService(t *testing.T) *service {
 		t.Fatalf("%v: %s", err, out)
 	}
 	s := &service{t: t, Node: served.Start(t, served.Options{Weir: weirBinary, Config: `
-edge: {xtream: {serve: true}, log: {level: debug}}
+edge: {log: {level: debug}}
 origin:
   catalog: {max_age: 1s}
   vod: {preset: ultrafast, ladder: [90p]}
@@ -190,7 +190,7 @@ func TestAnXtreamAppListsAndPlays(t *testing.T) {
 func TestASubscriberLogsInToTheViewersPage(t *testing.T) {
 	story(t, tier.Players)
 	s := startService(t)
-	p := chromium.Visit(t, s.Viewers+"/play/")
+	p := chromium.Visit(t, s.Viewers)
 	p.Fill("Name", "Ann ")
 	p.Fill("Password", "wrong")
 	p.Keys(kb.Enter)
@@ -213,8 +213,13 @@ func TestASubscriberLogsInToTheViewersPage(t *testing.T) {
 	p.Fill("Password", annsPassword)
 	p.Click("Log in")
 	p.Plays()
-	s.must(s.API.NewPassword(t.Context(), "ann"))
+	ann, err := s.API.NewPassword(t.Context(), "ann")
+	s.must(ann, err)
 	p.Shows("Log in to watch")
+
+	p.Go(s.Viewers + ann.Link)
+	p.Shows("News 24", "Log out")
+	p.Holds(`location.pathname === '/play/' && !location.hash`)
 }
 
 // The lists of a large service are quick for a subscriber who has never requested them, once another has.

@@ -55,6 +55,7 @@ func defaultServe() *Serve {
 	e.Cache.Memory = DefaultMemory / 4
 	o.Store.Memory = DefaultMemory - e.Cache.Memory
 	e.Player.Serve = true
+	e.Xtream.Serve = true
 	return c
 }
 
@@ -258,6 +259,7 @@ func (c *Serve) connect(s *source) {
 	if c.Public && e.Tokens.On() {
 		s.badf("public", "contradicts edge.tokens, whose keys would still be required of viewers: delete one of them")
 	}
+	e.Xtream.Implied = !s.given("edge.xtream.serve")
 	e.DRM.Public = e.DRM.Public || c.Public
 	e.Origins = slices.Insert(e.Origins, 0, LocalURL(o.Listen))
 }

@@ -9,6 +9,9 @@ import (
 type Xtream struct {
 	Serve    bool   `yaml:"serve" live:"true"`
 	TimeZone string `yaml:"time_zone" kind:"text" live:"true"`
+
+	// Implied says that Serve is the default of weir serve. Then the API takes no path from a route.
+	Implied bool `yaml:"-" file:"serve" live:"true"`
 }
 
 // Zone returns the name of the time zone.

@@ -102,7 +102,7 @@ func (e *edgeNode) prepareRoute(c *changes, r *edgeRoute, cfg *config.Edge) (edg
 	}
 	o := edgeOptions(as)
 	route := edge.Route{Name: say.Name, Hosts: say.Hosts, Paths: say.Paths, Origins: origins, Source: cfg.Source(say), Strip: say.Strip,
-		NoRenew: say.Tokens.OwnKeys(), TTL: say.Cache.TTL, Override: say.Cache.Override,
+		NoXtream: cfg.Xtream.Implied, NoRenew: say.Tokens.OwnKeys(), TTL: say.Cache.TTL, Override: say.Cache.Override,
 		QueryAll: o.QueryAll, HonourRequests: o.HonourRequests, CORSOrigins: o.CORSOrigins, ProbePath: o.Probe.Path,
 		MinRate: func(bitrate int64) int64 { return bitrate / 100 * int64(e.live.get().Clients.MinRatePercent) }}
 	if cfg.Playlists.Read {

@@ -1,5 +1,6 @@
 // Package player serves the viewers' pages in front of an edge: the catalogue at /play/, a page for each channel and
-// video at /play/live/NAME and /play/vod/NAME, and the same below /embed/ for iframes.
+// video at /play/live/NAME and /play/vod/NAME, and the same below /embed/ for iframes. It leads browsers there from the
+// server's address and from subscribers' links.
 //
 // It promises that the pages are static and need no token: their script requests the catalogue and the media as any
 // player does, so the edge decides what a viewer gets. All other requests reach the edge after a look at their path.
@@ -24,6 +25,7 @@ import (
 // Options configures a [Handler].
 type Options struct {
 	Next       web.Handler    // the edge
+	Routes     Routes         // of that; nil: no address leads to the pages
 	Files      fs.FS          // the bundles, with the directory player
 	Clients    *limit.Clients // limits the request rate of each address; nil: it is unlimited
 	Registerer prometheus.Registerer
@@ -40,6 +42,7 @@ type Settings struct {
 // A Handler serves the pages, and passes all other requests on. The player is off until [Handler.Set].
 type Handler struct {
 	next     web.AsyncHandler
+	routes   Routes
 	bundle   func() (*bundle, error)
 	clients  *limit.Clients
 	requests *prometheus.CounterVec
@@ -49,6 +52,7 @@ type Handler struct {
 // New returns a Handler.
 func New(o Options) *Handler {
 	h := &Handler{next: web.Async(o.Next), bundle: lazyBundle(o.Files), clients: o.Clients, requests: newRequests(o.Registerer)}
+	h.routes = o.Routes
 	h.settings.Store(&Settings{})
 	return h
 }
@@ -62,7 +66,7 @@ func (h *Handler) Set(s Settings) {
 
 // Start implements [web.AsyncHandler].
 func (h *Handler) Start(req *web.Request, wake func()) (*web.Response, web.PendingRequest) {
-	if h.owns(req) {
+	if h.owns(req) || h.entrance(req) != "" {
 		return web.StartBlocking(h, req, wake)
 	}
 	return h.next.Start(req, wake)
@@ -70,6 +74,9 @@ func (h *Handler) Start(req *web.Request, wake func()) (*web.Response, web.Pendi
 
 // Serve implements [web.Handler].
 func (h *Handler) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	if page := h.entrance(req); page != "" {
+		return h.enter(ctx, req, page)
+	}
 	if !h.owns(req) {
 		return h.next.Serve(ctx, req)
 	}
@@ -86,11 +93,15 @@ func (h *Handler) owns(req *web.Request) bool {
 	if p := req.Path; !strings.HasPrefix(p, "/play/") && !strings.HasPrefix(p, "/embed/") && p != "/play" {
 		return false
 	}
+	return h.hasPages(req.Host)
+}
+
+func (h *Handler) hasPages(host string) bool {
 	hosts := h.settings.Load().Hosts
 	if hosts == nil {
 		return false
 	}
-	i, err := hosts.Match(req.Host, "/")
+	i, err := hosts.Match(host, "/")
 	return err == nil && i != routing.None // the edge refuses a Host field that is malformed
 }
 

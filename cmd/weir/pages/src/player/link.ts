@@ -21,15 +21,33 @@ export interface Account {
 
 const accountKey = "weir-account";
 
-/** The subscriber, unless the page's URL has a token. */
-export const account = ((): Account | undefined => {
+function keptAccount(): Account | undefined {
   try {
     const kept: Account = JSON.parse(localStorage.getItem(accountKey) ?? "");
-    return !token && /^\/s\/\w+$/.test(kept.link) ? kept : undefined;
+    return /^\/s\/\w+$/.test(kept.link) ? kept : undefined;
   } catch {
     return undefined; // There is none, or the browser allows this page no storage.
   }
-})();
+}
+
+/** Logs in a subscriber who has opened their link, which the edge passes on in the fragment. */
+function linkedAccount(): Account | undefined {
+  const code = /^#link=(\w+)$/.exec(location.hash)?.[1];
+  if (!code) return undefined;
+  const link = `/s/${code}`;
+  const kept = keptAccount();
+  const linked = kept?.link === link ? kept : { name: "", link };
+  try {
+    localStorage.setItem(accountKey, JSON.stringify(linked));
+    history.replaceState(null, "", location.pathname + location.search);
+  } catch {
+    // Without storage the fragment stays, so that a reload works.
+  }
+  return linked;
+}
+
+/** The subscriber, unless the page's URL has a token. */
+export const account = token ? undefined : (linkedAccount() ?? keptAccount());
 
 /** Logs a subscriber in or out, and loads the page again. */
 export function setAccount(next: Account | undefined) {
