@@ -296,3 +296,24 @@ func TestNobodyIsGivenWhatIsBeingAbandoned(t *testing.T) {
 		t.Error("nothing was abandoned")
 	}
 }
+
+// A player reads the start of a slice, and requests the rest a moment later: upstream sends the slice once.
+func TestAFillWithFinishOutlastsItsReaders(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c := newCache(t, Options{})
+		u := &slowly{slab: c.opts.Slab}
+		query := q("/a")
+		query.Class, query.Finish = Other, true
+		for range 12 {
+			o, _, err := c.Get(t.Context(), query, u.fill(4_000_000, "Cache-Control", "max-age=60"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			o.Release()
+			time.Sleep(time.Second)
+		}
+		if u.fills != 1 {
+			t.Errorf("%d fills", u.fills)
+		}
+	})
+}

@@ -152,6 +152,9 @@ func (c *Cache) Close() {
 
 const closeWait = 5 * time.Second
 
+// AfterClose calls f in a goroutine of its own when the cache closes, unless stop was called before.
+func (c *Cache) AfterClose(f func()) (stop func() bool) { return context.AfterFunc(c.ctx, f) }
+
 // Lookup returns the stored object for q if it is fresh. The caller releases it. Its body may still
 // be arriving. Lookup never blocks and does not allocate.
 func (c *Cache) Lookup(q Query) (*Object, bool) {

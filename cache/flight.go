@@ -318,7 +318,7 @@ func (f *flight) readerLeft(b *blob) {
 		s.mu.Unlock()
 		return
 	}
-	if finishAbandoned(f.q.Class, len(kept) > 0, b.Size(), b.Len()) {
+	if f.q.Finish && len(kept) > 0 || finishAbandoned(f.q.Class, len(kept) > 0, b.Size(), b.Len()) {
 		s.mu.Unlock()
 		return
 	}

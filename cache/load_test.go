@@ -3,6 +3,7 @@ package cache
 import (
 	"context"
 	"testing"
+	"time"
 
 	"weir/internal/web"
 )
@@ -38,4 +39,23 @@ func TestLoadShowsWhatIsUnderWay(t *testing.T) {
 	if l := c.Load(); l.Waiters != 0 {
 		t.Errorf("%+v", l)
 	}
+}
+
+// Slow viewers can fill the cache with what is still stored. Load shedding has to see that.
+func TestLoadCountsStoredResponsesThatAreBeingRead(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		const size = 100_000
+		c := newCache(t, Options{})
+		u := &slowly{slab: c.opts.Slab}
+		o, _, err := c.Get(t.Context(), q("/a"), u.fill(size, "Cache-Control", "max-age=60"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(20 * time.Second)
+		during := c.Load().Held
+		o.Release()
+		if after := c.Load().Held; during < size || after != 0 {
+			t.Errorf("%d bytes are held while it is read, and %d afterwards", during, after)
+		}
+	})
 }

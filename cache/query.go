@@ -29,6 +29,9 @@ type Query struct {
 	// slice of a file. See [Shares].
 	Recorded bool
 
+	// Finish lets the fill of a response that is stored go on after its last reader has left, however little has arrived.
+	Finish bool
+
 	// AsSaid stores error responses only as long as they allow themselves, as a cache in front of
 	// any origin must. Those without a lifetime, and failed fills, are for the requests that wait
 	// for them; later requests go upstream. By default they are stored for a moment, which protects

@@ -19,7 +19,8 @@ type Load struct {
 
 // Load returns the current load.
 func (c *Cache) Load() Load {
-	return Load{Held: c.held(), Limit: c.budget.limit, InAir: c.inFlight.Load() - c.blocking.Load(),
+	held := c.held() + c.tiers.beingRead()
+	return Load{Held: held, Limit: c.budget.limit, InAir: c.inFlight.Load() - c.blocking.Load(),
 		Waiters: c.waiters.Load(), MaxWaiters: int64(c.opts.MaxWaiters), Blocked: c.blocked.Load()}
 }
 

@@ -404,8 +404,28 @@ func (l *list) oldest(may func(*kept) bool) *kept {
 	return nil
 }
 
-// searchDepth bounds how many responses are looked at to find a victim.
-const searchDepth = 256
+// searchDepth bounds how many responses are looked at to find a victim. Each paused viewer may hold one of the oldest.
+const searchDepth = 1 << 13
+
+// beingRead returns the bytes of the oldest responses that readers keep from being evicted. In a full cache those gather
+// at the ends of the lists, so it stops after a few others.
+func (t *tiers) beingRead() (bytes int64) {
+	const maxIdle = 64
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, l := range [...]*list{&t.memory, &t.young[live], &t.young[recorded], &t.young[other]} {
+		idle := 0
+		l.oldest(func(k *kept) bool {
+			if k.stored.body.idle() {
+				idle++
+			} else {
+				bytes += k.cost
+			}
+			return idle == maxIdle
+		})
+	}
+	return bytes
+}
 
 // A budget counts the bytes of bodies and headers. It never shows less than is used: bytes are
 // charged before memory is allocated, and given back after it is freed.
