@@ -109,7 +109,7 @@ func Start(o Options) (*Group, error) {
 // stretched applies Options.Stretch to d.
 func (g *Group) stretched(d time.Duration) time.Duration { return d * time.Duration(max(g.Stretch, 1)) }
 
-// clock tells all loops when to look at their connections, for what ends by itself.
+// clock tells all loops when to look at their connections, for what ends by itself. It also measures their backlog.
 func (g *Group) clock() {
 	tick := time.NewTicker(time.Second / looks)
 	defer tick.Stop()
@@ -119,8 +119,10 @@ func (g *Group) clock() {
 			return
 		case <-tick.C:
 			for _, l := range g.all {
-				l.tick.Store(true)
-				l.wake()
+				behind := l.wakeForTick()
+				if behind {
+					g.Account.AddBacklog(time.Second / looks / time.Duration(len(g.all)))
+				}
 			}
 		}
 	}

@@ -47,6 +47,7 @@ type loop struct {
 	mu     sync.Mutex
 	posts  []post // guarded by mu
 	asleep bool   // guarded by mu: the next post has to wake it
+	behind bool   // guarded by mu: it has not run out of work since the last tick
 	dead   bool   // guarded by mu: it is over, and nobody wakes it any more
 	taken  []post // the posts that are worked off
 	at     int    // how many of these were
@@ -149,7 +150,19 @@ func (l *loop) sleeps() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.asleep = len(l.posts)+len(l.turns) == 0 && l.at == len(l.taken) && !l.tick.Load() && !l.ended.Load()
+	l.behind = l.behind && !l.asleep
 	return l.asleep
+}
+
+// wakeForTick has the loop look at its next connections. It reports whether the loop has had work waiting ever since the
+// tick before.
+func (l *loop) wakeForTick() (behind bool) {
+	l.tick.Store(true)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	behind, l.behind = l.behind, true
+	l.rouse()
+	return behind
 }
 
 // post leaves p for the loop. It never waits for it.
