@@ -152,7 +152,7 @@ func (a *appServer) Fetch(ctx context.Context, path string) (*web.Response, erro
 	}
 	resp := o.Response(time.Now())
 	o.Release()
-	return a.e.reply.present(ctx, &web.Request{Method: http.MethodGet, Path: path}, &target, resp, false)
+	return a.e.reply.present(ctx, &web.Request{Method: http.MethodGet, Path: path}, &target, resp, recipient{})
 }
 
 // Serve implements [apps.Edge]. The path may belong to another route than the app's URL did.

@@ -45,12 +45,15 @@ package edge
 import (
 	"cmp"
 	"context"
+	"errors"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cache"
 	"weir/edge/internal/access"
 	"weir/edge/internal/exchange"
+	"weir/edge/internal/holding"
 	"weir/edge/internal/live"
 	"weir/edge/internal/origins"
 	"weir/edge/internal/overload"
@@ -80,7 +83,8 @@ type Edge struct {
 	server  *peerServer
 	cmsd    cmsd
 	blocked blockedRequests
-	pauses  *pauses
+	videos  *holding.Budget
+	copies  atomic.Uint64 // numbers the chunks that the cache passed through
 	keys    contentKeys
 }
 
@@ -88,6 +92,9 @@ type Edge struct {
 func New(o Options) (*Edge, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
+	}
+	if o.SliceHeld < 0 {
+		return nil, errors.New("edge: SliceHeld must not be negative")
 	}
 	r := &route{cache: o.Cache, metrics: prometheus.NewRegistry()}
 	e, err := assemble(o, r)
@@ -114,8 +121,9 @@ func assemble(o Options, r *route) (*Edge, error) {
 	sender.Route = r.upstream
 	shared, ofOrigins := r.parent, o.Registerer
 	if shared == nil {
-		shared, ofOrigins = &Edge{shedder: overload.New(o.Usage, o.Log, o.Registerer)}, r.metrics
-		shared.pauses = &pauses{shedder: shared.shedder, limit: o.Cache.Load().Limit / 4}
+		videos := holding.New(cmp.Or(o.SliceHeld, o.Cache.Load().Limit/2))
+		shared = &Edge{videos: videos, shedder: overload.New(o.Usage, videos.Share, o.Log, o.Registerer)}
+		ofOrigins = r.metrics
 	}
 	shedder := shared.shedder
 	timeouts := request.Timeouts{Head: o.OriginTimeout, Block: o.BlockTimeout}
@@ -126,7 +134,7 @@ func assemble(o Options, r *route) (*Edge, error) {
 	peers := peers.New(peers.Options{Node: o.Node, Cluster: o.Peers, Shield: o.Shield, Ledger: o.Ledger, Loop: loop,
 		Timeouts: timeouts, HopTimeout: o.HopTimeout, Fallback: o.Fallback, QueryAll: o.QueryAll,
 		Next: origins, Sender: sender, Log: o.Log, Registerer: o.Registerer})
-	slices, err := slicing.New(slicing.Options{Cache: r.cache, MinSize: o.SliceOver, SliceSize: o.Slice, MaxHeld: o.SliceHeld, QueryAll: o.QueryAll,
+	slices, err := slicing.New(slicing.Options{Cache: r.cache, MinSize: o.SliceOver, SliceSize: o.Slice, Budget: shared.videos, QueryAll: o.QueryAll,
 		Owns: peers.Owns, Next: origins.Guard(peers), Registerer: o.Registerer})
 	if err != nil {
 		return nil, err
@@ -135,14 +143,14 @@ func assemble(o Options, r *route) (*Edge, error) {
 		Headers: headers, Parser: parser, MayPrefetch: shedder.MayPrefetch, Placed: origins.Placed, Responds: origins.Responds, Next: slices, Peers: peers, Log: o.Log})
 
 	access := access.New(access.Options{Parser: parser, Shedder: shedder, Tokens: o.Tokens, Clients: o.Clients, Sessions: o.Sessions,
-		Subscribers: o.Subscribers, Public: o.Public, Plays: o.Plays, TokenPlays: o.TokenPlays,
+		Videos: shared.videos, Subscribers: o.Subscribers, Public: o.Public, Plays: o.Plays, TokenPlays: o.TokenPlays,
 		Default: shared.access, Suffix: r.suffix, Renditions: playlists, Doorkeeper: o.Doorkeeper, Streams: o.Streams, RenewWith: o.RenewWith, Log: o.Log})
 	reply := &responder{slices: slices, live: playlists, patience: o.OriginTimeout, cors: cors,
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer), log: o.Log, logins: cmp.Or(o.Subscribers, shared.opts.Subscribers) != nil}
 	e := &Edge{
 		opts: o, route: r, routes: routes{changed: make(chan struct{}, 1)}, cache: r.cache, shedder: shedder, access: access, live: playlists, origins: origins, reply: reply,
 		cmsd:    newCMSD(&o),
-		pauses:  shared.pauses,
+		videos:  shared.videos,
 		writer:  personal.New(steeringName, entryPathway, o.Packed, o.Registerer),
 		proxy:   &proxy{access: access, queryAll: o.QueryAll, headers: headers, origins: origins, cache: r.cache, reply: reply},
 		steerer: &steerer{opts: o.Steering, node: o.Node, access: access, reply: reply},

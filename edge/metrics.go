@@ -7,6 +7,7 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/apps"
 	"weir/edge/internal/exchange"
+	"weir/edge/internal/holding"
 	"weir/edge/internal/overload"
 	"weir/edge/internal/request"
 	"weir/edge/steering"
@@ -63,6 +64,7 @@ type metrics struct {
 func refusals() []string {
 	all := append(token.Reasons(), access.ReasonAddressRate, access.ReasonTokenRate, access.ReasonSession, request.ReasonMethod, request.ReasonLoop, request.ReasonDirective,
 		request.ReasonNotStored, errUnsteered.Reason, "bad_path", "bad_host", errNoRoute.Reason)
+	all = append(all, holding.ErrFull.Reason, reasonPaused)
 	all = append(all, subscribers.Reasons()...)
 	for p := range overload.Priorities {
 		all = append(all, access.ReasonOverload+"_"+p.String())

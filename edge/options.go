@@ -105,9 +105,8 @@ type Options struct {
 	// store one.
 	SliceOver, Slice int64
 
-	// SliceHeld is how many bytes of the cache may be held by responses in slices while they are sent,
-	// 32 slices by default. Beyond that they are copied piece by piece, so that slow viewers of large
-	// files leave the cache to live streams.
+	// SliceHeld is how many bytes of the cache viewers of files, viewers of recordings as MPEG-TS and paused viewers
+	// may hold before new ones are refused; half of the cache by default. Those who watch may hold a quarter more.
 	SliceHeld int64
 
 	// Tokens verifies the tokens of viewers. nil, or without a Verifier: viewers need no token.

@@ -332,14 +332,17 @@ func TestOnlyRecordingsMayBePaused(t *testing.T) {
 	want(t, "what passes through may be paused", get(t, passing, "/vod/f/1.m4s").MayPause != nil, false)
 	film, past := get(t, e, "/vod/f/1.m4s", "Range", "bytes=1-").MayPause, get(t, e, "/live/news/hi/seg0.m4s").MayPause
 	want(t, "recordings may be paused", film() && past(), true)
-	g.set(e, 75)
-	want(t, "they may under load", film() || past(), false)
+	g.set(e, 92)
+	want(t, "they may while new viewers are refused", film() && past(), true)
+	g.set(e, 96)
+	want(t, "they may when requests run out", film() || past(), false)
+	want(t, "pauses that were ended", counted(e, "weir_edge_refused_total", reasonPaused), 2)
 }
 
-// Paused viewers hold at most a quarter of the cache, so that it still stores for those who watch.
+// Paused viewers hold at most five eighths of the cache, so that it still stores for those who watch.
 func TestPausedViewersLeaveRoomInTheCache(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newEdge(t, Options{}, &fake{answer: answering(200, strings.Repeat("m", 6<<20), "Cache-Control", "max-age=60")})
+		e := newEdge(t, Options{}, &fake{answer: answering(200, strings.Repeat("m", 15<<20), "Cache-Control", "max-age=60")})
 		var may []func() bool
 		for i := range 3 {
 			may = append(may, get(t, e, fmt.Sprintf("/vod/f/%d.m4s", i)).MayPause)
@@ -348,7 +351,12 @@ func TestPausedViewersLeaveRoomInTheCache(t *testing.T) {
 			want(t, "who may pause in 64 MiB", [...]bool{may[0](), may[1](), may[2]()}, [...]bool{true, true, false})
 			time.Sleep(time.Second)
 		}
-		time.Sleep(pauseRound)
+		for range 200 {
+			resp, _ := e.Serve(t.Context(), newRequest("GET", "/vod/f/0.m4s"))
+			want(t, "another viewer may pause in the same segment", resp.MayPause(), true)
+			resp.Close()
+		}
+		time.Sleep(pauseLease)
 		want(t, "the third may when the second has gone on", may[0]() && may[2](), true)
 	})
 }

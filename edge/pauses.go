@@ -4,41 +4,49 @@ import (
 	"sync"
 	"time"
 
-	"weir/edge/internal/overload"
+	"weir/edge/internal/holding"
 )
 
 const (
-	pauseRound  = 2 * time.Second // listeners ask at least once a second whether a client may go on pausing
-	unknownSize = 8 << 20         // bytes that an object counts for while its length is not known
+	pauseLease   = 3 * time.Second // listeners ask at least once a second whether a client may go on pausing
+	reasonPaused = "overload_paused"
 )
 
-// pauses bounds the memory of paused viewers. The cache cannot evict an object that is being sent, so without a bound
-// they would leave it no room for any other. Nothing reports the end of a pause, so they are counted anew in each round.
-type pauses struct {
-	shedder *overload.Shedder
-	limit   int64 // bytes
-
-	mu    sync.Mutex // guards what follows
-	round time.Time  // when the current one began
-	bytes int64      // of the objects that were counted in it
+// mayPause reports whether the edge can go on waiting for a paused viewer, and counts a refusal. Fits says that the
+// budget has room for what they hold.
+func (e *Edge) mayPause(fits bool) bool {
+	if fits && !e.shedder.EndsPauses() {
+		return true
+	}
+	e.reply.metrics.refused.WithLabelValues(reasonPaused).Inc()
+	return false
 }
 
-// permit returns the MayPause of a response that holds an object of size bytes. An object in slices has size 0, and a
-// bound of its own.
-func (p *pauses) permit(size int64) func() bool {
-	if size < 0 {
-		size = unknownSize
+// A pause claims a segment only while its viewer is paused, so that the usual response, which is over in a moment,
+// costs the budget nothing. Nothing reports the end of a pause, so the claim expires unless it is renewed.
+type pause struct {
+	edge *Edge
+	key  string
+	size int64 // 0 for a file in slices, which has a claim of its own
+
+	mu    sync.Mutex // guards lease
+	lease *time.Timer
+}
+
+// permit is the MayPause of the response.
+func (p *pause) permit() bool { return p.edge.mayPause(p.renew()) }
+
+func (p *pause) renew() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.lease != nil && p.lease.Stop() {
+		p.lease.Reset(pauseLease)
+		return true
 	}
-	var counted time.Time // the last round that counted this response
-	return func() bool {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if now := time.Now(); now.Sub(p.round) >= pauseRound {
-			p.round, p.bytes = now, 0
-		}
-		if counted != p.round && p.bytes+size <= p.limit {
-			counted, p.bytes = p.round, p.bytes+size
-		}
-		return counted == p.round && p.shedder.Level.Load() == 0
+	claim := p.edge.videos.Claim(p.edge.item(p.key, p.size), holding.Paused)
+	if claim == nil {
+		return false
 	}
+	p.lease = time.AfterFunc(pauseLease, claim.Release)
+	return true
 }

@@ -145,7 +145,7 @@ func (s *peerServer) respond(ctx context.Context, req *web.Request, q *parsedReq
 	if q.MaxAge > 0 {
 		live.CapLifetime(resp, q.MaxAge, now)
 	}
-	resp, err := s.reply.present(ctx, req, &q.Target, resp, true)
+	resp, err := s.reply.present(ctx, req, &q.Target, resp, recipient{peer: true})
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
@@ -354,7 +354,7 @@ func (s *peerServer) serveLatestPlaylist(ctx context.Context, req *web.Request, 
 		resp.Header.Add(request.RefusedField, request.ReasonNotStored)
 	} else {
 		var err error
-		if resp, err = s.reply.present(ctx, req, &q.Target, resp, true); err != nil {
+		if resp, err = s.reply.present(ctx, req, &q.Target, resp, recipient{peer: true}); err != nil {
 			return nil, err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/access"
+	"weir/edge/internal/holding"
 	"weir/edge/internal/request"
 	"weir/internal/progressive"
 	"weir/internal/web"
@@ -92,14 +93,19 @@ func (e *Edge) openStream(ctx context.Context, req *web.Request, q *parsedReques
 	life, end := context.WithCancel(g.watch.Context())
 	stop := context.AfterFunc(e.opts.Endless.Life(), end)
 	context.AfterFunc(life, func() { stop() })
-	resp, err := progressive.Open(ctx, life, e.fetchShared, v)
+	fetch := e.fetchShared
+	var mayPause func() bool
+	if request.IsRecorded(q.Path) {
+		chunk := &chunkClaim{edge: e, rank: holding.Newcomer}
+		fetch, mayPause = chunk.fetch, chunk.mayPause
+		g.release = chunk.end
+	}
+	resp, err := progressive.Open(ctx, life, fetch, v)
 	if err != nil || !resp.Endless {
 		g.Close()
 		return resp, err
 	}
-	if request.IsRecorded(q.Path) {
-		resp.MayPause = e.pauses.permit(-1)
-	}
+	resp.MayPause = mayPause
 	e.reply.metrics.endless.Inc()
 	context.AfterFunc(g.watch.Context(), e.reply.metrics.endless.Dec)
 	resp.Sent = g.watch.Sent
@@ -114,15 +120,28 @@ func (e *Edge) serveFile(ctx context.Context, req *web.Request, q *parsedRequest
 	if err != nil {
 		return e.failProgressive(ctx, req, q, err)
 	}
+	size := o.Len() // 0 for a file in slices, which claims them itself
+	if o.Passed() || req.Method == http.MethodHead {
+		size = 0
+	}
+	claim := e.videos.Claim(e.item(file.Key, size), e.recipient(req, q).rank())
+	if claim == nil {
+		o.Release()
+		return e.reply.refuse(req, q.Class, holding.ErrFull), nil
+	}
 	resp, err := e.answer(ctx, req, &file, o, how, from)
 	if err != nil || resp.Status >= http.StatusBadRequest {
+		claim.Release()
 		return resp, err
 	}
 	resp.Header.Set("Cache-Control", "private, no-cache") // the variant depends on the viewer, and the video may be replaced
 	if resp.MinRate = 0; req.Method == http.MethodHead || resp.Body == nil {
+		claim.Release()
 		return resp, nil
 	}
-	return e.guard(ctx, req, q).attach(resp), nil
+	g := e.guard(ctx, req, q)
+	g.release = claim.Release
+	return g.attach(resp), nil
 }
 
 // A guarded is a body that breaks off when the right to watch it ends.
@@ -131,6 +150,7 @@ type guarded struct {
 	watch   *watch
 	revoked context.Context // unlike that of the watch, it does not end with the response
 	stop    func() bool
+	release func() // ends its claim in the budget of videos; nil: it has none
 }
 
 func (e *Edge) guard(ctx context.Context, req *web.Request, q *parsedRequest) *guarded {
@@ -171,6 +191,9 @@ func (g *guarded) Close() {
 	g.stop()
 	g.watch.Close()
 	g.Body.Close()
+	if g.release != nil {
+		g.release()
+	}
 }
 
 type guardedDrainer struct{ *guarded }

@@ -12,6 +12,7 @@ import (
 	"weir/edge/audience"
 	"weir/edge/internal/access"
 	"weir/edge/internal/exchange"
+	"weir/edge/internal/holding"
 	"weir/edge/internal/live"
 	"weir/edge/internal/personal"
 	"weir/edge/internal/request"
@@ -73,7 +74,12 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 			return e.reply.fail(req, q, err), nil
 		}
 	}
-	resp, err := e.reply.present(ctx, withoutOriginConditions(req), &q.Target, resp, false)
+	sliced := size == 0 && resp.Get(request.SlicesField) != ""
+	var to recipient
+	if sliced {
+		to = e.recipient(req, q)
+	}
+	resp, err := e.reply.present(ctx, withoutOriginConditions(req), &q.Target, resp, to)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
@@ -84,8 +90,12 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 		e.access.Renew(resp, &q.Request, now)
 	}
 	e.setMinRate(q, resp)
-	if cached && q.Class != cache.Playlist && e.live.Recorded(q.Path) { // what passes through holds a connection to upstream
-		resp.MayPause = e.pauses.permit(size)
+	recorded := q.Class != cache.Playlist && e.live.Recorded(q.Path)
+	if sliced || recorded && q.Class == cache.Segment {
+		e.access.MarkReplay(&q.Request, now)
+	}
+	if recorded && cached { // what passes through holds a connection to upstream
+		resp.MayPause = (&pause{edge: e, key: q.Key, size: size}).permit
 	}
 	resp.Header.Grow(4)
 	e.reply.status.add(resp, s)
@@ -190,18 +200,29 @@ type responder struct {
 	quiet    faultlog.Throttle
 }
 
+// A recipient is whom a response is for. The zero value is a viewer who is watching already.
+type recipient struct{ peer, newcomer bool }
+
+// rank returns how much of the budget of videos the response may fill.
+func (r recipient) rank() holding.Rank {
+	if r.newcomer {
+		return holding.Newcomer
+	}
+	return holding.Watching
+}
+
 // present applies the conditions and ranges of req to a cached response, and gives an object in slices
-// its body. Peer says that another edge asks. It waits for a range that is still arriving, and for the
+// its body. It waits for a range that is still arriving, and for the
 // head of the first slice: if the object turns out to have changed, it starts again with the new
 // version, since the viewer has not received anything yet.
-func (r *responder) present(ctx context.Context, req *web.Request, of *request.Target, resp *web.Response, peer bool) (*web.Response, error) {
+func (r *responder) present(ctx context.Context, req *web.Request, of *request.Target, resp *web.Response, to recipient) (*web.Response, error) {
 	for try := 0; ; try++ {
 		sliced := resp.Body != nil && resp.Body.Len() == 0 && r.slices.Open(of, resp)
-		resp = web.Growing{Patience: r.patience, Follow: peer}.Select(ctx, req, resp)
+		resp = web.Growing{Patience: r.patience, Follow: to.peer}.Select(ctx, req, resp)
 		if !sliced || req.Method == http.MethodHead {
 			return resp, nil
 		}
-		changed, err := r.slices.Begin(ctx, resp)
+		changed, err := r.slices.Begin(ctx, resp, to.rank())
 		if err == nil {
 			return resp, nil
 		}
@@ -209,7 +230,7 @@ func (r *responder) present(ctx context.Context, req *web.Request, of *request.T
 			return nil, err
 		}
 		anew := *of
-		anew.NoPeer = anew.NoPeer || peer
+		anew.NoPeer = anew.NoPeer || to.peer
 		found := r.live.Get(ctx, &anew)
 		if found.Err != nil {
 			return nil, found.Err
@@ -241,6 +262,9 @@ func (r *responder) refuse(req *web.Request, class cache.Class, err error) *web.
 
 // fail answers a request that failed, and logs why.
 func (r *responder) fail(req *web.Request, q *parsedRequest, err error) *web.Response {
+	if errors.Is(err, holding.ErrFull) {
+		return r.refuse(req, q.Class, err)
+	}
 	resp := web.ErrorResponse(request.StatusError(err))
 	if ok, before := r.quiet.Allow("fail"); ok {
 		r.log.Warn("request failed", "path", web.MaskRequest(q.Path, r.logins), "status", resp.Status, "error", err, "suppressed", before)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -345,68 +344,5 @@ func TestSlicesAreResumedAfterFaults(t *testing.T) {
 			rows++
 		}
 		t.Logf("%d places, %d slices each", rows, filmSlices)
-	})
-}
-
-// Slow or hanging viewers of large files do not fill the cache, so that there is room for live media.
-func TestSlowViewersOfSlicesHoldLittleMemory(t *testing.T) {
-	live := noise(90_000)
-	synctest.Test(t, func(t *testing.T) {
-		c, err := cache.New(cache.Options{Bytes: 2 << 20})
-		if err != nil {
-			t.Fatal(err)
-		}
-		o := &film{text: filmText, tag: `"v1"`}
-		whole, segments := o.handler(), &fake{answer: answering(200, live, "ETag", `"s"`, "Cache-Control", "max-age=60")}
-		opts := inSlices()
-		opts.Cache, opts.SliceHeld = c, 4*testSlice
-		e := newEdge(t, opts, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-			if strings.HasPrefix(req.Path, "/live") {
-				return segments.Serve(ctx, req)
-			}
-			return whole.Serve(ctx, req)
-		}))
-		stuck, read := make(chan struct{}), make(chan string)
-		const viewers = 3 * filmSlices
-		for i := range viewers { // in the middle of slices of three films
-			go func() {
-				resp, err := e.Serve(context.Background(), newRequest("GET", "/film"+string(rune('0'+i%3))+".mp4", "Range", "bytes="+strconv.Itoa(i/3*testSlice)+"-"))
-				if err != nil {
-					t.Error(err)
-					return
-				}
-				var got strings.Builder
-				_, err = web.Copy(context.Background(), writerFunc(func(p []byte) (int, error) {
-					if got.Len() > 0 {
-						<-stuck
-					}
-					return got.Write(p)
-				}), resp.Body, 0)
-				resp.Close()
-				if want := filmText[i/3*testSlice:]; got.String() != want || err != nil {
-					t.Errorf("viewer %d: %d bytes of %d, %v", i, got.Len(), len(want), err)
-				}
-				read <- ""
-			}()
-		}
-		synctest.Wait()
-		if held := c.Stats().Held; held > 1<<20 {
-			t.Errorf("viewers who hang hold %d bytes", held)
-		}
-		for range 3 {
-			if g := get(t, e, "/live/1.m4s"); g.text != live || g.err != nil {
-				t.Errorf("%d bytes, %v", len(g.text), g.err)
-			}
-		}
-		if n := segments.count(); n != 1 {
-			t.Errorf("a live segment was fetched %d times", n)
-		}
-		close(stuck)
-		for range viewers {
-			<-read
-		}
-		if n := e.reply.slices.Held(); n != 0 {
-			t.Errorf("%d bytes are taken for held", n)
-		}
 	})
 }

@@ -126,6 +126,10 @@ func (r *runner) startEdges(origin, path string) (err error) {
 	if err != nil {
 		return err
 	}
+	overload := "overload: {processor_percent: 0}" // these benchmarks are meant to fill the processor
+	if r.Weir != "" {
+		overload = "" // an older release lacks the key
+	}
 	for i := range r.edges {
 		r.Progress(fmt.Sprintf("starting edge %d of %d", i+1, r.edges))
 		config, err := overridden(fmt.Sprintf(`
@@ -137,7 +141,8 @@ admin: {listen: 127.0.0.1:0}
 cache: {memory: 64MiB}
 limits: {connections: %d, idle_timeout: 1h}
 log: {level: warn}
-`, edgeName(i), listen, origin, max(r.Count, 200_000)), r.Set)
+%s
+`, edgeName(i), listen, origin, max(r.Count, 200_000), overload), r.Set)
 		if err != nil {
 			return err
 		}

@@ -62,7 +62,6 @@ func edgeOptions(cfg *config.Edge) edge.Options {
 		PublicKeys:      cfg.DRM.Public || cfg.Hooks.Authorize != "",
 		SliceOver:       int64(min(cfg.Cache.SliceOver, cfg.Cache.MaxObject)),
 		Slice:           int64(cfg.Cache.Slice),
-		SliceHeld:       int64(cfg.Cache.Memory / 4),
 		HideCacheStatus: !cfg.CacheStatus,
 		HonourRequests:  cfg.Cache.RequestDirectives == config.DirectivesHonour,
 		DropCookies:     cfg.Proxy.Cookies == config.CookiesDrop,

@@ -12,13 +12,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"math/rand/v2"
-	"net/http"
 	"net/netip"
 	"strings"
 	"time"
 
-	"weir/cache"
+	"weir/edge/internal/holding"
 	"weir/edge/internal/overload"
 	"weir/edge/internal/request"
 	"weir/edge/streams"
@@ -29,10 +27,11 @@ import (
 	"weir/token"
 )
 
-// Options configures a [Control]. Parser, Shedder and Log are required.
+// Options configures a [Control]. Parser, Shedder, Videos and Log are required.
 type Options struct {
 	Parser   *request.Parser
 	Shedder  *overload.Shedder
+	Videos   *holding.Budget
 	Tokens   *token.Source  // nil or without a Verifier: no token is needed
 	Clients  *limit.Clients // limits the request rate of each client; nil: unlimited
 	Sessions int            // how many sessions are remembered to tell running from new ones under load; 0: 65,536
@@ -62,16 +61,18 @@ type Options struct {
 // Control decides whether a viewer may be served now: by token, rate, session and load.
 type Control struct {
 	opts     Options
-	sessions *limit.Seen // sessions of the last minute; nil: load is not shed
+	sessions *limit.Seen // live sessions; nil: load is not shed
+	replays  *limit.Seen // likewise, those of recordings
 	quiet    faultlog.Throttle
 }
 
 func New(o Options) *Control {
 	a := &Control{opts: o}
 	if o.Default != nil {
-		a.sessions = o.Default.sessions
+		a.sessions, a.replays = o.Default.sessions, o.Default.replays
 	} else if o.Shedder.Enabled() {
 		a.sessions = limit.NewSeen(cmp.Or(o.Sessions, 1<<16), sessionWindow, time.Now())
+		a.replays = limit.NewSeen(cmp.Or(o.Sessions, 1<<16), replayWindow, time.Now())
 	}
 	return a
 }
@@ -83,7 +84,7 @@ func (a *Control) Enter(req *web.Request, q *Request) (Grant, error) {
 	if err != nil {
 		return t, err
 	}
-	return t, a.shedLoad(req, q, t)
+	return t, a.shedLoad(req, q)
 }
 
 // Authorize checks everything but the load: the request rate of the client's address, and what
@@ -250,14 +251,14 @@ func (a *Control) AdmitAfterWait(ctx context.Context, req *web.Request, q *Reque
 	v := t.verifier
 	again := func() {
 		if t, err = a.authorizeToken(req, q); err == nil { // the request was counted against the limits before
-			err = a.shedLoad(req, q, t)
+			err = a.shedLoad(req, q)
 		}
 	}
 	if isUnknownKey(err) && a.opts.Tokens.Renew(ctx, v) {
 		again()
 	}
 	if errors.Is(err, errQualityUnknown) {
-		if err = a.shedLoad(req, q, t); err != nil {
+		if err = a.shedLoad(req, q); err != nil {
 			return t, err
 		}
 		a.opts.Renditions.LoadQuality(ctx, q.TokenPath())
@@ -269,7 +270,7 @@ func (a *Control) AdmitAfterWait(ctx context.Context, req *web.Request, q *Reque
 			err = a.checkStreams(req, q, t)
 		}
 		if err == nil {
-			err = a.shedLoad(req, q, t)
+			err = a.shedLoad(req, q)
 		}
 	}
 	return t, err
@@ -327,58 +328,6 @@ func (a *Control) checkRendition(q *Request) error {
 // errQualityUnknown says that the quality of a rendition is not known yet. The viewer has to wait until
 // the multivariant playlist was read.
 var errQualityUnknown = errors.New("the multivariant playlist was not read yet")
-
-// sessionWindow is how long after its last playlist request a session counts as running: a few reloads
-// of a live playlist, or a short pause.
-const sessionWindow = time.Minute
-
-// shedLoad refuses requests whose priority is too low for the current load. Without overload it costs a
-// segment one atomic load; playlist requests are remembered, so that running sessions are known when
-// load has to be shed.
-func (a *Control) shedLoad(req *web.Request, q *Request, t Grant) error {
-	level := a.opts.Shedder.Level.Load()
-	if !a.opts.Shedder.Enabled() || level == 0 && q.Class != cache.Playlist {
-		return nil
-	}
-	p := a.priorityOf(q)
-	if p == overload.Joining {
-		who, now := a.sessionOf(req, q, t), q.Time()
-		if level > 0 && a.sessions.Has(who, now) {
-			p = overload.Playing
-		}
-		if !a.opts.Shedder.Refuses(p) {
-			a.sessions.Mark(who, now)
-			return nil
-		}
-	} else if !a.opts.Shedder.Refuses(p) {
-		return nil
-	}
-	a.opts.Shedder.CountRefused(p)
-	return &web.Error{Status: http.StatusServiceUnavailable, Reason: ReasonOverload + "_" + p.String(),
-		// Retries are spread out: if all came at once they would be refused again.
-		RetryAfter: time.Second * time.Duration(1+rand.IntN(5)), Err: errors.New("this edge is overloaded and only serves running sessions: try again, or another edge")}
-}
-
-// priorityOf returns the priority of a request. Playlists count as those of a new session.
-func (a *Control) priorityOf(q *Request) overload.Priority {
-	switch {
-	case a.opts.Renditions.Recorded(q.Path):
-		return overload.Rewinding
-	case q.Class == cache.Playlist:
-		return overload.Joining
-	case q.Class == cache.Segment || q.Class == cache.Init:
-		return overload.Live
-	}
-	return overload.Playing // keys, and files that are no media
-}
-
-// sessionOf identifies who plays which channel: by token if there is one, else by address.
-func (a *Control) sessionOf(req *web.Request, q *Request, t Grant) limit.Sighting {
-	if t.Claims != nil {
-		return a.sessions.ByToken(TokenID(t.Claims, q.Token), channelOf(q.Path))
-	}
-	return a.sessions.ByAddress(a.Client(req), channelOf(q.Path))
-}
 
 func (a *Control) Client(req *web.Request) netip.Addr {
 	if a.opts.Clients == nil {

@@ -39,6 +39,9 @@ func (a *Control) Hold(req *web.Request, q *Request) *Hold {
 // Check returns why the response has to end, or nil. Active says that the viewer has taken bytes since the last call.
 func (h *Hold) Check(active bool) error {
 	a, q := h.a, &h.Q
+	if request.IsRecorded(q.Path) {
+		a.MarkReplay(q, time.Now())
+	}
 	t, err := a.regrant(q.Grant, q)
 	if q.Grant = t; err != nil || t.Claims == nil && a.opts.Doorkeeper == nil {
 		return err

@@ -1,6 +1,7 @@
 package overload
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -10,9 +11,9 @@ type Priority uint8
 
 const (
 	Playing   Priority = iota // playlists of running sessions, and files that are no media
-	Live                      // live media
-	Joining                   // playlists of new sessions
-	Rewinding                 // DVR and VOD
+	Live                      // live media, and the media of running sessions
+	Joining                   // new sessions of live channels
+	Rewinding                 // new sessions of DVR and VOD
 	Prefetch                  // what no viewer has requested yet
 	Priorities
 )
@@ -33,13 +34,30 @@ type Usage struct {
 	MaxWaiters  int64 `json:"max_waiters"`
 	Held        int64 `json:"held"` // bytes of memory that eviction cannot free
 	MaxHeld     int64 `json:"max_held"`
+
+	Processor    float64 `json:"processor"` // the used share of the processor time that the process may have
+	MaxProcessor float64 `json:"max_processor"`
+	// Backlog is for how long since the start the listeners could not keep up with their work. It shows a full processor
+	// also where other programs take much of it.
+	Backlog time.Duration `json:"backlog_ns"`
 }
 
 // A load is the usage as shares of the limits. Only the rate can exceed 1, and only it can lead to
 // refusing running sessions: these open no new connections, and request what others request, too.
-type load struct{ requests, rate, fills, waiters, memory float64 }
+type load struct{ requests, rate, fills, waiters, memory, processor float64 }
 
-func (l load) most() float64 { return max(l.requests, l.rate, l.fills, l.waiters, l.memory) }
+// limitNames are the limits in metrics, in the order of [load.shares].
+var limitNames = [...]string{"requests", "bandwidth", "fills", "waiters", "memory", "processor"}
+
+func (l load) shares() []float64 {
+	return []float64{l.requests, l.rate, l.fills, l.waiters, l.memory, l.processor}
+}
+
+func (l load) most() float64 { return slices.Max(l.shares()) }
+
+// endPausesAt is the share of requests or memory from which on paused viewers are disconnected. They use no other limit,
+// and new viewers are refused well before.
+const endPausesAt = 0.95
 
 // The load levels: at level n the n lowest priorities are refused. A level is entered when the load has
 // been at enter or above for the time after, and left, one at a time, when it has stayed below leave for
@@ -52,9 +70,9 @@ var levels = [...]struct {
 }{
 	{},                         // 0: everything is served
 	{enter: 0.70, leave: 0.60}, // 1: no prefetch
-	{enter: 0.80, leave: 0.70}, // 2: nor DVR and VOD
-	{enter: 0.90, leave: 0.80}, // 3: nor new sessions
-	{enter: 1.10, leave: 1.00, after: 5 * time.Second}, // 4: nor live segments: players switch to a lower bitrate
+	{enter: 0.80, leave: 0.70}, // 2: nor new sessions of DVR and VOD
+	{enter: 0.90, leave: 0.80}, // 3: nor any new sessions
+	{enter: 1.10, leave: 1.00, after: 5 * time.Second}, // 4: nor segments: players switch to a lower bitrate
 	{enter: 1.30, leave: 1.20, after: 5 * time.Second}, // 5: nothing is served
 }
 
@@ -71,9 +89,13 @@ const (
 type levelControl struct {
 	Level atomic.Int32 // index in levels; read for each request
 
-	// onlySending says that bandwidth is the only limit in sight. Prefetching then goes on: it uses the other direction
-	// of the line, and without it players find new segments late, fall into step and fill the line all at once.
+	// onlySending says that bandwidth and the processor are the only limits in sight. Prefetching then goes on: it adds to
+	// neither, and without it players find new segments late, fall into step and fill the line all at once.
 	onlySending atomic.Bool
+	endsPauses  atomic.Bool
+	cause       atomic.Int32 // the limit that was last high enough to refuse viewers, as an index in limitNames
+	slowStart   slowStart
+	processor   processorMeter
 
 	sent  []sample               // from the last one before rateWindow on
 	rate  float64                // bytes/s, averaged
@@ -111,11 +133,12 @@ func (o *levelControl) step(now time.Time, u Usage) (load, int) {
 	}
 	o.rate = float64(max(0, u.Sent-o.sent[0].bytes)) / max(rateWindow, now.Sub(o.sent[0].at)).Seconds()
 	l := load{
-		requests: min(1, share(float64(u.Requests), u.MaxRequests)),
-		rate:     share(o.rate, u.MaxRate),
-		fills:    min(1, share(float64(u.Fills), u.MaxFills)),
-		waiters:  min(1, share(float64(u.Waiters), u.MaxWaiters)),
-		memory:   min(1, share(float64(u.Held), u.MaxHeld)),
+		requests:  min(1, share(float64(u.Requests), u.MaxRequests)),
+		rate:      share(o.rate, u.MaxRate),
+		fills:     min(1, share(float64(u.Fills), u.MaxFills)),
+		waiters:   min(1, share(float64(u.Waiters), u.MaxWaiters)),
+		memory:    min(1, share(float64(u.Held), u.MaxHeld)),
+		processor: o.processor.step(now, u),
 	}
 	level := int(o.Level.Load())
 	for i := range o.over {
@@ -139,7 +162,12 @@ func (o *levelControl) step(now time.Time, u Usage) (load, int) {
 		o.quiet = now
 	}
 	o.onlySending.Store(max(l.requests, l.fills, l.waiters, l.memory) < levels[1].leave)
+	o.endsPauses.Store(max(l.requests, l.memory) >= endPausesAt)
+	if l.most() >= levels[2].enter {
+		o.cause.Store(int32(slices.Index(l.shares(), l.most())))
+	}
 	o.Level.Store(int32(level))
+	o.slowStart.step(l.processor, o.Refuses(Joining) && limitNames[o.cause.Load()] == "processor")
 	return l, level
 }
 

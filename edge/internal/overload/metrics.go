@@ -7,9 +7,11 @@ import (
 )
 
 type shedMetrics struct {
-	shed  [Priorities]prometheus.Counter
-	loads [5]prometheus.Gauge // in the order of the fields of load
-	level prometheus.Gauge
+	shed     [Priorities]prometheus.Counter
+	loads    [len(limitNames)]prometheus.Gauge
+	refusals [len(limitNames)]prometheus.Counter
+	videos   prometheus.Gauge
+	level    prometheus.Gauge
 }
 
 func newShedMetrics(r prometheus.Registerer) *shedMetrics {
@@ -19,10 +21,15 @@ func newShedMetrics(r prometheus.Registerer) *shedMetrics {
 	for p := range Priorities {
 		m.shed[p] = shed.WithLabelValues(p.String())
 	}
-	loads := f.GaugeVec("weir_edge_load_ratio", "How much of a limit is in use, by limit: requests, bandwidth, fills, waiters, memory. 1 is all.", "limit")
-	for i, name := range [...]string{"requests", "bandwidth", "fills", "waiters", "memory"} {
+	loads := f.GaugeVec("weir_edge_load_ratio",
+		"How much of a limit is in use: requests, bandwidth, fills, waiters, memory, processor, videos. 1 is all.", "limit")
+	refusals := f.CounterVec("weir_edge_overload_refusals_total",
+		"Viewers' requests refused under overload, by the limit that caused it.", "limit")
+	for i, name := range limitNames {
 		m.loads[i] = loads.WithLabelValues(name)
+		m.refusals[i] = refusals.WithLabelValues(name)
 	}
+	m.videos = loads.WithLabelValues("videos")
 	m.level = f.Gauge("weir_edge_overload_level",
 		"How many of the five priorities are refused, from the lowest: prefetch, rewinding, joining, live, playing.")
 	return m
@@ -30,7 +37,7 @@ func newShedMetrics(r prometheus.Registerer) *shedMetrics {
 
 // load updates the gauges.
 func (m *shedMetrics) load(l load, level int) {
-	for i, share := range [...]float64{l.requests, l.rate, l.fills, l.waiters, l.memory} {
+	for i, share := range l.shares() {
 		m.loads[i].Set(share)
 	}
 	m.level.Set(float64(level))

@@ -4,11 +4,10 @@
 // It promises that running sessions go on before new ones begin, and live streams before recordings, and
 // that what was refused is admitted again step by step.
 //
-// Four times a second it measures requests, bandwidth, fetches, waiting requests and memory, and the
-// highest share decides. From 70 % the edge prefetches nothing, unless only its bandwidth is that high.
-// From 80 % it refuses DVR and VOD, and from 90 % new sessions. Live segments and running sessions are
-// refused only when bandwidth has been 10 % and 30 % over its limit for five seconds. A session is running
-// if its token, or its address, requested a playlist of the channel within a minute.
+// Four times a second it measures requests, bandwidth, fetches, waiting requests, memory and the processor,
+// and the highest share decides. From 70 % the edge prefetches nothing, unless only its bandwidth or processor
+// is that high. From 80 % it refuses new sessions of DVR and VOD, and from 90 % all new sessions. Segments and
+// running sessions are refused only when bandwidth has been 10 % and 30 % over its limit for five seconds.
 package overload
 
 import (
@@ -27,14 +26,15 @@ import (
 // A Shedder decides which requests to refuse under load.
 type Shedder struct {
 	levelControl
-	usage   func() Usage  // nil: nothing is refused
-	loaded  atomic.Uint64 // the load at the last measurement, as float bits
+	usage   func() Usage   // nil: nothing is refused
+	videos  func() float64 // the used share of their budget, which refuses viewers by itself
+	loaded  atomic.Uint64  // the load at the last measurement, as float bits
 	log     *slog.Logger
 	metrics *shedMetrics
 }
 
-func New(usage func() Usage, log *slog.Logger, r prometheus.Registerer) *Shedder {
-	return &Shedder{usage: usage, log: log, metrics: newShedMetrics(r)}
+func New(usage func() Usage, videos func() float64, log *slog.Logger, r prometheus.Registerer) *Shedder {
+	return &Shedder{usage: usage, videos: videos, log: log, metrics: newShedMetrics(r)}
 }
 
 // Run measures the load periodically until ctx is done.
@@ -53,11 +53,13 @@ func (s *Shedder) Measure(now time.Time) {
 	before := int(s.Level.Load())
 	l, level := s.step(now, s.usage())
 	s.metrics.load(l, level)
+	s.metrics.videos.Set(s.videos())
 	s.loaded.Store(math.Float64bits(l.most()))
 	if level == before {
 		return
 	}
-	attrs := []any{"level", level, "requests", percent(l.requests), "bandwidth", percent(l.rate), "fills", percent(l.fills), "waiters", percent(l.waiters), "memory", percent(l.memory)}
+	attrs := []any{"level", level, "requests", percent(l.requests), "bandwidth", percent(l.rate), "fills", percent(l.fills),
+		"waiters", percent(l.waiters), "memory", percent(l.memory), "processor", percent(l.processor)}
 	switch {
 	case max(level, before) == 1 && s.onlySending.Load(): // the load that edges are planned for; nothing is refused
 	case level == 0:
@@ -73,7 +75,7 @@ func (s *Shedder) Measure(now time.Time) {
 // counted.
 func (s *Shedder) MayPrefetch() bool {
 	if s.Refuses(Prefetch) {
-		s.CountRefused(Prefetch)
+		s.metrics.shed[Prefetch].Inc()
 		return false
 	}
 	return true
@@ -82,8 +84,21 @@ func (s *Shedder) MayPrefetch() bool {
 // Enabled reports whether load is shed at all.
 func (s *Shedder) Enabled() bool { return s.usage != nil }
 
-// CountRefused counts a request with priority p that was refused.
-func (s *Shedder) CountRefused(p Priority) { s.metrics.shed[p].Inc() }
+// Strained reports whether [Shedder.Admit] may refuse anything.
+func (s *Shedder) Strained() bool { return s.Level.Load() > 0 || s.slowStart.on.Load() }
+
+// Admit reports whether a viewer's request with priority p is served. A refusal is counted.
+func (s *Shedder) Admit(p Priority) bool {
+	admitted := !s.Refuses(p) && (p < Joining || s.slowStart.take())
+	if !admitted {
+		s.metrics.shed[p].Inc()
+		s.metrics.refusals[s.cause.Load()].Inc()
+	}
+	return admitted
+}
+
+// EndsPauses reports whether those who watch need the connections or the memory of paused viewers.
+func (s *Shedder) EndsPauses() bool { return s.endsPauses.Load() }
 
 func percent(share float64) int { return int(share*100 + 0.5) }
 

@@ -25,6 +25,7 @@ type Cache interface {
 	Load() cache.Load
 	Stats() cache.Stats
 	Close()
+	AfterClose(f func()) (stop func() bool)
 }
 
 // RouteCache returns the part of c that belongs to the route with that ID. Judge replaces that of c.

@@ -8,21 +8,23 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/exchange"
+	"weir/edge/internal/holding"
 	"weir/edge/internal/request"
 	"weir/internal/backoff"
 	"weir/internal/web"
 )
 
 // slicedBody is the requested range of an object in slices: n bytes from off on. It is a
-// [web.Sectioner]. While a slow viewer reads, only the current slice and the next one are held in the
-// cache.
+// [web.Sectioner]. While a slow viewer reads, it holds the current slice, and the next one if the budget
+// has plenty of room.
 type slicedBody struct {
 	stage  *Stage
 	object *object
 	off, n int64
 
-	first *pendingSlice // requested by waitForFirst; nil: not
-	mu    sync.Mutex    // guards views
+	claim *holding.Claim // for the current slice; nil: not yet
+	first *pendingSlice  // requested by waitForFirst; nil: not
+	mu    sync.Mutex     // guards views
 	views map[int64]*viewedSlice
 }
 
@@ -42,6 +44,7 @@ func (b *slicedBody) Close() {
 	if b.first != nil {
 		b.first.drop()
 	}
+	b.claim.Release()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, v := range b.views {
@@ -49,14 +52,38 @@ func (b *slicedBody) Close() {
 	}
 }
 
+// reserve claims room for one slice until the end of the body, so that a response that has started never lacks it.
+func (b *slicedBody) reserve(rank holding.Rank) (*holding.Claim, error) {
+	part := b.object.part(b.off, b.stage.opts.SliceSize)
+	item := b.object.item(part)
+	if b.off+b.n > part.Last+1 {
+		item.At = holding.Anywhere
+	}
+	for {
+		claim := b.stage.opts.Budget.Claim(item, rank)
+		if claim != nil {
+			return claim, nil
+		}
+		spare := b.stage.bookmarks.unfollowed()
+		if rank < holding.Watching || spare == "" {
+			return nil, holding.ErrFull
+		}
+		b.stage.bookmarks.remove(spare)
+	}
+}
+
 // waitForFirst waits until the first slice has begun to arrive. Until then an error can still become the
 // status of the response.
-func (b *slicedBody) waitForFirst(ctx context.Context) error {
+func (b *slicedBody) waitForFirst(ctx context.Context, rank holding.Rank) (err error) {
 	if b.n == 0 {
 		return nil
 	}
+	b.claim, err = b.reserve(rank)
+	if err != nil {
+		return err
+	}
 	a := b.ask(b.off)
-	err := a.wait(ctx)
+	err = a.wait(ctx)
 	if err != nil {
 		a.drop()
 		return err
@@ -74,6 +101,13 @@ const (
 
 // Drain implements [web.Drainer].
 func (b *slicedBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
+	if b.claim == nil && b.n > 0 { // one of several ranges
+		claim, err := b.reserve(holding.Watching)
+		if err != nil {
+			return 0, err
+		}
+		defer claim.Release()
+	}
 	sink := &exchange.TrackingWriter{Dest: w}
 	next := b.first
 	b.first = nil
@@ -89,7 +123,7 @@ func (b *slicedBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
 		}
 		now := next
 		next = nil
-		n, err := b.send(ctx, sink, now, done, func(at int64) { next = b.ask(at) })
+		n, err := b.send(ctx, sink, now, done, func(at int64) { next = b.readAhead(at) })
 		done += n
 		switch {
 		case err == nil:
@@ -117,58 +151,44 @@ func (b *slicedBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
 	return done, nil
 }
 
-// send writes the part of slice a that belongs to the body, from offset done on, or a piece of it. Half
+// send writes the part of slice a that belongs to the body, from offset done on. Half
 // way through it calls ahead with the position of the next slice, if that is needed: so the next slice
 // is there in time, and is not fetched for a viewer who has stopped reading.
 func (b *slicedBody) send(ctx context.Context, w io.Writer, a *pendingSlice, done int64, ahead func(at int64)) (int64, error) {
 	defer a.drop()
+	a.claim.Release() // that of the body covers it from now on
 	if err := a.wait(ctx); err != nil {
 		return 0, err
 	}
 	at := b.off + done
 	n := min(a.part.Last+1-at, b.n-done)
-	body := a.body()
-	if _, ok := body.(web.Drainer); !ok { // else it is streamed, and holds no memory
-		hold := n
-		if done+n < b.n {
-			hold += b.stage.opts.SliceSize // for the next slice
-		}
-		defer b.stage.held.Add(-hold)
-		if b.stage.held.Add(hold) > b.stage.opts.MaxHeld {
-			return b.sendPiece(ctx, w, a, body, at-a.part.First, n)
-		}
-	}
-	body = web.Section(body, at-a.part.First, n)
+	body := web.Section(a.body(), at-a.part.First, n)
 	defer body.Close()
-	if done+n == b.n {
-		return web.Copy(ctx, w, body, 0)
+	if done+n < b.n {
+		w = &callbackWriter{w: w, left: n / 2, reached: func() { ahead(at + n) }}
 	}
-	half := &callbackWriter{w: w, left: n / 2, reached: func() { ahead(at + n) }}
-	return web.Copy(ctx, half, body, 0)
+	sent, err := web.Copy(ctx, w, body, 0)
+	switch {
+	case err != nil:
+	case at+n > a.part.Last:
+		b.stage.bookmarks.remove(a.key)
+	default:
+		b.claim.Release()
+		b.stage.bookmarks.set(a.key, b.object.item(a.part), at, at+n)
+	}
+	return sent, err
 }
 
-// pieces are buffers for sendPiece.
-var pieces = sync.Pool{New: func() any { return new([64 << 10]byte) }}
-
-// sendPiece copies what has arrived of the n bytes of a slice from off on, at most one buffer, and
-// releases the slice before it writes: the viewer may be slow.
-func (b *slicedBody) sendPiece(ctx context.Context, w io.Writer, a *pendingSlice, body web.Body, off, n int64) (int64, error) {
-	buf := pieces.Get().(*[64 << 10]byte)
-	defer pieces.Put(buf)
-	p, st, err := web.Await(ctx, body, off)
-	copied := copy(buf[:min(n, int64(len(buf)))], p)
-	if err == nil && copied == 0 {
-		if err = web.AbortReason(body); st == web.Complete {
-			err = web.ErrAborted // the slice is shorter than it should be
-		}
+// readAhead requests the slice that starts at an offset of the object. It returns nil if memory is scarce.
+func (b *slicedBody) readAhead(at int64) *pendingSlice {
+	opts := &b.stage.opts
+	claim := opts.Budget.Claim(b.object.item(b.object.part(at, opts.SliceSize)), holding.ReadAhead)
+	if claim == nil {
+		return nil
 	}
-	body.Close()
-	a.drop()
-	if err != nil {
-		return 0, err
-	}
-	written, err := w.Write(buf[:copied])
-	return int64(written), err
+	a := b.ask(at)
+	a.claim = claim
+	return a
 }
 
 // callbackWriter calls reached once, after the first left bytes.
@@ -196,33 +216,54 @@ func (h *callbackWriter) Write(p []byte) (int, error) {
 
 // A pendingSlice is a slice that was requested from the cache.
 type pendingSlice struct {
+	open   *openSlices
+	key    string
 	part   request.ByteRange
-	ready  chan struct{} // closed when object or err is set
+	claim  *holding.Claim // while it is read ahead
+	ready  chan struct{}  // closed when slice or err is set
 	cancel func()
 
 	mu      sync.Mutex // guards the rest until ready is closed
-	object  *cache.Object
+	slice   *openSlice
 	err     error
 	dropped bool
 }
 
 // ask requests the slice that contains byte at of the object.
 func (b *slicedBody) ask(at int64) *pendingSlice {
-	a := &pendingSlice{part: b.object.part(at, b.stage.opts.SliceSize), ready: make(chan struct{})}
-	cq, r := b.stage.Slice(b.object, a.part)
-	a.cancel = b.stage.opts.Cache.Ask(cq, b.stage.Fill(r), func(o *cache.Object, _ cache.Outcome, err error) {
-		a.mu.Lock()
-		late := a.dropped
-		if !late {
-			a.object, a.err = o, err
-		}
-		a.mu.Unlock()
-		close(a.ready)
-		if late && o != nil {
+	c, part := b.stage.opts.Cache, b.object.part(at, b.stage.opts.SliceSize)
+	cq, r := b.stage.Slice(b.object, part)
+	a := &pendingSlice{open: &b.stage.open, key: cq.Key, part: part, ready: make(chan struct{}), cancel: func() {}}
+	if s := a.open.find(a.key); s != nil {
+		if o, ok := c.Lookup(cq); ok { // the cache counts the use
 			o.Release()
 		}
+		a.arrive(s, nil)
+		return a
+	}
+	era := c.Era()
+	a.cancel = c.Ask(cq, b.stage.Fill(r), func(o *cache.Object, _ cache.Outcome, err error) {
+		if o == nil {
+			a.arrive(nil, err)
+			return
+		}
+		a.arrive(a.open.add(a.key, o, era), err)
 	})
 	return a
+}
+
+// arrive takes over the result of the request.
+func (a *pendingSlice) arrive(s *openSlice, err error) {
+	a.mu.Lock()
+	late := a.dropped
+	if !late {
+		a.slice, a.err = s, err
+	}
+	a.mu.Unlock()
+	close(a.ready)
+	if late && s != nil {
+		a.open.release(s)
+	}
 }
 
 // wait waits for the head of the slice. Its body may still be arriving.
@@ -236,12 +277,12 @@ func (a *pendingSlice) wait(ctx context.Context) error {
 }
 
 // body returns the bytes of a slice after wait. It may be called once; the caller closes it.
-func (a *pendingSlice) body() web.Body { return a.object.Response(time.Now()).Body }
+func (a *pendingSlice) body() web.Body { return a.slice.object.Response(time.Now()).Body }
 
 // drop releases the slice, or cancels its request. It may be called twice.
 func (a *pendingSlice) drop() {
 	a.mu.Lock()
-	dropped, got := a.dropped, a.object
+	dropped, got := a.dropped, a.slice
 	a.dropped = true
 	a.mu.Unlock()
 	if dropped {
@@ -249,6 +290,7 @@ func (a *pendingSlice) drop() {
 	}
 	a.cancel()
 	if got != nil {
-		got.Release()
+		a.open.release(got)
 	}
+	a.claim.Release()
 }

@@ -1,7 +1,7 @@
 // Package slicing fetches large files in aligned slices, each of which is cached by itself.
 //
-// It promises that all slices of a response are of the same version of the file, and that slow viewers
-// of large files do not fill the cache.
+// It promises that all slices of a response are of the same version of the file, that a slice is fetched once
+// while viewers read it, and that slow viewers of large files do not fill the cache.
 package slicing
 
 import (
@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cache"
+	"weir/edge/internal/holding"
 	"weir/edge/internal/request"
 	"weir/internal/web"
 )
@@ -27,12 +28,12 @@ import (
 // "A cache MUST NOT combine partial responses that do not share a strong validator" (RFC 9111 section
 // 3.4).
 
-// Options configures a [Stage]. Cache, Owns and Next are required.
+// Options configures a [Stage]. Cache, Budget, Owns and Next are required.
 type Options struct {
 	Cache     request.Cache
 	MinSize   int64                 // objects larger than this are fetched in slices, if upstream supports ranges; 0: none are
 	SliceSize int64                 // of a slice, in bytes; 0: 4 MiB
-	MaxHeld   int64                 // how much of the cache responses in slices may hold while they are sent, in bytes; 0: 32 slices
+	Budget    *holding.Budget       // for the slices that viewers are reading
 	QueryAll  bool                  // the cache follows upstream's Cache-Control as it is
 	Owns      func(key string) bool // whether this edge requests a key from the origins itself
 	Next      request.Fetcher       // the next stage
@@ -42,7 +43,6 @@ type Options struct {
 
 const (
 	defaultSlice = 4 << 20 // bytes
-	defaultHeld  = 32      // slices
 	MaxSlice     = 1 << 30 // the largest slice that a peer may request, in bytes
 )
 
@@ -50,21 +50,21 @@ const (
 type Stage struct {
 	opts      Options
 	rangeless rangeless
-	held      atomic.Int64 // bytes of slices that responses hold in the cache
+	open      openSlices
+	bookmarks bookmarks
 	metrics   *sliceMetrics
 }
 
 func New(o Options) (*Stage, error) {
 	o.SliceSize = cmp.Or(o.SliceSize, defaultSlice)
-	o.MaxHeld = cmp.Or(o.MaxHeld, defaultHeld*o.SliceSize)
-	if o.MinSize < 0 || o.MaxHeld < 0 || o.SliceSize < 0 || o.SliceSize > MaxSlice {
-		return nil, errors.New("edge: SliceOver and SliceHeld must not be negative, and Slice be between 0 and 1 GiB")
+	if o.MinSize < 0 || o.SliceSize < 0 || o.SliceSize > MaxSlice {
+		return nil, errors.New("edge: SliceOver must not be negative, and Slice be between 0 and 1 GiB")
 	}
-	return &Stage{opts: o, metrics: newSliceMetrics(o.Registerer)}, nil
+	s := &Stage{opts: o, metrics: newSliceMetrics(o.Registerer)}
+	s.open = openSlices{cache: o.Cache, byKey: map[string]*openSlice{}}
+	s.bookmarks = bookmarks{open: &s.open, budget: o.Budget, byKey: map[string]*bookmark{}}
+	return s, nil
 }
-
-// Held returns how many bytes of slices responses hold in the cache at the moment.
-func (s *Stage) Held() int64 { return s.held.Load() }
 
 // Fetch implements [request.Fetcher]. If the response is large, it is turned into what the cache keeps
 // of an object in slices: the beginning of the body becomes the first slice, and the rest is cancelled.
@@ -125,6 +125,11 @@ func (o *object) key(p request.ByteRange) string {
 	return o.Target.Key + request.KeySeparator + p.ETag + request.KeySeparator + p.ContentRange()
 }
 
+// item returns what a slice counts for in the budget.
+func (o *object) item(p request.ByteRange) holding.Item {
+	return holding.Item{Key: o.Target.Key + request.KeySeparator + o.tag, Total: o.total, At: p.First, Size: p.Length()}
+}
+
 // Slice returns the cache query for one slice, and the request that fetches it. The slices of an object
 // have different owner edges, but the first has the owner of the object, which has fetched it with the
 // head. An edge may wait for the owner of a slice even while another edge waits for it, since the owner
@@ -136,7 +141,8 @@ func (s *Stage) Slice(o *object, p request.ByteRange) (cache.Query, *request.Req
 		r.Key, r.RenditionKey = key, ""
 	}
 	r.NoPeer = o.Target.ByPeer || s.opts.Owns(r.OwnerKey())
-	return cache.Query{Key: key, Header: r.Header, Class: cache.Other, Recorded: true, NoPeer: r.NoPeer, AsSaid: s.opts.QueryAll}, &r
+	return cache.Query{Key: key, Header: r.Header, Class: cache.Other, Recorded: true, Finish: true,
+		NoPeer: r.NoPeer, AsSaid: s.opts.QueryAll}, &r
 }
 
 // Fill returns the function that fetches a slice for the cache. It accepts only a 206 with exactly the
@@ -201,13 +207,13 @@ func (s *Stage) Open(r *request.Target, resp *web.Response) bool {
 
 // Begin waits until the first slice of a response has begun to arrive, while an error can still become
 // its status. Changed reports that upstream has another version now, and that the object has to be
-// fetched again.
-func (s *Stage) Begin(ctx context.Context, resp *web.Response) (changed bool, err error) {
+// fetched again. The error is [holding.ErrFull] if the budget has no room for a viewer of that rank.
+func (s *Stage) Begin(ctx context.Context, resp *web.Response, rank holding.Rank) (changed bool, err error) {
 	body, ok := resp.Body.(*slicedBody)
 	if !ok {
 		return false, nil
 	}
-	if err = body.waitForFirst(ctx); err == nil || !request.IsRangeUnavailable(err) {
+	if err = body.waitForFirst(ctx, rank); err == nil || !request.IsRangeUnavailable(err) {
 		return false, err
 	}
 	s.Outdated(body.object, err)

@@ -1,0 +1,113 @@
+package access
+
+import (
+	"errors"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+	"time"
+
+	"weir/cache"
+	"weir/edge/internal/holding"
+	"weir/edge/internal/overload"
+	"weir/edge/internal/request"
+	"weir/internal/limit"
+	"weir/internal/progressive"
+	"weir/internal/web"
+)
+
+// For how long after its last request a session counts as running.
+const (
+	sessionWindow = time.Minute      // a few reloads of a live playlist
+	replayWindow  = 30 * time.Minute // a pause in a recording
+)
+
+var errOverloaded = errors.New("this edge is overloaded and only serves running sessions: try again, or another edge")
+
+// shedLoad refuses requests whose priority is too low for the current load. Without overload it costs a
+// segment two atomic loads; playlist requests are remembered, so that running sessions are known when
+// load has to be shed.
+func (a *Control) shedLoad(req *web.Request, q *Request) error {
+	shedder := a.opts.Shedder
+	if !shedder.Enabled() || q.Class != cache.Playlist && !shedder.Strained() {
+		return nil
+	}
+	recorded := a.opts.Renditions.Recorded(q.Path)
+	crowded := recorded && q.Class == cache.Playlist && a.opts.Videos.Exceeds(holding.Watching)
+	if crowded && !a.Continues(req, q) { // the rest is for the pauses of those who watch
+		return holding.ErrFull
+	}
+	if shedder.Strained() {
+		p := a.priorityOf(req, q, recorded)
+		admitted := shedder.Admit(p)
+		if !admitted {
+			// Retries are spread out: if all came at once they would be refused again.
+			return &web.Error{Status: http.StatusServiceUnavailable, Reason: ReasonOverload + "_" + p.String(),
+				RetryAfter: time.Second * time.Duration(1+rand.IntN(5)), Err: errOverloaded}
+		}
+	}
+	switch {
+	case recorded && q.Class == cache.Playlist:
+		a.MarkReplay(q, q.Time())
+	case recorded:
+	case q.Class == cache.Playlist, !shedder.Refuses(overload.Joining), a.seen(a.sessions, q):
+		// Under load segments count too, because a DASH player may rarely reload its MPD.
+		a.sessions.Mark(a.sessionOf(a.sessions, q), q.Time())
+	}
+	return nil
+}
+
+// priorityOf returns the priority of a request.
+func (a *Control) priorityOf(req *web.Request, q *Request, recorded bool) overload.Priority {
+	switch {
+	case recorded && !a.Continues(req, q):
+		return overload.Rewinding
+	case !recorded && (startsPlayback(req, q) || q.Class == cache.Playlist && !a.seen(a.sessions, q)):
+		return overload.Joining
+	case q.Class == cache.Segment || q.Class == cache.Init:
+		return overload.Live
+	}
+	return overload.Playing // playlists, keys, and files that are no media
+}
+
+// MarkReplay notes that an admitted viewer is playing a recording or a large file.
+func (a *Control) MarkReplay(q *Request, now time.Time) {
+	if a.replays != nil {
+		a.replays.Mark(a.sessionOf(a.replays, q), now)
+	}
+}
+
+// Continues reports whether a request for a recording or a large file belongs to a running session.
+func (a *Control) Continues(req *web.Request, q *Request) bool {
+	if a.replays == nil || startsPlayback(req, q) {
+		return false
+	}
+	// A live playlist can end, or share its segments with one of catch-up.
+	return a.seen(a.replays, q) || !request.IsRecorded(q.Path) && a.seen(a.sessions, q)
+}
+
+// startsPlayback reports whether a request is one that a player makes only when it starts. That is a new viewer even if
+// another one has the same token or address.
+func startsPlayback(req *web.Request, q *Request) bool {
+	if q.Class == cache.Playlist {
+		return strings.HasPrefix(q.Path, "/vod/") && strings.HasPrefix(q.Path[len(channelOf(q.Path)):], "/index.")
+	}
+	if !progressive.IsStream(q.Path) && !progressive.IsFile(q.Path) && !progressive.IsInternal(q.Path) {
+		return false
+	}
+	from := req.Header.Get("Range")
+	return from == "" || from == "bytes=0-"
+}
+
+func (a *Control) seen(in *limit.Seen, q *Request) bool {
+	return in.Has(a.sessionOf(in, q), q.Time())
+}
+
+// sessionOf identifies who plays which channel: by token if there is one, else by address. An anonymous token of
+// RFC 9246 does not identify its viewer, because it changes with each renewal.
+func (a *Control) sessionOf(in *limit.Seen, q *Request) limit.Sighting {
+	if c := q.Grant.Claims; c != nil && (c.Signed.Container == "" || TokenID(c, "") != "") {
+		return in.ByToken(TokenID(c, q.Token), channelOf(q.Path))
+	}
+	return in.ByAddress(q.Grant.client, channelOf(q.Path))
+}

@@ -1,0 +1,72 @@
+package overload
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// The processor's load is the mean over rateWindow, but at most burstMargin above the mean over burstWindow. So it
+// follows a growing audience closely and falls quickly, while a burst of six seconds on an idle edge refuses nobody.
+const (
+	burstWindow = 10 * time.Second
+	burstMargin = 0.1
+)
+
+// A processorMeter turns samples of the processor's use into a load.
+type processorMeter struct {
+	shares  [burstWindow / measureInterval]float64 // the newest first
+	at      time.Time                              // of the newest
+	backlog time.Duration                          // see Usage.Backlog
+}
+
+// step returns the load after one more sample.
+func (m *processorMeter) step(now time.Time, u Usage) float64 {
+	used := 0.0
+	if u.MaxProcessor > 0 && now.After(m.at) {
+		behind := (u.Backlog - m.backlog).Seconds() / now.Sub(m.at).Seconds()
+		used = max(u.Processor/u.MaxProcessor, behind)
+	}
+	m.at, m.backlog = now, u.Backlog
+	copy(m.shares[1:], m.shares[:])
+	m.shares[0] = used
+	return min(1, mean(m.shares[:rateWindow/measureInterval]), mean(m.shares[:])+burstMargin)
+}
+
+func mean(values []float64) float64 {
+	sum := 0.0
+	for _, v := range values {
+		sum += v
+	}
+	return sum / float64(len(values))
+}
+
+const (
+	slowStartGrowth = 1.03 // at each measurement, which doubles the rate in six seconds
+	slowStartEnd    = 1000 // new sessions between two measurements
+	slowStartLoad   = 0.5  // of the processor, below which new sessions are not paced
+)
+
+// A slowStart paces new sessions after the processor was full. Refused players keep retrying, and would otherwise all be
+// admitted before the load shows it.
+type slowStart struct {
+	on   atomic.Bool
+	left atomic.Int64 // new sessions until the next measurement
+	rate float64      // new sessions between two measurements
+}
+
+// step takes the processor's load, and whether new sessions are refused because of it.
+func (s *slowStart) step(load float64, refusing bool) {
+	switch {
+	case load < slowStartLoad || s.rate > slowStartEnd:
+		s.rate = 0
+	case refusing:
+		s.rate = 1
+	default:
+		s.rate *= slowStartGrowth
+	}
+	s.left.Store(int64(s.rate))
+	s.on.Store(s.rate > 0)
+}
+
+// take reports whether one more session may start now.
+func (s *slowStart) take() bool { return !s.on.Load() || s.left.Add(-1) >= 0 }

@@ -1,0 +1,80 @@
+package slicing
+
+import (
+	"sync"
+	"time"
+
+	"weir/edge/internal/holding"
+)
+
+// bookmarkLife is for how long a slice waits for the next range of its viewer: longer than a segment usually lasts.
+const bookmarkLife = 15 * time.Second
+
+// bookmarks keep a slice open between the requests of a player that reads a file in short ranges.
+type bookmarks struct {
+	open   *openSlices
+	budget *holding.Budget
+
+	mu    sync.Mutex // guards byKey and its bookmarks
+	byKey map[string]*bookmark
+}
+
+type bookmark struct {
+	slice    *openSlice
+	claim    *holding.Claim
+	expiry   *time.Timer
+	forget   func() bool // stops waiting for the cache to close
+	next     int64       // the offset in the file at which the last range ended
+	followed bool        // a range has started where the one before it ended
+}
+
+// set notes that a range has ended within an open slice. It keeps the slice if the budget has room.
+func (t *bookmarks) set(key string, item holding.Item, from, next int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if m := t.byKey[key]; m != nil {
+		m.followed = m.followed || from == m.next
+		m.next = next
+		m.expiry.Reset(bookmarkLife)
+		return
+	}
+	claim := t.budget.Claim(item, holding.Watching)
+	if claim == nil {
+		return
+	}
+	slice := t.open.find(key)
+	if slice == nil {
+		claim.Release()
+		return
+	}
+	expiry := time.AfterFunc(bookmarkLife, func() { t.remove(key) })
+	forget := t.open.cache.AfterClose(func() { t.remove(key) })
+	t.byKey[key] = &bookmark{slice: slice, claim: claim, expiry: expiry, forget: forget, next: next}
+}
+
+// remove releases the slice with a key, if it has a bookmark.
+func (t *bookmarks) remove(key string) {
+	t.mu.Lock()
+	m := t.byKey[key]
+	delete(t.byKey, key)
+	t.mu.Unlock()
+	if m == nil {
+		return
+	}
+	m.expiry.Stop()
+	m.forget()
+	t.open.release(m.slice)
+	m.claim.Release()
+}
+
+// unfollowed returns the key of a slice in which no viewer has read on, or "".
+func (t *bookmarks) unfollowed() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for key, m := range t.byKey {
+		if !m.followed {
+			return key
+		}
+	}
+	return ""
+}
