@@ -58,7 +58,7 @@ type encoding struct {
 }
 
 // newTranscoder returns one that pushes channels to these ingest handlers.
-func newTranscoder(log *slog.Logger, reg *prometheus.Registry, channels *lineup, ingest ...web.Handler) (*transcoder, error) {
+func newTranscoder(log *slog.Logger, reg prometheus.Registerer, channels *lineup, ingest ...web.Handler) (*transcoder, error) {
 	t := &transcoder{log: log, ingest: ingest, lineup: channels, opened: make(chan struct{}), wake: make(chan struct{}, 1)}
 	if channels.fleet != nil {
 		t.takeThere = channels.fleet.Router().Streams(t.takeHere, channels.streamedWant, publish.WithDatagrams)
