@@ -35,6 +35,7 @@ func (s *Shelf) open() error {
 	was, err := readText(fsys, filepath.Join(dir, formatFile))
 	switch {
 	case err == nil && string(was[:min(len(was), len(marker))]) == marker:
+	case err == nil && was == "" && slices.ContainsFunc(names, func(n disk.Info) bool { return n.Name == lockFile }):
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return err
 	default:
@@ -64,7 +65,7 @@ func (s *Shelf) open() error {
 			}
 		}
 		numbers = nil
-		if err := disk.Replace(fsys, filepath.Join(dir, formatFile), []byte(format)); err != nil {
+		if err := s.claim(); err != nil {
 			return err
 		}
 	}
@@ -75,6 +76,29 @@ func (s *Shelf) open() error {
 		s.w.last = numbers[len(numbers)-1]
 	}
 	return nil
+}
+
+// claim marks the directory as a cache. On a full disk it does so by an empty file, which takes no room, and the
+// writer fills that before its first record.
+func (s *Shelf) claim() error {
+	err := s.writeFormat()
+	if !disk.IsFull(err) {
+		return err
+	}
+	f, err := s.opts.FS.Create(filepath.Join(s.opts.Dir, formatFile))
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
+
+func (s *Shelf) writeFormat() error {
+	err := disk.Replace(s.opts.FS, filepath.Join(s.opts.Dir, formatFile), []byte(format))
+	s.w.lacksFormat = err != nil
+	return err
 }
 
 // marker is how every format begins.

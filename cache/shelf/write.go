@@ -27,6 +27,8 @@ type writer struct {
 	until   time.Time // writing is paused until then
 	pause   time.Duration
 	buf     []byte
+
+	lacksFormat bool // the disk was too full for formatFile
 }
 
 // write runs on the writing goroutine. When the shelf closes it writes what is queued and finishes
@@ -255,6 +257,11 @@ func (s *Shelf) ensureFile(n int64) error {
 	}
 	if err := s.finishFile(); err != nil {
 		return err
+	}
+	if w.lacksFormat {
+		if err := s.writeFormat(); err != nil {
+			return err
+		}
 	}
 	if err := s.makeRoom(); err != nil {
 		return err

@@ -101,7 +101,13 @@ func Open(fsys disk.FS, dir string, h *History, log *slog.Logger) (*Log, error) 
 		h.everything.add(Reach{Hard: now})
 	}
 	h.count.Store(now)
-	return l, l.rewrite()
+	err = l.rewrite()
+	if disk.IsFull(err) { // the old file still holds, and the next purge writes a new one
+		log.Warn("the cache's disk (cache.disk.dir) is full: new objects stay in memory until there is room",
+			"dir", dir, "error", err)
+		return l, nil
+	}
+	return l, err
 }
 
 // read takes in the file, and returns the highest number in it.
