@@ -265,9 +265,9 @@ fetch:
   block_timeout: 25s
   # How long a response may pause.
   stall_timeout: 10s
-  # How many connections there may be to each origin and each edge. Few are needed,
-  # since each object is requested once.
-  connections: 256
+  # How many connections there may be to each origin and each edge. Each watched
+  # rendition needs one at the moment when its segment is published.
+  connections: 1024
   # How many more connections there may be for held requests, so that those never
   # delay media. Each watched rendition needs one, or two to four with low latency. A
   # held connection costs no CPU time.
@@ -277,11 +277,11 @@ fetch:
   via: true
   # How many requests may wait for a free connection. More get 503 after the other
   # origins were tried. Few ever wait unless an origin hangs.
-  connection_queue: 1024
+  connection_queue: 4096
   # How long a request may wait for a free connection.
   connection_wait: 2s
   # How many idle connections are kept for later.
-  idle_connections: 64
+  idle_connections: 256
   # How long an idle connection is kept. Keep it below the keep-alive timeout of the
   # other server.
   connection_idle: 1m
@@ -615,7 +615,8 @@ cors:
 # The viewers' pages: the catalogue at /play/, a page for each channel and video,
 # and iframes below /embed/. See docs/player.md.                       (all live)
 player:
-  # Serve the pages. They hide what an origin has below /play/ and /embed/.
+  # Serve the pages. They hide what an origin has below /play/ and /embed/. A browser
+  # that opens / or a subscriber's link is led to them.
   serve: false
   # The hosts that have the pages, if this edge also serves other sites. Without the
   # key, all hosts have them.
@@ -632,7 +633,8 @@ player:
 xtream:
   # Serve the API. It hides what an origin has at /player_api.php, /get.php and
   # /xmltv.php, below /movie/, /series/ and /timeshift/, and at paths such as
-  # /live/A/B/1.ts and /A/B/1. weir's own origins have nothing there.
+  # /live/A/B/1.ts and /A/B/1. weir's own origins have nothing there. In weir serve
+  # it is on by default, and then leaves the paths of routes alone.
   serve: false
   # The zone of the API's times, which have no offset. Change it if viewers' apps
   # show the EPG or play catch-up some hours off.
@@ -701,10 +703,10 @@ clients:
 
 # The capacity of this edge. Near any of these limits it refuses the least important
 # requests first, with 503 and Retry-After. At 70 % it stops prefetching, at 80 % it
-# refuses DVR and VOD, and at 90 % new sessions. Current viewers are refused only
-# above 110 % of the bandwidth (segments) and 130 % (everything). Memory that cannot
-# be freed counts too, against cache.memory. /debug/overload shows the state.
-# (all live)
+# refuses new viewers of DVR and VOD, and at 90 % all new sessions. Current viewers are
+# refused only above 110 % of the bandwidth (segments) and 130 % (everything). Memory
+# that cannot be freed counts too, against cache.memory. /debug/overload shows the
+# state. (all live)
 overload:
   # The bytes a second that this machine can send to viewers and edges, such as 1150MB
   # for a link of 10 Gbit/s. With 0B there is no limit, and weir does not notice a

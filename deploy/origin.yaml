@@ -572,7 +572,7 @@ vod:
   # none, cbcs, cenc or aes-128. See docs/encryption.md. (live)
   encryption: none
   # How many pieces a machine encodes at once, each with one FFmpeg on one core. 0
-  # means one for each core, as far as the memory beyond store.memory allows 1 GiB for
+  # means one for each core, as far as the memory that media leave allows 1 GiB for
   # each (4 GiB with 2160p in the ladder), and at least one.
   workers: 0
   # If false, the origin leaves all pieces to encoder machines.

@@ -124,6 +124,7 @@ func (h host) fitServe(c *Serve, e *source) {
 	store, cache := &c.Origin.Store, &c.Edge.Cache
 	h.fitOrigin(&c.Origin, serveStorePart, h.leftBy(e, "cache.memory", cache.Memory, store.Memory))
 	h.fitEdge(&c.Edge, e, serveCachePart, h.leftBy(o, "store.memory", store.Memory, cache.Memory))
+	o.cache = cache.Memory
 
 	isDVR := func(key string) bool { return strings.HasSuffix(key, ".dvr") }
 	if o.anyKey(isDVR) || o.given("store.max") {
@@ -158,6 +159,14 @@ func (c *Origin) DVRHeadroom() (headroom, assured Size) {
 		return 0, 0
 	}
 	return c.Store.KeepFree + c.source.disk/freePart, assuredDVR
+}
+
+// MediaMemory returns how much memory media may take in the origin's process, which FFmpeg cannot count on.
+func (c *Origin) MediaMemory() Size {
+	if c.source == nil {
+		return c.Store.Memory
+	}
+	return c.Store.Memory + c.source.cache
 }
 
 // Derived returns the defaults that follow the machine.

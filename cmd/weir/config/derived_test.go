@@ -30,6 +30,9 @@ func TestTheMemoriesOfServeFollowTheMachine(t *testing.T) {
 		if got := fmt.Sprint(c.Origin.Store.Memory, c.Edge.Cache.Memory); got != want {
 			t.Errorf("%s with %q: %s, want %s", memory, text, got, want)
 		}
+		if _, both := c.MemoryConfig(); c.Origin.MediaMemory() != both {
+			t.Errorf("FFmpeg leaves %s to media, want %s", c.Origin.MediaMemory(), both)
+		}
 	}
 	f(24*GiB, "", "6GiB 4GiB")
 	f(512*MiB, "", "128MiB 80MiB")

@@ -67,6 +67,7 @@ type source struct {
 	serve bool              // the config is a section of weir serve's
 
 	derived []Derived
+	cache   Size // cache.memory of the edge in the same process
 	disk    Size // of store.dir; 0: not known
 }
 

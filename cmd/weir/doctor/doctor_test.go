@@ -248,7 +248,7 @@ func TestConfigsChangeWhatIsNeeded(t *testing.T) {
 	f(0, "needs 589 MiB with store.memory", "origin", "listen: 127.0.0.1:8080")
 	f(1, "limits.connections in edge.yaml is 50000", "edge", edge+"limits: {connections: 50000}")
 	f(1, "Sending overload.bandwidth", "edge", edge+"overload: {bandwidth: 11500MB}")
-	f(1, "are 40512", "edge", edge+"fetch: {held_connections: 20000}")
+	f(1, "are 42048", "edge", edge+"fetch: {held_connections: 20000}")
 	f(0, "note ports", "edge", edge+"clients: {trusted_proxies: [127.0.0.1/32]}")
 	f(0, "note ports", "edge", edge+"proxy_protocol: [127.0.0.1/32]")
 	f(0, "has 5.0 GiB free, and holds 6.0 GiB", "edge", edge+"cache: {disk: {dir: cache}}")

@@ -143,7 +143,7 @@ func filmWorkers(cfg *config.Origin, processors int, memory int64) int {
 	l, _ := ladder.Parse(cfg.VOD.Ladder) // the config has checked it
 	height := int64(max(l.Top(), 1080))
 	each := pieceMemory * height * height / (1080 * 1080)
-	return max(min(processors, int((memory-int64(cfg.Store.Memory))/each)), 1)
+	return max(min(processors, int((memory-int64(cfg.MediaMemory()))/each)), 1)
 }
 
 // dispatchPieces has the ingest listener hand pieces to the publishers that vod.encoders names.

@@ -30,7 +30,7 @@ import (
 )
 
 // maxListings is how many listings are kept.
-const maxListings = 256
+const maxListings = 2048
 
 // Options configures a [Cache].
 type Options struct {

@@ -35,8 +35,8 @@ import (
 
 const (
 	maxProgrammes = 100_000
-	maxLoaded     = 64 // programmes of which segments are known and files open
-	readsAtOnce   = 16 // of their logs
+	maxLoaded     = 256 // programmes of which segments are known and files open
+	readsAtOnce   = 16  // of their logs
 )
 
 // Why a programme cannot be made, or is not there.
