@@ -16,6 +16,29 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           action: "Is the process up, does its admin listener listen where Prometheus scrapes?"
 
+      # A client that exceeds its own limit must not be able to wake an operator.
+      - alert: WeirRefusesOrLosesMuch
+        expr: weir_node_recent_losses{cause!~"client_.+"} >= 20
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} had {{ $value }} refusals or losses in 5 min: {{ $labels.cause }}"
+          action: "weir status and the node's /-/ready say what to do.{{ with $labels.key }} The config key is {{ . }}.{{ end }}"
+
+      - alert: WeirRefusesOrLoses
+        expr: weir_node_recent_losses > 0 unless weir_node_recent_losses{cause!~"client_.+"} >= 20
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} had {{ $value }} refusals or losses in 5 min: {{ $labels.cause }}"
+          action: "weir status and the node's /-/ready say what to do.{{ with $labels.key }} The config key is {{ . }}.{{ end }}"
+
+      - alert: WeirLimitIsNear
+        expr: weir_node_limit_near == 1 unless weir_node_recent_losses > 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} is close to a limit: {{ $labels.cause }}"
+          action: "weir status and the node's /-/ready say what to do.{{ with $labels.key }} The config key is {{ . }}.{{ end }}"
+
       - alert: WeirNoOrigin
         expr: weir_edge_origins_up == 0
         for: 15s

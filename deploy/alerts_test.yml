@@ -1000,3 +1000,39 @@ tests:
             exp_annotations:
               summary: "a file did not become a VOD title on origin"
               action: "weir vod jobs and the log name the file and the step. A VOD title that it was to replace still plays."
+
+  # Each cause has one of these three alerts, which ends with it.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_node_recent_losses{instance="tv", cause="store_memory", key="origin.store.memory"}', values: "0 60x4 0"}
+      - {series: 'weir_node_limit_near{instance="tv", cause="store_memory", key="origin.store.memory"}', values: "1x5 0"}
+      - {series: 'weir_node_recent_losses{instance="tv", cause="client_rate", key="edge.clients.rate"}', values: "0 900x4 0"}
+      - {series: 'weir_node_limit_near{instance="tv", cause="open_files"}', values: "1x5 0"}
+    alert_rule_test:
+      - alertname: WeirRefusesOrLosesMuch
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: page, instance: tv, cause: store_memory, key: origin.store.memory}
+            exp_annotations:
+              summary: "tv had 60 refusals or losses in 5 min: store_memory"
+              action: "weir status and the node's /-/ready say what to do. The config key is origin.store.memory."
+      - alertname: WeirRefusesOrLosesMuch
+        eval_time: 6m
+      - alertname: WeirRefusesOrLoses
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: tv, cause: client_rate, key: edge.clients.rate}
+            exp_annotations:
+              summary: "tv had 900 refusals or losses in 5 min: client_rate"
+              action: "weir status and the node's /-/ready say what to do. The config key is edge.clients.rate."
+      - alertname: WeirRefusesOrLoses
+        eval_time: 6m
+      - alertname: WeirLimitIsNear
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: tv, cause: open_files}
+            exp_annotations:
+              summary: "tv is close to a limit: open_files"
+              action: "weir status and the node's /-/ready say what to do."
+      - alertname: WeirLimitIsNear
+        eval_time: 6m

@@ -20,7 +20,8 @@ type statusCmd struct {
 // Help implements kong's HelpProvider.
 func (statusCmd) Help() string {
 	return `Shows the nodes that run on this machine, or the one that --admin names, with their channels, videos
-and viewers. The exit code is 1 if something needs attention.
+and viewers, and what each machine of the service has in use. A problem is also whatever made a node refuse
+viewers or lose media in the last five minutes, and a limit that is close. The exit code is 1 if there is one.
 
 Examples:
   weir status
@@ -29,13 +30,15 @@ Examples:
 
 // A summary is what weir status shows. The parts that no node serves are absent.
 type summary struct {
-	Problems []string           `json:"problems"`
-	Nodes    []api.Node         `json:"nodes"`
-	Channels *api.ChannelCounts `json:"channels,omitempty"`
-	Videos   *int               `json:"videos,omitempty"`
-	Jobs     int                `json:"jobs,omitempty"` // that are under way
-	Viewers  *int               `json:"viewers,omitempty"`
-	Fleet    []api.FleetNode    `json:"fleet,omitempty"`
+	Problems   []string           `json:"problems"`
+	Nodes      []api.Node         `json:"nodes"`
+	Channels   *api.ChannelCounts `json:"channels,omitempty"`
+	Videos     *int               `json:"videos,omitempty"`
+	Recordings int                `json:"recordings,omitempty"`
+	Jobs       int                `json:"jobs,omitempty"` // that are under way
+	Viewers    *int               `json:"viewers,omitempty"`
+	Fleet      []api.FleetNode    `json:"fleet,omitempty"`
+	Machines   []api.Machine      `json:"machines,omitempty"`
 
 	pages []string // the admin listener of each node
 }
@@ -82,7 +85,38 @@ func summarize(ctx context.Context, clients []*api.Client) (summary, error) {
 	if len(s.Nodes) == 0 {
 		return s, cmp.Or(failure, absence)
 	}
+	s.noteMachines()
 	return s, nil
+}
+
+// noteMachines puts the warnings of all nodes before the other problems, which they often explain.
+func (s *summary) noteMachines() {
+	all, rest := api.ListMachines(s.Machines), s.Problems
+	s.Machines, s.Problems = all.Machines, []string{}
+	for _, p := range all.Problems {
+		if len(s.Machines) == 1 {
+			s.note("", p.Text)
+		} else {
+			s.note(affected("node", p)+": ", p.Text)
+		}
+	}
+	for _, text := range rest {
+		if !slices.ContainsFunc(s.Machines, func(m api.Machine) bool { return slices.Contains(m.Warnings, text) }) {
+			s.note("", text)
+		}
+	}
+}
+
+// affected names the channels, videos or nodes that have a problem.
+func affected(kind string, p api.Problem) string {
+	names := strings.Join(p.Names, ", ")
+	if p.Count == 1 {
+		return kind + " " + names
+	}
+	if more := p.Count - len(p.Names); more > 0 {
+		names += fmt.Sprintf(" and %d more", more)
+	}
+	return fmt.Sprintf("%d %ss (%s)", p.Count, kind, names)
 }
 
 // note adds problems that are not listed yet.
@@ -110,7 +144,13 @@ func (s *summary) add(ctx context.Context, c *api.Client) error {
 	}
 	s.Nodes, s.pages = append(s.Nodes, n), append(s.pages, c.URL())
 	s.note(n.Name+" is not ready: ", n.Status.Reasons...)
-	s.note("", n.Status.Warnings...)
+	all, err := c.Machines(ctx)
+	// An older edge passes the request on to an origin, whose list lacks the edge.
+	if !s.has("the machines", err) || len(all.Machines) == 0 ||
+		n.Has(api.PartEdge) && !slices.Contains(all.Machines[0].Parts, api.PartEdge) {
+		s.Machines = append(s.Machines, api.Machine{Name: n.Name, Warnings: n.Status.Warnings})
+	}
+	s.Machines = append(s.Machines, all.Machines...)
 	s.note("", n.OriginError)
 	if s.Channels == nil && (n.Has(api.PartOrigin) || n.Has(api.PartEncoder) || n.Origin != "") {
 		s.addOrigin(ctx, c, &n)
@@ -132,8 +172,12 @@ func (s *summary) add(ctx context.Context, c *api.Client) error {
 func (s *summary) addOrigin(ctx context.Context, c *api.Client, n *api.Node) {
 	if list, err := c.FindChannels(ctx, url.Values{"state": {api.WithProblems}}); s.has("the channels", err) {
 		s.Channels = &list.Counts
+		var problems api.Problems // an older node does not group them
 		for _, channel := range list.Channels {
-			s.note("channel "+channel.Name+": ", strings.Join(channel.Problems, " "))
+			problems.Add(channel.Name, channel.Cause())
+		}
+		for _, p := range problems.List() {
+			s.note(affected("channel", p)+": ", p.Text)
 		}
 	}
 	if fleet, err := c.Fleet(ctx); s.has("the fleet", err) {
@@ -147,16 +191,24 @@ func (s *summary) addOrigin(ctx context.Context, c *api.Client, n *api.Node) {
 	if n.Has(api.PartEncoder) {
 		return
 	}
-	if videos, err := c.CountAssets(ctx); s.has("the videos", err) {
-		s.Videos = &videos
+	if videos, recordings, err := c.CountAssets(ctx); s.has("the videos", err) {
+		s.Videos, s.Recordings = &videos, recordings
 	}
 	if jobs, err := c.Jobs(ctx); s.has("the jobs", err) {
+		var failed api.Problems
 		for _, j := range jobs {
 			if j.State == api.JobFailed {
-				s.note("video "+j.Film+" has failed: ", j.Error)
+				failed.Add(j.Film, j.Error)
 			} else if !j.State.Ended() {
 				s.Jobs++
 			}
+		}
+		for _, p := range failed.List() {
+			verb := " have failed: "
+			if p.Count == 1 {
+				verb = " has failed: "
+			}
+			s.note(affected("video", p)+verb, p.Text)
 		}
 	}
 }
@@ -218,6 +270,9 @@ func (s *summary) print(w io.Writer) error {
 	} else if s.Videos != nil {
 		t.line("Videos", *s.Videos)
 	}
+	if s.Recordings > 0 {
+		t.line("Recordings", s.Recordings)
+	}
 	if s.Viewers != nil {
 		t.line("Viewers", *s.Viewers)
 	}
@@ -226,6 +281,31 @@ func (s *summary) print(w io.Writer) error {
 	}
 	if urls.RTMP != "" {
 		t.line("Encoders use", urls.RTMP)
+	}
+	if err := t.print(w); err != nil {
+		return err
+	}
+	fmt.Fprintln(w)
+	return printMachines(w, s.Machines)
+}
+
+func printMachines(w io.Writer, all []api.Machine) error {
+	t := newTable("MACHINE", "PROCESSOR", "MEMORY", "DISK", "NETWORK IN", "OUT")
+	for _, m := range all {
+		u := cmp.Or(m.Use, &api.MachineUse{})
+		disk := "-"
+		if u.DiskSize > 0 {
+			disk = bytesOf(u.DiskFree) + " free"
+		}
+		if u.MemoryLimit == 0 { // it has not reported, or its system has no /proc
+			t.line(m.Name, "-", "-", disk, "-", "-")
+			continue
+		}
+		processor := fmt.Sprintf("%s of %.3g cores", wholePercent(u.Processor), u.Cores)
+		if u.Cores == 1 {
+			processor = strings.TrimSuffix(processor, "s")
+		}
+		t.line(m.Name, processor, bytesOf(u.Memory)+" of "+bytesOf(u.MemoryLimit), disk, rate(u.Received), rate(u.Sent))
 	}
 	return t.print(w)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -38,6 +39,7 @@ func TestStatusSaysWhetherAllIsWell(t *testing.T) {
 
 	code, out, errs := weir(t, "", "status")
 	for _, line := range []string{"All is well.", `Node +\S+ \(origin and edge\), weir v1, ready`, "Page +http://" + a.Admin, "Disk +.* free",
+		"MACHINE +PROCESSOR +MEMORY +DISK +NETWORK IN +OUT",
 		"Channels +none", "Videos +0", "Viewers +0", "Viewers use +http://" + a.Viewers, "Encoders use +rtmp://" + a.RTMP} {
 		if code != exitOK || !regexp.MustCompile("(?m)^"+line+"$").MatchString(out) {
 			t.Fatalf("exit code %d, and the output lacks %q:\n%s%s", code, line, out, errs)
@@ -51,16 +53,42 @@ func TestStatusSaysWhetherAllIsWell(t *testing.T) {
 		}
 	}
 	var s summary
-	for until := time.Now().Add(time.Minute); len(s.Problems) < maxProblems+2; time.Sleep(50 * time.Millisecond) {
+	for until := time.Now().Add(time.Minute); s.Channels == nil || s.Channels.Problems < maxProblems+2; time.Sleep(50 * time.Millisecond) {
 		if _, out, errs = weir(t, "", "status", "--json"); json.Unmarshal([]byte(out), &s) != nil || time.Now().After(until) {
 			t.Fatalf("the channels do not fail:\n%s%s", out, errs)
 		}
 	}
 	code, out, _ = weir(t, "", "status")
-	for _, want := range []string{"12 problems need attention:\n  channel camera-a: ", "refused", "  and 2 more", "12 failing"} {
+	for _, want := range []string{"1 problem needs attention:\n  12 channels (camera-a, camera-b, camera-c and 9 more): ",
+		"refused", "12 failing"} {
 		if code != exitFail || !strings.Contains(out, want) || strings.Count(out, "\n") > 24 {
 			t.Fatalf("exit code %d, and the output lacks %q or is too long:\n%s", code, want, out)
 		}
+	}
+}
+
+func TestStatusFitsOnAScreen(t *testing.T) {
+	var out strings.Builder
+	s := summary{Problems: make([]string, maxProblems+2)}
+	err := s.print(&out)
+	if text := out.String(); err != nil || !strings.HasPrefix(text, "12 problems need") || !strings.Contains(text, "  and 2 more") {
+		t.Errorf("%v:\n%s", err, text)
+	}
+}
+
+func TestStatusGroupsNodesAndCountsRecordingsApart(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, cmp.Or(map[string]string{
+			api.NodePath:     `{"name": "a", "parts": ["origin"], "status": {"warnings": ["1 lost"]}}`,
+			api.MachinesPath: `{"machines": [{"name": "a", "warnings": ["2 lost"]}, {"name": "b", "warnings": ["7 lost"]}]}`,
+			api.AssetsPath:   `{"total": 5, "all_assets": 2}`,
+		}[r.URL.Path], "{}"))
+	}))
+	defer server.Close()
+	_, out, errs := weir(t, "", "status", "--admin", server.URL)
+	if !regexp.MustCompile(`(?s)^1 problem.*2 nodes \(a, b\): 2 lost\n.*Videos +3\nRecordings +2\n`).MatchString(out) {
+		t.Error(out, errs)
 	}
 }
 

@@ -45,6 +45,8 @@ func nodeOperations() []Operation {
 	return []Operation{
 		{ID: "getOpenAPI", Route: "GET /api/v1/openapi.json", Summary: "Get the OpenAPI document", Auth: NoToken, Responses: ok(Media("application/json"))},
 		{ID: "getNode", Route: "GET /api/v1/node", Summary: "Describe the node and the caller", Responses: ok(Node{})},
+		{ID: "listMachines", Route: "GET /api/v1/machines", Summary: "List the machines with their use and their problems",
+			Responses: ok(Machines{})},
 		{ID: "makeLoginCode", Route: "POST /api/v1/login-codes", Summary: "Make the code of a login link",
 			Description: "It needs a lasting admin token, which may be read-only. The code works once, within 15 minutes.", Responses: []Response{{201, LoginCode{}, ""}}},
 		{ID: "logIn", Route: "POST /api/v1/login", Summary: "Log in", Auth: NoToken, Body: LoginRequest{}, Responses: ok(Login{}),

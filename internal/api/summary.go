@@ -5,9 +5,9 @@ import (
 	"net/http"
 )
 
-// CountAssets returns how many VOD titles and assets there are.
-func (c *Client) CountAssets(ctx context.Context) (int, error) {
+// CountAssets returns how many VOD titles and how many assets there are.
+func (c *Client) CountAssets(ctx context.Context) (videos, assets int, err error) {
 	var a Assets
-	_, err := c.request(ctx, http.MethodGet, AssetsPath+"?limit=1", nil, &a)
-	return a.Total, err
+	_, err = c.request(ctx, http.MethodGet, AssetsPath+"?limit=1", nil, &a)
+	return max(0, a.Total-a.AllAssets), a.AllAssets, err
 }

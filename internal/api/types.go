@@ -76,6 +76,7 @@ type Channel struct {
 	Schedule  *Schedule  `json:"schedule,omitempty"`  // What it plays, if it is a scheduled channel.
 	Placement *Placement `json:"placement,omitempty"` // Where it runs, if the origin is in a fleet.
 	Outputs   []Output   `json:"outputs,omitempty"`   // Where it is pushed on to.
+	Refused   string     `json:"refused,omitempty"`   // Why the origin has no room for the channel now.
 	Warnings  []string   `json:"warnings,omitempty"`  // What should be changed, such as encoder settings.
 	// How it is, in one word. Failing: it should be on air, and publishes nothing. Stopped: its encoder was stopped on purpose.
 	Status   string   `json:"status,omitempty" enum:"live,failing,waiting,idle,stopped,ended,removed"`
@@ -238,6 +239,8 @@ type (
 		Channels []Channel     `json:"channels"`        // The channels, by name unless the request says otherwise.
 		Total    int           `json:"total"`           // How many match, on all pages.
 		Counts   ChannelCounts `json:"counts,omitzero"` // The sums over all channels.
+		// With state=problem, the problems of the channels on all pages, with one entry for each cause.
+		Problems []Problem `json:"problems,omitempty"`
 	}
 	// DateRanges is a list of date ranges.
 	DateRanges struct {
@@ -249,6 +252,7 @@ type (
 		Films        []Film  `json:"films,omitempty"`         // The VOD titles, likewise. A page is taken from both lists together.
 		FilmsUnknown bool    `json:"films_unknown,omitempty"` // True while the store of VOD titles has not been read since the origin started.
 		Total        int     `json:"total"`                   // How many assets and VOD titles match, on all pages.
+		AllAssets    int     `json:"all_assets,omitempty"`    // How many assets there are, whether they match or not.
 	}
 )
 

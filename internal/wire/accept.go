@@ -29,8 +29,11 @@ func (r *connLimiter) accept(ln net.Listener) (net.Conn, error) {
 	}
 }
 
-// lost logs that a connection could not be accepted for want of a file descriptor.
+// lost counts and logs that a connection could not be accepted for want of a file descriptor.
 func (r *connLimiter) lost(err error) {
+	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+		r.turned[tooFewFiles].Inc()
+	}
 	if suppressed, ok := r.unheard.Pass(time.Now()); ok {
 		r.acc.Log.Warn("connection cannot be accepted: if too many files are open raise the limit (ulimit -n, LimitNOFILE) or lower limits.connections",
 			"error", err, "suppressed", suppressed)

@@ -20,8 +20,9 @@ type connLimiter struct {
 	most   int // 0: no bound
 	acc    *adapter.Account
 	turned [refusals]prometheus.Counter
-	open   atomic.Int64 // of net/http
-	parted atomic.Int64 // of net/http, and answered for good: see leave
+	shown  prometheus.Gauge // the connections that count towards most
+	open   atomic.Int64     // of net/http
+	parted atomic.Int64     // of net/http, and answered for good: see leave
 	warned [refusals]adapter.Throttle
 
 	unheard adapter.Throttle // of connections that could not be accepted
@@ -57,6 +58,7 @@ func newConnLimiter(most int, vital bool, acc *adapter.Account, reg prometheus.R
 	return &connLimiter{
 		most: most, acc: acc, turned: newTurned(reg, listener), wrongProtocol: newMistakes(reg, listener),
 		files: openFilesLimit, vital: vital, stay: make(chan struct{}, politely),
+		shown: newOpenGauge(reg, listener, most),
 	}
 }
 
@@ -65,6 +67,7 @@ func (r *connLimiter) track(c net.Conn, s http.ConnState) {
 	switch s {
 	case http.StateNew:
 		r.open.Add(1)
+		r.shown.Inc()
 	case http.StateIdle:
 		if nc, ok := c.(*netConn); ok {
 			nc.serving.Store(false)
@@ -74,6 +77,7 @@ func (r *connLimiter) track(c net.Conn, s http.ConnState) {
 			r.parted.Add(-1)
 		} else {
 			r.open.Add(-1)
+			r.shown.Dec()
 		}
 	}
 }
@@ -90,6 +94,7 @@ func (r *connLimiter) leave() bool {
 		return false
 	}
 	r.open.Add(-1)
+	r.shown.Dec()
 	return true
 }
 

@@ -158,6 +158,7 @@ func (f *Fast) enter(c net.Conn) (remote netip.AddrPort, ok bool) {
 		f.limiter.turnAway(c, tooManyOfOne)
 		return remote, false
 	}
+	f.limiter.shown.Inc()
 	return remote, true
 }
 
@@ -166,6 +167,7 @@ func (f *Fast) leave(a netip.Addr) {
 		f.gate.Leave(a)
 	}
 	f.open.Add(-1)
+	f.limiter.shown.Dec()
 }
 
 // track keeps the set of open connections.

@@ -80,6 +80,13 @@ func newTurned(reg prometheus.Registerer, listener string) (turned [refusals]pro
 	return turned
 }
 
+// newOpenGauge exports how many connections a listener may have, and returns the gauge of those that it has.
+func newOpenGauge(reg prometheus.Registerer, listener string, most int) prometheus.Gauge {
+	f := metric.With(reg).Labelled(prometheus.Labels{"listener": listener})
+	f.Gauge("weir_http_max_connections", "How many TCP connections may be open; 0: any number.").Set(float64(most))
+	return f.Gauge("weir_http_open_connections", "Open TCP connections.")
+}
+
 // newMistakes returns the counters of connections that speak something else.
 func newMistakes(reg prometheus.Registerer, listener string) (wrongProtocol [mismatches]prometheus.Counter) {
 	v := metric.With(reg).Labelled(prometheus.Labels{"listener": listener}).CounterVec("weir_http_mismatches_total",

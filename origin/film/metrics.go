@@ -18,6 +18,7 @@ var classes = [...]string{2: "2xx", 3: "3xx", 4: "4xx", 5: "5xx"}
 
 type metrics struct {
 	responses, errors *prometheus.CounterVec
+	busy              response.BusyCounter
 }
 
 func newMetrics(reg prometheus.Registerer, films *listing) *metrics {
@@ -28,11 +29,13 @@ func newMetrics(reg prometheus.Registerer, films *listing) *metrics {
 	f.GaugeFunc("weir_films_uncopied", "VOD titles that are still to be copied from the other origin of a pair, or from the disk into the bucket.",
 		func() float64 { _, _, tasks := films.totals(); return float64(tasks[toCopy] + tasks[toMove]) })
 	return &metrics{
+		busy:      response.NewBusyCounter(reg),
 		responses: metric.Begin(f.CounterVec("weir_films_responses_total", "Responses for files of VOD titles, by class of status.", "code"), classes[2:]...),
 		errors:    metric.Begin(f.CounterVec("weir_films_read_errors_total", "Files of VOD titles that could not be read for a viewer, by reason.", "reason"), reasonDamaged, reasonStorage, reasonBusy),
 	}
 }
 
-func (m *metrics) count(_ response.Kind, status int, _ error) {
+func (m *metrics) count(_ response.Kind, status int, err error) {
+	m.busy.Count(err)
 	m.responses.WithLabelValues(classes[status/100]).Inc()
 }

@@ -23,7 +23,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		problems: m.Gauge("weir_fleet_misplaced_channels", "Channels that fit nowhere, or that config files define differently."),
 		moves:    m.Counter("weir_fleet_moves_total", "Channels that have moved to this node."),
 		forwarded: metric.Begin(m.CounterVec("weir_fleet_forwarded_requests_total", "Requests that this node has passed on to another.", "service"),
-			string(API), string(viewers), string(publishers), string(encoders), string(folders), string(streams)),
+			string(API), string(Machine), string(viewers), string(publishers), string(encoders), string(folders), string(streams)),
 	}
 }
 

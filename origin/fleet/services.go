@@ -18,6 +18,8 @@ const (
 	API Service = "api" // the operator's, without a check of the token
 	// Encryption is the API about that.
 	Encryption Service = "encryption"
+	// Machine reports the node's warnings, and what its machine has in use.
+	Machine Service = "machine"
 
 	viewers    Service = "viewers"
 	publishers Service = "publishers" // uploads with a publisher's key
@@ -47,6 +49,19 @@ func (f *Fleet) Handler() web.Handler {
 		req.Path, req.Sent = "/"+path, ""
 		return h.Serve(ctx, req)
 	})
+}
+
+// Others returns a client of a service for each other node that is not dead, by the node's name.
+func (f *Fleet) Others(s Service) map[string]web.Handler {
+	v, all := f.view.Load(), map[string]web.Handler{}
+	for node := range v.nodes {
+		if node != f.o.Name && v.state(node) != Dead {
+			all[node] = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+				return f.Send(ctx, node, s, req)
+			})
+		}
+	}
+	return all
 }
 
 // Send has another node serve a request. Its errors have status 503.

@@ -13,11 +13,13 @@ type metrics struct {
 	onAir, skipped *prometheus.GaugeVec
 	responses      *prometheus.CounterVec
 	renderings     prometheus.Counter
+	busy           response.BusyCounter
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
 	f := metric.With(reg)
 	m := &metrics{
+		busy:       response.NewBusyCounter(reg),
 		onAir:      f.GaugeVec("weir_playout_on_air", "1 while a scheduled channel has a programme on the air.", "channel"),
 		skipped:    f.GaugeVec("weir_playout_skipped_programmes", "Programmes of a schedule that are missing or cannot be aired.", "channel"),
 		responses:  f.CounterVec("weir_playout_responses_total", "Responses of scheduled channels, by kind of object and status.", "kind", "code"),
@@ -27,7 +29,8 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	return m
 }
 
-func (m *metrics) count(kind response.Kind, status int, _ error) {
+func (m *metrics) count(kind response.Kind, status int, err error) {
+	m.busy.Count(err)
 	m.responses.WithLabelValues(kind.String(), strconv.Itoa(status)).Inc()
 }
 

@@ -78,6 +78,10 @@ func lookAtAPair(t *testing.T, h *house, p *chromium.Page) {
 	f := newAdminProxy(t, h.admin["origin"])
 	f.edit(api.NodePath, func(node object) { node["status"] = status })
 	f.edit(api.ChannelsPath, func(list object) { list["channels"].([]any)[0].(object)["problems"] = []string{"No backup is left."} })
+	warned := func() any {
+		return api.ListMachines([]api.Machine{{Name: "origin1:9180", Warnings: []string{"the peer says " + pageMarkup}}})
+	}
+	f.respond("GET "+api.MachinesPath, warned)
 	f.query = "limit=6" // news is in every list
 	p.Go(f.url)
 	p.LogIn(pageOriginToken)
@@ -88,6 +92,7 @@ func lookAtAPair(t *testing.T, h *house, p *chromium.Page) {
 	p.Holds(`location.hash === '#/channels/news'`)
 
 	f = newAdminProxy(t, h.admin["e1"])
+	f.respond("GET "+api.MachinesPath, warned)
 	f.respond("GET /api/v1/origins", func() any {
 		return object{"origins": []object{
 			{"origin": "http://origin1:9180", "channels": []object{{"channel": "news", "state": "ended"}}, "status": status},

@@ -18,6 +18,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
+	"weir/cmd/weir/node/health"
 	"weir/cmd/weir/node/journal"
 	"weir/cmd/weir/node/listen"
 	"weir/internal/api"
@@ -128,7 +129,7 @@ type adminPart struct {
 }
 
 // serveAdmin says what the admin listener serves.
-func (n *Node) serveAdmin(o admin.Options, reg *prometheus.Registry, d func() exposure, viewers *viewerListeners) error {
+func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure, viewers *viewerListeners) error {
 	a := &n.admin
 	a.exposure, a.viewers = d, viewers
 	var c changes
@@ -146,6 +147,7 @@ func (n *Node) serveAdmin(o admin.Options, reg *prometheus.Registry, d func() ex
 	})
 	o.Access, o.TLS, o.Site = func() admin.Access { return d().access() }, a.tlsConfig, a.site
 	o.Metrics, o.Registerer, o.Log, o.Observe = reg, reg, n.log, a.observe
+	n.reportHealth(&o)
 	a.server = admin.New(o)
 	return a.listener.Replace(a.server)
 }

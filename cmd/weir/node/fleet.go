@@ -54,6 +54,7 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *lineup
 		options.Origin = movable{l.origin.Moves(), l}
 	}
 	l.fleet = fleet.New(options)
+	n.shareHealth(l.fleet, options.Name)
 	n.leave = l.fleet.Leave
 	return func() error {
 		s, err := mesh.NewServer(l.fleet.Handler(), o.Registry)

@@ -115,7 +115,8 @@ func edgeConfig(origins ...string) *config.Edge {
 
 func startEdge(t testing.TB, c *config.Edge, more ...func(*Options[config.Edge])) *running {
 	t.Helper()
-	o := Options[config.Edge]{Config: c, Registry: prometheus.NewRegistry(), observe: newContract(t).observe}
+	reg := prometheus.NewRegistry()
+	o := Options[config.Edge]{Config: c, Registry: reg, observe: newContract(t).observe}
 	log := &record{}
 	o.Log = log.logger()
 	for _, f := range more {
@@ -125,7 +126,7 @@ func startEdge(t testing.TB, c *config.Edge, more ...func(*Options[config.Edge])
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := start(t, e.Node, log, o.Registry)
+	r := start(t, e.Node, log, reg)
 	r.edge = e
 	return r
 }
@@ -140,7 +141,8 @@ func originConfig() *config.Origin {
 
 func startOrigin(t testing.TB, c *config.Origin, more ...func(*Options[config.Origin])) *running {
 	t.Helper()
-	o := Options[config.Origin]{Config: c, Registry: prometheus.NewRegistry(), toPeer: patiently, observe: newContract(t).observe}
+	reg := prometheus.NewRegistry()
+	o := Options[config.Origin]{Config: c, Registry: reg, toPeer: patiently, observe: newContract(t).observe}
 	log := &record{}
 	o.Log = log.logger()
 	for _, f := range more {
@@ -150,7 +152,7 @@ func startOrigin(t testing.TB, c *config.Origin, more ...func(*Options[config.Or
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := start(t, b.Node, log, o.Registry)
+	r := start(t, b.Node, log, reg)
 	r.origin = b
 	return r
 }

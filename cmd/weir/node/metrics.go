@@ -30,7 +30,7 @@ func exportUnencryptable(reg prometheus.Registerer, count func() int) {
 		func() float64 { return float64(count()) })
 }
 
-func newMetrics(reg *prometheus.Registry, version string, s *state) *metrics {
+func newMetrics(reg prometheus.Registerer, version string, s *state) *metrics {
 	version = cmp.Or(version, "unknown")
 	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		collectors.NewBuildInfoCollector())

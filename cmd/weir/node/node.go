@@ -28,6 +28,7 @@ import (
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/machine"
 	"weir/cmd/weir/node/admin"
+	"weir/cmd/weir/node/health"
 	"weir/internal/progressive"
 	"weir/internal/spool"
 	"weir/internal/web"
@@ -41,10 +42,10 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 	// Reread returns the config anew for a reload. nil: a reload changes nothing.
 	Reread func() (*C, error)
 
-	Log      *slog.Logger         // nil: discard
-	Level    *slog.LevelVar       // set by a reload; nil: the level stays
-	Registry *prometheus.Registry // nil: an own one
-	Version  string               // for metrics; "": unknown
+	Log      *slog.Logger   // nil: discard
+	Level    *slog.LevelVar // set by a reload; nil: the level stays
+	Registry health.Metrics // nil: an own one
+	Version  string         // for metrics; "": unknown
 
 	// Warnings are added to those that /-/ready shows; nil: none.
 	Warnings func() []string
@@ -88,8 +89,9 @@ type Node struct {
 	life    *lifecycle
 	up      chan struct{} // closed when the node is ready for the first time
 
-	admin adminPart
-	slabs []*spool.Slab // the memory for media of its origin and its edge
+	admin  adminPart
+	health healthPart
+	slabs  []*spool.Slab // the memory for media of its origin and its edge
 
 	drain  func() config.Drain // in force
 	reload func() (Applied, error)
@@ -118,7 +120,7 @@ func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node
 		o.Registry = prometheus.NewRegistry()
 	}
 	n := &Node{log: o.Log, life: newLifecycle(o.Log), up: make(chan struct{}), warnings: o.Warnings}
-	n.machine = machine.NewSampler("/", "/")
+	o.Registry = n.openHealth(o.Config, o.Registry)
 	n.admin.observe = o.observe
 	n.metrics = newMetrics(o.Registry, o.Version, &n.state)
 	return n, nil

@@ -171,6 +171,7 @@ func TestEachOperationSucceedsAsTheOpenAPIDocumentSays(t *testing.T) {
 			GET /metrics
 			POST /-/reload
 			GET node
+			GET machines
 			GET changes?q=news&offset=0&limit=10`)
 		w.call(`POST login {"code": %q}`, w.call("POST login-codes")["code"])
 	}

@@ -22,7 +22,7 @@ type peerHandler struct {
 	verify  func(*web.Request) error // that the request comes from a member of the cluster
 	objects web.Handler              // what viewers of other edges request, and the cluster's records
 
-	drain, revocations, sessions, streams, census, acme, history web.Handler
+	drain, revocations, sessions, streams, census, acme, history, machine web.Handler
 }
 
 // Serve implements [web.Handler].
@@ -61,6 +61,8 @@ func (h *peerHandler) route(req *web.Request) web.Handler {
 		return h.sessions
 	case req.Path == admin.PeerHistoryPath:
 		return h.history
+	case req.Path == admin.PeerMachinePath:
+		return h.machine
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/admin"
 	"weir/edge/cluster"
 	"weir/edge/cluster/auth"
 	"weir/edge/keys"
@@ -97,7 +98,7 @@ func TestPeerListenerRequiresProofOfMembership(t *testing.T) {
 	}
 
 	// Who watches, and who was thrown out, is for members alone.
-	for _, path := range []string{members.SessionsPath, keys.RevocationsPath} {
+	for _, path := range []string{members.SessionsPath, keys.RevocationsPath, admin.PeerMachinePath} {
 		f(403, peers, path, "GET")
 		f(403, peers, path, "GET", field, proof(them, "GET", path))
 		f(403, viewers, path, "GET", field, proof(us, "GET", path))

@@ -30,6 +30,7 @@ import (
 
 	"weir/edge/cluster"
 	"weir/internal/api"
+	"weir/internal/web"
 )
 
 // Options configures an admin server. Access, Metrics, Config, Status and Reload must be given.
@@ -54,6 +55,9 @@ type Options struct {
 	Origins func() Origins        // in force; nil: the node is no edge
 	Peers   func() []cluster.Peer // the other edges; nil: the node is no edge
 	Linking *Linking              // nil: the node is no edge
+
+	Machine    func() api.Machine            // this node's ID, name and use; nil: not known
+	FleetNodes func() map[string]web.Handler // the others, which serve PeerMachinePath; nil: it is in no fleet
 
 	TLS        func() *tls.Config    // for the next connection, or nil for none; nil: never
 	Site       func() string         // the URL by which other machines reach the listener with TLS, or ""; nil: there is none
@@ -121,6 +125,7 @@ func (a *Server) routes() []Route {
 	}
 	all := slices.Concat(a.noted(&a.o.Part, own), a.logins.routes(), []Route{
 		{api.NodePath, map[string]Call{http.MethodGet: a.describe}},
+		{api.MachinesPath, map[string]Call{http.MethodGet: a.listMachines}},
 		{api.ChangesPath, map[string]Call{http.MethodGet: a.listChanges}},
 	})
 	if a.origins != nil { // each origin notes these changes

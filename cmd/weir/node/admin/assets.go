@@ -62,6 +62,7 @@ func (a assetAPI) list(r *http.Request) (int, any, error) {
 		out.Assets = append(out.Assets, assetOf(i))
 	}
 	out.Total = len(out.Assets) + len(films)
+	out.AllAssets = len(out.Assets)
 	return http.StatusOK, out, nil
 }
 
@@ -70,6 +71,7 @@ func (a assetAPI) page(p paging, byName bool) api.Assets {
 	all, known := a.films.Listed(byName)
 	page, total := pageOf(p, all, textOfItem)
 	out, assets := api.Assets{Assets: []api.Asset{}, FilmsUnknown: !known, Total: total}, a.assets.Assets()
+	out.AllAssets = len(assets)
 	for _, item := range page {
 		if f, found := a.films.Film(item.Name); found {
 			f.CatalogTitle, f.Hidden, f.Series, f.SeriesName = item.Title, item.Hidden, item.Series, item.SeriesName

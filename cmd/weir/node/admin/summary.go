@@ -105,6 +105,8 @@ func channelStatus(c *api.Channel, now time.Time) string {
 		return api.Stopped
 	case c.Complete, own == encoder.Ended && !publishes:
 		return api.Ended
+	case c.Refused != "":
+		return api.Failing
 	case publishes:
 		return api.Live
 	case own == encoder.Failing, isQuiet(c, now) && len(c.Renditions) > 0, c.Placement != nil && c.Placement.Problem != "":
@@ -118,13 +120,16 @@ func problemsOf(c *api.Channel, now time.Time) (all []string) {
 	if c.Status != api.Live && c.Status != api.Failing {
 		return nil
 	}
+	if c.Refused != "" { // all else follows from that
+		return []string{"It is refused: " + c.Refused}
+	}
 	add := func(applies bool, format string, args ...any) {
 		if applies {
 			all = append(all, fmt.Sprintf(format, args...))
 		}
 	}
 	quiet := isQuiet(c, now) && len(c.Renditions) > 0
-	add(quiet, "No upload has come for %v.", now.Sub(c.LastPush).Round(time.Second))
+	add(quiet, api.NoUpload+" for %v.", now.Sub(c.LastPush).Round(time.Second))
 	for _, r := range c.Renditions {
 		add(r.Dead && !quiet, "Rendition %s has stopped.", r.Name)
 	}
@@ -198,6 +203,13 @@ func findChannels(all []api.Channel, r *http.Request) (out api.Channels, _ error
 			rank[c] = distance(c, text)
 		}
 		slices.SortStableFunc(found, func(a, b *api.Channel) int { return rank[a] - rank[b] })
+	}
+	if state == api.WithProblems {
+		var problems api.Problems
+		for _, c := range found {
+			problems.Add(c.Name, c.Cause())
+		}
+		out.Problems = problems.List()
 	}
 	p.words = nil
 	found, out.Total = pageOf(p, found, nil)

@@ -31,6 +31,7 @@ func TestAChannelsStatusAndProblems(t *testing.T) {
 	f("stopped", func(c *channel, e *encoder) { c.LastPush, e.State = old, "stopped" })
 	f("ended", func(c *channel, e *encoder) { c.LastPush, c.Complete, e.State = old, true, "ended" })
 	f("waiting", func(c *channel, e *encoder) { *c, e.State = channel{State: api.Waiting, Encoder: e}, "starting" })
+	f("failing It is refused: no room", func(c *channel, _ *encoder) { c.LastPush, c.Refused = old, "no room" })
 	f("failing No upload has come for 1m0s.", func(c *channel, e *encoder) { c.LastPush, e.State = old, "starting" })
 	f("failing No upload has come for 1m0s.", func(c *channel, _ *encoder) { c.LastPush, c.Encoder = old, nil })
 	f("failing The encoder fails: refused", func(c *channel, e *encoder) { c.Renditions, e.State, e.Error = nil, "failing", "refused" })

@@ -59,7 +59,7 @@ export function Edges() {
                 { title: "Edge", kind: "title", cell: (m) => <About member={m} cluster={c} /> },
                 { title: "State", cell: (m) => <Badge tone={toneOf(m)}>{m.state}</Badge> },
                 {
-                  title: "Load",
+                  title: "Fullest limit",
                   cell: (m) => <Load share={m.vitals?.load} tone={m.vitals?.level ? "bad" : undefined} />,
                 },
                 c.on && {

@@ -2,6 +2,7 @@ import { Card, Facts, Failure, format, has, Note, node, View } from "../ui";
 import { Edges, Owners } from "./edges";
 import { Disk, Fleet, Origins, Peer, State, Store, useFleet } from "./origins";
 import { useOrigins, warningsOf } from "./status";
+import { Resources } from "./use";
 
 export { PurgeButton } from "./purge";
 
@@ -34,6 +35,7 @@ export function Machines() {
           }}
         />
       </Card>
+      <Resources />
       {has("edge") && <Edges />}
       <Failure error={origins.error ?? fleet.error} />
       {origins.data && <Origins of={origins.data.origins} />}

@@ -22,6 +22,8 @@ export function useOrigins() {
   return poll;
 }
 
+export const useMachines = () => usePoll((signal) => api.GET("/api/v1/machines", { signal }), [], 3000);
+
 /** warningsOf returns why a node is not ready, and what else is wrong with it. */
 export const warningsOf = (status?: Schema<"Status">) => [
   ...(status?.reasons ?? []).map((reason) => `Not ready: ${reason}`),

@@ -1,4 +1,4 @@
-import { peerDetail, peerTone, useOrigins } from "../machines/status";
+import { peerDetail, peerTone, useMachines, useOrigins } from "../machines/status";
 import {
   api,
   Card,
@@ -35,19 +35,22 @@ export function Overview() {
   const troubled = useChannels("problem");
   const viewers = useViewers();
   const origins = useOrigins();
+  const machines = useMachines();
   const reports = origins.data?.origins;
   const counts = live.data?.counts;
   const edgeAlone = node.value.parts.every((part) => part === "edge");
-  const error = live.error ?? troubled.error ?? viewers.error ?? origins.error;
+  const error = live.error ?? troubled.error ?? viewers.error ?? origins.error ?? machines.error;
   const groups = [
-    machineProblems(node.value, reports),
+    machineProblems(node.value, machines.data, reports),
     channelProblems(troubled.data),
     differences(reports),
     viewerProblems(viewers.data),
   ];
   const problems = groups.flatMap((group) => group.slice(0, shown));
-  const total = groups.flat().length + Math.max(0, (troubled.data?.total ?? 0) - shown);
-  const known = (edgeAlone || troubled.data) && (!has("edge") || viewers.data) && !error && !unreachable.value;
+  const unlisted = troubled.data?.problems ? 0 : Math.max(0, (troubled.data?.total ?? 0) - shown);
+  const total = groups.flat().length + unlisted;
+  const known =
+    machines.data && (edgeAlone || troubled.data) && (!has("edge") || viewers.data) && !error && !unreachable.value;
   return (
     <View title="Overview" actions={!!counts?.all && <AddChannel />}>
       {!node.value.origin_error && <Failure error={error} />}

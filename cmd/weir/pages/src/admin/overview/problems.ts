@@ -1,5 +1,4 @@
-// Everything that needs an operator's attention, each with a link to where they can look into it.
-import { warningsOf } from "../machines/status";
+// Everything that needs an operator's attention, with one entry for each cause and a link to where they can look into it.
 import { format, href, type Schema } from "../ui";
 import { stallTone } from "../viewers/quality";
 
@@ -7,16 +6,34 @@ export type Problem = { about: string; text: string; href: string };
 
 const machines = href(["machines"]);
 
-export function machineProblems(node: Schema<"Node">, origins: Schema<"OriginReport">[] = []): Problem[] {
+/** affected names the one channel or machine that has a problem, or the first of many. */
+function affected(kind: string, names: string[], count = names.length) {
+  const first = names.slice(0, 3);
+  const more = count > first.length ? ` and ${format.count(count - first.length)} more` : "";
+  return count === 1 ? first.join() : `${format.plural(count, kind)} (${first.join(", ")}${more})`;
+}
+
+/** merged makes one problem of those that have the same text, with a link to `all`. */
+function merged(kind: string, all: string, problems: Problem[]): Problem[] {
+  const texts = new Set(problems.map((p) => p.text));
+  return [...texts].flatMap((text) => {
+    const same = problems.filter((p) => p.text === text);
+    const names = same.map((p) => p.about);
+    return same.length === 1 ? same : [{ about: affected(kind, names), text, href: all }];
+  });
+}
+
+export function machineProblems(
+  node: Schema<"Node">,
+  all?: Schema<"Machines">,
+  origins: Schema<"OriginReport">[] = [],
+): Problem[] {
+  const unready = (status?: Schema<"Status">) => (status?.reasons ?? []).map((reason) => `Not ready: ${reason}`);
+  const of = (about: string, texts: string[]) => texts.map((text) => ({ about, text, href: machines }));
   return [
-    ...warningsOf(node.status).map((text) => ({ about: node.name || "This node", text, href: machines })),
-    ...origins.flatMap((o) =>
-      (o.error ? [o.error] : warningsOf(o.status)).map((text) => ({
-        about: format.host(o.origin),
-        text,
-        href: machines,
-      })),
-    ),
+    ...of(node.name || "This node", unready(node.status)),
+    ...(all?.problems ?? []).flatMap((p) => of(affected("machine", p.names, p.count), [p.text])),
+    ...origins.flatMap((o) => of(format.host(o.origin), o.error ? [o.error] : unready(o.status))),
   ];
 }
 
@@ -24,7 +41,7 @@ export function machineProblems(node: Schema<"Node">, origins: Schema<"OriginRep
 export function differences(origins: Schema<"OriginReport">[] = []): Problem[] {
   const reachable = origins.filter((o) => !o.error);
   const live = new Set(reachable.flatMap((o) => o.channels.filter((c) => c.state === "live").map((c) => c.channel)));
-  return reachable.flatMap((o) => {
+  const each = reachable.flatMap((o) => {
     const states = new Map(o.channels.map((c) => [c.channel, c.state]));
     return [...live]
       .filter((name) => states.get(name) !== "live")
@@ -34,28 +51,37 @@ export function differences(origins: Schema<"OriginReport">[] = []): Problem[] {
         href: href(["channels", name]),
       }));
   });
+  return merged("channel", href(["channels"]), each);
 }
 
 export function channelProblems(list?: Schema<"Channels">): Problem[] {
-  return (list?.channels ?? []).map((c) => ({
-    about: c.title ?? c.channel,
-    text: (c.problems ?? []).join(" "),
-    href: href(["channels", c.channel]),
+  const channels = list?.channels ?? [];
+  const title = (name: string) => channels.find((c) => c.channel === name)?.title ?? name;
+  // An origin of an older version does not group them.
+  const causes =
+    list?.problems ?? channels.map((c) => ({ names: [c.channel], count: 1, text: (c.problems ?? []).join(" ") }));
+  return causes.map((p) => ({
+    about: affected("channel", p.names.map(title), p.count),
+    text: p.text,
+    href: p.count === 1 ? href(["channels", ...p.names]) : href(["channels"], { state: "problem" }),
   }));
 }
 
 export function viewerProblems(viewers?: Schema<"Viewers">): Problem[] {
   const { edges = [], channels = [] } = viewers ?? {};
+  const uncounted = edges
+    .filter((e) => e.error)
+    .map((e) => ({ about: e.edge, text: `Its viewers are not counted: ${e.error}`, href: machines }));
+  const stalled = channels.filter((c) => c.quality.stalling > 1 && stallTone(c.quality) === "bad");
+  const sum = (field: "stalling" | "reporting") => format.count(stalled.reduce((n, c) => n + c.quality[field], 0));
+  const text = `${sum("stalling")} of ${sum("reporting")} players stall.`;
+  const stalls = stalled.map(({ channel }) => ({
+    about: channel,
+    text,
+    href: href(["viewers"], { channel, tab: "edges" }),
+  }));
   return [
-    ...edges
-      .filter((e) => e.error)
-      .map((e) => ({ about: e.edge, text: `Its viewers are not counted: ${e.error}`, href: machines })),
-    ...channels
-      .filter((c) => c.quality.stalling > 1 && stallTone(c.quality) === "bad")
-      .map(({ channel, quality }) => ({
-        about: channel,
-        text: `${format.count(quality.stalling)} of ${format.count(quality.reporting)} players stall.`,
-        href: href(["viewers"], { channel, tab: "edges" }),
-      })),
+    ...merged("edge", machines, uncounted),
+    ...merged("channel", href(["viewers"], { sort: "stalling" }), stalls),
   ];
 }

@@ -1,0 +1,123 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/internal/api"
+	"weir/internal/web"
+)
+
+// PeerMachinePath is where a node reports its [api.Machine] to the other edges or to the nodes of its fleet.
+const PeerMachinePath = "/-/machine"
+
+// Limits of a request for it. The timeout is below originTimeout, within which an origin reports its whole fleet.
+const (
+	machineTimeout = 2 * time.Second
+	maxMachineText = 1 << 20
+)
+
+// listMachines requests the reports of all other nodes at once.
+func (a *Server) listMachines(r *http.Request) (int, any, error) {
+	var mu sync.Mutex // guards others
+	var others []api.Machine
+	add := func(found ...api.Machine) {
+		mu.Lock()
+		defer mu.Unlock()
+		others = append(others, found...)
+	}
+	var calls sync.WaitGroup
+	if a.o.Peers != nil {
+		for _, p := range a.o.Peers() {
+			calls.Go(func() { add(fetchMachine(r.Context(), p.Name(), p)) })
+		}
+	}
+	if a.o.FleetNodes != nil {
+		for name, node := range a.o.FleetNodes() {
+			calls.Go(func() { add(fetchMachine(r.Context(), name, node)) })
+		}
+	}
+	if a.passesOn(r) {
+		o, header := a.origins.config(), a.guard.caller(r).header()
+		for _, origin := range o.URLs {
+			calls.Go(func() { add(o.machines(r.Context(), strings.TrimRight(origin, "/"), header)...) })
+		}
+	}
+	calls.Wait()
+	slices.SortFunc(others, func(a, b api.Machine) int { return strings.Compare(a.Name, b.Name) })
+	return http.StatusOK, api.ListMachines(append([]api.Machine{a.Machine()}, others...)), nil
+}
+
+// Machine returns this node's report.
+func (a *Server) Machine() api.Machine {
+	m := api.Machine{Name: a.o.Page.Name}
+	if a.o.Machine != nil {
+		m = a.o.Machine()
+	}
+	if a.o.Origin != nil {
+		m.Parts = []string{api.PartOrigin}
+	}
+	m.Parts = append(m.Parts, a.o.Part.Name)
+	m.Warnings = a.o.Status().Warnings
+	return m
+}
+
+func fetchMachine(ctx context.Context, name string, node web.Handler) (m api.Machine) {
+	ctx, cancel := context.WithTimeout(ctx, machineTimeout)
+	defer cancel()
+	text, _, err := web.Fetch(ctx, node, &web.Request{Method: http.MethodGet, Path: PeerMachinePath}, maxMachineText)
+	if err == nil {
+		err = json.Unmarshal(text, &m)
+	}
+	if err != nil {
+		m = api.Machine{Error: fmt.Sprintf("it does not respond, or runs an older weir: %v", err)}
+	}
+	m.Name = name
+	return m
+}
+
+// machines returns an origin, and the other nodes of its fleet.
+func (o Origins) machines(ctx context.Context, origin string, header http.Header) []api.Machine {
+	ctx, cancel := context.WithTimeout(ctx, originTimeout)
+	defer cancel()
+	host := origin
+	if u, err := url.Parse(origin); err == nil {
+		host = u.Host
+	}
+	var all api.Machines
+	_, err := o.send(ctx, origin, api.Forwarded{Method: http.MethodGet, Target: api.MachinesPath, Header: header}, &all)
+	if err == nil && len(all.Machines) > 0 {
+		if own := &all.Machines[0]; own.Name == api.PartOrigin {
+			own.Name = host
+		}
+		return all.Machines
+	}
+	m := api.Machine{Name: host, Parts: []string{api.PartOrigin}}
+	status, failure := o.status(ctx, origin) // an older weir has that too, and it needs no token
+	if failure == nil {
+		m.Warnings = status.Warnings
+	}
+	if err != nil && web.ReasonOf(err) != "no_such_path" {
+		m.Error = err.Error()
+	}
+	return []api.Machine{m}
+}
+
+// PeerMachine returns what responds to another node at [PeerMachinePath]. The caller verifies that node.
+func PeerMachine(own func() api.Machine) web.Handler {
+	return web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+		text, err := json.Marshal(own())
+		if err != nil {
+			return nil, err
+		}
+		return web.NewResponse(http.StatusOK, web.Bytes(text),
+			"Content-Type", "application/json", "Cache-Control", "no-store"), nil
+	})
+}

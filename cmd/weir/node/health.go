@@ -1,0 +1,83 @@
+package node
+
+import (
+	"cmp"
+	"crypto/rand"
+	"slices"
+
+	"weir/cmd/weir/config"
+	"weir/cmd/weir/machine"
+	"weir/cmd/weir/node/admin"
+	"weir/cmd/weir/node/health"
+	"weir/internal/api"
+	"weir/internal/web"
+	"weir/origin/fleet"
+)
+
+// healthPart is what a node needs to report its limits and its machine.
+type healthPart struct {
+	monitor    *health.Monitor
+	fleetName  string                        // "": the node is in no fleet
+	fleetNodes func() map[string]web.Handler // nil: likewise
+}
+
+// openHealth makes the node's monitor, and returns the registry that its parts must use to be watched.
+func (n *Node) openHealth(cfg any, all health.Metrics) health.Metrics {
+	o := health.Options{Registry: health.NewRegistry(all)}
+	var dir string
+	switch c := cfg.(type) {
+	case *config.Origin:
+		dir = c.Store.Dir
+	case *config.Edge:
+		dir = c.Cache.Disk.Dir
+	case *config.Serve:
+		dir, o.Prefixed = c.Origin.Store.Dir, true
+	}
+	n.machine = machine.NewSampler("/", cmp.Or(dir, "/"))
+	n.health.monitor = health.New(o)
+	health.ExportMachine(o.Registry, n.machine.Use)
+	n.life.background("machine", n.machine.Run) // it stops last, since it may hang on a disk
+	return o.Registry
+}
+
+// reportHealth adds the monitor's warnings and the machines to the admin listener, once all parts are made.
+func (n *Node) reportHealth(o *admin.Options) {
+	monitor, status := n.health.monitor, o.Status
+	monitor.Warnings() // the first scrape finds its metrics
+	n.life.background("health", monitor.Run)
+	o.Status = func() admin.Status {
+		s := status()
+		s.Warnings = slices.Concat(monitor.Warnings(), s.Warnings)
+		return s
+	}
+	id := rand.Text()
+	o.FleetNodes = n.health.fleetNodes
+	o.Machine = func() api.Machine {
+		u := n.machine.Use()
+		return api.Machine{ID: id, Name: cmp.Or(n.health.fleetName, n.name), Use: &api.MachineUse{
+			Cores: u.Cores, Processor: u.Processor, Own: u.Own,
+			Memory: u.Memory, MemoryLimit: u.MemoryLimit, Resident: u.Resident,
+			DiskSize: u.DiskSize, DiskFree: u.DiskFree,
+			Received: u.Received, Sent: u.Sent, Link: u.Link,
+		}}
+	}
+}
+
+// peerMachine returns what reports this node to others. It must not be served before Run.
+func (n *Node) peerMachine() web.Handler {
+	return admin.PeerMachine(func() api.Machine { return n.admin.server.Machine() })
+}
+
+// shareHealth has the node exchange reports with the others of its fleet, in which it has that name.
+func (n *Node) shareHealth(f *fleet.Fleet, name string) {
+	f.Offer(fleet.Machine, n.peerMachine())
+	n.health.fleetName = name
+	n.health.fleetNodes = func() map[string]web.Handler { return f.Others(fleet.Machine) }
+}
+
+// exportLimits lets the monitor compare the origin with the config that is in force.
+func (b *originNode) exportLimits() {
+	health.ExportOriginLimits(b.o.Registry,
+		func() float64 { return float64(b.live.get().Ingest.MaxChannels) },
+		func() float64 { return float64(b.live.get().Store.KeepFree) })
+}

@@ -1,0 +1,346 @@
+package health
+
+import "time"
+
+// A cause is one reason of weir's own for refusing viewers or losing media. It has events, a limit, or both.
+type cause struct {
+	name   string // in metrics. Those that start with client_ harm only a client that exceeds its own limit.
+	remedy string // with config keys in braces, as weir serve has them
+
+	events  []selector // counters of the harm that is done
+	harm    harm       // what they count
+	because string
+
+	use, of selector      // gauges of a limit; without of, use is a share
+	near    string        // continues "85 % of"
+	from    float64       // the share from which it is reported; 0: usualShare
+	lasting time.Duration // for how long the share must have been that high
+
+	unless selector // a gauge that is 1 while a part has a more detailed warning about this cause
+}
+
+func (c *cause) selectors() (all []selector) {
+	for _, s := range append([]selector{c.use, c.of, c.unless}, c.events...) {
+		if s.metric != "" {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// A harm is what one event means.
+type harm struct{ thing, fate string }
+
+var (
+	refusedRequest    = harm{"request", "refused"}
+	refusedConnection = harm{"connection", "refused"}
+	refusedUpload     = harm{"upload", "refused"}
+	lostSegment       = harm{"segment", "lost"}
+)
+
+const (
+	usualShare = 0.85
+	edgeShare  = 0.75 // edges are planned for 70 %, and refuse from 80 %
+)
+
+// The metrics that several causes share.
+const (
+	connectionsRefused = "weir_http_connections_refused_total"
+	viewersRefused     = "weir_edge_refused_total"
+	uploadsRefused     = "weir_origin_refusals_total"
+	cacheRejected      = "weir_cache_rejected_total"
+	edgeLoad           = "weir_edge_load_ratio"
+	machineUse         = "weir_machine_use_ratio"
+)
+
+// causes is in the order of the warnings. A test fails for a counter of refusals or losses that is missing here.
+var causes = []cause{
+	{
+		name:    "store_memory",
+		events:  events(uploadsRefused, "reason=memory_full|channel_refused"),
+		harm:    refusedUpload,
+		because: "the origin's memory is full",
+		use:     pick("weir_origin_memory_needed_ratio"),
+		near:    "the origin's memory is needed by its channels",
+		remedy:  "raise {origin.store.memory}, or run fewer channels",
+	},
+	{
+		name:    "channel_memory",
+		events:  events(uploadsRefused, "reason=channel_memory"),
+		harm:    refusedUpload,
+		because: "a channel that the log names has used up its memory",
+		remedy:  "raise {origin.channels.defaults.memory} or the channel's own memory, or shorten its window",
+	},
+	{
+		name: "channels",
+		events: []selector{
+			pick(uploadsRefused, "reason=too_many_channels"),
+			pick("weir_publish_refusals_total", "reason=limit"),
+		},
+		harm:    refusedUpload,
+		because: "there are too many channels",
+		use:     pick("weir_origin_channels"),
+		of:      pick("weir_origin_max_channels"),
+		near:    "the allowed channels exist",
+		remedy:  "raise {origin.ingest.max_channels}, unless the log names a channel's renditions or encoders",
+	},
+	{
+		name:    "upload_size",
+		events:  events(uploadsRefused, "reason=too_large"),
+		harm:    refusedUpload,
+		because: "an encoder's files are too large",
+		remedy:  "raise {origin.ingest.max_upload} or the limit that the log names, or shorten the segments",
+	},
+	{
+		name:    "client_uploads",
+		events:  events(uploadsRefused, "reason=too_many_uploads"),
+		harm:    refusedUpload,
+		because: "a channel has too many uploads at once",
+		remedy:  "check the encoder that the log names, and its network",
+	},
+	{
+		name:    "client_publisher",
+		events:  events(uploadsRefused, "reason=publisher_rate|publisher_uploads|publisher_channels"),
+		harm:    refusedUpload,
+		because: "a publisher that the log names exceeds its limits",
+		remedy:  "raise its rate, uploads or channels in {origin.ingest.keys_file}",
+	},
+	{
+		name:    "encoder_backlog",
+		events:  events("weir_encoder_losses_total", "reason=backlog"),
+		harm:    lostSegment,
+		because: "an origin takes the encoder's uploads too slowly",
+		remedy:  "check that origin's warnings, its processor and the network to it",
+	},
+	{
+		name:    "encoder_speed",
+		events:  events("weir_encoder_losses_total", "reason=slow"),
+		harm:    harm{"frame", "dropped"},
+		because: "encoding is too slow",
+		remedy:  "choose a faster {origin.channels.defaults.preset} or fewer renditions, or add cores",
+	},
+	{
+		name:    "srt_queue",
+		events:  events("weir_publish_srt_packets_total", "result=dropped"),
+		harm:    harm{"packet", "dropped"},
+		because: "weir reads an SRT publisher too slowly",
+		remedy:  "add cores, or encode fewer channels",
+	},
+
+	overload("requests", "requests", "raise {edge.overload.requests} or {edge.limits.connections}, or add edges"),
+	overload("bandwidth", "bandwidth", "raise {edge.overload.bandwidth} if the link allows it, or add edges"),
+	overload("fills", "fetches", "check why the origins are slow, or raise {edge.overload.fills}"),
+	overload("waiters", "waiting requests", "check why the origins are slow, or raise {edge.cache.waiting.all}",
+		pick(cacheRejected, "reason=waiters")),
+	overload("processor", "processor time",
+		"add cores or edges, or raise {edge.overload.processor_percent} if it is below 100"),
+	{
+		name:    "overload_memory",
+		events:  []selector{shed("memory"), pick(cacheRejected, "reason=budget")},
+		harm:    harm{"request", "refused or served without the cache"},
+		because: "the edge is overloaded, with a cache full of objects that are being sent",
+		use:     pick(edgeLoad, "limit=memory"),
+		near:    "the cache is taken by objects that are being sent",
+		from:    edgeShare,
+		remedy:  "raise {edge.cache.memory}, or add edges",
+	},
+	{
+		name:    "overload_videos",
+		events:  events(viewersRefused, "reason=overload_videos"),
+		harm:    refusedRequest,
+		because: "the cache has no room for more viewers of videos",
+		use:     pick(edgeLoad, "limit=videos"),
+		near:    "the cache's room for viewers of videos is in use",
+		from:    0.7,
+		remedy:  "raise {edge.cache.memory}, or lower {edge.cache.slice}",
+	},
+	{
+		name:    "overload_pauses",
+		events:  events(viewersRefused, "reason=overload_paused"),
+		harm:    harm{"viewer", "disconnected"},
+		because: "the edge has no room for more paused viewers",
+		remedy:  "raise {edge.cache.memory}, or {edge.overload.requests} if requests are at their limit",
+	},
+	{
+		name:    "waiters_per_object",
+		events:  events(cacheRejected, "reason=followers"),
+		harm:    refusedRequest,
+		because: "too many requests wait for one object",
+		remedy:  "raise {edge.cache.waiting.per_object}, or add edges",
+	},
+	{
+		name:    "waiters_memory",
+		events:  events(cacheRejected, "reason=parked"),
+		harm:    refusedRequest,
+		because: "waiting requests have used up their memory",
+		remedy:  "raise {edge.cache.waiting.memory}, or add edges",
+	},
+	{
+		name:    "fetch_connections",
+		events:  events("weir_upstream_requests_total", "outcome=upstream_busy"),
+		harm:    harm{"request", "not sent"},
+		because: "no connection to an origin or another edge is free",
+		remedy:  "unless that node hangs, raise {edge.fetch.connections} or {edge.fetch.held_connections}",
+	},
+	{
+		name:    "fetch_fallback",
+		events:  events("weir_edge_fallbacks_total", "result=refused"),
+		harm:    refusedRequest,
+		because: "too many requests go to the origins in place of failing edges",
+		remedy:  "fix those edges, or raise {edge.fetch.fallback}",
+	},
+	{
+		name:    "holds",
+		events:  events("weir_edge_holds_total", "result=full"),
+		harm:    refusedRequest,
+		because: "the edge waits for too many late segments",
+		remedy:  "raise {edge.playlists.max_holds}",
+	},
+
+	connections("connections", "viewers|viewers-tls|peers", "viewers or peers", "{edge.limits.connections}"),
+	connections("origin_connections", "origin|origin-tls", "edges", "{origin.limits.connections}"),
+	connections("ingest_connections", "ingest", "encoders", "{origin.ingest.connections}"),
+	{
+		name:    "client_connections",
+		events:  events(connectionsRefused, "reason=address"),
+		harm:    refusedConnection,
+		because: "an address that the log names has too many connections",
+		remedy:  "if viewers share it, raise {edge.clients.connections} or list it in {edge.clients.exempt}",
+	},
+	{
+		name:    "client_rate",
+		events:  []selector{pick(viewersRefused, "reason=rate_address"), pick("weir_player_rate_limited_total")},
+		harm:    refusedRequest,
+		because: "an address that the log names sends too many requests",
+		remedy:  "if viewers share it, raise {edge.clients.rate} or list it in {edge.clients.exempt}",
+	},
+	{
+		name:    "client_token_rate",
+		events:  events(viewersRefused, "reason=rate_token"),
+		harm:    refusedRequest,
+		because: "too many requests have the same token",
+		remedy:  "if viewers may share it, raise {edge.clients.token_rate}",
+	},
+
+	{
+		name:    "disk_writes",
+		events:  events("weir_store_lost_total"),
+		harm:    harm{"segment", "lost to the DVR"},
+		because: "the disk was full, failing or too slow",
+		use:     pick("weir_store_keep_free_bytes"),
+		of:      pick("weir_store_free_bytes"),
+		near:    "the disk's free space is the reserve that weir leaves, so the disk is nearly full",
+		from:    0.5,
+		remedy:  "free space, or move {origin.store.dir} to a better disk; the reserve is {origin.store.keep_free}",
+		unless:  pick("weir_store_state", "state=slow|full|failing"),
+	},
+	{
+		name: "disk_reads",
+		events: []selector{
+			pick("weir_store_reads_total", "result=damaged|error"),
+			pick("weir_store_scrubbed_total", "result=damaged"),
+			pick("weir_films_read_errors_total", "reason=damaged|storage"),
+			pick("weir_archive_failures_total", "step=read|checksum"),
+		},
+		harm:    harm{"read", "unsuccessful"},
+		because: "stored media that the log names are damaged or unreadable",
+		remedy:  "check the disk of {origin.store.dir}, or the bucket",
+	},
+	{
+		name:    "origin_readers",
+		events:  events("weir_origin_busy_total"),
+		harm:    refusedRequest,
+		because: "too many viewers read the DVR or videos from the origin at once",
+		remedy:  "raise {origin.store.memory} for the DVR, and give edges a larger cache",
+	},
+	{
+		name:    "archive",
+		events:  events("weir_archive_lost_total"),
+		harm:    harm{"segment", "lost to the archive"},
+		because: "the disk has no room for what waits for the bucket",
+		remedy:  "check the bucket, or raise {origin.store.max}",
+	},
+	{
+		name:    "encryption",
+		events:  events("weir_origin_encryption_failures_total"),
+		harm:    refusedRequest,
+		because: "a title that the log names cannot be encrypted",
+		remedy:  "choose another scheme for it",
+		unless:  pick("weir_origin_unencryptable_channels"),
+	},
+	{
+		name:    "bug",
+		events:  []selector{pick("weir_http_panics_total"), pick("weir_cache_fill_errors_total", "reason=panic")},
+		harm:    harm{"request", "aborted"},
+		because: "weir has a bug",
+		remedy:  "report the stack that is in the log",
+	},
+
+	{
+		name:    "open_files",
+		events:  events(connectionsRefused, "reason=files"),
+		harm:    refusedConnection,
+		because: "the process has too many open files",
+		use:     pick(machineUse, "resource=files"),
+		near:    "the allowed open files are in use",
+		from:    0.7, // listeners leave up to a quarter to others
+		remedy:  "raise LimitNOFILE or ulimit -n",
+	},
+	{
+		name:    "machine_processor",
+		use:     pick(machineUse, "resource=processor"),
+		near:    "the machine's processor time is in use",
+		from:    0.9,
+		lasting: 5 * time.Minute,
+		remedy:  "add cores, encode less, or move other programs away",
+	},
+	{
+		name:    "machine_memory",
+		use:     pick(machineUse, "resource=memory"),
+		near:    "the memory of the machine or its cgroup is in use",
+		from:    0.92,
+		lasting: 15 * time.Second,
+		remedy:  "add memory, or give weir's store and cache less, before the kernel kills a process",
+	},
+	{
+		name:    "machine_network",
+		use:     pick(machineUse, "resource=network"),
+		near:    "the machine's network link is in use",
+		lasting: 30 * time.Second,
+		remedy:  "add edges, or use a faster link",
+	},
+}
+
+func events(metric string, conditions ...string) []selector {
+	return []selector{pick(metric, conditions...)}
+}
+
+func shed(limit string) selector { return pick("weir_edge_overload_refusals_total", "limit="+limit) }
+
+// overload returns the cause for a limit of an edge's load shedding.
+func overload(limit, what, remedy string, others ...selector) cause {
+	return cause{
+		name:    "overload_" + limit,
+		events:  append(others, shed(limit)),
+		harm:    refusedRequest,
+		because: "the edge is overloaded, at its limit on " + what,
+		use:     pick(edgeLoad, "limit="+limit),
+		near:    "the edge's limit on " + what + " is in use",
+		from:    edgeShare,
+		remedy:  remedy,
+	}
+}
+
+// connections returns the cause for the limit of some listeners.
+func connections(name, listeners, clients, key string) cause {
+	return cause{
+		name:    name,
+		events:  events(connectionsRefused, "reason=full", "listener="+listeners),
+		harm:    refusedConnection,
+		because: "there are too many connections of " + clients,
+		use:     pick("weir_http_open_connections", "listener="+listeners),
+		of:      pick("weir_http_max_connections"),
+		near:    "the allowed connections of " + clients + " are open",
+		remedy:  "raise " + key,
+	}
+}

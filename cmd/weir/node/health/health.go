@@ -1,0 +1,112 @@
+// Package health tells operators why a node has refused viewers or lost media, and which limits it is close to.
+//
+// It reads the metrics that the node's parts keep anyway, by the table in causes.go. It promises one warning for each
+// cause, with the count and the config key, which is there at the next look and ends five minutes after the last
+// event. A look costs the same for any number of channels.
+package health
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"sync"
+	"time"
+
+	"weir/internal/loop"
+)
+
+const (
+	window   = 5 * time.Minute // for so long an event is reported
+	interval = 5 * time.Second // between samples while no operator looks
+	// A sample is reused for reuseFactor times as long as it took, up to maxReuse, since anybody may request /-/ready.
+	reuseFactor = 10
+	maxReuse    = time.Second
+)
+
+// Options configures a monitor.
+type Options struct {
+	Registry *Registry // in which the node's parts register their metrics
+	Prefixed bool      // config keys start with origin. or edge., as in weir serve
+}
+
+// A Monitor watches one node.
+type Monitor struct {
+	o       Options
+	metrics *metrics
+
+	mu       sync.Mutex // guards what follows, and keeps samples in order
+	watches  []watch
+	warnings []string
+	stale    time.Time // when warnings are
+}
+
+// New returns a monitor that has seen nothing yet.
+func New(o Options) *Monitor {
+	m := &Monitor{o: o, metrics: newMetrics(o.Registry)}
+	for _, c := range causes {
+		w := watch{cause: c}
+		w.key = m.spell(keyMark.FindString(c.remedy))
+		w.remedy = m.spell(c.remedy)
+		m.watches = append(m.watches, w)
+	}
+	return m
+}
+
+// keyMark matches a config key in a remedy.
+var keyMark = regexp.MustCompile(`\{(origin\.|edge\.)([\w.]+)\}`)
+
+// spell writes the keys in text as this node's config file has them.
+func (m *Monitor) spell(text string) string {
+	if m.o.Prefixed {
+		return keyMark.ReplaceAllString(text, "$1$2")
+	}
+	return keyMark.ReplaceAllString(text, "$2")
+}
+
+// Run takes samples until ctx is done, so that events have their time and the metrics are current.
+func (m *Monitor) Run(ctx context.Context) error {
+	for range loop.Every(ctx, interval) {
+		m.Warnings()
+	}
+	return nil
+}
+
+// Warnings takes a sample, and returns a line for each cause. Those that have done harm come first. The caller must
+// not change the result.
+func (m *Monitor) Warnings() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if now := time.Now(); !now.Before(m.stale) {
+		m.warnings = m.sample(now)
+		m.stale = time.Now().Add(min(reuseFactor*time.Since(now), maxReuse))
+	}
+	return m.warnings
+}
+
+func (m *Monitor) sample(now time.Time) []string {
+	var harms, nears []string
+	all, err := m.o.Registry.read()
+	if err != nil {
+		harms = append(harms, fmt.Sprintf("some metrics cannot be read, so problems may go unreported: %v", err))
+	}
+	for i := range m.watches {
+		w := &m.watches[i]
+		events := all.pick(w.events...)
+		share, measured := all.share(w.use, w.of)
+		count := w.count(events, now)
+		near := w.isNear(share, now)
+		if len(events) > 0 || measured || count > 0 || w.exported {
+			m.metrics.set(w, count, near)
+			w.exported = true
+		}
+		told, _ := all.share(w.unless, selector{})
+		switch {
+		case told > 0:
+		case count > 0:
+			harms = append(harms, w.harmText(count, now))
+		case near:
+			nears = append(nears, fmt.Sprintf("%.0f %% of %s: %s", 100*min(1, share), w.near, w.remedy))
+		}
+	}
+	return append(harms, nears...)
+}

@@ -1,0 +1,114 @@
+package health
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"weir/internal/metric"
+	"weir/internal/synctest"
+)
+
+func monitor(prefixed bool) (*Monitor, metric.Factory) {
+	reg := NewRegistry(prometheus.NewRegistry())
+	return New(Options{Registry: reg, Prefixed: prefixed}), metric.With(reg)
+}
+
+// says checks all warnings, each on a line, against a regular expression.
+func says(t *testing.T, m *Monitor, want string) {
+	t.Helper()
+	if got := strings.Join(m.Warnings(), "\n"); !regexp.MustCompile("^" + want + "$").MatchString(got) {
+		t.Errorf("got %q, want %s", got, want)
+	}
+}
+
+func TestARefusalIsOneLineAtOnceAndEndsByItself(t *testing.T) {
+	for key, prefixed := range map[string]bool{"store.memory": false, "origin.store.memory": true} {
+		synctest.Test(t, func(t *testing.T) {
+			m, f := monitor(prefixed)
+			refusals := f.CounterVec(uploadsRefused, "", "reason")
+			check := func(count float64, want string) {
+				t.Helper()
+				says(t, m, want)
+				if got := testutil.ToFloat64(m.metrics.losses.WithLabelValues("store_memory", key)); got != count {
+					t.Errorf("the metric is %v, want %v", got, count)
+				}
+			}
+			refusals.WithLabelValues("publish_key").Inc()
+			check(0, "")
+			refusals.WithLabelValues("memory_full").Inc()
+			check(1, `the origin's memory is full \(1 upload was refused .*\): raise `+key+",.*")
+			time.Sleep(time.Minute)
+			refusals.WithLabelValues("channel_refused").Add(59)
+			check(60, ".*60 uploads were refused in the last 5 minutes, most recently 0s ago.*")
+			time.Sleep(4 * time.Minute)
+			check(59, ".*59 uploads .* 4m0s ago.*")
+			time.Sleep(time.Minute)
+			check(0, "")
+			refusals.Reset()
+			refusals.WithLabelValues("channel_refused").Add(2)
+			check(2, ".*2 uploads .*")
+		})
+	}
+}
+
+func TestALimitIsReportedBeforeItIsReached(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, f := monitor(false)
+		open := f.GaugeVec("weir_http_open_connections", "", "listener").WithLabelValues("viewers")
+		most := f.GaugeVec("weir_http_max_connections", "", "listener")
+		most.WithLabelValues("viewers").Set(100)
+		most.WithLabelValues("ingest").Set(10)
+		open.Set(84)
+		says(t, m, "")
+		open.Set(85)
+		says(t, m, "85 % of the allowed connections .*: raise limits.connections")
+		if got := testutil.ToFloat64(m.metrics.near); got != 1 {
+			t.Errorf("the metric is %v", got)
+		}
+		open.Set(0)
+
+		processor := f.GaugeVec(machineUse, "", "resource").WithLabelValues("processor")
+		for _, share := range []float64{1, 1, 0.5, 1, 1} { // peaks are normal
+			processor.Set(share)
+			says(t, m, "")
+			time.Sleep(3 * time.Minute)
+		}
+		says(t, m, "100 % of the machine's processor .*")
+	})
+}
+
+// While the disk fails, the origin has its own line about that. The loss is still reported after it has recovered.
+func TestACauseThatAPartReportsHasNoSecondLine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, f := monitor(false)
+		full := f.GaugeVec("weir_store_state", "", "state").WithLabelValues("full")
+		full.Set(1)
+		f.Counter("weir_store_lost_total", "").Add(3)
+		says(t, m, "")
+		full.Set(0)
+		says(t, m, ".*3 segments were lost.*store.dir.*")
+	})
+}
+
+// undescribed is a collector as that of an edge's routes.
+type undescribed struct{ prometheus.Collector }
+
+func (undescribed) Describe(chan<- *prometheus.Desc) {}
+
+func TestASampleReadsRoutesButNoChannels(t *testing.T) {
+	m, f := monitor(false)
+	f.GaugeFunc("weir_origin_renditions", "", func() float64 {
+		t.Error("a metric that no cause names was collected")
+		return 0
+	})
+	routes := metric.With(nil).CounterVec(viewersRefused, "", "reason", "route")
+	m.o.Registry.MustRegister(undescribed{routes})
+	routes.WithLabelValues("rate_address", "a").Inc()
+	routes.WithLabelValues("rate_address", "b").Inc()
+	says(t, m, ".*2 requests were refused.*clients.rate.*")
+}
