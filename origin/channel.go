@@ -26,6 +26,8 @@ type channel struct {
 	left     chan struct{}       // is closed when that is done, or takes too long
 	role     *replica.Role       // nil: the origin is alone
 	recorder *recording.Recorder // nil: memory only
+	memory   *memoryShare
+	hidden   bool // it takes in one encoder's push to another channel
 
 	mu       *channelLock // guards the fields below and what they refer to
 	pub      *packager.Publication
@@ -127,12 +129,15 @@ func (c *channel) Maintain(now time.Time, short bool) (over bool) {
 	if c.in.Tick(now, short); short && c.recorder != nil {
 		c.recorder.Yield()
 	}
+	c.accountMemory(now)
 	if !c.role.Publishes() { // the leader decides, but for deleting what this origin no longer needs
 		c.settle(now)
 		return (c.pub.View.Withdrawn() || c.pub.Status().First.IsZero() && c.finished(now, short)) && c.isEmpty()
 	}
 	c.pub.Maintain(now)
-	c.in.Advisor.Review(now)
+	if !c.memory.Refused() {
+		c.in.Advisor.Review(now)
+	}
 	c.settle(now)
 	return c.windDown(now, short)
 }
@@ -217,7 +222,7 @@ func (c *channel) finished(now time.Time, short bool) bool {
 	pub := c.pub
 	quiet := now.Sub(sequence.Later(c.in.LastPush, pub.Status().Resumed)) // the origin may have been down for longer than IdleFor
 	switch {
-	case pub.Store.Uploading > 0:
+	case pub.Store.Uploading > 0, c.memory.Refused():
 		return false
 	case pub.Rule().Target == 0 || pub.Status().First.IsZero(): // nothing was ever published
 		return quiet > sequence.StaleAfter
@@ -247,6 +252,9 @@ func (c *channel) isEmpty() bool {
 	if c.in.Placed() {
 		return false
 	}
+	if !c.memory.Idle() && c.in.State() == StateLive && time.Since(c.memory.refusedAt) < sequence.StaleAfter {
+		return false // it needs its init segments and its numbers to return
+	}
 	if c.rests() && time.Since(c.pub.Renditions().Latest()) < packager.IdleFor { // its numbers have to continue for returning viewers
 		return false
 	}
@@ -261,6 +269,7 @@ func (c *channel) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.Release()
+	c.memory.of.Release(&c.memory.Ticket)
 }
 
 // Release is close for a channel whose lock is held.

@@ -37,6 +37,11 @@ func (w *witness) look(m *machine, name string) {
 		at := int64(0)
 		for i, p := range parts {
 			body := bytesOf(seg, p)
+			if body == nil { // it has left memory
+				if a := m.get("/live/c/" + name + "/" + live.PartName(seg.Name, i)); a.status == 200 {
+					body = []byte(a.body)
+				}
+			}
 			if len(body) == 0 || p.From != at {
 				m.Fatalf("part %d of %d cannot be read whole: %+v", i, seg.Number, p)
 			}

@@ -33,6 +33,10 @@ func (o *Origin) Rest(name, encoder string) {
 	if c.pub.View.Withdrawn() && c.pub.Renditions().Alive() == 0 { // also if it was restored so, or the peer withdrew it
 		c.pub.Rest()
 	}
+	if c.pub.Renditions().Alive() == 0 {
+		o.memory.Release(&c.memory.Ticket)
+		c.accountMemory(now)
+	}
 }
 
 // rests reports whether the channel waits for its next viewer, or has gone to another origin. The caller holds the lock.

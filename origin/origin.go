@@ -31,6 +31,7 @@ import (
 	"weir/internal/records"
 	"weir/internal/spool"
 	"weir/origin/encrypt"
+	"weir/origin/internal/admission"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/ingest"
 	"weir/origin/internal/live"
@@ -157,6 +158,8 @@ func New(opts Options) (*Origin, error) {
 		opts.Log = slog.New(slog.DiscardHandler)
 	}
 	o := &Origin{registry: &registry{opts: opts, owners: &recording.Owners{}}}
+	o.memory.Control, o.memory.limit = admission.New(opts.Memory), opts.Memory
+	o.memory.Register(opts.Registerer)
 	o.env = packager.Env{
 		Faults: &faultlog.Log{}, Slab: opts.Slab, Seed: maphash.MakeSeed(), Full: o.memoryFull, Texts: &atomic.Int64{}, UnstoredBytes: &atomic.Int64{}, ShuttingDown: &atomic.Bool{},
 		Preambles: preamble.NewStore(opts.MaxChannels), Clock: recording.NewClock(opts.Log), Config: o.channelConfig, NewEpoch: o.epoch, KeyRotation: opts.KeyRotation,
@@ -168,7 +171,8 @@ func New(opts Options) (*Origin, error) {
 	o.closed.Store(&map[string]time.Time{})
 	o.env.Metrics = metrics.New(metrics.Options{Registerer: opts.Registerer, InUse: o.inUse, Results: ingest.Results, Deletions: ingest.Deletions,
 		Refusals: slices.Concat(ingest.Refusals, []string{reasonUnknown, reasonOwn, reasonEnded, reasonRemoved, reasonMoved})})
-	o.receiver = &ingest.Receiver{Env: &o.env, Channels: ingested{o}, Publishers: opts.Publishers, OpenIngest: opts.OpenIngest, MaxUpload: opts.MaxUpload, Log: opts.Log}
+	o.receiver = &ingest.Receiver{Env: &o.env, Channels: ingested{o}, Memory: ingested{o},
+		Publishers: opts.Publishers, OpenIngest: opts.OpenIngest, MaxUpload: opts.MaxUpload, Log: opts.Log}
 	var status func() recording.Status // nil: there is no store
 	if opts.Store != nil {
 		status = o.StoreStatus
@@ -226,7 +230,7 @@ func (o *Origin) Run(ctx context.Context) error {
 }
 
 func (o *Origin) tick(now time.Time) {
-	short := o.inUse() > o.opts.Memory/10*9
+	short := o.memoryShort()
 	o.reader.Trim(now, short)
 	for _, c := range *o.channels.Load() {
 		if !c.Due(now) && !c.switched.Load() {
@@ -236,6 +240,7 @@ func (o *Origin) tick(now time.Time) {
 			o.remove(c)
 		}
 	}
+	o.reviewMemory(now)
 }
 
 // Close releases all media. Nothing may be pushed or served afterwards.

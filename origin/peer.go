@@ -185,4 +185,10 @@ func (e linked) LackedRoom() time.Duration {
 func (e linked) Full() bool { return len(*e.o.channels.Load()) >= e.o.opts.MaxChannels }
 
 // HasRoom implements [pair.Origin].
-func (e linked) HasRoom(bytes int64) bool { return e.o.inUse()+bytes <= e.o.opts.Memory }
+func (e linked) HasRoom(channel string, bytes int64) bool {
+	memory := ingested{e.o}
+	if memory.Admit(channel) != nil {
+		return false
+	}
+	return e.o.makeRoom(bytes) || bytes <= e.o.opts.Memory/8 && memory.Grow(channel) == nil
+}

@@ -30,6 +30,8 @@ type registry struct {
 	env  packager.Env // not embedded: its fields would become exported ones of [Origin]
 	opts Options
 
+	memory sharedMemory
+
 	lastEpoch atomic.Int64 // the newest epoch, as a number
 	restarts  atomic.Int64 // how often [Origin.Reconfigure] has begun to replace a channel
 	inFleet   atomic.Bool  // a fleet has placed a channel here, or taken one away
@@ -157,7 +159,7 @@ func refusalIn(state State, channel string) error {
 
 // newChannel returns a channel without a recorder. recorded: the caller will give it one.
 func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *channel {
-	c := &channel{name: name, by: by, left: make(chan struct{})}
+	c := &channel{name: name, by: by, left: make(chan struct{}), memory: &memoryShare{of: &reg.memory}}
 	c.mu = &channelLock{beforeUnlock: c.passOn}
 	reg.assemble(c, packager.Options{Config: reg.channelConfig(name), Env: &reg.env, Log: reg.opts.Log.With("channel", name), Recorded: recorded}, nil, now)
 	reg.env.Metrics.Begin(name, StateLive.String())
@@ -172,7 +174,7 @@ func (reg *registry) newHidden(c *channel, encoder string, now time.Time) *chann
 	if o.Env.Metrics = reg.env.Metrics.Hidden(); encoder != "" {
 		o.Log = o.Log.With("source", encoder)
 	}
-	hidden := &channel{name: c.name, mu: c.mu}
+	hidden := &channel{name: c.name, mu: c.mu, memory: c.memory, hidden: true}
 	reg.assemble(hidden, o, c.pub, now)
 	hidden.pub.Store.Parent = c.pub.Store
 	return hidden
@@ -312,9 +314,6 @@ func (reg *registry) inUse() int64 {
 	}
 	return n
 }
-
-// memoryFull reports whether uploads have to be refused for want of memory.
-func (reg *registry) memoryFull() bool { return reg.inUse() > reg.opts.Memory }
 
 // epoch returns the epoch of a channel that starts now, which is in the names of its segments. No two
 // channels get the same, so that no segment name is ever used twice.

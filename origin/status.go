@@ -9,6 +9,7 @@ import (
 	"weir/internal/cmaf"
 	"weir/origin/internal/advice"
 	"weir/origin/internal/daterange"
+	"weir/origin/internal/ingest"
 	"weir/origin/internal/pushed"
 	"weir/playlist"
 )
@@ -27,6 +28,9 @@ type StreamInfo struct {
 	GoneAt         time.Time        `json:"gone_at,omitzero"`     // when the last of its media expire; zero: its playlists are still served
 	Renditions     []RenditionInfo  `json:"renditions"`
 	Warnings       []advice.Warning `json:"warnings"` // about the encoder's settings
+
+	// Refused says why memory has no room for the channel, and is also the first of Warnings. "": it has room.
+	Refused string `json:"refused,omitempty"`
 
 	// Only for a channel that has named encoders, or whose origin has a peer.
 	Encoders []EncoderInfo `json:"encoders,omitempty"`
@@ -142,7 +146,10 @@ func (c *channel) info() StreamInfo {
 	} else if c.in.Stopped() {
 		s.Warnings = c.switcher.Warnings
 	}
-	if c.pub.View.Withdrawn() {
+	if c.memory.Refused() {
+		s.Refused = c.whyRefused()
+		s.Warnings = []advice.Warning{{Code: ingest.ReasonRefused, Text: "the channel is refused: " + s.Refused}}
+	} else if c.pub.View.Withdrawn() {
 		s.GoneAt = c.pub.Renditions().Until()
 	}
 	s.TargetDuration, s.PartTarget = time.Duration(c.pub.Rule().Target)*time.Second, c.pub.Rule().Part

@@ -215,7 +215,7 @@ func (a *arrival) endBody() bool {
 // requireInit refuses media of a stream whose init segment is overdue: "412 missing init" (DASH-IF
 // Ingest 1.2). The init segment is pushed to the same path, and is never refused itself.
 func (a *arrival) requireInit(head []byte) error {
-	if pushed.Sniff(head) == pushed.InitSegment || string(head[4:min(8, len(head))]) == "ftyp" {
+	if startsWithInit(head) {
 		return nil
 	}
 	a.c.mu.Lock()

@@ -24,19 +24,31 @@ import (
 
 // receive reads the body of a media upload. One that is cut short is discarded, but for its whole
 // chunks that are published already.
-func (rcv *Receiver) receive(ctx context.Context, c *Channel, t Target, req *web.Request) (*pushed.Upload, error) {
+func (rcv *Receiver) receive(ctx context.Context, c *Channel, t Target, req *web.Request) (_ *pushed.Upload, err error) {
 	begun := time.Now()
 	gen, ok := c.open(t.path)
 	if !ok {
 		return nil, response.Errorf(http.StatusServiceUnavailable, reasonBusy, "channel %s: %s: more than %d uploads at once", t.Channel, t.path, sequence.MaxUploads)
 	}
 	body := rcv.newBodyReader(ctx, t, req, c)
+	defer func() {
+		if err != nil && web.ReasonOf(err) == ReasonRefused {
+			rcv.discardBody(t, req, body)
+		}
+	}()
 	var first [512]byte
 	n, err := body.firstBytes(first[:])
+	if n > 0 {
+		err = cmp.Or(rcv.admitBody(t, body, first[:n]), err)
+	}
 	if (err == nil || err == io.EOF) && pushed.IsMP4(first[:n]) { // io.EOF: the upload is no longer than that
 		return rcv.receiveChunks(c, t, req, body, gen, begun, first[:n])
 	}
-	w, buf := rcv.Slab.New(max(0, coding.Length(req)))
+	size := int64(n)
+	if err == nil {
+		size = max(0, coding.Length(req))
+	}
+	w, buf := rcv.Slab.New(size)
 	if n > 0 {
 		_, _ = w.Write(first[:n]) // it fails only after the end
 	}
@@ -140,7 +152,7 @@ type bodyReader struct {
 	n         int64
 	charged   int64 // bytes that c is charged for
 	limit     int64
-	full      func() bool               // reports whether the origin's memory is used up
+	room      func() error              // returns why the upload may take no more of the origin's memory
 	pace      func(n int) time.Duration // how long to wait after n bytes; nil: no rate limit
 	hash      maphash.Hash              // of all bytes read for c
 	total     int64                     // bytes read, including those that n no longer counts
@@ -150,7 +162,7 @@ type bodyReader struct {
 
 // newBodyReader returns the reader of req's body for channel c.
 func (rcv *Receiver) newBodyReader(ctx context.Context, t Target, req *web.Request, c *Channel) *bodyReader {
-	x := &bodyReader{ctx: ctx, r: coding.Body(req), c: c, limit: rcv.limit(t), full: rcv.Full, pace: rcv.accounts.Pacer(t.upload())}
+	x := &bodyReader{ctx: ctx, r: coding.Body(req), c: c, limit: rcv.limit(t), room: rcv.roomForText, pace: rcv.accounts.Pacer(t.upload())}
 	x.hash.SetSeed(rcv.Seed)
 	return x
 }
@@ -187,8 +199,8 @@ func (t *bodyReader) Read(p []byte) (int, error) {
 	}
 	if t.charge(t.charged + int64(n)); t.n >= t.nextCheck {
 		t.nextCheck = t.n + MemoryEvery
-		if t.full() {
-			return n, errMemory
+		if err := t.room(); err != nil {
+			return n, err
 		}
 		if t.c != nil && t.c.Pub.Store.Exceeds(0) {
 			return n, errBudget

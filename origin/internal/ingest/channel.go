@@ -139,13 +139,12 @@ const TickEvery = 50 * time.Millisecond
 // Tick does what is due by time alone: it publishes gaps, and frees media. short: memory is scarce.
 func (c *Channel) Tick(now time.Time, short bool) {
 	q, store := c.seq, c.Pub.Store
-	retire := func(u *pushed.Upload) { store.ReleaseUnlisted(u, q.inUse) }
 	for _, r := range q.all() {
 		if !q.stopped {
 			q.advance(r, r.Intake.Ready(now, store), now)
 		}
-		r.Expire(now, short || store.MemoryLow(), retire)
 	}
+	c.Expire(now, short)
 	c.streams.tick(now)
 	if !q.learnBy.IsZero() && !now.Before(q.learnBy) {
 		q.learnPartTarget(now)
@@ -254,6 +253,27 @@ func (c *Channel) Withdraw(now time.Time) {
 	c.Pub.Withdraw(now)
 	for _, r := range c.seq.all() {
 		r.feed.dropAll()
+	}
+}
+
+// Evict withdraws the channel, and frees the memory of its segments at once. Those on disk can still be fetched.
+func (c *Channel) Evict(now time.Time) {
+	c.Withdraw(now)
+	for _, r := range c.seq.all() {
+		r.discardHeld(c.Pub.Store)
+	}
+	c.Expire(now.Add(forever), true)
+}
+
+// forever outlasts the Availability Duration of any segment.
+const forever = 365 * 24 * time.Hour
+
+// Expire frees the memory of media that the disk has, or that viewers may no longer request. short: memory is scarce.
+func (c *Channel) Expire(now time.Time, short bool) {
+	store := c.Pub.Store
+	retire := func(u *pushed.Upload) { store.ReleaseUnlisted(u, c.seq.inUse) }
+	for _, r := range c.seq.all() {
+		r.Expire(now, short || store.MemoryLow(), retire)
 	}
 }
 

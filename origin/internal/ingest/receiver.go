@@ -22,6 +22,7 @@ import (
 type Receiver struct {
 	*packager.Env
 	Channels   Channels
+	Memory     Memory
 	Publishers func() []publishers.Publisher // who may push; it may be nil
 	OpenIngest bool                          // everybody may, while there are no Publishers
 	MaxUpload  int64                         // bytes of one pushed file

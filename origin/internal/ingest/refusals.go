@@ -19,7 +19,6 @@ import (
 
 var (
 	errTooLarge = errors.New("too many bytes")
-	errMemory   = errors.New("memory is full")
 	errBudget   = errors.New("the channel's memory is spent")
 	errRepeated = errors.New("it was sent before")
 	errClosed   = errors.New("the channel takes nothing more")
@@ -44,7 +43,7 @@ const (
 // Refusals are the reasons for which a [Receiver] itself refuses encoders.
 var Refusals = []string{reasonPath, publishers.ReasonNoKey, publishers.ReasonKey, publishers.ReasonClosed, publishers.ReasonPattern, ReasonChannels, reasonBusy, reasonMemory, reasonTooLarge,
 	reasonCut, reasonStalled, reasonEmpty, reasonType, response.BadPlaylist, response.URIOutside, response.Unsupported, reasonNoInit, reasonBudget,
-	publishers.ReasonRate, publishers.ReasonUploads, "other"}
+	ReasonRefused, publishers.ReasonRate, publishers.ReasonUploads, "other"}
 
 // refused logs and counts a refusal, and returns it. The log line contains no secret.
 func (rcv *Receiver) refused(req *web.Request, t Target, err error) error {
@@ -68,6 +67,9 @@ func (rcv *Receiver) refused(req *web.Request, t Target, err error) error {
 		} else {
 			rcv.count(resultRefused)
 		}
+	}
+	if reason == ReasonRefused {
+		return err // the channel logs that once
 	}
 	if line := rcv.refusalLine(reason, t.Channel); line != nil {
 		channel, file, why := t.Channel, maskedPath(req.Path, t), err.Error()
@@ -193,11 +195,11 @@ func (rcv *Receiver) textError(t Target, n int64, err error) error {
 // file and the config key.
 func (rcv *Receiver) uploadError(t Target, n int64, err error) error {
 	switch status := web.StatusOf(err); {
-	case web.ReasonOf(err) == reasonEmpty:
+	case web.ReasonOf(err) == reasonEmpty, web.ReasonOf(err) == ReasonRefused:
 		return err
 	case errors.Is(err, errTooLarge), status == http.StatusRequestEntityTooLarge:
 		return rcv.tooLarge(t)
-	case errors.Is(err, errMemory):
+	case errors.Is(err, ErrMemory):
 		e := response.Errorf(http.StatusServiceUnavailable, reasonMemory, "channel %s: %s: memory is full (store.memory)", t.Channel, t.path)
 		e.RetryAfter = time.Second
 		return e

@@ -22,3 +22,54 @@ func (r Writer) unload(now time.Time, short bool) {
 		}
 	}
 }
+
+// segmentsWithDisk is how many segments a rendition needs memory for while the disk keeps up. All channels may publish
+// at the same moment, and only a quarter of the memory may wait for the disk. The rest is for the segments that arrive
+// meanwhile, and for those that are read back.
+const segmentsWithDisk = 4
+
+// A Need is how many bytes of memory renditions take once their windows are full, if memory is short.
+type Need struct{ WithDisk, WithoutDisk int64 }
+
+// Need forecasts the memory of those that are on air, by their segments so far.
+func (all Renditions) Need() (n Need) {
+	for _, r := range all {
+		var bytes, count int64
+		var total time.Duration
+		parts := r.open != nil
+		for _, s := range r.log[r.from:] {
+			if s.Upload != nil {
+				bytes += s.Upload.Cost
+				total += s.Duration
+				count++
+				parts = parts || len(s.Parts) > 0
+			}
+		}
+		if count == 0 || r.gone || r.ended {
+			continue
+		}
+		each := total / time.Duration(count)
+		// Beside the window, one segment arrives, and those that have left it stay as long as delist says.
+		kept := max(r.rule.least(), MinWindow*each) + 3*each + time.Second
+		if parts {
+			kept += 4*r.TargetDuration() - 2*each
+		}
+		n.WithDisk += segmentsWithDisk * bytes / count
+		// A short first segment is mostly its key frame, and would overstate the bit rate.
+		n.WithoutDisk += int64(float64(bytes) * kept.Seconds() / max(total, time.Second).Seconds())
+	}
+	return n
+}
+
+// Pinned returns how many bytes of their media have to stay in memory even if that is short.
+func (all Renditions) Pinned(now time.Time) (n int64) {
+	for _, r := range all {
+		for i, s := range r.log {
+			expired := i < len(r.delisted) && !now.Before(r.delisted[i].availableUntil)
+			if s.Upload.InMemory() && s.Upload.Shared == nil && s.Disk.Load() == nil && !expired {
+				n += s.Upload.Cost
+			}
+		}
+	}
+	return n
+}

@@ -241,13 +241,21 @@ func TestACatchUpTakesLittleOfTheLeadersMemory(t *testing.T) {
 		for _, e := range encoders {
 			e.stop()
 		}
-		time.Sleep(80 * time.Second) // memory has the windows alone
+		time.Sleep(80 * time.Second) // only the disk has the media
+		s, err := w.a.process().Stream("c0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var channel int64 // bytes of its window
+		for _, r := range s.Renditions {
+			channel += r.Average / 8 * int64(r.Last-r.First+1) * int64(s.TargetDuration/time.Second)
+		}
 		slab := w.a.process().slab
 		before := slab.InUse()
 		w.set(func() { w.delay = time.Second })
 		w.b.start()
 		time.Sleep(900 * time.Millisecond)
-		if more, channel := slab.InUse()-before, before/10; more <= 0 || more > channel {
+		if more := slab.InUse() - before; more <= 0 || more > channel {
 			t.Errorf("the catch-up takes %d bytes, and a channel %d", more, channel)
 		}
 		w.set(func() { w.delay = 0 })

@@ -65,7 +65,7 @@ type Origin interface {
 	// Full reports whether it has as many channels as it may.
 	Full() bool
 	// HasRoom reports whether so many more bytes fit into memory.
-	HasRoom(bytes int64) bool
+	HasRoom(channel string, bytes int64) bool
 }
 
 // A Channel is a channel of an [Origin]. Its methods take its lock.

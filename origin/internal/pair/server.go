@@ -133,7 +133,7 @@ func (l *Link) receive(ctx context.Context, name string, body io.Reader) error {
 	if err := c.Announce(ctx, u); err != nil {
 		return err
 	}
-	if !l.opts.Origin.HasRoom(size) {
+	if u.hasMedia() && !l.opts.Origin.HasRoom(name, size) {
 		c.Miss(u)
 		return response.Errorf(http.StatusServiceUnavailable, "memory_full", "channel %s: its memory is full (store.memory)", name)
 	}

@@ -201,6 +201,16 @@ func (u *Update) Close() {
 	}
 }
 
+// hasMedia reports whether the update has bytes of any segment.
+func (u *Update) hasMedia() bool {
+	for s := range u.segments() {
+		if s.Size > s.Offset {
+			return true
+		}
+	}
+	return false
+}
+
 // loads reports whether media of the update have to be read from the disk.
 func (u *Update) loads() bool {
 	for s := range u.segments() {

@@ -16,6 +16,8 @@ import (
 
 const (
 	readsAtOnce = 16
+	admitEvery  = 5 * time.Millisecond
+	admitWithin = time.Second
 	maxReads    = 1024 // that are under way or wait for their turn
 )
 
@@ -143,18 +145,29 @@ func (c *Reader) read(key readKey, r *read) {
 	close(r.done)
 }
 
-// admit makes room for a segment, or returns [ErrBusy]. One alone always has room.
+// admit makes room for a segment, or returns [ErrBusy]. It waits a moment for other reads, which may hold the room:
+// viewers who join live channels together read from disk too.
 func (c *Reader) admit(size int64) error {
+	for began := time.Now(); !c.reserve(size); time.Sleep(admitEvery) {
+		if time.Since(began) >= admitWithin {
+			return ErrBusy
+		}
+	}
+	return nil
+}
+
+// reserve reports whether it has made room for a segment. One alone always has room.
+func (c *Reader) reserve(size int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for c.slab.InUse()+c.coming > 0 && c.slab.InUse()+c.coming+size > c.most {
 		if len(c.used) == 0 {
-			return ErrBusy
+			return false
 		}
 		c.evict().Close()
 	}
 	c.coming += size
-	return nil
+	return true
 }
 
 // resultOf is the metric label of a read.

@@ -131,6 +131,15 @@ func (r *Recorder) putState(key string, value []byte) {
 // Yield releases media that wait for a disk that is behind: memory is short.
 func (r *Recorder) Yield() { r.backlog.yield() }
 
+// KeepsUp reports whether the disk takes the channel's segments in time. r may be nil.
+func (r *Recorder) KeepsUp() bool {
+	if r == nil {
+		return false
+	}
+	h, _, _ := r.status()
+	return h.state <= StateOK
+}
+
 // Queued returns how many bytes of media wait for the disk.
 func (r *Recorder) Queued() int64 {
 	_, bytes := r.backlog.behind()

@@ -250,3 +250,20 @@ func ladder(all packager.Renditions) string {
 	slices.Sort(list)
 	return strings.Join(list, ", ")
 }
+
+// Hidden returns the ingest of each hidden channel, and of those among them that are not on air. sw may be nil.
+func (sw *Switcher) Hidden() (all, standby []*ingest.Channel) {
+	if sw == nil {
+		return nil, nil
+	}
+	for _, s := range sw.Sources {
+		if s.In == sw.In {
+			continue
+		}
+		all = append(all, s.In)
+		if sw.OnAir == nil || sw.OnAir.from != s {
+			standby = append(standby, s.In)
+		}
+	}
+	return all, standby
+}

@@ -1,0 +1,223 @@
+// Package admission decides which channels an origin's memory has room for.
+//
+// It goes by what each channel will need, and by seniority. A new channel is refused as soon as its first segments show
+// that it does not fit. One that has been on air for longer is refused only when memory really is full, the youngest
+// first. A refused channel returns when it fits with a margin, and after a backoff, so that it does not flap.
+package admission
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/backoff"
+)
+
+const (
+	// RetryAfter is how long a channel stays refused at least. It doubles with each refusal in a row.
+	RetryAfter = 10 * time.Second
+	maxBackoff = 5 * time.Minute
+	// IdleAfter is how long a channel keeps its admission without uploads.
+	IdleAfter = 30 * time.Second
+	// forgetAfter is how long a refusal lasts without uploads. The encoder may come back with another bit rate.
+	forgetAfter = time.Minute
+	// trial is how long a channel counts as new, once its need is known.
+	trial = 15 * time.Second
+)
+
+// The states of a Ticket.
+const (
+	idle = iota
+	admitted
+	refused
+)
+
+// A Ticket is one channel's standing with a [Control], whose lock guards it. The zero value is that of an idle channel.
+type Ticket struct {
+	state    atomic.Int32 // may be read without the lock
+	need     atomic.Int64 // likewise; 0: unknown
+	held     int64        // see [Use]
+	charged  int64        // its part of Control.total
+	since    time.Time    // when it got its state
+	asked    time.Time    // when an upload began last
+	newUntil time.Time    // zero: it has published nothing since its admission
+	refusals int          // in a row
+}
+
+// Refused reports whether the channel is refused.
+func (t *Ticket) Refused() bool { return t.state.Load() == refused }
+
+// Idle reports whether the channel is neither admitted nor waiting to be.
+func (t *Ticket) Idle() bool { return t.state.Load() == idle }
+
+// Need returns how many bytes the channel will need; 0: that is not known yet.
+func (t *Ticket) Need() int64 { return t.need.Load() }
+
+func (t *Ticket) isNew(now time.Time) bool { return t.newUntil.IsZero() || now.Before(t.newUntil) }
+
+// A Control shares memory out among channels.
+type Control struct {
+	budget  int64
+	refused atomic.Int64 // channels; changed under mu
+
+	mu       sync.Mutex // guards what follows, and all tickets
+	admitted []*Ticket  // the oldest first
+	total    int64      // bytes that admitted channels need, and that others still hold
+}
+
+// New returns a Control for so many bytes. It leaves a sixteenth of them to playlists and to peaks of bit rates.
+func New(memory int64) *Control { return &Control{budget: memory - memory/16} }
+
+// Admit reports whether a channel may begin an upload of media.
+func (c *Control) Admit(t *Ticket, now time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	t.asked = now
+	switch {
+	case t.state.Load() == admitted:
+	case t.Refused() && now.Sub(t.since) < backoff.Doubled(t.refusals-1, RetryAfter, maxBackoff):
+	case c.fits(t):
+		c.set(t, admitted, now)
+	default:
+		c.set(t, refused, now)
+	}
+	return !t.Refused()
+}
+
+// fits reports whether there is room for a channel that is not admitted. Its own need may be unknown, or be that of its
+// audio alone, so it counts as an average channel at least.
+func (c *Control) fits(t *Ticket) bool {
+	others, need := c.total-t.charged, t.Need()
+	if n := int64(len(c.admitted)); n > 0 {
+		need = max(need, min(others/n, c.budget/4))
+		if t.Refused() {
+			need += min(need/8, c.budget/32)
+		}
+	}
+	return others+need <= c.budget
+}
+
+// Use is what a channel does with memory.
+type Use struct {
+	Need  int64 // bytes that it takes once its window is full; 0: unknown
+	Held  int64 // bytes of published media that it cannot free, because the disk lacks them
+	OnAir bool  // it has published lately
+}
+
+// Report takes in a channel's use. Channels call it about once a second.
+func (c *Control) Report(t *Ticket, u Use, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch quiet := now.Sub(t.asked); {
+	case t.Idle() && u.OnAir: // it was restored from disk
+		c.set(t, admitted, now)
+		t.newUntil = now
+	case t.Refused() && quiet > forgetAfter, !t.Refused() && !u.OnAir && quiet > IdleAfter:
+		c.set(t, idle, now)
+	}
+	if t.state.Load() == admitted {
+		if u.OnAir && t.newUntil.IsZero() {
+			t.newUntil = now.Add(trial)
+		}
+		if t.refusals > 0 && t.isNew(now) { // its renditions return one by one
+			u.Need = max(u.Need, t.Need())
+		}
+		if now.Sub(t.since) > maxBackoff {
+			t.refusals = 0
+		}
+	}
+	if !t.Idle() {
+		t.need.Store(u.Need)
+	}
+	t.held = u.Held
+	c.recharge(t)
+}
+
+// Review refuses the new channels that do not fit beside older ones, and reports whether there were any.
+// full: memory has run out, so this holds for all channels.
+func (c *Control) Review(now time.Time, full bool) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.total <= c.budget {
+		return false
+	}
+	// What other channels hold does not count: they give it up for those on air.
+	var sum int64
+	var out []*Ticket
+	for _, t := range c.admitted {
+		if sum+t.charged > c.budget && (full || t.isNew(now)) {
+			out = append(out, t)
+		} else {
+			sum += t.charged
+		}
+	}
+	for _, t := range out {
+		c.set(t, refused, now)
+	}
+	return len(out) > 0
+}
+
+// Refuse refuses a channel whose first segment has found memory full.
+func (c *Control) Refuse(t *Ticket, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !t.Idle() {
+		c.set(t, refused, now)
+	}
+}
+
+// Release takes back the room of a channel that has stopped.
+func (c *Control) Release(t *Ticket) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	t.held = 0
+	c.set(t, idle, time.Time{})
+	c.recharge(t)
+}
+
+// Refused returns how many channels are refused.
+func (c *Control) Refused() int64 { return c.refused.Load() }
+
+// Load returns which share of their room the channels need. It may exceed 1.
+func (c *Control) Load() float64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return float64(c.total) / float64(c.budget)
+}
+
+// set gives a ticket a state. The caller holds c.mu.
+func (c *Control) set(t *Ticket, state int32, now time.Time) {
+	was := t.state.Swap(state)
+	switch was {
+	case state:
+		return
+	case admitted:
+		c.admitted = slices.DeleteFunc(c.admitted, func(x *Ticket) bool { return x == t })
+	case refused:
+		c.refused.Add(-1)
+	}
+	switch state {
+	case admitted:
+		c.admitted = append(c.admitted, t)
+		t.newUntil = time.Time{}
+	case refused:
+		c.refused.Add(1)
+		t.refusals++
+	case idle:
+		t.need.Store(0)
+		t.refusals = 0
+	}
+	t.since = now
+	c.recharge(t)
+}
+
+// recharge updates a ticket's part of the total. The caller holds c.mu.
+func (c *Control) recharge(t *Ticket) {
+	n := t.held
+	if t.state.Load() == admitted {
+		n = max(n, t.Need())
+	}
+	c.total += n - t.charged
+	t.charged = n
+}

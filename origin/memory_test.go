@@ -1,0 +1,154 @@
+package origin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/synctest"
+	"weir/internal/web"
+)
+
+const eveningSegment = 64 << 10
+
+// An evening pushes segments of 2 s to many channels at the same moments.
+type evening struct {
+	*rig
+	encoder string     // the end of the channels' names in ingest URLs
+	taken   [30]string // by channel: + for each segment that was taken, - for each that was refused
+}
+
+// play pushes n segments to the channels from first up to end.
+func (e *evening) play(n, first, end int) {
+	e.Helper()
+	for range n {
+		for c := first; c < end; c++ {
+			dir, i := fmt.Sprintf("/ingest/c%d%s/", c, e.encoder), len(e.taken[c])
+			_, err := e.send("PUT", fmt.Sprintf("%sx%d.ts", dir, i), zeros(eveningSegment))
+			switch {
+			case err == nil:
+				e.taken[c] += "+"
+			case web.ReasonOf(err) == "channel_refused" && strings.Contains(err.Error(), "store.memory"):
+				e.taken[c] += "-"
+			default:
+				e.Fatal(err)
+			}
+			_, err = e.send("PUT", dir+"index.m3u8", strings.NewReader(window("x", i+1)))
+			if err != nil {
+				e.Fatal(err)
+			}
+			if used := e.o.inUse(); used > e.o.opts.Memory*5/4 {
+				e.Fatalf("%d bytes are in use", used)
+			}
+		}
+		time.Sleep(2 * time.Second)
+		synctest.Wait()
+	}
+}
+
+// went checks the ups and downs of the channels from first up to end, and what viewers and the operator see of them.
+func (e *evening) went(first, end int, want string) {
+	e.Helper()
+	for c := first; c < end; c++ {
+		if got := string(slices.Compact([]byte(e.taken[c]))); got != want {
+			e.Errorf("c%d%s went %s, want %s", c, e.encoder, e.taken[c], want)
+		}
+		name, onAir := fmt.Sprint("c", c), strings.HasSuffix(want, "+")
+		info, err := e.o.Stream(name)
+		if err != nil || strings.Contains(info.Refused, "store.memory") == onAir {
+			e.Errorf("%s: its status says %q, %v", name, info.Refused, err)
+		}
+		for _, path := range []string{"/index.m3u8", "/main/index.m3u8"} {
+			if a := e.get("/live/" + name + path); (a.status == 200) != onAir || strings.Contains(a.body, "GAP") {
+				e.Errorf("%s%s%s: %d %s", name, e.encoder, path, a.status, a.body)
+			}
+		}
+	}
+}
+
+// Of channels that start together, those that will fit lose nothing. The others are refused once, and return when the
+// first have stopped.
+func TestChannelsBeyondMemoryAreRefusedWholeAndReturn(t *testing.T) {
+	for _, encoder := range []string{"", "@a"} {
+		underClock(t, Options{Memory: 90 * eveningSegment}, func(r *rig) {
+			e := &evening{rig: r, encoder: encoder}
+			e.play(50, 0, 7)
+			e.play(5, 0, 8)
+			e.went(0, 4, "+")
+			e.went(4, 7, "+-")
+			e.went(7, 8, "-")
+			if n := strings.Count(e.taken[4], "+"); n != 1 {
+				t.Errorf("it took %d segments to see that a channel does not fit", n)
+			}
+			logged := strings.Count(r.log.String(), "refused")
+			if n := r.metric("weir_origin_channels_refused"); n != 4 || logged != 2*4 { // in message and reason
+				t.Errorf("%v channels are refused\n%s", n, r.log)
+			}
+			if n := r.metric("weir_origin_refusals_total", "channel_refused"); n != 3*54+5 {
+				t.Errorf("%v refusals are counted", n)
+			}
+			e.play(25, 4, 8)
+			e.went(4, 7, "+-+")
+			e.went(7, 8, "-+")
+		})
+	}
+}
+
+// With a disk, channels fit whose windows would not. When it fails, the oldest stay whole, and the others return with it.
+func TestFailingDiskCostsOnlyTheYoungestChannels(t *testing.T) {
+	f := func(fail, repair func(m *machine)) {
+		t.Helper()
+		onDisk(t, 2, Options{Memory: 90 * eveningSegment}, func(m *machine) {
+			e := &evening{rig: m.rig}
+			e.play(20, 0, 12)
+			e.went(0, 12, "+")
+			fail(m)
+			e.play(40, 0, 12)
+			e.went(4, 12, "+-")
+			repair(m)
+			e.play(30, 0, 12)
+			e.went(0, 4, "+")
+			e.went(4, 12, "+-+")
+		})
+	}
+	f(func(m *machine) { m.disk.Full(0) }, func(m *machine) { m.disk.Full(-1) })
+	f(func(m *machine) { m.disk.Stall() }, func(m *machine) { m.disk.Resume() })
+}
+
+// The channels that a working disk leaves room for lose nothing of their DVR either.
+func TestAdmittedChannelsAreRecordedWhole(t *testing.T) {
+	onDisk(t, 3, Options{Memory: 40 * eveningSegment}, func(m *machine) {
+		e := &evening{rig: m.rig}
+		e.play(2, 0, 9)
+		e.play(20, 0, 30)
+		e.went(0, 9, "+")
+		e.went(9, 30, "-")
+		if n := m.metric("weir_store_lost_total"); n > 0 {
+			t.Errorf("%v segments were not recorded", n)
+		}
+	})
+}
+
+// FFmpeg sends its init segment once. A channel that was refused from its start still plays when there is room.
+func TestRefusedChannelKeepsItsInitSegment(t *testing.T) {
+	underClock(t, Options{Memory: 82 * eveningSegment}, func(r *rig) {
+		e := &evening{rig: r}
+		e.play(2, 0, 4)
+		late := r.chunker("v", "lo")
+		late.init()
+		for i := range 70 {
+			_, err := r.send("PUT", "/ingest/c/"+late.path(i), strings.NewReader(string(late.unit())))
+			if i < 45 && err == nil {
+				t.Fatal("the channel was admitted")
+			}
+			r.put("v.m3u8", fmt.Sprintf("#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXT-X-MEDIA-SEQUENCE:%d\n"+
+				"#EXT-X-MAP:URI=%q\n#EXTINF:2,\n%s\n", i, late.mapPath(), late.path(i)))
+			e.play(1, i/45*4, 4) // the others stop after 90 s
+		}
+		if list := r.media("v").Segments; len(list) == 0 || list[0].Gap {
+			t.Errorf("listed: %v", list)
+		}
+	})
+}
