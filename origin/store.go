@@ -129,6 +129,14 @@ func (reg *registry) storeStatus() recording.Status {
 	return reg.store.Status()
 }
 
+// RoomWarnings tells operators that the DVR is cut short for want of room on disk, and which share assets have in that.
+func (o *Origin) RoomWarnings() []string {
+	if o.store == nil {
+		return nil
+	}
+	return o.store.Warnings()
+}
+
 // ClockWarnings tells operators that the machine's clock has jumped lately.
 func (o *Origin) ClockWarnings() []string { return o.env.Clock.Warnings() }
 

@@ -26,6 +26,11 @@ type Config struct {
 	Max int64
 	// KeepFree is how many bytes of the file system are left alone. 0: 1 GiB.
 	KeepFree int64
+	// AssetsApart makes Max a limit of the channels alone: assets do not count towards it.
+	AssetsApart bool
+	// Headroom is how many bytes of the file system the channels leave free for videos and assets, as long as that
+	// leaves them Assured bytes of Max. 0: only KeepFree holds.
+	Headroom, Assured int64
 }
 
 const logSuffix = ".weirlog"

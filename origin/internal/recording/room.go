@@ -84,7 +84,7 @@ func (s *Store) await(ctx context.Context, done func(free int64) bool) error {
 
 // fits returns an error if n more bytes break a bound even after spare bytes have been removed.
 func (s *Store) fits(n, free, spare int64) error {
-	if left := s.dir.Max - s.bytes.Load() + spare; s.dir.Max > 0 && n > left {
+	if left := s.dir.Max - s.bytes.Load() + spare; s.dir.Max > 0 && !s.dir.AssetsApart && n > left {
 		return fmt.Errorf("%w for %d bytes: store.max leaves %d; raise it, or remove assets", ErrNoRoom, n, max(0, left))
 	}
 	if left := free - s.dir.KeepFree + spare; free >= 0 && n > left {

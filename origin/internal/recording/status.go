@@ -31,6 +31,7 @@ type Status struct {
 	Behind time.Duration // how long the oldest segment has waited to be durable
 	Queue  int64         // bytes that wait
 	Bytes  int64         // on disk
+	Assets int64         // of Bytes, those that assets hold
 	Free   int64         // bytes the file system has left; -1: unknown
 	Err    error         // the last failure, nil where all is well
 	Worst  string        // the channel that is worst off

@@ -58,10 +58,12 @@ type Store struct {
 	faults  faultlog.Log
 	pending atomic.Int64              // bytes that wait for the disk
 	bytes   atomic.Int64              // of all files, as last counted
+	assets  atomic.Int64              // of these, the bytes that assets hold
 	spare   atomic.Int64              // of these, the bytes that MakeRoom may still remove
-	counted atomic.Bool               // MakeRoom has set both
+	counted atomic.Bool               // MakeRoom has set all three
 	wanted  atomic.Int64              // bytes for which Take waits
 	lacked  atomic.Pointer[time.Time] // when MakeRoom last found a bound broken
+	cut     atomic.Pointer[cut]       // when it last removed media early
 
 	mu     sync.Mutex             // guards what follows
 	ctx    context.Context        // of Run; nil: it does not run
@@ -202,6 +204,7 @@ type FileID struct {
 // Files are the files of a Store at one time.
 type Files struct {
 	Bytes int64
+	dvr   int64           // of Bytes, those that only channels hold
 	held  map[FileID]bool // log files that are counted; true: a finished programme has a link to it
 	old   []oldFile       // that may be removed, the oldest first in each channel
 }
@@ -209,11 +212,16 @@ type Files struct {
 // Hold notes that a finished programme has a link to a log file, and counts the file unless a channel or another
 // programme has it too.
 func (f *Files) Hold(id FileID, bytes int64) {
-	if _, ok := f.held[id]; !ok {
+	if linked, counted := f.held[id]; !counted {
 		f.Bytes += bytes
+	} else if !linked {
+		f.dvr = max(0, f.dvr-bytes)
 	}
 	f.held[id] = true
 }
+
+// assets returns how many of the bytes finished programmes hold.
+func (f *Files) assets() int64 { return f.Bytes - f.dvr }
 
 // frees returns how many bytes the removal of a file from its channel frees.
 func (f *Files) frees(x oldFile) int64 {
@@ -274,6 +282,7 @@ func (s *Store) Expire(now time.Time) Files {
 			}
 		}
 	}
+	left.dvr = left.Bytes
 	return left
 }
 
@@ -287,14 +296,23 @@ func (s *Store) MakeRoom(f Files) {
 		old[0].r.remove(old[0].info, reason)
 		total -= f.frees(old[0])
 		old = old[1:]
-	}
-	if most := s.dir.Max; most > 0 && total+wanted > most {
-		s.lacked.Store(new(time.Now()))
-		for len(old) > 0 && total+wanted > most/100*lowMax {
-			remove(removedByTotal)
-		}
+		s.cut.Store(&cut{time.Now(), reason})
 	}
 	free := s.dir.free.Load()
+	beside := wanted // what counts towards Max beside the total
+	if s.dir.AssetsApart {
+		beside = -f.assets()
+	}
+	most, reason := s.dir.Max, removedByTotal
+	if left := max(1, s.dir.Assured, total+beside+free-s.dir.Headroom); s.dir.Headroom > 0 && free >= 0 && left < most {
+		most, reason = left, removedByFree
+	}
+	if most > 0 && total+beside > most {
+		s.lacked.Store(new(time.Now()))
+		for len(old) > 0 && total+beside > most/100*lowMax {
+			remove(reason)
+		}
+	}
 	if least := s.dir.KeepFree; free >= 0 && free-wanted < least {
 		s.lacked.Store(new(time.Now()))
 		for len(old) > 0 && free-wanted < least/100*(100+moreOut) {
@@ -307,6 +325,7 @@ func (s *Store) MakeRoom(f Files) {
 		spare += f.frees(x)
 	}
 	s.bytes.Store(total)
+	s.assets.Store(f.assets())
 	s.spare.Store(spare)
 	s.counted.Store(true)
 }
@@ -321,7 +340,7 @@ func (s *Store) LackedRoom() time.Duration {
 
 // Status returns how the disk does now.
 func (s *Store) Status() Status {
-	st := Status{State: StateOK, Free: s.dir.free.Load(), Bytes: s.bytes.Load()}
+	st := Status{State: StateOK, Free: s.dir.free.Load(), Bytes: s.bytes.Load(), Assets: s.assets.Load()}
 	for _, r := range s.recorders() {
 		h, behind, bytes := r.status()
 		st.Queue += bytes

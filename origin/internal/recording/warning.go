@@ -1,0 +1,58 @@
+package recording
+
+import (
+	"fmt"
+	"time"
+)
+
+// A cut is a removal of media before their time.
+type cut struct {
+	at     time.Time
+	reason string
+}
+
+// warnFor is how long a cut is warned of at least.
+const warnFor = 10 * time.Minute
+
+// Warnings tells operators that the DVR is being cut short, which share the assets have in that, and what helps. It is
+// silent about a configured Max that the channels fill by themselves, since that is what the limit is for.
+func (s *Store) Warnings() []string {
+	c := s.cut.Load()
+	if c == nil {
+		return nil
+	}
+	assets, most := s.assets.Load(), s.dir.Max
+	dvr := max(0, s.bytes.Load()-assets)
+	counted := dvr + assets
+	if s.dir.AssetsApart {
+		counted = dvr
+	}
+	// A full store swings between lowMax and 100 %, and a large one takes long to do so.
+	full := c.reason == removedByTotal && counted >= most/100*(lowMax-2)
+	var cause, remedy string
+	switch {
+	case !full && time.Since(c.at) > warnFor:
+		return nil
+	case c.reason == removedByFree:
+		cause = fmt.Sprintf("the disk is nearly full (store.keep_free), with %s of DVR and %s of recordings",
+			size(dvr), size(assets))
+		remedy = "remove recordings or videos, or give store.dir a larger disk"
+	case s.dir.AssetsApart:
+		cause = fmt.Sprintf("it has reached its default limit of %s, towards which recordings do not count", size(most))
+		remedy = "shorten dvr, or set store.max"
+	case assets >= most/10:
+		cause = fmt.Sprintf("recordings take %s of store.max, which is %s", size(assets), size(most))
+		remedy = "remove recordings (weir vod remove), or raise store.max"
+	default:
+		return nil
+	}
+	return []string{"the oldest part of the DVR is deleted early, so new recordings may lack their start, because " +
+		cause + ": " + remedy}
+}
+
+func size(bytes int64) string {
+	if bytes < 1<<30 {
+		return fmt.Sprintf("%d MiB", bytes>>20)
+	}
+	return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))
+}
