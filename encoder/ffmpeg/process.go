@@ -6,6 +6,7 @@ package ffmpeg
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -247,7 +248,7 @@ func (p *Process) Wait() error {
 		return fmt.Errorf("FFmpeg: %w", p.err)
 	}
 	if said := p.Messages(); len(said) > 0 {
-		return fmt.Errorf("FFmpeg: %s", mostSpecific(said))
+		return cmp.Or(findUnfit(said), fmt.Errorf("FFmpeg: %s", mostSpecific(said)))
 	}
 	return fmt.Errorf("FFmpeg: %w", p.err)
 }

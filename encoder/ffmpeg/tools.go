@@ -23,7 +23,10 @@ type Tools struct {
 	Writes   bool     // the drawtext filter exists and finds a font
 	// DropsCaptions is set if Hardware cannot write closed captions, as VAAPI in FFmpeg 5.1.
 	DropsCaptions bool
-	encoders      map[string]bool
+
+	release  release
+	encoders map[string]bool
+	lists    map[Kind]func() map[string]bool // of the other components
 }
 
 // Hardware is a family of hardware encoders, by the name that FFmpeg's encoders have behind the codec.
@@ -45,44 +48,53 @@ const (
 // Detect looks at an FFmpeg, and finds its hardware encoder if one is wanted: any of them for "auto", none for "off".
 // why says in one line why there is none although one was wanted.
 func Detect(ctx context.Context, program, hardware string) (t *Tools, why error, err error) {
+	var errFont error
+	var drawing sync.WaitGroup
+	drawing.Go(func() { // without a font, drawtext makes FFmpeg fail
+		const draw = "-nostdin -v error -f lavfi -i color=size=64x64:rate=1,drawtext=text=x -frames:v 1 -f null -"
+		_, errFont = output(ctx, program, strings.Fields(draw)...)
+	})
+	t, err = Find(ctx, program)
+	drawing.Wait()
+	if err != nil {
+		return nil, nil, err
+	}
+	t.Writes = errFont == nil
+	if hardware != "off" {
+		why = t.findHardware(ctx, hardware, "/dev")
+	}
+	return t, why, nil
+}
+
+// Find reads the version and the encoders of an FFmpeg. Unlike [Detect], it tries nothing out.
+func Find(ctx context.Context, program string) (*Tools, error) {
 	path, err := exec.LookPath(program)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return nil, nil, fmt.Errorf("FFmpeg cannot be run: %s (encoder.ffmpeg) is no program that weir's user may execute", program)
+		return nil, fmt.Errorf("FFmpeg cannot be run: %s (encoder.ffmpeg) is no program that weir's user may execute", program)
 	case err != nil:
-		return nil, nil, fmt.Errorf("FFmpeg is missing: no program %s (encoder.ffmpeg): install it, as with apt-get install ffmpeg", program)
+		return nil, fmt.Errorf("FFmpeg is missing: no program %s (encoder.ffmpeg): install it, as with apt-get install ffmpeg", program)
 	}
-	t = &Tools{Program: path, encoders: map[string]bool{}}
+	t := &Tools{Program: path, lists: lazyLists(path)}
 	var version, encoders []byte
 	var errVersion, errEncoders error
 	var all sync.WaitGroup // in parallel: each start of FFmpeg delays the channels by 0.1 s
 	all.Go(func() { version, errVersion = output(ctx, path, "-version") })
 	all.Go(func() { encoders, errEncoders = output(ctx, path, "-hide_banner", "-encoders") })
-	all.Go(func() { // without a font, drawtext makes FFmpeg fail
-		_, err := output(ctx, path, "-nostdin", "-v", "error", "-f", "lavfi", "-i", "color=size=64x64:rate=1,drawtext=text=x", "-frames:v", "1", "-f", "null", "-")
-		t.Writes = err == nil
-	})
 	all.Wait()
 	if errVersion != nil {
-		return nil, nil, fmt.Errorf("%s -version (encoder.ffmpeg): %w", path, errVersion)
+		return nil, fmt.Errorf("%s -version (encoder.ffmpeg): %w", path, errVersion)
 	}
 	f := strings.Fields(string(version))
 	if len(f) < 3 || f[0] != "ffmpeg" || f[1] != "version" {
-		return nil, nil, fmt.Errorf("%s (encoder.ffmpeg) is not FFmpeg: its -version does not begin with ffmpeg version", path)
+		return nil, fmt.Errorf("%s (encoder.ffmpeg) is not FFmpeg: its -version does not begin with ffmpeg version", path)
 	}
-	t.Version = f[2]
+	t.Version, t.release = f[2], parseRelease(string(version))
 	if errEncoders != nil {
-		return nil, nil, fmt.Errorf("%s -encoders (encoder.ffmpeg): %w", path, errEncoders)
+		return nil, fmt.Errorf("%s -encoders (encoder.ffmpeg): %w", path, errEncoders)
 	}
-	for line := range bytes.Lines(encoders) {
-		if f := strings.Fields(string(line)); len(f) > 1 {
-			t.encoders[f[1]] = true
-		}
-	}
-	if hardware != "off" {
-		why = t.findHardware(ctx, hardware, "/dev")
-	}
-	return t, why, nil
+	t.encoders = parseList(encoders)
+	return t, nil
 }
 
 // Software returns the same FFmpeg without its hardware encoder.
@@ -195,7 +207,7 @@ func Upload(h Hardware, tenBits bool) string {
 	return planar
 }
 
-// output runs a command that ends by itself. The error is the last line that it wrote.
+// output runs a command that ends by itself. The error is the first line that it wrote: the others are consequences.
 func output(ctx context.Context, program string, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
@@ -216,9 +228,11 @@ func output(ctx context.Context, program string, args ...string) ([]byte, error)
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	}
-	lines := strings.Split(strings.TrimSpace(string(errs.text)), "\n")
-	if last := strings.TrimSpace(lines[len(lines)-1]); last != "" {
-		return nil, errors.New(last)
+	for line := range strings.Lines(string(errs.text)) {
+		line = strings.TrimSpace(line)
+		if line != "" && !strings.HasPrefix(line, "libva info:") { // which ignores FFmpeg's log level
+			return nil, errors.New(line)
+		}
 	}
 	return nil, err
 }
