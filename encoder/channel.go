@@ -272,7 +272,7 @@ func (c *channel) startRun(ctx context.Context, index int) *run {
 	}
 	c.runs.Go(func() {
 		var err error
-		switch r.plan, err = plan(&c.Ladder, f.media(x), settings); {
+		switch r.plan, err = plan(&c.Ladder, r.media(), settings); {
 		case err != nil:
 		case r.plan.Args == nil:
 			err = r.copy(ctx, c.air)
@@ -393,6 +393,11 @@ func (c *channel) runEnded(r *run, err error) {
 		}
 		c.card.softwareUntil = now.Add(hardwareBackoff)
 		c.log.Warn("hardware encoder failed: the channel is encoded by software (encoder.hardware)", "input", r.feed.in.String(), "error", err, "retry_in", hardwareBackoff)
+		return
+	}
+	if r.hardware && c.card.failsAgain(now) {
+		c.log.Warn("hardware encoder failed twice on air: the channel is encoded by software (encoder.hardware)",
+			"input", r.feed.in.String(), "error", err, "retry_in", hardwareBackoff)
 		return
 	}
 	wait := source.fail(now, !onAir.IsZero())

@@ -5,9 +5,10 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
+	"weir/encoder/ladder"
 )
 
-// gopStats measures the GOP duration and the bit rate of a source.
+// gopStats measures the GOP duration, the frame rate and the bit rate of a source.
 type gopStats struct {
 	first, last time.Duration
 	end         time.Duration // of the newest chunk
@@ -16,6 +17,7 @@ type gopStats struct {
 	bytes       int64
 	initial     time.Duration // longest, as it was before the third key frame
 	openGOP     bool
+	rates       ladder.RateMeter
 }
 
 // outage is the step in media time from one chunk to the next above which frames were lost.
@@ -24,6 +26,9 @@ const outage = time.Second
 func (k *gopStats) add(h *fragment.Header, c *fragment.Chunk) {
 	if c.Track != max(0, h.Video()) {
 		return
+	}
+	if !h.Tracks[c.Track].Interlaced { // or else a sample may be a field
+		k.rates.Add(c.Samples, c.Duration)
 	}
 	lost := k.keys >= 3 && c.End()-k.end > outage
 	if k.end = c.End(); lost { // key frames may have been lost, too

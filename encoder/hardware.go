@@ -13,6 +13,7 @@ type card struct {
 	runs          []*run    // that may have held sessions when the last of them started
 	freeing       bool      // the next run waits for them to stop
 	softwareUntil time.Time // runs that start before it do without the card, which has failed
+	failed        time.Time // when a run that used it last failed on air
 }
 
 // tools returns what a new run encodes with.
@@ -22,6 +23,17 @@ func (k *card) tools(all *ffmpeg.Tools, r *run) *ffmpeg.Tools {
 	}
 	k.runs = append(slices.DeleteFunc(k.runs, func(x *run) bool { return isOver(x) || x.stream != nil && !x.hardware }), r)
 	return all
+}
+
+// failsAgain records that a run has failed on air, as a driver does that cannot take some frames or their captions. The
+// second time within a backoff, it starts one and returns true.
+func (k *card) failsAgain(now time.Time) bool {
+	again := now.Sub(k.failed) < hardwareBackoff
+	k.failed = now
+	if again {
+		k.softwareUntil = now.Add(hardwareBackoff)
+	}
+	return again
 }
 
 // free stops the runs whose sessions the newest one may have lacked, and reports whether there were any.

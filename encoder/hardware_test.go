@@ -5,7 +5,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -84,4 +86,30 @@ func TestAChannelReturnsToTheCard(t *testing.T) {
 	endBackoff()
 	h.until("the card encodes", func() bool { return slices.Contains(c.status().Command, "h264_nvenc") })
 	h.publishes("90p", 1)
+}
+
+// A driver fails at some frames, long after the start. Viewers get software, and not one discontinuity after another.
+func TestACardThatKeepsFailingOnAirIsGivenUp(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	holder, _ := h.nvenc()
+	h.set(h.channel("test:160x90", "90p"))
+	encodes := func(restarts int, encoder string) {
+		h.until(encoder+" is on air", func() bool {
+			s, _ := h.e.Status("c")
+			return s.State == OnAir && s.Restarts == restarts && slices.Contains(s.Command, encoder)
+		})
+	}
+	for restarts := range 2 {
+		encodes(restarts, "h264_nvenc")
+		text, _ := os.ReadFile(holder)
+		pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
+		if err == nil {
+			err = syscall.Kill(pid, syscall.SIGKILL)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	encodes(2, "libx264")
 }

@@ -91,8 +91,9 @@ func TestTheTopRenditionIsPlayable(t *testing.T) {
 	f(turned(t, -1, 0), "h264", plain, "rotated")
 	f(turned(t, 0, 1), "h264", "h264,180,320,yuv420p,unknown,progressive,50", "rotated")
 	hdr := source("-c:v libx265 -pix_fmt yuv420p10le -vf setparams=color_primaries=bt2020:color_trc=smpte2084:colorspace=bt2020nc")
-	f(hdr, "h264", "h264,320,180,yuv420p,bt709,progressive,50", "hvc1")
 	f(hdr, "hevc", "hevc,320,180,yuv420p10le,smpte2084,progressive,50", "")
+	tier.FFmpegWith(t, "filter", "zscale")
+	f(hdr, "h264", "h264,320,180,yuv420p,bt709,progressive,50", "hvc1")
 }
 
 // Broadcasters send open GOPs, whose first frames need the segment before: a player could not switch to them.

@@ -35,7 +35,7 @@ func (f *feed) receive(ctx context.Context, write func([]byte, time.Time), count
 	defer context.AfterFunc(ctx, proc.Kill)()
 	err = (&receiver{write: write}).copyFrom(ctx, proc.Out)
 	if failure := proc.Wait(); ctx.Err() == nil {
-		err = errors.Join(failure, err)
+		err = errors.Join(f.tools.Explain(failure), err)
 	}
 	return err
 }

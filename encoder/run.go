@@ -101,7 +101,7 @@ func (r *run) encode(ctx context.Context, a airFunc) error {
 		err = errEnded
 	}
 	r.finish() // unblocks the goroutine that writes to FFmpeg
-	failure := proc.Wait()
+	failure := f.tools.Explain(proc.Wait())
 	workers.Wait()
 	if ctx.Err() != nil || errors.Is(err, errOffAir) {
 		return nil
@@ -155,12 +155,27 @@ func (r *run) publish(proc *ffmpeg.Process, start *startTime, alive func(), a ai
 	list := append(r.renditions(), r.subtitles(fragment.Zero-r.from-r.skipped)...)
 	return r.forward(h, list, a, func() (fragment.Chunk, error) {
 		c, err := reader.Next()
+		for err == nil && r.isSurplus(&c) {
+			c, err = reader.Next()
+		}
 		if err == nil {
 			alive()
 		}
 		return c, err
 	})
 }
+
+// isSurplus reports whether a chunk is generated silence that lies mostly behind the end of the input. Players would
+// wait for its video.
+func (r *run) isSurplus(c *fragment.Chunk) bool {
+	if !r.plan.Silent || r.plan.Tracks[c.Track].Kind != "audio" || !r.follower.isEnded() {
+		return false
+	}
+	return c.Start+c.Duration/2-fragment.Zero+r.from+r.skipped > r.follower.position()+surplusSlack
+}
+
+// surplusSlack allows for B-frames, with which video is shown later than its chunks end.
+const surplusSlack = 100 * time.Millisecond
 
 // forward gets the run on air with the first chunk that allows it, and publishes all that follow.
 func (r *run) forward(h *fragment.Header, list []output.Rendition, a airFunc, next func() (fragment.Chunk, error)) error {

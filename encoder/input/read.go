@@ -206,7 +206,7 @@ func (in *Input) mezzanine() []string {
 	if in.Kind == Test || in.has("-vf", "-filter") { // the operator's own filters stay
 		return args
 	}
-	return append(args, "-vf", cmp.Or(in.filter, "bwdif=mode=send_frame:deint=interlaced,crop=trunc(iw/2)*2:trunc(ih/2)*2"))
+	return append(args, "-vf", cmp.Or(in.filter, "bwdif=mode=send_frame:deint=interlaced,crop=trunc(iw/2)*2:trunc(ih/2)*2,scale=out_range=tv"))
 }
 
 // has reports whether one of the input's options starts with one of these names. FFmpeg heeds only the last of a kind.
@@ -244,7 +244,7 @@ const SlateLength = 8 * time.Second
 func (in Input) Slate(channel string, height int, writes bool) Input {
 	height = min(cmp.Or(height, 720), 1080)
 	width := (height*16/9 + 1) &^ 1
-	in.filter = fmt.Sprintf("scale=%d:%d:force_original_aspect_ratio=decrease:force_divisible_by=2,pad=%[1]d:%[2]d:-1:-1,setsar=1", width, height)
+	in.filter = fmt.Sprintf("scale=%d:%d:force_original_aspect_ratio=decrease:force_divisible_by=2:out_range=tv,pad=%[1]d:%[2]d:-1:-1,setsar=1", width, height)
 	const silence = 1024. / 48000 // the encoder starts with a frame of it
 	// FFmpeg cuts audio a frame after each key frame. If the slate's starts there too, all its segments are even.
 	audio := []string{"-itsoffset", fmt.Sprintf("%.6f", 2*silence), "-f", "lavfi", "-i", fmt.Sprintf("anullsrc=r=48000:cl=stereo:d=%.6f", SlateLength.Seconds()-silence)}

@@ -241,6 +241,9 @@ func TestFFmpegReadsEachKind(t *testing.T) {
 		t.Run(x.name, func(t *testing.T) {
 			t.Parallel()
 			text := x.text
+			if strings.HasPrefix(text, "srt:") {
+				tier.FFmpegWith(t, "protocol", "srt")
+			}
 			if x.begin != nil {
 				n := testport.Reserve(t, local, 2)[0] // RTP takes the next one too
 				text = fmt.Sprintf(text, n)

@@ -28,6 +28,9 @@ func (p *plan) build() (args []string, skipped time.Duration) {
 	audioInput := "0:a:"
 	if p.silence {
 		args, audioInput = append(args, "-f", "lavfi", "-i", "anullsrc=r=48000:cl=stereo", "-shortest"), "1:a:"
+		if !p.s.Tools.Before(7, 0) { // it would hold ten seconds of video back, to see which track ends first
+			args = append(args, "-shortest_buf_duration", "0.1")
+		}
 	}
 	if filters != "" {
 		args = append(args, "-filter_complex", filters)
@@ -107,6 +110,9 @@ func (p *plan) filters() string {
 		chain = "[0:v:0]null"
 	}
 	if rate := video.frames(); rate > 0 && !p.tracks[0].Copied {
+		if rate == video.FrameRate {
+			chain += "," + Spread(rational(rate))
+		}
 		chain += ",fps=" + rational(rate)
 	}
 	if video.isHDR() && p.s.Codec == "h264" {
@@ -118,9 +124,9 @@ func (p *plan) filters() string {
 		h := p.tracks[i].Height
 		b.WriteString(chain)
 		if width >= height {
-			fmt.Fprintf(&b, ",scale=w=trunc(%d*dar/2+0.5)*2:h=%d,setsar=1", h, h)
+			fmt.Fprintf(&b, ",scale=w=trunc(%d*dar/2+0.5)*2:h=%d:out_range=tv,setsar=1", h, h)
 		} else {
-			fmt.Fprintf(&b, ",scale=w=%d:h=trunc(%d/dar/2+0.5)*2,setsar=1", h, h)
+			fmt.Fprintf(&b, ",scale=w=%d:h=trunc(%d/dar/2+0.5)*2:out_range=tv,setsar=1", h, h)
 		}
 		last := n == len(encoded)-1
 		if !last {

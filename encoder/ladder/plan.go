@@ -73,6 +73,9 @@ type Plan struct {
 	Encoder string        // FFmpeg's name of the video encoder; "": no video is encoded
 	Skipped time.Duration // of the source
 	Notes   []string      // for the operator: where the result differs from what the ladder requests, and why
+
+	SourceRate float64 // frames a second that the source is taken to have at most; 0: any number is passed on
+	Silent     bool    // FFmpeg generates the audio, and may go on with that for a moment after the source has ended
 }
 
 // ErrNoVideo is the error for a source without video where the channel needs it.
@@ -104,12 +107,15 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 			p.tracks[i].Rate = 0 // the origin measures it
 		}
 	}
-	out := &Plan{Tracks: p.tracks}
+	out := &Plan{Tracks: p.tracks, Silent: p.silence}
 	if !s.Slate {
 		out.Notes = p.notes
 	}
 	if slices.ContainsFunc(p.tracks, func(t Track) bool { return t.Kind == "video" && !t.Copied }) {
 		out.Encoder = s.Tools.Encoder(s.Codec)
+		if !p.tracks[0].Copied {
+			out.SourceRate = m.Video.FrameRate
+		}
 	}
 	dropsVideo := m.Video != nil && p.tracks[0].Kind != "video"
 	if dropsVideo || slices.ContainsFunc(p.tracks, func(t Track) bool { return !t.Copied }) {

@@ -116,6 +116,9 @@ func TestFFmpegFollowsThePlan(t *testing.T) {
 		{"AV1", sdr, "av1", Media{&VideoInfo{Width: 320, Height: 180, FrameRate: 25, Codec: "avc1"}, stereo}, 3},
 	} {
 		t.Run(x.name, func(t *testing.T) {
+			if x.file == hdr && x.codec == "h264" {
+				tier.FFmpegWith(t, "filter", "zscale")
+			}
 			own := *s
 			own.Codec = x.codec
 			l, err := Parse([]string{Source, "180p", "90p"})

@@ -162,6 +162,9 @@ const (
 func ffmpeg(t *testing.T, url string, args ...string) *exec.Cmd {
 	t.Helper()
 	tier.Long(t)
+	if strings.HasPrefix(url, "srt:") {
+		tier.FFmpegWith(t, "protocol", "srt")
+	}
 	words := strings.Fields("-nostdin -hide_banner -v warning " + strings.Join(args, " "))
 	ctx, cancel := context.WithTimeout(t.Context(), 3*soon)
 	t.Cleanup(cancel)

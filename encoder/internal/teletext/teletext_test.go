@@ -88,6 +88,7 @@ func TestDamagedHeaderEndsThePreviousPage(t *testing.T) {
 // All characters of all sets are those that FFmpeg's decoder, libzvbi, reads.
 func TestCharactersAreThoseOfLibzvbi(t *testing.T) {
 	tier.Long(t)
+	tier.FFmpegWith(t, "decoder", "libzvbi_teletextdec")
 	var captions []teletexttest.Caption
 	for option := range byte(8) {
 		for from := byte(0x21); from < 0x7f; from += 32 {

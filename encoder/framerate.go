@@ -1,0 +1,25 @@
+package encoder
+
+import "weir/encoder/ladder"
+
+// neededRate returns the frame rate that keeps all frames of the input's fastest part so far: rate, or a higher one.
+func (f *feed) neededRate(rate float64) float64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if rate <= 0 || f.drift != "" { // frames move closer together while weir corrects a clock
+		return rate
+	}
+	return f.gops.rates.Raise(rate)
+}
+
+// media describes the run's input, at the frame rate that it has been seen to need.
+func (r *run) media() *ladder.Media {
+	m := r.feed.media(r.follower)
+	if m.Video != nil {
+		m.Video.FrameRate = r.feed.neededRate(m.Video.FrameRate)
+	}
+	return m
+}
+
+// dropsFrames reports whether the input has become faster than the constant rate at which the run encodes it.
+func (r *run) dropsFrames() bool { return r.feed.neededRate(r.plan.SourceRate) > r.plan.SourceRate }
