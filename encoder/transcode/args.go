@@ -48,12 +48,16 @@ func (w *work) addTracks(c *command) error {
 		c.before = append(c.before, "-skip_frame:v", "nokey")
 	}
 	c.after = append([]string{"-filter_complex", w.filters(encoded)}, c.after...)
-	c.output(w.readThumbnails, "-map", "[thumbnails]", "-fps_mode", "passthrough", "-threads", "1", "-f", "rawvideo")
+	// Thumbnails are picked behind the filters. FFmpeg 7 would keep the frames of all renditions in memory from one
+	// thumbnail to the next, and lose them where the file changes its size.
+	pick := fmt.Sprintf(`noise=amount=0:drop=mod(round(pts*tb*%v)\,%d)`, w.plan.Rate, w.plan.thumbnailStep())
+	c.output(w.readThumbnails, "-map", "[thumbnails]", "-fps_mode", "passthrough", "-threads", "1", "-bsf:v", pick,
+		"-f", "rawvideo")
 	return nil
 }
 
 // filters decode the piece's frames once, and make each size from the one above it. Behind fps, a frame's timestamp
-// is its number in the title.
+// is its number in the piece.
 func (w *work) filters(encoded []int) string {
 	p, x, v := w.plan, w.piece, w.plan.Video
 	var b strings.Builder
@@ -61,7 +65,12 @@ func (w *work) filters(encoded []int) string {
 	if b.WriteString(v.described()); encoded != nil {
 		b.WriteString(w.progressive() + ",")
 	}
-	fmt.Fprintf(&b, "fps=%v", p.Rate)
+	clock, last := ladder.Hundredths(p.Rate.String()), ""
+	if v.Uneven {
+		clock, last = ladder.Spread(p.Rate.String()), ":eof_action=pass"
+	}
+	// No setpts may follow fps: in FFmpeg 7 it erases the frame rate and the frames' durations.
+	fmt.Fprintf(&b, "%s,setpts=PTS-%d,fps=%v%s", clock, 100*x.From, p.Rate, last)
 	if x.From == 0 {
 		b.WriteString(":start_time=0")
 	}
@@ -72,7 +81,7 @@ func (w *work) filters(encoded []int) string {
 		if hold := x.To - v.Last + p.Rate.frame(endSlack) + 2; hold > 0 {
 			fmt.Fprintf(&b, ",tpad=stop_mode=clone:stop=%d", hold)
 		}
-		trim = fmt.Sprintf(",trim=start_pts=%d:end_pts=%d", x.From, x.To)
+		trim = fmt.Sprintf(",trim=start_pts=0:end_pts=%d", x.To-x.From)
 	}
 	b.WriteString(trim + "," + marks[0] + "," + marks[1])
 	hdr := v.HDR
@@ -81,18 +90,24 @@ func (w *work) filters(encoded []int) string {
 		hdr = false
 	}
 	if v.Burn != nil {
-		fmt.Fprintf(&b, "[plain];[0:%d]scale=%d:%d[shown];[plain][shown]overlay=eof_action=pass", *v.Burn, v.Width, v.Height)
+		fmt.Fprintf(&b, "[plain];[0:%d]scale=%d:%d", *v.Burn, v.Width, v.Height)
+		if x.From > 0 {
+			fmt.Fprintf(&b, ",setpts=PTS-%s/TB", seconds(p.Rate.time(x.From)))
+		}
+		b.WriteString("[shown];[plain][shown]overlay=eof_action=pass")
 		if hdr {
 			b.WriteString(":format=yuv420p10")
 		}
 		b.WriteString(trim)
 	}
-	fmt.Fprintf(&b, ",setpts=PTS-%d", x.From)
 	for i, track := range encoded {
 		fmt.Fprintf(&b, ",%s,setsar=1,%s,split[v%d]", p.Tracks[track].scale(i == 0 && w.addsBars()), ffmpeg.Upload("", hdr), track)
 		fmt.Fprintf(&b, "[n%d];[n%[1]d]null", track)
 	}
-	fmt.Fprintf(&b, ",select='not(mod(pts,%d))',%s[thumbnails]", p.thumbnailStep(), still(v.Thumbnail, false, hdr))
+	if encoded == nil { // no rendition waits, and the frames are large
+		fmt.Fprintf(&b, ",select='not(mod(pts,%d))'", p.thumbnailStep())
+	}
+	fmt.Fprintf(&b, ",%s[thumbnails]", w.still(v.Thumbnail, false, hdr))
 	return b.String()
 }
 
@@ -113,8 +128,7 @@ func (w *work) progressive() string {
 // addsBars reports whether frames of another aspect ratio keep it. From version 7 on, FFmpeg gives all frames of a
 // broadcast the shape of pixels that the first has, so that bars would spoil the main part.
 func (w *work) addsBars() bool {
-	major, _, _ := strings.Cut(strings.TrimPrefix(w.o.Tools.Version, "n"), ".")
-	return w.plan.Video.Changes && (!w.plan.Broadcast || major == "5" || major == "6")
+	return w.plan.Video.Changes && (!w.plan.Broadcast || w.o.Tools.Before(7, 0))
 }
 
 // scale returns the filters that give a frame this size. With bars, a frame of another aspect ratio keeps it.
@@ -127,9 +141,9 @@ func (s Size) scale(bars bool) string {
 }
 
 // still returns the filters that make a frame into pixels for package image.
-func still(s Size, bars, hdr bool) string {
+func (w *work) still(s Size, bars, hdr bool) string {
 	filters := s.scale(bars) + ","
-	if hdr {
+	if hdr && w.o.Tools.MapsTones() {
 		filters += ladder.ToneMap + ","
 	}
 	return filters + "format=rgba"
@@ -143,7 +157,7 @@ func (w *work) video(t *Track) []string {
 	p, x := w.plan, w.piece
 	timescale, _ := p.Rate.ticks()
 	// A new size or format in the file restarts the filters, which lose the frames they hold: cfr replaces those.
-	args := []string{"-fps_mode", "cfr", "-video_track_timescale", fmt.Sprint(timescale)}
+	args := []string{"-fps_mode", "cfr", "-r", p.Rate.String(), "-video_track_timescale", fmt.Sprint(timescale)}
 	switch {
 	case t.Buffer > 0:
 		args = append(args, "-crf", qualities[p.Settings.Codec], "-maxrate", fmt.Sprint(t.BitRate), "-bufsize", fmt.Sprint(t.Buffer),
@@ -163,7 +177,8 @@ func (w *work) video(t *Track) []string {
 	if p.Cuts != nil {
 		var times []string
 		for frame := x.From; frame < x.To; frame = p.cutAfter(frame) {
-			times = append(times, seconds(p.Rate.time(frame-x.From)))
+			// FFmpeg 5 takes the nearest frame, and later releases the first that is not earlier.
+			times = append(times, seconds(max(0, p.Rate.time(frame-x.From)-p.Rate.time(1)/4)))
 		}
 		keys = strings.Join(times, ",")
 	}

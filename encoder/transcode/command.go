@@ -34,7 +34,7 @@ func (c *command) output(read func(io.Reader) error, args ...string) {
 	c.pipes = append(c.pipes, read)
 }
 
-// A refusal is a process's own report that it has failed.
+// A refusal is a process's own report that it has failed, for which the file may be the cause.
 type refusal struct{ error }
 
 // run waits for the end of the process and of its readers. It returns the size of the source, and of several errors
@@ -92,7 +92,8 @@ func (c *command) runOn(ctx context.Context, in *opened, o *Options) error {
 		})
 	}
 	readers.Wait()
-	if err = p.Wait(); err != nil && errors.Unwrap(err) == nil { // not a signal
+	err = o.Tools.Explain(p.Wait())
+	if err != nil && errors.Unwrap(err) == nil { // neither a signal nor weir's arguments
 		err = refusal{errors.New(strings.ReplaceAll(err.Error(), "***: ", ""))}
 	}
 	return cmp.Or(context.Cause(ctx), err, cmp.Or(unfinished...))

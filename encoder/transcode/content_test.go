@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // made returns a file that FFmpeg makes with these arguments.
@@ -106,6 +108,10 @@ func TestColoursThatAFileLeavesOutAreFilledIn(t *testing.T) {
 	f := func(name, size, args, want string) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			if strings.HasPrefix(name, "hdr") {
+				tier.Long(t)
+				tier.FFmpegWith(t, "filter", "zscale")
+			}
 			film := transcode(t, made(t, name, "-f lavfi -i color=0x20C040:s="+size+":r=5:d=0.4,format=rgb24 "+args), one("90p"))
 			pixels, log := run(t, film.dir, nil, "-i 90p/index.m3u8 -frames:v 1 -vf format=rgb24,crop=1:1 -f rawvideo pipe:1")
 			matches(t, log, `yuv420p\(tv, `+want+`[,)]`)
@@ -123,7 +129,7 @@ func TestColoursThatAFileLeavesOutAreFilledIn(t *testing.T) {
 }
 
 // A recording starts with the end of another programme, whose square must stay one too.
-func TestMostOfTheFileDecidesTheAspectRatio(t *testing.T) {
+func TestTheFastestPartDecidesTheAspectRatio(t *testing.T) {
 	part := func(t *testing.T, width, length, offset int) string {
 		return made(t, "a.ts", fmt.Sprintf("-f lavfi -i color=black:s=%dx144:r=25:d=%d,drawbox=40:32:80:80:white:fill,scale=176:144 -c:v mpeg2video -q:v 2 -mpegts_flags initial_discontinuity -output_ts_offset %d", width, length, offset))
 	}
@@ -170,7 +176,11 @@ func TestMostOfTheFileDecidesTheFrameRate(t *testing.T) {
 		}
 	}
 	const field = 1001. / 60000
-	f(Rate{25, 1}, false, 30, []float64{10, 1. / 30}, []float64{50, 0.04})
+	f(Rate{30, 1}, false, 30, []float64{10, 1. / 30}, []float64{50, 0.04})
+	f(Rate{60, 1}, false, 24, []float64{600, 1. / 24}, []float64{1, 1. / 60})
+	f(Rate{60, 1}, false, 50, []float64{30, 0.02}, []float64{30, 1. / 60})
+	f(Rate{25, 1}, false, 24, []float64{30, 1. / 24}, []float64{30, 0.04})
+	f(Rate{25, 1}, false, 25, []float64{30, 0.04}, []float64{0.1, 0.01}, []float64{30, 0.04}) // a burst is no part
 	f(Rate{30, 1}, false, 25, []float64{10, 0.04}, []float64{50, 1. / 30})
 	f(Rate{20, 1}, false, 20, []float64{60, 0.05})
 	f(movieRate, true, 1/field, []float64{10, 2 * field}, []float64{50, 2 * field, 3 * field})

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/encoder/internal/teletext/teletexttest"
 )
 
@@ -234,11 +235,12 @@ func TestVideoIsMadeUprightSquareProgressiveAndSDR(t *testing.T) {
 			t.Errorf("the second stripe is %v", pixels)
 		}
 	})
-	f("hdr.mkv", "100/1", "-c:v ffv1 -pix_fmt yuv420p10le -color_trc smpte2084 -color_primaries bt2020 -colorspace bt2020nc -color_range tv", func(t *testing.T, path string) {
-		transcode(t, path, s).has("index.m3u8", `avc1.*FRAME-RATE=50.000,VIDEO-RANGE=SDR`)
+	f("hdr.mkv", "100/1", "-c:v ffv1 -pix_fmt yuv420p10le -vf setparams=color_trc=smpte2084:color_primaries=bt2020:colorspace=bt2020nc:range=tv", func(t *testing.T, path string) {
 		hevc := s
 		hevc.Codec = "hevc"
 		transcode(t, path, hevc).has("index.m3u8", `hvc1.2.*VIDEO-RANGE=PQ`)
+		tier.FFmpegWith(t, "filter", "zscale")
+		transcode(t, path, s).has("index.m3u8", `avc1.*FRAME-RATE=50.000,VIDEO-RANGE=SDR`)
 	})
 }
 

@@ -181,9 +181,10 @@ type viewing struct {
 	audioAt float64
 }
 
+// From FFmpeg 7 on, threads log into each other's lines, which then lack the name of their filter.
 var (
-	frameLine = regexp.MustCompile(`Parsed_showinfo.* pts_time:(\S+) .* iskey:(\d)`)
-	audioLine = regexp.MustCompile(`Parsed_ashowinfo.* n:0 .*pts_time:(\S+)`)
+	frameLine = regexp.MustCompile(`pts_time:(\S+) +(?:(?:pos|duration\w*): *\S+ +)*fmt:gray .*?iskey:(\d)`)
+	audioLine = regexp.MustCompile(`n:0 pts:\S+ pts_time:(\S+)`)
 )
 
 // watch plays a rendition of video and one of audio; "": none.

@@ -18,14 +18,16 @@ const ragged = 1500 * time.Millisecond
 // frame, so complaints count only once the marks show that the piece has started.
 type monitor struct {
 	from, to time.Duration // on the title's clock: where complaints count
+	start    time.Duration // of the piece, from which marks count
 	begun    bool
-	first    int64         // the first frame of video; -1: none yet
+	first    int64         // the first frame of video, counted in the piece; -1: none yet
 	at       time.Duration // of the latest mark
 	damage   string        // the first; "": none
+	faulted  bool          // FFmpeg has found fault with what it read, other than on its way to the piece
 }
 
 func newMonitor(p *Plan, x *Piece) *monitor {
-	m := &monitor{to: maxDuration, begun: x.From == 0, first: -1}
+	m := &monitor{to: maxDuration, begun: x.From == 0, first: -1, start: p.Rate.time(x.From)}
 	switch {
 	case p.Broadcast:
 		m.from, m.to = ragged, p.Duration-ragged
@@ -40,6 +42,7 @@ func (m *monitor) line(l ffmpeg.Line) {
 		m.mark(l.Text)
 		return
 	}
+	m.faulted = m.faulted || l.Level == "error" || l.Level == "warning" && strings.Contains(l.Text, "corrupt")
 	switch {
 	case m.damage != "":
 	case !containsAny(l.Text, "corrupt decoded frame", "rror while decoding", "Decoding error", "Error submitting packet to decoder", ": concealing "):
@@ -56,7 +59,12 @@ func (m *monitor) mark(line string) {
 		return
 	}
 	m.at, m.begun = parseSeconds(f[3][len("pts_time:"):])
+	m.at += m.start
 	if frame, err := strconv.ParseInt(strings.TrimPrefix(f[2], "pts:"), 10, 64); err == nil && m.first < 0 && strings.HasPrefix(line, "Parsed_metadata") {
+		if m.start == 0 { // fps fills in from 0, and another output of FFmpeg 7 may have logged into the first mark
+			frame = 0
+		}
 		m.first = frame
+		m.faulted = m.faulted && (frame > 0 || m.start == 0)
 	}
 }

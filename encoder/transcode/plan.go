@@ -79,6 +79,7 @@ type Video struct {
 	Changes       bool    // some frames may have another aspect ratio, and get bars
 	Telecine      bool    // it is a movie spread over the fields of NTSC, and Rate is the movie's
 	Fields        bool    // each of its fields becomes a frame
+	Uneven        bool    `json:",omitempty"` // its frame rate varies, up to Rate
 }
 
 // A Size is that of a frame, in pixels.

@@ -156,6 +156,8 @@ func (p *planner) chooseRate() {
 		p.Rate, p.Video.Telecine = movieRate, true
 	case v.interlaced && p.Settings.FieldRate && p.Rate.float() <= 30:
 		p.Rate, p.Video.Fields = rateOf(2*p.Rate.float()), true
+	case !p.f.regular && !v.interlaced && !p.Jumps && p.Rate == p.f.rate:
+		p.Rate, p.Video.Uneven = v.timing.smooth(p.Rate), true
 	}
 }
 
@@ -174,6 +176,8 @@ func (p *planner) setClock() error {
 	first, end := lead.first, max(lead.end, lead.last+p.Rate.time(1)/2)
 	if p.f.regular && p.Rate == p.f.rate {
 		end = lead.last + p.Rate.time(1)
+	} else if p.Video != nil && p.Video.Uneven { // the last frame may be delayed a little
+		end = max(end, lead.last+p.Rate.time(1)*6/5)
 	}
 	videoEnd := end
 	if p.Jumps {

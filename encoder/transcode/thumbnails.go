@@ -81,6 +81,10 @@ func (w *work) poster(ctx context.Context) error {
 	if w.plan.Video == nil {
 		return nil
 	}
+	if w.plan.Video.HDR && !w.o.Tools.MapsTones() {
+		const pale = "the poster and the thumbnails are pale: FFmpeg has no filter zscale for HDR (encoder.ffmpeg)"
+		w.result.Warnings = append(w.result.Warnings, pale)
+	}
 	best := candidate{detail: -1}
 	for i := 0; i <= len(w.plan.Poster.Seeks) && best.detail < enoughDetail; i++ {
 		var seek *time.Duration // the beginning is the last resort
@@ -145,7 +149,7 @@ func (w *work) lookAt(ctx context.Context, seek *time.Duration, best *candidate)
 				*best = candidate{frame, d}
 			}
 		}
-	}, "-map", fmt.Sprint("0:", v.Stream), "-vf", v.described()+ladder.Deinterlace+",select='isnan(prev_selected_t)+gte(t-prev_selected_t,1)',"+still(size, w.addsBars(), v.HDR),
+	}, "-map", fmt.Sprint("0:", v.Stream), "-vf", v.described()+ladder.Deinterlace+",select='isnan(prev_selected_t)+gte(t-prev_selected_t,1)',"+w.still(size, w.addsBars(), v.HDR),
 		"-fps_mode", "passthrough", "-frames:v", fmt.Sprint(frames), "-threads", "1", "-f", "rawvideo")
 	_, err := c.run(ctx, w.src, w.o)
 	return err

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/encoder/ladder"
 )
 
 // A packet is a frame of the file, not decoded.
@@ -65,6 +67,7 @@ type timing struct {
 	pending []time.Duration         // times of the latest frames, which later ones may precede
 	sorted  time.Duration           // the latest time that has left pending
 	steps   map[time.Duration]int64 // how often each distance between frames occurs
+	rates   ladder.RateMeter
 
 	largest      int64         // bytes of a frame
 	window       time.Duration // when the latest peakWindow started
@@ -172,6 +175,7 @@ func (t *timing) release() {
 		t.steps = map[time.Duration]int64{}
 	} else if step := (at - t.sorted).Round(100 * time.Microsecond); len(t.steps) < maxSteps || t.steps[step] > 0 {
 		t.steps[step]++
+		t.rates.Add(1, at-t.sorted)
 	}
 	t.sorted = at
 }
@@ -218,19 +222,52 @@ func (t *timing) prevailing(steps []time.Duration, declared float64) float64 {
 	return usualRate(f, 0.005)
 }
 
-// frameRate returns the constant rate that suits the video, given the one it declares, and whether its frames have
-// that rate already.
+// frameRate returns the constant rate that keeps the frames of the video's fastest part, given the one it declares, and
+// whether its frames have that rate already.
 func (t *timing) frameRate(declared float64) (r Rate, regular bool) {
 	for len(t.pending) > 0 {
 		t.release()
 	}
+	r, regular = t.overallRate(declared)
+	needed := t.rates.Raise(r.float())
+	switch {
+	case needed == r.float(), t.isMostlyPulldown():
+		return r, regular
+	case math.Abs(declared/needed-1) < 0.002:
+		return rateOf(usualRate(declared, 0.0005)), false
+	}
+	return rateOf(needed), false
+}
+
+// smooth returns r, or twice the rate of the video's main part if that part would judder at r: a movie should not
+// suffer for a trailer that is a little faster.
+func (t *timing) smooth(r Rate) Rate {
+	if len(t.steps) == 0 {
+		return r
+	}
+	most := t.prevailing(slices.Sorted(maps.Keys(t.steps)), 0)
+	if most > 30 || r.float() < most*1.01 || r.float() > most*1.99 {
+		return r
+	}
+	if _, length := t.near(duration(1 / most)); length*4 < (t.last-t.first)*3 {
+		return r
+	}
+	return rateOf(2 * most)
+}
+
+// overallRate returns the rate that suits most of the video, and whether its frames have that rate throughout.
+func (t *timing) overallRate(declared float64) (r Rate, regular bool) {
 	steps, span := slices.Sorted(maps.Keys(t.steps)), (t.last - t.first).Seconds()
 	if len(steps) == 0 || span <= 0 {
 		return Rate{25, 1}, false
 	}
 	mean := float64(t.shown-1) / span
 	if steps[len(steps)-1].Seconds()*mean < 1.6 { // no frame is missing: VOD title with pulldown has steps of 2 and 3 fields
-		for _, f := range []float64{usualRate(declared, 0.0005), declared, math.Round(mean), usualRate(mean, 0.01), mean} {
+		whole := math.Round(mean)
+		if math.Abs(mean/whole*1.001-1) < 0.0002 { // a short clip of NTSC fits both
+			whole /= 1.001
+		}
+		for _, f := range []float64{usualRate(declared, 0.0005), declared, whole, usualRate(mean, 0.01), mean} {
 			if r = rateOf(f); f <= 0 || math.Abs(span*r.float()-float64(t.shown-1)) >= 0.3 {
 				continue
 			}

@@ -20,6 +20,7 @@ type work struct {
 	out    folder
 	result result
 	gains  map[int]float64 // in dB, by track
+	log    *monitor        // of the latest run
 }
 
 // EncodePiece does piece n of a plan, and leaves its files in dir, which must be new or empty. After an error there
@@ -84,7 +85,17 @@ func (w *work) encode(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return bad("%w: the file is damaged", err)
+	return w.blame(err)
+}
+
+// blame names the cause of an output that differs from the plan. The probe has read all of the file, so the file is
+// the cause only if FFmpeg has found fault with it.
+func (w *work) blame(err error) error {
+	if w.log.faulted || w.log.damage != "" {
+		return bad("%w: the file is damaged, or has changed", err)
+	}
+	return fmt.Errorf("%w, although FFmpeg %s finds no fault in the file: try another FFmpeg (encoder.ffmpeg), "+
+		"and report this as a bug of weir", err, w.o.Tools.Version)
 }
 
 // input returns a command that puts the file on the title's clock.
@@ -108,7 +119,7 @@ func (w *work) input(seek *time.Duration) *command {
 func (w *work) run(ctx context.Context, seek *time.Duration) error {
 	c := w.input(seek)
 	log := newMonitor(w.plan, w.piece)
-	c.line = log.line
+	w.log, c.line = log, log.line
 	w.result = result{Plan: w.result.Plan, Piece: w.result.Piece, Tracks: make([]trackResult, len(w.piece.Tracks))}
 	if err := w.addTracks(c); err != nil {
 		return err
@@ -121,7 +132,7 @@ func (w *work) run(ctx context.Context, seek *time.Duration) error {
 	if err != nil && !errors.As(err, &refusal{}) && !errors.Is(err, errNoFrames) {
 		return err
 	}
-	if encodes := slices.ContainsFunc(w.piece.Tracks, w.encodesVideo); encodes && log.first != w.piece.From && (err == nil || errors.Is(err, errNoFrames)) {
+	if encodes := slices.ContainsFunc(w.piece.Tracks, w.encodesVideo); encodes && log.first != 0 && (err == nil || errors.Is(err, errNoFrames)) {
 		return errLate
 	}
 	if log.damage != "" {
@@ -160,7 +171,8 @@ func (w *work) check() error {
 			slack = 5*time.Second + wanted/20
 		}
 		if (has - wanted).Abs() > slack {
-			return bad("%s lasts %v and not %v: the file is damaged, or has changed", t.Name, has.Round(time.Millisecond), wanted.Round(time.Millisecond))
+			const ms = time.Millisecond
+			return w.blame(fmt.Errorf("%s lasts %v and not %v", t.Name, has.Round(ms), wanted.Round(ms)))
 		}
 	}
 	return nil
