@@ -6,10 +6,14 @@
 ARG BASE=debian:bookworm-slim
 
 FROM ${BASE} AS base
+# The drivers of graphics cards, which Debian only recommends. They are installed with FFmpeg.
+ARG DRIVERS=va-driver-all
 RUN command -v ffmpeg >/dev/null || { \
 	apt-get update && \
-	apt-get install -y --no-install-recommends ffmpeg ca-certificates && \
+	apt-get install -y --no-install-recommends ffmpeg ca-certificates ${DRIVERS} && \
 	rm -rf /var/lib/apt/lists/*; }
+RUN ffmpeg -hide_banner -h full 2>/dev/null | grep -q -e -fps_mode || { \
+	echo "The FFmpeg of BASE is too old: weir needs 5.1 or later." >&2; exit 1; }
 # Where a volume is mounted: the state of weir serve, or an origin's store.dir. An empty
 # volume takes its mode over, so that any user that weir runs as may write there.
 RUN mkdir -p -m 1777 /var/lib/weir

@@ -12,7 +12,7 @@ description: |-
   Encoders push live channels to weir's origin, or it has FFmpeg encode them.
   A cluster of edges serves them to viewers, while the origin sees each object
   once. The package has systemd units for all of it on one machine, and for
-  origin, edge and encoder apart.
+  origin, edge and encoder apart. Encoding needs FFmpeg 5.1 or later.
 disable_globbing: true
 recommends: [ca-certificates, ffmpeg]
 overrides:

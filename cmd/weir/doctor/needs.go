@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"net/netip"
 	"net/url"
@@ -16,8 +15,6 @@ import (
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/machine"
 	"weir/encoder/ffmpeg"
-	"weir/encoder/input"
-	"weir/encoder/ladder"
 )
 
 // The checks in this file are about what the configs need: names, disks and FFmpeg.
@@ -166,8 +163,12 @@ func (x *exam) disk(ctx context.Context, n node, section, dir string, most, keep
 
 func (x *exam) encoders(ctx context.Context) (found []Finding) {
 	for _, n := range x.nodes {
-		if n.origin != nil && n.origin.Encodes() {
+		switch {
+		case n.origin == nil:
+		case n.origin.NeedsFFmpeg():
 			found = append(found, x.ffmpeg(ctx, n)...)
+		case n.origin.EncodesVideos(), n.kind == kindEncoder:
+			found = append(found, asNotes(x.ffmpeg(ctx, n))...)
 		}
 	}
 	switch {
@@ -176,11 +177,14 @@ func (x *exam) encoders(ctx context.Context) (found []Finding) {
 	case len(x.nodes) > 0:
 		return ok("ffmpeg", "not needed: the configs have no channel that weir encodes")
 	}
-	// Without a config nothing says that FFmpeg is needed, so what it lacks is only a note.
-	found = x.ffmpeg(ctx, node{origin: config.DefaultOrigin()})
+	return asNotes(x.ffmpeg(ctx, node{origin: config.DefaultOrigin()}))
+}
+
+// asNotes makes notes of FFmpeg's problems, where no config says that it is needed.
+func asNotes(found []Finding) []Finding {
 	for i := range found {
 		if found[i].Status == Problem {
-			found[i].Status, found[i].Why = Note, "Only channels that weir reads and encodes itself need it."
+			found[i].Status, found[i].Why = Note, "Only the videos and channels that weir encodes itself need it."
 		}
 	}
 	return found
@@ -203,14 +207,8 @@ func (x *exam) ffmpeg(ctx context.Context, n node) []Finding {
 			Why:    n.key("encoder.hardware") + " asks for it. Encoding in software takes far more processor time.",
 			Advice: "Install the driver and let weir's user open the device, or set encoder.hardware to auto."})
 	}
-	needed := neededEncoders(n.origin, tools)
-	for _, encoder := range slices.Sorted(maps.Keys(needed)) {
-		if !tools.Has(encoder) {
-			found = append(found, Finding{Check: check, Status: Problem, Found: tools.Program + " has no encoder " + encoder,
-				Why: "It is needed for " + needed[encoder] + ".", Advice: "Install a complete FFmpeg, and name it in encoder.ffmpeg if it is not the first in PATH.", Fix: install})
-		}
-	}
-	if len(found) > 0 {
+	found = append(found, unmetNeeds(n.origin, tools, install)...)
+	if slices.ContainsFunc(found, func(f Finding) bool { return f.Status == Problem }) {
 		return found
 	}
 	has := []string{"aac", "libx264", "libx265", "libsvtav1"}
@@ -218,27 +216,27 @@ func (x *exam) ffmpeg(ctx context.Context, n node) []Finding {
 		has = append(has, tools.Encoder("h264"))
 	}
 	has = slices.DeleteFunc(has, func(e string) bool { return !tools.Has(e) })
-	return ok(check, "%s %s has %s", tools.Program, tools.Version, strings.Join(has, ", "))
+	return append(ok(check, "%s %s has %s", tools.Program, tools.Version, strings.Join(has, ", ")), found...)
 }
 
-// neededEncoders returns FFmpeg's encoders that the channels of c use, each with one reason.
-func neededEncoders(c *config.Origin, tools *ffmpeg.Tools) map[string]string {
-	needed := map[string]string{"aac": "audio"}
-	add := func(key string, ch config.Channel) {
-		if l, err := ladder.Parse(ch.Ladder); err == nil && !l.Copies() && !l.AudioOnly() { // config has refused what does not parse
-			needed[tools.Encoder(ch.Codec)] = key + ".codec: " + ch.Codec
-		}
-		for _, text := range ch.Input {
-			if in, err := input.Parse(text); err == nil && in.Raw() {
-				needed["libx264"] = key + ".input, whose video is not compressed"
-			}
-		}
+// unmetNeeds returns a finding for each thing that a config uses and an FFmpeg lacks.
+func unmetNeeds(c *config.Origin, tools *ffmpeg.Tools, install []string) (found []Finding) {
+	add := func(status Status, what, why string, fix []string) {
+		found = append(found, Finding{Check: "ffmpeg", Status: status, Found: what, Why: why, Fix: fix,
+			Advice: "To fix that, " + ffmpeg.Remedy + "."})
 	}
-	add("channels.defaults", c.Channels.Defaults)
-	for _, name := range slices.Sorted(maps.Keys(c.Channels.Named)) {
-		if ch := c.Channels.Named[name]; len(ch.Input) > 0 {
-			add("channels."+name, ch)
-		}
+	if err := tools.TooOld(); err != nil {
+		add(Problem, err.Error(), "Videos and most ladders fail with it.", nil) // apt would install the same again
 	}
-	return needed
+	if _, err := tools.Prober(); err != nil && c.EncodesVideos() {
+		add(Problem, err.Error(), "No video can be added without it.", install)
+	}
+	for _, need := range c.UnmetNeeds(tools) {
+		status := Problem
+		if need.Optional {
+			status = Note
+		}
+		add(status, tools.Program+" has no "+need.String(), "It is needed for "+need.For+".", install)
+	}
+	return found
 }

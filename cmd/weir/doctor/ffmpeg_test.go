@@ -1,0 +1,27 @@
+package doctor
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestAnUnfitFFmpegIsNotCalledOK(t *testing.T) {
+	m := newFake(t)
+	install := func(program, script string) {
+		if err := os.WriteFile(filepath.Join(os.Getenv("PATH"), program), []byte("#!/bin/sh\n"+script), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	m.config("origin", "channels: {news: {input: 'srt://127.0.0.1:9000'}}\n")
+	m.ffmpeg("aac")
+	m.finds(1, "no protocol srt It is needed for channels.news.input", "no filter zscale")
+	m.ffmpeg("aac", "srt", "zscale")
+	m.finds(0, "!has no protocol", "!has no filter")
+	install("ffmpeg", "echo ffmpeg version 4.4.2; echo aac; echo srt; echo zscale")
+	m.finds(1, "4.4.2, which is too old", "!ok ffmpeg", "!apt-get install ffmpeg")
+
+	m.config("origin", "store: {dir: "+t.TempDir()+"}\nvod: {codec: av1, watch: "+t.TempDir()+"}\n")
+	m.ffmpeg("aac")
+	m.finds(2, "no encoder libsvtav1 It is needed for vod.codec", "ffprobe is missing")
+}
