@@ -12,6 +12,7 @@ SOAK     ?= 10m
 COUNT    ?= 10
 ARGS     ?=
 RUN       =
+FFMPEGS  ?= 7.1 newest
 PREFIX   ?= /usr/local
 export PATH := $(PATH):$(CURDIR)/bin/debian/usr/bin:$(CURDIR)/bin/debian/usr/sbin:/usr/sbin
 # weir has no C in it. With one setting all builds, tests and checks share Go's cache.
@@ -93,6 +94,9 @@ test-docs: ## tier: the commands, and the code in the manual
 test-kodi: ## tier: Kodi as a subscriber's IPTV app
 $(TIERS:%=test-%):
 	@$(submake) tiers TIERS=$(@:test-%=%)
+
+test-ffmpeg: ## tier: the tests that start FFmpeg, with other releases of it; needs micromamba (FFMPEGS="7.1 newest")
+	@list=$$(.ci/ffmpeg $(FFMPEGS)); $(submake) deps TOOLS=ffmpeg; IFS=$$'\n'; $(tests) ffmpeg $$list
 
 test-schema: ## validate every kind of MPD against the standard's schema (DASH_SCHEMA=FILE)
 	@[ -f "$(DASH_SCHEMA)" ] || { echo "Set DASH_SCHEMA to a copy of DASH-MPD.xsd from MPEG's repository DASHSchema." >&2; exit 1; }

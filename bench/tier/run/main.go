@@ -3,6 +3,7 @@
 //	run short            the short tests of every package, then the smoke stories
 //	run race             the short tests of the concurrent packages, under the race detector
 //	run tiers TIER...    each test of these tiers once
+//	run ffmpeg DIR...    the tests that start FFmpeg, with the one in each of these directories
 //	run timing           the tests that measure, against this tree and against the last release
 //	run changed COMMIT   prints the tiers that the changes since a commit call for
 //
@@ -44,7 +45,7 @@ func exitCode(err error) int {
 
 func run(weir, only string, args []string) error {
 	if len(args) == 0 {
-		return errors.New("name what to run: short, race, tiers, timing or changed")
+		return errors.New("name what to run: short, race, tiers, ffmpeg, timing or changed")
 	}
 	pattern, err := regexp.Compile(only)
 	if err != nil {
@@ -71,10 +72,12 @@ func run(weir, only string, args []string) error {
 			return err
 		}
 		r.tiers(tiers, tests)
+	case "ffmpeg":
+		r.ffmpeg(args[1:], tests)
 	case "timing":
 		r.timing(tests)
 	default:
-		return fmt.Errorf("%q is none of short, race, tiers, timing and changed", args[0])
+		return fmt.Errorf("%q is none of short, race, tiers, ffmpeg, timing and changed", args[0])
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

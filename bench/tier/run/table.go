@@ -169,6 +169,16 @@ var concurrent = []string{
 	"internal/limit", "internal/seglog", "internal/spool", "internal/upstream", "internal/web", "internal/wire",
 }
 
+// drivingFFmpeg are the packages, with those below them, that write FFmpeg's arguments or read its output. make
+// test-ffmpeg runs all their tests.
+var drivingFFmpeg = []string{"encoder", "origin/jobs"}
+
+// usingFFmpeg are those whose tests have FFmpeg make or judge media. make test-ffmpeg runs their short tests.
+var usingFFmpeg = []string{
+	"encoder/internal/transmux", "internal/audio", "internal/cmaf", "internal/mpegts", "origin/encrypt",
+	"origin/film/internal/intake", "origin/folder", "origin/internal/muxed", "origin/internal/pushed",
+}
+
 // patient are the packages, with those below them, whose tests use a fake clock or wait for minutes.
 // They run at the lowest priority, on the processor time that the other tests leave.
 var patient = []string{"bench/tier/sim", "cache", "edge", "origin/catalog", "origin/internal", "origin/playout", "playlist", "token"}

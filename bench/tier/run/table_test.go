@@ -67,7 +67,7 @@ func TestATestOutsideTheTiersIsFound(t *testing.T) {
 
 // After a package has moved, its old row would pick nothing.
 func TestTheTablesNameOnlyWhatExists(t *testing.T) {
-	named := slices.Concat(slices.Collect(maps.Keys(paths)), concurrent, patient, punctual)
+	named := slices.Concat(slices.Collect(maps.Keys(paths)), concurrent, patient, punctual, drivingFFmpeg, usingFFmpeg)
 	for _, s := range suites {
 		named = append(named, s.dir)
 	}

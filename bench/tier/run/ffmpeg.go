@@ -1,0 +1,21 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+)
+
+// ffmpeg runs the tests that start FFmpeg once for each directory, with that first on the PATH.
+func (r *runner) ffmpeg(dirs []string, tests set) {
+	for _, dir := range dirs {
+		r.report.step("FFmpeg in " + dir)
+		path := "PATH=" + dir + string(os.PathListSeparator) + os.Getenv("PATH")
+		c := call{env: []string{path}, variant: filepath.Dir(dir)}
+
+		c.flags = []string{"-short", "-p", twiceTheCores()}
+		r.run(c, tests.where(func(t test) bool { return within(t.dir, usingFFmpeg) }))
+		c.flags = []string{"-parallel=6"} // most of them wait for media in real time
+		r.run(c, tests.where(func(t test) bool { return within(t.dir, drivingFFmpeg) && !within(t.dir, usingFFmpeg) }))
+		r.run(c, tests.where(isSmoke))
+	}
+}
