@@ -151,6 +151,11 @@ func (s *summary) add(ctx context.Context, c *api.Client) error {
 		s.Machines = append(s.Machines, api.Machine{Name: n.Name, Warnings: n.Status.Warnings})
 	}
 	s.Machines = append(s.Machines, all.Machines...)
+	for _, m := range all.Machines {
+		if n.OriginError == "" && slices.Contains(m.Parts, api.PartOrigin) { // cluster and fleet report the others
+			s.note("origin "+m.Name+": ", m.Error)
+		}
+	}
 	s.note("", n.OriginError)
 	if s.Channels == nil && (n.Has(api.PartOrigin) || n.Has(api.PartEncoder) || n.Origin != "") {
 		s.addOrigin(ctx, c, &n)
@@ -305,7 +310,8 @@ func printMachines(w io.Writer, all []api.Machine) error {
 		if u.Cores == 1 {
 			processor = strings.TrimSuffix(processor, "s")
 		}
-		t.line(m.Name, processor, bytesOf(u.Memory)+" of "+bytesOf(u.MemoryLimit), disk, rate(u.Received), rate(u.Sent))
+		in, out := rate(max(1, u.Received)), rate(max(1, u.Sent)) // rate takes 0 for unknown
+		t.line(m.Name, processor, bytesOf(u.Memory)+" of "+bytesOf(u.MemoryLimit), disk, in, out)
 	}
 	return t.print(w)
 }

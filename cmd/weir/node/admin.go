@@ -88,7 +88,7 @@ func (e *edgeNode) fetchMedia(ctx context.Context, req *web.Request) (resp *web.
 	return resp, err
 }
 
-// status is what /-/ready shows. Its warnings are what weir cluster status --check fails for.
+// status is what /-/ready shows. The warnings of the cluster are what weir cluster status --check fails for.
 func (e *edgeNode) status() admin.Status {
 	up, all := e.edge.OriginsUp()
 	s := admin.Status{Origins: &admin.OriginsStatus{Up: up, All: all}}

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"crypto/rand"
-	"slices"
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/machine"
@@ -47,7 +46,7 @@ func (n *Node) reportHealth(o *admin.Options) {
 	n.life.background("health", monitor.Run)
 	o.Status = func() admin.Status {
 		s := status()
-		s.Warnings = slices.Concat(monitor.Warnings(), s.Warnings)
+		s.Warnings = monitor.Warnings(s.Warnings...)
 		return s
 	}
 	id := rand.Text()

@@ -15,6 +15,7 @@ type cause struct {
 	near    string        // continues "85 % of"
 	from    float64       // the share from which it is reported; 0: usualShare
 	lasting time.Duration // for how long the share must have been that high
+	topic   string        // in a warning of a part which says that the limit is reached
 
 	unless selector // a gauge that is 1 while a part has a more detailed warning about this cause
 }
@@ -231,6 +232,7 @@ var causes = []cause{
 		of:      pick("weir_store_free_bytes"),
 		near:    "the disk's free space is the reserve that weir leaves, so the disk is nearly full",
 		from:    0.5,
+		topic:   "store.keep_free",
 		remedy:  "free space, or move {origin.store.dir} to a better disk; the reserve is {origin.store.keep_free}",
 		unless:  pick("weir_store_state", "state=slow|full|failing"),
 	},

@@ -9,6 +9,8 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -36,7 +38,7 @@ type Monitor struct {
 
 	mu       sync.Mutex // guards what follows, and keeps samples in order
 	watches  []watch
-	warnings []string
+	warnings []warning
 	stale    time.Time // when warnings are
 }
 
@@ -71,9 +73,31 @@ func (m *Monitor) Run(ctx context.Context) error {
 	return nil
 }
 
-// Warnings takes a sample, and returns a line for each cause. Those that have done harm come first. The caller must
-// not change the result.
-func (m *Monitor) Warnings() []string {
+// A warning is left out while a part has one that mentions its topic.
+type warning struct{ text, topic string }
+
+// storeKey matches a key of the origin's disk or memory in a warning of a part, which knows no prefixes.
+var storeKey = regexp.MustCompile(`(^|[ (])(store\.(?:dir|max|keep_free|memory|s3)\b)`)
+
+// Warnings takes a sample, and returns a line for each cause: first those that have done harm, then the limits that
+// are close, then the given warnings of the node's parts.
+func (m *Monitor) Warnings(ofParts ...string) (all []string) {
+	for _, w := range m.current() {
+		mentions := func(text string) bool { return strings.Contains(text, w.topic) }
+		if w.topic == "" || !slices.ContainsFunc(ofParts, mentions) {
+			all = append(all, w.text)
+		}
+	}
+	for _, text := range ofParts {
+		if m.o.Prefixed {
+			text = storeKey.ReplaceAllString(text, "${1}origin.$2")
+		}
+		all = append(all, text)
+	}
+	return all
+}
+
+func (m *Monitor) current() []warning {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if now := time.Now(); !now.Before(m.stale) {
@@ -83,11 +107,11 @@ func (m *Monitor) Warnings() []string {
 	return m.warnings
 }
 
-func (m *Monitor) sample(now time.Time) []string {
-	var harms, nears []string
+func (m *Monitor) sample(now time.Time) []warning {
+	var harms, nears []warning
 	all, err := m.o.Registry.read()
 	if err != nil {
-		harms = append(harms, fmt.Sprintf("some metrics cannot be read, so problems may go unreported: %v", err))
+		harms = append(harms, warning{text: "some metrics cannot be read, so problems may go unreported: " + err.Error()})
 	}
 	for i := range m.watches {
 		w := &m.watches[i]
@@ -103,9 +127,10 @@ func (m *Monitor) sample(now time.Time) []string {
 		switch {
 		case told > 0:
 		case count > 0:
-			harms = append(harms, w.harmText(count, now))
+			harms = append(harms, warning{text: w.harmText(count, now)})
 		case near:
-			nears = append(nears, fmt.Sprintf("%.0f %% of %s: %s", 100*min(1, share), w.near, w.remedy))
+			text := fmt.Sprintf("%.0f %% of %s: %s", 100*min(1, share), w.near, w.remedy)
+			nears = append(nears, warning{text, w.topic})
 		}
 	}
 	return append(harms, nears...)

@@ -95,6 +95,17 @@ func TestACauseThatAPartReportsHasNoSecondLine(t *testing.T) {
 	})
 }
 
+func TestAPartsWarningReplacesTheEarlyOneAndHasTheKeysOfServe(t *testing.T) {
+	m, f := monitor(true)
+	f.Gauge("weir_store_keep_free_bytes", "").Set(10)
+	f.Gauge("weir_store_free_bytes", "").Set(20)
+	says(t, m, "50 % of the disk's free space .*origin.store.keep_free")
+	got := m.Warnings("full (store.keep_free): move store.dir, or lower origin.store.max")
+	if len(got) != 1 || got[0] != "full (origin.store.keep_free): move origin.store.dir, or lower origin.store.max" {
+		t.Errorf("got %q", got)
+	}
+}
+
 // undescribed is a collector as that of an edge's routes.
 type undescribed struct{ prometheus.Collector }
 
