@@ -25,6 +25,7 @@ import (
 type demandPart struct {
 	transcoder *transcoder
 	remote     atomic.Pointer[[]string] // the channels that have viewers at the other origin
+	countBusy  func()                   // counts a request that encoder.source_hosts refuses; nil: none is counted
 }
 
 // viewers returns a handler that holds requests for live playlists, MPDs and MPEG-TS until their channel is open, and passes all on to next.
@@ -36,6 +37,9 @@ func (d *demandPart) viewers(next web.Handler) web.Handler {
 			return next.Serve(ctx, req)
 		}
 		held, err := d.await(ctx, name, req)
+		if errors.Is(err, encoder.ErrNoConnection) && d.countBusy != nil {
+			d.countBusy()
+		}
 		if err != nil && ctx.Err() != nil {
 			return nil, err
 		} else if err != nil {

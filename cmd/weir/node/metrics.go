@@ -24,6 +24,11 @@ func newStreamMetrics(reg prometheus.Registerer, l *streamLimit) prometheus.Coun
 	return auto.Counter("weir_streams_ended_total", "Such streams at this edge that were ended for being one too many.")
 }
 
+func newSourceBusyCounter(reg prometheus.Registerer) prometheus.Counter {
+	return metric.With(reg).Counter("weir_origin_source_busy_total",
+		"Requests for on-demand channels that were refused because encoder.source_hosts allows no further connection.")
+}
+
 // exportUnencryptable exports the number of channels that cannot be encrypted.
 func exportUnencryptable(reg prometheus.Registerer, count func() int) {
 	metric.With(reg).GaugeFunc("weir_origin_unencryptable_channels", "Running channels that are not served because they cannot be encrypted under their scheme.",

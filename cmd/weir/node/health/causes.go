@@ -121,6 +121,13 @@ var causes = []cause{
 		remedy:  "choose a faster {origin.channels.defaults.preset} or fewer renditions, or add cores",
 	},
 	{
+		name:    "source_connections",
+		events:  events("weir_origin_source_busy_total"),
+		harm:    refusedRequest,
+		because: "a source that the log names has no connection left for on-demand channels",
+		remedy:  "raise its connections in {origin.encoder.source_hosts} if its provider allows that",
+	},
+	{
 		name:    "srt_queue",
 		events:  events("weir_publish_srt_packets_total", "result=dropped"),
 		harm:    harm{"packet", "dropped"},

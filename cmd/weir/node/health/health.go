@@ -2,7 +2,7 @@
 //
 // It reads the metrics that the node's parts keep anyway, by the table in causes.go. It promises one warning for each
 // cause, with the count and the config key, which is there at the next look and ends five minutes after the last
-// event. A look costs the same for any number of channels.
+// event. A look gathers no series of single channels.
 package health
 
 import (
