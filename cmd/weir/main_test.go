@@ -44,6 +44,7 @@ func unusedAddr(t testing.TB) string {
 // What an operator reads first at night is written down: every --help, and what
 // is said to common mistakes (testdata/*.txt).
 func TestHelpAndMistakes(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "768MiB") // which defaults follow
 	unused := unusedAddr(t)
 	cases := map[string][]string{
 		"help":                {"--help"},

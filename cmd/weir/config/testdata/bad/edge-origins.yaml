@@ -17,7 +17,7 @@ origin_tls:
   insecure: true
 fetch:
   hedge: sometimes
-  idle_connections: 300
+  idle_connections: 3000
   connection_queue: 0
   probe:
     path: health?x=1
