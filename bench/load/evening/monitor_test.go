@@ -50,6 +50,7 @@ type sample struct {
 	at                              time.Time
 	memory, goroutines, descriptors float64
 	processor                       float64 // seconds so far
+	needed                          float64 // the share of store.memory that channels need
 }
 
 func (s *service) sample() (sample, error) {
@@ -70,10 +71,14 @@ func (s *service) sample() (sample, error) {
 		return sample{}, err
 	}
 	x := sample{at: time.Now()}
-	for name, value := range map[string]*float64{
+	wanted := map[string]*float64{
 		"process_resident_memory_bytes": &x.memory, "go_goroutines": &x.goroutines,
 		"process_open_fds": &x.descriptors, "process_cpu_seconds_total": &x.processor,
-	} {
+	}
+	if *memory == "half" { // the other runs also work with releases that lack it
+		wanted["weir_origin_memory_needed_ratio"] = &x.needed
+	}
+	for name, value := range wanted {
 		_, rest, _ := strings.Cut(string(text), "\n"+name+" ")
 		if _, err := fmt.Sscan(rest, value); err != nil {
 			return x, fmt.Errorf("%s: %w", name, err)

@@ -20,7 +20,7 @@ type regular struct {
 	recorded bool
 	leave    context.CancelFunc
 	left     chan struct{}
-	admitted atomic.Pointer[time.Time] // when they first received media
+	admitted atomic.Pointer[time.Time] // when their playback first started
 	refusal  atomic.Pointer[refusal]   // the last one
 }
 
@@ -43,7 +43,7 @@ func tightEvening(t *testing.T) {
 	}
 	s.say("%d channels are on air, and %d are refused", len(admitted), len(refused))
 	if len(admitted) == 0 || len(refused) == 0 {
-		s.fail("the run needs some of each: choose another MEMORY")
+		s.fail("the run needs some of each: choose another MEMORY, or more CHANNELS")
 		s.report()
 		return
 	}
@@ -69,7 +69,8 @@ func tightEvening(t *testing.T) {
 // maxLines is how many problems weir status may make of one cause and its consequences.
 const maxLines = 4
 
-// memoryLimit returns the MiB that the flag stands for. For half it measures the same load without a limit.
+// memoryLimit returns the MiB that the flag stands for. For half it measures the same load with ample memory.
+// Resident memory would not say what weir needs, since caches take what there is.
 func memoryLimit(t *testing.T) (limit int) {
 	if *memory != "half" {
 		if _, err := fmt.Sscanf(*memory, "%dMiB", &limit); err != nil {
@@ -78,13 +79,14 @@ func memoryLimit(t *testing.T) (limit int) {
 		return limit
 	}
 	measured := t.Run("need", func(t *testing.T) {
-		s := startService(t)
+		ample := 256 + 40**channels
+		s := startService(t, fmt.Sprintf("GOMEMLIMIT=%dMiB", ample))
 		s.say("measuring the memory that %d channels need", *channels)
 		s.tasks.Go(func() { s.monitor(func(string) bool { return true }) })
 		s.seatRegulars()
-		time.Sleep(min(*length/2, 90*time.Second))
+		time.Sleep(30 * time.Second)
 		s.report()
-		limit = int(memoryUse.peak(s.samples) / 2)
+		limit = int(s.samples[len(s.samples)-1].needed * float64(ample) / 2)
 	})
 	if !measured {
 		t.FailNow()
@@ -116,6 +118,9 @@ func (s *service) seatRegulars() (all []*regular) {
 				if refused && no.status == http.StatusServiceUnavailable && r.admitted.Load() == nil {
 					r.refusal.Store(no)
 					v.kind, v.err = "refused newcomers", nil
+				} else if v.err != nil && v.loaded > 0 && r.admitted.Load() == nil {
+					// weir learns from a channel's first segment what it needs.
+					v.kind, v.err = "refused while buffering", nil
 				}
 				s.count(v)
 			}
