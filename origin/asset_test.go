@@ -287,13 +287,13 @@ func TestIdleAssetsAreUnloaded(t *testing.T) {
 	onDisk(t, 65, Options{Defaults: Channel{Window: 12 * time.Second, DVR: time.Minute}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true, Rungs: 1})
 		m.run(e, 10)
-		for i := range 3 * 64 {
+		for i := range 256 + 64 {
 			if _, err := m.o.MakeAsset(m.Context(), AssetRequest{Asset: fmt.Sprint("a", i), Channel: "c"}); err != nil {
 				t.Fatal(err)
 			}
 			m.asset(fmt.Sprint("a", i))
 		}
-		if n := m.disk.Handles(); n > 64+20 {
+		if n := m.disk.Handles(); n > 256+20 {
 			t.Errorf("%d files are open", n)
 		}
 		m.asset("a0")

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/web"
 	"weir/origin/internal/admission"
 	"weir/origin/internal/ingest"
 	"weir/origin/internal/packager"
@@ -33,6 +34,7 @@ type sharedMemory struct {
 type memoryShare struct {
 	admission.Ticket
 	of        *sharedMemory
+	offAir    atomic.Bool   // it is refused, or has published nothing since
 	need      packager.Need // as it was when the channel last had a window
 	refusedAt time.Time     // when it was last seen to be refused
 	logged    bool          // the log says that it is refused
@@ -142,6 +144,7 @@ func (c *channel) accountMemory(now time.Time) {
 	m := c.memory
 	if m.Refused() {
 		m.refusedAt = now
+		m.offAir.Store(true)
 		c.evict(now)
 	}
 	use := c.memoryUse(now)
@@ -152,6 +155,7 @@ func (c *channel) accountMemory(now time.Time) {
 			c.evict(now)
 		}
 	}
+	m.offAir.Store(m.Refused() || m.offAir.Load() && !m.Idle() && c.pub.View.Multivariant() == nil)
 	c.logAdmission()
 }
 
@@ -239,4 +243,22 @@ func (c *channel) errRefused() error {
 		"channel %s is refused: %s", c.name, c.whyRefused())
 	e.RetryAfter = admission.RetryAfter
 	return e
+}
+
+// errOffAir is the response to the viewers of a refused channel, and nil for any other. It needs no lock.
+func (c *channel) errOffAir() error {
+	if !c.memory.offAir.Load() || c.in.State() != StateLive {
+		return nil
+	}
+	e := response.Errorf(http.StatusServiceUnavailable, ingest.ReasonRefused,
+		"channel %s is off the air until the server has memory for it (store.memory)", c.name)
+	e.RetryAfter = time.Second
+	e.Header = web.NewHeader(web.OffAirField, "?1")
+	return e
+}
+
+// Refuses reports whether a channel is off the air because memory has no room for it.
+func (o *Origin) Refuses(name string) bool {
+	c := o.channel(name)
+	return c != nil && c.errOffAir() != nil
 }

@@ -61,7 +61,10 @@ func (e *evening) went(first, end int, want string) {
 			e.Errorf("%s: its status says %q, %v", name, info.Refused, err)
 		}
 		for _, path := range []string{"/index.m3u8", "/main/index.m3u8"} {
-			if a := e.get("/live/" + name + path); (a.status == 200) != onAir || strings.Contains(a.body, "GAP") {
+			a := e.get("/live/" + name + path)
+			plays := a.status == 200 && !strings.Contains(a.body, "GAP")
+			waits := a.status == 503 && strings.Contains(a.body, "store.memory")
+			if plays != onAir || waits == onAir {
 				e.Errorf("%s%s%s: %d %s", name, e.encoder, path, a.status, a.body)
 			}
 		}
@@ -122,7 +125,11 @@ func TestAdmittedChannelsAreRecordedWhole(t *testing.T) {
 	onDisk(t, 3, Options{Memory: 40 * eveningSegment}, func(m *machine) {
 		e := &evening{rig: m.rig}
 		e.play(2, 0, 9)
-		e.play(20, 0, 30)
+		e.play(10, 0, 30)
+		m.disk.Stall() // for a moment, in which more than a quarter of the memory waits for it
+		e.play(2, 0, 30)
+		m.disk.Resume()
+		e.play(8, 0, 30)
 		e.went(0, 9, "+")
 		e.went(9, 30, "-")
 		if n := m.metric("weir_store_lost_total"); n > 0 {

@@ -185,6 +185,7 @@ func (reg *registry) assemble(c *channel, o packager.Options, parent *packager.P
 	o.Name, o.Store = c.name, uploads.New(reg.memoryLimits(c.name))
 	o.View = live.New(live.Options{
 		Name: c.name, DVR: o.Recorded && max(o.Config.DVR, o.Config.Archive) > 0, Pasts: reg.pasts, Faults: reg.env.Faults, Log: o.Log,
+		OffAir: c.errOffAir,
 		Read: func(ctx context.Context, at seglog.Ref) (web.Body, error) {
 			buf, err := reg.reader.Get(ctx, c.recorder, at)
 			if err != nil {

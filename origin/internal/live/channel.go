@@ -26,7 +26,9 @@ type Options struct {
 	Name string
 	// Read returns a segment's bytes from disk, with a reference. It is called only for segments
 	// that the disk has.
-	Read   func(ctx context.Context, at seglog.Ref) (web.Body, error)
+	Read func(ctx context.Context, at seglog.Ref) (web.Body, error)
+	// OffAir returns the response for viewers while the origin keeps the channel off the air, and else nil. It may be nil.
+	OffAir func() error
 	Pasts  *dvr.Cache // playlists over the past
 	DVR    bool       // viewers may request the past
 	Faults *faultlog.Log
@@ -97,16 +99,16 @@ func (c *Channel) Describe(context.Context) (*media.Presentation, media.Caching,
 	case m != nil:
 		return m.model, presentationCaching, nil
 	case c.withdrawn.Load():
-		return nil, media.Caching{}, c.gone()
+		return nil, media.Caching{}, c.orOffAir(c.gone())
 	}
-	return nil, media.Caching{}, notYet()
+	return nil, media.Caching{}, c.orOffAir(notYet())
 }
 
 // List implements [media.Source].
 func (c *Channel) List(ctx context.Context, track string, q media.Query) (*media.Listing, media.Caching, error) {
 	r, err := c.rendition(track)
 	if err != nil {
-		return nil, media.Caching{}, err
+		return nil, media.Caching{}, c.orOffAir(err)
 	}
 	return c.orWithdrawn(r.Live.list(ctx, q))
 }
@@ -115,7 +117,7 @@ func (c *Channel) List(ctx context.Context, track string, q media.Query) (*media
 func (c *Channel) KeyFrames(track string) (*media.Listing, media.Caching, error) {
 	r, err := c.rendition(track)
 	if err != nil {
-		return nil, media.Caching{}, err
+		return nil, media.Caching{}, c.orOffAir(err)
 	}
 	return c.orWithdrawn(r.Live.keyFrames())
 }
@@ -132,7 +134,15 @@ func (c *Channel) orWithdrawn(l *media.Listing, caching media.Caching, err error
 	if err == errGone && c.withdrawn.Load() {
 		err = c.gone()
 	}
-	return l, caching, err
+	return l, caching, c.orOffAir(err)
+}
+
+// orOffAir replaces the error for a missing playlist if the channel will return: players give up at 404 and 410.
+func (c *Channel) orOffAir(err error) error {
+	if err == nil || c.opts.OffAir == nil {
+		return err
+	}
+	return cmp.Or(c.opts.OffAir(), err)
 }
 
 // gone refuses a playlist that was taken away.

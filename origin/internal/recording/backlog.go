@@ -14,6 +14,9 @@ const (
 	batchBytes = 32 << 20
 	batchEntry = 256
 	maxPending = 4096 // segments of one channel that wait for the disk; the oldest are forgotten
+	// freshFor is how long a segment is not given up for the backlogs of other channels. Its window holds the same bytes,
+	// so that would free nothing, and one encoder's burst would cost the others their DVR.
+	freshFor = 5 * time.Second
 )
 
 // A pending segment is published and not yet durable.
@@ -102,6 +105,9 @@ func (b *backlog) overflow() (lost int) {
 		b.queue[0] = pending{}
 	}
 	for i := 0; (b.bytes > b.limit || b.total.Load() > b.limit) && i < len(b.queue); i++ {
+		if b.bytes <= b.limit && time.Since(b.queue[i].published) < freshFor {
+			break
+		}
 		if b.giveUp(&b.queue[i]) {
 			lost++
 		}
