@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/mpegts"
 	"weir/internal/scte35/scte35test"
 	"weir/playlist"
@@ -91,6 +92,9 @@ func TestFFmpegRunsOnlyWhereItIsNeeded(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			if name == "SRT" {
+				tier.FFmpegWith(t, "protocol", "srt")
+			}
 			source := &house{t: t}
 			url := x.source(source) // before the house, so that it ends after that
 			h := newHouse(t)

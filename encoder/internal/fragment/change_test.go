@@ -6,6 +6,7 @@ import (
 	"io"
 	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -38,7 +39,9 @@ func TestAChangeOfTheCodecIsNoticed(t *testing.T) {
 			continue
 		}
 		for to, after := range codecs {
-			cmd := exec.CommandContext(t.Context(), "ffmpeg", append(append([]string{"-nostdin", "-v", "quiet", "-f", "mpegts", "-i", "pipe:0", "-c", "copy"}, Flags(200*time.Millisecond)...), "pipe:1")...)
+			// The probe must end before the change, or a newer FFmpeg takes the second codec for that of the stream.
+			args := strings.Fields("-nostdin -v quiet -f mpegts -analyzeduration 500000 -i pipe:0 -c copy")
+			cmd := exec.CommandContext(t.Context(), "ffmpeg", append(append(args, Flags(200*time.Millisecond)...), "pipe:1")...)
 			cmd.Stdin = bytes.NewReader(slices.Concat(before, before, after, after))
 			out, err := cmd.Output()
 			if err != nil {
