@@ -42,7 +42,8 @@ var (
 		isSPS: func(a, _ byte) bool { return a>>1 == 33 },
 		// nuh_layer_id is 0, and nuh_temporal_id_plus1 is not (Rec. ITU-T H.265 7.4.2.2)
 		isFrame: func(a, b byte) bool { return a>>1 < 32 && a&1 == 0 && b > 0 && b < 8 },
-		isWrong: func(_, _ byte) bool { return false },
+		// forbidden_zero_bit is 0 (7.4.2.2), and the sequence header of MPEG-2 sets it.
+		isWrong: func(a, _ byte) bool { return a>>7 == 1 },
 	}
 )
 
