@@ -10,8 +10,9 @@ import (
 
 // The commits of weir's releases.
 const (
-	FirstRelease = "7712784"
-	LastRelease  = "83b6faa3"
+	FirstRelease  = "7712784"
+	SecondRelease = "83b6faa3" // the last one without subscribers and records
+	LastRelease   = "319b528a"
 )
 
 // Release returns the path of the weir of a commit. It builds it into bin/releases of this checkout

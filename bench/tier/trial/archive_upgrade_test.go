@@ -26,13 +26,13 @@ var (
 	specimen  = flag.String("specimen", "", "a zip file to keep that store in, for origin/internal/archive/testdata")
 )
 
-// older returns the weir that is upgraded from.
-func older(t *testing.T) string {
+// older returns the weir that is upgraded from: that of the flag, or else that of the release.
+func older(t *testing.T, release string) string {
 	t.Helper()
 	if *oldBinary != "" {
 		return *oldBinary
 	}
-	old, err := tier.Release(tier.LastRelease)
+	old, err := tier.Release(release)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func offers(release, command, word string) bool {
 // that comes later. If the older one can be a pair, that is upgraded one origin after the other.
 func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
 	story(t)
-	old := older(t)
+	old := older(t, tier.LastRelease)
 	const channels = "channels: {defaults: {target_duration: 1s, window: 3s, retention: 3s, dvr: 10m%s}}\n"
 	plain := fmt.Sprintf(channels, "")
 

@@ -20,6 +20,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/fixture/s3server"
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -27,7 +28,7 @@ import (
 // uploaded. It holds on the way back too, and forward again.
 func TestWhatAnOlderWeirWasToldHolds(t *testing.T) {
 	story(t)
-	old := older(t)
+	old := older(t, tier.SecondRelease) // its files have to be migrated
 	if !offers(old, "catalog", "catalog set") {
 		return // it has only assets, which TestWhatAnOlderWeirStoredOpensWhole covers
 	}

@@ -107,11 +107,11 @@ func hasEnded(c <-chan struct{}) bool {
 	}
 }
 
-// A household watches through two edges of a cluster that still has one of the last release.
+// A household watches through two edges of a cluster that still has one of a release without subscribers.
 func TestSubscribersAreCountedSuspendedAndOutlastOriginAndDatabase(t *testing.T) {
 	story(t)
 	tier.In(t, tier.Edge, tier.Timing)
-	old, err := tier.Release(tier.LastRelease)
+	old, err := tier.Release(tier.SecondRelease)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"fmt"
 	"go/format"
 	"go/importer"
+	"go/parser"
 	"go/token"
 	"go/types"
 	"io"
@@ -36,12 +37,9 @@ const (
 // packages are those that other programs may import, each with all below it that is not internal.
 var packages = []string{"cache", "playlist", "token", "origin", "edge"}
 
-// services are the packages below those that are no promise: they are outside an internal directory only because
-// cmd/weir assembles them.
-var services = []string{
-	"origin/backup", "origin/jobs", "origin/link", "origin/subscribers",
-	"edge/acme", "edge/census", "edge/hooks", "edge/keys", "edge/members", "edge/purge", "edge/routing",
-}
+// noPromise is the sentence by which the comment of a package below those keeps it out of a release. Such a package is
+// outside an internal directory only because cmd/weir assembles it.
+const noPromise = "Its exported names are for cmd/weir, and may change in any release."
 
 func main() {
 	if len(os.Args) != 2 {
@@ -95,7 +93,7 @@ func checkout(commit, dir string) error {
 
 // load compiles the packages of the release in dir and returns what they export.
 func load(dir string) ([]*types.Package, error) {
-	args := []string{"list", "-export", "-deps", "-json=ImportPath,Export"}
+	args := []string{"list", "-export", "-deps", "-json=ImportPath,Export,Dir,GoFiles"}
 	for _, p := range packages {
 		args = append(args, "./"+p+"/...")
 	}
@@ -108,14 +106,18 @@ func load(dir string) ([]*types.Package, error) {
 	exports := map[string]string{} // file of export data, by import path
 	var paths []string
 	for d := json.NewDecoder(bytes.NewReader(out)); ; {
-		var p struct{ ImportPath, Export string }
+		var p listedPackage
 		if err := d.Decode(&p); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
 			return nil, err
 		}
 		exports[p.ImportPath] = p.Export
-		if isReleased(p.ImportPath) {
+		promised, err := p.isReleased()
+		if err != nil {
+			return nil, err
+		}
+		if promised {
 			paths = append(paths, p.ImportPath)
 		}
 	}
@@ -134,9 +136,29 @@ func load(dir string) ([]*types.Package, error) {
 	return released, nil
 }
 
-func isReleased(path string) bool {
-	holds := func(p string) bool { return strings.HasPrefix(path+"/", module+"/"+p+"/") }
-	return !isInternal(path) && slices.ContainsFunc(packages, holds) && !slices.ContainsFunc(services, holds)
+// A listedPackage is what go list says of a package.
+type listedPackage struct {
+	ImportPath, Export, Dir string
+	GoFiles                 []string
+}
+
+// isReleased reports whether programs outside may rely on the package's names.
+func (p *listedPackage) isReleased() (bool, error) {
+	holds := func(top string) bool { return strings.HasPrefix(p.ImportPath+"/", module+"/"+top+"/") }
+	if isInternal(p.ImportPath) || !slices.ContainsFunc(packages, holds) {
+		return false, nil
+	}
+	const mode = parser.PackageClauseOnly | parser.ParseComments
+	for _, name := range p.GoFiles {
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil, mode)
+		if err != nil {
+			return false, err
+		}
+		if strings.Contains(strings.ReplaceAll(file.Doc.Text(), "\n", " "), noPromise) {
+			return false, nil
+		}
+	}
+	return true, nil
 }
 
 // isInternal reports whether a package is weir's, and closed to programs outside.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"go/ast"
+	"go/build"
 	"go/parser"
 	"go/token"
 	"go/types"
@@ -112,12 +113,18 @@ func TestInternalTypesAreHeldByAliasOrByTheirFields(t *testing.T) {
 
 // A release promises the libraries, and not the services that only cmd/weir uses.
 func TestOnlyLibrariesAreReleased(t *testing.T) {
-	for path, want := range map[string]bool{
-		"weir/edge": true, "weir/edge/cluster/auth": true, "weir/edge/keyspace": true, "weir/edges": false,
-		"weir/edge/internal/live": false, "weir/edge/keys": false, "weir/origin/jobs": false, "weir/encoder": false,
+	for dir, want := range map[string]bool{
+		"edge": true, "edge/cluster/auth": true, "origin/encrypt": true, "encoder": false, "edge/internal/live": false,
+		"edge/keys": false, "edge/subscribers": false, "origin/jobs": false, "origin/drm": false, "origin/fleet": false,
+		"origin/policy": false, "origin/restream": false,
 	} {
-		if got := isReleased(path); got != want {
-			t.Errorf("%s is released: %t, want %t", path, got, want)
+		source, err := build.ImportDir("../../../"+dir, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := listedPackage{ImportPath: "weir/" + dir, Dir: source.Dir, GoFiles: source.GoFiles}
+		if got, err := p.isReleased(); got != want || err != nil {
+			t.Errorf("%s is released: %t, %v; want %t", dir, got, err, want)
 		}
 	}
 }

@@ -1,9 +1,16 @@
 package main
 
 import (
+	"weir/internal/api"
 	"weir/internal/blob"
+	"weir/internal/dash"
+	"weir/internal/directory"
 	"weir/internal/disk"
 	"weir/internal/limit"
+	"weir/internal/lineup"
+	"weir/internal/media"
+	"weir/internal/progressive"
+	"weir/internal/records"
 	"weir/internal/spool"
 	"weir/internal/web"
 )
@@ -12,17 +19,34 @@ import (
 // tests call them. Programs outside cannot name them, so that they may be
 // renamed and replaced: write here what stands in their place.
 type (
-	blobInfo          = blob.Info
-	blobStore         = blob.Store
-	diskFS            = disk.FS
-	limitClients      = limit.Clients
-	spoolSlab         = spool.Slab
-	webFreshness      = web.Freshness
-	webHandler        = web.Handler
-	webHeader         = web.Header
-	webHeld           = web.Held
-	webPendingRequest = web.PendingRequest
-	webRange          = web.Range
-	webRequest        = web.Request
-	webResponse       = web.Response
+	apiDetails         = api.Details
+	apiFactChanges     = api.FactChanges
+	apiFacts           = api.Facts
+	apiSeries          = api.Series
+	apiSeriesChange    = api.SeriesChange
+	apiSubtitleTrack   = api.SubtitleTrack
+	blobInfo           = blob.Info
+	blobStore          = blob.Store
+	dashChanges        = dash.Changes
+	dashMPD            = dash.MPD
+	directoryEncrypted = directory.Encrypted
+	diskFS             = disk.FS
+	limitClients       = limit.Clients
+	lineupLineup       = lineup.Lineup
+	mediaKeys          = media.Keys
+	mediaPolicy        = media.Policy
+	mediaSelection     = media.Selection
+	mediaSource        = media.Source
+	progressiveGroup   = progressive.Group
+	recordsOwned       = records.Owned
+	recordsStore       = records.Store
+	spoolSlab          = spool.Slab
+	webFreshness       = web.Freshness
+	webHandler         = web.Handler
+	webHeader          = web.Header
+	webHeld            = web.Held
+	webPendingRequest  = web.PendingRequest
+	webRange           = web.Range
+	webRequest         = web.Request
+	webResponse        = web.Response
 )
