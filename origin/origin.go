@@ -19,7 +19,6 @@ import (
 	"fmt"
 	"hash/maphash"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -266,17 +265,14 @@ func (o *Origin) Close() error {
 // are until the origin is started again, but for Encoders, ReturnAfter and Silent.
 func (o *Origin) Configure(defaults Channel, named map[string]Channel) error {
 	for name, c := range named {
-		if !paths.ValidChannel(name) {
-			return fmt.Errorf("%q is no channel name", name)
-		}
-		if err := checkChannel(c); err != nil {
-			return fmt.Errorf("channel %s: %w", name, err)
+		if err := checkNamed(name, c); err != nil {
+			return err
 		}
 	}
 	if err := checkChannel(defaults); err != nil {
 		return fmt.Errorf("channel defaults: %w", err)
 	}
-	o.rules.Store(&rules{defaults, maps.Clone(named)})
+	o.rules.Store(newRules(defaults, named))
 	for _, c := range *o.channels.Load() {
 		c.role.CompareAgain()
 	}

@@ -106,7 +106,7 @@ const (
 
 // checkNewChannel returns an error if t's publisher may not create the channel. all are the existing ones.
 func (reg *registry) checkNewChannel(t ingest.Target, all map[string]*channel) error {
-	if _, named := reg.rules.Load().named[t.Channel]; reg.opts.NamedOnly && !named && !t.Encoder {
+	if _, named := reg.rules.Load().of(t.Channel); reg.opts.NamedOnly && !named && !t.Encoder {
 		return response.Errorf(http.StatusNotFound, reasonUnknown, "channel %s: there is no such channel, and publishers may not begin one (name it under channels, or set ingest.create)", t.Channel)
 	}
 	if len(all) >= reg.opts.MaxChannels {
@@ -334,21 +334,11 @@ func (reg *registry) epoch(now time.Time) string {
 
 // channelConfig returns how the channel of that name is published.
 func (reg *registry) channelConfig(name string) Channel {
-	all := reg.rules.Load()
-	c, ok := all.named[name]
-	if !ok {
-		c = all.defaults
-	}
+	c, _ := reg.rules.Load().of(name)
 	c.Window = cmp.Or(c.Window, 30*time.Second)
 	c.Retention = cmp.Or(c.Retention, 60*time.Second)
 	if reg.opts.Bucket == nil {
 		c.Archive = 0
 	}
 	return c
-}
-
-// rules are how channels are published. They never change; Configure replaces them.
-type rules struct {
-	defaults Channel
-	named    map[string]Channel // those that differ
 }
