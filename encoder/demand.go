@@ -266,7 +266,7 @@ func (c *channel) refusal(came, now time.Time) error {
 func (e *Encoder) Await(ctx context.Context, channel string, ahead bool) (time.Duration, error) {
 	came := time.Now()
 	for now := came; ; now = time.Now() {
-		c := (*e.onDemand.Load())[channel]
+		c := e.demanded(channel)
 		if c == nil || !c.isDue(now) {
 			return now.Sub(came), nil
 		}
@@ -294,9 +294,9 @@ func (e *Encoder) Await(ctx context.Context, channel string, ahead bool) (time.D
 // Watched returns the on-demand channels that have viewers at this origin, in order.
 func (e *Encoder) Watched() (names []string) {
 	now := time.Now()
-	for name, c := range *e.onDemand.Load() {
-		if c.demand.isWatchedHere(now) {
-			names = append(names, name)
+	for name, c := range e.onDemand.Range {
+		if c.(*channel).demand.isWatchedHere(now) {
+			names = append(names, name.(string))
 		}
 	}
 	slices.Sort(names)
@@ -306,7 +306,7 @@ func (e *Encoder) Watched() (names []string) {
 // KeepOpen counts channels as watched for the next second, because they have viewers at the other origin of a pair.
 func (e *Encoder) KeepOpen(names []string) {
 	for _, name := range names {
-		if c := (*e.onDemand.Load())[name]; c != nil {
+		if c := e.demanded(name); c != nil {
 			c.demand.noteRemote(time.Now())
 		}
 	}

@@ -39,7 +39,6 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"weir/encoder/ffmpeg"
@@ -69,8 +68,8 @@ type Encoder struct {
 	opts Options
 	env  *env
 
-	onDemand atomic.Pointer[map[string]*channel] // for viewers' requests; Set replaces it
-	stopped  chan struct{}                       // closed when Run's context is done
+	onDemand sync.Map      // a *channel by name, for viewers' requests; changed under mu
+	stopped  chan struct{} // closed when Run's context is done
 
 	mu       sync.Mutex
 	ctx      context.Context // nil before Run, and after it
@@ -94,7 +93,6 @@ func New(o Options) (*Encoder, error) {
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	e := &Encoder{opts: o, env: &env{tools: o.Tools, limits: o.Limits, origin: o.Origin, hosts: hosts{limit: o.Connections}}, channels: map[string]*running{}, latest: map[string]*running{}, stopped: make(chan struct{})}
-	e.onDemand.Store(&map[string]*channel{})
 	return e, nil
 }
 
@@ -117,11 +115,13 @@ func (e *Encoder) Run(ctx context.Context) error {
 
 // Set has the encoder run these channels and no others. A channel is restarted only if
 // more than its schedule has changed.
-func (e *Encoder) Set(list []Channel) error {
+func (e *Encoder) Set(list []Channel) error { return e.Replace(e.Channels(), list) }
+
+// Replace is Set for some channels: list takes the place of the named ones. It does not touch the others.
+func (e *Encoder) Replace(names []string, list []Channel) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	next := map[string]*running{}
-	var stale []*running
 	for _, c := range list {
 		if was := e.channels[c.Name]; was != nil && was.adjust(c) {
 			was.pushed = false // a configured channel outlives its publisher
@@ -137,37 +137,54 @@ func (e *Encoder) Set(list []Channel) error {
 		}
 		next[c.Name] = x
 	}
-	for name, was := range e.channels {
-		if was.pushed && next[name] == nil {
-			if c, err := e.opts.Pushed(name); err == nil && was.adjust(c) { // or else its publisher has to reconnect
-				next[name] = was
-			}
-		}
-		if next[name] != was {
-			stale = append(stale, was)
-		}
-		if next[name] == nil {
+	for _, name := range names {
+		if was := e.channels[name]; was != nil && next[name] == nil && !e.staysPushed(was) {
 			e.opts.Log.Info("channel is no longer encoded", "channel", name)
+			e.put(name, nil)
 		}
 	}
-	former := e.channels
-	e.channels = next
-	for _, c := range stale {
-		if c.cancel != nil {
-			c.cancel()
-		}
-	}
-	onDemand := map[string]*channel{}
 	for name, c := range next {
-		if c != former[name] && e.ctx != nil {
-			e.start(c)
-		}
-		if c.demand != nil {
-			onDemand[name] = c.channel
+		if c != e.channels[name] {
+			e.put(name, c)
 		}
 	}
-	e.onDemand.Store(&onDemand)
 	return nil
+}
+
+// staysPushed reports whether a publisher has created a channel, and need not reconnect for its present settings.
+func (e *Encoder) staysPushed(c *running) bool {
+	if !c.pushed {
+		return false
+	}
+	settings, err := e.opts.Pushed(c.Name)
+	return err == nil && c.adjust(settings)
+}
+
+// put stops the channel of a name, and starts c in its place unless that is nil. The caller holds e.mu.
+func (e *Encoder) put(name string, c *running) {
+	if was := e.channels[name]; was != nil && was.cancel != nil {
+		was.cancel()
+	}
+	if c != nil && c.demand != nil {
+		e.onDemand.Store(name, c.channel)
+	} else {
+		e.onDemand.Delete(name)
+	}
+	if c == nil {
+		delete(e.channels, name)
+		return
+	}
+	e.channels[name] = c
+	if e.ctx != nil { // or else Run starts it
+		e.start(c)
+	}
+}
+
+// demanded returns the on-demand channel of a name, or nil.
+func (e *Encoder) demanded(name string) *channel {
+	found, _ := e.onDemand.Load(name)
+	c, _ := found.(*channel)
+	return c
 }
 
 func (e *Encoder) newOutput(c *Channel) (*output.Output, error) {
@@ -276,10 +293,7 @@ func (e *Encoder) pushed(name string) (*running, error) {
 		return nil, err
 	}
 	c.pushed = true
-	e.channels[name] = c
-	if e.ctx != nil { // or else Run starts it
-		e.start(c)
-	}
+	e.put(name, c)
 	return c, nil
 }
 
@@ -293,10 +307,7 @@ func (e *Encoder) removeIfIdle(c *running) {
 	if !c.pushed || e.channels[c.Name] != c || slices.ContainsFunc(c.sources, (*source).hasPublisher) {
 		return
 	}
-	delete(e.channels, c.Name)
-	if c.cancel != nil {
-		c.cancel()
-	}
+	e.put(c.Name, nil)
 }
 
 // Status returns the status of a channel.

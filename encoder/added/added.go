@@ -13,7 +13,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,31 +43,17 @@ type Channels struct {
 	opts Options
 	feed *records.Feed
 
-	mu       sync.Mutex             // is held through writes, so readers must not wait for it; guards saved
-	saved    texts                  // the entries that the file has
-	state    atomic.Pointer[state]  // replaced by the feed
-	revision atomic.Uint64          // counts its replacements
-	failure  atomic.Pointer[string] // why the entries or the file are behind the records; nil: they are not
-}
+	index // changed by the feed
 
-// A state is what the records had at one time. It never changes.
-type state struct {
-	records map[string]records.Record // by key
-	entries texts                     // by channel
+	mu      sync.Mutex             // is held through writes, so readers must not wait for it; guards saved
+	saved   texts                  // the entries that the file has
+	failure atomic.Pointer[string] // why the entries or the file are behind the records; nil: they are not
 }
 
 // Open returns the channels of the records and of the file.
 func Open(o Options) (*Channels, error) {
 	c := &Channels{opts: o}
-	c.state.Store(&state{map[string]records.Record{}, texts{}})
-	c.feed = records.NewFeed(o.Records, kind, func(page []records.Record) {
-		stored, changed := maps.Clone(c.state.Load().records), texts{}
-		for _, r := range page {
-			stored[r.Key], changed[r.Key] = r, r.Value
-		}
-		c.state.Store(&state{stored, with(c.all(), stored, changed)})
-		c.revision.Add(1)
-	})
+	c.feed = records.NewFeed(o.Records, kind, c.apply)
 	if err := c.feed.Sync(context.Background()); err != nil {
 		return nil, err
 	}
@@ -81,44 +66,23 @@ func Open(o Options) (*Channels, error) {
 	return c, nil
 }
 
-func (c *Channels) all() texts { return c.state.Load().entries }
-
-// with returns what the entries of some records become when those get new values.
-func with(entries texts, stored map[string]records.Record, values texts) texts {
-	value := func(key string) json.RawMessage {
-		if v, ok := values[key]; ok {
-			return v
-		}
-		return stored[key].Value
-	}
-	all := maps.Clone(entries)
-	for key := range values {
-		name := strings.TrimSuffix(key, onAirSuffix)
-		if all[name] = join(value(name), value(name+onAirSuffix)); all[name] == nil {
-			delete(all, name)
+// all returns a copy of all entries.
+func (c *Channels) all() texts {
+	entries := texts{}
+	for name, x := range c.each {
+		if x.entry != nil {
+			entries[name] = x.entry
 		}
 	}
-	return all
-}
-
-// Names returns the channels that were added, in order.
-func (c *Channels) Names() (names []string) {
-	for name, text := range c.all() {
-		if !isStopAlone(text) {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
+	return entries
 }
 
 // Definition returns how a channel is to be encoded; nil: it was not added.
 func (c *Channels) Definition(name string) json.RawMessage {
-	text := c.all()[name]
-	if text == nil || isStopAlone(text) {
-		return nil
+	if x := c.get(name); x.isAdded() {
+		return x.entry
 	}
-	return text
+	return nil
 }
 
 // isStopAlone reports whether a channel was stopped, and not added: the config file has the rest.
@@ -135,7 +99,7 @@ func (c *Channels) IsStopped(name string) bool {
 	var fields struct {
 		OnAir *bool `json:"on_air"`
 	}
-	text := c.all()[name]
+	text := c.get(name).entry
 	return mayStop(text) && json.Unmarshal(text, &fields) == nil && fields.OnAir != nil && !*fields.OnAir
 }
 
@@ -152,21 +116,14 @@ func (c *Channels) Define(name string, text json.RawMessage) error {
 // Update is Define with the text that define returns. That gets the channel's [Channels.Version], and no other change
 // comes in between.
 func (c *Channels) Update(name string, define func(version string) (json.RawMessage, error)) error {
-	return c.change(func(s *state) (texts, error) {
-		text, err := define(s.version(name))
+	return c.change([]string{name}, func(read channels) (texts, error) {
+		text, err := define(read[name].version())
 		return valuesOf(texts{name: text}), err
 	}, false)
 }
 
 // Version returns a text that changes with a channel's definition, and when it is started or stopped.
-func (c *Channels) Version(name string) string { return c.state.Load().version(name) }
-
-func (s *state) version(name string) string {
-	return fmt.Sprint(s.records[name].Version, s.records[name+onAirSuffix].Version)
-}
-
-// Revision returns a number that changes with any channel.
-func (c *Channels) Revision() uint64 { return c.revision.Load() }
+func (c *Channels) Version(name string) string { return c.get(name).version() }
 
 // DefineAll adds or replaces many channels in one write.
 func (c *Channels) DefineAll(entries map[string]json.RawMessage) error {
@@ -175,7 +132,8 @@ func (c *Channels) DefineAll(entries map[string]json.RawMessage) error {
 			return fmt.Errorf("channel %s: the definition is not JSON", name)
 		}
 	}
-	return c.change(func(*state) (texts, error) { return valuesOf(entries), nil }, false)
+	names := slices.Collect(maps.Keys(entries))
+	return c.change(names, func(channels) (texts, error) { return valuesOf(entries), nil }, false)
 }
 
 // Remove deletes a channel's definition and its stopped state.
@@ -184,35 +142,46 @@ func (c *Channels) Remove(name string) error { return c.Define(name, nil) }
 // SetOnAir starts or stops a channel, which may be one of the config file. It counts as a change also if nothing
 // changes here: the other origin may differ.
 func (c *Channels) SetOnAir(name string, on bool) error {
-	return c.change(func(*state) (texts, error) {
+	return c.change([]string{name}, func(channels) (texts, error) {
 		return texts{name + onAirSuffix: json.RawMessage(strconv.FormatBool(on))}, nil
 	}, true)
 }
 
 // change writes values to the file and then to the records, so that a lone origin's file never lacks a confirmed change.
-func (c *Channels) change(next func(*state) (texts, error), alsoEqual bool) error {
+// The values are those of the named channels.
+func (c *Channels) change(names []string, next func(channels) (texts, error), alsoEqual bool) error {
 	defer c.CatchUp() // which takes the file back if the records refuse
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.feed.Sync(context.Background()); err != nil {
 		return err
 	}
-	s := c.state.Load()
-	values, err := next(s)
+	read := c.lookUp(names)
+	values, err := next(read)
 	if err != nil {
 		return err
 	}
-	if err := c.save(with(s.entries, s.records, values)); err != nil {
+	if err := c.save(read, values); err != nil {
 		return err
 	}
-	return c.write(s, values, alsoEqual)
+	return c.write(read, values, alsoEqual)
 }
 
-// write puts values in the records, in place of those that s has.
-func (c *Channels) write(s *state, values texts, alsoEqual bool) error {
+// lookUp returns some channels as they are now.
+func (c *Channels) lookUp(names []string) channels {
+	some := make(channels, len(names))
+	for _, name := range names {
+		some[name] = c.get(name)
+	}
+	return some
+}
+
+// write puts values in the records, in place of those that were read.
+func (c *Channels) write(read channels, values texts, alsoEqual bool) error {
 	var changes []records.Change
 	for key, value := range values {
-		if old := s.records[key]; alsoEqual || !bytes.Equal(value, old.Value) {
+		was := read[nameOf(key)]
+		if old := was.record(key); alsoEqual || !bytes.Equal(value, old.Value) {
 			changes = append(changes, records.Change{Kind: kind, Key: key, Value: value, Replaces: old.Version})
 		}
 	}
@@ -235,7 +204,7 @@ func (c *Channels) CatchUp() {
 	defer c.mu.Unlock()
 	err := c.feed.Sync(context.Background())
 	if err == nil {
-		err = c.save(c.all())
+		err = c.save(nil, nil)
 	}
 	if err == nil {
 		c.failure.Store(nil)

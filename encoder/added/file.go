@@ -43,10 +43,31 @@ func equal(a, b texts) bool {
 // entriesOf undoes valuesOf.
 func entriesOf(values texts) texts { return with(texts{}, nil, values) }
 
-// save makes entries the content of the file. Only its owner may read it: inputs may have passwords in them. The caller
-// holds c.mu.
-func (c *Channels) save(entries texts) error {
-	if c.opts.File == "" || c.saved != nil && equal(entries, c.saved) {
+// with changes entries to what they become when some channels get new values, and returns them.
+func with(entries texts, read channels, values texts) texts {
+	changed := channels{}
+	maps.Copy(changed, read)
+	for key, value := range values {
+		changed.put(records.Record{Key: key, Value: value})
+	}
+	for name, c := range changed {
+		if c.entry == nil {
+			delete(entries, name)
+		} else {
+			entries[name] = c.entry
+		}
+	}
+	return entries
+}
+
+// save writes the entries to the file, with new values for the channels that were read. Only its owner may read it:
+// inputs may have passwords in them. The caller holds c.mu.
+func (c *Channels) save(read channels, values texts) error {
+	if c.opts.File == "" {
+		return nil
+	}
+	entries := with(c.all(), read, values)
+	if c.saved != nil && equal(entries, c.saved) {
 		return nil
 	}
 	text, err := json.MarshalIndent(entries, "", "  ")
@@ -106,19 +127,20 @@ func (c *Channels) readFile() error {
 		wins = wins || seal.Match(text)  // so it is no copy from before the upgrade, whatever it says
 		defer func() { c.saved = nil }() // so that it is sealed
 	}
+	stored := c.all()
 	switch {
-	case len(c.state.Load().records) == 0: // a new store cannot know how old the file is, so its channels lose to any of the peer
+	case c.Revision() == 0: // a new store cannot know how old the file is, so its channels lose to any of the peer
 		return c.opts.Records.Merge(ctx, false, unversioned(values)...)
-	case equal(c.saved, c.all()):
+	case equal(c.saved, stored):
 		return nil
 	case wins:
 		edits := texts{}
-		for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(c.saved)), maps.Keys(c.all())) {
-			if !bytes.Equal(c.saved[name], c.all()[name]) {
+		for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(c.saved)), maps.Keys(stored)) {
+			if !bytes.Equal(c.saved[name], stored[name]) {
 				edits[name] = c.saved[name]
 			}
 		}
-		return c.write(c.state.Load(), valuesOf(edits), false)
+		return c.write(c.lookUp(slices.Collect(maps.Keys(edits))), valuesOf(edits), false)
 	}
 	aside := c.opts.File + ignoredSuffix
 	c.opts.Log.Warn("encoder.channels_file is a copy from another time or store, so its channels are ignored and it is set aside", "file", aside)

@@ -88,6 +88,9 @@ type Options struct {
 	// Contents is called at each request, by one goroutine at a time, and never by [New]. It returns the same pointer
 	// while nothing changes.
 	Contents func() *Contents
+	// Changes is called after each call of Contents. It returns the channels that were added, changed or removed (nil)
+	// since its last call, or since the Contents were made. So one change needs no new Contents. nil: there are none.
+	Changes func() map[string]*Channel
 	// Library has films besides those of the Contents. nil: there are none.
 	Library Library
 	// Dir keeps the last good guide, and without Records also changes and recordings. "": they are lost at a restart.
@@ -124,6 +127,7 @@ type Catalog struct {
 
 	mu      sync.Mutex // held while a view is built, so that it is built once
 	current *view
+	changes uint64 // how often Options.Changes has had any
 
 	listing sync.Mutex // likewise for a view with lists
 	listed  *view
@@ -210,7 +214,7 @@ func (c *Catalog) Run(ctx context.Context) error {
 }
 
 func (c *Catalog) followGuides(ctx context.Context) {
-	if v := c.view(); v.contents.Unavailable == nil || len(v.channels) > 0 { // else they are not known yet, and would lose their past
+	if v := c.view(); v.contents.Unavailable == nil || len(v.table.all()) > 0 { // else they are not known yet, and would lose their past
 		c.guides.Refresh(ctx, v.wants())
 	}
 	v := c.view()
@@ -221,7 +225,7 @@ func (c *Catalog) followGuides(ctx context.Context) {
 	}
 	c.metrics.observe(v)
 	if v.contents.Unavailable == nil && (c.epg.large() != nil || v.guide != nil && c.epg.lacks(v.guide)) {
-		_, _ = c.epg.current(ctx, v, time.Now()) // Warnings has its error
+		_, _ = c.epg.current(ctx, v.withChannels(), time.Now()) // Warnings has its error
 	}
 }
 
@@ -239,18 +243,32 @@ func ParseGuide(source string) (shown string, isURL bool, err error) {
 	return guide.Shown(source), guide.IsURL(source), guide.Check(source)
 }
 
-// view returns what the catalogue knows now. It lists no films.
+// view returns what the catalogue knows now. It lists neither channels nor films.
 func (c *Catalog) view() *view {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	revision, _ := c.entries.catchUp() // after an error the entries are the last that could be read
+	_, _ = c.entries.catchUp() // after an error the entries are the last that could be read
+	edited, revision := c.entries.takeEdited()
 	contents := c.opts.Contents()
-	from := sources{contents, c.guides.Guide(), revision}
+	var changed map[string]*Channel
+	if c.opts.Changes != nil {
+		changed = c.opts.Changes()
+	}
+	if len(changed) > 0 {
+		c.changes++
+	}
+	from := sources{contents, c.guides.Guide(), revision, c.changes}
 	if contents.Guide == "" && len(contents.Guides) == 0 {
 		from.guide = nil
 	}
 	if c.current == nil || c.current.sources != from {
 		c.current = newView(from, c.entries, c.opts.Library, c.current)
+	}
+	for name, x := range changed {
+		c.current.table.set(name, x)
+	}
+	for name := range edited {
+		c.current.table.refresh(name)
 	}
 	return c.current
 }
@@ -265,7 +283,7 @@ func (c *Catalog) listedView() *view {
 		films = c.opts.Library.Films()
 	}
 	if l := c.listed; l == nil || l.sources != v.sources || len(l.stored) != len(films) || len(films) > 0 && &l.stored[0] != &films[0] {
-		c.listed = v.withLists(films)
+		c.listed = v.withChannels().withLists(films)
 	}
 	return c.listed
 }

@@ -4,7 +4,7 @@ package catalog
 func (c *Catalog) Listings() func(name string) Listing {
 	v := c.view()
 	return func(name string) Listing {
-		if ch := v.channels[name]; ch != nil {
+		if ch := v.table.get(name); ch != nil {
 			return ch.Listing
 		}
 		return Listing{}

@@ -58,12 +58,14 @@ type entries struct {
 	log     *slog.Logger
 	writing sync.Mutex // is held from the planning of a change until it is in force
 
-	mu       sync.Mutex // guards what follows
-	all      map[string]entry
-	guides   map[string]*channelGuide // by channel
-	undone   map[string]*Recording    // the recordings that are pending or have failed, by key
-	bytes    int
-	revision uint64 // rises with each change
+	mu        sync.Mutex // guards what follows
+	all       map[string]entry
+	guides    map[string]*channelGuide // by channel
+	undone    map[string]*Recording    // the recordings that are pending or have failed, by key
+	edited    map[string]bool          // the channels whose entries have changed since takeEdited
+	streamIDs claims                   // of edits
+	bytes     int
+	revision  uint64 // rises with each change
 }
 
 // A channelGuide has the programmes of one channel.
@@ -74,6 +76,7 @@ type channelGuide struct {
 
 func readEntries(store records.Store, log *slog.Logger) (*entries, error) {
 	s := &entries{store: store, ids: newIDs(store), log: log, all: map[string]entry{}, guides: map[string]*channelGuide{}, undone: map[string]*Recording{}}
+	s.streamIDs = claims{}
 	s.feed = records.NewFeed(store, recordKind, func(page []records.Record) {
 		for _, r := range page {
 			s.set(r.Key, entryOf(r))
@@ -111,6 +114,7 @@ func (s *entries) set(key string, e *entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.revision++
+	s.noteChannel(key, e)
 	s.bytes -= s.all[key].size
 	delete(s.all, key)
 	delete(s.undone, key)
@@ -134,6 +138,32 @@ func (s *entries) set(key string, e *entry) {
 		}
 		g.byKey[key] = e.Programme
 	}
+}
+
+// noteChannel notes that an entry is about to be replaced with e, if it is one of a channel. The caller holds s.mu.
+func (s *entries) noteChannel(key string, e *entry) {
+	_, name, _ := strings.Cut(key, "/")
+	if channel, _ := cutProgrammeKey(key); channel != "" {
+		name = channel
+	} else if key != KindChannel.key(name) && key != radioKey(name) {
+		return
+	}
+	if s.edited == nil {
+		s.edited = map[string]bool{}
+	}
+	s.edited[name] = true
+	s.streamIDs.remove(s.all[key].streamID(), name)
+	if e != nil {
+		s.streamIDs.add(e.streamID(), name)
+	}
+}
+
+// takeEdited returns the channels whose entries have changed since its last call, and the revision.
+func (s *entries) takeEdited() (channels map[string]bool, revision uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	channels, s.edited = s.edited, nil
+	return channels, s.revision
 }
 
 // catchUp takes in what was written, also by the other origin, and returns the revision.

@@ -236,8 +236,8 @@ func TestFilmsAreListedOnlyOnRequest(t *testing.T) {
 			many = append(many, programme("B", 200+i, 201+i))
 		}
 		r.must(r.SetProgrammes("news", many))
-		told := &r.view().channels["news"].told[0]
-		if allocs := testing.AllocsPerRun(10, edit); allocs > 2*few || told != &r.view().channels["news"].told[0] {
+		told := &r.view().table.get("news").told[0]
+		if allocs := testing.AllocsPerRun(10, edit); allocs > 2*few || told != &r.view().table.get("news").told[0] {
 			t.Errorf("an edit takes %v allocations beside 5,000 programmes, and %v beside one", allocs, few)
 		}
 

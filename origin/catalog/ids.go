@@ -1,14 +1,15 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
-	"strings"
 	"sync"
 
 	"weir/internal/api"
@@ -94,40 +95,71 @@ func (s *ids) save(ctx context.Context) error {
 func (c *Catalog) StreamIDs() map[int]string { return c.view().streamIDs() }
 
 func (v *view) streamIDs() map[int]string {
-	edited, all := map[int]string{}, map[int]string{}
-	claim := func(in map[int]string, id int, name string) {
-		if id != 0 && (in[id] == "" || name < in[id]) {
-			in[id] = name
+	all := map[int]string{}
+	v.readClaims(func(c claims) {
+		for id, names := range c {
+			all[id] = slices.Min(names)
 		}
-	}
-	for name, c := range v.channels {
-		claim(all, c.StreamID, name)
-	}
-	v.entries.mu.Lock()
-	defer v.entries.mu.Unlock()
-	for key, e := range v.entries.all {
-		if e.Edit != nil && e.Edit.StreamID != nil {
-			claim(edited, *e.Edit.StreamID, strings.TrimPrefix(key, KindChannel.key("")))
-		}
-	}
-	for id, name := range edited {
-		all[id] = name
-	}
+	})
 	return all
+}
+
+// ownerOf is streamIDs for one ID.
+func (v *view) ownerOf(id int) (channel string) {
+	v.readClaims(func(c claims) {
+		if len(c[id]) > 0 {
+			channel = slices.Min(c[id])
+		}
+	})
+	return channel
+}
+
+// readClaims passes the claims of the channels to read, and then those of the edits, which win.
+func (v *view) readClaims(read func(claims)) {
+	v.table.mu.Lock()
+	read(v.table.streamIDs)
+	v.table.mu.Unlock()
+	v.entries.mu.Lock()
+	read(v.entries.streamIDs)
+	v.entries.mu.Unlock()
+}
+
+// claims are the channels that have each stream ID.
+type claims map[int][]string
+
+func (c claims) add(id int, channel string) {
+	if id != 0 {
+		c[id] = append(c[id], channel)
+	}
+}
+
+func (c claims) remove(id int, channel string) {
+	c[id] = slices.DeleteFunc(c[id], func(name string) bool { return name == channel })
+	if len(c[id]) == 0 {
+		delete(c, id)
+	}
+}
+
+// streamID returns the one that an edit sets, or 0.
+func (v value) streamID() int {
+	if v.Edit == nil || v.Edit.StreamID == nil {
+		return 0
+	}
+	return *v.Edit.StreamID
 }
 
 // checkStreamIDs refuses edits that give a channel the ID of another.
 func (c *Catalog) checkStreamIDs(edits map[string]Edit) error {
-	taken := sync.OnceValue(c.StreamIDs)
+	view, taken := sync.OnceValue(c.view), map[int]string{}
 	for name, e := range edits {
 		if e.StreamID == nil || *e.StreamID == 0 {
 			continue
 		}
-		if other := taken()[*e.StreamID]; other != "" && other != name {
+		if other := cmp.Or(taken[*e.StreamID], view().ownerOf(*e.StreamID)); other != "" && other != name {
 			return response.Errorf(http.StatusConflict, "exists", "channel %s: %w", name,
 				api.About("stream_id", fmt.Errorf("the stream_id %d belongs to channel %s: change or reset its listing first", *e.StreamID, other)))
 		}
-		taken()[*e.StreamID] = name
+		taken[*e.StreamID] = name
 	}
 	return nil
 }

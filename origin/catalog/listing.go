@@ -173,7 +173,7 @@ func badRequest(format string, args ...any) *web.Error {
 // Listing returns what the catalogue says of a channel or VOD title, also of a hidden one.
 func (c *Catalog) Listing(kind Kind, name string) (Listing, error) {
 	v := c.view()
-	if ch := v.channels[name]; kind == KindChannel && ch != nil {
+	if ch := v.table.get(name); kind == KindChannel && ch != nil {
 		return ch.Listing, nil
 	}
 	if kind == KindFilm {

@@ -31,7 +31,7 @@ func newMetrics(reg prometheus.Registerer, films func() float64) *metrics {
 	for _, format := range []string{"json", "m3u", "xmltv"} {
 		m.requests.WithLabelValues(format, "200")
 	}
-	m.observe(&view{})
+	m.observe(&view{table: &table{}})
 	return m
 }
 
@@ -48,11 +48,14 @@ func (m *metrics) read(ok bool) {
 }
 
 func (m *metrics) observe(v *view) {
-	m.channels.Set(float64(len(v.all.channels)))
-	var end int64
-	for _, c := range v.channels {
+	var listed, end int64
+	for _, c := range v.table.all() {
+		if !c.Hidden {
+			listed++
+		}
 		end = max(end, c.filed.Ends().Unix())
 	}
+	m.channels.Set(float64(listed))
 	m.guideEnd.Set(float64(end))
 	in := map[State]float64{}
 	for _, r := range v.recordings {

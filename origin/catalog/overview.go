@@ -26,7 +26,7 @@ func itemOf(name string, l *Listing) Item {
 	return i
 }
 
-// An Overview is what the catalogue knows at one moment. Getting one takes a pass over all channels, and its methods do not.
+// An Overview is what the catalogue knows. Getting one looks for changes, and its methods do not.
 type Overview struct{ v *view }
 
 // Overview returns what the catalogue knows now.
@@ -41,7 +41,7 @@ func (o Overview) FilmTitle(name string) string {
 }
 
 // Channels returns all channels in the order that apps get, and then the hidden ones. The caller must not change them.
-func (o Overview) Channels() []Item { return o.v.channelItems() }
+func (o Overview) Channels() []Item { return o.v.withChannels().channelItems() }
 
 func (v *view) listChannelItems() []Item {
 	all := make([]Item, 0, len(v.channels))
@@ -58,7 +58,7 @@ func (v *view) listChannelItems() []Item {
 
 // NowAndNext returns the programme that is on a channel and the one after it, or nil for each that there is not.
 func (o Overview) NowAndNext(channel string) (now, next *Programme) {
-	if ch := o.v.channels[channel]; ch != nil {
+	if ch := o.v.table.get(channel); ch != nil {
 		e := o.v.channelEntry(ch, time.Now())
 		return e.Now, e.Next
 	}
@@ -67,7 +67,7 @@ func (o Overview) NowAndNext(channel string) (now, next *Programme) {
 
 // Keeps returns how far back a channel can be recorded.
 func (o Overview) Keeps(channel string) time.Duration {
-	if ch := o.v.channels[channel]; ch != nil {
+	if ch := o.v.table.get(channel); ch != nil {
 		return ch.Keeps
 	}
 	return 0

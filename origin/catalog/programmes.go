@@ -27,7 +27,8 @@ const (
 type channel struct {
 	Channel
 	key   string         // in XMLTV
-	id    string         // for apps; no other channel has it
+	id    string         // for apps; no other channel has it. The table has none
+	order string         // what its title is sorted by
 	told  []Programme    // by SetProgrammes
 	filed *guide.Channel // by XMLTV; nil: nothing
 }
@@ -36,28 +37,26 @@ type channel struct {
 // an hour longer.
 func (c *channel) past() time.Duration { return min(max(c.CatchUp, c.Keeps, minPast), maxPast) }
 
+// listChannels gives the view copies of the table's channels, with their IDs for apps.
 func (v *view) listChannels() {
+	v.channels = map[string]*channel{}
 	taken := map[string]bool{}
-	for name := range v.channels {
-		taken[name+idSuffix] = true
+	for _, c := range v.table.all() {
+		v.channels[c.Name] = new(*c)
+		taken[c.Name+idSuffix] = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.channels)) {
 		c := v.channels[name]
-		c.key, c.id = guide.Key(cmp.Or(c.GuideID, name)), name+idSuffix
+		c.id = name + idSuffix
 		if c.GuideID != "" && !c.Hidden && !taken[c.key] { // an HD and an SD channel may have one EPG
 			c.id, taken[c.key] = c.GuideID, true
 		}
-		if v.guide != nil && v.guide.Channels[c.key] != nil {
-			filed := v.guide.Channels[c.key]
-			c.Title, c.Image, c.filed = cmp.Or(c.Title, filed.Title), cmp.Or(c.Image, filed.Logo), filed
-		}
-		c.Radio = c.Radio || v.entries.get(radioKey(name)).Radio
-		if c.Title = cmp.Or(oneLine(c.Title), name); !c.Hidden {
+		if !c.Hidden {
 			v.all.channels = append(v.all.channels, c)
 		}
 	}
 	slices.SortStableFunc(v.all.channels, func(a, b *channel) int {
-		return cmp.Or(cmp.Compare(cmp.Or(a.Number, math.MaxInt), cmp.Or(b.Number, math.MaxInt)), cmp.Compare(orderOf(a.Title), orderOf(b.Title)))
+		return cmp.Or(cmp.Compare(cmp.Or(a.Number, math.MaxInt), cmp.Or(b.Number, math.MaxInt)), cmp.Compare(a.order, b.order))
 	})
 }
 
@@ -174,9 +173,12 @@ func later(a, b time.Time) time.Time {
 
 // unknownIDs returns a warning about channels for whose EPG ID XMLTV has nothing that is still to end, or "".
 func (v *view) unknownIDs() string {
+	if v.guide == nil {
+		return ""
+	}
 	var all []string
-	for _, c := range v.channels {
-		if v.guide != nil && c.GuideID != "" && c.filed.Ends().Before(time.Now()) {
+	for _, c := range v.table.all() {
+		if c.GuideID != "" && c.filed.Ends().Before(time.Now()) {
 			all = append(all, c.Name+" ("+c.GuideID+")")
 		}
 	}
@@ -194,7 +196,10 @@ func (v *view) wants() guide.Wants {
 	if from.Guide != "" {
 		w.Sources = append([]string{from.Guide}, from.Guides...)
 	}
-	for _, c := range v.channels {
+	if len(w.Sources) == 0 {
+		return w
+	}
+	for _, c := range v.table.all() {
 		w.Channels[c.key] = max(w.Channels[c.key], c.past()+time.Hour)
 	}
 	return w
@@ -204,7 +209,7 @@ func (v *view) wants() guide.Wants {
 func (c *Catalog) Programmes(channel string, from, to time.Time) ([]Programme, error) {
 	c.guides.Restore(context.Background())
 	v := c.view()
-	ch := v.channels[channel]
+	ch := v.table.get(channel)
 	if ch == nil {
 		return nil, KindChannel.notFound(channel)
 	}
@@ -241,7 +246,7 @@ func (c *Catalog) RemoveProgrammes(channel string, from, to time.Time) error {
 
 func (c *Catalog) changeProgrammes(channel string, add []Programme, remove func(Programme) bool) error {
 	return c.entries.update(func() (changes, error) {
-		ch, all := c.view().channels[channel], changes{}
+		ch, all := c.view().table.get(channel), changes{}
 		if ch == nil {
 			return nil, KindChannel.notFound(channel)
 		}

@@ -34,9 +34,12 @@ type nextCheck struct {
 }
 
 func (r *radios) check() {
-	now, channels, found := time.Now(), r.view().channels, changes{}
-	maps.DeleteFunc(r.next, func(name string, _ nextCheck) bool { return channels[name] == nil })
-	for name := range channels {
+	now, found := time.Now(), changes{}
+	table := r.view().table
+	channels := table.all()
+	maps.DeleteFunc(r.next, func(name string, _ nextCheck) bool { return table.get(name) == nil })
+	for _, c := range channels {
+		name := c.Name
 		last := r.next[name]
 		if now.Before(last.at) {
 			continue

@@ -72,7 +72,7 @@ var namePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,63}$`)
 func (c *Catalog) Record(ctx context.Context, req RecordRequest) (Recording, error) {
 	c.guides.Restore(context.WithoutCancel(ctx))
 	v, now := c.view(), time.Now()
-	ch := v.channels[req.Channel]
+	ch := v.table.get(req.Channel)
 	switch {
 	case ch == nil:
 		return Recording{}, KindChannel.notFound(req.Channel)

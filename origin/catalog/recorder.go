@@ -147,7 +147,7 @@ func (rec *recorder) isOver(r Recording, patience time.Duration) bool {
 func (rec *recorder) cut(ctx context.Context, r Recording, version int64) (Recording, error) {
 	if v := rec.view(); !r.is(v.film(r.Name)) {
 		// If the clock is far ahead, the programme may still be on. Its first part must not become the recording.
-		if c := v.channels[r.Channel]; c != nil && c.Keeps > 0 && time.Since(r.End.Add(r.After)) > c.Keeps {
+		if c := v.table.get(r.Channel); c != nil && c.Keeps > 0 && time.Since(r.End.Add(r.After)) > c.Keeps {
 			return r, response.Errorf(http.StatusConflict, "too_late", "by this origin's clock it ended more than %v ago (channels.%s.dvr)", c.Keeps, c.Name)
 		}
 		if err := rec.opts.Cut(ctx, r.Name, r.Channel, r.Start.Add(-r.Before), r.End.Add(r.After)); err != nil {
@@ -166,7 +166,7 @@ func (rec *recorder) cut(ctx context.Context, r Recording, version int64) (Recor
 // follow returns a pending recording with the times that the guide has now: programmes overrun, are postponed,
 // and are interrupted.
 func (v *view) follow(r Recording) Recording {
-	c := v.channels[r.Channel]
+	c := v.table.get(r.Channel)
 	if c == nil {
 		return r
 	}

@@ -17,17 +17,21 @@ type sources struct {
 	contents *Contents
 	guide    *guide.Guide // nil: there is no file
 	revision uint64       // of the entries
+	changes  uint64       // of single channels
 }
 
-// A view is all sources merged. Only its documents change. Making one costs the same however many VOD titles there are.
+// A view is all sources merged. Only its table and its documents change. Making one costs the same however many
+// channels and VOD titles there are.
 type view struct {
 	sources
 	entries    *entries
 	library    Library          // nil: there is none
 	named      map[string]*Film // of the contents
-	channels   map[string]*channel
+	table      *table
 	recordings []*Recording // that are pending or have failed, by start
 
+	withChannels func() *view // returns a view that also has what follows; made at the first call
+	channels     map[string]*channel
 	all          list          // what is not hidden; it has VOD titles only after withLists
 	channelItems func() []Item // made at the first call
 
@@ -64,7 +68,7 @@ func (l *list) len() int { return len(l.channels) + len(l.films) }
 
 // newView returns the view that follows last, which may be nil.
 func newView(from sources, all *entries, library Library, last *view) *view {
-	v := &view{sources: from, entries: all, library: library, channels: map[string]*channel{}, recordings: all.recordings(false)}
+	v := &view{sources: from, entries: all, library: library, recordings: all.recordings(false)}
 	if last != nil && last.contents == from.contents {
 		v.named = last.named
 	} else {
@@ -73,21 +77,28 @@ func newView(from sources, all *entries, library Library, last *view) *view {
 			v.named[f.Name] = &from.contents.Films[i]
 		}
 	}
-	for _, c := range from.contents.Channels {
-		if e := all.get(KindChannel.key(c.Name)).Edit; e != nil {
-			c.Listing = e.apply(c.Listing)
-		}
-		v.channels[c.Name] = &channel{Channel: c, told: all.programmes(c.Name)}
+	switch {
+	case last == nil || last.contents != from.contents:
+		v.table = newTable(channelsOf(from.contents), all, from.guide)
+	case last.guide != from.guide:
+		v.table = newTable(last.table.given, all, from.guide)
+	default:
+		v.table = last.table
 	}
-	v.listChannels()
-	v.channelItems = sync.OnceValue(v.listChannelItems)
+	v.withChannels = sync.OnceValue(func() *view {
+		l := &view{sources: from, entries: all, library: library, named: v.named, table: v.table}
+		l.listChannels()
+		l.channelItems = sync.OnceValue(l.listChannelItems)
+		return l
+	})
 	return v
 }
 
 // withLists returns a view that also lists the VOD titles of the contents and these of the library.
 func (v *view) withLists(stored []Film) *view {
 	l := &view{sources: v.sources, entries: v.entries, library: v.library, named: v.named, channels: v.channels, all: v.all,
-		stored: stored, tags: map[string]*list{}, series: map[string]*series{}, documents: map[string]*document{}}
+		table: v.table, stored: stored, tags: map[string]*list{},
+		series: map[string]*series{}, documents: map[string]*document{}}
 	films := make([]film, 0, len(v.contents.Films)+len(stored))
 	for _, source := range [][]Film{v.contents.Films, stored} {
 		for _, f := range source {

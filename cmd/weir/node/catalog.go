@@ -36,16 +36,17 @@ type catalogPart struct {
 	merging sync.Mutex // is held while merged or the schedules are replaced
 	merged  atomic.Pointer[fleetListings]
 
-	// Only catalogContents uses what follows: the last contents, and what they were made of.
-	contents *catalog.Contents
-	from     catalogSources
-	channels []string
+	// Only catalogContents and catalogChanges use what follows: the last contents, and what they were made of.
+	contents  *catalog.Contents
+	from      catalogSources
+	added     uint64          // the revision of the added channels that the catalogue has
+	undefined map[string]bool // what undefinedNames returned then
 }
 
 type catalogSources struct {
 	config      *config.Origin
 	reloads     uint64
-	added       uint64
+	added       uint64 // only in a fleet
 	fleet       *fleetListings
 	encrypted   *policy.Rules
 	unavailable error
@@ -64,6 +65,7 @@ func (b *originNode) openCatalog(cfg *config.Origin) (err error) {
 			_, err := b.jobs.MakeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end})
 			return err
 		}}
+	o.Changes = b.catalogChanges
 	if cfg.Store.Dir != "" {
 		o.Dir, o.KeepFree = filepath.Join(cfg.Store.Dir, "catalog"), int64(cfg.Store.KeepFree)
 	}
@@ -119,7 +121,8 @@ func (b *originNode) catalogIsBehind() bool {
 // catalogContents returns what the origin has besides VOD titles and assets. The catalogue makes one call at a time.
 func (b *originNode) catalogContents() *catalog.Contents {
 	p, library := &b.catalog, b.films.library
-	from := catalogSources{reloads: p.reloads.Load(), added: b.added.Revision(), config: b.live.get(), fleet: b.fleetListings(), encrypted: b.encryption.listed.Load()}
+	added := b.added.Revision()
+	from := catalogSources{reloads: p.reloads.Load(), config: b.live.get(), fleet: b.fleetListings(), encrypted: b.encryption.listed.Load()}
 	if b.fleet != nil && from.fleet == nil {
 		from.unavailable = errCatalogJoining
 	} else if b.link != nil && b.catalogIsBehind() {
@@ -127,13 +130,17 @@ func (b *originNode) catalogContents() *catalog.Contents {
 	} else if !library.Loaded() && time.Since(p.opened) < waitForFilms {
 		from.unavailable = errCatalogLoading
 	}
+	if b.fleet != nil {
+		from.added = added
+	}
+	if from == p.from {
+		return p.contents
+	}
 	cfg := from.config
 	var channels []string
 	if b.fleet == nil {
-		channels = b.transcoder.lineup.allNames()
-	}
-	if from == p.from && slices.Equal(channels, p.channels) {
-		return p.contents
+		p.added, p.undefined = added, b.transcoder.lineup.undefinedNames()
+		channels = b.transcoder.lineup.namesWith(p.undefined)
 	}
 	c := &catalog.Contents{Unavailable: from.unavailable, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL,
 		Guides: cfg.Catalog.Guide, GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
@@ -150,17 +157,65 @@ func (b *originNode) catalogContents() *catalog.Contents {
 			c.Channels = append(c.Channels, p.channel(name, b.transcoder.lineup.withDefinition(name, l), zones[l.zone]))
 		}
 	}
-	p.contents, p.from, p.channels = c, from, channels
+	p.contents, p.from = c, from
 	return c
 }
 
+// catalogChanges returns the channels that differ from what the catalogue has. Those of a fleet come with its contents.
+func (b *originNode) catalogChanges() map[string]*catalog.Channel {
+	if b.fleet != nil {
+		return nil
+	}
+	p, l := &b.catalog, b.transcoder.lineup
+	names, added := l.added.ChangedSince(p.added)
+	undefined := l.undefinedNames()
+	names = append(names, differing(p.undefined, undefined)...)
+	p.added, p.undefined = added, undefined
+	if len(names) == 0 {
+		return nil
+	}
+	changed, inFile := map[string]*catalog.Channel{}, l.config().Channels.InFile()
+	for _, name := range names {
+		changed[name] = nil
+		if _, named := inFile[name]; named || undefined[name] || l.added.Definition(name) != nil {
+			changed[name] = new(p.channel(name, listingOf(new(l.settings(name))), p.contents.Zone))
+		}
+	}
+	return changed
+}
+
+// undefinedNames returns the channels that are listed also without a definition: they run, or have a stored schedule.
+func (l *lineup) undefinedNames() map[string]bool {
+	names := append(l.origin.RunningChannels(), l.stored.names(l.config())...)
+	set := make(map[string]bool, len(names))
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
+}
+
+// differing returns the names that are in only one of two sets.
+func differing(a, b map[string]bool) (names []string) {
+	for name := range a {
+		if !b[name] {
+			names = append(names, name)
+		}
+	}
+	for name := range b {
+		if !a[name] {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // allNames returns the channels of an origin, in order.
-func (l *lineup) allNames() []string {
-	names := slices.AppendSeq(l.origin.RunningChannels(), maps.Keys(l.config().Channels.InFile()))
-	names = append(names, l.added.Names()...) // the origin lacks those that wait for a viewer
-	names = append(names, l.stored.names(l.config())...)
-	slices.Sort(names)
-	return slices.Compact(names)
+func (l *lineup) allNames() []string { return l.namesWith(l.undefinedNames()) }
+
+// namesWith returns the channels of the config file and of the API, and some others, in order.
+func (l *lineup) namesWith(others map[string]bool) []string {
+	names := slices.AppendSeq(l.added.Names(), maps.Keys(l.config().Channels.InFile()))
+	return distinct(slices.AppendSeq(names, maps.Keys(others)))
 }
 
 func (p *catalogPart) channel(name string, cfg listing, zone *time.Location) catalog.Channel {

@@ -249,14 +249,45 @@ func readDefinition(text []byte, defaults config.Channel, store *config.Store) (
 func (l *lineup) originChannels() map[string]origin.Channel {
 	all := originChannels(l.config().Channels.InFile())
 	for _, name := range l.added.Names() {
-		if c, ok := l.defined(name); ok {
-			all[name] = originChannel(c)
-		} else if own, usual := l.written(name), l.inherited(name); own.DVR > usual.DVR || own.Archive > usual.Archive { // it is unusable, which must erase no recording
-			usual.DVR, usual.Archive, usual.DVRMax = max(own.DVR, usual.DVR), max(own.Archive, usual.Archive), own.DVRMax
-			all[name] = originChannel(usual)
+		if c := l.addedOriginChannel(name); c != nil {
+			all[name] = *c
 		}
 	}
 	return all
+}
+
+// addedOriginChannel returns how the origin publishes a channel by its definition; nil: that has no say.
+func (l *lineup) addedOriginChannel(name string) *origin.Channel {
+	if c, ok := l.defined(name); ok {
+		return new(originChannel(c))
+	}
+	own, usual := l.written(name), l.inherited(name)
+	if own.DVR <= usual.DVR && own.Archive <= usual.Archive {
+		return nil
+	}
+	// It is unusable, which must erase no recording.
+	usual.DVR, usual.Archive = max(own.DVR, usual.DVR), max(own.Archive, usual.Archive)
+	usual.DVRMax = own.DVRMax
+	return new(originChannel(usual))
+}
+
+// configureChannels is configureOrigin for some channels.
+func (l *lineup) configureChannels(names []string) (err error) {
+	if l.origin == nil {
+		return nil
+	}
+	inFile := l.config().Channels.InFile()
+	for _, name := range names {
+		settings := l.addedOriginChannel(name)
+		if c, named := inFile[name]; named && settings == nil {
+			settings = new(originChannel(c))
+		}
+		err = errors.Join(err, l.origin.ConfigureChannel(name, settings))
+		if _, ok := l.defined(name); ok {
+			l.origin.Reconfigure(name)
+		}
+	}
+	return err
 }
 
 // configureOrigin puts the settings of all channels in force. Only those of the API restart for that: a reload of the

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"slices"
+	"time"
 
 	"weir/cmd/weir/config"
 	"weir/internal/directory"
@@ -33,11 +34,23 @@ func (b *originNode) dismissWaiting(context.Context) error {
 	return nil
 }
 
+// Outside a fleet, edges need the list of channels only to warn that origins have differed for a while. So a long list
+// is renewed less often: after so much for each channel, up to a limit.
+const (
+	relistPerChannel = 2 * time.Millisecond
+	relistWithin     = 10 * time.Second
+)
+
 // ownChannels returns the source of a directory that lists the live and scheduled channels of this origin.
 func (b *originNode) ownChannels() func() *directory.Directory {
 	var last *directory.Directory
 	var listed []string
+	var checked time.Time
 	return func() *directory.Directory {
+		if time.Since(checked) < min(time.Duration(len(listed))*relistPerChannel, relistWithin) {
+			return last
+		}
+		checked = time.Now()
 		names := slices.Concat(b.origin.RunningChannels(), b.playout.Names(), b.added.Names())
 		for name, c := range b.live.get().Channels.InFile() {
 			if len(c.Input) > 0 { // it does not run while it waits for a viewer

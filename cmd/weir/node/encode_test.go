@@ -67,7 +67,11 @@ func TestTheEncoderFollowsCommandsToThePeer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		x := &transcoder{log: slog.New(slog.DiscardHandler), lineup: lineupOf(t, func() *config.Origin { return cfg })}
+		channels := lineupOf(t, func() *config.Origin { return cfg })
+		x, err := newTranscoder(slog.New(slog.DiscardHandler), prometheus.NewRegistry(), channels)
+		if err != nil {
+			t.Fatal(err)
+		}
 		x.lineup.origin = o
 		go x.followPeer(t.Context(), e)
 		for i, command := range []func(string) error{o.End, o.Resume, o.End} {

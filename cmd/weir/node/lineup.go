@@ -37,55 +37,58 @@ type lineup struct {
 	policy  *policy.Policy   // of that origin
 	fleet   *fleet.Fleet     // says which channels are this node's; nil: all are
 
-	definitions sync.Map    // a *definition by name, or each change of one channel would parse them all
+	definitions sync.Map    // a *definition by name, since parsing is slow
 	ffmpegFails atomic.Bool // so the fleet must give this node nothing to encode
 }
 
 // isEmpty reports whether no channel may ever need FFmpeg.
 func (l *lineup) isEmpty() bool {
-	return !l.config().Encodes() && len(l.added.Names()) == 0 && (l.fleet == nil || !l.encodesForFleet())
+	return !l.config().Encodes() && l.added.Len() == 0 && (l.fleet == nil || !l.encodesForFleet())
 }
 
 // channels returns this node's channels that have inputs, and those of publishers that an operator has stopped.
 func (l *lineup) channels() map[string]config.Channel {
-	return l.among(func(name string) bool { return l.fleet == nil || l.fleet.Encodes(name) })
-}
-
-// among is channels for those that match, wherever they are placed.
-func (l *lineup) among(match func(name string) bool) map[string]config.Channel {
-	cfg := l.config()
 	out := map[string]config.Channel{}
-	for _, name := range l.added.Names() {
-		if !match(name) {
-			continue
-		}
-		c, ok := l.defined(name)
-		if !ok || len(c.Input) == 0 {
-			continue
-		}
-		if entry, named := cfg.Channels.Named[name]; named && !entry.OnAir {
-			c.OnAir = false
-		}
-		out[name] = c
-	}
-	for name, c := range cfg.Channels.Named {
-		if len(c.Input) > 0 && match(name) {
-			c.OnAir = c.OnAir && !l.added.IsStopped(name)
-			out[name] = c
-		}
-	}
-	for _, name := range l.added.Stopped() {
-		if _, listed := out[name]; !listed && l.takesPublishers() && match(name) {
-			out[name] = l.published(name)
-		}
-	}
-	for name, c := range out {
-		if l.state(name) == origin.StateEnded { // the origin remembers that over a restart, and refuses uploads
-			c.OnAir = false
+	for _, name := range l.known() {
+		if c, ok := l.encodedHere(name); ok {
 			out[name] = c
 		}
 	}
 	return out
+}
+
+// known returns the channels of which the config file or the API says anything. A name may come twice.
+func (l *lineup) known() []string {
+	return slices.AppendSeq(append(l.added.Names(), l.added.Stopped()...), maps.Keys(l.config().Channels.Named))
+}
+
+// encodedHere is channels for one name.
+func (l *lineup) encodedHere(name string) (config.Channel, bool) {
+	if l.fleet != nil && !l.fleet.Encodes(name) {
+		return config.Channel{}, false
+	}
+	return l.encoded(name)
+}
+
+// encoded is encodedHere wherever the channel is placed.
+func (l *lineup) encoded(name string) (config.Channel, bool) {
+	entry, named := l.config().Channels.Named[name]
+	c, defined := l.defined(name)
+	switch {
+	case len(entry.Input) > 0:
+		c = entry
+		c.OnAir = c.OnAir && !l.added.IsStopped(name)
+	case defined && len(c.Input) > 0:
+		c.OnAir = c.OnAir && (entry.OnAir || !named)
+	case l.added.IsStopped(name) && l.takesPublishers():
+		c = l.published(name)
+	default:
+		return config.Channel{}, false
+	}
+	if l.state(name) == origin.StateEnded { // the origin remembers that over a restart, and refuses uploads
+		c.OnAir = false
+	}
+	return c, true
 }
 
 // definition returns how a channel that was added is to be encoded.
@@ -119,11 +122,20 @@ type definition struct {
 func (l *lineup) unusable() map[string]string {
 	why := map[string]string{}
 	for _, name := range l.added.Names() {
-		if _, err := l.definition(name); err != nil && !l.isConfigured(name) {
+		if err := l.whyUnusable(name); err != nil {
 			why[name] = err.Error()
 		}
 	}
 	return why
+}
+
+// whyUnusable is unusable for one channel.
+func (l *lineup) whyUnusable(name string) error {
+	if l.added.Definition(name) == nil || l.isConfigured(name) {
+		return nil
+	}
+	_, err := l.definition(name)
+	return err
 }
 
 // defined returns a channel's definition, if the API has given it one that is in force.
@@ -176,9 +188,9 @@ func (l *lineup) takesPublishers() bool {
 	return in.RTMPAddress() != "" || in.RTMPSAddress() != "" || in.SRTAddress() != ""
 }
 
-// overridden returns the channels that were added by the API, and whose inputs the config file names now.
-func (l *lineup) overridden() []string {
-	return slices.DeleteFunc(l.added.Names(), func(name string) bool { return !l.isConfigured(name) })
+// isOverridden reports whether a channel was added by the API, and the config file names its inputs now.
+func (l *lineup) isOverridden(name string) bool {
+	return l.added.Definition(name) != nil && l.isConfigured(name)
 }
 
 // names returns the channels that have inputs, in order.

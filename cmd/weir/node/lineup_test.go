@@ -32,8 +32,8 @@ func TestTheConfigFileWinsOverAddedChannels(t *testing.T) {
 	without := cfg
 	cfg = &next
 	f("test", true)
-	if got := l.overridden(); len(got) != 1 {
-		t.Errorf("the log would name %v as overridden", got)
+	if !l.isOverridden("news") {
+		t.Error("the channel does not count as overridden")
 	}
 	if err := l.setOnAir("news", false, true); err != nil {
 		t.Error(err)

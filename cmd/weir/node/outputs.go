@@ -1,9 +1,6 @@
 package node
 
 import (
-	"maps"
-	"slices"
-
 	"weir/cmd/weir/config"
 	"weir/internal/media"
 	"weir/origin"
@@ -20,12 +17,18 @@ func (b *originNode) pushOutputs(finder media.Finder) {
 	l := b.transcoder.lineup
 	b.outputs = restream.New(restream.Options{Finder: clearOutputs{finder, b}, Pushes: b.pushesOutputs, Log: b.log, Registerer: b.o.Registry,
 		Targets: func() map[string][]string {
-			if cfg, revision := l.config(), l.added.Revision(); cfg != from.config || revision != from.added {
-				from.config, from.added, targets = cfg, revision, map[string][]string{}
-				for _, name := range slices.AppendSeq(l.added.Names(), maps.Keys(cfg.Channels.InFile())) {
-					if list := l.settings(name).Outputs; len(list) > 0 {
-						targets[name] = list
-					}
+			names, revision := l.added.ChangedSince(from.added)
+			from.added = revision
+			if cfg := l.config(); cfg != from.config {
+				from.config, targets = cfg, map[string][]string{}
+				names = l.namesWith(nil)
+			}
+			inFile := from.config.Channels.InFile()
+			for _, name := range names {
+				delete(targets, name)
+				_, named := inFile[name]
+				if list := l.settings(name).Outputs; len(list) > 0 && (named || l.added.Definition(name) != nil) {
+					targets[name] = list
 				}
 			}
 			return targets

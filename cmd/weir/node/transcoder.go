@@ -38,11 +38,12 @@ type transcoder struct {
 
 	takeThere fleet.Taker // nil: the node is in no fleet
 
-	mu         sync.Mutex          // guards the next four, and setting channels
+	mu         sync.Mutex          // guards the next five, and setting channels
+	revision   uint64              // of the added channels that are in force
 	unusable   map[string]string   // the added channels that were logged as unusable, and why
-	overridden []string            // the channels that were logged as overridden by the config file
-	ended      []string            // the channels that were ended at the origin when the encoder was last set
-	encodings  map[string]encoding // what it was given then
+	overridden map[string]bool     // the channels that were logged as overridden by the config file
+	ended      map[string]bool     // the channels that were ended at the origin when the encoder last received them
+	encodings  map[string]encoding // what it received then
 
 	encoder atomic.Pointer[encoder.Encoder]
 	opened  chan struct{}          // closed when the encoder has its channels
@@ -60,6 +61,8 @@ type encoding struct {
 // newTranscoder returns one that pushes channels to these ingest handlers.
 func newTranscoder(log *slog.Logger, reg prometheus.Registerer, channels *lineup, ingest ...web.Handler) (*transcoder, error) {
 	t := &transcoder{log: log, ingest: ingest, lineup: channels, opened: make(chan struct{}), wake: make(chan struct{}, 1)}
+	t.unusable, t.overridden = map[string]string{}, map[string]bool{}
+	t.ended, t.encodings = map[string]bool{}, map[string]encoding{}
 	if channels.fleet != nil {
 		t.takeThere = channels.fleet.Router().Streams(t.takeHere, channels.streamedWant, publish.WithDatagrams)
 	}
@@ -77,7 +80,7 @@ func (t *transcoder) run(ctx context.Context) error {
 	defer cancel()
 	following.Go(func() {
 		t.lineup.added.Run(ctx, func() {
-			if err := t.apply(); err != nil {
+			if err := t.applyChanges(); err != nil {
 				t.log.Error("channels cannot be changed", "error", err)
 			}
 		})
@@ -138,7 +141,7 @@ func (t *transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if err := t.set(e); err != nil { // the next reload may fix it
+	if err := t.set(e, t.allNames(e)); err != nil { // the next reload may fix it
 		t.log.Error("channels cannot be encoded", "error", err)
 	}
 	t.encoder.Store(e) // after set, or a publisher creates a channel that set replaces
@@ -155,6 +158,32 @@ func (t *transcoder) apply() error {
 	return t.follow()
 }
 
+// applyChanges is apply for only the named channels and those whose records have changed.
+func (t *transcoder) applyChanges(names ...string) error {
+	if t.lineup.fleet != nil {
+		t.lineup.fleet.Refresh()
+	}
+	loop.Wake(t.wake)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	changed, revision := t.lineup.added.ChangedSince(t.revision)
+	names = distinct(append(changed, names...))
+	err := t.lineup.configureChannels(names)
+	if e := t.encoder.Load(); e != nil {
+		err = errors.Join(err, t.set(e, names))
+	}
+	if err == nil { // else the next call tries these again
+		t.revision = revision
+	}
+	return err
+}
+
+// distinct sorts names, and returns each once.
+func distinct(names []string) []string {
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // followFleet has the encoder run the channels that are placed on this node.
 func (t *transcoder) followFleet() {
 	if err := t.follow(); err != nil {
@@ -168,44 +197,66 @@ func (t *transcoder) follow() error {
 	defer t.mu.Unlock()
 	err := t.lineup.configureOrigin()
 	if e := t.encoder.Load(); e != nil {
-		return errors.Join(err, t.set(e))
+		return errors.Join(err, t.set(e, t.allNames(e)))
 	}
 	return err
 }
 
-// set gives the encoder its channels. The caller holds t.mu.
-func (t *transcoder) set(e *encoder.Encoder) error {
-	t.logOverridden()
-	t.logUnusable()
-	t.ended = t.endedChannels(e)
-	var list []encoder.Channel
-	cfg, next := t.lineup.config(), map[string]encoding{}
-	for name, c := range t.lineup.channels() {
-		x := t.encodings[name]
-		if x.config != cfg || !reflect.DeepEqual(x.from, c) { // parsing inputs is slow
-			var err error
-			if x.Channel, err = EncoderChannel(cfg, name, &c); err != nil {
-				t.log.Error("channel cannot be encoded", "channel", name, "error", err)
-				continue
-			}
-			x.config, x.from = cfg, c
-		}
-		list, next[name] = append(list, x.Channel), x
-	}
-	t.encodings = next
-	return e.Set(list)
+// allNames returns the channels that the encoder has or may get.
+func (t *transcoder) allNames(e *encoder.Encoder) []string {
+	return distinct(append(t.lineup.known(), e.Channels()...))
 }
+
+// set brings some of the encoder's channels up to date. The caller holds t.mu.
+func (t *transcoder) set(e *encoder.Encoder, names []string) error {
+	var list []encoder.Channel
+	for _, name := range names {
+		t.logOverridden(name)
+		t.logUnusable(name)
+		delete(t.ended, name)
+		if t.followsPeer() && t.lineup.state(name) != origin.StateLive {
+			t.ended[name] = true
+		}
+		if x, ok := t.encodingOf(name); ok {
+			t.encodings[name] = x
+			list = append(list, x.Channel)
+		} else {
+			delete(t.encodings, name)
+		}
+	}
+	return e.Replace(names, list)
+}
+
+// encodingOf returns what the encoder is to do for a channel, if anything. The caller holds t.mu.
+func (t *transcoder) encodingOf(name string) (encoding, bool) {
+	cfg := t.lineup.config()
+	c, ok := t.lineup.encodedHere(name)
+	if !ok {
+		return encoding{}, false
+	}
+	if x := t.encodings[name]; x.config == cfg && reflect.DeepEqual(x.from, c) { // parsing inputs is slow
+		return x, true
+	}
+	channel, err := EncoderChannel(cfg, name, &c)
+	if err != nil {
+		t.log.Error("channel cannot be encoded", "channel", name, "error", err)
+	}
+	return encoding{channel, cfg, c}, err == nil
+}
+
+// followsPeer reports whether the node is an origin of a pair.
+func (t *transcoder) followsPeer() bool { return t.lineup.origin != nil && t.lineup.config().Peer.On() }
 
 // followPeer stops and starts the channels that an operator ends or resumes at the other origin of a pair, until ctx is
 // done. Only the origin that gets the command calls Refresh.
 func (t *transcoder) followPeer(ctx context.Context, e *encoder.Encoder) {
-	if t.lineup.origin == nil || !t.lineup.config().Peer.On() {
+	if !t.followsPeer() {
 		return
 	}
 	for range loop.Every(ctx, time.Second) {
 		t.mu.Lock()
-		if !slices.Equal(t.ended, t.endedChannels(e)) {
-			if err := t.set(e); err != nil {
+		if changed := differing(t.ended, t.endedChannels(e)); len(changed) > 0 {
+			if err := t.set(e, changed); err != nil {
 				t.log.Error("channels cannot be changed", "error", err)
 			}
 		}
@@ -213,39 +264,42 @@ func (t *transcoder) followPeer(ctx context.Context, e *encoder.Encoder) {
 	}
 }
 
-// endedChannels returns those of the encoder's channels that an operator has ended or removed, in order.
-func (t *transcoder) endedChannels(e *encoder.Encoder) []string {
-	names := slices.Concat(e.Channels(), t.lineup.added.Names(), slices.Collect(maps.Keys(t.lineup.config().Channels.Named)))
-	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return t.lineup.state(name) == origin.StateLive })
-}
-
-// logOverridden warns once of each added channel that the config file takes over. The caller holds t.mu.
-func (t *transcoder) logOverridden() {
-	now := t.lineup.overridden()
-	for _, name := range now {
-		if !slices.Contains(t.overridden, name) {
-			t.log.Warn("config file names the inputs of a channel that was added by the API: the config file wins", "channel", name, "keys", "channels."+name+".input")
+// endedChannels returns those of the encoder's channels that an operator has ended or removed. The caller holds t.mu.
+func (t *transcoder) endedChannels(e *encoder.Encoder) map[string]bool {
+	ended := map[string]bool{}
+	for _, name := range slices.AppendSeq(t.allNames(e), maps.Keys(t.ended)) {
+		if t.lineup.state(name) != origin.StateLive {
+			ended[name] = true
 		}
 	}
-	t.overridden = now
+	return ended
 }
 
-// logUnusable warns once of each added channel that cannot be encoded. The caller holds t.mu.
-func (t *transcoder) logUnusable() {
-	now := t.lineup.unusable()
-	for name, why := range now {
-		if t.unusable[name] != why {
-			t.log.Warn("channel that was added by the API cannot be encoded", "channel", name, "error", why)
-		}
+// logOverridden warns once if the config file takes over an added channel. The caller holds t.mu.
+func (t *transcoder) logOverridden(name string) {
+	if !t.lineup.isOverridden(name) {
+		delete(t.overridden, name)
+	} else if !t.overridden[name] {
+		t.overridden[name] = true
+		t.log.Warn("config file names the inputs of a channel that was added by the API: the config file wins",
+			"channel", name, "keys", "channels."+name+".input")
 	}
-	t.unusable = now
+}
+
+// logUnusable warns once if an added channel cannot be encoded. The caller holds t.mu.
+func (t *transcoder) logUnusable(name string) {
+	if err := t.lineup.whyUnusable(name); err == nil {
+		delete(t.unusable, name)
+	} else if t.unusable[name] != err.Error() {
+		t.unusable[name] = err.Error()
+		t.log.Warn("channel that was added by the API cannot be encoded", "channel", name, "error", err)
+	}
 }
 
 // warnings returns why added channels do not run or are not kept here, although the other origin of a pair may run them.
 func (t *transcoder) warnings() []string {
 	all := t.lineup.added.Warnings()
-	if why := t.failure.Load(); why != nil && len(t.lineup.added.Names()) > 0 {
+	if why := t.failure.Load(); why != nil && t.lineup.added.Len() > 0 {
 		all = append(all, "added channels cannot be encoded on this origin (encoder.ffmpeg): "+*why)
 	}
 	unusable := t.lineup.unusable()
@@ -262,7 +316,7 @@ const pullWithin = 3 * time.Second
 func (t *transcoder) runPaired(ctx context.Context, pulled func() bool) error {
 	// An encoder would begin a channel anew that was removed while this origin was down.
 	shared := t.lineup.added
-	for limit := time.Now().Add(pullWithin); len(shared.Names()) > 0 && !pulled() && !t.lineup.origin.PeerStatus().Ready && time.Now().Before(limit); {
+	for limit := time.Now().Add(pullWithin); shared.Len() > 0 && !pulled() && !t.lineup.origin.PeerStatus().Ready && time.Now().Before(limit); {
 		if backoff.Sleep(ctx, 20*time.Millisecond); ctx.Err() != nil {
 			return nil
 		}
@@ -272,7 +326,7 @@ func (t *transcoder) runPaired(ctx context.Context, pulled func() bool) error {
 }
 
 // Refresh implements [admin.Encoder].
-func (t *transcoder) Refresh() error { return t.apply() }
+func (t *transcoder) Refresh(name string) error { return t.applyChanges(name) }
 
 // Forgets implements [admin.Encoder].
 func (t *transcoder) Forgets() string {
@@ -281,7 +335,7 @@ func (t *transcoder) Forgets() string {
 
 // Define implements [admin.Encoder].
 func (t *transcoder) Define(name string, text []byte) error {
-	return t.after(t.lineup.define(name, text))
+	return t.after(t.lineup.define(name, text), name)
 }
 
 // Definition implements [admin.Encoder].
@@ -290,20 +344,20 @@ func (t *transcoder) Definition(name string) (api.Definition, error) {
 }
 
 // Forget implements [admin.Encoder].
-func (t *transcoder) Forget(name string) error { return t.after(t.lineup.forget(name)) }
+func (t *transcoder) Forget(name string) error { return t.after(t.lineup.forget(name), name) }
 
 // SetOnAir implements [admin.Encoder].
 func (t *transcoder) SetOnAir(name string, on bool) error {
 	_, encoded := t.Status(name)
-	return t.after(t.lineup.setOnAir(name, on, encoded))
+	return t.after(t.lineup.setOnAir(name, on, encoded), name)
 }
 
 // after applies a change, unless it was refused.
-func (t *transcoder) after(err error) error {
+func (t *transcoder) after(err error, names ...string) error {
 	if err != nil {
 		return err
 	}
-	return t.apply()
+	return t.applyChanges(names...)
 }
 
 // Status implements [admin.Encoder].
@@ -314,7 +368,7 @@ func (t *transcoder) Status(name string) (encoder.Status, bool) {
 			return s, ok
 		}
 	}
-	c, ok := l.among(func(other string) bool { return other == name })[name]
+	c, ok := l.encoded(name)
 	if !ok && l.fleet != nil { // it may be in the config file of another node
 		p := l.fleet.Placement(name)
 		c.OnAir, ok = !l.added.IsStopped(name), p != nil && p.Cost > 0 && !l.fleet.Encodes(name)

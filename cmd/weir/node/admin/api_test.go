@@ -51,7 +51,7 @@ func (noEncoder) Status(string) (s encoder.Status, ok bool) { return s, false }
 func (noEncoder) All() []encoder.Status                     { return nil }
 func (noEncoder) Define(string, []byte) error               { return nil }
 func (noEncoder) Forget(string) error                       { return nil }
-func (noEncoder) Refresh() error                            { return nil }
+func (noEncoder) Refresh(string) error                      { return nil }
 func (noEncoder) Forgets() string                           { return "" }
 func (noEncoder) SetOnAir(string, bool) error               { return nil }
 

@@ -65,7 +65,7 @@ func (a channelAPI) removeBy(remove func(string) error, name string) error {
 	if encoded && errors.Is(err, origin.ErrNoChannel) { // it may be removed before anything was published
 		err = nil
 	}
-	return cmp.Or(err, a.encoder.Refresh())
+	return cmp.Or(err, a.encoder.Refresh(name))
 }
 
 // end ends a channel, and what the encoder does for it.
@@ -87,7 +87,7 @@ func (a channelAPI) follow(name string, on bool, err error) error {
 	}
 	err = a.encoder.SetOnAir(name, on)
 	if status := web.StatusOf(err); err != nil && (status == http.StatusNotFound || status == http.StatusConflict) {
-		return a.encoder.Refresh()
+		return a.encoder.Refresh(name)
 	}
 	return err
 }

@@ -18,8 +18,8 @@ type Encoder interface {
 	Define(channel string, text []byte) error // as the config file would say it
 	Forget(channel string) error              // undoes Define; an unknown channel is no error
 	SetOnAir(channel string, on bool) error
-	Refresh() error  // follows the origin, after a channel was ended, resumed or removed there
-	Forgets() string // why a restart forgets changes; "": they are kept
+	Refresh(channel string) error // follows the origin, after a channel was ended, resumed or removed there
+	Forgets() string              // why a restart forgets changes; "": they are kept
 }
 
 // encoderAPI reports what the encoder does, and adds, changes, starts and stops its channels.

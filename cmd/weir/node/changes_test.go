@@ -1,0 +1,66 @@
+package node
+
+import (
+	"fmt"
+	"math"
+	"runtime"
+	"testing"
+
+	"weir/bench/tier"
+	"weir/internal/api"
+)
+
+// An operator with a partner's long list adds, changes and removes a channel as quickly as one with a short list. A pass
+// over all channels shows in the bytes that a change allocates.
+func TestAChangeOfAChannelCostsTheSameBesideThousands(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
+	const source = "http://127.0.0.1:9/" // no viewer opens it
+	cfg := operatedConfig(t)
+	cfg.Encoder.FFmpeg, cfg.Encoder.ChannelsFile = "ffmpeg", ""
+	cfg.Ingest.MaxChannels = 6000
+	o, ctx := newOperator(t, cfg), t.Context()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	change := func(name string, id int) {
+		settings := map[string]any{"input": source + name, "on_demand": true, "title": "New", "stream_id": id}
+		must(o.Define(ctx, name, settings))
+		settings["window"], settings["title"] = "1m", "Changed"
+		must(o.Define(ctx, name, settings))
+		if l, err := o.Listing(ctx, "channel", name); err != nil || *l.Title != "Changed" {
+			t.Fatalf("the catalogue has %+v: %v", l, err)
+		}
+		must(o.Stop(ctx, name))
+		must(o.Remove(ctx, name))
+		if _, err := o.Listing(ctx, "channel", name); err == nil {
+			t.Fatal("the catalogue still has the channel")
+		}
+	}
+	cost := func(others int) uint64 {
+		var list api.ImportRequest
+		for i := range others {
+			entry := api.Entry{Title: fmt.Sprint("c", i), Input: fmt.Sprint(source, i), StreamID: i + 1}
+			list.Entries = append(list.Entries, entry)
+		}
+		must(o.Import(ctx, list))
+		o.findsFFmpeg()
+		least := uint64(math.MaxUint64) // timers and growing maps add to some rounds
+		for i := range 20 {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			change(fmt.Sprint("new-", others+i), 10_000+others+i)
+			runtime.ReadMemStats(&after)
+			least = min(least, after.TotalAlloc-before.TotalAlloc)
+		}
+		return least
+	}
+	few, many := cost(50), cost(5000)
+	t.Logf("the changes allocate %d bytes beside 50 channels, and %d beside 5,000", few, many)
+	if many > few*3/2 { // the tree of the records is deeper
+		t.Error("the cost depends on the other channels")
+	}
+}

@@ -1,0 +1,97 @@
+package catalog
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+
+	"weir/origin/catalog/internal/guide"
+)
+
+// A table has the channels of one [Contents] and one EPG, merged with their entries. Changing a channel costs the same
+// however many there are. The views that follow each other share it.
+type table struct {
+	entries *entries
+	guide   *guide.Guide        // nil: there is no file
+	given   map[string]*Channel // before they were merged; guarded by [Catalog.mu]
+
+	mu        sync.Mutex          // guards what follows
+	merged    map[string]*channel // each is replaced, and never changed
+	streamIDs claims
+}
+
+func newTable(given map[string]*Channel, all *entries, g *guide.Guide) *table {
+	t := &table{entries: all, guide: g, given: given, merged: make(map[string]*channel, len(given)), streamIDs: claims{}}
+	for name := range given {
+		t.refresh(name)
+	}
+	return t
+}
+
+func channelsOf(from *Contents) map[string]*Channel {
+	all := make(map[string]*Channel, len(from.Channels))
+	for i := range from.Channels {
+		all[from.Channels[i].Name] = &from.Channels[i]
+	}
+	return all
+}
+
+// set adds or replaces a channel. nil removes it.
+func (t *table) set(name string, c *Channel) {
+	if c == nil {
+		delete(t.given, name)
+	} else {
+		t.given[name] = c
+	}
+	t.refresh(name)
+}
+
+// refresh merges a channel anew.
+func (t *table) refresh(name string) {
+	c := t.merge(name)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if was := t.merged[name]; was != nil {
+		t.streamIDs.remove(was.StreamID, name)
+		delete(t.merged, name)
+	}
+	if c != nil {
+		t.streamIDs.add(c.StreamID, name)
+		t.merged[name] = c
+	}
+}
+
+// merge returns a channel with what all sources say of it, or nil if there is none.
+func (t *table) merge(name string) *channel {
+	if t.given[name] == nil {
+		return nil
+	}
+	c := &channel{Channel: *t.given[name], told: t.entries.programmes(name)}
+	if e := t.entries.get(KindChannel.key(name)).Edit; e != nil {
+		c.Listing = e.apply(c.Listing)
+	}
+	c.key = guide.Key(cmp.Or(c.GuideID, name))
+	if t.guide != nil && t.guide.Channels[c.key] != nil {
+		c.filed = t.guide.Channels[c.key]
+		c.Title, c.Image = cmp.Or(c.Title, c.filed.Title), cmp.Or(c.Image, c.filed.Logo)
+	}
+	c.Radio = c.Radio || t.entries.get(radioKey(name)).Radio
+	c.Title = cmp.Or(oneLine(c.Title), name)
+	c.order = orderOf(c.Title)
+	return c
+}
+
+// get returns a channel, also a hidden one, or nil.
+func (t *table) get(name string) *channel {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.merged[name]
+}
+
+// all returns the channels in no order.
+func (t *table) all() []*channel {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.AppendSeq(make([]*channel, 0, len(t.merged)), maps.Values(t.merged))
+}
