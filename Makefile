@@ -179,6 +179,10 @@ upgrade: ## what another version stored opens whole in this tree, alone and as a
 soak: ## an origin with channels that restart and disks that fill, for SOAK (10m): goroutines, memory, descriptors must stay flat
 	@go test -count=1 -v -timeout 24h -run TestSoak ./bench/tier/trial -soak $(SOAK)
 
+evening: $(if $(WEIR),,quick) ## weir serve with no config, real bit rates and subscribers; on an idle machine (FOR=3m CHANNELS=60 VIEWERS=120 WEIR=FILE MEMORY=half)
+	@go test -count=1 -v -timeout 24h -run TestAnEvening ./bench/load/evening -weir $(abspath $(or $(WEIR),bin/quick/weir)) \
+		$(FOR:%=-for %) $(CHANNELS:%=-channels %) $(VIEWERS:%=-viewers %) $(MEMORY:%=-memory %)
+
 damage: ## a ladder gets a damaged feed by UDP, and each flash and its beep must stay within 40 ms (FOR=10m)
 	@go test -count=1 -v -timeout 24h -run DamagedFeed ./bench/tier/e2e -damage $(or $(FOR),10m)
 

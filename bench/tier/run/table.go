@@ -105,6 +105,7 @@ var paths = map[string][]tier.Name{
 
 	"bench":                 areas(),
 	"bench/tier/e2e":        nil,
+	"bench/load/evening":    {edge},
 	"bench/load/growth":     {edge},
 	"bench/tier/hosts":      {edge},
 	"bench/tier/install":    {deploy},
