@@ -3,6 +3,7 @@ package node
 import (
 	"weir/cache"
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/machine"
 	"weir/edge"
 	"weir/internal/limit"
 	"weir/internal/wire"
@@ -25,6 +26,7 @@ type capacity struct {
 	config  func() *config.Edge // in force
 	meter   *wire.Meter         // of all viewer and peer listeners, and of those that a reload replaced
 	cache   *cache.Cache
+	machine *machine.Sampler
 	members func() int // of the cluster that are alive, this edge included
 }
 
@@ -42,6 +44,8 @@ func (c *capacity) Usage() edge.Usage {
 		Fills: load.InAir, MaxFills: int64(cfg.Overload.Fills),
 		Waiters: load.Waiters, MaxWaiters: load.MaxWaiters,
 		Held: load.Held, MaxHeld: load.Limit,
+		Processor: c.machine.Use().Own, MaxProcessor: float64(cfg.Overload.ProcessorPercent) / 100,
+		Backlog: c.meter.Backlog(),
 	}
 	if u.MaxRequests == 0 {
 		u.MaxRequests = int64(cfg.Limits.Connections)
