@@ -375,6 +375,7 @@ func (e *edgeNode) servePeers(cfg *config.Edge) (err error) {
 		return nil
 	}
 	h := &peerHandler{verify: e.cluster.Verify, objects: e.edge.PeerHandler(), drain: admin.PeerDrain(e.reporter), revocations: e.revoker, sessions: e.sessions, streams: e.streams, census: e.census}
+	h.machine = e.peerMachine()
 	h.history = admin.PeerHistory(e.name, e.changes, e.links)
 	h.acme = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) { // not called before Run
 		if e.viewers.acme == nil {

@@ -66,6 +66,7 @@ func (n *Node) addOrigin(o Options[config.Origin]) (*originNode, error) {
 	b.live.current.Store(o.Config)
 	b.reload = b.live.reload
 	b.drain = func() config.Drain { return b.live.get().Drain }
+	b.exportLimits()
 	return b, b.assemble(o.Config)
 }
 

@@ -11,3 +11,8 @@ func newRequests(reg prometheus.Registerer) *prometheus.CounterVec {
 		"Requests for the player's pages, by kind: catalog, page, embed, file or refused.", "kind"),
 		kindCatalog, kindPage, kindEmbed, kindFile, kindRefused)
 }
+
+func newLimited(reg prometheus.Registerer) prometheus.Counter {
+	return metric.With(reg).Counter("weir_player_rate_limited_total",
+		"Requests for the player's pages that clients.rate refused.")
+}

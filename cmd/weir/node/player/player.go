@@ -46,12 +46,14 @@ type Handler struct {
 	bundle   func() (*bundle, error)
 	clients  *limit.Clients
 	requests *prometheus.CounterVec
+	limited  prometheus.Counter
 	settings atomic.Pointer[Settings]
 }
 
 // New returns a Handler.
 func New(o Options) *Handler {
 	h := &Handler{next: web.Async(o.Next), bundle: lazyBundle(o.Files), clients: o.Clients, requests: newRequests(o.Registerer)}
+	h.limited = newLimited(o.Registerer)
 	h.routes = o.Routes
 	h.settings.Store(&Settings{})
 	return h
@@ -133,6 +135,7 @@ func kindOf(path string) string {
 func (h *Handler) respond(req *web.Request, kind string) (*web.Response, error) {
 	if c := h.clients; c.LimitsAddresses() {
 		if wait := c.Request(c.Who(req.Remote.Addr(), &req.Header), time.Now()); wait > 0 {
+			h.limited.Inc()
 			return nil, &web.Error{Status: http.StatusTooManyRequests, Reason: "rate_address", RetryAfter: wait, Err: errors.New("too many requests from this address")}
 		}
 	}
