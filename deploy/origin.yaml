@@ -251,11 +251,11 @@ fleet:
 
 # Where published media are kept.
 store:
-  # The memory for the media of all channels. A channel needs about the bit rate of
-  # all its renditions x 1.3 x window, and without store.dir x (window + retention).
-  # For example, 10 Mbit/s x 1.3 x 90 s are 146 MB. From 90 % on, weir shortens
-  # retention. When the memory is full, weir refuses uploads, logs that, and keeps
-  # what is published. Playlists of the past take up to a thirty-second more: a day of
+  # The memory for the media of all channels. A channel needs four segments of each
+  # rendition. Without a working store.dir it needs its window and up to six segments:
+  # 10 Mbit/s x 1.2 x 42 s are 63 MB. From 90 % on, weir shortens retention. A channel
+  # that does not fit is refused whole until there is room, and those on air lose
+  # nothing. Playlists of the past take up to a thirty-second more: a day of
   # one rendition in 2 s segments takes 4 MB, or 0.3 MB gzipped. The default is a third
   # of the memory of the machine, its cgroup or GOMEMLIMIT, whichever is least, and a
   # quarter in weir serve.

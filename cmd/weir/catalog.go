@@ -278,10 +278,11 @@ func printRecordings(e env, a api.Recordings) error {
 	}
 	t := newTable("ASSET", "CHANNEL", "START", "LENGTH", "TITLE", "STATE")
 	for _, r := range a.Recordings {
+		if r.Missing > 0 {
+			r.State += ", without " + span(r.Missing.Duration()) + " that the channel did not have"
+		}
 		if r.Error != "" {
 			r.State += ": " + r.Error
-		} else if r.Missing > 0 {
-			r.State += ", without " + span(r.Missing.Duration()) + " that the channel did not have"
 		}
 		t.line(r.Asset, r.Channel, r.Start.UTC().Format(time.RFC3339), span(r.End.Sub(r.Start)), printable(r.Title), r.State)
 	}

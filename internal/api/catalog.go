@@ -99,7 +99,7 @@ type Recording struct {
 	After   Seconds   `json:"after"`   // How much is recorded after its end.
 	// It is pending until the programme is over and the asset is made.
 	State   string  `json:"state" enum:"pending,done,failed"`
-	Error   string  `json:"error,omitempty"`   // Why it failed, or why it is being retried.
+	Error   string  `json:"error,omitempty"`   // Why it failed or is being retried, or that it has gaps.
 	Missing Seconds `json:"missing,omitempty"` // How much of the programme the asset lacks.
 }
 

@@ -53,6 +53,7 @@ type Film struct {
 	Channel  string    // that it was cut from; "": none
 	Start    time.Time // on that channel
 	Made     time.Time
+	Gaps     int // segments that lack their media
 }
 
 // Contents is what an origin has, and how it is to be told. It never changes.

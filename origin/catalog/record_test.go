@@ -189,3 +189,17 @@ func TestARecordingWaitsUntilItsChannelIsHere(t *testing.T) {
 		r.hasCut("23:58-23:59 at 00:20:00", "00:01-00:02 at 00:20:00")
 	})
 }
+
+// A recording of full length whose media the disk has lost does not pass for a whole one.
+func TestARecordingWithGapsSaysSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, news(programme("A", 1, 5)))
+		r.record(RecordRequest{Title: "A", Name: "a"})
+		r.change(func(c *Contents) {
+			c.Films = []Film{{Name: "a", Channel: "news", Start: at(1), Duration: 4 * time.Minute, Gaps: 7}}
+		})
+		r.run()
+		time.Sleep(6 * time.Minute)
+		same(t, r.Recordings()[0].Error, "7 of its segments are gaps: the source, or the disk (store.dir), lost them")
+	})
+}

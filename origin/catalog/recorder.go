@@ -158,6 +158,14 @@ func (rec *recorder) cut(ctx context.Context, r Recording, version int64) (Recor
 	if f := rec.view().film(r.Name); f != nil {
 		covered := earlier(r.End, f.Start.Add(f.Duration)).Sub(later(r.Start, f.Start))
 		r.Missing = (r.End.Sub(r.Start) - max(covered, 0)).Truncate(time.Second)
+		if f.Gaps > 0 {
+			r.Error = fmt.Sprintf("%d of its segments are gaps: the source, or the disk (store.dir), lost them", f.Gaps)
+		}
+		if r.Missing > 0 || f.Gaps > 0 {
+			rec.opts.Log.Warn("a recording lacks media: the channel was off the air, or its DVR was too short "+
+				"(channels.*.dvr, store.max, store.keep_free)",
+				"channel", r.Channel, "asset", r.Name, "duration", r.Missing, "gaps", f.Gaps)
+		}
 	}
 	r.State = Done
 	return r, rec.replace(r.Name, version, &r)

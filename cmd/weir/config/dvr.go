@@ -21,11 +21,3 @@ func (c *Origin) DVRWarnings(dvr time.Duration) []string {
 	return []string{fmt.Sprintf("dvr: viewers may get less than %s, since the DVR of all channels together is limited to %s, which is about %s at 5 Mbit/s: %s",
 		short(dvr), c.Store.Max, short(lasts), raiseMax)}
 }
-
-// FullWarnings says that the default store.max cuts the DVR, given the bytes in use. A full store swings between 96 and 100 %.
-func (c *Origin) FullWarnings(used int64) []string {
-	if !c.HasDefaultMax() || used < int64(c.Store.Max)/100*95 {
-		return nil
-	}
-	return []string{fmt.Sprintf("the channels' DVR has reached its default limit of %s, so its oldest part is deleted early: shorten dvr, or %s", c.Store.Max, raiseMax)}
-}

@@ -107,8 +107,8 @@ func TestTheDefaultBoundYieldsToADVRThatIsAskedFor(t *testing.T) {
 	} {
 		if c, said := serveOf(t, text); fmt.Sprint(c.Origin.Channels.Defaults.DVR, " ", c.Origin.Store.Max) != want || said != "" {
 			t.Errorf("%s: %s and %s, want %s; %s", text, c.Origin.Channels.Defaults.DVR, c.Origin.Store.Max, want, said)
-		} else if w := c.Origin.FullWarnings(1 << 50); (len(w) > 0) != (text == "") { // a bound that the operator has chosen is no fault
-			t.Errorf("%s: a full store has the warnings %q", text, w)
+		} else if derived := c.Origin.HasDefaultMax(); derived != (text == "") { // a bound that the operator has chosen is no fault
+			t.Errorf("%s: store.max counts as derived: %v", text, derived)
 		}
 	}
 }

@@ -288,7 +288,8 @@ func catalogFilms(configured []config.FilmListing, films []film.Info, assets []o
 		all = append(all, catalog.Film{Name: f.Name, Listing: l, Duration: f.Duration, Made: f.Made})
 	}
 	for _, a := range assets {
-		all = append(all, catalog.Film{Name: a.Asset, Duration: a.Duration, Channel: a.Channel, Start: a.Start, Made: a.Made})
+		all = append(all, catalog.Film{Name: a.Asset, Duration: a.Duration, Channel: a.Channel, Start: a.Start, Made: a.Made,
+			Gaps: a.Gaps})
 	}
 	byName := make(map[string]*config.FilmListing, len(configured))
 	for i := range configured {

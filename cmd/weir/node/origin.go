@@ -141,7 +141,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		MaxChannels: cfg.Ingest.MaxChannels,
 		MaxUpload:   int64(cfg.Ingest.MaxUpload),
 		KeyRotation: cfg.DRM.Rotate,
-		Store:       originStore(cfg.Store),
+		Store:       originStore(cfg),
 		Bucket:      b.storage.bucket,
 		MayWrite:    b.records.MayWrite,
 		Records:     b.records,
@@ -157,7 +157,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		return err
 	}
 	b.live.running = b.origin.RunningChannels
-	b.warners = append(b.warners, b.origin.ArchiveWarnings, b.origin.ClockWarnings)
+	b.warners = append(b.warners, b.origin.ArchiveWarnings, b.origin.ClockWarnings, b.origin.RoomWarnings)
 	b.life.onStop("store", func(context.Context) error { return b.origin.Close() })
 	channels, encoderIngest := &lineup{config: b.live.get, added: b.added, stored: b.playout.stored, origin: b.origin, policy: b.encryption.Policy}, b.origin.EncoderIngest()
 	b.public, b.ingest, b.beforeBody, b.folderIngest = b.origin.Viewers(), b.origin.Ingest(), b.origin.BeforeBody, b.origin.LocalIngest()
@@ -446,9 +446,12 @@ func originChannels(named map[string]config.Channel) map[string]origin.Channel {
 	return out
 }
 
-func originStore(c config.Store) *origin.Store {
+func originStore(cfg *config.Origin) *origin.Store {
+	c := cfg.Store
 	if c.Dir == "" {
 		return nil
 	}
-	return &origin.Store{Dir: c.Dir, Max: int64(c.Max), KeepFree: int64(c.KeepFree)}
+	headroom, assured := cfg.DVRHeadroom()
+	return &origin.Store{Dir: c.Dir, Max: int64(c.Max), KeepFree: int64(c.KeepFree),
+		AssetsApart: cfg.HasDefaultMax(), Headroom: int64(headroom), Assured: int64(assured)}
 }

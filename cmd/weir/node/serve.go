@@ -129,9 +129,6 @@ func (s *serveNode) status() admin.Status {
 	all, origin := s.edge.status(), s.origin.status()
 	all.Streams, all.Store, all.Peer = origin.Streams, origin.Store, origin.Peer
 	all.Reasons, all.Warnings = union(all.Reasons, origin.Reasons), union(all.Warnings, origin.Warnings)
-	if all.Store != nil {
-		all.Warnings = append(all.Warnings, s.origin.live.get().FullWarnings(all.Store.Bytes)...)
-	}
 	return all
 }
 
