@@ -107,7 +107,7 @@ func channelOf(s origin.StreamInfo) api.Channel {
 	c := api.Channel{
 		Name: s.Channel, State: s.State.String(), StateSince: s.StateSince, GoneAt: s.GoneAt, Complete: s.Ended,
 		TargetDuration: api.Seconds(s.TargetDuration), LowLatency: s.PartTarget > 0, PartTarget: api.Seconds(s.PartTarget), Since: s.Since, LastPush: s.LastPush, Bytes: s.Bytes,
-		Renditions: []api.Rendition{}, Failover: failoverOf(&s), Role: s.Role,
+		Renditions: []api.Rendition{}, Failover: failoverOf(&s), Role: s.Role, Refused: s.Refused,
 	}
 	for _, w := range s.Warnings {
 		if w.Rendition != "" {
