@@ -241,6 +241,9 @@ func (c *channelShowCmd) Run(ctx context.Context, e env) error {
 		t.line("origin", placementOf(x.Placement))
 	}
 	addFailover(t, &x, now)
+	if x.Refused != "" {
+		t.line("refused", x.Refused)
+	}
 	if !x.GoneAt.IsZero() {
 		t.line("media gone", at(x.GoneAt, now))
 	}

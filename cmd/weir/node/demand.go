@@ -26,6 +26,7 @@ type demandPart struct {
 	transcoder *transcoder
 	remote     atomic.Pointer[[]string] // the channels that have viewers at the other origin
 	countBusy  func()                   // counts a request that encoder.source_hosts refuses; nil: none is counted
+	refuses    func(string) bool        // reports whether the origin has no memory for a channel; may be nil
 }
 
 // viewers returns a handler that holds requests for live playlists, MPDs and MPEG-TS until their channel is open, and passes all on to next.
@@ -39,6 +40,9 @@ func (d *demandPart) viewers(next web.Handler) web.Handler {
 		held, err := d.await(ctx, name, req)
 		if errors.Is(err, encoder.ErrNoConnection) && d.countBusy != nil {
 			d.countBusy()
+		}
+		if err != nil && d.refuses != nil && d.refuses(name) {
+			err = nil // the source is not at fault, and the origin gives the reason
 		}
 		if err != nil && ctx.Err() != nil {
 			return nil, err

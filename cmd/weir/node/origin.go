@@ -268,6 +268,7 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 		b.viewers.name = "origin"
 	}
 	b.addrs.Viewers, b.addrs.ViewersTLS = b.viewers.addrs()
+	b.demand.refuses = b.origin.Refuses
 	if b.unguarded = b.demand.viewers(b.public); b.fleet != nil {
 		b.unguarded = b.fleet.Router().Viewers(b.unguarded)
 		b.public = b.unguarded // the operator's page plays the channels of other origins too

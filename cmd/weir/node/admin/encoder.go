@@ -131,7 +131,8 @@ func withEncoder(c api.Channel, e *api.Encoder) api.Channel {
 	}
 	idle := e.State == string(encoder.Idle)
 	if idle || !slices.ContainsFunc(c.Renditions, func(r api.Rendition) bool { return !r.Dead }) {
-		c = api.Channel{Name: c.Name, State: api.Waiting, LastPush: c.LastPush, Bytes: c.Bytes, Renditions: []api.Rendition{}, Encoder: e}
+		c = api.Channel{Name: c.Name, State: api.Waiting, LastPush: c.LastPush, Bytes: c.Bytes, Refused: c.Refused,
+			Renditions: []api.Rendition{}, Encoder: e}
 	}
 	if idle {
 		c.State = api.Idle
