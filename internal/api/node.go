@@ -34,6 +34,7 @@ type Node struct {
 	Links       bool       `json:"links"`                  // True if this listener makes links. They are the plain URLs where viewers need no token.
 	LinksError  string     `json:"links_error,omitempty"`  // Why it makes none, and what to set.
 	Player      bool       `json:"player"`                 // True if viewers can open the player's pages.
+	Xtream      bool       `json:"xtream,omitempty"`       // True if IPTV apps can log in by the Xtream Codes API.
 }
 
 // Has reports whether the listener serves the API of a part.

@@ -249,6 +249,7 @@ func (e *edgeNode) describe(n *api.Node, host string) {
 	cfg := e.live.get()
 	n.URLs.Viewers = edgeExposure(cfg).viewersURL(e.viewers, host)
 	n.Tokens, n.Player, n.LinksError = cfg.Closed(), cfg.Player.Serve, cfg.WhyNoLinks()
+	n.Xtream = cfg.Xtream.Serve
 	n.Links = n.LinksError == ""
 }
 

@@ -79,6 +79,22 @@ export function Subscriber({ name }: { name: string }) {
   );
 }
 
+function serverHint(): string {
+  const { player, xtream, urls } = node.value;
+  const browser = player
+    ? `In a browser, they log in with name and password at ${urls.viewers}/play/.`
+    : "A login in a browser needs player.serve on the edges.";
+  const app = xtream
+    ? "In an IPTV app, they choose Xtream Codes and enter this server."
+    : "A login in an IPTV app needs xtream.serve on the edges.";
+  return `${browser} ${app}`;
+}
+
+function linkHint(): string {
+  const browser = node.value.player ? " In a browser it opens the viewers' page." : "";
+  return `It needs no password. IPTV apps take it as an M3U list.${browser}`;
+}
+
 /** Settings are what a subscriber types into their app. */
 function Settings({ of: s }: { of: Subscription }) {
   const server = node.value.urls.viewers ?? "";
@@ -90,14 +106,8 @@ function Settings({ of: s }: { of: Subscription }) {
       )}
       <CopyField label="Name" value={s.name} />
       {s.password && <CopyField label="Password" value={s.password} />}
-      {server && (
-        <CopyField
-          label="Server"
-          value={server}
-          hint="They log in with name and password in a browser, or in an app if the Xtream Codes API is on."
-        />
-      )}
-      <CopyField label="Link" value={server + s.link} hint="IPTV apps take it as an M3U list. It needs no password." />
+      {server && <CopyField label="Server" value={server} hint={serverHint()} />}
+      <CopyField label="Link" value={server + s.link} hint={linkHint()} />
       <CopyField label="EPG" value={`${server}${s.link}/guide.xml`} />
     </>
   );
