@@ -61,6 +61,7 @@ func runNode[C config.Origin | config.Edge | config.Serve, P interface {
 		if err != nil {
 			return withAdvice(err, ownDirs(cfg)...)
 		}
+		defer examineFFmpeg(ctx, log, cfg)()
 		defer reloadOnHangup(n)()
 		defer notifySystemd(log, n)()
 		return withAdvice(n.Run(ctx), ownDirs(cfg)...)
