@@ -15,10 +15,25 @@ const (
 // maxPartRate is the rate above which frames were only stamped as they came in a burst.
 const maxPartRate = 125
 
-// A RateMeter finds the frame rate of the fastest part of a video. Jitter and bursts of timestamps do not count.
+// maxRaised is the highest rate to which a video is raised.
+const maxRaised = 60
+
+// A glitch of the timestamps looks like a brief part. So parts count only in a row, or if they are clearly faster than
+// the video and add up to a share of it.
+const (
+	partsInARow   = 3
+	clearlyFaster = 1.15
+	leastShare    = 1000 // one in so many seconds
+)
+
+// A RateMeter finds the frame rate of the fastest part of a video. Jitter, bursts and rare glitches of timestamps do
+// not count.
 type RateMeter struct {
 	stretch stretch
-	fastest float64
+	latest  [partsInARow]float64         // rates of the last parts
+	fastest float64                      // the highest rate that so many in a row have reached
+	needing [maxRaised + 1]time.Duration // how long the parts last that need each rate
+	length  time.Duration                // of all frames
 }
 
 // A stretch is frames that last about equally long.
@@ -30,6 +45,7 @@ type stretch struct {
 // Add takes the next frames, which together last so long.
 func (m *RateMeter) Add(frames int, length time.Duration) {
 	each := length / time.Duration(max(1, frames))
+	m.length += max(0, length)
 	s := &m.stretch
 	if s.frames == 0 || max(s.longest, each)*3 > min(s.shortest, each)*4 {
 		*s = stretch{shortest: each, longest: each}
@@ -42,20 +58,33 @@ func (m *RateMeter) Add(frames int, length time.Duration) {
 	}
 	jitter := s.longest - s.shortest
 	if rate := float64(s.frames) / (s.length + jitter).Seconds(); rate <= maxPartRate {
-		m.fastest = max(m.fastest, rate)
+		copy(m.latest[1:], m.latest[:])
+		m.latest[0] = rate
+		m.fastest = max(m.fastest, slices.Min(m.latest[:]))
+		m.needing[wholeRate(rate)] += s.length
 	}
 	*s = stretch{}
 }
 
+// wholeRate returns the whole number of frames a second that a measured rate needs.
+func wholeRate(rate float64) int { return min(maxRaised, int(math.Ceil(rate*0.995))) }
+
 // Raise returns rate, or a higher one of at most 60 if that would drop frames of the fastest part.
 func (m *RateMeter) Raise(rate float64) float64 {
-	needed := min(60, math.Ceil(m.fastest*0.995))
+	needed := float64(wholeRate(m.fastest))
 	margin := 1.1 // a clock may wander
 	if slices.Contains([]float64{24, 25, 30, 50, 60}, needed) && m.fastest > needed*0.99 {
 		margin = 1.005
 	}
 	if min(m.fastest, needed) > rate*margin {
-		return needed
+		rate = needed
+	}
+	var faster time.Duration
+	for n := maxRaised; float64(n) > max(rate*clearlyFaster, rate+1); n-- {
+		faster += m.needing[n]
+		if faster > m.length/leastShare {
+			return float64(n)
+		}
 	}
 	return rate
 }

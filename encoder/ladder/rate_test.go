@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"math/rand/v2"
 	"os/exec"
 	"strings"
 	"testing"
@@ -35,6 +36,20 @@ func TestOnlyASteadyFasterPartRaisesTheRate(t *testing.T) {
 	f(25, 25, func(n float64) float64 { return math.Floor(n/25) + math.Mod(n, 25)/500 }) // bursts
 	f(15, 30, func(n float64) float64 { return min(n, 4960)/15 + max(0, n-4960)/30 })
 	f(25, 60, func(n float64) float64 { return n / 100 })
+}
+
+// Among thousands of stretches of jittery frames, some are faster by chance.
+func TestHoursOfJitterDoNotRaiseTheRate(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for _, rate := range []float64{24000. / 1001, 24, 25, 30, 50} {
+		var m RateMeter
+		for range 200_000 {
+			m.Add(1, time.Duration((0.88+0.24*random.Float64())/rate*float64(time.Second)))
+		}
+		if got := m.Raise(rate); got != rate {
+			t.Errorf("%v is raised to %v", rate, got)
+		}
+	}
 }
 
 // Viewers get each frame while the source is still open, in limited range. An encoder that held seconds back would be

@@ -56,6 +56,38 @@ func TestAVariableFrameRateDropsNoFrame(t *testing.T) {
 	f("trailer.mkv", 30, 30, 25, Rate{50, 1})
 }
 
+// Twice the frames would take twice as long to encode, and each would get fewer bits.
+func TestFlawedTimestampsDoNotRaiseTheRateOfAMovie(t *testing.T) {
+	f := func(name string, declared, want float64, step func(n int) float64) {
+		t.Helper()
+		s, at := &stream{Type: "video"}, 0.0
+		for n := 0; at < 3600; n++ {
+			pts := duration(at).Round(time.Millisecond)
+			s.timing.add(s, &packet{pts: pts, dts: pts, hasPTS: true, timed: true, key: n%240 == 0})
+			at += step(n)
+		}
+		r, _ := s.timing.frameRate(declared)
+		if got := s.timing.smooth(r).float(); math.Abs(got/want-1) > 0.002 {
+			t.Errorf("%s: %v frames a second, want %v", name, got, want)
+		}
+	}
+	once := func(rate float64, frames int, step float64) func(int) float64 {
+		return func(n int) float64 {
+			if n >= 5000 && n < 5000+frames {
+				return step
+			}
+			return 1 / rate
+		}
+	}
+	for _, rate := range []float64{24000. / 1001, 24, 25, 30000. / 1001, 50} {
+		f("a gap", rate, rate, once(rate, 1, 0.3))
+		f("a clock that catches up", rate, rate, once(rate, int(2*rate), 0.5/rate))
+		f("a clock that is corrected", rate, rate, once(rate, 25, 0.96/rate))
+	}
+	f("a wrong header", 25, 25, once(24, 1, 0.3))
+	f("two seconds that are faster", 25, 50, once(25, 100, 0.02))
+}
+
 // An operator would look for another copy of a file that is intact.
 func TestAnIntactFileIsNotBlamedForFFmpeg(t *testing.T) {
 	t.Parallel()

@@ -246,7 +246,7 @@ func (t *timing) smooth(r Rate) Rate {
 		return r
 	}
 	most := t.prevailing(slices.Sorted(maps.Keys(t.steps)), 0)
-	if most > 30 || r.float() < most*1.01 || r.float() > most*1.99 {
+	if most > 30 || r.float() < most*1.01 || r.float() > most*1.99 || t.rates.Raise(most) == most {
 		return r
 	}
 	if _, length := t.near(duration(1 / most)); length*4 < (t.last-t.first)*3 {
