@@ -43,11 +43,16 @@ const (
 	freePart = 10
 )
 
-// sizeStep is what derived sizes are multiples of, and the least that their keys allow.
+// sizeStep is what large derived sizes are multiples of, and the least that their keys allow.
 const sizeStep = 16 * MiB
 
+// partOf rounds down by at most a sixteenth.
 func partOf(whole Size, part int64) Size {
-	return max(whole/Size(part)/sizeStep*sizeStep, sizeStep)
+	size := whole / Size(part)
+	if size < 16*sizeStep {
+		return max(size/MiB*MiB, sizeStep)
+	}
+	return size / sizeStep * sizeStep
 }
 
 // derive sets a key, unless the operator gave it.

@@ -35,7 +35,8 @@ func TestTheMemoriesOfServeFollowTheMachine(t *testing.T) {
 		}
 	}
 	f(24*GiB, "", "6GiB 4GiB")
-	f(512*MiB, "", "128MiB 80MiB")
+	f(512*MiB, "", "128MiB 85MiB")
+	f(189*MiB, "", "47MiB 31MiB")
 	f(32*MiB, "", "16MiB 16MiB")
 	f(0, "", "768MiB 256MiB")
 	f(24*GiB, "origin: {store: {memory: 768MiB}}", "768MiB 4GiB")
