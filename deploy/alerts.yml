@@ -16,16 +16,16 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           action: "Is the process up, does its admin listener listen where Prometheus scrapes?"
 
-      # A client that exceeds its own limit must not be able to wake an operator.
+      # A client that exceeds its own limit must not be able to wake an operator. A cache's disk fails no viewer.
       - alert: WeirRefusesOrLosesMuch
-        expr: weir_node_recent_losses{cause!~"client_.+"} >= 20
+        expr: weir_node_recent_losses{cause!~"client_.+|cache_disk_.+"} >= 20
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} had {{ $value }} refusals or losses in 5 min: {{ $labels.cause }}"
           action: "weir status and the node's /-/ready say what to do.{{ with $labels.key }} The config key is {{ . }}.{{ end }}"
 
       - alert: WeirRefusesOrLoses
-        expr: weir_node_recent_losses > 0 unless weir_node_recent_losses{cause!~"client_.+"} >= 20
+        expr: weir_node_recent_losses > 0 unless weir_node_recent_losses{cause!~"client_.+|cache_disk_.+"} >= 20
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} had {{ $value }} refusals or losses in 5 min: {{ $labels.cause }}"

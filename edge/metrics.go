@@ -55,6 +55,7 @@ type metrics struct {
 	apps     *prometheus.CounterVec
 
 	stalled     prometheus.Counter
+	gateway     prometheus.Counter
 	invalidated prometheus.Counter
 	endless     prometheus.Gauge
 	steered     []prometheus.Counter // by steering.Reason
@@ -83,6 +84,8 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		peers: f.CounterVec("weir_edge_peer_requests_total", "Requests of other edges, by how they were answered.", "outcome"),
 		stalled: f.Counter("weir_edge_stalled_total",
 			"Viewers' requests for what the encoder did not send in time: the origin held them back, and answered 503."),
+		gateway: f.Counter("weir_edge_gateway_errors_total",
+			"Viewers' requests that got 502 or 504, because an upstream was unreachable, too slow or faulty."),
 		endless: f.Gauge("weir_edge_endless_streams", "Viewers who are receiving endless MPEG-TS."),
 		invalidated: f.Counter("weir_edge_invalidations_total",
 			"Requests with an unsafe method that an origin obeyed, so that what was kept of their URIs was forgotten."),

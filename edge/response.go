@@ -243,6 +243,9 @@ func (r *responder) present(ctx context.Context, req *web.Request, of *request.T
 // count counts a response.
 func (r *responder) count(class cache.Class, o outcome, status int) {
 	r.metrics.requests[class][o][min(max(status/100, 1), len(exchange.CodeClasses))-1].Inc()
+	if (status == http.StatusBadGateway || status == http.StatusGatewayTimeout) && o != refused {
+		r.metrics.gateway.Inc()
+	}
 }
 
 // refuse answers a request that the viewer may not make, and logs why.

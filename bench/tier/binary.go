@@ -10,10 +10,20 @@ import (
 // BinaryKey names the variable of the environment that holds the path of the weir under test.
 const BinaryKey = "WEIR_TEST_BINARY"
 
+// IgnoreMachineKey names the variable of the environment that [IgnoreMachine] sets to 1.
+const IgnoreMachineKey = "WEIR_IGNORE_MACHINE"
+
+// IgnoreMachine keeps the nodes of this process and its children from warning of a busy or nearly full machine, and
+// from refusing viewers for a full processor. It is for TestMain, and [WithBinary] calls it.
+func IgnoreMachine() {
+	_ = os.Setenv(IgnoreMachineKey, "1") // it fails only for an invalid name
+}
+
 // WithBinary calls run with the path of the weir under test, and returns its exit code. It is for
 // TestMain. The runner builds weir once for all packages; under plain go test it is built here,
 // into a directory that every user may read.
 func WithBinary(run func(weir string) int) int {
+	IgnoreMachine()
 	if weir := os.Getenv(BinaryKey); weir != "" {
 		return run(weir)
 	}

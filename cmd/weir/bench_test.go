@@ -25,6 +25,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asWeir) != "" {
 		main()
 	}
+	tier.IgnoreMachine()
 	os.Exit(m.Run())
 }
 

@@ -134,6 +134,9 @@ func withReader(t *testing.T) *Machine {
 	m := Boot(t)
 	m.Run("useradd -m -d /srv/reader reader && echo 'reader ALL=NOPASSWD: ALL' >/etc/sudoers.d/reader")
 	m.Copy(Deb(t), "/srv/reader/")
+	const dropIns = "/etc/systemd/system/weir.service.d"
+	m.Run("mkdir -p " + dropIns)
+	m.Write(dropIns+"/test.conf", "[Service]\nEnvironment="+tier.IgnoreMachineKey+"=1\n")
 	return m
 }
 

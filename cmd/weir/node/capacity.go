@@ -28,6 +28,8 @@ type capacity struct {
 	cache   *cache.Cache
 	machine *machine.Sampler
 	members func() int // of the cluster that are alive, this edge included
+
+	ignoreMachine bool // a full processor is no overload
 }
 
 // Requests returns how many requests are in flight, without those that an origin blocks until there
@@ -46,6 +48,9 @@ func (c *capacity) Usage() edge.Usage {
 		Held: load.Held, MaxHeld: load.Limit,
 		Processor: c.machine.Use().Own, MaxProcessor: float64(cfg.Overload.ProcessorPercent) / 100,
 		Backlog: c.meter.Backlog(),
+	}
+	if c.ignoreMachine {
+		u.MaxProcessor = 0
 	}
 	if u.MaxRequests == 0 {
 		u.MaxRequests = int64(cfg.Limits.Connections)

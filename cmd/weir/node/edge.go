@@ -291,7 +291,8 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	if e.cluster != nil {
 		alive, keeper = e.cluster.Alive, e.cluster.Keeper
 	}
-	e.capacity = &capacity{config: e.live.get, meter: &e.meter, cache: e.cache, machine: e.machine, members: alive}
+	e.capacity = &capacity{config: e.live.get, meter: &e.meter, cache: e.cache, machine: e.machine, members: alive,
+		ignoreMachine: ignoresMachine()}
 	e.streams = newStreamLimit(keeper, alive, func() bool { return e.live.get().Tokens.Streams == config.StreamsRefuseNewest }, e.log, e.o.Registry)
 	e.life.background("streams", e.streams.Run)
 	e.audience = audience.New(audience.Options{Edge: e.name, Country: e.countries.Lookup, Registerer: e.o.Registry})

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"crypto/rand"
+	"os"
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/machine"
@@ -20,9 +21,12 @@ type healthPart struct {
 	fleetNodes func() map[string]web.Handler // nil: likewise
 }
 
+// ignoresMachine reports whether the node is to behave alike on an idle and a busy machine, as tests need it to.
+func ignoresMachine() bool { return os.Getenv("WEIR_IGNORE_MACHINE") == "1" }
+
 // openHealth makes the node's monitor, and returns the registry that its parts must use to be watched.
 func (n *Node) openHealth(cfg any, all health.Metrics) health.Metrics {
-	o := health.Options{Registry: health.NewRegistry(all)}
+	o := health.Options{Registry: health.NewRegistry(all), IgnoreMachine: ignoresMachine()}
 	var dir string
 	switch c := cfg.(type) {
 	case *config.Origin:

@@ -8,8 +8,10 @@ import (
 	"testing"
 
 	"weir/bench/fixture/pgserver"
+	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/admin"
 	"weir/internal/api"
 )
 
@@ -59,6 +61,32 @@ func TestServeWarnsBeforeAndAfterItRefusesConnections(t *testing.T) {
 		return strings.Contains(text, `weir_http_open_connections{listener="viewers"} 0`) &&
 			strings.Contains(text, `weir_node_recent_losses{cause="connections",key="edge.limits.connections"} 1`)
 	})
+}
+
+// The warning lasts for five minutes, whether or not the origin returns.
+func TestAnEdgeReportsViewersWhomItsOriginFailed(t *testing.T) {
+	t.Parallel()
+	e := startEdge(t, edgeConfig("http://"+testport.Loopback(t, 1)()))
+	ask(t, "GET", "http://"+e.Addrs().Viewers+"/live/news/1.ts")
+	e.awaitProblem(t, 1, "1 request was answered with 502 or 504")
+}
+
+func TestOnlyOperatorsReadTheMachines(t *testing.T) {
+	t.Parallel()
+	var token string
+	n := startServe(t, func(c *config.Serve) { token = c.Edge.Admin.Token })
+	f := func(url, bearer string, allowed bool) {
+		t.Helper()
+		got := visit(t, "GET", "http://"+url, "", "Via", "1.1 proxy", "Authorization", "Bearer "+bearer)
+		if strings.HasPrefix(got, "200") != allowed || strings.Contains(got, token) {
+			t.Errorf("%s: %s", url, got)
+		}
+	}
+	f(n.Addrs().Admin+api.MachinesPath, token, true)
+	f(n.Addrs().Admin+api.MachinesPath, "wrong", false)
+	f(n.Addrs().Admin+api.MachinesPath, "", false)
+	f(n.Addrs().Viewers+api.MachinesPath, "", false)
+	f(n.Addrs().Viewers+admin.PeerMachinePath, "", false)
 }
 
 // An operator who looks at one edge learns of all edges, and of the origins of its fleet.

@@ -107,7 +107,6 @@ func edgeConfig(origins ...string) *config.Edge {
 	c.Origins = origins
 	c.Cache.Memory, c.Cache.MaxObject = 64*config.MiB, 16*config.MiB
 	c.Cluster.Ramp = 0
-	c.Overload.ProcessorPercent = 0 // the test and all its nodes are one process
 	f := &c.Fetch
 	f.DialTimeout, f.PeerTimeout, f.HeadTimeout, f.StallTimeout, f.ConnectionWait = time.Minute, time.Minute, time.Minute, time.Minute, time.Minute
 	c.Drain = config.Drain{Timeout: 5 * time.Second}

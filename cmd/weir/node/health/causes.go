@@ -16,6 +16,7 @@ type cause struct {
 	from    float64       // the share from which it is reported; 0: usualShare
 	lasting time.Duration // for how long the share must have been that high
 	topic   string        // in a warning of a part which says that the limit is reached
+	shared  bool          // the machine's other programs count towards the limit
 
 	unless selector // a gauge that is 1 while a part has a more detailed warning about this cause
 }
@@ -191,6 +192,13 @@ var causes = []cause{
 		remedy:  "unless that node hangs, raise {edge.fetch.connections} or {edge.fetch.held_connections}",
 	},
 	{
+		name:    "upstream",
+		events:  events("weir_edge_gateway_errors_total"),
+		harm:    harm{"request", "answered with 502 or 504"},
+		because: "an origin or another edge was unreachable, too slow or faulty",
+		remedy:  "check the node that the log names, and the network to it",
+	},
+	{
 		name:    "fetch_fallback",
 		events:  events("weir_edge_fallbacks_total", "result=refused"),
 		harm:    refusedRequest,
@@ -232,6 +240,7 @@ var causes = []cause{
 
 	{
 		name:    "disk_writes",
+		shared:  true,
 		events:  events("weir_store_lost_total"),
 		harm:    harm{"segment", "lost to the DVR"},
 		because: "the disk was full, failing or too slow",
@@ -254,6 +263,20 @@ var causes = []cause{
 		harm:    harm{"read", "unsuccessful"},
 		because: "stored media that the log names are damaged or unreadable",
 		remedy:  "check the disk of {origin.store.dir}, or the bucket",
+	},
+	{
+		name:    "cache_disk_full",
+		events:  events("weir_cache_disk_faults_total", "kind=full"),
+		harm:    harm{"write", "unsuccessful"},
+		because: "the cache's disk is full, so the origins get more requests",
+		remedy:  "free space in {edge.cache.disk.dir}, or lower {edge.cache.disk.keep_free}",
+	},
+	{
+		name:    "cache_disk_faults",
+		events:  events("weir_cache_disk_faults_total", "kind=open|read|write"),
+		harm:    harm{"operation", "unsuccessful"},
+		because: "the cache's disk fails, so the origins get more requests",
+		remedy:  "check the disk of {edge.cache.disk.dir}; the log has the error",
 	},
 	{
 		name:    "origin_readers",
@@ -297,6 +320,7 @@ var causes = []cause{
 	},
 	{
 		name:    "machine_processor",
+		shared:  true,
 		use:     pick(machineUse, "resource=processor"),
 		near:    "the machine's processor time is in use",
 		from:    0.9,
@@ -305,6 +329,7 @@ var causes = []cause{
 	},
 	{
 		name:    "machine_memory",
+		shared:  true,
 		use:     pick(machineUse, "resource=memory"),
 		near:    "the memory of the machine or its cgroup is in use",
 		from:    0.92,
@@ -313,6 +338,7 @@ var causes = []cause{
 	},
 	{
 		name:    "machine_network",
+		shared:  true,
 		use:     pick(machineUse, "resource=network"),
 		near:    "the machine's network link is in use",
 		lasting: 30 * time.Second,

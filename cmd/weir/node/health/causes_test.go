@@ -47,6 +47,7 @@ var excuses = []string{
 
 	// No viewer is refused.
 	"weir_cache_rejected_total reason=policy|queue|size",
+	"weir_cache_disk_reads_total outcome=busy",
 	"weir_edge_refused_total reason=overload_prefetch",
 	"weir_edge_peer_requests_total outcome=refused",
 	"weir_edge_hedges_total result=lost",
@@ -61,6 +62,7 @@ var excuses = []string{
 func serveConfig(t *testing.T) *config.Serve {
 	t.Helper()
 	flags := []config.Flag{{Name: "--state", Key: "state", Values: []string{t.TempDir()}}}
+	flags = append(flags, config.Flag{Key: "edge.cache.disk.dir", Values: []string{t.TempDir()}})
 	for _, port := range []string{"http", "rtmp", "srt", "ingest", "admin"} {
 		flags = append(flags, config.Flag{Name: "--" + port, Key: "ports." + port, Values: []string{"127.0.0.1:0"}})
 	}

@@ -29,6 +29,8 @@ const (
 type Options struct {
 	Registry *Registry // in which the node's parts register their metrics
 	Prefixed bool      // config keys start with origin. or edge., as in weir serve
+
+	IgnoreMachine bool // a busy or nearly full machine is reported only once it has done harm
 }
 
 // A Monitor watches one node.
@@ -47,6 +49,9 @@ func New(o Options) *Monitor {
 	m := &Monitor{o: o, metrics: newMetrics(o.Registry)}
 	for _, c := range causes {
 		w := watch{cause: c}
+		if c.shared && o.IgnoreMachine {
+			w.use = selector{}
+		}
 		w.key = m.spell(keyMark.FindString(c.remedy))
 		w.remedy = m.spell(c.remedy)
 		m.watches = append(m.watches, w)

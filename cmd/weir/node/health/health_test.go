@@ -106,6 +106,29 @@ func TestAPartsWarningReplacesTheEarlyOneAndHasTheKeysOfServe(t *testing.T) {
 	}
 }
 
+func TestAnIgnoredMachineIsReportedOnlyForItsHarm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reg := NewRegistry(prometheus.NewRegistry())
+		m, f := New(Options{Registry: reg, IgnoreMachine: true}), metric.With(reg)
+		use := f.GaugeVec(machineUse, "", "resource")
+		for _, resource := range []string{"processor", "memory", "network"} {
+			use.WithLabelValues(resource).Set(1)
+		}
+		f.Gauge("weir_store_keep_free_bytes", "").Set(10)
+		f.Gauge("weir_store_free_bytes", "").Set(11)
+		says(t, m, "")
+		time.Sleep(time.Hour)
+		f.Counter("weir_store_lost_total", "").Inc()
+		says(t, m, ".*1 segment was lost.*")
+	})
+}
+
+func TestAFullCacheDiskIsReported(t *testing.T) {
+	m, f := monitor(false)
+	f.CounterVec("weir_cache_disk_faults_total", "", "kind").WithLabelValues("full").Inc()
+	says(t, m, "the cache's disk is full.*: free space in cache.disk.dir.*")
+}
+
 // undescribed is a collector as that of an edge's routes.
 type undescribed struct{ prometheus.Collector }
 

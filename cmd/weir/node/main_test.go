@@ -1,0 +1,13 @@
+package node
+
+import (
+	"os"
+	"testing"
+
+	"weir/bench/tier"
+)
+
+func TestMain(m *testing.M) {
+	tier.IgnoreMachine()
+	os.Exit(m.Run())
+}
