@@ -20,8 +20,9 @@ func (e *Edge) item(key string, size int64) holding.Item {
 	return holding.Whole(key+e.route.suffix, size)
 }
 
+// recipient tells new viewers from those who watch. An edge that sheds no load keeps no sessions, so no viewer is new.
 func (e *Edge) recipient(req *web.Request, q *parsedRequest) recipient {
-	return recipient{newcomer: !e.access.Continues(req, &q.Request)}
+	return recipient{newcomer: e.shedder.Enabled() && !e.access.Continues(req, &q.Request)}
 }
 
 // A chunkClaim counts the chunk that the MPEG-TS of a recording is at.

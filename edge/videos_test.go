@@ -129,6 +129,30 @@ func TestASliceStaysBetweenShortRanges(t *testing.T) {
 	})
 }
 
+// A program that reads the first bytes of each file in a library is not refused, and keeps no viewer out.
+func TestProbesOfFilesMakeRoomForNewViewers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, _, _ := smallEdge(t)
+		for i := range 20 {
+			want(t, "a probe", get(t, e, fmt.Sprintf("/vod/%d/f.mp4", i), "Range", "bytes=0-1023").Status, 206)
+		}
+		want(t, "a new viewer", ask(t, e, from(viewerAddress(1), "/vod/a/f.mp4")).Status, 200)
+		want(t, "refusals", counted(e, "weir_edge_refused_total", "overload_videos"), 0)
+	})
+}
+
+// An edge without Usage knows no sessions. The slices that a viewer has left behind must not refuse their next seek.
+func TestSeeksAreServedWithoutLoadShedding(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		opts := inSlices()
+		opts.SliceHeld = 4 * testSlice
+		e := newEdge(t, opts, (&film{text: filmText, tag: `"v1"`}).handler())
+		for at := 0; at < 8*testSlice; at += testSlice {
+			want(t, "a seek", get(t, e, "/vod/a/f.mp4", "Range", fmt.Sprintf("bytes=%d-%d", at, at+19_999)).Status, 206)
+		}
+	})
+}
+
 // chunks is an origin whose titles are three chunks of 1,000 bytes.
 func chunks(ctx context.Context, req *web.Request) (*web.Response, error) {
 	dir, name := filepath.Split(req.Path)

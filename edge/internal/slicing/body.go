@@ -64,8 +64,8 @@ func (b *slicedBody) reserve(rank holding.Rank) (*holding.Claim, error) {
 		if claim != nil {
 			return claim, nil
 		}
-		spare := b.stage.bookmarks.unfollowed()
-		if rank < holding.Watching || spare == "" {
+		spare := b.stage.bookmarks.spare(rank)
+		if spare == "" {
 			return nil, holding.ErrFull
 		}
 		b.stage.bookmarks.remove(spare)
