@@ -16,17 +16,21 @@ const (
 type processorMeter struct {
 	shares  [burstWindow / measureInterval]float64 // the newest first
 	at      time.Time                              // of the newest
-	backlog time.Duration                          // see Usage.Backlog
+	backlog time.Duration                          // how much of Usage.Backlog has been counted
 }
 
 // step returns the load after one more sample.
 func (m *processorMeter) step(now time.Time, u Usage) float64 {
+	// The backlogs of several listeners add up to more than the time that has passed. The next sample takes over one
+	// interval of the excess, because the listeners report at their own pace.
+	passed := now.Sub(m.at)
+	behind := min(u.Backlog-m.backlog, passed)
 	used := 0.0
-	if u.MaxProcessor > 0 && now.After(m.at) {
-		behind := (u.Backlog - m.backlog).Seconds() / now.Sub(m.at).Seconds()
-		used = max(u.Processor/u.MaxProcessor, behind)
+	if u.MaxProcessor > 0 && passed > 0 {
+		used = max(u.Processor/u.MaxProcessor, behind.Seconds()/passed.Seconds())
 	}
-	m.at, m.backlog = now, u.Backlog
+	m.at = now
+	m.backlog = max(m.backlog+behind, u.Backlog-measureInterval)
 	copy(m.shares[1:], m.shares[:])
 	m.shares[0] = used
 	return min(1, mean(m.shares[:rateWindow/measureInterval]), mean(m.shares[:])+burstMargin)

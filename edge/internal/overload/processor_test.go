@@ -38,6 +38,7 @@ func TestProcessorLevels(t *testing.T) {
 		}
 	}
 	f("a burst", 5*time.Second, 1, 1, 1, 0)
+	f("a burst on three listeners", 5*time.Second, 1, 3, 1, 0)
 	f("busy", time.Minute, 0.65, 0.2, 1, 0)
 	f("full", 9*time.Second, 1, 0, 1, 3)
 	f("starved by other programs", time.Minute, 0.3, 1, 1, 3)
