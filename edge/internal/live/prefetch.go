@@ -190,7 +190,7 @@ func (p *prefetcher) fetchDone(target time.Duration) {
 
 // overBudget reports whether the budget for unwanted prefetches is used up.
 func (p *prefetcher) overBudget(unsure bool, now time.Time) bool {
-	return p.stage.Playlists.budget.exceeded(unsure, now, p.stage.opts.Cache.Load().Limit)
+	return p.stage.Playlists.budget.exceeded(unsure, now, p.stage.cacheLimit)
 }
 
 // maxFollowing bounds the renditions whose next version this edge requests ahead of viewers: each

@@ -41,6 +41,7 @@ type Options struct {
 type Stage struct {
 	*Playlists
 	opts        Options
+	cacheLimit  int64 // bytes
 	prefetcher  prefetcher
 	generations generations
 	throttle    faultlog.Throttle
@@ -48,7 +49,7 @@ type Stage struct {
 
 // New returns a stage that fetches through o.Next.
 func New(o Options) *Stage {
-	a := &Stage{Playlists: o.Playlists, opts: o}
+	a := &Stage{Playlists: o.Playlists, opts: o, cacheLimit: o.Cache.Load().Limit}
 	a.prefetcher.stage = a
 	return a
 }
