@@ -22,6 +22,7 @@ import (
 func runEdge(t *testing.T, name, join string, more ...func(*config.Edge)) node.Addrs {
 	t.Helper()
 	c := config.DefaultEdge()
+	c.Overload.ProcessorPercent = 0 // the test and all its nodes are one process
 	c.Name, c.Origins = name, []string{"http://" + unusedAddr(t)}
 	c.Listen, c.Admin.Listen, c.Cluster.Bind, c.Cluster.Peers = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
 	c.Cluster.Secret, c.Admin.Token = "cluster-secret-16", adminToken

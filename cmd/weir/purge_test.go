@@ -21,6 +21,7 @@ import (
 func edgeBefore(t *testing.T, origin string, keys ...config.TokenKey) (a node.Addrs, tokenFile string) {
 	t.Helper()
 	c := config.DefaultEdge()
+	c.Overload.ProcessorPercent = 0 // the test and all its nodes are one process
 	c.Name, c.Listen, c.Admin.Listen, c.Origins = "edge1", "127.0.0.1:0", "127.0.0.1:0", []string{origin}
 	c.Cache.Memory, c.Cache.MaxObject = 64*config.MiB, 16*config.MiB
 	c.Drain = config.Drain{Timeout: 5 * time.Second}

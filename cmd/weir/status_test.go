@@ -32,6 +32,7 @@ func TestStatusSaysWhetherAllIsWell(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	cfg.Edge.Overload.ProcessorPercent = 0 // the test and all its nodes are one process
 	n, err := node.NewServe(node.Options[config.Serve]{Config: cfg, Version: "v1"})
 	a := running(t, n, err)
 	t.Setenv(envState, "")

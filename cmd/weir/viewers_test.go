@@ -46,6 +46,7 @@ func fetchSegment(t *testing.T, edge node.Addrs, path, cmcd string) {
 func runStoppableEdge(t *testing.T, name, join, stateDir string, origin func(*config.Edge)) (at node.Addrs, stop func()) {
 	t.Helper()
 	c := config.DefaultEdge()
+	c.Overload.ProcessorPercent = 0 // the test and all its nodes are one process
 	c.Name, c.Cluster.Secret, c.Cluster.StateDir = name, "cluster-secret-16", stateDir
 	c.Listen, c.Admin.Listen, c.Cluster.Bind, c.Cluster.Peers = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
 	c.Cluster.Join = strings.Fields(join)

@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"weir/bench"
 	"weir/internal/upstream"
 )
 
@@ -54,6 +55,9 @@ func (n *node) file(name string) string { return filepath.Join(n.dir, name) }
 // start runs weir in a role and waits until it is ready. In the config $view, $ingest, $admin and
 // $dir stand for what the node has.
 func (n *node) start(ctx context.Context, weir, role, config string) error {
+	if role == "edge" {
+		config = bench.NoProcessorLimit(weir) + config
+	}
 	has := map[string]string{"view": n.view, "ingest": n.ingest, "admin": n.admin, "dir": n.dir}
 	text := os.Expand("listen: $view\nadmin: {listen: $admin, token_file: $dir/admin.token}\nlog: {level: warn}\n"+config, func(name string) string { return has[name] })
 	if err := os.WriteFile(n.file("weir.yaml"), []byte(text), 0o600); err != nil {

@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"weir/bench"
 )
 
 //go:embed conf
@@ -41,6 +43,7 @@ type site struct {
 	Dir, Host, Port, Origin, OriginHost, OriginPort string
 	Secure                                          string // the port for TLS, with cert.pem and key.pem
 	Admin                                           string // the port of weir's admin listener
+	Overload                                        string // that section of weir's config
 	Program, Lib                                    string
 	Tokens, Root                                    bool
 }
@@ -253,6 +256,7 @@ func (c *site) weir(name, cpus, program string) (*server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("sign a token: %w", err)
 	}
+	c.Overload = bench.NoProcessorLimit(program)
 	file, err := c.write("weir.yaml")
 	if err != nil {
 		return nil, err

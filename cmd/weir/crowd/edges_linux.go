@@ -126,10 +126,7 @@ func (r *runner) startEdges(origin, path string) (err error) {
 	if err != nil {
 		return err
 	}
-	overload := "overload: {processor_percent: 0}" // these benchmarks are meant to fill the processor
-	if r.Weir != "" {
-		overload = "" // an older release lacks the key
-	}
+	overload := bench.NoProcessorLimit(r.Weir)
 	for i := range r.edges {
 		r.Progress(fmt.Sprintf("starting edge %d of %d", i+1, r.edges))
 		config, err := overridden(fmt.Sprintf(`

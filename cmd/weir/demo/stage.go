@@ -94,6 +94,7 @@ func build(o Options) (_ *stage, err error) {
 		}
 		ec.OriginKey, ec.Admin.Token, ec.Admin.OriginToken = pull, s.admin, s.admin
 		ec.Cache.Memory = 256 * config.MiB
+		ec.Overload.ProcessorPercent = 0 // the viewers and all nodes are one process
 		if f, d := &ec.Fetch, o.fetchTimeout; d > 0 {
 			f.DialTimeout, f.PeerTimeout, f.HeadTimeout, f.StallTimeout, f.ConnectionWait = d, d, d, d, d
 		}

@@ -25,6 +25,7 @@ func startServe(t *testing.T, change func(*config.Serve)) *running {
 		t.Fatal(err)
 	}
 	c.Edge.Admin.Tokens = namedTokens()
+	c.Edge.Overload.ProcessorPercent = 0 // the test and all its nodes are one process
 	change(c)
 	log, reg := new(record), prometheus.NewRegistry()
 	n, err := NewServe(Options[config.Serve]{Config: c, Log: log.logger(), Registry: reg})

@@ -231,7 +231,7 @@ func (s *site) play(scenario Scenario) (m measures) {
 tls: {listen: "%[1]s:8443", cert_file: %[3]q, key_file: %[4]q}
 origins: [http://127.0.0.1:8080]
 admin: {listen: "%[1]s:9190"}
-overload: {bandwidth: %[5]dB}
+overload: {bandwidth: %[5]dB, processor_percent: 0}
 name: e%[2]d
 cluster: {bind: "%[1]s:7946", peers: "%[1]s:8091", join: ["127.0.1.1:7946"], ramp: 0s}`,
 			fmt.Sprintf("127.0.%d.1", e), e, cert, key, int(bandwidthShare*s.Link/8))))
