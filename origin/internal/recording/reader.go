@@ -115,8 +115,10 @@ func (c *Reader) cached(key readKey) *spool.Buffer {
 }
 
 func (c *Reader) read(key readKey, r *read) {
+	deadline := time.Now().Add(admitWithin) // from now, or the waits of a queue would add up
 	c.slots <- struct{}{}
-	if r.err = c.admit(key.ref.Size); r.err == nil {
+	r.err = c.admit(key.ref.Size, deadline)
+	if r.err == nil {
 		r.buf, r.err = Load(c.slab, key.from, key.ref)
 		c.mu.Lock()
 		c.coming -= key.ref.Size
@@ -147,11 +149,12 @@ func (c *Reader) read(key readKey, r *read) {
 
 // admit makes room for a segment, or returns [ErrBusy]. It waits a moment for other reads, which may hold the room:
 // viewers who join live channels together read from disk too.
-func (c *Reader) admit(size int64) error {
-	for began := time.Now(); !c.reserve(size); time.Sleep(admitEvery) {
-		if time.Since(began) >= admitWithin {
+func (c *Reader) admit(size int64, deadline time.Time) error {
+	for !c.reserve(size) {
+		if !time.Now().Before(deadline) {
 			return ErrBusy
 		}
+		time.Sleep(admitEvery)
 	}
 	return nil
 }
