@@ -165,7 +165,11 @@ func TestDVRDepth(t *testing.T) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true})
 		m.run(e, 20)
 		first := m.watch("180p").Segments[0]
-		at20, disk20 := m.slab.InUse(), m.onDisk()
+		inMemory := func() int64 {
+			time.Sleep(1500 * time.Millisecond) // one segment is just due to leave, which may take a second
+			return m.slab.InUse()
+		}
+		at20, disk20 := inMemory(), m.onDisk()
 		for i := range 150 {
 			if a := m.get("/live/c/180p/" + first.URI); time.Since(first.ProgramDateTime) < time.Minute && a.status != 200 {
 				t.Fatalf("a segment is %d after %v", a.status, time.Since(first.ProgramDateTime))
@@ -176,8 +180,9 @@ func TestDVRDepth(t *testing.T) {
 				disk20 = max(disk20, m.onDisk())
 			}
 		}
-		if now := m.slab.InUse(); now > at20*12/10 {
-			t.Errorf("memory went from %d to %d", at20, now)
+		atEnd := inMemory()
+		if atEnd > at20*12/10 {
+			t.Errorf("memory went from %d to %d", at20, atEnd)
 		}
 		if now := m.onDisk(); now > disk20*13/10 {
 			t.Errorf("the disk went from %d to %d", disk20, now)
