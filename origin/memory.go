@@ -149,11 +149,11 @@ func (c *channel) accountMemory(now time.Time) {
 	}
 	use := c.memoryUse(now)
 	m.of.Report(&m.Ticket, use, now)
-	if m.Idle() {
+	if m.Need() == 0 {
 		m.need = packager.Need{}
-		if use.Held > 0 && (m.of.Refused() > 0 || m.of.Load() > 1) {
-			c.evict(now)
-		}
+	}
+	if m.Idle() && use.Held > 0 && (m.of.Refused() > 0 || m.of.Load() > 1) {
+		c.evict(now)
 	}
 	m.offAir.Store(m.Refused() || m.offAir.Load() && !m.Idle() && c.pub.View.Multivariant() == nil)
 	c.logAdmission()

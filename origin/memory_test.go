@@ -2,11 +2,13 @@ package origin
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
 	"weir/internal/web"
 )
@@ -16,8 +18,9 @@ const eveningSegment = 64 << 10
 // An evening pushes segments of 2 s to many channels at the same moments.
 type evening struct {
 	*rig
-	encoder string     // the end of the channels' names in ingest URLs
-	taken   [30]string // by channel: + for each segment that was taken, - for each that was refused
+	encoder string      // the end of the channels' names in ingest URLs
+	extra   int64       // bytes by which segments are larger than usual
+	taken   [200]string // by channel: + for each segment that was taken, - for each that was refused
 }
 
 // play pushes n segments to the channels from first up to end.
@@ -26,7 +29,7 @@ func (e *evening) play(n, first, end int) {
 	for range n {
 		for c := first; c < end; c++ {
 			dir, i := fmt.Sprintf("/ingest/c%d%s/", c, e.encoder), len(e.taken[c])
-			_, err := e.send("PUT", fmt.Sprintf("%sx%d.ts", dir, i), zeros(eveningSegment))
+			_, err := e.send("PUT", fmt.Sprintf("%sx%d.ts", dir, i), zeros(eveningSegment+e.extra))
 			switch {
 			case err == nil:
 				e.taken[c] += "+"
@@ -71,6 +74,42 @@ func (e *evening) went(first, end int, want string) {
 	}
 }
 
+// fetchesWindow checks that a viewer receives each segment that a channel lists.
+func (e *evening) fetchesWindow(channel string) {
+	e.Helper()
+	dir := "/live/" + channel + "/main/"
+	for line := range strings.FieldsSeq(e.get(dir + "index.m3u8").body) {
+		if strings.HasPrefix(line, "#") {
+			continue
+		}
+		a := e.get(dir + line)
+		if len(a.body) != eveningSegment {
+			e.Fatalf("%s%s: %d, %d bytes", dir, line, a.status, len(a.body))
+		}
+	}
+}
+
+// Channels whose needs are all unknown are no reason to refuse one.
+func TestChannelsThatStartTogetherAreAllAdmitted(t *testing.T) {
+	onDisk(t, 4, Options{Memory: 1000 * eveningSegment}, func(m *machine) {
+		e := &evening{rig: m.rig, encoder: "@a"}
+		e.play(10, 0, 200)
+		e.went(0, 200, "+")
+	})
+}
+
+// A channel that was too large returns by itself when its bit rate has fallen.
+func TestRefusedChannelIsMeasuredAnew(t *testing.T) {
+	underClock(t, Options{Memory: 40 * eveningSegment}, func(r *rig) {
+		e := &evening{rig: r, extra: 3 * eveningSegment}
+		e.play(5, 0, 1)
+		e.went(0, 1, "+-")
+		e.extra = 0
+		e.play(170, 0, 1)
+		e.went(0, 1, "+-+")
+	})
+}
+
 // Of channels that start together, those that will fit lose nothing. The others are refused once, and return when the
 // first have stopped.
 func TestChannelsBeyondMemoryAreRefusedWholeAndReturn(t *testing.T) {
@@ -108,7 +147,10 @@ func TestFailingDiskCostsOnlyTheYoungestChannels(t *testing.T) {
 			e.play(20, 0, 12)
 			e.went(0, 12, "+")
 			fail(m)
-			e.play(40, 0, 12)
+			for range 40 {
+				e.play(1, 0, 12)
+				e.fetchesWindow("c0")
+			}
 			e.went(4, 12, "+-")
 			repair(m)
 			e.play(30, 0, 12)
@@ -117,6 +159,9 @@ func TestFailingDiskCostsOnlyTheYoungestChannels(t *testing.T) {
 		})
 	}
 	f(func(m *machine) { m.disk.Full(0) }, func(m *machine) { m.disk.Full(-1) })
+	for _, op := range []disktest.Op{disktest.Write, disktest.Sync} {
+		f(func(m *machine) { m.disk.Fail(op, io.ErrShortWrite) }, func(m *machine) { m.disk.Fail(op, nil) })
+	}
 	f(func(m *machine) { m.disk.Stall() }, func(m *machine) { m.disk.Resume() })
 }
 

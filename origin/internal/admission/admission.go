@@ -127,6 +127,9 @@ func (c *Control) Report(t *Ticket, u Use, now time.Time) {
 			t.refusals = 0
 		}
 	}
+	if t.Refused() && now.Sub(t.since) > maxBackoff {
+		u.Need = 0 // it is measured anew, since its bit rate may have fallen
+	}
 	if !t.Idle() {
 		t.need.Store(u.Need)
 	}
