@@ -52,7 +52,10 @@ func TestAnotherEncoderTakesOverFromABlackInput(t *testing.T) {
 			})
 		}
 	}
-	run(a, clip(t, "a.mp4", "-f lavfi -i testsrc2=size=160x90:rate=25 A -vf drawbox=t=fill:enable='gte(t,10)' -t 150 -preset ultrafast -g 25"))
+	// Encoding a tone takes a tenth of a core, and on a busy machine a would stall before it turns black.
+	const turnsBlack = "-f lavfi -i testsrc2=size=160x90:rate=25 -f lavfi -i anullsrc=r=48000 " +
+		"-vf drawbox=t=fill:enable='gte(t,10)' -t 150 -preset ultrafast -g 25"
+	run(a, clip(t, "a.mp4", turnsBlack))
 	h.until("a is published", func() bool { return h.media("90p") != nil })
 	is(origin.EncoderInfo{})()
 	run(b, "test:160x90")
