@@ -18,8 +18,11 @@ const warnFor = 10 * time.Minute
 // silent about a configured Max that the channels fill by themselves, since that is what the limit is for.
 func (s *Store) Warnings() []string {
 	c := s.cut.Load()
-	if c == nil {
+	if c == nil && !s.dir.AssetsApart {
 		return nil
+	}
+	if c == nil {
+		c = &cut{reason: removedByTotal} // a default limit is reported before its first cut, and after a restart
 	}
 	assets, most := s.assets.Load(), s.dir.Max
 	dvr := max(0, s.bytes.Load()-assets)
@@ -28,7 +31,7 @@ func (s *Store) Warnings() []string {
 		counted = dvr
 	}
 	// A full store swings between lowMax and 100 %, and a large one takes long to do so.
-	full := c.reason == removedByTotal && counted >= most/100*(lowMax-2)
+	full := c.reason == removedByTotal && most > 0 && counted >= most/100*(lowMax-2)
 	var cause, remedy string
 	switch {
 	case !full && time.Since(c.at) > warnFor:
