@@ -63,11 +63,14 @@ func TestServeWarnsBeforeAndAfterItRefusesConnections(t *testing.T) {
 	})
 }
 
-// The warning lasts for five minutes, whether or not the origin returns.
+// An operator who looks after the origin has returned still learns of its outage.
 func TestAnEdgeReportsViewersWhomItsOriginFailed(t *testing.T) {
 	t.Parallel()
-	e := startEdge(t, edgeConfig("http://"+testport.Loopback(t, 1)()))
+	c := originConfig()
+	c.Listen = testport.Loopback(t, 1)()
+	e := startEdge(t, edgeConfig("http://"+c.Listen))
 	ask(t, "GET", "http://"+e.Addrs().Viewers+"/live/news/1.ts")
+	startOrigin(t, c)
 	e.awaitProblem(t, 1, "1 request was answered with 502 or 504")
 }
 

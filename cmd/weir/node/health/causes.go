@@ -10,6 +10,7 @@ type cause struct {
 	events  []selector // counters of the harm that is done
 	harm    harm       // what they count
 	because string
+	ongoing string // in a warning of a part which says that the harm goes on
 
 	use, of selector      // gauges of a limit; without of, use is a share
 	near    string        // continues "85 % of"
@@ -196,6 +197,7 @@ var causes = []cause{
 		events:  events("weir_edge_gateway_errors_total"),
 		harm:    harm{"request", "answered with 502 or 504"},
 		because: "an origin or another edge was unreachable, too slow or faulty",
+		ongoing: "no origin responds",
 		remedy:  "check the node that the log names, and the network to it",
 	},
 	{

@@ -132,7 +132,7 @@ func (m *Monitor) sample(now time.Time) []warning {
 		switch {
 		case told > 0:
 		case count > 0:
-			harms = append(harms, warning{text: w.harmText(count, now)})
+			harms = append(harms, warning{w.harmText(count, now), w.ongoing})
 		case near:
 			text := fmt.Sprintf("%.0f %% of %s: %s", 100*min(1, share), w.near, w.remedy)
 			nears = append(nears, warning{text, w.topic})

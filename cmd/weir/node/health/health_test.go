@@ -123,6 +123,15 @@ func TestAnIgnoredMachineIsReportedOnlyForItsHarm(t *testing.T) {
 	})
 }
 
+func TestAnOutageIsReportedOnceAndAlsoAfterItsEnd(t *testing.T) {
+	m, f := monitor(false)
+	f.Counter("weir_edge_gateway_errors_total", "").Add(3)
+	if got := m.Warnings("no origin responds"); len(got) != 1 {
+		t.Errorf("got %q", got)
+	}
+	says(t, m, "an origin .*3 requests were answered with 502 or 504.*")
+}
+
 func TestAFullCacheDiskIsReported(t *testing.T) {
 	m, f := monitor(false)
 	f.CounterVec("weir_cache_disk_faults_total", "", "kind").WithLabelValues("full").Inc()
