@@ -32,8 +32,9 @@ const maxSamples = 1 << 18
 
 // An Unpacker turns the segments of one init segment into elementary streams. It is for one goroutine.
 type Unpacker struct {
-	Tracks []Elementary // those of video and audio
-	init   *Init
+	Tracks  []Elementary // those of video and audio
+	InPlace bool         // Unpack may overwrite a segment, which saves a copy of its video
+	init    *Init
 }
 
 // An Elementary is a track of an Unpacker.
@@ -245,7 +246,7 @@ func (x *unpacking) sample(track int, s mp4.Sample, at int64) error {
 	}
 	e := &x.Tracks[track]
 	u := AccessUnit{Track: track, DTS: e.ticks(at), PTS: e.ticks(at + int64(s.CompositionTimeOffset)), Key: s.Flags&nonSync == 0}
-	u.Data = e.frame(x.segment[begin:x.end:x.end], u.Key)
+	u.Data = e.frame(x.segment[begin:x.end:x.end], u.Key, x.InPlace)
 	if x.room -= max(len(u.Data), int(s.Size)); x.room < 0 {
 		return errors.New("the samples are far larger than their segment")
 	}
@@ -262,11 +263,11 @@ func (e *Elementary) ticks(at int64) int64 {
 }
 
 // frame returns a sample in the track's framing; nil: it does not fit.
-func (e *Elementary) frame(sample []byte, key bool) []byte {
+func (e *Elementary) frame(sample []byte, key, inPlace bool) []byte {
 	const maxAAC = 8100 // both headers have 13 bits for the length
 	switch c, n := e.config, len(sample)+7; {
 	case e.lengthSize > 0:
-		return e.byteStream(sample, key)
+		return e.byteStream(sample, key, inPlace)
 	case e.Framing != FramingADTS && e.Framing != FramingLATM:
 		return sample
 	case len(sample) > maxAAC:
@@ -299,18 +300,21 @@ func (e *Elementary) latm(sample []byte) []byte {
 
 // byteStream replaces the lengths of NAL units by start codes. A key frame without a sequence parameter set gets those
 // of the configuration.
-func (e *Elementary) byteStream(sample []byte, key bool) []byte {
-	out, delimited := make([]byte, 0, len(sample)+len(e.config)), 0
+func (e *Elementary) byteStream(sample []byte, key, inPlace bool) []byte {
+	out, delimited := sample[:0], 0
+	if !inPlace || e.lengthSize != 4 { // a start code would not fit where the length was
+		out = make([]byte, 0, len(sample)+len(e.config))
+	}
 	for f := (fields{p: sample}); len(f.p) > 0; {
 		nal := f.take(count(f.take(e.lengthSize)))
 		if len(nal) == 0 {
 			continue
 		}
-		out = append(append(out, 0, 0, 0, 1), nal...)
 		kind, delimiter, sps := nal[0]&31, byte(9), byte(7)
 		if e.Framing == FramingH265 {
 			kind, delimiter, sps = nal[0]>>1&63, 35, 33
 		}
+		out = append(append(out, 0, 0, 0, 1), nal...)
 		if key = key && kind != sps; kind == delimiter && len(out) == 4+len(nal) {
 			delimited = len(out)
 		}

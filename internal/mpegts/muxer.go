@@ -19,6 +19,7 @@ type Frame struct {
 const FirstPID = 0x100
 
 const (
+	maxPID      = 0x1fff
 	mapPID      = 0x1000
 	payloadSize = packetSize - 4
 
@@ -32,17 +33,20 @@ const (
 // A Muxer writes a programme as chunks of a transport stream. Each continuity counter of a chunk ends at 15, and the clock
 // references lie on a fixed grid, so chunks of consecutive times can be joined, whichever Muxer has written them.
 type Muxer struct {
+	// Memory returns an empty slice with room for the n bytes of a chunk; nil: each is allocated.
+	Memory func(n int) []byte
+
 	streams  []Stream
 	tables   [2][]byte // payloads: the association table and the programme map
 	out      []byte
-	counters map[uint16]byte
+	counters [maxPID + 1]byte
 	clock    int64 // the next clock reference
 	tablesAt int64 // when the tables are due again
 }
 
 // NewMuxer returns a Muxer for at most 32 streams whose codings it [Carries]. The first has [FirstPID].
 func NewMuxer(streams []Stream) *Muxer {
-	m := &Muxer{streams: streams, counters: map[uint16]byte{}}
+	m := &Muxer{streams: streams}
 	programme := []byte{0xe0 | FirstPID>>8, FirstPID & 0xff, 0xf0, 0}
 	for _, s := range streams {
 		d := descriptorsOf(s)
@@ -132,9 +136,15 @@ func (m *Muxer) Jump(to int64) []byte {
 }
 
 func (m *Muxer) begin(from int64, packets int) {
-	m.out, m.clock = make([]byte, 0, max(0, packets)*packetSize), (from+clockEvery-1)/clockEvery*clockEvery
+	size := max(0, packets) * packetSize
+	if m.Memory != nil {
+		m.out = m.Memory(size)
+	} else {
+		m.out = make([]byte, 0, size)
+	}
+	m.clock = (from + clockEvery - 1) / clockEvery * clockEvery
 	m.tablesAt = m.clock + tablesEvery
-	clear(m.counters)
+	clear(m.counters[:])
 }
 
 func (m *Muxer) end(to int64) []byte {
@@ -197,13 +207,13 @@ func (m *Muxer) writeHeader(pid uint16, start bool, n int, field []byte) {
 	}
 	if n > 0 {
 		control = 0x10
-		m.counters[pid]++
+		m.counters[pid&maxPID]++
 	}
 	if n < payloadSize {
 		control |= 0x20
 	}
 	end := len(m.out) + packetSize - n
-	if m.out = append(m.out, syncByte, high, byte(pid), control|(m.counters[pid]-1)&15); n == payloadSize {
+	if m.out = append(m.out, syncByte, high, byte(pid), control|(m.counters[pid&maxPID]-1)&15); n == payloadSize {
 		return
 	}
 	if m.out = append(append(m.out, byte(payloadSize-1-n)), field...); len(field) == 0 && len(m.out) < end {

@@ -167,8 +167,13 @@ var ErrTooLarge = errors.New("payload too large")
 // ReadAll waits for the end of b and returns a copy of all its bytes, at most
 // limit; more is [ErrTooLarge], with the first limit bytes. It does not close b.
 func ReadAll(ctx context.Context, b Body, limit int64) ([]byte, error) {
-	var buf bytes.Buffer
-	_, err := Copy(ctx, &limitWriter{&buf, limit}, b, 0)
+	return AppendAll(ctx, nil, b, limit)
+}
+
+// AppendAll is [ReadAll] that appends the bytes to dst.
+func AppendAll(ctx context.Context, dst []byte, b Body, limit int64) ([]byte, error) {
+	buf := bytes.NewBuffer(dst)
+	_, err := Copy(ctx, &limitWriter{buf, limit}, b, 0)
 	return buf.Bytes(), err
 }
 

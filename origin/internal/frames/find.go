@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/backoff"
 	"weir/internal/media"
+	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/response"
 	"weir/playlist"
@@ -84,7 +85,8 @@ type Found struct {
 	track         string
 	list          []media.Segment
 	index         int
-	late          int64 // by which its frames follow its date
+	late          int64        // by which its frames follow its date
+	arena         *spool.Arena // of the Read that is under way
 }
 
 // At returns the position of the segment.
@@ -134,7 +136,7 @@ func findIn(l *media.Listing, whole, lister media.Source, track string, at Posit
 	if i < 0 {
 		return nil
 	}
-	return &Found{whole, lister, track, list, i, late(&list[i])}
+	return &Found{whole: whole, lister: lister, track: track, list: list, index: i, late: late(&list[i])}
 }
 
 // findPast returns nil without an error if the past has no such segment.

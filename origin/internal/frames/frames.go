@@ -18,6 +18,7 @@ import (
 	"weir/internal/language"
 	"weir/internal/media"
 	"weir/internal/mpegts"
+	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/response"
 )
@@ -114,7 +115,7 @@ func Read(ctx context.Context, src media.Source, track string, at Position) (*Ch
 		if err != nil {
 			return nil, err
 		}
-		c, err := f.Read(ctx)
+		c, err := f.Read(ctx, nil)
 		if web.StatusOf(err) != http.StatusNotFound {
 			return c, err
 		}
@@ -123,7 +124,9 @@ func Read(ctx context.Context, src media.Source, track string, at Position) (*Ch
 }
 
 // Read returns the chunk of the segment. Its error is a 404 if the segment has turned out to be lost or damaged.
-func (f *Found) Read(ctx context.Context) (*Chunk, error) {
+// The frames are valid until the arena, which may be nil, is freed.
+func (f *Found) Read(ctx context.Context, arena *spool.Arena) (*Chunk, error) {
+	f.arena = arena
 	c, err := f.read(ctx, f.index, f.late)
 	if err != nil {
 		return nil, err
@@ -169,7 +172,7 @@ func (f *Found) read(ctx context.Context, index int, late int64) (*Chunk, error)
 	if err != nil {
 		return nil, err
 	}
-	own, err := unpack(ctx, f.whole, f.track, s)
+	own, err := unpack(ctx, f.whole, f.track, s, f.arena)
 	if err != nil {
 		return nil, err
 	}
@@ -229,7 +232,7 @@ func (f *Found) addAudio(ctx context.Context, c *Chunk, a media.Alternative, pid
 	}
 	stream := len(c.Streams)
 	add := func(s *media.Segment, from, to int64) error {
-		x, err := unpack(ctx, f.whole, a.Track, s)
+		x, err := unpack(ctx, f.whole, a.Track, s, f.arena)
 		if web.StatusOf(err) == http.StatusNotFound { // it has become a gap
 			return nil
 		} else if err != nil {

@@ -13,6 +13,7 @@ import (
 	"weir/internal/cmaf"
 	"weir/internal/media"
 	"weir/internal/mpegts"
+	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/response"
 )
@@ -35,7 +36,7 @@ type unpacked struct {
 }
 
 // unpack reads a segment of fragmented MP4, MPEG-TS or packed audio. One that is damaged is refused like a gap.
-func unpack(ctx context.Context, src media.Source, track string, s *media.Segment) (*unpacked, error) {
+func unpack(ctx context.Context, src media.Source, track string, s *media.Segment, arena *spool.Arena) (*unpacked, error) {
 	if s.Tags.Encrypted() {
 		return nil, unsupported(track, "encrypted segments")
 	}
@@ -47,7 +48,8 @@ func unpack(ctx context.Context, src media.Source, track string, s *media.Segmen
 		f.Body = web.Section(f.Body, s.Place.Offset, s.Place.Length)
 	}
 	defer f.Body.Close()
-	p, err := web.ReadAll(ctx, f.Body, maxSegment)
+	size := min(max(f.Body.Len(), 0), maxSegment)
+	p, err := web.AppendAll(ctx, arena.Get(int(size)), f.Body, maxSegment)
 	var init []byte
 	if s.Init != nil && err == nil {
 		if init = s.Init.Raw; init == nil {
@@ -145,6 +147,7 @@ func (x *unpacked) parseMP4(init, p []byte) error {
 	if err != nil {
 		return err
 	}
+	u.InPlace = true
 	units, err := u.Unpack(p)
 	for _, unit := range units {
 		if i, ok := index[uint16(unit.Track)]; ok {

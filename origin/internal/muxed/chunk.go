@@ -14,6 +14,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/mpegts"
 	"weir/internal/progressive"
+	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/frames"
 	"weir/origin/internal/response"
@@ -29,16 +30,36 @@ const (
 
 // Chunks makes the chunks of all titles. The zero value is ready for use.
 type Chunks struct {
+	memory spool.Slab
+
 	mu    sync.Mutex // guards what follows
 	kept  map[string]*making
 	bytes int
 }
 
+// A making is a chunk, from its first request until its last response is closed.
 type making struct {
-	done chan struct{} // closed when the rest is set
+	refs  spool.Refs    // of each request, and one while it is made or kept
+	arena *spool.Arena  // has the packets
+	done  chan struct{} // closed when the rest is set
 	chunk
 	err error
 }
+
+func (m *making) release() {
+	if m.refs.Drop() {
+		m.arena.Free()
+	}
+}
+
+// A chunkBody is the packets of a chunk in one response.
+type chunkBody struct {
+	web.Body
+	of *making
+}
+
+// Close implements [web.Body].
+func (b chunkBody) Close() { b.of.release() }
 
 type chunk struct {
 	packets []byte
@@ -68,18 +89,23 @@ func (c *Chunks) Serve(ctx context.Context, req *web.Request, sel media.Selectio
 	if err != nil {
 		return nil, media.Caching{}, err
 	}
-	made, err := c.get(ctx, fmt.Sprint(sel.Title, "/", sel.Track, at, f.At(), f.Name()), func(ctx context.Context) (chunk, error) {
+	key := fmt.Sprint(sel.Title, "/", sel.Track, at, f.At(), f.Name())
+	made, err := c.get(ctx, key, func(ctx context.Context, out *spool.Arena) (chunk, error) {
 		renderings.Inc()
-		return render(ctx, f, at)
+		scratch := c.memory.NewArena()
+		defer scratch.Free()
+		return render(ctx, f, at, scratch, out)
 	})
 	if err != nil {
 		return nil, media.Caching{}, err
 	}
-	return response.Media(req, web.Bytes(made.packets), made.header, made.left), media.Caching{Held: time.Since(since), Fields: made.fields}, nil
+	resp := response.Media(req, chunkBody{web.Bytes(made.packets), made}, made.header, made.left)
+	return resp, media.Caching{Held: time.Since(since), Fields: made.fields}, nil
 }
 
-func render(ctx context.Context, f *frames.Found, at frames.Position) (c chunk, _ error) {
-	x, err := f.Read(ctx)
+// render reads the segments into scratch, and writes their chunk into out.
+func render(ctx context.Context, f *frames.Found, at frames.Position, scratch, out *spool.Arena) (c chunk, _ error) {
+	x, err := f.Read(ctx, scratch)
 	if web.StatusOf(err) == http.StatusNotFound {
 		next := f.Next()
 		return c, &response.Refusal{Status: http.StatusNotFound, Reason: web.ReasonOf(err), Text: err.Error(), Keep: response.Soon,
@@ -87,7 +113,9 @@ func render(ctx context.Context, f *frames.Found, at frames.Position) (c chunk, 
 	} else if err != nil {
 		return c, err
 	}
-	if m := mpegts.NewMuxer(x.Streams); at == x.At {
+	m := mpegts.NewMuxer(x.Streams)
+	m.Memory = out.Get
+	if at == x.At {
 		packets, key := m.Chunk(x.Frames, at.Time, x.Next.Time)
 		c = newChunk(packets, key, x.Next)
 	} else {
@@ -97,12 +125,17 @@ func render(ctx context.Context, f *frames.Found, at frames.Position) (c chunk, 
 	return c, nil
 }
 
-// get returns a chunk that is made once for all requests of that time.
-func (c *Chunks) get(ctx context.Context, key string, build func(context.Context) (chunk, error)) (chunk, error) {
+// A builder makes a chunk whose packets lie in the arena.
+type builder func(context.Context, *spool.Arena) (chunk, error)
+
+// get returns a chunk that is made once for all requests of that time. The caller releases it.
+func (c *Chunks) get(ctx context.Context, key string, build builder) (*making, error) {
 	c.mu.Lock()
 	m := c.kept[key]
 	if m == nil {
-		if m = (&making{done: make(chan struct{})}); c.kept == nil {
+		m = &making{arena: c.memory.NewArena(), done: make(chan struct{})}
+		m.refs.Start(1)
+		if c.kept == nil {
 			c.kept = map[string]*making{}
 		}
 		c.kept[key] = m
@@ -110,15 +143,21 @@ func (c *Chunks) get(ctx context.Context, key string, build func(context.Context
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), makeWithin)
 			defer cancel()
 			defer c.finish(key, m)
-			m.chunk, m.err = build(ctx)
+			m.chunk, m.err = build(ctx, m.arena)
 		}()
 	}
+	m.refs.Add(1)
 	c.mu.Unlock()
 	select {
 	case <-m.done:
-		return m.chunk, m.err
+		if m.err == nil {
+			return m, nil
+		}
+		m.release()
+		return nil, m.err
 	case <-ctx.Done():
-		return chunk{}, context.Cause(ctx)
+		m.release()
+		return nil, context.Cause(ctx)
 	}
 }
 
@@ -133,6 +172,7 @@ func (c *Chunks) finish(key string, m *making) {
 	size := cap(m.packets) + 1<<10
 	if m.err != nil || c.bytes+size > keptBytes {
 		delete(c.kept, key)
+		m.release()
 		return
 	}
 	c.bytes += size
@@ -141,5 +181,6 @@ func (c *Chunks) finish(key string, m *making) {
 		defer c.mu.Unlock()
 		delete(c.kept, key)
 		c.bytes -= size
+		m.release()
 	})
 }
