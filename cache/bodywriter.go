@@ -34,7 +34,7 @@ func (f *flight) newBodyWriter(size int64) (*bodyWriter, error) {
 		}
 	}
 	in := &bodyWriter{f: f, blob: &blob{budget: &f.c.budget}, max: f.c.opts.MaxObject}
-	in.w, in.blob.Buffer = f.c.opts.Slab.New(max(size, 0))
+	in.w, in.blob.Buffer = f.c.opts.Slab.NewStandby(max(size, 0)) // most objects have few viewers
 	if size >= 0 {
 		in.w.SetLen(size)
 	}

@@ -23,6 +23,7 @@ type Buffer struct {
 	refs     Refs
 	state    atomic.Uint32 // a web.State; stored after released
 	standby  atomic.Bool   // it is from [Slab.NewStandby], and no socket can have its pages
+	declined atomic.Int32  // calls of File while it was on standby
 	released atomic.Int64  // bytes from here on are invisible
 	length   atomic.Int64  // announced or final length; -1: unknown
 	chunks   atomic.Pointer[[]chunk]
@@ -97,6 +98,10 @@ func (b *Buffer) View(off int64) ([]byte, web.State) {
 	panic("BUG: spool: released bytes without memory")
 }
 
+// CopiedSends is how often each piece of a payload from [Slab.NewStandby] is copied to sockets before they get its pages.
+// So few copies cost less than new pages for the next payload.
+const CopiedSends = 6
+
 // File implements [web.Body].
 func (b *Buffer) File(off int64) (fd uintptr, pos, n int64, ok bool) {
 	if b.slab.sent == nil {
@@ -110,6 +115,9 @@ func (b *Buffer) File(off int64) (fd uintptr, pos, n int64, ok bool) {
 		return 0, 0, 0, false
 	}
 	if b.standby.Load() { // a store at each call would slow readers on other processors
+		if b.declined.Add(1) <= CopiedSends*int32(len(*b.chunks.Load())) {
+			return 0, 0, 0, false
+		}
 		b.standby.Store(false)
 	}
 	return uintptr(b.slab.sent.fd), pos, int64(len(p)), true

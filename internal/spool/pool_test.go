@@ -170,6 +170,11 @@ func TestPagesThatWereSentAreNotUsedAgain(t *testing.T) {
 	}
 	defer unix.Close(ends[0])
 	defer unix.Close(ends[1])
+	for range CopiedSends {
+		if _, _, _, ok := b.File(0); ok {
+			t.Fatal("one of the first readers got the pages, and not a copy")
+		}
+	}
 	fd, pos, _, _ := b.File(0)
 	got := make([]byte, 8<<10)
 	if n, err := unix.Sendfile(ends[0], int(fd), &pos, len(got)); n != len(got) {

@@ -32,8 +32,8 @@ func (s *Slab) New(hint int64) (*Writer, *Buffer) { return s.begin(hint, false) 
 // pages are used again, while sendable memory takes new pages from the kernel each time.
 func (s *Slab) NewScratch(hint int64) (*Writer, *Buffer) { return s.begin(hint, true) }
 
-// NewStandby is New for a payload that may well never be sent. Unless [Buffer.File] is called, it
-// leaves its pages to the next payload.
+// NewStandby is New for a payload that may well have few readers. Until it has been sent [CopiedSends] times,
+// [Buffer.File] declines, and it leaves its pages to the next payload.
 func (s *Slab) NewStandby(hint int64) (*Writer, *Buffer) {
 	w, b := s.New(hint)
 	b.standby.Store(true)

@@ -19,7 +19,9 @@ func TestAnUnsentSegmentLeavesItsPagesToTheNext(t *testing.T) {
 		p.w.Append(make([]byte, size))
 		p.finish(true)
 		if sent { // a socket may still have its pages
-			p.up.Buffer.File(0)
+			for range spool.CopiedSends + 1 {
+				p.up.Buffer.File(0)
+			}
 			want = 0
 		}
 		p.up.Buffer.Close()
