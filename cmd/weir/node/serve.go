@@ -1,15 +1,18 @@
 package node
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
+	"weir/internal/loop"
 )
 
 // A PartError says which part of a node of [NewServe] could not be made.
@@ -63,12 +66,28 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	if s.edge, err = s.addEdge(partOptions(&s.o, s.edgeConfig(cfg))); err != nil {
 		return &PartError{"edge", err}
 	}
+	s.life.background("idle live media", s.dropIdleLive)
 	s.reload = func() (Applied, error) {
 		s.reloading.Lock()
 		defer s.reloading.Unlock()
 		return reload(s.log, s.metrics, s.o.Reread, s.stage)
 	}
 	return s.serveAdmin(s.adminOptions(), s.o.Registry, s.edge.exposure, s.edge.viewers)
+}
+
+// liveIdle is how long the edge keeps live media after their last request. Players are up to three segments behind the
+// newest, which the edge fetches ahead.
+const liveIdle = 8 * time.Second
+
+// dropIdleLive keeps the cache from holding what the origin of this process has too. With further origins, a miss
+// would cost more than the memory.
+func (s *serveNode) dropIdleLive(ctx context.Context) error {
+	for range loop.Every(ctx, time.Second/4) {
+		if s.edge.live.get().Upstreams() == 1 {
+			s.edge.cache.DropIdleLive(liveIdle)
+		}
+	}
+	return nil
 }
 
 func partOptions[C config.Origin | config.Edge](o *Options[config.Serve], cfg *C) Options[C] {
