@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/encoder/ffmpeg"
@@ -58,6 +59,7 @@ type env struct {
 	origin      Origin
 	hosts       hosts
 	multiplexes multiplexes
+	lostFrames  atomic.Int64 // of video, which runs were too slow to take
 }
 
 func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channel {
@@ -77,7 +79,8 @@ func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channe
 			in, faults, reported = in.Slate(c.Name, c.Ladder.Top(), e.tools.Writes), Faults{}, Faults{}
 		}
 		x.sources = append(x.sources, &source{feed: &feed{in: in, tools: e.tools, limits: e.limits, multiplexes: &e.multiplexes, chunk: chunk, lead: c.Segment + 500*time.Millisecond, keep: c.Segment + 200*time.Millisecond,
-			gap: c.Stall, stall: max(5*time.Second, 2*c.Stall), overlap: x.overlap(), copied: c.Ladder.KeepsSource(), noBreaks: c.NoBreaks, faults: faults, reported: reported, log: x.log, session: make(chan *session)}})
+			gap: c.Stall, stall: max(5*time.Second, 2*c.Stall), overlap: x.overlap(), copied: c.Ladder.KeepsSource(), noBreaks: c.NoBreaks, faults: faults, reported: reported, log: x.log, session: make(chan *session),
+			lostFrames: &e.lostFrames}})
 	}
 	return x
 }

@@ -60,13 +60,16 @@ type Options struct {
 	Origin Origin
 	// Connections returns how many connections inputs may have to a host; 0 or nil: any number.
 	Connections func(host string) int
-	Log         *slog.Logger
+	// Backlog is how many bytes of all channels may wait for their origins; 0: only each channel is bounded.
+	Backlog int64
+	Log     *slog.Logger
 }
 
 // An Encoder runs channels.
 type Encoder struct {
-	opts Options
-	env  *env
+	opts    Options
+	env     *env
+	backlog output.Backlog
 
 	onDemand sync.Map      // a *channel by name, for viewers' requests; changed under mu
 	stopped  chan struct{} // closed when Run's context is done
@@ -93,6 +96,7 @@ func New(o Options) (*Encoder, error) {
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	e := &Encoder{opts: o, env: &env{tools: o.Tools, limits: o.Limits, origin: o.Origin, hosts: hosts{limit: o.Connections}}, channels: map[string]*running{}, latest: map[string]*running{}, stopped: make(chan struct{})}
+	e.backlog.Bytes = o.Backlog
 	return e, nil
 }
 
@@ -189,7 +193,8 @@ func (e *Encoder) demanded(name string) *channel {
 
 func (e *Encoder) newOutput(c *Channel) (*output.Output, error) {
 	return output.New(output.Options{Channel: c.Name, Encoder: e.opts.Name, Ingest: e.opts.Ingest, Segment: c.Segment, PartTarget: c.PartTarget, QuickStart: c.Linger > 0,
-		Report: func(err error) { e.opts.Log.Warn("upload to the origin failed", "channel", c.Name, "error", err) }})
+		Backlog: &e.backlog,
+		Report:  func(err error) { e.opts.Log.Warn("upload to the origin failed", "channel", c.Name, "error", err) }})
 }
 
 func (e *Encoder) make(c Channel) (*running, error) {

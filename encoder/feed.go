@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/encoder/ffmpeg"
@@ -43,8 +44,10 @@ type feed struct {
 	noBreaks bool          // SCTE 35 is ignored
 	faults   Faults
 	reported Faults
-	log      *slog.Logger
-	session  chan *session // hands over publishers as they connect
+
+	lostFrames *atomic.Int64 // counts what the followers on air drop; nil: nothing does
+	log        *slog.Logger
+	session    chan *session // hands over publishers as they connect
 
 	multiplexes *multiplexes
 	health      mpegts.Health
@@ -251,6 +254,9 @@ func (f *feed) join(seen time.Time, airs bool) *follower {
 	}
 	x := f.buffer.follow(seen.Add(-f.overlap))
 	x.texts, x.splices, x.airs = f.texts, f.splices, airs
+	if airs {
+		x.allLost = f.lostFrames
+	}
 	f.followers = append(f.followers, x)
 	return x
 }

@@ -17,7 +17,8 @@ const maxBehind = 64 << 20
 
 // A follower is the queue of a feed's chunks for one consumer: a run or a detector. It starts at a key frame.
 type follower struct {
-	airs bool // the consumer is a run
+	airs    bool          // the consumer is a run
+	allLost *atomic.Int64 // counts its dropped frames with those of other channels; nil: nothing does
 
 	header   *fragment.Header
 	clock    *clock
@@ -131,8 +132,12 @@ func (f *follower) position() time.Duration {
 // lose counts the video frames of dropped chunks.
 func (f *follower) lose(chunks ...fragment.Chunk) {
 	for i := range chunks {
-		if chunks[i].Track == f.header.Video() {
-			f.lost += int64(chunks[i].Samples)
+		if chunks[i].Track != f.header.Video() {
+			continue
+		}
+		f.lost += int64(chunks[i].Samples)
+		if f.allLost != nil {
+			f.allLost.Add(int64(chunks[i].Samples))
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -63,5 +64,12 @@ func TestFramesThatAreSkippedAreCounted(t *testing.T) {
 	x := newFollower(&fragment.Header{Tracks: []cmaf.Single{{Track: cmaf.Track{Kind: cmaf.Video}}}}, &clock{}, slices.Repeat([]fragment.Chunk{second}, 5))
 	if n := x.dropped(); n != 100 {
 		t.Errorf("%d frames were dropped, want 100", n)
+	}
+	x.allLost = new(atomic.Int64)
+	for range 4 {
+		x.add(second)
+	}
+	if n := x.allLost.Load(); n != 100 {
+		t.Errorf("the encoder counts %d further frames, want 100", n)
 	}
 }

@@ -22,7 +22,7 @@ type receiver struct {
 
 // copyFrom passes on a stream until it ends or ctx is done.
 func (r *receiver) copyFrom(ctx context.Context, from io.Reader) error {
-	for buf := make([]byte, 32<<10); ctx.Err() == nil; {
+	for buf := make([]byte, 64<<10); ctx.Err() == nil; {
 		n, err := from.Read(buf)
 		if n > 0 {
 			r.write(buf[:n], time.Now())

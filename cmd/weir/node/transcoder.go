@@ -66,6 +66,9 @@ func newTranscoder(log *slog.Logger, reg prometheus.Registerer, channels *lineup
 	if channels.fleet != nil {
 		t.takeThere = channels.fleet.Router().Streams(t.takeHere, channels.streamedWant, publish.WithDatagrams)
 	}
+	if err := reg.Register(encoder.NewLossCollector(t.encoder.Load)); err != nil {
+		return nil, err
+	}
 	return t, reg.Register(encoder.NewCollector(t.All)) // alerts fire without FFmpeg, too
 }
 
@@ -131,6 +134,7 @@ func (t *transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 	o := encoder.Options{
 		Tools: tools, Ingest: t.ingest, Name: cfg.Name, Pushed: t.lineup.pushed, Log: t.log, Limits: limits,
 		Connections: func(host string) int { return t.lineup.config().Encoder.Connections(host) },
+		Backlog:     int64(t.lineup.config().Store.Memory / 4),
 	}
 	if t.lineup.origin != nil {
 		o.Origin = t.lineup.origin

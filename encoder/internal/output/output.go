@@ -30,11 +30,9 @@ type Options struct {
 	Segment    time.Duration // how long segments are to be; they end at key frames
 	PartTarget time.Duration // the longest duration of a part; raised to 343 ms if less
 	QuickStart bool          // a viewer may be waiting: a stream's first segment can be a single GOP
+	Backlog    *Backlog      // shared with the other channels; nil: it has its own
 	Report     func(error)   // gets failed uploads, at most every 10 s for each origin; may be called concurrently
 }
-
-// maxBacklog is how many bytes of media may wait for an origin that does not take them: 16 s of a channel of 8 Mbit/s.
-const maxBacklog = 16 << 20
 
 // listed is how many segments pushed playlists name.
 const listed = 8
@@ -65,6 +63,9 @@ func New(o Options) (*Output, error) {
 	if o.Report == nil {
 		o.Report = func(error) {}
 	}
+	if o.Backlog == nil {
+		o.Backlog = new(Backlog)
+	}
 	o.PartTarget = max(o.PartTarget, minPartTarget)
 	// Names are never used twice, also after a restart: there are less than four segments a second.
 	x := &Output{opts: o, renditions: map[string]*rendition{}, number: uint64(time.Now().Unix()) * 4}
@@ -73,7 +74,7 @@ func New(o Options) (*Output, error) {
 		dir += "@" + o.Encoder
 	}
 	for i, h := range o.Ingest {
-		t := &target{ingest: h, dir: dir, report: o.Report}
+		t := &target{ingest: h, dir: dir, report: o.Report, backlog: o.Backlog}
 		if len(o.Ingest) > 1 {
 			t.name = fmt.Sprintf("origin %d: ", i+1)
 		}
@@ -84,6 +85,8 @@ func New(o Options) (*Output, error) {
 
 // Run uploads until ctx is done, and returns when all uploads have ended. Files queued before Run are uploaded, too.
 func (o *Output) Run(ctx context.Context) {
+	o.opts.Backlog.outputs.Add(1)
+	defer o.opts.Backlog.outputs.Add(-1)
 	o.mu.Lock()
 	o.ctx = ctx
 	for _, r := range o.renditions {
@@ -214,29 +217,6 @@ func (o *Output) playlist(r *rendition, over bool) *file {
 		f.header.Set(web.MediaEnd, "?1")
 	}
 	return f
-}
-
-// bound drops the oldest queued segments of each origin whose backlog exceeds maxBacklog.
-func (o *Output) bound() {
-	for i := range o.targets {
-		for {
-			var oldest *lane
-			var since time.Time
-			all := int64(0)
-			for _, r := range o.renditions {
-				l := &r.pushers[i].media
-				size, made := l.waiting()
-				all += size
-				if !made.IsZero() && (oldest == nil || made.Before(since)) {
-					oldest, since = l, made
-				}
-			}
-			if all <= maxBacklog || oldest == nil {
-				break
-			}
-			oldest.drop()
-		}
-	}
 }
 
 // Finish ends the channel for viewers: all playlists get EXT-X-ENDLIST. Where this encoder has published nothing, it

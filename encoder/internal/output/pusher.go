@@ -71,8 +71,11 @@ func (p *pusher) work(ctx context.Context, l *lane, put func(context.Context, *f
 			err := p.deliver(ctx, f, put)
 			if n := l.dropped(); n > 0 {
 				p.to.fail(fmt.Errorf("%d segments after %s were dropped because the upload backlog is full: %w", n, f.path, cmp.Or(err, errStalled)))
-			} else if err != nil && ctx.Err() == nil {
+			} else if err != nil && ctx.Err() == nil && !isLocalRefusal(err) {
 				p.to.fail(err)
+			}
+			if l == &p.media && err != nil && ctx.Err() == nil && isTemporary(err) {
+				p.to.backlog.lost.Add(1)
 			}
 			if err != nil {
 				continue
@@ -177,9 +180,26 @@ func (r *refusal) Error() string {
 
 // isTemporary reports whether the same file may be taken a moment later.
 func isTemporary(err error) bool {
+	if isChannelRefused(err) {
+		return false // it returns with a new segment, and older ones would only delay that
+	}
 	status := statusOf(err)
 	return status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
 }
+
+// channelRefused is the reason of an origin that has no room for the whole channel.
+const channelRefused = "channel_refused"
+
+// isChannelRefused reports whether an origin has no room for the channel.
+func isChannelRefused(err error) bool {
+	if r, ok := errors.AsType[*refusal](err); ok {
+		return strings.HasPrefix(r.why, channelRefused+":")
+	}
+	return isLocalRefusal(err)
+}
+
+// isLocalRefusal is isChannelRefused for the origin of this process, which has logged it already.
+func isLocalRefusal(err error) bool { return web.ReasonOf(err) == channelRefused }
 
 // statusOf returns the status with which an upload failed.
 func statusOf(err error) int {

@@ -11,10 +11,11 @@ import (
 
 // A target is an origin.
 type target struct {
-	name   string // "", or which of several it is
-	ingest web.Handler
-	dir    string // path to which the files are pushed
-	report func(error)
+	name    string // "", or which of several it is
+	ingest  web.Handler
+	dir     string // path to which the files are pushed
+	report  func(error)
+	backlog *Backlog
 
 	accepts atomic.Bool // it took the last file
 
