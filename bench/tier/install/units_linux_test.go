@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"weir/internal/spool"
 )
 
 // An operator follows docs/install.md from the package to the purge.
@@ -137,7 +139,9 @@ ExecReload=grep -q /.control /proc/self/cgroup
 	m.Await("find /var/lib/weir/origin -type f -user weir | grep /tv/; find /var/lib/weir/edge -type f | grep .; find /var/cache/weir -type f | grep .")
 
 	m.Start("exec strace -f -qq -e trace=vmsplice -e signal=none -o /tmp/calls -p " + mainPID(m, "weir-edge"))
-	m.Start("while sleep 0.3; do ffmpeg -v error -i http://127.0.0.1/live/tv/index.m3u8 -c copy -t 1 -f null - || true; done")
+	for range spool.CopiedSends + 2 { // the first viewers of a segment receive copies
+		m.Start("while sleep 0.3; do ffmpeg -v error -i http://127.0.0.1/live/tv/index.m3u8 -c copy -f null - || true; done")
+	}
 	m.Await(`grep -E 'vmsplice.* = [1-9]' /tmp/calls`)
 
 	for _, unit := range []string{"weir-origin", "weir-edge", "weir-encoder"} {
