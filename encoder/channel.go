@@ -131,10 +131,11 @@ func (c *channel) run(ctx context.Context) {
 	defer cancel()
 	defer c.closeSources()
 	c.began = time.Now()
-	t := time.NewTicker(tick)
+	t := time.NewTimer(tick)
 	defer t.Stop()
 	for ctx.Err() == nil && !c.goesIdle(time.Now()) {
 		c.step(ctx, time.Now(), &workers)
+		t.Reset(tick - time.Duration(time.Now().UnixNano())%tick) // all channels at once, which wakes the process once
 		select {
 		case <-t.C:
 		case <-ctx.Done():
