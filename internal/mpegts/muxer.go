@@ -191,9 +191,17 @@ func flagsSize(f *Frame) int {
 // writeFrame writes a PES packet in so many transport packets.
 func (m *Muxer) writeFrame(f *Frame, head []byte, packets int) {
 	data, field := f.Data, []byte{0x40}[:flagsSize(f)/2]
+	pid := m.streams[f.Stream].PID & maxPID
 	for left := packets - 1; left >= 0; left-- {
+		if head == nil && len(data)-left >= payloadSize { // as in nearly all packets
+			m.out = append(m.out, syncByte, byte(pid>>8), byte(pid), 0x10|m.counters[pid]&15)
+			m.out = append(m.out, data[:payloadSize]...)
+			m.counters[pid]++
+			data = data[payloadSize:]
+			continue
+		}
 		n := min(payloadSize-2*len(field)-len(head), len(data)-left)
-		m.writeHeader(m.streams[f.Stream].PID, head != nil, len(head)+n, field)
+		m.writeHeader(pid, head != nil, len(head)+n, field)
 		m.out = append(append(m.out, head...), data[:n]...)
 		data, head, field = data[n:], nil, nil
 	}

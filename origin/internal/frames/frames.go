@@ -192,6 +192,7 @@ func (f *Found) read(ctx context.Context, index int, late int64) (*Chunk, error)
 		stream.PID = mpegts.FirstPID + uint16(i)
 		c.Streams = append(c.Streams, stream)
 	}
+	c.Frames = make([]mpegts.Frame, 0, len(own.frames))
 	for _, x := range own.frames {
 		c.add(x, x.Stream, shift)
 	}
@@ -249,6 +250,7 @@ func (f *Found) addAudio(ctx context.Context, c *Chunk, a media.Alternative, pid
 		if off := mpegts.Since(shift, by); s.Timeline == during.Timeline && x.timed && max(off, -off) < 2*second {
 			by += off
 		}
+		c.Frames = slices.Grow(c.Frames, len(x.frames))
 		for _, frame := range x.frames {
 			if t := frame.PTS - x.start; frame.Stream == first && x.streams[first].Coding == c.Streams[stream].Coding && t >= from && t < to {
 				c.add(frame, stream, by)

@@ -149,6 +149,7 @@ func (x *unpacked) parseMP4(init, p []byte) error {
 	}
 	u.InPlace = true
 	units, err := u.Unpack(p)
+	x.frames = make([]mpegts.Frame, 0, len(units))
 	for _, unit := range units {
 		if i, ok := index[uint16(unit.Track)]; ok {
 			x.frames = append(x.frames, mpegts.Frame{Stream: i, PTS: unit.PTS, DTS: unit.DTS, Key: unit.Key || x.streams[i].Coding.IsAudio(), Data: unit.Data})
