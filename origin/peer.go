@@ -186,7 +186,7 @@ func (e linked) Full() bool { return len(*e.o.channels.Load()) >= e.o.opts.MaxCh
 
 // HasRoom implements [pair.Origin].
 func (e linked) HasRoom(channel string, bytes int64) bool {
-	memory := ingested{e.o}
+	memory := ingested(e)
 	if memory.Admit(channel) != nil {
 		return false
 	}
