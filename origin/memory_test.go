@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -91,6 +92,7 @@ func (e *evening) fetchesWindow(channel string) {
 
 // Channels whose needs are all unknown are no reason to refuse one.
 func TestChannelsThatStartTogetherAreAllAdmitted(t *testing.T) {
+	tier.Long(t)
 	onDisk(t, 4, Options{Memory: 1000 * eveningSegment}, func(m *machine) {
 		e := &evening{rig: m.rig, encoder: "@a"}
 		e.play(10, 0, 200)
@@ -140,6 +142,7 @@ func TestChannelsBeyondMemoryAreRefusedWholeAndReturn(t *testing.T) {
 
 // With a disk, channels fit whose windows would not. When it fails, the oldest stay whole, and the others return with it.
 func TestFailingDiskCostsOnlyTheYoungestChannels(t *testing.T) {
+	tier.Long(t)
 	f := func(fail, repair func(m *machine)) {
 		t.Helper()
 		onDisk(t, 2, Options{Memory: 90 * eveningSegment}, func(m *machine) {
