@@ -123,7 +123,7 @@ func upgradePair(t *testing.T, configA, configB string, releases []string) {
 // An operated is an origin with an encoder that pushes its channel "air" all the time.
 type operated struct {
 	*node
-	older bool // it runs as the older weir
+	older bool // it runs as a release without records
 	rules bench.Rulebook
 }
 
@@ -172,7 +172,7 @@ func (n *operated) become(release string) {
 		names, _ := filepath.Glob(filepath.Join(n.data(), pattern))
 		files = append(files, names...)
 	}
-	n.older = release != binary
+	n.older = !offers(release, "store", "adopt")
 	n.startAs(release)
 	n.ready()
 	n.airs()
