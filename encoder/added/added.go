@@ -45,8 +45,12 @@ type Channels struct {
 
 	index // changed by the feed
 
-	mu      sync.Mutex             // is held through writes, so readers must not wait for it; guards saved
-	saved   texts                  // the entries that the file has
+	mu        sync.Mutex // is held through writes, so readers must not wait for it; guards the next four
+	saved     texts      // the entries that the file has; nil: it has to be written
+	rendering rendering  // of saved; nil: this process has not written the file
+	compared  uint64     // the revision with which saved was last compared
+	ahead     []string   // the channels that were saved before their records were written
+
 	failure atomic.Pointer[string] // why the entries or the file are behind the records; nil: they are not
 }
 

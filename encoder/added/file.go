@@ -41,23 +41,22 @@ func equal(a, b texts) bool {
 }
 
 // entriesOf undoes valuesOf.
-func entriesOf(values texts) texts { return with(texts{}, nil, values) }
-
-// with changes entries to what they become when some channels get new values, and returns them.
-func with(entries texts, read channels, values texts) texts {
-	changed := channels{}
-	maps.Copy(changed, read)
-	for key, value := range values {
-		changed.put(records.Record{Key: key, Value: value})
-	}
-	for name, c := range changed {
-		if c.entry == nil {
-			delete(entries, name)
-		} else {
+func entriesOf(values texts) texts {
+	all, entries := channels{}, texts{}
+	all.putValues(values)
+	for name, c := range all {
+		if c.entry != nil {
 			entries[name] = c.entry
 		}
 	}
 	return entries
+}
+
+// putValues replaces records by values without a version.
+func (all channels) putValues(values texts) {
+	for key, value := range values {
+		all.put(records.Record{Key: key, Value: value})
+	}
 }
 
 // save writes the entries to the file, with new values for the channels that were read. Only its owner may read it:
@@ -66,18 +65,56 @@ func (c *Channels) save(read channels, values texts) error {
 	if c.opts.File == "" {
 		return nil
 	}
-	entries := with(c.all(), read, values)
-	if c.saved != nil && equal(entries, c.saved) {
-		return nil
+	names, revision := c.ChangedSince(c.compared)
+	names = append(names, c.ahead...)
+	if c.compared == 0 { // the file may have channels without records
+		names = slices.AppendSeq(names, maps.Keys(c.saved))
 	}
-	text, err := json.MarshalIndent(entries, "", "  ")
-	if err == nil {
-		err = disk.ReplaceShared(disk.Private(), c.opts.File, sealed(text))
+	wanted := c.lookUp(names)
+	maps.Copy(wanted, read)
+	wanted.putValues(values)
+	changes := texts{}
+	for name, x := range wanted {
+		if !bytes.Equal(x.entry, c.saved[name]) {
+			changes[name] = x.entry
+		}
 	}
+	if c.saved == nil || len(changes) > 0 {
+		if err := c.writeFile(changes); err != nil {
+			return fmt.Errorf("encoder.channels_file: %w", err)
+		}
+	}
+	c.compared = revision
+	c.ahead = slices.Collect(maps.Keys(read))
+	return nil
+}
+
+// writeFile replaces some entries of the file, and removes those that are nil. The caller holds c.mu.
+func (c *Channels) writeFile(changes texts) (err error) {
+	if c.rendering == nil {
+		c.rendering, err = rendering{}.with(c.saved)
+		if err != nil {
+			return err
+		}
+	}
+	next, err := c.rendering.with(changes)
 	if err != nil {
-		return fmt.Errorf("encoder.channels_file: %w", err)
+		return err
 	}
-	c.saved = entries
+	if err := disk.ReplaceShared(disk.Private(), c.opts.File, sealed(next.text())); err != nil {
+		return err
+	}
+	c.rendering = next
+	if c.saved == nil {
+		c.saved = texts{}
+	}
+	for name, entry := range changes {
+		if entry == nil {
+			delete(c.saved, name)
+		} else {
+			c.saved[name] = entry
+		}
+	}
 	return nil
 }
 
