@@ -47,18 +47,27 @@ func Open(path string) (*Dir, error) {
 		return nil, err
 	}
 	if err := disk.OS().MkdirAll(path); err != nil {
-		return nil, fmt.Errorf("the state directory cannot be made (choose another with --state DIR): %w", err)
+		return nil, unusable(path, "be made", err)
 	}
 	unlock, err := disk.Private().Lock(filepath.Join(path, lockFile))
 	if errors.Is(err, disk.ErrLocked) {
 		return nil, fmt.Errorf("another weir serve uses the state directory %s: run weir login to open its page, or stop it, or give this one another --state and other ports", path)
 	} else if err != nil {
-		return nil, fmt.Errorf("the state directory cannot be used (choose another with --state DIR): %w", err)
+		return nil, unusable(path, "be used", err)
 	}
 	if err := makeKeys(filepath.Join(path, config.KeysDir)); err != nil {
-		return nil, errors.Join(fmt.Errorf("the keys cannot be made: %w", err), unlock())
+		return nil, errors.Join(unusable(path, "store the keys", err), unlock())
 	}
 	return &Dir{path: path, unlock: unlock}, nil
+}
+
+// unusable says what the directory cannot do, and what helps.
+func unusable(path, what string, err error) error {
+	if disk.IsFull(err) {
+		return fmt.Errorf("the disk of the state directory %s is full, and weir has to store its keys before it starts "+
+			"(free 1 MiB there, or choose another directory with --state DIR): %w", path, err)
+	}
+	return fmt.Errorf("the state directory cannot %s (choose another with --state DIR): %w", what, err)
 }
 
 // checkOwner keeps root from making files in another user's state, which that user could no longer change.

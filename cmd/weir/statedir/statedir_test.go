@@ -113,3 +113,14 @@ func TestAnAnnouncementThatFailsIsRepeated(t *testing.T) {
 		}
 	})
 }
+
+func TestTheRefusalOfAFullDiskNamesTheDirectoryAndTheRemedy(t *testing.T) {
+	for _, cause := range []error{syscall.ENOSPC, syscall.EDQUOT} {
+		err := unusable("/srv/tv", "be made", cause)
+		for _, want := range []string{"/srv/tv is full", "free 1 MiB", "--state"} {
+			if !errors.Is(err, cause) || !strings.Contains(err.Error(), want) {
+				t.Errorf("%q lacks %q or its cause", err, want)
+			}
+		}
+	}
+}
