@@ -262,7 +262,7 @@ func (c *composition) must(cmd *exec.Cmd) {
 }
 
 // closure builds an image of one program of this machine: the program, a
-// shell, and the libraries that the two are linked with.
+// shell, and the libraries that the two are linked with. Nodes that run on it ignore a busy machine.
 func (c *composition) closure(ctx context.Context, image, program string) {
 	c.t.Helper()
 	dir := filepath.Join(c.dir, image)
@@ -273,12 +273,13 @@ func (c *composition) closure(ctx context.Context, image, program string) {
 		loader=$(ldd /bin/sh | awk '/^\t\/.*ld-/{print $1}')
 		mkdir -p "$1/rootfs$(dirname "$loader")"
 		cp -L "$loader" "$1/rootfs$loader"
-		printf 'FROM scratch\nENV PATH=/usr/local/bin:/usr/bin:/bin\nCOPY rootfs /\nENTRYPOINT ["%s"]\n' "$3" >"$1/Dockerfile"`
+		printf 'FROM scratch\nENV PATH=/usr/local/bin:/usr/bin:/bin %s=1\nCOPY rootfs /\nENTRYPOINT ["%s"]\n' \
+			"$4" "$3" >"$1/Dockerfile"`
 	path, err := exec.LookPath(program)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.must(exec.CommandContext(ctx, "sh", "-c", script, "sh", dir, path, program))
+	c.must(exec.CommandContext(ctx, "sh", "-c", script, "sh", dir, path, program, tier.IgnoreMachineKey))
 	c.engine.build(ctx, c, "-t", c.engine.tag(image), dir)
 }
 

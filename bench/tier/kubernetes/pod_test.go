@@ -92,7 +92,7 @@ func (c *cluster) start(p *pod) {
 	if strings.Contains(container.Image, "/postgres:") {
 		program = "postgres-entrypoint"
 	}
-	var env string
+	env := " WEIR_IGNORE_MACHINE=1" // the pods share a machine that may be busy
 	for _, e := range container.Env {
 		env += fmt.Sprintf(" %s=%q", e.Name, e.Value)
 	}
