@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/encoder/ffmpeg"
@@ -26,7 +27,7 @@ func (r *reading) readMultiplex(ctx context.Context) error {
 // receive passes on the input's bytes until ctx is done or that fails. FFmpeg's libsrt is the transport of SRT.
 func (f *feed) receive(ctx context.Context, write func([]byte, time.Time), count func(lost, late int64)) error {
 	if f.in.Kind != input.SRT {
-		return datagram.Receive(ctx, f.in.URL(), write, count)
+		return datagram.Receive(ctx, f.in.URL(), &f.multiplexes.overflows, write, count)
 	}
 	proc, err := f.start(ffmpeg.Options{Args: f.in.Relay()})
 	if err != nil {
@@ -42,6 +43,8 @@ func (f *feed) receive(ctx context.Context, write func([]byte, time.Time), count
 
 // multiplexes receives each transport stream once, however many of its programmes are read. Its zero value is ready.
 type multiplexes struct {
+	overflows atomic.Int64 // datagrams that the kernel has dropped at their sockets
+
 	mu   sync.Mutex
 	open map[string]*multiplex
 }

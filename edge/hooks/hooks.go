@@ -75,8 +75,11 @@ type decision struct {
 }
 
 var (
-	errRefused = errors.New("refused by the operator's service")
-	errBreaker = errors.New("hooks.authorize was not called: it did not respond a moment ago, or has too many calls in flight")
+	errRefused     = errors.New("refused by the operator's service")
+	errNotCalled   = errors.New("hooks.authorize was not called")
+	errBreaker     = fmt.Errorf("%w: it did not respond a moment ago", errNotCalled)
+	errCalls       = fmt.Errorf("%w: it has too many calls in flight", errNotCalled)
+	errClientCalls = fmt.Errorf("%w: the client has too many undecided sessions", errNotCalled)
 )
 
 // New returns hooks that know no session yet.
@@ -205,6 +208,9 @@ func (h *Hooks) authorize(v *visits.Visit) (refused error, sure bool) {
 	h.metrics.failed.Inc()
 	if status/100 != 4 || status == http.StatusTooManyRequests { // any other 4xx is about this one session
 		h.openBreaker(err)
+		if h.o.RefuseOnFailure {
+			h.metrics.countRefusal(err)
+		}
 	} else {
 		h.closeBreaker()
 	}
@@ -218,12 +224,16 @@ func (h *Hooks) authorize(v *visits.Visit) (refused error, sure bool) {
 // ones.
 func (h *Hooks) call(v *visits.Visit) (status int, text []byte, err error) {
 	h.mu.Lock()
-	open := time.Now().Before(h.openUntil) || h.probing || h.byClient[v.Client] > maxClientCalls
-	probe := !open && h.failing && !h.o.RefuseOnFailure // where a failure refuses, waiting is better
+	open := time.Now().Before(h.openUntil) || h.probing
+	crowded := h.byClient[v.Client] > maxClientCalls
+	probe := !open && !crowded && h.failing && !h.o.RefuseOnFailure // where a failure refuses, waiting is better
 	h.probing = h.probing || probe
 	h.mu.Unlock()
 	if open {
 		return 0, nil, errBreaker
+	}
+	if crowded {
+		return 0, nil, errClientCalls
 	}
 	if probe {
 		defer func() {
@@ -238,7 +248,7 @@ func (h *Hooks) call(v *visits.Visit) (status int, text []byte, err error) {
 	case h.calls <- struct{}{}:
 		defer func() { <-h.calls }()
 	case <-ctx.Done():
-		return 0, nil, errBreaker
+		return 0, nil, errCalls
 	}
 	for range 2 {
 		if status, text, err = h.o.Authorize.post(ctx, Event{Event: "authorize", Time: time.Now()}.of(v)); err == nil || ctx.Err() != nil {
@@ -256,7 +266,7 @@ func (h *Hooks) closeBreaker() {
 
 // openBreaker stops calls to the service for a while, so that no viewer waits for it.
 func (h *Hooks) openBreaker(err error) {
-	if errors.Is(err, errBreaker) {
+	if errors.Is(err, errNotCalled) {
 		return
 	}
 	h.mu.Lock()

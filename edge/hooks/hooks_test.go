@@ -2,10 +2,13 @@ package hooks
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/edge/visits"
 	"weir/internal/synctest"
@@ -53,4 +56,32 @@ func TestCircuitBreakerProbesWithOneViewer(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The operator learns why viewers were refused whom their service never refused.
+func TestRefusalsWithoutADecisionAreCounted(t *testing.T) {
+	f := func(refuse bool, sessions, clients, status int, reason string, want float64) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			slow := web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+				time.Sleep(2 * time.Second)
+				return web.NewResponse(status, nil), nil
+			})
+			h := New(Options{Timeout: time.Second, RefuseOnFailure: refuse, Authorize: &Service{Client: slow}})
+			for i := range sessions {
+				v := visits.Visit{Client: netip.AddrFrom4([4]byte{10, 0, 0, byte(i % clients)}), Channel: fmt.Sprint(i)}
+				h.decide(v.ID(), v)
+				synctest.Wait()
+			}
+			time.Sleep(time.Minute)
+			if got := testutil.ToFloat64(h.metrics.undecided.WithLabelValues(reason)); got != want {
+				t.Errorf("%v refusals for %s, want %v", got, reason, want)
+			}
+		})
+	}
+	f(true, maxCalls+3, 10, 200, "calls", 3)
+	f(false, maxCalls+3, 10, 200, "calls", 0)
+	f(true, maxClientCalls+2, 1, 200, "client_calls", 2)
+	f(true, 4, 1, 500, "service", 4)
+	f(true, 4, 1, 403, "service", 0)
 }

@@ -1,6 +1,8 @@
 package hooks
 
 import (
+	"errors"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/visits"
@@ -8,16 +10,34 @@ import (
 )
 
 // hookMetrics count what the operator's services decided, and the events sent to them.
-type hookMetrics struct{ allowed, refused, failed, retried, lost prometheus.Counter }
+type hookMetrics struct {
+	allowed, refused, failed, retried, lost prometheus.Counter
+	undecided                               *prometheus.CounterVec
+}
 
 func newHookMetrics(reg prometheus.Registerer, sessions *visits.Book) *hookMetrics {
 	auto := metric.With(reg)
 	auto.GaugeFunc("weir_sessions", "Sessions under way through this edge, and those refused a moment ago (only with hooks).",
 		func() float64 { return float64(sessions.Len()) })
 	decisions := auto.CounterVec("weir_hook_decisions_total", "Sessions that hooks.authorize was asked about, by result: allowed, refused or failed.", "result")
+	undecided := auto.CounterVec("weir_hook_refusals_total",
+		"Sessions that hooks.on_failure refused, by why hooks.authorize did not decide.", "reason")
 	return &hookMetrics{
-		allowed: decisions.WithLabelValues("allowed"), refused: decisions.WithLabelValues("refused"), failed: decisions.WithLabelValues("failed"),
+		undecided: metric.Begin(undecided, "calls", "client_calls", "service"),
+		allowed:   decisions.WithLabelValues("allowed"), refused: decisions.WithLabelValues("refused"), failed: decisions.WithLabelValues("failed"),
 		retried: auto.Counter("weir_hook_events_failed_total", "Requests to hooks.events that have to be made again."),
 		lost:    auto.Counter("weir_hook_events_lost_total", "Events that were never sent, since too many waited."),
 	}
+}
+
+// countRefusal counts a session that is refused because its call has failed with err.
+func (m *hookMetrics) countRefusal(err error) {
+	reason := "service"
+	switch {
+	case errors.Is(err, errCalls):
+		reason = "calls"
+	case errors.Is(err, errClientCalls):
+		reason = "client_calls"
+	}
+	m.undecided.WithLabelValues(reason).Inc()
 }

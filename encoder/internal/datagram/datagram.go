@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -27,8 +28,10 @@ const (
 //
 // It calls write with the MPEG-TS of each datagram, which is valid until write returns. A sender of plain UDP may cut
 // the stream anywhere, so a payload need not start with a transport packet. It calls count with the datagrams that
-// were lost since the last call, and with those that came after it had stopped waiting for them.
-func Receive(ctx context.Context, address string, write func(payload []byte, arrived time.Time), count func(lost, late int64)) error {
+// were lost since the last call, and with those that came after it had stopped waiting for them. Those that the
+// kernel dropped at the socket are also added to overflows.
+func Receive(ctx context.Context, address string, overflows *atomic.Int64,
+	write func(payload []byte, arrived time.Time), count func(lost, late int64)) error {
 	e, err := resolve(ctx, address)
 	if err != nil {
 		return err
@@ -52,6 +55,7 @@ func Receive(ctx context.Context, address string, write func(payload []byte, arr
 	for slept := false; ctx.Err() == nil; {
 		now := time.Now()
 		used, size, dropped := r.queue()
+		overflows.Add(dropped)
 		u.window.overflowed(dropped)
 		if slept {
 			g.measure(used, now)

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -167,6 +168,9 @@ func TestTheKernelsDropsAndTimesOfArrivalAreReported(t *testing.T) {
 	if lost := r.lost.Load(); lost == 0 || got+lost != sent {
 		t.Errorf("of %d datagrams %d arrived and %d are counted as lost", sent, got, lost)
 	}
+	if n := r.overflows.Load(); n != sent-got {
+		t.Errorf("%d overflows are counted, want %d", n, sent-got)
+	}
 }
 
 func TestADatagramCostsNoAllocation(t *testing.T) {
@@ -177,7 +181,8 @@ func TestADatagramCostsNoAllocation(t *testing.T) {
 	got := make(chan int, rounds*each)
 	go func() {
 		defer close(got)
-		_ = Receive(ctx, fmt.Sprintf("udp://127.0.0.1:%d", port), func(b []byte, _ time.Time) { got <- numberOf(b) }, func(_, _ int64) {})
+		_ = Receive(ctx, fmt.Sprintf("udp://127.0.0.1:%d", port), new(atomic.Int64),
+			func(b []byte, _ time.Time) { got <- numberOf(b) }, func(_, _ int64) {})
 	}()
 	defer func() {
 		for cancel(); <-got != 0; {

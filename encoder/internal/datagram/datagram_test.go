@@ -17,10 +17,10 @@ const hang = 20 * time.Second
 
 // A receiver runs Receive for a test.
 type receiver struct {
-	t    *testing.T
-	got  chan arrival
-	lost atomic.Int64
-	done chan error
+	t               *testing.T
+	got             chan arrival
+	lost, overflows atomic.Int64
+	done            chan error
 }
 
 type arrival struct {
@@ -34,7 +34,7 @@ func receive(t *testing.T, format string, args ...any) *receiver {
 	ctx, stopped := t.Context(), make(chan struct{})
 	go func() {
 		defer close(stopped)
-		r.done <- Receive(ctx, fmt.Sprintf(format, args...), func(b []byte, at time.Time) {
+		r.done <- Receive(ctx, fmt.Sprintf(format, args...), &r.overflows, func(b []byte, at time.Time) {
 			select {
 			case r.got <- arrival{bytes.Clone(b), at}:
 			case <-ctx.Done():
@@ -179,7 +179,7 @@ func TestReceiveFreesItsPortWhenTheContextIsDone(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	for range 2 {
-		if err := Receive(ctx, fmt.Sprintf("udp://127.0.0.1:%d", port), nil, nil); !errors.Is(err, context.Canceled) {
+		if err := Receive(ctx, fmt.Sprintf("udp://127.0.0.1:%d", port), nil, nil, nil); !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
 	}

@@ -17,6 +17,8 @@ type metrics struct {
 	Panics   prometheus.Counter
 	Gone     prometheus.Counter // clients that left
 	Slow     prometheus.Counter // clients that were cut for slowness
+
+	cutKnown, cutUnknown prometheus.Counter // bodies that failed, by whether their length was known
 }
 
 // methods are the values of the label "method"; the last stands for the rest.
@@ -41,6 +43,9 @@ func newMetrics(reg prometheus.Registerer, listener string) *metrics {
 	gone := f.CounterVec("weir_http_client_gone_total",
 		"Exchanges whose client left (left), or was cut for slowness (slow), before the end of the answer.", "reason")
 	m.Gone, m.Slow = gone.WithLabelValues("left"), gone.WithLabelValues("slow")
+	cut := f.CounterVec("weir_http_responses_cut_total",
+		"Responses whose body broke off while the client was reading, by whether its length was known.", "length")
+	m.cutKnown, m.cutUnknown = cut.WithLabelValues("known"), cut.WithLabelValues("unknown")
 	for i, method := range methods {
 		for c, class := range classes {
 			m.ready[i][c] = m.Requests.WithLabelValues(method, class)

@@ -32,11 +32,14 @@ func Pump(ctx context.Context, r *Record, b web.Body, want int64, s Sink) (err e
 	}()
 	out := &counted{r: r, s: s, want: want}
 	if d, ok := b.(web.Drainer); ok {
-		if err = s.Flush(); err == nil { // the header goes ahead
+		if err = out.flush(); err == nil { // the header goes ahead
 			_, err = d.Drain(ctx, out)
 		}
 	} else {
 		err = follow(ctx, b, out)
+	}
+	if err != nil && !out.failed && ctx.Err() == nil {
+		r.BodyFailed(want, err)
 	}
 	if err == nil && want >= 0 && r.Bytes != want {
 		return fmt.Errorf("body ended at %d bytes of %d", r.Bytes, want)
@@ -49,7 +52,7 @@ func follow(ctx context.Context, b web.Body, out *counted) error {
 	for {
 		p, st := b.View(off)
 		if len(p) == 0 && st == web.Open {
-			if err := out.s.Flush(); err != nil {
+			if err := out.flush(); err != nil {
 				return err
 			}
 			var err error
@@ -72,9 +75,16 @@ func follow(ctx context.Context, b web.Body, out *counted) error {
 
 // counted counts what goes into a sink and keeps it within the length promised.
 type counted struct {
-	r    *Record
-	s    Sink
-	want int64
+	r      *Record
+	s      Sink
+	want   int64
+	failed bool // the sink has returned an error
+}
+
+func (c *counted) flush() error {
+	err := c.s.Flush()
+	c.failed = c.failed || err != nil
+	return err
 }
 
 func (c *counted) put(p []byte) error {
@@ -82,6 +92,7 @@ func (c *counted) put(p []byte) error {
 		return ErrLonger
 	}
 	if err := c.s.Send(p); err != nil {
+		c.failed = true
 		return err
 	}
 	c.r.Took(int64(len(p)))
@@ -94,5 +105,5 @@ func (c *counted) Write(p []byte) (int, error) {
 	if err := c.put(p); err != nil {
 		return 0, err
 	}
-	return len(p), c.s.Flush()
+	return len(p), c.flush()
 }

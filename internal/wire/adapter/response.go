@@ -79,6 +79,7 @@ func Settle(r *Record, ctx func() context.Context, http10 bool, resp *web.Respon
 	if len(p) > 0 || st != web.Aborted {
 		return resp
 	}
+	r.BodyFailed(resp.Body.Len(), web.AbortReason(resp.Body))
 	return cutOff(resp, cutEarly)
 }
 

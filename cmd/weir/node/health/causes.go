@@ -136,6 +136,13 @@ var causes = []cause{
 		because: "weir reads an SRT publisher too slowly",
 		remedy:  "add cores, or encode fewer channels",
 	},
+	{
+		name:    "udp_buffer",
+		events:  events("weir_encoder_losses_total", "reason=overflow"),
+		harm:    harm{"datagram", "dropped"},
+		because: "weir reads a UDP or RTP input too slowly for its socket's buffer",
+		remedy:  "raise the sysctl net.core.rmem_max and buffer_size in the input's URL, or add cores",
+	},
 
 	overload("requests", "requests", "raise {edge.overload.requests} or {edge.limits.connections}, or add edges"),
 	overload("bandwidth", "bandwidth", "raise {edge.overload.bandwidth} if the link allows it, or add edges"),
@@ -201,6 +208,20 @@ var causes = []cause{
 		remedy:  "check the node that the log names, and the network to it",
 	},
 	{
+		name:    "cut_responses",
+		events:  events("weir_http_responses_cut_total", "length=known", "listener=viewers|viewers-tls|viewers-h3"),
+		harm:    harm{"response", "cut short"},
+		because: "the cache, a disk or another node failed in the middle of a file",
+		remedy:  `look for "response was cut short" in the log, which has the file and the error`,
+	},
+	{
+		name:    "object_size",
+		events:  events("weir_cache_fill_errors_total", "reason=size"),
+		harm:    harm{"response", "cut short"},
+		because: "an object of unknown length grew too large for the cache",
+		remedy:  "raise {edge.cache.max_object}",
+	},
+	{
 		name:    "fetch_fallback",
 		events:  events("weir_edge_fallbacks_total", "result=refused"),
 		harm:    refusedRequest,
@@ -238,6 +259,20 @@ var causes = []cause{
 		harm:    refusedRequest,
 		because: "too many requests have the same token",
 		remedy:  "if viewers may share it, raise {edge.clients.token_rate}",
+	},
+	{
+		name:    "hook",
+		events:  events("weir_hook_refusals_total", "reason=calls|service"),
+		harm:    harm{"session", "refused"},
+		because: "the service that authorizes viewers fails, or is too slow for so many new sessions",
+		remedy:  "check the service of {edge.hooks.authorize}, or raise {edge.hooks.timeout}",
+	},
+	{
+		name:    "client_hook",
+		events:  events("weir_hook_refusals_total", "reason=client_calls"),
+		harm:    harm{"session", "refused"},
+		because: "too many sessions of one address wait to be authorized",
+		remedy:  "list a proxy in {edge.clients.trusted_proxies}, or speed up the service of {edge.hooks.authorize}",
 	},
 
 	{

@@ -1,6 +1,8 @@
 package health_test
 
 import (
+	"os"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"strings"
@@ -22,6 +24,7 @@ var suspect = regexp.MustCompile(`refus|reject|_shed|lost|loss|drop|busy|full|li
 var excuses = []string{
 	// The client is wrong, or has no permission.
 	"weir_admin_refusals_total",
+	"weir_hook_decisions_total result=refused",
 	"weir_edge_refused_total reason=" + strings.Join(append(token.Reasons(), subscribers.Reasons()...), "|"),
 	"weir_edge_refused_total reason=session_refused|method|loop|bad_directive|not_stored|unsteered",
 	"weir_edge_refused_total reason=bad_path|bad_host|no_route",
@@ -53,6 +56,7 @@ var excuses = []string{
 	"weir_edge_hedges_total result=lost",
 	"weir_origin_lead_changes_total reason=peer_lost",
 	"weir_edge_peers_shed_total",
+	"weir_hook_events_lost_total",
 	"weir_edge_steered_total why=full",
 	"weir_node_reloads_total result=refused",
 	"weir_store_scrubbed_total result=busy",
@@ -63,10 +67,14 @@ func serveConfig(t *testing.T) *config.Serve {
 	t.Helper()
 	flags := []config.Flag{{Name: "--state", Key: "state", Values: []string{t.TempDir()}}}
 	flags = append(flags, config.Flag{Key: "edge.cache.disk.dir", Values: []string{t.TempDir()}})
+	hooks := filepath.Join(t.TempDir(), "weir.yaml")
+	if err := os.WriteFile(hooks, []byte("edge: {hooks: {authorize: 'http://127.0.0.1:9/'}}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	for _, port := range []string{"http", "rtmp", "srt", "ingest", "admin"} {
 		flags = append(flags, config.Flag{Name: "--" + port, Key: "ports." + port, Values: []string{"127.0.0.1:0"}})
 	}
-	c, _, err := config.CheckServe("", flags...)
+	c, _, err := config.CheckServe(hooks, flags...)
 	if err != nil {
 		t.Fatal(err)
 	}
