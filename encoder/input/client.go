@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"weir/internal/dns"
+	"weir/internal/rawsocket"
 )
 
 const (
@@ -155,7 +156,7 @@ func dial(ctx context.Context, network, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &icyConn{Conn: c}, nil
+	return &icyConn{Conn: rawsocket.Wrap(c)}, nil
 }
 
 // An icyConn turns SHOUTcast's status line, ICY 200 OK, into that of HTTP.

@@ -8,6 +8,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"weir/internal/rawsocket"
 )
 
 // A conn is an encrypted connection. It hands the kernel up to batchSize bytes at a time, where crypto/tls would make a
@@ -21,7 +23,7 @@ type conn struct {
 const batchSize = 128 << 10
 
 func newConn(socket net.Conn, end func(net.Conn, *tls.Config) *tls.Conn, config *tls.Config) *conn {
-	b := &batcher{Conn: unscheduled(socket)}
+	b := &batcher{Conn: rawsocket.Wrap(socket)}
 	t := end(b, config)
 	return &conn{Conn: t, tls: t, socket: b}
 }

@@ -1,4 +1,4 @@
-package link
+package rawsocket
 
 import (
 	"bytes"
@@ -27,7 +27,7 @@ func rawPair(t *testing.T) (raw net.Conn, far *net.TCPConn) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { near.Close(); far.Close() })
-	return unscheduled(near).(*rawSocket), far
+	return Wrap(near).(*rawSocket), far
 }
 
 // A write that is larger than the kernel's buffers arrives whole, and the end is io.EOF.
@@ -38,7 +38,7 @@ func TestARawSocketCarriesAllBytes(t *testing.T) {
 	sent := make(chan error, 1)
 	go func() { _, err := raw.Write(want); sent <- err }()
 	go func() { _, _ = io.CopyN(far, far, int64(len(want))); far.Close() }()
-	_ = raw.SetDeadline(time.Now().Add(ample))
+	_ = raw.SetDeadline(time.Now().Add(time.Minute))
 	if got, err := io.ReadAll(raw); err != nil || <-sent != nil || !bytes.Equal(got, want) {
 		t.Errorf("%d bytes came back: %v", len(got), err)
 	}
@@ -59,7 +59,7 @@ func TestARawSocketFailsAsATCPConnDoes(t *testing.T) {
 	f("write", err, os.ErrDeadlineExceeded)
 	_, err = raw.Read(p)
 	f("read", err, os.ErrDeadlineExceeded)
-	_ = raw.SetDeadline(time.Now().Add(ample))
+	_ = raw.SetDeadline(time.Now().Add(time.Minute))
 	_ = far.SetLinger(0)
 	far.Close()
 	_, err = raw.Read(p)

@@ -1,4 +1,4 @@
-package link
+package rawsocket
 
 import (
 	"io"
@@ -8,16 +8,13 @@ import (
 	"unsafe"
 )
 
-// A rawSocket reads and writes without telling Go's scheduler, which is safe because the calls never block. An
-// ordinary system call wakes the runtime's monitor thread, which then polls every 20 µs. A follower is idle between
-// updates, so it would pay for that at each of them.
 type rawSocket struct {
 	net.Conn
 	raw syscall.RawConn
 }
 
-// unscheduled returns a TCP connection as a rawSocket, and any other as it is.
-func unscheduled(c net.Conn) net.Conn {
+// Wrap returns a TCP connection that bypasses the scheduler, and any other as it is.
+func Wrap(c net.Conn) net.Conn {
 	if tcp, ok := c.(*net.TCPConn); ok {
 		if raw, err := tcp.SyscallConn(); err == nil { // else it is closed, which its first use reports
 			return &rawSocket{c, raw}
