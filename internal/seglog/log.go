@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"slices"
 )
 
 // A Log is open for appending. One goroutine at a time writes (Announce, Body,
@@ -214,6 +215,25 @@ func (l *Log) addPending(t *pendingEntry) {
 // size, in chunks that are not kept. It returns ErrNotAnnounced if the entry has
 // its body, was announced before Open, or two files ago.
 func (l *Log) Body(stream string, number uint64, size int64, chunks iter.Seq[[]byte]) (Ref, error) {
+	return l.body(stream, number, size, func(yield func([][]byte) bool) {
+		chunks(func(p []byte) bool { return yield([][]byte{p}) })
+	})
+}
+
+// BodyOf is Body for bytes that are all in memory, which take one write.
+func (l *Log) BodyOf(stream string, number uint64, pieces [][]byte) (Ref, error) {
+	return l.body(stream, number, sizeOf(pieces), slices.Values([][][]byte{pieces}))
+}
+
+func sizeOf(pieces [][]byte) (n int64) {
+	for _, p := range pieces {
+		n += int64(len(p))
+	}
+	return n
+}
+
+// body stores an entry's bytes, with one write for each batch of pieces.
+func (l *Log) body(stream string, number uint64, size int64, batches iter.Seq[[][]byte]) (Ref, error) {
 	if l.closed {
 		return Ref{}, ErrClosed
 	}
@@ -232,7 +252,7 @@ func (l *Log) Body(stream string, number uint64, size int64, chunks iter.Seq[[]b
 			return Ref{}, fmt.Errorf("body %s %d: %w", stream, number, ErrNotAnnounced)
 		}
 	}
-	ref, err := l.store(k, size, chunks)
+	ref, err := l.store(k, size, batches)
 	if err != nil {
 		return Ref{}, fmt.Errorf("body %s %d: %w", stream, number, err)
 	}
@@ -242,7 +262,7 @@ func (l *Log) Body(stream string, number uint64, size int64, chunks iter.Seq[[]b
 }
 
 // store writes a body, and takes it back if it does not become whole.
-func (l *Log) store(k Key, size int64, chunks iter.Seq[[]byte]) (Ref, error) {
+func (l *Log) store(k Key, size int64, batches iter.Seq[[][]byte]) (Ref, error) {
 	c := l.cur
 	good := c.end
 	payload := appendBody(nil, k, size)
@@ -252,15 +272,18 @@ func (l *Log) store(k Key, size int64, chunks iter.Seq[[]byte]) (Ref, error) {
 	}
 	it.ref = Ref{File: c.id, Offset: c.end, Size: size}
 	left := size
-	for p := range chunks {
-		if left -= int64(len(p)); left < 0 {
+	for pieces := range batches {
+		left -= sizeOf(pieces)
+		if left < 0 {
 			break
 		}
-		if err := l.write(p); err != nil {
+		if err := l.write(pieces...); err != nil {
 			l.rollback(good)
 			return Ref{}, err
 		}
-		it.ref.Sum = update(it.ref.Sum, p)
+		for _, p := range pieces {
+			it.ref.Sum = update(it.ref.Sum, p)
+		}
 	}
 	if left != 0 {
 		l.rollback(good)

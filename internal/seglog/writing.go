@@ -59,15 +59,15 @@ func (l *Log) record(b []byte, k kind, flags byte, payload []byte) []byte {
 	return b
 }
 
-// write appends to the file. If it fails, nothing of b is left, or the file is.
-func (l *Log) write(b []byte) error {
+// write appends to the file. If it fails, nothing of the pieces is left, or the file is.
+func (l *Log) write(pieces ...[]byte) error {
 	c := l.cur
-	_, err := c.f.Write(b)
+	err := disk.WriteAll(c.f, pieces)
 	if err != nil {
 		l.rollback(c.end)
 		return err
 	}
-	c.end += int64(len(b))
+	c.end += sizeOf(pieces)
 	return nil
 }
 

@@ -2,6 +2,7 @@ package recording
 
 import (
 	"errors"
+	"slices"
 
 	"weir/internal/seglog"
 	"weir/origin/internal/pushed"
@@ -101,7 +102,8 @@ func (r *Recorder) append(l *seglog.Log, batch []pending, states []state) error 
 
 // write has the log take the media.
 func (p *pending) write(l *seglog.Log) (seglog.Ref, error) {
-	return l.Body(p.entry.Stream, p.entry.Number, p.media.Size(), func(yield func([]byte) bool) { pushed.EachView(p.media, yield) })
+	pieces := slices.Collect(func(yield func([]byte) bool) { pushed.EachView(p.media, yield) })
+	return l.BodyOf(p.entry.Stream, p.entry.Number, pieces)
 }
 
 // sync writes a batch and makes it durable. held is how many bytes of it are still in memory.
