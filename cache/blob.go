@@ -61,7 +61,18 @@ func newPassThroughBody(b web.Body, cancel context.CancelCauseFunc) web.Body {
 	if d, ok := b.(web.Drainer); ok {
 		return &passThroughDrainer{p, d}
 	}
+	if shared, ok := b.(*web.Shared); ok {
+		return &passThroughDrainer{p, sharedDrainer{shared}}
+	}
 	return &p
+}
+
+// A sharedDrainer passes a shared body through like one from the network: no budget has been charged for it.
+type sharedDrainer struct{ *web.Shared }
+
+// Drain implements [web.Drainer].
+func (s sharedDrainer) Drain(ctx context.Context, w io.Writer) (int64, error) {
+	return web.Copy(ctx, w, s.Shared, 0)
 }
 
 type passThroughBody struct {

@@ -24,6 +24,18 @@ const smallest = 1 << 10
 
 func charge(n int64) int64 { return max(n+n/4, smallest) }
 
+// writerFor reserves room for a body from upstream.
+func (f *flight) writerFor(b web.Body) (*bodyWriter, error) {
+	shared, ok := b.(*web.Shared)
+	if !ok {
+		return f.newBodyWriter(b.Len())
+	}
+	if !f.c.reserveFor(f.group, shared.Cost) {
+		return nil, ErrNoRoom
+	}
+	return f.startBody(0, shared.Cost), nil
+}
+
 // newBodyWriter reserves room for a body of the given size in bytes, -1 if it is not known yet.
 func (f *flight) newBodyWriter(size int64) (*bodyWriter, error) {
 	n := int64(0)
@@ -33,18 +45,30 @@ func (f *flight) newBodyWriter(size int64) (*bodyWriter, error) {
 			return nil, ErrNoRoom
 		}
 	}
-	in := &bodyWriter{f: f, blob: &blob{budget: &f.c.budget}, max: f.c.opts.MaxObject}
-	in.w, in.blob.Buffer = f.c.opts.Slab.NewStandby(max(size, 0)) // most objects have few viewers
+	in := f.startBody(max(size, 0), n)
 	if size >= 0 {
 		in.w.SetLen(size)
 	}
-	in.blob.refs.Start(1)
-	in.blob.charged.Store(n)
 	return in, nil
+}
+
+// startBody returns a writer with memory for room bytes. The budget has been charged for it.
+func (f *flight) startBody(room, charged int64) *bodyWriter {
+	in := &bodyWriter{f: f, blob: &blob{budget: &f.c.budget}, max: f.c.opts.MaxObject}
+	in.w, in.blob.Buffer = f.c.opts.Slab.NewStandby(room) // most objects have few viewers
+	in.blob.refs.Start(1)
+	in.blob.charged.Store(charged)
+	return in
 }
 
 // take reads the whole body. Without an error it is complete.
 func (in *bodyWriter) take(ctx context.Context, b web.Body) error {
+	if shared, ok := b.(*web.Shared); ok {
+		for _, p := range shared.Pieces {
+			in.w.Adopt(p)
+		}
+		return in.w.Complete()
+	}
 	if _, err := web.Copy(ctx, in, b, 0); err != nil {
 		return err
 	}

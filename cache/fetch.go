@@ -237,7 +237,7 @@ func (f *flight) share(a response, o result) error {
 		return f.passThroughToLeader(a, o)
 	}
 	f.group = groupOf(f.q, a.resp.Get("Last-Modified"), a.received, a.may.InitialAge)
-	in, err := f.newBodyWriter(size)
+	in, err := f.writerFor(a.resp.Body)
 	if err != nil {
 		f.c.metrics.rejected[noRoom].Inc()
 		return f.passThroughToLeader(a, o)
@@ -246,7 +246,8 @@ func (f *flight) share(a response, o result) error {
 	f.body.Store(in)
 	// A body that is complete already is stored before the waiters are told, so that they need not
 	// be woken twice.
-	whole := size >= 0 && size <= bufferFirst && isComplete(a.resp.Body)
+	_, shared := a.resp.Body.(*web.Shared)
+	whole := shared || size >= 0 && size <= bufferFirst && isComplete(a.resp.Body)
 	if whole {
 		if err := in.take(f.ctx, a.resp.Body); err != nil {
 			return f.bodyError(err)

@@ -33,9 +33,6 @@ const (
 // A Muxer writes a programme as chunks of a transport stream. Each continuity counter of a chunk ends at 15, and the clock
 // references lie on a fixed grid, so chunks of consecutive times can be joined, whichever Muxer has written them.
 type Muxer struct {
-	// Memory returns an empty slice with room for the n bytes of a chunk; nil: each is allocated.
-	Memory func(n int) []byte
-
 	streams  []Stream
 	tables   [2][]byte // payloads: the association table and the programme map
 	out      []byte
@@ -136,12 +133,7 @@ func (m *Muxer) Jump(to int64) []byte {
 }
 
 func (m *Muxer) begin(from int64, packets int) {
-	size := max(0, packets) * packetSize
-	if m.Memory != nil {
-		m.out = m.Memory(size)
-	} else {
-		m.out = make([]byte, 0, size)
-	}
+	m.out = make([]byte, 0, max(0, packets)*packetSize)
 	m.clock = (from + clockEvery - 1) / clockEvery * clockEvery
 	m.tablesAt = m.clock + tablesEvery
 	clear(m.counters[:])

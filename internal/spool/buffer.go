@@ -10,8 +10,9 @@ import (
 // A chunk is one piece of a Buffer's memory. start never changes, nor do data's bytes up to the
 // released offset.
 type chunk struct {
-	start int64
-	data  []byte // len is cap: the Buffer knows how much of it is written
+	start   int64
+	data    []byte // all its room: the Buffer knows how much of it is written
+	adopted bool   // data is not from the Slab
 }
 
 func (c *chunk) end() int64 { return c.start + int64(len(c.data)) }
@@ -19,14 +20,17 @@ func (c *chunk) end() int64 { return c.start + int64(len(c.data)) }
 // A Buffer is the readable side of a payload. It is a [web.Body]; View and Len take no lock.
 // Readers hold a reference, which Close gives up.
 type Buffer struct {
-	slab     *Slab
-	refs     Refs
-	state    atomic.Uint32 // a web.State; stored after released
-	standby  atomic.Bool   // it is from [Slab.NewStandby], and no socket can have its pages
-	declined atomic.Int32  // calls of File while it was on standby
-	released atomic.Int64  // bytes from here on are invisible
-	length   atomic.Int64  // announced or final length; -1: unknown
-	chunks   atomic.Pointer[[]chunk]
+	slab      *Slab
+	refs      Refs
+	state     atomic.Uint32 // a web.State; stored after released
+	standby   atomic.Bool   // it is from [Slab.NewStandby], and no socket can have its pages
+	declined  atomic.Int32  // calls of File while it was on standby
+	shared    atomic.Bool   // others may keep its memory
+	scattered atomic.Bool   // it has adopted bytes, which could move into sendable memory
+	reads     atomic.Int32  // from its start, while it was scattered
+	released  atomic.Int64  // bytes from here on are invisible
+	length    atomic.Int64  // announced or final length; -1: unknown
+	chunks    atomic.Pointer[[]chunk]
 
 	mu   sync.Mutex
 	open *opened // guarded by mu; nil: there are no watchers, and it was not aborted
@@ -88,6 +92,9 @@ func (b *Buffer) View(off int64) ([]byte, web.State) {
 	rel := b.released.Load()
 	if off >= rel {
 		return nil, st
+	}
+	if off == 0 && st == web.Complete && b.scattered.Load() {
+		b.countRead()
 	}
 	cs := *b.chunks.Load()
 	for i := range cs {
@@ -194,6 +201,10 @@ func (b *Buffer) Close() {
 		return
 	}
 	for _, c := range *b.chunks.Swap(new([]chunk)) {
-		b.slab.put(c.data, b.standby.Load())
+		if c.adopted || b.shared.Load() && !b.slab.inFile(c.data) {
+			b.slab.forget(c.data)
+		} else {
+			b.slab.put(c.data, b.standby.Load())
+		}
 	}
 }

@@ -107,6 +107,9 @@ func (s *Slab) put(b []byte, reuse bool) {
 	}
 }
 
+// forget stops counting memory that is left to the garbage collector.
+func (s *Slab) forget(b []byte) { s.inUse.Add(-int64(len(b))) }
+
 // classes is the number of sizes kept for reuse: four to each doubling from
 // minChunk to maxPooled, so that at most a fifth of a chunk is slack.
 const classes = (23-10)*4 + 1

@@ -5,4 +5,7 @@
 // and ends in one of two ways: complete or aborted. The second is never
 // mistaken for the first. Its memory belongs to a [Slab], is counted there
 // from the first byte, and goes back to it with the last reference.
+//
+// Buffers of one process can have the same bytes, by [Buffer.Share] and
+// [Writer.Adopt]. Each Slab counts them, and the garbage collector frees them.
 package spool

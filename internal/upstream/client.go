@@ -136,6 +136,9 @@ func (c *Client) Renew() {
 	c.held.renew()
 }
 
+// CountReceived counts bytes of a body that came from the upstream by another way than the connection.
+func (c *Client) CountReceived(n int64) { c.metrics.bytes.Add(float64(n)) }
+
 func (c *Client) poolFor(req *web.Request) *pool {
 	if req.Blocks {
 		return c.held

@@ -40,7 +40,7 @@ type Body interface {
 
 	// File returns the open file that holds the bytes from off on: n of them at
 	// position pos, for sendfile. ok is false where there is no such file. Where there is one, View
-	// returns its mapped pages, and they are never written again: sockets may keep them beyond Close.
+	// returns its mapped pages from then on, and they are never written again: sockets may keep them beyond Close.
 	File(off int64) (fd uintptr, pos, n int64, ok bool)
 
 	// Watch calls wake once, as soon as View(off) returns bytes or a final state: from within Watch if it does so

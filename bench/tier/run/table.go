@@ -76,6 +76,8 @@ var paths = map[string][]tier.Name{
 	"internal/dns":         {wire},
 	"internal/duration":    {docs},
 	"internal/faultlog":    {wire},
+	"internal/handover":    {origin, edge, docs},
+	"internal/rawsocket":   {origin, encoder},
 	"internal/keyring":     {origin},
 	"internal/timedtext":   {origin, encoder},
 	"internal/language":    {encoder},

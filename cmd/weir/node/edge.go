@@ -119,6 +119,9 @@ func (n *Node) addEdge(o Options[config.Edge]) (*edgeNode, error) {
 	e.reload = e.live.reload
 	e.drain = func() config.Drain { return e.live.get().Drain }
 	e.dialer = &dialer{fetch: o.Config.Fetch, slab: e.slab, log: n.log, reg: o.Registry}
+	if o.handover != nil {
+		e.dialer.local, e.dialer.handover = o.Config.Origins[0], o.handover
+	}
 	n.limitHeap(e.slab)
 	return e, e.assemble(o.Config)
 }

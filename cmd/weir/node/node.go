@@ -29,8 +29,8 @@ import (
 	"weir/cmd/weir/machine"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/health"
+	"weir/internal/handover"
 	"weir/internal/progressive"
-	"weir/internal/spool"
 	"weir/internal/web"
 )
 
@@ -50,7 +50,8 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 	// Warnings are added to those that /-/ready shows; nil: none.
 	Warnings func() []string
 
-	behindEdge bool // the origin is in one node with an edge
+	handover   *handover.Table // takes bodies from the origin to the edge of one node; nil: it has only one of them
+	behindEdge bool            // the origin is in one node with an edge
 
 	toPeer  func(web.Handler) web.Handler // for tests: wraps the client of the other origin of a pair
 	observe observer                      // for tests: wraps the admin listener
@@ -91,7 +92,6 @@ type Node struct {
 
 	admin  adminPart
 	health healthPart
-	slabs  []*spool.Slab // the memory for media of its origin and its edge
 
 	drain  func() config.Drain // in force
 	reload func() (Applied, error)

@@ -120,10 +120,19 @@ func inTurn(cfg *config.Origin, steps ...func(*config.Origin) error) error {
 	return nil
 }
 
-// assemble makes all parts, in the order that stopping reverses.
-func (b *originNode) assemble(cfg *config.Origin) error {
+// openSlab returns the memory for media. Behind an edge it lies in the Go heap, so that both can have the same bytes.
+func (b *originNode) openSlab(cfg *config.Origin) *spool.Slab {
+	if b.o.behindEdge {
+		return spool.NewSlab(spool.SlabOptions{})
+	}
 	slab := spool.NewSlab(spool.SlabOptions{Sendable: int64(cfg.Store.Memory)})
 	b.limitHeap(slab)
+	return slab
+}
+
+// assemble makes all parts, in the order that stopping reverses.
+func (b *originNode) assemble(cfg *config.Origin) error {
+	slab := b.openSlab(cfg)
 	b.publishers.setFile(cfg.Ingest.Publishers)
 	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openKeys, b.openPublishers, b.openSubscribers, b.openEncryption, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
 		return err
@@ -264,8 +273,10 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 	if b.viewers, err = openViewers(b.life, b.log, cfg.Listen, &cfg.TLS, false); err != nil {
 		return err
 	}
-	if b.o.behindEdge { // the edge's requests must not count as those of viewers
-		b.viewers.name = "origin"
+	var handler web.Handler = &b.guarded
+	if b.o.behindEdge {
+		b.viewers.name = "origin" // the edge's requests must not count as those of viewers
+		handler = b.o.handover.Server(handler)
 	}
 	b.addrs.Viewers, b.addrs.ViewersTLS = b.viewers.addrs()
 	b.demand.refuses = b.origin.Refuses
@@ -276,7 +287,7 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 	b.unguarded = b.keys.ToEdges(b.state.endless.Viewers(b.unguarded))
 	b.guarded.replace(originAccess(cfg.Access, b.log).Guard(b.subscribers.Before(b.directory.Before(b.unguarded))))
 	balancer := func(a netip.Addr) bool { return b.live.get().Balancers.Has(a) }
-	return b.viewers.serve(b.life, wire.FastOptions{Handler: &b.guarded, Log: b.log, Registerer: b.o.Registry, Balancer: balancer}, originLimits(cfg), identity{tls: &cfg.TLS})
+	return b.viewers.serve(b.life, wire.FastOptions{Handler: handler, Log: b.log, Registerer: b.o.Registry, Balancer: balancer}, originLimits(cfg), identity{tls: &cfg.TLS})
 }
 
 // watchFolder publishes what encoders write into a directory, if one is configured.

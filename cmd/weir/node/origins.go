@@ -15,6 +15,7 @@ import (
 	"weir/cmd/weir/config"
 	"weir/edge"
 	"weir/internal/blob/s3"
+	"weir/internal/handover"
 	"weir/internal/spool"
 	"weir/internal/upstream"
 	"weir/internal/web"
@@ -31,6 +32,17 @@ type dialer struct {
 	slab  *spool.Slab
 	log   *slog.Logger
 	reg   prometheus.Registerer
+
+	local    string          // the URL of the origin in this process; "": there is none
+	handover *handover.Table // has that origin's bodies
+}
+
+// origin returns the origin at a URL, which the client reaches.
+func (d *dialer) origin(url string, client *upstream.Client) edge.Origin {
+	if url == d.local {
+		return edge.Origin{Name: url, Handler: d.handover.Client(client, client.CountReceived)}
+	}
+	return edge.Origin{Name: url, Handler: client}
 }
 
 // dial returns a client for what o says.
@@ -94,7 +106,7 @@ func (o *originClients) prepare(c *changes, cfg *config.Edge, bucket config.Rout
 		if err != nil {
 			return nil, fmt.Errorf("origins[%d]: %w", i, err)
 		}
-		next.origins, next.clients = append(next.origins, edge.Origin{Name: text, Handler: client}), append(next.clients, client)
+		next.origins, next.clients = append(next.origins, o.dialer.origin(text, client)), append(next.clients, client)
 	}
 	return next.origins, err
 }

@@ -99,9 +99,6 @@ func memoryLimit(root string) (limit int64, from string) {
 // limitHeap keeps Go's heap, while the node runs, below what the bodies outside of it leave of the
 // process's memory limit, and collects garbage only when there is enough of it.
 func (n *Node) limitHeap(slab *spool.Slab) {
-	if n.slabs = append(n.slabs, slab); len(n.slabs) > 1 {
-		return // one task watches all
-	}
 	life, log := n.life, n.log
 	if runtime.GOOS == "linux" && !slab.Sends() {
 		log.Warn("memory: segments are copied when they are sent, which costs more processor time: the system refused to map so much memory (memfd, RLIMIT_AS, vm.overcommit_memory)")
@@ -131,11 +128,7 @@ func (n *Node) limitHeap(slab *spool.Slab) {
 			if idle.collectable(allocated, int64(objects)-int64(live)) {
 				debug.FreeOSMemory()
 			}
-			var outside int64
-			for _, s := range n.slabs {
-				outside += s.Outside()
-			}
-			if now := outside / step * step; now != last {
+			if now := slab.Outside() / step * step; now != last {
 				last = now
 				debug.SetMemoryLimit(max(limit-now, limit/8))
 			}

@@ -12,6 +12,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
+	"weir/internal/handover"
 	"weir/internal/loop"
 )
 
@@ -31,6 +32,7 @@ func NewServe(o Options[config.Serve]) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	o.handover = new(handover.Table)
 	s := &serveNode{Node: n, o: o}
 	s.current.Store(o.Config)
 	if err := s.assemble(o.Config); err != nil {
@@ -91,7 +93,8 @@ func (s *serveNode) dropIdleLive(ctx context.Context) error {
 }
 
 func partOptions[C config.Origin | config.Edge](o *Options[config.Serve], cfg *C) Options[C] {
-	return Options[C]{Config: cfg, Log: o.Log, Level: o.Level, Registry: o.Registry, Version: o.Version}
+	return Options[C]{Config: cfg, Log: o.Log, Level: o.Level, Registry: o.Registry, Version: o.Version,
+		handover: o.handover}
 }
 
 // edgeConfig returns the edge's part of cfg, with the port that the origin really has.

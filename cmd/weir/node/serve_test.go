@@ -1,6 +1,7 @@
 package node
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -77,4 +78,28 @@ func TestTheDefaultBoundOfServeIsReported(t *testing.T) {
 	}
 	pushClip(t, n.Addrs().Ingest, "", "news")
 	eventually(t, "the status says that the DVR is cut", warns)
+}
+
+// The edge has a live segment from its own origin without a copy, and still counts it as fetched.
+func TestServeSendsNoSegmentOverLoopback(t *testing.T) {
+	t.Parallel()
+	n := startServe(t, func(c *config.Serve) {
+		c.Origin.Ingest.RequireKey = false
+		c.Edge.Tokens = config.DefaultEdge().Tokens
+	})
+	segment := strings.Repeat("a segment ", 50_000)
+	ingest := "http://" + n.Addrs().Ingest + "/ingest/news/"
+	push(t, ingest+"0.ts", "", []byte(segment))
+	push(t, ingest+"v.m3u8", "", []byte("#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:2,\n0.ts\n#EXT-X-ENDLIST\n"))
+	base := "http://" + n.Addrs().Viewers + "/live/news/v/"
+	_, list := ask(t, "GET", base+"index.m3u8")
+	name := regexp.MustCompile(`(?m)^[^#]\S+`).FindString(list)
+	if status, body := ask(t, "GET", base+name); body != segment {
+		t.Fatalf("%d %.200s, of\n%s", status, body, list)
+	}
+	fetched := n.counter(t, "weir_upstream_response_bytes_total")
+	sent := n.counter(t, "weir_http_response_bytes_total", "listener", "origin")
+	if size := float64(len(segment)); fetched < size || sent == 0 || sent > size/10 {
+		t.Errorf("the edge has fetched %v bytes, and the origin has sent %v", fetched, sent)
+	}
 }

@@ -43,7 +43,8 @@ func (p *Stage) resumable(resp *web.Response, r *request.Request, req *web.Reque
 		return resp // it is wrapped already
 	}
 	if _, ok := h.Body.(web.Drainer); !ok {
-		if b, st := h.View(0); st == web.Complete && int64(len(b)) == h.Len() {
+		_, shared := h.Body.(*web.Shared)
+		if b, st := h.View(0); shared || st == web.Complete && int64(len(b)) == h.Len() {
 			h.Cancel(nil)
 			resp.Body = h.Body // the whole body is in memory
 			return resp

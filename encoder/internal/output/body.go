@@ -88,6 +88,14 @@ type bodyReader struct {
 
 // Read implements [io.Reader].
 func (r *bodyReader) Read(p []byte) (int, error) {
+	piece, err := r.ReadShared()
+	n := copy(p, piece)
+	r.rest = piece[n:]
+	return n, err
+}
+
+// ReadShared implements [weir/internal/web.SharedReader].
+func (r *bodyReader) ReadShared() ([]byte, error) {
 	r.watch.Stop()
 	defer r.watch.Reset(stall)
 	for len(r.rest) == 0 {
@@ -97,16 +105,16 @@ func (r *bodyReader) Read(p []byte) (int, error) {
 			r.rest = pieces[0]
 			r.next++
 		case ended:
-			return 0, io.EOF
+			return nil, io.EOF
 		default:
 			select {
 			case <-more:
 			case <-r.ctx.Done():
-				return 0, context.Cause(r.ctx)
+				return nil, context.Cause(r.ctx)
 			}
 		}
 	}
-	n := copy(p, r.rest)
-	r.rest = r.rest[n:]
-	return n, nil
+	piece := r.rest
+	r.rest = nil
+	return piece, nil
 }

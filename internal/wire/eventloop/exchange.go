@@ -308,6 +308,8 @@ func (t *exchange) advance() (err error) {
 	if len(p) >= leastFile && t.c.tls == nil {
 		if fd, pos, n, ok := t.body.File(t.off); ok && n >= int64(len(p)) {
 			t.file, t.pos = int(fd), pos
+			mapped, _ := t.body.View(t.off) // the bytes may have moved there just now, and the socket keeps the pages
+			p = mapped[:len(p)]
 		}
 	}
 	t.off += int64(len(p))

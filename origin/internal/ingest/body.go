@@ -8,6 +8,7 @@ import (
 	"hash/maphash"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,21 +37,20 @@ func (rcv *Receiver) receive(ctx context.Context, c *Channel, t Target, req *web
 			rcv.discardBody(t, req, body)
 		}
 	}()
-	var first [512]byte
-	n, err := body.firstBytes(first[:])
-	if n > 0 {
-		err = cmp.Or(rcv.admitBody(t, body, first[:n]), err)
+	first, err := body.firstBytes(512)
+	if len(first) > 0 {
+		err = cmp.Or(rcv.admitBody(t, body, first), err)
 	}
-	if (err == nil || err == io.EOF) && pushed.IsMP4(first[:n]) { // io.EOF: the upload is no longer than that
-		return rcv.receiveChunks(c, t, req, body, gen, begun, first[:n])
+	if (err == nil || err == io.EOF) && pushed.IsMP4(first) { // io.EOF: the upload is no longer than that
+		return rcv.receiveChunks(c, t, req, body, gen, begun, first)
 	}
-	size := int64(n)
+	size := int64(len(first))
 	if err == nil {
 		size = max(0, coding.Length(req))
 	}
 	w, buf := rcv.Slab.New(size)
-	if n > 0 {
-		_, _ = w.Write(first[:n]) // it fails only after the end
+	if len(first) > 0 {
+		_, _ = w.Write(first) // it fails only after the end
 	}
 	if err == nil {
 		_, err = w.ReadFrom(body)
@@ -127,16 +127,15 @@ func (rcv *Receiver) finishStream(c *Channel, t Target, x *chunkReader, err erro
 // no more than the segments listed last.
 func (rcv *Receiver) receivePlaylist(ctx context.Context, t Target, req *web.Request) ([]byte, error) {
 	body := rcv.newBodyReader(ctx, t, req, nil)
-	var first [8]byte
-	n, err := body.firstBytes(first[:])
+	first, err := body.firstBytes(8)
 	if err != nil && err != io.EOF {
 		return nil, rcv.textError(t, body.n, err)
 	}
-	if pushed.IsMP4(first[:n]) || n > 0 && first[0] == 0x47 { // the sync byte of MPEG-TS
+	if pushed.IsMP4(first) || len(first) > 0 && first[0] == 0x47 { // the sync byte of MPEG-TS
 		return nil, response.Errorf(http.StatusBadRequest, response.BadPlaylist,
 			"channel %s: %s: media came under the name of a playlist: FFmpeg names segments so where the query of its URL has a dot (say -hls_segment_filename)", t.Channel, t.path)
 	}
-	text, err := playlist.ReadTail(io.MultiReader(bytes.NewReader(first[:n]), body))
+	text, err := playlist.ReadTail(io.MultiReader(bytes.NewReader(first), body))
 	if err != nil {
 		return nil, rcv.textError(t, body.n, err)
 	}
@@ -148,7 +147,8 @@ func (rcv *Receiver) receivePlaylist(ctx context.Context, t Target, req *web.Req
 type bodyReader struct {
 	ctx       context.Context
 	r         io.Reader
-	c         *Channel // charged for the bytes; nil: none is
+	shared    web.SharedReader // r, if its bytes may be kept; else nil
+	c         *Channel         // charged for the bytes; nil: none is
 	n         int64
 	charged   int64 // bytes that c is charged for
 	limit     int64
@@ -164,6 +164,9 @@ type bodyReader struct {
 func (rcv *Receiver) newBodyReader(ctx context.Context, t Target, req *web.Request, c *Channel) *bodyReader {
 	x := &bodyReader{ctx: ctx, r: coding.Body(req), c: c, limit: rcv.limit(t), room: rcv.roomForText, pace: rcv.accounts.Pacer(t.upload())}
 	x.hash.SetSeed(rcv.Seed)
+	if x.pace == nil {
+		x.shared, _ = x.r.(web.SharedReader)
+	}
 	return x
 }
 
@@ -179,6 +182,19 @@ func (t *bodyReader) digest() pushed.Digest {
 	return pushed.Digest{Size: t.total, Hash: t.hash.Sum64()}
 }
 
+// hashedEnds is how many bytes at each end of a chunk from the encoder of this process are hashed.
+const hashedEnds = 4 << 10
+
+// addTo hashes bytes of the body. The encoder of this process repeats an upload in the same chunks, and their ends
+// tell them apart: they have the time and size of each frame, and parts of the first and the last.
+func (t *bodyReader) addTo(h *maphash.Hash, p []byte) {
+	if t.shared != nil && len(p) > 2*hashedEnds {
+		h.Write(p[:hashedEnds])
+		p = p[len(p)-hashedEnds:]
+	}
+	h.Write(p)
+}
+
 // Read implements [io.Reader].
 func (t *bodyReader) Read(p []byte) (int, error) {
 	if t.pace != nil {
@@ -188,22 +204,38 @@ func (t *bodyReader) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n, err := t.r.Read(p)
+	return n, t.count(p[:n], err)
+}
+
+// next returns the next bytes: shared ones as they are, and others in buf.
+func (t *bodyReader) next(buf []byte) ([]byte, error) {
+	if t.shared == nil {
+		n, err := t.Read(buf)
+		return buf[:n], err
+	}
+	p, err := t.shared.ReadShared()
+	return p, t.count(p, err)
+}
+
+// count takes note of a read, and returns its error or that of a limit.
+func (t *bodyReader) count(p []byte, err error) error {
+	n := len(p)
 	t.eof = err == io.EOF
 	t.n += int64(n)
 	t.total += int64(n)
 	if t.c != nil {
-		t.hash.Write(p[:n])
+		t.addTo(&t.hash, p)
 	}
 	if t.n > t.limit {
-		return n, errTooLarge
+		return errTooLarge
 	}
 	if t.charge(t.charged + int64(n)); t.n >= t.nextCheck {
 		t.nextCheck = t.n + MemoryEvery
 		if err := t.room(); err != nil {
-			return n, err
+			return err
 		}
 		if t.c != nil && t.c.Pub.Store.Exceeds(0) {
-			return n, errBudget
+			return errBudget
 		}
 	}
 	if t.pace != nil {
@@ -212,7 +244,7 @@ func (t *bodyReader) Read(p []byte) (int, error) {
 			err = context.Cause(t.ctx)
 		}
 	}
-	return n, err
+	return err
 }
 
 // charge charges the channel for n bytes instead of those charged before.
@@ -237,12 +269,14 @@ func (t *bodyReader) discard(n int64) {
 	t.charge(t.charged - n)
 }
 
-// firstBytes reads enough to detect an upload's format.
-func (t *bodyReader) firstBytes(p []byte) (n int, err error) {
-	for n < 8 && err == nil {
-		var more int
-		more, err = t.Read(p[n:])
-		n += more
+// firstBytes reads enough to detect an upload's format, and at most so many bytes unless they are shared.
+func (t *bodyReader) firstBytes(most int) ([]byte, error) {
+	buf := make([]byte, most)
+	first, err := t.next(buf)
+	for len(first) < 8 && err == nil {
+		var more []byte
+		more, err = t.next(buf[len(first):])
+		first = slices.Concat(first, more)
 	}
-	return n, err
+	return first, err
 }

@@ -56,8 +56,8 @@ func (x *chunkReader) run(head []byte) error {
 	buf := readBuffers.Get().(*[readBufferSize]byte)
 	defer readBuffers.Put(buf)
 	for {
-		n, err := x.t.Read(buf[:])
-		x.parse(buf[:n])
+		received, err := x.t.next(buf[:])
+		x.parse(received)
 		x.charge(int64(cap(x.buffered) + x.scan.Held()))
 		if err == io.EOF {
 			x.a.tail, x.a.midChunk = x.buffered, !x.scan.Boundary()
@@ -78,8 +78,8 @@ func (x *chunkReader) charge(n int64) {
 }
 
 // parse splits received bytes, which may end anywhere, into chunks and stores them.
-func (x *chunkReader) parse(b []byte) {
-	for len(b) > 0 {
+func (x *chunkReader) parse(received []byte) {
+	for b := received; len(b) > 0; {
 		now := time.Now()
 		if x.stopErr != nil {
 			return
@@ -90,8 +90,9 @@ func (x *chunkReader) parse(b []byte) {
 		}
 		n, event, err := x.scan.Next(b)
 		if x.inMdat && err == nil {
-			if x.sum.Write(b[:n]); !x.skip {
-				x.p.write(b[:n], now)
+			x.t.addTo(&x.sum, b[:n])
+			if !x.skip {
+				x.store(b[:n], now)
 			}
 		} else {
 			x.p.lastReceived.Store(now.UnixNano())
@@ -102,7 +103,7 @@ func (x *chunkReader) parse(b []byte) {
 		case err != nil, len(x.buffered) > maxBeforeMoof:
 			x.stopParsing(err, now)
 		case event == cmaf.Head:
-			x.moofComplete(now)
+			x.moofComplete(received[:len(received)-len(b)], now)
 		case event == cmaf.End:
 			x.inMdat = false
 			x.chunkComplete(now)
@@ -110,9 +111,18 @@ func (x *chunkReader) parse(b []byte) {
 	}
 }
 
+// store adds received bytes to the piece, without a copy if they are shared.
+func (x *chunkReader) store(received []byte, now time.Time) {
+	if x.t.shared != nil {
+		x.p.adopt(received, now)
+	} else {
+		x.p.write(received, now)
+	}
+}
+
 // moofComplete learns from the channel where a chunk is stored. It is called when the chunk's moof is complete,
-// before any byte of the chunk is stored.
-func (x *chunkReader) moofComplete(now time.Time) {
+// before any byte of the chunk is stored. parsed is the last read up to the moof's end.
+func (x *chunkReader) moofComplete(parsed []byte, now time.Time) {
 	frag := x.scan.Fragment()
 	own, before := x.initBefore(&frag)
 	x.sum.Reset()
@@ -132,7 +142,13 @@ func (x *chunkReader) moofComplete(now time.Time) {
 		x.scan.Rebase(dst.offset)
 		x.t.restart(dst.offset + int64(len(x.buffered)))
 	}
-	if x.inMdat, x.skip, x.unusable = true, dst.skip, dst.unusable; !x.skip {
+	x.inMdat = true
+	x.skip, x.unusable = dst.skip, dst.unusable
+	switch {
+	case x.skip:
+	case len(parsed) >= len(x.buffered):
+		x.store(parsed[len(parsed)-len(x.buffered):], now)
+	default:
 		x.p.write(x.buffered, now)
 	}
 	if x.buffered = x.buffered[:0]; cap(x.buffered) > maxIdleBuffer {

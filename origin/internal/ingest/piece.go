@@ -45,6 +45,16 @@ func (p *piece) write(b []byte, now time.Time) {
 	}
 }
 
+// adopt is write for bytes that may be kept.
+func (p *piece) adopt(b []byte, now time.Time) {
+	p.lastReceived.Store(now.UnixNano())
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.w != nil {
+		p.w.Adopt(b)
+	}
+}
+
 // add adds a complete chunk and makes its bytes readable. Both happen in one step under the channel's
 // lock, so that the piece is finished behind all readable bytes, and no reader gets a part of a chunk.
 func (p *piece) add(x pushed.Chunk) {

@@ -30,36 +30,18 @@ const (
 
 // Chunks makes the chunks of all titles. The zero value is ready for use.
 type Chunks struct {
-	memory spool.Slab
+	scratch spool.Slab // for the segments that are being read
 
 	mu    sync.Mutex // guards what follows
 	kept  map[string]*making
 	bytes int
 }
 
-// A making is a chunk, from its first request until its last response is closed.
 type making struct {
-	refs  spool.Refs    // of each request, and one while it is made or kept
-	arena *spool.Arena  // has the packets
-	done  chan struct{} // closed when the rest is set
+	done chan struct{} // closed when the rest is set
 	chunk
 	err error
 }
-
-func (m *making) release() {
-	if m.refs.Drop() {
-		m.arena.Free()
-	}
-}
-
-// A chunkBody is the packets of a chunk in one response.
-type chunkBody struct {
-	web.Body
-	of *making
-}
-
-// Close implements [web.Body].
-func (b chunkBody) Close() { b.of.release() }
 
 type chunk struct {
 	packets []byte
@@ -90,21 +72,20 @@ func (c *Chunks) Serve(ctx context.Context, req *web.Request, sel media.Selectio
 		return nil, media.Caching{}, err
 	}
 	key := fmt.Sprint(sel.Title, "/", sel.Track, at, f.At(), f.Name())
-	made, err := c.get(ctx, key, func(ctx context.Context, out *spool.Arena) (chunk, error) {
+	made, err := c.get(ctx, key, func(ctx context.Context) (chunk, error) {
 		renderings.Inc()
-		scratch := c.memory.NewArena()
+		scratch := c.scratch.NewArena()
 		defer scratch.Free()
-		return render(ctx, f, at, scratch, out)
+		return render(ctx, f, at, scratch)
 	})
 	if err != nil {
 		return nil, media.Caching{}, err
 	}
-	resp := response.Media(req, chunkBody{web.Bytes(made.packets), made}, made.header, made.left)
+	resp := response.Media(req, web.Bytes(made.packets), made.header, made.left)
 	return resp, media.Caching{Held: time.Since(since), Fields: made.fields}, nil
 }
 
-// render reads the segments into scratch, and writes their chunk into out.
-func render(ctx context.Context, f *frames.Found, at frames.Position, scratch, out *spool.Arena) (c chunk, _ error) {
+func render(ctx context.Context, f *frames.Found, at frames.Position, scratch *spool.Arena) (c chunk, _ error) {
 	x, err := f.Read(ctx, scratch)
 	if web.StatusOf(err) == http.StatusNotFound {
 		next := f.Next()
@@ -113,9 +94,7 @@ func render(ctx context.Context, f *frames.Found, at frames.Position, scratch, o
 	} else if err != nil {
 		return c, err
 	}
-	m := mpegts.NewMuxer(x.Streams)
-	m.Memory = out.Get
-	if at == x.At {
+	if m := mpegts.NewMuxer(x.Streams); at == x.At {
 		packets, key := m.Chunk(x.Frames, at.Time, x.Next.Time)
 		c = newChunk(packets, key, x.Next)
 	} else {
@@ -125,16 +104,12 @@ func render(ctx context.Context, f *frames.Found, at frames.Position, scratch, o
 	return c, nil
 }
 
-// A builder makes a chunk whose packets lie in the arena.
-type builder func(context.Context, *spool.Arena) (chunk, error)
-
-// get returns a chunk that is made once for all requests of that time. The caller releases it.
-func (c *Chunks) get(ctx context.Context, key string, build builder) (*making, error) {
+// get returns a chunk that is made once for all requests of that time.
+func (c *Chunks) get(ctx context.Context, key string, build func(context.Context) (chunk, error)) (chunk, error) {
 	c.mu.Lock()
 	m := c.kept[key]
 	if m == nil {
-		m = &making{arena: c.memory.NewArena(), done: make(chan struct{})}
-		m.refs.Start(1)
+		m = &making{done: make(chan struct{})}
 		if c.kept == nil {
 			c.kept = map[string]*making{}
 		}
@@ -143,21 +118,15 @@ func (c *Chunks) get(ctx context.Context, key string, build builder) (*making, e
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), makeWithin)
 			defer cancel()
 			defer c.finish(key, m)
-			m.chunk, m.err = build(ctx, m.arena)
+			m.chunk, m.err = build(ctx)
 		}()
 	}
-	m.refs.Add(1)
 	c.mu.Unlock()
 	select {
 	case <-m.done:
-		if m.err == nil {
-			return m, nil
-		}
-		m.release()
-		return nil, m.err
+		return m.chunk, m.err
 	case <-ctx.Done():
-		m.release()
-		return nil, context.Cause(ctx)
+		return chunk{}, context.Cause(ctx)
 	}
 }
 
@@ -172,7 +141,6 @@ func (c *Chunks) finish(key string, m *making) {
 	size := cap(m.packets) + 1<<10
 	if m.err != nil || c.bytes+size > keptBytes {
 		delete(c.kept, key)
-		m.release()
 		return
 	}
 	c.bytes += size
@@ -181,6 +149,5 @@ func (c *Chunks) finish(key string, m *making) {
 		defer c.mu.Unlock()
 		delete(c.kept, key)
 		c.bytes -= size
-		m.release()
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"io"
 
 	"weir/internal/seglog"
-	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/response"
 )
@@ -54,7 +53,7 @@ func (c *Reader) hasRoom() bool { return c.slab.InUse() <= c.most/2 }
 
 // A heldBody is a whole segment in memory.
 type heldBody struct {
-	*spool.Buffer
+	web.Body
 	reader *Reader
 }
 

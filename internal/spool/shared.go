@@ -1,0 +1,83 @@
+package spool
+
+import (
+	"slices"
+
+	"weir/internal/web"
+)
+
+// Adopt is Append without a copy, for bytes that never change and belong to the garbage collector. They count for the
+// Slab while the Buffer has them, whoever else does.
+func (w *Writer) Adopt(p []byte) {
+	copied := copy(w.free(), p) // only the last chunk may have room left
+	w.written += int64(copied)
+	p = p[copied:]
+	if len(p) == 0 {
+		return
+	}
+	chunks := slices.Clone(*w.b.chunks.Load())
+	if last := len(chunks) - 1; last >= 0 && chunks[last].continuesWith(p) {
+		data := chunks[last].data
+		chunks[last].data = data[:len(data)+len(p)]
+	} else {
+		chunks = append(chunks, chunk{start: w.written, data: p, adopted: true})
+	}
+	w.written += int64(len(p))
+	w.b.slab.inUse.Add(int64(len(p)))
+	w.b.chunks.Store(&chunks)
+	w.b.scattered.Store(w.b.slab.Sends())
+}
+
+// continuesWith reports whether p, which is not empty, follows an adopted chunk in the same array.
+func (c *chunk) continuesWith(p []byte) bool {
+	after := c.data[len(c.data):cap(c.data)]
+	return c.adopted && len(after) >= len(p) && &after[0] == &p[0]
+}
+
+// Share implements [web.Sharer]. The Slab does not use the Buffer's memory again then. Sendable memory cannot be
+// shared, because it is not the garbage collector's.
+func (b *Buffer) Share(off, n int64) *web.Shared {
+	end := off + n
+	if end > b.Size() {
+		return nil
+	}
+	var pieces [][]byte
+	var cost int64
+	for _, c := range *b.chunks.Load() {
+		if c.end() <= off || c.start >= end {
+			continue
+		}
+		if b.slab.inFile(c.data) {
+			return nil
+		}
+		pieces = append(pieces, c.data[max(off, c.start)-c.start:min(end, c.end())-c.start])
+		cost += int64(len(c.data))
+	}
+	b.shared.Store(true)
+	return web.NewShared(cost, pieces...)
+}
+
+// PopularReads is how often an adopted payload is read from its start before it gets a copy that the kernel can send
+// from. For so few readers, new pages cost more than they save.
+const PopularReads = 16
+
+// countRead notes a reader of adopted bytes, and moves them into sendable memory once they are popular. Readers that
+// have a view of the adopted bytes can go on with it.
+func (b *Buffer) countRead() {
+	if b.reads.Add(1) <= PopularReads || !b.scattered.CompareAndSwap(true, false) {
+		return
+	}
+	old, size := *b.chunks.Load(), b.Size()
+	hasOwn := slices.ContainsFunc(old, func(c chunk) bool { return !c.adopted })
+	if hasOwn || size < leastSent {
+		return
+	}
+	w, copied := b.slab.New(size)
+	w.SetLen(size)
+	for _, c := range old {
+		w.Append(c.data[:max(0, min(size, c.end())-c.start)])
+		b.slab.forget(c.data)
+	}
+	b.standby.Store(false)
+	b.chunks.Store(copied.chunks.Load()) // b frees them instead of the copy
+}
