@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/edge/internal/live"
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
@@ -278,6 +279,7 @@ func TestAPairInAFleetFailsOverWithinItself(t *testing.T) {
 // The origin dies, the directory names it for eight seconds more, and its successor takes two to publish. Viewers of an
 // edge, of one behind that as a shield, and of a peer of the second see no error. Those of another channel see nothing.
 func TestAMoveIsNoErrorForViewers(t *testing.T) {
+	tier.LongIfRaced(t)
 	for name, c := range map[string]struct {
 		dies  func(o *fleetOrigin)
 		ahead int // segments by which the successor's numbers are

@@ -124,6 +124,7 @@ func TestTokenIsAddedToPlaylistsOfAnyLength(t *testing.T) {
 // After a new segment, a hundred viewers cause one compression of the playlist, and of the next version
 // only the new end is compressed.
 func TestLongPlaylistIsCompressedOnce(t *testing.T) {
+	tier.LongIfRaced(t)
 	src, sign := signer(t)
 	o := &recorder{}
 	text := pastOf(12, 2)
@@ -205,6 +206,7 @@ func TestLongPlaylistIsSharedInMemory(t *testing.T) {
 
 // Ranges, conditions and HEAD work for a long playlist that is rewritten for one viewer.
 func TestLongPlaylistWithConditionsAndRanges(t *testing.T) {
+	tier.LongIfRaced(t)
 	src, sign := signer(t)
 	tok, text := sign(time.Hour, "/live/"), pastOf(4, 1)
 	o := &recorder{}
@@ -236,6 +238,7 @@ func TestLongPlaylistWithConditionsAndRanges(t *testing.T) {
 // A live playlist with a window of a day does not go backwards when an origin lags. One of a recording
 // has few viewers, and is passed on without being parsed.
 func TestLongLivePlaylistNeverGoesBackwards(t *testing.T) {
+	tier.LongIfRaced(t)
 	for _, path := range []string{"/live/a/v/index.m3u8", "/live/a/@20261201T000000Z/v/index.m3u8"} {
 		o := &recorder{pairs: []string{"Cache-Control", "max-age=0"}}
 		e := awareEdge(t, live.PlaylistsOptions{}, Options{}, o)

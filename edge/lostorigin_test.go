@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/edge/internal/live"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -52,6 +53,7 @@ func (w *fleetWorld) play(e *Edge) (last func() string) {
 // The origin lists a segment or part, and dies when the edge requests that. Viewers keep the version before, and go on
 // with the successor's. They play at another edge than the one that asks the origin.
 func TestMediaThatDieWithTheirOriginAreNotListed(t *testing.T) {
+	tier.LongIfRaced(t)
 	refuse := func(o *fleetOrigin) { o.refuses.Store(true) }
 	for name, c := range map[string]struct {
 		at   string

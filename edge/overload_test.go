@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/bench/tier"
 	"weir/edge/internal/access"
 	"weir/edge/internal/live"
 	"weir/edge/internal/overload"
@@ -341,6 +342,7 @@ func TestOnlyRecordingsMayBePaused(t *testing.T) {
 
 // Paused viewers hold at most five eighths of the cache, so that it still stores for those who watch.
 func TestPausedViewersLeaveRoomInTheCache(t *testing.T) {
+	tier.LongIfRaced(t)
 	synctest.Test(t, func(t *testing.T) {
 		e := newEdge(t, Options{}, &fake{answer: answering(200, strings.Repeat("m", 15<<20), "Cache-Control", "max-age=60")})
 		var may []func() bool

@@ -293,6 +293,7 @@ func TestParkedRequestsMoveToTheOtherOrigin(t *testing.T) {
 // The second origin has failed and come back, and nothing has needed it since. It is ready when the first falls silent.
 // Requests for films, which ask only the first origin, do not use up its trial.
 func TestAnOriginThatIsNotPreferredLeavesItsBackoff(t *testing.T) {
+	tier.LongIfRaced(t)
 	withPair(t, 2, func(w *pairWorld) {
 		for i := range 1200 {
 			time.AfterFunc(time.Duration(i)*11*time.Millisecond, func() { get(t, w.e, fmt.Sprintf("/vod/film/%d.ts", i)) })
@@ -375,6 +376,7 @@ func TestABodyFromASilentOriginIsResumed(t *testing.T) {
 
 // The edge returns to the preferred origin when that lists the same, and not while it lists something else.
 func TestAChannelStaysWithOnePast(t *testing.T) {
+	tier.LongIfRaced(t)
 	withPair(t, 2, func(w *pairWorld) {
 		w.one.change(func() { w.one.mute = true })
 		w.two.lead("b")
@@ -426,6 +428,7 @@ func TestAHedgeDoesNotChangeThePast(t *testing.T) {
 
 // The edge loses the origin whose past it has shown. It keeps that past, and goes on with the other's.
 func TestTheOtherOriginOfASplitFollows(t *testing.T) {
+	tier.LongIfRaced(t)
 	f := func(late time.Duration, result, sketch string, most time.Duration) {
 		t.Run(result, func(t *testing.T) {
 			withPair(t, 2, func(w *pairWorld) {

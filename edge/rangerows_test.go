@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/spool"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -86,6 +87,7 @@ func TestRG03RangesPastTheEndAre416(t *testing.T) {
 }
 
 func TestRG04InvalidRangesAreIgnored(t *testing.T) {
+	tier.LongIfRaced(t)
 	eachKind(t, func(t *testing.T, url string) {
 		for _, field := range []string{"items=0-1", "bytes", "bytes=", "bytes=a-b", "bytes=5-2", "bytes=--5", "bytes=0x0-0x5", "seconds=0-1, bytes=0-1"} {
 			if resp, got, err := fetch(t, url, "Range", field); err != nil || resp.StatusCode != 200 || got != filmText {

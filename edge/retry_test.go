@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/internal/synctest"
@@ -121,6 +122,7 @@ func TestRepeatedFetchesCountAsRetries(t *testing.T) {
 
 // A healthy second origin takes over all requests: successful retries do not use up the budget.
 func TestRetryBudgetDoesNotLimitFailoverToHealthyOrigin(t *testing.T) {
+	tier.LongIfRaced(t)
 	synctest.Test(t, func(t *testing.T) {
 		first, second := &fake{answer: answering(500, "sick, and not silent")}, &fake{answer: media}
 		e := newEdge(t, Options{}, first, second)

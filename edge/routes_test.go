@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/audience"
 	"weir/edge/internal/request"
@@ -63,6 +64,7 @@ func viaHost(t testing.TB, e *Edge, host, target string, pairs ...string) string
 
 // After a restart each route finds its own objects on the disk, and one with another source finds none.
 func TestRoutesStayApartOnTheDisk(t *testing.T) {
+	tier.LongIfRaced(t)
 	synctest.Test(t, func(t *testing.T) {
 		disk, a, b, flat := disktest.NewFake(), site("a"), site("b"), site("flat")
 		filler := Route{Name: "filler", Paths: []string{"/fill/"}, Origins: originsOf(site(strings.Repeat("x", 64<<10)))}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
 	"weir/internal/synctest"
@@ -55,6 +56,7 @@ func (a gathering) got(status int) string {
 
 // Five edges, ten thousand viewers, one request for each version and each part.
 func TestCO02AndCO03WhatIsHeldIsAskedForOnce(t *testing.T) {
+	tier.LongIfRaced(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newTower(20, 2)
 		edges, _ := towerCluster(t, 5, w, Options{})
@@ -221,6 +223,7 @@ func TestCO10TheAgeOfWhatWasHeldCountsFromItsEnd(t *testing.T) {
 // The owner of the rendition dies, in whichever way, while it holds the viewers of
 // all edges. They stay, and the origin sees two requests.
 func TestCO11ViewersWhoWaitOutliveTheOwner(t *testing.T) {
+	tier.LongIfRaced(t)
 	deaths := map[string]func(ctx context.Context, req *web.Request, died <-chan struct{}, live web.Handler) (*web.Response, error){
 		"its connections break": func(ctx context.Context, req *web.Request, died <-chan struct{}, live web.Handler) (*web.Response, error) {
 			ctx, cancel := context.WithCancelCause(ctx)

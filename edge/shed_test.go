@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
 	"weir/internal/synctest"
@@ -55,6 +56,7 @@ func sheds(t *testing.T, edges []*Edge, what map[string]int) {
 // An overloaded owner sends peers to the second owner for objects that it has not cached. It serves its
 // own viewers. Only the two owners ask the origin, and none is marked as failed.
 func TestOverloadedOwnerSendsPeersToSecondOwner(t *testing.T) {
+	tier.LongIfRaced(t)
 	synctest.Test(t, func(t *testing.T) {
 		edges, rings, origin, from := pressed(t, Options{})
 		served(t, from(0), "/l/here.m4s")
@@ -96,6 +98,7 @@ func TestOverloadedOwnerSendsPeersToSecondOwner(t *testing.T) {
 // If both owners are overloaded the first one serves peers that insist, so that not all edges ask the
 // origin.
 func TestOverloadSendsNoRequestsToTheOrigin(t *testing.T) {
+	tier.LongIfRaced(t)
 	synctest.Test(t, func(t *testing.T) {
 		edges, _, origin, from := pressed(t, Options{})
 		for _, e := range edges {

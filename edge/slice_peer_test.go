@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/edge/internal/request"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -27,6 +28,7 @@ func byHash(n int) func(self, key string) string {
 
 // The cluster fetches each byte once, and the slices of one file are spread over all edges.
 func TestAClusterFetchesEachSliceOnce(t *testing.T) {
+	tier.LongIfRaced(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := &film{text: filmText, tag: `"v1"`}
 		h := o.handler()

@@ -110,6 +110,7 @@ func (c *bigCluster) referrals(result string) (n int) {
 
 // However many edges want an object, none sends it to more than 16, and no viewer waits longer for that.
 func TestNoEdgeSendsAnObjectToMoreThanSixteen(t *testing.T) {
+	tier.LongIfRaced(t)
 	for _, n := range []int{17, 18, 64, 311} { // the last tree has three levels
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			if n > 64 {
@@ -156,6 +157,7 @@ func TestAColdObjectHasNoTree(t *testing.T) {
 
 // The receivers of a relay that fails spread over the other relays, and none turns to the owner or the origin.
 func TestAFailingRelayIsPassedBy(t *testing.T) {
+	tier.LongIfRaced(t)
 	for name, f := range map[string]struct {
 		fault web.HandlerFunc
 		delay time.Duration

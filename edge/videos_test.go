@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cache"
 	"weir/internal/progressive"
 	"weir/internal/synctest"
@@ -50,6 +51,7 @@ func viewerAddress(i int) string { return fmt.Sprintf("10.0.%d.%d", i/256, i%256
 
 // Viewers of files who fit read to the end, however slowly, and leave room for live media. The others are refused.
 func TestViewersOfFilesBeyondTheBudgetAreRefused(t *testing.T) {
+	tier.LongIfRaced(t)
 	synctest.Test(t, func(t *testing.T) {
 		e, files, segments := smallEdge(t)
 		const start = 13 * testSlice
@@ -170,6 +172,7 @@ func chunks(ctx context.Context, req *web.Request) (*web.Response, error) {
 
 // All viewers of MPEG-TS who were admitted may pause, and a chunk counts once for all who are in it.
 func TestPausedMPEGTSCountsForItsChunk(t *testing.T) {
+	tier.LongIfRaced(t)
 	synctest.Test(t, func(t *testing.T) {
 		e := newEdge(t, Options{SliceHeld: 400 * 1000}, web.HandlerFunc(chunks))
 		var viewers []*web.Response

@@ -60,6 +60,7 @@ func (m *machine) asset(name string) map[string]*playlist.Media {
 // A finished programme becomes an asset without its media being copied, survives the origin's
 // death and its channel's retention, never changes, and goes when it is removed.
 func TestMakeAsset(t *testing.T) {
+	tier.LongIfRaced(t)
 	onDisk(t, 21, Options{Defaults: Channel{Window: 12 * time.Second, DVR: time.Minute}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true})
 		m.run(e, 25)
@@ -229,6 +230,7 @@ func TestAssetWhoseRequestTimedOut(t *testing.T) {
 
 // A segment that the disk did not get is a gap of the asset, and no reason not to make it.
 func TestAnAssetOfWhatTheDiskHas(t *testing.T) {
+	tier.LongIfRaced(t)
 	onDisk(t, 63, Options{Memory: 16 << 20, Defaults: Channel{Window: time.Minute, DVR: time.Hour}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true})
 		m.run(e, 10)
@@ -284,6 +286,7 @@ func TestRemoveAssetOnAFailingDisk(t *testing.T) {
 
 // Assets that somebody once watched cost neither descriptors nor memory for ever.
 func TestIdleAssetsAreUnloaded(t *testing.T) {
+	tier.LongIfRaced(t)
 	onDisk(t, 65, Options{Defaults: Channel{Window: 12 * time.Second, DVR: time.Minute}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true, Rungs: 1})
 		m.run(e, 10)

@@ -5,11 +5,13 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 )
 
 // An encoder runs on while the origin's clock jumps. Its dates follow the media at first, in case the jump is undone,
 // and then the clock: else catch-up would miss the channel for as long as the encoder runs.
 func TestDatesFollowAClockThatWasSet(t *testing.T) {
+	tier.LongIfRaced(t)
 	onDisk(t, 83, Options{Defaults: Channel{Window: 12 * time.Second, DVR: time.Hour}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true})
 		m.run(e, 5)

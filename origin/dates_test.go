@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -21,6 +22,7 @@ func (r *rig) aheadBy(name string) time.Duration {
 // A film is pushed without -re by mistake, five minutes in a moment, and then the channel as it
 // should be. Ad breaks, start-over and recordings go by dates: they are right again at once.
 func TestDatesAreRightAgainAfterAPushFasterThanTime(t *testing.T) {
+	tier.LongIfRaced(t)
 	inBoth(t, Options{}, func(s *show, e *encoder) {
 		for range 150 {
 			c := e.Cut(5)
@@ -70,6 +72,7 @@ func TestADateFromAFastClockIsNotBelieved(t *testing.T) {
 
 // What was dated ahead of the clock does not stand in the way of what has these dates in truth.
 func TestARecordingHoldsEachDateOnce(t *testing.T) {
+	tier.LongIfRaced(t)
 	onDisk(t, 82, Options{Defaults: Channel{Window: 12 * time.Second, DVR: time.Hour}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true})
 		began := time.Now()

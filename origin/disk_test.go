@@ -48,6 +48,7 @@ func TestStalledDiskDelaysNoPublisher(t *testing.T) {
 // A disk that is full costs depth and nothing else, says so, and is used again when there is
 // room; a disk that fails likewise.
 func TestLiveSurvivesAFullOrFailingDisk(t *testing.T) {
+	tier.LongIfRaced(t)
 	f := func(want StoreState, breaks, heals func(m *machine)) {
 		t.Helper()
 		onDisk(t, 32, Options{Defaults: Channel{Window: 12 * time.Second, DVR: 5 * time.Minute}}, func(m *machine) {
@@ -84,6 +85,7 @@ func TestLiveSurvivesAFullOrFailingDisk(t *testing.T) {
 // When the disk was stalled for so long that more waits than memory may hold, the oldest media
 // are given up for DVR, counted, and shown as gaps there; live is untouched.
 func TestOldestPendingSegmentsAreDropped(t *testing.T) {
+	tier.LongIfRaced(t)
 	onDisk(t, 33, Options{Memory: 16 << 20, Defaults: Channel{Window: 12 * time.Second, DVR: time.Hour}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true})
 		m.run(e, 10)

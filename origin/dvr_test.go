@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -69,6 +70,7 @@ func TestAChannelWithoutADiskHasNoDVR(t *testing.T) {
 // PL-15, the EVENT: a viewer who starts over gets a playlist that only grows, says so, and
 // ends where the DVR does.
 func TestPL15StartOverOnlyGrows(t *testing.T) {
+	tier.LongIfRaced(t)
 	onDisk(t, 11, Options{Defaults: Channel{Window: 12 * time.Second, DVR: time.Minute}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true})
 		m.run(e, 10)
@@ -128,6 +130,7 @@ func TestPL15StartOverOnlyGrows(t *testing.T) {
 // PL-15, the VOD: what is over is the same to the byte whenever it is asked for, also after
 // the origin was killed, while its media are on disk alone.
 func TestPL15CatchUpNeverChanges(t *testing.T) {
+	tier.LongIfRaced(t)
 	onDisk(t, 12, Options{Defaults: Channel{Window: 12 * time.Second, DVR: 2 * time.Minute}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true})
 		m.run(e, 30)
@@ -161,6 +164,7 @@ func TestPL15CatchUpNeverChanges(t *testing.T) {
 // A channel's DVR is as deep as it should be and no deeper, in memory and on disk: what
 // leaves memory is on disk, and what nobody may ask for is nowhere.
 func TestDVRDepth(t *testing.T) {
+	tier.LongIfRaced(t)
 	onDisk(t, 13, Options{Defaults: Channel{Window: 12 * time.Second, Retention: 12 * time.Second, DVR: time.Minute}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true})
 		m.run(e, 20)
@@ -211,6 +215,7 @@ func (m *machine) onDisk() (n int64) {
 // Viewers who all ask for the same past at once cost one rendering, and those who ask for ever
 // other ones cost no more memory than the past may.
 func TestDVRPlaylistsAreRenderedOnceWithinBounds(t *testing.T) {
+	tier.LongIfRaced(t)
 	onDisk(t, 14, Options{Memory: 4 << 20, Defaults: Channel{Window: 12 * time.Second, Retention: 12 * time.Second, DVR: time.Hour}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true, Rungs: 1})
 		m.run(e, 150)
@@ -236,6 +241,7 @@ func TestDVRPlaylistsAreRenderedOnceWithinBounds(t *testing.T) {
 // What was kept of the past is not listed any more when its media are gone, nor does a span
 // that reaches into the future count as over because an encoder is away.
 func TestDVRListsOnlyWhatIsKept(t *testing.T) {
+	tier.LongIfRaced(t)
 	onDisk(t, 15, Options{Defaults: Channel{Window: 12 * time.Second, Retention: 12 * time.Second, DVR: time.Minute, EndWithEncoder: true}}, func(m *machine) {
 		time.Sleep(retainEvery / 2) // so that retention is not looked at while a viewer looks
 		e := m.encoder(bench.EncoderOptions{Continuous: true, Rungs: 1})

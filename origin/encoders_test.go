@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 )
 
 // What encoders do, and what viewers see of it. Each case is told as the rendition hi lists it
@@ -330,6 +331,7 @@ func TestAPublishedSegmentIsUploadedAgain(t *testing.T) {
 // Two instances push at once under the same names, as when an old one is not dead yet. Viewers
 // see the young one from its first segment on, and nothing of the old one in between.
 func TestTwoEncodersAtOnce(t *testing.T) {
+	tier.LongIfRaced(t)
 	for _, ts := range []bool{true, false} {
 		for _, offset := range []time.Duration{0, 500 * time.Millisecond, 1500 * time.Millisecond} {
 			onShow(t, Options{Defaults: Channel{Window: 5 * time.Minute}}, func(s *show) {

@@ -50,6 +50,7 @@ func tinyChunk(at uint64, lasts uint32) []byte {
 // An encoder that sends 10,000 chunks a second, of a sample each, costs less than a second for
 // them, however many there were before; and all of it is published.
 func TestTenThousandTinyChunksASecond(t *testing.T) {
+	tier.LongIfRaced(t)
 	tier.In(t, tier.Timing)
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{Defaults: Channel{TargetDuration: 60 * time.Second}})
@@ -222,6 +223,7 @@ func TestConditionsOnWhatIsHeldBack(t *testing.T) {
 
 // An origin that ends while ten thousand wait answers them all at once, and none is left.
 func TestTenThousandWhoWaitAreAnsweredAtTheEnd(t *testing.T) {
+	tier.LongIfRaced(t)
 	s := newStage(t)
 	before := runtime.NumGoroutine()
 	var lists sync.WaitGroup

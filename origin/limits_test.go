@@ -78,6 +78,7 @@ func TestAPublisherAboveItsRateIsSlowedDown(t *testing.T) {
 
 // Uploads of one publisher at once share its rate; it is not had once for each.
 func TestUploadsAtOnceShareTheRate(t *testing.T) {
+	tier.LongIfRaced(t)
 	const rate = 1 << 20
 	underClock(t, limited(Limits{Rate: rate}), func(r *rig) {
 		began := time.Now()

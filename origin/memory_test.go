@@ -115,6 +115,7 @@ func TestRefusedChannelIsMeasuredAnew(t *testing.T) {
 // Of channels that start together, those that will fit lose nothing. The others are refused once, and return when the
 // first have stopped.
 func TestChannelsBeyondMemoryAreRefusedWholeAndReturn(t *testing.T) {
+	tier.LongIfRaced(t)
 	for _, encoder := range []string{"", "@a"} {
 		underClock(t, Options{Memory: 90 * eveningSegment}, func(r *rig) {
 			e := &evening{rig: r, encoder: encoder}
@@ -170,6 +171,7 @@ func TestFailingDiskCostsOnlyTheYoungestChannels(t *testing.T) {
 
 // The channels that a working disk leaves room for lose nothing of their DVR either.
 func TestAdmittedChannelsAreRecordedWhole(t *testing.T) {
+	tier.LongIfRaced(t)
 	onDisk(t, 3, Options{Memory: 40 * eveningSegment}, func(m *machine) {
 		e := &evening{rig: m.rig}
 		e.play(2, 0, 9)
@@ -188,6 +190,7 @@ func TestAdmittedChannelsAreRecordedWhole(t *testing.T) {
 
 // FFmpeg sends its init segment once. A channel that was refused from its start still plays when there is room.
 func TestRefusedChannelKeepsItsInitSegment(t *testing.T) {
+	tier.LongIfRaced(t)
 	underClock(t, Options{Memory: 82 * eveningSegment}, func(r *rig) {
 		e := &evening{rig: r}
 		e.play(2, 0, 4)

@@ -3,11 +3,14 @@ package origin
 import (
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // A channel whose encoder does not follow it is on air nowhere. WeirChannelStandsStill sees that at its new origin alone,
 // and only if the channel should be on air.
 func TestOnlyTheOriginThatHasAChannelReportsItsStall(t *testing.T) {
+	tier.LongIfRaced(t)
 	const last = "weir_origin_last_publish_timestamp_seconds"
 	for name, c := range map[string]struct {
 		segments int

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/directory"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -71,6 +72,7 @@ func (r *rig) later(path string) <-chan answer {
 }
 
 func TestADrainedChannelGoesOnWithTheNextNumbers(t *testing.T) {
+	tier.LongIfRaced(t)
 	twoOrigins(t, func(a, b *rig) {
 		a.deliver("a", 3)
 		was := a.media("v")

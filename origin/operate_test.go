@@ -281,6 +281,7 @@ func TestWhatWasEndedStaysEnded(t *testing.T) {
 
 // An encoder that comes back while its channel goes away keeps it: numbers go on.
 func TestAChannelComesBackWhileItGoes(t *testing.T) {
+	tier.LongIfRaced(t)
 	underClock(t, Options{}, func(r *rig) {
 		r.put("x0.ts", "0")
 		r.put("index.m3u8", list(0, "x0.ts"))

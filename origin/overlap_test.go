@@ -79,6 +79,7 @@ func TestAnOldEncoderDrains(t *testing.T) {
 
 // Over a connection each the playlist is often there before its segment.
 func TestOverlappingEncodersTellBeforeTheyPush(t *testing.T) {
+	tier.LongIfRaced(t)
 	overlaps(t, func(p *twoEncoders) {
 		for range 4 {
 			p.one(p.old, true)
@@ -94,6 +95,7 @@ func TestOverlappingEncodersTellBeforeTheyPush(t *testing.T) {
 // The new one fails after three segments, and the old one was not stopped yet: it goes on
 // with what it pushed since.
 func TestAnOldEncoderGoesOnWhereTheNewOneFails(t *testing.T) {
+	tier.LongIfRaced(t)
 	overlaps(t, func(p *twoEncoders) {
 		p.both(3)
 		p.pass(time.Second)
@@ -103,6 +105,7 @@ func TestAnOldEncoderGoesOnWhereTheNewOneFails(t *testing.T) {
 
 // The new one fails, the old one goes on, and a third is started, which takes over.
 func TestAThirdEncoderTakesOver(t *testing.T) {
+	tier.LongIfRaced(t)
 	overlaps(t, func(p *twoEncoders) {
 		p.both(3)
 		p.pass(time.Second)
@@ -131,6 +134,7 @@ func TestAnEncoderCrashesBesideAnOldOne(t *testing.T) {
 // The new one numbers from just above the old one on, so that each overwrites what the other
 // pushed under its names.
 func TestOverlappingEncodersOverwriteEachOther(t *testing.T) {
+	tier.LongIfRaced(t)
 	overlaps(t, func(p *twoEncoders) {
 		p.young.From(8)
 		p.both(6)
@@ -188,6 +192,7 @@ func TestAnOldEncoderGoesOnWithItsOwnInit(t *testing.T) {
 // discontinuity number at each date all the same (readers hold them to it), and neither is
 // broken more than twice.
 func TestRenditionsChangeHandsApart(t *testing.T) {
+	tier.LongIfRaced(t)
 	for _, ts := range []bool{true, false} {
 		for late := 1; late <= 3; late++ {
 			onShow(t, Options{Defaults: Channel{Window: 5 * time.Minute}}, func(s *show) {

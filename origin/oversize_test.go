@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/origin/internal/uploads"
 )
@@ -83,6 +84,7 @@ func TestUploadsThatFitAreTakenBehindOneThatDoesNot(t *testing.T) {
 
 // It is the same with segments that the channel's memory has no room for, until more is left.
 func TestUploadsBeyondTheChannelsMemoryAreNotTakenInOverAndOver(t *testing.T) {
+	tier.LongIfRaced(t)
 	underClock(t, Options{Defaults: Channel{Memory: 1 << 20}}, func(r *rig) {
 		var read int64
 		push := func(number int) error {

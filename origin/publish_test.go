@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/origin/internal/ingest"
 	"weir/origin/internal/packager"
@@ -422,6 +423,7 @@ func TestDatesAreTheEncodersWithinReason(t *testing.T) {
 // When memory is short, what is kept longer than players were promised goes first, and the
 // stream goes on.
 func TestShortMemoryShortensTheRetention(t *testing.T) {
+	tier.LongIfRaced(t)
 	underClock(t, Options{Memory: 20 << 20, Defaults: Channel{Window: 12 * time.Second, Retention: time.Hour}}, func(r *rig) {
 		media := strings.Repeat("x", 1<<20)
 		for i := range 60 {

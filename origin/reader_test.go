@@ -5,11 +5,13 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
 // Viewers of the past who are slow, or mean it, cannot take live its memory, and keep no other viewer out.
 func TestDVRViewersHaveBoundedMemory(t *testing.T) {
+	tier.LongIfRaced(t)
 	const memory = 8 << 20
 	onDisk(t, 71, Options{Memory: memory, Defaults: Channel{Window: 12 * time.Second, Retention: 12 * time.Second, DVR: time.Hour}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true})

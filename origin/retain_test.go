@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
 	"weir/origin/internal/recording"
@@ -65,6 +66,7 @@ func TestRetentionOnAStalledDiskDelaysNoPublisher(t *testing.T) {
 // However little room there is, what left a playlist can be fetched for its Availability
 // Duration: who has the playlist was promised so (P13).
 func TestRetentionKeepsTheAvailabilityDuration(t *testing.T) {
+	tier.LongIfRaced(t)
 	f := func(store Store, c Channel) {
 		t.Helper()
 		c.Window, c.Retention, c.DVR = 12*time.Second, 12*time.Second, time.Hour

@@ -4,11 +4,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // A recording that fills a configured store.max is named as the reason why catch-up is short. Under a derived limit it
 // costs the DVR nothing.
 func TestRecordingsDoNotUseUpTheDVRUnnoticed(t *testing.T) {
+	tier.LongIfRaced(t)
 	f := func(store Store, warning string) {
 		t.Helper()
 		o := Options{Store: &store, Defaults: Channel{Window: 12 * time.Second, DVR: time.Hour}}

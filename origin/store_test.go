@@ -301,6 +301,7 @@ func TestBlockingReloadSkipsTheOldWindow(t *testing.T) {
 // Whatever becomes of the process, the power and the disk, at any moment: no number is used
 // twice, no name has other bytes, nothing is listed that is not there.
 func TestNoSegmentNumberIsReused(t *testing.T) {
+	tier.LongIfRaced(t)
 	for seed := range 24 {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			if seed >= 4 {

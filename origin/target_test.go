@@ -81,6 +81,7 @@ func (r *rig) hasTarget(when string, want int) {
 
 // Apple's players stop at a fall as they do at a rise. Only a channel that was ended forgets what it has learned.
 func TestTheTargetDurationStaysUntilTheChannelIsEnded(t *testing.T) {
+	tier.LongIfRaced(t)
 	for _, encoder := range []string{"", "@a"} {
 		for _, configured := range []time.Duration{0, 2 * time.Second} {
 			underClock(t, Options{Defaults: Channel{TargetDuration: configured}}, func(r *rig) {

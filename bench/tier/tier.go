@@ -49,6 +49,15 @@ func Long(t testing.TB) {
 	}
 }
 
+// LongIfRaced leaves a test out of make race, where it would take seconds. make test still runs it,
+// and its tier does so under the race detector.
+func LongIfRaced(t testing.TB) {
+	t.Helper()
+	if Racing {
+		Long(t)
+	}
+}
+
 // Unraced skips a test under the race detector, which would slow it tenfold or change what it
 // counts. The runner then runs it without the detector.
 func Unraced(t testing.TB) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -174,6 +175,7 @@ var invented = flag.Int("invented", 500_000, "addresses of a flood")
 // Millions of invented addresses, more than there are places, cost what one does,
 // and the one client that really floods is not forgotten behind them.
 func TestInventedAddressesTakeNoMoreMemory(t *testing.T) {
+	tier.Unraced(t)
 	n := *invented
 	c := New(Rules{Address: Rate{PerSecond: 1, Burst: 5}})
 	flooder, refused := addr("192.0.2.1"), 0

@@ -130,6 +130,7 @@ func TestBytesBehindAResponseAreNotTheNextResponse(t *testing.T) {
 
 // A body of a few KiB may decompress to a gigabyte: the client does not decompress.
 func TestCompressedBodyIsNotDecompressed(t *testing.T) {
+	tier.Unraced(t)
 	var bomb bytes.Buffer
 	z, _ := gzip.NewWriterLevel(&bomb, gzip.BestCompression)
 	zeros := make([]byte, 1<<20)

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/blob"
 	"weir/internal/records"
 	"weir/internal/synctest"
@@ -289,6 +290,7 @@ func (w *world) playLosers() {
 
 // Origins are killed, cut off from each other, restored from old copies and started with wrong directories and clocks.
 func TestNothingConfirmedIsLostAndNothingRemovedReturns(t *testing.T) {
+	tier.LongIfRaced(t)
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/bench/tier"
 	"weir/internal/api"
 	"weir/internal/records"
 	"weir/internal/subscriber"
@@ -172,6 +173,7 @@ func TestAnEdgeGoesBackOnlyToAStoreThatIsKnownToBeRight(t *testing.T) {
 }
 
 func TestAnEdgeThatIsFarBehindLoadsAllAgain(t *testing.T) {
+	tier.LongIfRaced(t)
 	r := start(t)
 	var far, near edge
 	far.has(r, "| all", 1)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"weir/bench/tier"
 	"weir/internal/api"
 	"weir/internal/web"
 )
@@ -198,6 +199,7 @@ func FuzzImport(f *testing.F) {
 }
 
 func TestALargeExportComesInPartsThatJoin(t *testing.T) {
+	tier.Unraced(t)
 	r, file := start(t), []byte("name,note\n")
 	for i := range 5000 {
 		file = fmt.Appendf(file, "c%d,%01000d\n", i, 1)

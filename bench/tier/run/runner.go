@@ -43,7 +43,7 @@ func (r *runner) short(tests set) {
 		return
 	}
 	r.report.step("smoke stories")
-	r.run(call{flags: []string{"-timeout=10m", "-parallel=6"}}, tests.where(isSmoke))
+	r.run(call{flags: []string{"-timeout=20m", "-parallel=6"}}, tests.where(isSmoke))
 	r.report.expect(tests.where(isSmoke))
 }
 

@@ -268,6 +268,7 @@ func TestAPairListsAllChanges(t *testing.T) {
 
 // Whatever a read-only token requests, it finds none of the node's secrets.
 func TestReadersFindNoSecret(t *testing.T) {
+	tier.LongIfRaced(t)
 	t.Parallel()
 	tier.Need(t, "ffmpeg")
 	c := originConfig()

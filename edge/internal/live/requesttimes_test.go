@@ -5,12 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/internal/request"
 )
 
 // The table has a fixed size: it may forget a request, but hardly ever reports one that was not made.
 func TestRequestTimesAreRememberedToTheSecond(t *testing.T) {
+	tier.LongIfRaced(t)
 	s, now := newRequestTimes(), time.Unix(2_000_000_000, 0)
 	if s.within("a", now, time.Hour) {
 		t.Error("nobody has asked for a")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/blob/blobtest"
 	"weir/internal/disk/disktest"
 	"weir/internal/web"
@@ -77,6 +78,7 @@ func TestARemovalSparesTheArchiveOfAnotherOrigin(t *testing.T) {
 
 // The disks have forgotten an idle channel, and its leader is down. The archive is the follower's own all the same.
 func TestAnOriginRemovesTheArchiveOfItsPair(t *testing.T) {
+	tier.LongIfRaced(t)
 	inWorld(t, byMinute, func(w *world) {
 		a, b := w.pair()
 		w.run(3*minute, a.encoder(bench.FeedOptions{TS: true}))

@@ -131,6 +131,7 @@ func TestTheLoserOfASplitKeepsItsTargetDuration(t *testing.T) {
 // What a pair has learned outlasts a restart of each origin. A value that the operator configures, with one restart
 // after the other, replaces it on both.
 func TestAPairKeepsItsTargetDurationUntilOneIsConfigured(t *testing.T) {
+	tier.LongIfRaced(t)
 	inWorld(t, origin.Channel{}, func(w *world) {
 		for _, n := range []*node{w.a, w.b} {
 			n.withDisk()
