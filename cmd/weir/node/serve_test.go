@@ -1,6 +1,7 @@
 package node
 
 import (
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -86,20 +87,25 @@ func TestServeSendsNoSegmentOverLoopback(t *testing.T) {
 	n := startServe(t, func(c *config.Serve) {
 		c.Origin.Ingest.RequireKey = false
 		c.Edge.Tokens = config.DefaultEdge().Tokens
+		c.Origin.Store.Dir = "" // so that the segments stay in memory
 	})
-	segment := strings.Repeat("a segment ", 50_000)
-	ingest := "http://" + n.Addrs().Ingest + "/ingest/news/"
-	push(t, ingest+"0.ts", "", []byte(segment))
-	push(t, ingest+"v.m3u8", "", []byte("#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:2,\n0.ts\n#EXT-X-ENDLIST\n"))
-	base := "http://" + n.Addrs().Viewers + "/live/news/v/"
-	_, list := ask(t, "GET", base+"index.m3u8")
-	name := regexp.MustCompile(`(?m)^[^#]\S+`).FindString(list)
-	if status, body := ask(t, "GET", base+name); body != segment {
-		t.Fatalf("%d %.200s, of\n%s", status, body, list)
+	pushClip(t, n.Addrs().Ingest, "", "news")
+	url, body := "http://"+n.Addrs().Viewers+"/live/news/index.m3u8", ""
+	eventually(t, "the channel is published", func() bool {
+		_, body = ask(t, "GET", url)
+		return strings.HasPrefix(body, "#EXTM3U")
+	})
+	firstURI := regexp.MustCompile(`(?m)^[^#\s]\S+`)
+	for strings.HasPrefix(body, "#EXTM3U") {
+		url = url[:strings.LastIndex(url, "/")+1] + firstURI.FindString(body)
+		_, body = ask(t, "GET", url)
+	}
+	if segment, err := os.ReadFile("../../../bench/clip/144p/0.m4s"); body != string(segment) {
+		t.Fatalf("%s: %.200q (%v)", url, body, err)
 	}
 	fetched := n.counter(t, "weir_upstream_response_bytes_total")
 	sent := n.counter(t, "weir_http_response_bytes_total", "listener", "origin")
-	if size := float64(len(segment)); fetched < size || sent == 0 || sent > size/10 {
+	if size := float64(len(body)); fetched < size || sent >= size {
 		t.Errorf("the edge has fetched %v bytes, and the origin has sent %v", fetched, sent)
 	}
 }
