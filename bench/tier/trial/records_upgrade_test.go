@@ -37,19 +37,23 @@ func TestWhatAnOlderWeirWasToldHolds(t *testing.T) {
 	}
 	releases := []string{old, binary, old, binary}
 
-	t.Run("alone", func(t *testing.T) {
+	alone := func(t *testing.T, old string) {
 		t.Parallel()
 		n, all := operate(newOperable(t, config(t)), "air"), newLedger("all", false)
 		n.become(old)
 		all.change(n)
-		for _, release := range releases {
+		for _, release := range []string{old, binary, old, binary} {
 			n.become(release)
 			all.demand(n)
 			all.change(n)
 			all.demand(n)
 			n.quiet()
 		}
-	})
+	}
+	t.Run("alone", func(t *testing.T) { alone(t, old) })
+	if last := older(t, tier.LastRelease); last != old {
+		t.Run("alone, from the last release", func(t *testing.T) { alone(t, last) })
+	}
 
 	t.Run("two origins share a bucket", func(t *testing.T) {
 		t.Parallel()
