@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/tier"
+	testtier "weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/internal/web"
 )
@@ -41,7 +41,7 @@ func segment(i int) Query { return q(fmt.Sprint("/live/seg", i)) }
 // A crawler that downloads ten times what the cache holds, in files or in
 // recordings, costs live viewers nothing.
 func TestACrawlLeavesWhatIsLive(t *testing.T) {
-	tier.LongIfRaced(t)
+	testtier.LongIfRaced(t)
 	file := func(i int) Query {
 		query := q(fmt.Sprint("/file", i))
 		query.Class = Other
