@@ -17,8 +17,15 @@ func (u *Upload) HeadSum() uint32 {
 	if u.Unloaded != nil {
 		return u.Unloaded.Head
 	}
-	head, _ := u.Buffer.View(0)
-	return crc32.ChecksumIEEE(head[:min(len(head), headBytes)])
+	var sum uint32
+	left := headBytes
+	EachView(u.Buffer, func(v []byte) bool {
+		v = v[:min(len(v), left)]
+		sum = crc32.Update(sum, crc32.IEEETable, v)
+		left -= len(v)
+		return left > 0
+	})
+	return sum
 }
 
 // SameBytes reports whether two complete uploads have the same bytes.
