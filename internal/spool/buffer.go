@@ -10,9 +10,8 @@ import (
 // A chunk is one piece of a Buffer's memory. start never changes, nor do data's bytes up to the
 // released offset.
 type chunk struct {
-	start   int64
-	data    []byte // all its room: the Buffer knows how much of it is written
-	adopted bool   // data is not from the Slab
+	start int64
+	data  []byte // all its room: the Buffer knows how much of it is written
 }
 
 func (c *chunk) end() int64 { return c.start + int64(len(c.data)) }
@@ -25,7 +24,7 @@ type Buffer struct {
 	state     atomic.Uint32 // a web.State; stored after released
 	standby   atomic.Bool   // it is from [Slab.NewStandby], and no socket can have its pages
 	declined  atomic.Int32  // calls of File while it was on standby
-	shared    atomic.Bool   // others may keep its memory
+	shared    atomic.Bool   // others may keep its memory in the Go heap
 	scattered atomic.Bool   // it has adopted bytes, which could move into sendable memory
 	reads     atomic.Int32  // from its start, while it was scattered
 	released  atomic.Int64  // bytes from here on are invisible
@@ -201,7 +200,7 @@ func (b *Buffer) Close() {
 		return
 	}
 	for _, c := range *b.chunks.Swap(new([]chunk)) {
-		if c.adopted || b.shared.Load() && !b.slab.inFile(c.data) {
+		if b.shared.Load() && !b.slab.inFile(c.data) {
 			b.slab.forget(c.data)
 		} else {
 			b.slab.put(c.data, b.standby.Load())

@@ -20,18 +20,20 @@ func (w *Writer) Adopt(p []byte) {
 		data := chunks[last].data
 		chunks[last].data = data[:len(data)+len(p)]
 	} else {
-		chunks = append(chunks, chunk{start: w.written, data: p, adopted: true})
+		chunks = append(chunks, chunk{start: w.written, data: p})
 	}
 	w.written += int64(len(p))
 	w.b.slab.inUse.Add(int64(len(p)))
+	w.b.shared.Store(true)
 	w.b.chunks.Store(&chunks)
 	w.b.scattered.Store(w.b.slab.Sends())
 }
 
-// continuesWith reports whether p, which is not empty, follows an adopted chunk in the same array.
+// continuesWith reports whether p, which is not empty, follows the chunk in the same array. A chunk from the Slab
+// fills its array, so nothing follows it.
 func (c *chunk) continuesWith(p []byte) bool {
 	after := c.data[len(c.data):cap(c.data)]
-	return c.adopted && len(after) >= len(p) && &after[0] == &p[0]
+	return len(after) >= len(p) && &after[0] == &p[0]
 }
 
 // Share implements [web.Sharer]. The Slab does not use the Buffer's memory again then. Sendable memory cannot be
@@ -58,7 +60,7 @@ func (b *Buffer) Share(off, n int64) *web.Shared {
 }
 
 // PopularReads is how often an adopted payload is read from its start before it gets a copy that the kernel can send
-// from. For so few readers, new pages cost more than they save.
+// from. For so few readers, new pages cost more than they save. A response reads the start two or three times.
 const PopularReads = 16
 
 // countRead notes a reader of adopted bytes, and moves them into sendable memory once they are popular. Readers that
@@ -68,8 +70,8 @@ func (b *Buffer) countRead() {
 		return
 	}
 	old, size := *b.chunks.Load(), b.Size()
-	hasOwn := slices.ContainsFunc(old, func(c chunk) bool { return !c.adopted })
-	if hasOwn || size < leastSent {
+	mapped := slices.ContainsFunc(old, func(c chunk) bool { return b.slab.inFile(c.data) })
+	if mapped || size < leastSent {
 		return
 	}
 	w, copied := b.slab.New(size)
