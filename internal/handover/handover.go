@@ -9,6 +9,7 @@ import (
 	"crypto/rand"
 	"net/http"
 	"sync"
+	"sync/atomic"
 
 	"weir/internal/web"
 )
@@ -18,13 +19,26 @@ const (
 	ticketField = "Weir-Handover"
 	// leastShared is the smallest body that is worth it, in bytes.
 	leastShared = 16 << 10
+	// maxOpen bounds the bytes of bodies that the client has not closed. No other limit counts them: the server has let
+	// go of them, and they occupy no connection. A cache closes those that it stores at once.
+	maxOpen = 32 << 20
 )
 
 // A Table has the bodies that are on their way. The zero value is ready for use.
 type Table struct {
 	mu     sync.Mutex
 	bodies map[string]*web.Shared // by the tickets of waiting requests; nil: none was left so far
+	open   atomic.Int64           // the cost of the bodies that were left and are not closed yet
 }
+
+// An openBody counts against maxOpen until it is closed.
+type openBody struct {
+	web.Body
+	release func()
+}
+
+// Close implements [web.Body].
+func (b *openBody) Close() { b.release() }
 
 // Client wraps the client of the server. It tells count the length of each body that was handed over.
 func (t *Table) Client(next web.Handler, count func(bytes int64)) web.Handler {
@@ -34,7 +48,11 @@ func (t *Table) Client(next web.Handler, count func(bytes int64)) web.Handler {
 		req.Header.Set(ticketField, ticket)
 		resp, err := next.Serve(ctx, req)
 		body := t.redeem(ticket)
-		if err != nil || body == nil || resp.Get(ticketField) != ticket {
+		if body == nil {
+			return resp, err
+		}
+		if err != nil || resp.Get(ticketField) != ticket {
+			body.Close()
 			return resp, err
 		}
 		resp.Close()
@@ -79,12 +97,17 @@ func (t *Table) leave(ticket string, body web.Body) bool {
 		return false
 	}
 	shared := web.Share(body)
+	if shared == nil || shared.Cost > 2*shared.Len() { // a copy of a small part keeps less memory
+		return false
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	left, waits := t.bodies[ticket]
-	if shared == nil || !waits || left != nil {
+	if !waits || left != nil || t.open.Load() >= maxOpen {
 		return false
 	}
+	t.open.Add(shared.Cost)
+	shared.Body = &openBody{shared.Body, sync.OnceFunc(func() { t.open.Add(-shared.Cost) })}
 	t.bodies[ticket] = shared
 	return true
 }
