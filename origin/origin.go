@@ -244,6 +244,7 @@ func (o *Origin) tick(now time.Time) {
 
 // Close releases all media. Nothing may be pushed or served afterwards.
 func (o *Origin) Close() error {
+	o.env.Metrics.PrepareToForgetAll()
 	for _, c := range *o.channels.Load() {
 		c.close()
 	}

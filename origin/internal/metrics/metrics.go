@@ -159,7 +159,7 @@ func (m *Set) Begin(channel, state string) {
 	if m.hidden {
 		return
 	}
-	m.SetState(channel, state)
+	m.States.WithLabelValues(channel, state).Set(1) // SetState would visit the series of all channels
 	m.Warnings.WithLabelValues(channel).Set(0)
 	for _, v := range []*prometheus.CounterVec{m.Segments, m.Discontinuities, m.Parts, m.PartsUnfit, m.Repeated, m.Filler, m.Gathered} {
 		v.WithLabelValues(channel)
@@ -189,7 +189,7 @@ func (m *Set) Forget(channel string) {
 	m.Gaps.DeletePartialMatch(is)
 	m.Discontinuities.Delete(is)
 	m.TooLong.DeletePartialMatch(is)
-	m.Gathered.DeletePartialMatch(is)
+	m.Gathered.Delete(is)
 	m.LastPublish.Delete(is)
 	m.Warnings.Delete(is)
 	m.Renditions.Delete(is)
@@ -200,6 +200,13 @@ func (m *Set) Forget(channel string) {
 	m.onAir.DeletePartialMatch(is)
 	m.leader.Delete(is)
 	m.RangesIgnored.DeletePartialMatch(is)
+}
+
+// PrepareToForgetAll deletes the series that Forget has to search, so that forgetting all channels takes linear time.
+func (m *Set) PrepareToForgetAll() {
+	for _, v := range []interface{ Reset() }{m.Gaps, m.TooLong, m.States, m.healthy, m.onAir, m.RangesIgnored} {
+		v.Reset()
+	}
 }
 
 // PublishedAt notes when a channel last published a segment.
