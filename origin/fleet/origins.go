@@ -54,7 +54,7 @@ type Lineup struct {
 // Lineup returns the fleet's channels.
 func (f *Fleet) Lineup() Lineup {
 	v := f.view.Load()
-	l := Lineup{Listings: map[string]json.RawMessage{}, Origins: map[string][]string{}}
+	l := Lineup{Listings: map[string]json.RawMessage{}, Origins: make(map[string][]string, len(v.placed))}
 	for name, n := range v.nodes {
 		l.Listings[name] = n.value.Listings
 	}

@@ -41,12 +41,12 @@ type catalogPart struct {
 	from      catalogSources
 	added     uint64          // the revision of the added channels that the catalogue has
 	undefined map[string]bool // what undefinedNames returned then
+	listed    *fleetListings  // those that the catalogue has
 }
 
 type catalogSources struct {
 	config      *config.Origin
 	reloads     uint64
-	added       uint64 // only in a fleet
 	fleet       *fleetListings
 	encrypted   *policy.Rules
 	unavailable error
@@ -130,16 +130,17 @@ func (b *originNode) catalogContents() *catalog.Contents {
 	} else if !library.Loaded() && time.Since(p.opened) < waitForFilms {
 		from.unavailable = errCatalogLoading
 	}
-	if b.fleet != nil {
-		from.added = added
+	if p.from.fleet != nil { // catalogChanges brings the difference
+		p.from.fleet = from.fleet
 	}
 	if from == p.from {
 		return p.contents
 	}
 	cfg := from.config
 	var channels []string
+	p.added, p.listed = added, from.fleet
 	if b.fleet == nil {
-		p.added, p.undefined = added, b.transcoder.lineup.undefinedNames()
+		p.undefined = b.transcoder.lineup.undefinedNames()
 		channels = b.transcoder.lineup.namesWith(p.undefined)
 	}
 	c := &catalog.Contents{Unavailable: from.unavailable, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL,
@@ -149,22 +150,18 @@ func (b *originNode) catalogContents() *catalog.Contents {
 		c.Channels = append(c.Channels, p.channel(name, listingOf(new(b.transcoder.lineup.settings(name))), c.Zone))
 	}
 	if from.fleet != nil {
-		zones := map[string]*time.Location{}
-		for name, l := range from.fleet.channels {
-			if zones[l.zone] == nil {
-				zones[l.zone] = (&config.Catalog{TimeZone: l.zone}).Zone()
-			}
-			c.Channels = append(c.Channels, p.channel(name, b.transcoder.lineup.withDefinition(name, l), zones[l.zone]))
+		for _, x := range b.fleetChannels(slices.Collect(maps.Keys(from.fleet.channels))) {
+			c.Channels = append(c.Channels, *x)
 		}
 	}
 	p.contents, p.from = c, from
 	return c
 }
 
-// catalogChanges returns the channels that differ from what the catalogue has. Those of a fleet come with its contents.
+// catalogChanges returns the channels that differ from what the catalogue has.
 func (b *originNode) catalogChanges() map[string]*catalog.Channel {
 	if b.fleet != nil {
-		return nil
+		return b.fleetChanges()
 	}
 	p, l := &b.catalog, b.transcoder.lineup
 	names, added := l.added.ChangedSince(p.added)
@@ -182,6 +179,37 @@ func (b *originNode) catalogChanges() map[string]*catalog.Channel {
 		}
 	}
 	return changed
+}
+
+// fleetChanges is catalogChanges in a fleet.
+func (b *originNode) fleetChanges() map[string]*catalog.Channel {
+	p := &b.catalog
+	if p.listed == nil {
+		return nil
+	}
+	names, added := b.added.ChangedSince(p.added)
+	if p.listed != p.from.fleet { // the schedules were configured anew with it
+		names = slices.Concat(names, p.from.fleet.differences(p.listed), b.playout.Names())
+	}
+	p.added, p.listed = added, p.from.fleet
+	return b.fleetChannels(names)
+}
+
+// fleetChannels returns some channels for the catalogue, with nil for one that the fleet does not list.
+func (b *originNode) fleetChannels(names []string) map[string]*catalog.Channel {
+	some, zones := map[string]*catalog.Channel{}, map[string]*time.Location{}
+	for _, name := range names {
+		l, ok := b.catalog.listed.channels[name]
+		if !ok {
+			some[name] = nil
+			continue
+		}
+		if zones[l.zone] == nil {
+			zones[l.zone] = (&config.Catalog{TimeZone: l.zone}).Zone()
+		}
+		some[name] = new(b.catalog.channel(name, b.transcoder.lineup.withDefinition(name, l), zones[l.zone]))
+	}
+	return some
 }
 
 // undefinedNames returns the channels that are listed also without a definition: they run, or have a stored schedule.

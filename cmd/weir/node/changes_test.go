@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"testing"
 
+	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
 	"weir/internal/api"
 )
@@ -63,4 +64,39 @@ func TestAChangeOfAChannelCostsTheSameBesideThousands(t *testing.T) {
 	if many > few*3/2 { // the tree of the records is deeper
 		t.Error("the cost depends on the other channels")
 	}
+}
+
+// Apps see a change at each origin of a fleet, although no origin builds its catalogue anew for it.
+func TestTheCataloguesOfAFleetFollowEachChange(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	database, ctx := pgserver.Start(t).URL, t.Context()
+	var origins []*api.Client
+	for range 2 {
+		cfg := operatedConfig(t)
+		cfg.Encoder.FFmpeg, cfg.Encoder.ChannelsFile = "ffmpeg", ""
+		cfg.Database, cfg.Fleet.Listen = database, "127.0.0.1:0"
+		o := newOperator(t, cfg)
+		o.findsFFmpeg()
+		origins = append(origins, o.Client)
+	}
+	f := func(listed bool) {
+		t.Helper()
+		for _, o := range origins {
+			eventually(t, fmt.Sprint("listed: ", listed), func() bool {
+				_, err := o.Listing(ctx, "channel", "news")
+				return listed == (err == nil)
+			})
+		}
+	}
+	f(false)
+	settings := map[string]any{"input": "http://127.0.0.1:9/", "on_demand": true}
+	if _, err := origins[0].Define(ctx, "news", settings); err != nil {
+		t.Fatal(err)
+	}
+	f(true)
+	if _, err := origins[1].Remove(ctx, "news"); err != nil {
+		t.Fatal(err)
+	}
+	f(false)
 }

@@ -1,10 +1,10 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -94,7 +94,7 @@ type fleetListings struct {
 // mergeListings returns the channels of a fleet, with those that the API added. Of the config files that name a channel
 // that of its origin counts, and else that of the first node by name; the same goes for the defaults.
 func mergeListings(l fleet.Lineup, added []string) *fleetListings {
-	m := &fleetListings{channels: map[string]listing{}, inFile: map[string]bool{}, room: l.Room}
+	m := &fleetListings{channels: make(map[string]listing, len(l.Origins)), inFile: map[string]bool{}, room: l.Room}
 	nodes, all := slices.Sorted(maps.Keys(l.Listings)), map[string]*listings{}
 	for _, node := range slices.Backward(nodes) {
 		x := new(listings)
@@ -116,19 +116,50 @@ func mergeListings(l fleet.Lineup, added []string) *fleetListings {
 		}
 	}
 	for _, name := range names {
-		var named, usual *listing
-		for _, node := range slices.Concat(l.Origins[name], nodes) {
+		if _, done := m.channels[name]; !done {
+			m.channels[name] = firstListing(all, name, l.Origins[name], nodes)
+		}
+	}
+	return m
+}
+
+// firstListing returns a channel's listing at the first of the nodes that names it, and else the first defaults.
+func firstListing(all map[string]*listings, name string, nodes ...[]string) (usual listing) {
+	found := false
+	for _, some := range nodes {
+		for _, node := range some {
 			x := all[node]
-			if c, ok := x.Channels[name]; ok && named == nil {
-				named, c.zone = &c, x.Zone
-			} else if x.Defaults != nil && usual == nil {
-				usual = new(*x.Defaults)
+			if c, ok := x.Channels[name]; ok {
+				c.zone = x.Zone
+				return c
+			}
+			if x.Defaults != nil && !found {
+				usual, found = *x.Defaults, true
 				usual.zone = x.Zone
 			}
 		}
-		m.channels[name] = *cmp.Or(named, usual, &listing{})
 	}
-	return m
+	return usual
+}
+
+// differences returns the channels that were added, changed or removed since old.
+func (m *fleetListings) differences(old *fleetListings) []string {
+	names := differing(m.inFile, old.inFile)
+	var is, was listing // outside the loop, since reflection moves them to the heap
+	for name := range m.channels {
+		var had bool
+		is = m.channels[name]
+		was, had = old.channels[name]
+		if !had || !reflect.DeepEqual(&is, &was) {
+			names = append(names, name)
+		}
+	}
+	for name := range old.channels {
+		if _, has := m.channels[name]; !has {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // fleetListings returns the listings of the origin's fleet; nil: it is in none, or has not read them yet. It puts their
