@@ -82,8 +82,8 @@ type Options struct {
 	Self   func() Node            // describes this node; called again after [Fleet.Refresh]
 	Added  func() map[string]Want // the channels that the API added, as Records has them now; likewise
 	Origin Origin                 // nil: the node only encodes
-	// Changed is called when [Fleet.Encodes] gives other results; nil: the node does not encode.
-	Changed func()
+	// Changed is called with the channels for which [Fleet.Encodes] has changed; nil: the node does not encode.
+	Changed func(channels []string)
 	// Dial returns a client of the [Fleet.Handler] of the node at an address.
 	Dial func(address string) web.Handler
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 )
@@ -18,12 +17,9 @@ type Placement struct {
 	Want       Want   `json:"want,omitzero"`
 }
 
-// stored returns w as it is read from a record.
-func (w Want) stored() Want {
-	if len(w.Needs) == 0 {
-		w.Needs = nil
-	}
-	return w
+func (w Want) equal(x Want) bool {
+	return w.Cost == x.Cost && slices.Equal(w.Needs, x.Needs) && w.Pair == x.Pair && w.Local == x.Local &&
+		w.Pushed == x.Pushed && w.By == x.By && w.Digest == x.Digest
 }
 
 // A place is a node, or the two origins of a pair, each of which has all of the pair's channels.
@@ -63,8 +59,9 @@ type plan struct {
 }
 
 func newPlan(k *facts) *plan {
-	p := &plan{places: map[string]*place{}, wants: maps.Collect(maps.All(k.added)), only: map[string][]string{},
+	p := &plan{places: map[string]*place{}, wants: make(map[string]Want, len(k.added)), only: map[string][]string{},
 		moves: map[string]Placement{}, problems: map[string]string{}}
+	maps.Copy(p.wants, k.added)
 	p.findPlaces(k)
 	p.readFiles(k)
 	var pending, removed []string
@@ -77,7 +74,7 @@ func newPlan(k *facts) *plan {
 		p.count(s.value, 1)
 	}
 	for name, w := range p.wants {
-		if old, placed := k.placed[name]; !placed || !p.suits(name, old.value) || !reflect.DeepEqual(old.value.Want, w.stored()) {
+		if old, placed := k.placed[name]; !placed || !p.suits(name, old.value) || !w.equal(old.value.Want) {
 			pending = append(pending, name)
 		}
 	}

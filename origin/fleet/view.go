@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"reflect"
 	"slices"
 	"time"
 
@@ -44,18 +43,36 @@ func (f *Fleet) newView(old *view) *view {
 			v.placer = name
 		}
 	}
-	v.directory = &directory.Directory{Fleet: f.o.ID(), Channels: map[string]directory.Placement{}}
+	v.directory = &directory.Directory{Fleet: f.o.ID(), Channels: v.directoryChannels()}
 	if v.here != "" {
 		v.directory.Self = f.o.Name
 	}
-	for name, s := range k.placed {
-		v.directory.Channels[name] = directory.Placement{Generation: s.value.Generation,
-			Origins: slices.Sorted(slices.Values(v.nodesOf(s.value.Origin))), Former: slices.Sorted(slices.Values(v.nodesOf(s.value.Former)))}
-	}
-	if old != nil && reflect.DeepEqual(old.directory, v.directory) {
+	if old != nil && sameDirectory(old.directory, v.directory) {
 		v.directory = old.directory
 	}
 	return v
+}
+
+// directoryChannels returns the placements as edges receive them. The channels of a place share the list of its nodes.
+func (v *view) directoryChannels() map[string]directory.Placement {
+	nodes := map[string][]string{}
+	for name, at := range v.plan.places {
+		nodes[name] = slices.Clip(slices.Sorted(slices.Values(at.nodes)))
+	}
+	all := make(map[string]directory.Placement, len(v.placed))
+	for name, s := range v.placed {
+		p := &s.value
+		all[name] = directory.Placement{Generation: p.Generation, Origins: nodes[p.Origin], Former: nodes[p.Former]}
+	}
+	return all
+}
+
+// sameDirectory compares the fields that a view sets.
+func sameDirectory(a, b *directory.Directory) bool {
+	same := func(x, y directory.Placement) bool {
+		return x.Generation == y.Generation && slices.Equal(x.Origins, y.Origins) && slices.Equal(x.Former, y.Former)
+	}
+	return a.Fleet == b.Fleet && a.Self == b.Self && maps.EqualFunc(a.Channels, b.Channels, same)
 }
 
 // nodesOf returns the nodes of a place, one that is alive first.
@@ -92,22 +109,30 @@ func (f *Fleet) enact(ctx context.Context, v *view) {
 	}
 	old := f.view.Swap(v)
 	close(old.replaced)
-	changed := false
-	for _, x := range []*view{old, v} {
-		for name := range x.placed {
-			changed = changed || old.encodes(name) != v.encodes(name)
-		}
-	}
-	if changed && f.o.Changed != nil {
-		f.o.Changed()
+	changed := append(v.encodedUnlike(old), old.encodedUnlike(v)...)
+	if len(changed) > 0 && f.o.Changed != nil {
+		f.o.Changed(changed)
 	}
 	f.metrics.show(v, &f.self)
 	f.logChanges(old, v)
 }
 
+// encodedUnlike returns the channels that this node encodes in v, and not in another view.
+func (v *view) encodedUnlike(other *view) (channels []string) {
+	for name, s := range v.placed {
+		if v.here != "" && s.value.Encoder == v.here && !other.encodes(name) {
+			channels = append(channels, name)
+		}
+	}
+	return channels
+}
+
 func (f *Fleet) logChanges(old, v *view) {
 	for name, s := range v.placed {
 		p, was := s.value, old.placed[name].value
+		if v.here == old.here && p.Origin == was.Origin && p.Encoder == was.Encoder {
+			continue
+		}
 		if was.Origin != "" && (v.publishes(name) && !old.publishes(name) || v.encodes(name) && !old.encodes(name)) {
 			f.metrics.moves.Inc()
 			f.o.Log.Info("channel has moved here", "channel", name, "origin", p.Origin, "machine", p.Encoder, "value", "from "+was.Encoder)

@@ -123,7 +123,7 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 	if channels.added, err = added.Open(added.Options{Records: db, Log: b.log}); err != nil {
 		return err
 	}
-	serve, err := b.joinFleet(b.o, db, channels, func() { b.transcoder.followFleet() })
+	serve, err := b.joinFleet(b.o, db, channels, func(names []string) { b.transcoder.followFleet(names) })
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ import (
 
 // joinFleet makes an origin or a weir encode a node of the fleet that shares db, and has l keep to its channels. The node
 // serves the others from the step that serve adds to its life.
-func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *lineup, changed func()) (serve func() error, err error) {
+func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *lineup, changed func([]string)) (serve func() error, err error) {
 	cfg := &o.Config.Fleet
 	ln, err := openSocket(n.life, listen.Options{Key: "fleet.listen", Address: cfg.Listen, Log: n.log})
 	if err != nil {
@@ -126,10 +126,11 @@ func (l *lineup) encodesForFleet() bool {
 // addedWants returns what the channels need that the API added.
 func (l *lineup) addedWants() map[string]fleet.Want {
 	l.added.Sync()
-	all := map[string]fleet.Want{}
-	for _, name := range l.added.Names() {
-		if c, err := l.definition(name); err == nil && len(c.Input) > 0 { // the others are unusable, or wait for a publisher
-			all[name] = l.want(&c, true)
+	names := l.added.Names()
+	all := make(map[string]fleet.Want, len(names))
+	for _, name := range names {
+		if w := l.parsed(name).want; w != nil && !l.isScheduled(name) {
+			all[name] = *w
 		}
 	}
 	return all

@@ -96,6 +96,12 @@ func (l *lineup) definition(name string) (config.Channel, error) {
 	if l.isScheduled(name) {
 		return config.Channel{}, errScheduled(name)
 	}
+	d := l.parsed(name)
+	return d.channel, d.err
+}
+
+// parsed returns what the text of an added channel means under the config in force.
+func (l *lineup) parsed(name string) *definition {
 	cfg, text := l.config(), l.added.Definition(name)
 	known, _ := l.definitions.Load(name)
 	d, ok := known.(*definition)
@@ -104,9 +110,12 @@ func (l *lineup) definition(name string) (config.Channel, error) {
 		if d.err = config.CheckChannelName(name); d.err == nil {
 			d.channel, d.err = readDefinition(text, l.inherited(name), nil)
 		}
+		if cfg.InFleet() && d.err == nil && len(d.channel.Input) > 0 {
+			d.want = new(l.want(&d.channel, true))
+		}
 		l.definitions.Store(name, d)
 	}
-	return d.channel, d.err
+	return d
 }
 
 // A definition is what was made of an added channel's text under a config.
@@ -115,6 +124,7 @@ type definition struct {
 	text    json.RawMessage
 	channel config.Channel
 	err     error
+	want    *fleet.Want // nil: it is unusable or waits for a publisher, or there is no fleet
 }
 
 // unusable returns why added channels cannot be encoded here, as those that a later release on the other origin has

@@ -172,7 +172,8 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	b.public, b.ingest, b.beforeBody, b.folderIngest = b.origin.Viewers(), b.origin.Ingest(), b.origin.BeforeBody, b.origin.LocalIngest()
 	serveFleet := func() error { return nil }
 	if b.database != nil {
-		if serveFleet, err = b.joinFleet(b.o, b.database, channels, func() { b.transcoder.followFleet() }); err != nil {
+		moved := func(names []string) { b.transcoder.followFleet(names) }
+		if serveFleet, err = b.joinFleet(b.o, b.database, channels, moved); err != nil {
 			return err
 		}
 		f := channels.fleet

@@ -167,6 +167,11 @@ func (t *transcoder) applyChanges(names ...string) error {
 	if t.lineup.fleet != nil {
 		t.lineup.fleet.Refresh()
 	}
+	return t.followChanges(names)
+}
+
+// followChanges is follow for only the named channels and those whose records have changed.
+func (t *transcoder) followChanges(names []string) error {
 	loop.Wake(t.wake)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -188,9 +193,9 @@ func distinct(names []string) []string {
 	return slices.Compact(names)
 }
 
-// followFleet has the encoder run the channels that are placed on this node.
-func (t *transcoder) followFleet() {
-	if err := t.follow(); err != nil {
+// followFleet has the encoder start or stop channels that have come to this node or left it.
+func (t *transcoder) followFleet(names []string) {
+	if err := t.followChanges(names); err != nil {
 		t.log.Error("channels cannot be changed", "error", err)
 	}
 }
