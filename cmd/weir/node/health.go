@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"os"
 
@@ -11,6 +12,7 @@ import (
 	"weir/cmd/weir/node/health"
 	"weir/internal/api"
 	"weir/internal/web"
+	"weir/origin"
 	"weir/origin/fleet"
 )
 
@@ -18,7 +20,7 @@ import (
 type healthPart struct {
 	monitor    *health.Monitor
 	fleetName  string                        // "": the node is in no fleet
-	fleetNodes func() map[string]web.Handler // nil: likewise
+	otherNodes func() map[string]web.Handler // of its fleet or pair; nil: it is alone
 }
 
 // ignoresMachine reports whether the node is to behave alike on an idle and a busy machine, as tests need it to.
@@ -54,7 +56,7 @@ func (n *Node) reportHealth(o *admin.Options) {
 		return s
 	}
 	id := rand.Text()
-	o.FleetNodes = n.health.fleetNodes
+	o.OtherNodes = n.health.otherNodes
 	o.Machine = func() api.Machine {
 		u := n.machine.Use()
 		return api.Machine{ID: id, Name: cmp.Or(n.health.fleetName, n.name), Use: &api.MachineUse{
@@ -75,7 +77,26 @@ func (n *Node) peerMachine() web.Handler {
 func (n *Node) shareHealth(f *fleet.Fleet, name string) {
 	f.Offer(fleet.Machine, n.peerMachine())
 	n.health.fleetName = name
-	n.health.fleetNodes = func() map[string]web.Handler { return f.Others(fleet.Machine) }
+	n.health.otherNodes = func() map[string]web.Handler { return f.Others(fleet.Machine) }
+}
+
+// shareHealthWithPeer has the origins of a pair exchange reports. It returns next with the path for that.
+func (b *originNode) shareHealthWithPeer(next web.Handler) web.Handler {
+	if b.fleet == nil { // a fleet has both among its nodes
+		b.health.otherNodes = func() map[string]web.Handler {
+			if b.origin.PeerStatus().State == origin.PeerAway { // which is a warning already
+				return nil
+			}
+			return map[string]web.Handler{admin.PeerName: b.link}
+		}
+	}
+	own := b.peerMachine()
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if req.Path == admin.PeerMachinePath {
+			return own.Serve(ctx, req)
+		}
+		return next.Serve(ctx, req)
+	})
 }
 
 // exportLimits lets the monitor compare the origin with the config that is in force.

@@ -2,7 +2,10 @@ package node
 
 import (
 	"fmt"
+	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
@@ -72,6 +75,51 @@ func TestAnEdgeReportsViewersWhomItsOriginFailed(t *testing.T) {
 	ask(t, "GET", "http://"+e.Addrs().Viewers+"/live/news/1.ts")
 	startOrigin(t, c)
 	e.awaitProblem(t, 1, "1 request was answered with 502 or 504")
+}
+
+// The viewer has received 200, so no count of statuses shows this failure.
+func TestAnEdgeReportsAResponseThatItCutShort(t *testing.T) {
+	t.Parallel()
+	fail := make(chan struct{})
+	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/vod/film/1.ts" || r.Header.Get("Range") != "" {
+			http.NotFound(w, r)
+			return
+		}
+		w.Header().Set("Cache-Control", "max-age=60")
+		w.Header().Set("Content-Length", "200000")
+		_, _ = w.Write(make([]byte, 100_000))
+		<-fail
+	}))
+	defer origin.Close()
+	e := startEdge(t, edgeConfig(origin.URL))
+	resp, err := http.Get("http://" + e.Addrs().Viewers + "/vod/film/1.ts")
+	close(fail)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if n, err := io.Copy(io.Discard, resp.Body); err == nil {
+		t.Fatalf("%s with %d bytes looks complete", resp.Status, n)
+	}
+	e.awaitProblem(t, 1, "1 response was cut short")
+}
+
+func TestAnOriginReportsTheProblemsOfItsPeer(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	a, b := newPairSites(t)
+	b.more = "limits: {connections: 1}"
+	a.start(pairKey)
+	a.awaitProblem(t, 1, "the other origin is away")
+	b.start(pairKey)
+	holdConnection(t, b.Addrs().Viewers)
+	holdConnection(t, b.Addrs().Viewers)
+	a.awaitProblem(t, 2, `refused[^{]*raise limits.connections 1 \[peer\]`)
+
+	c := edgeConfig("http://" + a.Addrs().Viewers)
+	c.Admin.Origins = []string{"http://" + a.Addrs().Admin, "http://" + b.Addrs().Admin}
+	startEdge(t, c).awaitProblem(t, 3, `raise limits.connections 1 \[`+b.Addrs().Admin)
 }
 
 func TestOnlyOperatorsReadTheMachines(t *testing.T) {

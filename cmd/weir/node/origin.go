@@ -262,7 +262,7 @@ func (b *originNode) servePeer(cfg *config.Peer) error {
 		return err
 	}
 	b.addrs.Peers = ln.Addr()
-	s, err := b.link.NewServer(b.origin.PeerHandler())
+	s, err := b.link.NewServer(b.shareHealthWithPeer(b.origin.PeerHandler()))
 	if err != nil {
 		return err
 	}

@@ -291,7 +291,9 @@ func (t *exchange) advance() (err error) {
 	case len(p) == 0 && st == web.Open:
 		return nil
 	case len(p) == 0 && st == web.Aborted:
-		return web.AbortReason(t.body)
+		err = web.AbortReason(t.body)
+		t.BodyFailed(t.want, err)
+		return err
 	case t.want >= 0 && t.off+int64(len(p)) > t.want:
 		return adapter.ErrLonger
 	case len(p) == 0 && t.want >= 0 && t.off != t.want:

@@ -57,7 +57,7 @@ type Options struct {
 	Linking *Linking              // nil: the node is no edge
 
 	Machine    func() api.Machine            // this node's ID, name and use; nil: not known
-	FleetNodes func() map[string]web.Handler // the others, which serve PeerMachinePath; nil: it is in no fleet
+	OtherNodes func() map[string]web.Handler // of its fleet or pair, which serve PeerMachinePath; nil: none
 
 	TLS        func() *tls.Config    // for the next connection, or nil for none; nil: never
 	Site       func() string         // the URL by which other machines reach the listener with TLS, or ""; nil: there is none

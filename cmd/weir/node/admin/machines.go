@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -15,8 +16,11 @@ import (
 	"weir/internal/web"
 )
 
-// PeerMachinePath is where a node reports its [api.Machine] to the other edges or to the nodes of its fleet.
+// PeerMachinePath is where a node reports its [api.Machine] to the other edges or to the nodes of its fleet or pair.
 const PeerMachinePath = "/-/machine"
+
+// PeerName is what an origin calls the other one of its pair, which has no name outside a fleet.
+const PeerName = "peer"
 
 // Limits of a request for it. The timeout is below originTimeout, within which an origin reports its whole fleet.
 const (
@@ -39,8 +43,8 @@ func (a *Server) listMachines(r *http.Request) (int, any, error) {
 			calls.Go(func() { add(fetchMachine(r.Context(), p.Name(), p)) })
 		}
 	}
-	if a.o.FleetNodes != nil {
-		for name, node := range a.o.FleetNodes() {
+	if a.o.OtherNodes != nil {
+		for name, node := range a.o.OtherNodes() {
 			calls.Go(func() { add(fetchMachine(r.Context(), name, node)) })
 		}
 	}
@@ -51,8 +55,14 @@ func (a *Server) listMachines(r *http.Request) (int, any, error) {
 		}
 	}
 	calls.Wait()
-	slices.SortFunc(others, func(a, b api.Machine) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(others, compareMachines)
 	return http.StatusOK, api.ListMachines(append([]api.Machine{a.Machine()}, others...)), nil
+}
+
+// compareMachines orders by name. Peers come last, so that an origin which is listed twice keeps the name of its host.
+func compareMachines(a, b api.Machine) int {
+	last := map[string]int{PeerName: 1}
+	return cmp.Or(last[a.Name]-last[b.Name], strings.Compare(a.Name, b.Name))
 }
 
 // Machine returns this node's report.
@@ -83,7 +93,7 @@ func fetchMachine(ctx context.Context, name string, node web.Handler) (m api.Mac
 	return m
 }
 
-// machines returns an origin, and the other nodes of its fleet.
+// machines returns an origin, and the other nodes of its fleet or pair.
 func (o Origins) machines(ctx context.Context, origin string, header http.Header) []api.Machine {
 	ctx, cancel := context.WithTimeout(ctx, originTimeout)
 	defer cancel()
