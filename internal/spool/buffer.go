@@ -19,17 +19,13 @@ func (c *chunk) end() int64 { return c.start + int64(len(c.data)) }
 // A Buffer is the readable side of a payload. It is a [web.Body]; View and Len take no lock.
 // Readers hold a reference, which Close gives up.
 type Buffer struct {
-	slab      *Slab
-	refs      Refs
-	state     atomic.Uint32 // a web.State; stored after released
-	standby   atomic.Bool   // it is from [Slab.NewStandby], and no socket can have its pages
-	declined  atomic.Int32  // calls of File while it was on standby
-	shared    atomic.Bool   // others may keep its memory in the Go heap
-	scattered atomic.Bool   // it has adopted bytes, which could move into sendable memory
-	reads     atomic.Int32  // from its start, while it was scattered
-	released  atomic.Int64  // bytes from here on are invisible
-	length    atomic.Int64  // announced or final length; -1: unknown
-	chunks    atomic.Pointer[[]chunk]
+	slab     *Slab
+	refs     Refs
+	status   status       // its state is set after released
+	uses     atomic.Int32 // calls of File on standby, and reads from its start while it is scattered
+	released atomic.Int64 // bytes from here on are invisible
+	length   atomic.Int64 // announced or final length; -1: unknown
+	chunks   atomic.Pointer[[]chunk]
 
 	mu   sync.Mutex
 	open *opened // guarded by mu; nil: there are no watchers, and it was not aborted
@@ -72,7 +68,7 @@ func (b *Buffer) Cost() int64 {
 }
 
 // State returns how far the payload is.
-func (b *Buffer) State() web.State { return web.State(b.state.Load()) }
+func (b *Buffer) State() web.State { return b.status.state() }
 
 // Err returns why the payload was aborted, nil if it was not.
 func (b *Buffer) Err() error {
@@ -87,12 +83,12 @@ func (b *Buffer) Err() error {
 // View implements [web.Body].
 func (b *Buffer) View(off int64) ([]byte, web.State) {
 	// The state first: once it is final released does not change.
-	st := web.State(b.state.Load())
+	st := b.status.state()
 	rel := b.released.Load()
 	if off >= rel {
 		return nil, st
 	}
-	if off == 0 && st == web.Complete && b.scattered.Load() {
+	if off == 0 && st == web.Complete && b.status.has(scattered) {
 		b.countRead()
 	}
 	cs := *b.chunks.Load()
@@ -120,11 +116,11 @@ func (b *Buffer) File(off int64) (fd uintptr, pos, n int64, ok bool) {
 	if pos = b.slab.sent.offset(p); pos < 0 {
 		return 0, 0, 0, false
 	}
-	if b.standby.Load() { // a store at each call would slow readers on other processors
-		if b.declined.Add(1) <= CopiedSends*int32(len(*b.chunks.Load())) {
+	if b.status.has(onStandby) { // a store at each call would slow readers on other processors
+		if b.uses.Add(1) <= CopiedSends*int32(len(*b.chunks.Load())) {
 			return 0, 0, 0, false
 		}
-		b.standby.Store(false)
+		b.status.clear(onStandby)
 	}
 	return uintptr(b.slab.sent.fd), pos, int64(len(p)), true
 }
@@ -132,7 +128,7 @@ func (b *Buffer) File(off int64) (fd uintptr, pos, n int64, ok bool) {
 // Watch implements [web.Body].
 func (b *Buffer) Watch(off int64, wake func()) (stop func()) {
 	b.mu.Lock()
-	if off < b.released.Load() || web.State(b.state.Load()) != web.Open {
+	if off < b.released.Load() || b.status.state() != web.Open {
 		b.mu.Unlock()
 		wake()
 		return func() {}
@@ -168,7 +164,7 @@ func (b *Buffer) notify() {
 		b.mu.Unlock()
 		return
 	}
-	rel, final := b.released.Load(), web.State(b.state.Load()) != web.Open
+	rel, final := b.released.Load(), b.status.state() != web.Open
 	var due []*watcher
 	keep := o.watchers[:0]
 	for _, w := range o.watchers {
@@ -182,7 +178,7 @@ func (b *Buffer) notify() {
 	}
 	clear(o.watchers[len(keep):])
 	o.watchers = keep
-	if web.State(b.state.Load()) == web.Complete {
+	if b.status.state() == web.Complete {
 		b.open = nil
 	}
 	b.mu.Unlock()
@@ -200,10 +196,10 @@ func (b *Buffer) Close() {
 		return
 	}
 	for _, c := range *b.chunks.Swap(new([]chunk)) {
-		if b.shared.Load() && !b.slab.inFile(c.data) {
+		if b.status.has(shared) && !b.slab.inFile(c.data) {
 			b.slab.forget(c.data)
 		} else {
-			b.slab.put(c.data, b.standby.Load())
+			b.slab.put(c.data, b.status.has(onStandby))
 		}
 	}
 }

@@ -24,9 +24,11 @@ func (w *Writer) Adopt(p []byte) {
 	}
 	w.written += int64(len(p))
 	w.b.slab.inUse.Add(int64(len(p)))
-	w.b.shared.Store(true)
+	w.b.status.set(shared)
 	w.b.chunks.Store(&chunks)
-	w.b.scattered.Store(w.b.slab.Sends())
+	if w.b.slab.Sends() {
+		w.b.status.set(scattered)
+	}
 }
 
 // continuesWith reports whether p, which is not empty, follows the chunk in the same array. A chunk from the Slab
@@ -55,7 +57,7 @@ func (b *Buffer) Share(off, n int64) *web.Shared {
 		pieces = append(pieces, c.data[max(off, c.start)-c.start:min(end, c.end())-c.start])
 		cost += int64(len(c.data))
 	}
-	b.shared.Store(true)
+	b.status.set(shared)
 	return web.NewShared(cost, pieces...)
 }
 
@@ -66,7 +68,7 @@ const PopularReads = 16
 // countRead notes a reader of adopted bytes, and moves them into sendable memory once they are popular. Readers that
 // have a view of the adopted bytes can go on with it.
 func (b *Buffer) countRead() {
-	if b.reads.Add(1) <= PopularReads || !b.scattered.CompareAndSwap(true, false) {
+	if b.uses.Add(1) <= PopularReads || !b.status.clear(scattered) {
 		return
 	}
 	old, size := *b.chunks.Load(), b.Size()
@@ -80,6 +82,6 @@ func (b *Buffer) countRead() {
 		w.Append(c.data[:max(0, min(size, c.end())-c.start)])
 		b.slab.forget(c.data)
 	}
-	b.standby.Store(false)
+	b.status.clear(onStandby)
 	b.chunks.Store(copied.chunks.Load()) // b frees them instead of the copy
 }

@@ -36,7 +36,7 @@ func (s *Slab) NewScratch(hint int64) (*Writer, *Buffer) { return s.begin(hint, 
 // [Buffer.File] declines, and it leaves its pages to the next payload.
 func (s *Slab) NewStandby(hint int64) (*Writer, *Buffer) {
 	w, b := s.New(hint)
-	b.standby.Store(true)
+	b.status.set(onStandby)
 	return w, b
 }
 
@@ -194,7 +194,7 @@ func (w *Writer) CompleteAt(n int64) {
 	w.done = true
 	w.b.length.Store(n)
 	w.b.released.Store(n)
-	w.b.state.Store(uint32(web.Complete))
+	w.b.status.end(web.Complete)
 	w.b.notify()
 	w.b.Close()
 }
@@ -209,7 +209,7 @@ func (w *Writer) Abort(err error) {
 	w.b.mu.Lock()
 	w.b.opened().err = err
 	w.b.mu.Unlock()
-	w.b.state.Store(uint32(web.Aborted))
+	w.b.status.end(web.Aborted)
 	w.b.notify()
 	w.b.Close()
 }
