@@ -190,6 +190,9 @@ func (a *app) playTrack(ctx context.Context, base *url.URL, uri string, b *buffe
 			return err
 		}
 		if b.loaded == 0 {
+			if err := b.checkExtent(m); err != nil {
+				return err
+			}
 			next = m.MediaSequence + uint64(firstSegment(m, b.plan))
 		}
 		if next < m.MediaSequence {
@@ -225,6 +228,25 @@ func (a *app) readTrack(ctx context.Context, target *url.URL, rules *bench.Ruleb
 	return m, nil
 }
 
+// checkExtent returns an error unless a first playlist has the whole video, or begins where catch-up should.
+func (p plan) checkExtent(m *playlist.Media) error {
+	if len(m.Segments) == 0 {
+		return errors.New("the playlist is empty")
+	}
+	var length time.Duration
+	for i := range m.Segments {
+		length += m.Segments[i].Duration
+	}
+	if p.length > 0 && (length-p.length).Abs() > segment {
+		return fmt.Errorf("a video of %v lists %v", p.length, length)
+	}
+	off := m.Segments[0].ProgramDateTime.Sub(p.from)
+	if !p.from.IsZero() && off.Abs() > 3*segment {
+		return fmt.Errorf("catch-up begins %v from the requested time", off)
+	}
+	return nil
+}
+
 // firstSegment returns the index of the segment with which a player begins.
 func firstSegment(m *playlist.Media, p plan) int {
 	if m.EndList || strings.Contains(p.path, playlist.SpanMark) {
@@ -256,7 +278,7 @@ func (a *app) playTS(ctx context.Context, b *buffer) error {
 	if err != nil {
 		return err
 	}
-	stream := transportStream{}
+	stream := newTransportStream()
 	err = a.receive(resp.Body, packetSize, func(packets []byte) error {
 		length, err := stream.read(packets)
 		if err != nil || length == 0 {

@@ -156,8 +156,9 @@ func (e *ordinary) choose(dice *rand.Rand, hls bool) plan {
 		name := channel(dice.IntN(*channels) / dvrEvery * dvrEvery)
 		from := time.Now().Add(-between(dice, 3*segment, min(time.Since(e.recorded), dvr/2)))
 		p.kind, p.path = "catch-up, "+format, "/live/"+name+"/@"+from.UTC().Format("20060102T150405Z")+"/"+file
+		p.from = from
 	case hls:
-		p = plan{kind: "video, HLS", path: "/vod/movie/index.m3u8", seek: 0.8 * dice.Float64()}
+		p = plan{kind: "video, HLS", path: "/vod/movie/index.m3u8", length: movieLength, seek: 0.8 * dice.Float64()}
 	default:
 		p = plan{kind: "video, file", path: "/vod/movie/video.mp4", seek: 0.8 * dice.Float64()}
 	}
@@ -220,6 +221,7 @@ func (e *ordinary) addTrailer(file string, a *app) {
 		return err == nil && job.State.Ended()
 	})
 	if ended {
-		e.count(a.watch(e.ctx, plan{kind: "the new video", path: "/vod/trailer/index.m3u8", stay: time.Minute}))
+		p := plan{kind: "the new video", path: "/vod/trailer/index.m3u8", length: trailerLength, stay: time.Minute}
+		e.count(a.watch(e.ctx, p))
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/mpegts/damagetest"
 	"weir/internal/synctest"
+	"weir/playlist"
 )
 
 // Media that come too slowly fail an evening, and a viewer's own pause does not.
@@ -46,14 +47,23 @@ func TestAHoleInMPEGTSIsFound(t *testing.T) {
 		}
 		return stream
 	}
-	if video, err := (transportStream{}).read(looped()); err != nil || video.Round(time.Second) != 6*segment {
+	if video, err := newTransportStream().read(looped()); err != nil || video.Round(time.Second) != 6*segment {
 		t.Errorf("a whole stream has %v: %v", video, err)
 	}
-	if _, err := (transportStream{}).read(slices.Delete(looped(), 100*packetSize, 107*packetSize)); err == nil {
+	if _, err := newTransportStream().read(slices.Delete(looped(), 100*packetSize, 107*packetSize)); err == nil {
 		t.Error("lost packets pass")
 	}
+	mute := looped()
+	for packet := range slices.Chunk(mute, packetSize) {
+		if pes := pesHeader(packet); pes != nil && pes[3]&0xf0 != 0xe0 {
+			clear(pes)
+		}
+	}
+	if _, err := newTransportStream().read(mute); err == nil {
+		t.Error("a stream without audio passes")
+	}
 	clip.Length += frame
-	if _, err := (transportStream{}).read(looped()); err == nil {
+	if _, err := newTransportStream().read(looped()); err == nil {
 		t.Error("a lost frame passes")
 	}
 }
@@ -68,4 +78,20 @@ func TestALeakDoesNotLevelOff(t *testing.T) {
 	if !memoryUse.levelsOff(filling) || memoryUse.levelsOff(leaking) {
 		t.Error(memoryUse.quarters(filling), memoryUse.quarters(leaking))
 	}
+}
+
+// A video that ends early fails an evening, and so does catch-up that plays the present.
+func TestAPlaylistOfTheWrongExtentIsFound(t *testing.T) {
+	now := time.Now()
+	m := &playlist.Media{Segments: []playlist.Segment{{Duration: trailerLength, ProgramDateTime: now}}}
+	f := func(p plan, passes bool) {
+		t.Helper()
+		if err := p.checkExtent(m); (err == nil) != passes {
+			t.Errorf("%+v: %v", p, err)
+		}
+	}
+	f(plan{length: trailerLength}, true)
+	f(plan{length: movieLength}, false)
+	f(plan{from: now.Add(segment)}, true)
+	f(plan{from: now.Add(-time.Minute)}, false)
 }

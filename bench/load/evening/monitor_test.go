@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -85,6 +86,17 @@ func (s *service) sample() (sample, error) {
 		}
 	}
 	return x, nil
+}
+
+// peakMemory returns the most MiB that were ever resident. Samples miss a short peak.
+func (s *service) peakMemory() float64 {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.PID()))
+	s.must(err)
+	_, rest, _ := strings.Cut(string(text), "VmHWM:")
+	var kibibytes float64
+	_, err = fmt.Sscan(rest, &kibibytes)
+	s.must(err)
+	return kibibytes / 1024
 }
 
 // monitor samples the process, and compares weir status with what viewers see, until the evening ends. expected reports

@@ -26,9 +26,11 @@ type plan struct {
 	kind   string // the row of the table
 	path   string
 	seek   float64       // where in a video they begin, from 0 to 1
+	length time.Duration // of a video
+	from   time.Time     // where catch-up begins
 	stay   time.Duration // from the first media on
 	pause  time.Duration // in the middle of their stay, which it prolongs
-	begins func()        // is called when playback starts; may be nil
+	begins func()        // is called at the first media; may be nil
 }
 
 // A buffer is that of a player for one track. It ends the viewing when it runs empty.
@@ -53,6 +55,9 @@ func (b *buffer) put(ctx context.Context, length time.Duration) error {
 	now := time.Now()
 	if b.first.IsZero() {
 		b.first = now
+		if b.begins != nil {
+			b.begins()
+		}
 	}
 	b.loaded += length
 	switch {
@@ -64,9 +69,6 @@ func (b *buffer) put(ctx context.Context, length time.Duration) error {
 		b.dry = now.Add(b.loaded)
 		b.alarm.Stop()
 		b.alarm = time.AfterFunc(b.loaded, func() { b.fail(errStalled) })
-		if b.begins != nil {
-			b.begins()
-		}
 	default:
 		b.dry = b.dry.Add(length)
 	}

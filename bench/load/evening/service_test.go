@@ -21,10 +21,11 @@ import (
 )
 
 const (
-	bitRate     = 4e6
-	movieLength = 5 * time.Minute
-	dvr         = 5 * time.Minute // so that a long run deletes as much as it writes
-	dvrEvery    = 4               // one in so many channels is always open and has a DVR; the others are on demand
+	bitRate       = 4e6
+	movieLength   = 5 * time.Minute
+	trailerLength = 6 * time.Second
+	dvr           = 5 * time.Minute // so that a long run deletes as much as it writes
+	dvrEvery      = 4               // one in so many channels is always open and has a DVR; the others are on demand
 )
 
 // A service is weir serve with a partner's channels, and what its viewers have seen.
@@ -128,8 +129,8 @@ func (s *service) addMovie() {
 // makeTrailer returns a file that weir has to encode.
 func (s *service) makeTrailer() string {
 	dir := s.t.TempDir()
-	s.must(run(ffmpeg(dir, "-f lavfi -i testsrc2=s=1280x720:r=24000/1001 -f lavfi -i sine=r=48000 -t 6 "+
-		"-c:v libx264 -preset ultrafast -c:a aac trailer.mkv")))
+	s.must(run(ffmpeg(dir, "-f lavfi -i testsrc2=s=1280x720:r=24000/1001 -f lavfi -i sine=r=48000 -t "+
+		fmt.Sprint(trailerLength.Seconds())+" -c:v libx264 -preset ultrafast -c:a aac trailer.mkv")))
 	return filepath.Join(dir, "trailer.mkv")
 }
 

@@ -20,8 +20,8 @@ type regular struct {
 	recorded bool
 	leave    context.CancelFunc
 	left     chan struct{}
-	admitted atomic.Pointer[time.Time] // when their playback first started
-	refusal  atomic.Pointer[refusal]   // the last one
+	admitted atomic.Pointer[time.Time] // when they first received media
+	refusal  atomic.Pointer[refusal]   // the last one that names store.memory
 }
 
 // tightEvening gives weir too little memory for its channels, and then lowers the load.
@@ -42,10 +42,15 @@ func tightEvening(t *testing.T) {
 		}
 	}
 	s.say("%d channels are on air, and %d are refused", len(admitted), len(refused))
-	if len(admitted) == 0 || len(refused) == 0 {
+	if len(admitted) < 2 || len(refused) == 0 {
 		s.fail("the run needs some of each: choose another MEMORY, or more CHANNELS")
 		s.report()
 		return
+	}
+	for _, r := range refused {
+		if r.refusal.Load() == nil {
+			s.fail("%s does not play, and no response has named store.memory", r.channel)
+		}
 	}
 	s.say("viewers receive %v", refused[0].refusal.Load())
 	if now := s.status(); now.about("store.memory") == 0 || len(now.Problems) > maxLines {
@@ -61,7 +66,7 @@ func tightEvening(t *testing.T) {
 	<-over
 	s.report()
 	// The program's own pages are outside GOMEMLIMIT, and weir sets that a tenth below the limit of a cgroup.
-	if peak, most := memoryUse.peak(s.samples), float64(limit+max(limit/9, 64)); peak > most {
+	if peak, most := s.peakMemory(), float64(limit+max(limit/9, 64)); peak > most {
 		s.fail("weir took %.0f MiB, and may take %.0f", peak, most)
 	}
 }
@@ -83,9 +88,14 @@ func memoryLimit(t *testing.T) (limit int) {
 		s := startService(t, fmt.Sprintf("GOMEMLIMIT=%dMiB", ample))
 		s.say("measuring the memory that %d channels need", *channels)
 		s.tasks.Go(func() { s.monitor(func(string) bool { return true }) })
-		s.seatRegulars()
+		all := s.seatRegulars()
 		time.Sleep(30 * time.Second)
 		s.report()
+		for _, r := range all {
+			if r.admitted.Load() == nil {
+				s.fail("%s does not play with ample memory, so its need is not measured", r.channel)
+			}
+		}
 		limit = int(s.samples[len(s.samples)-1].needed * float64(ample) / 2)
 	})
 	if !measured {
@@ -116,11 +126,10 @@ func (s *service) seatRegulars() (all []*regular) {
 				v := a.watch(ctx, p)
 				no, refused := errors.AsType[*refusal](v.err)
 				if refused && no.status == http.StatusServiceUnavailable && r.admitted.Load() == nil {
-					r.refusal.Store(no)
+					if strings.Contains(no.text, "store.memory") {
+						r.refusal.Store(no)
+					}
 					v.kind, v.err = "refused newcomers", nil
-				} else if v.err != nil && v.loaded > 0 && r.admitted.Load() == nil {
-					// weir learns from a channel's first segment what it needs.
-					v.kind, v.err = "refused while buffering", nil
 				}
 				s.count(v)
 			}

@@ -13,7 +13,14 @@ const (
 
 // A transportStream finds the holes in MPEG-TS, by PID. It reads only headers: a demultiplexer for each viewer would
 // take as much processor time as weir.
-type transportStream map[int]*elementaryStream
+type transportStream struct {
+	byPID  map[int]*elementaryStream
+	silent time.Duration // of video since the last audio
+}
+
+func newTransportStream() *transportStream {
+	return &transportStream{byPID: map[int]*elementaryStream{}}
+}
 
 type elementaryStream struct {
 	counter byte
@@ -21,7 +28,7 @@ type elementaryStream struct {
 }
 
 // read checks whole packets, and returns how much video they add. The sources have no B-frames.
-func (t transportStream) read(p []byte) (video time.Duration, _ error) {
+func (t *transportStream) read(p []byte) (video time.Duration, _ error) {
 	for ; len(p) > 0; p = p[packetSize:] {
 		if p[0] != 0x47 {
 			return 0, errors.New("a packet has no sync byte")
@@ -30,10 +37,10 @@ func (t transportStream) read(p []byte) (video time.Duration, _ error) {
 			continue
 		}
 		pid, counter := int(p[1]&31)<<8|int(p[2]), p[3]&15
-		s := t[pid]
+		s := t.byPID[pid]
 		if s == nil {
 			s = &elementaryStream{pts: -1}
-			t[pid] = s
+			t.byPID[pid] = s
 		} else if counter != (s.counter+1)&15 {
 			return 0, fmt.Errorf("hole: packets of PID %d are missing", pid)
 		}
@@ -45,6 +52,12 @@ func (t transportStream) read(p []byte) (video time.Duration, _ error) {
 		step, limit := s.advance(pes), segment/4 // a packet of audio has several frames
 		if pes[3]&0xf0 == 0xe0 {
 			video, limit = video+step, frame*3/2
+			t.silent += step
+		} else {
+			t.silent = 0
+		}
+		if t.silent > 2*segment {
+			return 0, errors.New("hole: the video goes on without audio")
 		}
 		if step < 0 || step > limit {
 			return 0, fmt.Errorf("hole: the timestamps of PID %d jump by %v", pid, step)
