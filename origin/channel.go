@@ -255,6 +255,9 @@ func (c *channel) isEmpty() bool {
 	if !c.memory.Idle() && c.in.State() == StateLive && time.Since(c.memory.refusedAt) < sequence.StaleAfter {
 		return false // it needs its init segments and its numbers to return
 	}
+	if c.role.Paired() && c.in.State() == StateLive && time.Since(c.memory.evictedAt) < sequence.StaleAfter {
+		return false // a follower that has not heard of the withdrawal would take over, and send the window back
+	}
 	if c.rests() && time.Since(c.pub.Renditions().Latest()) < packager.IdleFor { // its numbers have to continue for returning viewers
 		return false
 	}

@@ -37,6 +37,7 @@ type memoryShare struct {
 	offAir    atomic.Bool   // it is refused, or has published nothing since
 	need      packager.Need // as it was when the channel last had a window
 	refusedAt time.Time     // when it was last seen to be refused
+	evictedAt time.Time     // when it last lost a window
 	logged    bool          // the log says that it is refused
 }
 
@@ -152,57 +153,98 @@ func (c *channel) accountMemory(now time.Time) {
 	if m.Need() == 0 {
 		m.need = packager.Need{}
 	}
-	if m.Idle() && use.Held > 0 && (m.of.Refused() > 0 || m.of.Load() > 1) {
+	inTheWay := m.Idle() && use.Held > 0 && (m.of.Refused() > 0 || m.of.Load() > 1)
+	c.role.ReportInTheWay(inTheWay)
+	if inTheWay || m.Idle() && c.role.InTheWayAtPeer() {
 		c.evict(now)
 	}
 	m.offAir.Store(m.Refused() || m.offAir.Load() && !m.Idle() && c.pub.View.Multivariant() == nil)
 	c.logAdmission()
 }
 
-// memoryUse returns what the channel and its hidden channels hold, and will need.
-func (c *channel) memoryUse(now time.Time) (use admission.Use) {
-	onAir := func(pub *packager.Publication) bool {
-		all := pub.Renditions()
-		return all.Alive() > 0 && now.Sub(all.Latest()) < max(admission.IdleAfter, 3*pub.TargetDuration())
-	}
+// claimMemory reports whether an ingest of the channel may publish a segment. Until the channel is on air, it claims
+// the room that its segments so far call for, so that no viewer starts on a channel that is then refused. The caller
+// holds the lock.
+func (c *channel) claimMemory(in *ingest.Channel, now time.Time) bool {
 	m := c.memory
-	use.OnAir = onAir(c.pub)
-	if use.OnAir && !m.Refused() {
-		m.need = c.pub.Renditions().Need()
-		_, standby := c.switcher.Hidden()
-		for _, in := range standby {
-			if onAir(in.Pub) { // its window is not recorded
-				n := in.Pub.Renditions().Need().WithoutDisk
-				m.need.WithDisk += n
-				m.need.WithoutDisk += n
-			}
+	if m.Refused() || c.onAir(now) {
+		return !m.Refused()
+	}
+	m.need = c.withStandby(in.Need(), in, now)
+	return m.of.Claim(&m.Ticket, c.memoryNeed(), now)
+}
+
+// onAir reports whether viewers can start to watch the channel.
+func (c *channel) onAir(now time.Time) bool {
+	return c.pub.View.Multivariant() != nil && publishes(c.pub, now)
+}
+
+// publishes reports whether pub has published lately.
+func publishes(pub *packager.Publication, now time.Time) bool {
+	all := pub.Renditions()
+	return all.Alive() > 0 && now.Sub(all.Latest()) < max(admission.IdleAfter, 3*pub.TargetDuration())
+}
+
+// withStandby adds to the need of an ingest that of the other encoders on standby, whose windows are not recorded.
+func (c *channel) withStandby(need packager.Need, of *ingest.Channel, now time.Time) packager.Need {
+	_, standby := c.switcher.Hidden()
+	for _, in := range standby {
+		if in != of && publishes(in.Pub, now) {
+			n := in.Pub.Renditions().Need().WithoutDisk
+			need.WithDisk += n
+			need.WithoutDisk += n
 		}
 	}
-	use.Need = m.need.WithDisk
-	// A refused channel writes nothing, so it goes by how the disk does for the others.
-	if !c.recorder.KeepsUp() || m.Refused() && m.of.diskLags.Load() {
-		use.Need = m.need.WithoutDisk
+	return need
+}
+
+// memoryUse returns what the channel and its hidden channels hold, and will need.
+func (c *channel) memoryUse(now time.Time) (use admission.Use) {
+	m := c.memory
+	use.OnAir = publishes(c.pub, now)
+	if use.OnAir && !m.Refused() {
+		m.need = c.withStandby(c.in.Need(), c.in, now)
 	}
-	if own := c.pub.Config.Memory; own > 0 {
-		use.Need = min(use.Need, own)
-	}
+	use.Need = c.memoryNeed()
 	for _, in := range c.ingests() {
 		use.Held += in.Pub.Renditions().Pinned(now)
 	}
 	return use
 }
 
-// evict withdraws the playlists of the channel and of its hidden channels, and frees their windows. A follower keeps
-// what its leader has sent.
+// memoryNeed returns the channel's last forecast for the disk as that is now.
+func (c *channel) memoryNeed() int64 {
+	m := c.memory
+	need := m.need.WithDisk
+	// A refused channel writes nothing, so it goes by how the disk does for the others.
+	if !c.recorder.KeepsUp() || m.Refused() && m.of.diskLags.Load() {
+		need = m.need.WithoutDisk
+	}
+	if own := c.pub.Config.Memory; own > 0 {
+		return min(need, own)
+	}
+	return need
+}
+
+// evict withdraws the playlists of the channel and of its hidden channels, and frees their windows.
 func (c *channel) evict(now time.Time) {
 	for _, in := range c.ingests() {
 		all := in.Pub.Renditions()
-		if all.Alive() == 0 && all.Pinned(now) == 0 || in == c.in && !c.role.Publishes() {
+		switch {
+		case all.Alive() == 0 && all.Pinned(now) == 0:
+			in.Interrupt()
+			continue
+		case in != c.in || all.Alive() == 0:
+		case c.role.Publishes() && c.memory.Idle():
+			c.pub.Log.Info("channel is withdrawn: its encoder has stopped, and others need its memory (store.memory)")
+		case c.role.Publishes():
+		case c.memory.Refused() && !c.role.Leading && !c.recorder.KeepsUp():
+			c.role.FallBehind()
+		default: // the disk takes the follower's window, or the leader withdraws it
 			continue
 		}
-		if in == c.in && c.memory.Idle() && all.Alive() > 0 {
-			c.pub.Log.Info("channel is withdrawn: its encoder has stopped, and others need its memory (store.memory)")
-		}
+		c.memory.evictedAt = now
+		c.role.KeepPosition()
 		in.Evict(now)
 		in.Settle(now)
 	}
@@ -247,7 +289,7 @@ func (c *channel) errRefused() error {
 
 // errOffAir is the response to the viewers of a refused channel, and nil for any other. It needs no lock.
 func (c *channel) errOffAir() error {
-	if !c.memory.offAir.Load() || c.in.State() != StateLive {
+	if !c.memory.offAir.Load() && !c.memory.Refused() || c.in.State() != StateLive {
 		return nil
 	}
 	e := response.Errorf(http.StatusServiceUnavailable, ingest.ReasonRefused,

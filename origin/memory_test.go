@@ -122,21 +122,16 @@ func TestChannelsBeyondMemoryAreRefusedWholeAndReturn(t *testing.T) {
 			e.play(50, 0, 7)
 			e.play(5, 0, 8)
 			e.went(0, 4, "+")
-			e.went(4, 7, "+-")
-			e.went(7, 8, "-")
-			if n := strings.Count(e.taken[4], "+"); n != 1 {
-				t.Errorf("it took %d segments to see that a channel does not fit", n)
-			}
+			e.went(4, 8, "-")
 			logged := strings.Count(r.log.String(), "refused")
 			if n := r.metric("weir_origin_channels_refused"); n != 4 || logged != 2*4 { // in message and reason
 				t.Errorf("%v channels are refused\n%s", n, r.log)
 			}
-			if n := r.metric("weir_origin_refusals_total", "channel_refused"); n != 3*54+5 {
+			if n := r.metric("weir_origin_refusals_total", "channel_refused"); n != 3*55+5 {
 				t.Errorf("%v refusals are counted", n)
 			}
 			e.play(25, 4, 8)
-			e.went(4, 7, "+-+")
-			e.went(7, 8, "-+")
+			e.went(4, 8, "-+")
 		})
 	}
 }

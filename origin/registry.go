@@ -161,7 +161,7 @@ func refusalIn(state State, channel string) error {
 func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *channel {
 	c := &channel{name: name, by: by, left: make(chan struct{}), memory: &memoryShare{of: &reg.memory}}
 	c.mu = &channelLock{beforeUnlock: c.passOn}
-	reg.assemble(c, packager.Options{Config: reg.channelConfig(name), Env: &reg.env, Log: reg.opts.Log.With("channel", name), Recorded: recorded}, nil, now)
+	reg.assemble(c, c, packager.Options{Config: reg.channelConfig(name), Env: &reg.env, Log: reg.opts.Log.With("channel", name), Recorded: recorded}, now)
 	reg.env.Metrics.Begin(name, StateLive.String())
 	return c
 }
@@ -175,13 +175,14 @@ func (reg *registry) newHidden(c *channel, encoder string, now time.Time) *chann
 		o.Log = o.Log.With("source", encoder)
 	}
 	hidden := &channel{name: c.name, mu: c.mu, memory: c.memory, hidden: true}
-	reg.assemble(hidden, o, c.pub, now)
+	reg.assemble(hidden, c, o, now)
 	hidden.pub.Store.Parent = c.pub.Store
 	return hidden
 }
 
-// assemble gives a channel its publication and its ingest. parent is as in [ingest.New].
-func (reg *registry) assemble(c *channel, o packager.Options, parent *packager.Publication, now time.Time) {
+// assemble gives a channel its publication and its ingest. viewed is the channel that viewers get of it: c
+// itself, unless that is hidden.
+func (reg *registry) assemble(c, viewed *channel, o packager.Options, now time.Time) {
 	o.Name, o.Store = c.name, uploads.New(reg.memoryLimits(c.name))
 	o.View = live.New(live.Options{
 		Name: c.name, DVR: o.Recorded && max(o.Config.DVR, o.Config.Archive) > 0, Pasts: reg.pasts, Faults: reg.env.Faults, Log: o.Log,
@@ -195,7 +196,12 @@ func (reg *registry) assemble(c *channel, o packager.Options, parent *packager.P
 		},
 	})
 	c.pub, c.maintainedAt = packager.New(o, now), now
-	c.in = ingest.New(c.pub, parent, c.mu, c.settle)
+	var parent *packager.Publication
+	if c.hidden {
+		parent = viewed.pub
+	}
+	admits := func(now time.Time) bool { return viewed.claimMemory(c.in, now) }
+	c.in = ingest.New(c.pub, parent, c.mu, ingest.Owner{Settle: c.settle, Admits: admits})
 }
 
 // memoryLimits returns how much memory the channel of that name may use.

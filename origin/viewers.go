@@ -12,6 +12,7 @@ import (
 	"weir/internal/progressive"
 	"weir/internal/web"
 	"weir/origin/internal/archive"
+	"weir/origin/internal/ingest"
 	"weir/origin/internal/live"
 	"weir/origin/internal/playback"
 	"weir/origin/internal/response"
@@ -88,6 +89,10 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 	if (kind == response.MediaPlaylist || kind == response.MPD || progressive.IsChunk(req.Path)) && c != nil && !past && req.Method == http.MethodGet { // edges probe by HEAD
 		c.role.Audience.Add()
 	}
+	if list && !past && !forwarded && isOffAir(c, resp, err) {
+		resp, err = o.orPeers(ctx, req, resp, err)
+		return kind, resp, err
+	}
 	// The peer may have finished a segment that still grows here, or that was abandoned. Its disk may have an archived one.
 	lacks := err == nil && (resp.Status == http.StatusNotFound || resp.Status == http.StatusNoContent || behind && resp.Grows()) || web.ReasonOf(err) == archive.Reason
 	if forwarded || !lacks || !strings.HasPrefix(req.Path, "/live/") && !strings.HasPrefix(req.Path, "/vod/") {
@@ -102,10 +107,41 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 	return kind, resp, err
 }
 
+// isOffAir reports whether a response says that the origin has no live playlists of c, which may be nil.
+func isOffAir(c *channel, resp *web.Response, err error) bool {
+	if err != nil {
+		return web.ReasonOf(err) == ingest.ReasonRefused
+	}
+	return resp.Status == http.StatusGone && c != nil && c.pub.View.Withdrawn() && c.in.State() == StateLive ||
+		resp.Status == http.StatusNotFound && (c == nil || c.pub.View.Multivariant() == nil)
+}
+
+// orPeers replaces such a response if the peer has the playlist, or has refused the channel for now: players
+// give up at 404 and 410.
+func (o *Origin) orPeers(ctx context.Context, req *web.Request, own *web.Response, err error) (*web.Response, error) {
+	theirs := o.link.Forward(ctx, req)
+	if theirs == nil {
+		return own, err
+	}
+	gone := err == nil && own.Status == http.StatusGone // the peer may not have heard of that yet
+	plays := theirs.Status < http.StatusBadRequest && !gone
+	if !plays && theirs.Get(web.OffAirField) == "" {
+		theirs.Close()
+		return own, err
+	}
+	if own != nil {
+		own.Close()
+	}
+	return theirs, nil
+}
+
 // answerAlone responds from what this origin has, but with no live playlist that is older than the peer's.
 // If the peer has forwarded the request, an origin that is behind refuses playlists of the past too.
 func (o *Origin) answerAlone(ctx context.Context, req *web.Request, forPeer bool) (response.Kind, *web.Response, error) {
 	if c, list, past := o.asked(ctx, req.Path); c != nil && list && (!past || forPeer) && c.role.Lags.Load() {
+		if err := c.errOffAir(); err != nil && forPeer && !past {
+			return response.MediaPlaylist, nil, err
+		}
 		e := response.Errorf(http.StatusServiceUnavailable, "catching_up", "channel %s: the other origin has published more of it than this one has, and does not answer", c.name)
 		e.RetryAfter = time.Second
 		return response.MediaPlaylist, nil, e

@@ -1,8 +1,9 @@
 // Package admission decides which channels an origin's memory has room for.
 //
-// It goes by what each channel will need, and by seniority. A new channel is refused as soon as its first segments show
-// that it does not fit. One that has been on air for longer is refused only when memory really is full, the youngest
-// first. A refused channel returns when it fits with a margin, and after a backoff, so that it does not flap.
+// It goes by what each channel will need, and by seniority. A new channel claims its room before it publishes, and is
+// refused if it does not fit. After that it is refused only if its next segments show that it needs far more, or when
+// memory really is full, the youngest first. A refused channel returns when it fits with a margin, and after a backoff,
+// so that it does not flap.
 package admission
 
 import (
@@ -98,6 +99,32 @@ func (c *Control) fits(t *Ticket) bool {
 	return others+need <= c.budget
 }
 
+// Claim reports whether a channel may go on air with that need, and refuses it if not. A channel that claims more than
+// it has becomes the youngest, however early its upload began: the others may have viewers by now.
+func (c *Control) Claim(t *Ticket, need int64, now time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if t.state.Load() != admitted || need <= t.Need() {
+		return !t.Refused()
+	}
+	t.need.Store(need)
+	c.recharge(t)
+	c.unlist(t)
+	c.admitted = append(c.admitted, t)
+	var sum int64 // as in Review
+	for _, x := range c.admitted {
+		sum += x.charged
+	}
+	if sum > c.budget {
+		c.set(t, refused, now)
+	}
+	return !t.Refused()
+}
+
+func (c *Control) unlist(t *Ticket) {
+	c.admitted = slices.DeleteFunc(c.admitted, func(x *Ticket) bool { return x == t })
+}
+
 // Use is what a channel does with memory.
 type Use struct {
 	Need  int64 // bytes that it takes once its window is full; 0: unknown
@@ -142,14 +169,18 @@ func (c *Control) Report(t *Ticket, u Use, now time.Time) {
 func (c *Control) Review(now time.Time, full bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.total <= c.budget {
+	room := c.budget
+	if !full {
+		room += room / 8 // forecasts move with each segment, and that must not take a channel from its viewers
+	}
+	if c.total <= room {
 		return false
 	}
 	// What other channels hold does not count: they give it up for those on air.
 	var sum int64
 	var out []*Ticket
 	for _, t := range c.admitted {
-		if sum+t.charged > c.budget && (full || t.isNew(now)) {
+		if sum+t.charged > room && (full || t.isNew(now)) {
 			out = append(out, t)
 		} else {
 			sum += t.charged
@@ -196,7 +227,7 @@ func (c *Control) set(t *Ticket, state int32, now time.Time) {
 	case state:
 		return
 	case admitted:
-		c.admitted = slices.DeleteFunc(c.admitted, func(x *Ticket) bool { return x == t })
+		c.unlist(t)
 	case refused:
 		c.refused.Add(-1)
 	}

@@ -35,15 +35,22 @@ type Channel struct {
 	oversized    uploads.Oversized
 }
 
-// New returns the ingest of a publication that mu guards. It calls settle under that lock after each change.
+// Owner has the functions that a [Channel] calls under its lock.
+type Owner struct {
+	Settle func(now time.Time)      // after each change
+	Admits func(now time.Time) bool // before each segment; false: memory has no room, and the segment waits
+}
+
+// New returns the ingest of a publication that mu guards.
 // parent is the publication that pub is spliced into while its encoder is on air; nil: viewers get pub itself.
-func New(pub, parent *packager.Publication, mu sync.Locker, settle func(now time.Time)) *Channel {
+func New(pub, parent *packager.Publication, mu sync.Locker, owner Owner) *Channel {
 	seq := &sequencer{
 		standing: &standing{LastPush: pub.Status().Since}, pub: pub, parent: parent, byPath: map[string]*Input{}, feeds: map[string]*feed{}, partTarget: pub.Config.PartTarget,
 		remuxer: remux.Remuxer{Slab: pub.Env.Slab, Full: pub.Env.Full, Store: pub.Store}, breaks: daterange.NewBreaks(pub.Status().Ranges),
+		admits: owner.Admits,
 	}
 	c := &Channel{
-		standing: seq.standing, Pub: pub, mu: mu, Settle: settle, seq: seq, streams: &streams{pub: pub, seq: seq, byKey: map[string]*stream{}, manifests: manifests{}},
+		standing: seq.standing, Pub: pub, mu: mu, Settle: owner.Settle, seq: seq, streams: &streams{pub: pub, seq: seq, byKey: map[string]*stream{}, manifests: manifests{}},
 		texts: uploads.NewTexts(pub.Store, pub.Env.Texts), aliases: uploads.Aliases{}, missingInits: sequence.MissingInits{}, oversized: uploads.Oversized{},
 	}
 	c.Advisor = Advisor{c: c, pub: pub}
@@ -259,9 +266,7 @@ func (c *Channel) Withdraw(now time.Time) {
 // Evict withdraws the channel, and frees the memory of its segments at once. Those on disk can still be fetched.
 func (c *Channel) Evict(now time.Time) {
 	c.Withdraw(now)
-	for _, r := range c.seq.all() {
-		r.discardHeld(c.Pub.Store)
-	}
+	c.Interrupt()
 	c.Expire(now.Add(forever), true)
 }
 

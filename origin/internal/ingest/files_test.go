@@ -53,7 +53,8 @@ func TestAnUploadIsTakenBetweenItsEndAndItsPlace(t *testing.T) {
 		UnstoredBytes: &atomic.Int64{}, Clock: recording.NewClock(log), NewEpoch: func(time.Time) string { return "e" },
 	}
 	pub := packager.New(packager.Options{Name: "c", Env: env, Log: log, Store: uploads.New(uploads.Limits{Waiting: 1 << 30}), View: live.New(live.Options{Name: "c"})}, time.Now())
-	c, rcv := New(pub, nil, &sync.Mutex{}, func(time.Time) {}), &Receiver{Env: env, Memory: endless{}, MaxUpload: 1 << 30}
+	owner := Owner{Settle: func(time.Time) {}, Admits: func(time.Time) bool { return true }}
+	c, rcv := New(pub, nil, &sync.Mutex{}, owner), &Receiver{Env: env, Memory: endless{}, MaxUpload: 1 << 30}
 	receive := func(path string, body []byte) *pushed.Upload {
 		u, err := rcv.receive(t.Context(), c, Target{Channel: "c", path: path}, &web.Request{Method: "PUT", Body: bytes.NewReader(body)})
 		if err != nil {

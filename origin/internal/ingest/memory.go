@@ -1,14 +1,17 @@
 package ingest
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"strings"
 
 	"weir/internal/web"
 	"weir/origin/internal/coding"
+	"weir/origin/internal/packager"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/pushed"
+	"weir/origin/internal/sequence"
 )
 
 // ReasonRefused is the reason for refusing the media of a channel that the origin's memory has no room for.
@@ -23,6 +26,31 @@ type Memory interface {
 	Admit(channel string) error
 	// Grow returns such an error, or [ErrMemory], unless that upload may take more memory.
 	Grow(channel string) error
+}
+
+// Need forecasts the memory that this encoder's push takes on air. It counts the segments that wait to be published.
+func (c *Channel) Need() packager.Need {
+	waiting := func(r *packager.Rendition) []sequence.Step { return c.seq.of(r).held }
+	return c.Pub.Renditions().NeedWith(waiting, cmp.Or(c.seq.parent, c.Pub).Config.Window)
+}
+
+// Interrupt drops the media that are not published yet, because memory has no room for the channel. That goes on with
+// the next segment that it receives, and waits for none before.
+func (c *Channel) Interrupt() {
+	store := c.Pub.Store
+	for _, r := range c.seq.all() {
+		r.discardHeld(store)
+		if r.Status().Open == nil {
+			r.feed.dropAll()
+		}
+		r.Intake.Interrupt()
+	}
+	for _, u := range store.ByPath {
+		if u.Format != pushed.InitSegment && u.Holders == 1 {
+			store.Remove(u)
+			store.Release(u)
+		}
+	}
 }
 
 // admitBody decides by an upload's first bytes whether it is taken. A refused channel's init segments are, like its

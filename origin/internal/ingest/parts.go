@@ -91,7 +91,7 @@ func (f *feed) overdue(p *piece, now time.Time) bool {
 // published in another way.
 func (q *sequencer) openSegment(f *feed, p *piece, now time.Time) bool {
 	r, x, u := f.r, &p.chunks[0], p.up
-	if len(r.held) > 0 {
+	if len(r.held) > 0 || !q.admits(now) {
 		return false
 	}
 	init := f.initSegment()

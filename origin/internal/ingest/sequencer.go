@@ -19,7 +19,8 @@ import (
 type sequencer struct {
 	*standing
 	pub    *packager.Publication
-	parent *packager.Publication // see [New]
+	parent *packager.Publication    // see [New]
+	admits func(now time.Time) bool // see [Owner]
 	// usual is the target duration of the parent; 0: it has none, or has ended. FFmpeg makes one long segment while it
 	// cannot reach an origin, and states that in its playlists.
 	usual         int
@@ -160,6 +161,9 @@ func (q *sequencer) publishFirst(r *Input, s *sequence.Step, now time.Time) bool
 		return false
 	}
 	if *s = r.held[0]; s.Upload != nil {
+		if !q.admits(now) {
+			return false
+		}
 		dateByChunks(s, s.Upload)
 		if q.parent != nil { // no more than needed: the parent adds some to spare if the segment goes on air
 			q.pub.RaiseTarget(sequence.Seconds(s.Duration), "")

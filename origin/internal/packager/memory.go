@@ -1,6 +1,10 @@
 package packager
 
-import "time"
+import (
+	"time"
+
+	"weir/origin/internal/sequence"
+)
 
 // hotFor is how long a segment stays in memory although the disk has it. Edges, the other origin and viewers at the
 // live edge request it within that time.
@@ -32,25 +36,40 @@ const segmentsWithDisk = 4
 type Need struct{ WithDisk, WithoutDisk int64 }
 
 // Need forecasts the memory of those that are on air, by their segments so far.
-func (all Renditions) Need() (n Need) {
+func (all Renditions) Need() Need {
+	return all.NeedWith(func(*Rendition) []sequence.Step { return nil }, 0)
+}
+
+// NeedWith is Need once each has published the steps that wait for it, in a window of at least that length.
+func (all Renditions) NeedWith(waiting func(*Rendition) []sequence.Step, window time.Duration) (n Need) {
 	for _, r := range all {
 		var bytes, count int64
 		var total time.Duration
 		parts := r.open != nil
 		for _, s := range r.log[r.from:] {
-			if s.Upload != nil {
+			if s.Upload != nil && !r.gone && !r.ended {
 				bytes += s.Upload.Cost
 				total += s.Duration
 				count++
 				parts = parts || len(s.Parts) > 0
 			}
 		}
-		if count == 0 || r.gone || r.ended {
+		for _, s := range waiting(r) {
+			if s.Upload != nil {
+				bytes += s.Upload.Cost
+				total += s.Duration
+				count++
+				parts = parts || len(s.Upload.Chunks) > 1
+			}
+		}
+		if count == 0 {
 			continue
 		}
 		each := total / time.Duration(count)
+		rule := *r.rule
+		rule.window = max(rule.window, window)
 		// Beside the window, one segment arrives, and those that have left it stay as long as delist says.
-		kept := max(r.rule.least(), MinWindow*each) + 3*each + time.Second
+		kept := max(rule.least(), MinWindow*each) + 3*each + time.Second
 		if parts {
 			kept += 4*r.TargetDuration() - 2*each
 		}

@@ -39,6 +39,7 @@ func within(age, d time.Duration) bool { return 0 < age && age < d }
 var viewerFields = [...]string{"Accept-Encoding", "Range", "If-Range", "If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since"}
 
 // Forward has the peer respond to a viewer. It returns nil if the peer is away, fails, or has too many requests.
+// A 503 for a channel that is off the air is no failure.
 func (l *Link) Forward(ctx context.Context, req *web.Request) *web.Response {
 	coming, h := l.coming.Load(), l.current()
 	if h.report == nil && h.known && coming != nil { // a channel may have yielded to the peer that has just responded
@@ -70,7 +71,7 @@ func (l *Link) Forward(ctx context.Context, req *web.Request) *web.Response {
 	if err == nil && req.Method == http.MethodGet {
 		err = complete(ctx, resp)
 	}
-	if err == nil && resp.Status >= http.StatusInternalServerError {
+	if err == nil && resp.Status >= http.StatusInternalServerError && resp.Get(web.OffAirField) == "" {
 		resp.Close()
 		return nil
 	}

@@ -25,6 +25,8 @@ type Standing struct {
 	Withdrawn bool `json:"withdrawn,omitempty"`
 	Gone      bool `json:"gone,omitempty"` // it has deleted the channel, and remembers only State and StateAt
 
+	InTheWay bool `json:"in_the_way,omitempty"` // its encoder has stopped, and others need the memory of its window
+
 	Stored bool `json:"stored,omitempty"` // its State is as the disk had it, and the disk may be foreign or restored
 
 	Next     uint64 `json:"next,omitempty"`     // the media sequence number behind all that it has; 0: it has nothing

@@ -39,6 +39,8 @@ type Role struct {
 	current     bool
 	outrun      bool
 	asksUntil   time.Time // see [Role.AwaitsPeer]
+	inTheWay    bool      // see [pair.Standing]
+	droppedNext uint64    // see [Role.KeepPosition]
 	superseded  bool      // the channel is to be deleted at once
 
 	contact
@@ -48,12 +50,13 @@ type Role struct {
 
 // contact is what a role knows of the peer, whichever of them leads.
 type contact struct {
-	alone      bool          // the peer is away
-	lostAt     time.Time     // when it last went away
-	metAt      time.Time     // when it last came back
-	peerForked bool          // see [pair.Standing.Forked]
-	compared   pair.Settings // this origin's, when they were last compared with the peer's
-	mismatch   string        // how the peer's config of the channel differs; "": it does not
+	alone        bool          // the peer is away
+	lostAt       time.Time     // when it last went away
+	metAt        time.Time     // when it last came back
+	peerForked   bool          // see [pair.Standing.Forked]
+	peerInTheWay bool          // see [pair.Standing.InTheWay]
+	compared     pair.Settings // this origin's, when they were last compared with the peer's
+	mismatch     string        // how the peer's config of the channel differs; "": it does not
 }
 
 // asLeader is the state of a role that leads.
@@ -201,11 +204,12 @@ func (ro *Role) standing(now time.Time) pair.Standing {
 	pub, sw := ro.pub, ro.switcher
 	s := pair.Standing{
 		Leads: ro.Leading, HandsOver: !ro.handsOverBy.IsZero(), Took: ro.took, Current: ro.current, Withdrawn: pub.View.Withdrawn(),
-		Next: pub.Renditions().Next(), Timeline: pub.Status().Lines.Latest.Number, Audience: ro.viewers(now),
+		Next: ro.next(), Timeline: pub.Status().Lines.Latest.Number, Audience: ro.viewers(now),
 		Forked: ro.forked(), Outrun: ro.outrun, Session: ro.session, Since: pub.Status().Since, Stored: ro.in.Stored, StateAt: ro.in.StateAt, Pinned: sw.Air.Pinned, PinnedAt: sw.Air.PinnedAt, Encoders: ro.switcher.LocalEncoders(now),
 	}
 	s.PinnedAge, s.StateAge = sw.TookPin.Age(s.PinnedAt, now), ro.in.TookState.Age(s.StateAt, now)
 	s.CountsUp = ro.countsUp()
+	s.InTheWay = ro.inTheWay
 	s.Uncounted = s.Audience == 0 && ro.mayBeWatched(now)
 	if ro.in.State() != ingest.StateLive {
 		s.State = ro.in.State().String()
@@ -243,6 +247,7 @@ func (ro paired) Hear(n pair.News) pair.Verdict {
 	if ro.pub.Status().Closed || ro.pub.Status().Sealed {
 		return pair.Stay
 	}
+	ro.peerInTheWay = peer != nil && peer.InTheWay
 	if peer == nil {
 		ro.losePeer(n, now)
 		return pair.Stay
@@ -351,7 +356,7 @@ func (ro *Role) lead(why pair.Reason, now time.Time) {
 // raiseFloor notes which numbers the former leader may have used, before this origin leads.
 func (ro *Role) raiseFloor(now time.Time) {
 	pub := ro.pub
-	missed := ro.peerNext - min(ro.peerNext, pub.Renditions().Next())
+	missed := ro.peerNext - min(ro.peerNext, ro.next())
 	f := pair.Floor{Timeline: pub.Status().Lines.Latest.Number, Next: map[string]uint64{}}
 	if missed > 0 {
 		f.Timeline, f.NewWindow = max(f.Timeline, ro.peerTimeline), missed > maxMissed || ro.peerTimeline > f.Timeline

@@ -65,6 +65,7 @@ type Intake struct {
 	deferred       []*Playlist // playlists that listed nothing new when they arrived: too late, or too early
 	awaitsNewer    bool        // the next segment's upload is complete, but may be left over from the previous run
 	runUnpublished bool        // nothing of the current run was published yet
+	interrupted    bool        // uploads were refused, and nothing was published since
 	Ended          bool        // the encoder ended its playlist after the last entry
 	newestDate     time.Time   // EXT-X-PROGRAM-DATE-TIME of the segment published last; zero: none
 }
@@ -329,6 +330,9 @@ func (in *Intake) initOf(e *Entry, f Files) *pushed.Upload {
 // Ready returns what can be published now, in order.
 func (in *Intake) Ready(now time.Time, f Files) (steps []Step) {
 	in.awaitsNewer = false
+	if in.interrupted {
+		in.skipRefused(f)
+	}
 	for len(in.queue) > 0 {
 		e := &in.queue[0]
 		late := !now.Before(e.Listed.Add(in.Hold))
@@ -368,6 +372,15 @@ func (in *Intake) Ready(now time.Time, f Files) (steps []Step) {
 		steps = append(steps, in.take(u))
 	}
 	return steps
+}
+
+// Interrupt notes that uploads are refused for now, other than those of init segments.
+func (in *Intake) Interrupt() { in.interrupted = true }
+
+// skipRefused drops the entries before the first one that is uploaded or being uploaded. They will not come.
+func (in *Intake) skipRefused(f Files) {
+	first := slices.IndexFunc(in.queue, func(e Entry) bool { return in.usable(&e, f) != nil || f.Arriving(e.Path) })
+	in.queue = in.queue[max(0, first):]
 }
 
 // Drained reports whether the encoder ended its playlist and no segment is pending.
@@ -457,6 +470,7 @@ func (in *Intake) gap(why GapReason) Step {
 
 func (in *Intake) take(u *pushed.Upload) Step {
 	e, first := in.pop(), in.runUnpublished
+	in.interrupted = false
 	if first {
 		// isOfCurrentRun uses this to tell older uploads as the previous run's.
 		if in.runUnpublished = false; in.firstOfRun.Generation == 0 {

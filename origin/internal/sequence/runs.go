@@ -319,7 +319,10 @@ func (in *Intake) switchTo(x *run) {
 		}
 		in.runNumber++
 		in.firstProven, in.firstOfRun, in.previousActive = math.MaxUint64, pushed.Mark{}, in.lastActive
-		in.floor, in.initFloor = max(in.floor, in.maxPublished), max(in.initFloor, in.maxPublished)
+		in.floor = max(in.floor, in.maxPublished)
+		if !in.interrupted { // else the same encoder may go on, with the init segment that it has sent
+			in.initFloor = max(in.initFloor, in.maxPublished)
+		}
 	}
 	in.run, in.currentSince = x, x.lastActive
 }
