@@ -65,7 +65,7 @@ func (c *channel) prepare(ctx context.Context, now time.Time, on int, state []co
 			c.current.finish() // otherwise the first segment is as long as the input's GOP
 		}
 	}
-	if on >= 0 && best == on && c.current.dropsFrames() {
+	if on >= 0 && best == on && c.current.isOutpaced() {
 		on = -1 // restart the run at a higher frame rate
 	}
 	if best >= 0 && best != on && c.next == nil && !now.Before(c.sources[best].retryAt) {

@@ -21,5 +21,5 @@ func (r *run) media() *ladder.Media {
 	return m
 }
 
-// dropsFrames reports whether the input has become faster than the constant rate at which the run encodes it.
-func (r *run) dropsFrames() bool { return r.feed.neededRate(r.plan.SourceRate) > r.plan.SourceRate }
+// isOutpaced reports whether the input has become faster than the run's FFmpeg was set up for.
+func (r *run) isOutpaced() bool { return r.feed.neededRate(r.plan.SourceRate) > r.plan.SourceRate }

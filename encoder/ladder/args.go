@@ -55,22 +55,28 @@ func (p *plan) build() (args []string, skipped time.Duration) {
 		args = append(args, "-force_key_frames", p.keyFrames())
 	}
 	if p.s.Skip > 0 && !p.tracks[0].Copied { // what is copied starts at a key frame
-		skipped = p.s.Skip
-		args = append(args, "-ss", strconv.FormatFloat(skipped.Seconds(), 'f', 3, 64))
+		skipped = p.skip()
+		args = append(args, "-ss", strconv.FormatFloat(skipped.Seconds(), 'f', 6, 64))
 	}
 	return append(append(args, fragment.Flags(p.chunk())...), "pipe:1"), skipped
 }
 
 // keyFrames tells FFmpeg where all renditions have their key frames.
 func (p *plan) keyFrames() string {
-	switch segment := p.s.Segment; {
-	case p.tracks[0].Copied:
+	if p.tracks[0].Copied {
 		return "source"
-	case p.s.QuickStart && segment > time.Second:
-		return fmt.Sprintf("expr:gte(t,n_forced*%g-%g)", segment.Seconds(), (segment - time.Second).Seconds())
-	default:
-		return fmt.Sprintf("expr:gte(t,n_forced*%g)", segment.Seconds())
 	}
+	segment := p.s.Segment
+	due := fmt.Sprintf("n_forced*%g", segment.Seconds())
+	if p.s.QuickStart && segment > time.Second {
+		due += fmt.Sprintf("-%g", (segment - time.Second).Seconds())
+	}
+	if !p.followsSource() {
+		return "expr:gte(t," + due + ")"
+	}
+	// Package output ends a segment that lacks at most a millisecond, and a frame between two ticks may start there.
+	full := segment - 1005*time.Microsecond
+	return fmt.Sprintf("expr:gte(t,%s)+gte(t-prev_forced_t,%.6f)", due, full.Seconds())
 }
 
 // chunk returns the chunk duration: whole frames, and no more than Settings.Chunk. FFmpeg starts a new chunk with the
@@ -109,12 +115,7 @@ func (p *plan) filters() string {
 	if video.is("avc1") && !video.Interlaced { // the filter would only hold a frame back
 		chain = "[0:v:0]null"
 	}
-	if rate := video.frames(); rate > 0 && !p.tracks[0].Copied {
-		if rate == video.FrameRate {
-			chain += "," + Spread(rational(rate))
-		}
-		chain += ",fps=" + rational(rate)
-	}
+	chain += "," + p.timing()
 	if video.isHDR() && p.s.Codec == "h264" {
 		chain += "," + ToneMap
 	}
@@ -165,10 +166,13 @@ func (p *plan) encoder(n int, t *Track) []string {
 	}
 	group := int(math.Round(rate * p.s.Segment.Seconds()))
 	var x264 []string
-	if p.tracks[0].Copied {
-		// "Matching content in Variant Streams MUST have matching timestamps" (RFC 8216 6.2.4). Making the rate constant
-		// would also drop key frames of a source whose timestamps jitter.
-		args = append(args, opt("fps_mode"), "passthrough", opt("enc_time_base"), "1:90000")
+	if mode := p.variableMode(); mode != "" {
+		group = int(math.Round(maxRaised * p.s.Segment.Seconds())) // however fast the source gets
+		timeBase := "1:90000"
+		if p.cutsPackets() {
+			timeBase = "filter" // the source's, so that no rendition ends earlier by rounding
+		}
+		args = append(args, opt("fps_mode"), mode, opt("enc_time_base"), timeBase)
 		x264 = append(x264, "fps="+rational(rate)) // FFmpeg would guess it from the first few frames
 	}
 	if h := p.s.Tools.Hardware; h != "" {
@@ -190,7 +194,7 @@ func (p *plan) encoder(n int, t *Track) []string {
 		return append(args[:2:2], args[6:]...) // it has no use for a buffer
 	default:
 		args = append(args, opt("c"), "libx264", opt("preset"), p.s.Preset, opt("profile"), "high", opt("g"), strconv.Itoa(4*group), opt("sc_threshold"), "0",
-			opt("bsf"), "dump_extra") // players of FFmpeg pass over the init segment of another encoder
+			opt("bsf"), p.x264Filters())
 		// With B-frames the first frame is shown later than its decode time: a hole at each change of inputs, at which
 		// browsers stop for a moment.
 		args = append(args, opt("bf"), "0")
@@ -208,6 +212,20 @@ func (p *plan) encoder(n int, t *Track) []string {
 	return args
 }
 
+// x264Filters returns the bitstream filters for what x264 encodes.
+func (p *plan) x264Filters() string {
+	const headers = "dump_extra" // players of FFmpeg pass over the init segment of another encoder
+	if !p.followsSource() {
+		return headers
+	}
+	// x264 would declare the time base as the frame rate, and the last frame would have no duration.
+	rate := rational(p.m.Video.FrameRate)
+	return fmt.Sprintf("h264_metadata=tick_rate=2*%s,%s,setts=duration=1/(TB*%[1]s)", rate, headers)
+}
+
+// cutsPackets reports whether FFmpeg drops each packet that ends after another track has ended.
+func (p *plan) cutsPackets() bool { return p.silence && p.tracks[0].Copied && !p.s.Tools.Before(7, 0) }
+
 func (p *plan) audioEncoder(n int, t *Track) []string {
 	codec := fmt.Sprint("-c:a:", n)
 	if t.Copied {
@@ -222,6 +240,12 @@ func (p *plan) audioEncoder(n int, t *Track) []string {
 	resample := "aresample=async=1000:min_hard_comp=0.03"
 	if !p.silence && p.m.Audio[t.Source].Late {
 		resample += ":first_pts=0:flags=res"
+	}
+	if p.cutsPackets() {
+		// -shortest cuts the silence to whole frames before it is encoded, and then the copied video to the silence.
+		// So the silence passes the first cut with earlier timestamps, and outlasts the video's last frame.
+		resample += ",asetpts=PTS-0.096/TB"
+		args = append(args, fmt.Sprint("-bsf:a:", n), "setts=ts=TS+0.096/TB")
 	}
 	return append(args, fmt.Sprint("-filter:a:", n), resample)
 }

@@ -74,7 +74,7 @@ type Plan struct {
 	Skipped time.Duration // of the source
 	Notes   []string      // for the operator: where the result differs from what the ladder requests, and why
 
-	SourceRate float64 // frames a second that the source is taken to have at most; 0: any number is passed on
+	SourceRate float64 // frames a second above which the source needs a new plan; 0: it never does
 	Silent     bool    // FFmpeg generates the audio, and may go on with that for a moment after the source has ended
 }
 
@@ -113,9 +113,7 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 	}
 	if slices.ContainsFunc(p.tracks, func(t Track) bool { return t.Kind == "video" && !t.Copied }) {
 		out.Encoder = s.Tools.Encoder(s.Codec)
-		if !p.tracks[0].Copied {
-			out.SourceRate = m.Video.FrameRate
-		}
+		out.SourceRate = p.sourceRate()
 	}
 	dropsVideo := m.Video != nil && p.tracks[0].Kind != "video"
 	if dropsVideo || slices.ContainsFunc(p.tracks, func(t Track) bool { return !t.Copied }) {

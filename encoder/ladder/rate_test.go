@@ -90,6 +90,9 @@ func TestALadderPassesEachFrameOnAsItComes(t *testing.T) {
 				break
 			}
 			must(t, err)
+			if samples[c.Track] == 0 && (c.Start-fragment.Zero).Abs() > 30*time.Millisecond {
+				t.Errorf("track %d starts at %v", c.Track, c.Start-fragment.Zero)
+			}
 			samples[c.Track] += c.Samples
 			length[c.Track] += c.Duration
 			if min(length[video], length[sound]) > 2500*time.Millisecond {
@@ -97,11 +100,7 @@ func TestALadderPassesEachFrameOnAsItComes(t *testing.T) {
 			}
 		}
 		err = proc.Wait()
-		least := frames
-		if p.Silent { // -shortest may cut off the very last frame
-			least--
-		}
-		if err != nil || min(samples[0], samples[video]) < least || samples[video] > frames+1 {
+		if err != nil || min(samples[0], samples[video]) < frames || samples[video] > frames+1 {
 			t.Errorf("%v frames, want %d: %v", samples, frames, err)
 		}
 		if length[video]-length[sound] > 500*time.Millisecond || !strings.Contains(encoded, "yuv420p(tv") {

@@ -46,7 +46,7 @@ func record(t *testing.T, copied bool, rate float64, source string) *recording {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan, err := ladder.New(&l, &ladder.Media{Video: &ladder.VideoInfo{Width: 320, Height: 180, FrameRate: rate, Codec: "avc1.42c00d", Interlaced: !copied}, Audio: []ladder.AudioInfo{{Codec: "mp4a.40.2", Channels: 1, Language: "en", Late: true}}},
+	plan, err := ladder.New(&l, &ladder.Media{Video: &ladder.VideoInfo{Width: 320, Height: 180, FrameRate: rate, Codec: "avc1.42c00d", Turned: !copied}, Audio: []ladder.AudioInfo{{Codec: "mp4a.40.2", Channels: 1, Language: "en", Late: true}}},
 		&ladder.Settings{Codec: "h264", Preset: "ultrafast", Segment: 2 * time.Second, Chunk: 167 * time.Millisecond, Tools: &ffmpeg.Tools{}})
 	if err != nil {
 		t.Fatal(err)
@@ -114,6 +114,7 @@ func TestViewersGetPlaylistsInOrder(t *testing.T) {
 	source := func(rate, late, options string) string {
 		return fmt.Sprintf("-f lavfi -i testsrc2=size=320x180:rate="+rate+":duration=7 %s -f lavfi -i sine=sample_rate=48000:duration=7 %s", late, options)
 	}
+	const faster = "-vf select='between(t,1.3,4.5)+not(mod(n,2))' -fps_mode passthrough"
 	all := []*recording{
 		record(t, false, 25, source("25", "", "-g 50")),
 		record(t, true, 25, source("25", "", "-g 50 -tune zerolatency")),
@@ -125,6 +126,8 @@ func TestViewersGetPlaylistsInOrder(t *testing.T) {
 		record(t, true, 25, source("25", "", "-g 25")),
 		record(t, true, 25, source("25", "", "-g 18 -bf 2")),
 		record(t, true, 30, source("30", "", "-g 60")),
+		record(t, false, 15, source("30", "", faster)),
+		record(t, false, 25, source("50", "", faster)),
 	}
 	for i := range all {
 		synctest.Test(t, func(t *testing.T) {
