@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"weir/bench/fixture/pgserver"
 	"weir/cmd/weir/config"
@@ -50,10 +51,13 @@ func addChannelsBeside(b *testing.B, cfg *config.Origin, others int) {
 		list.Entries = append(list.Entries, api.Entry{Title: fmt.Sprint("c", i), Input: fmt.Sprint(source, i)})
 	}
 	must(c.Import(b.Context(), list))
-	eventually(b, "the encoder has the channels", func() bool {
-		e := o.transcoder.encoder.Load()
-		return e != nil && len(e.Channels()) == others
-	})
+	eventually(b, "FFmpeg is found", func() bool { return o.transcoder.encoder.Load() != nil })
+	e := o.transcoder.encoder.Load()
+	for deadline := time.Now().Add(5 * time.Minute); len(e.Channels()) < others; time.Sleep(100 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			b.Fatal("the encoder has not received the channels")
+		}
+	}
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		name := fmt.Sprint("new-", i)
