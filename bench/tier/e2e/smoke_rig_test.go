@@ -147,6 +147,25 @@ func decodedAll(t *testing.T, player *process, frames int) {
 	}
 }
 
+// decodedLive is decodedAll for a playlist that gets no further segment. FFmpeg 7 and later do not end while they wait
+// for one, so the player must have printed no error instead.
+func decodedLive(t *testing.T, player *process, frames int) {
+	t.Helper()
+	eventually(t, smokeBound, "the player has decoded all", func() error {
+		if video, audio := framesOf(player, 0), framesOf(player, 1); video != frames || audio == 0 {
+			return fmt.Errorf("%d frames of video and %d of audio, want %d of video", video, audio, frames)
+		}
+		return nil
+	})
+	player.kill()
+	if code, said := player.wait(smokeBound), noFrame.FindString(player.tail(4<<20)); code > 0 || said != "" {
+		t.Errorf("%s: exit code %d: %s", player.name, code, said)
+	}
+}
+
+// noFrame matches a line of a smokePlayer that is neither a frame nor of the header.
+var noFrame = regexp.MustCompile(`(?m)^[^#\d\n].*`)
+
 var meanVolume = regexp.MustCompile(`mean_volume: (\S+) dB`)
 
 // hearsTheTone fails the test unless the first second at url has audio, and that is not silence.

@@ -52,7 +52,7 @@ func TestSmokePushedChannelsPlayThroughTwoEdges(t *testing.T) {
 			}
 		}
 		for i, edge := range h.edges {
-			decodedAll(t, players[i], (segments-1)*smokeRate)
+			decodedLive(t, players[i], (segments-1)*smokeRate)
 			for _, file := range []string{"index.m3u8", "main/index.m3u8", "main/" + origin.media[0].URI} {
 				if r := send(t, http.MethodGet, edge+"/t/"+expired+"/live/"+kind+"/"+file, nil); r.status != http.StatusForbidden {
 					t.Errorf("an expired token gets %d for %s", r.status, file)
@@ -225,7 +225,7 @@ func TestSmokeAKilledOriginLosesNothing(t *testing.T) {
 	for n := before + 1; n <= all; n++ {
 		step(n)
 	}
-	decodedAll(t, player, (all-1)*smokeRate)
+	decodedLive(t, player, (all-1)*smokeRate)
 	if origin.rules.Turned > 0 || slices.ContainsFunc(origin.media, func(s playlist.Segment) bool { return s.Discontinuity }) {
 		t.Errorf("%d segments became gaps, or there is a discontinuity: %+v", origin.rules.Turned, origin.media)
 	}
@@ -234,7 +234,7 @@ func TestSmokeAKilledOriginLosesNothing(t *testing.T) {
 	from, to := origin.media[0].ProgramDateTime.UTC(), origin.media[all-1].ProgramDateTime.UTC()
 	time.Sleep(time.Until(to)) // catch-up ends at the present, and the encoder may have run ahead of it
 	past := h.url(0, "live/@"+from.Format(form)+"-"+to.Format(form))
-	decodedAll(t, smokePlayer(t, past, fmt.Sprint("-frames:v ", (before+1)*smokeRate)), (before+1)*smokeRate)
+	decodedLive(t, smokePlayer(t, past, fmt.Sprint("-frames:v ", (before+1)*smokeRate)), (before+1)*smokeRate)
 }
 
 // The edge that a browser plays from is killed. The player page moves to the other edge, and plays on.
