@@ -32,10 +32,11 @@ type host struct {
 	o      *Options
 	faults faultlog.Log
 
-	held  map[string]uint64     // the generations that the origin has; 0: it has yielded the channel
-	saved map[string]checkpoint // of its channels, and for a while of those that have left
-	idle  map[string]time.Time  // since when a channel has been idle and without a definition
-	swept time.Time
+	held    map[string]uint64     // the generations that the origin has; 0: it has yielded the channel
+	saved   map[string]checkpoint // of its channels, and for a while of those that have left
+	idle    map[string]time.Time  // since when a channel has been idle and without a definition
+	swept   time.Time
+	unsaved bool // channels have come here since the last sweep
 }
 
 // A checkpoint says how far a generation of a channel has come.
@@ -87,8 +88,10 @@ func (h *host) follow(ctx context.Context, v *view) {
 	for _, name := range gained {
 		c := latest[name]
 		c.at, h.held[name] = time.Now(), v.placed[name].value.Generation
-		h.saved[name], h.swept = c, time.Time{}
+		h.saved[name] = c
 		h.start(v, name, c.Data)
+		h.note(name, h.held[name], false)
+		h.unsaved = true
 	}
 }
 
@@ -205,7 +208,12 @@ func (h *host) save(ctx context.Context, v *view) {
 // config file defines: an empty one after a long idle time, and else whether a publisher has it or it was removed.
 func (h *host) sweep(ctx context.Context, v *view) map[string]Placement {
 	now := time.Now()
+	unsaved := h.unsaved
+	h.unsaved = false
 	if now.Sub(h.swept) < sweepEvery {
+		if unsaved {
+			h.save(ctx, v)
+		}
 		return nil
 	}
 	idle, changed := map[string]time.Time{}, map[string]Placement{}
