@@ -12,8 +12,8 @@ RUN command -v ffmpeg >/dev/null || { \
 	apt-get update && \
 	apt-get install -y --no-install-recommends ffmpeg ca-certificates ${DRIVERS} && \
 	rm -rf /var/lib/apt/lists/*; }
-RUN ffmpeg -hide_banner -h full 2>/dev/null | grep -q -e -fps_mode || { \
-	echo "The FFmpeg of BASE is too old: weir needs 5.1 or later." >&2; exit 1; }
+RUN case "$(ffmpeg -hide_banner -h full 2>/dev/null)" in *-fps_mode*) ;; *) \
+	echo "The FFmpeg of BASE is too old: weir needs 5.1 or later." >&2; exit 1 ;; esac
 # Where a volume is mounted: the state of weir serve, or an origin's store.dir. An empty
 # volume takes its mode over, so that any user that weir runs as may write there.
 RUN mkdir -p -m 1777 /var/lib/weir
