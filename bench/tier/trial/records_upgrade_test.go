@@ -52,7 +52,7 @@ func TestWhatAnOlderWeirWasToldHolds(t *testing.T) {
 	}
 	t.Run("alone", func(t *testing.T) { alone(t, old) })
 	if last := older(t, tier.LastRelease); last != old {
-		t.Run("alone, from the last release", func(t *testing.T) { alone(t, last) })
+		t.Run("alone from the last release", func(t *testing.T) { alone(t, last) })
 	}
 
 	t.Run("two origins share a bucket", func(t *testing.T) {
