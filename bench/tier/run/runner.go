@@ -137,6 +137,7 @@ func (r *runner) goTest(c call, dirs []string, flags ...string) {
 	}
 	if c.nice {
 		args = append([]string{"nice", "-n", "19"}, args...)
+		args = append(args, "-timeout=3h") // the other tests may leave these almost no processor time
 	}
 	module := "."
 	if isModule(dirs[0]) {
