@@ -133,3 +133,35 @@ func TestRefusedChannelReturnsWithItsNextSegment(t *testing.T) {
 		}
 	}
 }
+
+// A channel may be refused when only its audio has published. Its video must not return on the timeline that the audio
+// has left, or viewers meet a discontinuity and a hole in their first seconds.
+func TestRenditionsOfARefusedChannelReturnOnOneTimeline(t *testing.T) {
+	underClock(t, Options{}, func(r *rig) {
+		pushers := map[string]*chunker{"late": r.chunker("late", "lo"), "early": r.chunker("early", "lo")}
+		for _, p := range pushers {
+			p.init()
+		}
+		for i := range 16 {
+			time.Sleep(2 * time.Second)
+			for _, name := range []string{"late", "early"} {
+				p := pushers[name]
+				segment := p.src.MP4(time.Duration(i)*2*time.Second, int(2*time.Second/bench.Unit))
+				if i >= 12 || i == 0 && name == "early" {
+					r.put(p.path(i), string(segment))
+					r.put(name+".m3u8", list(i, "map="+p.mapPath(), p.path(i)))
+				}
+			}
+			if i == 0 {
+				r.o.memory.Refuse(&r.o.channel("c").memory.Ticket, time.Now())
+			}
+		}
+		late, early := r.media("late"), r.media("early")
+		if len(late.Segments) != 4 || late.DiscontinuitySequence != early.DiscontinuitySequence {
+			t.Errorf("%s\n%s", r.get("/live/c/late/index.m3u8").body, r.get("/live/c/early/index.m3u8").body)
+		}
+		if n := r.metric("weir_origin_discontinuities_total"); n > 0 {
+			t.Errorf("%v discontinuities", n)
+		}
+	})
+}

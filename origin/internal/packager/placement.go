@@ -1,6 +1,7 @@
 package packager
 
 import (
+	"slices"
 	"time"
 
 	"weir/internal/cmaf"
@@ -182,6 +183,10 @@ func (p *placement) changeTimeline() {
 			at.JoinedUntil = sequence.Later(at.JoinedUntil, x.date)
 		}
 	}
+	if at.Fresh && at.OthersUntil.IsZero() && slices.ContainsFunc(pub.renditions, (*Rendition).isWithdrawn) {
+		at.Fresh = false // the others will return on a new timeline, so it begins that
+		at.Number = pub.status.Lines.Latest.Number
+	}
 	number, date := pub.status.Lines.Next(at, slack)
 	pub.status.Revision++ // so that no two timelines have the same number, not even after a crash
 	switch {
@@ -199,6 +204,9 @@ func (p *placement) changeTimeline() {
 	r.timeline, r.date, r.placed = number, date, true
 	r.bandwidth.Cut()
 }
+
+// isWithdrawn reports whether the rendition has left a timeline that it cannot continue.
+func (r *Rendition) isWithdrawn() bool { return r.placed && r.gone && r.newWindow }
 
 // discontinuity changes to the timeline with that discontinuity sequence number. Each
 // EXT-X-DISCONTINUITY counts one up, so a rendition that had none of the timelines between gets a
