@@ -41,7 +41,7 @@ func (d *demandPart) viewers(next web.Handler) web.Handler {
 		if errors.Is(err, encoder.ErrNoConnection) && d.countBusy != nil {
 			d.countBusy()
 		}
-		if err != nil && d.refuses != nil && d.refuses(name) {
+		if errors.Is(err, errNoMemory) || err != nil && d.refuses != nil && d.refuses(name) {
 			err = nil // the source is not at fault, and the origin gives the reason
 		}
 		if err != nil && ctx.Err() != nil {
@@ -57,7 +57,10 @@ func (d *demandPart) viewers(next web.Handler) web.Handler {
 	})
 }
 
-var errNoEncoder = errors.New("the origin cannot read its source")
+var (
+	errNoEncoder = errors.New("the origin cannot read its source")
+	errNoMemory  = errors.New("the origin has no memory for the channel")
+)
 
 // await waits until a channel can answer a request, and returns how long that took.
 func (d *demandPart) await(ctx context.Context, name string, req *web.Request) (time.Duration, error) {
@@ -68,6 +71,11 @@ func (d *demandPart) await(ctx context.Context, name string, req *web.Request) (
 	e, err := t.awaitEncoder(ctx)
 	if err != nil {
 		return 0, errNoEncoder
+	}
+	if d.refuses != nil && d.refuses(name) { // the viewer keeps the input open, but has nothing to wait for
+		var cancel context.CancelCauseFunc
+		ctx, cancel = context.WithCancelCause(ctx)
+		cancel(errNoMemory)
 	}
 	// An edge's own blocking reloads request whole segments.
 	ahead := req.Header.Has("CDN-Loop") && strings.Contains(req.Query, "_HLS_msn") && !strings.Contains(req.Query, "_HLS_part")
