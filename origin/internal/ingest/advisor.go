@@ -109,6 +109,9 @@ func (r *Input) facts(now time.Time) advice.Rendition {
 // segment any more, whose playlist follows: the longest lasts [sequence.MaxTarget] seconds.
 const endlessUploadAfter = 90 * time.Second
 
+// restartClock gives the encoder its time to start anew, after a delay that was not its fault.
+func (a *Advisor) restartClock() { a.firstFile = time.Time{} }
+
 // logStartupProblem logs once why a channel publishes nothing.
 func (a *Advisor) logStartupProblem(now time.Time) {
 	if !a.pub.Status().First.IsZero() || a.FailedToStart || a.c.State() != StateLive || a.pub.View.Withdrawn() {

@@ -37,6 +37,7 @@ func (c *Channel) Need() packager.Need {
 // Interrupt drops the media that are not published yet, because memory has no room for the channel. That goes on with
 // the next segment that it receives, and waits for none before.
 func (c *Channel) Interrupt() {
+	c.Advisor.restartClock()
 	store := c.Pub.Store
 	for _, r := range c.seq.all() {
 		r.discardHeld(store)
