@@ -57,6 +57,7 @@ func flow(text string, cut bool) (web.Handler, *flowing) {
 
 // A playlist of 10 MB is a file: it goes through byte by byte, however it comes.
 func TestATooLargePlaylistGoesThrough(t *testing.T) {
+	tier.LongIfRaced(t)
 	large := "#EXTM3U\n#EXT-X-TARGETDURATION:2\n" + strings.Repeat("#EXTINF:2,\nsegment.ts\n", 500_000)
 	s := newStudio()
 	s.put("/v/index.m3u8", large, "Cache-Control", "max-age=1")

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/internal/live"
 	"weir/internal/synctest"
@@ -318,6 +319,7 @@ func TestAPurgeWhileVersionsWait(t *testing.T) {
 
 // Hundreds of renditions end their segments at the same moment.
 func TestHundredsOfRenditionsAreFetchedAhead(t *testing.T) {
+	tier.LongIfRaced(t)
 	synctest.Test(t, func(t *testing.T) {
 		const renditions = 300
 		takes := 10 * time.Millisecond

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/edge/internal/request"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -31,6 +32,7 @@ func lonely(t *testing.T, n int, o Options, origin web.Handler) []*Edge {
 // If no edge reaches any other, each would request every object from the origin. The owner of a key and
 // its successor may; the requests of the others are rate-limited in the whole cluster.
 func TestFallbackRequestsToOriginsAreRateLimited(t *testing.T) {
+	tier.LongIfRaced(t)
 	synctest.Test(t, func(t *testing.T) {
 		const n, objects, rounds = 20, 50, 5
 		origin := &fake{answer: media}

@@ -116,6 +116,7 @@ func TestMakeAsset(t *testing.T) {
 
 // An asset that was not wholly made when the power went is not there, and its name is free.
 func TestKillLeavesAssetsWholeOrAbsent(t *testing.T) {
+	tier.LongIfRaced(t)
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			onDisk(t, seed, Options{Defaults: Channel{Window: 12 * time.Second, DVR: time.Minute}}, func(m *machine) {

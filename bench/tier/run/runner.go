@@ -43,7 +43,7 @@ func (r *runner) short(tests set) {
 		return
 	}
 	r.report.step("smoke stories")
-	r.run(call{flags: []string{"-timeout=20m", "-parallel=6"}}, tests.where(isSmoke))
+	r.run(call{flags: []string{"-timeout=10m", "-parallel=6"}}, tests.where(isSmoke))
 	r.report.expect(tests.where(isSmoke))
 }
 
@@ -53,7 +53,7 @@ func (r *runner) race(tests set) {
 }
 
 func (r *runner) runShort(c call, tests set) {
-	c.flags = []string{"-short", "-timeout=10m", "-p", twiceTheCores()}
+	c.flags = []string{"-short", "-timeout=20m", "-p", twiceTheCores()}
 	r.run(c, tests)
 	r.report.expect(tests, leftToTier, leftToPlainRun)
 }

@@ -11,12 +11,14 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 )
 
 // An edge is restarted: what its viewers wanted is still there, and the origin
 // hears nothing of it, not even that it is gone.
 func TestDiskCacheSurvivesRestart(t *testing.T) {
+	tier.LongIfRaced(t)
 	var asked atomic.Int64
 	body := strings.Repeat("0123456789abcdef", 20_000)
 	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -73,6 +73,7 @@ func (o operator) upload(name, query string, segments int) {
 
 // A video is encrypted from its first moment on, and stays so when it is replaced, when its series is renamed, and after a restart.
 func TestAVideoKeepsItsEncryption(t *testing.T) {
+	tier.LongIfRaced(t)
 	t.Parallel()
 	s, ctx := loneSite(t), t.Context()
 	s.operated()

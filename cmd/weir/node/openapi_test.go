@@ -146,6 +146,7 @@ func (w walker) calls(format string, args ...any) {
 
 // The page's types and operators' clients can rely on each operation's schemas, because a real node has met them.
 func TestEachOperationSucceedsAsTheOpenAPIDocumentSays(t *testing.T) {
+	tier.LongIfRaced(t)
 	c := newContract(t)
 	cfg := originConfig()
 	cfg.Admin.Token, cfg.Store.Dir, cfg.Store.KeepFree, cfg.Channels.Defaults.DVR = adminToken, t.TempDir(), 16*config.MiB, time.Hour

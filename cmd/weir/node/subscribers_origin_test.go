@@ -85,6 +85,7 @@ func TestOnlyATokenThatMayChangeThingsGetsALink(t *testing.T) {
 }
 
 func TestBothOriginsOfAPairHaveTheSubscribers(t *testing.T) {
+	tier.LongIfRaced(t)
 	a, b := newPairSites(t)
 	for _, s := range []*pairSite{a, b} {
 		s.write("subscribers.secret", originsSecret)

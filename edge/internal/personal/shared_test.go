@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/bench/tier"
 	"weir/edge/internal/playlistio"
 	"weir/internal/web"
 )
@@ -59,6 +60,7 @@ func TestASharedDocumentIsWrittenOnceAndFilledForEachViewer(t *testing.T) {
 }
 
 func TestALargeSharedDocumentStaysOutOfMemory(t *testing.T) {
+	tier.LongIfRaced(t)
 	text := make([]byte, 24<<20)
 	rand.Read(text)
 	w, d := New("", "", 0, nil), &Shared{Dir: t.TempDir(), Write: func(w io.Writer) error {

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/blob"
 	"weir/internal/media"
 	"weir/internal/media/mediatest"
@@ -98,6 +99,7 @@ func counted(reg *prometheus.Registry, name string) float64 {
 // A segment has one name, one key and the same bytes in the live window, in spans, and on an origin that reads it from the
 // archive. All of them conform, and no other name leads to its media.
 func TestEncryptedSegmentsAreTheSameEverywhere(t *testing.T) {
+	tier.LongIfRaced(t)
 	for _, c := range []struct {
 		scheme media.Scheme
 		ts     bool
