@@ -116,12 +116,13 @@ func TestTorture(t *testing.T) {
 	s.nothingIsHeld()
 }
 
-// ours are the stacks of goroutines that run code of this module, but for parallel tests that wait for their turn and
-// the one that starts FFmpeg, which stays for good.
+// ours are the stacks of goroutines that run code of this module, but for TestMain, parallel tests that wait for their
+// turn and the one that starts FFmpeg, which stays for good.
 func ours() (stacks []string) {
 	all := make([]byte, 4<<20)
 	for g := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
-		if strings.Contains(g, "weir/") && !strings.Contains(g, "testing.(*T).Parallel") && !strings.Contains(g, "ffmpeg/spawn_linux.go") {
+		waits := strings.Contains(g, "testing.(*M).Run") || strings.Contains(g, "testing.(*T).Parallel")
+		if strings.Contains(g, "weir/") && !waits && !strings.Contains(g, "ffmpeg/spawn_linux.go") {
 			stacks = append(stacks, g)
 		}
 	}
