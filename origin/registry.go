@@ -188,11 +188,7 @@ func (reg *registry) assemble(c, viewed *channel, o packager.Options, now time.T
 		Name: c.name, DVR: o.Recorded && max(o.Config.DVR, o.Config.Archive) > 0, Pasts: reg.pasts, Faults: reg.env.Faults, Log: o.Log,
 		OffAir: c.errOffAir,
 		Read: func(ctx context.Context, at seglog.Ref) (web.Body, error) {
-			buf, err := reg.reader.Get(ctx, c.recorder, at)
-			if err != nil {
-				return nil, err
-			}
-			return buf, nil
+			return reg.readSegment(ctx, c, at)
 		},
 	})
 	c.pub, c.maintainedAt = packager.New(o, now), now
