@@ -6,8 +6,8 @@ import (
 	"weir/internal/web"
 )
 
-// Adopt is Append without a copy, for bytes that never change and belong to the garbage collector. They count for the
-// Slab while the Buffer has them, whoever else does.
+// Adopt is Append without a copy, for bytes that never change and belong to the garbage collector. The Slab counts
+// them until the Buffer is freed, even if another Slab counts them too.
 func (w *Writer) Adopt(p []byte) {
 	copied := copy(w.free(), p) // only the last chunk may have room left
 	w.written += int64(copied)
