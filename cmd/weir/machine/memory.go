@@ -5,7 +5,6 @@ package machine
 import (
 	"io/fs"
 	"math"
-	"path"
 	"strconv"
 	"strings"
 )
@@ -13,10 +12,6 @@ import (
 // MemoryLimit returns how many bytes a process may use, and where that is said: "machine", or "cgroup" and its
 // path. 0 is not known. Root is the root of the file system, and pid a process ID or "self".
 func MemoryLimit(root fs.FS, pid string) (limit int64, from string) {
-	read := func(name string) string {
-		text, _ := fs.ReadFile(root, path.Clean(name)) // what is missing sets no limit
-		return string(text)
-	}
 	limit = math.MaxInt64
 	take := func(n int64, where string) {
 		if n > 0 && n < limit {
@@ -24,24 +19,15 @@ func MemoryLimit(root fs.FS, pid string) (limit int64, from string) {
 		}
 	}
 	take(MemoryTotal(root), "machine")
-	for line := range strings.Lines(read("proc/" + pid + "/cgroup")) {
-		id, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
-		controllers, group, _ := strings.Cut(rest, ":")
-		dir, file := "sys/fs/cgroup", "memory.max"
-		if id != "0" || controllers != "" {
-			if !strings.Contains(","+controllers+",", ",memory,") {
-				continue
-			}
-			dir, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
+	for _, g := range cgroupsOf(root, pid, "memory") {
+		if !g.v1 {
+			take(numberOf(textOf(root, "sys/fs/cgroup"+g.path+"/memory.max")), "cgroup "+g.path)
+			continue
 		}
-		// A group's limit binds all below it. In a container the group's own
-		// path is often not there, and its top is what is mounted.
-		for g := path.Clean("/" + group); ; g = path.Dir(g) {
-			n, _ := strconv.ParseInt(strings.TrimSpace(read(dir+g+"/"+file)), 10, 64)
-			take(n, "cgroup "+g)
-			if g == "/" {
-				break
-			}
+		dir := "sys/fs/cgroup/memory" + g.path
+		take(numberOf(textOf(root, dir+"/memory.limit_in_bytes")), "cgroup "+g.path)
+		if g.path == "/" { // a container does not see the groups above its own
+			take(statOf(textOf(root, dir+"/memory.stat"), "hierarchical_memory_limit"), "cgroup /")
 		}
 	}
 	if limit == math.MaxInt64 {

@@ -12,13 +12,23 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// MemoryGiven returns the [MemoryLimit] of this process, or GOMEMLIMIT where that is less.
+// MemoryGiven returns the [MemoryLimit] of this process, or where that is less, GOMEMLIMIT or the memory above which
+// the kernel throttles its cgroup.
 func MemoryGiven() (limit int64, from string) {
-	limit, from = MemoryLimit(os.DirFS("/"), "self")
-	own := goMemoryLimit(os.Getenv("GOMEMLIMIT"))
-	if own > 0 && (limit == 0 || own < limit) {
-		return own, "GOMEMLIMIT"
+	return memoryGiven(os.DirFS("/"), os.Getenv("GOMEMLIMIT"))
+}
+
+func memoryGiven(root fs.FS, goLimit string) (limit int64, from string) {
+	limit, from = MemoryLimit(root, "self")
+	take := func(n int64, where string) {
+		if n > 0 && (limit == 0 || n < limit) {
+			limit, from = n, where
+		}
 	}
+	for _, g := range cgroupsOf(root, "self", "memory") {
+		take(numberOf(textOf(root, "sys/fs/cgroup"+g.path+"/memory.high")), "memory.high of cgroup "+g.path)
+	}
+	take(goMemoryLimit(goLimit), "GOMEMLIMIT")
 	return limit, from
 }
 

@@ -3,7 +3,6 @@ package machine
 import (
 	"io/fs"
 	"path"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -16,25 +15,15 @@ func CPULimit(root fs.FS, pid string) float64 {
 
 // cpuQuota returns the lowest quota of the cgroups above a process, and the group that has it.
 func cpuQuota(root fs.FS, pid string) (cores float64, group string) {
-	for line := range strings.Lines(textOf(root, "proc/"+pid+"/cgroup")) {
-		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
-		controllers, own, _ := strings.Cut(rest, ":")
-		if controllers != "" && !slices.Contains(strings.Split(controllers, ","), "cpu") {
-			continue
+	for _, g := range cgroupsOf(root, pid, "cpu") {
+		quota, period, _ := strings.Cut(textOf(root, "sys/fs/cgroup"+g.path+"/cpu.max"), " ")
+		if g.v1 {
+			quota = textOf(root, "sys/fs/cgroup/cpu"+g.path+"/cpu.cfs_quota_us")
+			period = textOf(root, "sys/fs/cgroup/cpu"+g.path+"/cpu.cfs_period_us")
 		}
-		for g := path.Clean("/" + own); ; g = path.Dir(g) {
-			quota, period, _ := strings.Cut(textOf(root, "sys/fs/cgroup"+g+"/cpu.max"), " ")
-			if controllers != "" {
-				quota = textOf(root, "sys/fs/cgroup/cpu"+g+"/cpu.cfs_quota_us")
-				period = textOf(root, "sys/fs/cgroup/cpu"+g+"/cpu.cfs_period_us")
-			}
-			n := float64(numberOf(quota)) / float64(max(1, numberOf(period)))
-			if n > 0 && (cores == 0 || n < cores) {
-				cores, group = n, g
-			}
-			if g == "/" {
-				break
-			}
+		n := float64(numberOf(quota)) / float64(max(1, numberOf(period)))
+		if n > 0 && (cores == 0 || n < cores) {
+			cores, group = n, g.path
 		}
 	}
 	return cores, group
