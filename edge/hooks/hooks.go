@@ -206,18 +206,21 @@ func (h *Hooks) authorize(v *visits.Visit) (refused error, sure bool) {
 		err = fmt.Errorf("responded with %d", status)
 	}
 	h.metrics.failed.Inc()
-	if status/100 != 4 || status == http.StatusTooManyRequests { // any other 4xx is about this one session
+	if !concernsOneSession(status) {
 		h.openBreaker(err)
-		if h.o.RefuseOnFailure {
-			h.metrics.countRefusal(err)
-		}
 	} else {
 		h.closeBreaker()
 	}
 	if h.o.RefuseOnFailure {
+		h.metrics.countRefusal(status, err)
 		return errors.New("sessions cannot be authorized now: try again in ten seconds"), false
 	}
 	return nil, false
+}
+
+// concernsOneSession reports whether a status that is no decision comes from a service that is up.
+func concernsOneSession(status int) bool {
+	return status/100 == 4 && status != http.StatusTooManyRequests
 }
 
 // call requests a decision on v from Authorize, and once more where the connection was lost: services close idle

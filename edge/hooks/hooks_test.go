@@ -84,4 +84,6 @@ func TestRefusalsWithoutADecisionAreCounted(t *testing.T) {
 	f(true, maxClientCalls+2, 1, 200, "client_calls", 2)
 	f(true, 4, 1, 500, "service", 4)
 	f(true, 4, 1, 403, "service", 0)
+	f(true, 4, 1, 404, "status", 4)
+	f(true, 4, 1, 403, "status", 0)
 }

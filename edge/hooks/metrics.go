@@ -23,17 +23,19 @@ func newHookMetrics(reg prometheus.Registerer, sessions *visits.Book) *hookMetri
 	undecided := auto.CounterVec("weir_hook_refusals_total",
 		"Sessions that hooks.on_failure refused, by why hooks.authorize did not decide.", "reason")
 	return &hookMetrics{
-		undecided: metric.Begin(undecided, "calls", "client_calls", "service"),
+		undecided: metric.Begin(undecided, "calls", "client_calls", "service", "status"),
 		allowed:   decisions.WithLabelValues("allowed"), refused: decisions.WithLabelValues("refused"), failed: decisions.WithLabelValues("failed"),
 		retried: auto.Counter("weir_hook_events_failed_total", "Requests to hooks.events that have to be made again."),
 		lost:    auto.Counter("weir_hook_events_lost_total", "Events that were never sent, since too many waited."),
 	}
 }
 
-// countRefusal counts a session that is refused because its call has failed with err.
-func (m *hookMetrics) countRefusal(err error) {
+// countRefusal counts a session that is refused because its call has failed with err. A status of 0 is no response.
+func (m *hookMetrics) countRefusal(status int, err error) {
 	reason := "service"
 	switch {
+	case concernsOneSession(status):
+		reason = "status"
 	case errors.Is(err, errCalls):
 		reason = "calls"
 	case errors.Is(err, errClientCalls):

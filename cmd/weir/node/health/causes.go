@@ -261,11 +261,26 @@ var causes = []cause{
 		remedy:  "if viewers may share it, raise {edge.clients.token_rate}",
 	},
 	{
+		name:    "client_logins",
+		events:  events(viewersRefused, "reason=rate_login"),
+		harm:    harm{"login", "refused"},
+		because: "an address that the log names has tried too many wrong passwords or links",
+		remedy: "if viewers share it, list it in {edge.clients.exempt}; " +
+			"if it is a proxy, have it send X-Forwarded-For and list it in {edge.clients.trusted_proxies}",
+	},
+	{
 		name:    "hook",
 		events:  events("weir_hook_refusals_total", "reason=calls|service"),
 		harm:    harm{"session", "refused"},
 		because: "the service that authorizes viewers fails, or is too slow for so many new sessions",
 		remedy:  "check the service of {edge.hooks.authorize}, or raise {edge.hooks.timeout}",
+	},
+	{
+		name:    "hook_status",
+		events:  events("weir_hook_refusals_total", "reason=status"),
+		harm:    harm{"session", "refused"},
+		because: "the service that authorizes viewers responds with a 4xx that is no decision, such as 404",
+		remedy:  "check the URL in {edge.hooks.authorize}, and have the service refuse viewers with 401 or 403",
 	},
 	{
 		name:    "client_hook",

@@ -13,7 +13,6 @@ import (
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node"
 	"weir/cmd/weir/node/health"
-	"weir/edge/subscribers"
 	"weir/token"
 )
 
@@ -25,7 +24,9 @@ var excuses = []string{
 	// The client is wrong, or has no permission.
 	"weir_admin_refusals_total",
 	"weir_hook_decisions_total result=refused",
-	"weir_edge_refused_total reason=" + strings.Join(append(token.Reasons(), subscribers.Reasons()...), "|"),
+	"weir_edge_refused_total reason=" + strings.Join(token.Reasons(), "|"),
+	"weir_edge_refused_total reason=subscriber_unknown|subscriber_suspended|subscriber_expired",
+	"weir_edge_refused_total reason=subscriber_package|subscriber_streams",
 	"weir_edge_refused_total reason=session_refused|method|loop|bad_directive|not_stored|unsteered",
 	"weir_edge_refused_total reason=bad_path|bad_host|no_route",
 	"weir_origin_refusals_total reason=publish_key_missing|publish_key|publish_closed|publish_channel",
@@ -37,6 +38,9 @@ var excuses = []string{
 	// The client's network is at fault.
 	"weir_origin_refusals_total reason=upload_cut|upload_stalled",
 	"weir_publish_srt_packets_total result=lost",
+
+	// It lasts a moment at an edge's first start. If it lasts longer, the edge's copy of the subscribers warns.
+	"weir_edge_refused_total reason=subscribers_loading",
 
 	// A cause has another counter of the same events.
 	"weir_edge_requests_total outcome=refused",
