@@ -46,7 +46,7 @@ func (reg *registry) archived(name string, c *channel) *archive.Channel {
 		return c.role.Leads(), c.in.StateAt
 	}}
 	if c.recorder != nil {
-		x.Disk = c.recorder
+		x.Disk = channelLog{c}
 	}
 	return x
 }

@@ -29,6 +29,8 @@ type channel struct {
 	memory   *memoryShare
 	hidden   bool // it takes in one encoder's push to another channel
 
+	successor atomic.Pointer[channel] // has reopened its log after a restart; nil: none has
+
 	mu       *channelLock // guards the fields below and what they refer to
 	pub      *packager.Publication
 	in       *ingest.Channel

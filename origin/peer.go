@@ -69,7 +69,7 @@ func (reg *registry) assignRole(c *channel, now time.Time) {
 	}
 	c.role = replica.New(c.switcher, replica.Options{
 		Link: reg.link, Lock: c.mu, Adopted: c.by == byPeer, Memory: reg.opts.Memory, Disk: reg.storeStatus, SetState: c.setState, AddRange: c.addRange,
-		Load: func(at seglog.Ref) (*spool.Buffer, error) { return recording.Load(reg.env.Slab, c.recorder, at) },
+		Load: func(at seglog.Ref) (*spool.Buffer, error) { return recording.Load(reg.env.Slab, channelLog{c}, at) },
 	})
 }
 

@@ -1,33 +1,29 @@
 package origin
 
 import (
-	"context"
 	"errors"
-	"time"
+	"io"
 
-	"weir/internal/backoff"
 	"weir/internal/seglog"
-	"weir/internal/web"
 )
 
-// reopenWait is how long a viewer waits for the log of a channel that restarts with new settings.
-const reopenWait = 2 * time.Second
+// A channelLog reads a channel's media from disk. A restart with new settings closes the log under its readers: viewers,
+// the archive and the other origin of a pair. They go on with the channel that has reopened it.
+type channelLog struct{ c *channel }
 
-// readSegment reads a segment of a channel from disk. A restart closes the channel's log while its playlists are still
-// served, so the segment may have to come from the channel that replaces it.
-func (reg *registry) readSegment(ctx context.Context, c *channel, at seglog.Ref) (web.Body, error) {
-	until := time.Now().Add(reopenWait)
+// ReadBody implements [weir/origin/internal/recording.Source]. It waits for a restart, which needs the channel's lock,
+// so the caller must not hold that.
+func (l channelLog) ReadBody(at seglog.Ref, w io.Writer) error {
+	c := l.c
 	for {
-		body, err := reg.reader.Get(ctx, c.recorder, at)
+		err := c.recorder.ReadBody(at, w) // a closed log writes nothing
 		if !errors.Is(err, seglog.ErrClosed) || !c.leaves.Load() {
-			return body, err
+			return err
 		}
-		if time.Now().After(until) || !backoff.Sleep(ctx, 10*time.Millisecond) {
-			return nil, err
-		}
-		c = reg.channel(c.name)
-		if c == nil || c.recorder == nil {
-			return nil, err
+		<-c.left
+		c = c.successor.Load()
+		if c == nil {
+			return err
 		}
 	}
 }

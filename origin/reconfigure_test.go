@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"fmt"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -10,7 +11,9 @@ import (
 	"weir/bench"
 	"weir/bench/tier"
 	"weir/internal/blob"
+	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
+	"weir/internal/web"
 	"weir/playlist"
 )
 
@@ -78,5 +81,82 @@ func TestWaitingViewersAreAnsweredWhenAChannelIsReconfigured(t *testing.T) {
 			c.is(503)
 		}
 		time.Sleep(maxAhead)
+	})
+}
+
+// filled returns the bytes of segment i of [machine.fill].
+func filled(i int) string { return strings.Repeat(string(rune('a'+i)), eveningSegment) }
+
+// fill pushes a window of segments, and returns their names once they have left memory.
+func (m *machine) fill() (names []string) {
+	m.Helper()
+	for i := range 15 {
+		m.put(fmt.Sprintf("x%d.ts", i), filled(i))
+		m.put("index.m3u8", window("x", i+1))
+		time.Sleep(2 * time.Second)
+	}
+	for _, s := range m.media("main").Segments {
+		names = append(names, s.URI)
+	}
+	time.Sleep(11 * time.Second)
+	if n := m.o.inUse(); n >= eveningSegment {
+		m.Fatalf("%d bytes are in memory", n)
+	}
+	return names
+}
+
+// A request finds the channel, then a restart closes the log, and only then the request gets to the disk. The viewer
+// receives the segment as soon as the restart is done.
+func TestReadFromDiskWaitsForARestart(t *testing.T) {
+	onDisk(t, 1, Options{}, func(m *machine) {
+		names := m.fill()
+		found := m.o.viewed(m.Context(), "c").pub.View
+		err := m.o.ConfigureChannel("c", &Channel{Window: time.Minute})
+		if err != nil {
+			m.Fatal(err)
+		}
+		m.disk.Stall(disktest.ReadDir) // the log cannot be opened again
+		m.o.Reconfigure("c")
+		resumes := time.Now().Add(2*time.Second + time.Millisecond)
+		time.AfterFunc(time.Until(resumes), m.disk.Resume)
+
+		file, err := found.Open(m.Context(), "main", names[0])
+		if late := time.Since(resumes); late != 0 {
+			m.Errorf("the response came %v after the restart", late)
+		}
+		if err != nil {
+			m.Fatal(err)
+		}
+		defer file.Body.Close()
+		got, err := web.ReadAll(m.Context(), file.Body, eveningSegment)
+		if err != nil || string(got) != filled(0) {
+			m.Errorf("%d bytes, %v", len(got), err)
+		}
+		if n := m.metric("weir_store_reads_total", "error"); n > 0 {
+			m.Errorf("%v reads count as errors of the disk", n)
+		}
+	})
+}
+
+// Slow viewers hold no memory, and read the rest of their segment from disk. No restart cuts their downloads.
+func TestDownloadsFromDiskOutlastRestarts(t *testing.T) {
+	onDisk(t, 1, Options{Memory: 32 * eveningSegment}, func(m *machine) {
+		var downloads []*web.Response
+		for _, name := range m.fill() {
+			resp, err := m.o.Viewers().Serve(m.Context(), &web.Request{Method: "GET", Path: "/live/c/main/" + name})
+			if err != nil {
+				m.Fatal(err)
+			}
+			defer resp.Close()
+			downloads = append(downloads, resp)
+		}
+		m.reconfigure(Channel{Window: time.Minute}, synctest.Wait)
+		m.reconfigure(Channel{Window: 2 * time.Minute}, synctest.Wait)
+		for i, resp := range downloads {
+			got, err := web.ReadAll(m.Context(), resp.Body, eveningSegment)
+			if err != nil || string(got) != filled(i) {
+				m.Errorf("segment %d: %d bytes, %v", i, len(got), err)
+			}
+		}
 	})
 }

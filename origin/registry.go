@@ -188,7 +188,7 @@ func (reg *registry) assemble(c, viewed *channel, o packager.Options, now time.T
 		Name: c.name, DVR: o.Recorded && max(o.Config.DVR, o.Config.Archive) > 0, Pasts: reg.pasts, Faults: reg.env.Faults, Log: o.Log,
 		OffAir: c.errOffAir,
 		Read: func(ctx context.Context, at seglog.Ref) (web.Body, error) {
-			return reg.readSegment(ctx, c, at)
+			return reg.reader.Get(ctx, channelLog{c}, at)
 		},
 	})
 	c.pub, c.maintainedAt = packager.New(o, now), now

@@ -106,6 +106,7 @@ func (reg *registry) restart(c *channel) bool {
 			next.mu.Unlock()
 		}
 		reg.replaceChannels(func(m map[string]*channel) { m[c.name] = next })
+		c.successor.Store(next)
 	}
 	reg.mu.Unlock()
 	c.pub.Log.Info("channel restarts with new settings")
