@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// maxBacklog is how many bytes of a channel may wait for an origin that does not take them: 16 s of 8 Mbit/s.
+// maxBacklog is how many bytes of a channel may wait for an origin, unless its share is larger: 16 s of 8 Mbit/s.
 const maxBacklog = 16 << 20
 
 // A Backlog is the memory in which the segments of all channels wait for their origins. Each running Output has an
@@ -31,11 +31,12 @@ func (b *Backlog) share() int64 {
 // bound drops the oldest queued segments of each origin for which too much waits. A source that sends several segments
 // at once may exceed its share for a moment.
 func (o *Output) bound() {
+	share := o.opts.Backlog.share()
 	for origin := range o.targets {
 		for {
 			size, oldest, made := o.waiting(origin)
-			overdue := size > o.opts.Backlog.share() && time.Since(made) > 2*o.opts.Segment
-			if oldest == nil || size <= maxBacklog && !overdue {
+			overdue := size > share && time.Since(made) > 2*o.opts.Segment
+			if oldest == nil || size <= max(maxBacklog, share) && !overdue {
 				break
 			}
 			oldest.drop()

@@ -29,6 +29,26 @@ func TestChannelsShareTheBacklog(t *testing.T) {
 	})
 }
 
+// A channel with a high bit rate loses nothing while its origin restarts, as long as its share has room.
+func TestAChannelMayUseItsWholeShare(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		back := time.Now().Add(11 * time.Second)
+		g := &ingest{response: func(context.Context, string) error {
+			if time.Now().Before(back) {
+				return errors.New("connection refused")
+			}
+			return nil
+		}}
+		c := start(t, g)
+		c.opts.Backlog.Bytes = 64 << 20
+		c.play(c.Begin(header, three, time.Now(), true), 0, 14*time.Second, 400_000) // 19 Mbit/s
+		synctest.Wait()
+		if got := len(g.files(".m4s")); got != 3*7 || c.opts.Backlog.Lost() != 0 {
+			t.Errorf("the origin took %d of 21 segments; %d count as lost", got, c.opts.Backlog.Lost())
+		}
+	})
+}
+
 // A channel that an origin had no room for returns at its live edge.
 func TestSegmentsOfARefusedChannelDoNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
