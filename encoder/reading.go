@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"weir/encoder/input"
@@ -18,6 +19,9 @@ import (
 
 // openTimeout is how long an input may take to deliver its first frames, unless it listens for its source.
 const openTimeout = 15 * time.Second
+
+// fragmentTimeout is how long endless MP4 may pause. It sends a GOP at a time, and x264's last ten seconds by default.
+const fragmentTimeout = 13 * time.Second
 
 // The reasons for which weir ends a reading although the source may continue.
 var (
@@ -42,12 +46,14 @@ type reading struct {
 	opened time.Time
 	cancel context.CancelCauseFunc
 	queue  *readAhead
+	grace  atomic.Int64 // how long after opened the source is known not to have stalled, although no chunk comes
 
 	// The fetching goroutine sets these before its first chunk.
-	pace      pace
-	segmented bool          // the source is fetched in files, whose arrival says nothing about its clocks
-	measured  bool          // its health is measured before FFmpeg gets it
-	start     time.Duration // media time at which the source starts; 0: with its first chunk
+	pace       pace
+	segmented  bool          // the source is fetched in files, whose arrival says nothing about its clocks
+	fragmented bool          // it is endless MP4
+	measured   bool          // its health is measured before FFmpeg gets it
+	start      time.Duration // media time at which the source starts; 0: with its first chunk
 }
 
 // read runs one reading of the input. from is the publisher, or nil for other inputs. It returns nil if the source ended.
@@ -106,7 +112,7 @@ func (r *reading) forward(ctx context.Context) error {
 	if f.in.Listens() {
 		timeout = time.Hour
 	}
-	stalled := time.AfterFunc(timeout, func() { r.cancel(errStalled) })
+	stalled := r.watchdog(timeout)
 	defer stalled.Stop()
 	var p *pacer
 	detecting := f.faults == Faults{} && f.reported == Faults{}
@@ -140,6 +146,30 @@ func (r *reading) forward(ctx context.Context) error {
 			f.detecting.Go(func() { f.detect(ctx) })
 		}
 	}
+}
+
+// watchdog returns a timer that ends the reading as stalled, but not before its grace is over.
+func (r *reading) watchdog(timeout time.Duration) *time.Timer {
+	var t *time.Timer
+	t = time.AfterFunc(time.Hour, func() {
+		left := time.Duration(r.grace.Load()) - time.Since(r.opened)
+		if left > 0 {
+			t.Reset(left)
+			return
+		}
+		r.cancel(errStalled)
+	})
+	t.Reset(timeout) // only now, since the function reads t
+	return t
+}
+
+// noteFrame records that a frame has arrived, which the feed may get only later. Only the fetching goroutine calls it.
+func (r *reading) noteFrame() {
+	timeout := r.feed.stall
+	if r.fragmented {
+		timeout = max(timeout, fragmentTimeout)
+	}
+	r.grace.Store(int64(time.Since(r.opened) + timeout))
 }
 
 // repeat loops a slate that FFmpeg renders once, so that a slate on standby needs no process.

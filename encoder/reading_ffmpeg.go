@@ -249,6 +249,9 @@ func (x *ffmpegReading) readMP4(ctx context.Context, chosen []input.Stream) erro
 		} else if err != nil {
 			return err
 		}
+		if x.fragmented && c.Track == max(0, h.Video()) {
+			x.noteFrame()
+		}
 		if !lead.skips(h, &c, x.feed.chunk) {
 			x.queue.put(ctx, h, c)
 		}

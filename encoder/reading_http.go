@@ -85,6 +85,7 @@ func (r *reading) readHTTP(ctx context.Context) error {
 	case f.finite || text[0] == '<' || r.in.Paced(): // FFmpeg has to seek in a file, and to request the segments of DASH
 		return leave()
 	}
+	r.fragmented = len(head) >= 8 && string(head[4:8]) == "ftyp"
 	r.in = r.in.Piped("-analyzeduration", "2000000") // a URL may work only once
 	return r.readUnknown(ctx, receive)
 }

@@ -69,6 +69,7 @@ type program struct {
 	splices *splice.Schedule
 	logged  time.Time // its last message
 	chunks  int
+	held    int   // frames of video that wait for their audio
 	fatal   error // a problem of the muxer that ends the reading at once; nil: none does
 }
 
@@ -89,6 +90,9 @@ func (r *reading) newProgram(ctx context.Context, anchored bool) *program {
 			if p.chunks++; shared && r.queue.isFull() { // the other programmes must not wait
 				r.cancel(errors.New("the source sends faster than it can be played"))
 			}
+			if r.fragmented && c.Track == max(0, h.Video()) {
+				r.noteFrame()
+			}
 			c.Splice = c.Key && c.Track == max(0, h.Video()) && p.splices.Splices(c.Start+c.Delay)
 			r.queue.put(ctx, h, c)
 		}})
@@ -108,6 +112,11 @@ func (p *program) Streams(list []mpegts.Stream) {
 func (p *program) Unit(u *mpegts.Unit) {
 	p.texts.Unit(u)
 	p.mux.Unit(u)
+	held := p.mux.Held()
+	if held > p.held {
+		p.noteFrame()
+	}
+	p.held = held
 	p.check()
 	if slices.ContainsFunc(p.streams, func(s mpegts.Stream) bool { return s.PID == u.PID && s.Coding == mpegts.SCTE35 }) {
 		p.addSplice(u.Data)

@@ -72,6 +72,14 @@ func (m *Muxer) waits(until int64) bool {
 	})
 }
 
+// Held returns how many frames wait for their audio.
+func (m *Muxer) Held() int {
+	if m.spanLength() == 0 {
+		return 0
+	}
+	return len(m.frames)
+}
+
 // describe makes a new header for a key frame, unless the present one fits it and the audio up to sight.
 func (m *Muxer) describe(key *frame, sight int64) error {
 	var listed []*audioTrack
