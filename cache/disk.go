@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
@@ -22,7 +23,7 @@ func (c *Cache) openDisk() error {
 		d.FS = disk.Private()
 	}
 	s, err := shelf.New(shelf.Options{FS: d.FS, Dir: d.Dir, Max: d.Max, KeepFree: d.KeepFree,
-		QueueBytes: min(c.opts.Bytes/16, 64<<20), Patience: time.Second, Registerer: c.opts.Registerer, Log: c.log,
+		QueueBytes: min(c.opts.Bytes/16, 64<<20), Patience: d.patience(), Registerer: c.opts.Registerer, Log: c.log,
 		Room: func(n int64) bool {
 			if n < 0 {
 				c.budget.give(-n)
@@ -121,10 +122,8 @@ func (c *Cache) remove(k *kept) {
 	c.discard(k)
 }
 
-const (
-	flushTime = time.Second     // to write what is in memory when the cache closes
-	quitTime  = 2 * time.Second // for the disk to answer after that
-)
+// patience returns Patience or its default.
+func (d *Disk) patience() time.Duration { return cmp.Or(d.Patience, time.Second) }
 
 // flushing returns a function that reports whether a response that is dropped by Close may still go
 // to disk: while there is time.
@@ -132,7 +131,7 @@ func (c *Cache) flushing() func(*kept) bool {
 	if c.shelf == nil {
 		return func(*kept) bool { return false }
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), flushTime)
+	ctx, cancel := context.WithTimeout(context.Background(), c.opts.Disk.patience())
 	context.AfterFunc(ctx, cancel)
 	return func(k *kept) bool { return c.shelf.Await(ctx, k.stored.body.Len()) }
 }
@@ -143,7 +142,7 @@ func (c *Cache) closeDisk() {
 		return
 	}
 	c.purgeLog.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), quitTime)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*c.opts.Disk.patience())
 	defer cancel()
 	if err := c.shelf.Close(ctx); err != nil {
 		c.log.Warn("cannot close the cache's disk tier", "error", err)

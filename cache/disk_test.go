@@ -337,6 +337,39 @@ func TestMemoryOutlivesAnOrderlyEnd(t *testing.T) {
 	})
 }
 
+// A slow disk holds up a stop only for the cache's patience, and what has not been written by then is fetched again.
+func TestCloseWaitsForASlowDiskAsLongAsItsPatience(t *testing.T) {
+	const objects = 20
+	kept := func(patience time.Duration) (n int) {
+		bubble(t, func(t *testing.T) {
+			d := disktest.NewFake()
+			c := newCache(t, Options{Bytes: 8 << 20, Disk: &Disk{Dir: "/cache", Max: 64 << 20, FS: d.FS(), Patience: patience}})
+			body := string(pattern("/a", 100<<10))
+			u := says(200, body, "Cache-Control", "max-age=600")
+			for i := range objects {
+				get(t, c, q(fmt.Sprint("/", i)), u, Miss, body)
+				get(t, c, q(fmt.Sprint("/", i)), nil, Hit, body)
+			}
+			d.Stall(disktest.Write)
+			time.AfterFunc(1500*time.Millisecond, d.Resume)
+			c.Close()
+			c = onDisk(t, d, Options{})
+			for i := range objects {
+				if c.shelf.Has(fmt.Sprint("/", i)) {
+					n++
+				}
+			}
+		})
+		return n
+	}
+	if n := kept(0); n == 0 || n == objects {
+		t.Errorf("by default %d objects are on disk, want only those that were queued", n)
+	}
+	if n := kept(time.Minute); n != objects {
+		t.Errorf("with patience %d objects are on disk, want %d", n, objects)
+	}
+}
+
 // Reading, evicting, promoting, purging and restarting at once, on the real
 // file system: every body is right, and the budget holds.
 func TestDiskUnderLoad(t *testing.T) {

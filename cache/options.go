@@ -101,6 +101,9 @@ type Disk struct {
 	// KeepFree is how many bytes stay free on the file system.
 	KeepFree int64
 	FS       disk.FS // default [disk.Private]
+	// Patience is how long a request waits for a read, and for how long Close moves objects from memory to the disk.
+	// Close then waits twice as long for the last writes. Default 1 s.
+	Patience time.Duration
 }
 
 // Limits bounds what a Cache does with the responses of one class, whatever they allow. A field
