@@ -31,7 +31,7 @@ func (h *Handler) entrance(req *web.Request) string {
 	switch {
 	case !isLink && !routed:
 		return strings.TrimSuffix("/play/?"+req.Query, "?")
-	case valid && subscribers && req.Query == "" && isNavigation(req):
+	case valid && subscribers && onlyTracks(req.Query) && isNavigation(req):
 		return "/play/#link=" + code // browsers send no fragment, so it is in no log
 	}
 	return ""
@@ -46,6 +46,19 @@ func wantsPage(req *web.Request) bool {
 // too. Over plain HTTP, browsers send only the second field.
 func isNavigation(req *web.Request) bool {
 	return req.Header.Get("Sec-Fetch-Dest") == "document" || req.Header.Get("Upgrade-Insecure-Requests") == "1"
+}
+
+// onlyTracks reports whether a query has nothing but what messengers and newsletters add to the links that they show.
+// Any other parameter may be meant for the list.
+func onlyTracks(query string) bool {
+	for pair := range strings.SplitSeq(query, "&") {
+		name, _, _ := strings.Cut(pair, "=")
+		tracks := strings.HasPrefix(name, "utm_") || strings.HasPrefix(name, "mc_") || strings.HasSuffix(name, "clid")
+		if pair != "" && !tracks {
+			return false
+		}
+	}
+	return true
 }
 
 // enter redirects a browser to a page, unless the origin has a page of its own at the server's address.
