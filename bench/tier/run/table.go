@@ -71,6 +71,7 @@ var paths = map[string][]tier.Name{
 	"internal/disk":        {origin, edge},
 	"internal/directory":   {origin, edge},
 	"internal/contentkey":  {origin, edge},
+	"internal/cowmap":      {origin},
 	"internal/dash":        {origin, edge, players},
 	"internal/subscriber":  {origin, edge},
 	"internal/dns":         {wire},
