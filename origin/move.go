@@ -45,6 +45,12 @@ type Moves struct{ reg *registry }
 // Moves returns the origin's side of moves.
 func (o *Origin) Moves() Moves { return Moves{o.registry} }
 
+// Runs reports whether a channel is among [Origin.RunningChannels].
+func (m Moves) Runs(name string) bool {
+	c := m.reg.channel(name)
+	return c != nil && c.in.State() != StateRemoved
+}
+
 // Checkpoint returns what the next origin of a channel needs for [Moves.Continue]; nil: the channel was never placed
 // here, or is removed. After [Moves.Yield] it is final, so that the next origin skips no numbers.
 func (m Moves) Checkpoint(name string) []byte {

@@ -19,6 +19,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -26,6 +27,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/cowmap"
 	"weir/internal/faultlog"
 	"weir/internal/loop"
 	"weir/internal/records"
@@ -79,9 +81,9 @@ type Options struct {
 	Leases  records.Leases
 	Lease   time.Duration // how long a silent node keeps its channels. 0: 4 s
 
-	Self   func() Node            // describes this node; called again after [Fleet.Refresh]
-	Added  func() map[string]Want // the channels that the API added, as Records has them now; likewise
-	Origin Origin                 // nil: the node only encodes
+	Self   func() Node             // describes this node; called again after [Fleet.Refresh]
+	Added  func() cowmap.Map[Want] // the channels that the API added, as Records has them now; likewise
+	Origin Origin                  // nil: the node only encodes
 	// Changed is called with the channels for which [Fleet.Encodes] has changed; nil: the node does not encode.
 	Changed func(channels []string)
 	// Dial returns a client of the [Fleet.Handler] of the node at an address.
@@ -131,9 +133,19 @@ type stored[T any] struct {
 type facts struct {
 	nodes   map[string]stored[Node]
 	drained map[string]stored[bool]
-	placed  map[string]stored[Placement]
-	added   map[string]Want
+	placed  cowmap.Map[stored[Placement]]
+	added   cowmap.Map[Want]
 	pulse   *pulse
+}
+
+// samePlaces reports whether the nodes offer the same in k and in old, and are in the same state.
+func (k *facts) samePlaces(old *facts) bool {
+	sameOffer := func(a, b stored[Node]) bool {
+		a.value.Listings = b.value.Listings // they do not count for placing
+		return reflect.DeepEqual(a.value, b.value)
+	}
+	return maps.EqualFunc(k.nodes, old.nodes, sameOffer) && maps.Equal(k.drained, old.drained) &&
+		(k.pulse.states == nil) == (old.pulse.states == nil) && maps.Equal(k.pulse.states, old.pulse.states)
 }
 
 // New returns a Fleet that knows no channels until it runs.
@@ -145,31 +157,47 @@ func New(o Options) *Fleet {
 	if o.Origin != nil {
 		f.host = newHost(&f.o)
 	}
-	f.known = facts{pulse: &pulse{}, nodes: follow[Node](f, kindNode), drained: follow[bool](f, kindDrained), placed: follow[Placement](f, kindPlacement)}
+	f.known = facts{pulse: &pulse{}, nodes: follow[Node](f, kindNode), drained: follow[bool](f, kindDrained)}
+	onChanges(f, kindPlacement, func(changes map[string]*stored[Placement]) { f.known.placed = f.known.placed.With(changes) })
 	f.lost = follow[records.Record](f, records.ConflictKind)
 	f.stale.Store(true)
 	f.pulse.Store(f.known.pulse)
-	f.view.Store(f.newView(nil))
+	f.view.Store(f.newView(&view{}))
 	return f
 }
 
 // follow returns a map that a new feed keeps equal to the records of a kind.
 func follow[T any](f *Fleet, kind string) map[string]stored[T] {
 	all := map[string]stored[T]{}
-	f.feeds = append(f.feeds, records.NewFeed(f.o.Records, kind, func(changes []records.Record) {
+	onChanges(f, kind, func(changes map[string]*stored[T]) {
+		for key, s := range changes {
+			if s == nil {
+				delete(all, key)
+			} else {
+				all[key] = *s
+			}
+		}
+	})
+	return all
+}
+
+// onChanges has a new feed call apply with the records of a kind that have changed. A removed one is nil.
+func onChanges[T any](f *Fleet, kind string, apply func(map[string]*stored[T])) {
+	f.feeds = append(f.feeds, records.NewFeed(f.o.Records, kind, func(page []records.Record) {
 		f.dirty = true
-		for _, r := range changes {
-			s := stored[T]{version: r.Version}
+		changes := make(map[string]*stored[T], len(page))
+		for _, r := range page {
+			s := &stored[T]{version: r.Version}
 			if r.Value == nil {
-				delete(all, r.Key)
+				changes[r.Key] = nil
 			} else if err := json.Unmarshal(r.Value, &s.value); err != nil {
 				f.o.Log.Error("a record of the fleet cannot be read, and is passed over", "record", kind+" "+r.Key, "error", err)
 			} else {
-				all[r.Key] = s
+				changes[r.Key] = s
 			}
 		}
+		apply(changes)
 	}))
-	return all
 }
 
 // Refresh has the node call Options.Self and Options.Added again. It does not block.
@@ -280,7 +308,7 @@ func (f *Fleet) announce(ctx context.Context) error {
 	}
 	here, had := placeOf(f.o.Name, &f.self), map[string]Placement{}
 	for _, name := range f.o.Origin.RunningChannels() {
-		if _, placed := f.known.placed[name]; !placed {
+		if !f.known.placed.Has(name) {
 			had[name] = Placement{Origin: here, Encoder: here, Want: Want{Pushed: true}}
 		}
 	}
@@ -296,7 +324,7 @@ func (f *Fleet) settle(ctx context.Context) error {
 		}
 		changes := []records.Change{{Kind: records.ConflictKind, Key: id, Replaces: c.version}}
 		var lost Placement
-		if s := f.known.placed[c.value.Key]; c.value.Kind == kindPlacement && json.Unmarshal(c.value.Value, &lost) == nil &&
+		if s := f.known.placed.Get(c.value.Key); c.value.Kind == kindPlacement && json.Unmarshal(c.value.Value, &lost) == nil &&
 			(lost.Generation > s.value.Generation || lost.Generation == s.value.Generation && lost.Origin != s.value.Origin) {
 			s.value.Generation, s.value.Former = lost.Generation+1, lost.Origin
 			changes = append(changes, records.Change{Kind: kindPlacement, Key: c.value.Key, Value: encode(s.value), Replaces: s.version})
@@ -327,7 +355,7 @@ func (f *Fleet) write(ctx context.Context, moves map[string]Placement, changes .
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(moves)) {
-		p, old := moves[name], f.known.placed[name]
+		p, old := moves[name], f.known.placed.Get(name)
 		if p.Generation, p.Former = old.value.Generation, old.value.Former; p.Origin != old.value.Origin && p.Origin != "" {
 			p.Generation, p.Former = p.Generation+1, old.value.Origin
 		}

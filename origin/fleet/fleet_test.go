@@ -17,6 +17,7 @@ import (
 
 	"weir/internal/api"
 	"weir/internal/backoff"
+	"weir/internal/cowmap"
 	"weir/internal/records"
 	"weir/internal/records/recordstest"
 	"weir/internal/synctest"
@@ -35,7 +36,7 @@ type world struct {
 
 	mu    sync.Mutex // guards what follows, and the origins of the nodes
 	nodes map[string]*node
-	added map[string]fleet.Want
+	added cowmap.Map[fleet.Want]
 }
 
 func inWorld(t *testing.T, story func(w *world)) {
@@ -45,7 +46,7 @@ func inWorld(t *testing.T, story func(w *world)) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { db.Close() })
-		story(&world{T: t, db: db, nodes: map[string]*node{}, added: map[string]fleet.Want{}})
+		story(&world{T: t, db: db, nodes: map[string]*node{}})
 	})
 }
 
@@ -55,9 +56,10 @@ type node struct {
 	records.Store
 	w       *world
 	name    string
-	cut     atomic.Bool // from the database
-	frozen  atomic.Bool // it responds to no other node
-	slow    atomic.Bool // it responds to viewers after 2 s
+	cut     atomic.Bool  // from the database
+	frozen  atomic.Bool  // it responds to no other node
+	slow    atomic.Bool  // it responds to viewers after 2 s
+	noted   atomic.Int64 // bytes of the leases' notes that it has written or read
 	kill    func()
 	viewers web.Handler
 	take    fleet.Taker
@@ -100,11 +102,16 @@ func (n *node) Hold(ctx context.Context, l records.Lease) (string, error) {
 	if n.away() {
 		return "", errNoDatabase
 	}
+	n.noted.Add(int64(len(l.Note)))
 	return n.w.leases.Hold(ctx, l)
 }
 
 func (n *node) Leases(ctx context.Context, kind string, keys ...string) ([]records.Lease, error) {
-	return n.w.leases.Leases(ctx, kind, keys...)
+	all, err := n.w.leases.Leases(ctx, kind, keys...)
+	for _, l := range all {
+		n.noted.Add(int64(len(l.Note)))
+	}
+	return all, err
 }
 
 func (n *node) Drop(context.Context, string, string, string) error { return errors.ErrUnsupported }
@@ -131,6 +138,11 @@ func (n *node) Yield(channel string) {
 	delete(n.onAir, channel)
 }
 
+func (n *node) Runs(channel string) bool {
+	defer n.w.lock()()
+	return n.onAir[channel] != 0
+}
+
 func (n *node) RunningChannels() []string {
 	defer n.w.lock()()
 	return slices.Sorted(maps.Keys(n.onAir))
@@ -154,7 +166,7 @@ func (w *world) start(address string, offer fleet.Node, onDisk ...string) *node 
 		n.onAir[channel] = 1
 	}
 	o := fleet.Options{Name: name, Address: name, Machine: address, ID: func() string { return "id" }, Records: n, Leases: n, Dial: w.dial,
-		Self: func() fleet.Node { return offer }, Added: func() map[string]fleet.Want { defer w.lock()(); return maps.Clone(w.added) }}
+		Self: func() fleet.Node { return offer }, Added: func() cowmap.Map[fleet.Want] { defer w.lock()(); return w.added }}
 	if name[0] != 'e' {
 		o.Origin, offer.Channels = n, 1000
 	}
@@ -222,7 +234,7 @@ func (w *world) dial(address string) web.Handler {
 func (w *world) add(want fleet.Want, names ...string) {
 	unlock := w.lock()
 	for _, name := range names {
-		w.added[name] = want
+		w.added = w.added.With(map[string]*fleet.Want{name: &want})
 	}
 	for _, n := range w.nodes {
 		n.Refresh()
@@ -309,6 +321,34 @@ func TestADeadOriginsChannelsContinueFromItsCheckpoints(t *testing.T) {
 	})
 }
 
+// Its origin dies before the next sweep, and the successor still continues from its checkpoint.
+func TestANewChannelCostsOnlyItsOwnCheckpoint(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1 := w.start("o1", usual)
+		var others []string
+		for i := range 200 {
+			others = append(others, fmt.Sprint("other-", i))
+		}
+		w.add(fleet.Want{Cost: 0.1}, others...)
+		time.Sleep(1100 * time.Millisecond) // just after a sweep
+		before := o1.noted.Load()
+		unlock := w.lock()
+		w.added = w.added.With(map[string]*fleet.Want{"new": &small})
+		unlock()
+		o1.Refresh()
+		time.Sleep(500 * time.Millisecond)
+		if n := o1.noted.Load() - before; n > 200 {
+			t.Errorf("the origin has written and read %d bytes of notes for one channel", n)
+		}
+		o1.kill()
+		o2 := w.start("o2", usual)
+		settle()
+		if got := o2.inherited["new"]; got != "o1, on air: true" {
+			t.Errorf("the successor continues from %q", got)
+		}
+	})
+}
+
 // The origin that places sees the death 400 ms before the successor reads the leases again.
 func TestASuccessorDoesNotWaitForADeadOriginsFinalCheckpoint(t *testing.T) {
 	inWorld(t, func(w *world) {
@@ -331,7 +371,7 @@ func TestANodeReadsAPlacementTogetherWithItsDefinition(t *testing.T) {
 		w.start("e1", usual)
 		settle()
 		unlock := w.lock()
-		w.added["a"] = small
+		w.added = w.added.With(map[string]*fleet.Want{"a": &small})
 		unlock()
 		o2.Refresh()
 		if err := o2.Place(w.Context(), "a", nil); err != nil {
@@ -571,7 +611,7 @@ func TestARemovedChannelDoesNotComeBackWithAMove(t *testing.T) {
 		o2 := w.start("o2", usual)
 		unlock := w.lock()
 		o1.removed = "pushed"
-		delete(w.added, "added")
+		w.added = w.added.With(map[string]*fleet.Want{"added": nil})
 		unlock()
 		w.add(small)
 		o1.Leave(w.Context())

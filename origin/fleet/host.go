@@ -15,11 +15,12 @@ import (
 	"weir/origin"
 )
 
-// An Origin publishes the channels that are placed on this node. [origin.Moves] describes its first three methods.
+// An Origin publishes the channels that are placed on this node. [origin.Moves] describes its first four methods.
 type Origin interface {
 	Continue(channel string, generation uint64, checkpoint []byte) error
 	Checkpoint(channel string) []byte
 	Yield(channel string)
+	Runs(channel string) bool
 	// RunningChannels returns the channels that it has.
 	RunningChannels() []string
 	// Idle reports whether a channel has nothing for viewers, and no state that an operator set.
@@ -36,7 +37,10 @@ type host struct {
 	saved   map[string]checkpoint // of its channels, and for a while of those that have left
 	idle    map[string]time.Time  // since when a channel has been idle and without a definition
 	swept   time.Time
-	unsaved bool // channels have come here since the last sweep
+	arrived []string // the channels that have come here since all checkpoints were stored
+	unsaved bool     // the lease of arrivals lacks some of them
+	// hasArrivals says that this lease may not be empty. An earlier run of the node may have left it so.
+	hasArrivals bool
 }
 
 // A checkpoint says how far a generation of a channel has come.
@@ -55,18 +59,45 @@ const (
 )
 
 func newHost(o *Options) *host {
-	return &host{o: o, held: map[string]uint64{}, saved: map[string]checkpoint{}}
+	return &host{o: o, held: map[string]uint64{}, saved: map[string]checkpoint{}, hasArrivals: true}
 }
 
 // follow has the origin stop the channels that are not its own in v, also those that it has restored from its disk, and
-// continue those that are.
-func (h *host) follow(ctx context.Context, v *view) {
-	left := false
-	for _, name := range slices.AppendSeq(h.o.Origin.RunningChannels(), maps.Keys(h.held)) {
-		_, placed := v.placed[name]
-		if generation, held := h.held[name]; !v.publishes(name) && (generation != 0 || placed && !held) {
+// continue those that are. old is the view before.
+func (h *host) follow(ctx context.Context, old, v *view) {
+	if h.yieldLost(v) {
+		h.save(ctx, v)
+	}
+	var moved []string
+	for _, name := range v.changed {
+		if !v.publishes(name) || h.held[name] == v.placed.Get(name).value.Generation {
+			continue
+		}
+		if isNew(old, v, name) {
+			h.take(v, name, checkpoint{})
+		} else {
+			moved = append(moved, name)
+		}
+	}
+	latest := h.inherit(ctx, v, moved)
+	for _, name := range moved {
+		h.take(v, name, latest[name])
+	}
+}
+
+// yieldLost has the origin stop the channels that are not its own in v. It reports whether it held any of them.
+func (h *host) yieldLost(v *view) (left bool) {
+	names := v.changed
+	if v.whole {
+		names = slices.AppendSeq(h.o.Origin.RunningChannels(), maps.Keys(h.held))
+	}
+	for _, name := range names {
+		placed := v.placed.Has(name)
+		generation, held := h.held[name]
+		if !v.publishes(name) && (generation != 0 || placed && !held && h.o.Origin.Runs(name)) {
 			h.o.Origin.Yield(name)
-			if h.held[name] = 0; generation != 0 {
+			h.held[name] = 0
+			if generation != 0 {
 				h.note(name, generation, true)
 				left = true
 			}
@@ -75,29 +106,29 @@ func (h *host) follow(ctx context.Context, v *view) {
 			delete(h.held, name)
 		}
 	}
-	if left {
-		h.save(ctx, v)
-	}
-	var gained []string
-	for name, s := range v.placed {
-		if v.publishes(name) && h.held[name] != s.value.Generation {
-			gained = append(gained, name)
-		}
-	}
-	latest := h.inherit(ctx, v, gained)
-	for _, name := range gained {
-		c := latest[name]
-		c.at, h.held[name] = time.Now(), v.placed[name].value.Generation
-		h.saved[name] = c
-		h.start(v, name, c.Data)
-		h.note(name, h.held[name], false)
-		h.unsaved = true
-	}
+	return left
+}
+
+// isNew reports whether a channel has only just got its first place, so that no origin has a checkpoint of it. A node
+// that has been away from the database cannot tell.
+func isNew(old, v *view, name string) bool {
+	return v.placed.Get(name).value.Generation == 1 && !old.recorded.Has(name) && old.pulse.steady
+}
+
+// take has the origin continue a channel that has come here.
+func (h *host) take(v *view, name string, from checkpoint) {
+	from.at = time.Now()
+	h.saved[name] = from
+	h.held[name] = v.placed.Get(name).value.Generation
+	h.start(v, name, from.Data)
+	h.note(name, h.held[name], false)
+	h.arrived = append(h.arrived, name)
+	h.unsaved = true
 }
 
 // start has the origin continue a channel that it holds. It reports false for one that was removed.
 func (h *host) start(v *view, name string, from []byte) bool {
-	if w := v.placed[name].value.Want; w.Digest == StoredSchedule && !w.Pushed { // the origin may know of its removal already
+	if w := v.placed.Get(name).value.Want; w.Digest == StoredSchedule && !w.Pushed { // the origin may know of its removal already
 		return true
 	}
 	err := h.o.Origin.Continue(name, h.held[name], from)
@@ -119,7 +150,7 @@ func (h *host) inherit(ctx context.Context, v *view, channels []string) (latest 
 	}
 	var alive []string
 	expected := func(name string) bool {
-		p, c := v.placed[name].value, latest[name]
+		p, c := v.placed.Get(name).value, latest[name]
 		return c.Generation == p.Generation-1 && !c.Final && slices.ContainsFunc(v.nodesOf(p.Former), func(node string) bool { return slices.Contains(alive, node) })
 	}
 	for until := time.Now().Add(h.o.Lease / 4); ; {
@@ -196,23 +227,54 @@ func (h *host) save(ctx context.Context, v *view) {
 	}
 	key := h.o.Name
 	for _, note := range notes {
-		if _, err := h.o.Leases.Hold(ctx, records.Lease{Kind: kindProgress, Key: key, Holder: h.o.Name, Note: encode(note), For: keepFormer}); err != nil {
-			h.faults.Any("save").Warn(h.o.Log, "checkpoints cannot be stored: a channel that moves now skips more numbers", "error", err)
+		if !h.store(ctx, key, note) {
 			return
 		}
 		key += "+"
 	}
+	h.arrived, h.unsaved = nil, false
+	if h.hasArrivals {
+		h.hasArrivals = !h.store(ctx, h.o.Name+arrivalsSuffix, map[string]checkpoint{})
+	}
+}
+
+// arrivalsSuffix ends the key of the lease that has the checkpoints of the channels that have only just come.
+const arrivalsSuffix = "+arrivals"
+
+// saveArrivals stores only the checkpoints of the channels that have come since the last save, unless they are many.
+func (h *host) saveArrivals(ctx context.Context, v *view) {
+	h.unsaved = false
+	note, size := map[string]checkpoint{}, 0
+	for _, name := range h.arrived {
+		note[name] = h.saved[name]
+		size += len(name) + len(note[name].Data)
+	}
+	if size > maxNote {
+		h.save(ctx, v)
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, sweepEvery)
+	defer cancel()
+	h.hasArrivals = true
+	h.store(ctx, h.o.Name+arrivalsSuffix, note)
+}
+
+// store writes the note of one lease, and reports whether it succeeded.
+func (h *host) store(ctx context.Context, key string, note map[string]checkpoint) bool {
+	_, err := h.o.Leases.Hold(ctx, records.Lease{Kind: kindProgress, Key: key, Holder: h.o.Name, Note: encode(note), For: keepFormer})
+	if err != nil {
+		h.faults.Any("save").Warn(h.o.Log, "checkpoints cannot be stored: a channel that moves now skips more numbers", "error", err)
+	}
+	return err == nil
 }
 
 // sweep stores new checkpoints if it is time for that. It returns new placements for channels that neither the API nor a
 // config file defines: an empty one after a long idle time, and else whether a publisher has it or it was removed.
 func (h *host) sweep(ctx context.Context, v *view) map[string]Placement {
 	now := time.Now()
-	unsaved := h.unsaved
-	h.unsaved = false
 	if now.Sub(h.swept) < sweepEvery {
-		if unsaved {
-			h.save(ctx, v)
+		if h.unsaved {
+			h.saveArrivals(ctx, v)
 		}
 		return nil
 	}
@@ -226,7 +288,7 @@ func (h *host) sweep(ctx context.Context, v *view) map[string]Placement {
 			}
 			h.note(name, generation, false)
 		case !h.note(name, generation, false): // it was removed, and may be used again
-			if p, used := v.placed[name].value, h.start(v, name, nil); !v.defines(name) && used != p.Want.Pushed {
+			if p, used := v.placed.Get(name).value, h.start(v, name, nil); !v.defines(name) && used != p.Want.Pushed {
 				p.Want.Pushed = used
 				changed[name] = p
 			}

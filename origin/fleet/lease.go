@@ -126,7 +126,7 @@ func (f *Fleet) tell(context.Context, *web.Request) (*web.Response, error) {
 	if !v.pulse.holds() {
 		return web.NewResponse(http.StatusServiceUnavailable, nil), nil
 	}
-	for name, s := range v.placed {
+	for name, s := range v.placed.All() {
 		all[name] = s.value
 	}
 	return web.NewResponse(http.StatusOK, web.Bytes(encode(all))), nil

@@ -48,15 +48,8 @@ func (f *Fleet) Status(ctx context.Context) api.Fleet {
 
 // usage returns how many channels a place publishes or encodes, and what encoding them costs.
 func (v *view) usage(place string) (channels int, load float64) {
-	for name, s := range v.placed {
-		if s.value.Encoder == place && (s.value.Want.Pushed || v.defines(name)) {
-			load += s.value.Want.Cost
-		}
-		if s.value.Encoder == place || s.value.Origin == place {
-			channels++
-		}
-	}
-	return channels, load
+	u := v.plan.usage[place]
+	return u.hosted, u.load
 }
 
 func (v *view) problems() (all []string) {
@@ -82,16 +75,16 @@ func (f *Fleet) Warnings() []string {
 }
 
 // Channels returns the names of the fleet's channels, in order.
-func (f *Fleet) Channels() []string { return slices.Sorted(maps.Keys(f.view.Load().plan.wants)) }
+func (f *Fleet) Channels() []string { return distinct(f.view.Load().plan.wants.Keys()) }
 
 // Placement returns where a channel is; nil: the fleet has no such channel.
 func (f *Fleet) Placement(channel string) *api.Placement {
 	v := f.view.Load()
-	w, known := v.plan.wants[channel]
+	w, known := v.plan.wants.Lookup(channel)
 	if !known {
 		return nil
 	}
-	p := v.placed[channel].value
+	p := v.placed.Get(channel).value
 	out := &api.Placement{Origin: p.Origin, Generation: p.Generation, Cost: w.Cost, Problem: v.plan.problems[channel]}
 	if w.Cost > 0 {
 		out.Encoder = p.Encoder
@@ -142,7 +135,7 @@ func (f *Fleet) evacuate(ctx context.Context, node string) error {
 	return f.place(ctx, func(v *view) map[string]Placement {
 		place, moves := placeOf(node, new(v.nodes[node].value)), maps.Clone(v.plan.moves)
 		maps.DeleteFunc(moves, func(name string, _ Placement) bool {
-			return v.placed[name].value.Origin != place && v.placed[name].value.Encoder != place
+			return v.placed.Get(name).value.Origin != place && v.placed.Get(name).value.Encoder != place
 		})
 		return moves
 	})

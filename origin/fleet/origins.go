@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 
+	"weir/internal/cowmap"
+	"weir/internal/directory"
 	"weir/internal/records"
 	"weir/internal/web"
 )
@@ -37,7 +39,7 @@ func (v *view) alive(node string) bool { return v.pulse.states == nil || v.state
 // OriginOf returns a node that publishes a channel; "": this one does, or none that is alive.
 func (f *Fleet) OriginOf(channel string) string {
 	v := f.view.Load()
-	nodes := v.nodesOf(v.placed[channel].value.Origin)
+	nodes := v.nodesOf(v.placed.Get(channel).value.Origin)
 	if i := slices.IndexFunc(nodes, v.alive); i >= 0 && !v.publishes(channel) {
 		return nodes[i]
 	}
@@ -46,20 +48,17 @@ func (f *Fleet) OriginOf(channel string) string {
 
 // A Lineup is the channels of a fleet at one moment.
 type Lineup struct {
-	Listings map[string]json.RawMessage // [Node.Listings], by node
-	Origins  map[string][]string        // by placed channel: the nodes that publish it, in order
-	Room     int                        // how many channels all origins may publish
+	Listings map[string]json.RawMessage      // [Node.Listings], by node
+	Placed   cowmap.Map[directory.Placement] // by channel
+	Room     int                             // how many channels all origins may publish
 }
 
 // Lineup returns the fleet's channels.
 func (f *Fleet) Lineup() Lineup {
 	v := f.view.Load()
-	l := Lineup{Listings: map[string]json.RawMessage{}, Origins: make(map[string][]string, len(v.placed))}
+	l := Lineup{Listings: map[string]json.RawMessage{}, Placed: v.located}
 	for name, n := range v.nodes {
 		l.Listings[name] = n.value.Listings
-	}
-	for name, p := range v.directory.Channels {
-		l.Origins[name] = p.Origins
 	}
 	for _, at := range v.plan.order {
 		l.Room += at.Channels
@@ -73,8 +72,8 @@ func (f *Fleet) Changed() <-chan struct{} { return f.view.Load().replaced }
 // Undefined returns the channels that this node publishes, and that neither the API nor a config file defines.
 func (f *Fleet) Undefined() (channels []string) {
 	v := f.view.Load()
-	for name := range v.placed {
-		if v.publishes(name) && !v.defines(name) {
+	for name := range v.plan.undefined.All() {
+		if v.publishes(name) {
 			channels = append(channels, name)
 		}
 	}

@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
+
+	"weir/internal/cowmap"
 )
 
 // A Placement says where a channel runs. A place is a node, or a pair of origins.
@@ -52,46 +55,152 @@ func (k *facts) state(name string) State {
 type plan struct {
 	places   map[string]*place
 	order    []*place
-	wants    map[string]Want
-	only     map[string][]string  // the places whose config files define a channel
 	moves    map[string]Placement // what differs from the records
 	problems map[string]string    // why a channel is not where it should be, or may be the wrong one
+
+	// These follow from the config files.
+	files     map[string]Want     // the channels of config files
+	only      map[string][]string // the places whose config files define a channel
+	conflicts map[string]string   // the problems of the channels that files define differently
+
+	// These follow from the records, before any move.
+	wants     cowmap.Map[Want]
+	undefined cowmap.Map[bool] // the placed channels that neither the API nor a config file defines
+	unsettled map[string]bool  // the channels that cannot stay as they are
+	usage     map[string]usage // by place
+}
+
+// A usage is what the records give a place to do.
+type usage struct {
+	load      float64 // of encoding, in percent of a core
+	published int     // channels
+	hosted    int     // channels that it publishes, encodes, or both
 }
 
 func newPlan(k *facts) *plan {
-	p := &plan{places: map[string]*place{}, wants: make(map[string]Want, len(k.added)), only: map[string][]string{},
-		moves: map[string]Placement{}, problems: map[string]string{}}
-	maps.Copy(p.wants, k.added)
+	p := &plan{unsettled: map[string]bool{}, usage: map[string]usage{}}
 	p.findPlaces(k)
 	p.readFiles(k)
-	var pending, removed []string
-	for name, s := range k.placed {
-		if _, defined := p.wants[name]; !defined && s.value.Want.Pushed {
-			p.wants[name] = s.value.Want
-		} else if !defined { // it was removed, and its media expire
-			s.value.Want, removed = Want{}, append(removed, name)
+	return p.after(&facts{}, k, distinct(k.placed.Keys(), k.added.Keys(), slices.Collect(maps.Keys(p.files))))
+}
+
+// after returns the plan for k, given that p is the one for old. The two may differ only in some channels that no
+// config file defines. changed has each of those once.
+func (p *plan) after(old, k *facts, changed []string) *plan {
+	next := new(*p)
+	next.findPlaces(k)
+	next.usage = maps.Clone(p.usage)
+	next.unsettled = maps.Clone(p.unsettled)
+	wants := make(map[string]*Want, len(changed))
+	undefined := make(map[string]*bool, len(changed))
+	for _, name := range changed {
+		next.addUsage(old, name, -1)
+		next.addUsage(k, name, 1)
+		wants[name] = next.want(k, name)
+		undefined[name] = nil
+		if k.placed.Has(name) && !next.defines(k, name) {
+			undefined[name] = new(true)
 		}
-		p.count(s.value, 1)
 	}
-	for name, w := range p.wants {
-		if old, placed := k.placed[name]; !placed || !p.suits(name, old.value) || !w.equal(old.value.Want) {
-			pending = append(pending, name)
+	next.wants = p.wants.With(wants)
+	next.undefined = p.undefined.With(undefined)
+	for _, name := range changed {
+		delete(next.unsettled, name)
+		if !next.isSettled(k, name) {
+			next.unsettled[name] = true
 		}
 	}
-	for _, name := range removed { // they never move, or the next origin would bring them back
-		p.wants[name] = Want{}
-		if x := k.placed[name].value; p.isDead(k, x.Origin) || p.isDead(k, x.Encoder) {
-			p.moves[name] = Placement{}
-		}
+	next.findMoves(k)
+	return next
+}
+
+// isInFile reports whether a config file defines a channel. Which file counts depends on the channel's placement.
+func (p *plan) isInFile(name string) bool { return p.only[name] != nil }
+
+// defines reports whether the API or a config file has a channel.
+func (p *plan) defines(k *facts, name string) bool { return k.added.Has(name) || p.isInFile(name) }
+
+// isRemoved reports whether a channel has a place only until its media expire.
+func (p *plan) isRemoved(k *facts, name string) bool {
+	s, placed := k.placed.Lookup(name)
+	return placed && !s.value.Want.Pushed && !p.defines(k, name)
+}
+
+// want returns what a channel needs, or nil if the fleet has no such channel.
+func (p *plan) want(k *facts, name string) *Want {
+	if w, ok := p.files[name]; ok {
+		return &w
+	}
+	if w, ok := k.added.Lookup(name); ok {
+		return &w
+	}
+	if p.isRemoved(k, name) {
+		return &Want{}
+	}
+	if s, ok := k.placed.Lookup(name); ok {
+		return &s.value.Want
+	}
+	return nil
+}
+
+// addUsage adds the placement that a channel has in k to the usage of its places, or takes it away.
+func (p *plan) addUsage(k *facts, name string, sign int) {
+	s, placed := k.placed.Lookup(name)
+	if !placed {
+		return
+	}
+	encoder := p.usage[s.value.Encoder]
+	encoder.hosted += sign
+	if !p.isRemoved(k, name) {
+		const steps = 1e9 // in a percent; rounding to them keeps errors from adding up
+		encoder.load = math.Round((encoder.load+float64(sign)*s.value.Want.Cost)*steps) / steps
+		encoder.load = max(0, encoder.load)
+	}
+	p.usage[s.value.Encoder] = encoder
+	origin := p.usage[s.value.Origin]
+	origin.published += sign
+	if s.value.Origin != s.value.Encoder {
+		origin.hosted += sign
+	}
+	p.usage[s.value.Origin] = origin
+}
+
+// isSettled reports whether the record of a channel can stay as it is.
+func (p *plan) isSettled(k *facts, name string) bool {
+	w, wanted := p.wants.Lookup(name)
+	s, placed := k.placed.Lookup(name)
+	switch {
+	case !placed:
+		return !wanted
+	case p.isRemoved(k, name):
+		return !p.isDead(k, s.value.Origin) && !p.isDead(k, s.value.Encoder)
+	}
+	return p.suits(name, s.value) && w.equal(s.value.Want)
+}
+
+// findMoves gives each unsettled channel a move or a problem.
+func (p *plan) findMoves(k *facts) {
+	p.moves = map[string]Placement{}
+	p.problems = maps.Clone(p.conflicts)
+	for _, at := range p.order {
+		at.load = p.usage[at.name].load
+		at.channels = p.usage[at.name].published
 	}
 	// Channels that were on air come before new ones, and big ones before those that fit into what is left.
-	slices.SortFunc(pending, func(a, b string) int {
-		return cmp.Or(cmp.Compare(min(k.placed[b].version, 1), min(k.placed[a].version, 1)), cmp.Compare(p.wants[b].Cost, p.wants[a].Cost), cmp.Compare(a, b))
+	pending := slices.SortedFunc(maps.Keys(p.unsettled), func(a, b string) int {
+		return cmp.Or(
+			cmp.Compare(min(k.placed.Get(b).version, 1), min(k.placed.Get(a).version, 1)),
+			cmp.Compare(p.wants.Get(b).Cost, p.wants.Get(a).Cost),
+			cmp.Compare(a, b))
 	})
 	for _, name := range pending {
-		old := k.placed[name].value
+		if p.isRemoved(k, name) { // it never moves, or the next origin would bring it back
+			p.moves[name] = Placement{}
+			continue
+		}
+		old := k.placed.Get(name).value
 		p.count(old, -1)
-		next, why := p.choose(name, p.wants[name], old)
+		next, why := p.choose(name, p.wants.Get(name), old)
 		if why != "" {
 			next, p.problems[name] = old, why
 		} else {
@@ -99,7 +208,6 @@ func newPlan(k *facts) *plan {
 		}
 		p.count(next, 1)
 	}
-	return p
 }
 
 // isDead reports whether all nodes of a place are dead.
@@ -109,6 +217,7 @@ func (p *plan) isDead(k *facts, place string) bool {
 }
 
 func (p *plan) findPlaces(k *facts) {
+	p.places, p.order = map[string]*place{}, nil
 	for _, name := range slices.Sorted(maps.Keys(k.nodes)) {
 		n, state := k.nodes[name].value, k.state(name)
 		at := p.places[placeOf(name, &n)]
@@ -124,9 +233,12 @@ func (p *plan) findPlaces(k *facts) {
 	}
 }
 
-// readFiles adds the channels of config files, which win over those of the API. Where files differ, the one counts whose
+// readFiles finds the channels of config files, which win over those of the API. Where files differ, the one counts whose
 // place has the channel, and else the first.
 func (p *plan) readFiles(k *facts) {
+	p.files = map[string]Want{}
+	p.only = map[string][]string{}
+	p.conflicts = map[string]string{}
 	claims := map[string][]*place{}
 	for _, at := range p.order {
 		for name, w := range at.File {
@@ -136,13 +248,13 @@ func (p *plan) readFiles(k *facts) {
 		}
 	}
 	for name, all := range claims {
-		first := all[max(0, slices.IndexFunc(all, func(at *place) bool { return at.name == k.placed[name].value.Encoder }))]
-		p.wants[name] = first.File[name]
+		first := all[max(0, slices.IndexFunc(all, func(at *place) bool { return at.name == k.placed.Get(name).value.Encoder }))]
+		p.files[name] = first.File[name]
 		for _, at := range all {
 			if at.File[name].Digest == first.File[name].Digest {
 				p.only[name] = append(p.only[name], at.name)
 			} else {
-				p.problems[name] = fmt.Sprintf("the config files of %s and %s both define it, and differ: that of %[1]s counts; rename one, or make channels.%[3]s the same", first.name, at.name, name)
+				p.conflicts[name] = fmt.Sprintf("the config files of %s and %s both define it, and differ: that of %[1]s counts; rename one, or make channels.%[3]s the same", first.name, at.name, name)
 			}
 		}
 	}
@@ -160,7 +272,7 @@ func (p *plan) count(x Placement, sign int) {
 
 // suits reports whether a channel can stay where it is.
 func (p *plan) suits(name string, x Placement) bool {
-	o, e, w := p.places[x.Origin], p.places[x.Encoder], p.wants[name]
+	o, e, w := p.places[x.Origin], p.places[x.Encoder], p.wants.Get(name)
 	return o != nil && e != nil && o.open && e.open && o.Origin && (!w.Pair || o.Pair != "") && (o == e || !e.Origin) && p.lacks(e, name, w) == ""
 }
 

@@ -24,7 +24,7 @@ func (f *Fleet) Router() Router { return Router{f} }
 // sendTo has a node of a place serve a request about a channel. It stops waiting for a dead node once another has the
 // channel. Of a pair, the second origin gets a request that the first has not begun to read.
 func (f Router) sendTo(ctx context.Context, v *view, place, channel string, s Service, req *web.Request) (resp *web.Response, err error) {
-	was := v.placed[channel].value
+	was := v.placed.Get(channel).value
 	body := &watchedBody{Reader: req.Body}
 	if req.Body != nil {
 		req = new(*req)
@@ -33,7 +33,7 @@ func (f Router) sendTo(ctx context.Context, v *view, place, channel string, s Se
 	err = unavailable(fmt.Errorf("%s has left the fleet", place))
 	for _, node := range v.nodesOf(place) {
 		ctx, cancel := f.until(ctx, v, func(v *view) bool {
-			is := v.placed[channel].value
+			is := v.placed.Get(channel).value
 			return !v.alive(node) && (is.Origin != was.Origin || is.Encoder != was.Encoder || slices.ContainsFunc(v.nodesOf(place), v.alive))
 		})
 		resp, err = f.Send(ctx, node, s, req)
@@ -82,7 +82,7 @@ func (f Router) Viewers(local web.Handler) web.Handler {
 			return nil, unavailable(errStarting)
 		}
 		v := f.view.Load()
-		switch _, placed := v.placed[channel]; {
+		switch placed := v.placed.Has(channel); {
 		case !placed && v.defines(channel):
 			return nil, unavailable(fmt.Errorf("channel %s has no origin yet", channel))
 		case !placed:
@@ -104,7 +104,7 @@ func (f Router) Viewers(local web.Handler) web.Handler {
 // playlist has a channel's origin serve a playlist, and its successor if it fails. Players give up after a few errors,
 // so the request waits for the successor of an origin that cannot be reached.
 func (f Router) playlist(ctx context.Context, v *view, channel string, from func(*view, string) (*web.Response, error)) (*web.Response, error) {
-	p := v.placed[channel].value
+	p := v.placed.Get(channel).value
 	resp, err := from(v, p.Origin)
 	if statusOf(resp, err) != http.StatusServiceUnavailable {
 		return resp, err
@@ -113,19 +113,19 @@ func (f Router) playlist(ctx context.Context, v *view, channel string, from func
 	if web.ReasonOf(err) == reasonNoOrigin {
 		patience = 2 * f.o.Lease
 	}
-	if !f.awaitFor(ctx, patience, func(v *view) bool { return v.placed[channel].value.Generation > p.Generation }) {
+	if !f.awaitFor(ctx, patience, func(v *view) bool { return v.placed.Get(channel).value.Generation > p.Generation }) {
 		return resp, err
 	}
 	if err == nil {
 		resp.Close()
 	}
 	v = f.view.Load()
-	return from(v, v.placed[channel].value.Origin)
+	return from(v, v.placed.Get(channel).value.Origin)
 }
 
 // media has a channel's origin serve a file, or else its former one: a player may still request what that has listed.
 func media(v *view, channel string, from func(*view, string) (*web.Response, error)) (*web.Response, error) {
-	p := v.placed[channel].value
+	p := v.placed.Get(channel).value
 	resp, err := from(v, p.Origin)
 	status := statusOf(resp, err) // 204: this origin takes the segment for abandoned
 	lacks := status == http.StatusNotFound || status == http.StatusNoContent || web.ReasonOf(err) == reasonNoOrigin
@@ -197,11 +197,11 @@ func (f Router) Publishers(local web.Handler, admit func(*web.Request) error, wa
 
 // checkLimit returns an error if a publisher may start no more channels. An origin cannot tell: the fleet creates them.
 func (v *view) checkLimit(t ingest.Target) error {
-	if _, placed := v.placed[t.Channel]; placed || t.Limits.Channels <= 0 {
+	if v.placed.Has(t.Channel) || t.Limits.Channels <= 0 {
 		return nil
 	}
 	n := 0
-	for _, s := range v.placed {
+	for _, s := range v.placed.All() {
 		if w := s.value.Want; w.Pushed && w.By == t.Publisher {
 			n++
 		}
@@ -228,7 +228,7 @@ func (f Router) Encoders(local web.Handler) web.Handler {
 	if local != nil {
 		f.Offer(encoders, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 			channel, from := channelOf(req.Path, "/ingest/"), req.Header.Get(fromField)
-			if !f.await(ctx, func(v *view) bool { return v.placed[channel].value.Encoder == from }) {
+			if !f.await(ctx, func(v *view) bool { return v.placed.Get(channel).value.Encoder == from }) {
 				return nil, unavailable(errMoved)
 			}
 			return f.receive(ctx, channel, local, req)
@@ -246,14 +246,14 @@ func (f Router) Encoders(local web.Handler) web.Handler {
 // upload has a channel's origin serve an encoder's request.
 func (f Router) upload(ctx context.Context, channel string, want func(string) *Want, s Service, local web.Handler, req *web.Request) (*web.Response, error) {
 	pushes := req.Method == http.MethodPut || req.Method == http.MethodPost
-	if _, placed := f.view.Load().placed[channel]; !placed && want != nil && pushes && channel != "" {
+	if !f.view.Load().placed.Has(channel) && want != nil && pushes && channel != "" {
 		if err := f.Place(ctx, channel, want(channel)); err != nil {
 			f.faults.Of("place", channel).Warn(f.o.Log, "upload refused", "channel", channel, "error", err)
 			return nil, err
 		}
 	}
 	v := f.view.Load()
-	if p, placed := v.placed[channel]; placed && !v.publishes(channel) {
+	if p, placed := v.placed.Lookup(channel); placed && !v.publishes(channel) {
 		return f.sendTo(ctx, v, p.value.Origin, channel, s, req)
 	}
 	if local == nil {
@@ -274,7 +274,7 @@ func (f Router) receive(ctx context.Context, channel string, local web.Handler, 
 // is nil if that is this node or none that is alive.
 func (f Router) Call(ctx context.Context, channel string, encoder bool, req *web.Request) (*web.Response, error) {
 	v := f.view.Load()
-	p := v.placed[channel].value
+	p := v.placed.Get(channel).value
 	place := p.Origin
 	if encoder {
 		place = cmp.Or(p.Encoder, place)

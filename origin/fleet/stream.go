@@ -70,7 +70,7 @@ func (f Router) Streams(local Taker, want func(channel string) *Want, rewrap fun
 
 func (f Router) sendStream(ctx context.Context, v *view, channel, publisher string, stream io.Reader) error {
 	req := &web.Request{Method: http.MethodPut, Path: "/" + channel, Query: url.QueryEscape(publisher), Body: stream}
-	resp, err := f.sendTo(ctx, v, v.placed[channel].value.Encoder, channel, streams, req)
+	resp, err := f.sendTo(ctx, v, v.placed.Get(channel).value.Encoder, channel, streams, req)
 	if err != nil {
 		return err
 	}

@@ -7,72 +7,128 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
+	"weir/internal/cowmap"
 	"weir/internal/directory"
 	"weir/internal/records"
 	"weir/internal/web"
 )
 
-// A view is what a node knows at one moment. It is never changed, only replaced.
+// A view is what a node knows at one moment. It is never changed, only replaced. While the nodes stay as they are,
+// the next view costs only as much as the channels that have changed.
 type view struct {
 	facts
+	recorded  cowmap.Map[stored[Placement]] // the placements as the records have them
+	located   cowmap.Map[directory.Placement]
 	plan      *plan
 	here      string // this node's place; "": its name is taken
 	placer    string // the node that writes the plan's moves
-	directory *directory.Directory
-	started   bool          // the node has read its records
-	replaced  chan struct{} // closed when there is a later view
+	fleetID   string
+	directory func() *directory.Directory // builds it at the first call
+	started   bool                        // the node has read its records
+	replaced  chan struct{}               // closed when there is a later view
+
+	whole   bool     // the nodes differ from those of the view before, so any channel may be affected
+	changed []string // the channels that may differ from the view before, each once
 }
 
+// newView returns the view that follows old. The first one follows the zero view.
 func (f *Fleet) newView(old *view) *view {
-	k := f.known
-	k.nodes, k.drained, k.placed = maps.Clone(k.nodes), maps.Clone(k.drained), maps.Clone(k.placed)
-	for name, p := range k.pulse.heard {
-		if s := k.placed[name]; p.Generation > s.value.Generation || p.Generation == s.value.Generation && k.pulse.err != nil {
-			k.placed[name] = stored[Placement]{p, s.version}
-		}
-	}
-	maps.DeleteFunc(k.placed, func(_ string, s stored[Placement]) bool { return s.value.Origin == "" })
-	v := &view{facts: k, plan: newPlan(&k), started: old != nil, replaced: make(chan struct{})}
-	if k.pulse.takenBy == "" {
+	v := &view{facts: f.known, recorded: f.known.placed, started: old.plan != nil, fleetID: f.o.ID(), replaced: make(chan struct{})}
+	v.nodes = maps.Clone(v.nodes)
+	v.drained = maps.Clone(v.drained)
+	v.placed = v.placementsInForce(old)
+	if v.pulse.takenBy == "" {
 		v.here = placeOf(f.o.Name, &f.self)
 	}
-	for name, n := range k.nodes {
-		if n.value.Origin && k.pulse.states[name] == Alive && (v.placer == "" || name < v.placer) {
+	for name, n := range v.nodes {
+		if n.value.Origin && v.pulse.states[name] == Alive && (v.placer == "" || name < v.placer) {
 			v.placer = name
 		}
 	}
-	v.directory = &directory.Directory{Fleet: f.o.ID(), Channels: v.directoryChannels()}
-	if v.here != "" {
-		v.directory.Self = f.o.Name
+	v.whole = !old.started || v.here != old.here || !v.samePlaces(&old.facts)
+	if v.whole {
+		v.changed = distinct(v.placed.Keys(), old.placed.Keys())
+	} else {
+		v.changed = distinct(v.placed.Differences(old.placed), v.added.Differences(old.added))
 	}
-	if old != nil && sameDirectory(old.directory, v.directory) {
-		v.directory = old.directory
+	if v.whole || slices.ContainsFunc(v.changed, old.plan.isInFile) {
+		v.plan = newPlan(&v.facts)
+	} else {
+		v.plan = old.plan.after(&old.facts, &v.facts, v.changed)
+	}
+	v.located = v.locate(old.located)
+	v.directory = old.directory
+	if !v.started || v.located != old.located || v.fleetID != old.fleetID || (v.here == "") != (old.here == "") {
+		v.directory = newDirectory(v, f.o.Name)
 	}
 	return v
 }
 
-// directoryChannels returns the placements as edges receive them. The channels of a place share the list of its nodes.
-func (v *view) directoryChannels() map[string]directory.Placement {
-	nodes := map[string][]string{}
+// distinct returns the names of some lists in order, each once.
+func distinct(lists ...[]string) []string {
+	names := slices.Concat(lists...)
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// placementsInForce returns those of the records, or the later ones that another node has reported. It leaves out the
+// records that only keep a generation.
+func (v *view) placementsInForce(old *view) cowmap.Map[stored[Placement]] {
+	names := slices.AppendSeq(v.recorded.Differences(old.recorded), maps.Keys(v.pulse.heard))
+	if old.pulse != nil {
+		names = slices.AppendSeq(names, maps.Keys(old.pulse.heard))
+	}
+	changes := make(map[string]*stored[Placement], len(names))
+	for _, name := range names {
+		s := v.recorded.Get(name)
+		p, reported := v.pulse.heard[name]
+		if reported && (p.Generation > s.value.Generation || p.Generation == s.value.Generation && v.pulse.err != nil) {
+			s.value = p
+		}
+		changes[name] = nil
+		if s.value.Origin != "" {
+			changes[name] = &s
+		}
+	}
+	return old.placed.With(changes)
+}
+
+// locate returns the placements as edges receive them. The result is old if none of them has changed.
+func (v *view) locate(old cowmap.Map[directory.Placement]) cowmap.Map[directory.Placement] {
+	nodes := map[string][]string{} // the channels of a place share the list
 	for name, at := range v.plan.places {
 		nodes[name] = slices.Clip(slices.Sorted(slices.Values(at.nodes)))
 	}
-	all := make(map[string]directory.Placement, len(v.placed))
-	for name, s := range v.placed {
-		p := &s.value
-		all[name] = directory.Placement{Generation: p.Generation, Origins: nodes[p.Origin], Former: nodes[p.Former]}
+	changes := map[string]*directory.Placement{}
+	for _, name := range v.changed {
+		s, placed := v.placed.Lookup(name)
+		if !placed {
+			changes[name] = nil
+			continue
+		}
+		is := directory.Placement{Generation: s.value.Generation, Origins: nodes[s.value.Origin], Former: nodes[s.value.Former]}
+		was, had := old.Lookup(name)
+		if !had || is.Generation != was.Generation || !slices.Equal(is.Origins, was.Origins) || !slices.Equal(is.Former, was.Former) {
+			changes[name] = &is
+		}
 	}
-	return all
+	return old.With(changes)
 }
 
-// sameDirectory compares the fields that a view sets.
-func sameDirectory(a, b *directory.Directory) bool {
-	same := func(x, y directory.Placement) bool {
-		return x.Generation == y.Generation && slices.Equal(x.Origins, y.Origins) && slices.Equal(x.Former, y.Former)
+// newDirectory returns a function that builds the directory of v once. Most views are replaced before an edge needs it.
+func newDirectory(v *view, node string) func() *directory.Directory {
+	d := &directory.Directory{Fleet: v.fleetID}
+	if v.here != "" {
+		d.Self = node
 	}
-	return a.Fleet == b.Fleet && a.Self == b.Self && maps.EqualFunc(a.Channels, b.Channels, same)
+	located := v.located
+	return sync.OnceValue(func() *directory.Directory {
+		d.Channels = maps.Collect(located.All())
+		return d
+	})
 }
 
 // nodesOf returns the nodes of a place, one that is alive first.
@@ -84,11 +140,11 @@ func (v *view) nodesOf(place string) []string {
 }
 
 func (v *view) publishes(channel string) bool {
-	return v.here != "" && v.placed[channel].value.Origin == v.here
+	return v.here != "" && v.placed.Get(channel).value.Origin == v.here
 }
 
 func (v *view) encodes(channel string) bool {
-	return v.here != "" && v.placed[channel].value.Encoder == v.here
+	return v.here != "" && v.placed.Get(channel).value.Encoder == v.here
 }
 
 // Encodes reports whether a channel is this node's to encode. It does not block.
@@ -97,19 +153,24 @@ func (f *Fleet) Encodes(channel string) bool { return f.view.Load().encodes(chan
 // Directory returns what edges need to know. The result is the same pointer until that changes, and nil at the start.
 func (f *Fleet) Directory() *directory.Directory {
 	if v := f.view.Load(); v.started {
-		return v.directory
+		return v.directory()
 	}
 	return nil
+}
+
+// Generation returns that of a channel's placement, or 0 if it has none.
+func (f *Fleet) Generation(channel string) uint64 {
+	return f.view.Load().located.Get(channel).Generation
 }
 
 // enact makes v the node's view. The origin is ready for a channel before requests reach it.
 func (f *Fleet) enact(ctx context.Context, v *view) {
 	if f.host != nil {
-		f.host.follow(ctx, v)
+		f.host.follow(ctx, f.view.Load(), v)
 	}
 	old := f.view.Swap(v)
 	close(old.replaced)
-	changed := append(v.encodedUnlike(old), old.encodedUnlike(v)...)
+	changed := slices.DeleteFunc(slices.Clone(v.changed), func(name string) bool { return v.encodes(name) == old.encodes(name) })
 	if len(changed) > 0 && f.o.Changed != nil {
 		f.o.Changed(changed)
 	}
@@ -117,19 +178,9 @@ func (f *Fleet) enact(ctx context.Context, v *view) {
 	f.logChanges(old, v)
 }
 
-// encodedUnlike returns the channels that this node encodes in v, and not in another view.
-func (v *view) encodedUnlike(other *view) (channels []string) {
-	for name, s := range v.placed {
-		if v.here != "" && s.value.Encoder == v.here && !other.encodes(name) {
-			channels = append(channels, name)
-		}
-	}
-	return channels
-}
-
 func (f *Fleet) logChanges(old, v *view) {
-	for name, s := range v.placed {
-		p, was := s.value, old.placed[name].value
+	for _, name := range v.changed {
+		p, was := v.placed.Get(name).value, old.placed.Get(name).value
 		if v.here == old.here && p.Origin == was.Origin && p.Encoder == was.Encoder {
 			continue
 		}
@@ -154,10 +205,7 @@ func (f *Fleet) logChanges(old, v *view) {
 }
 
 // defines reports whether the API or a config file has a channel.
-func (v *view) defines(channel string) bool {
-	_, added := v.added[channel]
-	return added || v.plan.only[channel] != nil
-}
+func (v *view) defines(channel string) bool { return v.plan.defines(&v.facts, channel) }
 
 // place writes the moves that pick takes from the latest view, and tries again if another node was first.
 func (f *Fleet) place(ctx context.Context, pick func(*view) map[string]Placement) (err error) {
@@ -182,15 +230,15 @@ func (f *Fleet) place(ctx context.Context, pick func(*view) map[string]Placement
 // Place gives a channel a place now if it has none. For one without a definition, which a publisher starts, w says what
 // it needs, and this node is preferred; with nil such a channel stays without a place.
 func (f *Fleet) Place(ctx context.Context, channel string, w *Want) error {
-	if _, placed := f.view.Load().placed[channel]; placed {
+	if f.view.Load().placed.Has(channel) {
 		return nil
 	}
 	f.await(ctx, func(v *view) bool { return v.started })
 	var why string
 	err := f.place(ctx, func(v *view) map[string]Placement {
 		p, planned := v.plan.moves[channel]
-		switch _, placed := v.placed[channel]; {
-		case placed:
+		switch {
+		case v.placed.Has(channel):
 			why = ""
 			return nil
 		case v.pulse.err != nil:
@@ -249,8 +297,8 @@ func (f *Fleet) awaitFor(ctx context.Context, patience time.Duration, ok func(*v
 
 // whileEncoded returns a context that also ends when a channel leaves the encoder that it has in v.
 func (f *Fleet) whileEncoded(ctx context.Context, v *view, channel string) (context.Context, context.CancelFunc) {
-	was := v.placed[channel].value.Encoder
-	return f.until(ctx, v, func(v *view) bool { return v.placed[channel].value.Encoder != was })
+	was := v.placed.Get(channel).value.Encoder
+	return f.until(ctx, v, func(v *view) bool { return v.placed.Get(channel).value.Encoder != was })
 }
 
 // until returns a context that also ends, with errMoved, when a view after v fulfils a condition.

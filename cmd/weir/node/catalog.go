@@ -150,8 +150,10 @@ func (b *originNode) catalogContents() *catalog.Contents {
 		c.Channels = append(c.Channels, p.channel(name, listingOf(new(b.transcoder.lineup.settings(name))), c.Zone))
 	}
 	if from.fleet != nil {
-		for _, x := range b.fleetChannels(slices.Collect(maps.Keys(from.fleet.channels))) {
-			c.Channels = append(c.Channels, *x)
+		for _, x := range b.fleetChannels(append(from.fleet.names(), b.transcoder.lineup.apiNames()...)) {
+			if x != nil { // else it was removed meanwhile
+				c.Channels = append(c.Channels, *x)
+			}
 		}
 	}
 	p.contents, p.from = c, from
@@ -189,7 +191,7 @@ func (b *originNode) fleetChanges() map[string]*catalog.Channel {
 	}
 	names, added := b.added.ChangedSince(p.added)
 	if p.listed != p.from.fleet { // the schedules were configured anew with it
-		names = slices.Concat(names, p.from.fleet.differences(p.listed), b.playout.Names())
+		names = slices.Concat(names, p.from.fleet.differences(p.listed, b.transcoder.lineup.apiNames), b.playout.Names())
 	}
 	p.added, p.listed = added, p.from.fleet
 	return b.fleetChannels(names)
@@ -199,11 +201,11 @@ func (b *originNode) fleetChanges() map[string]*catalog.Channel {
 func (b *originNode) fleetChannels(names []string) map[string]*catalog.Channel {
 	some, zones := map[string]*catalog.Channel{}, map[string]*time.Location{}
 	for _, name := range names {
-		l, ok := b.catalog.listed.channels[name]
-		if !ok {
+		if !b.catalog.listed.has(name) && !b.transcoder.lineup.isFromAPI(name) {
 			some[name] = nil
 			continue
 		}
+		l := b.catalog.listed.of(name)
 		if zones[l.zone] == nil {
 			zones[l.zone] = (&config.Catalog{TimeZone: l.zone}).Zone()
 		}
@@ -266,14 +268,14 @@ type catalogLibrary struct {
 	// Only Films uses what follows: its last result, and what that was made of.
 	all      []catalog.Film
 	config   *config.Origin
-	fleet    *fleetListings
+	fleet    *nodeListings
 	revision uint64
 	assets   []origin.AssetInfo
 }
 
 // Film implements [catalog.Library].
 func (l *catalogLibrary) Film(name string) (catalog.Film, bool) {
-	configured := filmListings(l.node.live.get(), l.node.catalog.merged.Load())
+	configured := filmListings(l.node.live.get(), l.node.catalog.nodeListings())
 	if f, ok := l.node.films.library.Get(name); ok {
 		return catalogFilms(configured, []film.Info{f}, nil)[0], true
 	}
@@ -286,7 +288,7 @@ func (l *catalogLibrary) Film(name string) (catalog.Film, bool) {
 // Films implements [catalog.Library].
 func (l *catalogLibrary) Films() []catalog.Film {
 	library := l.node.films.library
-	cfg, merged, revision, assets := l.node.live.get(), l.node.catalog.merged.Load(), library.Revision(), l.node.films.assets.Assets()
+	cfg, merged, revision, assets := l.node.live.get(), l.node.catalog.nodeListings(), library.Revision(), l.node.films.assets.Assets()
 	if cfg != l.config || merged != l.fleet || revision != l.revision || !slices.EqualFunc(assets, l.assets, func(x, y origin.AssetInfo) bool {
 		return x.Asset == y.Asset && x.Channel == y.Channel && x.Start.Equal(y.Start) && x.Duration == y.Duration
 	}) {
@@ -295,8 +297,16 @@ func (l *catalogLibrary) Films() []catalog.Film {
 	return l.all
 }
 
+// nodeListings returns those of the origin's fleet, or nil.
+func (p *catalogPart) nodeListings() *nodeListings {
+	if m := p.merged.Load(); m != nil {
+		return m.nodeListings
+	}
+	return nil
+}
+
 // filmListings returns what the config files say of VOD titles and assets.
-func filmListings(cfg *config.Origin, merged *fleetListings) []config.FilmListing {
+func filmListings(cfg *config.Origin, merged *nodeListings) []config.FilmListing {
 	if merged != nil {
 		return merged.films
 	}

@@ -12,12 +12,14 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"time"
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/listen"
 	"weir/encoder/ladder"
+	"weir/internal/cowmap"
 	"weir/internal/records/postgres"
 	"weir/origin"
 	"weir/origin/fleet"
@@ -42,7 +44,7 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *lineup
 	_, port, _ := net.SplitHostPort(ln.Addr())
 	own := advertised(ln.Addr(), o.Config.DatabaseURL())
 	options := fleet.Options{Name: cmp.Or(cfg.Name, defaultName(cmp.Or(host, n.name), port)), Address: cmp.Or(cfg.Advertise, own), Machine: host + " (" + own + ")",
-		Records: db, Leases: db, Lease: cfg.Lease, Added: l.addedWants, Changed: changed, Dial: mesh.Client, Log: n.log, Registerer: o.Registry,
+		Records: db, Leases: db, Lease: cfg.Lease, Added: (&addedWants{lineup: l}).current, Changed: changed, Dial: mesh.Client, Log: n.log, Registerer: o.Registry,
 		Self: func() fleet.Node { return l.offer(o.Version) },
 		ID: func() string { // the secret changes with it, when an operator adopts another database
 			if err := mesh.Use(string(db.Secret())); err != nil {
@@ -123,17 +125,37 @@ func (l *lineup) encodesForFleet() bool {
 	return err == nil && l.config().Fleet.Encode
 }
 
-// addedWants returns what the channels need that the API added.
-func (l *lineup) addedWants() map[string]fleet.Want {
+// addedWants keeps what the channels need that the API added. The fleet makes one call at a time.
+type addedWants struct {
+	lineup *lineup
+	all    cowmap.Map[fleet.Want]
+
+	// What they were made of.
+	config    *config.Origin
+	revision  uint64
+	scheduled []string
+}
+
+// current returns them as the records have them now.
+func (a *addedWants) current() cowmap.Map[fleet.Want] {
+	l := a.lineup
 	l.added.Sync()
-	names := l.added.Names()
-	all := make(map[string]fleet.Want, len(names))
+	cfg := l.config()
+	scheduled := l.stored.names(cfg)
+	names, revision := l.added.ChangedSince(a.revision)
+	names = slices.Concat(names, scheduled, a.scheduled)
+	if cfg != a.config {
+		names = append(names, l.added.Names()...)
+	}
+	changes := make(map[string]*fleet.Want, len(names))
 	for _, name := range names {
-		if w := l.parsed(name).want; w != nil && !l.isScheduled(name) {
-			all[name] = *w
+		changes[name] = nil
+		if l.added.Definition(name) != nil && !slices.Contains(scheduled, name) && !l.isScheduledInFile(name) {
+			changes[name] = l.parsed(name).want
 		}
 	}
-	return all
+	*a = addedWants{lineup: l, all: a.all.With(changes), config: cfg, revision: revision, scheduled: scheduled}
+	return a.all
 }
 
 // uploadedWant returns what a channel needs that a publisher starts by HTTP or in a folder; nil: none may.

@@ -128,7 +128,8 @@ func (m *importer) names() ([]string, error) {
 		inFile[name] = true
 	}
 	if m.merged != nil {
-		existing, inFile, whose, room = slices.Collect(maps.Keys(m.merged.channels)), m.merged.inFile, "fleet", m.merged.room
+		existing = append(m.merged.names(), m.apiNames()...)
+		inFile, whose, room = m.merged.inFile, "fleet", m.merged.room
 	}
 	for _, name := range existing {
 		all[name] = true

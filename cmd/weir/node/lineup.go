@@ -214,7 +214,12 @@ func (l *lineup) isConfigured(name string) bool {
 // isScheduled reports whether this origin makes a channel of stored programmes.
 func (l *lineup) isScheduled(name string) bool {
 	_, stored := l.stored.inForce(l.config(), name)
-	return stored || l.origin != nil && len(l.inherited(name).Schedule) > 0
+	return stored || l.isScheduledInFile(name)
+}
+
+// isScheduledInFile reports whether it does so because of its config file.
+func (l *lineup) isScheduledInFile(name string) bool {
+	return l.origin != nil && len(l.inherited(name).Schedule) > 0
 }
 
 // forget removes a channel that was added.

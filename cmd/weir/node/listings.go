@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
+	"weir/internal/cowmap"
+	"weir/internal/directory"
 	"weir/internal/loop"
 	"weir/origin/fleet"
 	"weir/origin/playout"
@@ -68,40 +70,31 @@ func (l *lineup) gone() []string {
 	if l.fleet == nil || l.origin == nil {
 		return nil
 	}
-	running := l.origin.RunningChannels()
-	slices.Sort(running)
-	return slices.DeleteFunc(l.fleet.Undefined(), func(name string) bool {
-		_, runs := slices.BinarySearch(running, name)
-		return runs
-	})
+	return slices.DeleteFunc(l.fleet.Undefined(), l.origin.Moves().Runs)
 }
 
-// fleetListings are the listings of all nodes, merged. They are the same on each origin.
-type fleetListings struct {
-	channels map[string]listing
-	inFile   map[string]bool      // the channels that a config file names
-	films    []config.FilmListing // a later one wins
-	room     int                  // for channels
+// nodeListings are the listings of all nodes of a fleet.
+type nodeListings struct {
+	texts  map[string]json.RawMessage // what they were read from
+	byNode map[string]*listings
+	nodes  []string             // in order
+	inFile map[string]bool      // the channels that a config file names
+	films  []config.FilmListing // a later one wins
 
 	encryption   []policy.Rules
 	unprotecting string // an origin that knows no encryption
-
-	// What they were made of.
-	view  <-chan struct{}
-	added []string
 }
 
-// mergeListings returns the channels of a fleet, with those that the API added. Of the config files that name a channel
-// that of its origin counts, and else that of the first node by name; the same goes for the defaults.
-func mergeListings(l fleet.Lineup, added []string) *fleetListings {
-	m := &fleetListings{channels: make(map[string]listing, len(l.Origins)), inFile: map[string]bool{}, room: l.Room}
-	nodes, all := slices.Sorted(maps.Keys(l.Listings)), map[string]*listings{}
-	for _, node := range slices.Backward(nodes) {
+func readListings(texts map[string]json.RawMessage) *nodeListings {
+	m := &nodeListings{texts: texts, byNode: map[string]*listings{}, nodes: slices.Sorted(maps.Keys(texts)), inFile: map[string]bool{}}
+	for _, node := range slices.Backward(m.nodes) {
 		x := new(listings)
-		if all[node] = x; json.Unmarshal(l.Listings[node], x) != nil { // a node that states none adds none
+		m.byNode[node] = x
+		if json.Unmarshal(texts[node], x) != nil { // a node that states none adds none
 			continue
 		}
-		m.films, m.encryption = append(m.films, x.Films...), append(m.encryption, x.Encryption)
+		m.films = append(m.films, x.Films...)
+		m.encryption = append(m.encryption, x.Encryption)
 		if x.Encryption == nil && x.Defaults != nil {
 			m.unprotecting = node
 		}
@@ -109,18 +102,46 @@ func mergeListings(l fleet.Lineup, added []string) *fleetListings {
 			m.inFile[name] = true
 		}
 	}
-	names := slices.AppendSeq(slices.Clone(added), maps.Keys(m.inFile))
-	for name, origins := range l.Origins {
-		if !slices.ContainsFunc(origins, func(node string) bool { return slices.Contains(all[node].Gone, name) }) {
-			names = append(names, name)
-		}
-	}
-	for _, name := range names {
-		if _, done := m.channels[name]; !done {
-			m.channels[name] = firstListing(all, name, l.Origins[name], nodes)
-		}
+	return m
+}
+
+// fleetListings are the channels of a fleet. They are the same on each origin.
+type fleetListings struct {
+	*nodeListings
+	placed cowmap.Map[directory.Placement]
+	room   int // for channels
+
+	view <-chan struct{} // of the fleet that they were made of
+}
+
+// mergeListings returns the channels of a fleet. old, which may be nil, saves reading what the nodes have not changed.
+func mergeListings(l fleet.Lineup, old *fleetListings) *fleetListings {
+	m := &fleetListings{placed: l.Placed, room: l.Room}
+	if old != nil && reflect.DeepEqual(old.texts, l.Listings) {
+		m.nodeListings = old.nodeListings
+	} else {
+		m.nodeListings = readListings(l.Listings)
 	}
 	return m
+}
+
+// has reports whether a config file names a channel, or an origin still has it. The API may have added further ones.
+func (m *fleetListings) has(name string) bool {
+	p, placed := m.placed.Lookup(name)
+	isGone := func(node string) bool { return slices.Contains(m.byNode[node].Gone, name) }
+	return m.inFile[name] || placed && !slices.ContainsFunc(p.Origins, isGone)
+}
+
+// names returns the channels that it has. A name may come twice.
+func (m *fleetListings) names() []string {
+	names := slices.DeleteFunc(m.placed.Keys(), func(name string) bool { return !m.has(name) })
+	return slices.AppendSeq(names, maps.Keys(m.inFile))
+}
+
+// of returns the listing of a channel. Of the config files that name it that of its origin counts, and else that of the
+// first node by name; the same goes for the defaults.
+func (m *fleetListings) of(name string) listing {
+	return firstListing(m.byNode, name, m.placed.Get(name).Origins, m.nodes)
 }
 
 // firstListing returns a channel's listing at the first of the nodes that names it, and else the first defaults.
@@ -142,20 +163,15 @@ func firstListing(all map[string]*listings, name string, nodes ...[]string) (usu
 	return usual
 }
 
-// differences returns the channels that were added, changed or removed since old.
-func (m *fleetListings) differences(old *fleetListings) []string {
-	names := differing(m.inFile, old.inFile)
-	var is, was listing // outside the loop, since reflection moves them to the heap
-	for name := range m.channels {
-		var had bool
-		is = m.channels[name]
-		was, had = old.channels[name]
-		if !had || !reflect.DeepEqual(&is, &was) {
-			names = append(names, name)
-		}
+// differences returns the channels that were added, changed or removed since old. A name may come twice. added returns
+// the channels of the API.
+func (m *fleetListings) differences(old *fleetListings, added func() []string) []string {
+	names := m.placed.Differences(old.placed)
+	if m.nodeListings == old.nodeListings {
+		return names
 	}
-	for name := range old.channels {
-		if _, has := m.channels[name]; !has {
+	for _, name := range distinct(slices.Concat(m.names(), old.names(), added())) {
+		if m.has(name) != old.has(name) || m.inFile[name] != old.inFile[name] || !reflect.DeepEqual(m.of(name), old.of(name)) {
 			names = append(names, name)
 		}
 	}
@@ -171,18 +187,27 @@ func (b *originNode) fleetListings() *fleetListings {
 	p, l := &b.catalog, b.transcoder.lineup
 	p.merging.Lock()
 	defer p.merging.Unlock()
-	view, added := b.fleet.Changed(), slices.Sorted(slices.Values(append(l.added.Names(), l.stored.names(l.config())...)))
-	if m := p.merged.Load(); m != nil && m.view == view && slices.Equal(m.added, added) {
-		return m
+	view, old := b.fleet.Changed(), p.merged.Load()
+	if old != nil && old.view == view {
+		return old
 	}
 	lineup := b.fleet.Lineup()
 	lineup.Listings[b.fleet.Name()] = l.encodedListings() // a reload counts here also while the database is away
-	m := mergeListings(lineup, added)
-	m.view, m.added = view, added
+	m := mergeListings(lineup, old)
+	m.view = view
 	b.encryption.Learn(m.encryption...)
 	b.configureSchedules(m)
 	p.merged.Store(m)
 	return m
+}
+
+// apiNames returns the channels that the API has added or given a schedule.
+func (l *lineup) apiNames() []string { return append(l.added.Names(), l.stored.names(l.config())...) }
+
+// isFromAPI reports whether a channel is among apiNames.
+func (l *lineup) isFromAPI(name string) bool {
+	_, scheduled := l.stored.inForce(l.config(), name)
+	return scheduled || l.added.Definition(name) != nil
 }
 
 // reportGone reports to the fleet when a channel has gone from this origin or is back, until ctx is done.

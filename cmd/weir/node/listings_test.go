@@ -3,15 +3,17 @@ package node
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"testing"
 
+	"weir/internal/cowmap"
+	"weir/internal/directory"
 	"weir/origin/fleet"
 )
 
 // Apps get one title and one catch-up depth for a channel, whichever origin they request.
 func TestTheListingOfAChannelsOriginCounts(t *testing.T) {
+	on := func(node string) directory.Placement { return directory.Placement{Origins: []string{node}} }
 	m := mergeListings(fleet.Lineup{
 		Listings: map[string]json.RawMessage{
 			"a":       []byte(`{"defaults": {"depth": 1}, "channels": {"both": {"depth": 2}, "idle": {"depth": 3}}}`),
@@ -20,11 +22,11 @@ func TestTheListingOfAChannelsOriginCounts(t *testing.T) {
 			"encoder": []byte(`{"channels": {"camera": {"depth": 7}}}`),
 			"silent":  nil,
 		},
-		Origins: map[string][]string{"both": {"b"}, "camera": {"a"}, "pushed": {"b"}, "removed": {"b"}},
-	}, []string{"added"})
+		Placed: cowmap.Of(map[string]directory.Placement{"both": on("b"), "camera": on("a"), "pushed": on("b"), "removed": on("b")}),
+	}, nil)
 	var got []string
-	for _, name := range slices.Sorted(maps.Keys(m.channels)) {
-		got = append(got, fmt.Sprintf("%s=%d", name, m.channels[name].Depth))
+	for _, name := range distinct(append(m.names(), "added")) {
+		got = append(got, fmt.Sprintf("%s=%d", name, m.of(name).Depth))
 	}
 	if want := []string{"added=1", "both=5", "camera=7", "idle=3", "pushed=4"}; !slices.Equal(got, want) {
 		t.Errorf("the depths are %v, want %v", got, want)

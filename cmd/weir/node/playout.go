@@ -141,12 +141,12 @@ func (b *originNode) withGeneration(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		rest, live := strings.CutPrefix(req.Path, "/live/")
 		name, _, _ := strings.Cut(rest, "/")
-		d := b.fleet.Directory()
-		if !live || !b.playout.Has(name) || d == nil || d.Channels[name].Generation == 0 {
+		number := b.fleet.Generation(name)
+		if !live || !b.playout.Has(name) || number == 0 {
 			return next.Serve(ctx, req)
 		}
 		resp, err := next.Serve(ctx, req)
-		generation := strconv.FormatUint(d.Channels[name].Generation, 10)
+		generation := strconv.FormatUint(number, 10)
 		if e, ok := errors.AsType[*web.Error](err); ok {
 			named := *e // others may return the same error
 			named.Header = e.Header.Clone()
@@ -164,7 +164,8 @@ func (b *originNode) withGeneration(next web.Handler) web.Handler {
 func (b *originNode) allSchedules(cfg *config.Origin, merged *fleetListings) map[string]playout.Channel {
 	all := cfg.Scheduled()
 	if merged != nil {
-		for name, l := range merged.channels {
+		for name := range merged.inFile {
+			l := merged.of(name)
 			if l.Schedule != nil && l.Schedule.Check() == nil && !definesChannel(cfg, name) {
 				all[name] = *l.Schedule
 			}

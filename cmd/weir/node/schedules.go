@@ -107,8 +107,8 @@ func (b scheduler) inFile(name string) (playout.Channel, bool) {
 	if c, ok := b.live.get().ScheduleOf(name); ok {
 		return c, true
 	}
-	if m := b.fleetListings(); m != nil && m.channels[name].Schedule != nil {
-		return *m.channels[name].Schedule, true
+	if m := b.fleetListings(); m != nil && m.of(name).Schedule != nil {
+		return *m.of(name).Schedule, true
 	}
 	return playout.Channel{}, false
 }
