@@ -50,8 +50,7 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 	// Warnings are added to those that /-/ready shows; nil: none.
 	Warnings func() []string
 
-	handover   *handover.Table // takes bodies from the origin to the edge of one node; nil: it has only one of them
-	behindEdge bool            // the origin is in one node with an edge
+	handover *handover.Table // takes bodies from the origin to the edge of one node; nil: it has only one of them
 
 	toPeer  func(web.Handler) web.Handler // for tests: wraps the client of the other origin of a pair
 	observe observer                      // for tests: wraps the admin listener

@@ -120,9 +120,12 @@ func inTurn(cfg *config.Origin, steps ...func(*config.Origin) error) error {
 	return nil
 }
 
+// isBehindEdge reports whether the origin is in one node with an edge.
+func (b *originNode) isBehindEdge() bool { return b.o.handover != nil }
+
 // openSlab returns the memory for media. Behind an edge it lies in the Go heap, so that both can have the same bytes.
 func (b *originNode) openSlab(cfg *config.Origin) *spool.Slab {
-	if b.o.behindEdge {
+	if b.isBehindEdge() {
 		return spool.NewSlab(spool.SlabOptions{})
 	}
 	slab := spool.NewSlab(spool.SlabOptions{Sendable: int64(cfg.Store.Memory)})
@@ -275,7 +278,7 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 		return err
 	}
 	var handler web.Handler = &b.guarded
-	if b.o.behindEdge {
+	if b.isBehindEdge() {
 		b.viewers.name = "origin" // the edge's requests must not count as those of viewers
 		handler = b.o.handover.Server(handler)
 	}
@@ -348,7 +351,7 @@ func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 	if err := b.viewers.prepare(c, originLimits(old), originLimits(new), identity{tls: &new.TLS}); err != nil {
 		return err
 	}
-	if !b.o.behindEdge {
+	if !b.isBehindEdge() {
 		if err := b.prepareAdmin(c, &new.Admin, b.o.Registry); err != nil {
 			return err
 		}

@@ -56,10 +56,8 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	if err := s.openAdmin(cfg.Edge.Admin.Listen); err != nil {
 		return &PartError{"edge", err}
 	}
-	origin := partOptions(&s.o, &cfg.Origin)
-	origin.behindEdge = true
 	s.edgeTLS = func() *tls.Config { return s.edge.viewers.certificates.Config() } // not called before Run
-	if s.origin, err = s.addOrigin(origin); err != nil {
+	if s.origin, err = s.addOrigin(partOptions(&s.o, &cfg.Origin)); err != nil {
 		return &PartError{"origin", err}
 	}
 	a := &s.addrs
