@@ -13,6 +13,7 @@ type cause struct {
 	ongoing string // in a warning of a part which says that the harm goes on
 
 	use, of selector      // gauges of a limit; without of, use is a share
+	room    bool          // of is what is left, so 0 is nothing; otherwise 0 is no limit
 	near    string        // continues "85 % of"
 	from    float64       // the share from which it is reported; 0: usualShare
 	lasting time.Duration // for how long the share must have been that high
@@ -298,6 +299,7 @@ var causes = []cause{
 		because: "the disk was full, failing or too slow",
 		use:     pick("weir_store_keep_free_bytes"),
 		of:      pick("weir_store_free_bytes"),
+		room:    true,
 		near:    "the disk's free space is the reserve that weir leaves, so the disk is nearly full",
 		from:    0.5,
 		topic:   "store.keep_free",

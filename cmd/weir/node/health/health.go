@@ -122,6 +122,9 @@ func (m *Monitor) sample(now time.Time) []warning {
 		w := &m.watches[i]
 		events := all.pick(w.events...)
 		share, measured := all.share(w.use, w.of)
+		if measured && w.room && all.isZero(w.of) {
+			share = 1
+		}
 		count := w.count(events, now)
 		near := w.isNear(share, now)
 		if len(events) > 0 || measured || count > 0 || w.exported {

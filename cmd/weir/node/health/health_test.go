@@ -106,6 +106,23 @@ func TestAPartsWarningReplacesTheEarlyOneAndHasTheKeysOfServe(t *testing.T) {
 	}
 }
 
+// A disk that another program has filled has no byte left, whereas a limit of 0 connections is no limit.
+func TestADiskWithoutAFreeByteIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, f := monitor(false)
+		f.GaugeVec("weir_http_open_connections", "", "listener").WithLabelValues("viewers").Set(5)
+		f.GaugeVec("weir_http_max_connections", "", "listener").WithLabelValues("viewers").Set(0)
+		f.Gauge("weir_store_keep_free_bytes", "").Set(10)
+		free := f.Gauge("weir_store_free_bytes", "")
+		free.Set(-1)
+		says(t, m, "")
+		free.Set(0)
+		says(t, m, "100 % of the disk's free space .*store.keep_free")
+		free.Set(21)
+		says(t, m, "")
+	})
+}
+
 func TestAnIgnoredMachineIsReportedOnlyForItsHarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reg := NewRegistry(prometheus.NewRegistry())

@@ -153,3 +153,8 @@ func (r reading) share(use, limit selector) (most float64, measured bool) {
 	}
 	return most, len(used) > 0
 }
+
+// isZero reports whether a selected series is 0.
+func (r reading) isZero(s selector) bool {
+	return slices.ContainsFunc(r.pick(s), func(x series) bool { return x.value == 0 })
+}
