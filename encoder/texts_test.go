@@ -178,25 +178,30 @@ func TestTeletextIsInTime(t *testing.T) {
 	}
 }
 
-// When another input takes over, subtitles go on: in time with its video, of which viewers get the frames from the
-// moment of the change on; and without any if it has none, but so that players find their segments.
+// subtitled is a film of so many seconds with French subtitles, of which one starts with its white frames at 9 s.
+func subtitled(t *testing.T, length, group int) string {
+	t.Helper()
+	const cues = "1\n00:00:01,000 --> 00:00:02,500\nearly\n\n2\n00:00:09,000 --> 00:00:10,000\n<i>white</i>\n"
+	subs := filepath.Join(t.TempDir(), "a.srt")
+	err := os.WriteFile(subs, []byte(cues), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const args = "-map 0 -map 1 -map 2 -c:s subrip -metadata:s:s:0 language=fre -metadata:s:s:0 title=Dialogues"
+	return flash(t, "b.mkv", length, 9, group, append([]string{"-i", subs}, strings.Fields(args)...)...)
+}
+
+// When an input with subtitles takes over, viewers get them in time with its video.
+//
+// No input follows it. On a busy machine that one would cut off an encoder that lags, or push the cue out of the window.
 func TestSubtitlesGoOnWhenTheInputChanges(t *testing.T) {
 	t.Parallel()
-	subs := filepath.Join(t.TempDir(), "a.srt")
-	if err := os.WriteFile(subs, []byte("1\n00:00:01,000 --> 00:00:02,500\nearly\n\n2\n00:00:09,000 --> 00:00:10,000\n<i>white</i>\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	first := flash(t, "a.ts", 7, 9, 50)
-	inputs := func(group int) string {
-		return first + " " + flash(t, "b.mkv", 11, 9, group, "-i", subs, "-map", "0", "-map", "1", "-map", "2", "-c:s", "subrip", "-metadata:s:s:0", "language=fre", "-metadata:s:s:0", "title=Dialogues") + " slate"
-	}
 	h := newHouse(t)
-	// The encoder starts at the key frame of 5 s, and viewers see what comes after 7 s.
-	copied, encoded := h.channel(inputs(50), "copy"), h.channel(inputs(125), "180p")
+	copied := h.channel(first+" "+subtitled(t, 11, 50), "copy")
+	encoded := h.channel(first+" "+subtitled(t, 11, 125), "180p")
 	encoded.Name = "d"
-	if err := h.e.Set([]Channel{copied, encoded}); err != nil {
-		t.Fatal(err)
-	}
+	h.set(copied, encoded)
 	for _, channel := range []string{"c", "d"} {
 		cues := h.cues(channel, "subtitles-fre", "white")
 		h.inTime(channel, "180p", cues, "<i>white</i>")
@@ -204,33 +209,50 @@ func TestSubtitlesGoOnWhenTheInputChanges(t *testing.T) {
 			t.Error(text)
 		}
 	}
+}
+
+// When an input without subtitles takes over, players still find segments of them, which are empty.
+func TestSubtitlesGoOnEmptyWhenTheNextInputHasNone(t *testing.T) {
+	t.Parallel()
+	inputs := subtitled(t, 11, 50) + " slate"
+	h := newHouse(t)
+	copied, encoded := h.channel(inputs, "copy"), h.channel(inputs, "180p")
+	encoded.Name = "d"
+	h.set(copied, encoded)
 	for _, channel := range []string{"c", "d"} {
 		h.emptyAfterChange(channel, "subtitles-fre")
 	}
 }
 
-// emptyAfterChange waits until a rendition has segments of the third input, which have no cues.
+// emptyAfterChange waits until a rendition has segments of the next input, which have no cues.
 func (h *house) emptyAfterChange(channel, rendition string) {
 	h.t.Helper()
-	text := ""
-	for range soon / (100 * time.Millisecond) {
-		_, text = h.get("/live/" + channel + "/" + rendition + "/index.m3u8")
+	base := "/live/" + channel + "/" + rendition + "/"
+	var after playlist.Segment
+	h.until(base+" goes on after its source", func() bool {
+		status, text := h.get(base + "index.m3u8")
+		if status != http.StatusOK {
+			return false
+		}
 		m, err := playlist.ParseMedia([]byte(text))
 		if err != nil {
 			h.t.Fatal(err)
 		}
+		var start time.Duration
 		changed := false
 		for i, s := range m.Segments {
-			if changed = changed || i > 0 && s.Discontinuity; changed && s.Duration > time.Second {
-				if _, vtt := h.get("/live/" + channel + "/" + rendition + "/" + s.URI); len(read(h.t, vtt)) > 0 {
-					h.t.Error(vtt)
-				}
-				return
+			changed = changed || i > 0 && s.Discontinuity || start > 20*time.Second // or it has left the window
+			if changed && s.Duration > time.Second {
+				after = s
+				return true
 			}
+			start += s.Duration
 		}
-		time.Sleep(100 * time.Millisecond)
+		return false
+	})
+	if _, vtt := h.get(base + after.URI); len(read(h.t, vtt)) > 0 {
+		h.t.Error(vtt)
 	}
-	h.t.Errorf("%s/%s ends with its source:\n%s", channel, rendition, text)
 }
 
 // FFmpeg passes over the subtitles of HLS: viewers get them all the same, in time with the video.
