@@ -78,6 +78,9 @@ func (reg *registry) makeRoom(n int64) bool {
 	if !fits() && m.Review(now, true) {
 		reg.freeMemory(now, true)
 	}
+	if !fits() && m.Refused() > 0 {
+		reg.dropQueuedOfRefused()
+	}
 	if reg.memoryShort() {
 		m.reclaimed = now
 	}
@@ -93,6 +96,16 @@ func (reg *registry) freeMemory(now time.Time, short bool) {
 		}
 		c.accountMemory(now)
 		c.mu.Unlock()
+	}
+}
+
+// dropQueuedOfRefused frees what refused channels have not written yet, at the cost of their DVR. Their windows are
+// gone, so nothing else holds those segments.
+func (reg *registry) dropQueuedOfRefused() {
+	for _, c := range *reg.channels.Load() {
+		if c.recorder != nil && c.memory.Refused() && c.pub.View.Withdrawn() {
+			c.recorder.DropQueued()
+		}
 	}
 }
 
@@ -124,7 +137,7 @@ func (d ingested) Grow(name string) error {
 	case c.memory.Need() == 0:
 		d.o.memory.Refuse(&c.memory.Ticket, time.Now())
 		return c.errRefused()
-	case d.o.memoryFull(), c.pub.Store.Held() > 2*c.memory.Need(): // such as files that no playlist lists
+	case d.o.memoryFull(), c.pub.Store.Held() > 2*c.memory.Uses(): // such as files that no playlist lists
 		return ingest.ErrMemory
 	}
 	return nil

@@ -28,27 +28,33 @@ type evening struct {
 func (e *evening) play(n, first, end int) {
 	e.Helper()
 	for range n {
-		for c := first; c < end; c++ {
-			dir, i := fmt.Sprintf("/ingest/c%d%s/", c, e.encoder), len(e.taken[c])
-			_, err := e.send("PUT", fmt.Sprintf("%sx%d.ts", dir, i), zeros(eveningSegment+e.extra))
-			switch {
-			case err == nil:
-				e.taken[c] += "+"
-			case web.ReasonOf(err) == "channel_refused" && strings.Contains(err.Error(), "store.memory"):
-				e.taken[c] += "-"
-			default:
-				e.Fatal(err)
-			}
-			_, err = e.send("PUT", dir+"index.m3u8", strings.NewReader(window("x", i+1)))
-			if err != nil {
-				e.Fatal(err)
-			}
-			if used := e.o.inUse(); used > e.o.opts.Memory*5/4 {
-				e.Fatalf("%d bytes are in use", used)
-			}
-		}
+		e.pushNext(first, end)
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
+	}
+}
+
+// pushNext pushes one segment to each of those channels, and takes no time.
+func (e *evening) pushNext(first, end int) {
+	e.Helper()
+	for c := first; c < end; c++ {
+		dir, i := fmt.Sprintf("/ingest/c%d%s/", c, e.encoder), len(e.taken[c])
+		_, err := e.send("PUT", fmt.Sprintf("%sx%d.ts", dir, i), zeros(eveningSegment+e.extra))
+		switch {
+		case err == nil:
+			e.taken[c] += "+"
+		case web.ReasonOf(err) == "channel_refused" && strings.Contains(err.Error(), "store.memory"):
+			e.taken[c] += "-"
+		default:
+			e.Fatal(err)
+		}
+		_, err = e.send("PUT", dir+"index.m3u8", strings.NewReader(window("x", i+1)))
+		if err != nil {
+			e.Fatal(err)
+		}
+		if used := e.o.inUse(); used > e.o.opts.Memory*5/4 {
+			e.Fatalf("%d bytes are in use", used)
+		}
 	}
 }
 
@@ -162,6 +168,45 @@ func TestFailingDiskCostsOnlyTheYoungestChannels(t *testing.T) {
 		f(func(m *machine) { m.disk.Fail(op, io.ErrShortWrite) }, func(m *machine) { m.disk.Fail(op, nil) })
 	}
 	f(func(m *machine) { m.disk.Stall() }, func(m *machine) { m.disk.Resume() })
+}
+
+// A disk that needs 8 s for each sync does not count as slow yet, but segments stay in memory for longer than forecast.
+// The oldest channels lose nothing, and the youngest stay off the air until the disk has recovered.
+func TestLaggingDiskCostsOnlyTheYoungestChannels(t *testing.T) {
+	tier.Long(t)
+	onDisk(t, 1, Options{Memory: 90 * eveningSegment}, func(m *machine) {
+		e := &evening{rig: m.rig}
+		e.play(10, 0, 16)
+		m.disk.Stall(disktest.Sync)
+		for range 6 {
+			e.play(4, 0, 16)
+			m.disk.Pass()
+		}
+		m.disk.Resume()
+		e.play(35, 0, 16)
+		e.went(0, 4, "+") // which of those in between fit depends on their turns to sync
+		e.went(13, 16, "+-+")
+		if n := m.metric("weir_origin_channels_refused") + m.metric("weir_origin_gaps_total"); n > 0 {
+			t.Errorf("%v channels are still refused, or segments are gaps", n)
+		}
+	})
+}
+
+// While such a disk lets memory run over, only whole channels are refused: no upload of one on air fails.
+func TestLaggingDiskFailsNoUploadOfAChannelOnAir(t *testing.T) {
+	tier.Long(t)
+	for _, channels := range []int{12, 21} {
+		onDisk(t, 1, Options{Memory: 90 * eveningSegment}, func(m *machine) {
+			e := &evening{rig: m.rig}
+			e.play(10, 0, channels)
+			m.disk.Stall(disktest.Sync)
+			for range 6 {
+				e.play(4, 0, channels)
+				m.disk.Pass()
+			}
+			e.went(0, 4, "+")
+		})
+	}
 }
 
 // The channels that a working disk leaves room for lose nothing of their DVR either.

@@ -25,6 +25,8 @@ const (
 	forgetAfter = time.Minute
 	// trial is how long a channel counts as new, once its need is known.
 	trial = 15 * time.Second
+	// peakPeriod is how long a peak of a channel's use counts at least. It outlasts the swings of a disk that lags.
+	peakPeriod = 25 * time.Second
 )
 
 // The states of a Ticket.
@@ -38,8 +40,10 @@ const (
 type Ticket struct {
 	state    atomic.Int32 // may be read without the lock
 	need     atomic.Int64 // likewise; 0: unknown
-	held     int64        // see [Use]
+	held     atomic.Int64 // likewise; see [Use]
+	peak     peak         // of [Ticket.Uses]
 	charged  int64        // its part of Control.total
+	atPeak   int64        // its part of Control.atPeak
 	since    time.Time    // when it got its state
 	asked    time.Time    // when an upload began last
 	newUntil time.Time    // zero: it has published nothing since its admission
@@ -55,7 +59,25 @@ func (t *Ticket) Idle() bool { return t.state.Load() == idle }
 // Need returns how many bytes the channel will need; 0: that is not known yet.
 func (t *Ticket) Need() int64 { return t.need.Load() }
 
+// Uses returns the channel's need, or what it holds if that is more, as it is while the disk lags.
+func (t *Ticket) Uses() int64 { return max(t.need.Load(), t.held.Load()) }
+
 func (t *Ticket) isNew(now time.Time) bool { return t.newUntil.IsZero() || now.Before(t.newUntil) }
+
+// A peak is the highest value of the present period and of the one before.
+type peak struct {
+	present, before int64
+	since           time.Time
+}
+
+func (p *peak) note(n int64, now time.Time) {
+	if now.Sub(p.since) >= peakPeriod {
+		*p = peak{before: p.present, since: now}
+	}
+	p.present = max(p.present, n)
+}
+
+func (p *peak) value() int64 { return max(p.present, p.before) }
 
 // A Control shares memory out among channels.
 type Control struct {
@@ -65,6 +87,7 @@ type Control struct {
 	mu       sync.Mutex // guards what follows, and all tickets
 	admitted []*Ticket  // the oldest first
 	total    int64      // bytes that admitted channels need, and that others still hold
+	atPeak   int64      // total, with each admitted channel at its peak
 }
 
 // New returns a Control for so many bytes. It leaves a sixteenth of them to playlists and to peaks of bit rates.
@@ -87,9 +110,10 @@ func (c *Control) Admit(t *Ticket, now time.Time) bool {
 }
 
 // fits reports whether there is room for a channel that is not admitted. Its own need may be unknown, or be that of its
-// audio alone, so it counts as an average channel at least.
+// audio alone, so it counts as an average channel at least. The others count at their peaks: their use falls with
+// each sync of a disk that lags, and rises again.
 func (c *Control) fits(t *Ticket) bool {
-	others, need := c.total-t.charged, t.Need()
+	others, need := c.atPeak-t.atPeak, t.Need()
 	if n := int64(len(c.admitted)); n > 0 {
 		need = max(need, min(others/n, c.budget/4))
 		if t.Refused() {
@@ -160,7 +184,8 @@ func (c *Control) Report(t *Ticket, u Use, now time.Time) {
 	if !t.Idle() {
 		t.need.Store(u.Need)
 	}
-	t.held = u.Held
+	t.held.Store(u.Held)
+	t.peak.note(t.Uses(), now)
 	c.recharge(t)
 }
 
@@ -205,7 +230,7 @@ func (c *Control) Refuse(t *Ticket, now time.Time) {
 func (c *Control) Release(t *Ticket) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	t.held = 0
+	t.held.Store(0)
 	c.set(t, idle, time.Time{})
 	c.recharge(t)
 }
@@ -235,6 +260,7 @@ func (c *Control) set(t *Ticket, state int32, now time.Time) {
 	case admitted:
 		c.admitted = append(c.admitted, t)
 		t.newUntil = time.Time{}
+		t.peak = peak{}
 	case refused:
 		c.refused.Add(1)
 		t.refusals++
@@ -246,12 +272,15 @@ func (c *Control) set(t *Ticket, state int32, now time.Time) {
 	c.recharge(t)
 }
 
-// recharge updates a ticket's part of the total. The caller holds c.mu.
+// recharge updates a ticket's part of the totals. The caller holds c.mu.
 func (c *Control) recharge(t *Ticket) {
-	n := t.held
+	charged := t.held.Load()
+	atPeak := charged
 	if t.state.Load() == admitted {
-		n = max(n, t.Need())
+		charged = t.Uses()
+		atPeak = max(charged, t.peak.value())
 	}
-	c.total += n - t.charged
-	t.charged = n
+	c.total += charged - t.charged
+	c.atPeak += atPeak - t.atPeak
+	t.charged, t.atPeak = charged, atPeak
 }

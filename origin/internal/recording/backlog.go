@@ -125,11 +125,11 @@ func (b *backlog) giveUp(p *pending) bool {
 	return true
 }
 
-// yield gives up all media if the disk is behind by much: memory is short, and live needs it.
-func (b *backlog) yield() {
+// yield gives up all media if the disk is behind by that much: memory is short, and live needs it.
+func (b *backlog) yield(behind time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.since.IsZero() || time.Since(b.since) < SlowAfter {
+	if b.since.IsZero() || time.Since(b.since) < behind {
 		return
 	}
 	for i := range b.queue {

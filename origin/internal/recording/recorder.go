@@ -129,7 +129,10 @@ func (r *Recorder) putState(key string, value []byte) {
 }
 
 // Yield releases media that wait for a disk that is behind: memory is short.
-func (r *Recorder) Yield() { r.backlog.yield() }
+func (r *Recorder) Yield() { r.backlog.yield(SlowAfter) }
+
+// DropQueued is Yield however little the disk is behind.
+func (r *Recorder) DropQueued() { r.backlog.yield(0) }
 
 // KeepsUp reports whether the disk takes the channel's segments in time. r may be nil.
 func (r *Recorder) KeepsUp() bool {
