@@ -165,3 +165,75 @@ func TestRenditionsOfARefusedChannelReturnOnOneTimeline(t *testing.T) {
 		}
 	})
 }
+
+// restart gives a channel settings that need no more memory, and waits until they are in force.
+func (e *evening) restart(channel string) {
+	e.Helper()
+	err := e.o.ConfigureChannel(channel, &Channel{Retention: 50 * time.Second})
+	if err != nil {
+		e.Fatal(err)
+	}
+	e.o.Reconfigure(channel)
+	e.o.viewed(e.Context(), channel)
+	synctest.Wait()
+	e.logged("channel restarts")
+}
+
+// New settings do not cost a channel its room, although a refused channel uploads first. Nor do they make it the
+// youngest, which is the first to go when the disk fails.
+func TestReconfiguredChannelKeepsItsRoom(t *testing.T) {
+	tier.LongIfRaced(t)
+	f := func(e *evening, fit int) {
+		t.Helper()
+		e.play(2, 0, fit)
+		e.play(6, 0, fit+1)
+		e.restart("c0")
+		e.pushNext(fit, fit+1)
+		e.play(4, 0, fit+1)
+		e.went(0, fit, "+")
+		e.went(fit, fit+1, "-")
+	}
+	for _, encoder := range []string{"", "@a"} {
+		underClock(t, Options{Memory: 90 * eveningSegment}, func(r *rig) { f(&evening{rig: r, encoder: encoder}, 4) })
+		onDisk(t, 1, Options{Memory: 42 * eveningSegment}, func(m *machine) {
+			e := &evening{rig: m.rig, encoder: encoder}
+			f(e, 9)
+			m.disk.Full(0)
+			e.play(8, 0, 9)
+			e.went(0, 1, "+")
+			e.went(8, 9, "+-")
+		})
+	}
+}
+
+// The room of a channel that does not come back after new settings goes to one that waits.
+func TestRoomOfAReconfiguredChannelExpires(t *testing.T) {
+	tier.LongIfRaced(t)
+	underClock(t, Options{Memory: 90 * eveningSegment}, func(r *rig) {
+		e := &evening{rig: r}
+		e.play(2, 0, 4)
+		e.restart("c0")
+		e.play(20, 1, 5)
+		e.went(1, 4, "+")
+		e.went(4, 5, "-+")
+	})
+}
+
+// After a restart of the origin, the channels that were on air have their room before a refused one uploads.
+func TestRestoredChannelsKeepTheirRoom(t *testing.T) {
+	tier.LongIfRaced(t)
+	for _, encoder := range []string{"", "@a"} {
+		onDisk(t, 1, Options{Memory: 42 * eveningSegment}, func(m *machine) {
+			e := &evening{rig: m.rig, encoder: encoder}
+			e.play(2, 0, 9)
+			e.play(2, 0, 12)
+			m.halt()
+			m.again()
+			e.rig = m.rig
+			e.pushNext(9, 12)
+			e.play(4, 0, 12)
+			e.went(0, 9, "+")
+			e.went(9, 12, "-")
+		})
+	}
+}

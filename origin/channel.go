@@ -274,7 +274,6 @@ func (c *channel) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.Release()
-	c.memory.of.Release(&c.memory.Ticket)
 }
 
 // Release is close for a channel whose lock is held.

@@ -247,6 +247,7 @@ func (o *Origin) Close() error {
 	o.env.Metrics.PrepareToForgetAll()
 	for _, c := range *o.channels.Load() {
 		c.close()
+		o.memory.Release(&c.memory.Ticket)
 	}
 	o.channels.Store(&map[string]*channel{})
 	o.reader.Close()

@@ -160,6 +160,7 @@ func refusalIn(state State, channel string) error {
 // newChannel returns a channel without a recorder. recorded: the caller will give it one.
 func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *channel {
 	c := &channel{name: name, by: by, left: make(chan struct{}), memory: &memoryShare{of: &reg.memory}}
+	reg.memory.Resume(name, &c.memory.Ticket, now)
 	c.mu = &channelLock{beforeUnlock: c.passOn}
 	reg.assemble(c, c, packager.Options{Config: reg.channelConfig(name), Env: &reg.env, Log: reg.opts.Log.With("channel", name), Recorded: recorded}, now)
 	reg.env.Metrics.Begin(name, StateLive.String())
@@ -229,6 +230,7 @@ func (reg *registry) remove(c *channel) {
 		reg.replaceChannels(func(m map[string]*channel) { delete(m, c.name) })
 	}
 	reg.release(c)
+	reg.memory.Release(&c.memory.Ticket)
 	if c.recorder != nil {
 		c.recorder.Discard()
 	}

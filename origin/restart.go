@@ -93,6 +93,7 @@ func (reg *registry) restart(c *channel) bool {
 	}
 	reg.mu.Lock()
 	reg.release(c)
+	reg.memory.Reserve(c.name, &c.memory.Ticket, time.Now())
 	if from == nil {
 		reg.replaceChannels(func(m map[string]*channel) { delete(m, c.name) })
 	} else {

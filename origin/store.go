@@ -116,6 +116,7 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 		}
 	}
 	c.settle(now)
+	c.accountMemory(now) // before a channel that was refused can take its room
 	return c
 }
 

@@ -48,6 +48,8 @@ type Ticket struct {
 	asked    time.Time    // when an upload began last
 	newUntil time.Time    // zero: it has published nothing since its admission
 	refusals int          // in a row
+
+	keepsUntil time.Time // its need does not fall before then; see [Control.Resume]
 }
 
 // Refused reports whether the channel is refused.
@@ -88,10 +90,14 @@ type Control struct {
 	admitted []*Ticket  // the oldest first
 	total    int64      // bytes that admitted channels need, and that others still hold
 	atPeak   int64      // total, with each admitted channel at its peak
+
+	reserved map[string]*Ticket // stand in for channels that restart, by name
 }
 
 // New returns a Control for so many bytes. It leaves a sixteenth of them to playlists and to peaks of bit rates.
-func New(memory int64) *Control { return &Control{budget: memory - memory/16} }
+func New(memory int64) *Control {
+	return &Control{budget: memory - memory/16, reserved: map[string]*Ticket{}}
+}
 
 // Admit reports whether a channel may begin an upload of media.
 func (c *Control) Admit(t *Ticket, now time.Time) bool {
@@ -171,7 +177,7 @@ func (c *Control) Report(t *Ticket, u Use, now time.Time) {
 		if u.OnAir && t.newUntil.IsZero() {
 			t.newUntil = now.Add(trial)
 		}
-		if t.refusals > 0 && t.isNew(now) { // its renditions return one by one
+		if t.refusals > 0 && t.isNew(now) || now.Before(t.keepsUntil) { // its renditions return one by one
 			u.Need = max(u.Need, t.Need())
 		}
 		if now.Sub(t.since) > maxBackoff {
@@ -194,6 +200,7 @@ func (c *Control) Report(t *Ticket, u Use, now time.Time) {
 func (c *Control) Review(now time.Time, full bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.expireReserved(now)
 	room := c.budget
 	if !full {
 		room += room / 8 // forecasts move with each segment, and that must not take a channel from its viewers
@@ -230,6 +237,10 @@ func (c *Control) Refuse(t *Ticket, now time.Time) {
 func (c *Control) Release(t *Ticket) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.release(t)
+}
+
+func (c *Control) release(t *Ticket) {
 	t.held.Store(0)
 	c.set(t, idle, time.Time{})
 	c.recharge(t)
