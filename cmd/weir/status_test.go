@@ -93,6 +93,21 @@ func TestStatusGroupsNodesAndCountsRecordingsApart(t *testing.T) {
 	}
 }
 
+func TestStatusShowsTheWarningOfASingleNodeOnce(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, cmp.Or(map[string]string{
+			api.NodePath:     `{"name": "a", "parts": ["origin"], "status": {"warnings": ["2 lost"]}}`,
+			api.MachinesPath: `{"machines": [{"name": "a", "warnings": ["2 lost"]}]}`,
+		}[r.URL.Path], "{}"))
+	}))
+	defer server.Close()
+	code, out, errs := weir(t, "", "status", "--admin", server.URL)
+	if code != exitFail || !strings.HasPrefix(out, "1 problem needs attention:\n  2 lost\n") {
+		t.Errorf("exit code %d:\n%s%s", code, out, errs)
+	}
+}
+
 func TestStatusFailsWithoutANode(t *testing.T) {
 	admin := "http://" + unusedAddr(t)
 	if code, out, errs := weir(t, "", "status", "--admin", admin); code != exitFail || out != "" || !strings.Contains(errs, admin) {
