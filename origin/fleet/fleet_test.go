@@ -321,6 +321,21 @@ func TestADeadOriginsChannelsContinueFromItsCheckpoints(t *testing.T) {
 	})
 }
 
+// An origin of a pair may copy a channel from its peer after the fleet has moved that away.
+func TestAChannelThatStartsAwayFromItsPlaceIsYielded(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.start("o1", usual)
+		o2 := w.start("o2", usual)
+		w.add(small, "a")
+		w.has("o1: a; o2:")
+		unlock := w.lock()
+		o2.onAir["a"] = 1
+		unlock()
+		settle()
+		w.has("o1: a; o2:")
+	})
+}
+
 // Its origin dies before the next sweep, and the successor still continues from its checkpoint.
 func TestANewChannelCostsOnlyItsOwnCheckpoint(t *testing.T) {
 	inWorld(t, func(w *world) {

@@ -65,7 +65,11 @@ func newHost(o *Options) *host {
 // follow has the origin stop the channels that are not its own in v, also those that it has restored from its disk, and
 // continue those that are. old is the view before.
 func (h *host) follow(ctx context.Context, old, v *view) {
-	if h.yieldLost(v) {
+	names := v.changed
+	if v.whole {
+		names = slices.AppendSeq(h.o.Origin.RunningChannels(), maps.Keys(h.held))
+	}
+	if h.yieldLost(v, names) {
 		h.save(ctx, v)
 	}
 	var moved []string
@@ -85,12 +89,8 @@ func (h *host) follow(ctx context.Context, old, v *view) {
 	}
 }
 
-// yieldLost has the origin stop the channels that are not its own in v. It reports whether it held any of them.
-func (h *host) yieldLost(v *view) (left bool) {
-	names := v.changed
-	if v.whole {
-		names = slices.AppendSeq(h.o.Origin.RunningChannels(), maps.Keys(h.held))
-	}
+// yieldLost has the origin stop those of some channels that are not its own in v. It reports whether it held any of them.
+func (h *host) yieldLost(v *view, names []string) (left bool) {
 	for _, name := range names {
 		placed := v.placed.Has(name)
 		generation, held := h.held[name]
@@ -278,6 +278,7 @@ func (h *host) sweep(ctx context.Context, v *view) map[string]Placement {
 		}
 		return nil
 	}
+	h.yieldLost(v, h.o.Origin.RunningChannels()) // one may have started here since its placement, as a copy of a peer's
 	idle, changed := map[string]time.Time{}, map[string]Placement{}
 	for name, generation := range h.held {
 		switch {

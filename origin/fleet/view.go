@@ -30,7 +30,7 @@ type view struct {
 	started   bool                        // the node has read its records
 	replaced  chan struct{}               // closed when there is a later view
 
-	whole   bool     // the nodes differ from those of the view before, so any channel may be affected
+	whole   bool     // any channel may be affected: the node has just started, or the nodes have changed
 	changed []string // the channels that may differ from the view before, each once
 }
 

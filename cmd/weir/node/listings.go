@@ -105,7 +105,8 @@ func readListings(texts map[string]json.RawMessage) *nodeListings {
 	return m
 }
 
-// fleetListings are the channels of a fleet. They are the same on each origin.
+// fleetListings are the channels of a fleet, but for those of [lineup.apiNames] that have no place. They are the same on
+// each origin.
 type fleetListings struct {
 	*nodeListings
 	placed cowmap.Map[directory.Placement]
@@ -170,12 +171,25 @@ func (m *fleetListings) differences(old *fleetListings, added func() []string) [
 	if m.nodeListings == old.nodeListings {
 		return names
 	}
+	if maps.EqualFunc(m.byNode, old.byNode, sameButForGone) {
+		for node, x := range m.byNode {
+			names = slices.Concat(names, x.Gone, old.byNode[node].Gone)
+		}
+		return names
+	}
 	for _, name := range distinct(slices.Concat(m.names(), old.names(), added())) {
 		if m.has(name) != old.has(name) || m.inFile[name] != old.inFile[name] || !reflect.DeepEqual(m.of(name), old.of(name)) {
 			names = append(names, name)
 		}
 	}
 	return names
+}
+
+// sameButForGone reports whether two listings of a node differ at most in the channels that have gone.
+func sameButForGone(a, b *listings) bool {
+	like := *a
+	like.Gone = b.Gone
+	return reflect.DeepEqual(&like, b)
 }
 
 // fleetListings returns the listings of the origin's fleet; nil: it is in none, or has not read them yet. It puts their

@@ -32,3 +32,24 @@ func TestTheListingOfAChannelsOriginCounts(t *testing.T) {
 		t.Errorf("the depths are %v, want %v", got, want)
 	}
 }
+
+// The catalogue learns of a removed channel, or of other defaults, and merges no more channels anew than it must.
+func TestListingsDifferOnlyInWhatHasChanged(t *testing.T) {
+	on := directory.Placement{Origins: []string{"a"}}
+	placed := cowmap.Of(map[string]directory.Placement{"one": on, "two": on})
+	merged := func(text string) *fleetListings {
+		return mergeListings(fleet.Lineup{Listings: map[string]json.RawMessage{"a": []byte(text)}, Placed: placed}, nil)
+	}
+	f := func(before, after string, want ...string) {
+		t.Helper()
+		got := distinct(merged(after).differences(merged(before), func() []string { return []string{"added"} }))
+		if !slices.Equal(got, want) {
+			t.Errorf("they differ in %v, want %v", got, want)
+		}
+	}
+	f(`{}`, `{}`)
+	f(`{}`, `{"gone": ["one"]}`, "one")
+	f(`{"gone": ["two"]}`, `{}`, "two")
+	f(`{}`, `{"channels": {"two": {"depth": 1}}, "gone": ["one"]}`, "one", "two")
+	f(`{}`, `{"defaults": {"depth": 1}}`, "added", "one", "two")
+}
