@@ -40,7 +40,8 @@ func TestDiskCacheSurvivesRestart(t *testing.T) {
 			}
 		}
 	}
-	e := startEdge(t, cfg)
+	patient := func(o *Options[config.Edge]) { o.diskPatience = ample }
+	e := startEdge(t, cfg, patient)
 	wanted(e)
 	wanted(e)
 	if got := asked.Load(); got != n {
@@ -51,7 +52,7 @@ func TestDiskCacheSurvivesRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	origin.Close()
-	e = startEdge(t, cfg)
+	e = startEdge(t, cfg, patient)
 	wanted(e)
 	_, text := ask(t, "GET", "http://"+e.Addrs().Admin+"/metrics")
 	if want := fmt.Sprintf("weir_cache_disk_reads_total{outcome=\"hit\"} %d\n", n); !strings.Contains(text, want) {

@@ -183,6 +183,9 @@ func (e *edgeNode) openCache(cfg *config.Edge) (err error) {
 	}
 	o := cacheOptions(cfg)
 	o.Slab, o.Judge, o.Registerer, o.Log = e.slab, judge, e.o.Registry, e.log
+	if o.Disk != nil {
+		o.Disk.Patience = e.o.diskPatience
+	}
 	e.cache, err = cache.New(o)
 	if errors.Is(err, cache.ErrDisk) {
 		return fmt.Errorf("cache.disk.dir: %w", err)

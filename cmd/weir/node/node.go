@@ -54,6 +54,8 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 
 	toPeer  func(web.Handler) web.Handler // for tests: wraps the client of the other origin of a pair
 	observe observer                      // for tests: wraps the admin listener
+
+	diskPatience time.Duration // for tests: how long the cache waits for its disk; 0: the default
 }
 
 // Addrs are the addresses that a node listens on, host:port each, "" where it does not.
