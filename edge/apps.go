@@ -11,6 +11,7 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/apps"
 	"weir/edge/internal/request"
+	"weir/edge/subscribers"
 	"weir/internal/lineup"
 	"weir/internal/subscriber"
 	"weir/internal/web"
@@ -72,7 +73,7 @@ func (a *appServer) finish(ctx context.Context, req *web.Request, resp *web.Resp
 	case err == nil:
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
-	case web.StatusOf(err) < http.StatusInternalServerError:
+	case web.StatusOf(err) < http.StatusInternalServerError, errors.Is(err, subscribers.ErrLoading):
 		return reply.refuse(req, cache.Other, err), nil
 	default:
 		return reply.fail(req, &parsedRequest{Request: access.Request{Target: request.Target{Class: cache.Other, Path: req.Path}}}, err), nil

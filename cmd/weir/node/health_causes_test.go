@@ -60,6 +60,26 @@ func TestAnEdgeReportsLoginsThatItDidNotCheck(t *testing.T) {
 	n.expectLosses(t, "client_logins", "edge.clients.exempt", "1")
 }
 
+// Once the subscribers have arrived, nothing else would say why customers could not log in.
+func TestAnEdgeReportsSubscribersWhomItDidNotKnowYet(t *testing.T) {
+	t.Parallel()
+	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer origin.Close()
+	cfg := edgeConfig(origin.URL)
+	cfg.Subscribers.Secret = strings.Repeat("s", 32)
+	cfg.Xtream.Serve = true
+	n := startEdge(t, cfg)
+	_, text := ask(t, "GET", "http://"+n.Addrs().Viewers+"/player_api.php?username=ann&password=p")
+	if !strings.Contains(text, "subscribers_loading") {
+		t.Fatalf("the app receives %s", text)
+	}
+	eventually(t, "the alerts see it", func() bool {
+		return n.counter(t, "weir_node_recent_losses", "cause", "subscribers_loading") == 1
+	})
+}
+
 // Viewers see damaged frames, for which the operator would blame the source.
 func TestAnOriginReportsDatagramsThatItsSocketDropped(t *testing.T) {
 	t.Parallel()

@@ -270,6 +270,14 @@ var causes = []cause{
 			"if it is a proxy, have it send X-Forwarded-For and list it in {edge.clients.trusted_proxies}",
 	},
 	{
+		name:    "subscribers_loading",
+		events:  events(viewersRefused, "reason=subscribers_loading"),
+		harm:    refusedRequest,
+		because: "the edge has started without a saved copy of the subscribers, and had none from an origin yet",
+		ongoing: "no origin sends changes of subscribers",
+		remedy:  "set {edge.cluster.state_dir}, and send a new edge viewers only once it is ready",
+	},
+	{
 		name:    "hook",
 		events:  events("weir_hook_refusals_total", "reason=calls|service"),
 		harm:    harm{"session", "refused"},

@@ -39,9 +39,6 @@ var excuses = []string{
 	"weir_origin_refusals_total reason=upload_cut|upload_stalled",
 	"weir_publish_srt_packets_total result=lost",
 
-	// It lasts a moment at an edge's first start. If it lasts longer, the edge's copy of the subscribers warns.
-	"weir_edge_refused_total reason=subscribers_loading",
-
 	// A cause has another counter of the same events.
 	"weir_edge_requests_total outcome=refused",
 	"weir_edge_shed_total",
