@@ -114,7 +114,10 @@ func (r *RTMP) serve(ctx context.Context, conn net.Conn) {
 	r.take(ctx, session, stream)
 	if format, ok := errors.AsType[unsupportedCodec](p.err); ok {
 		r.reject(p, &refusal{reasonFormat, format}, remote)
-	} else if stream.err == nil && !errors.Is(p.err, io.EOF) && ctx.Err() == nil {
+	} else if errors.Is(p.err, io.EOF) { // FFmpeg sends deleteStream after FCUnpublish, and fails if it cannot
+		p.in.SetDeadline(time.Now().Add(r.StallTimeout))
+		p.drain()
+	} else if stream.err == nil && ctx.Err() == nil {
 		p.dismiss("NetStream.Publish.BadName", "the server ended the stream: the channel may be stopped or in use, or a limit exceeded; see the server's log")
 	}
 }
@@ -235,12 +238,19 @@ func (p *rtmpStream) status(level, code, text string) (err error) {
 	})
 }
 
-// dismiss sends the client the reason why its connection ends. Closing a socket with unread bytes resets it, and
-// the client might lose the message, so dismiss drains the connection for up to a second.
+// dismiss sends the client the reason why its connection ends, and gives it a second to read that.
 func (p *rtmpStream) dismiss(code, text string) {
 	p.in.SetDeadline(time.Now().Add(time.Second))
+	if p.status("error", code, text) == nil {
+		p.drain()
+	}
+}
+
+// drain ends the server's side of the connection, and reads until the client ends its own or the deadline passes.
+// Closing a socket with unread bytes resets it, so the client would lose the last message or fail to write.
+func (p *rtmpStream) drain() {
 	conn, ok := p.in.Conn.(interface{ CloseWrite() error }) // TCP and TLS have it
-	if p.status("error", code, text) == nil && ok && conn.CloseWrite() == nil {
+	if ok && conn.CloseWrite() == nil {
 		_, _ = io.Copy(io.Discard, p.in.Conn)
 	}
 }

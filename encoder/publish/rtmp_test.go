@@ -65,6 +65,31 @@ func TestRTMPKeepsVideoAndAudioInSync(t *testing.T) {
 	}
 }
 
+// FFmpeg ends a stream with several commands. If one of them meets a closed socket, its newer releases exit with an error.
+func TestAPublisherMayFinishItsLastCommands(t *testing.T) {
+	t.Parallel()
+	st := newTestServer(t, "rtmp", Options{StallTimeout: soon})
+	c := dial(t, st.addr, "live", secret)
+	if c.err != nil {
+		t.Fatal(c.err)
+	}
+	defer c.Close()
+	send := func(name string) {
+		t.Helper()
+		if err := c.Write(&message.CommandAMF0{ChunkStreamID: 3, Name: name, Arguments: amf0.Data{nil, 1.0}}); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+	}
+	send("FCUnpublish")
+	next(t, st.streams, "stream")
+	if _, err := io.Copy(io.Discard, c.NetConn()); err != nil {
+		t.Fatal(err)
+	}
+	for range 10 {
+		send("deleteStream")
+	}
+}
+
 func TestRTMPTakesEachFormOfKey(t *testing.T) {
 	t.Parallel()
 	st := newTestServer(t, "rtmp", Options{})
