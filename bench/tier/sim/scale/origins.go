@@ -9,6 +9,7 @@ import (
 	"weir/bench"
 	"weir/edge"
 	"weir/internal/backoff"
+	"weir/internal/cowmap"
 	"weir/internal/directory"
 	"weir/internal/loop"
 	"weir/internal/records"
@@ -66,7 +67,8 @@ func (w *world) startOrigins() error {
 		}
 		w.run(n.ctx, func(ctx context.Context) error { defer o.Close(); return o.Run(ctx) })
 		n.fleet = fleet.New(fleet.Options{Name: n.name, Address: n.name, ID: func() string { return "simulated" }, Records: db, Leases: leases,
-			Self: func() fleet.Node { return fleet.Node{Channels: w.Channels} }, Added: func() map[string]fleet.Want { return nil },
+			Self:   func() fleet.Node { return fleet.Node{Channels: w.Channels} },
+			Added:  func() cowmap.Map[fleet.Want] { return cowmap.Map[fleet.Want]{} },
 			Origin: placed{o.Moves(), o}, Dial: n.dial})
 		n.viewers = directory.NewServer(n.fleet.Directory).Before(n.fleet.Router().Viewers(o.Viewers()))
 		n.ingest = n.fleet.Router().Publishers(o.Ingest(), o.BeforeBody, func(string) *fleet.Want { return &fleet.Want{Pushed: true} })
