@@ -185,20 +185,41 @@ func await(ctx context.Context, src media.Source, l *media.Listing, until time.T
 // audio returns the segments of an audio track, once they reach the end of a segment. A track that is far behind, or that
 // does not come within a target duration, is left as it is, so that the video goes on.
 func (f *Found) audio(ctx context.Context, track string, during *media.Segment) (list []media.Segment, _ error) {
-	l, _, err := f.lister.List(ctx, track, media.Query{})
-	if err != nil && web.StatusOf(err) >= http.StatusInternalServerError {
+	lister, l, err := f.listAudio(ctx, track, during)
+	if l == nil || err != nil {
 		return nil, err
-	} else if err != nil {
-		return nil, nil
 	}
 	until := time.Now().Add(l.Target + time.Second)
 	patient, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
-	for ; err == nil; l, err = await(patient, f.lister, l, until) {
+	for ; err == nil; l, err = await(patient, lister, l, until) {
 		list = segmentsOf(l)
 		if behind := during.End().Sub(list[len(list)-1].End()); l.Ended || behind <= near || behind > 3*l.Target {
 			break
 		}
 	}
 	return list, context.Cause(ctx)
+}
+
+// listAudio returns a listing of an audio track and its source. It returns no listing if the track has none at that time.
+func (f *Found) listAudio(ctx context.Context, track string, during *media.Segment) (media.Source, *media.Listing, error) {
+	lister := f.lister
+	l, _, err := lister.List(ctx, track, media.Query{})
+	if isAbsent(err) { // the recording of the audio may begin later than the span in which the video was found
+		past, failed := findPast(ctx, f.whole, track, positionOf(during))
+		if past == nil {
+			return nil, nil, failed
+		}
+		lister = past.lister
+		l, _, err = lister.List(ctx, track, media.Query{})
+	}
+	if isAbsent(err) {
+		return nil, nil, nil
+	}
+	return lister, l, err
+}
+
+// isAbsent reports whether an error says that a source does not have something, rather than that it has failed.
+func isAbsent(err error) bool {
+	return err != nil && web.StatusOf(err) < http.StatusInternalServerError
 }
