@@ -94,3 +94,25 @@ func TestAHealthyEncoderIsNotWarnedOf(t *testing.T) {
 		t.Error(s.log.String())
 	}
 }
+
+// The operator would be told to turn on audio that is only a moment behind the video.
+func TestAudioThatStartsAfterTheVideoIsNotMissing(t *testing.T) {
+	dir := tracksApart(t, 6)
+	f := func(tracks []string, want int) {
+		t.Helper()
+		underClock(t, Options{}, func(r *rig) {
+			for _, track := range tracks {
+				for i := range 3 {
+					r.pushTrack(dir, track, i)
+				}
+				time.Sleep(2 * time.Second)
+			}
+			time.Sleep(2 * ingest.ExamineEvery)
+			if n := strings.Count(r.log.String(), "reason=no_audio"); n != want {
+				r.Errorf("%v: the log has %d lines on missing audio, want %d", tracks, n, want)
+			}
+		})
+	}
+	f([]string{"v", "a"}, 0)
+	f([]string{"v"}, 1)
+}

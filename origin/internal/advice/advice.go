@@ -85,6 +85,9 @@ const (
 	maxBurst = time.Minute
 )
 
+// NoAudio is the code of the warning that no rendition has audio.
+const NoAudio = "no_audio"
+
 // Check returns the warnings for a channel's renditions, ordered by rendition and code. target is
 // the target duration in seconds.
 func Check(all []Rendition, target int) []Warning {
@@ -132,7 +135,7 @@ func Check(all []Rendition, target int) []Warning {
 	}
 	switch {
 	case hasVideo && !hasAudio:
-		r.warn("no_audio", "", fix{"map it (-map 0:a -c:a aac)", "turn on the source's audio"}, "no rendition has audio: if it is not meant so, ")
+		r.warn(NoAudio, "", fix{"map it (-map 0:a -c:a aac)", "turn on the source's audio"}, "no rendition has audio: if it is not meant so, ")
 	case hasAudio && !hasAAC:
 		r.warn("no_aac", "", fix{ffmpeg: ": add one (-c:a aac)"}, "no rendition has AAC audio, which is what every player plays")
 	}

@@ -45,6 +45,7 @@ func (a *Advisor) examine(now time.Time) {
 	if a.pub.Rule().Target == 0 || now.Sub(a.examinedAt) < ExamineEvery {
 		return
 	}
+	first := a.examinedAt.IsZero()
 	a.examinedAt = now
 	var all []advice.Rendition
 	for _, r := range a.c.seq.all() {
@@ -53,6 +54,9 @@ func (a *Advisor) examine(now time.Time) {
 		}
 	}
 	found := advice.Check(all, a.pub.Rule().Target)
+	if first { // the first segment of the audio may still be on its way
+		found = slices.DeleteFunc(found, func(w advice.Warning) bool { return w.Code == advice.NoAudio })
+	}
 	same := func(w advice.Warning) func(advice.Warning) bool {
 		return func(x advice.Warning) bool { return x.Code == w.Code && x.Rendition == w.Rendition }
 	}
