@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -120,13 +121,19 @@ func TestTheArchiveOutlivesItsServer(t *testing.T) {
 
 	w := channels[0]
 	stranger.command("vod", "cut", w.channel, "kept", "--start", w.span().Start.Format(time.RFC3339), "--end", w.span().End.Format(time.RFC3339))
-	n.command("channel", "remove", w.channel)
-	stranger.command("channel", "remove", channels[1].channel, "--force") // which only the bucket has, of another origin
-	n.until("the removal", func() bool {
-		return !slices.ContainsFunc(server.Keys(), func(key string) bool {
-			return (strings.Contains(key, "/ch00/") || strings.Contains(key, "/ch01/")) && !strings.Contains(key, "/removed-")
+	awaitRemoval := func(channel string) {
+		n.until("the removal of "+channel, func() bool {
+			return !slices.ContainsFunc(server.Keys(), func(key string) bool {
+				return strings.Contains(key, "/"+channel+"/") && !strings.Contains(key, "/removed-")
+			})
 		})
-	})
+	}
+	n.command("channel", "remove", w.channel)
+	awaitRemoval(w.channel)
+	// A running origin would claim the next channel again when it uploads its last pack.
+	n.end(syscall.SIGTERM)
+	stranger.command("channel", "remove", channels[1].channel, "--force") // which only the bucket has, of another origin
+	awaitRemoval(channels[1].channel)
 	if err := w.compare(stranger, "/vod/kept/lo/"); err != nil {
 		t.Errorf("the asset: %v", err)
 	}
