@@ -93,14 +93,20 @@ func (m Moves) Continue(name string, generation uint64, from []byte) error {
 		return fmt.Errorf("%s is no channel name", response.Quote(name))
 	}
 	reg.enterFleet(name)
-	x, bad := checkpoint.Decode(from)
-	if x == nil {
-		x = &checkpoint.Checkpoint{Floor: packager.ClockFloor(time.Now())}
-	}
 	ranAlone := generation == 1 && reg.channel(name) != nil
 	c, err := reg.create(ingest.Target{Channel: name, Publisher: byFleet, Encoder: true})
 	if err != nil {
 		return err
+	}
+	return reg.continueFrom(c, generation, from, ranAlone)
+}
+
+// continueFrom is [Moves.Continue] for a channel that exists. ranAlone: it did so before the fleet placed it.
+func (reg *registry) continueFrom(c *channel, generation uint64, from []byte, ranAlone bool) error {
+	name := c.name
+	x, bad := checkpoint.Decode(from)
+	if x == nil {
+		x = &checkpoint.Checkpoint{Floor: packager.ClockFloor(time.Now())}
 	}
 	if id := reg.owners.ID; id != "" {
 		x.Stores = append(slices.DeleteFunc(x.Stores, func(s string) bool { return s == id }), id)

@@ -160,3 +160,44 @@ func TestDownloadsFromDiskOutlastRestarts(t *testing.T) {
 		}
 	})
 }
+
+// Without a disk, only its checkpoint keeps the numbers of a fleet's channel from going back. The fleet starts a channel
+// that it finds missing, and so does an encoder, but neither has that checkpoint.
+func TestAFleetsChannelIsNeverMissingWhileItRestarts(t *testing.T) {
+	underClock(t, Options{}, func(r *rig) {
+		moves := r.o.Moves()
+		if err := moves.Continue("c", 1, nil); err != nil {
+			r.Fatal(err)
+		}
+		push := func(prefix string) *playlist.Media {
+			for i := range 5 {
+				r.put(fmt.Sprint(prefix, i, ".ts"), fmt.Sprint(prefix, i))
+				r.put("index.m3u8", window(prefix, i+1))
+				time.Sleep(2 * time.Second)
+			}
+			m, err := playlist.ParseMedia([]byte(r.get("/live/c/main/index.m3u8").body))
+			if err != nil {
+				r.Fatal(err)
+			}
+			return m
+		}
+		before := push("x")
+		swept := 0
+		r.log.onLine.Store(new(func(line string) {
+			if strings.Contains(line, "channel restarts with new settings") {
+				swept++
+				if moves.Checkpoint("c") == nil {
+					r.Error("the channel is missing")
+				}
+			}
+		}))
+		if err := r.o.ConfigureChannel("c", &Channel{Window: 8 * time.Second}); err != nil {
+			r.Fatal(err)
+		}
+		r.o.Reconfigure("c")
+		after := push("y")
+		if swept != 1 || after.MediaSequence < before.MediaSequence+uint64(len(before.Segments)) {
+			r.Errorf("after %d restarts the playlist starts at %d, and did at %d before", swept, after.MediaSequence, before.MediaSequence)
+		}
+	})
+}

@@ -83,8 +83,16 @@ func (reg *registry) add(t ingest.Target) (c *channel, created bool, err error) 
 	if err := reg.checkNewChannel(t, all); err != nil {
 		return nil, false, err
 	}
-	c = reg.newChannel(t.Channel, t.Publisher, time.Now(), reg.store != nil && !reg.lost[t.Channel])
+	c = reg.startChannel(t.Channel, t.Publisher)
+	reg.replaceChannels(func(m map[string]*channel) { m[t.Channel] = c })
+	return c, true, nil
+}
+
+// startChannel returns a channel without a past, which the registry does not list yet. The caller holds reg.mu.
+func (reg *registry) startChannel(name, by string) *channel {
+	c := reg.newChannel(name, by, time.Now(), reg.store != nil && !reg.lost[name])
 	c.mu.Lock() // the recorder calls the channel as soon as it has one
+	defer c.mu.Unlock()
 	if reg.link != nil {
 		c.in.StateAt = reg.gone[c.name].StateAt // what the operator decided before then is done with
 		reg.assignRole(c, time.Now())
@@ -93,9 +101,7 @@ func (reg *registry) add(t ingest.Target) (c *channel, created bool, err error) 
 		c.recorder = reg.store.RecordLive(reg.recording(c.name, c.pub.Status().Epoch), recorded{c}, nil)
 	}
 	c.in.Touch()
-	c.mu.Unlock()
-	reg.replaceChannels(func(m map[string]*channel) { m[t.Channel] = c })
-	return c, true, nil
+	return c
 }
 
 // The reasons for which encoders may not create a channel.

@@ -94,9 +94,15 @@ func (reg *registry) restart(c *channel) bool {
 	reg.mu.Lock()
 	reg.release(c)
 	reg.memory.Reserve(c.name, &c.memory.Ticket, time.Now())
-	if from == nil {
+	var failed error
+	switch {
+	case from == nil && tenure == nil:
 		reg.replaceChannels(func(m map[string]*channel) { delete(m, c.name) })
-	} else {
+	case from == nil: // in one step, or an upload or the fleet would start it without its checkpoint
+		next := reg.startChannel(c.name, byFleet)
+		failed = reg.continueFrom(next, tenure.Generation, checkpoint, false)
+		reg.replaceChannels(func(m map[string]*channel) { m[c.name] = next })
+	default:
 		if c.pub.Config.PartTarget != reg.channelConfig(c.name).PartTarget {
 			from.Channel.Part = 0 // it is learned anew
 		}
@@ -111,10 +117,8 @@ func (reg *registry) restart(c *channel) bool {
 	}
 	reg.mu.Unlock()
 	c.pub.Log.Info("channel restarts with new settings")
-	if from == nil && tenure != nil {
-		if err := (Moves{reg}).Continue(c.name, tenure.Generation, checkpoint); err != nil {
-			c.pub.Log.Warn("channel cannot continue where it was before its restart", "error", err)
-		}
+	if failed != nil {
+		c.pub.Log.Warn("channel cannot continue where it was before its restart", "error", failed)
 	}
 	return true
 }

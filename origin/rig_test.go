@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -40,9 +41,14 @@ type rig struct {
 type logBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
+
+	onLine atomic.Pointer[func(string)] // lets a test act in the middle of what the origin does
 }
 
 func (l *logBuffer) Write(p []byte) (int, error) {
+	if f := l.onLine.Load(); f != nil {
+		(*f)(string(p))
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.b.Write(p)
