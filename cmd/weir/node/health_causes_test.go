@@ -53,7 +53,7 @@ func TestAnEdgeReportsLoginsThatItDidNotCheck(t *testing.T) {
 	attempt := 0
 	eventually(t, "the address is slowed", func() bool {
 		attempt++
-		_, text := ask(t, "GET", fmt.Sprintf("http://%s/player_api.php?username=u%d&password=p", n.Addrs().Viewers, attempt))
+		_, text := ask(t, "GET", fmt.Sprintf("http://%s/player_api.php?username=ann&password=p%d", n.Addrs().Viewers, attempt))
 		return strings.Contains(text, "rate_login")
 	})
 	n.awaitProblem(t, 1, "1 login was refused[^{]*edge.clients.trusted_proxies")
