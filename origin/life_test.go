@@ -77,7 +77,7 @@ func TestAnEncoderThatComesBackWithOtherRenditions(t *testing.T) {
 		for range 7 {
 			l.push("hi", "lo")
 		}
-		r.is("14 seconds later", l.listed(), "main hi lo")
+		r.is("14 seconds later", l.listed(), "hi main lo")
 		l.push("hi", "lo")
 		l.push("hi", "lo")
 		r.is("18 seconds later", l.listed(), "hi lo")

@@ -5,6 +5,8 @@
 // defaults. Each audio codec has its own group, AAC first, and each variant is listed with each group,
 // because browsers drop a variant if they lack one of its codecs.
 //
+// Variants are in the order of the encoder's own multivariant playlist. Without one, the middle bit rate comes first.
+//
 // Codecs, resolution and frame rate are read from the media. Every change makes every player reload, so a
 // stated rate changes only when it is below the measured peak, a twentieth below the average, or a third
 // too high for ten minutes. The playlist first appears when the expected renditions are there, or after
@@ -78,7 +80,7 @@ func Describe(all []Rendition, says *Announced) *playlist.Multivariant {
 			video = append(video, r)
 		}
 	}
-	slices.SortStableFunc(video, func(a, b *Rendition) int { return cmp.Compare(b.BitRates.Peak, a.BitRates.Peak) })
+	says.orderVideo(video)
 	slices.SortStableFunc(audio, says.byRank)
 	slices.SortStableFunc(text, says.byRank)
 	var groups []*audioSet
@@ -202,6 +204,30 @@ func (x *Announced) hasMenu(audio []*Rendition) bool {
 		return !isVariant && x.Renditions[a.Path].Type == "AUDIO" &&
 			slices.ContainsFunc(audio, func(b *Rendition) bool { return b != a && b.family() == a.family() })
 	})
+}
+
+// orderVideo puts video into the order of the encoder's multivariant playlist, and what that lacks behind it, from the
+// highest bit rate down. Many players start with the first variant, so where the encoder lists none, that is the middle one.
+func (x *Announced) orderVideo(video []*Rendition) {
+	var listed []string
+	if x != nil {
+		listed = x.Paths
+	}
+	place := func(r *Rendition) int {
+		if i := slices.Index(listed, r.Path); i >= 0 {
+			return i
+		}
+		return len(listed)
+	}
+	slices.SortStableFunc(video, func(a, b *Rendition) int {
+		return cmp.Or(cmp.Compare(place(a), place(b)), cmp.Compare(b.BitRates.Peak, a.BitRates.Peak))
+	})
+	if len(video) > 0 && place(video[0]) == len(listed) {
+		i := (len(video) - 1) / 2
+		middle := video[i]
+		copy(video[1:], video[:i])
+		video[0] = middle
+	}
 }
 
 // byRank orders alternatives: the encoder's DEFAULT first, then as the encoder lists them,
