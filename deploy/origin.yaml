@@ -394,9 +394,10 @@ channels:
     input: []
     # The renditions that viewers get. copy publishes the video as it is, and audio
     # publishes only the audio. A height from 240p to 2160p encodes that rendition and
-    # all below it, but none higher than the input. The input itself is the best
-    # rendition if players can play it. You can also list your own, such as [1080p:
-    # 6Mbit/s, 480p, 240p: 300kbit/s]. (live)
+    # all below it down to 160p, but none higher than the input, and lists a middle one
+    # first. The input itself is the best rendition if players can play it. You can also
+    # list your own, which keep their order, such as [1080p: 6Mbit/s, 480p, 240p:
+    # 300kbit/s]. (live)
     ladder: copy
     # The video codec of the encoded renditions. h264 plays everywhere. hevc and av1
     # need half the bit rate, but several times the CPU time and players that support
@@ -539,7 +540,7 @@ encoder:
 # How files become VOD titles. This needs store.dir. See docs/vod.md.
 vod:
   # The renditions, written as for channels. None is larger than the source. (live)
-  ladder: [1080p, 720p, 480p, 360p]
+  ladder: [1080p, 720p, 480p, 360p, 240p, 160p: 60kbit/s]
   # The video codec of the renditions. (live)
   codec: h264
   # How hard the encoder works. A slower preset looks better at the same bit rate.

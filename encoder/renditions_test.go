@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"weir/encoder/ladder"
 	"weir/playlist"
 )
 
@@ -19,16 +21,16 @@ func TestAFileWithChaptersGoesOnAir(t *testing.T) {
 	}
 	for _, name := range []string{"a.mp4", "a.mkv"} {
 		file := clip(t, name, "V A -i "+chapters+" -map_chapters 2 -t 3 -c:a aac -c:v libx264 -preset ultrafast -g 50")
-		for _, ladder := range []string{"copy", "180p"} {
+		for _, word := range []string{"copy", "180p"} {
 			h := newHouse(t)
-			h.set(h.channel(file, ladder))
+			h.set(h.channel(file, word))
 			h.until("the channel has ended or failed", func() bool { s, _ := h.e.Status("c"); return s.State == Ended || s.Restarts > 0 })
 			if s, _ := h.e.Status("c"); s.Restarts > 0 {
-				t.Fatalf("%s, %s: %+v", name, ladder, s)
+				t.Fatalf("%s, %s: %+v", name, word, s)
 			}
 			h.until("the playlist ends", func() bool { m := h.media("180p"); return m != nil && m.EndList })
 			if got := h.decodes("180p", h.media("180p").Segments[0]); got != "h264,320,180,yuv420p,unknown,progressive,50" {
-				t.Errorf("%s, %s: %s", name, ladder, got)
+				t.Errorf("%s, %s: %s", name, word, got)
 			}
 		}
 	}
@@ -70,4 +72,30 @@ audio eng-2 English 2 en 6
 fra mp4a.40.2 with "audio"
 `)
 	f("-c:a ac3", "audio mp4a.40.2 with \"\"\naudio-ac3 ac-3 with \"\"\n")
+}
+
+// A phone on a weak line can step down to about 200 kbit/s, and hears the same audio there.
+func TestANamedLadderStartsInTheMiddleAndEndsLow(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	words, err := ladder.Expand("360p")
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := clip(t, "a.mp4", "-f lavfi -i testsrc2=size=640x360:rate=25 -f lavfi -i anoisesrc=seed=1 -t 8 -c:a aac -c:v libx264 -preset ultrafast -b:v 900k -g 50")
+	h.set(h.channel(file, words...))
+	h.until("the playlist ends", func() bool { m := h.media("160p"); return m != nil && m.EndList })
+	_, text := h.get("/live/c/index.m3u8")
+	m, err := playlist.ParseMultivariant([]byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var heights []int
+	for _, v := range m.Variants {
+		heights = append(heights, v.Height)
+	}
+	if !slices.Equal(heights, []int{240, 360, 160}) || len(m.Renditions) != 1 || m.Variants[2].Bandwidth > 250_000 {
+		t.Errorf("the multivariant playlist is\n%s", text)
+	}
+	t.Log(text)
 }

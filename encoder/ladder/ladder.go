@@ -21,9 +21,6 @@ const (
 	Audio  = "audio"  // audio only
 )
 
-// heights are those of the presets.
-var heights = []int{2160, 1440, 1080, 720, 480, 360, 240}
-
 // Expand returns the renditions that one word stands for: 720p is that and everything below it.
 func Expand(word string) ([]string, error) {
 	switch word = strings.ToLower(strings.TrimSpace(word)); word {
@@ -38,13 +35,7 @@ func Expand(word string) ([]string, error) {
 		}
 		return nil, err
 	}
-	list := []string{Source}
-	for _, h := range heights {
-		if h <= r.height {
-			list = append(list, strconv.Itoa(h)+"p")
-		}
-	}
-	return list, nil
+	return append([]string{Source}, from(r.height)...), nil
 }
 
 // otherNames are those by which people know heights.
@@ -107,6 +98,8 @@ type Ladder struct {
 
 	copy, source, audio bool
 	rungs               []rung // highest first
+	written             []int  // their heights in the operator's order
+	named               bool   // it ends in the floor, which is not among the rungs
 }
 
 // Parse reads a list of renditions.
@@ -128,7 +121,12 @@ func Parse(words []string) (l Ladder, err error) {
 				return l, fmt.Errorf("%dp is there twice", r.height)
 			}
 			l.rungs = append(l.rungs, r)
+			l.written = append(l.written, r.height)
 		}
+	}
+	l.named = isNamed(l.rungs)
+	if l.named {
+		l.rungs = l.rungs[:len(l.rungs)-1]
 	}
 	slices.SortFunc(l.rungs, func(a, b rung) int { return b.height - a.height })
 	var above rung

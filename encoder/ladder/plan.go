@@ -56,6 +56,7 @@ type Track struct {
 	Title    string // of audio, for menus: starts with its language
 	Kind     string // video or audio
 	Height   int
+	Place    int // of video in the multivariant playlist; of equal places, the better rendition comes first
 	Rate     int64
 	Buffer   int64 // of a VOD title's video that is encoded to a quality: the bits by which it may exceed Rate, its cap
 	Language string
@@ -148,6 +149,10 @@ func (p *plan) planVideo() {
 	for _, r := range p.l.rungs {
 		p.add(min(r.height, top, own) &^ 1)
 	}
+	if p.needsFloor() {
+		p.addEncoded(floorHeight, floorRate)
+	}
+	p.placeVideo()
 }
 
 // planSource adds the source's video as it is, if the ladder requests that and players can play it.
@@ -178,7 +183,11 @@ func (p *plan) add(height int) {
 			return
 		}
 	}
-	p.tracks = append(p.tracks, Track{Name: strconv.Itoa(height) + "p", Kind: "video", Height: height, Rate: p.l.rate(height, p.usual), Captions: p.m.Video.Captions && p.s.Codec == "h264"})
+	p.addEncoded(height, p.l.rate(height, p.usual))
+}
+
+func (p *plan) addEncoded(height int, rate int64) {
+	p.tracks = append(p.tracks, Track{Name: strconv.Itoa(height) + "p", Kind: "video", Height: height, Rate: rate, Captions: p.m.Video.Captions && p.s.Codec == "h264"})
 }
 
 // dropCaptions declares no closed captions in the video that is encoded, so that menus offer none.

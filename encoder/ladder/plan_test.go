@@ -55,10 +55,10 @@ func TestNoVideoIsScaledUp(t *testing.T) {
 		return &VideoInfo{Width: w, Height: h, Codec: codec, FrameRate: 25}
 	}
 	en, de := AudioInfo{Language: "en", Codec: "mp4a.40.2", Channels: 2}, AudioInfo{Language: "de", Codec: "ac-3", Channels: 6}
-	f("1080p", Media{video(1920, 1080, "avc1.640028"), []AudioInfo{en}}, "1080p* 720p 480p 360p 240p en")
-	f("1080p", Media{video(1920, 1080, "hvc1.1.6"), []AudioInfo{en, de}}, "1080p 720p 480p 360p 240p en de en-ac3 de-ac3*")
-	f("720p", Media{video(1920, 1080, "avc1.640028"), []AudioInfo{en, en}}, "720p 480p 360p 240p en en-2")
-	f("1080p", Media{video(720, 576, "mp4v.61"), nil}, "576p 480p 360p 240p audio")
+	f("1080p", Media{video(1920, 1080, "avc1.640028"), []AudioInfo{en}}, "1080p* 720p 480p 360p 240p 160p en")
+	f("1080p", Media{video(1920, 1080, "hvc1.1.6"), []AudioInfo{en, de}}, "1080p 720p 480p 360p 240p 160p en de en-ac3 de-ac3*")
+	f("720p", Media{video(1920, 1080, "avc1.640028"), []AudioInfo{en, en}}, "720p 480p 360p 240p 160p en en-2")
+	f("1080p", Media{video(720, 576, "mp4v.61"), nil}, "576p 480p 360p 240p 160p audio")
 	f("1080p 480p", Media{video(608, 1080, "avc1.64001f"), nil}, "608p 480p audio")
 	f("audio", Media{video(1920, 1080, "avc1.640028"), []AudioInfo{de}}, "de de-ac3*")
 	f("copy", Media{nil, []AudioInfo{en}}, "en*")
@@ -71,7 +71,7 @@ func TestNoVideoIsScaledUp(t *testing.T) {
 	s.Published = Published{Height: 576, Audio: true, Dolby: AC3}
 	f("copy", Media{hd, nil}, "1080p* audio audio-ac3")
 	s.Slate = true
-	f("1080p", Media{hd, []AudioInfo{en}}, "576p 480p 360p 240p en en-ac3")
+	f("1080p", Media{hd, []AudioInfo{en}}, "576p 480p 360p 240p 160p en en-ac3")
 	s.Published = Published{Audio: true, AudioOnly: true}
 	f("copy", Media{hd, []AudioInfo{en}}, "en*")
 }

@@ -23,16 +23,10 @@ func Tracks(l *Ladder, m *Media, codec string) (tracks []Track, notes []string) 
 // DropVideo makes the ladder that of a source which has only audio.
 func (l *Ladder) DropVideo() { l.audio = true }
 
-// isUsual reports whether the renditions are those of one word or of vod.ladder's default, and not an operator's choice.
+// isUsual reports whether the renditions are those of one word or of vod.ladder's default, also as earlier releases
+// wrote them, and not an operator's choice.
 func (l *Ladder) isUsual() bool {
-	var own []int
-	for _, r := range l.rungs {
-		if r.rate > 0 {
-			return false
-		}
-		own = append(own, r.height)
-	}
-	return slices.Equal(own, []int{1080, 720, 480, 360}) || l.source && slices.Equal(own, heights[max(0, len(heights)-len(own)):])
+	return l.named || l.source && areLowestHeights(l.rungs) || slices.Equal(l.rungs, []rung{{height: 1080}, {height: 720}, {height: 480}, {height: 360}})
 }
 
 // Box returns the height of the least box of 16:9 that holds the frames. For upright video, the box is upright too.
@@ -80,7 +74,14 @@ func (p *plan) planBoxes() {
 			p.addBox(box)
 		}
 	}
+	if p.needsFloor() && min(video.Fit(floorHeight)) >= leastSide {
+		p.addCapped(floorHeight, floorRate)
+	}
+	p.placeVideo()
 }
+
+// leastSide is the fewest pixels that SVT-AV1 takes for a side of a frame.
+const leastSide = 64
 
 // aboveSource is how many times the source's bits a rendition of its size may take. Encoding anew needs more than the
 // source has, or it would add to the source's flaws.
@@ -88,21 +89,26 @@ const aboveSource = 1.5
 
 // addBox adds a rendition that is encoded: at the operator's rate, or else to a quality, below a cap.
 func (p *plan) addBox(box int) {
+	rate := p.l.rate(box, func(box int) float64 { return p.usual(min(p.m.Video.Fit(box))) }) // as for a channel of that size
+	if slices.Contains(p.l.rungs, rung{box, rate}) {
+		p.tracks = append(p.tracks, Track{Name: strconv.Itoa(box) + "p", Kind: "video", Height: box, Rate: rate})
+	} else {
+		p.addCapped(box, float64(rate))
+	}
+}
+
+// addCapped adds a rendition that is encoded to a quality, below the usual rate and below what the source calls for.
+func (p *plan) addCapped(box int, usual float64) {
 	video := p.m.Video
 	area := func(box int) float64 {
 		w, h := video.Fit(box)
 		return float64(w * h)
 	}
-	t := Track{Name: strconv.Itoa(box) + "p", Kind: "video", Height: box}
-	t.Rate = p.l.rate(box, func(box int) float64 { return p.usual(min(video.Fit(box))) }) // as for a channel of that size
-	if !slices.Contains(p.l.rungs, rung{box, t.Rate}) {
-		usual := float64(t.Rate)
-		share := aboveSource * math.Pow(area(box)/area(video.Box()), 0.75) * need(p.s.Codec) / need(video.Codec)
-		rate := min(usual, max(share*float64(video.PeakRate), usual/50, 20_000))
-		// Slides have few bits a second, and nearly all of them in key frames, which must fit.
-		t.Rate, t.Buffer = int64(rate), int64(min(2*usual, 2*max(rate, share*float64(video.LargestFrame))))
-	}
-	p.tracks = append(p.tracks, t)
+	share := aboveSource * math.Pow(area(box)/area(video.Box()), 0.75) * need(p.s.Codec) / need(video.Codec)
+	rate := min(usual, max(share*float64(video.PeakRate), usual/50, 20_000))
+	// Slides have few bits a second, and nearly all of them in key frames, which must fit.
+	buffer := min(2*usual, 2*max(rate, share*float64(video.LargestFrame)))
+	p.tracks = append(p.tracks, Track{Name: strconv.Itoa(box) + "p", Kind: "video", Height: box, Rate: int64(rate), Buffer: int64(buffer)})
 }
 
 // need returns the share of H.264's bits that a codec needs for the same quality.

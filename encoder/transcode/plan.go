@@ -96,6 +96,7 @@ type Track struct {
 	Right   *int  // the stream of the right channel, where Stream is the left one
 	Size
 	FirstPair  bool `json:",omitempty"` // only the first two channels of the audio count
+	Place      int  `json:",omitempty"` // of video in the multivariant playlist; equal places keep the order of Tracks
 	FrameRate  float64
 	Codec      string        // of audio and of copied video, by FFmpeg's name
 	First, End time.Duration // of the file's audio, on the title's clock

@@ -234,7 +234,7 @@ func (p *planner) chooseTracks() {
 		}
 	}
 	for _, t := range tracks {
-		track := Track{Name: t.Name, Stream: -1, Copied: t.Copied, BitRate: t.Rate, Buffer: t.Buffer, Codec: t.Codec}
+		track := Track{Name: t.Name, Stream: -1, Copied: t.Copied, BitRate: t.Rate, Buffer: t.Buffer, Codec: t.Codec, Place: t.Place}
 		switch {
 		case t.Kind == "video":
 			track.Stream, track.FrameRate = p.f.video.Index, p.Rate.float()

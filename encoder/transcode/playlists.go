@@ -86,6 +86,8 @@ func (a *assembly) multivariant() []byte {
 			audioTracks = append(audioTracks, group{t.Codec, []*rendition{r}})
 		}
 	}
+	planned := func(r *rendition) *Track { return &p.Tracks[slices.Index(a.tracks, r)] }
+	listed := slices.SortedStableFunc(slices.Values(videos), func(x, y *rendition) int { return planned(x).Place - planned(y).Place })
 	m := playlist.Multivariant{IndependentSegments: p.Video == nil || !p.Tracks[0].Copied || !p.Video.Open}
 	for _, g := range audioTracks {
 		m.Renditions = append(m.Renditions, g.menu("AUDIO", audioTracks[0].members)...)
@@ -109,11 +111,11 @@ func (a *assembly) multivariant() []byte {
 			m.Variants = append(m.Variants, playlist.Variant{URI: g.members[preferred("AUDIO", g.members)].name + "/index.m3u8", Bandwidth: rates.peak, AverageBandwidth: rates.average,
 				Codecs: strings.Join(codecs, ","), Audio: g.id})
 		}
-		for _, r := range videos {
+		for _, r := range listed {
 			v, sum := common, r.rates.plus(rates).plus(textRates)
 			v.URI, v.Audio, v.Bandwidth, v.AverageBandwidth = r.name+"/index.m3u8", g.id, sum.peak, sum.average
 			v.Codecs, v.Width, v.Height, v.VideoRange = strings.Join(append([]string{r.Codec}, codecs...), ","), r.Width, r.Height, r.VideoRange
-			v.FrameRate = p.Tracks[slices.Index(a.tracks, r)].FrameRate
+			v.FrameRate = planned(r).FrameRate
 			m.Variants = append(m.Variants, v)
 		}
 	}

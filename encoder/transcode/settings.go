@@ -2,6 +2,7 @@ package transcode
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -40,6 +41,14 @@ var presets = []string{"ultrafast", "superfast", "veryfast", "faster", "fast", "
 func (s Settings) Check() error {
 	_, err := s.complete()
 	return err
+}
+
+// Continues reports whether the settings request what stored did, which may be those of an earlier release.
+func (s Settings) Continues(stored Settings) bool {
+	if ladder.Continues(s.Ladder, stored.Ladder) {
+		s.Ladder = stored.Ladder
+	}
+	return reflect.DeepEqual(s, stored)
 }
 
 // complete fills in the defaults that do not depend on the file, and returns the ladder.

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -56,9 +55,9 @@ type record struct {
 	sidecars *sidecars // only until the job is created
 }
 
-// sameAs reports whether two jobs make the same of the same source.
+// sameAs reports whether a later job o requests the same of the same source.
 func (r *record) sameAs(o *record) bool {
-	return r.Fingerprint != "" && r.Fingerprint == o.Fingerprint && r.Size == o.Size && r.Watched == o.Watched && reflect.DeepEqual(r.Settings, o.Settings)
+	return r.Fingerprint != "" && r.Fingerprint == o.Fingerprint && r.Size == o.Size && r.Watched == o.Watched && o.Settings.Continues(r.Settings)
 }
 
 // precedes reports whether a job starts before another. A library may have weeks of work, so all other jobs go first,

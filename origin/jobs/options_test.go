@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"testing"
 
+	"weir/encoder/ladder"
 	"weir/encoder/transcode"
 	"weir/internal/api"
 )
@@ -20,4 +21,31 @@ func TestKeysAndFlagsBecomeSettings(t *testing.T) {
 	f(api.JobOptions{BurnSubtitles: "de", Surround: "ac3", Loudness: -23}, api.JobOptions{FieldRate: true},
 		transcode.Settings{Burn: "de", BurnIfThere: true, Surround: "ac3", Loudness: -23, FieldRate: true})
 	f(api.JobOptions{BurnSubtitles: "de", Surround: "ac3"}, api.JobOptions{BurnSubtitles: "fr", Surround: "source"}, transcode.Settings{Burn: "fr"})
+}
+
+// After an upgrade, the same request finds the job that an earlier release began or finished, and encodes nothing again.
+func TestARequestFindsItsJobFromBeforeTheFloor(t *testing.T) {
+	f := func(stored, requested []string, want bool) {
+		t.Helper()
+		was := record{Fingerprint: "a", Settings: transcode.Settings{Ladder: stored}}
+		is := record{Fingerprint: "a", Settings: transcode.Settings{Ladder: requested}}
+		if was.sameAs(&is) != want {
+			t.Errorf("%q after %q: want %v", requested, stored, want)
+		}
+		is.Settings.Codec = "hevc"
+		if was.sameAs(&is) {
+			t.Errorf("%q after %q: another codec finds the job", requested, stored)
+		}
+	}
+	named, err := ladder.Expand("360p")
+	if err != nil {
+		t.Fatal(err)
+	}
+	earlier := []string{"1080p", "720p", "480p", "360p"}
+	f(earlier, ladder.DefaultVOD(), true)
+	f([]string{"source", "360p", "240p"}, named, true)
+	f(named, named, true)
+	f(ladder.DefaultVOD(), earlier, false)
+	f(earlier, named, false)
+	f([]string{"source", "720p"}, []string{"source", "720p", "160p:60kbit/s"}, false)
 }

@@ -119,7 +119,7 @@ func (w *watcher) isFinal(v video, t taken) bool {
 
 // isCurrent reports whether a job of a folder would have these settings now.
 func (w *watcher) isCurrent(s transcode.Settings) bool {
-	return reflect.DeepEqual(s, w.q.o.Settings().of(api.JobRequest{}))
+	return w.q.o.Settings().of(api.JobRequest{}).Continues(s)
 }
 
 // keep applies the changes beside a file that is a title, and returns the notes about its sidecars.

@@ -36,7 +36,7 @@ type VOD struct {
 }
 
 func defaultVOD() VOD {
-	return VOD{Ladder: []string{"1080p", "720p", "480p", "360p"}, Codec: "h264", Preset: "fast", Segment: 4 * time.Second,
+	return VOD{Ladder: ladder.DefaultVOD(), Codec: "h264", Preset: "fast", Segment: 4 * time.Second,
 		JobOptions: api.JobOptions{Surround: "source"}, MaxSize: 200 * GiB, Queue: 100, Encryption: api.NoEncryption, OnOrigin: true, Settle: 30 * time.Second}
 }
 

@@ -21,6 +21,13 @@ func (o *Output) sorted() []*rendition {
 	})
 }
 
+// variants returns the video renditions in the order of the multivariant playlist.
+func (o *Output) variants() []*rendition {
+	list := slices.DeleteFunc(o.sorted(), func(r *rendition) bool { return r.Kind != cmaf.Video })
+	slices.SortStableFunc(list, func(a, b *rendition) int { return a.Place - b.Place })
+	return list
+}
+
 // audioGroups returns the audio renditions by codec. The first of a group is its default: the programme's own audio,
 // wherever the source has it.
 func (o *Output) audioGroups() (groups [][]*rendition) {
@@ -53,8 +60,8 @@ func audioMenu(id string, group []*rendition) (menu []playlist.Rendition) {
 	return menu
 }
 
-// multivariant returns the playlist from which origins learn which renditions to expect, their groups and their
-// languages.
+// multivariant returns the playlist from which origins learn which renditions to expect, their order, their groups
+// and their languages.
 func (o *Output) multivariant() []byte {
 	m := &playlist.Multivariant{IndependentSegments: true}
 	var audio, texts string
@@ -72,10 +79,7 @@ func (o *Output) multivariant() []byte {
 		}
 	}
 	captions := ""
-	for _, r := range o.sorted() {
-		if r.Kind != "video" {
-			continue
-		}
+	for _, r := range o.variants() {
 		v := playlist.Variant{URI: r.Name + "/index.m3u8", Bandwidth: max(1, r.Rate), Audio: audio, Subtitles: texts}
 		if r.Captions != "" {
 			v.ClosedCaptions = "cc"
@@ -124,6 +128,7 @@ func (o *Output) assign(list []Rendition) {
 	}
 	for i, r := range slices.Backward(orphans) { // subtitles are the first to go
 		r.order = len(list) + i
+		r.Place = r.order
 		if len(o.renditions) > maxRenditions || !r.substitute(list) {
 			delete(o.renditions, r.Name)
 			for _, p := range r.pushers {

@@ -48,3 +48,28 @@ func TestViewersKeepTheRoleOfTheirAudio(t *testing.T) {
 	f("fra-description fra ger", "fra=fra fra-description=fra-description ger=ger ger-description=ger")
 	f("ger-commentary fra fra-description", "fra=fra ger-commentary=ger-commentary fra-description=fra-description ger=fra ger-description=fra-description")
 }
+
+// New viewers start with the variant that the ladder has chosen, and not with one that only an earlier source had.
+func TestVariantsAreListedByTheirPlaces(t *testing.T) {
+	o := &Output{renditions: map[string]*rendition{}}
+	f := func(want string, list ...Rendition) {
+		t.Helper()
+		o.assign(list)
+		m, err := playlist.ParseMultivariant(o.multivariant())
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		for _, v := range m.Variants {
+			got = append(got, strings.TrimSuffix(v.URI, "/index.m3u8"))
+		}
+		if !slices.Equal(got, strings.Fields(want)) {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+	video := func(name string, rate int64, place int) Rendition {
+		return Rendition{Name: name, Kind: cmaf.Video, Rate: rate, Place: place}
+	}
+	f("360p 480p 240p 160p", video("480p", 1500, 1), video("360p", 950, 0), video("240p", 500, 1), video("160p", 60, 1))
+	f("240p 160p 480p 360p", video("240p", 500, 0), video("160p", 60, 1))
+}

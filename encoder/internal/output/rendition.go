@@ -21,6 +21,7 @@ type Rendition struct {
 	Group    string    // of audio: its codec
 	Captions string    // language of the closed captions in the video; "": there are none
 	Rate     int64     // bits a second, as far as is known
+	Place    int       // of video in the multivariant playlist; of equal places, the higher rate comes first
 
 	Text            Text   // of subtitles, which are no track
 	Characteristics string // of subtitles, as CHARACTERISTICS has it
