@@ -19,8 +19,8 @@ import (
 	"weir/playlist"
 )
 
-// Viewers serves /live/{channel}/index.m3u8, /live/{channel}/{rendition}/index.m3u8 and
-// iframes.m3u8 beside it, and the media they name. It checks no access: [Access] does.
+// Viewers serves /live/{channel}/index.m3u8, /live/{channel}/{rendition}/index.m3u8,
+// steady.m3u8 and iframes.m3u8 beside them, and the media they name. It checks no access: [Access] does.
 func (o *Origin) Viewers() web.Handler { return o.viewers }
 
 func (o *Origin) mountViewers() {

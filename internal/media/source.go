@@ -71,6 +71,7 @@ type Selection struct {
 	Track  string // "": all of them
 	Times  *Times // of all titles
 	Scheme Scheme // by which Source and Whole encrypt; an output that cannot carry it refuses
+	Steady bool   // it is the form without low latency
 }
 
 // A Query says what a request for a listing waits for. The zero value waits for nothing.
@@ -78,6 +79,7 @@ type Query struct {
 	Wait bool
 	Position
 	OrWhole bool  // the wait for a part also ends when its segment is finished without it
+	Steady  bool  // the listing has only whole segments and nothing of other tracks, and a wait is for a whole segment
 	Invalid error // the viewer's query could not be read; a source that can wait refuses the request
 }
 

@@ -115,7 +115,7 @@ func (w *world) blocked(l line) (string, error) {
 			return "", err
 		}
 	}
-	return "/live/" + l.word(3) + "/index.m3u8?" + d.Canonical(), nil
+	return "/live/" + l.word(3) + playlistOf(l) + "?" + d.Canonical(), nil
 }
 
 // number reads next, next+N, next-N or N.

@@ -129,7 +129,7 @@ func (g *group) String() string {
 	return s
 }
 
-// players N CHANNEL [at=...] [rung=0] [low=yes|hints]: N players play the channel from now
+// players N CHANNEL [at=...] [rung=0] [low=yes|hints] [steady=yes]: N players play the channel from now
 // on, each able to move to any of the edges; with low latency, as hls.js does or as Safari does.
 func (w *world) players(l line) (string, error) {
 	n, err := strconv.Atoi(l.word(1))
@@ -150,7 +150,7 @@ func (w *world) players(l line) (string, error) {
 		for j := range edges {
 			hs = append(hs, seat{at, edges[(i+j)%len(edges)].viewers})
 		}
-		v, err := bench.NewViewer(bench.ViewerOptions{Edges: hs, Path: "/live/" + l.word(2) + "/index.m3u8", Rung: rung, Stats: &w.stats,
+		v, err := bench.NewViewer(bench.ViewerOptions{Edges: hs, Path: "/live/" + l.word(2) + playlistOf(l), Rung: rung, Stats: &w.stats,
 			Low: bench.Low{On: l.opts["low"] != "", Hints: l.opts["low"] == "hints", Clock: &w.clock}})
 		if err != nil {
 			return "", err
@@ -214,7 +214,7 @@ func (w *world) targets(l line) (paths []string, err error) {
 func (w *world) target(l line) (string, error) {
 	base := "/live/" + l.word(3)
 	if l.word(4) == "" {
-		return base + "/index.m3u8" + query(l), nil
+		return base + playlistOf(l) + query(l), nil
 	}
 	m, err := w.listing(l.word(3))
 	if err != nil {
@@ -248,6 +248,14 @@ func nameAhead(name string, n uint64) string {
 	digits, ext, _ := strings.Cut(rest, ".")
 	was, _ := strconv.ParseUint(digits, 10, 64)
 	return fmt.Sprintf("%s-%d.%s", epoch, was+n, ext)
+}
+
+// playlistOf returns how the path of a playlist ends: with steady=yes it is the one without low latency.
+func playlistOf(l line) string {
+	if l.opts["steady"] != "" {
+		return "/steady.m3u8"
+	}
+	return "/index.m3u8"
 }
 
 func query(l line) string {

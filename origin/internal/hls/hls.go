@@ -7,6 +7,9 @@
 //
 // PART-HOLD-BACK is three parts and HOLD-BACK three target durations. Delta updates skip what is older than six, unless
 // it has a discontinuity.
+//
+// The steady form of a channel has playlists of its own, which name the same segments and no parts. They keep blocking
+// reload, by which edges follow them.
 package hls
 
 import (
@@ -18,9 +21,10 @@ import (
 	"weir/playlist"
 )
 
-// The names of playlists: Index in the directory of a title or a track, IFrames in that of a track.
+// The names of playlists: Index and Steady in the directory of a title or a track, IFrames in that of a track.
 const (
 	Index   = "index.m3u8"
+	Steady  = "steady.m3u8"
 	IFrames = "iframes.m3u8"
 )
 
@@ -49,14 +53,18 @@ func Serve(ctx context.Context, req *web.Request, sel media.Selection, rendering
 		if err != nil {
 			return nil, caching, err
 		}
-		text := media.Once(&p.Memo, Index, func() *response.Playlist {
+		name := Index
+		if sel.Steady {
+			name = Steady
+		}
+		text := media.Once(&p.Memo, name, func() *response.Playlist {
 			renderings.Inc()
-			return response.NewPlaylist(Multivariant(p).Append(nil))
+			return response.NewPlaylist(Multivariant(p, name).Append(nil))
 		})
 		return text.Response(req, caching.Life), caching, nil
 	}
 	d, err := playlist.ParseDirectives(req.Query)
-	q := media.Query{Wait: d.MSN >= 0, Position: media.Position{Number: uint64(d.MSN), Part: d.Part}}
+	q := media.Query{Wait: d.MSN >= 0, Position: media.Position{Number: uint64(d.MSN), Part: d.Part}, Steady: sel.Steady}
 	if err != nil {
 		q, d.Skip = media.Query{Invalid: err}, ""
 	}

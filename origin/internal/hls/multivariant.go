@@ -7,14 +7,14 @@ import (
 	"weir/playlist"
 )
 
-// Multivariant returns the multivariant playlist of a presentation.
-func Multivariant(p *media.Presentation) *playlist.Multivariant {
+// Multivariant returns the multivariant playlist of a presentation, whose media playlists have the given name.
+func Multivariant(p *media.Presentation, name string) *playlist.Multivariant {
 	m, dir := &playlist.Multivariant{IndependentSegments: p.Independent, Start: start(p.Start)}, ""
 	if !p.Span.Start.IsZero() {
 		dir = "../" + p.Span.String() + "/"
 	}
 	for _, v := range p.Variants {
-		m.Variants = append(m.Variants, playlist.Variant{URI: dir + v.Track + "/" + Index, Bandwidth: v.Bandwidth, AverageBandwidth: v.AverageBandwidth,
+		m.Variants = append(m.Variants, playlist.Variant{URI: dir + v.Track + "/" + name, Bandwidth: v.Bandwidth, AverageBandwidth: v.AverageBandwidth,
 			Codecs: v.Codecs, Width: v.Width, Height: v.Height, FrameRate: v.FrameRate, VideoRange: v.VideoRange,
 			Audio: v.Audio, Subtitles: v.Subtitles, ClosedCaptions: v.Captions, Name: v.Label})
 	}
@@ -23,7 +23,7 @@ func Multivariant(p *media.Presentation) *playlist.Multivariant {
 			Characteristics: a.Characteristics, Channels: a.Channels, InstreamID: a.Service,
 			Default: a.Default, Autoselect: a.Autoselect, Forced: a.Forced, Manual: a.Manual}
 		if a.Track != "" {
-			r.URI = dir + a.Track + "/" + Index
+			r.URI = dir + a.Track + "/" + name
 		}
 		m.Renditions = append(m.Renditions, r)
 	}

@@ -82,7 +82,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte(storedMultivariant))
 	f.Fuzz(func(_ *testing.T, text []byte) {
 		if p, err := ParsePresentation(text); err == nil {
-			Multivariant(p)
+			Multivariant(p, Index)
 		}
 		if l, err := ParseListing("v", text); err == nil {
 			Media(l)

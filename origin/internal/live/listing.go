@@ -19,6 +19,9 @@ var errGone = response.Gone("rendition_gone", "the rendition's encoder is gone",
 // list returns the newest version, or the first that has what the query waits for.
 func (c *Playlist) list(ctx context.Context, q media.Query) (_ *media.Listing, caching media.Caching, err error) {
 	s, named := c.Latest(), false
+	if q.Steady {
+		q.Part = -1
+	}
 	switch {
 	case s.Ended || s.Gone: // "A Server MUST ignore" directives where there is an EXT-X-ENDLIST tag (HLSbis 6.2.5.2)
 	case q.Invalid != nil:
@@ -41,6 +44,11 @@ func (c *Playlist) list(ctx context.Context, q media.Query) (_ *media.Listing, c
 		caching.Life = dvr.CachedFor(EndedLife).Life
 	case named:
 		caching.Life = s.lives.version
+	case q.Steady:
+		caching.Life = s.lives.steady
+	}
+	if q.Steady {
+		return media.Once(&s.listings, "steady", func() *media.Listing { return c.steadyListing(s) }), caching, nil
 	}
 	return media.Once(&s.listings, "segments", func() *media.Listing { return c.listing(s) }), caching, nil
 }
@@ -69,10 +77,20 @@ func (c *Playlist) keyFrames() (*media.Listing, media.Caching, error) {
 	}), dvr.CachedFor(life), nil
 }
 
-// listing returns a version as the model has it, with where the other renditions are at this moment.
+// steadyListing returns the whole segments of a version, as the model has them.
+func (c *Playlist) steadyListing(s *Version) *media.Listing {
+	live := &media.Live{Waits: s.blocksForSegments(), Updates: true, Published: s.made, Lead: s.lead(), Removed: daterange.IDs(s.removed)}
+	return &media.Listing{Track: c.name, Segments: window(s.Window), Events: daterange.Events(s.Ranges), Target: s.TargetDuration(),
+		Independent: s.Independent, Ended: s.Ended, Publishing: s.Epoch, Live: live, Runs: runs{s, c.group}}
+}
+
+// listing returns a version with its parts, and with where the other renditions are at this moment.
 func (c *Playlist) listing(s *Version) *media.Listing {
-	live := &media.Live{Waits: s.blocks(), Updates: true, Published: s.made, Lead: s.lead(), PartTarget: s.PartTarget, Others: c.others(), Removed: daterange.IDs(s.removed)}
+	l := c.steadyListing(s)
+	live := l.Live
+	live.Others = c.others()
 	if s.PartTarget > 0 {
+		live.Waits, live.PartTarget = true, s.PartTarget
 		parted := s.Window[s.parted():]
 		live.Parts = make([][]media.Part, len(parted))
 		for i, seg := range parted {
@@ -91,8 +109,7 @@ func (c *Playlist) listing(s *Version) *media.Listing {
 			live.NextInit = s.Open.Init.Indexed()
 		}
 	}
-	return &media.Listing{Track: c.name, Segments: window(s.Window), Events: daterange.Events(s.Ranges), Target: s.TargetDuration(),
-		Independent: s.Independent, Ended: s.Ended, Publishing: s.Epoch, Live: live, Runs: runs{s, c.group}}
+	return l
 }
 
 func partsOf(segment string, parts []Part) []media.Part {

@@ -241,22 +241,27 @@ func (s *Version) at() (msn uint64, part int64) {
 
 // lives are the lifetimes of responses with a live playlist (HLSbis appendix B.1).
 type lives struct {
-	plain   media.Lifetime // of the newest: half a target duration
+	plain   media.Lifetime // of the newest
+	steady  media.Lifetime // of the newest without its parts: half a target duration
 	version media.Lifetime // of the one that _HLS_msn names: it is never replaced by an older one
 }
 
-// blocks reports whether a request for what comes next can be held until it is there. Segments of
+// blocksForSegments reports whether a request for the next segment can be held until it is there. Segments of
 // nine seconds and more come later than players wait, and each request would end with an error.
-func (s *Version) blocks() bool {
-	return s.PartTarget > 0 || s.Block >= s.TargetDuration()*5/4
+func (s *Version) blocksForSegments() bool {
+	return s.Block >= s.TargetDuration()*5/4
 }
 
 func (s *Version) livesOf() lives {
-	plain := s.TargetDuration() / 2
-	if s.PartTarget > 0 {
-		plain = response.Soon // by then there is another part
+	lifetime := func(d time.Duration) media.Lifetime {
+		return response.CacheFor(d, response.WhileRevalidating, response.WhileAway)
 	}
-	return lives{response.CacheFor(plain, response.WhileRevalidating, response.WhileAway), response.CacheFor(6*s.TargetDuration(), response.WhileRevalidating, response.WhileAway)}
+	half := lifetime(s.TargetDuration() / 2)
+	l := lives{plain: half, steady: half, version: lifetime(6 * s.TargetDuration())}
+	if s.PartTarget > 0 {
+		l.plain = lifetime(response.Soon) // by then there is another part
+	}
+	return l
 }
 
 // partAsked is the part that d requests; -1: none, or there are none in this channel. Where a

@@ -26,6 +26,8 @@ import (
 const (
 	// Index is the name of the MPD in the directory of a title or a span.
 	Index = "index.mpd"
+	// Steady is the name of a channel's MPD without low latency.
+	Steady = "steady.mpd"
 	// MIMEType is its content type.
 	MIMEType = "application/dash+xml"
 
@@ -145,7 +147,7 @@ func list(ctx context.Context, sel media.Selection) (*input, media.Caching, erro
 	}
 	in, missing := &input{sel: sel, Presentation: p}, response.Absent("not_yet", "there is no video or audio yet", response.Soon)
 	for i, name := range tracksOf(p) {
-		l, c, err := sel.List(ctx, name, media.Query{})
+		l, c, err := sel.List(ctx, name, media.Query{Steady: sel.Steady})
 		switch status := web.StatusOf(err); {
 		case err == nil:
 			// The MPD of a video changes with its version, and that of a span that is not over with its end.

@@ -85,6 +85,16 @@ func TestGoldenLowLatency(t *testing.T) {
 	})
 }
 
+func TestGoldenSteady(t *testing.T) {
+	golden(t, origin.Options{Defaults: origin.Channel{Window: 20 * time.Second, DVR: time.Minute}, Store: &origin.Store{}}, func(r *rig) {
+		r.get("/live/c/", "steady.m3u8", "steady.mpd")
+		r.chunker().push(52)
+		r.get("/live/c/", "steady.m3u8", "hi/steady.m3u8", "hi/steady.m3u8?_HLS_skip=YES", "hi/steady.mpd", "x/steady.m3u8")
+		r.get(r.span(13, 0), "steady.m3u8", "hi/steady.m3u8")
+		r.get(r.span(13, 300), "steady.m3u8")
+	})
+}
+
 // Keys, the encoder's own ad markers and subtitles pass through live, catch-up and an asset.
 func TestGoldenTags(t *testing.T) {
 	golden(t, origin.Options{Defaults: origin.Channel{Window: 12 * time.Second, DVR: time.Hour, AdMarkers: origin.AdBoth}, Store: &origin.Store{}}, func(r *rig) {

@@ -41,9 +41,9 @@ type output func(context.Context, *web.Request, media.Selection, response.Counte
 // outputFor returns the output that renders files of that name; nil: they are media.
 func (m *Mount) outputFor(name string, sel media.Selection) output {
 	switch _, seekable := sel.Source.(media.Seekable); {
-	case name == hls.Index:
+	case name == hls.Index, name == hls.Steady && sel.Steady:
 		return hls.Serve
-	case name == mpd.Index && sel.Track == "":
+	case (name == mpd.Index || name == mpd.Steady && sel.Steady) && sel.Track == "":
 		return m.manifests.Serve
 	case name == hls.IFrames && seekable && sel.Track != "":
 		return hls.ServeIFrames
@@ -192,10 +192,11 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 	if inTrack && track != "" {
 		kind, base, sel.Track = response.MediaPlaylist, name, track
 	}
+	sel.Steady = (base == hls.Steady || base == mpd.Steady) && strings.HasPrefix(sel.Title, "/"+Live+"/")
 	if render := m.outputFor(base, sel); render != nil {
 		if base == progressive.Whole || progressive.IsChunk(base) {
 			kind = response.Segment
-		} else if base == mpd.Index {
+		} else if base == mpd.Index || base == mpd.Steady {
 			kind = response.MPD
 		}
 		resp, caching, err := render(ctx, req, sel, m.Renderings)
