@@ -52,7 +52,7 @@ type Playlists struct {
 func NewPlaylists(o PlaylistsOptions) *Playlists {
 	o.Hold = cmp.Or(o.Hold, 5*time.Second)
 	o.MaxHolds = cmp.Or(o.MaxHolds, 1024)
-	a := &Playlists{opts: o, schedule: schedule.New(schedule.Options{Bytes: o.Bytes, Whole: request.WithoutSpan}), requested: newRequestTimes(), versions: newVersionTable()}
+	a := &Playlists{opts: o, schedule: schedule.New(schedule.Options{Bytes: o.Bytes, Whole: wholeRendition}), requested: newRequestTimes(), versions: newVersionTable()}
 	a.holds.max = o.MaxHolds
 	a.budget.requested = a.requested
 	a.metrics = newMetrics(a, o.Registerer)

@@ -87,9 +87,14 @@ func (f *attempt) wantedObjects(rep *schedule.Report, now time.Time) (fresh []st
 	if f.r.Blocking { // the edge itself requested this version: active players have requested one of the last two segments
 		before = before[:min(2, len(before))]
 	}
-	if segments > 0 && f.isWatched(f.r.Path, before, rep.Target, lately, now) {
+	// A segment is new only in the form that lists it first, which this edge may fetch just for its peers.
+	path := f.r.Path
+	if !f.requested.within(path, now, lately) {
+		path = otherForm(path)
+	}
+	if segments > 0 && f.isWatched(path, before, rep.Target, lately, now) {
 		fresh, patient = rep.New[max(0, segments-maxAhead):segments], rep.Target/8
-		unsure = f.r.Blocking && !f.isWatched(f.r.Path, before[:1], rep.Target, lately, now)
+		unsure = f.r.Blocking && !f.isWatched(path, before[:1], rep.Target, lately, now)
 	}
 	if rep.NewParts > 0 && f.isWatched(f.r.Path, rep.Parts, rep.Target, lately, now) {
 		fresh, patient = slices.Concat(fresh, rep.New[max(segments, len(rep.New)-maxAhead):]), rep.Part/4
@@ -97,6 +102,21 @@ func (f *attempt) wantedObjects(rep *schedule.Report, now time.Time) (fresh []st
 		patient = min(patient, rep.Part/4) // the viewer who waits for parts plays at another edge
 	}
 	return fresh, min(patient, maxMediaWait), unsure
+}
+
+// otherForm returns the steady playlist beside one that may have low latency, and the reverse. Any other path has one form.
+func otherForm(path string) string {
+	switch dir := dirOf(path); path[len(dir):] {
+	case "index.m3u8":
+		return dir + "steady.m3u8"
+	case "steady.m3u8":
+		return dir + "index.m3u8"
+	case "index.mpd":
+		return dir + "steady.mpd"
+	case "steady.mpd":
+		return dir + "index.mpd"
+	}
+	return path
 }
 
 // partsKey is the key in [requestTimes] under which requests for parts of a rendition are recorded.

@@ -47,6 +47,20 @@ func playlistsOf(path string) (renditionPlaylists, bool) {
 	return renditionPlaylists{above + "/index.m3u8", channel + rendition + "/index.m3u8"}, true
 }
 
+// wholeRendition returns the playlist that stands for a rendition in all its forms: of a time span, and without low latency.
+func wholeRendition(id string) string {
+	h, ok := playlistsOf(id)
+	if ok && strings.HasPrefix(id, "/live/") && strings.HasSuffix(id, "/steady.m3u8") {
+		return h.media
+	}
+	return request.WithoutSpan(id)
+}
+
+// isOwnName reports whether path ends as those of weir's multivariant and media playlists do.
+func isOwnName(path string) bool {
+	return strings.HasSuffix(path, "/index.m3u8") || strings.HasPrefix(path, "/live/") && strings.HasSuffix(path, "/steady.m3u8")
+}
+
 // isFilmVersion reports whether dir is /vod/{film}/{version}, with a version of 16 hexadecimal digits.
 func isFilmVersion(dir string) bool {
 	_, version, _ := cutLast(dir)
@@ -173,7 +187,7 @@ func (a *Stage) lacksMultivariant(path string, listed token.Quality, titles []ti
 	}
 	_, isMultivariant := playlistsOf(dirOf(path) + "rendition/index.m3u8")
 	// Beside an MPD there may be a multivariant playlist with other files.
-	return !slices.ContainsFunc(titles, func(t title) bool { return !request.IsMPD(t.key) }) && !(isMultivariant && strings.HasSuffix(path, "/index.m3u8"))
+	return !slices.ContainsFunc(titles, func(t title) bool { return !request.IsMPD(t.key) }) && !(isMultivariant && isOwnName(path))
 }
 
 // multivariantsOf returns where the multivariant playlist of path may be: where weir has it, and then under the usual
@@ -260,10 +274,11 @@ func (a *Stage) readMultivariant(ctx context.Context, key string) (*schedule.Lis
 
 // recordTitle records a multivariant playlist as a title, unless the paths of its renditions say what they are.
 func (a *Stage) recordTitle(q *request.Target, l *schedule.Listing) {
+	own := plainPath(q.Path)
 	isElsewhere := func(v schedule.Variant) bool {
 		path := plainPath(a.opts.Parser.Resolve(q, v.URI))
 		h, ok := playlistsOf(path)
-		inChannel := ok && h.multivariant == plainPath(q.Path) && (strings.HasSuffix(path, "/index.m3u8") || strings.HasSuffix(path, "/iframes.m3u8"))
+		inChannel := ok && isOwnName(own) && dirOf(h.multivariant) == dirOf(own) && (isOwnName(path) || strings.HasSuffix(path, "/iframes.m3u8"))
 		return !inChannel && filmVersionOf(path) == ""
 	}
 	// With QueryAll a playlist may need the query of its viewer.

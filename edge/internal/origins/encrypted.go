@@ -168,7 +168,8 @@ func (g guard) Fetch(ctx context.Context, r *request.Request, prior *cache.Objec
 func (d *directories) learn(path string, resp *web.Response) {
 	at := strings.LastIndexByte(path, '/')
 	title, file := path[:max(at, 0)], path[at+1:]
-	if file != "index.m3u8" && file != "index.mpd" || strings.Count(title, "/") != 2 || !isTitle(title) {
+	isIndex := file == "index.m3u8" || file == "index.mpd" || file == "steady.m3u8" || file == "steady.mpd"
+	if !isIndex || strings.Count(title, "/") != 2 || !isTitle(title) {
 		return
 	}
 	scheme := resp.Get(media.EncryptionField)
