@@ -58,8 +58,8 @@ func unixSeconds(text string) int64 {
 var (
 	// Flussonic has its channels at the root.
 	channelFile = regexp.MustCompile(`^(/[ts]/[\w.~=-]+)?(?:/live/([\w-]+)/([\w-]+/)?|/([\w-]+)/)([\w-]+)\.(m3u8|mpd|ts)$`)
-	archive     = regexp.MustCompile(`^(?:archive|index|video|mono)-([1-8]\d{9})-([1-9]\d{0,6}|now)$`)
-	timeshift   = regexp.MustCompile(`^(?:mono-|video-)?timeshift_(?:abs-([1-8]\d{9})|rel-(\d{1,8}))$`)
+	archive     = regexp.MustCompile(`^(?:archive|index|steady|video|mono)-([1-8]\d{9})-([1-9]\d{0,6}|now)$`)
+	timeshift   = regexp.MustCompile(`^(?:mono-|steady-|video-)?timeshift_(?:abs-([1-8]\d{9})|rel-(\d{1,8}))$`)
 )
 
 // MayBe reports whether [Location] may translate a URL. It is quick enough for every request.
@@ -71,6 +71,8 @@ func MayBe(path, query string) bool {
 	switch name[:6] {
 	case "index.":
 		return strings.Contains(query, "utc=")
+	case "steady":
+		return name[6] == '-' || strings.Contains(query, "utc=")
 	case "archiv", "index-", "video-", "timesh":
 		return true
 	}
@@ -88,7 +90,7 @@ func Location(path, query string, now time.Time) string {
 	}
 	prefix, channel, rendition, name, extension := m[1], m[2]+m[4], m[3], m[5], m[6]
 	var span string
-	if name == "index" {
+	if name == "index" || name == "steady" {
 		span, query = Shifted(query)
 	} else if m := archive.FindStringSubmatch(name); m != nil && m[2] == "now" {
 		span = "@" + m[1] + "/"

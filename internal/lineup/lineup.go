@@ -57,6 +57,7 @@ type Entry struct {
 	Number  int    `json:"number,omitempty"`
 	GuideID string `json:"guide_id,omitempty"` // its ID in /guide.xml
 	CatchUp int64  `json:"catchup,omitempty"`  // in seconds
+	Steady  bool   `json:"steady,omitempty"`   // it has steady.m3u8, which older origins lack
 
 	// Only for videos.
 	Season    int     `json:"season,omitempty"`
@@ -85,6 +86,14 @@ func (e *Entry) IsChannel() bool { return strings.HasPrefix(e.Dir, "/live/") }
 func (e *Entry) Name() string {
 	_, name, _ := strings.Cut(e.Dir[1:len(e.Dir)-1], "/")
 	return name
+}
+
+// Playlist returns the path of the multivariant playlist that apps play for a listed entry.
+func (e *Entry) Playlist() string {
+	if e.Steady {
+		return e.Dir + "steady.m3u8"
+	}
+	return e.Dir + "index.m3u8"
 }
 
 // Digest returns what stands for the directory of a hidden entry.

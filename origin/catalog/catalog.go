@@ -72,6 +72,7 @@ type Contents struct {
 	URL    string        // what the URLs in /playlist.m3u begin with. "": the scheme and host of the request
 
 	Encrypted directory.Encrypted
+	NoSteady  bool // another origin is of a release without steady.m3u8, so the lists name index.m3u8
 
 	Unavailable error // why viewers get 503 for now, so that caches keep what they have; nil: they do not
 }

@@ -318,7 +318,7 @@ func TestTheList(t *testing.T) {
 	r := newRig(t, c)
 	want := `#EXTM3U url-tvg="$/guide.xml" x-tvg-url="$/guide.xml"
 #EXTINF:-1 tvg-id="news.weir" tvg-name="News` + "\u201a" + ` ”24”" tvg-chno="1" tvg-logo="https://a.example/a%2Cb%20c.png" group-title="A` + "\u037e" + `B;HD" catchup="default" catchup-days="2" catchup-source="$/live/news/@{utc}-{utcend}/index.m3u8",News, ”24”
-$/live/news/index.m3u8
+$/live/news/steady.m3u8
 #EXTINF:2 tvg-name="E=mc2" tvg-logo="$/vod/e/poster.jpg" media="true",E=mc2
 $/vod/e/index.m3u8
 `

@@ -16,7 +16,7 @@ func TestTheIndexAndEachEntryHaveAPath(t *testing.T) {
 	same(t, index.Channels[1].Number, 2)
 	same(t, index.Films[120].Name, r.page("/catalog/films/2.json").Films[20].Name)
 
-	same(t, r.page("/catalog/live/news.json").Channels[0].URL, "/live/news/index.m3u8")
+	same(t, r.page("/catalog/live/news.json").Channels[0].URL, "/live/news/steady.m3u8")
 	same(t, r.page("/catalog/live/1.json").Total, 1)
 	same(t, r.page("/catalog/vod/" + index.Films[120].Name + ".json").Films[0].Title, index.Films[120].Title)
 	for _, path := range []string{"live/studio.json", "vod/draft.json", "vod/news.json", "live/news", "live/.json", "live/a/news.json"} {

@@ -41,7 +41,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 	set := v.streamIDs()
 	for _, c := range v.all.channels {
 		e := &lineup.Entry{Dir: "/live/" + c.Name + "/", ID: c.StreamID, Title: c.Title, Description: c.Description, Image: c.Image,
-			Groups: groups(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second)}
+			Groups: groups(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second), Steady: !v.contents.NoSteady}
 		if set[e.ID] != c.Name {
 			e.ID = ids.of(e.Dir)
 		}

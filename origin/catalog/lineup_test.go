@@ -79,3 +79,22 @@ func TestTheLineupKeepsHiddenNames(t *testing.T) {
 		same(t, resp.Status, want)
 	}
 }
+
+// Apps receive the steady form of a channel, but not while an origin of an older release may have to serve it.
+func TestListsNameTheSteadyFormOnceAllOriginsHaveIt(t *testing.T) {
+	r := newRig(t, news())
+	f := func(want string) {
+		t.Helper()
+		_, list := r.get("/playlist.m3u")
+		same(t, strings.HasSuffix(list, want+"\n"), true)
+		c := r.page("/catalog.json").Channels[0]
+		same(t, c.URL, want)
+		same(t, c.LowLatency, "/live/news/index.m3u8")
+		same(t, r.lineup().Channels[0].Playlist(), want)
+	}
+	f("/live/news/steady.m3u8")
+	r.change(func(c *Contents) { c.NoSteady = true })
+	f("/live/news/index.m3u8")
+	r.change(func(c *Contents) { c.NoSteady = false })
+	f("/live/news/steady.m3u8")
+}

@@ -57,7 +57,7 @@ func (v *view) m3u(base string) []byte {
 			m.attribute("catchup-days", strconv.Itoa(int((c.CatchUp+day-1)/day))) // apps read whole days
 			m.attribute("catchup-source", base+catchUpPath(c.Name))
 		}
-		m.end(c.Title, channelPath(c.Name))
+		m.end(c.Title, v.appPath(c.Name))
 	}
 	for _, f := range v.all.films {
 		m.WriteString("#EXTINF:" + strconv.Itoa(int(math.Ceil(f.Duration.Seconds()))))

@@ -41,6 +41,7 @@ type channelEntry struct {
 	Number      int           `json:"number,omitempty"`
 	GuideID     string        `json:"guide_id"`
 	URL         string        `json:"url"`
+	LowLatency  string        `json:"low_latency_url"`
 	CatchUp     *catchUpEntry `json:"catchup,omitempty"`
 	Now         *Programme    `json:"now,omitempty"`
 	Next        *Programme    `json:"next,omitempty"`
@@ -78,6 +79,14 @@ type seriesEntry struct {
 	Poster      string `json:"poster,omitempty"`
 	Year        int    `json:"year,omitempty"`
 	URL         string `json:"url,omitempty"`
+}
+
+// appPath returns the form of a channel that lists name. It has no low latency, which stalls apps on a weak line.
+func (v *view) appPath(name string) string {
+	if v.contents.NoSteady {
+		return channelPath(name)
+	}
+	return "/live/" + name + "/steady.m3u8"
 }
 
 func channelPath(name string) string { return "/live/" + name + "/index.m3u8" }
@@ -153,7 +162,8 @@ func (v *view) page(l *list, dir string, n int, now time.Time) (text []byte, cha
 }
 
 func (v *view) channelEntry(c *channel, now time.Time) channelEntry {
-	e := channelEntry{Name: c.Name, Title: c.Title, Description: c.Description, Logo: c.Image, Tags: c.Tags, Number: c.Number, GuideID: c.id, URL: channelPath(c.Name)}
+	e := channelEntry{Name: c.Name, Title: c.Title, Description: c.Description, Logo: c.Image, Tags: c.Tags, Number: c.Number, GuideID: c.id,
+		URL: v.appPath(c.Name), LowLatency: channelPath(c.Name)}
 	if c.CatchUp > 0 {
 		e.CatchUp = &catchUpEntry{int64(c.CatchUp / time.Second), catchUpPath(c.Name)}
 	}

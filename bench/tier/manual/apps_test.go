@@ -145,7 +145,7 @@ func TestAppsReadTheCatalogue(t *testing.T) {
 		// A reload renames a channel, and adds one whose guide is its schedule.
 		m.Sh(`f=$(ls -t config-*.yaml | head -n 1); sed -i 's/title: News 24/title: News 25/; s/^channels:/&\n  kids: {schedule: [sintel]}/' $f`)
 		m.Must(syscall.Kill(origin.PID, syscall.SIGHUP))
-		m.Get("http://origin1:8080/catalog.json", "News 25", `"url":"/live/kids/index.m3u8","now":{"title":"Sintel"`)
+		m.Get("http://origin1:8080/catalog.json", "News 25", `"url":"/live/kids/steady.m3u8","low_latency_url":"/live/kids/index.m3u8","now":{"title":"Sintel"`)
 
 		// Kodi's README: {utc} is a programme's start and {utcend} its end, in Unix seconds.
 		m.Run(m.Block("sh", "weir token sign"))

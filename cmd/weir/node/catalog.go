@@ -49,6 +49,7 @@ type catalogSources struct {
 	reloads     uint64
 	fleet       *fleetListings
 	encrypted   *policy.Rules
+	noSteady    bool
 	unavailable error
 }
 
@@ -130,6 +131,7 @@ func (b *originNode) catalogContents() *catalog.Contents {
 	} else if !library.Loaded() && time.Since(p.opened) < waitForFilms {
 		from.unavailable = errCatalogLoading
 	}
+	from.noSteady = from.fleet != nil && from.fleet.noSteady || b.origin.PeerStatus().NoSteady
 	if p.from.fleet != nil { // catalogChanges brings the difference
 		p.from.fleet = from.fleet
 	}
@@ -145,7 +147,7 @@ func (b *originNode) catalogContents() *catalog.Contents {
 	}
 	c := &catalog.Contents{Unavailable: from.unavailable, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL,
 		Guides: cfg.Catalog.Guide, GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
-		Encrypted: encryptedOf(*from.encrypted)}
+		Encrypted: encryptedOf(*from.encrypted), NoSteady: from.noSteady}
 	for _, name := range channels {
 		c.Channels = append(c.Channels, p.channel(name, listingOf(new(b.transcoder.lineup.settings(name))), c.Zone))
 	}

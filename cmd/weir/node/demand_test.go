@@ -228,7 +228,7 @@ func TestAnOnDemandChannelIsOpenOnlyWhileItHasViewers(t *testing.T) {
 	}
 	o.findsFFmpeg()
 	o.sees("idle, idle")
-	if _, list := ask(t, "GET", "http://"+o.Addrs().Viewers+"/playlist.m3u"); !strings.Contains(list, "/live/c/index.m3u8") {
+	if _, list := ask(t, "GET", "http://"+o.Addrs().Viewers+"/playlist.m3u"); !strings.Contains(list, "/live/c/steady.m3u8") {
 		t.Errorf("apps do not see the channel:\n%s", list)
 	}
 	variant := tuneIn(t, e, "c")
@@ -249,6 +249,23 @@ func TestAnOnDemandChannelIsOpenOnlyWhileItHasViewers(t *testing.T) {
 
 	p.with(func() { p.down = "/" })
 	wantRefusal(t, variant, "source_failed") // although the edge's copy allows stale-if-error
+}
+
+// An app that plays the URL of its list opens the channel.
+func TestTheSteadyFormOpensAnOnDemandChannel(t *testing.T) {
+	p := newProvider(t, 1, 0)
+	o, _ := p.origin(t, "channels: {c: {input: URL/c, on_demand: true}}")
+	o.findsFFmpeg()
+	url := "http://" + o.Addrs().Viewers + "/live/c/steady.m3u8"
+	status, top := ask(t, "GET", url)
+	if status != http.StatusOK {
+		t.Fatalf("%d %s", status, top)
+	}
+	variant := resolve(t, url, uris(top)[0])
+	m := mediaAt(t, variant)
+	if made, _ := p.had(); made != 1 || !strings.HasSuffix(variant, "/steady.m3u8") || m.PartTarget != 0 {
+		t.Errorf("%d connections; %s has parts of %v", made, variant, m.PartTarget)
+	}
 }
 
 func TestRequestsOfNoViewerOpenNoChannel(t *testing.T) {

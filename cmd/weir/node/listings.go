@@ -26,6 +26,7 @@ type listings struct {
 	Gone     []string             `json:"gone,omitempty"` // channels that it no longer has, and that are still placed on it
 
 	Encryption policy.Rules `json:"encryption"` // nil: the node is of a release without it
+	Steady     bool         `json:"steady"`     // false: likewise, for the steady form of channels
 }
 
 // A listing is what a config file says of a channel to apps.
@@ -44,7 +45,7 @@ func listingOf(c *config.Channel) listing {
 // listings returns those of this node.
 func (l *lineup) listings() listings {
 	cfg := l.config()
-	own := listings{Zone: cfg.Catalog.TimeZone, Channels: map[string]listing{}, Gone: l.gone(), Encryption: cfg.EncryptionRules()}
+	own := listings{Zone: cfg.Catalog.TimeZone, Channels: map[string]listing{}, Gone: l.gone(), Encryption: cfg.EncryptionRules(), Steady: true}
 	var schedules map[string]playout.Channel
 	if l.origin != nil {
 		own.Defaults, own.Films, schedules = new(listingOf(&cfg.Channels.Defaults)), cfg.Catalog.Films, cfg.Scheduled()
@@ -83,6 +84,7 @@ type nodeListings struct {
 
 	encryption   []policy.Rules
 	unprotecting string // an origin that knows no encryption
+	noSteady     bool   // an origin lacks the steady form of channels
 }
 
 func readListings(texts map[string]json.RawMessage) *nodeListings {
@@ -97,6 +99,9 @@ func readListings(texts map[string]json.RawMessage) *nodeListings {
 		m.encryption = append(m.encryption, x.Encryption)
 		if x.Encryption == nil && x.Defaults != nil {
 			m.unprotecting = node
+		}
+		if !x.Steady && x.Defaults != nil {
+			m.noSteady = true
 		}
 		for name := range x.Channels {
 			m.inFile[name] = true

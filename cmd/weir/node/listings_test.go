@@ -53,3 +53,17 @@ func TestListingsDifferOnlyInWhatHasChanged(t *testing.T) {
 	f(`{}`, `{"channels": {"two": {"depth": 1}}, "gone": ["one"]}`, "one", "two")
 	f(`{}`, `{"defaults": {"depth": 1}}`, "added", "one", "two")
 }
+
+// Apps are not sent to the steady form while an origin of the fleet would respond with 404. Encoders serve no viewers.
+func TestAnOlderOriginKeepsTheSteadyFormOutOfTheLists(t *testing.T) {
+	f := func(other string, want bool) {
+		t.Helper()
+		m := readListings(map[string]json.RawMessage{"a": []byte(`{"defaults": {}, "steady": true}`), "b": []byte(other)})
+		if m.noSteady != want {
+			t.Errorf("beside %s, noSteady is %v", other, m.noSteady)
+		}
+	}
+	f(`{"defaults": {}, "steady": true}`, false)
+	f(`{"defaults": {}}`, true)
+	f(`{}`, false)
+}

@@ -217,6 +217,12 @@ func TestAPairAirsAScheduleOfTheAPIAlike(t *testing.T) {
 			t.Errorf("%s is %d, with %d and %d bytes", path, status, len(here), len(there))
 		}
 	}
+	_, apps := b.view("/playlist.m3u")
+	_, top = b.view("/live/tv/steady.m3u8")
+	steady := "/live/tv/" + uris(top)[0]
+	if status, _ := b.view(steady); status != http.StatusOK || !strings.HasSuffix(steady, "/steady.m3u8") || !strings.Contains(apps, "/live/tv/steady.m3u8") {
+		t.Errorf("%s is %d, and apps receive\n%s", steady, status, apps)
+	}
 	if err := a.RemoveSchedule(t.Context(), "tv"); err != nil {
 		t.Fatal(err)
 	}

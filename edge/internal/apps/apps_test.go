@@ -187,6 +187,7 @@ func TestASubscriberSeesOnlyTheirPackages(t *testing.T) {
 		{r.browse("red", "/playlist.m3u"), "\n" + site + "/s/red/", 185},
 		{r.browse("red", "/guide.xml"), "<channel ", 65},
 		{r.browse("red", "/catalog.json"), `/index.m3u8"`, 2*65 + 35},
+		{r.browse("red", "/catalog.json"), `/steady.m3u8"`, 65},
 		{r.browse("red", "/catalog/2.json"), `"duration"`, 85},
 		{r.browse("red", "/catalog/index.json"), `"name":"red-`, 185},
 		{r.browse("red", "/catalog/series/dragons/1.json"), `"duration"`, 20},
@@ -251,7 +252,7 @@ func TestMediaURLsBecomeWeirsOwn(t *testing.T) {
 		"//live/all/PASS/1.ts": "served /s/all/live/red-0/index.ts",
 		"//player_api.php?action=get_vod_info&username=all&password=PASS": `{"info":[]}`,
 		"/all/PASS/1":                                          "served /s/all/live/red-0/index.ts",
-		"/live/all/PASS/1.m3u8":                                "to " + site + "/s/all/live/red-0/index.m3u8",
+		"/live/all/PASS/1.m3u8":                                "to " + site + "/s/all/live/red-0/steady.m3u8",
 		"/movie/all/PASS/" + video + ".mkv":                    "served /s/all/vod/red-video-0/video.mp4",
 		"/movie/all/PASS/" + video + ".jpg":                    "served /s/all/vod/red-video-0/poster.jpg",
 		"/series/all/PASS/" + video + ".m3u8":                  "to " + site + "/s/all/vod/red-video-0/index.m3u8",
@@ -295,13 +296,30 @@ func TestMediaURLsBecomeWeirsOwn(t *testing.T) {
 func TestAppsReceiveHLSOfEncryptedTitles(t *testing.T) {
 	r := newRig(t, "/live/red-128", "/vod/red-video-198")
 	video := r.id("/vod/red-video-198/")
-	r.has(r.get("/live/all/PASS/129.ts"), "to "+site+"/s/all/live/red-128/index.m3u8")
+	r.has(r.get("/live/all/PASS/129.ts"), "to "+site+"/s/all/live/red-128/steady.m3u8")
 	r.has(r.get("/timeshift/all/PASS/30/1795637700/129.ts"), "red-128/@1795637700-1795639500/index.m3u8")
 	r.has(r.get("/movie/all/PASS/"+video+".mp4"), "to "+site+"/s/all/vod/red-video-198/index.m3u8")
 	r.has(r.get("/movie/all/PASS/"+video+".jpg"), "poster.jpg")
 	r.has(r.api("all", "get_vod_info&vod_id="+video), `"container_extension":"m3u8"`)
 	r.has(r.get("/get.php?username=all&password=PASS"), "/129.m3u8\n", "/129.m3u8?utc=", "/128.ts\n", "/"+video+".m3u8\n")
-	r.has(r.get("/s/all/lineup.json"), "red-128/index.m3u8", "red-126/index.ts")
+	r.has(r.get("/s/all/lineup.json"), "red-128/steady.m3u8", "red-126/index.ts")
+}
+
+// An edge sends no app to a playlist that its origin, which is of an older release, does not have.
+func TestAppsOfAnOlderOriginReceiveItsOnlyPlaylist(t *testing.T) {
+	r := newRig(t)
+	r.origin = web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
+		if req.Path != lineup.Path {
+			return web.Text(http.StatusNotFound, "no_such_page"), nil
+		}
+		resp := web.Text(http.StatusOK, `{"channels": [{"dir": "/live/news/", "id": 1, "encrypted": true}], "videos": []}`)
+		resp.Header.Set("Weir-Catalog", "1")
+		return resp, nil
+	})
+	r.start("")
+	r.has(r.get("/live/all/PASS/1.m3u8"), "to "+site+"/s/all/live/news/index.m3u8")
+	r.has(r.get("/s/all/lineup.json"), "/live/news/index.m3u8")
+	r.has(r.browse("all", "/catalog.json"), `"url":"/live/news/index.m3u8"`)
 }
 
 // An app that sends the EPG's start back without a zone gets that programme.
@@ -336,7 +354,7 @@ func TestTheLineupOutlastsARestart(t *testing.T) {
 	if r.start(file); r.api("red", "get_vod_streams") != before || len(before) < 1000 {
 		t.Errorf("after the restart: %.200s", r.api("red", "get_vod_streams"))
 	}
-	r.has(r.browse("red", "/catalog.json"), `"url":"/live/red-0/index.m3u8"`)
+	r.has(r.browse("red", "/catalog.json"), `"url":"/live/red-0/steady.m3u8"`, `"low_latency_url":"/live/red-0/index.m3u8"`)
 	r.start("")
 	r.has(r.api("red", "get_vod_streams"), "502")
 	r.origin = web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) { return web.Text(503, "starting"), nil })

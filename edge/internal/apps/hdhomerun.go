@@ -46,11 +46,11 @@ func (s *Server) serveTuner(ctx context.Context, req *web.Request) (*web.Respons
 		for taken[number] {
 			number++
 		}
-		file := "index.ts"
+		path := e.Dir + "index.ts"
 		if e.Encrypted {
-			file = "index.m3u8"
+			path = e.Playlist()
 		}
-		all, taken[number] = append(all, channel{strconv.Itoa(number), e.Title, v.Site + v.Prefix + e.Dir + file + v.Query}), true
+		all, taken[number] = append(all, channel{strconv.Itoa(number), e.Title, v.Site + v.Prefix + path + v.Query}), true
 	}
 	return jsonResponse(all)
 }

@@ -214,7 +214,7 @@ func (p *page) choose(dir, list, slug string) (channels []*lineup.Entry, _ error
 			channels = append(channels, e)
 			continue
 		}
-		p.Films = append(p.Films, film{listedOf(l, e), e.Description, e.Image, e.Dir + "index.m3u8", e.Duration, e.Rating, e.AgeRating})
+		p.Films = append(p.Films, film{listedOf(l, e), e.Description, e.Image, e.Playlist(), e.Duration, e.Rating, e.AgeRating})
 		if s := l.SeriesOf(e); s != nil && (p.Series == nil || p.Series[len(p.Series)-1].Name != s.Slug) {
 			p.Series = append(p.Series, series{s.Slug, s.Name, s.Description, p.viewer.cover(s, e), s.Year, "/catalog/series/" + s.Slug + "/1.json"})
 		}
@@ -252,7 +252,8 @@ func (p *page) addChannels(channels []*lineup.Entry, pageOf func(n int) struct{ 
 		}
 		text := found[e.Name()]
 		if text == nil { // the origin's page is newer than the lineup, or is not to be had
-			text, _ = json.Marshal(object{"name": e.Name(), "title": e.Title, "guide_id": e.GuideID, "url": e.Dir + "index.m3u8"}) // strings always have a form
+			entry := object{"name": e.Name(), "title": e.Title, "guide_id": e.GuideID, "url": e.Playlist(), "low_latency_url": e.Dir + "index.m3u8"}
+			text, _ = json.Marshal(entry) // strings always have a form
 		}
 		p.Channels = append(p.Channels, text)
 	}

@@ -27,6 +27,7 @@ type Status struct {
 	// Ready is false from the start until the origin has caught up, or has found its peer away.
 	Ready    bool
 	Arbiter  bool     // this origin decides where both could
+	NoSteady bool     // the peer is there, and of a release without the steady form of channels
 	Behind   []string // the channels and shared collections that this origin is catching up with
 	Warnings []string
 }
@@ -54,6 +55,7 @@ func (l *Link) updateStatus(h *hearing) {
 		s.Behind, s.Warnings, waits = l.compare(h.report)
 		s.Warnings = slices.Concat(l.machineWarnings(h), s.Warnings)
 		s.Arbiter = l.isArbiter(h.report)
+		s.NoSteady = !h.report.Steady
 		if s.State = InSync; len(s.Behind) > 0 {
 			s.State = CatchingUp
 		}
