@@ -37,11 +37,13 @@ type Link struct {
 
 // LinkURLs are the forms of one link.
 type LinkURLs struct {
-	HLS    string `json:"hls,omitempty"`    // The multivariant playlist. It is absent for a link to everything.
-	DASH   string `json:"dash,omitempty"`   // The MPD. It is absent for a link to everything.
-	Player string `json:"player,omitempty"` // The player's page. It is absent while the player is off.
-	Embed  string `json:"embed,omitempty"`  // The src of an iframe. It is absent while the player is off, and for a link to everything.
-	M3U    string `json:"m3u"`              // The list for IPTV apps.
+	HLS        string `json:"hls,omitempty"`         // The multivariant playlist. It is absent for a link to everything.
+	DASH       string `json:"dash,omitempty"`        // The MPD. It is absent for a link to everything.
+	SteadyHLS  string `json:"steady_hls,omitempty"`  // The multivariant playlist without low latency. Only a link to a channel has it.
+	SteadyDASH string `json:"steady_dash,omitempty"` // The MPD without low latency. Only a link to a channel has it.
+	Player     string `json:"player,omitempty"`      // The player's page. It is absent while the player is off.
+	Embed      string `json:"embed,omitempty"`       // The src of an iframe. It is absent while the player is off, and for a link to everything.
+	M3U        string `json:"m3u"`                   // The list for IPTV apps.
 }
 
 // Links are one page of the links that have not expired, the newest first.

@@ -68,6 +68,11 @@ func TestLinksAndChangesInChromium(t *testing.T) {
 	if url := p.Value("DASH URL"); url != strings.Replace(p.Value("HLS URL"), ".m3u8", ".mpd", 1) {
 		t.Errorf("the DASH URL is %s", maskedText(url))
 	}
+	for _, format := range []string{"HLS URL", "DASH URL"} {
+		if url := p.Value("Steady " + format); url != strings.Replace(p.Value(format), "/index.", "/steady.", 1) {
+			t.Errorf("the steady %s is %s", format, maskedText(url))
+		}
+	}
 	p.Screenshots("link")
 	p.Click("Done")
 	p.Click("Make a link")

@@ -213,6 +213,9 @@ func linkURLs(n *api.Node, dir, signed string) *api.LinkURLs {
 	if dir != "" {
 		u.HLS, u.DASH = media+dir+"/index.m3u8", media+dir+"/index.mpd"
 	}
+	if strings.HasPrefix(dir, "/live/") {
+		u.SteadyHLS, u.SteadyDASH = media+dir+"/steady.m3u8", media+dir+"/steady.mpd"
+	}
 	if n.Player {
 		u.Player = site + "/play" + cmp.Or(dir, "/") + query
 	}

@@ -1,5 +1,5 @@
-import { api, Card, CopyField, format, has, href, Note, node, usePoll } from "../ui";
-import { dashHint, MakeLink, plainURLs, type Title, URLFields } from "./make";
+import { api, Card, format, has, href, Note, node, usePoll } from "../ui";
+import { MakeLink, MediaFields, plainURLs, type Title, URLFields } from "./make";
 import { sentence } from "./parts";
 
 /** LinkPanel is a card that shows how viewers get to a channel or a video. */
@@ -11,8 +11,8 @@ export function LinkPanel(title: Title) {
       {has("edge") && <URLFields urls={plainURLs(title)} />}
       {!has("edge") && urls.viewers && (
         <>
-          <CopyField label="HLS URL" value={plainURLs(title).hls ?? ""} hint="It plays directly from this origin." />
-          <CopyField label="DASH URL" value={plainURLs(title).dash ?? ""} hint={dashHint} />
+          <p>These URLs play directly from this origin.</p>
+          <MediaFields urls={plainURLs(title)} />
         </>
       )}
       {!has("edge") && links_error && <Note tone="dim">{sentence(links_error)}</Note>}

@@ -24,16 +24,36 @@ export type Title = { kind: "channel" | "video"; name: string };
 export function plainURLs(title?: Title): Schema<"LinkURLs"> {
   const { urls, player } = node.value;
   const dir = title ? `/${title.kind === "channel" ? "live" : "vod"}/${encodeURIComponent(title.name)}` : "";
+  const live = title?.kind === "channel";
   return {
     hls: dir && `${urls.viewers}${dir}/index.m3u8`,
     dash: dir && `${urls.viewers}${dir}/index.mpd`,
+    steady_hls: live ? `${urls.viewers}${dir}/steady.m3u8` : "",
+    steady_dash: live ? `${urls.viewers}${dir}/steady.mpd` : "",
     player: player ? `${urls.viewers}/play${dir || "/"}` : "",
     embed: player && dir ? `${urls.viewers}/embed${dir}` : "",
     m3u: title ? "" : `${urls.viewers}/playlist.m3u`,
   };
 }
 
-export const dashHint = "It is for TVs and players that need DASH. Titles in MPEG-TS or with AES-128 have only HLS.";
+const dashHint = "It is for players that need DASH. Titles in MPEG-TS or with AES-128 have only HLS.";
+const lowLatencyHint = "It has low latency if the channel does, which needs a good connection.";
+const steadyHint = "It is for apps, TVs and weak connections. Players stay a few segments behind, and stall less.";
+
+/** MediaFields shows the URLs for other players than weir's. Only a channel has the steady ones. */
+export function MediaFields({ urls }: { urls: Schema<"LinkURLs"> }) {
+  const hlsHint = urls.steady_hls ? lowLatencyHint : "It is for VLC, and for your own player.";
+  return (
+    <>
+      {urls.hls && <CopyField label="HLS URL" value={urls.hls} hint={hlsHint} />}
+      {urls.steady_hls && <CopyField label="Steady HLS URL" value={urls.steady_hls} hint={steadyHint} />}
+      {urls.dash && <CopyField label="DASH URL" value={urls.dash} hint={dashHint} />}
+      {urls.steady_dash && (
+        <CopyField label="Steady DASH URL" value={urls.steady_dash} hint="It is DASH without low latency, for TVs." />
+      )}
+    </>
+  );
+}
 
 const iframe = (url: string) =>
   `<iframe src="${url}" title="Video player" allow="autoplay; fullscreen; picture-in-picture" style="width:100%;aspect-ratio:16/9;border:0"></iframe>`;
@@ -43,8 +63,7 @@ export function URLFields({ urls }: { urls: Schema<"LinkURLs"> }) {
     <>
       {urls.player && <CopyField label="Player page" value={urls.player} hint="It plays in any browser." open />}
       {urls.embed && <CopyField label="Embed code" value={iframe(urls.embed)} hint="Paste it into your site's HTML." />}
-      {urls.hls && <CopyField label="HLS URL" value={urls.hls} hint="It is for VLC, and for your own player." />}
-      {urls.dash && <CopyField label="DASH URL" value={urls.dash} hint={dashHint} />}
+      <MediaFields urls={urls} />
       {urls.m3u && (
         <CopyField label="M3U list" value={urls.m3u} hint="It is for IPTV apps, such as TiviMate or Kodi." />
       )}
