@@ -278,3 +278,18 @@ func startLine(text string) string {
 	line, _, _ := strings.Cut(rest, "\n")
 	return "#EXT-X-START:" + line + "\n"
 }
+
+// After a ladder has gained a rendition, players of the time before are offered only those that were recorded then.
+func TestThePastLacksALaterRendition(t *testing.T) {
+	onDisk(t, 11, Options{Defaults: Channel{Window: 12 * time.Second, DVR: time.Hour}}, func(m *machine) {
+		before := time.Now().Add(4 * time.Second)
+		m.run(m.encoder(bench.EncoderOptions{Rungs: 2}), 15)
+		after := time.Now().Add(10 * time.Second)
+		m.run(m.encoder(bench.EncoderOptions{Rungs: 3}), 15)
+		for span, want := range map[string]int{at(before, time.Time{}): 2, at(before, after): 2, at(after, time.Time{}): 3} {
+			if a := m.get("/live/c/" + span + "/index.m3u8"); strings.Count(a.body, "#EXT-X-STREAM-INF") != want {
+				t.Errorf("%s: want %d variants in\n%s", span, want, a.body)
+			}
+		}
+	})
+}

@@ -32,13 +32,14 @@ type past struct {
 	span playlist.Span
 }
 
-// Describe returns the tracks that the channel had last.
+// Describe returns the tracks that the channel had last, without variants that it got only after the span began.
 func (p *past) Describe(context.Context) (*media.Presentation, media.Caching, error) {
 	m := p.c.past.Load()
 	if m == nil {
 		return nil, media.Caching{}, notYet()
 	}
-	return dvr.Describe(m.model, p.span, p.c.OverUntil(m.model), func(track string, at time.Time) time.Time {
+	model := p.withoutLaterVariants(m.model)
+	return dvr.Describe(model, p.span, p.c.OverUntil(model), func(track string, at time.Time) time.Time {
 		if r := p.c.Renditions()[track]; r != nil {
 			if list, _ := new(r.Past()).Between(at, at.Add(time.Millisecond)); len(list) > 0 {
 				return list[0].Date
@@ -46,6 +47,24 @@ func (p *past) Describe(context.Context) (*media.Presentation, media.Caching, er
 		}
 		return at
 	})
+}
+
+// withoutLaterVariants leaves out the variants that have no segment near the span's start, unless none has. A player that
+// switched to one would find no playlist, or one that begins at another time.
+func (p *past) withoutLaterVariants(whole *media.Presentation) *media.Presentation {
+	variants := slices.DeleteFunc(slices.Clone(whole.Variants), func(v media.Variant) bool {
+		r := p.c.Renditions()[v.Track]
+		if r == nil {
+			return false
+		}
+		recorded := r.Past()
+		list, _ := recorded.Between(p.span.Start, p.span.Start.Add(2*time.Duration(recorded.Target)*time.Second))
+		return len(list) == 0
+	})
+	if len(variants) == 0 || len(variants) == len(whole.Variants) {
+		return whole
+	}
+	return &media.Presentation{Variants: variants, Alternatives: whole.Alternatives, Independent: whole.Independent}
 }
 
 func (p *past) List(_ context.Context, track string, _ media.Query) (*media.Listing, media.Caching, error) {
