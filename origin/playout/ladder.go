@@ -16,7 +16,7 @@ type ladder struct {
 }
 
 // ladderOf returns the renditions of a channel with these programmes, which have one format: the variants of the
-// programme that has most, and all languages of all.
+// programme that has most, any larger ones, and all languages of all.
 func ladderOf(all []*outline) ([]rendition, *media.Presentation) {
 	l := &ladder{programmes: all, Presentation: &media.Presentation{Independent: true}}
 	var audioCodecs []string
@@ -102,7 +102,8 @@ func (l *ladder) addVariants(audioCodecs []string, captions string) (own [][]str
 	richest := slices.MaxFunc(l.programmes, func(a, b *outline) int {
 		return cmp.Or(cmp.Compare(len(a.Variants), len(b.Variants)), cmp.Compare(a.Variants[0].Width, b.Variants[0].Width))
 	})
-	for i, t := range richest.Variants {
+	variants := append(l.above(richest), richest.Variants...)
+	for i, t := range variants {
 		frames := media.Variant{Track: t.name(), Width: t.Width, Height: t.Height, VideoRange: richest.Format.Range}
 		v := frames
 		v.Audio, v.Subtitles, v.Captions = l.group(kindAudio), l.group(kindSubtitles), captions
@@ -117,7 +118,7 @@ func (l *ladder) addVariants(audioCodecs []string, captions string) (own [][]str
 		if !averaged {
 			v.AverageBandwidth = 0
 		}
-		v.Bandwidth += int64(len(richest.Variants) - 1 - i) // players take variants of one rate for copies of each other
+		v.Bandwidth += int64(len(variants) - 1 - i) // players take variants of one rate for copies of each other
 		v.Codecs = codecsOf(slices.Concat(codecs, audioCodecs))
 		l.renditions, l.Variants, own = append(l.renditions, t.rendition), append(l.Variants, v), append(own, codecs)
 		if frames.Bandwidth > 0 {
@@ -125,7 +126,26 @@ func (l *ladder) addVariants(audioCodecs []string, captions string) (own [][]str
 			l.KeyFrames = append(l.KeyFrames, frames)
 		}
 	}
+	middleFirst(l.Variants)
+	middleFirst(own)
 	return own
+}
+
+// above returns the variants of the largest programme that are clearly larger than all of o.
+func (l *ladder) above(o *outline) []trackInfo {
+	area := func(t trackInfo) int { return t.Width * t.Height }
+	largest := slices.MaxFunc(l.programmes, func(a, b *outline) int { return area(a.Variants[0]) - area(b.Variants[0]) })
+	best := area(slices.MaxFunc(o.Variants, func(a, b trackInfo) int { return area(a) - area(b) }))
+	list := slices.DeleteFunc(slices.Clone(largest.Variants), func(t trackInfo) bool { return best == 0 || area(t)*2 <= best*3 })
+	return list[:min(len(list), maxRenditions-len(o.Variants))]
+}
+
+// middleFirst moves the middle variant to the front, since many players start with the first.
+func middleFirst[T any](list []T) {
+	i := (len(list) - 1) / 2
+	middle := list[i]
+	copy(list[1:], list[:i])
+	list[0] = middle
 }
 
 func isAudioCodec(codec string) bool {

@@ -174,3 +174,22 @@ func TestASeriesStandsForItsEpisodes(t *testing.T) {
 		}
 	})
 }
+
+// A small video with many renditions does not cost viewers the best one of a large video. Players start in the middle.
+func TestVariantsReachFromTheLargestToTheSmallest(t *testing.T) {
+	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
+		l.add(film{name: "large", length: time.Minute, heights: []int{1080, 720, 480, 360}})
+		l.add(film{name: "small", length: time.Minute, heights: []int{720, 480, 360, 240, 160}})
+		m, err := playlist.ParseMultivariant([]byte(l.origin(Channel{}, nil, "large", "small").text("index.m3u8")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var heights []int
+		for _, v := range m.Variants {
+			heights = append(heights, v.Height)
+		}
+		if want := []int{480, 1080, 720, 360, 240, 160}; !slices.Equal(heights, want) {
+			t.Errorf("heights %v, want %v", heights, want)
+		}
+	})
+}
