@@ -70,3 +70,20 @@ func TestSegmentsAreFetchedAheadWhicheverFormListsThemFirst(t *testing.T) {
 	f("index.m3u8", "steady.m3u8")
 	f("steady.m3u8", "index.m3u8")
 }
+
+// Each hit on a segment looks up the rate of its rendition. That allocates nothing, whichever form has listed it.
+func TestTheRateOfASegmentCostsNothingInEitherForm(t *testing.T) {
+	const dir = "/live/news/"
+	for _, name := range []string{"index.m3u8", "steady.m3u8"} {
+		s := newStudio()
+		s.put(dir+name, strings.ReplaceAll(cappedLadder, "index.m3u8", name), "Cache-Control", "max-age=2")
+		s.list(dir+"hd/"+name, 1, 3)
+		e := awareEdge(t, live.PlaylistsOptions{NoPrefetch: true}, Options{}, s)
+		get(t, e, dir+name)
+		get(t, e, dir+"hd/"+name)
+		var rate int64
+		if n := testing.AllocsPerRun(200, func() { rate = e.opts.Aware.Rate(dir + "hd/seg2.ts") }); n != 0 || rate == 0 {
+			t.Errorf("after %s: the rate is %d, and takes %v allocations", name, rate, n)
+		}
+	}
+}

@@ -135,8 +135,7 @@ func (b *Book) listTracks(mpd *rendition, v *Version, all *Report) {
 		switch {
 		case r == nil:
 			r, rep.Verdict = &rendition{id: strings.Clone(id), kind: Live}, First
-			b.renditions[r.id], r.at = r, b.recent.PushFront(r)
-			r.charge(b, int64(len(id))+copyCost)
+			b.add(r)
 		case restarted:
 			rep.Verdict, rep.Former = Restarted, r.formerKeys(v)
 		case len(r.entries) > 0 && len(t.Segments) > 0 && r.entries[len(r.entries)-1].uri == t.Segments[len(t.Segments)-1].URI:

@@ -105,9 +105,7 @@ func (b *Book) Observe(v Version) Report {
 		return rep
 	}
 	if rep.Verdict == First {
-		b.renditions[r.id] = r
-		r.at = b.recent.PushFront(r)
-		r.charge(b, int64(len(r.id))+copyCost)
+		b.add(r)
 	} else {
 		b.recent.MoveToFront(r.at)
 	}

@@ -21,7 +21,7 @@ type Options struct {
 	// first. Default 32 MiB.
 	Bytes int64
 	// Whole returns the rendition that another one is a part of, by its key: weir's DVR playlists
-	// are ranges of live ones. Nil: there are no such parts.
+	// are ranges of live ones, and its steady ones lack their parts. Nil: there are no such parts.
 	Whole func(id string) string
 	// Renditions bounds how many playlists are remembered. Default 8,192.
 	Renditions int
@@ -70,6 +70,7 @@ func (k Kind) String() string { return [...]string{"unknown", "live", "vod"}[k] 
 // A rendition is one media playlist, with and without directives.
 type rendition struct {
 	id          string
+	whole       string // see [Options.Whole]; it is kept because each hit on a segment needs it
 	at          *list.Element
 	mark        mark
 	kind        Kind
@@ -107,6 +108,15 @@ type rendition struct {
 	media   int64         // bytes of segments seen, and
 	seconds time.Duration // their duration
 	cost    int64         // bytes charged to the Book, without its objects
+}
+
+// add remembers a new rendition. The caller holds b.mu.
+func (b *Book) add(r *rendition) {
+	b.renditions[r.id], r.at = r, b.recent.PushFront(r)
+	r.charge(b, int64(len(r.id))+copyCost)
+	if r.whole = b.wholeRendition(r.id); r.whole != r.id {
+		r.charge(b, int64(len(r.whole)))
+	}
 }
 
 // An entry is a segment that a rendition lists.

@@ -85,7 +85,7 @@ func (b *Book) Rate(key string) (bytesPerSecond int64) {
 	if r == nil {
 		return 0
 	}
-	if said := b.variants[b.wholeRendition(r.id)].bandwidth; said > 0 {
+	if said := b.variants[r.whole].bandwidth; said > 0 {
 		return said / 8
 	}
 	if r.seconds < time.Second {
@@ -99,11 +99,12 @@ func (b *Book) Rate(key string) (bytesPerSecond int64) {
 func (b *Book) Quality(key string) (bandwidth int64, height int) {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
-	id := key // of a playlist that was not requested yet
+	var said variantInfo
 	if r := b.renditionOf(key); r != nil {
-		id = r.id
+		said = b.variants[r.whole]
+	} else { // a playlist that was not requested yet
+		said = b.variants[b.wholeRendition(key)]
 	}
-	said := b.variants[b.wholeRendition(id)]
 	return said.bandwidth, said.height
 }
 

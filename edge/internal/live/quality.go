@@ -49,9 +49,10 @@ func playlistsOf(path string) (renditionPlaylists, bool) {
 
 // wholeRendition returns the playlist that stands for a rendition in all its forms: of a time span, and without low latency.
 func wholeRendition(id string) string {
-	h, ok := playlistsOf(id)
-	if ok && strings.HasPrefix(id, "/live/") && strings.HasSuffix(id, "/steady.m3u8") {
-		return h.media
+	if strings.HasPrefix(id, "/live/") && strings.HasSuffix(id, "/steady.m3u8") {
+		if h, ok := playlistsOf(id); ok {
+			return h.media
+		}
 	}
 	return request.WithoutSpan(id)
 }
