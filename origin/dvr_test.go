@@ -293,3 +293,31 @@ func TestThePastLacksALaterRendition(t *testing.T) {
 		}
 	})
 }
+
+// A viewer who starts from a moment ago gets all variants, also those whose segment of that time is still being uploaded.
+// So does one whose span begins while a rendition was away.
+func TestThePastKeepsARenditionThatWasLateOrAway(t *testing.T) {
+	onDisk(t, 11, Options{Defaults: Channel{Window: 12 * time.Second, DVR: time.Hour}}, func(m *machine) {
+		l := &ladder{rig: m.rig}
+		push := func(n int, names ...string) {
+			for range n {
+				l.push(names...)
+			}
+		}
+		hasBoth := func(from time.Time) {
+			t.Helper()
+			if a := m.get("/live/c/" + at(from, time.Time{}) + "/index.m3u8"); strings.Count(a.body, "#EXT-X-STREAM-INF") != 2 {
+				t.Errorf("from %v ago: want 2 variants in\n%s", time.Since(from), a.body)
+			}
+		}
+		push(15, "hi", "lo")
+		push(1, "lo")
+		listed := m.media("lo").Segments
+		hasBoth(listed[len(listed)-1].ProgramDateTime.Add(time.Second))
+		push(30, "lo")
+		away := time.Now()
+		push(30, "lo")
+		push(15, "hi", "lo")
+		hasBoth(away)
+	})
+}

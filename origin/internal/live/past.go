@@ -49,8 +49,8 @@ func (p *past) Describe(context.Context) (*media.Presentation, media.Caching, er
 	})
 }
 
-// withoutLaterVariants leaves out the variants that have no segment near the span's start, unless none has. A player that
-// switched to one would find no playlist, or one that begins at another time.
+// withoutLaterVariants leaves out the variants whose recordings begin well after the span does, unless all do. A player
+// that switched to one would find no playlist, or one that begins at another time. One that was only late or away stays.
 func (p *past) withoutLaterVariants(whole *media.Presentation) *media.Presentation {
 	variants := slices.DeleteFunc(slices.Clone(whole.Variants), func(v media.Variant) bool {
 		r := p.c.Renditions()[v.Track]
@@ -58,8 +58,11 @@ func (p *past) withoutLaterVariants(whole *media.Presentation) *media.Presentati
 			return false
 		}
 		recorded := r.Past()
-		list, _ := recorded.Between(p.span.Start, p.span.Start.Add(2*time.Duration(recorded.Target)*time.Second))
-		return len(list) == 0
+		latest := p.span.Start.Add(2 * time.Duration(recorded.Target) * time.Second)
+		if oldest, _, ok := recorded.Index.Span(); ok && oldest.Before(latest) {
+			return false
+		}
+		return recorded.Media.Len() == 0 || !recorded.Media.At(0).Date.Before(latest)
 	})
 	if len(variants) == 0 || len(variants) == len(whole.Variants) {
 		return whole
