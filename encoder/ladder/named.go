@@ -63,6 +63,20 @@ func (p *plan) needsFloor() bool {
 	return p.l.named && above.Height*4 >= floorHeight*5 && above.Rate*2 > floorRate*3
 }
 
+// leastCardWidth is the width below which some cards refuse frames, such as AMD's with VAAPI. One rendition that is
+// refused would move the whole channel to software.
+const leastCardWidth = 256
+
+// cardTakesFloor reports whether the floor is wide enough for the hardware encoder, if there is one.
+func (p *plan) cardTakesFloor() bool {
+	width, _ := p.m.Video.Size(floorHeight)
+	if p.s.Tools.Hardware == "" || width >= leastCardWidth {
+		return true
+	}
+	p.note("there is no %dp: it would be %d pixels wide, and some cards refuse fewer than %d (encoder.hardware)", floorHeight, width, leastCardWidth)
+	return false
+}
+
 // placeVideo gives the video that is planned its places in the multivariant playlist. Many players start with the first
 // variant, so a named ladder has its middle one there. An operator's list keeps its order.
 func (p *plan) placeVideo() {

@@ -63,3 +63,26 @@ func TestNamedLaddersStartInTheMiddleAndEndInTheFloor(t *testing.T) {
 	f("720p,360p,160p: 60kbit/s", 720, "720p 360p 160p, 60")
 	f("240p,360p,160p: 60kbit/s", 720, "240p 360p 160p, 60")
 }
+
+// A card that refuses the frames of one rendition fails them all, and the whole channel would be encoded in software.
+func TestACardGetsNoFloorThatIsTooNarrow(t *testing.T) {
+	f := func(card ffmpeg.Hardware, width, height int, want string) {
+		t.Helper()
+		l, err := Parse(from(360))
+		if err != nil {
+			t.Fatal(err)
+		}
+		m := &Media{Video: &VideoInfo{Width: width, Height: height, Codec: "avc1.640028", FrameRate: 25}, Audio: []AudioInfo{{}}}
+		p, err := New(&l, m, &Settings{Codec: "h264", Segment: 2 * time.Second, Chunk: time.Second, Tools: &ffmpeg.Tools{Hardware: card}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := variants(p.Tracks); got != want || strings.Contains(got, "160p") == strings.Contains(fmt.Sprint(p.Notes), "160p") {
+			t.Errorf("%dx%d on %q: %s with the notes %q, want %s", width, height, card, got, p.Notes, want)
+		}
+	}
+	f(ffmpeg.VAAPI, 1280, 720, "240p 360p 160p, 60")
+	f(ffmpeg.VAAPI, 640, 480, "360p 240p, 500")
+	f(ffmpeg.QSV, 720, 1280, "360p 240p, 500")
+	f("", 640, 480, "240p 360p 160p, 60")
+}

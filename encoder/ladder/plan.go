@@ -149,7 +149,7 @@ func (p *plan) planVideo() {
 	for _, r := range p.l.rungs {
 		p.add(min(r.height, top, own) &^ 1)
 	}
-	if p.needsFloor() {
+	if p.needsFloor() && p.cardTakesFloor() {
 		p.addEncoded(floorHeight, floorRate)
 	}
 	p.placeVideo()
