@@ -3,11 +3,10 @@
 import type shaka from "shaka-player/dist/shaka-player.dash-es2021";
 import { cannotDecrypt, type Locked } from "../decrypt.ts";
 import { cmcd } from "./reports.ts";
+import { loadShaka } from "./scripts.ts";
 
 export type Shaka = shaka.Player;
 export type ShakaError = shaka.util.Error;
-
-let library: Promise<typeof shaka> | undefined;
 
 type Xml = shaka.extern.xml.Node;
 
@@ -23,17 +22,7 @@ function manifestPreprocessorTXml(mpd: Xml) {
 
 /** Returns a player that is not attached yet. */
 export async function newShaka(): Promise<Shaka> {
-  library ??= new Promise((resolve, reject) => {
-    const script = document.createElement("script");
-    script.src = new URL(`shaka.js${new URL(import.meta.url).search}`, import.meta.url).href;
-    script.onload = () => resolve(Reflect.get(window, "shaka"));
-    script.onerror = () => {
-      library = undefined;
-      reject(new Error("shaka.js did not load"));
-    };
-    document.head.append(script);
-  });
-  const { Player, polyfill } = await library;
+  const { Player, polyfill } = await loadShaka();
   polyfill.installAll();
   const player = new Player();
   player.configure({

@@ -1,19 +1,20 @@
 // Thumbnails for a channel, which has no images: a hidden player decodes one segment of the smallest rendition.
 
-import Hls from "hls.js";
 import { native } from "./playback.ts";
 import { spanURL } from "./playlists.ts";
 import { cmcd } from "./reports.ts";
+import { loadHls } from "./scripts.ts";
 
 /** Draws the first frame of a recording's second. It leaves the canvas empty if nothing was recorded then. */
 async function draw(canvas: HTMLCanvasElement, url: string, second: number) {
   const video = Object.assign(document.createElement("video"), { muted: true, playsInline: true, preload: "auto" });
+  const Hls = native ? undefined : await loadHls();
   // The session keeps the edge from counting a second viewer.
-  const hls = native ? undefined : new Hls({ startLevel: 0, enableWorker: false, cmcd: cmcd(["sid"]) });
+  const hls = Hls && new Hls({ startLevel: 0, enableWorker: false, cmcd: cmcd(["sid"]) });
   await new Promise((done) => {
     video.onloadeddata = video.onerror = done;
     setTimeout(done, 10_000);
-    hls?.on(Hls.Events.ERROR, (_, { fatal, response }) => (fatal || response) && done(undefined));
+    if (Hls) hls?.on(Hls.Events.ERROR, (_, { fatal, response }) => (fatal || response) && done(undefined));
     hls?.loadSource(spanURL(url, second, second + 1));
     hls?.attachMedia(video);
     if (!hls) video.src = spanURL(url, second, second + 1);
@@ -39,7 +40,7 @@ export function frames(canvas: HTMLCanvasElement, url: string) {
     busy = true;
     while (shown !== wanted) {
       shown = wanted;
-      await draw(canvas, url, shown);
+      await draw(canvas, url, shown).catch(() => (canvas.hidden = true));
     }
     busy = false;
   };

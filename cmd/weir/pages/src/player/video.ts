@@ -2,7 +2,7 @@
 // for a channel, the DVR's time bar. Its child is the real video element.
 
 import { CustomVideoElement } from "custom-media-element";
-import Hls from "hls.js";
+import type Hls from "hls.js";
 import { MediaTracksMixin } from "media-tracks";
 import type { Shaka } from "./dash.ts";
 import { Playback } from "./playback.ts";
@@ -109,18 +109,19 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
   }
 
   #showHLS(hls: Hls) {
+    const { Events } = hls.constructor as typeof Hls;
     const showLevels = () =>
       this.#showRenditions(hls.levels, (i) => {
         if (hls.media) hls.nextLevel = i;
       });
-    hls.on(Hls.Events.MANIFEST_PARSED, showLevels);
-    hls.on(Hls.Events.LEVELS_UPDATED, showLevels);
-    hls.on(Hls.Events.AUDIO_TRACKS_UPDATED, (_, { audioTracks }) =>
+    hls.on(Events.MANIFEST_PARSED, showLevels);
+    hls.on(Events.LEVELS_UPDATED, showLevels);
+    hls.on(Events.AUDIO_TRACKS_UPDATED, (_, { audioTracks }) =>
       this.#showAudio(audioTracks, (i) => {
         if (hls.media && hls.audioTrack !== i) hls.audioTrack = i;
       }),
     );
-    hls.on(Hls.Events.SUBTITLE_TRACKS_UPDATED, (_, { subtitleTracks }) => {
+    hls.on(Events.SUBTITLE_TRACKS_UPDATED, (_, { subtitleTracks }) => {
       const name = this.#chosen.subtitles;
       if (name !== undefined)
         queueMicrotask(() => (hls.subtitleTrack = subtitleTracks.findIndex((t) => t.name === name)));

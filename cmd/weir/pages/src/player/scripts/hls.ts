@@ -1,0 +1,5 @@
+// The script hls.js, which `loadHls` loads.
+
+import Hls from "hls.js";
+
+Object.assign(window, { Hls });
