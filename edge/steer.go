@@ -150,7 +150,12 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 	if v.At = edgeOf(at); at == entryPathway {
 		v.At = edgeOf(via)
 	}
-	if home := cmp.Or(edgeNamed(edges, edgeOf(via)), self); home != nil {
+	home := edgeNamed(edges, edgeOf(via))
+	if home == nil && via != viaNone {
+		// Its first edge is long gone. This edge's zone is no substitute: the player asks here because it plays elsewhere.
+		home = edgeNamed(edges, v.At)
+	}
+	if home = cmp.Or(home, self); home != nil {
 		v.Zone = home.Zone
 	}
 	chosen, why := s.verdicts().Choose(edges, v, maxPathways)
@@ -238,17 +243,26 @@ func edgeLeft(edges []steering.Edge, v steering.Viewer, why steering.Reason) str
 	return v.Left
 }
 
-// nextSteeringEdge returns the edge from which a player should reload the manifest: this edge, unless it
-// is about to stop or is the one that the player uses. If that edge dies another one has to tell the
-// player.
+// nextSteeringEdge returns the edge from which a player should reload the manifest. If the edge that it uses
+// dies, or that edge's zone, another one has to tell the player. So it is an edge of another zone if there is
+// one, and otherwise another edge. This edge is preferred, unless it is about to stop.
 func nextSteeringEdge(self *steering.Edge, chosen []*steering.Edge) *steering.Edge {
+	if len(chosen) == 0 {
+		return self
+	}
+	used := chosen[0]
+	spare := slices.IndexFunc(chosen, func(e *steering.Edge) bool { return e.Zone != used.Zone && !e.Silent })
 	switch {
-	case len(chosen) == 0 || !self.Closed && chosen[0] != self:
+	case !self.Closed && self.Zone != used.Zone:
+		return self
+	case spare > 0:
+		return chosen[spare]
+	case !self.Closed && self != used:
 		return self
 	case len(chosen) > 1:
 		return chosen[1]
 	}
-	return chosen[0]
+	return used
 }
 
 func edgeNamed(edges []steering.Edge, name string) *steering.Edge {

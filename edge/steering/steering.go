@@ -34,6 +34,13 @@
 //     80 %.
 //   - One that was sent to another zone: home, a tenth at a time, once an edge there is below 50 %.
 //   - One that asks an edge that does not know the player's edge, or is cut off from most others: nowhere.
+//
+// # Where a player falls back to
+//
+// A player whose edge is silent cannot tell whether the whole zone is, and each dead edge that it tries costs
+// it a timeout. So the second and the fourth edge of its list are of other zones than the first. They are drawn
+// by free capacity for each viewer, so the viewers of a lost edge spread. If no edge of another zone has room,
+// the best of them ends the list.
 package steering
 
 import (
@@ -155,8 +162,8 @@ func Choose(edges []Edge, v Viewer, most int) ([]*Edge, Reason) {
 }
 
 // Choose returns up to most edges that v should play from, the best first, and the reason for the
-// first. Edges that are about to stop are only included if there is no other. It returns none if
-// there is none.
+// first. The second and the fourth are of other zones than the first, if those have room. Edges that are
+// about to stop are only included if there is no other. It returns none if there is none.
 func (vs Verdicts) Choose(edges []Edge, v Viewer, most int) ([]*Edge, Reason) {
 	var room [16]candidate
 	ranked, verdicts := room[:0], vs[v.Network]
@@ -205,7 +212,60 @@ func (vs Verdicts) Choose(edges []Edge, v Viewer, most int) ([]*Edge, Reason) {
 			chosen = append(chosen, c.Edge)
 		}
 	}
-	return chosen, why
+	if len(chosen) < 2 {
+		return chosen, why
+	}
+	if refuge == nil {
+		verdicts = nil // as in avoid
+	}
+	return withSpares(chosen, v.spares(edges, chosen[0].Zone, verdicts)), why
+}
+
+// spares returns the two best edges for v outside a zone, of those that respond and are not about to stop.
+// One that is missing has no Edge.
+func (v *Viewer) spares(edges []Edge, zone string, verdicts map[string]Verdict) [2]candidate {
+	best := [2]candidate{{tier: silent}, {tier: silent}}
+	for i := range edges {
+		e := &edges[i]
+		tier := v.tier(e)
+		if len(verdicts) > 0 && v.lot(e) < verdicts[e.Name].Avoid {
+			tier = max(tier, avoided)
+		}
+		if e.Zone == zone || tier >= silent || tier > best[1].tier {
+			continue
+		}
+		switch c := (candidate{Edge: e, tier: tier, score: v.score(e)}); {
+		case best[0].Edge == nil || c.compare(best[0]) < 0:
+			best[0], best[1] = c, best[0]
+		case best[1].Edge == nil || c.compare(best[1]) < 0:
+			best[1] = c
+		}
+	}
+	return best
+}
+
+// withSpares moves the spares that have room forward to the second and the fourth place. If neither has, it
+// makes sure that the list names the better one. The list keeps its length.
+func withSpares(chosen []*Edge, spares [2]candidate) []*Edge {
+	last := len(chosen) - 1
+	for i, spare := range spares {
+		place := 2*i + 1
+		if i == 0 && spare.tier > far {
+			place = last
+		}
+		if spare.Edge == nil || place > last || i > 0 && spare.tier > far {
+			break
+		}
+		from := slices.Index(chosen, spare.Edge)
+		if from < 0 {
+			from = last
+		}
+		if from >= place {
+			copy(chosen[place+1:], chosen[place:from])
+			chosen[place] = spare.Edge
+		}
+	}
+	return chosen
 }
 
 // avoid moves the edges that v avoids behind the others with free capacity, and returns the best edge

@@ -1,0 +1,58 @@
+package edge
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"weir/edge/steering"
+)
+
+// twoZones returns the edges a0 to a9 and b0 to b9. The letter is the zone.
+func twoZones() []steering.Edge {
+	var edges []steering.Edge
+	for _, zone := range []string{"a", "b"} {
+		for i := range 10 {
+			name := zone + strconv.Itoa(i)
+			edges = append(edges, steering.Edge{Name: name, Run: "r", Host: name + ".example", Zone: zone, Weight: 10})
+		}
+	}
+	return edges
+}
+
+// A player reloads its manifest from another zone than it plays from, so it is told when its zone is lost.
+func TestPlayerOfALostZoneIsSteeredFromAnother(t *testing.T) {
+	edges := twoZones()
+	f := launch(t, edges, Options{}, newStudio())
+	for i := range 20 {
+		copy(edges, twoZones())
+		req := requestTo("a0.example", "/live/a/weir-steering.json?_HLS_pathway=_entry", "X-Playback-Session-Id", strings.Repeat("x", i))
+		m := asked(t, f, req)
+		for range 3 {
+			if m.Priority[0][0] == 'b' || m.Priority[1][0] != 'b' || !strings.HasPrefix(m.Reload, "http://b") {
+				t.Fatalf("while all is well: %+v", m)
+			}
+			req = next(t, req, m, m.Priority[0])
+			m = asked(t, f, req)
+		}
+		for i := range edges {
+			edges[i].Closed = edges[i].Zone == "a"
+		}
+		m = asked(t, f, next(t, req, m, m.Priority[0]))
+		if slices.ContainsFunc(m.Priority, func(id string) bool { return id[0] != 'b' }) || !strings.HasPrefix(m.Reload, "http://b") {
+			t.Fatalf("without zone a: %+v", m)
+		}
+	}
+}
+
+// A player whose first edge has left the cluster is not called from zone to zone by the edges that steer it.
+func TestPlayerStaysInItsZoneWhenItsFirstEdgeIsForgotten(t *testing.T) {
+	f := launch(t, twoZones(), Options{}, newStudio())
+	for range 200 {
+		m := asked(t, f, requestTo("b0.example", "/live/a/weir-steering.json?via=forgotten.r&_HLS_pathway=a1.r"))
+		if m.Priority[0] != "a1.r" {
+			t.Fatalf("%+v", m)
+		}
+	}
+}
