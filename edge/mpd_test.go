@@ -327,8 +327,8 @@ func TestAnMPDListsTheEdgesForPlayersInPages(t *testing.T) {
 			}
 			return ids
 		}
-		want(t, "a page of another site", listed("Origin", "https://www.example.com"), "e7 e10 e1 e8 e9 e11 e0 e2 ")
-		want(t, "a page of the edge", listed("Sec-Fetch-Mode", "cors"), "e7 e10 e1 e8 e9 e11 e0 e2 ")
+		want(t, "a page of another site", listed("Origin", "https://www.example.com"), "e7 e3 e10 e5 e1 e8 e9 e0 ")
+		want(t, "a page of the edge", listed("Sec-Fetch-Mode", "cors"), "e7 e3 e10 e5 e1 e8 e9 e0 ")
 		want(t, "a television", listed(), "")
 	})
 }

@@ -151,14 +151,17 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 		v.At = edgeOf(via)
 	}
 	home := edgeNamed(edges, edgeOf(via))
-	if home == nil && via != viaNone {
-		// Its first edge is long gone. This edge's zone is no substitute: the player asks here because it plays elsewhere.
+	if home == nil && direct {
+		// Its first edge is unknown. This edge's zone is no substitute: the player asks here because it plays elsewhere.
 		home = edgeNamed(edges, v.At)
 	}
 	if home = cmp.Or(home, self); home != nil {
 		v.Zone = home.Zone
 	}
 	chosen, why := s.verdicts().Choose(edges, v, maxPathways)
+	if isDASH {
+		chosen = s.withListed(chosen, listedEdges(edges, cmp.Or(v.At, s.node)), v)
+	}
 
 	m := manifest{Version: 1, TTL: int(s.opts.TTL / time.Second)}
 	if why == steering.Unknown {
@@ -206,19 +209,71 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 	return m, why
 }
 
-// pathways returns the edges that an MPD lists, because Shaka's builds ignore clones: this edge and the next ones, those
-// of its zone first. Only players in pages get them, since those of televisions may take any location of an MPD.
-func (s *steerer) pathways(req *web.Request) (listed []dash.Pathway) {
-	edges := s.opts.Edges()
-	self := slices.IndexFunc(edges, func(e steering.Edge) bool { return e.Name == s.node })
-	if self < 0 || !req.Header.Has("Origin") && !req.Header.Has("Sec-Fetch-Mode") {
+// withListed puts the two best edges of those that the viewer's MPD lists behind the first of chosen. Shaka skips all
+// others, so in a large cluster it would have no fallback, or take the edge of another zone for its first.
+func (s *steerer) withListed(chosen, listed []*steering.Edge, v steering.Viewer) []*steering.Edge {
+	if len(chosen) == 0 {
 		return nil
 	}
-	for _, near := range [...]bool{true, false} {
-		for i := 0; i < len(edges) && len(listed) < dash.MaxPathways; i++ {
-			if e := &edges[(self+i)%len(edges)]; !e.Closed && near == (e.Zone == edges[self].Zone) {
-				listed = append(listed, dash.Pathway{ID: pathwayID(e), Host: e.Host})
+	known := make([]steering.Edge, len(listed))
+	for i, e := range listed {
+		known[i] = *e
+	}
+	best, _ := s.verdicts().Choose(known, v, 2)
+	merged := make([]*steering.Edge, 0, maxPathways)
+	for _, e := range slices.Concat(chosen[:1], best, chosen[1:]) {
+		isNew := !slices.ContainsFunc(merged, func(other *steering.Edge) bool { return other.Name == e.Name })
+		if isNew && len(merged) < maxPathways {
+			merged = append(merged, e)
+		}
+	}
+	return merged
+}
+
+// pathways returns the edges that an MPD lists, because Shaka's builds ignore clones. Only players in pages get them,
+// since those of televisions may take any location of an MPD.
+func (s *steerer) pathways(req *web.Request) (pathways []dash.Pathway) {
+	if !req.Header.Has("Origin") && !req.Header.Has("Sec-Fetch-Mode") {
+		return nil
+	}
+	for _, e := range listedEdges(s.opts.Edges(), s.node) {
+		pathways = append(pathways, dash.Pathway{ID: pathwayID(e), Host: e.Host})
+	}
+	return pathways
+}
+
+// listedEdges returns the open edges that the MPDs of the named edge list: that edge and the next ones of its zone, in
+// turns with edges of other zones. All of its viewers get the same list, so that they share one rendering.
+func listedEdges(edges []steering.Edge, name string) []*steering.Edge {
+	self := slices.IndexFunc(edges, func(e steering.Edge) bool { return e.Name == name })
+	if self < 0 {
+		return nil
+	}
+	near, far := make([]*steering.Edge, 0, 128), make([]*steering.Edge, 0, 256) // on the stack
+	before := 0 // open edges of its zone that precede it
+	for i := range edges {
+		switch e := &edges[i]; {
+		case e.Closed:
+		case e.Zone != edges[self].Zone:
+			far = append(far, e)
+		default:
+			near = append(near, e)
+			if i < self {
+				before++
 			}
+		}
+	}
+	nears := min(len(near), max(dash.MaxPathways/2, dash.MaxPathways-len(far)))
+	fars := min(len(far), dash.MaxPathways-nears)
+	// Each edge of a zone starts elsewhere among the others and takes even steps, so a lost zone's viewers reach them all.
+	start := before * len(far) / max(len(near), 1)
+	listed := make([]*steering.Edge, 0, nears+fars)
+	for i := range max(nears, fars) {
+		if i < nears {
+			listed = append(listed, near[(before+i)%len(near)])
+		}
+		if i < fars {
+			listed = append(listed, far[(start+i*len(far)/fars)%len(far)])
 		}
 	}
 	return listed
@@ -257,7 +312,7 @@ func nextSteeringEdge(self *steering.Edge, chosen []*steering.Edge) *steering.Ed
 		return self
 	case spare > 0:
 		return chosen[spare]
-	case !self.Closed && self != used:
+	case !self.Closed && self.Name != used.Name:
 		return self
 	case len(chosen) > 1:
 		return chosen[1]

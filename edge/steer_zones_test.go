@@ -56,3 +56,48 @@ func TestPlayerStaysInItsZoneWhenItsFirstEdgeIsForgotten(t *testing.T) {
 		}
 	}
 }
+
+// The MPDs of a zone list edges of the other zone early, and between them all of those equally often.
+func TestMPDsListAnotherZone(t *testing.T) {
+	edges := twoZones()
+	times := map[string]int{}
+	for _, e := range edges[:10] {
+		listed := listedEdges(edges, e.Name)
+		zones := ""
+		for _, l := range listed {
+			zones += l.Zone
+			times[l.Name]++
+		}
+		if zones != "abababab" || listed[0].Name != e.Name {
+			t.Errorf("%s lists the zones %s, first %s", e.Name, zones, listed[0].Name)
+		}
+	}
+	for _, e := range edges {
+		want(t, "lists with "+e.Name, times[e.Name], 4)
+	}
+	want(t, "edges listed in one zone", len(listedEdges(edges[:10], "a3")), 8)
+	want(t, "edges listed by a zone of one", len(listedEdges(edges[9:], "a9")), 8)
+}
+
+// Shaka skips the edges of a manifest that its MPD lacks. Of the rest, the first is in its zone and the second is not.
+func TestShakaFindsItsZoneAndAnotherInAManifest(t *testing.T) {
+	edges := twoZones()
+	f := launch(t, edges, Options{}, newStudio())
+	check := func(host, query string) {
+		t.Helper()
+		for i := range 100 {
+			m := asked(t, f, requestTo(host, "/live/a/weir-steering.json?dash=1"+query, "X-Playback-Session-Id", strconv.Itoa(i)))
+			zones := ""
+			for _, id := range m.Priority {
+				if slices.ContainsFunc(listedEdges(edges, "a0"), func(e *steering.Edge) bool { return pathwayID(e) == id }) {
+					zones += id[:1]
+				}
+			}
+			if !strings.HasPrefix(zones, "ab") || len(m.Priority) != maxPathways {
+				t.Fatalf("%q has the zones %q of the MPD", m.Priority, zones)
+			}
+		}
+	}
+	check("a0.example", "")
+	check("b4.example", "&via=a0.r&_DASH_pathway=a0.r")
+}
