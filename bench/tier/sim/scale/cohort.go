@@ -106,21 +106,22 @@ func (e *edgeNode) read(name string, resp *web.Response) *answer {
 		return &answer{failure: fmt.Sprintf("%d for %s", resp.Status, kindOf(name))}
 	}
 	if isSegment(name) && complete(resp.Body) {
-		return &answer{bytes: float64(resp.Body.Len()) * e.w.record.scale}
+		return &answer{bytes: float64(resp.Body.Len()) * e.w.scaleOf(name)}
 	}
 	text, err := web.ReadAll(e.ctx, resp.Body, maxBody)
 	switch {
 	case err != nil:
 		return &answer{failure: "body cut short"}
 	case isSegment(name):
-		return &answer{bytes: float64(len(text)) * e.w.record.scale}
+		return &answer{bytes: float64(len(text)) * e.w.scaleOf(name)}
 	}
 	return &answer{bytes: float64(len(text)), text: text}
 }
 
 // A listing is what players need of a playlist. Its URIs are whole paths.
 type listing struct {
-	variant, steering string // of a multivariant playlist
+	variants []string // of a multivariant playlist, in the order of the ladder
+	steering string
 
 	first    uint64 // of a media playlist
 	target   time.Duration
@@ -143,7 +144,7 @@ func (w *world) parse(name string, a *answer) *answer {
 	key := xxhash.Sum64(a.text) ^ xxhash.Sum64String(name)
 	if a.listing = w.parsed[key]; a.listing == nil {
 		var err error
-		if a.listing, err = parseListing(path.Dir(name), a.text); err != nil {
+		if a.listing, err = w.parseListing(path.Dir(name), a.text); err != nil {
 			return &answer{failure: "invalid playlist"}
 		}
 		w.parsed[key] = a.listing
@@ -151,13 +152,20 @@ func (w *world) parse(name string, a *answer) *answer {
 	return a
 }
 
-func parseListing(dir string, text []byte) (*listing, error) {
+func (w *world) parseListing(dir string, text []byte) (*listing, error) {
 	if bytes.Contains(text, []byte("#EXT-X-STREAM-INF")) {
 		m, err := playlist.ParseMultivariant(text)
 		if err != nil {
 			return nil, err
 		}
-		l := &listing{variant: path.Join(dir, m.Variants[0].URI)}
+		if len(m.Variants) != len(w.ladder) {
+			return nil, fmt.Errorf("%d variants instead of %d", len(m.Variants), len(w.ladder))
+		}
+		l := &listing{variants: make([]string, len(w.ladder))}
+		for _, v := range m.Variants {
+			target := path.Join(dir, v.URI)
+			l.variants[w.variantOf(target)] = target
+		}
 		if _, rest, ok := strings.Cut(string(text), `SERVER-URI="`); ok {
 			uri, _, _ := strings.Cut(rest, `"`)
 			l.steering = path.Join(dir, uri)

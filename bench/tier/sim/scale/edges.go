@@ -148,7 +148,7 @@ func (w *world) joined() bool {
 
 // playlistOwner returns the edge that fetches the most popular media playlist for a zone.
 func (w *world) playlistOwner(zone int) *edgeNode {
-	key := strings.TrimSuffix(channelPath(0), "index.m3u8") + rendition + "/index.m3u8"
+	key := strings.TrimSuffix(channelPath(0), "index.m3u8") + topName + "/index.m3u8"
 	for _, e := range w.edges {
 		if _, self := e.cluster.Owner(key); self && e.zone == zone && !e.lost() {
 			return e

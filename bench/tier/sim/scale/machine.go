@@ -95,18 +95,31 @@ type lane struct {
 }
 
 type transfer struct {
-	end, weight float64 // end is the lane's progress at which it is complete
+	end, weight float64  // end is the lane's progress at which it is complete
+	of          *request // nil between machines
 	done        func()
 }
 
-func (l *lane) add(bytes, weight float64, done func()) {
-	t := transfer{l.progress + bytes, weight, done}
+// add starts a transfer, and returns its end.
+func (l *lane) add(bytes, weight float64, of *request, done func()) float64 {
+	t := transfer{l.progress + bytes, weight, of, done}
 	at := len(l.transfers)
 	if at > 0 && l.transfers[at-1].end > t.end {
 		at = sort.Search(at, func(i int) bool { return l.transfers[i].end > t.end })
 	}
 	l.transfers = slices.Insert(l.transfers, at, t)
 	l.weight += weight
+	return t.end
+}
+
+// remove drops the transfer of a request before its end.
+func (l *lane) remove(end float64, of *request) {
+	at := sort.Search(len(l.transfers), func(i int) bool { return l.transfers[i].end >= end })
+	for l.transfers[at].of != of {
+		at++
+	}
+	l.weight -= l.transfers[at].weight
+	l.transfers = slices.Delete(l.transfers, at, at+1)
 }
 
 // advance sends up to so many bytes of each transfer, and returns how many that were in all.

@@ -19,9 +19,8 @@ import (
 	"weir/origin/fleet"
 )
 
-// Each channel has one rendition, whose small segments stand for those of the deployment's bit rate.
+// All variants have the same small segments, which stand for those of their bit rates.
 const (
-	rendition       = "hd"
 	source          = "mute"
 	segmentUnits    = 5
 	segmentDuration = segmentUnits * bench.Unit
@@ -100,14 +99,19 @@ func (w *world) publish(ctx context.Context, channel int) error {
 		for i := range w.origins {
 			if n := w.origins[(channel+i)%len(w.origins)]; n.ctx.Err() == nil {
 				if isSegment(req.Path) {
-					w.post(func() { n.charge(cpuPerIngestByte * w.Bitrate / 8 * segmentDuration.Seconds()) })
+					bytes := w.ladder[w.variantOf(req.Path)].bitrate / 8 * segmentDuration.Seconds()
+					w.post(func() { n.charge(cpuPerIngestByte * bytes) })
 				}
 				return n.ingest.Serve(ctx, req)
 			}
 		}
 		return nil, errRefused
 	})
-	feed, err := bench.NewFeed(bench.FeedOptions{Ingest: ingest, Channel: channelName(channel), Units: segmentUnits, Rungs: []bench.Rung{{Path: rendition, Source: source}}})
+	var rungs []bench.Rung
+	for _, v := range w.ladder {
+		rungs = append(rungs, bench.Rung{Path: v.name, Source: source})
+	}
+	feed, err := bench.NewFeed(bench.FeedOptions{Ingest: ingest, Channel: channelName(channel), Units: segmentUnits, Rungs: rungs})
 	if err != nil {
 		return err
 	}

@@ -37,7 +37,11 @@ type player struct {
 	manifest string // the target of the next steering request
 	polls    int
 
-	variant string
+	playlists  []string // of the variants
+	variant    int      // the place in the ladder of the one that it loads
+	loaded     int      // the same for its last segment
+	throughput throughput
+
 	next    uint64 // the segment to load next, if loading
 	loading bool
 	init    string // the init section that it has
@@ -84,7 +88,8 @@ func (p *player) enter() {
 			p.w.after(errorPause, p.enter)
 			return
 		}
-		p.variant, p.manifest, p.media = a.listing.variant, a.listing.steering, p.entry
+		p.playlists, p.manifest, p.media = a.listing.variants, a.listing.steering, p.entry
+		p.variant = (len(p.playlists) - 1) / 2 // the one that a named ladder lists first
 		if p.manifest == "" {
 			p.reload()
 		} else {
@@ -146,7 +151,7 @@ func (p *player) reload() {
 		w.seat(p.seat)
 		return
 	}
-	p.get(&p.media, p.variant, func(a *answer) {
+	p.get(&p.media, p.playlists[p.variant], func(a *answer) {
 		if a.failure != "" {
 			w.after(errorPause, p.reload)
 			return
@@ -191,10 +196,18 @@ func (p *player) load(l *listing, due time.Duration) {
 		default:
 			p.end()
 			p.next, p.until = p.next+1, max(p.until, p.w.now)+s.duration
+			p.loaded = p.variant
+			if variant := p.choose(); variant != p.variant {
+				p.switchTo(variant)
+				return
+			}
 		}
 		p.load(l, due)
 	})
 }
+
+// buffer returns how long the player can play without another segment.
+func (p *player) buffer() time.Duration { return max(0, p.until-p.w.now) }
 
 // end records the start-up or the stall that ends now, if there is one.
 func (p *player) end() {

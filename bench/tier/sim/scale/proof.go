@@ -44,7 +44,7 @@ func Report(peak, spare *Result) report.Report {
 	zone := peak.Losses[2].At
 	sections := []report.Section{{
 		Text: []string{fmt.Sprintf("This is a simulation: weir's code runs under a fake clock, with models of links, processors and players. "+
-			"No real network was measured. %s viewers watch %d channels of %g Mbit/s from %d origins, through %d edges of %g Gbit/s with %d cores in %d zones.",
+			"No real network was measured. %s viewers watch %d channels of up to %g Mbit/s from %d origins, through %d edges of %g Gbit/s with %d cores in %d zones.",
 			count(float64(peak.viewers(zone))), peak.Channels, peak.Bitrate/1e6, peak.Origins, peak.Edges, peak.Link/1e9, peak.Cores, peak.Zones)},
 	}, {
 		Title: "The surge, and the loss of an edge and of an origin", Figures: peak.bars(), Plots: peak.Plots(0, zone-segmentDuration),
@@ -91,7 +91,9 @@ func (r *Result) bars() (figures []report.Figure) {
 
 func (r *Result) stalls(when string, s Span) []report.Figure {
 	return []report.Figure{{Name: "Viewers who stalled " + when, Value: count(float64(len(s.Stalls) * r.Party))},
-		{Name: "Their time without video: median, longest", Value: seconds(quantile(s.Stalls, 0.5)) + ", " + seconds(quantile(s.Stalls, 1))}}
+		{Name: "Their time without video: median, longest", Value: seconds(quantile(s.Stalls, 0.5)) + ", " + seconds(quantile(s.Stalls, 1))},
+		{Name: "Viewers who stepped down " + when, Value: count(float64(s.SteppedDown * r.Party))},
+		{Name: "Mean bit rate of those who play: lowest, last", Value: megabits(s.LeastBitrate) + ", " + megabits(s.Bitrate)}}
 }
 
 func (r *Result) lostZone(title string) report.Section {
@@ -158,6 +160,7 @@ func (r *Result) Plots(from, to time.Duration) []report.Plot {
 		plot("Origin load: bytes", "Mbit/s", 0, series("sent by all origins", func(s *Span) float64 { return s.OriginBytes * 8e-6 / each })),
 		plot("Origin load: requests", "requests/s", 0, series("to all origins, with those for the directory", func(s *Span) float64 { return s.OriginRequests / each })),
 		plot("Stalls", "viewers", 0, stalled),
+		plot("Bit rate", "Mbit/s", 0, series("mean of the viewers who play", func(s *Span) float64 { return s.Bitrate / 1e6 })),
 		plot("Requests served", "requests/s", 0, series("served", func(s *Span) float64 { return (s.Requests - s.Failed) / each })),
 		plot("Requests that failed", "requests/s", 0, series("at the first try", func(s *Span) float64 { return s.Retried / each }),
 			series("at the retry too", func(s *Span) float64 { return s.Failed / each })),
@@ -167,6 +170,10 @@ func (r *Result) Plots(from, to time.Duration) []report.Plot {
 }
 
 func (r *Result) assumptions() []string {
+	var bitrates []string
+	for _, v := range r.variants() {
+		bitrates = append(bitrates, megabits(v.bitrate))
+	}
 	return []string{
 		"weir's own code: the edges with their caches, prefetching, ownership, peers, choice of origin, load shedding, steering and gossip; " +
 			"the origins with ingest, packaging, the directory, placement and the move of channels. " +
@@ -174,8 +181,8 @@ func (r *Result) assumptions() []string {
 		"Not run: sockets, HTTP, TLS, tokens, disks, PostgreSQL, FFmpeg, the count of viewers and steering by stalls. The fleet's records and leases are in memory. " +
 			"Gossip has no delay, compression or encryption, and an edge receives each message about a member only once. An edge renews its steering table once a second. " +
 			"A publisher switches to another origin at once. Links lose no packets and have no queues. Memory is not modelled.",
-		fmt.Sprintf("Media: each channel has one rendition, with segments of %v and without low latency. Each byte of a segment stands for %.0f. "+
-			"The nth channel has 1/n of the viewers of the first.", segmentDuration, r.scale),
+		fmt.Sprintf("Media: each channel has variants of %s, audio included, with segments of %v and without low latency. Each byte of a segment of the highest stands for %.0f. "+
+			"The nth channel has 1/n of the viewers of the first.", strings.Join(bitrates, ", "), segmentDuration, r.scale),
 		fmt.Sprintf("Links: the transfers of a machine share its outgoing link evenly, of which %.0f %% is payload. Round trips take %v within a zone, %v between zones "+
 			"and %v to a viewer, whose line has %g Mbit/s. These four are assumptions, not measurements. A viewer's connection takes a round trip each for TCP and TLS, "+
 			"and more for slow start. The links between zones have no limit.", 100*payload, r.LocalTrip, r.ZoneTrip, r.ViewerTrip, r.Line/1e6),
@@ -187,6 +194,8 @@ func (r *Result) assumptions() []string {
 		fmt.Sprintf("Start-up lasts from the first request to the first whole segment. DNS sends a player to any edge for the multivariant playlist and the steering manifest. "+
 			"It loads the media playlist, the init section and the segments from the edge that the manifest names, from %d segments before the end. "+
 			"It stalls when its buffer is empty, and leaves after %g minutes on average for a new one to arrive.", holdBack, r.Stay.Minutes()),
+		fmt.Sprintf("A player starts with the middle variant, and then chooses as hls.js does. It switches up to a variant that needs at most %.0f %% of its measured throughput, "+
+			"and down from one that needs more than %.0f %%. It abandons a download for a lower variant if the buffer would end first.", 100*upShare, 100*downShare),
 		fmt.Sprintf("A request fails by an error or after %v without a response. The player retries once, at the next edge of its steering manifest or else at another "+
 			"address from DNS, which drops a lost edge after %v. If that fails too, the request counts as not served, and the player goes on after %v.",
 			playerTimeout, dnsLag, errorPause),
@@ -194,6 +203,8 @@ func (r *Result) assumptions() []string {
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }
+
+func megabits(bitrate float64) string { return fmt.Sprintf("%.2f Mbit/s", bitrate/1e6) }
 
 // count writes a whole number with commas.
 func count(v float64) string {

@@ -243,7 +243,7 @@ cluster: {bind: "%[1]s:7946", peers: "%[1]s:8091", join: ["127.0.1.1:7946"], ram
 	defer cancel()
 	for c := range s.Channels {
 		feed, err := bench.NewFeed(bench.FeedOptions{Ingest: s.client("http://127.0.0.1:8081", "127.0.0.1"), Channel: channelName(c), TS: true,
-			Rungs: []bench.Rung{{Path: rendition, Source: source}}, Pad: int64(s.Bitrate / 8 * segmentDuration.Seconds())})
+			Rungs: []bench.Rung{{Path: topName, Source: source}}, Pad: int64(s.Bitrate / 8 * segmentDuration.Seconds())})
 		s.must(err)
 		tasks.Go(func() {
 			backoff.Sleep(ctx, segmentDuration*time.Duration(c)/time.Duration(s.Channels))

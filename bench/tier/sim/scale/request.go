@@ -14,6 +14,10 @@ type request struct {
 	done   func(*answer)
 	retry  bool
 	over   bool // it has ended, or its body is being sent: the time-out is for the header
+
+	began, responded time.Duration
+	sending          bool    // its body is on the edge's link
+	bytes, end       float64 // of that transfer
 }
 
 func (r *request) send() {
@@ -21,7 +25,7 @@ func (r *request) send() {
 	if c.edge == nil {
 		c.edge = r.p.resolve()
 	}
-	r.edge = c.edge
+	r.edge, r.began = c.edge, w.now
 	trips, work := 1.0, cpuPerRequest
 	if !c.open {
 		c.open, trips, work = true, 3, cpuPerHandshake // TCP and TLS 1.3
@@ -63,14 +67,25 @@ func (r *request) respond(a *answer) {
 		e.sent.Add(int64(a.bytes * float64(party)))
 		r.finish(a)
 	default:
-		r.over = true
-		e.viewers.add(a.bytes, float64(party), func() {
-			if r.over = false; e.lost() {
-				r.lost()
-			} else {
-				r.finish(a)
-			}
-		})
+		r.transfer(a)
+	}
+}
+
+// transfer sends a body over the edge's link.
+func (r *request) transfer(a *answer) {
+	p, w := r.p, r.p.w
+	r.over, r.sending = true, true
+	r.responded, r.bytes = w.now, a.bytes
+	r.end = r.edge.viewers.add(a.bytes, float64(w.Party), r, func() {
+		r.over, r.sending = false, false
+		if r.edge.lost() {
+			r.lost()
+		} else {
+			r.finish(a)
+		}
+	})
+	if isSegment(r.target) && p.until > 0 && p.variant < len(w.ladder)-1 {
+		w.after(max(tick, r.began+segmentDuration/2-w.now), r.watchPace)
 	}
 }
 
@@ -93,7 +108,9 @@ func (r *request) finish(a *answer) {
 			(&request{p: p, c: c, target: r.target, done: r.done, retry: true}).send()
 			return
 		}
-	} else if !c.admitted && c.edge == e && r.target == p.variant {
+	} else if isSegment(r.target) {
+		p.throughput.add(a.bytes, p.w.now-r.began-p.w.ViewerTrip)
+	} else if !c.admitted && c.edge == e && c == &p.media && a.listing != nil {
 		c.admitted, e.regulars[p.channel] = true, p.address
 	}
 	p.w.record.request(r.retry, a)

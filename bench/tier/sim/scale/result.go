@@ -18,10 +18,11 @@ type Result struct {
 	Seconds  []Second
 	Startups []Wait // from a player's first request to its first whole segment, or to the end of the run
 	Stalls   []Wait
+	Steps    []Step
 	Real     int // requests that players made of weir's edges
 
 	began   time.Duration // on the world's clock
-	scale   float64       // how many bytes each byte of a segment stands for
+	scale   float64       // how many bytes each byte of a segment of the highest variant stands for
 	current Second
 	fetches map[fetch]tally   // from origins
 	copies  map[sending]tally // of segments, to peers
@@ -31,6 +32,7 @@ type Result struct {
 // A Second is the counts of one second, for all viewers and not only the modelled players.
 type Second struct {
 	Playing, Stalled, Starting float64 // viewers, at its end
+	Bitrate                    float64 // the mean of the last segments of those who play, in bit/s
 	Requests, Retried, Failed  float64 // of players. Failed: the retry failed too
 	Failures                   map[string]float64
 
@@ -43,6 +45,12 @@ type Second struct {
 type Wait struct {
 	Player     int
 	From, Took time.Duration
+}
+
+// A Step is a player's switch to a lower variant.
+type Step struct {
+	Player int
+	At     time.Duration
 }
 
 // A fetch is an object as one zone fetches it. The versions of a playlist differ by their ETags.
@@ -78,6 +86,10 @@ func (r *Result) start(now time.Duration) { r.began, r.current = now, Second{} }
 
 func (r *Result) wait(player int, from, to time.Duration) Wait {
 	return Wait{player, from - r.began, to - from}
+}
+
+func (r *Result) stepDown(player int, now time.Duration) {
+	r.Steps = append(r.Steps, Step{player, now - r.began})
 }
 
 // request counts a player's request by its last answer.
@@ -123,8 +135,10 @@ func (w *world) sample() {
 			s.Stalled += n
 		default:
 			s.Playing += n
+			s.Bitrate += n * w.ladder[p.loaded].bitrate
 		}
 	}
+	s.Bitrate /= max(1, s.Playing)
 	alive := 0.0
 	for _, e := range w.edges {
 		if e.lost() {
@@ -145,7 +159,9 @@ type Span struct {
 	Startups []time.Duration // of the players that arrived in it, in order
 	Stalls   []time.Duration // how long each player that stalled did so in all, in order
 
-	MostStalled float64 // viewers at once
+	MostStalled  float64 // viewers at once
+	SteppedDown  int     // players that did so at least once
+	LeastBitrate float64 // of any second in which viewers play
 
 	// How often a zone fetched one object from an origin, at most.
 	MostFetches, MostPlaylistFetches int
@@ -162,6 +178,10 @@ func (r *Result) Between(from, to time.Duration) Span {
 		}
 		sum.Playing, sum.Stalled, sum.Starting = s.Playing, s.Stalled, s.Starting
 		sum.MostStalled = max(sum.MostStalled, s.Stalled)
+		sum.Bitrate = s.Bitrate
+		if s.Playing > 0 {
+			sum.LeastBitrate = min(cmp.Or(sum.LeastBitrate, s.Bitrate), s.Bitrate)
+		}
 		sum.Requests, sum.Retried, sum.Failed = sum.Requests+s.Requests, sum.Retried+s.Retried, sum.Failed+s.Failed
 		sum.OriginRequests, sum.OriginBytes = sum.OriginRequests+s.OriginRequests, sum.OriginBytes+s.OriginBytes
 		sum.PeerBytes, sum.CPU = sum.PeerBytes+s.PeerBytes, sum.CPU+s.CPU
@@ -183,6 +203,13 @@ func (r *Result) Between(from, to time.Duration) Span {
 		}
 	}
 	sum.Stalls = slices.Sorted(maps.Values(stalled))
+	stepped := map[int]bool{}
+	for _, s := range r.Steps {
+		if within(s.At) {
+			stepped[s.Player] = true
+		}
+	}
+	sum.SteppedDown = len(stepped)
 	for f, t := range r.fetches {
 		if strings.HasSuffix(f.path, ".m3u8") {
 			sum.MostPlaylistFetches = max(sum.MostPlaylistFetches, t.between(from, to))

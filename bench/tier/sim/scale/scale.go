@@ -23,7 +23,8 @@ type Deployment struct {
 
 	Cores    int     // of each machine
 	Link     float64 // bit/s of each machine
-	Bitrate  float64 // bit/s of each channel
+	Bitrate  float64 // bit/s of each channel's highest variant
+	Ladder   bool    // below that, channels have the variants of weir's named ladders
 	Line     float64 // bit/s of each viewer
 	Steering bool    // players follow Content Steering; otherwise they play where DNS sends them
 
@@ -87,6 +88,7 @@ type world struct {
 	slab     *spool.Slab
 	dice     *rand.Rand
 	record   *Result
+	ladder   []variant
 
 	machines []*machine
 	edges    []*edgeNode
@@ -112,7 +114,7 @@ func Run(ctx context.Context, d Deployment, s Scenario, progress func(*Result)) 
 	time.Sleep(time.Until(birth))
 	ctx, cancel := context.WithCancel(ctx)
 	w := &world{Deployment: d, scenario: s, ctx: ctx, slab: spool.NewSlab(spool.SlabOptions{}), dice: rand.New(rand.NewPCG(1, 1)),
-		record: newResult(d, s), hosts: map[string]*edgeNode{}, parsed: map[uint64]*listing{}}
+		record: newResult(d, s), ladder: d.variants(), hosts: map[string]*edgeNode{}, parsed: map[uint64]*listing{}}
 	defer func() {
 		cancel()
 		w.tasks.Wait()

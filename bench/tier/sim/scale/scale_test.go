@@ -30,7 +30,8 @@ var (
 	channels   = flag.Int("channels", 3, "channels")
 	cores      = flag.Int("cores", 12, "cores of each machine")
 	gbit       = flag.Float64("gbit", 25, "link of each machine, in Gbit/s")
-	mbit       = flag.Float64("mbit", 5, "bit rate of each channel, in Mbit/s")
+	mbit       = flag.Float64("mbit", 5, "bit rate of each channel's highest variant, in Mbit/s")
+	withLadder = flag.Bool("ladder", true, "channels also have the lower variants of weir's named ladders")
 	line       = flag.Float64("line", 20, "line of each viewer, in Mbit/s")
 	trip       = flag.Duration("trip", 40*time.Millisecond, "round trip to a viewer")
 	party      = flag.Int("party", 10, "viewers that one modelled player stands for")
@@ -41,7 +42,7 @@ var (
 func sized(viewers int) Deployment {
 	each := math.Floor(*gbit * 920 * 7 / 10 / *mbit)
 	return Deployment{Edges: int(math.Ceil(float64(viewers) / each)), Zones: *zones, Origins: *origins, Channels: *channels, Cores: *cores,
-		Link: *gbit * 1e9, Bitrate: *mbit * 1e6, Line: *line * 1e6, Steering: *steer, Party: *party,
+		Link: *gbit * 1e9, Bitrate: *mbit * 1e6, Ladder: *withLadder, Line: *line * 1e6, Steering: *steer, Party: *party,
 		ViewerTrip: *trip, ZoneTrip: 10 * time.Millisecond, LocalTrip: 500 * time.Microsecond}
 }
 
@@ -162,8 +163,8 @@ func TestAnUndersizedDeploymentFails(t *testing.T) {
 		"cores":     {change: func(d *Deployment) { d.Cores = 4 }, stalls: true}, // load shedding does not watch the processor
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := sized(viewers)
-			d.Zones, d.Origins, d.Channels = 1, 1, 1
+			d := oneChannel(viewers)
+			d.Ladder = false // players would step down instead
 			c.change(&d)
 			r := simulate(t, d, Scenario{Audience: []Level{{0, 0}, {20 * time.Second, viewers}}, Length: time.Minute})
 			all := r.Between(0, time.Minute)
@@ -184,7 +185,7 @@ func TestATransferTakesAsLongAsItsShareAllows(t *testing.T) {
 	for viewers, want := range map[float64]time.Duration{1: 500 * time.Millisecond, 50: 500 * time.Millisecond, 200: 2 * time.Second} {
 		w := &world{Deployment: Deployment{Cores: 1, Link: 1e9 / payload, Line: 20e6 / payload}, ctx: t.Context()}
 		m, took, done := w.newMachine("e1", 0), time.Duration(0), false
-		for m.viewers.add(1.25e6-1, viewers, func() { done = true }); !done; took += tick {
+		for m.viewers.add(1.25e6-1, viewers, nil, func() { done = true }); !done; took += tick {
 			m.step()
 		}
 		if sent := float64(m.sent.Load()); took != want || math.Abs(sent/viewers/1.25e6-1) > 0.001 {

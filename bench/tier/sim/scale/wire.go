@@ -69,7 +69,7 @@ func (c *wire) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 		size = body.Len()
 	}
 	if isSegment(req.Path) && resp.Status < 300 {
-		scale = w.record.scale
+		scale = w.scaleOf(req.Path)
 	}
 	head := &web.Response{Status: resp.Status, Header: web.NewHeader("ETag", resp.Get("ETag"))}
 	asked := &web.Request{Method: req.Method, Path: req.Path, Query: req.Query}
@@ -156,7 +156,7 @@ func (c *wire) carry(ctx context.Context, to *spool.Writer, body web.Body, scale
 		}
 		p = p[:min(len(p), 1+int(float64(c.to.nodeRate.Load())*piece.Seconds()/scale))]
 		sent := make(chan struct{})
-		c.to.w.post(func() { c.to.nodes.add(float64(len(p))*scale, 1, func() { close(sent) }) })
+		c.to.w.post(func() { c.to.nodes.add(float64(len(p))*scale, 1, nil, func() { close(sent) }) })
 		select {
 		case <-sent:
 		case <-ctx.Done():

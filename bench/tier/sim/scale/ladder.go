@@ -1,0 +1,59 @@
+package scale
+
+import (
+	"fmt"
+	"strings"
+
+	"weir/encoder/ladder"
+)
+
+// A variant is one bit rate of every channel, with its audio.
+type variant struct {
+	name    string  // of its folder
+	bitrate float64 // bit/s
+}
+
+const (
+	topName   = "hd"
+	audioRate = 128e3 // of the AAC that weir encodes
+	floorRate = 60e3  // of the video in which the named ladders end
+	frameRate = 25
+
+	// A variant of the named ladders is left out unless it has at most this share of the top's bit rate.
+	belowTop = 0.8
+)
+
+// variants returns those of each channel, from the highest down.
+func (d *Deployment) variants() []variant {
+	variants := []variant{{topName, d.Bitrate}}
+	if !d.Ladder {
+		return variants
+	}
+	add := func(height int, video float64) {
+		if bitrate := video + audioRate; bitrate <= belowTop*d.Bitrate {
+			variants = append(variants, variant{fmt.Sprintf("%dp", height), bitrate})
+		}
+	}
+	for _, height := range []int{1440, 1080, 720, 480, 360, 240} {
+		add(height, float64(ladder.UsualRate(height, frameRate)))
+	}
+	add(160, floorRate)
+	return variants
+}
+
+// variantOf returns the place in the ladder of the variant that a playlist or a segment belongs to.
+func (w *world) variantOf(path string) int {
+	folder := path[:strings.LastIndexByte(path, '/')]
+	name := folder[strings.LastIndexByte(folder, '/')+1:]
+	for i, v := range w.ladder {
+		if v.name == name {
+			return i
+		}
+	}
+	panic("BUG: no variant has the path " + path)
+}
+
+// scaleOf returns how many bytes each byte of a segment stands for.
+func (w *world) scaleOf(path string) float64 {
+	return w.record.scale * w.ladder[w.variantOf(path)].bitrate / w.Bitrate
+}
