@@ -1,8 +1,254 @@
-// Moves hls.js off an edge that has gone silent.
+// Moves hls.js off an edge that has gone silent, while there is still media in the buffer.
+//
+// An edge that sends nothing may be lost, or may wait for the encoder, or the viewer's line may be down. So the player
+// first asks that edge for the time, which needs no origin. Without a response it asks the other edges of the steering
+// manifest for its playlist, and moves to the first that responds while its own edge is still silent.
 
 import type Hls from "hls.js";
+import type { LoaderContext, PlaylistLoaderContext, SteeringManifest } from "hls.js";
 
-/** Returns the function that releases hls. */
-export function leaveSilentEdges(_hls: Hls, _video: HTMLVideoElement): () => void {
-  return () => {};
+// All times are in milliseconds.
+const checkEvery = 50;
+/** A response may be late by a quarter of the buffer, within these bounds. hls.js itself waits for ten seconds. */
+const leastPatience = 200;
+const mostPatience = 3000;
+/** A search begins anew after so long, since a request that was sent on a dead line is slow to recover. */
+const longestSearch = 5000;
+/** An edge that has told the time may be silent for at least so long again. */
+const leastExcuse = 1000;
+/** For so long, manifests do not send the player back to an edge that it has left. Gossip needs less to notice a loss. */
+const avoidFor = 60_000;
+
+/** The pathway of the host that sent the multivariant playlist. weir's manifests clone all others from it. */
+const entry = "_entry";
+
+/** Call it before hls loads its source. It acts only on steered streams, until the function that it returns is called. */
+export function leaveSilentEdges(hls: Hls, video: HTMLVideoElement): () => void {
+  const { Events } = hls.constructor as typeof Hls;
+  const edges = new Edges(hls, video);
+  const { xhrSetup } = hls.config;
+  const steered = (_: unknown, loaded: { steeringManifest: SteeringManifest }) => edges.steer(loaded.steeringManifest);
+  hls.config.xhrSetup = (xhr, url, context) => {
+    edges.watch(xhr, url, context);
+    return xhrSetup?.(xhr, url, context);
+  };
+  hls.on(Events.STEERING_MANIFEST_LOADED, steered);
+  return () => {
+    hls.off(Events.STEERING_MANIFEST_LOADED, steered);
+    hls.config.xhrSetup = xhrSetup;
+    edges.release();
+  };
+}
+
+/** How long the player has waited for one host. */
+class Silence {
+  /** For each open request, when its next byte is due. */
+  #open = new Map<XMLHttpRequest, number>();
+  /** The same for requests that ended without a response. hls.js repeats those, which must not restart the wait. */
+  #unanswered = Infinity;
+  /** Before this time the host is not late, since it has just shown that it is there. */
+  #excused = 0;
+  /** When the host last sent anything. */
+  heard = 0;
+  /** When it last sent a byte to hls.js. */
+  lastByte = 0;
+
+  get overdue() {
+    const due = Math.min(this.#unanswered, ...this.#open.values());
+    return performance.now() - Math.max(due, this.#excused);
+  }
+
+  /** Follows a request that the host may hold for so long. */
+  follow(xhr: XMLHttpRequest, hold: number) {
+    const hear = () => {
+      this.lastByte = performance.now();
+      this.#open.set(xhr, this.lastByte);
+      this.excuse(0);
+    };
+    xhr.addEventListener("loadstart", () => this.#open.set(xhr, performance.now() + hold));
+    xhr.addEventListener("readystatechange", () => xhr.readyState === xhr.HEADERS_RECEIVED && hear());
+    xhr.addEventListener("progress", ({ loaded }) => loaded && hear());
+    xhr.addEventListener("loadend", () => {
+      const due = this.#open.get(xhr) ?? Infinity;
+      if (!xhr.status && due < performance.now()) this.#unanswered = Math.min(this.#unanswered, due);
+      this.#open.delete(xhr);
+    });
+  }
+
+  /** Notes a sign of life, after which the host may be silent for so long. */
+  excuse(time: number) {
+    this.heard = performance.now();
+    this.#excused = this.heard + time;
+    this.#unanswered = Infinity;
+  }
+}
+
+class Edges {
+  /** The host name of each pathway. */
+  #hosts = new Map<string, string>();
+  /** The pathways of the last manifest. */
+  #priority: string[] = [];
+  /** By host name. */
+  #silences = new Map<string, Silence>();
+  /** When the player left a pathway. */
+  #left = new Map<string, number>();
+  /** The host that the player used at the last check. */
+  #used = "";
+  #manifestUnanswered = false;
+  #search: AbortController | undefined;
+  #timer: ReturnType<typeof setInterval> | undefined;
+
+  constructor(
+    readonly hls: Hls,
+    readonly video: HTMLVideoElement,
+  ) {}
+
+  release() {
+    clearInterval(this.#timer);
+    this.#search?.abort();
+  }
+
+  /** Takes each request of hls.js before it is opened. */
+  watch(xhr: XMLHttpRequest, url: string, context: LoaderContext) {
+    const target = new URL(url, location.href);
+    if (`${context.type}` !== "steering-manifest") {
+      const blocks = (context as PlaylistLoaderContext).deliveryDirectives?.msn !== undefined;
+      this.#silence(target.hostname).follow(xhr, blocks ? this.#untilUpdate : 0);
+      return;
+    }
+    // hls.js would ask a lost edge for ever, and never hear of a drain. Any edge can steer.
+    if (this.#manifestUnanswered && this.#used) {
+      target.hostname = this.#used;
+      xhr.open("GET", target);
+    }
+    xhr.addEventListener("loadend", () => (this.#manifestUnanswered = !xhr.status));
+  }
+
+  /** Takes each manifest before hls.js follows it. */
+  steer(manifest: SteeringManifest) {
+    const priority = manifest["PATHWAY-PRIORITY"];
+    const level = this.hls.levels[0];
+    if (level?.pathwayId === entry) this.#hosts.set(entry, new URL(level.uri).hostname);
+    if (!priority || !this.#hosts.has(entry)) return; // The playlist has steering of its own.
+    for (const clone of manifest["PATHWAY-CLONES"] ?? []) {
+      const host = clone["URI-REPLACEMENT"].HOST;
+      if (host) this.#hosts.set(clone.ID, host.toLowerCase());
+    }
+    this.#priority = [...this.#leftOnesLast(priority)];
+    this.#timer ??= setInterval(() => this.#check(), checkEvery);
+  }
+
+  /** Sorts pathways in place. */
+  #leftOnesLast(pathways: string[]) {
+    const avoided = (id: string) => Number(performance.now() - (this.#left.get(id) ?? -Infinity) < avoidFor);
+    return pathways.sort((a, b) => avoided(a) - avoided(b));
+  }
+
+  #silence(host: string) {
+    const silence = this.#silences.get(host) ?? new Silence();
+    this.#silences.set(host, silence);
+    return silence;
+  }
+
+  get #pathway() {
+    return this.hls.levels[0]?.pathwayId ?? "";
+  }
+
+  /** How long an edge should hold a blocking reload: until the next part, or the next segment. */
+  get #untilUpdate() {
+    const details = this.hls.latestLevelDetails;
+    if (!details) return 0;
+    const step = (this.hls.lowLatencyMode && details.partTarget) || details.targetduration;
+    return 1000 * Math.max(step - details.age, 0);
+  }
+
+  /** The time within which a response normally begins on the viewer's line. */
+  get #normalWait() {
+    return Math.max(2 * this.hls.ttfbEstimate || 0, leastPatience);
+  }
+
+  get #patience() {
+    const buffer = (1000 * (this.hls.mainForwardBufferInfo?.len ?? 0)) / (this.video.playbackRate || 1);
+    return Math.max(Math.min(buffer / 4, mostPatience), this.#normalWait);
+  }
+
+  #check() {
+    const host = this.#hosts.get(this.#pathway);
+    if (!host || !this.hls.loadingEnabled) return;
+    if (host !== this.#used) {
+      const stuck = this.#silence(this.#used).overdue > this.#normalWait;
+      this.#arrive(host);
+      // A manifest has moved the player, and hls.js still waits for a segment from the former edge.
+      if (stuck) this.#restart();
+    }
+    if (this.#search || this.#silence(host).overdue < this.#patience) return;
+    const search = new AbortController();
+    this.#search = search;
+    this.#seekAnother(host, search.signal).finally(() => {
+      search.abort();
+      this.#search = undefined;
+    });
+  }
+
+  #arrive(host: string) {
+    this.#used = host;
+    this.#silence(host).excuse(0);
+    this.#search?.abort();
+  }
+
+  /** Moves the player, if its host does not respond and another does. */
+  async #seekAnother(host: string, signal: AbortSignal) {
+    const playlist = this.hls.loadLevelObj?.uri;
+    const others = this.#priority.filter((id) => (this.#hosts.get(id) ?? host) !== host);
+    if (!playlist || !others.length) return;
+    const silence = this.#silence(host);
+    const began = performance.now();
+    const wait = Math.max(this.#patience / 2, this.#normalWait);
+    const ask = (url: URL, hostname: string, method: string) =>
+      fetch(Object.assign(url, { hostname }), { method, signal, cache: "no-store" }).catch(() => undefined);
+    /** Waits for so long or until something is found, and returns whether the host is still silent. */
+    const staysSilent = async (time: number, found = () => false) => {
+      const end = performance.now() + time;
+      const silent = () => silence.heard < began && !signal.aborted;
+      while (silent() && !found() && performance.now() < end) await new Promise((done) => setTimeout(done, 10));
+      return silent();
+    };
+
+    // An edge that waits for its encoder is asked less and less often.
+    const excuse = Math.min(Math.max(began - silence.lastByte, leastExcuse), longestSearch);
+    ask(new URL("weir-time", playlist), host, "GET").then((response) => response && silence.excuse(excuse));
+    if (!(await staysSilent(wait))) return;
+
+    const asked = performance.now();
+    const responded: string[] = [];
+    for (const id of others) {
+      ask(new URL(playlist), this.#hosts.get(id) ?? "", "HEAD").then((response) => response?.ok && responded.push(id));
+    }
+    if (!(await staysSilent(longestSearch, () => responded.length > 0)) || !responded.length) return;
+    // A slow response means that the line was down. Then the player's own edge is about to respond too.
+    if (!(await staysSilent(Math.min(performance.now() - asked, wait)))) return;
+    responded.some((id) => this.#moveTo(id));
+  }
+
+  /** Returns whether hls.js has moved. It refuses a pathway that has failed in the last five minutes. */
+  #moveTo(id: string) {
+    const from = this.#pathway;
+    this.hls.pathwayPriority = [id, from];
+    if (this.#pathway !== id) {
+      this.#priority = this.#priority.filter((other) => other !== id);
+      return false;
+    }
+    this.#left.set(from, performance.now());
+    this.#left.delete(id);
+    this.hls.pathwayPriority = this.#leftOnesLast([...new Set([id, ...this.#priority, from])]);
+    this.#arrive(this.#hosts.get(id) ?? "");
+    this.#restart();
+    return true;
+  }
+
+  /** Repeats the open requests on the present pathway. The buffer and the position stay. */
+  #restart() {
+    this.hls.stopLoad();
+    this.hls.startLoad(this.video.currentTime, true);
+  }
 }
