@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -35,6 +36,9 @@ type FeedOptions struct {
 	// Pad fills each transport stream segment up to so many bytes with null packets, as an
 	// encoder at a constant bit rate does.
 	Pad int64
+	// Stagger makes each rung's segments of fragmented MP4 so many bytes longer than those of the next, by a free box.
+	// Rungs of one source then differ in their BANDWIDTH. It must be 0, or at least 8.
+	Stagger int
 }
 
 // A Feed pushes scripted live media as FFmpeg pushes them: numbered names from 0 on, init
@@ -66,6 +70,9 @@ func (c Cut) Duration() time.Duration { return time.Duration(c.Units) * Unit }
 func NewFeed(o FeedOptions) (*Feed, error) {
 	if o.Ingest == nil || o.Channel == "" {
 		return nil, errors.New("bench.FeedOptions needs Ingest and Channel")
+	}
+	if o.Stagger != 0 && o.Stagger < 8 {
+		return nil, errors.New("bench.FeedOptions.Stagger must be 0, or at least 8")
 	}
 	if len(o.Rungs) == 0 {
 		o.Rungs = []Rung{{"hi", "hi"}, {"lo", "lo"}}
@@ -141,10 +148,20 @@ func (f *Feed) Bytes(i int, c Cut) []byte {
 
 func (f *Feed) bytes(i int, c Cut) (p []byte, pad io.Reader) {
 	if !f.opts.TS {
-		return f.sources[i].MP4(c.At, c.Units), bytes.NewReader(nil)
+		return f.sources[i].MP4(c.At, c.Units), bytes.NewReader(freeBox(f.opts.Stagger * (len(f.sources) - 1 - i)))
 	}
 	p = f.sources[i].TS(c.At, c.Units)
 	return p, &padding{left: max(0, f.opts.Pad-int64(len(p))) / 188 * 188}
+}
+
+// freeBox returns a box of a size that parsers skip, or nothing for size 0.
+func freeBox(size int) []byte {
+	box := make([]byte, size)
+	if size > 0 {
+		binary.BigEndian.PutUint32(box, uint32(size))
+		copy(box[4:], "free")
+	}
+	return box
 }
 
 // List pushes the playlist of rendition i that ends with c.
