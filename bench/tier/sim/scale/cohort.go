@@ -3,6 +3,7 @@ package scale
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -145,7 +146,7 @@ func (w *world) parse(name string, a *answer) *answer {
 	if a.listing = w.parsed[key]; a.listing == nil {
 		var err error
 		if a.listing, err = w.parseListing(path.Dir(name), a.text); err != nil {
-			return &answer{failure: "invalid playlist"}
+			return &answer{failure: "invalid playlist: " + err.Error()}
 		}
 		w.parsed[key] = a.listing
 	}
@@ -169,6 +170,8 @@ func (w *world) parseListing(dir string, text []byte) (*listing, error) {
 		if _, rest, ok := strings.Cut(string(text), `SERVER-URI="`); ok {
 			uri, _, _ := strings.Cut(rest, `"`)
 			l.steering = path.Join(dir, uri)
+		} else if w.Steering {
+			return nil, errors.New("the edge does not steer it")
 		}
 		return l, nil
 	}

@@ -55,5 +55,5 @@ func (w *world) variantOf(path string) int {
 
 // scaleOf returns how many bytes each byte of a segment stands for.
 func (w *world) scaleOf(path string) float64 {
-	return w.record.scale * w.ladder[w.variantOf(path)].bitrate / w.Bitrate
+	return w.record.scales[w.variantOf(path)]
 }

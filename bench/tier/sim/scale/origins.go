@@ -19,11 +19,15 @@ import (
 	"weir/origin/fleet"
 )
 
-// All variants have the same small segments, which stand for those of their bit rates.
+// Variants have small segments, which stand for those of their bit rates.
 const (
 	source          = "mute"
 	segmentUnits    = 5
 	segmentDuration = segmentUnits * bench.Unit
+
+	// Each variant's segments have so many bytes more than the next one's. Edges take variants that look alike for
+	// backups, and do not steer a playlist that has those.
+	stagger = 64
 )
 
 func channelName(n int) string { return fmt.Sprintf("ch%d", n+1) }
@@ -51,7 +55,10 @@ func (w *world) startOrigins() error {
 	if err != nil {
 		return err
 	}
-	w.record.scale = w.Bitrate / 8 * segmentDuration.Seconds() / float64(len(s.MP4(0, segmentUnits)))
+	for i, v := range w.ladder {
+		size := len(s.MP4(0, segmentUnits)) + stagger*(len(w.ladder)-1-i)
+		w.record.scales = append(w.record.scales, v.bitrate/8*segmentDuration.Seconds()/float64(size))
+	}
 	db, err := records.Open(records.Options{})
 	if err != nil {
 		return err
@@ -111,7 +118,7 @@ func (w *world) publish(ctx context.Context, channel int) error {
 	for _, v := range w.ladder {
 		rungs = append(rungs, bench.Rung{Path: v.name, Source: source})
 	}
-	feed, err := bench.NewFeed(bench.FeedOptions{Ingest: ingest, Channel: channelName(channel), Units: segmentUnits, Rungs: rungs})
+	feed, err := bench.NewFeed(bench.FeedOptions{Ingest: ingest, Channel: channelName(channel), Units: segmentUnits, Rungs: rungs, Stagger: stagger})
 	if err != nil {
 		return err
 	}

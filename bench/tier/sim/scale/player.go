@@ -36,6 +36,7 @@ type player struct {
 	failed   []*edgeNode
 	manifest string // the target of the next steering request
 	polls    int
+	stuck    *request // the last one that weir's player has sent to a lost edge
 
 	playlists  []string // of the variants
 	variant    int      // the place in the ladder of the one that it loads
@@ -109,6 +110,9 @@ func (p *player) steer(then func()) {
 			p.others = pathways
 			if best, ok := p.best(); ok && best.edge != p.media.edge {
 				p.media, p.pathway = connection{edge: best.edge}, best.id
+				if p.stuck != nil && !p.stuck.over {
+					p.stuck.repeat()
+				}
 			} else if ok {
 				p.pathway = best.id
 			}
@@ -213,9 +217,9 @@ func (p *player) buffer() time.Duration { return max(0, p.until-p.w.now) }
 func (p *player) end() {
 	switch r, now := p.w.record, p.w.now; {
 	case p.until == 0:
-		r.Startups = append(r.Startups, r.wait(p.id, p.began, now))
+		r.Startups = append(r.Startups, r.wait(p, p.began, now))
 	case p.until < now:
-		r.Stalls = append(r.Stalls, r.wait(p.id, p.until, now))
+		r.Stalls = append(r.Stalls, r.wait(p, p.until, now))
 	}
 }
 

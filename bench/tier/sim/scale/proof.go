@@ -39,21 +39,21 @@ func LostZone(viewers int) Scenario {
 // aftermath is how long a run goes on after the loss of a zone.
 const aftermath = 90 * time.Second
 
-// Report describes a run of [Peak], and one of [LostZone] with spare edges if that is not nil.
-func Report(peak, spare *Result) report.Report {
+// Report describes a run of [Peak], and any number of runs of [LostZone].
+func Report(peak *Result, lostZones ...*Result) report.Report {
 	zone := peak.Losses[2].At
 	sections := []report.Section{{
 		Text: []string{fmt.Sprintf("This is a simulation: weir's code runs under a fake clock, with models of links, processors and players. "+
-			"No real network was measured. %s viewers watch %d channels of up to %g Mbit/s from %d origins, through %d edges of %g Gbit/s with %d cores in %d zones.",
-			count(float64(peak.viewers(zone))), peak.Channels, peak.Bitrate/1e6, peak.Origins, peak.Edges, peak.Link/1e9, peak.Cores, peak.Zones)},
+			"No real network was measured. %s viewers watch %d channels of up to %g Mbit/s from %d origins, through %d edges of %g Gbit/s with %d cores in %d zones. They use %s.",
+			count(float64(peak.viewers(zone))), peak.Channels, peak.Bitrate/1e6, peak.Origins, peak.Edges, peak.Link/1e9, peak.Cores, peak.Zones, peak.Player.describe())},
 	}, {
 		Title: "The surge, and the loss of an edge and of an origin", Figures: peak.bars(), Plots: peak.Plots(0, zone-segmentDuration),
 		Text: []string{"The edge that is lost fetches the most popular playlist for its zone, and the origin has the most popular channel. " +
 			"Both drop all packets from then on, and do not return. The origin is lost at the instant at which it lists a segment. " + failures(peak.Between(0, zone))},
 	}, peak.lostZone("The loss of a zone")}
-	if spare != nil {
-		more := float64(spare.Edges*peak.viewers(zone))/float64(peak.Edges*spare.viewers(spare.Length)) - 1
-		sections = append(sections, spare.lostZone(fmt.Sprintf("The loss of a zone with %.0f %% spare edges", 100*more)))
+	for _, r := range lostZones {
+		more := float64(r.Edges*peak.viewers(zone))/float64(peak.Edges*r.viewers(r.Length)) - 1
+		sections = append(sections, r.lostZone(fmt.Sprintf("The loss of a zone with %.0f %% spare edges and %s", 100*more, r.Player.describe())))
 	}
 	return report.Report{Title: "weir at scale, simulated", Sections: append(sections, report.Section{Title: "What is simulated", List: peak.assumptions()})}
 }
@@ -92,6 +92,7 @@ func (r *Result) bars() (figures []report.Figure) {
 func (r *Result) stalls(when string, s Span) []report.Figure {
 	return []report.Figure{{Name: "Viewers who stalled " + when, Value: count(float64(len(s.Stalls) * r.Party))},
 		{Name: "Their time without video: median, longest", Value: seconds(quantile(s.Stalls, 0.5)) + ", " + seconds(quantile(s.Stalls, 1))},
+		{Name: "Those of them who watch another channel than the most popular", Value: count(float64(s.OthersStalled * r.Party))},
 		{Name: "Viewers who stepped down " + when, Value: count(float64(s.SteppedDown * r.Party))},
 		{Name: "Mean bit rate of those who play: lowest, last", Value: megabits(s.LeastBitrate) + ", " + megabits(s.Bitrate)}}
 }
@@ -182,7 +183,7 @@ func (r *Result) assumptions() []string {
 			"Gossip has no delay, compression or encryption, and an edge receives each message about a member only once. An edge renews its steering table once a second. " +
 			"A publisher switches to another origin at once. Links lose no packets and have no queues. Memory is not modelled.",
 		fmt.Sprintf("Media: each channel has variants of %s, audio included, with segments of %v and without low latency. Each byte of a segment of the highest stands for %.0f. "+
-			"The nth channel has 1/n of the viewers of the first.", strings.Join(bitrates, ", "), segmentDuration, r.scale),
+			"The nth channel has 1/n of the viewers of the first.", strings.Join(bitrates, ", "), segmentDuration, r.scales[0]),
 		fmt.Sprintf("Links: the transfers of a machine share its outgoing link evenly, of which %.0f %% is payload. Round trips take %v within a zone, %v between zones "+
 			"and %v to a viewer, whose line has %g Mbit/s. These four are assumptions, not measurements. A viewer's connection takes a round trip each for TCP and TLS, "+
 			"and more for slow start. The links between zones have no limit.", 100*payload, r.LocalTrip, r.ZoneTrip, r.ViewerTrip, r.Line/1e6),
@@ -199,7 +200,17 @@ func (r *Result) assumptions() []string {
 		fmt.Sprintf("A request fails by an error or after %v without a response. The player retries once, at the next edge of its steering manifest or else at another "+
 			"address from DNS, which drops a lost edge after %v. If that fails too, the request counts as not served, and the player goes on after %v.",
 			playerTimeout, dnsLag, errorPause),
+		fmt.Sprintf("A stock player does only that. weir's player also suspects an edge that is silent for %.0f %% of its buffer, and asks it for the time. Without a response it asks "+
+			"the other edges of its manifest for the playlist, and moves to the first that serves it. These requests are not counted. "+
+			"It has the same buffer as the stock player.", 100*patienceShare),
 	}
+}
+
+func (p Player) describe() string {
+	if p == Weir {
+		return "weir's player"
+	}
+	return "a stock player"
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }

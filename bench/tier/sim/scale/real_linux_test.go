@@ -61,7 +61,7 @@ func TestTheModelAgainstRealProcesses(t *testing.T) {
 		return
 	}
 	n := *checkViewers
-	d := Deployment{Edges: 5, Zones: 1, Origins: 1, Channels: 2, Cores: 2, Bitrate: 5e6, Line: 20e6, Party: 1}
+	d := Deployment{Edges: 5, Zones: 1, Origins: 1, Channels: 2, Cores: 2, Bitrate: 5e6, Line: 20e6, Party: 1, Player: Stock}
 	d.Link = float64(n) / float64(d.Edges) * d.Bitrate / bandwidthShare / 0.55 // four edges are at the planned load
 	s := Scenario{Audience: []Level{{0, n / 50}, {5 * time.Second, n / 50}, {20 * time.Second, n / 2}, {35 * time.Second, n}},
 		Losses: []Loss{{45 * time.Second, Edge}}, Length: time.Minute}

@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// handshakeTrips is the round trips of the first request on a connection, with those of TCP and TLS 1.3.
+const handshakeTrips = 3
+
 // A request is one try of a player: the handshakes, the round trip, the processor, weir's edge, and the link.
 type request struct {
 	p      *player
@@ -28,12 +31,16 @@ func (r *request) send() {
 	r.edge, r.began = c.edge, w.now
 	trips, work := 1.0, cpuPerRequest
 	if !c.open {
-		c.open, trips, work = true, 3, cpuPerHandshake // TCP and TLS 1.3
+		c.open, trips, work = true, handshakeTrips, cpuPerHandshake
 	}
 	if !c.warm && isSegment(r.target) {
 		c.warm, trips = true, trips+math.Floor(math.Log2(1+w.Line/8*w.ViewerTrip.Seconds()/firstFlight))
 	}
 	w.after(time.Duration(trips*float64(w.ViewerTrip))+r.edge.charge(work*float64(w.Party)), r.arrive)
+}
+
+func (r *request) sendRetry() {
+	(&request{p: r.p, c: r.c, target: r.target, done: r.done, retry: true}).send()
 }
 
 func (r *request) arrive() {
@@ -93,6 +100,9 @@ func (r *request) transfer(a *answer) {
 func (r *request) lost() {
 	if w := r.p.w; w.scenario.Silent {
 		w.after(playerTimeout, func() { r.finish(timedOut) })
+		if w.Player == Weir && r.c == &r.p.media {
+			r.suspect()
+		}
 	} else {
 		w.after(tick, func() { r.finish(reset) })
 	}
@@ -105,7 +115,7 @@ func (r *request) finish(a *answer) {
 	p, c, e := r.p, r.c, r.edge
 	if r.over = true; a.failure != "" {
 		if p.leave(c, e); !r.retry {
-			(&request{p: p, c: c, target: r.target, done: r.done, retry: true}).send()
+			r.sendRetry()
 			return
 		}
 	} else if isSegment(r.target) {

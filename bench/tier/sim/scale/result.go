@@ -22,7 +22,7 @@ type Result struct {
 	Real     int // requests that players made of weir's edges
 
 	began   time.Duration // on the world's clock
-	scale   float64       // how many bytes each byte of a segment of the highest variant stands for
+	scales  []float64     // by variant: how many bytes each byte of a segment stands for
 	current Second
 	fetches map[fetch]tally   // from origins
 	copies  map[sending]tally // of segments, to peers
@@ -43,8 +43,8 @@ type Second struct {
 
 // A Wait is a time for which the viewers of one player saw no video.
 type Wait struct {
-	Player     int
-	From, Took time.Duration
+	Player, Channel int
+	From, Took      time.Duration
 }
 
 // A Step is a player's switch to a lower variant.
@@ -84,8 +84,8 @@ func newResult(d Deployment, s Scenario) *Result {
 // start forgets the warm-up.
 func (r *Result) start(now time.Duration) { r.began, r.current = now, Second{} }
 
-func (r *Result) wait(player int, from, to time.Duration) Wait {
-	return Wait{player, from - r.began, to - from}
+func (r *Result) wait(p *player, from, to time.Duration) Wait {
+	return Wait{p.id, p.channel, from - r.began, to - from}
 }
 
 func (r *Result) stepDown(player int, now time.Duration) {
@@ -159,9 +159,10 @@ type Span struct {
 	Startups []time.Duration // of the players that arrived in it, in order
 	Stalls   []time.Duration // how long each player that stalled did so in all, in order
 
-	MostStalled  float64 // viewers at once
-	SteppedDown  int     // players that did so at least once
-	LeastBitrate float64 // of any second in which viewers play
+	MostStalled   float64 // viewers at once
+	OthersStalled int     // players that stalled on another channel than the most popular, whose origin the losses take
+	SteppedDown   int     // players that did so at least once
+	LeastBitrate  float64 // of any second in which viewers play
 
 	// How often a zone fetched one object from an origin, at most.
 	MostFetches, MostPlaylistFetches int
@@ -198,9 +199,13 @@ func (r *Result) Between(from, to time.Duration) Span {
 	slices.Sort(sum.Startups)
 	stalled := map[int]time.Duration{}
 	for _, w := range r.Stalls {
-		if within(w.From) {
-			stalled[w.Player] += w.Took
+		if !within(w.From) {
+			continue
 		}
+		if stalled[w.Player] == 0 && w.Channel > 0 {
+			sum.OthersStalled++
+		}
+		stalled[w.Player] += w.Took
 	}
 	sum.Stalls = slices.Sorted(maps.Values(stalled))
 	stepped := map[int]bool{}

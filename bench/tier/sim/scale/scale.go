@@ -10,6 +10,7 @@ package scale
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -27,6 +28,7 @@ type Deployment struct {
 	Ladder   bool    // below that, channels have the variants of weir's named ladders
 	Line     float64 // bit/s of each viewer
 	Steering bool    // players follow Content Steering; otherwise they play where DNS sends them
+	Player   Player  // of all viewers
 
 	// Party is how many viewers one modelled player stands for. The larger it is, the faster the run, and the less
 	// evenly chance spreads viewers over the edges.
@@ -34,6 +36,15 @@ type Deployment struct {
 
 	ViewerTrip, ZoneTrip, LocalTrip time.Duration // round trips: from a viewer, between zones, within a zone
 }
+
+// A Player is a kind of player. Both kinds choose variants alike.
+type Player string
+
+// The players.
+const (
+	Stock Player = "stock" // waits for a time-out, as hls.js does without settings
+	Weir  Player = "weir"  // leaves a silent edge while it still has a buffer
+)
 
 // A Scenario is what happens to a deployment. Its times count from the first viewer.
 type Scenario struct {
@@ -110,6 +121,9 @@ const warmUp = 20 * time.Second
 func Run(ctx context.Context, d Deployment, s Scenario, progress func(*Result)) (*Result, error) {
 	if min(d.Zones, d.Origins, d.Channels, d.Cores, d.Party, len(s.Audience)) < 1 || d.Edges < d.Zones || min(d.Link, d.Bitrate, d.Line) <= 0 {
 		return nil, errors.New("scale: each number of the deployment must be positive, and each zone needs an edge")
+	}
+	if d.Player != Stock && d.Player != Weir {
+		return nil, fmt.Errorf("scale: the player is %q, and must be %s or %s", d.Player, Stock, Weir)
 	}
 	time.Sleep(time.Until(birth))
 	ctx, cancel := context.WithCancel(ctx)

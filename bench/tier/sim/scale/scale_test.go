@@ -23,8 +23,8 @@ var (
 	plotFile   = flag.String("plot", "", "also write four of the plots to this SVG `file`")
 	viewers    = flag.Int("viewers", 1_000_000, "viewers at the peak")
 	edges      = flag.Int("edges", 0, "edges; 0: as many as docs/capacity.md says")
-	spare      = flag.Int("spare", 50, "lose a zone once more with so many `percent` more edges; 0: do not")
-	shrink     = flag.Int("shrink", 5, "divide the viewers and edges of that run by this")
+	spare      = flag.Int("spare", 50, "then lose a zone with each player, as planned and with so many `percent` more edges; 0: do not")
+	shrink     = flag.Int("shrink", 5, "divide the viewers and edges of those runs by this")
 	zones      = flag.Int("zones", 3, "zones")
 	origins    = flag.Int("origins", 3, "origins")
 	channels   = flag.Int("channels", 3, "channels")
@@ -36,13 +36,14 @@ var (
 	trip       = flag.Duration("trip", 40*time.Millisecond, "round trip to a viewer")
 	party      = flag.Int("party", 10, "viewers that one modelled player stands for")
 	steer      = flag.Bool("steering", true, "players follow Content Steering")
+	playerKind = flag.String("player", string(Stock), "the player of the first run: stock or weir")
 )
 
 // sized returns the deployment of the flags, with the edges that docs/capacity.md plans for an audience.
 func sized(viewers int) Deployment {
 	each := math.Floor(*gbit * 920 * 7 / 10 / *mbit)
 	return Deployment{Edges: int(math.Ceil(float64(viewers) / each)), Zones: *zones, Origins: *origins, Channels: *channels, Cores: *cores,
-		Link: *gbit * 1e9, Bitrate: *mbit * 1e6, Ladder: *withLadder, Line: *line * 1e6, Steering: *steer, Party: *party,
+		Link: *gbit * 1e9, Bitrate: *mbit * 1e6, Ladder: *withLadder, Line: *line * 1e6, Steering: *steer, Player: Player(*playerKind), Party: *party,
 		ViewerTrip: *trip, ZoneTrip: 10 * time.Millisecond, LocalTrip: 500 * time.Microsecond}
 }
 
@@ -89,10 +90,16 @@ func TestScale(t *testing.T) {
 		d.Edges = *edges
 	}
 	peak := simulate(t, d, Peak(*viewers, time.Minute))
-	write(t, peak, nil) // in case the second run is interrupted
+	write(t, peak, nil) // after each run, in case the next is interrupted
 	if *spare > 0 {
-		d.Edges = max(d.Zones, (d.Edges*(100+*spare)-1)/(100**shrink)+1)
-		write(t, peak, simulate(t, d, LostZone(*viewers / *shrink)))
+		var lostZones []*Result
+		for _, more := range []int{0, *spare} {
+			d.Edges = max(d.Zones, (peak.Edges*(100+more)-1)/(100**shrink)+1)
+			for _, d.Player = range []Player{Stock, Weir} {
+				lostZones = append(lostZones, simulate(t, d, LostZone(*viewers / *shrink)))
+				write(t, peak, lostZones)
+			}
+		}
 	}
 	for _, f := range peak.bars() {
 		if f.Missed {
@@ -102,8 +109,8 @@ func TestScale(t *testing.T) {
 }
 
 // write writes the report and the plot, and prints the figures of the last run.
-func write(t *testing.T, peak, spare *Result) {
-	r := Report(peak, spare)
+func write(t *testing.T, peak *Result, lostZones []*Result) {
+	r := Report(peak, lostZones...)
 	var page, image bytes.Buffer
 	err := errors.Join(r.WriteHTML(&page), os.WriteFile(*reportFile, page.Bytes(), 0o644))
 	if *plotFile != "" {
@@ -113,8 +120,8 @@ func write(t *testing.T, peak, spare *Result) {
 		t.Error(err)
 	}
 	sections := r.Sections[1:3]
-	if spare != nil {
-		sections = r.Sections[3:4]
+	if n := len(lostZones); n > 0 {
+		sections = r.Sections[2+n : 3+n]
 	}
 	for _, s := range sections {
 		fmt.Printf("\n%s\n%s\n", s.Title, s.Text[0])
