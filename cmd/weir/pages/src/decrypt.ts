@@ -13,10 +13,14 @@ const base64url = (bytes: Uint8Array | null) =>
 
 const json = (value: object) => new TextEncoder().encode(JSON.stringify(value)).buffer as ArrayBuffer;
 
-/** Returns settings for one instance of hls.js. `open` opens its request for one of weir's own keys. */
+/**
+ * Returns settings for one instance of hls.js. `open` opens its request for one of weir's own keys, and `loader` loads
+ * its playlists.
+ */
 export function decryption(
   engine: typeof Hls,
   open = (xhr: XMLHttpRequest, url: string) => xhr.open("GET", url),
+  loader = engine.DefaultConfig.loader,
 ): Partial<HlsConfig> {
   const drmSystems: Record<string, object> = {};
 
@@ -41,7 +45,7 @@ export function decryption(
     });
   };
 
-  class Reader extends engine.DefaultConfig.loader {
+  class Reader extends loader {
     load(...[context, config, callbacks]: Parameters<InstanceType<HlsConfig["loader"]>["load"]>) {
       super.load(context, config, {
         ...callbacks,

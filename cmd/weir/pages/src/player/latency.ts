@@ -1,44 +1,158 @@
-// How hls.js stays close to live. The distance is the playlist's PART-HOLD-BACK, which liveSyncDuration would override.
+// Decides how far behind live a viewer plays, and how fast, to get there. It never skips. It knows nothing of the
+// browser or of hls.js: live.ts tells it what happens, and does what it says. All times are seconds.
 
-import type Hls from "hls.js";
-import type { HlsConfig } from "hls.js";
+import type { Preference } from "./preference.ts";
 
-// Two settings keep their defaults on purpose:
-// - maxLiveSyncPlaybackRate changes the rate three times a second, and each change adds about 20 ms of latency.
-// - With a backBufferLength, hls.js 1.7.4 forgets which parts it has, and stalls about once a minute.
-export const lowLatency: Partial<HlsConfig> = {
-  // Fragmented MP4 passes through unchanged, and a worker takes a tenth of a second to start.
-  enableWorker: false,
-  // Otherwise hls.js loads the first segment twice.
-  testBandwidth: false,
-  // After each stall hls.js stays this many seconds further behind.
-  liveSyncOnStallIncrease: 0.25,
-};
-
-/** Keeps a stream with parts at its target latency, until the function that it returns is called. */
-export function keepUp(hls: Hls, video: HTMLVideoElement): () => void {
-  const started = performance.now();
-  let late = 0; // checks in a row
-  const timer = setInterval(() => {
-    const details = hls.latestLevelDetails;
-    if (!details?.live || !details.partTarget || !video.played.length || video.paused || video.seeking) return;
-    const behind = hls.latency - (hls.targetLatency ?? 0);
-    const buffer = hls.mainForwardBufferInfo?.len ?? 0;
-    if (performance.now() - started < 5000) {
-      // hls.js stays as late as its start took. A step in the first seconds looks like a part of that start.
-      if (behind > 0.1 && buffer > behind + 0.6) video.currentTime += behind;
-    } else if (video.playbackRate > 1) {
-      if (behind < 0.05 || buffer < 0.4) video.playbackRate = 1;
-    } else {
-      late = behind > 0.25 ? late + 1 : 0;
-      if (late < 8) return;
-      late = 0;
-      if (behind > details.targetduration && hls.liveSyncPosition) video.currentTime = hls.liveSyncPosition;
-      else if (buffer > 0.6) video.playbackRate = 1.1;
-    }
-  }, 250);
-  return () => {
-    clearInterval(timer);
-    video.playbackRate = 1;
-  };
+/** What a live playlist offers. */
+export interface Offer {
+  /** The least distance from its end that it allows. */
+  holdBack: number;
+  /** Its target duration. */
+  segment: number;
+  /** Its part target, or 0 without parts. */
+  part: number;
+  /** How much it lists. */
+  window: number;
 }
+
+/** How playback stands. */
+export interface Moment {
+  now: number;
+  /** From the picture to the playlist's end. */
+  distance: number;
+  /** From the picture to the buffer's end. */
+  buffer: number;
+  /** Since the playlist last grew. */
+  age: number;
+  /** Whether the line has little more than the stream needs. */
+  weak: boolean;
+}
+
+/** The distance on a weak line, which outlasts the usual dips of a mobile network. */
+const steadyDistance = 10;
+/** How long a line has to be good before the player returns. Each stall doubles that, up to the second figure. */
+const [leastPatience, mostPatience] = [30, 240];
+/** Speeds that few viewers notice. The brisk one is for a short while, or for a viewer who wants the lowest latency. */
+const speeds = { slow: 0.92, gentle: 1.05, brisk: 1.1 };
+
+export class Policy {
+  preference: Preference = "auto";
+  /** The speed at which to play. */
+  speed = 1;
+  /** Whether to load parts. Whole segments cost a weak line fewer round trips. */
+  parts = true;
+  /** Whether filling the buffer comes before the quality. */
+  filling = false;
+
+  /** The distance that past dips call for, and when they last did. */
+  #reserve: number;
+  #needed: number;
+  #patience = leastPatience;
+  /** For how long the line still counts as weak. That grows while it is, so one slow download has no lasting effect. */
+  #doubt: number;
+  /** The least lag of the downloads behind the playlist, and by how much the present dip has exceeded it. */
+  #leastLag = Infinity;
+  #dip = 0;
+  #observed: number;
+
+  /** `reserve` and `weak` are what is known of the line already. */
+  constructor(now: number, reserve: number, weak: boolean) {
+    this.#reserve = reserve;
+    this.#doubt = weak ? 1 : 0;
+    this.#needed = this.#observed = now;
+  }
+
+  /** The distance that the line's dips call for, whatever the channel. */
+  get reserve() {
+    return this.#reserve;
+  }
+
+  /** Returns the distance at which to play. */
+  target(offer: Offer): number {
+    if (this.preference === "lowest") return offer.holdBack;
+    const steady = Math.max(steadyDistance, 3 * offer.segment);
+    const forDips = Math.min(Math.max(this.#reserve, 2 * this.#dip), 1.5 * steady);
+    const wanted = this.preference === "steady" || this.#doubt > 0 ? Math.max(steady, forDips) : forDips;
+    return Math.max(offer.holdBack, Math.min(wanted, deepest(offer)));
+  }
+
+  /**
+   * Returns the distance at which to continue after an interruption that has left the viewer so far behind. They miss
+   * only what the playlist has lost. After a long absence they want to see the present.
+   */
+  landing(offer: Offer, distance: number): number {
+    if (distance > 2 * offer.window) return this.target(offer);
+    return Math.max(offer.holdBack, Math.min(distance, deepest(offer)));
+  }
+
+  /** Sets `parts` and `filling` for playing at a distance. */
+  place(offer: Offer, distance: number, buffer: number) {
+    const limit = this.parts ? 2.75 : 2.25;
+    this.parts = offer.part > 0 && distance < limit * offer.segment;
+    const wary = this.#doubt > 0 || this.#reserve > 0;
+    this.filling = wary && !this.parts && buffer < 0.4 * Math.min(distance, this.target(offer));
+  }
+
+  /** Notes a seek. What it has crossed was a gap in the stream, or more than a buffer could have bridged. */
+  sought() {
+    this.#leastLag = Infinity;
+    this.#dip = 0;
+  }
+
+  /** Notes that the picture has stopped for lack of media. */
+  stalled() {
+    if (this.#reserve > 0) this.#patience = Math.min(2 * this.#patience, mostPatience);
+  }
+
+  /** Learns from a moment of playback, and sets `speed`, `parts` and `filling`. */
+  observe(offer: Offer, moment: Moment) {
+    const passed = moment.now - this.#observed;
+    this.#observed = moment.now;
+    this.#doubt = Math.max(0, Math.min(this.#doubt + (moment.weak ? passed : -passed), leastPatience));
+    this.#measureDip(offer, moment);
+    this.place(offer, moment.distance, moment.buffer);
+    this.speed = this.#speedFor(offer, moment);
+  }
+
+  /** The seconds of media that one request brings. */
+  #step(offer: Offer) {
+    return this.parts ? offer.part : offer.segment;
+  }
+
+  /** In a dip, downloads fall behind the playlist. An encoder that pauses causes none, since its playlist waits too. */
+  #measureDip(offer: Offer, { now, distance, buffer }: Moment) {
+    const lag = distance - buffer;
+    this.#leastLag = Math.min(this.#leastLag, lag);
+    const late = lag - this.#leastLag - this.#step(offer);
+    if (late > 0) {
+      this.#dip = Math.max(this.#dip, late);
+      return;
+    }
+    const needed = 2 * this.#dip;
+    this.#dip = 0;
+    if (needed > offer.holdBack && needed > 0.75 * this.#reserve) {
+      this.#reserve = Math.max(this.#reserve, needed);
+      this.#needed = now;
+    } else if (now - this.#needed > this.#patience) {
+      this.#reserve = 0;
+    }
+  }
+
+  /** Each change of speed costs about 20 ms, so a speed lasts until the target is reached. */
+  #speedFor(offer: Offer, { distance, buffer, age }: Moment): number {
+    const step = this.#step(offer);
+    if (age > 3 * step) return 1; // Nobody knows where live is.
+    const target = this.target(offer);
+    const excess = distance + age - target;
+    if (this.speed < 1) return excess < 0 ? this.speed : 1;
+    if (this.speed > 1) return excess > 0.05 && buffer > 0.35 * target ? this.speed : 1;
+
+    const tolerance = this.parts ? 0.25 : offer.segment;
+    if (excess < -tolerance && target > offer.holdBack) return speeds.slow;
+    if (excess < tolerance || buffer < 0.55 * target) return 1;
+    return this.preference === "lowest" || excess < 1.5 ? speeds.brisk : speeds.gentle;
+  }
+}
+
+/** The largest distance at which a player still gets each segment before it leaves the playlist. */
+const deepest = ({ window, segment }: Offer) => window - 1.5 * segment;

@@ -1,17 +1,22 @@
 // Plays a stream in a video element, by hls.js, Shaka or natively, and loads it again after a failure.
 
 import { signal } from "@preact/signals";
-import Hls from "hls.js";
+import type Hls from "hls.js";
 import { cannotDecrypt, decryption, type Locked, lockOf } from "../decrypt.ts";
 import { newShaka, type Shaka, type ShakaError, shakaLock, statusOf } from "./dash.ts";
-import { keepUp, lowLatency } from "./latency.ts";
+import { leaveSilentEdges } from "./edges.ts";
+import { pageLine } from "./line.ts";
 import { wantsDASH } from "./link.ts";
+import { Live } from "./live.ts";
 import { inspect } from "./playlists.ts";
+import { preference } from "./preference.ts";
 import { isFinal, isRefusal, type Problem, problemOf } from "./problem.ts";
 import { cmcd, Reports } from "./reports.ts";
+import { loadHls } from "./scripts.ts";
+import { HeadStart, measureLine, quickStart } from "./start.ts";
 
 /** An iPhone has no MediaSource. Its own player saves power, and has AirPlay. */
-export const native = !("MediaSource" in window && Hls.isSupported());
+export const native = !("MediaSource" in window);
 
 export interface Source {
   /** The multivariant playlist. The MPD lies beside it. */
@@ -43,8 +48,12 @@ export class Playback {
   #loads = 0;
   #attempts = 0;
   #broken: Problem | undefined; // The engine has given up, though it may still have media in its buffer.
+  #badMedia = false; // It did so for what it has loaded.
   #asking = false;
   #moved = 0; // when the video last advanced
+  #encrypted = false; // The native player has met media that it cannot decrypt.
+  #live: Live | undefined;
+  #resume: number | undefined; // the date at which a channel was interrupted
   #release: (() => void) | undefined;
   #detached: Promise<unknown> | undefined; // Shaka takes a while to free the element.
 
@@ -60,13 +69,20 @@ export class Playback {
     // A native player requests no licences. An iPhone can also run hls.js, through its ManagedMediaSource.
     on("encrypted", () => {
       if (!this.native) return;
-      this.native = !Hls.isSupported();
-      if (this.native) this.#fail(cannotDecrypt());
-      else this.load();
+      this.#encrypted = true;
+      this.native = false;
+      this.load();
     });
     on("error", () => {
       this.reports.error(`media error ${video.error?.code}`);
+      this.#badMedia = true;
       this.#fail();
+    });
+    let preferred = preference.value;
+    preference.subscribe((choice) => {
+      if (choice === preferred) return;
+      preferred = choice;
+      if (this.#loads && this.source.live && this.wanted) this.load(this.source);
     });
     let time = 0;
     setInterval(() => {
@@ -108,10 +124,21 @@ export class Playback {
     return this.source.live && this.video.played.length && seconds > 0 && seconds < 3600 ? seconds : undefined;
   }
 
+  /** Whether a channel plays much further behind live than the line calls for. */
+  get late() {
+    return this.#live?.late ?? false;
+  }
+
   /** The times of the video element to which it can seek. */
   get range() {
     const { seekable } = this.video;
     return this.shaka.value?.seekRange() ?? { start: 0, end: seekable.length ? seekable.end(0) : 0 };
+  }
+
+  /** Shaka and native players find no latency by themselves, but they can play a channel's steady form. */
+  get #preferredURL() {
+    const { url, live } = this.source;
+    return live && preference.value === "steady" ? url.replace(/index(?=\.m3u8($|\?))/, "steady") : url;
   }
 
   get #stalled() {
@@ -121,6 +148,9 @@ export class Playback {
   /** Plays a source, or else the present one from where it stands. */
   load(source?: Source) {
     this.#stop();
+    // Media that have failed would fail again, so a channel then continues live.
+    if (source || this.#badMedia || this.#attempts >= maxAttempts) this.#resume = undefined;
+    this.#badMedia = false;
     this.source = source ?? this.source;
     const { url, position } = this.source;
     const video = this.video;
@@ -129,7 +159,7 @@ export class Playback {
     this.#attempts++;
     this.reports.start();
     if (this.native) {
-      video.src = position ? `${url}#t=${position}` : url;
+      video.src = position ? `${url}#t=${position}` : this.#preferredURL;
       this.#play();
     } else if (wantsDASH) {
       this.#loadDASH();
@@ -138,30 +168,54 @@ export class Playback {
     }
   }
 
-  #loadHLS() {
+  async #loadHLS() {
+    const load = this.#loads;
+    const headStart = new HeadStart(this.url);
+    const engine = await loadHls().catch(() => undefined);
+    if (load !== this.#loads) return;
+    if (!engine) {
+      this.#broken = "unreachable";
+      this.#ask();
+    } else if (engine.isSupported()) {
+      this.#startHLS(engine, headStart);
+    } else if (this.#encrypted) {
+      this.#fail(cannotDecrypt());
+    } else {
+      this.native = true;
+      this.load();
+    }
+  }
+
+  #startHLS(engine: typeof Hls, headStart: HeadStart) {
     const { url, live, position } = this.source;
-    const hls = new Hls({
-      ...lowLatency,
-      ...decryption(Hls),
+    const { Events, ErrorTypes, ErrorDetails } = engine;
+    const line = pageLine();
+    const loader = headStart.loader(engine.DefaultConfig.loader);
+    const hls = new engine({
+      ...quickStart(line),
+      ...decryption(engine, undefined, loader),
+      loader,
       cmcd: cmcd(),
       startPosition: position ?? -1,
       liveDurationInfinity: live,
       capLevelToPlayerSize: true,
     });
-    hls.once(
-      Hls.Events.LEVEL_LOADED,
-      (_, { details }) => live && !details.live && queueMicrotask(() => this.#offAir()),
-    );
-    hls.on(Hls.Events.ERROR, (_, error) => {
+    hls.once(Events.LEVEL_LOADED, (_, { details }) => live && !details.live && queueMicrotask(() => this.#offAir()));
+    hls.on(Events.ERROR, (_, error) => {
       const { type, details, fatal, response } = error;
-      const failed = type === Hls.ErrorTypes.NETWORK_ERROR && details !== Hls.ErrorDetails.INTERNAL_ABORTED;
+      const failed = type === ErrorTypes.NETWORK_ERROR && details !== ErrorDetails.INTERNAL_ABORTED;
       // The player of a channel that is off air has no error to report.
       if ((fatal || failed) && (hls.levels.length || !response?.code)) this.reports.error(details);
       const lock = lockOf(error);
+      this.#badMedia ||= fatal && !failed;
       if (fatal || (lock && lock !== "unlicensed")) this.#fail(lock);
       else if (response?.code === 403) this.#ask();
     });
-    this.#release = live ? keepUp(hls, this.video) : undefined;
+    measureLine(hls, line);
+    headStart.requestAudio(hls);
+    const restart = () => this.hls.value === hls && this.load();
+    this.#live = live ? new Live(hls, this.video, { line, from: this.#resume, restart }) : undefined;
+    this.#release = leaveSilentEdges(hls, this.video);
     this.hls.value = hls;
     hls.loadSource(url);
     hls.attachMedia(this.video);
@@ -169,7 +223,8 @@ export class Playback {
   }
 
   async #loadDASH() {
-    const { url, live, position } = this.source;
+    const { live, position } = this.source;
+    const url = this.#preferredURL;
     const load = this.#loads;
     const failed = (error: ShakaError, fatal = error.severity === 2) => {
       if (load !== this.#loads) return;
@@ -226,9 +281,13 @@ export class Playback {
     const video = this.video;
     if (!this.source.live && video.readyState > 0)
       this.source = { ...this.source, position: video.currentTime - this.range.start };
+    if (video.played.length) this.#resume = this.date;
     this.#loads++;
     this.#asking = false;
+    this.#live?.release();
+    this.#live = undefined;
     this.#release?.();
+    this.#release = undefined;
     this.hls.value?.destroy();
     this.hls.value = undefined;
     this.#detach();
@@ -261,6 +320,7 @@ export class Playback {
     const load = this.#loads;
     let last: { tail: string; at: number } | undefined;
     for (let round = 0; ; round++) {
+      const asked = performance.now();
       const found = await inspect(this.url).catch(problemOf);
       if (load !== this.#loads) return;
       let problem = typeof found === "string" ? found : undefined;
@@ -283,7 +343,8 @@ export class Playback {
       } else {
         // Loading a playlist that does not grow would repeat its last segments.
         last ??= { tail: found.tail, at: performance.now() };
-        if (performance.now() - last.at > 2000 * found.target) problem = "off_air";
+        // A response may have been long on its way, so only the time until the request counts.
+        if (asked - last.at > 2000 * found.target) problem = "off_air";
       }
       // A video that stands at the end of its buffer may still report that it has data.
       const stands = this.video.readyState < 3 || this.video.ended || this.#stalled > stallAsks;

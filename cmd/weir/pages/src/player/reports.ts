@@ -13,6 +13,11 @@ export function cmcd(includeKeys: Keys = ["bl", "br", "d", "mtp", "ot", "sf", "s
   return { version: 2, sessionId: sid, includeKeys } as const;
 }
 
+/** Names the session in a request that the page makes for an engine. The edge would otherwise count a second viewer. */
+export function withSession(url: string): string {
+  return `${url}${url.includes("?") ? "&" : "?"}CMCD=${encodeURIComponent(`sid="${sid}",su,v=2`)}`;
+}
+
 /** What the reports need to know of a player. */
 interface Player {
   readonly url: string;

@@ -66,7 +66,7 @@ export class Timeshift {
   }
 
   get isLive() {
-    return this.playback.source.live && !this.#pinned;
+    return this.playback.source.live && !this.#pinned && !this.playback.late;
   }
 
   /** Finds the start of the recording, at most once a minute. The depth is in seconds, if the catalogue has it. */
@@ -105,7 +105,7 @@ export class Timeshift {
     this.#timer = 0;
     this.#pinned = undefined;
     if (date > this.now - nearLive) {
-      if (!playback.source.live || wanted === Infinity || !playback.wanted)
+      if (!playback.source.live || wanted === Infinity || !playback.wanted || playback.late)
         playback.load({ url: this.url, live: true });
     } else if (!playback.source.live && !ended && position >= start && position < end) {
       playback.video.currentTime = position;

@@ -1,0 +1,88 @@
+// What is known of the viewer's line. The browser keeps it for the next channel.
+
+/** Below so many bits a second, a line is most likely a mobile one, whose rate varies a lot. */
+const weakRate = 4e6;
+/** A smaller download says more about the browser than about the line. */
+const leastBytes = 32_000;
+/** What TCP sends in the first round trip after a pause (RFC 6928). Each further one doubles it. */
+const initialWindow = 14_600;
+/** For how many seconds a rate is worth knowing, and the reserve that dips called for. */
+const lasts = { rate: 7 * 24 * 3600, reserve: 600 };
+
+const key = "weir-line";
+
+/** Returns the bits a second of a line that took so long from a response's first byte to its last. */
+export function rateOf(bytes: number, seconds: number, roundTrip: number): number {
+  let rest = bytes;
+  let left = seconds;
+  // While the window is less than the line carries, a round trip is spent waiting.
+  for (let window = initialWindow; window < rest && window * left < rest * roundTrip; window *= 2) {
+    rest -= window;
+    left -= roundTrip;
+  }
+  return (8 * rest) / Math.max(left, rest / 1e7);
+}
+
+export class Line {
+  /** The seconds behind live that the line's dips have called for. */
+  reserve = 0;
+  #remembered: number | undefined;
+  #rates: number[] = [];
+
+  constructor(readonly roundTrip: number) {}
+
+  /** The bits a second of the last downloads, or of an earlier visit. It is a median, which ignores a brief dip. */
+  get rate(): number | undefined {
+    const sorted = [...this.#rates].sort((a, b) => a - b);
+    return sorted[sorted.length >> 1] ?? this.#remembered;
+  }
+
+  /** Whether the line has little more than a stream of so many bits a second needs. */
+  isWeak(bitrate = 0): boolean {
+    return (this.rate ?? Infinity) < Math.max(weakRate, 1.25 * bitrate);
+  }
+
+  /** Notes a download that took so many seconds from its first byte to its last. */
+  measure(bytes: number, seconds: number) {
+    if (bytes >= leastBytes) this.#rates = [...this.#rates.slice(-4), rateOf(bytes, seconds, this.roundTrip)];
+  }
+
+  /** Reads what an earlier page has kept. */
+  recall() {
+    try {
+      const { rate, reserve, at } = JSON.parse(localStorage.getItem(key) ?? "");
+      const age = Math.abs(Date.now() - at) / 1000;
+      if (age < lasts.rate && rate > 0) this.#remembered = Number(rate);
+      if (age < lasts.reserve && reserve > 0) this.reserve = Number(reserve);
+    } catch {
+      // There is nothing, or the browser allows this page no storage.
+    }
+  }
+
+  keep() {
+    try {
+      localStorage.setItem(key, JSON.stringify({ rate: this.rate, reserve: this.reserve, at: Date.now() }));
+    } catch {
+      // The next page measures the line again.
+    }
+  }
+}
+
+let line: Line | undefined;
+
+/** Returns this page's line. The first call learns from the page's own downloads, so hls.js should be among them. */
+export function pageLine(): Line {
+  if (line) return line;
+  const [page] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
+  line = new Line(page ? (page.responseStart - page.requestStart) / 1000 : 0);
+  line.recall();
+  const files = performance.getEntriesByType("resource") as PerformanceResourceTiming[];
+  const script = files.find(({ name }) => name.includes("/hls.js"));
+  if (script && script.transferSize > leastBytes) {
+    // Other files have shared the line with it.
+    const beside = files.filter((f) => f.responseStart >= script.responseStart && f.responseEnd <= script.responseEnd);
+    const bytes = beside.reduce((sum, file) => sum + file.transferSize, 0);
+    line.measure(bytes, (script.responseEnd - script.responseStart) / 1000);
+  }
+  return line;
+}

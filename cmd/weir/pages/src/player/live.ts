@@ -1,0 +1,146 @@
+// Lets hls.js play a channel as the policy of latency.ts says.
+
+import type Hls from "hls.js";
+import type { LevelDetails } from "hls.js";
+import { type Offer, Policy } from "./latency.ts";
+import type { Line } from "./line.ts";
+import { preference } from "./preference.ts";
+
+const now = () => performance.now() / 1000;
+
+/** The shares of the line's rate that a variant may take: a higher one, and the present or a lower one. */
+const shares = {
+  parts: { abrBandWidthUpFactor: 0.7, abrBandWidthFactor: 0.95 },
+  segments: { abrBandWidthUpFactor: 0.8, abrBandWidthFactor: 0.95 },
+  filling: { abrBandWidthUpFactor: 0, abrBandWidthFactor: 0.7 },
+};
+
+function offerOf(details: LevelDetails): Offer {
+  const { partTarget, partHoldBack, holdBack, targetduration } = details;
+  return {
+    holdBack: (partTarget && partHoldBack) || holdBack || 3 * targetduration,
+    segment: targetduration,
+    part: partHoldBack ? partTarget : 0,
+    window: details.edge - details.fragmentStart,
+  };
+}
+
+/** Returns how far the first media from a date on are behind the playlist's end. The date is in Unix seconds. */
+function distanceOf(details: LevelDetails, date: number): number {
+  const next = details.fragments.find((f) => !f.gap && (f.endProgramDateTime ?? 0) > 1000 * date);
+  if (!next) return 0;
+  const into = date - (next.programDateTime ?? 0) / 1000;
+  // Before any other segment, the time in between is one in which the channel had nothing.
+  return details.edge - next.start - (next === details.fragments[0] ? into : Math.max(into, 0));
+}
+
+export interface LiveOptions {
+  line: Line;
+  /** The Unix seconds at which an interrupted viewer continues. */
+  from: number | undefined;
+  /** Starts the channel anew. It is called only before the first frame. */
+  restart: () => void;
+}
+
+export class Live {
+  readonly #policy: Policy;
+  readonly #timer: number;
+  readonly #listening = new AbortController();
+  #placed = false;
+  #startedWeak: boolean;
+
+  constructor(
+    readonly hls: Hls,
+    readonly video: HTMLVideoElement,
+    readonly options: LiveOptions,
+  ) {
+    const { line } = options;
+    this.#startedWeak = line.isWeak();
+    this.#policy = new Policy(now(), line.reserve, this.#startedWeak);
+    this.#policy.preference = preference.value;
+    hls.on((hls.constructor as typeof Hls).Events.LEVEL_UPDATED, (_, { details }) => {
+      if (!details.live) return;
+      if (this.#placed) this.#check();
+      else this.#place(details);
+    });
+    const { signal } = this.#listening;
+    video.addEventListener("seeking", () => this.#policy.sought(), { signal });
+    video.addEventListener("waiting", () => video.seeking || this.#policy.stalled(), { signal });
+    this.#timer = setInterval(() => this.#check(), 250);
+  }
+
+  /** Whether the viewer is so far behind that they may prefer a jump to catching up. */
+  get late(): boolean {
+    const details = this.hls.latestLevelDetails;
+    if (!details || !this.video.played.length) return false;
+    const offer = offerOf(details);
+    return details.edge - this.video.currentTime > this.#policy.target(offer) + Math.max(10, 2 * offer.segment);
+  }
+
+  release() {
+    clearInterval(this.#timer);
+    this.#listening.abort();
+    this.video.playbackRate = 1;
+  }
+
+  /** Tells hls.js where to start. */
+  #place(details: LevelDetails) {
+    const { hls, options } = this;
+    const policy = this.#policy;
+    const offer = offerOf(details);
+    const resumes = options.from !== undefined && details.hasProgramDateTime;
+    let distance = resumes ? policy.landing(offer, distanceOf(details, options.from ?? 0)) : policy.target(offer);
+    policy.place(offer, distance, 0);
+    if (!resumes && !policy.parts && distance > offer.holdBack) {
+      // The first segment then lasts until the second has come. The start itself adds to the distance.
+      hls.config.startOnSegmentBoundary = true;
+      distance -= offer.segment;
+    }
+    this.#setLoading();
+    hls.targetLatency = distance;
+    this.#placed = true;
+  }
+
+  #check() {
+    const { hls, video } = this;
+    const { line, restart } = this.options;
+    const policy = this.#policy;
+    const details = hls.latestLevelDetails;
+    if (!details?.live) return;
+    if (!video.played.length || !hls.hasEnoughToStart) {
+      // The line is not the one that the browser remembers.
+      if (!this.#startedWeak && line.isWeak() && policy.parts && preference.value === "auto") {
+        this.#startedWeak = true;
+        queueMicrotask(restart); // hls.js may be in the middle of an event.
+      }
+      return;
+    }
+    if (video.paused) return policy.sought();
+
+    const offer = offerOf(details);
+    const distance = details.edge - video.currentTime;
+    policy.preference = preference.value;
+    if (!video.seeking) {
+      const weak = line.isWeak(hls.levels[hls.currentLevel]?.bitrate);
+      policy.observe(offer, { now: now(), distance, buffer: buffered(video), age: details.age, weak });
+    }
+    line.reserve = policy.reserve;
+    this.#setLoading();
+    // hls.js seeks there only when the picture has left the playlist.
+    const leaves = distance > offer.window - offer.segment;
+    hls.targetLatency = leaves ? policy.landing(offer, distance) : policy.target(offer);
+    if (video.playbackRate !== policy.speed) video.playbackRate = policy.speed;
+  }
+
+  /** Tells hls.js what to load. It chooses a channel's variant by the line's rate alone, whatever the buffer. */
+  #setLoading() {
+    const { parts, filling } = this.#policy;
+    this.hls.lowLatencyMode = parts;
+    Object.assign(this.hls.config, filling ? shares.filling : parts ? shares.parts : shares.segments);
+  }
+}
+
+/** Returns the seconds from the picture to the end of all that is loaded, across gaps in the stream. */
+function buffered({ buffered, currentTime }: HTMLVideoElement): number {
+  return buffered.length ? Math.max(0, buffered.end(buffered.length - 1) - currentTime) : 0;
+}
