@@ -20,8 +20,11 @@ export CGO_ENABLED = 0
 TIERS     = origin edge wire encoder players deploy docs kodi
 tests     = go run ./bench/tier/run -run '$(value RUN)'
 submake   = $(MAKE) --no-print-directory
-PKGS      = $$(go list ./... | grep -vE '/bench/(fixture/chromium|load/growth|tier/(e2e|hosts|install|kodi|manual|sim|trial))$$')
+PKGS      = $$(go list ./... | grep -vE '/bench/(fixture/chromium|load/(growth|lines)|tier/(e2e|hosts|install|kodi|manual|sim|trial))$$')
 GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path './bin/*' -not -path '*/node_modules/*')
+
+# An absolute path, which unlike that of abspath may contain spaces.
+from_here = $(if $(1),$(if $(filter /%,$(firstword $(1))),,$(CURDIR)/)$(1))
 
 step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
@@ -203,6 +206,11 @@ fleet: ## three origins on PostgreSQL: one is killed with its third of CHANNELS=
 
 bench-pair: ## the same load into a lone origin and into a pair, in turns: what replication costs (FOR=20s)
 	@go test -count=1 -v -timeout 1h -run '^$$' -bench Pair -benchtime 3x ./bench/tier/trial -for $(or $(FOR),20s)
+
+bench-lines: $(if $(WEIR),pages,quick) ## stalls, latency and first frames in Chromium over lines that vary; on an idle machine (TRACES=FOLDER VIEWERS=weir,plain6 FOR=120 AT_ONCE=4)
+	@WEIR_TEST_BINARY='$(abspath $(or $(WEIR),bin/quick/weir))' go test -C bench/load/lines -count=1 -timeout 24h -run TestViewersOnLines \
+		-out '$(call from_here,$(or $(OUT),bin/lines))' -traces '$(call from_here,$(TRACES))' -viewers '$(VIEWERS)' -query '$(QUERY)' \
+		$(FOR:%=-for %) $(AT_ONCE:%=-at-once %) $(RETURNS:%=-returns %)
 
 bench-chromium: pages ## how often Chromium's own player and hls.js fail at discontinuities, by how audio and video are packaged (45 minutes; BENCH=Held)
 	@go test -count=1 -timeout 1h -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x ./bench/fixture/chromium

@@ -110,6 +110,7 @@ var paths = map[string][]tier.Name{
 	"bench/tier/e2e":        nil,
 	"bench/load/evening":    {edge},
 	"bench/load/growth":     {edge},
+	"bench/load/lines":      {players},
 	"bench/tier/hosts":      {edge},
 	"bench/tier/install":    {deploy},
 	"bench/tier/kodi":       {kodi},
@@ -160,7 +161,7 @@ func isSmoke(t test) bool { return t.dir == "bench/tier/e2e" && strings.HasPrefi
 
 // suites run in this order: those that need a long build come last.
 var suites = []suite{
-	{"bench/tier/e2e", 3}, {"bench/tier/hosts", 4}, {"bench/tier/trial", 4}, {"bench/tier/kodi", 1}, {"bench/tier/manual", 8}, {"bench/load/growth", 1}, {"bench/tier/install", 6}, {"bench/tier/kubernetes", 2},
+	{"bench/tier/e2e", 3}, {"bench/load/lines", 3}, {"bench/tier/hosts", 4}, {"bench/tier/trial", 4}, {"bench/tier/kodi", 1}, {"bench/tier/manual", 8}, {"bench/load/growth", 1}, {"bench/tier/install", 6}, {"bench/tier/kubernetes", 2},
 }
 
 func isSuite(dir string) bool {

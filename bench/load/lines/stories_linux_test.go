@@ -1,0 +1,178 @@
+package lines
+
+import (
+	_ "embed"
+	"fmt"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"weir/bench/tier"
+)
+
+//go:embed sleep.js
+var sleepScript string
+
+const (
+	patience = 90 * time.Second // for a player to start or continue; it only catches a hang
+	outage   = 30 * time.Second
+	nearLive = 3.0 // seconds: far less than the buffer of a weak line, with room for a busy machine
+)
+
+// On a weak line the player keeps a buffer from the start, so its viewer notices nothing of a tunnel.
+func TestThePlayerPlaysThroughADip(t *testing.T) {
+	b := watchChannel(t, dipTrace(), defaultWindow)
+	b.watchUntil(dipStart + dipLength + 15*time.Second)
+	if s := b.check(); s.Stalls > 0 || s.Skipped > 0 {
+		t.Errorf("%d stalls of %.1f s, and %.1f s skipped; want none", s.Stalls, s.Stalled, s.Skipped)
+	}
+}
+
+// The buffer for weak lines costs a viewer on a good one nothing.
+func TestThePlayerStaysNearLiveOnASteadyLine(t *testing.T) {
+	tier.In(t, tier.Timing)
+	b := watchChannel(t, steadyTrace(), defaultWindow)
+	b.playOn(15)
+	s := b.check()
+	if distance := median(s.distancesSince(0)); distance > nearLive {
+		t.Errorf("the player is %.1f s behind, want at most %v", distance, nearLive)
+	}
+	tier.AtMost(t, "seconds behind the playlist's end", s.Behind/s.Played, 1.5)
+}
+
+// The playlist still has all that the viewer has missed, so they see it.
+func TestThePlayerContinuesWhereItStoodAfterADeadLine(t *testing.T) {
+	b := watchChannel(t, steadyTrace(), 3*time.Minute)
+	b.playOn(6)
+	before := b.seen()
+	b.loseLine(outage)
+	back := b.seen().Now
+	b.playOn(5)
+	s := b.check()
+	if s.Skipped > 0 {
+		t.Errorf("%.1f s skipped, want none", s.Skipped)
+	}
+	// A player that loads the stream anew counts its position anew, so only its distance shows what it left out.
+	stood := s.Stalled - before.Stalled
+	if distance := slices.Max(s.distancesSince(back)); distance < stood-3 {
+		t.Errorf("the player stood for %.1f s, and is then only %.1f s behind", stood, distance)
+	}
+}
+
+// The viewer's position has left the playlist while the line was dead.
+func TestThePlayerContinuesAfterADeadLineThatOutlastsTheWindow(t *testing.T) {
+	b := watchChannel(t, steadyTrace(), defaultWindow)
+	b.playOn(6)
+	b.loseLine(outage)
+	b.playOn(5)
+	b.check()
+}
+
+// A phone leaves its Wi-Fi, and all its connections are lost.
+func TestThePlayerContinuesAtANewAddress(t *testing.T) {
+	b := watchChannel(t, steadyTrace(), defaultWindow)
+	b.playOn(6)
+	b.line.changeAddress()
+	b.playOn(b.buffer() + 5)
+	if s := b.check(); s.Skipped > 0 {
+		t.Errorf("%.1f s skipped, want none", s.Skipped)
+	}
+}
+
+// All that the tab knows of the channel is gone when it wakes, and its viewer wants what is on now.
+func TestThePlayerContinuesNearLiveAfterAnHoursSleep(t *testing.T) {
+	b := watchChannel(t, steadyTrace(), defaultWindow, sleepScript)
+	b.playOn(3)
+	b.sleep(defaultWindow + 10*time.Second)
+	if evaluate[float64](b, "performance.now()") < float64(time.Hour.Milliseconds()) {
+		t.Fatal("the page's clock has not moved on")
+	}
+	b.playOn(8)
+	s := b.check()
+	if distance := median(s.distancesSince(s.Now - 3)); distance > nearLive {
+		t.Errorf("the player is %.1f s behind, want at most %v", distance, nearLive)
+	}
+}
+
+// watchChannel begins a story, and returns once weir's player shows a channel. Its page runs the scripts first.
+func watchChannel(t *testing.T, tr *trace, window time.Duration, scripts ...string) *browser {
+	t.Helper()
+	tier.Long(t)
+	needTools(t)
+	if noNetwork != nil {
+		tier.Unsupported(t, noNetwork)
+	}
+	t.Parallel()
+	s := startService(t, window)
+	s.broadcast(paddedLadder(t), s.pushOutput("tv"))
+	s.awaitPast("tv", 10*time.Second)
+	b := newBrowser(t, tr, s.certificate)
+	for _, script := range scripts {
+		b.addScript(script)
+	}
+	b.open(s.embedded("live/tv"))
+	if !b.awaitFirstFrame(patience) {
+		t.Fatalf("no first frame; the page shows %q", b.text())
+	}
+	return b
+}
+
+// playOn waits until the video has played for so many seconds more. A pause of the browser counts as one look.
+func (b *browser) playOn(seconds float64) {
+	b.t.Helper()
+	const looks = "observer.seen.samples.filter(sample => sample.playing).length"
+	goal := evaluate[float64](b, looks) + 10*seconds
+	if !b.await(fmt.Sprint(looks, " >= ", goal), patience) {
+		b.t.Fatalf("the player does not continue; the page shows %q", b.text())
+	}
+}
+
+// watchUntil waits until a time of the trace.
+func (b *browser) watchUntil(elapsed time.Duration) {
+	time.Sleep(time.Until(b.line.start().Add(elapsed)))
+}
+
+func (b *browser) loseLine(d time.Duration) {
+	b.line.dead.Store(true)
+	time.Sleep(d)
+	b.line.dead.Store(false)
+}
+
+// sleep stops all processes of the browser for a time.
+func (b *browser) sleep(d time.Duration) {
+	b.t.Helper()
+	group := -b.process.Process.Pid
+	must(b.t, syscall.Kill(group, syscall.SIGSTOP))
+	time.Sleep(d)
+	must(b.t, syscall.Kill(group, syscall.SIGCONT))
+}
+
+// buffer returns the seconds that the player has loaded ahead.
+func (b *browser) buffer() float64 {
+	return evaluate[float64](b, "observer.seen.samples.at(-1).buffer")
+}
+
+func (b *browser) text() string { return evaluate[string](b, "document.body.innerText") }
+
+// check returns what the viewer has seen, and fails the test if the page has blamed the channel.
+func (b *browser) check() seen {
+	b.t.Helper()
+	s := b.seen()
+	b.t.Logf("first frame %.1f s, %d stalls of %.1f s, %.1f s skipped, at last %.1f s behind",
+		s.First, s.Stalls, s.Stalled, s.Skipped, s.Samples[len(s.Samples)-1].Behind)
+	if s.OffAir {
+		b.t.Error("the page said that the channel is not on air")
+	}
+	return s
+}
+
+// distancesSince returns how far the video was behind at each look at which it played.
+func (s seen) distancesSince(at float64) (distances []float64) {
+	for _, sample := range s.Samples {
+		if sample.Playing && sample.At >= at {
+			distances = append(distances, sample.Behind)
+		}
+	}
+	return distances
+}
