@@ -624,6 +624,11 @@ player:
   # The sites that may show the player in an iframe; https://*.example.com stands for
   # all names below that. Without the key, all sites may.
   #frame_origins: [https://www.example.com]
+  # How channels play. With auto, the player stays as close to live as the viewer's
+  # line allows. Choose lowest where seconds matter more than stalls, as in auctions,
+  # and steady where they do not matter. A link's latency= and the viewer's own choice
+  # come first.
+  latency: auto
   # The sites of a DRM vendor's licence servers, which the viewers' pages and the
   # operator's preview may contact. weir serve adds those of drm.key_server.
   #licence_origins: [https://licence.drm.example]

@@ -39,6 +39,7 @@ func DefaultEdge() *Edge {
 		Listen: ":8090",
 		TLS:    defaultTLS(),
 		Query:  QueryHLS,
+		Player: Player{Latency: PlayerLatencyAuto},
 		Xtream: Xtream{TimeZone: "UTC"},
 
 		OriginHost: OriginHostUpstream,

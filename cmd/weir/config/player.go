@@ -12,9 +12,13 @@ type Player struct {
 	Serve        bool     `yaml:"serve" live:"true"`
 	Hosts        []string `yaml:"hosts" kind:"routehost" live:"true"`
 	FrameOrigins []string `yaml:"frame_origins" kind:"weborigin" live:"true"`
+	Latency      string   `yaml:"latency" enum:"auto,lowest,steady" live:"true"`
 
 	LicenceOrigins []string `yaml:"licence_origins" kind:"weborigin" live:"true"`
 }
+
+// PlayerLatencyAuto is the default of Player.Latency.
+const PlayerLatencyAuto = "auto"
 
 // LicenceOrigins returns the sites of a vendor that pages have to contact.
 func (k *KeyServer) LicenceOrigins() (all []string) {

@@ -21,7 +21,8 @@ func (e *edgeNode) openPlayer(cfg *config.Edge) error {
 // preparePlayer gets ready what a reload changes of the viewers' pages.
 func (e *edgeNode) preparePlayer(c *changes, cfg *config.Edge) (err error) {
 	// Steering starts and stops only with the process.
-	s := player.Settings{FrameOrigins: cfg.Player.FrameOrigins, Licensers: cfg.Player.LicenceOrigins, Steered: e.o.Config.Steering.Public != ""}
+	s := player.Settings{FrameOrigins: cfg.Player.FrameOrigins, Licensers: cfg.Player.LicenceOrigins,
+		Latency: cfg.Player.Latency, Steered: e.o.Config.Steering.Public != ""}
 	if cfg.Player.Serve {
 		if s.Hosts, err = cfg.Player.HostTable(); err != nil {
 			return fmt.Errorf("player.hosts: %w", err)

@@ -36,6 +36,7 @@ type Settings struct {
 	Hosts        *routing.Table // matches the hosts that have the pages; nil: the player is off
 	FrameOrigins []string       // the sites that may frame the pages; none: all may
 	Licensers    []string       // the sites of licence servers
+	Latency      string         // how channels play unless the viewer chooses: auto, lowest or steady; "": auto
 	Steered      bool           // players are sent to other edges
 }
 
@@ -147,23 +148,21 @@ func (h *Handler) respond(req *web.Request, kind string) (*web.Response, error) 
 	if err != nil {
 		return nil, err
 	}
-	name, cacheControl := pageName, "no-cache"
-	if kind == kindFile {
-		// During an upgrade, the page may have come from an edge with other files. Those must not stay in a cache.
-		if name = req.Path[len(filesPath):]; req.Query == "v="+b.version {
-			cacheControl = "max-age=31536000, immutable"
-		}
-	}
-	f := b.files[name]
-	if f == nil || kind == kindRefused {
+	settings := h.settings.Load()
+	// The page's URL has the viewer's token, so no request may name it as its referrer.
+	fields := []string{"Content-Security-Policy", settings.policy(), "Referrer-Policy", "no-referrer", "X-Content-Type-Options", "nosniff"}
+	var resp *web.Response
+	switch f := b.files[strings.TrimPrefix(req.Path, filesPath)]; {
+	case kind == kindRefused, kind == kindFile && f == nil:
 		return nil, &web.Error{Status: http.StatusNotFound, Reason: "no_such_page",
 			Err: errors.New("the player's pages are /play/, /play/live/NAME, /play/vod/NAME, /embed/live/NAME and /embed/vod/NAME")}
-	}
-	// The page's URL has the viewer's token, so no request may name it as its referrer.
-	resp := f.response(req, "Cache-Control", cacheControl, "Content-Security-Policy", h.settings.Load().policy(),
-		"Referrer-Policy", "no-referrer", "X-Content-Type-Options", "nosniff")
-	if kind != kindFile {
-		resp.Header.Add("X-Robots-Tag", "noindex")
+	case kind != kindFile:
+		resp = b.page(req, kind, settings.Latency, append(fields, "Cache-Control", "no-cache", "X-Robots-Tag", "noindex")...)
+	case req.Query == "v="+b.version:
+		resp = f.response(req, append(fields, "Cache-Control", "max-age=31536000, immutable")...)
+	default:
+		// During an upgrade, the page may have come from an edge with other files. Those must not stay in a cache.
+		resp = f.response(req, append(fields, "Cache-Control", "no-cache")...)
 	}
 	return web.Select(req, resp), nil
 }

@@ -29,7 +29,7 @@ func newHandler(t testing.TB, o Options, hosts ...string) *Handler {
 	o.Next = teapot{web.Text(http.StatusTeapot, "edge")}
 	if o.Files == nil {
 		o.Files = fstest.MapFS{"player/index.html": {Data: []byte("main.js?v=VERSION")}, "player/main.js": {Data: []byte("script")},
-			"licences.txt": {Data: []byte("MIT")}, "admin/admin.js": {}}
+			"player/main.js.br": {Data: []byte("brotli")}, "licences.txt": {Data: []byte("MIT")}, "admin/admin.js": {}}
 	}
 	table, err := routing.New([]routing.Rule{{Name: "player", Hosts: hosts}})
 	if err != nil {
@@ -87,6 +87,43 @@ func TestThePagesStandBeforeTheEdge(t *testing.T) {
 		if got := testutil.ToFloat64(h.requests.WithLabelValues(kind)); got != want {
 			t.Errorf("%v requests of kind %s, want %v", got, kind, want)
 		}
+	}
+}
+
+// Browsers get the Brotli that the build has made. Each coding has an ETag of its own.
+func TestFilesComeInTheCodingThatAClientPrefers(t *testing.T) {
+	h, tags := newHandler(t, Options{}), map[string]string{}
+	f := func(accepted, want string) {
+		t.Helper()
+		resp, body := send(t, h, "GET tv/play/files/main.js", "Accept-Encoding", accepted)
+		if got := resp.Get("Content-Encoding"); got != want || (body == "brotli") != (want == "br") || resp.Get("Vary") != "Accept-Encoding" {
+			t.Errorf("for %q: %q with %v, want the coding %q", accepted, body, resp.Header, want)
+		}
+		tags[resp.Get("ETag")] = want
+		if again, _ := send(t, h, "GET tv/play/files/main.js", "Accept-Encoding", accepted, "If-None-Match", resp.Get("ETag")); again.Status != 304 {
+			t.Errorf("for %q, a revalidation has status %d", accepted, again.Status)
+		}
+	}
+	f("gzip, deflate, br, zstd", "br")
+	f("BR", "br")
+	f("gzip;q=0.5, br ; q=0.5", "br")
+	f("br, *;q=0", "br")
+	f("gzip, deflate", "gzip")
+	f("br;q=0, gzip", "gzip")
+	f("br;q=0.5, gzip", "gzip")
+	f("br;q=0.5, *", "gzip")
+	f("*", "gzip")
+	for _, accepted := range []string{"", "identity", "br;q=0", "br;q=", "br;q=NaN", "br;q=2", "br;level=1", "brotli"} {
+		f(accepted, "")
+	}
+	if len(tags) != 3 {
+		t.Errorf("the ETags are %v", tags)
+	}
+	if resp, _ := send(t, h, "GET tv/play/files/licences.txt", "Accept-Encoding", "gzip, br"); resp.Get("Content-Encoding") != "gzip" {
+		t.Errorf("a file without Brotli has %v", resp.Header)
+	}
+	if resp, _ := send(t, h, "GET tv/play/files/main.js.br"); resp.Status != 404 {
+		t.Errorf("the Brotli is a file of its own, with status %d", resp.Status)
 	}
 }
 
