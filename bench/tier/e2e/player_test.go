@@ -225,8 +225,9 @@ func TestThePlayersFirstFrame(t *testing.T) {
 		tier.AtMost(t, title+": first frame after the navigation, s", slices.Max(firsts), 1)
 		encoder.kill()
 	}
-	if n := h.metric("e1", `weir_player_requests_total{kind="file"}`); int(n) != 2*2*loads {
-		t.Errorf("%v requests for script and styles in %d loads: the cache was not cold", n, 2*loads)
+	// Each load needs the styles, main.js and hls.js. The controls may follow before the next one.
+	if n := h.metric("e1", `weir_player_requests_total{kind="file"}`); int(n) < 3*2*loads {
+		t.Errorf("%v requests for scripts and styles in %d loads: the cache was not cold", n, 2*loads)
 	}
 }
 

@@ -4,6 +4,7 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import { Icon } from "../design/icons.tsx";
 import { type Entry, imageURL, length, NowAndNext, type Page, Poster, placeOf, usePage } from "./entries.tsx";
 import { type Kind, linkAllows, pageURL } from "./link.ts";
+import { usePrefetch } from "./loading.ts";
 import { Message } from "./message.tsx";
 import { isRefusal } from "./problem.ts";
 import { seriesURL } from "./series.tsx";
@@ -63,6 +64,7 @@ export function Catalog() {
   useEffect(() => {
     document.title = "Channels and videos";
   }, []);
+  usePrefetch(!!index);
 
   if (problem && (!index || isRefusal(problem))) {
     return (

@@ -1,5 +1,7 @@
 // The viewer's link: its token or their subscription, and the URLs that carry it.
 
+import { linkedPreference } from "./preference.ts";
+
 export type Kind = "live" | "vod";
 
 /** A channel or a video. */
@@ -64,7 +66,11 @@ export function edgeURL(path: string): string {
 /** Returns the URL of a title's page, or else of the catalogue. */
 export function pageURL(title?: Title): string {
   const path = title ? `${title.kind}/${encodeURIComponent(title.name)}` : "";
-  const query = `${new URLSearchParams({ ...(token && { token }), ...(wantsDASH && { format: "dash" }) })}`;
+  const query = new URLSearchParams({
+    ...(token && { token }),
+    ...(wantsDASH && { format: "dash" }),
+    ...(linkedPreference && { latency: linkedPreference }),
+  }).toString();
   return `/play/${path}${query && `?${query}`}`;
 }
 

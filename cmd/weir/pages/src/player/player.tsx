@@ -1,13 +1,14 @@
-// The player: Media Chrome's controls around weir-video.
+// The player: Media Chrome's controls around weir-video. The video plays, and messages show, before those have loaded.
 
-import "media-chrome";
-import "media-chrome/menu";
 import "./video.ts";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Icon } from "../design/icons.tsx";
 import { clock, type Entry } from "./entries.tsx";
 import { frames } from "./frames.ts";
 import { edgeURL, type Title } from "./link.ts";
+import { useLineIsFree, useMediaChrome, usePrefetch } from "./loading.ts";
 import { Message } from "./message.tsx";
+import { choosePreference, preference, preferences } from "./preference.ts";
 import { roundDown, type Timeshift } from "./timeshift.ts";
 import type { WeirVideo } from "./video.ts";
 
@@ -17,18 +18,17 @@ interface Props extends Title {
   /** An iframe starts muted, and shows the title over the video. */
   embedded?: boolean;
   onOpen?: (media: WeirVideo) => void;
+  /** Tells when the page may load more without delaying the first frame. */
+  onLineIsFree?: (free: boolean) => void;
 }
 
-export function Player({ kind, name, entry, embedded, onOpen }: Props) {
+export function Player({ kind, name, entry, embedded, onOpen, onLineIsFree }: Props) {
   const directory = edgeURL(`/${kind}/${encodeURIComponent(name)}/`);
   const element = useRef<WeirVideo>(null);
   const [media, setMedia] = useState<WeirVideo>();
   const [started, setStarted] = useState(false);
   // The player has started muted, and the viewer has not turned the sound on yet.
   const [silent, setSilent] = useState(true);
-  // Building the controls would delay the first frame, so they follow it, unless it takes long.
-  const [waited, setWaited] = useState(false);
-  useEffect(() => void setTimeout(() => setWaited(true), 1500), []);
   const autoplay = new URLSearchParams(location.search).get("autoplay") !== "0";
 
   useLayoutEffect(() => {
@@ -36,6 +36,7 @@ export function Player({ kind, name, entry, embedded, onOpen }: Props) {
     const source = { url: `${directory}index.m3u8`, live: kind === "live" };
     const playback = media.open(source.url, source.live);
     media.muted = !!embedded && autoplay;
+    media.volume = keptVolume();
     if (autoplay) playback.load(source);
     if (!embedded) media.focus({ preventScroll: true }); // for the keys
     setMedia(media);
@@ -51,6 +52,11 @@ export function Player({ kind, name, entry, embedded, onOpen }: Props) {
   useEffect(() => void probe());
   const hasBar = kind === "vod" || shift?.oldest.value !== undefined;
   const hasControls = !problem || (problem === "off_air" && hasBar);
+  const starting = autoplay && !started && !problem;
+  const lineIsFree = useLineIsFree(starting);
+  useEffect(() => onLineIsFree?.(lineIsFree), [lineIsFree, onLineIsFree]);
+  const hasChrome = useMediaChrome(lineIsFree);
+  usePrefetch(hasChrome && !autoplay && !started);
 
   return (
     <div class="player">
@@ -70,7 +76,7 @@ export function Player({ kind, name, entry, embedded, onOpen }: Props) {
             )}
           </video>
         </weir-video>
-        {embedded && (
+        {embedded && hasChrome && (
           <p slot="top-chrome" class="caption">
             <b>{entry?.title}</b> {entry?.now?.title}
           </p>
@@ -88,14 +94,36 @@ export function Player({ kind, name, entry, embedded, onOpen }: Props) {
         )}
         {problem ? (
           <Message problem={problem} retry={() => media?.playback?.load(shift && { url: shift.url, live: true })} />
+        ) : starting && media?.playback?.wanted ? (
+          // Media Chrome would take a video that waits for its engine for a paused one.
+          <div slot="centered-chrome" class="spinner" role="status" aria-label="Loading" {...{ noautohide: "" }} />
         ) : (
-          <media-loading-indicator slot="centered-chrome" noautohide="" />
+          hasChrome && <media-loading-indicator slot="centered-chrome" noautohide="" />
         )}
-        {!autoplay && !started && !problem && <media-play-button slot="centered-chrome" class="start" notooltip="" />}
-        {(started || waited || !autoplay) && <Controls shift={shift} hasBar={hasBar} hidden={!hasControls} />}
+        {!autoplay &&
+          !started &&
+          !problem &&
+          (hasChrome ? (
+            <media-play-button slot="centered-chrome" class="start" notooltip="" />
+          ) : (
+            <button type="button" class="start" aria-label="Play" onClick={() => media?.play().catch(() => {})}>
+              <Icon name="play" />
+            </button>
+          ))}
+        {hasChrome && <Controls shift={shift} hasBar={hasBar} hidden={!hasControls} />}
       </media-controller>
     </div>
   );
+}
+
+/** Returns the volume that Media Chrome has kept. It would set that only when it has loaded, after the first sound. */
+function keptVolume(): number {
+  try {
+    const volume = Number(localStorage.getItem("media-chrome-pref-volume") ?? 1);
+    return volume >= 0 && volume <= 1 ? volume : 1;
+  } catch {
+    return 1; // The browser allows this page no storage.
+  }
 }
 
 function Controls({ shift, hasBar, hidden }: { shift?: Timeshift; hasBar: boolean; hidden: boolean }) {
@@ -104,6 +132,7 @@ function Controls({ shift, hasBar, hidden }: { shift?: Timeshift; hasBar: boolea
       <media-rendition-menu anchor="auto" hidden ontoggle={keepFocus} />
       <media-audio-track-menu anchor="auto" hidden ontoggle={keepFocus} />
       <media-captions-menu anchor="auto" hidden ontoggle={keepFocus} />
+      {shift && <LatencyMenu />}
       <div class="controls" hidden={hidden}>
         {hasBar && (shift ? <ChannelBar shift={shift} /> : <media-time-range />)}
         <media-control-bar>
@@ -115,12 +144,37 @@ function Controls({ shift, hasBar, hidden }: { shift?: Timeshift; hasBar: boolea
           <media-captions-menu-button />
           <media-audio-track-menu-button />
           <media-rendition-menu-button />
+          {shift && (
+            <media-chrome-menu-button id="latency-button" invoketarget="latency-menu" aria-label="Latency">
+              <Icon name="clock" />
+              <span slot="tooltip-content">Latency</span>
+            </media-chrome-menu-button>
+          )}
           <media-airplay-button />
           <media-pip-button />
           <media-fullscreen-button />
         </media-control-bar>
       </div>
     </>
+  );
+}
+
+function LatencyMenu() {
+  return (
+    <media-chrome-menu
+      id="latency-menu"
+      anchor="latency-button"
+      aria-label="Latency"
+      hidden
+      ontoggle={keepFocus}
+      onchange={({ currentTarget }: Event) => choosePreference((currentTarget as HTMLSelectElement).value)}
+    >
+      {Object.entries(preferences).map(([value, words]) => (
+        <media-chrome-menu-item key={value} type="radio" value={value} checked={value === preference.value}>
+          {words}
+        </media-chrome-menu-item>
+      ))}
+    </media-chrome-menu>
   );
 }
 

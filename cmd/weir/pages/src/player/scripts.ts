@@ -53,3 +53,12 @@ export const loadShaka = loader<typeof shaka>("shaka.js", () => Reflect.get(wind
 
 /** Defines the elements of Media Chrome. */
 export const loadControls = loader<unknown>("controls.js", () => customElements.get("media-controller"));
+
+/** Brings scripts into the browser's cache without running them, one at a time and behind other requests. */
+export async function prefetch(...names: string[]) {
+  try {
+    for (const name of names) await (await fetch(fileURL(name), { priority: "low" })).blob();
+  } catch {
+    // The page that needs a script will load it.
+  }
+}

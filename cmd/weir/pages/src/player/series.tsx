@@ -5,6 +5,7 @@ import { useEffect, useState } from "preact/hooks";
 import { Icon } from "../design/icons.tsx";
 import { type Entry, imageURL, length, Poster, seasonName, usePage } from "./entries.tsx";
 import { linkAllows, pageURL } from "./link.ts";
+import { usePrefetch } from "./loading.ts";
 import { Message } from "./message.tsx";
 
 /** Returns the URL of a series' page, which is that of the catalogue with a parameter. */
@@ -22,6 +23,7 @@ export function Series({ name }: { name: string }) {
   useEffect(() => {
     document.title = series?.title ?? name;
   }, [series, name]);
+  usePrefetch(!!page);
   if (problem && !page) {
     return (
       <main class="embed">

@@ -30,6 +30,7 @@ export function Embed(title: Title) {
 export function Watch(title: Title) {
   const { entry, series } = useEntry(title);
   const [media, setMedia] = useState<WeirVideo>();
+  const [lineIsFree, setLineIsFree] = useState(false);
   const description = entry?.now?.description ?? entry?.description;
   return (
     <main class="watch">
@@ -38,7 +39,7 @@ export function Watch(title: Title) {
           <Icon name="left" /> Channels and videos
         </a>
       )}
-      <Player {...title} entry={entry} onOpen={setMedia} />
+      <Player {...title} entry={entry} onOpen={setMedia} onLineIsFree={setLineIsFree} />
       <section class="stack">
         <header>
           <h1>{entry === undefined ? "" : (entry?.title ?? title.name)}</h1>
@@ -47,9 +48,9 @@ export function Watch(title: Title) {
         {entry && title.kind === "vod" && <About entry={entry} series={series} />}
         {entry && (entry.now || entry.next) && <NowAndNext {...entry} />}
         {description && <p class="description">{description}</p>}
-        {media && title.kind === "vod" && <Chapters name={title.name} media={media} />}
+        {lineIsFree && media && title.kind === "vod" && <Chapters name={title.name} media={media} />}
       </section>
-      {series && <Episodes series={series.name} playing={title.name} />}
+      {lineIsFree && series && <Episodes series={series.name} playing={title.name} />}
     </main>
   );
 }

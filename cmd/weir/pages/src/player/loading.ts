@@ -1,0 +1,58 @@
+// When the pages load what playing does not need, and what playing will need.
+
+import { useEffect, useState } from "preact/hooks";
+import { wantsDASH } from "./link.ts";
+import { native } from "./playback.ts";
+import { loadControls, prefetch } from "./scripts.ts";
+
+/** After so many seconds, a line of 1.3 Mbit/s has carried the scripts and the first media. */
+const headStart = 5;
+/** The seconds between two attempts to load the controls. */
+const retryPause = 3;
+
+/**
+ * Returns whether the page may load more than playing needs, which would delay the first frame. It may once the player
+ * is no longer starting, the viewer has clicked or pressed a key, or the start takes long. That is never taken back.
+ */
+export function useLineIsFree(starting: boolean): boolean {
+  const [free, setFree] = useState(!starting);
+  useEffect(() => {
+    if (free) return;
+    const release = () => setFree(true);
+    if (!starting) return release();
+    const timer = setTimeout(release, 1000 * headStart);
+    const events = ["pointerdown", "keydown"];
+    for (const type of events) addEventListener(type, release);
+    return () => {
+      clearTimeout(timer);
+      for (const type of events) removeEventListener(type, release);
+    };
+  }, [free, starting]);
+  return free;
+}
+
+/** Loads Media Chrome once it is wanted, until that succeeds. It returns whether its elements are defined. */
+export function useMediaChrome(wanted: boolean): boolean {
+  const [defined, setDefined] = useState(false);
+  useEffect(() => {
+    if (!wanted) return;
+    const load = () =>
+      loadControls().then(
+        () => setDefined(true),
+        () => setTimeout(load, 1000 * retryPause),
+      );
+    load();
+  }, [wanted]);
+  return defined;
+}
+
+/** Gets the player's scripts into the cache while the viewer chooses, so that a title starts sooner. */
+export function usePrefetch(choosing: boolean) {
+  useEffect(() => {
+    if (!choosing) return;
+    const engine = native ? [] : [wantsDASH ? "shaka.js" : "hls.js"];
+    // What the page itself shows is requested first.
+    const timer = setTimeout(() => prefetch(...engine, "controls.js"), 500);
+    return () => clearTimeout(timer);
+  }, [choosing]);
+}
