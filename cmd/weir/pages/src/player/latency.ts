@@ -30,7 +30,7 @@ export interface Moment {
 
 /** The distance on a weak line, which outlasts the usual dips of a mobile network. */
 const steadyDistance = 10;
-/** How long a line has to be good before the player returns. Each stall doubles that, up to the second figure. */
+/** How long a line has to be good before the player returns. Each further stall doubles that, up to the second figure. */
 const [leastPatience, mostPatience] = [30, 240];
 /** Speeds that few viewers notice. The brisk one is for a short while, or for a viewer who wants the lowest latency. */
 const speeds = { slow: 0.92, gentle: 1.05, brisk: 1.1 };
@@ -48,6 +48,7 @@ export class Policy {
   #reserve: number;
   #needed: number;
   #patience = leastPatience;
+  #stalls = 0;
   /** For how long the line still counts as weak. That grows while it is, so one slow download has no lasting effect. */
   #doubt: number;
   /** The least lag of the downloads behind the playlist, and by how much the present dip has exceeded it. */
@@ -101,7 +102,8 @@ export class Policy {
 
   /** Notes that the picture has stopped for lack of media. */
   stalled() {
-    if (this.#reserve > 0) this.#patience = Math.min(2 * this.#patience, mostPatience);
+    this.#patience = Math.min(leastPatience * 2 ** this.#stalls, mostPatience);
+    this.#stalls++;
   }
 
   /** Learns from a moment of playback, and sets `speed`, `parts` and `filling`. */

@@ -70,19 +70,37 @@ export class Line {
 
 let line: Line | undefined;
 
-/** Returns this page's line. The first call learns from the page's own downloads, so hls.js should be among them. */
+/** Returns this page's line. The first call learns from the page's own files, so hls.js should have loaded. */
 export function pageLine(): Line {
   if (line) return line;
-  const [page] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
-  line = new Line(page ? (page.responseStart - page.requestStart) / 1000 : 0);
+  line = new Line(roundTrip());
   line.recall();
-  const files = performance.getEntriesByType("resource") as PerformanceResourceTiming[];
-  const script = files.find(({ name }) => name.includes("/hls.js"));
-  if (script && script.transferSize > leastBytes) {
-    // Other files have shared the line with it.
-    const beside = files.filter((f) => f.responseStart >= script.responseStart && f.responseEnd <= script.responseEnd);
-    const bytes = beside.reduce((sum, file) => sum + file.transferSize, 0);
-    line.measure(bytes, (script.responseEnd - script.responseStart) / 1000);
-  }
+  const entries = performance.getEntriesByType("resource") as PerformanceResourceTiming[];
+  const script = entries.filter(({ name }) => name.includes("/hls.js")).pop();
+  // Other files have shared the line with it.
+  const files = entries.filter(
+    (f) => script && f.requestStart > 0 && f.responseEnd >= script.requestStart && f.responseEnd <= script.responseEnd,
+  );
+  const bytes = files.reduce((sum, file) => sum + file.transferSize, 0);
+  const asked = Math.min(...files.map((file) => file.requestStart));
+  if (script) line.measure(bytes, (script.responseEnd - asked) / 1000 - line.roundTrip);
+  // The browser lists no further downloads while its list is full.
+  performance.addEventListener("resourcetimingbufferfull", () => performance.clearResourceTimings());
   return line;
+}
+
+/** Returns the seconds of a round trip: those of TCP's handshake, or else those until the page began to arrive. */
+function roundTrip(): number {
+  const [page] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
+  if (!page) return 0;
+  const handshake = (page.secureConnectionStart || page.connectEnd) - page.connectStart;
+  return Math.min(handshake > 0 ? handshake : Infinity, page.responseStart - page.requestStart) / 1000;
+}
+
+/** Returns the seconds from a response's first byte to its last. A busy page learns of both late, but the browser knows. */
+export function secondsOf(url: string, roundTrip: number): number | undefined {
+  const entry = performance.getEntriesByName(url).pop() as PerformanceResourceTiming | undefined;
+  if (!entry) return undefined;
+  // Of another host, it tells only the whole duration.
+  return entry.responseStart ? (entry.responseEnd - entry.responseStart) / 1000 : entry.duration / 1000 - roundTrip;
 }

@@ -2,7 +2,7 @@
 
 import type Hls from "hls.js";
 import type { HlsConfig } from "hls.js";
-import type { Line } from "./line.ts";
+import { type Line, secondsOf } from "./line.ts";
 import { withSession } from "./reports.ts";
 
 // Two settings keep their defaults on purpose:
@@ -27,10 +27,11 @@ export function measureLine(hls: Hls, line: Line) {
     if (line.rate) hls.bandwidthEstimate = line.rate;
   });
   let kept = -Infinity;
-  hls.on(Events.FRAG_LOADED, (_, { frag, part }) => {
+  hls.on(Events.FRAG_LOADED, (_, { frag, part, networkDetails }) => {
     if (frag.type !== "main") return;
     const { loaded, loading } = (part ?? frag).stats;
-    line.measure(loaded, (loading.end - loading.first) / 1000);
+    const url = (networkDetails as XMLHttpRequest | null)?.responseURL ?? "";
+    line.measure(loaded, secondsOf(url, line.roundTrip) ?? (loading.end - loading.first) / 1000);
     if (loading.end - kept < 2000) return;
     kept = loading.end;
     line.keep();

@@ -1,0 +1,44 @@
+package pages
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weir/bench/tier"
+)
+
+// The modules that need no browser have tests beside them, which Node runs.
+func TestModules(t *testing.T) {
+	const esbuild = "node_modules/.bin/esbuild"
+	tier.Need(t, "node")
+	if _, err := os.Stat(esbuild); err != nil {
+		t.Fatalf("run make pages first: %v", err)
+	}
+	tests, err := filepath.Glob("src/*/*.test.js")
+	if err != nil || len(tests) == 0 {
+		t.Fatalf("found the tests %q: %v", tests, err)
+	}
+	for _, test := range tests {
+		t.Run(filepath.Base(test), func(t *testing.T) {
+			// Go keeps the result of a test until a file changes that the test itself has looked at.
+			for _, source := range []string{test, strings.TrimSuffix(test, ".test.js") + ".ts"} {
+				if _, err := os.Stat(source); err != nil {
+					t.Fatal(err)
+				}
+			}
+			bundle := filepath.Join(t.TempDir(), "test.mjs")
+			run(t, esbuild, test, "--bundle", "--platform=node", "--format=esm", "--outfile="+bundle)
+			run(t, "node", "--test", bundle)
+		})
+	}
+}
+
+func run(t *testing.T, program string, args ...string) {
+	t.Helper()
+	if out, err := exec.CommandContext(t.Context(), program, args...).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", program, err, out)
+	}
+}

@@ -1,0 +1,81 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Line, rateOf } from "./line.ts";
+
+/** Returns the seconds from the first byte to the last, for TCP that starts slowly. */
+function download(bytes, rate, roundTrip) {
+  let seconds = 0;
+  let rest = bytes;
+  for (let window = 14_600; window < rest && (8 * window) / rate < roundTrip; window *= 2) {
+    rest -= window;
+    seconds += roundTrip;
+  }
+  return seconds + (8 * rest) / rate;
+}
+
+function withStorage(t, storage) {
+  globalThis.localStorage = storage;
+  t.after(() => delete globalThis.localStorage);
+}
+
+function storageOf(text) {
+  let kept = text;
+  return { getItem: () => kept, setItem: (_, value) => (kept = value) };
+}
+
+test("TCP's slow start does not make a fast line look weak", () => {
+  for (const rate of [0.4e6, 1.3e6, 2.5e6, 8e6, 30e6]) {
+    for (const roundTrip of [0.005, 0.05, 0.1]) {
+      const measured = rateOf(170_000, download(170_000, rate, roundTrip), roundTrip);
+      assert.ok(Math.abs(measured / rate - 1) < 0.05, `${rate} bit/s at ${roundTrip} s measures ${measured}`);
+    }
+  }
+});
+
+test("a line is weak if it is slow, or has little more than the stream needs", () => {
+  const line = new Line(0);
+  assert.ok(!line.isWeak());
+  line.measure(625_000, 1);
+  assert.ok(!line.isWeak(3e6));
+  assert.ok(line.isWeak(4.5e6));
+  line.measure(250_000, 1);
+  line.measure(250_000, 1);
+  assert.ok(line.isWeak());
+});
+
+test("small downloads and one brief dip do not count", () => {
+  const line = new Line(0);
+  line.measure(1e6, 1);
+  line.measure(1e6, 10);
+  for (let i = 0; i < 10; i++) line.measure(5000, 1);
+  assert.equal(line.rate, 8e6);
+});
+
+test("the next page knows the line until it has measured for itself", (t) => {
+  withStorage(t, storageOf(null));
+  const first = Object.assign(new Line(0), { reserve: 4 });
+  first.measure(125_000, 1);
+  first.keep();
+  const next = new Line(0);
+  next.recall();
+  assert.deepEqual([next.rate, next.reserve], [1e6, 4]);
+  next.measure(1e6, 1);
+  assert.equal(next.rate, 8e6);
+});
+
+test("dips are forgotten sooner than the rate", (t) => {
+  withStorage(t, storageOf(JSON.stringify({ rate: 1e6, reserve: 4, at: Date.now() - 3600_000 })));
+  const line = new Line(0);
+  line.recall();
+  assert.deepEqual([line.rate, line.reserve], [1e6, 0]);
+});
+
+test("storage that is denied or damaged is no fault", (t) => {
+  for (const storage of [undefined, storageOf("{"), storageOf("null"), storageOf('{"rate":"x","at":"y"}')]) {
+    withStorage(t, storage);
+    const line = new Line(0);
+    line.recall();
+    line.keep();
+    assert.deepEqual([line.rate, line.reserve], [undefined, 0]);
+  }
+});
