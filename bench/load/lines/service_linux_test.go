@@ -27,9 +27,12 @@ func startService(t testing.TB, window time.Duration) *service {
 	s := &service{t: t, certificate: newCertificate(t)}
 	config := fmt.Sprintf(`public: true
 domain: %s
-origin: {ingest: {require_key: false}, drain: {delay: 0s, timeout: 1s}, channels: {defaults: {window: %v}}}
+origin:
+  ingest: {require_key: false}
+  drain: {delay: 0s, timeout: 1s}
+  channels: {defaults: {window: %v, retention: %v}}
 edge: {tls: {cert_file: %q, key_file: %q}}
-`, domain, window, s.certificate.file, s.certificate.keyFile)
+`, domain, window, max(window, defaultRetention), s.certificate.file, s.certificate.keyFile)
 	s.Node = served.Start(t, served.Options{
 		Weir:         os.Getenv(tier.BinaryKey),
 		Config:       config,
@@ -39,8 +42,11 @@ edge: {tls: {cert_file: %q, key_file: %q}}
 	return s
 }
 
-// defaultWindow is that of channels.*.window.
-const defaultWindow = 30 * time.Second
+// The defaults of channels.*.window and channels.*.retention.
+const (
+	defaultWindow    = 30 * time.Second
+	defaultRetention = time.Minute
+)
 
 // pushOutput returns FFmpeg's arguments that push a channel with low latency. FFmpeg requires one aspect ratio of all
 // variants, which their rounded widths would miss.

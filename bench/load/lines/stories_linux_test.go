@@ -111,6 +111,8 @@ func watchChannel(t *testing.T, tr *trace, window time.Duration, scripts ...stri
 	for _, script := range scripts {
 		b.addScript(script)
 	}
+	before := readProcessorTimes(t)
+	t.Cleanup(func() { t.Log("the machine:", strainSince(t, before, b.line)) })
 	b.open(s.embedded("live/tv"))
 	if !b.awaitFirstFrame(patience) {
 		t.Fatalf("no first frame; the page shows %q", b.text())
