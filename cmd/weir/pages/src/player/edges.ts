@@ -2,10 +2,10 @@
 //
 // An edge that sends nothing may be lost, or may wait for the encoder, or the viewer's line may be down. So the player
 // first asks that edge for the time, which needs no origin. Without a response it asks the other edges of the steering
-// manifest for its playlist, and moves to the first that responds while its own edge is still silent.
+// manifest for its playlist, and moves to the best that responds while its own edge is still silent.
 
 import type Hls from "hls.js";
-import type { LoaderContext, PlaylistLoaderContext, SteeringManifest } from "hls.js";
+import type { LoaderContext, PlaylistLoaderConstructor, PlaylistLoaderContext, SteeringManifest } from "hls.js";
 
 // All times are in milliseconds.
 const checkEvery = 50;
@@ -26,8 +26,11 @@ const entry = "_entry";
 export function leaveSilentEdges(hls: Hls, video: HTMLVideoElement): () => void {
   const { Events } = hls.constructor as typeof Hls;
   const edges = new Edges(hls, video);
-  const { xhrSetup } = hls.config;
-  const steered = (_: unknown, loaded: { steeringManifest: SteeringManifest }) => edges.steer(loaded.steeringManifest);
+  const { xhrSetup, pLoader } = hls.config;
+  const patient = patientLoader(hls);
+  const steered = (_: unknown, loaded: { steeringManifest: SteeringManifest }) => {
+    if (edges.steer(loaded.steeringManifest)) hls.config.pLoader = patient;
+  };
   hls.config.xhrSetup = (xhr, url, context) => {
     edges.watch(xhr, url, context);
     return xhrSetup?.(xhr, url, context);
@@ -35,8 +38,25 @@ export function leaveSilentEdges(hls: Hls, video: HTMLVideoElement): () => void 
   hls.on(Events.STEERING_MANIFEST_LOADED, steered);
   return () => {
     hls.off(Events.STEERING_MANIFEST_LOADED, steered);
-    hls.config.xhrSetup = xhrSetup;
+    Object.assign(hls.config, { xhrSetup, pLoader });
     edges.release();
+  };
+}
+
+const blocks = (context: LoaderContext) => (context as PlaylistLoaderContext).deliveryDirectives?.msn !== undefined;
+
+/**
+ * Returns a loader of playlists that keeps hls.js from leaving an edge that only waits for its encoder. hls.js gives a
+ * blocking reload less than a segment's time, and takes one failure of the audio's playlist for that of the edge. This
+ * loader waits until the edge gives up, and then tries once more.
+ */
+function patientLoader({ config: { pLoader, loader, playlistLoadPolicy } }: Hls): PlaylistLoaderConstructor {
+  const errorRetry = { maxNumRetry: 1, retryDelayMs: 0, maxRetryDelayMs: 0 };
+  const loadPolicy = { ...playlistLoadPolicy.default, timeoutRetry: null, errorRetry };
+  return class extends (pLoader ?? (loader as PlaylistLoaderConstructor)) {
+    load(...[context, config, callbacks]: Parameters<InstanceType<PlaylistLoaderConstructor>["load"]>) {
+      super.load(context, blocks(context) ? { ...config, loadPolicy } : config, callbacks);
+    }
   };
 }
 
@@ -94,6 +114,8 @@ class Edges {
   #left = new Map<string, number>();
   /** The host that the player used at the last check. */
   #used = "";
+  /** The blocking reloads that have been sent. */
+  #tried = new WeakSet<LoaderContext>();
   #manifestUnanswered = false;
   #search: AbortController | undefined;
   #timer: ReturnType<typeof setInterval> | undefined;
@@ -111,31 +133,36 @@ class Edges {
   /** Takes each request of hls.js before it is opened. */
   watch(xhr: XMLHttpRequest, url: string, context: LoaderContext) {
     const target = new URL(url, location.href);
-    if (`${context.type}` !== "steering-manifest") {
-      const blocks = (context as PlaylistLoaderContext).deliveryDirectives?.msn !== undefined;
-      this.#silence(target.hostname).follow(xhr, blocks ? this.#untilUpdate : 0);
+    if (`${context.type}` === "steering-manifest") {
+      // hls.js would ask a lost edge for ever, and never hear of a drain. Any edge can steer.
+      if (this.#manifestUnanswered && this.#used) xhr.open("GET", Object.assign(target, { hostname: this.#used }));
+      xhr.addEventListener("loadend", () => (this.#manifestUnanswered = !xhr.status));
       return;
     }
-    // hls.js would ask a lost edge for ever, and never hear of a drain. Any edge can steer.
-    if (this.#manifestUnanswered && this.#used) {
-      target.hostname = this.#used;
-      xhr.open("GET", target);
+    let hold = 0;
+    if (blocks(context) && this.#tried.has(context)) {
+      // The edge has waited in vain, so the second try takes the playlist as it is.
+      xhr.open("GET", url.replace(/_HLS_(msn|part)=\d+&?/g, ""));
+    } else if (blocks(context)) {
+      this.#tried.add(context);
+      hold = this.#untilUpdate;
     }
-    xhr.addEventListener("loadend", () => (this.#manifestUnanswered = !xhr.status));
+    this.#silence(target.hostname).follow(xhr, hold);
   }
 
-  /** Takes each manifest before hls.js follows it. */
+  /** Takes each manifest before hls.js follows it. Returns false if the playlist has steering of its own. */
   steer(manifest: SteeringManifest) {
     const priority = manifest["PATHWAY-PRIORITY"];
     const level = this.hls.levels[0];
     if (level?.pathwayId === entry) this.#hosts.set(entry, new URL(level.uri).hostname);
-    if (!priority || !this.#hosts.has(entry)) return; // The playlist has steering of its own.
+    if (!priority || !this.#hosts.has(entry)) return false;
     for (const clone of manifest["PATHWAY-CLONES"] ?? []) {
       const host = clone["URI-REPLACEMENT"].HOST;
       if (host) this.#hosts.set(clone.ID, host.toLowerCase());
     }
     this.#priority = [...this.#leftOnesLast(priority)];
     this.#timer ??= setInterval(() => this.#check(), checkEvery);
+    return true;
   }
 
   /** Sorts pathways in place. */
@@ -227,7 +254,7 @@ class Edges {
     if (!(await staysSilent(longestSearch, () => responded.length > 0)) || !responded.length) return;
     // A slow response means that the line was down. Then the player's own edge is about to respond too.
     if (!(await staysSilent(Math.min(performance.now() - asked, wait)))) return;
-    responded.some((id) => this.#moveTo(id));
+    this.#restart(() => others.some((id) => responded.includes(id) && this.#moveTo(id)));
   }
 
   /** Returns whether hls.js has moved. It refuses a pathway that has failed in the last five minutes. */
@@ -242,13 +269,16 @@ class Edges {
     this.#left.delete(id);
     this.hls.pathwayPriority = this.#leftOnesLast([...new Set([id, ...this.#priority, from])]);
     this.#arrive(this.#hosts.get(id) ?? "");
-    this.#restart();
     return true;
   }
 
-  /** Repeats the open requests on the present pathway. The buffer and the position stay. */
-  #restart() {
-    this.hls.stopLoad();
-    this.hls.startLoad(this.video.currentTime, true);
+  /** Ends the open requests, and repeats them after a move. The buffer and the position stay. */
+  #restart(move?: () => void) {
+    const { hls } = this;
+    // Without a position hls.js would continue at the live edge, and leave a hole in the buffer.
+    const position = hls.hasEnoughToStart ? this.video.currentTime : hls.config.startPosition;
+    hls.stopLoad();
+    move?.();
+    hls.startLoad(position);
   }
 }
