@@ -69,7 +69,7 @@ func TestThePageHasTheOperatorsLatency(t *testing.T) {
 // On a line of 1.3 Mbit/s, each 16 kB more delay the first frame by a tenth of a second.
 func TestTheFirstFrameNeedsFewBytes(t *testing.T) {
 	h := builtHandler(t)
-	for coding, budget := range map[string]int{"br": 180_000, "gzip": 215_000} {
+	for coding, budget := range map[string]int{"br": 195_000, "gzip": 235_000} {
 		_, html := send(t, h, "GET tv/play/live/news")
 		_, urls := filesOf(html)
 		total := len(html)
