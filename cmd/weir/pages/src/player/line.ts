@@ -70,13 +70,13 @@ export class Line {
 
 let line: Line | undefined;
 
-/** Returns this page's line. The first call learns from the page's own files, so hls.js should have loaded. */
+/** Returns this page's line. The first call learns from the page's own files, so the engine should have loaded. */
 export function pageLine(): Line {
   if (line) return line;
   line = new Line(roundTrip());
   line.recall();
   const entries = performance.getEntriesByType("resource") as PerformanceResourceTiming[];
-  const script = entries.filter(({ name }) => name.includes("/hls.js")).pop();
+  const script = entries.filter(({ name }) => /\/(hls|shaka)\.js/.test(name)).pop();
   // Other files have shared the line with it.
   const files = entries.filter(
     (f) => script && f.requestStart > 0 && f.responseEnd >= script.requestStart && f.responseEnd <= script.responseEnd,

@@ -135,10 +135,14 @@ export class Playback {
     return this.shaka.value?.seekRange() ?? { start: 0, end: seekable.length ? seekable.end(0) : 0 };
   }
 
-  /** Shaka and native players find no latency by themselves, but they can play a channel's steady form. */
+  /**
+   * The URL for Shaka or a native player. The page cannot set their latency, but they can play a channel's steady form.
+   * A second attempt does not ask for that, since older origins and those of other makers lack it.
+   */
   get #preferredURL() {
     const { url, live } = this.source;
-    return live && preference.value === "steady" ? url.replace(/index(?=\.m3u8($|\?))/, "steady") : url;
+    const steady = preference.value === "steady" || (preference.value === "auto" && pageLine().isWeak());
+    return live && steady && this.#attempts === 1 ? url.replace(/index(?=\.m3u8($|\?))/, "steady") : url;
   }
 
   get #stalled() {
@@ -224,7 +228,6 @@ export class Playback {
 
   async #loadDASH() {
     const { live, position } = this.source;
-    const url = this.#preferredURL;
     const load = this.#loads;
     const failed = (error: ShakaError, fatal = error.severity === 2) => {
       if (load !== this.#loads) return;
@@ -241,7 +244,7 @@ export class Playback {
         if (!live) shaka.updateStartTime(shaka.seekRange().start + (position ?? 0));
       });
       await shaka.attach(this.video);
-      await shaka.load(url.replace(/\.m3u8(?=$|\?)/, ".mpd"), null, "application/dash+xml");
+      await shaka.load(this.#preferredURL.replace(/\.m3u8(?=$|\?)/, ".mpd"), null, "application/dash+xml");
       if (live && !shaka.isDynamic()) this.#offAir();
       else this.#play();
     } catch (thrown) {
