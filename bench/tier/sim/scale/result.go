@@ -60,8 +60,7 @@ type fetch struct {
 }
 
 type sending struct {
-	by   *machine
-	path string
+	by, path string // by is a name, since a machine would keep its whole world in memory
 }
 
 // A tally is the times at which something happened, in whole seconds.
@@ -108,7 +107,7 @@ func (r *Result) request(retried bool, a *answer) {
 
 func (r *Result) fromPeer(peer *machine, req *web.Request, resp *web.Response, bytes float64) {
 	if r.current.PeerBytes += bytes; isSegment(req.Path) && resp.Status == http.StatusOK {
-		note(r.copies, sending{peer, req.Path}, len(r.Seconds))
+		note(r.copies, sending{peer.name, req.Path}, len(r.Seconds))
 	}
 }
 
