@@ -87,6 +87,14 @@ test("dips that come back after the player's patience make it more patient", () 
   assert.ok(viewer.stalls <= 4, `${viewer.stalls} stalls`);
 });
 
+test("after a long outage, shorter dips still keep the reserve", () => {
+  const viewer = new Viewer().watch(10).watch(20, { rate: 0 }).watch(10);
+  for (let i = 0; i < 10; i++) {
+    viewer.watch(8, { rate: 0 }).watch(12);
+    assert.equal(viewer.policy.target(withParts), 15);
+  }
+});
+
 test("the viewer returns to live gently once the line has been good for a while", () => {
   const viewer = new Viewer({ weak: true }).watch(60, { rate: 1.5, weak: true });
   near(viewer.watch(25).distance, 10, 0);
@@ -133,6 +141,8 @@ test("an interrupted viewer misses only what the playlist has lost, unless they 
   const policy = new Policy(0, 0, false);
   assert.equal(policy.landing(withParts, 22), 22);
   assert.equal(policy.landing(withParts, 35), 27);
+  policy.observe(withParts, { now: 1, distance: 1, buffer: 1, age: 0, weak: false });
+  policy.observe(withParts, { now: 3600, distance: 3600, buffer: 0, age: 0, weak: false });
   assert.equal(policy.landing(withParts, 3600), 1);
 });
 

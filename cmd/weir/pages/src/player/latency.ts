@@ -71,8 +71,8 @@ export class Policy {
   /** Returns the distance at which to play. */
   target(offer: Offer): number {
     if (this.preference === "lowest") return offer.holdBack;
-    const steady = Math.max(steadyDistance, 3 * offer.segment);
-    const forDips = Math.min(Math.max(this.#reserve, 2 * this.#dip), 1.5 * steady);
+    const steady = steadyFor(offer);
+    const forDips = Math.max(this.#reserve, reserveFor(offer, this.#dip));
     const wanted = this.preference === "steady" || this.#doubt > 0 ? Math.max(steady, forDips) : forDips;
     return Math.max(offer.holdBack, Math.min(wanted, deepest(offer)));
   }
@@ -82,7 +82,10 @@ export class Policy {
    * only what the playlist has lost. After a long absence they want to see the present.
    */
   landing(offer: Offer, distance: number): number {
-    if (distance > 2 * offer.window) return this.target(offer);
+    if (distance > 2 * offer.window) {
+      this.sought();
+      return this.target(offer);
+    }
     return Math.max(offer.holdBack, Math.min(distance, deepest(offer)));
   }
 
@@ -94,7 +97,7 @@ export class Policy {
     this.filling = wary && !this.parts && buffer < 0.4 * Math.min(distance, this.target(offer));
   }
 
-  /** Notes a seek. What it has crossed was a gap in the stream, or more than a buffer could have bridged. */
+  /** Notes a seek, a pause or an emptied buffer. What the player lacks then says nothing about the line. */
   sought() {
     this.#leastLag = Infinity;
     this.#dip = 0;
@@ -130,7 +133,7 @@ export class Policy {
       this.#dip = Math.max(this.#dip, late);
       return;
     }
-    const needed = 2 * this.#dip;
+    const needed = reserveFor(offer, this.#dip);
     this.#dip = 0;
     if (needed > offer.holdBack && needed > 0.75 * this.#reserve) {
       this.#reserve = Math.max(this.#reserve, needed);
@@ -155,6 +158,11 @@ export class Policy {
     return this.preference === "lowest" || excess < 1.5 ? speeds.brisk : speeds.gentle;
   }
 }
+
+const steadyFor = ({ segment }: Offer) => Math.max(steadyDistance, 3 * segment);
+
+/** The distance that a dip calls for. The next one may be longer, but no viewer wants to be ready for an outage. */
+const reserveFor = (offer: Offer, dip: number) => Math.min(2 * dip, 1.5 * steadyFor(offer));
 
 /** The largest distance at which a player still gets each segment before it leaves the playlist. */
 const deepest = ({ window, segment }: Offer) => window - 1.5 * segment;

@@ -43,11 +43,11 @@ test("a line is weak if it is slow, or has little more than the stream needs", (
   assert.ok(line.isWeak());
 });
 
-test("small downloads and one brief dip do not count", () => {
+test("small parts and one brief dip do not count", () => {
   const line = new Line(0);
   line.measure(1e6, 1);
   line.measure(1e6, 10);
-  for (let i = 0; i < 10; i++) line.measure(5000, 1);
+  for (let i = 0; i < 10; i++) line.measure(20_000, 1, "part");
   assert.equal(line.rate, 8e6);
 });
 
@@ -64,10 +64,24 @@ test("the next page knows the line until it has measured for itself", (t) => {
 });
 
 test("dips are forgotten sooner than the rate", (t) => {
-  withStorage(t, storageOf(JSON.stringify({ rate: 1e6, reserve: 4, at: Date.now() - 3600_000 })));
+  const at = Date.now() - 3600_000;
+  withStorage(t, storageOf(JSON.stringify({ rate: 1e6, measured: at, reserve: 4, at })));
   const line = new Line(0);
   line.recall();
   assert.deepEqual([line.rate, line.reserve], [1e6, 0]);
+});
+
+test("a rate that no download confirms grows old", (t) => {
+  const day = 24 * 3600_000;
+  withStorage(t, storageOf(JSON.stringify({ rate: 1e6, measured: Date.now() - 6 * day })));
+  const first = new Line(0);
+  first.recall();
+  first.keep();
+  const later = Date.now() + 2 * day;
+  t.mock.method(Date, "now", () => later);
+  const next = new Line(0);
+  next.recall();
+  assert.deepEqual([first.rate, next.rate], [1e6, undefined]);
 });
 
 test("storage that is denied or damaged is no fault", (t) => {

@@ -2,8 +2,11 @@
 
 /** Below so many bits a second, a line is most likely a mobile one, whose rate varies a lot. */
 const weakRate = 4e6;
-/** A smaller download says more about the browser than about the line. */
-const leastBytes = 32_000;
+/**
+ * A small download says more about the browser than about the line. A small segment has to count, though, or a listener
+ * of radio would never learn that their line has become good.
+ */
+const leastBytes = { part: 32_000, segment: 6000 };
 /** What TCP sends in the first round trip after a pause (RFC 6928). Each further one doubles it. */
 const initialWindow = 14_600;
 /** For how many seconds a rate is worth knowing, and the reserve that dips called for. */
@@ -28,6 +31,7 @@ export class Line {
   reserve = 0;
   #remembered: number | undefined;
   #rates: number[] = [];
+  #measured = 0; // when, by the device's clock
 
   constructor(readonly roundTrip: number) {}
 
@@ -43,17 +47,20 @@ export class Line {
   }
 
   /** Notes a download that took so many seconds from its first byte to its last. */
-  measure(bytes: number, seconds: number) {
-    if (bytes >= leastBytes) this.#rates = [...this.#rates.slice(-4), rateOf(bytes, seconds, this.roundTrip)];
+  measure(bytes: number, seconds: number, kind: keyof typeof leastBytes = "segment") {
+    if (bytes < leastBytes[kind]) return;
+    this.#rates = [...this.#rates.slice(-4), rateOf(bytes, seconds, this.roundTrip)];
+    this.#measured = Date.now();
   }
 
   /** Reads what an earlier page has kept. */
   recall() {
     try {
-      const { rate, reserve, at } = JSON.parse(localStorage.getItem(key) ?? "");
-      const age = Math.abs(Date.now() - at) / 1000;
-      if (age < lasts.rate && rate > 0) this.#remembered = Number(rate);
-      if (age < lasts.reserve && reserve > 0) this.reserve = Number(reserve);
+      const { rate, measured, reserve, at } = JSON.parse(localStorage.getItem(key) ?? "");
+      const since = (time: number) => Math.abs(Date.now() - time) / 1000;
+      if (since(measured) < lasts.rate && rate > 0) this.#remembered = Number(rate);
+      if (since(at) < lasts.reserve && reserve > 0) this.reserve = Number(reserve);
+      this.#measured = measured;
     } catch {
       // There is nothing, or the browser allows this page no storage.
     }
@@ -61,7 +68,8 @@ export class Line {
 
   keep() {
     try {
-      localStorage.setItem(key, JSON.stringify({ rate: this.rate, reserve: this.reserve, at: Date.now() }));
+      const { rate, reserve } = this;
+      localStorage.setItem(key, JSON.stringify({ rate, measured: this.#measured, reserve, at: Date.now() }));
     } catch {
       // The next page measures the line again.
     }
@@ -75,17 +83,19 @@ export function pageLine(): Line {
   if (line) return line;
   line = new Line(roundTrip());
   line.recall();
+  // The browser lists no further downloads while its list is full.
+  performance.addEventListener("resourcetimingbufferfull", () => performance.clearResourceTimings());
   const entries = performance.getEntriesByType("resource") as PerformanceResourceTiming[];
   const script = entries.filter(({ name }) => /\/(hls|shaka)\.js/.test(name)).pop();
+  if (!script || script.transferSize < leastBytes.part) return line; // It has come from the browser's cache.
   // Other files have shared the line with it.
   const files = entries.filter(
-    (f) => script && f.requestStart > 0 && f.responseEnd >= script.requestStart && f.responseEnd <= script.responseEnd,
+    (f) => f.requestStart > 0 && f.responseEnd >= script.requestStart && f.responseEnd <= script.responseEnd,
   );
   const bytes = files.reduce((sum, file) => sum + file.transferSize, 0);
   const asked = Math.min(...files.map((file) => file.requestStart));
-  if (script) line.measure(bytes, (script.responseEnd - asked) / 1000 - line.roundTrip);
-  // The browser lists no further downloads while its list is full.
-  performance.addEventListener("resourcetimingbufferfull", () => performance.clearResourceTimings());
+  line.measure(bytes, (script.responseEnd - asked) / 1000 - line.roundTrip);
+  line.keep();
   return line;
 }
 

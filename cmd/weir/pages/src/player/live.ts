@@ -58,14 +58,19 @@ export class Live {
     this.#startedWeak = line.isWeak();
     this.#policy = new Policy(now(), line.reserve, this.#startedWeak);
     this.#policy.preference = preference.value;
-    hls.on((hls.constructor as typeof Hls).Events.LEVEL_UPDATED, (_, { details }) => {
+    const { Events, ErrorDetails } = hls.constructor as typeof Hls;
+    // hls.js empties its buffer for another language or quality.
+    hls.on(Events.BUFFER_FLUSHED, () => this.#policy.sought());
+    hls.on(Events.LEVEL_UPDATED, (_, { details }) => {
       if (!details.live) return;
       if (this.#placed) this.#check();
       else this.#place(details);
     });
     const { signal } = this.#listening;
     video.addEventListener("seeking", () => this.#policy.sought(), { signal });
-    video.addEventListener("waiting", () => video.seeking || this.#policy.stalled(), { signal });
+    hls.on(Events.ERROR, (_, { details }) => {
+      if (details === ErrorDetails.BUFFER_STALLED_ERROR) this.#policy.stalled();
+    });
     this.#timer = setInterval(() => this.#check(), 250);
   }
 

@@ -1,6 +1,7 @@
 // When the pages load what playing does not need, and what playing will need.
 
 import { useEffect, useState } from "preact/hooks";
+import { pageLine } from "./line.ts";
 import { wantsDASH } from "./link.ts";
 import { native } from "./playback.ts";
 import { loadControls, prefetch } from "./scripts.ts";
@@ -50,9 +51,13 @@ export function useMediaChrome(wanted: boolean): boolean {
 export function usePrefetch(choosing: boolean) {
   useEffect(() => {
     if (!choosing) return;
-    const engine = native ? [] : [wantsDASH ? "shaka.js" : "hls.js"];
+    const fetchScripts = async () => {
+      if (!native) await prefetch(wantsDASH ? "shaka.js" : "hls.js");
+      pageLine(); // The title's page will have no download to measure the line by.
+      await prefetch("controls.js");
+    };
     // What the page itself shows is requested first.
-    const timer = setTimeout(() => prefetch(...engine, "controls.js"), 500);
+    const timer = setTimeout(fetchScripts, 500);
     return () => clearTimeout(timer);
   }, [choosing]);
 }

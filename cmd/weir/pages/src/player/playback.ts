@@ -8,7 +8,7 @@ import { leaveSilentEdges } from "./edges.ts";
 import { pageLine } from "./line.ts";
 import { wantsDASH } from "./link.ts";
 import { Live } from "./live.ts";
-import { inspect } from "./playlists.ts";
+import { inspect, steadyURL } from "./playlists.ts";
 import { preference } from "./preference.ts";
 import { isFinal, isRefusal, type Problem, problemOf } from "./problem.ts";
 import { cmcd, Reports } from "./reports.ts";
@@ -42,9 +42,8 @@ export class Playback {
   readonly shaka = signal<Shaka>();
   readonly reports: Reports;
   source: Source = { url: "", live: false };
-  /** Whether the viewer wants to play. The element also pauses when it is emptied. */
-  wanted = true;
 
+  readonly #wanted = signal(true);
   #loads = 0;
   #attempts = 0;
   #broken: Problem | undefined; // The engine has given up, though it may still have media in its buffer.
@@ -52,6 +51,8 @@ export class Playback {
   #asking = false;
   #moved = 0; // when the video last advanced
   #encrypted = false; // The native player has met media that it cannot decrypt.
+  #steadyURL: string | undefined; // if the engine plays that form
+  #noSteady = false;
   #live: Live | undefined;
   #resume: number | undefined; // the date at which a channel was interrupted
   #release: (() => void) | undefined;
@@ -60,8 +61,8 @@ export class Playback {
   constructor(readonly video: HTMLVideoElement) {
     this.reports = new Reports(video, this);
     const on = (type: keyof HTMLVideoElementEventMap, listener: () => void) => video.addEventListener(type, listener);
-    on("play", () => (this.wanted = true));
-    on("pause", () => (this.wanted &&= video.ended || !!video.error || video.readyState < 2));
+    on("play", () => (this.#wanted.value = true));
+    on("pause", () => (this.#wanted.value &&= video.ended || !!video.error || video.readyState < 2));
     on("loadeddata", () => (this.problem.value = undefined));
     on("ended", () => this.source.live && this.#fail());
     // A channel that has ended would play its last segments like a video.
@@ -92,6 +93,11 @@ export class Playback {
       if (advanced || !this.wanted || video.ended || !this.#loads) this.#moved = performance.now();
       else if (this.#stalled > stallAsks && !isFinal(this.problem.value ?? "")) this.#ask();
     }, 500);
+  }
+
+  /** Whether the viewer wants to play. The element also pauses when it is emptied. */
+  get wanted() {
+    return this.#wanted.value;
   }
 
   get url() {
@@ -135,16 +141,6 @@ export class Playback {
     return this.shaka.value?.seekRange() ?? { start: 0, end: seekable.length ? seekable.end(0) : 0 };
   }
 
-  /**
-   * The URL for Shaka or a native player. The page cannot set their latency, but they can play a channel's steady form.
-   * A second attempt does not ask for that, since older origins and those of other makers lack it.
-   */
-  get #preferredURL() {
-    const { url, live } = this.source;
-    const steady = preference.value === "steady" || (preference.value === "auto" && pageLine().isWeak());
-    return live && steady && this.#attempts === 1 ? url.replace(/index(?=\.m3u8($|\?))/, "steady") : url;
-  }
-
   get #stalled() {
     return (performance.now() - this.#moved) / 1000;
   }
@@ -163,7 +159,7 @@ export class Playback {
     this.#attempts++;
     this.reports.start();
     if (this.native) {
-      video.src = position ? `${url}#t=${position}` : this.#preferredURL;
+      video.src = position ? `${url}#t=${position}` : this.#chooseForm();
       this.#play();
     } else if (wantsDASH) {
       this.#loadDASH();
@@ -244,7 +240,7 @@ export class Playback {
         if (!live) shaka.updateStartTime(shaka.seekRange().start + (position ?? 0));
       });
       await shaka.attach(this.video);
-      await shaka.load(this.#preferredURL.replace(/\.m3u8(?=$|\?)/, ".mpd"), null, "application/dash+xml");
+      await shaka.load(this.#chooseForm().replace(/\.m3u8(?=$|\?)/, ".mpd"), null, "application/dash+xml");
       if (live && !shaka.isDynamic()) this.#offAir();
       else this.#play();
     } catch (thrown) {
@@ -260,6 +256,22 @@ export class Playback {
     }
   }
 
+  /** Returns the URL for Shaka or a native player. The page cannot set their latency, but can choose the steady form. */
+  #chooseForm() {
+    const { url, live } = this.source;
+    const steady = preference.value === "steady" || (preference.value === "auto" && pageLine().isWeak());
+    this.#steadyURL = live && steady && !this.#noSteady ? steadyURL(url) : undefined;
+    return this.#steadyURL ?? url;
+  }
+
+  /** Returns whether the channel is there, but its steady form is not. Older origins and other makers' lack it. */
+  async #lacksSteady() {
+    if (!this.#steadyURL || !this.#broken) return false;
+    const problem = await inspect(this.#steadyURL).catch(problemOf);
+    this.#noSteady = problem === "unknown";
+    return this.#noSteady;
+  }
+
   #detach() {
     this.#detached = this.shaka.value?.destroy() ?? this.#detached;
     this.shaka.value = undefined;
@@ -271,7 +283,7 @@ export class Playback {
     this.video.play().catch((error: DOMException) => {
       if (error.name !== "NotAllowedError") return; // A later load has aborted it, or the event error follows.
       if (this.video.muted) {
-        this.wanted = false;
+        this.#wanted.value = false;
       } else {
         this.video.muted = true;
         this.#play();
@@ -285,6 +297,7 @@ export class Playback {
     if (!this.source.live && video.readyState > 0)
       this.source = { ...this.source, position: video.currentTime - this.range.start };
     if (video.played.length) this.#resume = this.date;
+    this.#steadyURL = undefined;
     this.#loads++;
     this.#asking = false;
     this.#live?.release();
@@ -325,7 +338,9 @@ export class Playback {
     for (let round = 0; ; round++) {
       const asked = performance.now();
       const found = await inspect(this.url).catch(problemOf);
+      const lacksSteady = typeof found !== "string" && (await this.#lacksSteady());
       if (load !== this.#loads) return;
+      if (lacksSteady) return this.load();
       let problem = typeof found === "string" ? found : undefined;
       if (problem && isRefusal(problem)) {
         this.#stop();

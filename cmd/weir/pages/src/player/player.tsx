@@ -52,7 +52,8 @@ export function Player({ kind, name, entry, embedded, onOpen, onLineIsFree }: Pr
   useEffect(() => void probe());
   const hasBar = kind === "vod" || shift?.oldest.value !== undefined;
   const hasControls = !problem || (problem === "off_air" && hasBar);
-  const starting = autoplay && !started && !problem;
+  // A browser may refuse to start without a click.
+  const starting = autoplay && !started && !problem && media?.playback?.wanted !== false;
   const lineIsFree = useLineIsFree(starting);
   useEffect(() => onLineIsFree?.(lineIsFree), [lineIsFree, onLineIsFree]);
   const hasChrome = useMediaChrome(lineIsFree);
@@ -94,7 +95,7 @@ export function Player({ kind, name, entry, embedded, onOpen, onLineIsFree }: Pr
         )}
         {problem ? (
           <Message problem={problem} retry={() => media?.playback?.load(shift && { url: shift.url, live: true })} />
-        ) : starting && media?.playback?.wanted ? (
+        ) : starting ? (
           // Media Chrome would take a video that waits for its engine for a paused one.
           <div slot="centered-chrome" class="spinner" role="status" aria-label="Loading" {...{ noautohide: "" }} />
         ) : (

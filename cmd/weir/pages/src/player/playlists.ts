@@ -20,6 +20,9 @@ export async function inspect(url: string) {
   };
 }
 
+/** Returns the URL of a channel without low latency. */
+export const steadyURL = (url: string) => url.replace(/index(?=\.m3u8($|\?))/, "steady");
+
 /** Returns the URL of a channel's recording, from and until Unix seconds. */
 export function spanURL(url: string, from: number, until?: number): string {
   return url.replace(/\/[^/]*$/, (file) => `/@${from}${until ? `-${until}` : ""}${file}`);

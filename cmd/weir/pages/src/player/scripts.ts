@@ -55,9 +55,9 @@ export const loadShaka = loader<typeof shaka>("shaka.js", () => Reflect.get(wind
 export const loadControls = loader<unknown>("controls.js", () => customElements.get("media-controller"));
 
 /** Brings scripts into the browser's cache without running them, one at a time and behind other requests. */
-export async function prefetch(...names: string[]) {
+export async function prefetch(name: string) {
   try {
-    for (const name of names) await (await fetch(fileURL(name), { priority: "low" })).blob();
+    await (await fetch(fileURL(name), { priority: "low" })).blob();
   } catch {
     // The page that needs a script will load it.
   }

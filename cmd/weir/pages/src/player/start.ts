@@ -31,7 +31,8 @@ export function measureLine(hls: Hls, line: Line) {
     if (frag.type !== "main") return;
     const { loaded, loading } = (part ?? frag).stats;
     const url = (networkDetails as XMLHttpRequest | null)?.responseURL ?? "";
-    line.measure(loaded, secondsOf(url, line.roundTrip) ?? (loading.end - loading.first) / 1000);
+    const seconds = secondsOf(url, line.roundTrip) ?? (loading.end - loading.first) / 1000;
+    line.measure(loaded, seconds, part ? "part" : "segment");
     if (loading.end - kept < 2000) return;
     kept = loading.end;
     line.keep();
@@ -45,7 +46,7 @@ interface Fetched {
   data: string | ArrayBuffer;
 }
 
-const withoutQuery = (url: string) => url.replace(/\?.*/, "");
+const withoutCMCD = (url: string) => url.replace(/[?&]CMCD=[^&]*/, "");
 
 /** Responses that hls.js has yet to ask for. It receives each of them once. */
 export class HeadStart {
@@ -85,9 +86,9 @@ export class HeadStart {
       #wanted = true;
 
       load(...[context, config, callbacks]: Parameters<InstanceType<Loader>["load"]>) {
-        const coming = responses.get(withoutQuery(context.url));
+        const coming = responses.get(withoutCMCD(context.url));
         if (!coming) return super.load(context, config, callbacks);
-        responses.delete(withoutQuery(context.url));
+        responses.delete(withoutCMCD(context.url));
         const start = performance.now();
         coming.then((response) => {
           if (!this.#wanted) return;
@@ -120,7 +121,7 @@ export class HeadStart {
       return response.ok ? { url: response.url, data: await response[as]() } : undefined;
     };
     this.#responses.set(
-      withoutQuery(url),
+      withoutCMCD(url),
       read().catch(() => undefined),
     );
   }
