@@ -54,7 +54,7 @@ export const loadShaka = loader<typeof shaka>("shaka.js", () => Reflect.get(wind
 /** Defines the elements of Media Chrome. */
 export const loadControls = loader<unknown>("controls.js", () => customElements.get("media-controller"));
 
-/** Brings scripts into the browser's cache without running them, one at a time and behind other requests. */
+/** Brings a script into the browser's cache without running it, behind other requests. */
 export async function prefetch(name: string) {
   try {
     await (await fetch(fileURL(name), { priority: "low" })).blob();
