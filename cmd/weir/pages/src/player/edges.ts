@@ -12,6 +12,8 @@ const checkEvery = 50;
 /** A response may be late by a quarter of the buffer, within these bounds. hls.js itself waits for ten seconds. */
 const leastPatience = 200;
 const mostPatience = 3000;
+/** The least patience while the line's delay is unknown, or a connection has yet to be opened. */
+const firstPatience = 1500;
 /** A search begins anew after so long, since a request that was sent on a dead line is slow to recover. */
 const longestSearch = 5000;
 /** An edge that has told the time may be silent for at least so long again. */
@@ -191,7 +193,8 @@ class Edges {
 
   /** The time within which a response normally begins on the viewer's line. */
   get #normalWait() {
-    return Math.max(2 * this.hls.ttfbEstimate || 0, leastPatience);
+    const known = this.hls.hasEnoughToStart && this.#silence(this.#used).lastByte > 0;
+    return Math.max(2 * this.hls.ttfbEstimate || 0, known ? leastPatience : firstPatience);
   }
 
   get #patience() {
