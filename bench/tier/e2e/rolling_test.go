@@ -121,6 +121,13 @@ func (h *house) replace(name, binary string) {
 	}
 	ended := time.Now()
 	h.nodes[name] = start(h.t, name, binary, "edge", "--config", filepath.Join(h.dir, name+".yaml"))
+	h.whole(name)
+	h.t.Logf("%s: ended in %v, whole %v later", name, ended.Sub(began).Round(time.Millisecond), time.Since(ended).Round(time.Millisecond))
+}
+
+// whole waits until no edge misses another, and the named one sees all.
+func (h *house) whole(name string) {
+	h.t.Helper()
 	h.eventually(20*time.Second, "the cluster is whole", func() error {
 		for other := range h.nodes {
 			if other == "origin" {
@@ -130,12 +137,12 @@ func (h *house) replace(name, binary string) {
 				return fmt.Errorf("%s says: %v\n%s", other, err, out)
 			}
 		}
-		if n := h.metric(name, `weir_cluster_members{state="alive"}`); int(n) != len(h.edges) {
+		n := h.metric(name, `weir_cluster_members{state="alive"}`) + h.metric(name, `weir_cluster_members{state="other_zone"}`)
+		if int(n) != len(h.edges) {
 			return fmt.Errorf("%s sees %v", name, n)
 		}
 		return nil
 	})
-	h.t.Logf("%s: ended in %v, whole %v later", name, ended.Sub(began).Round(time.Millisecond), time.Since(ended).Round(time.Millisecond))
 }
 
 // probeEvery is how often the front asks edges whether they are ready.

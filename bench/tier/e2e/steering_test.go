@@ -93,13 +93,24 @@ func steeredHouse(t *testing.T, n int, ttl string) *house {
 // steeredEdges is a house whose edges differ by their host alone.
 func steeredEdges(t *testing.T, n int, ttl string) *house {
 	t.Helper()
+	return site{edges: n}.steered(t, ttl)
+}
+
+// steered builds a site whose edges differ by their host alone. zones has the zone of each edge, or is empty.
+func (s site) steered(t *testing.T, ttl string, zones ...string) *house {
+	t.Helper()
 	port := commonPort(t)
-	h := site{edges: n, hasty: true, more: func(_ *house, i int) string { // an edge that vanishes must be given up
-		return fmt.Sprintf("steering: {public: \"http://127.0.0.%d:%s\", ttl: %s}\n", i+1, port, ttl)
-	}}.build(t)
-	for i := range n { // the house knows one address only
+	s.hasty = true // an edge that vanishes must be given up
+	s.more = func(_ *house, i int) string {
+		return fmt.Sprintf("steering: {public: \"http://127.0.0.%d:%s\", ttl: %s}\nplayer: {serve: true}\n", i+1, port, ttl)
+	}
+	h := s.build(t)
+	for i := range s.edges { // the house knows one address only
 		name, at := fmt.Sprintf("e%d", i+1), fmt.Sprintf("127.0.0.%d:%s", i+1, port)
 		h.rewrite(name, "listen: "+strings.TrimPrefix(h.edges[i], "http://")+"\n", "listen: "+at+"\n")
+		if len(zones) > 0 {
+			h.rewrite(name, "cluster: {", "cluster: {zone: "+zones[i]+", ")
+		}
 		h.edges[i] = "http://" + at
 		h.replace(name, weirBinary)
 	}
