@@ -47,26 +47,34 @@ func TestThePlayerContinuesWhereItStoodAfterADeadLine(t *testing.T) {
 	b.playOn(6)
 	before := b.seen()
 	b.loseLine(outage)
-	back := b.seen().Now
+	b.playOn(0.5)
+	resumed := b.seen()
 	b.playOn(5)
 	s := b.check()
-	if s.Skipped > 0 {
-		t.Errorf("%.1f s skipped, want none", s.Skipped)
+	// A player that loads the stream anew counts its position anew, so only its distance shows what it left out then.
+	const tolerance = 1.5 // seconds by which the playlist that it has may be old
+	want := median(before.distancesSince(before.Now-1)) + resumed.Stalled - before.Stalled
+	if distance := slices.Max(s.distancesSince(resumed.Now)); distance < want-tolerance {
+		t.Errorf("the player continues %.1f s behind, but stood %.1f s behind", distance, want)
 	}
-	// A player that loads the stream anew counts its position anew, so only its distance shows what it left out.
-	stood := s.Stalled - before.Stalled
-	if distance := slices.Max(s.distancesSince(back)); distance < stood-3 {
-		t.Errorf("the player stood for %.1f s, and is then only %.1f s behind", stood, distance)
+	if skipped := s.Skipped - resumed.Skipped; skipped > 0 {
+		t.Errorf("%.1f s skipped after it had continued, want none", skipped)
 	}
 }
 
-// The viewer's position has left the playlist while the line was dead.
+// The viewer's position has left the playlist while the line was dead. They miss only what it has lost.
 func TestThePlayerContinuesAfterADeadLineThatOutlastsTheWindow(t *testing.T) {
 	b := watchChannel(t, steadyTrace(), defaultWindow)
 	b.playOn(6)
 	b.loseLine(outage)
+	b.playOn(0.5)
+	resumed := b.seen()
 	b.playOn(5)
-	b.check()
+	s := b.check()
+	const margin = 6 // seconds: the three oldest segments may leave before the player has them
+	if distance := slices.Max(s.distancesSince(resumed.Now)); distance < defaultWindow.Seconds()-margin {
+		t.Errorf("the player continues %.1f s behind, though the playlist has %v", distance, defaultWindow)
+	}
 }
 
 // A phone leaves its Wi-Fi, and all its connections are lost.
@@ -80,11 +88,11 @@ func TestThePlayerContinuesAtANewAddress(t *testing.T) {
 	}
 }
 
-// All that the tab knows of the channel is gone when it wakes, and its viewer wants what is on now.
+// A viewer who opens their laptop again wants what is on now.
 func TestThePlayerContinuesNearLiveAfterAnHoursSleep(t *testing.T) {
 	b := watchChannel(t, steadyTrace(), defaultWindow, sleepScript)
 	b.playOn(3)
-	b.sleep(defaultWindow + 10*time.Second)
+	b.sleep(defaultRetention + 15*time.Second) // as after an hour, weir has no segment left that the tab knows
 	if evaluate[float64](b, "performance.now()") < float64(time.Hour.Milliseconds()) {
 		t.Fatal("the page's clock has not moved on")
 	}
