@@ -80,7 +80,7 @@ func newBench(t *testing.T) *bench {
 	}
 	must(t, os.MkdirAll(*out, 0o755))
 	needTools(t)
-	must(t, noNetwork)
+	must(t, errNoNetwork)
 	b.service = startService(t, defaultWindow)
 	return b
 }

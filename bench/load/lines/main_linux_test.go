@@ -19,8 +19,8 @@ const insideKey = "WEIR_LINES_INSIDE"
 // serverAddress is where viewers reach the servers. RFC 2544 sets 198.18.0.0/15 aside for benchmarks.
 const serverAddress = "198.18.0.1"
 
-// noNetwork is why the tests have no network of their own; nil: they have one.
-var noNetwork = errors.New("go test -short makes no network")
+// errNoNetwork is why the tests have no network of their own; nil: they have one.
+var errNoNetwork = errors.New("go test -short makes no network")
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	case testing.Short():
 		os.Exit(m.Run())
 	case os.Getenv(insideKey) != "":
-		noNetwork = prepareNetwork()
+		errNoNetwork = prepareNetwork()
 		os.Exit(m.Run())
 	}
 	os.Exit(tier.WithBinary(func(weir string) int {
@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 			return max(exit.ExitCode(), 1)
 		}
 		if err != nil {
-			noNetwork = fmt.Errorf("make namespaces: %w", err)
+			errNoNetwork = fmt.Errorf("make namespaces: %w", err)
 			return m.Run()
 		}
 		return 0

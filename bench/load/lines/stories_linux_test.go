@@ -108,8 +108,8 @@ func watchChannel(t *testing.T, tr *trace, window time.Duration, scripts ...stri
 	t.Helper()
 	tier.Long(t)
 	needTools(t)
-	if noNetwork != nil {
-		tier.Unsupported(t, noNetwork)
+	if errNoNetwork != nil {
+		tier.Unsupported(t, errNoNetwork)
 	}
 	t.Parallel()
 	s := startService(t, window)
