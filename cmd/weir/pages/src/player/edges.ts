@@ -5,7 +5,13 @@
 // manifest for its playlist, and moves to the best that responds while its own edge is still silent.
 
 import type Hls from "hls.js";
-import type { LoaderContext, PlaylistLoaderConstructor, PlaylistLoaderContext, SteeringManifest } from "hls.js";
+import type {
+  LevelDetails,
+  LoaderContext,
+  PlaylistLoaderConstructor,
+  PlaylistLoaderContext,
+  SteeringManifest,
+} from "hls.js";
 
 // All times are in milliseconds.
 const checkEvery = 50;
@@ -20,6 +26,8 @@ const longestSearch = 5000;
 const leastExcuse = 1000;
 /** For so long, manifests do not send the player back to an edge that it has left. Gossip needs less to notice a loss. */
 const avoidFor = 60_000;
+/** For so long after a move, a playlist may list parts that came from the former edge. */
+const settlesIn = 20_000;
 
 /** The pathway of the host that sent the multivariant playlist. weir's manifests clone all others from it. */
 const entry = "_entry";
@@ -37,12 +45,46 @@ export function leaveSilentEdges(hls: Hls, video: HTMLVideoElement): () => void 
     edges.watch(xhr, url, context);
     return xhrSetup?.(xhr, url, context);
   };
+  const updated = (event: string, { details }: { details: LevelDetails }) => {
+    if (edges.hasJustMoved)
+      markBuffered(details, event === Events.LEVEL_UPDATED ? hls.mainForwardBufferInfo?.end : bufferEnd(video));
+  };
   hls.on(Events.STEERING_MANIFEST_LOADED, steered);
+  hls.on(Events.LEVEL_UPDATED, updated);
+  hls.on(Events.AUDIO_TRACK_UPDATED, updated);
   return () => {
+    hls.off(Events.LEVEL_UPDATED, updated);
+    hls.off(Events.AUDIO_TRACK_UPDATED, updated);
     hls.off(Events.STEERING_MANIFEST_LOADED, steered);
     Object.assign(hls.config, { xhrSetup, pLoader });
     edges.release();
   };
+}
+
+/** Returns where the media end that the video can play from its position. */
+function bufferEnd({ buffered, currentTime }: HTMLVideoElement) {
+  for (let i = 0; i < buffered.length; i++) {
+    if (buffered.start(i) <= currentTime && currentTime <= buffered.end(i)) return buffered.end(i);
+  }
+  return undefined;
+}
+
+/**
+ * Tells hls.js which parts of a new edge's playlist it has from the former edge: those before the last one at which it
+ * can continue. Otherwise it neither loads them nor gets past their segment, until the playlist drops them.
+ */
+function markBuffered({ partList }: LevelDetails, end: number | undefined) {
+  if (!partList || end === undefined) return;
+  const next = partList.filter((part) => part.independent && part.start < end + part.duration / 3).pop();
+  for (const part of partList.slice(0, next ? partList.indexOf(next) : 0)) {
+    if (part.loaded) continue;
+    part.elementaryStreams.audiovideo = {
+      startPTS: part.start,
+      endPTS: part.end,
+      startDTS: part.start,
+      endDTS: part.end,
+    };
+  }
 }
 
 const blocks = (context: LoaderContext) => (context as PlaylistLoaderContext).deliveryDirectives?.msn !== undefined;
@@ -116,6 +158,7 @@ class Edges {
   #left = new Map<string, number>();
   /** The host that the player used at the last check. */
   #used = "";
+  #arrived = -Infinity;
   /** The blocking reloads that have been sent. */
   #tried = new WeakSet<LoaderContext>();
   #manifestUnanswered = false;
@@ -130,6 +173,11 @@ class Edges {
   release() {
     clearInterval(this.#timer);
     this.#search?.abort();
+  }
+
+  get hasJustMoved() {
+    const unnoticed = (this.#hosts.get(this.#pathway) ?? this.#used) !== this.#used;
+    return unnoticed || performance.now() - this.#arrived < settlesIn;
   }
 
   /** Takes each request of hls.js before it is opened. */
@@ -221,6 +269,7 @@ class Edges {
   }
 
   #arrive(host: string) {
+    this.#arrived = performance.now();
     this.#used = host;
     this.#silence(host).excuse(0);
     this.#search?.abort();
