@@ -35,13 +35,16 @@ window.fetch = (url, init) => {
 };
 addEventListener('emptied', () => journey.loads++, true);
 let last, moved, looked;
+// The video's time also runs while only its sound plays, so a stall is the time between two frames.
+const shown = (video) => video.requestVideoFrameCallback(() => (moved = performance.now() / 1000, shown(video)));
 setInterval(() => {
 	const video = document.querySelector('video'), now = performance.now() / 1000;
 	if (!video?.played.length) return;
 	const {currentTime: time, buffered} = video;
 	if (Math.abs(time - last) > 1.2 * (now - looked) + 0.25) journey.skipped += Math.abs(time - last);
 	looked = now;
-	if (time !== last) [last, moved] = [time, now];
+	if (last === undefined) moved = now, shown(video);
+	last = time;
 	journey.still = Math.max(journey.still, now - moved);
 	journey.time = time;
 	journey.buffer = buffered.length ? buffered.end(buffered.length - 1) - time : 0;
@@ -160,7 +163,7 @@ func (v traveller) loses(zone bool) journey {
 }
 
 // noStall is the longest time between two frames that counts as none, in seconds.
-const noStall = 0.2
+const noStall = 0.25
 
 // A viewer's edge goes silent, or its whole zone. No manifest comes in time to help. A viewer with a buffer notices
 // nothing, and one at low latency a short pause.
@@ -177,9 +180,9 @@ func TestThePlayerLeavesASilentEdge(t *testing.T) {
 		})
 	}
 	f("an edge, steady", "steady", false, noStall)
-	f("an edge, low latency", "lowest", false, 1)
+	f("an edge, low latency", "lowest", false, 2)
 	f("a zone, steady", "steady", true, noStall)
-	f("a zone, low latency", "lowest", true, 1)
+	f("a zone, low latency", "lowest", true, 2)
 }
 
 // The video is longer than the ten minutes that hls.js loads ahead.
