@@ -63,6 +63,12 @@ test("a weak line starts with a buffer that outlasts a dip, in whole segments", 
   assert.equal(viewer.stalls, 0);
 });
 
+test("a playlist that does not arrive is no reason to load parts", () => {
+  const { policy } = new Viewer({ weak: true });
+  policy.observe(withParts, { now: 7, distance: 3, buffer: 2, age: 7, weak: true });
+  assert.ok(!policy.parts);
+});
+
 test("a line that turns weak gains a buffer without a stall", () => {
   const viewer = new Viewer().watch(10).watch(150, { rate: 1.5, weak: true });
   near(viewer.distance, 10);

@@ -82,7 +82,7 @@ export class Policy {
    * only what the playlist has lost. After a long absence they want to see the present.
    */
   landing(offer: Offer, distance: number): number {
-    if (distance > 2 * offer.window) {
+    if (distance > 2 * Math.max(offer.window, 30)) {
       this.sought();
       return this.target(offer);
     }
@@ -115,7 +115,8 @@ export class Policy {
     this.#observed = moment.now;
     this.#doubt = Math.max(0, Math.min(this.#doubt + (moment.weak ? passed : -passed), leastPatience));
     this.#measureDip(offer, moment);
-    this.place(offer, moment.distance, moment.buffer);
+    // In a dip the picture nears the end of an old playlist, which is no reason to load parts.
+    this.place(offer, moment.distance + (this.parts ? 0 : moment.age), moment.buffer);
     this.speed = this.#speedFor(offer, moment);
   }
 

@@ -47,6 +47,7 @@ export class Live {
   readonly #timer: number;
   readonly #listening = new AbortController();
   #placed = false;
+  #started = false;
   #startedWeak: boolean;
 
   constructor(
@@ -57,7 +58,7 @@ export class Live {
     const { line } = options;
     this.#startedWeak = line.isWeak();
     this.#policy = new Policy(now(), line.reserve, this.#startedWeak);
-    this.#policy.preference = preference.value;
+    this.#policy.preference = preference.value; // The page loads the channel again for another choice.
     const { Events, ErrorDetails } = hls.constructor as typeof Hls;
     // hls.js empties its buffer for another language or quality.
     hls.on(Events.BUFFER_FLUSHED, () => this.#policy.sought());
@@ -66,8 +67,7 @@ export class Live {
       if (this.#placed) this.#check();
       else this.#place(details);
     });
-    const { signal } = this.#listening;
-    video.addEventListener("seeking", () => this.#policy.sought(), { signal });
+    video.addEventListener("seeking", () => this.#policy.sought(), { signal: this.#listening.signal });
     hls.on(Events.ERROR, (_, { details }) => {
       if (details === ErrorDetails.BUFFER_STALLED_ERROR) this.#policy.stalled();
     });
@@ -77,7 +77,7 @@ export class Live {
   /** Whether the viewer is so far behind that they may prefer a jump to catching up. */
   get late(): boolean {
     const details = this.hls.latestLevelDetails;
-    if (!details || !this.video.played.length) return false;
+    if (!details || !this.#started) return false;
     const offer = offerOf(details);
     return details.edge - this.video.currentTime > this.#policy.target(offer) + Math.max(10, 2 * offer.segment);
   }
@@ -112,7 +112,8 @@ export class Live {
     const policy = this.#policy;
     const details = hls.latestLevelDetails;
     if (!details?.live) return;
-    if (!video.played.length || !hls.hasEnoughToStart) {
+    this.#started ||= video.played.length > 0 && hls.hasEnoughToStart;
+    if (!this.#started) {
       // The line is not the one that the browser remembers.
       if (!this.#startedWeak && line.isWeak() && policy.parts && preference.value === "auto") {
         this.#startedWeak = true;
@@ -124,16 +125,18 @@ export class Live {
 
     const offer = offerOf(details);
     const distance = details.edge - video.currentTime;
-    policy.preference = preference.value;
+    // What follows the buffer has left the playlist. hls.js would go on at live or at the oldest segment, by chance.
+    if (playableUntil(video) < details.fragmentStart - hls.config.maxFragLookUpTolerance) {
+      video.currentTime = details.edge - policy.landing(offer, distance);
+      return;
+    }
     if (!video.seeking) {
       const weak = line.isWeak(hls.levels[hls.currentLevel]?.bitrate);
       policy.observe(offer, { now: now(), distance, buffer: buffered(video), age: details.age, weak });
     }
     line.reserve = policy.reserve;
     this.#setLoading();
-    // hls.js seeks there only when the picture has left the playlist.
-    const leaves = distance > offer.window - offer.segment;
-    hls.targetLatency = leaves ? policy.landing(offer, distance) : policy.target(offer);
+    hls.targetLatency = policy.target(offer);
     if (video.playbackRate !== policy.speed) video.playbackRate = policy.speed;
   }
 
@@ -143,6 +146,14 @@ export class Live {
     this.hls.lowLatencyMode = parts;
     Object.assign(this.hls.config, filling ? shares.filling : parts ? shares.parts : shares.segments);
   }
+}
+
+/** Returns the position at which the video would stop without further media. */
+function playableUntil({ buffered, currentTime }: HTMLVideoElement): number {
+  for (let i = 0; i < buffered.length; i++) {
+    if (buffered.start(i) <= currentTime && currentTime < buffered.end(i)) return buffered.end(i);
+  }
+  return currentTime;
 }
 
 /** Returns the seconds from the picture to the end of all that is loaded, across gaps in the stream. */

@@ -10,7 +10,7 @@ import { wantsDASH } from "./link.ts";
 import { Live } from "./live.ts";
 import { inspect, steadyURL } from "./playlists.ts";
 import { preference } from "./preference.ts";
-import { isFinal, isRefusal, type Problem, problemOf } from "./problem.ts";
+import { Failure, isFinal, isRefusal, type Problem, problemOf } from "./problem.ts";
 import { cmcd, Reports } from "./reports.ts";
 import { loadHls } from "./scripts.ts";
 import { HeadStart, measureLine, quickStart } from "./start.ts";
@@ -329,15 +329,32 @@ export class Playback {
     this.#ask();
   }
 
+  /** After a failure of the line, hls.js gets one chance to go on as it is, which keeps the picture on the screen. */
+  #retry(lineFailed: boolean) {
+    const hls = this.hls.value;
+    if (!lineFailed || !hls?.hasEnoughToStart || this.#badMedia || this.#attempts > 0) return this.load();
+    this.#broken = undefined;
+    this.#moved = performance.now();
+    this.#attempts++;
+    this.#asking = false;
+    this.problem.value = undefined;
+    hls.stopLoad();
+    hls.startLoad(this.video.currentTime);
+  }
+
   /** Asks the edge why nothing plays, until the stream plays, can be loaded again, or is refused. */
   async #ask() {
     if (this.#asking) return;
     this.#asking = true;
     const load = this.#loads;
     let last: { tail: string; at: number } | undefined;
+    let lineFailed = false;
     for (let round = 0; ; round++) {
       const asked = performance.now();
-      const found = await inspect(this.url).catch(problemOf);
+      const found = await inspect(this.url).catch((error) => {
+        lineFailed ||= !(error instanceof Failure);
+        return problemOf(error);
+      });
       const lacksSteady = typeof found !== "string" && (await this.#lacksSteady());
       if (load !== this.#loads) return;
       if (lacksSteady) return this.load();
@@ -356,7 +373,7 @@ export class Playback {
         last = { tail: "", at: 0 };
       } else if (found.ended || (last && last.tail !== found.tail)) {
         if (this.#broken && this.#attempts >= maxAttempts && round < 5) problem = this.#broken;
-        else if (this.#broken || this.problem.value || this.#stalled > stallReloads) return this.load();
+        else if (this.#broken || this.problem.value || this.#stalled > stallReloads) return this.#retry(lineFailed);
         last = { tail: found.tail, at: performance.now() };
       } else {
         // Loading a playlist that does not grow would repeat its last segments.
