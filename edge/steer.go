@@ -250,7 +250,7 @@ func listedEdges(edges []steering.Edge, name string) []*steering.Edge {
 		return nil
 	}
 	near, far := make([]*steering.Edge, 0, 128), make([]*steering.Edge, 0, 256) // on the stack
-	before := 0 // open edges of its zone that precede it
+	before := 0                                                                 // open edges of its zone that precede it
 	for i := range edges {
 		switch e := &edges[i]; {
 		case e.Closed:
