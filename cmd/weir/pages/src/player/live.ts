@@ -1,7 +1,8 @@
 // Lets hls.js play a channel as the policy of latency.ts says.
 
 import type Hls from "hls.js";
-import type { LevelDetails } from "hls.js";
+import type { LevelDetails, PlaylistLoaderConstructor } from "hls.js";
+import { bufferEnd, loadedAhead } from "./buffer.ts";
 import { type Offer, Policy } from "./latency.ts";
 import type { Line } from "./line.ts";
 import { preference } from "./preference.ts";
@@ -59,6 +60,7 @@ export class Live {
     this.#startedWeak = line.isWeak();
     this.#policy = new Policy(now(), line.reserve, this.#startedWeak);
     this.#policy.preference = preference.value; // The page loads the channel again for another choice.
+    hls.config.pLoader = waitingLoader(hls);
     const { Events, ErrorDetails } = hls.constructor as typeof Hls;
     // hls.js empties its buffer for another language or quality.
     hls.on(Events.BUFFER_FLUSHED, () => this.#policy.sought());
@@ -126,13 +128,14 @@ export class Live {
     const offer = offerOf(details);
     const distance = details.edge - video.currentTime;
     // What follows the buffer has left the playlist. hls.js would go on at live or at the oldest segment, by chance.
-    if (playableUntil(video) < details.fragmentStart - hls.config.maxFragLookUpTolerance) {
+    const end = bufferEnd(video) ?? video.currentTime;
+    if (end < details.fragmentStart - hls.config.maxFragLookUpTolerance) {
       video.currentTime = details.edge - policy.landing(offer, distance);
       return;
     }
     if (!video.seeking) {
       const weak = line.isWeak(hls.levels[hls.currentLevel]?.bitrate);
-      policy.observe(offer, { now: now(), distance, buffer: buffered(video), age: details.age, weak });
+      policy.observe(offer, { now: now(), distance, buffer: loadedAhead(video), age: details.age, weak });
     }
     line.reserve = policy.reserve;
     this.#setLoading();
@@ -148,15 +151,17 @@ export class Live {
   }
 }
 
-/** Returns the position at which the video would stop without further media. */
-function playableUntil({ buffered, currentTime }: HTMLVideoElement): number {
-  for (let i = 0; i < buffered.length; i++) {
-    if (buffered.start(i) <= currentTime && currentTime < buffered.end(i)) return buffered.end(i);
-  }
-  return currentTime;
-}
-
-/** Returns the seconds from the picture to the end of all that is loaded, across gaps in the stream. */
-function buffered({ buffered, currentTime }: HTMLVideoElement): number {
-  return buffered.length ? Math.max(0, buffered.end(buffered.length - 1) - currentTime) : 0;
+/**
+ * Returns a loader of playlists that waits for the next whole segment. hls.js gives a blocking reload less than a
+ * segment's time even without parts, and takes the timeout for a fault of the variant.
+ */
+function waitingLoader(hls: Hls): PlaylistLoaderConstructor {
+  const { pLoader, loader, playlistLoadPolicy } = hls.config;
+  const { maxTimeToFirstByteMs, maxLoadTimeMs } = playlistLoadPolicy.default;
+  return class extends (pLoader ?? (loader as PlaylistLoaderConstructor)) {
+    load(...[context, config, callbacks]: Parameters<InstanceType<PlaylistLoaderConstructor>["load"]>) {
+      const loadPolicy = { ...config.loadPolicy, maxTimeToFirstByteMs, maxLoadTimeMs };
+      super.load(context, hls.lowLatencyMode ? config : { ...config, loadPolicy }, callbacks);
+    }
+  };
 }
