@@ -81,10 +81,17 @@ func TestThePlayerContinuesAfterADeadLineThatOutlastsTheWindow(t *testing.T) {
 func TestThePlayerContinuesAtANewAddress(t *testing.T) {
 	b := watchChannel(t, steadyTrace(), defaultWindow)
 	b.playOn(6)
+	before := b.seen()
 	b.line.changeAddress()
 	b.playOn(b.buffer() + 5)
-	if s := b.check(); s.Skipped > 0 {
+	s := b.check()
+	if s.Skipped > 0 {
 		t.Errorf("%.1f s skipped, want none", s.Skipped)
+	}
+	// A player that loaded the stream anew at live would have lost the time for which it stood.
+	const caughtUp = 1.5 // seconds that it may have gained since
+	if stood, distance := s.Stalled-before.Stalled, slices.Max(s.distancesSince(before.Now)); distance < stood-caughtUp {
+		t.Errorf("the player stood for %.1f s, but is at most %.1f s behind", stood, distance)
 	}
 }
 

@@ -71,6 +71,15 @@ func readBundle(files fs.FS) (*bundle, error) {
 	return b, nil
 }
 
+// priorityOf returns the Priority field of a file (RFC 9218). A browser asks for all scripts alike. But the page can
+// request playlists while its engine is still on the way, and those and the media must not wait for a library.
+func priorityOf(name string) string {
+	if strings.HasPrefix(name, "main.") {
+		return "u=0"
+	}
+	return "u=4"
+}
+
 // response returns the file with further header fields, compressed if the client accepts that.
 func (f *file) response(req *web.Request, fields ...string) *web.Response {
 	body, tag := f.plain, f.version

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weir/cmd/weir/pages"
+	"weir/internal/web"
 )
 
 // builtHandler serves the pages as the build has made them.
@@ -47,6 +48,20 @@ func TestAPagePreloadsOnlyTheEngineThatItNeeds(t *testing.T) {
 	f("/embed/live/news?autoplay=0", android)
 	f("/play/live/news", iPhone)
 	f("/play/", android)
+}
+
+// Otherwise main.js may arrive behind the engine, and the first playlist is requested only then.
+func TestThePagesOwnScriptIsSentBeforeTheLibraries(t *testing.T) {
+	h := builtHandler(t)
+	for name, want := range map[string]string{"main.css": "u=0", "main.js": "u=0", "hls.js": "u=4", "controls.js": "u=4"} {
+		if resp, _ := send(t, h, "GET tv/play/files/"+name); resp.Get("Priority") != want {
+			t.Errorf("%s has the priority %q, want %q", name, resp.Get("Priority"), want)
+		}
+	}
+	req := &web.Request{Method: "GET", Host: "tv", Path: "/play/files/main.js"}
+	if resp, _ := h.Start(req, func() { t.Error("main.js waits for a goroutine") }); resp == nil || resp.Status != 200 {
+		t.Errorf("main.js is not sent at once: %v", resp)
+	}
 }
 
 // A returning viewer gets the operator's new choice, though their browser has kept the page.

@@ -45,6 +45,7 @@ type Handler struct {
 	next     web.AsyncHandler
 	routes   Routes
 	bundle   func() (*bundle, error)
+	ready    atomic.Bool // bundle returns at once
 	clients  *limit.Clients
 	requests *prometheus.CounterVec
 	limited  prometheus.Counter
@@ -69,10 +70,25 @@ func (h *Handler) Set(s Settings) {
 
 // Start implements [web.AsyncHandler].
 func (h *Handler) Start(req *web.Request, wake func()) (*web.Response, web.PendingRequest) {
-	if h.owns(req) || h.entrance(req) != "" {
+	owns := h.owns(req)
+	if owns && kindOf(req.Path) == kindFile && h.ready.Load() {
+		return h.startFile(req, wake)
+	}
+	if owns || h.entrance(req) != "" {
 		return web.StartBlocking(h, req, wake)
 	}
 	return h.next.Start(req, wake)
+}
+
+// startFile responds without a goroutine, so that files leave in the order of their requests. An engine that overtook
+// main.js would fill a slow line's queue, whatever its priority.
+func (h *Handler) startFile(req *web.Request, wake func()) (*web.Response, web.PendingRequest) {
+	resp, err := h.servePage(req)
+	if err == nil {
+		return resp, nil
+	}
+	refuse := func(context.Context, *web.Request) (*web.Response, error) { return nil, err }
+	return web.StartBlocking(web.HandlerFunc(refuse), req, wake)
 }
 
 // Serve implements [web.Handler].
@@ -83,6 +99,11 @@ func (h *Handler) Serve(ctx context.Context, req *web.Request) (*web.Response, e
 	if !h.owns(req) {
 		return h.next.Serve(ctx, req)
 	}
+	return h.servePage(req)
+}
+
+// servePage responds with a page or one of its files, and counts that.
+func (h *Handler) servePage(req *web.Request) (*web.Response, error) {
 	kind := kindOf(req.Path)
 	resp, err := h.respond(req, kind)
 	if err != nil {
@@ -148,11 +169,13 @@ func (h *Handler) respond(req *web.Request, kind string) (*web.Response, error) 
 	if err != nil {
 		return nil, err
 	}
+	h.ready.Store(true)
 	settings := h.settings.Load()
 	// The page's URL has the viewer's token, so no request may name it as its referrer.
 	fields := []string{"Content-Security-Policy", settings.policy(), "Referrer-Policy", "no-referrer", "X-Content-Type-Options", "nosniff"}
 	var resp *web.Response
-	switch f := b.files[strings.TrimPrefix(req.Path, filesPath)]; {
+	name := strings.TrimPrefix(req.Path, filesPath)
+	switch f := b.files[name]; {
 	case kind == kindRefused, kind == kindFile && f == nil:
 		return nil, &web.Error{Status: http.StatusNotFound, Reason: "no_such_page",
 			Err: errors.New("the player's pages are /play/, /play/live/NAME, /play/vod/NAME, /embed/live/NAME and /embed/vod/NAME")}
@@ -163,6 +186,9 @@ func (h *Handler) respond(req *web.Request, kind string) (*web.Response, error) 
 	default:
 		// During an upgrade, the page may have come from an edge with other files. Those must not stay in a cache.
 		resp = f.response(req, append(fields, "Cache-Control", "no-cache")...)
+	}
+	if kind == kindFile {
+		resp.Header.Add("Priority", priorityOf(name))
 	}
 	return web.Select(req, resp), nil
 }

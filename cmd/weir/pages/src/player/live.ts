@@ -113,7 +113,8 @@ export class Live {
     const { line, restart } = this.options;
     const policy = this.#policy;
     const details = hls.latestLevelDetails;
-    if (!details?.live) return;
+    // An interstitial has the video element for itself.
+    if (!details?.live || !hls.media) return;
     this.#started ||= video.played.length > 0 && hls.hasEnoughToStart;
     if (!this.#started) {
       // The line is not the one that the browser remembers.

@@ -51,6 +51,8 @@ export class Playback {
   #asking = false;
   #moved = 0; // when the video last advanced
   #encrypted = false; // The native player has met media that it cannot decrypt.
+  #edges: [first: string, steered: string] | undefined;
+  #interstitials = false; // A playlist has had some.
   #steadyURL: string | undefined; // if the engine plays that form
   #noSteady = false;
   #live: Live | undefined;
@@ -151,6 +153,7 @@ export class Playback {
     // Media that have failed would fail again, so a channel then continues live.
     if (source || this.#badMedia || this.#attempts >= maxAttempts) this.#resume = undefined;
     this.#badMedia = false;
+    if (source) this.#edges = undefined;
     this.source = source ?? this.source;
     const { url, position } = this.source;
     const video = this.video;
@@ -199,6 +202,8 @@ export class Playback {
       startPosition: position ?? -1,
       liveDurationInfinity: live,
       capLevelToPlayerSize: true,
+      // That controller starts the stream a second time, at a position of its own. Only other origins need it.
+      ...(!this.#interstitials && { interstitialsController: undefined }),
     });
     hls.once(Events.LEVEL_LOADED, (_, { details }) => live && !details.live && queueMicrotask(() => this.#offAir()));
     hls.on(Events.ERROR, (_, error) => {
@@ -211,9 +216,15 @@ export class Playback {
       if (fatal || (lock && lock !== "unlicensed")) this.#fail(lock);
       else if (response?.code === 403) this.#ask();
     });
-    measureLine(hls, line);
-    headStart.requestAudio(hls);
     const restart = () => this.hls.value === hls && this.load();
+    hls.on(Events.LEVEL_LOADED, (_, { levelInfo, details }) => {
+      if (hls.pathways.length > 1) this.#edges = [this.#edges?.[0] ?? new URL(url).host, new URL(levelInfo.uri).host];
+      if (this.#interstitials || !Object.values(details.dateRanges).some((range) => range?.isInterstitial)) return;
+      this.#interstitials = true;
+      queueMicrotask(restart);
+    });
+    measureLine(hls, line);
+    headStart.attach(hls);
     this.#live = live ? new Live(hls, this.video, { line, from: this.#resume, restart }) : undefined;
     this.#release = leaveSilentEdges(hls, this.video);
     this.hls.value = hls;
@@ -329,10 +340,21 @@ export class Playback {
     this.#ask();
   }
 
+  /** Steering may have moved the engine off the page's edge, which may be lost. The two take turns then. */
+  #askOtherEdge() {
+    if (!this.#edges) return;
+    const [first, steered] = this.#edges;
+    const url = new URL(this.url);
+    url.host = url.host === first ? steered : first;
+    this.source = { ...this.source, url: url.href };
+  }
+
   /** After a failure of the line, hls.js gets one chance to go on as it is, which keeps the picture on the screen. */
   #retry(lineFailed: boolean) {
     const hls = this.hls.value;
-    if (!lineFailed || !hls?.hasEnoughToStart || this.#badMedia || this.#attempts > 0) return this.load();
+    // A steered one may have struck off edges that it could not reach.
+    const intact = hls?.hasEnoughToStart && !this.#badMedia && !this.#edges;
+    if (!lineFailed || !intact || this.#attempts > 0) return this.load();
     this.#broken = undefined;
     this.#moved = performance.now();
     this.#attempts++;
@@ -357,6 +379,7 @@ export class Playback {
       });
       const lacksSteady = typeof found !== "string" && (await this.#lacksSteady());
       if (load !== this.#loads) return;
+      if (found === "unreachable") this.#askOtherEdge();
       if (lacksSteady) return this.load();
       let problem = typeof found === "string" ? found : undefined;
       if (problem && isRefusal(problem)) {

@@ -3,6 +3,7 @@
 import type Hls from "hls.js";
 import type { HlsConfig } from "hls.js";
 import { type Line, secondsOf } from "./line.ts";
+import { lowestVariant } from "./playlists.ts";
 import { withSession } from "./reports.ts";
 
 // Two settings keep their defaults on purpose:
@@ -44,6 +45,7 @@ type Loader = HlsConfig["loader"];
 interface Fetched {
   url: string;
   data: string | ArrayBuffer;
+  arrived: number;
 }
 
 const withoutCMCD = (url: string) => url.replace(/[?&]CMCD=[^&]*/, "");
@@ -52,13 +54,26 @@ const withoutCMCD = (url: string) => url.replace(/[?&]CMCD=[^&]*/, "");
 export class HeadStart {
   readonly #responses = new Map<string, Promise<Fetched | undefined>>();
 
-  /** Requests the multivariant playlist, which needs no engine. */
+  #hasEngine = false;
+
+  /** Requests the multivariant playlist. If that comes before the engine, the line is slow, and the lowest variant likely. */
   constructor(url: string) {
-    this.#request(url, "text");
+    this.#request(url, "text").then((top) => {
+      if (!top || this.#hasEngine) return;
+      for (const playlist of lowestVariant(`${top.data}`, top.url)) this.#request(playlist, "text");
+    });
+  }
+
+  /** Serves an instance of hls.js that has `loader`. */
+  attach(hls: Hls) {
+    this.#hasEngine = true;
+    // A playlist that hls.js has not started with would be stale by the time that it wants it.
+    hls.once((hls.constructor as typeof Hls).Events.LEVEL_UPDATED, () => this.#responses.clear());
+    this.#requestAudio(hls);
   }
 
   /** hls.js requests a channel's first audio segment only when it has the video. This requests both together. */
-  requestAudio(hls: Hls) {
+  #requestAudio(hls: Hls) {
     const { Events } = hls.constructor as typeof Hls;
     let placed = false;
     let requested = false;
@@ -89,14 +104,17 @@ export class HeadStart {
         const coming = responses.get(withoutCMCD(context.url));
         if (!coming) return super.load(context, config, callbacks);
         responses.delete(withoutCMCD(context.url));
-        const start = performance.now();
         coming.then((response) => {
           if (!this.#wanted) return;
           // hls.js repeats a request that has failed, and so learns why.
           if (!response) return super.load(context, config, callbacks);
-          const end = performance.now();
+          const { arrived } = response;
           const size = typeof response.data === "string" ? response.data.length : response.data.byteLength;
-          Object.assign(this.stats, { loading: { start, first: end, end }, loaded: size, total: size });
+          Object.assign(this.stats, {
+            loading: { start: arrived, first: arrived, end: arrived },
+            loaded: size,
+            total: size,
+          });
           callbacks.onSuccess(response, this.stats, context, null);
         });
         // The base class tells hls.js of an abort through these.
@@ -118,11 +136,10 @@ export class HeadStart {
   #request(url: string, as: "text" | "arrayBuffer") {
     const read = async () => {
       const response = await fetch(withSession(url), { signal: AbortSignal.timeout(10_000) });
-      return response.ok ? { url: response.url, data: await response[as]() } : undefined;
+      return response.ok ? { url: response.url, data: await response[as](), arrived: performance.now() } : undefined;
     };
-    this.#responses.set(
-      withoutCMCD(url),
-      read().catch(() => undefined),
-    );
+    const coming = read().catch(() => undefined);
+    this.#responses.set(withoutCMCD(url), coming);
+    return coming;
   }
 }
