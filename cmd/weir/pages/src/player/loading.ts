@@ -6,8 +6,10 @@ import { wantsDASH } from "./link.ts";
 import { native } from "./playback.ts";
 import { loadControls, prefetch } from "./scripts.ts";
 
-/** After so many seconds, a line of 1.3 Mbit/s has carried the scripts and the first media. */
-const headStart = 5;
+/** After so many seconds, a line of 500 kbit/s has carried the scripts and the first media. */
+const headStart = 8;
+/** For so many seconds after the first frame, a weak line is busy with the second segment. */
+const secondSegment = 2;
 /** The seconds between two attempts to load the controls. */
 const retryPause = 3;
 
@@ -20,8 +22,8 @@ export function useLineIsFree(starting: boolean): boolean {
   useEffect(() => {
     if (free) return;
     const release = () => setFree(true);
-    if (!starting) return release();
-    const timer = setTimeout(release, 1000 * headStart);
+    if (!starting && !pageLine().isWeak()) return release();
+    const timer = setTimeout(release, 1000 * (starting ? headStart : secondSegment));
     const events = ["pointerdown", "keydown"];
     for (const type of events) addEventListener(type, release);
     return () => {

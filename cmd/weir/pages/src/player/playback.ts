@@ -11,8 +11,9 @@ import { Live } from "./live.ts";
 import { inspect, steadyURL } from "./playlists.ts";
 import { preference } from "./preference.ts";
 import { Failure, isFinal, isRefusal, type Problem, problemOf } from "./problem.ts";
+import { FirstSegment } from "./progressive.ts";
 import { cmcd, Reports } from "./reports.ts";
-import { loadHls } from "./scripts.ts";
+import { type Engine, loadHls } from "./scripts.ts";
 import { HeadStart, measureLine, quickStart } from "./start.ts";
 
 /** An iPhone has no MediaSource. Its own player saves power, and has AirPlay. */
@@ -189,15 +190,16 @@ export class Playback {
     }
   }
 
-  #startHLS(engine: typeof Hls, headStart: HeadStart) {
+  #startHLS(engine: Engine, headStart: HeadStart) {
     const { url, live, position } = this.source;
     const { Events, ErrorTypes, ErrorDetails } = engine;
     const line = pageLine();
     const loader = headStart.loader(engine.DefaultConfig.loader);
+    const firstSegment = new FirstSegment();
     const hls = new engine({
       ...quickStart(line),
       ...decryption(engine, undefined, loader),
-      loader,
+      loader: firstSegment.loader(engine, loader, (base) => headStart.loader(base)),
       cmcd: cmcd(),
       startPosition: position ?? -1,
       liveDurationInfinity: live,
@@ -226,6 +228,7 @@ export class Playback {
     measureLine(hls, line);
     headStart.attach(hls);
     this.#live = live ? new Live(hls, this.video, { line, from: this.#resume, restart }) : undefined;
+    if (live) firstSegment.attach(hls, line);
     this.#release = leaveSilentEdges(hls, this.video);
     this.hls.value = hls;
     hls.loadSource(url);

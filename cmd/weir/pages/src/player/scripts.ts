@@ -2,6 +2,7 @@
 // since during an upgrade the page and its scripts may come from edges of two releases.
 
 import type Hls from "hls.js";
+import type { HlsConfig } from "hls.js";
 import type shaka from "shaka-player/dist/shaka-player.dash-es2021";
 
 /** A load fails after so many seconds, in which a line of 64 kbit/s carries the largest script. */
@@ -47,7 +48,10 @@ function loader<T>(name: string, exported: () => T | undefined): () => Promise<T
   return () => (loading ??= new Promise(load));
 }
 
-export const loadHls = loader<typeof Hls>("hls.js", () => Reflect.get(window, "Hls"));
+/** hls.js, with its second loader. */
+export type Engine = typeof Hls & { FetchLoader: HlsConfig["loader"] };
+
+export const loadHls = loader<Engine>("hls.js", () => Reflect.get(window, "Hls"));
 
 export const loadShaka = loader<typeof shaka>("shaka.js", () => Reflect.get(window, "shaka"));
 

@@ -15,6 +15,8 @@ export function quickStart(line: Line): Partial<HlsConfig> {
     enableWorker: false,
     // Otherwise hls.js loads the first segment twice.
     testBandwidth: false,
+    // The first segment need not wait until the video element is ready for it.
+    startFragPrefetch: true,
     // The first variant loads in a third of its duration, and is no large one, in case the line has changed.
     ...(line.rate && { abrEwmaDefaultEstimate: Math.min(line.rate / 3, 3.2e6) }),
   };
@@ -31,7 +33,7 @@ export function measureLine(hls: Hls, line: Line) {
   hls.on(Events.FRAG_LOADED, (_, { frag, part, networkDetails }) => {
     if (frag.type !== "main") return;
     const { loaded, loading } = (part ?? frag).stats;
-    const url = (networkDetails as XMLHttpRequest | null)?.responseURL ?? "";
+    const url = networkDetails instanceof Response ? networkDetails.url : (networkDetails?.responseURL ?? "");
     const seconds = secondsOf(url, line.roundTrip) ?? (loading.end - loading.first) / 1000;
     line.measure(loaded, seconds, part ? "part" : "segment");
     if (loading.end - kept < 2000) return;
@@ -115,6 +117,7 @@ export class HeadStart {
             loaded: size,
             total: size,
           });
+          callbacks.onProgress?.(this.stats, context, response.data, null);
           callbacks.onSuccess(response, this.stats, context, null);
         });
         // The base class tells hls.js of an abort through these.

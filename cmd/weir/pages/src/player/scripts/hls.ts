@@ -1,5 +1,6 @@
 // The script hls.js, which `loadHls` loads.
 
-import Hls from "hls.js";
+import Hls, { FetchLoader } from "hls.js";
 
+Object.assign(Hls, { FetchLoader });
 Object.assign(window, { Hls });
