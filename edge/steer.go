@@ -74,6 +74,10 @@ type manifest struct {
 	Reload   string    `json:"RELOAD-URI"`
 	Priority []string  `json:"PATHWAY-PRIORITY"`
 	Clones   []pathway `json:"PATHWAY-CLONES,omitempty"`
+
+	// Near lists the fallbacks that have room in the viewer's zone, if another zone's comes before one of them. weir's
+	// player prefers them, since it finds out by itself whether the zone is lost. Other players ignore the key.
+	Near []string `json:"WEIR-NEAR,omitempty"`
 }
 
 // A pathway is a clone of another pathway with a different host.
@@ -158,9 +162,16 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 	if home = cmp.Or(home, self); home != nil {
 		v.Zone = home.Zone
 	}
-	chosen, why := s.verdicts().Choose(edges, v, maxPathways)
-	if isDASH {
-		chosen = s.withListed(chosen, listedEdges(edges, cmp.Or(v.At, s.node)), v)
+	verdicts := s.verdicts()
+	chosen, why := verdicts.Choose(edges, v, maxPathways)
+	form := personal.DynamicMPD
+	switch {
+	case asked.Get(personal.DASHParameter) == personal.StaticMPD:
+		// The player loaded its MPD once, from its first edge, and the edge that it plays from was open then.
+		form = personal.StaticMPD
+		chosen = s.withListed(chosen, listedEdges(edges, cmp.Or(edgeOf(via), s.node), v.At), v)
+	case isDASH: // it reloads its MPD where it plays
+		chosen = s.withListed(chosen, listedEdges(edges, cmp.Or(v.At, s.node), ""), v)
 	}
 
 	m := manifest{Version: 1, TTL: int(s.opts.TTL / time.Second)}
@@ -169,7 +180,7 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 		// not.
 		m.Priority = append(m.Priority, at)
 	}
-	for _, edge := range chosen {
+	for i, edge := range chosen {
 		id := pathwayID(edge)
 		switch {
 		case edge.Name == v.At && at != entryPathway:
@@ -188,6 +199,9 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 			m.Clones = append(m.Clones, pathway{entryPathway, id, to})
 		}
 		m.Priority = append(m.Priority, id)
+		if !isDASH && i > 1 && chosen[1].Zone != v.Zone && verdicts.IsNear(edge, v) {
+			m.Near = append(m.Near, id)
+		}
 	}
 	if !slices.Contains(m.Priority, entryPathway) && (via == viaNone || len(chosen) == 0) {
 		m.Priority = append(m.Priority, entryPathway) // whichever edge responds there
@@ -201,7 +215,7 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 		m.Reload += "&" + leftParameter + "=" + url.QueryEscape(left)
 	}
 	if isDASH {
-		m.Reload += "&" + personal.DASHParameter + "=1"
+		m.Reload += "&" + personal.DASHParameter + "=" + form
 	}
 	if inQuery {
 		m.Reload += "&" + q.Parameter() + "=" + url.QueryEscape(q.Token)
@@ -219,11 +233,12 @@ func (s *steerer) withListed(chosen, listed []*steering.Edge, v steering.Viewer)
 	for i, e := range listed {
 		known[i] = *e
 	}
-	best, _ := s.verdicts().Choose(known, v, 2)
+	best, _ := s.verdicts().Choose(known, v, maxPathways) // a list of two would end with a full edge of another zone
+	best = best[:min(len(best), 2)]
 	merged := make([]*steering.Edge, 0, maxPathways)
 	for _, e := range slices.Concat(chosen[:1], best, chosen[1:]) {
 		isNew := !slices.ContainsFunc(merged, func(other *steering.Edge) bool { return other.Name == e.Name })
-		if isNew && len(merged) < maxPathways {
+		if isNew && (!e.Closed || chosen[0].Closed) && len(merged) < maxPathways {
 			merged = append(merged, e)
 		}
 	}
@@ -236,7 +251,7 @@ func (s *steerer) pathways(req *web.Request) (pathways []dash.Pathway) {
 	if !req.Header.Has("Origin") && !req.Header.Has("Sec-Fetch-Mode") {
 		return nil
 	}
-	for _, e := range listedEdges(s.opts.Edges(), s.node) {
+	for _, e := range listedEdges(s.opts.Edges(), s.node, "") {
 		pathways = append(pathways, dash.Pathway{ID: pathwayID(e), Host: e.Host})
 	}
 	return pathways
@@ -244,7 +259,8 @@ func (s *steerer) pathways(req *web.Request) (pathways []dash.Pathway) {
 
 // listedEdges returns the open edges that the MPDs of the named edge list: that edge and the next ones of its zone, in
 // turns with edges of other zones. All of its viewers get the same list, so that they share one rendering.
-func listedEdges(edges []steering.Edge, name string) []*steering.Edge {
+// The edge named wasOpen counts as open.
+func listedEdges(edges []steering.Edge, name, wasOpen string) []*steering.Edge {
 	self := slices.IndexFunc(edges, func(e steering.Edge) bool { return e.Name == name })
 	if self < 0 {
 		return nil
@@ -253,7 +269,7 @@ func listedEdges(edges []steering.Edge, name string) []*steering.Edge {
 	before := 0                                                                 // open edges of its zone that precede it
 	for i := range edges {
 		switch e := &edges[i]; {
-		case e.Closed:
+		case e.Closed && e.Name != wasOpen:
 		case e.Zone != edges[self].Zone:
 			far = append(far, e)
 		default:

@@ -62,7 +62,7 @@ func TestMPDsListAnotherZone(t *testing.T) {
 	edges := twoZones()
 	times := map[string]int{}
 	for _, e := range edges[:10] {
-		listed := listedEdges(edges, e.Name)
+		listed := listedEdges(edges, e.Name, "")
 		zones := ""
 		for _, l := range listed {
 			zones += l.Zone
@@ -75,8 +75,8 @@ func TestMPDsListAnotherZone(t *testing.T) {
 	for _, e := range edges {
 		want(t, "lists with "+e.Name, times[e.Name], 4)
 	}
-	want(t, "edges listed in one zone", len(listedEdges(edges[:10], "a3")), 8)
-	want(t, "edges listed by a zone of one", len(listedEdges(edges[9:], "a9")), 8)
+	want(t, "edges listed in one zone", len(listedEdges(edges[:10], "a3", "")), 8)
+	want(t, "edges listed by a zone of one", len(listedEdges(edges[9:], "a9", "")), 8)
 }
 
 // Shaka skips the edges of a manifest that its MPD lacks. Of the rest, the first is in its zone and the second is not.
@@ -89,7 +89,7 @@ func TestShakaFindsItsZoneAndAnotherInAManifest(t *testing.T) {
 			m := asked(t, f, requestTo(host, "/live/a/weir-steering.json?dash=1"+query, "X-Playback-Session-Id", strconv.Itoa(i)))
 			zones := ""
 			for _, id := range m.Priority {
-				if slices.ContainsFunc(listedEdges(edges, "a0"), func(e *steering.Edge) bool { return pathwayID(e) == id }) {
+				if slices.ContainsFunc(listedEdges(edges, "a0", ""), func(e *steering.Edge) bool { return pathwayID(e) == id }) {
 					zones += id[:1]
 				}
 			}
@@ -100,4 +100,98 @@ func TestShakaFindsItsZoneAndAnotherInAManifest(t *testing.T) {
 	}
 	check("a0.example", "")
 	check("b4.example", "&via=a0.r&_DASH_pathway=a0.r")
+}
+
+// listedPathways returns the pathways of a manifest that an MPD lists.
+func listedPathways(m manifest, listed []*steering.Edge) []string {
+	return slices.DeleteFunc(slices.Clone(m.Priority), func(id string) bool {
+		return !slices.ContainsFunc(listed, func(e *steering.Edge) bool { return pathwayID(e) == id })
+	})
+}
+
+// Shaka has a video's MPD from its first edge, and a channel's from the edge that it plays from. After a move it still
+// finds its zone and another in the manifest, also when its edge is drained.
+func TestShakaFindsItsZoneAndAnotherAfterAMove(t *testing.T) {
+	f := func(form, lister string, drained bool) {
+		t.Helper()
+		edges := twoZones()
+		listed := listedEdges(twoZones(), lister, "")
+		if edges[3].Closed = drained; form == "1" {
+			listed = listedEdges(edges, lister, "")
+		}
+		e := launch(t, edges, Options{}, newStudio())
+		for i := range 100 {
+			m := asked(t, e, requestTo("b4.example", "/a/weir-steering.json?via=a0.r&_DASH_pathway=a3.r&dash="+form, "X-Playback-Session-Id", strconv.Itoa(i)))
+			ids := listedPathways(m, listed)
+			hasOtherZone := slices.ContainsFunc(ids, func(id string) bool { return id[0] == 'b' })
+			if !hasOtherZone || ids[0][0] != 'a' || slices.Contains(ids, "a3.r") == drained || !strings.HasSuffix(m.Reload, "&dash="+form) {
+				t.Fatalf("dash=%s, drained %v: the MPD lists %q of %+v", form, drained, ids, m)
+			}
+		}
+	}
+	f("static", "a0", false)
+	f("static", "a0", true)
+	f("1", "a3", false)
+	f("1", "a3", true)
+}
+
+// The MPD of a video tells the steering edge that its player will not reload it.
+func TestStaticMPDSaysSoInItsSteeringURL(t *testing.T) {
+	s := newStudio()
+	s.put("/a/index.mpd", `<MPD xmlns="urn:mpeg:dash:schema:mpd:2011" type="static"><Period/></MPD>`, "Cache-Control", "max-age=60")
+	g := ask(t, launch(t, twoZones(), Options{}, s), requestTo("a0.example", "/a/index.mpd"))
+	if !strings.Contains(g.text, "/a/weir-steering.json?dash=static<") {
+		t.Error(g.text)
+	}
+}
+
+// While the other zone is full, Shaka falls back to an edge of its own zone that has room.
+func TestShakaPrefersItsZoneToAFullOne(t *testing.T) {
+	edges := twoZones()
+	for i := range edges[10:] {
+		edges[10+i].Used = 90
+	}
+	f := launch(t, edges, Options{}, newStudio())
+	for i := range 100 {
+		m := asked(t, f, requestTo("a0.example", "/a/weir-steering.json?dash=1&via=a0.r&_DASH_pathway=a0.r", "X-Playback-Session-Id", strconv.Itoa(i)))
+		if ids := listedPathways(m, listedEdges(edges, "a0", "")); len(ids) < 2 || ids[1][0] != 'a' {
+			t.Fatalf("the MPD lists %q of %q", ids, m.Priority)
+		}
+	}
+}
+
+// weir's player stays in its zone when it loses one edge, unless the others there are full.
+func TestManifestTellsWhichFallbacksAreNear(t *testing.T) {
+	edges := twoZones()
+	f := launch(t, edges, Options{}, newStudio())
+	const target = "/a/weir-steering.json?via=a0.r&_HLS_pathway=_entry"
+	if m := asked(t, f, requestTo("b4.example", target)); !slices.Equal(m.Near, m.Priority[2:3]) || m.Near[0][0] != 'a' {
+		t.Errorf("with room in its zone: %+v", m)
+	}
+	for i := 1; i < 10; i++ {
+		edges[i].Used = 90
+	}
+	if m := asked(t, launch(t, edges[:11], Options{}, newStudio()), requestTo("b0.example", target)); m.Near != nil {
+		t.Errorf("without: %+v", m)
+	}
+}
+
+// Each request for an MPD lists edges, and each manifest ranks all of them.
+func BenchmarkSteeringAmong300Edges(b *testing.B) {
+	edges := make([]steering.Edge, 300)
+	for i := range edges {
+		edges[i] = steering.Edge{Name: "edge" + strconv.Itoa(i), Zone: "zone" + strconv.Itoa(i%3), Weight: 10}
+	}
+	b.Run("list", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			listedEdges(edges, "edge150", "")
+		}
+	})
+	b.Run("choose", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			steering.Choose(edges, steering.Viewer{Key: 1, At: "edge150", Zone: "zone0"}, maxPathways)
+		}
+	})
 }

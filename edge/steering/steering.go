@@ -221,6 +221,11 @@ func (vs Verdicts) Choose(edges []Edge, v Viewer, most int) ([]*Edge, Reason) {
 	return withSpares(chosen, v.spares(edges, chosen[0].Zone, verdicts)), why
 }
 
+// IsNear reports whether e is in v's zone, has free capacity, and is not one that v avoids.
+func (vs Verdicts) IsNear(e *Edge, v Viewer) bool {
+	return v.tier(e) == near && v.lot(e) >= vs[v.Network][e.Name].Avoid
+}
+
 // spares returns the two best edges for v outside a zone, of those that respond and are not about to stop.
 // One that is missing has no Edge.
 func (v *Viewer) spares(edges []Edge, zone string, verdicts map[string]Verdict) [2]candidate {

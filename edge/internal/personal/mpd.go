@@ -17,8 +17,12 @@ import (
 	"weir/token"
 )
 
-// DASHParameter is in the query of the steering manifest's URL for DASH players.
-const DASHParameter = "dash"
+// DASHParameter is in the query of the steering manifest's URL for DASH players. Its value tells the type of their MPD.
+const (
+	DASHParameter = "dash"
+	DynamicMPD    = "1"
+	StaticMPD     = "static"
+)
 
 // maxMPDs is how many bytes the remembered MPDs may take, as they were read and again as they are sent.
 const maxMPDs = 64 << 20
@@ -37,13 +41,16 @@ type mpdText struct {
 	tag     string
 }
 
+// steeringURL returns the relative URL of the steering manifest for a type of MPD.
+func (w *Writer) steeringURL(form string) string { return w.server + "?" + DASHParameter + "=" + form }
+
 // personaliseMPD is Personalise for an MPD. One that cannot be read stays as it is, since it may still play, unless
 // renditions have to be removed.
 func (w *Writer) personaliseMPD(ctx context.Context, resp *web.Response, v *Viewer) (made bool, err error) {
 	c := dash.Changes{Height: v.MaxQuality.Height, Bitrate: v.MaxQuality.Bitrate, Query: v.Token != "", Site: v.Site, Path: web.EscapePath(v.Path)}
 	c.Clock = !v.Forwarded // which would make every live MPD private
 	if v.Steered {
-		c.Steering, c.Pathway = w.server+"?"+DASHParameter+"=1", w.pathway
+		c.Steering, c.Pathway = w.steeringURL(DynamicMPD), w.pathway
 		copy(c.Pathways[:], v.Pathways)
 	}
 	fill := v.Prefix
@@ -112,7 +119,11 @@ func (w *Writer) rewriteMPD(ctx context.Context, t *playlistio.Text, key mpdKey)
 	if err != nil {
 		return made, size, err
 	}
-	text, holes, err := m.Rewrite(key.changes)
+	changes := key.changes
+	if changes.Steering != "" && !m.Dynamic() {
+		changes.Steering = w.steeringURL(StaticMPD)
+	}
+	text, holes, err := m.Rewrite(changes)
 	if text == nil {
 		return made, size, err
 	}
