@@ -245,6 +245,28 @@ func TestThePlayerStaysWhenAllEdgesWereSilent(t *testing.T) {
 	tier.AtMost(t, "longest stall, s", j.Still, noStall)
 }
 
+// A viewer's line is down for longer than hls.js waits for a playlist, twice over. They continue with their own edge.
+func TestThePlayerStaysAfterALongSilenceOfAllEdges(t *testing.T) {
+	story(t, tier.Players, tier.Timing)
+	h := twoZones(t, "5m")
+	h.encodeLow(t, "steer", "0.333333")
+	h.settled(t, 0, "steer", 3)
+	v := travel(t, h, "/play/live/steer?latency=lowest")
+	before := v.begin()
+	wake := freeze(t, h.nodes["e1"], h.nodes["e2"], h.nodes["e3"], h.nodes["e4"])
+	v.until("the picture stands", func(j journey) bool { return j.Still > 10 })
+	v.until("it stands for long", func(j journey) bool { return j.Still > 22 })
+	wake()
+	v.plays(1)
+	j := v.plays(3)
+	t.Logf("%+v", j)
+	moves := 0
+	if j.Media != before.Media {
+		moves++
+	}
+	tier.AtMost(t, "moves", moves, 0)
+}
+
 // A viewer loses their zone, and later the edge that steers them. They still leave an edge that is drained.
 func TestThePlayerIsSteeredAfterItHasMoved(t *testing.T) {
 	story(t, tier.Players)

@@ -13,11 +13,31 @@ type Xml = shaka.extern.xml.Node;
 const child = (parent: Xml | undefined, name: string) =>
   parent?.children.find((x): x is Xml => typeof x !== "string" && x.tagName === name);
 
+/** Returns the latency in milliseconds that an MPD asks for. Only one with low latency has it. */
+const latencyTarget = (mpd: Xml) =>
+  Number(Reflect.get(child(child(mpd, "ServiceDescription"), "Latency")?.attributes ?? {}, "target"));
+
 /** Shaka starts at suggestedPresentationDelay, which is for players without low latency, so this shortens it. */
-function manifestPreprocessorTXml(mpd: Xml) {
-  const target = Number(Reflect.get(child(child(mpd, "ServiceDescription"), "Latency")?.attributes ?? {}, "target"));
+function shortenDelay(mpd: Xml) {
+  const target = latencyTarget(mpd);
   // The target is 1.5 s and three parts. Shaka needs one of those parts, since its start adds the others.
   if (target > 0) Object.assign(mpd.attributes, { suggestedPresentationDelay: `PT${(1 + target / 3000).toFixed(3)}S` });
+}
+
+/** A channel has a buffer of a few segments, and Shaka goes on after the last attempt. */
+const forChannels = { connectionTimeout: 2500, stallTimeout: 2500, maxAttempts: 4, baseDelay: 100 };
+/** A video fails with its last attempt, so these outlast a line that is down for most of a minute. */
+const forVideos = { connectionTimeout: 5000, stallTimeout: 5000, maxAttempts: 8, baseDelay: 100 };
+/** Shaka takes undefined for its default. */
+const byDefault = { connectionTimeout: undefined, stallTimeout: undefined, maxAttempts: undefined };
+
+/** Returns how soon Shaka should give up on a silent edge and try the next. */
+export function retriesFor(mpd: Xml) {
+  // The first BaseURL is the host that sent the MPD, which the others list again.
+  const edges = mpd.children.filter((x) => typeof x !== "string" && x.tagName === "BaseURL").length - 1;
+  // At low latency, requests wait at the edge for as long as the encoder pauses.
+  if (!child(mpd, "ContentSteering") || edges < 2 || latencyTarget(mpd) > 0) return byDefault;
+  return Reflect.get(mpd.attributes, "type") === "dynamic" ? forChannels : forVideos;
 }
 
 /** Returns a player that is not attached yet. */
@@ -25,6 +45,14 @@ export async function newShaka(): Promise<Shaka> {
   const { Player, polyfill } = await loadShaka();
   polyfill.installAll();
   const player = new Player();
+  let retryParameters: ReturnType<typeof retriesFor> = byDefault;
+  const manifestPreprocessorTXml = (mpd: Xml) => {
+    shortenDelay(mpd);
+    const wanted = retriesFor(mpd);
+    if (wanted === retryParameters) return;
+    retryParameters = wanted;
+    player.configure({ manifest: { retryParameters }, streaming: { retryParameters } });
+  };
   player.configure({
     cmcd: { enabled: true, ...cmcd() },
     abr: { restrictToElementSize: true },

@@ -2,7 +2,8 @@
 //
 // An edge that sends nothing may be lost, or may wait for the encoder, or the viewer's line may be down. So the player
 // first asks that edge for the time, which needs no origin. Without a response it asks the other edges of the steering
-// manifest for its playlist, and moves to the best that responds while its own edge is still silent.
+// manifest for its playlist, and moves to the best that responds while its own edge is still silent. It prefers those of
+// its own zone.
 
 import type Hls from "hls.js";
 import type {
@@ -10,8 +11,10 @@ import type {
   LoaderContext,
   PlaylistLoaderConstructor,
   PlaylistLoaderContext,
+  RetryConfig,
   SteeringManifest,
 } from "hls.js";
+import { bufferEnd } from "./buffer.ts";
 
 // All times are in milliseconds.
 const checkEvery = 50;
@@ -28,9 +31,14 @@ const leastExcuse = 1000;
 const avoidFor = 60_000;
 /** For so long after a move, a playlist may list parts that came from the former edge. */
 const settlesIn = 20_000;
+/** A playlist may time out so often in a row, after ten seconds each. */
+const mostTimeouts = 30;
 
 /** The pathway of the host that sent the multivariant playlist. weir's manifests clone all others from it. */
 const entry = "_entry";
+
+/** WEIR-NEAR lists the fallbacks that have room in the viewer's zone. Without it, the manifest's order holds. */
+type Manifest = SteeringManifest & { "WEIR-NEAR"?: string[] };
 
 /** Call it before hls loads its source. It acts only on steered streams, until the function that it returns is called. */
 export function leaveSilentEdges(hls: Hls, video: HTMLVideoElement): () => void {
@@ -61,14 +69,6 @@ export function leaveSilentEdges(hls: Hls, video: HTMLVideoElement): () => void 
   };
 }
 
-/** Returns where the media end that the video can play from its position. */
-function bufferEnd({ buffered, currentTime }: HTMLVideoElement) {
-  for (let i = 0; i < buffered.length; i++) {
-    if (buffered.start(i) <= currentTime && currentTime <= buffered.end(i)) return buffered.end(i);
-  }
-  return undefined;
-}
-
 /**
  * Tells hls.js which parts of a new edge's playlist it has from the former edge: those before the last one at which it
  * can continue. Otherwise it neither loads them nor gets past their segment, until the playlist drops them.
@@ -90,16 +90,27 @@ function markBuffered({ partList }: LevelDetails, end: number | undefined) {
 const blocks = (context: LoaderContext) => (context as PlaylistLoaderContext).deliveryDirectives?.msn !== undefined;
 
 /**
- * Returns a loader of playlists that keeps hls.js from leaving an edge that only waits for its encoder. hls.js gives a
- * blocking reload less than a segment's time, and takes one failure of the audio's playlist for that of the edge. This
- * loader waits until the edge gives up, and then tries once more.
+ * Returns a loader of playlists that keeps hls.js from leaving an edge while the encoder pauses or the line is down.
+ * hls.js takes one timeout of the audio's playlist for a failure of the edge, and avoids that edge for five minutes.
+ * This loader repeats such a request, so that {@link Edges} decides about silence. It also gives a blocking reload time
+ * until the edge gives up, and then tries once more.
  */
 function patientLoader({ config: { pLoader, loader, playlistLoadPolicy } }: Hls): PlaylistLoaderConstructor {
-  const errorRetry = { maxNumRetry: 1, retryDelayMs: 0, maxRetryDelayMs: 0 };
-  const loadPolicy = { ...playlistLoadPolicy.default, timeoutRetry: null, errorRetry };
+  const atOnce = { retryDelayMs: 0, maxRetryDelayMs: 0 };
+  const blocking = { ...playlistLoadPolicy.default, errorRetry: { ...atOnce, maxNumRetry: 1 } };
   return class extends (pLoader ?? (loader as PlaylistLoaderConstructor)) {
     load(...[context, config, callbacks]: Parameters<InstanceType<PlaylistLoaderConstructor>["load"]>) {
-      super.load(context, blocks(context) ? { ...config, loadPolicy } : config, callbacks);
+      const timeoutRetry: RetryConfig = {
+        ...atOnce,
+        maxNumRetry: mostTimeouts,
+        shouldRetry: (_config, _count, _isTimeout, _response, retry) => {
+          // hls.js counts the time for a body from the first try, so none would be left for a later one.
+          if (retry) this.stats.loading.start = performance.now();
+          return retry;
+        },
+      };
+      const loadPolicy = { ...(blocks(context) ? blocking : config.loadPolicy), timeoutRetry };
+      super.load(context, { ...config, loadPolicy }, callbacks);
     }
   };
 }
@@ -152,6 +163,8 @@ class Edges {
   #hosts = new Map<string, string>();
   /** The pathways of the last manifest. */
   #priority: string[] = [];
+  /** Those of them that are worth a short wait, since they are in the viewer's zone. */
+  #near: string[] = [];
   /** By host name. */
   #silences = new Map<string, Silence>();
   /** When the player left a pathway. */
@@ -201,7 +214,7 @@ class Edges {
   }
 
   /** Takes each manifest before hls.js follows it. Returns false if the playlist has steering of its own. */
-  steer(manifest: SteeringManifest) {
+  steer(manifest: Manifest) {
     const priority = manifest["PATHWAY-PRIORITY"];
     const level = this.hls.levels[0];
     if (level?.pathwayId === entry) this.#hosts.set(entry, new URL(level.uri).hostname);
@@ -210,6 +223,10 @@ class Edges {
       const host = clone["URI-REPLACEMENT"].HOST;
       if (host) this.#hosts.set(clone.ID, host.toLowerCase());
     }
+    // The manifest names another zone second for players that cannot tell a lost edge from a lost zone.
+    const near = manifest["WEIR-NEAR"] ?? [];
+    this.#near = priority.filter((id, i) => near.length > 0 && (i === 0 || near.includes(id)));
+    priority.sort((a, b) => Number(this.#near.includes(b)) - Number(this.#near.includes(a)));
     this.#priority = [...this.#leftOnesLast(priority)];
     this.#timer ??= setInterval(() => this.#check(), checkEvery);
     return true;
@@ -306,6 +323,10 @@ class Edges {
     if (!(await staysSilent(longestSearch, () => responded.length > 0)) || !responded.length) return;
     // A slow response means that the line was down. Then the player's own edge is about to respond too.
     if (!(await staysSilent(Math.min(performance.now() - asked, wait)))) return;
+    // Another zone may respond first only because the player has a connection to the edge that steers it.
+    const near = others.filter((id) => this.#near.includes(id));
+    const hasBest = () => !near.length || near.some((id) => responded.includes(id));
+    if (!(await staysSilent(asked + wait - performance.now(), hasBest))) return;
     this.#restart(() => others.some((id) => responded.includes(id) && this.#moveTo(id)));
   }
 
