@@ -107,10 +107,11 @@ function roundTrip(): number {
   return Math.min(handshake > 0 ? handshake : Infinity, page.responseStart - page.requestStart) / 1000;
 }
 
-/** Returns the seconds from a response's first byte to its last. A busy page learns of both late, but the browser knows. */
-export function secondsOf(url: string, roundTrip: number): number | undefined {
+/**
+ * Returns the seconds from a response's first byte to its last. A busy page learns of both late, but the browser knows
+ * them, unless the response is from another host.
+ */
+export function secondsOf(url: string): number | undefined {
   const entry = performance.getEntriesByName(url).pop() as PerformanceResourceTiming | undefined;
-  if (!entry) return undefined;
-  // Of another host, it tells only the whole duration.
-  return entry.responseStart ? (entry.responseEnd - entry.responseStart) / 1000 : entry.duration / 1000 - roundTrip;
+  return entry?.responseStart ? (entry.responseEnd - entry.responseStart) / 1000 : undefined;
 }

@@ -101,7 +101,7 @@ export class Live {
     if (!resumes && !policy.parts && distance > offer.holdBack) {
       // The first segment then lasts until the second has come. The start itself adds to the distance.
       hls.config.startOnSegmentBoundary = true;
-      distance -= offer.segment;
+      distance -= offer.segment / 2;
     }
     this.#setLoading();
     hls.targetLatency = distance;
@@ -131,7 +131,7 @@ export class Live {
     // What follows the buffer has left the playlist. hls.js would go on at live or at the oldest segment, by chance.
     const end = bufferEnd(video) ?? video.currentTime;
     if (end < details.fragmentStart - hls.config.maxFragLookUpTolerance) {
-      video.currentTime = details.edge - policy.landing(offer, distance);
+      video.currentTime = Math.max(details.fragmentStart, details.edge - policy.landing(offer, distance));
       return;
     }
     if (!video.seeking) {

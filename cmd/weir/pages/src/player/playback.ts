@@ -228,7 +228,7 @@ export class Playback {
     measureLine(hls, line);
     headStart.attach(hls);
     this.#live = live ? new Live(hls, this.video, { line, from: this.#resume, restart }) : undefined;
-    if (live) firstSegment.attach(hls, line);
+    if (live) firstSegment.attach(hls, line, restart);
     this.#release = leaveSilentEdges(hls, this.video);
     this.hls.value = hls;
     hls.loadSource(url);

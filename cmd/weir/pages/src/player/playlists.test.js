@@ -20,6 +20,10 @@ test("the lowest variant comes with the default audio of its group", () => {
   ]);
 });
 
+test("a URI with a variable is not requested as it stands", () => {
+  assert.deepEqual(lowestVariant("#EXT-X-STREAM-INF:BANDWIDTH=1\nv.m3u8?token={$token}\n", url), []);
+});
+
 test("a media playlist has no variant", () => {
   assert.deepEqual(lowestVariant("#EXTM3U\n#EXTINF:2,\n1.ts\n", url), []);
 });

@@ -23,7 +23,8 @@ export function lowestVariant(text: string, url: string): string[] {
   );
   const audio = audios.find((tag) => tag.includes("DEFAULT=YES")) ?? audios[0];
   const uris = [lowest?.uri, /URI="([^"]*)"/.exec(audio ?? "")?.[1]];
-  return uris.flatMap((uri) => (uri ? new URL(uri, url).href : []));
+  // A URI with a variable is left to the engine.
+  return uris.flatMap((uri) => (uri && !uri.includes("{$") ? new URL(uri, url).href : []));
 }
 
 /** Returns how a stream stands at the edge. `tail` changes whenever its playlist grows. */

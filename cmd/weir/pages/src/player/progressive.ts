@@ -36,8 +36,8 @@ export class FirstSegment {
   }
 
   /** Serves an instance of hls.js that has `loader`, and knows whether to load parts when its playlist is updated. */
-  attach(hls: Hls, line: Line) {
-    const { Events } = hls.constructor as typeof Hls;
+  attach(hls: Hls, line: Line, restart: () => void) {
+    const { Events, ErrorDetails } = hls.constructor as typeof Hls;
     hls.once(Events.LEVEL_UPDATED, (_, { details, level }) => {
       if (hls.lowLatencyMode || !details.partTarget || details.encryptedFragments.length) return;
       if (!details.fragments[0]?.initSegment || !line.rate) return;
@@ -45,6 +45,11 @@ export class FirstSegment {
       const size = bytesIn(hls.levels[level]?.bitrate ?? Infinity);
       this.#bytes = Math.max(leastShare * size, 2 * size - safeShare * bytesIn(line.rate));
       hls.config.progressive = true;
+    });
+    // hls.js would put the broken piece in front of the next segment.
+    hls.on(Events.ERROR, (_, { details, frag }) => {
+      const cut = details === ErrorDetails.FRAG_LOAD_ERROR && frag?.type === "main" && frag.stats.chunkCount > 0;
+      if (cut && hls.config.progressive) queueMicrotask(restart);
     });
     hls.on(Events.FRAG_BUFFERED, (_, { frag }) => {
       if (frag.type === "main") hls.config.progressive = false;

@@ -34,7 +34,7 @@ export function measureLine(hls: Hls, line: Line) {
     if (frag.type !== "main") return;
     const { loaded, loading } = (part ?? frag).stats;
     const url = networkDetails instanceof Response ? networkDetails.url : (networkDetails?.responseURL ?? "");
-    const seconds = secondsOf(url, line.roundTrip) ?? (loading.end - loading.first) / 1000;
+    const seconds = secondsOf(url) ?? (loading.end - loading.first) / 1000;
     line.measure(loaded, seconds, part ? "part" : "segment");
     if (loading.end - kept < 2000) return;
     kept = loading.end;
