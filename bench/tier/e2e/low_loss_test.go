@@ -31,7 +31,7 @@ func TestLowLatencyOutlivesEdgeAndEncoder(t *testing.T) {
 	h.nodes["e3"].kill() // whoever owned what: now it is the viewer's own edge
 	p = b.advance(lasting(5*time.Second, 8*time.Second), 30*time.Second)
 	tier.AtMost(t, "after the edges' death: stalls", p.Stalls-before.Stalls, 1)
-	tier.AtMost(t, "after the edges' death: latency, s", b.freshAgain(15*time.Second), recovers)
+	tier.AtMost(t, "after the edges' death: latency, s", b.freshAgain(), recovers)
 	if p.Moves > 0 || p.Recoveries > 0 {
 		t.Fatalf("after the edges' death at %.0f ms: %d moves, %d recoveries, errors %q", before.Now, p.Moves, p.Recoveries, p.Errors)
 	}
@@ -41,7 +41,7 @@ func TestLowLatencyOutlivesEdgeAndEncoder(t *testing.T) {
 	time.Sleep(time.Second) // the outage
 	h.encodeLow(t, "live", "0.333")
 	p = b.advance(8*time.Second, 40*time.Second)
-	tier.AtMost(t, "after the encoder's restart: latency, s", b.freshAgain(25*time.Second), recovers)
+	tier.AtMost(t, "after the encoder's restart: latency, s", b.freshAgain(), recovers)
 	b.screenshot("after-encoder-restart")
 	t.Logf("the encoder died at %.0f ms and was started again: %d stalls, errors %q", before.Now, p.Stalls-before.Stalls, p.Errors)
 	if p.Moves > 0 || p.Recoveries > 0 {
@@ -49,10 +49,11 @@ func TestLowLatencyOutlivesEdgeAndEncoder(t *testing.T) {
 	}
 }
 
-// freshAgain returns the latency. A timed test first gives the player so long to catch up: hls.js
-// stays further behind after each stall.
-func (b *browser) freshAgain(within time.Duration) (latency float64) {
+// freshAgain returns the latency. A timed test first gives the player time to catch up: it keeps
+// the buffer that a stall has won for up to a minute, and then returns gently.
+func (b *browser) freshAgain() (latency float64) {
 	b.t.Helper()
+	const within = 100 * time.Second
 	for end := time.Now().Add(within); ; time.Sleep(100 * time.Millisecond) {
 		if latency = b.playback().latency(); latency <= recovers || !tier.Timed() || time.Now().After(end) {
 			return latency

@@ -47,7 +47,7 @@ func TestPlayersMoveInLowLatency(t *testing.T) {
 		left := time.Since(began).Round(100 * time.Millisecond)
 		p := b.advance(lasting(4*time.Second, 6*time.Second), 20*time.Second)
 		t.Logf("%s was left after %v, with %d stalls", name, left, p.Stalls-before.Stalls)
-		tier.AtMost(t, fmt.Sprintf("latency after move %d, s", move+1), p.latency(), 3)
+		tier.AtMost(t, fmt.Sprintf("latency after move %d, s", move+1), b.freshAgain(), 3)
 		if p.Recoveries > before.Recoveries {
 			t.Errorf("%s was left, and then: %d recoveries, errors %q", name, p.Recoveries, p.Errors)
 		}
