@@ -27,7 +27,10 @@ test("TCP's slow start does not make a fast line look weak", () => {
   for (const rate of [0.4e6, 1.3e6, 2.5e6, 8e6, 30e6]) {
     for (const roundTrip of [0.005, 0.05, 0.1]) {
       const measured = rateOf(170_000, download(170_000, rate, roundTrip), roundTrip);
-      assert.ok(Math.abs(measured / rate - 1) < 0.05, `${rate} bit/s at ${roundTrip} s measures ${measured}`);
+      assert.ok(
+        measured < 1.05 * rate && measured > 0.95 * Math.min(rate, 7e6),
+        `${rate} bit/s at ${roundTrip} s measures ${measured}`,
+      );
     }
   }
 });
@@ -47,8 +50,22 @@ test("small parts and one brief dip do not count", () => {
   const line = new Line(0);
   line.measure(1e6, 1);
   line.measure(1e6, 10);
-  for (let i = 0; i < 10; i++) line.measure(20_000, 1, "part");
+  for (let i = 0; i < 10; i++) line.loaded(20_000, { start: 0, first: 0, end: 1000 }, "part");
   assert.equal(line.rate, 8e6);
+});
+
+test("a small segment that arrives all at once does not make a weak line look good", () => {
+  for (const roundTrip of [0.1, 1]) {
+    const line = new Line(roundTrip);
+    line.loaded(15_000, { start: 0, first: 200, end: 201 }, "segment");
+    assert.ok(line.rate > 1e6 && line.rate < 2e6, `${line.rate} bit/s`);
+  }
+});
+
+test("an edge that is slow to begin does not make a good line look weak", () => {
+  const line = new Line(0.02);
+  line.loaded(130_000, { start: 0, first: 400, end: 450 }, "part");
+  assert.ok(!line.isWeak());
 });
 
 test("the next page knows the line until it has measured for itself", (t) => {

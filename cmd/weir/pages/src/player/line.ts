@@ -2,11 +2,11 @@
 
 /** Below so many bits a second, a line is most likely a mobile one, whose rate varies a lot. */
 const weakRate = 4e6;
-/**
- * A small download says more about the browser than about the line. A small segment has to count, though, or a listener
- * of radio would never learn that their line has become good.
- */
-const leastBytes = { part: 32_000, segment: 6000 };
+/** A response of fewer bytes may arrive all at once, since the browser gets its first byte only with a whole TLS record. */
+const large = 64_000;
+const record = 16_384;
+/** A segment of fewer bytes says more about the browser than about the line. */
+const tiny = 6000;
 /** What TCP sends in the first round trip after a pause (RFC 6928). Each further one doubles it. */
 const initialWindow = 14_600;
 /** For how many seconds a rate is worth knowing, and the reserve that dips called for. */
@@ -20,10 +20,18 @@ export function rateOf(bytes: number, seconds: number, roundTrip: number): numbe
   let left = seconds;
   // While the window is less than the line carries, a round trip is spent waiting.
   for (let window = initialWindow; window < rest && window * left < rest * roundTrip; window *= 2) {
+    if (left < 1.5 * roundTrip) break; // A slow line would look the same.
     rest -= window;
     left -= roundTrip;
   }
   return (8 * rest) / Math.max(left, rest / 1e7);
+}
+
+/** The milliseconds at which a request was sent, and the first and last byte of its response came. */
+export interface Times {
+  start: number;
+  first: number;
+  end: number;
 }
 
 export class Line {
@@ -46,9 +54,21 @@ export class Line {
     return (this.rate ?? Infinity) < Math.max(weakRate, 1.25 * bitrate);
   }
 
-  /** Notes a download that took so many seconds from its first byte to its last. */
-  measure(bytes: number, seconds: number, kind: keyof typeof leastBytes = "segment") {
-    if (bytes < leastBytes[kind]) return;
+  /** Notes the download of a segment or a part. */
+  loaded(bytes: number, { start, first, end }: Times, kind: "segment" | "part") {
+    // The edge may have had to fetch it first, so the time before the first byte counts only where nothing else tells.
+    // Without small segments, a listener of radio would never learn that their line has become good.
+    if (bytes >= large) this.measure(bytes - record, (end - first) / 1000);
+    else if (bytes >= tiny && kind === "segment") this.measure(bytes, this.withoutRoundTrip((end - start) / 1000));
+  }
+
+  /** Takes the round trip off a request's seconds. The page may have timed that one behind the last channel's media. */
+  withoutRoundTrip(seconds: number) {
+    return Math.max(seconds - this.roundTrip, seconds / 3);
+  }
+
+  /** Notes that the line has carried so many bytes in so many seconds. */
+  measure(bytes: number, seconds: number) {
     this.#rates = [...this.#rates.slice(-4), rateOf(bytes, seconds, this.roundTrip)];
     this.#measured = Date.now();
   }
@@ -87,14 +107,14 @@ export function pageLine(): Line {
   performance.addEventListener("resourcetimingbufferfull", () => performance.clearResourceTimings());
   const entries = performance.getEntriesByType("resource") as PerformanceResourceTiming[];
   const script = entries.filter(({ name }) => /\/(hls|shaka)\.js/.test(name)).pop();
-  if (!script || script.transferSize < leastBytes.part) return line; // It has come from the browser's cache.
+  if (!script || script.transferSize < large) return line; // It has come from the browser's cache.
   // Other files have shared the line with it.
   const files = entries.filter(
     (f) => f.requestStart > 0 && f.responseEnd >= script.requestStart && f.responseEnd <= script.responseEnd,
   );
   const bytes = files.reduce((sum, file) => sum + file.transferSize, 0);
   const asked = Math.min(...files.map((file) => file.requestStart));
-  line.measure(bytes, (script.responseEnd - asked) / 1000 - line.roundTrip);
+  line.measure(bytes, line.withoutRoundTrip((script.responseEnd - asked) / 1000));
   line.keep();
   return line;
 }
@@ -107,11 +127,9 @@ function roundTrip(): number {
   return Math.min(handshake > 0 ? handshake : Infinity, page.responseStart - page.requestStart) / 1000;
 }
 
-/**
- * Returns the seconds from a response's first byte to its last. A busy page learns of both late, but the browser knows
- * them, unless the response is from another host.
- */
-export function secondsOf(url: string): number | undefined {
+/** Returns the times of a download. A busy page learns of them late, but the browser knows those of its own host. */
+export function timesOf(url: string): Times | undefined {
   const entry = performance.getEntriesByName(url).pop() as PerformanceResourceTiming | undefined;
-  return entry?.responseStart ? (entry.responseEnd - entry.responseStart) / 1000 : undefined;
+  if (!entry?.responseStart) return undefined;
+  return { start: entry.requestStart, first: entry.responseStart, end: entry.responseEnd };
 }

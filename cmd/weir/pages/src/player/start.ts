@@ -2,7 +2,7 @@
 
 import type Hls from "hls.js";
 import type { HlsConfig } from "hls.js";
-import { type Line, secondsOf } from "./line.ts";
+import { type Line, timesOf } from "./line.ts";
 import { lowestVariant } from "./playlists.ts";
 import { withSession } from "./reports.ts";
 
@@ -34,8 +34,7 @@ export function measureLine(hls: Hls, line: Line) {
     if (frag.type !== "main") return;
     const { loaded, loading } = (part ?? frag).stats;
     const url = networkDetails instanceof Response ? networkDetails.url : (networkDetails?.responseURL ?? "");
-    const seconds = secondsOf(url) ?? (loading.end - loading.first) / 1000;
-    line.measure(loaded, seconds, part ? "part" : "segment");
+    line.loaded(loaded, timesOf(url) ?? loading, part ? "part" : "segment");
     if (loading.end - kept < 2000) return;
     kept = loading.end;
     line.keep();
