@@ -21,7 +21,7 @@ func twoZones() []steering.Edge {
 	return edges
 }
 
-// A player reloads its manifest from another zone than it plays from, so it is told when its zone is lost.
+// A player reloads its manifest from an edge of another zone, which tells it when its own zone is lost.
 func TestPlayerOfALostZoneIsSteeredFromAnother(t *testing.T) {
 	edges := twoZones()
 	f := launch(t, edges, Options{}, newStudio())
