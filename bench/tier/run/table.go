@@ -189,7 +189,7 @@ var usingFFmpeg = []string{
 var patient = []string{"bench/tier/sim", "cache", "edge", "origin/catalog", "origin/internal", "origin/playout", "playlist", "token"}
 
 // punctual are the packages below those that also test in real time, and so keep the usual priority.
-var punctual = []string{"edge/acme", "edge/census", "edge/hooks", "edge/keys", "edge/members", "edge/purge"}
+var punctual = []string{"edge/acme", "edge/census", "edge/cluster", "edge/hooks", "edge/keys", "edge/members", "edge/purge"}
 
 func isPatient(t test) bool { return within(t.dir, patient) && !within(t.dir, punctual) }
 
