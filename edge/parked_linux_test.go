@@ -17,7 +17,7 @@ import (
 // takes less than 2 KiB with their connection, their token and their place among those who wait.
 func TestMemoryOfAWaitingViewer(t *testing.T) {
 	tier.Long(t)
-	const many, most = 2000, 2 << 10
+	const first, many, most = 100, 2000, 2 << 10
 	w := newTower(20, 2)
 	w.cap = time.Minute
 	e, ask := blockingEdge(t, w)
@@ -33,7 +33,7 @@ func TestMemoryOfAWaitingViewer(t *testing.T) {
 	go func() { served <- f.Serve(ln) }()
 	at := ln.Addr().(*net.TCPAddr)
 	to := &unix.SockaddrInet4{Port: at.Port, Addr: [4]byte{127, 0, 0, 1}}
-	var fds []int
+	fds := make([]int, 0, first+many)
 	say := func(target string) { // past Go, which would count its own side as well
 		fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 		if err != nil {
@@ -54,9 +54,14 @@ func TestMemoryOfAWaitingViewer(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	used := func(waiting int64) int64 {
-		for e.cache.Stats().Blocked < waiting {
-			time.Sleep(time.Millisecond)
+	target := up(w.next, w.parts)
+	// Viewers come one after another. A burst leaves spare goroutines and buffers, and more of them on a busy machine.
+	used := func(viewers int) int64 {
+		for len(fds) < viewers {
+			say(target)
+			for e.cache.Stats().Blocked < int64(len(fds)) {
+				time.Sleep(50 * time.Microsecond)
+			}
 		}
 		for range 4 { // what has a finalizer needs several
 			runtime.GC()
@@ -66,15 +71,8 @@ func TestMemoryOfAWaitingViewer(t *testing.T) {
 		runtime.ReadMemStats(&m)
 		return int64(m.HeapAlloc + m.StackInuse)
 	}
-	target := up(w.next, w.parts)
-	for range 100 {
-		say(target)
-	}
-	before, routines := used(100), runtime.NumGoroutine()
-	for range many {
-		say(target)
-	}
-	each := (used(100+many) - before) / many
+	before, routines := used(first), runtime.NumGoroutine()
+	each := (used(first+many) - before) / many
 	t.Logf("%d bytes", each)
 	if each > most {
 		t.Errorf("a viewer who waits takes %d bytes, at most %d", each, most)
