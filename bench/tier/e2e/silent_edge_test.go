@@ -75,6 +75,11 @@ type traveller struct {
 // travel opens a page of the first edge, and returns once it is steered and has played for a while.
 func travel(t *testing.T, h *house, path string) traveller {
 	t.Helper()
+	return travelFrom(t, h, h.edges[0], path)
+}
+
+func travelFrom(t *testing.T, h *house, first, path string) traveller {
+	t.Helper()
 	v := traveller{chromium.Visit(t, "about:blank"), t, h}
 	for _, edge := range h.edges {
 		v.Allow(edge)
@@ -83,7 +88,7 @@ func travel(t *testing.T, h *house, path string) traveller {
 	if _, err := chromedp.Call(v.Tab, page.AddScriptToEvaluateOnNewDocument, script); err != nil {
 		t.Fatal(err)
 	}
-	v.Go(h.edges[0] + path + "&token=" + h.sign("--path /live/ --path /vod/"))
+	v.Go(first + path + "&token=" + h.sign("--path /live/ --path /vod/"))
 	v.Holds("journey.time && journey.steering")
 	v.plays(6)
 	return v
@@ -137,6 +142,9 @@ func twoZones(t *testing.T, ttl string) *house {
 	return site{edges: 4, origin: origin}.steered(t, ttl, "a", "a", "b", "b")
 }
 
+// neighbour returns the other edge of an edge's zone, in a house of [twoZones].
+func (h *house) neighbour(edge string) string { return h.edges[slices.Index(h.edges, edge)^1] }
+
 // loses freezes the viewer's edge, or its whole zone, and returns what the viewer has seen by the time that the
 // former buffer has played. The edges then return.
 func (v traveller) loses(zone bool) journey {
@@ -144,7 +152,7 @@ func (v traveller) loses(zone bool) journey {
 	h, before := v.h, v.begin()
 	lost := []string{before.Media}
 	if zone {
-		lost = append(lost, h.edges[slices.Index(h.edges, before.Media)^1])
+		lost = append(lost, h.neighbour(before.Media))
 	}
 	var processes []*process
 	for _, edge := range lost {
@@ -179,10 +187,32 @@ func TestThePlayerLeavesASilentEdge(t *testing.T) {
 			tier.AtMost(t, "longest stall, s", j.Still, longest)
 		})
 	}
-	f("an edge, steady", "steady", false, noStall)
 	f("an edge, low latency", "lowest", false, 2)
 	f("a zone, steady", "steady", true, noStall)
 	f("a zone, low latency", "lowest", true, 2)
+}
+
+// Media from another zone costs the operator, so a viewer with a buffer moves to the neighbour of a silent edge. One of
+// the two edges owns the playlist, and its neighbour is then late with it.
+func TestThePlayerOfASilentEdgeStaysInItsZone(t *testing.T) {
+	story(t, tier.Players, tier.Timing)
+	h := twoZones(t, "5m")
+	h.encodeLow(t, "steer", "0.333333")
+	h.settled(t, 0, "steer", 7)
+	for _, edge := range h.edges[:2] {
+		t.Run(h.edgeName(edge), func(t *testing.T) {
+			h.whole("e1")
+			v := travelFrom(t, h, edge, "/play/live/steer?latency=steady")
+			if at := v.journey().Media; at != edge {
+				t.Fatalf("the player is at %s already", at)
+			}
+			j := v.loses(false)
+			if j.Media != h.neighbour(edge) {
+				t.Errorf("the player has moved to %s, want %s", j.Media, h.neighbour(edge))
+			}
+			tier.AtMost(t, "longest stall, s", j.Still, noStall)
+		})
+	}
 }
 
 // The video is longer than the ten minutes that hls.js loads ahead.

@@ -13,14 +13,16 @@ class Loader {
 }
 
 /** Returns a stand-in for hls.js that plays from the host "own", and has received a manifest with these keys. */
-function steered(t, keys) {
-  const level = { pathwayId: "_entry", uri: "http://own/a.m3u8" };
+function steered(t, keys, video = {}) {
+  const level = { pathwayId: "_entry", uri: "http://own/a.m3u8", bitrate: 1e6 };
   const listeners = {};
   const hls = {
     constructor: { Events: { STEERING_MANIFEST_LOADED: "steered" } },
     config: { loader: Loader, playlistLoadPolicy: { default: {} } },
     levels: [level],
     loadLevelObj: level,
+    latestLevelDetails: { targetduration: 2 },
+    bandwidthEstimate: 2e6, // A segment takes a second.
     loadingEnabled: true,
     hasEnoughToStart: true,
     on: (event, listener) => Object.assign(listeners, { [event]: listener }),
@@ -31,19 +33,24 @@ function steered(t, keys) {
       level.pathwayId = id;
     },
   };
-  t.after(leaveSilentEdges(hls, {}));
+  t.after(leaveSilentEdges(hls, video));
   const clones = ["far", "near"].map((ID) => ({ ID, "URI-REPLACEMENT": { HOST: ID } }));
   const steeringManifest = { "PATHWAY-PRIORITY": ["_entry", "far", "near"], "PATHWAY-CLONES": clones, ...keys };
   listeners.steered("steered", { steeringManifest });
   return hls;
 }
 
-/** Lets the player's edge go silent, and returns where it moves. Only the hosts in delays respond. */
-async function movesTo(t, keys, delays) {
-  t.mock.method(globalThis, "fetch", ({ hostname }) =>
-    hostname in delays ? sleep(delays[hostname], { ok: true }) : new Promise(() => {}),
-  );
-  const hls = steered(t, keys);
+/**
+ * Lets the player's edge go silent, and returns where it moves. Only the hosts in delays respond: with the time at once,
+ * and with the playlist after their delay. The player's buffer lasts for so many seconds.
+ */
+async function movesTo(t, keys, delays, { buffer = 0, failing } = {}) {
+  t.mock.method(globalThis, "fetch", ({ hostname, pathname }) => {
+    if (!(hostname in delays)) return new Promise(() => {});
+    if (pathname === "/weir-time") return sleep(0, { ok: true });
+    return sleep(delays[hostname], { ok: hostname !== failing }, { ref: false });
+  });
+  const hls = steered(t, keys, { currentTime: 0, buffered: { length: 1, start: () => 0, end: () => buffer } });
   const xhr = new EventTarget();
   hls.config.xhrSetup(xhr, "http://own/1.m4s", {});
   xhr.dispatchEvent(Object.assign(new Event("progress"), { loaded: 1 }));
@@ -53,13 +60,27 @@ async function movesTo(t, keys, delays) {
 
 const zones = { "WEIR-NEAR": ["near"] };
 const soon = { timeout: 10_000 };
+/** Less than the player would wait for a neighbour. */
+const withoutWaiting = { timeout: 5000 };
 
 test("the player stays in its zone, even if another responds sooner", soon, async (t) => {
   assert.equal(await movesTo(t, zones, { far: 0, near: 80 }), "near");
 });
 
-test("the player leaves a zone that is silent", soon, async (t) => {
-  assert.equal(await movesTo(t, zones, { far: 0 }), "far");
+test("a player with a buffer waits for a neighbour that is late with the playlist", soon, async (t) => {
+  assert.equal(await movesTo(t, zones, { far: 0, near: 1000 }, { buffer: 3 }), "near");
+});
+
+test("a player whose buffer would not outlast a move and a segment leaves its zone", soon, async (t) => {
+  assert.equal(await movesTo(t, zones, { far: 0, near: 3000 }, { buffer: 2 }), "far");
+});
+
+test("the player does not wait for a neighbour that has failed", withoutWaiting, async (t) => {
+  assert.equal(await movesTo(t, zones, { far: 0, near: 0 }, { buffer: 30, failing: "near" }), "far");
+});
+
+test("the player leaves a zone that is silent", withoutWaiting, async (t) => {
+  assert.equal(await movesTo(t, zones, { far: 0 }, { buffer: 30 }), "far");
 });
 
 test("the order of a manifest holds if it tells no zones", soon, async (t) => {

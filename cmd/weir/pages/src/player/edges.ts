@@ -27,6 +27,8 @@ const firstPatience = 1500;
 const longestSearch = 5000;
 /** An edge that has told the time may be silent for at least so long again. */
 const leastExcuse = 1000;
+/** What a move takes at least, before the first segment begins to arrive. */
+const timeToMove = 1500;
 /** For so long, manifests do not send the player back to an edge that it has left. Gossip needs less to notice a loss. */
 const avoidFor = 60_000;
 /** For so long after a move, a playlist may list parts that came from the former edge. */
@@ -267,6 +269,14 @@ class Edges {
     return Math.max(Math.min(buffer / 4, mostPatience), this.#normalWait);
   }
 
+  /** Whether video and audio outlast a move and the download of a segment. */
+  get #canWait() {
+    const { hls, video } = this;
+    const bits = (hls.loadLevelObj?.bitrate ?? 0) * (hls.latestLevelDetails?.targetduration ?? 0);
+    const needed = Math.max(timeToMove, 4 * this.#normalWait) + (1000 * bits) / hls.bandwidthEstimate;
+    return 1000 * ((bufferEnd(video) ?? 0) - video.currentTime) > needed;
+  }
+
   #check() {
     const host = this.#hosts.get(this.#pathway);
     if (!host || !this.hls.loadingEnabled) return;
@@ -317,16 +327,29 @@ class Edges {
 
     const asked = performance.now();
     const responded: string[] = [];
+    const pending = new Set(others);
     for (const id of others) {
-      ask(new URL(playlist), this.#hosts.get(id) ?? "", "HEAD").then((response) => response?.ok && responded.push(id));
+      ask(new URL(playlist), this.#hosts.get(id) ?? "", "HEAD").then((response) => {
+        pending.delete(id);
+        if (response?.ok) responded.push(id);
+      });
+    }
+    const near = others.filter((id) => this.#near.includes(id));
+    const alive: string[] = [];
+    for (const id of near) {
+      ask(new URL("weir-time", playlist), this.#hosts.get(id) ?? "", "GET").then(
+        (response) => response && alive.push(id),
+      );
     }
     if (!(await staysSilent(longestSearch, () => responded.length > 0)) || !responded.length) return;
     // A slow response means that the line was down. Then the player's own edge is about to respond too.
     if (!(await staysSilent(Math.min(performance.now() - asked, wait)))) return;
     // Another zone may respond first only because the player has a connection to the edge that steers it.
-    const near = others.filter((id) => this.#near.includes(id));
     const hasBest = () => !near.length || near.some((id) => responded.includes(id));
     if (!(await staysSilent(asked + wait - performance.now(), hasBest))) return;
+    // A neighbour that gets the playlist from the silent edge needs two seconds to give that up.
+    const expectsNeighbour = () => !hasBest() && alive.some((id) => pending.has(id));
+    if (!(await staysSilent(longestSearch, () => !expectsNeighbour() || !this.#canWait))) return;
     this.#restart(() => others.some((id) => responded.includes(id) && this.#moveTo(id)));
   }
 
