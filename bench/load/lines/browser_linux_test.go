@@ -24,18 +24,20 @@ const settle = 3 * time.Second
 
 // seen is what the viewer of a page has seen. Times are in seconds, and count from the opening of the page.
 type seen struct {
-	Now         float64
-	First       float64 // the first frame; 0: there was none
-	Stalls      int
-	Stalled     float64
-	Skipped     float64
-	Played      float64
-	Kbit        float64 // of the video that was played
-	Behind      float64 // the distance from the playlist's end, summed over the seconds that were played
-	Seek        float64 // from a seek to the next frame; 0: there was none
-	OffAir      bool    // the page has said that the channel is not on air
-	ScriptBytes int     // that came over the line
-	Samples     []sample
+	Now          float64
+	First        float64 // the first frame; 0: there was none
+	Stalls       int
+	Stalled      float64
+	Skipped      float64
+	Played       float64
+	Kbit         float64 // of the video that was played
+	Behind       float64 // the distance from the playlist's end, summed over the seconds that were played
+	Seek         float64 // from a seek to the next frame; 0: there was none
+	SeekRequests int     // that began and ended in that time
+	SeekBytes    int     // of their responses
+	OffAir       bool    // the page has said that the channel is not on air
+	ScriptBytes  int     // that came over the line
+	Samples      []sample
 }
 
 // A sample is one look at the video.

@@ -23,9 +23,16 @@
     return 0;
   }
 
+  function noteSeek(now) {
+    const files = performance.getEntriesByType('resource').filter(file => file.startTime >= 1000 * soughtAt);
+    seen.seek = now - soughtAt;
+    seen.seekRequests = files.length;
+    seen.seekBytes = files.reduce((sum, file) => sum + file.encodedBodySize, 0);
+  }
+
   function notePlaying(now, passed) {
     seen.first ||= now;
-    if (soughtAt) seen.seek = now - soughtAt;
+    if (soughtAt) noteSeek(now);
     soughtAt = undefined;
     still = 0;
     seen.played += passed;
@@ -61,6 +68,7 @@
 
   // seek goes to so many seconds before the end. The wait for the next frame is no stall, and the jump no skip.
   function seek(beforeEnd) {
+    performance.setResourceTimingBufferSize(1e4);
     soughtAt = clock() / 1000;
     video.currentTime = video.duration - beforeEnd;
     position = video.currentTime;

@@ -110,8 +110,34 @@ func TestThePlayerContinuesNearLiveAfterAnHoursSleep(t *testing.T) {
 	}
 }
 
-// watchChannel begins a story, and returns once weir's player shows a channel. Its page runs the scripts first.
-func watchChannel(t *testing.T, tr *trace, window time.Duration, scripts ...string) *browser {
+// A viewer who seeks on a weak line would rather see a coarse picture for a moment than wait for a fine one.
+func TestASeekOnAWeakLineLoadsLittle(t *testing.T) {
+	tier.In(t, tier.Timing)
+	s := beginStory(t, defaultWindow)
+	s.addVideo("movie", 4*time.Minute)
+	weak := &trace{name: "weak"}
+	weak.add(time.Minute, 2500, 100*time.Millisecond)
+	b := s.watch(t, weak, "vod/movie")
+	lowest := paddedVariants[0]
+	b.awaitRateAbove(lowest.rate)
+
+	b.seek(18 * time.Second)
+	if !b.await("observer.seen.seek > 0", patience) {
+		t.Fatalf("the player does not continue; the page shows %q", b.text())
+	}
+	after := b.check()
+	t.Logf("the seek took %.1f s, %d requests and %d bytes", after.Seek, after.SeekRequests, after.SeekBytes)
+	// That is a segment of the lowest variant, and three of audio. One of the next variant alone has 475 kB.
+	const most = 460_000
+	if after.SeekBytes == 0 || after.SeekBytes > most {
+		t.Errorf("the seek has loaded %d bytes, want at most %d", after.SeekBytes, most)
+	}
+	tier.AtMost(t, "seconds for a seek", after.Seek, 2)
+	b.awaitRateAbove(lowest.rate)
+}
+
+// beginStory starts weir for a test that runs beside the others.
+func beginStory(t *testing.T, window time.Duration) *service {
 	t.Helper()
 	tier.Long(t)
 	needTools(t)
@@ -119,16 +145,28 @@ func watchChannel(t *testing.T, tr *trace, window time.Duration, scripts ...stri
 		tier.Unsupported(t, errNoNetwork)
 	}
 	t.Parallel()
-	s := startService(t, window)
+	return startService(t, window)
+}
+
+// watchChannel begins a story, and returns once weir's player shows a channel.
+func watchChannel(t *testing.T, tr *trace, window time.Duration, scripts ...string) *browser {
+	t.Helper()
+	s := beginStory(t, window)
 	s.broadcast(paddedLadder(t), s.pushOutput("tv"))
 	s.awaitPast("tv", 10*time.Second)
+	return s.watch(t, tr, "live/tv", scripts...)
+}
+
+// watch returns once weir's player shows a title. Its page runs the scripts first.
+func (s *service) watch(t *testing.T, tr *trace, title string, scripts ...string) *browser {
+	t.Helper()
 	b := newBrowser(t, tr, s.certificate)
 	for _, script := range scripts {
 		b.addScript(script)
 	}
 	before := readProcessorTimes(t)
 	t.Cleanup(func() { t.Log("the machine:", strainSince(t, before, b.line)) })
-	b.open(s.embedded("live/tv"))
+	b.open(s.embedded(title))
 	if !b.awaitFirstFrame(patience) {
 		t.Fatalf("no first frame; the page shows %q", b.text())
 	}
@@ -142,6 +180,14 @@ func (b *browser) playOn(seconds float64) {
 	goal := evaluate[float64](b, looks) + 10*seconds
 	if !b.await(fmt.Sprint(looks, " >= ", goal), patience) {
 		b.t.Fatalf("the player does not continue; the page shows %q", b.text())
+	}
+}
+
+// awaitRateAbove waits until the video on the screen has more than so many kbit/s.
+func (b *browser) awaitRateAbove(rate int) {
+	b.t.Helper()
+	if !b.await(fmt.Sprint("observer.seen.samples.at(-1).rate > ", rate), patience) {
+		b.t.Fatalf("the player stays at %d kbit/s", rate)
 	}
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Line, rateOf } from "./line.ts";
+import { isCached, Line, rateOf } from "./line.ts";
 
 /** Returns the seconds from the first byte to the last, for TCP that starts slowly. */
 function download(bytes, rate, roundTrip) {
@@ -86,6 +86,28 @@ test("dips are forgotten sooner than the rate", (t) => {
   const line = new Line(0);
   line.recall();
   assert.deepEqual([line.rate, line.reserve], [1e6, 0]);
+});
+
+test("dips are forgotten while the viewer watches videos", (t) => {
+  withStorage(t, storageOf(JSON.stringify({ reserve: 4, at: Date.now() })));
+  const video = new Line(0);
+  video.recall();
+  const later = Date.now() + 3600_000;
+  t.mock.method(Date, "now", () => later);
+  video.keep();
+  const next = new Line(0);
+  next.recall();
+  assert.deepEqual([video.reserve, next.reserve], [4, 0]);
+});
+
+test("a segment from the browser's cache is told from one whose size another host hides", (t) => {
+  const entries = {
+    cached: { responseStart: 5, transferSize: 0 },
+    loaded: { responseStart: 5, transferSize: 9000 },
+    hidden: { responseStart: 0, transferSize: 0 },
+  };
+  t.mock.method(performance, "getEntriesByName", (url) => [entries[url]]);
+  assert.deepEqual(["cached", "loaded", "hidden", "unknown"].filter(isCached), ["cached"]);
 });
 
 test("a rate that no download confirms grows old", (t) => {

@@ -35,13 +35,23 @@ export interface Times {
 }
 
 export class Line {
-  /** The seconds behind live that the line's dips have called for. */
-  reserve = 0;
+  #reserve = 0;
+  #reserved = 0; // when a channel last called for it, by the device's clock
   #remembered: number | undefined;
   #rates: number[] = [];
   #measured = 0; // when, by the device's clock
 
   constructor(readonly roundTrip: number) {}
+
+  /** The seconds behind live that the line's dips have called for. */
+  get reserve() {
+    return this.#reserve;
+  }
+
+  set reserve(seconds: number) {
+    this.#reserve = seconds;
+    this.#reserved = Date.now();
+  }
 
   /** The bits a second of the last downloads, or of an earlier visit. It is a median, which ignores a brief dip. */
   get rate(): number | undefined {
@@ -79,7 +89,8 @@ export class Line {
       const { rate, measured, reserve, at } = JSON.parse(localStorage.getItem(key) ?? "");
       const since = (time: number) => Math.abs(Date.now() - time) / 1000;
       if (since(measured) < lasts.rate && rate > 0) this.#remembered = Number(rate);
-      if (since(at) < lasts.reserve && reserve > 0) this.reserve = Number(reserve);
+      if (since(at) < lasts.reserve && reserve > 0) this.#reserve = Number(reserve);
+      this.#reserved = at;
       this.#measured = measured;
     } catch {
       // There is nothing, or the browser allows this page no storage.
@@ -89,7 +100,7 @@ export class Line {
   keep() {
     try {
       const { rate, reserve } = this;
-      localStorage.setItem(key, JSON.stringify({ rate, measured: this.#measured, reserve, at: Date.now() }));
+      localStorage.setItem(key, JSON.stringify({ rate, measured: this.#measured, reserve, at: this.#reserved }));
     } catch {
       // The next page measures the line again.
     }
@@ -127,9 +138,17 @@ function roundTrip(): number {
   return Math.min(handshake > 0 ? handshake : Infinity, page.responseStart - page.requestStart) / 1000;
 }
 
+const lastDownload = (url: string) => performance.getEntriesByName(url).pop() as PerformanceResourceTiming | undefined;
+
+/** Returns whether a download has come from the browser's cache, and so says nothing about the line. */
+export function isCached(url: string): boolean {
+  const entry = lastDownload(url);
+  return !!entry?.responseStart && entry.transferSize === 0;
+}
+
 /** Returns the times of a download. A busy page learns of them late, but the browser knows those of its own host. */
 export function timesOf(url: string): Times | undefined {
-  const entry = performance.getEntriesByName(url).pop() as PerformanceResourceTiming | undefined;
+  const entry = lastDownload(url);
   if (!entry?.responseStart) return undefined;
   return { start: entry.requestStart, first: entry.responseStart, end: entry.responseEnd };
 }

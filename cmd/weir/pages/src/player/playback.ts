@@ -1,4 +1,4 @@
-// Plays a stream in a video element, by hls.js, Shaka or natively, and loads it again after a failure.
+// Plays a stream in a video element, by hls.js, Shaka or natively.
 
 import { signal } from "@preact/signals";
 import type Hls from "hls.js";
@@ -10,11 +10,12 @@ import { wantsDASH } from "./link.ts";
 import { Live } from "./live.ts";
 import { inspect, steadyURL } from "./playlists.ts";
 import { preference } from "./preference.ts";
-import { Failure, isFinal, isRefusal, type Problem, problemOf } from "./problem.ts";
+import { problemOf } from "./problem.ts";
 import { FirstSegment } from "./progressive.ts";
+import { Recovery } from "./recovery.ts";
 import { cmcd, Reports } from "./reports.ts";
 import { type Engine, loadHls } from "./scripts.ts";
-import { HeadStart, measureLine, quickStart } from "./start.ts";
+import { HeadStart, measureLine, quickStart, seekQuickly } from "./start.ts";
 
 /** An iPhone has no MediaSource. Its own player saves power, and has AirPlay. */
 export const native = !("MediaSource" in window);
@@ -28,16 +29,8 @@ export interface Source {
   position?: number;
 }
 
-/** After so many seconds without progress, the edge is asked why, and then the stream is loaded again. */
-const stallAsks = 3;
-const stallReloads = 20;
-/** A stream that the edge serves is unplayable after so many loads without a frame. */
-const maxAttempts = 3;
-
 export class Playback {
   native = native;
-  /** What keeps the stream from playing. */
-  readonly problem = signal<Problem>();
   /** Each load has a new instance of one of the engines. */
   readonly hls = signal<Hls>();
   readonly shaka = signal<Shaka>();
@@ -45,12 +38,9 @@ export class Playback {
   source: Source = { url: "", live: false };
 
   readonly #wanted = signal(true);
+  readonly #recovery: Recovery;
   #loads = 0;
-  #attempts = 0;
-  #broken: Problem | undefined; // The engine has given up, though it may still have media in its buffer.
-  #badMedia = false; // It did so for what it has loaded.
-  #asking = false;
-  #moved = 0; // when the video last advanced
+  #badMedia = false; // The engine has given up for what it has loaded.
   #encrypted = false; // The native player has met media that it cannot decrypt.
   #edges: [first: string, steered: string] | undefined;
   #interstitials = false; // A playlist has had some.
@@ -63,10 +53,18 @@ export class Playback {
 
   constructor(readonly video: HTMLVideoElement) {
     this.reports = new Reports(video, this);
+    this.#recovery = new Recovery(video, {
+      source: () => this.source,
+      wanted: () => this.wanted,
+      load: () => this.load(),
+      stop: () => this.#stop(),
+      resume: () => this.#resumeHLS(),
+      tryOtherEdge: () => this.#tryOtherEdge(),
+      lacksForm: () => this.#lacksSteady(),
+    });
     const on = (type: keyof HTMLVideoElementEventMap, listener: () => void) => video.addEventListener(type, listener);
     on("play", () => (this.#wanted.value = true));
     on("pause", () => (this.#wanted.value &&= video.ended || !!video.error || video.readyState < 2));
-    on("loadeddata", () => (this.problem.value = undefined));
     on("ended", () => this.source.live && this.#fail());
     // A channel that has ended would play its last segments like a video.
     on("loadedmetadata", () => this.native && this.source.live && Number.isFinite(video.duration) && this.#offAir());
@@ -88,14 +86,11 @@ export class Playback {
       preferred = choice;
       if (this.#loads && this.source.live && this.wanted) this.load(this.source);
     });
-    let time = 0;
-    setInterval(() => {
-      const advanced = video.currentTime !== time && video.readyState > 2;
-      time = video.currentTime;
-      if (advanced && !this.#broken) this.#attempts = 0;
-      if (advanced || !this.wanted || video.ended || !this.#loads) this.#moved = performance.now();
-      else if (this.#stalled > stallAsks && !isFinal(this.problem.value ?? "")) this.#ask();
-    }, 500);
+  }
+
+  /** What keeps the stream from playing. */
+  get problem() {
+    return this.#recovery.problem;
   }
 
   /** Whether the viewer wants to play. The element also pauses when it is emptied. */
@@ -144,23 +139,17 @@ export class Playback {
     return this.shaka.value?.seekRange() ?? { start: 0, end: seekable.length ? seekable.end(0) : 0 };
   }
 
-  get #stalled() {
-    return (performance.now() - this.#moved) / 1000;
-  }
-
   /** Plays a source, or else the present one from where it stands. */
   load(source?: Source) {
     this.#stop();
     // Media that have failed would fail again, so a channel then continues live.
-    if (source || this.#badMedia || this.#attempts >= maxAttempts) this.#resume = undefined;
+    if (source || this.#badMedia || this.#recovery.exhausted) this.#resume = undefined;
     this.#badMedia = false;
     if (source) this.#edges = undefined;
     this.source = source ?? this.source;
     const { url, position } = this.source;
     const video = this.video;
-    this.#broken = undefined;
-    this.#moved = performance.now();
-    this.#attempts++;
+    this.#recovery.attempt();
     this.reports.start();
     if (this.native) {
       video.src = position ? `${url}#t=${position}` : this.#chooseForm();
@@ -178,8 +167,7 @@ export class Playback {
     const engine = await loadHls().catch(() => undefined);
     if (load !== this.#loads) return;
     if (!engine) {
-      this.#broken = "unreachable";
-      this.#ask();
+      this.#recovery.fail("unreachable");
     } else if (engine.isSupported()) {
       this.#startHLS(engine, headStart);
     } else if (this.#encrypted) {
@@ -216,7 +204,7 @@ export class Playback {
       const lock = lockOf(error);
       this.#badMedia ||= fatal && !failed;
       if (fatal || (lock && lock !== "unlicensed")) this.#fail(lock);
-      else if (response?.code === 403) this.#ask();
+      else if (response?.code === 403) this.#recovery.ask();
     });
     const restart = () => this.hls.value === hls && this.load();
     hls.on(Events.LEVEL_LOADED, (_, { levelInfo, details }) => {
@@ -229,6 +217,7 @@ export class Playback {
     headStart.attach(hls);
     this.#live = live ? new Live(hls, this.video, { line, from: this.#resume, restart }) : undefined;
     if (live) firstSegment.attach(hls, line, restart);
+    else seekQuickly(hls);
     this.#release = leaveSilentEdges(hls, this.video);
     this.hls.value = hls;
     hls.loadSource(url);
@@ -243,7 +232,7 @@ export class Playback {
       if (load !== this.#loads) return;
       this.reports.error(`shaka ${error.code}`);
       if (fatal) this.#fail(shakaLock(error));
-      else if (statusOf(error) === 403) this.#ask();
+      else if (statusOf(error) === 403) this.#recovery.ask();
     };
     try {
       const [shaka] = await Promise.all([newShaka(), this.#detached]);
@@ -280,7 +269,7 @@ export class Playback {
 
   /** Returns whether the channel is there, but its steady form is not. Older origins and other makers' lack it. */
   async #lacksSteady() {
-    if (!this.#steadyURL || !this.#broken) return false;
+    if (!this.#steadyURL) return false;
     const problem = await inspect(this.#steadyURL).catch(problemOf);
     this.#noSteady = problem === "unknown";
     return this.#noSteady;
@@ -313,7 +302,7 @@ export class Playback {
     if (video.played.length) this.#resume = this.date;
     this.#steadyURL = undefined;
     this.#loads++;
-    this.#asking = false;
+    this.#recovery.stopped();
     this.#live?.release();
     this.#live = undefined;
     this.#release?.();
@@ -339,12 +328,11 @@ export class Playback {
       this.problem.value = lock;
       return;
     }
-    this.#broken ??= lock ?? "unplayable";
-    this.#ask();
+    this.#recovery.fail(lock ?? "unplayable");
   }
 
   /** Steering may have moved the engine off the page's edge, which may be lost. The two take turns then. */
-  #askOtherEdge() {
+  #tryOtherEdge() {
     if (!this.#edges) return;
     const [first, steered] = this.#edges;
     const url = new URL(this.url);
@@ -352,70 +340,13 @@ export class Playback {
     this.source = { ...this.source, url: url.href };
   }
 
-  /** After a failure of the line, hls.js gets one chance to go on as it is, which keeps the picture on the screen. */
-  #retry(lineFailed: boolean) {
+  /** Has hls.js load again what it has waited for, and returns whether it is fit to. */
+  #resumeHLS() {
     const hls = this.hls.value;
     // A steered one may have struck off edges that it could not reach.
-    const intact = hls?.hasEnoughToStart && !this.#badMedia && !this.#edges;
-    if (!lineFailed || !intact || this.#attempts > 0) return this.load();
-    this.#broken = undefined;
-    this.#moved = performance.now();
-    this.#attempts++;
-    this.#asking = false;
-    this.problem.value = undefined;
+    if (!hls?.hasEnoughToStart || this.#badMedia || this.#edges) return false;
     hls.stopLoad();
     hls.startLoad(this.video.currentTime);
-  }
-
-  /** Asks the edge why nothing plays, until the stream plays, can be loaded again, or is refused. */
-  async #ask() {
-    if (this.#asking) return;
-    this.#asking = true;
-    const load = this.#loads;
-    let last: { tail: string; at: number } | undefined;
-    let lineFailed = false;
-    for (let round = 0; ; round++) {
-      const asked = performance.now();
-      const found = await inspect(this.url).catch((error) => {
-        lineFailed ||= !(error instanceof Failure);
-        return problemOf(error);
-      });
-      const lacksSteady = typeof found !== "string" && (await this.#lacksSteady());
-      if (load !== this.#loads) return;
-      if (found === "unreachable") this.#askOtherEdge();
-      if (lacksSteady) return this.load();
-      let problem = typeof found === "string" ? found : undefined;
-      if (problem && isRefusal(problem)) {
-        this.#stop();
-        this.problem.value = problem;
-        return;
-      }
-      if (!this.#broken && this.#stalled < stallAsks) break;
-
-      if (typeof found === "string") {
-        last = { tail: "", at: 0 };
-      } else if (found.ended && this.source.live) {
-        problem = "off_air";
-        last = { tail: "", at: 0 };
-      } else if (found.ended || (last && last.tail !== found.tail)) {
-        if (this.#broken && this.#attempts >= maxAttempts && round < 5) problem = this.#broken;
-        else if (this.#broken || this.problem.value || this.#stalled > stallReloads) return this.#retry(lineFailed);
-        last = { tail: found.tail, at: performance.now() };
-      } else {
-        // Loading a playlist that does not grow would repeat its last segments.
-        last ??= { tail: found.tail, at: performance.now() };
-        // A response may have been long on its way, so only the time until the request counts.
-        if (asked - last.at > 2000 * found.target) problem = "off_air";
-      }
-      // A video that stands at the end of its buffer may still report that it has data.
-      const stands = this.video.readyState < 3 || this.video.ended || this.#stalled > stallAsks;
-      if (problem && stands) this.problem.value = problem;
-
-      // The jitter keeps the viewers of a channel from returning at the same moment.
-      await new Promise((done) => setTimeout(done, Math.min(500 * (round + 1), 3000) * (0.75 + Math.random() / 2)));
-      if (load !== this.#loads) return;
-    }
-    this.problem.value = undefined;
-    this.#asking = false;
+    return true;
   }
 }

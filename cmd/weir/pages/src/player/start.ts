@@ -2,7 +2,7 @@
 
 import type Hls from "hls.js";
 import type { HlsConfig } from "hls.js";
-import { type Line, timesOf } from "./line.ts";
+import { isCached, type Line, timesOf } from "./line.ts";
 import { lowestVariant } from "./playlists.ts";
 import { withSession } from "./reports.ts";
 
@@ -22,6 +22,21 @@ export function quickStart(line: Line): Partial<HlsConfig> {
   };
 }
 
+/**
+ * Has a video whose buffer is empty, as after a seek, continue with a variant that loads in a third of its duration.
+ * hls.js would allow the whole duration, up to four seconds.
+ */
+export function seekQuickly(hls: Hls) {
+  const { Events } = hls.constructor as typeof Hls;
+  // The setting also bounds the first variant, which has been chosen by now.
+  hls.once(Events.FRAG_BUFFERED, () => {
+    // If no variant is quick enough, hls.js takes the lowest of all, and keeps that one's codec and range.
+    const families = new Set(hls.levels.map((level) => `${level.codecSet} ${level.videoRange}`));
+    const segment = hls.latestLevelDetails?.targetduration;
+    if (segment && families.size === 1) hls.config.maxStarvationDelay = Math.max(segment / 3, 1);
+  });
+}
+
 /** Tells hls.js what is known of the line, and the line of each segment that hls.js loads. */
 export function measureLine(hls: Hls, line: Line) {
   const { Events } = hls.constructor as typeof Hls;
@@ -34,6 +49,7 @@ export function measureLine(hls: Hls, line: Line) {
     if (frag.type !== "main") return;
     const { loaded, loading } = (part ?? frag).stats;
     const url = networkDetails instanceof Response ? networkDetails.url : (networkDetails?.responseURL ?? "");
+    if (isCached(url)) return;
     line.loaded(loaded, timesOf(url) ?? loading, part ? "part" : "segment");
     if (loading.end - kept < 2000) return;
     kept = loading.end;
