@@ -75,10 +75,10 @@ type traveller struct {
 // travel opens a page of the first edge, and returns once it is steered and has played for a while.
 func travel(t *testing.T, h *house, path string) traveller {
 	t.Helper()
-	return travelFrom(t, h, h.edges[0], path)
+	return travelWith(t, h, path, h.sign("--path /live/ --path /vod/"))
 }
 
-func travelFrom(t *testing.T, h *house, first, path string) traveller {
+func travelWith(t *testing.T, h *house, path, token string) traveller {
 	t.Helper()
 	v := traveller{chromium.Visit(t, "about:blank"), t, h}
 	for _, edge := range h.edges {
@@ -88,7 +88,7 @@ func travelFrom(t *testing.T, h *house, first, path string) traveller {
 	if _, err := chromedp.Call(v.Tab, page.AddScriptToEvaluateOnNewDocument, script); err != nil {
 		t.Fatal(err)
 	}
-	v.Go(first + path + "&token=" + h.sign("--path /live/ --path /vod/"))
+	v.Go(h.edges[0] + path + "&token=" + token)
 	v.Holds("journey.time && journey.steering")
 	v.plays(6)
 	return v
@@ -144,6 +144,23 @@ func twoZones(t *testing.T, ttl string) *house {
 
 // neighbour returns the other edge of an edge's zone, in a house of [twoZones].
 func (h *house) neighbour(edge string) string { return h.edges[slices.Index(h.edges, edge)^1] }
+
+// tokenPlacedAt returns the token of a viewer whom the first edge keeps, or else gives to its neighbour.
+func (h *house) tokenPlacedAt(t *testing.T, channel string, first bool) string {
+	t.Helper()
+	for viewer := range 50 {
+		token := h.sign(fmt.Sprint("--path /live/ --subject viewer", viewer))
+		manifest, err := h.get(h.edges[0] + "/live/" + channel + "/weir-steering.json?token=" + token)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(manifest, `"PATHWAY-PRIORITY":["_entry"`) == first {
+			return token
+		}
+	}
+	t.Fatal("all viewers are placed at one edge")
+	return ""
+}
 
 // loses freezes the viewer's edge, or its whole zone, and returns what the viewer has seen by the time that the
 // former buffer has played. The edges then return.
@@ -202,13 +219,11 @@ func TestThePlayerOfASilentEdgeStaysInItsZone(t *testing.T) {
 	for _, edge := range h.edges[:2] {
 		t.Run(h.edgeName(edge), func(t *testing.T) {
 			h.whole("e1")
-			v := travelFrom(t, h, edge, "/play/live/steer?latency=steady")
-			if at := v.journey().Media; at != edge {
-				t.Fatalf("the player is at %s already", at)
-			}
+			v := travelWith(t, h, "/play/live/steer?latency=steady", h.tokenPlacedAt(t, "steer", edge == h.edges[0]))
+			neighbour := h.neighbour(v.journey().Media)
 			j := v.loses(false)
-			if j.Media != h.neighbour(edge) {
-				t.Errorf("the player has moved to %s, want %s", j.Media, h.neighbour(edge))
+			if j.Media != neighbour {
+				t.Errorf("the player has moved to %s, want %s", j.Media, neighbour)
 			}
 			tier.AtMost(t, "longest stall, s", j.Still, noStall)
 		})
