@@ -243,8 +243,13 @@ const trailing = 250 * time.Millisecond
 // grace returns how much longer than [patience] the second origin's playlist waits, because the channel has just
 // grown at the first. Else video and audio would come from different sides of a split.
 func (o *Stage) grace(r *request.Request, second request.Origin) time.Duration {
-	if o.opts.Shown == nil || o.homeName(r.Path) == second.Name {
+	if o.opts.Shown == nil {
 		return 0
 	}
-	return time.Until(o.opts.Shown.Grew(r.Path).Add(trailing))
+	// Another rendition moves the channel before its playlist grows. In this order, that growth is not taken for the first's.
+	grew := o.opts.Shown.Grew(r.Path)
+	if o.homeName(r.Path) == second.Name {
+		return 0
+	}
+	return time.Until(grew.Add(trailing))
 }
