@@ -76,6 +76,17 @@ func CommonPSSH(id [16]byte) []byte {
 	return appendBox(nil, "pssh", []byte("\x01\x00\x00\x00"+system+"\x00\x00\x00\x01"), id[:], make([]byte, 4))
 }
 
+// WithoutSamples returns an init segment with no other boxes than ftyp and moov.
+func WithoutSamples(init []byte) (out []byte, _ error) {
+	err := raw(init, func(name string, whole, _ []byte) error {
+		if name == "ftyp" || name == "moov" {
+			out = append(out, whole...)
+		}
+		return nil
+	})
+	return out, err
+}
+
 // Init returns the init segment for encrypted segments, with further boxes for DRM systems. It has no other boxes than
 // ftyp and moov, and so no samples.
 func (e *Encryption) Init(init, pssh []byte) (out []byte, _ error) {

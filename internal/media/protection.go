@@ -81,12 +81,19 @@ type Protection struct {
 // Mark returns what the name of an encrypted file has before its extension.
 func (p *Protection) Mark() string { return "." + string(p.Scheme) + "-" + p.KeyID.String() }
 
-// CutMark returns the name that an encrypted file has in the clear, and its scheme and key. Any other name is returned
-// as it is, with the scheme Clear.
+// KeylessMark is in the place of the Mark in the name of an init segment that stays clear under AES128. The name with a
+// key's Mark has the encrypted bytes, which earlier releases list.
+const KeylessMark = "." + string(AES128) + "-clear"
+
+// CutMark returns the name that a file of a protected title has in the clear, and its scheme and key. Any other name is
+// returned as it is, with the scheme Clear.
 func CutMark(name string) (clear string, scheme Scheme, id KeyID) {
 	ext := path.Ext(name)
 	stem := name[:len(name)-len(ext)]
 	mark := path.Ext(stem)
+	if mark == KeylessMark {
+		return stem[:len(stem)-len(mark)] + ext, AES128, KeyID{}
+	}
 	if digits := len(mark) - hex.EncodedLen(len(id)); digits > len(".-") {
 		_, err := hex.Decode(id[:], []byte(mark[digits:]))
 		if p := (Protection{Scheme: Scheme(mark[1 : digits-1]), KeyID: id}); err == nil && p.Mark() == mark {

@@ -29,8 +29,8 @@ type Segment struct {
 	Tags  *playlist.SegmentTags // the keys and ad markers that it arrived with; nil: none
 	Place *Place                // nil: it is the whole file that Epoch, Number and Ext name
 
-	// Protection is how weir has encrypted it; nil: it has not. Consecutive segments with one key share the pointer. Init
-	// and Ext change with it.
+	// Protection is how weir has encrypted it; nil: it has not. Consecutive segments with one key share the pointer. Ext
+	// changes with it, and so does Init unless that is keyless.
 	Protection *Protection
 }
 
@@ -49,6 +49,8 @@ type Init struct {
 	Tracks []cmaf.Track // none: only its bytes tell
 	Raw    []byte       // nil: only [Source.Open] has its bytes
 	Header *web.Header  // of responses with Raw
+
+	Keyless bool // it is clear, and the same for all keys of its segments
 }
 
 // File returns the init segment as a file that can be fetched for so long. It needs Raw.

@@ -91,7 +91,7 @@ func TestWhatStaysClearOfAFolder(t *testing.T) {
 	hd := bytes.Replace(bytes.Replace(init, []byte("\x00\x60\x00\x36"), []byte("\x05\x00\x02\xd0"), 1), []byte("avcC"), []byte("free"), 1)
 	f := folder{
 		"v.m3u8":  fmt.Sprintf("#EXT-X-MAP:URI=\"all.jpg\",BYTERANGE=\"%d@0\"\n#EXTINF:2,\n#EXT-X-BYTERANGE:%d@%[1]d\nall.jpg\n", len(init), len(chunk)),
-		"all.jpg": string(init) + string(chunk),
+		"all.jpg": string(init) + string(chunk), "all.m3u8": "#EXT-X-MAP:URI=\"all.jpg\"\n#EXTINF:2,\nhd.vtt\n",
 		"hd.m3u8": "#EXT-X-MAP:URI=\"hd.mp4\"\n#EXTINF:2,\nhd.vtt\n", "hd.mp4": string(hd), "hd.vtt": string(chunk),
 		"ts.m3u8": "#EXTINF:2,\n0.ts\n", "0.ts": string(video.TS(0, 1)),
 		"a.m3u8": "#EXTINF:2,\na.ts\n", "a.ts": string(audio.TS(0, 1)),
@@ -124,6 +124,9 @@ func TestWhatStaysClearOfAFolder(t *testing.T) {
 		if s := segments(t, sel, track)[0]; s.Protection != nil || status(track, s.Name()) != http.StatusOK || s.Init != nil && status(track, s.Init.Name) != http.StatusOK {
 			t.Errorf("%s lists %+v", track, s)
 		}
+	}
+	if got, err := media.Read(t.Context(), sel, "all.m3u8", segments(t, sel, "all.m3u8")[0].Init.Place); !bytes.Equal(got, init) {
+		t.Errorf("a clear init segment has %d bytes, and %d without its samples: %v", len(got), len(init), err)
 	}
 	for name := range f {
 		if got, clear := status("", name), slices.Contains([]string{"en.VTT", "poster.jpg", "chapters.json"}, name); (got == http.StatusOK) != clear {

@@ -193,16 +193,32 @@ func (x *listing) add(ctx context.Context, s *source, track string, seg *media.S
 	}
 	r.lastMark = cmp.Or(mark, before.lastMark, string(s.scheme))
 	if r.ext = mark + seg.Ext; seg.Init != nil {
-		name := seg.Init.Name
-		if s.stored {
-			name = folderInit(seg.Number)
-		}
-		if r.init = (&media.Init{Place: media.Place{Name: marked(name, mark)}, Tracks: tracks}); before.init != nil && before.init.Name == r.init.Name {
+		r.init = s.listedInit(seg, tracks, mark)
+		if before.init != nil && before.init.Name == r.init.Name {
 			r.init = before.init
 		}
 	}
 	x.runs = append(x.runs, r)
 	return nil
+}
+
+// listedInit returns the init segment of a run that starts with seg, and whose key has that mark.
+func (s *source) listedInit(seg *media.Segment, tracks []cmaf.Track, mark string) *media.Init {
+	name := seg.Init.Name
+	if s.stored {
+		name = folderInit(seg.Number)
+	}
+	keyless := mark != "" && s.hasKeylessInit(tracks)
+	if keyless {
+		mark = media.KeylessMark
+	}
+	return &media.Init{Place: media.Place{Name: marked(name, mark)}, Tracks: tracks, Keyless: keyless}
+}
+
+// hasKeylessInit reports whether the init segment with these tracks stays clear: VLC and inputstream.adaptive decrypt none.
+// One that is not MP4 has no tracks, and may have media.
+func (s *source) hasKeylessInit(tracks []cmaf.Track) bool {
+	return s.scheme == media.AES128 && len(tracks) > 0
 }
 
 // marked returns a name with a mark before its extension.
@@ -270,6 +286,7 @@ func (x *listing) addEdge(ctx context.Context, s *source, track string, edge med
 	for i := range all {
 		edge.Parts[i] = rename(all[i], last.Number-uint64(len(all)-1-i))
 	}
+	inForce := x.runOf(last.Number).protection // at the end of the playlist
 	if edge.Open != nil {
 		last, edge.Open = *edge.Open, new(*edge.Open)
 		if err := x.add(ctx, s, track, &last); err != nil {
@@ -282,6 +299,9 @@ func (x *listing) addEdge(ctx context.Context, s *source, track string, edge med
 		}
 		if edge.NextInit != nil {
 			edge.NextInit = edge.Open.Init
+		}
+		if len(edge.OpenParts) > 0 {
+			inForce = edge.Open.Protection
 		}
 	}
 	if edge.NextPart == "" {
@@ -300,12 +320,20 @@ func (x *listing) addEdge(ctx context.Context, s *source, track string, edge med
 		}
 	}
 	edge.NextPart = marked(edge.NextPart, markOf(last.Number))
-	// Shaka decrypts what is hinted at with the key of the last tag. Behind the parts of an open segment that tag cannot
-	// name the next key, because players would apply it to those parts.
-	if s.scheme == media.AES128 && edge.NextInit != nil {
-		if edge.NextKey = x.runOf(last.Number).protection; len(edge.OpenParts) > 0 {
-			edge.NextPart, edge.NextInit, edge.NextKey = "", nil, nil
-		}
+	if s.scheme == media.AES128 {
+		keyHints(&edge, inForce, x.runOf(last.Number).protection)
 	}
 	return nil
+}
+
+// keyHints names the key of the next part where it is not in force, since Shaka decrypts all that is hinted at with the key
+// of the last tag. It drops the hints that no tag can serve: those of a clear init segment, and those behind the parts of an
+// open segment, to which players would apply the next key too.
+func keyHints(edge *media.Live, inForce, next *media.Protection) {
+	switch {
+	case edge.NextInit != nil && edge.NextInit.Keyless, next != inForce && len(edge.OpenParts) > 0:
+		edge.NextPart, edge.NextInit = "", nil
+	case next != inForce:
+		edge.NextKey = next
+	}
 }

@@ -60,18 +60,22 @@ func (s *source) read(ctx context.Context, track, name string) (none media.File,
 	}
 	asked := *s
 	asked.quiet = scheme == media.Clear // of a clear name only the refusal counts
-	_, kind, err := asked.inspect(ctx, track, &f.Segment)
-	if err == nil && (kind == "") != (scheme == media.Clear) {
-		err = s.refuse(name)
-	}
+	tracks, kind, err := asked.inspect(ctx, track, &f.Segment)
 	var key *media.Key
-	if err == nil && kind != "" {
+	create := func() ([]byte, error) { return s.encrypt(ctx, track, clear, &f, key) }
+	switch {
+	case err != nil:
+	case (kind == "") != (scheme == media.Clear):
+		err = s.refuse(name)
+	case strings.HasPrefix(name, media.InitPrefix) && s.hasKeylessInit(tracks) && name == marked(clear, media.KeylessMark):
+		create = func() ([]byte, error) { return s.keylessInit(ctx, track, &f) }
+	case kind != "":
 		key, err = s.keyFor(ctx, &f.Segment, name, kind, id)
 	}
 	if err != nil {
 		return none, nil, err
 	}
-	data, err := s.files.get(ctx, s.dir+"/"+track+"/"+name, func() ([]byte, error) { return s.encrypt(ctx, track, clear, &f, key) })
+	data, err := s.files.get(ctx, s.dir+"/"+track+"/"+name, create)
 	if err != nil {
 		return none, nil, err
 	}
@@ -111,6 +115,18 @@ func (s *source) openExtra(ctx context.Context, track, name string) (media.File,
 	}
 	f.Body = web.Bytes(data)
 	return f, nil
+}
+
+// keylessInit returns the bytes of an init segment that stays clear. A folder may name a file with samples as one.
+func (s *source) keylessInit(ctx context.Context, track string, f *media.File) ([]byte, error) {
+	data, err := s.clearInit(ctx, track, f.Segment.Init)
+	if err != nil {
+		return nil, err
+	}
+	if data, err = cmaf.WithoutSamples(data); err != nil {
+		return nil, s.cannot(track, fmt.Errorf("%s: %w", f.Segment.Init.Name, err))
+	}
+	return data, nil
 }
 
 // keyFor returns the key with an ID if a segment is listed with it. An init segment, which has no samples and no date, can

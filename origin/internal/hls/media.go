@@ -100,9 +100,11 @@ func (l *Lines) Next(x *playlist.Segment, s *media.Segment) *playlist.Segment {
 		l.key, l.before.Protection = keyOf(s.Protection), s.Protection
 	}
 	if l.key != nil {
-		if x.Key = l.key; x.Map != nil {
-			x.Map.Key = l.key
-		}
+		x.Key = l.key
+	}
+	// A key applies to the EXT-X-MAP tags behind it (HLSbis 4.4.4.4), so that of a clear init segment comes first.
+	if l.key != nil && x.Map != nil && !s.Init.Keyless {
+		x.Map.Key = l.key
 	}
 	l.started, l.section = true, x.Map
 	l.before.Number, l.before.Timeline, l.before.Init, l.before.Tags = s.Number, s.Timeline, s.Init, s.Tags

@@ -113,7 +113,7 @@ func TestEncryptedSegmentsAreTheSameEverywhere(t *testing.T) {
 			sent, tags := map[string][]byte{}, map[string]*playlist.Key{}
 			for _, s := range r.list("/live/c/hi/index.m3u8").Segments {
 				clear, _, id := media.CutMark(s.URI)
-				if s.Key == nil || s.Key.Method != c.method || s.Key.URI != id.String()+".key" || (s.Key.IV == "") != (c.scheme == media.CENC) || !c.ts && !strings.Contains(s.Map.URI, id.String()) {
+				if s.Key == nil || s.Key.Method != c.method || s.Key.URI != id.String()+".key" || (s.Key.IV == "") != (c.scheme == media.CENC) || !c.ts && strings.Contains(s.Map.URI, id.String()) == (c.scheme == media.AES128) {
 					r.Fatalf("%s has %+v and %+v", s.URI, s.Key, s.Map)
 				}
 				if tags[s.URI] = s.Key; !s.Gap {
@@ -183,7 +183,7 @@ func TestEncryptedParts(t *testing.T) {
 		reg := prometheus.NewRegistry()
 		inRig(t, encrypting(origin.Options{}, &scheme, keys{}, reg), &strings.Builder{}, func(r *rig) {
 			const dir = "/live/c/hi/"
-			c, hintedInits := r.chunker(), 0
+			c, hintedInits, hintedKeys := r.chunker(), 0, 0
 			c.push(12)
 			for range 50 {
 				m, held := r.list(dir+"index.m3u8"), make(chan answer)
@@ -197,9 +197,12 @@ func TestEncryptedParts(t *testing.T) {
 					if hintedInits++; r.list(dir+"index.m3u8").Partial.Map.URI != m.Hints[1].URI {
 						r.Errorf("%s was hinted, and did not come", m.Hints[1].URI)
 					}
-					if key := r.list(dir + "index.m3u8").Partial.Key; scheme == media.AES128 && (m.NextKey == nil || m.NextKey.URI != key.URI) {
-						r.Errorf("%s was hinted under the key %+v, and came under %s", m.Hints[0].URI, m.NextKey, key.URI)
-					}
+				}
+				if m.NextKey != nil {
+					hintedKeys++
+				}
+				if _, _, id := media.CutMark(m.Hints[0].URI); scheme == media.AES128 && lastKey(m).URI != id.String()+".key" {
+					r.Errorf("%s was hinted under the key %s", m.Hints[0].URI, lastKey(m).URI)
 				}
 			}
 			m, parted := r.list(dir+"index.m3u8"), 0
@@ -212,8 +215,8 @@ func TestEncryptedParts(t *testing.T) {
 					r.Errorf("the parts of %s are not its bytes", s.URI)
 				}
 			}
-			if parted == 0 || hintedInits != 2 || len(m.Reports) != 1 {
-				r.Errorf("%d parts, %d hints of init segments, reports %+v", parted, hintedInits, m.Reports)
+			if parted == 0 || hintedInits+hintedKeys != 2 || (hintedInits == 0) != (scheme == media.AES128) || len(m.Reports) != 1 {
+				r.Errorf("%d parts, %d hints of init segments and %d of keys, reports %+v", parted, hintedInits, hintedKeys, m.Reports)
 			}
 			if delta := r.body(dir + "index.m3u8?_HLS_skip=YES"); !regexp.MustCompile(`#EXT-X-SKIP:.*\n#EXT-X-KEY:METHOD=[AS]`).Match(delta) {
 				r.Errorf("the delta update is %s", delta)
@@ -226,6 +229,52 @@ func TestEncryptedParts(t *testing.T) {
 			}
 		})
 	}
+}
+
+// lastKey returns the key that the last tag of a playlist names.
+func lastKey(m *playlist.Media) *playlist.Key {
+	switch {
+	case m.NextKey != nil:
+		return m.NextKey
+	case m.Partial != nil:
+		return m.Partial.Key
+	}
+	return m.Segments[len(m.Segments)-1].Key
+}
+
+// VLC and inputstream.adaptive do not start with an encrypted init segment. Playlists of earlier releases name one, and
+// caches have its bytes.
+func TestInitSegmentsStayClearUnderAES128(t *testing.T) {
+	scheme := media.AES128
+	o := recorded
+	o.Defaults.Window = time.Minute
+	inRig(t, encrypting(o, &scheme, keys{}, nil), &strings.Builder{}, func(r *rig) {
+		r.troubled(r.feed(bench.FeedOptions{}))
+		_, err := r.MakeAsset(r.Context(), origin.AssetRequest{Asset: "a", Channel: "c", Start: r.at(0), End: r.at(20)})
+		r.must(err)
+		for _, dir := range []string{"/live/c/hi/", r.span(0, 0) + "hi/", "/vod/a/hi/"} {
+			for _, s := range r.list(dir + "index.m3u8").Segments {
+				if s.Key == nil || s.Map.Key != nil {
+					r.Fatalf("%s%s has the key %+v, and its init segment %+v", dir, s.URI, s.Key, s.Map.Key)
+				}
+			}
+		}
+		for _, dir := range []string{"/live/c/hi/", "/vod/a/hi/"} {
+			s := r.list(dir + "index.m3u8").Segments[0]
+			init, _, _ := media.CutMark(s.Map.URI)
+			segment, _, id := media.CutMark(s.URI)
+			got := r.body(dir + s.Map.URI)
+			r.refused(dir+init, "is encrypted")
+			r.refused(dir+strings.Replace(segment, ".m4s", media.KeylessMark+".m4s", 1), "is encrypted")
+			r.checkEncrypted(dir, strings.Replace(init, ".mp4", ".aes-128-"+id.String()+".mp4", 1), &scheme)
+			scheme = media.CBCS
+			r.refused(dir+s.Map.URI, "is encrypted")
+			if scheme = media.Clear; !bytes.Equal(got, r.body(dir+init)) {
+				r.Errorf("%s%s is not the clear init segment", dir, s.Map.URI)
+			}
+			scheme = media.AES128
+		}
+	})
 }
 
 func TestMadeUpNamesAreRefused(t *testing.T) {
