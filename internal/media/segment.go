@@ -17,6 +17,7 @@ type Segment struct {
 	Ext      string // ends its name
 	Date     time.Time
 	Duration time.Duration // as it is listed
+	Size     int64         // bytes of the file as a channel has stored it; 0: only [Sized] or [Source.Open] tells
 	Gap      bool
 	Skipped  bool // it is a gap for a number that an origin may have used before it died
 

@@ -41,9 +41,16 @@ type Seekable interface {
 	KeyFrames(track string) (*Listing, Caching, error)
 }
 
-// A Sized source knows the sizes of its segments, where Open would read them.
+// A Sized source knows the sizes of its segments, where Open would read them. One that makes its segments on request
+// returns the size of what it makes them of.
 type Sized interface {
 	Size(ctx context.Context, track, name string) (int64, error)
+}
+
+// An Amended source has tracks that were added to its media later, such as subtitles.
+type Amended interface {
+	// WithAmendments returns the directory, relative to the title's, in which a track has those beside it.
+	WithAmendments(ctx context.Context, track string) string
 }
 
 // A Wrapper makes its segments from those of another source, which have the same times and are cheaper to read.

@@ -175,7 +175,7 @@ func newPack(channel string, id packID, x *index) (*pack, int64) {
 		for i := range r.Segments {
 			s, e := &r.Segments[i], &entries[i]
 			e.Segment = media.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Date: time.Unix(0, s.Date).UTC(),
-				Duration: s.Duration, Gap: s.Gap, Init: p.inits[s.Init], Tags: s.Tags}
+				Duration: s.Duration, Size: s.Size, Gap: s.Gap, Init: p.inits[s.Init], Tags: s.Tags}
 			e.key, e.at = p.key, seglog.Ref{File: 1, Offset: offset, Size: s.Size, Sum: s.Sum}
 			offset, tagged = offset+s.Size, tagged || s.Tags != nil
 		}

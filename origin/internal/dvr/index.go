@@ -211,7 +211,7 @@ func (x *Index) entry(number uint64) (*entry, *page) {
 func (x *Index) segment(s *entry) media.Segment {
 	name := x.names.at(s.name)
 	return media.Segment{Number: s.number, Timeline: s.timeline, Epoch: name.epoch, Ext: name.ext, Date: time.Unix(0, s.date).UTC(), Duration: s.dur,
-		Gap: s.gap(), Init: x.inits[s.init], Tags: x.tags[s.number]}
+		Size: s.body.Size, Gap: s.gap(), Init: x.inits[s.init], Tags: x.tags[s.number]}
 }
 
 // MarkDamaged makes a gap of a segment whose media are damaged on disk.

@@ -66,7 +66,12 @@ type Segment struct {
 
 // Past returns the segment as the model has it, without its media times.
 func (s *Segment) Past() media.Segment {
-	return media.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: path.Ext(s.Name), Date: s.Date, Duration: s.Duration, Gap: s.Upload == nil, Skipped: s.Skipped, Init: s.Init.Indexed(), Tags: s.Tags}
+	var size int64
+	if s.Upload != nil {
+		size = s.Upload.Buffer.Size()
+	}
+	return media.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: path.Ext(s.Name), Date: s.Date, Duration: s.Duration,
+		Size: size, Gap: s.Upload == nil, Skipped: s.Skipped, Init: s.Init.Indexed(), Tags: s.Tags}
 }
 
 // A Part is a Partial Segment (HLSbis 3.2): some of the chunks of its segment, one behind the
