@@ -82,7 +82,7 @@ func (x *Retimer) WithoutDelay(segment []byte) []byte {
 	if delay <= 0 || !o.movable || len(o.tfdt) < 12 || o.tfdt[0] != 1 {
 		return segment
 	}
-	usual := uint32(x.rescaled(uint64(x.frame)))
+	usual := x.trex(x.video).DefaultSampleDuration
 	if flags := be.Uint32(o.tfhd); flags&8 != 0 && len(o.tfhd) >= 12+2*int(flags&2) {
 		usual = be.Uint32(o.tfhd[8+2*int(flags&2):])
 	}

@@ -20,9 +20,9 @@ type Retimer struct {
 	Base    time.Duration // the media time at which the first frame is shown
 	Movable bool          // the first fragment has a decode time
 
+	init   *Init
 	scales map[uint32]uint32        // ticks a second, by track
 	edits  map[uint32]time.Duration // what the edit lists add to the times of each
-	frame  uint32                   // the ticks of a frame whose fragment names none
 	video  uint32                   // the track with video; 0: none
 	sets   []byte                   // its parameter sets, for its samples
 }
@@ -33,6 +33,9 @@ func (x *Retimer) Read(init, head []byte) (tracks []Track, _ error) {
 	if err != nil || len(singles) == 0 {
 		return nil, err
 	}
+	if x.init, err = ParseInit(init); err != nil {
+		return nil, err
+	}
 	x.scales, x.edits = map[uint32]uint32{}, map[uint32]time.Duration{}
 	for _, t := range singles {
 		tracks, x.scales[t.ID], x.edits[t.ID] = append(tracks, t.Track), t.Timescale, durationOf(t.Shift, t.Timescale)
@@ -40,11 +43,6 @@ func (x *Retimer) Read(init, head []byte) (tracks []Track, _ error) {
 			x.video, x.sets = t.ID, parameterSets(t.Config)
 		}
 	}
-	inside(init, []string{"moov", "mvex", "trex"}, func(trex []byte) {
-		if len(trex) >= 16 && be.Uint32(trex[4:]) == x.video {
-			x.frame = be.Uint32(trex[12:])
-		}
-	})
 	lead := cmp.Or(x.video, tracks[0].ID)
 	decodeTimes(head, func(id uint32, field []byte) {
 		if x.Movable || id != lead || x.scales[lead] == 0 {

@@ -39,6 +39,8 @@ type Parameters struct {
 	FrameRate float64
 	// Transfer is 0 where it is not declared. An [AlternativeTransfer] counts for more.
 	Transfer Transfer
+	// Primaries and Matrix are the other code points of the colours, 0 where they are not declared.
+	Primaries, Matrix byte
 	// Interlaced says that frames of H.264 may be coded as fields.
 	Interlaced bool
 	// PixelWidth and PixelHeight are the aspect ratio of a pixel; 0: not declared.
@@ -53,6 +55,7 @@ var pixelShapes = [...][2]uint32{{}, {1, 1}, {12, 11}, {10, 11}, {16, 11}, {40, 
 // H.265 (E.2.1) have in common: up to chroma_loc_info.
 func (s *Parameters) readVUI(r *bitReader) {
 	var t Transfer
+	var primaries, matrix byte
 	var shape [2]uint32
 	if r.flag() { // aspect_ratio_info_present_flag
 		if idc := int(r.bits(8)); idc == 255 { // Extended_SAR
@@ -67,9 +70,9 @@ func (s *Parameters) readVUI(r *bitReader) {
 	if r.flag() { // video_signal_type_present_flag
 		r.skip(4)
 		if r.flag() { // colour_description_present_flag
-			r.skip(8)
+			primaries = byte(r.bits(8))
 			t = Transfer(r.bits(8))
-			r.skip(8)
+			matrix = byte(r.bits(8))
 		}
 	}
 	if r.flag() { // chroma_loc_info_present_flag
@@ -78,6 +81,7 @@ func (s *Parameters) readVUI(r *bitReader) {
 	}
 	if !r.bad {
 		s.Transfer, s.PixelWidth, s.PixelHeight = t, shape[0], shape[1]
+		s.Primaries, s.Matrix = primaries, matrix
 	}
 }
 
