@@ -17,7 +17,6 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/contentkey"
 	"weir/internal/media"
 	"weir/internal/textfile"
 )
@@ -38,18 +37,8 @@ const MaxResponse = 512 << 10
 type Request struct {
 	ContentID string
 	Period    int64              // the index of the key period; 0: the keys do not rotate
-	Keys      []media.Protection // with Scheme, KeyID, and the IV that weir proposes
+	Keys      []media.Protection // with Scheme, and the KeyID and the IV that weir proposes
 	Systems   []string
-}
-
-// rules have the intended track type and the filters of each set of tracks.
-var rules = [...]struct{ name, filters string }{
-	contentkey.All:   {"ALL", `<cpix:VideoFilter/><cpix:AudioFilter/>`},
-	contentkey.Audio: {"AUDIO", `<cpix:AudioFilter/>`},
-	contentkey.Video: {"VIDEO", `<cpix:VideoFilter/>`},
-	contentkey.SD:    {"SD", fmt.Sprintf(`<cpix:VideoFilter maxPixels="%d"/>`, media.MaxSDPixels)},
-	contentkey.HD:    {"HD", fmt.Sprintf(`<cpix:VideoFilter minPixels="%d" maxPixels="%d"/>`, media.MaxSDPixels+1, media.MaxHDPixels)},
-	contentkey.UHD:   {"UHD", fmt.Sprintf(`<cpix:VideoFilter minPixels="%d"/>`, media.MaxHDPixels+1)},
 }
 
 // Document returns the request, whose empty elements the server fills.
@@ -78,8 +67,8 @@ func (r *Request) Document() []byte {
 	}
 	b.WriteString(`<cpix:ContentKeyUsageRuleList>`)
 	for _, k := range r.Keys {
-		rule := rules[contentkey.TracksOf(k.KeyID)]
-		fmt.Fprintf(b, `<cpix:ContentKeyUsageRule kid=%q intendedTrackType=%q>%s%s</cpix:ContentKeyUsageRule>`, k.KeyID.UUID(), rule.name, period, rule.filters)
+		rule := ruleOf(k.KeyID)
+		fmt.Fprintf(b, `<cpix:ContentKeyUsageRule kid=%q intendedTrackType=%q>%s%s</cpix:ContentKeyUsageRule>`, k.KeyID.UUID(), rule.name, period, rule.filters())
 	}
 	b.WriteString("</cpix:ContentKeyUsageRuleList></cpix:CPIX>\n")
 	return b.Bytes()
@@ -89,6 +78,8 @@ type response struct {
 	XMLName xml.Name     `xml:"CPIX"`
 	Keys    []contentKey `xml:"ContentKeyList>ContentKey"`
 	Systems []drmSystem  `xml:"DRMSystemList>DRMSystem"`
+	Periods []keyPeriod  `xml:"ContentKeyPeriodList>ContentKeyPeriod"`
+	Rules   []usageRule  `xml:"ContentKeyUsageRuleList>ContentKeyUsageRule"`
 }
 
 type contentKey struct {
@@ -110,7 +101,7 @@ type drmSystem struct {
 	} `xml:"HLSSignalingData"`
 }
 
-// Read returns the keys of the server's response, in the order of the request.
+// Read returns the keys of the server's response, in the order of the request. Their IDs may be the server's own.
 func (r *Request) Read(document []byte) ([]*media.Key, error) {
 	var resp response
 	d := xml.NewDecoder(bytes.NewReader(textfile.UTF8(document)))
@@ -121,21 +112,34 @@ func (r *Request) Read(document []byte) ([]*media.Key, error) {
 	var keys []*media.Key
 	for _, p := range r.Keys {
 		key := &media.Key{Protection: p}
-		if err := resp.fill(key, r.Systems); err != nil {
-			return nil, fmt.Errorf("key %s (%s): %w", p.KeyID.UUID(), rules[contentkey.TracksOf(p.KeyID)].name, err)
+		var err error
+		if key.KeyID, err = resp.idFor(p.KeyID, r.Period); err == nil {
+			err = resp.fill(key, r.Systems)
+		}
+		if err == nil && slices.ContainsFunc(keys, func(k *media.Key) bool { return k.KeyID == key.KeyID }) {
+			err = errors.New("the response has its ID for other tracks too: for one key, set drm.keys to one")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("key %s (%s): %w", key.KeyID.UUID(), ruleOf(p.KeyID).name, err)
 		}
 		keys = append(keys, key)
 	}
 	return keys, nil
 }
 
+// keyWith returns the key with an ID; nil: the response has none.
+func (r *response) keyWith(id media.KeyID) *contentKey {
+	if i := slices.IndexFunc(r.Keys, func(k contentKey) bool { return strings.EqualFold(k.ID, id.UUID()) }); i >= 0 {
+		return &r.Keys[i]
+	}
+	return nil
+}
+
 func (r *response) fill(key *media.Key, systems []string) error {
-	id := key.KeyID.UUID()
-	i := slices.IndexFunc(r.Keys, func(k contentKey) bool { return strings.EqualFold(k.ID, id) })
-	if i < 0 {
+	id, k := key.KeyID.UUID(), r.keyWith(key.KeyID)
+	if k == nil {
 		return errors.New("the response omits it")
 	}
-	k := r.Keys[i]
 	secret, iv := decode(k.Plain), decode(k.IV)
 	switch {
 	case k.Encrypted != nil:

@@ -75,12 +75,59 @@ func TestABadResponseIsNamedWithItsKeyAndNotQuoted(t *testing.T) {
 	}
 }
 
+// SPEKE 2.0 lets a server replace the key IDs. Its keys then come in any order.
+func TestKeysWithTheServersOwnIDsAreMatchedByUsageRules(t *testing.T) {
+	r, _ := exchange()
+	server := &keyserver.Server{Choose: keyserver.Wanted.ID}
+	answer := string(server.Answer(r.Document()))
+	idOf := func(tracks string) string {
+		return keyserver.Wanted{Content: r.ContentID, Scheme: "cbcs", Tracks: tracks, Period: "1800000000"}.ID()
+	}
+	const rules = "<ContentKeyUsageRuleList>"
+	withRule := func(index string) string {
+		return strings.Replace(answer, rules, `<ContentKeyPeriodList><ContentKeyPeriod id="p" index="`+index+`"/></ContentKeyPeriodList>`+rules+
+			`<ContentKeyUsageRule kid="`+idOf("other")+`" intendedTrackType="HD"><KeyPeriodFilter periodId="p"/></ContentKeyUsageRule>`, 1)
+	}
+	byFilters := strings.NewReplacer(
+		` intendedTrackType="AUDIO"/>`, `><AudioFilter/></ContentKeyUsageRule>`,
+		` intendedTrackType="SD"/>`, `><VideoFilter maxPixels="589824"/></ContentKeyUsageRule>`,
+		` intendedTrackType="HD"/>`, `><VideoFilter minPixels="589825" maxPixels="2088960"/></ContentKeyUsageRule>`,
+		` intendedTrackType="UHD"/>`, `><VideoFilter minPixels="2088961"/></ContentKeyUsageRule>`)
+	for name, text := range map[string]string{
+		"by track types":                answer,
+		"by filters":                    byFilters.Replace(answer),
+		"with a rule of another period": withRule("1800086400"),
+	} {
+		keys, err := r.Read([]byte(text))
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		for i, tracks := range []string{"AUDIO", "SD", "HD", "UHD"} {
+			if k, id := keys[i], idOf(tracks); k.KeyID.UUID() != id || !bytes.Equal(k.Secret[:], server.Key(id)) || k.Systems[2].URI != "skd://"+id {
+				t.Errorf("%s: %s has %+v", name, tracks, k)
+			}
+		}
+	}
+	for want, text := range map[string]string{
+		"(HD): the response omits it, and has no usage rule": strings.Replace(answer, `"HD"`, `"HD2"`, 1),
+		"(HD): the response has several keys":                withRule("1800000000"),
+		"(HD): the response has its ID for other tracks":     strings.ReplaceAll(answer, idOf("HD"), idOf("SD")),
+		"(SD): the kid of its usage rule is no key ID":       strings.ReplaceAll(answer, idOf("SD"), "../sd"),
+		"(UHD): the kid of its usage rule is no key ID":      strings.ReplaceAll(answer, idOf("UHD"), media.KeyID{}.UUID()),
+	} {
+		if _, err := r.Read([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
+	}
+}
+
 // Whatever is taken from a response leaves a playlist's line and an MPD intact.
 func FuzzRead(f *testing.F) {
 	r, _ := exchange()
 	r.Keys, r.Systems = r.Keys[:1], r.Systems[:1]
 	answer := new(keyserver.Server).Answer(r.Document())
 	f.Add(answer, "<cenc:pssh>AA==</cenc:pssh>")
+	f.Add((&keyserver.Server{Choose: keyserver.Wanted.ID}).Answer(r.Document()), "")
 	f.Fuzz(func(t *testing.T, document []byte, fragment string) {
 		if keys, err := r.Read(document); err == nil {
 			if s := keys[0].Systems[0]; strings.ContainsAny(s.URI+s.KeyFormat+s.KeyFormatVersions, "\"\r\n") || !isFragment(s.DASH) {
