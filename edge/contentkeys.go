@@ -24,7 +24,7 @@ import (
 // contentKeys are the content keys that viewers have requested, by their paths. They stay out of the edge's cache, so that
 // they reach neither the disk nor another edge. A key never changes, so none expires.
 type contentKeys struct {
-	contentkey.Cache[string, contentkey.Key]
+	contentkey.Cache[string, contentkey.Found]
 	fetches singleflight.Group
 	public  atomic.Bool
 }
@@ -51,9 +51,9 @@ func (e *Edge) serveContentKey(ctx context.Context, req *web.Request) (*web.Resp
 		return e.reply.refuse(req, cache.Other, errKeysClosed), nil
 	}
 	title, how := e.titleOf(q.Path), cache.Hit
-	resp, err := contentkey.Respond(req, func(id contentkey.ID) (contentkey.Key, error) {
+	resp, err := contentkey.Respond(ctx, req, func(ctx context.Context, id contentkey.ID) (none contentkey.Found, _ error) {
 		if err := e.checkKeyQuality(ctx, title, contentkey.TracksOf(id), q.MaxQuality.Height); err != nil {
-			return contentkey.Key{}, err
+			return none, err
 		}
 		path := title + "/" + contentkey.Name(id)
 		if key, ok := e.keys.Get(path); ok {
@@ -62,9 +62,9 @@ func (e *Edge) serveContentKey(ctx context.Context, req *web.Request) (*web.Resp
 		how = cache.Miss
 		select {
 		case got := <-e.keys.fetches.DoChan(path, func() (any, error) { return e.fetchContentKey(context.WithoutCancel(ctx), path) }):
-			return got.Val.(contentkey.Key), got.Err
+			return got.Val.(contentkey.Found), got.Err
 		case <-ctx.Done():
-			return contentkey.Key{}, context.Cause(ctx)
+			return none, context.Cause(ctx)
 		}
 	})
 	if err != nil && web.StatusOf(err) < http.StatusInternalServerError {
@@ -112,7 +112,7 @@ func (e *Edge) titleOf(path string) string {
 }
 
 // fetchContentKey requests a key from the origins, and remembers it.
-func (e *Edge) fetchContentKey(ctx context.Context, path string) (key contentkey.Key, _ error) {
+func (e *Edge) fetchContentKey(ctx context.Context, path string) (key contentkey.Found, _ error) {
 	if key, ok := e.keys.Get(path); ok { // a fetch has ended since the caller looked
 		return key, nil
 	}
@@ -134,10 +134,11 @@ func (e *Edge) fetchContentKey(ctx context.Context, path string) (key contentkey
 	case resp.Status != http.StatusOK || resp.Body == nil:
 		return key, contentkey.Refusal(http.StatusBadGateway, "the origin responds with %d to the request for a key: see its log and /-/ready", resp.Status)
 	}
-	body, err := web.ReadAll(ctx, resp.Body, int64(len(key)))
-	if err != nil || len(body) != len(key) {
+	body, err := web.ReadAll(ctx, resp.Body, int64(len(key.Key)))
+	if err != nil || len(body) != len(key.Key) {
 		return key, contentkey.Refusal(http.StatusBadGateway, "the origin's response is not a key of 16 bytes")
 	}
-	e.keys.Put(path, contentkey.Key(body))
-	return contentkey.Key(body), nil
+	key = contentkey.Found{Key: contentkey.Key(body), Next: contentkey.NextOf(resp)}
+	e.keys.Put(path, key)
+	return key, nil
 }

@@ -5,11 +5,13 @@ import (
 	"compress/gzip"
 	"context"
 	"encoding/base64"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -43,6 +45,45 @@ func license(t *testing.T, e *Edge, dir string, tracks ...contentkey.Tracks) got
 	req := newRequest("POST", dir+contentkey.LicenseName, "Origin", "https://www.example.com")
 	req.Body = strings.NewReader(`{"kids":[` + strings.Join(ids, ",") + `],"type":"temporary"}`)
 	return ask(t, e, req)
+}
+
+// Shaka fails with error 4012 if its MPD names a key within half a second after a licence that lacks it.
+func TestALicenceHasTheNextKeyAroundItsStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var next contentkey.ID
+		binary.BigEndian.PutUint64(next[:], uint64(time.Now().Add(time.Hour).Unix())<<16)
+		var silent atomic.Bool
+		e := newEdge(t, Options{PublicKeys: true}, &fake{answer: func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			if silent.Load() {
+				time.Sleep(3 * time.Second)
+				return nil, io.EOF
+			}
+			resp, err := keysOfNews(ctx, req)
+			if strings.HasSuffix(req.Path, keyName(contentkey.All)) {
+				(&contentkey.Found{Next: next}).AnnounceNext(resp)
+			}
+			return resp, err
+		}})
+		after := func(wait time.Duration, keys int) {
+			t.Helper()
+			time.Sleep(wait)
+			began := time.Now()
+			g := license(t, e, "/live/news/", contentkey.All)
+			if g.Status != http.StatusOK || strings.Count(g.text, `"kid"`) != keys || time.Since(began) > time.Second {
+				t.Errorf("at %v after %v: %d %s, want %d keys", began, time.Since(began), g.Status, g.text, keys)
+			}
+		}
+		after(0, 1)
+		if g := ask(t, e, newRequest("GET", "/live/news/"+keyName(contentkey.All), contentkey.RequestField, "1")); g.Status != http.StatusOK || contentkey.NextOf(g.Response) == next {
+			t.Errorf("a viewer receives %d and %v", g.Status, g.Header)
+		}
+		silent.Store(true)
+		after(59*time.Minute+10*time.Second, 1)
+		silent.Store(false)
+		after(45*time.Second, 2)
+		after(10*time.Second, 2)
+		after(time.Minute, 1)
+	})
 }
 
 func TestOnlyViewersOfATitleReceiveItsKeys(t *testing.T) {

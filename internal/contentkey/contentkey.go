@@ -5,20 +5,23 @@
 package contentkey
 
 import (
+	"context"
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"weir/internal/web"
 )
 
 // An ID names a key. Its first byte has the key's [Tracks] in the low four bits, so that an edge can apply a token's
-// limits without the origin's secret.
+// limits without the origin's secret. The next five have the start of its period.
 type ID = [16]byte
 
 // A Key is the 16 bytes of AES-128.
@@ -39,6 +42,9 @@ const (
 
 // TracksOf returns which tracks a key encrypts.
 func TracksOf(id ID) Tracks { return Tracks(id[0] & 15) }
+
+// StartOf returns when the period of a key starts, in Unix seconds.
+func StartOf(id ID) int64 { return int64(binary.BigEndian.Uint64(id[:]) >> 16 & (1<<40 - 1)) }
 
 // Within reports whether a viewer who is limited to video of that height may have the key of every title. 0 is no limit.
 func (t Tracks) Within(maxHeight int) bool {
@@ -92,17 +98,20 @@ func Refusal(status int, format string, args ...any) *web.Error {
 	return &web.Error{Status: status, Reason: Reason, Err: fmt.Errorf(format, args...)}
 }
 
-// Respond responds to a request for which [Is] holds. find returns a key if the viewer may have it. A licence leaves
-// out the keys that find refuses with 403 or 404, unless that is all of them.
-func Respond(req *web.Request, find func(ID) (Key, error)) (*web.Response, error) {
+// A Finder returns a key if the viewer may have it.
+type Finder func(context.Context, ID) (Found, error)
+
+// Respond responds to a request for which [Is] holds. A licence leaves out the keys that find refuses with 403 or 404,
+// unless that is all of them. Around a rotation it has the next keys too.
+func Respond(ctx context.Context, req *web.Request, find Finder) (*web.Response, error) {
 	id, isKey := parseName(req.Path)
 	switch {
 	case isKey && (req.Method == http.MethodGet || req.Method == http.MethodHead):
-		key, err := find(id)
+		found, err := find(ctx, id)
 		if err != nil {
 			return nil, err
 		}
-		return private(key[:], "application/octet-stream"), nil
+		return private(found.Key[:], "application/octet-stream"), nil
 	case isKey || req.Method != http.MethodPost:
 		e := Refusal(http.StatusMethodNotAllowed, "players request a key with GET, and a ClearKey licence with POST")
 		if e.Header = web.NewHeader("Allow", "POST, OPTIONS"); isKey {
@@ -114,12 +123,21 @@ func Respond(req *web.Request, find func(ID) (Key, error)) (*web.Response, error
 	if err != nil {
 		return nil, Refusal(http.StatusBadRequest, "this is no request for a ClearKey licence: %w", err)
 	}
+	return license(ctx, ids, find)
+}
+
+// license returns the "License Format" of Encrypted Media Extensions, section 9.1.4.
+func license(ctx context.Context, ids []ID, find Finder) (*web.Response, error) {
 	var keys []string
+	var coming []ID
 	var refusal error
 	for _, id := range ids {
-		switch key, err := find(id); {
+		switch found, err := find(ctx, id); {
 		case err == nil:
-			keys = append(keys, fmt.Sprintf(`{"kty":"oct","kid":%q,"k":%q}`, base64.RawURLEncoding.EncodeToString(id[:]), base64.RawURLEncoding.EncodeToString(key[:])))
+			keys = append(keys, webKey(id, found.Key))
+			if found.nextIsNear() && !slices.Contains(ids, found.Next) {
+				coming = append(coming, found.Next)
+			}
 		case web.StatusOf(err) == http.StatusForbidden, web.StatusOf(err) == http.StatusNotFound:
 			refusal = err
 		default:
@@ -129,7 +147,18 @@ func Respond(req *web.Request, find func(ID) (Key, error)) (*web.Response, error
 	if keys == nil {
 		return nil, refusal
 	}
+	ctx, cancel := context.WithTimeout(ctx, nextWait)
+	defer cancel()
+	for _, id := range coming {
+		if found, err := find(ctx, id); err == nil { // else the player's own request for that key reports why
+			keys = append(keys, webKey(id, found.Key))
+		}
+	}
 	return private([]byte(`{"keys":[`+strings.Join(keys, ",")+`],"type":"temporary"}`), "application/json"), nil
+}
+
+func webKey(id ID, key Key) string {
+	return fmt.Sprintf(`{"kty":"oct","kid":%q,"k":%q}`, base64.RawURLEncoding.EncodeToString(id[:]), base64.RawURLEncoding.EncodeToString(key[:]))
 }
 
 func private(body []byte, kind string) *web.Response {

@@ -1,6 +1,7 @@
 package contentkey
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"testing"
@@ -33,7 +34,7 @@ func FuzzRespond(f *testing.F) {
 			return
 		}
 		asked := 0
-		resp, err := Respond(req, func(ID) (Key, error) { asked++; return Key{}, nil })
+		resp, err := Respond(t.Context(), req, func(context.Context, ID) (Found, error) { asked++; return Found{}, nil })
 		if asked > maxIDs || (err == nil) != (asked > 0) || err == nil && resp.Get("Cache-Control") != "private, no-store" {
 			t.Errorf("%d keys: %v, %v", asked, resp, err)
 		}

@@ -20,8 +20,8 @@ const (
 	maxLookAhead = time.Hour
 	// watchedFor is how long after its last request keys are fetched for a channel that is not running, such as a schedule.
 	watchedFor = time.Hour
-	// changedFor is how long operators are warned of a key that the server has changed.
-	changedFor = 24 * time.Hour
+	// doubtFor is how long operators are warned of a key that the server has changed, or has sent for two schemes.
+	doubtFor = 24 * time.Hour
 	// dropEvery is how often old keys are dropped, and how much longer than their media they are kept.
 	dropEvery = time.Hour
 	// maxWarnings bounds the titles that the warnings name.
@@ -37,7 +37,7 @@ func (v *vendor) each(ctx context.Context, s *secret, channels map[string]media.
 	v.mu.Lock()
 	maps.DeleteFunc(v.watched, func(t stream, at time.Time) bool { return time.Since(at) > watchedFor || t.secret != s.id })
 	maps.DeleteFunc(v.faults, func(_ stream, f fault) bool { return time.Since(f.at) > faultLife })
-	maps.DeleteFunc(v.changed, func(_ stream, f fault) bool { return time.Since(f.at) > changedFor })
+	maps.DeleteFunc(v.doubts, func(_ stream, f fault) bool { return time.Since(f.at) > doubtFor })
 	for t := range v.watched {
 		streams[t] = true
 	}
@@ -101,15 +101,24 @@ func (v *vendor) verify(ctx context.Context, s *secret, t stream, at stored, e e
 	}
 	again, err := v.request(ctx, s, t, set, at.start) // it counts a failure, and the next fetch reports one that lasts
 	for i, key := range again {
-		if key.Secret != set.Keys[i].Secret {
-			err := fmt.Errorf("the server has changed key %s, and weir keeps the one that it received first", key.KeyID.UUID())
-			v.k.logOf(t.title).Error("licences may not fit the media (drm.key_server)", "error", err)
-			v.mu.Lock()
-			v.changed[t] = fault{err, time.Now()}
-			v.mu.Unlock()
-		}
+		v.compare(t, set.Keys[i], key)
 	}
 	return err
+}
+
+// compare warns if the server has sent another key under an ID than it did first.
+func (v *vendor) compare(t stream, first, again *media.Key) {
+	if again.KeyID == first.KeyID && again.Secret != first.Secret {
+		v.doubt(t, fmt.Errorf("the server has changed key %s, so its licences may not fit: weir keeps the key that it received first", first.KeyID.UUID()))
+	}
+}
+
+// doubt tells operators what is wrong with a key that weir goes on using.
+func (v *vendor) doubt(t stream, err error) {
+	v.k.logOf(t.title).Error("the key server has sent a doubtful key (drm.key_server)", "error", err)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.doubts[t] = fault{err, time.Now()}
 }
 
 // dropOld deletes the sets that no media need. Each origin does so by itself.
@@ -145,7 +154,7 @@ func (v *vendor) dropOld(ctx context.Context, s *secret) error {
 func (v *vendor) failing() int {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return len(v.faults) + len(v.changed)
+	return len(v.faults) + len(v.doubts)
 }
 
 func (v *vendor) warnings() (all []string) {
@@ -158,8 +167,8 @@ func (v *vendor) warnings() (all []string) {
 		}
 		all = append(all, fmt.Sprintf("%s %s, because the key server (drm.key_server) fails: %v", describe(t.title), effect, f.err))
 	}
-	for t, f := range v.changed {
-		all = append(all, fmt.Sprintf("%s may not play with the licences of drm.key_server: %v", describe(t.title), f.err))
+	for t, f := range v.doubts {
+		all = append(all, fmt.Sprintf("%s has a doubtful key from drm.key_server: %v", describe(t.title), f.err))
 	}
 	if slices.Sort(all); len(all) > maxWarnings {
 		all = append(all[:maxWarnings], fmt.Sprintf("the key server fails for %d more titles", len(all)-maxWarnings))

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/contentkey"
 	"weir/internal/media"
 )
 
@@ -12,7 +13,7 @@ import (
 func (k *Keys) ByID(ctx context.Context, title string, scheme media.Scheme, kind media.TrackType, id media.KeyID) (*media.Key, error) {
 	var date time.Time
 	if strings.HasPrefix(title, "/live/") { // InUse takes a later date for one that is listed, and changes of keys wait for it
-		date = time.Unix(min(startOf(id), max(k.listed.Load(), time.Now().Add(lead).Unix())), 0)
+		date = time.Unix(min(contentkey.StartOf(id), max(k.listed.Load(), time.Now().Add(lead).Unix())), 0)
 	}
 	key, _, err := k.InUse(ctx, title, scheme, kind, date)
 	if err == nil && key.KeyID != id && date.IsZero() {
@@ -23,8 +24,26 @@ func (k *Keys) ByID(ctx context.Context, title string, scheme media.Scheme, kind
 			key, _, err = k.InUse(ctx, title, scheme, kind, time.Unix(end, 0))
 		}
 	}
+	if err == nil && !date.IsZero() && key.KeyID != id {
+		key, err = k.chosen(ctx, title, scheme, kind, id)
+	}
 	if err != nil || key == nil || key.KeyID != id {
 		return nil, err
 	}
 	return key, nil
+}
+
+// chosen returns a channel's key from the set that has an ID which the key server has chosen; nil: there is no such set.
+func (k *Keys) chosen(ctx context.Context, title string, scheme media.Scheme, kind media.TrackType, id media.KeyID) (*media.Key, error) {
+	_, s := k.current()
+	if s == nil {
+		return nil, nil
+	}
+	set, err := k.vendor.setWith(ctx, s, stream{s.id, title, scheme}, id)
+	if err != nil {
+		return nil, k.unreadable(title, err)
+	} else if set == nil {
+		return nil, nil
+	}
+	return set.of(kind), nil
 }

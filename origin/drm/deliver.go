@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/subtle"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -55,21 +56,38 @@ func (k *Keys) deliver(next web.Handler, admit func(*web.Request) error) web.Han
 		}
 		elements := strings.SplitN(req.Path, "/", 4)
 		title := strings.Join(elements[:len(elements)-1], "/")
-		resp, err := contentkey.Respond(req, func(id contentkey.ID) (contentkey.Key, error) { return k.byID(ctx, title, id) })
+		var found contentkey.Found
+		resp, err := contentkey.Respond(ctx, req, func(ctx context.Context, id contentkey.ID) (_ contentkey.Found, err error) {
+			found, err = k.byID(ctx, title, id)
+			return found, err
+		})
+		if err == nil && req.Method == http.MethodGet && req.Header.Has(contentkey.RequestField) {
+			found.AnnounceNext(resp)
+		}
 		return response.ForPages(resp), response.ErrorForPages(err)
 	})
 }
 
 // byID returns one of weir's own keys of a title. The ID of a vendor's key has another signature.
-func (k *Keys) byID(ctx context.Context, title string, id contentkey.ID) (key contentkey.Key, _ error) {
+func (k *Keys) byID(ctx context.Context, title string, id contentkey.ID) (none contentkey.Found, _ error) {
 	if k.plan.Load() != nil {
-		_, s, err := k.ready(ctx, title)
+		p, s, err := k.ready(ctx, title)
 		if err != nil {
-			return key, err
+			return none, err
 		}
-		if want := s.keyID(title, "", id[:idHead]); subtle.ConstantTimeCompare(want[:], id[:]) == 1 && startOf(id) <= time.Now().Add(maxAhead).Unix() {
-			return s.key(id), nil
+		if want := s.keyID(title, "", id[:idHead]); subtle.ConstantTimeCompare(want[:], id[:]) == 1 && contentkey.StartOf(id) <= time.Now().Add(maxAhead).Unix() {
+			return contentkey.Found{Key: s.key(id), Next: nextID(p, s, title, id)}, nil
 		}
 	}
-	return key, contentkey.Refusal(http.StatusNotFound, "this title has no such key")
+	return none, contentkey.Refusal(http.StatusNotFound, "this title has no such key")
+}
+
+// nextID returns the ID of the key that follows one of weir's own; zero: none does for the same tracks.
+func nextID(p *plan, s *secret, title string, id contentkey.ID) contentkey.ID {
+	start := p.next(contentkey.StartOf(id))
+	e, _ := p.at(start)
+	if !strings.HasPrefix(title, "/live/") || start == never || e.Server != "" || !slices.Contains(e.Layout.all(), contentkey.TracksOf(id)) {
+		return contentkey.ID{}
+	}
+	return s.keyID(title, "", headOf(id[0], start))
 }

@@ -200,6 +200,12 @@ func (k *Keys) logUnserved(title string, err error) {
 	}
 }
 
+// unreadable logs why the record of a key cannot be read, and returns what viewers receive.
+func (k *Keys) unreadable(title string, err error) error {
+	k.logUnserved(title, err)
+	return contentkey.Refusal(http.StatusServiceUnavailable, "%s: its key cannot be read", describe(title))
+}
+
 // InUse implements [media.Keys].
 func (k *Keys) InUse(ctx context.Context, title string, scheme media.Scheme, kind media.TrackType, date time.Time) (*media.Key, time.Time, error) {
 	p, s, err := k.ready(ctx, title)
@@ -215,13 +221,18 @@ func (k *Keys) InUse(ctx context.Context, title string, scheme media.Scheme, kin
 	for listed := k.listed.Load(); at > listed && at < now+int64(time.Hour/time.Second) && !k.listed.CompareAndSwap(listed, at); {
 		listed = k.listed.Load()
 	}
-	e, end := p.at(at)
-	end = min(end, max(at, now)+1) // new settings and keys may still come for later dates
-	if !k.isVendors(p, e, scheme) {
-		return k.ownKey(s, t, e.Layout.tracks(kind), e.periodStart(at), e.Rotate), time.Unix(min(end, p.next(at)), 0), nil
+	key, next, err := k.ofChannel(ctx, p, s, t, kind, at)
+	return key, time.Unix(min(next, max(at, now)+1), 0), err // new settings and keys may still come for later dates
+}
+
+// ofChannel returns the key of a date, and when it may change as far as that is known now.
+func (k *Keys) ofChannel(ctx context.Context, p *plan, s *secret, t stream, kind media.TrackType, date int64) (*media.Key, int64, error) {
+	e, end := p.at(date)
+	if !k.isVendors(p, e, t.scheme) {
+		return k.ownKey(s, t, e.Layout.tracks(kind), e.periodStart(date), e.Rotate), p.next(date), nil
 	}
-	key, next, err := k.vendor.ofChannel(ctx, p, s, t, kind, at)
-	return key, time.Unix(min(end, next), 0), err
+	key, next, err := k.vendor.ofChannel(ctx, p, s, t, kind, date)
+	return key, min(end, next), err
 }
 
 // Former returns the key that a video had before the settings changed within the last day; nil: there is none.

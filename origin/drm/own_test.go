@@ -1,9 +1,12 @@
 package drm
 
 import (
+	"encoding/base64"
+	"encoding/json"
 	"io"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -94,10 +97,54 @@ func TestALostOrOtherSecretIsNamedAndNeverReplacedSilently(t *testing.T) {
 	})
 }
 
+// licensed returns the IDs of the keys in the licence for one.
+func (m *machine) licensed(id media.KeyID) (all []media.KeyID) {
+	m.Helper()
+	body := strings.NewReader(`{"kids":["` + base64.RawURLEncoding.EncodeToString(id[:]) + `"]}`)
+	resp, err := m.ToOperators(nil).Serve(m.Context(), &web.Request{Method: "POST", Path: news + "/" + contentkey.LicenseName, Body: body})
+	if err != nil {
+		m.Fatal(err)
+	}
+	var licence struct{ Keys []struct{ Kid string } }
+	if err := json.NewDecoder(web.NewReader(m.Context(), resp.Body, 0)).Decode(&licence); err != nil {
+		m.Fatal(err)
+	}
+	for _, key := range licence.Keys {
+		raw, _ := base64.RawURLEncoding.DecodeString(key.Kid)
+		all = append(all, media.KeyID(raw))
+	}
+	return all
+}
+
+// Shaka fails with error 4012 if its MPD names a key within half a second after a licence that lacks it.
+func TestAViewerWhoStartsAtARotationHasTheNextKey(t *testing.T) {
+	atSite(t, func(s *site) {
+		const period = 10 * time.Minute
+		m := s.start(func(c *Settings) { c.Rotate, c.Layout = period, AudioVideo })
+		for range 2 * period / time.Second {
+			time.Sleep(time.Second)
+			for _, kind := range []media.TrackType{media.AudioTrack, media.HD} {
+				// The dates of the newest segments may be somewhat behind the clock.
+				first, next := m.key(news, kind, time.Now().Add(-5*time.Second)), m.key(news, kind, time.Now().Add(time.Second))
+				got := m.licensed(first.KeyID)
+				if !slices.Contains(got, first.KeyID) || !slices.Contains(got, next.KeyID) {
+					s.Fatalf("at %v the licence for %v has %v, and the next MPD names %v", time.Now(), first.KeyID, got, next.KeyID)
+				}
+				if fromRotation := time.Since(time.Now().Round(period)).Abs(); fromRotation > time.Minute && len(got) > 1 {
+					s.Fatalf("a licence has another key %v from a rotation", fromRotation)
+				}
+			}
+		}
+		if past := m.key(news, media.HD, time.Now().Add(-2*period)); len(m.licensed(past.KeyID)) > 1 {
+			s.Error("a key of the past leads to later ones")
+		}
+	})
+}
+
 func TestOnlyEdgesReceiveKeysAndOnlyThoseOfTheTitle(t *testing.T) {
 	atSite(t, func(s *site) {
 		m := s.start()
-		key := m.key(news, media.HD)
+		key, date := m.key(news, media.HD), time.Now()
 		edge := []string{contentkey.RequestField, "1", "CDN-Loop", "weir; node=edge1"}
 		ask := func(want int, from, path string, header ...string) {
 			s.Helper()
@@ -109,6 +156,10 @@ func TestOnlyEdgesReceiveKeysAndOnlyThoseOfTheTitle(t *testing.T) {
 			body, _ := io.ReadAll(web.NewReader(s.Context(), resp.Body, 0))
 			if resp.Status != want || (string(body) == string(key.Secret[:])) != (want == 200) || !strings.Contains(resp.Get("Cache-Control"), "no-store") {
 				s.Errorf("%s %v: %d %q %v", path, header, resp.Status, body, resp.Header)
+			}
+			following := m.key(news, media.HD, date.Add(time.Minute)).KeyID
+			if told := contentkey.NextOf(resp) == following; told != (want == 200 && len(header) > 0) {
+				s.Errorf("%s %v: the response names the next key: %v", path, header, told)
 			}
 		}
 		const far, path = "192.0.2.1", news + "/hd/"

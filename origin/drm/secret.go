@@ -49,9 +49,12 @@ const idHead = 6
 // protection returns the ID and the IV of a key. server is that of its era.
 func (s *secret) protection(t stream, server string, tracks contentkey.Tracks, start int64) media.Protection {
 	scheme := slices.Index([]media.Scheme{media.CBCS, media.CENC, media.AES128}, t.scheme) + 1
-	head := binary.BigEndian.AppendUint64(nil, uint64(scheme<<4|int(tracks))<<40|uint64(start)&(1<<40-1))[8-idHead:]
-	id := s.keyID(t.title, server, head)
+	id := s.keyID(t.title, server, headOf(byte(scheme<<4)|byte(tracks), start))
 	return media.Protection{Scheme: t.scheme, KeyID: id, IV: [16]byte(s.derive("iv", string(id[:])))}
+}
+
+func headOf(first byte, start int64) []byte {
+	return binary.BigEndian.AppendUint64(nil, uint64(first)<<40|uint64(start)&(1<<40-1))[8-idHead:]
 }
 
 // keyID completes an ID with a signature. So an ID shows which title it belongs to, and viewers cannot make up those of
@@ -60,10 +63,6 @@ func (s *secret) keyID(title, server string, head []byte) (id media.KeyID) {
 	copy(id[copy(id[:], head):], s.derive("key id", title, server, string(head)))
 	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80 // some key servers accept only UUIDs of version 4
 	return id
-}
-
-func startOf(id media.KeyID) int64 {
-	return int64(binary.BigEndian.Uint64(id[:]) >> (64 - 8*idHead) & (1<<40 - 1))
 }
 
 func (s *secret) key(id media.KeyID) contentkey.Key {

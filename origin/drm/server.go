@@ -54,7 +54,7 @@ func (s *Server) digest() string {
 	return fmt.Sprintf("%x", sum[:8])
 }
 
-// request returns the keys with these IDs. period is 0 for keys that do not rotate.
+// request returns the keys for which weir proposes these IDs. period is 0 for keys that do not rotate.
 func (s *Server) request(ctx context.Context, t stream, period int64, keys []media.Protection) ([]*media.Key, error) {
 	r := cpix.Request{ContentID: s.ContentPrefix + strings.ReplaceAll(t.title[1:], "/", "-"), Period: period, Keys: keys,
 		Systems: slices.DeleteFunc(slices.Sorted(slices.Values(s.Systems)), func(id string) bool { return id == FairPlay && t.scheme != media.CBCS })}
@@ -81,7 +81,8 @@ func (s *Server) post(ctx context.Context, document []byte) ([]byte, error) {
 	}
 	defer c.Close()
 	req := &web.Request{Method: http.MethodPost, Path: "/" + strings.TrimPrefix(s.URL.Path, "/"), Body: bytes.NewReader(document), Header: web.NewHeader(
-		"Content-Type", "application/xml", "Content-Length", strconv.Itoa(len(document)), "Accept-Encoding", "identity", "X-Speke-Version", "2.0")}
+		"Content-Type", "application/xml", "Content-Length", strconv.Itoa(len(document)), "Accept-Encoding", "identity",
+		"X-Speke-Version", "2.0", "User-Agent", "weir")}
 	req.Sent, req.Query = s.URL.RawPath, s.URL.RawQuery
 	if s.Value != "" {
 		req.Header.Set(s.Header, s.Value)
@@ -91,11 +92,8 @@ func (s *Server) post(ctx context.Context, document []byte) ([]byte, error) {
 		return nil, err
 	}
 	defer resp.Close()
-	switch {
-	case resp.Status == http.StatusUnauthorized, resp.Status == http.StatusForbidden:
-		return nil, fmt.Errorf("the response has status %d: check drm.key_server.header_file, or the query of drm.key_server.url", resp.Status)
-	case resp.Status != http.StatusOK || resp.Body == nil:
-		return nil, fmt.Errorf("the response has status %d", resp.Status)
+	if resp.Status != http.StatusOK || resp.Body == nil {
+		return nil, s.refusal(ctx, resp)
 	}
 	return web.ReadAll(ctx, resp.Body, cpix.MaxResponse)
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/singleflight"
@@ -40,8 +41,31 @@ type keySet struct {
 	Keys   []*media.Key `json:"keys"` // in the order of [Layout.all]
 }
 
+// of returns the key of a track type.
+func (set *keySet) of(kind media.TrackType) *media.Key {
+	return set.Keys[slices.Index(set.Layout.all(), set.Layout.tracks(kind))]
+}
+
+func (set *keySet) ids() (all []media.KeyID) {
+	for _, key := range set.Keys {
+		all = append(all, key.KeyID)
+	}
+	return all
+}
+
+// proposed returns the IDs and the IVs that weir proposes for the keys of a set with that start.
+func (set *keySet) proposed(s *secret, t stream, start int64) (all []media.Protection) {
+	for _, tracks := range set.Layout.all() {
+		all = append(all, s.protection(t, set.Server, tracks, start))
+	}
+	return all
+}
+
 // A stored says which record has a keySet.
-type stored struct{ start, version int64 }
+type stored struct {
+	start, version int64
+	ids            *atomic.Pointer[[]media.KeyID] // of its keys, once setWith has read them
+}
 
 func (t stream) recordKey(start int64) string {
 	return fmt.Sprintf("%s %s %d %s", t.secret, t.scheme, start, t.title)
@@ -54,13 +78,14 @@ type vendor struct {
 	opened  contentkey.Cache[openedName, *keySet]
 	fetches singleflight.Group
 	slots   chan struct{} // holds one for each request to the key server
+	storing chan struct{} // holds one while a set is compared with the others and written
 	dropped time.Time     // when dropOld last looked
 
 	mu      sync.Mutex          // guards the maps; their slices are only replaced
 	sets    map[stream][]stored // by start
 	watched map[stream]time.Time
 	faults  map[stream]fault
-	changed map[stream]fault // the server has sent another key under an ID
+	doubts  map[stream]fault // about keys that are in use
 }
 
 type openedName struct {
@@ -75,13 +100,13 @@ type fault struct {
 }
 
 func newVendor(k *Keys) *vendor {
-	v := &vendor{k: k, slots: make(chan struct{}, maxFetches), sets: map[stream][]stored{}, watched: map[stream]time.Time{},
-		faults: map[stream]fault{}, changed: map[stream]fault{}}
+	v := &vendor{k: k, slots: make(chan struct{}, maxFetches), storing: make(chan struct{}, 1),
+		sets: map[stream][]stored{}, watched: map[stream]time.Time{}, faults: map[stream]fault{}, doubts: map[stream]fault{}}
 	v.feed = records.NewFeed(k.o.Records, setKind, func(changes []records.Record) {
 		for _, r := range changes {
 			if f := strings.SplitN(r.Key, " ", 4); len(f) == 4 {
 				start, _ := strconv.ParseInt(f[2], 10, 64) // recordKey wrote it
-				v.index(stream{f[0], f[3], media.Scheme(f[1])}, stored{start, r.Version}, r.Value != nil)
+				v.index(stream{f[0], f[3], media.Scheme(f[1])}, stored{start, r.Version, new(atomic.Pointer[[]media.KeyID])}, r.Value != nil)
 			}
 		}
 	})
@@ -172,19 +197,32 @@ func (v *vendor) keyAt(ctx context.Context, s *secret, t stream, kind media.Trac
 		v.index(t, all[i-1], false)
 		return v.keyAt(ctx, s, t, kind, date)
 	} else if err != nil {
-		v.k.logUnserved(t.title, err)
-		return nil, 0, contentkey.Refusal(http.StatusServiceUnavailable, "%s: its key cannot be read", describe(t.title))
+		return nil, 0, v.k.unreadable(t.title, err)
 	}
-	return set.Keys[slices.Index(set.Layout.all(), set.Layout.tracks(kind))], next, nil
+	return set.of(kind), next, nil
 }
 
 var errDropped = errors.New("another origin has dropped the keys")
 
+// open returns a set as viewers need it.
 func (v *vendor) open(ctx context.Context, s *secret, t stream, at stored) (*keySet, error) {
 	name := openedName{t, at, v.k.o.Settings()}
 	if set, ok := v.opened.Get(name); ok {
 		return set, nil
 	}
+	set, err := v.read(ctx, s, t, at)
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range set.Keys {
+		name.settings.Server.announce(key)
+	}
+	v.opened.Put(name, set)
+	return set, nil
+}
+
+// read returns a set as its record has it.
+func (v *vendor) read(ctx context.Context, s *secret, t stream, at stored) (*keySet, error) {
 	r, err := v.k.o.Records.Get(ctx, setKind, t.recordKey(at.start))
 	if err != nil {
 		return nil, err
@@ -199,10 +237,6 @@ func (v *vendor) open(ctx context.Context, s *secret, t stream, at stored) (*key
 	if err != nil || json.Unmarshal(text, &set) != nil || len(set.Keys) != len(set.Layout.all()) {
 		return nil, fmt.Errorf("the record %s %s is damaged", setKind, r.Key)
 	}
-	for _, key := range set.Keys {
-		name.settings.Server.announce(key)
-	}
-	v.opened.Put(name, &set)
 	return &set, nil
 }
 
@@ -253,15 +287,33 @@ func (v *vendor) store(ctx context.Context, s *secret, t stream, e era, start in
 	if err := v.k.sync(ctx); err != nil || needless() {
 		return err
 	}
+	if err := v.write(ctx, s, t, &set, start, e.Rotate); err != nil {
+		return err
+	}
+	return v.k.sync(ctx)
+}
+
+// write stores a new set, unless another origin was first. The two schemes of a title are fetched at the same time, and
+// the later one has to see the other.
+func (v *vendor) write(ctx context.Context, s *secret, t stream, set *keySet, start, rotate int64) error {
+	select {
+	case v.storing <- struct{}{}:
+		defer func() { <-v.storing }()
+	case <-ctx.Done():
+		return fmt.Errorf("key %s cannot be stored: %w", set.Keys[0].KeyID.UUID(), context.Cause(ctx))
+	}
+	if err := v.reconcile(ctx, s, t, set, start); err != nil {
+		return err
+	}
 	for _, key := range set.Keys {
-		key.Rotation = time.Duration(e.Rotate) * time.Second
+		key.Rotation = time.Duration(rotate) * time.Second
 	}
 	text, _ := json.Marshal(set) // these types cannot fail
 	text, _ = json.Marshal(s.seal(t.recordKey(start), text))
 	if err := v.k.o.Records.Write(ctx, records.Change{Kind: setKind, Key: t.recordKey(start), Value: text}); err != nil && !errors.Is(err, records.ErrChanged) {
 		return fmt.Errorf("key %s cannot be stored: %w", set.Keys[0].KeyID.UUID(), err)
 	}
-	return v.k.sync(ctx)
+	return v.feed.Sync(ctx)
 }
 
 // request returns the keys of a set from the server.
@@ -270,10 +322,7 @@ func (v *vendor) request(ctx context.Context, s *secret, t stream, set *keySet, 
 	if server == nil {
 		return nil, errors.New("another origin has a drm.key_server, and this one has none")
 	}
-	var wanted []media.Protection
-	for _, tracks := range set.Layout.all() {
-		wanted = append(wanted, s.protection(t, set.Server, tracks, start))
-	}
+	wanted := set.proposed(s, t, start)
 	select {
 	case v.slots <- struct{}{}:
 		defer func() { <-v.slots }()

@@ -101,6 +101,31 @@ func TestABadServerIsNamedWithChannelAndKey(t *testing.T) {
 	}
 }
 
+// Operators learn why their vendor refuses, and the log has neither credentials nor keys.
+func TestTheReasonOfARefusalIsReported(t *testing.T) {
+	const speke = "Unsupported ContentKey@commonEncryptionScheme for DRMSystem 94ce86fb-07ff-4f43-adb8-93d2fa968ca2"
+	for body, want := range map[string]string{
+		speke + "\n": `status 422 and says "` + speke + `"`,
+		"<html><h1>No such\r\n tenant</h1>\x1b[0m": `says "No such tenant \x1b[0m"`,
+		keyserver.Authorization + " has expired":   `says "Bearer … has expired"`,
+		`token a/b+cd, a\/b+cd, a%2Fb%2Bcd`:        `says "token …, …, …"`,
+		"it was a2tra2tra2tra2tra2traw==":          `says "it was …"`,
+		"<PlainValue>a2tr\na2tr</PlainValue>":      "status 422\n",
+		strings.Repeat("no ", 1<<16):               `says "` + strings.Repeat("no ", 100) + `"`,
+	} {
+		atSite(t, func(s *site) {
+			s.instead.Store(new(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				w.WriteHeader(http.StatusUnprocessableEntity)
+				io.WriteString(w, body)
+			})))
+			m := s.start(s.withVendor, func(c *Settings) { c.Server.URL.RawQuery = "v=2&token=a%2Fb%2Bcd" })
+			if got := strings.Join(m.Warnings(), "\n") + "\n"; !strings.Contains(got, want) {
+				s.Errorf("%.400s, want %s", got, want)
+			}
+		})
+	}
+}
+
 func TestAKeyThatTheServerChangesIsKeptAndReported(t *testing.T) {
 	atSite(t, func(s *site) {
 		m, past := s.start(s.withVendor), history{}
