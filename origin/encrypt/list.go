@@ -23,7 +23,8 @@ func (s *source) Describe(ctx context.Context) (*media.Presentation, media.Cachi
 	if err != nil {
 		return nil, caching, err
 	}
-	x := &media.Presentation{Variants: p.Variants, Alternatives: p.Alternatives, Independent: p.Independent, Start: p.Start, Span: p.Span}
+	x := &media.Presentation{Variants: p.Variants, Alternatives: p.Alternatives, KeyFrames: s.keyFrameVariants(p),
+		Independent: p.Independent, Start: p.Start, Span: p.Span}
 	var kinds []media.TrackType
 	for _, v := range p.Variants {
 		if v.Width > 0 {
@@ -51,23 +52,29 @@ func (s *source) Describe(ctx context.Context) (*media.Presentation, media.Cachi
 	return x, caching, nil
 }
 
-// List implements [media.Source]. It makes one listing of each that the clear source has.
+// List implements [media.Source].
 func (s *source) List(ctx context.Context, track string, q media.Query) (*media.Listing, media.Caching, error) {
 	l, caching, err := s.clear.List(ctx, track, q)
 	if err != nil {
 		return nil, caching, err
 	}
+	l, err = s.protected(ctx, track, l)
+	return l, caching, err
+}
+
+// protected returns what viewers receive of a clear listing. It makes that once.
+func (s *source) protected(ctx context.Context, track string, l *media.Listing) (*media.Listing, error) {
 	kept := media.Once(&l.Memo, string(s.scheme), func() *atomic.Pointer[listing] { return new(atomic.Pointer[listing]) })
 	was := kept.Load()
 	if was != nil && was.holds(ctx, s) {
-		return &was.Listing, caching, nil
+		return &was.Listing, nil
 	}
 	x, err := s.list(ctx, track, l)
 	if err != nil {
-		return nil, caching, err
+		return nil, err
 	}
 	kept.CompareAndSwap(was, x)
-	return &kept.Load().Listing, caching, nil
+	return &kept.Load().Listing, nil
 }
 
 // A listing is that of a protected track.

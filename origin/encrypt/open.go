@@ -43,10 +43,12 @@ func (s *source) Open(ctx context.Context, track, name string) (media.File, erro
 	return f, nil
 }
 
-// read returns a segment, a part or an init segment: the file without a body, and its bytes.
+// read returns a segment, its key frame, a part or an init segment: the file without a body, and its bytes.
 func (s *source) read(ctx context.Context, track, name string) (none media.File, _ []byte, _ error) {
 	clear, scheme, id := media.CutMark(name)
-	if scheme != media.Clear && scheme != s.scheme {
+	clear, isKeyFrame := cutKeyFrameMark(clear)
+	isInit := strings.HasPrefix(name, media.InitPrefix)
+	if scheme != media.Clear && scheme != s.scheme || isKeyFrame && (isInit || scheme == media.Clear) {
 		return none, nil, s.refuse(name)
 	}
 	f, err := s.openClear(ctx, track, clear)
@@ -55,19 +57,19 @@ func (s *source) read(ctx context.Context, track, name string) (none media.File,
 	}
 	body := f.Body
 	defer body.Close()
-	if f.Segment.Tags.Encrypted() || strings.Count(f.Segment.Ext, ".") > 1 { // the second is a schedule's I-frame
+	if f.Segment.Tags.Encrypted() || strings.Count(f.Segment.Ext, ".") > 1 || isKeyFrame && f.Whole != nil { // no segment has two marks
 		return none, nil, s.refuse(name)
 	}
 	asked := *s
 	asked.quiet = scheme == media.Clear // of a clear name only the refusal counts
 	tracks, kind, err := asked.inspect(ctx, track, &f.Segment)
 	var key *media.Key
-	create := func() ([]byte, error) { return s.encrypt(ctx, track, clear, &f, key) }
+	create := func() ([]byte, error) { return s.encrypt(ctx, track, clear, &f, key, isKeyFrame) }
 	switch {
 	case err != nil:
 	case (kind == "") != (scheme == media.Clear):
 		err = s.refuse(name)
-	case strings.HasPrefix(name, media.InitPrefix) && s.hasKeylessInit(tracks) && name == marked(clear, media.KeylessMark):
+	case isInit && s.hasKeylessInit(tracks) && name == marked(clear, media.KeylessMark):
 		create = func() ([]byte, error) { return s.keylessInit(ctx, track, &f) }
 	case kind != "":
 		key, err = s.keyFor(ctx, &f.Segment, name, kind, id)
@@ -81,6 +83,9 @@ func (s *source) read(ctx context.Context, track, name string) (none media.File,
 	}
 	if key != nil {
 		f.Segment.Ext, f.Segment.Place = key.Mark()+f.Segment.Ext, nil
+	}
+	if isKeyFrame {
+		f.Segment.Ext = media.KeyFrameMark + f.Segment.Ext
 	}
 	f.Body, f.Whole, f.Header = nil, nil, response.MediaHeader(f.Header.Get("Content-Type"), name)
 	return f, data, nil
@@ -143,8 +148,9 @@ func (s *source) keyFor(ctx context.Context, seg *media.Segment, name string, ki
 	return key, err
 }
 
-// encrypt returns the bytes of a file that has a clear name, encrypted unless key is nil.
-func (s *source) encrypt(ctx context.Context, track, name string, f *media.File, key *media.Key) (data []byte, err error) {
+// encrypt returns the bytes of a file that has a clear name, encrypted unless key is nil. They end after the first key
+// frame if onlyKeyFrame is set.
+func (s *source) encrypt(ctx context.Context, track, name string, f *media.File, key *media.Key, onlyKeyFrame bool) (data []byte, err error) {
 	if size := f.Body.Len(); size < 0 || size > maxFile {
 		return nil, s.cannot(track, fmt.Errorf("a segment has more than %d MiB", maxFile>>20))
 	}
@@ -167,27 +173,41 @@ func (s *source) encrypt(ctx context.Context, track, name string, f *media.File,
 	if err != nil || key == nil {
 		return data, err
 	}
-	e := cmaf.Encryption{Counter: s.scheme == media.CENC, KeyID: key.KeyID, Key: key.Secret, IV: key.IV}
-	switch {
-	case s.scheme == media.AES128:
+	if s.scheme != media.AES128 {
+		data, err = s.encryptSamples(ctx, track, name, &f.Segment, key, data, from)
+	}
+	if err == nil && onlyKeyFrame {
+		data, err = s.throughKeyFrame(ctx, track, &f.Segment, data)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if s.scheme == media.AES128 {
 		data = encryptWhole(data, key)
-	case strings.HasPrefix(name, media.InitPrefix):
+	}
+	s.metrics.bytes.Add(float64(len(data)))
+	return data, nil
+}
+
+// encryptSamples returns the bytes of a file from an offset on, under Common Encryption.
+func (s *source) encryptSamples(ctx context.Context, track, name string, seg *media.Segment, key *media.Key, data []byte, from int) (_ []byte, err error) {
+	e := cmaf.Encryption{Counter: s.scheme == media.CENC, KeyID: key.KeyID, Key: key.Secret, IV: key.IV}
+	if strings.HasPrefix(name, media.InitPrefix) {
 		data, err = e.Init(data, pssh(key))
-	default:
+	} else {
 		var init []byte
-		if init, err = s.clearInit(ctx, track, f.Segment.Init); err != nil {
+		if init, err = s.clearInit(ctx, track, seg.Init); err != nil {
 			return nil, err
 		}
 		// A directory and an epoch stand for one run of segments, which uses the IVs from a place of its own on.
 		epoch, _, _ := strings.Cut(name, "-")
 		place := sha256.Sum256([]byte(s.dir + "/" + track + "/" + epoch))
-		e.FirstIV = binary.BigEndian.Uint64(place[:]) + f.Segment.Number*cmaf.MaxSamples
+		e.FirstIV = binary.BigEndian.Uint64(place[:]) + seg.Number*cmaf.MaxSamples
 		data, err = e.Segment(init, data, from)
 	}
 	if err != nil {
 		return nil, s.cannot(track, fmt.Errorf("%s: %w", name, err))
 	}
-	s.metrics.bytes.Add(float64(len(data)))
 	return data, nil
 }
 

@@ -160,16 +160,12 @@ func TestEncryptedSegmentsAreTheSameEverywhere(t *testing.T) {
 // checkEncrypted compares an encrypted file with the clear one.
 func (r *rig) checkEncrypted(dir, name string, scheme *media.Scheme) {
 	r.Helper()
-	clearName, is, id := media.CutMark(name)
-	got := r.body(dir + name)
+	clearName, is, _ := media.CutMark(name)
+	got := r.plain(dir, name)
 	*scheme = media.Clear
 	clear := r.body(dir + clearName)
 	if *scheme = is; is == media.AES128 {
-		secret := secretOf(id)
-		block, _ := aes.NewCipher(secret[:])
-		got = bytes.Clone(got)
-		cipher.NewCBCDecrypter(block, id[:]).CryptBlocks(got, got)
-		if !bytes.Equal(got[:len(got)-int(got[len(got)-1])], clear) {
+		if !bytes.Equal(got, clear) {
 			r.Errorf("%s does not decrypt to %s", name, clearName)
 		}
 	} else if bytes.Contains(got, clear[len(clear)-64:]) {
@@ -277,6 +273,53 @@ func TestInitSegmentsStayClearUnderAES128(t *testing.T) {
 	})
 }
 
+// Apple's players show these frames while a viewer seeks (authoring 6.1).
+func TestEncryptedChannelsHaveIFramePlaylists(t *testing.T) {
+	for _, c := range []struct {
+		scheme media.Scheme
+		ts     bool
+	}{{media.CBCS, false}, {media.CENC, false}, {media.AES128, false}, {media.AES128, true}} {
+		scheme := media.Clear
+		inRig(t, encrypting(origin.Options{}, &scheme, keys{}, nil), &strings.Builder{}, func(r *rig) {
+			const dir = "/live/c/hi/"
+			r.push(r.feed(bench.FeedOptions{TS: c.ts}), 8)
+			clear := r.list(dir + "iframes.m3u8").Segments
+			scheme = c.scheme
+			frames, whole := r.list(dir+"iframes.m3u8"), r.list(dir+"index.m3u8").Segments
+			if !frames.IFramesOnly || len(frames.Segments) != len(clear) || !bytes.Contains(r.body("/live/c/index.m3u8"), []byte(`URI="hi/iframes.m3u8"`)) {
+				r.Fatalf("%s: %s", scheme, frames.Append(nil))
+			}
+			for i, s := range frames.Segments {
+				if s.ByteRange != nil || s.Key.URI != whole[i].Key.URI || !c.ts && s.Map.URI != whole[i].Map.URI {
+					r.Fatalf("%s: %s", scheme, frames.Append(nil))
+				}
+				frame, segment := r.plain(dir, s.URI), r.plain(dir, whole[i].URI)
+				scheme = media.Clear
+				want := r.body(dir + clear[i].URI)[:clear[i].ByteRange.Offset+clear[i].ByteRange.Length]
+				scheme = c.scheme
+				samples := func(p []byte) int { return len(p) - bytes.Index(p, []byte("mdat")) } // encryption adds boxes before them
+				if !bytes.HasPrefix(segment, frame) || samples(frame) != samples(want) {
+					r.Errorf("%s has %d bytes of samples, and the key frame %d", s.URI, samples(frame), samples(want))
+				}
+			}
+		})
+	}
+}
+
+// plain returns an encrypted file, and decrypts it if that is encrypted as a whole.
+func (r *rig) plain(dir, name string) []byte {
+	r.Helper()
+	p := bytes.Clone(r.body(dir + name))
+	_, scheme, id := media.CutMark(name)
+	if scheme != media.AES128 {
+		return p
+	}
+	secret := secretOf(id)
+	block, _ := aes.NewCipher(secret[:])
+	cipher.NewCBCDecrypter(block, id[:]).CryptBlocks(p, p)
+	return p[:len(p)-int(p[len(p)-1])]
+}
+
 func TestMadeUpNamesAreRefused(t *testing.T) {
 	scheme := media.CBCS
 	inRig(t, encrypting(origin.Options{}, &scheme, keys{}, nil), &strings.Builder{}, func(r *rig) {
@@ -292,16 +335,16 @@ func TestMadeUpNamesAreRefused(t *testing.T) {
 		if with("/live/c", media.CBCS, media.SD, date) != s.URI {
 			r.Fatalf("%s has not the key of SD", s.URI)
 		}
-		for _, file := range []string{name, init, with("/live/c", media.CBCS, media.AudioTrack, date), with("/live/d", media.CBCS, media.SD, date),
+		for _, file := range []string{name, init, strings.Replace(name, ".", ".key.", 1), strings.Replace(s.Map.URI, ".", ".key.", 1), with("/live/c", media.CBCS, media.AudioTrack, date), with("/live/d", media.CBCS, media.SD, date),
 			with("/live/c", media.AES128, media.SD, date), with("/live/c", media.CBCS, media.SD, date.Add(-time.Minute)), strings.Replace(s.URI, "cbcs", "cenc", 1)} {
 			r.refused("/live/c/hi/"+file, "(encryption: cbcs)")
 		}
-		for _, file := range []string{"iframes.m3u8", strings.Replace(name, ".m4s", ".vtt", 1), name + ".jpg"} {
+		for _, file := range []string{strings.Replace(name, ".m4s", ".vtt", 1), name + ".jpg"} {
 			if a := r.request("GET", "/live/c/hi/"+file); a.status < 400 {
 				r.Errorf("%s: %d", file, a.status)
 			}
 		}
-		if a := r.request("GET", "/live/c/index.m3u8"); bytes.Contains(a.body, []byte("I-FRAME")) || a.header.Get(media.EncryptionField) != "cbcs" {
+		if a := r.request("GET", "/live/c/index.m3u8"); a.header.Get(media.EncryptionField) != "cbcs" {
 			r.Errorf("%v\n%s", a.header, a.body)
 		}
 	})
