@@ -84,7 +84,7 @@ func TestKodiPlaysLiveAndCatchUpAsASubscriber(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	n := served.Start(t, served.Options{Weir: os.Getenv(insideKey), Config: `
+	n := served.Start(t, served.Options{Weir: os.Getenv(tier.BinaryKey), Config: `
 edge: {xtream: {serve: true}}
 origin:
   catalog: {max_age: 1s}
@@ -94,7 +94,7 @@ origin:
 	key, err := n.API.AddPublisher(ctx, api.PublisherRequest{Name: "studio", Channels: []string{"news"}})
 	must(key, err)
 	start := time.Now().Truncate(time.Second).Add(5 * time.Second)
-	launch(t, ffmpeg("-re "+encode+"-f hls -hls_time 1 -method PUT", n.Ingest+"/ingest/k/"+key.Secret+"/news/index.m3u8"))
+	tier.Launch(t, ffmpeg("-re "+encode+"-f hls -hls_time 1 -method PUT", n.Ingest+"/ingest/k/"+key.Secret+"/news/index.m3u8"))
 	file := filepath.Join(t.TempDir(), "sintel.mp4")
 	for _, cmd := range []*exec.Cmd{ffmpeg(encode+fmt.Sprint("-t ", period), file), n.Command("vod", "add", file), n.Command("schedule", "set", "cinema", "sintel", "--dvr", "1h")} {
 		if out, err := cmd.CombinedOutput(); err != nil {
@@ -120,7 +120,7 @@ origin:
 		return string(text)
 	}
 	const login = "?username=ann&password=secret"
-	await(t, "the subscriber's list and EPG", func() error {
+	tier.Await(t, "the subscriber's list and EPG", func() error {
 		if text := get("/get.php"+login) + get("/xmltv.php"+login); strings.Count(text, "#EXTINF") != 2 || !strings.Contains(text, "At Eight") || !strings.Contains(text, ">sintel</title>") {
 			return fmt.Errorf("%.2000s", text)
 		}
@@ -129,8 +129,8 @@ origin:
 
 	k := startKodi(t, front.URL+"/get.php"+strings.ReplaceAll(login, "&", "&amp;"))
 	var list struct{ Channels []channel }
-	await(t, "the subscriber's channels", func() error {
-		if err := k.call("PVR.GetChannels", object{"channelgroupid": "alltv", "properties": []string{"hasarchive"}}, &list); len(list.Channels) != 2 {
+	tier.Await(t, "the subscriber's channels", func() error {
+		if err := k.Call("PVR.GetChannels", object{"channelgroupid": "alltv", "properties": []string{"hasarchive"}}, &list); len(list.Channels) != 2 {
 			return fmt.Errorf("%+v: %v", list, err)
 		}
 		return nil
@@ -142,8 +142,8 @@ origin:
 	startOver := func(c channel, title string, published time.Duration) {
 		t.Helper()
 		var found struct{ Channeldetails channel }
-		await(t, title+" in Kodi's EPG", func() error {
-			k.must("PVR.GetChannelDetails", object{"channelid": c.Channelid, "properties": []string{"hasarchive", "broadcastnow"}}, &found)
+		tier.Await(t, title+" in Kodi's EPG", func() error {
+			k.Must("PVR.GetChannelDetails", object{"channelid": c.Channelid, "properties": []string{"hasarchive", "broadcastnow"}}, &found)
 			c = found.Channeldetails
 			if start, err := time.Parse(time.DateTime, c.Broadcastnow.Starttime); err != nil || time.Since(start) < published || !c.Hasarchive || c.Broadcastnow.Title != title ||
 				c.Broadcastnow.Broadcastid <= 0 { // it has none until Kodi has saved it
@@ -151,7 +151,7 @@ origin:
 			}
 			return nil
 		})
-		k.must("Player.Open", object{"item": object{"broadcastid": c.Broadcastnow.Broadcastid}}, nil)
+		k.Must("Player.Open", object{"item": object{"broadcastid": c.Broadcastnow.Broadcastid}}, nil)
 		// Kodi shows nothing for ten seconds while it waits for an audio device.
 		if first, _ := k.playsOn(); first > 20 {
 			t.Errorf("%s starts over at %d s", title, first)
@@ -159,7 +159,7 @@ origin:
 		k.stop()
 	}
 
-	k.must("Player.Open", object{"item": object{"channelid": news.Channelid}}, nil)
+	k.Must("Player.Open", object{"item": object{"channelid": news.Channelid}}, nil)
 	k.playsOn()
 	k.stop()
 	if paths := w.take(); !slices.ContainsFunc(paths, liveURL.MatchString) {
@@ -168,14 +168,14 @@ origin:
 	startOver(news, "At Eight", 30*time.Second)
 	startOver(cinema, "sintel", time.Minute)
 
-	k.must("Player.Open", object{"item": object{"channelid": cinema.Channelid}}, nil)
+	k.Must("Player.Open", object{"item": object{"channelid": cinema.Channelid}}, nil)
 	_, paused := k.playsOn()
-	k.must("Player.PlayPause", object{"playerid": 1, "play": false}, nil)
+	k.Must("Player.PlayPause", object{"playerid": 1, "play": false}, nil)
 	time.Sleep(time.Minute) // the viewer is away; after a shorter pause Kodi only plays on from its buffer
 	w.take()
-	k.must("Player.PlayPause", object{"playerid": 1, "play": true}, nil)
+	k.Must("Player.PlayPause", object{"playerid": 1, "play": true}, nil)
 	var requests []string
-	await(t, "Kodi's request for catch-up", func() error {
+	tier.Await(t, "Kodi's request for catch-up", func() error {
 		if requests = append(requests, w.take()...); len(requests) == 0 {
 			return errors.New("there is none")
 		}
