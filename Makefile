@@ -17,10 +17,10 @@ PREFIX   ?= /usr/local
 export PATH := $(PATH):$(CURDIR)/bin/debian/usr/bin:$(CURDIR)/bin/debian/usr/sbin:/usr/sbin
 # weir has no C in it. With one setting all builds, tests and checks share Go's cache.
 export CGO_ENABLED = 0
-TIERS     = origin edge wire encoder players deploy docs kodi
+TIERS     = origin edge wire encoder players deploy docs kodi devices
 tests     = go run ./bench/tier/run -run '$(value RUN)'
 submake   = $(MAKE) --no-print-directory
-PKGS      = $$(go list ./... | grep -vE '/bench/(fixture/chromium|load/(growth|lines)|tier/(e2e|hosts|install|kodi|manual|sim|trial))$$')
+PKGS      = $$(go list ./... | grep -vE '/bench/(fixture/chromium|load/(growth|lines)|tier/(devices|e2e|hosts|install|kodi|manual|sim|trial))$$')
 GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path './bin/*' -not -path '*/node_modules/*')
 
 # An absolute path, which unlike that of abspath may contain spaces.
@@ -95,6 +95,7 @@ test-players: ## tier: hls.js, Shaka, dash.js, Chromium, mpv, the pages
 test-deploy: ## tier: packages, systemd, compose, Kubernetes, dashboards; as root
 test-docs: ## tier: the commands, and the code in the manual
 test-kodi: ## tier: Kodi as a subscriber's IPTV app
+test-devices: ## tier: VLC, mpv, FFmpeg, GStreamer, Kodi and the players of browsers, by picture and sound
 $(TIERS:%=test-%):
 	@$(submake) tiers TIERS=$(@:test-%=%)
 

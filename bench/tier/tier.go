@@ -23,6 +23,7 @@ const (
 	Deploy  Name = "deploy"
 	Docs    Name = "docs"
 	Kodi    Name = "kodi"
+	Devices Name = "devices"
 	Timing  Name = "timing"
 )
 

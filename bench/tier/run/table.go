@@ -16,11 +16,12 @@ const (
 	deploy  = tier.Deploy
 	docs    = tier.Docs
 	kodi    = tier.Kodi
+	devices = tier.Devices
 )
 
 // areas returns the tiers that together hold every test.
 func areas() []tier.Name {
-	return []tier.Name{origin, edge, wire, encoder, players, deploy, docs, kodi}
+	return []tier.Name{origin, edge, wire, encoder, players, deploy, docs, kodi, devices}
 }
 
 // paths gives the tiers of a file, or of a directory and all below it; the longest path counts. The
@@ -33,10 +34,10 @@ var paths = map[string][]tier.Name{
 	"origin/film":                  {origin, encoder},
 	"origin/jobs":                  {encoder},
 	"origin/subscribers":           {origin},
-	"origin/playout":               {origin, players},
+	"origin/playout":               {origin, players, devices},
 	"origin/internal/live":         {origin, players},
-	"origin/internal/frames":       {origin, players},
-	"origin/internal/muxed":        {origin, players},
+	"origin/internal/frames":       {origin, players, devices},
+	"origin/internal/muxed":        {origin, players, devices},
 	"origin/internal/multivariant": {origin, players},
 	"origin/internal/playback":     {origin, players},
 	"edge":                         {edge},
@@ -111,6 +112,7 @@ var paths = map[string][]tier.Name{
 	"bench/load/evening":    {edge},
 	"bench/load/growth":     {edge},
 	"bench/load/lines":      {players},
+	"bench/tier/devices":    {devices},
 	"bench/tier/hosts":      {edge},
 	"bench/tier/install":    {deploy},
 	"bench/tier/kodi":       {kodi},
@@ -161,7 +163,7 @@ func isSmoke(t test) bool { return t.dir == "bench/tier/e2e" && strings.HasPrefi
 
 // suites run in this order: those that need a long build come last.
 var suites = []suite{
-	{"bench/tier/e2e", 3}, {"bench/load/lines", 3}, {"bench/tier/hosts", 4}, {"bench/tier/trial", 4}, {"bench/tier/kodi", 1}, {"bench/tier/manual", 8}, {"bench/load/growth", 1}, {"bench/tier/install", 6}, {"bench/tier/kubernetes", 2},
+	{"bench/tier/e2e", 3}, {"bench/load/lines", 3}, {"bench/tier/hosts", 4}, {"bench/tier/trial", 4}, {"bench/tier/kodi", 1}, {"bench/tier/devices", 1}, {"bench/tier/manual", 8}, {"bench/load/growth", 1}, {"bench/tier/install", 6}, {"bench/tier/kubernetes", 2},
 }
 
 func isSuite(dir string) bool {

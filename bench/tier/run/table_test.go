@@ -88,11 +88,12 @@ func TestChangesPickTheirTiers(t *testing.T) {
 			t.Errorf("%s picks %q, want %q", files, got, want)
 		}
 	}
-	const all = "origin edge wire encoder players deploy docs kodi"
+	const all = "origin edge wire encoder players deploy docs kodi devices"
 	f("", "")
 	f("CHANGELOG.md", "")
 	f("origin/ingest.go", "origin")
 	f("origin/internal/live/playlist.go", "origin players")
+	f("origin/internal/muxed/chunk.go", "origin players devices")
 	f("docs/purge.md cache/shelf/new.go", "edge docs")
 	f("docs/install.md", "deploy docs")
 	f("origins/new.go", all)
