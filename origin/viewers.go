@@ -20,7 +20,7 @@ import (
 )
 
 // Viewers serves /live/{channel}/index.m3u8, /live/{channel}/{rendition}/index.m3u8,
-// steady.m3u8 and iframes.m3u8 beside them, and the media they name. It checks no access: [Access] does.
+// steady.m3u8, ts.m3u8 and iframes.m3u8 beside them, and the media they name. It checks no access: [Access] does.
 func (o *Origin) Viewers() web.Handler { return o.viewers }
 
 func (o *Origin) mountViewers() {

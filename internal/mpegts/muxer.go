@@ -83,6 +83,24 @@ func sectionOf(id byte, content []byte) []byte {
 // Chunk returns the packets of frames in decode order, which fill the time between from and to. key is the offset at which
 // a decoder can start, with the tables and a key frame of the first stream; -1: nowhere.
 func (m *Muxer) Chunk(frames []Frame, from, to int64) (packets []byte, key int) {
+	return m.write(frames, from, to, false)
+}
+
+// Segment is Chunk for a segment of HLS, whose first packets are the tables (HLSbis 3.1.1).
+func (m *Muxer) Segment(frames []Frame, from, to int64) []byte {
+	packets, _ := m.write(frames, from, to, true)
+	return packets
+}
+
+// Gap returns a segment of HLS without media. It has only the association table, which is the same for all programmes.
+func Gap() []byte {
+	m := NewMuxer(nil)
+	m.tables[1] = nil
+	m.writeTables()
+	return m.end(0)
+}
+
+func (m *Muxer) write(frames []Frame, from, to int64, tablesFirst bool) (packets []byte, key int) {
 	heads, counts, size := make([][]byte, len(frames)), make([]int, len(frames)), 0
 	totals := make([]int, len(m.streams))
 	for i := range frames {
@@ -98,6 +116,9 @@ func (m *Muxer) Chunk(frames []Frame, from, to int64) (packets []byte, key int) 
 		counts[i], totals[f.Stream] = counts[i]+more, totals[f.Stream]+more
 	}
 	m.begin(from, size+16*len(m.streams)+64+int(min(to-from, maxPause)/clockEvery)*3/2)
+	if tablesFirst {
+		m.writeTables()
+	}
 	key = -1
 	for i := range frames {
 		f := &frames[i]
@@ -157,7 +178,7 @@ func (m *Muxer) advance(to int64) {
 }
 
 func (m *Muxer) writeClock(flags byte) {
-	pcr := m.clock - clockLead
+	pcr := max(m.clock-clockLead, m.clock/2) // media that start at 0 get their lead slowly, or the clock would start by wrapping
 	m.clock += clockEvery
 	m.writeHeader(FirstPID, false, 0, []byte{flags | 0x10, byte(pcr >> 25), byte(pcr >> 17), byte(pcr >> 9), byte(pcr >> 1), byte(pcr)<<7 | 0x7e, 0})
 }

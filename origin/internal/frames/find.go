@@ -86,6 +86,7 @@ type Found struct {
 	list          []media.Segment
 	index         int
 	late          int64        // by which its frames follow its date
+	asStored      bool         // it is from [Lookup]
 	arena         *spool.Arena // of the Read that is under way
 }
 
@@ -189,6 +190,7 @@ func (f *Found) audio(ctx context.Context, track string, during *media.Segment) 
 	if l == nil || err != nil {
 		return nil, err
 	}
+	partial := l.Live != nil || !l.Span.Start.IsZero()
 	until := time.Now().Add(l.Target + time.Second)
 	patient, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
@@ -198,7 +200,10 @@ func (f *Found) audio(ctx context.Context, track string, during *media.Segment) 
 			break
 		}
 	}
-	return list, context.Cause(ctx)
+	if err := context.Cause(ctx); err != nil || !partial {
+		return list, err
+	}
+	return f.withRetained(ctx, track, list, during)
 }
 
 // listAudio returns a listing of an audio track and its source. It returns no listing if the track has none at that time.

@@ -2,7 +2,7 @@
 //
 // The times of frames are the dates of their segments, in 90 kHz since 1970. So they run on over discontinuities, advance
 // with the clock where media are missing, and are the same for every reader on every origin. A title without dates starts
-// at 10 s.
+// at 10 s. Only the frames of [Lookup] keep their stored times.
 package frames
 
 import (
@@ -39,6 +39,7 @@ type Chunk struct {
 	Frames  []mpegts.Frame  // by DTS
 	At      Position        // of the segment; it is later than the one requested if media are missing
 	Next    Position
+	Shift   int64 // that was added to the stored times
 
 	Left   time.Duration // for which the segment can still be fetched
 	Fields []string      // as in [media.Caching]
@@ -49,7 +50,8 @@ func Ticks(t time.Time) int64 { return t.Unix()*second + (int64(t.Nanosecond())*
 
 func dateOf(ticks int64) time.Time { return time.Unix(ticks/second, ticks%second*100000/9).UTC() }
 
-func unsupported(track, what string) error {
+// Unsupported refuses a track that has what cannot be read as frames.
+func Unsupported(track, what string) error {
 	return &response.Refusal{Status: http.StatusUnprocessableEntity, Reason: ReasonUnsupported, Keep: response.Soon,
 		Text: "rendition " + response.Quote(track) + " has " + what + ": MPEG-TS needs unencrypted H.264, HEVC, MPEG-2 video, AAC, AC-3, E-AC-3 or MP3"}
 }
@@ -58,7 +60,7 @@ func unsupported(track, what string) error {
 func Variants(p *media.Presentation) ([]media.Variant, error) {
 	list := slices.DeleteFunc(Ranked(p), func(v media.Variant) bool { return foreignCodec(&v) != "" })
 	if len(list) == 0 && len(p.Variants) > 0 {
-		return nil, unsupported(p.Variants[0].Track, response.Quote(foreignCodec(&p.Variants[0])))
+		return nil, Unsupported(p.Variants[0].Track, response.Quote(foreignCodec(&p.Variants[0])))
 	} else if len(list) == 0 {
 		return nil, response.NoRendition("", response.Soon)
 	}
@@ -132,7 +134,11 @@ func (f *Found) Read(ctx context.Context, arena *spool.Arena) (*Chunk, error) {
 		return nil, err
 	}
 	i, s := f.index-1, &f.list[f.index]
-	if i >= 0 && !f.list[i].Gap && s.StartsPeriod(&f.list[i]) && s.Date.Sub(f.list[i].End()).Abs() < time.Second {
+	if f.asStored {
+		if s.Init != nil && slices.ContainsFunc(c.Frames, func(f mpegts.Frame) bool { return f.DTS < 0 }) { // they would wrap
+			c.follow(new(Chunk), 0)
+		}
+	} else if i >= 0 && !f.list[i].Gap && s.StartsPeriod(&f.list[i]) && s.Date.Sub(f.list[i].End()).Abs() < time.Second {
 		switch before, err := f.read(ctx, i, 0); {
 		case err == nil:
 			c.follow(before, max(0, c.At.Time-before.Next.Time)*min(f.late, 1))
@@ -180,7 +186,15 @@ func (f *Found) read(ctx context.Context, index int, late int64) (*Chunk, error)
 	if c.At.Time += late; c.At.Time+own.lasts > c.Next.Time+minLate {
 		c.Next.Time = c.At.Time + own.lasts
 	}
+	if f.asStored {
+		p = &media.Presentation{Variants: Distinct(p), Alternatives: p.Alternatives}
+	}
+	keepsTimes := f.asStored && own.timed
+	if keepsTimes {
+		c.At.Time, c.Next.Time = own.start, own.start+c.Next.Time-c.At.Time
+	}
 	shift, audio := c.At.Time-own.start, AudioOf(p, f.track, false)
+	c.Shift = shift
 	var within media.Alternative
 	if i := slices.IndexFunc(audio, func(a media.Alternative) bool { return a.Track == "" }); i >= 0 {
 		within, audio = audio[i], slices.Delete(audio, i, i+1)
@@ -202,7 +216,10 @@ func (f *Found) read(ctx context.Context, index int, late int64) (*Chunk, error)
 		}
 	}
 	if len(c.Streams) == 0 {
-		return nil, unsupported(f.track, "neither video nor audio")
+		return nil, Unsupported(f.track, "neither video nor audio")
+	}
+	if keepsTimes {
+		c.At.Time, c.Next.Time = own.storedSpan(s)
 	}
 	return c, nil
 }

@@ -38,7 +38,7 @@ type unpacked struct {
 // unpack reads a segment of fragmented MP4, MPEG-TS or packed audio. One that is damaged is refused like a gap.
 func unpack(ctx context.Context, src media.Source, track string, s *media.Segment, arena *spool.Arena) (*unpacked, error) {
 	if s.Tags.Encrypted() {
-		return nil, unsupported(track, "encrypted segments")
+		return nil, Unsupported(track, "encrypted segments")
 	}
 	f, err := src.Open(ctx, track, s.Name())
 	if err != nil {
@@ -62,7 +62,7 @@ func unpack(ctx context.Context, src media.Source, track string, s *media.Segmen
 	x := &unpacked{left: f.Left, fields: f.Fields}
 	switch err := x.parse(init, p); {
 	case errors.Is(err, cmaf.ErrNoFraming):
-		return nil, unsupported(track, "media that cannot be remuxed ("+err.Error()+")")
+		return nil, Unsupported(track, "media that cannot be remuxed ("+err.Error()+")")
 	case err != nil:
 		return nil, &response.Refusal{Status: http.StatusNotFound, Reason: ReasonDamaged, Text: fmt.Sprintf("%s/%s: %v", track, s.Name(), err)}
 	}

@@ -47,6 +47,12 @@ func (m *Mount) outputFor(name string, sel media.Selection) output {
 		return m.manifests.Serve
 	case name == hls.IFrames && seekable && sel.Track != "":
 		return hls.ServeIFrames
+	case (name == progressive.Playlist || progressive.IsSegment(name)) && !muxed.Allows(sel.Scheme):
+		return encrypt.RefuseOutput
+	case name == progressive.Playlist:
+		return muxed.ServePlaylist
+	case progressive.IsSegment(name) && sel.Track != "":
+		return m.chunks.ServeSegment
 	case sel.Scheme != media.Clear && (name == progressive.StreamOffer || name == progressive.FileOffer || name == progressive.Whole || progressive.IsChunk(name)):
 		return encrypt.RefuseOutput
 	case name == progressive.StreamOffer:
@@ -180,9 +186,11 @@ func (m *Mount) route(ctx context.Context, req *web.Request) (response.Kind, *we
 func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection, file string) (response.Kind, *web.Response, error) {
 	track, name, inTrack := strings.Cut(file, "/")
 	if stored, ok := sel.Source.(hls.Stored); ok {
-		if text, caching, err := stored.Playlist(ctx, file); err != nil {
+		switch text, caching, err := stored.Playlist(ctx, file); {
+		case err != nil && progressive.IsPlaylist(file) && web.StatusOf(err) == http.StatusNotFound: // the folder has none of its own
+		case err != nil:
 			return response.MediaPlaylist, nil, err
-		} else if text != nil {
+		case text != nil:
 			return response.MediaPlaylist, withCaching(text.Response(req, caching.Life), caching), nil
 		}
 		track, name = path.Split(file)
@@ -192,9 +200,15 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 	if inTrack && track != "" {
 		kind, base, sel.Track = response.MediaPlaylist, name, track
 	}
-	sel.Steady = (base == hls.Steady || base == mpd.Steady) && strings.HasPrefix(sel.Title, "/"+Live+"/")
+	sel.Steady = (base == hls.Steady || base == mpd.Steady || base == progressive.Playlist) && strings.HasPrefix(sel.Title, "/"+Live+"/")
+	if file == progressive.Playlist && !muxed.Fits(ctx, sel) { // apps keep this URL for days, whatever becomes of the title
+		if sel.Steady {
+			return m.serve(ctx, req, sel, hls.Steady)
+		}
+		return m.serve(ctx, req, sel, hls.Index)
+	}
 	if render := m.outputFor(base, sel); render != nil {
-		if base == progressive.Whole || progressive.IsChunk(base) {
+		if base == progressive.Whole || progressive.IsChunk(base) || progressive.IsSegment(base) {
 			kind = response.Segment
 		} else if base == mpd.Index || base == mpd.Steady {
 			kind = response.MPD
