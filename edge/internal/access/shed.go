@@ -90,7 +90,8 @@ func (a *Control) Continues(req *web.Request, q *Request) bool {
 // another one has the same token or address.
 func startsPlayback(req *web.Request, q *Request) bool {
 	if q.Class == cache.Playlist {
-		return strings.HasPrefix(q.Path, "/vod/") && strings.HasPrefix(q.Path[len(channelOf(q.Path)):], "/index.")
+		rest := q.Path[len(channelOf(q.Path)):]
+		return strings.HasPrefix(q.Path, "/vod/") && (strings.HasPrefix(rest, "/index.") || rest == "/"+progressive.Playlist)
 	}
 	if !progressive.IsStream(q.Path) && !progressive.IsFile(q.Path) && !progressive.IsInternal(q.Path) {
 		return false

@@ -12,6 +12,7 @@ import (
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
+	"weir/internal/progressive"
 	"weir/internal/web"
 	"weir/playlist"
 	"weir/token"
@@ -47,9 +48,10 @@ func playlistsOf(path string) (renditionPlaylists, bool) {
 	return renditionPlaylists{above + "/index.m3u8", channel + rendition + "/index.m3u8"}, true
 }
 
-// wholeRendition returns the playlist that stands for a rendition in all its forms: of a time span, and without low latency.
+// wholeRendition returns the playlist that stands for a rendition in all its forms: of a time span, without low latency, and
+// in MPEG-TS.
 func wholeRendition(id string) string {
-	if strings.HasPrefix(id, "/live/") && strings.HasSuffix(id, "/steady.m3u8") {
+	if strings.HasPrefix(id, "/live/") && strings.HasSuffix(id, "/steady.m3u8") || progressive.IsPlaylist(id) {
 		if h, ok := playlistsOf(id); ok {
 			return h.media
 		}
@@ -59,7 +61,33 @@ func wholeRendition(id string) string {
 
 // isOwnName reports whether path ends as those of weir's multivariant and media playlists do.
 func isOwnName(path string) bool {
-	return strings.HasSuffix(path, "/index.m3u8") || strings.HasPrefix(path, "/live/") && strings.HasSuffix(path, "/steady.m3u8")
+	return strings.HasSuffix(path, "/index.m3u8") || strings.HasPrefix(path, "/live/") && strings.HasSuffix(path, "/steady.m3u8") ||
+		progressive.IsPlaylist(path)
+}
+
+// remuxedFrom returns the playlist of the rendition that a playlist or a segment of MPEG-TS is made from; "": it is neither.
+// A film's rendition whose playlist is no index.m3u8 has the name of that as its directory.
+func remuxedFrom(path string) string {
+	if !progressive.IsPlaylist(path) && !progressive.IsSegment(path) {
+		return ""
+	}
+	dir, _, _ := cutLast(path)
+	if strings.HasSuffix(dir, ".m3u8") {
+		return dir
+	}
+	return dir + "/index.m3u8"
+}
+
+// netRates takes from the variants in MPEG-TS what that adds to their rates. So a rendition has one rate in all its forms.
+func netRates(l *schedule.Listing) *schedule.Listing {
+	net := *l
+	net.Variants = slices.Clone(l.Variants)
+	for i, v := range net.Variants {
+		if progressive.IsPlaylist(v.URI) {
+			net.Variants[i].Bandwidth = progressive.NetRate(v.Bandwidth)
+		}
+	}
+	return &net
 }
 
 // isFilmVersion reports whether dir is /vod/{film}/{version}, with a version of 16 hexadecimal digits.
@@ -111,6 +139,11 @@ func (a *Stage) Quality(key, path string, graded bool) (is token.Quality, known 
 			}
 			if is, found := t.files.quality(path, a.hashOf(path)); found {
 				return is, true
+			}
+			if from := remuxedFrom(path); from != "" {
+				if is, found := t.files.quality("", a.hashOf(from)); found {
+					return is, true
+				}
 			}
 			if is, found := t.files.quality("", a.hashOf(dirOf(path))); found && request.ClassOf(path) == cache.Segment {
 				return is, true
@@ -268,7 +301,7 @@ func (a *Stage) readMultivariant(ctx context.Context, key string) (*schedule.Lis
 		return nil, err
 	}
 	target := a.opts.Parser.Own(key)
-	a.schedule.Variants(l, a.renditionKeys(&target), time.Now())
+	a.schedule.Variants(netRates(l), a.renditionKeys(&target), time.Now())
 	a.recordTitle(&target, l)
 	return l, nil
 }
@@ -276,6 +309,9 @@ func (a *Stage) readMultivariant(ctx context.Context, key string) (*schedule.Lis
 // recordTitle records a multivariant playlist as a title, unless the paths of its renditions say what they are.
 func (a *Stage) recordTitle(q *request.Target, l *schedule.Listing) {
 	own := plainPath(q.Path)
+	if filmVersionOf(own) != "" && progressive.IsPlaylist(own) { // it would stand in for index.m3u8, and lacks the files of that
+		return
+	}
 	isElsewhere := func(v schedule.Variant) bool {
 		path := plainPath(a.opts.Parser.Resolve(q, v.URI))
 		h, ok := playlistsOf(path)

@@ -277,7 +277,7 @@ func (f *attempt) handleKnownVersion(ctx context.Context, resp *web.Response, bo
 // be live.
 func (f *attempt) recordVariants(l *schedule.Listing, now time.Time) (most time.Duration, isLive bool) {
 	f.recordTitle(&f.r.Target, l)
-	live, all := f.schedule.Variants(l, f.renditionKeys(&f.r.Target), now)
+	live, all := f.schedule.Variants(netRates(l), f.renditionKeys(&f.r.Target), now)
 	switch {
 	case live > 0:
 		return max(live, 2*time.Second), true

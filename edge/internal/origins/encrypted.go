@@ -21,6 +21,7 @@ import (
 	"weir/internal/disk"
 	"weir/internal/loop"
 	"weir/internal/media"
+	"weir/internal/progressive"
 	"weir/internal/web"
 )
 
@@ -168,7 +169,7 @@ func (g guard) Fetch(ctx context.Context, r *request.Request, prior *cache.Objec
 func (d *directories) learn(path string, resp *web.Response) {
 	at := strings.LastIndexByte(path, '/')
 	title, file := path[:max(at, 0)], path[at+1:]
-	isIndex := file == "index.m3u8" || file == "index.mpd" || file == "steady.m3u8" || file == "steady.mpd"
+	isIndex := file == "index.m3u8" || file == "index.mpd" || file == "steady.m3u8" || file == "steady.mpd" || file == progressive.Playlist
 	if !isIndex || strings.Count(title, "/") != 2 || !isTitle(title) {
 		return
 	}

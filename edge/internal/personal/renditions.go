@@ -1,11 +1,13 @@
 package personal
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 
 	"weir/edge/internal/playlistio"
+	"weir/internal/progressive"
 	"weir/internal/web"
 	"weir/playlist"
 	"weir/playlist/rewrite"
@@ -28,6 +30,9 @@ func (w *Writer) filterRenditions(ctx context.Context, resp *web.Response, t *pl
 		return false, t.TooLongError("%d KiB, and renditions are to be left out", playlist.MaxBytes>>10)
 	case err != nil:
 		return false, fmt.Errorf("read playlist to remove renditions: %w", err)
+	}
+	if bytes.Contains(text, []byte("/"+progressive.Playlist+"\n")) { // a limit allows the same renditions in every form
+		most.Bitrate = progressive.GrossRate(most.Bitrate)
 	}
 	few, left, out, err := rewrite.Cap(make([]byte, 0, len(text)), text, most.Height, most.Bitrate)
 	switch {
