@@ -17,6 +17,9 @@ import (
 // starts that at the live edge.
 const unended = 12 * 3600
 
+// tsPlaylist is the name of HLS in MPEG-TS. An app that plays it live receives its catch-up in that form too.
+const tsPlaylist = "ts.m3u8"
+
 // Span returns the element of a path that stands for so many seconds from a start on, with a slash after it.
 func Span(start, seconds int64) string {
 	return "@" + strconv.FormatInt(start, 10) + "-" + strconv.FormatInt(start+seconds, 10) + "/"
@@ -58,13 +61,16 @@ func unixSeconds(text string) int64 {
 var (
 	// Flussonic has its channels at the root.
 	channelFile = regexp.MustCompile(`^(/[ts]/[\w.~=-]+)?(?:/live/([\w-]+)/([\w-]+/)?|/([\w-]+)/)([\w-]+)\.(m3u8|mpd|ts)$`)
-	archive     = regexp.MustCompile(`^(?:archive|index|steady|video|mono)-([1-8]\d{9})-([1-9]\d{0,6}|now)$`)
-	timeshift   = regexp.MustCompile(`^(?:mono-|steady-|video-)?timeshift_(?:abs-([1-8]\d{9})|rel-(\d{1,8}))$`)
+	archive     = regexp.MustCompile(`^(?:archive|index|steady|ts|video|mono)-([1-8]\d{9})-([1-9]\d{0,6}|now)$`)
+	timeshift   = regexp.MustCompile(`^(?:mono-|steady-|ts-|video-)?timeshift_(?:abs-([1-8]\d{9})|rel-(\d{1,8}))$`)
 )
 
 // MayBe reports whether [Location] may translate a URL. It is quick enough for every request.
 func MayBe(path, query string) bool {
 	name := path[strings.LastIndexByte(path, '/')+1:]
+	if name == tsPlaylist {
+		return strings.Contains(query, "utc=")
+	}
 	if len(name) < len("index.ts") {
 		return false
 	}
@@ -76,7 +82,7 @@ func MayBe(path, query string) bool {
 	case "archiv", "index-", "video-", "timesh":
 		return true
 	}
-	return strings.HasPrefix(name, "mono-")
+	return strings.HasPrefix(name, "mono-") || strings.HasPrefix(name, "ts-")
 }
 
 // Location returns weir's own path and query for a catch-up URL of Flussonic or Kodi, or "" if it is none.
@@ -90,7 +96,7 @@ func Location(path, query string, now time.Time) string {
 	}
 	prefix, channel, rendition, name, extension := m[1], m[2]+m[4], m[3], m[5], m[6]
 	var span string
-	if name == "index" || name == "steady" {
+	if name == "index" || name == "steady" || name == "ts" {
 		span, query = Shifted(query)
 	} else if m := archive.FindStringSubmatch(name); m != nil && m[2] == "now" {
 		span = "@" + m[1] + "/"
@@ -109,7 +115,11 @@ func Location(path, query string, now time.Time) string {
 	if query != "" {
 		query = "?" + query
 	}
-	return prefix + "/live/" + channel + "/" + span + rendition + "index." + extension + query
+	file := "index." + extension
+	if extension == "m3u8" && (name == "ts" || strings.HasPrefix(name, "ts-")) {
+		file = tsPlaylist
+	}
+	return prefix + "/live/" + channel + "/" + span + rendition + file + query
 }
 
 // Redirect returns the response that leads to a location. No cache keeps it, since it may have a token.

@@ -52,6 +52,7 @@ type Entry struct {
 	Series      string   `json:"series,omitempty"`    // the Name of one of the lineup's Series
 	Former      []string `json:"former,omitempty"`    // the titles that its series had before, which packages may still name
 	Encrypted   bool     `json:"encrypted,omitempty"` // it is no MPEG-TS stream and no file
+	TS          bool     `json:"ts,omitempty"`        // it has ts.m3u8, which older origins lack
 
 	// Only for channels.
 	Number  int    `json:"number,omitempty"`
@@ -88,7 +89,19 @@ func (e *Entry) Name() string {
 	return name
 }
 
-// Playlist returns the path of the multivariant playlist that apps play for a listed entry.
+// AppPlaylist returns the path of the multivariant playlist that IPTV apps play for a listed entry. span is "", or the
+// element of a path that names a span of a channel, with a slash after it.
+func (e *Entry) AppPlaylist(span string) string {
+	switch {
+	case e.TS:
+		return e.Dir + span + "ts.m3u8"
+	case span != "":
+		return e.Dir + span + "index.m3u8"
+	}
+	return e.Playlist()
+}
+
+// Playlist returns the path of the multivariant playlist that the catalogue names for a listed entry.
 func (e *Entry) Playlist() string {
 	if e.Steady {
 		return e.Dir + "steady.m3u8"

@@ -317,10 +317,10 @@ func TestTheList(t *testing.T) {
 	c.Films = []Film{{Name: "e", Duration: 1500 * time.Millisecond, Listing: Listing{Title: "E=mc2", Image: "/vod/e/poster.jpg"}}}
 	r := newRig(t, c)
 	want := `#EXTM3U url-tvg="$/guide.xml" x-tvg-url="$/guide.xml"
-#EXTINF:-1 tvg-id="news.weir" tvg-name="News` + "\u201a" + ` ”24”" tvg-chno="1" tvg-logo="https://a.example/a%2Cb%20c.png" group-title="A` + "\u037e" + `B;HD" catchup="default" catchup-days="2" catchup-source="$/live/news/@{utc}-{utcend}/index.m3u8",News, ”24”
-$/live/news/steady.m3u8
+#EXTINF:-1 tvg-id="news.weir" tvg-name="News` + "\u201a" + ` ”24”" tvg-chno="1" tvg-logo="https://a.example/a%2Cb%20c.png" group-title="A` + "\u037e" + `B;HD" catchup="default" catchup-days="2" catchup-source="$/live/news/@{utc}-{utcend}/ts.m3u8",News, ”24”
+$/live/news/ts.m3u8
 #EXTINF:2 tvg-name="E=mc2" tvg-logo="$/vod/e/poster.jpg" media="true",E=mc2
-$/vod/e/index.m3u8
+$/vod/e/ts.m3u8
 `
 	f := func(base string) {
 		t.Helper()

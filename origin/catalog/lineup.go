@@ -63,6 +63,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 	}
 	for _, e := range slices.Concat(l.Channels, l.Videos) {
 		e.Encrypted = v.contents.Encrypted.Of(e.Dir) != ""
+		e.TS = !v.contents.NoTS
 	}
 	for _, item := range v.filmsByName() {
 		if !item.Hidden {

@@ -80,21 +80,24 @@ func TestTheLineupKeepsHiddenNames(t *testing.T) {
 	}
 }
 
-// Apps receive the steady form of a channel, but not while an origin of an older release may have to serve it.
-func TestListsNameTheSteadyFormOnceAllOriginsHaveIt(t *testing.T) {
+// Apps receive HLS in MPEG-TS or the steady form, but not while an origin of an older release may have to serve it.
+func TestListsNameAFormOnceAllOriginsHaveIt(t *testing.T) {
 	r := newRig(t, news())
-	f := func(want string) {
+	f := func(apps, want string) {
 		t.Helper()
 		_, list := r.get("/playlist.m3u")
-		same(t, strings.HasSuffix(list, want+"\n"), true)
+		same(t, strings.HasSuffix(list, apps+"\n"), true)
 		c := r.page("/catalog.json").Channels[0]
 		same(t, c.URL, want)
 		same(t, c.LowLatency, "/live/news/index.m3u8")
 		same(t, r.lineup().Channels[0].Playlist(), want)
+		same(t, r.lineup().Channels[0].AppPlaylist(""), apps)
 	}
-	f("/live/news/steady.m3u8")
+	f("/live/news/ts.m3u8", "/live/news/steady.m3u8")
+	r.change(func(c *Contents) { c.NoTS = true })
+	f("/live/news/steady.m3u8", "/live/news/steady.m3u8")
 	r.change(func(c *Contents) { c.NoSteady = true })
-	f("/live/news/index.m3u8")
-	r.change(func(c *Contents) { c.NoSteady = false })
-	f("/live/news/steady.m3u8")
+	f("/live/news/index.m3u8", "/live/news/index.m3u8")
+	r.change(func(c *Contents) { c.NoSteady, c.NoTS = false, false })
+	f("/live/news/ts.m3u8", "/live/news/steady.m3u8")
 }

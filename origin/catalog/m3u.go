@@ -3,10 +3,13 @@ package catalog
 import (
 	"bytes"
 	"math"
+	"path"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/internal/progressive"
 )
 
 // M3U has no escapes, so characters that would end a field are replaced by ones that look the same.
@@ -55,9 +58,9 @@ func (v *view) m3u(base string) []byte {
 			const day = 24 * time.Hour
 			m.attribute("catchup", "default")
 			m.attribute("catchup-days", strconv.Itoa(int((c.CatchUp+day-1)/day))) // apps read whole days
-			m.attribute("catchup-source", base+catchUpPath(c.Name))
+			m.attribute("catchup-source", base+v.forApps(catchUpPath(c.Name)))
 		}
-		m.end(c.Title, v.appPath(c.Name))
+		m.end(c.Title, v.forApps(v.steadyPath(c.Name)))
 	}
 	for _, f := range v.all.films {
 		m.WriteString("#EXTINF:" + strconv.Itoa(int(math.Ceil(f.Duration.Seconds()))))
@@ -65,9 +68,17 @@ func (v *view) m3u(base string) []byte {
 		m.listing(&l)
 		m.attribute("media", "true") // Kodi shows it among its recordings
 		m.attribute("media-dir", attributeText(f.folder()))
-		m.end(l.Title, filmPath(f.Name))
+		m.end(l.Title, v.forApps(filmPath(f.Name)))
 	}
 	return m.Bytes()
+}
+
+// forApps returns HLS in MPEG-TS beside a playlist, if all origins have that. It is the form in which most apps play on.
+func (v *view) forApps(playlist string) string {
+	if v.contents.NoTS {
+		return playlist
+	}
+	return path.Dir(playlist) + "/" + progressive.Playlist
 }
 
 func (m *m3u) listing(l *Listing) {

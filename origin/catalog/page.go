@@ -81,8 +81,8 @@ type seriesEntry struct {
 	URL         string `json:"url,omitempty"`
 }
 
-// appPath returns the form of a channel that lists name. It has no low latency, which stalls apps on a weak line.
-func (v *view) appPath(name string) string {
+// steadyPath returns the form of a channel that the catalogue names. It has no low latency, which stalls apps on a weak line.
+func (v *view) steadyPath(name string) string {
 	if v.contents.NoSteady {
 		return channelPath(name)
 	}
@@ -163,7 +163,7 @@ func (v *view) page(l *list, dir string, n int, now time.Time) (text []byte, cha
 
 func (v *view) channelEntry(c *channel, now time.Time) channelEntry {
 	e := channelEntry{Name: c.Name, Title: c.Title, Description: c.Description, Logo: c.Image, Tags: c.Tags, Number: c.Number, GuideID: c.id,
-		URL: v.appPath(c.Name), LowLatency: channelPath(c.Name)}
+		URL: v.steadyPath(c.Name), LowLatency: channelPath(c.Name)}
 	if c.CatchUp > 0 {
 		e.CatchUp = &catchUpEntry{int64(c.CatchUp / time.Second), catchUpPath(c.Name)}
 	}

@@ -68,7 +68,7 @@ catalog: {max_age: 1s, films: [{name: tones, title: "`+markup+`"}]}
 	s.Go(catalogue)
 	s.Holds(listed)
 	list, err := h.get(h.edges[0] + prefix + "/playlist.m3u")
-	if err != nil || !strings.Contains(list, "\n"+h.edges[0]+prefix+"/vod/tones/index.m3u8\n") || strings.Contains(list, h.origin) {
+	if err != nil || !strings.Contains(list, "\n"+h.edges[0]+prefix+"/vod/tones/ts.m3u8\n") || strings.Contains(list, h.origin) {
 		t.Errorf("the list: %v\n%s", err, maskedText(list))
 	}
 	h.nodes["origin"].kill()

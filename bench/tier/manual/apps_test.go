@@ -129,7 +129,7 @@ func TestAppsReadTheCatalogue(t *testing.T) {
 		if got := fmt.Sprint(news.Name, news.TVG, news.Group, news.CatchUp.Type, news.CatchUp.Days); got != "News 24{news.example https://tv.example.com/news.png} {News;HD}default2" {
 			m.Errorf("the channel is read as %s", got)
 		}
-		if tom.Name != "Tom & ”Jerry”, <b>live</b> media\uff1dtrue" || tom.URL != "http://origin1:8080/vod/tom/index.m3u8" {
+		if tom.Name != "Tom & ”Jerry”, <b>live</b> media\uff1dtrue" || tom.URL != "http://origin1:8080/vod/tom/ts.m3u8" {
 			m.Errorf("the recording is read as %+v", tom)
 		}
 		m.Sh("curl -fsS -o got.xml " + list.Header.Attrs["x-tvg-url"] + "; cp /usr/share/xmltv/xmltv.dtd .; xmllint --nonet --noout --valid got.xml")
@@ -139,7 +139,7 @@ func TestAppsReadTheCatalogue(t *testing.T) {
 		// The origin keeps the list for four hosts, and fills in any other.
 		for i := range 6 {
 			host := fmt.Sprint("box", i)
-			m.Contains(m.Sh("curl -fsS --compressed -H 'Host: "+host+"' http://origin1:8080/playlist.m3u"), "\nhttp://"+host+"/vod/tom/index.m3u8")
+			m.Contains(m.Sh("curl -fsS --compressed -H 'Host: "+host+"' http://origin1:8080/playlist.m3u"), "\nhttp://"+host+"/vod/tom/ts.m3u8")
 		}
 
 		// A reload renames a channel, and adds one whose guide is its schedule.

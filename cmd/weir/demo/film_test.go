@@ -50,7 +50,7 @@ func TestTheDemoHasAGuideAndAFilm(t *testing.T) {
 		t.Errorf("%+v, %v; want two sizes, and sound and subtitles in two languages", film, err)
 	}
 	for path, part := range map[string]string{page.Films[0].Poster: "\xff\xd8", "/vod/" + filmName + "/chapters.json": "Middle",
-		"/vod/" + filmName + "/thumbnails.vtt": "#xywh=", "/guide.xml": "Colour bars", "/playlist.m3u": base + page.Films[0].URL} {
+		"/vod/" + filmName + "/thumbnails.vtt": "#xywh=", "/guide.xml": "Colour bars", "/playlist.m3u": base + "/vod/" + filmName + "/ts.m3u8"} {
 		if !strings.Contains(string(fetch(t, base+path)), part) {
 			t.Errorf("%s lacks %q", path, part)
 		}

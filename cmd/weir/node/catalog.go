@@ -50,6 +50,7 @@ type catalogSources struct {
 	fleet       *fleetListings
 	encrypted   *policy.Rules
 	noSteady    bool
+	noTS        bool
 	unavailable error
 }
 
@@ -131,7 +132,9 @@ func (b *originNode) catalogContents() *catalog.Contents {
 	} else if !library.Loaded() && time.Since(p.opened) < waitForFilms {
 		from.unavailable = errCatalogLoading
 	}
-	from.noSteady = from.fleet != nil && from.fleet.noSteady || b.origin.PeerStatus().NoSteady
+	peer := b.origin.PeerStatus()
+	from.noSteady = from.fleet != nil && from.fleet.noSteady || peer.NoSteady
+	from.noTS = from.fleet != nil && from.fleet.noTS || peer.NoTS
 	if p.from.fleet != nil { // catalogChanges brings the difference
 		p.from.fleet = from.fleet
 	}
@@ -147,7 +150,7 @@ func (b *originNode) catalogContents() *catalog.Contents {
 	}
 	c := &catalog.Contents{Unavailable: from.unavailable, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL,
 		Guides: cfg.Catalog.Guide, GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
-		Encrypted: encryptedOf(*from.encrypted), NoSteady: from.noSteady}
+		Encrypted: encryptedOf(*from.encrypted), NoSteady: from.noSteady, NoTS: from.noTS}
 	for _, name := range channels {
 		c.Channels = append(c.Channels, p.channel(name, listingOf(new(b.transcoder.lineup.settings(name))), c.Zone))
 	}

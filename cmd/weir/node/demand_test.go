@@ -228,7 +228,7 @@ func TestAnOnDemandChannelIsOpenOnlyWhileItHasViewers(t *testing.T) {
 	}
 	o.findsFFmpeg()
 	o.sees("idle, idle")
-	if _, list := ask(t, "GET", "http://"+o.Addrs().Viewers+"/playlist.m3u"); !strings.Contains(list, "/live/c/steady.m3u8") {
+	if _, list := ask(t, "GET", "http://"+o.Addrs().Viewers+"/playlist.m3u"); !strings.Contains(list, "/live/c/ts.m3u8") {
 		t.Errorf("apps do not see the channel:\n%s", list)
 	}
 	variant := tuneIn(t, e, "c")

@@ -27,6 +27,7 @@ type listings struct {
 
 	Encryption policy.Rules `json:"encryption"` // nil: the node is of a release without it
 	Steady     bool         `json:"steady"`     // false: likewise, for the steady form of channels
+	TS         bool         `json:"ts"`         // false: likewise, for HLS in MPEG-TS
 }
 
 // A listing is what a config file says of a channel to apps.
@@ -45,7 +46,7 @@ func listingOf(c *config.Channel) listing {
 // listings returns those of this node.
 func (l *lineup) listings() listings {
 	cfg := l.config()
-	own := listings{Zone: cfg.Catalog.TimeZone, Channels: map[string]listing{}, Gone: l.gone(), Encryption: cfg.EncryptionRules(), Steady: true}
+	own := listings{Zone: cfg.Catalog.TimeZone, Channels: map[string]listing{}, Gone: l.gone(), Encryption: cfg.EncryptionRules(), Steady: true, TS: true}
 	var schedules map[string]playout.Channel
 	if l.origin != nil {
 		own.Defaults, own.Films, schedules = new(listingOf(&cfg.Channels.Defaults)), cfg.Catalog.Films, cfg.Scheduled()
@@ -85,6 +86,7 @@ type nodeListings struct {
 	encryption   []policy.Rules
 	unprotecting string // an origin that knows no encryption
 	noSteady     bool   // an origin lacks the steady form of channels
+	noTS         bool   // likewise, HLS in MPEG-TS
 }
 
 func readListings(texts map[string]json.RawMessage) *nodeListings {
@@ -102,6 +104,9 @@ func readListings(texts map[string]json.RawMessage) *nodeListings {
 		}
 		if !x.Steady && x.Defaults != nil {
 			m.noSteady = true
+		}
+		if !x.TS && x.Defaults != nil {
+			m.noTS = true
 		}
 		for name := range x.Channels {
 			m.inFile[name] = true

@@ -67,3 +67,12 @@ func TestAnOlderOriginKeepsTheSteadyFormOutOfTheLists(t *testing.T) {
 	f(`{"defaults": {}}`, true)
 	f(`{}`, false)
 }
+
+// The release before HLS in MPEG-TS has the steady form, and only that may be listed.
+func TestAnOlderOriginKeepsMPEGTSOutOfTheLists(t *testing.T) {
+	for other, want := range map[string]bool{`{"defaults": {}, "steady": true, "ts": true}`: false, `{"defaults": {}, "steady": true}`: true, `{}`: false} {
+		if m := readListings(map[string]json.RawMessage{"b": []byte(other)}); m.noTS != want || m.noSteady {
+			t.Errorf("beside %s, noTS is %v and noSteady %v", other, m.noTS, m.noSteady)
+		}
+	}
+}

@@ -218,10 +218,12 @@ func TestAPairAirsAScheduleOfTheAPIAlike(t *testing.T) {
 		}
 	}
 	_, apps := b.view("/playlist.m3u")
-	_, top = b.view("/live/tv/steady.m3u8")
-	steady := "/live/tv/" + uris(top)[0]
-	if status, _ := b.view(steady); status != http.StatusOK || !strings.HasSuffix(steady, "/steady.m3u8") || !strings.Contains(apps, "/live/tv/steady.m3u8") {
-		t.Errorf("%s is %d, and apps receive\n%s", steady, status, apps)
+	for _, name := range []string{"/steady.m3u8", "/ts.m3u8"} {
+		_, top = b.view("/live/tv" + name)
+		variant := "/live/tv/" + uris(top)[0]
+		if status, _ := b.view(variant); status != http.StatusOK || !strings.HasSuffix(variant, name) || !strings.Contains(apps, "/live/tv/ts.m3u8") {
+			t.Errorf("%s is %d, and apps receive\n%s", variant, status, apps)
+		}
 	}
 	if err := a.RemoveSchedule(t.Context(), "tv"); err != nil {
 		t.Fatal(err)

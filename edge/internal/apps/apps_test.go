@@ -252,14 +252,14 @@ func TestMediaURLsBecomeWeirsOwn(t *testing.T) {
 		"//live/all/PASS/1.ts": "served /s/all/live/red-0/index.ts",
 		"//player_api.php?action=get_vod_info&username=all&password=PASS": `{"info":[]}`,
 		"/all/PASS/1":                                          "served /s/all/live/red-0/index.ts",
-		"/live/all/PASS/1.m3u8":                                "to " + site + "/s/all/live/red-0/steady.m3u8",
+		"/live/all/PASS/1.m3u8":                                "to " + site + "/s/all/live/red-0/ts.m3u8",
 		"/movie/all/PASS/" + video + ".mkv":                    "served /s/all/vod/red-video-0/video.mp4",
 		"/movie/all/PASS/" + video + ".jpg":                    "served /s/all/vod/red-video-0/poster.jpg",
-		"/series/all/PASS/" + video + ".m3u8":                  "to " + site + "/s/all/vod/red-video-0/index.m3u8",
+		"/series/all/PASS/" + video + ".m3u8":                  "to " + site + "/s/all/vod/red-video-0/ts.m3u8",
 		"/timeshift/all/PASS/30/2026-11-25:20-15/1.ts":         "served " + span + "index.ts",
 		"/timeshift/all/PASS/30/2026-11-25%2020:15:00/1":       "served " + span + "index.ts",
 		"/timeshift/all/PASS/30/2026-11-25_20-15-00/1.ts":      "served " + span + "index.ts",
-		"/timeshift/all/PASS/30/1795637700/1.m3u8":             "to " + site + span + "index.m3u8",
+		"/timeshift/all/PASS/30/1795637700/1.m3u8":             "to " + site + span + "ts.m3u8",
 		"/live/all/PASS/1.ts?utc=1795637700&utcend=1795639500": "served " + span + "index.ts",
 		"/streaming/timeshift.php?username=all&password=PASS&stream=1&start=2026-11-25:20-15&duration=30": "served " + span + "index.ts",
 		"/s/all/live/red-0/archive-1795637700-1800.m3u8":                                                  "to " + span + "index.m3u8",
@@ -296,13 +296,13 @@ func TestMediaURLsBecomeWeirsOwn(t *testing.T) {
 func TestAppsReceiveHLSOfEncryptedTitles(t *testing.T) {
 	r := newRig(t, "/live/red-128", "/vod/red-video-198")
 	video := r.id("/vod/red-video-198/")
-	r.has(r.get("/live/all/PASS/129.ts"), "to "+site+"/s/all/live/red-128/steady.m3u8")
-	r.has(r.get("/timeshift/all/PASS/30/1795637700/129.ts"), "red-128/@1795637700-1795639500/index.m3u8")
-	r.has(r.get("/movie/all/PASS/"+video+".mp4"), "to "+site+"/s/all/vod/red-video-198/index.m3u8")
+	r.has(r.get("/live/all/PASS/129.ts"), "to "+site+"/s/all/live/red-128/ts.m3u8")
+	r.has(r.get("/timeshift/all/PASS/30/1795637700/129.ts"), "red-128/@1795637700-1795639500/ts.m3u8")
+	r.has(r.get("/movie/all/PASS/"+video+".mp4"), "to "+site+"/s/all/vod/red-video-198/ts.m3u8")
 	r.has(r.get("/movie/all/PASS/"+video+".jpg"), "poster.jpg")
 	r.has(r.api("all", "get_vod_info&vod_id="+video), `"container_extension":"m3u8"`)
 	r.has(r.get("/get.php?username=all&password=PASS"), "/129.m3u8\n", "/129.m3u8?utc=", "/128.ts\n", "/"+video+".m3u8\n")
-	r.has(r.get("/s/all/lineup.json"), "red-128/steady.m3u8", "red-126/index.ts")
+	r.has(r.get("/s/all/lineup.json"), "red-128/ts.m3u8", "red-126/index.ts")
 }
 
 // An edge sends no app to a playlist that its origin, which is of an older release, does not have.
@@ -318,6 +318,7 @@ func TestAppsOfAnOlderOriginReceiveItsOnlyPlaylist(t *testing.T) {
 	})
 	r.start("")
 	r.has(r.get("/live/all/PASS/1.m3u8"), "to "+site+"/s/all/live/news/index.m3u8")
+	r.has(r.get("/timeshift/all/PASS/30/1795637700/1.m3u8"), "news/@1795637700-1795639500/index.m3u8")
 	r.has(r.get("/s/all/lineup.json"), "/live/news/index.m3u8")
 	r.has(r.browse("all", "/catalog.json"), `"url":"/live/news/index.m3u8"`)
 }

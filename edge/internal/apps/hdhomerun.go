@@ -48,7 +48,7 @@ func (s *Server) serveTuner(ctx context.Context, req *web.Request) (*web.Respons
 		}
 		path := e.Dir + "index.ts"
 		if e.Encrypted {
-			path = e.Playlist()
+			path = e.AppPlaylist("")
 		}
 		all, taken[number] = append(all, channel{strconv.Itoa(number), e.Title, v.Site + v.Prefix + path + v.Query}), true
 	}

@@ -146,13 +146,10 @@ func (m *mediaRequest) path(e *lineup.Entry, query string, zone *time.Location) 
 		}
 		span = catchup.Span(start.Unix(), max(1, int64(60*min(minutes, 24*60))))
 	}
-	switch {
-	case m.extension != "m3u8":
-		return e.Dir + span + "index.ts", nil
-	case span != "":
-		return e.Dir + span + "index.m3u8", nil
+	if m.extension == "m3u8" {
+		return e.AppPlaylist(span), nil
 	}
-	return e.Playlist(), nil
+	return e.Dir + span + "index.ts", nil
 }
 
 // isOwnImage reports whether an image is one that only a viewer with a link gets.

@@ -46,6 +46,7 @@ type report struct {
 	Full     bool                `json:"full,omitempty"`   // it cannot create channels
 	Deaf     bool                `json:"deaf,omitempty"`   // it is queried, and gets no responses
 	Steady   bool                `json:"steady,omitempty"` // it serves the steady form of channels, which older releases lack
+	TS       bool                `json:"ts,omitempty"`     // likewise, HLS in MPEG-TS
 	Channels map[string]Standing `json:"channels"`
 	Shared   map[string]string   `json:"shared,omitempty"` // digests by name
 }

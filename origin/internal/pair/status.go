@@ -28,6 +28,7 @@ type Status struct {
 	Ready    bool
 	Arbiter  bool     // this origin decides where both could
 	NoSteady bool     // the peer is there, and of a release without the steady form of channels
+	NoTS     bool     // likewise, without HLS in MPEG-TS
 	Behind   []string // the channels and shared collections that this origin is catching up with
 	Warnings []string
 }
@@ -55,7 +56,7 @@ func (l *Link) updateStatus(h *hearing) {
 		s.Behind, s.Warnings, waits = l.compare(h.report)
 		s.Warnings = slices.Concat(l.machineWarnings(h), s.Warnings)
 		s.Arbiter = l.isArbiter(h.report)
-		s.NoSteady = !h.report.Steady
+		s.NoSteady, s.NoTS = !h.report.Steady, !h.report.TS
 		if s.State = InSync; len(s.Behind) > 0 {
 			s.State = CatchingUp
 		}
