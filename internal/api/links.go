@@ -41,6 +41,7 @@ type LinkURLs struct {
 	DASH       string `json:"dash,omitempty"`        // The MPD. It is absent for a link to everything.
 	SteadyHLS  string `json:"steady_hls,omitempty"`  // The multivariant playlist without low latency. Only a link to a channel has it.
 	SteadyDASH string `json:"steady_dash,omitempty"` // The MPD without low latency. Only a link to a channel has it.
+	TSHLS      string `json:"ts_hls,omitempty"`      // The multivariant playlist of HLS in MPEG-TS, for apps and boxes. It is absent for a link to everything.
 	Player     string `json:"player,omitempty"`      // The player's page. It is absent while the player is off.
 	Embed      string `json:"embed,omitempty"`       // The src of an iframe. It is absent while the player is off, and for a link to everything.
 	M3U        string `json:"m3u"`                   // The list for IPTV apps.

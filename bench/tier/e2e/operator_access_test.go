@@ -73,6 +73,9 @@ func TestLinksAndChangesInChromium(t *testing.T) {
 			t.Errorf("the steady %s is %s", format, maskedText(url))
 		}
 	}
+	if url := p.Value("HLS in MPEG-TS URL"); url != strings.Replace(p.Value("HLS URL"), "/index.", "/ts.", 1) {
+		t.Errorf("the URL of HLS in MPEG-TS is %s", maskedText(url))
+	}
 	p.Screenshots("link")
 	p.Click("Done")
 	p.Click("Make a link")

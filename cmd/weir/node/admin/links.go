@@ -212,6 +212,7 @@ func linkURLs(n *api.Node, dir, signed string) *api.LinkURLs {
 	u := &api.LinkURLs{M3U: media + "/playlist.m3u"}
 	if dir != "" {
 		u.HLS, u.DASH = media+dir+"/index.m3u8", media+dir+"/index.mpd"
+		u.TSHLS = media + dir + "/ts.m3u8"
 	}
 	if strings.HasPrefix(dir, "/live/") {
 		u.SteadyHLS, u.SteadyDASH = media+dir+"/steady.m3u8", media+dir+"/steady.mpd"

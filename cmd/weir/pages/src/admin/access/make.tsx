@@ -30,6 +30,7 @@ export function plainURLs(title?: Title): Schema<"LinkURLs"> {
     dash: dir && `${urls.viewers}${dir}/index.mpd`,
     steady_hls: live ? `${urls.viewers}${dir}/steady.m3u8` : "",
     steady_dash: live ? `${urls.viewers}${dir}/steady.mpd` : "",
+    ts_hls: dir && `${urls.viewers}${dir}/ts.m3u8`,
     player: player ? `${urls.viewers}/play${dir || "/"}` : "",
     embed: player && dir ? `${urls.viewers}/embed${dir}` : "",
     m3u: title ? "" : `${urls.viewers}/playlist.m3u`,
@@ -38,15 +39,17 @@ export function plainURLs(title?: Title): Schema<"LinkURLs"> {
 
 const dashHint = "It is for players that need DASH. Titles in MPEG-TS or with AES-128 have only HLS.";
 const lowLatencyHint = "It has low latency if the channel does, which needs a good connection.";
-const steadyHint = "It is for apps, TVs and weak connections. Players stay a few segments behind, and stall less.";
+const tsHint = "It is for VLC, mpv, Kodi, IPTV apps and boxes. Most players can play it.";
+const steadyHint = "It is for TVs and weak connections. Players stay a few segments behind, and stall less.";
 
 /** MediaFields shows the URLs for other players than weir's. Only a channel has the steady ones. */
 export function MediaFields({ urls }: { urls: Schema<"LinkURLs"> }) {
-  const hlsHint = urls.steady_hls ? lowLatencyHint : "It is for VLC, and for your own player.";
+  const hlsHint = urls.steady_hls ? lowLatencyHint : "It is for Apple's devices, and for your own player.";
   return (
     <>
       {urls.hls && <CopyField label="HLS URL" value={urls.hls} hint={hlsHint} />}
       {urls.steady_hls && <CopyField label="Steady HLS URL" value={urls.steady_hls} hint={steadyHint} />}
+      {urls.ts_hls && <CopyField label="HLS in MPEG-TS URL" value={urls.ts_hls} hint={tsHint} />}
       {urls.dash && <CopyField label="DASH URL" value={urls.dash} hint={dashHint} />}
       {urls.steady_dash && (
         <CopyField label="Steady DASH URL" value={urls.steady_dash} hint="It is DASH without low latency, for TVs." />
