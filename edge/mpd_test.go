@@ -3,6 +3,7 @@ package edge
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"net/url"
 	"regexp"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/steering"
 	"weir/edge/streams"
+	"weir/internal/limit"
 	"weir/internal/subscriber"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -226,6 +228,36 @@ func TestAnMPDPassesTheViewersTokenOn(t *testing.T) {
 		s.put("/live/news/clock.mpd", "<MPD>"+clock+"</MPD>")
 		says(t, named, "/t/"+sign(time.Hour, "/live/news/")+"/live/news/clock.mpd", 200,
 			"<MPD>"+clock+strings.Replace(clock, "weir", "http://tv.example.com/live/news/weir", 1)+"</MPD>")
+	})
+}
+
+// Android takes its own clock if the last time source is relative. A CDN keeps the MPD for all viewers, so no viewer's
+// X-Forwarded-Host may get into it.
+func TestTheClockIsAbsoluteBehindAProxy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const clock = `<UTCTiming schemeIdUri="s" value="weir-time"/>`
+		s, public := newStudio(), ""
+		s.put(newsMPD, "<MPD>"+clock+"</MPD>", "Cache-Control", "max-age=1")
+		proxy := netip.MustParseAddrPort("10.0.0.1:1")
+		clients := limit.New(limit.Rules{Proxies: []netip.Prefix{netip.PrefixFrom(proxy.Addr(), 32)}})
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{PublicURL: func() string { return public }, Clients: clients}, s)
+		behind := web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			req.Host, req.Remote = "edge1", proxy
+			return e.Serve(ctx, req)
+		})
+		f := func(forwarded, site string) {
+			t.Helper()
+			g, wanted := get(t, behind, newsMPD, "X-Forwarded-Host", forwarded), clock
+			if site != "" {
+				wanted += strings.Replace(clock, "weir", site+"/live/news/weir", 1)
+			}
+			want(t, forwarded, g.text, "<MPD>"+wanted+"</MPD>")
+			want(t, "Cache-Control", g.Get("Cache-Control"), "max-age=1")
+		}
+		f("edge1", "http://edge1")
+		f("other", "")
+		public = "https://tv.example.com"
+		f("other", public)
 	})
 }
 

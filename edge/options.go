@@ -146,6 +146,10 @@ type Options struct {
 	// for all viewers, but only players that support variables can play it. nil: no.
 	QueryVariables func() bool
 
+	// PublicURL returns the scheme and host at which viewers reach the service. MPDs name their time source by it behind
+	// a proxy that sends X-Forwarded-Host. nil, or "": they do only if that proxy keeps the Host.
+	PublicURL func() string
+
 	// Packed is how many bytes of long playlists are remembered in compressed form, for viewers whose
 	// tokens are in the query; the parts that versions of a playlist share may take as much again.
 	// 0: 64 MiB.

@@ -123,6 +123,7 @@ func (e *Edge) viewer(req *web.Request, q *parsedRequest) *personal.Viewer {
 	if q.isMPD() {
 		v.Site, _ = e.access.Site(req, &q.Request) // with a Host that is no host name, URLs stay relative
 		v.Forwarded = req.Header.Has("X-Forwarded-Host")
+		v.Clock = e.clockSite(req, v)
 		if prefix, ok := strings.CutSuffix(req.Path, q.Path); ok && prefix != "" {
 			v.Prefix = web.EscapePath(prefix)
 		}
@@ -132,6 +133,20 @@ func (e *Edge) viewer(req *web.Request, q *parsedRequest) *personal.Viewer {
 		}
 	}
 	return v
+}
+
+// clockSite returns the site at which a viewer can read the time; "": none is known. Caches in front of the edge may keep
+// a live MPD, so it is no host that only X-Forwarded-Host names.
+func (e *Edge) clockSite(req *web.Request, v *personal.Viewer) string {
+	switch {
+	case !v.Forwarded:
+		return v.Site
+	case e.opts.PublicURL != nil && e.opts.PublicURL() != "":
+		return strings.TrimSuffix(e.opts.PublicURL(), "/")
+	case strings.HasSuffix(v.Site, "://"+req.Host):
+		return v.Site
+	}
+	return ""
 }
 
 func (q *parsedRequest) isMPD() bool { return q.Class == cache.Playlist && request.IsMPD(q.Path) }

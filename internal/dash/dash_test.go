@@ -60,7 +60,7 @@ func rewritten(t testing.TB, text string, c Changes) (string, error) {
 
 func TestTheTimeSourceGetsAnAbsoluteTwin(t *testing.T) {
 	const source = `<UTCTiming schemeIdUri="s" value="weir-time?lead=2"/>`
-	c := Changes{Clock: true, Site: "https://tv", Path: "/news/index.mpd"}
+	c := Changes{Clock: "https://tv", Site: "https://tv", Path: "/news/index.mpd"}
 	got, err := rewritten(t, "<MPD>"+source+"</MPD>", c)
 	if want := "<MPD>" + source + strings.Replace(source, "weir", "https://tv/news/weir", 1) + "</MPD>"; got != want || err != nil || !c.Touch([]byte(source)) {
 		t.Errorf("got %s, want %s: %v", got, want, err)

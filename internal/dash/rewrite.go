@@ -23,9 +23,9 @@ type Changes struct {
 	// resolve the URL of a licence or steering server, and can move only absolute URLs to another host. Without a
 	// Site, all URLs stay relative.
 	Site, Path string
-	// Clock adds the absolute URL of weir's time source behind the relative one, which dash.js does not resolve. That one
-	// stays for viewers who cannot reach the Site.
-	Clock bool
+	// Clock is a site whose URL for weir's time source is added behind the relative one, which dash.js and Media3 do not
+	// resolve. That one stays for viewers who cannot reach the site.
+	Clock string
 
 	Steering string // URL of a steering server, relative to the MPD; "": none is added
 	Pathway  string // the service location that the MPD's own host has there
@@ -42,8 +42,12 @@ type Pathway struct{ ID, Host string }
 
 // Touch reports whether the changes may alter an MPD. If they cannot, it need not be read.
 func (c *Changes) Touch(text []byte) bool {
-	return *c != Changes{Site: c.Site, Path: c.Path, Clock: c.Clock} || c.Clock && bytes.Contains(text, []byte(utc.Name)) ||
-		bytes.Contains(text, []byte("aurl")) || bytes.Contains(text, []byte("Certurl"))
+	return *c != Changes{Site: c.Site, Path: c.Path, Clock: c.Clock} || c.Clock != "" && bytes.Contains(text, []byte(utc.Name)) || c.UseSite(text)
+}
+
+// UseSite reports whether the changes may write the Site into an MPD.
+func (c *Changes) UseSite(text []byte) bool {
+	return c.Steering != "" || bytes.Contains(text, []byte("aurl")) || bytes.Contains(text, []byte("Certurl"))
 }
 
 // ErrNothingLeft says that all representations of a period exceed the limits.
@@ -201,8 +205,8 @@ func (w *rewriter) urls(e *element, foreign bool) {
 				w.replace(c.content, c.closing, w.absolute(w.Site, url)+w.query(url))
 			}
 		case "UTCTiming":
-			if url := c.attr("value"); w.Clock && w.Site != "" && strings.HasPrefix(url, utc.Name) { // it needs no token
-				url = w.Site + w.Path[:strings.LastIndexByte(w.Path, '/')+1] + url
+			if url := c.attr("value"); w.Clock != "" && strings.HasPrefix(url, utc.Name) { // it needs no token
+				url = w.Clock + w.Path[:strings.LastIndexByte(w.Path, '/')+1] + url
 				w.replace(c.end, c.end, `<UTCTiming schemeIdUri="`+escape(c.attr("schemeIdUri"))+`" value="`+escape(url)+`"/>`)
 			}
 			w.addToAttributes(c, foreign)

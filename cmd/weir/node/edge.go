@@ -317,6 +317,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	o.Streams = e.streams.Places
 	o.RenewWith = e.signer.Key
 	o.QueryVariables = func() bool { return e.live.get().Tokens.QueryVariables }
+	o.PublicURL = func() string { return e.live.get().PublicURL }
 	o.Log = e.log
 	o.Registerer = e.o.Registry
 	if e.playlists != nil {

@@ -39,6 +39,7 @@ type mpdText struct {
 	gzipped *rewrite.Zipped
 	plain   *template
 	tag     string
+	sited   bool // it may have URLs with the viewer's site
 }
 
 // steeringURL returns the relative URL of the steering manifest for a type of MPD.
@@ -48,7 +49,7 @@ func (w *Writer) steeringURL(form string) string { return w.server + "?" + DASHP
 // renditions have to be removed.
 func (w *Writer) personaliseMPD(ctx context.Context, resp *web.Response, v *Viewer) (made bool, err error) {
 	c := dash.Changes{Height: v.MaxQuality.Height, Bitrate: v.MaxQuality.Bitrate, Query: v.Token != "", Site: v.Site, Path: web.EscapePath(v.Path)}
-	c.Clock = !v.Forwarded // which would make every live MPD private
+	c.Clock = v.Clock
 	if v.Steered {
 		c.Steering, c.Pathway = w.steeringURL(DynamicMPD), w.pathway
 		copy(c.Pathways[:], v.Pathways)
@@ -91,7 +92,7 @@ func (w *Writer) personaliseMPD(ctx context.Context, resp *web.Response, v *View
 	} else {
 		resp.Body = filled{web.Bytes(nil), text.plain, "", fill}
 	}
-	if setRewrittenHeader(resp, text.tag); private || v.Forwarded {
+	if setRewrittenHeader(resp, text.tag); private || v.Forwarded && text.sited {
 		makePrivate(resp)
 	}
 	if v.Gzip {
@@ -127,6 +128,7 @@ func (w *Writer) rewriteMPD(ctx context.Context, t *playlistio.Text, key mpdKey)
 	if text == nil {
 		return made, size, err
 	}
+	made.sited = changes.UseSite(source)
 	marks := make([]rewrite.Mark, len(holes))
 	for i, at := range holes {
 		marks[i].At = at

@@ -75,6 +75,7 @@ type Viewer struct {
 	// These are for MPDs, some of whose URLs have to be absolute.
 	Site      string         // the scheme and host by which they reached the edge; "": not known
 	Forwarded bool           // Site may be from a header field that is not in the keys of caches
+	Clock     string         // the site for the time source, which depends on no such field; "": none
 	Prefix    string         // their token or link before Path, escaped
 	Steered   bool           // content steering is added
 	Pathways  []dash.Pathway // that it lists
