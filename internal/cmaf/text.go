@@ -16,7 +16,19 @@ func WriteTextInit(timescale uint32) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// WriteCue adds a cue to a sample of such a track. A sample has all cues that are shown during it.
+// TTML is the namespace of that format.
+const TTML = "http://www.w3.org/ns/ttml"
+
+// WriteTTMLInit is [WriteTextInit] for a track of TTML, each of whose samples is a document.
+func WriteTTMLInit(timescale uint32) ([]byte, error) {
+	segment := mp4.CreateEmptyInit()
+	segment.AddEmptyTrack(timescale, "subtitle", "und").Mdia.Minf.Stbl.Stsd.AddChild(mp4.NewStppBox(TTML, "", ""))
+	var out bytes.Buffer
+	err := segment.Encode(&out)
+	return out.Bytes(), err
+}
+
+// WriteCue adds a cue to a sample of a track of WebVTT. A sample has all cues that are shown during it.
 func WriteCue(sample *bytes.Buffer, id, settings, text string) error {
 	cue := &mp4.VttcBox{}
 	if id != "" {

@@ -16,6 +16,7 @@ type Listing struct {
 	Segments    Segments      // at least one
 	Events      []Event
 	Target      time.Duration // in whole seconds, to which the longest segment is rounded
+	BitRate     int64         // the peak in bits a second, where the source has measured it
 	Independent bool          // every segment can be decoded without those before it
 	KeyFrames   bool          // it is from [Seekable.KeyFrames]
 	Ended       bool          // no later listing has more
@@ -74,6 +75,7 @@ type Live struct {
 	Waits      bool          // requests can wait for the next segment or part
 	Updates    bool          // players can request only what has changed
 	Published  time.Time     // when the listing was
+	Depth      time.Duration // that the window has when it is full
 	Lead       time.Duration // by which the dates of the newest segments were ahead of the clock when they arrived
 	PartTarget time.Duration
 	Parts      [][]Part // of the last segments, as many as are still played by parts

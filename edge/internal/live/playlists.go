@@ -12,6 +12,7 @@ import (
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
+	"weir/internal/dash"
 	"weir/internal/web"
 	"weir/playlist"
 	"weir/token"
@@ -190,9 +191,9 @@ func (a *Playlists) Recorded(path string) bool {
 }
 
 // Hinted reports whether a playlist announces the object q (EXT-X-PRELOAD-HINT). Upstream holds
-// such a request until the object is published, or will not be (HLSbis 6.2.6).
+// such a request until the object is published, or will not be (HLSbis 6.2.6). A simple MPD announces all its slots.
 func (a *Playlists) Hinted(q *request.Target) bool {
-	return a != nil && (q.Class == cache.Segment || q.Class == cache.Init) && a.schedule.Hinted(q.Key)
+	return a != nil && (q.Class == cache.Segment || q.Class == cache.Init) && (dash.IsSlot(q.Path) || a.schedule.Hinted(q.Key))
 }
 
 // qualityOf returns the bit rate and height of a rendition, as its multivariant playlist says.

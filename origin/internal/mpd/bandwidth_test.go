@@ -10,7 +10,7 @@ import (
 // An edge adds the lowest audio to a video's bandwidth. Below the variant's, it would offer media that it then refuses.
 func TestVideoAndTheLowestAudioHaveTheBandwidthOfTheVariant(t *testing.T) {
 	audio := func(group string, rate int64) *track {
-		return &track{kind: cmaf.Audio, about: media.Alternative{Kind: media.Audio, Group: group}, runs: []*run{{format: &format{bitRate: rate}}}}
+		return &track{kind: cmaf.Audio, about: media.Alternative{Kind: media.Audio, Group: group}, bitRate: rate}
 	}
 	video := &track{kind: cmaf.Video, variant: media.Variant{Track: "v", Bandwidth: 900_000, Audio: "g"}}
 	d := document{tracks: []*track{video, audio("g", 384_000), audio("g", 128_000), audio("other", 64_000)}}

@@ -12,6 +12,7 @@ import (
 	"context"
 	"fmt"
 	"hash/maphash"
+	"path"
 	"slices"
 	"sync"
 	"time"
@@ -20,14 +21,17 @@ import (
 	"weir/internal/web"
 	"weir/origin/internal/hls"
 	"weir/origin/internal/response"
+	"weir/origin/internal/wvtt"
 	"weir/playlist"
 )
 
 const (
 	// Index is the name of the MPD in the directory of a title or a span.
 	Index = "index.mpd"
-	// Steady is the name of a channel's MPD without low latency.
+	// Steady is the name of the MPD for televisions: it has no low latency, and its subtitles are TTML.
 	Steady = "steady.mpd"
+	// Simple is the name of a channel's MPD with one period and segments of one duration.
+	Simple = "simple.mpd"
 	// MIMEType is its content type.
 	MIMEType = "application/dash+xml"
 
@@ -36,6 +40,9 @@ const (
 	// renderFor bounds a rendering, which may read from a bucket. What it has read is kept for the next.
 	renderFor = 30 * time.Second
 )
+
+// Is reports whether a name is that of an MPD.
+func Is(name string) bool { return name == Index || name == Steady || name == Simple }
 
 // Manifests keeps the newest MPD of each title and span. The zero value is empty.
 type Manifests struct {
@@ -55,7 +62,7 @@ type rendering struct {
 
 // Serve responds with the MPD of a selection.
 func (m *Manifests) Serve(ctx context.Context, req *web.Request, sel media.Selection, renderings response.Counter) (*web.Response, media.Caching, error) {
-	in, caching, err := list(ctx, sel)
+	in, caching, err := list(ctx, sel, path.Base(req.Path))
 	if err != nil {
 		return nil, caching, err
 	}
@@ -121,7 +128,9 @@ func (m *Manifests) resize(path string, r *rendering, bytes int) {
 
 // An input is all that an MPD depends on.
 type input struct {
-	sel media.Selection
+	sel  media.Selection
+	name string       // of the MPD
+	text *wvtt.Format // of its subtitles
 	*media.Presentation
 	listings []*media.Listing // those of the variants first
 }
@@ -132,7 +141,7 @@ func refuse(title, why string) error {
 }
 
 // list returns the presentation and its listings, and for how long caches may keep their MPD.
-func list(ctx context.Context, sel media.Selection) (*input, media.Caching, error) {
+func list(ctx context.Context, sel media.Selection, name string) (*input, media.Caching, error) {
 	p, caching, err := sel.Describe(ctx)
 	if err != nil {
 		return nil, caching, err
@@ -145,9 +154,12 @@ func list(ctx context.Context, sel media.Selection) (*input, media.Caching, erro
 			return nil, caching, err
 		}
 	}
-	in, missing := &input{sel: sel, Presentation: p}, response.Absent("not_yet", "there is no video or audio yet", response.Soon)
-	for i, name := range tracksOf(p) {
-		l, c, err := sel.List(ctx, name, media.Query{Steady: sel.Steady})
+	in, missing := &input{sel: sel, name: name, text: wvtt.WebVTT, Presentation: p}, response.Absent("not_yet", "there is no video or audio yet", response.Soon)
+	if name == Steady {
+		in.text = wvtt.TTML
+	}
+	for i, track := range tracksOf(p) {
+		l, c, err := sel.List(ctx, track, media.Query{Steady: name != Index})
 		switch status := web.StatusOf(err); {
 		case err == nil:
 			// The MPD of a video changes with its version, and that of a span that is not over with its end.
@@ -162,6 +174,9 @@ func list(ctx context.Context, sel media.Selection) (*input, media.Caching, erro
 	}
 	if len(in.listings) == 0 {
 		return nil, caching, missing
+	}
+	if name == Simple && (in.listings[0].Live == nil || sel.Scheme != media.Clear) {
+		return nil, caching, response.Absent("no_dash", "only a live channel without encryption has "+Simple+". Use "+Index, 10*time.Second)
 	}
 	return in, caching, nil
 }
@@ -195,7 +210,7 @@ func (in *input) version() uint64 {
 }
 
 func versionOf(l *media.Listing) uint64 {
-	sum := maphash.String(seed, fmt.Sprint(l.Track, l.Ended, l.Publishing, l.Target))
+	sum := maphash.String(seed, fmt.Sprint(l.Track, l.Ended, l.Publishing, l.Target, l.BitRate))
 	add := func(s *media.Segment) {
 		type facts struct {
 			sum, number, timeline uint64

@@ -130,7 +130,7 @@ func TestSetsSayWhatTheyAreFor(t *testing.T) {
 	says(t, sets[1], `id="hdr"`, `TransferCharacteristics" value="16"`)
 	says(t, sets[2], `lang="en-GB"`, "&#34;Told&#34; &lt;&amp;&gt;", `AudioPurposeCS:2007" value="1"`, `value="description"`, `value="alternate"`)
 	says(t, sets[3], `lang="de"`, `id="a-lo"`, `id="a-hi"`, `value="main"`)
-	says(t, sets[4], `"audio" mimeType`, `configuration:2011" value="6"`)
+	says(t, sets[4], `"audio" lang="und"`, `configuration:2011" value="6"`)
 }
 
 // Sizes with keys of their own are sets between which players may switch. Each key period is a period.
@@ -215,6 +215,7 @@ func TestALongSpanIsNotRead(t *testing.T) {
 	const n = 43200
 	x := newTitle(t, simple(), n, func(_ *media.Listing, s *media.Segment) {
 		s.Duration -= 1500 * time.Microsecond
+		s.Size = 12000 // which a DVR lists
 		s.Date = noon.Add(time.Duration(s.Number) * s.Duration)
 	})
 	_, text := x.player(t).Get("/"+Index, "")

@@ -12,7 +12,6 @@ import (
 	"weir/internal/cmaf"
 	"weir/internal/media"
 	"weir/origin/internal/response"
-	"weir/origin/internal/wvtt"
 )
 
 const (
@@ -53,6 +52,7 @@ type representation struct {
 	format   *format
 	segments []media.Segment
 	offset   time.Duration // the media time at the start of the period
+	grid     *grid         // nil: it lists its segments, and not slots
 }
 
 // document reads what the listings do not tell, and arranges the segments in periods.
@@ -265,7 +265,7 @@ func (d *document) fill(p *period) {
 		case r.format == nil:
 			x.segments = slices.Clone(x.segments)
 			for j, s := range x.segments {
-				x.segments[j] = wvtt.Of(s, p.Date.Add(-offset))
+				x.segments[j] = d.text.Of(s, p.Date.Add(-offset))
 			}
 			x.offset, x.format = offset, &format{tracks: x.segments[0].Init.Tracks, lead: &x.segments[0].Init.Tracks[0]}
 		case (r.lead() - newest.lead()).Abs() < oneClock: // one offset keeps the tracks in step

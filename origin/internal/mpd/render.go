@@ -19,14 +19,28 @@ const (
 	delaySegments = 4
 	// minLead is from how far on the dates of a channel count as off the clock.
 	minLead = 2 * time.Second
+
+	clockScheme = "urn:mpeg:dash:utc:http-iso:2014"
 )
 
 // render returns the text of the MPD.
 func (d *document) render() []byte {
-	w, lead := &writer{}, d.tracks[0]
-	w.b = append(w.b, `<?xml version="1.0" encoding="UTF-8"?>`+"\n"...)
-	profile := "urn:mpeg:dash:profile:isoff-live:2011"
-	body, zero, end := &writer{depth: 1}, millis(d.periods[0].Date), time.Duration(0)
+	if d.name == Simple {
+		return d.renderSimple()
+	}
+	if d.fitsDVB() {
+		if text, lists := d.renderPeriods(true); !lists && len(text) <= dvbBytes {
+			return text
+		}
+	}
+	text, _ := d.renderPeriods(false)
+	return text
+}
+
+// renderPeriods returns an MPD with all periods, and whether it has a SegmentList.
+func (d *document) renderPeriods(dvb bool) (text []byte, lists bool) {
+	lead := d.tracks[0]
+	body, zero, end := &writer{depth: 1, dvb: dvb}, millis(d.periods[0].Date), time.Duration(0)
 	if lead.Live != nil {
 		zero = time.Unix(0, 0)
 	}
@@ -39,10 +53,13 @@ func (d *document) render() []byte {
 		end = start + p.duration()
 		d.writePeriod(body, p, start, dated)
 	}
+	profiles := liveProfile
 	if body.lists {
-		profile = "urn:mpeg:dash:profile:isoff-main:2011"
+		profiles = mainProfile
+	} else if dvb {
+		profiles += "," + dvbProfiles
 	}
-	w.open("MPD").attr("xmlns", "urn:mpeg:dash:schema:mpd:2011").attr("profiles", profile)
+	w := newWriter(profiles)
 	if body.protected {
 		w.attr("xmlns:cenc", "urn:mpeg:cenc:2013").attr("xmlns:mspr", "urn:microsoft:playready").attr("xmlns:dashif", "https://dashif.org/CPS")
 	}
@@ -61,17 +78,23 @@ func (d *document) render() []byte {
 		w.date("availabilityStartTime", zero).date("publishTime", d.published())
 	}
 	if !d.ended && lead.Live != nil {
-		w.duration("timeShiftBufferDepth", max(lead.end().Sub(lead.segments[0].Date).Truncate(usual), (delaySegments+2)*usual))
+		w.duration("timeShiftBufferDepth", lead.depth())
+	}
+	if !d.ended && dvb {
+		w.duration("maxSegmentDuration", d.longest())
 	}
 	w.children()
 	d.writeService(w)
 	w.b = append(w.b, body.b...)
 	if !d.ended {
-		w.descriptor("UTCTiming", "urn:mpeg:dash:utc:http-iso:2014", utc.URL(d.lead()))
+		w.descriptor("UTCTiming", clockScheme, utc.URL(d.lead()))
 	}
 	w.close("MPD")
-	return w.b
+	return w.b, body.lists
 }
+
+// depth returns the timeShiftBufferDepth of a live track. It is that of a full window, since DVB forbids it to change.
+func (t *track) depth() time.Duration { return max(t.Live.Depth, (delaySegments+2)*t.Target) }
 
 // usual returns the median duration of the newest segments, in whole seconds.
 func (t *track) usual() time.Duration {
@@ -155,10 +178,7 @@ func (d *document) writePeriod(w *writer, p *period, start time.Duration, dated 
 	}
 	w.children()
 	d.writeEvents(w, p)
-	sets := d.setsOf(p)
-	for _, s := range sets {
-		d.writeSet(w, s, sets)
-	}
+	d.writeSets(w, p)
 	d.writeThumbnails(w)
 	w.close("Period")
 }

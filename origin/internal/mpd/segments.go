@@ -14,6 +14,10 @@ import (
 
 // writeSegments writes a SegmentTemplate, or a SegmentList for segments whose names fit none.
 func (d *document) writeSegments(w *writer, r *representation) {
+	if r.grid != nil {
+		writeSlots(w, r)
+		return
+	}
 	first := &r.segments[0]
 	template, number, fits := r.template()
 	name := "SegmentTemplate"

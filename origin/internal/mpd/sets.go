@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"math/big"
 	"regexp"
 	"slices"
 	"strconv"
@@ -17,7 +18,7 @@ const (
 	roleScheme  = "urn:mpeg:dash:role:2011"
 	cicpScheme  = "urn:mpeg:mpegB:cicp:"
 	clearKeyID  = "e2719d58-a985-b3c9-781a-b030af78d30e"
-	textBitRate = 1000
+	dolbyScheme = "tag:dolby.com,2014:dash:audio_channel_configuration:2011"
 )
 
 // A set is an AdaptationSet: representations that differ only in quality, and have one key.
@@ -33,6 +34,7 @@ type content struct {
 	kind, codec, videoRange          string
 	language, label, characteristics string
 	channels                         int
+	speakers                         uint16 // of E-AC-3
 	main, forced                     bool
 }
 
@@ -75,12 +77,15 @@ func (d *document) contentOf(r *representation) content {
 		}
 		is.main, is.language = first < 0 || d.Alternatives[first].Track == r.Track, cmp.Or(a.Language, lead.Language)
 		declared, _ := strconv.Atoi(strings.Split(a.Channels, "/")[0]) // 0 if it states none
-		is.channels = cmp.Or(declared, lead.Channels)
+		is.channels, is.speakers = cmp.Or(declared, lead.Channels), r.format.speakers
 	default:
 		is.main = a.Default
 	}
 	if is.language = strings.ReplaceAll(is.language, "_", "-"); !languageTag.MatchString(is.language) {
 		is.language = ""
+	}
+	if r.kind != cmaf.Video { // DASH-IF and DVB require one
+		is.language = cmp.Or(is.language, "und")
 	}
 	return is
 }
@@ -95,18 +100,34 @@ func (d *document) mixedLanguage(r *representation) string {
 	return ""
 }
 
+func (d *document) writeSets(w *writer, p *period) {
+	sets := d.setsOf(p)
+	for _, s := range sets {
+		d.writeSet(w, s, sets)
+	}
+}
+
 func (d *document) writeSet(w *writer, s *set, all []*set) {
 	w.open("AdaptationSet").number("id", int64(s.id)).attr("contentType", s.kind).attr("lang", s.language)
 	if s.kind == cmaf.Text {
 		w.attr("mimeType", "application/mp4")
 	} else {
-		w.attr("mimeType", s.kind+"/mp4").attr("segmentAlignment", "true")
+		w.attr("mimeType", s.kind+"/mp4")
+	}
+	w.attr("segmentAlignment", "true")
+	if s.kind == cmaf.Video {
+		s.writeLargest(w)
+	}
+	if w.dvb && !d.setFitsDVB(s) {
+		w.attr("profiles", liveProfile)
 	}
 	if d.Independent || s.kind != cmaf.Video {
 		w.number("startWithSAP", 1)
 	}
 	w.children()
-	if s.channels > 0 {
+	if s.speakers != 0 { // as DVB requires
+		w.descriptor("AudioChannelConfiguration", dolbyScheme, fmt.Sprintf("%04X", s.speakers))
+	} else if s.channels > 0 {
 		w.descriptor("AudioChannelConfiguration", "urn:mpeg:dash:23003:3:audio_channel_configuration:2011", strconv.Itoa(s.channels))
 	}
 	writeProtection(w, s.protection)
@@ -133,6 +154,21 @@ func (d *document) writeSet(w *writer, s *set, all []*set) {
 		d.writeRepresentation(w, r)
 	}
 	w.close("AdaptationSet")
+}
+
+// writeLargest adds what televisions choose a set of video by, as in section 3.2.4 of the DASH-IF's guidelines.
+func (s *set) writeLargest(w *writer) {
+	var width, height int
+	var rate float64
+	var shape string
+	for _, r := range s.lists {
+		x, y := r.size()
+		if across, down := r.pixel(); y > height { // whose width is rounded least
+			shape = ratio(x*across, y*down)
+		}
+		width, height, rate = max(width, x), max(height, y), max(rate, r.frameRate())
+	}
+	w.positive("maxWidth", width).positive("maxHeight", height).attr("maxFrameRate", frameRate(rate)).attr("par", shape)
 }
 
 // writeRoles says what a set is for, as in section 5.8.5.5 of ISO/IEC 23009-1.
@@ -219,37 +255,50 @@ func (d *document) writeRepresentation(w *writer, r *representation) {
 	for _, t := range r.format.tracks {
 		codecs = append(codecs, t.Codec)
 	}
-	lead := r.format.lead
 	w.open("Representation").attr("id", escapePath(r.Track)).number("bandwidth", d.bandwidth(r)).attr("codecs", strings.Join(codecs, ","))
-	w.positive("width", cmp.Or(r.variant.Width, lead.Width)).positive("height", cmp.Or(r.variant.Height, lead.Height))
-	if r.kind == cmaf.Video && len(codecs) == 1 { // with a rate, dash.js asks the browser in a way that refuses two codecs
-		w.attr("frameRate", frameRate(cmp.Or(r.variant.FrameRate, lead.FrameRate)))
+	if r.kind == cmaf.Video {
+		width, height := r.size()
+		w.positive("width", width).positive("height", height).attr("sar", ratio(r.pixel())).attr("frameRate", frameRate(r.frameRate()))
 	}
-	w.positive("audioSamplingRate", lead.SampleRate).children()
+	if r.format.picture.Interlaced {
+		w.attr("scanType", "interlaced")
+	}
+	w.positive("audioSamplingRate", r.format.lead.SampleRate).children()
 	d.writeSegments(w, r)
 	w.close("Representation")
 }
 
-// bandwidth returns the bits a second of a representation. That of a video is its variant's, less the lowest audio of
-// all, which edges add again for a limit of quality.
-func (d *document) bandwidth(r *representation) int64 {
-	switch {
-	case r.kind == cmaf.Text:
-		return textBitRate
-	case r.variant.Track == "" && r.kind == cmaf.Video:
-		return max(1, d.tracks[0].variant.Bandwidth)
-	case r.kind == cmaf.Audio && (r.variant.Track == "" || r.about.Track != ""):
-		return r.format.bitRate
+// size returns the pixels of a video.
+func (r *representation) size() (width, height int) {
+	return cmp.Or(r.variant.Width, r.format.lead.Width), cmp.Or(r.variant.Height, r.format.lead.Height)
+}
+
+// pixel returns the shape of a video's pixels. They are square, unless it says otherwise.
+func (r *representation) pixel() (across, down int) {
+	if p := &r.format.picture; p.PixelWidth > 0 && p.PixelHeight > 0 {
+		return int(p.PixelWidth), int(p.PixelHeight)
 	}
-	var audio int64
-	for _, t := range d.tracks {
-		if t.about.Kind == media.Audio && (r.kind == cmaf.Video || t.about.Group == r.variant.Audio) {
-			if i := slices.IndexFunc(t.runs, func(x *run) bool { return x.format != nil }); i >= 0 {
-				audio = min(cmp.Or(audio, math.MaxInt64), t.runs[i].format.bitRate)
-			}
-		}
+	return 1, 1
+}
+
+// frameRate returns the frames a second of a video; 0: they are not stated.
+func (r *representation) frameRate() float64 {
+	if len(r.format.tracks) > 1 { // with a rate, dash.js asks the browser in a way that refuses two codecs
+		return 0
 	}
-	return min(math.MaxUint32, max(1, r.variant.Bandwidth/4, r.variant.Bandwidth-audio))
+	return cmp.Or(r.variant.FrameRate, r.format.lead.FrameRate)
+}
+
+// ratio returns one such as 16:9, also for 854 by 480, whose width is rounded; "" if it is not known.
+func ratio(across, down int) string {
+	if across <= 0 || down <= 0 {
+		return ""
+	}
+	if math.Abs(float64(across)/float64(down)*9/16-1) < 0.005 {
+		return "16:9"
+	}
+	r := big.NewRat(int64(across), int64(down))
+	return r.Num().String() + ":" + r.Denom().String()
 }
 
 // frameRate returns a rate as a whole number or a fraction; "" if it is not known.

@@ -87,7 +87,11 @@ func (d *document) writeThumbnails(w *writer) {
 	if t == nil {
 		return
 	}
-	w.open("AdaptationSet").number("id", int64(len(d.tracks)+1)).attr("contentType", "image").attr("mimeType", t.mimeType).children()
+	w.open("AdaptationSet").number("id", int64(len(d.tracks)+1)).attr("contentType", "image").attr("mimeType", t.mimeType)
+	if w.dvb { // which has no images
+		w.attr("profiles", liveProfile)
+	}
+	w.children()
 	w.open("Representation").attr("id", "thumbnails").number("bandwidth", thumbnailBitRate).positive("width", t.grid.X*t.tile.X).positive("height", t.grid.Y*t.tile.Y).children()
 	w.descriptor("EssentialProperty", "http://dashif.org/guidelines/thumbnail_tile", fmt.Sprintf("%dx%d", t.grid.X, t.grid.Y))
 	w.open("SegmentTemplate").number("timescale", 1000).number("duration", t.lasts.Milliseconds())

@@ -1,10 +1,8 @@
 package mpd
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"sync"
@@ -24,6 +22,7 @@ type track struct {
 	segments []media.Segment   // all have dates
 	open     bool              // the last of them still grows
 	runs     []*run
+	bitRate  int64 // the peak of audio
 }
 
 // A run is a [media.Run] with those of its segments that are listed. Once it is measured, At is a presentation time, and
@@ -130,8 +129,24 @@ func (t *track) measure(ctx context.Context, sel media.Selection, all *inits) (e
 		t.kind = cmaf.Video
 	}
 	t.kind = cmp.Or(t.kind, cmaf.Audio)
+	if i := t.longestRun(); t.kind == cmaf.Audio && i >= 0 {
+		if t.bitRate = t.BitRate; t.bitRate == 0 {
+			t.bitRate, err = all.peak(ctx, sel, t, t.runs[i])
+		}
+	}
 	t.guess()
-	return nil
+	return err
+}
+
+// longestRun returns the index of the run with a format that has the most segments; -1: none has a format.
+func (t *track) longestRun() int {
+	longest := -1
+	for i, r := range t.runs {
+		if r.format != nil && (longest < 0 || len(r.segments) > len(t.runs[longest].segments)) {
+			longest = i
+		}
+	}
+	return longest
 }
 
 const (
@@ -200,19 +215,22 @@ func (r *run) spread(at time.Duration, stretch float64) {
 
 // A format is what the init segment and the first segment of a run say.
 type format struct {
-	tracks  []cmaf.Track
-	lead    *cmaf.Track // the video, or else the first
-	delay   int64       // ticks from the decode time of a segment to its earliest presentation time
-	bitRate int64       // of the audio
+	tracks []cmaf.Track
+	lead   *cmaf.Track // the video, or else the first
+	delay  int64       // ticks from the decode time of a segment to its earliest presentation time
+
+	picture  cmaf.Parameters // of video
+	speakers uint16          // of E-AC-3
 }
 
 // maxInits bounds the formats that are kept.
 const maxInits = 1 << 14
 
-// inits keeps the formats that were read.
+// inits keeps the formats that were read, and the bit rates of their segments.
 type inits struct {
-	mu  sync.Mutex // guards all
-	all map[initKey]*format
+	mu    sync.Mutex // guards what follows
+	all   map[initKey]*format
+	rates map[initKey]int64
 }
 
 type initKey struct {
@@ -263,9 +281,6 @@ func editShift(init []byte, id uint32) time.Duration {
 	return 0
 }
 
-// channelRate is the bits a second that are assumed for each channel of audio that states none.
-const channelRate = 64_000
-
 func parseFormat(raw []byte) *format {
 	init, err := cmaf.ParseInit(raw)
 	if err != nil {
@@ -280,9 +295,6 @@ func parseFormat(raw []byte) *format {
 	if f.lead == nil {
 		return nil
 	}
-	if _, box, _ := bytes.Cut(f.lead.Config, []byte("btrt")); len(box) >= 12 { // ISO 14496-12 8.5.2.2
-		f.bitRate = int64(max(binary.BigEndian.Uint32(box[4:]), binary.BigEndian.Uint32(box[8:])))
-	}
-	f.bitRate = cmp.Or(f.bitRate, channelRate*int64(max(1, f.lead.Channels)))
+	f.picture, f.speakers = f.lead.Picture(), f.lead.ChannelMap()
 	return f
 }

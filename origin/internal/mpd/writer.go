@@ -15,7 +15,14 @@ type writer struct {
 	b     []byte
 	depth int
 
+	dvb              bool // the MPD claims that profile
 	lists, protected bool // it has written a SegmentList, a ContentProtection
+}
+
+// newWriter returns one that has begun the start tag of an MPD.
+func newWriter(profiles string) *writer {
+	w := &writer{b: []byte(`<?xml version="1.0" encoding="UTF-8"?>` + "\n")}
+	return w.open("MPD").attr("xmlns", "urn:mpeg:dash:schema:mpd:2011").attr("profiles", profiles)
 }
 
 // open begins the start tag of an element. One of children, end and text ends it.

@@ -26,6 +26,7 @@ import (
 	"weir/origin/internal/mpd"
 	"weir/origin/internal/muxed"
 	"weir/origin/internal/response"
+	"weir/origin/internal/slot"
 	"weir/playlist"
 )
 
@@ -43,7 +44,7 @@ func (m *Mount) outputFor(name string, sel media.Selection) output {
 	switch _, seekable := sel.Source.(media.Seekable); {
 	case name == hls.Index, name == hls.Steady && sel.Steady:
 		return hls.Serve
-	case (name == mpd.Index || name == mpd.Steady && sel.Steady) && sel.Track == "":
+	case mpd.Is(name) && sel.Track == "":
 		return m.manifests.Serve
 	case name == hls.IFrames && seekable && sel.Track != "":
 		return hls.ServeIFrames
@@ -200,7 +201,7 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 	if inTrack && track != "" {
 		kind, base, sel.Track = response.MediaPlaylist, name, track
 	}
-	sel.Steady = (base == hls.Steady || base == mpd.Steady || base == progressive.Playlist) && strings.HasPrefix(sel.Title, "/"+Live+"/")
+	sel.Steady = (base == hls.Steady || base == progressive.Playlist) && strings.HasPrefix(sel.Title, "/"+Live+"/")
 	if file == progressive.Playlist && !muxed.Fits(ctx, sel) { // apps keep this URL for days, whatever becomes of the title
 		if sel.Steady {
 			return m.serve(ctx, req, sel, hls.Steady)
@@ -210,7 +211,7 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 	if render := m.outputFor(base, sel); render != nil {
 		if base == progressive.Whole || progressive.IsChunk(base) || progressive.IsSegment(base) {
 			kind = response.Segment
-		} else if base == mpd.Index || base == mpd.Steady {
+		} else if mpd.Is(base) {
 			kind = response.MPD
 		}
 		resp, caching, err := render(ctx, req, sel, m.Renderings)
@@ -223,8 +224,8 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 		kind = response.Part
 	}
 	f, kind, err := open(ctx, sel, track, name, kind)
-	if kind == response.Segment && web.StatusOf(err) == http.StatusNotFound && growing.Abandoned(ctx, sel, track, name) {
-		// Shaka goes on after a response without media, and repeats a request that fails.
+	if errors.Is(err, slot.ErrOver) || kind == response.Segment && web.StatusOf(err) == http.StatusNotFound && growing.Abandoned(ctx, sel, track, name) {
+		// After a response without media Shaka goes on, and FFmpeg stops. After a failure both keep requesting.
 		return kind, web.NewResponse(http.StatusNoContent, web.Bytes(nil), "Cache-Control", "no-store"), nil
 	} else if err != nil {
 		return kind, nil, err

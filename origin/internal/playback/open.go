@@ -2,11 +2,13 @@ package playback
 
 import (
 	"context"
+	"strings"
 
 	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/internal/growing"
 	"weir/origin/internal/response"
+	"weir/origin/internal/slot"
 	"weir/origin/internal/wvtt"
 )
 
@@ -14,6 +16,10 @@ import (
 func open(ctx context.Context, sel media.Selection, track, name string, kind response.Kind) (media.File, response.Kind, error) {
 	if wvtt.Is(name) {
 		f, err := wvtt.Open(ctx, sel, track, name)
+		return f, kind, err
+	}
+	if slot.Is(name) && sel.Scheme == media.Clear && strings.HasPrefix(sel.Title, "/"+Live+"/") {
+		f, err := slot.Open(ctx, sel, track, name)
 		return f, kind, err
 	}
 	f, err := sel.Open(ctx, track, name)

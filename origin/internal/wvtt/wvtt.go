@@ -1,6 +1,7 @@
-// Package wvtt gives every track of WebVTT segments a twin in fragmented MP4 (ISO/IEC 14496-30), for DASH.
+// Package wvtt gives every track of WebVTT segments twins in fragmented MP4 (ISO/IEC 14496-30), for DASH: one in WebVTT,
+// and one in TTML for televisions.
 //
-// Each segment has one twin with its number, which is made on request. A WebVTT file does not say which media times it
+// Each segment has a twin with its number, which is made on request. A WebVTT file does not say which media times it
 // covers, so the twin's name has the date of media time 0, and the segment's own date and duration tell the rest.
 package wvtt
 
@@ -23,8 +24,6 @@ import (
 
 const (
 	timescale   = 1000
-	prefix      = "wvtt-"
-	initName    = media.InitPrefix + "wvtt.mp4"
 	contentType = "application/mp4"
 	initLife    = 24 * time.Hour
 	maxFile     = 16 << 20
@@ -38,20 +37,35 @@ const (
 	maxStart    = 1 << 42          // milliseconds, which fit a time.Duration
 )
 
+// A Format is one in which there are twins.
+type Format struct {
+	prefix   string // of their names
+	init     *media.Init
+	header   func(timescale uint32) ([]byte, error)
+	fragment func(cues []timedtext.Cue, from, to time.Duration) ([]byte, error)
+}
+
+// The formats.
 var (
-	initSegment = &media.Init{Place: media.Place{Name: initName}, Tracks: []cmaf.Track{{ID: 1, Kind: cmaf.Text, Codec: "wvtt", Timescale: timescale}}}
-	// twinName has the date of media time 0, and the segment's epoch and number. Each twin has one spelling.
-	twinName = regexp.MustCompile(`^` + prefix + `(n?[1-9]\d{0,12}|0)-(?:([^-/]+)-)?(0|[1-9]\d{0,18})\.m4s$`)
+	WebVTT = &Format{"wvtt-", initOf("wvtt"), cmaf.WriteTextInit, fragment}
+	TTML   = &Format{"stpp-", initOf("stpp"), cmaf.WriteTTMLInit, ttmlFragment}
 )
+
+func initOf(codec string) *media.Init {
+	return &media.Init{Place: media.Place{Name: media.InitPrefix + codec + ".mp4"}, Tracks: []cmaf.Track{{ID: 1, Kind: cmaf.Text, Codec: codec, Timescale: timescale}}}
+}
+
+// twinName has the date of media time 0, and the segment's epoch and number. Each twin has one spelling.
+var twinName = regexp.MustCompile(`^[a-z]+-(n?[1-9]\d{0,12}|0)-(?:([^-/]+)-)?(0|[1-9]\d{0,18})\.m4s$`)
 
 // Of returns the twin of a segment, in a period in which the media time 0 of the video has the date zero. The segments of
 // a VOD title have to be from [Dated].
-func Of(s media.Segment, zero time.Time) media.Segment {
+func (x *Format) Of(s media.Segment, zero time.Time) media.Segment {
 	at := millis(zero)
 	s.Start = max(0, millis(s.Date)-at)
 	s.Timescale, s.Ticks = timescale, max(1, millis(s.End())-at-s.Start)
-	s.Epoch = strings.TrimSuffix(prefix+strings.Replace(strconv.FormatInt(at, 10), "-", "n", 1)+"-"+s.Epoch, "-")
-	s.Ext, s.Init, s.Place, s.Tags = ".m4s", initSegment, nil, nil
+	s.Epoch = strings.TrimSuffix(x.prefix+strings.Replace(strconv.FormatInt(at, 10), "-", "n", 1)+"-"+s.Epoch, "-")
+	s.Ext, s.Init, s.Place, s.Tags = ".m4s", x.init, nil, nil
 	return s
 }
 
@@ -71,15 +85,23 @@ func Dated(l *media.Listing) iter.Seq[media.Segment] {
 }
 
 // Is reports whether a name is that of a twin or of their init segment.
-func Is(name string) bool {
-	return name == initName || strings.HasPrefix(name, prefix) && twinName.MatchString(name)
+func Is(name string) bool { return formatOf(name) != nil }
+
+func formatOf(name string) *Format {
+	for _, x := range [...]*Format{WebVTT, TTML} {
+		if name == x.init.Name || strings.HasPrefix(name, x.prefix) && twinName.MatchString(name) {
+			return x
+		}
+	}
+	return nil
 }
 
 // Open returns a file for whose name [Is] is true.
 func Open(ctx context.Context, src media.Source, track, name string) (media.File, error) {
-	if name == initName {
-		raw, err := cmaf.WriteTextInit(timescale)
-		return media.File{Body: web.Bytes(raw), Segment: media.Segment{Init: initSegment}, Header: response.MediaHeader(contentType, name), Left: initLife}, err
+	x := formatOf(name)
+	if name == x.init.Name {
+		raw, err := x.header(timescale)
+		return media.File{Body: web.Bytes(raw), Segment: media.Segment{Init: x.init}, Header: response.MediaHeader(contentType, name), Left: initLife}, err
 	}
 	m := twinName.FindStringSubmatch(name)
 	zero, _ := strconv.ParseInt(strings.Replace(m[1], "n", "-", 1), 10, 64) // the pattern bounds both numbers
@@ -96,7 +118,7 @@ func Open(ctx context.Context, src media.Source, track, name string) (media.File
 	if err != nil {
 		return media.File{}, err
 	}
-	own, twin := f.Segment, Of(f.Segment, time.UnixMilli(zero))
+	own, twin := f.Segment, x.Of(f.Segment, time.UnixMilli(zero))
 	if text == "" || twin.Start > maxStart || own.Duration > maxDuration {
 		return media.File{}, response.NoFile(name, response.Soon)
 	}
@@ -115,7 +137,7 @@ func Open(ctx context.Context, src media.Source, track, name string) (media.File
 			break
 		}
 	}
-	data, err := fragment(shown.Cues, from, to)
+	data, err := x.fragment(shown.Cues, from, to)
 	if err != nil {
 		return media.File{}, fmt.Errorf("make %s/%s: %w", track, name, err)
 	}

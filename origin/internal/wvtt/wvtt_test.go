@@ -75,7 +75,7 @@ func (x *track) twins(t *testing.T, start time.Duration) (all []string) {
 		return p
 	}
 	for s := range segments {
-		s = Of(s, zero)
+		s = WebVTT.Of(s, zero)
 		init, err := cmaf.ParseInit(read(s.Init.Name))
 		if err != nil || init.Tracks[0].Codec != "wvtt" || init.Tracks[0].Timescale != s.Timescale {
 			t.Fatalf("the init segment has %+v, %v", init, err)
