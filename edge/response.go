@@ -90,6 +90,7 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 		e.access.Renew(resp, &q.Request, now)
 	}
 	e.setMinRate(q, resp)
+	hideLengthFromVLC(req, q, resp)
 	recorded := q.Class != cache.Playlist && e.live.Recorded(q.Path)
 	if sliced || recorded && q.Class == cache.Segment {
 		e.access.MarkReplay(&q.Request, now)

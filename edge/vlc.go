@@ -1,0 +1,35 @@
+package edge
+
+import (
+	"net/http"
+	"strings"
+
+	"weir/cache"
+	model "weir/internal/media"
+	"weir/internal/web"
+)
+
+// hideLengthFromVLC has a segment under aes-128 sent to VLC without a Content-Length.
+//
+// VLC 3 removes the padding of AES-128 only from a block that it knows to be the last. With a length, its downloader learns
+// that a moment after it has passed the block on, and the demuxer is often quicker, above all with the small segments of
+// audio. The padding then lies between the boxes of MP4, and the track never plays again. Without a length, the short read
+// of the last block tells it in time.
+func hideLengthFromVLC(req *web.Request, q *parsedRequest, resp *web.Response) {
+	const mark = "." + string(model.AES128) + "-"
+	if q.Class != cache.Segment || !strings.Contains(q.Path, mark) || !strings.Contains(req.Header.Get("User-Agent"), "LibVLC/3.") {
+		return
+	}
+	if req.Method == http.MethodGet && resp.Status == http.StatusOK && resp.Body != nil {
+		resp.Body = unsized{resp.Body}
+	}
+}
+
+// An unsized is a body that does not tell its length.
+type unsized struct{ web.Body }
+
+// Len implements [web.Body].
+func (unsized) Len() int64 { return -1 }
+
+// File implements [web.Body]: sendfile cannot frame chunks.
+func (unsized) File(int64) (fd uintptr, pos, n int64, ok bool) { return 0, 0, 0, false }
