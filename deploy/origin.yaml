@@ -451,8 +451,9 @@ channels:
     # The RTMP, RTMPS, SRT or UDP targets that the channel is pushed on to. Set them
     # only below a channel's name. See docs/restreaming.md. (live)
     #outputs: [rtmp://live.example/app/KEY, "udp://239.1.1.1:5000"]
-    # How viewers receive the channel: none, cbcs (HLS and DASH), cenc, or aes-128 (only
-    # HLS). Its past and its assets are encrypted too. See docs/encryption.md. (live)
+    # How viewers receive the channel: none, aes-128 (only HLS), cbcs, cenc, or cbcs-cenc
+    # (cbcs in HLS, cenc in DASH). Its past and its assets are encrypted too. See
+    # docs/encryption.md. (live)
     encryption: none
     # If true, the outputs of an encrypted channel run. They are not encrypted. (live)
     clear_outputs: false
@@ -570,7 +571,7 @@ vod:
   # source, only files with Dolby or more than two channels get one. (live)
   surround: source
   # How viewers receive the VOD titles and assets that have no setting of their own:
-  # none, cbcs, cenc or aes-128. See docs/encryption.md. (live)
+  # none, aes-128, cbcs, cenc or cbcs-cenc. See docs/encryption.md. (live)
   encryption: none
   # How many pieces a machine encodes at once, each with one FFmpeg on one core. 0
   # means one for each core, as far as the memory that media leave allows 1 GiB for

@@ -29,7 +29,7 @@ type channelAddCmd struct {
 	Pair          bool     `help:"In a fleet: place it on a pair of origins."`
 	DVR           string   `name:"dvr" placeholder:"DURATION" help:"How far back viewers can go, as in 2h."`
 	Title         string   `placeholder:"TEXT" help:"What apps call it."`
-	Encryption    string   `placeholder:"SCHEME" complete:"none,cbcs,cenc,aes-128" help:"How viewers receive it: cbcs, cenc, aes-128 or none."`
+	Encryption    string   `placeholder:"SCHEME" complete:"none,cbcs,cenc,cbcs-cenc,aes-128" help:"How viewers receive it: cbcs, cenc, cbcs-cenc, aes-128 or none."`
 	Set           []string `sep:"none" placeholder:"KEY=VALUE" help:"Any other key of a channel in the config file, as in low_latency=false or 'tags=[News, UK]'. May be repeated."`
 	operatorFlags `embed:""`
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
+	"time"
 
 	"weir/internal/api"
 )
@@ -13,6 +15,7 @@ type encryptionCmd struct {
 	List  encryptionListCmd  `cmd:"" help:"List the channels and videos that are encrypted, and why."`
 	Set   encryptionSetCmd   `cmd:"" help:"Set the encryption of a channel, a video, a series, or all."`
 	Reset encryptionResetCmd `cmd:"" help:"Take such a setting back, so that the default holds."`
+	Keys  encryptionKeysCmd  `cmd:"" help:"List the key IDs of a channel or a video."`
 }
 
 type encryptionListCmd struct {
@@ -66,7 +69,7 @@ func (c *encryptionSubject) set(ctx context.Context, e env, scheme string) error
 }
 
 type encryptionSetCmd struct {
-	Scheme            string `arg:"" enum:"none,cbcs,cenc,aes-128" help:"cbcs for HLS and DASH, cenc, aes-128 for HLS alone, or none."`
+	Scheme            string `arg:"" enum:"none,cbcs,cenc,cbcs-cenc,aes-128" help:"cbcs or cenc for HLS and DASH, cbcs-cenc for cbcs in HLS and cenc in DASH, aes-128 for HLS alone, or none."`
 	encryptionSubject `embed:""`
 }
 
@@ -90,3 +93,33 @@ type encryptionResetCmd struct {
 
 // Run implements the command.
 func (c *encryptionResetCmd) Run(ctx context.Context, e env) error { return c.set(ctx, e, "") }
+
+type encryptionKeysCmd struct {
+	Channel       string `xor:"subject" channel:"" placeholder:"NAME" help:"A channel, with the keys that it has now and will have next."`
+	Video         string `xor:"subject" placeholder:"NAME" help:"A VOD title or an asset."`
+	operatorFlags `embed:""`
+}
+
+// Run implements the command.
+func (c *encryptionKeysCmd) Run(ctx context.Context, e env) error {
+	kind, name := "channels", c.Channel
+	if c.Video != "" {
+		kind, name = "videos", c.Video
+	} else if name == "" {
+		return usageError{errors.New("say whose keys: --channel NAME or --video NAME")}
+	}
+	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.ContentKeys, error) { return a.ContentKeys(ctx, kind, name) }, printContentKeys)
+}
+
+func printContentKeys(e env, all api.ContentKeys) error {
+	t := newTable()
+	t.line("KEY ID", "SCHEME", "TRACKS", "UNTIL")
+	for _, key := range all.Keys {
+		until := "-"
+		if !key.Until.IsZero() {
+			until = key.Until.Format(time.RFC3339)
+		}
+		t.line(key.ID, key.Scheme, strings.Join(key.Tracks, ","), until)
+	}
+	return t.print(e.out)
+}

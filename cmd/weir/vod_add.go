@@ -25,7 +25,7 @@ type vodAddCmd struct {
 	Ladder         string `placeholder:"LADDER" help:"Renditions: 720p is that and all below it, 720p:3Mbit/s,360p just these (default: the origin's vod.ladder)."`
 	api.JobOptions `embed:""`
 	Replace        bool   `help:"Replace a VOD title of that name. Viewers who watch it play on."`
-	Encryption     string `placeholder:"SCHEME" complete:"none,cbcs,cenc,aes-128" help:"How viewers receive it from its first moment on: cbcs, cenc, aes-128 or none (default: what its name has, or vod.encryption)."`
+	Encryption     string `placeholder:"SCHEME" complete:"none,cbcs,cenc,cbcs-cenc,aes-128" help:"How viewers receive it from its first moment on: cbcs, cenc, cbcs-cenc, aes-128 or none (default: what its name has, or vod.encryption)."`
 	NoWait         bool   `help:"Return as soon as the file is uploaded."`
 
 	operatorFlags `embed:""`

@@ -31,7 +31,7 @@ type Film struct {
 	Poster       bool      `json:"poster,omitempty"`        // True if it has poster.jpg beside its playlist.
 	Made         time.Time `json:"made"`                    // When it was made.
 
-	Encryption string `json:"encryption,omitempty" enum:"cbcs,cenc,aes-128"` // How it is encrypted, if it is.
+	Encryption string `json:"encryption,omitempty" enum:"cbcs,cenc,cbcs-cenc,aes-128"` // How it is encrypted, if it is.
 }
 
 // A JobRequest starts the job that makes a VOD title. The source is uploaded afterwards.
@@ -47,7 +47,7 @@ type JobRequest struct {
 	JobOptions
 	Replace bool `json:"replace,omitempty"` // True replaces a title of that name, and its job.
 	// How the title is encrypted. That is set before the job starts, and stays for the name. Without it, the name keeps its setting.
-	Encryption string `json:"encryption,omitempty" enum:"none,cbcs,cenc,aes-128"`
+	Encryption string `json:"encryption,omitempty" enum:"none,cbcs,cenc,cbcs-cenc,aes-128"`
 }
 
 // A JobState is the step that a job is at, or how it ended.

@@ -134,7 +134,7 @@ func vodOperations() []Operation {
 				optional("loudness", 0, "The loudness to which each audio track is levelled, from -40 to -10 LUFS."),
 				optional("surround", "", "The codec of a second audio group: source, ac3 or eac3."),
 				optional("replace", false, "True replaces a title of that name, and its job."),
-				optional("encryption", "", "How the title is encrypted: none, cbcs, cenc or aes-128. Without it, the name keeps its setting."),
+				optional("encryption", "", "How the title is encrypted: none, cbcs, cenc, cbcs-cenc or aes-128. Without it, the name keeps its setting."),
 			}, Body: file, Responses: []Response{{202, Job{}, "The job that makes the title."}}},
 		{ID: "removeVOD", Route: "DELETE /api/v1/vod/{name}", Summary: "Remove a VOD title or an asset",
 			Description: "Its playlists get 410, though caches may keep them for an hour. Its media stay for as long as it plays.",
@@ -187,7 +187,12 @@ func encryptionOperations() []Operation {
 			Operation{ID: "set" + k.id + "Encryption", Route: "PUT" + path, Summary: "Set the encryption of " + k.what, Body: EncryptionRequest{}, Responses: ok(Encryption{})},
 			Operation{ID: "reset" + k.id + "Encryption", Route: "DELETE" + path, Summary: "Take back the encryption of " + k.what, Responses: ok(Encryption{})})
 	}
-	return all
+	return append(all,
+		Operation{ID: "listChannelKeys", Route: "GET /api/v1/encryption/channels/{name}/keys", Summary: "List the key IDs of a channel",
+			Description: "The list has up to 100 key periods of each scheme. It ends with the last keys that are known and start within an hour.",
+			Query:       []Parameter{optional("from", time.Time{}, "The date of the first segments. The default is now.")}, Responses: ok(ContentKeys{})},
+		Operation{ID: "listVideoKeys", Route: "GET /api/v1/encryption/videos/{name}/keys", Summary: "List the key IDs of a VOD title or an asset",
+			Description: "weir fetches a vendor's keys for this, if no viewer has needed them yet.", Responses: ok(ContentKeys{})})
 }
 
 func scheduleOperations() []Operation {
@@ -408,6 +413,7 @@ func Reasons() []Reason {
 		{"no_origin", "503", "The node that has the channel cannot be reached."},
 		{"peer", "503", "The other origin of the pair cannot be reached."},
 		{"storage", "503", "The store of VOD titles cannot be reached. /-/ready says why."},
+		{"content_key", "503", "A title has no key. /-/ready says why."},
 		{"disk", "503", "The disk has failed, or is behind."},
 		{"copying", "503", "The asset is still being copied from the archive."},
 		{"disk_full", "507", "The disk is full. See store.keep_free."},

@@ -86,7 +86,7 @@ type Channel struct {
 	Tags     []string `json:"tags,omitempty"`     // Its groups in the catalogue.
 	Warning  string   `json:"warning,omitempty"`  // In the response to a change, why a restart would forget that change.
 
-	Encryption string `json:"encryption,omitempty" enum:"cbcs,cenc,aes-128"` // How it is encrypted, if it is.
+	Encryption string `json:"encryption,omitempty" enum:"cbcs,cenc,cbcs-cenc,aes-128"` // How it is encrypted, if it is.
 }
 
 // The roles of an origin of a pair, for one channel.
@@ -227,9 +227,9 @@ type Asset struct {
 	Renditions []string  `json:"renditions"` // The names of its renditions.
 	Made       time.Time `json:"made"`       // When it was made.
 
-	CatalogTitle string `json:"catalog_title,omitempty"`                       // In a list that is searched or paged: the title that apps show.
-	Hidden       bool   `json:"hidden,omitempty"`                              // In such a list: apps do not list it.
-	Encryption   string `json:"encryption,omitempty" enum:"cbcs,cenc,aes-128"` // How it is encrypted, if it is.
+	CatalogTitle string `json:"catalog_title,omitempty"`                                 // In a list that is searched or paged: the title that apps show.
+	Hidden       bool   `json:"hidden,omitempty"`                                        // In such a list: apps do not list it.
+	Encryption   string `json:"encryption,omitempty" enum:"cbcs,cenc,cbcs-cenc,aes-128"` // How it is encrypted, if it is.
 }
 
 // The responses that are lists.

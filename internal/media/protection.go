@@ -16,9 +16,23 @@ const (
 	CBCS   Scheme = "cbcs"
 	CENC   Scheme = "cenc"
 	AES128 Scheme = "aes-128"
+	// Both is a setting of titles, and no scheme of any file: they have CBCS in HLS and CENC in DASH, each with its own keys.
+	Both Scheme = "cbcs-cenc"
 )
 
-// A Policy returns the scheme that holds for a title now. A title is a path such as /live/news or /vod/sintel. The
+// Each returns the schemes that files have under a setting, that of HLS first. It returns none for Clear, and for a setting
+// of a later release.
+func (s Scheme) Each() []Scheme {
+	switch s {
+	case Both:
+		return []Scheme{CBCS, CENC}
+	case CBCS, CENC, AES128:
+		return []Scheme{s}
+	}
+	return nil
+}
+
+// A Policy returns the setting that holds for a title now. A title is a path such as /live/news or /vod/sintel. The
 // policy is asked for each request of a viewer, and after an error nothing of the title is served.
 type Policy func(ctx context.Context, title string) (Scheme, error)
 
@@ -103,7 +117,7 @@ func CutMark(name string) (clear string, scheme Scheme, id KeyID) {
 	return name, Clear, KeyID{}
 }
 
-// EncryptionField names the scheme in each response of a protected title. By it an edge tells them from what an origin
+// EncryptionField names the setting in each response of a protected title. By it an edge tells them from what an origin
 // sends that does not know the setting yet.
 const EncryptionField = "Weir-Encryption"
 

@@ -31,8 +31,10 @@ const (
 // each calls f for the channels that need a vendor's keys, some at a time, and reports whether all calls succeeded.
 func (v *vendor) each(ctx context.Context, s *secret, channels map[string]media.Scheme, f func(stream) error) bool {
 	streams := map[stream]bool{}
-	for title, scheme := range channels {
-		streams[stream{s.id, title, scheme}] = true
+	for title, setting := range channels {
+		for _, scheme := range setting.Each() {
+			streams[stream{s.id, title, scheme}] = true
+		}
 	}
 	v.mu.Lock()
 	maps.DeleteFunc(v.watched, func(t stream, at time.Time) bool { return time.Since(at) > watchedFor || t.secret != s.id })

@@ -59,7 +59,7 @@ type Options struct {
 	// HasMetPeer reports false until the origin has heard the other one of its pair. A write to empty Records would then
 	// make them foreign to the peer's.
 	HasMetPeer func() bool
-	// Channels returns the schemes of the running channels that are encrypted, by their titles.
+	// Channels returns the settings of the running channels that are encrypted, by their titles.
 	Channels func(context.Context) map[string]media.Scheme
 	// Keeps returns for how long a channel's media are kept.
 	Keeps func(title string) time.Duration
@@ -135,9 +135,11 @@ func (k *Keys) Run(ctx context.Context) error {
 			k.vendor.fetchAhead(ctx, k.plan.Load(), s, channels)
 			report(k.vendor.dropOld(ctx, s))
 			now, _ := k.plan.Load().at(time.Now().Unix())
-			for title, scheme := range channels {
-				if k.isVendors(k.plan.Load(), now, scheme) && len(k.vendor.setsOf(stream{s.id, title, scheme})) == 0 {
-					unserved[title] = "the key server (drm.key_server) has not sent its first key"
+			for title, setting := range channels {
+				for _, scheme := range setting.Each() {
+					if k.isVendors(k.plan.Load(), now, scheme) && len(k.vendor.setsOf(stream{s.id, title, scheme})) == 0 {
+						unserved[title] = "the key server (drm.key_server) has not sent its first key for " + string(scheme)
+					}
 				}
 			}
 		} else if fault := k.fault.Load(); fault != nil {

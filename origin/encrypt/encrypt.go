@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"path"
 	"strings"
 	"time"
 
@@ -51,18 +52,27 @@ func New(policy media.Policy, keys media.Keys, reg prometheus.Registerer) *Encry
 		files: cache{limit: 32 << 20}, inits: cache{limit: 4 << 20}, reading: semaphore.NewWeighted(maxFile)}
 }
 
-// Protect returns the selection as viewers receive it. A nil Encrypter protects nothing.
-func (e *Encrypter) Protect(ctx context.Context, sel media.Selection) (_ media.Selection, err error) {
+// Protect returns the selection as viewers of HLS receive it. A nil Encrypter protects nothing.
+func (e *Encrypter) Protect(ctx context.Context, sel media.Selection) (media.Selection, error) {
+	return e.ProtectFile(ctx, sel, hls.Index)
+}
+
+// ProtectFile is [Encrypter.Protect] for a viewer who requests a file, whose name decides between a title's two schemes.
+func (e *Encrypter) ProtectFile(ctx context.Context, sel media.Selection, file string) (media.Selection, error) {
 	if e == nil || media.IsInternal(ctx) {
 		return sel, nil
 	}
 	// The path of a video's source goes on with its version.
 	elements := strings.SplitN(sel.Title, "/", 4)
 	title := strings.Join(elements[:min(3, len(elements))], "/")
-	if sel.Scheme, err = e.policy(ctx, title); err != nil || sel.Scheme == media.Clear {
+	setting, err := e.policy(ctx, title)
+	if err != nil || setting == media.Clear {
 		return sel, err
 	}
-	s := source{Encrypter: e, title: title, dir: sel.Title, scheme: sel.Scheme, clear: sel.Whole, whole: sel.Whole}
+	if sel.Scheme, err = schemeOf(title, setting, file); err != nil {
+		return sel, err
+	}
+	s := source{Encrypter: e, title: title, dir: sel.Title, setting: setting, scheme: sel.Scheme, clear: sel.Whole, whole: sel.Whole}
 	if _, s.stored = sel.Whole.(hls.Stored); s.stored {
 		sel.Source = folder{&s}
 		sel.Whole = sel.Source
@@ -77,14 +87,32 @@ func (e *Encrypter) Protect(ctx context.Context, sel media.Selection) (_ media.S
 	return sel, nil
 }
 
+// schemeOf returns the scheme in which a title with a setting serves a file.
+func schemeOf(title string, setting media.Scheme, file string) (media.Scheme, error) {
+	switch setting {
+	case media.CBCS, media.CENC, media.AES128:
+		return setting, nil
+	case media.Both:
+		if _, named, _ := media.CutMark(file); named == media.CENC || path.Ext(file) == ".mpd" {
+			return media.CENC, nil
+		}
+		return media.CBCS, nil
+	}
+	return setting, refusal(reasonCannot, "%s is not served, because this origin does not know its encryption %s: upgrade the origin, or set another", title, response.Quote(string(setting)))
+}
+
 // Check says why the clear source of a title cannot be encrypted as the policy has it. It returns nil if it can, and if
 // the source has nothing to list now.
 func (e *Encrypter) Check(ctx context.Context, title string, src media.Source) error {
-	scheme, err := e.policy(ctx, title)
-	if err != nil || scheme == media.Clear {
+	setting, err := e.policy(ctx, title)
+	if err != nil || setting == media.Clear {
 		return err
 	}
-	s := source{Encrypter: e, title: title, dir: title, scheme: scheme, clear: src, whole: src, quiet: true}
+	scheme, err := schemeOf(title, setting, hls.Index) // what cbcs can encrypt, cenc can
+	if err != nil {
+		return err
+	}
+	s := source{Encrypter: e, title: title, dir: title, setting: setting, scheme: scheme, clear: src, whole: src, quiet: true}
 	_, s.stored = src.(hls.Stored)
 	p, _, err := src.Describe(ctx)
 	if err != nil {
@@ -98,9 +126,19 @@ func (e *Encrypter) Check(ctx context.Context, title string, src media.Source) e
 	return nil
 }
 
+// SettingOf returns the setting by which a selection is protected.
+func SettingOf(sel media.Selection) media.Scheme {
+	if s, ok := sel.Whole.(interface{ titleSetting() media.Scheme }); ok {
+		return s.titleSetting()
+	}
+	return sel.Scheme
+}
+
+func (s *source) titleSetting() media.Scheme { return s.setting }
+
 // RefuseOutput stands in for an output whose format cannot be encrypted.
 func RefuseOutput(_ context.Context, _ *web.Request, sel media.Selection, _ response.Counter) (*web.Response, media.Caching, error) {
-	return nil, media.Caching{}, refusal(reasonClear, "%s is encrypted (encryption: %s), and this format cannot be: play index.m3u8", sel.Title, sel.Scheme)
+	return nil, media.Caching{}, refusal(reasonClear, "%s is encrypted (encryption: %s), and this format cannot be: play index.m3u8", sel.Title, SettingOf(sel))
 }
 
 func refusal(reason, format string, args ...any) error {
@@ -110,9 +148,10 @@ func refusal(reason, format string, args ...any) error {
 // A source is a title, or a span of it, as viewers receive it under a scheme.
 type source struct {
 	*Encrypter
-	title        string // that keys belong to
-	dir          string // the path of whole
-	scheme       media.Scheme
+	title        string       // that keys belong to
+	dir          string       // the path of whole
+	setting      media.Scheme // of the title
+	scheme       media.Scheme // of what this source lists and opens
 	clear, whole media.Source // the first describes and lists, and the second has the files
 	stored       bool         // they are [hls.Stored]
 	quiet        bool         // it is for no viewer
@@ -133,7 +172,7 @@ func (s *source) cannot(track string, why error) error {
 		s.metrics.failures.Inc()
 		s.faults.Of("cannot encrypt", s.title).Error(s.Log, "a title is not served, because it cannot be encrypted", "path", s.title, "rendition", track, "error", why)
 	}
-	return refusal(reasonCannot, "%s is not served, because its rendition %s cannot be encrypted (encryption: %s): %v", s.title, response.Quote(track), s.scheme, why)
+	return refusal(reasonCannot, "%s is not served, because its rendition %s cannot be encrypted (encryption: %s): %v", s.title, response.Quote(track), s.setting, why)
 }
 
 // key returns the key for a segment of a type and a KeyDate, and until when later segments have it too; zero: for ever.

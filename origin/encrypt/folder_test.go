@@ -163,3 +163,49 @@ func TestAudioChangesKeysWithItsVideo(t *testing.T) {
 		}
 	}
 }
+
+// described is a folder with a presentation.
+type described struct {
+	folder
+	variants []media.Variant
+}
+
+func (d described) Describe(context.Context) (*media.Presentation, media.Caching, error) {
+	return &media.Presentation{Variants: d.variants}, media.Caching{}, nil
+}
+
+// Apple's players show these frames while a viewer seeks in a video.
+func TestAFolderKeepsItsIFramePlaylists(t *testing.T) {
+	video, err := bench.NewSource("hi")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const list = "#EXT-X-MAP:URI=\"init.mp4\"\n#EXTINF:2,\n0.m4s\n"
+	framed := media.Variant{Track: "v.m3u8", KeyFrameBandwidth: 9000, Codecs: "avc1.42c00a,mp4a.40.2"}
+	sel := protect(t, media.CBCS, "/vod/v/1", described{
+		folder{"v.m3u8": list, "other.m3u8": list, "init.mp4": string(video.Init()), "0.m4s": string(video.MP4(0, 1))},
+		[]media.Variant{framed, framed, {Track: "other.m3u8"}},
+	})
+	p, _, err := sel.Describe(t.Context())
+	if err != nil || !slices.Equal(p.KeyFrames, []media.Variant{{Track: "v.m3u8", Bandwidth: 9000, Codecs: "avc1.42c00a"}}) {
+		t.Fatalf("%+v, %v", p, err)
+	}
+	if _, _, err := sel.Source.(media.Seekable).KeyFrames("other.m3u8"); web.StatusOf(err) != http.StatusNotFound {
+		t.Errorf("a track without I-frames: %v", err)
+	}
+	l, _, err := sel.Source.(media.Seekable).KeyFrames("v.m3u8")
+	if err != nil || !l.KeyFrames || !l.Ended {
+		t.Fatalf("%+v, %v", l, err)
+	}
+	read := func(s media.Segment) []byte {
+		data, err := media.Read(t.Context(), sel, "v.m3u8", s.Where())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return data
+	}
+	frame, whole := read(slices.Collect(l.Segments.All())[0]), read(segments(t, sel, "v.m3u8")[0])
+	if len(frame) == len(whole) || !bytes.HasPrefix(whole, frame) || !bytes.Contains(frame, []byte("senc")) {
+		t.Errorf("the frame has %d of the segment's %d bytes, or others", len(frame), len(whole))
+	}
+}

@@ -93,7 +93,7 @@ func (s *source) read(ctx context.Context, track, name string) (none media.File,
 
 // refuse refuses a name that is not listed under the title's scheme.
 func (s *source) refuse(name string) error {
-	return refusal(reasonClear, "%s is encrypted (encryption: %s), and does not list %s: load its playlist again", s.title, s.scheme, response.Quote(name))
+	return refusal(reasonClear, "%s is encrypted (encryption: %s), and does not list %s: load its playlist again", s.title, s.setting, response.Quote(name))
 }
 
 // isExtra reports whether a name is that of subtitles, chapters or a picture.

@@ -51,10 +51,10 @@ func ParseScheme(text string) (media.Scheme, error) {
 	switch s := media.Scheme(text); s {
 	case api.NoEncryption:
 		return media.Clear, nil
-	case media.CBCS, media.CENC, media.AES128:
+	case media.CBCS, media.CENC, media.Both, media.AES128:
 		return s, nil
 	}
-	return media.Clear, api.Invalid("encryption", "%.40q is not allowed: allowed are none, cbcs, cenc, aes-128", text)
+	return media.Clear, api.Invalid("encryption", "%.40q is not allowed: allowed are none, cbcs, cenc, cbcs-cenc, aes-128", text)
 }
 
 // SchemeName undoes [ParseScheme].
@@ -190,9 +190,9 @@ func (p *Policy) change(edit func(*settings)) {
 	p.current.Store(s)
 }
 
-// stronger returns the verdict whose scheme more DRM systems can use, or else the first.
+// stronger returns the verdict whose setting more DRM systems and devices can use, or else the first.
 func stronger(a, b Verdict) Verdict {
-	order := []media.Scheme{media.CBCS, media.CENC, media.AES128, media.Clear}
+	order := []media.Scheme{media.Both, media.CBCS, media.CENC, media.AES128, media.Clear}
 	if slices.Index(order, b.Scheme) < slices.Index(order, a.Scheme) { // one of a later release is first, and is refused
 		return b
 	}

@@ -48,7 +48,7 @@ type FilmListing struct {
 	Poster      string   `yaml:"poster" kind:"text"`
 	Tags        []string `yaml:"tags" kind:"text" words:"true"`
 	Hidden      bool     `yaml:"hidden"`
-	Encryption  string   `yaml:"encryption" enum:"none,cbcs,cenc,aes-128" json:",omitempty"`
+	Encryption  string   `yaml:"encryption" enum:"none,cbcs,cenc,cbcs-cenc,aes-128" json:",omitempty"`
 }
 
 // A Programme is on once, or on some days of each week.

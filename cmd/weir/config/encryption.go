@@ -11,7 +11,7 @@ import (
 
 // Protection is whether a channel is encrypted.
 type Protection struct {
-	Encryption   string `yaml:"encryption" enum:"none,cbcs,cenc,aes-128" live:"true"`
+	Encryption   string `yaml:"encryption" enum:"none,cbcs,cenc,cbcs-cenc,aes-128" live:"true"`
 	ClearOutputs bool   `yaml:"clear_outputs" live:"true"`
 }
 

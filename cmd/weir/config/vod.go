@@ -23,7 +23,7 @@ type VOD struct {
 
 	api.JobOptions `yaml:",embed" live:"true"`
 
-	Encryption string `yaml:"encryption" enum:"none,cbcs,cenc,aes-128" live:"true"`
+	Encryption string `yaml:"encryption" enum:"none,cbcs,cenc,cbcs-cenc,aes-128" live:"true"`
 
 	Workers  int      `yaml:"workers" min:"0" max:"1024"`
 	OnOrigin bool     `yaml:"on_origin"`

@@ -96,6 +96,33 @@ func TestAPairPublishesAVendorsKeysOverTLS(t *testing.T) {
 	}
 }
 
+// An operator needs the key IDs for the vendor's entitlements, also before the first viewer comes.
+func TestTheAPIListsTheKeyIDsOfBothSchemes(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	server := httptest.NewServer(&keyserver.Server{Choose: keyserver.Wanted.ID})
+	defer server.Close()
+	s := loneSite(t)
+	s.write("auth", keyserver.Authorization)
+	s.operated("vod: {encryption: cbcs-cenc}\ndrm: {key_server: {url: '" + server.URL + "', header_file: " + filepath.Join(s.dir, "auth") + ", timeout: 15s}}")
+	dir := s.storeFolder("sintel", ".m4s", "video.m3u8")
+	all, err := s.ContentKeys(t.Context(), "videos", "sintel")
+	if err != nil || len(all.Keys) != 2 {
+		t.Fatalf("%+v, %v", all, err)
+	}
+	for i, c := range []struct{ scheme, file, before string }{{"cbcs", "video.m3u8/index.m3u8", "skd://"}, {"cenc", "index.mpd", `value="cenc" cenc:default_KID="`}} {
+		key, id := all.Keys[i], keyserver.Wanted{Content: "vod-sintel", Scheme: c.scheme, Tracks: "ALL"}.ID()
+		if key.ID != id || key.Scheme != c.scheme || !key.Vendor || len(key.Tracks) != 4 {
+			t.Errorf("%+v, want %s in %s", key, id, c.scheme)
+		}
+		if status, text := s.view(dir + c.file); !strings.Contains(text, c.before+id) {
+			t.Errorf("%s: %d %s", c.file, status, text)
+		}
+	}
+	_, err = s.ContentKeys(t.Context(), "videos", "sintle")
+	wantReason(t, err, "not_found")
+}
+
 func TestARestoreBringsTheSecretBack(t *testing.T) {
 	tier.Long(t)
 	dir := t.TempDir()

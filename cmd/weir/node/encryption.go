@@ -73,7 +73,7 @@ func (b *originNode) openEncryption(cfg *config.Origin) (err error) {
 // serveEncryption adds encryption to the API, whose other routes are complete but for those about channels. It returns these
 // with their encryption.
 func (b *originNode) serveEncryption(channels []admin.Route) []admin.Route {
-	a := admin.Encryption{Policy: b.encryption.Policy, Catalog: b.catalog.served, CheckName: config.CheckChannelName, Problem: b.whyNotEncrypted}
+	a := admin.Encryption{Policy: b.encryption.Policy, Catalog: b.catalog.served, Keys: b.keys, CheckName: config.CheckChannelName, Problem: b.whyNotEncrypted}
 	problems := func(name string) string {
 		return cmp.Or((*b.encryption.problems.Load())[name], b.keys.WhyUnserved(policy.Channel+name))
 	}

@@ -215,7 +215,7 @@ func (o operator) encrypt(kind, name, scheme string) api.Encryption {
 func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	for _, scheme := range []string{"cbcs", "cenc", "aes-128"} {
+	for _, scheme := range []string{"cbcs", "cenc", "cbcs-cenc", "aes-128"} {
 		t.Run(scheme, func(t *testing.T) {
 			t.Parallel()
 			s, ctx, w := loneSite(t), t.Context(), newCrawler(t)
@@ -374,7 +374,7 @@ func TestNoURLOfAnArchiveHasAClearSample(t *testing.T) {
 		return len(clear) > 0
 	})
 	w.learns = false
-	for _, scheme := range []string{"cbcs", "cenc", "aes-128"} {
+	for _, scheme := range []string{"cbcs", "cenc", "cbcs-cenc", "aes-128"} {
 		if clear, encrypted := w.walk(open(scheme)); len(clear) > 0 || len(encrypted) == 0 {
 			t.Errorf("%s: %q are clear, and %d files encrypted", scheme, clear, len(encrypted))
 		}

@@ -271,6 +271,8 @@ func (w walker) walkCatalogue() {
 		DELETE schedules/movies
 		PUT encryption/all {"encryption": "cbcs"}
 		GET encryption/all
+		GET encryption/channels/news/keys?from=%[1]s
+		GET encryption/videos/sintel/keys
 		GET encryption
 		DELETE encryption/all
 		PUT encryption/channels/spare {"encryption": "cbcs"}

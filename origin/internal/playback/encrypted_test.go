@@ -8,6 +8,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -318,6 +319,38 @@ func (r *rig) plain(dir, name string) []byte {
 	block, _ := aes.NewCipher(secret[:])
 	cipher.NewCBCDecrypter(block, id[:]).CryptBlocks(p, p)
 	return p[:len(p)-int(p[len(p)-1])]
+}
+
+// Apple's devices need cbcs, and older televisions cenc. Each format is as it would be with its scheme alone, so no URL gets
+// other bytes, and no key is used in both.
+func TestOneTitleHasCBCSInHLSAndCENCInDASH(t *testing.T) {
+	setting := media.Both
+	inRig(t, encrypting(recorded, &setting, keys{}, nil), &strings.Builder{}, func(r *rig) {
+		r.push(r.feed(bench.FeedOptions{}), 10)
+		_, err := r.MakeAsset(r.Context(), origin.AssetRequest{Asset: "a", Channel: "c", Start: r.at(0), End: r.at(10)})
+		r.must(err)
+		for _, dir := range []string{"/live/c/", r.span(0, 10), "/vod/a/"} {
+			for scheme, manifest := range map[media.Scheme]string{media.CBCS: "hi/index.m3u8", media.CENC: "index.mpd"} {
+				setting = scheme
+				s := r.list(dir + "hi/index.m3u8").Segments[0]
+				for _, target := range []string{dir + manifest, path.Join(dir, "hi", s.URI), path.Join(dir, "hi", s.Map.URI)} {
+					setting = scheme
+					want := r.body(target)
+					setting = media.Both
+					// Edges purge a title when this field changes.
+					if a := r.request("GET", target); !bytes.Equal(a.body, want) || a.header.Get(media.EncryptionField) != "cbcs-cenc" {
+						r.Errorf("%s differs from what it is under %s: %d %v", target, scheme, a.status, a.header)
+					}
+				}
+			}
+		}
+		name := r.list("/live/c/hi/index.m3u8").Segments[0].URI
+		for _, other := range []string{"cenc", "aes-128", "cbcs-cenc"} {
+			r.refused("/live/c/hi/"+strings.Replace(name, "cbcs", other, 1), "(encryption: cbcs-cenc)")
+		}
+		setting = "later"
+		r.refused("/live/c/hi/index.m3u8", `does not know its encryption "later"`)
+	})
 }
 
 func TestMadeUpNamesAreRefused(t *testing.T) {

@@ -173,12 +173,12 @@ func (m *Mount) route(ctx context.Context, req *web.Request) (response.Kind, *we
 			return response.Other, nil, err
 		}
 	}
-	if sel, err = m.Encrypter.Protect(ctx, sel); err != nil {
+	if sel, err = m.Encrypter.ProtectFile(ctx, sel, file); err != nil {
 		return response.Other, nil, err
 	}
 	kind, resp, err := m.serve(ctx, req, sel, file)
 	if resp != nil && sel.Scheme != media.Clear {
-		resp.Header.Set(media.EncryptionField, string(sel.Scheme))
+		resp.Header.Set(media.EncryptionField, string(encrypt.SettingOf(sel)))
 	}
 	return kind, resp, err
 }

@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/api"
 	"weir/origin/catalog"
+	"weir/origin/drm"
 	"weir/origin/policy"
 )
 
@@ -17,6 +18,7 @@ import (
 type Encryption struct {
 	Policy  *policy.Policy
 	Catalog *catalog.Catalog
+	Keys    *drm.Keys
 	// CheckName returns an error for a text that cannot be the name of a channel or a video.
 	CheckName func(string) error
 	// Problem returns why a title cannot be encrypted, or "".
@@ -38,7 +40,9 @@ func (a Encryption) Routes() []Route {
 		call := func(r *http.Request) (int, any, error) { return a.serve(r, prefix) }
 		routes = append(routes, Route{api.EncryptionPath + "/" + kind, map[string]Call{http.MethodGet: call, http.MethodPut: call, http.MethodDelete: call}})
 	}
-	return routes
+	return append(routes,
+		a.keysRoute("channels", policy.Channel, catalog.KindChannel),
+		a.keysRoute("videos", policy.Video, catalog.KindFilm))
 }
 
 func (a Encryption) list(r *http.Request) (int, any, error) {

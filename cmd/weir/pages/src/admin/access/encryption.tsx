@@ -8,6 +8,7 @@ export const schemes: Record<Scheme, string> = {
   none: "None",
   cbcs: "cbcs, for HLS and DASH",
   cenc: "cenc, for older televisions",
+  "cbcs-cenc": "cbcs in HLS and cenc in DASH",
   "aes-128": "AES-128, only for HLS",
 };
 
