@@ -52,7 +52,7 @@ func (m *Mount) outputFor(name string, sel media.Selection) output {
 		return encrypt.RefuseOutput
 	case name == progressive.Playlist:
 		return muxed.ServePlaylist
-	case progressive.IsSegment(name) && sel.Track != "":
+	case progressive.IsSegment(name) && sel.Track != "" && !strings.Contains(name, "/"): // edges tell its quality by its directory
 		return m.chunks.ServeSegment
 	case sel.Scheme != media.Clear && (name == progressive.StreamOffer || name == progressive.FileOffer || name == progressive.Whole || progressive.IsChunk(name)):
 		return encrypt.RefuseOutput
