@@ -61,6 +61,9 @@ func newStage(t *testing.T, inputs int) *stage {
 }
 
 func (s *stage) ingest(_ context.Context, req *web.Request) (*web.Response, error) {
+	if req.Method == "GET" { // the channel has no edge yet
+		return web.NewResponse(404, nil), nil
+	}
 	all, err := io.ReadAll(req.Body)
 	if err != nil {
 		return nil, err

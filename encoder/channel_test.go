@@ -191,7 +191,7 @@ func (h *house) publishes(name string, n int) *playlist.Media {
 	return nil
 }
 
-// Viewers see the preferred input that brings video, and one discontinuity at each change: when an input dies,
+// Viewers see the preferred input that brings video, and no discontinuity at any change: when an input dies,
 // when the next one freezes, and when each of them comes back.
 func TestTheNextInputTakesOver(t *testing.T) {
 	t.Parallel()
@@ -227,7 +227,7 @@ func TestTheNextInputTakesOver(t *testing.T) {
 	if s.Switches != 4 || len(s.Inputs) != 3 {
 		t.Errorf("%+v", s)
 	}
-	if n-int(first.DiscontinuitySequence) != 4 {
+	if n != int(first.DiscontinuitySequence) {
 		t.Errorf("%d discontinuities for 4 changes", n-int(first.DiscontinuitySequence))
 	}
 }
@@ -306,11 +306,9 @@ func filmInWaiting(t *testing.T, length time.Duration) {
 			t.Fatalf("%v of a film of %v were published", film, length)
 		}
 		film = 0
-		for i, s := range h.media("180p").Segments {
-			if s.Discontinuity && i > 0 {
-				film = 1
-			}
-			if film > 0 {
+		for _, s := range h.media("180p").Segments {
+			// The film is plain black or white, which takes 2 KB a second, and the camera's pattern many times that.
+			if _, media := h.get("/live/c/180p/" + s.URI); float64(len(media)) < 8000*s.Duration.Seconds() && !h.isFill("c", "180p", s) {
 				film += s.Duration
 			}
 		}

@@ -11,13 +11,13 @@ import (
 type Repairs struct {
 	Silence time.Duration // added to its audio tracks
 	Dropped time.Duration // of its audio tracks
-	Changes int           // of its format or timeline, each with a discontinuity
+	Changes int           // of its format or timeline, each with a new stream
 }
 
 // noteEvent logs and records a change or a repair of the source.
 func (f *feed) noteEvent(e transmux.Event) {
 	if e.Kind == transmux.Changed {
-		f.noteChange("source changed: the channel continues after a discontinuity", e.Text)
+		f.noteChange("source changed: the channel continues at its next key frame", e.Text)
 		return
 	}
 	f.warn("input is repaired", e.Text)

@@ -14,6 +14,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/encoder/ffmpeg"
+	"weir/internal/cmaf"
 	"weir/playlist"
 )
 
@@ -42,6 +43,14 @@ func (h *house) decodes(rendition string, s playlist.Segment) string {
 		h.t.Fatalf("%s: %v: %s", rendition, err, out)
 	}
 	return strings.TrimSpace(string(out))
+}
+
+// isFill reports whether a segment of video is one held frame, as between two streams.
+func (h *house) isFill(channel, rendition string, s playlist.Segment) bool {
+	h.t.Helper()
+	_, media := h.get("/live/" + channel + "/" + rendition + "/" + s.URI)
+	info, err := cmaf.InspectSegment([]byte(media), nil)
+	return err == nil && info.Samples == 1
 }
 
 // turned returns an MP4 file whose track header has a rotation matrix, as those of telephones have.

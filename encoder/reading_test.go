@@ -116,7 +116,7 @@ func TestAFileBehindAStreamsURLIsPaced(t *testing.T) {
 	}
 }
 
-// The clock of a source jumps by 8 s, too little for FFmpeg to correct it. Viewers get a discontinuity, and no still
+// The clock of a source jumps by 8 s, too little for FFmpeg to correct it. Viewers get neither a discontinuity nor a still
 // frame of that length.
 func TestTimestampsMayJump(t *testing.T) {
 	t.Parallel()
@@ -125,10 +125,11 @@ func TestTimestampsMayJump(t *testing.T) {
 	a := h.camera(h.port(), "-vf", "setpts="+jump, "-af", "asetpts="+jump, "-fps_mode", "passthrough", "-g", "25")
 	h.set(h.channel(a.url, "90p"))
 	h.publishes("90p", 0)
-	h.until("a discontinuity is published", func() bool {
-		return slices.IndexFunc(h.media("90p").Segments, func(s playlist.Segment) bool { return s.Discontinuity }) > 0
-	})
-	m := h.publishes("90p", 1)
+	h.until("the jump has come", func() bool { s, _ := h.e.Status("c"); return s.Inputs[0].Repairs.Changes > 0 })
+	m := h.publishes("90p", 3)
+	if slices.ContainsFunc(m.Segments, func(s playlist.Segment) bool { return s.Discontinuity || s.Gap }) {
+		t.Errorf("the timeline does not go on:\n%s", m.Append(nil))
+	}
 	if ahead := time.Until(m.Segments[len(m.Segments)-1].ProgramDateTime); ahead > 0 || m.TargetDuration != 2 {
 		t.Errorf("the newest segment begins in %v; target duration %d", ahead, m.TargetDuration)
 	}

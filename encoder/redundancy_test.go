@@ -27,7 +27,7 @@ func (h *house) beside(name string) *house {
 }
 
 // The only input of the encoder on air turns black. It goes on encoding that, and viewers get the other encoder's
-// video after one discontinuity.
+// video without a discontinuity.
 func TestAnotherEncoderTakesOverFromABlackInput(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
@@ -75,7 +75,7 @@ func TestAnotherEncoderTakesOverFromABlackInput(t *testing.T) {
 				n++
 			}
 		}
-		if n != 1 {
+		if n != 0 {
 			t.Errorf("%s has %d discontinuities: %+v", name, n, m.Segments)
 		}
 	}

@@ -239,10 +239,8 @@ func (h *house) emptyAfterChange(channel, rendition string) {
 			h.t.Fatal(err)
 		}
 		var start time.Duration
-		changed := false
-		for i, s := range m.Segments {
-			changed = changed || i > 0 && s.Discontinuity || start > 20*time.Second // or it has left the window
-			if changed && s.Duration > time.Second {
+		for _, s := range m.Segments {
+			if start > 11*time.Second && s.Duration > time.Second { // the first input lasts so long
 				after = s
 				return true
 			}

@@ -65,6 +65,7 @@ func (m Moves) Checkpoint(name string) []byte {
 		Target: s.Target, Part: s.Part, TargetChosen: s.TargetChosen, TargetConfigured: s.TargetConfigured,
 		Ended: c.in.State() == StateEnded, StateAt: s.StateAt,
 	}
+	windows := c.pub.Windows()
 	if c.switcher != nil { // a channel from before the fleet may have none
 		x.Pinned = c.switcher.Air.Pinned
 	}
@@ -74,13 +75,14 @@ func (m Moves) Checkpoint(name string) []byte {
 		}
 	}
 	c.mu.Unlock()
+	x.SetWindows(windows)
 	return x.Encode()
 }
 
-// Continue places a channel on this origin, or on both origins of a pair. What is pushed next begins a new window
-// after one discontinuity, above all numbers that earlier generations may have used until then. The playlists are 503
-// until then. The channel stays until [Moves.Yield] or [Origin.Remove]. One that the origin had before it joined a fleet
-// goes on without a break as generation 1.
+// Continue places a channel on this origin, or on both origins of a pair. What is pushed next begins a new window,
+// above all numbers that earlier generations may have used until then. It has a new timeline, unless weir's encoder goes
+// on in the same format from a final checkpoint. The playlists are 503 until then. The channel stays until [Moves.Yield]
+// or [Origin.Remove]. One that the origin had before it joined a fleet goes on without a break as generation 1.
 //
 // from is the newest [Moves.Checkpoint] of any origin. It may be old or nil: the numbers then skip further. Calls for
 // the present generation change nothing, also after a restart. Generations should count the moves, from 1 on.
@@ -163,6 +165,7 @@ func (c *channel) beginTenure(generation uint64, x *checkpoint.Checkpoint, now t
 	if x.Floor.Generation == 0 || was != nil && was.Floor == nil && was.Generation > x.Floor.Generation {
 		return nil // what this origin has is newer
 	}
+	pub.InheritWindows(x.Before(), now)
 	if x.Target > 0 {
 		pub.Inherit(&recording.ChannelState{Target: x.Target, Part: x.Part, TargetChosen: x.TargetChosen, TargetConfigured: x.TargetConfigured}, now)
 	}

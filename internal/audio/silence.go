@@ -1,5 +1,7 @@
 package audio
 
+import "weir/internal/cmaf"
+
 // Silence returns a frame of c.Samples that decodes to silence. It stands in for lost audio without an encoder.
 func (c *Config) Silence() []byte {
 	switch f := &c.first; {
@@ -13,6 +15,22 @@ func (c *Config) Silence() []byte {
 	default:
 		return silentDolby(dolbyFrame{enhanced: f.detail[1] == 1, acmod: int(f.object), lfe: int(f.detail[0]), rate: int(c.head[4] >> 6)})
 	}
+}
+
+// SilenceLike returns a silent frame for a track of MP4 that has such a sample; nil: the sample is damaged.
+func SilenceLike(track *cmaf.Elementary, sample []byte) []byte {
+	format := Dolby
+	switch track.Framing {
+	case cmaf.FramingADTS, cmaf.FramingLATM:
+		return silentAAC(track.ChannelConfiguration())
+	case cmaf.FramingMPEG:
+		format = MPEG
+	}
+	f, ok := Read(format, sample)
+	if !ok || len(sample) < headerSize {
+		return nil
+	}
+	return newConfig(f, sample).Silence()
 }
 
 // A bitWriter appends bits, the highest first.

@@ -53,6 +53,7 @@ func encodeFragment(like *mp4.MoofBox, samples []mp4.FullSample) ([]byte, error)
 	for _, s := range samples {
 		f.AddFullSample(s)
 	}
+	f.Moof.Traf.Tfdt.Version = 1 // so that a later time fits in its place
 	out := bytes.NewBuffer(make([]byte, 0, f.Size()))
 	err = f.Encode(out)
 	return out.Bytes(), err

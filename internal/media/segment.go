@@ -20,6 +20,8 @@ type Segment struct {
 	Size     int64         // bytes of the file as a channel has stored it; 0: only [Sized] or [Source.Open] tells
 	Gap      bool
 	Skipped  bool // it is a gap for a number that an origin may have used before it died
+	// Elsewhere: only the former origin of its channel has its bytes. See [Query.Elsewhere].
+	Elsewhere bool
 
 	// Start and Ticks are the media time of its first sample and the duration of all, in Timescale ticks a second.
 	// Timescale is 0 where only the bytes tell: see [Selection.Exact].

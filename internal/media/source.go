@@ -85,9 +85,11 @@ type Selection struct {
 type Query struct {
 	Wait bool
 	Position
-	OrWhole bool  // the wait for a part also ends when its segment is finished without it
-	Steady  bool  // the listing has only whole segments and nothing of other tracks, and a wait is for a whole segment
-	Invalid error // the viewer's query could not be read; a source that can wait refuses the request
+	OrWhole bool // the wait for a part also ends when its segment is finished without it
+	Steady  bool // the listing has only whole segments and nothing of other tracks, and a wait is for a whole segment
+	// Elsewhere: a channel that has moved also lists the last segments of its former origin, which it cannot open.
+	Elsewhere bool
+	Invalid   error // the viewer's query could not be read; a source that can wait refuses the request
 }
 
 // A Position is a segment of a track, or a part of it.

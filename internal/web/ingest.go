@@ -8,6 +8,9 @@ const (
 	// MediaMarks, with a segment, has the tags of ad breaks that its playlist will have before it, separated by
 	// spaces. Viewers get its parts before that playlist is uploaded.
 	MediaMarks = "Media-Marks"
+	// MediaSeam, with a segment, has the format of its stream, and says of a stream's first segments whether they continue
+	// the channel's timeline. Package seam reads and writes it.
+	MediaSeam = "Media-Seam"
 	// MediaPartTarget, with a playlist, is the PART-TARGET that the encoder's chunks will fit, as 343ms. One that
 	// is learned from the first input may be too short for the next.
 	MediaPartTarget = "Media-Part-Target"

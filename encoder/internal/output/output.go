@@ -2,7 +2,7 @@
 // uploaded while they are made, and the playlists that name them.
 //
 // It promises that a channel goes on when its source changes: the renditions stay, each starts at
-// the same moment with a discontinuity, and none waits for media that will not come.
+// the same moment behind all that was published, and none waits for media that will not come.
 package output
 
 import (
@@ -18,6 +18,7 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/splice"
 	"weir/internal/cmaf"
+	"weir/internal/seam"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -53,6 +54,8 @@ type Output struct {
 	published  time.Time     // when the newest segment was complete
 	fault      string        // what is wrong with the media on air; "": nothing
 	marker     splice.Marker // after the newest segment that is committed
+	edge       seam.Edge     // of the segments that are complete, or as an origin has it
+	placed     bool          // a stream has taken its place behind it
 }
 
 // New returns an Output that has published nothing.
@@ -91,6 +94,9 @@ func (o *Output) Run(ctx context.Context) {
 	o.ctx = ctx
 	for _, r := range o.renditions {
 		o.startPushers(r)
+	}
+	for _, t := range o.targets {
+		o.uploads.Go(func() { o.askForEdge(ctx, t) })
 	}
 	o.mu.Unlock()
 	<-ctx.Done()
@@ -139,7 +145,7 @@ func (o *Output) Begin(h *fragment.Header, list []Rendition, at time.Time, exact
 	o.assign(list)
 	master := complete("master.m3u8", o.multivariant())
 	for _, r := range o.sorted() {
-		r.fresh = true
+		r.fresh, r.unmarked = true, true
 		if r.Kind == cmaf.Text {
 			r.needs = []*file{master}
 			s.texts.list = append(s.texts.list, r)
@@ -154,6 +160,7 @@ func (o *Output) Begin(h *fragment.Header, list []Rendition, at time.Time, exact
 		s.tracks[r.Track] = append(s.tracks[r.Track], r)
 		r.needs = []*file{master, complete(r.Name+"/"+r.initName, h.Tracks[r.Track].Init)}
 	}
+	s.place = place{format: o.format(), begun: make([]bool, len(h.Tracks))}
 	return s
 }
 
@@ -161,10 +168,11 @@ func (o *Output) Begin(h *fragment.Header, list []Rendition, at time.Time, exact
 const maxMarksField = 2 << 10
 
 // open starts a segment of a rendition, but not its upload.
-func (o *Output) open(r *rendition, at time.Duration, zero time.Time, marks []string) {
+func (o *Output) open(r *rendition, at time.Duration, zero time.Time, marks []string, mark string) {
 	n := r.next()
 	r.open = &segment{number: n, start: at, file: &file{path: r.Name + "/" + r.file(n), body: newBody(), made: time.Now(), needs: r.needs}}
 	r.open.file.header.Set(web.MediaDate, zero.Add(at).UTC().Format(time.RFC3339Nano))
+	r.open.file.header.Set(web.MediaSeam, mark)
 	if field := strings.Join(marks, " "); field != "" && len(field) <= maxMarksField {
 		r.open.file.header.Set(web.MediaMarks, field)
 	}

@@ -30,6 +30,9 @@ type ingest struct {
 }
 
 func (g *ingest) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	if req.Method == "GET" { // as an origin of an earlier release, which tells no edge
+		return web.NewResponse(404, nil), nil
+	}
 	file := strings.TrimPrefix(req.Path, "/ingest/c/")
 	g.mu.Lock()
 	if g.tries == nil {

@@ -36,8 +36,10 @@ type rendition struct {
 	first    uint64 // number of the first of them
 	dropped  uint64 // discontinuities before it
 	open     *segment
-	fresh    bool   // the next segment is the first of a stream
-	init     []byte // init segment of the current stream
+	end      time.Duration // the channel's media time at which its last segment ends; 0: this encoder has made none
+	fresh    bool          // the next segment is the first of a stream
+	unmarked bool          // no upload of that stream has begun
+	init     []byte        // init segment of the current stream
 	initName string
 	series   string  // in the names of segments: one for each init segment
 	needs    []*file // what an origin has to have before it gets segments

@@ -26,6 +26,7 @@ type Stream struct {
 	tracks [][]*rendition // that each track is published as
 	texts  texts
 	breaks breaks
+	place  place
 	leader int
 	exact  bool      // key frames are exactly a segment apart, so that its end is known when it comes
 	zero   time.Time // date of time 0 on the stream's clock
@@ -58,6 +59,9 @@ func (s *Stream) Write(c fragment.Chunk) bool {
 	defer s.o.mu.Unlock()
 	if s.o.stream != s {
 		return false
+	}
+	if !s.admits(&c) {
+		return true
 	}
 	if s.waits(&c) {
 		s.held = append(s.held, c)
@@ -129,12 +133,12 @@ func (s *Stream) write(c *fragment.Chunk) {
 	}
 	var pieces [][]byte
 	for _, chunk := range chunks {
-		moof, mdat := s.number(chunk)
+		moof, mdat := s.stamp(chunk, c.Track)
 		pieces = append(pieces, moof, mdat)
 	}
 	for _, r := range s.tracks[c.Track] {
 		if r.open == nil {
-			s.o.open(r, c.Start, s.zero, s.tags(c.Track))
+			s.o.open(r, c.Start, s.zero, s.tags(c.Track), s.mark(r, c.Start))
 		}
 		r.open.file.body.add(pieces...)
 		r.open.end = c.End()
@@ -195,10 +199,8 @@ func (s *Stream) upload() {
 	}
 }
 
-// number returns a chunk with a sequence number (ISO 14496-12 8.8.5) that is the channel's. By FFmpeg's, which starts
-// anew with each stream, silence and slates would be the same bytes at the same media time as before, which an origin
-// takes for a chunk that is sent again.
-func (s *Stream) number(chunk []byte) (moof, mdat []byte) {
+// stamp returns a chunk of a track with the channel's decode time and sequence number (ISO 14496-12 8.8.5).
+func (s *Stream) stamp(chunk []byte, track int) (moof, mdat []byte) {
 	s.o.chunks++
 	const number = 20 // behind the headers of moof and mfhd
 	if len(chunk) < number+4 || string(chunk[12:16]) != "mfhd" {
@@ -207,6 +209,11 @@ func (s *Stream) number(chunk []byte) (moof, mdat []byte) {
 	size := min(int(binary.BigEndian.Uint32(chunk)), len(chunk))
 	moof = slices.Clone(chunk[:max(size, number+4)])
 	binary.BigEndian.PutUint32(moof[number:], s.o.chunks)
+	if s.place.later != 0 {
+		if err := cmaf.Shift(moof, s.place.ticks(s.header.Tracks[track].Timescale)); err != nil {
+			s.o.targets[0].fail(fmt.Errorf("giving a chunk the channel's media time: %w", err))
+		}
+	}
 	return moof, chunk[len(moof):]
 }
 
@@ -345,6 +352,7 @@ func (s *Stream) close(track int) {
 	s.noteTexts(track, marks)
 	for _, r := range s.tracks[track] {
 		if r.open != nil {
+			s.noteEnd(r)
 			s.o.close(r, s.zero, marks)
 		} else {
 			s.o.miss(r, s.zero.Add(from), to-from, marks)

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"weir/encoder/internal/subtitle"
+	"weir/internal/timedtext"
+	"weir/internal/web"
 	"weir/playlist"
 )
 
@@ -47,15 +49,19 @@ func (s *Stream) publishTexts(until time.Duration) {
 			if r.Text != nil {
 				text = r.Text.Segment(x.start, x.end)
 			}
-			s.o.publishText(r, x, s.zero, text)
+			if later := s.place.later; later != 0 {
+				text = timedtext.Move(text, later)
+			}
+			s.o.publishText(r, x, s.zero, text, s.mark(r, x.start))
 		}
 	}
 }
 
 // publishText publishes a segment of subtitles.
-func (o *Output) publishText(r *rendition, x span, zero time.Time, text []byte) {
+func (o *Output) publishText(r *rendition, x span, zero time.Time, text []byte, mark string) {
 	name := fmt.Sprintf("%d.vtt", r.next())
 	f := complete(r.Name+"/"+name, text)
+	f.header.Set(web.MediaSeam, mark)
 	r.list(playlist.Segment{URI: name, Duration: x.end - x.start, ProgramDateTime: zero.Add(x.start), Marks: x.marks})
 	f.needs, f.list = r.needs, o.playlist(r, false)
 	r.push(f)

@@ -23,7 +23,7 @@ import (
 
 const (
 	version = 1
-	// MaxBytes bounds an encoded checkpoint. Usual ones have 300 bytes, or one or two thousand with init segments.
+	// MaxBytes bounds an encoded checkpoint. Usual ones have one or two thousand bytes.
 	MaxBytes = 8 << 10
 	maxText  = 1 << 20
 	// maxNumber bounds media sequence numbers and timelines: JavaScript counts exactly up to 2^53.
@@ -49,6 +49,10 @@ type Checkpoint struct {
 	Ranges  []playlist.DateRange `json:"ranges,omitempty"`
 
 	Preambles preamble.Channel `json:"preambles,omitempty"`
+
+	// What its renditions list, by name, and their init segments.
+	Windows map[string]Window `json:"windows,omitempty"`
+	Inits   map[string][]byte `json:"inits,omitempty"`
 }
 
 // compressors are reused, since each takes a megabyte.
@@ -57,7 +61,7 @@ var compressors = sync.Pool{New: func() any {
 	return z
 }}
 
-// Encode returns at most [MaxBytes]. To fit, it leaves out the oldest date ranges, and then the preambles.
+// Encode returns at most [MaxBytes]. To fit, it leaves out the windows, the oldest date ranges, and then the preambles.
 func (x Checkpoint) Encode() []byte {
 	x.Version = version
 	z := compressors.Get().(*gzip.Writer)
@@ -71,6 +75,8 @@ func (x Checkpoint) Encode() []byte {
 		switch {
 		case err == nil && b.Len() <= MaxBytes && len(text) <= maxText:
 			return b.Bytes()
+		case len(x.Windows) > 0:
+			x.Windows, x.Inits = nil, nil
 		case len(x.Ranges) > 0:
 			x.Ranges = x.Ranges[(len(x.Ranges)+1)/2:]
 		case len(x.Preambles) > 0:

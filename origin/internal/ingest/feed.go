@@ -130,7 +130,7 @@ func (q *sequencer) nextPiece(a *arrival, now time.Time) *piece {
 	f, p := a.feed, a.piece
 	p.close(q.pub.Store)
 	next := newPiece(a, q.pub.Env.Slab, 0)
-	next.up.Begun = now
+	next.up.Begun, next.up.Seam.Format = now, p.up.Seam.Format
 	next.lastReceived.Store(now.UnixNano())
 	a.piece = next
 	if i := slices.Index(f.queue, p); i >= 0 {

@@ -3,11 +3,13 @@ package ingest
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"log/slog"
 	"net/http"
 	"path"
 	"time"
 
+	"weir/internal/seam"
 	"weir/internal/web"
 	"weir/origin/internal/advice"
 	"weir/origin/internal/coding"
@@ -170,6 +172,9 @@ func (rcv *Receiver) ingest(ctx context.Context, t Target, req *web.Request, err
 	}
 	switch req.Method {
 	case http.MethodGet, http.MethodHead:
+		if t.path == seam.EdgeFile {
+			return rcv.edge(t)
+		}
 		return rcv.readBack(ctx, t, req) // a 404 is not counted as a refusal
 	case http.MethodDelete:
 		if req.Header.Get(web.MediaEnd) != "?1" {
@@ -310,6 +315,21 @@ func (rcv *Receiver) readBack(ctx context.Context, t Target, req *web.Request) (
 		}
 	}
 	return nil, response.Errorf(http.StatusNotFound, "not_pushed", "channel %s: %s: nothing was pushed there", t.Channel, t.path)
+}
+
+// edge tells an encoder that starts where the media that it has pushed before end.
+func (rcv *Receiver) edge(t Target) (*web.Response, error) {
+	var edge seam.Edge
+	if c := rcv.received(t); c != nil {
+		c.mu.Lock()
+		edge = c.Pub.Edge()
+		c.mu.Unlock()
+	}
+	text, err := json.Marshal(edge)
+	if err != nil {
+		return nil, err
+	}
+	return web.NewResponse(http.StatusOK, web.Bytes(text), "Content-Type", "application/json", "Cache-Control", "no-store"), nil
 }
 
 // delete handles a DELETE. It always succeeds, since "media no longer referenced" by the encoder

@@ -45,7 +45,7 @@ func (r *Rendition) openInit(name string) (media.File, error) {
 			return media.File{Body: i.Upload.Buffer, Segment: media.Segment{Init: i.Init}, Header: i.Header, Left: left}, nil
 		}
 	}
-	if i := r.Index.Init(name); i != nil && i.Raw != nil {
+	if i := cmp.Or(r.Index.Init(name), r.Live.Latest().Before.init(name)); i != nil && i.Raw != nil {
 		return i.File(left), nil
 	}
 	return media.File{}, response.NoFile(name, r.Live.Latest().TargetDuration())

@@ -47,7 +47,12 @@ func (c *Playlist) list(ctx context.Context, q media.Query) (_ *media.Listing, c
 	case q.Steady:
 		caching.Life = s.lives.steady
 	}
-	if q.Steady {
+	switch before := q.Elsewhere && s.Before != nil; {
+	case before && q.Steady:
+		return media.Once(&s.listings, "steady, before", func() *media.Listing { return s.withBefore(c.steadyListing(s)) }), caching, nil
+	case before:
+		return media.Once(&s.listings, "segments, before", func() *media.Listing { return s.withBefore(c.listing(s)) }), caching, nil
+	case q.Steady:
 		return media.Once(&s.listings, "steady", func() *media.Listing { return c.steadyListing(s) }), caching, nil
 	}
 	return media.Once(&s.listings, "segments", func() *media.Listing { return c.listing(s) }), caching, nil
@@ -79,9 +84,9 @@ func (c *Playlist) keyFrames() (*media.Listing, media.Caching, error) {
 
 // steadyListing returns the whole segments of a version, as the model has them.
 func (c *Playlist) steadyListing(s *Version) *media.Listing {
-	live := &media.Live{Waits: s.blocksForSegments(), Updates: true, Published: s.made, Lead: s.lead(), Removed: daterange.IDs(s.removed)}
+	live := &media.Live{Waits: s.blocksForSegments(), Updates: true, Published: s.made, Depth: s.Depth, Lead: s.lead(), Removed: daterange.IDs(s.removed)}
 	return &media.Listing{Track: c.name, Segments: window(s.Window), Events: daterange.Events(s.Ranges), Target: s.TargetDuration(),
-		Independent: s.Independent, Ended: s.Ended, Publishing: s.Epoch, Live: live, Runs: runs{s, c.group}}
+		BitRate: s.BitRate, Independent: s.Independent, Ended: s.Ended, Publishing: s.Epoch, Live: live, Runs: runs{s, c.group}}
 }
 
 // listing returns a version with its parts, and with where the other renditions are at this moment.

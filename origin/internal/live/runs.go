@@ -24,6 +24,9 @@ type runs struct {
 }
 
 func (r runs) RunOf(s *media.Segment, rotation time.Duration) (media.Run, bool) {
+	if run, ok := r.Before.runOf(s, rotation); ok {
+		return run, true
+	}
 	return r.Began.Run(rotation), s.Number == r.Began.Number
 }
 

@@ -44,6 +44,8 @@ type Version struct {
 	Inits       []*Init
 	Target      int           // seconds
 	Block       time.Duration // how long a request may wait for what comes
+	Depth       time.Duration // of a full window
+	BitRate     int64         // the peak that is stated; 0: none is yet
 	Next        uint64
 	Independent bool      // every segment so far can be decoded without those before it
 	Edge        time.Time // where the last segment ends
@@ -52,6 +54,7 @@ type Version struct {
 	Over        bool        // what is published next, if anything, is another stream
 	Outrun      bool        // the process before this one may have published more
 	Began       media.Began // of the first segment listed
+	Before      *Before     // nil: MPDs list nothing of a former origin
 	made        time.Time
 	revision    uint64              // see Revision
 	Ranges      []daterange.Range   // that are listed; to Publish: all of the channel

@@ -34,6 +34,7 @@ type Set struct {
 	Gaps                   *prometheus.CounterVec
 	Discontinuities        *prometheus.CounterVec
 	TooLong                *prometheus.CounterVec
+	Filled                 *prometheus.CounterVec
 	Gathered               *prometheus.CounterVec
 	Parts                  *prometheus.CounterVec
 	PartsUnfit             *prometheus.CounterVec
@@ -69,6 +70,7 @@ func New(opts Options) *Set {
 	m := &Set{
 		Segments:        f.CounterVec("weir_origin_segments_total", "Segments published, gaps not counted.", "channel"),
 		Gaps:            f.CounterVec("weir_origin_gaps_total", "EXT-X-GAP published, by why there were no media.", "channel", "reason"),
+		Filled:          f.CounterVec("weir_origin_segments_filled_total", "Segments of a held picture, silence or no subtitles, published between two streams of weir's encoder.", "channel"),
 		Discontinuities: f.CounterVec("weir_origin_discontinuities_total", "EXT-X-DISCONTINUITY published.", "channel"),
 		Parts:           f.CounterVec("weir_origin_parts_total", "Partial segments published.", "channel"),
 		PartsUnfit:      f.CounterVec("weir_origin_parts_too_long_total", "Partial segments longer than PART-TARGET: a chunk of the encoder was.", "channel"),
@@ -86,7 +88,7 @@ func New(opts Options) *Set {
 		Ranges:      f.GaugeVec("weir_origin_date_ranges", "EXT-X-DATERANGE that the channel's playlists tell.", "channel"),
 		RangesIgnored: f.CounterVec("weir_origin_date_ranges_ignored_total",
 			"EXT-X-DATERANGE of encoders that were not told on, each time they were pushed, by reason.", "channel", "reason"),
-		Failovers: f.CounterVec("weir_origin_failovers_total", "How often another encoder took over the channel, with a discontinuity.", "channel"),
+		Failovers: f.CounterVec("weir_origin_failovers_total", "How often another encoder took over the channel.", "channel"),
 		healthy:   f.GaugeVec("weir_origin_encoder_healthy", "1 while an encoder delivers the channel without a fault, to either origin.", "channel", "encoder"),
 		onAir:     f.GaugeVec("weir_origin_encoder_on_air", "1 for the encoder whose media are published.", "channel", "encoder"),
 		leader:    f.GaugeVec("weir_origin_leader", "1 where this origin of a pair decides what the channel publishes, 0 where it follows.", "channel"),
@@ -127,7 +129,7 @@ func (m *Set) Hidden() *Set {
 	h.hidden = true
 	h.unseenGaps = h.Gaps
 	h.TooLong, h.Gathered, h.PartsUnfit = m.TooLong, m.Gathered, m.PartsUnfit
-	h.Repeated, h.Filler, h.RangesIgnored = m.Repeated, m.Filler, m.RangesIgnored
+	h.Repeated, h.Filler, h.Filled, h.RangesIgnored = m.Repeated, m.Filler, m.Filled, m.RangesIgnored
 	h.Uploads, h.Refusals, h.Deletes = m.Uploads, m.Refusals, m.Deletes
 	h.Delay, h.PartDelay = m.Delay, m.PartDelay
 	return h
@@ -161,7 +163,7 @@ func (m *Set) Begin(channel, state string) {
 	}
 	m.States.WithLabelValues(channel, state).Set(1) // SetState would visit the series of all channels
 	m.Warnings.WithLabelValues(channel).Set(0)
-	for _, v := range []*prometheus.CounterVec{m.Segments, m.Discontinuities, m.Parts, m.PartsUnfit, m.Repeated, m.Filler, m.Gathered} {
+	for _, v := range []*prometheus.CounterVec{m.Segments, m.Discontinuities, m.Parts, m.PartsUnfit, m.Repeated, m.Filler, m.Filled, m.Gathered} {
 		v.WithLabelValues(channel)
 	}
 	for why := sequence.GapLost; why <= sequence.GapRestart; why++ {
@@ -190,6 +192,7 @@ func (m *Set) Forget(channel string) {
 	m.Discontinuities.Delete(is)
 	m.TooLong.DeletePartialMatch(is)
 	m.Gathered.Delete(is)
+	m.Filled.Delete(is)
 	m.LastPublish.Delete(is)
 	m.Warnings.Delete(is)
 	m.Renditions.Delete(is)

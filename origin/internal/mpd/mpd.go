@@ -159,7 +159,7 @@ func list(ctx context.Context, sel media.Selection, name string) (*input, media.
 		in.text = wvtt.TTML
 	}
 	for i, track := range tracksOf(p) {
-		l, c, err := sel.List(ctx, track, media.Query{Steady: name != Index})
+		l, c, err := sel.List(ctx, track, media.Query{Steady: name != Index, Elsewhere: name != Simple})
 		switch status := web.StatusOf(err); {
 		case err == nil:
 			// The MPD of a video changes with its version, and that of a span that is not over with its end.

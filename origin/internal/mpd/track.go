@@ -111,7 +111,7 @@ func (t *track) cut() {
 
 // measure gives the runs their formats and presentation times, and the track its kind.
 func (t *track) measure(ctx context.Context, sel media.Selection, all *inits) (err error) {
-	for _, r := range t.runs {
+	for _, r := range slices.Backward(t.runs) { // those of a former origin cannot be read, and may have the format of a later one
 		if first := &r.segments[0]; r.Gap || first.Init == nil || first.Tags != nil && first.Tags.Key != nil {
 			continue
 		}
@@ -142,7 +142,7 @@ func (t *track) measure(ctx context.Context, sel media.Selection, all *inits) (e
 func (t *track) longestRun() int {
 	longest := -1
 	for i, r := range t.runs {
-		if r.format != nil && (longest < 0 || len(r.segments) > len(t.runs[longest].segments)) {
+		if r.format != nil && !r.segments[0].Elsewhere && (longest < 0 || len(r.segments) > len(t.runs[longest].segments)) {
 			longest = i
 		}
 	}
@@ -252,7 +252,10 @@ func (x *inits) get(ctx context.Context, sel media.Selection, track string, r *r
 	if err != nil {
 		return nil, fmt.Errorf("read %s/%s/%s: %w", sel.Title, track, key.at.Name, err)
 	}
-	if f = parseFormat(raw); f != nil && f.lead.Kind == cmaf.Video && !r.Shown {
+	if f = parseFormat(raw); first.Elsewhere { // its delay is not known, and moves its period's offset and segments alike
+		return f, nil
+	}
+	if f != nil && f.lead.Kind == cmaf.Video && !r.Shown {
 		at := cmp.Or(first.Place, &media.Place{Name: first.Name()})
 		p, err := media.Read(ctx, sel.Whole, track, *at)
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
+	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/live"
 	"weir/origin/internal/pushed"
@@ -19,17 +20,19 @@ type Copy struct {
 	Segment  *live.Segment
 	Parts    []live.Part // that it has so far
 	Complete bool
-	Epoch    string // of its name
+	Epoch    string        // of its name
+	Later    time.Duration // is added to its media times
 
 	// These count only where no segment is open.
 	Timeline uint64
 	Date     time.Time
 	GapEpoch string // of gaps for numbers that may have been used
+	Joins    bool   // it is the first of an encoder that continues the timeline, so the hole before it is filled
 }
 
-// Copy publishes a segment of another publication, or more parts of it, in the place of the open segment. No media are
-// copied: both share the bytes. It makes room in the target duration, and lists the gaps and the discontinuity that belong
-// before the segment. It reports false while numbers have to be reserved.
+// Copy publishes a segment of another publication, or more parts of it, in the place of the open segment. Both share the
+// bytes, unless the media times change. It makes room in the target duration, and lists the gaps, the fill or the
+// discontinuity that belong before the segment. It reports false while numbers have to be reserved.
 func (r Writer) Copy(x *Copy, now time.Time) bool {
 	pub, from, s := r.pub, x.From, x.Segment
 	r.Managed = from.Managed
@@ -42,21 +45,23 @@ func (r Writer) Copy(x *Copy, now time.Time) bool {
 	r.independent = r.independent && from.independent
 	r.Intake.Patience = from.Intake.Patience
 	seg := &live.Segment{Epoch: x.Epoch, Duration: s.Duration, KeyFrame: s.KeyFrame, Start: s.Start, Timed: s.Timed, Parts: x.Parts, Tags: r.sharedTags(s.Tags)}
-	if s.Upload.InMemory() {
+	var body *spool.Writer
+	switch {
+	case !s.Upload.InMemory(): // a gap, or a segment that was on air before and has left memory since
+		seg.Parts, seg.KeyFrame, seg.Start = nil, cmaf.KeyFrame{}, s.Start+x.Later
+	case x.Later != 0:
+		pub.noteResumed(now)
+		seg.Upload, body = r.moved(x, seg)
+	default:
 		pub.noteResumed(now)
 		seg.Upload = pub.share(s.Upload, x.Complete)
-	} else { // a gap, or a segment that was on air before and has left memory since
-		seg.Parts, seg.KeyFrame = nil, cmaf.KeyFrame{}
 	}
-	if s.Init != nil {
-		init := pub.share(s.Init.Upload, true)
-		seg.Init = r.initFor(init, pub.Store.Retain)
-		pub.Store.Release(init)
-	}
+	seg.Init = r.initLike(s.Init)
 	if r.bridge(seg, now); x.Complete {
 		r.appendWhole(seg, now)
 	} else {
 		r.setOpen(seg, now)
+		r.body = body
 	}
 	if len(r.unrecorded) > 0 {
 		r.noteChange(now)
@@ -64,12 +69,25 @@ func (r Writer) Copy(x *Copy, now time.Time) bool {
 	return true
 }
 
+// initLike returns the rendition's init segment with the bytes of another publication's; nil for nil.
+func (r Writer) initLike(other *live.Init) *live.Init {
+	if other == nil {
+		return nil
+	}
+	u := r.pub.share(other.Upload, true)
+	defer r.pub.Store.Release(u)
+	return r.initFor(u, r.pub.Store.Retain)
+}
+
 // seek lists what belongs before a copy, and gives the rendition its timeline and date. It reports false while numbers
 // have to be reserved.
 func (r Writer) seek(x *Copy, now time.Time) bool {
 	line, date := x.Timeline, x.Date
+	if x.Joins && r.awaitsFirst() {
+		r.takeOver(x.From.format, now)
+	}
 	if line > r.pub.status.Lines.Latest.Number && line != r.timeline {
-		r.pub.openTimeline(timeline.Line{Number: line, At: x.Segment.Start, Timed: x.Segment.Timed, Date: date})
+		r.pub.openTimeline(timeline.Line{Number: line, At: x.Segment.Start + x.Later, Timed: x.Segment.Timed, Date: date})
 	}
 	target := r.TargetDuration()
 	lost, missed := date.Sub(r.date), line-r.timeline
@@ -77,7 +95,17 @@ func (r Writer) seek(x *Copy, now time.Time) bool {
 		r.newWindow = true
 	}
 	continues, need := r.placed && !r.newWindow, 1+int(r.skippedNumbers)
-	if continues && missed == 0 && lost > pushed.Continuity {
+	var f *fill
+	if s := x.Segment; x.Joins && missed == 0 && s.Upload.InMemory() {
+		var init *pushed.Upload
+		if s.Init != nil {
+			init = s.Init.Upload
+		}
+		f = r.planFill(s.Upload, init, s.Start+x.Later, date)
+	}
+	if f != nil {
+		need += f.pieces
+	} else if continues && missed == 0 && lost > pushed.Continuity {
 		need += r.pieces(lost, 1)
 	} else if continues && missed > 0 {
 		need += int(missed) - 1
@@ -88,6 +116,9 @@ func (r Writer) seek(x *Copy, now time.Time) bool {
 	switch {
 	case !continues:
 		r.next, r.skippedNumbers, r.date = r.next+r.skippedNumbers, 0, date
+	case f != nil:
+		r.pub.noteResumed(now)
+		r.listFill(f, r.initLike(x.Segment.Init), x.GapEpoch, now)
 	case missed > 0:
 		r.fillSkipped(x.GapEpoch, date, now)
 		(&placement{r: r, now: now}).discontinuity(line, date)
@@ -95,6 +126,8 @@ func (r Writer) seek(x *Copy, now time.Time) bool {
 		r.bandwidth.Cut()
 	case lost > pushed.Continuity:
 		r.listLost(x.Segment.Name, lost, now)
+	case x.Joins:
+		r.fillSkipped(x.GapEpoch, date, now)
 	}
 	r.timeline, r.placed, r.unproven = line, true, false
 	return true

@@ -19,6 +19,7 @@ func (pub *Publication) Maintain(now time.Time) {
 		pub.status.Stalled = pub.status.Stalled || silent && !slices.ContainsFunc(pub.renditions, func(r *Rendition) bool { return r.ended })
 	}
 	pub.expireRanges()
+	pub.forgetBefore()
 }
 
 // minDeadAfter is the least that deadAfter returns, however short the segments are: an encoder that
@@ -83,19 +84,24 @@ const IdleFor = time.Hour
 // Withdraw takes all playlists out of service. Segments stay for as long as players that loaded a
 // playlist may request them.
 func (pub *Publication) Withdraw(now time.Time) {
+	edge := pub.Edge()
 	pub.View.Withdraw()
 	pub.status.Revision++
 	pub.status.First = time.Time{} // if the encoder comes back, the multivariant playlist waits for its renditions again
-	for _, x := range pub.renditions {
-		r := pub.Writer(x)
-		pub.Batch(now, func() {
-			r.CloseSegment(now)
-			r.gone, r.newWindow = true, true
-			r.record(0, now)
+	pub.Batch(now, func() {
+		for _, r := range pub.renditions {
+			pub.Writer(r).CloseSegment(now)
+		}
+		if pub.renditions.Alive() > 0 {
+			pub.left, pub.before = farewell{edge, pub.Windows()}, nil
+		}
+		for _, r := range pub.renditions {
+			r.gone, r.newWindow, r.before = true, true, pub.before[r.Name]
+			pub.Writer(r).record(0, now)
 			r.delist(len(r.log), now)
 			r.publishVersion()
-		}, x)
-	}
+		}
+	}, pub.renditions...)
 }
 
 // Rest prepares a withdrawn channel for an encoder that starts on demand.

@@ -13,7 +13,7 @@ import (
 )
 
 // A placement decides where a rendition's next segment goes: directly after the one before, after
-// gaps for lost media, or on another timeline.
+// gaps for lost media, after a fill, or on another timeline.
 type placement struct {
 	r     Writer
 	step  *sequence.Step
@@ -22,6 +22,7 @@ type placement struct {
 
 	how  relation      // how it relates to the segment before
 	lost time.Duration // media between the two
+	fill *fill         // closes the hole between the two; nil: it does not begin a stream that continues the timeline
 }
 
 // place puts a segment on a timeline, and lists the gaps and the discontinuity before it. It
@@ -43,7 +44,10 @@ func (r Writer) place(s *sequence.Step, m *material, now time.Time) (init *live.
 		init = r.initFor(s.Init, r.pub.Store.Retain)
 	}
 	r.pub.noteResumed(now)
-	p.listBefore()
+	p.listBefore(init)
+	if mark := s.Upload.Seam; mark.First || r.pub.format == "" {
+		r.pub.format = mark.Format
+	}
 	rate := m.rate
 	for i := range m.tracks {
 		if m.tracks[i].Kind == cmaf.Video {
@@ -61,6 +65,15 @@ func (r Writer) place(s *sequence.Step, m *material, now time.Time) (init *live.
 // ok is false while that is not known yet, for as long as a missing segment is waited for.
 func (p *placement) judge() (ok bool) {
 	r, s, m := p.r, p.step, p.media
+	if mark := s.Upload.Seam; mark.First {
+		if line := &r.pub.status.Lines.Latest; mark.Continues && !p.misdated() {
+			p.fill = r.planFill(s.Upload, s.Init, m.start, line.DateOf(mark.At, false))
+		}
+		if p.fill == nil {
+			p.how = followsNot
+		}
+		return true
+	}
 	if !m.timed && !r.timed && r.restored && r.unproven && r.placed && !r.newWindow && r.format == s.Upload.Format && pushed.SameTracks(r.tracks, m.tracks, true) {
 		lead, pending := p.r.pub.renditions.timed()
 		switch {
@@ -100,6 +113,9 @@ func (p *placement) joins() (number uint64) {
 // numbers returns how many media sequence numbers the gaps before the segment take at most.
 func (p *placement) numbers() int {
 	n, how := int(p.r.skippedNumbers), p.how
+	if p.fill != nil {
+		n += p.fill.pieces
+	}
 	if how == followsLoss {
 		if each := p.r.pieces(p.lost, 1); each > 0 {
 			return max(n, each)
@@ -114,10 +130,13 @@ func (p *placement) numbers() int {
 	return n
 }
 
-// listBefore lists gaps for lost media if the segment continues the present timeline; otherwise it
+// listBefore lists gaps or a fill if the segment continues the present timeline; otherwise it
 // changes to another.
-func (p *placement) listBefore() {
+func (p *placement) listBefore(init *live.Init) {
 	r := p.r
+	if p.fill != nil && p.how == followsOn {
+		r.listFill(p.fill, init, r.rule.Epoch, p.now)
+	}
 	if p.how == followsLoss && !r.listLost(p.step.Path, p.lost, p.now) {
 		p.how = followsNot
 	}
@@ -129,7 +148,7 @@ func (p *placement) listBefore() {
 	}
 	r.unproven, r.unlistedLoss, r.format = false, 0, p.step.Upload.Format
 	r.expectedStart, r.timed = p.media.start, p.media.timed
-	if r.tracks = pushed.Union(r.tracks, p.media.tracks); p.how >= followsNot {
+	if r.tracks = pushed.Union(r.tracks, p.media.tracks); p.how >= followsNot || p.fill != nil {
 		r.tracks = p.media.tracks
 	}
 }
@@ -183,7 +202,9 @@ func (p *placement) changeTimeline() {
 			at.JoinedUntil = sequence.Later(at.JoinedUntil, x.date)
 		}
 	}
-	if at.Fresh && at.OthersUntil.IsZero() && slices.ContainsFunc(pub.renditions, (*Rendition).isWithdrawn) {
+	mark := s.Upload.Seam
+	leads := mark.First && !mark.Continues && mark.Format != pub.format && pub.status.Lines.Opened // the others are still in the stream before
+	if at.Fresh && (leads || at.OthersUntil.IsZero() && slices.ContainsFunc(pub.renditions, (*Rendition).isWithdrawn)) {
 		at.Fresh = false // the others will return on a new timeline, so it begins that
 		at.Number = pub.status.Lines.Latest.Number
 	}

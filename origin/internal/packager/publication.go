@@ -25,6 +25,10 @@ type Publication struct {
 	described  described  // what the multivariant playlist was built from
 	gate       *pair.Gate // nil: the origin is alone
 	changes    Changes
+	left       farewell
+	before     map[string]*live.Before // the windows of the channel's former origin, for renditions that are added
+	format     string                  // of the newest stream of weir's encoder that a rendition has begun; "": not known
+	filled     cutting                 // of the hole that was filled last
 
 	firstUnused   map[string]uint64 // by rendition: the first number that the restored log has not used; nil: it is not restored
 	logIncomplete bool              // part of that log is missing

@@ -34,6 +34,8 @@ type Rendition struct {
 
 	body *spool.Writer // of the open segment, while that comes from the other origin
 
+	before *live.Before // what MPDs still list of the channel's former origin; nil: nothing
+
 	Upstream
 	window
 	mediaClock
@@ -111,6 +113,7 @@ func (pub *Publication) newRendition(name, path string) *Rendition {
 	r := pub.rule
 	x := &Rendition{Name: name, Order: len(pub.renditions), gate: pub.gate, ranges: pub.status.Ranges.List(), Upstream: Upstream{Path: path, Intake: sequence.New(r.Hold, 0)}}
 	pub.renditions = append(pub.renditions, x)
+	x.before = pub.before[name]
 	x.rule, x.next, x.independent, x.index = r, r.first, true, dvr.NewIndex()
 	if r.archived {
 		x.index.Hold(0)
@@ -195,11 +198,14 @@ func (r *Rendition) publishVersion() {
 		return
 	}
 	r.followRun()
+	r.slideBefore()
 	s := &live.Version{
-		Log: r.log[:len(r.log):len(r.log)], Window: r.log[r.from:len(r.log):len(r.log)], Began: r.began,
+		Log: r.log[:len(r.log):len(r.log)], Window: r.log[r.from:len(r.log):len(r.log)], Began: r.began, Before: r.before,
 		Open: r.open, Parts: r.parts[:len(r.parts):len(r.parts)], PartTarget: r.rule.Part, Epoch: r.rule.Epoch,
 		Inits: r.inits, Target: r.listedTarget(), Block: r.rule.Block, Next: r.next, Edge: r.date, Independent: r.independent, Ended: r.ended, Gone: r.gone, Over: r.ended || r.gone && r.newWindow, Outrun: r.outrun, Ranges: r.ranges,
 	}
+	s.Depth = max(r.rule.window, MinWindow*r.TargetDuration())
+	s.BitRate, _ = r.bandwidth.Stated()
 	r.newest = s
 	r.rule.Versions++
 	if r.gate == nil {

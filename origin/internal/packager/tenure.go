@@ -11,8 +11,8 @@ import (
 )
 
 // A channel that moves within a fleet begins a new window at its next origin, above all numbers that earlier
-// generations can have used. It cannot list their last segments: it does not know them, and players stop if a number
-// that they have seen gets another URI.
+// generations can have used. Its playlists cannot list their last segments: it may not know them, and players stop if a
+// number that they have seen gets another URI.
 
 const (
 	// maxSkew is by how much the clocks of two origins may differ.
@@ -54,6 +54,9 @@ func (pub *Publication) Floor(t *recording.Tenure, now time.Time) recording.Floo
 	}
 	// The other origin of a pair may still publish.
 	f := recording.Floor{Generation: t.Generation, Timeline: max(pub.status.Lines.Latest.Number, pub.renditions.timeline()), Final: t.Yielded && pub.gate == nil}
+	if f.Edge = pub.Edge(); pub.renditions.Alive() == 0 && !pub.left.edge.Date.IsZero() {
+		f.Edge = pub.left.edge
+	}
 	each := pub.TargetDuration()
 	for _, r := range pub.renditions {
 		if f.Date = sequence.Later(f.Date, r.date); !r.gone {
@@ -78,10 +81,12 @@ func (pub *Publication) unusedFrom() (next uint64) {
 }
 
 // Succeed has all renditions go on above what the generations before t may have published until now. It returns their
-// first number, and the floor for the splice.
-func (pub *Publication) Succeed(t *recording.Tenure, now time.Time) (uint64, pair.Floor) {
+// first number, and the floor for the splice. goesOn: media of that format continue the timeline, because the generation
+// before has told where it stopped.
+func (pub *Publication) Succeed(t *recording.Tenure, format string, now time.Time) (next uint64, _ pair.Floor, goesOn bool) {
 	was := t.Floor
 	next, line := was.Until, was.Timeline
+	goesOn = was.Final && t.Generation == was.Generation+1 && len(pub.before) > 0 && was.Edge.Takes(format, now)
 	// Each generation in between has reckoned like this, perhaps by a clock that is ahead, and has begun a timeline.
 	if moves := min(t.Generation-min(t.Generation, was.Generation), maxMoves); !was.Final || moves != 1 {
 		moves = max(1, moves)
@@ -89,7 +94,8 @@ func (pub *Publication) Succeed(t *recording.Tenure, now time.Time) (uint64, pai
 		line += moves - 1 + uint64(max(0, now.Sub(was.At))/time.Minute) // as in [FirstTimeline]
 	}
 	next, line = max(next, pub.unusedFrom()), max(line, pub.status.Lines.Latest.Number, pub.renditions.timeline())
-	if pub.rule.Part > 0 && was.Generation > 0 && line > 0 {
+	goesOn = goesOn && next == was.Until && line == was.Timeline
+	if pub.rule.Part > 0 && was.Generation > 0 && line > 0 && !goesOn {
 		// hls.js places a new window by its numbers and mean duration, which the gap halves. It seeks to it only if that
 		// is beyond all that it has buffered, and else stalls at the seam.
 		next += uint64(pub.rule.least()/pub.rule.targetDuration()) + MinWindow
@@ -102,7 +108,7 @@ func (pub *Publication) Succeed(t *recording.Tenure, now time.Time) (uint64, pai
 		r.skipNumbers(next)
 	}
 	pub.Log.Info("channel continues on this origin", "generation", t.Generation, "segment", next)
-	return next, pair.Floor{Timeline: line, Next: map[string]uint64{}, Date: was.Date, NewWindow: true}
+	return next, pair.Floor{Timeline: line, Next: map[string]uint64{}, Date: was.Date, NewWindow: true}, goesOn
 }
 
 // bridge lists a gap on the former timeline if first is the first segment after a move in low latency. Once its parts have

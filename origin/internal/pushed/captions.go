@@ -69,7 +69,7 @@ func CueTime(s string) (time.Duration, bool) {
 			return 0, false
 		}
 	}
-	if h < 0 || h > 1e4 || m < 0 || m > 59 || sec < 0 || sec > 59 || ms < 0 {
+	if h < 0 || h > 1e6 || m < 0 || m > 59 || sec < 0 || sec > 59 || ms < 0 {
 		return 0, false
 	}
 	return time.Duration(h)*time.Hour + time.Duration(m)*time.Minute + time.Duration(sec)*time.Second + time.Duration(ms)*time.Millisecond, true

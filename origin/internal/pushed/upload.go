@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
+	"weir/internal/seam"
 	"weir/internal/spool"
 )
 
@@ -24,6 +25,7 @@ type Upload struct {
 	Done       time.Time // when its last byte arrived
 	Date       time.Time // of its first frame, by an encoder that says it with the upload; zero: none
 	Marks      []string  // tags of ad breaks before it, likewise
+	Seam       seam.Mark // likewise
 	Probe
 	Cuts     []Cut     // where it is split, if it is too long
 	Pieces   []*Upload // what it is split into
@@ -57,7 +59,7 @@ func NewDigest(seed maphash.Seed, b []byte) Digest {
 
 // With returns a copy of the upload that has the bytes of buf, and no holder.
 func (u *Upload) With(buf *spool.Buffer) *Upload {
-	return &Upload{Path: u.Path, Generation: u.Generation, Buffer: buf, Cost: buf.Cost(), Begun: u.Begun, Done: u.Done, Probe: u.Probe}
+	return &Upload{Path: u.Path, Generation: u.Generation, Buffer: buf, Cost: buf.Cost(), Begun: u.Begun, Done: u.Done, Seam: u.Seam, Probe: u.Probe}
 }
 
 // A Chunk is a chunk of fragmented MP4 whose last byte has arrived.

@@ -1,6 +1,10 @@
 package recording
 
-import "time"
+import (
+	"time"
+
+	"weir/internal/seam"
+)
 
 // A Tenure is one placement of a channel on an origin of a fleet. It never changes.
 type Tenure struct {
@@ -16,7 +20,8 @@ type Tenure struct {
 type Floor struct {
 	Generation uint64 `json:"generation"`
 	Reservation
-	Timeline uint64    `json:"timeline"`        // the newest
-	Date     time.Time `json:"date,omitzero"`   // at which its media end
+	Timeline uint64    `json:"timeline"`      // the newest
+	Date     time.Time `json:"date,omitzero"` // at which its media end
+	Edge     seam.Edge `json:"edge,omitzero"`
 	Final    bool      `json:"final,omitempty"` // that generation has stopped publishing
 }

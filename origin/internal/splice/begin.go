@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/seam"
 	"weir/origin/internal/failover"
 	"weir/origin/internal/live"
 	"weir/origin/internal/packager"
@@ -23,7 +24,8 @@ func (sw *Switcher) begin(sp *Splice, now time.Time) bool {
 	}
 	sp.former = pub.Rule().Epoch
 	if t := sw.In.Tenure(); t != nil && t.Floor != nil { // the first encoder of a tenure
-		next, floor := pub.Succeed(t, now)
+		next, floor, goesOn := pub.Succeed(t, formatOf(in), now)
+		sw.arrival = arrival{t.Floor.Edge, goesOn && sw.Floor == nil}
 		sw.Floor = sw.Floor.Raised(floor)
 		sw.In.SetTenure(recording.Tenure{Generation: t.Generation, Since: now, First: next, Stores: t.Stores})
 	}
@@ -44,15 +46,39 @@ func (sw *Switcher) begin(sp *Splice, now time.Time) bool {
 	pub.Cut(f, func() timeline.Line {
 		if sp.line = first.Timeline; continues {
 			sp.align(pub, f, first, elapsed, began)
-			sw.Air.Ahead = max(0, -elapsed)
+			sw.Air.Ahead = max(0, -elapsed) + sp.follow(pub, sw.edge(), sw.Floor == nil || sw.arrival.goesOn)
 		}
-		return timeline.Line{Number: sp.line + sp.lines, At: first.Start, Timed: first.Timed, Date: first.Date.Add(sp.shift)}
+		if sp.joins && sw.Floor == nil {
+			return pub.Status().Lines.Latest
+		}
+		return timeline.Line{Number: sp.line + sp.lines, At: first.Start + sp.later, Timed: first.Timed, Date: first.Date.Add(sp.shift)}
 	}, now)
+	if sw.arrival = (arrival{}); sp.joins {
+		sw.Floor = nil
+	}
 	if continues && f.Next == nil && !restarted { // with a floor the origins only agree on numbers
 		sw.Air.Failovers++
 		pub.Env.Metrics.Failovers.WithLabelValues(pub.Name).Inc()
 	}
 	return true
+}
+
+// formatOf returns the format of a source's newest media; "": they are not from weir's encoder.
+func formatOf(in *packager.Publication) string {
+	for _, s := range slices.Backward(in.Renditions().Lead().Status().Window) {
+		if s.Upload != nil {
+			return s.Upload.Seam.Format
+		}
+	}
+	return ""
+}
+
+// edge returns where the channel's media end, here or at its former origin.
+func (sw *Switcher) edge() seam.Edge {
+	if !sw.arrival.edge.Date.IsZero() {
+		return sw.arrival.edge
+	}
+	return sw.Pub.Edge()
 }
 
 // findTwin reports whether the source has one of the newest segments of each rendition, byte for byte: its encoder
@@ -178,6 +204,22 @@ func (sp *Splice) align(pub *packager.Publication, f *pair.Floor, first *live.Se
 	if sp.base, sp.lines = sp.line, pub.Status().Lines.Latest.Number+1-sp.line; f.NewWindow {
 		sp.lines = max(pub.Status().Lines.Latest.Number, f.Timeline) + 1 - sp.line
 	}
+}
+
+// follow gives the media of weir's encoder times behind the channel's edge. If it may, and their format is the channel's,
+// the splice continues the timeline. It returns by how much that delays the encoder beyond what align has chosen.
+func (sp *Splice) follow(pub *packager.Publication, edge seam.Edge, may bool) (delay time.Duration) {
+	first := sp.first
+	if edge.Date.IsZero() || !first.Timed || first.Upload.Seam == (seam.Mark{}) {
+		return 0
+	}
+	sp.later = (edge.At + edge.Hole(sp.begins) - first.Start).Round(time.Millisecond) // subtitles have no finer times
+	if sp.joins = may && sp.line == first.Timeline && edge.Takes(first.Upload.Seam.Format, sp.begins); !sp.joins {
+		return 0
+	}
+	delay = edge.Date.Add(first.Start + sp.later - edge.At).Sub(sp.begins)
+	sp.begins, sp.shift, sp.lines = sp.begins.Add(delay), sp.shift+delay, pub.Status().Lines.Latest.Number-sp.line
+	return max(0, delay)
 }
 
 // route connects each rendition of the source to the channel's of the same name. With substitutes, a rendition

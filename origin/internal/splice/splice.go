@@ -14,7 +14,8 @@ import (
 )
 
 // A Splice publishes the segments and parts of one source, for as long as that is on air. The source has decided
-// what follows what; the splice gives that the channel's numbers, timelines and dates. No media are copied.
+// what follows what; the splice gives that the channel's numbers, timelines and dates. Media are copied only
+// where their times have to change.
 type Splice struct {
 	from   *Source
 	again  bool // an encoder of that name was on air before
@@ -27,6 +28,8 @@ type Splice struct {
 	lines  uint64        // added to the source's timelines; it may wrap around
 	line   uint64        // the source's newest timeline so far
 	shift  time.Duration // added to its dates on that one
+	later  time.Duration // added to its media times
+	joins  bool          // it continues the timeline of the encoder before
 	former string        // the epoch before the splice, which names gaps for numbers that may have been used
 	tracks []*track
 	backed bool              // another encoder is healthy, and will go on if this one stops
@@ -143,6 +146,7 @@ func (sp *Splice) peek(t *track) (s *live.Segment, parts []live.Part, complete b
 		switch line := sp.timeline(t, s); {
 		case t.next > 0:
 			return s.Number >= t.next
+		case sp.joins && line >= to.Timeline:
 		case to.Placed && (line < to.Timeline || sp.first != nil && line == to.Timeline), t.adrift && s.Timeline < t.line:
 			return false
 		case to.Placed && line == to.Timeline: // media times must not go back
@@ -201,7 +205,8 @@ func (sp *Splice) copyNext(pub *packager.Publication, t *track, now time.Time) b
 	if len(t.inherited) > 0 {
 		parts = slices.Concat(t.inherited, parts[len(t.inherited):])
 	}
-	x := packager.Copy{From: t.from, Segment: s, Parts: parts, Complete: complete, Epoch: r.Rule().Epoch, GapEpoch: sp.former}
+	x := packager.Copy{From: t.from, Segment: s, Parts: parts, Complete: complete, Epoch: r.Rule().Epoch, GapEpoch: sp.former,
+		Later: sp.later, Joins: sp.joins && t.next == 0}
 	if t.owns {
 		x.Epoch = r.Open.Epoch
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/seam"
 	"weir/origin/internal/advice"
 	"weir/origin/internal/failover"
 	"weir/origin/internal/ingest"
@@ -30,12 +31,19 @@ type Switcher struct {
 	OnAir     *Splice // nil: none at this origin
 	Finishing *Splice // that was on air when this origin lost a split; nil: none
 	Since     time.Time
-	Floor     *pair.Floor      // that the next splice has to begin above; nil: none
+	Floor     *pair.Floor // that the next splice has to begin above; nil: none
+	arrival   arrival
 	pinned    bool             // the operator has just chosen an encoder, which need not wait for its turn
 	audio     bool             // the channel has had audio
 	shown     []string         // the encoders that metrics show
 	Warnings  []advice.Warning // about all encoders, once the channel is spliced
 	ladders   string           // what is to be said of encoders with different renditions; "": they are alike
+}
+
+// An arrival is where a channel that has moved here ended at its former origin, until a splice has begun.
+type arrival struct {
+	edge   seam.Edge
+	goesOn bool // its timeline may be continued
 }
 
 // Leadership says whether this origin decides about a channel. A lone origin always does.

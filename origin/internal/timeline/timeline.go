@@ -8,7 +8,8 @@
 // Media times decide continuity (package packager), because an encoder whose input paused counts on as
 // if nothing had happened. If the wall clock moved too, media were lost and become gaps. A loss above one
 // and a half target durations gets a discontinuity, because Chromium's own player stops at longer gaps. So
-// does a clock that was set. All renditions change timelines together.
+// does a clock that was set. All renditions change timelines together. weir's own encoder says where its streams
+// continue the timeline, and the holes between those are filled (package seam).
 package timeline
 
 import (
@@ -32,8 +33,8 @@ type Line struct {
 	Date   time.Time     // the date of At
 }
 
-// dateOf returns the date of media time at; ts: media times wrap around.
-func (l *Line) dateOf(at time.Duration, ts bool) time.Time {
+// DateOf returns the date of media time at; ts: media times wrap around.
+func (l *Line) DateOf(at time.Duration, ts bool) time.Time {
 	return l.Date.Add(pushed.TimeDifference(at, l.At, ts))
 }
 
@@ -98,7 +99,7 @@ func (ts *Lines) Next(at Position, slack time.Duration) (uint64, time.Time) {
 		date = at.Date
 		near := latest && at.Date.Sub(l.Date).Abs() <= slack
 		if l.Timed && at.Timed {
-			date = l.dateOf(at.At, at.TS)
+			date = l.DateOf(at.At, at.TS)
 			near = date.Sub(at.Date).Abs() <= slack && (latest || date.Before(until))
 		}
 		if near {
