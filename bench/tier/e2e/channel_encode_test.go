@@ -15,7 +15,7 @@ import (
 )
 
 // weir encode pushes a channel to two origins. It is killed, and leaves no FFmpeg behind; another one takes over with
-// the same file, and viewers of both origins go on with one discontinuity.
+// the same file, and viewers of both origins go on without a discontinuity.
 func TestAnEncoderTakesOverFromADeadOne(t *testing.T) {
 	story(t, tier.Encoder)
 	tier.Need(t, "ffmpeg", "ps")
@@ -65,7 +65,8 @@ channels:
 		t.Errorf("FFmpeg ended after %v", got)
 	}
 	for i, s := range segments {
-		s.endsWith(t, fmt.Sprint("origin ", i+1), 1)
+		awaitFurther(t, playlists[i]+"180p/index.m3u8", 2)
+		s.endsWith(t, fmt.Sprint("origin ", i+1), 0)
 	}
 	w.verdict(t)
 }

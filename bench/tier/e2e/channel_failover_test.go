@@ -17,7 +17,7 @@ import (
 func inputStall() time.Duration { return lasting(6*time.Second, 0) }
 
 // A channel has three inputs: a publisher, a sender, and a slate. The publisher dies, the sender freezes, comes back
-// and turns black, and the publisher returns. Viewers see the next one each time, soon and with one discontinuity, and
+// and turns black, and the publisher returns. Viewers see the next one each time, soon and without a discontinuity, and
 // no buffer runs dry.
 func TestViewersOutliveTheSourcesOfAChannel(t *testing.T) {
 	story(t, tier.Encoder, tier.Timing)

@@ -29,7 +29,6 @@ type viewers struct {
 	browser  *browser
 	audit    *watcher
 	segments *pace
-	changes  uint64
 }
 
 // newViewers returns when both players show the first input, which has a colour.
@@ -51,7 +50,6 @@ func newViewers(t *testing.T, h *house, colour string) *viewers {
 // see waits for the change to the input that has a colour.
 func (v *viewers) see(colour, why string, bound time.Duration) (took time.Duration) {
 	v.t.Helper()
-	v.changes++
 	took = v.ffmpeg.waitFor(colour, bound)
 	v.t.Logf("%s: viewers see %s after %.1f s", why, colour, took.Seconds())
 	return took
@@ -70,9 +68,9 @@ func (v *viewers) verdict() (longestStall float64) {
 	t.Helper()
 	p := v.browser.advance(8*time.Second, 20*time.Second)
 	v.browser.screenshot("after-all")
-	// A starved camera is taken for dead, which adds changes. In encoder, TestTheNextInputTakesOver counts the
-	// discontinuities exactly, and TestDatesDoNotDriftOverFiftyChanges the changes on a fake clock.
-	tier.AtMost(t, "discontinuities beyond one for each change", segments.endsWithAtLeast(t, "the changes of input", v.changes), 0)
+	// A starved camera is taken for dead, which adds changes, and many that repeat media put the dates too far ahead for
+	// one timeline. In encoder, TestTheNextInputTakesOver allows no discontinuity on any machine.
+	tier.AtMost(t, "discontinuities at changes of input", segments.endsWithAtLeast(t, "the changes of input", 0), 0)
 	stops, err := chromedp.Run(v.browser.ctx, chromedp.Evaluate[[]float64](`stops`))
 	if err != nil {
 		t.Fatal(err)

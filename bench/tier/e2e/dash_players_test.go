@@ -122,7 +122,7 @@ func TestPlayersWatchLiveCatchUpAndAVideo(t *testing.T) {
 			h.operate("channel", "stop", "news")
 			h.operate("channel", "start", "news")
 			h.eventually(smokeBound, "the restart", func() error {
-				if h.metric("origin", "weir_origin_discontinuities_total") == 0 {
+				if h.metric("origin", "weir_origin_segments_filled_total") == 0 {
 					return errNotYet
 				}
 				return nil
@@ -142,6 +142,9 @@ func TestPlayersWatchLiveCatchUpAndAVideo(t *testing.T) {
 			}
 			frames := 0
 			for _, s := range listed.Segments {
+				if s.Discontinuity {
+					t.Errorf("the restart has left a discontinuity before %s", s.URI)
+				}
 				if !s.Gap {
 					frames += int(s.Duration.Seconds() * smokeRate)
 				}

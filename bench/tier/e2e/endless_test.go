@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -199,8 +200,8 @@ func TestEndlessMPEGTSRunsOnThroughFailures(t *testing.T) {
 
 	h.nodes["encoder"].kill()
 	run("encode", "encoder", "")
-	h.eventually(20*time.Second, "a discontinuity", func() error {
-		if h.metric("o1", "weir_origin_discontinuities_total") == 0 {
+	h.eventually(20*time.Second, "the fill before the new encoder's media", func() error {
+		if h.metric("o1", "weir_origin_segments_filled_total")+h.metric("o2", "weir_origin_segments_filled_total") == 0 {
 			return errors.New("there is none")
 		}
 		return nil
@@ -413,6 +414,18 @@ func TestPlayersSeekInAVideoAsOneFile(t *testing.T) {
 	}
 }
 
+// framesOf returns the checksums of the frames of video that a receiver has.
+func framesOf(t *testing.T, r *receiver) string {
+	t.Helper()
+	cmd := exec.Command("ffprobe", strings.Fields("-v error -select_streams v -show_data_hash crc32 -show_entries packet=data_hash -of csv=p=0 -")...)
+	cmd.Stdin = strings.NewReader(r.tail(4 << 20))
+	out, err := cmd.Output()
+	if err != nil || len(out) == 0 {
+		t.Fatalf("ffprobe finds no frames: %v", err)
+	}
+	return string(out)
+}
+
 // Every way in gives MPEG-TS: pushes in both formats, radio, a channel that opens on demand, and a video that weir encodes.
 // A push runs on over its encoder's restart, live and in catch-up from the disk, and an asset of it is one file too.
 func TestEveryKindOfTitleIsMPEGTS(t *testing.T) {
@@ -457,7 +470,7 @@ func TestEveryKindOfTitleIsMPEGTS(t *testing.T) {
 	span := fmt.Sprintf("%s/live/mp4/@%d-%d/index.ts", n.Viewers, began.Unix(), end.Unix())
 	h.eventually(20*time.Second, "catch-up", func() error { _, err := h.get(span); return err })
 	past := receive(t, "HTTP/1.1", span)
-	if past.awaitEnd() != nil || !strings.HasPrefix(boxes["mp4"].tail(4<<20), past.tail(4<<20)) {
+	if past.awaitEnd() != nil || past.verdict().Faults != nil || !strings.HasPrefix(framesOf(t, boxes["mp4"]), framesOf(t, past)) {
 		t.Errorf("catch-up differs from what was live: %+v and %+v", past.verdict(), boxes["mp4"].verdict())
 	}
 	weir("vod", "cut", "mp4", "clip", "--start", began.UTC().Format(time.RFC3339), "--end", end.UTC().Format(time.RFC3339))
