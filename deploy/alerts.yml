@@ -193,7 +193,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "channel {{ $labels.channel }} changes its encoder again and again"
-          action: "Each change is a discontinuity for viewers. weir channel show {{ $labels.channel }} and the log say why. Pin the steady encoder with weir channel switch, or raise return_after."
+          action: "Each change repeats or skips some video. weir channel show {{ $labels.channel }} and the log say why. Pin the steady encoder with weir channel switch, or raise return_after."
 
       - alert: WeirStoreFullOrFailing
         expr: weir_store_state{state=~"full|failing"} == 1
@@ -278,7 +278,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "channels have kept moving between the nodes of the fleet for an hour"
-          action: "Each move is a discontinuity for viewers. The log names the node that comes and goes: fix it, run weir fleet drain, or raise fleet.lease if the database or the network pauses."
+          action: "Each move is a stall for viewers. The log names the node that comes and goes: fix it, run weir fleet drain, or raise fleet.lease if the database or the network pauses."
 
       - alert: WeirKeyServerFails
         expr: weir_origin_key_server_failing_titles > 0

@@ -429,7 +429,7 @@ tests:
           - exp_labels: {severity: ticket}
             exp_annotations:
               summary: "channels have kept moving between the nodes of the fleet for an hour"
-              action: "Each move is a discontinuity for viewers. The log names the node that comes and goes: fix it, run weir fleet drain, or raise fleet.lease if the database or the network pauses."
+              action: "Each move is a stall for viewers. The log names the node that comes and goes: fix it, run weir fleet drain, or raise fleet.lease if the database or the network pauses."
 
   # A foreign store is adopted after five minutes, and its conflicts are settled ten minutes later.
   - interval: 1m
@@ -885,7 +885,7 @@ tests:
           - exp_labels: {severity: ticket, channel: news}
             exp_annotations:
               summary: "channel news changes its encoder again and again"
-              action: "Each change is a discontinuity for viewers. weir channel show news and the log say why. Pin the steady encoder with weir channel switch, or raise return_after."
+              action: "Each change repeats or skips some video. weir channel show news and the log say why. Pin the steady encoder with weir channel switch, or raise return_after."
 
   # A pair publishes everything twice: two gaps and two long parts in five minutes stay below the thresholds.
   - interval: 1m

@@ -218,7 +218,7 @@ type channelSwitchCmd struct {
 
 // Help implements kong's HelpProvider.
 func (channelSwitchCmd) Help() string {
-	return `The encoder must be healthy. It goes on air at the next segment boundary, after one discontinuity, and is
+	return `The encoder must be healthy. It goes on air at the next segment boundary, and is
 pinned as the preferred one until --auto: if it fails another takes over, and it returns when it has been
 healthy for return_after. Either origin of a pair takes the command.
 
