@@ -135,7 +135,7 @@ func (f *Found) Read(ctx context.Context, arena *spool.Arena) (*Chunk, error) {
 	}
 	i, s := f.index-1, &f.list[f.index]
 	if f.asStored {
-		if s.Init != nil && slices.ContainsFunc(c.Frames, func(f mpegts.Frame) bool { return f.DTS < 0 }) { // they would wrap
+		if s.Init != nil && slices.ContainsFunc(c.Frames, func(f mpegts.Frame) bool { return f.DTS <= 0 }) { // no clock is before them
 			c.follow(new(Chunk), 0)
 		}
 	} else if i >= 0 && !f.list[i].Gap && s.StartsPeriod(&f.list[i]) && s.Date.Sub(f.list[i].End()).Abs() < time.Second {
