@@ -48,6 +48,7 @@ func newChannel(shared *common, name string, cfg Channel) *channel {
 	c.depth = max(2*c.window+2, c.window+p.from(millisOf(cfg.Retention)), p.from(millisOf(cfg.DVR))) // HLSbis 6.2.2
 	c.cache.reader, c.cache.programmes = c.reader, map[string]*cachedProgramme{}
 	c.versions.live, c.versions.spans, c.versions.shown = map[string]*version{}, map[string]*version{}, map[string]*media.Listing{}
+	c.versions.starts = map[string]*version{}
 	c.configure(&cfg)
 	c.warnings.Store(new([]string))
 	c.programmes.Store(new(string))

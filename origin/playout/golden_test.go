@@ -337,8 +337,11 @@ video.m3u8
 }
 
 // addAsset cuts an asset out of a live channel.
-func (s *station) addAsset(name string) {
-	e, err := bench.NewEncoder(bench.EncoderOptions{Ingest: s.origin.Ingest(), Channel: "news", Rungs: 2})
+func (s *station) addAsset(name string) { s.addRecording(name, 2) }
+
+// addRecording is addAsset for a channel with so many variants.
+func (s *station) addRecording(name string, rungs int) {
+	e, err := bench.NewEncoder(bench.EncoderOptions{Ingest: s.origin.Ingest(), Channel: "news", Rungs: rungs})
 	s.must(err)
 	start := time.Now()
 	for range 10 {

@@ -34,6 +34,7 @@ type film struct {
 	subtitles      []string
 	breaks         []time.Duration // at which it has discontinuities
 	ts, encrypted  bool
+	init           func([]byte) []byte                                                  // changes its init segments
 	edit           func(m *playlist.Multivariant, track func(name, init string) string) // changes its multivariant playlist
 }
 
@@ -104,6 +105,9 @@ func (l *library) add(f film) {
 	track := func(name, init string, scale, each time.Duration) string {
 		m := &playlist.Media{Type: playlist.VOD, EndList: true}
 		l.files[dir+name+"/init.mp4"] = read(l.t, "testdata/"+init)
+		if f.init != nil {
+			l.files[dir+name+"/init.mp4"] = f.init(l.files[dir+name+"/init.mp4"])
+		}
 		for t := time.Duration(0); t < f.length; t += each {
 			s := playlist.Segment{URI: fmt.Sprint(len(m.Segments), ".m4s"), Duration: min(each, f.length-t), Map: &playlist.Map{URI: "init.mp4"}, Discontinuity: slices.Contains(f.breaks, t)}
 			tfdt := binary.BigEndian.AppendUint64([]byte{1, 0, 0, 0}, uint64((firstTime+t)/time.Millisecond*scale/1000))

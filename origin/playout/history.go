@@ -19,11 +19,11 @@ type history struct {
 type edition struct {
 	From int64  `json:"from"` // its first segment
 	Plan string `json:"plan"` // the id of plan; "": the channel is off the air
-	// Offset is added to the plan's count of airings to give discontinuity numbers. It is all that depends on the
+	// Offset is added to the plan's count of discontinuities to give their numbers. It is all that depends on the
 	// editions before.
 	Offset int64 `json:"offset"`
-	// Seam is the date at which the plan before ends; 0: it has the same plan, or none. Dates are moved where they would
-	// overlap it.
+	// Seam is the date at which the plan before ends; 0: it has the same plan or none, or its media go on. Dates are
+	// moved where they would overlap it.
 	Seam millis `json:"seam,omitempty"`
 
 	plan *plan
@@ -34,7 +34,26 @@ type stretch struct {
 	airing
 	first, next int64
 	edition     int
+	plan        *plan
 	timeline    int64 // the discontinuity number
+}
+
+// epoch returns what the names of the stretch's segments begin with. With a number it covers all that decides their bytes.
+// The airings of a run share it, because a period of DASH has one template.
+func (s *stretch) epoch() string {
+	if s.joint == nil {
+		return s.id(s.plan.segmentDuration)
+	}
+	return digest(s.plan.id, s.began)
+}
+
+// withEpoch returns the stretch as it is under an epoch, and false if it does not have that one. Each is also served as if it
+// were not joined, since an origin of an earlier release may have listed it so.
+func (s stretch) withEpoch(epoch string) (stretch, bool) {
+	if s.epoch() != epoch {
+		s.joint, s.rest = nil, nil
+	}
+	return s, s.epoch() == epoch
 }
 
 func (h *history) newest() *edition { return &h.editions[len(h.editions)-1] }
@@ -70,7 +89,7 @@ func (h *history) stretches(first, last int64) iter.Seq[stretch] {
 				return
 			}
 			a := e.plan.at(n)
-			s := stretch{a, n, min(e.plan.segmentDuration.from(a.end), h.end(i), last+1), i, max(0, a.count+e.Offset)}
+			s := stretch{a, n, min(e.plan.segmentDuration.from(a.end), h.end(i), last+1), i, e.plan, max(0, a.count+e.Offset)}
 			if n = s.next; !yield(s) {
 				return
 			}
@@ -89,16 +108,25 @@ func (h *history) stretch(n int64) (stretch, bool) {
 // follows reports whether one playlist can list b after a.
 func follows(a, b *stretch) bool { return a.next == b.first && a.of.Format == b.of.Format }
 
+// breaks reports whether there is a discontinuity between two stretches. Where the histories of two origins are joined,
+// two plans may have one number.
+func (h *history) breaks(a, b *stretch) bool {
+	samePlan := h.editions[a.edition].Plan == h.editions[b.edition].Plan
+	return a.timeline != b.timeline || !samePlan && !a.goesOnAs(&b.airing, b.first, b.plan.segmentDuration)
+}
+
 // find returns the airing with an id that segment n is of, if that is from oldest to last. For an init segment n is the
 // airing's first, and any of its segments will do.
 func (h *history) find(id string, n int64, isInit bool, oldest, last int64) (stretch, bool) {
 	if !isInit {
-		s, ok := h.stretch(n)
-		return s, ok && n >= oldest && s.id(h.editions[s.edition].plan.segmentDuration) == id
+		if s, ok := h.stretch(n); ok && n >= oldest {
+			return s.withEpoch(id)
+		}
+		return stretch{}, false
 	}
 	for i := h.at(max(n, oldest)); i < len(h.editions) && h.editions[i].From <= last; i++ {
-		if s, ok := h.stretch(max(n, oldest, h.editions[i].From)); ok && s.id(h.editions[s.edition].plan.segmentDuration) == id {
-			return s, true
+		if s, ok := h.stretch(max(n, oldest, h.editions[i].From)); ok && s.id(s.plan.segmentDuration) == id {
+			return s.withEpoch(id)
 		}
 	}
 	return stretch{}, false
@@ -180,8 +208,12 @@ func (h *history) changed(to *plan, last, window int64, cutShort func(*outline) 
 		}
 	}
 	// Off the air, Offset is the number with which the channel goes on.
-	if next.Seam, next.Offset = min(on.end, p.at(next.From)), on.count+old.Offset+1; to != nil {
-		next.Offset -= to.at(next.From).count
+	next.Seam, next.Offset = min(on.until(), p.at(next.From)), on.count+old.Offset+1
+	if to != nil {
+		first := to.at(next.From)
+		if next.Offset -= first.count; on.goesOnAs(&first, next.From, p) {
+			next.Seam, next.Offset = 0, next.Offset-1
+		}
 	}
 	return append(list, next)
 }

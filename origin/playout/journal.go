@@ -66,7 +66,9 @@ func (h *history) outlines() map[string]*outline {
 	for i, e := range h.editions {
 		if e.plan != nil && (i == 0 || e.plan != h.editions[i-1].plan) {
 			for _, o := range e.plan.outlines {
-				all[o.key()] = o
+				if was := all[o.key()]; was == nil || o.hasSetups() || !was.hasSetups() {
+					all[o.key()] = o
+				}
 			}
 		}
 	}
@@ -80,10 +82,16 @@ func (c *planner) restore(ctx context.Context) (*history, error) {
 		return nil, err
 	}
 	h, err := c.historyOf(ctx, &j)
-	if err == nil {
-		maps.Copy(c.outlines, h.outlines())
+	if err != nil {
+		return nil, err
 	}
-	return h, err
+	maps.Copy(c.outlines, h.outlines())
+	for i, e := range h.editions {
+		if e.plan != nil { // an earlier release may have written the journal since, without what it does not know
+			h.editions[i].Plan = e.plan.id
+		}
+	}
+	return h, nil
 }
 
 // historyOf works out the plans of a journal.

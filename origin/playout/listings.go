@@ -20,6 +20,8 @@ type versions struct {
 	live  map[string]*version
 	shown map[string]*media.Listing // the newest of live that could be made
 	spans map[string]*version
+	// starts has the segments with which runs began. They are the same in every history.
+	starts map[string]*version
 }
 
 // get returns a listing from one of the maps, or makes it. A failure is not kept.
@@ -60,7 +62,11 @@ func (v *versions) orShown(name string, l *media.Listing) *media.Listing {
 
 // segments lists stretches that follow each other.
 func (c *channel) segments(h *history, r rendition, list []stretch, programmes []*programme) (all media.Slice, _ error) {
+	if len(list) == 0 {
+		return nil, errNothing
+	}
 	timeline := uint64(list[0].timeline)
+	var init *media.Init
 	for i := range list {
 		s, p := &list[i], programmes[i]
 		t, extension := p.trackFor(r)
@@ -69,16 +75,20 @@ func (c *channel) segments(h *history, r rendition, list []stretch, programmes [
 		} else if t == nil {
 			return nil, errOtherFormat
 		}
-		x, id, first := t.periods[s.index], s.id(c.segmentDuration), c.segmentDuration.from(s.start)
+		x, id, first := t.periods[s.index], s.epoch(), c.segmentDuration.from(s.start)
 		lead := p.lead().periods[s.index].starts
 		end, cuts := s.shown(c.segmentDuration, lead), s.cuts(c.segmentDuration, x.starts, lead)
-		// Where the histories of two origins are joined, two plans may have one number.
-		if i > 0 && (s.timeline != list[i-1].timeline || h.editions[s.edition].Plan != h.editions[list[i-1].edition].Plan) {
+		if i > 0 && h.breaks(&list[i-1], s) {
 			timeline++
 		}
-		var init *media.Init
-		if x.init.exists() && r.Kind != kindSubtitles {
-			init = &media.Init{Place: media.Place{Name: initName(id, first)}}
+		name := initName(id, first)
+		if s.joint != nil {
+			name = sharedInitName(x.setup.Init)
+		}
+		if !x.init.exists() || r.Kind == kindSubtitles {
+			init = nil
+		} else if init == nil || init.Name != name {
+			init = &media.Init{Place: media.Place{Name: name}}
 		}
 		date := func(n int64) millis {
 			j, left := int(n-first), millis(len(cuts)-1)-millis(n-first)

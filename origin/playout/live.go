@@ -130,5 +130,5 @@ func (c *channel) listLive(h *history, r rendition, last int64) (*media.Listing,
 		return nil, err
 	}
 	return &media.Listing{Track: r.name(), Segments: segments, Target: c.segmentDuration.target(), Publishing: "schedule" + strconv.Itoa(c.segmentDuration.seconds()),
-		Runs: runs{c, h, r, list, programmes}, Live: &media.Live{Waits: c.segmentDuration.at(1).duration() < blockFor}}, nil
+		Runs: runs{c, h, r, list, programmes}, Live: &media.Live{Depth: c.segmentDuration.at(c.window).duration(), Waits: c.segmentDuration.at(1).duration() < blockFor}}, nil
 }

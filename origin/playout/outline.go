@@ -92,6 +92,7 @@ type trackInfo struct {
 	Title           string   `json:"title,omitempty"`
 	Channels        string   `json:"channels,omitempty"`
 	Characteristics string   `json:"characteristics,omitempty"`
+	Setups          []setup  `json:"setups,omitempty"` // of each period of video or audio
 }
 
 // An outline is all that plans need to know of one version of a programme.

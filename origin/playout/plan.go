@@ -24,6 +24,8 @@ type schedule struct {
 	Keys    map[string]string `json:"keys"` // of the programmes' outlines, by name
 	// Series has the episodes of the entries that name a series, in order.
 	Series map[string][]string `json:"series,omitempty"`
+	// Joins says that programmes of one format follow each other without a discontinuity. In earlier releases none did.
+	Joins bool `json:"joins,omitempty"`
 }
 
 // programmesOf returns the names of the programmes that an entry stands for.
@@ -35,17 +37,19 @@ func (s *schedule) programmesOf(e Entry) []string {
 }
 
 func (s *schedule) equal(other *schedule) bool {
-	return s.Zone == other.Zone && slices.Equal(s.Entries, other.Entries) && maps.Equal(s.Keys, other.Keys) && maps.EqualFunc(s.Series, other.Series, slices.Equal)
+	return s.Joins == other.Joins && s.Zone == other.Zone && slices.Equal(s.Entries, other.Entries) && maps.Equal(s.Keys, other.Keys) && maps.EqualFunc(s.Series, other.Series, slices.Equal)
 }
 
 // A plan says what a schedule has on at any time from since to until. It never changes.
 type plan struct {
 	schedule
 	id              string // the same on all origins that have the same schedule
+	unjoinedID      string // what id is without Joins
 	segmentDuration segmentDuration
 	format          format
 	outlines        map[string]*outline // by name
-	loop            *sequence           // what repeats
+	joints          map[*outline][]*setup
+	loop            *sequence // what repeats
 	blocks          []block
 	since, until    millis
 	renditions      []rendition
@@ -53,16 +57,11 @@ type plan struct {
 	details         int // how many of its outlines are detailed
 }
 
-// A sequence is periods of programmes that follow each other.
-type sequence struct {
-	periods []periodRef
-	starts  []millis // of each period, and the end of the last
-}
-
 // A periodRef names a period of a programme: what lies between two discontinuities.
 type periodRef struct {
 	of    *outline
 	index int
+	joint *setup // nil: it is joined to no other period, and has the names and bytes that earlier releases gave it
 }
 
 // A block is the time from one entry with a fixed time to the next: that entry's programme, then the loop.
@@ -71,7 +70,7 @@ type block struct {
 	named  millis    // the time in the schedule: start is the nearest at which a segment can begin
 	fixed  *sequence // empty in the first block
 	resume int       // the period of the loop that follows it
-	before int64     // airings in earlier blocks
+	before *airing   // the last of the block before; nil: this is the first
 }
 
 // An airing is one showing of a period.
@@ -79,24 +78,18 @@ type airing struct {
 	periodRef
 	start, end millis // end may cut it short
 	named      millis // start, as the EPG has it
-	count      int64  // of airings before it
 	inLoop     int    // -1: it has a fixed time
+	position
+	// rest fills the time from end to a fixed time, if that is too short for a segment of its own; nil: nothing does.
+	rest *airing
 }
 
-func sequenceOf(programmes ...*outline) *sequence {
-	r := &sequence{starts: []millis{0}}
-	for _, o := range programmes {
-		for i, length := range o.Periods {
-			r.periods, r.starts = append(r.periods, periodRef{o, i}), append(r.starts, r.length()+length)
-		}
+// until returns when the last segment of the airing ends, if its period lasts as long.
+func (a *airing) until() millis {
+	if a.rest != nil {
+		return a.rest.end
 	}
-	return r
-}
-
-func (r *sequence) length() millis { return r.starts[len(r.starts)-1] }
-
-func (r *sequence) find(t millis) int {
-	return sort.Search(len(r.periods), func(i int) bool { return r.starts[i+1] > t })
+	return a.end
 }
 
 // newPlan works out a schedule that has entries. That takes a step for each fixed time since the epoch.
@@ -111,7 +104,7 @@ func newPlan(s schedule, outlines map[string]*outline, p segmentDuration, since,
 	for _, e := range s.Entries {
 		for _, name := range s.programmesOf(e) {
 			o := outlines[s.Keys[name]]
-			if o == nil || len(o.Periods) == 0 || len(o.Variants) == 0 || slices.Min(o.Periods) < millis(p) ||
+			if o == nil || len(o.Periods) == 0 || len(o.Variants) == 0 || slices.Min(o.Periods) < millis(p) || s.Joins && !o.hasSetups() ||
 				slices.ContainsFunc(o.Variants, func(t trackInfo) bool { return t.Kind != kindVariant }) { // its journal is damaged
 				return nil, fmt.Errorf("nothing is known of programme %s", name)
 			}
@@ -130,17 +123,24 @@ func newPlan(s schedule, outlines map[string]*outline, p segmentDuration, since,
 	if len(all) == 0 {
 		return nil, errors.New("the schedule is empty")
 	}
-	x.id, x.loop = digest(id...), sequenceOf(untimed...)
 	x.renditions, x.presentation = ladderOf(all)
-	x.blocks = []block{{fixed: sequenceOf()}}
+	x.unjoinedID = digest(id...)
+	x.id, x.joints = x.unjoinedID, map[*outline][]*setup{}
+	for _, o := range x.outlines {
+		if x.joints[o] = x.jointsOf(o); slices.ContainsFunc(x.joints[o], func(j *setup) bool { return j != nil }) {
+			x.id = digest(x.unjoinedID, "joined")
+		}
+	}
+	x.loop = x.sequenceOf(untimed...)
+	x.blocks = []block{{fixed: x.sequenceOf()}}
 	for _, next := range x.fixedTimes(zone) {
 		b := &x.blocks[len(x.blocks)-1]
 		if next.start == b.start { // of two at one time the later in the list wins
 			b.fixed, b.named = next.fixed, next.named
 			continue
 		}
-		last := x.within(b, next.start-millis(p))
-		if next.before, next.resume = last.count+1, b.resume; last.inLoop >= 0 {
+		last := x.within(b, next.start-millis(p), next.start)
+		if next.before, next.resume = &last, b.resume; last.inLoop >= 0 {
 			next.resume = (last.inLoop + 1) % len(x.loop.periods)
 		}
 		if next.start <= x.since {
@@ -149,6 +149,15 @@ func newPlan(s schedule, outlines map[string]*outline, p segmentDuration, since,
 		x.blocks = append(x.blocks, next)
 	}
 	return x, nil
+}
+
+// during returns the plan as it is worked out for another time.
+func (x *plan) during(since, until millis) (*plan, error) {
+	outlines := map[string]*outline{}
+	for _, o := range x.outlines {
+		outlines[o.key()] = o
+	}
+	return newPlan(x.schedule, outlines, x.segmentDuration, since, until)
 }
 
 // fixedTimes returns the blocks without their counts, in order. At one time, entries with a date come last.
@@ -168,7 +177,7 @@ func (x *plan) fixedTimes(zone *time.Location) []block {
 		}
 		var turns []*sequence // one for each day: the episodes of a series
 		for _, name := range x.programmesOf(e) {
-			turns = append(turns, sequenceOf(x.outlines[name]))
+			turns = append(turns, x.sequenceOf(x.outlines[name]))
 		}
 		if date, err := time.Parse(time.DateOnly, e.Date); err == nil {
 			for i, r := range turns {
@@ -185,21 +194,30 @@ func (x *plan) fixedTimes(zone *time.Location) []block {
 	return all
 }
 
-// within returns what a block has on at t, if it goes on for ever.
-func (x *plan) within(b *block, t millis) airing {
-	t -= b.start
-	if t < b.fixed.length() {
-		i := b.fixed.find(t)
-		a := airing{periodRef: b.fixed.periods[i], start: b.start + b.fixed.starts[i], end: b.start + b.fixed.starts[i+1], count: b.before + int64(i), inLoop: -1}
-		a.named = b.named + b.fixed.starts[i]
-		return a
+// within returns what a block that lasts until end has on at t.
+func (x *plan) within(b *block, t, end millis) airing {
+	a := x.endless(b, t)
+	a.end = min(a.end, end)
+	if a.joint != nil && a.end < end && end-a.end < millis(x.segmentDuration) {
+		if rest := x.endless(b, a.end); rest.began == a.began && !rest.joint.Short {
+			rest.end, a.rest = end, &rest
+		}
 	}
-	zero := b.start + b.fixed.length() - x.loop.starts[b.resume] // when the loop would have begun
-	t += b.start - zero
-	rounds, i := t/x.loop.length(), x.loop.find(t%x.loop.length())
-	zero += rounds * x.loop.length()
-	return airing{periodRef: x.loop.periods[i], start: zero + x.loop.starts[i], end: zero + x.loop.starts[i+1], named: zero + x.loop.starts[i], inLoop: i,
-		count: b.before + int64(len(b.fixed.periods)) + int64(rounds)*int64(len(x.loop.periods)) + int64(i-b.resume)}
+	return a
+}
+
+// endless returns what a block has on at t, if it goes on for ever.
+func (x *plan) endless(b *block, t millis) airing {
+	if b.fixed.length() == 0 {
+		return x.loop.airing(b.before, b.resume, b.start, t)
+	}
+	end := b.start + b.fixed.length()
+	a := b.fixed.airing(b.before, 0, b.start, min(t, end-1))
+	if t >= end {
+		return x.loop.airing(&a, b.resume, end, t)
+	}
+	a.named, a.inLoop = b.named+a.start-b.start, -1
+	return a
 }
 
 // covers reports whether the plan says what segment n is of.
@@ -210,9 +228,7 @@ func (x *plan) covers(n int64) bool {
 // at returns the airing that segment n is of, which the plan covers.
 func (x *plan) at(n int64) airing {
 	i := x.blockAt(n)
-	a := x.within(&x.blocks[i], x.segmentDuration.at(n))
-	a.end = min(a.end, x.blockEnd(i))
-	return a
+	return x.within(&x.blocks[i], x.segmentDuration.at(n), x.blockEnd(i))
 }
 
 func (x *plan) blockAt(n int64) int {
@@ -226,7 +242,7 @@ func (x *plan) blockEnd(i int) millis {
 	return never
 }
 
-// id returns what the names of an airing's files begin with. It covers all that decides their bytes.
+// id returns what the names of an airing's files begin with, if it is not joined. It covers all that decides their bytes.
 func (a *airing) id(p segmentDuration) string { return digest(p, a.of.Digest, a.index, a.start, a.end) }
 
 // cuts says which segments of a track make up each segment of an airing: those from cuts[j] to before cuts[j+1].
@@ -235,6 +251,9 @@ func (a *airing) id(p segmentDuration) string { return digest(p, a.of.Digest, a.
 func (a *airing) cuts(p segmentDuration, starts, lead []millis) []int {
 	first, end := p.from(a.start), a.shown(p, lead)
 	n := int(p.from(a.end) - first)
+	if a.joint != nil {
+		starts, lead = a.clipped(starts, end), a.clipped(lead, end)
+	}
 	byClock := func(j int) millis { return p.at(first+int64(j)) - millis(p)/2 - a.start }
 	leads := cutNear(lead, n, end, byClock)
 	cuts, longest := cutNear(starts, n, end, func(j int) millis { return lead[leads[j]] }), 2*millis(p)+tolerance
@@ -250,6 +269,12 @@ func (a *airing) cuts(p segmentDuration, starts, lead []millis) []int {
 	return cuts
 }
 
+// clipped returns the starts of a track's segments that begin before the airing ends, and the end of the last.
+func (a *airing) clipped(starts []millis, end millis) []millis {
+	n, _ := slices.BinarySearch(starts[:len(starts)-1], a.end-a.start)
+	return append(starts[:n:n], end)
+}
+
 // cutNear cuts a track up to end into n segments, each as near to when it is due as leaves none empty.
 func cutNear(starts []millis, n int, end millis, due func(j int) millis) []int {
 	cuts := make([]int, n+1)
@@ -260,10 +285,13 @@ func cutNear(starts []millis, n int, end millis, due func(j int) millis) []int {
 	return cuts
 }
 
-// shown returns how much of a period is shown, by the starts of its leading track: all, or the whole segments that
-// fit before a fixed time.
+// shown returns how much of a period is shown, by the starts of its leading track: all, or what fits before a fixed
+// time. Of an airing that is not joined, that is whole segments.
 func (a *airing) shown(p segmentDuration, starts []millis) millis {
 	length := a.end - a.start
+	if a.joint != nil {
+		return min(length, starts[len(starts)-1]) + a.until() - a.end
+	}
 	if length == a.of.Periods[a.index] {
 		return min(length, starts[len(starts)-1])
 	}

@@ -34,8 +34,14 @@ func FuzzCutsKeepTheTargetDuration(f *testing.F) {
 			x := tracks[i%2]
 			a := airing{periodRef: periodRef{of: &film.outline}, start: millis(r.Int64N(1e9))}
 			a.end = a.start + film.Periods[0]
+			if i%4 >= 2 {
+				a.joint = &setup{}
+			}
 			if fixed := p.at(p.from(a.start) + 1 + r.Int64N(60)); fixed < a.end {
 				a.end = fixed
+			}
+			if fixed := p.at(p.from(a.end)); a.joint != nil && i%8 >= 4 && fixed > a.end && length >= millis(p) && !x.hasGaps(p) {
+				a.rest = &airing{start: a.end, end: fixed}
 			}
 			end, cuts := a.shown(p, tracks[0].starts), a.cuts(p, x.starts, tracks[0].starts)
 			for j := range cuts[1:] {
@@ -43,9 +49,15 @@ func FuzzCutsKeepTheTargetDuration(f *testing.F) {
 				if j+2 == len(cuts) {
 					listed = end - x.starts[cuts[j]]
 				}
+				if j+2 == len(cuts) && a.joint != nil { // it is trimmed
+					length = listed
+				}
 				if length <= 0 || max(length, listed) >= millisOf(p.target())+second/2 {
 					t.Fatalf("pace %d, starts %v, airing %d to %d: cuts %v", p, x.starts, a.start, a.end, cuts)
 				}
+			}
+			if a.joint != nil && x.starts[cuts[len(cuts)-1]] < min(a.end-a.start, x.starts[len(x.files)]) {
+				t.Fatalf("pace %d, starts %v, airing %d to %d: there is a hole after %v", p, x.starts, a.start, a.end, cuts)
 			}
 			if a.end-a.start == film.Periods[0] && x.starts[cuts[len(cuts)-1]] < x.starts[len(x.files)]-2*drift {
 				t.Fatalf("pace %d, starts %v: the end is missing in %v", p, x.starts, cuts)

@@ -53,6 +53,7 @@ type survey struct {
 	series  map[string][]string
 	plan    *plan    // nil: nothing can be aired
 	skipped []string // why, for each programme that is left out
+	mayJoin bool     // no origin of an earlier release has to air the same
 	settled bool     // no programme is to be tried again
 }
 
@@ -118,8 +119,14 @@ func (c *planner) update(ctx context.Context) (blocked error) {
 
 // plan works out a schedule for the time that viewers can ask about.
 func (c *planner) plan(s schedule, outlines map[string]*outline) (*plan, error) {
+	since, until := c.reach()
+	return newPlan(s, outlines, c.segmentDuration, since, until)
+}
+
+// reach returns the time that viewers can ask about.
+func (c *planner) reach() (since, until millis) {
 	now := c.segmentDuration.at(c.last())
-	return newPlan(s, outlines, c.segmentDuration, now-c.segmentDuration.at(c.depth)-day, now+horizon)
+	return now - c.segmentDuration.at(c.depth) - day, now + horizon
 }
 
 // fresh returns a plan that is worked out far enough, also after the clock was set.
@@ -127,11 +134,7 @@ func (c *planner) fresh(x *plan, last int64) *plan {
 	if x == nil || x.covers(max(0, last-c.depth)) && x.covers(last+c.segmentDuration.from(horizon/2)) {
 		return x
 	}
-	outlines := map[string]*outline{}
-	for _, o := range x.outlines {
-		outlines[o.key()] = o
-	}
-	again, err := c.plan(x.schedule, outlines)
+	again, err := x.during(c.reach())
 	if err != nil { // its time zone has gone from the machine
 		c.faults.Of("plan", c.name).Error(c.opts.Log, "the schedule of a channel cannot be worked out further", "channel", c.name, "error", err)
 		return x
@@ -146,10 +149,11 @@ func (c *planner) survey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if c.surveyed.settled && c.surveyed.config == cfg && maps.Equal(c.surveyed.found, found) && maps.EqualFunc(c.surveyed.series, series, slices.Equal) {
+	mayJoin := c.mayJoin()
+	if c.surveyed.settled && c.surveyed.mayJoin == mayJoin && c.surveyed.config == cfg && maps.Equal(c.surveyed.found, found) && maps.EqualFunc(c.surveyed.series, series, slices.Equal) {
 		return nil
 	}
-	next := survey{config: cfg, found: found, series: series, settled: true}
+	next := survey{config: cfg, found: found, series: series, mayJoin: mayJoin, settled: true}
 	var fit []*outline
 	for began, i := time.Now(), 0; i < len(names); i++ {
 		p, ok := found[names[i]]
@@ -163,7 +167,7 @@ func (c *planner) survey(ctx context.Context) error {
 		o, f := c.outline(ctx, p)
 		switch {
 		case f == nil:
-			fit = append(fit, o)
+			fit, next.settled = append(fit, o), next.settled && o.hasSetups()
 			continue
 		case errors.Is(f.err, errUnfit):
 		case time.Since(f.since) < retryFor:
@@ -187,6 +191,24 @@ func (c *planner) survey(ctx context.Context) error {
 	current := func(key string) bool { return found[nameIn(key)].key() == key }
 	maps.DeleteFunc(c.outlines, func(key string, _ *outline) bool { return !current(key) })
 	maps.DeleteFunc(c.failures, func(key string, _ *failure) bool { return !current(key) })
+	return nil
+}
+
+// mayJoin reports false while the other origin of the pair runs an earlier release, which could not serve the segments of
+// joined programmes. A channel that has begun to join them goes on with that.
+func (c *planner) mayJoin() bool {
+	if theirs, ok := c.peer.Load().states[c.name]; !ok || theirs.Joins {
+		return true
+	}
+	on := c.onAir()
+	return on != nil && on.Joins
+}
+
+// onAir returns the plan that is in force; nil: none is.
+func (c *planner) onAir() *plan {
+	if h := c.history.Load(); h != nil {
+		return h.editions[h.at(c.last())].plan
+	}
 	return nil
 }
 
@@ -259,16 +281,17 @@ func (c *planner) outline(ctx context.Context, is Programme) (*outline, *failure
 	key := is.key()
 	f := c.failures[key]
 	known := c.outlines[key]
-	if known != nil && known.Detailed {
+	if known != nil && (known.Detailed && known.hasSetups() || f != nil && time.Since(f.last) < retryFor) {
 		return known, nil
 	}
-	if f != nil && (errors.Is(f.err, errUnfit) || time.Since(f.since) > retryFor && time.Since(f.last) < retryFor) {
+	if known == nil && f != nil && (errors.Is(f.err, errUnfit) || time.Since(f.since) > retryFor && time.Since(f.last) < retryFor) {
 		return nil, f
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	p, err := c.reader.read(ctx, is)
 	if known != nil && (err != nil || !p.is(known)) { // what the journal of an earlier release says is enough to air it
+		c.failures[key] = &failure{err, time.Now(), time.Now()}
 		return known, nil
 	}
 	if err != nil {
@@ -286,19 +309,17 @@ func (c *planner) outline(ctx context.Context, is Programme) (*outline, *failure
 // scheduleOf returns the schedule with the programmes of one format: that which is on the air as long as any has it, else
 // that of the first.
 func (c *planner) scheduleOf(into *survey, fit []*outline) schedule {
-	s := schedule{Zone: into.config.Zone, Keys: map[string]string{}}
+	s := schedule{Zone: into.config.Zone, Keys: map[string]string{}, Joins: into.mayJoin}
 	if len(fit) == 0 {
 		return s
 	}
 	model := fit[0]
-	if h := c.history.Load(); h != nil {
-		if on := h.editions[h.at(c.last())].plan; on != nil {
-			model = fit[max(0, slices.IndexFunc(fit, func(o *outline) bool { return o.Format == on.format }))]
-		}
+	if on := c.onAir(); on != nil {
+		model = fit[max(0, slices.IndexFunc(fit, func(o *outline) bool { return o.Format == on.format }))]
 	}
 	for _, o := range fit {
 		if o.Format == model.Format {
-			s.Keys[o.Name] = o.key()
+			s.Keys[o.Name], s.Joins = o.key(), s.Joins && o.hasSetups()
 			continue
 		}
 		into.skipped = append(into.skipped, fmt.Sprintf("%s is left out: it has %v, but %s has %v, and players cannot change between them: store both in one way",
@@ -322,6 +343,7 @@ func (c *planner) revised(surveyed bool) *history {
 		if !surveyed || want == nil {
 			return nil
 		}
+		want = c.first(want)
 		// The first plan counts as having always been in force, as it may have been on other origins.
 		return (&history{born: last - c.window}).with(c.converge([]edition{{Plan: want.id, plan: want}}, last))
 	}
@@ -353,6 +375,21 @@ func (c *planner) revised(surveyed bool) *history {
 		return h
 	}
 	return h.with(list)
+}
+
+// first returns the plan with which a channel without a journal begins. If an earlier release has aired the schedule on
+// another origin, the channel goes on from there, so that its discontinuity numbers do not fall.
+func (c *planner) first(want *plan) *plan {
+	_, joined := c.others(want.id)
+	if _, unjoined := c.others(want.unjoinedID); joined || !unjoined {
+		return want
+	}
+	s := want.schedule
+	s.Joins = false
+	if earlier, err := c.plan(s, c.outlines); err == nil { // else want, which has the same entries, would have failed
+		return earlier
+	}
+	return want
 }
 
 // spreadWithin is how long a saved schedule may take to reach the other origins.

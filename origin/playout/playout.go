@@ -5,6 +5,8 @@
 // takes effect after the segments that are listed, and a journal keeps it over a restart. The name of a segment stands
 // for its bytes, and only segments that have been listed can be fetched. An origin of a pair takes from the other's
 // journal what was aired before it started or while it was down.
+//
+// Programmes of one format are joined: their media times go on to the frame, and no discontinuity lies between them.
 package playout
 
 import (

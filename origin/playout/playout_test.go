@@ -32,8 +32,8 @@ func (l *library) mixed() {
 	l.add(film{name: "c", length: 45 * time.Second, segment: 4 * time.Second, breaks: []time.Duration{20 * time.Second, 24 * time.Second}})
 }
 
-// A viewer gets every segment of every programme once, in order, in the nearest quality and in their language, with a
-// discontinuity before each programme and none elsewhere.
+// A viewer gets every segment of every programme once, in order, in the nearest quality and in their language. The
+// only discontinuity is where a period is too short to fill a segment.
 func TestProgrammesFollowEachOtherWhole(t *testing.T) {
 	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
 		l.mixed()
@@ -55,7 +55,7 @@ func TestProgrammesFollowEachOtherWhole(t *testing.T) {
 			}
 			for _, x := range list[1:] {
 				first := s.sources(rendition, x)[0]
-				if want := regexp.MustCompile(`/0.m4s|/c/.*/[56].m4s`).MatchString(first); x.Discontinuity != want {
+				if want := regexp.MustCompile(`/c/.*/6.m4s`).MatchString(first); x.Discontinuity != want {
 					t.Errorf("%s: discontinuity %v before %s", rendition, x.Discontinuity, first)
 				}
 			}

@@ -60,6 +60,7 @@ type period struct {
 	starts []millis // of each file, and the end of the last
 	init   file
 	times  cmaf.Retimer // of MPEG-TS it has only Base
+	setup  setup        // as far as its init segment tells
 }
 
 func (p *programme) lead() *track { return p.tracks[kindVariant][0] }
@@ -92,7 +93,7 @@ func (r reader) read(ctx context.Context, is Programme) (*programme, error) {
 	if err := r.addSurround(ctx, p, m, best); err != nil {
 		return nil, err
 	}
-	p.describe(m, best)
+	p.describe(m, best, r.segmentDuration)
 	return p, nil
 }
 
@@ -294,7 +295,10 @@ func (r reader) probe(ctx context.Context, t *track, p *period) error {
 		if err != nil {
 			return err
 		}
-		if tracks, err = p.times.Read(raw, head); err != nil {
+		if tracks, err = p.times.Read(raw, head); err == nil {
+			err = p.setUp(raw)
+		}
+		if err != nil {
 			return unfit("%s: %v", p.init.path(), err)
 		}
 	case container.IsPackedAudio():
@@ -398,12 +402,15 @@ func (t *track) alignTo(lead *track, every segmentDuration) error {
 }
 
 // describe completes the outline.
-func (p *programme) describe(m *media.Presentation, best media.Variant) {
+func (p *programme) describe(m *media.Presentation, best media.Variant, every segmentDuration) {
 	p.Detailed, p.Independent, p.NoCaptions = true, m.Independent, best.Captions == noCaptions
 	for _, x := range m.Alternatives {
 		if x.Kind == media.Captions && x.Group == best.Captions && captionService.MatchString(x.Service) && len(p.Captions) < maxRenditions {
 			p.Captions = append(p.Captions, caption{x.Service, languageOf(x.Language), x.Label})
 		}
+	}
+	for _, t := range slices.Concat(p.tracks[kindVariant], p.tracks[kindAudio], p.tracks[kindSurround]) {
+		t.Setups = p.setups(t, every)
 	}
 	for _, t := range p.tracks[kindSurround] {
 		p.Surround = append(p.Surround, t.trackInfo)

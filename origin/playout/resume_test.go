@@ -366,7 +366,8 @@ func TestADamagedHistoryOfTheOtherOriginIsRefused(t *testing.T) {
 	f(func(_ *journal, o *outline) { o.Periods[0] = 0 }, "nothing is known")
 	f(func(_ *journal, o *outline) { o.Audio[0].Title = "\n#EXT-X-ENDLIST" }, "programme")
 	f(func(j *journal, _ *outline) { j.Schedules[j.Editions[0].Plan].Entries[0].Time = "25:00" }, "plan")
-	f(func(_ *journal, o *outline) { o.Periods = append(o.Periods, o.Periods...); o.Digest = "" }, "another plan")
+	f(func(_ *journal, o *outline) { o.Periods = append(o.Periods, o.Periods...) }, "nothing is known")
+	f(func(_ *journal, o *outline) { o.Digest = "" }, "another plan")
 }
 
 // A programme with other periods than a history says is gone, and is not cut by them.

@@ -28,9 +28,6 @@ func segmentName(id string, n int64, extension string) string {
 	return id + "-" + strconv.FormatInt(n, 10) + extension
 }
 
-// initName names the init segment of an airing by its first segment.
-func initName(id string, first int64) string { return initPrefix + segmentName(id, first, ".mp4") }
-
 // Open implements [media.Source]. It opens only the segments that have been listed, and their init segments.
 func (c *channel) Open(ctx context.Context, track, name string) (media.File, error) {
 	h := c.history.Load()
@@ -60,39 +57,26 @@ func (c *channel) open(ctx context.Context, h *history, r rendition, name string
 	case n > last:
 		return none, response.Absent("not_yet", "the segment is not published yet: "+response.Quote(name), response.Soon)
 	}
+	isShared := name == sharedInitName(id) && r.Kind != kindSubtitles
 	s, ok := h.find(id, n, isInit, last-c.depth, last)
-	if !ok {
+	if !ok && !isShared {
 		return unknown()
 	}
 	// read makes the file. It has no content type if the name is not that of the segment.
-	read := func(ctx context.Context) (data []byte, contentType string, _ error) {
+	read := func(ctx context.Context) (data []byte, contentType string, err error) {
 		select {
 		case c.reading <- struct{}{}:
 			defer func() { <-c.reading }()
 		case <-ctx.Done():
 			return nil, "", context.Cause(ctx)
 		}
-		p, err := c.cache.get(ctx, s.of)
-		if err != nil {
-			return nil, "", err
+		if !isShared {
+			return c.readFile(ctx, r, &s, n, name)
 		}
-		t, extension := p.trackFor(r)
-		switch first := c.segmentDuration.from(s.start); {
-		case isInit && name == initName(id, first) && r.Kind != kindSubtitles && t != nil && t.periods[s.index].init.exists():
-			data, err = c.reader.get(ctx, t.periods[s.index].init, maxInit)
-			if extension = ".mp4"; p.moves(s.index) {
-				t.periods[s.index].times.MoveInit(data)
-			}
-		case name == segmentName(id, n, keyFrameMark+extension) && r.Kind == kindVariant && p.Format.Video != "":
-			data, err = c.reader.keyFrame(ctx, p, t, &s.airing, int(n-first))
-		case name != segmentName(id, n, extension):
-			return nil, "", nil
-		case r.Kind == kindSubtitles:
-			data, err = c.reader.subtitles(ctx, p, t, &s.airing, int(n-first))
-		case t != nil:
-			data, err = c.reader.segment(ctx, p, t, &s.airing, int(n-first))
+		if data, err = c.sharedInit(ctx, h, r, id); data != nil {
+			contentType = response.ContentType(".mp4", r.Height > 0)
 		}
-		return data, response.ContentType(extension, r.Kind == kindVariant && p.Format.Video != ""), err
+		return data, contentType, err
 	}
 	data, contentType, err := read(ctx)
 	switch {
@@ -122,6 +106,50 @@ func (c *channel) open(ctx context.Context, h *history, r rendition, name string
 		return data, err
 	})
 	return f, nil
+}
+
+// readFile makes the file of segment n of a stretch that has a name. It has no content type if none has.
+func (c *channel) readFile(ctx context.Context, r rendition, s *stretch, n int64, name string) (data []byte, contentType string, _ error) {
+	p, err := c.cache.get(ctx, s.of)
+	if err != nil {
+		return nil, "", err
+	}
+	t, extension := p.trackFor(r)
+	id, first, hasVideo := s.epoch(), c.segmentDuration.from(s.start), r.Kind == kindVariant && p.Format.Video != ""
+	switch {
+	case name == initName(id, first) && r.Kind != kindSubtitles && t != nil && t.periods[s.index].init.exists():
+		data, err = c.reader.get(ctx, t.periods[s.index].init, maxInit)
+		if extension = ".mp4"; p.moves(s.index) {
+			t.periods[s.index].times.MoveInit(data)
+		}
+	case name == segmentName(id, n, keyFrameMark+extension) && hasVideo:
+		data, err = c.reader.keyFrame(ctx, p, t, &s.airing, int(n-first))
+	case name != segmentName(id, n, extension):
+		return nil, "", nil
+	case r.Kind == kindSubtitles:
+		data, err = c.reader.subtitles(ctx, p, t, &s.airing, int(n-first))
+	case t != nil:
+		data, err = c.reader.segment(ctx, p, t, &s.airing, int(n-first))
+		if err == nil && s.rest != nil && n+1 == c.segmentDuration.from(s.end) {
+			data, err = c.withRest(ctx, data, r, s.rest)
+		}
+	}
+	return data, response.ContentType(extension, hasVideo), err
+}
+
+// withRest appends the beginning of the next programme to the last segment before a fixed time.
+func (c *channel) withRest(ctx context.Context, data []byte, r rendition, rest *airing) ([]byte, error) {
+	p, err := c.cache.get(ctx, rest.of)
+	if err != nil {
+		return nil, err
+	}
+	t, _ := p.trackFor(r)
+	if t == nil {
+		return nil, errOtherFormat
+	}
+	x := t.periods[rest.index]
+	more, err := c.reader.join(ctx, p, x, rest, 0, len(rest.clipped(x.starts, 0))-1, true)
+	return append(data, more...), err
 }
 
 // asListed returns segment n of a stretch as a listing has it.
@@ -165,12 +193,18 @@ func (p *programme) mediaStart(a *airing) time.Duration {
 	return p.lead().periods[a.index].times.Base
 }
 
-// segment returns segment j of an airing: the track's own segments, one after the other.
-func (r reader) segment(ctx context.Context, p *programme, t *track, a *airing, j int) (data []byte, _ error) {
-	x, lead := t.periods[a.index], p.lead().periods[a.index]
-	cuts := a.cuts(r.segmentDuration, x.starts, lead.starts)
-	by := p.mediaStart(a) - lead.times.Base
-	for _, f := range x.files[cuts[j]:cuts[j+1]] {
+// segment returns segment j of an airing.
+func (r reader) segment(ctx context.Context, p *programme, t *track, a *airing, j int) ([]byte, error) {
+	x := t.periods[a.index]
+	cuts := a.cuts(r.segmentDuration, x.starts, p.lead().periods[a.index].starts)
+	return r.join(ctx, p, x, a, cuts[j], cuts[j+1], j+2 == len(cuts))
+}
+
+// join returns a track's own segments from one to before another, with the media times of an airing. ends says that they
+// are its last.
+func (r reader) join(ctx context.Context, p *programme, x *period, a *airing, from, to int, ends bool) (data []byte, _ error) {
+	start := p.mediaStart(a)
+	for _, f := range x.files[from:to] {
 		if !f.exists() {
 			continue
 		}
@@ -179,7 +213,7 @@ func (r reader) segment(ctx context.Context, p *programme, t *track, a *airing, 
 			return nil, err
 		}
 		if p.moves(a.index) {
-			if more = x.times.Move(more, by); j == 0 && data == nil {
+			if more = x.times.Move(more, start-p.lead().periods[a.index].times.Base); from == 0 && data == nil {
 				more = x.times.WithoutDelay(more)
 			}
 		}
@@ -188,6 +222,9 @@ func (r reader) segment(ctx context.Context, p *programme, t *track, a *airing, 
 		} else {
 			data = append(data, more...)
 		}
+	}
+	if a.joint != nil && (from == 0 || ends) {
+		data = x.times.Trim(data, start, start+(a.end-a.start).duration())
 	}
 	return data, nil
 }

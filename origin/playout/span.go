@@ -133,9 +133,6 @@ func (p *span) list(ctx context.Context, r rendition) (*media.Listing, error) {
 			list, programmes = append(list, s), append(programmes, x)
 		}
 	}
-	if len(list) == 0 {
-		return nil, errNothing
-	}
 	all, err := c.segments(p.of, r, list, programmes)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package playout
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -18,6 +19,10 @@ func (r reader) subtitles(ctx context.Context, p *programme, t *track, a *airing
 	lead := p.lead().periods[a.index]
 	cuts := a.cuts(r.segmentDuration, lead.starts, lead.starts)
 	from, to := lead.starts[cuts[j]], lead.starts[cuts[j+1]]
+	end := time.Duration(math.MaxInt64)
+	if a.joint != nil { // no discontinuity takes a cue off the next programme
+		to, end = min(to, a.end-a.start), (a.end - a.start).duration()
+	}
 	start := (p.mediaStart(a)%pushed.ClockWrap + pushed.ClockWrap) % pushed.ClockWrap
 	out := fmt.Appendf(nil, "WEBVTT\nX-TIMESTAMP-MAP=MPEGTS:%d,LOCAL:00:00:00.000\n\n", start.Microseconds()*9/100)
 	if t == nil {
@@ -39,7 +44,7 @@ func (r reader) subtitles(ctx context.Context, p *programme, t *track, a *airing
 			blocks = shown.Styles
 		}
 		for _, c := range shown.Cues {
-			c.Start, c.End = max(0, c.Start-base).Round(time.Millisecond), (c.End - base).Round(time.Millisecond)
+			c.Start, c.End = max(0, c.Start-base).Round(time.Millisecond), min(end, c.End-base).Round(time.Millisecond)
 			blocks = append(blocks, strings.Trim(string(c.Append(nil)), "\n"))
 		}
 		for _, block := range blocks {

@@ -23,7 +23,7 @@ func TestSubtitlesOfAScheduleHaveTwinsInMP4(t *testing.T) {
 		}
 		for i, x := range list.Segments {
 			epoch, _, _ := strings.Cut(x.URI, "-")
-			twin := wvtt.Of(media.Segment{Epoch: epoch, Number: list.MediaSequence + uint64(i)}, millis(0).time().Add(-mediaZero))
+			twin := wvtt.WebVTT.Of(media.Segment{Epoch: epoch, Number: list.MediaSequence + uint64(i)}, millis(0).time().Add(-mediaZero))
 			got, n := s.text("subtitles-fr/"+twin.Name()), strings.Count(s.text("subtitles-fr/"+x.URI), "-->")
 			if off := int64(start(got) - start(s.text(hd+"/"+s.lists[hd].Segments[i].URI))/360); max(off, -off) > 1 || strings.Count(got, "payl") < n || n == 0 && strings.Contains(got, "payl") {
 				t.Errorf("%s has %d cues, and its twin is off by %d ms and has %q", x.URI, n, off, got)
