@@ -22,7 +22,7 @@ func newMetrics(reg prometheus.Registerer, k *Keys) metrics {
 		}
 		return 0
 	})
-	with.GaugeFunc("weir_origin_key_server_failing_titles", "Channels and videos for which the key server has failed or has changed a key.",
+	with.GaugeFunc("weir_origin_key_server_failing_titles", "Channels and videos for which the key server has failed or has sent a doubtful key.",
 		func() float64 { return float64(k.vendor.failing()) })
 	return metrics{metric.Begin(with.CounterVec("weir_origin_key_server_requests_total", "Requests to the key server, by result.", "result"), resultOK, resultFailed)}
 }

@@ -155,3 +155,15 @@ func TestAnEncryptedChannelPlays(t *testing.T) {
 		v.sees(first, "more of the channel")
 	})
 }
+
+// In fragmented MP4, VLC and inputstream.adaptive need a clear init segment, and VLC can lose audio with small segments.
+func TestAES128PlaysAtThePlainURL(t *testing.T) {
+	s := newStation(t, "news: {input: [publish], encryption: aes-128}")
+	tier.Launch(t, s.publisher(first, "news", "-b:a", "48k"))
+	s.awaitWindow("news")
+	watch(t, onPlainHLS(), func(v *viewer) {
+		v.open(s.url(v.t, title{channel: "news"}, v.device))
+		v.sees(first, "the channel")
+		v.sees(first, "more of the channel")
+	})
+}

@@ -97,10 +97,11 @@ func (j juror) seesAll(frames int) {
 func TestPlayersWatchLiveCatchUpAndAVideo(t *testing.T) {
 	story(t, tier.Players)
 	for scheme, seatings := range map[string][]seating{
-		"none":    {dashjsOnDASH, shakaOnDASH, hlsjsOnHLS},
-		"cbcs":    {dashjsOnDASH, shakaOnDASH, hlsjsOnHLS, shakaOnHLS},
-		"cenc":    {dashjsOnDASH, shakaOnDASH, hlsjsOnHLS},
-		"aes-128": {hlsjsOnHLS, shakaOnHLS},
+		"none":      {dashjsOnDASH, shakaOnDASH, hlsjsOnHLS},
+		"cbcs":      {dashjsOnDASH, shakaOnDASH, hlsjsOnHLS, shakaOnHLS},
+		"cenc":      {dashjsOnDASH, shakaOnDASH, hlsjsOnHLS},
+		"aes-128":   {hlsjsOnHLS, shakaOnHLS},
+		"cbcs-cenc": {dashjsOnDASH, hlsjsOnHLS},
 	} {
 		t.Run(scheme, func(t *testing.T) {
 			t.Parallel()
@@ -157,6 +158,9 @@ func TestPlayersWatchLiveCatchUpAndAVideo(t *testing.T) {
 				p.seesAll(frames - smokeRate) // players cut what overlaps at a discontinuity
 			}
 			sent, published := h.metric("origin", `weir_origin_answers_total{code_class="2xx",kind="segment"}`), h.metric("origin", "weir_origin_segments_total")
+			if scheme == "cbcs-cenc" { // each format has its own
+				published *= 2
+			}
 			if sent == 0 || sent > published {
 				t.Errorf("the origin published %v segments, and sent %v", published, sent)
 			}
