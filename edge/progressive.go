@@ -44,11 +44,16 @@ func (e *Edge) serveProgressive(ctx context.Context, req *web.Request, q *parsed
 		return e.complete(ctx, req, q, e.lookUp(req, q, t))
 	case best < 0:
 		return e.reply.refuse(req, q.Class, access.Forbidden(token.ErrRendition)), nil
-	case progressive.IsFile(q.Path):
-		return e.serveFile(ctx, req, q, list[best].Path)
-	case req.Method == http.MethodHead:
-		resp = progressive.Header()
+	case list[best].Preferred(q.Path) != "":
+		resp, err = e.serveFile(ctx, req, q, list[best].Preferred(q.Path), true)
+		if !errors.Is(err, errRefused) {
+			return resp, err
+		}
+		fallthrough
 	default:
+		if progressive.IsFile(q.Path) {
+			return e.serveFile(ctx, req, q, list[best].Path, false)
+		}
 		resp, err = e.openStream(ctx, req, q, list[best])
 	}
 	if err != nil {
@@ -89,6 +94,9 @@ func (e *Edge) fetchShared(ctx context.Context, path string) (*web.Response, err
 }
 
 func (e *Edge) openStream(ctx context.Context, req *web.Request, q *parsedRequest, v progressive.Variant) (*web.Response, error) {
+	if req.Method == http.MethodHead {
+		return progressive.Header(), nil
+	}
 	g := e.guard(ctx, req, q)
 	life, end := context.WithCancel(g.watch.Context())
 	stop := context.AfterFunc(e.opts.Endless.Life(), end)
@@ -112,13 +120,20 @@ func (e *Edge) openStream(ctx context.Context, req *web.Request, q *parsedReques
 	return g.attach(resp), nil
 }
 
-// serveFile responds with the file of a variant, which is cached like any other.
-func (e *Edge) serveFile(ctx context.Context, req *web.Request, q *parsedRequest, path string) (*web.Response, error) {
+var errRefused = errors.New("the origin does not have the variant in this form")
+
+// serveFile responds with the file of a variant, which is cached like any other. It returns errRefused if the origin
+// lacks a file that is optional.
+func (e *Edge) serveFile(ctx context.Context, req *web.Request, q *parsedRequest, path string, optional bool) (*web.Response, error) {
 	file := *q
 	file.Target = e.server.parser.Own(path)
 	o, how, from, err := e.getShared(ctx, &file.Target)
 	if err != nil {
 		return e.failProgressive(ctx, req, q, err)
+	}
+	if optional && progressive.Refuses(o.Status()) {
+		o.Release()
+		return nil, errRefused
 	}
 	size := o.Len() // 0 for a file in slices, which claims them itself
 	if o.Passed() || req.Method == http.MethodHead {

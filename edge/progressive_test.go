@@ -2,6 +2,7 @@ package edge
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -9,7 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"weir/edge/streams"
 	"weir/internal/progressive"
+	"weir/internal/subscriber"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/token"
 )
@@ -84,4 +88,78 @@ func TestAViewerGetsTheBestFileThatTheirTokenAllows(t *testing.T) {
 			t.Errorf("%+v: the file of the best variant is %d", most, status)
 		}
 	}
+}
+
+func TestTheRefusalOfAnEncryptedTitleReachesItsViewers(t *testing.T) {
+	e := newEdge(t, Options{}, web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
+		if strings.HasSuffix(req.Path, ".json") {
+			return web.Text(http.StatusForbidden, "encrypted: play index.m3u8"), nil
+		}
+		return web.Text(http.StatusNotFound, "no_such_rendition"), nil
+	}))
+	for _, path := range []string{"/live/news/index.ts", "/live/news" + evening + "/index.ts", "/vod/final/video.mp4"} {
+		if got := get(t, e, path); got.Status != http.StatusForbidden || got.text != "encrypted: play index.m3u8" {
+			t.Errorf("%s: %d %q", path, got.Status, got.text)
+		}
+	}
+}
+
+const evening = "/@20261125T201500Z-20261125T220000Z"
+
+// catchUp returns an origin that offers each span as a file, and responds to that with a status.
+func catchUp(status int) web.Handler {
+	return web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
+		name := req.Path[strings.LastIndexByte(req.Path, '/')+1:]
+		dir := strings.TrimSuffix(req.Path, name)
+		switch {
+		case name == progressive.StreamOffer:
+			offer := fmt.Sprintf(`[{"path":"%[1]shd/weir-0-0.ts","end":1,"whole":"%[1]shd/weir-whole.mp4"}]`, dir)
+			return web.NewResponse(http.StatusOK, web.String(offer), "Content-Type", progressive.OfferType), nil
+		case name == progressive.Whole:
+			return web.Select(req, web.NewResponse(status, web.String("the file"), "Cache-Control", "max-age=600", "ETag", `"1"`)), nil
+		}
+		return web.NewResponse(http.StatusOK, web.String("the stream"), progressive.NextField, progressive.ChunkName(1, 1), progressive.KeyField, "0"), nil
+	})
+}
+
+// An origin of an earlier release may receive the request for a file that the other of its pair has offered.
+func TestCatchUpHasRangesUnlessTheOriginLacksItsFile(t *testing.T) {
+	for status, want := range map[int]string{http.StatusOK: "206 file", http.StatusNotFound: "200 the stream", http.StatusUnprocessableEntity: "200 the stream"} {
+		e := newEdge(t, Options{}, catchUp(status))
+		got := ask(t, e, newRequest(http.MethodGet, "/live/news"+evening+"/index.ts", "Range", "bytes=4-"))
+		if is := fmt.Sprint(got.Status, " ", got.text); is != want {
+			t.Errorf("if the file is %d, a viewer gets %q, want %q", status, is, want)
+		}
+		if got := get(t, e, "/live/news"+evening+"/hd/weir-whole.mp4"); got.Status != http.StatusForbidden {
+			t.Errorf("the file's own path is %d", got.Status)
+		}
+	}
+}
+
+// A player that reads catch-up in short ranges is a stream, and only one, however many of them are open while it seeks.
+func TestTheRangesOfCatchUpAreOneStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegister(t)
+		for second, refused := range map[string]bool{"news": false, "sport": true} {
+			plays := streams.NewPlays(100, 1)
+			e := newEdge(t, Options{Subscribers: r.Copy, Plays: plays}, catchUp(http.StatusOK))
+			prefix := r.put(subscriber.Subscriber{Name: second, Streams: 1})[0]
+			open, err := e.Serve(t.Context(), newRequest(http.MethodGet, prefix+"/live/"+second+evening+"/index.ts"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			refusals := 0
+			judging(plays, streams.NewJudge(100), 30, func() {
+				if _, state := open.Body.View(0); state == web.Aborted {
+					refusals++
+				}
+				if ask(t, e, newRequest(http.MethodGet, prefix+"/live/news"+evening+"/index.ts", "Range", "bytes=4-")).Status != http.StatusPartialContent {
+					refusals++
+				}
+			})
+			if open.Close(); (refusals > 0) != refused {
+				t.Errorf("%d refusals while news is read beside %s", refusals, second)
+			}
+		}
+	})
 }

@@ -13,14 +13,6 @@ func atom(name string, body ...[]byte) []byte {
 	return slices.Concat(binary.BigEndian.AppendUint32(nil, uint32(8+len(inside))), []byte(name), inside)
 }
 
-// words are numbers of 32 bits.
-func words(n ...uint32) (p []byte) {
-	for _, x := range n {
-		p = binary.BigEndian.AppendUint32(p, x)
-	}
-	return p
-}
-
 // A camera's pictures begin 0.6 s after its sound: FFmpeg says so in an edit list alone, and a
 // browser, which does not heed it, shows lips that move too early.
 func TestATrackBeginsLaterThanItsFragmentsSay(t *testing.T) {

@@ -11,9 +11,10 @@ import (
 
 // A Member is a sequence of segments that becomes part of one file, whose fragments are those of all members in turns.
 type Member struct {
-	Language string // of its audio, as in ISO 639-2; "": as its init segment says
+	Language string // of its audio or subtitles, as in ISO 639-2; "": as its init segment says
 
 	tracks []Single
+	init   *Init
 	first  uint32 // the ID of its first track in the file
 }
 
@@ -23,7 +24,23 @@ func NewMember(init []byte) (*Member, error) {
 	if slices.ContainsFunc(tracks, func(t Single) bool { return t.Protected }) {
 		err = errors.New("its samples are encrypted")
 	}
-	return &Member{tracks: tracks}, err
+	if err != nil {
+		return nil, err
+	}
+	parsed, err := ParseInit(init)
+	return &Member{tracks: tracks, init: parsed}, err
+}
+
+// Tracks returns its tracks, which the caller must not change.
+func (m *Member) Tracks() []Single { return m.tracks }
+
+// Samples returns those of a segment as they are stored. Their Track is an index in [Member.Tracks].
+func (m *Member) Samples(segment []byte) ([]AccessUnit, error) {
+	u := Unpacker{init: m.init}
+	for _, t := range m.tracks {
+		u.Tracks = append(u.Tracks, Elementary{Single: t})
+	}
+	return u.Unpack(segment)
 }
 
 func (m *Member) index(id uint32) int {
@@ -116,6 +133,9 @@ func boxOf(name string, parts ...[]byte) []byte {
 
 // Join returns what precedes the pieces in the file: the tracks of all members, and an index of each by which players
 // seek. Only the first audio track is enabled. Each member needs a piece.
+//
+// A piece of the first member comes first, and each has to be [Interleave]d with the others that follow it. So every index
+// leads to the video: FFmpeg needs one for each track, and other players keep only the first or the last.
 func Join(members []*Member, pieces []Piece) ([]byte, error) {
 	var duration time.Duration
 	for _, p := range pieces {
@@ -128,14 +148,13 @@ func Join(members []*Member, pieces []Piece) ([]byte, error) {
 		for _, t := range m.tracks {
 			init := slices.Clone(t.Init)
 			inside(init, []string{"moov", "trak"}, func(trak []byte) {
-				m.adapt(trak, id, t.Kind == Audio, hasAudio)
+				m.adapt(trak, id, t.Kind, hasAudio)
 				traks = append(traks, boxOf("trak", trak)...)
 			})
 			inside(init, []string{"moov", "mvex", "trex"}, func(trex []byte) {
 				be.PutUint32(trex[4:], id)
 				trexes = append(trexes, boxOf("trex", trex)...)
 			})
-			// The first track's index is the last, which players that read only one keep.
 			index, err := indexOf(pieces, i, id, t.Timescale, len(indexes))
 			if err != nil {
 				return nil, err
@@ -153,8 +172,10 @@ func Join(members []*Member, pieces []Piece) ([]byte, error) {
 		boxOf("moov", boxOf("mvhd", header), traks, boxOf("mvex", boxOf("mehd", []byte{1, 0, 0, 0}, ms), trexes)), indexes), nil
 }
 
-// adapt gives a track its ID, in place. Audio gets its language, and joins the group of which players choose one.
-func (m *Member) adapt(trak []byte, id uint32, isAudio, disabled bool) {
+// adapt gives a track its ID, in place, and audio and subtitles their language. Audio joins the group of which players
+// choose one.
+func (m *Member) adapt(trak []byte, id uint32, kind string, disabled bool) {
+	isAudio := kind == Audio
 	inside(trak, []string{"tkhd"}, func(p []byte) { // 8.3.2
 		if len(p) < 84 {
 			return
@@ -166,26 +187,31 @@ func (m *Member) adapt(trak []byte, id uint32, isAudio, disabled bool) {
 		}
 	})
 	inside(trak, []string{"mdia", "mdhd"}, func(p []byte) { // 8.4.2
-		if l := m.Language; isAudio && len(l) == 3 && len(p) >= 24 {
+		if l := m.Language; kind != Video && len(l) == 3 && len(p) >= 24 {
 			be.PutUint16(p[len(p)-4:], uint16(l[0]&31)<<10|uint16(l[1]&31)<<5|uint16(l[2]&31))
 		}
 	})
 }
 
 // indexOf returns the sidx (8.16.3) of a member's track, after which skip bytes precede the first piece. A reference reaches
-// to the member's next piece, and the last to the end of the file: only then does FFmpeg not read all fragments first.
+// to the next fragment with the member, and the last to the end of the file: only then does FFmpeg not read all fragments first.
 func indexOf(pieces []Piece, member int, id, scale uint32, skip int) ([]byte, error) {
 	var own []Piece
 	offset := int64(skip)
-	for _, p := range pieces {
-		switch {
-		case p.Member == member:
-			own = append(own, p)
-		case len(own) == 0:
-			offset += p.Size
-		default:
-			own[len(own)-1].Size += p.Size
+	for len(pieces) > 0 {
+		n, size := 1, pieces[0].Size
+		for ; n < len(pieces) && pieces[n].Member != 0; n++ {
+			size += pieces[n].Size
 		}
+		switch i := slices.IndexFunc(pieces[:n], func(p Piece) bool { return p.Member == member }); {
+		case i >= 0:
+			own = append(own, Piece{Size: size, Start: pieces[i].Start, Duration: pieces[i].Duration})
+		case len(own) == 0:
+			offset += size
+		default:
+			own[len(own)-1].Size += size
+		}
+		pieces = pieces[n:]
 	}
 	if len(own) == 0 || len(own) > math.MaxUint16 {
 		return nil, fmt.Errorf("a track has %d segments, and an index has 1 to 65535", len(own))

@@ -33,6 +33,8 @@ type Follower struct {
 	cancel context.CancelFunc
 	dir    string
 	end    int64
+	live   bool
+	format Format // of what was sent; only the goroutine that loads a chunk uses it
 
 	mu     sync.Mutex // guards what follows
 	chunk  chunk      // without a body: the next one is being fetched, or the stream has ended
@@ -44,6 +46,7 @@ type Follower struct {
 
 type chunk struct {
 	name, next, tag string
+	format          Format
 	body            web.Body
 	key             int64 // -1: a decoder cannot start in it
 }
@@ -55,11 +58,12 @@ func Header() *web.Response {
 }
 
 // Open returns the response with a variant's stream, or the origin's refusal of its first chunk. ctx bounds the wait for
-// that chunk. When life ends, the stream ends after the chunk that it is sending.
+// that chunk. When life ends, the stream ends after the chunk that it is sending. A live stream also ends before a chunk
+// of another format, so that the player connects again.
 func Open(ctx, life context.Context, fetch Fetch, v Variant) (*web.Response, error) {
 	dir, name := path.Split(v.Path)
 	fetch = inMemory(fetch)
-	f := &Follower{fetch: fetch, dir: dir, end: v.End}
+	f := &Follower{fetch: fetch, dir: dir, end: v.End, live: v.Live}
 	for c := (chunk{next: name}); !f.endsAt(c.next); {
 		resp, err := fetch(ctx, dir+c.next)
 		if err != nil {
@@ -71,7 +75,7 @@ func Open(ctx, life context.Context, fetch Fetch, v Variant) (*web.Response, err
 		}
 		if ok && c.key >= 0 {
 			f.ctx, f.cancel = context.WithCancel(life)
-			f.chunk, f.origin = c, -c.key
+			f.chunk, f.origin, f.format = c, -c.key, c.format
 			resp = Header()
 			resp.Body, resp.Endless = f, true
 			return resp, nil
@@ -104,7 +108,7 @@ func inMemory(fetch Fetch) Fetch {
 
 // chunkOf reads the header of a chunk. One that is lost has no body.
 func chunkOf(name string, resp *web.Response) (c chunk, ok bool) {
-	c = chunk{name: name, next: resp.Get(NextField), tag: resp.Get("ETag"), key: -1}
+	c = chunk{name: name, next: resp.Get(NextField), tag: resp.Get("ETag"), format: Format(resp.Get(FormatField)), key: -1}
 	if resp.Status == http.StatusOK && resp.Body != nil {
 		c.body = resp.Body
 		if key, err := strconv.ParseUint(resp.Get(KeyField), 10, 31); err == nil {
@@ -148,9 +152,11 @@ func (f *Follower) load(name, tag string) {
 	if tag != "" && err == nil && c.tag != tag {
 		err = errChanged
 	}
+	changes := f.live && f.format.Differs(c.format)
+	f.format = f.format.Then(c.format)
 	f.mu.Lock()
 	switch {
-	case err == nil && c.body != nil && f.state == web.Open:
+	case err == nil && c.body != nil && !changes && f.state == web.Open:
 		f.chunk, c.body = c, nil
 	case err == nil:
 		f.state = web.Complete

@@ -3,10 +3,11 @@
 // A viewer requests [Stream] or [File] in the directory of a title or a rendition. An origin describes each in an offer,
 // which names a cacheable object for each variant: the file, or the first chunk of the stream. Each chunk names the next,
 // and a [Follower] sends them one after the other. So edges parse neither playlists nor media, and all viewers share the
-// same objects.
+// same objects. A span that is over has a file too, which viewers receive in place of the stream.
 package progressive
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -20,36 +21,61 @@ import (
 
 // The names that viewers request.
 const (
-	Stream = "index.ts"
-	File   = "video.mp4"
+	Stream   = "index.ts"
+	File     = "video.mp4"
+	Matroska = "video.mkv" // a File whose subtitles more players show
 )
 
 // The names that edges request from origins, besides those of chunks.
 const (
 	StreamOffer = prefix + "ts.json"
 	FileOffer   = prefix + "mp4.json"
-	Whole       = prefix + "whole.mp4" // the file of one variant
+	Whole       = prefix + "whole.mp4" // the file of one variant in any format: edges of all releases hide this name
 
 	prefix = "weir-"
 )
+
+// AsMatroska follows the directory of a track in the path of its [Whole] as Matroska.
+const AsMatroska = "~mkv"
 
 // OfferType is the media type of an offer, which is a JSON list of [Variant], the best first.
 const OfferType = "application/vnd.weir.offer+json"
 
 // The header fields of a chunk.
 const (
-	NextField = "Weir-Next" // the name of the next chunk; also in the 404 for a lost one
-	KeyField  = "Weir-Key"  // the offset at which a decoder can start; absent: nowhere
+	NextField   = "Weir-Next"   // the name of the next chunk; also in the 404 for a lost one
+	KeyField    = "Weir-Key"    // the offset at which a decoder can start; absent: nowhere
+	FormatField = "Weir-Format" // its [Format]; absent: the origin is of an earlier release
 )
 
 const maxOffer = 1 << 20 // bytes
 
+// encrypted begins the text with which an origin refuses the offers of an encrypted title.
+const encrypted = "encrypted: "
+
 // A Variant is an entry of an offer.
 type Variant struct {
-	Path    string `json:"path"` // of the file or the first chunk
-	Height  int    `json:"height,omitempty"`
-	Bitrate int64  `json:"bitrate,omitempty"`
-	End     int64  `json:"end,omitempty"` // the time at which the stream ends; 0: it goes on
+	Path     string `json:"path"` // of the file or the first chunk
+	Height   int    `json:"height,omitempty"`
+	Bitrate  int64  `json:"bitrate,omitempty"`
+	End      int64  `json:"end,omitempty"`      // the time at which the stream ends; 0: it goes on
+	Live     bool   `json:"live,omitempty"`     // a viewer who connects again goes on at the live edge, and does not start over
+	Whole    string `json:"whole,omitempty"`    // the path of the stream as a file with a length; "": it has none
+	Matroska string `json:"matroska,omitempty"` // the path of the file as Matroska; "": the origin is of an earlier release
+}
+
+// Preferred returns the path that is tried before Path for a viewer's path; "": none is.
+func (v *Variant) Preferred(viewers string) string {
+	if nameOf(viewers) == Matroska {
+		return v.Matroska
+	}
+	return v.Whole
+}
+
+// Refuses reports whether the status of the response for [Variant.Preferred] says that the origin has only the Path.
+// An origin of an earlier release responds with 404.
+func Refuses(status int) bool {
+	return status == http.StatusNotFound || status == http.StatusUnprocessableEntity
 }
 
 // ChunkName returns the name of the chunk of the segment with a number, which starts at a time in 90 kHz.
@@ -78,7 +104,7 @@ func IsStream(path string) bool {
 
 // IsFile reports whether a viewer's path may be that of a video as one file.
 func IsFile(path string) bool {
-	return strings.HasSuffix(path, "/"+File) && strings.HasPrefix(path, "/vod/")
+	return (strings.HasSuffix(path, "/"+File) || strings.HasSuffix(path, "/"+Matroska)) && strings.HasPrefix(path, "/vod/")
 }
 
 // IsChunk reports whether a path is that of a chunk.
@@ -104,7 +130,7 @@ type Fetch func(ctx context.Context, path string) (*web.Response, error)
 func Offer(ctx context.Context, fetch Fetch, viewers string) (list []Variant, refusal *web.Response, _ error) {
 	dir, name := path.Split(viewers)
 	offer := StreamOffer
-	if name == File {
+	if name != Stream {
 		offer = FileOffer
 	}
 	resp, err := fetch(ctx, dir+offer)
@@ -114,6 +140,8 @@ func Offer(ctx context.Context, fetch Fetch, viewers string) (list []Variant, re
 	switch resp.Status {
 	case http.StatusBadRequest, http.StatusGone, http.StatusUnprocessableEntity, http.StatusServiceUnavailable:
 		return nil, resp, nil
+	case http.StatusForbidden:
+		return nil, ownRefusal(ctx, resp), nil
 	}
 	defer resp.Close()
 	if resp.Status != http.StatusOK || resp.Body == nil || resp.Get("Content-Type") != OfferType {
@@ -129,6 +157,20 @@ func Offer(ctx context.Context, fetch Fetch, viewers string) (list []Variant, re
 	return list, nil, nil
 }
 
+// ownRefusal returns a 403 if it is weir's for an encrypted title, and else closes it. Buckets respond so for all that
+// they lack.
+func ownRefusal(ctx context.Context, resp *web.Response) *web.Response {
+	if resp.Body == nil {
+		return nil
+	}
+	text, err := web.ReadAll(ctx, resp.Body, maxOffer)
+	resp.Close()
+	if err != nil || !strings.HasPrefix(string(text), encrypted) {
+		return nil
+	}
+	return web.Text(resp.Status, string(text))
+}
+
 // parseOffer accepts only paths within the title that dir belongs to.
 func parseOffer(text []byte, dir string) (list []Variant, _ error) {
 	if err := json.Unmarshal(text, &list); err != nil {
@@ -137,8 +179,10 @@ func parseOffer(text []byte, dir string) (list []Variant, _ error) {
 	parts := strings.SplitAfterN(dir, "/", 4)
 	title := strings.Join(parts[:min(3, len(parts))], "")
 	for _, v := range list {
-		if !strings.HasPrefix(v.Path, title) || path.Clean(v.Path) != v.Path || !IsInternal(v.Path) || strings.ContainsFunc(v.Path, func(r rune) bool { return r < ' ' }) {
-			return nil, fmt.Errorf("it names %.80q, which is not of this title", v.Path)
+		for _, p := range [...]string{v.Path, cmp.Or(v.Whole, v.Path), cmp.Or(v.Matroska, v.Path)} {
+			if !strings.HasPrefix(p, title) || path.Clean(p) != p || !IsInternal(p) || strings.ContainsFunc(p, func(r rune) bool { return r < ' ' }) {
+				return nil, fmt.Errorf("it names %.80q, which is not of this title", p)
+			}
 		}
 	}
 	return list, nil

@@ -32,7 +32,7 @@ func (h held) View(off int64) ([]byte, web.State) {
 }
 
 // A script has the responses for chunks 1, 2 and so on. Each request takes the next one, and the last stays. A response is a
-// status, or the text of a chunk: its key frame is at "K", and "!" breaks it off.
+// status, or the text of a chunk: its key frame is at "K", "!" breaks it off, and its format follows a space.
 type script struct {
 	chunks   [][]string
 	open     atomic.Int32
@@ -57,8 +57,9 @@ func (s *script) fetch(ctx context.Context, p string) (*web.Response, error) {
 		return web.Text(status, text), nil
 	}
 	s.open.Add(1)
+	text, format, _ := strings.Cut(text, " ")
 	sent, _, broken := strings.Cut(text, "!")
-	resp := web.NewResponse(http.StatusOK, held{web.String(sent), &s.open, broken}, NextField, next, "ETag", strings.ReplaceAll(text, "!", ""))
+	resp := web.NewResponse(http.StatusOK, held{web.String(sent), &s.open, broken}, NextField, next, FormatField, format, "ETag", strings.ReplaceAll(text, "!", ""))
 	if key := strings.Index(text, "K"); key >= 0 {
 		resp.Header.Set(KeyField, string(rune('0'+key)))
 	}
@@ -67,7 +68,7 @@ func (s *script) fetch(ctx context.Context, p string) (*web.Response, error) {
 
 func (s *script) follow(t *testing.T, life context.Context, end int64) *web.Response {
 	t.Helper()
-	resp, err := Open(t.Context(), life, s.fetch, Variant{Path: "/live/news/hd/" + ChunkName(1, 1), End: end})
+	resp, err := Open(t.Context(), life, s.fetch, Variant{Path: "/live/news/hd/" + ChunkName(1, 1), End: end, Live: end == 0})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,6 +91,10 @@ func TestAFollowerJoinsChunks(t *testing.T) {
 		"unless it has changed":           {chunks: [][]string{{"Ka!b", "Kxy"}}, want: "Ka", aborted: true, takes: retryEvery},
 		"unless the codec changes":        {chunks: [][]string{{"Ka"}, {"422"}}, want: "Ka", aborted: true},
 		"unless the outage lasts":         {chunks: [][]string{{"Ka"}, {"503"}}, want: "Ka", aborted: true, takes: giveUp + retryEvery},
+		"until a track changes":           {chunks: [][]string{{"Ka hevc,aac"}, {"b hevc,aac"}, {"Kc h264,aac"}}, want: "Kab"},
+		"or is added":                     {chunks: [][]string{{"Ka h264"}, {"Kb h264,aac"}}, want: "Ka"},
+		"or returns in stereo":            {chunks: [][]string{{"Ka aac"}, {"b aac/48000/1"}, {"c aac"}, {"d"}, {"e aac/48000/2"}}, want: "Kabcd"},
+		"but not in catch-up":             {chunks: [][]string{{"Ka hevc"}, {"Kb h264"}}, end: 3, want: "KaKb"},
 		"or passes the refusal on":        {chunks: [][]string{{"422"}}, want: "422"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -140,12 +145,13 @@ func TestADrainEndsStreamsCleanly(t *testing.T) {
 func FuzzOffer(f *testing.F) {
 	for _, p := range []string{"/vod/sintel/hd/weir-whole.mp4", "/vod/other/hd/weir-whole.mp4", "/vod/sintel/../other/weir-1-1.ts", "/vod/sintel2/weir-1-1.ts"} {
 		f.Add([]byte(`[{"path":"` + p + `"}]`))
+		f.Add([]byte(`[{"path":"/vod/sintel/hd/weir-1-1.ts","whole":"` + p + `"}]`))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		list, _ := parseOffer(text, "/vod/sintel/hd/")
 		for _, v := range list {
-			if !strings.HasPrefix(path.Clean(v.Path), "/vod/sintel/") {
-				t.Errorf("it accepts %q", v.Path)
+			if !strings.HasPrefix(path.Clean(v.Path), "/vod/sintel/") || v.Whole != "" && !strings.HasPrefix(path.Clean(v.Whole), "/vod/sintel/") {
+				t.Errorf("it accepts %+v", v)
 			}
 		}
 	})

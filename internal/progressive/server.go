@@ -52,14 +52,17 @@ func (g *Group) Viewers(next web.Handler) web.Handler {
 			return resp, err
 		case len(list) == 0:
 			return next.Serve(ctx, req)
-		case IsFile(req.Path):
-			req = req.Clone()
-			req.Path, req.Sent = list[0].Path, ""
-			if resp, err = next.Serve(ctx, req); err == nil && resp.Status < http.StatusBadRequest {
-				resp.Header.Set("Cache-Control", "max-age=10") // the video may be replaced
-				resp.Header.Set("CDN-Cache-Control", "")
+		}
+		if path := list[0].Preferred(req.Path); path != "" {
+			resp, err = serveFile(ctx, next, req, path)
+			if err != nil || !Refuses(resp.Status) {
+				return resp, err
 			}
-			return resp, err
+			resp.Close()
+		}
+		switch {
+		case IsFile(req.Path):
+			return serveFile(ctx, next, req, list[0].Path)
 		case req.Header.Has("CDN-Loop"): // each viewer of that cache would be one of the origin
 			resp = web.Text(http.StatusNotImplemented, "endless MPEG-TS cannot pass through a cache: request it from an edge of this version of weir\n")
 		case req.Method == http.MethodHead:
@@ -72,4 +75,16 @@ func (g *Group) Viewers(next web.Handler) web.Handler {
 		resp.Header.Set(web.AllowOrigin, "*")
 		return resp, nil
 	})
+}
+
+// serveFile responds with the file of a variant.
+func serveFile(ctx context.Context, next web.Handler, req *web.Request, path string) (*web.Response, error) {
+	req = req.Clone()
+	req.Path, req.Sent = path, ""
+	resp, err := next.Serve(ctx, req)
+	if err == nil && resp.Status < http.StatusBadRequest {
+		resp.Header.Set("Cache-Control", "max-age=10") // the video may be replaced
+		resp.Header.Set("CDN-Cache-Control", "")
+	}
+	return resp, err
 }

@@ -82,6 +82,19 @@ func (t title) List(ctx context.Context, track string, _ media.Query) (*media.Li
 	})
 }
 
+// WithAmendments implements [media.Amended]. The version with the added subtitles also has the files of the media's.
+func (t title) WithAmendments(ctx context.Context, track string) string {
+	below, ok := strings.CutPrefix(track, t.media+"/")
+	if !t.stable || !ok || t.id.version == t.media {
+		return track
+	}
+	t.stable = false
+	if _, _, err := t.Describe(ctx); err != nil { // it plays without what was added
+		return track
+	}
+	return t.id.version + "/" + below
+}
+
 // within returns the directory of the version and the path in it, for a path that leads there from the VOD title's own.
 func (t title) within(file string) (title, string) {
 	if version, below, _ := strings.Cut(file, "/"); t.stable && isVersion(version) {

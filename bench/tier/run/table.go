@@ -37,6 +37,7 @@ var paths = map[string][]tier.Name{
 	"origin/playout":               {origin, players, devices},
 	"origin/internal/live":         {origin, players},
 	"origin/internal/frames":       {origin, players, devices},
+	"origin/internal/matroska":     {origin, players, devices},
 	"origin/internal/muxed":        {origin, players, devices},
 	"origin/internal/multivariant": {origin, players},
 	"origin/internal/playback":     {origin, players},

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"weir/cache"
+	"weir/internal/progressive"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -65,6 +66,10 @@ func ClassOf(path string) cache.Class {
 			return cache.Init
 		}
 		return cache.Segment
+	case "mkv":
+		if name == progressive.Matroska {
+			return cache.Segment
+		}
 	case "vtt":
 		if name == ThumbnailsName {
 			return cache.Other

@@ -2,13 +2,11 @@ package muxed
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"sort"
 	"sync/atomic"
 	"time"
 
-	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/internal/response"
 )
@@ -16,8 +14,12 @@ import (
 // maxHeld bounds the bytes of the segments that responses hold. Paused players make way at half of that.
 const maxHeld = 256 << 20
 
-// Files serves titles as files. The zero value is ready for use.
-type Files struct{ held atomic.Int64 }
+// Files serves titles and spans as files. The zero value is ready for use.
+type Files struct {
+	held  atomic.Int64
+	spans spans
+	slots Chunks // that ranges of spans share
+}
 
 func (f *Files) hasRoom() bool { return f.held.Load() < maxHeld/2 }
 
@@ -31,42 +33,67 @@ func (f *Files) busy() error {
 	return e
 }
 
-// A body is a range of a file. Each section of it has its own memory.
-type body struct {
-	*response.Piecewise
-	section func(off, n int64) web.Body
+// The pieces of a file follow each other, and are made one at a time.
+type pieces struct {
+	ends []int64 // the offset after each
+	// read returns all bytes of a piece. some says that the response needs only some of them.
+	read func(ctx context.Context, index int, some bool) ([]byte, error)
 }
 
-// Section implements [web.Sectioner].
-func (b body) Section(off, n int64) web.Body { return b.section(off, n) }
+func (p *pieces) start(index int) int64 {
+	if index == 0 {
+		return 0
+	}
+	return p.ends[index-1]
+}
 
-// body returns n bytes of a file for one response, which holds one segment at a time.
-func (f *Files) body(src media.Source, x *layout, from, n int64) web.Body {
-	var at *part
-	var data []byte
-	hold := func(p *part, bytes []byte) {
-		f.held.Add(int64(len(bytes) - len(data)))
-		at, data = p, bytes
-	}
-	read := func(ctx context.Context, into []byte, off int64) (int, error) {
-		if off += from; off < int64(len(x.head)) {
-			return copy(into, x.head[off:]), nil
+// respond returns the response with a file, or with the ranges that the request has.
+func (f *Files) respond(req *web.Request, of *pieces, header *web.Header, cacheControl string) *web.Response {
+	resp := &web.Response{Status: http.StatusOK, Base: header, Header: web.NewHeader("Cache-Control", cacheControl)}
+	resp.Body, resp.MayPause = f.body(of, 0, of.start(len(of.ends))), f.hasRoom
+	return web.Select(req, resp)
+}
+
+// A body is a range of a file for one response, which holds one piece at a time.
+type body struct {
+	*response.Piecewise
+	files *Files
+	of    *pieces
+	from  int64 // in the file
+	index int   // of the piece that it holds; -1: none
+	data  []byte
+}
+
+func (f *Files) body(of *pieces, from, n int64) *body {
+	b := &body{files: f, of: of, from: from, index: -1}
+	b.Piecewise = &response.Piecewise{Size: n, ReadAt: b.readAt, HasRoom: f.hasRoom, Done: func() { b.hold(-1, nil) }}
+	return b
+}
+
+// Section implements [web.Sectioner]. Each section has its own memory.
+func (b *body) Section(off, n int64) web.Body { return b.files.body(b.of, b.from+off, n) }
+
+// start reads the first piece before the status is sent, so that a failure is an error response.
+func (b *body) start(ctx context.Context) error {
+	_, err := b.readAt(ctx, nil, 0)
+	return err
+}
+
+func (b *body) readAt(ctx context.Context, into []byte, off int64) (int, error) {
+	off += b.from
+	ends := b.of.ends
+	i := sort.Search(len(ends), func(i int) bool { return off < ends[i] })
+	if i != b.index {
+		data, err := b.of.read(ctx, i, b.of.start(i) < b.from || ends[i] > b.from+b.Size)
+		if err != nil {
+			return 0, err
 		}
-		if p := &x.parts[sort.Search(len(x.parts), func(i int) bool { return off < x.parts[i].offset+x.parts[i].Size })]; p != at {
-			bytes, err := media.Read(ctx, src, p.track, p.place)
-			if err == nil && int64(len(bytes)) != p.Size {
-				err = fmt.Errorf("it has %d bytes instead of %d", len(bytes), p.Size)
-			}
-			if err == nil && p.member != nil {
-				err = p.member.Move(bytes, p.by)
-			}
-			if err != nil {
-				return 0, fmt.Errorf("read %s/%s: %w", p.track, p.place.Name, err)
-			}
-			hold(p, bytes)
-		}
-		return copy(into, data[off-at.offset:]), nil
+		b.hold(i, data)
 	}
-	return body{&response.Piecewise{Size: n, ReadAt: read, HasRoom: f.hasRoom, Done: func() { hold(nil, nil) }},
-		func(off, n int64) web.Body { return f.body(src, x, from+off, n) }}
+	return copy(into, b.data[off-b.of.start(i):]), nil
+}
+
+func (b *body) hold(index int, data []byte) {
+	b.files.held.Add(int64(len(data) - len(b.data)))
+	b.index, b.data = index, data
 }

@@ -100,6 +100,7 @@ func render(ctx context.Context, f *frames.Found, at frames.Position, scratch *s
 	} else {
 		c = newChunk(m.Pause(at.Time, x.At.Time), -1, x.At)
 	}
+	c.header.Add(progressive.FormatField, string(formatOf(x)))
 	c.left, c.fields = x.Left, x.Fields
 	return c, nil
 }

@@ -6,18 +6,22 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"hash"
 	"net/http"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"weir/internal/cmaf"
 	"weir/internal/language"
 	"weir/internal/media"
+	"weir/internal/progressive"
 	"weir/internal/web"
 	"weir/origin/internal/frames"
 	"weir/origin/internal/response"
+	"weir/playlist"
 )
 
 // maxPeriods bounds the discontinuities of a file: a segment is read for each before the first byte.
@@ -27,19 +31,21 @@ const maxPeriods = 256
 type layout struct {
 	head   []byte
 	header *web.Header
-	parts  []part
-	size   int64
+	groups [][]part // each is a segment of the video, and then the other parts of its time
+	ends   []int64  // of the head and of each group
+	// render returns the bytes that a group has in the file.
+	render func(ctx context.Context, src media.Source, group []part) ([]byte, error)
 }
 
 // A part is a segment in the file.
 type part struct {
 	cmaf.Piece
-	offset   int64
 	timeline uint64
 	track    string
 	place    media.Place
 	member   *cmaf.Member  // nil: it stays as it is
 	by       time.Duration // its times are moved
+	text     *textPart     // nil: it is not of subtitles
 }
 
 // A keptLayout keeps a layout with the listing that it is made of. It keeps no failure.
@@ -48,31 +54,78 @@ type keptLayout struct {
 	*layout
 }
 
-// Serve responds with a track of a finished title and its audio as one file, or with ranges of that.
+// Serve responds with a track of a finished title and its audio as one file, or with ranges of that. A span of a
+// channel becomes a [spanFile].
 //
-// Fragmented MP4 becomes a header with an index, and then all segments in the order of their times. Segments of MPEG-TS
-// that have their audio are only joined.
+// Fragmented MP4 becomes a header with an index, and then all segments and subtitles in the order of their times, as MP4
+// or as Matroska. Segments of MPEG-TS that have their audio are only joined.
 func (f *Files) Serve(ctx context.Context, req *web.Request, sel media.Selection, _ response.Counter) (*web.Response, media.Caching, error) {
-	l, caching, err := sel.List(ctx, sel.Track, media.Query{})
+	if _, recorded := sel.Whole.(media.Recorded); recorded && strings.HasPrefix(req.Path, sel.Title+"/"+playlist.SpanMark) {
+		return f.serveSpan(ctx, req, sel)
+	}
+	track, isMatroska := strings.CutSuffix(sel.Track, progressive.AsMatroska)
+	l, caching, err := sel.List(ctx, track, media.Query{})
 	if err != nil {
 		return nil, caching, err
 	}
-	if l.Live != nil || !l.Ended || !l.Span.Start.IsZero() {
+	if l.Live != nil || !l.Ended {
 		return nil, caching, response.NoFile(req.Path, response.Soon)
 	}
-	kept := media.Once(&l.Memo, "file", func() *keptLayout { return new(keptLayout) })
+	kept := media.Once(&l.Memo, "file"+sel.Track[len(track):], func() *keptLayout { return new(keptLayout) })
 	kept.mu.Lock()
 	if kept.layout == nil {
-		kept.layout, err = lay(ctx, sel, l)
+		kept.layout, err = lay(ctx, sel, l, isMatroska)
 	}
 	x := kept.layout
 	kept.mu.Unlock()
 	if err = cmp.Or(err, f.busy()); err != nil {
 		return nil, caching, err
 	}
-	resp := &web.Response{Status: http.StatusOK, Base: x.header, Header: web.NewHeader("Cache-Control", caching.Life.All)}
-	resp.Body, resp.MayPause = f.body(sel.Whole, x, 0, x.size), f.hasRoom
-	return web.Select(req, resp), caching, nil
+	read := func(ctx context.Context, i int, _ bool) ([]byte, error) {
+		if i == 0 {
+			return x.head, nil
+		}
+		return x.render(ctx, sel.Whole, x.groups[i-1])
+	}
+	return f.respond(req, &pieces{x.ends, read}, x.header, caching.Life.All), caching, nil
+}
+
+// read returns the bytes that are stored for a part of video or audio.
+func (p *part) read(ctx context.Context, src media.Source) ([]byte, error) {
+	data, err := media.Read(ctx, src, p.track, p.place)
+	if err == nil && int64(len(data)) != p.Size {
+		err = fmt.Errorf("it has %d bytes instead of %d", len(data), p.Size)
+	}
+	return data, p.failure(err)
+}
+
+// failure adds the name of the part's file to an error; nil stays nil.
+func (p *part) failure(err error) error {
+	if err != nil {
+		return fmt.Errorf("read %s/%s: %w", p.track, p.place.Name, err)
+	}
+	return nil
+}
+
+func renderAsStored(ctx context.Context, src media.Source, group []part) ([]byte, error) {
+	return group[0].read(ctx, src)
+}
+
+func renderMP4(ctx context.Context, src media.Source, group []part) (_ []byte, err error) {
+	pieces := make([][]byte, len(group))
+	for i := range group {
+		p := &group[i]
+		if p.text != nil {
+			pieces[i], err = p.textFragment(ctx, src)
+		} else if pieces[i], err = p.read(ctx, src); err == nil {
+			err = p.failure(p.member.Move(pieces[i], p.by))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	data, err := cmaf.Interleave(pieces)
+	return data, group[0].failure(err)
 }
 
 func noFile(track string, why any) error {
@@ -84,9 +137,12 @@ func noFile(track string, why any) error {
 type laying struct {
 	layout
 	sel     media.Selection
+	parts   []part
 	members []*cmaf.Member
-	periods map[uint64]*period // by timeline
-	media   []byte             // the entity tag of a segment, which tells versions apart
+	about   []media.Alternative // of each member
+	periods map[uint64]*period  // by timeline
+	media   []byte              // the entity tag of a segment, which tells versions apart
+	sum     hash.Hash           // becomes the entity tag of the file
 }
 
 // A period is a timeline of all tracks.
@@ -95,15 +151,15 @@ type period struct {
 	zero   time.Duration // the earliest media time on it
 }
 
-func lay(ctx context.Context, sel media.Selection, lead *media.Listing) (*layout, error) {
+func lay(ctx context.Context, sel media.Selection, lead *media.Listing, isMatroska bool) (*layout, error) {
 	p, _, err := sel.Describe(ctx)
 	if err != nil {
 		return nil, err
 	}
-	x, within := &laying{sel: sel, periods: map[uint64]*period{}}, ""
+	x, within := &laying{sel: sel, periods: map[uint64]*period{}, sum: sha256.New()}, media.Alternative{}
 	audio := slices.DeleteFunc(frames.AudioOf(p, lead.Track, true), func(a media.Alternative) bool {
 		if a.Track == "" {
-			within = a.Language
+			within = a
 		}
 		return a.Track == ""
 	})
@@ -113,17 +169,36 @@ func lay(ctx context.Context, sel media.Selection, lead *media.Listing) (*layout
 	for _, a := range audio {
 		l, _, err := sel.List(ctx, a.Track, media.Query{})
 		if err == nil {
-			err = x.add(ctx, l, a.Language)
+			err = x.add(ctx, l, a)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	return x.finish(lead.Track)
+	switch {
+	case !slices.ContainsFunc(x.parts, func(p part) bool { return p.Member == 0 }):
+		return nil, noFile(lead.Track, "it has only gaps")
+	case x.members[0] == nil:
+		x.render = renderAsStored
+		x.group()
+		return x.finish(response.ContentType(path.Ext(x.parts[0].place.Name), true), sizeOfGroup), nil
+	}
+	if err := x.arrange(ctx, subtitlesOf(p, lead.Track)); err != nil {
+		return nil, err
+	}
+	finish := x.finishMP4
+	if isMatroska {
+		finish = x.finishMatroska
+	}
+	done, err := finish()
+	if err != nil {
+		return nil, noFile(lead.Track, err)
+	}
+	return done, nil
 }
 
 // add adds the segments of a track. Their times are still those of the media.
-func (x *laying) add(ctx context.Context, l *media.Listing, tag string) (err error) {
+func (x *laying) add(ctx context.Context, l *media.Listing, about media.Alternative) (err error) {
 	var member *cmaf.Member
 	var init []byte
 	var before *media.Segment
@@ -149,7 +224,7 @@ func (x *laying) add(ctx context.Context, l *media.Listing, tag string) (err err
 				if member, err = cmaf.NewMember(raw); err != nil {
 					return noFile(l.Track, err)
 				}
-				init, member.Language = raw, language.Code(tag)
+				init, member.Language = raw, language.Code(about.Language)
 			}
 		}
 		if member != nil && (before == nil || s.Timeline != before.Timeline) {
@@ -163,7 +238,10 @@ func (x *laying) add(ctx context.Context, l *media.Listing, tag string) (err err
 		p.member, p.Start = member, at
 		x.parts, before, at = append(x.parts, p), &s, at+s.Duration
 	}
-	x.members = append(x.members, member)
+	if before == nil && len(x.members) > 0 { // audio that has only gaps
+		return nil
+	}
+	x.members, x.about = append(x.members, member), append(x.about, about)
 	return nil
 }
 
@@ -209,37 +287,71 @@ func (x *laying) sizeOf(ctx context.Context, p *part) (int64, error) {
 	return cmp.Or(p.place.Length, f.Body.Len()), nil
 }
 
-func (x *laying) finish(track string) (_ *layout, err error) {
-	if len(x.parts) == 0 {
-		return nil, noFile(track, "it has only gaps")
-	}
-	contentType := response.ContentType(path.Ext(x.parts[0].place.Name), true)
-	if x.members[0] != nil {
-		for i := range x.parts {
-			p := &x.parts[i]
-			p.by = x.periods[p.timeline].starts - x.periods[p.timeline].zero
-			p.Start += p.by
-		}
-		// Audio follows the video that starts at about its time, so that a player which seeks to the video finds it.
-		order := func(p *part) time.Duration { return p.Start + time.Duration(min(p.Member, 1))*300*time.Millisecond }
-		slices.SortStableFunc(x.parts, func(a, b part) int { return cmp.Compare(order(&a), order(&b)) })
-		pieces := make([]cmaf.Piece, len(x.parts))
-		for i := range x.parts {
-			pieces[i] = x.parts[i].Piece
-		}
-		if x.head, err = cmaf.Join(x.members, pieces); err != nil {
-			return nil, noFile(track, err)
-		}
-		contentType = "video/mp4"
-	}
-	sum := sha256.New()
-	sum.Write(slices.Concat(x.head, x.media))
-	x.size = int64(len(x.head))
+// arrange gives the parts their times in the file, adds subtitles, and makes the groups.
+func (x *laying) arrange(ctx context.Context, subtitles []media.Alternative) error {
+	var lead []part
 	for i := range x.parts {
 		p := &x.parts[i]
-		p.offset, x.size = x.size, x.size+p.Size
-		fmt.Fprintln(sum, p.place, p.Size)
+		p.by = x.periods[p.timeline].starts - x.periods[p.timeline].zero
+		if p.Start += p.by; p.Member == 0 {
+			lead = append(lead, *p)
+		}
 	}
-	x.header = response.MediaHeader(contentType, fmt.Sprintf("%.12x", sum.Sum(nil)))
-	return new(x.layout), nil
+	for _, a := range subtitles {
+		if err := x.addText(ctx, a, lead); err != nil {
+			return err
+		}
+	}
+	// The others follow the video that starts at about their time, so that a player which seeks to the video finds them.
+	order := func(p *part) time.Duration {
+		if p.Member == 0 || p.text != nil {
+			return p.Start
+		}
+		return p.Start + 300*time.Millisecond
+	}
+	slices.SortStableFunc(x.parts[1:], func(a, b part) int { return cmp.Compare(order(&a), order(&b)) })
+	x.group()
+	return nil
+}
+
+// group starts a group at each part of the video, with which the parts begin.
+func (x *laying) group() {
+	from := 0
+	for i := 1; i <= len(x.parts); i++ {
+		if i == len(x.parts) || x.parts[i].Member == 0 {
+			x.groups, from = append(x.groups, x.parts[from:i]), i
+		}
+	}
+}
+
+func sizeOfGroup(group []part) (size int64) {
+	for i := range group {
+		size += group[i].Size
+	}
+	return size
+}
+
+func (x *laying) finishMP4() (_ *layout, err error) {
+	pieces := make([]cmaf.Piece, len(x.parts))
+	for i := range x.parts {
+		pieces[i] = x.parts[i].Piece
+	}
+	if x.head, err = cmaf.Join(x.members, pieces); err != nil {
+		return nil, err
+	}
+	x.render = renderMP4
+	return x.finish("video/mp4", sizeOfGroup), nil
+}
+
+func (x *laying) finish(contentType string, size func(group []part) int64) *layout {
+	x.ends = []int64{int64(len(x.head))}
+	for i, group := range x.groups {
+		x.ends = append(x.ends, x.ends[i]+size(group))
+	}
+	x.sum.Write(slices.Concat(x.head, x.media))
+	for i := range x.parts {
+		fmt.Fprintln(x.sum, x.parts[i].place, x.parts[i].Size)
+	}
+	x.header = response.MediaHeader(contentType, fmt.Sprintf("%.12x", x.sum.Sum(nil)))
+	return new(x.layout)
 }

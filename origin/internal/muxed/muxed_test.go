@@ -80,7 +80,18 @@ func (f *folder) edit(t *testing.T, file string, change func(string) string) {
 	}
 }
 
-func run(t *testing.T, dir, command string) string {
+// joinFirstSegments makes one segment of the first two of a track.
+func (f *folder) joinFirstSegments(t *testing.T, track string) {
+	t.Helper()
+	var second string
+	f.edit(t, track+"/index1.m4s", func(text string) string { second = text; return "" })
+	f.edit(t, track+"/index0.m4s", func(text string) string { return text + second })
+	f.edit(t, track+"/index.m3u8", func(text string) string {
+		return strings.Replace(text, "1.000000,\nindex0.m4s\n#EXTINF:1.000000,\nindex1.m4s", "2,\nindex0.m4s", 1)
+	})
+}
+
+func run(t testing.TB, dir, command string) string {
 	t.Helper()
 	args := strings.Fields(command)
 	for i := range args {
@@ -104,7 +115,7 @@ const (
 )
 
 // encode makes four seconds, with 40 frames of video, in segments of a second.
-func encode(t *testing.T, options string) *folder {
+func encode(t testing.TB, options string) *folder {
 	t.Helper()
 	f := &folder{dir: t.TempDir()}
 	run(t, f.dir, "ffmpeg -nostdin -v error -f lavfi -i testsrc2=s=160x90:r=10:d=4 -f lavfi -i sine=r=48000:d=4 -hls_time 1 -hls_playlist_type vod -master_pl_name index.m3u8 "+
@@ -112,7 +123,7 @@ func encode(t *testing.T, options string) *folder {
 	return f
 }
 
-func get(t *testing.T, h web.Handler, file string, fields ...string) (*web.Response, []byte) {
+func get(t testing.TB, h web.Handler, file string, fields ...string) (*web.Response, []byte) {
 	t.Helper()
 	resp, err := h.Serve(t.Context(), &web.Request{Method: http.MethodGet, Path: "/vod/sintel/" + file, Header: web.NewHeader(fields...)})
 	if err != nil {
@@ -162,6 +173,7 @@ func TestEveryKindOfSegmentBecomesAStreamAndAFile(t *testing.T) {
 		"E-AC-3":                   {h264 + " -map 1:a -c:a eac3" + mp4 + apart, "h264 eac3,deu ", false},
 		"MPEG-TS with MP3":         {h264 + " -map 1:a -c:a libmp3lame -b:a 64k" + together, "h264 mp3 ", false},
 		"MPEG-TS that wraps":       {h264 + " -map 1:a -c:a aac -output_ts_offset 95440" + apart, "h264 aac,deu ", true},
+		"several fragments":        {h264 + " -map 1:a -c:a aac" + mp4 + apart, "h264 aac,deu ", false},
 		"byte ranges":              {h264 + " -map 1:a -c:a aac -hls_flags single_file" + mp4 + apart, "h264 aac,deu ", false},
 		"cuts between key frames":  {h264 + " -g 15 -map 1:a -c:a aac -hls_flags split_by_time" + mp4 + together, "h264 aac ", false},
 		"audio in longer segments": {h264 + " -bf 0 -map 1:a -c:a aac" + mp4 + apart, "h264 aac,deu ", false},
@@ -172,9 +184,15 @@ func TestEveryKindOfSegmentBecomesAStreamAndAFile(t *testing.T) {
 			if name == "audio in longer segments" {
 				run(t, f.dir, "ffmpeg -nostdin -v error -f lavfi -i sine=r=48000:d=4 -hls_time 2.5 -hls_playlist_type vod"+mp4+" -f hls 1/index.m3u8")
 			}
-			for _, file := range []string{progressive.Stream, progressive.File} {
+			if name == "several fragments" {
+				f.joinFirstSegments(t, "0")
+			}
+			for _, file := range []string{progressive.Stream, progressive.File, progressive.Matroska} {
+				if file == progressive.Matroska && name == "cuts between key frames" {
+					continue // FFmpeg gives the first frame of each a wrong time, and only MP4 has decode times to go by
+				}
 				resp, p := get(t, f.viewers(), file)
-				if file == progressive.File && c.noFile {
+				if file != progressive.Stream && c.noFile {
 					if resp.Status != http.StatusUnprocessableEntity || !bytes.Contains(p, []byte("play index.m3u8 or index.ts")) {
 						t.Errorf("%s: %d %.200q", file, resp.Status, p)
 					}
@@ -214,7 +232,7 @@ func TestTimesRunOnOverDiscontinuitiesAndGaps(t *testing.T) {
 			return strings.Replace(text, "#EXT-X-ENDLIST\n", "#EXT-X-DISCONTINUITY\n"+again, 1)
 		})
 	}
-	for _, file := range []string{progressive.Stream, progressive.File} {
+	for _, file := range []string{progressive.Stream, progressive.File, progressive.Matroska} {
 		_, p := get(t, f.viewers(), file)
 		if v := streamtest.Judge(p); file == progressive.Stream && (v.Faults != nil || v.Flagged > 0) {
 			t.Errorf("%+v", v)

@@ -26,7 +26,22 @@ func ServeStreamOffer(ctx context.Context, req *web.Request, sel media.Selection
 	}
 	return offer(ctx, sel, progressive.Stream, frames.Variants, func(track string) (progressive.Variant, error) {
 		at, end, _, err := frames.Start(ctx, src, track)
-		return progressive.Variant{Path: progressive.ChunkName(at.Number, at.Time), End: cmp.Or(planned, end)}, err
+		if err != nil {
+			return progressive.Variant{}, err
+		}
+		l, _, err := src.List(ctx, track, media.Query{})
+		if err != nil {
+			return progressive.Variant{}, err
+		}
+		v := progressive.Variant{End: cmp.Or(planned, end), Live: l.Live != nil}
+		if v.Live {
+			at = afterChanges(ctx, src, l, at)
+		}
+		v.Path = sel.Title + "/" + track + "/" + progressive.ChunkName(at.Number, at.Time)
+		if planned == 0 && hasFile(l) {
+			v.Whole = sel.Title + "/" + l.Span.String() + "/" + track + "/" + progressive.Whole
+		}
+		return v, nil
 	})
 }
 
@@ -47,12 +62,16 @@ func published(ctx context.Context, req *web.Request, sel media.Selection) (_ me
 // ServeFileOffer responds with the file of each variant, or of the selected track.
 func ServeFileOffer(ctx context.Context, _ *web.Request, sel media.Selection, _ response.Counter) (*web.Response, media.Caching, error) {
 	all := func(p *media.Presentation) ([]media.Variant, error) { return frames.Ranked(p), nil }
-	return offer(ctx, sel, progressive.File, all, func(string) (progressive.Variant, error) {
-		return progressive.Variant{Path: progressive.Whole}, nil
+	return offer(ctx, sel, progressive.File, all, func(track string) (progressive.Variant, error) {
+		if a, ok := sel.Whole.(media.Amended); ok {
+			track = a.WithAmendments(ctx, track)
+		}
+		dir := sel.Title + "/" + track
+		return progressive.Variant{Path: dir + "/" + progressive.Whole, Matroska: dir + progressive.AsMatroska + "/" + progressive.Whole}, nil
 	})
 }
 
-// offer responds with the offer for a viewer's name. entry returns that of a track, with a name for its path.
+// offer responds with the offer for a viewer's name. entry returns that of a track.
 func offer(ctx context.Context, sel media.Selection, name string, variants func(*media.Presentation) ([]media.Variant, error),
 	entry func(track string) (progressive.Variant, error)) (*web.Response, media.Caching, error) {
 	p, caching, err := sel.Describe(ctx)
@@ -80,7 +99,7 @@ func offer(ctx context.Context, sel media.Selection, name string, variants func(
 		if name == progressive.Stream && e.End == 0 {
 			caching.Life.All = "max-age=1"
 		}
-		e.Path, e.Height, e.Bitrate = sel.Title+"/"+v.Track+"/"+e.Path, v.Height, v.Bandwidth
+		e.Height, e.Bitrate = v.Height, v.Bandwidth
 		list = append(list, e)
 	}
 	if len(list) == 0 && err != nil {
