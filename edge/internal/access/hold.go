@@ -29,7 +29,7 @@ func (a *Control) Hold(req *web.Request, q *Request) *Hold {
 			Token: strings.Clone(q.Token), host: strings.Clone(q.host), query: strings.Clone(q.query), tls: q.tls}}
 	if a.countsPlays(q.Grant) {
 		h.play = a.playOf(req, q.Grant, channelOf(q.Path))
-		if strings.HasSuffix(q.Path, endlessName) {
+		if isEndless(q.Path) {
 			a.opts.Plays.Endless(&h.play, true)
 		}
 	}

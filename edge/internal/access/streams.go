@@ -18,8 +18,9 @@ import (
 
 // What a player receives in one response, beside each index.m3u8.
 const (
-	endlessName = "/index.ts"
-	fileName    = "/video.mp4"
+	endlessName  = "/index.ts"
+	fileName     = "/video.mp4"
+	matroskaName = "/video.mkv"
 )
 
 // checkStreams notes the request as a part of a stream, and returns an error if that stream is one too many.
@@ -36,21 +37,33 @@ func (a *Control) checkStreams(req *web.Request, q *Request, t Grant) error {
 	title := channelOf(q.Path)
 	play, signs := a.playOf(req, t, title), streams.Continued
 	switch rest := q.Path[len(title):]; {
-	case strings.HasSuffix(rest, endlessName):
+	case isEndless(rest):
 		a.opts.Plays.Endless(&play, false)
 		signs = streams.Opened
-	case strings.HasSuffix(rest, fileName):
+	case strings.HasSuffix(rest, fileName), strings.HasSuffix(rest, matroskaName), strings.HasSuffix(rest, endlessName):
 		signs |= streams.Opened | streams.Media
 	case q.Class == cache.Segment:
 		signs |= streams.Media
 	case strings.HasPrefix(title, "/live/") && isEntry(rest) && !request.IsMPD(rest), // players keep reloading a live MPD
-		strings.HasPrefix(title, "/vod/") && (rest == "/index.m3u8" || rest == "/index.mpd"):
+		strings.HasPrefix(title, "/vod/") && (rest == "/index.m3u8" || rest == "/index.mpd" || rest == "/steady.mpd" || rest == "/ts.m3u8"):
 		signs = streams.Opened
 	}
 	if a.opts.Plays.Seen(&play, signs, q.Time()) {
 		return t.tooManyStreams()
 	}
 	return nil
+}
+
+// isEndless reports whether a path is that of MPEG-TS which a player receives in one response. It reads a span that has an
+// end in any number of ranges, each of which may be over in a moment.
+func isEndless(path string) bool {
+	if !strings.HasSuffix(path, endlessName) {
+		return false
+	}
+	_, rest, _ := strings.Cut(path, "/"+playlist.SpanMark)
+	text, _, _ := strings.Cut(rest, "/")
+	span, err := playlist.ParseSpan(text)
+	return err != nil || span.Open()
 }
 
 // isEntry reports whether a playlist below a channel is the multivariant one, live or of a period.
