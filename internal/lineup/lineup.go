@@ -66,8 +66,9 @@ type Entry struct {
 	Year      int     `json:"year,omitempty"`
 	Rating    float64 `json:"rating,omitempty"` // up to 10
 	AgeRating string  `json:"age_rating,omitempty"`
-	Duration  float64 `json:"duration,omitempty"` // in seconds
-	Added     int64   `json:"added,omitempty"`    // in Unix seconds
+	Duration  float64 `json:"duration,omitempty"`  // in seconds
+	Added     int64   `json:"added,omitempty"`     // in Unix seconds
+	Subtitled bool    `json:"subtitled,omitempty"` // it has subtitles, and video.mkv with them
 }
 
 // A Set is a group or a series.

@@ -54,6 +54,8 @@ type Film struct {
 	Start    time.Time // on that channel
 	Made     time.Time
 	Gaps     int // segments that lack their media
+
+	Subtitled bool // it has subtitles
 }
 
 // Contents is what an origin has, and how it is to be told. It never changes.

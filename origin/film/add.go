@@ -96,7 +96,7 @@ func (l *Library) claim(ctx context.Context, u *upload, name string, digest []by
 
 func infoOf(id versionID, f *intake.Folder) Info {
 	return Info{Name: id.name, Version: id.version, Title: f.Title, Description: f.Description, Tags: f.Tags, Facts: f.Facts,
-		Duration: f.Duration, Bytes: f.Bytes, Renditions: f.Renditions, Languages: f.Languages, Subtitles: f.Subtitles,
+		Duration: f.Duration, Bytes: f.Bytes, Renditions: f.Renditions, Languages: f.Languages, Subtitles: f.Subtitles, Subtitled: f.Subtitled,
 		Poster: f.Has(intake.Poster), Thumbnails: f.Has(intake.Thumbnails), Chapters: f.Has(intake.Chapters)}
 }
 

@@ -249,6 +249,7 @@ func (l *Library) storeSupplement(ctx context.Context, d *draft, then func() err
 		return err
 	}
 	d.Supplement, d.Subtitles, d.Poster, d.SeriesPoster = "", built.Languages, built.Has(intake.Poster), built.Has(supplement.SeriesPoster)
+	d.Subtitled = built.Subtitled
 	d.ChosenSeriesPoster = d.Operator.Posters[supplement.SeriesPoster] != nil
 	if !d.Poster {
 		_, err := l.reader.row(ctx, versionID{d.Name, d.Version}, intake.Poster, 0)

@@ -28,6 +28,7 @@ type Info struct {
 	Renditions   []string      `json:"renditions,omitempty"`    // as "720p", or "128k" without video; the best first
 	Languages    []string      `json:"languages,omitempty"`     // of its audio tracks
 	Subtitles    []string      `json:"subtitles,omitempty"`     // their languages
+	Subtitled    bool          `json:"subtitled,omitempty"`     // it has any, also without a language; earlier releases did not note it
 	Poster       bool          `json:"poster,omitempty"`        // it has /vod/{name}/poster.jpg
 	SeriesPoster bool          `json:"series_poster,omitempty"` // series.jpg
 	Thumbnails   bool          `json:"thumbnails,omitempty"`    // thumbnails.vtt

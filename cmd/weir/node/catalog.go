@@ -328,7 +328,7 @@ func catalogFilms(configured []config.FilmListing, films []film.Info, assets []o
 		if f.Poster {
 			l.Image = "/vod/" + f.Name + "/poster.jpg"
 		}
-		all = append(all, catalog.Film{Name: f.Name, Listing: l, Duration: f.Duration, Made: f.Made})
+		all = append(all, catalog.Film{Name: f.Name, Listing: l, Duration: f.Duration, Made: f.Made, Subtitled: f.Subtitled || len(f.Subtitles) > 0})
 	}
 	for _, a := range assets {
 		all = append(all, catalog.Film{Name: a.Asset, Duration: a.Duration, Channel: a.Channel, Start: a.Start, Made: a.Made,

@@ -191,8 +191,11 @@ func (l *lister) channel(e *lineup.Entry, place int) any {
 
 // container returns the extension of a video's URL.
 func container(e *lineup.Entry) string {
-	if e.Encrypted {
+	switch {
+	case e.Encrypted:
 		return "m3u8"
+	case e.Subtitled: // players that are built on FFmpeg show none from fragmented MP4
+		return "mkv"
 	}
 	return "mp4"
 }

@@ -134,6 +134,8 @@ func (m *mediaRequest) path(e *lineup.Entry, query string, zone *time.Location) 
 		return e.Image, nil
 	case !e.IsChannel() && m.catchUp:
 		return "", refusal(http.StatusNotFound, "no_such_stream", "only channels have catch-up, and this ID is a video's")
+	case !e.IsChannel() && m.extension == "mkv":
+		return e.Dir + "video.mkv", nil
 	case !e.IsChannel() && !slices.Contains([]string{"m3u8", "ts"}, m.extension):
 		return e.Dir + "video.mp4", nil
 	case !e.IsChannel():

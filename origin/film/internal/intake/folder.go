@@ -38,6 +38,7 @@ type Folder struct {
 	Duration                         time.Duration
 	Bytes                            int64
 	Renditions, Languages, Subtitles []string
+	Subtitled                        bool            // also if its subtitles have no language
 	Files                            []manifest.File // sorted by path
 	Digest                           []byte          // SHA-256 of the bytes of all files
 

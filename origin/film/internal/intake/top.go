@@ -203,7 +203,7 @@ func (c *checker) describe(t *top) error {
 		case "AUDIO":
 			c.Languages = with(c.Languages, r.Language)
 		case "SUBTITLES":
-			c.Subtitles = with(c.Subtitles, r.Language)
+			c.Subtitles, c.Subtitled = with(c.Subtitles, r.Language), true
 		}
 	}
 	return nil

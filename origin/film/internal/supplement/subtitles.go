@@ -247,6 +247,7 @@ func (s *State) buildSubtitles(f *Folder) error {
 	}
 	start := sync.OnceValues(func() (time.Duration, error) { return intake.Start(s.index.first.URI, s.media.Read) })
 	renditions := renditionsOf(shown)
+	f.Subtitled = len(shown) > 0
 	for i, t := range shown {
 		if tag := renditions[i].Language; tag != "" && tag != "und" && !slices.Contains(f.Languages, tag) {
 			f.Languages = append(f.Languages, tag)

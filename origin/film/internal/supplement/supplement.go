@@ -78,6 +78,7 @@ type Folder struct {
 	Files     []manifest.File // sorted by path
 	Digest    []byte
 	Languages []string // of all subtitles of the video
+	Subtitled bool     // also if they have no language
 
 	texts map[string][]byte
 }
