@@ -58,9 +58,9 @@ func (v *view) m3u(base string) []byte {
 			const day = 24 * time.Hour
 			m.attribute("catchup", "default")
 			m.attribute("catchup-days", strconv.Itoa(int((c.CatchUp+day-1)/day))) // apps read whole days
-			m.attribute("catchup-source", base+v.forApps(catchUpPath(c.Name)))
+			m.attribute("catchup-source", base+v.appPlaylist(catchUpPath(c.Name)))
 		}
-		m.end(c.Title, v.forApps(v.steadyPath(c.Name)))
+		m.end(c.Title, v.appPlaylist(v.steadyPath(c.Name)))
 	}
 	for _, f := range v.all.films {
 		m.WriteString("#EXTINF:" + strconv.Itoa(int(math.Ceil(f.Duration.Seconds()))))
@@ -68,13 +68,13 @@ func (v *view) m3u(base string) []byte {
 		m.listing(&l)
 		m.attribute("media", "true") // Kodi shows it among its recordings
 		m.attribute("media-dir", attributeText(f.folder()))
-		m.end(l.Title, v.forApps(filmPath(f.Name)))
+		m.end(l.Title, v.appPlaylist(filmPath(f.Name)))
 	}
 	return m.Bytes()
 }
 
-// forApps returns HLS in MPEG-TS beside a playlist, if all origins have that. It is the form in which most apps play on.
-func (v *view) forApps(playlist string) string {
+// appPlaylist returns HLS in MPEG-TS beside a playlist, if all origins have that. It is the form in which most apps play on.
+func (v *view) appPlaylist(playlist string) string {
 	if v.contents.NoTS {
 		return playlist
 	}
