@@ -178,7 +178,7 @@ func (m *Muxer) advance(to int64) {
 }
 
 func (m *Muxer) writeClock(flags byte) {
-	pcr := max(m.clock-clockLead, m.clock/2) // media that start at 0 get their lead slowly, or the clock would start by wrapping
+	pcr := max(m.clock-clockLead, m.clock/64) // for media that start at 0 the clock creeps until they have their lead, and does not wrap
 	m.clock += clockEvery
 	m.writeHeader(FirstPID, false, 0, []byte{flags | 0x10, byte(pcr >> 25), byte(pcr >> 17), byte(pcr >> 9), byte(pcr >> 1), byte(pcr)<<7 | 0x7e, 0})
 }
