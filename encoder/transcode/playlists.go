@@ -159,6 +159,11 @@ func (g *group) menu(kind string, like []*rendition) (list []playlist.Rendition)
 		list = append(list, x)
 	}
 	menu.Distinguish(list, func(i int) bool { return like[i].label.Comment })
+	for i := range list {
+		if x := &list[i]; kind == "AUDIO" && x.Language == "" { // HLS authoring 8.10 requires one
+			x.Language = "und"
+		}
+	}
 	return list
 }
 

@@ -1,6 +1,7 @@
 package hls
 
 import (
+	"cmp"
 	"strings"
 
 	"weir/internal/media"
@@ -22,6 +23,9 @@ func Multivariant(p *media.Presentation, name string) *playlist.Multivariant {
 		r := playlist.Rendition{Type: a.Kind, GroupID: a.Group, Name: a.Label, Language: a.Language, AssocLanguage: a.AssocLanguage,
 			Characteristics: a.Characteristics, Channels: a.Channels, InstreamID: a.Service,
 			Default: a.Default, Autoselect: a.Autoselect, Forced: a.Forced, Manual: a.Manual}
+		if a.Kind == media.Audio { // HLS authoring 8.10 requires a language
+			r.Language = cmp.Or(r.Language, "und")
+		}
 		if a.Track != "" {
 			r.URI = dir + a.Track + "/" + name
 		}
