@@ -231,6 +231,23 @@ func TestAnMPDPassesTheViewersTokenOn(t *testing.T) {
 	})
 }
 
+// FFmpeg skips a slot that fails, so the edge waits for it longer than for other segments.
+func TestASlotMayBeHeld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slow := web.HandlerFunc(func(ctx context.Context, _ *web.Request) (*web.Response, error) {
+			select {
+			case <-time.After(13 * time.Second):
+				return web.NewResponse(200, web.String("media")), nil
+			case <-ctx.Done():
+				return nil, context.Cause(ctx)
+			}
+		})
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{}, slow)
+		says(t, e, "/live/news/hd/slot-1-2-3.m4s", 200, "media")
+		want(t, "another segment", get(t, e, "/live/news/hd/e-3.m4s").Status, 504)
+	})
+}
+
 // Android takes its own clock if the last time source is relative. A CDN keeps the MPD for all viewers, so no viewer's
 // X-Forwarded-Host may get into it.
 func TestTheClockIsAbsoluteBehindAProxy(t *testing.T) {
