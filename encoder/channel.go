@@ -49,6 +49,7 @@ type channel struct {
 	over      bool // it has ended for viewers
 	displaced bool // it lingered, and another channel has taken its connection
 	published ladder.Published
+	fitted    *ladder.Plan // whose format the slates have
 	card      card
 }
 
@@ -76,7 +77,7 @@ func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channe
 	for _, in := range c.Inputs {
 		faults, reported := c.Faults, c.Reported
 		if in.Kind == input.Slate {
-			in, faults, reported = in.Slate(c.Name, c.Ladder.Top(), e.tools.Writes), Faults{}, Faults{}
+			in, faults, reported = in.Slate(c.Name, input.UsualLook(c.Ladder.Top()), e.tools.Writes), Faults{}, Faults{}
 		}
 		x.sources = append(x.sources, &source{feed: &feed{in: in, tools: e.tools, limits: e.limits, multiplexes: &e.multiplexes, chunk: chunk, lead: c.Segment + 500*time.Millisecond, keep: c.Segment + 200*time.Millisecond,
 			gap: c.Stall, stall: max(5*time.Second, 2*c.Stall), overlap: x.overlap(), copied: c.Ladder.KeepsSource(), noBreaks: c.NoBreaks, faults: faults, reported: reported, log: x.log, session: make(chan *session),
@@ -156,6 +157,7 @@ func (c *channel) closeSources() {
 func (c *channel) step(ctx context.Context, now time.Time, workers *sync.WaitGroup) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.fitSlates()
 	state := make([]condition, len(c.sources))
 	played := len(c.sources) > 0 && (c.next == nil || isOver(c.next)) // all inputs are files that were played to the end
 	for i, f := range c.sources {

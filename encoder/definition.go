@@ -55,7 +55,7 @@ func (c *Channel) Examine(ctx context.Context, tools *ffmpeg.Tools, in input.Inp
 		return nil, nil, ErrListens
 	}
 	if in.Kind == input.Slate {
-		in = in.Slate(c.Name, c.Ladder.Top(), tools.Writes)
+		in = in.Slate(c.Name, input.UsualLook(c.Ladder.Top()), tools.Writes)
 	}
 	m, err := c.probe(ctx, tools, in)
 	if err != nil {

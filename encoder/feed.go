@@ -49,6 +49,7 @@ type feed struct {
 	log        *slog.Logger
 	session    chan *session // hands over publishers as they connect
 
+	slate       atomic.Pointer[input.Input] // is read in place of in; nil: in is
 	multiplexes *multiplexes
 	health      mpegts.Health
 

@@ -36,7 +36,7 @@ func describe(h *fragment.Header, first []fragment.Chunk, uncopied string) *ladd
 				continue
 			}
 			p := &ladder.VideoInfo{Width: t.Width, Height: t.Height, Codec: t.Codec, Range: t.VideoRange, FrameRate: frameRate(t.FrameRate, first, i), Shape: t.Shape,
-				Interlaced: t.Interlaced, Turned: t.Turned, Uncopied: uncopied}
+				Interlaced: t.Interlaced, Turned: t.Turned, Uncopied: uncopied, Colour: colourOf(t.Picture()), Timescale: t.Timescale}
 			if t.Sideways {
 				p.Width, p.Height = p.Height, p.Width
 				if p.Shape > 0 {
@@ -47,10 +47,14 @@ func describe(h *fragment.Header, first []fragment.Chunk, uncopied string) *ladd
 			m.Video = p
 		case cmaf.Audio:
 			late := len(first) > 0 && float64(t.Shift) > (first[0].Start.Seconds()+0.2)*float64(t.Timescale) // by a file's edit list
-			m.Audio = append(m.Audio, ladder.AudioInfo{Language: t.Language, Codec: t.Codec, Channels: t.Channels, Role: t.Role, Late: late})
+			m.Audio = append(m.Audio, ladder.AudioInfo{Language: t.Language, Codec: t.Codec, Channels: t.Channels, SampleRate: t.SampleRate, Role: t.Role, Late: late})
 		}
 	}
 	return m
+}
+
+func colourOf(p cmaf.Parameters) ladder.Colour {
+	return ladder.Colour{Primaries: p.Primaries, Transfer: byte(p.Transfer), Matrix: p.Matrix}
 }
 
 // usualRates are frame rates that sources have.

@@ -6,15 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"weir/encoder/input"
-	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/transmux"
-	"weir/internal/backoff"
-	"weir/internal/cmaf"
 )
 
 // openTimeout is how long an input may take to deliver its first frames, unless it listens for its source.
@@ -60,7 +56,7 @@ type reading struct {
 func (f *feed) read(ctx context.Context, from *session) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	r := &reading{feed: f, in: f.in, opened: time.Now(), cancel: cancel, queue: newReadAhead()}
+	r := &reading{feed: f, in: f.input(), opened: time.Now(), cancel: cancel, queue: newReadAhead()}
 	f.mu.Lock()
 	f.opened, f.cancelReading, f.texts, f.splices = r.opened, cancel, nil, nil
 	f.mu.Unlock()
@@ -170,32 +166,4 @@ func (r *reading) noteFrame() {
 		timeout = max(timeout, fragmentTimeout)
 	}
 	r.grace.Store(int64(time.Since(r.opened) + timeout))
-}
-
-// repeat loops a slate that FFmpeg renders once, so that a slate on standby needs no process.
-func (r *reading) repeat(ctx context.Context, first arrival) error {
-	f, h, loop := r.feed, first.header, []fragment.Chunk{first.Chunk}
-	for x, err := r.queue.next(ctx); err == nil; x, err = r.queue.next(ctx) {
-		loop = append(loop, x.Chunk)
-	}
-	if last := loop[len(loop)-1]; last.End()-fragment.Zero < input.SlateLength-time.Second {
-		return io.EOF // FFmpeg says why
-	}
-	began := time.Now()
-	for n := time.Duration(0); ; n++ {
-		for _, c := range loop {
-			later := n * input.SlateLength
-			c.Start += later
-			c.Bytes = slices.Clone(c.Bytes)
-			if err := cmaf.Shift(c.Bytes, int64(later/time.Second)*int64(h.Tracks[c.Track].Timescale)); err != nil {
-				return err
-			}
-			if ahead := time.Until(began.Add(c.End() - fragment.Zero - f.lead)); ahead > 0 {
-				if !backoff.Sleep(ctx, ahead) {
-					return context.Cause(ctx)
-				}
-			}
-			f.add(h, c)
-		}
-	}
 }

@@ -182,8 +182,8 @@ func TestWhatIsNoStreamIsNamed(t *testing.T) {
 	}
 }
 
-// An advertisement has another size, other PIDs and other timestamps. Viewers get each frame once, and a discontinuity at
-// each end of it, whether the video is copied or encoded.
+// An advertisement has another size, other PIDs and other timestamps. Viewers get each frame once. Copied video has a
+// discontinuity at each end of it, and a ladder keeps its size and has none.
 func TestAnAdvertisementCostsNoContent(t *testing.T) {
 	t.Parallel()
 	var stream []byte
@@ -206,22 +206,26 @@ func TestAnAdvertisementCostsNoContent(t *testing.T) {
 			c := h.channel(url, ladder)
 			c.Stall = time.Hour
 			h.set(c)
-			var lengths []time.Duration
-			h.until("the programme is back", func() bool {
-				lengths = []time.Duration{0}
-				if m := h.media("90p"); m != nil {
-					for i, s := range m.Segments {
-						if s.Discontinuity && i > 0 {
-							lengths = append(lengths, 0)
-						}
-						lengths[len(lengths)-1] += s.Duration
-					}
+			h.until("the programme is back", func() bool { m := h.media("90p"); return m != nil && len(m.Segments) > 7 })
+			var shown time.Duration
+			var ends, breaks []time.Duration
+			for i, s := range h.media("90p").Segments {
+				if s.Discontinuity && i > 0 {
+					breaks = append(breaks, shown)
 				}
-				return len(lengths) > 2
-			})
+				if !strings.HasSuffix(h.decodes("90p", s), ",1") { // else it is one frame that the origin holds between two runs
+					shown += s.Duration
+					ends = append(ends, shown)
+				}
+			}
+			seams := []time.Duration{5 * time.Second, 8 * time.Second}
+			whole := slices.Contains(ends, seams[0]) && slices.Contains(ends, seams[1])
+			if ladder != "copy" {
+				seams = nil
+			}
 			gap := slices.ContainsFunc(slices.Concat(h.media("90p").Segments, h.media("audio").Segments), func(s playlist.Segment) bool { return s.Gap })
-			if s := h.shows("on air", 0); lengths[0] != 5*time.Second || lengths[1] != 3*time.Second || gap || s.Restarts > 0 || s.Inputs[0].Repairs.Changes != 2 {
-				t.Errorf("%v between discontinuities; gaps: %v; %+v", lengths, gap, s)
+			if s := h.shows("on air", 0); !whole || !slices.Equal(breaks, seams) || gap || s.Restarts > 0 || s.Inputs[0].Repairs.Changes != 2 {
+				t.Errorf("segments end at %v, discontinuities at %v; gaps: %v; %+v", ends, breaks, gap, s)
 			}
 		})
 	}

@@ -43,6 +43,7 @@ type Input struct {
 	Kind    Kind
 	Program int // of a transport stream with several; 0: the first
 
+	look    Look // of a slate
 	looped  bool
 	filter  string   // fits a slate into the channel's frame
 	source  []string // options of FFmpeg, from the format to -i and what is behind it

@@ -64,7 +64,7 @@ func TestContentLeadsToNoLocalFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		if in.Kind == Slate {
-			in = in.Slate("news", 36, false)
+			in = in.Slate("news", UsualLook(36), false)
 		}
 		if log, err := run(in.Read(new(Listing), time.Second).Args...); (err == nil) != plays {
 			t.Errorf("%s: %v\n%s", text, err, log)

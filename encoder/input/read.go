@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -64,7 +63,9 @@ func (in *Input) Read(found *Listing, chunk time.Duration) Reading {
 		from = fmt.Sprintf("0:p:%d:", in.Program)
 	}
 	switch {
-	case in.Kind == Test, in.IsLoopedSlate():
+	case in.Kind == Slate:
+		r.Args = append(r.Args, in.slateTracks()...)
+	case in.Kind == Test:
 		r.Args = append(r.Args, "-map", "0:v", "-map", "1:a")
 		r.Args = append(r.Args, in.mezzanine()...)
 		r.Args = append(r.Args, "-c:a", "aac", "-b:a", "128k")
@@ -236,32 +237,6 @@ func (r *Reading) fits(in *Input, found *Listing, chosen []Stream) bool {
 	return true
 }
 
-// SlateLength is how long a slate is before it starts again: whole frames of video and of audio.
-const SlateLength = 8 * time.Second
-
-// Slate returns the slate of a channel, which has its name in it where FFmpeg can write: colour bars, or the
-// operator's image or clip.
-func (in Input) Slate(channel string, height int, writes bool) Input {
-	height = min(cmp.Or(height, 720), 1080)
-	width := (height*16/9 + 1) &^ 1
-	in.filter = fmt.Sprintf("scale=%d:%d:force_original_aspect_ratio=decrease:force_divisible_by=2:out_range=tv,pad=%[1]d:%[2]d:-1:-1,setsar=1", width, height)
-	const silence = 1024. / 48000 // the encoder starts with a frame of it
-	// FFmpeg cuts audio a frame after each key frame. If the slate's starts there too, all its segments are even.
-	audio := []string{"-itsoffset", fmt.Sprintf("%.6f", 2*silence), "-f", "lavfi", "-i", fmt.Sprintf("anullsrc=r=48000:cl=stereo:d=%.6f", SlateLength.Seconds()-silence)}
-	length := strconv.Itoa(int(SlateLength / time.Second))
-	switch {
-	case len(in.source) == 0:
-		bars := fmt.Sprintf("smptehdbars=size=%dx%d:rate=25:d=%s", width, height, length)
-		if writes {
-			bars += fmt.Sprintf(",drawtext=text=%s:fontsize=h/12:fontcolor=white:box=1:boxcolor=black@0.7:boxborderw=12:x=(w-tw)/2:y=(h-th)/2", channel)
-		}
-		in.source, in.looped = append([]string{"-f", "lavfi", "-i", bars}, audio...), true
-	case in.source[0] == "-loop": // an image
-		in.source, in.looped = append(append([]string{"-t", length}, in.source...), audio...), true
-	}
-	return in
-}
-
 // Clock returns a test pattern with the time in it, in UTC: at is that of the first frame.
 func (in Input) Clock(at time.Time) Input {
 	const text = `,drawtext=text='%%{pts\:gmtime\:%.3f\:%%H\\\:%%M\\\:%%S} UTC':fontsize=h/10:fontcolor=white:box=1:boxcolor=black@0.6:boxborderw=6:x=(w-tw)/2:y=h-th-12`
@@ -270,6 +245,3 @@ func (in Input) Clock(at time.Time) Input {
 	in.source[slices.Index(in.source, "-i")+1] += fmt.Sprintf(text, at.Sub(at.Truncate(24*time.Hour)).Seconds())
 	return in
 }
-
-// IsLoopedSlate reports whether the input is short, and to be repeated by weir.
-func (in *Input) IsLoopedSlate() bool { return in.looped }

@@ -254,7 +254,7 @@ func TestFFmpegReadsEachKind(t *testing.T) {
 				t.Fatal(err)
 			}
 			if in.Kind == Slate {
-				in = in.Slate("news", 180, true)
+				in = in.Slate("news", UsualLook(180), true)
 			}
 			h, first, err := read(t, &in, nil)
 			if err != nil {

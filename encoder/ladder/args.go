@@ -27,13 +27,13 @@ func (p *plan) build() (args []string, skipped time.Duration) {
 	args = append(args, "-f", "mp4", "-probesize", "200000", "-analyzeduration", "0", "-fpsprobesize", "0", "-i", "pipe:0")
 	audioInput := "0:a:"
 	if p.silence {
-		args, audioInput = append(args, "-f", "lavfi", "-i", "anullsrc=r=48000:cl=stereo", "-shortest"), "1:a:"
+		args, audioInput = append(args, "-f", "lavfi", "-i", fmt.Sprintf("anullsrc=r=%d:cl=stereo", p.silentFormat().SampleRate), "-shortest"), "1:a:"
 		if !p.s.Tools.Before(7, 0) { // it would hold ten seconds of video back, to see which track ends first
 			args = append(args, "-shortest_buf_duration", "0.1")
 		}
 	}
 	if filters != "" {
-		args = append(args, "-filter_complex", filters)
+		args = append(args, "-filter_complex", filters, "-video_track_timescale", "90000") // whatever the source and its rate
 	}
 	videoTracks, audioTracks := 0, 0
 	for i, t := range p.tracks {
@@ -115,7 +115,7 @@ func (p *plan) filters() string {
 	if video.is("avc1") && !video.Interlaced { // the filter would only hold a frame back
 		chain = "[0:v:0]null"
 	}
-	chain += "," + p.timing()
+	chain += p.colourFilter() + "," + p.timing()
 	if video.isHDR() && p.s.Codec == "h264" {
 		chain += "," + ToneMap
 	}
@@ -124,9 +124,12 @@ func (p *plan) filters() string {
 	for n, i := range encoded {
 		h := p.tracks[i].Height
 		b.WriteString(chain)
-		if width >= height {
+		switch {
+		case p.frames != nil:
+			b.WriteString("," + Fit(p.frames[i].width, p.frames[i].height, p.frames[i].shape))
+		case width >= height:
 			fmt.Fprintf(&b, ",scale=w=trunc(%d*dar/2+0.5)*2:h=%d:out_range=tv,setsar=1", h, h)
-		} else {
+		default:
 			fmt.Fprintf(&b, ",scale=w=%d:h=trunc(%d/dar/2+0.5)*2:out_range=tv,setsar=1", h, h)
 		}
 		last := n == len(encoded)-1
@@ -173,7 +176,7 @@ func (p *plan) encoder(n int, t *Track) []string {
 			timeBase = "filter" // the source's, so that no rendition ends earlier by rounding
 		}
 		args = append(args, opt("fps_mode"), mode, opt("enc_time_base"), timeBase)
-		x264 = append(x264, "fps="+rational(rate)) // FFmpeg would guess it from the first few frames
+		x264 = append(x264, "fps="+Rational(rate)) // FFmpeg would guess it from the first few frames
 	}
 	if h := p.s.Tools.Hardware; h != "" {
 		args = append(args, opt("c"), p.s.Tools.Encoder(p.s.Codec), opt("g"), strconv.Itoa(4*group), opt("bf"), "0")
@@ -219,7 +222,7 @@ func (p *plan) x264Filters() string {
 		return headers
 	}
 	// x264 would declare the time base as the frame rate, and the last frame would have no duration.
-	rate := rational(p.m.Video.FrameRate)
+	rate := Rational(p.m.Video.FrameRate)
 	return fmt.Sprintf("h264_metadata=tick_rate=2*%s,%s,setts=duration=1/(TB*%[1]s)", rate, headers)
 }
 
@@ -231,9 +234,13 @@ func (p *plan) audioEncoder(n int, t *Track) []string {
 	if t.Copied {
 		return []string{codec, "copy"}
 	}
-	args := []string{codec, t.Codec, fmt.Sprint("-b:a:", n), strconv.FormatInt(t.Rate, 10), fmt.Sprint("-ar:a:", n), "48000"}
+	format := usualAudio
+	if p.silence && t.Codec == aac {
+		format = p.silentFormat()
+	}
+	args := []string{codec, t.Codec, fmt.Sprint("-b:a:", n), strconv.FormatInt(t.Rate, 10), fmt.Sprint("-ar:a:", n), strconv.Itoa(format.SampleRate)}
 	if t.Codec == aac {
-		args = append(args, fmt.Sprint("-ac:a:", n), "2")
+		args = append(args, fmt.Sprint("-ac:a:", n), strconv.Itoa(format.Channels))
 	}
 	// FFmpeg applies first_pts again whenever it sets the resampler up anew, and then pads from the channel's start. So
 	// only a track that needs it gets it, with a resampler that is set up for corrections from the start.
@@ -250,8 +257,8 @@ func (p *plan) audioEncoder(n int, t *Track) []string {
 	return append(args, fmt.Sprint("-filter:a:", n), resample)
 }
 
-// rational writes a frame rate as FFmpeg reads it without a loss.
-func rational(rate float64) string {
+// Rational writes a frame rate as FFmpeg reads it without a loss.
+func Rational(rate float64) string {
 	for _, n := range []float64{24, 30, 48, 60} {
 		if math.Abs(rate-n*1000/1001) < 0.001 {
 			return fmt.Sprintf("%d/1001", int(n)*1000)

@@ -94,12 +94,12 @@ func (p *plan) planAudio() {
 		}
 		names = append(names, name)
 		t := Track{Name: name, Title: title, Kind: "audio", Language: s.Language, Role: s.Role, Codec: aac, Rate: 128_000, Source: c.aac}
-		t.Copied = p.l.copy && s.encoder() == aac
+		t.Copied = p.l.copy && s.Encoder() == aac
 		p.tracks = append(p.tracks, t)
 		if dolby == "" {
 			continue
 		}
-		t.Name, t.Codec, t.Rate, t.Source, t.Copied = name+"-ac3", dolby, 192_000, c.dolby, audio[c.dolby].encoder() == dolby
+		t.Name, t.Codec, t.Rate, t.Source, t.Copied = name+"-ac3", dolby, 192_000, c.dolby, audio[c.dolby].Encoder() == dolby
 		if audio[c.dolby].Channels > 2 {
 			t.Rate = 448_000
 		}
@@ -114,7 +114,7 @@ func (p *plan) dolby() string {
 		return p.s.Published.Dolby
 	}
 	if i := slices.IndexFunc(p.m.Audio, AudioInfo.isDolby); i >= 0 {
-		return p.m.Audio[i].encoder()
+		return p.m.Audio[i].Encoder()
 	}
 	if !p.l.copy && slices.ContainsFunc(p.m.Audio, func(s AudioInfo) bool { return s.Channels > 2 }) {
 		return AC3

@@ -1,7 +1,7 @@
 // Package ladder decides which renditions a source gets, and how FFmpeg encodes them.
 //
-// It promises that no video is scaled up, and that all renditions have their key frames at the
-// same times.
+// It promises that all renditions have their key frames at the same times, and that video is scaled up only to keep the
+// format that viewers play already.
 package ladder
 
 import (

@@ -22,6 +22,8 @@ type VideoInfo struct {
 	FrameRate     float64
 	Codec         string // RFC 6381
 	Range         string // PQ, HLG, or anything else
+	Colour        Colour
+	Timescale     uint32
 	Captions      bool
 	Interlaced    bool
 	Turned        bool   // players would have to rotate or mirror it
@@ -29,6 +31,9 @@ type VideoInfo struct {
 
 	PeakRate, LargestFrame int64 // of a file, in bits a second and in bits
 }
+
+// A Colour is the code points of ISO 23091-2 that video states. The zero value states none.
+type Colour struct{ Primaries, Transfer, Matrix byte }
 
 // shown returns the size of the frames with square pixels: television has wide ones of 480x576.
 func (video *VideoInfo) shown() (width, height int) {
@@ -91,13 +96,14 @@ func (video *VideoInfo) whyEncoded() string {
 type AudioInfo struct {
 	Language, Codec string
 	Channels        int
+	SampleRate      int
 	Role            cmaf.Role
 	Late            bool // it starts after the video, as in some files
 	Apart           bool // it is not another track of its language and role in a second codec
 }
 
-// encoder returns FFmpeg's name for the codec; "": weir does not publish that codec.
-func (s AudioInfo) encoder() string {
+// Encoder returns FFmpeg's name for the codec; "": weir does not publish that codec.
+func (s AudioInfo) Encoder() string {
 	switch s.Codec {
 	// Main, LC, SSR, LTP, HE, HE v2 and xHE, then MPEG-2's first three. MP2, MP3 and DTS are mp4a, too.
 	case "mp4a.40.1", "mp4a.40.2", "mp4a.40.3", "mp4a.40.4", "mp4a.40.5", "mp4a.40.29", "mp4a.40.42", "mp4a.66", "mp4a.67", "mp4a.68":
@@ -110,7 +116,7 @@ func (s AudioInfo) encoder() string {
 	return ""
 }
 
-func (s AudioInfo) isDolby() bool { return s.encoder() == AC3 || s.encoder() == EAC3 }
+func (s AudioInfo) isDolby() bool { return s.Encoder() == AC3 || s.Encoder() == EAC3 }
 
 // String says in a few words what a source has.
 func (m *Media) String() string {

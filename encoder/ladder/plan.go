@@ -33,6 +33,7 @@ type Published struct {
 	AudioOnly bool // its sources have had no video
 	Audio     bool
 	Dolby     string // AC3 or EAC3; "": neither
+	Plan      *Plan  // of the last source that was no slate; nil: there was none
 }
 
 // With returns what is published once a plan is on air.
@@ -45,7 +46,7 @@ func (was Published) With(p *Plan, slate bool) Published {
 	}
 	if !slate {
 		was.Height = max(was.Height, p.Tracks[0].Height)
-		was.AudioOnly = was.Height == 0
+		was.AudioOnly, was.Plan = was.Height == 0, p
 	}
 	return was
 }
@@ -77,6 +78,9 @@ type Plan struct {
 
 	SourceRate float64 // frames a second above which the source needs a new plan; 0: it never does
 	Silent     bool    // FFmpeg generates the audio, and may go on with that for a moment after the source has ended
+
+	source *Media  // as it is encoded
+	frames []frame // of the video tracks
 }
 
 // ErrNoVideo is the error for a source without video where the channel needs it.
@@ -94,6 +98,7 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 		return nil, ErrNoVideo
 	case !l.copy:
 		p.planVideo()
+		p.keepVideo()
 	case video.is("avc", "hvc1", "hev1", "av01", "vp09"):
 		p.addCopy(min(video.shown()))
 	default:
@@ -108,7 +113,13 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 			p.tracks[i].Rate = 0 // the origin measures it
 		}
 	}
-	out := &Plan{Tracks: p.tracks, Silent: p.silence}
+	out := &Plan{Tracks: p.tracks, Silent: p.silence, source: p.m, frames: p.frames}
+	if out.frames == nil {
+		out.frames = p.ownFrames()
+	}
+	if p.silence && l.copy {
+		out.source = &Media{Video: p.m.Video, Audio: []AudioInfo{p.silentFormat()}}
+	}
 	if !s.Slate {
 		out.Notes = p.notes
 	}
@@ -131,6 +142,10 @@ type plan struct {
 	tracks  []Track
 	silence bool // is generated, since the source has no audio
 	notes   []string
+
+	// Where it keeps the format that viewers play.
+	frames       []frame // of the video tracks; nil: they follow from the source's
+	statesColour bool
 }
 
 func (p *plan) note(format string, args ...any) {

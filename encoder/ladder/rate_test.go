@@ -58,7 +58,7 @@ func TestALadderPassesEachFrameOnAsItComes(t *testing.T) {
 	tier.Long(t)
 	s := settings(t)
 	f := func(t *testing.T, rate float64, audio []AudioInfo, words ...string) {
-		frames, inputs := int(math.Round(4*rate)), "-f lavfi -i testsrc2=s=192x108:r="+rational(rate)
+		frames, inputs := int(math.Round(4*rate)), "-f lavfi -i testsrc2=s=192x108:r="+Rational(rate)
 		if audio != nil {
 			inputs += " -f lavfi -i sine=r=48000 -aac_coder fast"
 		}

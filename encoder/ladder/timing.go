@@ -65,9 +65,9 @@ func (p *plan) timing() string {
 	case p.followsSource():
 		return atLeast(rate)
 	case rate == p.m.Video.FrameRate:
-		return Spread(rational(rate)) + ",fps=" + rational(rate)
+		return Spread(Rational(rate)) + ",fps=" + Rational(rate)
 	default:
-		return "fps=" + rational(rate)
+		return "fps=" + Rational(rate)
 	}
 }
 
@@ -75,7 +75,7 @@ func (p *plan) timing() string {
 // more, up to maxRaised. Passing all timestamps on would not do: a source that pauses or loses frames would get
 // overlong parts and late key frames.
 func atLeast(rate float64) string {
-	return strings.Join([]string{limitRate(), Spread(rational(rate)), placeFrames(rate), fillTicks(rational(rate))}, ",")
+	return strings.Join([]string{limitRate(), Spread(Rational(rate)), placeFrames(rate), fillTicks(Rational(rate))}, ",")
 }
 
 // limitRate returns a leaky bucket that drops frames beyond maxRaised a second. Variable 0 is when the next frame is
