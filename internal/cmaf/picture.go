@@ -10,7 +10,7 @@ import (
 func (t *Track) Picture() (is Parameters) {
 	if _, record, ok := bytes.Cut(t.Config, []byte("avcC")); ok {
 		f := fields{p: record}
-		f.skip(6) // up to the first set: ISO 14496-15 5.3.3.1
+		f.skip(6)                                    // up to the first set: ISO 14496-15 5.3.3.1
 		is, _ = ParametersH264(f.take(int(f.u16()))) // one that cannot be read says nothing
 	} else if _, record, ok := bytes.Cut(t.Config, []byte("hvcC")); ok {
 		f := fields{p: record}
