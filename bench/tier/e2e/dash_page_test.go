@@ -137,16 +137,21 @@ const widevineByClearKey = `if (navigator.requestMediaKeySystemAccess) {
 	};
 }`
 
-// The pages request a vendor's licences at the URL in the origin's config, and say so when the vendor refuses.
+// The pages request a vendor's licences at the URL in the origin's config, with the credential of the viewer's link, and
+// say so when the vendor refuses.
 func TestThePagesRequestAVendorsLicences(t *testing.T) {
 	story(t, tier.Players)
 	var vendor keyserver.Server
-	var refuses atomic.Bool
+	var refuses atomic.Bool // all but the credential
 	b64 := base64.RawURLEncoding
 	licences := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Access-Control-Allow-Origin", "*")
+		if w.Header().Set("Access-Control-Allow-Headers", "X-Entitlement"); r.Method == http.MethodOptions {
+			return
+		}
 		var asked struct{ Kids []string }
-		if json.NewDecoder(r.Body).Decode(&asked) != nil || refuses.Load() {
+		entitled := r.Header.Get("X-Entitlement") == "Bearer a+b" && r.URL.RawQuery == "user=ann%26bob"
+		if json.NewDecoder(r.Body).Decode(&asked) != nil || refuses.Load() && !entitled {
 			w.WriteHeader(http.StatusForbidden)
 			return
 		}
@@ -175,9 +180,10 @@ func TestThePagesRequestAVendorsLicences(t *testing.T) {
 
 	s := spectate(t, "about:blank")
 	s.Allow(licences)
+	fragment := ""
 	each := func(check func()) {
 		for _, format := range []string{"hls", "dash"} {
-			s.Go(h.edges[0] + "/play/vod/tone?format=" + format + "&token=" + h.token)
+			s.Go(h.edges[0] + "/play/vod/tone?format=" + format + "&token=" + h.token + fragment)
 			check()
 		}
 	}
@@ -191,4 +197,6 @@ func TestThePagesRequestAVendorsLicences(t *testing.T) {
 	s.Plays()
 	refuses.Store(true)
 	each(func() { s.Shows("There is no licence for this stream") })
+	fragment = "#licence_header.X-Entitlement=Bearer%20a%2Bb&licence_query.user=ann%26bob"
+	each(func() { s.playsOn(smokeRate) })
 }

@@ -3,7 +3,7 @@
 import type Hls from "hls.js";
 import type { ErrorData, HlsConfig, PlaylistLoaderConstructor } from "hls.js";
 
-const clearKey = "org.w3.clearkey";
+export const clearKey = "org.w3.clearkey";
 
 const base64url = (bytes: Uint8Array | null) =>
   btoa(String.fromCharCode(...(bytes ?? [])))
@@ -13,14 +13,40 @@ const base64url = (bytes: Uint8Array | null) =>
 
 const json = (value: object) => new TextEncoder().encode(JSON.stringify(value)).buffer as ArrayBuffer;
 
+/** What a viewer shows to a vendor's licence server. */
+export interface Credential {
+  headers?: Record<string, string>;
+  query?: Record<string, string>;
+}
+
+/**
+ * Returns the credential in the fragment of a link, which browsers send to no server. It has parameters such as
+ * `licence_header.Authorization` and `licence_query.token`.
+ */
+export function linkedCredential(fragment = location.hash): Credential {
+  const all = [...new URLSearchParams(fragment.slice(1))];
+  const below = (prefix: string) =>
+    Object.fromEntries(
+      all.flatMap(([name, value]) => (name.startsWith(prefix) ? [[name.slice(prefix.length), value]] : [])),
+    );
+  return { headers: below("licence_header."), query: below("licence_query.") };
+}
+
+/** Returns a licence server's URL with the query of a credential. Its own query stays as it is spelt. */
+export function withQuery(url: string, { query }: Credential): string {
+  const more = new URLSearchParams(query).toString().replaceAll("+", "%20");
+  return more ? url + (url.includes("?") ? "&" : "?") + more : url;
+}
+
 /**
  * Returns settings for one instance of hls.js. `open` opens its request for one of weir's own keys, and `loader` loads
- * its playlists.
+ * its playlists. `credential` is called for each request to a vendor's licence server, so that it can be renewed.
  */
 export function decryption(
   engine: typeof Hls,
   open = (xhr: XMLHttpRequest, url: string) => xhr.open("GET", url),
   loader = engine.DefaultConfig.loader,
+  credential: () => Credential = linkedCredential,
 ): Partial<HlsConfig> {
   const drmSystems: Record<string, object> = {};
 
@@ -58,8 +84,11 @@ export function decryption(
     emeEnabled: true,
     drmSystems,
     pLoader: Reader as PlaylistLoaderConstructor,
-    licenseXhrSetup: (xhr, _, { keySystem, decryptdata }) => {
-      if (keySystem === clearKey) open(xhr, decryptdata.uri);
+    licenseXhrSetup: (xhr, url, { keySystem, decryptdata }) => {
+      if (keySystem === clearKey) return open(xhr, decryptdata.uri);
+      const shown = credential();
+      xhr.open("POST", withQuery(url, shown));
+      for (const [name, value] of Object.entries(shown.headers ?? {})) xhr.setRequestHeader(name, value);
     },
     licenseResponseCallback: ({ response }, _, { keySystem, decryptdata }) =>
       keySystem === clearKey

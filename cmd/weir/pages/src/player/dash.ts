@@ -1,7 +1,7 @@
 // Shaka, which plays DASH. Its script is as large as that of hls.js, so only a page that plays DASH loads it.
 
 import type shaka from "shaka-player/dist/shaka-player.dash-es2021";
-import { cannotDecrypt, type Locked } from "../decrypt.ts";
+import { cannotDecrypt, clearKey, type Locked, linkedCredential, withQuery } from "../decrypt.ts";
 import { cmcd } from "./reports.ts";
 import { loadShaka } from "./scripts.ts";
 
@@ -40,11 +40,22 @@ export function retriesFor(mpd: Xml) {
   return Reflect.get(mpd.attributes, "type") === "dynamic" ? forChannels : forVideos;
 }
 
+/** Adds the viewer's credential to a request for a vendor's licence. weir's own keys need none. */
+function showCredential(request: shaka.extern.Request) {
+  if (request.drmInfo?.keySystem === clearKey) return;
+  const credential = linkedCredential();
+  request.uris = request.uris.map((url) => withQuery(url, credential));
+  Object.assign(request.headers, credential.headers);
+}
+
 /** Returns a player that is not attached yet. */
 export async function newShaka(): Promise<Shaka> {
-  const { Player, polyfill } = await loadShaka();
+  const { Player, net, polyfill } = await loadShaka();
   polyfill.installAll();
   const player = new Player();
+  player.getNetworkingEngine()?.registerRequestFilter((type, request) => {
+    if (type === net.NetworkingEngine.RequestType.LICENSE) showCredential(request);
+  });
   let retryParameters: ReturnType<typeof retriesFor> = byDefault;
   const manifestPreprocessorTXml = (mpd: Xml) => {
     shortenDelay(mpd);

@@ -71,7 +71,8 @@ export function pageURL(title?: Title): string {
     ...(wantsDASH && { format: "dash" }),
     ...(linkedPreference && { latency: linkedPreference }),
   }).toString();
-  return `/play/${path}${query && `?${query}`}`;
+  const credential = /[#&]licence_(header|query)\./.test(location.hash) ? location.hash : "";
+  return `/play/${path}${query && `?${query}`}${credential}`;
 }
 
 /** The paths that the token opens, each with all below it. The edge checks them: here they only shorten the lists. */
