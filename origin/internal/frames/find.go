@@ -184,11 +184,11 @@ func await(ctx context.Context, src media.Source, l *media.Listing, until time.T
 }
 
 // audio returns the segments of an audio track, once they reach the end of a segment. A track that is far behind, or that
-// does not come within a target duration, is left as it is, so that the video goes on.
-func (f *Found) audio(ctx context.Context, track string, during *media.Segment) (list []media.Segment, _ error) {
+// does not come within a target duration, is left as it is, so that the video goes on; it is then late.
+func (f *Found) audio(ctx context.Context, track string, during *media.Segment) (list []media.Segment, late bool, _ error) {
 	lister, l, err := f.listAudio(ctx, track, during)
 	if l == nil || err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	partial := l.Live != nil || !l.Span.Start.IsZero()
 	until := time.Now().Add(l.Target + time.Second)
@@ -196,14 +196,16 @@ func (f *Found) audio(ctx context.Context, track string, during *media.Segment) 
 	defer cancel()
 	for ; err == nil; l, err = await(patient, lister, l, until) {
 		list = segmentsOf(l)
-		if behind := during.End().Sub(list[len(list)-1].End()); l.Ended || behind <= near || behind > 3*l.Target {
+		behind := during.End().Sub(list[len(list)-1].End())
+		if late = !l.Ended && behind > near; !late || behind > 3*l.Target {
 			break
 		}
 	}
 	if err := context.Cause(ctx); err != nil || !partial {
-		return list, err
+		return list, late, err
 	}
-	return f.withRetained(ctx, track, list, during)
+	list, err = f.withRetained(ctx, track, list, during)
+	return list, late, err
 }
 
 // listAudio returns a listing of an audio track and its source. It returns no listing if the track has none at that time.

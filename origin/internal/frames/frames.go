@@ -31,6 +31,8 @@ const (
 	maxAudio = 15 // tracks beside the variant's own
 	// near is how close to a cut the end of an audio segment has to be for that to stay whole.
 	near = 300 * time.Millisecond
+	// incompleteLife is for how long a chunk holds that lacks audio which a later one may have.
+	incompleteLife = 5 * time.Second
 )
 
 // A Chunk is the frames of one segment of a track, and those of its audio in that time.
@@ -41,7 +43,7 @@ type Chunk struct {
 	Next    Position
 	Shift   int64 // that was added to the stored times
 
-	Left   time.Duration // for which the segment can still be fetched
+	Left   time.Duration // for which the segment can still be fetched, and the chunk holds
 	Fields []string      // as in [media.Caching]
 }
 
@@ -244,14 +246,18 @@ func describe(s *mpegts.Stream, a media.Alternative) {
 
 // addAudio adds the frames that an audio track has during a segment, whose own times are moved by shift.
 func (f *Found) addAudio(ctx context.Context, c *Chunk, a media.Alternative, pid uint16, during *media.Segment, shift int64) error {
-	list, err := f.audio(ctx, a.Track, during)
+	list, late, err := f.audio(ctx, a.Track, during)
 	if err != nil {
 		return err
+	}
+	if late {
+		c.Left = min(c.Left, incompleteLife)
 	}
 	stream := len(c.Streams)
 	add := func(s *media.Segment, from, to int64) error {
 		x, err := unpack(ctx, f.whole, a.Track, s, f.arena)
-		if web.StatusOf(err) == http.StatusNotFound { // it has become a gap
+		if web.StatusOf(err) == http.StatusNotFound { // it has become a gap, perhaps only on this origin
+			c.Left = min(c.Left, incompleteLife)
 			return nil
 		} else if err != nil {
 			return err
