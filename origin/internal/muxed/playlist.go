@@ -29,18 +29,31 @@ func Fits(ctx context.Context, sel media.Selection) bool {
 		return true
 	}
 	variants := frames.Distinct(p)
-	if len(variants) == 0 {
-		return false
+	for _, v := range variants {
+		tracks := []string{v.Track}
+		for _, a := range p.Alternatives {
+			if a.Kind == media.Audio && a.Group == v.Audio && a.Track != "" {
+				tracks = append(tracks, a.Track)
+			}
+		}
+		for _, track := range tracks {
+			if l, _, err := sel.Whole.List(ctx, track, media.Query{}); err == nil && checkSegments(l) != nil {
+				return false
+			}
+		}
 	}
-	l, _, err := sel.Whole.List(ctx, variants[0].Track, media.Query{})
-	return err != nil || checkSegments(l) == nil
+	return len(variants) > 0
 }
 
-// checkSegments refuses a track whose first segment shows that it cannot be remuxed.
+// checkSegments refuses a track whose listing shows that it cannot be remuxed. Of a recording, which may list days, it
+// looks only at the first segment.
 func checkSegments(l *media.Listing) error {
 	why := media.Once(&l.Memo, "obstacle", func() string {
+		_, long := l.Segments.(hls.Blocks)
 		for s := range l.Segments.All() {
-			return obstacle(&s)
+			if why := obstacle(&s); why != "" || long {
+				return why
+			}
 		}
 		return ""
 	})
