@@ -240,6 +240,13 @@ func TestTenThousandFilmsCostFewRequestsAndLittleMemory(t *testing.T) {
 		first.add("film", short(2))
 		pass(stableLife + time.Second)
 		s.plays(filmPath, short(2))
+		pass(2 * time.Minute)
+		former := s.get("/vod/film/ts.m3u8") // which is all that apps request
+		first.add("film", short(3))
+		pass(stableLife + time.Second)
+		if now := s.get("/vod/film/ts.m3u8"); now.Status != http.StatusOK || now.text == former.text {
+			t.Errorf("ts.m3u8 of a replaced film: %d\n%s", now.Status, now.text)
+		}
 		runtime.KeepAlive(first)
 	})
 }

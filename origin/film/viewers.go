@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/loop"
 	"weir/internal/media"
+	"weir/internal/progressive"
 	"weir/internal/web"
 	"weir/origin/film/internal/intake"
 	"weir/origin/internal/mpd"
@@ -68,7 +69,7 @@ func (l *reader) findListed(ctx context.Context, area, name, rest string) (media
 	if area != playback.VOD {
 		return nil, "", nil
 	}
-	if _, is := l.Get(name); is && (rest == intake.Index || rest == mpd.Index) {
+	if _, is := l.Get(name); is && (rest == intake.Index || rest == progressive.Playlist || mpd.Is(rest)) {
 		l.catchUp(ctx, stableLife)
 	}
 	if r, _ := l.listing.get(name); r.isFilm() {
