@@ -129,7 +129,7 @@ func (g *group) String() string {
 	return s
 }
 
-// players N CHANNEL [at=...] [rung=0] [low=yes|hints] [steady=yes]: N players play the channel from now
+// players N CHANNEL [at=...] [rung=0] [low=yes|hints] [steady=yes] [ts=yes]: N players play the channel from now
 // on, each able to move to any of the edges; with low latency, as hls.js does or as Safari does.
 func (w *world) players(l line) (string, error) {
 	n, err := strconv.Atoi(l.word(1))
@@ -250,8 +250,12 @@ func nameAhead(name string, n uint64) string {
 	return fmt.Sprintf("%s-%d.%s", epoch, was+n, ext)
 }
 
-// playlistOf returns how the path of a playlist ends: with steady=yes it is the one without low latency.
+// playlistOf returns how the path of a playlist ends: with steady=yes it is the one without low latency, and with
+// ts=yes that of MPEG-TS.
 func playlistOf(l line) string {
+	if l.opts["ts"] != "" {
+		return "/ts.m3u8"
+	}
 	if l.opts["steady"] != "" {
 		return "/steady.m3u8"
 	}
