@@ -414,8 +414,8 @@ func TestPlayersSeekInAVideoAsOneFile(t *testing.T) {
 	}
 }
 
-// framesOf returns the checksums of the frames of video that a receiver has.
-func framesOf(t *testing.T, r *receiver) string {
+// probedFrames returns the checksums of the frames of video that a receiver has.
+func probedFrames(t *testing.T, r *receiver) string {
 	t.Helper()
 	cmd := exec.Command("ffprobe", strings.Fields("-v error -select_streams v -show_data_hash crc32 -show_entries packet=data_hash -of csv=p=0 -")...)
 	cmd.Stdin = strings.NewReader(r.tail(4 << 20))
@@ -470,7 +470,7 @@ func TestEveryKindOfTitleIsMPEGTS(t *testing.T) {
 	span := fmt.Sprintf("%s/live/mp4/@%d-%d/index.ts", n.Viewers, began.Unix(), end.Unix())
 	h.eventually(20*time.Second, "catch-up", func() error { _, err := h.get(span); return err })
 	past := receive(t, "HTTP/1.1", span)
-	if past.awaitEnd() != nil || past.verdict().Faults != nil || !strings.HasPrefix(framesOf(t, boxes["mp4"]), framesOf(t, past)) {
+	if past.awaitEnd() != nil || past.verdict().Faults != nil || !strings.HasPrefix(probedFrames(t, boxes["mp4"]), framesOf(t, past)) {
 		t.Errorf("catch-up differs from what was live: %+v and %+v", past.verdict(), boxes["mp4"].verdict())
 	}
 	weir("vod", "cut", "mp4", "clip", "--start", began.UTC().Format(time.RFC3339), "--end", end.UTC().Format(time.RFC3339))
