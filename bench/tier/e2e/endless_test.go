@@ -470,7 +470,7 @@ func TestEveryKindOfTitleIsMPEGTS(t *testing.T) {
 	span := fmt.Sprintf("%s/live/mp4/@%d-%d/index.ts", n.Viewers, began.Unix(), end.Unix())
 	h.eventually(20*time.Second, "catch-up", func() error { _, err := h.get(span); return err })
 	past := receive(t, "HTTP/1.1", span)
-	if past.awaitEnd() != nil || past.verdict().Faults != nil || !strings.HasPrefix(probedFrames(t, boxes["mp4"]), framesOf(t, past)) {
+	if past.awaitEnd() != nil || past.verdict().Faults != nil || !strings.HasPrefix(probedFrames(t, boxes["mp4"]), probedFrames(t, past)) {
 		t.Errorf("catch-up differs from what was live: %+v and %+v", past.verdict(), boxes["mp4"].verdict())
 	}
 	weir("vod", "cut", "mp4", "clip", "--start", began.UTC().Format(time.RFC3339), "--end", end.UTC().Format(time.RFC3339))
