@@ -6,13 +6,8 @@ import (
 
 	"weir/internal/cmaf"
 	"weir/internal/media"
-	"weir/internal/mpegts"
 	"weir/origin/internal/response"
 )
-
-// keyFrameMark stands before the extension in the name of a segment that ends after its first key frame. An I-frame
-// playlist cannot name byte ranges: a segment is made when it is requested, so its offsets are not known before.
-const keyFrameMark = ".key"
 
 // KeyFrames implements [media.Seekable].
 func (c *channel) KeyFrames(track string) (*media.Listing, media.Caching, error) {
@@ -23,10 +18,10 @@ func (c *channel) KeyFrames(track string) (*media.Listing, media.Caching, error)
 	if err != nil {
 		return nil, caching, err
 	}
-	return media.Once(&l.Memo, keyFrameMark, func() *media.Listing {
+	return media.Once(&l.Memo, media.KeyFrameMark, func() *media.Listing {
 		var frames media.Slice
 		for s := range l.Segments.All() {
-			s.Ext = keyFrameMark + s.Ext
+			s.Ext = media.KeyFrameMark + s.Ext
 			frames = append(frames, s)
 		}
 		return &media.Listing{Track: l.Track, Segments: frames, Target: l.Target, KeyFrames: true, Publishing: l.Publishing, Live: &media.Live{}}
@@ -39,26 +34,17 @@ func (r reader) keyFrame(ctx context.Context, p *programme, t *track, a *airing,
 	if err != nil || len(data) == 0 {
 		return nil, err
 	}
-	var keys []cmaf.KeyFrame
-	if x := t.periods[a.index]; x.init.exists() {
-		raw, err := r.get(ctx, x.init, maxInit)
-		if err != nil {
-			return nil, err
-		}
-		init, err := cmaf.ParseInit(raw)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", x.init.path(), err)
-		}
-		o := cmaf.NewOutline()
-		_ = o.Write(data) // what it has seen before an error stays
-		keys = o.Segment(init).Keys
-	} else if info, err := mpegts.Inspect(data); err == nil {
-		scanner := mpegts.NewScanner(info)
-		scanner.Write(data)
-		keys = scanner.Segment(info).Keys
+	x := t.periods[a.index]
+	if !x.init.exists() {
+		return media.ThroughKeyFrame(nil, data), nil
 	}
-	if len(keys) > 0 && keys[0].Length > 0 {
-		data = data[:min(int64(len(data)), keys[0].Offset+keys[0].Length)]
+	raw, err := r.get(ctx, x.init, maxInit)
+	if err != nil {
+		return nil, err
 	}
-	return data, nil
+	init, err := cmaf.ParseInit(raw)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", x.init.path(), err)
+	}
+	return media.ThroughKeyFrame(init, data), nil
 }

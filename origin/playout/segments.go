@@ -95,7 +95,7 @@ func (c *channel) open(ctx context.Context, h *history, r rendition, name string
 	} else {
 		f.Segment, left = media.Segment{Number: uint64(n), Timeline: uint64(s.timeline), Epoch: id, Ext: rest[len(digits):]}, left-(last-n)
 	}
-	if !isInit && !strings.HasPrefix(f.Segment.Ext, keyFrameMark) { // subtitles and encryption need its date
+	if !isInit && !strings.HasPrefix(f.Segment.Ext, media.KeyFrameMark) { // subtitles and encryption need its date
 		if f.Segment, err = c.asListed(ctx, h, r, s, n); err != nil {
 			return none, c.unreadable(err)
 		}
@@ -122,7 +122,7 @@ func (c *channel) readFile(ctx context.Context, r rendition, s *stretch, n int64
 		if extension = ".mp4"; p.moves(s.index) {
 			t.periods[s.index].times.MoveInit(data)
 		}
-	case name == segmentName(id, n, keyFrameMark+extension) && hasVideo:
+	case name == segmentName(id, n, media.KeyFrameMark+extension) && hasVideo:
 		data, err = c.reader.keyFrame(ctx, p, t, &s.airing, int(n-first))
 	case name != segmentName(id, n, extension):
 		return nil, "", nil
@@ -137,7 +137,7 @@ func (c *channel) readFile(ctx context.Context, r rendition, s *stretch, n int64
 	return data, response.ContentType(extension, hasVideo), err
 }
 
-// withRest appends the beginning of the next programme to the last segment before a fixed time.
+// withRest appends the beginning of a programme to the last segment before a fixed time.
 func (c *channel) withRest(ctx context.Context, data []byte, r rendition, rest *airing) ([]byte, error) {
 	p, err := c.cache.get(ctx, rest.of)
 	if err != nil {
