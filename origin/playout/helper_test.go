@@ -29,6 +29,7 @@ type film struct {
 	name, version  string
 	length         time.Duration
 	segment, audio time.Duration // 0: 6 s, and the same
+	silentEnd      time.Duration // by which its audio ends early
 	heights        []int         // none: 360
 	languages      []string      // none: en
 	subtitles      []string
@@ -108,8 +109,12 @@ func (l *library) add(f film) {
 		if f.init != nil {
 			l.files[dir+name+"/init.mp4"] = f.init(l.files[dir+name+"/init.mp4"])
 		}
-		for t := time.Duration(0); t < f.length; t += each {
-			s := playlist.Segment{URI: fmt.Sprint(len(m.Segments), ".m4s"), Duration: min(each, f.length-t), Map: &playlist.Map{URI: "init.mp4"}, Discontinuity: slices.Contains(f.breaks, t)}
+		length := f.length
+		if init == "audio.init" {
+			length -= f.silentEnd
+		}
+		for t := time.Duration(0); t < length; t += each {
+			s := playlist.Segment{URI: fmt.Sprint(len(m.Segments), ".m4s"), Duration: min(each, length-t), Map: &playlist.Map{URI: "init.mp4"}, Discontinuity: slices.Contains(f.breaks, t)}
 			tfdt := binary.BigEndian.AppendUint64([]byte{1, 0, 0, 0}, uint64((firstTime+t)/time.Millisecond*scale/1000))
 			l.files[dir+name+"/"+s.URI] = slices.Concat(box("moof", box("traf", box("tfhd", []byte{0, 0, 0, 0, 0, 0, 0, 1}), box("tfdt", tfdt))), box("mdat", []byte(dir+name+"/"+s.URI)))
 			if f.ts {

@@ -6,6 +6,10 @@ import (
 	"weir/internal/cmaf"
 )
 
+// maxHole is how much earlier than its video a track may end, if another programme is to be joined to it. Encoders end
+// their tracks a few frames apart, and players skip that.
+const maxHole millis = 100
+
 // A setup is what decides whether a period of a track can go on from another.
 type setup struct {
 	Init   string `json:"init,omitempty"`   // the digest of its shared init segment; "": its media times are not moved
@@ -38,7 +42,7 @@ func (p *programme) setups(t *track, every segmentDuration) []setup {
 		if p.moves(i) {
 			all[i] = x.setup
 			all[i].Gaps = x.hasGaps(every)
-			all[i].Short = x.starts[len(x.files)] < p.Periods[i]
+			all[i].Short = x.starts[len(x.files)] < p.Periods[i] || x.lacks > maxHole
 		}
 	}
 	return all

@@ -74,6 +74,33 @@ func TestOnlyAnotherFormatOrAHoleIsADiscontinuity(t *testing.T) {
 	})
 }
 
+// Players that count samples would lose lip sync at each airing of a film whose audio ends early.
+func TestAudioThatEndsEarlyIsNotJoined(t *testing.T) {
+	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
+		l.add(film{name: "a", length: 20 * time.Second, silentEnd: 40 * time.Millisecond})
+		l.add(film{name: "b", length: 23 * time.Second, silentEnd: 700 * time.Millisecond})
+		s := l.origin(Channel{Window: 4 * time.Minute}, nil, "a", "b")
+		watch(time.Minute, 5*time.Second, s)
+		s.hasSeams("640x360", "a-b", "b|a")
+		s.hasSeams("audio-en", "a-b", "b|a")
+	})
+}
+
+// A film ends just before the news, and the next of the loop has another init segment. VLC plays on into the news.
+func TestAFixedTimeNeedsNoDiscontinuityWhateverIsNextInTheLoop(t *testing.T) {
+	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
+		l.add(film{name: "a", length: 28500 * time.Millisecond})
+		l.add(film{name: "news", length: 20 * time.Second})
+		l.add(film{name: "level", length: 13 * time.Second, init: otherLevel})
+		s := l.origin(Channel{Window: 2 * time.Minute}, nil, "level", "12:00:00 a", "12:00:30 news")
+		watch(70*time.Second, 5*time.Second, s)
+		s.hasSeams("640x360", "level+a", "a-news", "news+level")
+		if all := s.sources("640x360", s.media("640x360/index.m3u8").Segments...); !strings.Contains(strings.Join(all, " "), "a/v/360p/4.m4s /vod/a/v/360p/0.m4s /vod/news/") {
+			t.Errorf("viewers see %q", all)
+		}
+	})
+}
+
 // An origin that starts at any time has the numbers and names of one that has counted every programme since the epoch.
 func TestPositionsAreThoseOfAWalkFromTheEpoch(t *testing.T) {
 	p := segmentDurationOf(6 * time.Second)

@@ -199,7 +199,11 @@ func (x *plan) within(b *block, t, end millis) airing {
 	a := x.endless(b, t)
 	a.end = min(a.end, end)
 	if a.joint != nil && a.end < end && end-a.end < millis(x.segmentDuration) {
-		if rest := x.endless(b, a.end); rest.began == a.began && !rest.joint.Short {
+		rest := x.endless(b, a.end)
+		if rest.began != a.began || rest.joint.Short { // a segment has one init segment, so the period itself begins again
+			rest = airing{periodRef: a.periodRef, start: a.end, position: a.position}
+		}
+		if a.linkTo(rest.periodRef) == sameRun {
 			rest.end, a.rest = end, &rest
 		}
 	}

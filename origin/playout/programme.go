@@ -58,6 +58,7 @@ type track struct {
 type period struct {
 	files  []file   // none for a gap
 	starts []millis // of each file, and the end of the last
+	lacks  millis   // by how much its media end before that, since all tracks are listed to the same end
 	init   file
 	times  cmaf.Retimer // of MPEG-TS it has only Base
 	setup  setup        // as far as its init segment tells
@@ -396,6 +397,7 @@ func (t *track) alignTo(lead *track, every segmentDuration) error {
 		if end > every.at(int64(n))+drift {
 			return unfit("its rendition %s is shorter than %s", t.name(), lead.name())
 		}
+		p.lacks = max(0, end-p.starts[n])
 		p.files, p.starts = p.files[:n], append(p.starts[:n:n], end)
 	}
 	return nil
