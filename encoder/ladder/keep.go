@@ -22,6 +22,14 @@ func (video *VideoInfo) frame() frame {
 // aspect returns how many times as wide as high the frame is shown.
 func (f frame) aspect() float64 { return float64(f.width) * f.shape / float64(f.height) }
 
+// suits reports whether video looks on a television in this frame as it does in its own: it has the same aspect ratio, or only
+// gets the bars at its sides that a screen of 16:9 would give it.
+func (f frame) suits(video frame) bool {
+	const slack = 1.05 // television's 720 columns are 2.3 % wider than its picture
+	own, outer := video.aspect(), f.aspect()
+	return own <= outer*slack && (outer <= own*slack || own >= 1 && outer <= 16./9*slack)
+}
+
 // Fit returns the filters that scale video into a frame whose pixels have a shape, with bars where its aspect ratio differs
 // by more than rounding explains.
 func Fit(width, height int, shape float64) string {
@@ -52,16 +60,52 @@ func (p *plan) ownFrames() (all []frame) {
 	return all
 }
 
-// keepVideo replaces the video that is planned by that which viewers play already, so that they need no discontinuity. Only a
-// source that gives a better top rendition changes the format.
+// model returns the plan whose video the source is to keep; nil: it gets its own. A slate and a backup are on air only for a
+// while, so they put up with bars and with more work. What a source does to its own format would last.
+func (p *plan) model() *Plan {
+	was := p.s.Published.Model
+	if p.s.Slate {
+		was = p.s.Published.Plan
+	}
+	if was == nil || len(was.frames) == 0 {
+		return nil
+	}
+	own, top, video := p.tracks[0], was.Tracks[0], p.m.Video.frame()
+	// Its top rendition would be encoded only to keep the format.
+	addsWork := top.Copied && video != was.frames[0] && (own.Copied || own.Height < top.Height)
+	switch {
+	case p.s.Slate:
+	case p.s.Rank < was.rank, own.Height > top.Height:
+		return nil
+	case p.s.Rank == was.rank && (addsWork || !was.frames[0].suits(video)):
+		return nil
+	case addsWork && was.mostlyCopies():
+		p.note("the source has %dx%d, and viewers get a discontinuity: scaling it to the %dp that was copied would take several times the processor time", video.width, video.height, top.Height)
+		return nil
+	}
+	return was
+}
+
+// mostlyCopies reports whether the copied top rendition has far more pixels than those that are encoded. In a named ladder it
+// has 1.1 to 2.3 times as many.
+func (p *Plan) mostlyCopies() bool {
+	encoded := 0
+	for _, f := range p.frames[1:] {
+		encoded += f.width * f.height
+	}
+	return 2*p.frames[0].width*p.frames[0].height > 5*encoded
+}
+
+// keepVideo replaces the video that is planned by that which viewers play already, so that they need no discontinuity.
 func (p *plan) keepVideo() {
-	was := p.s.Published.Plan
-	if was == nil || len(was.frames) == 0 || !p.s.Slate && p.tracks[0].Height > was.Tracks[0].Height {
+	was := p.model()
+	if was == nil {
 		return
 	}
-	video := *p.m.Video
+	p.fitted = p.s.Slate || p.s.Rank > was.rank
+	video, smaller := *p.m.Video, p.tracks[0].Height < was.Tracks[0].Height
 	copies := p.tracks[0].Copied && video.frame() == was.frames[0] && (!p.s.Slate || was.Tracks[0].Copied)
-	if rate := was.source.Video.frames(); !copies && video.FrameRate > 0 && video.FrameRate < rate {
+	if rate := was.source.Video.frames(); p.fitted && !copies && video.FrameRate > 0 && video.FrameRate < rate {
 		video.FrameRate = rate
 	}
 	statesNone := video.Colour == Colour{} && video.is("avc", "hvc1", "hev1") && !video.isHDR() // of other codecs it is not known
@@ -85,10 +129,16 @@ func (p *plan) keepVideo() {
 		p.tracks[i].Place = t.Place
 	}
 	if !slices.Equal(p.ownFrames(), was.frames) {
-		p.frames, p.notes = was.frames, nil
+		p.frames = was.frames
 	}
-	if top := was.frames[0]; p.frames != nil && video.frame() != top {
-		p.note("the source has %dx%d, and is scaled to the %dx%d that viewers play: stop and start the channel to change that", video.Width, video.Height, top.width, top.height)
+	top := was.frames[0]
+	if video.frame() == top || p.frames == nil && !smaller {
+		return
+	}
+	p.notes = nil // they are about the video that was planned
+	p.note("the source has %dx%d, and is scaled to the %dx%d that viewers play: stop and start the channel to change that", video.Width, video.Height, top.width, top.height)
+	if was.Tracks[0].Copied {
+		p.note("the top of the ladder is encoded while this source is on air, which takes two to three times the processor time")
 	}
 }
 

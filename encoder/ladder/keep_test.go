@@ -2,6 +2,7 @@ package ladder
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -13,31 +14,80 @@ import (
 	"weir/internal/cmaf"
 )
 
-// Viewers keep their renditions through any change of input, unless it brings them a better one.
-func TestALadderKeepsItsRenditions(t *testing.T) {
-	words, err := Expand("720p")
-	must(t, err)
+// sources returns a function that puts the next source of a channel on air. want has the top's size and frame rate, and the
+// renditions, with a star if they are copied.
+func sources(t *testing.T, codec string, words ...string) func(rank, width, height int, rate float64, want, note string) {
 	l, err := Parse(words)
 	must(t, err)
-	s := &Settings{Codec: "h264", Segment: 2 * time.Second, Chunk: time.Second, Tools: &ffmpeg.Tools{}}
-	f := func(width, height int, want, note string) {
+	s := &Settings{Codec: codec, Segment: 2 * time.Second, Chunk: time.Second, Tools: &ffmpeg.Tools{}}
+	return func(rank, width, height int, rate float64, want, note string) {
 		t.Helper()
-		p, err := New(&l, &Media{Video: &VideoInfo{Width: width, Height: height, FrameRate: 25, Codec: "avc1.64001f"}}, s)
+		s.Rank = rank
+		p, err := New(&l, &Media{Video: &VideoInfo{Width: width, Height: height, FrameRate: rate, Codec: "avc1.64001f"}}, s)
 		must(t, err)
-		var got []string
-		for _, x := range p.Tracks {
-			got = append(got, x.Name+map[bool]string{true: "*"}[x.Copied])
+		got := fmt.Sprintf("%dx%d@%g", p.frames[0].width, p.frames[0].height, p.source.Video.FrameRate)
+		for _, x := range p.Tracks[:len(p.frames)] {
+			got += " " + x.Name + map[bool]string{true: "*"}[x.Copied]
 		}
-		if strings.Join(got, " ") != want+" audio" || strings.Contains(strings.Join(p.Notes, ""), "is scaled to") != (note != "") || !strings.Contains(strings.Join(p.Notes, ""), note) {
-			t.Errorf("%dx%d: %q and %q, want %s", width, height, got, p.Notes, want)
+		notes := strings.Join(p.Notes, "\n")
+		if got != want || !strings.Contains(notes, note) || note == "" && strings.Contains(notes, "viewers") {
+			t.Errorf("input %d with %dx%d: %s and %q, want %s and %q", rank, width, height, got, p.Notes, want, note)
 		}
 		s.Published = s.Published.With(p, false)
 	}
-	f(640, 360, "360p* 240p 160p", "")
-	f(1280, 720, "720p* 480p 360p 240p 160p", "")
-	f(640, 480, "720p 480p 360p 240p 160p", "has 640x480, and is scaled to the 1280x720")
-	f(1920, 1080, "720p 480p 360p 240p 160p", "")
-	f(1280, 720, "720p* 480p 360p 240p 160p", "")
+}
+
+func named720p(t *testing.T) []string {
+	words, err := Expand("720p")
+	must(t, err)
+	return words
+}
+
+// Viewers keep their renditions through a failover, unless it brings them a better one.
+func TestALadderKeepsItsRenditions(t *testing.T) {
+	f := sources(t, "h264", named720p(t)...)
+	f(0, 640, 360, 25, "640x360@25 360p* 240p 160p", "")
+	f(0, 1280, 720, 25, "1280x720@25 720p* 480p 360p 240p 160p", "")
+	f(1, 640, 480, 15, "1280x720@25 720p 480p 360p 240p 160p", "has 640x480, and is scaled to the 1280x720")
+	f(1, 640, 360, 25, "1280x720@25 720p 480p 360p 240p 160p", "three times the processor time")
+	f(2, 1920, 1080, 25, "1280x720@25 720p 480p 360p 240p 160p", "")
+	f(0, 1280, 720, 25, "1280x720@25 720p* 480p 360p 240p 160p", "")
+}
+
+// Once a backup or an advertisement is over, viewers have neither its bars nor its frame rate.
+func TestNoSourceLeavesItsFormatBehind(t *testing.T) {
+	for _, codec := range []string{"h264", "hevc"} {
+		f := sources(t, codec, "720p")
+		f(1, 1080, 1920, 30, "720x1280@30 720p", "") // a phone is the first on air
+		f(0, 1920, 1080, 25, "1280x720@25 720p", "")
+		f(1, 1920, 1080, 60, "1280x720@60 720p", "")
+		f(2, 1920, 1080, 25, "1280x720@25 720p", "")
+		f(0, 1920, 1080, 25, "1280x720@25 720p", "")
+		f(0, 640, 360, 60, "1280x720@60 720p", "is scaled to")
+		f(0, 1920, 1080, 25, "1280x720@25 720p", "")
+		f(0, 960, 720, 25, "1280x720@25 720p", "is scaled to")
+		f(0, 1080, 1920, 25, "720x1280@25 720p", "")
+		f(0, 960, 720, 25, "960x720@25 720p", "")
+		f(0, 1920, 800, 25, "1728x720@25 720p", "")
+		f(0, 1920, 1080, 25, "1280x720@25 720p", "")
+	}
+	f := sources(t, "h264", named720p(t)...)
+	f(1, 1280, 720, 25, "1280x720@25 720p* 480p 360p 240p 160p", "")
+	f(0, 640, 360, 25, "640x360@25 360p* 240p 160p", "")
+}
+
+// A machine that copies many channels could not encode them all when their provider falls back to smaller video.
+func TestASmallSourceDoesNotMakeACopiedChannelEncode(t *testing.T) {
+	f := sources(t, "h264", "source", "1080p")
+	f(0, 1920, 1080, 25, "1920x1080@25 1080p*", "")
+	f(1, 640, 360, 25, "640x360@25 360p*", "viewers get a discontinuity")
+	f(0, 1920, 1080, 25, "1920x1080@25 1080p*", "")
+	f = sources(t, "h264", "source", "1080p", "240p")
+	f(0, 1920, 1080, 25, "1920x1080@25 1080p* 240p", "")
+	f(1, 1280, 720, 25, "1280x720@25 720p* 240p", "viewers get a discontinuity")
+	f = sources(t, "h264", named720p(t)...) // a publisher returns with other settings
+	f(0, 1280, 720, 25, "1280x720@25 720p* 480p 360p 240p 160p", "")
+	f(0, 640, 360, 25, "640x360@25 360p* 240p 160p", "")
 }
 
 // A backup with another size, shape, frame rate and audio gives the init segments of the input before it.
@@ -53,7 +103,7 @@ func TestAnotherInputGivesTheSameInitSegments(t *testing.T) {
 			video.Codec = "avc1.42c00d"
 			p, err := New(&l, &Media{Video: &video, Audio: []AudioInfo{{Codec: "mp4a.40.2"}}}, s)
 			must(t, err)
-			s.Published = s.Published.With(p, false)
+			s.Published, s.Rank = s.Published.With(p, false), 1
 			h, err := fragment.NewReader(bytes.NewReader(pipe(t, file, p.Args))).Header()
 			must(t, err)
 			for _, track := range h.Tracks {

@@ -24,6 +24,7 @@ type Settings struct {
 
 	QuickStart bool // a viewer may be waiting: the first GOP that is encoded lasts a second at most
 	Slate      bool // the source only stands in for others, and adds no rendition to theirs
+	Rank       int  // of the source among the channel's inputs; 0: it is the preferred one
 	Published  Published
 }
 
@@ -34,6 +35,7 @@ type Published struct {
 	Audio     bool
 	Dolby     string // AC3 or EAC3; "": neither
 	Plan      *Plan  // of the last source that was no slate; nil: there was none
+	Model     *Plan  // whose video a backup is fitted to; nil: the next source chooses its own
 }
 
 // With returns what is published once a plan is on air.
@@ -47,6 +49,9 @@ func (was Published) With(p *Plan, slate bool) Published {
 	if !slate {
 		was.Height = max(was.Height, p.Tracks[0].Height)
 		was.AudioOnly, was.Plan = was.Height == 0, p
+		if !p.fitted {
+			was.Model = p
+		}
 	}
 	return was
 }
@@ -81,6 +86,8 @@ type Plan struct {
 
 	source *Media  // as it is encoded
 	frames []frame // of the video tracks
+	rank   int     // as in Settings
+	fitted bool    // it has the video of a preferred source's plan
 }
 
 // ErrNoVideo is the error for a source without video where the channel needs it.
@@ -113,7 +120,7 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 			p.tracks[i].Rate = 0 // the origin measures it
 		}
 	}
-	out := &Plan{Tracks: p.tracks, Silent: p.silence, source: p.m, frames: p.frames}
+	out := &Plan{Tracks: p.tracks, Silent: p.silence, source: p.m, frames: p.frames, rank: s.Rank, fitted: p.fitted}
 	if out.frames == nil {
 		out.frames = p.ownFrames()
 	}
@@ -146,6 +153,7 @@ type plan struct {
 	// Where it keeps the format that viewers play.
 	frames       []frame // of the video tracks; nil: they follow from the source's
 	statesColour bool
+	fitted       bool // as in Plan
 }
 
 func (p *plan) note(format string, args ...any) {
