@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/progressive"
 	"weir/internal/seglog"
 	"weir/internal/spool"
 	"weir/internal/web"
@@ -159,6 +160,9 @@ func (e linked) Bury(name string, s *pair.Standing) {
 func (e linked) View(ctx context.Context, req *web.Request) (*web.Response, error) {
 	if err := e.o.link.Await(ctx); err != nil {
 		return nil, err
+	}
+	if progressive.IsOptional(req.Path) { // the peer would hold all of it in memory, and edges have another way
+		return response.Status(http.StatusNotFound, "no_such_file", "each origin makes this file itself", response.Soon), nil
 	}
 	_, resp, err := e.o.answerAlone(ctx, req, true)
 	return resp, err

@@ -107,6 +107,12 @@ func IsFile(path string) bool {
 	return (strings.HasSuffix(path, "/"+File) || strings.HasSuffix(path, "/"+Matroska)) && strings.HasPrefix(path, "/vod/")
 }
 
+// IsOptional reports whether a path is a [Variant.Preferred].
+func IsOptional(path string) bool {
+	dir, ok := strings.CutSuffix(path, "/"+Whole)
+	return ok && (strings.HasPrefix(path, "/live/") || strings.HasSuffix(dir, AsMatroska))
+}
+
 // IsChunk reports whether a path is that of a chunk.
 func IsChunk(path string) bool {
 	_, _, ok := ParseChunk(nameOf(path))

@@ -53,7 +53,12 @@ func (g *Group) Viewers(next web.Handler) web.Handler {
 		case len(list) == 0:
 			return next.Serve(ctx, req)
 		}
-		if path := list[0].Preferred(req.Path); path != "" {
+		// A cache may be an edge of an earlier release, which would not limit the quality or count the stream.
+		isCache := req.Header.Has("CDN-Loop")
+		if isCache && nameOf(req.Path) == Matroska {
+			return web.Text(http.StatusNotFound, "video.mkv cannot pass through a cache: request it from an edge of this version of weir, or request video.mp4\n"), nil
+		}
+		if path := list[0].Preferred(req.Path); path != "" && !isCache {
 			resp, err = serveFile(ctx, next, req, path)
 			if err != nil || !Refuses(resp.Status) {
 				return resp, err
@@ -63,7 +68,7 @@ func (g *Group) Viewers(next web.Handler) web.Handler {
 		switch {
 		case IsFile(req.Path):
 			return serveFile(ctx, next, req, list[0].Path)
-		case req.Header.Has("CDN-Loop"): // each viewer of that cache would be one of the origin
+		case isCache: // each viewer of that cache would be one of the origin
 			resp = web.Text(http.StatusNotImplemented, "endless MPEG-TS cannot pass through a cache: request it from an edge of this version of weir\n")
 		case req.Method == http.MethodHead:
 			resp = Header()

@@ -332,7 +332,7 @@ func catalogFilms(configured []config.FilmListing, films []film.Info, assets []o
 	}
 	for _, a := range assets {
 		all = append(all, catalog.Film{Name: a.Asset, Duration: a.Duration, Channel: a.Channel, Start: a.Start, Made: a.Made,
-			Gaps: a.Gaps})
+			Gaps: a.Gaps, Subtitled: a.Subtitled})
 	}
 	byName := make(map[string]*config.FilmListing, len(configured))
 	for i := range configured {

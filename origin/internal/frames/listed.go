@@ -41,12 +41,8 @@ type run struct {
 	shift atomic.Pointer[int64] // of the chunk of that segment; nil: it has not been read
 }
 
-// Record returns the recording of a track, whose finished listing in a span is l.
-func Record(ctx context.Context, span media.Source, l *media.Listing) (*Recording, error) {
-	p, _, err := span.Describe(ctx)
-	if err != nil {
-		return nil, err
-	}
+// Record returns the recording of a track, whose finished listing in a span is l. p describes the span.
+func Record(ctx context.Context, span media.Source, p *media.Presentation, l *media.Listing) (*Recording, error) {
 	r := &Recording{Track: l.Track, Segments: withMedia(l), presentation: p}
 	if len(r.Segments) == 0 {
 		return nil, response.Absent("gap", "the span has only gaps", response.Soon)

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"hash"
 	"net/http"
@@ -20,6 +21,7 @@ import (
 	"weir/internal/progressive"
 	"weir/internal/web"
 	"weir/origin/internal/frames"
+	"weir/origin/internal/hls"
 	"weir/origin/internal/response"
 	"weir/playlist"
 )
@@ -298,7 +300,7 @@ func (x *laying) arrange(ctx context.Context, subtitles []media.Alternative) err
 		}
 	}
 	for _, a := range subtitles {
-		if err := x.addText(ctx, a, lead); err != nil {
+		if err := x.addText(ctx, a, lead); err != nil && !isFaulty(err) {
 			return err
 		}
 	}
@@ -312,6 +314,13 @@ func (x *laying) arrange(ctx context.Context, subtitles []media.Alternative) err
 	slices.SortStableFunc(x.parts[1:], func(a, b part) int { return cmp.Compare(order(&a), order(&b)) })
 	x.group()
 	return nil
+}
+
+// isFaulty reports whether an error says that a file is missing or cannot be parsed, so that it would fail again. A video
+// plays without such subtitles, as it does in HLS, where the requests for them are refused and counted.
+func isFaulty(err error) bool {
+	_, malformed := errors.AsType[hls.ParseError](err)
+	return malformed || web.StatusOf(err) < http.StatusInternalServerError
 }
 
 // group starts a group at each part of the video, with which the parts begin.

@@ -44,7 +44,7 @@ func (f *Files) serveSpan(ctx context.Context, req *web.Request, sel media.Selec
 	if x == nil { // else the request goes on with a file, although the span may be listed otherwise by now
 		var err error
 		if x, caching, err = f.listSpan(ctx, req.Path, sel); web.StatusOf(err) == http.StatusNotFound {
-			return nil, caching, onlyStream(err) // after a 404 an origin would request all of the file from its peer
+			return nil, caching, onlyStream(err)
 		} else if err != nil {
 			return nil, caching, err
 		}
@@ -99,7 +99,14 @@ func (f *Files) listSpan(ctx context.Context, path string, sel media.Selection) 
 	if !hasFile(l) {
 		return nil, caching, onlyStream("it is not over, or too long")
 	}
-	r, err := frames.Record(ctx, sel.Source, l)
+	p, _, err := sel.Describe(ctx)
+	if err != nil {
+		return nil, caching, err
+	}
+	if l.Segments.Len()*len(frames.AudioOf(p, l.Track, false)) > maxSpanSegments { // before they are copied
+		return nil, caching, onlyStream("it is too long")
+	}
+	r, err := frames.Record(ctx, sel.Source, p, l)
 	if err != nil {
 		return nil, caching, err
 	}

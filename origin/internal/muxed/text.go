@@ -90,7 +90,7 @@ func (x *laying) addText(ctx context.Context, a media.Alternative, video []part)
 		} else {
 			err = x.addShortText(ctx, parts, f)
 		}
-		if err != nil {
+		if err != nil && !isFaulty(err) {
 			return err
 		}
 	}

@@ -152,3 +152,28 @@ func TestEachIndexLeadsToTheVideo(t *testing.T) {
 		t.Errorf("4 tracks in 4 segments of video have %d references", references)
 	}
 }
+
+func TestAVideoPlaysWithoutItsFaultySubtitles(t *testing.T) {
+	f := encode(t, withAudio)
+	f.subtitle(t, "en", `LANGUAGE="en"`, 2, cue(0.5, 1, "lost"), cue(3, 4, "kept"))
+	f.subtitle(t, "de", `LANGUAGE="de"`, 4, cue(0.5, 1, "unlisted"))
+	f.edit(t, "de/index.m3u8", func(string) string { return "damaged" })
+	if err := os.Remove(filepath.Join(f.dir, "en", "0.vtt")); err != nil {
+		t.Fatal(err)
+	}
+	resp, p := get(t, f.viewers(), progressive.Matroska)
+	if resp.Status != http.StatusOK || !bytes.Contains(p, []byte("kept")) || bytes.Count(p, []byte("S_TEXT")) != 1 {
+		t.Errorf("%d %.200q", resp.Status, p)
+	}
+}
+
+// An edge of an earlier release would pass the best rendition on to a viewer who may not have it.
+func TestTheNewFilesDoNotPassThroughACache(t *testing.T) {
+	f := encode(t, withAudio)
+	if resp, _ := get(t, f.viewers(), progressive.Matroska, "CDN-Loop", "weir"); resp.Status != http.StatusNotFound {
+		t.Errorf("Matroska is %d", resp.Status)
+	}
+	if resp, _ := get(t, air(t, f).origin(), catchUp(4), "CDN-Loop", "weir"); resp.Status != http.StatusNotImplemented {
+		t.Errorf("catch-up is %d", resp.Status)
+	}
+}

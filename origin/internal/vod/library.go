@@ -68,6 +68,7 @@ type Info struct {
 	Renditions     []string
 	Made           time.Time
 	ID             string `json:"-"` // tells it from others that had or will have its name
+	Subtitled      bool   `json:"-"` // it has subtitles; only [Library.List] and [Library.Info] tell
 }
 
 // A Library has all finished programmes of an origin. It has many methods because making, copying, reconciling and
@@ -180,7 +181,7 @@ func (l *Library) List() (out []Info) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(l.all)) {
-		out = append(out, l.all[name].is.Info)
+		out = append(out, l.all[name].info())
 	}
 	return out
 }
