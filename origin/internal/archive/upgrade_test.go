@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/mpegts/streamtest"
 	"weir/origin"
 	"weir/playlist"
 )
@@ -42,6 +43,13 @@ func TestWhatOlderReleasesStoredOpensWhole(t *testing.T) {
 				for dir, want := range stock.Lists {
 					if got := n.sums(dir); strings.HasPrefix(dir, prefix) && !maps.Equal(got, want) {
 						w.Errorf("%s: %s has %v for %v", file, dir, got, want)
+					}
+					if !strings.HasPrefix(dir, "/live/") {
+						continue
+					}
+					got := n.file(dir)
+					if v := streamtest.Judge([]byte(got.body)); got.header.Get("Accept-Ranges") != "bytes" || v.Faults != nil || v.Lasts < 8*time.Second {
+						w.Errorf("%s: %s as a file is %d: %+v", file, dir, got.status, v)
 					}
 				}
 			}
