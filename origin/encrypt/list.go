@@ -120,7 +120,7 @@ func (x *listing) holds(ctx context.Context, s *source) bool {
 
 func (s *source) list(ctx context.Context, track string, l *media.Listing) (*listing, error) {
 	x := &listing{clear: l.Segments, stored: s.stored, Listing: media.Listing{Track: l.Track, Span: l.Span, Events: l.Events, Target: l.Target,
-		Independent: l.Independent, Ended: l.Ended, Publishing: l.Publishing, Runs: l.Runs}}
+		Independent: l.Independent, Ended: l.Ended, Publishing: l.Publishing, Runs: l.Runs, BitRate: l.BitRate}}
 	var last media.Segment
 	for last = range x.candidates(l) {
 		if err := x.add(ctx, s, track, &last); err != nil {
