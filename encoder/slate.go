@@ -11,9 +11,11 @@ import (
 
 	"weir/encoder/input"
 	"weir/encoder/internal/fragment"
+	"weir/encoder/internal/output"
 	"weir/encoder/ladder"
 	"weir/internal/backoff"
 	"weir/internal/cmaf"
+	"weir/internal/seam"
 )
 
 // fitSlates has the channel's slates rendered anew when what viewers play has changed, so that a failover keeps its format.
@@ -39,6 +41,27 @@ func (c *channel) fitSlates() {
 		}
 	}
 	c.fitted = c.published.Plan
+}
+
+// restartGrace is how long after its start a channel holds back a slate that would change its format. Publishers that reconnect
+// by themselves are back by then.
+const restartGrace = 20 * time.Second
+
+// holdsBack reports whether a run is a slate that has to wait. A channel that has just been restarted does not know how its
+// inputs look, so its slate would cause one discontinuity, and the input's return another. The caller holds c.mu.
+func (c *channel) holdsBack(r *run, h *fragment.Header, list []output.Rendition, date time.Time) bool {
+	isGuess := r.feed.in.Kind == input.Slate && r.index > 0 && c.published.Plan == nil && c.demand == nil
+	return isGuess && c.current == nil && time.Since(c.began) < restartGrace && c.out.WouldBreak(h, list, date)
+}
+
+// toKeep returns what the next run has to keep. After an outage that is a discontinuity anyway, that is not the format of
+// the video. The caller holds c.mu.
+func (c *channel) toKeep(now time.Time) ladder.Published {
+	published := c.published
+	if last := c.out.Published(); !last.IsZero() && now.Sub(last) > seam.MaxHole {
+		published.Model = nil
+	}
+	return published
 }
 
 // input returns what the next reading opens.
