@@ -376,8 +376,8 @@ channels:
     # The names of the encoders that push this channel to /ingest/CHANNEL@NAME/, with
     # the preferred one first, such as [a, b]. Encoders that are not listed come last.
     # The channel returns to the preferred one when that has been healthy for
-    # return_after, which causes a discontinuity. If the list is empty, the encoder on
-    # air stays there until it fails. (live)
+    # return_after. If the list is empty, the encoder on air stays there until it
+    # fails. (live)
     encoders: []
     # What weir reads, with the preferred input first. When one fails, the next takes
     # over. Without an input, an external encoder pushes the channel. docs/channels.md
@@ -434,7 +434,7 @@ channels:
     standby: true
     # If true, the ad breaks that an input marks by SCTE 35 reach viewers in the form
     # of ad_markers. If no rendition is copied, the start and the end of each break
-    # are discontinuities. (live)
+    # restart the encoder. (live)
     scte35: true
     # If true, weir reads the inputs only while the channel has viewers, and the first
     # viewer waits for them to open. dvr and archive keep them open. (live)

@@ -273,7 +273,7 @@ func (c *channel) startRun(ctx context.Context, index int) *run {
 	r := &run{index: index, feed: f, follower: x, ended: make(chan struct{}), began: time.Now()}
 	settings := c.settings(c.card.tools(c.env.tools, r), &f.in)
 	settings.Published, settings.Skip = c.published, x.toSplice // the run before has shown the video up to a splice
-	if late := seen.Sub(x.startDate()); late > c.overlap() && late < maxGOP {
+	if late := seen.Sub(x.startDate()); late > c.mayRepeat(f) && late < maxGOP {
 		settings.Skip = late
 	}
 	c.runs.Go(func() {
@@ -306,19 +306,29 @@ func (c *channel) publishedUntil() time.Time {
 // overlap is how much media viewers may see twice at a failover. With less they would wait for a key frame.
 func (c *channel) overlap() time.Duration { return c.Segment / 2 }
 
+// mayRepeat returns how much media viewers may see twice at a change to a feed. Each repetition makes the channel's dates
+// later, so from a second on there is no further one until a hole has taken that back. The caller holds c.mu.
+func (c *channel) mayRepeat(next *feed) time.Duration {
+	if r := c.current; r != nil && r.feed != next && r.stream.Lead() > time.Second {
+		return 0
+	}
+	return c.overlap()
+}
+
 // air implements airFunc. A run goes on air with a key frame that does not repeat more than the overlap.
 func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first *fragment.Chunk) (s *output.Stream, ok bool) {
 	if !first.Key || first.Track != max(0, h.Video()) {
 		return nil, true
 	}
 	date := r.zero().Add(first.Start - fragment.Zero)
+	c.out.AwaitEdge()
 	c.awaitDrain(r, date)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.next != r {
 		return nil, false
 	}
-	if date.Before(c.publishedUntil().Add(-c.overlap() - 100*time.Millisecond)) {
+	if date.Before(c.publishedUntil().Add(-c.mayRepeat(r.feed) - 100*time.Millisecond)) {
 		// An input with more delay than the one on air never catches up, so after two segments the channel accepts the
 		// repeat.
 		if r.early.IsZero() {
@@ -334,6 +344,7 @@ func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first
 		c.out.SetFault(fault) // before Begin, whose playlists let an origin change encoders before viewers see a slate
 	}
 	r.stream = c.out.Begin(h, list, r.zero(), !r.copiesTop())
+	r.stream.Follows(c.seen)
 	c.current, c.next = r, nil
 	c.published = c.published.With(r.plan, r.feed.in.Kind == input.Slate)
 	c.sources[r.index].aired(r.plan)

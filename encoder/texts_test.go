@@ -18,6 +18,7 @@ import (
 	"weir/bench/tier"
 	"weir/encoder/internal/teletext/teletexttest"
 	"weir/internal/mpegts"
+	"weir/internal/seam"
 	"weir/playlist"
 )
 
@@ -228,7 +229,8 @@ func TestSubtitlesGoOnEmptyWhenTheNextInputHasNone(t *testing.T) {
 func (h *house) emptyAfterChange(channel, rendition string) {
 	h.t.Helper()
 	base := "/live/" + channel + "/" + rendition + "/"
-	var after playlist.Segment
+	h.until("the next input is on air", func() bool { s, _ := h.e.Status(channel); return s.Input == 1 })
+	changed := time.Now()
 	h.until(base+" goes on after its source", func() bool {
 		status, text := h.get(base + "index.m3u8")
 		if status != http.StatusOK {
@@ -238,19 +240,16 @@ func (h *house) emptyAfterChange(channel, rendition string) {
 		if err != nil {
 			h.t.Fatal(err)
 		}
-		var start time.Duration
-		for _, s := range m.Segments {
-			if start > 11*time.Second && s.Duration > time.Second { // the first input lasts so long
-				after = s
-				return true
-			}
-			start += s.Duration
+		last := m.Segments[len(m.Segments)-1]
+		_, vtt := h.get(base + last.URI)
+		if last.Gap || last.ProgramDateTime.Before(changed) || vtt == seam.NoText {
+			return false
 		}
-		return false
+		if len(read(h.t, vtt)) > 0 {
+			h.t.Error(vtt)
+		}
+		return true
 	})
-	if _, vtt := h.get(base + after.URI); len(read(h.t, vtt)) > 0 {
-		h.t.Error(vtt)
-	}
 }
 
 // FFmpeg passes over the subtitles of HLS: viewers get them all the same, in time with the video.

@@ -55,6 +55,7 @@ type Output struct {
 	fault      string        // what is wrong with the media on air; "": nothing
 	marker     splice.Marker // after the newest segment that is committed
 	edge       seam.Edge     // of the segments that are complete, or as an origin has it
+	asking     bool          // no origin has told its edge yet, and a stream would wait for that
 	placed     bool          // a stream has taken its place behind it
 }
 
@@ -91,7 +92,7 @@ func (o *Output) Run(ctx context.Context) {
 	o.opts.Backlog.outputs.Add(1)
 	defer o.opts.Backlog.outputs.Add(-1)
 	o.mu.Lock()
-	o.ctx = ctx
+	o.ctx, o.asking = ctx, true
 	for _, r := range o.renditions {
 		o.startPushers(r)
 	}
@@ -160,7 +161,7 @@ func (o *Output) Begin(h *fragment.Header, list []Rendition, at time.Time, exact
 		s.tracks[r.Track] = append(s.tracks[r.Track], r)
 		r.needs = []*file{master, complete(r.Name+"/"+r.initName, h.Tracks[r.Track].Init)}
 	}
-	s.place = place{format: o.format(), begun: make([]bool, len(h.Tracks))}
+	s.place = place{format: o.format(), nudges: make([]time.Duration, len(h.Tracks)), begun: make([]bool, len(h.Tracks))}
 	return s
 }
 

@@ -209,8 +209,8 @@ func (s *Stream) stamp(chunk []byte, track int) (moof, mdat []byte) {
 	size := min(int(binary.BigEndian.Uint32(chunk)), len(chunk))
 	moof = slices.Clone(chunk[:max(size, number+4)])
 	binary.BigEndian.PutUint32(moof[number:], s.o.chunks)
-	if s.place.later != 0 {
-		if err := cmaf.Shift(moof, s.place.ticks(s.header.Tracks[track].Timescale)); err != nil {
+	if later := s.ticks(track); later != 0 {
+		if err := cmaf.Shift(moof, later); err != nil {
 			s.o.targets[0].fail(fmt.Errorf("giving a chunk the channel's media time: %w", err))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"slices"
 	"time"
@@ -16,37 +17,63 @@ import (
 	"weir/internal/web"
 )
 
-// maxLead is how far ahead of the clock a channel's dates may get so that its timeline goes on. Each change of input that
-// repeats media adds to that lead, and each hole takes from it. An origin believes no date that is 5 s ahead.
-const maxLead = 4 * time.Second
+const (
+	// edgeWait is how long the first stream waits for an origin that starts at the same time.
+	edgeWait = 4 * time.Second
+	// maxLead is how far ahead of the clock a channel's dates may be so that its timeline goes on, if that is more than four
+	// segments. It is where an origin sets them back.
+	maxLead = 5 * time.Second
+	// catchUp is how much longer than a hole its fill may be, so that dates which lag the clock get nearer to it.
+	catchUp = time.Second
+)
 
 // A place is where a stream lies on the channel's timeline.
 type place struct {
-	format    string        // as [seam.Format] returns it
-	taken     bool          // its first chunk has decided the rest
-	continues bool          // it needs no discontinuity
-	later     time.Duration // how far the channel's media times are ahead of the stream's
-	after     time.Duration // where the channel's media ended before it
-	begun     []bool        // by track: it has had a chunk
+	format    string          // as [seam.Format] returns it
+	taken     bool            // its first chunk has decided the rest
+	continues bool            // it needs no discontinuity
+	later     time.Duration   // how far the channel's media times are ahead of the stream's
+	after     time.Duration   // where the channel's media ended before it
+	follows   time.Time       // see [Stream.Follows]
+	lead      time.Duration   // see [Stream.Lead]
+	nudges    []time.Duration // by track: what is added to later, so that audio begins where it has ended
+	begun     []bool          // by track: it has had a chunk
 }
 
 // askForEdge learns from an origin where an earlier encoder has left the channel, unless a stream has begun by then.
 func (o *Output) askForEdge(ctx context.Context, t *target) {
-	for try := 0; o.lacksEdge(); try++ {
-		edge, err := t.edge(ctx)
-		if err == nil {
-			o.mu.Lock()
-			defer o.mu.Unlock()
-			if !o.placed && edge.At > o.edge.At {
-				o.edge = edge
-			}
+	edge, err := t.edge(ctx)
+	// An origin that refuses this for good will refuse the uploads too, and those are reported.
+	for try := 0; err != nil && isTemporary(err); try++ {
+		if !o.lacksEdge() || !backoff.Sleep(ctx, backoff.Doubled(try, 100*time.Millisecond, time.Second)) {
 			return
 		}
-		// An origin that refuses this will refuse the uploads too, and those are reported.
-		if !isTemporary(err) || !backoff.Sleep(ctx, backoff.Doubled(try, 100*time.Millisecond, 2*time.Second)) {
-			return
+		edge, err = t.edge(ctx)
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if err == nil && !o.placed && edge.At > o.edge.At {
+		o.edge = edge
+	}
+	o.asking = false
+}
+
+// AwaitEdge waits for some seconds until an origin has said where the channel ends. It is called before [Output.Begin].
+func (o *Output) AwaitEdge() {
+	for until := time.Now().Add(edgeWait); o.awaitsEdge(); time.Sleep(20 * time.Millisecond) {
+		if !time.Now().Before(until) {
+			o.targets[0].fail(errors.New("no origin says where the channel ends: its media times begin anew, after a discontinuity"))
+			o.mu.Lock()
+			o.asking = false
+			o.mu.Unlock()
 		}
 	}
+}
+
+func (o *Output) awaitsEdge() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.asking && o.ctx != nil
 }
 
 func (o *Output) lacksEdge() bool {
@@ -86,6 +113,21 @@ func (o *Output) format() string {
 	return seam.Format(inits)
 }
 
+// Follows tells the stream up to which date the channel was published before it, by the clock as it is now. The dates of
+// the stream before have drifted with its source, and that is no hole. It is called before the first Write.
+func (s *Stream) Follows(date time.Time) {
+	s.o.mu.Lock()
+	defer s.o.mu.Unlock()
+	s.place.follows = date
+}
+
+// Lead returns by how much the stream is dated late, because it or those before it have repeated media.
+func (s *Stream) Lead() time.Duration {
+	s.o.mu.Lock()
+	defer s.o.mu.Unlock()
+	return s.place.lead
+}
+
 // takePlace puts a stream that begins with a chunk behind the channel's edge, as far as its date is behind that of the edge.
 // The channel's first stream keeps its own times.
 func (s *Stream) takePlace(first *fragment.Chunk) {
@@ -94,15 +136,21 @@ func (s *Stream) takePlace(first *fragment.Chunk) {
 	if edge.Date.IsZero() {
 		return
 	}
-	p.after = edge.At
-	takes, at := edge.Takes(p.format, date), edge.At+min(edge.Hole(date), seam.MaxHole)
-	p.later = (at - first.Start).Round(time.Millisecond) // subtitles have no finer times
-	if end, ok := s.abuts(); ok && takes && date.Sub(edge.Date) < end-edge.At+frame {
+	ahead := time.Until(edge.Date) > max(maxLead, 4*s.o.opts.Segment)
+	p.after, p.continues = edge.At, edge.Takes(p.format, date) && !ahead
+	hole := min(edge.Hole(date), seam.MaxHole)
+	if !p.follows.IsZero() {
+		hole = min(hole, max(0, date.Sub(p.follows))+catchUp)
+	}
+	p.later = (edge.At + hole - first.Start).Round(time.Millisecond) // subtitles have no finer times
+	if end, ok := s.abuts(); ok && p.continues && date.Sub(edge.Date) < end-edge.At+frame {
 		p.later = end - first.Start
 	}
-	zero := edge.Date.Add(p.later - edge.At)
-	if p.continues = takes && zero.Sub(s.zero) < maxLead; p.continues {
-		s.zero = zero
+	switch zero := edge.Date.Add(p.later - edge.At); {
+	case p.continues:
+		p.lead, s.zero = max(0, zero.Sub(s.zero)), zero
+	case p.format != "" && !ahead && date.Before(edge.Date): // an origin dates it so, and the next hole takes that back
+		p.lead, s.zero = edge.Date.Sub(date), edge.Date.Add(-first.Start)
 	}
 }
 
@@ -143,43 +191,48 @@ func (s *Stream) admits(c *fragment.Chunk) bool {
 	return true
 }
 
-// trim removes the frames of audio that would overlap the past of their renditions, and reports whether any are left.
-// Before a fill it leaves room for about one frame of silence: browsers play all frames whole, whatever their times are.
+// trim removes the frames of audio that would overlap the past of their renditions, and reports whether any are left. Audio
+// that then begins within a frame of its past is moved there, which spares it a segment for that hole.
 func (s *Stream) trim(c *fragment.Chunk) bool {
 	var end time.Duration
+	p := &s.place
 	for _, r := range s.tracks[c.Track] {
-		end = max(end, cmp.Or(r.end, s.place.after))
+		end = max(end, cmp.Or(r.end, p.after))
 	}
 	each := max(1, c.Duration/time.Duration(max(1, c.Samples)))
-	if s.place.continues {
-		end += each / 2
+	over := end - c.Start - p.later
+	if p.continues {
+		over -= each / 2
 	}
-	over := end - c.Start - s.place.later
-	if over <= 0 {
-		return true
+	if over > 0 {
+		scale, frames := s.header.Tracks[c.Track].Timescale, (over+each-1)/each
+		_, tail, ticks, err := cmaf.Divide(c.Bytes, uint64(media.TicksOf(frames*each, scale)))
+		if err != nil || ticks == 0 {
+			return false
+		}
+		cut := media.DurationOf(int64(ticks), scale)
+		c.Bytes, c.Start, c.Duration, c.Samples = tail, c.Start+cut, c.Duration-cut, c.Samples-int(frames)
 	}
-	scale, frames := s.header.Tracks[c.Track].Timescale, (over+each-1)/each
-	_, tail, ticks, err := cmaf.Divide(c.Bytes, uint64(media.TicksOf(frames*each, scale)))
-	if err != nil || ticks == 0 || len(tail) == 0 {
-		return false
+	if hole := c.Start + p.later - end; p.continues && hole <= each {
+		p.nudges[c.Track] = -hole
 	}
-	cut := media.DurationOf(int64(ticks), scale)
-	c.Bytes, c.Start, c.Duration, c.Samples = tail, c.Start+cut, c.Duration-cut, c.Samples-int(frames)
 	return true
 }
 
-// ticks returns how far the channel's media times are ahead of the stream's, in a timescale.
-func (p *place) ticks(timescale uint32) int64 {
-	if p.later < 0 {
-		return -media.TicksOf(-p.later, timescale)
+// ticks returns how far the channel's media times are ahead of those of a track of the stream.
+func (s *Stream) ticks(track int) int64 {
+	later, timescale := s.place.later+s.place.nudges[track], s.header.Tracks[track].Timescale
+	if later < 0 {
+		return -media.TicksOf(-later, timescale)
 	}
-	return media.TicksOf(p.later, timescale)
+	return media.TicksOf(later, timescale)
 }
 
 // noteEnd moves the channel's edge to the end of a rendition's open segment, if that is later.
 func (s *Stream) noteEnd(r *rendition) {
-	if r.end = r.open.end + s.place.later; r.end > s.o.edge.At {
-		s.o.edge = seam.Edge{At: r.end, Date: s.zero.Add(r.open.end), Format: s.place.format}
+	end := r.open.end + s.place.nudges[r.Track]
+	if r.end = end + s.place.later; r.end > s.o.edge.At {
+		s.o.edge = seam.Edge{At: r.end, Date: s.zero.Add(end), Format: s.place.format}
 	}
 }
 

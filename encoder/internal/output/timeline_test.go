@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -26,11 +28,14 @@ import (
 
 // A publisher is H.264 at 25 frames a second with a key frame each 2 s, AAC and subtitles. All its samples end with its name.
 type publisher struct {
-	name   byte
-	level  byte          // in its parameter set; 0: the usual one
-	rate   int           // of its audio; 0: 48 kHz
-	tracks int           // of audio, beyond the first
-	early  time.Duration // by how much its first frame is dated before it arrives
+	name     byte
+	level    byte          // in its parameter set; 0: the usual one
+	rate     int           // of its audio; 0: 48 kHz
+	tracks   int           // of audio, beyond the first
+	early    time.Duration // by how much its first frame is dated before it arrives
+	slow     time.Duration // by how much its clock falls behind in each chunk of 200 ms
+	outlasts bool          // its last frame of audio ends after the video, as an encoder's does
+	follows  time.Time     // as in [Stream.Follows]
 }
 
 func (p publisher) header(t *testing.T) (*fragment.Header, []Rendition) {
@@ -60,18 +65,24 @@ func (p publisher) header(t *testing.T) (*fragment.Header, []Rendition) {
 func (p publisher) send(t *testing.T, out *Output, lasts time.Duration) time.Time {
 	t.Helper()
 	h, list := p.header(t)
+	out.AwaitEdge()
 	began := time.Now().Add(-p.early)
 	s, sent := out.Begin(h, list, began, false), make([]int64, len(h.Tracks)) // frames, by track
 	defer s.End()
+	s.Follows(p.follows)
 	for until := 200 * time.Millisecond; until <= lasts; until += 200 * time.Millisecond {
-		time.Sleep(time.Until(began.Add(until)))
+		time.Sleep(time.Until(began.Add(until + until/(200*time.Millisecond)*p.slow)))
 		for i, track := range h.Tracks {
 			each, data := int64(1024), []byte(nil)
 			if track.Kind == cmaf.Video {
 				each = 3600
 			}
+			var over int64
+			if p.outlasts && track.Kind == cmaf.Audio {
+				over = each - 1
+			}
 			base, frames := media.TicksOf(fragment.Zero, track.Timescale)+sent[i]*each, []cmaf.Frame(nil)
-			for ; (sent[i]+1)*each <= media.TicksOf(until, track.Timescale); sent[i]++ {
+			for ; (sent[i]+1)*each <= over+media.TicksOf(until, track.Timescale); sent[i]++ {
 				unit := append([]byte{0x65, 1, 2, 3, 4}[:4+sent[i]%2], p.name)
 				sample := append([]byte{0, 0, 0, byte(len(unit))}, unit...)
 				data, frames = append(data, sample...), append(frames, cmaf.Frame{Duration: uint32(each), Size: uint32(len(sample)), Key: i > 0 || sent[i]%50 == 0})
@@ -139,9 +150,17 @@ func (s *station) start(opts origin.Options) *origin.Origin {
 	return o
 }
 
+// Serve passes an encoder's request to the origin.
+func (s *station) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	if o := s.origin.Load(); o != nil {
+		return o.EncoderIngest().Serve(ctx, req)
+	}
+	return nil, errors.New("connection refused")
+}
+
 // encoder starts an encoder of that name. The function ends it.
 func (s *station) encoder(name string) (*Output, func()) {
-	out, err := New(Options{Channel: "c", Encoder: name, Ingest: []web.Handler{s.origin.Load().EncoderIngest()}, Segment: 2 * time.Second, Report: func(err error) { s.t.Error(err) }})
+	out, err := New(Options{Channel: "c", Encoder: name, Ingest: []web.Handler{s}, Segment: 2 * time.Second, Report: func(err error) { s.t.Error(err) }})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -149,7 +168,7 @@ func (s *station) encoder(name string) (*Output, func()) {
 	var running sync.WaitGroup
 	running.Go(func() { out.Run(ctx) })
 	s.t.Cleanup(running.Wait)
-	time.Sleep(time.Millisecond)
+	synctest.Wait()
 	return out, func() { out.Flush(); cancel(); running.Wait() }
 }
 
@@ -371,12 +390,64 @@ func TestStreamsThatAbutKeepTheDatesTrue(t *testing.T) {
 		s := newStation(t, origin.Options{})
 		out, _ := s.encoder("")
 		for range 15 {
-			publisher{name: 'a'}.send(t, out, 2*time.Second)
-			publisher{name: 'b'}.send(t, out, 2*time.Second)
+			publisher{name: 'a', outlasts: true}.send(t, out, 2*time.Second)
+			publisher{name: 'b', outlasts: true}.send(t, out, 2*time.Second)
 		}
 		c := publisher{name: 'c'}.send(t, out, 8*time.Second)
 		s.judge(1, strings.Repeat("ab", 15)+"c")
 		s.checkDates('c', c, 0)
+		if video, audio := s.segments("video"), s.segments("audio"); len(audio) != len(video) {
+			t.Errorf("%d segments of video, and %d of audio", len(video), len(audio))
+		}
+	})
+}
+
+// The clock of a source is slow, so its dates lag. Viewers miss nothing when the standby takes over, and must not get a
+// still picture for that lag.
+func TestDriftIsNoHole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStation(t, origin.Options{})
+		out, _ := s.encoder("")
+		publisher{name: 'a', slow: 40 * time.Millisecond}.send(t, out, 40*time.Second)
+		publisher{name: 'b', follows: time.Now()}.send(t, out, 4*time.Second)
+		s.judge(1, "ab")
+		var still time.Duration
+		for _, x := range s.segments("video") {
+			if x.samples == 1 {
+				still += x.Duration
+			}
+		}
+		if still != catchUp {
+			t.Errorf("the picture stands still for %v, want %v", still, catchUp)
+		}
+	})
+}
+
+// The clock of a source is fast. Its dates are set back at the next change, and are true from there on.
+func TestDatesFarAheadAreSetBackAtADiscontinuity(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStation(t, origin.Options{})
+		out, _ := s.encoder("")
+		publisher{name: 'a', slow: -60 * time.Millisecond}.send(t, out, 40*time.Second)
+		time.Sleep(time.Second)
+		b := publisher{name: 'b'}.send(t, out, 8*time.Second)
+		s.judge(2, "ab")
+		s.checkDates('b', b, 0)
+	})
+}
+
+// A viewer who has waited through an outage longer than the window loads the playlist only now and then.
+func TestLongFillStaysListedForSomeReloads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStation(t, origin.Options{})
+		out, _ := s.encoder("")
+		publisher{name: 'a'}.send(t, out, 8*time.Second)
+		time.Sleep(45 * time.Second)
+		last := s.segments("video")[3].number
+		publisher{name: 'b'}.send(t, out, 5*time.Second)
+		if m, err := playlist.ParseMedia(s.get("video/index.m3u8")); err != nil || m.MediaSequence > last+1 {
+			t.Errorf("the viewer needs segment %d, and gets %+v, %v", last+1, m, err)
+		}
 	})
 }
 
@@ -448,6 +519,66 @@ func TestRestartContinuesTheTimeline(t *testing.T) {
 	f("of weir", "", true)
 	f("of an encoder with a name", "x", false)
 	f("of weir and an encoder with a name", "x", true)
+}
+
+// A machine reboots, and the encoder has media before the origin listens.
+func TestEncoderWaitsForAnOriginThatStartsLater(t *testing.T) {
+	opts := withStore(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := newStation(t, opts)
+		out, end := s.encoder("")
+		publisher{name: 'a'}.send(t, out, 15*time.Second)
+		end()
+		time.Sleep(time.Second)
+		s.stop()
+		out, _ = s.encoder("")
+		var sending sync.WaitGroup
+		sending.Go(func() { publisher{name: 'b'}.send(t, out, 8*time.Second) })
+		time.Sleep(2 * time.Second)
+		s.start(opts)
+		sending.Wait()
+		s.judge(1, "ab")
+	})
+}
+
+// Each origin of a pair has an encoder of its own. The viewer is at the follower, whose leader falls silent.
+func TestFailoverOfAPairContinuesTheTimeline(t *testing.T) {
+	for offset := time.Duration(0); offset < 2*time.Second; offset += 700 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			var cut atomic.Bool
+			link := func(to *station) *origin.Peer {
+				return &origin.Peer{Client: web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+					o := to.origin.Load()
+					if o == nil || cut.Load() {
+						return nil, errors.New("connection refused")
+					}
+					if req.Body != nil {
+						all, _ := io.ReadAll(req.Body)
+						req.Body = bytes.NewReader(all)
+					}
+					return o.PeerHandler().Serve(ctx, req)
+				})}
+			}
+			leader := &station{t: t}
+			s := newStation(t, origin.Options{Peer: link(leader)})
+			leader.start(origin.Options{Peer: link(s)})
+			time.Sleep(5 * time.Second)
+			var sending sync.WaitGroup
+			main, end := leader.encoder("main")
+			sending.Go(func() {
+				publisher{name: 'a'}.send(t, main, 21*time.Second)
+				cut.Store(true)
+				end()
+				leader.stop()
+			})
+			time.Sleep(6*time.Second + offset)
+			backup, _ := s.encoder("backup")
+			publisher{name: 'b'}.send(t, backup, 30*time.Second)
+			sending.Wait()
+			s.judge(1, "ab")
+			s.checkPeriods(2)
+		})
+	}
 }
 
 // Each of two encoders has media times of its own.

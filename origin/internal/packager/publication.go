@@ -90,7 +90,8 @@ func (pub *Publication) Add(name, path string) *Rendition {
 const MaxOutOfStep = 3
 
 // Cut ends the present timeline: it completes the open segments, and has all renditions go on with the same number, above
-// the floor and in an epoch of this origin's own. It then begins the timeline that begins returns.
+// the floor and in an epoch of this origin's own. It then begins the timeline that begins returns, which may be the
+// present one.
 func (pub *Publication) Cut(f *pair.Floor, begins func() timeline.Line, now time.Time) {
 	pub.RenewEpoch(now)
 	// Players switch by number among video renditions, and among the others. A gap for a number that only the
@@ -105,14 +106,19 @@ func (pub *Publication) Cut(f *pair.Floor, begins func() timeline.Line, now time
 			next[video] = max(next[video], free(r))
 		}
 	}
+	line := begins()
 	for _, r := range pub.renditions {
-		if lags := next[r.HasVideo()] - free(r); r.placed && !r.gone && lags <= MaxOutOfStep {
+		switch lags := next[r.HasVideo()] - free(r); {
+		case !r.placed || r.gone || lags > MaxOutOfStep:
+		case line.Number == pub.status.Lines.Latest.Number: // it goes on, and a fill needs no gaps
+			r.lag = int(lags - min(lags, r.skippedNumbers))
+		default:
 			r.skippedNumbers = max(r.skippedNumbers, lags)
 		}
 		r.newWindow = r.newWindow || f.NewWindow
 		r.skipNumbers(max(r.next+r.skippedNumbers, f.Next[r.Name]))
 	}
-	pub.openTimeline(begins())
+	pub.openTimeline(line)
 }
 
 // openTimeline makes l the newest timeline.

@@ -84,6 +84,7 @@ type mediaClock struct {
 type numbering struct {
 	next           uint64            // number of the next segment
 	skippedNumbers uint64            // numbers that the previous process may have used: gaps will take them
+	lag            int               // numbers that it is behind its kind: its next fill takes them
 	numbers        recording.Numbers // their reservation, where there is a recorder
 	requestedUntil uint64            // end of the reservation requested last, and when that was
 	requestedAt    time.Time
@@ -183,6 +184,9 @@ func (r *Rendition) slide(now time.Time) {
 	// published at once when all have waited for a lost one.
 	for from > r.from && r.log[from-1].Number >= r.newest.Next {
 		from--
+	}
+	if now.Before(r.heldUntil) && len(r.log)-r.from <= MaxWindow {
+		from = r.from
 	}
 	var total time.Duration
 	for _, s := range r.log[r.from:] {

@@ -119,6 +119,7 @@ func (r Writer) planFill(u, init *pushed.Upload, at time.Duration, date time.Tim
 		f.pieces = like.pieces
 	}
 	r.pub.filled = cutting{until, f.pieces}
+	f.pieces += r.lag
 	return f
 }
 
@@ -145,7 +146,7 @@ func (r Writer) warnUnfilled(err error) {
 // listFill appends the segments of a fill. Numbers that an earlier process may have used come first, as gaps of that epoch.
 func (r Writer) listFill(f *fill, init *live.Init, gapEpoch string, now time.Time) {
 	r.fillSkipped(gapEpoch, r.date, now)
-	if f.pieces == 0 {
+	if r.lag = 0; f.pieces == 0 {
 		return
 	}
 	segments := slices.Repeat([][]byte{[]byte(seam.NoText)}, f.pieces)
@@ -168,6 +169,9 @@ func (r Writer) listFill(f *fill, init *live.Init, gapEpoch string, now time.Tim
 		}
 		seg.Duration = seg.Duration.Truncate(time.Microsecond) // as it is rendered
 		r.appendSegment(seg, now)
+	}
+	if f.hole > r.rule.least()/2 { // viewers who have waited need its first segment, whenever they load the playlist next
+		r.heldUntil = now.Add(3 * r.TargetDuration())
 	}
 	r.bandwidth.Cut()
 	r.iframeBandwidth.Cut()

@@ -43,6 +43,7 @@ type window struct {
 	justOpened bool                  // open has had no call of AppendParts yet
 	lastTags   *playlist.SegmentTags // of the newest segment
 	longest    time.Duration         // of the playlist, so far
+	heldUntil  time.Time             // no segment leaves the playlist before
 	settled    uint64                // below this number it keeps other segments than the other origin, since a split
 	voidUntil  uint64                // below this number the disk may have segments that were taken back
 	gone       bool                  // its encoder stopped, or the channel is withdrawn: the playlist is 410
