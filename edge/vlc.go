@@ -1,6 +1,8 @@
 package edge
 
 import (
+	"context"
+	"io"
 	"net/http"
 	"strings"
 
@@ -9,18 +11,23 @@ import (
 	"weir/internal/web"
 )
 
-// hideLengthFromVLC has a segment under aes-128 sent to VLC without a Content-Length.
+// hideLengthFromVLC has a segment of MP4 under aes-128 sent to VLC without a Content-Length.
 //
 // VLC 3 removes the padding of AES-128 only from a block that it knows to be the last. With a length, its downloader learns
 // that a moment after it has passed the block on, and the demuxer is often quicker, above all with the small segments of
 // audio. The padding then lies between the boxes of MP4, and the track never plays again. Without a length, the short read
-// of the last block tells it in time.
+// of the last block tells it in time. In MPEG-TS, VLC finds the next packet by itself.
 func hideLengthFromVLC(req *web.Request, q *parsedRequest, resp *web.Response) {
 	const mark = "." + string(model.AES128) + "-"
 	if q.Class != cache.Segment || !strings.Contains(q.Path, mark) || !strings.Contains(req.Header.Get("User-Agent"), "LibVLC/3.") {
 		return
 	}
-	if req.Method == http.MethodGet && resp.Status == http.StatusOK && resp.Body != nil {
+	if req.Method != http.MethodGet || resp.Status != http.StatusOK || resp.Body == nil || strings.HasSuffix(q.Path, ".ts") {
+		return
+	}
+	if _, drains := resp.Body.(web.Drainer); drains {
+		resp.Body = unsizedDrainer{unsized{resp.Body}}
+	} else {
 		resp.Body = unsized{resp.Body}
 	}
 }
@@ -33,3 +40,10 @@ func (unsized) Len() int64 { return -1 }
 
 // File implements [web.Body]: sendfile cannot frame chunks.
 func (unsized) File(int64) (fd uintptr, pos, n int64, ok bool) { return 0, 0, 0, false }
+
+type unsizedDrainer struct{ unsized }
+
+// Drain implements [web.Drainer].
+func (u unsizedDrainer) Drain(ctx context.Context, w io.Writer) (int64, error) {
+	return u.Body.(web.Drainer).Drain(ctx, w)
+}

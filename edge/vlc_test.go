@@ -31,6 +31,7 @@ func TestVLCReceivesWhollyEncryptedSegmentsWithoutALength(t *testing.T) {
 	f(-1, "GET", "e-1.aes-128-"+id+".m4s", "User-Agent", vlc) // from the cache
 	f(16, "GET", "e-1.aes-128-"+id+".m4s", "User-Agent", "Lavf/59.27.100")
 	f(4, "GET", "e-1.aes-128-"+id+".m4s", "User-Agent", vlc, "Range", "bytes=0-3")
+	f(16, "GET", "e-1.aes-128-"+id+".ts", "User-Agent", vlc)
 	f(16, "GET", "e-1.cbcs-"+id+".m4s", "User-Agent", vlc)
 	f(16, "GET", "e-1.m4s", "User-Agent", vlc)
 }

@@ -108,9 +108,12 @@ func (v *vendor) verify(ctx context.Context, s *secret, t stream, at stored, e e
 	return err
 }
 
-// compare warns if the server has sent another key under an ID than it did first.
+// compare warns if the server has sent another key than it did first.
 func (v *vendor) compare(t stream, first, again *media.Key) {
-	if again.KeyID == first.KeyID && again.Secret != first.Secret {
+	switch {
+	case again.KeyID != first.KeyID:
+		v.doubt(t, fmt.Errorf("the server has chosen another ID than %s for the same request, so origins may get different keys", first.KeyID.UUID()))
+	case again.Secret != first.Secret:
 		v.doubt(t, fmt.Errorf("the server has changed key %s, so its licences may not fit: weir keeps the key that it received first", first.KeyID.UUID()))
 	}
 }

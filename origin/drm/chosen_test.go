@@ -1,6 +1,7 @@
 package drm
 
 import (
+	"crypto/rand"
 	"io"
 	"net/http"
 	"regexp"
@@ -55,6 +56,15 @@ func TestAChosenIDThatComesAgainKeepsItsKey(t *testing.T) {
 		if n := len(m.vendor.setsOf(stream{secret.id, sintel, media.CBCS})); n != 2 || again.KeyID != first.KeyID || again.IV != first.IV || len(again.Systems) != 3 {
 			s.Errorf("after %d sets the key is %+v, and it was %+v", n, again, first)
 		}
+	})
+}
+
+func TestAServerThatChoosesAnotherIDEachTimeIsReported(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.server.Choose = func(w keyserver.Wanted) string { w.Period = rand.Text(); return w.ID() }
+		m := s.start(s.withVendor)
+		history{}.watch(2*time.Minute, m)
+		m.warns("channel news", "has chosen another ID")
 	})
 }
 

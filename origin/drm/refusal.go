@@ -2,12 +2,14 @@ package drm
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
 	"weir/internal/web"
@@ -54,7 +56,7 @@ func (s *Server) reason(ctx context.Context, resp *web.Response) string {
 	return strings.Join(strings.Fields(markup.ReplaceAllString(text, " ")), " ")
 }
 
-// credentials returns the texts by which a server could quote the header's value or the URL's query.
+// credentials returns the texts by which a server could quote the header's value, or the URL's path or query.
 func (s *Server) credentials() (all []string) {
 	const shortest = 4 // what is shorter is no secret, and is in many words
 	add := func(text string) {
@@ -62,16 +64,24 @@ func (s *Server) credentials() (all []string) {
 			all = append(all, text, strings.ReplaceAll(text, "/", `\/`))
 		}
 	}
-	if _, token, hasScheme := strings.Cut(s.Value, " "); hasScheme {
-		add(token)
-	} else {
-		add(s.Value)
+	scheme, token, hasScheme := strings.Cut(s.Value, " ")
+	if !hasScheme {
+		token = s.Value
 	}
+	add(token)
+	if login, err := base64.StdEncoding.DecodeString(token); err == nil && strings.EqualFold(scheme, "Basic") {
+		user, password, _ := strings.Cut(string(login), ":")
+		add(user)
+		add(password)
+	}
+	add(s.URL.EscapedPath())
+	add(s.URL.Path)
 	for pair := range strings.SplitSeq(s.URL.RawQuery, "&") {
 		value := pair[strings.IndexByte(pair, '=')+1:]
 		plain, _ := url.QueryUnescape(value) // what cannot be decoded is quoted as it is
 		add(value)
 		add(plain)
 	}
+	slices.SortStableFunc(all, func(a, b string) int { return len(b) - len(a) }) // one may lie within another
 	return all
 }

@@ -21,6 +21,7 @@ import (
 	"weir/bench/fixture/keyserver"
 	"weir/internal/media"
 	"weir/internal/records"
+	"weir/internal/web"
 )
 
 func TestTheLastKeyStaysOnAllOriginsWhileTheServerIsAway(t *testing.T) {
@@ -123,6 +124,14 @@ func TestTheReasonOfARefusalIsReported(t *testing.T) {
 				s.Errorf("%.400s, want %s", got, want)
 			}
 		})
+	}
+}
+
+func TestARefusalHasNeitherALoginNorThePath(t *testing.T) {
+	s := &Server{URL: &url.URL{Path: "/speke/4f1c"}, Value: "Basic " + base64.StdEncoding.EncodeToString([]byte("tenant:tenant's word"))}
+	got := s.reason(t.Context(), web.Text(http.StatusNotFound, "Cannot POST /speke/4f1c as tenant with tenant's word"))
+	if want := "Cannot POST … as … with …"; got != want {
+		t.Errorf("%q, want %q", got, want)
 	}
 }
 

@@ -35,6 +35,9 @@ const (
 // An Encrypter encrypts the titles that a policy protects. All mounts of an origin share one.
 type Encrypter struct {
 	Log *slog.Logger // of titles that cannot be encrypted; it may be replaced before the first request
+	// HasOlderOrigin reports whether viewers may also reach an origin that serves neither clear init segments under aes-128
+	// nor I-frames. Playlists name none of those meanwhile. It may be replaced likewise.
+	HasOlderOrigin func() bool
 
 	policy  media.Policy
 	keys    media.Keys
@@ -48,7 +51,8 @@ type Encrypter struct {
 
 // New returns an Encrypter, and registers its metrics unless reg is nil.
 func New(policy media.Policy, keys media.Keys, reg prometheus.Registerer) *Encrypter {
-	return &Encrypter{Log: slog.New(slog.DiscardHandler), policy: policy, keys: keys, metrics: newMetrics(reg),
+	return &Encrypter{Log: slog.New(slog.DiscardHandler), HasOlderOrigin: func() bool { return false },
+		policy: policy, keys: keys, metrics: newMetrics(reg),
 		files: cache{limit: 32 << 20}, inits: cache{limit: 4 << 20}, reading: semaphore.NewWeighted(maxFile)}
 }
 

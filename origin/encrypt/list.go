@@ -45,11 +45,17 @@ func (s *source) Describe(ctx context.Context) (*media.Presentation, media.Cachi
 		}
 	}
 	kept := media.Once(&p.Memo, string(s.scheme), func() *atomic.Pointer[media.Presentation] { return new(atomic.Pointer[media.Presentation]) })
-	if was := kept.Load(); was != nil && slices.EqualFunc(was.Keys, x.Keys, func(a, b *media.Protection) bool { return a.KeyID == b.KeyID }) && reflect.DeepEqual(was.Systems, x.Systems) {
+	if was := kept.Load(); was != nil && describeAlike(was, x) {
 		return was, caching, nil
 	}
 	kept.Store(x)
 	return x, caching, nil
+}
+
+// describeAlike reports whether two protected forms of one presentation are the same.
+func describeAlike(a, b *media.Presentation) bool {
+	sameKey := func(a, b *media.Protection) bool { return a.KeyID == b.KeyID }
+	return slices.EqualFunc(a.Keys, b.Keys, sameKey) && reflect.DeepEqual(a.Systems, b.Systems) && len(a.KeyFrames) == len(b.KeyFrames)
 }
 
 // List implements [media.Source].
@@ -66,10 +72,11 @@ func (s *source) List(ctx context.Context, track string, q media.Query) (*media.
 func (s *source) protected(ctx context.Context, track string, l *media.Listing) (*media.Listing, error) {
 	kept := media.Once(&l.Memo, string(s.scheme), func() *atomic.Pointer[listing] { return new(atomic.Pointer[listing]) })
 	was := kept.Load()
-	if was != nil && was.holds(ctx, s) {
+	keyless := s.scheme == media.AES128 && !s.HasOlderOrigin()
+	if was != nil && was.keyless == keyless && was.holds(ctx, s) {
 		return &was.Listing, nil
 	}
-	x, err := s.list(ctx, track, l)
+	x, err := s.list(ctx, track, l, keyless)
 	if err != nil {
 		return nil, err
 	}
@@ -80,9 +87,10 @@ func (s *source) protected(ctx context.Context, track string, l *media.Listing) 
 // A listing is that of a protected track.
 type listing struct {
 	media.Listing
-	clear  media.Segments
-	stored bool
-	runs   []run // by their numbers
+	clear   media.Segments
+	stored  bool
+	keyless bool  // init segments of MP4 stay clear
+	runs    []run // by their numbers
 }
 
 // A run is consecutive segments that have one form and one key.
@@ -118,8 +126,8 @@ func (x *listing) holds(ctx context.Context, s *source) bool {
 	return err == nil && key.KeyID == r.protection.KeyID
 }
 
-func (s *source) list(ctx context.Context, track string, l *media.Listing) (*listing, error) {
-	x := &listing{clear: l.Segments, stored: s.stored, Listing: media.Listing{Track: l.Track, Span: l.Span, Events: l.Events, Target: l.Target,
+func (s *source) list(ctx context.Context, track string, l *media.Listing, keyless bool) (*listing, error) {
+	x := &listing{clear: l.Segments, stored: s.stored, keyless: keyless, Listing: media.Listing{Track: l.Track, Span: l.Span, Events: l.Events, Target: l.Target,
 		Independent: l.Independent, Ended: l.Ended, Publishing: l.Publishing, Runs: l.Runs, BitRate: l.BitRate}}
 	var last media.Segment
 	for last = range x.candidates(l) {
@@ -130,7 +138,7 @@ func (s *source) list(ctx context.Context, track string, l *media.Listing) (*lis
 	if len(x.runs) == 0 { // the DVR has lost them since it has listed them
 		return nil, s.refuse(hls.Index)
 	}
-	x.Segments, x.Encrypt, x.Mark = x, x.encrypt, func(number uint64) string { return x.runOf(number).lastMark }
+	x.Segments, x.Encrypt, x.Mark = x, x.encrypt, x.markAt
 	if b, ok := l.Segments.(hls.Blocks); ok {
 		x.Segments = struct {
 			media.Segments
@@ -200,7 +208,7 @@ func (x *listing) add(ctx context.Context, s *source, track string, seg *media.S
 	}
 	r.lastMark = cmp.Or(mark, before.lastMark, string(s.scheme))
 	if r.ext = mark + seg.Ext; seg.Init != nil {
-		r.init = s.listedInit(seg, tracks, mark)
+		r.init = x.listedInit(seg, tracks, mark)
 		if before.init != nil && before.init.Name == r.init.Name {
 			r.init = before.init
 		}
@@ -210,23 +218,21 @@ func (x *listing) add(ctx context.Context, s *source, track string, seg *media.S
 }
 
 // listedInit returns the init segment of a run that starts with seg, and whose key has that mark.
-func (s *source) listedInit(seg *media.Segment, tracks []cmaf.Track, mark string) *media.Init {
+func (x *listing) listedInit(seg *media.Segment, tracks []cmaf.Track, mark string) *media.Init {
 	name := seg.Init.Name
-	if s.stored {
+	if x.stored {
 		name = folderInit(seg.Number)
 	}
-	keyless := mark != "" && s.hasKeylessInit(tracks)
+	keyless := mark != "" && x.keyless && mayStayClear(tracks)
 	if keyless {
 		mark = media.KeylessMark
 	}
 	return &media.Init{Place: media.Place{Name: marked(name, mark)}, Tracks: tracks, Keyless: keyless}
 }
 
-// hasKeylessInit reports whether the init segment with these tracks stays clear: VLC and inputstream.adaptive decrypt none.
-// One that is not MP4 has no tracks, and may have media.
-func (s *source) hasKeylessInit(tracks []cmaf.Track) bool {
-	return s.scheme == media.AES128 && len(tracks) > 0
-}
+// mayStayClear reports whether the init segment with these tracks needs no key under aes-128. VLC and inputstream.adaptive
+// decrypt none. One that is not MP4 has no tracks, and may have media.
+func mayStayClear(tracks []cmaf.Track) bool { return len(tracks) > 0 }
 
 // marked returns a name with a mark before its extension.
 func marked(name, mark string) string {
@@ -240,6 +246,14 @@ func isText(seg *media.Segment) bool {
 		ext = path.Ext(seg.Place.Name)
 	}
 	return strings.EqualFold(ext, ".vtt") || strings.EqualFold(ext, ".webvtt")
+}
+
+// markAt is [media.Listing.Mark].
+func (x *listing) markAt(number uint64) string {
+	if x.keyless {
+		return x.runOf(number).lastMark + media.KeylessMark
+	}
+	return x.runOf(number).lastMark
 }
 
 func (x *listing) runOf(number uint64) *run {

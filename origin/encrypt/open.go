@@ -69,7 +69,7 @@ func (s *source) read(ctx context.Context, track, name string) (none media.File,
 	case err != nil:
 	case (kind == "") != (scheme == media.Clear):
 		err = s.refuse(name)
-	case isInit && s.hasKeylessInit(tracks) && name == marked(clear, media.KeylessMark):
+	case isInit && mayStayClear(tracks) && name == marked(clear, media.KeylessMark):
 		create = func() ([]byte, error) { return s.keylessInit(ctx, track, &f) }
 	case kind != "":
 		key, err = s.keyFor(ctx, &f.Segment, name, kind, id)

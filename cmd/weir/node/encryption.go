@@ -33,6 +33,7 @@ type encryptionPart struct {
 	encrypter *encrypt.Encrypter
 	finder    media.Finder   // of all titles, in the clear
 	pair      *policy.Shared // nil: the origin is in no pair
+	olderPeer atomic.Bool    // when it was last heard
 
 	// Only watchEncryption replaces these.
 	problems atomic.Pointer[map[string]string] // by channel
@@ -57,7 +58,7 @@ func (b *originNode) openEncryption(cfg *config.Origin) (err error) {
 	}
 	e.Configure(cfg.EncryptionRules())
 	e.encrypter = encrypt.New(e.Scheme, b.keys, b.o.Registry)
-	e.encrypter.Log = b.log
+	e.encrypter.Log, e.encrypter.HasOlderOrigin = b.log, b.hasOriginWithoutClearInits
 	if cfg.Peer.On() && b.database == nil { // a fleet has the rules among its listings
 		e.pair = policy.NewShared(e.Policy)
 		b.shared = append(b.shared, e.pair)
@@ -108,6 +109,21 @@ func (b *originNode) hasHeardOthers() bool {
 	}
 	s := b.origin.PeerStatus()
 	return s.Ready || s.State != origin.PeerStarting && b.pulled() && !slices.Contains(s.Behind, b.encryption.pair.Name())
+}
+
+// hasOriginWithoutClearInits reports whether another origin lacks the clear init segments of aes-128, and the I-frames of
+// encrypted titles. They came with HLS in MPEG-TS.
+func (b *originNode) hasOriginWithoutClearInits() bool {
+	if m := b.catalog.merged.Load(); m != nil && m.noTS {
+		return true
+	}
+	if b.link == nil {
+		return false
+	}
+	if s := b.origin.PeerStatus(); s.State == origin.PeerInSync || s.State == origin.PeerCatchingUp { // one that is away may return as it was
+		b.encryption.olderPeer.Store(s.NoTS)
+	}
+	return b.encryption.olderPeer.Load()
 }
 
 // partsOf returns the titles whose media a title has: the programmes of a schedule, the channel of an asset, and the inputs
@@ -240,6 +256,7 @@ func (b *originNode) watchEncryption(ctx context.Context) error {
 	var remembered *config.Origin
 	for first := true; first || backoff.Sleep(ctx, time.Second); first = false {
 		b.fleetListings()
+		b.hasOriginWithoutClearInits()                                                                                // it notes the peer's release also while no viewer asks
 		if titles, err := b.encryption.Titles(ctx); err == nil && !maps.Equal(*titles, *b.encryption.listed.Load()) { // /-/ready reports an error
 			b.encryption.listed.Store(titles)
 		}
