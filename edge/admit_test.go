@@ -346,8 +346,11 @@ func TestTokenLimitedToPeriod(t *testing.T) {
 		at := func(from, to time.Time) string {
 			return playlist.Span{Start: from.UTC(), End: to.UTC()}.String() + "/hd/index.m3u8"
 		}
+		const slot = "hd/slot-1-2-3.m4s" // mpv never reloads simple.mpd, and computes these names
 		f(403, "index.m3u8")
+		f(403, slot)
 		time.Sleep(time.Until(begin.Add(time.Hour)))
+		f(200, slot)
 		f(200, "index.m3u8")
 		f(200, "hd/index.m3u8")
 		f(200, at(begin, time.Time{}))
@@ -359,6 +362,8 @@ func TestTokenLimitedToPeriod(t *testing.T) {
 		f(200, at(begin, end))
 		f(403, at(begin, end.Add(time.Second)))
 		f(200, "hd/1.m4s")
+		f(403, slot)
+		f(403, playlist.Span{Start: begin.UTC(), End: end.UTC()}.String()+"/"+slot)
 	})
 }
 

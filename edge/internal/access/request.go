@@ -9,6 +9,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/subscribers"
+	"weir/internal/dash"
 	"weir/internal/web"
 	"weir/playlist"
 	"weir/token"
@@ -116,8 +117,11 @@ func Ask(now time.Time, path string, client netip.Addr) token.Ask {
 
 func askOf(now time.Time, path string, class cache.Class, client netip.Addr) token.Ask {
 	a := token.Ask{Now: now, Path: path, Client: client}
-	if class == cache.Playlist || strings.HasSuffix(path, endlessName) {
+	switch {
+	case class == cache.Playlist, strings.HasSuffix(path, endlessName):
 		a.From, a.Until = playlistSpan(path, now)
+	case dash.IsSlot(path): // its name follows from the clock, and only the live window has it
+		a.From, a.Until = now, now
 	}
 	return a
 }

@@ -10,9 +10,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"net/http"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -23,9 +21,9 @@ import (
 )
 
 const (
-	// patience is for how long a request waits for its slot. FFmpeg requests the next slot as soon as it has one, and
+	// Patience is for how long a request waits for its slot. FFmpeg requests the next slot as soon as it has one, and
 	// skips each that fails. GStreamer gives a request up after 15 s.
-	patience = 14 * time.Second
+	Patience = 14 * time.Second
 	// maxAhead is how far beyond the end of its timeline a slot is still expected.
 	maxAhead = time.Minute
 	// life is short, because the origins of a split pair fill a slot from different segments.
@@ -38,16 +36,13 @@ const (
 // ErrOver says that the timeline has ended before the slot.
 var ErrOver = response.Gone("timeline_over", "the timeline has ended before this segment", 0)
 
-// form matches the timeline, the duration in seconds and the number. Each slot has one spelling.
-var form = regexp.MustCompile(`^` + dash.SlotPrefix + `(0|[1-9]\d{0,17})-([1-9]\d{0,2})-([1-9]\d{0,9})\.m4s$`)
-
 // Template returns the template for the names of a timeline's slots.
 func Template(timeline uint64, each time.Duration) string {
 	return fmt.Sprintf("%s%d-%d-$Number$.m4s", dash.SlotPrefix, timeline, each/time.Second)
 }
 
 // Is reports whether a name is that of a slot.
-func Is(name string) bool { return strings.HasPrefix(name, dash.SlotPrefix) && form.MatchString(name) }
+func Is(name string) bool { return !strings.Contains(name, "/") && dash.IsSlot(name) }
 
 // A slot is a time of a track's timeline.
 type slot struct {
@@ -59,10 +54,7 @@ type slot struct {
 
 // Open returns a file for whose name [Is] is true. It waits until the slot is whole.
 func Open(ctx context.Context, src media.Source, track, name string) (media.File, error) {
-	m := form.FindStringSubmatch(name)
-	timeline, _ := strconv.ParseUint(m[1], 10, 64) // the pattern bounds the numbers
-	seconds, _ := strconv.ParseInt(m[2], 10, 64)
-	number, _ := strconv.ParseInt(m[3], 10, 64)
+	timeline, seconds, number := dash.ParseSlot(name)
 	s := slot{src, track, name, timeline, time.Unix(number*seconds, 0), time.Unix((number+1)*seconds, 0)}
 
 	began := time.Now()
@@ -78,7 +70,7 @@ func Open(ctx context.Context, src media.Source, track, name string) (media.File
 
 // await returns the segments of the slot when no more can follow.
 func (s *slot) await(ctx context.Context) ([]media.Segment, error) {
-	wait, cancel := context.WithTimeout(ctx, patience)
+	wait, cancel := context.WithTimeout(ctx, Patience)
 	defer cancel()
 	for q := (media.Query{Steady: true}); ; q.Wait = true {
 		asked := time.Now()
