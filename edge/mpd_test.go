@@ -248,6 +248,17 @@ func TestASlotMayBeHeld(t *testing.T) {
 	})
 }
 
+// An origin of a pair freezes. The edge notices while it waits for a slot, and asks the other one.
+func TestASlotIsNotAwaitedFromASilentOrigin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{}, web.HandlerFunc(silent), &fake{answer: media})
+		began := time.Now()
+		if g := get(t, e, "/live/news/hd/slot-1-2-3.m4s"); g.Status != 200 || time.Since(began) > 5*time.Second {
+			t.Errorf("%d after %v", g.Status, time.Since(began))
+		}
+	})
+}
+
 // Android takes its own clock if the last time source is relative. A CDN keeps the MPD for all viewers, so no viewer's
 // X-Forwarded-Host may get into it.
 func TestTheClockIsAbsoluteBehindAProxy(t *testing.T) {

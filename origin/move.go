@@ -299,10 +299,14 @@ func (c *channel) answerIn(ctx context.Context, t *recording.Tenure, req *web.Re
 		return response.MediaPlaylist, nil, nil
 	}
 	kind, resp, err := answer(ctx, req)
-	if err != nil || resp.Status != http.StatusNotFound && resp.Status != http.StatusGone {
+	if err != nil {
 		return kind, resp, err
 	}
 	left := c.yielded() || c.in.Tenure().Generation != t.Generation // perhaps while the request waited
+	over := left && list && resp.Status == http.StatusNoContent     // only the new origin knows whether a slot's timeline goes on
+	if resp.Status != http.StatusNotFound && resp.Status != http.StatusGone && !over {
+		return kind, resp, nil
+	}
 	if starts && !past || left && (list || isPart(req.Path)) {
 		resp.Close()
 		return kind, nil, nil

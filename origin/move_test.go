@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -303,5 +305,32 @@ func TestAnOnDemandChannelMovesWhileItRests(t *testing.T) {
 		if log := b.log.String(); strings.Contains(log, "stalled") {
 			t.Error(log)
 		}
+	})
+}
+
+// FFmpeg stops for good at a 204, and skips a 404. So around a move, edges are told to take a slot to the new origin.
+func TestASlotFollowsAMove(t *testing.T) {
+	twoOrigins(t, func(a, b *rig) {
+		hi := a.chunker("hi", "hi")
+		hi.init()
+		for range 4 {
+			x := hi.open()
+			for range 5 {
+				hi.chunk(x)
+			}
+			hi.close(x, 5)
+		}
+		text := a.get("/live/c/simple.mpd").body
+		m := regexp.MustCompile(`media="([^"]*slot-\d+-(\d+)-)`).FindStringSubmatch(text)
+		if m == nil {
+			t.Fatal(text)
+		}
+		each, _ := strconv.ParseInt(m[2], 10, 64)
+		slot := fmt.Sprintf("/live/c/%s%d.m4s", m[1], time.Now().Unix()/each+2)
+		held := a.later(slot)
+		b.place(2, a.drained())
+		a.moved(<-held, "1")
+		a.moved(a.get(slot), "1")
+		b.moved(b.get(slot), "2")
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/backoff"
+	"weir/internal/dash"
 	"weir/internal/media"
 	"weir/internal/progressive"
 	"weir/internal/web"
@@ -16,6 +17,7 @@ import (
 	"weir/origin/internal/live"
 	"weir/origin/internal/playback"
 	"weir/origin/internal/response"
+	"weir/origin/internal/slot"
 	"weir/playlist"
 )
 
@@ -60,8 +62,12 @@ func (o *Origin) findSource(ctx context.Context, area, name, file string) (src m
 	return c.pub.View, file, nil
 }
 
+// slotGrace is the time that the peer has to send a slot for which this origin has waited in vain.
+const slotGrace = 500 * time.Millisecond
+
 // answerInPair responds to a viewer, or has the peer do so where that has more.
 func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.Kind, *web.Response, error) {
+	began, isSlot := time.Now(), dash.IsSlot(req.Path)
 	c, list, past := o.asked(ctx, req.Path)
 	if list {
 		if err := o.link.Await(ctx); err != nil {
@@ -86,7 +92,12 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 		}
 	}
 	kind, resp, err := o.answerAlone(ctx, req, false)
-	if (kind == response.MediaPlaylist || kind == response.MPD || progressive.IsChunk(req.Path)) && c != nil && !past && req.Method == http.MethodGet { // edges probe by HEAD
+	if isSlot { // the peer would hold it once more, for longer than players and edges wait
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, began.Add(slot.Patience+slotGrace))
+		defer cancel()
+	}
+	if (kind == response.MediaPlaylist || kind == response.MPD || progressive.IsChunk(req.Path) || isSlot) && c != nil && !past && req.Method == http.MethodGet { // edges probe by HEAD
 		c.role.Audience.Add()
 	}
 	if list && !past && !forwarded && isOffAir(c, resp, err) {
@@ -157,7 +168,8 @@ func (o *Origin) asked(ctx context.Context, path string) (c *channel, list, past
 		return nil, false, false
 	}
 	name, file, _ := strings.Cut(rest, "/")
-	return o.viewed(ctx, name), strings.HasSuffix(file, ".m3u8") || strings.HasSuffix(file, ".mpd") || progressive.Follows(file), strings.HasPrefix(file, playlist.SpanMark)
+	list = strings.HasSuffix(file, ".m3u8") || strings.HasSuffix(file, ".mpd") || progressive.Follows(file) || dash.IsSlot(file)
+	return o.viewed(ctx, name), list, strings.HasPrefix(file, playlist.SpanMark)
 }
 
 func isPart(file string) bool {

@@ -601,7 +601,7 @@ func TestARequestThatIsUnderWaySurvivesADrain(t *testing.T) {
 }
 
 func TestAViewerWaitsForAFrozenOriginOnlyUntilItsLeaseExpires(t *testing.T) {
-	for _, pair := range []string{"", "p"} {
+	f := func(pair, path string) {
 		inWorld(t, func(w *world) {
 			offer := fleet.Node{Capacity: 100, Pair: pair}
 			o1, _, o3 := w.start("o1", offer), w.start("o2", offer), w.start("o3", fleet.Node{})
@@ -609,11 +609,14 @@ func TestAViewerWaitsForAFrozenOriginOnlyUntilItsLeaseExpires(t *testing.T) {
 			o1.frozen.Store(true)
 			o1.cut.Store(true)
 			began := time.Now()
-			if got := o3.get("/live/a/index.m3u8"); got != "o2" || time.Since(began) > 5*time.Second {
-				t.Errorf("pair %q: a viewer gets %s after %v", pair, got, time.Since(began))
+			if got := o3.get(path); got != "o2" || time.Since(began) > 5*time.Second {
+				t.Errorf("pair %q: a viewer of %s gets %s after %v", pair, path, got, time.Since(began))
 			}
 		})
 	}
+	f("", "/live/a/index.m3u8")
+	f("p", "/live/a/index.m3u8")
+	f("", "/live/a/v/slot-1-2-3.m4s")
 }
 
 func TestARemovedChannelDoesNotComeBackWithAMove(t *testing.T) {

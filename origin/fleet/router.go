@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"weir/internal/dash"
 	"weir/internal/progressive"
 	"weir/internal/web"
 	"weir/origin/internal/ingest"
@@ -151,7 +152,7 @@ func statusOf(resp *web.Response, err error) int {
 
 // isPlaylist reports whether a request follows a channel, which only its present origin can answer.
 func isPlaylist(req *web.Request) bool {
-	return strings.HasSuffix(req.Path, ".m3u8") || strings.HasSuffix(req.Path, ".mpd") || progressive.Follows(req.Path)
+	return strings.HasSuffix(req.Path, ".m3u8") || strings.HasSuffix(req.Path, ".mpd") || progressive.Follows(req.Path) || dash.IsSlot(req.Path)
 }
 
 // viewersRequest returns what an origin's response depends on in a viewer's request.

@@ -13,6 +13,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/encoder"
+	"weir/internal/dash"
 	"weir/internal/loop"
 	"weir/internal/progressive"
 	"weir/internal/web"
@@ -29,12 +30,13 @@ type demandPart struct {
 	refuses    func(string) bool        // reports whether the origin has no memory for a channel; may be nil
 }
 
-// viewers returns a handler that holds requests for live playlists, MPDs and MPEG-TS until their channel is open, and passes all on to next.
+// viewers returns a handler that holds requests for live playlists, MPDs, slots and MPEG-TS until their channel is open, and passes all on to next.
 func (d *demandPart) viewers(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		rest, live := strings.CutPrefix(req.Path, "/live/")
 		name, file, _ := strings.Cut(rest, "/")
-		if !live || !strings.HasSuffix(file, ".m3u8") && !strings.HasSuffix(file, ".mpd") && !progressive.Follows(file) || strings.HasPrefix(file, playlist.SpanMark) || req.Method != http.MethodGet && req.Method != http.MethodHead {
+		follows := strings.HasSuffix(file, ".m3u8") || strings.HasSuffix(file, ".mpd") || progressive.Follows(file) || dash.IsSlot(file)
+		if !live || !follows || strings.HasPrefix(file, playlist.SpanMark) || req.Method != http.MethodGet && req.Method != http.MethodHead {
 			return next.Serve(ctx, req)
 		}
 		held, err := d.await(ctx, name, req)

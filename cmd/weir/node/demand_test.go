@@ -8,7 +8,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -265,6 +267,29 @@ func TestTheSteadyFormOpensAnOnDemandChannel(t *testing.T) {
 	m := mediaAt(t, variant)
 	if made, _ := p.had(); made != 1 || !strings.HasSuffix(variant, "/steady.m3u8") || m.PartTarget != 0 {
 		t.Errorf("%d connections; %s has parts of %v", made, variant, m.PartTarget)
+	}
+}
+
+// mpv loads simple.mpd once, and then requests only slots.
+func TestSlotsKeepAnOnDemandChannelOpen(t *testing.T) {
+	p := newProvider(t, 1, 0)
+	o, _ := p.origin(t, "channels: {c: {input: URL/c, on_demand: true, linger: 4s}}")
+	o.findsFFmpeg()
+	url := "http://" + o.Addrs().Viewers + "/live/c/simple.mpd"
+	status, text := ask(t, "GET", url)
+	m := regexp.MustCompile(`media="([^"]*slot-\d+-(\d+)-)`).FindStringSubmatch(text)
+	if m == nil {
+		t.Fatalf("%d %s", status, text)
+	}
+	each, _ := strconv.ParseInt(m[2], 10, 64)
+	now := time.Now().Unix()
+	for n := now / each; n <= (now+8)/each; n++ { // twice as long as it lingers
+		if status, text := ask(t, "GET", resolve(t, url, fmt.Sprintf("%s%d.m4s", m[1], n))); status != http.StatusOK {
+			t.Fatalf("after %d s: %d %s", time.Now().Unix()-now, status, text)
+		}
+	}
+	if made, _ := p.had(); made != 1 || p.connections("/c") != 1 {
+		t.Errorf("%d connections were made, and %d are open", made, p.connections("/c"))
 	}
 }
 

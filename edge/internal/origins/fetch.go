@@ -13,6 +13,7 @@ import (
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
 	"weir/internal/backoff"
+	"weir/internal/dash"
 	"weir/internal/directory"
 	"weir/internal/progressive"
 	"weir/internal/web"
@@ -272,7 +273,7 @@ func (o *Stage) send(ctx context.Context, one request.Origin, r *request.Request
 	outer := ctx
 	ctx, cancel := context.WithCancelCause(ctx)
 	s.arm(cancel)
-	if _, live := o.paceOf(r); live || progressive.Follows(r.Path) && len(o.opts.List()) > 1 {
+	if _, live := o.paceOf(r); live || (progressive.Follows(r.Path) || dash.IsSlot(r.Path)) && len(o.opts.List()) > 1 {
 		defer o.watch(ctx, cancel, one, r.Path)()
 	}
 	start := time.Now()
