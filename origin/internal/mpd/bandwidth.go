@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"net/http"
 
 	"weir/internal/cmaf"
 	"weir/internal/media"
+	"weir/internal/web"
 )
 
 const (
@@ -36,10 +38,30 @@ func (d *document) bandwidth(r *representation) int64 {
 	return min(math.MaxUint32, max(1, r.variant.Bandwidth/4, r.variant.Bandwidth-audio))
 }
 
-// peak returns the highest bit rate of some segments from all over a run, in whole kbit/s. It reads them once for each
-// init segment, so that the rate does not change with every version.
+// A rateKey names the segments that a bit rate was measured in.
+type rateKey struct {
+	initKey
+	first media.Place
+	count int
+}
+
+// measured returns the segments of a run that tell its bit rate. That of a span or a video depends on those alone. That of
+// a schedule's window is kept for its init segment, so that it does not change with every version.
+func measured(title string, t *track, r *run) (rateKey, []media.Segment) {
+	key, list := rateKey{initKey: initKey{title, t.Track, r.segments[0].Init.Place}}, r.segments
+	if t.Live != nil {
+		return key, list
+	}
+	if !t.Ended { // a start-over grows
+		list = list[:min(samples, len(list))]
+	}
+	key.first, key.count = list[0].Where(), len(list)
+	return key, list
+}
+
+// peak returns the highest bit rate of some segments from all over a run, in whole kbit/s.
 func (x *inits) peak(ctx context.Context, sel media.Selection, t *track, r *run) (int64, error) {
-	key, list := initKey{sel.Title, t.Track, r.segments[0].Init.Place}, r.segments
+	key, list := measured(sel.Title, t, r)
 	x.mu.Lock()
 	peak := x.rates[key]
 	x.mu.Unlock()
@@ -52,7 +74,9 @@ func (x *inits) peak(ctx context.Context, sel media.Selection, t *track, r *run)
 			continue
 		}
 		size, err := sizeOf(ctx, sel.Whole, t.Track, s)
-		if err != nil {
+		if status := web.StatusOf(err); err != nil && (status == http.StatusNotFound || status == http.StatusGone) {
+			continue // a lost segment fails the request for it, and not the whole title
+		} else if err != nil {
 			return 0, fmt.Errorf("measure %s/%s/%s: %w", sel.Title, t.Track, s.Name(), err)
 		}
 		// The boxes of a very short segment are no peak.
@@ -61,7 +85,7 @@ func (x *inits) peak(ctx context.Context, sel media.Selection, t *track, r *run)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.rates == nil || len(x.rates) >= maxInits {
-		x.rates = map[initKey]int64{}
+		x.rates = map[rateKey]int64{}
 	}
 	x.rates[key] = min(peak, math.MaxUint32)
 	return x.rates[key], nil

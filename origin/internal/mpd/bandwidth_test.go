@@ -2,6 +2,7 @@ package mpd
 
 import (
 	"testing"
+	"time"
 
 	"weir/internal/cmaf"
 	"weir/internal/media"
@@ -17,4 +18,29 @@ func TestVideoAndTheLowestAudioHaveTheBandwidthOfTheVariant(t *testing.T) {
 	if got := d.bandwidth(&representation{track: video}); got != 836_000 {
 		t.Errorf("got %d, want 836000", got)
 	}
+}
+
+// Both origins of a pair state the same rate for a span, whichever spans their viewers have requested before.
+func TestASpanHasItsOwnAudioRate(t *testing.T) {
+	x := newTitle(t, simple(), 20, func(_ *media.Listing, s *media.Segment) {
+		if s.Size = 500; s.Number >= 10 { // silence, then sound
+			s.Size = 32_000
+		}
+	})
+	all := x.listings["a"].Segments.(media.Slice)
+	span := func(from, to int) string {
+		for _, track := range x.Tracks() {
+			x.listings[track] = &media.Listing{Track: track, Target: 2 * time.Second, Ended: true, Segments: all[from:to]}
+		}
+		return x.text(t, Index)
+	}
+	says(t, span(0, 10), `id="a" bandwidth="2000"`)
+	says(t, span(10, 20), `id="a" bandwidth="128000"`)
+}
+
+// A recording that has lost a segment still has an MPD.
+func TestALostSegmentIsNotMeasured(t *testing.T) {
+	x := newTitle(t, simple(), 5, nil)
+	x.lost = "e-2.m4s"
+	says(t, x.text(t, Index), `id="a" bandwidth=`)
 }

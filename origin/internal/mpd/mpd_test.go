@@ -24,6 +24,7 @@ type title struct {
 	listings  map[string]*media.Listing
 	sources   map[bool]*bench.Source // by whether it is audio
 	scheme    media.Scheme
+	lost      string // the name of a segment that it lists and lacks
 	manifests Manifests
 	opened    atomic.Int64
 }
@@ -72,7 +73,7 @@ func (x *title) Open(_ context.Context, track, name string) (media.File, error) 
 		return media.File{Body: web.Bytes(src.Init())}, nil
 	}
 	var n time.Duration
-	if _, err := fmt.Sscanf(name, "e-%d", &n); err != nil {
+	if _, err := fmt.Sscanf(name, "e-%d", &n); err != nil || name == x.lost {
 		return media.File{}, response.NoFile(name, time.Second)
 	}
 	return media.File{Body: web.Bytes(src.MP4(2*n*time.Second, 5))}, nil
@@ -93,6 +94,16 @@ func (x *title) Serve(ctx context.Context, req *web.Request) (*web.Response, err
 
 func (x *title) player(t *testing.T) *mpdtest.Player {
 	return &mpdtest.Player{T: t, From: x, Path: "/" + Index, Within: time.Millisecond}
+}
+
+// text returns an MPD without checking its segments.
+func (x *title) text(t *testing.T, name string) string {
+	t.Helper()
+	text, _, err := web.Fetch(t.Context(), x, &web.Request{Method: "GET", Path: "/" + name}, 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }
 
 func says(t *testing.T, text string, parts ...string) {

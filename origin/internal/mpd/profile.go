@@ -22,6 +22,7 @@ const (
 	dvbPeriods  = 64
 	dvbElements = 16 // sets of a period, and representations of a set
 	dvbDuration = 15 * time.Second
+	dvbShortest = 960 * time.Millisecond // of each segment but the last of a period
 )
 
 // dvbCodec matches H.264 Constrained Baseline, Main and High up to level 4.2, the main tier of H.265 Main and Main 10 up
@@ -35,6 +36,9 @@ func (d *document) fitsDVB() bool {
 		return false
 	}
 	for _, p := range d.periods {
+		if slices.ContainsFunc(p.lists, (*representation).hasShortSegment) {
+			return false
+		}
 		sets := d.setsOf(p)
 		for _, s := range sets {
 			fits := func(x *set) bool { return x.kind == s.kind && (x.main || x.kind == cmaf.Text) && d.setFitsDVB(x) }
@@ -56,6 +60,11 @@ func (d *document) setFitsDVB(s *set) bool {
 	return !slices.ContainsFunc(s.lists, func(r *representation) bool {
 		return len(r.format.tracks) > 1 || !dvbCodec.MatchString(r.format.lead.Codec) || s.kind == cmaf.Video && r.frameRate() == 0
 	})
+}
+
+// hasShortSegment reports whether a segment is too short for DVB, as one at a reconnect may be.
+func (r *representation) hasShortSegment() bool {
+	return slices.ContainsFunc(r.segments[:len(r.segments)-1], func(s media.Segment) bool { return s.Duration < dvbShortest })
 }
 
 // longest returns a duration that no segment exceeds: each is rounded to at most its target.

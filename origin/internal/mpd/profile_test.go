@@ -43,7 +43,29 @@ func TestTheProfileOfDVBIsClaimedOnlyWhereItIsMet(t *testing.T) {
 	f("only HDR", false, func(p *media.Presentation) { p.Variants[0].VideoRange = "HLG" }, nil)
 	f("open GOPs", false, func(p *media.Presentation) { p.Independent = false }, nil)
 	f("long segments", false, nil, func(l *media.Listing, _ *media.Segment) { l.Target = 15 * time.Second })
+	short := func(number uint64) func(*media.Listing, *media.Segment) {
+		return func(_ *media.Listing, s *media.Segment) {
+			if s.Number == number {
+				s.Duration = 400 * time.Millisecond
+			} else if s.Number > number {
+				s.Date = s.Date.Add(-1600 * time.Millisecond)
+			}
+		}
+	}
+	if text := unplayed(t, short(3)); strings.Contains(text, dvbProfiles) {
+		t.Errorf("a short segment:\n%s", text)
+	}
+	if text := unplayed(t, short(9)); !strings.Contains(text, dvbProfiles) {
+		t.Errorf("a short segment at the end:\n%s", text)
+	}
 	f("many periods", false, nil, func(_ *media.Listing, s *media.Segment) { s.Timeline = s.Number })
+}
+
+// unplayed returns the MPD of a title with ten segments, whose bytes need not fit it.
+func unplayed(t *testing.T, change func(*media.Listing, *media.Segment)) string {
+	p := simple()
+	p.Independent, p.Variants[0].FrameRate = true, 25
+	return newTitle(t, p, 10, change).text(t, Index)
 }
 
 func TestTheCodecsOfDVB(t *testing.T) {

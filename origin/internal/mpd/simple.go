@@ -26,7 +26,8 @@ type grid struct {
 // start returns the date of that slot.
 func (g *grid) start() time.Time { return time.Unix(0, 0).Add(time.Duration(g.first) * g.each) }
 
-// renderSimple returns the text of the simple MPD.
+// renderSimple returns the text of the simple MPD. It names the newest init segment, for viewers who begin now. The
+// others keep theirs, and need the period to keep its id: a timeline brings new parameter sets in its key frames.
 func (d *document) renderSimple() []byte {
 	p := *d.periods[len(d.periods)-1]
 	p.lists = slices.DeleteFunc(slices.Clone(p.lists), func(r *representation) bool { return r.kind == cmaf.Text })

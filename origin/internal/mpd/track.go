@@ -230,7 +230,7 @@ const maxInits = 1 << 14
 type inits struct {
 	mu    sync.Mutex // guards what follows
 	all   map[initKey]*format
-	rates map[initKey]int64
+	rates map[rateKey]int64
 }
 
 type initKey struct {

@@ -8,7 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"weir/bench"
+	"weir/internal/media"
 	"weir/internal/synctest"
 	"weir/origin"
 )
@@ -44,6 +47,22 @@ func TestAudioHasItsMeasuredBandwidth(t *testing.T) {
 			}
 		}
 		r.says(string(r.body("/live/c/index.m3u8")), `LANGUAGE="und"`)
+	})
+}
+
+// Both origins of a pair state the rate that was measured at ingest, also under encryption.
+func TestEncryptionKeepsTheBandwidthOfAudio(t *testing.T) {
+	scheme := media.Clear
+	inRig(t, encrypting(recorded, &scheme, keys{}, prometheus.NewRegistry()), &strings.Builder{}, func(r *rig) {
+		r.push(r.ladder(bench.FeedOptions{}), 10)
+		rates := func() string {
+			return fmt.Sprint(regexp.MustCompile(`bandwidth="\d+"`).FindAllString(string(r.body("/live/c/index.mpd")), 3)) // of the first period
+		}
+		clear := rates()
+		scheme = media.CENC
+		if encrypted := rates(); encrypted != clear {
+			t.Errorf("%s in the clear, and %s under cenc", clear, encrypted)
+		}
 	})
 }
 
