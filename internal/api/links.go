@@ -40,7 +40,8 @@ type LinkURLs struct {
 	HLS        string `json:"hls,omitempty"`         // The multivariant playlist. It is absent for a link to everything.
 	DASH       string `json:"dash,omitempty"`        // The MPD. It is absent for a link to everything.
 	SteadyHLS  string `json:"steady_hls,omitempty"`  // The multivariant playlist without low latency. Only a link to a channel has it.
-	SteadyDASH string `json:"steady_dash,omitempty"` // The MPD without low latency. Only a link to a channel has it.
+	SteadyDASH string `json:"steady_dash,omitempty"` // The MPD for televisions, without low latency. It is absent for a link to everything.
+	SimpleDASH string `json:"simple_dash,omitempty"` // The MPD for GStreamer, mpv and FFmpeg. Only a link to a channel has it, and it is a 404 while that is encrypted.
 	TSHLS      string `json:"ts_hls,omitempty"`      // The multivariant playlist of HLS in MPEG-TS, for apps and boxes. It is absent for a link to everything.
 	Player     string `json:"player,omitempty"`      // The player's page. It is absent while the player is off.
 	Embed      string `json:"embed,omitempty"`       // The src of an iframe. It is absent while the player is off, and for a link to everything.

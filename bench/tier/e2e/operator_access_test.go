@@ -73,6 +73,9 @@ func TestLinksAndChangesInChromium(t *testing.T) {
 			t.Errorf("the steady %s is %s", format, maskedText(url))
 		}
 	}
+	if url := p.Value("Simple DASH URL"); url != strings.Replace(p.Value("DASH URL"), "/index.", "/simple.", 1) {
+		t.Errorf("the simple DASH URL is %s", maskedText(url))
+	}
 	if url := p.Value("HLS in MPEG-TS URL"); url != strings.Replace(p.Value("HLS URL"), "/index.", "/ts.", 1) {
 		t.Errorf("the URL of HLS in MPEG-TS is %s", maskedText(url))
 	}

@@ -82,8 +82,8 @@ func TestLinksInACluster(t *testing.T) {
 	all := called[api.Link](t, e1, 201, "POST", api.LinksPath, `{"all": true, "subject": "dave"}`)
 	jwt := regexp.MustCompile(`eyJ[\w.-]+`)
 	if got, want := jwt.ReplaceAllString(strings.ReplaceAll(fmt.Sprint(*news.URLs, *all.URLs), "https://tv.example.com", ""), "T"),
-		"{/t/T/live/news/index.m3u8 /t/T/live/news/index.mpd /t/T/live/news/steady.m3u8 /t/T/live/news/steady.mpd /t/T/live/news/ts.m3u8 "+
-			"/play/live/news?token=T /embed/live/news?token=T /t/T/playlist.m3u} {     /play/?token=T  /t/T/playlist.m3u}"; got != want ||
+		"{/t/T/live/news/index.m3u8 /t/T/live/news/index.mpd /t/T/live/news/steady.m3u8 /t/T/live/news/steady.mpd /t/T/live/news/simple.mpd /t/T/live/news/ts.m3u8 "+
+			"/play/live/news?token=T /embed/live/news?token=T /t/T/playlist.m3u} {      /play/?token=T  /t/T/playlist.m3u}"; got != want ||
 		news.Expires.Sub(news.Made).Round(time.Minute) != time.Hour || news.Warning != "" {
 		t.Errorf("%+v has the URLs %s, want %s", news, got, want)
 	}

@@ -212,10 +212,10 @@ func linkURLs(n *api.Node, dir, signed string) *api.LinkURLs {
 	u := &api.LinkURLs{M3U: media + "/playlist.m3u"}
 	if dir != "" {
 		u.HLS, u.DASH = media+dir+"/index.m3u8", media+dir+"/index.mpd"
-		u.TSHLS = media + dir + "/ts.m3u8"
+		u.TSHLS, u.SteadyDASH = media+dir+"/ts.m3u8", media+dir+"/steady.mpd"
 	}
 	if strings.HasPrefix(dir, "/live/") {
-		u.SteadyHLS, u.SteadyDASH = media+dir+"/steady.m3u8", media+dir+"/steady.mpd"
+		u.SteadyHLS, u.SimpleDASH = media+dir+"/steady.m3u8", media+dir+"/simple.mpd"
 	}
 	if n.Player {
 		u.Player = site + "/play" + cmp.Or(dir, "/") + query

@@ -29,7 +29,8 @@ export function plainURLs(title?: Title): Schema<"LinkURLs"> {
     hls: dir && `${urls.viewers}${dir}/index.m3u8`,
     dash: dir && `${urls.viewers}${dir}/index.mpd`,
     steady_hls: live ? `${urls.viewers}${dir}/steady.m3u8` : "",
-    steady_dash: live ? `${urls.viewers}${dir}/steady.mpd` : "",
+    steady_dash: dir && `${urls.viewers}${dir}/steady.mpd`,
+    simple_dash: live ? `${urls.viewers}${dir}/simple.mpd` : "",
     ts_hls: dir && `${urls.viewers}${dir}/ts.m3u8`,
     player: player ? `${urls.viewers}/play${dir || "/"}` : "",
     embed: player && dir ? `${urls.viewers}/embed${dir}` : "",
@@ -38,11 +39,13 @@ export function plainURLs(title?: Title): Schema<"LinkURLs"> {
 }
 
 const dashHint = "It is for players that need DASH. Titles in MPEG-TS or with AES-128 have only HLS.";
+const steadyDashHint = "It is DASH for TVs, with their kind of subtitles and without low latency.";
+const simpleDashHint = "It is DASH for GStreamer, mpv and FFmpeg. An encrypted channel does not have it.";
 const lowLatencyHint = "It has low latency if the channel does, which needs a good connection.";
 const tsHint = "It is for VLC, mpv, Kodi, IPTV apps and boxes. Most players can play it.";
 const steadyHint = "It is for TVs and weak connections. Players stay a few segments behind, and stall less.";
 
-/** MediaFields shows the URLs for other players than weir's. Only a channel has the steady ones. */
+/** MediaFields shows the URLs for other players than weir's. Only a channel has steady HLS and simple DASH. */
 export function MediaFields({ urls }: { urls: Schema<"LinkURLs"> }) {
   const hlsHint = urls.steady_hls ? lowLatencyHint : "It is for Apple's devices, and for your own player.";
   return (
@@ -51,9 +54,8 @@ export function MediaFields({ urls }: { urls: Schema<"LinkURLs"> }) {
       {urls.steady_hls && <CopyField label="Steady HLS URL" value={urls.steady_hls} hint={steadyHint} />}
       {urls.ts_hls && <CopyField label="HLS in MPEG-TS URL" value={urls.ts_hls} hint={tsHint} />}
       {urls.dash && <CopyField label="DASH URL" value={urls.dash} hint={dashHint} />}
-      {urls.steady_dash && (
-        <CopyField label="Steady DASH URL" value={urls.steady_dash} hint="It is DASH without low latency, for TVs." />
-      )}
+      {urls.steady_dash && <CopyField label="Steady DASH URL" value={urls.steady_dash} hint={steadyDashHint} />}
+      {urls.simple_dash && <CopyField label="Simple DASH URL" value={urls.simple_dash} hint={simpleDashHint} />}
     </>
   );
 }
