@@ -272,7 +272,8 @@ func (c *channel) startRun(ctx context.Context, index int) *run {
 	f.mayCopy(c.Segment) // deciding now saves restarting the run
 	r := &run{index: index, feed: f, follower: x, ended: make(chan struct{}), began: time.Now()}
 	settings := c.settings(c.card.tools(c.env.tools, r), &f.in)
-	settings.Published, settings.Skip = c.published, x.toSplice // the run before has shown the video up to a splice
+	settings.Published, settings.Rank = c.toKeep(r.began), index
+	settings.Skip = x.toSplice // the run before has shown the video up to a splice
 	if late := seen.Sub(x.startDate()); late > c.mayRepeat(f) && late < maxGOP {
 		settings.Skip = late
 	}
@@ -327,6 +328,9 @@ func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first
 	defer c.mu.Unlock()
 	if c.next != r {
 		return nil, false
+	}
+	if c.holdsBack(r, h, list, date) {
+		return nil, true
 	}
 	if date.Before(c.publishedUntil().Add(-c.mayRepeat(r.feed) - 100*time.Millisecond)) {
 		// An input with more delay than the one on air never catches up, so after two segments the channel accepts the

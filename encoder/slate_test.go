@@ -2,8 +2,13 @@ package encoder
 
 import (
 	"bytes"
+	"context"
+	"encoding/json"
 	"errors"
 	"io"
+	"log/slog"
+	"net/http"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -12,7 +17,12 @@ import (
 	"weir/bench/tier"
 	"weir/encoder/input"
 	"weir/encoder/internal/fragment"
+	"weir/encoder/internal/output"
+	"weir/encoder/ladder"
 	"weir/internal/cmaf"
+	"weir/internal/seam"
+	"weir/internal/synctest"
+	"weir/internal/web"
 )
 
 // newestInit returns the init segment of a rendition's newest segment.
@@ -65,6 +75,67 @@ func TestTheSlateKeepsTheChannelsFormat(t *testing.T) {
 	f("clip", "slate:"+clip(t, "a.mp4", "V A -t 2 -preset ultrafast"), "copy", []string{"192p", "deu"}, nil)
 	f("copied top", "slate", "source 240p 90p", []string{"192p"}, []string{"90p", "deu"})
 	f("encoded", "slate", "144p 90p", nil, []string{"144p", "90p", "deu"})
+}
+
+// weir has restarted, and the publisher is not back yet. VLC would quit at a slate of another format, so that one waits.
+func TestAfterARestartASlateOfAnotherFormatWaits(t *testing.T) {
+	init, err := os.ReadFile("../origin/playout/testdata/video.init")
+	if err != nil {
+		t.Fatal(err)
+	}
+	tracks, err := cmaf.Split(init, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h, list := &fragment.Header{Init: init, Tracks: tracks}, []output.Rendition{{Name: "v", Kind: cmaf.Video}}
+	f := func(kind input.Kind, format string, age, want time.Duration) {
+		synctest.Test(t, func(t *testing.T) {
+			edge, _ := json.Marshal(seam.Edge{At: time.Hour, Date: time.Now().Add(-age), Format: format}) // its fields cannot fail
+			origin := web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+				return web.NewResponse(http.StatusOK, web.Bytes(edge)), nil
+			})
+			out, err := output.New(output.Options{Channel: "c", Ingest: []web.Handler{origin}, Segment: time.Second})
+			if err != nil {
+				t.Fatal(err)
+			}
+			go out.Run(t.Context())
+			synctest.Wait()
+			c := newChannel(Channel{Name: "c", Segment: time.Second, Inputs: []input.Input{{Text: "a"}, {Text: "b"}}}, &env{}, out, slog.New(slog.DiscardHandler))
+			c.began, c.sources[1].in.Kind = time.Now(), kind
+			first := fragment.Chunk{Start: fragment.Zero, Duration: time.Second, Key: true, Samples: 25}
+			r := &run{index: 1, plan: &ladder.Plan{Tracks: make([]ladder.Track, 1)}, feed: c.sources[1].feed, follower: newFollower(h, &clock{zero: c.began}, []fragment.Chunk{first}), from: fragment.Zero}
+			for c.next = r; c.current == nil && time.Since(c.began) < time.Minute; first.Start += time.Second {
+				if s, _ := c.air(r, h, list, &first); s == nil {
+					time.Sleep(time.Second)
+				}
+			}
+			if waited := time.Since(c.began); waited != want {
+				t.Errorf("input of kind %v, %v after the format %q: it waited for %v, want %v", kind, age, format, waited, want)
+			}
+		})
+	}
+	f(input.Slate, "other", time.Second, 20*time.Second)
+	f(input.Slate, "other", 55*time.Second, 6*time.Second)
+	f(input.Slate, seam.Format([][]byte{tracks[0].Init}), time.Second, 0)
+	f(input.Slate, "", time.Second, 0)
+	f(input.Publish, "other", time.Second, 0)
+}
+
+// A publisher who returns the next day with a smaller picture is not scaled up.
+func TestALongOutageFreesTheFormat(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	h.set(h.channel("test:160x90", "90p"))
+	h.publishes("90p", 1)
+	h.e.mu.Lock()
+	c := h.e.channels["c"]
+	h.e.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	last := c.out.Published()
+	if soon, late := c.toKeep(last.Add(time.Second)), c.toKeep(last.Add(time.Hour)); soon.Model == nil || late.Model != nil || late.Height != 90 {
+		t.Errorf("it keeps %+v after a second, and %+v after an hour", soon, late)
+	}
 }
 
 // A slate that is on air for hours has no hole and no overlap, and its audio stays with its video.

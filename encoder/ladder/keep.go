@@ -138,7 +138,7 @@ func (p *plan) keepVideo() {
 	p.notes = nil // they are about the video that was planned
 	p.note("the source has %dx%d, and is scaled to the %dx%d that viewers play: stop and start the channel to change that", video.Width, video.Height, top.width, top.height)
 	if was.Tracks[0].Copied {
-		p.note("the top of the ladder is encoded while this source is on air, which takes two to three times the processor time")
+		p.note("the top of the ladder is encoded while this source is on air, which takes far more processor time")
 	}
 }
 

@@ -49,7 +49,7 @@ func TestALadderKeepsItsRenditions(t *testing.T) {
 	f(0, 640, 360, 25, "640x360@25 360p* 240p 160p", "")
 	f(0, 1280, 720, 25, "1280x720@25 720p* 480p 360p 240p 160p", "")
 	f(1, 640, 480, 15, "1280x720@25 720p 480p 360p 240p 160p", "has 640x480, and is scaled to the 1280x720")
-	f(1, 640, 360, 25, "1280x720@25 720p 480p 360p 240p 160p", "three times the processor time")
+	f(1, 640, 360, 25, "1280x720@25 720p 480p 360p 240p 160p", "more processor time")
 	f(2, 1920, 1080, 25, "1280x720@25 720p 480p 360p 240p 160p", "")
 	f(0, 1280, 720, 25, "1280x720@25 720p* 480p 360p 240p 160p", "")
 }
