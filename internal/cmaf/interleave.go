@@ -2,56 +2,107 @@ package cmaf
 
 import (
 	"errors"
+	"slices"
+
+	"github.com/Eyevinn/mp4ff/mp4"
 )
 
-// Interleave joins pieces of a file after [Member.Move], and keeps the sum of their sizes. The first fragment of each track
-// becomes part of one fragment, so that a player which seeks to that finds all tracks. Any further ones follow it.
+// Interleave joins pieces of a file after [Member.Move] into one fragment, and keeps the sum of their sizes. So a player
+// that seeks to it finds all tracks: FFmpeg then skips fragments that no index has. Those that cannot continue the
+// first of their track follow it nevertheless.
 func Interleave(pieces [][]byte) ([]byte, error) {
 	if len(pieces) == 1 {
 		return pieces[0], nil
 	}
-	var joined []mergeable
-	var rest [][]byte
-	size, seen := 0, map[uint32]bool{}
+	tracks, rest, err := gather(pieces)
+	if err != nil {
+		return nil, err
+	}
+	size := 0
 	for _, p := range pieces {
 		size += len(p)
-		f, err := firstOf(p)
-		if err != nil {
-			return nil, err
+	}
+	moof := func() []byte {
+		boxes := [][]byte{tracks[0][0].header}
+		for _, list := range tracks {
+			boxes = append(boxes, joinRuns(list))
 		}
-		if !seen[f.track] {
-			seen[f.track], joined = true, append(joined, f)
-			p = p[f.before+len(f.media):]
-		}
-		rest = append(rest, p)
+		return boxOf("moof", boxes...)
 	}
-	out := append(make([]byte, 0, size), "\x00\x00\x00\x00moof"...)
-	out = append(out, joined[0].header...)
-	mediaAt, padding := len(out)+8, size-len(out)-8
-	for _, f := range joined {
-		mediaAt += len(f.tracks)
+	mdat := len(moof())
+	at := mdat + 8
+	for _, f := range slices.Concat(tracks...) {
+		moveData(f.tracks, at-f.before)
+		at += len(f.media)
 	}
-	for _, f := range joined {
-		moveData(f.tracks, mediaAt-f.before)
-		out = append(out, f.tracks...)
-		mediaAt += len(f.media)
-		padding -= len(f.tracks) + len(f.media)
-	}
-	be.PutUint32(out, uint32(len(out)))
-	mdat := len(out)
-	out = append(out, "\x00\x00\x00\x00mdat"...)
-	for _, f := range joined {
+	out := append(make([]byte, 0, size), moof()...)
+	out = append(be.AppendUint32(out, uint32(size-len(rest)-mdat)), "mdat"...)
+	for _, f := range slices.Concat(tracks...) {
 		out = append(out, f.media...)
 	}
-	for _, p := range rest {
-		padding -= len(p)
+	return append(out[:size-len(rest)], rest...), nil // the headers that were saved are padding
+}
+
+// gather returns the fragments that can be joined by their tracks, and the bytes of all others.
+func gather(pieces [][]byte) (tracks [][]mergeable, rest []byte, _ error) {
+	broken := map[uint32]bool{}
+	for _, p := range pieces {
+		for len(p) > 0 {
+			f, err := firstOf(p)
+			if err != nil {
+				return nil, nil, err
+			}
+			size := f.before + len(f.media)
+			switch i := slices.IndexFunc(tracks, func(list []mergeable) bool { return list[0].track == f.track }); {
+			case i < 0:
+				tracks = append(tracks, []mergeable{f})
+			case !broken[f.track] && f.continues(&tracks[i][0]):
+				tracks[i] = append(tracks[i], f)
+			default:
+				broken[f.track], rest = true, append(rest, p[:size]...)
+			}
+			p = p[size:]
+		}
 	}
-	out = append(out, make([]byte, padding)...)
-	be.PutUint32(out[mdat:], uint32(len(out)-mdat))
-	for _, p := range rest {
-		out = append(out, p...)
+	return tracks, rest, nil
+}
+
+// joinRuns returns the trafs of the first fragment, with the runs of the others after its own.
+func joinRuns(list []mergeable) []byte {
+	if len(list) == 1 {
+		return list[0].tracks
 	}
-	return out, nil
+	boxes := [][]byte{list[0].tracks[8:]}
+	for _, f := range list[1:] {
+		inside(f.tracks, []string{"traf", "trun"}, func(p []byte) { boxes = append(boxes, boxOf("trun", p)) })
+	}
+	return boxOf("traf", boxes...)
+}
+
+// continues reports whether the runs of a fragment mean the same in the traf of the first one.
+func (f *mergeable) continues(first *mergeable) bool {
+	own, other := f.defaults(), first.defaults()
+	ok := own != nil && other != nil
+	inside(f.tracks, []string{"traf", "trun"}, func(p []byte) {
+		const duration, size, flags = 1, 2, 4 // that its samples have
+		ok = ok && len(p) >= 12 && p[3]&1 != 0 &&
+			(p[2]&duration != 0 || own.DefaultSampleDuration == other.DefaultSampleDuration) &&
+			(p[2]&size != 0 || own.DefaultSampleSize == other.DefaultSampleSize) &&
+			(p[2]&flags != 0 || own.DefaultSampleFlags == other.DefaultSampleFlags)
+	})
+	return ok && own.HasDefaultSampleFlags() == other.HasDefaultSampleFlags()
+}
+
+// defaults returns the header of the fragment's traf; nil: it has several.
+func (f *mergeable) defaults() (header *mp4.TfhdBox) {
+	if len(f.tracks) < 8 || int(be.Uint32(f.tracks)) != len(f.tracks) {
+		return nil
+	}
+	inside(f.tracks, []string{"traf", "tfhd"}, func(p []byte) {
+		decoded, _ := decodeConfig(box{name: "tfhd", body: p}) // nil if it is damaged
+		header, _ = decoded.(*mp4.TfhdBox)
+	})
+	return header
 }
 
 // A mergeable is a moof and an mdat.
@@ -93,6 +144,9 @@ func firstOf(piece []byte) (f mergeable, _ error) {
 			f.track = be.Uint32(p[4:])
 		}
 	})
+	if err == nil && f.header == nil {
+		err = errNotFirst
+	}
 	return f, err
 }
 

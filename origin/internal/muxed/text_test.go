@@ -177,3 +177,19 @@ func TestTheNewFilesDoNotPassThroughACache(t *testing.T) {
 		t.Errorf("catch-up is %d", resp.Status)
 	}
 }
+
+// weir's own videos have several segments of audio for one of video. A player that seeks misses none of them.
+func TestASeekFindsAllAudioOfASegment(t *testing.T) {
+	f := encode(t, withAudio)
+	run(t, f.dir, "ffmpeg -nostdin -v error -f lavfi -i sine=r=48000:d=4 -hls_time 0.33 -hls_playlist_type vod"+mp4+" -f hls 1/index.m3u8")
+	_, p := get(t, f.viewers(), progressive.File)
+	_, times := play(t, p, "-ss 2.3")
+	for i, at := range times[1] {
+		if at > 30+i*22 {
+			t.Fatalf("the audio is at %v", times[1])
+		}
+	}
+	if len(times[0]) < 17 || len(times[1]) < 75 {
+		t.Errorf("%d frames of video and %d of audio", len(times[0]), len(times[1]))
+	}
+}
