@@ -256,6 +256,7 @@ func TestASlotIsNotAwaitedFromASilentOrigin(t *testing.T) {
 		if g := get(t, e, "/live/news/hd/slot-1-2-3.m4s"); g.Status != 200 || time.Since(began) > 5*time.Second {
 			t.Errorf("%d after %v", g.Status, time.Since(began))
 		}
+		wait(30 * time.Second) // for the check of the silent one
 	})
 }
 
