@@ -89,6 +89,7 @@ var paths = map[string][]tier.Name{
 	"internal/metric":      {deploy},
 	"internal/mpegts":      {encoder, origin},
 	"internal/scte35":      {encoder, origin},
+	"internal/seam":        {encoder, origin},
 	"internal/seglog":      {origin},
 	"internal/spill":       {origin, edge},
 	"internal/spool":       {wire, origin, edge},

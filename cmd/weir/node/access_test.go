@@ -144,7 +144,14 @@ func TestLinksWithoutTokensArePlain(t *testing.T) {
 	c.Admin.Tokens = namedTokens()
 	e := startEdge(t, c)
 	site := "http://" + e.Addrs().Viewers
-	if l := called[api.Link](t, e, 200, "POST", api.LinksPath, `{"video": "sintel"}`); l.ID != "" || *l.URLs != (api.LinkURLs{HLS: site + "/vod/sintel/index.m3u8", DASH: site + "/vod/sintel/index.mpd", M3U: site + "/playlist.m3u"}) {
+	want := api.LinkURLs{
+		HLS:        site + "/vod/sintel/index.m3u8",
+		DASH:       site + "/vod/sintel/index.mpd",
+		SteadyDASH: site + "/vod/sintel/steady.mpd",
+		TSHLS:      site + "/vod/sintel/ts.m3u8",
+		M3U:        site + "/playlist.m3u",
+	}
+	if l := called[api.Link](t, e, 200, "POST", api.LinksPath, `{"video": "sintel"}`); l.ID != "" || *l.URLs != want {
 		t.Errorf("%+v", l.URLs)
 	}
 }
