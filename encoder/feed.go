@@ -197,7 +197,7 @@ func (f *feed) add(h *fragment.Header, c fragment.Chunk) {
 		f.buffer, f.gops = &gopBuffer{header: h, keep: f.keep}, gopStats{}
 	} else if c.Splice && f.isOnGrid() {
 		f.endFollowers() // only a new encoder makes a key frame here
-		f.buffer = &gopBuffer{header: h, keep: f.keep}
+		f.buffer.clear()
 	}
 	if c.Track == max(0, h.Video()) {
 		f.last = now

@@ -21,11 +21,18 @@ type gopBuffer struct {
 // maxGOP bounds the buffer when no further key frame arrives.
 const maxGOP = 30 * time.Second
 
+// clear drops all chunks. The clock goes on, so those that follow are dated without a jump.
+func (g *gopBuffer) clear() {
+	g.chunks = nil
+	g.keys = nil
+	g.bytes = 0
+}
+
 // add appends a chunk, and drops the GOPs that are no longer needed.
 func (g *gopBuffer) add(c fragment.Chunk) {
 	begins := c.Track == max(0, g.header.Video()) && c.Key // true for every chunk of an audio-only input
 	if len(g.keys) == 1 && (c.End()-g.chunks[0].Start > maxGOP || g.bytes+len(c.Bytes) > maxBehind) {
-		g.chunks, g.keys, g.bytes = nil, nil, 0
+		g.clear()
 	}
 	if begins {
 		g.keys = append(g.keys, len(g.chunks))

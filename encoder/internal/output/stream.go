@@ -60,9 +60,14 @@ func (s *Stream) Write(c fragment.Chunk) bool {
 	if s.o.stream != s {
 		return false
 	}
-	if !s.admits(&c) {
-		return true
+	if s.place.begun[c.Track] || s.join(&c) {
+		s.take(c)
 	}
+	return true
+}
+
+// take writes a chunk, or holds it until the leading track has caught up.
+func (s *Stream) take(c fragment.Chunk) {
 	if s.waits(&c) {
 		s.held = append(s.held, c)
 	} else {
@@ -71,7 +76,6 @@ func (s *Stream) Write(c fragment.Chunk) bool {
 	if c.Track == s.leader || len(s.held) > maxHeld {
 		s.release(len(s.held) > maxHeld)
 	}
-	return true
 }
 
 // waits reports whether the leading track has yet to say if a segment starts with the chunk. FFmpeg writes a key

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -32,6 +33,7 @@ type place struct {
 	format    string          // as [seam.Format] returns it
 	taken     bool            // its first chunk has decided the rest
 	continues bool            // it needs no discontinuity
+	abuts     bool            // its leading track goes on without a hole
 	later     time.Duration   // how far the channel's media times are ahead of the stream's
 	after     time.Duration   // where the channel's media ended before it
 	follows   time.Time       // see [Stream.Follows]
@@ -143,8 +145,12 @@ func (s *Stream) takePlace(first *fragment.Chunk) {
 		hole = min(hole, max(0, date.Sub(p.follows))+catchUp)
 	}
 	p.later = (edge.At + hole - first.Start).Round(time.Millisecond) // subtitles have no finer times
-	if end, ok := s.abuts(); ok && p.continues && date.Sub(edge.Date) < end-edge.At+frame {
-		p.later = end - first.Start
+	if end, ok := s.abuts(); ok && p.continues {
+		// Where no frame is missing, as at an ad break, viewers get no still picture for the sake of the dates.
+		p.abuts = date.Sub(edge.Date) < end-edge.At+frame || date.Sub(p.follows).Abs() < frame
+		if p.abuts {
+			p.later = end - first.Start
+		}
 	}
 	switch zero := edge.Date.Add(p.later - edge.At); {
 	case p.continues:
@@ -171,16 +177,19 @@ func (s *Stream) abuts() (end time.Duration, ok bool) {
 	return end, end > 0
 }
 
-// admits reports whether a chunk is published, and may change it.
-func (s *Stream) admits(c *fragment.Chunk) bool {
+// join fits the first chunk of a track to what its renditions have published, and reports whether any of it is left.
+func (s *Stream) join(c *fragment.Chunk) bool {
 	if !s.place.taken {
 		s.takePlace(c)
 	}
 	p, track := &s.place, &s.header.Tracks[c.Track]
 	switch {
-	case p.begun[c.Track] || p.after == 0:
-	case track.Kind == cmaf.Audio && c.Track != s.leader && !s.trim(c):
-		return false
+	case p.after == 0:
+	case track.Kind == cmaf.Audio && c.Track != s.leader:
+		if !s.trim(c) {
+			return false
+		}
+		s.pad(c)
 	case track.Kind == cmaf.Video && p.continues: // players that keep their first init segment need the new parameter sets
 		var x cmaf.Retimer
 		if _, err := x.Read(track.Init, c.Bytes); err == nil {
@@ -194,11 +203,7 @@ func (s *Stream) admits(c *fragment.Chunk) bool {
 // trim removes the frames of audio that would overlap the past of their renditions, and reports whether any are left. Audio
 // that then begins within a frame of its past is moved there, which spares it a segment for that hole.
 func (s *Stream) trim(c *fragment.Chunk) bool {
-	var end time.Duration
-	p := &s.place
-	for _, r := range s.tracks[c.Track] {
-		end = max(end, cmp.Or(r.end, p.after))
-	}
+	p, end := &s.place, s.endOf(c.Track)
 	each := max(1, c.Duration/time.Duration(max(1, c.Samples)))
 	over := end - c.Start - p.later
 	if p.continues {
@@ -217,6 +222,46 @@ func (s *Stream) trim(c *fragment.Chunk) bool {
 		p.nudges[c.Track] = -hole
 	}
 	return true
+}
+
+// endOf returns the channel's media time at which the renditions of a track have ended before the stream.
+func (s *Stream) endOf(track int) (end time.Duration) {
+	for _, r := range s.tracks[track] {
+		end = max(end, cmp.Or(r.end, s.place.after))
+	}
+	return end
+}
+
+// pad writes silence before the first chunk of audio, if that leaves a short hole and the video leaves none. An origin
+// would fill the hole with a segment that the video does not have.
+func (s *Stream) pad(first *fragment.Chunk) {
+	p, track := &s.place, &s.header.Tracks[first.Track]
+	from := s.endOf(first.Track) - p.later - p.nudges[first.Track]
+	hole := first.Start - from
+	if !p.abuts || hole <= 0 || hole > s.o.opts.Segment/2 {
+		return
+	}
+	silence, err := silenceBefore(first, hole, track)
+	if err != nil {
+		s.o.targets[0].fail(fmt.Errorf("filling a hole in the audio: %w", err))
+		return
+	}
+	s.take(silence)
+}
+
+// silenceBefore returns a chunk of that duration, which ends where another one starts.
+func silenceBefore(next *fragment.Chunk, d time.Duration, track *cmaf.Single) (c fragment.Chunk, _ error) {
+	filler, err := seam.NewFiller(track.Init, next.Bytes)
+	if err != nil {
+		return c, err
+	}
+	c = fragment.Chunk{Track: next.Track, Start: next.Start - d, Duration: d, Key: true}
+	pieces, err := filler.Segments(media.TicksOf(c.Start, track.Timescale), media.TicksOf(next.Start, track.Timescale), 1)
+	if err != nil {
+		return c, err
+	}
+	c.Bytes = pieces[0]
+	return c, nil
 }
 
 // ticks returns how far the channel's media times are ahead of those of a track of the stream.

@@ -35,6 +35,7 @@ type publisher struct {
 	early    time.Duration // by how much its first frame is dated before it arrives
 	slow     time.Duration // by how much its clock falls behind in each chunk of 200 ms
 	outlasts bool          // its last frame of audio ends after the video, as an encoder's does
+	lacks    int64         // so many frames of audio at its end
 	follows  time.Time     // as in [Stream.Follows]
 }
 
@@ -80,6 +81,9 @@ func (p publisher) send(t *testing.T, out *Output, lasts time.Duration) time.Tim
 			var over int64
 			if p.outlasts && track.Kind == cmaf.Audio {
 				over = each - 1
+			}
+			if until == lasts && track.Kind == cmaf.Audio {
+				over -= p.lacks * each
 			}
 			base, frames := media.TicksOf(fragment.Zero, track.Timescale)+sent[i]*each, []cmaf.Frame(nil)
 			for ; (sent[i]+1)*each <= over+media.TicksOf(until, track.Timescale); sent[i]++ {
@@ -402,6 +406,21 @@ func TestStreamsThatAbutKeepTheDatesTrue(t *testing.T) {
 	})
 }
 
+// At an ad break no frame is missing, so viewers get no still picture, however far the dates lag. The audio of the
+// encoder that ends there falls short, and needs no segment for that.
+func TestAnAdBreakGetsNoFill(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStation(t, origin.Options{})
+		out, _ := s.encoder("")
+		publisher{name: 'a', slow: 40 * time.Millisecond, lacks: 4}.send(t, out, 9*time.Second)
+		publisher{name: 'b', follows: time.Now()}.send(t, out, 6*time.Second)
+		s.judge(1, "ab")
+		if video, audio := s.segments("video"), s.segments("audio"); len(video) != 8 || len(audio) != 8 {
+			t.Errorf("%d segments of video and %d of audio, want 8 of each", len(video), len(audio))
+		}
+	})
+}
+
 // The clock of a source is slow, so its dates lag. Viewers miss nothing when the standby takes over, and must not get a
 // still picture for that lag.
 func TestDriftIsNoHole(t *testing.T) {
@@ -409,7 +428,7 @@ func TestDriftIsNoHole(t *testing.T) {
 		s := newStation(t, origin.Options{})
 		out, _ := s.encoder("")
 		publisher{name: 'a', slow: 40 * time.Millisecond}.send(t, out, 40*time.Second)
-		publisher{name: 'b', follows: time.Now()}.send(t, out, 4*time.Second)
+		publisher{name: 'b', follows: time.Now().Add(200 * time.Millisecond)}.send(t, out, 4*time.Second)
 		s.judge(1, "ab")
 		var still time.Duration
 		for _, x := range s.segments("video") {
@@ -566,8 +585,9 @@ func TestFailoverOfAPairContinuesTheTimeline(t *testing.T) {
 			var sending sync.WaitGroup
 			main, end := leader.encoder("main")
 			sending.Go(func() {
+				// The leader falls silent between two chunks, so the follower has as much of each rendition.
+				time.AfterFunc(20900*time.Millisecond, func() { cut.Store(true) })
 				publisher{name: 'a'}.send(t, main, 21*time.Second)
-				cut.Store(true)
 				end()
 				leader.stop()
 			})
