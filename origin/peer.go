@@ -161,7 +161,8 @@ func (e linked) View(ctx context.Context, req *web.Request) (*web.Response, erro
 	if err := e.o.link.Await(ctx); err != nil {
 		return nil, err
 	}
-	if progressive.IsOptional(req.Path) { // the peer would hold all of it in memory, and edges have another way
+	compares := req.Method == http.MethodHead && isSpanFile(req.Path)
+	if progressive.IsOptional(req.Path) && !compares { // the peer would hold all of it in memory, and edges have another way
 		return response.Status(http.StatusNotFound, "no_such_file", "each origin makes this file itself", response.Soon), nil
 	}
 	_, resp, err := e.o.answerAlone(ctx, req, true)

@@ -100,6 +100,10 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 	if (kind == response.MediaPlaylist || kind == response.MPD || progressive.IsChunk(req.Path) || isSlot) && c != nil && !past && req.Method == http.MethodGet { // edges probe by HEAD
 		c.role.Audience.Add()
 	}
+	if err == nil && c != nil && isSpanFile(req.Path) && o.peerHasOther(ctx, c, req, resp) {
+		resp.Close() // an edge then sends the span as a stream, with all that either origin has
+		return kind, response.Status(http.StatusUnprocessableEntity, "no_length", "the other origin has recorded other parts of the span", response.Soon), nil
+	}
 	if list && !past && !forwarded && isOffAir(c, resp, err) {
 		resp, err = o.orPeers(ctx, req, resp, err)
 		return kind, resp, err
@@ -116,6 +120,26 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 		return kind, theirs, nil
 	}
 	return kind, resp, err
+}
+
+// isSpanFile reports whether a path is that of a finished span as one file.
+func isSpanFile(path string) bool {
+	return strings.HasPrefix(path, "/live/") && progressive.IsOptional(path)
+}
+
+// peerHasOther reports whether this origin may lack parts of a span, and the peer's file of it differs from its own. A
+// request that goes on with a file keeps that.
+func (o *Origin) peerHasOther(ctx context.Context, c *channel, req *web.Request, own *web.Response) bool {
+	tag := own.Get("ETag")
+	if tag == "" || tag == req.Header.Get("If-Range") || !o.lostPast(c, req.Path) || !o.link.PeerRecords() {
+		return false
+	}
+	theirs := o.link.Forward(ctx, &web.Request{Method: http.MethodHead, Path: req.Path})
+	if theirs == nil {
+		return false
+	}
+	defer theirs.Close()
+	return theirs.Get("ETag") != tag
 }
 
 // isOffAir reports whether a response says that the origin has no live playlists of c, which may be nil.

@@ -2,6 +2,7 @@ package pair_test
 
 import (
 	"errors"
+	"net/http"
 	"strings"
 	"syscall"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"weir/bench"
 	"weir/bench/tier"
 	"weir/internal/disk/disktest"
+	"weir/internal/progressive"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/playlist"
@@ -343,6 +345,9 @@ func TestAnOriginThatLacksRoomAnswersWithThePeersDVR(t *testing.T) {
 			is(t, "viewers of the recent past that B passed on", w.b.metric("weir_origin_peer_forwarded_total"), 0)
 			span := playlist.Span{Start: began, End: began.Add(290 * time.Second)}.String() + "/hi/index.m3u8"
 			is(t, "B has all", w.b.playsAll(span, "hi") == 144, !both)
+			// The file would lack its start, so edges are told to send a stream.
+			status, _ := w.b.get("/live/c/" + strings.Replace(span, "index.m3u8", progressive.Whole, 1))
+			is(t, "B refuses the span as a file", status == http.StatusUnprocessableEntity, !both)
 		})
 	}
 }
@@ -465,6 +470,9 @@ func TestAHoleInTheDVRIsRememberedOverARestart(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		is(t, "gaps", w.b.count(dvr, "#EXT-X-GAP"), 0)
 		w.same(dvr)
+		recent := playlist.Span{Start: time.Now().Add(-40 * time.Second), End: time.Now().Add(-20 * time.Second)}
+		status, _ := w.b.get("/live/c/" + recent.String() + "/hi/" + progressive.Whole)
+		is(t, "B's file of a span that both have", status, http.StatusOK)
 	})
 }
 
