@@ -29,21 +29,27 @@ func (i *Init) Format() string {
 
 // Neutral returns a copy of an init segment without what describes only its own programme: dates, durations, languages,
 // names and bit rates. Where two copies are equal, one serves the segments of both.
-func Neutral(init []byte) []byte { return neutral(nil, init, 0) }
+func Neutral(init []byte) []byte { return cleaner{}.boxes(nil, init, 0) }
 
-// neutral appends neutral copies of the boxes in p, which lie so deep within others.
-func neutral(out, p []byte, depth int) []byte {
+// Plain is [Neutral], but keeps the languages. Two runs of an encoder with the same settings have the same copy.
+func Plain(init []byte) []byte { return cleaner{keepsLanguage: true}.boxes(nil, init, 0) }
+
+// A cleaner copies an init segment without what does not concern a decoder.
+type cleaner struct{ keepsLanguage bool }
+
+// boxes appends clean copies of the boxes in p, which lie so deep within others.
+func (c cleaner) boxes(out, p []byte, depth int) []byte {
 	const deepest = 8 // moov, trak, mdia, minf, stbl, stsd, the sample entry and its boxes
 	boxes(p, "", func(box, body []byte) {
 		name, start := string(box[4:8]), len(out)
-		if slices.Contains([]string{"free", "skip", "udta", "meta", "elng", "mehd", "btrt"}, name) {
+		if slices.Contains([]string{"free", "skip", "udta", "meta", "mehd", "btrt"}, name) || name == "elng" && !c.keepsLanguage {
 			return
 		}
 		out = append(out, box[:8]...)
 		if own, nests := ownBytes(name, body); nests && own <= len(body) && depth < deepest {
-			out = neutral(append(out, body[:own]...), body[own:], depth+1)
+			out = c.boxes(append(out, body[:own]...), body[own:], depth+1)
 		} else {
-			out = append(out, neutralFields(name, slices.Clone(body))...)
+			out = append(out, c.fields(name, slices.Clone(body))...)
 		}
 		be.PutUint32(out[start:], uint32(len(out)-start))
 	})
@@ -65,8 +71,8 @@ func ownBytes(name string, body []byte) (n int, nests bool) {
 	return 0, false
 }
 
-// neutralFields clears what [Neutral] leaves out in the body of a box, in place.
-func neutralFields(name string, body []byte) []byte {
+// fields clears what the copy leaves out in the body of a box, in place.
+func (c cleaner) fields(name string, body []byte) []byte {
 	f := fields{p: body}
 	version, _ := f.full()
 	wide := 4 + 4*int(version&1) // the bytes of a date or a duration
@@ -75,7 +81,7 @@ func neutralFields(name string, body []byte) []byte {
 		clear(f.take(2 * wide))
 		f.skip(4)
 		clear(f.take(wide))
-		if name == "mdhd" {
+		if name == "mdhd" && !c.keepsLanguage {
 			copy(f.take(2), "\x55\xc4") // und
 		}
 	case "tkhd": // 8.3.2

@@ -37,6 +37,10 @@ func TestWhatMakesAnotherInitSegmentAndAnotherFormat(t *testing.T) {
 		if got := bytes.Equal(Neutral(was), Neutral(is)); got != sameInit {
 			t.Errorf("%s, byte %d of %s: the same init segment: %v", file, at, box, got)
 		}
+		isLanguage := box == "mdhd" && at == 21
+		if got := bytes.Equal(Plain(was), Plain(is)); got != (sameInit && !isLanguage) {
+			t.Errorf("%s, byte %d of %s: the same plain init segment: %v", file, at, box, got)
+		}
 		if got := formatOf(t, was) == formatOf(t, Neutral(is)); got != sameFormat {
 			t.Errorf("%s, byte %d of %s: the same format: %v", file, at, box, got)
 		}

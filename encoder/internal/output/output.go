@@ -153,13 +153,13 @@ func (o *Output) Begin(h *fragment.Header, list []Rendition, at time.Time, exact
 			continue
 		}
 		// Segments go by another name where they need another init segment: an origin takes those that have not been
-		// listed yet for more of the same.
-		if init := h.Tracks[r.Track].Init; !bytes.Equal(init, r.init) {
+		// listed yet for more of the same. Another init segment also begins a period in DASH, so only its plain form counts.
+		if init := cmaf.Plain(h.Tracks[r.Track].Init); !bytes.Equal(init, r.init) {
 			r.init, r.series = init, fmt.Sprintf("%d-%d", o.number, o.streams) // a stream may end without a segment
 			r.initName = fmt.Sprintf("init-%s.mp4", r.series)
 		}
 		s.tracks[r.Track] = append(s.tracks[r.Track], r)
-		r.needs = []*file{master, complete(r.Name+"/"+r.initName, h.Tracks[r.Track].Init)}
+		r.needs = []*file{master, complete(r.Name+"/"+r.initName, r.init)}
 	}
 	s.place = place{format: o.format(), nudges: make([]time.Duration, len(h.Tracks)), begun: make([]bool, len(h.Tracks))}
 	return s

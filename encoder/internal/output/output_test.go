@@ -117,7 +117,7 @@ func (c *channel) reports() []string {
 }
 
 var (
-	header = &fragment.Header{Tracks: []cmaf.Single{{Track: cmaf.Track{Kind: cmaf.Video}, Init: []byte("i0")}, {Track: cmaf.Track{Kind: cmaf.Video}, Init: []byte("i1")}, {Track: cmaf.Track{Kind: cmaf.Audio}, Init: []byte("i2")}}}
+	header = &fragment.Header{Tracks: []cmaf.Single{{Track: cmaf.Track{Kind: cmaf.Video}, Init: emptyBox("ini0")}, {Track: cmaf.Track{Kind: cmaf.Video}, Init: emptyBox("ini1")}, {Track: cmaf.Track{Kind: cmaf.Audio}, Init: emptyBox("ini2")}}}
 	three  = []Rendition{{Name: "720p", Kind: "video", Rate: 3e6}, {Name: "360p", Track: 1, Kind: "video", Rate: 1e6}, {Name: "en", Track: 2, Kind: "audio", Language: "en", Rate: 1e5}}
 )
 
@@ -387,3 +387,6 @@ func TestRenditionsContinueWithEverySource(t *testing.T) {
 		}
 	})
 }
+
+// emptyBox stands for an init segment.
+func emptyBox(name string) []byte { return append([]byte{0, 0, 0, 8}, name...) }
