@@ -188,6 +188,7 @@ func TestViewersGetPlaylistsInOrder(t *testing.T) {
 				}
 			}
 			pushed := map[int]time.Duration{}
+			filled, ends := map[int]time.Duration{}, map[int]time.Duration{} // by track; ends are the channel's media times
 			for _, rec := range []*recording{all[i], all[(i+1)%len(all)], all[i]} {
 				began := time.Now()
 				s := out.Begin(rec.header, rec.list, began, rec.exact)
@@ -198,6 +199,10 @@ func TestViewersGetPlaylistsInOrder(t *testing.T) {
 					}
 					s.Write(c)
 					pushed[c.Track] += c.Duration
+					if s.place.continues {
+						filled[c.Track] += c.Start + s.place.later - ends[c.Track]
+					}
+					ends[c.Track] = c.End() + s.place.later
 				}
 				s.End()
 			}
@@ -213,7 +218,7 @@ func TestViewersGetPlaylistsInOrder(t *testing.T) {
 				for _, x := range m.Segments {
 					sum += x.Duration
 				}
-				if (sum - pushed[r.Track]).Abs() > 100*time.Millisecond {
+				if (sum - filled[r.Track] - pushed[r.Track]).Abs() > 100*time.Millisecond {
 					t.Errorf("%d, %s: %v were published, and %v encoded: %+v", i, r.Name, sum, pushed[r.Track], m.Segments)
 				}
 			}
