@@ -148,6 +148,9 @@ func (p *mediaCentre) seek(to int) {
 
 func (p *mediaCentre) over() (bool, error) {
 	playing := p.kodi.Playing()
-	p.started = p.started || playing
+	if playing {
+		p.started = true
+		p.kodi.ShowVideo()
+	}
 	return p.started && !playing, nil
 }
