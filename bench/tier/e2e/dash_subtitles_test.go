@@ -37,8 +37,9 @@ func (j juror) shows(period float64, into time.Duration, label string) {
 		got := ask[string](j, `(() => {
 			const c = document.createElement('canvas').getContext('2d');
 			c.drawImage(video, 0, 0);
+			const drawn = (cue) => document.getElementById(cue.cueID)?.textContent.trim(); // dash.js draws TTML itself
 			const cues = [...video.textTracks].filter((x) => x.mode != 'disabled').flatMap((x) => [...x.cues ?? []]);
-			const texts = cues.filter((x) => x.startTime <= video.currentTime && video.currentTime < x.endTime).map((x) => x.text);
+			const texts = cues.filter((x) => x.startTime <= video.currentTime && video.currentTime < x.endTime).map((x) => x.text || drawn(x));
 			return video.seeking ? 'seeking' : 'step ' + Math.round(c.getImageData(8, 8, 1, 1).data[1] * 219 / 255 / 22) + ': ' + texts.join(' and ');
 		})()`)
 		if j.finding(); got != want {
@@ -49,7 +50,7 @@ func (j juror) shows(period float64, into time.Duration, label string) {
 }
 
 // Viewers of DASH read each cue with the frames that it belongs to: in a channel before and after its encoder restarts,
-// and in a video whose subtitles were added later.
+// and in a video whose subtitles were added later. The steady MPD has them as TTML.
 func TestDASHSubtitlesAreOnTime(t *testing.T) {
 	story(t, tier.Players)
 	tier.Need(t, "ffmpeg")
@@ -106,7 +107,9 @@ func TestDASHSubtitlesAreOnTime(t *testing.T) {
 			}
 			p.leave()
 		}
-		watch(live, []string{"first", "second"}, periods...)
-		watch(n.Viewers+"/vod/sintel/index.mpd", []string{"added"}, 0)
+		for _, mpd := range []string{"index.mpd", "steady.mpd"} {
+			watch(n.Viewers+"/live/news/"+mpd, []string{"first", "second"}, periods...)
+			watch(n.Viewers+"/vod/sintel/"+mpd, []string{"added"}, 0)
+		}
 	}
 }
