@@ -22,7 +22,7 @@ import (
 func TestAnAppSeeksAndReadsSubtitles(t *testing.T) {
 	story(t, tier.Players)
 	tier.Need(t, "ffmpeg", "mpv")
-	n := served.Start(t, served.Options{Weir: weirBinary, Config: `{edge: {xtream: {serve: true}, cache: {slice_over: 256KiB, slice: 128KiB}},
+	n := served.Start(t, served.Options{Weir: weirBinary, Config: `{edge: {xtream: {serve: true}, cache: {slice_over: 256KiB, slice: 256KiB}},
   origin: {encoder: {hardware: "off"}, vod: {ladder: [90p], preset: ultrafast, segment: 1s}, catalog: {max_age: 1s},
     channels: {defaults: {target_duration: 1s, window: 6s, dvr: 1h, stall: 1m}}}}`})
 	weir, h := commandsOf(t, n), &house{t: t, dir: t.TempDir()}

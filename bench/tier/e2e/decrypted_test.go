@@ -231,7 +231,7 @@ func keyRuns(t *testing.T, list string) (runs []keyRun) {
 		t.Fatal(err)
 	}
 	for i, s := range m.Segments {
-		if i == 0 || s.Map != nil && s.Map.URI != m.Segments[i-1].Map.URI {
+		if i == 0 || startsKeyRun(s, m.Segments[i-1]) {
 			var run keyRun
 			if _, _, id := model.CutMark(s.URI); s.Key != nil {
 				run.id, run.key = id.String(), fetch(s.Key.URI, nil)
@@ -244,6 +244,11 @@ func keyRuns(t *testing.T, list string) (runs []keyRun) {
 		runs[len(runs)-1].data = append(runs[len(runs)-1].data, fetch(s.URI, s.ByteRange)...)
 	}
 	return runs
+}
+
+// startsKeyRun reports whether a segment has another key or another init segment than the one before it.
+func startsKeyRun(s, before playlist.Segment) bool {
+	return s.Key != nil && s.Key.URI != before.Key.URI || s.Map != nil && s.Map.URI != before.Map.URI
 }
 
 func (r keyRun) parse(t *testing.T) *mp4.File {

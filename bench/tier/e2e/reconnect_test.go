@@ -21,7 +21,7 @@ func TestAChannelKeepsItsTimelineAcrossAReconnectAndARestart(t *testing.T) {
 store: {dir: data}
 drain: {delay: 0s}
 channels:
-  news: {input: [publish], stall: 1m, window: 3m}
+  news: {input: [publish], stall: 1m, window: 3m, retention: 5m}
 `}.build(t)
 	push := func(colour string) *camera {
 		return film(t, colour, "flv", "rtmp://"+rtmp+"/live/news?key="+publishKey)

@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -45,9 +46,16 @@ origin:
 	news, sintel, began := s.link+"/live/news/ts.m3u8", s.link+"/vod/sintel/ts.m3u8", time.Now()
 	publisher := publish("160x90")
 	var list string
-	variantOf := func(url string) (string, error) {
-		top, _ := get(ctx, url)
-		return get(ctx, strings.TrimSuffix(url, "ts.m3u8")+regexp.MustCompile(`(?m)^\w.*`).FindString(top))
+	variantOf := func(address string) (string, error) {
+		top, err := get(ctx, address)
+		if err != nil {
+			return "", err
+		}
+		variant, err := url.JoinPath(address, "..", regexp.MustCompile(`(?m)^[^#\n].*`).FindString(top))
+		if err != nil {
+			return "", err
+		}
+		return get(ctx, variant)
 	}
 	eventually(t, smokeBound, "both titles in the list, and three segments", func() error {
 		list, _ = get(ctx, s.link)

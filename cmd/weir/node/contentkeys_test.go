@@ -120,7 +120,7 @@ func TestTheAPIListsTheKeyIDsOfBothSchemes(t *testing.T) {
 		}
 	}
 	_, err = s.ContentKeys(t.Context(), "videos", "sintle")
-	wantReason(t, err, "not_found")
+	wantReason(t, err, "no_such_film")
 }
 
 func TestARestoreBringsTheSecretBack(t *testing.T) {
