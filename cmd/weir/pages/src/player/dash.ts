@@ -42,9 +42,11 @@ export function retriesFor(mpd: Xml) {
 
 /** Adds the viewer's credential to a request for a vendor's licence. weir's own keys need none. */
 function showCredential(request: shaka.extern.Request) {
-  if (request.drmInfo?.keySystem === clearKey) return;
+  const { drmInfo } = request;
+  if (!drmInfo || drmInfo.keySystem === clearKey) return;
   const credential = linkedCredential();
-  request.uris = request.uris.map((url) => withQuery(url, credential));
+  // The request's own URL has CMCD, which a vendor may refuse, and in a retry it has the credential already.
+  request.uris = [withQuery(drmInfo.licenseServerUri, credential)];
   Object.assign(request.headers, credential.headers);
 }
 
