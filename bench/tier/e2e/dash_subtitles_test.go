@@ -39,7 +39,7 @@ func (j juror) shows(period float64, into time.Duration, label string) {
 			c.drawImage(video, 0, 0);
 			const drawn = (cue) => document.getElementById(cue.cueID)?.textContent.trim(); // dash.js draws TTML itself
 			const cues = [...video.textTracks].filter((x) => x.mode != 'disabled').flatMap((x) => [...x.cues ?? []]);
-			const texts = cues.filter((x) => x.startTime <= video.currentTime && video.currentTime < x.endTime).map((x) => x.text || drawn(x));
+			const texts = cues.filter((x) => x.startTime <= video.currentTime && video.currentTime < x.endTime).map((x) => x.text ? x.getCueAsHTML().textContent : drawn(x));
 			return video.seeking ? 'seeking' : 'step ' + Math.round(c.getImageData(8, 8, 1, 1).data[1] * 219 / 255 / 22) + ': ' + texts.join(' and ');
 		})()`)
 		if j.finding(); got != want {
