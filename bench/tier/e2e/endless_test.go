@@ -64,7 +64,11 @@ func request(t *testing.T, protocol, address string) *http.Response {
 func receive(t *testing.T, protocol, address string) *receiver {
 	t.Helper()
 	r := &receiver{process: process{t: t, name: protocol, done: make(chan struct{})}, resp: request(t, protocol, address)}
-	if r.resp.StatusCode != http.StatusOK || r.resp.Header.Get("Content-Type") != "video/mp2t" {
+	want := http.StatusOK
+	if strings.Contains(address, "/@") && r.resp.ContentLength > 0 { // catch-up that is over has ranges
+		want = http.StatusPartialContent
+	}
+	if r.resp.StatusCode != want || r.resp.Header.Get("Content-Type") != "video/mp2t" {
 		text, _ := io.ReadAll(io.LimitReader(r.resp.Body, 500))
 		t.Fatalf("%s: %s %q", protocol, r.resp.Status, text)
 	}
@@ -423,7 +427,7 @@ func probedFrames(t *testing.T, r *receiver) string {
 	if err != nil || len(out) == 0 {
 		t.Fatalf("ffprobe finds no frames: %v", err)
 	}
-	return string(out)
+	return strings.NewReplacer(",", "", "\n", "").Replace(string(out)) // the last packet of a file has fewer separators
 }
 
 // Every way in gives MPEG-TS: pushes in both formats, radio, a channel that opens on demand, and a video that weir encodes.
