@@ -15,6 +15,7 @@ import (
 	"weir/origin/internal/archive"
 	"weir/origin/internal/ingest"
 	"weir/origin/internal/live"
+	"weir/origin/internal/muxed"
 	"weir/origin/internal/playback"
 	"weir/origin/internal/response"
 	"weir/origin/internal/slot"
@@ -91,6 +92,9 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 			return response.Part, resp, nil
 		}
 	}
+	if c != nil && isSpanFile(req.Path) && o.peerHasMore(ctx, c, req) { // an edge then sends it as a stream, which is forwarded
+		return response.Other, response.Status(http.StatusUnprocessableEntity, "no_length", "the other origin has recorded more of the span", response.Soon), nil
+	}
 	kind, resp, err := o.answerAlone(ctx, req, false)
 	if isSlot { // the peer would hold it once more, for longer than players and edges wait
 		var cancel context.CancelFunc
@@ -99,10 +103,6 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 	}
 	if (kind == response.MediaPlaylist || kind == response.MPD || progressive.IsChunk(req.Path) || isSlot) && c != nil && !past && req.Method == http.MethodGet { // edges probe by HEAD
 		c.role.Audience.Add()
-	}
-	if err == nil && c != nil && isSpanFile(req.Path) && o.peerHasOther(ctx, c, req, resp) {
-		resp.Close() // an edge then sends the span as a stream, with all that either origin has
-		return kind, response.Status(http.StatusUnprocessableEntity, "no_length", "the other origin has recorded other parts of the span", response.Soon), nil
 	}
 	if list && !past && !forwarded && isOffAir(c, resp, err) {
 		resp, err = o.orPeers(ctx, req, resp, err)
@@ -127,19 +127,24 @@ func isSpanFile(path string) bool {
 	return strings.HasPrefix(path, "/live/") && progressive.IsOptional(path)
 }
 
-// peerHasOther reports whether this origin may lack parts of a span, and the peer's file of it differs from its own. A
-// request that goes on with a file keeps that.
-func (o *Origin) peerHasOther(ctx context.Context, c *channel, req *web.Request, own *web.Response) bool {
-	tag := own.Get("ETag")
-	if tag == "" || tag == req.Header.Get("If-Range") || !o.lostPast(c, req.Path) || !o.link.PeerRecords() {
+// peerHasMore reports whether the peer has recorded more of a span than this origin. A request that goes on with a
+// file keeps that.
+func (o *Origin) peerHasMore(ctx context.Context, c *channel, req *web.Request) bool {
+	if req.Header.Get("If-Range") != "" || !o.lostPast(c, req.Path) || !o.link.PeerRecords() {
 		return false
 	}
-	theirs := o.link.Forward(ctx, &web.Request{Method: http.MethodHead, Path: req.Path})
+	head := &web.Request{Method: http.MethodHead, Path: req.Path}
+	theirs := o.link.Forward(ctx, head)
 	if theirs == nil {
 		return false
 	}
 	defer theirs.Close()
-	return theirs.Get("ETag") != tag
+	_, own, err := o.viewers.Respond(ctx, head)
+	if err != nil {
+		return false // the request itself fails in the same way
+	}
+	defer own.Close()
+	return muxed.HasMore(theirs, own)
 }
 
 // isOffAir reports whether a response says that the origin has no live playlists of c, which may be nil.

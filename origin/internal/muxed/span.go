@@ -85,6 +85,17 @@ func parseTag(tag string) (digest string, level int32) {
 	return digest, int32(n)
 }
 
+// HasMore reports whether two responses are whole files of a span, and the first has more of it. Files of the same
+// segments may differ in their padding.
+func HasMore(a, b *web.Response) bool {
+	if a.Status != http.StatusOK || b.Status != http.StatusOK || a.Body == nil || b.Body == nil {
+		return false
+	}
+	first, _ := parseTag(a.Get("ETag"))
+	second, _ := parseTag(b.Get("ETag"))
+	return first != second && a.Body.Len() > b.Body.Len()
+}
+
 // onlyStream tells an edge to send the span as a stream of chunks.
 func onlyStream(why any) error {
 	return &response.Refusal{Status: http.StatusUnprocessableEntity, Reason: "no_length", Keep: response.Soon, Text: fmt.Sprint("the span cannot have a length: ", why)}

@@ -348,6 +348,8 @@ func TestAnOriginThatLacksRoomAnswersWithThePeersDVR(t *testing.T) {
 			// The file would lack its start, so edges are told to send a stream.
 			status, _ := w.b.get("/live/c/" + strings.Replace(span, "index.m3u8", progressive.Whole, 1))
 			is(t, "B refuses the span as a file", status == http.StatusUnprocessableEntity, !both)
+			status, _ = w.a.get("/live/c/" + strings.Replace(span, "index.m3u8", progressive.Whole, 1))
+			is(t, "A's file", status, http.StatusOK)
 		})
 	}
 }
