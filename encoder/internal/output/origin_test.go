@@ -19,6 +19,7 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/ladder"
 	"weir/internal/cmaf"
+	"weir/internal/seam"
 	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin"
@@ -187,7 +188,7 @@ func TestViewersGetPlaylistsInOrder(t *testing.T) {
 					}
 				}
 			}
-			pushed := map[int]time.Duration{}
+			pushed, start := map[int]time.Duration{}, time.Now()
 			filled, ends := map[int]time.Duration{}, map[int]time.Duration{} // by track; ends are the channel's media times
 			for _, rec := range []*recording{all[i], all[(i+1)%len(all)], all[i]} {
 				began := time.Now()
@@ -206,6 +207,7 @@ func TestViewersGetPlaylistsInOrder(t *testing.T) {
 				}
 				s.End()
 			}
+			took := time.Since(start)
 			time.Sleep(time.Second)
 			look()
 			for _, r := range all[i].list {
@@ -217,6 +219,9 @@ func TestViewersGetPlaylistsInOrder(t *testing.T) {
 				sum := time.Duration(0)
 				for _, x := range m.Segments {
 					sum += x.Duration
+				}
+				if sum > took+2*seam.MinHole {
+					t.Errorf("%d, %s: %v were published in %v", i, r.Name, sum, took)
 				}
 				if (sum - filled[r.Track] - pushed[r.Track]).Abs() > 100*time.Millisecond {
 					t.Errorf("%d, %s: %v were published, and %v encoded: %+v", i, r.Name, sum, pushed[r.Track], m.Segments)

@@ -26,6 +26,8 @@ const (
 	maxLead = 5 * time.Second
 	// catchUp is how much longer than a hole its fill may be, so that dates which lag the clock get nearer to it.
 	catchUp = time.Second
+	// smallLag is by how much dates may lag the clock before an ad break takes some of that back.
+	smallLag = 3 * time.Second
 )
 
 // A place is where a stream lies on the channel's timeline.
@@ -146,8 +148,9 @@ func (s *Stream) takePlace(first *fragment.Chunk) {
 	}
 	p.later = (edge.At + hole - first.Start).Round(time.Millisecond) // subtitles have no finer times
 	if end, ok := s.abuts(); ok && p.continues {
-		// Where no frame is missing, as at an ad break, viewers get no still picture for the sake of the dates.
-		p.abuts = date.Sub(edge.Date) < end-edge.At+frame || date.Sub(p.follows).Abs() < frame
+		// Where no frame is missing, as at an ad break, viewers get no still picture for the sake of a small lag.
+		lag := date.Sub(edge.Date)
+		p.abuts = lag < end-edge.At+frame || lag < smallLag && date.Sub(p.follows).Abs() < frame
 		if p.abuts {
 			p.later = end - first.Start
 		}

@@ -406,7 +406,7 @@ func TestStreamsThatAbutKeepTheDatesTrue(t *testing.T) {
 	})
 }
 
-// At an ad break no frame is missing, so viewers get no still picture, however far the dates lag. The audio of the
+// At an ad break no frame is missing, so viewers get no still picture, although the dates lag a little. The audio of the
 // encoder that ends there falls short, and needs no segment for that.
 func TestAnAdBreakGetsNoFill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -428,7 +428,7 @@ func TestDriftIsNoHole(t *testing.T) {
 		s := newStation(t, origin.Options{})
 		out, _ := s.encoder("")
 		publisher{name: 'a', slow: 40 * time.Millisecond}.send(t, out, 40*time.Second)
-		publisher{name: 'b', follows: time.Now().Add(200 * time.Millisecond)}.send(t, out, 4*time.Second)
+		publisher{name: 'b', follows: time.Now()}.send(t, out, 4*time.Second)
 		s.judge(1, "ab")
 		var still time.Duration
 		for _, x := range s.segments("video") {
@@ -561,8 +561,9 @@ func TestEncoderWaitsForAnOriginThatStartsLater(t *testing.T) {
 }
 
 // Each origin of a pair has an encoder of its own. The viewer is at the follower, whose leader falls silent.
+// If that happens while it completes its segments, the follower may lack one, and DASH has a further period for that.
 func TestFailoverOfAPairContinuesTheTimeline(t *testing.T) {
-	for offset := time.Duration(0); offset < 2*time.Second; offset += 700 * time.Millisecond {
+	f := func(offset time.Duration, betweenChunks bool) {
 		synctest.Test(t, func(t *testing.T) {
 			var cut atomic.Bool
 			link := func(to *station) *origin.Peer {
@@ -585,9 +586,11 @@ func TestFailoverOfAPairContinuesTheTimeline(t *testing.T) {
 			var sending sync.WaitGroup
 			main, end := leader.encoder("main")
 			sending.Go(func() {
-				// The leader falls silent between two chunks, so the follower has as much of each rendition.
-				time.AfterFunc(20900*time.Millisecond, func() { cut.Store(true) })
+				if betweenChunks {
+					time.AfterFunc(20900*time.Millisecond, func() { cut.Store(true) })
+				}
 				publisher{name: 'a'}.send(t, main, 21*time.Second)
+				cut.Store(true)
 				end()
 				leader.stop()
 			})
@@ -596,9 +599,15 @@ func TestFailoverOfAPairContinuesTheTimeline(t *testing.T) {
 			publisher{name: 'b'}.send(t, backup, 30*time.Second)
 			sending.Wait()
 			s.judge(1, "ab")
-			s.checkPeriods(2)
+			if betweenChunks {
+				s.checkPeriods(2)
+			}
 		})
 	}
+	for offset := time.Duration(0); offset < 2*time.Second; offset += 700 * time.Millisecond {
+		f(offset, true)
+	}
+	f(0, false)
 }
 
 // Each of two encoders has media times of its own.
