@@ -6,12 +6,14 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"weir/bench/tier"
 	"weir/cmd/weir/swarm"
+	"weir/playlist"
 )
 
 // keyPeriod is how often the keys of a keyedHouse rotate.
@@ -117,6 +119,9 @@ func TestPlayersWatchLiveCatchUpAndAVideo(t *testing.T) {
 			}
 
 			from := time.Now().Add(-4 * time.Second)
+			if slices.Contains(seatings, shakaOnHLS) {
+				from = h.evenSegment("news")
+			}
 			for i := range live {
 				live[i].restarts = true
 			}
@@ -174,6 +179,30 @@ func TestPlayersWatchLiveCatchUpAndAVideo(t *testing.T) {
 			}
 		})
 	}
+}
+
+// evenSegment returns a whole second within the newest segment of a channel whose video and audio start together. Shaka
+// reports the end of a span in HLS only if the shorter of its playlists does not start later.
+func (h *house) evenSegment(channel string) (within time.Time) {
+	h.t.Helper()
+	h.eventually(smokeBound, "a segment whose video and audio start together", func() error {
+		video, err := h.media(h.link("/live/"+channel+"/"), "90p/index.m3u8")
+		if err != nil {
+			return err
+		}
+		audio, err := h.media(h.link("/live/"+channel+"/"), "audio/index.m3u8")
+		if err != nil {
+			return err
+		}
+		for _, v := range slices.Backward(video.Segments) {
+			if slices.ContainsFunc(audio.Segments, func(a playlist.Segment) bool { return a.ProgramDateTime.Equal(v.ProgramDateTime) }) {
+				within = v.ProgramDateTime.Add(time.Second).Truncate(time.Second)
+				return nil
+			}
+		}
+		return errNotYet
+	})
+	return within
 }
 
 // hls.js and Shaka play the parts of encrypted channels, across a rotation of the keys.

@@ -248,7 +248,7 @@ func keyRuns(t *testing.T, list string) (runs []keyRun) {
 
 // startsKeyRun reports whether a segment has another key or another init segment than the one before it.
 func startsKeyRun(s, before playlist.Segment) bool {
-	return s.Key != nil && s.Key.URI != before.Key.URI || s.Map != nil && s.Map.URI != before.Map.URI
+	return s.Key != nil && (before.Key == nil || s.Key.URI != before.Key.URI) || s.Map != nil && s.Map.URI != before.Map.URI
 }
 
 func (r keyRun) parse(t *testing.T) *mp4.File {

@@ -472,7 +472,13 @@ func TestEveryKindOfTitleIsMPEGTS(t *testing.T) {
 	}
 	end := time.Now().Add(-3 * time.Second)
 	span := fmt.Sprintf("%s/live/mp4/@%d-%d/index.ts", n.Viewers, began.Unix(), end.Unix())
-	h.eventually(20*time.Second, "catch-up", func() error { _, err := h.get(span); return err })
+	h.eventually(20*time.Second, "catch-up with a length", func() error {
+		resp, err := http.Head(span)
+		if err != nil || resp.StatusCode != http.StatusOK || resp.ContentLength <= 0 {
+			return fmt.Errorf("%v: %w", resp, err)
+		}
+		return nil
+	})
 	past := receive(t, "HTTP/1.1", span)
 	if past.awaitEnd() != nil || past.verdict().Faults != nil || !strings.HasPrefix(probedFrames(t, boxes["mp4"]), probedFrames(t, past)) {
 		t.Errorf("catch-up differs from what was live: %+v and %+v", past.verdict(), boxes["mp4"].verdict())
