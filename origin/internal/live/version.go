@@ -188,8 +188,8 @@ const usualOf = 12
 
 // usual is how long the open segment is going to be, as far as can be told: as long as the
 // longest of the newest, or less by what a few more differ: audio of 48 kHz has segments
-// of 94, 94, 94 and 93 frames. One that was cut short tells nothing. Less is not let pass: the
-// last part of a segment may be a frame of 40 ms.
+// of 94, 94, 94 and 93 frames. One that was cut short, before a discontinuity, a gap or a fill, tells nothing.
+// Less is not let pass: the last part of a segment may be a frame of 40 ms.
 func (s *Version) usual() time.Duration {
 	most := time.Duration(0)
 	for i := s.parted(); i < len(s.Window); i++ {
@@ -197,7 +197,7 @@ func (s *Version) usual() time.Duration {
 		if i+1 < len(s.Window) {
 			next = s.Window[i+1]
 		}
-		if seg := s.Window[i]; len(seg.Parts) > 0 && (next == nil || next.Timeline == seg.Timeline && (next == s.Open || len(next.Parts) > 0 || next.Upload != nil)) {
+		if seg := s.Window[i]; len(seg.Parts) > 0 && (next == nil || next.Timeline == seg.Timeline && (next == s.Open || len(next.Parts) > 0)) {
 			most = max(most, seg.Duration)
 		}
 	}

@@ -3,6 +3,7 @@ package live
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"weir/internal/seglog"
 	"weir/internal/web"
 	"weir/origin/internal/hls"
+	"weir/origin/internal/pushed"
 )
 
 // Who waits for a part of a window that begins anew is told that there is another.
@@ -114,5 +116,16 @@ func TestPartWhoseFileIsBeingDeleted(t *testing.T) {
 		} else if !strings.Contains(err.Error(), "no such segment") {
 			t.Fatal(err)
 		}
+	}
+}
+
+// An input has died within a segment, and a fill follows that. It does not tell how long the next input's segments are.
+func TestPreloadHintAfterAFill(t *testing.T) {
+	parts := slices.Repeat([]Part{{Duration: 320 * time.Millisecond}}, 5)
+	cut := &Segment{Number: 6, Duration: Total(parts), Parts: parts}
+	fill := &Segment{Number: 7, Duration: 200 * time.Millisecond, Upload: &pushed.Upload{}}
+	s := &Version{Target: 2, PartTarget: 343 * time.Millisecond, Next: 8, Window: []*Segment{cut, fill}, Open: &Segment{Number: 8}, Parts: parts}
+	if msn, i, _ := s.Hint(); msn != 8 || i != 5 {
+		t.Errorf("the hint is %d.%d, want 8.5", msn, i)
 	}
 }
