@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"math"
 	"reflect"
 	"slices"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"weir/encoder/ladder"
 	"weir/internal/backoff"
 	"weir/internal/cmaf"
+	"weir/internal/media"
 	"weir/internal/seam"
 )
 
@@ -149,10 +149,10 @@ func newSlateLoop(h *fragment.Header, chunks []fragment.Chunk) *slateLoop {
 		var ticks int64
 		for _, c := range chunks {
 			if c.Track == video {
-				ticks += ticksOf(c.Duration, h.Tracks[video].Timescale)
+				ticks += media.TicksOf(c.Duration, h.Tracks[video].Timescale)
 			}
 		}
-		l.length = durationOf(ticks, h.Tracks[video].Timescale)
+		l.length = media.DurationOf(ticks, h.Tracks[video].Timescale)
 	}
 	return l
 }
@@ -166,30 +166,22 @@ func (l *slateLoop) next() (round []fragment.Chunk, err error) {
 			continue
 		}
 		t := &l.header.Tracks[c.Track]
-		c.Start, c.Bytes = c.Start+durationOf(shifts[c.Track], t.Timescale), slices.Clone(c.Bytes)
+		c.Start, c.Bytes = c.Start+media.DurationOf(shifts[c.Track], t.Timescale), slices.Clone(c.Bytes)
 		if err := cmaf.Shift(c.Bytes, shifts[c.Track]); err != nil {
 			return nil, err
 		}
-		ticks, left := ticksOf(c.Duration, t.Timescale), ticksOf(l.rounds, t.Timescale)-l.played[c.Track]
+		ticks, left := media.TicksOf(c.Duration, t.Timescale), media.TicksOf(l.rounds, t.Timescale)-l.played[c.Track]
 		if full[c.Track] = t.Kind == cmaf.Audio && ticks > left; full[c.Track] {
 			var kept uint64
 			if c.Bytes, _, kept, err = cmaf.Divide(c.Bytes, uint64(max(0, left))); err != nil {
 				return nil, err
 			}
 			c.Samples, ticks = c.Samples*int(kept)/int(ticks), int64(kept)
-			c.Duration = durationOf(ticks, t.Timescale)
+			c.Duration = media.DurationOf(ticks, t.Timescale)
 		}
 		if l.played[c.Track] += ticks; ticks > 0 {
 			round = append(round, c)
 		}
 	}
 	return round, nil
-}
-
-func ticksOf(d time.Duration, timescale uint32) int64 {
-	return int64(math.Round(d.Seconds() * float64(timescale)))
-}
-
-func durationOf(ticks int64, timescale uint32) time.Duration {
-	return time.Duration(math.Round(float64(ticks) / float64(timescale) * float64(time.Second)))
 }

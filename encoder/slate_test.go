@@ -20,6 +20,7 @@ import (
 	"weir/encoder/internal/output"
 	"weir/encoder/ladder"
 	"weir/internal/cmaf"
+	"weir/internal/media"
 	"weir/internal/seam"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -172,13 +173,13 @@ func TestASlateLoopsAtAnyRate(t *testing.T) {
 					t.Fatal(err)
 				}
 				is, scale := info.Tracks[0], h.Tracks[c.Track].Timescale
-				if end := ends[c.Track]; end > 0 && is.BaseTime != end || is.Samples != c.Samples || int64(is.BaseTime) != ticksOf(c.Start, scale) {
+				if end := ends[c.Track]; end > 0 && is.BaseTime != end || is.Samples != c.Samples || int64(is.BaseTime) != media.TicksOf(c.Start, scale) {
 					t.Fatalf("%s, round %d: %+v at %v follows %d", frameRate, n, is, c.Start, end)
 				}
 				ends[c.Track] = is.BaseTime + is.Duration
 			}
 			for i, end := range ends {
-				if off := durationOf(int64(end), h.Tracks[i].Timescale) - durationOf(int64(ends[0]), 90000); off.Abs() > 100*time.Millisecond {
+				if off := media.DurationOf(int64(end), h.Tracks[i].Timescale) - media.DurationOf(int64(ends[0]), 90000); off.Abs() > 100*time.Millisecond {
 					t.Fatalf("%s, round %d: track %d is off by %v", frameRate, n, i, off)
 				}
 			}
