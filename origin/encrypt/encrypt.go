@@ -3,7 +3,7 @@
 // Its source wraps any other. It lists segments, parts and init segments under names that contain their scheme and key
 // ID, opens those names with encrypted bytes, and refuses the clear ones. A name is served only with the key that its
 // segment is listed with, and its bytes depend on nothing but the stored media and that key, so they are the same on all
-// origins. Subtitles, pictures and chapters stay clear, and so do init segments under aes-128.
+// origins. Subtitles, images and chapters stay clear, and so do init segments under aes-128.
 package encrypt
 
 import (

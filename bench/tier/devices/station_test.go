@@ -65,7 +65,7 @@ func (s *station) addVideo(name string, from source, seconds int, flags ...strin
 	s.run(s.Command(append([]string{"vod", "add", file}, flags...)...))
 }
 
-// awaitWindow waits until a channel has been on air for longer than a player may stand still.
+// awaitWindow waits until a channel has been on air for longer than a player may stall.
 func (s *station) awaitWindow(channel string) {
 	s.t.Helper()
 	tier.Await(s.t, "the window of "+channel, func() error {

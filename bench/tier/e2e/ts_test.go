@@ -73,18 +73,18 @@ origin:
 		return strings.Count(after, fmt.Sprintf(" %d, 0x", width*height*3/2)) > 2*smokeRate && strings.Count(after, "\n1,") > 40
 	}
 	player := launch(t, "ffmpeg playing", smokeFFmpeg("-analyzeduration 500000 -i "+news+decode))
-	awaitPictures := func(width, height int) {
-		eventually(t, smokeBound, fmt.Sprintf("pictures of %dx%d with sound", width, height), func() error {
+	awaitVideo := func(width, height int) {
+		eventually(t, smokeBound, fmt.Sprintf("video of %dx%d with audio", width, height), func() error {
 			if !shows(player, width, height) {
 				return fmt.Errorf("the player says %s", player.tail(500))
 			}
 			return nil
 		})
 	}
-	awaitPictures(160, 90)
+	awaitVideo(160, 90)
 	publisher.kill()
 	publish("128x72")
-	awaitPictures(128, 72)
+	awaitVideo(128, 72)
 
 	_, template, _ := strings.Cut(list, `catchup-source="`)
 	template, _, _ = strings.Cut(template, `"`)

@@ -284,7 +284,7 @@ func (s *Stream) noteEnd(r *rendition) {
 	}
 }
 
-// mark returns what an origin is told of a rendition's next segment, which begins then on the stream's clock.
+// mark returns what the encoder tells an origin of a rendition's next segment, which starts then on the stream's clock.
 func (s *Stream) mark(r *rendition, at time.Duration) string {
 	m := seam.Mark{Format: s.place.format, First: r.unmarked, Continues: r.unmarked && s.place.continues, At: at + s.place.later}
 	r.unmarked = false

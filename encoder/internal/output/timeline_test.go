@@ -437,7 +437,7 @@ func TestDriftIsNoHole(t *testing.T) {
 			}
 		}
 		if still != catchUp {
-			t.Errorf("the picture stands still for %v, want %v", still, catchUp)
+			t.Errorf("the fill lasts %v, want %v", still, catchUp)
 		}
 	})
 }
