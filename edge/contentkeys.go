@@ -45,7 +45,7 @@ func (e *Edge) serveContentKey(ctx context.Context, req *web.Request) (*web.Resp
 		return e.reply.refuse(req, cache.Other, err), nil
 	}
 	if q.Grant.Claims == nil && !e.keys.public.Load() {
-		if ok, before := e.reply.quiet.Allow("keys closed"); ok {
+		if ok, before := e.reply.quiet.Allow("keys closed", time.Second); ok {
 			e.reply.log.Warn("viewers cannot play an encrypted title", "path", web.MaskRequest(q.Path, e.reply.logins), "error", errKeysClosed, "suppressed", before)
 		}
 		return e.reply.refuse(req, cache.Other, errKeysClosed), nil

@@ -186,7 +186,7 @@ func (s *peerServer) refuse(req *web.Request, err error) *web.Response {
 	}
 	resp.Header.Add(request.NodeField, s.node)
 	resp.Header.Add(request.RefusedField, reason)
-	if ok, before := s.reply.quiet.Allow(reason); ok {
+	if ok, before := s.reply.quiet.Allow(reason, time.Second); ok {
 		s.reply.log.Warn("peer refused", "reason", reason, "method", req.Method, "path", web.MaskPath(req.Path), "remote", req.Remote,
 			"error", err, "suppressed", before)
 	}

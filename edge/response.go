@@ -213,7 +213,7 @@ type responder struct {
 	metrics  *metrics
 	log      *slog.Logger
 	logins   bool // paths may have the names and passwords of subscribers
-	quiet    faultlog.Throttle
+	quiet    faultlog.Log
 }
 
 // A recipient is whom a response is for. The zero value is a viewer who is watching already.
@@ -268,7 +268,7 @@ func (r *responder) count(class cache.Class, o outcome, status int) {
 func (r *responder) refuse(req *web.Request, class cache.Class, err error) *web.Response {
 	resp := web.ErrorResponse(err)
 	reason := web.ReasonOf(err)
-	if ok, before := r.quiet.Allow(reason); ok {
+	if ok, before := r.quiet.Allow(reason, time.Second); ok {
 		_, _, path, _, _ := token.Extract(req.Path, "", "", "")
 		r.log.Info("viewer refused", "reason", reason, "status", resp.Status, "method", req.Method, "path", web.MaskRequest(path, r.logins),
 			"remote", req.Remote, "suppressed", before)
@@ -285,7 +285,7 @@ func (r *responder) fail(req *web.Request, q *parsedRequest, err error) *web.Res
 		return r.refuse(req, q.Class, err)
 	}
 	resp := web.ErrorResponse(request.StatusError(err))
-	if ok, before := r.quiet.Allow("fail"); ok {
+	if ok, before := r.quiet.Allow("fail", time.Second); ok {
 		r.log.Warn("request failed", "path", web.MaskRequest(q.Path, r.logins), "status", resp.Status, "error", err, "suppressed", before)
 	}
 	r.cors.add(req, resp)

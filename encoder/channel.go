@@ -16,6 +16,7 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/output"
 	"weir/encoder/ladder"
+	"weir/internal/faultlog"
 )
 
 // tick is how often a channel checks its inputs.
@@ -30,12 +31,12 @@ const hardwareBackoff = 10 * time.Minute
 // A channel keeps one of its inputs on air, and fails over to another one when that fails.
 type channel struct {
 	Channel
-	env      *env
-	log      *slog.Logger
-	throttle logThrottle
-	out      *output.Output
-	sources  []*source // in the order of Channel.Inputs
-	demand   *demand   // nil: the channel is always open
+	env     *env
+	log     *slog.Logger
+	logged  faultlog.Log
+	out     *output.Output
+	sources []*source // in the order of Channel.Inputs
+	demand  *demand   // nil: the channel is always open
 
 	runs sync.WaitGroup
 
@@ -432,7 +433,8 @@ func (c *channel) runEnded(r *run, err error) {
 	if errors.Is(err, ladder.ErrNoVideo) && !source.in.Listens() {
 		source.close() // FFmpeg looks for streams only when it opens the input
 	}
-	c.throttle.logger(c.log, err.Error(), time.Now()).Error("input cannot be published: trying again", "input", r.feed.in.String(), "error", err, "retry_in", wait)
+	log := c.logged.Logger(c.log, "publish", err.Error(), repeatAfter)
+	log.Error("input cannot be published: trying again", "input", r.feed.in.String(), "error", err, "retry_in", wait)
 }
 
 // maxEncoderLag is how far an encoder may lag its input before the channel logs a warning. No startup takes that long.
@@ -442,7 +444,8 @@ const maxEncoderLag = 6 * time.Second
 // has time to work off the burst that its input started with.
 func (c *channel) warnIfSlow(r *run, published time.Time) {
 	if age := r.follower.endDate().Sub(published); age > maxEncoderLag && time.Since(r.began) > maxEncoderLag {
-		c.throttle.logger(c.log, "slow", time.Now()).Warn("encoding is slower than the input, and viewers fall behind: give the channel a faster preset, fewer renditions, or more of the processor", "input", r.feed.in.String(), "age", age.Round(time.Second))
+		log := c.logged.Logger(c.log, "slow", "", repeatAfter)
+		log.Warn("encoding is slower than the input, and viewers fall behind: give the channel a faster preset, fewer renditions, or more of the processor", "input", r.feed.in.String(), "age", age.Round(time.Second))
 	}
 }
 

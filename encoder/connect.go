@@ -54,7 +54,7 @@ func (c *channel) mayConnect(s *source, p priority, now time.Time) bool {
 	}
 	if s.refused == "" {
 		s.refused = fmt.Sprintf("all connections that %s allows are in use (encoder.source_hosts: %d)", host, limit)
-		log := c.throttle.logger(c.log, s.refused, now)
+		log := c.logged.Logger(c.log, "connection", s.refused, repeatAfter)
 		if p == needed {
 			log.Warn("input has to wait for a connection", "input", s.in.String(), "error", s.refused)
 		} else {

@@ -18,6 +18,7 @@ import (
 	"weir/encoder/internal/splice"
 	"weir/encoder/ladder"
 	"weir/internal/backoff"
+	"weir/internal/faultlog"
 	"weir/internal/mpegts"
 )
 
@@ -61,8 +62,9 @@ type feed struct {
 	hls       *hlsinput.Source // of an input by HTTP; it knows where to continue
 	kept      *session         // the publisher that the next reading continues with
 
+	logged faultlog.Log
+
 	mu            sync.Mutex
-	throttle      logThrottle
 	texts         []text
 	splices       *splice.Schedule // nil: the source cannot have any
 	bitmaps       bool             // it has bitmap subtitles, which was logged
@@ -135,9 +137,7 @@ func (f *feed) run(ctx context.Context) {
 		}
 		wait = nextBackoff(wait, time.Since(began))
 		f.noteFailure(err)
-		f.mu.Lock()
-		log := f.throttle.logger(f.log, err.Error(), time.Now())
-		f.mu.Unlock()
+		log := f.logged.Logger(f.log, "ended", err.Error(), repeatAfter)
 		log.Warn("input ended: opening it again", "input", f.in.String(), "error", err, "retry_in", wait)
 		if !backoff.Sleep(ctx, wait) {
 			return

@@ -42,11 +42,13 @@ func (f *feed) noteChange(message, why string) {
 	f.change = fmt.Sprintf("at %s: %s", time.Now().UTC().Format(time.RFC3339), why)
 }
 
+// repeatAfter is how often a line about a lasting fault is written again. No line is held back: an operator who reads
+// that an input has ended can be sure that it did so then.
+const repeatAfter = time.Minute
+
 // warn logs a fault of the source, at most once a minute.
 func (f *feed) warn(message, why string) {
-	f.mu.Lock()
-	log := f.throttle.logger(f.log, why, time.Now())
-	f.mu.Unlock()
+	log := f.logged.Logger(f.log, message, why, repeatAfter)
 	log.Warn(message, "input", f.in.String(), "reason", why)
 }
 

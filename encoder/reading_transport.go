@@ -67,7 +67,6 @@ type program struct {
 	texts   *liveTexts
 	streams []mpegts.Stream
 	splices *splice.Schedule
-	logged  time.Time // its last message
 	chunks  int
 	held    int   // frames of video that wait for their audio
 	fatal   error // a problem of the muxer that ends the reading at once; nil: none does
@@ -132,9 +131,9 @@ func (p *program) addSplice(section []byte) {
 	timestamp, at := p.mux.Newest()
 	if news, err := p.splices.Add(section, timestamp, at); err != nil {
 		f.warn("SCTE 35 message of the input is ignored", err.Error())
-	} else if news != "" && time.Since(p.logged) > time.Second/10 { // a source could flood the log
-		p.logged = time.Now()
-		f.log.Info("input has sent an SCTE 35 message", "input", f.in.String(), "reason", news)
+	} else if news != "" {
+		log := f.logged.Logger(f.log, "scte35", "", time.Second/10) // a source could flood the log
+		log.Info("input has sent an SCTE 35 message", "input", f.in.String(), "reason", news)
 	}
 }
 

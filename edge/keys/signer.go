@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/api"
+	"weir/internal/faultlog"
 	"weir/internal/keyring"
 	"weir/internal/web"
 	"weir/token"
@@ -73,11 +74,10 @@ type signing struct {
 type clientState struct {
 	Client
 	issued prometheus.Counter
+	faults faultlog.Log
 
-	mu         sync.Mutex // guards what follows
-	full       time.Time  // when the client may send Rate requests at once again
-	logged     time.Time  // when the log last said that it was refused
-	suppressed int        // refusals since that were not logged
+	mu   sync.Mutex // guards what follows
+	full time.Time  // when the client may send Rate requests at once again
 }
 
 func NewSigner(o SignerOptions) (*Signer, error) {
@@ -144,7 +144,7 @@ func (s *Signer) Sign(r *http.Request) (t api.Token, err error) {
 	if c == nil {
 		c = &now.unknown
 	}
-	if suppressed, ok := c.mayLog(time.Now()); ok {
+	if ok, suppressed := c.faults.Allow("refused", refusalInterval); ok {
 		s.log.Warn("a client was refused a token", "client", c.Name, "remote", r.RemoteAddr, "reason", web.ReasonOf(err), "error", err, "suppressed", suppressed)
 	}
 	return t, err
@@ -281,16 +281,4 @@ func (c *clientState) take(now time.Time) time.Duration {
 	}
 	c.full = full
 	return 0
-}
-
-// mayLog reports whether a refusal of the client may be logged, and how many were not since the last.
-func (c *clientState) mayLog(now time.Time) (suppressed int, ok bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if now.Sub(c.logged) < refusalInterval {
-		c.suppressed++
-		return 0, false
-	}
-	suppressed, c.logged, c.suppressed = c.suppressed, now, 0
-	return suppressed, true
 }

@@ -22,8 +22,8 @@ func logged(t *testing.T, f func(l *Log, to *slog.Logger)) (lines []string) {
 			_, line, _ = strings.Cut(strings.TrimSpace(line), " ")
 			lines = append(lines, line)
 		}
-		if len(l.recent) > 0 || l.own["x"] != 0 {
-			t.Errorf("%d faults are remembered when all is well", len(l.recent))
+		if n := len(l.kinds["x"].own); n > maxOwn {
+			t.Errorf("%d subjects are remembered", n)
 		}
 	})
 	return lines
@@ -80,5 +80,43 @@ func TestFaultAsksForFewWords(t *testing.T) {
 	})
 	if asked > maxAsked+2 {
 		t.Errorf("asked %d times", asked)
+	}
+}
+
+// An operator who reads that an input has ended can be sure that it did so then, and learns how often it did before.
+func TestAllowedLinesAreWrittenWhenTheirFaultOccurs(t *testing.T) {
+	lines := logged(t, func(l *Log, to *slog.Logger) {
+		f := func(after time.Duration, why string) {
+			time.Sleep(after)
+			l.Logger(to, "x", why, time.Minute).Warn(why)
+		}
+		f(0, "refused")
+		f(10*time.Second, "refused")
+		f(10*time.Second, "unreachable")
+		f(10*time.Second, "refused")
+		f(30*time.Second, "refused")
+		f(2*time.Minute, "refused")
+		f(time.Second, "refused")
+		time.Sleep(time.Hour)
+	})
+	const want = "level=WARN msg=refused|level=WARN msg=unreachable|level=WARN msg=refused suppressed=2|level=WARN msg=refused"
+	if got := strings.Join(lines, "|"); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+// Errors that differ each time, as by a port in their text, fill neither the log nor memory. When they are over, the
+// next subjects have lines of their own again.
+func TestEverNewSubjectsShareALine(t *testing.T) {
+	lines := logged(t, func(l *Log, to *slog.Logger) {
+		for round := range 2 {
+			for i := range 1000 {
+				l.Logger(to, "x", fmt.Sprint(round, i), time.Second).Warn("failed")
+			}
+			time.Sleep(time.Second)
+		}
+	})
+	if len(lines) != 2*(maxOwn+1) || lines[len(lines)-1] != "level=WARN msg=failed suppressed=995" {
+		t.Errorf("%d lines: %.600s", len(lines), strings.Join(lines, "\n"))
 	}
 }

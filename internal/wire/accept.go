@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/backoff"
+	"weir/internal/wire/adapter"
 )
 
 // accept takes the next connection from ln. What is over by itself, as when no more files
@@ -34,7 +35,7 @@ func (r *connLimiter) lost(err error) {
 	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
 		r.turned[tooFewFiles].Inc()
 	}
-	if suppressed, ok := r.unheard.Pass(time.Now()); ok {
+	if ok, suppressed := r.acc.Faults.Allow("accept", adapter.WarnEvery); ok {
 		r.acc.Log.Warn("connection cannot be accepted: if too many files are open raise the limit (ulimit -n, LimitNOFILE) or lower limits.connections",
 			"error", err, "suppressed", suppressed)
 	}

@@ -8,9 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/wire/adapter"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/faultlog"
+	"weir/internal/wire/adapter"
 )
 
 // A connLimiter bounds how many connections a listener has at once. net/http accepts as many as
@@ -23,15 +24,13 @@ type connLimiter struct {
 	shown  prometheus.Gauge // the connections that count towards most
 	open   atomic.Int64     // of net/http
 	parted atomic.Int64     // of net/http, and answered for good: see leave
-	warned [refusals]adapter.Throttle
+	warned [refusals]faultlog.Log
 
-	unheard adapter.Throttle // of connections that could not be accepted
-	files   func() int       // how many the process may open; 0: nobody knows
-	vital   bool             // see reserve
-	silent  bool             // clients speak TLS: they are not told why they are turned away
+	files  func() int // how many the process may open; 0: nobody knows
+	vital  bool       // see reserve
+	silent bool       // clients speak TLS: they are not told why they are turned away
 
 	wrongProtocol [mismatches]prometheus.Counter
-	advised       [mismatches]adapter.Throttle
 
 	leaving sync.WaitGroup // those that are told why
 	stay    chan struct{}  // one of these is held by each of them
@@ -107,7 +106,7 @@ const turnedAway = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nRet
 // queue behind it, publishers among them.
 func (r *connLimiter) turnAway(c net.Conn, why refusal) {
 	r.turned[why].Inc()
-	if suppressed, ok := r.warned[why].Pass(time.Now()); ok {
+	if ok, suppressed := r.warned[why].Allow("refused", adapter.WarnEvery); ok {
 		switch address := c.RemoteAddr().String(); why {
 		case tooManyOfOne:
 			r.acc.Log.Info("connection refused: too many connections from its address", "remote", address, "suppressed", suppressed)

@@ -3,10 +3,10 @@ package wire
 import (
 	"log/slog"
 	"net/netip"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/faultlog"
 	"weir/internal/metric"
 	"weir/internal/wire/adapter"
 	"weir/internal/wire/h2"
@@ -20,8 +20,8 @@ type tlsMetrics struct {
 	abuse                                  [h2.Abuses]prometheus.Counter
 	badConnections, badStreams             prometheus.Counter // of HTTP/2
 
-	log              *slog.Logger
-	warned, informed adapter.Throttle
+	log    *slog.Logger
+	faults faultlog.Log
 }
 
 func newTLSMetrics(reg prometheus.Registerer, listener string, log *slog.Logger) *tlsMetrics {
@@ -54,7 +54,7 @@ func (m *tlsMetrics) connectionFailed(from netip.AddrPort, e *h2.Error) {
 		return
 	}
 	m.abuse[e.Abuse].Inc()
-	if suppressed, ok := m.warned.Pass(time.Now()); ok {
+	if ok, suppressed := m.faults.Allow("abuse", adapter.WarnEvery); ok {
 		m.log.Warn("HTTP/2 connection closed: its client sends too many frames of one kind", "reason", e.Abuse.String(),
 			"remote", from.String(), "suppressed", suppressed)
 	}
@@ -67,7 +67,7 @@ func (m *tlsMetrics) streamMalformed(from netip.AddrPort, reason string) {
 }
 
 func (m *tlsMetrics) brokeRule(from netip.AddrPort, reason string) {
-	if suppressed, ok := m.informed.Pass(time.Now()); ok {
+	if ok, suppressed := m.faults.Allow("rule", adapter.WarnEvery); ok {
 		m.log.Info("HTTP/2 client breaks a rule of the protocol", "reason", reason, "remote", from.String(), "suppressed", suppressed)
 	}
 }

@@ -42,7 +42,7 @@ const adviceEvery = 10 * time.Minute
 // logWrongProtocol notes a connection that begins with another protocol.
 func (r *connLimiter) logWrongProtocol(m mismatch, remote net.Addr, attrs ...any) {
 	r.wrongProtocol[m].Inc()
-	if suppressed, ok := r.advised[m].PassEvery(time.Now(), adviceEvery); ok {
+	if ok, suppressed := r.acc.Faults.Allow(advice[m], adviceEvery); ok {
 		r.acc.Log.With(attrs...).Warn(advice[m], "remote", remote.String(), "suppressed", suppressed)
 	}
 }

@@ -35,6 +35,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/faultlog"
 	"weir/internal/web"
 )
 
@@ -71,7 +72,7 @@ const walkEvery = 10 * time.Second
 type Folder struct {
 	opts     Options
 	metrics  *metrics
-	warnings throttle
+	faults   faultlog.Log
 	noEvents bool   // polls only
 	dir      string // absolute, with a slash behind it
 
@@ -196,38 +197,10 @@ func (f *Folder) present(root *os.Root) bool {
 	return err == nil && os.SameFile(is, there)
 }
 
-// warn logs, a few lines a while.
+// warnEvery is how often the same warning is given. The folder is searched far more often.
+const warnEvery = 15 * time.Second
+
+// warn logs a fault that may last.
 func (f *Folder) warn(msg string, args ...any) {
-	if dropped, ok := f.warnings.pass(time.Now()); ok {
-		f.opts.Log.Warn(msg, append(args, "dropped", dropped)...)
-	}
-}
-
-// A throttle lets a burst of warnings through, then one every few seconds.
-type throttle struct {
-	mu      sync.Mutex // guards what follows
-	since   time.Time
-	said    int
-	dropped int
-}
-
-const (
-	throttleBurst  = 5
-	throttlePeriod = 15 * time.Second
-)
-
-// pass reports whether a warning may be given, and how many were not since the last.
-func (t *throttle) pass(now time.Time) (dropped int, ok bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if now.Sub(t.since) >= throttlePeriod {
-		t.since, t.said = now, 0
-	}
-	if t.said >= throttleBurst {
-		t.dropped++
-		return 0, false
-	}
-	t.said++
-	dropped, t.dropped = t.dropped, 0
-	return dropped, true
+	f.faults.Logger(f.opts.Log, msg, fmt.Sprint(args...), warnEvery).Warn(msg, args...)
 }

@@ -108,12 +108,7 @@ func (l *Ledger) Merge(p []byte) {
 // refuse counts an invalid message, and logs it once a minute.
 func (l *Ledger) refuse(why string, err error) {
 	l.metrics.refused.WithLabelValues(why).Inc()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if now := time.Now(); now.Sub(l.refusedAt[why]) > time.Minute {
-		l.refusedAt[why] = now
-		l.log.Warn("gossip refused", "reason", why, "error", err)
-	}
+	l.faults.Logger(l.log, why, "", time.Minute).Warn("gossip refused", "reason", why, "error", err)
 }
 
 // receiveAll handles the records and the progress of another node. It reports whether records are

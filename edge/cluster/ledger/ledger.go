@@ -20,6 +20,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/faultlog"
 	"weir/internal/web"
 )
 
@@ -96,7 +97,7 @@ type Ledger struct {
 	passes    int // of syncAll: one that runs, and one that waits for it
 	catchUps  map[string]*catchUp
 	saved     time.Time
-	refusedAt map[string]time.Time // when a refusal was logged last, by reason
+	faults    faultlog.Log
 	closed    bool
 }
 
@@ -137,7 +138,7 @@ type Peer = interface {
 func New(opts Options) *Ledger {
 	opts.Log = cmp.Or(opts.Log, slog.New(slog.DiscardHandler))
 	l := &Ledger{opts: opts, log: opts.Log, metrics: newMetrics(opts.Registerer), runs: map[runID]*run{}, changed: make(chan struct{}),
-		acks: map[string]map[runID]uint64{}, syncing: map[string]bool{}, catchUps: map[string]*catchUp{}, refusedAt: map[string]time.Time{}}
+		acks: map[string]map[runID]uint64{}, syncing: map[string]bool{}, catchUps: map[string]*catchUp{}}
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	l.queue.NumNodes, l.queue.RetransmitMult = opts.Members.Alive, 4
 	l.restore(opts.State)

@@ -63,7 +63,7 @@ type Control struct {
 	opts     Options
 	sessions *limit.Seen // live sessions; nil: load is not shed
 	replays  *limit.Seen // likewise, those of recordings
-	quiet    faultlog.Throttle
+	quiet    faultlog.Log
 }
 
 func New(o Options) *Control {

@@ -45,7 +45,7 @@ func (a *Control) Renew(resp *web.Response, q *Request, now time.Time) {
 	}
 	next, err := token.RenewSigned(a.opts.RenewWith(), q.Token, q.Renewable, now)
 	if err != nil {
-		if ok, before := a.quiet.Allow("renew"); ok {
+		if ok, before := a.quiet.Allow("renew", time.Second); ok {
 			a.opts.Log.Warn("viewer token not renewed", "error", err, "suppressed", before)
 		}
 		return

@@ -86,7 +86,7 @@ func (a *Stage) recordPeerMark(id string, m schedule.Mark, node string) {
 	if how == schedule.Raised {
 		return // from now on cached versions are not served: see EvictIfPeerAhead
 	}
-	if ok, before := a.throttle.Allow("mark " + how.String()); ok {
+	if ok, before := a.quiet.Allow("mark "+how.String(), time.Second); ok {
 		a.opts.Log.Warn("peer reports a newer playlist than can exist, ignoring it",
 			"peer", node, "path", web.MaskPath(id), "value", m.String(), "reason", how.String(), "suppressed", before)
 	}

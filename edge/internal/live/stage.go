@@ -44,7 +44,7 @@ type Stage struct {
 	cacheLimit  int64 // bytes
 	prefetcher  prefetcher
 	generations generations
-	throttle    faultlog.Throttle
+	quiet       faultlog.Log
 }
 
 // New returns a stage that fetches through o.Next.

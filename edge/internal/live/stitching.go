@@ -155,7 +155,7 @@ func (f *attempt) recordStitch(how stitch.Outcome, inFleet bool) {
 	if inFleet || how != stitch.Continued && how != stitch.Broken {
 		return
 	}
-	if ok, before := f.throttle.Allow("stitched"); ok {
+	if ok, before := f.quiet.Allow("stitched", time.Second); ok {
 		f.opts.Log.Warn("upstream lists other segments than this edge has shown, keeping those: can the origins reach each other?",
 			"path", web.MaskPath(f.r.Path), "reason", how.String(), "suppressed", before)
 	}

@@ -60,7 +60,7 @@ func (p *Stage) mayFallBack(ctx context.Context, r *request.Request) error {
 	wait, ok := p.fallback.reserve(time.Now(), each)
 	if !ok {
 		p.metrics.fallbacks.WithLabelValues("refused").Inc()
-		if ok, before := p.quiet.Allow(request.ReasonFallback); ok {
+		if ok, before := p.quiet.Allow(request.ReasonFallback, time.Second); ok {
 			p.opts.Log.Warn("owner edges unreachable, direct origin requests of the cluster are rate-limited (fetch.fallback, a second)", "limit", p.opts.Fallback,
 				"path", web.MaskPath(r.Path), "suppressed", before)
 		}

@@ -108,7 +108,7 @@ type Stage struct {
 	fallback      fallbackLimiter
 	shieldBreaker breaker // of the shield
 	formerBackoff peerBackoff
-	quiet         faultlog.Throttle
+	quiet         faultlog.Log
 	metrics       *peerMetrics
 }
 

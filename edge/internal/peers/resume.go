@@ -99,7 +99,7 @@ func (s *resumableBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
 		switch brought += more; {
 		case err == nil:
 			s.stage.metrics.resumes.WithLabelValues("ok").Inc()
-			if ok, before := s.stage.quiet.Allow("resume"); ok {
+			if ok, before := s.stage.quiet.Allow("resume", time.Second); ok {
 				s.stage.opts.Log.Info("upstream cut a response, which was resumed", "path", web.MaskPath(s.request.Path), "error", first, "suppressed", before)
 			}
 			return n, nil

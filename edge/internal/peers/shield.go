@@ -89,7 +89,7 @@ func (p *Stage) shieldAlive(ctx context.Context, key string) bool {
 
 // shieldRefused logs that a peer has refused to act as the shield of this edge.
 func (p *Stage) shieldRefused(peer Peer) error {
-	if ok, before := p.quiet.Allow(reasonNoShield); ok {
+	if ok, before := p.quiet.Allow(reasonNoShield, time.Second); ok {
 		p.opts.Log.Warn("shield edge skipped, since it has a shield itself: cluster.shield must name the same zone on all edges",
 			"peer", peer.Name(), "suppressed", before)
 	}

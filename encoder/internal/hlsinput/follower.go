@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/backoff"
+	"weir/internal/faultlog"
 	"weir/playlist"
 )
 
@@ -54,7 +55,7 @@ type follower struct {
 	key, init resource
 
 	tries, failures int // of the next segment; consecutive ones of any kind
-	warned          time.Time
+	faults          faultlog.Log
 }
 
 // A segment is what a follower has downloaded.
@@ -233,8 +234,7 @@ func (f *follower) retry(ctx context.Context, err error) error {
 
 // warn reports a failure that does not end the Read.
 func (f *follower) warn(err error) {
-	if time.Since(f.warned) >= time.Minute {
-		f.warned = time.Now()
+	if ok, _ := f.faults.Allow("failed", time.Minute); ok {
 		f.source.warn(err)
 	}
 }

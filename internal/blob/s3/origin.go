@@ -13,6 +13,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
@@ -31,7 +32,7 @@ type Origin struct {
 	region string
 	keys   *credentials.Credentials
 	log    *slog.Logger
-	quiet  faultlog.Throttle
+	quiet  faultlog.Log
 }
 
 // NewOrigin returns the bucket of o as an origin, without asking its server. It fails if there are no credentials.
@@ -123,7 +124,7 @@ func (b *Origin) refusal(ctx context.Context, resp *web.Response) *web.Response 
 		if status != http.StatusBadRequest && said.Code != "AccessDenied" {
 			status = http.StatusBadGateway
 		}
-		if ok, before := b.quiet.Allow(said.Code); ok {
+		if ok, before := b.quiet.AllowOf("refused", said.Code, time.Second); ok {
 			b.log.Warn("the bucket refuses requests: check the route's s3 keys, and that its credentials may get and list objects",
 				"status", resp.Status, "reason", said.Code, "suppressed", before)
 		}

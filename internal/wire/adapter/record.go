@@ -18,12 +18,14 @@ import (
 	"weir/internal/web"
 )
 
+// WarnEvery is how often a listener logs one kind of misbehaviour of its clients.
+const WarnEvery = 5 * time.Second
+
 // An Account is what an adapter notes of its exchanges: metrics and log.
 type Account struct {
 	*metrics
 	Log      *slog.Logger
 	level    slog.Level // of the line for each request
-	refusals Throttle
 	Faults   faultlog.Log
 	meter    *Meter
 	AltSvc   string       // the Alt-Svc field of every response; "": none
@@ -124,7 +126,7 @@ func (r *Record) failed(err error) {
 // tell the operator. Scanners send many, so a line every few seconds has to do.
 func (r *Record) Refused(err error) {
 	r.Path = MaskDirty(r.Path)
-	if suppressed, ok := r.Acc.refusals.Pass(r.Start); ok {
+	if ok, suppressed := r.Acc.Faults.Allow("refused", WarnEvery); ok {
 		r.Acc.Log.Info("request refused", "method", r.Method[:min(len(r.Method), 32)], "path", r.Path, "remote", r.Remote.String(),
 			"status", web.StatusOf(err), "reason", web.ReasonOf(err), "error", err, "suppressed", suppressed)
 	}

@@ -163,7 +163,7 @@ func (c *conn) punish() {
 		return
 	}
 	c.s.metrics.abuse.Inc()
-	if suppressed, ok := c.s.abused.Pass(time.Now()); ok {
+	if ok, suppressed := c.s.faults.Allow("abuse", adapter.WarnEvery); ok {
 		c.s.o.Log.Warn("connection of HTTP/3 ended: its client abandons too many requests", "remote", addrPort(c.qc.RemoteAddr()).String(), "suppressed", suppressed)
 	}
 }

@@ -8,10 +8,10 @@ import (
 	"net/netip"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/quic-go/quic-go"
 
+	"weir/internal/faultlog"
 	"weir/internal/wire/adapter"
 )
 
@@ -26,7 +26,7 @@ type door struct {
 
 	shaking atomic.Int64 // handshakes under way
 	open    atomic.Int64 // connections that have a place
-	warned  [outcomes]adapter.Throttle
+	warned  [outcomes]faultlog.Log
 }
 
 // A visit records which of the door's limits one connection counts against.
@@ -127,7 +127,7 @@ func (d *door) leave(v *visit) {
 
 func (d *door) refuse(v *visit, why outcome) {
 	d.metrics.outcomes[why].Inc()
-	suppressed, ok := d.warned[why].Pass(time.Now())
+	ok, suppressed := d.warned[why].Allow("refused", adapter.WarnEvery)
 	switch remote := v.remote.String(); {
 	case !ok:
 	case why == address:

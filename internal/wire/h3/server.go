@@ -23,6 +23,7 @@ import (
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
 
+	"weir/internal/faultlog"
 	"weir/internal/web"
 	"weir/internal/wire/adapter"
 )
@@ -57,7 +58,7 @@ type Server struct {
 	settings atomic.Pointer[settings]
 	door     door
 	metrics  *metrics
-	abused   adapter.Throttle
+	faults   faultlog.Log
 	uploaded atomic.Int64 // bytes of requests' bodies that the handlers of open exchanges have read
 
 	draining context.Context // done when Shutdown has begun

@@ -7,29 +7,25 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/faultlog"
 )
 
 // A Writer writes memberlist's lines to a slog.Logger, one level lower, because events that matter
-// are logged by package cluster, and at most maxLines in each linesSpan.
+// are logged by package cluster, and only a few different ones of each level at a time.
 type Writer struct {
 	Log     *slog.Logger
 	Refused []prometheus.Counter // by reason; nil: not counted
 
-	mu      sync.Mutex // guards all below
-	told    throttle
-	since   time.Time
-	lines   int
-	dropped int
+	faults faultlog.Log
 }
 
 const (
-	logEvery  = time.Minute // how often the same refusal is logged
-	maxLines  = 20
-	linesSpan = 10 * time.Second
+	logEvery  = time.Minute      // how often the same refusal is logged
+	lineEvery = 10 * time.Second // and any other line
 )
 
 // Write implements [io.Writer]. It is called once for each line, by log.Logger.
@@ -42,13 +38,8 @@ func (w *Writer) Write(p []byte) (int, error) {
 	if !w.Log.Enabled(context.Background(), level) {
 		return len(p), nil
 	}
-	ok, dropped := w.allow()
-	if dropped > 0 {
-		w.Log.Warn("gossip: log lines suppressed", "suppressed", dropped)
-	}
-	if ok {
-		w.Log.Log(context.Background(), level, "gossip: "+text)
-	}
+	log := w.faults.Logger(w.Log, level.String(), text, lineEvery)
+	log.Log(context.Background(), level, "gossip: "+text)
 	return len(p), nil
 }
 
@@ -57,25 +48,9 @@ func (w *Writer) Refuse(why Refusal, line string) {
 	if w.Refused != nil {
 		w.Refused[why].Inc()
 	}
-	w.mu.Lock()
-	ok, held := w.told.allow(why, time.Now())
-	w.mu.Unlock()
-	if ok {
+	if ok, held := w.faults.Allow(Refusals[why].Label, logEvery); ok {
 		w.Log.Warn(Refusals[why].say, "address", sender(line), "suppressed", held, "line", fmt.Sprintf("%.300s", line))
 	}
-}
-
-func (w *Writer) allow() (ok bool, dropped int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if now := time.Now(); now.Sub(w.since) >= linesSpan {
-		dropped, w.since, w.lines, w.dropped = w.dropped, now, 0, 0
-	}
-	if w.lines++; w.lines > maxLines {
-		w.dropped++
-		return false, 0
-	}
-	return true, dropped
 }
 
 // levelOf reads "[WARN] memberlist: text".
@@ -155,21 +130,6 @@ func RefusalIn(line string) (Refusal, bool) {
 		}
 	}
 	return 0, false
-}
-
-// A throttle lets one line for each reason through in a while, and counts the others.
-type throttle struct {
-	last [len(Refusals)]time.Time
-	held [len(Refusals)]int
-}
-
-func (t *throttle) allow(why Refusal, now time.Time) (ok bool, held int) {
-	if now.Sub(t.last[why]) < logEvery {
-		t.held[why]++
-		return false, 0
-	}
-	held, t.held[why], t.last[why] = t.held[why], 0, now
-	return true, held
 }
 
 // sender returns the sender as memberlist's lines name it: "from=10.0.0.3:7946".

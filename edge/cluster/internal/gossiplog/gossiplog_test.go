@@ -24,14 +24,18 @@ func TestGossipLogIsLevelledAndThrottled(t *testing.T) {
 		for range 50 {
 			fmt.Fprintf(w, "[WARN] memberlist: something odd\n")
 		}
-		if s := out.String(); strings.Count(s, `level=INFO msg="gossip: something odd"`) != maxLines || strings.Contains(s, "chatter") {
+		for i := range 50 {
+			fmt.Fprintf(w, "[WARN] memberlist: no answer from e%d\n", i)
+		}
+		if s := out.String(); strings.Count(s, `level=INFO msg="gossip: something odd"`) != 1 || strings.Count(s, "\n") != 5 || strings.Contains(s, "chatter") {
 			t.Errorf("log:\n%s", s)
 		}
 		out.Reset()
-		time.Sleep(linesSpan)
+		time.Sleep(lineEvery)
+		fmt.Fprintf(w, "[WARN] memberlist: something odd\n")
 		fmt.Fprintf(w, "[ERR] memberlist: broken\n")
 		fmt.Fprintf(w, "no level\n")
-		if s := out.String(); !strings.Contains(s, "suppressed=30") || !strings.Contains(s, `level=WARN msg="gossip: broken"`) || strings.Contains(s, "no level") {
+		if s := out.String(); !strings.Contains(s, "suppressed=49") || !strings.Contains(s, `level=WARN msg="gossip: broken"`) || strings.Contains(s, "no level") {
 			t.Errorf("log:\n%s", s)
 		}
 	})
