@@ -13,6 +13,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node"
+	"weir/cmd/weir/node/channels"
 	"weir/encoder"
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
@@ -201,7 +202,7 @@ func checkInputs(ctx context.Context, e env, file string) (ok bool) {
 	var all sync.WaitGroup
 	slots := make(chan struct{}, examinedAtOnce)
 	for _, name := range slices.Sorted(maps.Keys(cfg.Channels.Named)) {
-		c, err := node.EncoderChannel(cfg, name, new(cfg.Channels.Named[name]))
+		c, err := channels.EncoderChannel(cfg, name, new(cfg.Channels.Named[name]))
 		if err != nil {
 			results = append(results, &result{key: "channels." + name, err: err})
 			continue

@@ -51,6 +51,7 @@ var paths = map[string][]tier.Name{
 	"edge/hooks":                   {origin, edge, encoder, docs},
 	"edge/keys":                    {origin, edge, encoder, docs},
 	"edge/members":                 {origin, edge, encoder, docs},
+	"edge/streamlimit":             {origin, edge, encoder, docs},
 	"edge/routing":                 {origin, edge, encoder, docs},
 	"edge/purge":                   {origin, edge, encoder, docs},
 	"encoder":                      {encoder},

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"maps"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
+	"weir/cmd/weir/node/channels"
 	"weir/origin"
 	"weir/origin/catalog"
 	"weir/origin/film"
@@ -33,21 +33,22 @@ type catalogPart struct {
 	opened  time.Time
 	reloads atomic.Uint64 // counts changes of the schedules, which follow those of the config
 
-	merging sync.Mutex // is held while merged or the schedules are replaced
-	merged  atomic.Pointer[fleetListings]
+	merging sync.Mutex // is held while merged, view or the schedules are replaced
+	merged  atomic.Pointer[channels.FleetListings]
+	view    <-chan struct{} // of the fleet that merged was made of
 
 	// Only catalogContents and catalogChanges use what follows: the last contents, and what they were made of.
 	contents  *catalog.Contents
 	from      catalogSources
-	added     uint64          // the revision of the added channels that the catalogue has
-	undefined map[string]bool // what undefinedNames returned then
-	listed    *fleetListings  // those that the catalogue has
+	added     uint64                  // the revision of the added channels that the catalogue has
+	undefined map[string]bool         // what undefinedNames returned then
+	listed    *channels.FleetListings // those that the catalogue has
 }
 
 type catalogSources struct {
 	config      *config.Origin
 	reloads     uint64
-	fleet       *fleetListings
+	fleet       *channels.FleetListings
 	encrypted   *policy.Rules
 	noSteady    bool
 	noTS        bool
@@ -83,14 +84,37 @@ func (b *originNode) serveCatalog(cfg *config.Origin) error {
 	if cfg.Catalog.Serve {
 		b.public = c.Viewers(b.public)
 	}
-	b.routes = append(b.routes, b.forwarded(fleet.Catalog, append(admin.CatalogRoutes(c), admin.ScheduleRoutes(b.playout.Playout, scheduler{b}, c)...))...)
-	b.routes = append(b.routes, admin.ImportRoute(b.importList))
+	b.routes = append(b.routes, b.forwarded(fleet.Catalog, append(admin.CatalogRoutes(c), admin.ScheduleRoutes(b.playout.Playout, b.scheduler(), c)...))...)
+	b.routes = append(b.routes, admin.ImportRoute(channels.Importer{Transcoder: b.transcoder, Listings: b.fleetListings}.Import))
 	b.warners = append(b.warners, c.Warnings)
 	b.life.background("catalogue", c.Run)
 	if b.fleet != nil {
-		b.life.background("listings for the fleet", b.reportGone)
+		b.life.background("listings for the fleet", b.lineup.ReportGone)
 	}
 	return nil
+}
+
+// fleetListings returns the listings of the origin's fleet; nil: it is in none, or has not read them yet. It puts their
+// schedules in force.
+func (b *originNode) fleetListings() *channels.FleetListings {
+	if b.fleet == nil || !b.fleet.Started() {
+		return nil
+	}
+	p := &b.catalog
+	p.merging.Lock()
+	defer p.merging.Unlock()
+	view, old := b.fleet.Changed(), p.merged.Load()
+	if old != nil && p.view == view {
+		return old
+	}
+	lineup := b.fleet.Lineup()
+	lineup.Listings[b.fleet.Name()] = b.lineup.EncodedListings() // a reload counts here also while the database is away
+	m := channels.MergeListings(lineup, old)
+	p.view = view
+	b.encryption.Learn(m.Encryption...)
+	b.configureSchedules(m)
+	p.merged.Store(m)
+	return m
 }
 
 // isElsewhere reports whether a channel is placed on another origin of the fleet.
@@ -133,8 +157,8 @@ func (b *originNode) catalogContents() *catalog.Contents {
 		from.unavailable = errCatalogLoading
 	}
 	peer := b.origin.PeerStatus()
-	from.noSteady = from.fleet != nil && from.fleet.noSteady || peer.NoSteady
-	from.noTS = from.fleet != nil && from.fleet.noTS || peer.NoTS
+	from.noSteady = from.fleet != nil && from.fleet.NoSteady || peer.NoSteady
+	from.noTS = from.fleet != nil && from.fleet.NoTS || peer.NoTS
 	if p.from.fleet != nil { // catalogChanges brings the difference
 		p.from.fleet = from.fleet
 	}
@@ -142,20 +166,20 @@ func (b *originNode) catalogContents() *catalog.Contents {
 		return p.contents
 	}
 	cfg := from.config
-	var channels []string
+	var names []string
 	p.added, p.listed = added, from.fleet
 	if b.fleet == nil {
-		p.undefined = b.transcoder.lineup.undefinedNames()
-		channels = b.transcoder.lineup.namesWith(p.undefined)
+		p.undefined = b.lineup.UndefinedNames()
+		names = b.lineup.NamesWith(p.undefined)
 	}
 	c := &catalog.Contents{Unavailable: from.unavailable, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL,
 		Guides: cfg.Catalog.Guide, GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
 		Encrypted: encryptedOf(*from.encrypted), NoSteady: from.noSteady, NoTS: from.noTS}
-	for _, name := range channels {
-		c.Channels = append(c.Channels, p.channel(name, listingOf(new(b.transcoder.lineup.settings(name))), c.Zone))
+	for _, name := range names {
+		c.Channels = append(c.Channels, p.channel(name, channels.ListingOf(new(b.lineup.Settings(name))), c.Zone))
 	}
 	if from.fleet != nil {
-		for _, x := range b.fleetChannels(append(from.fleet.names(), b.transcoder.lineup.apiNames()...)) {
+		for _, x := range b.fleetChannels(append(from.fleet.Names(), b.lineup.APINames()...)) {
 			if x != nil { // else it was removed meanwhile
 				c.Channels = append(c.Channels, *x)
 			}
@@ -170,19 +194,19 @@ func (b *originNode) catalogChanges() map[string]*catalog.Channel {
 	if b.fleet != nil {
 		return b.fleetChanges()
 	}
-	p, l := &b.catalog, b.transcoder.lineup
-	names, added := l.added.ChangedSince(p.added)
-	undefined := l.undefinedNames()
-	names = append(names, differing(p.undefined, undefined)...)
+	p, l := &b.catalog, b.lineup
+	names, added := l.Added.ChangedSince(p.added)
+	undefined := l.UndefinedNames()
+	names = append(names, channels.Differing(p.undefined, undefined)...)
 	p.added, p.undefined = added, undefined
 	if len(names) == 0 {
 		return nil
 	}
-	changed, inFile := map[string]*catalog.Channel{}, l.config().Channels.InFile()
+	changed, inFile := map[string]*catalog.Channel{}, l.Config().Channels.InFile()
 	for _, name := range names {
 		changed[name] = nil
-		if _, named := inFile[name]; named || undefined[name] || l.added.Definition(name) != nil {
-			changed[name] = new(p.channel(name, listingOf(new(l.settings(name))), p.contents.Zone))
+		if _, named := inFile[name]; named || undefined[name] || l.Added.Definition(name) != nil {
+			changed[name] = new(p.channel(name, channels.ListingOf(new(l.Settings(name))), p.contents.Zone))
 		}
 	}
 	return changed
@@ -196,7 +220,7 @@ func (b *originNode) fleetChanges() map[string]*catalog.Channel {
 	}
 	names, added := b.added.ChangedSince(p.added)
 	if p.listed != p.from.fleet { // the schedules were configured anew with it
-		names = slices.Concat(names, p.from.fleet.differences(p.listed, b.transcoder.lineup.apiNames), b.playout.Names())
+		names = slices.Concat(names, p.from.fleet.Differences(p.listed, b.lineup.APINames), b.playout.Names())
 	}
 	p.added, p.listed = added, p.from.fleet
 	return b.fleetChannels(names)
@@ -206,54 +230,20 @@ func (b *originNode) fleetChanges() map[string]*catalog.Channel {
 func (b *originNode) fleetChannels(names []string) map[string]*catalog.Channel {
 	some, zones := map[string]*catalog.Channel{}, map[string]*time.Location{}
 	for _, name := range names {
-		if !b.catalog.listed.has(name) && !b.transcoder.lineup.isFromAPI(name) {
+		if !b.catalog.listed.Has(name) && !b.lineup.IsFromAPI(name) {
 			some[name] = nil
 			continue
 		}
-		l := b.catalog.listed.of(name)
-		if zones[l.zone] == nil {
-			zones[l.zone] = (&config.Catalog{TimeZone: l.zone}).Zone()
+		l := b.catalog.listed.Of(name)
+		if zones[l.Zone] == nil {
+			zones[l.Zone] = (&config.Catalog{TimeZone: l.Zone}).Zone()
 		}
-		some[name] = new(b.catalog.channel(name, b.transcoder.lineup.withDefinition(name, l), zones[l.zone]))
+		some[name] = new(b.catalog.channel(name, b.lineup.WithDefinition(name, l), zones[l.Zone]))
 	}
 	return some
 }
 
-// undefinedNames returns the channels that are listed also without a definition: they run, or have a stored schedule.
-func (l *lineup) undefinedNames() map[string]bool {
-	names := append(l.origin.RunningChannels(), l.stored.names(l.config())...)
-	set := make(map[string]bool, len(names))
-	for _, name := range names {
-		set[name] = true
-	}
-	return set
-}
-
-// differing returns the names that are in only one of two sets.
-func differing(a, b map[string]bool) (names []string) {
-	for name := range a {
-		if !b[name] {
-			names = append(names, name)
-		}
-	}
-	for name := range b {
-		if !a[name] {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// allNames returns the channels of an origin, in order.
-func (l *lineup) allNames() []string { return l.namesWith(l.undefinedNames()) }
-
-// namesWith returns the channels of the config file and of the API, and some others, in order.
-func (l *lineup) namesWith(others map[string]bool) []string {
-	names := slices.AppendSeq(l.added.Names(), maps.Keys(l.config().Channels.InFile()))
-	return distinct(slices.AppendSeq(names, maps.Keys(others)))
-}
-
-func (p *catalogPart) channel(name string, cfg listing, zone *time.Location) catalog.Channel {
+func (p *catalogPart) channel(name string, cfg channels.Listing, zone *time.Location) catalog.Channel {
 	c := catalog.Channel{Name: name, Listing: cfg.Entry(), CatchUp: cfg.Depth, Keeps: cfg.Depth}
 	if len(cfg.Programmes) > 0 {
 		c.Programmes = append(c.Programmes, func(from, to time.Time) []catalog.Programme { return cfg.Guide(from, to, zone) })
@@ -273,7 +263,7 @@ type catalogLibrary struct {
 	// Only Films uses what follows: its last result, and what that was made of.
 	all      []catalog.Film
 	config   *config.Origin
-	fleet    *nodeListings
+	fleet    *channels.NodeListings
 	revision uint64
 	assets   []origin.AssetInfo
 }
@@ -303,17 +293,17 @@ func (l *catalogLibrary) Films() []catalog.Film {
 }
 
 // nodeListings returns those of the origin's fleet, or nil.
-func (p *catalogPart) nodeListings() *nodeListings {
+func (p *catalogPart) nodeListings() *channels.NodeListings {
 	if m := p.merged.Load(); m != nil {
-		return m.nodeListings
+		return m.NodeListings
 	}
 	return nil
 }
 
 // filmListings returns what the config files say of VOD titles and assets.
-func filmListings(cfg *config.Origin, merged *nodeListings) []config.FilmListing {
+func filmListings(cfg *config.Origin, merged *channels.NodeListings) []config.FilmListing {
 	if merged != nil {
-		return merged.films
+		return merged.Films
 	}
 	return cfg.Catalog.Films
 }

@@ -51,8 +51,8 @@ func addChannelsBeside(b *testing.B, cfg *config.Origin, others int) {
 		list.Entries = append(list.Entries, api.Entry{Title: fmt.Sprint("c", i), Input: fmt.Sprint(source, i)})
 	}
 	must(c.Import(b.Context(), list))
-	eventually(b, "FFmpeg is found", func() bool { return o.transcoder.encoder.Load() != nil })
-	e := o.transcoder.encoder.Load()
+	eventually(b, "FFmpeg is found", func() bool { return o.transcoder.Encoder() != nil })
+	e := o.transcoder.Encoder()
 	for deadline := time.Now().Add(5 * time.Minute); len(e.Channels()) < others; time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			b.Fatal("the encoder has not received the channels")

@@ -21,8 +21,10 @@ import (
 	"weir/edge/cluster"
 	"weir/edge/cluster/memnet"
 	"weir/edge/keys"
+	"weir/edge/members"
 	"weir/edge/purge"
 	"weir/edge/steering"
+	"weir/edge/streamlimit"
 	"weir/edge/streams"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -88,7 +90,7 @@ func measureCluster(t *testing.T, n int) (rows []costRow) {
 		measure("a network stalls on one edge, 12 s", 12*time.Second, func() { c.stall(1) }, gossipPackets)
 		time.Sleep(cluster.NoteLife)
 		measure("a network stalls on all edges, 12 s", 12*time.Second, func() { c.stall(n) }, gossipPackets)
-		measure("concurrent streams, 4 s", 4*time.Second, c.claim, streamsPath)
+		measure("concurrent streams, 4 s", 4*time.Second, c.claim, streamlimit.PlacesPath)
 		measure("a join, 20 s", 20*time.Second, func() { c.start(); c.agree() }, gossipPackets, keys.RevocationsPath)
 		c.watch()
 		measure("a round of viewer counts", 10*time.Second, func() {}, census.Path)
@@ -112,7 +114,7 @@ type meteredEdge struct {
 	cluster  *cluster.Cluster
 	handler  *peerHandler
 	revoker  *keys.Revoker
-	streams  *streamLimit
+	streams  *streamlimit.Limiter
 	census   *census.Census
 	audience *audience.Counter
 	purged   atomic.Int32
@@ -152,7 +154,7 @@ func (c *meteredCluster) start() {
 		return all
 	}
 	e.revoker = keys.NewRevoker(keys.RevokerOptions{Revocations: revocations, Ledger: e.cluster})
-	e.streams = newStreamLimit(e.cluster.Keeper, e.cluster.Alive, func() bool { return false }, log, nil)
+	e.streams = streamlimit.New(streamlimit.Options{Keeper: e.cluster.Keeper, Edges: e.cluster.Alive, RefuseNewest: func() bool { return false }, Log: log})
 	e.audience = audience.New(audience.Options{Edge: e.name})
 	e.census = census.New(census.Options{Edge: e.name, Own: e.audience, Peers: peers, Log: log})
 	e.handler = &peerHandler{verify: e.cluster.Verify, objects: web.HandlerFunc(e.cluster.Exchange), revocations: e.revoker, streams: e.streams, census: e.census}
@@ -216,7 +218,7 @@ func (c *meteredCluster) stall(edges int) {
 				tally.Stalling = 60
 			}
 			verdicts, note := judges[i].Review(time.Now(), e.name, []steering.Tally{tally}, e.cluster.Notes())
-			postNote(e.cluster, e.name, verdicts, note)
+			members.PostNote(e.cluster, e.name, verdicts, note)
 			if worse := verdicts[network][c.edges[0].name].Worse; review == 3 && worse != (edges == 1) {
 				c.t.Errorf("%s finds the first edge worse: %v, with stalls on %d", e.name, worse, edges)
 			}
@@ -238,7 +240,7 @@ func (c *meteredCluster) claim() {
 				id := streams.ID(i*viewersOfEdge + v)
 				e.streams.Places.Seen(streams.Report{Customer: id, Place: id, Player: 2 * id, Limit: 1}, time.Now())
 			}
-			e.streams.report(c.ctx)
+			e.streams.Report(c.ctx)
 		}
 		time.Sleep(time.Second)
 	}

@@ -23,7 +23,7 @@ func (b *originNode) openKeys(cfg *config.Origin) (err error) {
 	b.keys, err = drm.New(drm.Options{Settings: settings.Load, Records: b.records, Sync: b.syncRecords, Channels: b.encryptedChannels,
 		HasMetPeer: func() bool { return b.link == nil || b.pulled() },
 		Keeps: func(title string) time.Duration {
-			c := b.transcoder.lineup.settings(strings.TrimPrefix(title, "/live/"))
+			c := b.lineup.Settings(strings.TrimPrefix(title, "/live/"))
 			return max(c.DVR, c.Archive, c.Window+c.Retention)
 		}, Log: b.log, Registerer: b.o.Registry})
 	b.warners = append(b.warners, b.keys.Warnings)

@@ -53,7 +53,8 @@ func (o operated) put(name string, body any) string {
 	o.t.Helper()
 	text, ok := body.(string)
 	if !ok {
-		text = string(jsonOf(body.(api.Settings)))
+		encoded, _ := json.Marshal(body.(api.Settings)) // they are plain values
+		text = string(encoded)
 	}
 	var raw json.RawMessage
 	var e api.Error

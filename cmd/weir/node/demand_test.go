@@ -302,7 +302,7 @@ func TestRequestsOfNoViewerOpenNoChannel(t *testing.T) {
 	probe, _ := ask(t, "OPTIONS", url, key...)
 	segment, _ := ask(t, "GET", resolve(t, url, "video/a-1.m4s"), key...)
 	page, _ := ask(t, "GET", "http://"+o.Addrs().Admin+"/page/live/c/index.m3u8", "Authorization", "Bearer "+adminToken)
-	if watched := o.origin.transcoder.encoder.Load().Watched(); refused/100 != 4 || probe != 204 || segment != 404 || page != 404 || len(watched) > 0 {
+	if watched := o.origin.transcoder.Encoder().Watched(); refused/100 != 4 || probe != 204 || segment != 404 || page != 404 || len(watched) > 0 {
 		t.Errorf("%d %d %d %d; watched: %v", refused, probe, segment, page, watched)
 	}
 	if status, text := ask(t, "GET", url, key...); status != http.StatusOK {
@@ -460,19 +460,6 @@ func TestAnOnDemandLadderStartsWithAShortSegment(t *testing.T) {
 		}
 		if lengths[0] != time.Second || slices.ContainsFunc(lengths[1:], func(d time.Duration) bool { return d != 2*time.Second }) {
 			t.Errorf("%s has segments of %v", url, lengths)
-		}
-	}
-}
-
-// A recording is cut from the DVR, so it needs the input without a viewer.
-func TestAnOnDemandChannelWithDVRStaysOpen(t *testing.T) {
-	cfg := originConfig()
-	c := cfg.Channels.Defaults
-	c.Input, c.OnDemand = []string{"test"}, true
-	for dvr, want := range map[time.Duration]time.Duration{0: c.Linger, time.Hour: 0} {
-		c.DVR = dvr
-		if x, err := EncoderChannel(cfg, "c", &c); err != nil || x.Linger != want {
-			t.Errorf("dvr %v: it lingers for %v, %v", dvr, x.Linger, err)
 		}
 	}
 }

@@ -24,6 +24,7 @@ import (
 	"weir/edge/keys"
 	"weir/edge/members"
 	"weir/edge/purge"
+	"weir/edge/streamlimit"
 	"weir/edge/subscribers"
 	"weir/internal/limit"
 	"weir/internal/spool"
@@ -70,7 +71,7 @@ type edgeNode struct {
 	records     *clusterRecords
 	cluster     *cluster.Cluster // nil: the edge is alone
 	hooks       *hooks.Hooks     // nil: there are none
-	streams     *streamLimit
+	streams     *streamlimit.Limiter
 	subscribers *subscribers.Copy // nil: there are none
 	capacity    *capacity
 	audience    *audience.Counter
@@ -299,7 +300,8 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	}
 	e.capacity = &capacity{config: e.live.get, meter: &e.meter, cache: e.cache, machine: e.machine, members: alive,
 		ignoreMachine: ignoresMachine()}
-	e.streams = newStreamLimit(keeper, alive, func() bool { return e.live.get().Tokens.Streams == config.StreamsRefuseNewest }, e.log, e.o.Registry)
+	e.streams = streamlimit.New(streamlimit.Options{Keeper: keeper, Edges: alive, Log: e.log, Registerer: e.o.Registry,
+		RefuseNewest: func() bool { return e.live.get().Tokens.Streams == config.StreamsRefuseNewest }})
 	e.life.background("streams", e.streams.Run)
 	e.audience = audience.New(audience.Options{Edge: e.name, Country: e.countries.Lookup, Registerer: e.o.Registry})
 	e.life.background("audience", e.audience.Run)
@@ -342,6 +344,24 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	e.life.onStart(e.edge.AwaitEncryption) // before the listeners
 	e.life.background("overload", e.edge.Run)
 	return nil
+}
+
+// openSteering returns how the edge steers players; nil: it does not.
+func (e *edgeNode) openSteering(cfg *config.Edge) *edge.Steering {
+	if cfg.Steering.Public == "" || e.cluster == nil {
+		return nil
+	}
+	table := members.NewSteeringTable(e.log)
+	e.life.background("steering", func(ctx context.Context) error {
+		public := func() string { return e.live.get().Steering.Public }
+		load := func() float64 { return e.edge.Overload().Load }
+		return table.Run(ctx, e.cluster, public, load, e.Ready)
+	})
+	quality := &members.QualitySteering{Name: e.name, Cluster: e.cluster, Audience: e.audience, Edges: table.Edges, Log: e.log,
+		On: func() bool { return e.live.get().Steering.ByQuality }}
+	e.life.background("steering by quality", quality.Run)
+	scheme, _, _ := members.SplitPublic(cfg.Steering.Public)
+	return &edge.Steering{TTL: cfg.Steering.TTL, Scheme: scheme, Edges: table.Edges, Verdicts: quality.Verdicts}
 }
 
 // openOperations makes what the operator's API uses.

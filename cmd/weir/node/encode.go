@@ -8,11 +8,12 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
+	"weir/cmd/weir/node/channels"
+	"weir/cmd/weir/node/publishers"
 	"weir/encoder/added"
 	"weir/internal/records"
 	"weir/internal/upstream"
 	"weir/internal/web"
-	"weir/origin"
 )
 
 // NewEncoder assembles a node that encodes the channels of an origin's config and pushes them to the origins
@@ -45,8 +46,9 @@ type encodeNode struct {
 	*Node
 	o          Options[config.Origin]
 	live       live[config.Origin]
-	publishers publisherKeys
-	transcoder *transcoder
+	publishers publishers.Keys
+	lineup     *channels.Lineup
+	transcoder *channels.Transcoder
 	database   records.Store // nil: the encoder is in no fleet
 	routes     []admin.Route
 	warners    []func() []string // of /-/ready
@@ -57,7 +59,7 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 	if err := b.openAdmin(cfg.Admin.Listen); err != nil {
 		return err
 	}
-	b.publishers.setFile(cfg.Ingest.Publishers)
+	b.publishers.SetFile(cfg.Ingest.Publishers)
 	open := b.openAlone
 	if cfg.InFleet() {
 		open = b.openInFleet
@@ -65,11 +67,11 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 	if err := open(cfg); err != nil {
 		return err
 	}
-	b.life.background("encoder", b.transcoder.run)
+	b.life.background("encoder", b.transcoder.Run)
 	if err := b.encodeFilms(cfg); err != nil {
 		return err
 	}
-	g := &gate{publishers: func() []origin.Publisher { return *b.publishers.Load() }, open: !cfg.Ingest.Keyed(), transcoder: b.transcoder}
+	g := &publishers.Gate{Publishers: b.publishers.All, Open: !cfg.Ingest.Keyed(), Transcoder: b.transcoder}
 	if err := servePublishers(b.Node, b.o.Registry, cfg, g, &b.listeners); err != nil {
 		return err
 	}
@@ -102,10 +104,11 @@ func (b *encodeNode) openAlone(cfg *config.Origin) error {
 	if err != nil {
 		return err
 	}
-	if b.transcoder, err = newTranscoder(b.log, b.o.Registry, &lineup{config: b.live.get, added: byAPI}, origins...); err != nil {
+	b.lineup = &channels.Lineup{Config: b.live.get, Added: byAPI}
+	if b.transcoder, err = channels.NewTranscoder(b.log, b.o.Registry, b.lineup, origins...); err != nil {
 		return err
 	}
-	b.routes = admin.WithSummaries(admin.EncoderRoutes(b.transcoder), b.transcoder.lineup.listed)
+	b.routes = admin.WithSummaries(admin.EncoderRoutes(b.transcoder), b.lineup.Listed)
 	return nil
 }
 
@@ -116,21 +119,22 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 		return err
 	}
 	b.database = db
-	if err := b.publishers.follow(b.Node, db, b.o.Config); err != nil {
+	if err := b.followPublishers(&b.publishers, db, b.o.Config); err != nil {
 		return err
 	}
-	channels := &lineup{config: b.live.get}
-	if channels.added, err = added.Open(added.Options{Records: db, Log: b.log}); err != nil {
+	b.lineup = &channels.Lineup{Config: b.live.get}
+	if b.lineup.Added, err = added.Open(added.Options{Records: db, Log: b.log}); err != nil {
 		return err
 	}
-	serve, err := b.joinFleet(b.o, db, channels, func(names []string) { b.transcoder.followFleet(names) })
+	serve, err := b.joinFleet(b.o, db, b.lineup, func(names []string) { b.transcoder.FollowFleet(names) })
 	if err != nil {
 		return err
 	}
-	if b.transcoder, err = newTranscoder(b.log, b.o.Registry, channels, channels.fleet.Router().Encoders(nil)); err != nil {
+	if b.transcoder, err = channels.NewTranscoder(b.log, b.o.Registry, b.lineup, b.lineup.Fleet.Router().Encoders(nil)); err != nil {
 		return err
 	}
-	b.routes, b.warners = channels.withFleet(admin.EncoderRoutes(b.transcoder), b.Node), append(b.warners, db.Warnings, channels.fleet.Warnings)
+	b.routes = b.withFleet(b.lineup, admin.EncoderRoutes(b.transcoder))
+	b.warners = append(b.warners, db.Warnings, b.lineup.Fleet.Warnings)
 	return serve()
 }
 
@@ -168,9 +172,9 @@ func (b *encodeNode) prepare(c *changes, old, new *config.Origin) error {
 	}
 	c.add(func() {
 		if !samePublishers(old.Ingest.Publishers, new.Ingest.Publishers) {
-			b.publishers.setFile(new.Ingest.Publishers)
+			b.publishers.SetFile(new.Ingest.Publishers)
 		}
-		if err := b.transcoder.apply(); err != nil {
+		if err := b.transcoder.Apply(); err != nil {
 			b.log.Error("channels cannot be changed", "error", err)
 		}
 		setLogLevel(b.o.Level, new.Log)

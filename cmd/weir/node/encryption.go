@@ -114,7 +114,7 @@ func (b *originNode) hasHeardOthers() bool {
 // hasOriginWithoutClearInits reports whether another origin lacks the clear init segments of aes-128, and the I-frames of
 // encrypted titles. They came with HLS in MPEG-TS.
 func (b *originNode) hasOriginWithoutClearInits() bool {
-	if m := b.catalog.merged.Load(); m != nil && m.noTS {
+	if m := b.catalog.merged.Load(); m != nil && m.NoTS {
 		return true
 	}
 	if b.link == nil {
@@ -143,7 +143,7 @@ func (b *originNode) partsOf(title string) (parts []string) {
 	if b.playout.Has(name) {
 		return b.playout.Aired(name)
 	}
-	for _, in := range b.transcoder.lineup.settings(name).Input {
+	for _, in := range b.lineup.Settings(name).Input {
 		if m := titleInURL.FindStringSubmatch(in); m != nil && isOwnHost(b.live.get(), m[1]) {
 			parts = append(parts, m[2])
 		}
@@ -220,7 +220,7 @@ func (f clearOutputs) Source(ctx context.Context, path string) (media.Source, st
 	}
 	name := directory.Channel(path)
 	scheme, err := f.node.encryption.Scheme(ctx, policy.Channel+name)
-	if scheme != media.Clear && !f.node.transcoder.lineup.settings(name).ClearOutputs {
+	if scheme != media.Clear && !f.node.lineup.Settings(name).ClearOutputs {
 		err = fmt.Errorf("the channel has encryption %s, and outputs are not encrypted: allow that with channels.%s.clear_outputs", scheme, name)
 	}
 	if err != nil {
@@ -310,34 +310,8 @@ func (b *originNode) encryptionWarnings() (all []string) {
 	}
 	if titles, err := e.Titles(context.Background()); err != nil {
 		all = append(all, err.Error())
-	} else if m := b.catalog.merged.Load(); m != nil && m.unprotecting != "" && len(*titles) > 0 {
-		ofOthers = "origin " + m.unprotecting + " is of a release without encryption, and serves protected titles in the clear: upgrade it"
+	} else if m := b.catalog.merged.Load(); m != nil && m.Unprotecting != "" && len(*titles) > 0 {
+		ofOthers = "origin " + m.Unprotecting + " is of a release without encryption, and serves protected titles in the clear: upgrade it"
 	}
 	return slices.DeleteFunc(append(all, ofOthers), func(s string) bool { return s == "" })
-}
-
-// encryptionOf returns what the API has set for a channel, or "".
-func (d definitions) encryptionOf(name string) string {
-	if d.policy != nil {
-		if own, _, _ := d.policy.Own(context.Background(), policy.Channel+name); own != nil { // after an error, setting it fails too
-			return policy.SchemeName(*own)
-		}
-	}
-	return ""
-}
-
-// takeEncryption moves the key encryption from a channel's checked settings to the policy. whole is as for accept.
-func (d definitions) takeEncryption(name string, own api.Settings, c *config.Channel, whole bool) error {
-	_, given := own["encryption"]
-	delete(own, "encryption")
-	scheme, _ := policy.ParseScheme(c.Encryption) // it has been checked
-	switch {
-	case d.policy == nil && given && scheme != media.Clear:
-		return api.Invalid("encryption", "origins encrypt, and this is an encoder: set it by the API of an origin")
-	case d.policy != nil && given:
-		return d.policy.Set(context.Background(), policy.Channel+name, "", &scheme)
-	case whole && d.encryptionOf(name) != "" && d.version(name, "") != api.NewChannel: // a new channel may have the past of an earlier one
-		return d.policy.Set(context.Background(), policy.Channel+name, "", nil)
-	}
-	return nil
 }

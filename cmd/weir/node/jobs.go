@@ -96,7 +96,7 @@ func (b *originNode) forwarded(s fleet.Service, routes []admin.Route) []admin.Ro
 		return routes
 	}
 	synced := func(ctx context.Context) error {
-		return errors.Join(b.database.Sync(ctx), b.playout.stored.feed.Sync(ctx))
+		return errors.Join(b.database.Sync(ctx), b.playout.stored.Feed.Sync(ctx))
 	}
 	return admin.Forwarder{Fleet: b.fleet, Sync: synced, OriginOf: b.jobs.queue.OriginOf, Log: b.log}.Routes(s, routes)
 }
@@ -150,7 +150,7 @@ func filmWorkers(cfg *config.Origin, processors int, memory int64) int {
 func (b *originNode) dispatchPieces(q *jobs.Queue) {
 	var keys origin.Keyring
 	d := &jobs.Dispatcher{Queue: q, Publisher: func(secret string) (name string, allowed bool) {
-		all := *b.publishers.Load()
+		all := b.publishers.All()
 		for i := range keys.Having(all, secret) {
 			return all[i].Name, slices.Contains(b.live.get().VOD.Encoders, all[i].Name)
 		}
@@ -238,8 +238,8 @@ func removeFilm(ctx context.Context, library *film.Library, name, version string
 // encodeFilms has an encoder work on the VOD titles of its origins. Outside a fleet they decide whether its key may.
 func (b *encodeNode) encodeFilms(cfg *config.Origin) error {
 	workers, room := filmWorkers(cfg, runtime.GOMAXPROCS(0), MemoryLimit()), jobs.Room{FS: disk.Private(), Dir: os.TempDir(), KeepFree: int64(cfg.Store.KeepFree)}
-	if l := b.transcoder.lineup; l.fleet != nil {
-		b.encodeForFleet(cfg, l.fleet, &jobs.Worker{Pieces: workers, Room: room, Transcoder: filmTranscoder(&cfg.Encoder, b.log)})
+	if f := b.lineup.Fleet; f != nil {
+		b.encodeForFleet(cfg, f, &jobs.Worker{Pieces: workers, Room: room, Transcoder: filmTranscoder(&cfg.Encoder, b.log)})
 		return nil
 	}
 	if cfg.Encoder.Key == "" {

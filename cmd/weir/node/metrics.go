@@ -15,15 +15,6 @@ type metrics struct {
 	pending           prometheus.Gauge
 }
 
-// newStreamMetrics returns the counter of concurrent streams that were ended.
-func newStreamMetrics(reg prometheus.Registerer, l *streamLimit) prometheus.Counter {
-	auto := metric.With(reg)
-	auto.GaugeFunc("weir_streams_places", "Concurrent streams through this edge of subscribers, and of tokens that have a limit.",
-		func() float64 { return float64(l.Places.Len() + l.Plays.Len()) })
-	auto.GaugeFunc("weir_streams_counted", "Such streams in the cluster that this edge counts.", func() float64 { return float64(l.counter.Len() + l.judge.Len()) })
-	return auto.Counter("weir_streams_ended_total", "Such streams at this edge that were ended for being one too many.")
-}
-
 func newSourceBusyCounter(reg prometheus.Registerer) prometheus.Counter {
 	return metric.With(reg).Counter("weir_origin_source_busy_total",
 		"Requests for on-demand channels that were refused because encoder.source_hosts allows no further connection.")

@@ -12,7 +12,9 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
+	"weir/cmd/weir/node/channels"
 	"weir/cmd/weir/node/listen"
+	"weir/cmd/weir/node/publishers"
 	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/internal/wire"
@@ -76,14 +78,15 @@ type originNode struct {
 	o          Options[config.Origin]
 	live       live[config.Origin]
 	origin     *origin.Origin
-	publishers publisherKeys
+	publishers publishers.Keys
 	viewers    *viewerListeners
 	public     web.Handler
 	unguarded  web.Handler        // public, which opens channels on demand and passes those of other origins on
 	guarded    replaceableHandler // that, behind the access check in force
-	transcoder *transcoder        // runs the channels that have inputs
-	link       *link.Link         // to the other origin of a pair; nil: there is none
-	fleet      *fleet.Fleet       // nil: the origin has no database
+	lineup     *channels.Lineup
+	transcoder *channels.Transcoder // runs the channels that have inputs
+	link       *link.Link           // to the other origin of a pair; nil: there is none
+	fleet      *fleet.Fleet         // nil: the origin has no database
 
 	storage storagePart
 	recordsPart
@@ -91,7 +94,7 @@ type originNode struct {
 	jobs    jobsPart
 	playout playoutPart
 	catalog catalogPart
-	demand  demandPart
+	demand  channels.Demand
 
 	encryption encryptionPart
 
@@ -136,7 +139,7 @@ func (b *originNode) openSlab(cfg *config.Origin) *spool.Slab {
 // assemble makes all parts, in the order that stopping reverses.
 func (b *originNode) assemble(cfg *config.Origin) error {
 	slab := b.openSlab(cfg)
-	b.publishers.setFile(cfg.Ingest.Publishers)
+	b.publishers.SetFile(cfg.Ingest.Publishers)
 	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openKeys, b.openPublishers, b.openSubscribers, b.openEncryption, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
 		return err
 	}
@@ -144,10 +147,11 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	if err != nil {
 		return err
 	}
+	b.lineup = &channels.Lineup{Config: b.live.get, Added: b.added, Stored: b.playout.stored, Policy: b.encryption.Policy}
 	b.origin, err = origin.New(origin.Options{
-		Defaults:    originChannel(cfg.Channels.Defaults),
-		Channels:    (&lineup{config: b.live.get, added: b.added, stored: b.playout.stored}).originChannels(),
-		Publishers:  func() []origin.Publisher { return *b.publishers.Load() },
+		Defaults:    channels.OriginChannel(cfg.Channels.Defaults),
+		Channels:    b.lineup.OriginChannels(),
+		Publishers:  b.publishers.All,
 		OpenIngest:  !cfg.Ingest.Keyed(),
 		NamedOnly:   !cfg.Ingest.Create,
 		MaxChannels: cfg.Ingest.MaxChannels,
@@ -171,23 +175,24 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	b.live.running = b.origin.RunningChannels
 	b.warners = append(b.warners, b.origin.ArchiveWarnings, b.origin.ClockWarnings, b.origin.RoomWarnings)
 	b.life.onStop("store", func(context.Context) error { return b.origin.Close() })
-	channels, encoderIngest := &lineup{config: b.live.get, added: b.added, stored: b.playout.stored, origin: b.origin, policy: b.encryption.Policy}, b.origin.EncoderIngest()
+	b.lineup.Origin = b.origin
+	encoderIngest := b.origin.EncoderIngest()
 	b.public, b.ingest, b.beforeBody, b.folderIngest = b.origin.Viewers(), b.origin.Ingest(), b.origin.BeforeBody, b.origin.LocalIngest()
 	serveFleet := func() error { return nil }
 	if b.database != nil {
-		moved := func(names []string) { b.transcoder.followFleet(names) }
-		if serveFleet, err = b.joinFleet(b.o, b.database, channels, moved); err != nil {
+		moved := func(names []string) { b.transcoder.FollowFleet(names) }
+		if serveFleet, err = b.joinFleet(b.o, b.database, b.lineup, moved); err != nil {
 			return err
 		}
-		f := channels.fleet
-		encoderIngest, b.folderIngest = f.Router().Encoders(encoderIngest), f.Router().Folders(b.folderIngest, channels.uploadedWant)
-		b.ingest = f.Router().Publishers(b.ingest, b.beforeBody, channels.uploadedWant)
+		f := b.lineup.Fleet
+		encoderIngest, b.folderIngest = f.Router().Encoders(encoderIngest), f.Router().Folders(b.folderIngest, b.lineup.UploadedWant)
+		b.ingest = f.Router().Publishers(b.ingest, b.beforeBody, b.lineup.UploadedWant)
 		b.fleet, b.directory.current, b.warners = f, f.Directory, append(b.warners, f.Warnings)
 	}
-	if b.transcoder, err = newTranscoder(b.log, b.o.Registry, channels, encoderIngest); err != nil {
+	if b.transcoder, err = channels.NewTranscoder(b.log, b.o.Registry, b.lineup, encoderIngest); err != nil {
 		return err
 	}
-	b.demand.transcoder, channels.catalog = b.transcoder, b.catalog.served
+	b.demand.Transcoder, b.lineup.Catalog = b.transcoder, b.catalog.served
 	// The other origin takes over when this listener closes, so it closes after all that publishes.
 	if err := b.servePeer(&cfg.Peer); err != nil {
 		return err
@@ -196,9 +201,9 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.openDirectory, b.runKeys, b.serveViewers); err != nil {
 		return err
 	}
-	own := admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout, scheduler{b})
+	own := admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout, b.scheduler())
 	own = b.serveEncryption(own)
-	b.routes = append(channels.withFleet(admin.WithOutputs(own, b.outputs.Status), b.Node), b.routes...)
+	b.routes = append(b.withFleet(b.lineup, admin.WithOutputs(own, b.outputs.Status)), b.routes...)
 	if err := serveFleet(); err != nil {
 		return err
 	}
@@ -210,12 +215,12 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		return err
 	}
 	if b.link != nil {
-		b.life.background("viewers of the other origin", func(ctx context.Context) error { return b.demand.followPeer(ctx, b.origin) })
-		b.life.background("encoder", func(ctx context.Context) error { return b.transcoder.runPaired(ctx, b.pulled) })
+		b.life.background("viewers of the other origin", func(ctx context.Context) error { return b.demand.FollowPeer(ctx, b.origin) })
+		b.life.background("encoder", func(ctx context.Context) error { return b.transcoder.RunPaired(ctx, b.pulled) })
 	} else {
-		b.life.background("encoder", b.transcoder.run)
+		b.life.background("encoder", b.transcoder.Run)
 	}
-	g := &gate{publishers: func() []origin.Publisher { return *b.publishers.Load() }, open: !cfg.Ingest.Keyed(), transcoder: b.transcoder}
+	g := &publishers.Gate{Publishers: b.publishers.All, Open: !cfg.Ingest.Keyed(), Transcoder: b.transcoder}
 	return servePublishers(b.Node, b.o.Registry, cfg, g, b.viewers)
 }
 
@@ -283,8 +288,9 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 		handler = b.o.handover.Server(handler)
 	}
 	b.addrs.Viewers, b.addrs.ViewersTLS = b.viewers.addrs()
-	b.demand.refuses = b.origin.Refuses
-	if b.unguarded = b.demand.viewers(b.public); b.fleet != nil {
+	b.demand.Refuses = b.origin.Refuses
+	b.unguarded = b.demand.Viewers(b.public)
+	if b.fleet != nil {
 		b.unguarded = b.fleet.Router().Viewers(b.unguarded)
 		b.public = b.unguarded // the operator's page plays the channels of other origins too
 	}
@@ -371,12 +377,12 @@ func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 	c.add(func() {
 		b.guarded.replace(originAccess(new.Access, b.log).Guard(b.subscribers.Before(b.directory.Before(b.unguarded))))
 		if !samePublishers(old.Ingest.Publishers, new.Ingest.Publishers) {
-			b.publishers.setFile(new.Ingest.Publishers)
+			b.publishers.SetFile(new.Ingest.Publishers)
 		}
 		setLogLevel(b.o.Level, new.Log)
 	}, nil)
 	c.add(func() {
-		if err := b.transcoder.apply(); err != nil {
+		if err := b.transcoder.Apply(); err != nil {
 			b.log.Error("channels cannot be changed", "error", err)
 		}
 	}, nil)
@@ -424,7 +430,7 @@ func (b *originNode) peerStatus(s admin.Status) admin.Status {
 		}
 		s.Warnings = append(s.Warnings, warning)
 	}
-	s.Warnings = slices.Concat(s.Warnings, b.link.Warnings(), peer.Warnings, b.transcoder.warnings())
+	s.Warnings = slices.Concat(s.Warnings, b.link.Warnings(), peer.Warnings, b.transcoder.Warnings())
 	return s
 }
 
@@ -441,25 +447,6 @@ func originAccess(a config.Access, log *slog.Logger) origin.Access {
 		CIDRs: func() []netip.Prefix { return a.CIDRs },
 		Log:   log,
 	}
-}
-
-func originChannel(c config.Channel) origin.Channel {
-	silent := config.Fault(c.Silent, usualSilent)
-	if silent == 0 { // off
-		silent = -1
-	}
-	return origin.Channel{TargetDuration: c.TargetDuration, Window: c.Window, Retention: c.Retention,
-		HoldFor: c.Hold, NoParts: !c.LowLatency, PartTarget: c.PartTarget, BlockFor: c.BlockFor, DVR: c.DVR, Archive: c.Archive, DVRMax: int64(c.DVRMax), EndWithEncoder: c.EndWithEncoder,
-		AdMarkers: map[string]origin.AdMarkers{config.AdMarkersOriginal: origin.AdOriginal, config.AdMarkersBoth: origin.AdBoth}[c.AdMarkers],
-		Memory:    int64(c.Memory), Renditions: c.Renditions, Encoders: c.Encoders, ReturnAfter: c.ReturnAfter, Silent: silent}
-}
-
-func originChannels(named map[string]config.Channel) map[string]origin.Channel {
-	out := make(map[string]origin.Channel, len(named))
-	for name, c := range named {
-		out[name] = originChannel(c)
-	}
-	return out
 }
 
 func originStore(cfg *config.Origin) *origin.Store {

@@ -14,20 +14,20 @@ func (b *originNode) pushOutputs(finder media.Finder) {
 		added  uint64
 	}
 	var targets map[string][]string
-	l := b.transcoder.lineup
+	l := b.lineup
 	b.outputs = restream.New(restream.Options{Finder: clearOutputs{finder, b}, Pushes: b.pushesOutputs, Log: b.log, Registerer: b.o.Registry,
 		Targets: func() map[string][]string {
-			names, revision := l.added.ChangedSince(from.added)
+			names, revision := l.Added.ChangedSince(from.added)
 			from.added = revision
-			if cfg := l.config(); cfg != from.config {
+			if cfg := l.Config(); cfg != from.config {
 				from.config, targets = cfg, map[string][]string{}
-				names = l.namesWith(nil)
+				names = l.NamesWith(nil)
 			}
 			inFile := from.config.Channels.InFile()
 			for _, name := range names {
 				delete(targets, name)
 				_, named := inFile[name]
-				if list := l.settings(name).Outputs; len(list) > 0 && (named || l.added.Definition(name) != nil) {
+				if list := l.Settings(name).Outputs; len(list) > 0 && (named || l.Added.Definition(name) != nil) {
 					targets[name] = list
 				}
 			}

@@ -15,6 +15,7 @@ import (
 	"weir/edge/cluster/auth"
 	"weir/edge/keys"
 	"weir/edge/members"
+	"weir/edge/streamlimit"
 	"weir/internal/web"
 )
 
@@ -104,8 +105,8 @@ func TestPeerListenerRequiresProofOfMembership(t *testing.T) {
 		f(403, viewers, path, "GET", field, proof(us, "GET", path))
 		f(200, peers, path, "GET", field, proof(us, "GET", path))
 	}
-	f(403, peers, streamsPath, "POST")
-	f(403, peers, streamsPath, "POST", field, proof(them, "POST", streamsPath))
+	f(403, peers, streamlimit.PlacesPath, "POST")
+	f(403, peers, streamlimit.PlacesPath, "POST", field, proof(them, "POST", streamlimit.PlacesPath))
 
 	for _, path := range []string{"/live/1.ts", "/live/3.ts"} { // kept, and not
 		signed := func() string { return proof(us, "GET", path) }

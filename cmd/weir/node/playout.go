@@ -4,20 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
 	"weir/cmd/weir/config"
-	"weir/internal/api"
+	"weir/cmd/weir/node/channels"
 	"weir/internal/blob"
 	"weir/internal/directory"
 	"weir/internal/faultlog"
 	"weir/internal/media"
 	"weir/internal/web"
-	"weir/origin"
 	"weir/origin/catalog"
 	"weir/origin/playout"
 )
@@ -29,7 +27,7 @@ const maxGuide = 20_000
 type playoutPart struct {
 	*playout.Playout
 	source  programmeSource
-	stored  *storedSchedules
+	stored  *channels.Schedules
 	journal *blob.Disk // nil: no store.dir, and so no schedule
 }
 
@@ -70,7 +68,7 @@ func (b *originNode) openPlayout(cfg *config.Origin) (err error) {
 	if b.playout.Playout, err = playout.New(o); err != nil {
 		return err
 	}
-	if b.playout.stored, err = readSchedules(b.records); err != nil {
+	if b.playout.stored, err = channels.ReadSchedules(b.records); err != nil {
 		return fmt.Errorf("read the schedules: %w", err)
 	}
 	b.shared = append(b.shared, sharedSchedules{b.playout.Shared(), b.playout.stored})
@@ -80,12 +78,12 @@ func (b *originNode) openPlayout(cfg *config.Origin) (err error) {
 // sharedSchedules keeps an origin of a pair unready until the schedules that it has copied are in force.
 type sharedSchedules struct {
 	playout.Shared
-	stored *storedSchedules
+	stored *channels.Schedules
 }
 
 // Lacks reports whether something of the other origin is not in force yet.
 func (s sharedSchedules) Lacks() (bool, error) {
-	if s.stored.feed.Behind() {
+	if s.stored.Feed.Behind() {
 		return true, nil
 	}
 	return s.Shared.Lacks()
@@ -94,13 +92,13 @@ func (s sharedSchedules) Lacks() (bool, error) {
 func (b *originNode) servePlayout(cfg *config.Origin) error {
 	p := &b.playout
 	p.source.Handler = b.public
-	if err := p.Configure(b.allSchedules(cfg, nil)); err != nil {
+	if err := p.Configure(b.playout.stored.WithFiles(cfg, nil)); err != nil {
 		return err
 	}
-	p.stored.changed = b.schedulesChanged
+	p.stored.Changed = b.schedulesChanged
 	b.life.background("schedules of the API", func(ctx context.Context) error {
 		var faults faultlog.Log
-		p.stored.feed.Run(ctx, func(err error) {
+		p.stored.Feed.Run(ctx, func(err error) {
 			if err != nil {
 				faults.Any("schedules").Warn(b.log, "cannot read the changes of schedules, retrying", "error", err)
 			}
@@ -118,7 +116,7 @@ func (b *originNode) servePlayout(cfg *config.Origin) error {
 			return err
 		}
 		if name := pushedChannel(req.Path); p.Has(name) {
-			return errScheduled(name)
+			return channels.ErrScheduled(name)
 		}
 		return nil
 	}
@@ -159,29 +157,14 @@ func (b *originNode) withGeneration(next web.Handler) web.Handler {
 	})
 }
 
-// allSchedules returns the schedules of the config file, then those of the other origins' files, which this origin needs
-// for its EPG, and then those of the API. merged is nil without a fleet.
-func (b *originNode) allSchedules(cfg *config.Origin, merged *fleetListings) map[string]playout.Channel {
-	all := cfg.Scheduled()
-	if merged != nil {
-		for name := range merged.inFile {
-			l := merged.of(name)
-			if l.Schedule != nil && l.Schedule.Check() == nil && !definesChannel(cfg, name) {
-				all[name] = *l.Schedule
-			}
-		}
-	}
-	for name := range b.playout.stored.all() {
-		if x, ok := b.playout.stored.inForce(cfg, name); ok && all[name].Schedule == nil {
-			all[name] = x.Channel
-		}
-	}
-	return all
+// scheduler returns what the API changes schedules with.
+func (b *originNode) scheduler() channels.Scheduler {
+	return channels.Scheduler{Lineup: b.lineup, Records: b.records, Listings: b.fleetListings}
 }
 
 // configureSchedules puts all schedules in force. The caller holds b.catalog.merging.
-func (b *originNode) configureSchedules(merged *fleetListings) {
-	if err := b.playout.Configure(b.allSchedules(b.live.get(), merged)); err != nil {
+func (b *originNode) configureSchedules(merged *channels.FleetListings) {
+	if err := b.playout.Configure(b.playout.stored.WithFiles(b.live.get(), merged)); err != nil {
 		b.log.Error("schedules cannot be changed", "error", err)
 	}
 }
@@ -208,11 +191,6 @@ func pushedChannel(path string) string {
 	name, _, _ := strings.Cut(rest, "/")
 	name, _, _ = strings.Cut(name, "@")
 	return name
-}
-
-// errScheduled refuses an encoder the name of a scheduled channel.
-func errScheduled(name string) error {
-	return api.Errorf(http.StatusConflict, "scheduled", "channel %s: it is made of stored programmes: take another name, or first remove its schedule (weir schedule remove %[1]s, or channels.%[1]s.schedule in the config file)", name)
 }
 
 func assetPath(name string) string { return "/vod/" + name + "/" }
@@ -252,19 +230,13 @@ func (b *originNode) episodesOf(series string) (names []string, _ error) {
 	return names, nil
 }
 
-// encoded reports whether the origin has an encoder's channel of that name.
-func (b *originNode) encoded(name string) bool {
-	s, err := b.origin.Stream(name)
-	return err == nil && s.State != origin.StateRemoved
-}
-
 func (b *originNode) preparePlayout(c *changes, _, next *config.Origin) error {
 	all := next.Scheduled()
 	for name, ch := range all {
 		if err := ch.Check(); err != nil {
 			return fmt.Errorf("channels.%s: %w", name, err)
 		}
-		if !b.playout.Has(name) && b.encoded(name) {
+		if !b.playout.Has(name) && b.lineup.IsPublished(name) {
 			return fmt.Errorf("channels.%s.schedule: an encoder's channel has that name: take another, or first run weir channel remove %[1]s", name)
 		}
 	}
@@ -273,13 +245,13 @@ func (b *originNode) preparePlayout(c *changes, _, next *config.Origin) error {
 }
 
 func (b *originNode) playoutWarnings() []string {
-	all := b.playout.stored.warnings(b.live.get())
+	all := b.playout.stored.Warnings(b.live.get())
 	for _, name := range b.playout.Names() {
 		s, _ := b.playout.Status(name)
 		for _, warning := range s.Warnings {
 			all = append(all, fmt.Sprintf("channels.%s.schedule: %s", name, warning))
 		}
-		if b.encoded(name) { // from before the start, from the watched folder, or from the other origin
+		if b.lineup.IsPublished(name) { // from before the start, from the watched folder, or from the other origin
 			all = append(all, fmt.Sprintf("channels.%s.schedule: an encoder's channel has that name too, and viewers do not get it: stop its encoder, and run weir channel remove %[1]s", name))
 		}
 	}

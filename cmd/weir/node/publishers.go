@@ -1,232 +1,100 @@
 package node
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
+	"crypto/tls"
 	"fmt"
-	"maps"
-	"net/http"
-	"slices"
-	"strings"
-	"sync"
-	"sync/atomic"
-	"time"
+	"net"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
-	"weir/internal/api"
-	"weir/internal/faultlog"
+	"weir/cmd/weir/node/publishers"
+	"weir/encoder/publish"
 	"weir/internal/records"
-	"weir/origin"
 )
 
-// publisherKind is the kind of the records of the keys that the API has made. Their keys are the publishers' names.
-const publisherKind = "publisher"
-
-// An issuedKey is the value of such a record.
-type issuedKey struct {
-	Digest   string            `json:"digest"`
-	Channels []string          `json:"channels"`
-	Limits   map[string]string `json:"limits,omitempty"`
-	Made     time.Time         `json:"made"`
-}
-
-func (k issuedKey) shown(name string) api.Publisher {
-	return api.Publisher{PublisherRequest: api.PublisherRequest{Name: name, Channels: k.Channels, Limits: k.Limits}, Source: api.SourceAPI, Made: k.Made}
-}
-
-// publisherKeys are who may push: the publishers of ingest.keys_file, and those of the API. Only the config decides
-// whether ingest is open, so neither the first key of the API nor the last changes that.
-type publisherKeys struct {
-	atomic.Pointer[[]origin.Publisher] // in force; never changed, only replaced
-
-	// Set by follow.
-	store records.Store
-	feed  *records.Feed
-	open  bool // ingest needs no key
-	lasts bool // the store survives a restart
-
-	mu      sync.Mutex // guards what follows
-	file    []config.Publisher
-	issued  map[string]issuedKey
-	ignored []string // why issued keys are not in force
-}
-
-// setFile puts the publishers of the file in force. The origin then computes the digests of all secrets anew.
-func (k *publisherKeys) setFile(all []config.Publisher) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.file = all
-	k.publish()
-}
-
-// follow puts the keys of a store in force, and their changes while the node runs.
-func (k *publisherKeys) follow(n *Node, store records.Store, cfg *config.Origin) error {
-	k.store, k.open, k.lasts = store, !cfg.Ingest.Keyed(), cfg.DatabaseURL() != "" || RecordsFile(cfg) != ""
-	k.issued, k.feed = map[string]issuedKey{}, records.NewFeed(store, publisherKind, k.apply)
-	n.life.background("publishers' keys", func(ctx context.Context) error {
-		var faults faultlog.Log
-		k.feed.Run(ctx, func(err error) {
-			if err != nil {
-				faults.Any("keys").Warn(n.log, "cannot read the changes of publishers' keys, retrying", "error", err)
-			}
-		})
-		return nil
-	})
-	return k.feed.Sync(context.Background())
-}
-
-func (k *publisherKeys) apply(page []records.Record) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for _, r := range page {
-		var key issuedKey
-		if delete(k.issued, r.Key); r.Value != nil {
-			if json.Unmarshal(r.Value, &key) != nil {
-				key = issuedKey{} // publish finds it invalid
-			}
-			k.issued[r.Key] = key
-		}
-	}
-	k.publish()
-}
-
-// publish replaces the list in force. The caller holds k.mu.
-func (k *publisherKeys) publish() {
-	all := make([]origin.Publisher, 0, len(k.file)+len(k.issued))
-	hidden := map[string]bool{}
-	for _, p := range k.file {
-		if _, twice := k.issued[p.Name]; twice {
-			hidden[p.Name] = true
-		}
-		all = append(all, publisherOf(p, ""))
-	}
-	k.ignored = nil
-	for _, name := range slices.Sorted(maps.Keys(k.issued)) {
-		key := k.issued[name]
-		switch p, _, err := config.IssuedPublisher(name, key.Channels, key.Limits); {
-		case k.open:
-			k.ignored = append(k.ignored, name+": ingest is open (set ingest.require_key)")
-		case hidden[name]:
-			k.ignored = append(k.ignored, name+": ingest.keys_file has the same name")
-		case err != nil:
-			k.ignored = append(k.ignored, err.Error())
-		default:
-			all = append(all, publisherOf(p, key.Digest))
-		}
-	}
-	k.Store(&all)
-}
-
-func publisherOf(p config.Publisher, digest string) origin.Publisher {
-	return origin.Publisher{Name: p.Name, Secret: p.Secret, Digest: digest, Channels: p.Channels,
-		Limits: origin.Limits{Upload: int64(p.MaxUpload), Rate: p.Rate.Bytes(), Channels: p.MaxChannels, Uploads: p.Uploads}}
-}
-
-func (k *publisherKeys) warnings() []string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if len(k.ignored) == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("publishers' keys of the API are ignored on this node (%d): %s", len(k.ignored), strings.Join(k.ignored[:min(len(k.ignored), 3)], "; "))}
-}
-
-func (k *publisherKeys) isInFile(name string) bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return slices.ContainsFunc(k.file, func(p config.Publisher) bool { return p.Name == name })
-}
-
-// IsOpen implements [admin.Publishers].
-func (k *publisherKeys) IsOpen() bool { return k.open }
-
-// List implements [admin.Publishers].
-func (k *publisherKeys) List() []api.Publisher {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	all := []api.Publisher{}
-	for _, p := range k.file {
-		all = append(all, api.Publisher{PublisherRequest: api.PublisherRequest{Name: p.Name, Channels: p.Channels, Limits: p.Limits()}, Source: api.SourceFile})
-	}
-	for name, key := range k.issued {
-		all = append(all, key.shown(name))
-	}
-	slices.SortFunc(all, func(a, b api.Publisher) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Source, b.Source))
-	})
-	return all
-}
-
-// current returns a publisher's record, which another node may have changed a moment ago.
-func (k *publisherKeys) current(ctx context.Context, name string) (records.Record, error) {
-	if shared, ok := k.store.(interface{ Sync(context.Context) error }); ok {
-		if err := shared.Sync(ctx); err != nil {
-			return records.Record{}, err
-		}
-	}
-	return k.store.Get(ctx, publisherKind, name)
-}
-
-// replace gives a record another value, and returns when that is in force on this node.
-func (k *publisherKeys) replace(ctx context.Context, old records.Record, value json.RawMessage) error {
-	if err := k.store.Write(ctx, records.Change{Kind: publisherKind, Key: old.Key, Value: value, Replaces: old.Version}); err != nil {
-		return err
-	}
-	return k.feed.Sync(ctx)
-}
-
-// Add implements [admin.Publishers].
-func (k *publisherKeys) Add(ctx context.Context, r api.PublisherRequest) (made api.Publisher, _ error) {
-	p, field, err := config.IssuedPublisher(r.Name, r.Channels, r.Limits)
-	switch {
-	case err != nil:
-		return made, api.About(field, api.Errorf(http.StatusBadRequest, "bad_publisher", "%v", err))
-	case k.open:
-		return made, api.Errorf(http.StatusConflict, "open_ingest", "this origin's ingest is open to its own machine, and checks no key: set ingest.require_key to true, and restart")
-	case !k.lasts:
-		return made, api.Errorf(http.StatusConflict, "no_store", "this origin would forget the key at a restart: set store.dir")
-	case k.isInFile(r.Name):
-		return made, api.About("name", api.Errorf(http.StatusConflict, "exists", "ingest.keys_file has a publisher %s: choose another name", r.Name))
-	}
-	old, err := k.current(ctx, r.Name)
-	if err != nil {
-		return made, err
-	}
-	if old.Value != nil {
-		return made, api.About("name", api.Errorf(http.StatusConflict, "exists", "publisher %s has a key: choose another name, or withdraw that key first", r.Name))
-	}
-	secret, digest := origin.IssuePublisherKey()
-	key := issuedKey{Digest: digest, Channels: p.Channels, Limits: p.Limits(), Made: time.Now().UTC().Truncate(time.Second)}
-	value, err := json.Marshal(key)
-	if err == nil {
-		err = k.replace(ctx, old, value)
-	}
-	if err == nil {
-		made = key.shown(r.Name)
-		made.Secret = secret
-	}
-	return made, err
-}
-
-// Withdraw implements [admin.Publishers].
-func (k *publisherKeys) Withdraw(ctx context.Context, name string) (was api.Publisher, _ error) {
-	old, err := k.current(ctx, name)
-	switch {
-	case err != nil:
-		return was, err
-	case old.Value == nil && k.isInFile(name):
-		return was, api.Errorf(http.StatusConflict, "in_file", "publisher %s is in ingest.keys_file: delete its line there, and reload", name)
-	case old.Value == nil:
-		return was, api.Errorf(http.StatusNotFound, "no_such_publisher", "there is no publisher %.80q: weir publisher list shows them", name)
-	}
-	var key issuedKey
-	_ = json.Unmarshal(old.Value, &key) // one that cannot be read is withdrawn too
-	return key.shown(name), k.replace(ctx, old, nil)
-}
-
 func (b *originNode) openPublishers(cfg *config.Origin) error {
-	b.routes, b.warners = append(b.routes, admin.PublisherRoutes(&b.publishers)...), append(b.warners, b.publishers.warnings)
-	return b.publishers.follow(b.Node, b.records, cfg)
+	b.routes = append(b.routes, admin.PublisherRoutes(&b.publishers)...)
+	b.warners = append(b.warners, b.publishers.Warnings)
+	return b.followPublishers(&b.publishers, b.records, cfg)
+}
+
+// followPublishers puts the keys of a store in force, and their changes while the node runs.
+func (n *Node) followPublishers(keys *publishers.Keys, store records.Store, cfg *config.Origin) error {
+	err := keys.Follow(publishers.Store{Records: store, Open: !cfg.Ingest.Keyed(), Lasts: cfg.DatabaseURL() != "" || RecordsFile(cfg) != ""})
+	n.life.background("publishers' keys", func(ctx context.Context) error { return keys.Run(ctx, n.log) })
+	return err
+}
+
+// spareConns is how many connections there may be beside one for each channel: an encoder reconnects before its old
+// connection has timed out.
+const spareConns = 200
+
+// servePublishers serves the listeners that encoders push to by RTMP, RTMPS and SRT, if there are any. RTMPS has the
+// certificates of v.
+func servePublishers(n *Node, reg prometheus.Registerer, all *config.Origin, g *publishers.Gate, v *viewerListeners) error {
+	cfg := &all.Ingest
+	o := publish.Options{Admit: g.Admit, Take: g.Take, MaxConns: cfg.MaxChannels + spareConns, StallTimeout: cfg.StallTimeout, Latency: cfg.SRT.Latency, Passphrase: cfg.SRT.Passphrase, Log: n.log, Registerer: reg}
+	if address := cfg.RTMPAddress(); address != "" {
+		r, err := publish.NewRTMP(o)
+		if err != nil {
+			return err
+		}
+		if n.addrs.RTMP, err = serveRTMP(n, "ingest.rtmp", address, r); err != nil {
+			return err
+		}
+	}
+	if address := cfg.RTMPSAddress(); address != "" {
+		certificates := func() *tls.Config { return v.certificates.Config() }
+		if v.certificates == nil && len(all.TLS.Pairs()) == 0 && n.edgeTLS != nil {
+			certificates = n.edgeTLS
+		} else if v.certificates == nil { // no viewer needs them, and no listener answers the challenges of ACME
+			files := all.TLS
+			files.ACME = config.ACME{}
+			if err := v.openCertificates(identity{tls: &files}, n.log, reg); err != nil {
+				return err
+			}
+			n.life.background("certificates", v.certificates.Run)
+		}
+		r, err := publish.NewRTMPS(o, func() *tls.Config { return publisherTLS(certificates()) })
+		if err != nil {
+			return err
+		}
+		if n.addrs.RTMPS, err = serveRTMP(n, "ingest.rtmps", address, r); err != nil {
+			return err
+		}
+	}
+	if address := cfg.SRTAddress(); address != "" {
+		r, err := publish.NewSRT(o)
+		if err != nil {
+			return err
+		}
+		ln, err := r.Listen(address)
+		if err != nil {
+			return fmt.Errorf("ingest.srt.listen: %w", err)
+		}
+		n.addrs.SRT = ln.Addr().String()
+		n.life.onStop("SRT socket", func(context.Context) error { ln.Close(); return nil })
+		n.life.background("SRT listener", func(ctx context.Context) error { return r.Serve(ctx, ln) })
+	}
+	return nil
+}
+
+// serveRTMP serves r at the address of a config key, and returns the address that it is bound to.
+func serveRTMP(n *Node, key, address string, r *publish.RTMP) (string, error) {
+	ln, err := net.Listen("tcp", address)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", key, err)
+	}
+	n.life.onStop(key+" socket", func(context.Context) error { _ = ln.Close(); return nil })
+	n.life.background(key+" listener", func(ctx context.Context) error { return r.Serve(ctx, ln) })
+	return ln.Addr().String(), nil
+}
+
+// publisherTLS returns a config with the certificates of the viewers' one. Publishers speak no HTTP, resume no
+// sessions, and show a stream key where edges show a certificate.
+func publisherTLS(viewers *tls.Config) *tls.Config {
+	return &tls.Config{Certificates: viewers.Certificates, GetCertificate: viewers.GetCertificate, MinVersion: viewers.MinVersion, SessionTicketsDisabled: true}
 }

@@ -6,13 +6,16 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"weir/bench/fixture/pgserver"
+	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/internal/api"
+	"weir/origin"
 )
 
 func (o operator) issues(name string, channels ...string) (secret string) {
@@ -52,7 +55,8 @@ func TestKeysOfTheAPIStandBesideThoseOfTheFile(t *testing.T) {
 	cfg.Ingest.Publishers = []config.Publisher{{Name: "van", Secret: "van-secret", Channels: []string{"*"}}}
 	o, ctx := newOperator(t, cfg), t.Context()
 	secret := o.issues("studio", "news")
-	digest := o.origin.publishers.issued["studio"].Digest
+	inForce := o.origin.publishers.All()
+	digest := inForce[slices.IndexFunc(inForce, func(p origin.Publisher) bool { return p.Name == "studio" })].Digest
 	if !o.admits(secret, "news") || !o.admits("van-secret", "news") || o.admits(secret, "sport") || o.admits(digest, "news") {
 		t.Error("the wrong keys are admitted")
 	}
@@ -118,4 +122,29 @@ func TestAWithdrawnKeyEndsItsStreamOnAnotherNode(t *testing.T) {
 		eventually(t, "the end of the stream", func() bool { return pushed.counter(t, "weir_publish_connections", "protocol", protocol) == 0 })
 	}
 	eventually(t, "the reason in the log", func() bool { return strings.Count(pushed.log.String(), "key was withdrawn") >= 2 })
+}
+
+// A second weir on the same SRT port would receive the packets of the first one's publishers.
+func TestSRTPortInUseNamesConfigKey(t *testing.T) {
+	open := func(address string) (*Node, error) {
+		c := originConfig()
+		c.Ingest.SRT.Listen = address
+		n, err := NewOrigin(Options[config.Origin]{Config: c})
+		if err == nil {
+			t.Cleanup(func() { _ = n.Close() })
+		}
+		return n, err
+	}
+	first, err := open(fmt.Sprint("localhost:", testport.Reserve(t, "127.0.0.1", 1)[0])) // it is opened again below
+	if err != nil {
+		t.Fatal(err)
+	}
+	address := first.Addrs().SRT
+	if _, err := open(address); err == nil || !strings.Contains(err.Error(), "ingest.srt.listen: ") || !strings.Contains(err.Error(), "address already in use") {
+		t.Errorf("a second node at %s: %v", address, err)
+	}
+	_ = first.Close()
+	if _, err := open(address); err != nil {
+		t.Error("after the first node closed:", err)
+	}
 }

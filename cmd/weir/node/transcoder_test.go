@@ -4,17 +4,12 @@ import (
 	"context"
 	"os/exec"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
-	"weir/encoder"
 	"weir/internal/api"
-	"weir/internal/web"
 )
 
 // An operator has the API of an origin with a channel "c".
@@ -53,11 +48,7 @@ func (o operator) sees(want string) {
 // findsFFmpeg waits until the encoder runs the channels.
 func (o operator) findsFFmpeg() {
 	o.t.Helper()
-	select {
-	case <-o.origin.transcoder.opened:
-	case <-time.After(ample):
-		o.t.Fatal("FFmpeg is not found")
-	}
+	eventually(o.t, "FFmpeg is found", func() bool { return o.origin.transcoder.Encoder() != nil })
 }
 
 // does changes the channel, and checks the states in the response.
@@ -169,36 +160,5 @@ func TestAWrongKeyShowsInItsChannel(t *testing.T) {
 	}
 	if log := o.log.String(); !strings.Contains(log, "channel c: "+why) || strings.Contains(log, "-secret") {
 		t.Error(log)
-	}
-}
-
-// The first channel is added, and FFmpeg has yet to be found. An operator sees the channel at once, and a publisher
-// waits for it: one created for the publisher would be replaced at once, and the publisher disconnected.
-func TestChannelsAreKnownWhileFFmpegIsLookedFor(t *testing.T) {
-	tier.Long(t)
-	tier.Need(t, "ffmpeg")
-	cfg := originConfig()
-	cfg.Encoder.Hardware = "off"
-	log := &record{}
-	x, err := newTranscoder(log.logger(), prometheus.NewRegistry(), lineupOf(t, func() *config.Origin { return cfg }), web.HandlerFunc(nil))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := x.Define("c", []byte(`{"input": "publish"}`)); err != nil {
-		t.Fatal(err)
-	}
-	var opening sync.WaitGroup
-	defer opening.Wait()
-	x.mu.Lock() // holds up setting the channels
-	defer x.mu.Unlock()
-	opening.Go(func() { _, _ = x.open(t.Context()) })
-	eventually(t, "FFmpeg is found", func() bool { return strings.Contains(log.String(), "found FFmpeg") })
-	select {
-	case <-x.opened:
-		t.Error("publishers are admitted before the channels are set")
-	case <-time.After(50 * time.Millisecond):
-	}
-	if s, ok := x.Status("c"); !ok || s.State != encoder.Starting {
-		t.Errorf("%+v, %v", s, ok)
 	}
 }

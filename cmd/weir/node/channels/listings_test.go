@@ -1,4 +1,4 @@
-package node
+package channels
 
 import (
 	"encoding/json"
@@ -14,7 +14,7 @@ import (
 // Apps get one title and one catch-up depth for a channel, whichever origin they request.
 func TestTheListingOfAChannelsOriginCounts(t *testing.T) {
 	on := func(node string) directory.Placement { return directory.Placement{Origins: []string{node}} }
-	m := mergeListings(fleet.Lineup{
+	m := MergeListings(fleet.Lineup{
 		Listings: map[string]json.RawMessage{
 			"a":       []byte(`{"defaults": {"depth": 1}, "channels": {"both": {"depth": 2}, "idle": {"depth": 3}}}`),
 			"b":       []byte(`{"defaults": {"depth": 4}, "channels": {"both": {"depth": 5}, "idle": {"depth": 6}}, "gone": ["removed"]}`),
@@ -25,8 +25,8 @@ func TestTheListingOfAChannelsOriginCounts(t *testing.T) {
 		Placed: cowmap.Of(map[string]directory.Placement{"both": on("b"), "camera": on("a"), "pushed": on("b"), "removed": on("b")}),
 	}, nil)
 	var got []string
-	for _, name := range distinct(append(m.names(), "added")) {
-		got = append(got, fmt.Sprintf("%s=%d", name, m.of(name).Depth))
+	for _, name := range distinct(append(m.Names(), "added")) {
+		got = append(got, fmt.Sprintf("%s=%d", name, m.Of(name).Depth))
 	}
 	if want := []string{"added=1", "both=5", "camera=7", "idle=3", "pushed=4"}; !slices.Equal(got, want) {
 		t.Errorf("the depths are %v, want %v", got, want)
@@ -37,12 +37,12 @@ func TestTheListingOfAChannelsOriginCounts(t *testing.T) {
 func TestListingsDifferOnlyInWhatHasChanged(t *testing.T) {
 	on := directory.Placement{Origins: []string{"a"}}
 	placed := cowmap.Of(map[string]directory.Placement{"one": on, "two": on})
-	merged := func(text string) *fleetListings {
-		return mergeListings(fleet.Lineup{Listings: map[string]json.RawMessage{"a": []byte(text)}, Placed: placed}, nil)
+	merged := func(text string) *FleetListings {
+		return MergeListings(fleet.Lineup{Listings: map[string]json.RawMessage{"a": []byte(text)}, Placed: placed}, nil)
 	}
 	f := func(before, after string, want ...string) {
 		t.Helper()
-		got := distinct(merged(after).differences(merged(before), func() []string { return []string{"added"} }))
+		got := distinct(merged(after).Differences(merged(before), func() []string { return []string{"added"} }))
 		if !slices.Equal(got, want) {
 			t.Errorf("they differ in %v, want %v", got, want)
 		}
@@ -59,8 +59,8 @@ func TestAnOlderOriginKeepsTheSteadyFormOutOfTheLists(t *testing.T) {
 	f := func(other string, want bool) {
 		t.Helper()
 		m := readListings(map[string]json.RawMessage{"a": []byte(`{"defaults": {}, "steady": true}`), "b": []byte(other)})
-		if m.noSteady != want {
-			t.Errorf("beside %s, noSteady is %v", other, m.noSteady)
+		if m.NoSteady != want {
+			t.Errorf("beside %s, noSteady is %v", other, m.NoSteady)
 		}
 	}
 	f(`{"defaults": {}, "steady": true}`, false)
@@ -71,8 +71,8 @@ func TestAnOlderOriginKeepsTheSteadyFormOutOfTheLists(t *testing.T) {
 // The release before HLS in MPEG-TS has the steady form, and only that may be listed.
 func TestAnOlderOriginKeepsMPEGTSOutOfTheLists(t *testing.T) {
 	for other, want := range map[string]bool{`{"defaults": {}, "steady": true, "ts": true}`: false, `{"defaults": {}, "steady": true}`: true, `{}`: false} {
-		if m := readListings(map[string]json.RawMessage{"b": []byte(other)}); m.noTS != want || m.noSteady {
-			t.Errorf("beside %s, noTS is %v and noSteady %v", other, m.noTS, m.noSteady)
+		if m := readListings(map[string]json.RawMessage{"b": []byte(other)}); m.NoTS != want || m.NoSteady {
+			t.Errorf("beside %s, noTS is %v and noSteady %v", other, m.NoTS, m.NoSteady)
 		}
 	}
 }

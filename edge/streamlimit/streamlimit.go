@@ -1,4 +1,9 @@
-package node
+// Package streamlimit enforces how many concurrent streams a customer may have in a cluster of edges.
+//
+// It promises that no viewer is refused because an edge did not count.
+//
+// Its exported names are for cmd/weir, and may change in any release.
+package streamlimit
 
 import (
 	"context"
@@ -19,9 +24,9 @@ import (
 	"weir/internal/web"
 )
 
-// streamsPath is where an edge reports to others, on their peer listeners, at which places their
+// PlacesPath is where an edge reports to others, on their peer listeners, at which places their
 // customers watch.
-const streamsPath = "/-/streams"
+const PlacesPath = "/-/streams"
 
 const (
 	reportInterval = time.Second
@@ -30,10 +35,10 @@ const (
 	maxPlaces      = 1 << 20         // at this edge, and as many that it counts
 )
 
-// A streamLimit enforces how many concurrent streams a customer may have. Each edge reports its
+// A Limiter enforces how many concurrent streams a customer may have. Each edge reports its
 // customers' streams to the one edge of the cluster that counts them, which answers with those that
 // end.
-type streamLimit struct {
+type Limiter struct {
 	Places *streams.Places // at this edge
 	Plays  *streams.Plays  // likewise, of those whose streams are counted by device and channel
 
@@ -51,24 +56,39 @@ type streamLimit struct {
 	passed map[string]time.Time // until when an edge is not asked to count plays
 }
 
-func newStreamLimit(keeper func(string) (cluster.Peer, bool), edges func() int, refuseNewest func() bool, log *slog.Logger, reg prometheus.Registerer) *streamLimit {
-	l := &streamLimit{Places: streams.NewPlaces(maxPlaces), counter: streams.NewCounter(maxPlaces), keeper: keeper, newest: refuseNewest, log: log,
+// Options configures a Limiter. All but Registerer must be given.
+type Options struct {
+	Keeper       func(key string) (peer cluster.Peer, self bool) // which edge counts
+	Edges        func() int                                      // how many the cluster has
+	RefuseNewest func() bool                                     // the newest stream is refused, instead of ending the oldest
+	Log          *slog.Logger
+	Registerer   prometheus.Registerer
+}
+
+// New returns a Limiter without streams.
+func New(o Options) *Limiter {
+	l := &Limiter{Places: streams.NewPlaces(maxPlaces), counter: streams.NewCounter(maxPlaces), keeper: o.Keeper, newest: o.RefuseNewest, log: o.Log,
 		Plays: streams.NewPlays(maxPlaces, streams.ID(rand.Uint64())), judge: streams.NewJudge(maxPlaces), passed: map[string]time.Time{},
-		edges: edges, order: maphash.MakeSeed()}
-	l.ended = newStreamMetrics(reg, l)
+		edges: o.Edges, order: maphash.MakeSeed()}
+	l.ended = newMetrics(o.Registerer, l)
 	return l
 }
 
 // Run reports streams until ctx is done.
-func (l *streamLimit) Run(ctx context.Context) error {
+func (l *Limiter) Run(ctx context.Context) error {
 	for range loop.Every(ctx, reportInterval) {
-		l.report(ctx)
-		l.reportPlays(ctx)
+		l.Report(ctx)
 	}
 	return nil
 }
 
-func (l *streamLimit) report(ctx context.Context) {
+// Report makes one round of Run.
+func (l *Limiter) Report(ctx context.Context) {
+	l.report(ctx)
+	l.reportPlays(ctx)
+}
+
+func (l *Limiter) report(ctx context.Context) {
 	now := time.Now()
 	l.ticks++
 	due := l.Places.DueOf(now, l.inTurn)
@@ -104,13 +124,13 @@ func (l *streamLimit) report(ctx context.Context) {
 	reporting.Wait()
 }
 
-func (l *streamLimit) keeperOf(customer streams.ID) (peer cluster.Peer, self bool) {
-	return l.keeper(streamsPath + "/" + strconv.FormatUint(uint64(customer), 16))
+func (l *Limiter) keeperOf(customer streams.ID) (peer cluster.Peer, self bool) {
+	return l.keeper(PlacesPath + "/" + strconv.FormatUint(uint64(customer), 16))
 }
 
 // inTurn reports whether the edge that counts a customer's streams gets a report now. In a large cluster the
 // edges take turns, in another order on each edge.
-func (l *streamLimit) inTurn(customer streams.ID) bool {
+func (l *Limiter) inTurn(customer streams.ID) bool {
 	if l.turns() <= 1 {
 		return true
 	}
@@ -118,27 +138,27 @@ func (l *streamLimit) inTurn(customer streams.ID) bool {
 	return self || l.hasTurn(peer)
 }
 
-func (l *streamLimit) turns() uint64 { return max(uint64(l.edges()+reportsAtOnce-1)/reportsAtOnce, 1) }
+func (l *Limiter) turns() uint64 { return max(uint64(l.edges()+reportsAtOnce-1)/reportsAtOnce, 1) }
 
-func (l *streamLimit) hasTurn(peer cluster.Peer) bool {
+func (l *Limiter) hasTurn(peer cluster.Peer) bool {
 	turns := l.turns()
 	return peer == nil || maphash.String(l.order, peer.Name())%turns == l.ticks%turns
 }
 
 // end notes which of the reported streams end.
-func (l *streamLimit) end(reports []streams.Report, ended []streams.ID) {
+func (l *Limiter) end(reports []streams.Report, ended []streams.ID) {
 	l.ended.Add(float64(l.Places.Judged(reports, ended)))
 }
 
 // count returns which of the reported streams end.
-func (l *streamLimit) count(reports []streams.Report, now time.Time) (ended []streams.ID) {
+func (l *Limiter) count(reports []streams.Report, now time.Time) (ended []streams.ID) {
 	return l.counter.Count(reports, l.newest(), now)
 }
 
 func sendReports(ctx context.Context, peer web.Handler, reports []streams.Report) ([]streams.ID, error) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	text, _, err := web.Fetch(ctx, peer, ledger.Letter(streamsPath, streams.AppendReports(nil, reports)), streams.MaxMessage)
+	text, _, err := web.Fetch(ctx, peer, ledger.Letter(PlacesPath, streams.AppendReports(nil, reports)), streams.MaxMessage)
 	if err != nil {
 		return nil, err
 	}
@@ -146,13 +166,13 @@ func sendReports(ctx context.Context, peer web.Handler, reports []streams.Report
 }
 
 // Serve answers the reports of another edge with the streams that end.
-func (l *streamLimit) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
+func (l *Limiter) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
 	body, err := ledger.ReadLetter(req, streams.MaxMessage)
 	if err != nil {
 		return nil, err
 	}
 	now := time.Now()
-	if req.Path == playsPath {
+	if req.Path == PlaysPath {
 		return l.servePlays(body, now)
 	}
 	reports, err := streams.ParseReports(body, now)

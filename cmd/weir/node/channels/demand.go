@@ -1,4 +1,4 @@
-package node
+package channels
 
 import (
 	"context"
@@ -21,17 +21,17 @@ import (
 	"weir/playlist"
 )
 
-// demandPart opens on-demand channels for their viewers. The origins of a pair report to each other which channels have
+// A Demand opens on-demand channels for their viewers. The origins of a pair report to each other which channels have
 // viewers, so that both read those, as they do channels that are always open.
-type demandPart struct {
-	transcoder *transcoder
+type Demand struct {
+	Transcoder *Transcoder
 	remote     atomic.Pointer[[]string] // the channels that have viewers at the other origin
-	countBusy  func()                   // counts a request that encoder.source_hosts refuses; nil: none is counted
-	refuses    func(string) bool        // reports whether the origin has no memory for a channel; may be nil
+	CountBusy  func()                   // counts a request that encoder.source_hosts refuses; nil: none is counted
+	Refuses    func(string) bool        // reports whether the origin has no memory for a channel; may be nil
 }
 
-// viewers returns a handler that holds requests for live playlists, MPDs, slots and MPEG-TS until their channel is open, and passes all on to next.
-func (d *demandPart) viewers(next web.Handler) web.Handler {
+// Viewers returns a handler that holds requests for live playlists, MPDs, slots and MPEG-TS until their channel is open, and passes all on to next.
+func (d *Demand) Viewers(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		rest, live := strings.CutPrefix(req.Path, "/live/")
 		name, file, _ := strings.Cut(rest, "/")
@@ -40,10 +40,10 @@ func (d *demandPart) viewers(next web.Handler) web.Handler {
 			return next.Serve(ctx, req)
 		}
 		held, err := d.await(ctx, name, req)
-		if errors.Is(err, encoder.ErrNoConnection) && d.countBusy != nil {
-			d.countBusy()
+		if errors.Is(err, encoder.ErrNoConnection) && d.CountBusy != nil {
+			d.CountBusy()
 		}
-		if errors.Is(err, errNoMemory) || err != nil && d.refuses != nil && d.refuses(name) {
+		if errors.Is(err, errNoMemory) || err != nil && d.Refuses != nil && d.Refuses(name) {
 			err = nil // the source is not at fault, and the origin gives the reason
 		}
 		if err != nil && ctx.Err() != nil {
@@ -65,8 +65,8 @@ var (
 )
 
 // await waits until a channel can answer a request, and returns how long that took.
-func (d *demandPart) await(ctx context.Context, name string, req *web.Request) (time.Duration, error) {
-	t := d.transcoder
+func (d *Demand) await(ctx context.Context, name string, req *web.Request) (time.Duration, error) {
+	t := d.Transcoder
 	if t.encoder.Load() == nil && !t.lineup.isOnDemand(name) {
 		return 0, nil
 	}
@@ -74,7 +74,7 @@ func (d *demandPart) await(ctx context.Context, name string, req *web.Request) (
 	if err != nil {
 		return 0, errNoEncoder
 	}
-	if d.refuses != nil && d.refuses(name) { // the viewer keeps the input open, but has nothing to wait for
+	if d.Refuses != nil && d.Refuses(name) { // the viewer keeps the input open, but has nothing to wait for
 		var cancel context.CancelCauseFunc
 		ctx, cancel = context.WithCancelCause(ctx)
 		cancel(errNoMemory)
@@ -101,9 +101,9 @@ func offAir(name string, why error) error {
 }
 
 // isOnDemand reports whether a channel is read only while it has viewers.
-func (l *lineup) isOnDemand(name string) bool {
-	c := l.settings(name)
-	return c.OnAir && lingerOf(l.config(), &c) > 0
+func (l *Lineup) isOnDemand(name string) bool {
+	c := l.Settings(name)
+	return c.OnAir && lingerOf(l.Config(), &c) > 0
 }
 
 // lingerOf returns how long a channel stays open after its last viewer; 0: it is always open.
@@ -115,26 +115,26 @@ func lingerOf(cfg *config.Origin, c *config.Channel) time.Duration {
 }
 
 // watched returns the names of the channels that have viewers here, one a line.
-func (d *demandPart) watched() []byte {
-	if e := d.transcoder.encoder.Load(); e != nil {
+func (d *Demand) watched() []byte {
+	if e := d.Transcoder.encoder.Load(); e != nil {
 		return []byte(strings.Join(e.Watched(), "\n"))
 	}
 	return nil
 }
 
 // Name implements [origin.Shared].
-func (d *demandPart) Name() string { return "watched channels" }
+func (d *Demand) Name() string { return "watched channels" }
 
 // Digest implements [origin.Shared].
-func (d *demandPart) Digest() string { return fmt.Sprintf("%.12x", sha256.Sum256(d.watched())) }
+func (d *Demand) Digest() string { return fmt.Sprintf("%.12x", sha256.Sum256(d.watched())) }
 
 // Serve implements [origin.Shared].
-func (d *demandPart) Serve(context.Context, *web.Request) (*web.Response, error) {
+func (d *Demand) Serve(context.Context, *web.Request) (*web.Response, error) {
 	return web.NewResponse(http.StatusOK, web.Bytes(d.watched())), nil
 }
 
 // Pull implements [origin.Shared].
-func (d *demandPart) Pull(ctx context.Context, peer web.Handler) error {
+func (d *Demand) Pull(ctx context.Context, peer web.Handler) error {
 	resp, err := peer.Serve(ctx, &web.Request{Method: http.MethodGet, Path: "/all"})
 	if err != nil {
 		return err
@@ -153,10 +153,10 @@ func (d *demandPart) Pull(ctx context.Context, peer web.Handler) error {
 	return nil
 }
 
-// followPeer keeps the channels open that have viewers at the other origin of o's pair, until ctx is done.
-func (d *demandPart) followPeer(ctx context.Context, o *origin.Origin) error {
+// FollowPeer keeps the channels open that have viewers at the other origin of o's pair, until ctx is done.
+func (d *Demand) FollowPeer(ctx context.Context, o *origin.Origin) error {
 	for range loop.Every(ctx, 100*time.Millisecond) {
-		if e, names := d.transcoder.encoder.Load(), d.remote.Load(); e != nil && names != nil && len(*names) > 0 && o.PeerStatus().State != origin.PeerAway {
+		if e, names := d.Transcoder.encoder.Load(), d.remote.Load(); e != nil && names != nil && len(*names) > 0 && o.PeerStatus().State != origin.PeerAway {
 			e.KeepOpen(*names)
 		}
 	}

@@ -1,4 +1,4 @@
-package node
+package channels
 
 import (
 	"testing"
@@ -41,5 +41,18 @@ func TestFaultsAreDetectedWhereThatIsOfUse(t *testing.T) {
 		reported.Black = 0
 		f("copy", "off", encoder.Faults{}, "publish")
 		f("copy", "3s", encoder.Faults{Black: 3 * time.Second}, "publish", "slate")
+	}
+}
+
+// A recording is cut from the DVR, so it needs the input without a viewer.
+func TestAnOnDemandChannelWithDVRStaysOpen(t *testing.T) {
+	cfg := config.DefaultOrigin()
+	c := cfg.Channels.Defaults
+	c.Input, c.OnDemand = []string{"test"}, true
+	for dvr, want := range map[time.Duration]time.Duration{0: c.Linger, time.Hour: 0} {
+		c.DVR = dvr
+		if x, err := EncoderChannel(cfg, "c", &c); err != nil || x.Linger != want {
+			t.Errorf("dvr %v: it lingers for %v, %v", dvr, x.Linger, err)
+		}
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package channels
 
 import (
 	"log/slog"
@@ -72,7 +72,7 @@ func TestAnAddedChannelHasTheSettingsOfItsEntry(t *testing.T) {
 	if err := l.define("news", []byte(`{"input": "test", "on_air": true}`)); err != nil {
 		t.Fatal(err)
 	}
-	if x, err := EncoderChannel(l.config(), "news", new(l.channels()["news"])); err != nil || x.Segment != time.Second || !x.Stopped {
+	if x, err := EncoderChannel(l.Config(), "news", new(l.channels()["news"])); err != nil || x.Segment != time.Second || !x.Stopped {
 		t.Errorf("%+v, %v", x, err)
 	}
 	if l.setOnAir("news", true, true) == nil {
@@ -96,7 +96,7 @@ func TestADeletedEntryAdmitsNoPublisher(t *testing.T) {
 }
 
 // lineupOf returns the lineup of a node without an origin.
-func lineupOf(t *testing.T, current func() *config.Origin) *lineup {
+func lineupOf(t *testing.T, current func() *config.Origin) *Lineup {
 	t.Helper()
 	store, err := records.Open(records.Options{})
 	if err != nil {
@@ -107,5 +107,5 @@ func lineupOf(t *testing.T, current func() *config.Origin) *lineup {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &lineup{config: current, added: byAPI}
+	return &Lineup{Config: current, Added: byAPI}
 }

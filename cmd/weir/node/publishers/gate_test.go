@@ -1,4 +1,4 @@
-package node
+package publishers
 
 import (
 	"fmt"
@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/testport"
-	"weir/cmd/weir/config"
 	"weir/encoder/publish"
 	"weir/internal/synctest"
 	"weir/origin"
@@ -18,7 +16,7 @@ import (
 func TestAStreamEndsWithTheKeyOfItsPublisher(t *testing.T) {
 	studio := origin.Publisher{Name: "studio", Secret: "s1", Channels: []string{"news"}}
 	all := []origin.Publisher{studio}
-	g := &gate{publishers: func() []origin.Publisher { return all }}
+	g := &Gate{Publishers: func() []origin.Publisher { return all }}
 	s := &admittedStream{source: strings.NewReader("pictures"), gate: g, secret: "s1", channel: "news"}
 	f := func(admitted bool, now ...origin.Publisher) {
 		t.Helper()
@@ -42,7 +40,7 @@ func TestReloadAppliesToRunningStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		studio := origin.Publisher{Name: "studio", Secret: "s1"}
 		all := []origin.Publisher{studio}
-		g := &gate{publishers: func() []origin.Publisher { return all }}
+		g := &Gate{Publishers: func() []origin.Publisher { return all }}
 		session := publish.Session{Channel: "news", Publisher: "studio"}
 		err := g.limit(session, strings.NewReader(strings.Repeat("x", 1e5)), func(r io.Reader) error {
 			for rate, want := range map[int64]time.Duration{0: 0, 1000: 5 * time.Second} {
@@ -72,7 +70,7 @@ func (countingStream) Datagrams() (lost, late int64) { return 3, 1 }
 
 // An input's health has the counts of an SRT publisher, and none of an RTMP publisher.
 func TestLimitedStreamKeepsItsDatagramCounts(t *testing.T) {
-	g := &gate{publishers: func() []origin.Publisher { return []origin.Publisher{{Name: "studio", Secret: "s1"}} }}
+	g := &Gate{Publishers: func() []origin.Publisher { return []origin.Publisher{{Name: "studio", Secret: "s1"}} }}
 	for stream, want := range map[io.Reader]string{countingStream{}: "3 1", strings.NewReader(""): ""} {
 		got := ""
 		err := g.limit(publish.Session{Channel: "news", Publisher: "studio"}, stream, func(r io.Reader) error {
@@ -84,30 +82,5 @@ func TestLimitedStreamKeepsItsDatagramCounts(t *testing.T) {
 		if err != nil || got != want {
 			t.Errorf("%T: %q, %v", stream, got, err)
 		}
-	}
-}
-
-// A second weir on the same SRT port would receive the packets of the first one's publishers.
-func TestSRTPortInUseNamesConfigKey(t *testing.T) {
-	open := func(address string) (*Node, error) {
-		c := originConfig()
-		c.Ingest.SRT.Listen = address
-		n, err := NewOrigin(Options[config.Origin]{Config: c})
-		if err == nil {
-			t.Cleanup(func() { _ = n.Close() })
-		}
-		return n, err
-	}
-	first, err := open(fmt.Sprint("localhost:", testport.Reserve(t, "127.0.0.1", 1)[0])) // it is opened again below
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := first.Addrs().SRT
-	if _, err := open(address); err == nil || !strings.Contains(err.Error(), "ingest.srt.listen: ") || !strings.Contains(err.Error(), "address already in use") {
-		t.Errorf("a second node at %s: %v", address, err)
-	}
-	_ = first.Close()
-	if _, err := open(address); err != nil {
-		t.Error("after the first node closed:", err)
 	}
 }

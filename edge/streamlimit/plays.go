@@ -1,4 +1,4 @@
-package node
+package streamlimit
 
 import (
 	"context"
@@ -14,8 +14,8 @@ import (
 	"weir/internal/web"
 )
 
-// playsPath is where an edge tells others, on their peer listeners, what the devices of their customers play.
-const playsPath = "/-/plays"
+// PlaysPath is where an edge tells others, on their peer listeners, what the devices of their customers play.
+const PlaysPath = "/-/plays"
 
 const (
 	passOver  = 30 * time.Second // how long an edge that did not count is not asked: it is down, or of a version without plays
@@ -23,9 +23,9 @@ const (
 )
 
 // judgeOf returns the edge that counts a customer's plays; nil: this one. All edges try the same ones in the same order.
-func (l *streamLimit) judgeOf(customer streams.ID, now time.Time) cluster.Peer {
+func (l *Limiter) judgeOf(customer streams.ID, now time.Time) cluster.Peer {
 	for try := range streams.ID(maxJudges) {
-		peer, self := l.keeper(playsPath + "/" + strconv.FormatUint(uint64(customer+try), 16))
+		peer, self := l.keeper(PlaysPath + "/" + strconv.FormatUint(uint64(customer+try), 16))
 		if self || peer == nil {
 			break
 		}
@@ -37,7 +37,7 @@ func (l *streamLimit) judgeOf(customer streams.ID, now time.Time) cluster.Peer {
 }
 
 // reportPlays sends the notes that are due, and takes the verdicts.
-func (l *streamLimit) reportPlays(ctx context.Context) {
+func (l *Limiter) reportPlays(ctx context.Context) {
 	now := time.Now()
 	byJudge := map[cluster.Peer][]streams.Note{}
 	for _, n := range l.Plays.DueOf(now, func(customer streams.ID) bool {
@@ -73,13 +73,13 @@ func (l *streamLimit) reportPlays(ctx context.Context) {
 	}
 }
 
-func (l *streamLimit) verdicts(ctx context.Context, peer cluster.Peer, notes []streams.Note) ([]streams.Verdict, error) {
+func (l *Limiter) verdicts(ctx context.Context, peer cluster.Peer, notes []streams.Note) ([]streams.Verdict, error) {
 	if peer == nil {
 		return l.judge.Count(notes, l.newest(), time.Now()), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	text, _, err := web.Fetch(ctx, peer, ledger.Letter(playsPath, streams.AppendNotes(nil, notes, time.Now())), streams.MaxMessage)
+	text, _, err := web.Fetch(ctx, peer, ledger.Letter(PlaysPath, streams.AppendNotes(nil, notes, time.Now())), streams.MaxMessage)
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func (l *streamLimit) verdicts(ctx context.Context, peer cluster.Peer, notes []s
 }
 
 // servePlays answers the notes of another edge.
-func (l *streamLimit) servePlays(body []byte, now time.Time) (*web.Response, error) {
+func (l *Limiter) servePlays(body []byte, now time.Time) (*web.Response, error) {
 	notes, err := streams.ParseNotes(body, now)
 	if err != nil {
 		return nil, &web.Error{Status: http.StatusBadRequest, Reason: "form", Err: err}

@@ -1,4 +1,4 @@
-package node
+package channels
 
 import (
 	"cmp"
@@ -21,11 +21,17 @@ import (
 	"weir/origin/catalog"
 )
 
-// An importer makes channels of the entries of one IPTV list.
-type importer struct {
-	*lineup
+// An Importer makes channels of IPTV lists.
+type Importer struct {
+	Transcoder *Transcoder
+	Listings   func() *FleetListings // returns nil if the origin is in no fleet, or has not read them yet
+}
+
+// An importPlan is what the entries of one list change.
+type importPlan struct {
+	*Lineup
 	list   *api.ImportRequest
-	merged *fleetListings       // nil: the origin is in none
+	merged *FleetListings       // nil: the origin is in none
 	known  map[string]api.Entry // the channels that were added earlier
 
 	streamIDs   map[int]string             // the channel of each ID that is taken
@@ -40,8 +46,8 @@ const (
 	fetchWithin = 2 * time.Minute
 )
 
-// importList imports the entries, the M3U text or the URL of a request.
-func (b *originNode) importList(ctx context.Context, list *api.ImportRequest) (out api.Import, err error) {
+// Import imports the entries, the M3U text or the URL of a request.
+func (im Importer) Import(ctx context.Context, list *api.ImportRequest) (out api.Import, err error) {
 	var all []iptv.Entry
 	switch {
 	case list.Entries != nil && (list.List != "" || list.URL != "" || list.Groups != nil), list.List != "" && list.URL != "":
@@ -61,13 +67,13 @@ func (b *originNode) importList(ctx context.Context, list *api.ImportRequest) (o
 			return out, api.Invalid("url", "%v", err)
 		}
 	default:
-		return b.importEntries(list)
+		return im.importEntries(list)
 	}
 	var skipped []api.Imported
 	if list.Entries, skipped, err = iptv.Choose(all, list.Groups); err != nil {
 		return out, api.Invalid("groups", "%v", err)
 	}
-	if out, err = b.importEntries(list); list.DryRun && web.ReasonOf(err) == "too_many" { // the operator needs the groups to choose from
+	if out, err = im.importEntries(list); list.DryRun && web.ReasonOf(err) == "too_many" { // the operator needs the groups to choose from
 		out, err = api.Import{Entries: []api.Imported{}, Refusal: err.Error()}, nil
 	}
 	out.Entries, out.Groups = append(out.Entries, skipped...), iptv.Groups(all)
@@ -76,14 +82,14 @@ func (b *originNode) importList(ctx context.Context, list *api.ImportRequest) (o
 
 // importEntries adds and updates the channels of a list. It writes once however long the list is, and nothing if there
 // would be too many channels.
-func (b *originNode) importEntries(list *api.ImportRequest) (api.Import, error) {
+func (im Importer) importEntries(list *api.ImportRequest) (api.Import, error) {
 	if err := config.CheckChannelName(list.Prefix); list.Prefix != "" && (err != nil || len(list.Prefix) > iptv.MaxPrefix) {
 		return api.Import{}, api.Invalid("prefix", "allowed are up to %d of a-z, 0-9, _ and -, with a letter or digit first", iptv.MaxPrefix)
 	}
-	m := &importer{lineup: b.transcoder.lineup, list: list, merged: b.fleetListings(),
+	m := &importPlan{Lineup: im.Transcoder.lineup, list: list, merged: im.Listings(),
 		known: map[string]api.Entry{}, definitions: map[string]json.RawMessage{}, edits: map[string]catalog.Edit{}}
-	m.streamIDs = m.catalog.StreamIDs()
-	if b.fleet != nil && m.merged == nil {
+	m.streamIDs = m.Catalog.StreamIDs()
+	if m.Fleet != nil && m.merged == nil {
 		return api.Import{}, api.Errorf(http.StatusServiceUnavailable, "starting", "this origin has not read the channels of its fleet yet: nothing is imported")
 	}
 	names, err := m.names()
@@ -100,44 +106,44 @@ func (b *originNode) importEntries(list *api.ImportRequest) (api.Import, error) 
 			out.Entries = append(out.Entries, x)
 		}
 	}
-	if m.config().ForgetsChannels(false) != "" {
+	if m.Config().ForgetsChannels(false) != "" {
 		out.Warnings = append(out.Warnings, "a restart forgets these channels: set store.dir or encoder.channels_file")
 	}
-	if m.config().Store.Dir == "" && b.fleet == nil {
+	if m.Config().Store.Dir == "" && m.Fleet == nil {
 		out.Warnings = append(out.Warnings, "a restart forgets their titles, logos and groups: set store.dir")
 	}
 	if list.DryRun {
 		return out, nil
 	}
 	// The titles come first: by them a second attempt knows its channels.
-	if err := m.catalog.EditChannels(m.edits); err != nil || len(m.definitions) == 0 {
+	if err := m.Catalog.EditChannels(m.edits); err != nil || len(m.definitions) == 0 {
 		return out, err
 	}
-	if err := m.catalog.MarkRadios(m.radios); err != nil {
+	if err := m.Catalog.MarkRadios(m.radios); err != nil {
 		return out, err
 	}
-	return out, b.transcoder.after(m.added.DefineAll(m.definitions))
+	return out, im.Transcoder.after(m.Added.DefineAll(m.definitions))
 }
 
 // names returns the channel of each entry; "": it would be one of the config file.
-func (m *importer) names() ([]string, error) {
-	cfg := m.config()
+func (m *importPlan) names() ([]string, error) {
+	cfg := m.Config()
 	all, inFile, whose, room := map[string]bool{}, map[string]bool{}, "origin", cfg.Ingest.MaxChannels
 	existing := m.allNames()
 	for name := range cfg.Channels.InFile() {
 		inFile[name] = true
 	}
 	if m.merged != nil {
-		existing = append(m.merged.names(), m.apiNames()...)
+		existing = append(m.merged.Names(), m.APINames()...)
 		inFile, whose, room = m.merged.inFile, "fleet", m.merged.room
 	}
 	for _, name := range existing {
 		all[name] = true
 	}
-	for _, name := range m.added.Names() {
+	for _, name := range m.Added.Names() {
 		all[name] = true
 		if c, err := m.definition(name); err == nil && !m.isConfigured(name) && len(c.Input) > 0 {
-			l := m.catalog.Edited(name)
+			l := m.Catalog.Edited(name)
 			m.known[name] = api.Entry{Input: c.Input[0], Title: l.Title, Logo: l.Image, Tags: l.Tags, GuideID: l.GuideID}
 		}
 	}
@@ -161,7 +167,7 @@ func (m *importer) names() ([]string, error) {
 }
 
 // plan notes what an entry changes in its channel, and returns the result.
-func (m *importer) plan(name string, e api.Entry) (string, error) {
+func (m *importPlan) plan(name string, e api.Entry) (string, error) {
 	if name == "" {
 		return "", errors.New("the config file has a channel of that name, and wins")
 	}
@@ -175,7 +181,7 @@ func (m *importer) plan(name string, e api.Entry) (string, error) {
 	}
 	// Backup inputs, the ladder and a stop stay as the operator set them.
 	var before map[string]any
-	_ = json.Unmarshal(m.added.Definition(name), &before) // a new channel has none
+	_ = json.Unmarshal(m.Added.Definition(name), &before) // a new channel has none
 	after := map[string]any{"on_demand": true}
 	if known {
 		after = maps.Clone(before)
@@ -191,7 +197,7 @@ func (m *importer) plan(name string, e api.Entry) (string, error) {
 	if !reflect.DeepEqual(before, after) {
 		c, err := readDefinition(jsonOf(after), m.inherited(name), nil)
 		if err != nil || m.isScheduled(name) {
-			return "", cmp.Or(err, errScheduled(name))
+			return "", cmp.Or(err, ErrScheduled(name))
 		}
 		m.keepOnDemand(name, after, c)
 		m.definitions[name], result = jsonOf(after), api.Updated
@@ -210,8 +216,8 @@ func (m *importer) plan(name string, e api.Entry) (string, error) {
 
 // edit returns the fields of an entry that are news to the catalogue. It leaves out those that the config file sets for
 // the channel, and those that the catalogue refuses: a broken logo costs no channel.
-func (m *importer) edit(name string, e api.Entry) (edit catalog.Edit) {
-	old, own := m.catalog.Edited(name), m.config().Channels.Named[name].Listing
+func (m *importPlan) edit(name string, e api.Entry) (edit catalog.Edit) {
+	old, own := m.Catalog.Edited(name), m.Config().Channels.Named[name].Listing
 	valid := func(l catalog.Listing) bool { return l.Check() == nil }
 	if e.Title != "" && e.Title != old.Title && own.Title == "" && valid(catalog.Listing{Title: e.Title}) {
 		edit.Title = &e.Title

@@ -1,7 +1,8 @@
-package node
+package channels
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -15,19 +16,20 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/internal/api"
-	"weir/origin"
+	"weir/internal/media"
 	"weir/origin/catalog"
+	"weir/origin/policy"
 )
 
 // definitions reads and changes how the channels of a lineup are set up. The catalogue keeps their titles and the like,
 // so that an import and its own API change the same values.
-type definitions struct{ *lineup }
+type definitions struct{ *Lineup }
 
 // edited returns the settings of a channel that the catalogue keeps.
 func (d definitions) edited(name string) api.Settings {
 	all := api.Settings{}
-	if d.catalog != nil {
-		l := d.catalog.Edited(name)
+	if d.Catalog != nil {
+		l := d.Catalog.Edited(name)
 		all = api.Settings{"title": l.Title, "description": l.Description, "logo": l.Image, "tags": l.Tags, "number": l.Number, "guide_id": l.GuideID, "stream_id": l.StreamID, "hidden": l.Hidden}
 	}
 	return all
@@ -41,7 +43,7 @@ func isEmpty(value any) bool {
 
 // version returns that of a channel whose records have the version stored. No secret goes into it.
 func (d definitions) version(name, stored string) string {
-	if _, named := d.config().Channels.InFile()[name]; !named && d.added.Definition(name) == nil && !d.added.IsStopped(name) && !d.exists(name) {
+	if _, named := d.Config().Channels.InFile()[name]; !named && d.Added.Definition(name) == nil && !d.Added.IsStopped(name) && !d.exists(name) {
 		return api.NewChannel
 	}
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendln(nil, stored, d.edited(name), d.encryptionOf(name))))
@@ -52,10 +54,10 @@ func (d definitions) get(name string) (api.Definition, error) {
 	if err := config.CheckChannelName(name); err != nil {
 		return api.Definition{}, api.About("channel", api.BadRequest("%w", err))
 	}
-	cfg := d.config()
+	cfg := d.Config()
 	// The version comes first, so that it is never newer than the settings.
-	out := api.Definition{Name: name, Source: api.SourceNone, Version: d.version(name, d.added.Version(name)), Settings: api.Settings{}, Defaults: cfg.Channels.Defaults.Settings()}
-	if text := d.added.Definition(name); text != nil && !d.isConfigured(name) {
+	out := api.Definition{Name: name, Source: api.SourceNone, Version: d.version(name, d.Added.Version(name)), Settings: api.Settings{}, Defaults: cfg.Channels.Defaults.Settings()}
+	if text := d.Added.Definition(name); text != nil && !d.isConfigured(name) {
 		out.Source, out.Defaults = api.SourceAPI, d.inherited(name).Settings()
 		c, warnings, err := config.ReadChannel(text, d.inherited(name), nil)
 		var own api.Settings
@@ -79,7 +81,7 @@ func (d definitions) get(name string) (api.Definition, error) {
 		out.Source, out.Settings = api.SourceFile, c.Settings()
 		maps.DeleteFunc(out.Settings, func(key string, value any) bool { return key != "input" && reflect.DeepEqual(value, out.Defaults[key]) })
 	}
-	if d.added.IsStopped(name) && !d.isConfigured(name) { // or an edit would start it
+	if d.Added.IsStopped(name) && !d.isConfigured(name) { // or an edit would start it
 		out.Settings["on_air"] = false
 	}
 	for key, value := range d.edited(name) {
@@ -95,7 +97,7 @@ func (d definitions) get(name string) (api.Definition, error) {
 }
 
 // define adds a channel, or replaces its settings. The text has keys of the config file, and perhaps a version.
-func (l *lineup) define(name string, text []byte) error {
+func (l *Lineup) define(name string, text []byte) error {
 	if err := config.CheckChannelName(name); err != nil { // it becomes part of paths, and of what FFmpeg draws
 		return api.About("channel", api.BadRequest("%w", err))
 	}
@@ -103,7 +105,7 @@ func (l *lineup) define(name string, text []byte) error {
 		return api.About("channel", api.Errorf(http.StatusConflict, "configured", "channel %s: its inputs are in the config file, which wins: change channels.%s there, and reload", name, name))
 	}
 	if l.isScheduled(name) {
-		return api.About("channel", errScheduled(name))
+		return api.About("channel", ErrScheduled(name))
 	}
 	own, err := api.DecodeSettings(text)
 	if err != nil {
@@ -112,7 +114,7 @@ func (l *lineup) define(name string, text []byte) error {
 	version, versioned := own["version"]
 	delete(own, "version")
 	d := definitions{l}
-	return l.added.Update(name, func(stored string) (json.RawMessage, error) {
+	return l.Added.Update(name, func(stored string) (json.RawMessage, error) {
 		switch {
 		case !versioned || version == d.version(name, stored):
 			return d.accept(name, own, versioned)
@@ -127,8 +129,8 @@ func (l *lineup) define(name string, text []byte) error {
 // the sender has read the catalogue's part, so that a key which is missing is to be cleared.
 func (d definitions) accept(name string, own api.Settings, whole bool) (json.RawMessage, error) {
 	var store *config.Store
-	if d.origin != nil {
-		store = &d.config().Store
+	if d.Origin != nil {
+		store = &d.Config().Store
 	}
 	before := d.written(name)
 	if err := cmp.Or(unmask(own, "input", before.Input, before), unmask(own, "outputs", before.Outputs, before)); err != nil {
@@ -158,15 +160,15 @@ func (d definitions) accept(name string, own api.Settings, whole bool) (json.Raw
 	if len(changes) > 0 {
 		var edit catalog.Edit
 		if err = json.Unmarshal(jsonOf(changes), &edit); err == nil {
-			err = d.catalog.EditChannels(map[string]catalog.Edit{name: edit})
+			err = d.Catalog.EditChannels(map[string]catalog.Edit{name: edit})
 		}
 	}
 	return jsonOf(own), err
 }
 
 // written returns what can be read of a channel's definition, also of an unusable one. It is zero if there is none.
-func (l *lineup) written(name string) (c config.Channel) {
-	if l.added.Definition(name) != nil && !l.isConfigured(name) {
+func (l *Lineup) written(name string) (c config.Channel) {
+	if l.Added.Definition(name) != nil && !l.isConfigured(name) {
 		c, _ = l.definition(name) // the error is among unusable
 	}
 	return c
@@ -174,14 +176,14 @@ func (l *lineup) written(name string) (c config.Channel) {
 
 // keepOnDemand turns off a DVR and an archive that an on-demand channel would get from the defaults, since they would keep
 // it open. own are the settings that c was read from. A channel that has either already keeps it: its recording would be erased.
-func (l *lineup) keepOnDemand(name string, own map[string]any, c config.Channel) {
+func (l *Lineup) keepOnDemand(name string, own map[string]any, c config.Channel) {
 	before := l.written(name)
-	if _, named := l.config().Channels.Named[name]; l.added.Definition(name) == nil && (named || l.exists(name)) {
+	if _, named := l.Config().Channels.Named[name]; l.Added.Definition(name) == nil && (named || l.exists(name)) {
 		before = l.inherited(name)
 	}
 	depths := map[string]time.Duration{"dvr": c.DVR, "archive": c.Archive}
 	c.DVR, c.Archive = before.DVR, before.Archive
-	if own["on_demand"] == nil || own["dvr"] != nil && depths["dvr"] > 0 || own["archive"] != nil && depths["archive"] > 0 || lingerOf(l.config(), &c) == 0 {
+	if own["on_demand"] == nil || own["dvr"] != nil && depths["dvr"] > 0 || own["archive"] != nil && depths["archive"] > 0 || lingerOf(l.Config(), &c) == 0 {
 		return
 	}
 	for key, depth := range depths {
@@ -245,80 +247,28 @@ func readDefinition(text []byte, defaults config.Channel, store *config.Store) (
 	return c, api.WithFields(errors.New(strings.ReplaceAll(err.Error(), "\n", "; ")), fields...)
 }
 
-// originChannels returns how the origin publishes the channels that differ from the defaults.
-func (l *lineup) originChannels() map[string]origin.Channel {
-	all := originChannels(l.config().Channels.InFile())
-	for _, name := range l.added.Names() {
-		if c := l.addedOriginChannel(name); c != nil {
-			all[name] = *c
+// encryptionOf returns what the API has set for a channel, or "".
+func (d definitions) encryptionOf(name string) string {
+	if d.Policy != nil {
+		if own, _, _ := d.Policy.Own(context.Background(), policy.Channel+name); own != nil { // after an error, setting it fails too
+			return policy.SchemeName(*own)
 		}
 	}
-	return all
+	return ""
 }
 
-// addedOriginChannel returns how the origin publishes a channel by its definition; nil: that has no say.
-func (l *lineup) addedOriginChannel(name string) *origin.Channel {
-	if c, ok := l.defined(name); ok {
-		return new(originChannel(c))
-	}
-	own, usual := l.written(name), l.inherited(name)
-	if own.DVR <= usual.DVR && own.Archive <= usual.Archive {
-		return nil
-	}
-	// It is unusable, which must erase no recording.
-	usual.DVR, usual.Archive = max(own.DVR, usual.DVR), max(own.Archive, usual.Archive)
-	usual.DVRMax = own.DVRMax
-	return new(originChannel(usual))
-}
-
-// configureChannels is configureOrigin for some channels.
-func (l *lineup) configureChannels(names []string) (err error) {
-	if l.origin == nil {
-		return nil
-	}
-	inFile := l.config().Channels.InFile()
-	for _, name := range names {
-		settings := l.addedOriginChannel(name)
-		if c, named := inFile[name]; named && settings == nil {
-			settings = new(originChannel(c))
-		}
-		err = errors.Join(err, l.origin.ConfigureChannel(name, settings))
-		if _, ok := l.defined(name); ok {
-			l.origin.Reconfigure(name)
-		}
-	}
-	return err
-}
-
-// configureOrigin puts the settings of all channels in force. Only those of the API restart for that: a reload of the
-// config file restarts nothing.
-func (l *lineup) configureOrigin() error {
-	if l.origin == nil {
-		return nil
-	}
-	if err := l.origin.Configure(originChannel(l.config().Channels.Defaults), l.originChannels()); err != nil {
-		return err
-	}
-	for _, name := range l.origin.RunningChannels() {
-		if _, ok := l.defined(name); ok {
-			l.origin.Reconfigure(name)
-		}
+// takeEncryption moves the key encryption from a channel's checked settings to the policy. whole is as for accept.
+func (d definitions) takeEncryption(name string, own api.Settings, c *config.Channel, whole bool) error {
+	_, given := own["encryption"]
+	delete(own, "encryption")
+	scheme, _ := policy.ParseScheme(c.Encryption) // it has been checked
+	switch {
+	case d.Policy == nil && given && scheme != media.Clear:
+		return api.Invalid("encryption", "origins encrypt, and this is an encoder: set it by the API of an origin")
+	case d.Policy != nil && given:
+		return d.Policy.Set(context.Background(), policy.Channel+name, "", &scheme)
+	case whole && d.encryptionOf(name) != "" && d.version(name, "") != api.NewChannel: // a new channel may have the past of an earlier one
+		return d.Policy.Set(context.Background(), policy.Channel+name, "", nil)
 	}
 	return nil
-}
-
-// listed returns what the catalogue says of each channel now.
-func (l *lineup) listed() func(name string) catalog.Listing {
-	if l.catalog == nil {
-		return func(name string) catalog.Listing { return new(l.settings(name)).Entry() }
-	}
-	return l.catalog.Listings()
-}
-
-// withDefinition returns the listing of a channel in a fleet, or that of its definition where this says more.
-func (l *lineup) withDefinition(name string, inFiles listing) listing {
-	if c, ok := l.defined(name); ok && !reflect.DeepEqual(listingOf(&c), listingOf(new(l.inherited(name)))) {
-		inFiles.Listing, inFiles.Depth = c.Listing, listingOf(&c).Depth
-	}
-	return inFiles
 }

@@ -1,4 +1,4 @@
-package node
+package channels
 
 import (
 	"context"
@@ -29,12 +29,12 @@ import (
 	"weir/origin/fleet"
 )
 
-// transcoder has FFmpeg run the channels that have inputs. FFmpeg is looked for when the first one needs it, and
+// A Transcoder has FFmpeg run the channels that have inputs. FFmpeg is looked for when the first one needs it, and
 // without it the others go on.
-type transcoder struct {
+type Transcoder struct {
 	log    *slog.Logger
 	ingest []web.Handler
-	lineup *lineup
+	lineup *Lineup
 
 	takeThere fleet.Taker // nil: the node is in no fleet
 
@@ -58,13 +58,13 @@ type encoding struct {
 	from   config.Channel
 }
 
-// newTranscoder returns one that pushes channels to these ingest handlers.
-func newTranscoder(log *slog.Logger, reg prometheus.Registerer, channels *lineup, ingest ...web.Handler) (*transcoder, error) {
-	t := &transcoder{log: log, ingest: ingest, lineup: channels, opened: make(chan struct{}), wake: make(chan struct{}, 1)}
+// NewTranscoder returns one that pushes channels to these ingest handlers.
+func NewTranscoder(log *slog.Logger, reg prometheus.Registerer, lineup *Lineup, ingest ...web.Handler) (*Transcoder, error) {
+	t := &Transcoder{log: log, ingest: ingest, lineup: lineup, opened: make(chan struct{}), wake: make(chan struct{}, 1)}
 	t.unusable, t.overridden = map[string]string{}, map[string]bool{}
 	t.ended, t.encodings = map[string]bool{}, map[string]encoding{}
-	if channels.fleet != nil {
-		t.takeThere = channels.fleet.Router().Streams(t.takeHere, channels.streamedWant, publish.WithDatagrams)
+	if lineup.Fleet != nil {
+		t.takeThere = lineup.Fleet.Router().Streams(t.takeHere, lineup.streamedWant, publish.WithDatagrams)
 	}
 	if err := reg.Register(encoder.NewLossCollector(t.encoder.Load)); err != nil {
 		return nil, err
@@ -72,17 +72,20 @@ func newTranscoder(log *slog.Logger, reg prometheus.Registerer, channels *lineup
 	return t, reg.Register(encoder.NewCollector(t.All)) // alerts fire without FFmpeg, too
 }
 
+// Encoder returns the encoder once it has its channels, and nil before.
+func (t *Transcoder) Encoder() *encoder.Encoder { return t.encoder.Load() }
+
 // lookAgain is how often FFmpeg is looked for while it is missing.
 const lookAgain = 10 * time.Second
 
-// run runs the encoder as soon as there is anything to encode, until ctx is done.
-func (t *transcoder) run(ctx context.Context) error {
+// Run runs the encoder as soon as there is anything to encode, until ctx is done.
+func (t *Transcoder) Run(ctx context.Context) error {
 	var following sync.WaitGroup
 	defer following.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	following.Go(func() {
-		t.lineup.added.Run(ctx, func() {
+		t.lineup.Added.Run(ctx, func() {
 			if err := t.applyChanges(); err != nil {
 				t.log.Error("channels cannot be changed", "error", err)
 			}
@@ -91,8 +94,8 @@ func (t *transcoder) run(ctx context.Context) error {
 	for {
 		if !t.lineup.isEmpty() {
 			e, err := t.open(ctx)
-			if t.lineup.ffmpegFails.Store(err != nil); t.lineup.fleet != nil {
-				t.lineup.fleet.Refresh()
+			if t.lineup.ffmpegFails.Store(err != nil); t.lineup.Fleet != nil {
+				t.lineup.Fleet.Refresh()
 			}
 			if err == nil {
 				following.Go(func() { t.followPeer(ctx, e) })
@@ -113,8 +116,8 @@ func (t *transcoder) run(ctx context.Context) error {
 }
 
 // open finds FFmpeg and returns an encoder with the channels of the config.
-func (t *transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
-	cfg := t.lineup.config().Encoder
+func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
+	cfg := t.lineup.Config().Encoder
 	tools, why, err := ffmpeg.Detect(ctx, cfg.FFmpeg, cfg.Hardware)
 	if err != nil {
 		return nil, err
@@ -133,11 +136,11 @@ func (t *transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 	}
 	o := encoder.Options{
 		Tools: tools, Ingest: t.ingest, Name: cfg.Name, Pushed: t.lineup.pushed, Log: t.log, Limits: limits,
-		Connections: func(host string) int { return t.lineup.config().Encoder.Connections(host) },
-		Backlog:     int64(t.lineup.config().Store.Memory / 4),
+		Connections: func(host string) int { return t.lineup.Config().Encoder.Connections(host) },
+		Backlog:     int64(t.lineup.Config().Store.Memory / 4),
 	}
-	if t.lineup.origin != nil {
-		o.Origin = t.lineup.origin
+	if t.lineup.Origin != nil {
+		o.Origin = t.lineup.Origin
 	}
 	e, err := encoder.New(o)
 	if err != nil {
@@ -154,28 +157,28 @@ func (t *transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 	return e, nil
 }
 
-// apply has the encoder run what the config in force and the API ask for.
-func (t *transcoder) apply() error {
-	if t.lineup.fleet != nil {
-		t.lineup.fleet.Refresh()
+// Apply has the encoder run what the config in force and the API ask for.
+func (t *Transcoder) Apply() error {
+	if t.lineup.Fleet != nil {
+		t.lineup.Fleet.Refresh()
 	}
 	return t.follow()
 }
 
-// applyChanges is apply for only the named channels and those whose records have changed.
-func (t *transcoder) applyChanges(names ...string) error {
-	if t.lineup.fleet != nil {
-		t.lineup.fleet.Refresh()
+// applyChanges is Apply for only the named channels and those whose records have changed.
+func (t *Transcoder) applyChanges(names ...string) error {
+	if t.lineup.Fleet != nil {
+		t.lineup.Fleet.Refresh()
 	}
 	return t.followChanges(names)
 }
 
 // followChanges is follow for only the named channels and those whose records have changed.
-func (t *transcoder) followChanges(names []string) error {
+func (t *Transcoder) followChanges(names []string) error {
 	loop.Wake(t.wake)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	changed, revision := t.lineup.added.ChangedSince(t.revision)
+	changed, revision := t.lineup.Added.ChangedSince(t.revision)
 	names = distinct(append(changed, names...))
 	err := t.lineup.configureChannels(names)
 	if e := t.encoder.Load(); e != nil {
@@ -187,20 +190,14 @@ func (t *transcoder) followChanges(names []string) error {
 	return err
 }
 
-// distinct sorts names, and returns each once.
-func distinct(names []string) []string {
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-// followFleet has the encoder start or stop channels that have come to this node or left it.
-func (t *transcoder) followFleet(names []string) {
+// FollowFleet has the encoder start or stop channels that have come to this node or left it.
+func (t *Transcoder) FollowFleet(names []string) {
 	if err := t.followChanges(names); err != nil {
 		t.log.Error("channels cannot be changed", "error", err)
 	}
 }
 
-func (t *transcoder) follow() error {
+func (t *Transcoder) follow() error {
 	loop.Wake(t.wake)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -212,12 +209,12 @@ func (t *transcoder) follow() error {
 }
 
 // allNames returns the channels that the encoder has or may get.
-func (t *transcoder) allNames(e *encoder.Encoder) []string {
+func (t *Transcoder) allNames(e *encoder.Encoder) []string {
 	return distinct(append(t.lineup.known(), e.Channels()...))
 }
 
 // set brings some of the encoder's channels up to date. The caller holds t.mu.
-func (t *transcoder) set(e *encoder.Encoder, names []string) error {
+func (t *Transcoder) set(e *encoder.Encoder, names []string) error {
 	var list []encoder.Channel
 	for _, name := range names {
 		t.logOverridden(name)
@@ -237,8 +234,8 @@ func (t *transcoder) set(e *encoder.Encoder, names []string) error {
 }
 
 // encodingOf returns what the encoder is to do for a channel, if anything. The caller holds t.mu.
-func (t *transcoder) encodingOf(name string) (encoding, bool) {
-	cfg := t.lineup.config()
+func (t *Transcoder) encodingOf(name string) (encoding, bool) {
+	cfg := t.lineup.Config()
 	c, ok := t.lineup.encodedHere(name)
 	if !ok {
 		return encoding{}, false
@@ -254,17 +251,17 @@ func (t *transcoder) encodingOf(name string) (encoding, bool) {
 }
 
 // followsPeer reports whether the node is an origin of a pair.
-func (t *transcoder) followsPeer() bool { return t.lineup.origin != nil && t.lineup.config().Peer.On() }
+func (t *Transcoder) followsPeer() bool { return t.lineup.Origin != nil && t.lineup.Config().Peer.On() }
 
 // followPeer stops and starts the channels that an operator ends or resumes at the other origin of a pair, until ctx is
 // done. Only the origin that gets the command calls Refresh.
-func (t *transcoder) followPeer(ctx context.Context, e *encoder.Encoder) {
+func (t *Transcoder) followPeer(ctx context.Context, e *encoder.Encoder) {
 	if !t.followsPeer() {
 		return
 	}
 	for range loop.Every(ctx, time.Second) {
 		t.mu.Lock()
-		if changed := differing(t.ended, t.endedChannels(e)); len(changed) > 0 {
+		if changed := Differing(t.ended, t.endedChannels(e)); len(changed) > 0 {
 			if err := t.set(e, changed); err != nil {
 				t.log.Error("channels cannot be changed", "error", err)
 			}
@@ -274,7 +271,7 @@ func (t *transcoder) followPeer(ctx context.Context, e *encoder.Encoder) {
 }
 
 // endedChannels returns those of the encoder's channels that an operator has ended or removed. The caller holds t.mu.
-func (t *transcoder) endedChannels(e *encoder.Encoder) map[string]bool {
+func (t *Transcoder) endedChannels(e *encoder.Encoder) map[string]bool {
 	ended := map[string]bool{}
 	for _, name := range slices.AppendSeq(t.allNames(e), maps.Keys(t.ended)) {
 		if t.lineup.state(name) != origin.StateLive {
@@ -285,7 +282,7 @@ func (t *transcoder) endedChannels(e *encoder.Encoder) map[string]bool {
 }
 
 // logOverridden warns once if the config file takes over an added channel. The caller holds t.mu.
-func (t *transcoder) logOverridden(name string) {
+func (t *Transcoder) logOverridden(name string) {
 	if !t.lineup.isOverridden(name) {
 		delete(t.overridden, name)
 	} else if !t.overridden[name] {
@@ -296,7 +293,7 @@ func (t *transcoder) logOverridden(name string) {
 }
 
 // logUnusable warns once if an added channel cannot be encoded. The caller holds t.mu.
-func (t *transcoder) logUnusable(name string) {
+func (t *Transcoder) logUnusable(name string) {
 	if err := t.lineup.whyUnusable(name); err == nil {
 		delete(t.unusable, name)
 	} else if t.unusable[name] != err.Error() {
@@ -305,10 +302,10 @@ func (t *transcoder) logUnusable(name string) {
 	}
 }
 
-// warnings returns why added channels do not run or are not kept here, although the other origin of a pair may run them.
-func (t *transcoder) warnings() []string {
-	all := t.lineup.added.Warnings()
-	if why := t.failure.Load(); why != nil && t.lineup.added.Len() > 0 {
+// Warnings returns why added channels do not run or are not kept here, although the other origin of a pair may run them.
+func (t *Transcoder) Warnings() []string {
+	all := t.lineup.Added.Warnings()
+	if why := t.failure.Load(); why != nil && t.lineup.Added.Len() > 0 {
 		all = append(all, "added channels cannot be encoded on this origin (encoder.ffmpeg): "+*why)
 	}
 	unusable := t.lineup.unusable()
@@ -321,48 +318,48 @@ func (t *transcoder) warnings() []string {
 // pullWithin is how long an origin of a pair that starts waits for the other's added channels before it encodes.
 const pullWithin = 3 * time.Second
 
-// runPaired is run for an origin of a pair. pulled reports whether it has the other origin's records.
-func (t *transcoder) runPaired(ctx context.Context, pulled func() bool) error {
+// RunPaired is Run for an origin of a pair. pulled reports whether it has the other origin's records.
+func (t *Transcoder) RunPaired(ctx context.Context, pulled func() bool) error {
 	// An encoder would begin a channel anew that was removed while this origin was down.
-	shared := t.lineup.added
-	for limit := time.Now().Add(pullWithin); shared.Len() > 0 && !pulled() && !t.lineup.origin.PeerStatus().Ready && time.Now().Before(limit); {
+	shared := t.lineup.Added
+	for limit := time.Now().Add(pullWithin); shared.Len() > 0 && !pulled() && !t.lineup.Origin.PeerStatus().Ready && time.Now().Before(limit); {
 		if backoff.Sleep(ctx, 20*time.Millisecond); ctx.Err() != nil {
 			return nil
 		}
 	}
 	shared.CatchUp()
-	return t.run(ctx)
+	return t.Run(ctx)
 }
 
 // Refresh implements [admin.Encoder].
-func (t *transcoder) Refresh(name string) error { return t.applyChanges(name) }
+func (t *Transcoder) Refresh(name string) error { return t.applyChanges(name) }
 
 // Forgets implements [admin.Encoder].
-func (t *transcoder) Forgets() string {
-	return t.lineup.config().ForgetsChannels(t.lineup.origin == nil)
+func (t *Transcoder) Forgets() string {
+	return t.lineup.Config().ForgetsChannels(t.lineup.Origin == nil)
 }
 
 // Define implements [admin.Encoder].
-func (t *transcoder) Define(name string, text []byte) error {
+func (t *Transcoder) Define(name string, text []byte) error {
 	return t.after(t.lineup.define(name, text), name)
 }
 
 // Definition implements [admin.Encoder].
-func (t *transcoder) Definition(name string) (api.Definition, error) {
+func (t *Transcoder) Definition(name string) (api.Definition, error) {
 	return definitions{t.lineup}.get(name)
 }
 
 // Forget implements [admin.Encoder].
-func (t *transcoder) Forget(name string) error { return t.after(t.lineup.forget(name), name) }
+func (t *Transcoder) Forget(name string) error { return t.after(t.lineup.forget(name), name) }
 
 // SetOnAir implements [admin.Encoder].
-func (t *transcoder) SetOnAir(name string, on bool) error {
+func (t *Transcoder) SetOnAir(name string, on bool) error {
 	_, encoded := t.Status(name)
 	return t.after(t.lineup.setOnAir(name, on, encoded), name)
 }
 
 // after applies a change, unless it was refused.
-func (t *transcoder) after(err error, names ...string) error {
+func (t *Transcoder) after(err error, names ...string) error {
 	if err != nil {
 		return err
 	}
@@ -370,23 +367,23 @@ func (t *transcoder) after(err error, names ...string) error {
 }
 
 // Status implements [admin.Encoder].
-func (t *transcoder) Status(name string) (encoder.Status, bool) {
+func (t *Transcoder) Status(name string) (encoder.Status, bool) {
 	l := t.lineup
 	if e := t.encoder.Load(); e != nil {
-		if s, ok := e.Status(name); ok || l.fleet == nil {
+		if s, ok := e.Status(name); ok || l.Fleet == nil {
 			return s, ok
 		}
 	}
 	c, ok := l.encoded(name)
-	if !ok && l.fleet != nil { // it may be in the config file of another node
-		p := l.fleet.Placement(name)
-		c.OnAir, ok = !l.added.IsStopped(name), p != nil && p.Cost > 0 && !l.fleet.Encodes(name)
+	if !ok && l.Fleet != nil { // it may be in the config file of another node
+		p := l.Fleet.Placement(name)
+		c.OnAir, ok = !l.Added.IsStopped(name), p != nil && p.Cost > 0 && !l.Fleet.Encodes(name)
 	}
 	return t.unencoded(name, &c), ok
 }
 
 // All implements [admin.Encoder].
-func (t *transcoder) All() (out []encoder.Status) {
+func (t *Transcoder) All() (out []encoder.Status) {
 	if e := t.encoder.Load(); e != nil {
 		return e.All()
 	}
@@ -398,9 +395,9 @@ func (t *transcoder) All() (out []encoder.Status) {
 }
 
 // unencoded returns the status of a channel while FFmpeg is being looked for or is missing, or that is not placed here.
-func (t *transcoder) unencoded(name string, c *config.Channel) encoder.Status {
+func (t *Transcoder) unencoded(name string, c *config.Channel) encoder.Status {
 	x := encoder.Status{Channel: name, State: encoder.Starting, Input: -1}
-	if x.OnDemand = t.lineup.origin != nil && lingerOf(t.lineup.config(), c) > 0; x.OnDemand {
+	if x.OnDemand = t.lineup.Origin != nil && lingerOf(t.lineup.Config(), c) > 0; x.OnDemand {
 		x.State = encoder.Idle
 	}
 	if why := t.failure.Load(); why != nil {
@@ -416,10 +413,10 @@ func (t *transcoder) unencoded(name string, c *config.Channel) encoder.Status {
 	return x
 }
 
-// refused returns the refusal of a publisher with the channel's name, and shows it in the channel's status. A name
+// Refused returns the refusal of a publisher with the channel's name, and shows it in the channel's status. A name
 // that weir does not know is left out: it may be a secret in the wrong place.
-func (t *transcoder) refused(channel string, err error) error {
-	_, known := t.lineup.config().Channels.Named[channel]
+func (t *Transcoder) Refused(channel string, err error) error {
+	_, known := t.lineup.Config().Channels.Named[channel]
 	if e := t.encoder.Load(); e != nil && e.Refused(channel, err) || known {
 		return fmt.Errorf("channel %s: %w", channel, err)
 	}
@@ -430,7 +427,7 @@ func (t *transcoder) refused(channel string, err error) error {
 const findWithin = 10 * time.Second
 
 // awaitEncoder returns the encoder, and waits for it while FFmpeg is being looked for.
-func (t *transcoder) awaitEncoder(ctx context.Context) (*encoder.Encoder, error) {
+func (t *Transcoder) awaitEncoder(ctx context.Context) (*encoder.Encoder, error) {
 	if t.encoder.Load() == nil && t.failure.Load() == nil {
 		select {
 		case <-t.opened:
@@ -448,12 +445,12 @@ func (t *transcoder) awaitEncoder(ctx context.Context) (*encoder.Encoder, error)
 	return nil, errors.New("FFmpeg is still being started: try again in a moment")
 }
 
-// take has a publisher's stream encoded, in a fleet by the channel's node.
-func (t *transcoder) take(ctx context.Context, p publish.Session, stream io.Reader) error {
-	if t.lineup.fleet == nil {
+// Take has a publisher's stream encoded, in a fleet by the channel's node.
+func (t *Transcoder) Take(ctx context.Context, p publish.Session, stream io.Reader) error {
+	if t.lineup.Fleet == nil {
 		return t.takeHere(ctx, p.Channel, p.Publisher, stream)
 	}
-	if t.lineup.fleet.Placement(p.Channel) == nil { // a name that is refused gets no place
+	if t.lineup.Fleet.Placement(p.Channel) == nil { // a name that is refused gets no place
 		if _, err := t.lineup.pushed(p.Channel); err != nil {
 			return err
 		}
@@ -461,7 +458,7 @@ func (t *transcoder) take(ctx context.Context, p publish.Session, stream io.Read
 	return t.takeThere(ctx, p.Channel, p.Publisher, stream)
 }
 
-func (t *transcoder) takeHere(ctx context.Context, channel, publisher string, stream io.Reader) error {
+func (t *Transcoder) takeHere(ctx context.Context, channel, publisher string, stream io.Reader) error {
 	e, err := t.awaitEncoder(ctx)
 	if ctx.Err() != nil {
 		return nil
