@@ -99,7 +99,7 @@ func (o *Object) Stored(now time.Time) bool { return o.body != nil && o.worthKee
 // server for this request" (RFC 9111 section 5.1), and players that synchronise by Age would ask
 // again and again. An object that was passed through has one Response only.
 func (o *Object) Response(now time.Time) *web.Response {
-	r := web.NewAnswer(int(o.status), o.header.Shared())
+	r := o.header.Shared().NewAnswer(int(o.status))
 	for name, value := range o.header.Own {
 		r.Header.Add(name, value)
 	}

@@ -52,7 +52,8 @@ const room = 10
 // An answer is a Response with room for its own fields.
 type answer struct {
 	Response
-	room [room]Field
+	room   [room]Field
+	stored *StoredHeader // that it began with; nil: none
 }
 
 var answers = sync.Pool{New: func() any { return new(answer) }}

@@ -18,7 +18,7 @@ type Header struct {
 // A layout is what the headers of many responses have in common: fields with the same
 // value, and the names of the others, with where their values end.
 type layout struct {
-	shared web.Header
+	shared web.StoredHeader
 	names  []string
 	ends   []uint32
 }
@@ -32,7 +32,7 @@ func Empty() Header { return Header{layout: &emptyLayout} }
 func (h *Header) Bytes() int { return len(h.values) }
 
 // Shared returns the fields that other responses have, too. They must not be changed.
-func (h *Header) Shared() *web.Header { return &h.shared }
+func (h *Header) Shared() *web.StoredHeader { return &h.shared }
 
 // Own yields the other fields.
 func (h *Header) Own(yield func(name, value string) bool) {
