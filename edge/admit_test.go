@@ -242,7 +242,7 @@ func TestQueryTokenIsAddedToPlaylistURIs(t *testing.T) {
 			if g.Get("Cache-Control") != "private, no-store" || g.Get("ETag") != "" {
 				t.Errorf("an answer for one viewer: %v", g.Flatten())
 			}
-			if g := get(t, e, "/l/seg1.m4s?token="+tok); g.Status != 200 || g.Get("Cache-Control") != "max-age=3600, immutable" {
+			if g := get(t, e, "/l/seg1.m4s?token="+tok); g.Status != 200 || g.Get("Cache-Control") != "private, max-age=3600, immutable" {
 				t.Errorf("%d %v", g.Status, g.Flatten())
 			}
 		}
@@ -268,7 +268,7 @@ func TestQueryTokenIsPassedOnByHLSVariable(t *testing.T) {
 	if a.text != b.text || !strings.Contains(a.text, "#EXT-X-DEFINE:QUERYPARAM=\"token\"\n") || !strings.Contains(a.text, "\nseg1.m4s?token={$token}\n") {
 		t.Errorf("%q, %q", a.text, b.text)
 	}
-	if tag := a.Get("ETag"); tag == "" || tag != b.Get("ETag") || tag == `"p1"` || strings.Contains(a.Get("Cache-Control"), "private") {
+	if tag := a.Get("ETag"); tag == "" || tag != b.Get("ETag") || tag == `"p1"` || strings.Contains(a.Get("Cache-Control"), "no-store") {
 		t.Errorf("%v", a.Flatten())
 	} else if g := get(t, e, "/l/i.m3u8?token="+sign(time.Hour, "/l"), "If-None-Match", tag); g.Status != 304 {
 		t.Errorf("its validator: %d", g.Status)

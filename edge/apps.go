@@ -63,7 +63,8 @@ func (a *appServer) respond(ctx context.Context, kind apps.Kind, req *web.Reques
 		req = req.Clone()
 		req.Path = "/***"
 	}
-	return a.finish(ctx, req, resp, err)
+	resp, err = a.finish(ctx, req, resp, err)
+	return a.e.restrictCaching(&parsedRequest{}, resp), err
 }
 
 // finish does for the result of package apps what the edge does for all its responses.

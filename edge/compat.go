@@ -21,7 +21,7 @@ func (e *Edge) TryServe(req *web.Request) (*web.Response, bool) {
 		s.o.Release()
 	}
 	req.Counted = s.next != done && s.next != passThrough // else Serve counts it
-	return s.resp, s.next == done
+	return e.restrictCaching(&q, s.resp), s.next == done
 }
 
 // Hold starts a request, and calls wake when its response is ready.

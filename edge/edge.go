@@ -33,6 +33,8 @@
 //   - Rate limits keep one number per client (GCRA) in a table of fixed size; the least active client makes
 //     room. Connections are counted when they are accepted. A viewer who reads far below a segment's bit
 //     rate is disconnected.
+//   - A response is private unless any viewer would be admitted to it. A cache in front can still send the segments, if it
+//     asks the edge about each request (decision 077).
 //   - The answer to a steering request depends only on gossip and on that request, so any edge can continue
 //     for another.
 //   - Personal playlists are made from the shared copy. If a token limits quality and a rendition is still
@@ -144,7 +146,8 @@ func assemble(o Options, r *route) (*Edge, error) {
 
 	access := access.New(access.Options{Parser: parser, Shedder: shedder, Tokens: o.Tokens, Clients: o.Clients, Sessions: o.Sessions,
 		Videos: shared.videos, Subscribers: o.Subscribers, Public: o.Public, Plays: o.Plays, TokenPlays: o.TokenPlays,
-		Default: shared.access, Suffix: r.suffix, Renditions: playlists, Doorkeeper: o.Doorkeeper, Streams: o.Streams, RenewWith: o.RenewWith, Log: o.Log})
+		Default: shared.access, Suffix: r.suffix, Renditions: playlists, Doorkeeper: o.Doorkeeper, OnlyCounts: o.DoorkeeperOnlyCounts,
+		Streams: o.Streams, RenewWith: o.RenewWith, Log: o.Log})
 	reply := &responder{slices: slices, live: playlists, patience: o.OriginTimeout, cors: cors,
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer), log: o.Log, logins: cmp.Or(o.Subscribers, shared.opts.Subscribers) != nil}
 	e := &Edge{

@@ -54,6 +54,8 @@ type metrics struct {
 	peers    *prometheus.CounterVec
 	apps     *prometheus.CounterVec
 
+	delegated, filled prometheus.Counter
+
 	stalled     prometheus.Counter
 	gateway     prometheus.Counter
 	invalidated prometheus.Counter
@@ -90,6 +92,9 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		invalidated: f.Counter("weir_edge_invalidations_total",
 			"Requests with an unsafe method that an origin obeyed, so that what was kept of their URIs was forgotten."),
 	}
+	segments := f.CounterVec("weir_edge_cdn_segments_total",
+		"Requests for segments through a CDN with weir's recipe: delegated (the edge only admitted the viewer), or filled (it sent the segment).", "step")
+	m.delegated, m.filled = segments.WithLabelValues("delegated"), segments.WithLabelValues("filled")
 	for o := range outcomes {
 		m.peers.WithLabelValues(o.String())
 	}

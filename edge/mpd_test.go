@@ -212,8 +212,8 @@ func TestAnMPDPassesTheViewersTokenOn(t *testing.T) {
 		for _, ttl := range []time.Duration{time.Hour, 2 * time.Hour} {
 			k := sign(ttl, "/live/news/")
 			license := func(url string) string { return strings.Replace(text, "weir.clearkey", url, 1) }
-			f("/t/"+k+newsMPD, license("http://tv.example.com/t/"+k+"/live/news/weir.clearkey"), "max-age=1")
-			f(newsMPD, license("http://tv.example.com/live/news/weir.clearkey"), "max-age=1", "Authorization", "Bearer "+k)
+			f("/t/"+k+newsMPD, license("http://tv.example.com/t/"+k+"/live/news/weir.clearkey"), "private, max-age=1")
+			f(newsMPD, license("http://tv.example.com/live/news/weir.clearkey"), "private, max-age=1", "Authorization", "Bearer "+k)
 			f(newsMPD, license("http://tv.example.com/live/news/weir.clearkey"), "private, no-store", "Authorization", "Bearer "+k, "X-Forwarded-Host", "other")
 			f(newsMPD+"?token="+k, strings.NewReplacer(`.mp4"`, `.mp4?token=`+k+`"`, `.m4s"`, `.m4s?token=`+k+`"`).Replace(
 				license("http://tv.example.com/live/news/weir.clearkey?token="+k)), "private, no-store")

@@ -121,6 +121,10 @@ type Options struct {
 	// if all may watch, or if the Doorkeeper decides who may: one that only counts sessions admits all.
 	PublicKeys bool
 
+	// CDNChecksViewers reports whether every cache in front of the edge checks the viewers itself. Responses then keep the
+	// origin's Cache-Control. Otherwise they are private unless any viewer may have them. nil: no.
+	CDNChecksViewers func() bool
+
 	// Plays counts the concurrent streams of subscribers, by device and channel. nil: no limit.
 	Plays *streams.Plays
 
@@ -163,6 +167,9 @@ type Options struct {
 
 	// Doorkeeper authorizes new sessions, in addition to tokens. nil: a valid token is enough.
 	Doorkeeper Doorkeeper
+
+	// DoorkeeperOnlyCounts says that it admits every new session, so that shared caches may store what it has admitted.
+	DoorkeeperOnlyCounts bool
 
 	// Streams counts the concurrent streams of customers whose tokens limit them. nil: no limit.
 	Streams *streams.Places

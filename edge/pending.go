@@ -150,16 +150,18 @@ func (p *viewerRequest) TryAnswer() (*web.Response, bool) {
 		}
 	}
 	resp, err := p.e.respond(context.Background(), p.req, &q, p.q.Grant, p.result())
-	return resp, err == nil
+	return p.e.restrictCaching(&q, resp), err == nil
 }
 
 // Answer implements [web.PendingRequest].
-func (p *viewerRequest) Answer(ctx context.Context) (*web.Response, error) {
+func (p *viewerRequest) Answer(ctx context.Context) (resp *web.Response, err error) {
 	q := p.parsed()
-	if p.next != awaitFetch {
-		return p.e.complete(ctx, p.req, &q, progress{next: p.next, grant: p.q.Grant, o: p.o, err: p.err})
+	if p.next == awaitFetch {
+		resp, err = p.e.respond(ctx, p.req, &q, p.q.Grant, p.e.live.Refresh(ctx, &q.Target, p.result()))
+	} else {
+		resp, err = p.e.complete(ctx, p.req, &q, progress{next: p.next, grant: p.q.Grant, o: p.o, err: p.err})
 	}
-	return p.e.respond(ctx, p.req, &q, p.q.Grant, p.e.live.Refresh(ctx, &q.Target, p.result()))
+	return p.e.restrictCaching(&q, resp), err
 }
 
 func (p *viewerRequest) result() live.Found {

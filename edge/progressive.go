@@ -126,7 +126,7 @@ var errRefused = errors.New("the origin does not have the variant in this form")
 // lacks a file that is optional.
 func (e *Edge) serveFile(ctx context.Context, req *web.Request, q *parsedRequest, path string, optional bool) (*web.Response, error) {
 	file := *q
-	file.Target = e.server.parser.Own(path)
+	file.Target, file.guarded = e.server.parser.Own(path), true
 	o, how, from, err := e.getShared(ctx, &file.Target)
 	if err != nil {
 		return e.failProgressive(ctx, req, q, err)

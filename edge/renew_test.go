@@ -57,7 +57,7 @@ func TestTK17ToTK22ASignedURIIsFollowedByACookie(t *testing.T) {
 			t.Errorf("a path that is not so deep: %d %v", g.Status, g.Flatten())
 		}
 		plain := signed(token.Claims{Expires: time.Now().Add(time.Hour), Paths: []string{"/"}})
-		if g := get(t, e, "/t/"+plain+"/live/news/s.m4s"); g.Get("Set-Cookie") != "" || strings.Contains(g.Get("Cache-Control"), "private") {
+		if g := get(t, e, "/t/"+plain+"/live/news/s.m4s"); g.Get("Set-Cookie") != "" || strings.Contains(g.Get("Cache-Control"), "no-store") {
 			t.Errorf("somebody else: %v", g.Flatten())
 		}
 		if origin.count() != 1 || origin.asked[0].Path != "/live/news/s.m4s" || origin.asked[0].Query != "" || origin.asked[0].Header.Has("Cookie") {
@@ -85,7 +85,7 @@ func TestRedirectRenewsToken(t *testing.T) {
 		t.Errorf("a token goes where it opens nothing: %v", g.Flatten())
 	}
 	e = newEdge(t, Options{Tokens: src, RenewWith: func() token.Key { return key }}, &fake{answer: media})
-	if g := get(t, e, "/l/seg1.m4s?URISigningPackage="+raw); g.Status != 200 || g.Get("Set-Cookie") != "" || strings.Contains(g.Get("Cache-Control"), "private") {
+	if g := get(t, e, "/l/seg1.m4s?URISigningPackage="+raw); g.Status != 200 || g.Get("Set-Cookie") != "" || strings.Contains(g.Get("Cache-Control"), "no-store") {
 		t.Errorf("no redirect: %v", g.Flatten())
 	}
 }

@@ -107,7 +107,7 @@ func (e *Edge) expectViewer(r *audience.Request, req *web.Request, q *parsedRequ
 
 // countViewer tells the audience of a response, and a player that sends CMCD of the edge's load.
 func (e *Edge) countViewer(r *audience.Request, resp *web.Response) {
-	if resp.Status >= http.StatusMultipleChoices {
+	if resp.Status >= http.StatusMultipleChoices && resp.Status != statusDelegated {
 		r.Kind = audience.File
 	}
 	resp.Sent = e.opts.Audience.Record(r)

@@ -78,6 +78,8 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 	var to recipient
 	if sliced {
 		to = e.recipient(req, q)
+	} else if q.Class != cache.Playlist && cached && s.stored && !made {
+		resp = e.delegate(req, q, resp, &viewer)
 	}
 	resp, err := e.reply.present(ctx, withoutOriginConditions(req), &q.Target, resp, to)
 	if err != nil {

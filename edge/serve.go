@@ -32,10 +32,8 @@ func (e *Edge) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 func (e *Edge) serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	var q parsedRequest
 	s := e.begin(req, &q)
-	if s.next == done {
-		return s.resp, nil
-	}
-	return e.complete(ctx, req, &q, s)
+	resp, err := e.complete(ctx, req, &q, s)
+	return e.restrictCaching(&q, resp), err
 }
 
 // Start implements [web.AsyncHandler].
@@ -50,7 +48,7 @@ func (e *Edge) Start(req *web.Request, wake func()) (*web.Response, web.PendingR
 	var q parsedRequest
 	s := e.begin(req, &q)
 	if s.next == done {
-		return s.resp, nil
+		return e.restrictCaching(&q, s.resp), nil
 	}
 	return nil, e.newPending(req, &q, s, wake)
 }
@@ -60,6 +58,7 @@ type parsedRequest struct {
 	access.Request
 	fwd      forwardReason // why it was forwarded, for Cache-Status
 	ordinary bool          // the origin has no offer for a path that might be progressive
+	guarded  bool          // the response has to break off when the right to it ends
 	upstream int           // status of the upstream response; 0: not known
 }
 
@@ -201,7 +200,7 @@ func (e *Edge) complete(ctx context.Context, req *web.Request, q *parsedRequest,
 	case done:
 		return s.resp, nil
 	case passThrough:
-		return e.servePassed(ctx, req)
+		return e.servePassed(ctx, req, q)
 	case eventReport:
 		return e.takeReport(req), nil
 	case keyDelivery:
@@ -217,13 +216,12 @@ func (e *Edge) complete(ctx context.Context, req *web.Request, q *parsedRequest,
 }
 
 // servePassed passes a request through whose method a cache does not handle.
-func (e *Edge) servePassed(ctx context.Context, req *web.Request) (*web.Response, error) {
-	var q parsedRequest
-	if err := e.admit(ctx, req, &q); err != nil {
+func (e *Edge) servePassed(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, error) {
+	if err := e.admit(ctx, req, q); err != nil {
 		return e.reply.refuse(req, q.Class, err), nil
 	}
 	q.fwd = fwdMethod
-	return e.proxy.pass(ctx, req, &q)
+	return e.proxy.pass(ctx, req, q)
 }
 
 // admit reads a request, and returns why its viewer is refused. It may block.

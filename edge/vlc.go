@@ -18,11 +18,7 @@ import (
 // audio. The padding then lies between the boxes of MP4, and the track never plays again. Without a length, the short read
 // of the last block tells it in time. In MPEG-TS, VLC finds the next packet by itself.
 func hideLengthFromVLC(req *web.Request, q *parsedRequest, resp *web.Response) {
-	const mark = "." + string(model.AES128) + "-"
-	if q.Class != cache.Segment || !strings.Contains(q.Path, mark) || !strings.Contains(req.Header.Get("User-Agent"), "LibVLC/3.") {
-		return
-	}
-	if req.Method != http.MethodGet || resp.Status != http.StatusOK || resp.Body == nil || strings.HasSuffix(q.Path, ".ts") {
+	if !needsHiddenLength(req, q) || req.Method != http.MethodGet || resp.Status != http.StatusOK || resp.Body == nil {
 		return
 	}
 	if _, drains := resp.Body.(web.Drainer); drains {
@@ -30,6 +26,12 @@ func hideLengthFromVLC(req *web.Request, q *parsedRequest, resp *web.Response) {
 	} else {
 		resp.Body = unsized{resp.Body}
 	}
+}
+
+func needsHiddenLength(req *web.Request, q *parsedRequest) bool {
+	const mark = "." + string(model.AES128) + "-"
+	return q.Class == cache.Segment && strings.Contains(q.Path, mark) && !strings.HasSuffix(q.Path, ".ts") &&
+		strings.Contains(req.Header.Get("User-Agent"), "LibVLC/3.")
 }
 
 // An unsized is a body that does not tell its length.

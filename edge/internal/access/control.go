@@ -53,6 +53,7 @@ type Options struct {
 		Recorded(path string) bool
 	}
 	Doorkeeper Doorkeeper       // authorizes new sessions, in addition to tokens; nil: a valid token is enough
+	OnlyCounts bool             // the Doorkeeper admits every new session
 	Streams    *streams.Places  // counts concurrent streams of each customer; nil: they are not limited
 	RenewWith  func() token.Key // signs renewed tokens for those of RFC 9246 that ask for renewal; nil: none are renewed
 	Log        *slog.Logger
@@ -107,6 +108,11 @@ func (a *Control) limitAddress(req *web.Request, now time.Time) error {
 	return nil
 }
 
+// IsOpenToAll reports whether a request was admitted by nothing that another request for its URL could lack.
+func (a *Control) IsOpenToAll(q *Request) bool {
+	return q.Grant.anonymous && (a.opts.Doorkeeper == nil || a.opts.OnlyCounts)
+}
+
 // authorizeToken checks the viewer's token, its request rate, the rendition that it is for, the session,
 // and the number of concurrent streams.
 func (a *Control) authorizeToken(req *web.Request, q *Request) (Grant, error) {
@@ -153,7 +159,7 @@ func (a *Control) verifyToken(req *web.Request, q *Request) (Grant, error) {
 		if err := a.refusesOthers(); err != nil {
 			return Grant{}, err
 		}
-		return Grant{client: client}, nil
+		return Grant{client: client, anonymous: true}, nil
 	}
 	c, err := verify(v, q, client)
 	keyless := errors.Is(err, token.ErrKey)

@@ -76,9 +76,8 @@ func (a *Control) Renew(resp *web.Response, q *Request, now time.Time) {
 // makePrivate keeps a response out of all caches. Its body and validators stay as they are.
 func makePrivate(resp *web.Response) {
 	resp.Header.Set("Cache-Control", "private, no-store")
-	for _, name := range [...]string{"Expires", "CDN-Cache-Control", "Surrogate-Control"} {
-		resp.Header.Set(name, "")
-	}
+	resp.Header.Set("Expires", "")
+	resp.MakePrivate()
 }
 
 // cookiePath returns the first segments of a path for the Path attribute of a cookie. False: the path

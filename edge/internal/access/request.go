@@ -150,6 +150,8 @@ type Grant struct {
 	Claims   *token.Claims
 	Account  *subscribers.Account // nil: the viewer is no subscriber
 	client   netip.Addr           // address at the time of the request
+
+	anonymous bool // they needed neither
 }
 
 // Client returns the address of the viewer.

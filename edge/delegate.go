@@ -1,0 +1,65 @@
+package edge
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"net/http"
+	"strings"
+
+	"weir/cache"
+	"weir/edge/audience"
+	"weir/internal/web"
+)
+
+// A cache with one of the recipes in deploy/cdn passes every request on to the edge, and still sends the segments itself
+// (decision 077):
+//
+//  1. It adds "Weir-Cache: ask". If the edge admits the viewer to a segment, it responds with 305 and "Weir-Cache: KEY".
+//  2. The cache sends what it has under that key. If it has nothing, it repeats the request with "Weir-Cache: KEY".
+//  3. The edge admits that like any other, and repeats the field in its response if the key stands for those bytes.
+//
+// None of these responses allows a cache to store it, so a viewer who sends the field opens nothing for others.
+const (
+	cacheField      = "Weir-Cache"
+	wantsKey        = "ask"
+	statusDelegated = http.StatusUseProxy
+)
+
+// delegate returns the response for a cache with such a recipe, and resp for all others. resp is a stored response that is the
+// same for all viewers, and viewer is how the audience will count the request.
+func (e *Edge) delegate(req *web.Request, q *parsedRequest, resp *web.Response, viewer *audience.Request) *web.Response {
+	asked := req.Header.Get(cacheField)
+	if asked == "" || !mayDelegate(req, q, resp) {
+		return resp
+	}
+	switch key := e.delegationKey(q, resp); asked {
+	case wantsKey:
+		e.reply.metrics.delegated.Inc()
+		resp.Close()
+		return web.NewResponse(statusDelegated, nil, cacheField, key, "Cache-Control", "no-store")
+	case key:
+		e.reply.metrics.filled.Inc()
+		viewer.Kind = audience.File // it was counted with the key
+		resp.Header.Set(cacheField, key)
+	}
+	return resp
+}
+
+// mayDelegate reports whether a cache can send a response in the edge's place. It cannot break off a video as one file when
+// the right to it ends, renew a token, or hide a length.
+func mayDelegate(req *web.Request, q *parsedRequest, resp *web.Response) bool {
+	isMedia := q.Class == cache.Segment || q.Class == cache.Init
+	return isMedia && req.Method == http.MethodGet && resp.Status == http.StatusOK && strings.HasPrefix(resp.Get("ETag"), `"`) &&
+		!q.guarded && q.Renewable == nil && resp.Get("Set-Cookie") == "" && !needsHiddenLength(req, q)
+}
+
+// delegationKey names the bytes of a response. It has their strong ETag, so a cache never has to revalidate or purge them,
+// and it is the same at all edges.
+func (e *Edge) delegationKey(q *parsedRequest, resp *web.Response) string {
+	text := make([]byte, 0, 512)
+	for _, part := range [...]string{e.route.upstream.ID, q.Key, resp.Get("ETag"), resp.Get("Content-Encoding")} {
+		text = append(append(text, part...), 0)
+	}
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:16])
+}

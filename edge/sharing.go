@@ -1,0 +1,19 @@
+package edge
+
+import "weir/internal/web"
+
+// restrictCaching decides whether shared caches in front of the edge may store a response. They may only if the edge
+// would have admitted any other request for the URL too. A token or a link in the URL is not enough, since it can expire,
+// be revoked, or hold only for some addresses or for so many streams.
+//
+// Every response to a viewer passes here as it leaves the edge. A request that no check has found open to all gets a
+// private one, so a new kind of response needs no line here. resp may be nil.
+func (e *Edge) restrictCaching(q *parsedRequest, resp *web.Response) *web.Response {
+	if resp == nil || e.access.IsOpenToAll(&q.Request) {
+		return resp
+	}
+	if e.opts.CDNChecksViewers == nil || !e.opts.CDNChecksViewers() {
+		resp.MakePrivate()
+	}
+	return resp
+}
