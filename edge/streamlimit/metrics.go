@@ -6,11 +6,11 @@ import (
 	"weir/internal/metric"
 )
 
-// newMetrics returns the counter of concurrent streams that were ended.
-func newMetrics(reg prometheus.Registerer, l *Limiter) prometheus.Counter {
+// newMetrics exports how many streams the edge serves and counts, and returns the counter of those that were ended.
+func newMetrics(reg prometheus.Registerer, here, counted func() int) prometheus.Counter {
 	auto := metric.With(reg)
 	auto.GaugeFunc("weir_streams_places", "Concurrent streams through this edge of subscribers, and of tokens that have a limit.",
-		func() float64 { return float64(l.Places.Len() + l.Plays.Len()) })
-	auto.GaugeFunc("weir_streams_counted", "Such streams in the cluster that this edge counts.", func() float64 { return float64(l.counter.Len() + l.judge.Len()) })
+		func() float64 { return float64(here()) })
+	auto.GaugeFunc("weir_streams_counted", "Such streams in the cluster that this edge counts.", func() float64 { return float64(counted()) })
 	return auto.Counter("weir_streams_ended_total", "Such streams at this edge that were ended for being one too many.")
 }

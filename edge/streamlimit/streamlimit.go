@@ -1,6 +1,7 @@
-// Package streamlimit enforces how many concurrent streams a customer may have in a cluster of edges.
+// Package streamlimit enforces how many concurrent streams a customer may have in a cluster of edges. Each edge reports
+// its customers' streams to the one edge that counts them, which responds with those that end.
 //
-// It promises that no viewer is refused because an edge did not count.
+// It promises that no viewer waits for a report, and that none is refused because an edge did not count.
 //
 // Its exported names are for cmd/weir, and may change in any release.
 package streamlimit
@@ -11,66 +12,64 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
-	"strconv"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/cluster"
-	"weir/edge/cluster/ledger"
 	"weir/edge/streams"
 	"weir/internal/loop"
 	"weir/internal/web"
 )
 
-// PlacesPath is where an edge reports to others, on their peer listeners, at which places their
-// customers watch.
-const PlacesPath = "/-/streams"
+// The paths on the peer listener that take reports. Edges of all releases use them.
+const (
+	PlacesPath = "/-/streams" // for streams that are counted by address
+	PlaysPath  = "/-/plays"   // for streams that are counted by device and channel
+)
 
 const (
 	reportInterval = time.Second
-	reportTimeout  = 2 * time.Second // for one peer to answer
-	reportsAtOnce  = 100             // about how many edges get a report in each interval
-	maxPlaces      = 1 << 20         // at this edge, and as many that it counts
+	reportsAtOnce  = 100     // about how many edges get a report in each interval
+	maxStreams     = 1 << 20 // of each kind at this edge, and as many that it counts
 )
-
-// A Limiter enforces how many concurrent streams a customer may have. Each edge reports its
-// customers' streams to the one edge of the cluster that counts them, which answers with those that
-// end.
-type Limiter struct {
-	Places *streams.Places // at this edge
-	Plays  *streams.Plays  // likewise, of those whose streams are counted by device and channel
-
-	counter *streams.Counter
-	judge   *streams.Judge
-	ended   prometheus.Counter
-	keeper  func(key string) (peer cluster.Peer, self bool) // which edge counts
-	newest  func() bool                                     // the newest place is refused, not the oldest
-	log     *slog.Logger
-
-	edges func() int // how many the cluster has
-	order maphash.Seed
-	// Only Run uses these.
-	ticks  uint64
-	passed map[string]time.Time // until when an edge is not asked to count plays
-}
 
 // Options configures a Limiter. All but Registerer must be given.
 type Options struct {
-	Keeper       func(key string) (peer cluster.Peer, self bool) // which edge counts
+	Keeper       func(key string) (peer cluster.Peer, self bool) // the edge that is responsible for a key
 	Edges        func() int                                      // how many the cluster has
 	RefuseNewest func() bool                                     // the newest stream is refused, instead of ending the oldest
 	Log          *slog.Logger
 	Registerer   prometheus.Registerer
 }
 
+// A Limiter reports the streams of one edge, and counts those that other edges report to it.
+type Limiter struct {
+	Places *streams.Places // the streams at this edge that are counted by address
+	Plays  *streams.Plays  // those that are counted by device and channel
+
+	o      Options
+	places *exchange[streams.Report, []streams.ID]
+	plays  *exchange[streams.Note, []streams.Verdict]
+	ended  prometheus.Counter
+	turns  turns // only Report uses it
+}
+
 // New returns a Limiter without streams.
 func New(o Options) *Limiter {
-	l := &Limiter{Places: streams.NewPlaces(maxPlaces), counter: streams.NewCounter(maxPlaces), keeper: o.Keeper, newest: o.RefuseNewest, log: o.Log,
-		Plays: streams.NewPlays(maxPlaces, streams.ID(rand.Uint64())), judge: streams.NewJudge(maxPlaces), passed: map[string]time.Time{},
-		edges: o.Edges, order: maphash.MakeSeed()}
-	l.ended = newMetrics(o.Registerer, l)
+	l := &Limiter{
+		Places: streams.NewPlaces(maxStreams),
+		Plays:  streams.NewPlays(maxStreams, streams.ID(rand.Uint64())),
+		o:      o,
+		turns:  turns{order: maphash.MakeSeed()},
+	}
+	counter := streams.NewCounter(maxStreams)
+	judge := streams.NewJudge(maxStreams)
+	l.places = newExchange(o, placesProtocol(l.Places, counter))
+	l.plays = newExchange(o, playsProtocol(l.Plays, judge))
+	here := func() int { return l.Places.Len() + l.Plays.Len() }
+	counted := func() int { return counter.Len() + judge.Len() }
+	l.ended = newMetrics(o.Registerer, here, counted)
 	return l
 }
 
@@ -82,102 +81,38 @@ func (l *Limiter) Run(ctx context.Context) error {
 	return nil
 }
 
-// Report makes one round of Run.
+// Report makes one round of Run. The caller makes one call at a time.
 func (l *Limiter) Report(ctx context.Context) {
-	l.report(ctx)
-	l.reportPlays(ctx)
+	l.turns.advance(l.o.Edges())
+	l.places.report(ctx, &l.turns, l.ended)
+	l.plays.report(ctx, &l.turns, l.ended)
 }
 
-func (l *Limiter) report(ctx context.Context) {
-	now := time.Now()
-	l.ticks++
-	due := l.Places.DueOf(now, l.inTurn)
-	if len(due) == 0 {
-		return
-	}
-	own := due[:0:0]
-	others := map[cluster.Peer][]streams.Report{}
-	for _, r := range due {
-		peer, self := l.keeperOf(r.Customer)
-		if self || peer == nil {
-			own = append(own, r)
-			continue
-		}
-		others[peer] = append(others[peer], r)
-	}
-	l.end(own, l.count(own, now))
-	var reporting sync.WaitGroup
-	for peer, reports := range others {
-		reporting.Go(func() {
-			for len(reports) > 0 && ctx.Err() == nil {
-				some := reports[:min(len(reports), streams.MaxReports)]
-				reports = reports[len(some):]
-				ended, err := sendReports(ctx, peer, some)
-				if err != nil { // no viewer is refused because an edge did not count
-					l.log.Debug("an edge did not count streams", "peer", peer.Name(), "error", err)
-					return
-				}
-				l.end(some, ended)
-			}
-		})
-	}
-	reporting.Wait()
-}
-
-func (l *Limiter) keeperOf(customer streams.ID) (peer cluster.Peer, self bool) {
-	return l.keeper(PlacesPath + "/" + strconv.FormatUint(uint64(customer), 16))
-}
-
-// inTurn reports whether the edge that counts a customer's streams gets a report now. In a large cluster the
-// edges take turns, in another order on each edge.
-func (l *Limiter) inTurn(customer streams.ID) bool {
-	if l.turns() <= 1 {
-		return true
-	}
-	peer, self := l.keeperOf(customer)
-	return self || l.hasTurn(peer)
-}
-
-func (l *Limiter) turns() uint64 { return max(uint64(l.edges()+reportsAtOnce-1)/reportsAtOnce, 1) }
-
-func (l *Limiter) hasTurn(peer cluster.Peer) bool {
-	turns := l.turns()
-	return peer == nil || maphash.String(l.order, peer.Name())%turns == l.ticks%turns
-}
-
-// end notes which of the reported streams end.
-func (l *Limiter) end(reports []streams.Report, ended []streams.ID) {
-	l.ended.Add(float64(l.Places.Judged(reports, ended)))
-}
-
-// count returns which of the reported streams end.
-func (l *Limiter) count(reports []streams.Report, now time.Time) (ended []streams.ID) {
-	return l.counter.Count(reports, l.newest(), now)
-}
-
-func sendReports(ctx context.Context, peer web.Handler, reports []streams.Report) ([]streams.ID, error) {
-	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
-	defer cancel()
-	text, _, err := web.Fetch(ctx, peer, ledger.Letter(PlacesPath, streams.AppendReports(nil, reports)), streams.MaxMessage)
-	if err != nil {
-		return nil, err
-	}
-	return streams.ParseIDs(text)
-}
-
-// Serve answers the reports of another edge with the streams that end.
+// Serve responds to the reports of another edge with the streams that end.
 func (l *Limiter) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
-	body, err := ledger.ReadLetter(req, streams.MaxMessage)
-	if err != nil {
-		return nil, err
+	switch req.Path {
+	case PlacesPath:
+		return l.places.serve(req)
+	case PlaysPath:
+		return l.plays.serve(req)
 	}
-	now := time.Now()
-	if req.Path == PlaysPath {
-		return l.servePlays(body, now)
-	}
-	reports, err := streams.ParseReports(body, now)
-	if err != nil {
-		return nil, &web.Error{Status: http.StatusBadRequest, Reason: "form", Err: err}
-	}
-	return web.NewResponse(http.StatusOK, web.Bytes(streams.AppendIDs(nil, l.count(reports, now))), "Cache-Control", "no-store"), nil
+	return nil, web.Errorf(http.StatusNotFound, "this path takes no reports of streams")
+}
+
+// turns says which edges get a report in this round. In a large cluster they take turns, in another order on each edge.
+type turns struct {
+	order  maphash.Seed
+	round  uint64
+	period uint64 // rounds, in which each edge has one turn
+}
+
+// advance starts the next round in a cluster of that many edges.
+func (t *turns) advance(edges int) {
+	t.round++
+	t.period = max(uint64(edges+reportsAtOnce-1)/reportsAtOnce, 1)
+}
+
+// includes reports whether it is the turn of an edge. That of this edge, which is nil, always is.
+func (t *turns) includes(peer cluster.Peer) bool {
+	return peer == nil || maphash.String(t.order, peer.Name())%t.period == t.round%t.period
 }
