@@ -65,9 +65,7 @@ func (x *exchange[R, V]) report(ctx context.Context, turns *turns, ended prometh
 	reporting.Wait()
 	close(failed)
 	for name := range failed {
-		if x.failsOver {
-			x.skipped[name] = now.Add(skipFor)
-		}
+		x.skipped[name] = now.Add(skipFor)
 	}
 }
 

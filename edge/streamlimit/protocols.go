@@ -10,7 +10,6 @@ import (
 type protocol[R, V any] struct {
 	path      string
 	batchSize int
-	failsOver bool
 
 	// At the edge that serves the streams.
 	due      func(now time.Time, of func(customer streams.ID) bool) []R
@@ -52,7 +51,6 @@ func playsProtocol(plays *streams.Plays, judge *streams.Judge) protocol[streams.
 	return protocol[streams.Note, []streams.Verdict]{
 		path:          PlaysPath,
 		batchSize:     streams.MaxNotes,
-		failsOver:     true,
 		due:           plays.DueOf,
 		customer:      func(n streams.Note) streams.ID { return n.Customer },
 		apply:         plays.Judged,

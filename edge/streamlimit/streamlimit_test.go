@@ -147,3 +147,37 @@ func TestEdgesOfALargeClusterTakeTurns(t *testing.T) {
 		}
 	})
 }
+
+// The edge that counts for a customer is down. The next one takes over, and the first is tried only twice a minute.
+func TestTheNextEdgeCountsWhileOneFails(t *testing.T) {
+	forEachProtocol(t, func(t *testing.T, path string) {
+		edges := newCluster(4)
+		edges[0].refuses = []string{path}
+		if first, second := share(t, path, edges[2], edges[3]); !first || second {
+			t.Errorf("served: %v and %v", first, second)
+		}
+		if n := edges[0].received[path]; n != 2 {
+			t.Errorf("the edge that fails got %d reports from two others", n)
+		}
+		edges[0].refuses = nil
+		time.Sleep(skipFor)
+		before := edges[1].received[path]
+		share(t, path, edges[2], edges[3])
+		if edges[0].received[path] == 2 || edges[1].received[path] != before {
+			t.Error("the first edge does not count again")
+		}
+	})
+}
+
+// An edge of a release without plays goes on counting places, which the other edges of its release report to it.
+func TestAnEdgeThatKnowsOneProtocolCountsByThat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		edges := newCluster(4)
+		edges[0].refuses = []string{PlaysPath}
+		share(t, PlaysPath, edges[2], edges[3])
+		share(t, PlacesPath, edges[2], edges[3])
+		if older, next := edges[0].received[PlacesPath], edges[1].received[PlacesPath]; older == 0 || next > 0 {
+			t.Errorf("the older edge got %d reports of places, and the next one %d", older, next)
+		}
+	})
+}
