@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"weir/internal/faultlog"
+	"weir/internal/loadcache"
 	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/internal/hls"
@@ -43,8 +44,8 @@ type Encrypter struct {
 	keys    media.Keys
 	metrics metrics
 	faults  faultlog.Log
-	files   cache               // that were encrypted lately, for the other edges
-	inits   cache               // init segments in the clear, and track types: sources may read them from storage
+	files   *loadcache.Cache    // that were encrypted lately, for the other edges
+	inits   *loadcache.Cache    // init segments in the clear, and track types: sources may read them from storage
 	reading *semaphore.Weighted // bytes that come from storage to be encrypted
 	sending response.InFlight[string]
 }
@@ -53,7 +54,8 @@ type Encrypter struct {
 func New(policy media.Policy, keys media.Keys, reg prometheus.Registerer) *Encrypter {
 	return &Encrypter{Log: slog.New(slog.DiscardHandler), HasOlderOrigin: func() bool { return false },
 		policy: policy, keys: keys, metrics: newMetrics(reg),
-		files: cache{limit: 32 << 20}, inits: cache{limit: 4 << 20}, reading: semaphore.NewWeighted(maxFile)}
+		files: loadcache.New(loadcache.Options{Bytes: 32 << 20}), inits: loadcache.New(loadcache.Options{Bytes: 4 << 20}),
+		reading: semaphore.NewWeighted(maxFile)}
 }
 
 // Protect returns the selection as viewers of HLS receive it. A nil Encrypter protects nothing.

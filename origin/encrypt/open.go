@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"weir/internal/cmaf"
+	"weir/internal/loadcache"
 	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/internal/response"
@@ -77,7 +78,7 @@ func (s *source) read(ctx context.Context, track, name string) (none media.File,
 	if err != nil {
 		return none, nil, err
 	}
-	data, err := s.files.get(ctx, s.dir+"/"+track+"/"+name, create)
+	data, err := cached(ctx, s.files, s.dir+"/"+track+"/"+name, create)
 	if err != nil {
 		return none, nil, err
 	}
@@ -89,6 +90,14 @@ func (s *source) read(ctx context.Context, track, name string) (none media.File,
 	}
 	f.Body, f.Whole, f.Header = nil, nil, response.MediaHeader(f.Header.Get("Content-Type"), name)
 	return f, data, nil
+}
+
+// cached returns the bytes that c has for a name, or else those that create returns.
+func cached(ctx context.Context, c *loadcache.Cache, name string, create func() ([]byte, error)) ([]byte, error) {
+	return loadcache.Compute(ctx, c, name, func() ([]byte, int64, error) {
+		data, err := create()
+		return data, int64(cap(data)), err
+	})
 }
 
 // refuse refuses a name that is not listed under the title's scheme.

@@ -76,7 +76,7 @@ func (s *source) typeOfStream(ctx context.Context, track string, seg *media.Segm
 	if isPackedAudio(seg.Where().Name) {
 		return media.AudioTrack, nil
 	}
-	kind, err := s.inits.get(ctx, fmt.Sprint(s.dir, "/", track, " ", seg.Epoch, " ", seg.Timeline), func() (kind []byte, missing error) {
+	kind, err := cached(ctx, s.inits, fmt.Sprint(s.dir, "/", track, " ", seg.Epoch, " ", seg.Timeline), func() (kind []byte, missing error) {
 		places, err := s.around(ctx, track, seg)
 		if err != nil {
 			return nil, err
@@ -158,5 +158,5 @@ func (s *source) clearInit(ctx context.Context, track string, i *media.Init) ([]
 	if i.Raw != nil {
 		return i.Raw, nil
 	}
-	return s.inits.get(ctx, fmt.Sprint(s.dir, "/", track, "/", i.Place), func() ([]byte, error) { return media.Read(ctx, s.whole, track, i.Place) })
+	return cached(ctx, s.inits, fmt.Sprint(s.dir, "/", track, "/", i.Place), func() ([]byte, error) { return media.Read(ctx, s.whole, track, i.Place) })
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/blob"
+	"weir/internal/loadcache"
 	"weir/internal/web"
 	"weir/origin/film/internal/manifest"
 	"weir/origin/internal/response"
@@ -25,11 +26,11 @@ const maxStreams = 512
 type streams struct {
 	open   chan struct{} // a slot for each response that has a stream
 	loads  chan struct{} // a slot for each response that is reading from blocks
-	blocks *cache
+	blocks *loadcache.Cache
 }
 
 func newStreams() streams {
-	return streams{open: make(chan struct{}, maxStreams), loads: make(chan struct{}, maxLoads), blocks: new(cache)}
+	return streams{open: make(chan struct{}, maxStreams), loads: make(chan struct{}, maxLoads), blocks: newCache()}
 }
 
 // A body is a range of a stored file. It is read block by block while it is sent, and no byte is sent before its block
@@ -119,11 +120,12 @@ func (b *body) sharedBlock(i int64) ([]byte, error) {
 	case b.l.streams.loads <- struct{}{}:
 		defer func() { <-b.l.streams.loads }()
 	case <-time.After(readTimeout):
-		return nil, errBusy
+		return nil, loadcache.ErrBusy
 	case <-b.life.Done():
 		return nil, context.Cause(b.life)
 	}
-	return cached(b.life, b.l.streams.blocks, b.id.key(b.path)+"#"+strconv.FormatInt(i, 10), func(ctx context.Context) ([]byte, int64, error) {
+	key := b.id.key(b.path) + "#" + strconv.FormatInt(i, 10)
+	return loadcache.Load(b.life, b.l.streams.blocks, key, loadcache.Forever, func(ctx context.Context) ([]byte, int64, error) {
 		one := &body{l: b.l, id: b.id, path: b.path, size: b.size, off: i * manifest.BlockBytes, n: 1, life: ctx}
 		defer one.closeSource()
 		block, err := one.readBlock(i)

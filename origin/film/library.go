@@ -120,7 +120,7 @@ func New(o Options) (*Library, error) {
 	}
 	s := &sweeper{inventory: l}
 	return &Library{inventory: l, converting: make(chan struct{}, 1), sweeper: s, copier: &copier{inventory: l, sweeper: s},
-		reader: &reader{inventory: l, streams: newStreams(), metrics: newMetrics(o.Registerer, &l.listing)}}, nil
+		reader: &reader{inventory: l, cache: newCache(), streams: newStreams(), metrics: newMetrics(o.Registerer, &l.listing)}}, nil
 }
 
 // Run follows the records and the changes of other origins, copies VOD titles that the store lacks, and erases versions that

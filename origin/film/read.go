@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/blob"
+	"weir/internal/loadcache"
 	"weir/internal/loop"
 	"weir/origin/film/internal/manifest"
 )
@@ -21,16 +22,20 @@ const (
 	maxText = 128 << 20 // of a playlist, with its URIs escaped
 )
 
-var (
-	errBusy   = errors.New("too many files are being read")
-	errNoFile = errors.New("the VOD title has no such file")
-)
+// maxLoads bounds the loads of each cache that are under way.
+const maxLoads = 256
+
+var errNoFile = errors.New("the VOD title has no such file")
+
+func newCache() *loadcache.Cache {
+	return loadcache.New(loadcache.Options{Bytes: 64 << 20, MaxLoads: maxLoads, Timeout: time.Minute})
+}
 
 // A reader reads the files of VOD titles, for viewers and for the other origin.
 type reader struct {
 	*inventory
-	cache   cache
-	streams streams // of the files that are being read for viewers
+	cache   *loadcache.Cache // of heads and pages of manifests, and of playlists
+	streams streams          // of the files that are being read for viewers
 	metrics *metrics
 }
 
@@ -71,7 +76,7 @@ func (l *reader) worse(before error, from source, err error) error {
 // head returns the head of a version's manifest.
 func (l *reader) head(ctx context.Context, id versionID) (*manifest.Head, error) {
 	key := id.manifestKey()
-	head, err := cached(ctx, &l.cache, key, func(ctx context.Context) (h *manifest.Head, bytes int64, err error) {
+	head, err := loadcache.Load(ctx, l.cache, key, loadcache.Forever, func(ctx context.Context) (h *manifest.Head, bytes int64, err error) {
 		err = l.read(ctx, l.sources(), key, 0, -1, func(r io.Reader) (err error) {
 			if h, err = manifest.ReadHead(r); err == nil {
 				bytes, _ = h.Extent(0)
@@ -125,7 +130,7 @@ func (l *reader) row(ctx context.Context, id versionID, path string, block int64
 	if !ok {
 		return nil, errNoFile
 	}
-	page, err := cached(ctx, &l.cache, key+"#"+strconv.Itoa(index), func(ctx context.Context) (p manifest.Page, bytes int64, err error) {
+	page, err := loadcache.Load(ctx, l.cache, key+"#"+strconv.Itoa(index), loadcache.Forever, func(ctx context.Context) (p manifest.Page, bytes int64, err error) {
 		off, n := head.Extent(index)
 		err = l.read(ctx, l.sources(), key, off, n, func(r io.Reader) (err error) {
 			p, err = head.ReadPage(index, r)
@@ -163,7 +168,7 @@ func (l *reader) failure(id versionID, file string, err error) (reason string) {
 	switch {
 	case l.reportDamage(id, file, err):
 		return reasonDamaged
-	case errors.Is(err, errBusy):
+	case errors.Is(err, loadcache.ErrBusy):
 		reason = reasonBusy
 	default:
 		reason = reasonStorage

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/blob"
+	"weir/internal/loadcache"
 	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/film/internal/intake"
@@ -115,7 +116,8 @@ func fromPlaylist[T any](ctx context.Context, t title, file, form string, conver
 	case t.stable:
 		caching = stableCaching
 	}
-	value, err := cached(ctx, &t.cache, t.id.key(file)+"\x00"+form+strconv.FormatBool(t.stable), func(ctx context.Context) (none T, _ int64, _ error) {
+	key := t.id.key(file) + "\x00" + form + strconv.FormatBool(t.stable)
+	value, err := loadcache.Load(ctx, t.cache, key, loadcache.Forever, func(ctx context.Context) (none T, _ int64, _ error) {
 		text, err := t.text(ctx, file)
 		if err != nil {
 			return none, 0, err
@@ -175,7 +177,7 @@ func (t title) text(ctx context.Context, file string) ([]byte, error) {
 
 // openThumbnails gives f the thumbnails whose URIs lead into the directory of the version.
 func (t title) openThumbnails(ctx context.Context, f media.File) (media.File, error) {
-	p, err := cached(ctx, &t.cache, t.id.key(intake.Thumbnails), func(ctx context.Context) ([]byte, int64, error) {
+	p, err := loadcache.Load(ctx, t.cache, t.id.key(intake.Thumbnails), loadcache.Forever, func(ctx context.Context) ([]byte, int64, error) {
 		p, err := t.text(ctx, intake.Thumbnails)
 		return p, int64(cap(p)), err
 	})

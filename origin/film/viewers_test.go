@@ -193,16 +193,3 @@ func (c *comparer) Write(p []byte) (int, error) {
 	*c = rest
 	return len(p), nil
 }
-
-func TestTheCacheIsBoundedAndLoadsOnce(t *testing.T) {
-	var c cache
-	loads := 0
-	for _, key := range []string{"a", "b", "a", "c", "a", "b"} {
-		if _, err := cached(t.Context(), &c, key, func(context.Context) (int, int64, error) { loads++; return 0, cacheBytes * 2 / 5, nil }); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if loads != 4 || c.bytes > cacheBytes {
-		t.Errorf("%d loads, %d bytes", loads, c.bytes)
-	}
-}

@@ -86,6 +86,7 @@ var paths = map[string][]tier.Name{
 	"internal/timedtext":   {origin, encoder},
 	"internal/language":    {encoder},
 	"internal/limit":       {wire},
+	"internal/loadcache":   {origin},
 	"internal/lint":        {docs},
 	"internal/metric":      {deploy},
 	"internal/mpegts":      {encoder, origin},
@@ -176,7 +177,7 @@ func isSuite(dir string) bool {
 // concurrent are the packages, with those below them, whose short tests make race runs.
 var concurrent = []string{
 	"cache", "edge", "origin", "token", "encoder/added", "cmd/weir/node",
-	"internal/limit", "internal/seglog", "internal/spool", "internal/upstream", "internal/web", "internal/wire",
+	"internal/limit", "internal/loadcache", "internal/seglog", "internal/spool", "internal/upstream", "internal/web", "internal/wire",
 }
 
 // drivingFFmpeg are the packages, with those below them, that write FFmpeg's arguments or read its output. make

@@ -32,6 +32,7 @@ import (
 	"weir/internal/blob"
 	"weir/internal/duration"
 	"weir/internal/faultlog"
+	"weir/internal/loadcache"
 	"weir/internal/spool"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
@@ -113,7 +114,7 @@ func grace(depth time.Duration) time.Duration { return min(depth, time.Hour) }
 type Archive struct {
 	opts     Options
 	bucket   *bucket
-	cache    *cache
+	cache    *loadcache.Cache  // of listings and indexes
 	reader   *recording.Reader // apart from the disk's, whose turns a slow bucket must not take
 	removals *removals
 	faults   faultlog.Log
@@ -149,7 +150,7 @@ func New(o Options) (*Archive, error) {
 	}
 	a := &Archive{opts: o, removals: r, slots: make(chan struct{}, uploadsAtOnce), spans: make(chan struct{}, spansAtOnce), bucket: newBucket(o)}
 	a.ctx, a.stop = context.WithCancel(context.Background())
-	a.cache = newCache(a.ctx, o.Memory/16)
+	a.cache = newCache(o.Memory / 16)
 	a.reader = recording.NewReader(o.Slab, o.Memory/2, recording.NewMetrics(nil, nil))
 	a.behind.Store(&delay{})
 	return a, nil
@@ -210,7 +211,7 @@ func (a *Archive) InUse() int64 { return a.reader.InUse() }
 // Close ends all reads and releases what is cached.
 func (a *Archive) Close() {
 	a.stop()
-	a.cache.wait()
+	a.cache.Close()
 	a.reader.Close()
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -15,16 +16,18 @@ import (
 	"time"
 
 	"weir/internal/blob"
+	"weir/internal/loadcache"
 	"weir/internal/media"
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
+	"weir/origin/internal/response"
 )
 
 // How an Archive finds packs, segments and init segments in the bucket.
 
 // How old a cached response may be.
 const (
-	fresh      = 0
+	fresh      = loadcache.Fresh
 	missAge    = time.Second      // that a name is not in the bucket
 	listingAge = 10 * time.Second // other origins may have added packs, or removed the channel
 	packAge    = time.Hour        // a damaged one may have been repaired
@@ -41,10 +44,28 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
+var errBusy = response.Errorf(http.StatusServiceUnavailable, "busy", "too many requests wait for the archive (store.s3)")
+
+func newCache(bytes int64) *loadcache.Cache {
+	return loadcache.New(loadcache.Options{Bytes: bytes, MaxLoads: 1024, AtOnce: 16})
+}
+
+// cached is [loadcache.Load] with loads that end with the archive, and with errors for viewers.
+func cached[T any](ctx context.Context, a *Archive, key string, maxAge time.Duration, load func(context.Context) (T, int64, error)) (T, error) {
+	value, err := loadcache.Load(ctx, a.cache, key, maxAge, func(context.Context) (T, int64, error) { return load(a.ctx) })
+	switch {
+	case errors.Is(err, loadcache.ErrBusy):
+		err = errBusy
+	case errors.Is(err, loadcache.ErrClosed):
+		err = unavailable(a.ctx.Err())
+	}
+	return value, err
+}
+
 // marker returns what the bucket says of a channel, with a removal that it has not taken yet.
 func (a *Archive) marker(ctx context.Context, channel string, maxAge time.Duration) (marker, error) {
 	removed, prefix := a.removals.of(channel), markerPrefix(channel) // in this order: it may be on its way there
-	m, err := cached(ctx, a.cache, prefix, maxAge, func(ctx context.Context) (m marker, cost int64, err error) {
+	m, err := cached(ctx, a, prefix, maxAge, func(ctx context.Context) (m marker, cost int64, err error) {
 		keys, err := a.bucket.list(ctx, prefix, "", maxListed)
 		for _, info := range keys {
 			m.add(info)
@@ -57,7 +78,7 @@ func (a *Archive) marker(ctx context.Context, channel string, maxAge time.Durati
 
 // listing returns the packs that the first keys with a prefix lead to.
 func (a *Archive) listing(ctx context.Context, prefix string, maxAge time.Duration) ([]reference, error) {
-	return cached(ctx, a.cache, prefix, maxAge, func(ctx context.Context) (list []reference, cost int64, err error) {
+	return cached(ctx, a, prefix, maxAge, func(ctx context.Context) (list []reference, cost int64, err error) {
 		keys, err := a.bucket.list(ctx, prefix, "", maxListed)
 		for _, info := range keys {
 			if r, ok := parseReference(info.Key); ok {
@@ -70,7 +91,7 @@ func (a *Archive) listing(ctx context.Context, prefix string, maxAge time.Durati
 
 // pack returns the index of a pack; nil: it is not there, or damaged.
 func (a *Archive) pack(ctx context.Context, channel string, id packID) (*pack, error) {
-	p, err := cached(ctx, a.cache, id.key(channel), packAge, func(ctx context.Context) (*pack, int64, error) {
+	p, err := cached(ctx, a, id.key(channel), packAge, func(ctx context.Context) (*pack, int64, error) {
 		x, err := a.readIndex(ctx, channel, id)
 		if x == nil {
 			return nil, 0, err
@@ -221,10 +242,10 @@ func (a *Archive) init(ctx context.Context, channel, name string) (*media.Init, 
 		})
 		return init, cost, err
 	}
-	if init, err := cached(ctx, a.cache, prefix, packAge, load); init != nil || err != nil {
+	if init, err := cached(ctx, a, prefix, packAge, load); init != nil || err != nil {
 		return init, err
 	}
-	return cached(ctx, a.cache, prefix, missAge, load)
+	return cached(ctx, a, prefix, missAge, load)
 }
 
 // An object is a pack as a [recording.Source].

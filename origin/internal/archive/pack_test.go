@@ -165,8 +165,8 @@ func TestMemoryDoesNotGrowWithDepth(t *testing.T) {
 	for from := now.Add(-depth); from.Before(now); from = from.Add(6 * time.Hour) {
 		a.playlist(t, from, 6*time.Hour).Close()
 	}
-	if kept := len(a.cache.kept); a.cache.bytes > memory/16 || kept > 150 || len(a.cache.flights) > 0 || a.opts.Playlists.Bytes() > memory/32 {
-		t.Errorf("%d listings and indexes of %d bytes are kept, and %d bytes of playlists", kept, a.cache.bytes, a.opts.Playlists.Bytes())
+	if u := a.cache.Usage(); u.Bytes > memory/16 || u.Values > 150 || u.Loads > 0 || a.opts.Playlists.Bytes() > memory/32 {
+		t.Errorf("%d listings and indexes of %d bytes are kept, and %d bytes of playlists", u.Values, u.Bytes, a.opts.Playlists.Bytes())
 	}
 }
 
@@ -181,7 +181,7 @@ func BenchmarkPlaylist(b *testing.B) {
 				a.playlist(b, now.Add(-d), d).Close()
 				for b.Loop() {
 					if state == "cold" {
-						a.cache = newCache(a.ctx, a.cache.limit)
+						a.cache = newCache(a.opts.Memory / 16)
 					}
 					a.playlist(b, now.Add(-d), d).Close()
 				}

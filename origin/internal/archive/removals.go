@@ -211,7 +211,7 @@ func (a *Archive) writeRemovals(ctx context.Context) {
 	for x := range a.removals.all() {
 		err := a.writeRemoval(ctx, x)
 		if err == nil {
-			a.cache.forget(markerPrefix(x.channel))
+			a.cache.Forget(markerPrefix(x.channel))
 			err = a.removals.settle(x)
 		}
 		if err != nil {

@@ -208,6 +208,6 @@ func (a *Archive) deletePack(ctx context.Context, channel string, id packID) err
 	if err != nil {
 		return err
 	}
-	a.cache.forget(id.key(channel))
+	a.cache.Forget(id.key(channel))
 	return a.bucket.delete(ctx, id.key(channel))
 }

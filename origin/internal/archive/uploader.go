@@ -324,7 +324,7 @@ func (u *uploader) upload(ctx context.Context, x *index, bodies []seglog.Ref) er
 	if err != nil {
 		return err
 	}
-	u.a.cache.forget(id.key(u.c.Name)) // it may have replaced a damaged one
+	u.a.cache.Forget(id.key(u.c.Name)) // it may have replaced a damaged one
 	u.a.opts.Metrics.uploaded.Add(float64(size))
 	return u.mark(ctx) // retention may have found the channel without packs meanwhile
 }
@@ -357,7 +357,7 @@ func (u *uploader) mark(ctx context.Context) error {
 	key := depthKey(u.c.Name, u.c.Depth)
 	if err == nil && !slices.Contains(m.keys, key) {
 		err = u.a.bucket.touch(ctx, key)
-		u.a.cache.forget(markerPrefix(u.c.Name))
+		u.a.cache.Forget(markerPrefix(u.c.Name))
 	}
 	u.marked = err == nil
 	return err
@@ -375,7 +375,7 @@ func (u *uploader) confirm(ctx context.Context, b *batch) error {
 	}
 	for _, x := range b.runs {
 		for i := range x.segments {
-			u.a.cache.forget(numberPrefix(u.c.Name, x.r.Name, x.segments[i].Epoch, x.segments[i].Number))
+			u.a.cache.Forget(numberPrefix(u.c.Name, x.r.Name, x.segments[i].Epoch, x.segments[i].Number))
 		}
 	}
 	return nil
