@@ -1,6 +1,12 @@
 package api
 
-import _ "embed" // for OpenAPI
+import (
+	"cmp"
+	_ "embed" // for OpenAPI
+	"net/http"
+	"strings"
+	"sync"
+)
 
 // OpenAPIPath is where every admin listener serves [OpenAPI].
 const OpenAPIPath = "/api/v1/openapi.json"
@@ -30,27 +36,70 @@ const (
 	OnAll = OnOrigin | OnEdge | OnEncoder
 )
 
-// Auth is the secret that an operation needs.
-type Auth int
-
-// The kinds of secret.
-const (
-	AdminToken Auth = iota // except for a GET from the node's own machine
-	ClientKey              // of issue.clients_file
-	NoToken
-)
-
 // An Operation is one method at one path. Bodies are given as values of their Go types, or as [Media] or [OneOf].
 type Operation struct {
-	ID          string
+	ID          string // by which a node binds its handler
 	Route       string // as http.ServeMux spells it
 	Summary     string
 	Description string
 	On          Parts // 0: those of its section
-	Auth        Auth
-	Query       []Parameter
-	Body        any        // nil: none
-	Responses   []Response // an Error is implied for all other statuses
+
+	// These four have no default, so that no operation is open, unredacted or unlisted because its author forgot.
+	Allow   Callers
+	Redact  Redaction
+	Audit   Auditing
+	Forward Forwarding
+
+	Query     []Parameter
+	Body      any        // nil: none
+	Responses []Response // an Error is implied for all other statuses
+}
+
+// Method returns the method of the operation's route.
+func (op *Operation) Method() string {
+	method, _, _ := strings.Cut(op.Route, " ")
+	return method
+}
+
+// Path returns the path of the operation's route, with its wildcards.
+func (op *Operation) Path() string {
+	_, path, _ := strings.Cut(op.Route, " ")
+	return path
+}
+
+// Reads reports whether the operation is a GET.
+func (op *Operation) Reads() bool { return op.Method() == http.MethodGet }
+
+// Operations returns all that an admin listener can serve, each with the kinds of node that serve it. It panics if an
+// operation lacks a rule, so that no node starts with it.
+var Operations = sync.OnceValue(func() (all []*Operation) {
+	for _, s := range append(Sections(), Pages()) {
+		for _, op := range s.Operations {
+			op.On = cmp.Or(op.On, s.On)
+			all = append(all, &op)
+		}
+	}
+	if err := check(all); err != nil {
+		panic("BUG: " + err.Error())
+	}
+	return all
+})
+
+var byID = sync.OnceValue(func() map[string]*Operation {
+	all := map[string]*Operation{}
+	for _, op := range Operations() {
+		all[op.ID] = op
+	}
+	return all
+})
+
+// Lookup returns the operation with an ID. It panics if the table has none.
+func Lookup(id string) *Operation {
+	op := byID()[id]
+	if op == nil {
+		panic("BUG: the table in internal/api has no operation " + id)
+	}
+	return op
 }
 
 // A Parameter is a name in a query.

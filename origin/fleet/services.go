@@ -16,8 +16,6 @@ type Service string
 // The services. A node passes no request on that came from another node, so none goes round in a circle.
 const (
 	API Service = "api" // the operator's, without a check of the token
-	// Encryption is the API about that.
-	Encryption Service = "encryption"
 	// Machine reports the node's warnings, and what its machine has in use.
 	Machine Service = "machine"
 

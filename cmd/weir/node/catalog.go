@@ -15,7 +15,6 @@ import (
 	"weir/origin"
 	"weir/origin/catalog"
 	"weir/origin/film"
-	"weir/origin/fleet"
 	"weir/origin/policy"
 )
 
@@ -84,7 +83,8 @@ func (b *originNode) serveCatalog(cfg *config.Origin) error {
 	if cfg.Catalog.Serve {
 		b.public = c.Viewers(b.public)
 	}
-	b.routes = append(b.routes, b.forwarded(fleet.Catalog, append(admin.CatalogRoutes(c), admin.ScheduleRoutes(b.playout.Playout, b.scheduler(), c)...))...)
+	b.routes = append(b.routes, admin.CatalogRoutes(c)...)
+	b.routes = append(b.routes, admin.ScheduleRoutes(b.playout.Playout, b.scheduler(), c)...)
 	b.routes = append(b.routes, admin.ImportRoute(channels.Importer{Transcoder: b.transcoder, Listings: b.fleetListings}.Import))
 	b.warners = append(b.warners, c.Warnings)
 	b.life.background("catalogue", c.Run)

@@ -133,7 +133,7 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 	if b.transcoder, err = channels.NewTranscoder(b.log, b.o.Registry, b.lineup, b.lineup.Fleet.Router().Encoders(nil)); err != nil {
 		return err
 	}
-	b.routes = b.withFleet(b.lineup, admin.EncoderRoutes(b.transcoder))
+	b.routes = withFleet(b.lineup, admin.Forwarder{Fleet: b.lineup.Fleet, Log: b.log}, admin.EncoderRoutes(b.transcoder))
 	b.warners = append(b.warners, db.Warnings, b.lineup.Fleet.Warnings)
 	return serve()
 }

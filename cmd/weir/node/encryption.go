@@ -23,7 +23,6 @@ import (
 	"weir/internal/media"
 	"weir/origin"
 	"weir/origin/encrypt"
-	"weir/origin/fleet"
 	"weir/origin/policy"
 )
 
@@ -78,7 +77,7 @@ func (b *originNode) serveEncryption(channels []admin.Route) []admin.Route {
 	problems := func(name string) string {
 		return cmp.Or((*b.encryption.problems.Load())[name], b.keys.WhyUnserved(policy.Channel+name))
 	}
-	b.routes = append(a.Marking(b.routes, problems), b.forwarded(fleet.Encryption, a.Routes())...)
+	b.routes = append(a.Marking(b.routes, problems), a.Routes()...)
 	b.life.background("encryption", b.watchEncryption)
 	return a.Marking(channels, problems)
 }

@@ -87,10 +87,10 @@ func advertised(bound, database string) string {
 	return fmt.Sprint("127.0.0.1:", listener.Port())
 }
 
-// withFleet returns the API about a node's channels with their summaries, as one about those of its fleet if it is in one.
-func (n *Node) withFleet(l *channels.Lineup, routes []admin.Route) []admin.Route {
-	if l.Fleet != nil {
-		routes = admin.WithFleet(routes, l.Fleet, n.log)
+// withFleet returns a node's API with the summaries of its channels, as that of its fleet if it is in one.
+func withFleet(l *channels.Lineup, f admin.Forwarder, routes []admin.Route) []admin.Route {
+	if f.Fleet != nil {
+		routes = f.Routes(routes)
 	}
 	return admin.WithSummaries(routes, l.Listed)
 }

@@ -74,8 +74,7 @@ func (b *originNode) runJobs(cfg *config.Origin) error {
 		b.life.background("library of VOD titles", func(ctx context.Context) error { return q.WatchLibrary(ctx, cfg.VOD.Library, cfg.VOD.Settle) })
 	}
 	b.jobs = jobsPart{b.origin, b.films, q, b.catalog.served}
-	routes := slices.Concat(admin.AssetRoutes(b.jobs, b.jobs, q), admin.DetailRoutes(b.films.library, b.catalog.served), admin.FolderRoutes(q))
-	b.routes = append(b.routes, b.forwarded(fleet.VOD, routes)...) // at once: a service of the fleet has one handler
+	b.routes = slices.Concat(b.routes, admin.AssetRoutes(b.jobs, b.jobs, q), admin.DetailRoutes(b.films.library, b.catalog.served), admin.FolderRoutes(q))
 	b.routes = append(b.routes, admin.StoreRoutes(b.records, b.films.library.Adopt)...)
 	b.warners = append(b.warners, q.Warnings)
 	b.dispatchPieces(q)
@@ -90,15 +89,12 @@ func (b *originNode) runJobs(cfg *config.Origin) error {
 	return nil
 }
 
-// forwarded returns routes that the right origin of the fleet serves, if this one is in one.
-func (b *originNode) forwarded(s fleet.Service, routes []admin.Route) []admin.Route {
-	if b.fleet == nil {
-		return routes
-	}
+// forwarder returns how the right origin of the fleet serves the API, if this one is in one.
+func (b *originNode) forwarder() admin.Forwarder {
 	synced := func(ctx context.Context) error {
 		return errors.Join(b.database.Sync(ctx), b.playout.stored.Feed.Sync(ctx))
 	}
-	return admin.Forwarder{Fleet: b.fleet, Sync: synced, OriginOf: b.jobs.queue.OriginOf, Log: b.log}.Routes(s, routes)
+	return admin.Forwarder{Fleet: b.fleet, Sync: synced, OriginOf: b.jobs.queue.OriginOf, Log: b.log}
 }
 
 // fleetPublisher stands for a publisher and their key between the nodes of a fleet, whose listener admits no others.

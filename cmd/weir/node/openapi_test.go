@@ -41,21 +41,15 @@ func (c *contract) hasRoutesOf(t *testing.T, n *running, inFleet bool, kinds ...
 	if _, text := ask(t, "GET", base+api.OpenAPIPath, "X-Forwarded-For", "192.0.2.1"); text != api.OpenAPI {
 		t.Errorf("%v serves another document: %.200s", kinds, text)
 	}
-	registered := slices.Clone(c.routes)
-	_, index := ask(t, "GET", base+"/debug/") // it also has the routes that are no admin.Route
-	for line := range strings.Lines(index) {
-		if at, note, _ := strings.Cut(strings.TrimSpace(line), " "); strings.Contains(note, "POST") {
-			registered = append(registered, "POST "+at)
-		} else if !strings.HasPrefix(at, "/debug/") {
-			registered = append(registered, "GET "+at)
-		}
+	registered := c.routes
+	var parts api.Parts
+	for _, kind := range kinds {
+		parts |= map[string]api.Parts{"origin": api.OnOrigin, "edge": api.OnEdge, "encode": api.OnEncoder}[kind]
 	}
-	if status, _ := ask(t, "POST", base+api.TokensPath); status != http.StatusNotFound {
-		registered = append(registered, "POST "+api.TokensPath)
-	}
-	for _, route := range registered {
-		if _, ok := operations[route]; !ok {
-			t.Errorf("%v has %s, and the table in internal/api/operations.go does not", kinds, route)
+	for _, op := range api.Pages().Operations {
+		want := api.Lookup(op.ID).On&parts != 0
+		if has := slices.Contains(registered, op.Route); has != want {
+			t.Errorf("%v has %s: %v; the table says %v", kinds, op.Route, has, want)
 		}
 	}
 	for route, op := range operations {

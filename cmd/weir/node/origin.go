@@ -108,7 +108,8 @@ type originNode struct {
 	ingest       web.Handler     // with beforeBody, what the ingest listener serves
 	beforeBody   func(*web.Request) error
 	folderIngest web.Handler
-	routes       []admin.Route
+	routes       []admin.Route     // that the parts add while they are made
+	api          []admin.Route     // all of them, as the admin listener serves them
 	warners      []func() []string // of /-/ready
 	preparers    []func(c *changes, old, new *config.Origin) error
 }
@@ -203,7 +204,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	}
 	own := admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout, b.scheduler())
 	own = b.serveEncryption(own)
-	b.routes = append(b.withFleet(b.lineup, admin.WithOutputs(own, b.outputs.Status)), b.routes...)
+	b.api = withFleet(b.lineup, b.forwarder(), append(admin.WithOutputs(own, b.outputs.Status), b.routes...))
 	if err := serveFleet(); err != nil {
 		return err
 	}
@@ -232,7 +233,7 @@ func (b *originNode) adminOptions() admin.Options {
 		Status: b.status,
 		Reload: func() (any, error) { return b.Reload() },
 		Debug:  map[string]func() any{"streams": func() any { return b.origin.Streams() }},
-		API:    b.routes,
+		API:    b.api,
 		Page: admin.Page{Name: b.name, Version: b.o.Version, Media: b.keys.ToOperators(b.public),
 			Licensers:  func() []string { return b.live.get().DRM.KeyServer.LicenceOrigins() },
 			Restricted: func() bool { return b.live.get().Access.Mode != config.AccessOpen }},

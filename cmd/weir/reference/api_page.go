@@ -39,7 +39,7 @@ func apiPage(d *document) *page {
 
 func (p *page) operation(d *document, section api.Section, op api.Operation) {
 	effect := markdown(strings.TrimSpace(op.Summary + ". " + op.Description))
-	effect += map[api.Auth]string{api.ClientKey: " It needs a secret of `issue.clients_file` instead of an admin token.", api.NoToken: " It needs no token."}[op.Auth]
+	effect += callersOf(op)
 	for _, q := range op.Query {
 		effect += "<br>`?" + q.Name + "` (" + typeName(d.schemas.of(reflect.TypeOf(q.Type))) + map[bool]string{true: ", required"}[q.Required] + "): " + markdown(q.Description)
 	}
@@ -54,6 +54,17 @@ func (p *page) operation(d *document, section api.Section, op api.Operation) {
 		responses = append(responses, strings.TrimSuffix(strconv.Itoa(r.Status)+" "+body(r.Body)+": "+markdown(r.Description), ": "))
 	}
 	p.printf("| `%s` | %s | %s | %s | %s |\n", op.Route, strings.Join(nodesOf(cmp.Or(op.On, section.On)), ", "), effect, body(op.Body), strings.Join(responses, "<br>"))
+}
+
+// callersOf says who may call an operation, where that differs from the conventions.
+func callersOf(op api.Operation) string {
+	switch op.Allow {
+	case api.Anyone, api.Monitors:
+		return " It needs no token."
+	case api.Clients:
+		return " It needs a secret of `issue.clients_file` instead of an admin token."
+	}
+	return ""
 }
 
 func (p *page) fields(name string, s *schema) {

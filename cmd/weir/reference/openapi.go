@@ -89,10 +89,10 @@ func nodesOf(on api.Parts) (names []string) {
 }
 
 func securityOf(op api.Operation) []object {
-	switch op.Auth {
-	case api.NoToken:
+	switch op.Allow {
+	case api.Anyone, api.Monitors:
 		return []object{}
-	case api.ClientKey:
+	case api.Clients:
 		return []object{{"clientKey": []string{}}}
 	}
 	return []object{{"adminToken": []string{}}}

@@ -80,7 +80,7 @@ func anOrigin(access *Access) Options {
 		return 200, struct{}{}, nil
 	}
 	return Options{Access: func() Access { return *access }, Part: partOf(api.PartOrigin), Reload: func() (any, error) { return 1, nil },
-		API: []Route{{api.ChannelsPath + "/{channel}/stop", map[string]Call{"POST": stop}}}}
+		API: []Route{{"stopChannel", stop}}}
 }
 
 // A colleague with a read-only token sees all and changes nothing. The log and the list say who changed what.
@@ -106,10 +106,10 @@ func TestNamedTokens(t *testing.T) {
 	answers(t, send(h, "POST", stopNews, asAnn), 200, "")
 	answers(t, send(h, "POST", api.ChannelsPath+"/nwes/stop", bearer(originToken)), 404, "")
 	answers(t, send(h, "POST", "/-/reload", asAnn), 200, "")
-	stop := actions()["POST "+api.ChannelsPath+"/{channel}/stop"]
+	stop := api.Lookup("stopChannel").Summary
 	want := []string{"ann 127.0.0.1 Reload the config file: 200", "admin 127.0.0.1 " + stop + ": nwes 404 no_such_channel", "ann 127.0.0.1 " + stop + ": news 200"}
 	for query, want := range map[string][]string{"": want, "?offset=1&limit=1": want[1:2], "?q=ANN+news": want[2:], "?offset=9": nil} {
-		if got := changesOf(t, h, query); !slices.Equal(got, want) || stop == "" {
+		if got := changesOf(t, h, query); !slices.Equal(got, want) {
 			t.Errorf("%q lists %q, want %q", query, got, want)
 		}
 	}
@@ -212,7 +212,7 @@ func TestReadersSeeNoPathOfAnInput(t *testing.T) {
 	for _, closed := range []bool{false, true} {
 		o := anOrigin(new(Access))
 		o.Closed, o.Config = closed, func() []byte { return []byte("input: [" + inputs[0] + ", test]\n") }
-		o.API = []Route{{api.ChannelsPath + "/{channel}", map[string]Call{"GET": func(*http.Request) (int, any, error) { return 200, channel, nil }}}}
+		o.API = []Route{{"getChannel", func(*http.Request) (int, any, error) { return 200, channel, nil }}}
 		origin := listener(o).http.Handler
 		edge, news := edgeOf(serveHTTP(t, origin).URL), api.ChannelsPath+"/news"
 		for _, h := range []http.Handler{origin, edge} {

@@ -1,92 +1,132 @@
 package admin
 
 import (
-	"encoding/json"
 	"errors"
 	"log/slog"
-	"math"
+	"maps"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"weir/internal/api"
 	"weir/internal/web"
 )
 
-// A Call handles a request, and returns the status and the response to send as JSON. A
-// [web.Error] knows its status and reason.
+// A Call handles a request, and returns the status and the response. That is sent as JSON unless it is a [document], or
+// an [http.Handler], which responds by itself. A [web.Error] knows its status and reason.
 type Call func(r *http.Request) (status int, answer any, err error)
 
-// A Route is a path, as http.ServeMux spells it, and what its methods do.
+// A Route binds a call to an operation of [api.Operations]. The operation has the method and the path, and says who may
+// call it, what is redacted, what is audited and which node of a fleet serves it.
 type Route struct {
-	path  string
-	calls map[string]Call
+	id   string
+	call Call
 }
 
-// apiHandler serves the operator's API: requests that change something need the admin token, also
-// from this machine, and those that read need it from others. Every answer is JSON. Without a guard all may do all.
+func (r Route) op() *api.Operation { return api.Lookup(r.id) }
+
+// wrapped returns routes with the calls that wrap makes of theirs.
+func wrapped(routes []Route, wrap func(op *api.Operation, call Call) Call) []Route {
+	out := make([]Route, len(routes))
+	for i, route := range routes {
+		out[i] = Route{route.id, wrap(route.op(), route.call)}
+	}
+	return out
+}
+
+// byHandler returns a call that has h respond.
+func byHandler(h http.Handler) Call {
+	return func(*http.Request) (int, any, error) { return http.StatusOK, h, nil }
+}
+
+// apiHandler serves routes by the rules of their operations. Without a guard all may do all.
 func apiHandler(routes []Route, g *guard, log *slog.Logger) *http.ServeMux {
-	mux := http.NewServeMux()
+	byPath := map[string]map[string]Route{}
 	for _, route := range routes {
-		var allowed []string
-		for method := range route.calls {
-			allowed = append(allowed, method)
+		op := route.op()
+		if byPath[op.Path()] == nil {
+			byPath[op.Path()] = map[string]Route{}
 		}
-		slices.Sort(allowed)
-		mux.HandleFunc(route.path, func(w http.ResponseWriter, r *http.Request) {
-			call := route.calls[r.Method]
-			if r.Method == http.MethodHead {
-				call = route.calls[http.MethodGet]
-			}
-			if call == nil {
-				methodNotAllowed(w, r, allowed)
+		if _, bound := byPath[op.Path()][op.Method()]; bound {
+			panic("BUG: operation " + op.ID + " has two handlers")
+		}
+		byPath[op.Path()][op.Method()] = route
+	}
+	mux := http.NewServeMux()
+	for path, byMethod := range byPath {
+		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
+			route, allowed := byMethod[methodOf(r)]
+			if !allowed {
+				methodNotAllowed(w, r, slices.Sorted(maps.Keys(byMethod)))
 				return
 			}
-			serveAPI(w, r, call, g, log)
+			serveAPI(w, r, route, g, log)
 		})
 	}
-	mux.HandleFunc("/", noSuchPath(routes))
+	mux.HandleFunc("/api/", noSuchPath(routes))
 	return mux
 }
 
-func noSuchPath(routes []Route) http.HandlerFunc {
-	var readable []string
-	for _, route := range routes {
-		if route.calls[http.MethodGet] != nil && !strings.Contains(route.path, "{") {
-			readable = append(readable, route.path)
-		}
+// methodOf returns the method of the operation that serves a request.
+func methodOf(r *http.Request) string {
+	if r.Method == http.MethodHead {
+		return http.MethodGet
 	}
+	return r.Method
+}
+
+func noSuchPath(routes []Route) http.HandlerFunc {
+	readable := slices.DeleteFunc(readablePaths(routes), func(path string) bool { return !strings.HasPrefix(path, "/api/") })
 	return func(w http.ResponseWriter, r *http.Request) {
 		writeError(w, api.Errorf(http.StatusNotFound, "no_such_path", "%.200q is not in this node's API; there are %s", r.URL.Path, strings.Join(readable, ", ")))
 	}
 }
 
-func serveAPI(w http.ResponseWriter, r *http.Request, call Call, g *guard, log *slog.Logger) {
+// readablePaths returns the paths without wildcards that take a GET.
+func readablePaths(routes []Route) (paths []string) {
+	for _, route := range routes {
+		if op := route.op(); op.Reads() && !strings.Contains(op.Path(), "{") {
+			paths = append(paths, op.Path())
+		}
+	}
+	return paths
+}
+
+func methodNotAllowed(w http.ResponseWriter, r *http.Request, allowed []string) {
+	list := strings.Join(allowed, ", ")
+	w.Header().Set("Allow", list)
+	writeError(w, api.Errorf(http.StatusMethodNotAllowed, "method", "%s: %.20q is not allowed, only %s", r.URL.Path, r.Method, list))
+}
+
+// serveAPI is the way of every request that has a route.
+func serveAPI(w http.ResponseWriter, r *http.Request, route Route, g *guard, log *slog.Logger) {
+	op := route.op()
 	var by caller
 	if g != nil {
-		by = g.caller(r)
-		if refused := g.mayCall(r); refused != nil {
-			writeError(w, g.asError(refused.status, refused.reason(), refused.text))
+		by = g.caller(r) // before a reload or time ends their token
+		if refused := g.mayCall(op, r); refused != nil {
+			g.refuse(w, op, refused)
 			return
 		}
 	}
 	r.Body = newBoundedBody(w, r.Body)
-	status, answer, err := call(r)
-	if err == nil && g != nil && g.isReader(r) && withInputs.MatchString(r.URL.Path) {
-		var text []byte
-		text, err = json.Marshal(answer)
-		answer = json.RawMessage(withoutPaths(text))
-	}
-	if s, ok := answer.(api.Subscriber); ok && by.ReadOnly {
-		s.Link = "" // it lets them watch
-		answer = s
-	}
+	status, response, err := route.call(r)
 	if err != nil {
 		status = web.StatusOf(err)
 	}
-	if isChange(r) && !refusedLogin(r, status) {
+	if isLogged(op, err) {
 		logChange(log, by, r, status, err)
+	}
+	if h, ok := response.(http.Handler); ok && err == nil {
+		if op.Redact != api.Nothing {
+			panic("BUG: operation " + op.ID + " responds by a handler, which cannot be redacted")
+		}
+		h.ServeHTTP(w, r)
+		return
+	}
+	d, err := documentOf(w.Header(), op, response, err)
+	if err == nil && g != nil {
+		d.text, err = g.redact(op, r, by, d.text)
 	}
 	if err != nil {
 		writeError(w, err)
@@ -95,13 +135,19 @@ func serveAPI(w http.ResponseWriter, r *http.Request, call Call, g *guard, log *
 	if quality(r.Header.Get("Accept-Encoding"), "gzip") > 0 {
 		w = &gzipWriter{ResponseWriter: w}
 	}
-	writeJSON(w, status, answer)
+	d.write(w, status)
 }
 
-// refusedLogin reports whether a client without a token has failed to log in. They must not fill the log.
-func refusedLogin(r *http.Request, status int) bool {
-	return r.Pattern == api.LoginPath && status != http.StatusOK
+// isLogged reports whether a request that ended with err goes into the log. Strangers who fail must not fill it.
+func isLogged(op *api.Operation, err error) bool {
+	return op.Audit != api.Silent && (err == nil || op.Allow != api.Anyone)
 }
+
+// A loggedError is in the log already.
+type loggedError struct{ error }
+
+// Unwrap returns the cause.
+func (e loggedError) Unwrap() error { return e.error }
 
 func logChange(log *slog.Logger, by caller, r *http.Request, status int, err error) {
 	fields := []any{"method", r.Method, "path", r.URL.Path, "remote", r.RemoteAddr, "status", status}
@@ -111,43 +157,8 @@ func logChange(log *slog.Logger, by caller, r *http.Request, status int, err err
 	if by.via != "" {
 		fields = append(fields, "via", by.via)
 	}
-	if err != nil {
+	if _, logged := errors.AsType[loggedError](err); err != nil && !logged {
 		fields = append(fields, "error", err)
 	}
 	log.Info("operator API request", fields...)
-}
-
-func methodNotAllowed(w http.ResponseWriter, r *http.Request, allowed []string) {
-	list := strings.Join(allowed, ", ")
-	w.Header().Set("Allow", list)
-	writeError(w, api.Errorf(http.StatusMethodNotAllowed, "method", "%s: %.20q is not allowed, only %s", r.URL.Path, r.Method, list))
-}
-
-// writeError answers with an error as the API does.
-func writeError(w http.ResponseWriter, err error) {
-	if e, ok := errors.AsType[*web.Error](err); ok {
-		for f := range e.Header.All() {
-			w.Header().Set(f.Name, f.Value)
-		}
-		if e.RetryAfter > 0 {
-			w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(e.RetryAfter.Seconds()))))
-		}
-	}
-	reason := web.ReasonOf(err)
-	if reason == "" {
-		reason = "internal"
-	}
-	writeJSON(w, web.StatusOf(err), api.Error{Text: err.Error(), Reason: reason, Fields: api.FieldsOf(err)})
-}
-
-func writeJSON(w http.ResponseWriter, code int, v any) {
-	text, err := json.MarshalIndent(v, "", "  ")
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Cache-Control", "no-store")
-	w.WriteHeader(code)
-	_, _ = w.Write(append(text, '\n'))
 }

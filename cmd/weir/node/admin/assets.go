@@ -38,11 +38,13 @@ type assetAPI struct {
 
 // AssetRoutes returns the API about the finished programmes of an origin.
 func AssetRoutes(assets Assets, films Films, jobs Jobs) []Route {
-	a, j := assetAPI{assets, films}, jobAPI{jobs}
-	return append([]Route{
-		{api.AssetsPath, map[string]Call{http.MethodGet: a.list, http.MethodPost: a.cut}},
-		{api.AssetsPath + "/{name}", map[string]Call{http.MethodGet: a.get, http.MethodPut: j.add, http.MethodDelete: a.remove}},
-	}, j.routes()...)
+	a := assetAPI{assets, films}
+	return append(jobAPI{jobs}.routes(), []Route{
+		{"listVOD", a.list},
+		{"cutAsset", a.cut},
+		{"getVOD", a.get},
+		{"removeVOD", a.remove},
+	}...)
 }
 
 func (a assetAPI) list(r *http.Request) (int, any, error) {

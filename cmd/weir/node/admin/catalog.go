@@ -23,12 +23,19 @@ type catalogAPI struct {
 func CatalogRoutes(c *catalog.Catalog) []Route {
 	a, films := catalogAPI{c, catalog.KindChannel}, catalogAPI{c, catalog.KindFilm}
 	return []Route{
-		{api.CatalogPath + "/channels", map[string]Call{http.MethodGet: a.nowAndNext}},
-		{api.CatalogPath + "/channels/{name}", map[string]Call{http.MethodGet: a.show, http.MethodPatch: a.edit, http.MethodDelete: a.reset}},
-		{api.CatalogPath + "/films/{name}", map[string]Call{http.MethodGet: films.show, http.MethodPatch: films.edit, http.MethodDelete: films.reset}},
-		{api.CatalogPath + "/channels/{name}/programmes", map[string]Call{http.MethodGet: a.guide, http.MethodPost: a.addProgrammes, http.MethodDelete: a.removeProgrammes}},
-		{api.RecordingsPath, map[string]Call{http.MethodGet: a.recordings, http.MethodPost: a.record}},
-		{api.RecordingsPath + "/{asset}", map[string]Call{http.MethodDelete: a.cancel}},
+		{"listNowAndNext", a.nowAndNext},
+		{"getChannelListing", a.show},
+		{"editChannelListing", a.edit},
+		{"resetChannelListing", a.reset},
+		{"getFilmListing", films.show},
+		{"editFilmListing", films.edit},
+		{"resetFilmListing", films.reset},
+		{"listProgrammes", a.guide},
+		{"addProgrammes", a.addProgrammes},
+		{"removeProgrammes", a.removeProgrammes},
+		{"listRecordings", a.recordings},
+		{"record", a.record},
+		{"cancelRecording", a.cancel},
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
-	"sync"
 	"time"
 
 	"weir/cmd/weir/node/journal"
@@ -66,9 +65,8 @@ func (a *Server) listChanges(r *http.Request) (int, any, error) {
 // noted returns the routes of a part, with calls that note their changes. Requests that the guard refuses do not get
 // that far, so they cannot push others out of the list.
 func (a *Server) noted(p *Part, routes []Route) []Route {
-	return wrapped(routes, func(route string, call Call) Call {
-		// The job stands for the pieces of its upload, and reading a tree changes nothing.
-		if strings.HasPrefix(route, http.MethodGet) || route == "PUT "+api.JobsPath+"/{film}/source" || route == "POST "+api.TreePath {
+	return wrapped(routes, func(op *api.Operation, call Call) Call {
+		if op.Audit != api.Listed {
 			return call
 		}
 		return func(r *http.Request) (int, any, error) {
@@ -78,7 +76,7 @@ func (a *Server) noted(p *Part, routes []Route) []Route {
 			}
 			by := a.guard.caller(r) // before a reload or time ends their token
 			status, response, err := call(r)
-			a.note(p, by, actionOf(route, response), objectOf(r, body.Bytes(), response), status, err)
+			a.note(p, by, actionOf(op, response), objectOf(r, body.Bytes(), response), status, err)
 			return status, response, err
 		}
 	})
@@ -97,27 +95,16 @@ func (a *Server) note(p *Part, c caller, action, object string, status int, err 
 	}
 }
 
-// actionOf says what a request to a route does.
-func actionOf(route string, response any) string {
-	if x, ok := response.(api.Revocation); ok && route == "POST "+api.RevocationsPath {
+// actionOf says what a request for an operation does.
+func actionOf(op *api.Operation, response any) string {
+	if x, ok := response.(api.Revocation); ok && op.ID == "revoke" {
 		if x.By != "" && x.Before.IsZero() {
 			return "Lift a revocation"
 		}
 		return "Revoke tokens"
 	}
-	return cmp.Or(actions()[route], route)
+	return op.Summary
 }
-
-// actions has the words for each route.
-var actions = sync.OnceValue(func() map[string]string {
-	all := map[string]string{}
-	for _, s := range api.Sections() {
-		for _, op := range s.Operations {
-			all[op.Route] = op.Summary
-		}
-	}
-	return all
-})
 
 var (
 	wildcards = regexp.MustCompile(`\{(\w+)`)

@@ -23,14 +23,15 @@ type channelAPI struct{ encoderAPI }
 // ChannelRoutes returns the API about the channels of an origin, and about what its encoder does.
 func ChannelRoutes(o *origin.Origin, e Encoder) []Route {
 	a := channelAPI{encoderAPI{e, o}}
-	one := api.ChannelsPath + "/{channel}"
-	return append(a.routes(one), []Route{
-		{api.ChannelsPath, map[string]Call{http.MethodGet: a.list}},
-		{one, map[string]Call{http.MethodGet: a.show, http.MethodDelete: a.remove}},
-		{one + "/end", map[string]Call{http.MethodPost: a.do(a.end)}},
-		{one + "/resume", map[string]Call{http.MethodPost: a.do(a.resume)}},
-		{one + "/switch", map[string]Call{http.MethodPost: a.switchEncoder}},
-		{one + "/dateranges", map[string]Call{http.MethodGet: a.ranges, http.MethodPost: a.addRange}},
+	return append(a.routes(), []Route{
+		{"listChannels", a.list},
+		{"getChannel", a.show},
+		{"removeChannel", a.remove},
+		{"endChannel", a.do(a.end)},
+		{"resumeChannel", a.do(a.resume)},
+		{"switchEncoder", a.switchEncoder},
+		{"listDateRanges", a.ranges},
+		{"addDateRange", a.addRange},
 	}...)
 }
 

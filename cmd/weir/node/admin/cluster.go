@@ -17,25 +17,18 @@ type ClusterService interface {
 
 // ClusterRoutes returns the API about a cluster of edges.
 func ClusterRoutes(s ClusterService) []Route {
-	get := func(f Call) map[string]Call { return map[string]Call{http.MethodGet: f} }
-	setDrained := func(on bool) map[string]Call {
-		return map[string]Call{http.MethodPost: func(*http.Request) (int, any, error) {
-			d, err := s.SetDrained(on)
-			return http.StatusOK, d, err
-		}}
+	owner := func(r *http.Request) (int, any, error) {
+		url := r.URL.Query().Get("url")
+		if url == "" {
+			return 0, nil, api.BadRequest("url is missing: ?url=/live/news/index.m3u8, a path or a URL, percent-encoded where it has a query")
+		}
+		return okWith(s.Owner(url))
 	}
 	return []Route{
-		{api.ClusterPath, get(func(r *http.Request) (int, any, error) { return http.StatusOK, s.Cluster(r.Context()), nil })},
-		{api.ClusterPath + "/owner", get(func(r *http.Request) (int, any, error) {
-			url := r.URL.Query().Get("url")
-			if url == "" {
-				return 0, nil, api.BadRequest("url is missing: ?url=/live/news/index.m3u8, a path or a URL, percent-encoded where it has a query")
-			}
-			o, err := s.Owner(url)
-			return http.StatusOK, o, err
-		})},
-		{api.ClusterPath + "/keys", get(func(*http.Request) (int, any, error) { return http.StatusOK, s.Keys(), nil })},
-		{api.ClusterPath + "/drain", setDrained(true)},
-		{api.ClusterPath + "/undrain", setDrained(false)},
+		{"getCluster", func(r *http.Request) (int, any, error) { return http.StatusOK, s.Cluster(r.Context()), nil }},
+		{"getOwner", owner},
+		{"listClusterKeys", func(*http.Request) (int, any, error) { return http.StatusOK, s.Keys(), nil }},
+		{"drainEdge", func(*http.Request) (int, any, error) { return okWith(s.SetDrained(true)) }},
+		{"undrainEdge", func(*http.Request) (int, any, error) { return okWith(s.SetDrained(false)) }},
 	}
 }

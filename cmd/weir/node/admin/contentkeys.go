@@ -8,9 +8,8 @@ import (
 	"weir/origin/policy"
 )
 
-func (a Encryption) keysRoute(kinds, prefix string, kind catalog.Kind) Route {
-	list := func(r *http.Request) (int, any, error) { return a.listKeys(r, prefix, kind) }
-	return Route{api.EncryptionPath + "/" + kinds + "/{name}/keys", map[string]Call{http.MethodGet: list}}
+func (a Encryption) keysOf(prefix string, kind catalog.Kind) Call {
+	return func(r *http.Request) (int, any, error) { return a.listKeys(r, prefix, kind) }
 }
 
 // listKeys responds with the IDs of the keys of a channel or a video.

@@ -22,12 +22,16 @@ type detailsAPI struct {
 func DetailRoutes(l *film.Library, c *catalog.Catalog) []Route {
 	a := detailsAPI{l, c}
 	return []Route{
-		{api.AssetsPath + "/{name}/subtitles", map[string]Call{http.MethodGet: a.subtitles}},
-		{api.AssetsPath + "/{name}/subtitles/{id}", map[string]Call{http.MethodPut: a.setSubtitles, http.MethodDelete: a.removeSubtitles}},
-		{api.AssetsPath + "/{name}/poster", map[string]Call{http.MethodPut: a.poster, http.MethodDelete: a.poster}},
-		{api.SeriesPath, map[string]Call{http.MethodGet: a.listSeries}},
-		{api.SeriesPath + "/{name}", map[string]Call{http.MethodGet: a.series, http.MethodPatch: a.editSeries}},
-		{api.SeriesPath + "/{name}/poster", map[string]Call{http.MethodPut: a.seriesPoster, http.MethodDelete: a.seriesPoster}},
+		{"listSubtitles", a.subtitles},
+		{"setSubtitles", a.setSubtitles},
+		{"removeSubtitles", a.removeSubtitles},
+		{"setPoster", a.poster},
+		{"resetPoster", a.poster},
+		{"listSeries", a.listSeries},
+		{"getSeries", a.series},
+		{"editSeries", a.editSeries},
+		{"setSeriesPoster", a.seriesPoster},
+		{"resetSeriesPoster", a.seriesPoster},
 	}
 }
 

@@ -31,21 +31,20 @@ type encoderAPI struct {
 // EncoderRoutes returns the API of a node that encodes and has no origin.
 func EncoderRoutes(e Encoder) []Route {
 	a := encoderAPI{encoder: e}
-	one := api.ChannelsPath + "/{channel}"
-	return append(a.routes(one), []Route{
-		{api.ChannelsPath, map[string]Call{http.MethodGet: func(*http.Request) (int, any, error) {
-			return http.StatusOK, api.Channels{Channels: unpublished(a.all())}, nil
-		}}},
-		{one, map[string]Call{http.MethodGet: a.show, http.MethodDelete: a.forget}},
-	}...)
+	list := func(*http.Request) (int, any, error) {
+		return http.StatusOK, api.Channels{Channels: unpublished(a.all())}, nil
+	}
+	return append(a.routes(), Route{"listChannels", list}, Route{"getChannel", a.show}, Route{"removeChannel", a.forget})
 }
 
-// routes are those that all encoders have, below the path of a channel.
-func (a encoderAPI) routes(one string) []Route {
+// routes are those that all encoders have.
+func (a encoderAPI) routes() []Route {
 	return []Route{
-		{one + "/encoder", map[string]Call{http.MethodGet: a.definition, http.MethodPut: a.define, http.MethodDelete: a.forget}},
-		{one + "/start", map[string]Call{http.MethodPost: a.setOnAir(true)}},
-		{one + "/stop", map[string]Call{http.MethodPost: a.setOnAir(false)}},
+		{"getDefinition", a.definition},
+		{"defineChannel", a.define},
+		{"forgetChannel", a.forget},
+		{"startChannel", a.setOnAir(true)},
+		{"stopChannel", a.setOnAir(false)},
 	}
 }
 

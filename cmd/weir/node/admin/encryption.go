@@ -32,17 +32,18 @@ func encryptionKinds() map[string]string {
 
 // Routes returns the API about encryption.
 func (a Encryption) Routes() []Route {
-	routes := []Route{{api.EncryptionPath, map[string]Call{http.MethodGet: a.list}}}
-	for kind, prefix := range encryptionKinds() {
-		if prefix != policy.All {
-			kind += "/{name}"
-		}
-		call := func(r *http.Request) (int, any, error) { return a.serve(r, prefix) }
-		routes = append(routes, Route{api.EncryptionPath + "/" + kind, map[string]Call{http.MethodGet: call, http.MethodPut: call, http.MethodDelete: call}})
+	routes := []Route{
+		{"listEncryption", a.list},
+		{"listChannelKeys", a.keysOf(policy.Channel, catalog.KindChannel)},
+		{"listVideoKeys", a.keysOf(policy.Video, catalog.KindFilm)},
 	}
-	return append(routes,
-		a.keysRoute("channels", policy.Channel, catalog.KindChannel),
-		a.keysRoute("videos", policy.Video, catalog.KindFilm))
+	for subject, prefix := range map[string]string{"Default": policy.All, "Channel": policy.Channel, "Video": policy.Video, "Series": policy.Series} {
+		call := func(r *http.Request) (int, any, error) { return a.serve(r, prefix) }
+		for _, verb := range []string{"get", "set", "reset"} {
+			routes = append(routes, Route{verb + subject + "Encryption", call})
+		}
+	}
+	return routes
 }
 
 func (a Encryption) list(r *http.Request) (int, any, error) {
@@ -128,7 +129,7 @@ func (a Encryption) describe(ctx context.Context, subject string, v policy.Verdi
 // Marking returns routes that say of each channel and video how it is encrypted. problem returns why a channel is not served, or "".
 // The setting of a series follows it to its new title.
 func (a Encryption) Marking(routes []Route, problem func(channel string) string) []Route {
-	return wrapped(routes, func(route string, call Call) Call {
+	return wrapped(routes, func(_ *api.Operation, call Call) Call {
 		return func(r *http.Request) (int, any, error) {
 			status, answer, err := call(r)
 			if err != nil {

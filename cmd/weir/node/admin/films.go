@@ -33,11 +33,14 @@ type jobAPI struct{ jobs Jobs }
 
 func (a jobAPI) routes() []Route {
 	return []Route{
-		{api.VODNamePath, map[string]Call{http.MethodGet: suggestName}},
-		{api.JobsPath, map[string]Call{http.MethodGet: a.list, http.MethodPost: a.submit}},
-		{api.JobsPath + "/{film}", map[string]Call{http.MethodGet: a.get, http.MethodDelete: a.cancel}},
-		{api.JobsPath + "/{film}/source", map[string]Call{http.MethodPut: a.upload}},
-		{api.JobsPath + "/{film}/retry", map[string]Call{http.MethodPost: a.retry}},
+		{"uploadVOD", a.add},
+		{"suggestVODName", suggestName},
+		{"listJobs", a.list},
+		{"startJob", a.submit},
+		{"getJob", a.get},
+		{"cancelJob", a.cancel},
+		{"uploadSource", a.upload},
+		{"retryJob", a.retry},
 	}
 }
 

@@ -8,11 +8,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -25,27 +23,17 @@ import (
 // fleetAPI makes the API about a node's channels one about those of its fleet.
 type fleetAPI struct{ fleet *fleet.Fleet }
 
-// WithFleet returns the routes about a fleet's nodes, and the given ones about channels so that the node which has a
-// channel serves them. It offers those to the other nodes.
-func WithFleet(routes []Route, f *fleet.Fleet, log *slog.Logger) []Route {
-	a := fleetAPI{f}
-	f.Offer(fleet.API, forNodes(routes, log))
-	out := slices.Clone(routes)
-	for i, route := range routes {
-		out[i].calls = maps.Clone(route.calls)
-		for method, local := range route.calls {
-			if out[i].calls[method] = a.atOrigin(route.path, local); route.path == api.ChannelsPath {
-				out[i].calls[method] = a.list(local)
-			}
-		}
+// routes returns the API about the nodes.
+func (a fleetAPI) routes() []Route {
+	drain := func(drained bool) Call {
+		return a.change(func(ctx context.Context, node string) error { return a.fleet.Drain(ctx, node, drained) })
 	}
-	one := api.FleetPath + "/nodes/{node}"
-	return append(out, []Route{
-		{api.FleetPath, map[string]Call{http.MethodGet: a.change(func(context.Context, string) error { return nil })}},
-		{one, map[string]Call{http.MethodDelete: a.change(f.Remove)}},
-		{one + "/drain", map[string]Call{http.MethodPost: a.change(func(ctx context.Context, node string) error { return f.Drain(ctx, node, true) })}},
-		{one + "/undrain", map[string]Call{http.MethodPost: a.change(func(ctx context.Context, node string) error { return f.Drain(ctx, node, false) })}},
-	}...)
+	return []Route{
+		{"getFleet", func(r *http.Request) (int, any, error) { return http.StatusOK, a.fleet.Status(r.Context()), nil }},
+		{"removeNode", a.change(a.fleet.Remove)},
+		{"drainNode", drain(true)},
+		{"undrainNode", drain(false)},
+	}
 }
 
 // change returns a call that does something to a node, and responds with the fleet after that.
@@ -67,7 +55,9 @@ func forNodes(routes []Route, log *slog.Logger) web.Handler {
 		if err != nil {
 			return nil, err
 		}
-		if r.RemoteAddr = req.Remote.String(); r.Body == nil {
+		r.RemoteAddr = req.Remote.String()
+		r.ContentLength = -1 // the link does not state it
+		if r.Body == nil {
 			r.Body = http.NoBody
 		}
 		h.ServeHTTP(w, r)
@@ -100,18 +90,18 @@ func decode(ctx context.Context, resp *web.Response, v any) error {
 }
 
 // atOrigin returns a call that the channel's origin serves, or local where that is this node or none.
-func (a fleetAPI) atOrigin(pattern string, local Call) Call {
-	ranges, switches := strings.HasSuffix(pattern, "/dateranges"), strings.HasSuffix(pattern, "/switch")
+func (a fleetAPI) atOrigin(op *api.Operation, local Call) Call {
+	_, returnsChannel := op.Responses[0].Body.(api.Channel)
 	return func(r *http.Request) (status int, response any, err error) {
 		name := r.PathValue("channel")
-		if stored := r.Method != http.MethodGet && r.Method != http.MethodHead && !ranges && !switches; stored {
+		if !op.Reads() && op.Forward != api.ToChannelUnstored {
 			if err := a.fleet.Writable(); err != nil { // or the origin would change, and the records would not
 				return 0, nil, err
 			}
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), callWithin)
 		defer cancel()
-		req := &web.Request{Method: strings.Replace(r.Method, http.MethodHead, http.MethodGet, 1), Path: r.URL.Path, Query: r.URL.RawQuery}
+		req := &web.Request{Method: op.Method(), Path: r.URL.Path, Query: r.URL.RawQuery}
 		text, err := api.ReadText(r)
 		if err != nil {
 			return 0, nil, err
@@ -124,7 +114,7 @@ func (a fleetAPI) atOrigin(pattern string, local Call) Call {
 		case resp == nil:
 			r.Body = io.NopCloser(bytes.NewReader(text))
 			status, response, err = local(r)
-		case ranges, req.Method == http.MethodGet && strings.HasSuffix(pattern, "/encoder"):
+		case !returnsChannel:
 			var raw json.RawMessage
 			status, err = resp.Status, decode(ctx, resp, &raw)
 			response = raw

@@ -33,9 +33,9 @@ func FolderRoutes(f Folders) []Route {
 		return http.StatusOK, api.SidecarNotes{Notes: append([]string{}, notes...)}, err
 	}
 	return []Route{
-		{api.FoldersPath, map[string]Call{http.MethodGet: list}},
-		{api.TreePath, map[string]Call{http.MethodPost: readTree}},
-		{api.JobsPath + "/{film}/sidecars", map[string]Call{http.MethodPut: setSidecars}},
+		{"listFolders", list},
+		{"readTree", readTree},
+		{"setSidecars", setSidecars},
 	}
 }
 

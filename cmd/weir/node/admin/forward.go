@@ -2,14 +2,13 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"io"
 	"log/slog"
-	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 
 	"weir/internal/api"
@@ -17,43 +16,55 @@ import (
 	"weir/origin/fleet"
 )
 
-// A Forwarder has the right origin of a fleet serve the API about jobs, assets and recordings: the one that has the job,
-// or the channel.
+// A Forwarder has the right node of a fleet serve each operation, as its [api.Forwarding] says.
 type Forwarder struct {
 	Fleet *fleet.Fleet
-	// Sync returns when this origin's records have all that others wrote before.
+	// Sync returns when this origin's records have all that others wrote before. An encoder needs none.
 	Sync func(context.Context) error
-	// OriginOf returns the other origin that has the job of a VOD title; "": none that is alive has.
+	// OriginOf returns the other origin that has the job of a VOD title; "": none that is alive has. An encoder needs none.
 	OriginOf func(film string) string
 	Log      *slog.Logger
 }
 
-// Routes returns routes that pass requests on where they have to, and offers them to the other origins as a service.
-func (f Forwarder) Routes(s fleet.Service, routes []Route) []Route {
-	f.Fleet.Offer(s, forNodes(wrapped(routes, func(_ string, local Call) Call {
-		return func(r *http.Request) (int, any, error) {
-			r.ContentLength = -1 // the link does not state it
-			return local(r)
-		}
-	}), f.Log))
-	return wrapped(routes, func(route string, local Call) Call {
-		if route == http.MethodGet+" "+api.JobsPath {
-			return f.listJobs(s, local)
-		}
-		return f.forward(s, route, local)
-	})
-}
-
-// wrapped returns routes with the calls that wrap makes of theirs. route is a method and a path.
-func wrapped(routes []Route, wrap func(route string, call Call) Call) []Route {
-	out := slices.Clone(routes)
-	for i, route := range routes {
-		out[i].calls = maps.Clone(route.calls)
-		for method, call := range route.calls {
-			out[i].calls[method] = wrap(method+" "+route.path, call)
+// Routes takes all routes of a node, and offers to the other nodes those that they may forward. It returns routes that
+// forward requests where they have to, and those about the fleet's nodes.
+func (f Forwarder) Routes(routes []Route) []Route {
+	offered := map[fleet.Service][]Route{}
+	for _, route := range routes {
+		if s := serviceOf(route.op()); s != "" {
+			offered[s] = append(offered[s], route)
 		}
 	}
-	return out
+	for s, routes := range offered {
+		f.Fleet.Offer(s, forNodes(routes, f.Log))
+	}
+	a := fleetAPI{f.Fleet}
+	return append(wrapped(routes, func(op *api.Operation, local Call) Call {
+		switch op.Forward {
+		case api.Nowhere:
+			return local
+		case api.ToChannel, api.ToChannelUnstored:
+			return a.atOrigin(op, local)
+		case api.ToAllChannels:
+			return a.list(local)
+		case api.ToAllJobs:
+			return f.listJobs(serviceOf(op), local)
+		}
+		return f.forward(op, local)
+	}), a.routes()...)
+}
+
+// serviceOf returns the service at which nodes of all versions expect an operation; "": it is never forwarded.
+func serviceOf(op *api.Operation) fleet.Service {
+	switch op.Forward {
+	case api.ToChannel, api.ToChannelUnstored, api.ToAllChannels:
+		return fleet.API
+	case api.ToJob, api.ToAllJobs, api.ToChannelsAssets:
+		return fleet.VOD
+	case api.ToChannelsCatalog:
+		return fleet.Catalog
+	}
+	return ""
 }
 
 // catchUp lets a request see what the one before has changed at another origin.
@@ -63,15 +74,15 @@ func (f Forwarder) catchUp(ctx context.Context) {
 	_ = f.Sync(ctx) // the local copy serves without the database
 }
 
-func (f Forwarder) forward(s fleet.Service, route string, local Call) Call {
+func (f Forwarder) forward(op *api.Operation, local Call) Call {
 	return func(r *http.Request) (int, any, error) {
-		reads := strings.HasPrefix(route, http.MethodGet)
+		reads := op.Reads()
 		if err := f.Fleet.Writable(); err == nil {
 			f.catchUp(r.Context())
 		} else if !reads {
 			return 0, nil, err
 		}
-		node, body, err := f.destination(route, r)
+		node, body, err := f.destination(op, r)
 		if err != nil {
 			return 0, nil, err
 		} else if node == "" {
@@ -83,8 +94,7 @@ func (f Forwarder) forward(s fleet.Service, route string, local Call) Call {
 			ctx, cancel = context.WithTimeout(ctx, showWithin)
 			defer cancel()
 		}
-		method, _, _ := strings.Cut(route, " ")
-		resp, err := f.Fleet.Send(ctx, node, s, &web.Request{Method: method, Path: r.URL.Path, Query: r.URL.RawQuery, Body: body})
+		resp, err := f.Fleet.Send(ctx, node, serviceOf(op), &web.Request{Method: op.Method(), Path: r.URL.Path, Query: r.URL.RawQuery, Body: body})
 		if err != nil && reads {
 			return local(r) // the job's record says all but its progress
 		} else if err != nil {
@@ -97,28 +107,27 @@ func (f Forwarder) forward(s fleet.Service, route string, local Call) Call {
 }
 
 // destination returns the other origin that has to serve a request, and the request's body; "": this one has to.
-func (f Forwarder) destination(route string, r *http.Request) (node string, body io.Reader, _ error) {
-	switch route {
-	case http.MethodPost + " " + api.AssetsPath, http.MethodPost + " " + api.RecordingsPath, http.MethodPost + " " + api.JobsPath:
-		text, err := api.ReadText(r)
-		var about struct{ Film, Channel string }
-		_ = json.Unmarshal(text, &about) // the call says what is wrong
-		if r.Body, node = io.NopCloser(bytes.NewReader(text)), f.Fleet.OriginOf(about.Channel); r.URL.Path == api.JobsPath {
-			node = f.OriginOf(about.Film)
+func (f Forwarder) destination(op *api.Operation, r *http.Request) (node string, body io.Reader, _ error) {
+	film := cmp.Or(r.PathValue("film"), r.PathValue("name"))
+	switch {
+	case op.Forward == api.AfterSync:
+		return "", nil, nil
+	case op.Forward == api.ToJob && r.PathValue("name") != "" && !isFile(r): // the link would lose what is wrong with it
+		return "", nil, nil
+	case op.Forward == api.ToJob && film != "":
+		if op.Body != nil {
+			body = uploadOf(r)
 		}
-		return node, bytes.NewReader(text), err
-	case http.MethodPut + " " + api.AssetsPath + "/{name}":
-		if isFile(r) {
-			return f.OriginOf(r.PathValue("name")), uploadOf(r), nil
-		}
-	case http.MethodPut + " " + api.SchedulesPath + "/{channel}": // only its origin knows whether a publisher has the name
-		text, err := api.ReadText(r)
-		r.Body = io.NopCloser(bytes.NewReader(text))
-		return f.Fleet.OriginOf(r.PathValue("channel")), bytes.NewReader(text), err
-	case http.MethodPut + " " + api.JobsPath + "/{film}/source", http.MethodPut + " " + api.JobsPath + "/{film}/sidecars":
-		body = uploadOf(r)
+		return f.OriginOf(film), body, nil
 	}
-	return f.OriginOf(r.PathValue("film")), body, nil
+	text, err := api.ReadText(r)
+	r.Body = io.NopCloser(bytes.NewReader(text))
+	var about struct{ Film, Channel string }
+	_ = json.Unmarshal(text, &about) // the call says what is wrong
+	if op.Forward == api.ToJob {
+		return f.OriginOf(about.Film), bytes.NewReader(text), err
+	}
+	return f.Fleet.OriginOf(cmp.Or(r.PathValue("channel"), about.Channel)), bytes.NewReader(text), err
 }
 
 // listJobs returns a call that lists all jobs, those that have not ended as their origins see them.

@@ -34,9 +34,10 @@ func (a Access) tokens() []Token {
 
 // A guard decides who may do what on the admin listener.
 type guard struct {
-	access  func() Access
-	metrics *metrics // nil: nothing is counted
-	closed  bool     // as in Options
+	access     func() Access
+	metrics    *metrics    // nil: nothing is counted
+	closed     bool        // as in Options
+	restricted func() bool // as in Page
 }
 
 // checkHost refuses requests for host names that are not this listener's. A web page in a browser on
@@ -152,42 +153,44 @@ func (g *guard) mayChange(r *http.Request) *refusal {
 	return &refuseReadOnly
 }
 
-// mayCall decides on a request to the API.
-func (g *guard) mayCall(r *http.Request) *refusal {
-	switch {
-	case r.Pattern == api.LoginPath: // it checks its code or token itself
-		return nil
-	case r.Pattern == api.LoginCodesPath, r.Pattern == api.NodePath && r.Header.Get("Authorization") != "":
-		return g.needToken(r)
-	case isChange(r):
-		return g.mayChange(r)
+// mayWatch requires an admin token where viewers need a permission, also of clients on this machine.
+func (g *guard) mayWatch(r *http.Request) *refusal {
+	if g.restricted() && g.caller(r).token == nil {
+		return &refusal{http.StatusUnauthorized, "viewers of this node need a permission, so watching here needs the token of admin.token_file"}
 	}
 	return g.mayRead(r)
 }
 
-func isChange(r *http.Request) bool { return r.Method != http.MethodGet && r.Method != http.MethodHead }
-
-// reading guards a handler that shows something.
-func (g *guard) reading(h http.Handler) http.Handler { return guarded(g.mayRead, h) }
-
-// changing guards a handler that changes something.
-func (g *guard) changing(h http.Handler) http.Handler { return guarded(g.mayChange, h) }
-
-func guarded(may func(*http.Request) *refusal, h http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if refused := may(r); refused != nil {
-			if refused.status == http.StatusUnauthorized {
-				w.Header().Set("WWW-Authenticate", challenge)
-			}
-			http.Error(w, refused.text, refused.status)
-			return
-		}
-		h.ServeHTTP(w, r)
-	})
+// mayCall decides on a request for an operation.
+func (g *guard) mayCall(op *api.Operation, r *http.Request) *refusal {
+	switch op.Allow {
+	case api.Anyone, api.Clients: // the signer knows its clients, and an admin token counts for nothing there
+		return nil
+	case api.Monitors:
+		return g.mayMonitor(r)
+	case api.Local:
+		return g.mayRead(r)
+	case api.Watchers:
+		return g.mayWatch(r)
+	case api.TokenHolders:
+		return g.needToken(r)
+	case api.Operators:
+		return g.mayChange(r)
+	}
+	panic("BUG: operation " + op.ID + " has an unknown kind of caller")
 }
 
-// hasToken reports whether a request shows a token, which may be read-only.
-func (g *guard) hasToken(r *http.Request) bool { return g.caller(r).token != nil }
+// refuse responds to a request that is not allowed.
+func (g *guard) refuse(w http.ResponseWriter, op *api.Operation, refused *refusal) {
+	if failsInJSON(op) {
+		writeError(w, g.asError(refused.status, refused.reason(), refused.text))
+		return
+	}
+	if refused.status == http.StatusUnauthorized {
+		w.Header().Set("WWW-Authenticate", challenge)
+	}
+	http.Error(w, refused.text, refused.status)
+}
 
 // asError counts a refusal, and returns it as an error of the API.
 func (g *guard) asError(status int, reason, text string) error {

@@ -10,7 +10,7 @@ import (
 // channels every few seconds, also on a phone.
 const minGzip = 32 << 10
 
-// A gzipWriter compresses a large answer. Its body must come in one Write, as from writeJSON.
+// A gzipWriter compresses a large answer. Its body must come in one Write, as a document does.
 type gzipWriter struct {
 	http.ResponseWriter
 	status int

@@ -9,7 +9,7 @@ import (
 
 // ImportRoute returns the API by which an origin takes the channels of an IPTV list.
 func ImportRoute(take func(context.Context, *api.ImportRequest) (api.Import, error)) Route {
-	return Route{api.ImportPath, map[string]Call{http.MethodPost: func(r *http.Request) (int, any, error) {
+	return Route{"importChannels", func(r *http.Request) (int, any, error) {
 		var list api.ImportRequest
 		text, err := readUpTo(r, api.MaxImport)
 		if err != nil {
@@ -20,5 +20,5 @@ func ImportRoute(take func(context.Context, *api.ImportRequest) (api.Import, err
 		}
 		result, err := take(r.Context(), &list)
 		return http.StatusOK, result, err
-	}}}
+	}}
 }

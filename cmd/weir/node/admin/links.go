@@ -89,8 +89,9 @@ type linkAPI struct {
 
 func (a linkAPI) routes() []Route {
 	return []Route{
-		{api.LinksPath, map[string]Call{http.MethodGet: a.list, http.MethodPost: a.make}},
-		{api.LinksPath + "/{id}", map[string]Call{http.MethodDelete: a.revoke}},
+		{"listLinks", a.list},
+		{"makeLink", a.make},
+		{"revokeLink", a.revoke},
 	}
 }
 

@@ -69,16 +69,15 @@ type loginCode struct {
 }
 
 func (l *logins) routes() []Route {
-	return []Route{
-		{api.LoginCodesPath, map[string]Call{http.MethodPost: func(r *http.Request) (int, any, error) {
-			t, err := l.lastingToken(r)
-			if err != nil {
-				return 0, nil, err
-			}
-			return http.StatusCreated, l.newCode(t), nil
-		}}},
-		{api.LoginPath, map[string]Call{http.MethodPost: l.login}},
+	return []Route{{"makeLoginCode", l.makeCode}, {"logIn", l.login}}
+}
+
+func (l *logins) makeCode(r *http.Request) (int, any, error) {
+	t, err := l.lastingToken(r)
+	if err != nil {
+		return 0, nil, err
 	}
+	return http.StatusCreated, l.newCode(t), nil
 }
 
 // lastingToken returns the token that a request shows. A login does not count, or it would never have to end.

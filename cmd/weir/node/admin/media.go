@@ -21,16 +21,7 @@ const (
 // media serves /live/ and /vod/ of a node below /page/, for the thumbnails and the preview of the operator's page.
 type media struct {
 	page  Page
-	guard *guard
 	slots chan struct{} // holds one for each request under way
-}
-
-// mayWatch requires the admin token where viewers need a permission, also of clients on this machine.
-func (m *media) mayWatch(r *http.Request) *refusal {
-	if m.page.Restricted() && !m.guard.hasToken(r) {
-		return &refusal{http.StatusUnauthorized, "viewers of this node need a permission, so watching here needs the token of admin.token_file"}
-	}
-	return m.guard.mayRead(r)
 }
 
 func (m *media) ServeHTTP(w http.ResponseWriter, r *http.Request) {

@@ -23,8 +23,8 @@ const (
 // MemberRoutes returns the API that drains any member of a cluster. self is the name of this edge,
 // and peer returns another by its name, or nil.
 func MemberRoutes(s ClusterService, self string, peer func(name string) web.Handler) []Route {
-	route := func(verb string) Route {
-		return Route{api.ClusterPath + "/members/{member}/" + verb, map[string]Call{http.MethodPost: func(r *http.Request) (int, any, error) {
+	call := func(verb string) Call {
+		return func(r *http.Request) (int, any, error) {
 			name := r.PathValue("member")
 			if name == self {
 				d, err := s.SetDrained(verb == "drain")
@@ -39,9 +39,9 @@ func MemberRoutes(s ClusterService, self string, peer func(name string) web.Hand
 				return 0, nil, api.Errorf(http.StatusBadGateway, "member", "%s edge %s: %v (an older weir does it only at its own admin listener)", verb, name, err)
 			}
 			return http.StatusOK, d, nil
-		}}}
+		}
 	}
-	return []Route{route("drain"), route("undrain")}
+	return []Route{{"drainMember", call("drain")}, {"undrainMember", call("undrain")}}
 }
 
 func askToDrain(ctx context.Context, peer web.Handler, verb string) (d api.Drained, err error) {

@@ -3,12 +3,15 @@ package admin
 import (
 	"cmp"
 	"errors"
+	"log"
 	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"weir/internal/api"
 )
@@ -33,7 +36,49 @@ func (a *Server) parts(r *http.Request) []*Options {
 	return []*Options{&a.o, a.o.Origin}
 }
 
+// nodeRoutes returns the API that every node has.
+func (a *Server) nodeRoutes() []Route {
+	metrics := promhttp.HandlerFor(a.o.Metrics, promhttp.HandlerOpts{ErrorLog: log.New(debugWriter{a.log}, "", 0)})
+	return []Route{
+		{"getOpenAPI", openAPI},
+		{"getNode", a.describe},
+		{"listMachines", a.listMachines},
+		{"listChanges", a.listChanges},
+		{"getHealthy", healthy},
+		{"getReady", a.ready},
+		{"getMetrics", byHandler(metrics)},
+		{"reload", a.reload},
+	}
+}
+
+func openAPI(*http.Request) (int, any, error) {
+	return http.StatusOK, document{"application/json", "no-cache", []byte(api.OpenAPI)}, nil
+}
+
+func healthy(*http.Request) (int, any, error) { return http.StatusOK, plainText("healthy\n"), nil }
+
+func (a *Server) ready(*http.Request) (int, any, error) {
+	s := a.o.Status()
+	if len(s.Reasons) > 0 {
+		return http.StatusServiceUnavailable, s, nil
+	}
+	return http.StatusOK, s, nil
+}
+
+func (a *Server) reload(*http.Request) (int, any, error) {
+	done, err := a.o.Reload()
+	if err != nil {
+		return 0, nil, loggedError{api.BadRequest("nothing changed:\n%w", err)}
+	}
+	return http.StatusOK, done, nil
+}
+
 func (a *Server) describe(r *http.Request) (int, any, error) {
+	if r.Header.Get("Authorization") != "" { // the client wants to know whose token it has
+		if refused := a.guard.needToken(r); refused != nil {
+			return 0, nil, a.guard.asError(refused.status, refused.reason(), refused.text)
+		}
+	}
 	n := api.Node{Name: a.o.Page.Name, Version: a.o.Page.Version, Status: a.o.Status(), Parts: []string{}, Caller: a.guard.caller(r).Caller,
 		Login: len(a.guard.access().tokens()) > 0, LinksError: "only edges make links: open the page of an edge that has this node in its admin.origins"}
 	for _, o := range a.parts(r) {
@@ -41,7 +86,7 @@ func (a *Server) describe(r *http.Request) (int, any, error) {
 			p.Describe(&n, cmp.Or(hostOf(n.URLs.Viewers), hostOf("//"+r.Host)))
 			n.Parts = append(n.Parts, p.Name)
 		}
-		n.Fleet = n.Fleet || slices.ContainsFunc(o.API, func(route Route) bool { return route.path == api.FleetPath })
+		n.Fleet = n.Fleet || slices.ContainsFunc(o.API, func(route Route) bool { return route.id == "getFleet" })
 	}
 	if a.passesOn(r) {
 		a.describeOrigin(r, &n)

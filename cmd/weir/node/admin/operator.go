@@ -43,33 +43,37 @@ type Page struct {
 	files fs.FS // nil: those of package pages
 }
 
-// handlePage serves the operator's page at /, and what it loads below /page/. Its files hold no data
-// and need no token, so that the page can ask for one.
-func handlePage(mux *http.ServeMux, o *Options, g *guard) {
-	index, files := serveIndex(o), pageFiles(o.Page.files)
-	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
+// pageRoutes returns the operator's page, and what it loads below /page/.
+func (a *Server) pageRoutes() []Route {
+	p := a.o.Page
+	files := pageFiles(p.files)
+	root := func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Vary", "Accept")
 		switch page := files["index.html"]; {
 		case !prefersHTML(r):
-			index(w, r)
+			a.paths().write(w, http.StatusOK)
 		case page == nil:
 			http.Error(w, noPage, http.StatusNotImplemented)
 		default:
-			if o.Page.Licensers != nil {
-				sites := strings.Join(append([]string{"connect-src 'self'"}, o.Page.Licensers()...), " ")
+			if p.Licensers != nil {
+				sites := strings.Join(append([]string{"connect-src 'self'"}, p.Licensers()...), " ")
 				w.Header().Set("Content-Security-Policy", strings.Replace(pagePolicy, "connect-src 'self'", sites, 1))
 			}
 			page().ServeHTTP(w, r)
 		}
-	})
-	for name, file := range files {
-		mux.HandleFunc("GET /page/"+name, func(w http.ResponseWriter, r *http.Request) { file().ServeHTTP(w, r) })
 	}
-	if o.Page.Media != nil {
-		media := &media{page: o.Page, guard: g, slots: make(chan struct{}, maxMediaRequests)}
-		mux.Handle("GET /page/live/", guarded(media.mayWatch, media))
-		mux.Handle("GET /page/vod/", guarded(media.mayWatch, media))
+	file := func(r *http.Request) (int, any, error) {
+		if file := files[r.PathValue("file")]; file != nil {
+			return http.StatusOK, file(), nil
+		}
+		return http.StatusNotFound, http.NotFoundHandler(), nil
 	}
+	routes := []Route{{"page", byHandler(http.HandlerFunc(root))}, {"page/file", file}}
+	if p.Media != nil {
+		preview := byHandler(&media{page: p, slots: make(chan struct{}, maxMediaRequests)})
+		routes = append(routes, Route{"page/live", preview}, Route{"page/vod", preview})
+	}
+	return routes
 }
 
 // pageFiles returns the handlers of the page's files by their names. Each is made at its first request,

@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/api"
 	"weir/internal/web"
 )
 
@@ -163,13 +164,13 @@ func TestThePagesMediaRequestsAreBounded(t *testing.T) {
 
 // A phone gets a long list compressed; a client that does not ask for that gets what it always got.
 func TestLargeAnswersAreCompressed(t *testing.T) {
-	text := func(path string, n int) Route {
-		return Route{path, map[string]Call{"GET": func(*http.Request) (int, any, error) { return 202, strings.Repeat("a", n), nil }}}
+	text := func(id string, n int) Route {
+		return Route{id, func(*http.Request) (int, any, error) { return 202, strings.Repeat("a", n), nil }}
 	}
-	h := listenerWith(Page{}, text("/api/large", minGzip), text("/api/small", 3))
-	answers(t, send(h, "GET", "/api/small", "Accept-Encoding: gzip"), 202, `"aaa"`)
-	answers(t, send(h, "GET", "/api/large", "Accept-Encoding: gzip;q=0"), 202, `"aaa`)
-	w := send(h, "GET", "/api/large", "Accept-Encoding: br, gzip")
+	h := listenerWith(Page{}, text("listVOD", minGzip), text("listJobs", 3))
+	answers(t, send(h, "GET", api.JobsPath, "Accept-Encoding: gzip"), 202, `"aaa"`)
+	answers(t, send(h, "GET", api.AssetsPath, "Accept-Encoding: gzip;q=0"), 202, `"aaa`)
+	w := send(h, "GET", api.AssetsPath, "Accept-Encoding: br, gzip")
 	z, err := gzip.NewReader(w.Body)
 	if err != nil {
 		t.Fatal(err)

@@ -56,12 +56,10 @@ type originList struct {
 
 // routes returns the API about the channels of all origins.
 func (a *originsAPI) routes() []Route {
-	change := func(verb string) Route {
-		return Route{OriginsPath + "/channels/{channel}/" + verb, map[string]Call{http.MethodPost: a.change(verb)}}
-	}
 	return []Route{
-		{OriginsPath, map[string]Call{http.MethodGet: func(*http.Request) (int, any, error) { return http.StatusOK, a.current(), nil }}},
-		change("end"), change("resume"),
+		{"listOrigins", func(*http.Request) (int, any, error) { return http.StatusOK, a.current(), nil }},
+		{"endChannelOnOrigins", a.change("end")},
+		{"resumeChannelOnOrigins", a.change("resume")},
 	}
 }
 

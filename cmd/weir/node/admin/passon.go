@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"path"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -27,11 +26,18 @@ func (a *Server) passesOn(r *http.Request) bool {
 	return a.origins != nil && a.o.Origin == nil && len(a.origins.config().URLs) > 0 && !isPassedOn(r)
 }
 
-// passOnOr returns a handler that passes requests on to an origin, or to otherwise where there is none.
+// passOnOr returns a handler that passes the operations of origins on to one, or gives requests to otherwise where there is none.
 func (a *Server) passOnOr(otherwise http.Handler) http.HandlerFunc {
+	var routes []Route
+	for _, op := range api.Operations() {
+		if op.On&api.OnOrigin != 0 && op.On&api.OnEdge == 0 {
+			routes = append(routes, Route{op.ID, a.passOn})
+		}
+	}
+	ofOrigins := apiHandler(routes, a.guard, a.log)
 	return func(w http.ResponseWriter, r *http.Request) {
-		if a.passesOn(r) && path.Clean(r.URL.Path) == r.URL.Path && !strings.HasPrefix(r.URL.Path, OriginsPath+"/") {
-			serveAPI(w, r, a.passOn, a.guard, a.log)
+		if a.passesOn(r) && path.Clean(r.URL.Path) == r.URL.Path {
+			ofOrigins.ServeHTTP(w, r)
 		} else {
 			otherwise.ServeHTTP(w, r)
 		}
@@ -43,14 +49,14 @@ func (a *Server) passOn(r *http.Request) (int, any, error) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	by := a.guard.caller(r)
-	f := api.Forwarded{Method: r.Method, Target: r.URL.RequestURI(), Header: by.header()}
-	limit := passedIdleTimeout
-	if !isChange(r) {
-		f.Method, limit = http.MethodGet, passedReadTimeout
+	f := api.Forwarded{Method: methodOf(r), Target: r.URL.RequestURI(), Header: by.header()}
+	changes, limit := f.Method != http.MethodGet, passedReadTimeout
+	if changes {
+		limit = passedIdleTimeout
 	}
 	idle := time.AfterFunc(limit, func() { cancel(errors.New("no response within " + limit.String())) })
 	defer idle.Stop()
-	if isChange(r) && r.ContentLength != 0 {
+	if changes && r.ContentLength != 0 {
 		body := &passedBody{source: uploadOf(r), idle: idle}
 		defer body.ended.Store(true)
 		f.Body, f.Size, f.Header["Content-Type"] = body, r.ContentLength, r.Header["Content-Type"]
@@ -62,7 +68,7 @@ func (a *Server) passOn(r *http.Request) (int, any, error) {
 	if err == nil {
 		status, err = o.send(ctx, origin, f, &response)
 	}
-	if isChange(r) && web.ReasonOf(err) == reasonOrigins {
+	if changes && web.ReasonOf(err) == reasonOrigins {
 		a.note(&a.o.Part, by, "Pass a change on to an origin", r.Method+" "+r.URL.Path, 0, err)
 	}
 	return status, response, err

@@ -56,7 +56,7 @@ func TestAnEdgePassesTheOriginsAPIOn(t *testing.T) {
 	for _, origins.Token = range []string{"wrong-token-0123456789", reader.Secret} {
 		answers(t, send(edge, "POST", stopNews, asAdmin), 502, "admin.origin_token_file")
 	}
-	stop, lost := actions()["POST "+api.ChannelsPath+"/{channel}/stop"], "eve 127.0.0.1 Pass a change on to an origin: POST "+stopNews+" 502 origins"
+	stop, lost := api.Lookup("stopChannel").Summary, "eve 127.0.0.1 Pass a change on to an origin: POST "+stopNews+" 502 origins"
 	want := []string{lost, lost, "ann 127.0.0.1 " + stop + ": news 200", "eve admin 127.0.0.1 " + stop + ": nwes 404 no_such_channel", "eve admin 127.0.0.1 " + stop + ": news 200"}
 	for query, want := range map[string][]string{"": want, "?offset=1&limit=3": want[1:4]} {
 		if got := changesOf(t, edge, query); !slices.Equal(got, want) {
@@ -113,12 +113,12 @@ func TestAChangeIsSentToOneOriginOnce(t *testing.T) {
 func TestAnUploadIsStreamedThroughAnEdge(t *testing.T) {
 	const piece = 1 << 20
 	began, o := make(chan struct{}), anOrigin(new(Access))
-	o.API = []Route{{api.JobsPath + "/{film}/source", map[string]Call{"PUT": func(r *http.Request) (int, any, error) {
+	o.API = []Route{{"uploadSource", func(r *http.Request) (int, any, error) {
 		first, _ := io.CopyN(io.Discard, uploadOf(r), piece/2)
 		close(began)
 		rest, err := io.Copy(io.Discard, uploadOf(r))
 		return 200, []any{first + rest, r.ContentLength, r.URL.RawQuery}, err
-	}}}}
+	}}}
 	h := edgeOf(serveHTTP(t, listener(o).http.Handler).URL)
 	body, sender := io.Pipe()
 	go func() {
@@ -148,11 +148,11 @@ func TestAnUploadIsStreamedThroughAnEdge(t *testing.T) {
 // A script behind an edge learns when to try again, as it does from the origin.
 func TestAnOriginsRetryAfterIsPassedOn(t *testing.T) {
 	o := anOrigin(new(Access))
-	o.API = []Route{{api.JobsPath, map[string]Call{"POST": func(*http.Request) (int, any, error) {
+	o.API = []Route{{"startJob", func(*http.Request) (int, any, error) {
 		e := api.Errorf(http.StatusServiceUnavailable, "storage", "not yet")
 		e.RetryAfter = 7 * time.Second
 		return 0, nil, e
-	}}}}
+	}}}
 	w := send(edgeOf(serveHTTP(t, listener(o).http.Handler).URL), "POST", api.JobsPath, asAdmin)
 	if answers(t, w, 503, "not yet"); w.Header().Get("Retry-After") != "7" {
 		t.Errorf("the response has %v", w.Header())
@@ -163,7 +163,7 @@ func TestAnOriginsRetryAfterIsPassedOn(t *testing.T) {
 func TestAnEdgeReadsTheStatusOfAClosedOrigin(t *testing.T) {
 	o := anOrigin(new(Access))
 	o.Closed, o.Status = true, func() Status { return Status{State: "starting", Reasons: []string{"news is catching up"}} }
-	o.API = []Route{{api.ChannelsPath, map[string]Call{"GET": func(*http.Request) (int, any, error) { return 200, api.Channels{}, nil }}}}
+	o.API = []Route{{"listChannels", func(*http.Request) (int, any, error) { return 200, api.Channels{}, nil }}}
 	origin := listener(o).http.Handler
 	if w := send(origin, "GET", "/-/ready", fromAfar); w.Code != 503 || strings.Contains(w.Body.String(), "news") {
 		t.Errorf("a stranger reads %d %s", w.Code, w.Body)

@@ -45,7 +45,8 @@ func PublisherRoutes(p Publishers) []Route {
 		return http.StatusOK, was, err
 	}
 	return []Route{
-		{api.PublishersPath, map[string]Call{http.MethodGet: list, http.MethodPost: add}},
-		{api.PublishersPath + "/{name}", map[string]Call{http.MethodDelete: withdraw}},
+		{"listPublishers", list},
+		{"addPublisher", add},
+		{"withdrawPublisher", withdraw},
 	}
 }

@@ -21,14 +21,9 @@ type PurgeService interface {
 // PurgeRoutes returns the API about purges.
 func PurgeRoutes(s PurgeService) []Route {
 	return []Route{
-		{api.PurgePath, map[string]Call{
-			http.MethodGet:  func(*http.Request) (int, any, error) { return http.StatusOK, api.Purges{Purges: s.Purges()}, nil },
-			http.MethodPost: func(r *http.Request) (int, any, error) { return makePurge(s, r) },
-		}},
-		{api.PurgePath + "/{id}", map[string]Call{http.MethodGet: func(r *http.Request) (int, any, error) {
-			p, err := s.Find(r.PathValue("id"))
-			return http.StatusOK, p, err
-		}}},
+		{"purge", func(r *http.Request) (int, any, error) { return makePurge(s, r) }},
+		{"listPurges", func(*http.Request) (int, any, error) { return http.StatusOK, api.Purges{Purges: s.Purges()}, nil }},
+		{"getPurge", func(r *http.Request) (int, any, error) { return okWith(s.Find(r.PathValue("id"))) }},
 	}
 }
 

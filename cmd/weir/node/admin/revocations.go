@@ -25,7 +25,10 @@ type RevocationService interface {
 type revocationAPI struct{ linkAPI }
 
 func (a revocationAPI) routes() []Route {
-	return []Route{{api.RevocationsPath, map[string]Call{http.MethodGet: a.list, http.MethodPost: a.revoke}}}
+	return []Route{
+		{"listRevocations", a.list},
+		{"revoke", a.revoke},
+	}
 }
 
 func (a revocationAPI) list(r *http.Request) (int, any, error) {

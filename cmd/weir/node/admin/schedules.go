@@ -35,8 +35,10 @@ type scheduleAPI struct {
 func ScheduleRoutes(p *playout.Playout, s Schedules, c *catalog.Catalog) []Route {
 	a := scheduleAPI{p, s, c}
 	return []Route{
-		{api.SchedulesPath, map[string]Call{http.MethodGet: a.list}},
-		{api.SchedulesPath + "/{channel}", map[string]Call{http.MethodGet: a.show, http.MethodPut: a.set, http.MethodDelete: a.remove}},
+		{"listSchedules", a.list},
+		{"getSchedule", a.show},
+		{"setSchedule", a.set},
+		{"removeSchedule", a.remove},
 	}
 }
 
@@ -130,28 +132,27 @@ func (a scheduleAPI) remove(r *http.Request) (int, any, error) {
 // WithSchedules returns the routes of [ChannelRoutes] with the scheduled channels among the others. They can show and
 // remove those; [ScheduleRoutes] changes them.
 func WithSchedules(routes []Route, p *playout.Playout, s Schedules) []Route {
-	one := api.ChannelsPath + "/{channel}"
-	return wrapped(routes, func(route string, call Call) Call {
+	return wrapped(routes, func(op *api.Operation, call Call) Call {
 		return func(r *http.Request) (int, any, error) {
 			name := r.PathValue("channel")
 			c, scheduled := scheduledChannel(p, name)
 			switch {
-			case route == "GET "+api.ChannelsPath:
+			case op.ID == "listChannels":
 				return listWithSchedules(r, call, p)
 			case !scheduled:
 				return call(r)
-			case route == "GET "+one:
+			case op.ID == "getChannel":
 				return http.StatusOK, c, nil
-			case route == "GET "+one+"/dateranges":
+			case op.ID == "listDateRanges":
 				return http.StatusOK, api.DateRanges{DateRanges: []api.DateRange{}}, nil
-			case strings.HasPrefix(route, http.MethodDelete): // an encoder's channel may have had the name before
+			case op.Method() == http.MethodDelete: // an encoder's channel may have had the name before
 				if status, answer, err := call(r); err == nil {
 					return status, answer, nil
 				}
 			}
 			if x, _ := s.Get(name); x.Source != api.SourceAPI {
 				return 0, nil, api.Errorf(http.StatusConflict, "scheduled", "channel %s: it is made of stored programmes: change channels.%[1]s.schedule in the config file, and reload", name)
-			} else if route != "DELETE "+one {
+			} else if op.ID != "removeChannel" {
 				return 0, nil, api.About("channel", api.Errorf(http.StatusConflict, "scheduled", "channel %s: it is made of stored programmes: change its schedule, or take another name", name))
 			}
 			return http.StatusOK, api.Channel{Name: name, State: api.Removed, Renditions: []api.Rendition{}}, s.Remove(r.Context(), name, "")

@@ -16,8 +16,6 @@ type SessionService interface {
 
 // SessionRoutes returns the API about viewers' sessions.
 func SessionRoutes(s SessionService) []Route {
-	return []Route{{api.SessionsPath, map[string]Call{http.MethodGet: func(r *http.Request) (int, any, error) {
-		out, err := s.Sessions(r.Context(), r.URL.Query())
-		return http.StatusOK, out, err
-	}}}}
+	list := func(r *http.Request) (int, any, error) { return okWith(s.Sessions(r.Context(), r.URL.Query())) }
+	return []Route{{"listSessions", list}}
 }

@@ -22,10 +22,10 @@ type storeAPI struct {
 func StoreRoutes(store records.Store, adopt func(context.Context) (adopted bool, err error)) []Route {
 	a := storeAPI{store, adopt}
 	return []Route{
-		{api.AdoptPath, map[string]Call{http.MethodPost: a.adoptStore}},
-		{api.ConflictsPath, map[string]Call{http.MethodGet: a.list}},
-		{api.ConflictsPath + "/{id}", map[string]Call{http.MethodDelete: a.settle(false)}},
-		{api.ConflictsPath + "/{id}/restore", map[string]Call{http.MethodPost: a.settle(true)}},
+		{"adoptStore", a.adoptStore},
+		{"listConflicts", a.list},
+		{"discardConflict", a.settle(false)},
+		{"restoreConflict", a.settle(true)},
 	}
 }
 

@@ -24,28 +24,19 @@ type subscriberAPI struct{ *subscribers.Registry }
 func SubscriberRoutes(registry *subscribers.Registry) []Route {
 	a := subscriberAPI{registry}
 	return []Route{
-		{api.SubscribersPath, map[string]Call{http.MethodGet: a.list}},
-		{api.SubscribersPath + "/{name}", map[string]Call{http.MethodPut: a.set, http.MethodPatch: a.set,
-			http.MethodGet: func(r *http.Request) (int, any, error) { return okWith(a.Get(r.Context(), r.PathValue("name"))) },
-			http.MethodDelete: func(r *http.Request) (int, any, error) {
-				return okWith(a.Remove(r.Context(), r.PathValue("name"), r.URL.Query().Get("version")))
-			}}},
-		{api.SubscribersPath + "/{name}/password", map[string]Call{
-			http.MethodPost: func(r *http.Request) (int, any, error) {
-				return okWith(a.NewPassword(r.Context(), r.PathValue("name")))
-			}}},
-		{api.SubscribersImportPath, map[string]Call{http.MethodPost: a.importCSV}},
-		{api.SubscribersExportPath, map[string]Call{
-			http.MethodGet: func(r *http.Request) (int, any, error) {
-				return okWith(a.Export(r.Context(), r.URL.Query().Get("after")))
-			}}},
-		{api.PackagesPath, map[string]Call{http.MethodGet: a.listPackages}},
-		{api.PackageChoicesPath, map[string]Call{http.MethodGet: a.listChoices}},
-		{api.PackagesPath + "/{name}", map[string]Call{http.MethodPut: a.setPackage,
-			http.MethodGet: func(r *http.Request) (int, any, error) { return okWith(a.Package(r.Context(), r.PathValue("name"))) },
-			http.MethodDelete: func(r *http.Request) (int, any, error) {
-				return okWith(a.RemovePackage(r.Context(), r.PathValue("name"), r.URL.Query().Get("version")))
-			}}},
+		{"listSubscribers", a.list},
+		{"getSubscriber", a.get},
+		{"setSubscriber", a.set},
+		{"changeSubscriber", a.set},
+		{"removeSubscriber", a.remove},
+		{"newPassword", a.newPassword},
+		{"importSubscribers", a.importCSV},
+		{"exportSubscribers", a.export},
+		{"listPackages", a.listPackages},
+		{"listPackageChoices", a.listChoices},
+		{"getPackage", a.getPackage},
+		{"setPackage", a.setPackage},
+		{"removePackage", a.removePackage},
 	}
 }
 
@@ -89,6 +80,10 @@ func onlyParameters(r *http.Request, names ...string) error {
 	return nil
 }
 
+func (a subscriberAPI) get(r *http.Request) (int, any, error) {
+	return okWith(a.Get(r.Context(), r.PathValue("name")))
+}
+
 func (a subscriberAPI) set(r *http.Request) (int, any, error) {
 	text, err := api.ReadText(r)
 	var req api.SubscriberRequest
@@ -103,6 +98,18 @@ func (a subscriberAPI) set(r *http.Request) (int, any, error) {
 		req.Expires = new("")
 	}
 	return createdOrOK(a.Set(r.Context(), r.PathValue("name"), req, r.Method == http.MethodPut))
+}
+
+func (a subscriberAPI) remove(r *http.Request) (int, any, error) {
+	return okWith(a.Remove(r.Context(), r.PathValue("name"), r.URL.Query().Get("version")))
+}
+
+func (a subscriberAPI) newPassword(r *http.Request) (int, any, error) {
+	return okWith(a.NewPassword(r.Context(), r.PathValue("name")))
+}
+
+func (a subscriberAPI) export(r *http.Request) (int, any, error) {
+	return okWith(a.Export(r.Context(), r.URL.Query().Get("after")))
 }
 
 func (a subscriberAPI) importCSV(r *http.Request) (int, any, error) {
@@ -138,6 +145,14 @@ func (a subscriberAPI) listChoices(r *http.Request) (int, any, error) {
 	p, err := pagingOf(r)
 	page, total := pageOf(p, a.Choices(), func(c api.PackageChoice) string { return strings.ToLower(c.Name + " " + c.Title) })
 	return okWith(api.PackageChoices{Choices: append([]api.PackageChoice{}, page...), Total: total}, err)
+}
+
+func (a subscriberAPI) getPackage(r *http.Request) (int, any, error) {
+	return okWith(a.Package(r.Context(), r.PathValue("name")))
+}
+
+func (a subscriberAPI) removePackage(r *http.Request) (int, any, error) {
+	return okWith(a.RemovePackage(r.Context(), r.PathValue("name"), r.URL.Query().Get("version")))
 }
 
 func (a subscriberAPI) setPackage(r *http.Request) (int, any, error) {

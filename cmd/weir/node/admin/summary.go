@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"net/http"
 	"slices"
@@ -52,20 +51,15 @@ func WithOutputs(routes []Route, of func(channel string) []api.Output) []Route {
 
 // withResponses returns routes whose responses pass through change, unless they are errors.
 func withResponses(routes []Route, change func(r *http.Request, response any) (any, error)) []Route {
-	out := slices.Clone(routes)
-	for i, route := range routes {
-		out[i].calls = maps.Clone(route.calls)
-		for method, call := range route.calls {
-			out[i].calls[method] = func(r *http.Request) (int, any, error) {
-				status, response, err := call(r)
-				if err == nil {
-					response, err = change(r, response)
-				}
-				return status, response, err
+	return wrapped(routes, func(_ *api.Operation, call Call) Call {
+		return func(r *http.Request) (int, any, error) {
+			status, response, err := call(r)
+			if err == nil {
+				response, err = change(r, response)
 			}
+			return status, response, err
 		}
-	}
-	return out
+	})
 }
 
 func summarize(c api.Channel, l catalog.Listing, now time.Time) api.Channel {

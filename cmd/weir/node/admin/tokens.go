@@ -12,33 +12,12 @@ type TokenSigner interface {
 	KeySet() ([]byte, error)                 // what others verify these tokens by
 }
 
-// serveTokens signs tokens. The signer authenticates the client: the admin token counts for nothing
-// here.
-func serveTokens(s TokenSigner) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodPost {
-			methodNotAllowed(w, r, []string{http.MethodPost})
-			return
-		}
-		r.Body = http.MaxBytesReader(w, r.Body, api.MaxBody)
-		t, err := s.Sign(r)
-		if err != nil {
-			writeError(w, err)
-			return
-		}
-		writeJSON(w, http.StatusOK, t)
-	}
-}
-
-func serveKeySet(s TokenSigner) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) {
+// tokenRoutes returns the API that signs tokens. The signer authenticates the client.
+func tokenRoutes(s TokenSigner) []Route {
+	sign := func(r *http.Request) (int, any, error) { return okWith(s.Sign(r)) }
+	keySet := func(*http.Request) (int, any, error) {
 		text, err := s.KeySet()
-		if err != nil {
-			writeError(w, err)
-			return
-		}
-		w.Header().Set("Content-Type", "application/jwk-set+json")
-		w.Header().Set("Cache-Control", "max-age=300")
-		_, _ = w.Write(text)
+		return http.StatusOK, document{"application/jwk-set+json", "max-age=300", text}, err
 	}
+	return []Route{{"signToken", sign}, {"getKeySet", keySet}}
 }

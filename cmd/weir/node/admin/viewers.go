@@ -16,19 +16,18 @@ type ViewerService interface {
 
 // ViewerRoutes returns the API about viewers.
 func ViewerRoutes(s ViewerService) []Route {
-	get := func(f Call) map[string]Call { return map[string]Call{http.MethodGet: f} }
 	return []Route{
-		{api.ViewersPath, get(func(r *http.Request) (int, any, error) {
+		{"getViewers", func(r *http.Request) (int, any, error) {
 			out, err := s.Viewers(r.Context(), r.URL.Query().Get("channel"))
 			return http.StatusOK, out, err
-		})},
-		{api.ViewerHistoryPath, get(func(r *http.Request) (int, any, error) {
+		}},
+		{"getViewerHistory", func(r *http.Request) (int, any, error) {
 			return http.StatusOK, s.History(r.Context(), r.URL.Query().Get("channel")), nil
-		})},
-		{api.ViewerDaysPath, get(func(r *http.Request) (int, any, error) {
+		}},
+		{"listViewerDays", func(r *http.Request) (int, any, error) {
 			q := r.URL.Query()
 			out, err := s.Days(r.Context(), q.Get("channel"), q.Get("from"), q.Get("to"))
 			return http.StatusOK, out, err
-		})},
+		}},
 	}
 }
