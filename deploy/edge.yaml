@@ -744,6 +744,10 @@ admin:
   # and the list of changes show the names, and "admin" for token_file. See
   # docs/admin.md. (live)
   #tokens_file: admin.keys
+  # If true, clients on this machine read personal data and the config without a
+  # token. Leave it false if a proxy on this machine forwards to the listener, because
+  # anybody could then read them. It has no effect on a node without a token. (live)
+  trust_local: false
   # The names by which the listener may be reached, besides addresses, localhost and
   # this machine's name. weir refuses other names, so that a web page cannot reach the
   # listener through a visitor's browser. (live)

@@ -16,7 +16,7 @@ func Pages() Section {
 		{ID: "debug", Route: "GET /debug/{$}", Summary: "List the paths",
 			Allow: Anyone, Redact: Nothing, Audit: Silent, Forward: Nowhere},
 		{ID: "debug/config", Route: "GET /debug/config", Summary: "Get the config in force",
-			Allow: Local, Redact: URLPaths, Audit: Silent, Forward: Nowhere},
+			Allow: Private, Redact: URLPaths, Audit: Silent, Forward: Nowhere},
 		{ID: "debug/streams", Route: "GET /debug/streams", On: OnOrigin, Summary: "Show the origin's streams",
 			Allow: Local, Redact: Nothing, Audit: Silent, Forward: Nowhere},
 		{ID: "debug/cache", Route: "GET /debug/cache", On: OnEdge, Summary: "Show the cache's use",

@@ -14,6 +14,7 @@ const (
 	Anyone       Callers = iota + 1
 	Monitors             // anyone, but under weir serve as Local
 	Local                // a local client, or an admin token
+	Private              // personal data and the config: an admin token; as Local on a node that has none, or has admin.trust_local
 	Watchers             // as Local, but only an admin token where viewers need a permission
 	TokenHolders         // an admin token
 	Operators            // an admin token that is not read-only
@@ -26,7 +27,7 @@ type Redaction int
 // The kinds of redaction.
 const (
 	Nothing        Redaction = iota + 1 // all who may call see all
-	URLPaths                            // of inputs and outputs, in which any word may be a password
+	URLPaths                            // of inputs, outputs and EPGs, in which any word may be a password
 	SubscriberLink                      // which lets anybody watch
 	Arguments                           // of a command line
 	AllButState                         // of a [Status], for those who are not among the Monitors

@@ -170,7 +170,7 @@ func subscriberOperations() []Operation {
 	version := []Parameter{optional("version", "", "It is removed only if it has this version.")}
 	return []Operation{
 		{ID: "listSubscribers", Route: "GET /api/v1/subscribers", Summary: "List the subscribers",
-			Allow: Local, Redact: Nothing, Audit: Silent, Forward: Nowhere,
+			Allow: Private, Redact: Nothing, Audit: Silent, Forward: Nowhere,
 			Query: []Parameter{
 				optional("q", "", "Words that must all occur in the name, external ID or note. Case does not count."),
 				optional("external_id", "", "Only the subscriber with exactly this ID."),
@@ -180,7 +180,7 @@ func subscriberOperations() []Operation {
 				optional("offset", 0, "How many to skip."), optional("limit", 0, "How many to list at most. The default is 100, and the limit 10,000."),
 			}, Responses: ok(Subscribers{})},
 		{ID: "getSubscriber", Route: "GET " + one, Summary: "Get a subscriber",
-			Allow: Local, Redact: SubscriberLink, Audit: Silent, Forward: Nowhere,
+			Allow: Private, Redact: SubscriberLink, Audit: Silent, Forward: Nowhere,
 			Responses: ok(Subscriber{})},
 		{ID: "setSubscriber", Route: "PUT " + one, Summary: "Add or change a subscriber",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
@@ -205,7 +205,7 @@ func subscriberOperations() []Operation {
 				optional("time_zone", "", "The zone of dates and times that name none, such as Europe/Berlin. The default is UTC."),
 			}, Body: Media("text/csv"), Responses: ok(SubscribersImport{})},
 		{ID: "exportSubscribers", Route: "GET /api/v1/subscribers-export", Summary: "Export the subscribers",
-			Allow: Local, Redact: Nothing, Audit: Silent, Forward: Nowhere,
+			Allow: Private, Redact: Nothing, Audit: Silent, Forward: Nowhere,
 			Query: []Parameter{optional("after", "", "The value of next in the part before.")}, Responses: ok(SubscribersExport{})},
 		{ID: "listPackages", Route: "GET /api/v1/packages", Summary: "List the packages",
 			Allow: Local, Redact: Nothing, Audit: Silent, Forward: Nowhere,

@@ -13,6 +13,7 @@ type Admin struct {
 	Listen     string   `yaml:"listen" kind:"listen"`
 	TokenFile  string   `yaml:"token_file" kind:"file" live:"true"`
 	TokensFile string   `yaml:"tokens_file" kind:"file" live:"true"`
+	TrustLocal bool     `yaml:"trust_local" live:"true"`
 	Hosts      []string `yaml:"hosts" kind:"host" live:"true"`
 	TLS        AdminTLS `yaml:"tls"`
 

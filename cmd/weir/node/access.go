@@ -39,7 +39,7 @@ func edgeExposure(c *config.Edge) exposure     { return exposure{&c.Admin.Admin,
 
 // access returns who may use the admin listener. It answers to the names of the certificates that it shows.
 func (d exposure) access() admin.Access {
-	a := admin.Access{Token: d.admin.Token, Hosts: slices.Concat(d.admin.Hosts, d.adminNames())}
+	a := admin.Access{Token: d.admin.Token, TrustLocal: d.admin.TrustLocal, Hosts: slices.Concat(d.admin.Hosts, d.adminNames())}
 	for _, t := range d.admin.Tokens {
 		a.Named = append(a.Named, admin.Token(t))
 	}

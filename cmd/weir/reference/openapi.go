@@ -18,6 +18,8 @@ type object = map[string]any
 
 const introduction = `Every admin listener of weir serves this API. An origin, an edge and weir encode each serve the operations whose x-nodes name them, and weir serve has those of an origin and an edge.
 
+x-callers says who may call an operation: anyone, a local client or any admin token (local), any admin token (reader), one that is not read-only (operator), or a client of issue.clients_file (client).
+
 A body is one JSON object of at most 64 KiB, without unknown or repeated fields. Times are RFC 3339, durations are seconds, sizes are bytes and rates are bits per second. A Host that is not the listener's own gets 421 in plain text. Within v1, fields may be added but never change their meaning.`
 
 // A document is the OpenAPI document.
@@ -58,7 +60,7 @@ func (d *document) operation(section api.Section, op api.Operation) object {
 		}
 	}
 	o := object{"operationId": op.ID, "summary": op.Summary, "tags": []string{section.Name}, "responses": responses,
-		"x-nodes": nodesOf(cmp.Or(op.On, section.On)), "security": securityOf(op)}
+		"x-nodes": nodesOf(cmp.Or(op.On, section.On)), "security": securityOf(op), "x-callers": callerNames[op.Allow]}
 	if op.Description != "" {
 		o["description"] = op.Description
 	}
@@ -86,6 +88,17 @@ func nodesOf(on api.Parts) (names []string) {
 		}
 	}
 	return names
+}
+
+// callerNames are the values of x-callers, which the introduction explains.
+var callerNames = map[api.Callers]string{
+	api.Anyone:       "anyone",
+	api.Monitors:     "anyone",
+	api.Local:        "local",
+	api.Private:      "reader",
+	api.TokenHolders: "reader",
+	api.Operators:    "operator",
+	api.Clients:      "client",
 }
 
 func securityOf(op api.Operation) []object {
@@ -139,7 +152,7 @@ func (d *document) encode() ([]byte, error) {
 			"schemas":   d.schemas.named,
 			"responses": object{"Error": object{"description": "The request failed.\n\n" + reasonsTable(), "content": d.content(api.Error{})}},
 			"securitySchemes": object{
-				"adminToken": bearer("An admin token. A GET from the node's own machine that no proxy forwarded needs none."),
+				"adminToken": bearer("An admin token. A GET from the node's own machine that no proxy forwarded needs none if its x-callers is local."),
 				"clientKey":  bearer("A secret of the edge's issue.clients_file."),
 			},
 		},

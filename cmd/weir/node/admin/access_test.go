@@ -62,7 +62,7 @@ func decoded[T any](t *testing.T, w *httptest.ResponseRecorder) (v T) {
 // changesOf returns the changes that h lists, each as a line.
 func changesOf(t *testing.T, h http.Handler, query string) (lines []string) {
 	t.Helper()
-	for _, c := range decoded[api.Changes](t, send(h, "GET", api.ChangesPath+query)).Changes {
+	for _, c := range decoded[api.Changes](t, send(h, "GET", api.ChangesPath+query, asReader)).Changes {
 		lines = append(lines, strings.Join(strings.Fields(fmt.Sprint(c.By, " ", c.Via, " ", c.Address, " ", c.Action, ": ", c.Object, " ", c.Status, " ", c.Reason)), " "))
 	}
 	return lines
@@ -113,7 +113,7 @@ func TestNamedTokens(t *testing.T) {
 			t.Errorf("%q lists %q, want %q", query, got, want)
 		}
 	}
-	answers(t, send(h, "GET", api.ChangesPath+"?limit=-1"), 400, `"field": "limit"`)
+	answers(t, send(h, "GET", api.ChangesPath+"?limit=-1", asAnn), 400, `"field": "limit"`)
 	if !strings.Contains(log.String(), "path="+stopNews+" remote=127.0.0.1:5 status=200 operator=ann") || strings.Contains(log.String(), "0123456789") {
 		t.Errorf("the log is\n%s", &log)
 	}
@@ -210,7 +210,8 @@ func TestReadersSeeNoPathOfAnInput(t *testing.T) {
 	inputs := []string{"rtmp://tv.example.com/live/lemon", `http://lemon:***@[::1]:80/a\lemon.ts?a=***&lemon=1`, "udp://239.1.1.1:5000?program=3"}
 	channel := api.Channel{Encoder: &api.Encoder{Command: inputs, Error: `cannot open "` + inputs[0] + `": refused, as is ` + inputs[0] + ": too"}}
 	for _, closed := range []bool{false, true} {
-		o := anOrigin(new(Access))
+		var access Access
+		o := anOrigin(&access)
 		o.Closed, o.Config = closed, func() []byte { return []byte("input: [" + inputs[0] + ", test]\n") }
 		o.API = []Route{{"getChannel", func(*http.Request) (int, any, error) { return 200, channel, nil }}}
 		origin := listener(o).http.Handler
@@ -226,8 +227,10 @@ func TestReadersSeeNoPathOfAnInput(t *testing.T) {
 		answers(t, send(edge, "GET", news, asAdmin), 200, inputs[0])
 		for _, path := range []string{news, "/debug/config"} {
 			answers(t, send(origin, "GET", path, asAnn), 200, inputs[0])
-			if w := send(origin, "GET", path); strings.Contains(w.Body.String(), "lemon") == closed {
-				t.Errorf("closed %v: this machine reads %s", closed, w.Body)
+			for _, access.TrustLocal = range []bool{false, true} {
+				if w := send(origin, "GET", path); strings.Contains(w.Body.String(), "lemon") != (access.TrustLocal && !closed) {
+					t.Errorf("closed %v, trust_local %v: this machine reads %s", closed, access.TrustLocal, w.Body)
+				}
 			}
 		}
 	}

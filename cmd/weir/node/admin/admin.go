@@ -1,10 +1,10 @@
 // Package admin is the operator's HTTP listener: metrics, readiness, reload,
 // the page of docs/page.md, debug pages, and the API of docs/api.md.
 //
-// It serves only the operations of the table in package api, and each by the rules that it has there. So
-// it promises that requests which change something need an admin token that is not read-only, also on
-// this machine, that each such request is noted under the token's name, that other machines read only
-// metrics and health without a token, and that no web page in a browser can use it under a name of its own.
+// It serves only the operations of the table in package api, each by the rules that it has there. So it promises that
+// a change needs an admin token that is not read-only, and is noted under the token's name. Personal data and the
+// config need a token even on this machine, and other machines read only metrics and health without one. No web page
+// in a browser can use the listener under a name of its own.
 // It reads no cookie. docs/admin.md describes tokens, logins and TLS.
 //
 // The page is in cmd/weir/pages. Its Content-Security-Policy allows only this listener's scripts, styles
@@ -44,7 +44,7 @@ type Options struct {
 	Page   Page                  // what the operator's page shows beside the API
 
 	// Closed requires a token of other machines for the metrics, and for more than the state at /-/ready. It also hides
-	// the paths of inputs from clients on this machine that show no token, as from read-only tokens.
+	// the paths of inputs from clients on this machine that show no token, whatever Access.TrustLocal says.
 	Closed bool
 
 	Part    Part

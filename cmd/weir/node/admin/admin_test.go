@@ -54,7 +54,7 @@ func TestAdminAccess(t *testing.T) {
 		f(open, 421, "GET", path, here, "evil.example", "")
 		f(open, 421, "GET", path, here, "localhost.evil.example:9190", "")
 		f(locked, 421, "GET", path, here, "evil.example", good)
-		f(locked, 200, "GET", path, here, "WEIR.example:9190", "")
+		f(locked, map[bool]int{false: 200, true: 401}[path == "/debug/config"], "GET", path, here, "WEIR.example:9190", "")
 	}
 	f(open, 503, "GET", "/-/ready", here, "localhost", "")
 	f(open, 404, "GET", "/debug/cluster", here, "localhost", "")

@@ -16,6 +16,8 @@ type Access struct {
 	Token string   // of admin.token_file; "": there is none
 	Named []Token  // of admin.tokens_file
 	Hosts []string // names that the listener answers to, beside localhost and this machine's
+	// TrustLocal lets clients on this machine read personal data and the config without a token.
+	TrustLocal bool
 }
 
 // A Token is a lasting admin token.
@@ -31,6 +33,10 @@ func (a Access) tokens() []Token {
 	}
 	return append([]Token{{Name: api.AdminName, Secret: a.Token}}, a.Named...)
 }
+
+// trustsLocal reports whether clients on this machine may read all without a token. That is not the default: a proxy on
+// this machine that adds no header field makes anybody look local.
+func (a Access) trustsLocal() bool { return a.TrustLocal || len(a.tokens()) == 0 }
 
 // A guard decides who may do what on the admin listener.
 type guard struct {
@@ -85,17 +91,23 @@ const (
 	reasonToken    = "admin_token"
 	reasonReadOnly = "read_only"
 	reasonCode     = "login_code"
+	reasonOperator = "no_operator"
 )
 
 var (
 	refuseReadOnly = refusal{http.StatusForbidden, "this token is read-only (admin.tokens_file): it cannot change anything"}
 	refuseWrong    = refusal{http.StatusUnauthorized, "this is not the token of the node's admin.token_file, nor one of its admin.tokens_file"}
 	refuseLogin    = refusal{http.StatusUnauthorized, "this login has expired, or its token was withdrawn: log in again (weir login prints a link)"}
+	refusePrivate  = refusal{http.StatusUnauthorized, "personal data and the config need an admin token, even on the node's own machine: send Authorization: Bearer TOKEN, or set admin.trust_local"}
+	refuseNameless = refusal{http.StatusForbidden, "the origin shows personal data and its config only to operators with a token: log in at the edge (admin.token_file), or set admin.trust_local on the origin"}
 )
 
 func (r *refusal) reason() string {
-	if *r == refuseReadOnly {
+	switch *r {
+	case refuseReadOnly:
 		return reasonReadOnly
+	case refuseNameless: // not reasonToken, which an edge takes for a refusal of its own token
+		return reasonOperator
 	}
 	return reasonToken
 }
@@ -111,6 +123,20 @@ func (g *guard) mayRead(r *http.Request) *refusal {
 		return &refusal{http.StatusUnauthorized, "requests from other machines need the token of admin.token_file, as Authorization: Bearer TOKEN"}
 	}
 	return nil
+}
+
+// mayReadPrivate decides who gets personal data and the config. An edge's token does not count for a client that has
+// shown the edge none.
+func (g *guard) mayReadPrivate(r *http.Request) *refusal {
+	switch c := g.caller(r); {
+	case g.access().trustsLocal():
+		return g.mayRead(r)
+	case c.via != "" && c.Name == "":
+		return &refuseNameless
+	case r.Header.Get("Authorization") == "":
+		return &refusePrivate
+	}
+	return g.needToken(r)
 }
 
 // mayMonitor decides who gets the metrics, and more than the state at /-/ready.
@@ -170,6 +196,8 @@ func (g *guard) mayCall(op *api.Operation, r *http.Request) *refusal {
 		return g.mayMonitor(r)
 	case api.Local:
 		return g.mayRead(r)
+	case api.Private:
+		return g.mayReadPrivate(r)
 	case api.Watchers:
 		return g.mayWatch(r)
 	case api.TokenHolders:

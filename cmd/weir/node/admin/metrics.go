@@ -13,8 +13,8 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	auto := metric.With(reg)
 	return &metrics{
 		changes: metric.Begin(auto.CounterVec("weir_admin_changes_total", "Changes that operators requested, by result: done or failed.", "result"), "done", "failed"),
-		refusals: metric.Begin(auto.CounterVec("weir_admin_refusals_total", "Requests to the API that were refused, by reason: admin_token, read_only or login_code.", "reason"),
-			reasonToken, reasonReadOnly, reasonCode),
+		refusals: metric.Begin(auto.CounterVec("weir_admin_refusals_total", "Requests to the API that were refused, by reason: admin_token, read_only, no_operator or login_code.", "reason"),
+			reasonToken, reasonReadOnly, reasonOperator, reasonCode),
 	}
 }
 

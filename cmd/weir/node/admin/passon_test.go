@@ -67,6 +67,33 @@ func TestAnEdgePassesTheOriginsAPIOn(t *testing.T) {
 	answers(t, send(edge, "GET", api.NodePath, asAdmin), 200, "refuses this edge")
 }
 
+// An edge that has no token of its own does not lend the origin's to whoever reaches it through a plain proxy.
+func TestAnOriginGuardsPersonalDataBehindAnOpenEdge(t *testing.T) {
+	var access Access
+	o := anOrigin(&access)
+	o.API = append(o.API, Route{"listSubscribers", func(*http.Request) (int, any, error) { return 200, "carol", nil }})
+	origin := listener(o).http.Handler
+	origins := Origins{URLs: []string{serveHTTP(t, origin).URL}, Token: originToken}
+	edge := listener(Options{Access: func() Access { return Access{} }, Origins: func() Origins { return origins }}).http.Handler
+	answers(t, send(origin, "POST", stopNews, asAnn), 200, "")
+
+	answers(t, send(edge, "GET", api.SubscribersPath), 403, "no_operator")
+	answers(t, send(edge, "GET", api.ChangesPath), 200, "admin.trust_local on the origin")
+	answers(t, send(edge, "GET", api.ChangesPath), 200, `"total": 0`)
+	access.TrustLocal = true
+	answers(t, send(edge, "GET", api.SubscribersPath), 200, "carol")
+	answers(t, send(edge, "GET", api.ChangesPath), 200, `"by": "ann"`)
+}
+
+// What the table lacks does not exist, whatever an origin would respond to it.
+func TestAnEdgePassesOnOnlyWhatTheTableHas(t *testing.T) {
+	origin := serveHTTP(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, 200, Status{State: "ready"}) }))
+	edge := edgeOf(origin.URL)
+	answers(t, send(edge, "GET", api.JobsPath, asAdmin), 200, "ready")
+	answers(t, send(edge, "GET", "/api/v1/customers", asAdmin), 404, "no_such_path")
+	answers(t, send(edge, "PATCH", api.JobsPath, asAdmin), 405, "GET, POST")
+}
+
 // The edge uses an origin that is ready, and stays with it. A change whose response is lost goes to no other origin.
 func TestAChangeIsSentToOneOriginOnce(t *testing.T) {
 	var changes [2]atomic.Int32
@@ -106,7 +133,7 @@ func TestAChangeIsSentToOneOriginOnce(t *testing.T) {
 	f(204, "", 2, 3)
 	servers[0].Close()
 	f(502, "no origin of admin.origins responds", 2, 3)
-	answers(t, send(edge, "GET", api.ChangesPath), 200, `"the origin: no origin`)
+	answers(t, send(edge, "GET", api.ChangesPath, asAdmin), 200, `"the origin: no origin`)
 }
 
 // An upload of any size reaches the origin while the browser still sends it.
