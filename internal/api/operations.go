@@ -134,7 +134,7 @@ func channelOperations() []Operation {
 			Body:      DateRange{},
 			Responses: []Response{{201, DateRange{}, "The range is new."}, {200, DateRange{}, "The range existed, and has the attributes now."}}},
 		{ID: "importChannels", Route: "POST /api/v1/import", Summary: "Import a list of channels",
-			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
+			Allow: Operators, Redact: Nothing, Audit: ListedUnlessDryRun, Forward: Nowhere,
 			Description: "It does what weir channel import does. The body may have 32 MiB.", Body: ImportRequest{}, Responses: ok(Import{})},
 	}
 }

@@ -38,9 +38,10 @@ type Auditing int
 
 // The kinds of auditing.
 const (
-	Silent Auditing = iota + 1
-	Logged          // in the node's log
-	Listed          // there, and among the [Changes]
+	Silent             Auditing = iota + 1
+	Logged                      // in the node's log
+	Listed                      // there, and among the [Changes]
+	ListedUnlessDryRun          // as Listed, but a request that only asks what would happen is Logged
 )
 
 // Forwarding says which node of a fleet serves an operation.
@@ -90,7 +91,7 @@ func (op *Operation) check() error {
 		return errors.New("only origins are in a fleet: set Forward to Nowhere")
 	case op.Reads() && op.Audit != Silent:
 		return errors.New("a GET changes nothing: set Audit to Silent")
-	case op.Audit == Listed && op.Allow != Operators:
+	case op.Audit >= Listed && op.Allow != Operators:
 		return errors.New("only Operators may make a change that is Listed, or strangers could fill the list")
 	case op.Audit == Silent && !op.Reads() && op.Allow != Clients:
 		return errors.New("an operator's request must leave a trace: set Audit to Listed or Logged")

@@ -197,7 +197,7 @@ func subscriberOperations() []Operation {
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
 			Description: "The former password and link stop working.", Responses: ok(Subscriber{})},
 		{ID: "importSubscribers", Route: "POST /api/v1/subscribers-import", Summary: "Import subscribers",
-			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
+			Allow: Operators, Redact: Nothing, Audit: ListedUnlessDryRun, Forward: Nowhere,
 			Description: "The body is a CSV file of up to 256 MiB, as it was saved. All its rows are stored, or none. The fields of an error name its lines.",
 			Query: []Parameter{
 				optional("dry_run", false, "True reports what would happen, and changes nothing."),

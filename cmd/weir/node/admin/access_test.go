@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -233,5 +234,23 @@ func TestReadersSeeNoPathOfAnInput(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// The page previews an import before it makes it. The list of changes has the import once.
+func TestDryRunsAreNotListedAmongTheChanges(t *testing.T) {
+	o := anOrigin(new(Access))
+	o.API = []Route{ImportRoute(func(_ context.Context, list *api.ImportRequest) (api.Import, error) {
+		if list.URL == "" {
+			return api.Import{}, api.BadRequest("no list")
+		}
+		return api.Import{Refusal: "the result"}, nil
+	})}
+	h := listener(o).http.Handler
+	answers(t, post(h, api.ImportPath, `{"dry_run": true}`, asAnn), 400, "no list")
+	answers(t, post(h, api.ImportPath, `{"url": "a", "dry_run": true}`, asAnn), 200, `"refusal": "the result"`)
+	answers(t, post(h, api.ImportPath, `{"url": "a"}`, asAnn), 200, `"refusal": "the result"`)
+	if got, want := changesOf(t, h, ""), []string{"ann 127.0.0.1 Import a list of channels: 200"}; !slices.Equal(got, want) {
+		t.Errorf("the changes are %q, want %q", got, want)
 	}
 }

@@ -66,7 +66,7 @@ func (a *Server) listChanges(r *http.Request) (int, any, error) {
 // that far, so they cannot push others out of the list.
 func (a *Server) noted(p *Part, routes []Route) []Route {
 	return wrapped(routes, func(op *api.Operation, call Call) Call {
-		if op.Audit != api.Listed {
+		if op.Audit != api.Listed && op.Audit != api.ListedUnlessDryRun {
 			return call
 		}
 		return func(r *http.Request) (int, any, error) {
@@ -76,10 +76,26 @@ func (a *Server) noted(p *Part, routes []Route) []Route {
 			}
 			by := a.guard.caller(r) // before a reload or time ends their token
 			status, response, err := call(r)
-			a.note(p, by, actionOf(op, response), objectOf(r, body.Bytes(), response), status, err)
+			if _, dry := response.(dryRun); !dry || op.Audit == api.Listed {
+				a.note(p, by, actionOf(op, response), objectOf(r, body.Bytes(), response), status, err)
+			}
 			return status, response, err
 		}
 	})
+}
+
+// A dryRun is the response to a request that only asks what would happen.
+type dryRun struct{ response any }
+
+// MarshalJSON implements [json.Marshaler].
+func (d dryRun) MarshalJSON() ([]byte, error) { return json.Marshal(d.response) }
+
+// markDry returns a response, as that of a dry run if it is one.
+func markDry(dry bool, response any) any {
+	if dry {
+		return dryRun{response}
+	}
+	return response
 }
 
 // note adds a change to the list of a part.

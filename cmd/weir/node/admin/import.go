@@ -19,6 +19,6 @@ func ImportRoute(take func(context.Context, *api.ImportRequest) (api.Import, err
 			return 0, nil, err
 		}
 		result, err := take(r.Context(), &list)
-		return http.StatusOK, result, err
+		return http.StatusOK, markDry(list.DryRun, result), err
 	}}
 }

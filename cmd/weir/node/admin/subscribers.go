@@ -128,7 +128,8 @@ func (a subscriberAPI) importCSV(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	return okWith(a.Import(r.Context(), file, o))
+	result, err := a.Import(r.Context(), file, o)
+	return okWith(markDry(o.DryRun, result), err)
 }
 
 func (a subscriberAPI) listPackages(r *http.Request) (int, any, error) {
