@@ -142,7 +142,7 @@ func (c *Copy) fetch(ctx context.Context, origin web.Handler, cursor string, may
 	changes := 0
 	var frames []byte
 	whole := false // the frames do not lead from the file's content to the copy's
-	err := subscriber.Fetch(ctx, origin, c.keys, cursor, func(change *subscriber.Change) error {
+	err := subscriber.Fetch(ctx, origin, c.secretInUse(), cursor, func(change *subscriber.Change) error {
 		if changes == 0 {
 			silence.Stop() // the client ends a body that stalls
 			if change.Op == subscriber.Commit && change.Cursor == cursor {

@@ -8,7 +8,6 @@ package subscribers
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -44,7 +43,7 @@ type Options struct {
 // A Copy has the subscribers and packages as the origins have last sent them. It is safe for concurrent use.
 type Copy struct {
 	o       Options
-	keys    *subscriber.Keys
+	keys    *subscriber.Keys // of passwords; the table has those of links, which can be replaced
 	guesses *limit.Guesses
 	file    *file
 	metrics *metrics
@@ -53,7 +52,8 @@ type Copy struct {
 	started atomic.Bool            // that, or the first attempts have failed
 	trouble atomic.Pointer[string] // why no origin sends changes
 
-	// One batch is applied at a time, so that code reads what mu guards without the lock.
+	applying sync.Mutex // is held while the copy is changed, so that code reads what mu guards without that lock
+
 	mu       sync.RWMutex
 	table    *table
 	packages map[string]*contents
@@ -82,7 +82,8 @@ func New(o Options) *Copy {
 	if o.Lineup == nil {
 		o.Lineup = func() *lineup.Lineup { return nil }
 	}
-	c := &Copy{o: o, keys: subscriber.NewKeys(o.Secret), guesses: limit.NewGuesses(o.Clients, time.Now()), table: newTable(0), packages: map[string]*contents{}}
+	c := &Copy{o: o, keys: subscriber.NewKeys(o.Secret), guesses: limit.NewGuesses(o.Clients, time.Now()), packages: map[string]*contents{}}
+	c.table = newTable(0, []*subscriber.Keys{c.keys})
 	c.file = &file{name: o.File, wake: make(chan struct{}, 1), whole: true}
 	c.metrics = newMetrics(o.Registerer, c)
 	return c
@@ -104,16 +105,31 @@ func (c *Copy) Login(name, password string, client netip.Addr, player string, no
 	if wait := c.guesses.Wait(guess, now); wait > 0 {
 		return nil, tooManyGuesses(wait)
 	}
-	// The code follows from name and password. So a wrong name takes as long as a wrong password.
+	// A wrong name takes the same steps as a wrong password.
 	hash := c.keys.Hash(name, password)
-	a := c.account(c.keys.Code(hash))
-	if a == nil || a.Hash != hash {
+	a := c.withPassword(name, hash)
+	if a == nil {
 		c.guesses.Wrong(guess, now)
 		return nil, ErrUnknown
 	}
 	c.guesses.Right(guess, now)
 	c.guesses.Right(limit.Guess{Client: client, Secret: a.Code}, now) // a login leads to the link
 	return a, nil
+}
+
+// withPassword returns the account of a name, if it has the password of a hash.
+func (c *Copy) withPassword(name string, hash subscriber.Hash) *Account {
+	var stored subscriber.Hash
+	var code subscriber.Code
+	c.mu.RLock()
+	if r := c.table.named(name); r != nil {
+		stored, code = r.hash(), r.code()
+	}
+	c.mu.RUnlock()
+	if !hash.SamePassword(stored) {
+		return nil
+	}
+	return c.account(code)
 }
 
 // Link returns the account with the code of a link, also if it is suspended or has expired.
@@ -150,7 +166,7 @@ func tooManyGuesses(wait time.Duration) error {
 	return &web.Error{Status: http.StatusTooManyRequests, Reason: ReasonGuessing, RetryAfter: wait, Err: errors.New("too many wrong passwords or links from this address")}
 }
 
-// Now returns an account as it is now, or [ErrUnknown] if it is gone or has another password.
+// Now returns an account as it is now, or [ErrUnknown] if it is gone or has another link.
 func (c *Copy) Now(a *Account) (*Account, error) {
 	if a = c.account(a.code); a == nil {
 		return nil, ErrUnknown
@@ -158,6 +174,8 @@ func (c *Copy) Now(a *Account) (*Account, error) {
 	return a, nil
 }
 
+// account returns the account that a code opens. It has that code, so a link that is about to end does not lead to the
+// one that replaces it.
 func (c *Copy) account(code subscriber.Code) *Account {
 	s := &c.accounts[code%shards]
 	s.mu.RLock()
@@ -206,6 +224,8 @@ type batch struct {
 // apply puts a change in force at once. A reset changes the copy in place too, and removes at its Commit what it has not
 // repeated: so there never are two copies, and a batch that is cut off leaves each subscriber old or new.
 func (c *Copy) apply(change *subscriber.Change) error {
+	c.applying.Lock()
+	defer c.applying.Unlock()
 	if c.table.crowded() {
 		next, err := c.table.rebuilt()
 		if err != nil {
@@ -278,7 +298,7 @@ func (c *Copy) set(s *subscriber.Subscriber) error {
 		return nil
 	}
 	c.batch.added++
-	binary.BigEndian.PutUint64(r[1:], uint64(c.keys.Code(s.Hash)))
+	c.table.derive(r)
 	if err := c.table.add(r); err != nil || former == nil {
 		return err
 	}
@@ -287,11 +307,12 @@ func (c *Copy) set(s *subscriber.Subscriber) error {
 }
 
 func (c *Copy) remove(r record) {
-	c.table.remove(r)
-	s := &c.accounts[r.code()%shards]
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.all, r.code())
+	for _, code := range c.table.remove(r) {
+		s := &c.accounts[code%shards]
+		s.mu.Lock()
+		delete(s.all, code)
+		s.mu.Unlock()
+	}
 }
 
 func (c *Copy) dropAccounts() {

@@ -20,6 +20,11 @@ type table struct {
 	live, dead     int // records
 	seed           maphash.Seed
 
+	// Records have their codes by the first secret. While a secret is replaced, aliases has that code for the codes by
+	// the others.
+	secrets []*subscriber.Keys
+	aliases map[subscriber.Code]subscriber.Code
+
 	packages []string // the names that records refer to by number
 	numbers  map[string]uint64
 }
@@ -41,6 +46,7 @@ const (
 )
 
 func (r record) code() subscriber.Code { return subscriber.Code(binary.BigEndian.Uint64(r[1:])) }
+func (r record) hash() subscriber.Hash { return subscriber.Hash(r[hashAt:]) }
 func (r record) name() []byte          { return r[nameAt+1:][:r[nameAt]] }
 
 // values returns the numbers of the record, and its size.
@@ -56,9 +62,10 @@ type index struct {
 	used  int
 }
 
-func newTable(room int) *table {
+func newTable(room int, secrets []*subscriber.Keys) *table {
 	return &table{byCode: index{slots: make([]uint32, 3*room+1024)}, byName: index{slots: make([]uint32, 3*room+1024)},
-		seed: maphash.MakeSeed(), numbers: map[string]uint64{}}
+		seed: maphash.MakeSeed(), numbers: map[string]uint64{},
+		secrets: secrets, aliases: map[subscriber.Code]subscriber.Code{}}
 }
 
 func (t *table) at(slot uint32) record { return t.chunks[(slot-1)/chunkSize][(slot-1)%chunkSize:] }
@@ -85,6 +92,9 @@ func (t *table) enter(x *index, hash uint64, slot uint32) {
 }
 
 func (t *table) withCode(code subscriber.Code) record {
+	if first, isAlias := t.aliases[code]; isAlias {
+		code = first
+	}
 	return t.find(&t.byCode, uint64(code), func(r record) bool { return r.code() == code })
 }
 
@@ -125,7 +135,7 @@ func (t *table) unpack(r record, s *subscriber.Subscriber) {
 		values = values[size:]
 		return int64(n)
 	}
-	*s = subscriber.Subscriber{Name: string(r.name()), Hash: subscriber.Hash(r[hashAt:]), Created: next(), Expires: next(), Streams: int(next()),
+	*s = subscriber.Subscriber{Name: string(r.name()), Hash: r.hash(), Created: next(), Expires: next(), Streams: int(next()),
 		MaxHeight: int(next()), MaxBitrate: next(), Suspended: next() != 0, Packages: s.Packages[:0]}
 	for len(values) > 0 {
 		s.Packages = append(s.Packages, t.packages[next()])
@@ -160,10 +170,29 @@ func (t *table) list(slot uint32) {
 	t.live++
 }
 
-func (t *table) remove(r record) {
+// derive gives a record that is about to be added its codes.
+func (t *table) derive(r record) {
+	code := t.secrets[0].Code(r.hash())
+	binary.BigEndian.PutUint64(r[1:], uint64(code))
+	for _, other := range t.secrets[1:] {
+		t.aliases[other.Code(r.hash())] = code
+	}
+}
+
+// remove removes a record, and returns its codes.
+func (t *table) remove(r record) []subscriber.Code {
 	r[0] = dead
 	t.live--
 	t.dead++
+	codes := []subscriber.Code{r.code()}
+	for _, other := range t.secrets[1:] {
+		alias := other.Code(r.hash())
+		codes = append(codes, alias)
+		if t.withCode(alias) == nil { // else a record with the same link has taken its place
+			delete(t.aliases, alias)
+		}
+	}
+	return codes
 }
 
 // in yields the live records of a chunk.
@@ -186,8 +215,9 @@ func (t *table) crowded() bool {
 
 // rebuilt returns a table with the live records and room for as many more. It only reads t.
 func (t *table) rebuilt() (*table, error) {
-	next := newTable(t.live)
+	next := newTable(t.live, t.secrets)
 	next.packages, next.numbers = t.packages, t.numbers
+	next.aliases = t.aliases
 	if t.dead <= t.live/4 { // the records stay where they are
 		next.chunks, next.dead = slices.Clone(t.chunks), t.dead
 		for _, slot := range t.byCode.slots {

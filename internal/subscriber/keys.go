@@ -24,21 +24,60 @@ const (
 	passwordLength = 10 // 45 bits
 )
 
-// A Hash is the keyed hash of a name and its password.
+// A Hash is the keyed hash of a name and its password. The link follows from all of it, whereas only the first
+// passwordBytes check the password. So the rest can be changed to replace the link alone, which edges of every release
+// then follow.
 type Hash [16]byte
+
+const passwordBytes = 12
+
+// SamePassword reports, in constant time, whether two hashes are of the same name and password.
+func (h Hash) SamePassword(other Hash) bool {
+	return hmac.Equal(h[:passwordBytes], other[:passwordBytes])
+}
+
+// WithNewLink returns a hash of the same password that has another link.
+func (h Hash) WithNewLink() Hash {
+	next := h
+	for next == h {
+		_, _ = rand.Read(next[passwordBytes:]) // it never fails
+	}
+	return next
+}
 
 // A Code identifies a subscriber in their link. It is as secret as their password.
 type Code uint64
 
 // Keys are what comes from the secret that origins and edges share. They are safe for concurrent use.
 type Keys struct {
-	hash, link, feed, id []byte
+	link, feed, id []byte
+	hash, hashID   []byte // these pass from a secret to its successors
 }
+
+const (
+	idBytes = 4
+	// inherits stands in a secret before what it has taken over from the one that it replaces.
+	inherits = ".passwords."
+)
 
 // NewKeys derives the keys from a secret.
 func NewKeys(secret string) *Keys {
 	derive := func(use string) []byte { return mac([]byte(secret), []byte("weir subscribers "+use)) }
-	return &Keys{derive("hash"), derive("link"), derive("feed"), derive("id")}
+	k := &Keys{link: derive("link"), feed: derive("feed"), id: derive("id")[:idBytes], hash: derive("hash")}
+	k.hashID = k.id
+	_, text, _ := strings.Cut(secret, inherits)
+	if kept, err := hex.DecodeString(text); err == nil && len(kept) == idBytes+sha256.Size {
+		k.hashID, k.hash = kept[:idBytes], kept[idBytes:]
+		// An earlier release would refuse all passwords with this secret. So it gets no feed, and says why.
+		k.feed = derive("feed with inherited passwords")
+	}
+	return k
+}
+
+// Successor returns a new secret with which all links change, and all passwords stay. Since only their hashes are known,
+// it contains the key that made those.
+func (k *Keys) Successor() string {
+	return rand.Text() + rand.Text() + inherits + hex.EncodeToString(k.hashID) + hex.EncodeToString(k.hash)
 }
 
 func mac(key, text []byte) []byte {
@@ -48,7 +87,10 @@ func mac(key, text []byte) []byte {
 }
 
 // ID tells one secret from another, and may be shown.
-func (k *Keys) ID() string { return hex.EncodeToString(k.id[:4]) }
+func (k *Keys) ID() string { return hex.EncodeToString(k.id) }
+
+// HashID is the same for all secrets that check the same passwords: the ID of the first of them.
+func (k *Keys) HashID() string { return hex.EncodeToString(k.hashID) }
 
 // Credential is what an edge sends in [CredentialField].
 func (k *Keys) Credential() string { return hex.EncodeToString(k.feed) }
@@ -62,8 +104,7 @@ func (k *Keys) Hash(name, password string) Hash {
 
 // Verify reports, in constant time, whether h is the hash of a name and a password.
 func (k *Keys) Verify(name, password string, h Hash) bool {
-	got := k.Hash(name, password)
-	return hmac.Equal(got[:], h[:])
+	return k.Hash(name, password).SamePassword(h)
 }
 
 // Code returns the code of the link of the subscriber with this hash.

@@ -40,7 +40,7 @@ const (
 type Feed struct {
 	metrics
 	o           *Options
-	credential  []byte
+	secrets     atomic.Pointer[[]*subscriber.Keys] // that edges may have; links are shown by the first
 	render      func() (frames []byte, digest uint64)
 	loaded      context.Context // is done when the store has been read
 	setLoaded   context.CancelFunc
@@ -71,7 +71,8 @@ type snapshot struct {
 }
 
 func newFeed(o *Options, keys *subscriber.Keys, render func() ([]byte, uint64), m metrics) *Feed {
-	f := &Feed{o: o, credential: []byte(keys.Credential()), render: render, changed: make(chan struct{}), metrics: m}
+	f := &Feed{o: o, render: render, changed: make(chan struct{}), metrics: m}
+	f.secrets.Store(&[]*subscriber.Keys{keys})
 	f.loaded, f.setLoaded = context.WithCancel(context.Background())
 	f.dismissed, f.dismiss = context.WithCancel(context.Background())
 	return f
@@ -178,7 +179,7 @@ func (f *Feed) Before(next web.Handler) web.Handler {
 		if req.Path != subscriber.FeedPath || f.o.Secret == "" || req.Method != http.MethodGet || req.Header.Has("CDN-Loop") || !req.Header.Has(subscriber.CredentialField) {
 			return next.Serve(ctx, req)
 		}
-		if subtle.ConstantTimeCompare([]byte(req.Header.Get(subscriber.CredentialField)), f.credential) != 1 {
+		if !f.admits(req.Header.Get(subscriber.CredentialField)) {
 			f.requests.WithLabelValues(resultWrongSecret).Inc()
 			f.wrongSecret.Store(time.Now().Unix())
 			return web.NewResponse(http.StatusConflict, nil, "Cache-Control", "no-store"), nil
@@ -187,6 +188,8 @@ func (f *Feed) Before(next web.Handler) web.Handler {
 		switch {
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
+		case !f.admits(req.Header.Get(subscriber.CredentialField)): // its secret has ended while it waited
+			return web.NewResponse(http.StatusConflict, nil, "Cache-Control", "no-store"), nil
 		case err != nil:
 			f.requests.WithLabelValues(resultUnavailable).Inc()
 			return web.NewResponse(http.StatusServiceUnavailable, web.String(err.Error()), "Content-Type", subscriber.RefusalType, "Cache-Control", "no-store"), nil
@@ -197,6 +200,12 @@ func (f *Feed) Before(next web.Handler) web.Handler {
 		}
 		commit := subscriber.Change{Op: subscriber.Commit, Cursor: fmt.Sprintf("%x-%x", d.digest, d.newest)}
 		return web.NewResponse(http.StatusOK, web.Joined(all, d.frames, commit.Append(nil)), "Content-Type", subscriber.FeedType, "Cache-Control", "no-store"), nil
+	})
+}
+
+func (f *Feed) admits(credential string) bool {
+	return slices.ContainsFunc(*f.secrets.Load(), func(k *subscriber.Keys) bool {
+		return subtle.ConstantTimeCompare([]byte(credential), []byte(k.Credential())) == 1
 	})
 }
 

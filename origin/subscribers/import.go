@@ -161,15 +161,15 @@ func (im *importer) plan(ctx context.Context) ([]records.Change, error) {
 		if e.terms.Value().packages == "" {
 			im.noPackage++
 		}
+		if !im.dryRun && len(im.problems) == 0 {
+			im.changes, err = im.replace(ctx, im.changes, old, e)
+			if err != nil {
+				return nil, err
+			}
+		}
 		if password != "" {
 			im.result.Generated++
 			_ = generated.Write([]string{escape(e.name), password, im.link(e)}) // it writes to memory
-		}
-		if !im.dryRun && len(im.problems) == 0 {
-			c, err := im.record(ctx, subscriberKind, e.key, e.version, e.stored())
-			if im.changes = append(im.changes, c); err != nil {
-				return nil, err
-			}
 		}
 	}
 	generated.Flush()

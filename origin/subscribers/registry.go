@@ -1,7 +1,7 @@
 // Package subscribers keeps an origin's subscribers and packages in its store of records, and serves edges their feed.
 //
 // It promises that no password is stored, logged, quoted in an error or exported, that a repeated change writes nothing,
-// and that an import is stored whole or not at all.
+// that a link which was replaced never works again, and that an import is stored whole or not at all.
 //
 // Its exported names are for cmd/weir, and may change in any release.
 package subscribers
@@ -31,6 +31,7 @@ import (
 const (
 	subscriberKind = "subscriber"
 	packageKind    = "package"
+	deadLinkKind   = "dead-link"
 )
 
 // Options configures a [Registry].
@@ -54,7 +55,7 @@ type Options struct {
 // A Registry has the subscribers and packages of a store in memory. It is safe for concurrent use.
 type Registry struct {
 	o       Options
-	keys    *subscriber.Keys
+	keys    *subscriber.Keys // of passwords; the feed has those of links, which can be replaced
 	follows [2]*records.Feed
 	writing sync.Mutex // is held from the reading of what a change replaces until it is in the index
 	feed    *Feed
@@ -234,7 +235,7 @@ func (r *Registry) Warnings() (all []string) {
 		}
 		return all
 	}
-	if n := len(r.byKey) - r.bySecret[r.keys.ID()]; n > 0 {
+	if n := len(r.byKey) - r.bySecret[r.keys.HashID()]; n > 0 {
 		all = append(all, fmt.Sprintf("the passwords and links of %d subscribers were made with another secret, and do not work with this one: "+
 			"put the former secret back into subscribers.secret_file (keys/subscribers.secret of weir serve), or give them new passwords", n))
 	}

@@ -97,13 +97,11 @@ func (r *Registry) describe(e *entry) api.Subscriber {
 	if t.packages == "" {
 		s.Warnings = append(s.Warnings, "they have no package, so there is nothing that they may watch")
 	}
-	if t.secret != r.keys.ID() {
+	if t.secret != r.keys.HashID() {
 		s.Warnings = append(s.Warnings, "their password was set with another secret, and does not work: put the former subscribers.secret_file back, or give them a new password")
 	}
 	return s
 }
-
-func (r *Registry) link(e *entry) string { return subscriber.LinkPrefix + r.keys.Code(e.hash).Text() }
 
 // find returns the subscriber of a name, or nil and the error for that.
 func (r *Registry) find(name string) (*entry, error) {
@@ -165,8 +163,7 @@ func (r *Registry) setOnce(ctx context.Context, name string, req api.SubscriberR
 		if err != nil || e == old {
 			return nil, err
 		}
-		c, err := r.record(ctx, subscriberKind, e.key, e.version, e.stored())
-		return []records.Change{c}, err
+		return r.replace(ctx, nil, old, e)
 	})
 	if err == nil {
 		s, err = r.withLink(name)
@@ -211,7 +208,10 @@ func (r *Registry) edited(old *entry, name string, req *api.SubscriberRequest) (
 		if *p == "" || !isLine(*p, subscriber.MaxPassword) {
 			return nil, api.Invalid("password", "must be one line of 1 to %d bytes", subscriber.MaxPassword)
 		}
-		e.hash, t.secret = r.keys.Hash(name, *p), r.keys.ID()
+		if hash := r.keys.Hash(name, *p); !hash.SamePassword(e.hash) { // else a link that was replaced would return
+			e.hash = hash
+		}
+		t.secret = r.keys.HashID()
 	}
 	var badExpiry error
 	if req.Expires != nil {

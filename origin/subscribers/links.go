@@ -1,0 +1,87 @@
+package subscribers
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+
+	"weir/internal/api"
+	"weir/internal/records"
+	"weir/internal/subscriber"
+)
+
+// A name and a password have one first link, which follows from them alone. When that link is replaced, a record of
+// deadLinkKind says so for ever, and whoever gets that name and password again gets a random link. The record outlives
+// the subscriber, and names nobody.
+
+func (r *Registry) link(e *entry) string {
+	inUse := (*r.feed.secrets.Load())[0]
+	return subscriber.LinkPrefix + inUse.Code(e.hash).Text()
+}
+
+// SetSecrets has links shown by the first secret, and the feed served to edges that have any of them. All must check the
+// same passwords as [Options.Secret].
+func (r *Registry) SetSecrets(secrets []string) {
+	all := make([]*subscriber.Keys, len(secrets))
+	for i, secret := range secrets {
+		all[i] = subscriber.NewKeys(secret)
+	}
+	r.feed.secrets.Store(&all)
+}
+
+// NewLink gives a subscriber another link. Their password stays.
+func (r *Registry) NewLink(ctx context.Context, name string) (api.Subscriber, error) {
+	err := records.ErrChanged
+	for try := 0; try < maxOvertaken && errors.Is(err, records.ErrChanged); try++ {
+		err = r.change(ctx, func() ([]records.Change, error) {
+			old, err := r.find(name)
+			if err != nil {
+				return nil, err
+			}
+			e := *old
+			e.hash = old.hash.WithNewLink()
+			return r.replace(ctx, nil, old, &e)
+		})
+	}
+	if err != nil {
+		return api.Subscriber{}, err
+	}
+	return r.withLink(name)
+}
+
+// replace appends the changes that put e in the place of old, which may be nil. It gives e another link if its own has
+// been replaced before.
+func (r *Registry) replace(ctx context.Context, changes []records.Change, old, e *entry) ([]records.Change, error) {
+	if old == nil || e.hash != old.hash {
+		dead, err := r.isDead(ctx, e.hash)
+		if err != nil {
+			return nil, err
+		}
+		if dead {
+			e.hash = e.hash.WithNewLink()
+		}
+	}
+	if old != nil && e.hash != old.hash {
+		key := deadLinkKey(old.hash)
+		mark, err := r.o.Records.Get(ctx, deadLinkKind, key)
+		if err != nil {
+			return nil, err
+		}
+		changes = append(changes, records.Change{Kind: deadLinkKind, Key: key, Value: json.RawMessage("{}"), Replaces: mark.Version})
+	}
+	c, err := r.record(ctx, subscriberKind, e.key, e.version, e.stored())
+	return append(changes, c), err
+}
+
+func (r *Registry) isDead(ctx context.Context, h subscriber.Hash) (bool, error) {
+	mark, err := r.o.Records.Get(ctx, deadLinkKind, deadLinkKey(h))
+	return mark.Value != nil, err
+}
+
+// deadLinkKey hides the hash, of which the link and the check of a password follow.
+func deadLinkKey(h subscriber.Hash) string {
+	sum := sha256.Sum256(h[:])
+	return hex.EncodeToString(sum[:12])
+}
