@@ -61,5 +61,9 @@ func sumOf(k *Key) (sum [sha256.Size]byte) {
 			panic("BUG: " + err.Error()) // adopt has checked it
 		}
 	}
-	return sha256.Sum256(fmt.Appendf(nil, "%q %q %q %t %q %x %x", k.ID, k.Alg, k.Issuer, k.Paths != nil, k.Paths, half, k.others))
+	text := fmt.Appendf(nil, "%q %q %q %t %q %x %x", k.ID, k.Alg, k.Issuer, k.Paths != nil, k.Paths, half, k.others)
+	for i := range k.beside {
+		text = fmt.Appendf(text, " %x", sumOf(&k.beside[i]))
+	}
+	return sha256.Sum256(text)
 }

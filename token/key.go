@@ -56,6 +56,7 @@ type Key struct {
 	sign   any // []byte, *ecdsa.PrivateKey, ed25519.PrivateKey or *rsa.PrivateKey; nil: it can only verify
 
 	others [][]byte // other readings of the text of a secret
+	beside []Key    // whose signatures count as its own
 
 	sum [sha256.Size]byte // digest of everything above, within a Verifier
 }
@@ -85,7 +86,26 @@ func (k Key) SameAs(o Key) bool {
 func (k *Key) signed(text string, signature []byte) bool {
 	method := jwt.GetSigningMethod(string(k.Alg)) // ours
 	return method.Verify(text, signature, k.verify) == nil ||
+		slices.ContainsFunc(k.beside, func(other Key) bool { return other.signed(text, signature) }) ||
 		slices.ContainsFunc(k.others, func(secret []byte) bool { return method.Verify(text, signature, secret) == nil })
+}
+
+// Beside returns a key that signs as k does, and also accepts what the other keys of its algorithm have signed. It is for the
+// time in which one key replaces another under the same ID.
+func (k Key) Beside(others ...Key) Key {
+	k.beside = slices.DeleteFunc(slices.Clone(others), func(other Key) bool { return other.Alg != k.Alg })
+	return k
+}
+
+// PEM returns the halves of a key pair as [GenerateKey] does. private is nil if the key cannot sign, and both are for a secret.
+func (k Key) PEM() (private, public []byte) {
+	if der, err := x509.MarshalPKCS8PrivateKey(k.sign); err == nil {
+		private = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
+	}
+	if der, err := x509.MarshalPKIXPublicKey(k.verify); err == nil {
+		public = pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der})
+	}
+	return private, public
 }
 
 // CanSign reports whether the key has its private part.

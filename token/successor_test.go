@@ -1,0 +1,42 @@
+package token
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+	"time"
+)
+
+// A token that the verifier has cached must end with its key too.
+func TestAKeyAcceptsTheTokensOfThoseBesideIt(t *testing.T) {
+	var keys [2]Key
+	var tokens [2]string
+	for i := range keys {
+		private, public, err := GenerateKey(ES256, "links")
+		if err == nil {
+			keys[i], err = ParseKey("links", ES256, private)
+		}
+		if err == nil {
+			tokens[i], err = Sign(keys[i], Claims{Paths: []string{"/"}, Expires: time.Now().Add(time.Hour)})
+		}
+		if a, b := keys[i].PEM(); err != nil || !bytes.Equal(a, private) || !bytes.Equal(b, public) {
+			t.Fatalf("the halves differ from those that were generated: %v", err)
+		}
+	}
+	var former *Verifier
+	for _, step := range []struct {
+		key      Key
+		old, new error
+	}{{keys[0], nil, ErrSignature}, {keys[1].Beside(keys[0]), nil, nil}, {keys[1], ErrSignature, nil}} {
+		v, err := New(Options{Keys: []Key{step.key}, Former: former})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, want := range []error{step.old, step.new} {
+			if _, err := v.Verify(tokens[i]); !errors.Is(err, want) {
+				t.Errorf("token %d: %v, want %v", i, err, want)
+			}
+		}
+		former = v
+	}
+}
