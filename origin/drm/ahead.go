@@ -132,6 +132,7 @@ func (v *vendor) dropOld(ctx context.Context, s *secret) error {
 		return nil
 	}
 	v.dropped = time.Now()
+	counting := s.counting(v.dropped.Unix())
 	v.mu.Lock()
 	sets := maps.Clone(v.sets)
 	v.mu.Unlock()
@@ -141,7 +142,7 @@ func (v *vendor) dropOld(ctx context.Context, s *secret) error {
 			keep = v.k.o.Keeps(t.title)
 		}
 		needed, _ := search(all, time.Now().Add(-keep-dropEvery).Unix())
-		if t.secret != s.id {
+		if !slices.ContainsFunc(counting, func(s *secret) bool { return s.id == t.secret }) {
 			needed = len(all) + 1
 		}
 		for _, old := range all[:max(0, needed-1)] {

@@ -71,12 +71,16 @@ func (k *Keys) deliver(next web.Handler, admit func(*web.Request) error) web.Han
 // byID returns one of weir's own keys of a title. The ID of a vendor's key has another signature.
 func (k *Keys) byID(ctx context.Context, title string, id contentkey.ID) (none contentkey.Found, _ error) {
 	if k.plan.Load() != nil {
-		p, s, err := k.ready(ctx, title)
+		p, newest, err := k.ready(ctx, title)
 		if err != nil {
 			return none, err
 		}
-		if want := s.keyID(title, "", id[:idHead]); subtle.ConstantTimeCompare(want[:], id[:]) == 1 && contentkey.StartOf(id) <= time.Now().Add(maxAhead).Unix() {
-			return contentkey.Found{Key: s.key(id), Next: nextID(p, s, title, id)}, nil
+		now := time.Now()
+		for _, s := range newest.counting(now.Unix()) {
+			want := s.keyID(title, "", id[:idHead])
+			if subtle.ConstantTimeCompare(want[:], id[:]) == 1 && contentkey.StartOf(id) <= now.Add(maxAhead).Unix() {
+				return contentkey.Found{Key: s.key(id), Next: nextID(p, newest, title, id)}, nil
+			}
 		}
 	}
 	return none, contentkey.Refusal(http.StatusNotFound, "this title has no such key")
@@ -89,5 +93,6 @@ func nextID(p *plan, s *secret, title string, id contentkey.ID) contentkey.ID {
 	if !strings.HasPrefix(title, "/live/") || start == never || e.Server != "" || !slices.Contains(e.Layout.all(), contentkey.TracksOf(id)) {
 		return contentkey.ID{}
 	}
+	s, _ = s.at(start, time.Now().Unix())
 	return s.keyID(title, "", headOf(id[0], start))
 }

@@ -1,9 +1,9 @@
 // Package drm has the content keys of an origin: weir's own, which are derived from one secret, or those that a DRM
 // vendor's key server sends.
 //
-// It promises that a date keeps its key, on every origin that shares the records and whatever the settings become; that no
-// key is made under another secret than the recorded one, unless an operator says so; and that a title which has had a
-// vendor's key keeps one while the key server is away.
+// It promises that a date keeps its key for as long as its secret counts, on every origin that shares the records and
+// whatever the settings become; that no key is made under another secret than the recorded one, unless an operator says
+// so; and that a title which has had a vendor's key keeps one while the key server is away.
 //
 // Its exported names are for cmd/weir, and may change in any release.
 package drm
@@ -177,7 +177,7 @@ func (k *Keys) reportRecords(ctx context.Context, err error) {
 // current returns the plan and its secret, or no secret if the origin lacks one of them.
 func (k *Keys) current() (*plan, *secret) {
 	p, s := k.plan.Load(), k.secret.Load()
-	if p == nil || s == nil || s.id != p.Secret {
+	if p == nil || s == nil || !s.follows(p.Secret) {
 		return p, nil
 	}
 	return p, s
@@ -214,6 +214,20 @@ func (k *Keys) InUse(ctx context.Context, title string, scheme media.Scheme, kin
 	if err != nil {
 		return nil, time.Time{}, err
 	}
+	now, at := time.Now().Unix(), date.Unix()
+	if date.IsZero() {
+		at = now
+	}
+	s, to := s.at(at, now)
+	key, until, err := k.bySecret(ctx, p, s, title, scheme, kind, date)
+	if until.Unix() > to {
+		until = time.Unix(to, 0)
+	}
+	return key, until, err
+}
+
+// bySecret is InUse for one secret.
+func (k *Keys) bySecret(ctx context.Context, p *plan, s *secret, title string, scheme media.Scheme, kind media.TrackType, date time.Time) (*media.Key, time.Time, error) {
 	t, now := stream{s.id, strings.Clone(title), scheme}, time.Now().Unix()
 	if date.IsZero() {
 		key, err := k.ofVideo(ctx, s, t, kind, p.ofVideos(now), true)
@@ -237,12 +251,8 @@ func (k *Keys) ofChannel(ctx context.Context, p *plan, s *secret, t stream, kind
 	return key, min(end, next), err
 }
 
-// Former returns the key that a video had before the settings changed within the last day; nil: there is none.
-func (k *Keys) Former(ctx context.Context, title string, scheme media.Scheme, kind media.TrackType) *media.Key {
-	p, s := k.current()
-	if s == nil {
-		return nil
-	}
+// byFormerSettings returns the key that a video had before the settings changed within the last day; nil: there is none.
+func (k *Keys) byFormerSettings(ctx context.Context, p *plan, s *secret, title string, scheme media.Scheme, kind media.TrackType) *media.Key {
 	from := p.ofVideos(time.Now().Unix()).From
 	if time.Since(time.Unix(from, 0)) > formerFor {
 		return nil

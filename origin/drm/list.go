@@ -23,21 +23,25 @@ type Use struct {
 // Uses returns the keys of a title in a scheme. A video has those of now, which are fetched if no viewer has needed them
 // yet. A channel has those from a date on, as far as they are known and begin within an hour.
 func (k *Keys) Uses(ctx context.Context, title string, scheme media.Scheme, since time.Time) ([]Use, error) {
-	p, s, err := k.ready(ctx, title)
+	p, newest, err := k.ready(ctx, title)
 	if err != nil {
 		return nil, err
 	}
-	t, now := stream{s.id, strings.Clone(title), scheme}, time.Now()
+	title = strings.Clone(title)
+	now := time.Now()
 	if !strings.HasPrefix(title, "/live/") {
+		s, _ := newest.at(now.Unix(), now.Unix())
 		return usesOf(func(kind media.TrackType) (*media.Key, error) {
-			return k.ofVideo(ctx, s, t, kind, p.ofVideos(now.Unix()), true)
+			return k.ofVideo(ctx, s, stream{s.id, title, scheme}, kind, p.ofVideos(now.Unix()), true)
 		})
 	}
 	var all []Use
 	for n, at := 0, since.Unix(); n < maxPeriods && at <= now.Add(maxLookAhead).Unix(); n++ {
 		var next int64
+		s, to := newest.at(at, now.Unix())
 		uses, err := usesOf(func(kind media.TrackType) (key *media.Key, err error) {
-			key, next, err = k.ofChannel(ctx, p, s, t, kind, at)
+			key, next, err = k.ofChannel(ctx, p, s, stream{s.id, title, scheme}, kind, at)
+			next = min(next, to)
 			return key, err
 		})
 		if err != nil {

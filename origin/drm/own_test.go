@@ -41,14 +41,14 @@ func TestKeysRotateAndNewSettingsLeaveThePastAsItIs(t *testing.T) {
 		if n := past.watch(3*time.Minute, a, b); n != 0 || len(seen) != 8 {
 			s.Errorf("%d rotations, %d keys", n, len(seen))
 		}
-		if former := a.Former(s.Context(), sintel, media.CBCS, media.HD); former == nil || former.Secret != video.Secret {
+		if former := a.withKeyID(sintel, video.KeyID); former == nil || former.Secret != video.Secret {
 			s.Error("those who are watching the video lose its key")
 		}
 		a.stop()
 		b.stop()
 		time.Sleep(formerFor)
 		c := s.start()
-		if past.holds(c); c.Former(s.Context(), sintel, media.CBCS, media.HD) != nil {
+		if past.holds(c); c.withKeyID(sintel, video.KeyID) != nil {
 			s.Error("the video keeps its former key for ever")
 		}
 	})

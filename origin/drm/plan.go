@@ -57,8 +57,9 @@ func (l Layout) all() []contentkey.Tracks {
 // their records rather than their configs, and so agree while an operator changes one after the other. It never changes.
 // Its dates and durations are in Unix seconds.
 type plan struct {
-	Secret string `json:"secret"` // the ID of the secret
-	Eras   []era  `json:"eras"`
+	Secret   string `json:"secret"`             // the ID of the secret
+	Replaced bool   `json:"replaced,omitempty"` // it is not the first
+	Eras     []era  `json:"eras"`
 
 	version int64 // of its record; 0: it is not in the records yet
 }

@@ -26,6 +26,8 @@ import (
 type secret struct {
 	text string
 	id   string // public, and in the plan
+
+	formers []former // that it has replaced, the oldest first
 }
 
 func newSecret(text string) *secret {
@@ -101,6 +103,9 @@ type SecretFile struct {
 	Seeds []string
 	// Replaces is the ID of a secret that the operator gives up.
 	Replaces string
+	// Terms returns the secrets that have replaced each other in good order, if the one with this text is among them.
+	// It may be nil.
+	Terms func(text string) []Term
 }
 
 // load returns the secret that fits a plan, which may be nil. It makes the file if that is needed and no secret is lost by it.
@@ -112,18 +117,18 @@ func (f *SecretFile) load(p *plan, needed bool) (*secret, error) {
 		if err != nil {
 			return nil, fmt.Errorf("drm.secret_file: %w", err)
 		}
-		s := newSecret(text)
-		if !first && s.id != p.Secret {
+		s := f.resolve(text)
+		if !first && !s.follows(p.Secret) {
 			return nil, fmt.Errorf("drm.secret_file: %s has the secret %s, but the keys are made with the secret %s: %s", f.Name, s.id, p.Secret, remedy(p))
 		}
 		return s, nil
 	}
 	var made []*secret
 	for _, seed := range f.Seeds {
-		made = append(made, newSecret(hex.EncodeToString(newSecret(seed).derive("secret of content keys", f.Replaces))))
+		made = append(made, f.resolve(hex.EncodeToString(newSecret(seed).derive("secret of content keys", f.Replaces))))
 	}
 	made = append(made, newSecret(rand.Text()+rand.Text()))
-	i := slices.IndexFunc(made, func(s *secret) bool { return first || s.id == p.Secret })
+	i := slices.IndexFunc(made, func(s *secret) bool { return first || s.follows(p.Secret) })
 	switch {
 	case !f.Make && f.Name == "" && !first:
 		return nil, fmt.Errorf("drm.secret_file is not set, and the keys are made with the secret %s, which the first origin may have in store.dir as drm.secret: %s", p.Secret, remedy(p))
@@ -164,6 +169,12 @@ func (f *SecretFile) Check(all []records.Record, encrypts bool) (id string, _ er
 		return "", err
 	}
 	return s.id, nil
+}
+
+// HasUnrecordedSecret reports whether the secret's file exists, and the records know of no key.
+func (k *Keys) HasUnrecordedSecret() bool {
+	_, err := os.Stat(k.o.Settings().Secret.Name)
+	return err == nil && k.plan.Load() == nil
 }
 
 // settle reads the secret, and records it in the plan if it is the first. It returns what is wrong with it. needed says that
@@ -215,8 +226,11 @@ func (k *Keys) loadSecret(ctx context.Context, needed bool) error {
 		}
 	case p.Secret != s.id:
 		next := *p
-		next.Secret = s.id
-		if err := k.writePlan(ctx, next); err != nil {
+		next.Secret, next.Replaced = s.id, true
+		err := k.writePlan(ctx, next)
+		if s.follows(p.Secret) { // all origins change at the time of its term, also while the records take no change
+			k.reportRecords(ctx, err)
+		} else if err != nil {
 			return fmt.Errorf("drm.replaces_secret: the new secret cannot be recorded: %w", err)
 		}
 	}

@@ -177,7 +177,7 @@ func TestAVideosKeysAreFetchedOnceForAllViewersAndTracks(t *testing.T) {
 			m.key(sintel, media.HD)
 		}
 		time.Sleep(time.Second)
-		if m.key(sintel, media.HD) != m.key(sintel, media.SD) || m.Former(s.Context(), sintel, media.CBCS, media.HD).KeyID != key.KeyID {
+		if m.key(sintel, media.HD) != m.key(sintel, media.SD) || m.withKeyID(sintel, key.KeyID) == nil {
 			s.Error("the video has not changed to one key, or has no former one")
 		}
 	})

@@ -116,9 +116,15 @@ type form struct {
 	epoch     string
 }
 
-// holds reports whether the listing has the keys that are in use. Those of a video change with the settings.
+// holds reports whether the listing has the keys that are in use. Those of a video change with the settings, and the
+// oldest of a channel when a former secret ends.
 func (x *listing) holds(ctx context.Context, s *source) bool {
-	r := &x.runs[len(x.runs)-1]
+	last := len(x.runs) - 1
+	first := slices.IndexFunc(x.runs[:last], func(r run) bool { return r.protection != nil })
+	return x.runs[last].holds(ctx, s) && (first < 0 || x.runs[first].holds(ctx, s))
+}
+
+func (r *run) holds(ctx context.Context, s *source) bool {
 	if r.protection == nil {
 		return true
 	}
