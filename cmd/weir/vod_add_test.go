@@ -39,6 +39,24 @@ func TestEachFlagOfVODAddHasAKey(t *testing.T) {
 	}
 }
 
+// A flag turns off what the origin's config has turned on, and a flag that is left out says nothing.
+func TestFlagsOfVODAddTurnOptionsOff(t *testing.T) {
+	f := func(flags, want string) {
+		t.Helper()
+		parsed, err := commandLine().Parse(strings.Fields("vod add sintel.mkv " + flags))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := json.Marshal(parsed.Selected().Target.Interface().(vodAddCmd).JobOptions)
+		if err != nil || string(got) != want {
+			t.Errorf("%q sends %s (%v), want %s", flags, got, err, want)
+		}
+	}
+	f("", `{}`)
+	f("--field-rate --accept-damage --loudness=-23", `{"accept_damage":true,"field_rate":true,"loudness":-23}`)
+	f("--no-field-rate --accept-damage=false --loudness=0 --burn-subtitles none", `{"burn_subtitles":"none","accept_damage":false,"field_rate":false,"loudness":0}`)
+}
+
 // The time that the command waits for an origin counts from the failure, however long the upload had lasted by then.
 func TestAnAdditionWaitsFromWhenTheOriginFails(t *testing.T) {
 	tier.Long(t)

@@ -260,7 +260,7 @@ func TestFoldersFollowTheKeysOfVOD(t *testing.T) {
 			}
 			r.stop()
 			r.options.Settings = func() Settings {
-				return Settings{MaxSize: 1 << 20, MaxJobs: 4, Replace: true, Defaults: api.JobOptions{AcceptDamage: true}}
+				return Settings{MaxSize: 1 << 20, MaxJobs: 4, Replace: true, Defaults: api.JobDefaults{AcceptDamage: true}}
 			}
 			r.start()
 			time.Sleep(later)

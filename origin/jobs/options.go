@@ -10,9 +10,14 @@ import (
 // of returns how the file of a request is encoded.
 func (s Settings) of(req api.JobRequest) transcode.Settings {
 	t, o := s.Film, req.Or(s.Defaults)
-	t.Burn, t.AcceptDamage, t.FieldRate, t.Loudness = o.BurnSubtitles, o.AcceptDamage, o.FieldRate, float64(o.Loudness)
+	t.AcceptDamage = o.AcceptDamage
+	t.FieldRate = o.FieldRate
+	t.Loudness = float64(o.Loudness)
 	// Defaults stay zero, so that the same request finds a job that an earlier release began.
-	t.BurnIfThere = o.BurnSubtitles != req.BurnSubtitles
+	if o.BurnSubtitles != "" && o.BurnSubtitles != api.NoSubtitles {
+		t.Burn = o.BurnSubtitles
+		t.BurnIfThere = req.BurnSubtitles == nil
+	}
 	if o.Surround != "source" {
 		t.Surround = o.Surround
 	}

@@ -11,16 +11,23 @@ import (
 
 // vod.burn_subtitles is meant for all files, so it refuses none. Defaults must equal the settings of older jobs.
 func TestKeysAndFlagsBecomeSettings(t *testing.T) {
-	f := func(keys, flags api.JobOptions, want transcode.Settings) {
+	f := func(keys api.JobDefaults, flags api.JobOptions, want transcode.Settings) {
 		t.Helper()
 		if got := (Settings{Defaults: keys}).of(api.JobRequest{JobOptions: flags}); !reflect.DeepEqual(got, want) {
 			t.Errorf("%+v, want %+v", got, want)
 		}
 	}
-	f(api.JobOptions{Surround: "source"}, api.JobOptions{}, transcode.Settings{})
-	f(api.JobOptions{BurnSubtitles: "de", Surround: "ac3", Loudness: -23}, api.JobOptions{FieldRate: true},
+	f(api.JobDefaults{Surround: "source"}, api.JobOptions{}, transcode.Settings{})
+	f(api.JobDefaults{BurnSubtitles: "de", Surround: "ac3", Loudness: -23}, api.JobOptions{FieldRate: new(true)},
 		transcode.Settings{Burn: "de", BurnIfThere: true, Surround: "ac3", Loudness: -23, FieldRate: true})
-	f(api.JobOptions{BurnSubtitles: "de", Surround: "ac3"}, api.JobOptions{BurnSubtitles: "fr", Surround: "source"}, transcode.Settings{Burn: "fr"})
+	f(api.JobDefaults{BurnSubtitles: "de", Surround: "ac3"}, api.JobOptions{BurnSubtitles: new("fr"), Surround: "source"}, transcode.Settings{Burn: "fr"})
+
+	// A job turns off what the config has turned on.
+	all := api.JobDefaults{BurnSubtitles: "de", AcceptDamage: true, FieldRate: true, Loudness: -23, Surround: "ac3"}
+	f(all, api.JobOptions{}, transcode.Settings{Burn: "de", BurnIfThere: true, AcceptDamage: true, FieldRate: true, Loudness: -23, Surround: "ac3"})
+	for _, none := range []string{"", api.NoSubtitles} {
+		f(all, api.JobOptions{BurnSubtitles: &none, AcceptDamage: new(false), FieldRate: new(false), Loudness: new(0), Surround: "source"}, transcode.Settings{})
+	}
 }
 
 // After an upgrade, the same request finds the job that an earlier release began or finished, and encodes nothing again.

@@ -63,7 +63,7 @@ type Library interface {
 // Settings are what may change while a queue runs. A job keeps the Film that it started with.
 type Settings struct {
 	Film     transcode.Settings
-	Defaults api.JobOptions
+	Defaults api.JobDefaults
 	Replace  bool  // a file in a folder replaces a title that came from elsewhere
 	MaxSize  int64 // of a source, in bytes
 	MaxJobs  int   // that have not ended
@@ -354,7 +354,7 @@ func (q *Queue) describe(r *record, req api.JobRequest) (err error) {
 	if err := q.o.Library.CheckName(req.Film); err != nil {
 		return err
 	}
-	if len(req.Fingerprint) > 256 || len(req.Ladder) > 512 || len(req.BurnSubtitles) > 64 {
+	if len(req.Fingerprint) > 256 || len(req.Ladder) > 512 || req.BurnSubtitles != nil && len(*req.BurnSubtitles) > 64 {
 		return api.BadRequest("fingerprint, ladder and burn_subtitles may have 256, 512 and 64 bytes")
 	}
 	if r.Title = printable(req.Title, maxTitle); max(len(req.Title), len(r.Title)) > maxTitle {

@@ -21,7 +21,7 @@ type VOD struct {
 	MaxSize Size          `yaml:"max_size" min:"1MiB" max:"16TiB" live:"true"`
 	Queue   int           `yaml:"queue" min:"1" max:"1000" live:"true"`
 
-	api.JobOptions `yaml:",embed" live:"true"`
+	api.JobDefaults `yaml:",embed" live:"true"`
 
 	Encryption string `yaml:"encryption" enum:"none,cbcs,cenc,cbcs-cenc,aes-128" live:"true"`
 
@@ -37,7 +37,7 @@ type VOD struct {
 
 func defaultVOD() VOD {
 	return VOD{Ladder: ladder.DefaultVOD(), Codec: "h264", Preset: "fast", Segment: 4 * time.Second,
-		JobOptions: api.JobOptions{Surround: "source"}, MaxSize: 200 * GiB, Queue: 100, Encryption: api.NoEncryption, OnOrigin: true, Settle: 30 * time.Second}
+		JobDefaults: api.JobDefaults{Surround: "source"}, MaxSize: 200 * GiB, Queue: 100, Encryption: api.NoEncryption, OnOrigin: true, Settle: 30 * time.Second}
 }
 
 func (c *Origin) checkVOD(s *source) {

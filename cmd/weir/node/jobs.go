@@ -119,7 +119,7 @@ func (n *Node) encodeForFleet(cfg *config.Origin, f *fleet.Fleet, w *jobs.Worker
 }
 
 func jobSettings(v *config.VOD) jobs.Settings {
-	return jobs.Settings{MaxSize: int64(v.MaxSize), MaxJobs: v.Queue, Defaults: v.JobOptions, Replace: v.Replace,
+	return jobs.Settings{MaxSize: int64(v.MaxSize), MaxJobs: v.Queue, Defaults: v.JobDefaults, Replace: v.Replace,
 		Film: transcode.Settings{Ladder: v.Ladder, Exact: true, Codec: v.Codec, Preset: v.Preset, Segment: v.Segment}}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -120,34 +121,62 @@ func (a jobAPI) upload(r *http.Request) (int, any, error) {
 
 // add takes a whole source in one request.
 func (a jobAPI) add(r *http.Request) (int, any, error) {
-	asked := api.JobRequest{Film: r.PathValue("name"), Size: max(r.ContentLength, 0)}
-	names, into := []string{"file", "ladder", "replace", "encryption"}, []any{&asked.File, &asked.Ladder, &asked.Replace, &asked.Encryption}
-	for f, v := range reflect.ValueOf(&asked.JobOptions).Elem().Fields() {
-		names, into = append(names, f.Tag.Get("yaml")), append(into, v.Addr().Interface())
-	}
-	q, err := strictQuery(r, names...)
+	asked, err := jobOfUpload(r)
 	if err != nil {
 		return 0, nil, err
-	}
-	for i, name := range names {
-		switch into := into[i].(type) {
-		case *string:
-			*into = q.Get(name)
-		case *bool:
-			if *into, err = strconv.ParseBool(q.Get(name)); err != nil && q.Has(name) {
-				return 0, nil, api.BadRequest("%s: must be true or false", name)
-			}
-		default:
-			if q.Has(name) && json.Unmarshal([]byte(q.Get(name)), into) != nil {
-				return 0, nil, api.BadRequest("%s: must be a number", name)
-			}
-		}
 	}
 	if !isFile(r) {
 		return 0, nil, api.BadRequest("the body must be the file itself, as curl -T FILE sends it")
 	}
 	j, err := a.jobs.Add(r.Context(), asked, uploadOf(r))
 	return http.StatusAccepted, j, err
+}
+
+// jobOfUpload returns what an upload in one request asks for.
+func jobOfUpload(r *http.Request) (api.JobRequest, error) {
+	asked := api.JobRequest{Film: r.PathValue("name"), Size: max(r.ContentLength, 0)}
+	names, fields := []string{"file", "ladder", "replace", "encryption"}, []any{&asked.File, &asked.Ladder, &asked.Replace, &asked.Encryption}
+	for f, v := range reflect.ValueOf(&asked.JobOptions).Elem().Fields() {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		names, fields = append(names, name), append(fields, v.Addr().Interface())
+	}
+	q, err := strictQuery(r, names...)
+	if err != nil {
+		return asked, err
+	}
+	for i, name := range names {
+		if !q.Has(name) {
+			continue
+		}
+		if err := parseInto(fields[i], q.Get(name)); err != nil {
+			return asked, api.BadRequest("%s: %w", name, err)
+		}
+	}
+	return asked, nil
+}
+
+// parseInto sets the field that into points to.
+func parseInto(into any, text string) error {
+	switch into := into.(type) {
+	case *string:
+		*into = text
+	case **string:
+		*into = &text
+	case *bool:
+		on, err := strconv.ParseBool(text)
+		if err != nil {
+			return errors.New("must be true or false")
+		}
+		*into = on
+	case **bool:
+		*into = new(bool)
+		return parseInto(*into, text)
+	default:
+		if json.Unmarshal([]byte(text), into) != nil {
+			return errors.New("must be a number")
+		}
+	}
+	return nil
 }
 
 // isFile reports whether the body of a request can be a file.

@@ -6,11 +6,14 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
 
 	"weir/internal/api"
+	"weir/internal/web"
 	"weir/origin/catalog"
 )
 
@@ -92,4 +95,24 @@ func TestOnlyUploadsOutlastTheListenersBounds(t *testing.T) {
 	f(400, "POST", api.JobsPath+"/film/retry?replace=please", "")
 	f(400, "DELETE", api.AssetsPath+"/film?verison=1", "")
 	f(400, "DELETE", api.AssetsPath+"/film?version=", "")
+}
+
+// A parameter that says false or 0 differs from one that is left out, which stands for the config's value.
+func TestAnUploadCanTurnOptionsOff(t *testing.T) {
+	f := func(query string, want api.JobOptions) {
+		t.Helper()
+		got, err := jobOfUpload(httptest.NewRequest("PUT", "/?"+query, nil))
+		if err != nil || !reflect.DeepEqual(got.JobOptions, want) {
+			t.Errorf("%s: %+v, %v", query, got.JobOptions, err)
+		}
+	}
+	f("ladder=720p", api.JobOptions{})
+	f("burn_subtitles=none&accept_damage=false&field_rate=0&loudness=0&surround=source",
+		api.JobOptions{BurnSubtitles: new("none"), AcceptDamage: new(false), FieldRate: new(false), Loudness: new(0), Surround: "source"})
+	f("field_rate=true&loudness=-23", api.JobOptions{FieldRate: new(true), Loudness: new(-23)})
+	for _, query := range []string{"field_rate=", "accept_damage=no", "loudness=loud"} {
+		if _, err := jobOfUpload(httptest.NewRequest("PUT", "/?"+query, nil)); web.StatusOf(err) != 400 {
+			t.Errorf("%s: %v", query, err)
+		}
+	}
 }

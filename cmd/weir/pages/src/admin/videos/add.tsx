@@ -29,6 +29,11 @@ type Choice = { files: Files; tree: Schema<"Tree">; folder?: boolean; chosen: Ch
 
 const nothing: Choice = { files: new Map(), tree: { videos: [], ignored: [] }, chosen: [] };
 
+const switches = { "": "As in the config", on: "Yes", off: "No" };
+
+/** switchOf returns the value of a field with `switches`. A request without it has the config's. */
+const switchOf = (chosen: string) => (chosen ? chosen === "on" : undefined);
+
 /** useAdding returns a function that opens the dialog, and the dialog. Files that are dropped on the page open it too. */
 export function useAdding() {
   const [choice, setChoice] = useState<Choice>();
@@ -87,10 +92,10 @@ export function useAdding() {
     const { files, tree, folder, chosen } = choice ?? nothing;
     const options: Options = {
       ladder: value("ladder"),
-      burn_subtitles: value("burn_subtitles"),
-      accept_damage: !!value("accept_damage"),
-      field_rate: !!value("field_rate"),
-      loudness: Number(value("loudness")),
+      burn_subtitles: value("burn_subtitles") || undefined,
+      accept_damage: switchOf(value("accept_damage")),
+      field_rate: switchOf(value("field_rate")),
+      loudness: value("loudness") ? Number(value("loudness")) : undefined,
       surround: value("surround"),
       replace: !!value("replace"),
       encryption: (value("encryption") || undefined) as Options["encryption"],
@@ -186,7 +191,8 @@ export function useAdding() {
               <Field
                 label="Burn in subtitles"
                 name="burn_subtitles"
-                hint="The language or number of bitmap subtitles to draw into the video."
+                placeholder="As in the config"
+                hint="The language or number of bitmap subtitles to draw into the video, or none."
               />
             </div>
             <div class="fields">
@@ -205,21 +211,21 @@ export function useAdding() {
                 name="loudness"
                 type="number"
                 min={-40}
-                max={-10}
+                max={0}
                 placeholder="As in the config"
-                hint="Audio is levelled to these LUFS: -23 for television, -16 for phones."
+                hint="Audio is levelled to these LUFS: -23 for television, -16 for phones. 0 leaves it as it is."
               />
             </div>
             <Field
               label="A frame for each field"
               name="field_rate"
-              type="checkbox"
+              options={switches}
               hint="Interlaced sport and shows stay smooth."
             />
             <Field
               label="Accept damage"
               name="accept_damage"
-              type="checkbox"
+              options={switches}
               hint="FFmpeg conceals what it can, as a recorded broadcast often needs."
             />
           </div>
