@@ -18,6 +18,7 @@ type Request struct {
 	Remote netip.AddrPort // address of the client, or of the proxy in front of it
 	Came   time.Time      // a moment ago: saves Start a look at the clock; zero: not known
 	TLS    bool           // it came over an encrypted connection
+	HTTP10 bool           // the client speaks HTTP/1.0
 
 	ClientCert bool // the client's certificate was verified
 

@@ -16,7 +16,7 @@ import (
 // request copies ctx's request off the wire, or says why it is refused.
 func (f *Fast) request(ctx *fasthttp.RequestCtx, r *adapter.Record) (*web.Request, error) {
 	h := &ctx.Request.Header
-	req := &web.Request{Method: adapter.MethodName(h.Method()), Remote: r.Remote}
+	req := &web.Request{Method: adapter.MethodName(h.Method()), Remote: r.Remote, HTTP10: !h.IsHTTP11()}
 	if c, ok := ctx.Conn().(*handedOver); ok && c.from.TLS != nil {
 		req.TLS, req.ClientCert = true, c.from.TLS.Verified
 	}

@@ -103,7 +103,7 @@ func (x *netExchange) answer(ctx context.Context) (resp *web.Response) {
 // request says what was asked in our own terms; net/http has checked the syntax.
 func (x *netExchange) request() (*web.Request, error) {
 	r := x.r
-	req := &web.Request{Method: r.Method, Host: r.Host, Remote: x.Remote}
+	req := &web.Request{Method: r.Method, Host: r.Host, Remote: x.Remote, HTTP10: !r.ProtoAtLeast(1, 1)}
 	t, err := x.n.targets.Read(r.Method, r.RequestURI)
 	if err != nil {
 		if e, ok := errors.AsType[*web.Error](err); ok {
