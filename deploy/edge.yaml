@@ -16,10 +16,11 @@
 # takes any free port. With none, only tls.listen is served.
 listen: :8090
 
-# The URL at which viewers reach the service, for the links that the page shows.
-# Without it, links have the certificate's name, or else the host name in the page's
-# URL, or this machine's address if only it can open the page. Set it behind NAT, a load
-# balancer or a CDN. (live)
+# The URL at which viewers reach the service. Links begin with it, and so do the URLs
+# in lists, redirects and MPDs for viewers who have come by it. It may have a path, which
+# the proxy removes. Without it, links have the certificate's name, or else the host name
+# in the page's URL, or this machine's address if only it can open the page. Set it behind
+# NAT, a proxy or a CDN. See docs/proxy.md. (live)
 #public_url: https://tv.example.com
 
 # If true, other edges on this machine may use the ports of listen and tls.listen too,
@@ -784,6 +785,9 @@ log:
   format: text
   # If true, each viewer's request is logged at level info. (live)
   requests: false
+  # The paths below which those lines have the whole path, such as a web site's. Of all
+  # others, the log shows only what weir knows to be harmless. See docs/logs.md. (live)
+  #harmless_paths: [/images/]
 
 # How weir stops on SIGTERM and SIGINT. A second signal stops it at once.
 drain:

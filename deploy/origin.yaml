@@ -16,9 +16,10 @@
 # this machine, and port 0 takes any free port. With none, only tls.listen is served.
 listen: :8080
 
-# The URL at which viewers reach this origin. The push URLs that the page shows have
-# its host name. Without it, they have the certificate's name, or else the name by
-# which the page or the edge reaches the admin listener. (live)
+# The URL at which viewers reach this origin, perhaps with a path that a proxy removes.
+# The list and the redirects for those viewers lead there. The push URLs that the page
+# shows have its host name. Without it, they have the certificate's name, or else the name
+# by which the page or the edge reaches the admin listener. (live)
 #public_url: https://origin1.example.com
 
 # The load balancers that start each connection to listen and tls.listen with a PROXY
@@ -668,7 +669,7 @@ catalog:
   # appear. A page always expires when a programme starts. (live)
   max_age: 10s
   # The start of the URLs in /playlist.m3u, if a proxy or CDN is in front of the
-  # origin. The default is the request's host. Edges put in their own. (live)
+  # origin. The default is public_url or the request's host. Edges put in their own. (live)
   #url: https://tv.example
   # What apps receive about VOD titles and assets, instead of what their sources said,
   # and how each is encrypted. (live)
@@ -740,6 +741,9 @@ log:
   format: text
   # If true, each viewer's request is logged at level info. (live)
   requests: false
+  # The paths below which those lines have the whole path, such as a web site's. Of all
+  # others, the log shows only what weir knows to be harmless. See docs/logs.md. (live)
+  #harmless_paths: [/images/]
 
 # How weir stops on SIGTERM and SIGINT. A second signal stops it at once.
 drain:

@@ -257,6 +257,7 @@ func (c *Edge) check(s *source) {
 	}
 	c.checkCluster(s)
 	c.checkSteering(s)
+	c.checkLog(s)
 	c.Player.check(s)
 	c.checkXtream(s)
 	c.checkTokens(s)

@@ -32,7 +32,7 @@ import (
 // Origin is what origin.yaml says. DefaultOrigin gives the default of every key.
 type Origin struct {
 	Listen    string    `yaml:"listen" kind:"viewers"`
-	PublicURL string    `yaml:"public_url" kind:"public" live:"true"`
+	PublicURL string    `yaml:"public_url" kind:"site" live:"true"`
 	Balancers Balancers `yaml:"proxy_protocol" live:"true"`
 	TLS       TLS       `yaml:"tls"`
 	Access    Access    `yaml:"access"`
@@ -169,7 +169,7 @@ type Channel struct {
 // Edge is what edge.yaml says. DefaultEdge gives the default of every key.
 type Edge struct {
 	Listen        string    `yaml:"listen" kind:"viewers"`
-	PublicURL     string    `yaml:"public_url" kind:"public" live:"true"`
+	PublicURL     string    `yaml:"public_url" kind:"site" live:"true"`
 	SharePort     bool      `yaml:"share_port"`
 	Balancers     Balancers `yaml:"proxy_protocol" live:"true"`
 	TLS           TLS       `yaml:"tls"`
@@ -464,6 +464,8 @@ type Log struct {
 	Level    string `yaml:"level" enum:"debug,info,warn,error" live:"true"`
 	Format   string `yaml:"format" enum:"text,json"`
 	Requests bool   `yaml:"requests" live:"true"`
+
+	HarmlessPaths []string `yaml:"harmless_paths" kind:"pathprefix" live:"true"`
 }
 
 // Drain is how a node leaves after a signal to stop.

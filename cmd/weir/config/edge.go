@@ -50,13 +50,16 @@ type Steering struct {
 
 const publicExample = "how viewers reach this edge, as in https://edge1.example or https://edge1.example:8443"
 
+// maxPublic is the length of the longest scheme, host and port at which viewers reach a node.
+const maxPublic = 128
+
 // publicOrigin allows what takes the place of another edge's scheme, host and port.
 func publicOrigin(s string) (string, error) {
 	o, err := webOrigin(s)
-	if u, bad := url.Parse(o); err == nil && bad == nil && (u.Scheme == "http" || u.Scheme == "https") && len(o) <= 128 {
+	if u, bad := url.Parse(o); err == nil && bad == nil && (u.Scheme == "http" || u.Scheme == "https") && len(o) <= maxPublic {
 		return o, nil
 	}
-	err = errorf("%q is not allowed: it is "+publicExample+", without a path, at most 128 bytes", s)
+	err = errorf("%q is not allowed: it is "+publicExample+", without a path, at most %d bytes", s, maxPublic)
 	if near := nearOrigin(s); near != "" {
 		err = errorf("%w; did you mean %s?", err, near)
 	}
@@ -73,6 +76,8 @@ func (c *Edge) checkSteering(s *source) {
 		if st.TTL != DefaultEdge().Steering.TTL && s.given("steering.ttl") {
 			s.warnf("steering.ttl", "does nothing: players are not steered while steering.public is not given")
 		}
+	case c.hasSubPath():
+		s.badf("steering.public", "contradicts the path in public_url: players are sent to the same path of another edge, which has no proxy to remove it")
 	case !c.Cluster.On():
 		s.badf("steering.public", "needs a cluster, whose other edges players are sent to: give cluster.secret_file and cluster.join, or delete this key")
 	case !c.Playlists.Read:
