@@ -71,7 +71,10 @@ type Contents struct {
 	Zone       *time.Location // of its dates that name none. nil: UTC
 
 	MaxAge time.Duration // the longest that caches may keep an answer. 0: 10 s
-	URL    string        // what the URLs in /playlist.m3u begin with. "": the scheme and host of the request
+	URL    string        // what the URLs in /playlist.m3u begin with. "": PublicURL, or else the scheme and host of the request
+
+	PublicURL web.PublicURL // for the requests that it covers
+	OnPort80  bool          // the origin has that port itself
 
 	Encrypted directory.Encrypted
 	NoSteady  bool // another origin is of a release without steady.m3u8, so the lists name index.m3u8

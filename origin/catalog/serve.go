@@ -52,7 +52,7 @@ var hostPattern = regexp.MustCompile(`^[A-Za-z0-9._:\[\]-]{1,260}$`)
 func (c *Catalog) Viewers(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if to := catchup.Location(req.Path, req.Query, time.Now()); to != "" && (req.Method == http.MethodGet || req.Method == http.MethodHead) {
-			return response.ForPages(catchup.Redirect(to)), nil
+			return response.ForPages(catchup.Redirect(c.view().publicURL(req).Path() + to)), nil
 		}
 		format := formatOf(req.Path)
 		if format == "" || req.Method != http.MethodGet && req.Method != http.MethodHead {
@@ -200,11 +200,21 @@ func (v *view) respond(req *web.Request, format string) (*web.Response, error) {
 	return finish(req, resp, maxAge, stale, tag), nil
 }
 
+// publicURL returns the origin's public URL if a request was made there; or "".
+func (v *view) publicURL(req *web.Request) web.PublicURL {
+	if u := v.contents.PublicURL; u.Covers(req, web.Arrival{OnPort80: v.contents.OnPort80}) {
+		return u
+	}
+	return ""
+}
+
 // baseOf returns what the URLs of a list begin with. Kodi resolves no relative ones.
 func (v *view) baseOf(req *web.Request) (string, error) {
-	switch {
+	switch public := v.publicURL(req); {
 	case v.contents.URL != "":
 		return urlReplacer.Replace(strings.TrimRight(v.contents.URL, "/")), nil
+	case public != "":
+		return string(public), nil
 	case !hostPattern.MatchString(req.Host):
 		return "", response.Errorf(http.StatusBadRequest, "bad_host", "%s is no host for the URLs of the list: send a Host field, or set catalog.url", response.Quote(req.Host))
 	case req.TLS:

@@ -12,6 +12,7 @@ import (
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/channels"
+	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/catalog"
 	"weir/origin/film"
@@ -173,6 +174,7 @@ func (b *originNode) catalogContents() *catalog.Contents {
 		names = b.lineup.NamesWith(p.undefined)
 	}
 	c := &catalog.Contents{Unavailable: from.unavailable, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL,
+		PublicURL: web.PublicURL(cfg.PublicURL), OnPort80: config.OnPort80(cfg.Listen),
 		Guides: cfg.Catalog.Guide, GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
 		Encrypted: encryptedOf(*from.encrypted), NoSteady: from.noSteady, NoTS: from.noTS}
 	for _, name := range names {

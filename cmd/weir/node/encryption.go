@@ -21,6 +21,7 @@ import (
 	"weir/internal/directory"
 	"weir/internal/faultlog"
 	"weir/internal/media"
+	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/encrypt"
 	"weir/origin/policy"
@@ -143,11 +144,20 @@ func (b *originNode) partsOf(title string) (parts []string) {
 		return b.playout.Aired(name)
 	}
 	for _, in := range b.lineup.Settings(name).Input {
-		if m := titleInURL.FindStringSubmatch(in); m != nil && isOwnHost(b.live.get(), m[1]) {
+		if m := titleInURL.FindStringSubmatch(withoutSubPath(b.live.get(), in)); m != nil && isOwnHost(b.live.get(), m[1]) {
 			parts = append(parts, m[2])
 		}
 	}
 	return parts
+}
+
+// withoutSubPath returns an input without the path that a proxy removes, if it begins with public_url.
+func withoutSubPath(cfg *config.Origin, input string) string {
+	subPath := web.PublicURL(cfg.PublicURL).Path()
+	if rest, ok := strings.CutPrefix(input, cfg.PublicURL+"/"); ok {
+		return strings.TrimSuffix(cfg.PublicURL, subPath) + "/" + rest
+	}
+	return input
 }
 
 // titleInURL finds the host and the title of an input. A token or a subscriber's link may lie between them.
