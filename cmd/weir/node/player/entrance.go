@@ -70,5 +70,5 @@ func (h *Handler) enter(ctx context.Context, req *web.Request, page string) (*we
 		}
 		resp.Close()
 	}
-	return web.NewResponse(http.StatusFound, web.Bytes(nil), "Location", page, "Cache-Control", "no-store"), nil
+	return web.NewResponse(http.StatusFound, web.Bytes(nil), "Location", h.subPath(req)+page, "Cache-Control", "no-store"), nil
 }

@@ -13,14 +13,15 @@ import (
 const pageName = "index.html"
 
 // page returns the HTML for a request, with further header fields. It fits one packet, so it is not compressed.
-func (b *bundle) page(req *web.Request, kind, latency string, fields ...string) *web.Response {
+func (b *bundle) page(req *web.Request, kind, latency, subPath string, fields ...string) *web.Response {
 	latency = cmp.Or(latency, "auto")
-	tag, preload := b.version+"-"+latency, ""
+	tag, preload := b.version+"-"+latency+subPath, ""
 	if script := engine(req, kind); script != "" {
 		tag += "-" + script
 		preload = `<link rel="preload" as="script" href="` + filesPath + script + "?v=" + b.version + `">`
 	}
 	text := strings.Replace(strings.Replace(b.html, "LATENCY", latency, 1), "<!-- PRELOAD -->", preload, 1)
+	text = strings.ReplaceAll(text, filesPath, subPath+filesPath)
 	return web.NewResponse(http.StatusOK, web.Bytes([]byte(text)),
 		append(fields, "Content-Type", "text/html; charset=utf-8", "ETag", `"`+tag+`"`, "Vary", "User-Agent")...)
 }

@@ -29,6 +29,9 @@ type Options struct {
 	Files      fs.FS          // the bundles, with the directory player
 	Clients    *limit.Clients // limits the request rate of each address; nil: it is unlimited
 	Registerer prometheus.Registerer
+
+	// SubPath returns what a proxy has removed from the start of a request's path. nil: nothing.
+	SubPath func(*web.Request) string
 }
 
 // Settings is what a reload changes.
@@ -44,6 +47,7 @@ type Settings struct {
 type Handler struct {
 	next     web.AsyncHandler
 	routes   Routes
+	subPath  func(*web.Request) string
 	bundle   func() (*bundle, error)
 	ready    atomic.Bool // bundle returns at once
 	clients  *limit.Clients
@@ -57,6 +61,10 @@ func New(o Options) *Handler {
 	h := &Handler{next: web.Async(o.Next), bundle: lazyBundle(o.Files), clients: o.Clients, requests: newRequests(o.Registerer)}
 	h.limited = newLimited(o.Registerer)
 	h.routes = o.Routes
+	h.subPath = o.SubPath
+	if h.subPath == nil {
+		h.subPath = func(*web.Request) string { return "" }
+	}
 	h.settings.Store(&Settings{})
 	return h
 }
@@ -180,7 +188,7 @@ func (h *Handler) respond(req *web.Request, kind string) (*web.Response, error) 
 		return nil, &web.Error{Status: http.StatusNotFound, Reason: "no_such_page",
 			Err: errors.New("the player's pages are /play/, /play/live/NAME, /play/vod/NAME, /embed/live/NAME and /embed/vod/NAME")}
 	case kind != kindFile:
-		resp = b.page(req, kind, settings.Latency, append(fields, "Cache-Control", "no-cache", "X-Robots-Tag", "noindex")...)
+		resp = b.page(req, kind, settings.Latency, h.subPath(req), append(fields, "Cache-Control", "no-cache", "X-Robots-Tag", "noindex")...)
 	case req.Query == "v="+b.version:
 		resp = f.response(req, append(fields, "Cache-Control", "max-age=31536000, immutable")...)
 	default:

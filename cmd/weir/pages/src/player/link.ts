@@ -10,6 +10,9 @@ export interface Title {
   name: string;
 }
 
+/** What a proxy has put before the edge's own paths, such as "/tv". This script is one of /play/files/. */
+export const subPath = new URL("../..", import.meta.url).pathname.slice(0, -1);
+
 const token = new URLSearchParams(location.search).get("token");
 
 /** Whether the link asks for DASH. HLS starts sooner, and stays closer to live. */
@@ -21,7 +24,8 @@ export interface Account {
   link: string;
 }
 
-const accountKey = "weir-account";
+/** Services below different paths of one host share the browser's storage. */
+const accountKey = `weir-account${subPath}`;
 
 function keptAccount(): Account | undefined {
   try {
@@ -60,7 +64,7 @@ export function setAccount(next: Account | undefined) {
 
 /** Returns the URL of a path of the edge. The token is in the path, where relative URIs inherit it. */
 export function edgeURL(path: string): string {
-  return location.origin + (token ? `/t/${encodeURIComponent(token)}` : (account?.link ?? "")) + path;
+  return location.origin + subPath + (token ? `/t/${encodeURIComponent(token)}` : (account?.link ?? "")) + path;
 }
 
 /** Returns the URL of a title's page, or else of the catalogue. */
@@ -72,7 +76,7 @@ export function pageURL(title?: Title): string {
     ...(linkedPreference && { latency: linkedPreference }),
   }).toString();
   const credential = /[#&]licence_(header|query)\./.test(location.hash) ? location.hash : "";
-  return `/play/${path}${query && `?${query}`}${credential}`;
+  return `${subPath}/play/${path}${query && `?${query}`}${credential}`;
 }
 
 /** The paths that the token opens, each with all below it. The edge checks them: here they only shorten the lists. */

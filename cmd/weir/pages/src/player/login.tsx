@@ -3,10 +3,10 @@
 import "./login.css";
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { account, setAccount } from "./link.ts";
+import { account, setAccount, subPath } from "./link.ts";
 import { explain, type Problem, problemOf, request } from "./problem.ts";
 
-const loginURL = "/s/login";
+const loginURL = `${subPath}/s/login`;
 
 /** Replaces the page with the login if that solves a problem. It returns true while that is not known yet. */
 export function useLogin(problem: Problem): boolean {

@@ -2,11 +2,12 @@ import "../design/base.css";
 import "./player.css";
 import { render } from "preact";
 import { Catalog } from "./catalog.tsx";
+import { subPath } from "./link.ts";
 import { Account } from "./login.tsx";
 import { Series } from "./series.tsx";
 import { Embed, Watch } from "./watch.tsx";
 
-const [, root, kind, spelled] = location.pathname.split("/");
+const [, root, kind, spelled] = location.pathname.slice(subPath.length).split("/");
 if (kind === "live" || kind === "vod") {
   const title = { kind, name: decodeURIComponent(spelled ?? "") } as const;
   render(root === "embed" ? <Embed {...title} /> : <Watch {...title} />, document.body);
