@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/redact"
 )
 
 // Stats gathers what the simulated viewers of a swarm measure. It is safe for concurrent use.
@@ -179,11 +178,7 @@ func (s *Stats) fail(what string) {
 
 // breach notes that a playlist broke a rule. What it quotes may hold a token.
 func (s *Stats) breach(what string) {
-	words := strings.Split(what, " ")
-	for i, w := range words {
-		words[i] = web.MaskPath(w)
-	}
-	what = strings.Join(words, " ")
+	what = redact.TextWithPaths(what)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.seen.Broken = count(s.seen.Broken, what)

@@ -14,6 +14,7 @@ import (
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
 	"weir/edge/internal/slicing"
+	"weir/internal/redact"
 	"weir/internal/web"
 )
 
@@ -187,7 +188,7 @@ func (s *peerServer) refuse(req *web.Request, err error) *web.Response {
 	resp.Header.Add(request.NodeField, s.node)
 	resp.Header.Add(request.RefusedField, reason)
 	if ok, before := s.reply.quiet.Allow(reason, time.Second); ok {
-		s.reply.log.Warn("peer refused", "reason", reason, "method", req.Method, "path", web.MaskPath(req.Path), "remote", req.Remote,
+		s.reply.log.Warn("peer refused", "reason", reason, "method", req.Method, "path", redact.Path(req.Path), "remote", req.Remote,
 			"error", err, "suppressed", before)
 	}
 	s.reply.metrics.peers.WithLabelValues(refused.String()).Inc()

@@ -10,6 +10,7 @@ import (
 
 	"weir/edge/internal/access"
 	"weir/edge/internal/peers"
+	"weir/internal/redact"
 	"weir/internal/web"
 	"weir/token"
 )
@@ -32,14 +33,14 @@ func (e *Edge) Place(target string) (Place, error) {
 	if !strings.HasPrefix(raw, "/") {
 		u, err := url.Parse(raw)
 		if err != nil || u.Host == "" {
-			return Place{}, badTarget("%.200q is neither a path that begins with / nor a URL", web.MaskPath(raw))
+			return Place{}, badTarget("it is neither a path that begins with / nor a URL")
 		}
 		_, raw, _ = strings.Cut(raw, "://")
 		host, raw = u.Host, raw[len(u.Host):] // as it is written; a URL with user information has no valid path
 	}
 	path, sent, err := web.ParsePath(raw)
 	if err != nil {
-		return Place{}, badTarget("%.200q: %w", web.MaskPath(raw), err)
+		return Place{}, badTarget("%.200q: %w", redact.Path(raw), err)
 	}
 	e, err = e.routeOf(host, path)
 	route := e.route.name()

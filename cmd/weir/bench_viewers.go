@@ -18,8 +18,8 @@ import (
 	"weir/bench"
 	"weir/cmd/weir/swarm"
 	"weir/internal/backoff"
+	"weir/internal/redact"
 	"weir/internal/textfile"
-	"weir/internal/web"
 )
 
 type benchViewersCmd struct {
@@ -192,10 +192,10 @@ func (c *benchViewersCmd) urls() (all []*url.URL, err error) {
 			return nil, fmt.Errorf("URL %d cannot be read: want http://HOST:PORT/live/CHANNEL/index.m3u8, or https", i+1)
 		}
 		if u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || len(u.Path) < 2 {
-			return nil, fmt.Errorf("%s: want http://HOST:PORT/live/CHANNEL/index.m3u8, or https", web.MaskPath(u.Redacted()))
+			return nil, fmt.Errorf("%s: want http://HOST:PORT/live/CHANNEL/index.m3u8, or https", redact.URL(u.Redacted()))
 		}
 		if u.User != nil {
-			return nil, fmt.Errorf("%s: players send no user and password: name the URL without them", web.MaskPath(u.Redacted()))
+			return nil, fmt.Errorf("%s: players send no user and password: name the URL without them", redact.URL(u.Redacted()))
 		}
 		all = append(all, u)
 	}

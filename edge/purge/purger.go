@@ -16,6 +16,7 @@ import (
 	"weir/edge"
 	"weir/edge/cluster"
 	"weir/internal/api"
+	"weir/internal/redact"
 	"weir/internal/web"
 	"weir/token"
 )
@@ -140,7 +141,7 @@ func (p *Purger) keyOfURL(raw string) (string, error) {
 // keyOfPrefix returns what a path, or the path of a URL, is purged by.
 func (p *Purger) keyOfPrefix(raw string) (string, error) {
 	if strings.Contains(raw, "?") {
-		return "", api.BadRequest("prefix: %.80q: a prefix has no query", web.MaskPath(raw))
+		return "", api.BadRequest("prefix: %.80q: a prefix has no query", redact.TextWithPaths(raw))
 	}
 	place, err := p.o.Place(raw)
 	if err != nil {

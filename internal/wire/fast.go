@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/valyala/fasthttp"
 
+	"weir/internal/redact"
 	"weir/internal/web"
 	"weir/internal/wire/adapter"
 	"weir/internal/wire/eventloop"
@@ -28,17 +29,17 @@ type FastOptions struct {
 	Registerer prometheus.Registerer // nil: metrics are kept but not registered
 	Name       string                // value of the metrics' label "listener"
 
-	MaxHeader     int           // bytes of request line and header; more is 431. 0: 16 KiB
-	MaxBody       int64         // bytes of a request's body; more is 413. 0: 64 KiB
-	HeaderTimeout time.Duration // from a request's first byte to the end of its header and body. 0: 10 s
-	IdleTimeout   time.Duration // between two requests of a connection. 0: 75 s
-	MinSendRate   int64         // bytes/s a client must take on average while it is sent to. 0: 8 KiB/s
-	WriteStall    time.Duration // how long a client may take nothing, or lag behind MinSendRate. 0: 15 s
-	Concurrency   int           // connections at once; more get 503. 0: 262,144
-	Loops         int           // event loops for plain requests, where the system has them. 0: one for each processor; negative: none
-	AccessLog     bool          // one line for each request at level Info instead of Debug
-	Logins        bool          // paths may have the names and passwords of subscribers, which the log then lacks
-	AnyPath       bool          // paths are read by web.ParsePath instead of web.CleanPath: the Handler hands them on
+	MaxHeader     int             // bytes of request line and header; more is 431. 0: 16 KiB
+	MaxBody       int64           // bytes of a request's body; more is 413. 0: 64 KiB
+	HeaderTimeout time.Duration   // from a request's first byte to the end of its header and body. 0: 10 s
+	IdleTimeout   time.Duration   // between two requests of a connection. 0: 75 s
+	MinSendRate   int64           // bytes/s a client must take on average while it is sent to. 0: 8 KiB/s
+	WriteStall    time.Duration   // how long a client may take nothing, or lag behind MinSendRate. 0: 15 s
+	Concurrency   int             // connections at once; more get 503. 0: 262,144
+	Loops         int             // event loops for plain requests, where the system has them. 0: one for each processor; negative: none
+	AccessLog     bool            // one line for each request at level Info instead of Debug
+	Harmless      redact.Prefixes // of the paths that the log has in full
+	AnyPath       bool            // paths are read by web.ParsePath instead of web.CleanPath: the Handler hands them on
 
 	// Balancer reports whether an address is that of a load balancer which begins each connection with a header of the
 	// PROXY protocol. nil: none is.
@@ -119,7 +120,7 @@ func NewFast(o FastOptions) (*Fast, error) {
 		none:     newIdleListener(),
 		drained:  make(chan struct{}),
 	}
-	f.acc.Logins = o.Logins
+	f.acc.Harmless = o.Harmless
 	f.limiter = newConnLimiter(cmp.Or(o.Concurrency, fasthttp.DefaultConcurrency), o.Vital, f.acc, o.Registerer, o.Name)
 	f.bodies.each = cmp.Or(o.MaxBody, defaultSmallBody)
 	f.bodies.most = adapter.MaxBodies(f.bodies.each)

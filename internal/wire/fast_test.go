@@ -228,18 +228,18 @@ func TestLogHoldsNoTokenAndNoQuery(t *testing.T) {
 	say(t, c, "GET /t/s3cret HTTP/1.1\nHost: weir\nX-Bad s3cret\n\n") // what fasthttp itself refuses
 	_, _ = io.Copy(io.Discard, r)
 	stop()
-	if s := log.String(); strings.Contains(s, "s3cret") || strings.Count(s, "msg=request ") != 7 || !strings.Contains(s, "path=/t/***/live/x") {
+	if s := log.String(); strings.Contains(s, "s3cret") || strings.Count(s, "msg=request ") != 7 || !strings.Contains(s, "path=/t/***/live/***") {
 		t.Errorf("log:\n%s", s)
 	}
 }
 
-func TestLogHoldsNoPasswordWhereSubscribersLogIn(t *testing.T) {
+func TestLogHoldsAForeignPathOnlyIfItIsCalledHarmless(t *testing.T) {
 	h := web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) { return web.Text(200, ""), nil })
-	for logins, want := range map[bool]string{false: "path=/a/b/7.ts", true: "path=/***/7.ts"} {
+	for prefix, want := range map[string]string{"/ann/": "path=/ann/pw/7.ts", "/images/": "path=/***/7.ts"} {
 		var log lines
-		addr, stop := run(t, newFast(t, FastOptions{Handler: h, AccessLog: true, Logins: logins, Log: slog.New(slog.NewTextHandler(&log, nil))}))
+		addr, stop := run(t, newFast(t, FastOptions{Handler: h, AccessLog: true, Harmless: []string{prefix}, Log: slog.New(slog.NewTextHandler(&log, nil))}))
 		c, r := dialRaw(t, addr)
-		say(t, c, "GET /a/b/7.ts HTTP/1.1\nHost: weir\nConnection: close\n\n")
+		say(t, c, "GET /ann/pw/7.ts HTTP/1.1\nHost: weir\nConnection: close\n\n")
 		_, _ = io.Copy(io.Discard, r)
 		if stop(); !strings.Contains(log.String(), want) {
 			t.Errorf("the log lacks %s:\n%s", want, log.String())

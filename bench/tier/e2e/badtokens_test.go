@@ -211,7 +211,7 @@ func badShapes(t *testing.T, h *house, path string) {
 	f(400, "bad_path", "//t/"+h.token+path, "")
 	f(400, "", "/t/"+h.token+"\x00"+path, "")
 	// A good token at the wrong place is none, and stays out of the log too.
-	for target, said := range map[string]string{"/live/" + h.token + "/index.m3u8": "path=/live/***/index.m3u8", "/T/" + h.token + path: "path=/T/***" + path} {
+	for target, said := range map[string]string{"/live/" + h.token + "/index.m3u8": "path=/live/***/index.m3u8", "/T/" + h.token + path: "path=/***/index.m3u8"} {
 		time.Sleep(1100 * time.Millisecond) // a line a second for each reason
 		mark := h.bookmark("e1")
 		f(403, "token_missing", target, "")

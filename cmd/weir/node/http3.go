@@ -85,6 +85,6 @@ func (l serverLimits) http3() h3.Limits {
 	return h3.Limits{
 		MaxHeader: int(l.Header), MaxBody: int64(l.body), HeaderTimeout: l.HeaderTimeout, IdleTimeout: l.IdleTimeout,
 		MinSendRate: int64(l.MinSendRate), WriteStall: l.WriteStall, Connections: l.Connections, Streams: l.streams, AccessLog: l.requests,
-		Logins: l.logins,
+		Harmless: l.harmlessPaths(),
 	}
 }

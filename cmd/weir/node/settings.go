@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"log/slog"
+	"strings"
 	"time"
 
 	"weir/cache"
@@ -15,7 +16,8 @@ import (
 // What the config says in the terms of the parts of a node.
 
 func edgeLimits(c *config.Edge) serverLimits {
-	l := serverLimits{Limits: c.Limits, requests: c.Log.Requests, logins: c.Subscribers.On(), streams: c.TLS.Streams, shortcuts: c.TLS.Shortcuts, http2: c.TLS.HTTP2}
+	l := serverLimits{Limits: c.Limits, requests: c.Log.Requests, harmless: strings.Join(c.Log.HarmlessPaths, "\n"),
+		streams: c.TLS.Streams, shortcuts: c.TLS.Shortcuts, http2: c.TLS.HTTP2}
 	if c.PassesWrites() {
 		l.body = c.Proxy.MaxBody
 	}
@@ -23,7 +25,8 @@ func edgeLimits(c *config.Edge) serverLimits {
 }
 
 func originLimits(c *config.Origin) serverLimits {
-	return serverLimits{Limits: c.Limits, requests: c.Log.Requests, streams: c.TLS.Streams, shortcuts: c.TLS.Shortcuts, http2: c.TLS.HTTP2}
+	return serverLimits{Limits: c.Limits, requests: c.Log.Requests, harmless: strings.Join(c.Log.HarmlessPaths, "\n"),
+		streams: c.TLS.Streams, shortcuts: c.TLS.Shortcuts, http2: c.TLS.HTTP2}
 }
 
 func verifierSettingsOf(c *config.Edge) keys.VerifierSettings {

@@ -3,6 +3,7 @@ package node
 import (
 	"crypto/tls"
 	"log/slog"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -11,6 +12,7 @@ import (
 	"weir/cmd/weir/node/listen"
 	"weir/edge/acme"
 	"weir/edge/cluster"
+	"weir/internal/redact"
 	"weir/internal/wire"
 )
 
@@ -18,11 +20,15 @@ import (
 type serverLimits struct {
 	config.Limits
 	requests  bool        // log.requests
-	logins    bool        // subscribers log in
+	harmless  string      // log.harmless_paths, one a line, since limits are compared
 	streams   int         // tls.streams
 	shortcuts bool        // tls.shortcuts
 	http2     bool        // tls.http2
 	body      config.Size // of a request; 0: the default of wire
+}
+
+func (l serverLimits) harmlessPaths() redact.Prefixes {
+	return strings.FieldsFunc(l.harmless, func(r rune) bool { return r == '\n' })
 }
 
 // apply returns o with the limits. A header may be as much larger as o says.
@@ -33,7 +39,8 @@ func (l serverLimits) apply(o wire.FastOptions) wire.FastOptions {
 	o.MinSendRate = int64(l.MinSendRate)
 	o.WriteStall = l.WriteStall
 	o.Concurrency = l.Connections
-	o.AccessLog, o.Logins = l.requests, l.logins
+	o.AccessLog = l.requests
+	o.Harmless = l.harmlessPaths()
 	o.MaxBody = int64(l.body)
 	return o
 }

@@ -17,7 +17,7 @@ import (
 
 	"weir/bench"
 	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/redact"
 )
 
 // Options configures [Run].
@@ -116,7 +116,7 @@ func (r *run) occupy(ctx context.Context, n int, s seat) {
 		err := r.play(stay, n)
 		r.mu.Lock()
 		if err != nil {
-			r.result.GaveUp = count(r.result.GaveUp, web.MaskPath(err.Error()), 1)
+			r.result.GaveUp = count(r.result.GaveUp, redact.TextWithPaths(err.Error()), 1)
 		} else if stay.Err() == nil {
 			r.result.Ended++
 		}

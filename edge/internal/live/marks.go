@@ -5,6 +5,7 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
+	"weir/internal/redact"
 	"weir/internal/web"
 )
 
@@ -88,6 +89,6 @@ func (a *Stage) recordPeerMark(id string, m schedule.Mark, node string) {
 	}
 	if ok, before := a.quiet.Allow("mark "+how.String(), time.Second); ok {
 		a.opts.Log.Warn("peer reports a newer playlist than can exist, ignoring it",
-			"peer", node, "path", web.MaskPath(id), "value", m.String(), "reason", how.String(), "suppressed", before)
+			"peer", node, "path", redact.Path(id), "value", m.String(), "reason", how.String(), "suppressed", before)
 	}
 }

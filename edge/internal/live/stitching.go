@@ -18,6 +18,7 @@ import (
 	"weir/edge/internal/stitch"
 	"weir/edge/schedule"
 	"weir/internal/backoff"
+	"weir/internal/redact"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -157,7 +158,7 @@ func (f *attempt) recordStitch(how stitch.Outcome, inFleet bool) {
 	}
 	if ok, before := f.quiet.Allow("stitched", time.Second); ok {
 		f.opts.Log.Warn("upstream lists other segments than this edge has shown, keeping those: can the origins reach each other?",
-			"path", web.MaskPath(f.r.Path), "reason", how.String(), "suppressed", before)
+			"path", redact.Path(f.r.Path), "reason", how.String(), "suppressed", before)
 	}
 }
 

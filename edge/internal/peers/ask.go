@@ -10,6 +10,7 @@ import (
 
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
+	"weir/internal/redact"
 	"weir/internal/web"
 )
 
@@ -43,7 +44,7 @@ func (p *Stage) askOwners(ctx context.Context, of Ring, r *request.Request, req 
 		}
 		p.opts.Cluster.Failed(peer.Name())
 		p.opts.Sender.Failover(who)
-		p.opts.Log.Debug("peer failed", "peer", peer.Name(), "path", r.Path, "error", err)
+		p.opts.Log.Debug("peer failed", "peer", peer.Name(), "path", redact.Path(r.Path), "error", err)
 		switch {
 		case errors.Is(err, request.ErrTimeout) && r.Blocking:
 			return nil, err // no time is left for any other upstream

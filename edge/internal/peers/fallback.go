@@ -9,6 +9,7 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/internal/backoff"
+	"weir/internal/redact"
 	"weir/internal/web"
 )
 
@@ -62,7 +63,7 @@ func (p *Stage) mayFallBack(ctx context.Context, r *request.Request) error {
 		p.metrics.fallbacks.WithLabelValues("refused").Inc()
 		if ok, before := p.quiet.Allow(request.ReasonFallback, time.Second); ok {
 			p.opts.Log.Warn("owner edges unreachable, direct origin requests of the cluster are rate-limited (fetch.fallback, a second)", "limit", p.opts.Fallback,
-				"path", web.MaskPath(r.Path), "suppressed", before)
+				"path", redact.Path(r.Path), "suppressed", before)
 		}
 		return errFallback
 	}

@@ -13,6 +13,7 @@ import (
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
 	"weir/internal/backoff"
+	"weir/internal/redact"
 	"weir/internal/web"
 )
 
@@ -100,7 +101,7 @@ func (s *resumableBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
 		case err == nil:
 			s.stage.metrics.resumes.WithLabelValues("ok").Inc()
 			if ok, before := s.stage.quiet.Allow("resume", time.Second); ok {
-				s.stage.opts.Log.Info("upstream cut a response, which was resumed", "path", web.MaskPath(s.request.Path), "error", first, "suppressed", before)
+				s.stage.opts.Log.Info("upstream cut a response, which was resumed", "path", redact.Path(s.request.Path), "error", first, "suppressed", before)
 			}
 			return n, nil
 		case ctx.Err() != nil || sink.Err != nil:

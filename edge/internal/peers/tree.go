@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weir/edge/internal/request"
+	"weir/internal/redact"
 	"weir/internal/web"
 )
 
@@ -113,7 +114,7 @@ func (p *Stage) askRelays(ctx context.Context, first *referral, r *request.Reque
 		case ctx.Err() == nil && !errors.Is(err, errCircle) && !notPeersFault(err):
 			p.opts.Cluster.Failed(relay.Name())
 			p.opts.Sender.Failover("peer")
-			p.opts.Log.Debug("relay failed", "peer", relay.Name(), "path", r.Path, "error", err)
+			p.opts.Log.Debug("relay failed", "peer", relay.Name(), "path", redact.Path(r.Path), "error", err)
 			if errors.Is(err, request.ErrTimeout) {
 				return nil // no time is left for another relay
 			}

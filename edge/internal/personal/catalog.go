@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"weir/edge/internal/request"
+	"weir/internal/redact"
 	"weir/internal/web"
 	"weir/playlist/rewrite"
 )
@@ -166,7 +167,7 @@ func (w *Writer) document(ctx context.Context, resp *web.Response, path string) 
 		return d, err
 	}
 	if t.UnknownCoding != "" {
-		return d, fmt.Errorf("cannot read %s with Content-Encoding %q: %w", web.MaskPath(path), t.UnknownCoding, web.ErrAborted)
+		return d, fmt.Errorf("cannot read %s with Content-Encoding %q: %w", redact.Path(path), t.UnknownCoding, web.ErrAborted)
 	}
 	read := func(ctx context.Context) (document, int, error) {
 		text, err := t.Whole(ctx, maxDocument)
@@ -180,7 +181,7 @@ func (w *Writer) document(ctx context.Context, resp *web.Response, path string) 
 		d, _, err = read(ctx)
 	}
 	if err != nil {
-		return d, fmt.Errorf("read %s, of at most %d MiB: %w", web.MaskPath(path), maxDocument>>20, err)
+		return d, fmt.Errorf("read %s, of at most %d MiB: %w", redact.Path(path), maxDocument>>20, err)
 	}
 	return d, nil
 }

@@ -12,6 +12,7 @@ import (
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/internal/dash"
+	"weir/internal/redact"
 	"weir/internal/web"
 	"weir/playlist/rewrite"
 	"weir/token"
@@ -103,7 +104,7 @@ func (w *Writer) personaliseMPD(ctx context.Context, resp *web.Response, v *View
 
 func unreadableMPD(v *Viewer, err error) error {
 	return &web.Error{Status: http.StatusBadGateway, Reason: request.ReasonBadMPD,
-		Err: fmt.Errorf("%s cannot be rewritten for the viewer's token: %w", web.MaskPath(v.Path), err)}
+		Err: fmt.Errorf("%s cannot be rewritten for the viewer's token: %w", redact.Path(v.Path), err)}
 }
 
 // rewriteMPD makes the text for all viewers with the same key. Each version is parsed once for all keys.

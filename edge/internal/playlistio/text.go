@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"weir/edge/internal/request"
+	"weir/internal/redact"
 	"weir/internal/web"
 	"weir/playlist"
 	"weir/playlist/rewrite"
@@ -210,5 +211,5 @@ func (t *Text) reader(ctx context.Context) (r io.Reader, stop func()) {
 // TooLongError is the error that names the limit which a playlist exceeds.
 func (t *Text) TooLongError(format string, most int) error {
 	return &web.Error{Status: http.StatusBadGateway, Reason: request.ReasonTooLong, Err: fmt.Errorf("the playlist %s has more than "+
-		format+": longer ones cannot be rewritten for viewers with the token in the query; put it in the path, where no such limit applies", web.MaskPath(t.Path), most)}
+		format+": longer ones cannot be rewritten for viewers with the token in the query; put it in the path, where no such limit applies", redact.Path(t.Path), most)}
 }

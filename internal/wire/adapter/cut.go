@@ -19,7 +19,7 @@ func (r *Record) BodyFailed(length int64, err error) {
 	}
 	r.Acc.cutKnown.Inc()
 	if line := r.Acc.Faults.Any("cut"); line != nil {
-		path := web.MaskRequest(r.Path, r.Acc.Logins)
+		path := r.Acc.Harmless.Path(r.Path)
 		line.Among(path).Warn(r.Acc.Log, "response was cut short", "path", path, "error", err)
 	}
 }

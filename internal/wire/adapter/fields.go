@@ -20,7 +20,7 @@ func AnswerFields(r *Record, resp *web.Response, add func(name, value string)) (
 		case web.IsHopByHop(f.Name) || IsLength(f.Name):
 		case connection != "" && web.HasToken(connection, f.Name):
 		case !f.Valid():
-			r.Acc.Faults.Any("header field").Error(r.Acc.Log, "BUG: the handler set a header field that is not valid", "error", strconv.Quote(f.Name), "path", web.MaskPath(r.Path))
+			r.Acc.Faults.Any("header field").Error(r.Acc.Log, "BUG: the handler set a header field that is not valid", "error", strconv.Quote(f.Name), "path", r.Acc.Harmless.Path(r.Path))
 		default:
 			add(f.Name, f.Value)
 		}

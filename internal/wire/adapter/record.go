@@ -6,8 +6,6 @@ import (
 	"log/slog"
 	"net/netip"
 	"runtime/debug"
-	"strconv"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -15,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/faultlog"
+	"weir/internal/redact"
 	"weir/internal/web"
 )
 
@@ -28,9 +27,9 @@ type Account struct {
 	level    slog.Level // of the line for each request
 	Faults   faultlog.Log
 	meter    *Meter
-	AltSvc   string       // the Alt-Svc field of every response; "": none
-	Logins   bool         // paths may have the names and passwords of subscribers
-	gathered atomic.Int64 // bytes that are held for HTTP/1.0 clients
+	AltSvc   string          // the Alt-Svc field of every response; "": none
+	Harmless redact.Prefixes // of the paths that the log has in full
+	gathered atomic.Int64    // bytes that are held for HTTP/1.0 clients
 }
 
 // A Record is the account of one exchange. It begins with the request's header
@@ -92,7 +91,7 @@ func (r *Record) EndAt(now time.Time) {
 		return
 	}
 	attrs := make([]slog.Attr, 0, 8)
-	attrs = append(attrs, slog.String("method", r.Method), slog.String("path", web.MaskRequest(r.Path, r.Acc.Logins)),
+	attrs = append(attrs, slog.String("method", r.Method), slog.String("path", r.Acc.Harmless.Path(r.Path)),
 		slog.Int("status", r.Status), slog.Int64("bytes", r.Bytes), slog.Duration("took", took),
 		slog.String("remote", r.Remote.String()))
 	if r.Reason != "" {
@@ -108,7 +107,7 @@ func (r *Record) EndAt(now time.Time) {
 func (r *Record) Caught(v any) {
 	r.Acc.Panics.Inc()
 	if line := r.Acc.Faults.Any("panic"); line != nil {
-		path := web.MaskRequest(r.Path, r.Acc.Logins)
+		path := r.Acc.Harmless.Path(r.Path)
 		line.Among(path).Error(r.Acc.Log, "panic while serving a request", "method", r.Method, "path", path,
 			"panic", v, "stack", string(debug.Stack()))
 	}
@@ -117,7 +116,7 @@ func (r *Record) Caught(v any) {
 // failed notes an answer of 500: an error nobody meant for the client.
 func (r *Record) failed(err error) {
 	if line := r.Acc.Faults.Any("failed"); line != nil {
-		path := web.MaskRequest(r.Path, r.Acc.Logins)
+		path := r.Acc.Harmless.Path(r.Path)
 		line.Among(path).Warn(r.Acc.Log, "request failed", "method", r.Method, "path", path, "error", err)
 	}
 }
@@ -125,9 +124,8 @@ func (r *Record) failed(err error) {
 // Refused notes a request that never reaches a handler, so that only the adapter can
 // tell the operator. Scanners send many, so a line every few seconds has to do.
 func (r *Record) Refused(err error) {
-	r.Path = MaskDirty(r.Path)
 	if ok, suppressed := r.Acc.Faults.Allow("refused", WarnEvery); ok {
-		r.Acc.Log.Info("request refused", "method", r.Method[:min(len(r.Method), 32)], "path", r.Path, "remote", r.Remote.String(),
+		r.Acc.Log.Info("request refused", "method", r.Method[:min(len(r.Method), 32)], "path", redact.Path(r.Path), "remote", r.Remote.String(),
 			"status", web.StatusOf(err), "reason", web.ReasonOf(err), "error", err, "suppressed", suppressed)
 	}
 }
@@ -136,36 +134,6 @@ func (r *Record) Refused(err error) {
 func isGone(err error) bool {
 	return errors.Is(err, ErrClientGone) || errors.Is(err, ErrTooSlow) ||
 		errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
-}
-
-// MaxDirty is how much of a path that is refused is logged, in bytes.
-const MaxDirty = 256
-
-// MaskDirty is web.MaskPath for a path that is not clean. What may be a secret is
-// spelt in some other way there, or cut in two: nothing behind a mark is said.
-func MaskDirty(p string) string {
-	p = web.MaskLogin(strings.ReplaceAll(unescape(p[:min(len(p), 3*MaxDirty)]), `\`, "/"))
-	for _, mark := range [...]string{"/t/", "/k/", "/s/"} {
-		if i := strings.Index(p, mark); i >= 0 {
-			p = p[:i+len(mark)] + "***"
-		}
-	}
-	return strings.ToValidUTF8(web.MaskPath(p[:min(len(p), MaxDirty)]), "?")
-}
-
-// unescape decodes all that is percent-encoded and leaves what is broken.
-func unescape(p string) string {
-	out := make([]byte, 0, len(p))
-	for ; p != ""; p = p[1:] {
-		c := p[0]
-		if c == '%' && len(p) > 2 {
-			if n, err := strconv.ParseUint(p[1:3], 16, 8); err == nil {
-				c, p = byte(n), p[2:]
-			}
-		}
-		out = append(out, c)
-	}
-	return string(out)
 }
 
 // NewAccount returns the account of the listener called name. Loud logs each request at level Info.

@@ -7,22 +7,23 @@ import (
 
 	"github.com/quic-go/quic-go"
 
+	"weir/internal/redact"
 	"weir/internal/wire/adapter"
 )
 
 // Limits are what can change while a [Server] runs.
 type Limits struct {
-	MaxHeader     int           // bytes of a request's fields, each counting 32 more (RFC 9114 section 4.2.2); more is 431. 0: 16 KiB
-	MaxBody       int64         // bytes of a request's body; more is 413. 0: 64 KiB
-	HeaderTimeout time.Duration // for a handshake, for a request's header, and for its body. 0: 10 s
-	IdleTimeout   time.Duration // how long a connection may have no request. 0: 75 s
-	MinSendRate   int64         // bytes/s a client must take of each response on average. 0: 8 KiB/s
-	WriteStall    time.Duration // how long a client may take nothing, or lag behind MinSendRate. 0: 15 s
-	Connections   int           // at once. 0: 262,144
-	Handshakes    int           // at once; from a sixteenth of them on, clients must prove their address first. 0: 1024
-	Streams       int           // requests at once on a connection. 0: 128
-	AccessLog     bool          // one line for each request at level Info instead of Debug
-	Logins        bool          // paths may have the names and passwords of subscribers, which the log then lacks
+	MaxHeader     int             // bytes of a request's fields, each counting 32 more (RFC 9114 section 4.2.2); more is 431. 0: 16 KiB
+	MaxBody       int64           // bytes of a request's body; more is 413. 0: 64 KiB
+	HeaderTimeout time.Duration   // for a handshake, for a request's header, and for its body. 0: 10 s
+	IdleTimeout   time.Duration   // how long a connection may have no request. 0: 75 s
+	MinSendRate   int64           // bytes/s a client must take of each response on average. 0: 8 KiB/s
+	WriteStall    time.Duration   // how long a client may take nothing, or lag behind MinSendRate. 0: 15 s
+	Connections   int             // at once. 0: 262,144
+	Handshakes    int             // at once; from a sixteenth of them on, clients must prove their address first. 0: 1024
+	Streams       int             // requests at once on a connection. 0: 128
+	AccessLog     bool            // one line for each request at level Info instead of Debug
+	Harmless      redact.Prefixes // of the paths that the log has in full
 }
 
 // settings are limits with their defaults, and the account that logs as they say.
@@ -46,7 +47,7 @@ func newSettings(l Limits, o *Options) (*settings, error) {
 	l.Handshakes = cmp.Or(l.Handshakes, 1024)
 	l.Streams = cmp.Or(l.Streams, 128)
 	s := &settings{Limits: l, maxBodies: adapter.MaxBodies(l.MaxBody), account: adapter.NewAccount(o.Log, l.AccessLog, o.Registerer, o.Name, o.Meter)}
-	s.account.AltSvc, s.account.Logins = o.AltSvc, l.Logins
+	s.account.AltSvc, s.account.Harmless = o.AltSvc, l.Harmless
 	return s, nil
 }
 

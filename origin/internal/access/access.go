@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/faultlog"
 	"weir/internal/keyring"
+	"weir/internal/redact"
 	"weir/internal/web"
 	"weir/origin/internal/response"
 )
@@ -69,7 +70,7 @@ func (g *guard) Serve(ctx context.Context, req *web.Request) (*web.Response, err
 		if line := g.faults.Any("refused " + reason); line != nil {
 			remote := req.Remote.Addr().String()
 			line.Among(remote).Warn(g.policy.Log, "request refused: the client is no edge or CDN of this origin, or its key is wrong (access)", "reason", reason,
-				"remote", remote, "path", web.MaskPath(req.Path))
+				"remote", remote, "path", redact.Path(req.Path))
 		}
 		return g.hidden(nil, response.ErrorForPages(err))
 	}

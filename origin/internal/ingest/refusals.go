@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/faultlog"
+	"weir/internal/redact"
 	"weir/internal/web"
 	"weir/origin/internal/coding"
 	"weir/origin/internal/dash"
@@ -109,13 +110,10 @@ func (rcv *Receiver) hasMisplacedKey(p string, t Target) bool {
 
 // maskedPath returns a request's path for the log, without the publisher key.
 func maskedPath(p string, t Target) string {
-	switch {
-	case t.Channel != "":
-		p = t.path
-	case strings.HasPrefix(p, "/ingest/k/"):
-		return "/ingest/k/***"
+	if t.Channel == "" {
+		return redact.Path(p)
 	}
-	return p[:min(len(p), paths.MaxLength)]
+	return t.path[:min(len(t.path), paths.MaxLength)]
 }
 
 // checkCoding refuses a body whose content coding is not supported. "An origin server MAY respond
