@@ -102,11 +102,13 @@ func (db *DB) Warnings() (all []string) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	if n := len(db.conflicts); n > 0 {
-		var names []string
-		for _, c := range db.conflicts[:min(n, 5)] {
-			names = append(names, c.Lost.Kind+" "+c.Lost.Key)
+		var kinds []string // anybody may read a warning, and a key may be a customer's name
+		for _, c := range db.conflicts {
+			if !slices.Contains(kinds, c.Lost.Kind) {
+				kinds = append(kinds, c.Lost.Kind)
+			}
 		}
-		all = append(all, fmt.Sprintf("changes lost a conflict and are kept (%d, such as %s): weir store conflicts lists them", n, strings.Join(slices.Compact(names), ", ")))
+		all = append(all, fmt.Sprintf("changes lost a conflict and are kept (%d, of the kind %s): weir store conflicts lists them", n, strings.Join(kinds, " or ")))
 	}
 	return all
 }

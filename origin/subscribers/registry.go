@@ -193,6 +193,9 @@ func (r *Registry) apply(page []records.Record) {
 		default:
 			e, err = decodeEntry(rec)
 		}
+		if err != nil {
+			r.o.Log.Warn("a subscriber or a package cannot be read: add it again", "record", rec.Kind+" "+rec.Key, "error", err)
+		}
 		r.mu.Lock()
 		if err != nil {
 			r.unreadable[rec.Kind+" "+rec.Key] = true
@@ -245,9 +248,8 @@ func (r *Registry) Warnings() (all []string) {
 			break
 		}
 	}
-	for name := range r.unreadable {
-		all = append(all, fmt.Sprintf("%d subscribers or packages cannot be read, such as %.80s: add them again", len(r.unreadable), name))
-		break
+	if n := len(r.unreadable); n > 0 { // anybody may read a warning, so it names no customer
+		all = append(all, fmt.Sprintf("%d subscribers or packages cannot be read: add them again. The log has their names", n))
 	}
 	return append(all, r.feed.warnings()...)
 }

@@ -3,6 +3,7 @@ package subscribers
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -304,4 +305,17 @@ func BenchmarkAMillion(b *testing.B) {
 	timed("s/feed", func() {
 		check(b, subscriber.Fetch(b.Context(), r.Feed().Before(nil), r.keys, "", func(*subscriber.Change) error { return nil }))
 	})
+}
+
+// /-/ready needs no token, so only the log says whose record is damaged.
+func TestAWarningNamesNoSubscriber(t *testing.T) {
+	store := newStore(t, "")
+	check(t, store.Write(t.Context(), records.Change{Kind: subscriberKind, Key: "carol", Value: []byte(`"damaged"`)}))
+	var log strings.Builder
+	r := start(t, on(store), func(o *Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })
+	r.put("ann", "{}") // it waits for the records
+	warnings := fmt.Sprint(r.Warnings())
+	if !strings.Contains(warnings, "1 subscribers or packages cannot be read") || strings.Contains(warnings, "carol") || !strings.Contains(log.String(), "subscriber carol") {
+		t.Errorf("the warnings are %s, and the log is %s", warnings, &log)
+	}
 }
