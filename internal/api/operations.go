@@ -301,7 +301,7 @@ func catalogOperations() []Operation {
 	var at time.Time
 	return []Operation{
 		{ID: "listNowAndNext", Route: "GET /api/v1/catalog/channels", Summary: "List what is on now and next on each channel",
-			Allow: Local, Redact: URLPaths, Audit: Silent, Forward: AfterSync,
+			Allow: Local, Redact: Nothing, Audit: Silent, Forward: AfterSync,
 			Query: paged("name or title"), Responses: ok(Guide{})},
 		{ID: "getChannelListing", Route: "GET /api/v1/catalog/channels/{name}", Summary: "Get a channel's listing",
 			Allow: Local, Redact: Nothing, Audit: Silent, Forward: AfterSync,

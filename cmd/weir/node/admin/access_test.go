@@ -229,7 +229,8 @@ func TestReadersSeeNoPathOfAnInput(t *testing.T) {
 		for _, path := range []string{news, "/debug/config"} {
 			answers(t, send(origin, "GET", path, asAnn), 200, inputs[0])
 			for _, access.TrustLocal = range []bool{false, true} {
-				if w := send(origin, "GET", path); strings.Contains(w.Body.String(), "lemon") != (access.TrustLocal && !closed) {
+				shown := !closed && (access.TrustLocal || path == news)
+				if w := send(origin, "GET", path); strings.Contains(w.Body.String(), "lemon") != shown {
 					t.Errorf("closed %v, trust_local %v: this machine reads %s", closed, access.TrustLocal, w.Body)
 				}
 			}

@@ -45,7 +45,7 @@ var urlWithPath = regexp.MustCompile(`://(?:[^\s"/]*@)?([^\s"/\\]+)/` + urlChar 
 // isReader reports whether a caller must not see the paths of inputs. Package input masks the secrets that it
 // recognises, but any word of a path may be one.
 func (g *guard) isReader(c caller) bool {
-	return c.ReadOnly && (c.token != nil || g.closed || !g.access().trustsLocal())
+	return c.ReadOnly && (c.token != nil || g.closed)
 }
 
 // withoutPaths returns JSON or YAML in which each URL has *** for its path, and no user.
