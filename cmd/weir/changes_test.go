@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"net/http"
 	"testing"
 
@@ -23,13 +22,13 @@ func TestAFleetListsAllChanges(t *testing.T) {
 	origins[0].says(0, "wk", "publisher", "add", "first", "*")
 	origins[0].stop()
 	origins[1].says(0, "wk", "publisher", "add", "second", "*")
-	resp, err := http.Get("http://" + origins[1].Admin + api.ChangesPath)
+	client, err := api.New(api.Options{URL: "http://" + origins[1].Admin, Token: adminToken})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer resp.Body.Close()
 	var all api.Changes
-	if err := json.NewDecoder(resp.Body).Decode(&all); err != nil || all.Total != 2 || all.Changes[0].Object != "second" || all.Changes[1].Object != "first" {
+	_, err = client.Forward(t.Context(), api.Forwarded{Method: http.MethodGet, Target: api.ChangesPath}, &all)
+	if err != nil || all.Total != 2 || all.Changes[0].Object != "second" || all.Changes[1].Object != "first" {
 		t.Errorf("%+v, %v", all, err)
 	}
 }

@@ -51,7 +51,7 @@ func TestAnOperatorAndTheSessions(t *testing.T) {
 		t.Helper()
 		var out string
 		for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-			if _, out, _ = weir(t, "", append(strings.Fields("sessions list "+args), "--admin", "http://"+one.Admin)...); containsAll(squeezed(out), want) {
+			if _, out, _ = weir(t, "", append(strings.Fields("sessions list "+args), "--admin", "http://"+one.Admin, "--admin-token", file)...); containsAll(squeezed(out), want) {
 				return
 			}
 		}
@@ -66,8 +66,11 @@ func TestAnOperatorAndTheSessions(t *testing.T) {
 	if status := watch(two.Viewers, "ann", "/live/sport/1.ts"); status == 403 {
 		t.Error("somebody else is thrown out")
 	}
+	if code, out, errs := weir(t, "", "sessions", "list", "--admin", "http://"+one.Admin); code == 0 || !strings.Contains(errs, "--admin-token") {
+		t.Errorf("without a token: %d %s%s", code, out, errs)
+	}
 	alone := runEdge(t, "e3", "")
-	if code, out, errs := weir(t, "", "sessions", "list", "--admin", "http://"+alone.Admin); code != 0 || !strings.Contains(out, "0 sessions") {
+	if code, out, errs := weir(t, "", "sessions", "list", "--admin", "http://"+alone.Admin, "--admin-token", file); code != 0 || !strings.Contains(out, "0 sessions") {
 		t.Errorf("an edge without hooks: %d %s%s", code, out, errs)
 	}
 }

@@ -32,8 +32,8 @@ func TestTheOperatorsPageInChromium(t *testing.T) {
 	tier.Need(t, "ffmpeg")
 	h := site{edges: 2, origin: "channels: {news: {input: 'test:320x180', ladder: [144p]}}\nencoder: {hardware: 'off'}\n"}.build(t)
 	h.file("origin.token", pageOriginToken+"\n")
-	h.setAdminKeys("origin", "token_file: origin.token")
-	h.setAdminKeys("e1", "origins: ["+h.admin["origin"]+"], origin_token_file: origin.token")
+	h.setAdminKeys("origin", "token_file: origin.token", pageOriginToken)
+	h.setAdminKeys("e1", "origins: ["+h.admin["origin"]+"], origin_token_file: origin.token", pageEdgeToken)
 	p := chromium.Visit(t, "about:blank")
 	for _, part := range []struct {
 		name string
@@ -74,6 +74,13 @@ func watchFromAnEdge(t *testing.T, h *house, p *chromium.Page) {
 	})
 	p.ShowsIn("table", pageMarkup, "e2")
 	p.Shows("Viewers 1", "Peak: 1 at")
+
+	// Personal data need a login, and the view offers one.
+	p.Click("Changes")
+	p.ShowsIn("main", "Log in to see this")
+	p.Click("Machines")
+	p.Shows("All members of this zone agree")
+	p.Hides("Log in to see this")
 
 	// By keyboard: find the channel, open it, and go back.
 	p.Click("Overview")
@@ -190,8 +197,8 @@ func awaitText(t *testing.T, url, want string) {
 	eventually(t, 10*time.Second, url, func() error { return holdsText(t, url, want) })
 }
 
-// setAdminKeys adds keys to the admin section of a node that runs.
-func (h *house) setAdminKeys(node, keys string) {
+// setAdminKeys adds keys to the admin section of a node that runs. token is its admin token from then on.
+func (h *house) setAdminKeys(node, keys, token string) {
 	h.t.Helper()
 	text, err := os.ReadFile(filepath.Join(h.dir, node+".yaml"))
 	if err != nil {
@@ -200,9 +207,9 @@ func (h *house) setAdminKeys(node, keys string) {
 	h.file(node+".yaml", strings.Replace(string(text), "admin: {", "admin: {"+keys+", ", 1))
 	_ = h.nodes[node].cmd.Process.Signal(syscall.SIGHUP)
 	h.eventually(10*time.Second, node+" reloads", func() error {
-		config, err := h.get(h.admin[node] + "/debug/config")
-		if !strings.Contains(config, "origin.token") {
-			return fmt.Errorf("not yet: %v", err)
+		config := send(h.t, "GET", h.admin[node]+"/debug/config", nil, "Authorization", "Bearer "+token)
+		if !strings.Contains(config.body, "origin.token") {
+			return fmt.Errorf("not yet: status %d", config.status)
 		}
 		return nil
 	})

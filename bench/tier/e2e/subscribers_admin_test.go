@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"io"
 	"io/fs"
 	"net/http"
 	"os"
@@ -22,7 +21,12 @@ import (
 // anywhere.
 func TestSubscribersByCommandsAndThroughABackup(t *testing.T) {
 	story(t, tier.Origin)
-	n := served.Start(t, served.Options{Weir: weirBinary})
+	const readOnly = "reader-token-0123456789"
+	keys := filepath.Join(t.TempDir(), "admin.keys")
+	if err := os.WriteFile(keys, []byte("grafana "+readOnly+" read-only\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n := served.Start(t, served.Options{Weir: weirBinary, Config: "edge: {admin: {tokens_file: " + keys + "}}"})
 	run := func(stdin, line string, want ...string) string {
 		t.Helper()
 		cmd := n.Command(strings.Fields(line)...)
@@ -60,13 +64,15 @@ func TestSubscribersByCommandsAndThroughABackup(t *testing.T) {
 
 	left := n.Log() + string(export)
 	for _, path := range []string{api.ChangesPath, api.SubscribersPath, api.SubscribersPath + "/ann", "/metrics", "/debug/config", "/-/ready"} {
-		resp, err := http.Get(n.Admin + path) // as a reader without a token
-		if err != nil || resp.StatusCode != http.StatusOK {
-			t.Fatal(path, resp, err)
+		r := send(t, "GET", n.Admin+path, nil, "Authorization", "Bearer "+readOnly)
+		if r.status != http.StatusOK {
+			t.Fatal(path, r.status, r.body)
 		}
-		text, _ := io.ReadAll(resp.Body) // what is missing fails below
-		resp.Body.Close()
-		left += string(text)
+		left += r.body
+		open := path == "/metrics" || path == "/-/ready"
+		if r := send(t, "GET", n.Admin+path, nil); (r.status == http.StatusOK) != open {
+			t.Errorf("%s without a token: %d", path, r.status)
+		}
 	}
 	backup, restored := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "state")
 	run("", "backup "+backup, `is backed up`)

@@ -15,6 +15,8 @@ import (
 	"weir/internal/spool"
 )
 
+const curlAsAdmin = `curl -fsS -H "Authorization: Bearer $(cat /etc/weir/admin.token)" `
+
 // An operator follows docs/install.md from the package to the purge.
 func TestTheInstallPageAsTyped(t *testing.T) {
 	t.Parallel()
@@ -44,7 +46,7 @@ func TestTheInstallPageAsTyped(t *testing.T) {
 	// A reload applies a change, and refuses a wrong config.
 	pid := mainPID(m, "weir-edge")
 	m.Run("echo 'log: {requests: true}' >>/etc/weir/edge.yaml\n" + reload)
-	m.Await("curl -fsS localhost:9190/debug/config | grep 'requests: true'")
+	m.Await(curlAsAdmin + "localhost:9190/debug/config | grep 'requests: true'")
 	m.Run("echo 'lisen: :80' >>/etc/weir/edge.yaml")
 	refused(m, reload)
 	m.Await("journalctl -u weir-edge | grep 'edge.yaml:[0-9]*: lisen'")
@@ -159,7 +161,7 @@ ExecReload=grep -q /.control /proc/self/cgroup
 		var c struct {
 			Drain struct{ Delay, Timeout time.Duration }
 		}
-		if err := yaml.Unmarshal([]byte(m.Run("curl -fsS localhost:"+admin+"/debug/config")), &c); err != nil || c.Drain.Timeout == 0 {
+		if err := yaml.Unmarshal([]byte(m.Run(curlAsAdmin+"localhost:"+admin+"/debug/config")), &c); err != nil || c.Drain.Timeout == 0 {
 			t.Fatalf("the drain of %s: %+v, %v", unit, c, err)
 		}
 		grants, err := time.ParseDuration(strings.NewReplacer("min", "m", " ", "", "\n", "").Replace(m.Run("systemctl show -P TimeoutStopUSec " + unit)))

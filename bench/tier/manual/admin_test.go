@@ -27,7 +27,9 @@ func TestTheAdminListener(t *testing.T) {
 		out, _ := m.Try(strings.Replace(as, "%s", "grafana", 1))
 		m.Contains(out, "read-only")
 		m.Sh(strings.Replace(as, "%s", "ann", 1))
-		_, changes := m.Fetch("http://127.0.0.1:9190/api/v1/changes")
+		_, refusal := m.Fetch("http://127.0.0.1:9190/api/v1/changes")
+		m.Contains(refusal, "admin.trust_local")
+		changes := m.getAs("/etc/weir/admin.token", "http://127.0.0.1:9190/api/v1/changes")
 		m.Contains(changes, `"by": "ann"`, `"via": "admin"`, `"object": "studio"`)
 
 		const direct = "weir publisher list --admin-token /etc/weir/admin.token --admin "
@@ -36,4 +38,10 @@ func TestTheAdminListener(t *testing.T) {
 		out, _ = m.Host("edge2").Try(direct + "http://origin1:9180")
 		m.Contains(out, "HTTP request to an HTTPS server")
 	})
+}
+
+// getAs returns the body of a GET with the admin token in a file.
+func (m *Machine) getAs(tokenFile, url string) string {
+	m.Helper()
+	return m.Sh(`curl -fsS -H "Authorization: Bearer $(cat ` + tokenFile + `)" '` + url + `'`)
 }

@@ -127,14 +127,18 @@ func TestServeFromAnEmptyDirectory(t *testing.T) {
 		m.Get("http://edge1:8090/play/", "<html")
 		m.Get("http://127.0.0.1:9180/-/ready", `"store"`, `"origins"`)
 		m.Get("http://127.0.0.1:9180/metrics", `weir_http_requests_total{code_class="2xx",listener="origin"`, `weir_http_requests_total{code_class="2xx",listener="viewers"`)
+		config := m.getAs("/var/lib/weir/keys/admin.token", "http://127.0.0.1:9180/debug/config")
+		m.Contains(config, "origin:")
 		for secret := range strings.FieldsSeq(m.Sh("cd /var/lib/weir/keys; cat admin.token; cut -d' ' -f2 pull.key; sed -n 2p links.pem")) {
-			if strings.Contains(node.Log(), secret) || strings.Contains(m.Get("http://127.0.0.1:9180/debug/config", "origin:"), secret) {
+			if strings.Contains(node.Log(), secret) || strings.Contains(config, secret) {
 				m.Errorf("a secret of %d characters is shown", len(secret))
 			}
 		}
 
-		// Another user can look, and learns how to change something.
-		m.Contains(m.Sh("sudo -u nobody weir token revoked"), "bob")
+		// Another user can look, and learns how to read personal data and to change something.
+		m.Contains(m.Sh("sudo -u nobody weir viewers --json"), `"edges"`)
+		m.Contains(m.Sh("weir token revoked"), "bob")
+		m.refuses("sudo -u nobody weir token revoked", "run it with sudo")
 		m.refuses("sudo -u nobody weir channel stop lobby", "run it with sudo")
 
 		m.refuses("weir serve --http 8000", "another weir serve uses the state directory /var/lib/weir")
@@ -288,7 +292,7 @@ func TestTheStateOfServeGoesOnAsMachinesAreAdded(t *testing.T) {
 		m.Start("weir origin --config /etc/weir/origin.yaml")
 		m.Start("weir edge --config /etc/weir/edge.yaml")
 		s.holds("origin1", "http://edge1:8090")
-		m.Get("http://127.0.0.1:9190/api/v1/links", `"ann"`)
+		m.Contains(m.getAs("/var/lib/weir/keys/admin.token", "http://127.0.0.1:9190/api/v1/links"), `"ann"`)
 		m.Sh("weir backup copy; weir restore copy --data restored/origin; cmp {restored,/var/lib/weir}/keys/links.pem")
 		m.Sh("weir channel stop lobby; weir token revoke --subject ann") // each finds its node and the token
 		m.answers("http://edge1:8090/t/"+s.good+"/vod/sintel/index.m3u8", 403, "token_revoked")

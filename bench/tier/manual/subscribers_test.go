@@ -16,6 +16,6 @@ func TestABillingSystemsRequest(t *testing.T) {
 	On(t, "docs/subscribers.md", func(m *Machine) {
 		m.Start("weir serve")
 		m.Contains(m.Run(m.Block("sh", "curl")), `"password"`)
-		m.Get("http://127.0.0.1:9180/api/v1/subscribers?external_id=1017", `"ann"`)
+		m.Contains(m.getAs("/var/lib/weir/keys/admin.token", "http://127.0.0.1:9180/api/v1/subscribers?external_id=1017"), `"ann"`)
 	})
 }

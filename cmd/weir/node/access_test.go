@@ -110,8 +110,8 @@ func TestLinksInACluster(t *testing.T) {
 	called[api.Revocation](t, e2, 200, "POST", api.RevocationsPath, `{"subject": "dave", "lift": true}`)
 	called[api.Purge](t, e2, 200, "POST", api.PurgePath, `{"url": "`+news.URLs.HLS+`"}`)
 	for _, path := range []string{api.LinksPath, api.ChangesPath, api.RevocationsPath, api.PurgePath} {
-		if _, text := ask(t, "GET", "http://"+e2.Addrs().Admin+path); jwt.MatchString(text) {
-			t.Errorf("a reader finds a token in %s", text)
+		if status, text := ask(t, "GET", "http://"+e2.Addrs().Admin+path, "Authorization", "Bearer "+readerSecret); status != 200 || jwt.MatchString(text) {
+			t.Errorf("a reader gets %d, or finds a token in %s", status, text)
 		}
 	}
 	before := changesAt(t, e2)

@@ -42,7 +42,7 @@ func operatedConfig(t *testing.T) *config.Origin {
 
 func (o operated) definition(name string) (d api.Definition) {
 	o.t.Helper()
-	if code := say(o.t, "GET", "http://"+o.admin+api.ChannelsPath+"/"+name+"/encoder", "", "", &d); code != 200 {
+	if code := say(o.t, "GET", "http://"+o.admin+api.ChannelsPath+"/"+name+"/encoder", adminToken, "", &d); code != 200 {
 		o.t.Fatalf("GET %s: %d", name, code)
 	}
 	return d

@@ -52,7 +52,7 @@ func TestRevocationsSurviveARestartByDefault(t *testing.T) {
 		if name == "cache.disk.dir" {
 			next.Cluster.StateDir = t.TempDir()
 		}
-		if _, text := ask(t, "GET", "http://"+startEdge(t, &next).Addrs().Admin+api.RevocationsPath); strings.Contains(text, `"ann"`) != keeps {
+		if _, text := ask(t, "GET", "http://"+startEdge(t, &next).Addrs().Admin+api.RevocationsPath, "Authorization", "Bearer "+purgeToken); strings.Contains(text, `"ann"`) != keeps {
 			t.Errorf("%s: after a restart: %s", name, text)
 		}
 	}
@@ -71,7 +71,7 @@ func TestEdgeStartsAfterItsCacheWasEmptied(t *testing.T) {
 	}
 	e.stop()
 	_ = e.wait(t) // the cleanup reports it
-	if _, text := ask(t, "GET", "http://"+startEdge(t, c).Addrs().Admin+api.RevocationsPath); !strings.Contains(text, `"ann"`) {
+	if _, text := ask(t, "GET", "http://"+startEdge(t, c).Addrs().Admin+api.RevocationsPath, "Authorization", "Bearer "+purgeToken); !strings.Contains(text, `"ann"`) {
 		t.Errorf("after a restart: %s", text)
 	}
 }

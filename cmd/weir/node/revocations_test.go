@@ -125,7 +125,7 @@ func TestRevocationReachesAllEdges(t *testing.T) {
 	if code, x, text := revokeBy(t, e, `{"subject": "ann", "lift": true}`); code != 200 || !x.Before.IsZero() || plays(e, ann) != 200 {
 		t.Errorf("%d %s", code, text)
 	}
-	if _, text := ask(t, "GET", "http://"+e.Addrs().Admin+api.RevocationsPath); !strings.Contains(text, `"value": "ann"`) {
+	if _, text := ask(t, "GET", "http://"+e.Addrs().Admin+api.RevocationsPath, "Authorization", "Bearer "+purgeToken); !strings.Contains(text, `"value": "ann"`) {
 		t.Error(text)
 	}
 
@@ -195,7 +195,7 @@ func TestJoiningEdgesPullOldRevocations(t *testing.T) {
 	}
 	for _, e := range edges {
 		eventually(t, e.Name()+" hears of it", func() bool {
-			_, text := ask(t, "GET", "http://"+e.Addrs().Admin+api.RevocationsPath)
+			_, text := ask(t, "GET", "http://"+e.Addrs().Admin+api.RevocationsPath, "Authorization", "Bearer "+purgeToken)
 			return strings.Contains(text, `"value": "ann"`)
 		})
 	}

@@ -77,8 +77,8 @@ func TestOnlyATokenThatMayChangeThingsGetsALink(t *testing.T) {
 	o := startOrigin(t, c)
 	called[api.Subscriber](t, o, 201, "PUT", api.SubscribersPath+"/cy", "{}")
 	url := "http://" + o.Addrs().Admin + api.SubscribersPath + "/cy"
-	for _, token := range []string{annSecret, readerSecret, ""} {
-		if status, text := ask(t, "GET", url, "Authorization", strings.TrimSuffix("Bearer "+token, "Bearer ")); status != http.StatusOK || strings.Contains(text, subscriber.LinkPrefix) != (token == annSecret) {
+	for _, token := range []string{annSecret, readerSecret} {
+		if status, text := ask(t, "GET", url, "Authorization", "Bearer "+token); status != http.StatusOK || strings.Contains(text, subscriber.LinkPrefix) != (token == annSecret) {
 			t.Errorf("with %q: %d %s", token, status, text)
 		}
 	}
