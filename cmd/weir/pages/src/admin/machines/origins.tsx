@@ -153,7 +153,8 @@ function NodeAction({ of: { name, state } }: { of: Schema<"FleetNode"> }) {
 export function Store({ warnings }: { warnings: string[] }) {
   const { data, error } = usePoll((signal) => ifServed(api.GET("/api/v1/store/conflicts", { signal })), [], 10_000);
   const foreign = warnings.some((text) => text.includes("weir store adopt"));
-  if (!foreign && !data?.conflicts.length && !error) return null;
+  const loggedOut = node.value.login && !node.value.caller.name; // a warning tells them of conflicts
+  if (!foreign && !data?.conflicts.length && (!error || loggedOut)) return null;
   async function adopt() {
     const { adopted, conflicts } = await body(api.POST("/api/v1/store/adopt"));
     return adopted

@@ -1,7 +1,7 @@
 // The components that only show something.
 import type { ComponentChildren } from "preact";
 import { Icon, type IconName } from "../../design/icons";
-import { ApiError } from "./api";
+import { ApiError, askForLogin } from "./api";
 import { words } from "./format";
 import { unreachable } from "./node";
 import type { Poll } from "./poll";
@@ -131,6 +131,16 @@ export function Figure({ title, value, tone, children }: Children & { title: str
 /** Failure shows why a request failed, unless the shell's banner says it. */
 export function Failure({ error }: { error?: Error }) {
   if (!error || (unreachable.value && error instanceof ApiError && error.status === 0)) return null;
+  if (error instanceof ApiError && error.status === 401) {
+    return (
+      <Note tone="dim" icon="lock">
+        Log in to see this.{" "}
+        <button type="button" onClick={askForLogin}>
+          Log in…
+        </button>
+      </Note>
+    );
+  }
   return <Note tone="bad">{error.message}</Note>;
 }
 
