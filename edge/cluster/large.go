@@ -1,9 +1,9 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
-	"reflect"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +11,7 @@ import (
 
 	"weir/edge/internal/fanout"
 	"weir/internal/backoff"
+	"weir/internal/unexported"
 )
 
 // This file bounds the work that would grow with the cluster: after a burst of changes, as when all
@@ -34,10 +35,11 @@ const (
 
 // A pacer has the state of these limits.
 type pacer struct {
-	run        atomic.Pointer[pacedRun]
-	strainEnds atomic.Int64 // Unix nanoseconds
-	changes    atomic.Int32 // of members, since exchangeStates last looked
-	pending    bool         // a view is about to be published. Guarded by Cluster.mu
+	run        atomic.Pointer[pacedRun] // nil: gossip has not started, or is not paced
+	strainEnds atomic.Int64             // Unix nanoseconds
+	changes    atomic.Int32             // of members, since exchangeStates last looked
+	pending    bool                     // a view is about to be published. Guarded by Cluster.mu
+	queueField string                   // for tests: another name for the field of the queue
 }
 
 // A pacedRun is a memberlist with what the limits change of it.
@@ -47,13 +49,15 @@ type pacedRun struct {
 	queue  *memberlist.TransmitLimitedQueue // the messages about members that wait to be gossiped
 }
 
-// newPacedRun finds the queue of ml, which has a method to shorten it but is not exported itself.
-func newPacedRun(ml *memberlist.Memberlist, config *memberlist.Config) *pacedRun {
-	field := reflect.ValueOf(ml).Elem().FieldByName("broadcasts")
-	if field.Type() != reflect.TypeFor[*memberlist.TransmitLimitedQueue]() {
-		panic("BUG: cluster: this version of memberlist has another queue")
+// startPacing finds the queue of ml, which has a method to shorten it but is not exported itself. Without the queue,
+// gossip runs as memberlist has it.
+func (c *Cluster) startPacing(ml *memberlist.Memberlist, config *memberlist.Config) {
+	queue, err := unexported.Field[*memberlist.TransmitLimitedQueue](ml, cmp.Or(c.pacer.queueField, "broadcasts"))
+	if err != nil {
+		c.log.Warn("gossip is not paced with this build's version of memberlist, so a large cluster may lose members after many have changed at once", "error", err)
+		return
 	}
-	return &pacedRun{ml: ml, config: config, queue: (*memberlist.TransmitLimitedQueue)(field.UnsafePointer())}
+	c.pacer.run.Store(&pacedRun{ml: ml, config: config, queue: *queue})
 }
 
 // shedBacklog is called for each packet, and drops the message that was sent most often if many wait.
@@ -98,8 +102,8 @@ func (d pacingDelegate) NotifyAlive(n *memberlist.Node) error {
 // dropHearsay is called after a node that was alone has joined. Memberlist would gossip each member of
 // which it has just learned to the others, which know them all. Only the node itself is news.
 func (c *Cluster) dropHearsay() {
-	if c.size() > largeCluster {
-		c.pacer.run.Load().queue.Prune(0)
+	if r := c.pacer.run.Load(); r != nil && c.size() > largeCluster {
+		r.queue.Prune(0)
 		c.tryAnnounce() // if another announcement is being sent, the seed still spreads the join
 	}
 }

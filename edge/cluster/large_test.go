@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -63,6 +64,39 @@ func TestMemberlistIsTheVersionThatPacingWasCheckedWith(t *testing.T) {
 		t.Errorf("go.mod lacks %q (%v). Before you change this test, check that the new version still has the queue Memberlist.broadcasts, "+
 			"and after Create reads GossipNodes and SuspicionMult only under the lock that it holds during NotifyAlive", checked, err)
 	}
+}
+
+// A program that imports this package may select a memberlist whose queue has another name. Its edge warns, and joins a
+// large cluster all the same.
+func TestGossipRunsWithoutPacingIfTheQueueIsMissing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		defer w.end()
+		var names []string
+		for i := range largeCluster + 1 {
+			names = append(names, fmt.Sprint("n", i))
+			w.start(names[i], nil)
+		}
+		var log strings.Builder
+		opts := w.nodes["n0"].opts
+		opts.Name, opts.Transport = "newer", w.net.Transport("newer")
+		opts.Registerer, opts.OnChange = nil, nil
+		opts.Log = slog.New(slog.NewTextHandler(&log, nil))
+		c := newCluster(t, opts)
+		c.pacer.queueField = "renamed"
+		ctx, stop := context.WithCancel(t.Context())
+		n := &node{Cluster: c, stop: stop}
+		w.nodes["newer"] = n
+		go func() { _ = c.Run(ctx) }()
+		w.within(time.Minute, all(largeCluster+2, append(names, "newer")...))
+		n.kill()
+		if text := log.String(); strings.Count(text, `level=WARN msg="gossip is not paced`) != 1 || !strings.Contains(text, "no field renamed") {
+			t.Error(text)
+		}
+		if w.nodes["n0"].pacer.run.Load() == nil {
+			t.Error("with this version of memberlist gossip is not paced either")
+		}
+	})
 }
 
 // Each member confirms a purge within seconds, though one relay is silent and another is of a release

@@ -67,7 +67,7 @@ func (c *Cluster) startGossip(sockets *guard, p advertisement) error {
 		return fmt.Errorf("cluster: gossip on %s: %w", c.opts.Bind, err)
 	}
 	c.ml, c.run = ml, t
-	c.pacer.run.Store(newPacedRun(ml, cfg))
+	c.startPacing(ml, cfg)
 	c.advertised.Store(&p)
 	return nil
 }

@@ -11,14 +11,17 @@ import (
 	"syscall"
 
 	srt "github.com/datarhei/gosrt"
+
+	"weir/internal/unexported"
 )
 
 // SRT accepts streams by SRT.
 type SRT struct {
 	*server
-	config     srt.Config
-	publishers atomic.Int64
-	clocks     sync.Map // an *srtClock by the socket ID of each connection
+	config      srt.Config
+	publishers  atomic.Int64
+	clocks      sync.Map // an *srtClock by the socket ID of each connection
+	driftWarned sync.Once
 }
 
 // NewSRT returns an SRT server that does not listen yet.
@@ -61,10 +64,19 @@ func (s *SRT) Listen(addr string) (*SRTListener, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The library's config allows only its own version, 1.4.1. The handshake has been the same since 1.3.0. Only
-	// Accept2 reads the field.
-	private[srt.Config](ln, "config").MinVersion = 0x010300
+	s.admitOlderVersions(ln)
 	return &SRTListener{ln}, nil
+}
+
+// admitOlderVersions lets ln accept clients from SRT 1.3.0 on, since when the handshake has been the same. The library's
+// config allows only its own version, 1.4.1. Only Accept2 reads the field.
+func (s *SRT) admitOlderVersions(ln srt.Listener) {
+	config, err := unexported.Field[srt.Config](ln, "config")
+	if err != nil {
+		s.Log.Warn("publishers older than SRT 1.4.1 are refused with this build's version of gosrt", "error", err)
+		return
+	}
+	config.MinVersion = 0x010300
 }
 
 // bindExclusively clears SO_REUSEADDR, which the library sets. With it a second process could bind the
@@ -179,8 +191,12 @@ func (s *SRT) publish(ctx context.Context, session Session, conn srt.Conn) {
 	defer tasks.Wait()
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	s.clocks.Store(conn.SocketId(), newSRTClock(conn))
-	defer s.clocks.Delete(conn.SocketId())
+	if clock, err := newSRTClock(conn); err != nil {
+		s.warnOfDrift(err)
+	} else {
+		s.clocks.Store(conn.SocketId(), clock)
+		defer s.clocks.Delete(conn.SocketId())
+	}
 	p := newSRTStream(conn, s.metrics)
 	tasks.Go(p.receive)
 	tasks.Go(func() { p.watch(s.StallTimeout) })

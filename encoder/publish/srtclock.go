@@ -2,10 +2,11 @@ package publish
 
 import (
 	"fmt"
-	"reflect"
 	"time"
 
 	srt "github.com/datarhei/gosrt"
+
+	"weir/internal/unexported"
 )
 
 // An srtClock moves by one step for each sample. That follows a drift of 4 %; crystals are off by 0.01 % at most.
@@ -26,33 +27,35 @@ type srtClock struct {
 	drift   *uint64 // µs, in two's complement
 }
 
-func newSRTClock(conn srt.Conn) *srtClock {
+func newSRTClock(conn srt.Conn) (*srtClock, error) {
+	drift, err := unexported.Field[uint64](conn, "tsbpdDrift")
+	if err != nil {
+		return nil, err
+	}
 	var s srt.Statistics
 	conn.Stats(&s)
-	return &srtClock{
-		start: time.Now().Add(-time.Duration(s.MsTimeStamp) * time.Millisecond),
-		drift: private[uint64](conn, "tsbpdDrift"),
-	}
+	return &srtClock{start: time.Now().Add(-time.Duration(s.MsTimeStamp) * time.Millisecond), drift: drift}, nil
 }
 
 // sample takes a packet that arrives now, as the library's log describes it. The drift settles where half of the
 // packets are early, so repeated packets and peaks of jitter hardly move it.
-func (c *srtClock) sample(now time.Time, describe func() string) {
+func (c *srtClock) sample(now time.Time, describe func() string) error {
 	if now.Sub(c.sampled) < clockSampleInterval {
-		return
+		return nil
 	}
 	c.sampled = now
 	var timestamp uint32 // µs; it wraps after 71 minutes
 	if _, err := fmt.Sscanf(describe(), "timestamp=%v", &timestamp); err != nil {
-		return
+		return fmt.Errorf("read the timestamp in the library's description of a packet: %w", err)
 	}
 	late := int32(uint32(now.Sub(c.start).Microseconds()) - timestamp - uint32(*c.drift))
 	*c.drift += uint64(min(max(late, -clockStep), clockStep))
+	return nil
 }
 
-// private returns the address of an unexported field of one of the library's objects. It panics if an upgrade of the
-// library has changed the field, so that every test of SRT fails.
-func private[T any](object any, name string) *T {
-	field := reflect.ValueOf(object).Elem().FieldByName(name)
-	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Interface().(*T)
+// warnOfDrift logs that clocks are not followed. It is a property of the build, so it does that once.
+func (s *SRT) warnOfDrift(err error) {
+	s.driftWarned.Do(func() {
+		s.Log.Warn("the drift of SRT publishers' clocks is not corrected with this build's version of gosrt, so after some hours lost packets may not be recovered", "error", err)
+	})
 }

@@ -4,13 +4,16 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
+	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	srt "github.com/datarhei/gosrt"
 	"github.com/datarhei/gosrt/packet"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 )
@@ -25,11 +28,83 @@ func TestSRTClockFollowsDaysOfDrift(t *testing.T) {
 			if second%40 == 0 {
 				p.Header().Timestamp -= 150_000
 			}
-			c.sample(time.Unix(second, 0), p.String)
+			if err := c.sample(time.Unix(second, 0), p.String); err != nil {
+				t.Fatal(err)
+			}
 			if off := int64(*c.drift) + second*ppm; max(off, -off) > 5000 {
 				t.Fatalf("%d ppm: off by %d µs after %d s", ppm, off, second)
 			}
 		}
+	}
+}
+
+// These wrap the library's objects, and so lack their fields, as those of another release might.
+type (
+	otherListener struct{ srt.Listener }
+	otherRequest  struct{ srt.ConnRequest }
+	otherConn     struct{ srt.Conn }
+)
+
+func (l otherListener) Accept2() (srt.ConnRequest, error) {
+	req, err := l.Listener.Accept2()
+	return otherRequest{req}, err
+}
+
+func (r otherRequest) Accept() (srt.Conn, error) {
+	conn, err := r.ConnRequest.Accept()
+	return &otherConn{conn}, err
+}
+
+// With a release of the library that lacks the private fields, publishers stay on air, and the log says once what is lost.
+func TestSRTWorksWithoutThePrivateFields(t *testing.T) {
+	t.Parallel()
+	log, received := new(journal), make(chan error, 2)
+	s, err := NewSRT(Options{Admit: admitAnna, Log: slog.New(slog.NewTextHandler(log, nil)),
+		Take: func(_ context.Context, _ Session, r io.Reader) error {
+			_, err := r.Read(make([]byte, 1))
+			received <- err
+			return nil
+		}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := s.Listen("127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if strings.Contains(log.String(), "level=WARN") {
+		t.Error("with this release of the library:", log)
+	}
+	l.ln = &otherListener{l.ln}
+	s.admitOlderVersions(l.ln)
+	var serving sync.WaitGroup
+	t.Cleanup(serving.Wait)
+	serving.Go(func() { _ = s.Serve(t.Context(), l) })
+	for range 2 {
+		_, _ = dialSRT(t, l.Addr().String()).Write([]byte{0x47})
+		if err := next(t, received, "byte"); err != nil {
+			t.Error(err)
+		}
+	}
+	for _, warning := range []string{"no field config", "no field tsbpdDrift"} {
+		if strings.Count(log.String(), warning) != 1 {
+			t.Errorf("want one warning with %q: %s", warning, log)
+		}
+	}
+}
+
+// The timestamps come from the library's debug text, which may change too.
+func TestAnUnreadablePacketDescriptionIsLogged(t *testing.T) {
+	log := new(journal)
+	s, err := NewSRT(Options{Admit: admitAnna, Log: slog.New(slog.NewTextHandler(log, nil)), Take: func(context.Context, Session, io.Reader) error { return nil }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	clock := &srtClock{drift: new(uint64)}
+	s.clocks.Store(uint32(1), clock)
+	srtLog{s}.Print(dataPacket, 1, 0, func() string { return "ts=1234" })
+	if *clock.drift != 0 || !strings.Contains(log.String(), "clocks is not corrected") {
+		t.Errorf("drift %d: %s", *clock.drift, log)
 	}
 }
 

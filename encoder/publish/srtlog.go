@@ -28,7 +28,9 @@ func (l srtLog) Print(topic string, socket uint32, _ int, message func() string)
 	switch topic {
 	case dataPacket:
 		if c, ok := l.clocks.Load(socket); ok {
-			c.(*srtClock).sample(time.Now(), message)
+			if err := c.(*srtClock).sample(time.Now(), message); err != nil {
+				l.warnOfDrift(err)
+			}
 		}
 	case badHandshake:
 		why := message()

@@ -37,7 +37,9 @@ type TLSOptions struct {
 	NoShortcuts bool   // crypto/tls is used by its public interface alone, for more processor time and memory
 	AltSvc      string // the Alt-Svc field of every response (RFC 7838); "": none
 
-	records int64 // for tests: after how many records a connection is worn
+	// For tests.
+	records        int64                 // after how many records a connection is worn
+	checkShortcuts func(*tls.Conn) error // nil: [eventloop.CheckShortcuts]
 }
 
 // A TLS serves a Handler over TLS, HTTP/1.1 and HTTP/2 on one port: a client says in its handshake which it
@@ -51,6 +53,9 @@ type TLS struct {
 	metrics   *tlsMetrics
 	shortcuts bool
 	records   int64
+
+	checkShortcuts func(*tls.Conn) error
+	cipherChecked  sync.Once // at the first handshake of TLS 1.3
 
 	mu     sync.Mutex
 	ln     net.Listener  // guarded by mu; nil: not served yet
@@ -82,13 +87,17 @@ func NewTLS(o TLSOptions) (*TLS, error) {
 		return nil, err
 	}
 	t := &TLS{
-		fast:      fast,
-		shortcuts: !o.NoShortcuts,
-		records:   o.records,
-		hands:     newHandshakes(cmp.Or(o.Handshakes, defaultHandshakes), max(runtime.GOMAXPROCS(0)/2, 1)),
-		patient:   cmp.Or(o.HandshakeTimeout, defaultHeaderTimeout),
-		metrics:   newTLSMetrics(o.Registerer, o.Name, fast.acc.Log),
+		fast:    fast,
+		records: o.records,
+		hands:   newHandshakes(cmp.Or(o.Handshakes, defaultHandshakes), max(runtime.GOMAXPROCS(0)/2, 1)),
+		patient: cmp.Or(o.HandshakeTimeout, defaultHeaderTimeout),
+		metrics: newTLSMetrics(o.Registerer, o.Name, fast.acc.Log),
 	}
+	t.checkShortcuts = o.checkShortcuts
+	if t.checkShortcuts == nil {
+		t.checkShortcuts = eventloop.CheckShortcuts
+	}
+	t.shortcuts = !o.NoShortcuts && t.shortcutsFit(new(tls.Conn))
 	fast.limiter.silent, fast.acc.AltSvc = true, o.AltSvc
 	fast.http2 = eventloop.HTTP2Options{
 		Streams: cmp.Or(o.Streams, defaultStreams), MaxBody: fast.bodies.each, MaxUploads: fast.bodies.most,
@@ -101,6 +110,15 @@ func NewTLS(o TLSOptions) (*TLS, error) {
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return o.config(), nil },
 	}
 	return t, nil
+}
+
+// shortcutsFit reports whether the shortcuts into crypto/tls work for a connection, and warns if they do not.
+func (t *TLS) shortcutsFit(c *tls.Conn) bool {
+	err := t.checkShortcuts(c)
+	if err != nil {
+		t.fast.acc.Log.Warn("tls.shortcuts does not work in this build, so HTTPS takes more processor time and memory: use a released build, or set it to false", "error", err)
+	}
+	return err == nil
 }
 
 // config returns the config for the next handshake.
@@ -181,7 +199,8 @@ func (t *TLS) shake(h *handshake) {
 	h.run()
 	defer h.end()
 	s := eventloop.NewSession(h, t.base)
-	if s.Shortcuts = t.shortcuts; t.records > 0 {
+	s.Shortcuts = t.shortcuts
+	if t.records > 0 {
 		s.Records.Store(t.records)
 	}
 	c := eventloop.Conn{Socket: h.Conn, TLS: s, Remote: adapter.AddrPort(h.RemoteAddr()), Young: true}
@@ -214,6 +233,9 @@ func (t *TLS) agree(h *handshake, s *eventloop.Session) bool {
 	}
 	s.HTTP2, s.Verified = state.NegotiatedProtocol == protoH2, len(state.VerifiedChains) > 0
 	t.metrics.seconds.Observe(time.Since(h.start).Seconds())
+	if t.shortcuts && state.Version == tls.VersionTLS13 {
+		t.cipherChecked.Do(func() { t.shortcutsFit(s.TLS) }) // sessions fall back by themselves
+	}
 	if state.DidResume {
 		t.metrics.resumed.Inc()
 	}

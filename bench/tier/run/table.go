@@ -97,6 +97,7 @@ var paths = map[string][]tier.Name{
 	"internal/spool":       {wire, origin, edge},
 	"internal/synctest":    {origin, edge},
 	"internal/textfile":    {docs},
+	"internal/unexported":  {wire, edge, encoder},
 	"internal/upstream":    {wire, edge},
 	"internal/web":         {wire, origin, edge},
 	"internal/wire":        {wire},

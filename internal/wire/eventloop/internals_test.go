@@ -1,6 +1,7 @@
 package eventloop
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"crypto/tls"
 	"fmt"
@@ -21,12 +22,50 @@ import (
 
 // With a release of Go that was not reviewed weir is as safe, and takes more processor time and memory.
 func TestThisReleaseOfGoWasReviewed(t *testing.T) {
+	if err := CheckShortcuts(new(tls.Conn)); err != nil {
+		t.Errorf("%v: review crypto/tls/conn.go, then name the release in reviewedRelease", err)
+	}
+}
+
+// A minor release of Go may change the code that the sealer mirrors. The builds of packages and images run this test.
+func TestShortcutsRunOnlyOnReviewedCode(t *testing.T) {
 	relied := []string{"encrypt", "incSeq", "setTrafficSecret", "writeRecordLocked", "handleKeyUpdate", "readFromUntil",
 		"readRecordOrCCS", "sendAlertLocked", "closeNotify"}
-	if sum := sourceSum(t, relied); !reviewed() || sum != "60b52c7e596ca2b4" {
-		t.Errorf("%s: compare %v in crypto/tls/conn.go with sealer.go, session.go and dropBuffers; then name the release in reviewed, and %s here",
+	if sum := sourceSum(t, relied); reviewed(runtime.Version()) && sum != "60b52c7e596ca2b4" {
+		t.Errorf("%s: compare %v in crypto/tls/conn.go with sealer.go, session.go and dropBuffers; then name %s here",
 			runtime.Version(), relied, sum)
 	}
+}
+
+// Each way in which another release of Go can differ has an error that names it.
+func TestShortcutsThatDoNotFitSayWhy(t *testing.T) {
+	type halfConn struct {
+		version uint16
+		cipher  any
+		seq     [8]byte
+		err     error
+	}
+	type conn struct {
+		rawInput, hand  bytes.Buffer
+		input           bytes.Reader
+		out             halfConn
+		closeNotifySent bool
+	}
+	f := func(version string, c any, want string) {
+		t.Helper()
+		if err := checkShortcuts(version, c); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v; want %q", err, want)
+		}
+	}
+	const minor = reviewedRelease + ".99"
+	f("go1.99.0", new(tls.Conn), "built with go1.99.0")
+	f(minor, &struct{ rawInput *bytes.Buffer }{nil}, "no field rawInput")
+	f(minor, &struct {
+		rawInput, hand bytes.Buffer
+		input          bytes.Reader
+	}{bytes.Buffer{}, bytes.Buffer{}, bytes.Reader{}}, "no field out.version")
+	other := halfConn{tls.VersionTLS13, "no AEAD", [8]byte{}, nil}
+	f(minor, &conn{bytes.Buffer{}, bytes.Buffer{}, bytes.Reader{}, other, false}, "the cipher of TLS 1.3 is a string")
 }
 
 func TestTheShortcutsFitThisReleaseOfGo(t *testing.T) {

@@ -2,7 +2,6 @@ package eventloop
 
 import (
 	"crypto/cipher"
-	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"math"
@@ -28,19 +27,6 @@ const (
 	recordTail = 17 // bytes: the inner type, and the tag
 	appData    = 23 // the type of a record
 )
-
-// newSealer returns the sealer of a connection whose handshake is done, or nil if crypto/tls has to make its records.
-func newSealer(c *tls.Conn) *sealer {
-	version := fieldOf[uint16](c, "out", "version")
-	s := &sealer{fieldOf[any](c, "out", "cipher"), fieldOf[[8]byte](c, "out", "seq"), fieldOf[error](c, "out", "err"), fieldOf[bool](c, "closeNotifySent")}
-	if !reviewed() || version == nil || *version != tls.VersionTLS13 || s.cipher == nil || s.seq == nil || s.err == nil || s.closed == nil {
-		return nil
-	}
-	if aead, ok := (*s.cipher).(cipher.AEAD); !ok || aead.NonceSize() != len(s.seq) || aead.Overhead() != recordTail-1 {
-		return nil
-	}
-	return s
-}
 
 // place returns b with room for another record, and an empty slice where the plaintext of that record will be.
 func place(b []byte) (_, plain []byte) {
