@@ -35,7 +35,7 @@ type ffmpegReading struct {
 
 // start starts an FFmpeg that reads the input, and shows it in the status.
 func (f *feed) start(o ffmpeg.Options) (*ffmpeg.Process, error) {
-	o.Program, o.Secrets, o.Limits = f.tools.Program, f.in.Secrets(), f.limits
+	o.Program, o.Secrets, o.Limits = f.tools.Program, f.in.Unshown(), f.limits
 	proc, err := ffmpeg.Start(o)
 	if err == nil {
 		f.mu.Lock()

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"weir/internal/redact"
 )
 
 // Options configures a process.
@@ -26,7 +28,7 @@ type Options struct {
 	Stdin   *os.File // without Input: a file that FFmpeg opens as [Stdin], so that it never sees its name
 	Nice    int      // its niceness, if that is more than weir's own
 	Pipes   int      // further pipes that FFmpeg writes to, as pipe:3 and on
-	Secrets []string // are masked wherever they appear literally in the process's log
+	Secrets []string // are masked wherever they appear in the process's log, as is the most of each URL
 	Limits  *Limits  // of processor and memory; nil: none
 	Usual   []string // parts of warnings that this source always gives: Process.Said leaves them out
 	// Line gets each line of the log, to parse it. It must not show them: they are not masked, since a short secret may
@@ -50,7 +52,7 @@ type Process struct {
 	Pipes []*os.File
 
 	cmd     *exec.Cmd
-	secrets secrets
+	secrets redact.Secrets
 	usual   []string
 	ended   chan struct{}
 	err     error // of its end, set before ended is closed
@@ -62,7 +64,7 @@ type Process struct {
 
 // Start starts a process.
 func Start(o Options) (*Process, error) {
-	p := &Process{cmd: exec.Command(o.Program, o.Args...), usual: o.Usual, secrets: newSecrets(o.Secrets), ended: make(chan struct{})}
+	p := &Process{cmd: exec.Command(o.Program, o.Args...), usual: o.Usual, secrets: o.Secrets, ended: make(chan struct{})}
 	p.cmd.Env = environment()
 	var theirs []*os.File // ends of pipes that the process has
 	fail := func(err error) (*Process, error) {
@@ -146,7 +148,7 @@ func (p *Process) readLog(r io.Reader, line func(Line)) {
 	lines := bufio.NewReaderSize(r, 8<<10)
 	for {
 		text, err := lines.ReadSlice('\n')
-		if l, ok := parseLine(p.secrets.mask(string(text), errors.Is(err, bufio.ErrBufferFull))); ok {
+		if l, ok := parseLine(mask(string(text), p.secrets, errors.Is(err, bufio.ErrBufferFull))); ok {
 			p.keep(l)
 		}
 		if l, ok := parseLine(string(text)); ok && line != nil {

@@ -94,7 +94,7 @@ func TestKillReachesWhatAScriptStarted(t *testing.T) {
 func TestNothingThatAProcessSaysHasASecret(t *testing.T) {
 	var mu sync.Mutex
 	var lines []string
-	p := start(t, Options{Program: script(t, `echo "[error] rtsp://cam:hunter2000@host/?token=hunter: refused" >&2; exit 1`),
+	p := start(t, Options{Program: script(t, `echo "[error] rtsp://admin:hunter2000@host/?token=hunter: refused" >&2; exit 1`),
 		Secrets: []string{"hunter", "hunter2000", "r", ""},
 		Line: func(l Line) {
 			mu.Lock()
@@ -102,7 +102,7 @@ func TestNothingThatAProcessSaysHasASecret(t *testing.T) {
 			lines = append(lines, l.Text)
 		}})
 	err := wait(t, p)
-	want := "rtsp://cam:***@host/?token=***: refused"
+	want := "rtsp://admin:***@host/?token=***: refused"
 	if err == nil || err.Error() != "FFmpeg: "+want {
 		t.Errorf("Wait: %v", err)
 	}

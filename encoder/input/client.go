@@ -22,6 +22,7 @@ import (
 
 	"weir/internal/dns"
 	"weir/internal/rawsocket"
+	"weir/internal/redact"
 )
 
 const (
@@ -212,7 +213,8 @@ func (in *Input) Explain(err error) error {
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		text = strings.Replace(text, e.Error(), e.Err.Error(), 1)
 	}
-	text = in.Mask([]string{quotedURL.ReplaceAllString(text, hidden)})[0]
+	text = in.hideSecrets([]string{quotedURL.ReplaceAllString(text, hidden)})[0]
+	text = redact.Secrets(in.hiddenNames()).Text(text)
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		text += " (the input has verify_tls)"
 	}

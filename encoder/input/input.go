@@ -48,7 +48,7 @@ type Input struct {
 	filter  string   // fits a slate into the channel's frame
 	source  []string // options of FFmpeg, from the format to -i and what is behind it
 	secrets []string
-	shown   string // of a URL: Text without them, which each list of channels needs
+	shown   string // of a URL: what String returns, which each list of channels needs
 
 	settings settings
 }
@@ -215,7 +215,7 @@ func (in Input) url(name string) (Input, error) {
 	text, given := Cut(in.Text)
 	for _, o := range given {
 		if err := in.settings.set(name, o); err != nil {
-			return in, fmt.Errorf("%s: %w", hide(text), err)
+			return in, fmt.Errorf("%s: %w", show(text), err)
 		}
 	}
 	switch _, rest, _ := strings.Cut(text, "://"); {
@@ -256,7 +256,7 @@ func (in Input) url(name string) (Input, error) {
 		}
 		in.source = append(append(in.settings.args(name), options(in.Kind)...), "-i", source)
 	}
-	in.secrets, in.shown = secretsOf(append([]string{in.Text}, in.source...)), hide(in.Text)
+	in.secrets, in.shown = secretsOf(append([]string{in.Text}, in.source...)), show(in.Text)
 	return in, err
 }
 

@@ -106,7 +106,7 @@ func TestInputsThatAreRefused(t *testing.T) {
 	f("args: -i 'x", "quote")
 }
 
-// Neither the API nor a log shows a secret, and the rest stays legible, also where a host or a user is called as
+// The settings of a channel show no secret, and the rest stays legible, also where a host or a user is called as
 // the password.
 func TestSecretsAreHidden(t *testing.T) {
 	f := func(text, want string, secrets ...string) {
@@ -116,7 +116,7 @@ func TestSecretsAreHidden(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 			return
 		}
-		if got := in.String(); got != want {
+		if got := in.Editable(); got != want {
 			t.Errorf("%s is shown as\n%s, want\n%s", text, got, want)
 		}
 		masked := strings.Join(in.Mask(in.source), " ")
@@ -166,7 +166,7 @@ func FuzzSecrets(f *testing.F) {
 			}
 			return
 		}
-		shown, masked := in.String(), strings.Join(in.Mask(in.source), "\x00")
+		shown, masked := in.String()+"\x00"+in.Editable(), strings.Join(in.Mask(in.source), "\x00")
 		for _, s := range in.Secrets() {
 			if len(s) < 4 || strings.Contains(s, "*") || strings.Count(text, s) != 1 {
 				continue

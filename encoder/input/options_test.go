@@ -75,7 +75,7 @@ func TestOptionsThatAreRefused(t *testing.T) {
 
 func TestHeadersThatMayBeSecretsAreHidden(t *testing.T) {
 	in := parsed(t, "http://h/a?token=abcdef|User-Agent=P&Authorization=Bearer%20hunter2&Referer=http://r/?key=hunter3&!id=hunter4")
-	if got, want := in.String(), "http://h/a?token=***|User-Agent=P&Authorization=***&Referer=http://r/?key=***&!id=***"; got != want {
+	if got, want := in.Editable(), "http://h/a?token=***|User-Agent=P&Authorization=***&Referer=http://r/?key=***&!id=***"; got != want {
 		t.Errorf("shown as %s", got)
 	}
 	if got := parsed(t, Join("http://h/a", Option{"Referer", "http://r/?id=1&token=hunter3"})).String(); got != "http://h/a|Referer=***" {

@@ -7,30 +7,30 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"weir/internal/redact"
 )
 
-// Secrets returns what must not be shown of the input, in each form in which FFmpeg may write it, the longest first.
+// Secrets returns what looks like a secret in the input, in each form in which FFmpeg may write it, the longest first.
 func (in *Input) Secrets() []string { return in.secrets }
 
 // hidden stands in the place of a secret.
-const hidden = "***"
+const hidden = redact.Hidden
 
-// String returns the input without its secrets.
-func (in *Input) String() string {
+// Editable returns the input with *** for what looks like a secret, for an operator who may change it. That is a guess,
+// so all others get [Input.String].
+func (in *Input) Editable() string {
 	switch in.Kind {
 	case Args:
-		return "args: " + strings.Join(in.Mask(in.source), " ")
+		return "args: " + strings.Join(in.hideSecrets(in.source), " ")
 	case File, Loop, Slate, Device:
 		return in.Text
-	}
-	if in.shown != "" {
-		return in.shown
 	}
 	return hide(in.Text)
 }
 
-// Mask returns arguments of FFmpeg, or error messages, without secrets.
-func (in *Input) Mask(args []string) []string {
+// hideSecrets returns arguments of FFmpeg, or error messages, without what looks like a secret.
+func (in *Input) hideSecrets(args []string) []string {
 	out := make([]string, len(args))
 	for i, w := range args {
 		if i > 0 && isSecretOption(args[i-1]) {
@@ -102,8 +102,8 @@ var (
 	syllable     = regexp.MustCompile(`[A-Z]?[a-z]+|[A-Z]+|[0-9]+`) // h264Preview has three
 	extension    = regexp.MustCompile(`\.[a-z][a-z0-9]{1,3}$`)
 
-	// IPTV servers have /live/USER/PASSWORD/123.ts and /USER/PASSWORD/123.
-	iptvPath = regexp.MustCompile(`^(?:/(?:live|movie|series)/[^/]+/([^/]+)/\d+(?:\.\w+)?|/[^/]+/([^/]+)/\d+)$`)
+	// IPTV servers have /live/USER/PASSWORD/123.ts and /USER/PASSWORD/123.ts, also without the extension.
+	iptvPath = regexp.MustCompile(`^(?:/(?:live|movie|series)/[^/]+/([^/]+)/\d+(?:\.\w+)?|/[^/]+/([^/]+)/\d+(?:\.ts|\.m3u8)?)$`)
 )
 
 // looksRandom reports whether an element of a path may be a key: one of its words looks like one, or it changes
@@ -137,7 +137,10 @@ func keyOffset(protocol, path string) (at int, ends string) {
 		}
 	case strings.HasPrefix(protocol, "http"):
 		if m := iptvPath.FindStringSubmatchIndex(path); m != nil {
-			if at := max(m[2], m[4]); !strings.HasPrefix(strings.ToLower(path[at:]), "channel") { // cameras have /Streaming/Channels/101
+			at := max(m[2], m[4])
+			isCamera := strings.HasPrefix(strings.ToLower(path[at:]), "channel") // /Streaming/Channels/101
+			isTitle := path[:at] == "/live/" && strings.HasSuffix(path, ".m3u8")
+			if !isCamera && !isTitle {
 				return at, "/"
 			}
 		}
@@ -262,28 +265,16 @@ func lastAt(s string, from int) int {
 	return strings.LastIndexByte(s, '@')
 }
 
-// datagramOptions are the parameters of UDP, RTP and SRT that weir or FFmpeg consume, and that are no secrets.
-var datagramOptions = strings.Fields(`program interface localaddr localport sources block reuse ttl timeout buffer_size fifo_size overrun_nonfatal
-	pkt_size mode latency rcvlatency peerlatency pbkeylen transtype connect_timeout listen_timeout maxbw rcvbuf sndbuf payload_size`)
-
-// mediaWords are values that name a format or a protocol. FFmpeg's errors have them too, and a secret is masked wherever
-// it appears there.
-var mediaWords = strings.Fields("tcp udp rtp rtsp rtmp http https tls unicast multicast hls m3u8 dash ts mpegts mp4 flv h264 h265 hevc mjpeg aac mp3 video audio")
-
 // isHarmless reports whether a parameter of a URL may be shown. A server may take a secret under any name, so that
 // holds only for options, for the switches of cameras, for formats, and for numbers such as that of a channel.
 func isHarmless(protocol, name, value string) bool {
-	switch kindOf[strings.ToLower(protocol)] {
-	case UDP, RTP, SRT:
-		if slices.Contains(datagramOptions, name) {
-			return true
-		}
+	if redact.IsDatagramOption(protocol, name) {
+		return true
 	}
 	if value == "" {
 		return slices.Contains([]string{"enablesrtp", "tcp", "udp", "multicast", "unicast"}, strings.ToLower(name))
 	}
-	isPlain := len(value) <= 2 && strings.Trim(value, "0123456789") == "" || slices.Contains(mediaWords, strings.ToLower(value))
-	return isPlain && !containsAny(name, "pass", "pw", "key", "token", "secret", "auth", "sig", "streamid")
+	return redact.IsSwitchValue(value) && !containsAny(name, "pass", "pw", "key", "token", "secret", "auth", "sig", "streamid")
 }
 
 // isSecretOption reports whether an option of FFmpeg is followed by a secret.

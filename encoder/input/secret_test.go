@@ -7,11 +7,11 @@ import (
 	"testing"
 )
 
-// Logs and "weir channel show" must not reveal a stream key or password.
-func TestMaskHidesStreamKeysAndPasswords(t *testing.T) {
+// The settings of a channel must not reveal a stream key or password.
+func TestStreamKeysAndPasswordsAreHidden(t *testing.T) {
 	f := func(args, want string) {
 		t.Helper()
-		if got := strings.Join(new(Input).Mask(strings.Fields(args)), " "); got != want {
+		if got := strings.Join(new(Input).hideSecrets(strings.Fields(args)), " "); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}
@@ -32,7 +32,7 @@ func TestKeysInPathsAreHidden(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := in.String(); got != before+hidden+after || !slices.Contains(in.Secrets(), key) {
+		if got := in.Editable(); got != before+hidden+after || !slices.Contains(in.Secrets(), key) {
 			t.Errorf("%s is shown as %s, with the secrets %q", in.Text, got, in.Secrets())
 		}
 	}
@@ -47,6 +47,7 @@ func TestKeysInPathsAreHidden(t *testing.T) {
 	f("http://h/live/anna/", "geheim", "/123.ts")
 	f("http://h:8080/movie/anna/", "ge;heim", "/123.mkv?a=1")
 	f("http://h:8080/anna/", "geheim", "/123")
+	f("http://h:8080/anna/", "geheim", "/123.ts")
 	f("rtmp://h/live/", "geheimer", "")
 	f("rtmp://h/live/", "s3cret-of.anna", "")
 	f("rtmp://h/", "x7Kp2mQ9", "/news")
@@ -62,7 +63,7 @@ func TestSecretsAreHiddenUnderAnyName(t *testing.T) {
 	} {
 		for _, secret := range []string{"sesame", "4711", "q9Zx7LmN3pRt5Vw8"} {
 			in, err := Parse(fmt.Sprintf(form, secret))
-			if got := in.String(); err != nil || got != fmt.Sprintf(form, hidden) || !slices.Contains(in.Secrets(), secret) {
+			if got := in.Editable(); err != nil || got != fmt.Sprintf(form, hidden) || !slices.Contains(in.Secrets(), secret) {
 				t.Errorf("%s is shown as %s, with the secrets %q: %v", in.Text, got, in.Secrets(), err)
 			}
 		}
@@ -72,7 +73,7 @@ func TestSecretsAreHiddenUnderAnyName(t *testing.T) {
 	}
 }
 
-// An operator tells inputs apart by their paths.
+// An operator who edits an input sees its path.
 func TestOrdinaryPathsAreShown(t *testing.T) {
 	for _, text := range []string{
 		"http://h/live/news/index.m3u8",
@@ -103,7 +104,7 @@ func TestMaskHidesKeysInErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := in.Mask([]string{"subtitles /t/x7Kp2mQ9.c2ln-bmF0_dXJl/live/news/de.m3u8: EOF"})[0]; got != "subtitles /t/***/live/news/de.m3u8: EOF" {
+	if got := in.hideSecrets([]string{"subtitles /t/x7Kp2mQ9.c2ln-bmF0_dXJl/live/news/de.m3u8: EOF"})[0]; got != "subtitles /t/***/live/news/de.m3u8: EOF" {
 		t.Error(got)
 	}
 }

@@ -78,7 +78,7 @@ func (o *output) turn(ctx context.Context, running *sync.WaitGroup, on bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		done := make(chan struct{})
 		o.stop = func() { cancel(); <-done }
-		o.change(func(s *api.Output) { s.Target = Mask(o.text) })
+		o.change(func(s *api.Output) { s.Target = harmless(o.text) })
 		o.enter(api.Waiting, "")
 		running.Go(func() {
 			defer close(done)
@@ -89,7 +89,7 @@ func (o *output) turn(ctx context.Context, running *sync.WaitGroup, on bool) {
 			o.stop()
 		}
 		o.stop = nil
-		o.change(func(s *api.Output) { s.Target = Mask(o.text) })
+		o.change(func(s *api.Output) { s.Target = harmless(o.text) })
 		o.enter(api.Elsewhere, "")
 	}
 }

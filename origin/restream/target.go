@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/internal/redact"
 )
 
 // Forms says how a target is written.
@@ -165,6 +167,16 @@ func Mask(text string) string {
 		return t.shown
 	}
 	return text
+}
+
+// harmless is Mask for the status and the log, where even the application of RTMP is shown only if it is a known word.
+func harmless(text string) string {
+	masked := Mask(text)
+	address, _, _ := strings.Cut(masked, "|")
+	if !strings.HasPrefix(address, "rtmp") {
+		return masked
+	}
+	return redact.URL(address) + masked[len(address):]
 }
 
 // explain returns the text of an error without secrets, which a server may repeat.

@@ -162,7 +162,7 @@ func withoutSecrets(inputs []string) []string {
 	out := slices.Clone(inputs)
 	for i, text := range inputs {
 		if in, err := input.Parse(text); err != nil || len(in.Secrets()) > 0 {
-			out[i] = in.String()
+			out[i] = in.Editable()
 		}
 	}
 	return out

@@ -180,7 +180,7 @@ func (p *pending) entry(line, group string) Entry {
 	if e.Title == "" || strings.Contains(e.Title, "://") { // players save the URL as the title
 		e.Title = "(no name)"
 		if err == nil {
-			shown, _, _ := strings.Cut(in.String(), "?")
+			shown, _, _ := strings.Cut(in.Editable(), "?")
 			e.Title = printable(path.Base(shown[strings.LastIndexByte(shown, '@')+1:]))
 		}
 	}

@@ -10,12 +10,12 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"path"
 	"regexp"
 	"strings"
 	"time"
 
 	"weir/encoder/input"
+	"weir/internal/redact"
 )
 
 const (
@@ -25,7 +25,6 @@ const (
 
 var (
 	hasScheme = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*://`)
-	fileName  = regexp.MustCompile(`^[\w.-]+\.(xml|xmltv|gz|xz|bz2|php)$`)
 )
 
 // IsURL reports whether a source is not a file.
@@ -52,8 +51,7 @@ func Check(source string) (err error) {
 	return err
 }
 
-// Shown returns a source without its secrets. Of a URL that leaves the host and the name of a file, since providers
-// put accounts anywhere else.
+// Shown returns what is known to be harmless of a source.
 func Shown(source string) string {
 	if !IsURL(source) {
 		return source
@@ -63,16 +61,11 @@ func Shown(source string) string {
 		return "***"
 	}
 	u := in.Address()
-	name, shown := path.Base(u.Path), u.Scheme+"://"+u.Host+"/"
-	if masked, _, _ := strings.Cut(in.String(), "?"); !fileName.MatchString(name) || !strings.Contains(masked, "/"+name) {
-		name = "***"
-	} else if u.Path != "/"+name {
-		name = "***/" + name
-	}
+	shown := redact.URL(u.Scheme + "://" + u.Host + u.EscapedPath())
 	if u.RawQuery != "" {
-		name += "?***"
+		shown += "?" + redact.Hidden
 	}
-	return shown + name
+	return shown
 }
 
 // validators tell whether a URL has changed.

@@ -226,8 +226,8 @@ func TestDownloadsAreBounded(t *testing.T) {
 func TestURLsAreShownWithoutSecrets(t *testing.T) {
 	for source, want := range map[string]string{
 		"https://epg.example/guide.xml.gz":                      "https://epg.example/guide.xml.gz",
-		"https://me:secret@epg.example:8443/epg/secret":         "https://epg.example:8443/***",
-		"http://epg.example/0123456789abcdef.xml|Cookie=secret": "http://epg.example/***",
+		"https://me:secret@epg.example:8443/epg/secret":         "https://epg.example:8443/epg/***",
+		"http://epg.example/0123456789abcdef.xml|Cookie=secret": "http://epg.example/***.xml",
 		"ftp://me:secret@epg.example/guide.xml":                 "***",
 		"/etc/weir/guide.xml":                                   "/etc/weir/guide.xml",
 	} {
