@@ -104,7 +104,7 @@ func (a *appServer) Login(req *web.Request, name, password string) (*apps.Accoun
 		return nil, err
 	}
 	q.Grant.Account, q.Grant.Claims = account, &account.Claims
-	v, err := a.viewer(req, q)
+	v, err := a.viewer(req, q, a.e.access.View(req, &q.Request, false))
 	return &apps.Account{Viewer: *v, Subscriber: account.Subscriber, Refusal: account.Active(time.Now()),
 		Playing: func() int { return a.e.access.Streams(account) }}, err
 }
@@ -122,11 +122,11 @@ func (a *appServer) Admit(ctx context.Context, req *web.Request) (*apps.Viewer, 
 	if err != nil {
 		return nil, err
 	}
-	return a.viewer(req, q)
+	return a.viewer(req, q, a.e.access.View(req, &q.Request, false))
 }
 
-func (a *appServer) viewer(req *web.Request, q *parsedRequest) (v *apps.Viewer, err error) {
-	v = &apps.Viewer{Opens: q.Opens(), Reach: q.Reach()}
+func (a *appServer) viewer(req *web.Request, q *parsedRequest, view access.View) (v *apps.Viewer, err error) {
+	v = &apps.Viewer{Opens: view.Opens, Reach: view.Reach, Guest: view.Guest}
 	if v.Prefix, v.Query = tokenInList(req, q); q.Grant.Claims != nil {
 		v.Streams = q.Grant.Claims.Streams
 	}

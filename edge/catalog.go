@@ -22,13 +22,14 @@ func (e *Edge) browse(ctx context.Context, req *web.Request, q *parsedRequest, r
 			return e.reply.refuse(req, q.Class, err), nil
 		}
 	}
-	if q.Grant.Account != nil && resp.Status == http.StatusNotFound && !q.Opens()(q.Path) { // the origin's would show which names exist
+	ownLists := q.Browses && q.Grant.HasOwnLists()
+	if ownLists && resp.Status == http.StatusNotFound && !e.access.View(req, &q.Request, true).Opens(q.Path) { // the origin's would show which names exist
 		resp.Close()
 		return e.reply.refuse(req, cache.Other, apps.ErrNoPage), nil
 	}
-	if base != "" && q.Grant.Account != nil {
+	if base != "" && ownLists && (q.Grant.Account != nil || q.Path != request.ListPath) {
 		var own *web.Response
-		v, err := e.apps.viewer(req, q)
+		v, err := e.apps.viewer(req, q, e.access.View(req, &q.Request, true)) // every token opens the EPG and the pages
 		if err == nil {
 			own, err = e.apps.Browse(ctx, req, q.Path, v)
 		}
@@ -39,7 +40,8 @@ func (e *Edge) browse(ctx context.Context, req *web.Request, q *parsedRequest, r
 	}
 	unzips := !q.Gzip && !e.opts.QueryAll && resp.Get("Content-Encoding") != ""
 	if base != "" && q.Path == request.ListPath && resp.Status == http.StatusOK {
-		list := personal.List{Base: base, Opens: q.Opens(), Reach: q.Reach(), Gzip: q.Gzip}
+		view := e.access.View(req, &q.Request, false)
+		list := personal.List{Base: base, Opens: view.Opens, Reach: view.Reach, Gzip: q.Gzip}
 		if list.Site, err = e.access.Site(req, &q.Request); err != nil {
 			resp.Close()
 			return e.reply.refuse(req, q.Class, err), nil

@@ -40,11 +40,14 @@ var errKeysClosed = contentkey.Refusal(http.StatusForbidden,
 
 // serveContentKey responds with a key or a ClearKey licence, to a viewer who may watch the title.
 func (e *Edge) serveContentKey(ctx context.Context, req *web.Request) (*web.Response, error) {
+	if e.origins.MayLearnRights() { // no fetch of media has had to wait for them yet
+		e.origins.LearnRights(ctx)
+	}
 	var q parsedRequest
 	if err := e.admit(ctx, req, &q); err != nil {
 		return e.reply.refuse(req, cache.Other, err), nil
 	}
-	if q.Grant.Claims == nil && !e.keys.public.Load() {
+	if q.Grant.Claims == nil && !q.Grant.Free && !e.keys.public.Load() {
 		if ok, before := e.reply.quiet.Allow("keys closed", time.Second); ok {
 			e.reply.log.Warn("viewers cannot play an encrypted title", "path", web.MaskRequest(q.Path, e.reply.logins), "error", errKeysClosed, "suppressed", before)
 		}

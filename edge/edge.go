@@ -132,7 +132,8 @@ func assemble(o Options, r *route) (*Edge, error) {
 
 	shown := new(stitch.Stitcher)
 	origins := origins.New(origins.Options{List: o.Origins, Shown: shown, Loop: loop, Timeouts: timeouts, Hedge: o.Hedge, Probe: o.Probe,
-		Encrypted: r.encrypted(&o), Sender: sender, Log: o.Log, Registerer: ofOrigins})
+		Encrypted: r.encrypted(&o), RightsFile: r.rightsFile(&o), AreWeir: o.Subscribers != nil && r.parent == nil, AskAtOnce: o.knowsCountries(),
+		Sender: sender, Log: o.Log, Registerer: ofOrigins})
 	peers := peers.New(peers.Options{Node: o.Node, Cluster: o.Peers, Shield: o.Shield, Ledger: o.Ledger, Loop: loop,
 		Timeouts: timeouts, HopTimeout: o.HopTimeout, Fallback: o.Fallback, QueryAll: o.QueryAll,
 		Next: origins, Sender: sender, Log: o.Log, Registerer: o.Registerer})
@@ -147,9 +148,9 @@ func assemble(o Options, r *route) (*Edge, error) {
 	access := access.New(access.Options{Parser: parser, Shedder: shedder, Tokens: o.Tokens, Clients: o.Clients, Sessions: o.Sessions,
 		Videos: shared.videos, Subscribers: o.Subscribers, Public: o.Public, Plays: o.Plays, TokenPlays: o.TokenPlays,
 		Default: shared.access, Suffix: r.suffix, Renditions: playlists, Doorkeeper: o.Doorkeeper, OnlyCounts: o.DoorkeeperOnlyCounts,
-		Streams: o.Streams, RenewWith: o.RenewWith, Log: o.Log})
+		Rights: origins, Countries: o.Countries, Strip: r.upstream.Strip, Streams: o.Streams, RenewWith: o.RenewWith, Log: o.Log})
 	reply := &responder{slices: slices, live: playlists, patience: o.OriginTimeout, cors: cors,
-		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer), log: o.Log, logins: cmp.Or(o.Subscribers, shared.opts.Subscribers) != nil}
+		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer, origins.Rights), log: o.Log, logins: cmp.Or(o.Subscribers, shared.opts.Subscribers) != nil}
 	e := &Edge{
 		opts: o, route: r, routes: routes{changed: make(chan struct{}, 1)}, cache: r.cache, shedder: shedder, access: access, live: playlists, origins: origins, reply: reply,
 		cmsd:    newCMSD(&o),

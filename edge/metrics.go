@@ -1,6 +1,8 @@
 package edge
 
 import (
+	"cmp"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cache"
@@ -13,6 +15,7 @@ import (
 	"weir/edge/steering"
 	"weir/edge/subscribers"
 	"weir/internal/metric"
+	"weir/internal/rights"
 	"weir/token"
 )
 
@@ -67,7 +70,7 @@ type metrics struct {
 func refusals() []string {
 	all := append(token.Reasons(), access.ReasonAddressRate, access.ReasonTokenRate, access.ReasonSession, request.ReasonMethod, request.ReasonLoop, request.ReasonDirective,
 		request.ReasonNotStored, errUnsteered.Reason, "bad_path", "bad_host", errNoRoute.Reason)
-	all = append(all, holding.ErrFull.Reason, reasonPaused)
+	all = append(all, holding.ErrFull.Reason, reasonPaused, access.ErrTerritory.Reason)
 	all = append(all, subscribers.Reasons()...)
 	for p := range overload.Priorities {
 		all = append(all, access.ReasonOverload+"_"+p.String())
@@ -75,8 +78,11 @@ func refusals() []string {
 	return all
 }
 
-func newMetrics(r prometheus.Registerer) *metrics {
+func newMetrics(r prometheus.Registerer, table func() *rights.Table) *metrics {
 	f := metric.With(r)
+	titles := func() *rights.Table { return cmp.Or(table(), &rights.Table{}) }
+	f.GaugeFunc("weir_edge_limited_titles", "Channels and videos that the edge serves only in some countries.", func() float64 { return float64(titles().Limited) })
+	f.GaugeFunc("weir_edge_free_titles", "Channels and videos that the edge serves without a token or a subscription.", func() float64 { return float64(titles().Free) })
 	requests := f.CounterVec("weir_edge_requests_total", "Viewers' requests, by kind of object, how they were answered, and class of status code.",
 		"kind", "outcome", "code_class")
 	m := &metrics{

@@ -138,6 +138,12 @@ type Options struct {
 	// LineupFile keeps the origins' list of channels and videos over a restart. "": none does.
 	LineupFile string
 
+	// Countries tells where viewers are, for titles and packages that are limited to countries. nil: all are refused those.
+	Countries Countries
+
+	// RightsFile keeps over a restart which titles are limited to countries or free. "": a file in CacheDir does, if any.
+	RightsFile string
+
 	// CacheDir is the directory of the cache's disk, in which the edge notes which titles are encrypted. "": there is none.
 	CacheDir string
 
@@ -211,6 +217,8 @@ type (
 	Ledger = peers.Ledger
 	// Doorkeeper authorizes sessions when they begin, for example by asking a service of the operator.
 	Doorkeeper = access.Doorkeeper
+	// Countries knows in which country an address is.
+	Countries = access.Countries
 	// Usage is what a node uses at the moment, and its limits. A limit of 0 means none.
 	Usage = overload.Usage
 	// Overload is the current load level, and what is refused because of it: see [Edge.Overload].

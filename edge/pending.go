@@ -135,7 +135,7 @@ func (p *viewerRequest) Cancel() {
 
 // TryAnswer implements [web.PendingRequest].
 func (p *viewerRequest) TryAnswer() (*web.Response, bool) {
-	if p.next != awaitFetch {
+	if p.next != awaitFetch || p.q.Browses { // rights that have come meanwhile may call for lists of the viewer's own
 		return nil, false
 	}
 	q := p.parsed()
@@ -182,12 +182,13 @@ func (e *Edge) respond(ctx context.Context, req *web.Request, q *parsedRequest, 
 		}
 		return e.readFailed(req, q, e.reply.fail(req, q, f.Err)), nil
 	}
-	// The wait may have been long: the token may have expired, or the keys may have changed.
-	if err := e.access.Recheck(t, &q.Request); err != nil {
+	// The wait may have been long: the token may have expired, or the keys or the rights may have changed.
+	t, err := e.access.Recheck(t, &q.Request)
+	if err != nil {
 		f.Object.Release()
 		return e.reply.refuse(req, q.Class, err), nil
 	}
-	q.upstream = f.Trace.Status()
+	q.Grant, q.upstream = t, f.Trace.Status()
 	return e.answer(ctx, req, q, f.Object, f.Outcome, f.Trace.Source())
 }
 
@@ -267,7 +268,7 @@ func (e *Edge) Readmit() {
 		r.edge.Readmit()
 	}
 	for _, i := range e.blocked.list() {
-		if err := e.access.Recheck(i.q.Grant, &i.q.Request); err != nil {
+		if _, err := e.access.Recheck(i.q.Grant, &i.q.Request); err != nil {
 			i.fetched(nil, 0, revocation{err})
 			i.cancel()
 		}

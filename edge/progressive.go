@@ -31,6 +31,9 @@ func (e *Edge) serveProgressive(ctx context.Context, req *web.Request, q *parsed
 		return e.reply.refuse(req, q.Class, errInternal), nil
 	}
 	list, resp, err := progressive.Offer(ctx, e.fetchShared, q.Path)
+	if _, refused := e.access.Recheck(t, &q.Request); refused != nil && len(list) > 0 { // the edge may have learned the rights meanwhile
+		return e.reply.refuse(req, q.Class, refused), nil
+	}
 	best := slices.IndexFunc(list, func(v progressive.Variant) bool {
 		if len(list) == 1 { // the tolerance of a rendition's own path
 			v.Bitrate -= v.Bitrate / 5

@@ -165,7 +165,7 @@ func (q *parsedRequest) needsRewrite(o *cache.Object) bool {
 	if !q.HandsDownToken && !q.LimitsRenditions() && !q.Browses {
 		return false
 	}
-	if q.Browses && (!q.Gzip || q.Grant.Account != nil || q.Path == request.ListPath || !o.Header().Has(request.CatalogField)) || strings.HasSuffix(q.Path, request.ThumbnailsName) {
+	if q.Browses && (!q.Gzip || q.Grant.HasOwnLists() || q.Path == request.ListPath || !o.Header().Has(request.CatalogField)) || strings.HasSuffix(q.Path, request.ThumbnailsName) {
 		return true
 	}
 	n := o.Len()

@@ -282,6 +282,7 @@ func (e *Edge) Warnings() (all []string) {
 	if e.opts.Subscribers != nil {
 		all = e.opts.Subscribers.Warnings()
 	}
+	all = append(all, e.rightsWarnings()...)
 	edges, routed := e.byName(), e.routes.table.Load() != nil
 	for _, name := range slices.Sorted(maps.Keys(edges)) {
 		wrong := edges[name].origins.Warnings()

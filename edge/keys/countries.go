@@ -76,6 +76,9 @@ func (c *Countries) Lookup(a netip.Addr) string {
 	return ""
 }
 
+// Loaded reports whether there is a database.
+func (c *Countries) Loaded() bool { return c.current.Load() != nil }
+
 // Of is Lookup for a token that is limited to some countries. It warns once if there is no database.
 func (c *Countries) Of(a netip.Addr) string {
 	if db := c.current.Load(); db != nil {

@@ -57,8 +57,8 @@ type Account struct {
 }
 
 type opened struct {
-	dir string
-	by  *lineup.Lineup
+	dir, country string
+	by           *lineup.Lineup
 }
 
 // Active returns nil, [ErrSuspended] or [ErrExpired].
@@ -72,14 +72,40 @@ func (a *Account) Active(now time.Time) error {
 	return nil
 }
 
-// Opens reports whether a normalised path belongs to a channel or a video of the subscriber's packages.
-func (a *Account) Opens(path string) bool {
+// HasCountries reports whether one of the subscriber's packages is limited to countries.
+func (a *Account) HasCountries() bool {
+	return slices.ContainsFunc(a.contents, (*contents).hasCountries)
+}
+
+// HasCountries reports whether any package is limited to countries.
+func (c *Copy) HasCountries() bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for _, p := range c.packages {
+		if p.hasCountries() {
+			return true
+		}
+	}
+	return false
+}
+
+// anyCountry stands for a viewer who is where each package holds.
+const anyCountry = "*"
+
+// Opens reports whether a normalised path belongs to a channel or a video of the subscriber's packages, in any country.
+func (a *Account) Opens(path string) bool { return a.OpensIn(path, anyCountry) }
+
+// OpensIn is [Account.Opens] by the packages that hold in a country; "": it is not known.
+func (a *Account) OpensIn(path, country string) bool {
 	dir := lineup.DirOf(path)
 	if dir == "" {
 		return false
 	}
 	sets := false
 	for _, c := range a.contents {
+		if !c.holdsIn(country) {
+			continue
+		}
 		if c.all || c.dirs[dir] {
 			return true
 		}
@@ -89,18 +115,18 @@ func (a *Account) Opens(path string) bool {
 		return false
 	}
 	l := a.lineup()
-	if last := a.opened.Load(); last != nil && last.by == l && last.dir == dir {
+	if last := a.opened.Load(); last != nil && last.by == l && last.dir == dir && last.country == country {
 		return true
 	}
 	e := l.Find(dir)
-	if e == nil || !slices.ContainsFunc(a.contents, func(c *contents) bool { return c.has(e) }) {
+	if e == nil || !slices.ContainsFunc(a.contents, func(c *contents) bool { return c.holdsIn(country) && c.has(e) }) {
 		return false
 	}
-	a.opened.Store(&opened{strings.Clone(dir), l})
+	a.opened.Store(&opened{strings.Clone(dir), country, l})
 	return true
 }
 
-// Reach returns a text that is equal for two accounts only if they open the same paths of one lineup.
+// Reach returns a text that is equal for two accounts only if they open the same paths of one lineup in one country.
 func (a *Account) Reach() string {
 	sums := make([]string, len(a.contents))
 	for i, c := range a.contents {
@@ -119,7 +145,7 @@ type contents struct {
 }
 
 func contentsOf(p subscriber.Package) *contents {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%t %q %q %q %q", p.All, p.Channels, p.Videos, p.Groups, p.Series))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%t %q %q %q %q %q", p.All, p.Channels, p.Videos, p.Groups, p.Series, p.Countries))
 	c := &contents{source: p, all: p.All, dirs: map[string]bool{}, groups: map[string]bool{}, series: map[string]bool{}, sum: fmt.Sprintf("%x", sum[:12])}
 	for _, name := range p.Channels {
 		c.dirs["/live/"+name+"/"] = true
@@ -134,6 +160,12 @@ func contentsOf(p subscriber.Package) *contents {
 		c.series[foldSeries(name)] = true
 	}
 	return c
+}
+
+func (c *contents) hasCountries() bool { return len(c.source.Countries) > 0 }
+
+func (c *contents) holdsIn(country string) bool {
+	return !c.hasCountries() || country == anyCountry || c.source.Countries.Has(country)
 }
 
 // fold goes through upper case, since a letter may have two lower cases, as the Greek sigma does.

@@ -7,6 +7,8 @@ package directory
 import (
 	"strings"
 	"time"
+
+	"weir/internal/rights"
 )
 
 // Path is where an origin's listener for viewers serves its [Directory] as JSON.
@@ -25,6 +27,8 @@ type Directory struct {
 
 	Encrypted Encrypted `json:"encrypted,omitempty"`
 	Unsure    bool      `json:"unsure,omitempty"` // the origin does not know yet what is encrypted
+
+	Rights *rights.Rules `json:"rights,omitempty"` // nil: the origin does not know them yet, or is of an earlier release
 }
 
 // Encrypted has the schemes of the defaults, /live/ and /vod/, and of the titles that differ from theirs, such as /live/news.

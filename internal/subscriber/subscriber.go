@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/text/unicode/norm"
+
+	"weir/internal/rights"
 )
 
 // Limits of the values.
@@ -47,10 +49,12 @@ type Package struct {
 	Videos   []string `json:"videos,omitempty"`   // names: sintel stands for /vod/sintel/
 	Groups   []string `json:"groups,omitempty"`   // of the catalogue, with their channels and videos; case does not count
 	Series   []string `json:"series,omitempty"`   // of the catalogue; case does not count
+
+	Countries rights.Countries `json:"countries,omitempty"` // where it opens them
 }
 
 // Equal reports whether two packages are the same.
 func (p *Package) Equal(q *Package) bool {
 	return p.Name == q.Name && p.All == q.All && slices.Equal(p.Channels, q.Channels) && slices.Equal(p.Videos, q.Videos) &&
-		slices.Equal(p.Groups, q.Groups) && slices.Equal(p.Series, q.Series)
+		slices.Equal(p.Groups, q.Groups) && slices.Equal(p.Series, q.Series) && slices.Equal(p.Countries, q.Countries)
 }

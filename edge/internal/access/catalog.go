@@ -3,13 +3,11 @@ package access
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
 
 	"weir/internal/web"
-	"weir/token"
 )
 
 // EndBrowsing checks a viewer who was admitted for the catalogue like any other, since the response is none of it: by
@@ -24,27 +22,6 @@ func (a *Control) EndBrowsing(ctx context.Context, req *web.Request, q *Request)
 		_, err = a.AdmitAfterWait(ctx, req, q, t, err)
 	}
 	return err
-}
-
-// Opens returns a function that reports whether the viewer's token or packages include another path of this host. It
-// does not refer to q, which would move every request to the heap.
-func (q *Request) Opens() func(path string) bool {
-	if q.Grant.Account != nil {
-		return q.Grant.Account.Opens
-	}
-	c, host, tls := q.Grant.Claims, q.host, q.tls
-	return func(path string) bool { return c == nil || c.Opens(token.Ask{Path: path, Host: host, TLS: tls}) }
-}
-
-// Reach returns a text that is equal for two requests only if [Request.Opens] lists the same paths for both.
-func (q *Request) Reach() string {
-	if q.Grant.Account != nil {
-		return q.Grant.Account.Reach()
-	}
-	if q.Grant.Claims == nil {
-		return ""
-	}
-	return fmt.Sprintf("%q %t %s", q.host, q.tls, q.Grant.Claims.Reach())
 }
 
 // hostPattern matches a name or an address, and perhaps a port. Nothing in it can end a URL or an attribute of a list.

@@ -1,8 +1,8 @@
-// Package access decides whether a viewer may be served now: by token or subscription, request rate, session and load.
+// Package access decides whether a viewer may be served now: by token or subscription, country, request rate, session and load.
 //
 // It promises that tokens are checked before the cache is looked at, that the result of a signature
-// check is remembered, and that a decision needs no other machine, except to fetch a token key that is
-// not known yet and to ask the operator's service about a new session.
+// check is remembered, and that a decision needs no other machine, except to fetch a token key or rights
+// that are not known yet, and to ask the operator's service about a new session.
 //
 // The remembered signatures survive a reload. Time, path, address and country are checked on every request.
 package access
@@ -40,6 +40,10 @@ type Options struct {
 	Public      bool              // Subscribers alone keep no other viewer out
 	Plays       *streams.Plays    // counts the streams of subscribers; nil: they are not limited
 	TokenPlays  func() bool       // whether it also counts those of tokens, in the place of Streams; nil: no
+
+	Rights    Rights    // nil: no title is limited or free
+	Countries Countries // nil: no viewer's country is known
+	Strip     string    // the prefix of paths that the origins do not get
 
 	// Default is the Control of the default route, if this is that of another one. They remember sessions together.
 	Default *Control
@@ -108,23 +112,21 @@ func (a *Control) limitAddress(req *web.Request, now time.Time) error {
 	return nil
 }
 
-// IsOpenToAll reports whether a request was admitted by nothing that another request for its URL could lack.
-func (a *Control) IsOpenToAll(q *Request) bool {
-	return q.Grant.anonymous && (a.opts.Doorkeeper == nil || a.opts.OnlyCounts)
-}
-
 // authorizeToken checks the viewer's token, its request rate, the rendition that it is for, the session,
 // and the number of concurrent streams.
 func (a *Control) authorizeToken(req *web.Request, q *Request) (Grant, error) {
-	t, err := a.verifyToken(req, q)
+	t, err := a.grant(req, q)
 	if err != nil {
 		return t, err
 	}
 	q.Grant = t
+	if t.guest { // a token that they have is not valid
+		q.HandsDownToken = false
+	}
 	if t.Claims != nil && t.Claims.Signed.Container != "" {
 		a.applySignedToken(q, t.Claims)
 	}
-	if t.Claims != nil {
+	if t.Claims != nil && !t.Free {
 		q.MaxQuality = t.Claims.Most
 	}
 	if c := a.opts.Clients; t.Claims != nil && c.LimitsTokens() && !req.Counted {
@@ -140,7 +142,7 @@ func (a *Control) authorizeToken(req *web.Request, q *Request) (Grant, error) {
 			return t, err
 		}
 	}
-	if t.Account != nil || t.Claims != nil && t.Claims.Streams > 0 {
+	if !t.Free && (t.Account != nil || t.Claims != nil && t.Claims.Streams > 0) {
 		return t, a.checkStreams(req, q, t)
 	}
 	return t, nil
@@ -246,11 +248,11 @@ func isUnknownKey(err error) bool {
 // MayAdmitLater reports whether a refused viewer may be admitted after a wait: see
 // [Control.AdmitAfterWait].
 func (a *Control) MayAdmitLater(err error) bool {
-	return a.opts.Tokens.Renews() && isUnknownKey(err) || errors.Is(err, errQualityUnknown) || errors.Is(err, errNewSession)
+	return a.opts.Tokens.Renews() && isUnknownKey(err) || errors.Is(err, errQualityUnknown) || errors.Is(err, errNewSession) || isUnknownRights(err)
 }
 
 // AdmitAfterWait continues where Enter returned an error for which MayAdmitLater is true, and takes what
-// Enter returned. It may wait for a new key set, since keys are changed while viewers watch; for the
+// Enter returned. It may wait for the rights of titles; for a new key set, since keys are changed while viewers watch; for the
 // decision about a new session; and for the multivariant playlist that says how good a rendition is,
 // where the token is limited to some.
 func (a *Control) AdmitAfterWait(ctx context.Context, req *web.Request, q *Request, t Grant, err error) (Grant, error) {
@@ -258,6 +260,12 @@ func (a *Control) AdmitAfterWait(ctx context.Context, req *web.Request, q *Reque
 	again := func() {
 		if t, err = a.authorizeToken(req, q); err == nil { // the request was counted against the limits before
 			err = a.shedLoad(req, q)
+		}
+	}
+	if isUnknownRights(err) {
+		a.opts.Rights.LearnRights(ctx)
+		if a.admitsGuest(a.rights(), q) {
+			again()
 		}
 	}
 	if isUnknownKey(err) && a.opts.Tokens.Renew(ctx, v) {
@@ -282,24 +290,26 @@ func (a *Control) AdmitAfterWait(ctx context.Context, req *web.Request, q *Reque
 	return t, err
 }
 
-// Recheck checks again, after a wait, what may have changed meanwhile: the time, the keys and the subscription.
-func (a *Control) Recheck(t Grant, q *Request) error {
-	_, err := a.regrant(t, q)
-	return err
+// Recheck checks again, after a wait, what may have changed meanwhile: the time, the keys, the subscription and the rights of
+// the title. It returns the grant as it is now, and does not change q.
+func (a *Control) Recheck(t Grant, q *Request) (Grant, error) {
+	t, err := a.recheckToken(t, q)
+	return a.applyRights(a.rights(), q, t, err)
 }
 
-// regrant is Recheck, and returns the grant as it is now.
-func (a *Control) regrant(t Grant, q *Request) (Grant, error) {
+func (a *Control) recheckToken(t Grant, q *Request) (Grant, error) {
 	v := a.opts.Tokens.Load()
 	var err error
 	switch {
+	case t.guest:
+		err = token.ErrMissing
 	case t.Account != nil:
 		account, err := a.opts.Subscribers.Now(t.Account)
 		if err != nil {
 			return t, err
 		}
 		t.Account, t.Claims = account, &account.Claims
-		return t, allows(account, q, time.Now())
+		return t, a.allows(account, q, t.client, time.Now())
 	case v == nil:
 		return t, a.refusesOthers()
 	case v != t.verifier:

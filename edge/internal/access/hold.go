@@ -42,17 +42,20 @@ func (h *Hold) Check(active bool) error {
 	if request.IsRecorded(q.Path) {
 		a.MarkReplay(q, time.Now())
 	}
-	t, err := a.regrant(q.Grant, q)
+	t, err := a.Recheck(q.Grant, q)
 	if q.Grant = t; err != nil || t.Claims == nil && a.opts.Doorkeeper == nil {
 		return err
 	}
-	if t.Account != nil && lowered(q.MaxQuality, t.Claims.Most) { // the player reconnects, and gets what it may have now
+	if t.Account != nil && !t.Free && lowered(q.MaxQuality, t.Claims.Most) { // the player reconnects, and gets what it may have now
 		return Forbidden(token.ErrRendition)
 	}
 	if a.opts.Doorkeeper != nil && active {
 		if err := a.checkSession(h.Req, q, t); err != nil && !errors.Is(err, errNewSession) {
 			return err
 		}
+	}
+	if t.Free {
+		return nil
 	}
 	if h.play.Customer == 0 {
 		if active {

@@ -72,7 +72,7 @@ func (a *Control) Parse(req *web.Request, q *Request) error {
 	q.Class, q.host, q.query, q.tls = request.ClassOf(q.Path), req.Host, rest, req.TLS || a.overTLS(req)
 	q.Browses = q.Class != cache.Segment && request.IsCatalog(q.Path) && (req.Method == http.MethodGet || req.Method == http.MethodHead)
 	q.HandsDownToken = q.tokenErr == nil && tokens && q.mayHandDownToken()
-	if err := q.SetRawPath(path, sent, q.Token, tokens || own); err != nil {
+	if err := q.SetRawPath(path, sent, q.Token, tokens || own || a.rights() != nil); err != nil {
 		return err
 	}
 	return a.opts.Parser.Parse(&q.Target, req, rest)
@@ -151,7 +151,10 @@ type Grant struct {
 	Account  *subscribers.Account // nil: the viewer is no subscriber
 	client   netip.Addr           // address at the time of the request
 
-	anonymous bool // they needed neither
+	Free      bool // the title is free to all, so no limit of theirs counts
+	anonymous bool // they needed neither a token nor a subscription
+	guest     bool // that holds only for free titles
+	barred    bool // they browse, and some titles are not for their country
 }
 
 // Client returns the address of the viewer.

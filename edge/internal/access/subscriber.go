@@ -71,7 +71,7 @@ func (a *Control) verifyLink(q *Request, client netip.Addr) (Grant, error) {
 	now := q.Time()
 	account, err := a.opts.Subscribers.Link(q.link, client, now)
 	if err == nil {
-		err = allows(account, q, now)
+		err = a.allows(account, q, client, now)
 	}
 	if err != nil {
 		return Grant{}, err
@@ -79,14 +79,11 @@ func (a *Control) verifyLink(q *Request, client netip.Addr) (Grant, error) {
 	return Grant{Claims: &account.Claims, Account: account, client: client}, nil
 }
 
-func allows(account *subscribers.Account, q *Request, now time.Time) error {
-	if err := account.Active(now); err != nil {
+func (a *Control) allows(account *subscribers.Account, q *Request, client netip.Addr, now time.Time) error {
+	if err := account.Active(now); err != nil || q.Browses {
 		return err
 	}
-	if !q.Browses && !account.Opens(q.TokenPath()) {
-		return subscribers.ErrPackage
-	}
-	return nil
+	return a.checkPackages(account, q.TokenPath(), client)
 }
 
 var errTwoLinks = &web.Error{Status: http.StatusBadRequest, Reason: "bad_path", Err: token.ErrMalformed}

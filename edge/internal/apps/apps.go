@@ -1,5 +1,5 @@
 // Package apps responds to IPTV apps in the forms that they expect: the Xtream Codes API, HDHomeRun's documents, the
-// catch-up URLs of other servers, and the catalogue with only what a subscriber's packages have.
+// catch-up URLs of other servers, and the catalogue with only what a viewer may watch.
 //
 // It promises that media are admitted as if the viewer had requested weir's own path with their link, that no password
 // reaches the cache or an origin, and that a list is made once for all subscribers with the same packages.
@@ -28,6 +28,7 @@ type Viewer struct {
 	Query   string                 // with their token, after each path; or ""
 	Opens   func(path string) bool // whether they may watch it
 	Reach   string                 // equal for two viewers only if Opens is
+	Guest   bool                   // they have neither a token nor a subscription, and may watch only what is free
 	Streams int                    // how many they may watch at once; 0: any number
 }
 

@@ -42,8 +42,8 @@ var (
 	ErrNoPage = refusal(http.StatusNotFound, "no_such_page", "the catalogue has no such page: /catalog.json leads to all")
 )
 
-// Browse responds to a subscriber's request for a path of the catalogue. It returns neither a response nor an error if the
-// subscriber may have the origin's.
+// Browse responds to a request for a path of the catalogue with only what the viewer may watch. It returns neither a response
+// nor an error if they may have the origin's.
 func (s *Server) Browse(ctx context.Context, req *web.Request, path string, v *Viewer) (*web.Response, error) {
 	if m := entryPath.FindStringSubmatch(path); m != nil {
 		path = "/" + strings.Replace(m[1], "epg", "live", 1) + "/" + m[2] + "/index.m3u8"
@@ -174,7 +174,8 @@ func index(l *lineup.Lineup, v *Viewer) any {
 		Channels []listed `json:"channels"`
 		Films    []listed `json:"films"`
 		Series   []series `json:"series,omitempty"`
-	}{Channels: []listed{}, Films: []listed{}}
+		OnlyFree bool     `json:"only_free,omitempty"`
+	}{Channels: []listed{}, Films: []listed{}, OnlyFree: v.Guest}
 	for _, e := range v.opened(l.Channels, nil) {
 		out.Channels = append(out.Channels, listedOf(l, e))
 	}

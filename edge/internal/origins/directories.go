@@ -42,7 +42,9 @@ type directories struct {
 	inFleet atomic.Bool                     // a response has named a generation
 
 	encryption *Encrypted
+	rights     *rightsCopy
 	isWeir     atomic.Bool   // an origin may encrypt
+	wanted     atomic.Bool   // the rights are needed, even from what may be another server
 	wake       chan struct{} // for run, when that turns out
 	asked      chan struct{} // is closed when first ends
 	closeAsked func()
@@ -75,7 +77,7 @@ func (d *directories) run(ctx context.Context) {
 	context.AfterFunc(first, d.closeAsked)
 	for {
 		all := d.list()
-		if len(all) < 2 && !d.inFleet.Load() && !d.isWeir.Load() {
+		if len(all) < 2 && !d.inFleet.Load() && !d.isWeir.Load() && !d.wanted.Load() {
 			all = nil
 			allAsked()
 		}
@@ -136,6 +138,9 @@ func (d *directories) read(ctx context.Context, name string, r *report, allAsked
 		}
 		hadNone := r.none // only this goroutine changes it
 		asked := d.record(r, got, err)
+		if got != nil || err != nil {
+			d.rights.follow(d.statedRights)
+		}
 		if got != nil || r.none && !hadNone {
 			d.encryption.follow(d.encrypted)
 		}
@@ -156,6 +161,12 @@ func (d *directories) read(ctx context.Context, name string, r *report, allAsked
 			}
 			retry = backoff.Next(retry, 250*time.Millisecond, limit)
 			pause = backoff.Jitter(retry)
+			for limit == retryUnknown && pause > retryKnown && !d.isWeir.Load() && backoff.Sleep(ctx, retryKnown) {
+				pause -= retryKnown
+			}
+			if limit == retryUnknown && d.isWeir.Load() { // viewers wait for the rights now
+				pause = 0
+			}
 		case tag != etag:
 			pause, retry, hadOne = 50*time.Millisecond-time.Since(began), 0, true
 		default: // an origin that stops, or a proxy, responds without waiting

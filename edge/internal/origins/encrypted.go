@@ -154,6 +154,9 @@ func (g guard) Fetch(ctx context.Context, r *request.Request, prior *cache.Objec
 		g.isWeir.Store(true)
 		loop.Wake(g.wake)
 	}
+	if g.isWeir.Load() && g.lacksRights() { // the edge checks the viewer again when the fetch is done
+		g.awaitRights(ctx, g.rights.forMedia())
+	}
 	g.learn(strings.TrimPrefix(r.Path, g.encryption.Strip), a.Response)
 	// A peer's slice has no mark. It has the ETag of a response that has passed here.
 	if titles := g.encryption.known(); len(titles) > 0 && r.Range == nil && a.Response.Status < http.StatusMultipleChoices &&

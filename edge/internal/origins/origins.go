@@ -15,8 +15,8 @@
 // hosts.
 //
 // If all origins belong to one fleet, the requests for a live channel go to the origins that their directories name
-// (package directory), and wait while the channel moves. Otherwise the directories serve only to warn of origins that
-// have different channels.
+// (package directory), and wait while the channel moves. The directories also say which titles are encrypted, limited
+// to countries or free, and show origins that have different channels.
 package origins
 
 import (
@@ -45,7 +45,10 @@ type Options struct {
 	Hedge    time.Duration // how long to wait for one origin before the next is asked as well; 0: the 99th percentile of its response times; [HedgeOff]
 	Probe    Probe
 
-	Encrypted *Encrypted
+	Encrypted  *Encrypted
+	RightsFile string // keeps the rights of titles over a restart; "": none does
+	AreWeir    bool   // the origins are known to be weir's, so their directories are read from the start
+	AskAtOnce  bool   // so they are, although the origins may be other servers
 
 	Sender     *exchange.Sender
 	Log        *slog.Logger
@@ -86,10 +89,11 @@ func New(o Options) *Stage {
 	s := &Stage{opts: o, hedges: hedgeBudget{budget: tokenBucket{max: hedgeBurst}}}
 	s.metrics = newOriginMetrics(s, o.Registerer)
 	s.directories = directories{list: o.List, log: o.Log, moves: s.metrics.moves, reports: map[string]*report{},
-		encryption: o.Encrypted, wake: make(chan struct{}, 1), asked: make(chan struct{})}
+		encryption: o.Encrypted, rights: newRightsCopy(o.RightsFile, o.Log), wake: make(chan struct{}, 1), asked: make(chan struct{})}
 	s.directories.closeAsked = sync.OnceFunc(func() { close(s.directories.asked) })
 	s.restarted = o.Encrypted.load()
-	s.directories.isWeir.Store(s.restarted)
+	s.directories.isWeir.Store(s.restarted || o.AreWeir || s.Rights() != nil)
+	s.directories.wanted.Store(o.AskAtOnce)
 	s.directories.view.Store(&view{})
 	return s
 }

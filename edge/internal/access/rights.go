@@ -1,0 +1,189 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"weir/edge/subscribers"
+	"weir/internal/lineup"
+	"weir/internal/rights"
+	"weir/internal/web"
+	"weir/token"
+)
+
+// Rights knows where the origins' titles may be watched, and which are free to all.
+type Rights interface {
+	// Rights returns them as the edge knows them now.
+	Rights() *rights.Table
+	// MayLearnRights reports whether the edge does not know them yet, and LearnRights may change that.
+	MayLearnRights() bool
+	// LearnRights asks the origins, and waits briefly.
+	LearnRights(context.Context)
+}
+
+// Countries knows in which country an address is.
+type Countries interface {
+	// Lookup returns a code of ISO 3166-1, or "" if the country is not known.
+	Lookup(netip.Addr) string
+	// Loaded reports whether there is a database of addresses.
+	Loaded() bool
+}
+
+// ErrTerritory refuses a viewer outside the countries of a title, or of the packages by which they have it.
+var ErrTerritory = &web.Error{Status: http.StatusForbidden, Reason: "territory", Err: errors.New("this is not available in the country of your address")}
+
+func (a *Control) rights() *rights.Table {
+	if a.opts.Rights == nil {
+		return nil
+	}
+	return a.opts.Rights.Rights()
+}
+
+func (a *Control) countryOf(client netip.Addr) string {
+	if a.opts.Countries == nil {
+		return ""
+	}
+	return a.opts.Countries.Lookup(client)
+}
+
+// titlePath returns a path as the origins have it.
+func (a *Control) titlePath(path string) string { return strings.TrimPrefix(path, a.opts.Strip) }
+
+// grant checks the viewer's token or link, and the rights of the title.
+func (a *Control) grant(req *web.Request, q *Request) (Grant, error) {
+	table := a.rights()
+	if table != nil && !q.hasCredentials() && a.isClosed() && a.admitsGuest(table, q) { // the metrics count no missing token
+		return a.applyRights(table, q, Grant{client: a.Client(req)}, token.ErrMissing)
+	}
+	t, err := a.verifyToken(req, q)
+	switch {
+	case table != nil:
+		if err != nil {
+			t.client = a.Client(req)
+		}
+		return a.applyRights(table, q, t, err)
+	case err != nil && a.mayBeFree(q):
+		return t, unknownRightsError{err}
+	}
+	return t, err
+}
+
+func (q *Request) hasCredentials() bool { return q.link != "" || q.Carrier != token.None }
+
+// isClosed reports whether viewers need a token or a subscription.
+func (a *Control) isClosed() bool {
+	return a.opts.Tokens.Load() != nil || a.opts.Subscribers != nil && !a.opts.Public
+}
+
+// admitsGuest reports whether a request needs neither a token nor a subscription on a closed edge. A free title plays even
+// with one that has expired. The catalogue does not, so that an app says what is wrong instead of listing less.
+func (a *Control) admitsGuest(table *rights.Table, q *Request) bool {
+	if q.Browses {
+		return table != nil && table.Free > 0 && !q.hasCredentials()
+	}
+	return table.Of(a.titlePath(q.TokenPath())).Free
+}
+
+// applyRights returns what becomes of the verdict on a viewer's token or link by the rights of titles. It does not change q.
+func (a *Control) applyRights(table *rights.Table, q *Request, t Grant, refused error) (Grant, error) {
+	if refused != nil {
+		if !a.admitsGuest(table, q) {
+			return t, refused
+		}
+		t = Grant{client: t.client, anonymous: true, guest: true}
+	}
+	if q.Browses {
+		t.barred = table != nil && table.Limited > 0 && table.Bars(a.countryOf(t.client))
+		return t, nil
+	}
+	rule := table.Of(a.titlePath(q.TokenPath()))
+	if rule.Countries != nil && !rule.Countries.Has(a.countryOf(t.client)) {
+		return t, ErrTerritory
+	}
+	t.Free = rule.Free
+	return t, nil
+}
+
+// mayBeFree reports whether a request is for a title or the catalogue, whose rights the edge does not know yet.
+func (a *Control) mayBeFree(q *Request) bool {
+	return a.opts.Rights != nil && a.opts.Rights.MayLearnRights() && (q.Browses || lineup.DirOf(a.titlePath(q.Path)) != "")
+}
+
+// An unknownRightsError refuses a viewer who would be admitted if the title turned out to be free.
+type unknownRightsError struct{ error }
+
+func (u unknownRightsError) Unwrap() error { return u.error }
+
+func isUnknownRights(err error) bool {
+	_, is := errors.AsType[unknownRightsError](err)
+	return is
+}
+
+// IsOpenToAll reports whether a request was admitted by nothing that another request for its URL could lack, and gets what
+// that would get.
+func (a *Control) IsOpenToAll(q *Request) bool {
+	if !q.Grant.anonymous || a.opts.Doorkeeper != nil && !a.opts.OnlyCounts {
+		return false
+	}
+	switch table := a.rights(); { // the edge may have learned of them during a fetch
+	case q.Browses:
+		return !q.Grant.guest && (table == nil || table.Limited == 0)
+	case table != nil:
+		return table.Of(a.titlePath(q.TokenPath())).Countries == nil
+	}
+	return true
+}
+
+// checkPackages returns why none of a subscriber's packages opens a path for them, or nil.
+func (a *Control) checkPackages(account *subscribers.Account, path string, client netip.Addr) error {
+	country := ""
+	if account.HasCountries() {
+		country = a.countryOf(client)
+	}
+	switch {
+	case account.OpensIn(path, country):
+		return nil
+	case account.HasCountries() && account.Opens(path):
+		return ErrTerritory
+	}
+	return subscribers.ErrPackage
+}
+
+// A View is what the lists of a viewer have.
+type View struct {
+	Opens func(path string) bool // whether they list another path of this host
+	Reach string                 // equal for two viewers only if Opens is
+	Guest bool                   // they list only what is free
+}
+
+// View returns what an admitted viewer may watch. With anyPath, the paths of their token do not count. The result does not
+// refer to q, which would move every request to the heap.
+func (a *Control) View(req *web.Request, q *Request, anyPath bool) View {
+	table, account, claims, guest := a.rights(), q.Grant.Account, q.Grant.Claims, q.Grant.guest
+	country := ""
+	if table != nil && table.Limited > 0 || account != nil && account.HasCountries() {
+		country = a.countryOf(a.Client(req))
+	}
+	paid, reach := func(string) bool { return !guest }, fmt.Sprint("guest ", guest)
+	switch host, tls := q.host, q.tls; {
+	case account != nil:
+		paid, reach = func(path string) bool { return account.OpensIn(path, country) }, account.Reach()
+	case claims != nil && !anyPath:
+		paid = func(path string) bool { return claims.Opens(token.Ask{Path: path, Host: host, TLS: tls}) }
+		reach = fmt.Sprintf("%q %t %s", host, tls, claims.Reach())
+	}
+	if table != nil {
+		reach += " rights " + table.Version
+	}
+	return View{Reach: reach + " in " + country, Guest: guest, Opens: func(path string) bool {
+		rule := table.Of(path)
+		return rule.Countries.Has(country) && (rule.Free || paid(path))
+	}}
+}
+
+// HasOwnLists reports whether the catalogue has to be filtered for a viewer who browses it.
+func (g Grant) HasOwnLists() bool { return g.Account != nil || g.guest || g.barred }
