@@ -127,6 +127,9 @@ func (db *DB) openOrReplace() (err error) {
 	return nil
 }
 
+// WasDamaged reports whether a damaged file lay beside the DB's when it was opened.
+func (db *DB) WasDamaged() bool { return len(db.damaged) > 0 }
+
 // openVolatile opens a database in a file that has no name.
 func (db *DB) openVolatile() (err error) {
 	db.bolt, err = bolt.Open("records", 0o600, &bolt.Options{NoSync: true, NoGrowSync: true, FreelistType: bolt.FreelistMapType,

@@ -1,7 +1,8 @@
 // Package policy decides which titles an origin encrypts, and by which scheme.
 //
-// It promises that what airs protected media is protected too, that origins which hear each other decide alike, and
-// that an origin which encrypts any title calls none clear before it knows the settings of the others.
+// It promises that what airs protected media is protected too, that origins which hear each other decide alike, that
+// an origin which encrypts any title calls none clear before it knows the settings of the others, and that no title
+// becomes clear because its record is lost.
 //
 // A title is a path such as /live/news or /vod/sintel. The first of these that names a scheme decides:
 //
@@ -97,6 +98,7 @@ func (r Rules) Of(title string) media.Scheme {
 // Options configures a [Policy].
 type Options struct {
 	Records records.Store
+	Witness Witness
 	// Known reports whether the origin has heard the other origins since its start, or has found them away.
 	Known func() bool
 	// Parts returns the titles whose media a title has. A long list is the same slice for as long as it holds.
@@ -121,6 +123,7 @@ type Library interface {
 type Policy struct {
 	o       Options
 	feed    *records.Feed
+	witness witness
 	known   atomic.Bool
 	asked   func() time.Time // returns when it was first called
 	mu      sync.Mutex       // is held while current is replaced
@@ -133,9 +136,12 @@ type settings struct {
 	others []Rules
 	stored map[string]stored
 
+	unknown bool // which titles were encrypted before the records were lost; a setting for All ends that
+
 	files    Rules    // the strongest of own and others
 	series   []string // the subjects that are stored
 	protects bool     // anything
+	hasLost  bool     // some of stored are not in the store
 
 	long   sync.Map // a *memo for each title of many parts
 	titles atomic.Pointer[listed]
@@ -153,7 +159,11 @@ func New(o Options) (*Policy, error) {
 	p := &Policy{o: o, asked: sync.OnceValue(time.Now)}
 	p.current.Store(&settings{stored: map[string]stored{}})
 	p.feed = records.NewFeed(o.Records, kind, p.follow)
-	if err := p.feed.Sync(context.Background()); err != nil {
+	err := p.feed.Sync(context.Background())
+	if err == nil {
+		err = p.openWitness(context.Background())
+	}
+	if err != nil {
 		return nil, fmt.Errorf("read which titles are encrypted: %w", err)
 	}
 	return p, nil
@@ -173,7 +183,7 @@ func (p *Policy) change(edit func(*settings)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	was := p.current.Load()
-	s := &settings{own: was.own, others: was.others, stored: was.stored, files: Rules{}}
+	s := &settings{own: was.own, others: was.others, stored: was.stored, unknown: was.unknown, files: Rules{}}
 	edit(s)
 	for _, rules := range append([]Rules{s.own}, s.others...) {
 		for subject, scheme := range rules {
@@ -181,7 +191,11 @@ func (p *Policy) change(edit func(*settings)) {
 			s.protects = s.protects || scheme != media.Clear
 		}
 	}
+	if _, decided := s.stored[All]; decided {
+		s.unknown = false
+	}
 	for subject, x := range s.stored {
+		s.hasLost = s.hasLost || x.lost != 0
 		if s.protects = s.protects || x.Scheme != media.Clear; strings.HasPrefix(subject, Series) {
 			s.series = append(s.series, subject)
 		}
@@ -216,10 +230,17 @@ func unknown(why error) error {
 	return e
 }
 
-var errUnheard = fmt.Errorf("it has not heard the other origins within %v", patience)
+var (
+	errUnheard = fmt.Errorf("it has not heard the other origins within %v", patience)
+	errUnread  = fmt.Errorf("it has not read %s in its bucket (store.s3)", WitnessName)
+)
 
-// Known reports whether the origin knows the settings of the other origins.
+// Known reports whether the origin knows all settings: those of the other origins, and those of its own past.
 func (p *Policy) Known() bool {
+	return p.hasHeard() && !p.witness.unread.Load() && !p.current.Load().unknown
+}
+
+func (p *Policy) hasHeard() bool {
 	if !p.known.Load() && p.o.Known() {
 		p.known.Store(true)
 	}
@@ -230,16 +251,31 @@ func (p *Policy) Known() bool {
 // up viewers for a feature that is not in use. Edges refuse its clear copies of a title that it has missed.
 func (p *Policy) Scheme(ctx context.Context, title string) (media.Scheme, error) {
 	for {
-		known := p.Known() // before the settings, which then have what the origin has heard
-		switch s, err := p.now(ctx); {
-		case err != nil || !s.protects:
+		heard, unread := p.hasHeard(), p.witness.awaitsBucket(title) // before the settings, which then have what has come
+		s, err := p.now(ctx)
+		missing := errUnheard
+		switch {
+		case err != nil:
 			return media.Clear, err
-		case known:
-			return p.judge(s).verdict(title, 0).Scheme, nil
-		case time.Since(p.asked()) >= patience || !backoff.Sleep(ctx, 10*time.Millisecond):
-			return media.Clear, unknown(errUnheard)
+		case unread:
+			missing = errUnread
+		case !s.protects && !s.unknown:
+			return media.Clear, nil
+		case heard:
+			return p.judge(s).scheme(title)
+		}
+		if time.Since(p.asked()) >= patience || !backoff.Sleep(ctx, 10*time.Millisecond) {
+			return media.Clear, unknown(missing)
 		}
 	}
+}
+
+func (j *judge) scheme(title string) (media.Scheme, error) {
+	v := j.verdict(title, 0)
+	if v.Scheme == media.Clear && v.Source == api.ByDefault && j.unknown {
+		return media.Clear, errWithheld
+	}
+	return v.Scheme, nil
 }
 
 // Verdicts returns a function that explains subjects, as far as the origin knows now. It is for one goroutine.

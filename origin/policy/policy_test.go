@@ -113,7 +113,7 @@ func TestAnOriginThatEncryptsNothingDoesNotWaitForTheOthers(t *testing.T) {
 func TestVerdictsOutlastTheStore(t *testing.T) {
 	p := newPolicy(t, func() bool { return true })
 	p.Configure(Rules{"/live/news": media.CBCS})
-	if err := p.Set(t.Context(), All, "", new(media.CENC)); err != nil {
+	if err := p.o.Records.Write(t.Context(), records.Change{Kind: kind, Key: All, Value: []byte(`{"scheme":"cenc"}`)}); err != nil {
 		t.Fatal(err)
 	}
 	p.o.Records.(*records.DB).Close()

@@ -27,18 +27,36 @@ const (
 type stored struct {
 	Scheme  media.Scheme `json:"scheme"`
 	version int64
+
+	lost    int64 // it is from the second copy, and holds until the store has this version; 0: it is from the store
+	implied bool  // it is lost, and never was a setting of its own
+}
+
+func parse(r records.Record) stored {
+	x := stored{version: r.Version}
+	if json.Unmarshal(r.Value, &x) != nil {
+		x.Scheme = unreadable
+	}
+	return x
+}
+
+// take puts a record in force.
+func (s *settings) take(r records.Record) {
+	delete(s.stored, r.Key)
+	if r.Value != nil {
+		s.stored[r.Key] = parse(r)
+	}
 }
 
 func (p *Policy) follow(page []records.Record) {
 	p.change(func(s *settings) {
 		s.stored = maps.Clone(s.stored)
 		for _, r := range page {
-			if delete(s.stored, r.Key); r.Value != nil {
-				x := stored{version: r.Version}
-				if json.Unmarshal(r.Value, &x) != nil {
-					x.Scheme = unreadable
-				}
+			if x := s.stored[r.Key]; r.Version < x.lost {
+				x.version = r.Version
 				s.stored[r.Key] = x
+			} else {
+				s.take(r)
 			}
 		}
 	})
@@ -102,9 +120,12 @@ func (p *Policy) write(ctx context.Context, plan func(*settings) (map[string]*me
 			return err
 		}
 		var changes []records.Change
+		var lost []string
 		for key, scheme := range next {
 			was, isSet := s.stored[key]
-			if isSet == (scheme != nil) && (!isSet || was.Scheme == *scheme) {
+			if was.lost != 0 {
+				lost = append(lost, key)
+			} else if isSet == (scheme != nil) && (!isSet || was.Scheme == *scheme) {
 				continue
 			}
 			c := records.Change{Kind: kind, Key: key, Replaces: was.version}
@@ -124,7 +145,12 @@ func (p *Policy) write(ctx context.Context, plan func(*settings) (map[string]*me
 		if len(changes) == 0 {
 			return nil
 		}
-		if err := p.o.Records.Write(ctx, changes...); !errors.Is(err, records.ErrChanged) || ctx.Err() != nil {
+		err = p.o.Records.Write(ctx, changes...)
+		if err == nil {
+			err = p.trust(ctx, lost)
+			p.testify(ctx, nil)
+		}
+		if !errors.Is(err, records.ErrChanged) || ctx.Err() != nil {
 			return err
 		}
 	}

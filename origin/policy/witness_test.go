@@ -1,0 +1,215 @@
+package policy
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weir/internal/blob"
+	"weir/internal/media"
+	"weir/internal/records"
+	"weir/internal/synctest"
+)
+
+// A machine is an origin with a second copy of its settings.
+type machine struct {
+	*Policy
+	t    *testing.T
+	stop func()
+}
+
+func blank(t *testing.T) *records.DB {
+	db, err := records.Open(records.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { db.Close() })
+	return db
+}
+
+// boot starts an origin whose catalogue has pilot in a series, or in none.
+func boot(t *testing.T, db *records.DB, w Witness, series string) machine {
+	w.Log = slog.New(slog.DiscardHandler)
+	if w.Settled == nil {
+		w.Settled = func() bool { return true }
+	}
+	p, err := New(Options{Records: db, Witness: w, Known: func() bool { return true },
+		Parts: func(string) []string { return nil }, Composed: func() []string { return nil },
+		Library: func() Library { return library{"pilot": series, "pay": "", "free": ""} },
+		Episodes: func(string) []string {
+			if series == "" {
+				return nil
+			}
+			return []string{"pilot"}
+		}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { _ = p.Run(ctx) })
+	m := machine{p, t, func() { cancel(); running.Wait() }}
+	t.Cleanup(m.stop)
+	return m
+}
+
+func (m machine) set(subject string, scheme *media.Scheme) {
+	m.t.Helper()
+	if err := m.Set(m.t.Context(), subject, "", scheme); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+const withheld media.Scheme = "withheld"
+
+func (m machine) serves(want Rules) {
+	m.t.Helper()
+	for title, scheme := range want {
+		got, err := m.Scheme(m.t.Context(), title)
+		if err != nil {
+			got = withheld
+		}
+		if got != scheme {
+			m.t.Errorf("%s has %q, want %q: %v", title, got, scheme, err)
+		}
+	}
+}
+
+// encrypting runs an origin that encrypts some titles, and returns what it serves.
+func encrypting(t *testing.T, db *records.DB, w Witness) Rules {
+	m := boot(t, db, w, "dragons")
+	m.set("/vod/pay", new(media.CBCS))
+	m.set("/live/news", new(media.AES128))
+	m.set(Series+"Dragons", new(media.CENC))
+	m.set("/vod/free", new(media.CBCS))
+	m.set("/vod/free", nil)
+	time.Sleep(3 * time.Second)
+	m.stop()
+	return Rules{"/vod/pay": media.CBCS, "/live/news": media.AES128, "/vod/pilot": media.CENC, "/vod/free": media.Clear}
+}
+
+func TestTitlesStayEncryptedWhenTheirRecordsAreLost(t *testing.T) {
+	for name, w := range map[string]Witness{"records.db": {File: filepath.Join(t.TempDir(), WitnessName)}, "store.dir": {Bucket: blob.NewMemory()}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				want, db := encrypting(t, blank(t), w), blank(t)
+				waiting := w
+				waiting.Settled = func() bool { return false }
+				for range 2 { // a restart before the store takes changes loses nothing
+					m := boot(t, db, waiting, "")
+					m.serves(want)
+					time.Sleep(3 * time.Second)
+					m.stop()
+				}
+				if page, _ := db.Changes(t.Context(), kind, 0); len(page) > 0 {
+					t.Errorf("a store that has not met its peer's became foreign to it: %v", page)
+				}
+				m := boot(t, db, w, "")
+				time.Sleep(3 * time.Second)
+				m.serves(want)
+				boot(t, db, Witness{}, "").serves(want) // the other origins have them again
+			})
+		})
+	}
+}
+
+func TestASettingIsInTheSecondCopyWhenItsRequestReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := Witness{File: filepath.Join(t.TempDir(), WitnessName)}
+		m := boot(t, blank(t), w, "")
+		m.stop()
+		m.set("/vod/pay", new(media.CBCS))
+		boot(t, blank(t), w, "").serves(Rules{"/vod/pay": media.CBCS})
+	})
+}
+
+func TestLaterChangesWinOverTheSecondCopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, peers := Witness{File: filepath.Join(t.TempDir(), WitnessName)}, blank(t)
+		encrypting(t, peers, w)
+		boot(t, peers, Witness{}, "dragons").set("/vod/pay", nil)
+
+		var settled atomic.Bool
+		w.Settled = settled.Load
+		db := blank(t)
+		m := boot(t, db, w, "dragons")
+		m.serves(Rules{"/vod/pay": media.CBCS})
+		page, err := peers.Changes(t.Context(), kind, 0)
+		if err := errors.Join(err, db.Merge(t.Context(), false, page...)); err != nil {
+			t.Fatal(err)
+		}
+		settled.Store(true)
+		time.Sleep(3 * time.Second)
+		m.serves(Rules{"/vod/pay": media.Clear, "/vod/pilot": media.CENC})
+		if own, _, _ := m.Own(t.Context(), "/vod/pilot"); own != nil {
+			t.Error("an episode that is still in its series has got a setting of its own")
+		}
+		m.stop()
+
+		settled.Store(false)
+		m = boot(t, blank(t), w, "")
+		m.set("/live/news", nil)
+		m.serves(Rules{"/live/news": media.Clear})
+	})
+}
+
+// The records were lost under an earlier release, or together with their copy.
+func TestWithoutASecondCopyTitlesAreWithheldUntilAnOperatorDecides(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, db := Witness{File: filepath.Join(t.TempDir(), WitnessName), Suspect: true}, blank(t)
+		if err := os.WriteFile(w.File, []byte(`{"settings":{"/vod/p`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		m := boot(t, db, w, "")
+		m.set("/vod/pay", new(media.CBCS))
+		m.stop()
+		w.Suspect = false // serving that title has recorded its secret
+		m = boot(t, db, w, "")
+		m.serves(Rules{"/vod/pay": media.CBCS, "/vod/free": withheld, "/live/news": withheld})
+		if m.Known() || len(m.Warnings()) != 1 {
+			t.Errorf("edges are told that titles are clear, or operators nothing: %q", m.Warnings())
+		}
+		m.set(All, new(media.Clear))
+		m.serves(Rules{"/vod/pay": media.CBCS, "/vod/free": media.Clear})
+		m.set(All, nil)
+		m.serves(Rules{"/vod/free": media.Clear})
+	})
+}
+
+type flakyBucket struct {
+	blob.Store
+	down atomic.Bool
+}
+
+func (b *flakyBucket) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
+	if b.down.Load() {
+		return nil, errors.New("connection refused")
+	}
+	return b.Store.Get(ctx, key, off, n)
+}
+
+func TestANewDiskServesNoVideoBeforeItHasReadTheBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket := &flakyBucket{Store: blob.NewMemory()}
+		want := encrypting(t, blank(t), Witness{Bucket: bucket})
+		bucket.down.Store(true)
+		w := Witness{File: filepath.Join(t.TempDir(), WitnessName), Bucket: bucket}
+		for range 2 {
+			m := boot(t, blank(t), w, "")
+			m.serves(Rules{"/vod/pay": withheld, "/live/other": media.Clear})
+			m.stop()
+		}
+		m := boot(t, blank(t), w, "")
+		time.Sleep(time.Minute)
+		bucket.down.Store(false)
+		time.Sleep(2 * time.Second)
+		m.serves(want)
+	})
+}
