@@ -201,6 +201,7 @@ type commands struct {
 	Encrypt encryptionCmd  `cmd:"" name:"encryption" help:"Encrypt channels and videos, and list those that are."`
 	Store   storeCmd       `cmd:"" help:"Adopt an origin's store that is foreign or restored, move it into a database, settle conflicts."`
 	Publish publisherCmd   `cmd:"" name:"publisher" help:"Make, list and withdraw the keys with which encoders push."`
+	Secret  secretCmd      `cmd:"" help:"Replace the secrets of links, subscribers, content keys, origins and the cluster."`
 	Subs    subscribersCmd `cmd:"" name:"subscribers" help:"Add, list, renew, suspend, import and export subscribers."`
 	Package packagesCmd    `cmd:"" name:"packages" help:"Make and change the packages of channels and videos that subscribers have."`
 	Purge   purgeCmd       `cmd:"" help:"Remove objects from the caches of all edges of a cluster."`

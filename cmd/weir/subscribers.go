@@ -28,6 +28,7 @@ type subscribersCmd struct {
 	Suspend  subscriberSuspendCmd  `cmd:"" help:"End a subscriber's streams, and refuse new ones."`
 	Resume   subscriberResumeCmd   `cmd:"" help:"Let a suspended subscriber watch again."`
 	Password subscriberPasswordCmd `cmd:"" help:"Generate a new password and link, and print them."`
+	NewLink  subscriberNewLinkCmd  `cmd:"" help:"Replace a subscriber's link, and print it. The password stays."`
 	Remove   subscriberRemoveCmd   `cmd:"" help:"Remove a subscriber."`
 	Import   subscriberImportCmd   `cmd:"" help:"Add and change subscribers by a CSV file."`
 	Export   subscriberExportCmd   `cmd:"" help:"Print all subscribers as CSV, without passwords."`
@@ -247,6 +248,20 @@ func (c *subscriberPasswordCmd) Run(ctx context.Context, e env) error {
 		return err
 	}
 	return c.call(ctx, e, true, func(client *api.Client) (api.Subscriber, error) { return client.NewPassword(ctx, c.Name) })
+}
+
+type subscriberNewLinkCmd struct {
+	subscriberArg `embed:""`
+
+	Yes bool `short:"y" help:"Confirm: required on a terminal."`
+}
+
+// Run implements the command.
+func (c *subscriberNewLinkCmd) Run(ctx context.Context, e env) error {
+	if err := confirm(e, c.Yes, "this ends the link that "+c.Name+" has now"); err != nil {
+		return err
+	}
+	return c.call(ctx, e, true, func(client *api.Client) (api.Subscriber, error) { return client.NewLink(ctx, c.Name) })
 }
 
 type subscriberRemoveCmd struct {

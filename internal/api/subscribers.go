@@ -140,6 +140,12 @@ func (c *Client) NewPassword(ctx context.Context, name string) (a Subscriber, er
 	return a, err
 }
 
+// NewLink gives a subscriber another link.
+func (c *Client) NewLink(ctx context.Context, name string) (a Subscriber, err error) {
+	_, err = c.request(ctx, http.MethodPost, SubscribersPath+"/"+url.PathEscape(name)+"/link", nil, &a)
+	return a, err
+}
+
 // ImportSubscribers imports a CSV file. Only ctx limits how long that takes.
 func (c *Client) ImportSubscribers(ctx context.Context, file io.Reader, query url.Values) (a SubscribersImport, err error) {
 	_, err = c.Forward(ctx, Forwarded{Method: http.MethodPost, Target: SubscribersImportPath + "?" + query.Encode(),
@@ -196,6 +202,9 @@ func subscriberOperations() []Operation {
 		{ID: "newPassword", Route: "POST " + one + "/password", Summary: "Generate a new password and link",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
 			Description: "The former password and link stop working.", Responses: ok(Subscriber{})},
+		{ID: "newLink", Route: "POST " + one + "/link", Summary: "Replace a subscriber's link",
+			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
+			Description: "The former link never works again. The password stays.", Responses: ok(Subscriber{})},
 		{ID: "importSubscribers", Route: "POST /api/v1/subscribers-import", Summary: "Import subscribers",
 			Allow: Operators, Redact: Nothing, Audit: ListedUnlessDryRun, Forward: Nowhere,
 			Description: "The body is a CSV file of up to 256 MiB, as it was saved. All its rows are stored, or none. The fields of an error name its lines.",

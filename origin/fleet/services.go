@@ -18,6 +18,8 @@ const (
 	API Service = "api" // the operator's, without a check of the token
 	// Machine reports the node's warnings, and what its machine has in use.
 	Machine Service = "machine"
+	// Secrets exchanges which secrets were replaced.
+	Secrets Service = "secrets"
 
 	viewers    Service = "viewers"
 	publishers Service = "publishers" // uploads with a publisher's key

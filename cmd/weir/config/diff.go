@@ -43,6 +43,12 @@ func Diff[T Origin | Edge](old, new *T, running ...string) []Change {
 			out[i].Live = out[i].Live && out[i].Key != "cluster.secret_file"
 		}
 	}
+	// Only a secret that has replaced the one of subscribers checks the same passwords.
+	if !subscribersOf(old).samePasswords(subscribersOf(new)) {
+		for i := range out {
+			out[i].Live = out[i].Live && out[i].Key != "subscribers.secret_file"
+		}
+	}
 	// The encrypted listener comes and goes by a restart, and with it whatever makes sense
 	// only together with it: without its certificate it could not even stay as it is. The same holds for ACME.
 	if tlsOf(old).On() != tlsOf(new).On() || tlsOf(old).ACME.On() != tlsOf(new).ACME.On() {

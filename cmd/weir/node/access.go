@@ -147,6 +147,7 @@ func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure
 	})
 	o.Access, o.TLS, o.Site = func() admin.Access { return d().access() }, a.tlsConfig, a.site
 	o.Metrics, o.Registerer, o.Log, o.Observe = reg, reg, n.log, a.observe
+	n.keepSecrets(&o)
 	n.reportHealth(&o)
 	a.server = admin.New(o)
 	return a.listener.Replace(a.server)

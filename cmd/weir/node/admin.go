@@ -42,11 +42,8 @@ func (e *edgeNode) adminOptions() admin.Options {
 				return e.playlists.Stats()
 			},
 		},
-		API: slices.Concat(e.routes(), admin.MemberRoutes(e.reporter, e.name, e.peer)),
-		Origins: func() admin.Origins {
-			a := &e.live.get().Admin
-			return admin.Origins{URLs: a.Origins, Token: a.OriginToken, Roots: a.OriginCA.Pool()}
-		},
+		API:     slices.Concat(e.routes(), admin.MemberRoutes(e.reporter, e.name, e.peer)),
+		Origins: e.adminOrigins,
 		Part:    admin.Part{Name: api.PartEdge, Node: e.name, Changes: e.changes, Describe: e.describe},
 		Peers:   e.reporter.Peers,
 		Linking: e.linking(),
@@ -55,6 +52,11 @@ func (e *edgeNode) adminOptions() admin.Options {
 			Restricted: func() bool { return e.needsTokens() || e.live.get().Hooks.Authorize != "" }},
 		Tokens: e.signer,
 	}
+}
+
+func (e *edgeNode) adminOrigins() admin.Origins {
+	a := &e.live.get().Admin
+	return admin.Origins{URLs: a.Origins, Token: a.OriginToken, Roots: a.OriginCA.Pool()}
 }
 
 // exposure returns how the edge is reached now.

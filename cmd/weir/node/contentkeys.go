@@ -2,11 +2,14 @@ package node
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/secrets"
 	"weir/internal/media"
 	"weir/internal/records"
 	"weir/origin/drm"
@@ -15,9 +18,9 @@ import (
 // openKeys makes the content keys, which serveViewers delivers behind the access check.
 func (b *originNode) openKeys(cfg *config.Origin) (err error) {
 	var settings atomic.Pointer[drm.Settings]
-	settings.Store(cfg.KeySettings(RecordsFile(cfg)))
+	settings.Store(keySettings(cfg, b.secrets.ledger))
 	b.preparers = append(b.preparers, func(c *changes, _, next *config.Origin) error {
-		c.add(func() { settings.Store(next.KeySettings(RecordsFile(next))) }, nil)
+		c.add(func() { settings.Store(keySettings(next, b.secrets.ledger)) }, nil)
 		return nil
 	})
 	b.keys, err = drm.New(drm.Options{Settings: settings.Load, Records: b.records, Sync: b.syncRecords, Channels: b.encryptedChannels,
@@ -30,11 +33,23 @@ func (b *originNode) openKeys(cfg *config.Origin) (err error) {
 	return err
 }
 
+func keySettings(cfg *config.Origin, ledger *secrets.Ledger) *drm.Settings {
+	s := cfg.KeySettings(RecordsFile(cfg))
+	s.Secret.Terms = ledger.ContentTerms
+	return s
+}
+
 // CheckContentSecret returns the ID of the secret with which an origin would make content keys, or why it would make none.
 // The ID is "" if there is no secret yet, or nothing needs one. It changes nothing.
 func CheckContentSecret(ctx context.Context, cfg *config.Origin) (id string, _ error) {
-	file := RecordsFile(cfg)
-	secret := cfg.KeySettings(file).Secret
+	ledger, err := OpenLedger(cfg, nil)
+	if errors.Is(err, fs.ErrPermission) { // this user cannot read the store either
+		ledger, err = OpenLedger(nil, nil)
+	}
+	if err != nil {
+		return "", err
+	}
+	file, secret := RecordsFile(cfg), keySettings(cfg, ledger).Secret
 	if cfg.InFleet() {
 		file = copyFile(cfg, false)
 	}

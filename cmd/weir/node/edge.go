@@ -99,6 +99,10 @@ func newEdge(o Options[config.Edge]) (*edgeNode, error) {
 	if o.Config.Upstreams() == 0 {
 		return nil, errors.New("origins: no origin is configured")
 	}
+	n.secrets.ledger, err = OpenLedger(nil, o.Config)
+	if err != nil {
+		return nil, err
+	}
 	if err := n.openAdmin(o.Config.Admin.Listen); err != nil {
 		return nil, err
 	}
@@ -115,16 +119,16 @@ func newEdge(o Options[config.Edge]) (*edgeNode, error) {
 // addEdge makes the parts of an edge in n. After an error the caller closes n.
 func (n *Node) addEdge(o Options[config.Edge]) (*edgeNode, error) {
 	e := &edgeNode{Node: n, o: o, slab: spool.NewSlab(spool.SlabOptions{Sendable: int64(o.Config.Cache.Memory)})}
-	e.live = live[config.Edge]{reread: o.Reread, prepare: e.prepare, log: n.log, metrics: n.metrics}
-	e.live.current.Store(o.Config)
-	e.reload = e.live.reload
+	e.live = live[config.Edge]{reread: o.Reread, prepare: e.prepare, secrets: n.secrets.ledger.Edge, log: n.log, metrics: n.metrics}
+	e.o.Config = e.live.start(o.Config)
+	e.reload, e.refresh = e.live.reload, e.live.refresh
 	e.drain = func() config.Drain { return e.live.get().Drain }
 	e.dialer = &dialer{fetch: o.Config.Fetch, slab: e.slab, log: n.log, reg: o.Registry}
 	if o.handover != nil {
 		e.dialer.local, e.dialer.handover = o.Config.Origins[0], o.handover
 	}
 	n.limitHeap(e.slab)
-	return e, e.assemble(o.Config)
+	return e, e.assemble(e.o.Config)
 }
 
 // assemble makes all parts, in the order that stopping reverses.
@@ -139,7 +143,7 @@ func (e *edgeNode) assemble(cfg *config.Edge) error {
 	e.name = edgeName(cfg, cmp.Or(e.addrs.Viewers, e.addrs.ViewersTLS, cfg.Listen))
 	e.clients = limit.New(clientRules(&cfg.Clients))
 	for _, open := range []func(*config.Edge) error{
-		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openEdge, e.openRoutes, e.openPlayer, e.openOperations, e.openCensus, e.openHistory, e.servePeers, e.serveViewers,
+		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openEdge, e.openRoutes, e.openPlayer, e.openOperations, e.openCensus, e.openHistory, e.addSecrets, e.servePeers, e.serveViewers,
 	} {
 		if err := open(cfg); err != nil {
 			return err
@@ -403,7 +407,7 @@ func (e *edgeNode) servePeers(cfg *config.Edge) (err error) {
 		return nil
 	}
 	h := &peerHandler{verify: e.cluster.Verify, objects: e.edge.PeerHandler(), drain: admin.PeerDrain(e.reporter), revocations: e.revoker, sessions: e.sessions, streams: e.streams, census: e.census}
-	h.machine = e.peerMachine()
+	h.machine, h.secrets = e.peerMachine(), e.peerSecrets()
 	h.history = admin.PeerHistory(e.name, e.changes, e.links)
 	h.acme = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) { // not called before Run
 		if e.viewers.acme == nil {
@@ -495,6 +499,7 @@ func (e *edgeNode) prepare(c *changes, old, new *config.Edge) error {
 		e.clients.Store(clientRules(&new.Clients))
 		e.edge.SetPublicKeys(new.DRM.Public || e.o.Config.Hooks.Authorize != "") // hooks change only with the process
 		e.setClusterSecrets(&new.Cluster)
+		e.setSubscribersSecrets(new)
 		setLogLevel(e.o.Level, new.Log)
 	}, nil)
 	return nil

@@ -11,6 +11,7 @@ import (
 	"weir/cmd/weir/node/channels"
 	"weir/cmd/weir/node/publishers"
 	"weir/encoder/added"
+	"weir/internal/api"
 	"weir/internal/records"
 	"weir/internal/upstream"
 	"weir/internal/web"
@@ -32,8 +33,13 @@ func NewEncoder(o Options[config.Origin]) (*Node, error) {
 	b := &encodeNode{Node: n, o: o}
 	b.name = "encoder"
 	b.live = live[config.Origin]{reread: o.Reread, prepare: b.prepare, log: n.log, metrics: n.metrics}
-	b.live.current.Store(o.Config)
-	b.reload = b.live.reload
+	b.live.start(o.Config)
+	b.reload, b.refresh = b.live.reload, func() error { return nil }
+	b.secrets.parts = []string{api.PartEncoder}
+	b.secrets.ledger, err = OpenLedger(nil, nil)
+	if err != nil {
+		return nil, err
+	}
 	b.drain = func() config.Drain { return b.live.get().Drain }
 	if err := b.assemble(o.Config); err != nil {
 		return nil, errors.Join(err, n.Close())

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"net/url"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,6 +22,7 @@ import (
 	"weir/internal/directory"
 	"weir/internal/faultlog"
 	"weir/internal/media"
+	"weir/internal/records"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/encrypt"
@@ -45,7 +47,7 @@ func (b *originNode) openEncryption(cfg *config.Origin) (err error) {
 	e.problems.Store(&map[string]string{})
 	e.listed.Store(&policy.Rules{})
 	exportUnencryptable(b.o.Registry, func() int { return len(*e.problems.Load()) })
-	e.Policy, err = policy.New(policy.Options{Records: b.records, Known: b.hasHeardOthers, Parts: b.partsOf, Composed: b.composedTitles,
+	e.Policy, err = policy.New(policy.Options{Records: b.records, Witness: b.witness(cfg), Known: b.hasHeardOthers, Parts: b.partsOf, Composed: b.composedTitles,
 		Library: func() policy.Library { return b.catalog.served.Overview() },
 		Episodes: func(series string) (names []string) {
 			for _, f := range b.catalog.served.Episodes(series) {
@@ -67,8 +69,26 @@ func (b *originNode) openEncryption(cfg *config.Origin) (err error) {
 		c.add(func() { e.Configure(next.EncryptionRules()) }, nil)
 		return nil
 	})
-	b.warners = append(b.warners, b.encryptionWarnings)
+	b.warners = append(b.warners, b.encryptionWarnings, e.Warnings)
 	return b.adoptDefinedSchemes()
+}
+
+// witness returns where the origin keeps the second copy of its settings.
+func (b *originNode) witness(cfg *config.Origin) policy.Witness {
+	w := policy.Witness{Bucket: b.storage.bucket, Log: b.log,
+		Settled: func() bool { return b.hasMetOthers() && b.records.MayWrite() == nil }}
+	if cfg.Store.Dir != "" {
+		w.File = filepath.Join(cfg.Store.Dir, policy.WitnessName)
+	}
+	if db, alone := b.records.(*records.DB); alone && !cfg.Peer.On() && w.File != "" { // other origins have the records too
+		w.Suspect = b.keys.HasUnrecordedSecret() && (cfg.DRM.SecretFile == "" || db.WasDamaged())
+	}
+	return w
+}
+
+// hasMetOthers reports whether the store has met the peer's and the bucket's. A write before that makes it foreign to them.
+func (b *originNode) hasMetOthers() bool {
+	return (b.link == nil || b.pulled()) && b.films.library.Loaded()
 }
 
 // serveEncryption adds encryption to the API, whose other routes are complete but for those about channels. It returns these
@@ -80,6 +100,7 @@ func (b *originNode) serveEncryption(channels []admin.Route) []admin.Route {
 	}
 	b.routes = append(a.Marking(b.routes, problems), a.Routes()...)
 	b.life.background("encryption", b.watchEncryption)
+	b.life.background("second copy of the encryption settings", b.encryption.Run)
 	return a.Marking(channels, problems)
 }
 
@@ -191,16 +212,19 @@ func (b *originNode) composedTitles() (titles []string) {
 func (b *originNode) withEncrypted(channels func() *directory.Directory) func() *directory.Directory {
 	var last, from *directory.Directory
 	var listed *policy.Rules
+	var announced string
 	return func() *directory.Directory {
 		d := channels()
 		titles, err := b.encryption.Titles(context.Background())
 		if err != nil || !b.encryption.Known() { // viewers receive the error
 			titles = nil
 		}
-		if d != nil && (d != from || titles != listed) {
+		epoch := b.keys.Epoch()
+		if d != nil && (d != from || titles != listed || epoch != announced) {
 			last, from, listed = new(*d), d, titles
+			announced = epoch
 			if last.Unsure = titles == nil; titles != nil {
-				last.Encrypted = encryptedOf(*titles)
+				last.Encrypted = inEpoch(encryptedOf(*titles), epoch)
 			}
 		}
 		return last
@@ -213,6 +237,16 @@ func encryptedOf(titles policy.Rules) directory.Encrypted {
 		all[title] = string(scheme)
 	}
 	return all
+}
+
+// inEpoch adds the epoch of the keys to the schemes. Edges of every release purge a title whose value changes.
+func inEpoch(titles directory.Encrypted, epoch string) directory.Encrypted {
+	for title, scheme := range titles {
+		if scheme != "" && epoch != "" {
+			titles[title] = scheme + " " + epoch
+		}
+	}
+	return titles
 }
 
 // clearOutputs is a finder for outputs, which refuses a protected channel unless its settings allow them.
@@ -269,8 +303,7 @@ func (b *originNode) watchEncryption(ctx context.Context) error {
 		if titles, err := b.encryption.Titles(ctx); err == nil && !maps.Equal(*titles, *b.encryption.listed.Load()) { // /-/ready reports an error
 			b.encryption.listed.Store(titles)
 		}
-		// A store that is written to before it has met the peer's or the bucket's is foreign to them.
-		if cfg := b.live.get(); cfg != remembered && (b.link == nil || b.pulled()) && b.films.library.Loaded() {
+		if cfg := b.live.get(); cfg != remembered && b.hasMetOthers() {
 			if err := b.encryption.Remember(ctx, slices.Collect(maps.Keys(cfg.Channels.InFile()))); err == nil {
 				remembered = cfg
 			} else if ctx.Err() == nil {

@@ -50,6 +50,7 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 	}
 	l.Fleet = fleet.New(options)
 	n.shareHealth(l.Fleet, options.Name)
+	n.shareSecrets(l.Fleet)
 	n.leave = l.Fleet.Leave
 	return func() error {
 		s, err := mesh.NewServer(l.Fleet.Handler(), o.Registry)

@@ -23,9 +23,19 @@ func (e *edgeNode) admitSubscribers(cfg *config.Edge, o *edge.Options) {
 		Changed: func() { e.edge.Readmit() }, // not called before Run
 		Log:     e.log, Registerer: e.o.Registry,
 	})
+	e.setSubscribersSecrets(cfg)
 	o.Subscribers, o.Public = e.subscribers, !cfg.Subscribers.Required()
 	e.life.background("subscribers of the edge", e.subscribers.Run)
 	e.serveApps(cfg, o)
+}
+
+func (e *edgeNode) setSubscribersSecrets(cfg *config.Edge) {
+	if e.subscribers == nil {
+		return
+	}
+	if err := e.subscribers.SetSecrets(cfg.Subscribers.Secrets()); err != nil {
+		e.log.Error("the new secrets of subscribers cannot be used: the previous ones stay in force", "error", err)
+	}
 }
 
 // subscribersOrigins returns the origins of the default route, or else those of the route for live channels.

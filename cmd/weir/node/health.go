@@ -10,6 +10,7 @@ import (
 	"weir/cmd/weir/machine"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/health"
+	"weir/cmd/weir/node/secrets"
 	"weir/internal/api"
 	"weir/internal/web"
 	"weir/origin"
@@ -94,6 +95,9 @@ func (b *originNode) shareHealthWithPeer(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if req.Path == admin.PeerMachinePath {
 			return own.Serve(ctx, req)
+		}
+		if req.Path == secrets.PeerPath {
+			return b.secrets.keeper.Serve(ctx, req)
 		}
 		return next.Serve(ctx, req)
 	})

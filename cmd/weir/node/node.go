@@ -91,13 +91,15 @@ type Node struct {
 	life    *lifecycle
 	up      chan struct{} // closed when the node is ready for the first time
 
-	admin  adminPart
-	health healthPart
+	admin   adminPart
+	health  healthPart
+	secrets secretsPart
 
-	drain  func() config.Drain // in force
-	reload func() (Applied, error)
-	gossip gossip                // nil: the node is in no cluster
-	leave  func(context.Context) // hands its channels over; nil: the node is in no fleet
+	drain   func() config.Drain // in force
+	reload  func() (Applied, error)
+	refresh func() error          // puts in force the secrets that count now
+	gossip  gossip                // nil: the node is in no cluster
+	leave   func(context.Context) // hands its channels over; nil: the node is in no fleet
 
 	edgeTLS func() *tls.Config // of the edge's viewers, for an origin in the same node; nil: the node is not both
 

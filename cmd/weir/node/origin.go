@@ -15,6 +15,7 @@ import (
 	"weir/cmd/weir/node/channels"
 	"weir/cmd/weir/node/listen"
 	"weir/cmd/weir/node/publishers"
+	"weir/cmd/weir/node/secrets"
 	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/internal/wire"
@@ -47,6 +48,10 @@ func newOrigin(o Options[config.Origin]) (*originNode, error) {
 	if err := o.Config.Check(); err != nil {
 		return nil, err
 	}
+	n.secrets.ledger, err = OpenLedger(o.Config, nil)
+	if err != nil {
+		return nil, err
+	}
 	if err := n.openAdmin(o.Config.Admin.Listen); err != nil {
 		return nil, err
 	}
@@ -64,12 +69,12 @@ func newOrigin(o Options[config.Origin]) (*originNode, error) {
 func (n *Node) addOrigin(o Options[config.Origin]) (*originNode, error) {
 	b := &originNode{Node: n, o: o}
 	b.name = "origin"
-	b.live = live[config.Origin]{reread: o.Reread, prepare: b.prepare, log: n.log, metrics: n.metrics}
-	b.live.current.Store(o.Config)
-	b.reload = b.live.reload
+	b.live = live[config.Origin]{reread: o.Reread, prepare: b.prepare, secrets: n.secrets.ledger.Origin, log: n.log, metrics: n.metrics}
+	b.o.Config = b.live.start(o.Config)
+	b.reload, b.refresh = b.live.reload, b.live.refresh
 	b.drain = func() config.Drain { return b.live.get().Drain }
 	b.exportLimits()
-	return b, b.assemble(o.Config)
+	return b, b.assemble(b.o.Config)
 }
 
 // originNode assembles the parts of an origin, and changes them at a reload. The parts do not know it.
@@ -101,6 +106,7 @@ type originNode struct {
 	directory   directoryPart
 	subscribers *subscribers.Feed
 	keys        *drm.Keys
+	stragglers  secrets.Stragglers
 	outputs     *restream.Restreamer
 
 	// What those parts add to the origin.
@@ -199,7 +205,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		return err
 	}
 	b.life.background("timers", b.origin.Run)
-	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.openDirectory, b.runKeys, b.serveViewers); err != nil {
+	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.openDirectory, b.runKeys, b.addSecrets, b.serveViewers); err != nil {
 		return err
 	}
 	own := admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout, b.scheduler())
@@ -283,7 +289,7 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 	if b.viewers, err = openViewers(b.life, b.log, cfg.Listen, &cfg.TLS, false); err != nil {
 		return err
 	}
-	var handler web.Handler = &b.guarded
+	handler := b.stragglers.Before(&b.guarded)
 	if b.isBehindEdge() {
 		b.viewers.name = "origin" // the edge's requests must not count as those of viewers
 		handler = b.o.handover.Server(handler)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/cmd/weir/node/admin"
+	"weir/cmd/weir/node/secrets"
 	"weir/edge/acme"
 	"weir/edge/census"
 	"weir/edge/cluster"
@@ -23,7 +24,7 @@ type peerHandler struct {
 	verify  func(*web.Request) error // that the request comes from a member of the cluster
 	objects web.Handler              // what viewers of other edges request, and the cluster's records
 
-	drain, revocations, sessions, streams, census, acme, history, machine web.Handler
+	drain, revocations, sessions, streams, census, acme, history, machine, secrets web.Handler
 }
 
 // Serve implements [web.Handler].
@@ -54,6 +55,8 @@ func (h *peerHandler) route(req *web.Request) web.Handler {
 		return h.acme
 	case req.Path == admin.PeerDrainPath && req.Method == http.MethodPost && !req.Header.Has("CDN-Loop"):
 		return h.drain
+	case req.Path == secrets.PeerPath && req.Method == http.MethodPost && !req.Header.Has("CDN-Loop"):
+		return h.secrets
 	case req.Method != http.MethodGet || req.Header.Has("CDN-Loop"):
 		return nil
 	case req.Path == keys.RevocationsPath:

@@ -19,6 +19,8 @@ type Applied = api.Reload
 type live[C config.Origin | config.Edge] struct {
 	mu      sync.Mutex // held during a reload: one at a time
 	current atomic.Pointer[C]
+	read    *C                                  // current, with the secrets as the files have them
+	secrets func(read *C) *C                    // replaces those that others have followed; nil: the node has no such secrets
 	reread  func() (*C, error)                  // nil: there is nothing to read again
 	prepare func(c *changes, old, new *C) error // gets ready all that differs
 	running func() []string                     // the channels that an origin has; nil: the node is no origin
@@ -27,6 +29,33 @@ type live[C config.Origin | config.Edge] struct {
 }
 
 func (l *live[C]) get() *C { return l.current.Load() }
+
+// start puts the first config in force, and returns it with the secrets that count now.
+func (l *live[C]) start(read *C) *C {
+	l.read = read
+	l.current.Store(l.withSecrets(read))
+	return l.get()
+}
+
+func (l *live[C]) withSecrets(read *C) *C {
+	if l.secrets == nil {
+		return read
+	}
+	return l.secrets(read)
+}
+
+// refresh puts in force the secrets that count now. It does not read the config file, which an operator may be editing.
+func (l *live[C]) refresh() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var c changes
+	if err := l.stageRead(&c, l.read); err != nil {
+		c.discard()
+		return err
+	}
+	c.commit()
+	return nil
+}
 
 // reload implements [Node.Reload].
 func (l *live[C]) reload() (Applied, error) {
@@ -66,15 +95,21 @@ func reload[C any](log *slog.Logger, m *metrics, reread func() (*C, error), stag
 
 // stage adds to c what puts in force those keys of next that can change while the node runs.
 func (l *live[C]) stage(c *changes, next *C) (done Applied, err error) {
-	old := l.get()
 	var running []string
 	if l.running != nil {
 		running = l.running()
 	}
-	done.Live, done.Restart = config.Split(config.Diff(old, next, running...))
-	merged := config.Live(old, next, running...)
-	c.add(func() { l.current.Store(merged) }, nil)
-	return done, l.prepare(c, old, merged)
+	done.Live, done.Restart = config.Split(config.Diff(l.read, next, running...))
+	return done, l.stageRead(c, config.Live(l.read, next, running...))
+}
+
+func (l *live[C]) stageRead(c *changes, read *C) error {
+	next := l.withSecrets(read)
+	c.add(func() {
+		l.read = read
+		l.current.Store(next)
+	}, nil)
+	return l.prepare(c, l.get(), next)
 }
 
 // changes are the parts of a reload that are ready to be put in force. What can fail has succeeded.

@@ -56,6 +56,10 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	if err := s.openAdmin(cfg.Edge.Admin.Listen); err != nil {
 		return &PartError{"edge", err}
 	}
+	s.secrets.ledger, err = OpenLedger(&cfg.Origin, &cfg.Edge)
+	if err != nil {
+		return err
+	}
 	s.edgeTLS = func() *tls.Config { return s.edge.viewers.certificates.Config() } // not called before Run
 	if s.origin, err = s.addOrigin(partOptions(&s.o, &cfg.Origin)); err != nil {
 		return &PartError{"origin", err}
@@ -71,6 +75,11 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 		s.reloading.Lock()
 		defer s.reloading.Unlock()
 		return reload(s.log, s.metrics, s.o.Reread, s.stage)
+	}
+	s.refresh = func() error {
+		s.reloading.Lock()
+		defer s.reloading.Unlock()
+		return errors.Join(s.origin.live.refresh(), s.edge.live.refresh())
 	}
 	return s.serveAdmin(s.adminOptions(), s.o.Registry, s.edge.exposure, s.edge.viewers)
 }

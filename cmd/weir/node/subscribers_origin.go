@@ -29,6 +29,11 @@ func (b *originNode) openSubscribers(cfg *config.Origin) error {
 		return nil
 	}
 	registry := subscribers.New(o)
+	registry.SetSecrets(cfg.Subscribers.Secrets())
+	b.preparers = append(b.preparers, func(c *changes, _, next *config.Origin) error {
+		c.add(func() { registry.SetSecrets(next.Subscribers.Secrets()) }, nil)
+		return nil
+	})
 	b.subscribers = registry.Feed()
 	b.routes, b.warners = append(b.routes, admin.SubscriberRoutes(registry)...), append(b.warners, registry.Warnings)
 	b.life.background("subscribers", registry.Run)

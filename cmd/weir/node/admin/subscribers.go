@@ -30,6 +30,7 @@ func SubscriberRoutes(registry *subscribers.Registry) []Route {
 		{"changeSubscriber", a.set},
 		{"removeSubscriber", a.remove},
 		{"newPassword", a.newPassword},
+		{"newLink", func(r *http.Request) (int, any, error) { return okWith(a.NewLink(r.Context(), r.PathValue("name"))) }},
 		{"importSubscribers", a.importCSV},
 		{"exportSubscribers", a.export},
 		{"listPackages", a.listPackages},

@@ -1,0 +1,154 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/admin"
+	"weir/cmd/weir/node/secrets"
+	"weir/edge/cluster"
+	"weir/internal/api"
+	"weir/internal/web"
+	"weir/origin"
+	"weir/origin/fleet"
+)
+
+// secretsPart is what a node needs to have its secrets replaced. Its origin and its edge each add to it.
+type secretsPart struct {
+	ledger *secrets.Ledger
+	keeper *secrets.Keeper
+
+	parts   []string
+	held    []func() []secrets.Held
+	groups  []secrets.Group
+	content func() (time.Time, error) // when the secret of content keys may change; nil: the node is no origin
+}
+
+// OpenLedger reads which secrets were replaced on a node with an origin, an edge or both; the other is nil. Each part has
+// a copy, so that separate processes can take over from weir serve.
+func OpenLedger(o *config.Origin, e *config.Edge) (*secrets.Ledger, error) {
+	var files []string
+	if o != nil && o.Store.Dir != "" {
+		files = append(files, filepath.Join(o.Store.Dir, secrets.FileName))
+	}
+	if e != nil {
+		files = append(files, e.StateFile(secrets.FileName))
+	}
+	return secrets.Open(files...)
+}
+
+// HeldSecrets returns the secrets that the configs of such a node name, with their files.
+func HeldSecrets(o *config.Origin, e *config.Edge) (all []secrets.Held) {
+	if o != nil {
+		all = append(secrets.OfOrigin(o), secrets.Held{Kind: api.SecretContent, File: o.KeySettings(RecordsFile(o)).Secret.Name})
+	}
+	if e != nil {
+		all = append(all, secrets.OfEdge(e)...)
+	}
+	return all
+}
+
+// addSecrets has the origin's secrets replaced.
+func (b *originNode) addSecrets(cfg *config.Origin) error {
+	p := &b.secrets
+	p.parts, p.content = append(p.parts, api.PartOrigin), b.keys.NextChange
+	p.held = append(p.held, func() []secrets.Held {
+		all := HeldSecrets(b.live.get(), nil)
+		all[len(all)-1].Text = b.keys.Secret()
+		return all
+	})
+	if cfg.Peer.On() && b.database == nil { // a fleet has both among its nodes
+		p.groups = append(p.groups, secrets.Group{Name: "pair", Members: func() map[string]secrets.Neighbour {
+			if b.origin.PeerStatus().State == origin.PeerAway {
+				return map[string]secrets.Neighbour{admin.PeerName: secrets.Away()}
+			}
+			return map[string]secrets.Neighbour{admin.PeerName: secrets.Peer(b.link)}
+		}})
+	}
+	b.stragglers.Follow(p.ledger, cfg)
+	b.preparers = append(b.preparers, func(c *changes, _, next *config.Origin) error {
+		c.add(func() { b.stragglers.Follow(p.ledger, next) }, nil)
+		return nil
+	})
+	b.warners = append(b.warners, b.stragglers.Warnings)
+	return nil
+}
+
+// addSecrets has the edge's secrets replaced.
+func (e *edgeNode) addSecrets(*config.Edge) error {
+	p := &e.secrets
+	p.parts = append(p.parts, api.PartEdge)
+	p.held = append(p.held, func() []secrets.Held { return HeldSecrets(nil, e.live.get()) })
+	p.groups = append(p.groups, secrets.Group{Name: "admin.origins", Members: func() map[string]secrets.Neighbour { return e.adminOrigins().Neighbours() }})
+	if e.cluster == nil {
+		return nil
+	}
+	p.groups = append(p.groups, secrets.Group{Name: "cluster", Members: func() map[string]secrets.Neighbour {
+		all := map[string]secrets.Neighbour{}
+		for _, m := range e.cluster.Members() {
+			if m.State == cluster.Lost {
+				all[m.Name] = secrets.Away()
+			} else if peer := e.cluster.Peer(m.Name); peer != nil {
+				all[m.Name] = secrets.Peer(peer)
+			}
+		}
+		return all
+	}})
+	return nil
+}
+
+// shareSecrets has the node exchange its ledger with the others of its fleet.
+func (n *Node) shareSecrets(f *fleet.Fleet) {
+	f.Offer(fleet.Secrets, n.peerSecrets())
+	n.secrets.groups = append(n.secrets.groups, secrets.Group{Name: "fleet", Members: func() map[string]secrets.Neighbour {
+		all := map[string]secrets.Neighbour{}
+		for name, node := range f.Others(fleet.Secrets) {
+			all[name] = secrets.Peer(node)
+		}
+		return all
+	}})
+}
+
+// peerSecrets returns what responds to other nodes about secrets. It must not be served before Run.
+func (n *Node) peerSecrets() web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		return n.secrets.keeper.Serve(ctx, req)
+	})
+}
+
+// keepSecrets makes the node's keeper, and adds it to the admin listener, once all parts are made.
+func (n *Node) keepSecrets(o *admin.Options) {
+	p := &n.secrets
+	name := cmp.Or(n.health.fleetName, n.name)
+	if host, err := os.Hostname(); err == nil && name == api.PartOrigin {
+		name += " on " + host
+	}
+	p.keeper = secrets.NewKeeper(secrets.Options{Ledger: p.ledger, Name: name, Parts: p.parts, Apply: n.refresh, Groups: p.groups, Log: n.log,
+		Held: func() (all []secrets.Held) {
+			for _, held := range p.held {
+				all = append(all, held()...)
+			}
+			return all
+		},
+		Earliest: func(kind string) (time.Time, error) {
+			if kind == api.SecretContent {
+				return p.content()
+			}
+			return time.Time{}, nil
+		}})
+	n.life.background("secrets", p.keeper.Run)
+	status := o.Status
+	o.Status = func() admin.Status {
+		s := status()
+		s.Warnings = append(s.Warnings, p.keeper.Warnings()...)
+		return s
+	}
+	if len(p.held) > 0 { // an encoder only passes messages on
+		o.API = slices.Concat(o.API, admin.SecretRoutes(p.keeper))
+	}
+}

@@ -1,0 +1,191 @@
+package secrets
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/api"
+	"weir/internal/backoff"
+	"weir/internal/web"
+)
+
+// PeerPath is where a node serves the others of its cluster, its pair or its fleet.
+const PeerPath = "/-/secrets"
+
+const (
+	maxMessage = 32 << 20 // bytes
+	// A node that has missed a change finds it within catchUpEvery, or within catchUpFirst of its start.
+	catchUpEvery = 10 * time.Second
+	catchUpFirst = time.Second
+	// A message passes at most maxHops nodes. Each waits hopTime less than the one before it.
+	maxHops = 3
+	hopTime = 10 * time.Second
+)
+
+// A Neighbour sends a message to another node's [Keeper.Exchange], and returns the response. Only members of the service
+// may be on that way: whoever has a former secret can open its successor.
+type Neighbour func(ctx context.Context, m Message, response *Response) error
+
+// A Group is the nodes that are reached in one way.
+type Group struct {
+	Name    string                      // the same on all nodes that have this group
+	Members func() map[string]Neighbour // by their names
+}
+
+// A Message is what a node tells another.
+type Message struct {
+	Replacements []replacement `json:"replacements,omitempty"`
+	Digest       string        `json:"digest"` // of the sender's ledger
+	// Hops is how many more nodes it may pass. With 0 the sender only catches up, and needs no report.
+	Hops  int      `json:"hops,omitempty"`
+	Asked []string `json:"asked,omitempty"` // the groups that have it already
+}
+
+// A Response has the reports of a node and of those that it has passed a message on to.
+type Response struct {
+	Nodes        []api.NodeSecrets `json:"nodes,omitempty"`
+	Replacements []replacement     `json:"replacements,omitempty"` // all, unless the sender has the same
+}
+
+// Exchange takes a message in, and passes it on.
+func (k *Keeper) Exchange(ctx context.Context, m Message) Response {
+	var out Response
+	if m.Hops > 0 {
+		m.Hops = min(m.Hops, maxHops+1) - 1
+		out.Nodes = k.spread(ctx, m)
+	}
+	if k.o.Ledger.digest() != m.Digest {
+		out.Replacements = k.o.Ledger.list()
+	}
+	return out
+}
+
+// tell gives replacements to this node and to all that it reaches, and returns their reports, its own first.
+func (k *Keeper) tell(ctx context.Context, news ...replacement) []api.NodeSecrets {
+	return k.spread(ctx, Message{Replacements: append(news, k.o.Ledger.running(time.Now())...), Hops: maxHops})
+}
+
+func (k *Keeper) spread(ctx context.Context, m Message) []api.NodeSecrets {
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(m.Hops)*hopTime)
+	defer cancel()
+	failure := k.take(m.Replacements)
+	m.Digest = k.o.Ledger.digest()
+	groups := slices.DeleteFunc(slices.Clone(k.o.Groups), func(g Group) bool { return m.Hops == 0 || slices.Contains(m.Asked, g.Name) })
+	members := map[string]Neighbour{}
+	for _, g := range groups {
+		if found := g.Members(); len(found) > 0 {
+			maps.Copy(members, found)
+			m.Asked = append(slices.Clip(m.Asked), g.Name)
+		}
+	}
+	var mu sync.Mutex // guards others
+	var others []api.NodeSecrets
+	var calls sync.WaitGroup
+	for name, send := range members {
+		calls.Go(func() {
+			reports, err := k.ask(ctx, send, m)
+			if err != nil || len(reports) == 0 {
+				reports = []api.NodeSecrets{{Name: name, Secrets: []api.Secret{}, Error: fmt.Sprintf("it does not respond, or runs an older weir: %v", err)}}
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			others = append(others, reports...)
+		})
+	}
+	calls.Wait()
+	own := k.report()
+	if failure != nil {
+		own.Error = failure.Error()
+	}
+	others = slices.DeleteFunc(others, func(n api.NodeSecrets) bool { return n.ID == k.id })
+	slices.SortFunc(others, func(a, b api.NodeSecrets) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+	others = slices.CompactFunc(others, func(a, b api.NodeSecrets) bool { return a.Name == b.Name && a.ID == b.ID })
+	return append([]api.NodeSecrets{own}, others...)
+}
+
+// ask sends a message to one node, and takes in what that knows more.
+func (k *Keeper) ask(ctx context.Context, send Neighbour, m Message) ([]api.NodeSecrets, error) {
+	var response Response
+	if err := send(ctx, m, &response); err != nil {
+		return nil, err
+	}
+	if len(response.Replacements) > 0 {
+		_ = k.take(response.Replacements) // Warnings has the error
+	}
+	return response.Nodes, nil
+}
+
+// catchUp asks one member of a group after the other, until ctx is done.
+func (k *Keeper) catchUp(ctx context.Context, g Group) {
+	for wait := catchUpFirst; backoff.Sleep(ctx, wait); {
+		members := slices.Collect(maps.Values(g.Members()))
+		if len(members) == 0 {
+			wait = min(wait+catchUpFirst, catchUpEvery) // it may be about to join
+			continue
+		}
+		wait = catchUpEvery
+		bounded, cancel := context.WithTimeout(ctx, hopTime)
+		if _, err := k.ask(bounded, members[rand.N(len(members))], Message{Digest: k.o.Ledger.digest()}); err != nil {
+			k.o.Log.Debug("another node has not said which secrets were replaced", "error", err) // others warn that it is away
+		}
+		cancel()
+	}
+}
+
+// Serve responds to another node at [PeerPath]. The caller verifies that node.
+func (k *Keeper) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	m, err := ReadMessage(req.Body)
+	if err != nil {
+		return nil, err
+	}
+	text, err := json.Marshal(k.Exchange(ctx, m))
+	if err != nil {
+		return nil, err
+	}
+	return web.NewResponse(http.StatusOK, web.Bytes(text), "Content-Type", "application/json", "Cache-Control", "no-store"), nil
+}
+
+// ReadMessage reads the body of a request, which may be nil. It ignores the fields of later releases.
+func ReadMessage(body io.Reader) (m Message, _ error) {
+	if body == nil {
+		body = http.NoBody
+	}
+	if err := json.NewDecoder(io.LimitReader(body, maxMessage)).Decode(&m); err != nil {
+		return m, api.BadRequest("the message about secrets cannot be read: %w", err)
+	}
+	return m, nil
+}
+
+// Peer returns the neighbour whose [Keeper.Serve] a handler reaches.
+func Peer(h web.Handler) Neighbour {
+	return func(ctx context.Context, m Message, response *Response) error {
+		text, err := json.Marshal(m)
+		if err != nil {
+			return err
+		}
+		req := &web.Request{Method: http.MethodPost, Path: PeerPath, Header: web.NewHeader("Content-Type", "application/json"), Body: bytes.NewReader(text), Blocks: true}
+		answer, _, err := web.Fetch(ctx, h, req, maxMessage)
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(answer, response)
+	}
+}
+
+// Away returns a neighbour that is known not to respond.
+func Away() Neighbour {
+	return func(context.Context, Message, *Response) error { return errAway }
+}
+
+var errAway = errors.New("it is away")

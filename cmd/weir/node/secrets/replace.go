@@ -1,0 +1,215 @@
+package secrets
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/api"
+)
+
+const (
+	// maxCounting bounds the secrets of a kind that count at once. Each costs an edge memory, or time for each packet.
+	maxCounting = 3
+	maxGrace    = 366 * day
+)
+
+// List returns the secrets of all nodes that this one reaches.
+func (k *Keeper) List(ctx context.Context) api.Secrets { return api.Secrets{Nodes: k.tell(ctx)} }
+
+// A change is an operator's request about one secret.
+type change struct {
+	kind
+	name  string
+	text  string // as this node's config has it
+	grace time.Duration
+	force bool
+}
+
+func (k *Keeper) changeOf(name string, req api.SecretRequest) (*change, error) {
+	of, known := kinds()[name]
+	if !known {
+		return nil, api.BadRequest("%.40q is no secret that can be replaced: there are links, subscribers, content, pull and cluster", name)
+	}
+	c := &change{kind: of, name: name, force: req.Force}
+	if req.Grace != nil {
+		c.grace = req.Grace.Duration()
+	}
+	if c.grace < 0 || c.grace > maxGrace {
+		return nil, api.Invalid("grace", "must be from 0 to 366 days")
+	}
+	for _, h := range k.held() {
+		if h.Kind == name && (name != api.SecretLinks || h.Text != publicHalf(h.Text)) {
+			c.text = h.Text
+			return c, nil
+		}
+	}
+	return nil, refusal("this node has no secret %s that it can replace: %s", name, of.missing)
+}
+
+func refusal(format string, args ...any) error {
+	return api.Errorf(http.StatusConflict, "not_replaced", format, args...)
+}
+
+// Replace replaces a secret on all nodes that this one reaches. It looks at them, offers them a new secret, and has that
+// take over only when all accept it.
+func (k *Keeper) Replace(ctx context.Context, name string, req api.SecretRequest) (none api.Secrets, _ error) {
+	k.changing.Lock()
+	defer k.changing.Unlock()
+	c, err := k.changeOf(name, req)
+	if err != nil {
+		return none, err
+	}
+	if req.Grace == nil {
+		c.grace = c.kind.grace
+	}
+	nodes := k.tell(ctx) // this node catches up too
+	r, err := k.offer(c)
+	if err == nil {
+		err = c.check(nodes, r.Old, "")
+	}
+	if err != nil {
+		return none, err
+	}
+	nodes = k.tell(ctx, r)
+	if err := c.check(nodes, r.Old, r.New); err != nil {
+		return none, err
+	}
+	r.From = time.Now().UTC().Truncate(time.Second) // it is a date of media too
+	for _, n := range nodes {
+		if s := secretOf(n, name, r.Old); s != nil && s.Earliest.After(r.From) {
+			r.From = s.Earliest.UTC()
+		}
+	}
+	grace := max(c.grace, c.least)
+	r.Until = r.From.Add(grace)
+	if c.late {
+		r.From = r.From.Add(grace / 2)
+	}
+	return k.decide(ctx, c, r.New, r)
+}
+
+// offer returns a replacement of the secret that is in use.
+func (k *Keeper) offer(c *change) (replacement, error) {
+	now := time.Now()
+	s := k.o.Ledger.succession(c.name, c.text, now)
+	last := s.terms[len(s.terms)-1]
+	switch {
+	case now.Before(last.from):
+		return replacement{}, refusal("the secret %s was just replaced, and the new one takes over at %s: try again then", c.name, last.from.UTC().Format(time.RFC3339))
+	case len(s.counting(now)) >= maxCounting && len(s.offers) > 0:
+		return replacement{}, refusal("the nodes still accept the secrets of attempts that have failed: try again in %v", offerLife)
+	case len(s.counting(now)) >= maxCounting:
+		return replacement{}, refusal("%d secrets count already: run weir secret end %s first", maxCounting, c.name)
+	}
+	made := now.UTC()
+	for _, r := range s.replacements { // another node's clock may be ahead
+		if !made.After(r.Made) {
+			made = r.Made.Add(time.Millisecond)
+		}
+	}
+	return offer(c.name, last.text, made)
+}
+
+// End shortens the time in which the former secrets of a kind count.
+func (k *Keeper) End(ctx context.Context, name string, req api.SecretRequest) (none api.Secrets, _ error) {
+	k.changing.Lock()
+	defer k.changing.Unlock()
+	c, err := k.changeOf(name, req)
+	if err != nil {
+		return none, err
+	}
+	nodes, now := k.tell(ctx), time.Now().UTC()
+	s := k.o.Ledger.succession(name, c.text, now)
+	running := slices.DeleteFunc(s.replacements, func(r replacement) bool { return !r.decided() || r.over(now) })
+	if len(running) == 0 {
+		return api.Secrets{Nodes: nodes}, nil
+	}
+	if err := c.refuse(silent(nodes)); err != nil {
+		return none, err
+	}
+	for i := range running {
+		r := &running[i]
+		r.Until = now.Add(c.grace)
+		if c.late && now.Before(r.From) {
+			r.From = now
+		}
+		if settled := r.From.Add(c.least); r.Until.Before(settled) {
+			r.Until = settled
+		}
+	}
+	return k.decide(ctx, c, s.terms[len(s.terms)-1].id, running...)
+}
+
+// decide gives replacements their times on all nodes. id is that of the newest secret.
+func (k *Keeper) decide(ctx context.Context, c *change, id string, all ...replacement) (api.Secrets, error) {
+	if err := k.o.Ledger.merge(all); err != nil {
+		return api.Secrets{}, refusal("nothing was changed: %w", err)
+	}
+	out := api.Secrets{Nodes: k.tell(context.WithoutCancel(ctx), all...)} // an operator who leaves must not stop it halfway
+	for _, n := range out.Nodes {
+		has := slices.ContainsFunc(n.Secrets, func(s api.Secret) bool { return s.Name == c.name })
+		switch s := secretOf(n, c.name, id); {
+		case n.Error != "":
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has not taken the change, and catches up when it can (%s)", n.Name, n.Error))
+		case s == nil && has:
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has another secret %s, which stays as it is", n.Name, c.name))
+		case s != nil && s.Outdated:
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s uses the new secret, but may not write it to %s: run sudo weir secret save there", n.Name, s.File))
+		}
+	}
+	return out, nil
+}
+
+// secretOf returns the secret of a node for which the one with an ID counts; nil: it has none.
+func secretOf(n api.NodeSecrets, name, id string) *api.Secret {
+	for i, s := range n.Secrets {
+		if s.Name == name && (s.ID == id || slices.ContainsFunc(s.Others, func(t api.SecretTerm) bool { return t.ID == id })) {
+			return &n.Secrets[i]
+		}
+	}
+	return nil
+}
+
+func silent(nodes []api.NodeSecrets) (problems []string) {
+	for _, n := range nodes {
+		if n.Error != "" {
+			problems = append(problems, n.Name+": "+n.Error)
+		}
+	}
+	return problems
+}
+
+// check returns why the secret with the ID old cannot be replaced. offered is the ID of its successor; "": there is none yet.
+func (c *change) check(nodes []api.NodeSecrets, old, offered string) error {
+	problems := silent(nodes)
+	var parts []string
+	for _, n := range nodes {
+		s := secretOf(n, c.name, old)
+		if s == nil {
+			continue
+		}
+		parts = append(parts, n.Parts...)
+		if s.Obstacle != "" {
+			problems = append(problems, n.Name+": "+s.Obstacle)
+		} else if offered != "" && n.Error == "" && secretOf(n, c.name, offered) == nil {
+			problems = append(problems, n.Name+": it does not accept the new secret")
+		}
+	}
+	for _, part := range c.needs {
+		if !slices.Contains(parts, part) {
+			problems = append(problems, "this node reaches no "+part+" that has the secret: use weir serve, or an edge that has admin.origins")
+		}
+	}
+	return c.refuse(problems)
+}
+
+func (c *change) refuse(problems []string) error {
+	if len(problems) == 0 || c.force {
+		return nil
+	}
+	return refusal("nothing was changed, because viewers could be refused (%s): settle that, or go on with --force", strings.Join(problems, "; "))
+}

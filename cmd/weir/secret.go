@@ -1,0 +1,221 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/cmd/weir/config"
+	"weir/cmd/weir/node"
+	"weir/internal/api"
+)
+
+type secretCmd struct {
+	List    secretListCmd    `cmd:"" help:"List which secrets each node has, by their IDs."`
+	Replace secretReplaceCmd `cmd:"" help:"Replace a secret on all nodes, while viewers watch."`
+	End     secretEndCmd     `cmd:"" help:"End the time in which the former secrets still count."`
+	Save    secretSaveCmd    `cmd:"" help:"Write new secrets to the files that this machine's node may not change."`
+}
+
+// secretFlags are those of a command that any origin or edge takes.
+type secretFlags struct {
+	clientFlags `embed:""`
+
+	ofOrigins bool // only origins have the secret
+}
+
+// client prefers an edge, which also reaches its origins.
+func (f *secretFlags) client() (*api.Client, error) {
+	nodes, _ := thisMachine().nodes() // clientFor reports what hides one
+	has := func(kind string) bool {
+		return slices.ContainsFunc(nodes, func(n localNode) bool { return n.kind == kind })
+	}
+	if f.ofOrigins || has(config.KindOrigin) && !has(config.KindEdge) {
+		return f.clientFor(config.KindOrigin)
+	}
+	return f.clientFor(config.KindEdge)
+}
+
+type secretListCmd struct {
+	secretFlags `embed:""`
+}
+
+// Run implements the command.
+func (c *secretListCmd) Run(ctx context.Context, e env) error {
+	return callAPI(&c.secretFlags, e, func(a *api.Client) (api.Secrets, error) { return a.Secrets(ctx) }, func(all api.Secrets) error {
+		for _, n := range all.Nodes {
+			if n.Error != "" {
+				all.Warnings = append(all.Warnings, n.Name+": "+n.Error)
+			}
+		}
+		return printSecrets(e, all, "")
+	})
+}
+
+// printSecrets prints the secrets of one name, or all.
+func printSecrets(e env, all api.Secrets, name string) error {
+	t := newTable()
+	t.line("NODE", "SECRET", "IN USE", "ALSO COUNTS", "FILE")
+	for _, n := range all.Nodes {
+		for _, s := range n.Secrets {
+			if name != "" && s.Name != name {
+				continue
+			}
+			var others []string
+			for _, other := range s.Others {
+				others = append(others, termOf(other))
+			}
+			if s.Outdated {
+				s.File += " (outdated)"
+			}
+			inUse := termOf(api.SecretTerm{ID: s.ID, Until: s.Until})
+			t.line(printable(n.Name), printable(s.Name), inUse, dash(strings.Join(others, ", ")), dash(printable(s.File)))
+		}
+	}
+	for _, warning := range all.Warnings {
+		fmt.Fprintf(e.err, "warning: %s\n", printable(warning))
+	}
+	return t.print(e.out)
+}
+
+func termOf(t api.SecretTerm) string {
+	switch id := printable(t.ID); {
+	case !t.From.IsZero():
+		return id + " in use from " + t.From.Local().Format(time.DateTime)
+	case !t.Until.IsZero():
+		return id + " until " + t.Until.Local().Format(time.DateTime)
+	default:
+		return id
+	}
+}
+
+// secretChange is what the commands that change a secret have in common.
+type secretChange struct {
+	Name  string `arg:"" enum:"links,subscribers,content,pull,cluster" help:"The secret: links, subscribers, content, pull or cluster."`
+	Force bool   `help:"Go on although a node does not respond, or cannot take the change."`
+	Yes   bool   `short:"y" help:"Confirm: required on a terminal, for links and subscribers."`
+
+	secretFlags `embed:""`
+}
+
+func (c *secretChange) request(ctx context.Context, e env, verb string, grace *time.Duration) error {
+	ends := map[string]string{api.SecretLinks: "all links and tokens that", api.SecretSubscribers: "all subscribers' links that"}[c.Name]
+	if ends != "" {
+		if err := confirm(e, c.Yes, ends+" the former secret has made stop working when its time is over"); err != nil {
+			return err
+		}
+	}
+	c.ofOrigins = c.Name == api.SecretContent
+	req := api.SecretRequest{Grace: (*api.Seconds)(grace), Force: c.Force}
+	return callAPI(&c.secretFlags, e, func(a *api.Client) (api.Secrets, error) { return a.ChangeSecret(ctx, c.Name, verb, req) },
+		func(all api.Secrets) error { return printSecrets(e, all, c.Name) })
+}
+
+type secretReplaceCmd struct {
+	secretChange `embed:""`
+
+	Grace *time.Duration `placeholder:"DURATION" help:"For how long the former secret still counts (default: 30d for links and subscribers, 1d for content and pull, 10m for cluster)."`
+}
+
+// Help implements kong's HelpProvider.
+func (secretReplaceCmd) Help() string {
+	return `The node makes a new secret, and gives it to the edges of its cluster, to the origins of its pair or fleet, and to
+those of admin.origins. It takes over only when all of them accept it. Nothing restarts.
+
+  links        signs viewers' tokens: make new links before the former ones end
+  subscribers  is behind subscribers' links: all get a new link, and keep their password
+  content      is behind the keys of encrypted channels and videos
+  pull         admits edges to origins: give a CDN the new one from the origin's file
+  cluster      admits edges to their cluster
+
+Examples:
+  weir secret replace pull
+  weir secret replace links --grace 7d --yes`
+}
+
+// Run implements the command.
+func (c *secretReplaceCmd) Run(ctx context.Context, e env) error {
+	return c.request(ctx, e, "replace", c.Grace)
+}
+
+type secretEndCmd struct {
+	secretChange `embed:""`
+
+	Grace time.Duration `placeholder:"DURATION" help:"Let them count for this long from now, unless they end sooner anyway."`
+}
+
+// Run implements the command.
+func (c *secretEndCmd) Run(ctx context.Context, e env) error {
+	return c.request(ctx, e, "end", &c.Grace)
+}
+
+type secretSaveCmd struct {
+	Config string `short:"c" placeholder:"FILE" help:"The node's config file (default: those of the nodes that run on this machine)."`
+}
+
+// Help implements kong's HelpProvider.
+func (secretSaveCmd) Help() string {
+	return `A node writes a new secret to its file by itself. If it may not, as in the package's /etc/weir, it uses the new
+secret all the same, and this command updates the file. Run it with sudo. Owners and modes stay.`
+}
+
+// Run implements the command.
+func (c *secretSaveCmd) Run(e env) error {
+	if c.Config != "" {
+		return saveSecrets(e, c.Config, stateFlag())
+	}
+	nodes, hidden := thisMachine().nodes()
+	if len(nodes) == 0 {
+		return errors.Join(errors.New("no node runs on this machine: name its config by --config FILE"), hidden)
+	}
+	var failures []error
+	for _, n := range nodes {
+		switch n.kind {
+		case config.KindServe:
+			failures = append(failures, saveSecrets(e, n.Config, flags{}.add("--state", "state", n.State)))
+		case config.KindOrigin, config.KindEdge:
+			failures = append(failures, saveSecrets(e, filepath.Join(packageConfigs, n.kind+".yaml"), nil))
+		}
+	}
+	return errors.Join(failures...)
+}
+
+// saveSecrets updates the files that a config names. A weir serve has that state, and may have no config file.
+func saveSecrets(e env, file string, state flags) error {
+	origin, edge, err := loadParts(file, state)
+	if err != nil {
+		return withAdvice(usageError{err})
+	}
+	ledger, err := node.OpenLedger(origin, edge)
+	if err != nil {
+		return err
+	}
+	changed, err := ledger.Save(node.HeldSecrets(origin, edge))
+	for _, name := range changed {
+		fmt.Fprintf(e.out, "%s has the new secret.\n", name)
+	}
+	if len(changed) == 0 && err == nil {
+		fmt.Fprintln(e.out, "No file has a secret that was replaced.")
+	}
+	return err
+}
+
+func loadParts(file string, state flags) (origin *config.Origin, edge *config.Edge, err error) {
+	switch kind, _ := config.Detect(file); { // loading it reports why it cannot be read
+	case file == "" || kind == config.KindServe:
+		c, _, err := config.LoadServe(file, state...)
+		if err != nil {
+			return nil, nil, err
+		}
+		return &c.Origin, &c.Edge, nil
+	case kind == config.KindEdge:
+		edge, _, err = config.LoadEdge(file)
+	default:
+		origin, _, err = config.LoadOrigin(file)
+	}
+	return origin, edge, err
+}
