@@ -41,7 +41,7 @@ type catalogPart struct {
 	contents  *catalog.Contents
 	from      catalogSources
 	added     uint64                  // the revision of the added channels that the catalogue has
-	undefined map[string]bool         // what undefinedNames returned then
+	undefined map[string]bool         // what UndefinedNames returned then
 	listed    *channels.FleetListings // those that the catalogue has
 }
 
