@@ -80,6 +80,7 @@ var paths = map[string][]tier.Name{
 	"internal/dns":         {wire},
 	"internal/duration":    {docs},
 	"internal/faultlog":    {wire},
+	"internal/redact":      {wire, edge, encoder},
 	"internal/handover":    {origin, edge, docs},
 	"internal/rawsocket":   {origin, encoder},
 	"internal/keyring":     {origin},
