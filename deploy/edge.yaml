@@ -543,9 +543,9 @@ tokens:
   # cluster.state_dir, or in the directory that replaces it.
   #revoked_file: /var/lib/weir/revoked.json
   # A database of countries in MaxMind's format, such as GeoLite2-Country or DB-IP's
-  # lite one. Without it, all tokens that are limited to countries are refused.
-  # Viewers are also counted by these countries, with or without tokens. weir notices
-  # a new file within a minute.
+  # lite one. Without it, all tokens, titles and packages that are limited to countries
+  # are refused. Viewers are also counted by these countries, with or without tokens.
+  # weir notices a new file within a minute.
   #countries_file: /var/lib/weir/GeoLite2-Country.mmdb
 
 # The edge can sign viewers' tokens. It does so for clients that request them at
@@ -583,6 +583,13 @@ drm:
   # or hook. Set it only if all may watch, or a CDN before the edge checks them.
   # (live)
   public: false
+
+# The caches in front of this edge. See docs/cdn.md.
+cdn:
+  # A response is private if the viewer needed a token, a link, a hook or their country
+  # for it. If true, it keeps the origin's Cache-Control instead. Set it only if every
+  # cache in front of the edge checks the viewers itself. (live)
+  checks_viewers: false
 
 # Your own services can decide who may watch, and receive events about viewers. See
 # docs/hooks.md.

@@ -602,6 +602,21 @@ subscribers:
   # with the secret under which they were set.
   #secret_file: /etc/weir/subscribers.secret
 
+# Channels and videos that are limited to countries, or free to all. An entry wins over
+# what the page and weir rights have set. Give all origins the same. See docs/rights.md.
+# (all live)
+#rights:
+  #-
+    # The channels that the entry is for.
+    #channels: [news, sport]
+    # The VOD titles and assets that it is for.
+    #videos: [sintel]
+    # Where they may be watched, by codes of ISO 3166-1, or all. Edges need
+    # tokens.countries_file for this.
+    #countries: [DE, AT, CH]
+    # If true, viewers need neither a token nor a subscription for them.
+    #free: false
+
 # The keys of encrypted channels and videos. See docs/drm.md.
 drm:
   # A file with the secret from which keys are made (openssl rand -hex 32), the same on

@@ -38,6 +38,9 @@ func (c *packageArg) call(e env, request func(*api.Client) (api.Package, error))
 				t.line(listNames[i], strings.Join(*list, ", "))
 			}
 		}
+		if len(p.Countries) > 0 {
+			t.line("countries", strings.Join(p.Countries, ", "))
+		}
 		printWarnings(e, p.Warnings)
 		return t.print(e.out)
 	})

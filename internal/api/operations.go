@@ -13,6 +13,7 @@ func Sections() []Section {
 		{"Catalogue and EPG", "The catalogue is what apps and the player list.", OnOrigin, catalogOperations()},
 		{"Schedules", "A scheduled channel airs VOD titles and assets by the clock, without an encoder. It needs store.dir.", OnOrigin, scheduleOperations()},
 		{"Encryption", "A setting holds for a name, also before its title exists and after it is removed.", OnOrigin, encryptionOperations()},
+		{"Rights", "Edges serve a limited title only in its countries, and a free one without a token. A setting holds for a name, also before its title exists.", OnOrigin, rightsOperations()},
 		{"Subscribers", "Subscribers are customers with a name, a password and a link, and packages say what they may watch. They need subscribers.secret_file.", OnOrigin, subscriberOperations()},
 		{"Secrets", "A node responds for its cluster, its pair or fleet, and its admin.origins. No response shows a secret.", OnOrigin | OnEdge, secretOperations()},
 		{"Store", "An origin keeps operators' changes in its store of records.", OnOrigin, storeOperations()},

@@ -73,6 +73,8 @@ type PackageRequest struct {
 	Videos   []string `json:"videos,omitempty"`   // Names of VOD titles and assets.
 	Groups   []string `json:"groups,omitempty"`   // Groups of the catalogue, with the channels and videos that are in them at any time.
 	Series   []string `json:"series,omitempty"`   // Titles of series, with all their episodes.
+	// Codes of ISO 3166-1, such as DE. The package opens its titles only in these countries, and without any in all.
+	Countries []string `json:"countries,omitempty"`
 	// It differs after each change, and a request that names another gets 409 changed. "new" stands for a name that is free.
 	Version string `json:"version,omitempty"`
 }

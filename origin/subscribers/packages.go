@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/api"
 	"weir/internal/records"
+	"weir/internal/rights"
 	"weir/internal/subscriber"
 )
 
@@ -44,7 +45,8 @@ func packageChange(p *api.Package) *subscriber.Change {
 	if p == nil {
 		return nil
 	}
-	return &subscriber.Change{Op: subscriber.SetPackage, Package: subscriber.Package{Name: p.Name, All: p.All, Channels: p.Channels, Videos: p.Videos, Groups: p.Groups, Series: p.Series}}
+	return &subscriber.Change{Op: subscriber.SetPackage, Package: subscriber.Package{Name: p.Name, All: p.All, Channels: p.Channels, Videos: p.Videos, Groups: p.Groups,
+		Series: p.Series, Countries: p.Countries}}
 }
 
 // setPackage replaces a package in memory, or with nil removes it. The caller holds r.mu.
@@ -170,6 +172,14 @@ func checkPackage(name string, p *api.PackageRequest) error {
 		slices.Sort(*list)
 		*list = slices.Compact(*list)
 	}
+	if len(p.Countries) == 1 && strings.EqualFold(p.Countries[0], api.AllCountries) {
+		p.Countries = nil
+	}
+	countries, err := rights.ParseCountries(p.Countries)
+	if err != nil {
+		return api.Invalid("countries", "%v", err)
+	}
+	p.Countries = countries
 	return nil
 }
 

@@ -70,6 +70,7 @@ var paths = map[string][]tier.Name{
 	"internal/blob":        {origin},
 	"internal/catchup":     {origin, edge},
 	"internal/lineup":      {origin, edge},
+	"internal/rights":      {origin, edge},
 	"internal/cmaf":        {encoder, origin},
 	"internal/disk":        {origin, edge},
 	"internal/directory":   {origin, edge},

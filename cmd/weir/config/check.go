@@ -47,6 +47,7 @@ func (c *Origin) check(s *source) {
 	c.checkVOD(s)
 	c.checkSchedules(s)
 	c.checkCatalog(s)
+	c.checkRights(s)
 	c.TLS.check(s, c.Ingest.RTMPS != "")
 	c.TLS.checkACME(s, c.Listen, nil)
 	s.checkListen(c.Listen, &c.TLS)
@@ -372,9 +373,6 @@ func (c *Edge) checkTokens(s *source) {
 		if given && !t.On() && (key != "tokens.revoked_file" || !c.AnyTokens()) {
 			s.badf(key, "does nothing without tokens.keys, and all viewers would be served: add a key, or delete this one")
 		}
-	}
-	if t.CountriesFile != "" && !c.AnyTokens() {
-		s.warnf("tokens.countries_file", "limits no viewer without tokens.keys: all are served, and only counted by country")
 	}
 }
 

@@ -50,6 +50,7 @@ type Origin struct {
 
 	Subscribers Subscribers `yaml:"subscribers"`
 	DRM         DRM         `yaml:"drm"`
+	Rights      []Right     `yaml:"rights" live:"true"`
 
 	Database       string `yaml:"database" kind:"database"`
 	DatabaseFile   string `yaml:"database_file" kind:"file"`
@@ -204,6 +205,7 @@ type Edge struct {
 
 	Subscribers EdgeSubscribers `yaml:"subscribers"`
 	DRM         EdgeDRM         `yaml:"drm"`
+	CDN         CDN             `yaml:"cdn"`
 
 	OriginKey string `yaml:"-" file:"origin_key_file" live:"true"` // the secret in OriginKeyFile
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/oschwald/maxminddb-golang/v2"
@@ -276,7 +277,17 @@ func (t *Tokens) Options() token.Options {
 
 // Countries say in which country an address is. They never change: a newer database is
 // another one.
-type Countries struct{ db *maxminddb.Reader }
+type Countries struct {
+	db *maxminddb.Reader
+	// records remembers the codes of the records that were read last, by their offsets. Decoding one allocates, and a
+	// title that is limited to countries needs a lookup for each request.
+	records [1 << 14]atomic.Pointer[countryRecord]
+}
+
+type countryRecord struct {
+	offset uintptr
+	code   string
+}
 
 // LoadCountries reads a database in MaxMind's format, from any vendor. It is read into memory
 // as a whole: if the file were mapped, overwriting it would crash the process.
@@ -291,7 +302,7 @@ func LoadCountries(file string) (*Countries, error) {
 	}
 	for network := range db.Networks() {
 		if codeIn(network) != "" {
-			return &Countries{db}, nil
+			return &Countries{db: db}, nil
 		}
 	}
 	return nil, errorf("%s: a database of type %q, in which no network has a country.iso_code: take one as GeoLite2-Country", file, db.Metadata.DatabaseType)
@@ -299,7 +310,19 @@ func LoadCountries(file string) (*Countries, error) {
 
 // Of returns the country of an address by its ISO 3166-1 code, as "DE"; "" where it is not
 // known, as of private addresses.
-func (c *Countries) Of(a netip.Addr) string { return codeIn(c.db.Lookup(a)) }
+func (c *Countries) Of(a netip.Addr) string {
+	found := c.db.Lookup(a)
+	if !found.Found() {
+		return ""
+	}
+	slot := &c.records[found.Offset()%uintptr(len(c.records))]
+	r := slot.Load()
+	if r == nil || r.offset != found.Offset() {
+		r = &countryRecord{found.Offset(), codeIn(found)}
+		slot.Store(r)
+	}
+	return r.code
+}
 
 // Built is when the database was made.
 func (c *Countries) Built() time.Time { return c.db.Metadata.BuildTime() }

@@ -49,7 +49,7 @@ func (e *edgeNode) adminOptions() admin.Options {
 		Linking: e.linking(),
 		Page: admin.Page{Name: e.name, Version: e.o.Version, Media: web.HandlerFunc(e.fetchMedia),
 			Licensers:  func() []string { return e.live.get().Player.LicenceOrigins },
-			Restricted: func() bool { return e.needsTokens() || e.live.get().Hooks.Authorize != "" }},
+			Restricted: func() bool { return e.needsTokens() || e.live.get().Hooks.Authorize != "" || e.edge.LimitsTitles() }},
 		Tokens: e.signer,
 	}
 }

@@ -324,13 +324,15 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	o.RenewWith = e.signer.Key
 	o.QueryVariables = func() bool { return e.live.get().Tokens.QueryVariables }
 	o.PublicURL = func() string { return e.live.get().PublicURL }
+	o.CDNChecksViewers = func() bool { return e.live.get().CDN.ChecksViewers }
+	o.Countries, o.RightsFile = e.countries, cfg.StateFile("rights.json")
 	o.Log = e.log
 	o.Registerer = e.o.Registry
 	if e.playlists != nil {
 		o.MinRate = minRate(e.playlists.Rate, e.live.get)
 	}
 	if e.hooks != nil {
-		o.Doorkeeper = e.hooks
+		o.Doorkeeper, o.DoorkeeperOnlyCounts = e.hooks, cfg.Hooks.Authorize == ""
 	}
 	if e.cluster != nil {
 		o.Peers, o.Ledger = e.cluster, e.cluster

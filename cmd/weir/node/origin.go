@@ -26,6 +26,7 @@ import (
 	"weir/origin/link"
 	"weir/origin/restream"
 	"weir/origin/subscribers"
+	"weir/origin/territories"
 )
 
 // ingestIdle is how long an encoder may keep a connection open between two segments.
@@ -102,6 +103,7 @@ type originNode struct {
 	demand  channels.Demand
 
 	encryption encryptionPart
+	rights     *territories.Registry
 
 	directory   directoryPart
 	subscribers *subscribers.Feed
@@ -205,7 +207,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		return err
 	}
 	b.life.background("timers", b.origin.Run)
-	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.openDirectory, b.runKeys, b.addSecrets, b.serveViewers); err != nil {
+	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.serveRights, b.openDirectory, b.runKeys, b.addSecrets, b.serveViewers); err != nil {
 		return err
 	}
 	own := admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout, b.scheduler())

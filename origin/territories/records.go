@@ -1,0 +1,88 @@
+package territories
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+
+	"weir/internal/api"
+	"weir/internal/records"
+	"weir/internal/rights"
+)
+
+const (
+	// kind is that of the records, whose keys are titles. A record outlives its title, of which assets and the archive may remain.
+	kind = "rights"
+	// maxSettings keeps the rules well within the size of a directory.
+	maxSettings = 50_000
+)
+
+// A stored is such a record.
+type stored struct {
+	Setting
+	version int64
+}
+
+func (r *Registry) follow(page []records.Record) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	next := map[string]stored{}
+	maps.Copy(next, r.stored)
+	for _, rec := range page {
+		if rec.Value == nil {
+			delete(next, rec.Key)
+			continue
+		}
+		x := stored{version: rec.Version}
+		if json.Unmarshal(rec.Value, &x.Setting) != nil {
+			x.Setting = Setting{Countries: rights.Countries{}}
+		}
+		next[rec.Key] = x
+	}
+	r.stored, r.last = next, nil
+	r.changes++
+}
+
+// Set gives a title a setting, or with nil takes it back. It fails if the setting has another version; "": any.
+func (r *Registry) Set(ctx context.Context, title, version string, set *Setting) error {
+	var value []byte
+	if set != nil {
+		value, _ = json.Marshal(set) // they are texts
+	}
+	for {
+		s, err := r.Now(ctx)
+		if err != nil {
+			return err
+		}
+		was, err := r.o.Records.Get(ctx, kind, title) // a removal has a version too
+		if err != nil {
+			return err
+		}
+		_, inFile := (*s.configured)[title]
+		switch {
+		case inFile && (set != nil || was.Value == nil):
+			return api.Errorf(http.StatusConflict, "configured", "the config file has the rights of %s, and wins: change them there, and reload", title)
+		case version != "" && version != versionOf(was):
+			return api.Changed("the rights of " + title)
+		case string(was.Value) == string(value):
+			return nil
+		case was.Value == nil && len(s.stored) >= maxSettings:
+			return api.Errorf(http.StatusConflict, "too_many", "%d titles have rights of their own: take some back, and limit their packages instead", maxSettings)
+		}
+		err = r.o.Records.Write(ctx, records.Change{Kind: kind, Key: title, Value: value, Replaces: was.Version})
+		if !errors.Is(err, records.ErrChanged) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// versionOf returns the version of a record as the API has it.
+func versionOf(rec records.Record) string {
+	if rec.Value == nil {
+		return "0"
+	}
+	return fmt.Sprint(rec.Version)
+}

@@ -1,0 +1,197 @@
+// Package territories keeps in which countries an origin's channels and videos may be watched, and which are free to all.
+// Edges learn that from the directory, and enforce it.
+//
+// It promises that a title with the media of limited titles is limited too, unless it has countries of its own, and that a
+// setting which cannot be read closes its title. A title is a path such as /live/news or /vod/sintel.
+//
+// Its exported names are for cmd/weir, and may change in any release.
+package territories
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/internal/api"
+	"weir/internal/records"
+	"weir/internal/rights"
+)
+
+// A Setting is what an operator has said of a title.
+type Setting struct {
+	Countries  rights.Countries `json:"countries,omitzero"`   // nil: those that its parts have in common
+	Everywhere bool             `json:"everywhere,omitempty"` // the countries of its parts do not count
+	Free       bool             `json:"free,omitempty"`
+}
+
+// ParseSetting reads a setting as the API and the config have it. Its errors are about the countries.
+func ParseSetting(countries []string, free bool) (s Setting, err error) {
+	s.Free = free
+	if len(countries) == 1 && strings.EqualFold(countries[0], api.AllCountries) {
+		s.Everywhere = true
+		return s, nil
+	}
+	s.Countries, err = rights.ParseCountries(countries)
+	return s, err
+}
+
+// Codes undoes [ParseSetting].
+func (s Setting) Codes() []string {
+	if s.Everywhere {
+		return []string{api.AllCountries}
+	}
+	return s.Countries
+}
+
+// Options configures a [Registry]. All fields are required.
+type Options struct {
+	Records records.Store
+	// Configured returns what the config file says, by title. It returns the same pointer while that stays.
+	Configured func() *map[string]Setting
+	// Parts returns the titles whose media a title has.
+	Parts func(title string) []string
+	// Composed returns all titles that may have parts.
+	Composed func() []string
+}
+
+// A Registry is safe for concurrent use.
+type Registry struct {
+	o    Options
+	feed *records.Feed
+
+	mu      sync.Mutex        // guards the rest
+	stored  map[string]stored // is replaced, never changed
+	last    *State            // nil: the settings have changed since
+	rules   *rights.Rules     // of the last State
+	changes int               // how often stored was replaced
+}
+
+// New returns a Registry that reads its records when it is first asked.
+func New(o Options) *Registry {
+	r := &Registry{o: o}
+	r.feed = records.NewFeed(o.Records, kind, r.follow)
+	return r
+}
+
+// keep is for how long a State serves while no setting changes. Nothing tells when the parts of a title do.
+const keep = time.Second
+
+// A State is what holds at one moment. It never changes.
+type State struct {
+	// Rules is the same pointer in two States in a row if they have the same rules.
+	Rules *rights.Rules
+
+	configured *map[string]Setting
+	stored     map[string]stored
+	limitedBy  map[string][]string // the parts from which a title has its countries
+	at         time.Time
+}
+
+// Now returns the present State.
+func (r *Registry) Now(ctx context.Context) (*State, error) {
+	if r.feed.Behind() {
+		if err := r.feed.Sync(ctx); err != nil {
+			return nil, fmt.Errorf("read the rights of titles: %w", err)
+		}
+	}
+	s := &State{configured: r.o.Configured(), at: time.Now()}
+	r.mu.Lock()
+	last, changes := r.last, r.changes
+	s.stored = r.stored
+	r.mu.Unlock()
+	if last != nil && last.configured == s.configured && s.at.Sub(last.at) < keep {
+		return last, nil
+	}
+	rules := s.resolve(&r.o)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.rules == nil || !rules.Equal(*r.rules) {
+		r.rules = &rules
+	}
+	s.Rules = r.rules
+	if r.changes == changes {
+		r.last = s
+	}
+	return s, nil
+}
+
+// setting returns what holds for a title: its entry in the config file, or else what the API has set.
+func (s *State) setting(title string) (_ Setting, source string) {
+	if set, ok := (*s.configured)[title]; ok {
+		return set, api.ByFile
+	}
+	if set, ok := s.stored[title]; ok {
+		return set.Setting, api.ByAPI
+	}
+	return Setting{}, api.ByDefault
+}
+
+// resolve returns the rules of all titles, and notes which have them from their parts.
+func (s *State) resolve(o *Options) rights.Rules {
+	rules := rights.Rules{}
+	s.limitedBy = map[string][]string{}
+	titles := slices.AppendSeq(slices.Collect(maps.Keys(*s.configured)), maps.Keys(s.stored))
+	limits := slices.ContainsFunc(titles, func(title string) bool {
+		set, _ := s.setting(title)
+		return set.Countries != nil
+	})
+	parts := func(string) []string { return nil }
+	if limits {
+		titles, parts = append(titles, o.Composed()...), o.Parts
+	}
+	known := map[string]rights.Countries{}
+	for _, title := range titles {
+		set, _ := s.setting(title)
+		if rule := (rights.Rule{Countries: s.countriesOf(title, parts, known), Free: set.Free}); !rule.Equal(rights.Rule{}) {
+			rules[title] = rule
+		}
+	}
+	return rules
+}
+
+// countriesOf returns where a title may be watched. known has the titles that were looked at already.
+func (s *State) countriesOf(title string, parts func(string) []string, known map[string]rights.Countries) (all rights.Countries) {
+	if set, _ := s.setting(title); set.Countries != nil || set.Everywhere {
+		return set.Countries
+	}
+	if found, ok := known[title]; ok {
+		return found
+	}
+	known[title] = nil // it ends a circle of channels that are each other's inputs
+	for _, part := range parts(title) {
+		if ofPart := s.countriesOf(part, parts, known); ofPart != nil {
+			all = all.Within(ofPart)
+			s.limitedBy[title] = append(s.limitedBy[title], part)
+		}
+	}
+	known[title] = all
+	return all
+}
+
+// Titles returns those with a rule or a setting, in order.
+func (s *State) Titles() []string {
+	all := slices.Collect(maps.Keys(*s.Rules))
+	all = slices.AppendSeq(slices.AppendSeq(all, maps.Keys(*s.configured)), maps.Keys(s.stored))
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// maxNamed is how many of the parts that limit a title the API names.
+const maxNamed = 10
+
+// Describe returns a title as the API has it.
+func (s *State) Describe(title string) api.Rights {
+	set, source := s.setting(title)
+	rule, parts := (*s.Rules)[title], s.limitedBy[title]
+	out := api.Rights{Kind: "videos", Limited: rule.Countries != nil, Countries: append([]string{}, rule.Countries...), Free: rule.Free,
+		Own: set.Codes(), Source: source, From: parts[:min(len(parts), maxNamed)], Version: fmt.Sprint(s.stored[title].version)}
+	if strings.HasPrefix(title, "/live/") {
+		out.Kind = "channels"
+	}
+	out.Name = title[strings.LastIndexByte(title, '/')+1:]
+	return out
+}
