@@ -26,8 +26,8 @@ import (
 )
 
 // Encrypted keeps the clear media of encrypted titles out of the cache, at no cost for a hit. It purges a title when the
-// origins' directories show that its scheme has changed, and from then on takes only responses that an origin has marked
-// as encrypted. So a peer that has not learned of the change cannot bring the old ones back.
+// origins' directories show that its scheme or the secret of its keys has changed, and from then on takes only responses
+// that an origin has marked as encrypted. So a peer that has not learned of the change cannot bring clear ones back.
 //
 // An edge whose origins have no directory, such as other edges, reads the scheme from each title's index instead.
 type Encrypted struct {
@@ -135,6 +135,12 @@ func (e *Encrypted) follow(said func() []directory.Encrypted) {
 
 var errClear = &web.Error{Status: http.StatusServiceUnavailable, Reason: request.ReasonBad, RetryAfter: time.Second,
 	Err: errors.New("the title is encrypted, and an origin or an edge that does not know that has sent it in the clear")}
+
+// Encryption returns what the origins say of the title of a path. It changes when keys that they have sent stop working.
+func (o *Stage) Encryption(path string) string {
+	e := o.directories.encryption
+	return e.known().Of(strings.TrimPrefix(path, e.Strip))
+}
 
 // Guard returns a stage that refuses the clear responses of next for encrypted titles.
 func (o *Stage) Guard(next request.Fetcher) request.Fetcher { return guard{&o.directories, next} }
