@@ -56,6 +56,9 @@ func (a *appServer) respond(ctx context.Context, kind apps.Kind, req *web.Reques
 		return a.Serve(ctx, req)
 	}
 	a.e.reply.metrics.apps.WithLabelValues(string(kind)).Inc()
+	if err == nil && kind == apps.CatchUp {
+		resp.Header.Set("Location", a.e.SubPath(req)+resp.Get("Location"))
+	}
 	if err == nil && kind == apps.Media && resp.Status != http.StatusFound { // it is one of the edge's own
 		return resp, nil
 	}

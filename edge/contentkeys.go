@@ -16,6 +16,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/internal/contentkey"
 	model "weir/internal/media"
+	"weir/internal/redact"
 	"weir/internal/web"
 	"weir/playlist"
 	"weir/token"
@@ -49,7 +50,7 @@ func (e *Edge) serveContentKey(ctx context.Context, req *web.Request) (*web.Resp
 	}
 	if q.Grant.Claims == nil && !q.Grant.Free && !e.keys.public.Load() {
 		if ok, before := e.reply.quiet.Allow("keys closed", time.Second); ok {
-			e.reply.log.Warn("viewers cannot play an encrypted title", "path", web.MaskRequest(q.Path, e.reply.logins), "error", errKeysClosed, "suppressed", before)
+			e.reply.log.Warn("viewers cannot play an encrypted title", "path", redact.Path(q.Path), "error", errKeysClosed, "suppressed", before)
 		}
 		return e.reply.refuse(req, cache.Other, errKeysClosed), nil
 	}

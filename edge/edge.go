@@ -147,10 +147,11 @@ func assemble(o Options, r *route) (*Edge, error) {
 
 	access := access.New(access.Options{Parser: parser, Shedder: shedder, Tokens: o.Tokens, Clients: o.Clients, Sessions: o.Sessions,
 		Videos: shared.videos, Subscribers: o.Subscribers, Public: o.Public, Plays: o.Plays, TokenPlays: o.TokenPlays,
+		PublicURL: o.PublicURL, OnPort80: o.OnPort80,
 		Default: shared.access, Suffix: r.suffix, Renditions: playlists, Doorkeeper: o.Doorkeeper, OnlyCounts: o.DoorkeeperOnlyCounts,
 		Rights: origins, Countries: o.Countries, Strip: r.upstream.Strip, Streams: o.Streams, RenewWith: o.RenewWith, Log: o.Log})
 	reply := &responder{slices: slices, live: playlists, patience: o.OriginTimeout, cors: cors,
-		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer, origins.Rights), log: o.Log, logins: cmp.Or(o.Subscribers, shared.opts.Subscribers) != nil}
+		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer, origins.Rights), log: o.Log}
 	e := &Edge{
 		opts: o, route: r, routes: routes{changed: make(chan struct{}, 1)}, cache: r.cache, shedder: shedder, access: access, live: playlists, origins: origins, reply: reply,
 		cmsd:    newCMSD(&o),

@@ -156,9 +156,14 @@ type Options struct {
 	// for all viewers, but only players that support variables can play it. nil: no.
 	QueryVariables func() bool
 
-	// PublicURL returns the scheme and host at which viewers reach the service. MPDs name their time source by it behind
-	// a proxy that sends X-Forwarded-Host. nil, or "": they do only if that proxy keeps the Host.
+	// PublicURL returns the URL at which viewers reach the service through a proxy. It may have a path, which the proxy
+	// removes. The URLs in a response begin with it if the request names its host, or came from a proxy that names none.
+	// Those for other requests, and all with nil or "", begin with the request's own scheme and host.
 	PublicURL func() string
+
+	// OnPort80 says that the edge has that port itself. A plain request for the host of PublicURL then came through a
+	// proxy only if it says so.
+	OnPort80 bool
 
 	// Packed is how many bytes of long playlists are remembered in compressed form, for viewers whose
 	// tokens are in the query; the parts that versions of a playlist share may take as much again.

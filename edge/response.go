@@ -18,6 +18,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/internal/slicing"
 	"weir/internal/faultlog"
+	"weir/internal/redact"
 	"weir/internal/utc"
 	"weir/internal/web"
 	"weir/token"
@@ -89,7 +90,7 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 		return e.reply.fail(req, q, err), nil
 	}
 	if q.Renewable != nil && !q.Browses { // only watching prolongs a token
-		e.access.Renew(resp, &q.Request, now)
+		e.access.Renew(req, resp, &q.Request, now)
 	}
 	e.setMinRate(q, resp)
 	hideLengthFromVLC(req, q, resp)
@@ -214,7 +215,6 @@ type responder struct {
 	status   cacheStatus
 	metrics  *metrics
 	log      *slog.Logger
-	logins   bool // paths may have the names and passwords of subscribers
 	quiet    faultlog.Log
 }
 
@@ -272,7 +272,7 @@ func (r *responder) refuse(req *web.Request, class cache.Class, err error) *web.
 	reason := web.ReasonOf(err)
 	if ok, before := r.quiet.Allow(reason, time.Second); ok {
 		_, _, path, _, _ := token.Extract(req.Path, "", "", "")
-		r.log.Info("viewer refused", "reason", reason, "status", resp.Status, "method", req.Method, "path", web.MaskRequest(path, r.logins),
+		r.log.Info("viewer refused", "reason", reason, "status", resp.Status, "method", req.Method, "path", redact.Path(path),
 			"remote", req.Remote, "suppressed", before)
 	}
 	r.cors.add(req, resp)
@@ -288,7 +288,7 @@ func (r *responder) fail(req *web.Request, q *parsedRequest, err error) *web.Res
 	}
 	resp := web.ErrorResponse(request.StatusError(err))
 	if ok, before := r.quiet.Allow("fail", time.Second); ok {
-		r.log.Warn("request failed", "path", web.MaskRequest(q.Path, r.logins), "status", resp.Status, "error", err, "suppressed", before)
+		r.log.Warn("request failed", "path", redact.Path(q.Path), "status", resp.Status, "error", err, "suppressed", before)
 	}
 	r.cors.add(req, resp)
 	r.count(q.Class, failed, resp.Status)

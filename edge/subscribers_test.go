@@ -178,12 +178,14 @@ func TestAnAppsMediaComeFromTheRouteOfTheirOwnPath(t *testing.T) {
 	}
 }
 
-func TestOnlyAnEdgeWithSubscribersTakesPathsForLogins(t *testing.T) {
-	for want, o := range map[string]Options{"path=/hls/news/7.ts": {}, "path=/***/7.ts": {Subscribers: newRegister(t).Copy}} {
+// An app may write a password into any path, also at an edge that has no subscribers.
+func TestARefusalLogsOnlyWhatIsHarmlessOfItsPath(t *testing.T) {
+	for path, want := range map[string]string{"/playlist/ann/tulips/m3u_plus": "/playlist/***", "/live/news/hd/index.m3u8": "/live/news/hd/index.m3u8"} {
 		var log strings.Builder
+		o := Options{Log: slog.New(slog.NewTextHandler(&log, nil))}
 		o.Tokens, _ = signer(t)
-		o.Log = slog.New(slog.NewTextHandler(&log, nil))
-		if get(t, newEdge(t, o, &fake{answer: media}), "/hls/news/7.ts"); !strings.Contains(log.String(), want) {
+		get(t, newEdge(t, o, &fake{answer: media}), path)
+		if !strings.Contains(log.String(), "path="+want+" ") {
 			t.Errorf("the log lacks %s: %s", want, &log)
 		}
 	}

@@ -45,6 +45,9 @@ type Options struct {
 	Countries Countries // nil: no viewer's country is known
 	Strip     string    // the prefix of paths that the origins do not get
 
+	PublicURL func() string // as in the Options of package edge
+	OnPort80  bool          // likewise
+
 	// Default is the Control of the default route, if this is that of another one. They remember sessions together.
 	Default *Control
 	Suffix  string // is added to the channels of sessions, where several hosts may have their paths
@@ -377,5 +380,5 @@ func channelOf(path string) string {
 
 // overTLS reports whether a trusted proxy in front says that the viewer's request came over TLS.
 func (a *Control) overTLS(req *web.Request) bool {
-	return a.opts.Clients != nil && a.opts.Clients.Proxied(req.Remote.Addr()) && strings.EqualFold(req.Header.Get("X-Forwarded-Proto"), "https")
+	return a.isFromProxy(req) && strings.EqualFold(req.Header.Get("X-Forwarded-Proto"), "https")
 }

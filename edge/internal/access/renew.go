@@ -32,7 +32,7 @@ func (a *Control) applySignedToken(q *Request, c *token.Claims) {
 
 // Renew adds the renewed token to the response, in a cookie or in the query of a redirect (RFC 9246
 // section 3.1), and makes the response private.
-func (a *Control) Renew(resp *web.Response, q *Request, now time.Time) {
+func (a *Control) Renew(req *web.Request, resp *web.Response, q *Request, now time.Time) {
 	inQuery, location := q.Renewable.Signed.Transport == 2, resp.Get("Location")
 	path, ok := cookiePath(q.Path, q.Renewable.Signed.Depth)
 	if resp.Status >= http.StatusBadRequest || !inQuery && !ok || inQuery && (location == "" || resp.Status/100 != 3) {
@@ -63,7 +63,7 @@ func (a *Control) Renew(resp *web.Response, q *Request, now time.Time) {
 		makePrivate(resp)
 		return
 	}
-	cookie := http.Cookie{Name: token.SignedName, Value: next, Path: path, HttpOnly: true, MaxAge: int(q.Renewable.Signed.Renew / time.Second)}
+	cookie := http.Cookie{Name: token.SignedName, Value: next, Path: a.SubPath(req) + path, HttpOnly: true, MaxAge: int(q.Renewable.Signed.Renew / time.Second)}
 	if q.tls {
 		// Pages of other sites play, too. Each has a partitioned cookie: browsers send others to this
 		// host no more.
