@@ -324,6 +324,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	o.RenewWith = e.signer.Key
 	o.QueryVariables = func() bool { return e.live.get().Tokens.QueryVariables }
 	o.PublicURL = func() string { return e.live.get().PublicURL }
+	o.OnPort80 = config.OnPort80(cfg.Listen)
 	o.CDNChecksViewers = func() bool { return e.live.get().CDN.ChecksViewers }
 	o.Countries, o.RightsFile = e.countries, cfg.StateFile("rights.json")
 	o.Log = e.log
