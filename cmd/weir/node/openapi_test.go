@@ -149,6 +149,7 @@ func TestEachOperationSucceedsAsTheOpenAPIDocumentSays(t *testing.T) {
 	origin := walker{t, startOrigin(t, cfg, func(o *Options[config.Origin]) { o.observe = c.observe }), adminToken}
 	edgeCfg := issuing(t, "http://"+origin.node.Addrs().Viewers)
 	edgeCfg.Name, edgeCfg.Hooks.Sessions = "edge1", true
+	edgeCfg.Cluster.StateDir = t.TempDir()
 	edgeCfg.Admin.Origins, edgeCfg.Admin.OriginToken = []string{"http://" + origin.node.Addrs().Admin}, adminToken
 	edge := walker{t, startUnder(c, edgeCfg, NewEdge), adminToken}
 
@@ -158,6 +159,11 @@ func TestEachOperationSucceedsAsTheOpenAPIDocumentSays(t *testing.T) {
 	origin.walkStore()
 	origin.walkSubscribers()
 	edge.walkEdge()
+	edge.calls(`
+		GET secrets
+		POST secrets/links/replace {"grace": 3600}
+		POST secrets/links/end {}`)
+	origin.call("GET secrets-exchange?digest=0")
 	for _, w := range []walker{origin, edge} {
 		w.calls(`
 			GET openapi.json
@@ -304,12 +310,20 @@ func (w walker) walkSubscribers() {
 		PUT subscribers/ann {"packages": ["basic"], "expires": "2030-01-31", "streams": 2, "external_id": "17"}
 		PATCH subscribers/ann {"suspended": true}
 		POST subscribers/ann/password
+		POST subscribers/ann/link
 		GET subscribers/ann
 		GET subscribers?external_id=17
 		GET subscribers-export
 		POST subscribers-import name,password
 		GET packages
 		GET package-choices?q=news
+		PUT rights/channels/spare {"countries": ["DE"]}
+		GET rights/channels/spare
+		GET rights
+		DELETE rights/channels/spare
+		PUT rights/videos/spare {"countries": ["DE"]}
+		GET rights/videos/spare
+		DELETE rights/videos/spare
 		GET packages/basic
 		DELETE subscribers/ann
 		DELETE packages/basic`)
