@@ -22,13 +22,16 @@ import (
 	"weir/token"
 )
 
-// contentKeys are the content keys that viewers have requested, by their paths. They stay out of the edge's cache, so that
+// contentKeys are the content keys that viewers have requested, by their names. They stay out of the edge's cache, so that
 // they reach neither the disk nor another edge. A key never changes, so none expires.
 type contentKeys struct {
-	contentkey.Cache[string, contentkey.Found]
+	contentkey.Cache[keyName, contentkey.Found]
 	fetches singleflight.Group
 	public  atomic.Bool
 }
+
+// A keyName has what the origins say of the title's encryption, so that a key is requested again when its secret may have ended.
+type keyName struct{ path, encryption string }
 
 // SetPublicKeys changes [Options.PublicKeys] for the requests that follow.
 func (e *Edge) SetPublicKeys(public bool) { e.keys.public.Store(public) }
@@ -60,12 +63,13 @@ func (e *Edge) serveContentKey(ctx context.Context, req *web.Request) (*web.Resp
 			return none, err
 		}
 		path := title + "/" + contentkey.Name(id)
-		if key, ok := e.keys.Get(path); ok {
+		name := keyName{path, e.origins.Encryption(path)}
+		if key, ok := e.keys.Get(name); ok {
 			return key, nil
 		}
 		how = cache.Miss
 		select {
-		case got := <-e.keys.fetches.DoChan(path, func() (any, error) { return e.fetchContentKey(context.WithoutCancel(ctx), path) }):
+		case got := <-e.keys.fetches.DoChan(path, func() (any, error) { return e.fetchContentKey(context.WithoutCancel(ctx), name) }):
 			return got.Val.(contentkey.Found), got.Err
 		case <-ctx.Done():
 			return none, context.Cause(ctx)
@@ -116,13 +120,13 @@ func (e *Edge) titleOf(path string) string {
 }
 
 // fetchContentKey requests a key from the origins, and remembers it.
-func (e *Edge) fetchContentKey(ctx context.Context, path string) (key contentkey.Found, _ error) {
-	if key, ok := e.keys.Get(path); ok { // a fetch has ended since the caller looked
+func (e *Edge) fetchContentKey(ctx context.Context, name keyName) (key contentkey.Found, _ error) {
+	if key, ok := e.keys.Get(name); ok { // a fetch has ended since the caller looked
 		return key, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*e.opts.OriginTimeout)
 	defer cancel()
-	r := request.Request{Target: e.server.parser.Own(path), Started: time.Now()}
+	r := request.Request{Target: e.server.parser.Own(name.path), Started: time.Now()}
 	r.Header = new(web.NewHeader(contentkey.RequestField, "1", "Accept-Encoding", "identity"))
 	got, err := e.origins.Fetch(ctx, &r, nil)
 	if err != nil {
@@ -143,6 +147,6 @@ func (e *Edge) fetchContentKey(ctx context.Context, path string) (key contentkey
 		return key, contentkey.Refusal(http.StatusBadGateway, "the origin's response is not a key of 16 bytes")
 	}
 	key = contentkey.Found{Key: contentkey.Key(body), Next: contentkey.NextOf(resp)}
-	e.keys.Put(path, key)
+	e.keys.Put(name, key)
 	return key, nil
 }
