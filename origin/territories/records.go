@@ -48,6 +48,9 @@ func (r *Registry) follow(page []records.Record) {
 
 // Set gives a title a setting, or with nil takes it back. It fails if the setting has another version; "": any.
 func (r *Registry) Set(ctx context.Context, title, version string, set *Setting) error {
+	if r.o.Volatile && set != nil && set.Countries != nil {
+		return api.Errorf(http.StatusConflict, "no_store", "this origin would forget the countries at a restart: set store.dir, or give them in the config's rights")
+	}
 	var value []byte
 	if set != nil {
 		value, _ = json.Marshal(set) // they are texts

@@ -47,9 +47,11 @@ func (s Setting) Codes() []string {
 	return s.Countries
 }
 
-// Options configures a [Registry]. All fields are required.
+// Options configures a [Registry]. All fields but Volatile are required.
 type Options struct {
 	Records records.Store
+	// Volatile says that a restart loses the records. That would open titles, so no limit is accepted.
+	Volatile bool
 	// Configured returns what the config file says, by title. It returns the same pointer while that stays.
 	Configured func() *map[string]Setting
 	// Parts returns the titles whose media a title has.

@@ -111,6 +111,8 @@ func TestTheConfigWinsAndVersionsGuardAChange(t *testing.T) {
 	refused("configured", "/live/news", "", &Setting{Everywhere: true})
 	refused("", "/live/news", "", nil)
 	refused("configured", "/live/news", "", nil)
+	r.o.Volatile = true
+	refused("no_store", "/live/sport", "", &Setting{Countries: []string{"NO"}})
 }
 
 func TestASettingThatCannotBeReadClosesItsTitle(t *testing.T) {

@@ -19,7 +19,8 @@ func (b *originNode) serveRights(cfg *config.Origin) error {
 		c.add(func() { configured.Store(new(next.RightsByTitle())) }, nil)
 		return nil
 	})
-	b.rights = territories.New(territories.Options{Records: b.records, Configured: configured.Load, Parts: b.partsOf, Composed: b.composedTitles})
+	b.rights = territories.New(territories.Options{Records: b.records, Volatile: b.database == nil && RecordsFile(cfg) == "",
+		Configured: configured.Load, Parts: b.partsOf, Composed: b.composedTitles})
 	b.routes = append(b.routes, admin.Rights{Registry: b.rights, Catalog: b.catalog.served, CheckName: config.CheckChannelName}.Routes()...)
 	b.warners = append(b.warners, func() []string {
 		if _, err := b.rights.Now(context.Background()); err != nil {
