@@ -25,13 +25,13 @@ import (
 // contentKeys are the content keys that viewers have requested, by their names. They stay out of the edge's cache, so that
 // they reach neither the disk nor another edge. A key never changes, so none expires.
 type contentKeys struct {
-	contentkey.Cache[keyName, contentkey.Found]
+	contentkey.Cache[keyAddress, contentkey.Found]
 	fetches singleflight.Group
 	public  atomic.Bool
 }
 
-// A keyName has what the origins say of the title's encryption, so that a key is requested again when its secret may have ended.
-type keyName struct{ path, encryption string }
+// A keyAddress has what the origins say of the title's encryption, so that a key is requested again when its secret may have ended.
+type keyAddress struct{ path, encryption string }
 
 // SetPublicKeys changes [Options.PublicKeys] for the requests that follow.
 func (e *Edge) SetPublicKeys(public bool) { e.keys.public.Store(public) }
@@ -63,7 +63,7 @@ func (e *Edge) serveContentKey(ctx context.Context, req *web.Request) (*web.Resp
 			return none, err
 		}
 		path := title + "/" + contentkey.Name(id)
-		name := keyName{path, e.origins.Encryption(path)}
+		name := keyAddress{path, e.origins.Encryption(path)}
 		if key, ok := e.keys.Get(name); ok {
 			return key, nil
 		}
@@ -120,7 +120,7 @@ func (e *Edge) titleOf(path string) string {
 }
 
 // fetchContentKey requests a key from the origins, and remembers it.
-func (e *Edge) fetchContentKey(ctx context.Context, name keyName) (key contentkey.Found, _ error) {
+func (e *Edge) fetchContentKey(ctx context.Context, name keyAddress) (key contentkey.Found, _ error) {
 	if key, ok := e.keys.Get(name); ok { // a fetch has ended since the caller looked
 		return key, nil
 	}
