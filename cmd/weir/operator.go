@@ -38,6 +38,7 @@ func (f *clientFlags) clientFor(kind string) (*api.Client, error) {
 			return nil, usageError{fmt.Errorf("--admin-ca: %v", err)} // not as a problem of a config
 		}
 	}
+	o.SubPath = true
 	c, err := api.New(o)
 	if err != nil && f.Admin == "" {
 		return nil, usageError{fmt.Errorf("%s: %w", envAdmin, err)}

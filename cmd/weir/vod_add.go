@@ -180,7 +180,7 @@ func (a *addition) follow(ctx context.Context) error {
 			return errors.New("interrupted: the same command goes on with the upload")
 		case ctx.Err() != nil:
 			return fmt.Errorf("interrupted: the origin works on; the same command follows it again, weir vod cancel %s ends it", was.Film)
-		case err != nil && !away, reasonOf(uploadErr) == "admin_token":
+		case err != nil && !away, reasonOf(uploadErr) == "admin_token", reasonOf(uploadErr) == api.ReasonProxyLimit:
 			return cmp.Or(err, uploadErr)
 		case away:
 			a.meter.show("away", 0, "waiting for the origin, which does not respond")

@@ -35,6 +35,8 @@ type Options struct {
 	Refused string        // the text of the error if the node refuses a request for its token; "": the node's own
 
 	Roots *x509.CertPool // who may sign the certificate of an https listener; nil: the system's CAs
+
+	SubPath bool // URL may have a path, below which a proxy serves the listener
 }
 
 // usualPorts are the default ports of admin listeners.
@@ -48,6 +50,7 @@ type Client struct {
 	refused string
 	timeout time.Duration
 	http    http.Client
+	pieces  pieces
 }
 
 // New returns a client. It makes no request yet.
@@ -57,10 +60,11 @@ func New(o Options) (*Client, error) {
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
 		return nil, fmt.Errorf("%q is not the URL of an admin listener: it is http://HOST:PORT, as in http://127.0.0.1:%d", o.URL, usualPorts[kind])
-	case strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil:
+	case strings.Trim(u.Path, "/") != "" && !o.SubPath, strings.Contains(u.Path+"/", "/api/"), u.RawQuery != "" || u.User != nil:
 		return nil, fmt.Errorf("%q: leave out everything after the port", u.Redacted())
 	}
-	c := &Client{base: u.Scheme + "://" + u.Host, token: o.Token, refused: o.Refused, timeout: o.Timeout, kind: kind}
+	base := u.Scheme + "://" + u.Host + strings.TrimRight(u.EscapedPath(), "/")
+	c := &Client{base: base, token: o.Token, refused: o.Refused, timeout: o.Timeout, kind: kind}
 	c.timeout = cmp.Or(c.timeout, 15*time.Second)
 	c.http.Transport = &http.Transport{ // without a proxy: an admin listener is asked directly
 		DialContext:            dns.Dial(5 * time.Second),
@@ -256,7 +260,14 @@ type UnreachableError struct{ error }
 // Unwrap returns the cause.
 func (e *UnreachableError) Unwrap() error { return e.error }
 
+// ReasonProxyLimit is that of the [Error] by which a client reports a 413 that no node has sent.
+const ReasonProxyLimit = "proxy_limit"
+
 func (c *Client) notAnAPI(status int, text []byte) error {
+	if status == http.StatusRequestEntityTooLarge {
+		return &Error{Status: status, Reason: ReasonProxyLimit,
+			Text: "a proxy in front of " + c.base + " refuses a request of this size: raise its limit, which is client_max_body_size in nginx"}
+	}
 	line, _, _ := strings.Cut(string(text[:min(len(text), 200)]), "\n")
 	return fmt.Errorf("%s responds with %d without JSON: %q (is this the admin listener of an %s?)", c.base, status, line, c.kind)
 }

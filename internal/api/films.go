@@ -2,8 +2,6 @@ package api
 
 import (
 	"context"
-	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -162,44 +160,6 @@ func (c *Client) Retry(ctx context.Context, film string, replace bool) (a Job, e
 func (c *Client) Cancel(ctx context.Context, film string) (a Job, err error) {
 	_, err = c.request(ctx, http.MethodDelete, jobPath(film), nil, &a)
 	return a, err
-}
-
-// uploadStall is how long an origin may take no byte of an upload, or take to answer it.
-const uploadStall = time.Minute
-
-// Upload sends rest, which is the job's source from j.Received on. It may take any time while it advances.
-func (c *Client) Upload(ctx context.Context, j Job, rest io.Reader) (a Job, err error) {
-	query := url.Values{"id": {j.ID}, "offset": {strconv.FormatInt(j.Received, 10)}}
-	err = c.put(ctx, jobPath(j.Film)+"/source?"+query.Encode(), "application/octet-stream", rest, j.Size-j.Received, &a)
-	return a, err
-}
-
-// put sends a body that may take any time while it advances.
-func (c *Client) put(ctx context.Context, target, contentType string, body io.Reader, size int64, response any) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stall := time.AfterFunc(uploadStall, func() { cancel(fmt.Errorf("the upload has stalled for %v", uploadStall)) })
-	defer stall.Stop()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, c.base+target, &advancing{body, stall})
-	if err != nil {
-		return err
-	}
-	req.ContentLength = size
-	req.Header.Set("Content-Type", contentType)
-	_, err = c.send(req, response)
-	return err
-}
-
-// advancing puts off a timer at each read.
-type advancing struct {
-	from  io.Reader
-	stall *time.Timer
-}
-
-// Read implements [io.Reader].
-func (a *advancing) Read(p []byte) (int, error) {
-	defer a.stall.Reset(uploadStall)
-	return a.from.Read(p)
 }
 
 func jobPath(film string) string { return JobsPath + "/" + url.PathEscape(film) }

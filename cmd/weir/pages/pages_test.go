@@ -18,6 +18,8 @@ func TestModules(t *testing.T) {
 		t.Fatalf("run make pages first: %v", err)
 	}
 	tests, err := filepath.Glob("src/*/*.test.js")
+	views, _ := filepath.Glob("src/admin/*/*.test.js") // it fails as the first does
+	tests = append(tests, views...)
 	if err != nil || len(tests) == 0 {
 		t.Fatalf("found the tests %q: %v", tests, err)
 	}

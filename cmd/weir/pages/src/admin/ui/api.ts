@@ -18,13 +18,24 @@ export class ApiError extends Error {
   }
 }
 
-/** errorOf reads the status and body of a failed response, which is not JSON if it is a proxy's. */
+/** proxyLimit is the reason of a 413 that the node has not sent. */
+export const proxyLimit = "proxy_limit";
+
+/** errorOf reads the status and body of a failed response. That of a proxy is a page, or at least has no reason. */
 export function errorOf(status: number, body: string): ApiError {
+  const { error, reason, fields } = parseError(body);
+  if (status === 413 && !reason) {
+    const advice = "Raise its limit, which is client_max_body_size in nginx.";
+    return new ApiError(`A proxy in front of weir refuses a request of this size. ${advice}`, status, proxyLimit);
+  }
+  return new ApiError(error || `The node or its proxy responds with status ${status}.`, status, reason, fields ?? []);
+}
+
+function parseError(body: string): Partial<Schema<"Error">> {
   try {
-    const { error, reason, fields }: Schema<"Error"> = JSON.parse(body);
-    return new ApiError(error || `The node responds with status ${status}.`, status, reason, fields ?? []);
+    return JSON.parse(body) ?? {};
   } catch {
-    return new ApiError(`Status ${status}: ${body.slice(0, 200)}`, status);
+    return /^\s*(<|$)/.test(body) ? {} : { error: body.slice(0, 200) };
   }
 }
 

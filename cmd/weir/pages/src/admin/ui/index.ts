@@ -1,6 +1,18 @@
 // All that views are made of. ../../../README.md describes it.
 export { Icon, type IconName } from "../../design/icons";
-export { ApiError, api, asError, askForLogin, authorization, body, changes, errorOf, now, type Schema } from "./api";
+export {
+  ApiError,
+  api,
+  asError,
+  askForLogin,
+  authorization,
+  body,
+  changes,
+  errorOf,
+  now,
+  proxyLimit,
+  type Schema,
+} from "./api";
 export * from "./dialog";
 export * from "./form";
 export * as format from "./format";

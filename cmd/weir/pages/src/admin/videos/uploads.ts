@@ -1,6 +1,19 @@
 // The uploads of this tab. They run one after the other, whichever view is shown, and resume after a failure.
 import { effect, signal } from "@preact/signals";
-import { ApiError, api, asError, askForLogin, authorization, body, changes, errorOf, type Schema, toast } from "../ui";
+import {
+  ApiError,
+  api,
+  asError,
+  askForLogin,
+  authorization,
+  body,
+  changes,
+  errorOf,
+  proxyLimit,
+  type Schema,
+  toast,
+} from "../ui";
+import { Pieces } from "./pieces.ts";
 
 export type Upload = {
   file: File;
@@ -9,6 +22,8 @@ export type Upload = {
   sent: number;
   /** Bytes per second. */
   rate?: number;
+  /** When the rate was last measured, and how much had been sent. A piece may be too short for that. */
+  measured?: { at: number; sent: number };
   /** Why it is interrupted, or has stopped until the operator resumes it. */
   error?: string;
   cancelled: AbortController;
@@ -16,8 +31,8 @@ export type Upload = {
 
 export const uploads = signal<Upload[]>([]);
 
-/** A request has at most this many bytes, because proxies limit bodies. */
-const part = 64 << 20;
+/** What one upload has learnt about a proxy's limit holds for the next. */
+const pieces = new Pieces();
 /** A request that makes no progress for this many milliseconds is given up. */
 const stall = 45_000;
 
@@ -102,8 +117,7 @@ async function run(upload: Upload) {
       update(upload, { job, state: "uploading", sent: job.received, error: undefined });
       known = false;
       await read(file, job.received, 1); // a request would only report a network error
-      upload.job = await send(upload);
-      known = true;
+      known = await sendPiece(upload);
     } catch (e) {
       if (e instanceof ApiError && e.status === 401 && (await askForLogin())) continue;
       if (!passes(e)) throw e;
@@ -113,26 +127,43 @@ async function run(upload: Upload) {
   }
 }
 
-/** send sends the next part of the file. Unlike fetch, XMLHttpRequest reports its progress. */
-function send(upload: Upload) {
-  const { file, job, cancelled } = upload;
+/** sendPiece sends the next piece of the file, and tells whether it has arrived. If not, a smaller one may. */
+async function sendPiece(upload: Upload) {
+  const { received } = upload.job;
+  const piece = upload.file.slice(received, received + pieces.size);
+  try {
+    upload.job = await send(upload, piece);
+    pieces.arrived(piece.size);
+    return true;
+  } catch (e) {
+    upload.measured = undefined;
+    if (!(e instanceof ApiError && e.reason === proxyLimit)) pieces.failed(piece.size);
+    else if (pieces.refused(piece.size)) return false;
+    throw e;
+  }
+}
+
+/** send sends a piece of the file. Unlike fetch, XMLHttpRequest reports its progress. */
+function send(upload: Upload, piece: Blob) {
+  const { job, cancelled } = upload;
   const query = new URLSearchParams({ id: job.id, offset: String(job.received) });
   return new Promise<Schema<"Job">>((resolve, reject) => {
     const request = new XMLHttpRequest();
     const abort = () => request.abort();
     let timer = setTimeout(abort, stall);
-    let last = { at: performance.now(), loaded: 0 };
+    upload.measured ??= { at: performance.now(), sent: job.received };
     request.upload.onprogress = ({ loaded }) => {
       clearTimeout(timer);
       timer = setTimeout(abort, stall);
       const at = performance.now();
-      let { rate } = upload;
-      if (at - last.at >= 500) {
-        const latest = (1000 * (loaded - last.loaded)) / (at - last.at);
+      const sent = job.received + loaded;
+      let { rate, measured } = upload;
+      if (measured && at - measured.at >= 500) {
+        const latest = (1000 * (sent - measured.sent)) / (at - measured.at);
         rate = 0.8 * (rate ?? latest) + 0.2 * latest;
-        last = { at, loaded };
+        measured = { at, sent };
       }
-      update(upload, { sent: job.received + loaded, rate });
+      update(upload, { sent, rate, measured });
     };
     request.onloadend = () => {
       clearTimeout(timer);
@@ -146,6 +177,6 @@ function send(upload: Upload) {
     request.open("PUT", new URL(`api/v1/jobs/${job.film}/source?${query}`, document.baseURI));
     const headers = { ...authorization(), "Content-Type": "application/octet-stream" };
     for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
-    request.send(file.slice(job.received, job.received + part));
+    request.send(piece);
   });
 }
