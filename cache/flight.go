@@ -14,6 +14,7 @@ import (
 
 	"weir/cache/internal/purge"
 	"weir/cache/shelf"
+	"weir/internal/redact"
 	"weir/internal/web"
 )
 
@@ -147,7 +148,7 @@ func (f *flight) execute() {
 			err = &web.Error{Status: http.StatusInternalServerError, Reason: "panic",
 				Err: fmt.Errorf("fill %s: %w", f.name(), errPanic)}
 			if line := f.c.faults.Any("panic"); line != nil {
-				line.Among(f.q.Key).Error(f.c.log, "fill panicked", "key", f.q.Key, "panic", r, "stack", string(debug.Stack()))
+				line.Among(f.name()).Error(f.c.log, "fill panicked", "key", f.name(), "panic", r, "stack", string(debug.Stack()))
 			}
 		}
 		f.finish(err)
@@ -176,7 +177,7 @@ func (f *flight) finish(err error) {
 		if !errors.Is(err, errAbandoned) {
 			f.c.metrics.fillFailed(err)
 		}
-		f.c.log.Debug("fill cut short", "key", f.q.Key, "error", err)
+		f.c.log.Debug("fill cut short", "key", f.name(), "error", err)
 		f.fail(err) // if there are waiters that have not seen the body yet
 	case err != nil:
 		f.fail(err)
@@ -237,7 +238,7 @@ func (f *flight) fail(err error) {
 
 // name returns the key for error messages, cut short: errors are remembered outside the budget, and
 // viewers can make keys long.
-func (f *flight) name() string { return f.fk.key[:min(len(f.fk.key), 200)] }
+func (f *flight) name() string { return redact.Key(f.fk.key) }
 
 // progressed resets the flight's idle time.
 func (f *flight) progressed() { f.progress.Store(int64(time.Since(f.started))) }

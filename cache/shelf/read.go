@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/backoff"
+	"weir/internal/redact"
 )
 
 // maxReads bounds the concurrent reads, maxCandidates the heads that are read for one request.
@@ -274,7 +275,7 @@ func (s *Shelf) readFailed(key string, e *entry, err error) {
 	s.mu.Unlock()
 	if errors.Is(err, ErrBad) {
 		s.metrics.get[getBad].Inc()
-		key = key[:min(len(key), 200)]
+		key = redact.Key(key)
 		s.faults.Any("bad").Among(key).Warn(s.log, "object on the cache's disk is damaged, fetching it from upstream", "dir", s.opts.Dir, "key", key, "file", e.body.File)
 		return
 	}

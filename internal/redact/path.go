@@ -15,6 +15,16 @@ const (
 // Path returns what may be shown of the path of a request.
 func Path(p string) string { return Prefixes(nil).Path(p) }
 
+// Key returns what may be shown of a cache key. Those of an edge are a path, with the query after a line break. Any other
+// is the choice of a program that uses the cache, and stays.
+func Key(key string) string {
+	if !strings.HasPrefix(key, "/") {
+		return key[:min(len(key), maxPath)]
+	}
+	path, _, _ := strings.Cut(key, "\n")
+	return Path(path)
+}
+
 // Prefixes begin the paths that an operator has called harmless, such as "/images/".
 type Prefixes []string
 

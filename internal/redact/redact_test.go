@@ -77,6 +77,7 @@ func TestNoSecretIsShownWhereverItStands(t *testing.T) {
 		for _, form := range secretPaths {
 			path := fmt.Sprintf(form, password)
 			check(path, Path(path))
+			check(path, Key(path+"\npassword="+password))
 			check(path, TextWithPaths("GET "+path+": 403"))
 		}
 		for _, form := range urls {
