@@ -152,9 +152,8 @@ func TestLinesThatDifferInNumbersAreKeptOnce(t *testing.T) {
 func TestALineOfAMegabyteBlocksNothing(t *testing.T) {
 	const secret = "correct-horse-battery-staple"
 	for shift := range len(secret) {
-		s := newSecrets([]string{secret})
 		text := strings.Repeat("x", 100) + secret[:shift]
-		if got := s.mask(text, true); strings.Trim(got, "x") != "" {
+		if got := mask(text, []string{secret}, true); strings.Trim(got, "x") != "" {
 			t.Errorf("%d bytes of the secret at the cut: %s", shift, got)
 		}
 	}

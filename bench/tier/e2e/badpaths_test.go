@@ -62,7 +62,7 @@ func badIngestPaths(t *testing.T, h *house) {
 			t.Errorf("PUT %q: %d %s", target, r.status, r.body)
 		}
 	}
-	mark.says(t, "request refused", "listener=ingest", "method=PUT", "path=/ingest/victim/../good/x.ts", "status=403", "reason=bad_path")
+	mark.says(t, "request refused", "listener=ingest", "method=PUT", "path=/ingest/***.ts", "status=403", "reason=bad_path")
 }
 
 // Path tricks of viewers, at an edge and at the origin: no answer but a refusal.
@@ -85,7 +85,7 @@ func badViewerPaths(t *testing.T, h *house) {
 		}
 		f("/live/" + fmt.Sprintf(trick, "victim"))
 	}
-	origin.says(t, "request refused", "listener=viewers", "path=/live/victim/../good/x.ts", "status=400", "reason=bad_path")
+	origin.says(t, "request refused", "listener=viewers", "path=/live/***.ts", "status=400", "reason=bad_path")
 	edge.says(t, "viewer refused", "status=400", "reason=bad_path")
 	f("/live/victim/a\x00.ts")
 	f("/live/victim/\x80\xff.ts")

@@ -122,7 +122,7 @@ edge:
   origins: [http://origin2:8080]`, "edge.log.format=json")
 	e := &c.Edge
 	got := fmt.Sprint(e.Admin.Token, e.Log, e.Issue.Key.ID, e.Tokens.Keys[0].ID, e.Tokens.Keys[1].ID, e.Origins)
-	if want := "a-token-of-the-operator-0123456789{warn json false}shopshoplinks[http://127.0.0.1:0 http://origin2:8080]"; got != want || said != "" {
+	if want := "a-token-of-the-operator-0123456789{warn json false []}shopshoplinks[http://127.0.0.1:0 http://origin2:8080]"; got != want || said != "" {
 		t.Errorf("got %s\nwant %s\n%s", got, want, said)
 	}
 }
