@@ -123,6 +123,11 @@ func mkdirs(t *testing.T, dirs ...string) {
 }
 
 func startNginx(t *testing.T, dir, listen, origin string) {
+	runNginx(t, dir, listen, "nginx.conf", "192.0.2.10:8080", origin, "PULL-KEY", pullKey)
+}
+
+// runNginx starts nginx with a recipe, in which change is as for [recipe].
+func runNginx(t *testing.T, dir, listen, name string, change ...string) {
 	cache := filepath.Join(dir, "cache")
 	mkdirs(t, cache)
 	// Its workers would change to a user without rights here, if it is started with any.
@@ -130,14 +135,17 @@ func startNginx(t *testing.T, dir, listen, origin string) {
 	if os.Geteuid() == 0 {
 		user = "user root; "
 	}
-	file := recipe(t, dir, "nginx.conf", "192.0.2.10:8080", origin, "listen 80;", "listen "+listen+";", "PULL-KEY", pullKey,
-		"/var/cache/nginx", cache, "/run/nginx.pid", filepath.Join(dir, "pid"), "/var/log/nginx/error.log", "stderr")
+	file := recipe(t, dir, name, append(change, "listen 80;", "listen "+listen+";",
+		"/var/cache/nginx", cache, "/run/nginx.pid", filepath.Join(dir, "pid"), "/var/log/nginx/error.log", "stderr")...)
 	start(t, "nginx", "nginx", "-e", "stderr", "-p", dir, "-c", file, "-g", user+"daemon off;")
 }
 
 func startVarnish(t *testing.T, dir, listen, origin string) {
 	host, port, _ := strings.Cut(origin, ":")
-	file := recipe(t, dir, "varnish.vcl", `"192.0.2.10"`, `"`+host+`"`, `"8080"`, `"`+port+`"`, "PULL-KEY", pullKey)
+	runVarnish(t, dir, listen, recipe(t, dir, "varnish.vcl", `"192.0.2.10"`, `"`+host+`"`, `"8080"`, `"`+port+`"`, "PULL-KEY", pullKey))
+}
+
+func runVarnish(t *testing.T, dir, listen, file string) {
 	args := []string{"-F", "-a", listen, "-f", file, "-n", filepath.Join(dir, "n"), "-s", "malloc,64m"}
 	if os.Geteuid() == 0 {
 		args = append([]string{"-j", "none"}, args...)
