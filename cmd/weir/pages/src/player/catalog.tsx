@@ -5,6 +5,7 @@ import { Icon } from "../design/icons.tsx";
 import { type Entry, imageURL, length, NowAndNext, type Page, Poster, placeOf, usePage } from "./entries.tsx";
 import { type Kind, linkAllows, pageURL } from "./link.ts";
 import { usePrefetch } from "./loading.ts";
+import { LogIn } from "./login.tsx";
 import { Message } from "./message.tsx";
 import { isRefusal } from "./problem.ts";
 import { seriesURL } from "./series.tsx";
@@ -85,6 +86,7 @@ export function Catalog() {
           onInput={(event) => setSearch(event.currentTarget.value)}
           onBlur={() => history.replaceState(search, "")}
         />
+        {index?.only_free && <LogIn />}
       </header>
       <Section key={`live ${search}`} kind="live" items={live} />
       <Section key={`vod ${search}`} kind="vod" items={vod} />
@@ -131,7 +133,7 @@ function Section({ kind, items }: { kind: Kind; items: Item[] }) {
 function Cards({ kind, page, items }: { kind: Kind; page?: number; items: Item[] }) {
   const list = kind === "live" ? "channels" : "films";
   const details = usePage(page ? `/catalog/${list}/${page}.json` : undefined, kind === "live" ? 30 : 300).page;
-  const detailed = (of: keyof Omit<Page, "next">, listed: Entry) =>
+  const detailed = (of: keyof Omit<Page, "next" | "only_free">, listed: Entry) =>
     details?.[of]?.find(({ name }) => name === listed.name) ?? listed;
   return items.map((item) => {
     const entry = detailed(list, item.entry);

@@ -38,6 +38,8 @@ export interface Page {
   films: Entry[];
   series?: Entry[];
   next?: string;
+  /** The index has only what is free, because the viewer has not logged in. */
+  only_free?: boolean;
 }
 
 /** Reads a page of the catalogue, and again at an interval while it is visible. A failure keeps the last page. */

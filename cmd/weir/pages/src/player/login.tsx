@@ -91,6 +91,24 @@ export function Account() {
   );
 }
 
+/** Offers the login to a viewer who sees only the free titles, if the edge has subscribers. */
+export function LogIn() {
+  const [offered, setOffered] = useState(false);
+  useEffect(() => {
+    if (window !== top) return;
+    request(loginURL)
+      .then((response) => response.json())
+      .then(({ subscribers }) => setOffered(subscribers))
+      .catch(() => {}); // This edge has no subscribers.
+  }, []);
+  if (!offered) return null;
+  return (
+    <button type="button" onClick={() => render(<Login />, document.body)}>
+      Log in
+    </button>
+  );
+}
+
 export function LogOut() {
   return (
     <button type="button" onClick={() => setAccount(undefined)}>

@@ -13,7 +13,7 @@ export class Failure extends Error {
 export const problemOf = (error: unknown): Problem => (error instanceof Failure ? error.problem : "unreachable");
 
 /** Whether the edge refuses this viewer. The player does not retry then: it would take the stream from another device. */
-export const isRefusal = (problem: Problem) => /^(token_|subscriber_|session_refused|refused)/.test(problem);
+export const isRefusal = (problem: Problem) => /^(token_|subscriber_|territory|session_refused|refused)/.test(problem);
 
 /** Whether the player stops trying. */
 export const isFinal = (problem: Problem) =>
@@ -62,6 +62,7 @@ const words: Record<Problem, Words> = {
   token_path: ["This link is for something else", newLink],
   token_address: ["This link does not work on this network", newLink],
   token_country: ["This link does not work in this country", "The stream is available only in some countries."],
+  territory: ["This is not available in your country", "It may be shown only in some countries."],
   subscriber_unknown: ["The name or the password is wrong", "Check both, or ask your provider."],
   subscriber_expired: ["Your subscription has expired", "Renew it with your provider."],
   subscriber_suspended: ["Your subscription is suspended", "Ask your provider why."],

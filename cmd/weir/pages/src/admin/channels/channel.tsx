@@ -3,6 +3,7 @@
 import { useState } from "preact/hooks";
 import { LinkPanel } from "../access";
 import { EncryptionCard } from "../access/encryption";
+import { RightsCard } from "../access/rights";
 import { ChannelEPG } from "../epg/ChannelEPG";
 import { PurgeButton } from "../machines";
 import { ScheduleEditor } from "../schedules/ScheduleEditor";
@@ -87,6 +88,7 @@ function Now({ of: c, definition }: { of: Channel; definition?: Definition }) {
           <div class="stack">
             {isPushed(c) && c.status !== "removed" && <PushCard of={c} byHTTP={!c.encoder} />}
             <LinkPanel kind="channel" name={c.channel} />
+            <RightsCard kind="channels" name={c.channel} />
             <EncryptionCard kind="channels" name={c.channel} />
           </div>
         </div>

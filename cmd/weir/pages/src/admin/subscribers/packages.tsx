@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import { countriesIn, countryNames } from "../access/rights";
 import {
   Action,
   api,
@@ -29,7 +30,8 @@ const fields = Object.keys(kinds) as Choice["field"][];
 
 function contents(p: Package) {
   const counts = fields.flatMap((f) => (p[f]?.length ? [format.plural(p[f].length, kinds[f], f)] : []));
-  return p.all ? "All channels and videos" : counts.join(", ") || "Nothing";
+  const what = p.all ? "All channels and videos" : counts.join(", ") || "Nothing";
+  return p.countries ? `${what}, only in ${countryNames(p.countries)}` : what;
 }
 
 export function PackageList() {
@@ -111,10 +113,10 @@ function Editor({ of: p, onClose }: { of?: Package; onClose: () => void }) {
   );
   const toggle = (c: Choice) =>
     setChosen((old) => (old.some((o) => same(o, c)) ? old.filter((o) => !same(o, c)) : [...old, c]));
-  async function save(name: string) {
+  async function save(name: string, countries: string[]) {
     if (/^\.*$/.test(name)) throw new Error("Give the package a name.");
     const lists = Object.fromEntries(fields.map((f) => [f, chosen.filter((c) => c.field === f).map((c) => c.name)]));
-    const request = { ...lists, all, version: p?.version ?? "new" };
+    const request = { ...lists, all, countries, version: p?.version ?? "new" };
     const saved = await body(api.PUT(route, { params: { path: { name } }, body: request }));
     for (const text of saved.warnings ?? []) toast(sentence(text), "warn");
     return `${saved.name} is saved.`;
@@ -123,11 +125,18 @@ function Editor({ of: p, onClose }: { of?: Package; onClose: () => void }) {
     <Dialog title={p ? `Edit ${p.name}` : "Add a package"} wide onClose={onClose}>
       <Form
         verb={p ? "Save" : "Add package"}
-        submit={(value) => save(p?.name ?? value("name"))}
+        submit={(value) => save(p?.name ?? value("name"), countriesIn(value("countries")))}
         onDone={onClose}
         onCancel={onClose}
       >
         {!p && <Field label="Name" name="name" required autofocus placeholder="basic" />}
+        <Field
+          label="Countries"
+          name="countries"
+          initial={p?.countries?.join(", ")}
+          placeholder="Everywhere"
+          hint="The package holds only in these. Give their codes of two letters, such as DE, AT, CH."
+        />
         <Field label="All channels and videos" name="all" type="checkbox" value={all} onInput={(on) => setAll(!!on)} />
         {!all && (
           <div class="columns package-editor">

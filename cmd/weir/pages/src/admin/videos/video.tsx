@@ -2,6 +2,7 @@
 
 import { LinkPanel } from "../access";
 import { EncryptionCard } from "../access/encryption";
+import { RightsCard } from "../access/rights";
 import {
   Action,
   ApiError,
@@ -72,6 +73,7 @@ export function VideoView({ name }: { name: string }) {
             </div>
             <div class="stack">
               <LinkPanel kind="video" name={name} />
+              <RightsCard kind="videos" name={name} />
               <EncryptionCard kind="videos" name={name} />
               <ListingCard kind="films" name={name} of={listing} />
             </div>

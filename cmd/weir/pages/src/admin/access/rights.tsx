@@ -1,0 +1,63 @@
+// Where a channel or a video may be watched, and whether it is free to all.
+import { Action, api, body, Card, Facts, Field, Loaded, Note, type Schema, usePoll, type Values } from "../ui";
+
+type Rights = Schema<"Rights">;
+
+/** Returns the codes in a field for countries. */
+export const countriesIn = (text: string) => text.split(/[\s,;]+/).filter(Boolean);
+
+/** Returns the names of countries, for their codes. */
+export function countryNames(codes: string[]) {
+  const names = new Intl.DisplayNames("en", { type: "region" });
+  return codes.map((code) => names.of(code)).join(", ");
+}
+
+function placesOf(r: Rights) {
+  if (!r.limited) return "Everywhere";
+  const places = countryNames(r.countries) || "Nowhere";
+  return r.from ? `${places}, since it has the media of ${r.from.join(", ")}` : places;
+}
+
+export function RightsCard({ kind, name }: Pick<Rights, "kind" | "name">) {
+  // Both kinds have the same operations.
+  const path = `/api/v1/rights/${kind}/{name}` as "/api/v1/rights/videos/{name}";
+  const params = { path: { name } };
+  const poll = usePoll((signal) => api.GET(path, { params, signal }), [path, name], 5000);
+  const r = poll.data;
+  async function submit(value: Values) {
+    const setting = { countries: countriesIn(value("countries")), free: !!value("free"), version: r?.version };
+    const isDefault = !setting.free && setting.countries.length === 0;
+    await body(isDefault ? api.DELETE(path, { params }) : api.PUT(path, { params, body: setting }));
+    return "The rights are saved.";
+  }
+  const change = r && r.source !== "file" && (
+    <Action label="Change rights…" title="Change the rights" verb="Save" submit={submit}>
+      <Field
+        label="Countries"
+        name="countries"
+        initial={r.own?.join(", ")}
+        placeholder="DE, AT, CH"
+        hint="Their codes of two letters. Without any, only the titles whose media it has can limit it. With “all”, it plays everywhere."
+      />
+      <Field
+        label="Free to all"
+        name="free"
+        type="checkbox"
+        initial={r.free}
+        hint="Viewers need neither a link nor a subscription."
+      />
+    </Action>
+  );
+  return (
+    <Card title="Rights" actions={change}>
+      <Loaded of={poll}>
+        {(r) => (
+          <>
+            {r.source === "file" && <Note>The config file sets them.</Note>}
+            <Facts of={{ Countries: placesOf(r), "Free to all": r.free ? "Yes" : "No" }} />
+          </>
+        )}
+      </Loaded>
+    </Card>
+  );
+}
