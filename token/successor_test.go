@@ -40,3 +40,27 @@ func TestAKeyAcceptsTheTokensOfThoseBesideIt(t *testing.T) {
 		former = v
 	}
 }
+
+// Else whoever has the former key could have a token of their own renewed for ever.
+func TestARenewedTokenEndsWithTheKeyOfTheFirst(t *testing.T) {
+	former, _ := newKey(t, "links", ES256)
+	next, _ := newKey(t, "links", ES256)
+	both, now := next.Beside(former), time.Now()
+	claims := Claims{Expires: now.Add(time.Minute), Signed: Signed{Container: "regex:.*", Renew: time.Minute, Transport: 1}}
+	for want, by := range map[error]Key{ErrSignature: former, nil: next} {
+		raw, err := Sign(by, claims)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, err := newVerifier(t, Options{Keys: []Key{both}}).Verify(raw)
+		if err == nil {
+			raw, err = RenewSigned(both, raw, c, now)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := newVerifier(t, Options{Keys: []Key{next}}).Verify(raw); !errors.Is(err, want) {
+			t.Errorf("%v, want %v", err, want)
+		}
+	}
+}

@@ -255,7 +255,8 @@ func readRoot(m map[string]any) (r Root, err error) {
 const rootClaim = "weir_root"
 
 // RenewSigned returns the token that follows raw, which c was read from and which was good at
-// now: all that it says, good for c.Signed.Renew from now on (section 3.1), signed with k.
+// now: all that it says, good for c.Signed.Renew from now on (section 3.1), signed with k. A token
+// of a key beside k stays with that key, and so ends with it.
 func RenewSigned(k Key, raw string, c *Claims, now time.Time) (string, error) {
 	if !k.CanSign() {
 		return "", fmt.Errorf("renew with %s: %w: it has no private part", k, ErrKey)
@@ -276,11 +277,21 @@ func RenewSigned(k Key, raw string, c *Claims, now time.Time) (string, error) {
 	if k.ID != "" {
 		t.Header["kid"] = k.ID
 	}
-	next, err := t.SignedString(k.sign)
+	next, err := t.SignedString(k.renewing(raw))
 	if err == nil && len(next) > MaxLen {
 		err = fmt.Errorf("renew with %s: %w: %d bytes, at most %d", k, ErrTooLong, len(next), MaxLen)
 	}
 	return next, err
+}
+
+// renewing returns the private part that signs the token which follows raw.
+func (k *Key) renewing(raw string) any {
+	for _, other := range k.beside {
+		if text, signature, _, err := parts(raw); err == nil && other.CanSign() && other.signed(text, signature) {
+			return other.sign
+		}
+	}
+	return k.sign
 }
 
 // Opens reports whether the token is for a URI, whoever serves it, as far as its container says.
