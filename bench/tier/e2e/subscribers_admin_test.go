@@ -161,6 +161,12 @@ func TestSubscribersInChromium(t *testing.T) {
 	if now := get(s.Name); (now.Expires.Sub(s.Expires)-365*24*time.Hour).Abs() > 25*time.Hour || !now.Suspended || now.Streams != 3 || now.Link != s.Link {
 		t.Errorf("%+v", now)
 	}
+	p.Click("New link…")
+	p.Click("Replace link")
+	p.Click("Done")
+	if get(s.Name).Link == s.Link {
+		t.Error("the link is the same")
+	}
 	p.Click("New password…")
 	p.Click("Generate password")
 	if p.Value("Password") == password {

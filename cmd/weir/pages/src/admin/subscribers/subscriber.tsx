@@ -68,7 +68,7 @@ export function Subscriber({ name }: { name: string }) {
                   }}
                 />
               </Card>
-              <Card title="How they watch" actions={<NewPassword name={s.name} />}>
+              <Card title="How they watch" actions={<Renewals name={s.name} />}>
                 <Settings of={s} />
               </Card>
             </div>
@@ -113,7 +113,7 @@ function Settings({ of: s }: { of: Subscription }) {
   );
 }
 
-/** Access shows the settings of a subscriber who is new, or has a new password. */
+/** Access shows the settings of a subscriber who is new, or has a new password or link. */
 export function Access({ of: s, onClose }: { of: Subscription; onClose: () => void }) {
   return (
     <Dialog title={`How ${s.name} watches`} onClose={onClose}>
@@ -223,11 +223,17 @@ function Edit({ of }: { of: Subscription }) {
   );
 }
 
-function NewPassword({ name }: { name: string }) {
+/** Renewals replace a subscriber's link alone, or their password with it. */
+function Renewals({ name }: { name: string }) {
   const [changed, setChanged] = useState<Subscription>();
-  const submit = async () => setChanged(await body(api.POST(`${route}/password`, { params: { path: { name } } })));
+  const params = { path: { name } };
+  const newLink = async () => setChanged(await body(api.POST(`${route}/link`, { params })));
+  const submit = async () => setChanged(await body(api.POST(`${route}/password`, { params })));
   return (
     <>
+      <Action label="New link…" title={`Give ${name} a new link`} verb="Replace link" danger submit={newLink}>
+        <p>Their link stops working for good. Their password stays.</p>
+      </Action>
       <Action
         label="New password…"
         title={`Give ${name} a new password`}
