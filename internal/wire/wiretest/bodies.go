@@ -263,6 +263,9 @@ func oldClient(t *testing.T, start Start) {
 	w, body := growing(-1)
 	_, passed := growing(-1)
 	addr := serve(t, start, func(_ context.Context, req *web.Request) (*web.Response, error) {
+		if !req.HTTP10 {
+			t.Error("the handler is not told that the client speaks HTTP/1.0")
+		}
 		if req.Path == "/cut" {
 			cut, b := growing(-1)
 			_, _ = cut.Write([]byte("half"))

@@ -50,13 +50,8 @@ func arrives(t *testing.T, start Start) {
 	if req.Header.Get("Accept") != "*/*" || req.Header.Get("Cookie") != "a=b" || !req.Header.Has("x-empty") || req.Header.Has("Host") {
 		t.Errorf("header %v", slices.Collect(req.Header.All()))
 	}
-	if req.Body != nil || req.TLS != c.secure || req.ClientCert || req.Remote.String() != c.from() {
+	if req.Body != nil || req.TLS != c.secure || req.ClientCert || req.HTTP10 || req.Remote.String() != c.from() {
 		t.Errorf("body %v, TLS %v, remote %v", req.Body, req.TLS, req.Remote)
-	}
-	c.send("GET / HTTP/1.0\nHost: edge.example:8090\n\n")
-	c.answer(200)
-	if old := <-got; !old.HTTP10 || req.HTTP10 {
-		t.Errorf("HTTP/1.0 has HTTP10 %t, and HTTP/1.1 %t", old.HTTP10, req.HTTP10)
 	}
 }
 
