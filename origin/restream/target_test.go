@@ -53,3 +53,10 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+// Some servers take the account before the stream key.
+func TestTheStatusHasOnlyWhatIsHarmlessOfATarget(t *testing.T) {
+	if got := harmless("rtmp://h.example/live/s3cret/key|audio=de"); got != "rtmp://h.example/live/***|audio=de" {
+		t.Error(got)
+	}
+}
