@@ -175,7 +175,7 @@ func (x *exchange) checkRequest(d *document, op documented, query url.Values) er
 	if len(query) > 0 {
 		return fmt.Errorf("undeclared parameters: %s", query.Encode())
 	}
-	if op.RequestBody.Content["application/json"] == nil {
+	if content, _ := op.RequestBody.Content["application/json"].(map[string]any); content["schema"] == nil { // as for responses
 		return nil
 	}
 	return d.validate(op.pointer+"/requestBody", x.request.Bytes())
