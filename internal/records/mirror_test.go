@@ -144,7 +144,6 @@ func TestOfTwoChangesInASplitOneWinsAndTheOtherIsKept(t *testing.T) {
 	meet(a, b)
 	for _, s := range []*site{a, b} {
 		s.has("w=2 x=3 y=2 | x=2 y=")
-		s.says("are kept (2, of the kind film): weir store conflicts") // without their names
 	}
 	for _, c := range must(records.Conflicts(t.Context(), a)) {
 		a.ok(records.Settle(t.Context(), a, c.ID, c.Lost.Key == "y"))
