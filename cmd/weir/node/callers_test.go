@@ -319,9 +319,9 @@ func TestEveryOperationOfAFleetWithEveryKindOfCaller(t *testing.T) {
 	}
 	w := nodes[0]
 	eventually(t, "both nodes are alive", func() bool { return strings.Count(fmt.Sprint(w.call("GET fleet")), "state:alive") == 2 })
-	w.plantChannel()
 	link := w.plantSubscriber()
 	for i, w := range nodes {
+		w.plantChannel() // each time: a walk fills the first page of the changes
 		eventually(t, "the node lists the channel", func() bool { return strings.Contains(fmt.Sprint(w.call("GET channels")), "channel:news") })
 		eventually(t, "the node lists the change", func() bool { return strings.Contains(fmt.Sprint(w.call("GET changes")), "by:frank-operator") })
 		listeners[i].walk(t, w.node, link, "carol-customer", "frank-operator", "lemon")
