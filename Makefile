@@ -106,8 +106,8 @@ test-schema: ## validate every kind of MPD against the standard's schema (DASH_S
 	@[ -f "$(DASH_SCHEMA)" ] || { echo "Set DASH_SCHEMA to a copy of DASH-MPD.xsd from MPEG's repository DASHSchema." >&2; exit 1; }
 	@$(submake) deps TOOLS="players schema"
 	@export WEIR_DASH_SCHEMA="$(abspath $(DASH_SCHEMA))"; \
-	go test -count=1 ./bench/tier ./origin/internal/mpd ./origin/internal/playback ./origin/playout && \
-	go test -count=1 -timeout 20m -run 'DASH|TheSamePeriods|PlayersWatchLive' ./origin/internal/pair ./bench/tier/e2e
+	go test -count=1 ./bench/tier ./origin/internal/output/mpd ./origin/internal/output/playback ./origin/playout && \
+	go test -count=1 -timeout 20m -run 'DASH|TheSamePeriods|PlayersWatchLive' ./origin/internal/redundancy/pair ./bench/tier/e2e
 
 test-all: ## every test once, and the linters; as root
 	@$(submake) tiers AHEAD=lint

@@ -3,8 +3,8 @@ package origin
 import (
 	"time"
 
-	"weir/origin/internal/archive"
-	"weir/origin/internal/paths"
+	"weir/origin/internal/input/paths"
+	"weir/origin/internal/storage/archive"
 )
 
 // openArchive gives the origin its archive, if it has a bucket.

@@ -11,11 +11,11 @@ import (
 	"weir/internal/backoff"
 	"weir/internal/media"
 	"weir/internal/seglog"
-	"weir/origin/internal/dvr"
-	"weir/origin/internal/live"
-	"weir/origin/internal/recording"
+	"weir/origin/internal/channel/live"
 	"weir/origin/internal/response"
-	"weir/origin/internal/vod"
+	"weir/origin/internal/storage/assets"
+	"weir/origin/internal/storage/dvr"
+	"weir/origin/internal/storage/recording"
 )
 
 // How long MakeAsset waits until all media of the asset are on disk.
@@ -69,7 +69,7 @@ func (o *Origin) MakeAsset(ctx context.Context, r AssetRequest) (AssetInfo, erro
 			return draft.Copy(ctx, whole, read)
 		}
 		if err = cmp.Or(failed, err); errors.Is(err, ErrNoChannel) && !o.archive.Lacks(r.Channel) {
-			err = vod.NothingKept(r.Asset, r.Channel)
+			err = assets.NothingKept(r.Asset, r.Channel)
 		}
 	}
 	if err != nil {
@@ -85,7 +85,7 @@ func (o *Origin) MakeAsset(ctx context.Context, r AssetRequest) (AssetInfo, erro
 
 // checkAsset returns an error if the name is invalid or there is no store for assets.
 func (o *Origin) checkAsset(name string) error {
-	if err := vod.CheckName(name); err != nil {
+	if err := assets.CheckName(name); err != nil {
 		return err
 	}
 	if o.store == nil {
@@ -133,12 +133,12 @@ func (o *Origin) RemoveAssetByID(name, id string) error {
 
 // cutFor returns the segments that an asset is made of, once all of them are on disk. Those that the disk
 // did not take are gaps.
-func (c *channel) cutFor(ctx context.Context, r AssetRequest) (vod.Cut, error) {
+func (c *channel) cutFor(ctx context.Context, r AssetRequest) (assets.Cut, error) {
 	switch {
 	case c == nil:
-		return vod.Cut{}, noChannel(r.Channel)
+		return assets.Cut{}, noChannel(r.Channel)
 	case c.recorder == nil:
-		return vod.Cut{}, noStore(r.Asset)
+		return assets.Cut{}, noStore(r.Asset)
 	}
 	end := r.End
 	if end.IsZero() {
@@ -146,21 +146,21 @@ func (c *channel) cutFor(ctx context.Context, r AssetRequest) (vod.Cut, error) {
 	}
 	for !c.durable(end) {
 		if !backoff.Sleep(ctx, 100*time.Millisecond) {
-			return vod.Cut{}, context.Cause(ctx)
+			return assets.Cut{}, context.Cause(ctx)
 		}
 	}
 	c.mu.Lock()
 	multi, target, epoch := c.pub.View.Recorded(), c.pub.Rule().Target, c.pub.Status().Epoch
 	c.mu.Unlock()
 	if multi == nil || target == 0 {
-		return vod.Cut{}, vod.NothingKept(r.Asset, r.Channel)
+		return assets.Cut{}, assets.NothingKept(r.Asset, r.Channel)
 	}
-	cut := vod.Cut{Channel: c.name, Epoch: epoch, Multivariant: *multi}
+	cut := assets.Cut{Channel: c.name, Epoch: epoch, Multivariant: *multi}
 	for _, r2 := range c.renditionList() {
 		past := r2.Past()
 		list, target := past.Between(r.Start, end)
 		slices.SortFunc(list, func(a, b media.Segment) int { return cmp.Compare(a.Number, b.Number) }) // a clock may have been set back
-		cut.Renditions = append(cut.Renditions, vod.Rendition{Name: r2.Name, Target: target, Independent: past.Independent, Segments: storedSegments(r2, list)})
+		cut.Renditions = append(cut.Renditions, assets.Rendition{Name: r2.Name, Target: target, Independent: past.Independent, Segments: storedSegments(r2, list)})
 	}
 	return cut, nil
 }

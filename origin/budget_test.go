@@ -8,10 +8,10 @@ import (
 
 	"weir/internal/synctest"
 	"weir/internal/web"
-	"weir/origin/internal/ingest"
-	"weir/origin/internal/packager"
-	"weir/origin/internal/sequence"
-	"weir/origin/internal/uploads"
+	"weir/origin/internal/channel/packager"
+	"weir/origin/internal/input/ingest"
+	"weir/origin/internal/input/sequence"
+	"weir/origin/internal/input/uploads"
 	"weir/playlist"
 )
 

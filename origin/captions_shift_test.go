@@ -9,7 +9,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/mpegts"
 	"weir/internal/spool"
-	"weir/origin/internal/pushed"
+	"weir/origin/internal/input/pushed"
 )
 
 // Cameras and copied streams have pictures that begin before the sound or after it, encoders

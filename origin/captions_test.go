@@ -10,7 +10,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/mpegts"
-	"weir/origin/internal/pushed"
+	"weir/origin/internal/input/pushed"
 )
 
 // muxDelay is by how much FFmpeg's transport streams are later than its captions.

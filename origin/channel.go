@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/origin/internal/ingest"
-	"weir/origin/internal/packager"
-	"weir/origin/internal/recording"
-	"weir/origin/internal/replica"
-	"weir/origin/internal/sequence"
-	"weir/origin/internal/splice"
+	"weir/origin/internal/channel/packager"
+	"weir/origin/internal/input/ingest"
+	"weir/origin/internal/input/sequence"
+	"weir/origin/internal/redundancy/replica"
+	"weir/origin/internal/redundancy/splice"
+	"weir/origin/internal/storage/recording"
 )
 
 // A channel is one live stream: what its encoders push, and what viewers get of it. It puts the packages below together

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/internal/web"
-	"weir/origin/internal/daterange"
+	"weir/origin/internal/channel/daterange"
 	"weir/playlist"
 )
 

@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"weir/internal/web"
-	"weir/origin/internal/ingest"
-	"weir/origin/internal/pair"
-	"weir/origin/internal/preamble"
-	"weir/origin/internal/recording"
+	"weir/origin/internal/input/ingest"
+	"weir/origin/internal/input/preamble"
+	"weir/origin/internal/input/sequence"
+	"weir/origin/internal/redundancy/pair"
 	"weir/origin/internal/response"
-	"weir/origin/internal/sequence"
+	"weir/origin/internal/storage/recording"
 )
 
 // Ingest serves encoders at /ingest/{channel}/{path} and /ingest/k/{key}/{channel}/{path}, as

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/origin/internal/dvr"
-	"weir/origin/internal/packager"
-	"weir/origin/internal/recording"
+	"weir/origin/internal/channel/packager"
+	"weir/origin/internal/storage/dvr"
+	"weir/origin/internal/storage/recording"
 	"weir/playlist"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/origin/internal/ingest"
+	"weir/origin/internal/input/ingest"
 )
 
 // Real FFmpeg, with the mistakes that everybody makes once: each is told once, with the

@@ -9,9 +9,9 @@ import (
 
 	"weir/bench"
 	"weir/internal/synctest"
-	"weir/origin/internal/paths"
-	"weir/origin/internal/pushed"
-	"weir/origin/internal/sequence"
+	"weir/origin/internal/input/paths"
+	"weir/origin/internal/input/pushed"
+	"weir/origin/internal/input/sequence"
 )
 
 // box is an MP4 box of so many bytes.

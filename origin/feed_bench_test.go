@@ -8,7 +8,7 @@ import (
 
 	"weir/bench"
 	"weir/internal/synctest"
-	"weir/origin/internal/live"
+	"weir/origin/internal/channel/live"
 )
 
 // low makes a channel low latency, in real time, and opens the upload of its second segment.

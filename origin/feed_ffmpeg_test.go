@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"weir/bench/tier"
-	"weir/origin/internal/grid"
+	"weir/origin/internal/input/grid"
 )
 
 // dash runs FFmpeg as it pushes low latency: two renditions of video and one of audio, a PUT for

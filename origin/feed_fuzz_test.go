@@ -8,8 +8,8 @@ import (
 
 	"weir/bench"
 	"weir/internal/synctest"
-	"weir/origin/internal/live"
-	"weir/origin/internal/sequence"
+	"weir/origin/internal/channel/live"
+	"weir/origin/internal/input/sequence"
 )
 
 // A witness remembers each part that was ever listed.

@@ -8,7 +8,7 @@ import (
 
 	"weir/bench"
 	"weir/internal/synctest"
-	"weir/origin/internal/live"
+	"weir/origin/internal/channel/live"
 )
 
 // story is what a rendition lists: the number of parts of each segment, 0 for one that has none, -

@@ -14,7 +14,7 @@ import (
 	"weir/bench"
 	"weir/internal/synctest"
 	"weir/internal/web"
-	"weir/origin/internal/live"
+	"weir/origin/internal/channel/live"
 )
 
 // A flow is a PUT that is under way.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/origin/internal/live"
+	"weir/origin/internal/channel/live"
 )
 
 // Rows of the standards as far as ingest decides them: what of them viewers see is held elsewhere.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/internal/mpegts"
-	"weir/origin/internal/frames"
+	"weir/origin/internal/output/frames"
 )
 
 // tracksApart returns a directory with so many seconds of the tracks v and a, for pushTrack.

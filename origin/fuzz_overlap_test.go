@@ -9,7 +9,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/origin/internal/sequence"
+	"weir/origin/internal/input/sequence"
 	"weir/playlist"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"weir/internal/synctest"
 	"weir/internal/web"
-	"weir/origin/internal/dvr"
+	"weir/origin/internal/storage/dvr"
 )
 
 // A download is the body of a response as it arrives.

@@ -6,7 +6,7 @@ import (
 
 	"weir/bench"
 	"weir/internal/web"
-	"weir/origin/internal/sequence"
+	"weir/origin/internal/input/sequence"
 )
 
 // An encoder started again at once pushes its init segment over the one that a listed

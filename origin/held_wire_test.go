@@ -10,7 +10,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/wire"
-	"weir/origin/internal/live"
+	"weir/origin/internal/channel/live"
 )
 
 // Over a real connection: an answer that was held back is dated when it was made, not when it

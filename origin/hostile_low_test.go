@@ -15,7 +15,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/internal/web"
-	"weir/origin/internal/live"
+	"weir/origin/internal/channel/live"
 )
 
 // mp4 is a box of that name.

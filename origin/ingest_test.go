@@ -14,8 +14,8 @@ import (
 	"weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/internal/web"
-	"weir/origin/internal/sequence"
-	"weir/origin/internal/uploads"
+	"weir/origin/internal/input/sequence"
+	"weir/origin/internal/input/uploads"
 )
 
 func basic(user, password string) string {

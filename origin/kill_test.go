@@ -8,7 +8,7 @@ import (
 	"weir/bench"
 	"weir/bench/tier"
 	"weir/internal/disk/disktest"
-	"weir/origin/internal/recording"
+	"weir/origin/internal/storage/recording"
 	"weir/playlist"
 )
 

@@ -13,7 +13,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/internal/web"
-	"weir/origin/internal/sequence"
+	"weir/origin/internal/input/sequence"
 )
 
 // limited are options under which publisher "small" has limits and "large" has none.

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"weir/internal/web"
-	"weir/origin/internal/admission"
-	"weir/origin/internal/ingest"
-	"weir/origin/internal/packager"
-	"weir/origin/internal/recording"
+	"weir/origin/internal/channel/admission"
+	"weir/origin/internal/channel/packager"
+	"weir/origin/internal/input/ingest"
 	"weir/origin/internal/response"
+	"weir/origin/internal/storage/recording"
 )
 
 // When memory runs out, the origin first frees what the disk has and what is kept only for the retention. If that is

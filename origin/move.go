@@ -12,14 +12,14 @@ import (
 	"weir/internal/backoff"
 	"weir/internal/directory"
 	"weir/internal/web"
-	"weir/origin/internal/archive"
-	"weir/origin/internal/checkpoint"
-	"weir/origin/internal/daterange"
-	"weir/origin/internal/ingest"
-	"weir/origin/internal/packager"
-	"weir/origin/internal/paths"
-	"weir/origin/internal/recording"
+	"weir/origin/internal/channel/daterange"
+	"weir/origin/internal/channel/packager"
+	"weir/origin/internal/input/ingest"
+	"weir/origin/internal/input/paths"
+	"weir/origin/internal/redundancy/checkpoint"
 	"weir/origin/internal/response"
+	"weir/origin/internal/storage/archive"
+	"weir/origin/internal/storage/recording"
 )
 
 // ErrCheckpoint is wrapped by the errors of [Moves.Continue] after which the channel starts anyway.

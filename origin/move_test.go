@@ -15,7 +15,7 @@ import (
 	"weir/internal/directory"
 	"weir/internal/synctest"
 	"weir/internal/web"
-	"weir/origin/internal/packager"
+	"weir/origin/internal/channel/packager"
 	"weir/playlist"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/origin/internal/ingest"
+	"weir/origin/internal/input/ingest"
 	"weir/playlist"
 )
 

@@ -2,15 +2,15 @@ package origin
 
 import (
 	"weir/internal/blob"
-	"weir/origin/internal/access"
-	"weir/origin/internal/advice"
-	"weir/origin/internal/daterange"
-	"weir/origin/internal/ingest"
-	"weir/origin/internal/live"
-	"weir/origin/internal/packager"
-	"weir/origin/internal/publishers"
-	"weir/origin/internal/recording"
-	"weir/origin/internal/vod"
+	"weir/origin/internal/channel/daterange"
+	"weir/origin/internal/channel/live"
+	"weir/origin/internal/channel/packager"
+	"weir/origin/internal/input/advice"
+	"weir/origin/internal/input/ingest"
+	"weir/origin/internal/input/publishers"
+	"weir/origin/internal/output/access"
+	"weir/origin/internal/storage/assets"
+	"weir/origin/internal/storage/recording"
 )
 
 // Names under which programs know types that live in packages below this one.
@@ -42,7 +42,7 @@ type (
 	// StoreState is how well the disk does.
 	StoreState = recording.State
 	// AssetInfo is a finished programme, to be played at /vod/{asset}/index.m3u8.
-	AssetInfo = vod.Info
+	AssetInfo = assets.Info
 )
 
 // Why a date range is not listed.
@@ -55,9 +55,9 @@ var (
 
 // Why an asset cannot be made, or is not there.
 var (
-	ErrNoAsset     = vod.ErrNotFound
-	ErrAssetExists = vod.ErrExists
-	ErrNothingKept = vod.ErrNothingKept
+	ErrNoAsset     = assets.ErrNotFound
+	ErrAssetExists = assets.ErrExists
+	ErrNothingKept = assets.ErrNothingKept
 )
 
 // The states of a channel. From each but StateRemoved a channel can go to every other.

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"weir/internal/web"
-	"weir/origin/internal/daterange"
-	"weir/origin/internal/failover"
-	"weir/origin/internal/live"
-	"weir/origin/internal/pair"
+	"weir/origin/internal/channel/daterange"
+	"weir/origin/internal/channel/live"
+	"weir/origin/internal/redundancy/failover"
+	"weir/origin/internal/redundancy/pair"
 	"weir/origin/internal/response"
 	"weir/playlist"
 )

@@ -13,7 +13,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/internal/web"
-	"weir/origin/internal/packager"
+	"weir/origin/internal/channel/packager"
 )
 
 // What an operator may do to which channel.

@@ -30,21 +30,21 @@ import (
 	"weir/internal/records"
 	"weir/internal/spool"
 	"weir/origin/encrypt"
-	"weir/origin/internal/admission"
-	"weir/origin/internal/dvr"
-	"weir/origin/internal/ingest"
-	"weir/origin/internal/live"
+	"weir/origin/internal/channel/admission"
+	"weir/origin/internal/channel/live"
+	"weir/origin/internal/channel/packager"
+	"weir/origin/internal/input/ingest"
+	"weir/origin/internal/input/paths"
+	"weir/origin/internal/input/preamble"
+	"weir/origin/internal/input/sequence"
+	"weir/origin/internal/input/uploads"
 	"weir/origin/internal/metrics"
-	"weir/origin/internal/packager"
-	"weir/origin/internal/pair"
-	"weir/origin/internal/paths"
-	"weir/origin/internal/playback"
-	"weir/origin/internal/preamble"
-	"weir/origin/internal/recording"
+	"weir/origin/internal/output/playback"
+	"weir/origin/internal/redundancy/pair"
 	"weir/origin/internal/response"
-	"weir/origin/internal/sequence"
-	"weir/origin/internal/uploads"
-	"weir/origin/internal/vod"
+	"weir/origin/internal/storage/assets"
+	"weir/origin/internal/storage/dvr"
+	"weir/origin/internal/storage/recording"
 )
 
 // Options configures an [Origin]. A zero field has the default named beside it.
@@ -127,7 +127,7 @@ func checkChannel(c Channel) error {
 type Origin struct {
 	*registry
 	receiver *ingest.Receiver
-	assets   *vod.Library // nil: memory only
+	assets   *assets.Library // nil: memory only
 	viewers  *playback.Mount
 
 	diskFailed atomic.Pointer[time.Time] // when the store was last seen to fail; only in a pair

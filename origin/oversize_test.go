@@ -9,7 +9,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/web"
-	"weir/origin/internal/uploads"
+	"weir/origin/internal/input/uploads"
 )
 
 // An encoder whose segments are all too large is not read to the limit for each of them, and is let in

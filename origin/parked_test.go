@@ -11,13 +11,13 @@ import (
 
 	"weir/internal/cmaf"
 	"weir/internal/web"
-	"weir/origin/internal/ingest"
-	"weir/origin/internal/live"
-	"weir/origin/internal/packager"
-	"weir/origin/internal/pair"
-	"weir/origin/internal/pushed"
-	"weir/origin/internal/recording"
-	"weir/origin/internal/sequence"
+	"weir/origin/internal/channel/live"
+	"weir/origin/internal/channel/packager"
+	"weir/origin/internal/input/ingest"
+	"weir/origin/internal/input/pushed"
+	"weir/origin/internal/input/sequence"
+	"weir/origin/internal/redundancy/pair"
+	"weir/origin/internal/storage/recording"
 )
 
 const manyParked = 10_000

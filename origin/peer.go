@@ -12,12 +12,12 @@ import (
 	"weir/internal/seglog"
 	"weir/internal/spool"
 	"weir/internal/web"
-	"weir/origin/internal/failover"
-	"weir/origin/internal/ingest"
-	"weir/origin/internal/pair"
-	"weir/origin/internal/recording"
-	"weir/origin/internal/replica"
+	"weir/origin/internal/input/ingest"
+	"weir/origin/internal/redundancy/failover"
+	"weir/origin/internal/redundancy/pair"
+	"weir/origin/internal/redundancy/replica"
 	"weir/origin/internal/response"
+	"weir/origin/internal/storage/recording"
 )
 
 // Peer is the other origin of a pair. Both publish the same.

@@ -8,9 +8,9 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/web"
-	"weir/origin/internal/ingest"
-	"weir/origin/internal/packager"
-	"weir/origin/internal/paths"
+	"weir/origin/internal/channel/packager"
+	"weir/origin/internal/input/ingest"
+	"weir/origin/internal/input/paths"
 	"weir/playlist"
 )
 

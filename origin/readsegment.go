@@ -11,7 +11,7 @@ import (
 // the archive and the other origin of a pair. They go on with the channel that has reopened it.
 type channelLog struct{ c *channel }
 
-// ReadBody implements [weir/origin/internal/recording.Source]. It waits for a restart, which needs the channel's lock,
+// ReadBody implements [weir/origin/internal/storage/recording.Source]. It waits for a restart, which needs the channel's lock,
 // so the caller must not hold that.
 func (l channelLog) ReadBody(at seglog.Ref, w io.Writer) error {
 	c := l.c

@@ -14,15 +14,15 @@ import (
 
 	"weir/internal/seglog"
 	"weir/internal/web"
-	"weir/origin/internal/archive"
-	"weir/origin/internal/dvr"
-	"weir/origin/internal/ingest"
-	"weir/origin/internal/live"
-	"weir/origin/internal/packager"
-	"weir/origin/internal/pair"
-	"weir/origin/internal/recording"
+	"weir/origin/internal/channel/live"
+	"weir/origin/internal/channel/packager"
+	"weir/origin/internal/input/ingest"
+	"weir/origin/internal/input/uploads"
+	"weir/origin/internal/redundancy/pair"
 	"weir/origin/internal/response"
-	"weir/origin/internal/uploads"
+	"weir/origin/internal/storage/archive"
+	"weir/origin/internal/storage/dvr"
+	"weir/origin/internal/storage/recording"
 )
 
 // A registry has the channels of an origin: it creates, restores and removes them.

@@ -8,7 +8,7 @@ import (
 	"weir/bench"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
-	"weir/origin/internal/packager"
+	"weir/origin/internal/channel/packager"
 )
 
 // A reservation that is on its way to the disk may be what a successor finds, long after: what

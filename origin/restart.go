@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"weir/internal/web"
-	"weir/origin/internal/packager"
-	"weir/origin/internal/recording"
+	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/response"
+	"weir/origin/internal/storage/recording"
 )
 
 // maxAhead is how long a channel without a log waits so that its numbers do not go back.

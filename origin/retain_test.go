@@ -9,7 +9,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
-	"weir/origin/internal/recording"
+	"weir/origin/internal/storage/recording"
 )
 
 // A file that cannot be removed once is tried again: otherwise none that is newer could go

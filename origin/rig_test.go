@@ -21,7 +21,7 @@ import (
 	"weir/internal/spool"
 	"weir/internal/synctest"
 	"weir/internal/web"
-	"weir/origin/internal/packager"
+	"weir/origin/internal/channel/packager"
 	"weir/playlist"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/origin/internal/sequence"
+	"weir/origin/internal/input/sequence"
 )
 
 // A channel that has ended and goes on shows its end until there is something of its new life

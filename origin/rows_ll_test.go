@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/origin/internal/dvr"
-	"weir/origin/internal/live"
-	"weir/origin/internal/packager"
+	"weir/origin/internal/channel/live"
+	"weir/origin/internal/channel/packager"
+	"weir/origin/internal/storage/dvr"
 	"weir/playlist"
 )
 

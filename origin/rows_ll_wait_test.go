@@ -8,8 +8,8 @@ import (
 
 	"weir/bench"
 	"weir/internal/synctest"
-	"weir/origin/internal/live"
-	"weir/origin/internal/packager"
+	"weir/origin/internal/channel/live"
+	"weir/origin/internal/channel/packager"
 	"weir/playlist"
 )
 

@@ -10,8 +10,8 @@ import (
 	"weir/bench"
 	"weir/bench/tier"
 	"weir/internal/web"
-	"weir/origin/internal/ingest"
-	"weir/origin/internal/live"
+	"weir/origin/internal/channel/live"
+	"weir/origin/internal/input/ingest"
 	"weir/playlist"
 )
 

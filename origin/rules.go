@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"sync"
 
-	"weir/origin/internal/paths"
+	"weir/origin/internal/input/paths"
 )
 
 // rules are how channels are published.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/origin/internal/pushed"
+	"weir/origin/internal/input/pushed"
 )
 
 // sources are pictures and two languages of sound, which FFmpeg encodes as it is told.

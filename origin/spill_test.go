@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"weir/origin/internal/pushed"
-	"weir/origin/internal/uploads"
+	"weir/origin/internal/input/pushed"
+	"weir/origin/internal/input/uploads"
 )
 
 // An encoder that is thousands of segments ahead of one that is missing has them all waited for, and an

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/origin/internal/ingest"
-	"weir/origin/internal/live"
-	"weir/origin/internal/splice"
+	"weir/origin/internal/channel/live"
+	"weir/origin/internal/input/ingest"
+	"weir/origin/internal/redundancy/splice"
 )
 
 // A trackEncoder sends one track of a named encoder, with a request for each segment of five chunks.

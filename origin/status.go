@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
-	"weir/origin/internal/advice"
-	"weir/origin/internal/daterange"
-	"weir/origin/internal/ingest"
-	"weir/origin/internal/pushed"
+	"weir/origin/internal/channel/daterange"
+	"weir/origin/internal/input/advice"
+	"weir/origin/internal/input/ingest"
+	"weir/origin/internal/input/pushed"
 	"weir/playlist"
 )
 

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"weir/internal/loop"
-	"weir/origin/internal/live"
-	"weir/origin/internal/recording"
-	"weir/origin/internal/sequence"
-	"weir/origin/internal/vod"
+	"weir/origin/internal/channel/live"
+	"weir/origin/internal/input/sequence"
+	"weir/origin/internal/storage/assets"
+	"weir/origin/internal/storage/recording"
 )
 
 // openStore opens the store, and restores the channels and assets that it has.
@@ -24,7 +24,7 @@ func (o *Origin) openStore() (err error) {
 	}
 	err = o.restoreAll()
 	if err == nil {
-		o.assets, err = vod.Open(vod.Options{Store: o.store, Reader: o.reader, Playlists: o.pasts, Log: o.opts.Log,
+		o.assets, err = assets.Open(assets.Options{Store: o.store, Reader: o.reader, Playlists: o.pasts, Log: o.opts.Log,
 			Paired: o.opts.Peer != nil, Fleet: o.opts.Fleet, Records: o.opts.Records})
 	}
 	if err != nil {

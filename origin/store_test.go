@@ -14,10 +14,10 @@ import (
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
 	"weir/internal/web"
-	"weir/origin/internal/daterange"
-	"weir/origin/internal/packager"
-	"weir/origin/internal/pair"
-	"weir/origin/internal/timeline"
+	"weir/origin/internal/channel/daterange"
+	"weir/origin/internal/channel/packager"
+	"weir/origin/internal/channel/timeline"
+	"weir/origin/internal/redundancy/pair"
 	"weir/playlist"
 )
 

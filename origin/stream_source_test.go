@@ -10,7 +10,7 @@ import (
 	"weir/bench"
 	"weir/internal/synctest"
 	"weir/internal/web"
-	"weir/origin/internal/live"
+	"weir/origin/internal/channel/live"
 )
 
 // IN-11: of two sources that push the same, one is taken. The other goes on without a gap and

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
-	"weir/origin/internal/pushed"
+	"weir/origin/internal/input/pushed"
 )
 
 // A transport stream's clock begins again every 26.5 hours: that is no jump.

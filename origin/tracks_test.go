@@ -9,7 +9,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/cmaf"
-	"weir/origin/internal/pushed"
+	"weir/origin/internal/input/pushed"
 	"weir/playlist"
 )
 

@@ -12,7 +12,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
-	"weir/origin/internal/recording"
+	"weir/origin/internal/storage/recording"
 )
 
 // A disk that takes every sync and ends none holds up no channel, whatever others wait for, and

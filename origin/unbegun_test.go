@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/origin/internal/paths"
+	"weir/origin/internal/input/paths"
 )
 
 // FFmpeg does not report that its push makes no channel: the origin logs once what came, what

@@ -8,7 +8,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/web"
-	"weir/origin/internal/packager"
+	"weir/origin/internal/channel/packager"
 )
 
 // BenchmarkVersion is what a version costs, of which a channel of four renditions has twelve a

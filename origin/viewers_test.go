@@ -13,7 +13,7 @@ import (
 	"weir/bench"
 	"weir/internal/synctest"
 	"weir/internal/web"
-	"weir/origin/internal/ingest"
+	"weir/origin/internal/input/ingest"
 	"weir/playlist"
 )
 

@@ -65,6 +65,20 @@ func importTable(t *tree) (out []string) {
 	return out
 }
 
+// originGroups are the folders of origin/internal. docs/DESIGN.md says what each holds.
+var originGroups = []string{"input", "channel", "redundancy", "storage", "output", "metrics", "response"}
+
+func groupedOrigin(t *tree) (out []string) {
+	for _, f := range t.gos {
+		below, inside := strings.CutPrefix(f.dir, "origin/internal/")
+		group, _, _ := strings.Cut(below, "/")
+		if inside && !slices.Contains(originGroups, group) {
+			out = append(out, t.at(f.syntax.Package, "package %s is in none of the groups %s", f.dir, strings.Join(originGroups, ", ")))
+		}
+	}
+	return out
+}
+
 // A fence keeps a module of somebody else in the places that may know it: a
 // directory, a directory with all below it ("cmd/..."), or one file.
 type fence struct {
@@ -177,6 +191,13 @@ func TestTheImportTableCanFail(t *testing.T) {
 		"internal/web/x_test.go", "package web\nimport _ \"weir/bench/tier\"",
 		"internal/blob/blobtest/x.go", "package blobtest\nimport _ \"weir/bench/fixture/s3server\"",
 		"cmd/weir/main.go", "package main\nimport _ \"weir/cmd/weir/node\"")
+}
+
+// The folder shows what comes in, what is stored and what goes out.
+func TestThePackagesOfTheOriginAreGrouped(t *testing.T) {
+	complains(t, groupedOrigin, "none of the groups", "origin/internal/new/x.go", "package new")
+	content(t, groupedOrigin, "origin/internal/output/new/x.go", "package new", "origin/new/x.go", "package new")
+	holds(t, groupedOrigin)
 }
 
 func TestTheFencesCanFail(t *testing.T) {

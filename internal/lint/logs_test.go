@@ -116,11 +116,11 @@ var logKeys = map[string]string{
 
 // keysToRename are what packages still write beside the vocabulary. The lists only get shorter.
 var keysToRename = map[string]string{
-	"origin":                   "by last_push",
-	"origin/internal/ingest":   "came chunk do listed missing pieces",
-	"origin/internal/packager": "by from held init learned number to",
-	"origin/internal/splice":   "by chunk",
-	"origin/folder":            "events written",
+	"origin":                            "by last_push",
+	"origin/internal/input/ingest":      "came chunk do listed missing pieces",
+	"origin/internal/channel/packager":  "by from held init learned number to",
+	"origin/internal/redundancy/splice": "by chunk",
+	"origin/folder":                     "events written",
 }
 
 // logLine returns the message and the fields of a call that writes a log line

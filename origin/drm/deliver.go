@@ -10,7 +10,7 @@ import (
 
 	"weir/internal/contentkey"
 	"weir/internal/web"
-	"weir/origin/internal/access"
+	"weir/origin/internal/output/access"
 	"weir/origin/internal/response"
 )
 

@@ -18,7 +18,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/upstream"
 	"weir/internal/web"
-	"weir/origin/internal/cpix"
+	"weir/origin/drm/internal/cpix"
 )
 
 // The IDs of the DRM systems.

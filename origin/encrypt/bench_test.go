@@ -19,7 +19,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/encrypt"
-	"weir/origin/internal/live"
+	"weir/origin/internal/channel/live"
 	"weir/origin/internal/response"
 )
 

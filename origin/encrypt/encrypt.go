@@ -22,7 +22,7 @@ import (
 	"weir/internal/loadcache"
 	"weir/internal/media"
 	"weir/internal/web"
-	"weir/origin/internal/hls"
+	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"weir/internal/media"
-	"weir/origin/internal/hls"
+	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"
 )
 

@@ -15,7 +15,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/encrypt"
-	"weir/origin/internal/hls"
+	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"
 )
 

@@ -15,9 +15,9 @@ import (
 	"weir/internal/seglog"
 	"weir/internal/synctest"
 	"weir/internal/web"
-	"weir/origin/internal/dvr"
-	"weir/origin/internal/hls"
+	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"
+	"weir/origin/internal/storage/dvr"
 )
 
 // audioFolder returns a folder of packed audio that has n segments with the same bytes.

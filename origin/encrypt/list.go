@@ -14,7 +14,7 @@ import (
 
 	"weir/internal/cmaf"
 	"weir/internal/media"
-	"weir/origin/internal/hls"
+	"weir/origin/internal/output/hls"
 )
 
 // Describe implements [media.Source].

@@ -10,7 +10,7 @@ import (
 	"weir/bench"
 	"weir/internal/cmaf"
 	"weir/internal/media"
-	"weir/origin/internal/hls"
+	"weir/origin/internal/output/hls"
 )
 
 // stream is a channel with files by their names.

@@ -39,7 +39,7 @@ import (
 	"weir/internal/loop"
 	"weir/internal/records"
 	"weir/origin/encrypt"
-	"weir/origin/internal/paths"
+	"weir/origin/internal/input/paths"
 	"weir/origin/internal/response"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weir/internal/api"
-	"weir/origin/internal/paths"
+	"weir/origin/internal/input/paths"
 )
 
 // Info describes a VOD title, to be played at /vod/{name}/index.m3u8. Its slices must not be changed.

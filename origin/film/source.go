@@ -16,7 +16,7 @@ import (
 	"weir/internal/web"
 	"weir/origin/film/internal/intake"
 	"weir/origin/film/internal/supplement"
-	"weir/origin/internal/hls"
+	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"
 )
 

@@ -11,9 +11,9 @@ import (
 	"weir/internal/progressive"
 	"weir/internal/web"
 	"weir/origin/film/internal/intake"
-	"weir/origin/internal/mpd"
-	"weir/origin/internal/paths"
-	"weir/origin/internal/playback"
+	"weir/origin/internal/input/paths"
+	"weir/origin/internal/output/mpd"
+	"weir/origin/internal/output/playback"
 )
 
 const goneFor = 24 * time.Hour // after which a removed VOD title is 404 instead of 410

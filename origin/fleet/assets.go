@@ -16,7 +16,7 @@ import (
 	"weir/internal/records"
 	"weir/internal/web"
 	"weir/origin"
-	"weir/origin/internal/vod"
+	"weir/origin/internal/storage/assets"
 )
 
 // kindHolding is the kind of the records that say where an asset's files are. The key is its name.
@@ -53,7 +53,7 @@ type Assets struct {
 // NewAssets returns the assets of a fleet, as one of its origins sees them.
 func NewAssets(f *Fleet, local LocalAssets) *Assets {
 	a := &Assets{f: f, local: local, named: map[string]stored[string]{}, holdings: map[string]stored[holding]{}}
-	for _, kind := range []string{vod.Kind, kindHolding} {
+	for _, kind := range []string{assets.Kind, kindHolding} {
 		a.feeds = append(a.feeds, records.NewFeed(f.o.Records, kind, a.follow))
 	}
 	return a
@@ -63,8 +63,8 @@ func (a *Assets) follow(page []records.Record) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, r := range page {
-		if r.Kind == vod.Kind {
-			a.named[r.Key] = stored[string]{vod.IDIn(r), r.Version}
+		if r.Kind == assets.Kind {
+			a.named[r.Key] = stored[string]{assets.IDIn(r), r.Version}
 			continue
 		}
 		var h holding
@@ -166,7 +166,7 @@ func (a *Assets) elsewhere(v *view, path string) (name, place string) {
 
 // Viewers returns a handler that has each asset's origin serve it, and local all else. It is called once.
 func (a *Assets) Viewers(local web.Handler) web.Handler {
-	a.f.Offer(assets, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+	a.f.Offer(assetMedia, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if req.Header.Has(model.InternalField) {
 			ctx = model.Internal(ctx)
 		}
@@ -193,7 +193,7 @@ func (a assetViewers) Serve(ctx context.Context, req *web.Request) (*web.Respons
 	}
 	for _, node := range v.nodesOf(place) {
 		if v.alive(node) {
-			if resp, err := a.f.Send(ctx, node, assets, out); err == nil { // else Send has logged why
+			if resp, err := a.f.Send(ctx, node, assetMedia, out); err == nil { // else Send has logged why
 				return resp, nil
 			}
 		}

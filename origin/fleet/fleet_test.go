@@ -24,7 +24,7 @@ import (
 	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/fleet"
-	"weir/origin/internal/ingest"
+	"weir/origin/internal/input/ingest"
 )
 
 // A world is a fleet under a fake clock, whose origins only note what they are to do.

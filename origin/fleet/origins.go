@@ -22,7 +22,7 @@ const (
 	Pieces  Service = "pieces"  // of jobs, for the nodes that encode them
 	Titles  Service = "titles"  // their files, for the origins that copy them
 
-	assets Service = "assets" // viewers' requests
+	assetMedia Service = "assets" // viewers' requests
 )
 
 // Name returns the name of this node.

@@ -13,7 +13,7 @@ import (
 	"weir/internal/dash"
 	"weir/internal/progressive"
 	"weir/internal/web"
-	"weir/origin/internal/ingest"
+	"weir/origin/internal/input/ingest"
 )
 
 // A Router has the node of a channel serve the requests about it: those of viewers, publishers, encoders and the API.

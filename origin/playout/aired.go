@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"weir/origin/internal/playback"
+	"weir/origin/internal/output/playback"
 )
 
 // Aired returns the titles, such as /vod/sintel, that a channel airs, will air, or has in the past that viewers can reach.

@@ -7,7 +7,7 @@ import (
 
 	"weir/internal/media"
 	"weir/internal/web"
-	"weir/origin/internal/hls"
+	"weir/origin/internal/output/hls"
 	"weir/playlist"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"weir/internal/blob"
-	"weir/origin/internal/paths"
+	"weir/origin/internal/input/paths"
 	"weir/origin/internal/response"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/origin/internal/mpd/mpdtest"
+	"weir/origin/internal/output/mpd/mpdtest"
 )
 
 func (s *station) dash(dir string) *mpdtest.Player {

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/origin/internal/multivariant"
+	"weir/origin/internal/channel/multivariant"
 )
 
 // The kinds of renditions and tracks. They are the names of groups too.

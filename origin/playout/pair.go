@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weir/internal/web"
-	"weir/origin/internal/paths"
+	"weir/origin/internal/input/paths"
 	"weir/origin/internal/response"
 )
 

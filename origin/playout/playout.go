@@ -29,8 +29,8 @@ import (
 	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/encrypt"
-	"weir/origin/internal/paths"
-	"weir/origin/internal/playback"
+	"weir/origin/internal/input/paths"
+	"weir/origin/internal/output/playback"
 	"weir/origin/internal/response"
 )
 

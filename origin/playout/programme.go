@@ -13,8 +13,8 @@ import (
 	"weir/internal/cmaf"
 	"weir/internal/media"
 	"weir/internal/mpegts"
-	"weir/origin/internal/hls"
-	"weir/origin/internal/pushed"
+	"weir/origin/internal/input/pushed"
+	"weir/origin/internal/output/hls"
 )
 
 const (

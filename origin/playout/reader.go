@@ -8,7 +8,7 @@ import (
 
 	"weir/internal/media"
 	"weir/internal/web"
-	"weir/origin/internal/hls"
+	"weir/origin/internal/output/hls"
 )
 
 // A reader reads programmes from the sources of an origin.

@@ -15,7 +15,7 @@ import (
 	"weir/internal/blob"
 	"weir/internal/synctest"
 	"weir/internal/web"
-	"weir/origin/internal/pair"
+	"weir/origin/internal/redundancy/pair"
 )
 
 var _ interface {

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/origin/internal/dvr"
-	"weir/origin/internal/hls"
+	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"
+	"weir/origin/internal/storage/dvr"
 	"weir/playlist"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/internal/timedtext"
-	"weir/origin/internal/pushed"
+	"weir/origin/internal/input/pushed"
 )
 
 const maxSubtitles = 16 << 20 // bytes of one file

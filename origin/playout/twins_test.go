@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/origin/internal/wvtt"
+	"weir/origin/internal/output/wvtt"
 )
 
 // A DASH player finds the cues of each segment in its twin, which begins with the video's segment.

@@ -6,7 +6,7 @@ import (
 
 	"weir/internal/backoff"
 	"weir/internal/media"
-	"weir/origin/internal/frames"
+	"weir/origin/internal/output/frames"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"weir/internal/mpegts"
 	"weir/internal/synctest"
-	"weir/origin/internal/frames"
+	"weir/origin/internal/output/frames"
 )
 
 // A wire notes when datagrams are sent.

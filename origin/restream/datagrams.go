@@ -14,7 +14,7 @@ import (
 	"golang.org/x/net/ipv6"
 
 	"weir/internal/mpegts"
-	"weir/origin/internal/frames"
+	"weir/origin/internal/output/frames"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"weir/internal/api"
 	"weir/internal/backoff"
 	"weir/internal/media"
-	"weir/origin/internal/frames"
+	"weir/origin/internal/output/frames"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/mpegts"
 	"weir/internal/web"
-	"weir/origin/internal/frames"
+	"weir/origin/internal/output/frames"
 )
 
 // stallFor is how long a connection stays open while its channel has no new media.

@@ -16,7 +16,7 @@ import (
 	"weir/internal/audio"
 	"weir/internal/cmaf"
 	"weir/internal/mpegts"
-	"weir/origin/internal/frames"
+	"weir/origin/internal/output/frames"
 )
 
 var (

@@ -18,7 +18,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/media"
 	"weir/internal/mpegts"
-	"weir/origin/internal/frames"
+	"weir/origin/internal/output/frames"
 )
 
 // annexB returns NAL units that are given in hex, with start codes.

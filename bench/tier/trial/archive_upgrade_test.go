@@ -23,7 +23,7 @@ import (
 
 var (
 	oldBinary = flag.String("old", "", "an older weir, whose store this one has to open; empty: the last release")
-	specimen  = flag.String("specimen", "", "a zip file to keep that store in, for origin/internal/archive/testdata")
+	specimen  = flag.String("specimen", "", "a zip file to keep that store in, for origin/internal/storage/archive/testdata")
 )
 
 // older returns the weir that is upgraded from: that of the flag, or else that of the release.

@@ -67,5 +67,5 @@ func TestEachReasonOfTheSourceIsDocumented(t *testing.T) {
 	for _, dir := range []string{"cmd/weir", "internal/api", "origin/jobs", "origin/catalog", "edge"} {
 		f(dir, regexp.MustCompile(`Errorf\(http\.Status\w+, "(\w+)",`))
 	}
-	f("origin/internal/daterange", regexp.MustCompile(`Reason\w+ += "(\w+)"`))
+	f("origin/internal/channel/daterange", regexp.MustCompile(`Reason\w+ += "(\w+)"`))
 }

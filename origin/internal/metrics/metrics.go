@@ -11,11 +11,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/metric"
-	"weir/origin/internal/daterange"
-	"weir/origin/internal/failover"
-	"weir/origin/internal/live"
+	"weir/origin/internal/channel/daterange"
+	"weir/origin/internal/channel/live"
+	"weir/origin/internal/input/sequence"
+	"weir/origin/internal/redundancy/failover"
 	"weir/origin/internal/response"
-	"weir/origin/internal/sequence"
 )
 
 // Options configures a [Set].

@@ -1,0 +1,100 @@
+package assets
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"path"
+
+	"weir/internal/disk"
+	"weir/internal/records"
+)
+
+// ownFile is where a Library that was given no records saves its own, beside the directory of programmes.
+const ownFile = "asset-records.json"
+
+// ownRecords are those of a Library that was given none. Its program can neither adopt a store nor settle a conflict, so
+// they are in memory, where they fit any peer, and are saved whole through the store's file system. The Library's turn
+// guards them.
+type ownRecords struct {
+	l     *Library
+	db    *records.DB
+	file  string // "": the origin was never in a pair, so its directories say everything
+	saved string // the digest of what the file has
+}
+
+func (l *Library) openOwnRecords() error {
+	db, err := records.Open(records.Options{})
+	if err != nil {
+		return err
+	}
+	l.opts.Records, l.own = db, &ownRecords{l: l, db: db, file: path.Join(path.Dir(l.root), ownFile)}
+	var all []records.Record
+	f, err := l.fs.Open(l.own.file)
+	if err == nil {
+		err = cmp.Or(json.NewDecoder(io.NewSectionReader(f, 0, math.MaxInt64)).Decode(&all), f.Close(), db.Merge(l.ctx, false, all...))
+	}
+	if missing := errors.Is(err, fs.ErrNotExist); missing && !l.opts.Paired {
+		l.own.file = ""
+	} else if err != nil && !missing {
+		l.opts.Log.Error("cannot read the records of the assets: removals that the other origin has missed are undone", "file", l.own.file, "error", err)
+	}
+	l.own.saved = db.Mirror().Digest()
+	return nil
+}
+
+// save writes the file if the records have changed. o may be nil.
+func (o *ownRecords) save() error {
+	if o == nil || o.file == "" || o.saved == o.db.Mirror().Digest() {
+		return nil
+	}
+	digest, all := o.db.Mirror().Digest(), []records.Record{}
+	for _, kind := range []string{Kind, records.ConflictKind} {
+		if err := records.NewFeed(o.db, kind, func(page []records.Record) { all = append(all, page...) }).Sync(o.l.ctx); err != nil {
+			return err
+		}
+	}
+	text, err := json.Marshal(all)
+	if err == nil {
+		err = disk.Replace(o.l.fs, o.file, text)
+	}
+	if err == nil {
+		o.saved = digest
+	}
+	return err
+}
+
+// discards returns the changes that end the conflicts of a name when it is removed. o may be nil.
+func (o *ownRecords) discards(name string) (list []records.Change) {
+	if o != nil {
+		for conflict := range o.l.losers[name] {
+			r, _ := o.db.Get(o.l.ctx, records.ConflictKind, conflict) // after an error the write fails
+			list = append(list, records.Change{Kind: records.ConflictKind, Key: conflict, Replaces: r.Version})
+		}
+	}
+	return list
+}
+
+// Mirror returns the Library's own records as a collection of a pair; nil: it was given records.
+func (l *Library) Mirror() *records.Mirror {
+	if l.own == nil {
+		return nil
+	}
+	return l.own.db.Mirror()
+}
+
+// Warnings returns the conflicts in the Library's own records.
+func (l *Library) Warnings() []string {
+	if l.own == nil {
+		return nil
+	}
+	all, _ := records.Conflicts(l.ctx, l.own.db) // sync reports a store that fails
+	if len(all) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("changes to assets lost a conflict (%d, such as %s): their files are kept until the asset of that name is removed", len(all), all[0].Lost.Key)}
+}
