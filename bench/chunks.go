@@ -88,7 +88,8 @@ func (c *chunker) take(p []byte) error {
 	boxes(p[from:], func(kind string, body []byte) {
 		switch kind {
 		case "tfhd": // with default duration, size and flags
-			if track = binary.BigEndian.Uint32(body[4:]); track == c.track {
+			track = binary.BigEndian.Uint32(body[4:])
+			if track == c.track {
 				c.tick, flags = binary.BigEndian.Uint32(body[8:]), binary.BigEndian.Uint32(body[16:])
 			}
 		case "trun":

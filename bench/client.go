@@ -57,7 +57,8 @@ func (c *Client) get(ctx context.Context, r request, body io.Writer) (status int
 	for {
 		conn, reused, err := c.take(ctx)
 		if err == nil {
-			if status, size, err = c.exchange(ctx, conn, r, body); status != 0 {
+			status, size, err = c.exchange(ctx, conn, r, body)
+			if status != 0 {
 				return status, size, err
 			}
 		}
@@ -102,7 +103,8 @@ func (c *Client) exchange(ctx context.Context, conn *clientConn, r request, body
 	defer func() {
 		keep = stop() && keep
 		c.mu.Lock()
-		if keep = keep && !c.closed; keep {
+		keep = keep && !c.closed
+		if keep {
 			c.idle = append(c.idle, conn)
 		}
 		c.mu.Unlock()

@@ -63,7 +63,8 @@ func TestAClientKeepsItsConnectionAndNoticesFaults(t *testing.T) {
 	f(t.Context(), "/header", 502)
 	f(waiting, "/silent", 502)
 	c.TLS = nil
-	if f(t.Context(), "/", 502); refused != 1 {
+	f(t.Context(), "/", 502)
+	if refused != 1 {
 		t.Errorf("%d connections were refused, want the one whose certificate is not trusted", refused)
 	}
 }

@@ -22,7 +22,8 @@ type deck struct {
 func (d *deck) put(length, target time.Duration, bitrate int64, ends time.Time) {
 	stats := d.opts.Stats
 	stalled, stallTime := d.add(time.Now(), length, target)
-	if stats.stallsOf(d.counts)(stalled, stallTime); !d.counts {
+	stats.stallsOf(d.counts)(stalled, stallTime)
+	if !d.counts {
 		return
 	}
 	stats.loaded(length, bitrate)

@@ -28,8 +28,11 @@ func (e *ladderEdge) Serve(ctx context.Context, req *web.Request) (*web.Response
 	if _, err := fmt.Sscanf(req.Path, "/%d/%d.ts", &kbit, &n); err == nil {
 		if kbit == 1 {
 			e.audio.Add(1)
-		} else if e.last.Store(kbit); e.next.Swap(n+1) != n {
-			e.jumps.Add(1)
+		} else {
+			e.last.Store(kbit)
+			if e.next.Swap(n+1) != n {
+				e.jumps.Add(1)
+			}
 		}
 		if speed := e.speed.Load(); speed > 0 {
 			_ = pause(ctx, time.Duration(kbit)*2000*time.Second/time.Duration(speed))

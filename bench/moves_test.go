@@ -125,14 +125,16 @@ func TestPlayersFollowAChannelToAnotherOrigin(t *testing.T) {
 					old.Moves().Yield("c")
 				}
 				checkpoint := old.Moves().Checkpoint("c")
-				if time.Sleep(1100 * time.Millisecond); how == "killed" || how == "silent" {
+				time.Sleep(1100 * time.Millisecond)
+				if how == "killed" || how == "silent" {
 					old.die()
 				}
 				if how != "drained" {
 					time.Sleep(8 * time.Second)
 				}
 				moved := directory.Placement{Generation: 2, Origins: []string{"new"}, Former: []string{"old"}}
-				if next.learn(moved); how == "drained" {
+				next.learn(moved)
+				if how == "drained" {
 					old.learn(moved)
 				}
 				publish(next, 2, checkpoint)

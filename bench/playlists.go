@@ -40,7 +40,8 @@ func shared[T any](p *Playlists, text []byte, read func([]byte) (*T, error)) (*T
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.size += len(text); p.parsed == nil || p.size > maxParsed {
+	p.size += len(text)
+	if p.parsed == nil || p.size > maxParsed {
 		p.parsed, p.size = map[string]any{}, len(text)
 	}
 	p.parsed[string(text)] = m

@@ -76,7 +76,8 @@ func (r *reporter) report(target, what string, t track) (string, news) {
 		object = "o"
 	}
 	if started {
-		if state = "p"; buf.stands(now) {
+		state = "p"
+		if buf.stands(now) {
 			state = "r"
 		}
 	}

@@ -204,7 +204,8 @@ func (r *Rulebook) dates(m *playlist.Media, say func(string, ...any)) {
 			if s.Discontinuity && dated {
 				say("P20: segment %d begins behind a discontinuity without a date", n)
 			}
-			if at = end; s.Discontinuity {
+			at = end
+			if s.Discontinuity {
 				at = time.Time{}
 			}
 		}
@@ -216,7 +217,8 @@ func (r *Rulebook) dates(m *playlist.Media, say func(string, ...any)) {
 				say("P20: segment %d is dated %v before its predecessor ends", n, -off)
 			}
 		}
-		if end = at; !at.IsZero() {
+		end = at
+		if !at.IsZero() {
 			end = at.Add(s.Duration)
 		}
 	}

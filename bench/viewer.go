@@ -205,7 +205,8 @@ reload:
 				}
 			}
 		}
-		if d.over = m.EndList; d.over && video {
+		d.over = m.EndList
+		if d.over && video {
 			return d.playOut(ctx)
 		} else if d.over {
 			return nil
@@ -360,7 +361,8 @@ func (b *buffer) add(now time.Time, d, target time.Duration) (stalled bool, stal
 	} else {
 		b.due = cmp.Or(b.due, now.Add(want)).Add(d)
 	}
-	if b.held += d; b.held < want {
+	b.held += d
+	if b.held < want {
 		return stalled, 0
 	}
 	if !b.empty.IsZero() {

@@ -59,7 +59,8 @@ func readListing(text []byte) (*listing, error) {
 		for _, p := range m.Periods {
 			i := slices.IndexFunc(p.Representations, func(o dash.Representation) bool { return o.ID == r.ID })
 			if i < 0 {
-				if i = slices.IndexFunc(p.Representations, func(o dash.Representation) bool { return o.Kind == r.Kind }); i < 0 {
+				i = slices.IndexFunc(p.Representations, func(o dash.Representation) bool { return o.Kind == r.Kind })
+				if i < 0 {
 					continue
 				}
 			}
@@ -191,7 +192,8 @@ func (p *dashPlayer) startOf(l *listing, all []listed, low bool) (from, delay ti
 	}
 	last := all[len(all)-1]
 	edge := min(time.Since(p.date(l, 0)), last.Start+last.Duration)
-	if delay = cmp.Or(l.Latency, l.Delay); !low || !last.of.Growing {
+	delay = cmp.Or(l.Latency, l.Delay)
+	if !low || !last.of.Growing {
 		delay = max(l.Delay, 3*longest)
 		edge = all[0].Start
 		for _, s := range all {
@@ -232,7 +234,8 @@ func (p *dashPlayer) follow(ctx context.Context, v *Viewer, counts bool) error {
 			past -= 2 * slack
 		}
 		i := startingAfter(all, past+slack)
-		if d.over = i == len(all) && !l.Dynamic(); d.over {
+		d.over = i == len(all) && !l.Dynamic()
+		if d.over {
 			return d.playOut(ctx)
 		}
 		if i == len(all) {
@@ -284,7 +287,8 @@ func (p *dashPlayer) load(ctx context.Context, d *deck, l *listing, s listed, ta
 				if idle := time.Since(last); idle < (s.Duration-early)/2 {
 					busy += idle
 				}
-				if last = time.Now(); len(b) > 0 && min(last.Sub(starts), early) > had {
+				last = time.Now()
+				if len(b) > 0 && min(last.Sub(starts), early) > had {
 					more := min(last.Sub(starts), early) - had
 					had += more
 					d.put(more, target, bitrate, starts.Add(had))

@@ -177,7 +177,8 @@ func (l *lowPlayer) query() string {
 		// "A Client SHOULD NOT request a Playlist Delta Update unless it already has a
 		// version of the Playlist that is no older than one-half of the Skip Boundary" (6.3.7).
 		if !l.opts.Low.Whole && c.CanSkipUntil > 0 && time.Since(l.loaded) < c.CanSkipUntil/2 {
-			if d.Skip = "YES"; c.CanSkipDateRanges {
+			d.Skip = "YES"
+			if c.CanSkipDateRanges {
 				d.Skip = "v2"
 			}
 		}
@@ -255,7 +256,8 @@ func partsOf(m *playlist.Media, s *playlist.Segment, from int, date time.Time) (
 	hold := holdBack(m)
 	for i := range s.Parts {
 		p := &s.Parts[i]
-		if date = after(date, p.Duration); i >= from {
+		date = after(date, p.Duration)
+		if i >= from {
 			pieces = append(pieces, piece{p.URI, section(s), keyOf(s), p.Duration, hold, p.Gap, true, false, date, rendition{}})
 		}
 	}

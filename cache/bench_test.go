@@ -99,7 +99,8 @@ func BenchmarkWake(b *testing.B) {
 						return web.NewResponse(200, web.String("part"), "Cache-Control", "max-age=1"), nil
 					}, func(o *Object, _ Outcome, _ error) {
 						o.Release()
-						if left--; left == 0 {
+						left--
+						if left == 0 {
 							last <- time.Now()
 						}
 					})

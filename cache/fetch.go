@@ -153,7 +153,8 @@ func (f *flight) deliveryFor(a response) func(*waiter) delivery {
 	mine := header.AppendVariant(nil, a.vary, f.q.Header)
 	var buf []byte
 	return func(w *waiter) delivery {
-		if buf = header.AppendVariant(buf[:0], a.vary, w.q.Header); !bytes.Equal(buf, mine) {
+		buf = header.AppendVariant(buf[:0], a.vary, w.q.Header)
+		if !bytes.Equal(buf, mine) {
 			return askAgain
 		}
 		if a.may.NoCache && !w.validated {
@@ -283,7 +284,8 @@ func (f *flight) share(a response, o result) error {
 // passThroughToLeader is share if there is no room for the body. The other waiters start fills of
 // their own, or get the error if upstream failed.
 func (f *flight) passThroughToLeader(a response, o result) error {
-	if o.deliveryOf = alwaysAskAlone; o.remember != nil {
+	o.deliveryOf = alwaysAskAlone
+	if o.remember != nil {
 		o.err, o.deliveryOf = o.remember, nil
 	}
 	return f.passThrough(a, o)

@@ -46,7 +46,8 @@ func (x *chaos) fill(query Query) Fill {
 		x.mu.Lock()
 		x.fills++
 		id := x.fills
-		if x.air[key]++; simple(key) && x.air[key] > 1 {
+		x.air[key]++
+		if simple(key) && x.air[key] > 1 {
 			x.t.Errorf("two fills for %s are in the air", key)
 		}
 		x.mu.Unlock()
@@ -216,7 +217,8 @@ func (x *chaos) look(query Query, o *Object) {
 	if strings.Contains(text, "private") {
 		x.mu.Lock()
 		defer x.mu.Unlock()
-		if x.private[text]++; x.private[text] > 1 {
+		x.private[text]++
+		if x.private[text] > 1 {
 			x.t.Errorf("a private answer went to two")
 		}
 	}

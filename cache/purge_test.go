@@ -191,7 +191,8 @@ func TestForgottenPurgesReachEverything(t *testing.T) {
 	u.delay = 0
 	get(t, c, q("/first"), u, Miss, "old")
 	purged(t, c, URL, "/first", false)
-	if c.shard(c.hash("/first")).entries["/first"].first.gone(&c.purges); c.purges.Len() != 1 {
+	c.shard(c.hash("/first")).entries["/first"].first.gone(&c.purges)
+	if c.purges.Len() != 1 {
 		t.Fatal("not remembered")
 	}
 	get(t, c, q("/other"), u, Miss, "old")

@@ -24,7 +24,8 @@ func (f *flight) prior() *Object {
 	if own {
 		o = &Object{head: stale.stored.head, body: stale.stored.body}
 		o.ended.Store(stale.stored.ended.Load())
-		if tags = o.ETag(); !listable(tags) {
+		tags = o.ETag()
+		if !listable(tags) {
 			return o // with an entity tag If-Modified-Since would be ignored
 		}
 	}

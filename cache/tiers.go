@@ -119,7 +119,8 @@ func (t *tiers) add(k *kept) {
 // gone notes that k is in no list any more. The caller holds t.mu.
 func (t *tiers) gone(k *kept) {
 	k.tier = nowhere
-	if t.eras[k.began]--; t.eras[k.began] == 0 {
+	t.eras[k.began]--
+	if t.eras[k.began] == 0 {
 		delete(t.eras, k.began)
 	}
 }
@@ -199,7 +200,8 @@ func (t *tiers) overflow(now time.Time) (k *kept, to tier) {
 		return nil, nowhere
 	}
 	for _, g := range t.overShare() {
-		if k = t.young[g].oldest(func(k *kept) bool { return !k.stored.Filling() }); k != nil {
+		k = t.young[g].oldest(func(k *kept) bool { return !k.stored.Filling() })
+		if k != nil {
 			break
 		}
 	}

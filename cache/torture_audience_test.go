@@ -136,7 +136,8 @@ func (x *torture) look(c *Cache, query Query, o *Object, how Outcome, floor int,
 	case g.version < floor:
 		bad(fmt.Sprint("version ", floor, " was there, and the key invalidated, or it was given to others before"))
 	case kind == "personal":
-		if x.once[line]++; x.once[line] > 1 {
+		x.once[line]++
+		if x.once[line] > 1 {
 			bad("it was for one only")
 		}
 		return
@@ -152,7 +153,8 @@ func (x *torture) look(c *Cache, query Query, o *Object, how Outcome, floor int,
 		}
 	}
 	if cookie := resp.Get("Set-Cookie"); cookie != "" {
-		if x.once[cookie]++; x.once[cookie] > 1 {
+		x.once[cookie]++
+		if x.once[cookie] > 1 {
 			bad("its cookie was for one only")
 		}
 	}

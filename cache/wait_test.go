@@ -66,7 +66,8 @@ func TestTheDeadlineIsKeptByThoseWhoAskAgain(t *testing.T) {
 		c := newCache(t, Options{WaitTimeout: 3 * time.Second})
 		n := 0
 		fill := func(ctx context.Context, p *Object) (*web.Response, error) {
-			if n++; n > 1 {
+			n++
+			if n > 1 {
 				return silent(ctx, p)
 			}
 			time.Sleep(2 * time.Second)

@@ -88,7 +88,8 @@ func (c *Cache) admit(f *flight, w *waiter) (rejection, bool) {
 func (c *Cache) release(all ...*waiter) {
 	var waiters, blocked, cost int64
 	for _, w := range all {
-		if cost += w.cost; w.q.Blocks {
+		cost += w.cost
+		if w.q.Blocks {
 			blocked++
 		} else {
 			waiters++

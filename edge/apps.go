@@ -130,7 +130,8 @@ func (a *appServer) Admit(ctx context.Context, req *web.Request) (*apps.Viewer, 
 
 func (a *appServer) viewer(req *web.Request, q *parsedRequest, view access.View) (v *apps.Viewer, err error) {
 	v = &apps.Viewer{Opens: view.Opens, Reach: view.Reach, Guest: view.Guest}
-	if v.Prefix, v.Query = tokenInList(req, q); q.Grant.Claims != nil {
+	v.Prefix, v.Query = tokenInList(req, q)
+	if q.Grant.Claims != nil {
 		v.Streams = q.Grant.Claims.Streams
 	}
 	v.Site, err = a.e.access.Site(req, &q.Request)
@@ -151,7 +152,8 @@ func (a *appServer) Fetch(ctx context.Context, path string) (*web.Response, erro
 	o, ok := a.e.live.Lookup(&target)
 	if !ok {
 		found := a.e.live.Get(ctx, &target)
-		if o = found.Object; found.Err != nil {
+		o = found.Object
+		if found.Err != nil {
 			return nil, request.StatusError(found.Err)
 		}
 	}

@@ -35,7 +35,8 @@ func (f *flowing) Drain(ctx context.Context, w io.Writer) (int64, error) {
 		piece := rest[:min(len(rest), 10_000)]
 		rest = rest[len(piece):]
 		m, err := w.Write([]byte(piece))
-		if n += int64(m); err != nil {
+		n += int64(m)
+		if err != nil {
 			return n, err
 		}
 		if ctx.Err() != nil {

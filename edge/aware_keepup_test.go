@@ -206,7 +206,8 @@ func TestAVersionIsShownWhenItsMediaAreHere(t *testing.T) {
 			all.Wait()
 			want(t, "counted", counted(st.e, "weir_edge_ready_total", c.result)-before, 1)
 			resp, here := st.e.TryServe(newRequest("GET", st.segment(st.n)))
-			if want(t, "the segment is there", here, c.result == "here"); here {
+			want(t, "the segment is there", here, c.result == "here")
+			if here {
 				resp.Close()
 			}
 			wait(time.Second)

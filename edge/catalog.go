@@ -55,7 +55,8 @@ func (e *Edge) browse(ctx context.Context, req *web.Request, q *parsedRequest, r
 	if err == nil {
 		return nil, nil
 	}
-	if resp.Close(); ctx.Err() != nil {
+	resp.Close()
+	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
 	return e.reply.fail(req, q, err), nil

@@ -51,7 +51,8 @@ func TestCO07BriefOriginFailureIsRetriedForAllWaitingViewers(t *testing.T) {
 		origin := &fake{}
 		origin.answer = func(ctx context.Context, req *web.Request) (*web.Response, error) {
 			time.Sleep(100 * time.Millisecond)
-			if n++; n == 1 {
+			n++
+			if n == 1 {
 				return unreachable(ctx, req)
 			}
 			return media(ctx, req)

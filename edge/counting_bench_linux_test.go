@@ -215,7 +215,8 @@ func newH2Viewer(b *testing.B, i, port int, target string, header *web.Header) *
 			}
 		}
 		must(http2.NewFramer(&frame, nil).WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block.Bytes(), EndStream: true, EndHeaders: true}))
-		if v.request = frame.Bytes(); first == 0 {
+		v.request = frame.Bytes()
+		if first == 0 {
 			v.ask(b)
 			v.read(b, -1)
 		}
@@ -239,7 +240,8 @@ func (v *h2Viewer) read(b *testing.B, size int) {
 			b.Fatal(err)
 		}
 		if data, ok := f.(*http2.DataFrame); ok {
-			if got += len(data.Data()); !data.StreamEnded() {
+			got += len(data.Data())
+			if !data.StreamEnded() {
 				continue
 			}
 			if got != size && size >= 0 {

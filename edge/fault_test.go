@@ -105,7 +105,8 @@ func (b rottenDrainer) Drain(_ context.Context, w io.Writer) (int64, error) {
 			return done, nil
 		}
 		n, err := w.Write(p[:min(len(p), rottenChunk)])
-		if done += int64(n); err != nil {
+		done += int64(n)
+		if err != nil {
 			return done, err
 		}
 	}

@@ -177,10 +177,13 @@ func (c *cors) add(req *web.Request, resp *web.Response) {
 				c.log.Info("browser denies a page the response: add its origin to cors.origins", "url", o)
 			})
 		}
-	} else if origin = c.sameSite(req, resp.Status); origin == "" {
-		put(resp, web.AllowOrigin, "*")
-		put(resp, web.ExposeHeaders, web.ExposedHeaders)
-		return
+	} else {
+		origin = c.sameSite(req, resp.Status)
+		if origin == "" {
+			put(resp, web.AllowOrigin, "*")
+			put(resp, web.ExposeHeaders, web.ExposedHeaders)
+			return
+		}
 	}
 	// "If Access-Control-Allow-Origin is set to … a particular origin … `Vary`"
 	// must say so, also to those who get none (Fetch, 3.2.5).

@@ -19,7 +19,8 @@ func TestFlappingOriginDoesNotFloodTheLog(t *testing.T) {
 		var log bytes.Buffer
 		n := 0
 		origin := &fake{answer: func(ctx context.Context, req *web.Request) (*web.Response, error) {
-			if n++; n%2 == 0 {
+			n++
+			if n%2 == 0 {
 				return web.Text(502, "down"), nil
 			}
 			return web.Text(200, "up"), nil

@@ -97,7 +97,8 @@ func TestTokenIsAddedToPlaylistsOfAnyLength(t *testing.T) {
 				o.put(text)
 				opts := Options{Tokens: src, QueryVariables: func() bool { return variables }}
 				var e *Edge
-				if e = newEdge(t, opts, o); aware {
+				e = newEdge(t, opts, o)
+				if aware {
 					e = awareEdge(t, live.PlaylistsOptions{}, opts, o)
 				}
 				want := rewrite.AppendQuery(nil, text, "token="+tok)
@@ -189,7 +190,8 @@ func TestLongPlaylistIsSharedInMemory(t *testing.T) {
 					}
 					break
 				}
-				if off += int64(len(p)); len(p) > 1000 { // else it is the query, or an end
+				off += int64(len(p))
+				if len(p) > 1000 { // else it is the query, or an end
 					shared[unsafe.SliceData(p)] = len(p)
 				}
 			}

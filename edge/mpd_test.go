@@ -299,7 +299,8 @@ func TestALimitOfQualityHoldsForAnMPDAndItsSegments(t *testing.T) {
 				return "/t/" + signed(token.Claims{Expires: time.Now().Add(time.Hour), Paths: []string{"/"}, Most: q})
 			}
 			s := newStudio()
-			if s.air(10); kind == "static" {
+			s.air(10)
+			if kind == "static" {
 				s.put(newsMPD, strings.Replace(mpdOf(10), "dynamic", "static", 1))
 			} else if kind == "own" {
 				s.air(10, live.PublishingField, "a")
@@ -382,7 +383,8 @@ func TestAnMPDListsTheEdgesForPlayersInPages(t *testing.T) {
 			text := ask(t, f, requestTo("e7.example:8090", k+newsMPD, pairs...)).text
 			for _, m := range regexp.MustCompile(`<BaseURL serviceLocation="(\w+)\.a">`).FindAllStringSubmatch(text, -1) {
 				dir := `serviceLocation="` + m[1] + `.a">http://` + m[1] + ".example:8090" + k + "/live/news/"
-				if ids += m[1] + " "; !strings.Contains(text, dir+"</BaseURL>") || !strings.Contains(text, dir+"index.mpd</Location>") {
+				ids += m[1] + " "
+				if !strings.Contains(text, dir+"</BaseURL>") || !strings.Contains(text, dir+"index.mpd</Location>") {
 					t.Error(text)
 				}
 			}
@@ -437,7 +439,8 @@ func TestAnEndedDASHStreamStartsAgainAfterAPause(t *testing.T) {
 				statuses = ""
 				for _, name := range channels {
 					status := get(t, e, link+"/live/"+name+"/index.mpd").Status
-					if statuses += fmt.Sprint(status, " "); status == 200 {
+					statuses += fmt.Sprint(status, " ")
+					if status == 200 {
 						get(t, e, link+"/live/"+name+"/sd/1.m4s")
 					}
 					wait(time.Millisecond)

@@ -50,7 +50,8 @@ func TestViewersGoOverToAnOriginWithItsOwnNumbers(t *testing.T) {
 			l := parks(t, e, at)
 			wait(500 * time.Millisecond)
 			two.air()
-			if g = l.got(200); g.Get(live.PublishingField) != "e2" {
+			g = l.got(200)
+			if g.Get(live.PublishingField) != "e2" {
 				t.Errorf("%s: of %s", at, g.Get(live.PublishingField))
 			}
 		}

@@ -273,7 +273,8 @@ func (o *Options) complete() error {
 			return errors.New("edge: timeouts must not be negative")
 		}
 	}
-	if o.Fallback = cmp.Or(o.Fallback, peers.DefaultFallback); o.Fallback < 0 {
+	o.Fallback = cmp.Or(o.Fallback, peers.DefaultFallback)
+	if o.Fallback < 0 {
 		return errors.New("edge: Fallback must not be negative")
 	}
 	if s := o.Steering; s != nil && (s.TTL < time.Second || s.Scheme == "" || s.Edges == nil || o.Aware == nil) {

@@ -86,9 +86,11 @@ func (w *twin) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	if err != nil && w.refuse {
 		err = errCatchingUp // also for the requests that it held
 	}
-	if mute = w.mute; err == nil && resp.Status == 200 {
+	mute = w.mute
+	if err == nil && resp.Status == 200 {
 		text := w.renamed(read(resp).text)
-		if resp.Body = web.Bytes(text); web.AcceptsGzip(&req.Header) {
+		resp.Body = web.Bytes(text)
+		if web.AcceptsGzip(&req.Header) {
 			var gzipped bytes.Buffer
 			z := gzip.NewWriter(&gzipped)
 			_, _ = z.Write(text)

@@ -153,7 +153,8 @@ func (e *Edge) serveFile(ctx context.Context, req *web.Request, q *parsedRequest
 		return resp, err
 	}
 	resp.Header.Set("Cache-Control", "private, no-cache") // the variant depends on the viewer, and the video may be replaced
-	if resp.MinRate = 0; req.Method == http.MethodHead || resp.Body == nil {
+	resp.MinRate = 0
+	if req.Method == http.MethodHead || resp.Body == nil {
 		claim.Release()
 		return resp, nil
 	}

@@ -60,7 +60,8 @@ func TestViewersOfAClusterShareTheChunks(t *testing.T) {
 	}
 	for _, resp := range viewers {
 		got, err := io.ReadAll(web.NewReader(t.Context(), resp.Body, 0))
-		if resp.Close(); string(got) != "abcde" || err != nil {
+		resp.Close()
+		if string(got) != "abcde" || err != nil {
 			t.Fatalf("%q, %v", got, err)
 		}
 	}
@@ -157,7 +158,8 @@ func TestTheRangesOfCatchUpAreOneStream(t *testing.T) {
 					refusals++
 				}
 			})
-			if open.Close(); (refusals > 0) != refused {
+			open.Close()
+			if (refusals > 0) != refused {
 				t.Errorf("%d refusals while news is read beside %s", refusals, second)
 			}
 		}

@@ -167,7 +167,8 @@ func sameOrigin(req *web.Request, q *parsedRequest, ref string) (path, query str
 		if !found || req.Host == "" || !strings.EqualFold(host, req.Host) {
 			return "", "", false
 		}
-		if ref = after; ref[0] == '?' {
+		ref = after
+		if ref[0] == '?' {
 			ref = "/" + ref
 		}
 	case ref[0] == '?':

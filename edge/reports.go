@@ -51,7 +51,8 @@ func (e *Edge) takeReport(req *web.Request) *web.Response {
 	first := cmcd.OfEvent(strings.TrimSpace(strings.SplitN(text, "\n", 2)[0]))
 	session, _ := first.Skim()
 	for record := range strings.Lines(text) {
-		if r.CMCD = cmcd.OfEvent(strings.TrimSpace(record)); !r.CMCD.Present() {
+		r.CMCD = cmcd.OfEvent(strings.TrimSpace(record))
+		if !r.CMCD.Present() {
 			continue
 		}
 		if sid, _ := r.CMCD.Skim(); sid != session {

@@ -39,7 +39,8 @@ func TestCMCDIsCountedAndAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
 		e, tok := countingEdge(t, Options{}, &fake{answer: func(ctx context.Context, req *web.Request) (*web.Response, error) {
-			if asked++; req.Query != "" || req.Header.Has("CMCD-Session") || strings.Contains(req.Path, "gone") {
+			asked++
+			if req.Query != "" || req.Header.Has("CMCD-Session") || strings.Contains(req.Path, "gone") {
 				return nil, web.Errorf(404, "no such thing")
 			}
 			return media(ctx, req)

@@ -58,7 +58,8 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 	made := resp.Get(request.SteerableField) != "" && e.writer.Steer(ctx, resp, q.ThisHostOnly || e.opts.Steering == nil)
 	if q.HandsDownToken || q.LimitsRenditions() || q.isMPD() {
 		own, err := e.writer.Personalise(ctx, resp, e.viewer(req, q))
-		if made = made || own; err != nil {
+		made = made || own
+		if err != nil {
 			resp.Close()
 			switch {
 			case ctx.Err() != nil:
@@ -244,7 +245,8 @@ func (r *responder) present(ctx context.Context, req *web.Request, of *request.T
 		if err == nil {
 			return resp, nil
 		}
-		if resp.Close(); !changed || try == 2 {
+		resp.Close()
+		if !changed || try == 2 {
 			return nil, err
 		}
 		anew := *of

@@ -210,7 +210,8 @@ func TestResumedBodyIsStreamed(t *testing.T) {
 		e := newEdge(t, Options{}, &fake{answer: func(_ context.Context, req *web.Request) (*web.Response, error) {
 			resp := web.Select(req, web.NewResponse(200, web.String(whole), "ETag", `"v1"`, "Cache-Control", "max-age=60"))
 			cut := -1
-			if asked++; asked == 1 {
+			asked++
+			if asked == 1 {
 				cut = 10
 			}
 			resp.Body = networked{rottenDrainer{&rottenBody{resp.Body, cut, true}}}

@@ -427,7 +427,8 @@ func TestVersionsNeverGoBackThroughACluster(t *testing.T) {
 			k := rnd.IntN(len(shown))
 			target := "/v/index.m3u8"
 			if shown[k] > 0 && (k%2 == 0 || rnd.IntN(4) > 0) {
-				if target = up(shown[k]/perSegment, shown[k]%perSegment); k%2 == 0 {
+				target = up(shown[k]/perSegment, shown[k]%perSegment)
+				if k%2 == 0 {
 					target += "&_HLS_skip=YES"
 				}
 			}

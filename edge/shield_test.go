@@ -28,7 +28,8 @@ func (f *far) at(place int) (peers.Peer, bool) {
 		if slices.Contains(f.of.failures(), name) {
 			continue
 		}
-		if place--; place < 0 {
+		place--
+		if place < 0 {
 			return f.peers[name], false
 		}
 	}

@@ -161,7 +161,8 @@ func TestOneSliceIsPrefetched(t *testing.T) {
 		defer cancel()
 		read := 0
 		_, _ = web.Copy(ctx, writerFunc(func(p []byte) (int, error) {
-			if read += len(p); read > 3*testSlice-1000 {
+			read += len(p)
+			if read > 3*testSlice-1000 {
 				time.Sleep(time.Hour)
 				return 0, errors.New("the viewer left")
 			}
@@ -169,7 +170,8 @@ func TestOneSliceIsPrefetched(t *testing.T) {
 		}), resp.Body, 0)
 		resp.Close()
 		ahead := &film{text: filmText, tag: `"v1"`}
-		if get(t, newEdge(t, inSlices(), ahead.handler()), "/film.mp4", "Range", "bytes=0-9"); ahead.count() != 1 {
+		get(t, newEdge(t, inSlices(), ahead.handler()), "/film.mp4", "Range", "bytes=0-9")
+		if ahead.count() != 1 {
 			t.Error("a viewer who wants ten bytes is read ahead")
 		}
 		resp, err = newEdge(t, inSlices(), ahead.handler()).Serve(context.Background(), newRequest("GET", "/film.mp4"))
@@ -276,7 +278,8 @@ func TestRG09SlicesOfDifferentVersionsAreNeverMixed(t *testing.T) {
 			if g.text != second || g.err != nil || g.Get("ETag") != `"v2"` {
 				t.Errorf("after %d slices, the next: %d bytes %q, %v", after, len(g.text), g.Get("ETag"), g.err)
 			}
-			if g = get(t, e, "/film.mp4", "Range", "bytes=-9", "If-Range", `"v1"`); g.Status != 200 {
+			g = get(t, e, "/film.mp4", "Range", "bytes=-9", "If-Range", `"v1"`)
+			if g.Status != 200 {
 				t.Errorf("a range of the old version: %d", g.Status)
 			}
 		}

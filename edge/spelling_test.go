@@ -65,7 +65,8 @@ func TestAmbiguousPathsAreRefusedWithTokens(t *testing.T) {
 	f := func(path string, status int, want string) {
 		t.Helper()
 		for _, req := range []*web.Request{spelt("/t/" + raw + path), spelt(path)} {
-			if req.Query = ""; !strings.HasPrefix(req.Path, "/t/") {
+			req.Query = ""
+			if !strings.HasPrefix(req.Path, "/t/") {
 				req.Query = "token=" + raw
 			}
 			if g := ask(t, e, req); g.Status != status || status == 200 && g.text != want {

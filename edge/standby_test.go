@@ -102,7 +102,8 @@ func TestOnlyAnOverlappingWindowIsWaitedFor(t *testing.T) {
 			for ; len(held.c) == 0; took += 500 * time.Millisecond {
 				w.air(1, w.two)
 			}
-			if held.got(status); took > most {
+			held.got(status)
+			if took > most {
 				w.Errorf("with the standby at %d the answer took %v, want at most %v", next, took, most)
 			}
 		})

@@ -146,12 +146,14 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 		at = at[strings.LastIndexByte(at, ',')+1:]
 	}
 	if via == "" { // the first request of this player
-		if via, at = viaNone, ""; direct {
+		via, at = viaNone, ""
+		if direct {
 			via = pathwayID(self)
 		}
 	}
 	v := steering.Viewer{Key: key, Coin: rand.Float64(), Network: audience.NetworkOf(s.access.Client(req)), Left: asked.Get(leftParameter)}
-	if v.At = edgeOf(at); at == entryPathway {
+	v.At = edgeOf(at)
+	if at == entryPathway {
 		v.At = edgeOf(via)
 	}
 	home := edgeNamed(edges, edgeOf(via))
@@ -159,7 +161,8 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 		// Its first edge is unknown. This edge's zone is no substitute: the player asks here because it plays elsewhere.
 		home = edgeNamed(edges, v.At)
 	}
-	if home = cmp.Or(home, self); home != nil {
+	home = cmp.Or(home, self)
+	if home != nil {
 		v.Zone = home.Zone
 	}
 	verdicts := s.verdicts()
@@ -192,7 +195,8 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 		if id != entryPathway {
 			to := replacement{Host: edge.Host}
 			if isDASH { // dash.js keeps only the scheme and the path of a URL that it moves
-				if to.Host += port; inQuery {
+				to.Host += port
+				if inQuery {
 					to.Params = map[string]string{q.Parameter(): q.Token}
 				}
 			}

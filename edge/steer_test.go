@@ -109,7 +109,8 @@ func TestCS02CS03PlayerStaysAtHealthyEdge(t *testing.T) {
 		}
 		for _, quoted := range []string{first, `%22` + first + `%22`, `"` + first + `"`} {
 			req = next(t, req, m, quoted)
-			if m = asked(t, e, req); m.Priority[0] != first {
+			m = asked(t, e, req)
+			if m.Priority[0] != first {
 				t.Fatalf("it was sent to %s, asked again by %s and is sent to %s", first, quoted, m.Priority[0])
 			}
 			// Where it plays from nobody could tell it that this has vanished.
@@ -227,7 +228,8 @@ func TestCS04PathwayClonesResolveToExistingObjects(t *testing.T) {
 				}
 			}
 		}
-		if m = asked(t, f, next(t, requestTo("e1.example", server.RequestURI()), m, m.Priority[0])); m.Version != 1 {
+		m = asked(t, f, next(t, requestTo("e1.example", server.RequestURI()), m, m.Priority[0]))
+		if m.Version != 1 {
 			t.Error("asked again it refuses the token")
 		}
 	}

@@ -116,7 +116,8 @@ func TestShakaFindsItsZoneAndAnotherAfterAMove(t *testing.T) {
 		t.Helper()
 		edges := twoZones()
 		listed := listedEdges(twoZones(), lister, "")
-		if edges[3].Closed = drained; form == "1" {
+		edges[3].Closed = drained
+		if form == "1" {
 			listed = listedEdges(edges, lister, "")
 		}
 		e := launch(t, edges, Options{}, newStudio())

@@ -46,7 +46,8 @@ func TestSteeredPlaylistHasItsOwnETag(t *testing.T) {
 			t.Error("a hit is not one, or another")
 		}
 		wait(3 * time.Second)
-		if s.total(); get(t, e, "/a/index.m3u8", "If-None-Match", tag, "Accept-Encoding", "gzip").Status != 304 || s.total() != 1 {
+		s.total()
+		if get(t, e, "/a/index.m3u8", "If-None-Match", tag, "Accept-Encoding", "gzip").Status != 304 || s.total() != 1 {
 			t.Error("renewed by upstream's 304 it is another")
 		}
 		s.put("/a/index.m3u8", strings.Replace(ladder, "WIDTH=1", "WIDTH=3", 1), "Cache-Control", "max-age=2")

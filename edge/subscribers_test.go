@@ -54,7 +54,8 @@ func newRegister(t testing.TB) *register {
 func (r *register) put(all ...subscriber.Subscriber) (links []string) {
 	b := (&subscriber.Change{Op: subscriber.SetPackage, Package: subscriber.Package{Name: "basic", Channels: []string{"news", "sport"}}}).Append(nil)
 	for _, s := range all {
-		if s.Hash = r.keys.Hash(s.Name, "pw"); s.Packages == nil {
+		s.Hash = r.keys.Hash(s.Name, "pw")
+		if s.Packages == nil {
 			s.Packages = []string{"basic"}
 		}
 		b, links = (&subscriber.Change{Op: subscriber.SetSubscriber, Subscriber: s}).Append(b), append(links, "/s/"+r.keys.Code(s.Hash).Text())

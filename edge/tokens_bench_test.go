@@ -94,7 +94,8 @@ func BenchmarkTokensOverSockets(b *testing.B) {
 					if err != nil {
 						b.Fatal(err)
 					}
-					if got += n; size == 0 {
+					got += n
+					if size == 0 {
 						time.Sleep(100 * time.Millisecond) // the first: all of it comes at once
 						_ = conn.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
 						n, _ = conn.Read(buf[got:])

@@ -72,7 +72,8 @@ func (w *tower) air() { w.change(w.onward) }
 
 // onward is for publish: the next part is there.
 func (w *tower) onward() {
-	if w.parts++; w.parts == perSegment {
+	w.parts++
+	if w.parts == perSegment {
 		w.next, w.parts = w.next+1, 0
 	}
 	w.hint = w.partName(w.next, w.parts)

@@ -269,7 +269,8 @@ func TestBodyThatCannotBeResumedIsCutOnTheWire(t *testing.T) {
 			}
 			rename()
 			for wait := time.Now(); ; {
-				if resp, got, err = fetch(t, at+path); resp.StatusCode != 502 || time.Since(wait) > time.Minute {
+				resp, got, err = fetch(t, at+path)
+				if resp.StatusCode != 502 || time.Since(wait) > time.Minute {
 					break
 				}
 				time.Sleep(50 * time.Millisecond) // the failure is remembered

@@ -12,7 +12,8 @@ func TestTheBackoffOfAnInputGrowsAndResets(t *testing.T) {
 	var wait time.Duration
 	f := func(lasted time.Duration, seconds float64) {
 		t.Helper()
-		if wait = nextBackoff(wait, lasted); wait.Seconds() != seconds {
+		wait = nextBackoff(wait, lasted)
+		if wait.Seconds() != seconds {
 			t.Errorf("%v, want %vs", wait, seconds)
 		}
 	}

@@ -21,7 +21,8 @@ func withCaptions(stream []byte, text string) (out []byte) {
 	codes := append(append([]byte{0x14, 0x20, 0x14, 0x70}, text...), 0x14, 0x2f)
 	codes = append(append(codes, make([]byte, 40)...), 0x14, 0x2c)
 	for unit := range bytes.SplitSeq(stream, []byte{0, 0, 1}) {
-		if unit = bytes.TrimRight(unit, "\x00"); len(unit) == 0 { // start codes may have another zero
+		unit = bytes.TrimRight(unit, "\x00")
+		if len(unit) == 0 { // start codes may have another zero
 			continue
 		}
 		if kind := unit[0] & 31; kind == 1 || kind == 5 {

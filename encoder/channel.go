@@ -280,7 +280,8 @@ func (c *channel) startRun(ctx context.Context, index int) *run {
 	}
 	c.runs.Go(func() {
 		var err error
-		switch r.plan, err = plan(&c.Ladder, r.media(), settings); {
+		r.plan, err = plan(&c.Ladder, r.media(), settings)
+		switch {
 		case err != nil:
 		case r.plan.Args == nil:
 			err = r.copy(ctx, c.air)
@@ -473,7 +474,8 @@ func (c *channel) status() Status {
 		s.State, s.Input, s.Error = OnAir, r.index, ""
 		s.Inputs[r.index].State = "on_air"
 		r.describe(&s)
-		if s.Command, s.Said = r.ffmpeg(); s.Command == nil {
+		s.Command, s.Said = r.ffmpeg()
+		if s.Command == nil {
 			s.Command, s.Said = s.Inputs[r.index].Command, s.Inputs[r.index].Said
 		}
 	}

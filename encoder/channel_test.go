@@ -163,7 +163,8 @@ func (h *house) shows(what string, index int) Status {
 	h.t.Helper()
 	var s Status
 	for end := time.Now().Add(soon); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		if s, _ = h.e.Status("c"); s.Input == index {
+		s, _ = h.e.Status("c")
+		if s.Input == index {
 			return s
 		}
 	}

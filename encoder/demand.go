@@ -61,7 +61,8 @@ type demand struct {
 func (d *demand) note(now time.Time, ahead bool) (opened time.Time, playable bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.requested = now; ahead {
+	d.requested = now
+	if ahead {
 		now = now.Add(-d.target - time.Second)
 	}
 	d.hadViewer(now)
@@ -153,7 +154,8 @@ func demandOf(c *Channel, former *running) *demand {
 // serveViewers runs an on-demand channel whenever it has viewers, until ctx is done.
 func (e *Encoder) serveViewers(ctx context.Context, c *channel) {
 	for !c.demand.openedAt().IsZero() || e.rest(ctx, c) {
-		if c.publish(ctx); ctx.Err() != nil {
+		c.publish(ctx)
+		if ctx.Err() != nil {
 			return
 		}
 		// Nothing of the last viewing may be listed again, and the origin would wait for segments that it has dropped.

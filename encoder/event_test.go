@@ -46,7 +46,8 @@ func TestAnEventEndsThatIsNotOnAir(t *testing.T) {
 	c.End = time.Now().Add(-time.Hour) // of another event, as in the config of a spare encoder
 	h.set(c)
 	h.until("that event is over", func() bool { s, _ := h.e.Status("c"); return s.State == Ended })
-	if time.Sleep(time.Second); h.media("90p").EndList {
+	time.Sleep(time.Second)
+	if h.media("90p").EndList {
 		t.Error("the end of an earlier event ends the stream")
 	}
 	c.End = time.Now().Add(time.Second)

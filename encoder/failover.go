@@ -69,7 +69,8 @@ func (c *channel) prepare(ctx context.Context, now time.Time, on int, state []co
 		on = -1 // restart the run at a higher frame rate
 	}
 	if best >= 0 && best != on && c.next == nil && !now.Before(c.sources[best].retryAt) {
-		if c.next = c.startRun(ctx, best); c.next != nil {
+		c.next = c.startRun(ctx, best)
+		if c.next != nil {
 			c.next.why = c.whyChanged(best, state)
 		}
 	}

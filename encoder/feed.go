@@ -109,7 +109,8 @@ func (f *feed) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if reopened = errors.Is(err, errStreamsChanged) && !reopened; reopened || errors.Is(err, errRecode) {
+		reopened = errors.Is(err, errStreamsChanged) && !reopened
+		if reopened || errors.Is(err, errRecode) {
 			continue
 		}
 		if isSourceChange(err) && time.Since(began) > time.Second {
@@ -416,7 +417,8 @@ func (f *feed) setFault(fault string, now time.Time) {
 		f.log.Info("input is no longer "+f.fault, "input", f.in.String())
 	}
 	gaveWay := f.givesWay()
-	if f.fault = fault; gaveWay && !f.givesWay() {
+	f.fault = fault
+	if gaveWay && !f.givesWay() {
 		f.healthySince = now
 	}
 }

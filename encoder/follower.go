@@ -64,7 +64,8 @@ func (f *follower) add(c fragment.Chunk) {
 	case f.bytes+len(c.Bytes) > maxBehind:
 		f.lose(f.queue...)
 		f.queue, f.bytes = nil, 0
-		if f.skips = !key; f.skips {
+		f.skips = !key
+		if f.skips {
 			f.lose(c)
 			return
 		}

@@ -31,7 +31,8 @@ func (k *gopStats) add(h *fragment.Header, c *fragment.Chunk) {
 		k.rates.Add(c.Samples, c.Duration)
 	}
 	lost := k.keys >= 3 && c.End()-k.end > outage
-	if k.end = c.End(); lost { // key frames may have been lost, too
+	k.end = c.End()
+	if lost { // key frames may have been lost, too
 		k.last = k.end
 	}
 	if c.Key {

@@ -38,7 +38,8 @@ func (k *card) failsAgain(now time.Time) bool {
 
 // free stops the runs whose sessions the newest one may have lacked, and reports whether there were any.
 func (k *card) free() bool {
-	if k.freeing = len(k.runs) > 1; k.freeing {
+	k.freeing = len(k.runs) > 1
+	if k.freeing {
 		for _, r := range k.runs {
 			r.finish()
 		}

@@ -59,7 +59,8 @@ func (h *hosts) acquire(l *lease) (limit int, ok bool) {
 			return limit, false
 		}
 		all = slices.DeleteFunc(all, func(o *lease) bool {
-			if o.revoked = displaced[o.connection]; o.revoked {
+			o.revoked = displaced[o.connection]
+			if o.revoked {
 				l.after = append(l.after, o.released)
 			}
 			return o.revoked
@@ -120,7 +121,8 @@ func (l *lease) release() {
 	time.AfterFunc(hangUp, func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if h.leases[l.host] = slices.DeleteFunc(h.leases[l.host], func(o *lease) bool { return o == l }); len(h.leases[l.host]) == 0 {
+		h.leases[l.host] = slices.DeleteFunc(h.leases[l.host], func(o *lease) bool { return o == l })
+		if len(h.leases[l.host]) == 0 {
 			delete(h.leases, l.host)
 		}
 		close(l.released)

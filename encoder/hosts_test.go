@@ -52,11 +52,13 @@ func TestASourceConnectsAfterTheOneThatItDisplacesHasClosed(t *testing.T) {
 		h, began := limited(1), time.Now()
 		old, next := leaseOf(h, "a", lingering), leaseOf(h, "b", needed)
 		time.AfterFunc(time.Second, old.release)
-		if next.await(); time.Since(began) != time.Second+hangUp {
+		next.await()
+		if time.Since(began) != time.Second+hangUp {
 			t.Errorf("it connects after %v", time.Since(began))
 		}
 		next.release()
-		if <-next.released; len(h.leases) > 0 {
+		<-next.released
+		if len(h.leases) > 0 {
 			t.Error("the host is not forgotten")
 		}
 	})

@@ -222,7 +222,8 @@ func TestEncodedRenditionsKeepTheTimesOfACopiedOne(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if times = append(times, at); fields[0] == "1" {
+			times = append(times, at)
+			if fields[0] == "1" {
 				keys = append(keys, i)
 			}
 		}

@@ -83,7 +83,8 @@ func (p *pacer) wait(ctx context.Context, f *feed, c *arrival, stalled *time.Tim
 // not cost its viewers their low latency.
 func (p *pacer) isBursty(arrived time.Time, gap time.Duration) bool {
 	last := p.arrived
-	if p.arrived = arrived; last.IsZero() || gap == 0 || arrived.Sub(last) <= gap {
+	p.arrived = arrived
+	if last.IsZero() || gap == 0 || arrived.Sub(last) <= gap {
 		return false
 	}
 	again := arrived.Sub(p.stalled) < time.Minute
@@ -104,7 +105,8 @@ func (p *pacer) followDrift(end, lead time.Duration) (late time.Duration) {
 	)
 	p.gain += (end - p.end) / driftRatio
 	p.end = end
-	if late = time.Since(p.began.Add(end - p.gain - lead)); late <= jitter || time.Since(p.began) <= startup {
+	late = time.Since(p.began.Add(end - p.gain - lead))
+	if late <= jitter || time.Since(p.began) <= startup {
 		return 0
 	}
 	p.gain -= late

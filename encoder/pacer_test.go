@@ -70,7 +70,8 @@ func TestReadAheadIsBounded(t *testing.T) {
 				a.put(t.Context(), nil, fragment.Chunk{Start: time.Duration(read + 1), Bytes: data})
 			}
 		}()
-		if synctest.Wait(); read != 4 {
+		synctest.Wait()
+		if read != 4 {
 			t.Errorf("%d chunks are read ahead, want 4", read)
 		}
 		for want := time.Duration(1); want <= 6; want++ {

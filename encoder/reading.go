@@ -129,7 +129,8 @@ func (r *reading) forward(ctx context.Context) error {
 			stalled.Reset(f.stall)
 		}
 		if p == nil {
-			if p = (&pacer{pace: r.pace, began: time.Now(), start: cmp.Or(r.start, x.Start)}); f.in.Kind == input.Test {
+			p = &pacer{pace: r.pace, began: time.Now(), start: cmp.Or(r.start, x.Start)}
+			if f.in.Kind == input.Test {
 				p.began = r.opened // matches the time drawn into the video
 			}
 		}

@@ -205,7 +205,8 @@ func (x *ffmpegReading) read(ctx context.Context) error {
 	var p *program
 	if x.how.Transport {
 		p = x.newProgram(ctx, true)
-		if texts = p.texts; !f.found.Bare && !x.measured { // FFmpeg may have them from the source's header
+		texts = p.texts
+		if !f.found.Bare && !x.measured { // FFmpeg may have them from the source's header
 			p.fatal = transmux.ErrNoSets
 		}
 	}
@@ -238,7 +239,8 @@ func (x *ffmpegReading) readMP4(ctx context.Context, chosen []input.Stream) erro
 			h.Tracks[i].Role, audio = audio[0].Role, audio[1:]
 		}
 	}
-	if x.begun, x.start = true, fragment.Zero; x.pace >= played {
+	x.begun, x.start = true, fragment.Zero
+	if x.pace >= played {
 		x.queue.most = 0 // a generator would take the processor to fill it
 	}
 	var lead leadIn

@@ -69,7 +69,8 @@ func (r *reading) readHTTP(ctx context.Context) error {
 		}{body, resp.Body}
 		return r.readHLS(ctx, resp)
 	case mpegts.Detect(head):
-		if r.pace, r.segmented = buffered, f.finite; f.finite && r.in.Waits() {
+		r.pace, r.segmented = buffered, f.finite
+		if f.finite && r.in.Waits() {
 			r.pace = paused
 		}
 		return r.readTransport(ctx, !f.finite, receive)
@@ -105,7 +106,8 @@ func (r *reading) readHLS(ctx context.Context, first *http.Response) error {
 			mpegts.Sink
 			hlsinput.TextSink
 		}{p, p.texts.ofHLS(ctx)})
-		if p.mux.Flush(); !errors.Is(err, hlsinput.ErrUnsupported) {
+		p.mux.Flush()
+		if !errors.Is(err, hlsinput.ErrUnsupported) {
 			return err
 		}
 	}

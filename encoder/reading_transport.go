@@ -86,7 +86,8 @@ func (r *reading) newProgram(ctx context.Context, anchored bool) *program {
 	}
 	p.mux = transmux.New(transmux.Options{Chunk: f.chunk, RealTime: r.pace <= buffered && !r.segmented, Anchored: anchored, Copied: f.isCopied, Report: report,
 		Write: func(h *fragment.Header, c fragment.Chunk) {
-			if p.chunks++; shared && r.queue.isFull() { // the other programmes must not wait
+			p.chunks++
+			if shared && r.queue.isFull() { // the other programmes must not wait
 				r.cancel(errors.New("the source sends faster than it can be played"))
 			}
 			if r.fragmented && c.Track == max(0, h.Video()) {

@@ -35,7 +35,8 @@ func (r *run) subtitles(later time.Duration) (list []output.Rendition) {
 			x.Characteristics = "public.accessibility.transcribes-spoken-dialog,public.accessibility.describes-music-and-sound"
 		}
 		if x.Title == "" {
-			if x.Title = t.language; t.impaired {
+			x.Title = t.language
+			if t.impaired {
 				x.Title = strings.TrimSpace(t.language + " (hearing impaired)")
 			}
 		}

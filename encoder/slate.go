@@ -171,7 +171,8 @@ func (l *slateLoop) next() (round []fragment.Chunk, err error) {
 			return nil, err
 		}
 		ticks, left := media.TicksOf(c.Duration, t.Timescale), media.TicksOf(l.rounds, t.Timescale)-l.played[c.Track]
-		if full[c.Track] = t.Kind == cmaf.Audio && ticks > left; full[c.Track] {
+		full[c.Track] = t.Kind == cmaf.Audio && ticks > left
+		if full[c.Track] {
 			var kept uint64
 			if c.Bytes, _, kept, err = cmaf.Divide(c.Bytes, uint64(max(0, left))); err != nil {
 				return nil, err
@@ -179,7 +180,8 @@ func (l *slateLoop) next() (round []fragment.Chunk, err error) {
 			c.Samples, ticks = c.Samples*int(kept)/int(ticks), int64(kept)
 			c.Duration = media.DurationOf(ticks, t.Timescale)
 		}
-		if l.played[c.Track] += ticks; ticks > 0 {
+		l.played[c.Track] += ticks
+		if ticks > 0 {
 			round = append(round, c)
 		}
 	}

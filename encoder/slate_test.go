@@ -156,7 +156,8 @@ func TestASlateLoopsAtAnyRate(t *testing.T) {
 		}
 		var chunks []fragment.Chunk
 		for c, err := r.Next(); !errors.Is(err, io.EOF); c, err = r.Next() {
-			if chunks = append(chunks, c); err != nil {
+			chunks = append(chunks, c)
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -63,7 +63,8 @@ func (c *channel) passOn() {
 	}
 	c.logStall()
 	changes, changed := c.pub.TakeChanges(), c.passedOn != c.in.Revision()
-	if c.passedOn = c.in.Revision(); changed {
+	c.passedOn = c.in.Revision()
+	if changed {
 		c.role.Gate().Touch()
 	}
 	if c.recorder == nil {
@@ -89,7 +90,8 @@ func (c *channel) logStall() {
 	if c.stalled == c.pub.Status().Stalled {
 		return
 	}
-	if c.stalled = !c.stalled; !c.stalled {
+	c.stalled = !c.stalled
+	if !c.stalled {
 		c.pub.Log.Info("channel publishes again")
 	} else if !c.pub.Status().First.IsZero() { // else it rests
 		c.pub.Log.Warn("channel has stalled: its encoder pushes nothing that can be published",
@@ -112,7 +114,8 @@ func (c *channel) tick(now time.Time, short bool) (over bool) {
 		return true
 	}
 	if c.switcher != nil {
-		if c.switcher.TickSources(now, short); !c.Due(now) {
+		c.switcher.TickSources(now, short)
+		if !c.Due(now) {
 			return false
 		}
 		if !c.rests() {
@@ -128,7 +131,8 @@ func (c *channel) Due(now time.Time) bool { return now.UnixNano() >= c.nextDue.L
 // Maintain is tick for a channel whose lock is held, and whose time has come.
 func (c *channel) Maintain(now time.Time, short bool) (over bool) {
 	c.maintainedAt = now
-	if c.in.Tick(now, short); short && c.recorder != nil {
+	c.in.Tick(now, short)
+	if short && c.recorder != nil {
 		c.recorder.Yield()
 	}
 	c.accountMemory(now)
@@ -179,7 +183,8 @@ func (c *channel) awaitsRenditions(now time.Time) bool {
 		return waits
 	}
 	wait, missing := c.in.Patience()
-	if c.multivariantDue = c.pub.Status().First.Add(wait); now.Before(c.multivariantDue) {
+	c.multivariantDue = c.pub.Status().First.Add(wait)
+	if now.Before(c.multivariantDue) {
 		return true
 	}
 	if len(missing) > 0 {

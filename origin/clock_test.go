@@ -20,7 +20,8 @@ func TestDatesFollowAClockThatWasSet(t *testing.T) {
 		m.again()
 		for i := range 310 {
 			_ = e.Step(m.Context())
-			if time.Sleep(bench.ClipSegment); i == 10 && m.aheadBy("180p") > -23*time.Hour {
+			time.Sleep(bench.ClipSegment)
+			if i == 10 && m.aheadBy("180p") > -23*time.Hour {
 				t.Errorf("dates are %v ahead at once", m.aheadBy("180p"))
 			}
 		}

@@ -180,7 +180,8 @@ func TestDVRDepth(t *testing.T) {
 			} else if time.Since(first.ProgramDateTime) > 80*time.Second && a.status != 404 {
 				t.Fatalf("after %v a segment is %d", time.Since(first.ProgramDateTime), a.status)
 			}
-			if m.run(e, 1); i == 60 {
+			m.run(e, 1)
+			if i == 60 {
 				disk20 = max(disk20, m.onDisk())
 			}
 		}

@@ -104,7 +104,8 @@ func chunkScript(m *machine, script []byte) {
 	done := func(tell bool) {
 		if len(open) > 0 {
 			_ = open[0].end()
-			if open = open[1:]; tell {
+			open = open[1:]
+			if tell {
 				e.tell(max(1, units))
 			}
 		}

@@ -40,7 +40,8 @@ func (s *station) pushes(encoder, sound, output string) {
 		s.Fatal(err)
 	}
 	s.Cleanup(func() {
-		if _ = cmd.Wait(); s.Failed() { // it was killed
+		_ = cmd.Wait()
+		if s.Failed() { // it was killed
 			s.Logf("FFmpeg of %s: %s", encoder, &said)
 		}
 	})

@@ -59,7 +59,8 @@ func (s *low) download(path string) *download {
 		_, err := web.Copy(s.Context(), d, resp.Body, 0)
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		if d.end = fmt.Sprint(err); errors.Is(err, web.ErrAborted) {
+		d.end = fmt.Sprint(err)
+		if errors.Is(err, web.ErrAborted) {
 			d.end = "aborted"
 		} else if err == nil {
 			d.end = "whole"

@@ -51,7 +51,8 @@ func TestAHeldAnswerIsDatedWhenItIsMade(t *testing.T) {
 		}
 		go func() {
 			var g got
-			if g.resp, g.err = http.DefaultClient.Do(req); g.err == nil {
+			g.resp, g.err = http.DefaultClient.Do(req)
+			if g.err == nil {
 				g.at = time.Now()
 				_, g.err = io.Copy(io.Discard, g.resp.Body)
 				g.end = time.Now()

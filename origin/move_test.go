@@ -297,7 +297,8 @@ func TestAnOnDemandChannelMovesWhileItRests(t *testing.T) {
 			b.o.Rest("c", "")
 			time.Sleep(2 * time.Minute)
 			opened := time.Now()
-			if b.deliver(prefix, 2); !b.o.PublishedSince("c", opened) {
+			b.deliver(prefix, 2)
+			if !b.o.PublishedSince("c", opened) {
 				t.Error("viewers still wait")
 			}
 			b.is("the window", b.shown("v"), prefix+"0 "+prefix+"1")

@@ -41,7 +41,8 @@ func TestTwoSegmentsInARowMayHaveOneName(t *testing.T) {
 		var words []string
 		for i := range 4 {
 			words = append(words, name(i))
-			if r.put(name(i), body(i)); i%2 == 1 {
+			r.put(name(i), body(i))
+			if i%2 == 1 {
 				r.put("index.m3u8", list(0, words[:i]...))
 				r.put("index.m3u8", list(0, words...))
 			}

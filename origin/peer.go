@@ -149,7 +149,8 @@ func (e linked) Bury(name string, s *pair.Standing) {
 		return
 	}
 	state := ingest.ParseState(s.State)
-	if reg.rememberGone(name, state, *s); state == StateEnded {
+	reg.rememberGone(name, state, *s)
+	if state == StateEnded {
 		reg.rememberEnded(name, s.StateAt)
 	} else {
 		reg.forgetEnded(name)

@@ -54,7 +54,8 @@ func publishLatency(b *testing.B, store *Store, pause time.Duration, begun func(
 	}
 	var m *playlist.Media
 	for end := time.Now().Add(10 * time.Second); m == nil || len(m.Segments) == 0; m, err = view("") {
-		if time.Sleep(5 * time.Millisecond); time.Now().After(end) {
+		time.Sleep(5 * time.Millisecond)
+		if time.Now().After(end) {
 			b.Fatal("nothing is published: ", err)
 		}
 	}

@@ -362,7 +362,8 @@ func TestADASHPushToAChannelOfHLSIsNamed(t *testing.T) {
 			time.Sleep(2 * time.Second)
 		}
 		time.Sleep(time.Minute)
-		if r.put("x.mpd", mpdOf("dynamic", "0")); strings.Contains(r.log.String(), warning) {
+		r.put("x.mpd", mpdOf("dynamic", "0"))
+		if strings.Contains(r.log.String(), warning) {
 			t.Error(r.log.String())
 		}
 		for range 20 {

@@ -178,7 +178,8 @@ func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *
 func (reg *registry) newHidden(c *channel, encoder string, now time.Time) *channel {
 	o := packager.Options{Config: c.pub.Config, Env: new(reg.env), Log: c.pub.Log, Rejoin: c.pub.Config.Window}
 	o.Config.Window, o.Config.Retention, o.Config.DVR, o.Config.Archive = 0, 0, 0, 0
-	if o.Env.Metrics = reg.env.Metrics.Hidden(); encoder != "" {
+	o.Env.Metrics = reg.env.Metrics.Hidden()
+	if encoder != "" {
 		o.Log = o.Log.With("source", encoder)
 	}
 	hidden := &channel{name: c.name, mu: c.mu, memory: c.memory, hidden: true}
@@ -312,7 +313,8 @@ func (reg *registry) rememberGone(name string, state State, was pair.Standing) {
 	if state != StateLive {
 		s.State = state.String()
 	}
-	if reg.gone[name] = s; len(reg.gone) > reg.opts.MaxChannels {
+	reg.gone[name] = s
+	if len(reg.gone) > reg.opts.MaxChannels {
 		delete(reg.gone, slices.MinFunc(slices.Collect(maps.Keys(reg.gone)), func(a, b string) int { return reg.gone[a].StateAt.Compare(reg.gone[b].StateAt) }))
 	}
 }

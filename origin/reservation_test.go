@@ -59,7 +59,8 @@ func TestSkippedNumbersAreReservedOnce(t *testing.T) {
 				t.Error("a segment is published before its number is reserved")
 			}
 			c.mu.Unlock()
-			if time.Sleep(100 * time.Millisecond); lost {
+			time.Sleep(100 * time.Millisecond)
+			if lost {
 				t.Fatalf("a new window after %d kills", life+1)
 			}
 		}

@@ -30,7 +30,8 @@ func (o *Origin) Reconfigure(name string) {
 		defer close(done)
 		defer time.AfterFunc(maxAhead+recording.CloseTimeout, left).Stop() // the disk may hang
 		goesOn := o.restart(c)
-		if left(); goesOn {
+		left()
+		if goesOn {
 			o.Reconfigure(name) // it may have been configured again meanwhile
 		}
 	}()
@@ -107,7 +108,8 @@ func (reg *registry) restart(c *channel) bool {
 			from.Channel.Part = 0 // it is learned anew
 		}
 		next := reg.restoreFrom(c.name, from, time.Now())
-		if next.by = c.by; reg.link != nil {
+		next.by = c.by
+		if reg.link != nil {
 			next.mu.Lock()
 			reg.assignRole(next, time.Now())
 			next.mu.Unlock()

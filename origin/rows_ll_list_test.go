@@ -162,7 +162,8 @@ func TestLL25OldDateRangesAreSkippedAndLostOnesNamed(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if _, a = s.update("v2"); !strings.Contains(a.body, `ID="old"`) {
+		_, a = s.update("v2")
+		if !strings.Contains(a.body, `ID="old"`) {
 			t.Errorf("what changed is skipped:\n%s", a.body)
 		}
 		var gone time.Time
@@ -244,7 +245,8 @@ func TestLL28WhatPartsNeedStandsBeforeThem(t *testing.T) {
 			for line := range strings.Lines(v.text) {
 				switch {
 				case strings.HasPrefix(line, "#EXT-X-PROGRAM-DATE-TIME"):
-					if dated = true; !whole {
+					dated = true
+					if !whole {
 						t.Errorf("a date among parts:\n%s", v.text)
 					}
 				case strings.HasPrefix(line, "#EXT-X-DISCONTINUITY\n"), strings.HasPrefix(line, "#EXT-X-MAP"):
@@ -253,7 +255,8 @@ func TestLL28WhatPartsNeedStandsBeforeThem(t *testing.T) {
 						t.Errorf("%s among parts:\n%s", line, v.text)
 					}
 				case strings.HasPrefix(line, "#EXT-X-PART:"):
-					if whole = false; !dated {
+					whole = false
+					if !dated {
 						t.Errorf("a part without a date:\n%s", v.text)
 					}
 				case !strings.HasPrefix(line, "#"):
@@ -294,7 +297,8 @@ func TestLL30PartsWithKeyFramesAreIndependent(t *testing.T) {
 		n := 0
 		for _, seg := range m.Segments {
 			for _, p := range seg.Parts { // each chunk is a group of pictures
-				if n++; !p.Independent {
+				n++
+				if !p.Independent {
 					t.Errorf("%s", a.body)
 				}
 			}

@@ -57,7 +57,8 @@ func TestLL02PartsAreNearlyAsLongAsTheyMayBe(t *testing.T) {
 			for _, v := range hi.seen {
 				for _, seg := range append(slices.Clone(v.Segments), *orNone(v.Partial)) {
 					for i, p := range seg.Parts {
-						if parts++; p.Duration > v.PartTarget || p.Duration*100 < v.PartTarget*85 && i < len(seg.Parts)-1 {
+						parts++
+						if p.Duration > v.PartTarget || p.Duration*100 < v.PartTarget*85 && i < len(seg.Parts)-1 {
 							t.Errorf("a part of %v, PART-TARGET %v", p.Duration, v.PartTarget)
 						}
 					}
@@ -109,7 +110,8 @@ func TestLL03PartsAreTheirSegment(t *testing.T) {
 				t.Errorf("segment %d: the %d bytes of its parts are not its %d", i, len(parts), len(whole))
 			}
 			if said, ok := got[seg.URI]; ok {
-				if n++; said != whole {
+				n++
+				if said != whole {
 					t.Errorf("segment %d: what its parts were at first is not what it is", i)
 				}
 			}

@@ -76,7 +76,8 @@ func TestLL12APartIsWaitedFor(t *testing.T) {
 		}
 		for i := range 5 { // they are there
 			c := s.at(n, i)
-			if c.is(200); c.took > 0 {
+			c.is(200)
+			if c.took > 0 {
 				t.Errorf("part %d: after %v", i, c.took)
 			}
 		}

@@ -152,7 +152,8 @@ func TestPL08TheListIsNeverShort(t *testing.T) {
 					if v.MediaSequence == x.versions[0].MediaSequence {
 						continue
 					}
-					if slid = true; total < 3*segment2s {
+					slid = true
+					if total < 3*segment2s {
 						t.Errorf("%v are listed", total)
 					}
 				}

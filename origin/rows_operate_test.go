@@ -188,7 +188,8 @@ func TestPL29ADateRangeIsToldAsLongAsItIsSeen(t *testing.T) {
 				d := m.DateRanges[0]
 				for name, value := range map[string]any{"CLASS": d.Class, "START": d.Start, "PLANNED": *d.Planned, "DURATION": d.Duration} {
 					if p, ok := value.(*time.Duration); ok {
-						if value = nil; p != nil {
+						value = nil
+						if p != nil {
 							value = *p
 						}
 					}

@@ -78,10 +78,12 @@ func (s *halves) Read(p []byte) (n int, err error) {
 		return n, nil
 	}
 	time.Sleep(s.wait)
-	if s.wait = 0; s.cut {
+	s.wait = 0
+	if s.cut {
 		return 0, io.ErrUnexpectedEOF
 	}
-	if n = copy(p, s.rest); n == 0 {
+	n = copy(p, s.rest)
+	if n == 0 {
 		return 0, io.EOF
 	}
 	s.rest = s.rest[n:]
@@ -249,7 +251,8 @@ func sideBySide(t *testing.T, seeds int, runs int, kill bool) {
 					got = got[max(0, slices.Index(got, "1.0")):]
 				}
 				if !slices.Equal(got, want) {
-					if bad++; bad <= 1 {
+					bad++
+					if bad <= 1 {
 						t.Log(strings.Join(u.said, "\n"))
 					}
 					t.Errorf("seed %d, TS %v, parts %v, undated %v, %s: viewers see\n%s, want\n%s", seed, ts, parts, u.o.Undated, name, strings.Join(shown[name], " "), strings.Join(want, " "))

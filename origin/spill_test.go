@@ -27,7 +27,8 @@ func TestFilesThatAreWaitedForAreNotSearchedForEachUpload(t *testing.T) {
 		t.Errorf("%d files were looked at for %d uploads", looked, 8*uploads.MaxFiles)
 	}
 	s.Spill(func(*pushed.Upload) bool { return false })
-	if s.Put(&pushed.Upload{Path: "y.ts", Cost: 1, Holders: 1}); s.Waiting != uploads.MaxFiles+1 || !s.NeedsSpill() {
+	s.Put(&pushed.Upload{Path: "y.ts", Cost: 1, Holders: 1})
+	if s.Waiting != uploads.MaxFiles+1 || !s.NeedsSpill() {
 		t.Errorf("%d files wait when none is in use", s.Waiting)
 	}
 }

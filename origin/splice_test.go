@@ -40,7 +40,8 @@ func pushNow(all ...*trackEncoder) {
 		if p.upload == nil {
 			p.upload = p.r.beginAs(p.encoder, p.path)
 		}
-		if p.upload.send(p.chunk()); p.clock%(5*bench.Unit) == 0 {
+		p.upload.send(p.chunk())
+		if p.clock%(5*bench.Unit) == 0 {
 			p.restart(p.clock)
 		}
 	}
@@ -183,10 +184,12 @@ func TestSoundWaitsForPicturesForTwoTargetDurations(t *testing.T) {
 		withSoundApart(t, func(r *rig, pictures, sound, _, backupSound *trackEncoder) {
 			sound = left(pictures, sound, backupSound)
 			before := r.snap("a").Next
-			if pushLive(8, sound); r.snap("a").Next != before {
+			pushLive(8, sound)
+			if r.snap("a").Next != before {
 				t.Errorf("%s: the sound does not wait", what)
 			}
-			if pushLive(4, sound); r.snap("a").Next == before {
+			pushLive(4, sound)
+			if r.snap("a").Next == before {
 				t.Errorf("%s: the sound still waits\n%s", what, r.log.String())
 			}
 		})

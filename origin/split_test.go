@@ -104,7 +104,8 @@ func TestASegmentTooLongIsDividedAtItsKeyFrames(t *testing.T) {
 					body = section + body
 				}
 				n := decodes(t, s.URI, []byte(body))
-				if frames += n; n != 50 || s.Duration != 2*time.Second || s.Gap {
+				frames += n
+				if n != 50 || s.Duration != 2*time.Second || s.Gap {
 					t.Errorf("%s lasts %v and has %d pictures", s.URI, s.Duration, n)
 				}
 			}
@@ -136,7 +137,8 @@ func fragments(t testing.TB, p string) (init string, chunks []string) {
 		if name == "moof" && init == "" {
 			init, start = p[:at], at
 		}
-		if at += int(binary.BigEndian.Uint32([]byte(p[at:]))); name == "mdat" {
+		at += int(binary.BigEndian.Uint32([]byte(p[at:])))
+		if name == "mdat" {
 			chunks = append(chunks, p[start:at])
 			start = at
 		}

@@ -172,7 +172,8 @@ func (c *channel) info() StreamInfo {
 		}
 	}
 	if c.role != nil {
-		if s.Role = "follower"; c.role.Leading {
+		s.Role = "follower"
+		if c.role.Leading {
 			s.Role = "leader"
 		}
 	}

@@ -140,7 +140,8 @@ func TestALateUploadOfAnMPDIsLeftOut(t *testing.T) {
 			}
 			v.clock = resume
 			time.Sleep(700 * time.Millisecond)
-			if segments(6, 9); begun == 0 {
+			segments(6, 9)
+			if begun == 0 {
 				late = open(5)
 			}
 			late.send(held)

@@ -202,7 +202,8 @@ func TestShortSegmentsAreGatheredBesideLongOnes(t *testing.T) {
 			if m.MediaSequence+uint64(i) < from {
 				continue
 			}
-			if total += x.Duration; x.Duration < 5*time.Second || x.Gap || x.Discontinuity {
+			total += x.Duration
+			if x.Duration < 5*time.Second || x.Gap || x.Discontinuity {
 				t.Errorf("%s lasts %v, gap %v, discontinuity %v", x.URI, x.Duration, x.Gap, x.Discontinuity)
 			}
 		}

@@ -91,7 +91,8 @@ func TestManyChannelsDoNotCountAsASlowDisk(t *testing.T) {
 		for range 10 {
 			m.run(e, 1)
 			s := m.o.StoreStatus()
-			if longest = max(longest, s.Behind); s.State != StoreOK {
+			longest = max(longest, s.Behind)
+			if s.State != StoreOK {
 				m.Fatalf("%v behind: %v", s.Behind, s.State)
 			}
 		}

@@ -30,7 +30,8 @@ func (o *Origin) mountViewers() {
 	busy := response.NewBusyCounter(o.opts.Registerer)
 	o.viewers = &playback.Mount{Find: o.findSource, Encrypter: o.opts.Encrypter, Renderings: o.env.Metrics.Live.Renderings, Count: func(kind response.Kind, status int, err error) {
 		busy.Count(err)
-		if o.env.Metrics.Answered(kind, status); err != nil && web.ReasonOf(err) == live.ReasonStalled {
+		o.env.Metrics.Answered(kind, status)
+		if err != nil && web.ReasonOf(err) == live.ReasonStalled {
 			o.env.Metrics.Live.Stalled.Inc()
 		}
 	}}

@@ -100,7 +100,8 @@ func ReadCues(marks []string) (cues []Cue) {
 	for _, tag := range marks {
 		name, value := syntax.SplitTag(tag)
 		if name == lateTag {
-			if flush(); len(cues) > 0 {
+			flush()
+			if len(cues) > 0 {
 				cues[len(cues)-1].Late, _ = readSeconds(value)
 			}
 		}
@@ -152,7 +153,8 @@ func readCue(name, value string) (c Cue, ok bool) {
 	// use, with quotes and without.
 	if elapsed, length, both := strings.Cut(value, "/"); both && c.Kind == CueCont {
 		var known bool
-		if c.Elapsed, known = readSeconds(elapsed); known {
+		c.Elapsed, known = readSeconds(elapsed)
+		if known {
 			c.Duration, _ = readSeconds(length)
 			return c, true
 		}
@@ -179,7 +181,8 @@ func readCue(name, value string) (c Cue, ok bool) {
 				c.Kind = CueIn
 			}
 		case "CUE-OUT":
-			if c.Kind = CueOut; strings.EqualFold(text, "CONT") {
+			c.Kind = CueOut
+			if strings.EqualFold(text, "CONT") {
 				c.Kind = CueCont
 			}
 		case "CUE-IN":

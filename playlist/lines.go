@@ -58,7 +58,8 @@ func (l *lines) next() (line string, ok bool, err error) {
 		if err := l.check(raw); err != nil {
 			return "", false, err
 		}
-		if raw = bytes.TrimSpace(raw); len(raw) > 0 {
+		raw = bytes.TrimSpace(raw)
+		if len(raw) > 0 {
 			return string(raw), true, nil
 		}
 	}

@@ -215,7 +215,8 @@ func (x *SegmentTags) Apply(s *Segment) {
 		return
 	}
 	s.Marks = x.Marks
-	if s.Key = x.Key; s.Map != nil {
+	s.Key = x.Key
+	if s.Map != nil {
 		s.Map.Key = x.MapKey
 	}
 }

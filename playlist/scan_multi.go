@@ -208,7 +208,8 @@ func variantOf(l syntax.Attributes) (v IFrameVariant, err error) {
 			v.Width, v.Height = int(width), int(height)
 		}
 	}
-	if v.VideoRange = l.Text("VIDEO-RANGE"); v.VideoRange != "" && !isEnumerated(v.VideoRange) {
+	v.VideoRange = l.Text("VIDEO-RANGE")
+	if v.VideoRange != "" && !isEnumerated(v.VideoRange) {
 		return v, syntax.ErrValue("VIDEO-RANGE", v.VideoRange)
 	}
 	return v, nil

@@ -20,7 +20,8 @@ func TestWalkMediaReadsWhatParseMediaReads(t *testing.T) {
 	if err != nil || got.Segments != nil {
 		t.Fatal(got, err)
 	}
-	if got.Segments = segments; !reflect.DeepEqual(got, want) {
+	got.Segments = segments
+	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
 }

@@ -86,7 +86,8 @@ func Tokens(path, query, cookieHeader, authorization string) iter.Seq2[string, C
 		}
 		for pair := range strings.SplitSeq(query, "&") {
 			if name, value, _ := strings.Cut(pair, "="); name == QueryName {
-				if value = unescape(value); value != "" && !yield(value, Query) {
+				value = unescape(value)
+				if value != "" && !yield(value, Query) {
 					return
 				}
 			}
@@ -158,7 +159,8 @@ func cutQuery(query string) (raw, clean string, err error) {
 		case name != QueryName:
 			err = errDisguised
 		case raw == "": // otherwise the playlist's URI had it already, and the player added it again
-			if raw = unescape(value); raw == "" {
+			raw = unescape(value)
+			if raw == "" {
 				err = cmp.Or(err, ErrMalformed)
 			}
 		}
@@ -232,7 +234,8 @@ func bearer(field string) (string, error) {
 	if !strings.EqualFold(scheme, "Bearer") {
 		return "", nil
 	}
-	if rest = strings.Trim(rest, " \t"); rest == "" {
+	rest = strings.Trim(rest, " \t")
+	if rest == "" {
 		return "", ErrMalformed
 	}
 	return rest, nil

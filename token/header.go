@@ -91,7 +91,8 @@ func readHeader(raw string) (header, error) {
 		return header{}, fmt.Errorf("%w: a token within a token (cty)", ErrMalformed)
 	}
 	if k, has := m["kid"]; has {
-		if h.kid, h.hasKid = k.(string); !h.hasKid || h.kid == "" || len(h.kid) > maxKid {
+		h.kid, h.hasKid = k.(string)
+		if !h.hasKid || h.kid == "" || len(h.kid) > maxKid {
 			return header{}, fmt.Errorf("%w: kid is no string of 1 to %d bytes", ErrKey, maxKid)
 		}
 	}

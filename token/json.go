@@ -50,7 +50,8 @@ func membersOnce(p []byte) error {
 	for i := 0; i < len(p); i++ {
 		switch p[i] {
 		case '{', '[':
-			if depth++; depth > maxDepth+1 {
+			depth++
+			if depth > maxDepth+1 {
 				return fmt.Errorf("nested deeper than %d", maxDepth)
 			}
 			first[depth] = len(names)

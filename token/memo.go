@@ -152,7 +152,8 @@ func (m *memo) put(raw string, x verdict, most int) {
 // least recently used one would be needed next, since viewers send requests in turn.
 func (s *shard) idle(turn uint32) (i int) {
 	for range looks {
-		if i = rand.IntN(len(s.all)); int32(turn-s.all[i].asked) > 1 {
+		i = rand.IntN(len(s.all))
+		if int32(turn-s.all[i].asked) > 1 {
 			break
 		}
 	}

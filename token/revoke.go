@@ -127,7 +127,8 @@ func (r *Revocations) makeRoom(now time.Time) bool {
 	if now.Sub(r.pruned).Abs() < pruneEvery {
 		return false
 	}
-	if maps.DeleteFunc(r.all, func(_ revokedKey, x Revocation) bool { return !now.Before(x.Until) }); len(r.all) < MaxRevocations {
+	maps.DeleteFunc(r.all, func(_ revokedKey, x Revocation) bool { return !now.Before(x.Until) })
+	if len(r.all) < MaxRevocations {
 		return true
 	}
 	var old []Revocation

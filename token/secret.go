@@ -43,7 +43,8 @@ func readSecret(file []byte) (readings [][]byte, err error) {
 	case isRaw:
 		may = [][]byte{[]byte(raw)}
 	case isBase64:
-		if may = [][]byte{decode64(b64)}; may[0] == nil {
+		may = [][]byte{decode64(b64)}
+		if may[0] == nil {
 			return nil, errors.New("what follows base64: is no base64")
 		}
 	case len(s) < minSecret && isText(text): // a line break does not make it longer

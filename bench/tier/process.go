@@ -69,7 +69,8 @@ const offlineKey = "WEIR_TEST_OFFLINE"
 // Offline runs a package's tests in a network namespace that has only loopback, so that the programs of others
 // reach no other machine. It is for TestMain. The tests find the weir under test by [BinaryKey].
 func Offline(m *testing.M) int {
-	if flag.Parse(); testing.Short() || runtime.GOOS != "linux" || os.Getenv(offlineKey) != "" {
+	flag.Parse()
+	if testing.Short() || runtime.GOOS != "linux" || os.Getenv(offlineKey) != "" {
 		return m.Run()
 	}
 	return WithBinary(func(weir string) int {

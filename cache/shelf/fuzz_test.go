@@ -119,7 +119,8 @@ func TestAnyByteMayBeWrong(t *testing.T) {
 		}
 		step := 1
 		for i := 0; i < len(file); i += step { // bodies have one rule for all their bytes
-			if step = 1; i > 1500 && i < len(file)-500 {
+			step = 1
+			if i > 1500 && i < len(file)-500 {
 				step = 1999
 			}
 			at(i)

@@ -209,7 +209,8 @@ func (c *restoreCmd) Run(ctx context.Context, e env) error {
 
 func (c *restoreCmd) check(ctx context.Context, e env, m *meter, o backup.ReadOptions) error {
 	got, err := backup.Check(ctx, c.Dir, o)
-	switch m.clear(); {
+	m.clear()
+	switch {
 	case err != nil && ctx.Err() != nil:
 		return errors.New("interrupted")
 	case errors.Is(err, backup.ErrDamaged):

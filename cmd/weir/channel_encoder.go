@@ -51,7 +51,8 @@ func (c *channelAddCmd) Run(ctx context.Context, e env) error {
 	switch len(c.Ladder) {
 	case 0:
 	case 1:
-		if d["ladder"] = c.Ladder[0]; strings.Contains(c.Ladder[0], ":") { // one rendition with its bit rate
+		d["ladder"] = c.Ladder[0]
+		if strings.Contains(c.Ladder[0], ":") { // one rendition with its bit rate
 			d["ladder"] = c.Ladder
 		}
 	default:
@@ -166,7 +167,8 @@ func (c *channelSetCmd) Run(ctx context.Context, e env) error {
 			return usageError{fmt.Errorf("%s is not a key of a channel", key)}
 		}
 	}
-	if d.Settings["version"] = d.Version; d.Settings["input"] == nil { // its publisher goes on
+	d.Settings["version"] = d.Version
+	if d.Settings["input"] == nil { // its publisher goes on
 		d.Settings["input"] = []string{}
 	}
 	if err := assign(d.Settings, c.Settings); err != nil {

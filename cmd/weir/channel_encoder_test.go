@@ -41,7 +41,8 @@ func channelCommand(t *testing.T, a node.Addrs) func(command string, want ...str
 		said := ""
 		for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 			_, out, errs := weir(t, "", append([]string{"channel"}, args...)...)
-			if said = out + errs; regexp.MustCompile(want[0]).MatchString(said) {
+			said = out + errs
+			if regexp.MustCompile(want[0]).MatchString(said) {
 				break
 			}
 		}

@@ -114,7 +114,8 @@ func TestOtherCommandsRefuseAnEncoderForAChannel(t *testing.T) {
 			t.Errorf("%s: exit code %d, request %q: %s", args, code, *asked, errs)
 		}
 	}
-	if weir(t, "", "viewers", "/vod/film@home", "--admin", url); *asked == "" {
+	weir(t, "", "viewers", "/vod/film@home", "--admin", url)
+	if *asked == "" {
 		t.Error("a path with an @ is refused")
 	}
 }

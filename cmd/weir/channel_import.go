@@ -55,7 +55,8 @@ func (c *channelImportCmd) Run(ctx context.Context, e env) error {
 	} else if err != nil {
 		return err
 	}
-	if result.Entries = append(result.Entries, skipped...); c.JSON {
+	result.Entries = append(result.Entries, skipped...)
+	if c.JSON {
 		err = printJSON(e, result)
 	} else {
 		err = c.print(e, result)
@@ -119,7 +120,8 @@ func (c *channelImportCmd) print(e env, result api.Import) error {
 	t := newTable()
 	count, skipped := map[string]int{}, map[string][]string{}
 	for _, x := range result.Entries {
-		switch count[x.Result]++; x.Result {
+		count[x.Result]++
+		switch x.Result {
 		case api.Skipped:
 			skipped[x.Why] = append(skipped[x.Why], x.Title)
 		case api.Added, api.Updated:

@@ -108,7 +108,8 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 	case kindEncoder: // it has none of the listeners that an origin's warnings are about
 		var o *config.Origin
 		if o, places, err = config.LoadOrigin(file); err == nil {
-			if effective = o.Effective(); len(o.Encoder.Origins) == 0 && !o.InFleet() {
+			effective = o.Effective()
+			if len(o.Encoder.Origins) == 0 && !o.InFleet() {
 				err = config.Problems{{File: file, Key: "encoder.origins", Text: "is missing: name the ingest listeners to push to, as in [http://origin1:8081]"}}
 			}
 		}

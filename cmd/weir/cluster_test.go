@@ -57,7 +57,8 @@ func TestAnOperatorAndACluster(t *testing.T) {
 		t.Helper()
 		var out string
 		for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-			if _, out, _ = cmd(a, "cluster status"); containsAll(squeezed(out), want) {
+			_, out, _ = cmd(a, "cluster status")
+			if containsAll(squeezed(out), want) {
 				return
 			}
 		}

@@ -63,7 +63,8 @@ func (f finder) serves() (all []localNode, hidden error) {
 	}
 	for _, dir := range slices.DeleteFunc(states, func(dir string) bool { return dir == "" }) {
 		n, err := statedir.Find(dir)
-		if hidden = cmp.Or(hidden, unlessMissing(err)); err == nil {
+		hidden = cmp.Or(hidden, unlessMissing(err))
+		if err == nil {
 			all = append(all, localNode{n, config.KindServe})
 		}
 	}
@@ -75,7 +76,8 @@ func (f finder) nodes() (all []localNode, hidden error) {
 	all, hidden = f.serves()
 	for _, kind := range nodeKinds {
 		a, err := config.ReadAdmin(filepath.Join(f.configs, kind+".yaml"), kind)
-		if hidden = cmp.Or(hidden, unlessMissing(err)); err == nil && machine.ServiceListens(a.Listen, a.TokenFile) {
+		hidden = cmp.Or(hidden, unlessMissing(err))
+		if err == nil && machine.ServiceListens(a.Listen, a.TokenFile) {
 			all = append(all, localNode{statedir.Node{URL: config.LocalURL(a.Listen), TokenFile: a.TokenFile}, kind})
 		}
 	}

@@ -36,7 +36,8 @@ func (c *loginCmd) Run(ctx context.Context, e env) error {
 	var first error
 	for _, client := range clients {
 		var l loginLink
-		switch l.URL, l.Expires, err = client.LoginLink(ctx); {
+		l.URL, l.Expires, err = client.LoginLink(ctx)
+		switch {
 		case isAbsent(err):
 			first = cmp.Or(first, err)
 			continue

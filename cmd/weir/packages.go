@@ -30,7 +30,8 @@ func (c *packageArg) call(e env, request func(*api.Client) (api.Package, error))
 	return callAPI(&c.operatorFlags, e, request, func(p api.Package) error {
 		t := newTable()
 		t.line("name", p.Name)
-		if t.line("subscribers", p.Subscribers); p.All {
+		t.line("subscribers", p.Subscribers)
+		if p.All {
 			t.line("contains", "everything")
 		}
 		for i, list := range listsOf(&p.PackageRequest) {
@@ -112,7 +113,8 @@ func (c *packageDropCmd) Run(ctx context.Context, e env) error {
 		for i, list := range listsOf(&p.PackageRequest) {
 			for _, name := range c.lists()[i] {
 				had := len(*list)
-				if *list = slices.DeleteFunc(*list, func(item string) bool { return strings.EqualFold(item, name) }); len(*list) == had {
+				*list = slices.DeleteFunc(*list, func(item string) bool { return strings.EqualFold(item, name) })
+				if len(*list) == had {
 					return p, fmt.Errorf("package %s does not have %q among its %s, so nothing was changed", p.Name, name, listNames[i])
 				}
 			}

@@ -51,7 +51,8 @@ func TestAnOperatorAndTheSessions(t *testing.T) {
 		t.Helper()
 		var out string
 		for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-			if _, out, _ = weir(t, "", append(strings.Fields("sessions list "+args), "--admin", "http://"+one.Admin, "--admin-token", file)...); containsAll(squeezed(out), want) {
+			_, out, _ = weir(t, "", append(strings.Fields("sessions list "+args), "--admin", "http://"+one.Admin, "--admin-token", file)...)
+			if containsAll(squeezed(out), want) {
 				return
 			}
 		}

@@ -188,7 +188,8 @@ func (s *summary) addOrigin(ctx context.Context, c *api.Client, n *api.Node) {
 	if fleet, err := c.Fleet(ctx); s.has("the fleet", err) {
 		s.Fleet = fleet.Nodes
 		for _, node := range fleet.Nodes {
-			if s.note("node "+node.Name+": ", node.Trouble); node.State == "dead" {
+			s.note("node "+node.Name+": ", node.Trouble)
+			if node.State == "dead" {
 				s.note("", "node "+node.Name+" is dead (weir fleet status)")
 			}
 		}

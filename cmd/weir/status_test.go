@@ -55,7 +55,8 @@ func TestStatusSaysWhetherAllIsWell(t *testing.T) {
 	}
 	var s summary
 	for until := time.Now().Add(time.Minute); s.Channels == nil || s.Channels.Problems < maxProblems+2; time.Sleep(50 * time.Millisecond) {
-		if _, out, errs = weir(t, "", "status", "--json"); json.Unmarshal([]byte(out), &s) != nil || time.Now().After(until) {
+		_, out, errs = weir(t, "", "status", "--json")
+		if json.Unmarshal([]byte(out), &s) != nil || time.Now().After(until) {
 			t.Fatalf("the channels do not fail:\n%s%s", out, errs)
 		}
 	}

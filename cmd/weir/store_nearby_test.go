@@ -23,7 +23,8 @@ func TestAnEmptyStoreNearAFullOneIsReported(t *testing.T) {
 		}
 		code, _, errs := weir(t, "", "check", "-q", file)
 		_, named, _ := strings.Cut(errs, " is empty, but "+root+"/")
-		if named, _, _ = strings.Cut(named, " holds"); code != 0 || named != want {
+		named, _, _ = strings.Cut(named, " holds")
+		if code != 0 || named != want {
 			t.Errorf("%s among %q: exit code %d, want %q in\n%s", typed, paths, code, want, errs)
 		}
 	}

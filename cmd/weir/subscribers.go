@@ -129,7 +129,8 @@ func (f *subscriberFlags) request(e env) (api.SubscriberRequest, error) {
 	}
 	if f.MaxBitrate != nil {
 		n, err := subscribers.ParseBitrate(*f.MaxBitrate)
-		if r.MaxBitrate = &n; err != nil {
+		r.MaxBitrate = &n
+		if err != nil {
 			return r, usageError{fmt.Errorf("--max-bitrate: %w", err)}
 		}
 	}
@@ -159,7 +160,8 @@ Examples:
 // Run implements the command.
 func (c *subscriberAddCmd) Run(ctx context.Context, e env) error {
 	r, err := c.request(e)
-	if r.Version = "new"; err != nil {
+	r.Version = "new"
+	if err != nil {
 		return err
 	}
 	return c.call(ctx, e, true, func(client *api.Client) (api.Subscriber, error) {

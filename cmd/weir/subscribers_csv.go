@@ -84,7 +84,8 @@ func (c *subscriberExportCmd) Run(ctx context.Context, e env) error {
 		if err == nil {
 			_, err = io.WriteString(e.out, part.CSV)
 		}
-		if after = part.Next; err != nil || after == "" {
+		after = part.Next
+		if err != nil || after == "" {
 			return err
 		}
 	}

@@ -76,7 +76,8 @@ func verifierOf(file, host, path string) (*token.Verifier, error) {
 		return nil, err
 	}
 	all := cfg
-	if cfg = all.For(host, path); !cfg.Tokens.On() && all.AnyTokens() {
+	cfg = all.For(host, path)
+	if !cfg.Tokens.On() && all.AnyTokens() {
 		return nil, fmt.Errorf("%s: no route with tokens has this host and path: give the whole URL, as viewers request it", file)
 	}
 	if !cfg.Tokens.On() {

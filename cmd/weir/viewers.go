@@ -83,7 +83,8 @@ func (c *audienceCmd) watch(ctx context.Context, e env) error {
 	}
 	for first := true; ; first = false {
 		v, err := client.Viewers(ctx, c.Channel)
-		switch err = explainOlderEdge(err); {
+		err = explainOlderEdge(err)
+		switch {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil && first:

@@ -82,7 +82,8 @@ func TestAnOperatorAndTheViewers(t *testing.T) {
 		t.Helper()
 		var out, errs string
 		for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-			if _, out, errs = weir(t, "", append(strings.Fields("viewers "+args), "--admin", "http://"+at.Admin)...); done(out) {
+			_, out, errs = weir(t, "", append(strings.Fields("viewers "+args), "--admin", "http://"+at.Admin)...)
+			if done(out) {
 				return
 			}
 		}
@@ -106,7 +107,8 @@ func TestAnOperatorAndTheViewers(t *testing.T) {
 	defer interrupt()
 	var lines int
 	out := writerFunc(func(p []byte) {
-		if lines += bytes.Count(p, []byte("\n")); lines == 2 || !json.Valid(p) {
+		lines += bytes.Count(p, []byte("\n"))
+		if lines == 2 || !json.Valid(p) {
 			interrupt()
 		}
 	})

@@ -187,7 +187,8 @@ func (c *vodJobsCmd) Run(ctx context.Context, e env) error {
 	}
 	if f, err := client.Folders(ctx, "limit=0"); err == nil && len(f.Folders) > 0 { // an earlier release has no such list
 		defer func() {
-			if fmt.Fprintln(e.err); printFolders(e.err, f.Folders) == nil && f.Total > 0 {
+			fmt.Fprintln(e.err)
+			if printFolders(e.err, f.Folders) == nil && f.Total > 0 {
 				fmt.Fprintln(e.err, "weir vod ignored says what is ignored, and why.")
 			}
 		}()

@@ -160,7 +160,8 @@ func (a *addition) follow(ctx context.Context) error {
 		was := a.job
 		var uploadErr error
 		if was.State == api.JobUploading {
-			if uploadErr = a.upload(ctx); uploadErr == nil && a.job.State != api.JobUploading {
+			uploadErr = a.upload(ctx)
+			if uploadErr == nil && a.job.State != api.JobUploading {
 				stuck = time.Time{}
 				continue
 			} else if own, ok := errors.AsType[sourceError](uploadErr); ok {
@@ -187,7 +188,8 @@ func (a *addition) follow(ctx context.Context) error {
 		case j.ID != was.ID:
 			return fmt.Errorf("%s: its job was replaced by that of %s", was.File, j.File)
 		default:
-			if a.job = j; j.State != api.JobUploading || j.Received > was.Received {
+			a.job = j
+			if j.State != api.JobUploading || j.Received > was.Received {
 				stuck = time.Time{}
 				continue
 			}

@@ -29,7 +29,8 @@ func TestEachFlagOfVODAddHasAKey(t *testing.T) {
 		}
 		for _, flag := range command.Flags {
 			ofCommand := slices.Contains([]string{"no-wait", "json", "timeout", "config"}, flag.Name) || strings.HasPrefix(flag.Name, "admin")
-			if flags++; !ofCommand && !slices.Contains(keys, strings.ReplaceAll(flag.Name, "-", "_")) {
+			flags++
+			if !ofCommand && !slices.Contains(keys, strings.ReplaceAll(flag.Name, "-", "_")) {
 				t.Errorf("--%s has no key below vod", flag.Name)
 			}
 		}
@@ -64,7 +65,8 @@ func TestAnAdditionWaitsFromWhenTheOriginFails(t *testing.T) {
 		t.Helper()
 		var requests atomic.Int64
 		origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if _, _ = io.Copy(io.Discard, r.Body); requests.Add(1) <= failures {
+			_, _ = io.Copy(io.Discard, r.Body)
+			if requests.Add(1) <= failures {
 				panic(http.ErrAbortHandler)
 			}
 			w.Header().Set("Content-Type", "application/json")

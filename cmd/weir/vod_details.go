@@ -64,7 +64,8 @@ Examples:
 // Run implements the command.
 func (c *vodSubtitlesAddCmd) Run(ctx context.Context, e env) error {
 	if c.As == "" {
-		if c.As = labelOfFile(c.File); c.As == "" {
+		c.As = labelOfFile(c.File)
+		if c.As == "" {
 			return usageError{fmt.Errorf("the name of %s does not end in a language: give one, as in --as de", c.File)}
 		}
 	}

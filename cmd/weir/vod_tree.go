@@ -65,7 +65,8 @@ func (c *vodAddCmd) addTree(ctx context.Context, e env) error {
 	for _, a := range started {
 		a.wait = !c.NoWait
 		err := a.run(ctx)
-		if result.Jobs = append(result.Jobs, a.job); reasonOf(err) == "no_such_job" { // a thousand others have ended since
+		result.Jobs = append(result.Jobs, a.job)
+		if reasonOf(err) == "no_such_job" { // a thousand others have ended since
 			_, err = client.VersionOf(ctx, a.job.Film)
 		} else if err == nil && c.JSON {
 			err = failureOf(a.job)
@@ -96,7 +97,8 @@ func (c *vodAddCmd) uploadOne(ctx context.Context, e env, client *api.Client, v 
 		if err = c.submit(ctx, a, c.File, v); reasonOf(err) != "queue_full" {
 			break
 		}
-		if a.meter.show("full", 0, "waiting for room in the origin's queue"); !backoff.Sleep(ctx, 2*time.Second) {
+		a.meter.show("full", 0, "waiting for room in the origin's queue")
+		if !backoff.Sleep(ctx, 2*time.Second) {
 			return nil, errors.New("interrupted: the same command goes on with the other files")
 		}
 	}
@@ -130,7 +132,8 @@ func (c *vodAddCmd) submit(ctx context.Context, a *addition, dir string, v api.T
 
 func (a *addition) sendSidecars(ctx context.Context, dir string, v api.TreeVideo) error {
 	s, unread := jobs.ReadSidecars(dir, v)
-	if s.Fingerprint = a.src.Fingerprint; !a.src.Folder {
+	s.Fingerprint = a.src.Fingerprint
+	if !a.src.Folder {
 		s.File = v.Path
 	}
 	left, err := a.client.SetSidecars(ctx, v.Film, s)

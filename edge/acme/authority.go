@@ -83,7 +83,8 @@ func (a *authority) order(ctx context.Context, o *order) (*certificate, *account
 	if err != nil {
 		return nil, nil, err
 	}
-	if a.issuer.ListenHost = ""; !at.Addr().IsUnspecified() {
+	a.issuer.ListenHost = ""
+	if !at.Addr().IsUnspecified() {
 		a.issuer.ListenHost = at.Addr().String()
 	}
 	a.issuer.AltHTTPPort, a.issuer.AltTLSALPNPort = int(at.Port()), int(at.Port())
@@ -179,7 +180,8 @@ func (a *authority) advice(ctx context.Context, c *certificate) (w *window, agai
 	case err != nil:
 		return nil, 0, err
 	}
-	if again = adviceEvery; info.RetryAfter != nil {
+	again = adviceEvery
+	if info.RetryAfter != nil {
 		again = time.Until(*info.RetryAfter)
 	}
 	return &window{info.SuggestedWindow.Start, info.SuggestedWindow.End}, again, nil

@@ -80,7 +80,8 @@ func (m *Manager) challenge(host, kind, token string) (c *challenge, ours bool) 
 	name := strings.ToLower(strings.TrimSuffix(host, "."))
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if c = m.challenges[challengeKey{name, kind, token}]; !c.open() {
+	c = m.challenges[challengeKey{name, kind, token}]
+	if !c.open() {
 		c = nil
 	}
 	return c, m.names[name] != nil

@@ -72,7 +72,8 @@ func TestChallengesAreBoundedAndEnd(t *testing.T) {
 		if status("0") != 418 || status("1") != 200 {
 			t.Error("the oldest challenge alone must make room")
 		}
-		if time.Sleep(orderTimeout); status(fmt.Sprint(maxChallenges)) != 418 {
+		time.Sleep(orderTimeout)
+		if status(fmt.Sprint(maxChallenges)) != 418 {
 			t.Error("a challenge outlives its order")
 		}
 	})
@@ -87,13 +88,16 @@ func TestAnOrderIsRepeatedWhenAllEdgesCanAnswer(t *testing.T) {
 		m.failed(s, tv, &refusal{err: ErrOff, challenge: true}, m.survey(t.Context(), s, tv), tally{})
 	}
 	waits := func() bool { return m.standing(m.survey(t.Context(), s, tv), s, tv).backoff > 0 }
-	if fail(); !waits() {
+	fail()
+	if !waits() {
 		t.Error("no backoff while an edge has no tls.acme")
 	}
-	if n.Store(edge("neighbour", someCA, "secret")); waits() {
+	n.Store(edge("neighbour", someCA, "secret"))
+	if waits() {
 		t.Error("the backoff outlasts its cause")
 	}
-	if fail(); !waits() {
+	fail()
+	if !waits() {
 		t.Error("no backoff after a failure that has another cause")
 	}
 }
@@ -127,7 +131,8 @@ func TestStartingEnds(t *testing.T) {
 	with := func(age time.Duration) func() *Manager {
 		return func() *Manager {
 			m := edge("neighbour", someCA, "secret")
-			if m.stopped = true; age > 0 {
+			m.stopped = true
+			if age > 0 {
 				m.adopt(tv, issued(someCA, time.Now().Add(-age)), true)
 			}
 			return m

@@ -151,7 +151,8 @@ func (m *Manager) configure(s Settings) {
 		if e == nil {
 			e = &entry{}
 		}
-		if e.adviseAt = (time.Time{}); e.limitedBy != s.CA || time.Now().After(e.retryAt) {
+		e.adviseAt = time.Time{}
+		if e.limitedBy != s.CA || time.Now().After(e.retryAt) {
 			e.failureState = failureState{}
 		}
 		names[name] = e
@@ -239,7 +240,8 @@ func (m *Manager) with(name string, f func(*entry)) {
 // adopt holds c for name if it is better than what is held, and reports whether it is. The caller publishes.
 func (m *Manager) adopt(name string, c *certificate, saved bool) (adopted bool) {
 	m.with(name, func(e *entry) {
-		if adopted = c.betterThan(e.held, m.settings.CA); adopted {
+		adopted = c.betterThan(e.held, m.settings.CA)
+		if adopted {
 			*e = entry{held: c, saved: saved, renewAt: c.renewAt(nil), claimed: e.claimed}
 		}
 	})

@@ -68,7 +68,8 @@ type link struct {
 func (l *link) Name() string { return l.to.o.Edge }
 
 func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
-	if l.asked++; !l.replay {
+	l.asked++
+	if !l.replay {
 		req.Body = io.TeeReader(req.Body, &l.seen)
 		resp, err := l.to.Serve(ctx, req)
 		if err != nil {
@@ -208,7 +209,8 @@ func TestSavingIsTriedAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.adopt(tv, issued(someCA, time.Now()), false)
-	if m.save(); len(m.Certificates()) != 1 || !strings.Contains(strings.Join(m.Warnings(), ""), "tls.acme.dir") {
+	m.save()
+	if len(m.Certificates()) != 1 || !strings.Contains(strings.Join(m.Warnings(), ""), "tls.acme.dir") {
 		t.Errorf("warnings: %q", m.Warnings())
 	}
 	removed := os.Remove(blocked)

@@ -49,7 +49,8 @@ func (m *Manager) standing(v *survey, s *Settings, name string) (st standing) {
 			e.undelivered, e.retryAt = false, time.Time{}
 		}
 		st = v.standing(name, m.o.Edge, e.report(s.CA))
-		if news = st.problem != "" && st.problem != e.problem && e.due(s.CA); news {
+		news = st.problem != "" && st.problem != e.problem && e.due(s.CA)
+		if news {
 			e.problem = st.problem
 		}
 	})
@@ -113,7 +114,8 @@ func (m *Manager) order(ctx context.Context, s *Settings, name string, v *survey
 	}
 	err = errors.New("no listener can respond to a challenge")
 	for i, w := range ways {
-		if o.way, o.account = w, m.nextAccount(); o.replaces != nil {
+		o.way, o.account = w, m.nextAccount()
+		if o.replaces != nil {
 			o.account = o.replaces.Account
 		} else if !v.usable(o.account, s) {
 			o.account = nil
@@ -152,7 +154,8 @@ func (m *Manager) failed(s *Settings, name string, err error, v *survey, before 
 			next.rejected, hint = r.rejected, "the next attempt registers a new account"
 		case r.challenge:
 			hint = "the name must resolve to this node or its cluster, with port 80 leading to listen or port 443 to tls.listen; " + hint
-			if next.undelivered = count.Lost == 0 && len(v.responses) < len(v.members); next.undelivered {
+			next.undelivered = count.Lost == 0 && len(v.responses) < len(v.members)
+			if next.undelivered {
 				hint = "some edges have no tls.acme or do not respond; " + hint
 			}
 		}
@@ -195,8 +198,10 @@ func (m *Manager) fetchAdvice(ctx context.Context) {
 			if e.held != c || m.settings != s { // after a reload the CA is queried anew
 				return
 			}
-			if e.adviseAt = time.Now().Add(min(max(again, time.Minute), 24*time.Hour)); w != nil {
-				if e.renewAt = c.renewAt(w); e.due(s.CA) {
+			e.adviseAt = time.Now().Add(min(max(again, time.Minute), 24*time.Hour))
+			if w != nil {
+				e.renewAt = c.renewAt(w)
+				if e.due(s.CA) {
 					e.renewAt = time.Now() // so that this round ends without a sleep
 				}
 			}

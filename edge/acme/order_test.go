@@ -135,11 +135,13 @@ func refusalsStayWithinTheLimits(t *testing.T) {
 	s.full.Store(true)
 	s.attempt(time.Hour)
 	next := *s.current()
-	if s.Configure(next); s.names[tv].retryAt.IsZero() {
+	s.Configure(next)
+	if s.names[tv].retryAt.IsZero() {
 		t.Error("a reload ends the wait for a rate limit")
 	}
 	next.CA = someCA
-	if s.Configure(next); !s.names[tv].retryAt.IsZero() {
+	s.Configure(next)
+	if !s.names[tv].retryAt.IsZero() {
 		t.Error("one CA's rate limit holds up another")
 	}
 }
@@ -169,7 +171,8 @@ func aDeactivatedAccountIsReplaced(t *testing.T) {
 
 	s.names[tv].Refused = 1 // it is the turn of HTTP-01
 	s.attempt(0)
-	if other.survey(t.Context(), other.current(), tv); s.ca.Accounts.Load() != 2 || other.nextAccount().id() == dead.id() {
+	other.survey(t.Context(), other.current(), tv)
+	if s.ca.Accounts.Load() != 2 || other.nextAccount().id() == dead.id() {
 		t.Errorf("%d accounts, or the other edge keeps the deactivated one", s.ca.Accounts.Load())
 	}
 }
@@ -182,7 +185,8 @@ func anotherBindingIsSent(t *testing.T) {
 		next := *s.current()
 		next.BindingID, next.BindingKey = id, key
 		s.Configure(next)
-		if s.attempt(0); s.ca.Accounts.Load() != accounts {
+		s.attempt(0)
+		if s.ca.Accounts.Load() != accounts {
 			t.Errorf("with binding %q: %d accounts, want %d", id, s.ca.Accounts.Load(), accounts)
 		}
 	}
@@ -198,7 +202,8 @@ func aRevokedCertificateIsReplaced(t *testing.T) {
 	s.attempt(0)
 	leaked := s.names[tv].held
 	leaked.Obtained = leaked.Obtained.Add(-time.Hour)
-	if s.round(t.Context()); len(s.due()) > 0 {
+	s.round(t.Context())
+	if len(s.due()) > 0 {
 		t.Fatal("the certificate is due before its revocation")
 	}
 	key := leaked.pair.PrivateKey.(crypto.Signer)

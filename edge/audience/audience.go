@@ -145,7 +145,8 @@ func (c *Counter) Expect(r *Request) {
 		return
 	}
 	r.id, r.eventful = mix(xxhash.Sum64String(r.prefix), viewerOf(r, sid)), r.eventful || r.Kind == Event
-	if r.needsSession = r.Kind == Segment || r.eventful || c.unsettled.of(r.id).Load() > 0; !r.needsSession {
+	r.needsSession = r.Kind == Segment || r.eventful || c.unsettled.of(r.id).Load() > 0
+	if !r.needsSession {
 		return
 	}
 	sh := &c.shards[r.id%shards]

@@ -128,11 +128,13 @@ func TestAStallIsCountedOnceWithItsLength(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				v := client{c: New(Options{}), address: "192.0.2.1"}
-				if v.fetch("br=1"); strings.Contains(strings.Join(c.reports, ""), "sta=") {
+				v.fetch("br=1")
+				if strings.Contains(strings.Join(c.reports, ""), "sta=") {
 					v.fetch("msd=1")
 				}
 				for _, report := range c.reports {
-					if time.Sleep(time.Second); strings.HasPrefix(report, "e=") {
+					time.Sleep(time.Second)
+					if strings.HasPrefix(report, "e=") {
 						v.post(report)
 					} else {
 						v.fetch(report)

@@ -102,7 +102,8 @@ func (cs *channels) of(prefix string, begins bool, now time.Time) *channel {
 	}
 	prefix = strings.Clone(prefix)
 	name, live := strings.CutPrefix(prefix, "/live/")
-	if live = live && name != "" && name != Other; !live {
+	live = live && name != "" && name != Other
+	if !live {
 		name = max(prefix, "/")
 	}
 	cs.mu.Lock()

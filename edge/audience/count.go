@@ -29,7 +29,8 @@ func (c *Counter) Count() *Snapshot {
 	c.addresses = len(n.addresses)
 	s := &Snapshot{Edge: c.opts.Edge, At: at, Networks: n.largestNetworks(), Errors: c.errors.latest()}
 	for ch, counted := range n.channels {
-		if counted.finish(ch, at); counted.Viewers > 0 || counted.Bytes > 0 {
+		counted.finish(ch, at)
+		if counted.Viewers > 0 || counted.Bytes > 0 {
 			s.Channels = append(s.Channels, counted.Channel)
 		}
 	}

@@ -40,7 +40,8 @@ func (c *Counter) List(match func(*visits.Visit) bool, most int) (some []visits.
 	var listed []session
 	c.eachWatching(now, func(s *session) {
 		if v := s.visit(); match(&v) {
-			if all++; len(listed) < most {
+			all++
+			if len(listed) < most {
 				listed, newest[device(*s.viewer)] = append(listed, *s), 0
 			}
 		}

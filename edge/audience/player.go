@@ -59,7 +59,8 @@ func (p *player) take(r *cmcd.Report, now time.Duration, m *playerMetrics) (code
 		p.firstFrame, p.plays = r.FirstFrame, true
 		m.firstFrame.Observe(r.FirstFrame.Seconds())
 	}
-	switch code = r.Error; {
+	code = r.Error
+	switch {
 	case code != "":
 	case r.Event == cmcd.Failure:
 		code = "unnamed"
@@ -130,7 +131,8 @@ func (p *player) change(r *cmcd.Report, now time.Duration, m *playerMetrics) {
 	if p.byEvents {
 		clock = r.Time
 	}
-	switch p.state = r.State; {
+	p.state = r.State
+	switch {
 	case r.State == cmcd.Rebuffering && !p.inStall && p.plays && !r.Background:
 		p.inStall, p.stallAt = true, clock
 		p.count(now, m)

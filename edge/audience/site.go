@@ -19,7 +19,8 @@ func siteOf(a netip.Addr) site {
 
 func (s site) addr() netip.Addr {
 	var b [16]byte
-	if binary.BigEndian.PutUint64(b[:], uint64(s&^1)); s&1 == 0 {
+	binary.BigEndian.PutUint64(b[:], uint64(s&^1))
+	if s&1 == 0 {
 		return netip.AddrFrom4([4]byte(b[:4]))
 	}
 	return netip.AddrFrom16(b)
@@ -37,7 +38,8 @@ func (s site) network() site {
 // of an IPv6 address. Registries allocate about so much to a provider.
 func NetworkOf(a netip.Addr) netip.Prefix {
 	length := 32
-	if a = a.Unmap(); a.Is4() {
+	a = a.Unmap()
+	if a.Is4() {
 		length = 16
 	}
 	p, _ := a.Prefix(length) // fails only for a length that the family lacks

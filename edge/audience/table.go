@@ -47,7 +47,8 @@ func (t *table) home(id uint64) int {
 }
 
 func (t *table) next(i int) int {
-	if i++; i < len(t.slots) {
+	i++
+	if i < len(t.slots) {
 		return i
 	}
 	return 0
@@ -55,7 +56,8 @@ func (t *table) next(i int) int {
 
 // add adds a session whose ID the table does not have.
 func (t *table) add(s *session) *session {
-	if t.used++; 3*t.used > 2*len(t.slots) {
+	t.used++
+	if 3*t.used > 2*len(t.slots) {
 		t.resize()
 	}
 	slot := t.slot(s.id)

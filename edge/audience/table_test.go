@@ -29,7 +29,8 @@ func TestATableKeepsWhatAMapKeeps(t *testing.T) {
 		}
 		stay, seen, had := random.IntN(5), 0, len(want)
 		table.keep(func(s *session) bool {
-			if seen++; random.IntN(4) >= stay {
+			seen++
+			if random.IntN(4) >= stay {
 				delete(want, s.id)
 			}
 			return want[s.id] > 0

@@ -210,7 +210,8 @@ func TestOperatorsShareASurvey(t *testing.T) {
 		}
 		looking.Wait()
 		f.change(func() {
-			if f.fault = nil; f.requests["e02"] != 1 || time.Since(began) > 3*time.Second {
+			f.fault = nil
+			if f.requests["e02"] != 1 || time.Since(began) > 3*time.Second {
 				t.Errorf("%d requests, %v", f.requests["e02"], time.Since(began))
 			}
 		})

@@ -207,7 +207,8 @@ func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	l.f.change(func() {
 		l.f.requests[l.to]++
 		noRelay = l.f.noRelay == l.to
-		if e, older = l.f.edges[l.to], slices.Contains(l.f.older, l.to); l.f.fault != nil {
+		e, older = l.f.edges[l.to], slices.Contains(l.f.older, l.to)
+		if l.f.fault != nil {
 			how = l.f.fault(l.from, l.to)
 		}
 		if slices.Contains(l.f.silent, l.to) {

@@ -63,7 +63,8 @@ func (k *keeper) collect(ctx context.Context, peers []cluster.Peer) *harvest {
 	for _, name := range slices.Sorted(maps.Keys(responses)) {
 		a := responses[name]
 		edges := a.Relayed
-		if relays = relays || len(edges) > 0; len(edges) == 0 {
+		relays = relays || len(edges) > 0
+		if len(edges) == 0 {
 			edges = []relayed{{Edge: name, From: a.Reading.From, At: a.snapshot.At.UnixNano()}}
 		}
 		for _, e := range edges {

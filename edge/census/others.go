@@ -60,7 +60,8 @@ func (o *others) watch(ctx context.Context, peers func() []cluster.Peer) {
 		case <-ctx.Done():
 			return
 		}
-		if again = nil; o.forget(peers()) > 0 {
+		again = nil
+		if o.forget(peers()) > 0 {
 			again = time.After(olderCheck)
 		}
 	}

@@ -79,7 +79,8 @@ func (c *Census) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 	if err != nil {
 		return nil, err
 	}
-	if text = append(text, '\n'); a.snapshot != nil {
+	text = append(text, '\n')
+	if a.snapshot != nil {
 		text = a.snapshot.Append(text)
 	}
 	return web.NewResponse(http.StatusOK, web.Bytes(text), "Cache-Control", "no-store"), nil

@@ -20,7 +20,8 @@ const (
 func batch(slot int64, counts []count, pages []*page) []request {
 	all, load := []request{{}}, 0
 	room := func(size int) *request {
-		if load += size; load > maxLoad {
+		load += size
+		if load > maxLoad {
 			all, load = append(all, request{}), size
 		}
 		return &all[len(all)-1]
@@ -77,7 +78,8 @@ func (c *Census) reconcile(ctx context.Context, p cluster.Peer, news []request, 
 	theirs := make(map[uint64]uint64, len(a.Refs))
 	var want []uint64
 	for _, r := range a.Refs {
-		if theirs[r.ID] = r.Version; c.book.lacks(r) {
+		theirs[r.ID] = r.Version
+		if c.book.lacks(r) {
 			want = append(want, r.ID)
 		}
 	}
@@ -128,7 +130,8 @@ func (c *Census) compare(q *request, a *response) {
 	if q.Digests == nil {
 		return
 	}
-	if a.Digests = c.book.digest(); *a.Digests == *q.Digests {
+	a.Digests = c.book.digest()
+	if *a.Digests == *q.Digests {
 		return
 	}
 	for _, p := range c.book.all() {

@@ -79,7 +79,8 @@ func (s *store) do(f func() error, result *error, failures prometheus.Counter) {
 	watching.Go(func() { s.watch(done) })
 	err := f()
 	close(done)
-	if watching.Wait(); err != nil {
+	watching.Wait()
+	if err != nil {
 		failures.Inc()
 		s.quiet.Of("totals", s.dir).Warn(s.log, "the totals of viewers cannot be read or saved: check viewers.dir", "dir", s.dir, "error", err)
 	}
@@ -97,7 +98,8 @@ func (s *store) watch(done <-chan struct{}) {
 			return
 		case <-time.After(slowDisk):
 		}
-		if s.faults.timeout.Inc(); first {
+		s.faults.timeout.Inc()
+		if first {
 			s.log.Warn("the disk with the totals of viewers does not respond: they are kept in memory meanwhile", "dir", s.dir, "took", slowDisk)
 		}
 	}

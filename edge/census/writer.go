@@ -31,7 +31,8 @@ func (w *writer) write(day string, rows []row) (pages []*page) {
 		p := w.placeOf(r.Channel)
 		own := &p.page.Rows[p.row]
 		before := *own
-		if own.add(r); *own != before {
+		own.add(r)
+		if *own != before {
 			changed[p.page] = true
 		}
 	}

@@ -39,7 +39,8 @@ func TestRequestsAsideLeaveTheBreakerAlone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if resp.Close(); !health.down() {
+		resp.Close()
+		if !health.down() {
 			t.Error("an answer has closed the breaker")
 		}
 	})

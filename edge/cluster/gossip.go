@@ -131,13 +131,16 @@ func (c *Cluster) memberUpdated(n *memberlist.Node, kind Kind) {
 	defer c.mu.Unlock()
 	if err != nil {
 		m.why = err.Error()
-	} else if m.meta = said; m.self {
-		m.meta.peer = said.peerAddr(n.Addr) // as the others see it
 	} else {
-		m.peer = c.peerFor(n.Name, said.peerAddr(n.Addr))
-		if kind == Joined {
-			m.peer.health.reset() // gossip has just reached it
-			loop.Wake(c.joined)
+		m.meta = said
+		if m.self {
+			m.meta.peer = said.peerAddr(n.Addr) // as the others see it
+		} else {
+			m.peer = c.peerFor(n.Name, said.peerAddr(n.Addr))
+			if kind == Joined {
+				m.peer.health.reset() // gossip has just reached it
+				loop.Wake(c.joined)
+			}
 		}
 	}
 	if former := c.members[m.name]; m.draining && former != nil && former.draining {

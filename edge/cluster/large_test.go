@@ -115,7 +115,8 @@ func TestAFailedRelayHidesNoConfirmation(t *testing.T) {
 				dial := o.Dial
 				o.Dial = func(to, addr string) web.Handler {
 					return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-						switch sent.Add(int32(btoi(i == 0))); to {
+						sent.Add(int32(btoi(i == 0)))
+						switch to {
 						case "n01", "n22":
 							<-ctx.Done()
 							return nil, ctx.Err()

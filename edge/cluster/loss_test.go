@@ -89,7 +89,8 @@ func TestDefaultsOfGossipFlapUnderLoss(t *testing.T) {
 		})
 		w.net.Trouble(0.3, 200*time.Millisecond)
 		for range 60 {
-			if time.Sleep(time.Minute); w.deaths() > 0 {
+			time.Sleep(time.Minute)
+			if w.deaths() > 0 {
 				return
 			}
 		}

@@ -204,7 +204,8 @@ func TestWhoWasAwayCatchesUp(t *testing.T) {
 			time.Sleep(time.Second)
 			w.net.Cut([]string{"n1", "n2"}, []string{"n3"})
 			for i := range records {
-				if issue(t, n2, fmt.Sprint(i)); i%500 == 499 {
+				issue(t, n2, fmt.Sprint(i))
+				if i%500 == 499 {
 					time.Sleep(time.Second) // for n1, or it would lack more than is kept, too
 				}
 			}

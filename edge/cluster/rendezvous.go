@@ -102,7 +102,8 @@ func rank(top []*member, key point, who *candidates, skip func(*member) bool) in
 		return 0
 	}
 	if len(top) == 1 && who.alike {
-		if top[0] = first(key, who, skip); top[0] == nil {
+		top[0] = first(key, who, skip)
+		if top[0] == nil {
 			return 0
 		}
 		return 1
@@ -123,7 +124,8 @@ func rank(top []*member, key point, who *candidates, skip func(*member) bool) in
 			scores[j], top[j] = scores[j-1], top[j-1]
 		}
 		scores[j], top[j] = s, who.members[i]
-		if n = min(n+1, len(top)); n == len(top) {
+		n = min(n+1, len(top))
+		if n == len(top) {
 			least = scores[n-1]
 		}
 	}

@@ -83,7 +83,8 @@ func TestKeysMoveNoMoreThanTheyMust(t *testing.T) {
 		if before == ms[0] {
 			moved++
 			var top [2]*member
-			if ranking(top[:], pointOf(k), ms, never); after != top[1] {
+			ranking(top[:], pointOf(k), ms, never)
+			if after != top[1] {
 				t.Fatalf("%s goes from %s to %s, not to its second owner %s", k, before.name, after.name, top[1].name)
 			}
 		} else if after != before {

@@ -119,7 +119,8 @@ func parsePeers(text []byte) (map[string]string, error) {
 		if _, err := netip.ParseAddrPort(addr); err != nil {
 			return nil, fmt.Errorf("address of %s: %.80q", name, addr)
 		}
-		if peers[name] = addr; len(peers) > maxLost {
+		peers[name] = addr
+		if len(peers) > maxLost {
 			return nil, fmt.Errorf("more than %d peers", maxLost)
 		}
 	}

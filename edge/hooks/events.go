@@ -74,7 +74,8 @@ func (q *eventQueue) run(ctx context.Context) {
 	pause := sendInterval
 	for backoff.Sleep(ctx, pause) {
 		if q.send(ctx) {
-			if pause = sendInterval; q.len() >= q.batch {
+			pause = sendInterval
+			if q.len() >= q.batch {
 				pause = 0
 			}
 			continue

@@ -125,7 +125,8 @@ func (h *Hooks) List(match func(*visits.Visit) bool, most int) (some []visits.Ov
 // Knows implements [weir/edge.Doorkeeper].
 func (h *Hooks) Knows(v *visits.Visit) (s visits.State, refused error) {
 	id := v.ID()
-	if s, refused = h.sessions.Known(id, time.Now()); s == visits.Doubtful {
+	s, refused = h.sessions.Known(id, time.Now())
+	if s == visits.Doubtful {
 		h.decide(id, *v) // in the background: the viewer plays on meanwhile
 	}
 	return s, refused
@@ -178,7 +179,8 @@ func (h *Hooks) finish(id visits.ID, v visits.Visit, d *decision) {
 	d.refused = refused
 	h.mu.Lock()
 	delete(h.pending, id)
-	if h.byClient[v.Client]--; h.byClient[v.Client] == 0 {
+	h.byClient[v.Client]--
+	if h.byClient[v.Client] == 0 {
 		delete(h.byClient, v.Client)
 	}
 	h.mu.Unlock()

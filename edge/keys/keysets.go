@@ -122,7 +122,8 @@ func (s *keySets) knownOf(set KeySet) fetchedKeys {
 	if err != nil {
 		s.log.Warn("the copy of a key set cannot be read", "file", set.Copy, "error", err)
 	}
-	if k = (fetchedKeys{text: text, keys: keys}); text != nil {
+	k = fetchedKeys{text: text, keys: keys}
+	if text != nil {
 		k.copied = set.Copy
 	}
 	s.mu.Lock()

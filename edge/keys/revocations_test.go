@@ -194,7 +194,8 @@ func TestProcessesShareARevocationFile(t *testing.T) {
 	a, b := openRevocations(t, file), openRevocations(t, file)
 	for i, r := range []*Revocations{a, b, a, b, b, a} {
 		r.add(revocation(fmt.Sprint("gone", i)))
-		if r.close(); kept(t, file) != i+1 {
+		r.close()
+		if kept(t, file) != i+1 {
 			t.Fatalf("%d of %d are kept", kept(t, file), i+1)
 		}
 	}

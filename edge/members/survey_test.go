@@ -61,7 +61,8 @@ func TestSurveyIsSharedByConcurrentRequests(t *testing.T) {
 			cancel()
 			s.query(gone, peers, how)
 			before := asked.Load()
-			if s.query(t.Context(), peers, how); asked.Load() != before+40 {
+			s.query(t.Context(), peers, how)
+			if asked.Load() != before+40 {
 				t.Fatal("what was asked for somebody who has gone is shown to others")
 			}
 		}

@@ -95,7 +95,8 @@ func (p *Purger) parse(r *api.PurgeRequest) (out purge, err error) {
 			named++
 		}
 	}
-	if out.soft = r.Soft; named != 1 {
+	out.soft = r.Soft
+	if named != 1 {
 		return out, api.BadRequest("give exactly one of url, prefix, channel, tag and everything")
 	}
 	switch {
@@ -106,11 +107,13 @@ func (p *Purger) parse(r *api.PurgeRequest) (out purge, err error) {
 		out.scope = byPrefix
 		out.value, err = p.keyOfPrefix(r.Prefix)
 	case r.Channel != "":
-		if out.scope, out.value = byChannel, r.Channel; !channelName.MatchString(out.value) {
+		out.scope, out.value = byChannel, r.Channel
+		if !channelName.MatchString(out.value) {
 			err = api.BadRequest("channel: %.80q is not a channel's name: give the name alone, as in news", r.Channel)
 		}
 	case r.Tag != "":
-		if out.scope, out.value = byTag, r.Tag; strings.ContainsAny(out.value, " \t\r\n,") {
+		out.scope, out.value = byTag, r.Tag
+		if strings.ContainsAny(out.value, " \t\r\n,") {
 			err = api.BadRequest("tag: %.80q: give one tag, without spaces and commas", r.Tag)
 		}
 	}

@@ -180,7 +180,8 @@ func (n *node) longest(path string) (found *node) {
 		}
 		var segment string
 		segment, path = cutSegment(path)
-		if segment = fold(segment); segment != "" {
+		segment = fold(segment)
+		if segment != "" {
 			n = n.below[segment]
 		}
 	}

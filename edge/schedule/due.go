@@ -213,7 +213,8 @@ func (b *Book) Limit(id, key string, now time.Time) (Limit, bool) {
 				lim.Due = max(minRetry, r.since.Add(r.hintInterval()).Sub(now))
 			}
 		} else if f, n, ok := b.byPattern(key); ok {
-			if r = f; n > r.pattern.last && n <= r.pattern.last+2 && r.isCurrent(now) {
+			r = f
+			if n > r.pattern.last && n <= r.pattern.last+2 && r.isCurrent(now) {
 				lim.Due = max(minRetry, r.since.Add(time.Duration(n-r.pattern.last)*r.segmentDuration()).Sub(now))
 			}
 		}

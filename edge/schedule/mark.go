@@ -87,7 +87,8 @@ func parseNumber(s string) (n uint64, ok bool) {
 		if c > 9 {
 			return 0, false
 		}
-		if n = 10*n + uint64(c); n >= maxMarkNumber {
+		n = 10*n + uint64(c)
+		if n >= maxMarkNumber {
 			return 0, false
 		}
 	}

@@ -86,7 +86,8 @@ func trackOf(m *dash.MPD, last *dash.Representation) Track {
 		if r.Growing && n == len(m.Periods)-1 {
 			listed = listed[:max(0, len(listed)-guessed)]
 		}
-		if t.Passed = int(min(uint64(t.Passed)+before, maxSkipped)); len(listed) == 0 {
+		t.Passed = int(min(uint64(t.Passed)+before, maxSkipped))
+		if len(listed) == 0 {
 			continue
 		}
 		segments, init := make([]Segment, len(listed)), r.InitURL()
@@ -96,7 +97,8 @@ func trackOf(m *dash.MPD, last *dash.Representation) Track {
 		if t.Segments == nil {
 			t.Sequence = listed[len(listed)-1].Number + 1
 		}
-		if t.Segments, want = append(segments, t.Segments...), want-len(listed); before > 0 {
+		t.Segments, want = append(segments, t.Segments...), want-len(listed)
+		if before > 0 {
 			want = 0
 		}
 	}
@@ -141,7 +143,8 @@ func (b *Book) listTracks(mpd *rendition, v *Version, all *Report) {
 		case len(r.entries) > 0 && len(t.Segments) > 0 && r.entries[len(r.entries)-1].uri == t.Segments[len(t.Segments)-1].URI:
 			rep.Verdict = Same
 		}
-		if b.recent.MoveToFront(r.at); rep.Verdict != Same {
+		b.recent.MoveToFront(r.at)
+		if rep.Verdict != Same {
 			r.since = v.Now
 		}
 		// It shares the MPD's copy, by which a request for its next segment has the MPD reloaded.

@@ -53,7 +53,8 @@ func (b *Book) release(o *object, now time.Time) {
 	if o == nil {
 		return
 	}
-	if o.refs--; o.refs > 0 {
+	o.refs--
+	if o.refs > 0 {
 		return
 	}
 	if now.IsZero() {

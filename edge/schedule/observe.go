@@ -89,7 +89,8 @@ func (b *Book) Observe(v Version) Report {
 	case r == nil:
 		r = &rendition{id: strings.Clone(v.ID), mark: m}
 	default:
-		if rep.Verdict = r.compare(m, last, v.Now); rep.Verdict == Restarted && l.Skipped > 0 {
+		rep.Verdict = r.compare(m, last, v.Now)
+		if rep.Verdict == Restarted && l.Skipped > 0 {
 			rep.Verdict = Older // until there is a whole one
 		}
 	}
@@ -119,7 +120,8 @@ func (b *Book) Observe(v Version) Report {
 	}
 	r.digest, r.target, r.reach, r.blocks, r.part = v.Digest, l.Target, rep.Reach, l.Blocks, l.PartTarget
 	r.iframesOnly = l.Frames
-	if r.kind = Live; l.End {
+	r.kind = Live
+	if l.End {
 		r.kind = VOD
 	}
 	r.keepCopy(b, &v, m)
@@ -227,7 +229,8 @@ func (b *Book) list(r *rendition, v *Version, rep *Report) {
 		var e entry
 		if n >= first && n-first < uint64(len(was)) && was[n-first].uri == s.URI && rep.Verdict != Restarted && kept == len(now) {
 			e = was[n-first]
-			if kept++; e.gap && !s.Gap && e.obj != nil { // another origin has its media
+			kept++
+			if e.gap && !s.Gap && e.obj != nil { // another origin has its media
 				e.gap, e.obj.gap = false, false
 			}
 		} else {
@@ -307,7 +310,8 @@ func (n *entryBuilder) parts(rep *Report) (parts []*object) {
 			fresh := o.listed.Equal(n.v.Now) && o.refs == 1
 			switch {
 			case i == 1: // an init segment may be announced although it is listed by now
-				if o.hint = o.hint || fresh; o.hint {
+				o.hint = o.hint || fresh
+				if o.hint {
 					rep.Hints = append(rep.Hints, o.key)
 				}
 				continue
@@ -357,7 +361,8 @@ func (n *entryBuilder) entry(s *Segment) entry {
 	e := entry{uri: strings.Clone(s.URI), dur: s.Duration, gap: s.Gap}
 	e.initSection = n.referAgain(s.Map, &n.mapURI, &n.section)
 	e.keyFile = n.referAgain(s.Key, &n.keyURI, &n.secret)
-	if e.obj = n.refer(s.URI, s.Duration); e.obj != nil {
+	e.obj = n.refer(s.URI, s.Duration)
+	if e.obj != nil {
 		e.obj.shared = e.obj.shared || e.obj == n.last
 		e.obj.gap = s.Gap && (e.obj.gap || e.obj.refs == 1) // a gap in an I-frame playlist may be a segment in another
 		n.last = e.obj

@@ -176,7 +176,8 @@ func (b *Book) peerAhead(r *rendition, m mark, now time.Time) (Shortfall, bool) 
 		return Shortfall{}, false
 	}
 	s := Shortfall{By: h.node, Mark: h.mark, Target: r.target}
-	if s.Tried = !h.behindSince.IsZero(); s.Tried {
+	s.Tried = !h.behindSince.IsZero()
+	if s.Tried {
 		s.For = now.Sub(h.behindSince)
 	}
 	return s, true

@@ -194,7 +194,8 @@ func (s *scanner) tag(line string) (err error) {
 		s.duration, err = seconds(strings.TrimSpace(d))
 	case "#EXT-X-TARGETDURATION":
 		s.media, s.targetSeen = true, true
-		if l.Target, err = seconds(value); l.Target > maxTarget*time.Second || l.Target < time.Second {
+		l.Target, err = seconds(value)
+		if l.Target > maxTarget*time.Second || l.Target < time.Second {
 			err = ErrMalformed
 		}
 	case "#EXT-X-MEDIA-SEQUENCE":
@@ -215,7 +216,8 @@ func (s *scanner) tag(line string) (err error) {
 	case "#EXT-X-SKIP":
 		var n uint64
 		n, err = number(attribute(value, "SKIPPED-SEGMENTS"))
-		if l.Skipped = int(n); n > maxSkipped || len(l.Segments) > 0 {
+		l.Skipped = int(n)
+		if n > maxSkipped || len(l.Segments) > 0 {
 			err = ErrMalformed
 		}
 	case "#EXT-X-SERVER-CONTROL":

@@ -114,7 +114,8 @@ type rendition struct {
 func (b *Book) add(r *rendition) {
 	b.renditions[r.id], r.at = r, b.recent.PushFront(r)
 	r.charge(b, int64(len(r.id))+copyCost)
-	if r.whole = b.wholeRendition(r.id); r.whole != r.id {
+	r.whole = b.wholeRendition(r.id)
+	if r.whole != r.id {
 		r.charge(b, int64(len(r.whole)))
 	}
 }

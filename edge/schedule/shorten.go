@@ -26,7 +26,8 @@ func Shorten(r io.Reader) (text []byte, passed int, err error) {
 	var s shortener
 	head, rest, buf := bytes.Clone(text[:end]), text[end:], text
 	for done := false; ; {
-		if rest = rest[s.skip(rest):]; len(rest) > 2*mostTail { // no segment ends there
+		rest = rest[s.skip(rest):]
+		if len(rest) > 2*mostTail { // no segment ends there
 			return nil, 0, ErrTooLarge
 		}
 		if done {
@@ -35,7 +36,8 @@ func Shorten(r io.Reader) (text []byte, passed int, err error) {
 		have := copy(buf, rest)
 		n, err := fill(r, buf[have:have+mostTail])
 		rest = buf[:have+n]
-		if done = err == io.EOF; err != nil && !done {
+		done = err == io.EOF
+		if err != nil && !done {
 			return nil, 0, err
 		}
 	}

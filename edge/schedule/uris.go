@@ -16,7 +16,8 @@ func MediaURIs(text []byte) iter.Seq[string] {
 			} else if strings.HasPrefix(uri, "#") {
 				continue
 			}
-			if uri = strings.Trim(uri, "\ufeff \t\r"); uri != "" && !yield(uri) {
+			uri = strings.Trim(uri, "\ufeff \t\r")
+			if uri != "" && !yield(uri) {
 				return
 			}
 		}

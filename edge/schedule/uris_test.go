@@ -26,7 +26,8 @@ func FuzzMediaURIs(f *testing.F) {
 			listed = append(listed, s.URI)
 		}
 		for _, uri := range listed {
-			if uri = strings.Trim(uri, "\ufeff \t\r"); uri != "" && !slices.Contains(found, uri) {
+			uri = strings.Trim(uri, "\ufeff \t\r")
+			if uri != "" && !slices.Contains(found, uri) {
 				t.Errorf("%q is not among %q", uri, found)
 			}
 		}

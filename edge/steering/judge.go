@@ -111,7 +111,8 @@ func (j *Judge) open(byNetwork map[netip.Prefix]*evidence) {
 func (j *Judge) weigh(now time.Time, byNetwork map[netip.Prefix]*evidence) (verdicts Verdicts) {
 	for p, t := range j.trials {
 		h := byNetwork[p.network]
-		if t.weigh(now, h.tallies[p.edge], h.without(p.edge), j.roomBeside(p.edge)); t.over(now) {
+		t.weigh(now, h.tallies[p.edge], h.without(p.edge), j.roomBeside(p.edge))
+		if t.over(now) {
 			delete(j.trials, p)
 			continue
 		}

@@ -15,7 +15,8 @@ func TestVerdictsMoveAShareOfOneNetwork(t *testing.T) {
 		if change != nil {
 			change(&edges[0], &edges[1], &edges[2])
 		}
-		if v.Zone = "1"; !v.Network.IsValid() {
+		v.Zone = "1"
+		if !v.Network.IsValid() {
 			v.Network = provider
 		}
 		n := 0
@@ -68,7 +69,8 @@ func TestABadPathDoesNotFillTheGoodEdge(t *testing.T) {
 		viewers = append(viewers, Viewer{Key: dice.Uint64(), At: edges[i%2].Name, Network: provider})
 	}
 	for second := range 600 {
-		if c.now = c.now.Add(time.Second); second%3 == 0 {
+		c.now = c.now.Add(time.Second)
+		if second%3 == 0 {
 			c.review(map[string][]Tally{"a": {{provider, count["a"], count["a"]}}, "b": {{provider, count["b"], 0}}})
 		}
 		for i := range edges {

@@ -197,7 +197,8 @@ func (vs Verdicts) Choose(edges []Edge, v Viewer, most int) ([]*Edge, Reason) {
 	}
 	why := Placed
 	if from != nil {
-		if why = v.leaves(from, ranked[0]); why == Stays {
+		why = v.leaves(from, ranked[0])
+		if why == Stays {
 			first, why = v.movesByQuality(from, verdicts[from.Name], refuge, ranked)
 		}
 	} else if v.At != "" {

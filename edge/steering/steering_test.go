@@ -70,7 +70,8 @@ func TestTheFirstHasOthersBehindIt(t *testing.T) {
 		if n := names(got); n != "c a d e" && n != "c d a e" {
 			t.Fatalf("viewer %d: %s", key, n)
 		}
-		if got, _ = Choose(edges, Viewer{Key: key}, 2); len(got) != 2 {
+		got, _ = Choose(edges, Viewer{Key: key}, 2)
+		if len(got) != 2 {
 			t.Fatalf("%s, want two", names(got))
 		}
 	}

@@ -70,7 +70,8 @@ func (j *Judge) Count(notes []Note, refuseNewest bool, now time.Time) []Verdict 
 	if now.Sub(j.swept) >= sweepEvery {
 		j.swept = now
 		for id, c := range j.customers {
-			if j.forget(c, now.Add(-Idle)); len(c.plays) == 0 {
+			j.forget(c, now.Add(-Idle))
+			if len(c.plays) == 0 {
 				delete(j.customers, id)
 			}
 		}
@@ -127,7 +128,8 @@ func (j *Judge) note(n *Note, refuseNewest bool, now time.Time) (x *judged, exce
 		if len(c.plays) >= 2*c.limit+spare {
 			j.forget(c, now.Add(-anew))
 		}
-		if excess = len(c.plays) >= 2*c.limit+spare; excess || !starts {
+		excess = len(c.plays) >= 2*c.limit+spare
+		if excess || !starts {
 			return nil, excess && c.limit > 0
 		}
 		x = &judged{Play: key, began: n.First, restarted: n.First, seen: n.First}
@@ -161,7 +163,8 @@ func (x *judged) restart(at time.Time, cost int, suspect bool) {
 		x.restarts = 0
 	}
 	x.restarted = at
-	if x.restarts += cost; x.restarts <= maxRestarts {
+	x.restarts += cost
+	if x.restarts <= maxRestarts {
 		x.began = at
 	}
 }
@@ -220,7 +223,8 @@ func (c *customer) endExcess(refuseNewest bool, now time.Time) (ended bool) {
 		if len(crowd) <= c.limit {
 			continue
 		}
-		if crowded = true; c.crowded.IsZero() {
+		crowded = true
+		if c.crowded.IsZero() {
 			c.crowded = now
 		}
 		crowd = slices.DeleteFunc(crowd, func(x *judged) bool { return x.seen.Sub(c.crowded) < overlap || now.Sub(x.seen) >= Idle })

@@ -126,7 +126,8 @@ func (p *Plays) Seen(x *Play, signs Signs, now time.Time) (ended bool) {
 		if signs&Opened != 0 && known.verdict.Reopens {
 			known.verdict = Verdict{}
 		}
-		if ended = known.verdict.Ended && x.Limit > 0; signs != 0 {
+		ended = known.verdict.Ended && x.Limit > 0
+		if signs != 0 {
 			if ended {
 				signs |= refused
 			}
@@ -170,7 +171,8 @@ func (p *Plays) DueOf(now time.Time, some func(customer ID) bool) (due []Note) {
 				delete(s.plays, id)
 				p.n.Add(-1)
 				place := x.place()
-				if s.players[place]--; s.players[place] == 0 {
+				s.players[place]--
+				if s.players[place] == 0 {
 					delete(s.players, place)
 				}
 			case (x.verdict.Ended || x.Signs&(Opened|Closed) != 0 || x.Signs != 0 && now.Sub(x.told) >= noteEvery) && some(x.Customer):

@@ -44,15 +44,18 @@ func watching(t *testing.T, limit int, refuseNewest bool, devices ...device) (re
 			ended := false
 			switch {
 			case d.endless:
-				if edge = edges[0]; !over && held[i].Response == 0 {
+				edge = edges[0]
+				if !over && held[i].Response == 0 {
 					edge.Endless(&x, false)
-					if ended = edge.Seen(&x, Opened, now); !ended {
+					ended = edge.Seen(&x, Opened, now)
+					if !ended {
 						held[i] = x
 						edge.Endless(&held[i], true)
 					}
 				}
 				if held[i].Response != 0 {
-					if ended = !over && edge.Seen(&held[i], Continued|Media, now); ended || over {
+					ended = !over && edge.Seen(&held[i], Continued|Media, now)
+					if ended || over {
 						edge.Release(&held[i], now)
 						held[i].Response = 0
 					}
@@ -198,7 +201,8 @@ func TestPlaysTakeBoundedMemoryAndAreForgotten(t *testing.T) {
 		t.Errorf("%d plays at the edge, %d at the judge, %d ended", edge.Len(), judge.Len(), ended)
 	}
 	now = now.Add(Idle + time.Second)
-	if judge.Count(edge.DueOf(now, all), false, now); edge.Len()+judge.Len()+len(judge.customers)+edge.Running(7) > 0 {
+	judge.Count(edge.DueOf(now, all), false, now)
+	if edge.Len()+judge.Len()+len(judge.customers)+edge.Running(7) > 0 {
 		t.Errorf("%d and %d plays are left", edge.Len(), judge.Len())
 	}
 	for i := range edge.shards {

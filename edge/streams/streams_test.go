@@ -56,7 +56,8 @@ func (h *house) until(t *testing.T, most int, asks map[ID]int, want ...ID) int {
 	t.Helper()
 	var got []ID
 	for i := range most {
-		if got = h.second(asks); slices.Equal(got, want) {
+		got = h.second(asks)
+		if slices.Equal(got, want) {
 			return i + 1
 		}
 	}

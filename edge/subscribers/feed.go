@@ -55,7 +55,8 @@ func (c *Copy) Run(ctx context.Context) error {
 		// An origin that has no change says nothing. It works if it holds the request for longer than a failure took.
 		holds := time.AfterFunc(slowest+patience, c.recovered)
 		by, err := c.follow(ctx, origins, at)
-		if holds.Stop(); err != nil {
+		holds.Stop()
+		if err != nil {
 			faults, at, slowest = append(faults, fmt.Sprintf("%s: %v", origins[by].Name, err)), by+1, max(slowest, time.Since(began))
 			continue
 		}
@@ -67,7 +68,8 @@ func (c *Copy) Run(ctx context.Context) error {
 
 // failed notes that all origins have failed, as they have for some time.
 func (c *Copy) failed(faults []string, since time.Duration) {
-	if c.metrics.failures.Inc(); since < patience {
+	c.metrics.failures.Inc()
+	if since < patience {
 		return
 	}
 	why := cmp.Or(strings.Join(faults, "; "), "none is configured for /live/")
@@ -109,7 +111,8 @@ func (c *Copy) follow(ctx context.Context, origins []request.Origin, at int) (by
 				if reset && cursor != "" {
 					return errLags
 				}
-				if secondWon = decided.CompareAndSwap(false, true); !secondWon {
+				secondWon = decided.CompareAndSwap(false, true)
+				if !secondWon {
 					return errSecond
 				}
 				stopFirst()
@@ -127,7 +130,8 @@ func (c *Copy) follow(ctx context.Context, origins []request.Origin, at int) (by
 	if decided.CompareAndSwap(false, true) {
 		stopSecond()
 	}
-	if asking.Wait(); secondWon {
+	asking.Wait()
+	if secondWon {
 		return next, secondErr
 	}
 	return at, err
@@ -153,7 +157,8 @@ func (c *Copy) fetch(ctx context.Context, origin web.Handler, cursor string, may
 			}
 		}
 		changes++
-		if whole = whole || change.Op == subscriber.Reset || len(frames) > maxPending; !whole {
+		whole = whole || change.Op == subscriber.Reset || len(frames) > maxPending
+		if !whole {
 			frames = change.Append(frames)
 		}
 		return c.apply(change)

@@ -39,7 +39,8 @@ type file struct {
 // add has a batch saved, or else the whole copy.
 func (f *file) add(frames []byte, whole bool) {
 	f.mu.Lock()
-	if f.whole = f.whole || whole || len(f.pending) > maxPending; f.whole {
+	f.whole = f.whole || whole || len(f.pending) > maxPending
+	if f.whole {
 		f.pending = nil
 	} else {
 		f.pending = append(f.pending, frames...)
@@ -75,7 +76,8 @@ func (c *Copy) load(ctx context.Context) error {
 		if err != nil {
 			break
 		}
-		if changes++; change.Op == subscriber.Commit {
+		changes++
+		if change.Op == subscriber.Commit {
 			commits++
 		}
 	}
@@ -193,7 +195,8 @@ func (c *Copy) writeWhole(w io.Writer) error {
 				frames = change.Append(frames)
 			}
 		}
-		if more = i+1 < len(t.chunks); !more {
+		more = i+1 < len(t.chunks)
+		if !more {
 			if c.cursor != cursor {
 				cursor = ""
 			}

@@ -168,7 +168,8 @@ func tooManyGuesses(wait time.Duration) error {
 
 // Now returns an account as it is now, or [ErrUnknown] if it is gone or has another link.
 func (c *Copy) Now(a *Account) (*Account, error) {
-	if a = c.account(a.code); a == nil {
+	a = c.account(a.code)
+	if a == nil {
 		return nil, ErrUnknown
 	}
 	return a, nil

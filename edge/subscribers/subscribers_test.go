@@ -179,10 +179,12 @@ func TestGroupsAndSeriesFollowTheLineup(t *testing.T) {
 		if ann.Opens("/live/news/index.m3u8") {
 			t.Error("a group opens a channel without a lineup")
 		}
-		if with("Éire"); !ann.Opens("/vod/e1/index.m3u8") || ann.Opens("/vod/sintel/index.m3u8") || !ann.Opens("/live/news/index.m3u8") {
+		with("Éire")
+		if !ann.Opens("/vod/e1/index.m3u8") || ann.Opens("/vod/sintel/index.m3u8") || !ann.Opens("/live/news/index.m3u8") {
 			t.Error("the group and the series open other titles")
 		}
-		if with("Sport"); ann.Opens("/live/news/index.m3u8") {
+		with("Sport")
+		if ann.Opens("/live/news/index.m3u8") {
 			t.Error("a channel that has left the group stays open")
 		}
 	})
@@ -211,7 +213,8 @@ func TestARestartNeedsNoOrigin(t *testing.T) {
 			t.Errorf("warnings without an origin: %q", w)
 		}
 		o.down.Store(false)
-		if time.Sleep(3 * time.Second); len(c.Warnings()) > 0 || o.resets != 1 {
+		time.Sleep(3 * time.Second)
+		if len(c.Warnings()) > 0 || o.resets != 1 {
 			t.Errorf("with the origin back: %d resets, warnings %q", o.resets, c.Warnings())
 		}
 		stop()
@@ -225,7 +228,8 @@ func TestARestartNeedsNoOrigin(t *testing.T) {
 		logsIn(t, c, "ann", "pw", nil)
 		o.down.Store(false)
 		time.Sleep(time.Second)
-		if logsIn(t, c, "cat", "pw", nil); o.resets != 2 {
+		logsIn(t, c, "cat", "pw", nil)
+		if o.resets != 2 {
 			t.Errorf("%d resets: a damaged file's cursor was trusted", o.resets)
 		}
 	})
@@ -240,7 +244,8 @@ func TestADiskThatFailsHoldsUpNoChange(t *testing.T) {
 		o, opts := newOrigin(set("ann", "pw")), Options{File: filepath.Join(dir, "subscribers.gz")}
 		c, stop := start(t, opts, o)
 		o.add(set("bob", "pw"))
-		if logsIn(t, c, "bob", "pw", nil); len(c.Warnings()) != 1 {
+		logsIn(t, c, "bob", "pw", nil)
+		if len(c.Warnings()) != 1 {
 			t.Errorf("warnings: %q", c.Warnings())
 		}
 		_ = os.Remove(dir)
@@ -273,7 +278,8 @@ func TestAnOriginThatHangsOrLagsDelaysNoChange(t *testing.T) {
 		one, two := newOrigin(set("ann", "pw"), set("bob", "pw")), newOrigin(set("ann", "pw"))
 		c, _ := start(t, Options{}, one, two)
 		time.Sleep(10 * time.Second)
-		if logsIn(t, c, "bob", "pw", nil); two.resets != 1 {
+		logsIn(t, c, "bob", "pw", nil)
+		if two.resets != 1 {
 			t.Errorf("the origin that lags started %d resets", two.resets)
 		}
 		two.add(set("bob", "pw"))
@@ -292,7 +298,8 @@ func TestTheTableAgreesWithAMap(t *testing.T) {
 		name := fmt.Sprint("Üser", random.IntN(names))
 		change := set(name, fmt.Sprint(random.IntN(2)), "a", fmt.Sprint(random.IntN(300)))
 		change.Subscriber.Expires, change.Subscriber.MaxBitrate = random.Int64N(1<<38), random.Int64N(1<<31)
-		if want[name] = change.Subscriber; random.IntN(5) == 0 {
+		want[name] = change.Subscriber
+		if random.IntN(5) == 0 {
 			change = subscriber.Change{Op: subscriber.RemoveSubscriber, Name: subscriber.Fold(name)}
 			delete(want, name)
 		}

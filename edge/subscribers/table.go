@@ -151,7 +151,8 @@ var errFull = errors.New("the subscribers take more than 4 GiB")
 func (t *table) add(r record) error {
 	last := len(t.chunks) - 1
 	if last < 0 || len(t.chunks[last])+len(r) > chunkSize {
-		if last++; last == math.MaxUint32/chunkSize {
+		last++
+		if last == math.MaxUint32/chunkSize {
 			return errFull
 		}
 		t.chunks = append(t.chunks, make([]byte, 0, chunkSize))

@@ -155,7 +155,8 @@ func (b *Book) List(match func(*Visit) bool, most int) (some []Over, all int) {
 			if e.refused != nil || !match(&e.Visit) {
 				continue
 			}
-			if all++; len(some) < most {
+			all++
+			if len(some) < most {
 				some = append(some, e.Over)
 			}
 		}

@@ -263,7 +263,8 @@ func valuesOf(entries texts) texts {
 			continue
 		}
 		values[name], values[name+onAirSuffix] = nil, compact(fields["on_air"])
-		if delete(fields, "on_air"); len(fields) > 0 {
+		delete(fields, "on_air")
+		if len(fields) > 0 {
 			values[name] = compact(fields)
 		}
 	}

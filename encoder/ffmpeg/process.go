@@ -172,7 +172,8 @@ func parseLine(s string) (l Line, ok bool) {
 	}
 	for _, level := range []string{"info", "warning", "error", "fatal", "panic", "verbose"} {
 		if before, after, found := strings.Cut(s, "["+level+"]"); found && (before == "" || strings.HasPrefix(before, "[")) {
-			if after = strings.TrimPrefix(after, " "); after == "" {
+			after = strings.TrimPrefix(after, " ")
+			if after == "" {
 				return l, false
 			}
 			if from, _, ok := strings.Cut(strings.Trim(before, "[] "), " @ "); ok {

@@ -35,7 +35,8 @@ func (l *Listing) Add(line string) bool {
 	if l.complete {
 		return false
 	}
-	if l.complete = strings.HasPrefix(line, "Output #"); l.complete {
+	l.complete = strings.HasPrefix(line, "Output #")
+	if l.complete {
 		return true
 	}
 	switch f := strings.Fields(line); {
@@ -54,7 +55,8 @@ func (l *Listing) Add(line string) bool {
 		l.transport = true
 	}
 	if s, ok := parseStream(line); ok {
-		if s.Program, s.Rate = l.program, l.rate; !l.transport {
+		s.Program, s.Rate = l.program, l.rate
+		if !l.transport {
 			s.PID = ""
 		}
 		l.Streams = append(l.Streams, s)

@@ -89,7 +89,8 @@ func (in *Input) With(options []Option) string {
 	protocol, _, _ := strings.Cut(in.Text, ":")
 	var kept []Option
 	for _, o := range options {
-		if o.Name = canonical(o.Name); o.Value != "" && new(settings).set(strings.ToLower(protocol), o) == nil {
+		o.Name = canonical(o.Name)
+		if o.Value != "" && new(settings).set(strings.ToLower(protocol), o) == nil {
 			kept = append(slices.DeleteFunc(kept, func(k Option) bool { return strings.EqualFold(k.Name, o.Name) }), o)
 		}
 	}
@@ -147,7 +148,8 @@ func (s *settings) set(protocol string, o Option) error {
 	}
 	switch o.Name {
 	case UserAgent:
-		if s.userAgent = o.Value; kind != HTTP && kind != RTSP {
+		s.userAgent = o.Value
+		if kind != HTTP && kind != RTSP {
 			return fmt.Errorf("user_agent is for http and rtsp inputs: %s has no user agent", protocol)
 		}
 	case VerifyTLS:
@@ -160,7 +162,8 @@ func (s *settings) set(protocol string, o Option) error {
 			return fmt.Errorf("verify_tls is for https, rtsps and rtmps inputs: %s has no certificates", protocol)
 		}
 	case RTSPTransport:
-		switch s.transport = strings.TrimPrefix(strings.ToLower(o.Value), "udp_"); {
+		s.transport = strings.TrimPrefix(strings.ToLower(o.Value), "udp_")
+		switch {
 		case kind != RTSP:
 			return fmt.Errorf("rtsp_transport is for rtsp inputs, not for %s", protocol)
 		case !slices.Contains([]string{"tcp", "udp", "multicast", "http"}, s.transport):

@@ -209,7 +209,8 @@ func urlSecrets(text string) (parts []part) {
 		case at == key:
 			between = keyEnds
 		}
-		if end = len(text); strings.ContainsAny(text[at:], between) {
+		end = len(text)
+		if strings.ContainsAny(text[at:], between) {
 			end = at + strings.IndexAny(text[at:], between)
 		}
 		element := text[at:end]

@@ -23,7 +23,8 @@ const (
 
 // Expand returns the renditions that one word stands for: 720p is that and everything below it.
 func Expand(word string) ([]string, error) {
-	switch word = strings.ToLower(strings.TrimSpace(word)); word {
+	word = strings.ToLower(strings.TrimSpace(word))
+	switch word {
 	case Copy, Audio:
 		return []string{word}, nil
 	}

@@ -70,7 +70,8 @@ func parseKey(s string) ([]Key, error) {
 		}
 	}
 	err := all[0].check()
-	if all = slices.DeleteFunc(all, func(k Key) bool { return k.check() != nil }); len(all) == 0 {
+	all = slices.DeleteFunc(all, func(k Key) bool { return k.check() != nil })
+	if len(all) == 0 {
 		return nil, err
 	}
 	return all, nil

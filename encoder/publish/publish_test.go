@@ -194,7 +194,8 @@ func probe(t *testing.T, media []byte, entries string) []string {
 	}
 	var lines []string
 	for line := range strings.Lines(string(out)) {
-		if line = strings.TrimSpace(line); line != "" {
+		line = strings.TrimSpace(line)
+		if line != "" {
 			lines = append(lines, line)
 		}
 	}

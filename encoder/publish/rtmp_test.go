@@ -508,7 +508,8 @@ func TestPendingReadEndsWhenTakeReturns(t *testing.T) {
 	if err := next(t, ended, "end of the read"); !errors.Is(err, net.ErrClosed) {
 		t.Error(err)
 	}
-	if st.stop(); strings.Contains(st.log.String(), "WARN") {
+	st.stop()
+	if strings.Contains(st.log.String(), "WARN") {
 		t.Error("a replaced connection was logged as a failure")
 	}
 }

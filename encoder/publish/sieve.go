@@ -62,7 +62,8 @@ func (s *sieve) Read(p []byte) (int, error) {
 		if s.handshake == handshakeBytes && n > 0 && p[0] != 3 {
 			return 0, errors.New("the client does not speak RTMP version 3; RTMPS needs the port of ingest.rtmps, and RTMPE is not supported")
 		}
-		if s.handshake -= n; s.handshake == 0 {
+		s.handshake -= n
+		if s.handshake == 0 {
 			return n, errors.Join(err, s.enlargeChunks())
 		}
 		return n, err

@@ -251,7 +251,8 @@ func TestSRTAcceptsVersion130(t *testing.T) {
 		}
 		return true
 	}))
-	if next(t, st.sessions, "session"); !changed.Load() {
+	next(t, st.sessions, "session")
+	if !changed.Load() {
 		t.Error("the relay found no version")
 	}
 }

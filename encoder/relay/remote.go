@@ -40,11 +40,13 @@ func (f *remote) Read(p []byte) (n int, err error) {
 		if attempt > 1 {
 			backoff.Sleep(f.ctx, 200*time.Millisecond)
 		}
-		if n, err = f.read(p); n > 0 {
+		n, err = f.read(p)
+		if n > 0 {
 			f.at += int64(n)
 			return n, nil
 		}
-		if f.drop(); f.ctx.Err() != nil { // FFmpeg hangs up whenever it seeks
+		f.drop()
+		if f.ctx.Err() != nil { // FFmpeg hangs up whenever it seeks
 			return 0, f.ctx.Err()
 		}
 	}

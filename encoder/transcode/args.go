@@ -19,13 +19,15 @@ func (w *work) addTracks(c *command) error {
 		args := []string{"-map", fmt.Sprint("0:", t.Stream), "-c", "copy"}
 		switch {
 		case t.Audio && t.Copied:
-			if args = append(args, "-ss", "0"); t.Codec == "aac" {
+			args = append(args, "-ss", "0")
+			if t.Codec == "aac" {
 				args = append(args, "-bsf:a", "aac_adtstoasc")
 			}
 		case t.Audio:
 			args = w.audioArgs(track)
 		case t.Copied:
-			if args = append(args, "-video_track_timescale", fmt.Sprint(usualTimescale)); t.Codec == "h264" {
+			args = append(args, "-video_track_timescale", fmt.Sprint(usualTimescale))
+			if t.Codec == "h264" {
 				args = append(args, "-bsf:v", "h264_mp4toannexb") // puts the parameter sets before each key frame
 			}
 		default:
@@ -62,7 +64,8 @@ func (w *work) filters(encoded []int) string {
 	p, x, v := w.plan, w.piece, w.plan.Video
 	var b strings.Builder
 	fmt.Fprintf(&b, "[0:%d]", v.Stream)
-	if b.WriteString(v.described()); encoded != nil {
+	b.WriteString(v.described())
+	if encoded != nil {
 		b.WriteString(w.progressive() + ",")
 	}
 	clock, last := ladder.Hundredths(p.Rate.String()), ""

@@ -192,7 +192,8 @@ func (j *joiner) addInit(path string) error {
 		return nil
 	}
 	j.Track, j.init = t, &playlist.Map{URI: "init.mp4"}
-	if j.inits++; j.inits > 1 {
+	j.inits++
+	if j.inits > 1 {
 		j.init.URI = fmt.Sprintf("init-%d.mp4", j.inits)
 	}
 	return j.out.link(j.init.URI, path)

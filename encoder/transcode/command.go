@@ -66,7 +66,8 @@ func (c *command) runOn(ctx context.Context, in *opened, o *Options) error {
 	defer hung.Stop()
 	alive := func() { hung.Reset(patience) }
 	line := func(l ffmpeg.Line) {
-		if alive(); c.line != nil {
+		alive()
+		if c.line != nil {
 			c.line(l)
 		}
 	}

@@ -80,7 +80,8 @@ func TestSourceOfTooHighALevelIsNotTheTopOfALadder(t *testing.T) {
 		path := made(t, "a.mp4", "-f lavfi -i color=s=192x108:r=10:d=2"+x264+"-level "+level)
 		for word, copied := range ladders {
 			p, err := planOf(t, Source{Path: path}, Settings{Ladder: []string{word}})
-			if must(t, err); p.Tracks[0].Copied != copied {
+			must(t, err)
+			if p.Tracks[0].Copied != copied {
 				t.Errorf("level %s in %s: %+v, %q", level, word, p.Tracks[0], p.Warnings)
 			}
 		}
@@ -207,7 +208,8 @@ func TestFieldRateMakesAFrameOfEachField(t *testing.T) {
 	t.Parallel()
 	path, s := clip(t, "sport.ts", "60000/1001", "-vf trim=start_frame=1,setpts=PTS-STARTPTS,tpad=stop_mode=clone:stop=1,interlace=lowpass=0 -c:v mpeg2video -q:v 2 -pix_fmt yuv420p -flags +ildct+ilme -c:a mp2"), one("108p")
 	p, err := planOf(t, Source{Path: path}, s)
-	if must(t, err); p.Rate != ntscRate {
+	must(t, err)
+	if p.Rate != ntscRate {
 		t.Errorf("without the setting, the title has %v frames a second", p.Rate)
 	}
 	s.FieldRate = true

@@ -61,7 +61,8 @@ func (p *planner) divideVideo(tracks []int) {
 	length := cmp.Or(p.Settings.Piece, min(60*time.Second, max(12*time.Second, p.Duration/12)))
 	frames := max(8, p.Rate.frame(length)) // with too few, an encoder's decode times would not fit those of the next piece
 	for from, to := int64(0), int64(0); from < p.Frames; from = to {
-		if to = p.cutAfter(from + frames - 1); to > p.Frames-frames/2 {
+		to = p.cutAfter(from + frames - 1)
+		if to > p.Frames-frames/2 {
 			to = p.Frames
 		}
 		x := Piece{Name: "video " + clock(p.Rate.time(from)) + " to " + clock(p.Rate.time(to)), Tracks: tracks, From: from, To: to, Thumbnails: true}
@@ -77,7 +78,8 @@ func (p *planner) divideVideo(tracks []int) {
 func (p *planner) add(x Piece) {
 	x.To = cmp.Or(x.To, p.Frames)
 	frames, decoded := float64(x.To-x.From), false
-	if x.Weight = costOfStart; x.Whole {
+	x.Weight = costOfStart
+	if x.Whole {
 		x.Weight += costOfByte * float64(p.Size)
 	}
 	for _, i := range x.Tracks {

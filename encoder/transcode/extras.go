@@ -60,11 +60,13 @@ func (a *assembly) cutText(ctx context.Context, r *rendition, file string) error
 		}
 	}
 	unread := subtitle.Each(f, func(c subtitle.Cue) {
-		if writeUntil(c.Start); len(shown) < maxShown {
+		writeUntil(c.Start)
+		if len(shown) < maxShown {
 			shown = append(shown, c)
 		}
 	})
-	if writeUntil(subtitle.Open); err != nil || unread != nil {
+	writeUntil(subtitle.Open)
+	if err != nil || unread != nil {
 		return cmp.Or(err, unread)
 	}
 	r.rates = measure(segments, func(i int) int64 { return sizes[i] })
@@ -174,7 +176,8 @@ func (t tags) details() (d api.Details) {
 	if rating := strings.Split(t.text("iTunEXTC", 200), "|"); len(rating) > 1 { // mpaa|PG-13|300|
 		d.AgeRating = rating[1]
 	}
-	if d.Series = first(200, "show"); d.Series != "" {
+	d.Series = first(200, "show")
+	if d.Series != "" {
 		d.Season, d.Episode = number(5, "season_number"), number(6, "episode_sort")
 	}
 	return d.Bounded()

@@ -63,7 +63,8 @@ func (f *File) probe(ctx context.Context, src *Source, o *Options) error {
 	if err := f.readHeader(ctx, program, src, o); err != nil {
 		return err
 	}
-	if f.chooseLead(); f.lead == nil {
+	f.chooseLead()
+	if f.lead == nil {
 		return bad("the file has no video and no audio")
 	}
 	cut, err := f.readPackets(ctx, program, src, o)
@@ -71,7 +72,8 @@ func (f *File) probe(ctx context.Context, src *Source, o *Options) error {
 		return err
 	}
 	guess := f.lead
-	if f.chooseLead(); f.lead != guess { // jumps and damage were judged by the wrong stream
+	f.chooseLead()
+	if f.lead != guess { // jumps and damage were judged by the wrong stream
 		f.jumps, f.gaps, f.damage = false, 0, ""
 		for _, s := range f.Streams {
 			s.timing = timing{}
@@ -89,7 +91,8 @@ func (f *File) probe(ctx context.Context, src *Source, o *Options) error {
 	if err := f.survey(ctx, program, src, o); err != nil {
 		return err
 	}
-	if f.telecine = f.rate != movieRate && v.timing.isMostlyPulldown(); !f.telecine {
+	f.telecine = f.rate != movieRate && v.timing.isMostlyPulldown()
+	if !f.telecine {
 		f.telecine, err = f.findTelecine(ctx, src, o)
 	}
 	return err
@@ -115,7 +118,8 @@ func (f *File) chooseLead() {
 			f.video = s
 		}
 	}
-	if f.lead = f.video; f.video == nil && audio >= 0 {
+	f.lead = f.video
+	if f.video == nil && audio >= 0 {
 		f.lead = f.Streams[audio]
 	}
 }

@@ -130,7 +130,8 @@ func (s *stream) videoInfo(rate float64) *ladder.VideoInfo {
 	info := &ladder.VideoInfo{Width: s.Width, Height: s.Height, Shape: ratio(s.Shape), FrameRate: rate, Codec: s.Codec, Interlaced: s.interlaced,
 		Range: s.hdr(), PeakRate: s.timing.peakRate(), LargestFrame: 8 * s.timing.largest}
 	if s.Codec == "h264" {
-		if info.Codec = map[string]string{"Baseline": "avc1.42", "Constrained Baseline": "avc1.42", "Main": "avc1.4d", "High": "avc1.64"}[s.Profile]; info.Codec == "" {
+		info.Codec = map[string]string{"Baseline": "avc1.42", "Constrained Baseline": "avc1.42", "Main": "avc1.4d", "High": "avc1.64"}[s.Profile]
+		if info.Codec == "" {
 			info.Codec = "H.264 " + s.Profile
 		}
 	}

@@ -96,7 +96,8 @@ func TestTimestampsThatJumpLoseNothing(t *testing.T) {
 	for i, x := range v.frames {
 		numbers[i] = x.number
 	}
-	if numbers = slices.Compact(numbers); len(numbers) < 299 || len(v.frames) > 305 || len(v.audio) < 11.9*48000 {
+	numbers = slices.Compact(numbers)
+	if len(numbers) < 299 || len(v.frames) > 305 || len(v.audio) < 11.9*48000 {
 		t.Errorf("%d frames of which %d differ, and %d samples; want 300 and 12 s", len(v.frames), len(numbers), len(v.audio))
 	}
 }
@@ -149,7 +150,8 @@ func TestPieceThatSeeksTooFarBeginsEarlier(t *testing.T) {
 	must(t, err)
 	v := film.watch("90p", film.audio())
 	v.shows(t, "25/1", 150, same)
-	if film.warns("silence"); len(v.audio) < 6*48000 {
+	film.warns("silence")
+	if len(v.audio) < 6*48000 {
 		t.Errorf("%d samples of silence", len(v.audio))
 	}
 }

@@ -90,7 +90,8 @@ func TestTenHoursArePlannedAndAssembledInLittleMemory(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	_, err = Assemble(t.Context(), p, film.pieceDir, film.dir, Options{})
 	must(t, err)
-	if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 30e6 {
+	runtime.ReadMemStats(&after)
+	if after.TotalAlloc-before.TotalAlloc > 30e6 {
 		t.Errorf("%d bytes were allocated, for 100 GB of segments", after.TotalAlloc-before.TotalAlloc)
 	}
 	if d := film.length("108p"); (d - 36036*time.Second).Abs() > time.Millisecond {

@@ -57,7 +57,8 @@ func (p *planner) plan() (err error) {
 	if p.ladder, err = p.Settings.complete(); err != nil {
 		return err
 	}
-	if p.chooseAudio(); p.f.video == nil {
+	p.chooseAudio()
+	if p.f.video == nil {
 		p.ladder.DropVideo()
 	}
 	if p.ladder.AudioOnly() && len(p.audioTracks) == 0 {
@@ -240,7 +241,8 @@ func (p *planner) chooseTracks() {
 			track.Stream, track.FrameRate = p.f.video.Index, p.Rate.float()
 			track.Width, track.Height = m.Video.Fit(t.Height)
 			if t.Copied {
-				if track.BitRate = p.f.video.timing.bitRate(); !m.Video.Interlaced {
+				track.BitRate = p.f.video.timing.bitRate()
+				if !m.Video.Interlaced {
 					track.FrameRate = p.f.rate.float() // it is not halved
 				}
 				track.Codec = p.f.video.Codec
@@ -255,7 +257,8 @@ func (p *planner) chooseTracks() {
 			track.Right, track.FirstPair = p.rights[s], s.isUnmixable()
 			track.First, track.End = s.timing.first-p.Zero, s.timing.end-p.Zero
 			// Players stall where audio is missing, and only an encoder can add silence.
-			if track.Copied = t.Copied && p.Settings.Loudness == 0 && !p.Jumps && !s.timing.gaps && track.First <= endSlack && track.End >= p.Duration-endSlack; track.Copied {
+			track.Copied = t.Copied && p.Settings.Loudness == 0 && !p.Jumps && !s.timing.gaps && track.First <= endSlack && track.End >= p.Duration-endSlack
+			if track.Copied {
 				track.BitRate = s.timing.bitRate()
 			}
 		}

@@ -44,7 +44,8 @@ func measure(segments []playlist.Segment, size func(i int) int64) (b bitRates) {
 		var bytes int64
 		var d time.Duration
 		for j := i; j < len(segments) && d+segments[j].Duration <= 3*half; j++ {
-			if bytes, d = bytes+size(j), d+segments[j].Duration; d >= half {
+			bytes, d = bytes+size(j), d+segments[j].Duration
+			if d >= half {
 				b.peak = max(b.peak, rate(bytes, d))
 			}
 		}

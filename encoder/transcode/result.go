@@ -105,11 +105,13 @@ func checkedResult(p *Plan, n int, dir string) (*result, error) {
 	}
 	for i, t := range r.Tracks {
 		track := p.Pieces[n].Tracks[i]
-		if check(initName(track), t.Init); len(t.Segments) == 0 || t.Init > 1<<20 {
+		check(initName(track), t.Init)
+		if len(t.Segments) == 0 || t.Init > 1<<20 {
 			return nil, fmt.Errorf("%s has no segments, or no valid init segment", p.Tracks[track].Name)
 		}
 		for j, s := range t.Segments {
-			if check(segmentName(track, j), s.Bytes); s.Ticks <= 0 || s.Key < 0 || s.Key > s.Bytes {
+			check(segmentName(track, j), s.Bytes)
+			if s.Ticks <= 0 || s.Key < 0 || s.Key > s.Bytes {
 				return nil, fmt.Errorf("%s has no duration, or no valid key frame", segmentName(track, j))
 			}
 		}
@@ -118,7 +120,8 @@ func checkedResult(p *Plan, n int, dir string) (*result, error) {
 		check(textName(i), t.Bytes)
 	}
 	for i, s := range r.Sprites {
-		if check(spriteName(i), s.Bytes); s.Count < 1 || s.Count > spriteMost {
+		check(spriteName(i), s.Bytes)
+		if s.Count < 1 || s.Count > spriteMost {
 			return nil, fmt.Errorf("%s has %d thumbnails", spriteName(i), s.Count)
 		}
 	}

@@ -60,7 +60,8 @@ func (s *segmenter) read(pipe io.Reader) (err error) {
 		if err != nil {
 			return err
 		}
-		if s.result.duration += c.Duration; s.leads {
+		s.result.duration += c.Duration
+		if s.leads {
 			s.o.report(s.result.duration.Seconds() / s.plan.Rate.time(s.piece.To-s.piece.From).Seconds())
 		}
 	}
@@ -74,7 +75,8 @@ func (s *segmenter) addVideo(c *fragment.Chunk) error {
 	}
 	s.result.Captions = s.result.Captions || c.HasCaptions()
 	if at := s.piece.From + s.result.Samples; c.Key && at >= s.cut {
-		if s.cut = s.plan.cutAfter(at); s.plan.Tracks[s.track].Copied {
+		s.cut = s.plan.cutAfter(at)
+		if s.plan.Tracks[s.track].Copied {
 			s.cut = above(s.plan.Packets, at)
 		}
 		if err := s.finish(nil); err != nil {

@@ -74,7 +74,8 @@ func (f *File) survey(ctx context.Context, program string, src *Source, o *Optio
 		lines := bufio.NewScanner(r)
 		for lines.Scan() {
 			if l := parseSample(lines.Text()); l.Width > 0 && l.Height > 0 && len(votes) < maxSteps {
-				if votes[l]++; votes[l] > votes[most] {
+				votes[l]++
+				if votes[l] > votes[most] {
 					most = l
 				}
 				f.changes = f.changes || l.Width != first.Width || l.Height != first.Height || cmp.Or(ratio(l.Shape), 1) != cmp.Or(ratio(first.Shape), 1)

@@ -128,7 +128,8 @@ func (t *textFile) write(text []byte) {
 }
 
 func (t *textFile) add(c subtitle.Cue) {
-	if c.Start = max(c.Start, fragment.Zero); c.End > c.Start && c.Text != "" {
+	c.Start = max(c.Start, fragment.Zero)
+	if c.End > c.Start && c.Text != "" {
 		t.write(c.Append(nil))
 		t.cues++
 	}
@@ -140,7 +141,8 @@ func (x *texts) readCues(stream int, l Label, r io.Reader) error {
 		return err
 	}
 	file, err := io.ReadAll(io.LimitReader(r, timedtext.MaxBytes))
-	if t.isCut = len(file) == timedtext.MaxBytes; err != nil {
+	t.isCut = len(file) == timedtext.MaxBytes
+	if err != nil {
 		return err
 	}
 	cues, _ := timedtext.Parse(file, language.Label(l).Tag(), 0) // finish reports a stream without cues

@@ -44,7 +44,8 @@ func parsePacket(line string) (p packet, ok bool) {
 			p.key, p.discard = strings.Contains(value, "K"), strings.Contains(value, "D")
 		}
 	}
-	if p.timed = p.hasPTS || hasDTS; !hasDTS {
+	p.timed = p.hasPTS || hasDTS
+	if !hasDTS {
 		p.dts = p.pts
 	} else if !p.hasPTS {
 		p.pts = p.dts
@@ -127,7 +128,8 @@ func (t *timing) cover(p *packet) {
 	if t.shown == 0 || p.pts >= t.last {
 		t.last = p.pts
 	}
-	if t.shown++; t.shown == 1 || p.pts+p.duration > t.end {
+	t.shown++
+	if t.shown == 1 || p.pts+p.duration > t.end {
 		t.end = p.pts + p.duration
 	}
 }
@@ -157,12 +159,14 @@ func (t *timing) addFrame(s *stream, p *packet) {
 	} else if p.pts < t.keys[n-1].pts {
 		t.open = true
 	}
-	if t.hidden = t.hidden || p.discard; p.discard || p.pts < t.keys[0].pts {
+	t.hidden = t.hidden || p.discard
+	if p.discard || p.pts < t.keys[0].pts {
 		return
 	}
 	t.cover(p)
 	at, _ := slices.BinarySearch(t.pending, p.pts)
-	if t.pending = slices.Insert(t.pending, at, p.pts); len(t.pending) > reordered {
+	t.pending = slices.Insert(t.pending, at, p.pts)
+	if len(t.pending) > reordered {
 		t.release()
 	}
 }
@@ -268,7 +272,8 @@ func (t *timing) overallRate(declared float64) (r Rate, regular bool) {
 			whole /= 1.001
 		}
 		for _, f := range []float64{usualRate(declared, 0.0005), declared, whole, usualRate(mean, 0.01), mean} {
-			if r = rateOf(f); f <= 0 || math.Abs(span*r.float()-float64(t.shown-1)) >= 0.3 {
+			r = rateOf(f)
+			if f <= 0 || math.Abs(span*r.float()-float64(t.shown-1)) >= 0.3 {
 				continue
 			}
 			regular = (steps[0]-r.time(1)).Abs() < 2*time.Millisecond && (steps[len(steps)-1]-r.time(1)).Abs() < 2*time.Millisecond
@@ -281,7 +286,8 @@ func (t *timing) overallRate(declared float64) (r Rate, regular bool) {
 	}
 	var count int64
 	for _, step := range steps { // the rate of its fastest fifth, so that motion stays smooth
-		if count += t.steps[step]; step > 0 && count*5 >= t.shown-1 {
+		count += t.steps[step]
+		if step > 0 && count*5 >= t.shown-1 {
 			f := 1 / step.Seconds()
 			if math.Abs(declared/f-1) < 0.06 {
 				f = declared

@@ -60,7 +60,8 @@ func (d Details) Bounded() Details {
 		b.Rating = d.Rating
 	}
 	for _, tag := range d.Tags {
-		if tag = cut(tag, 100); tag != "" && len(b.Tags) < 32 && !slices.Contains(b.Tags, tag) {
+		tag = cut(tag, 100)
+		if tag != "" && len(b.Tags) < 32 && !slices.Contains(b.Tags, tag) {
 			b.Tags = append(b.Tags, tag)
 		}
 	}

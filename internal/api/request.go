@@ -131,7 +131,8 @@ func fieldNames(v any) (names []string) {
 // no path can contain.
 func FormatKey(key string) string {
 	path, query, ok := strings.Cut(key, "\n")
-	if path = web.EscapePath(path); ok {
+	path = web.EscapePath(path)
+	if ok {
 		path += "?" + query
 	}
 	return path

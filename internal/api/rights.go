@@ -66,7 +66,9 @@ func (c *Client) ResetRights(ctx context.Context, kind, name string) (a Rights, 
 	return a, err
 }
 
-func rightsPathOf(kind, name string) string { return RightsPath + "/" + kind + "/" + url.PathEscape(name) }
+func rightsPathOf(kind, name string) string {
+	return RightsPath + "/" + kind + "/" + url.PathEscape(name)
+}
 
 func rightsOperations() []Operation {
 	all := []Operation{{ID: "listRights", Route: "GET /api/v1/rights", Summary: "List the titles that are limited to countries or free",

@@ -51,7 +51,8 @@ func TestPackedAudioIsDescribed(t *testing.T) {
 		check := func(got Segment, err error) {
 			t.Helper()
 			config := got.Track.Config
-			if got.Track.Config = nil; err != nil || !reflect.DeepEqual(got, want) || len(config) == 0 {
+			got.Track.Config = nil
+			if err != nil || !reflect.DeepEqual(got, want) || len(config) == 0 {
 				t.Errorf("%s: %+v, %v\nwant %+v", file, got, err, want)
 			}
 		}

@@ -72,7 +72,8 @@ func (f Frame) Describe(t *cmaf.Track) {
 	case MPEG:
 		t.Codec, t.Config = fmt.Sprintf("mp4a.40.%d", f.object), []byte{f.object, f.detail[0], f.detail[1], byte(f.Channels)}
 	case Dolby:
-		if t.Codec = "ac-3"; f.detail[1] == 1 {
+		t.Codec = "ac-3"
+		if f.detail[1] == 1 {
 			t.Codec = "ec-3"
 		}
 		t.Config = []byte(fmt.Sprintf("%s %d %d.%d", t.Codec, f.SampleRate, f.object, f.detail[0]))
@@ -198,7 +199,8 @@ func (f *Frame) enhanced(p []byte) {
 	f.object, f.detail[0] = p[4]>>1&7, p[4]&1
 	f.Size = 2 * (int(p[2]&7)<<8 | int(p[3]) + 1)
 	// strmtyp and substreamid: what is dependent, or not the first, lies beside the first in time.
-	if f.Samples = 256 * blocks; p[2]>>6 == 1 || p[2]>>3&7 != 0 {
+	f.Samples = 256 * blocks
+	if p[2]>>6 == 1 || p[2]>>3&7 != 0 {
 		f.Samples = 0
 	}
 }

@@ -37,7 +37,8 @@ func (r *reader) tag(off int64, s *Segment) int64 {
 		if version >= 4 {
 			size = syncsafe(frame[4:])
 		}
-		if at += 10; string(frame[:4]) == "PRIV" && size >= int64(len(owner))+8 {
+		at += 10
+		if string(frame[:4]) == "PRIV" && size >= int64(len(owner))+8 {
 			if p := r.peek(at, len(owner)+8); len(p) == len(owner)+8 && bytes.HasPrefix(p, []byte(owner)) {
 				s.Start, s.Timed = ticks(binary.BigEndian.Uint64(p[len(owner):])), true
 			}

@@ -19,7 +19,8 @@ func (m *Meter) Write(p []byte) {
 		p, m.skip = p[m.skip:], 0
 		n := copy(m.header[m.have:], p)
 		p = p[n:]
-		if m.have += n; m.have < headerSize {
+		m.have += n
+		if m.have < headerSize {
 			return
 		}
 		f, _ := Read(ADTS, m.header[:])

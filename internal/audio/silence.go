@@ -66,7 +66,8 @@ func silentAAC(channelConfiguration int) []byte {
 	for _, element := range layouts[channelConfiguration] {
 		w.put(3, element)
 		w.put(4, tags[element])
-		if tags[element]++; element == cpe {
+		tags[element]++
+		if element == cpe {
 			w.zeros(1) // common_window
 			channel()
 		}

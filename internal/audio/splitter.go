@@ -80,7 +80,8 @@ func (s *Splitter) Write(p []byte, found func(Piece)) error {
 				continue
 			}
 		}
-		if s.format = f.Format; end > len(s.rest) {
+		s.format = f.Format
+		if end > len(s.rest) {
 			break
 		}
 		s.frame(f, s.rest[at:end], first && at >= begin, found)
@@ -123,13 +124,15 @@ func (s *Splitter) frame(f Frame, p []byte, first bool, found func(Piece)) {
 		return
 	}
 	same := f
-	if same.Size = 0; f.Samples > 0 && (s.config == nil || s.config.first != same) {
+	same.Size = 0
+	if f.Samples > 0 && (s.config == nil || s.config.first != same) {
 		s.config = newConfig(same, p)
 	}
 	if f.Format == ADTS {
 		p = p[min(len(p), 9-2*int(p[1]&1)):] // protection_absent
 	}
-	if s.failed = 0; s.config != nil && len(p) > 0 {
+	s.failed = 0
+	if s.config != nil && len(p) > 0 {
 		found(Piece{Config: s.config, Data: p, Samples: f.Samples, First: first})
 	}
 }

@@ -19,7 +19,8 @@ func Next(last, first, limit time.Duration) time.Duration {
 
 // Doubled returns first, doubled n times, but at most limit.
 func Doubled(n int, first, limit time.Duration) time.Duration {
-	if n = max(n, 0); first > limit>>n {
+	n = max(n, 0)
+	if first > limit>>n {
 		return limit
 	}
 	return first << n

@@ -42,7 +42,8 @@ func TestASleepEndsWithItsTimeItsSignalOrItsContext(t *testing.T) {
 		defer cancel()
 		start, wake := time.Now(), make(chan struct{}, 1)
 		check := func(got, want bool, at time.Duration) {
-			if t.Helper(); got != want || time.Since(start) != at {
+			t.Helper()
+			if got != want || time.Since(start) != at {
 				t.Errorf("%v after %v, want %v after %v", got, time.Since(start), want, at)
 			}
 		}

@@ -71,7 +71,8 @@ func TestDiskSurvivesPowerCuts(t *testing.T) {
 					fake.Fail(dying, disktest.ErrDead)
 				}
 				var err error
-				if key, next = keys[rng.IntN(len(keys))], nil; rng.IntN(3) == 0 {
+				key, next = keys[rng.IntN(len(keys))], nil
+				if rng.IntN(3) == 0 {
 					err = d.Delete(t.Context(), key)
 				} else {
 					next = blobtest.Noise(byte(rng.Int()), 1+rng.IntN(12_000))
@@ -139,7 +140,8 @@ func TestDiskKeepsRoomFree(t *testing.T) {
 
 		refused(100_001)
 		short := func(want bool) {
-			if t.Helper(); d.ShortOfRoom() != want {
+			t.Helper()
+			if d.ShortOfRoom() != want {
 				t.Errorf("ShortOfRoom is %v", !want)
 			}
 		}

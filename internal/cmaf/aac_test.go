@@ -16,7 +16,8 @@ func TestAACSaysItsProfileAndChannels(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := Track{Codec: "mp4a"}
-		if got.mpegAudio(mp4.CreateEsdsBox(p)); got.Codec != codec || got.Channels != channels {
+		got.mpegAudio(mp4.CreateEsdsBox(p))
+		if got.Codec != codec || got.Channels != channels {
 			t.Errorf("%s is %s with %d channels, want %s with %d", config, got.Codec, got.Channels, codec, channels)
 		}
 	}

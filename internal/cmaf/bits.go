@@ -49,7 +49,8 @@ func (r *bitReader) bits(n int) uint32 {
 }
 
 func (r *bitReader) skip(n int) {
-	if r.pos += n; r.pos > 8*len(r.p) {
+	r.pos += n
+	if r.pos > 8*len(r.p) {
 		r.bad = true
 	}
 }
@@ -58,7 +59,8 @@ func (r *bitReader) skip(n int) {
 func (r *bitReader) ue(most uint32) uint32 {
 	zeros := 0
 	for r.bit() == 0 {
-		if zeros++; zeros > 31 || r.bad {
+		zeros++
+		if zeros > 31 || r.bad {
 			r.bad = true
 			return 0
 		}
@@ -78,7 +80,8 @@ const anyValue = 1<<32 - 2
 // they are not declared.
 func AudioConfig(p []byte) (object, rate, channels int) {
 	r := bitReader{p: p}
-	if object = int(r.bits(5)); object == 31 {
+	object = int(r.bits(5))
+	if object == 31 {
 		object = 32 + int(r.bits(6))
 	}
 	if i := r.bits(4); i == 15 {
@@ -114,7 +117,8 @@ func extendedObject(p []byte) int {
 	if r.bits(4) == 0 || r.bits(3)&3 != 0 || r.bits(11) != 0x2b7 || r.bits(5) != aacSBR || !r.flag() {
 		return aacLC
 	}
-	if skipRate(); r.bits(11) == 0x548 && r.flag() {
+	skipRate()
+	if r.bits(11) == 0x548 && r.flag() {
 		return aacPS
 	}
 	return aacSBR

@@ -74,7 +74,8 @@ func (c *colour) sequence(b *mp4.Av1CBox) {
 	if err != nil || head.Type != av1.OBUSequenceHeader {
 		return
 	}
-	if p = p[head.HeaderSize:]; head.HasSizeField {
+	p = p[head.HeaderSize:]
+	if head.HasSizeField {
 		_, n, err := av1.ReadLEB128(p)
 		if err != nil {
 			return

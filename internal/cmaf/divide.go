@@ -29,7 +29,8 @@ func Divide(fragment []byte, most uint64) (head, tail []byte, ticks uint64, err 
 	data.skip(int(run.DataOffset))
 	for i, s := range run.Samples {
 		samples[i] = mp4.FullSample{Sample: s, DecodeTime: at, Data: data.take(int(s.Size))}
-		if at += uint64(s.Dur); at-begin <= most {
+		at += uint64(s.Dur)
+		if at-begin <= most {
 			n, ticks = i+1, at-begin
 		}
 	}

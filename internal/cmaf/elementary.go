@@ -71,7 +71,8 @@ func NewUnpacker(init []byte) (*Unpacker, error) {
 			continue
 		}
 		e := Elementary{Single: s}
-		if e.configure(); e.Framing == 0 || s.Protected {
+		e.configure()
+		if e.Framing == 0 || s.Protected {
 			return nil, fmt.Errorf("%s in %.40s, or with encrypted samples: %w", s.Kind, s.Codec, ErrNoFraming)
 		}
 		u.Tracks = append(u.Tracks, e)
@@ -82,7 +83,8 @@ func NewUnpacker(init []byte) (*Unpacker, error) {
 // configure chooses the framing by the decoder configuration, which follows the sample entry's name in Config.
 func (e *Elementary) configure() {
 	name, f := "", fields{p: e.Config}
-	if f.skip(4); len(f.p) > 4 {
+	f.skip(4)
+	if len(f.p) > 4 {
 		name = string(f.take(4))
 	}
 	switch name {
@@ -152,7 +154,8 @@ func (u *Unpacker) Unpack(segment []byte) ([]AccessUnit, error) {
 	x := unpacking{Unpacker: u, segment: segment, room: 2*len(segment) + maxInit}
 	err := raw(segment, func(name string, whole, body []byte) error {
 		x.moof, x.end = x.at, x.at
-		if x.at += int64(len(whole)); name != "moof" {
+		x.at += int64(len(whole))
+		if name != "moof" {
 			return nil
 		}
 		return each(body, func(b box) error {
@@ -238,7 +241,8 @@ func (x *unpacking) trackFragment(traf []byte) error {
 // sample adds the sample that begins at x.end, unless its track is -1.
 func (x *unpacking) sample(track int, s mp4.Sample, at int64) error {
 	begin := x.end
-	if x.end += int64(s.Size); begin < 0 || x.end > int64(len(x.segment)) {
+	x.end += int64(s.Size)
+	if begin < 0 || x.end > int64(len(x.segment)) {
 		return errCut
 	}
 	if track < 0 || s.Size == 0 {
@@ -247,7 +251,8 @@ func (x *unpacking) sample(track int, s mp4.Sample, at int64) error {
 	e := &x.Tracks[track]
 	u := AccessUnit{Track: track, DTS: e.ticks(at), PTS: e.ticks(at + int64(s.CompositionTimeOffset)), Key: s.Flags&nonSync == 0}
 	u.Data = e.frame(x.segment[begin:x.end:x.end], u.Key, x.InPlace)
-	if x.room -= max(len(u.Data), int(s.Size)); x.room < 0 {
+	x.room -= max(len(u.Data), int(s.Size))
+	if x.room < 0 {
 		return errors.New("the samples are far larger than their segment")
 	}
 	if len(u.Data) > 0 {
@@ -315,7 +320,8 @@ func (e *Elementary) byteStream(sample []byte, key, inPlace bool) []byte {
 			kind, delimiter, sps = nal[0]>>1&63, 35, 33
 		}
 		out = append(append(out, 0, 0, 0, 1), nal...)
-		if key = key && kind != sps; kind == delimiter && len(out) == 4+len(nal) {
+		key = key && kind != sps
+		if kind == delimiter && len(out) == 4+len(nal) {
 			delimited = len(out)
 		}
 	}

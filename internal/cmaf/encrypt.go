@@ -160,7 +160,8 @@ func (e *Encryption) Segment(init, segment []byte, from int) ([]byte, error) {
 	s.out = make([]byte, 0, (len(segment)-from)*17/16+256)
 	at := 0
 	err = raw(segment, func(name string, whole, body []byte) (err error) {
-		switch s.dry = at < from; {
+		s.dry = at < from
+		switch {
 		case name == "moof":
 			err = s.fragment(body, at)
 		case !s.dry && (name == "styp" || name == "emsg" || name == "prft"):
@@ -232,7 +233,8 @@ func (s *sealer) traf(out, p []byte, moofAt int) ([]byte, error) {
 		switch f := (fields{p: body}); {
 		case name == "tfhd" && track == nil:
 			t.header(&f, 0)
-			if track = s.init.Track(t.track); track == nil || f.bad {
+			track = s.init.Track(t.track)
+			if track == nil || f.bad {
 				return errors.New("the init segment has no such track")
 			}
 			flags := be.Uint32(body)
@@ -241,7 +243,8 @@ func (s *sealer) traf(out, p []byte, moofAt int) ([]byte, error) {
 			} else if flags&fromMoof != 0 {
 				base = moofAt
 			}
-			if s.end = base; !t.hasSize {
+			s.end = base
+			if !t.hasSize {
 				t.size = s.init.defaultsOf(t.track).size
 			}
 			out = appendBox(out, name, be.AppendUint32(nil, flags|fromMoof), body[4:])
@@ -296,10 +299,12 @@ func (s *sealer) traf(out, p []byte, moofAt int) ([]byte, error) {
 
 // sample adds the next sample to out, and appends its auxiliary information (ISO/IEC 23001-7 7.2).
 func (s *sealer) sample(aux []byte, t *Track, size int) ([]byte, error) {
-	if s.bytes += size; s.end < 0 || s.end+size > len(s.segment) || s.bytes > len(s.segment) {
+	s.bytes += size
+	if s.end < 0 || s.end+size > len(s.segment) || s.bytes > len(s.segment) {
 		return nil, errors.New("a sample is not within the segment")
 	}
-	if s.samples++; s.samples > MaxSamples {
+	s.samples++
+	if s.samples > MaxSamples {
 		return nil, fmt.Errorf("the segment has more than %d samples", MaxSamples)
 	}
 	p, was, first := s.segment[s.end:s.end+size], len(aux), len(s.out)
@@ -308,14 +313,16 @@ func (s *sealer) sample(aux []byte, t *Track, size int) ([]byte, error) {
 	ranges, skip := s.whole[:], 0
 	if t.Kind == Video {
 		v := s.video[t.ID]
-		if ranges, skip = v.slices(p, s.Counter, s.dry), skipped; v.wasted >= maxWasted {
+		ranges, skip = v.slices(p, s.Counter, s.dry), skipped
+		if v.wasted >= maxWasted {
 			return nil, errors.New("the headers of its slices are malformed")
 		}
 	}
 	if s.dry {
 		return aux, nil
 	}
-	if s.out = append(s.out, p...); t.staysClear() {
+	s.out = append(s.out, p...)
+	if t.staysClear() {
 		return aux, nil
 	}
 	p = s.out[first:]

@@ -84,7 +84,8 @@ func TestEncryptedChunks(t *testing.T) {
 			for _, fragment := range clear.Segments[0].Fragments {
 				to := from + int(fragment.Size())
 				part, err := e.Segment(given, chunks[:to], from)
-				if joined, from = append(joined, part...), to; err != nil || bytes.Contains(part, chunks[to-40:to]) && !strings.Contains(c.options, "testsrc") {
+				joined, from = append(joined, part...), to
+				if err != nil || bytes.Contains(part, chunks[to-40:to]) && !strings.Contains(c.options, "testsrc") {
 					t.Errorf("%s: a part is clear: %v", name, err)
 				}
 			}

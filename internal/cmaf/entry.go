@@ -69,7 +69,8 @@ func (t *Track) describe(stsd []byte) error {
 	var c colour
 	seen := 0
 	err = each(children, func(b box) error {
-		if seen++; seen > maxExtras {
+		seen++
+		if seen > maxExtras {
 			return nil
 		}
 		return t.configure(b, &c)

@@ -25,7 +25,8 @@ func (x *Retimer) firstRun(segment []byte) *firstRun {
 		_, video := x.videoHeader(body)
 		boxes(body, "trun", func(trun, p []byte) {
 			flags, first := runFields(p)
-			if o.movable = o.movable && flags&1 != 0 && len(p) >= 12 && be.Uint32(traf) >= 8; o.movable {
+			o.movable = o.movable && flags&1 != 0 && len(p) >= 12 && be.Uint32(traf) >= 8
+			if o.movable {
 				o.offsets = append(o.offsets, p[8:12])
 			}
 			if video != nil && o.trun == nil && be.Uint32(trun) >= 8 && first+sampleBytes(flags) <= len(p) {

@@ -18,7 +18,8 @@ func follow(p []byte, n int) (events []Event, ends []int64, frags []Fragment, er
 			var e Event
 			took, e, err = f.Next(piece)
 			piece = piece[took:]
-			if at += took; e != None {
+			at += took
+			if e != None {
 				events, ends = append(events, e), append(ends, int64(at))
 			}
 			if e == End {
@@ -85,7 +86,8 @@ func TestFollowerBeginsAnew(t *testing.T) {
 	half := len(stream) / 2
 	for rest := stream; len(rest) > 0; {
 		n, e, err := f.Next(rest)
-		if rest = rest[n:]; err != nil {
+		rest = rest[n:]
+		if err != nil {
 			t.Fatal(err)
 		}
 		if e == Head && len(rest) < half {

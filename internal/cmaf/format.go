@@ -89,7 +89,8 @@ func (c cleaner) fields(name string, body []byte) []byte {
 		f.skip(8)
 		clear(f.take(wide))
 	case "hdlr": // 8.4.3
-		if f.skip(20); !f.bad {
+		f.skip(20)
+		if !f.bad {
 			return append(body[:24], 0)
 		}
 	case "esds":

@@ -121,13 +121,16 @@ func (t *traf) header(f *fields, at int64) {
 	if flags&0x2 != 0 { // sample_description_index
 		f.skip(4)
 	}
-	if t.hasDur = flags&0x8 != 0; t.hasDur {
+	t.hasDur = flags&0x8 != 0
+	if t.hasDur {
 		t.duration = f.u32()
 	}
-	if t.hasSize = flags&0x10 != 0; t.hasSize {
+	t.hasSize = flags&0x10 != 0
+	if t.hasSize {
 		t.size = f.u32()
 	}
-	if t.hasFlag = flags&0x20 != 0; t.hasFlag {
+	t.hasFlag = flags&0x20 != 0
+	if t.hasFlag {
 		t.flags = f.u32()
 	}
 }

@@ -29,7 +29,8 @@ func ParametersH264(sps []byte) (Parameters, error) {
 	chroma := uint32(1)
 	switch profile {
 	case 100, 110, 122, 244, 44, 83, 86, 118, 128, 138, 139, 134, 135:
-		if chroma = r.ue(3); chroma == 3 && r.flag() { // separate_colour_plane_flag
+		chroma = r.ue(3)
+		if chroma == 3 && r.flag() { // separate_colour_plane_flag
 			chroma = 0
 		}
 		r.ue(6) // bit_depth_luma_minus8

@@ -158,7 +158,8 @@ func moveData(trafs []byte, by int) {
 		fromMoof := first // the others follow the data of the traf before, unless they say otherwise
 		first = false
 		inside(traf, []string{"tfhd"}, func(p []byte) {
-			if fromMoof = len(p) >= 4 && (fromMoof || p[1]&baseIsMoof != 0); fromMoof {
+			fromMoof = len(p) >= 4 && (fromMoof || p[1]&baseIsMoof != 0)
+			if fromMoof {
 				p[1] |= baseIsMoof
 			}
 		})

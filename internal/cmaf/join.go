@@ -180,8 +180,10 @@ func (m *Member) adapt(trak []byte, id uint32, kind string, disabled bool) {
 		if len(p) < 84 {
 			return
 		}
-		if be.PutUint32(p[12+8*int(p[0]&1):], id); isAudio {
-			if p[35+12*int(p[0]&1)] = 1; disabled {
+		be.PutUint32(p[12+8*int(p[0]&1):], id)
+		if isAudio {
+			p[35+12*int(p[0]&1)] = 1
+			if disabled {
 				p[3] &^= 1
 			}
 		}

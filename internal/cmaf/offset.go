@@ -17,7 +17,8 @@ func CompositionOffset(fragment []byte, timescale uint32) (offset time.Duration)
 				f.skip(4)
 			}
 		}
-		if found = true; flags&0x800 != 0 {
+		found = true
+		if flags&0x800 != 0 {
 			offset = time.Duration(int32(f.u32())) * time.Second / time.Duration(timescale)
 		}
 	})

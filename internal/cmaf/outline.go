@@ -74,13 +74,15 @@ func (o *Outline) Write(p []byte) error {
 }
 
 func (o *Outline) box() {
-	if o.boxes++; o.boxes > maxBoxes {
+	o.boxes++
+	if o.boxes > maxBoxes {
 		o.full = true
 	}
 }
 
 func (o *Outline) add(c outlined) {
-	if o.shares += len(c.shares) + 1; o.shares > maxShares {
+	o.shares += len(c.shares) + 1
+	if o.shares > maxShares {
 		o.full = true
 		return
 	}

@@ -62,7 +62,8 @@ func TestKeyFramesOfFragmentsAreWhereTheirSamplesAre(t *testing.T) {
 	if len(got.Keys) != 1 || got.Keys[0].Offset != 0 || got.End != 400400*time.Microsecond || got.FrameRate < 29.9 || got.FrameRate > 30 {
 		t.Errorf("%+v", got)
 	}
-	if got = outline(t, chunks[2623:4084], 10).Segment(init); got.Independent || len(got.Keys) != 0 || got.Start != 100100*time.Microsecond {
+	got = outline(t, chunks[2623:4084], 10).Segment(init)
+	if got.Independent || len(got.Keys) != 0 || got.Start != 100100*time.Microsecond {
 		t.Errorf("%+v", got)
 	}
 }
@@ -154,7 +155,8 @@ func FuzzOutline(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, p []byte, size int) {
-		if size = size&0xfff + 1; len(p)/size > 1<<12 {
+		size = size&0xfff + 1
+		if len(p)/size > 1<<12 {
 			size = len(p)
 		}
 		whole, pieces := NewOutline(), NewOutline()

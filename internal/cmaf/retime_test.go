@@ -86,7 +86,8 @@ func TestAnAiringBeginsWithoutAHole(t *testing.T) {
 				duration, size, _, offset := field(0x100, be.Uint32(tfhd[8:])), field(0x200, 0), field(0x400, 0), field(0x800, 0)
 				scale := is.Track(id).Timescale
 				s := frame{durationOf(ticks, scale), durationOf(ticks+int64(offset), scale), string(data[:size])}
-				if ticks, data = ticks+int64(duration), data[size:]; id == x.video {
+				ticks, data = ticks+int64(duration), data[size:]
+				if id == x.video {
 					video = append(video, s)
 				} else {
 					audio = append(audio, s)

@@ -126,7 +126,8 @@ func (s *Scanner) begin(chunks []Chunk) ([]Chunk, error) {
 		if s.open {
 			return chunks, fmt.Errorf("byte %d: %s after a moof without mdat", at, name)
 		}
-		if s.need = int(size); s.need > len(s.buf) {
+		s.need = int(size)
+		if s.need > len(s.buf) {
 			return chunks, nil
 		}
 		return chunks, s.read()
@@ -136,7 +137,8 @@ func (s *Scanner) begin(chunks []Chunk) ([]Chunk, error) {
 		}
 	case "styp":
 		if size <= maxBrands { // what claims more says nothing that is read
-			if s.need = int(size); s.need > len(s.buf) {
+			s.need = int(size)
+			if s.need > len(s.buf) {
 				return chunks, nil
 			}
 			return chunks, s.read()
@@ -161,7 +163,8 @@ func (s *Scanner) read() error {
 		var init *Init
 		if init, err = parseMoov(body); err == nil {
 			s.init, s.start, s.brands = init, s.pos, 0
-			if s.from, s.to = at, s.pos; s.ftyp >= 0 {
+			s.from, s.to = at, s.pos
+			if s.ftyp >= 0 {
 				s.from = s.ftyp
 			}
 			s.ftyp = -1
@@ -175,7 +178,8 @@ func (s *Scanner) read() error {
 	case "styp":
 		s.brands |= parseBrands(body)
 	}
-	if s.buf, s.need = s.buf[:0], 0; cap(s.buf) > maxIdle {
+	s.buf, s.need = s.buf[:0], 0
+	if cap(s.buf) > maxIdle {
 		s.buf = nil
 	}
 	if err != nil {

@@ -174,7 +174,8 @@ func FuzzScanner(f *testing.F) {
 		makeBox("mfra"), chunks[:790], makeBox("prft", make([]byte, 20)), chunks[2623:3251],
 	}, nil), 3)
 	f.Fuzz(func(t *testing.T, p []byte, size int) {
-		if size = size&0xfff + 1; len(p)/size > 1<<12 {
+		size = size&0xfff + 1
+		if len(p)/size > 1<<12 {
 			size = len(p)
 		}
 		whole, pieces := NewScanner(nil), NewScanner(nil)

@@ -123,7 +123,8 @@ func (x *Retimer) trimVideo(pieces []*piece, to time.Duration) {
 		for i := range p.tracks {
 			t := &p.tracks[i]
 			for j := 0; t.id == x.video && j < len(t.samples); j++ {
-				if cut = cut || last != nil && shown(&t.samples[j]) > to-rounding; cut {
+				cut = cut || last != nil && shown(&t.samples[j]) > to-rounding
+				if cut {
 					t.samples, p.changed = t.samples[:j], true
 					break
 				}

@@ -100,7 +100,8 @@ func (m *Member) TextFragment(start time.Duration, samples []TextSample, size in
 	at := start.Milliseconds()
 	for _, s := range samples {
 		sample := textSample(s.Phrases)
-		if data = append(data, sample...); sample == nil || int64(len(data)) > size {
+		data = append(data, sample...)
+		if sample == nil || int64(len(data)) > size {
 			return nil, ErrNoRoom
 		}
 		frames = append(frames, Frame{Duration: uint32(s.End.Milliseconds() - at), Size: uint32(len(sample)), Key: true})

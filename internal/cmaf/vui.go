@@ -106,7 +106,8 @@ func Messages(sei []byte, f func(kind int, payload []byte)) {
 		for len(p) > 0 {
 			c := p[0]
 			p = p[1:]
-			if n += int(c); c != 0xff {
+			n += int(c)
+			if c != 0xff {
 				break
 			}
 		}

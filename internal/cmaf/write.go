@@ -95,7 +95,8 @@ func (e *Entry) describeAudio(trak *mp4.TrakBox) (err error) {
 
 func (e *Entry) esds() *mp4.EsdsBox {
 	esds := mp4.CreateEsdsBox(e.Config)
-	if esds.DecConfigDescriptor.ObjectType = e.Object; len(e.Config) == 0 {
+	esds.DecConfigDescriptor.ObjectType = e.Object
+	if len(e.Config) == 0 {
 		esds.DecConfigDescriptor.DecSpecificInfo = nil
 	}
 	return esds

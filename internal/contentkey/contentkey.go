@@ -114,7 +114,8 @@ func Respond(ctx context.Context, req *web.Request, find Finder) (*web.Response,
 		return private(found.Key[:], "application/octet-stream"), nil
 	case isKey || req.Method != http.MethodPost:
 		e := Refusal(http.StatusMethodNotAllowed, "players request a key with GET, and a ClearKey licence with POST")
-		if e.Header = web.NewHeader("Allow", "POST, OPTIONS"); isKey {
+		e.Header = web.NewHeader("Allow", "POST, OPTIONS")
+		if isKey {
 			e.Header.Set("Allow", web.ReadMethods)
 		}
 		return nil, e

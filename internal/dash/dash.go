@@ -104,7 +104,8 @@ func Read(text []byte) (*MPD, error) {
 			for _, e := range set.all("Representation") {
 				r := inSet.within(e)
 				r.ID, r.set, r.element = e.attr("id"), set, e
-				if count, runs = count+1, runs+len(r.timeline); r.list != nil {
+				count, runs = count+1, runs+len(r.timeline)
+				if r.list != nil {
 					runs += len(r.list.children)
 				}
 				if count > maxRepresentations || runs > maxRuns || len(r.ID)+len(r.Base)+len(r.Init)+len(r.Media) > maxURL {

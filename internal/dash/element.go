@@ -90,7 +90,8 @@ func parse(text []byte) (*element, error) {
 				rest.Reset(text[e.content+n:])
 				skipped += n
 			}
-			if count, open = count+1, append(open, e); in == nil {
+			count, open = count+1, append(open, e)
+			if in == nil {
 				root = e
 			} else {
 				in.children = append(in.children, e)
@@ -119,7 +120,8 @@ func (e *element) readRuns(text []byte) (n int) {
 			for ; end < min(len(rest)-1, 4+18) && rest[end]-'0' <= 9; end++ {
 				value = 10*value + uint64(rest[end]-'0')
 			}
-			switch ok, rest = end > 4 && rest[end] == '"', rest[end+1:]; name {
+			ok, rest = end > 4 && rest[end] == '"', rest[end+1:]
+			switch name {
 			case 't':
 				r.start, r.timed = value, true
 			case 'd':
@@ -130,7 +132,8 @@ func (e *element) readRuns(text []byte) (n int) {
 				ok = false
 			}
 		}
-		if rest = bytes.TrimPrefix(rest, []byte(" ")); !ok || !bytes.HasPrefix(rest, []byte("/>")) {
+		rest = bytes.TrimPrefix(rest, []byte(" "))
+		if !ok || !bytes.HasPrefix(rest, []byte("/>")) {
 			return n
 		}
 		e.timeline, n = append(e.timeline, r), len(text)-len(rest)+2

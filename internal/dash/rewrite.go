@@ -81,7 +81,8 @@ func (m *MPD) Rewrite(c Changes) (text []byte, holes []int, err error) {
 			return nil, nil, ErrNothingLeft
 		}
 	}
-	if w.urls(m.root, false); w.bytes > 2*MaxBytes {
+	w.urls(m.root, false)
+	if w.bytes > 2*MaxBytes {
 		return nil, nil, errors.New("the MPD has too many URLs to be rewritten")
 	}
 	if len(w.edits) == 0 {
@@ -98,7 +99,8 @@ func (m *MPD) Rewrite(c Changes) (text []byte, holes []int, err error) {
 		for more := true; more; {
 			var piece string
 			piece, e.text, more = strings.Cut(e.text, hole)
-			if text = append(text, piece...); more {
+			text = append(text, piece...)
+			if more {
 				holes = append(holes, len(text))
 			}
 		}
@@ -107,7 +109,8 @@ func (m *MPD) Rewrite(c Changes) (text []byte, holes []int, err error) {
 }
 
 func (w *rewriter) replace(from, to int, text string) {
-	if w.bytes += len(text); w.bytes <= 2*MaxBytes {
+	w.bytes += len(text)
+	if w.bytes <= 2*MaxBytes {
 		w.edits = append(w.edits, edit{from, to, text})
 	}
 }

@@ -73,7 +73,8 @@ func (s *Server) serve(ctx context.Context, req *web.Request) (*web.Response, er
 		return nil, web.Errorf(http.StatusServiceUnavailable, "the origin does not know yet where the channels are")
 	}
 	if web.MatchETag(req.Header.Get("If-None-Match"), v.etag) && web.HasToken(req.Header.Get("Prefer"), prefersWait) {
-		if s.await(ctx, v); ctx.Err() != nil {
+		s.await(ctx, v)
+		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
 		v = s.latest()
@@ -90,7 +91,8 @@ func (s *Server) serve(ctx context.Context, req *web.Request) (*web.Response, er
 // await waits until v is replaced, for MaxWait at most. One timer looks for changes on behalf of all requests.
 func (s *Server) await(ctx context.Context, v *version) {
 	s.mu.Lock()
-	if s.waiting++; s.timer == nil {
+	s.waiting++
+	if s.timer == nil {
 		s.timer = time.AfterFunc(checkEvery, s.check)
 	}
 	s.mu.Unlock()
@@ -102,7 +104,8 @@ func (s *Server) await(ctx context.Context, v *version) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.waiting--; s.waiting == 0 {
+	s.waiting--
+	if s.waiting == 0 {
 		s.timer.Stop()
 		s.timer = nil
 	}

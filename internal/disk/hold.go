@@ -24,7 +24,8 @@ func LockDir(dir string, exclusive bool) (unlock func() error, err error) {
 		// Closing is not enough while a child process that is being started has a copy of the descriptor.
 		return func() error { return errors.Join(unix.Flock(int(f.Fd()), unix.LOCK_UN), f.Close()) }, nil
 	}
-	if _ = f.Close(); errors.Is(err, unix.EWOULDBLOCK) {
+	_ = f.Close()
+	if errors.Is(err, unix.EWOULDBLOCK) {
 		err = ErrLocked
 	}
 	return nil, &os.PathError{Op: "lock", Path: dir, Err: err}

@@ -40,7 +40,8 @@ func wordsOf(text string) []string {
 // find returns the tag of a language and its name for itself, for a code or a name in that language or in English.
 // It knows more languages than [Tag].
 func find(word string) (tag, name string) {
-	if tag, name = Tag(word); name != "" || word == "" || word[0] == '-' {
+	tag, name = Tag(word)
+	if name != "" || word == "" || word[0] == '-' {
 		return tag, name
 	}
 	base, rest, more := strings.Cut(word, "-")
@@ -48,7 +49,8 @@ func find(word string) (tag, name string) {
 		codes, own, _ := strings.Cut(strings.TrimSpace(line), " ")
 		all := strings.Split(codes, ",")
 		if slices.ContainsFunc(append(all, own), func(c string) bool { return strings.EqualFold(c, base) }) {
-			if tag, name = all[0], own; name == "" {
+			tag, name = all[0], own
+			if name == "" {
 				tag, name = Tag(tag)
 			}
 			if more {
@@ -175,7 +177,8 @@ func ParseLabel(text string) (l Label) {
 		}
 	}
 	l.Title = strings.Join(rest, " ")
-	if l = l.Completed(false); !l.titleInforms() {
+	l = l.Completed(false)
+	if !l.titleInforms() {
 		l.Title = ""
 	}
 	return l

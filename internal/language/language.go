@@ -16,7 +16,8 @@ func Tag(code string) (tag, name string) {
 			if !strings.EqualFold(c, base) {
 				continue
 			}
-			if tag = f[0][:2]; more {
+			tag = f[0][:2]
+			if more {
 				return tag + "-" + rest, strings.Join(f[1:], " ") + " (" + rest + ")"
 			}
 			return tag, strings.Join(f[1:], " ")

@@ -26,7 +26,8 @@ func (r *Rules) behind(remote netip.Addr, h *web.Header) netip.Addr {
 		if !ok {
 			return client
 		}
-		if client = a; i < 0 || !holds(r.Proxies, a) {
+		client = a
+		if i < 0 || !holds(r.Proxies, a) {
 			return client
 		}
 		list = list[:i]

@@ -70,7 +70,8 @@ func (g *Guesses) Right(x Guess, now time.Time) { g.right.Mark(g.device(x), now)
 // Wrong counts a guess that was wrong. A repetition is free: a television may retry an old password for ever.
 func (g *Guesses) Wrong(x Guess, now time.Time) {
 	repeated := g.wrong.Has(g.attempt(x), now)
-	if g.wrong.Mark(g.attempt(x), now); repeated {
+	g.wrong.Mark(g.attempt(x), now)
+	if repeated {
 		return
 	}
 	if g.clients == nil || !g.clients.shared(x.Client) {

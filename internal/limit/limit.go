@@ -119,7 +119,8 @@ func (c *Clients) LimitsTokens() bool { return c != nil && !c.rules.Load().Token
 // Of returns the address that a client is counted under. An IPv6 client can use any address in its
 // /64 (RFC 8981, RFC 6177), so that those are one.
 func Of(a netip.Addr) netip.Addr {
-	if a = a.Unmap(); a.Is6() {
+	a = a.Unmap()
+	if a.Is6() {
 		if p, err := a.WithZone("").Prefix(64); err == nil {
 			return p.Addr()
 		}

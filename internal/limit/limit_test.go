@@ -64,7 +64,8 @@ func TestRetryAfterIsTrue(t *testing.T) {
 			if c.Request(a, now.Add(wait-time.Millisecond)) == 0 {
 				t.Fatal("served before the time named")
 			}
-			if now = now.Add(wait); c.Request(a, now) != 0 {
+			now = now.Add(wait)
+			if c.Request(a, now) != 0 {
 				t.Fatal("refused at the time named")
 			}
 		}

@@ -60,6 +60,9 @@ func mentions(e ast.Expr, name string) (found bool) {
 	return found
 }
 
+// A reader takes the header of an if for a question, and misses an action in it.
+func TestNoHeaderHidesASideEffect(t *testing.T) { holds(t, plainHeaders) }
+
 func TestTheHeaderRuleCanFail(t *testing.T) {
 	source := func(statement string) string { return "package x\nfunc f() {\n" + statement + "\n}" }
 	for _, statement := range []string{

@@ -105,7 +105,8 @@ func (d *Demuxer) Write(p []byte, arrived time.Time) {
 	}
 	for {
 		if d.size == 0 {
-			if p = d.sync(p); d.size == 0 {
+			p = d.sync(p)
+			if d.size == 0 {
 				break
 			}
 		}
@@ -202,7 +203,8 @@ func (d *Demuxer) packet(b []byte) {
 		return
 	}
 	l.seen = d.monitor.elapsed
-	if l.scrambled = b[3]>>6 != 0; l.scrambled { // transport_scrambling_control
+	l.scrambled = b[3]>>6 != 0
+	if l.scrambled { // transport_scrambling_control
 		d.monitor.health.scrambled.Add(1)
 		d.lose(l)
 		return

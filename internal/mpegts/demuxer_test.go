@@ -144,7 +144,8 @@ func TestEachFaultIsCounted(t *testing.T) {
 		var h Health
 		r, _ := demux(DemuxerOptions{Health: &h, Broadcast: true}, 1<<20, x.damage(broadcast(t, 200))...)
 		got := h.Report()
-		if got.Packets = 0; got != x.want || len(r.streams) != 1 {
+		got.Packets = 0
+		if got != x.want || len(r.streams) != 1 {
 			t.Errorf("%s: %+v, and %d maps", name, got, len(r.streams))
 		}
 		for _, u := range r.units {
@@ -171,7 +172,8 @@ func TestBitRateAndJitterAreMeasured(t *testing.T) {
 		if r := h.Report(); r.BitRate != int64(25*each*packetSize*8) || r.PCRJitter != 7*time.Millisecond {
 			t.Errorf("%+v", r)
 		}
-		if time.Sleep(20 * time.Second); h.Report().BitRate != 0 {
+		time.Sleep(20 * time.Second)
+		if h.Report().BitRate != 0 {
 			t.Errorf("%+v", h.Report())
 		}
 	})
@@ -229,7 +231,8 @@ func TestRolesAreRead(t *testing.T) {
 		{0x81, []*astits.Descriptor{{Tag: 0x81, Length: 3, UserDefined: []byte{8, 0, 2 << 5}}}, Stream{Coding: AC3, Role: cmaf.Description}},
 	} {
 		r, _ := demux(DemuxerOptions{}, 1316, broadcast(t, 1, astits.PMTElementaryStream{ElementaryPID: 102, StreamType: x.kind, ElementaryStreamDescriptors: x.descriptors})...)
-		if x.want.PID = 102; len(r.streams) != 1 || fmt.Sprint(r.streams[0][2:]) != fmt.Sprint([]Stream{x.want}) {
+		x.want.PID = 102
+		if len(r.streams) != 1 || fmt.Sprint(r.streams[0][2:]) != fmt.Sprint([]Stream{x.want}) {
 			t.Errorf("%+v, want %+v", r.streams, x.want)
 		}
 	}

@@ -55,7 +55,8 @@ func (s *Inserter) Write(p []byte) {
 	if s.have > 0 {
 		n := copy(s.part[s.have:], p)
 		p = p[n:]
-		if s.have += n; s.have < packetSize {
+		s.have += n
+		if s.have < packetSize {
 			return
 		}
 		s.take(s.part[:])

@@ -277,7 +277,8 @@ func FuzzInsert(f *testing.F) {
 	f.Add(p[:20*packetSize], []byte{1}, 1)
 	f.Add(sample(f, "hevc.ts"), make([]byte, 4000), 500)
 	f.Fuzz(func(t *testing.T, p, sets []byte, size int) {
-		if size = size&0xfff + 1; len(p)/size > 1<<12 {
+		size = size&0xfff + 1
+		if len(p)/size > 1<<12 {
 			size = max(1, len(p))
 		}
 		for _, codec := range []string{"avc1", "hvc1"} {

@@ -19,7 +19,8 @@ func collect(head stretch, tracks []*track) {
 		case t == nil:
 			return true
 		case k.start:
-			if t.describe(); t.described {
+			t.describe()
+			if t.described {
 				delete(missing, k.pid)
 				return len(missing) > 0
 			}
@@ -191,7 +192,8 @@ func nals(p []byte, f func([]byte) bool) {
 		if at >= 0 {
 			n = p[:at]
 		}
-		if n = bytes.TrimRight(n, "\x00"); len(n) > 0 && !f(n) {
+		n = bytes.TrimRight(n, "\x00")
+		if len(n) > 0 && !f(n) {
 			return
 		}
 	}

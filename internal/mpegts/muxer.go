@@ -127,7 +127,8 @@ func (m *Muxer) write(frames []Frame, from, to int64, tablesFirst bool) (packets
 			if key < 0 {
 				key = len(m.out)
 			}
-			if m.writeTables(); m.clock < min(to, f.DTS+clockLead/2) {
+			m.writeTables()
+			if m.clock < min(to, f.DTS+clockLead/2) {
 				m.writeClock(0)
 			}
 		}
@@ -234,10 +235,12 @@ func (m *Muxer) writeHeader(pid uint16, start bool, n int, field []byte) {
 		control |= 0x20
 	}
 	end := len(m.out) + packetSize - n
-	if m.out = append(m.out, syncByte, high, byte(pid), control|(m.counters[pid&maxPID]-1)&15); n == payloadSize {
+	m.out = append(m.out, syncByte, high, byte(pid), control|(m.counters[pid&maxPID]-1)&15)
+	if n == payloadSize {
 		return
 	}
-	if m.out = append(append(m.out, byte(payloadSize-1-n)), field...); len(field) == 0 && len(m.out) < end {
+	m.out = append(append(m.out, byte(payloadSize-1-n)), field...)
+	if len(field) == 0 && len(m.out) < end {
 		m.out = append(m.out, 0)
 	}
 	for len(m.out) < end {

@@ -50,7 +50,8 @@ func NALs(c Coding, p []byte) iter.Seq[NAL] {
 	return func(yield func(NAL) bool) {
 		for started := false; len(p) > 0; started = true {
 			var n NAL
-			if n.Data, p, _ = bytes.Cut(p, mark[:]); c != MPEG2 && len(p) > 0 { // where zeros may be data
+			n.Data, p, _ = bytes.Cut(p, mark[:])
+			if c != MPEG2 && len(p) > 0 { // where zeros may be data
 				n.Data = bytes.TrimRight(n.Data, "\x00")
 			}
 			if len(n.Data) == 0 {

@@ -11,7 +11,8 @@ func (z *packetizer) write(p []byte, packet func([]byte)) {
 	if z.have > 0 {
 		n := copy(z.part[z.have:], p)
 		p = p[n:]
-		if z.have += n; z.have < packetSize {
+		z.have += n
+		if z.have < packetSize {
 			return
 		}
 		packet(z.part[:])

@@ -154,7 +154,8 @@ func (s *Scanner) begin(p []byte, random bool, at int64) {
 	if timed {
 		s.units++
 	}
-	if s.timed = timed; !s.video || len(s.keys) == maxKeys {
+	s.timed = timed
+	if !s.video || len(s.keys) == maxKeys {
 		s.state = outside
 		return
 	}
@@ -183,7 +184,8 @@ func (s *Scanner) look(p []byte) {
 			b = b[max(0, len(b)-2):]
 			break
 		}
-		if b = b[i:]; len(b) < noted {
+		b = b[i:]
+		if len(b) < noted {
 			break
 		}
 		s.state = s.judge(b[3:noted])
@@ -233,7 +235,8 @@ func intra(p []byte) bool {
 	if bits>>31 == 0 { // first_mb_in_slice is not 0: the frame's first slice was lost
 		return false
 	}
-	switch bits = bits << 1; {
+	bits = bits << 1
+	switch {
 	case bits>>29 == 0b011: // ue(2)
 		return true
 	case bits>>25 == 0b0001000: // ue(7)

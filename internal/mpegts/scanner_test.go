@@ -54,7 +54,8 @@ func TestKeyFramesAreWhereTheirPacketsAre(t *testing.T) {
 						if x.pid == pid && x.start {
 							starts++
 						}
-						if last = x.pid; first == 0 {
+						last = x.pid
+						if first == 0 {
 							first = x.pid
 						}
 						return true
@@ -114,7 +115,8 @@ func FuzzScanner(f *testing.F) {
 		if err != nil {
 			info = &Info{Tracks: []cmaf.Track{{ID: 256, Kind: cmaf.Video, Codec: "avc1"}}}
 		}
-		if size = size&0xfff + 1; len(p)/size > 1<<12 {
+		size = size&0xfff + 1
+		if len(p)/size > 1<<12 {
 			size = len(p)
 		}
 		whole, pieces := NewScanner(info), NewScanner(info)

@@ -99,7 +99,8 @@ func mapsOf(b []byte) (pids []uint16) {
 			return true
 		}
 		n := int(p[1]&0xf)<<8 | int(p[2])
-		if n = min(n+3-4, len(p)); n < 8 { // less the CRC
+		n = min(n+3-4, len(p))
+		if n < 8 { // less the CRC
 			return true
 		}
 		for p = p[8:n]; len(p) >= 4; p = p[4:] {

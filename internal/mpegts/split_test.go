@@ -70,7 +70,8 @@ func FuzzSplit(f *testing.F) {
 	f.Add(p, int64(6204), int64(9000), 100)
 	f.Add(p, int64(0), int64(1<<40), 1)
 	f.Fuzz(func(t *testing.T, p []byte, a, b int64, size int) {
-		if size = size&0xfff + 1; len(p)/size > 1<<12 {
+		size = size&0xfff + 1
+		if len(p)/size > 1<<12 {
 			size = max(1, len(p))
 		}
 		cuts := []int64{max(0, a), max(0, b)}

@@ -59,7 +59,8 @@ const maxPages = 20
 // describeStream reads an entry of a programme map.
 func describeStream(es *astits.PMTElementaryStream) Stream {
 	s := Stream{PID: es.ElementaryPID}
-	if s.Coding, _, _ = streamOf(es); s.Coding == Other {
+	s.Coding, _, _ = streamOf(es)
+	if s.Coding == Other {
 		s.Coding = otherCoding(es)
 	}
 	for _, d := range es.ElementaryStreamDescriptors {

@@ -90,7 +90,8 @@ func (d *Demuxer) association(section []byte) {
 	t := &d.tables
 	d.monitor.pat = d.monitor.elapsed
 	number, last := int(section[6]), int(section[7])
-	if t.repeats++; number > last || number < len(t.pat) && bytes.Equal(t.pat[number], section) {
+	t.repeats++
+	if number > last || number < len(t.pat) && bytes.Equal(t.pat[number], section) {
 		return
 	}
 	if parseTable(section, 0, nil) == nil {
@@ -229,7 +230,8 @@ func (d *Demuxer) route() {
 		if l != nil && !l.table {
 			d.end(l)
 		}
-		if d.lanes[pid] = now; now != nil {
+		d.lanes[pid] = now
+		if now != nil {
 			now.counter, now.seen = -1, d.monitor.elapsed
 		}
 	}

@@ -80,7 +80,8 @@ func Open(ctx, life context.Context, fetch Fetch, v Variant) (*web.Response, err
 			resp.Body, resp.Endless = f, true
 			return resp, nil
 		}
-		if resp.Close(); !ok {
+		resp.Close()
+		if !ok {
 			return nil, web.Errorf(http.StatusBadGateway, "the origin's response for %s names no next chunk", c.name)
 		}
 	}
@@ -137,7 +138,8 @@ func (f *Follower) View(off int64) ([]byte, web.State) {
 		return p, web.Open
 	}
 	c.body.Close()
-	if f.chunk.body = nil; state == web.Complete {
+	f.chunk.body = nil
+	if state == web.Complete {
 		f.origin = off
 		go f.load(c.next, "")
 	} else { // it continues at the same byte, if the bytes are the same
@@ -193,7 +195,8 @@ func (f *Follower) await(name string, pause bool) (none chunk, err error) {
 			return c, nil
 		}
 		resp.Close()
-		switch err, pause = fmt.Errorf("the origin responded with %d", resp.Status), !ok; {
+		err, pause = fmt.Errorf("the origin responded with %d", resp.Status), !ok
+		switch {
 		case ok:
 			name = c.next
 		case resp.Status == http.StatusGone:

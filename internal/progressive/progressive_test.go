@@ -102,7 +102,8 @@ func TestAFollowerJoinsChunks(t *testing.T) {
 				s, began := &script{chunks: c.chunks}, time.Now()
 				resp := s.follow(t, t.Context(), c.end)
 				got, err := web.ReadAll(t.Context(), resp.Body, 100)
-				if resp.Close(); string(got) != c.want || errors.Is(err, web.ErrAborted) != c.aborted || time.Since(began) != c.takes || s.open.Load() != 0 {
+				resp.Close()
+				if string(got) != c.want || errors.Is(err, web.ErrAborted) != c.aborted || time.Since(began) != c.takes || s.open.Load() != 0 {
 					t.Errorf("%q, %v after %v, with %d chunks open", got, err, time.Since(began), s.open.Load())
 				}
 			})
@@ -119,7 +120,8 @@ func TestASlowViewerHoldsOneChunk(t *testing.T) {
 		if p, _, err := web.Await(t.Context(), resp.Body, 2); string(p) != "bc" || err != nil {
 			t.Fatalf("%q, %v", p, err)
 		}
-		if time.Sleep(time.Hour); s.open.Load() != 1 || s.requests.Load() != 2 {
+		time.Sleep(time.Hour)
+		if s.open.Load() != 1 || s.requests.Load() != 2 {
 			t.Errorf("%d chunks are held after %d requests", s.open.Load(), s.requests.Load())
 		}
 	})
@@ -135,7 +137,8 @@ func TestADrainEndsStreamsCleanly(t *testing.T) {
 		if got, err := web.ReadAll(t.Context(), resp.Body, 100); string(got) != "Kab" || err != nil || g.Life().Err() != nil {
 			t.Errorf("%q, %v", got, err)
 		}
-		if g.End(true); g.Life().Err() == nil {
+		g.End(true)
+		if g.Life().Err() == nil {
 			t.Error("a stream that starts while the node stops would go on")
 		}
 	})

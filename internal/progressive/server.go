@@ -30,7 +30,8 @@ func (g *Group) End(final bool) {
 	g.Life()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.cancel(); !final {
+	g.cancel()
+	if !final {
 		g.life = nil
 	}
 }

@@ -42,7 +42,8 @@ func TestACopyHasOneCommitWhileTheFileIsWritten(t *testing.T) {
 	must(records.Copy(ctx, read, copied))
 	n := 0
 	for r, err := range records.All(ctx, open(t, records.Options{File: copied}), "k") {
-		if n++; err != nil || !strings.HasPrefix(string(r.Value), `"9 `) {
+		n++
+		if err != nil || !strings.HasPrefix(string(r.Value), `"9 `) {
 			t.Errorf("record %s: %.10s, %v", r.Key, r.Value, err)
 		}
 	}

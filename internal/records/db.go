@@ -214,7 +214,8 @@ func (t *txn) put(old Record, r *Record) error {
 	if err != nil {
 		return err
 	}
-	if t.puts++; t.puts > pageRecords/2 { // bolt leaves pages half empty, which doubles the memory and the file of an import
+	t.puts++
+	if t.puts > pageRecords/2 { // bolt leaves pages half empty, which doubles the memory and the file of an import
 		all.FillPercent, feed.FillPercent = 0.9, 0.9
 	}
 	if err := feed.Delete(position(old.Position)); err != nil || r == nil {
@@ -283,7 +284,8 @@ func (t *txn) write(changes []Change, now int64) error {
 			return &web.Error{Status: http.StatusConflict, Reason: "changed", Err: fmt.Errorf("%s %s: %w", c.Kind, c.Key, ErrChanged)}
 		}
 		r := &Record{Kind: c.Kind, Key: c.Key, Value: value, By: t.run, Version: max(old.Version+1, now, 2)}
-		if r.Seen = join(old.writers(), map[string]int64{t.run: r.Version}); c.Forget {
+		r.Seen = join(old.writers(), map[string]int64{t.run: r.Version})
+		if c.Forget {
 			r = nil
 		}
 		if err := t.put(old, r); err != nil {
@@ -329,7 +331,8 @@ func (t *txn) merge(records []Record, yield bool) error {
 		}
 		var lost *Record
 		if found {
-			if r, lost = merge(old, r, yield && r.Kind != ConflictKind); r.equals(&old) {
+			r, lost = merge(old, r, yield && r.Kind != ConflictKind)
+			if r.equals(&old) {
 				continue
 			}
 		}

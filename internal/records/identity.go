@@ -203,7 +203,8 @@ func (db *DB) Admit(ctx context.Context, kind string, merge func(yield bool) err
 	}
 	if err == nil && !is.Marked {
 		err = db.update(func(t *txn) error {
-			if t.is.Marked = true; is.Used {
+			t.is.Marked = true
+			if is.Used {
 				return nil
 			}
 			return t.admit(ids...)
@@ -236,7 +237,8 @@ func readMarks(ctx context.Context, bucket blob.Store, id string) (ids []string,
 		return ids, nil, nil
 	}
 	text, err := blob.ReadAll(ctx, bucket, marksPrefix+id, 1<<10)
-	if own = new(mark); err == nil && json.Unmarshal(text, own) != nil {
+	own = new(mark)
+	if err == nil && json.Unmarshal(text, own) != nil {
 		own.Position = 1<<64 - 1 // no DB has passed it, so the operator decides
 	}
 	return ids, own, err

@@ -66,7 +66,8 @@ func merge(ours, theirs Record, yield bool) (result Record, lost *Record) {
 		result = earlier
 	case bytes.Equal(ours.Value, theirs.Value): // both made the same change
 	case yield:
-		if result = theirs; ours.Value != nil {
+		result = theirs
+		if ours.Value != nil {
 			lost = &ours
 		}
 	case later.Value == nil: // a removal meant the version that it knew
@@ -74,7 +75,8 @@ func merge(ours, theirs Record, yield bool) (result Record, lost *Record) {
 	default:
 		lost = &earlier
 	}
-	if result.Version = later.Version; lost != nil || !bytes.Equal(result.Value, later.Value) {
+	result.Version = later.Version
+	if lost != nil || !bytes.Equal(result.Value, later.Value) {
 		result.Version++
 	}
 	if ours.Seen != nil || theirs.Seen != nil || result.Version > later.Version {

@@ -115,10 +115,12 @@ func (m *Mirror) changes(id string, after mark) (p page, err error) {
 	}
 	stranger := m.db.refusal() != nil
 	err = m.db.view(func(t *txn) (err error) {
-		if stranger = stranger || !t.has(after); stranger {
+		stranger = stranger || !t.has(after)
+		if stranger {
 			return nil
 		}
-		if p.Records, err = t.changes(t.allKinds(), after.Position); len(p.Records) > 0 {
+		p.Records, err = t.changes(t.allKinds(), after.Position)
+		if len(p.Records) > 0 {
 			last := p.Records[len(p.Records)-1].Position
 			p.End = mark{t.runAt(last), last}
 		}

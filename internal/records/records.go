@@ -98,7 +98,8 @@ func All(ctx context.Context, s Store, kind string) iter.Seq2[Record, error] {
 				return
 			}
 			for _, r := range page {
-				if after = r.Position; r.Value != nil && !yield(r, nil) {
+				after = r.Position
+				if r.Value != nil && !yield(r, nil) {
 					return
 				}
 			}
@@ -165,7 +166,8 @@ func (f *Feed) Run(ctx context.Context, report func(error)) {
 		if ctx.Err() != nil {
 			return
 		}
-		if report(err); err != nil {
+		report(err)
+		if err != nil {
 			backoff.Sleep(ctx, time.Second)
 			continue
 		}

@@ -40,7 +40,8 @@ func (db *DB) Run(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			faults.Any("mark").Warn(db.opts.Log, "cannot tell the bucket how far this store is, retrying", "error", err)
 		}
-		if backoff.Sleep(ctx, markEvery); err == nil {
+		backoff.Sleep(ctx, markEvery)
+		if err == nil {
 			select {
 			case <-changed:
 			case <-ctx.Done():

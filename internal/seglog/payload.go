@@ -151,7 +151,8 @@ func (d *decoder) publish() (state map[string][]byte, entries []numbered) {
 }
 
 func (d *decoder) entry() (e numbered) {
-	if e.seq = d.uvarint(); e.seq > 1<<62 { // there is always a next one
+	e.seq = d.uvarint()
+	if e.seq > 1<<62 { // there is always a next one
 		d.bad = true
 	}
 	e.Stream, e.Number = d.name(), d.uvarint()

@@ -143,21 +143,25 @@ func (r *recovery) take(sf *scanned, it item) {
 	bad := false
 	switch it.kind {
 	case publish:
-		if bad = len(it.payload) > MaxPublish; bad {
+		bad = len(it.payload) > MaxPublish
+		if bad {
 			break
 		}
 		state, entries := d.publish()
-		if bad = !d.done(); !bad {
+		bad = !d.done()
+		if !bad {
 			r.publish(sf, it, state, entries)
 		}
 	case blob:
 		name, size, sum := d.name(), d.uvarint(), d.uint32()
-		if bad = !d.done(); !bad {
+		bad = !d.done()
+		if !bad {
 			r.blob(sf, it.off, name, size, sum)
 		}
 	case body:
 		k, _ := d.body()
-		if bad = !d.done(); !bad {
+		bad = !d.done()
+		if !bad {
 			r.body(sf, k, it)
 		}
 	}
@@ -168,7 +172,8 @@ func (r *recovery) take(sf *scanned, it item) {
 	if sf.scan.sealed {
 		return
 	}
-	if sf.indexed += len(it.payload) + 32; sf.indexed > maxPayload {
+	sf.indexed += len(it.payload) + 32
+	if sf.indexed > maxPayload {
 		sf.items = nil
 		return
 	}

@@ -172,7 +172,8 @@ func (g *rig) cover() func(error) error {
 		state[name] = len(values) - 1
 	}
 	return func(err error) error {
-		if g.doubted = err != nil; err != nil {
+		g.doubted = err != nil
+		if err != nil {
 			g.doubt(err)
 			return err
 		}

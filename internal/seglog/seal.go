@@ -80,7 +80,8 @@ func (s *scan) fromSeal() bool {
 	}
 	p = append([]byte(nil), p[:len(p)-8]...) // items are kept, the window is not
 	for d := (decoder{p: p}); len(d.p) > 0; {
-		if d.item(s.id, off); d.bad {
+		d.item(s.id, off)
+		if d.bad {
 			return false
 		}
 	}

@@ -56,7 +56,8 @@ func (s *source) find(from int64, nonce *uint64, budget *int64) (off int64, err 
 			if j < 0 {
 				break
 			}
-			if i += j; n-i < headerSize && off+int64(n) < s.size {
+			i += j
+			if n-i < headerSize && off+int64(n) < s.size {
 				break // it goes on in the next step
 			}
 			if h, ok := parseHeader(p[i:], off+int64(i)); ok && (*nonce == 0 || h.nonce == *nonce) {

@@ -29,7 +29,8 @@ func (l *Log) Flush() (over <-chan struct{}) {
 	c.flush = f
 	go func() {
 		defer close(f.done)
-		if f.err = c.f.Sync(); f.err == nil && !named {
+		f.err = c.f.Sync()
+		if f.err == nil && !named {
 			f.err = l.fs.SyncDir(l.dir)
 		}
 	}()

@@ -29,7 +29,8 @@ func (c *writing) items(it item) {
 	if c.over {
 		return
 	}
-	if c.index = appendItem(c.index, it); len(c.index) > maxPayload-8 {
+	c.index = appendItem(c.index, it)
+	if len(c.index) > maxPayload-8 {
 		c.index, c.over = nil, true
 	}
 }

@@ -61,13 +61,17 @@ func (s *Spool) Write(p []byte) (written int, _ error) {
 		}
 		n := min(len(p)-written, chunkSize-len(s.chunks[i]))
 		s.chunks[i] = append(s.chunks[i], p[written:written+n]...)
-		if written, s.size = written+n, s.size+int64(n); len(s.chunks[i]) < chunkSize {
+		written, s.size = written+n, s.size+int64(n)
+		if len(s.chunks[i]) < chunkSize {
 			break
 		}
 		if err := s.store(i); err == nil {
 			s.chunks = append(s.chunks[:i], nil, s.chunks[i][:0]) // the next one gets its memory
-		} else if s.held++; s.held >= maxInMemory {
-			return written, fmt.Errorf("it has more than %d MiB, and cannot be written to store.dir: %w", maxInMemory*chunkSize>>20, err)
+		} else {
+			s.held++
+			if s.held >= maxInMemory {
+				return written, fmt.Errorf("it has more than %d MiB, and cannot be written to store.dir: %w", maxInMemory*chunkSize>>20, err)
+			}
 		}
 	}
 	return written, nil

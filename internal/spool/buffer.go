@@ -113,7 +113,8 @@ func (b *Buffer) File(off int64) (fd uintptr, pos, n int64, ok bool) {
 	if len(p) == 0 {
 		return 0, 0, 0, false
 	}
-	if pos = b.slab.sent.offset(p); pos < 0 {
+	pos = b.slab.sent.offset(p)
+	if pos < 0 {
 		return 0, 0, 0, false
 	}
 	if b.status.has(onStandby) { // a store at each call would slow readers on other processors

@@ -119,9 +119,12 @@ func (p *pool) get(c, size int) []byte {
 	at := p.end
 	if free := p.free[c]; len(free) > 0 {
 		at, p.free[c] = free[len(free)-1], free[:len(free)-1]
-	} else if p.end += int64(size); p.end > int64(len(p.mem)) {
-		p.end = at
-		return nil
+	} else {
+		p.end += int64(size)
+		if p.end > int64(len(p.mem)) {
+			p.end = at
+			return nil
+		}
 	}
 	p.used.Add(int64(size))
 	return p.mem[at : at : at+int64(size)]

@@ -26,7 +26,8 @@ func PEM(text []byte) ([]byte, error) {
 		lines := strings.FieldsFunc(body, func(r rune) bool { return r == '\n' || r == '\r' })
 		b.WriteString("-----BEGIN " + strings.ToUpper(string(m[1])) + "-----\n")
 		for _, line := range lines {
-			if line = strings.TrimSpace(line); line == "" {
+			line = strings.TrimSpace(line)
+			if line == "" {
 				continue
 			}
 			if !strings.Contains(line, ":") { // else a header, as of a key with a password

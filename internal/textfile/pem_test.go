@@ -20,7 +20,8 @@ func TestPEMIsReadAsPeoplePasteIt(t *testing.T) {
 		}
 		for range blocks {
 			b, rest := pem.Decode(out)
-			if out = rest; b == nil || b.Type != want.Type || !bytes.Equal(b.Bytes, want.Bytes) {
+			out = rest
+			if b == nil || b.Type != want.Type || !bytes.Equal(b.Bytes, want.Bytes) {
 				t.Errorf("%q read as %+v", text, b)
 				return
 			}

@@ -145,7 +145,8 @@ func (s *spelling) cost(text string) (bits float64) {
 	for _, r := range text {
 		rank, known := ranks[r]
 		if !known {
-			if rank, known = ranks[unicode.ToLower(r)]; known {
+			rank, known = ranks[unicode.ToLower(r)]
+			if known {
 				rank = 2*rank + 8
 			}
 		}

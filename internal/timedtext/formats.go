@@ -79,7 +79,8 @@ func readFrames(text string, frameRate float64) (cues []Cue) {
 		}
 		lines := strings.Split(m[4], "|")
 		for i, l := range lines {
-			if lines[i] = strings.TrimPrefix(frameMarkup.ReplaceAllString(l, ""), "/"); strings.HasPrefix(l, "/") || strings.Contains(l, "{y:i") || strings.Contains(m[4], "{Y:i") {
+			lines[i] = strings.TrimPrefix(frameMarkup.ReplaceAllString(l, ""), "/")
+			if strings.HasPrefix(l, "/") || strings.Contains(l, "{y:i") || strings.Contains(m[4], "{Y:i") {
 				lines[i] = "<i>" + lines[i] + "</i>"
 			}
 		}
@@ -105,7 +106,8 @@ func readSAMI(text string) (cues []Cue) {
 			body = text[at[1]:syncs[i+1][0]]
 		}
 		for _, m := range samiClass.FindAllStringSubmatchIndex(body, -1) {
-			if first = cmp.Or(first, body[m[2]:m[3]]); !strings.EqualFold(first, body[m[2]:m[3]]) {
+			first = cmp.Or(first, body[m[2]:m[3]])
+			if !strings.EqualFold(first, body[m[2]:m[3]]) {
 				body = body[:m[0]]
 				break
 			}
@@ -159,14 +161,16 @@ func readTTML(text string) (cues []Cue) {
 			case "br":
 				body.WriteString("\n")
 			case "p":
-				if c = (Cue{Start: at(a["begin"])}); a["end"] != "" {
+				c = Cue{Start: at(a["begin"])}
+				if a["end"] != "" {
 					c.End = at(a["end"])
 				} else if a["dur"] != "" {
 					c.End = c.Start + at(a["dur"])
 				}
 				body.Reset()
 			}
-			if closers = append(closers, ""); a["fontStyle"] == "italic" {
+			closers = append(closers, "")
+			if a["fontStyle"] == "italic" {
 				body.WriteString("<i>")
 				closers[len(closers)-1] = "</i>"
 			}
@@ -174,7 +178,8 @@ func readTTML(text string) (cues []Cue) {
 			body.WriteString(escaper.Replace(strings.ReplaceAll(string(t), "\n", " ")))
 		case xml.EndElement:
 			body.WriteString(closers[len(closers)-1])
-			if closers = closers[:len(closers)-1]; t.Name.Local == "p" {
+			closers = closers[:len(closers)-1]
+			if t.Name.Local == "p" {
 				c.setText(body.String(), false, style{})
 				cues = append(cues, c)
 				body.Reset()
@@ -202,7 +207,8 @@ func readASS(text string) (cues []Cue) {
 		}
 		switch kind {
 		case "Format":
-			if format = assFormat(rest); format["text"] > 0 {
+			format = assFormat(rest)
+			if format["text"] > 0 {
 				events = format
 			}
 		case "Style":

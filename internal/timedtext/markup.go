@@ -43,7 +43,8 @@ func (c *Cue) setText(text string, isASS bool, base style) {
 		}
 		w.words(text[:at[0]], s)
 		token := text[at[0]:at[1]]
-		switch text = text[at[1]:]; {
+		text = text[at[1]:]
+		switch {
 		case token == `\N`, token == "\n":
 			w.gap = '\n'
 		case token == `\n`, token == `\h`:
@@ -61,7 +62,8 @@ func (c *Cue) setText(text string, isASS bool, base style) {
 		}
 	}
 	w.closeTo(0)
-	if c.Text = w.String(); s.top && c.Settings == "" {
+	c.Text = w.String()
+	if s.top && c.Settings == "" {
 		c.Settings = atTop
 	}
 }
@@ -141,7 +143,8 @@ func (w *writer) words(text string, s style) {
 		for same < min(len(tags), len(w.open)) && tags[same] == w.open[same] {
 			same++
 		}
-		if w.closeTo(same); w.gap != 0 && w.Len() > 0 {
+		w.closeTo(same)
+		if w.gap != 0 && w.Len() > 0 {
 			w.WriteByte(w.gap)
 		}
 		for _, tag := range tags[same:] {

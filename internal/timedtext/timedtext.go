@@ -81,7 +81,8 @@ func Parse(file []byte, language string, frameRate float64) ([]Cue, error) {
 			cues = found
 		}
 	}
-	if cues = settle(cues); len(cues) == 0 {
+	cues = settle(cues)
+	if len(cues) == 0 {
 		return nil, errors.New("it has no subtitles in a format such as SRT, ASS or WebVTT")
 	}
 	return cues, nil
@@ -98,7 +99,8 @@ func settle(cues []Cue) (settled []Cue) {
 		} else if c.End == 0 {
 			c.End = c.Start + usualLength
 		}
-		if c.Start = max(c.Start, 0); c.Text == "" || len(c.Text) > maxText || c.End <= c.Start || c.End > maxTime {
+		c.Start = max(c.Start, 0)
+		if c.Text == "" || len(c.Text) > maxText || c.End <= c.Start || c.End > maxTime {
 			continue
 		}
 		words := emphasis.Replace(c.Text)

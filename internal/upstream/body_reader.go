@@ -31,7 +31,8 @@ func (r *bodyReader) Read(p []byte) (int, error) {
 	n, err := r.b.in.Body.Read(p)
 	r.stall.Stop()
 	r.b.client.metrics.bytes.Add(float64(n))
-	if r.left -= int64(n); r.left < 0 {
+	r.left -= int64(n)
+	if r.left < 0 {
 		err = errBodyLimit
 		n += int(r.left)
 	}

@@ -67,7 +67,8 @@ func (c *conn) ReadFrom(r io.Reader) (sent int64, err error) {
 	defer drainBuffers.Put(buf)
 	for at := copy(buf[:], c.takeHeader()); err == nil; at = 0 {
 		var n int
-		if n, err = r.Read(buf[at:]); at+n > 0 {
+		n, err = r.Read(buf[at:])
+		if at+n > 0 {
 			if _, err := c.Write(buf[:at+n]); err != nil {
 				return sent, err
 			}

@@ -118,7 +118,8 @@ func checkHeader(in *http.Response) error {
 	}
 	fields := 0
 	for name, values := range in.Header {
-		if fields += len(values); fields > maxFields {
+		fields += len(values)
+		if fields > maxFields {
 			return fmt.Errorf("more than %d header fields", maxFields)
 		}
 		for _, v := range values {

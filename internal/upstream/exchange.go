@@ -81,7 +81,8 @@ func (x *exchange) got1xx(status int, header textproto.MIMEHeader) error {
 	if x.unsolicited() {
 		return errUnsolicited
 	}
-	if x.interims++; x.interims > maxInterim {
+	x.interims++
+	if x.interims > maxInterim {
 		return errTooManyInterim
 	}
 	if web.IsInterim(status) {

@@ -167,7 +167,8 @@ func (k *talker) race(t *testing.T, secure bool, second *web.Request) (string, e
 	})
 	close(k.speak)
 	if !given && !t.Failed() { // net/http gave its connection up (see keeping), so the scene is not set yet
-		if k.lost++; k.lost > 10 {
+		k.lost++
+		if k.lost > 10 {
 			t.Fatal("the first connection is never kept")
 		}
 		return k.race(t, secure, second)

@@ -46,7 +46,8 @@ func (u *upload) put(text string, st State) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.g.p = append(u.g.p, text...)
-	if u.g.state = st; st == Complete {
+	u.g.state = st
+	if st == Complete {
 		u.g.total = int64(len(u.g.p))
 	}
 	wakes := u.wakes

@@ -94,7 +94,8 @@ func (h *Header) Joined(name string) string {
 	first, n := "", 0
 	var b strings.Builder
 	for v := range h.Values(name) {
-		switch n++; n {
+		n++
+		switch n {
 		case 1:
 			first = v
 			continue

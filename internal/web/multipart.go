@@ -50,7 +50,8 @@ func selectSeveral(ranges []Range, resp *Response, total int64) *Response {
 func excessive(ranges []Range, total int64) bool {
 	sum, overlapping := int64(0), 0
 	for i, r := range ranges {
-		if sum += r.Last - r.First + 1; sum > total {
+		sum += r.Last - r.First + 1
+		if sum > total {
 			return true
 		}
 		if slices.ContainsFunc(ranges[:i], func(other Range) bool { return near(r, other, 0) }) {

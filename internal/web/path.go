@@ -104,10 +104,12 @@ func parseOdd(raw string) (path, sent string, err error) {
 	if start < len(b) {
 		b = closeSegment(b, start)
 	}
-	if path = string(b); !text {
+	path = string(b)
+	if !text {
 		path = markBytes(path)
 	}
-	if sent = EscapePath(path); len(sent) > MaxPath {
+	sent = EscapePath(path)
+	if len(sent) > MaxPath {
 		return "", "", ErrBadPath
 	}
 	if !staysBelow(path) {
@@ -201,7 +203,8 @@ func PlainPath(p string) (string, error) {
 		c := p[i]
 		if c == asIs {
 			var coded bool
-			if c, coded, i = unmark(p, i); c == '/' || c == '\\' || c >= 0x80 || c == '.' && !coded {
+			c, coded, i = unmark(p, i)
+			if c == '/' || c == '\\' || c >= 0x80 || c == '.' && !coded {
 				return "", ErrBadPath
 			}
 		}
@@ -262,7 +265,8 @@ func staysBelow(p string) bool {
 		for s := range strings.SplitSeq(segment, `\`) {
 			switch way := leads(s); {
 			case way == up:
-				if depth--; depth < 0 {
+				depth--
+				if depth < 0 {
 					return false
 				}
 				named = false
@@ -301,7 +305,8 @@ func decode(p string) string {
 		c := p[i]
 		if c == asIs {
 			var coded bool
-			switch c, coded, i = unmark(p, i); {
+			c, coded, i = unmark(p, i)
+			switch {
 			case c >= 0x80: // not UTF-8: it stays encoded
 				b = append(b, '%', hexDigits[c>>4], hexDigits[c&15])
 				continue

@@ -126,7 +126,8 @@ func (d *drainedPieces) Drain(ctx context.Context, w io.Writer) (int64, error) {
 		}
 		n, err := Copy(ctx, w, part, 0)
 		part.Close()
-		if done += n; err != nil {
+		done += n
+		if err != nil {
 			return done, err
 		}
 	}

@@ -53,7 +53,8 @@ func parseDictionary(s string) ([]sfMember, bool) {
 		if !p.take(',') {
 			return nil, false
 		}
-		if p.s = strings.TrimLeft(p.s, " \t"); p.s == "" {
+		p.s = strings.TrimLeft(p.s, " \t")
+		if p.s == "" {
 			return nil, false // a comma at the end
 		}
 	}

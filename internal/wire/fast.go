@@ -164,7 +164,8 @@ func (f *Fast) Serve(ln net.Listener) error {
 		f.mu.Unlock()
 		return nil
 	}
-	if looped = looped && eventloop.Native && f.nloops >= 0 && f.ln == nil; looped {
+	looped = looped && eventloop.Native && f.nloops >= 0 && f.ln == nil
+	if looped {
 		f.ln = ln
 		f.accepting.Add(1)
 		defer f.accepting.Done()
@@ -251,7 +252,8 @@ func (f *Fast) drainLoops(ctx context.Context) error {
 	f.drain.Do(func() {
 		go func() {
 			f.accepting.Wait()
-			if f.headers.Finish(lastHeaders); f.loops != nil {
+			f.headers.Finish(lastHeaders)
+			if f.loops != nil {
 				f.loops.Drain()
 			}
 			f.given.Wait()

@@ -241,7 +241,8 @@ func TestLogHoldsAForeignPathOnlyIfItIsCalledHarmless(t *testing.T) {
 		c, r := dialRaw(t, addr)
 		say(t, c, "GET /ann/pw/7.ts HTTP/1.1\nHost: weir\nConnection: close\n\n")
 		_, _ = io.Copy(io.Discard, r)
-		if stop(); !strings.Contains(log.String(), want) {
+		stop()
+		if !strings.Contains(log.String(), want) {
 			t.Errorf("the log lacks %s:\n%s", want, log.String())
 		}
 	}

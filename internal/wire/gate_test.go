@@ -45,7 +45,8 @@ func (d *doorman) Enter(a netip.Addr) bool {
 func (d *doorman) Leave(a netip.Addr) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.in[a]--; d.in[a] < 0 {
+	d.in[a]--
+	if d.in[a] < 0 {
 		d.left++
 	}
 }

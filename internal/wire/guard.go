@@ -129,7 +129,8 @@ func (g *guard) endLine(line string) bool {
 
 func (g *guard) field(line string) bool {
 	name, value, _ := strings.Cut(line, ":")
-	switch name = strings.TrimSpace(name); {
+	name = strings.TrimSpace(name)
+	switch {
 	case strings.EqualFold(name, "Content-Length"):
 		n, err := strconv.ParseUint(strings.TrimSpace(value), 10, 63)
 		if err != nil || g.encoding || g.length >= 0 {

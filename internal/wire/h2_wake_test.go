@@ -40,7 +40,8 @@ type heldRequest struct {
 func (h heldRequest) TryAnswer() (*web.Response, bool) {
 	h.room.mu.Lock()
 	defer h.room.mu.Unlock()
-	if h.room.tried = append(h.room.tried, h.path); h.path == "/playlist/1" {
+	h.room.tried = append(h.room.tried, h.path)
+	if h.path == "/playlist/1" {
 		return nil, false
 	}
 	return web.NewResponse(200, web.Bytes([]byte(h.path))), true

@@ -106,10 +106,13 @@ func (h *handedOver) Read(b []byte) (int, error) {
 	var err error
 	if len(h.read) == 0 {
 		n, err = h.Conn.Read(b)
-	} else if n = copy(b, h.read); n == len(h.read) {
-		h.read = nil
 	} else {
-		h.read = h.read[n:]
+		n = copy(b, h.read)
+		if n == len(h.read) {
+			h.read = nil
+		} else {
+			h.read = h.read[n:]
+		}
 	}
 	if h.opening != nil && !h.opening.sniff(b[:n]) {
 		h.opening = nil

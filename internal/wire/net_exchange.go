@@ -45,7 +45,8 @@ func (n *Net) handle(w http.ResponseWriter, r *http.Request) {
 		x.upload.finish()
 	}
 	if err := x.deliver(ctx, resp); err != nil {
-		if x.Err = err; r.Context().Err() != nil && !errors.Is(err, ErrTooSlow) {
+		x.Err = err
+		if r.Context().Err() != nil && !errors.Is(err, ErrTooSlow) {
 			x.Err = ErrClientGone
 		}
 		panic(http.ErrAbortHandler)

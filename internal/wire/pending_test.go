@@ -60,7 +60,8 @@ func (h *pendingRequest) Cancel() {
 	h.handler.cancelled.Add(1)
 	h.cancel()
 	go func() {
-		if <-h.served; h.resp != nil {
+		<-h.served
+		if h.resp != nil {
 			h.resp.Close()
 		}
 	}()

@@ -206,7 +206,8 @@ func (t *TLS) shake(h *handshake) {
 	c := eventloop.Conn{Socket: h.Conn, TLS: s, Remote: adapter.AddrPort(h.RemoteAddr()), Young: true}
 	_ = h.SetReadDeadline(h.start.Add(t.patient))
 	err := s.TLS.Handshake()
-	if h.leave(); err != nil {
+	h.leave()
+	if err != nil {
 		t.failed(h, err)
 	}
 	if err != nil || !t.agree(h, s) {

@@ -117,7 +117,8 @@ func (h *handshake) move(to *list.List) {
 	if h.queue != nil {
 		h.queue.Remove(h.place)
 	}
-	if h.queue = to; to != nil {
+	h.queue = to
+	if to != nil {
 		h.place = to.PushBack(h)
 	}
 }

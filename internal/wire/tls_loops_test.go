@@ -220,7 +220,8 @@ func TestAnIdleConnectionOfHTTP2RestsAndEnds(t *testing.T) {
 			t.Errorf("%v", f.FrameHeader)
 		}
 	}
-	if c.ended(); c.goAway.Load() != 1 {
+	c.ended()
+	if c.goAway.Load() != 1 {
 		t.Errorf("GOAWAY %d", c.goAway.Load()-1)
 	}
 	eventually(t, "its place", func() bool { return s.fast.open.Load() == 0 })

@@ -31,7 +31,8 @@ func (u *upload) Read(p []byte) (int, error) {
 		return 0, u.err
 	}
 	n, err := u.x.r.Body.Read(p[:min(int64(len(p)), u.left+1)])
-	if u.left -= int64(n); u.left < 0 {
+	u.left -= int64(n)
+	if u.left < 0 {
 		u.err = adapter.BodyTooLarge(u.x.n.maxBody)
 		return 0, u.err
 	}

@@ -79,7 +79,8 @@ func TestARestoredOriginPlaysAllFilmsThatChangedDuringTheBackup(t *testing.T) {
 		if now[name] != 0 {
 			kind = []string{"replaced", "removed"}[random.IntN(2)]
 		}
-		if counts[kind]++; kind == "removed" {
+		counts[kind]++
+		if kind == "removed" {
 			check(l.Remove(t.Context(), name))
 			delete(now, name)
 		} else {

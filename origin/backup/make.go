@@ -321,7 +321,8 @@ func (m *maker) add(ctx context.Context, path string, info fs.FileInfo, from *os
 	if err != nil {
 		return err
 	}
-	if m.count(e); e.hasContent() {
+	m.count(e)
+	if e.hasContent() {
 		m.copies[e.id()] = copyState{sum: e.sum, listed: true}
 	}
 	_, err = m.manifest.Write(e.line())
@@ -330,7 +331,8 @@ func (m *maker) add(ctx context.Context, path string, info fs.FileInfo, from *os
 
 // take returns the entry of a file or directory, and copies its content unless that is done.
 func (m *maker) take(ctx context.Context, path string, info fs.FileInfo, from *os.Root, name string) (e entry, err error) {
-	if e = m.entryOf(path, info); !e.hasContent() {
+	e = m.entryOf(path, info)
+	if !e.hasContent() {
 		return e, nil
 	}
 	if c, ok := m.copyOf(e); ok {
@@ -338,7 +340,8 @@ func (m *maker) take(ctx context.Context, path string, info fs.FileInfo, from *o
 	} else if e, info, err = m.copyFile(ctx, path, from, name); err != nil {
 		return e, err
 	}
-	if m.noteLinks(e, info); time.Since(m.journaled) > journalEvery {
+	m.noteLinks(e, info)
+	if time.Since(m.journaled) > journalEvery {
 		err = m.journal()
 	}
 	return e, err
@@ -360,7 +363,8 @@ func (m *maker) copyFile(ctx context.Context, path string, from *os.Root, name s
 	}
 	e.sum, err = m.copy(ctx, out, in, e.size)
 	if err = cmp.Or(err, out.Close()); err != nil {
-		if _ = m.dir.Remove(e.id().name()); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		_ = m.dir.Remove(e.id().name())
+		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			err = errGone
 		}
 		return e, nil, err

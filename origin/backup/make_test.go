@@ -73,11 +73,13 @@ func TestTheFormerBackupStaysWholeUntilTheNewOneIs(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		steps := 0
 		_, err := Make(ctx, s, dir, func(_, total int64) {
-			if steps += int(min(total, 1)); steps == stop {
+			steps += int(min(total, 1))
+			if steps == stop {
 				cancel()
 			}
 		})
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			if stop != 5 { // the records and three files
 				t.Errorf("the backup has %d steps", stop-1)
 			}

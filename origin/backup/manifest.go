@@ -53,7 +53,8 @@ func parseEntry(line string) (e entry, err error) {
 	if _, err := fmt.Sscanf(line, entryFormat, &sum, &e.size, &e.modified, &e.mode, &e.path, &e.link); err != nil {
 		return e, err
 	}
-	if copy(e.sum[:], sum); len(sum) != len(e.sum) || e.size < 0 || !isLocal(e.path) || e.link != "" && !isLocal(e.link) {
+	copy(e.sum[:], sum)
+	if len(sum) != len(e.sum) || e.size < 0 || !isLocal(e.path) || e.link != "" && !isLocal(e.link) {
 		return e, fmt.Errorf("the entry %.200q is invalid", e.path)
 	}
 	return e, nil

@@ -94,7 +94,8 @@ func walk(ctx context.Context, store directory, dir string, visit func(name stri
 					err = walk(ctx, store, name, visit)
 				}
 			}
-			if visited[name] = err != errGone; err == errGone {
+			visited[name] = err != errGone
+			if err == errGone {
 				again = true
 			} else if err != nil && err != errSkip {
 				return err

@@ -35,7 +35,8 @@ func (r *rig) titles() string {
 
 func (r *rig) values() (n int) {
 	for record, err := range records.All(r.Context(), r.opts.Records, recordKind) {
-		if r.must(err); !strings.HasPrefix(record.Key, "migrated/") {
+		r.must(err)
+		if !strings.HasPrefix(record.Key, "migrated/") {
 			n++
 		}
 	}

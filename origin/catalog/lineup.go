@@ -56,7 +56,8 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 		e := &lineup.Entry{Dir: "/vod/" + f.Name + "/", Title: f.Title, Description: f.Description, Image: f.Image, Groups: groups(f.Tags),
 			Season: f.Season, Episode: f.Episode, Year: f.Year, Rating: f.Rating, AgeRating: f.AgeRating,
 			Duration: float64(f.Duration.Milliseconds()) / 1000, Added: max(f.Made.Unix(), 0), Subtitled: f.Subtitled}
-		if e.ID = ids.of(e.Dir); f.series != nil {
+		e.ID = ids.of(e.Dir)
+		if f.series != nil {
 			e.Series, e.Former = f.series.name, former[f.series.slug]
 		}
 		l.Videos = append(l.Videos, e)

@@ -26,7 +26,8 @@ var (
 )
 
 func nameText(s string) string {
-	if s = nameReplacer.Replace(oneLine(s)); strings.Contains(s, "=") {
+	s = nameReplacer.Replace(oneLine(s))
+	if strings.Contains(s, "=") {
 		s = attributeLike.ReplaceAllString(s, "$1\uff1d")
 	}
 	return s

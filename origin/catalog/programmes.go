@@ -120,7 +120,8 @@ func (v *view) settled(c *channel, from, to time.Time) []Programme {
 	horizon := time.Now().Truncate(time.Hour).Add(ahead)
 	for _, source := range slices.Backward(c.Programmes) {
 		start, end := reach()
-		if start, end = later(start, horizon.Add(-ahead-maxPast)), earlier(end, horizon); !start.Before(end) {
+		start, end = later(start, horizon.Add(-ahead-maxPast)), earlier(end, horizon)
+		if !start.Before(end) {
 			continue
 		}
 		top := guide.Settle(source(start, end))
@@ -143,7 +144,8 @@ func describe(p *Programme, f *film) {
 		p.Title, p.Subtitle = f.Series, cmp.Or(p.Subtitle, f.Title)
 	}
 	if p.Episode == "" && f.Series != "" && f.Season > 0 { // xmltv_ns has no number for specials
-		if p.Episode = fmt.Sprintf("%d..", f.Season-1); f.Episode > 0 {
+		p.Episode = fmt.Sprintf("%d..", f.Season-1)
+		if f.Episode > 0 {
 			p.Episode = fmt.Sprintf("%d.%d.", f.Season-1, f.Episode-1)
 		}
 	}
@@ -182,7 +184,8 @@ func (v *view) unknownIDs() string {
 			all = append(all, c.Name+" ("+c.GuideID+")")
 		}
 	}
-	if slices.Sort(all); len(all) == 0 {
+	slices.Sort(all)
+	if len(all) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("catalog.guide has no programme from now on for the guide_id of these channels (%d): %s", len(all), strings.Join(all[:min(len(all), 5)], ", "))

@@ -52,7 +52,8 @@ func (r *radios) check() {
 		pause := min(max(2*last.pause, time.Second), time.Minute)
 		r.next[name] = nextCheck{now.Add(pause), pause}
 		if key := radioKey(name); radio != r.entries.get(key).Radio {
-			if found[key] = nil; radio {
+			found[key] = nil
+			if radio {
 				found[key] = &value{Radio: true}
 			}
 		}

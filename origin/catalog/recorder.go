@@ -66,13 +66,15 @@ func (rec *recorder) get(name string) entry { return rec.entries.get(recordingKe
 func (rec *recorder) replace(name string, version int64, r *Recording) error {
 	var v *value
 	if r != nil {
-		if v = (&value{Recording: r}); r.State == Failed {
+		v = &value{Recording: r}
+		if r.State == Failed {
 			v.Expires = time.Now().Add(keepListed).UTC()
 		}
 	}
 	changed := false
 	err := rec.entries.update(func() (changes, error) {
-		if changed = rec.get(name).version != version; changed {
+		changed = rec.get(name).version != version
+		if changed {
 			return nil, response.Errorf(http.StatusConflict, "changed", "recording %s: %w", name, records.ErrChanged)
 		}
 		return changes{recordingKey(name): v}, nil
@@ -92,7 +94,8 @@ func (rec *recorder) failureOf(name string) failure {
 func (rec *recorder) setFailure(name string, f failure) {
 	rec.mu.Lock()
 	defer rec.mu.Unlock()
-	if rec.failing[name] = f; f.err == nil {
+	rec.failing[name] = f
+	if f.err == nil {
 		delete(rec.failing, name)
 	}
 }
@@ -298,7 +301,8 @@ func (rec *recorder) forgetRemoved() {
 			if r.State != Done || r.is(v.film(r.Name)) {
 				continue
 			}
-			if missing[r.Name] = cmp.Or(rec.missing[r.Name], time.Now()); time.Since(missing[r.Name]) > forgetAfter {
+			missing[r.Name] = cmp.Or(rec.missing[r.Name], time.Now())
+			if time.Since(missing[r.Name]) > forgetAfter {
 				all[recordingKey(r.Name)] = nil
 			}
 		}

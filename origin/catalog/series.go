@@ -47,10 +47,12 @@ func (v *view) listSeries(films []*film) {
 			s = &series{list: list{name: f.Series}, slug: slug}
 			v.series[slug], v.everySeries = s, append(v.everySeries, s)
 		}
-		if s.episodes, f.series = append(s.episodes, f), s; f.Hidden {
+		s.episodes, f.series = append(s.episodes, f), s
+		if f.Hidden {
 			continue
 		}
-		if s.films = append(s.films, f); len(s.films) == 1 {
+		s.films = append(s.films, f)
+		if len(s.films) == 1 {
 			v.allSeries = append(v.allSeries, s)
 		}
 	}
@@ -177,7 +179,8 @@ func (c *Catalog) EditSeries(title string, change api.SeriesChange) (api.Series,
 func seriesOf(films []*film, isIndex bool) (all []seriesEntry) {
 	for i, f := range films {
 		if s := f.series; s != nil && (i == 0 || films[i-1].series != s) {
-			if all = append(all, seriesEntry{Name: s.slug, Title: s.name}); !isIndex {
+			all = append(all, seriesEntry{Name: s.slug, Title: s.name})
+			if !isIndex {
 				all[len(all)-1] = seriesEntry{s.slug, s.name, s.description, s.image, s.year, pagePath(seriesPath+s.slug+"/", 1)}
 			}
 		}

@@ -192,7 +192,8 @@ func (v *view) respond(req *web.Request, format string) (*web.Response, error) {
 		if !r.changes.IsZero() {
 			maxAge = min(maxAge, r.changes.Sub(now))
 		}
-		if resp.Body, tag = web.Bytes(r.text), r.hash; web.AcceptsGzip(&req.Header) {
+		resp.Body, tag = web.Bytes(r.text), r.hash
+		if web.AcceptsGzip(&req.Header) {
 			resp.Header.Add("Content-Encoding", "gzip")
 			resp.Body, tag = web.Bytes(r.gzipped()), tag+"-gzip"
 		}

@@ -55,7 +55,8 @@ func (f filled) View(off int64) ([]byte, web.State) {
 	skip := int(off - f.start(i))
 	text := make([]byte, 0, chunk)
 	for ; i < len(f.pieces) && len(text) <= skip+chunk/2; i++ {
-		if text = append(text, f.pieces[i]...); i < len(f.pieces)-1 {
+		text = append(text, f.pieces[i]...)
+		if i < len(f.pieces)-1 {
 			text = append(text, f.base...)
 		}
 	}

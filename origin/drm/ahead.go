@@ -75,7 +75,8 @@ func (v *vendor) fetchAhead(ctx context.Context, p *plan, s *secret, channels ma
 		start := e.periodStart(now)
 		if len(all) > 0 {
 			// A change that was missed is made up for, with time for the server to respond.
-			if start = p.next(all[len(all)-1].start); start < v.k.soonest() {
+			start = p.next(all[len(all)-1].start)
+			if start < v.k.soonest() {
 				soon := v.k.soonest() + int64(lead/time.Second)
 				start = min(wholeMinute(soon), p.next(soon))
 			}
@@ -176,7 +177,8 @@ func (v *vendor) warnings() (all []string) {
 	for t, f := range v.doubts {
 		all = append(all, fmt.Sprintf("%s has a doubtful key from drm.key_server: %v", describe(t.title), f.err))
 	}
-	if slices.Sort(all); len(all) > maxWarnings {
+	slices.Sort(all)
+	if len(all) > maxWarnings {
 		all = append(all[:maxWarnings], fmt.Sprintf("the key server fails for %d more titles", len(all)-maxWarnings))
 	}
 	return all

@@ -77,7 +77,8 @@ func TestOneChosenIDIsNotUsedInTwoSchemes(t *testing.T) {
 		for i, scheme := range []media.Scheme{media.CBCS, media.CENC} {
 			viewers.Go(func() { _, _, failures[i] = m.InUse(s.Context(), sintel, scheme, media.HD, time.Time{}) })
 		}
-		if viewers.Wait(); (failures[0] == nil) == (failures[1] == nil) {
+		viewers.Wait()
+		if (failures[0] == nil) == (failures[1] == nil) {
 			s.Errorf("the schemes fail with %v", failures)
 		}
 		m.warns("video sintel", "this ID for both cbcs and cenc")
@@ -106,7 +107,8 @@ func TestUsesAreTheKeysThatSegmentsHaveAndWillHave(t *testing.T) {
 		atSite(t, func(s *site) {
 			s.server.Choose = keyserver.Wanted.ID
 			m := s.start(func(c *Settings) {
-				if c.Layout, c.Rotate = AudioVideo, 20*time.Minute; vendors {
+				c.Layout, c.Rotate = AudioVideo, 20*time.Minute
+				if vendors {
 					s.withVendor(c)
 				}
 			})

@@ -188,7 +188,8 @@ func (k *Keys) ready(ctx context.Context, title string) (*plan, *secret, error) 
 	p, s := k.current()
 	if s == nil {
 		err := k.settle(context.WithoutCancel(ctx), true)
-		if p, s = k.current(); s == nil {
+		p, s = k.current()
+		if s == nil {
 			k.logUnserved(title, err)
 			return nil, nil, contentkey.Refusal(http.StatusServiceUnavailable, "%s is encrypted, and this origin lacks the secret of its keys (drm.secret_file)", describe(title))
 		}

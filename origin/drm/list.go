@@ -48,7 +48,8 @@ func (k *Keys) Uses(ctx context.Context, title string, scheme media.Scheme, sinc
 			return nil, err
 		}
 		for i := range uses {
-			if uses[i].From = time.Unix(at, 0); next != never {
+			uses[i].From = time.Unix(at, 0)
+			if next != never {
 				uses[i].Until = time.Unix(next, 0)
 			}
 		}

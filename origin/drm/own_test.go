@@ -48,7 +48,8 @@ func TestKeysRotateAndNewSettingsLeaveThePastAsItIs(t *testing.T) {
 		b.stop()
 		time.Sleep(formerFor)
 		c := s.start()
-		if past.holds(c); c.withKeyID(sintel, video.KeyID) != nil {
+		past.holds(c)
+		if c.withKeyID(sintel, video.KeyID) != nil {
 			s.Error("the video keeps its former key for ever")
 		}
 	})
@@ -69,7 +70,8 @@ func TestALostOrOtherSecretIsNamedAndNeverReplacedSilently(t *testing.T) {
 
 		b, id := s.start(), a.plan.Load().Secret
 		b.refuses(news)
-		if b.warns("are not served", s.file, id); !strings.Contains(b.WhyUnserved(news), "drm.secret_file") {
+		b.warns("are not served", s.file, id)
+		if !strings.Contains(b.WhyUnserved(news), "drm.secret_file") {
 			s.Error("the channel has no problem")
 		}
 		if _, err := os.Stat(s.file); err == nil || !strings.Contains(s.logged(), "has no key\" channel=news") {
@@ -82,7 +84,8 @@ func TestALostOrOtherSecretIsNamedAndNeverReplacedSilently(t *testing.T) {
 			}
 			time.Sleep(2 * tick)
 		}
-		if b.warns(); b.key(news, media.HD, date).Secret != key.Secret {
+		b.warns()
+		if b.key(news, media.HD, date).Secret != key.Secret {
 			s.Error("the restored file gives other keys")
 		}
 
@@ -91,7 +94,8 @@ func TestALostOrOtherSecretIsNamedAndNeverReplacedSilently(t *testing.T) {
 		b.warns("drm.replaces_secret", "still in use", s.file)
 		os.Remove(s.file)
 		time.Sleep(2 * tick)
-		if b.warns(); b.key(news, media.HD, date).KeyID == key.KeyID || strings.Contains(s.logged(), strings.TrimSpace(string(text))) {
+		b.warns()
+		if b.key(news, media.HD, date).KeyID == key.KeyID || strings.Contains(s.logged(), strings.TrimSpace(string(text))) {
 			s.Error("a new secret keeps the names of segments, or the log has the secret")
 		}
 	})

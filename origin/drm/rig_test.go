@@ -133,7 +133,8 @@ func (m *machine) reload(changes ...func(*Settings)) {
 // key returns the key of a title in cbcs. A channel's is that for now unless a date is given.
 func (m *machine) key(title string, kind media.TrackType, date ...time.Time) *media.Key {
 	m.Helper()
-	if date = append(date, time.Now()); title == sintel {
+	date = append(date, time.Now())
+	if title == sintel {
 		date[0] = time.Time{}
 	}
 	key, _, err := m.InUse(m.Context(), title, media.CBCS, kind, date[0])
@@ -175,7 +176,8 @@ func (h history) watch(d time.Duration, all ...*machine) (changes int) {
 	for end := time.Now().Add(d); time.Now().Before(end); {
 		time.Sleep(time.Second)
 		key := all[0].key(news, media.HD)
-		if h[time.Now()] = key; key.KeyID != last.KeyID {
+		h[time.Now()] = key
+		if key.KeyID != last.KeyID {
 			last, changes = key, changes+1
 		}
 	}

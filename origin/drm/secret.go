@@ -186,7 +186,8 @@ func (k *Keys) settle(ctx context.Context, needed bool) error {
 	if before != nil && time.Since(k.settled) < tick/2 { // viewers do not have the file read more often
 		return *before
 	}
-	if k.settled = time.Now(); needed {
+	k.settled = time.Now()
+	if needed {
 		k.needed = k.settled
 	}
 	err := k.loadSecret(ctx, time.Since(k.needed) < faultLife)
@@ -194,7 +195,8 @@ func (k *Keys) settle(ctx context.Context, needed bool) error {
 		k.fault.Store(nil)
 		return nil
 	}
-	if k.fault.Store(&err); ctx.Err() == nil && (before == nil || (*before).Error() != err.Error()) {
+	k.fault.Store(&err)
+	if ctx.Err() == nil && (before == nil || (*before).Error() != err.Error()) {
 		k.o.Log.Error("the secret of content keys cannot be used", "error", err)
 	}
 	return err

@@ -102,7 +102,8 @@ func (s *Server) post(ctx context.Context, document []byte) ([]byte, error) {
 func (s *Server) announce(key *media.Key) {
 	for i := 0; s != nil && i < len(key.Systems); i++ {
 		system := &key.Systems[i]
-		if system.LicenseURL = s.Licenses[system.ID]; system.ID == FairPlay {
+		system.LicenseURL = s.Licenses[system.ID]
+		if system.ID == FairPlay {
 			system.CertificateURL = s.FairPlayCertificate
 		}
 	}

@@ -124,7 +124,8 @@ func (v *vendor) index(t stream, s stored, exists bool) {
 	if exists {
 		all = slices.Insert(all, i, s)
 	}
-	if v.sets[t] = all; len(all) == 0 {
+	v.sets[t] = all
+	if len(all) == 0 {
 		delete(v.sets, t)
 	}
 }
@@ -189,7 +190,8 @@ func (v *vendor) keyAt(ctx context.Context, s *secret, t stream, kind media.Trac
 		return nil, 0, contentkey.Refusal(http.StatusServiceUnavailable, "%s has no key (drm.key_server)", describe(t.title))
 	}
 	i, _ := search(all, date+1)
-	if i, next = max(i, 1), never; i < len(all) {
+	i, next = max(i, 1), never
+	if i < len(all) {
 		next = all[i].start
 	}
 	set, err := v.open(ctx, s, t, all[i-1])
@@ -253,7 +255,8 @@ func (v *vendor) fetch(s *secret, t stream, e era, start int64, channel bool) <-
 		defer cancel()
 		err := v.store(ctx, s, t, e, start, channel)
 		v.mu.Lock()
-		if delete(v.faults, t); err != nil {
+		delete(v.faults, t)
+		if err != nil {
 			v.faults[t] = fault{err, time.Now()}
 		}
 		v.mu.Unlock()

@@ -86,7 +86,8 @@ func TestABadServerIsNamedWithChannelAndKey(t *testing.T) {
 			m := s.start(s.withVendor)
 			m.refuses(news)
 			m.warns("channel news has no key", want)
-			if time.Sleep(tick); !strings.Contains(m.WhyUnserved(news), "drm.key_server") {
+			time.Sleep(tick)
+			if !strings.Contains(m.WhyUnserved(news), "drm.key_server") {
 				s.Error("the channel has no problem")
 			}
 			if !regexp.MustCompile(`level=ERROR .* channel=news error="key [0-9a-f-]{36}`).MatchString(s.logged()) {
@@ -95,7 +96,8 @@ func TestABadServerIsNamedWithChannelAndKey(t *testing.T) {
 			s.instead.Store(nil)
 			time.Sleep(retryAfter + 2*tick)
 			m.warns()
-			if m.key(news, media.HD); m.WhyUnserved(news) != "" {
+			m.key(news, media.HD)
+			if m.WhyUnserved(news) != "" {
 				s.Error("the channel keeps its problem")
 			}
 		})
@@ -196,7 +198,8 @@ func TestARunningChannelChangesToAVendorOnlyOnceItHasAKey(t *testing.T) {
 			s.instead.Store(nil)
 		})))
 		past.watch(2*time.Minute, m)
-		if m.warns("keeps its last key"); m.key(news, media.HD).Systems == nil {
+		m.warns("keeps its last key")
+		if m.key(news, media.HD).Systems == nil {
 			s.Error("the channel still has weir's own keys")
 		}
 	})

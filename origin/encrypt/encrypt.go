@@ -79,7 +79,8 @@ func (e *Encrypter) ProtectFile(ctx context.Context, sel media.Selection, file s
 		return sel, err
 	}
 	s := source{Encrypter: e, title: title, dir: sel.Title, setting: setting, scheme: sel.Scheme, clear: sel.Whole, whole: sel.Whole}
-	if _, s.stored = sel.Whole.(hls.Stored); s.stored {
+	_, s.stored = sel.Whole.(hls.Stored)
+	if s.stored {
 		sel.Source = folder{&s}
 		sel.Whole = sel.Source
 		return sel, nil

@@ -84,11 +84,13 @@ func TestReadsOfSlowStorageHoldBoundedMemory(t *testing.T) {
 		for _, s := range segments(t, sel, "a.m3u8") {
 			go sel.Open(t.Context(), "a.m3u8", s.Name())
 		}
-		if synctest.Wait(); reads.Load() != 8 {
+		synctest.Wait()
+		if reads.Load() != 8 {
 			t.Errorf("%d segments of 16 MiB are read at once", reads.Load())
 		}
 		close(answer)
-		if synctest.Wait(); reads.Load() != 20 || src.open.Load() != 0 {
+		synctest.Wait()
+		if reads.Load() != 20 || src.open.Load() != 0 {
 			t.Errorf("%d segments were read, and %d are open", reads.Load(), src.open.Load())
 		}
 	})
@@ -143,7 +145,8 @@ func TestALongSpanIsNotCopied(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	_, _, err := sel.List(t.Context(), "index", media.Query{})
-	if runtime.ReadMemStats(&after); err != nil || after.TotalAlloc-before.TotalAlloc > 1<<20 {
+	runtime.ReadMemStats(&after)
+	if err != nil || after.TotalAlloc-before.TotalAlloc > 1<<20 {
 		t.Errorf("the listing took %d bytes: %v", after.TotalAlloc-before.TotalAlloc, err)
 	}
 	want := segments(t, sel, "slice")
@@ -167,7 +170,8 @@ func TestSpansShareTheirBlocksAcrossKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 		rendered.n = 0
-		if l.Segments.(hls.Blocks).Playlist(l, false, false); int(rendered.n) != c.want {
+		l.Segments.(hls.Blocks).Playlist(l, false, false)
+		if int(rendered.n) != c.want {
 			t.Errorf("%v segments were rendered for %+v", rendered.n, c)
 		}
 	}

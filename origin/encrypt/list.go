@@ -40,7 +40,8 @@ func (s *source) Describe(ctx context.Context) (*media.Presentation, media.Cachi
 			return nil, caching, err
 		}
 		known := slices.ContainsFunc(x.Keys, func(p *media.Protection) bool { return p.KeyID == key.KeyID })
-		if x.Systems = key.Systems; len(x.Systems) > 0 && !s.rotates() && !known {
+		x.Systems = key.Systems
+		if len(x.Systems) > 0 && !s.rotates() && !known {
 			x.Keys = append(x.Keys, new(key.Protection))
 		}
 	}
@@ -207,13 +208,15 @@ func (x *listing) add(ctx context.Context, s *source, track string, seg *media.S
 		if err != nil {
 			return err
 		}
-		if r.protection, r.until = before.protection, until; r.protection == nil || r.protection.KeyID != key.KeyID {
+		r.protection, r.until = before.protection, until
+		if r.protection == nil || r.protection.KeyID != key.KeyID {
 			r.protection = new(key.Protection) // a copy, through which the secret cannot be reached
 		}
 		mark = key.Mark()
 	}
 	r.lastMark = cmp.Or(mark, before.lastMark, string(s.scheme))
-	if r.ext = mark + seg.Ext; seg.Init != nil {
+	r.ext = mark + seg.Ext
+	if seg.Init != nil {
 		r.init = x.listedInit(seg, tracks, mark)
 		if before.init != nil && before.init.Name == r.init.Name {
 			r.init = before.init
@@ -287,7 +290,8 @@ func (x *listing) Len() int { return x.clear.Len() }
 func (x *listing) All() iter.Seq[media.Segment] {
 	return func(yield func(media.Segment) bool) {
 		for seg := range x.clear.All() {
-			if x.encrypt(&seg); !yield(seg) {
+			x.encrypt(&seg)
+			if !yield(seg) {
 				return
 			}
 		}

@@ -35,7 +35,8 @@ func (s *source) Open(ctx context.Context, track, name string) (media.File, erro
 	if err != nil {
 		return media.File{}, err
 	}
-	if f.Body = web.Bytes(data); len(data) > smallFile {
+	f.Body = web.Bytes(data)
+	if len(data) > smallFile {
 		f.Body = s.sending.Body(s.dir+"/"+track+"/"+name, data, func(ctx context.Context) ([]byte, error) {
 			_, data, err := s.read(ctx, track, name)
 			return data, err

@@ -26,7 +26,8 @@ var (
 // follows from the media themselves and not from what playlists say of them, and so never changes.
 func (s *source) inspect(ctx context.Context, track string, seg *media.Segment) (tracks []cmaf.Track, kind media.TrackType, err error) {
 	if seg.Init != nil {
-		if tracks = seg.Init.Tracks; len(tracks) == 0 {
+		tracks = seg.Init.Tracks
+		if len(tracks) == 0 {
 			raw, err := s.clearInit(ctx, track, seg.Init)
 			if err != nil {
 				return nil, "", err

@@ -59,7 +59,8 @@ func (s *Sidecars) applyTo(d *draft) error {
 		all = all.Over(api.Details{Title: s.Untitled}.Bounded())
 	}
 	d.setDetails(all)
-	if d.Source, d.Own = s.Source, nil; !reflect.DeepEqual(own, d.Details()) {
+	d.Source, d.Own = s.Source, nil
+	if !reflect.DeepEqual(own, d.Details()) {
 		d.Own = &own
 	}
 	isBroken := func(file string, err error) bool {
@@ -215,7 +216,8 @@ func (l *Library) revise(ctx context.Context, name string, stored bool, base fun
 			}
 			return nil // a later change has come already, or the media are still to be copied
 		})
-		if l.wakeCopying(); !outdated {
+		l.wakeCopying()
+		if !outdated {
 			return d, err
 		}
 	}
@@ -253,7 +255,8 @@ func (l *Library) storeSupplement(ctx context.Context, d *draft, then func() err
 	d.ChosenSeriesPoster = d.Operator.Posters[supplement.SeriesPoster] != nil
 	if !d.Poster {
 		_, err := l.reader.row(ctx, versionID{d.Name, d.Version}, intake.Poster, 0)
-		if d.Poster = err == nil; err != nil && !errors.Is(err, errNoFile) {
+		d.Poster = err == nil
+		if err != nil && !errors.Is(err, errNoFile) {
 			return err
 		}
 	}

@@ -42,11 +42,13 @@ func (s *site) offers(dir, want string) {
 	for _, m := range subtitlesTag.FindAllStringSubmatch(top, -1) {
 		list := dir + m[3]
 		lines := strings.Split(strings.TrimSpace(s.get(list[:strings.LastIndex(list, "/")]+"/0.vtt").text), "\n")
-		if got += m[2] + ": " + lines[len(lines)-1] + "; "; !strings.Contains(s.get(list).text, "\n0.vtt\n") || !strings.Contains(top, `SUBTITLES="`+m[1]+`"`) {
+		got += m[2] + ": " + lines[len(lines)-1] + "; "
+		if !strings.Contains(s.get(list).text, "\n0.vtt\n") || !strings.Contains(top, `SUBTITLES="`+m[1]+`"`) {
 			s.t.Errorf("%s is not reached from\n%s", list, top)
 		}
 	}
-	if got = strings.TrimSuffix(got, "; "); got != want || strings.Count(top, `SUBTITLES="`) != min(1, len(want)) || !strings.Contains(top, "#EXT-X-OTHER:1\n") {
+	got = strings.TrimSuffix(got, "; ")
+	if got != want || strings.Count(top, `SUBTITLES="`) != min(1, len(want)) || !strings.Contains(top, "#EXT-X-OTHER:1\n") {
 		s.t.Errorf("subtitles %q, want %q, in\n%s", got, want, top)
 	}
 }
@@ -129,7 +131,8 @@ func TestSidecarsFollowTheLibraryAndTheOperatorWins(t *testing.T) {
 		posterHas("poster.jpg", 10)
 		posterHas("series.jpg", 30)
 		revision := s.Revision()
-		if s.must(s.SetSidecars(ctx, "film", beside)); s.Revision() != revision {
+		s.must(s.SetSidecars(ctx, "film", beside))
+		if s.Revision() != revision {
 			t.Error("the same sidecars have changed the record")
 		}
 		broken := beside
@@ -149,7 +152,8 @@ func TestSidecarsFollowTheLibraryAndTheOperatorWins(t *testing.T) {
 
 		s.must(nil, s.SetPoster(ctx, "film", false, nil))
 		s.must(s.SetSidecars(ctx, "film", Sidecars{}))
-		if info, _ = s.Get("film"); info.Title != "Tag" || info.Series != "" || info.Poster || info.SeriesPoster {
+		info, _ = s.Get("film")
+		if info.Title != "Tag" || info.Series != "" || info.Poster || info.SeriesPoster {
 			t.Errorf("%+v", info)
 		}
 		s.answers(http.StatusNotFound, filmDir+"poster.jpg", info.Path()+"supplement.json")

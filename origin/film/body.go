@@ -107,7 +107,8 @@ func (b *body) fill() error {
 		return err
 	}
 	rest := block[pos%manifest.BlockBytes:]
-	if b.ready = rest[:min(int64(len(rest)), b.n-b.sent)]; !b.stream {
+	b.ready = rest[:min(int64(len(rest)), b.n-b.sent)]
+	if !b.stream {
 		b.buf = append(b.buf[:0], b.ready[:min(int64(len(b.ready)), response.PieceSize(b.sent))]...)
 		b.ready = b.buf
 	}
@@ -213,7 +214,8 @@ func (b *body) copyTo(ctx context.Context, w io.Writer) (done int64, readErr, wr
 	defer context.AfterFunc(ctx, b.cancel)()
 	for {
 		n, err := w.Write(b.ready)
-		if b.sent += int64(n); err != nil || b.sent == b.n {
+		b.sent += int64(n)
+		if err != nil || b.sent == b.n {
 			return b.sent, nil, err
 		}
 		if err := b.fill(); err != nil {

@@ -126,7 +126,8 @@ func TestStalledReadersHoldNothingThatOthersNeed(t *testing.T) {
 			t.Errorf("a range: status %d, %d bytes", a.Status, len(a.text))
 		}
 		close(resume)
-		if clients.Wait(); store.open.Load() != 0 || len(s.reader.streams.open) != 0 {
+		clients.Wait()
+		if store.open.Load() != 0 || len(s.reader.streams.open) != 0 {
 			t.Errorf("%d connections and %d streams are left", store.open.Load(), len(s.reader.streams.open))
 		}
 	})

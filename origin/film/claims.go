@@ -76,7 +76,8 @@ func newClaims(store blob.Store, run string) *claims {
 
 // count changes one of the counters. The caller holds mu.
 func (c *claims) count(in map[versionID]int, id versionID, by int) {
-	if in[id] += by; in[id] == 0 {
+	in[id] += by
+	if in[id] == 0 {
 		delete(in, id)
 	}
 	c.used[id] = true
@@ -226,7 +227,8 @@ func (c *claims) renew(ctx context.Context) error {
 				c.holds.Using = append(c.holds.Using, id.String())
 			}
 		})
-		if c.holds.withdrawn.Store(c.holds.Using == nil); c.holds.Using != nil {
+		c.holds.withdrawn.Store(c.holds.Using == nil)
+		if c.holds.Using != nil {
 			c.stored[c.holds] = true
 		}
 		for own := range c.stored {

@@ -49,11 +49,13 @@ func TestAClaimThatCannotBeDeletedGoesAtTheNextRenewal(t *testing.T) {
 		way := via(store)
 		newSite(t, Options{Store: way}).add("film", short(1))
 		way.fail(refuse)
-		if pass(time.Minute); len(keysOf(t, store, claimPrefix)) != 1 {
+		pass(time.Minute)
+		if len(keysOf(t, store, claimPrefix)) != 1 {
 			t.Fatal("there is no claim")
 		}
 		way.heal()
-		if pass(renewEvery); keysOf(t, store, claimPrefix) != nil {
+		pass(renewEvery)
+		if keysOf(t, store, claimPrefix) != nil {
 			t.Error("the claim is left")
 		}
 	})

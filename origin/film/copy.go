@@ -87,14 +87,16 @@ func (c *copier) copyAll(ctx context.Context, t task, stored, copied func()) (fa
 		v.mu.Lock()
 		v.failures[r.id()] = failure{v.failures[r.id()].times + 1, isLost}
 		v.mu.Unlock()
-		if c.show(r.Name); isLost {
+		c.show(r.Name)
+		if isLost {
 			lost, err = append(lost, r.Name), c.copyOlder(ctx, r, stored)
 		}
 		if err != nil {
 			failed = fmt.Errorf("VOD title %s: %w", r.Name, err)
 		}
 		_, away := errors.AsType[peerAway](err)
-		if failures++; away || failures == maxFailures || !isLost && c.Refresh(ctx) != nil {
+		failures++
+		if away || failures == maxFailures || !isLost && c.Refresh(ctx) != nil {
 			break // all others would fail too
 		}
 	}

@@ -204,7 +204,8 @@ func (d *depot) erase(ctx context.Context, id versionID) error {
 	var listErr error
 	keys := func(yield func(string) bool) {
 		for object, err := range d.store.List(ctx, id.key(""), "") {
-			if listErr = err; err != nil || !yield(object.Key) {
+			listErr = err
+			if err != nil || !yield(object.Key) {
 				return
 			}
 		}

@@ -91,7 +91,8 @@ func (l *inventory) report(subject, failure string, err error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if delete(l.problems, subject); err != nil {
+	delete(l.problems, subject)
+	if err != nil {
 		l.problems[subject] = failure + ": " + err.Error()
 	}
 }

@@ -41,7 +41,8 @@ func TestAFilmPlaysAlsoAfterARestart(t *testing.T) {
 		}
 		folder["film.json"] = &fstest.MapFile{Data: []byte(`{"title": "Another Title"}`)}
 		version := info.Version
-		if info = s.add("film", folder); info.Title != "Another Title" || info.Version != version {
+		info = s.add("film", folder)
+		if info.Title != "Another Title" || info.Version != version {
 			t.Errorf("%+v", info)
 		}
 		s.stop()
@@ -97,7 +98,8 @@ func TestAFailureAtAnyRequestPublishesAllOrNothing(t *testing.T) {
 			s.stop()
 			way.heal()
 			s = newSite(t, Options{Store: way})
-			if finished = err == nil; finished {
+			finished = err == nil
+			if finished {
 				s.plays(filmPath, short(2))
 				return
 			}

@@ -56,14 +56,16 @@ func (l *inventory) show(names ...string) {
 		if was := v.pending[name]; was != next {
 			v.tasks[was]--
 			v.tasks[next]++
-			if v.pending[name] = next; next == done {
+			v.pending[name] = next
+			if next == done {
 				delete(v.pending, name)
 			}
 		}
 		if was := v.shown[name]; was != shown {
 			v.count(was, -1)
 			v.count(shown, 1)
-			if v.shown[name] = shown; shown == nil {
+			v.shown[name] = shown
+			if shown == nil {
 				delete(v.shown, name)
 			}
 			if !was.equals(shown) {
@@ -92,7 +94,8 @@ func (l *inventory) decide(name string) (shown *record, next task) {
 		want, v.wanted[name] = have, have // one copy in memory
 	}
 	if want == nil || have != nil && (have.Order >= want.Order && !want.completes(have) || l.foreign.Load()) {
-		if want = have; !have.isFilm() || v.substitutes[have.id()] == nil {
+		want = have
+		if !have.isFilm() || v.substitutes[have.id()] == nil {
 			return have, done
 		}
 	}

@@ -216,7 +216,8 @@ func (r *peerReader) next() error {
 			return err
 		}
 		r.ready.Reset(p)
-		if r.off, r.left = r.off+n, r.left-n; int64(len(p)) < n {
+		r.off, r.left = r.off+n, r.left-n
+		if int64(len(p)) < n {
 			r.left = 0
 		}
 		return nil

@@ -39,7 +39,8 @@ func (p *progress) endRound(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.moved, p.err = time.Time{}, err
-	if p.failed++; err == nil {
+	p.failed++
+	if err == nil {
 		p.failed = 0
 	}
 }

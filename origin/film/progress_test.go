@@ -215,7 +215,8 @@ func moveIntoABucket(t *testing.T, bucket blob.Store, meanwhile func(*couple)) *
 	if c.b.ListsPeer() {
 		t.Error("B lists films that it has not heard of")
 	}
-	if c.settle(); !c.b.ListsPeer() {
+	c.settle()
+	if !c.b.ListsPeer() {
 		t.Error("B does not list A's films")
 	}
 	return c
@@ -227,7 +228,8 @@ func TestWhatOnlyThePeerHasDoesNotWaitForAMoveIntoABucket(t *testing.T) {
 	for _, away := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			bucket := via(blob.NewMemory())
-			if bucket.fail(onPut(slowly)); away {
+			bucket.fail(onPut(slowly))
+			if away {
 				bucket.fail(refuse)
 			}
 			c := moveIntoABucket(t, bucket, func(c *couple) { c.a.remove("film7") })

@@ -74,7 +74,8 @@ func (w *world) newDirectory() directory {
 
 func (w *world) start(m *machine, bucket blob.Store) {
 	o := Options{Exclusive: bucket == nil}
-	if m.way = via(m.objects); bucket != nil {
+	m.way = via(m.objects)
+	if bucket != nil {
 		m.way, o.Former = via(bucket), m.objects
 		bucket = m.way
 	}
@@ -220,7 +221,8 @@ func (w *world) step() {
 		w.adopt()
 		w.playLosers()
 		m.kill()
-		if m.directory = w.newDirectory(); m.old != nil {
+		m.directory = w.newDirectory()
+		if m.old != nil {
 			m.directory = w.copyOf(*m.old, func(b *bytes.Buffer) error { _, err := b.Write(must(os.ReadFile(m.old.file))); return err })
 		}
 		w.start(m, w.bucket)
@@ -249,7 +251,8 @@ func (w *world) check() {
 	}
 	for _, info := range a.List() {
 		_, r := a.listing.get(info.Name)
-		if w.play(info.Name); w.replaced[r.write()] {
+		w.play(info.Name)
+		if w.replaced[r.write()] {
 			w.t.Errorf("%s.%s has returned", info.Name, info.Version)
 		}
 	}
@@ -282,7 +285,8 @@ func (w *world) playLosers() {
 			w.t.Fatal(err)
 		}
 		w.ended[was.id()], w.replaced[was.write()] = true, true
-		if w.settle(); !r.Removed {
+		w.settle()
+		if !r.Removed {
 			w.play(r.Name)
 		}
 	}

@@ -83,10 +83,12 @@ func (s *sweeper) sweepDepot(ctx context.Context, d *depot, used map[versionID]b
 			return nil, err
 		}
 		id, ok := parseID(strings.TrimPrefix(object.Key, manifestPrefix))
-		if stored[id] = true; !ok || used[id] || s.needs(d, id) {
+		stored[id] = true
+		if !ok || used[id] || s.needs(d, id) {
 			continue
 		}
-		if idle[id] = d.idle[id]; idle[id] == nil || !idle[id].written.Equal(object.Modified) {
+		idle[id] = d.idle[id]
+		if idle[id] == nil || !idle[id].written.Equal(object.Modified) {
 			idle[id] = &idleVersion{since: time.Now(), written: object.Modified}
 		}
 	}
@@ -144,7 +146,8 @@ func (d *depot) judge(ctx context.Context, id versionID, v *idleVersion) error {
 	if err != nil {
 		return err
 	}
-	if v.keep, v.complete = duration+linger, len(missing) == 0; !v.complete {
+	v.keep, v.complete = duration+linger, len(missing) == 0
+	if !v.complete {
 		v.keep = max(v.keep, resumeWithin)
 	}
 	return nil

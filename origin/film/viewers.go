@@ -86,7 +86,8 @@ func (l *reader) findUnlisted(ctx context.Context, area, name, rest string) (med
 	l.catchUp(ctx, lookEvery)
 	r, wanted := l.listing.get(name)
 	if version, _, _ := strings.Cut(rest, "/"); !r.isFilm() && !wanted.isFilm() && !isVersion(version) && l.knowsAll() {
-		if loop.Wake(l.look); r == nil || time.Since(r.Made) > goneFor {
+		loop.Wake(l.look)
+		if r == nil || time.Since(r.Made) > goneFor {
 			return nil, "", nil
 		}
 	}

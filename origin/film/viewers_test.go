@@ -61,7 +61,8 @@ func TestAnswersHaveTheFieldsOfAssets(t *testing.T) {
 			t.Errorf("%q", text)
 		}
 		tag := s.get(filmPath).Get("ETag")
-		if s.add("film", short(2)); s.get(filmPath, "If-None-Match", tag).Status != 200 {
+		s.add("film", short(2))
+		if s.get(filmPath, "If-None-Match", tag).Status != 200 {
 			t.Error("an edge keeps the old version")
 		}
 	})
@@ -91,7 +92,8 @@ func TestRangesOfALargeFile(t *testing.T) {
 			t.Error(len(p), err)
 		}
 		resp.Close()
-		if synctest.Wait(); len(s.reader.streams.open) != 0 {
+		synctest.Wait()
+		if len(s.reader.streams.open) != 0 {
 			t.Errorf("%d streams are open", len(s.reader.streams.open))
 		}
 	})
@@ -175,7 +177,8 @@ func TestMemoryDoesNotGrowWithAFilm(t *testing.T) {
 			rest := comparer(folder["v/0.ts"].Data)
 			_, err = web.Copy(t.Context(), &rest, resp.Body, 0)
 			resp.Close()
-			if runtime.ReadMemStats(&after); err != nil || len(rest) > 0 || after.TotalAlloc-before.TotalAlloc > 512<<10 {
+			runtime.ReadMemStats(&after)
+			if err != nil || len(rest) > 0 || after.TotalAlloc-before.TotalAlloc > 512<<10 {
 				t.Errorf("%s: %d bytes allocated, %d not sent: %v", name, after.TotalAlloc-before.TotalAlloc, len(rest), err)
 			}
 		}

@@ -151,7 +151,8 @@ func (a *Assets) Announce(ctx context.Context) {
 
 // elsewhere returns the other place that has the asset of a viewer's path, or had it until its removal; "": none has.
 func (a *Assets) elsewhere(v *view, path string) (name, place string) {
-	if name = channelOf(path, "/vod/"); name == "" {
+	name = channelOf(path, "/vod/")
+	if name == "" {
 		return "", ""
 	}
 	if _, here := a.local.Asset(name); here {

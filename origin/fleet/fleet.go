@@ -285,7 +285,8 @@ func (f *Fleet) catchUp(ctx context.Context) error {
 		f.known.added = f.o.Added()
 	}
 	f.dirty = f.dirty || p.differs(f.known.pulse)
-	if f.known.pulse = p; f.dirty {
+	f.known.pulse = p
+	if f.dirty {
 		f.dirty = false
 		f.enact(ctx, f.newView(f.view.Load()))
 	}
@@ -356,7 +357,8 @@ func (f *Fleet) write(ctx context.Context, moves map[string]Placement, changes .
 	}
 	for _, name := range slices.Sorted(maps.Keys(moves)) {
 		p, old := moves[name], f.known.placed.Get(name)
-		if p.Generation, p.Former = old.value.Generation, old.value.Former; p.Origin != old.value.Origin && p.Origin != "" {
+		p.Generation, p.Former = old.value.Generation, old.value.Former
+		if p.Origin != old.value.Origin && p.Origin != "" {
 			p.Generation, p.Former = p.Generation+1, old.value.Origin
 		}
 		changes = append(changes, records.Change{Kind: kindPlacement, Key: name, Value: encode(p), Replaces: old.version})

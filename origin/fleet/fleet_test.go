@@ -213,7 +213,8 @@ func (w *world) dial(address string) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		unlock := w.lock()
 		n := w.nodes[address]
-		if unlock(); n == nil {
+		unlock()
+		if n == nil {
 			return nil, errors.New("connection refused")
 		}
 		if n.frozen.Load() {
@@ -405,14 +406,16 @@ func TestAnOriginThatStopsHandsOverItsFinalCheckpoints(t *testing.T) {
 		w.add(small, "a", "b")
 		o2.Leave(w.Context())
 		time.Sleep(100 * time.Millisecond)
-		if w.has("o1: a b; o2:"); o1.inherited["b"] != "o2, on air: false" {
+		w.has("o1: a b; o2:")
+		if o1.inherited["b"] != "o2, on air: false" {
 			t.Errorf("b continues from %q", o1.inherited["b"])
 		}
 		o1.Leave(w.Context()) // with no other place, its channels wait for its restart
 		o1.kill()
 		o2.kill()
 		settle()
-		if o1 = w.start("o1", usual); o1.onAir["a"] != 1 || o1.inherited["a"] != "o1, on air: true" {
+		o1 = w.start("o1", usual)
+		if o1.onAir["a"] != 1 || o1.inherited["a"] != "o1, on air: true" {
 			t.Errorf("a has generation %d, from %q", o1.onAir["a"], o1.inherited["a"])
 		}
 	})
@@ -455,7 +458,8 @@ func TestAnOriginThatLostTheDatabaseYieldsWhenItIsBack(t *testing.T) {
 		o1.cut.Store(true)
 		o2.frozen.Store(true) // for o1
 		settle()
-		if w.has("o1: a; o2: a b"); o1.Directory().Channels["a"].Generation >= o2.Directory().Channels["a"].Generation {
+		w.has("o1: a; o2: a b")
+		if o1.Directory().Channels["a"].Generation >= o2.Directory().Channels["a"].Generation {
 			t.Error("the successor's generation is not higher")
 		}
 		o1.cut.Store(false)
@@ -486,7 +490,8 @@ func TestAChannelThatFitsNowhereWaitsAndHarmsNone(t *testing.T) {
 		w.start("p2", fleet.Node{Capacity: 10, Pair: "p"})
 		settle()
 		w.has("o1: a c; o2: b; p1: d; p2: d")
-		if o1.warns(""); !e1.Encodes("b") || !e1.Encodes("c") || o1.Encodes("c") {
+		o1.warns("")
+		if !e1.Encodes("b") || !e1.Encodes("c") || o1.Encodes("c") {
 			t.Error("e1 does not encode b and c alone")
 		}
 		w.nodes["p1"].kill()
@@ -563,7 +568,8 @@ func TestAnOriginWithoutTheDatabaseHearsOfMoves(t *testing.T) {
 		o1.cut.Store(true)
 		time.Sleep(time.Second)
 		settle()
-		if w.has("o1:; o2: a b"); o1.get("/live/a/index.m3u8") != "o2" || o1.Encodes("a") {
+		w.has("o1:; o2: a b")
+		if o1.get("/live/a/index.m3u8") != "o2" || o1.Encodes("a") {
 			t.Error("o1 does not leave a to o2")
 		}
 	})
@@ -635,7 +641,8 @@ func TestARemovedChannelDoesNotComeBackWithAMove(t *testing.T) {
 		o1.Leave(w.Context())
 		o1.kill()
 		settle()
-		if w.has("o2:"); len(o2.Channels()) != 0 {
+		w.has("o2:")
+		if len(o2.Channels()) != 0 {
 			t.Errorf("the fleet still has %v", o2.Channels())
 		}
 	})
@@ -668,7 +675,8 @@ func TestAPublishersLimitOfChannelsHoldsForTheWholeFleet(t *testing.T) {
 				return nil
 			}, func(string) *fleet.Want { return &fleet.Want{} })
 			_, err := h.Serve(w.Context(), &web.Request{Method: http.MethodPut, Path: "/ingest/" + channel + "/index.m3u8"})
-			if settle(); (err != nil) != (channel == "c") {
+			settle()
+			if (err != nil) != (channel == "c") {
 				t.Errorf("channel %s: %v", channel, err)
 			}
 		}
@@ -702,7 +710,8 @@ func TestAPublishersStreamFollowsItsChannelWhichIsReleasedWhenIdle(t *testing.T)
 		o1.idle = true
 		unlock()
 		time.Sleep(2 * time.Minute)
-		if w.has("o1:; o2:"); len(o2.Channels()) != 0 {
+		w.has("o1:; o2:")
+		if len(o2.Channels()) != 0 {
 			t.Errorf("the fleet still has %v", o2.Channels())
 		}
 		if err := o2.Place(w.Context(), "a", &fleet.Want{}); err != nil || o2.Placement("a").Generation != 3 {

@@ -220,7 +220,8 @@ func (h *host) save(ctx context.Context, v *view) {
 	defer cancel()
 	notes, size := []map[string]checkpoint{{}}, 0
 	for name, c := range h.saved {
-		if size += len(name) + len(c.Data); size > maxNote {
+		size += len(name) + len(c.Data)
+		if size > maxNote {
 			notes, size = append(notes, map[string]checkpoint{}), len(name)+len(c.Data)
 		}
 		notes[len(notes)-1][name] = c
@@ -284,7 +285,8 @@ func (h *host) sweep(ctx context.Context, v *view) map[string]Placement {
 		switch {
 		case generation == 0:
 		case !v.defines(name) && h.o.Origin.Idle(name):
-			if idle[name] = cmp.Or(h.idle[name], now); now.Sub(idle[name]) >= releaseAfter {
+			idle[name] = cmp.Or(h.idle[name], now)
+			if now.Sub(idle[name]) >= releaseAfter {
 				changed[name] = Placement{}
 			}
 			h.note(name, generation, false)

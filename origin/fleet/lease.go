@@ -77,7 +77,8 @@ func (f *Fleet) beat(life context.Context) {
 	}
 	var holder string
 	var all []records.Lease
-	if holder, p.err = f.o.Leases.Hold(ctx, own); p.err == nil {
+	holder, p.err = f.o.Leases.Hold(ctx, own)
+	if p.err == nil {
 		all, p.err = f.o.Leases.Leases(ctx, kindNode)
 	}
 	if p.err != nil { // the store reports that
@@ -85,7 +86,8 @@ func (f *Fleet) beat(life context.Context) {
 		f.hear(life, &p)
 		return
 	}
-	if p.takenBy = holder; holder == own.Holder {
+	p.takenBy = holder
+	if holder == own.Holder {
 		p.takenBy = ""
 	}
 	now := time.Now()
@@ -93,7 +95,8 @@ func (f *Fleet) beat(life context.Context) {
 		p.since = now
 	}
 	p.at, p.steady = now, now.Sub(p.since) >= f.o.Lease
-	if p.states = statesOf(all); p.steady {
+	p.states = statesOf(all)
+	if p.steady {
 		p.heard = nil
 	}
 }
@@ -158,7 +161,8 @@ func (f *Fleet) Leave(ctx context.Context) {
 	f.stopping.Store(true)
 	f.beat(ctx)
 	backoff.Sleep(ctx, together)
-	if f.beat(ctx); !f.pulse.Load().holds() {
+	f.beat(ctx)
+	if !f.pulse.Load().holds() {
 		return
 	}
 	if err := f.evacuate(ctx, f.o.Name); err != nil {

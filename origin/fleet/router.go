@@ -38,7 +38,8 @@ func (f Router) sendTo(ctx context.Context, v *view, place, channel string, s Se
 			return !v.alive(node) && (is.Origin != was.Origin || is.Encoder != was.Encoder || slices.ContainsFunc(v.nodesOf(place), v.alive))
 		})
 		resp, err = f.Send(ctx, node, s, req)
-		if cancel(); err == nil || body.begun.Load() {
+		cancel()
+		if err == nil || body.begun.Load() {
 			return resp, err
 		}
 	}

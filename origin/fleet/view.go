@@ -311,7 +311,8 @@ func (f *Fleet) until(ctx context.Context, v *view, moved func(*view) bool) (con
 			case <-ctx.Done():
 				return
 			}
-			if v = f.view.Load(); moved(v) {
+			v = f.view.Load()
+			if moved(v) {
 				cancel(errMoved)
 			}
 		}

@@ -92,7 +92,8 @@ func (x *file) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n, err := x.f.Read(p[:min(int64(len(p)), x.left)])
-	if x.left -= int64(n); err == io.EOF {
+	x.left -= int64(n)
+	if err == io.EOF {
 		err = errChanged // it was longer
 	}
 	return n, err

@@ -215,7 +215,8 @@ func (c *channel) known(l *list) bool {
 	last := false
 	for _, name := range l.media {
 		x, err := c.f.stat(name)
-		if last = err == nil && !l.maps[name] && !x.written().After(published); last {
+		last = err == nil && !l.maps[name] && !x.written().After(published)
+		if last {
 			c.sent[name] = x
 		}
 	}

@@ -58,7 +58,8 @@ func (s *scout) walk() {
 
 // search looks through a directory and those below it.
 func (s *scout) search(dir string) {
-	if s.dirs++; s.dirs > maxDirs {
+	s.dirs++
+	if s.dirs > maxDirs {
 		s.f.warn("folder has too many directories: not all are watched", "dir", dir, "most", maxDirs)
 		return
 	}

@@ -39,20 +39,25 @@ func (m *member) keepSources(ctx context.Context) {
 		needed = map[string]bool{}
 		for _, l := range m.where(func(l *listing) bool { return l.Origin == m.Name && l.Job.hasWork() }) {
 			needed[l.Job.ID] = true
-			if delete(was, l.Job.ID); !l.Stored && l.Job.State == api.JobQueued && !isOfLibrary(l.Job.Key) { // a library is not copied
+			delete(was, l.Job.ID)
+			if !l.Stored && l.Job.State == api.JobQueued && !isOfLibrary(l.Job.Key) { // a library is not copied
 				err = errors.Join(err, m.storeSource(ctx, &l.Job))
 			}
 		}
 		if len(was) > 0 || time.Since(swept) > sweepSourcesEvery {
 			failed := m.sweepSources(ctx)
-			if swept, err = time.Now(), errors.Join(err, failed); failed != nil {
+			swept, err = time.Now(), errors.Join(err, failed)
+			if failed != nil {
 				swept = time.Time{}
 			}
 		}
 		if err == nil {
 			pause = time.Second
-		} else if pause = backoff.Next(pause, time.Second, time.Minute); ctx.Err() == nil {
-			m.faults.Any("sources").Warn(m.q.o.Log, "the files of jobs cannot be kept in the bucket (store.s3) for other origins to take over, retrying", "error", err)
+		} else {
+			pause = backoff.Next(pause, time.Second, time.Minute)
+			if ctx.Err() == nil {
+				m.faults.Any("sources").Warn(m.q.o.Log, "the files of jobs cannot be kept in the bucket (store.s3) for other origins to take over, retrying", "error", err)
+			}
 		}
 	}
 }

@@ -64,7 +64,8 @@ func newEncoding(ctx context.Context, r *record, source string, plan *transcode.
 	e := &encoding{ctx: ctx, id: r.ID, film: r.Film, source: transcode.Source{Name: r.File, Path: source}, plan: plan, notes: plan.Warnings,
 		result: make(chan error, 1), pieces: make([]piece, len(plan.Pieces)), shunned: map[string]bool{}}
 	for n := range e.pieces {
-		if e.pieces[n].done = done(n); !e.pieces[n].done {
+		e.pieces[n].done = done(n)
+		if !e.pieces[n].done {
 			e.left++
 		}
 	}
@@ -81,7 +82,8 @@ func (e *encoding) progress() float64 {
 	var done, all float64
 	for n, p := range e.pieces {
 		weight := e.plan.Pieces[n].Weight
-		if all += weight; p.done {
+		all += weight
+		if p.done {
 			done += weight
 		} else if p.lease != nil {
 			done += weight * p.lease.progress
@@ -180,8 +182,11 @@ func (w *workers) release(l *lease, done bool) {
 	e.pieces[l.n].lease, e.pieces[l.n].done = nil, done
 	if !done {
 		w.q.wake()
-	} else if e.left--; e.left == 0 {
-		e.finish(nil)
+	} else {
+		e.left--
+		if e.left == 0 {
+			e.finish(nil)
+		}
 	}
 }
 
@@ -203,7 +208,8 @@ func (w *workers) encodeHere(ctx context.Context) {
 		if l != nil {
 			w.encodePiece(l)
 		}
-		if <-w.slots; l != nil {
+		<-w.slots
+		if l != nil {
 			continue
 		}
 		select {

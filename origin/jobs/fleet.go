@@ -147,7 +147,8 @@ func (q *Queue) OriginOf(name string) string {
 // status describes another origin's job, without its progress.
 func (m *member) status(l *listing) api.Job {
 	s := (&job{record: l.Job}).status()
-	if s.Origin = l.Origin; !s.State.Ended() && !l.Stored && !m.Alive(l.Origin) && !isOfLibrary(l.Job.Key) {
+	s.Origin = l.Origin
+	if !s.State.Ended() && !l.Stored && !m.Alive(l.Origin) && !isOfLibrary(l.Job.Key) {
 		s.Notes = append(slices.Clip(s.Notes), "only origin "+l.Origin+" has the file, and it is dead: wait for it, or add the file again")
 	}
 	return s
@@ -234,7 +235,8 @@ func (m *member) write(ctx context.Context, old listing, r *record, stored bool)
 		if err != nil {
 			return err
 		}
-		if c.Replaces = now.Version; m.get(c.Key).Origin != "" {
+		c.Replaces = now.Version
+		if m.get(c.Key).Origin != "" {
 			return errElsewhere(c.Key)
 		}
 	}
@@ -283,7 +285,8 @@ func (m *member) drop(j *job, to string) {
 	r := j.record
 	j.State = api.JobCancelled // which ends an upload
 	m.q.mu.Unlock()
-	if m.q.forget(j); r.hasWork() {
+	m.q.forget(j)
+	if r.hasWork() {
 		m.q.o.Log.Info("another origin has the job of a VOD title now: this one drops its work", "film", r.Film, "origin", to)
 	}
 }
@@ -375,7 +378,8 @@ func (m *member) relieve(ctx context.Context) (err error) {
 	slices.SortFunc(orphans, func(a, b listing) int { return a.Job.Added.Compare(b.Job.Added) })
 	dead, takes := map[string]time.Time{}, m.Takes && m.Bucket != nil
 	for _, l := range orphans {
-		if dead[l.Origin] = m.dead[l.Origin]; dead[l.Origin].IsZero() {
+		dead[l.Origin] = m.dead[l.Origin]
+		if dead[l.Origin].IsZero() {
 			dead[l.Origin] = time.Now()
 		}
 		switch age := time.Since(dead[l.Origin]); {

@@ -102,7 +102,8 @@ func (w *watcher) load() {
 	if err := readJSON(name, &w.ledger); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		w.q.o.Log.Error("the list of watched files that were taken cannot be read: their VOD titles stay", "file", name, "error", err)
 	}
-	if w.seen = map[string]*sighting{}; w.ledger == nil {
+	w.seen = map[string]*sighting{}
+	if w.ledger == nil {
 		w.ledger = map[string]taken{}
 	}
 	w.report.Store(&folderReport{Folder: api.Folder{Folder: w.kind, Dir: w.dir}})
@@ -154,7 +155,8 @@ func (w *watcher) scan(ctx context.Context) (read time.Duration, _ error) {
 	began := time.Now()
 	found, err := tree.Walk{Dir: w.dir, Flat: w.kind == watchFolder, Confined: w.kind == libraryFolder}.List(ctx)
 	if err == nil && len(found.Files) == 0 && w.kind == libraryFolder && len(found.Unread) == 0 {
-		if err = errors.New("it has no files: mount it, or put videos there"); len(found.Ignored) > 0 {
+		err = errors.New("it has no files: mount it, or put videos there")
+		if len(found.Ignored) > 0 {
 			i := found.Ignored[max(0, slices.IndexFunc(found.Ignored, func(i tree.Ignored) bool { return i.Problem }))]
 			err = fmt.Errorf("%w; %s is ignored, since %s", err, printable(i.Path, 1024), printable(i.Reason, 2000))
 		}
@@ -171,7 +173,8 @@ func (w *watcher) scan(ctx context.Context) (read time.Duration, _ error) {
 		return theirs
 	})
 	w.read(found.Files)
-	if read = time.Since(began); len(w.videos) == 0 && len(w.ledger) > 0 && w.kind == libraryFolder { // a mount point may have a note in it
+	read = time.Since(began)
+	if len(w.videos) == 0 && len(w.ledger) > 0 && w.kind == libraryFolder { // a mount point may have a note in it
 		return read, errors.New("it no longer has any video: mount it, or put videos there")
 	}
 	s.review(ctx)
@@ -233,7 +236,8 @@ func (w *watcher) read(files []tree.File) {
 	w.files, w.videos, w.ignored = files, make([]video, len(videos)), ignored
 	for i, v := range videos {
 		p := provenance{w.kind[:1] + digest(v.Key), digest(fmt.Sprint(v.Path, v.Details, v.Sidecars)), fingerprintOf(v.Size, v.Modified)}
-		if w.videos[i] = (video{v, p, nameInTree(v)}); w.kind == watchFolder {
+		w.videos[i] = video{v, p, nameInTree(v)}
+		if w.kind == watchFolder {
 			w.videos[i].name = NameOf(v.Path, v.Folder)
 		}
 	}
@@ -271,10 +275,12 @@ func (s *scan) ignore(i tree.Ignored, log bool) {
 	if i.Problem && s.problems[i] { // a sidecar of many videos
 		return
 	}
-	if s.folderReport.ignored = append(s.folderReport.ignored, ignoredFile(s.kind, i)); !i.Problem {
+	s.folderReport.ignored = append(s.folderReport.ignored, ignoredFile(s.kind, i))
+	if !i.Problem {
 		return
 	}
-	if s.problems[i] = true; log && !s.said[i] {
+	s.problems[i] = true
+	if log && !s.said[i] {
 		s.refuse(i)
 	}
 }
@@ -378,10 +384,14 @@ func (s *scan) nameOf(v video) (name string, moved bool) {
 	if name, known := n.byKey[v.key]; known || s.kind != libraryFolder {
 		return cmp.Or(name, v.name), false
 	}
-	if name, moved = n.spare[v.fingerprint]; moved {
+	name, moved = n.spare[v.fingerprint]
+	if moved {
 		delete(n.spare, v.fingerprint)
-	} else if name = v.name; n.holders[name] != "" {
-		name = secondName(name, v.Video)
+	} else {
+		name = v.name
+		if n.holders[name] != "" {
+			name = secondName(name, v.Video)
+		}
 	}
 	n.holders[name] = v.key
 	return name, moved

@@ -103,7 +103,8 @@ func TestALibraryFollowsItsFilesWithoutEncodingAgain(t *testing.T) {
 		r.must(os.RemoveAll(r.options.Dir)) // the titles say what they were made of
 		r.start()
 		time.Sleep(later)
-		if r.has(all...); r.stored() != 5 || r.Folders().Folders[0].Published != 5 || r.log.count("level=WARN") > 0 {
+		r.has(all...)
+		if r.stored() != 5 || r.Folders().Folders[0].Published != 5 || r.log.count("level=WARN") > 0 {
 			t.Fatalf("%d films were stored: %+v %s", r.stored(), r.Folders(), r.log.b.String())
 		}
 		r.counted("weir_vod_folder_updates_total", "", 0)
@@ -144,7 +145,8 @@ func TestBadInputInALibraryIsSaidOnceAndRemovesNothing(t *testing.T) {
 		}
 		r.must(errors.Join(os.Remove(r.tree), os.Rename(r.tree+".away", r.tree)))
 		time.Sleep(later)
-		if unharmed(); len(r.Warnings()) > 0 || r.stored() != 2 {
+		unharmed()
+		if len(r.Warnings()) > 0 || r.stored() != 2 {
 			t.Errorf("%q; %d films were stored", r.Warnings(), r.stored())
 		}
 	})
@@ -162,7 +164,8 @@ func TestALibraryLeavesTheFilmsOfOthers(t *testing.T) {
 		r.shelf.change("gone", "")
 		time.Sleep(later)
 		r.has("mine=M", "romeo-juliet-1996-"+digest("movie/romeo + juliet (1996)/")[:8]+"=B", "romeo-juliet-1996=A")
-		if r.reports("mine.mkv"); !strings.Contains(r.Folders().Ignored[1].Reason, "removed") {
+		r.reports("mine.mkv")
+		if !strings.Contains(r.Folders().Ignored[1].Reason, "removed") {
 			t.Error(r.Folders())
 		}
 	})
@@ -241,7 +244,8 @@ func TestAnUpgradeLeavesTheFilmsOfTheWatchedFolder(t *testing.T) {
 		r.shows("show-s01e02-two", "|")
 		r.lay("Show.S01E02.Two.en.srt", "Hi")
 		time.Sleep(later)
-		if r.shows("show-s01e02-two", "Show S01E02 Other||en=Hi"); r.stored() != 1 {
+		r.shows("show-s01e02-two", "Show S01E02 Other||en=Hi")
+		if r.stored() != 1 {
 			t.Errorf("%d films were stored", r.stored())
 		}
 	})
@@ -255,7 +259,8 @@ func TestFoldersFollowTheKeysOfVOD(t *testing.T) {
 			r.add("mine", "m")
 			r.lay("damaged.ts", "a?", "mine.mkv", "x", "mine.en.srt", "Hi")
 			time.Sleep(later)
-			if r.has("mine=M"); r.Folders().Folders[0].Problems != 2 {
+			r.has("mine=M")
+			if r.Folders().Folders[0].Problems != 2 {
 				t.Fatal(r.Folders())
 			}
 			r.stop()
@@ -283,7 +288,8 @@ func TestALibraryMayVanishWhileItIsEncoded(t *testing.T) {
 		time.Sleep(later)
 		r.must(os.Rename(r.tree+".away", r.tree))
 		time.Sleep(later)
-		if r.has("a=AA", "b=BB", "c=CC"); r.log.count("level=WARN")+r.log.count("level=ERROR") != 1 {
+		r.has("a=AA", "b=BB", "c=CC")
+		if r.log.count("level=WARN")+r.log.count("level=ERROR") != 1 {
 			t.Error(r.log.b.String())
 		}
 	})
@@ -302,7 +308,8 @@ func TestALibraryPausesWhileItsJobsFail(t *testing.T) {
 			t.Errorf("%d files have a job", n)
 		}
 		r.shelf.set(func() { r.shelf.fault = nil })
-		if time.Sleep(4 * later); r.stored() != 10 {
+		time.Sleep(4 * later)
+		if r.stored() != 10 {
 			t.Errorf("%d films were stored", r.stored())
 		}
 	})
@@ -316,7 +323,8 @@ func TestAFleetSharesALibrary(t *testing.T) {
 		a, b := s.join("a", share), s.join("b", share)
 		a.lay("film.mkv", "abc", "film.en.srt", "Hi")
 		time.Sleep(settle + 10*time.Second)
-		if s.published(0, 0); a.job("film").Origin == "b" {
+		s.published(0, 0)
+		if a.job("film").Origin == "b" {
 			a, b = b, a
 		}
 		a.kill()

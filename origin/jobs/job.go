@@ -170,7 +170,8 @@ func (q *Queue) end(j *job, change func(*record)) {
 	r := j.record
 	q.mu.Unlock()
 	was := r.State
-	if change(&r); r.State != was {
+	change(&r)
+	if r.State != was {
 		r.Ended = time.Now()
 	}
 	err := q.save(r)

@@ -126,7 +126,8 @@ func (q *Queue) Run(ctx context.Context) error {
 		running.Go(func() { q.workers.encodeHere(ctx) })
 	}
 	if m := q.fleet; m != nil {
-		if running.Go(func() { m.run(ctx) }); m.Bucket != nil {
+		running.Go(func() { m.run(ctx) })
+		if m.Bucket != nil {
 			running.Go(func() { m.keepSources(ctx) })
 		}
 	}
@@ -357,7 +358,8 @@ func (q *Queue) describe(r *record, req api.JobRequest) (err error) {
 	if len(req.Fingerprint) > 256 || len(req.Ladder) > 512 || req.BurnSubtitles != nil && len(*req.BurnSubtitles) > 64 {
 		return api.BadRequest("fingerprint, ladder and burn_subtitles may have 256, 512 and 64 bytes")
 	}
-	if r.Title = printable(req.Title, maxTitle); max(len(req.Title), len(r.Title)) > maxTitle {
+	r.Title = printable(req.Title, maxTitle)
+	if max(len(req.Title), len(r.Title)) > maxTitle {
 		return api.Invalid("title", "has more than %d bytes", maxTitle)
 	}
 	s := q.o.Settings()

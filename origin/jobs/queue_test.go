@@ -27,7 +27,8 @@ func TestAFilmIsEncodedOnAllWorkersAndPublishedWhole(t *testing.T) {
 		}
 		r.counted("weir_vod_jobs", "encoding", 1)
 		r.has()
-		if j = r.ends("film", api.JobDone); j.Ended.Sub(j.Added) != 3*pieceTime || j.Speed != 12 {
+		j = r.ends("film", api.JobDone)
+		if j.Ended.Sub(j.Added) != 3*pieceTime || j.Speed != 12 {
 			t.Errorf("%+v", j)
 		}
 		r.has("film=ABCDEF")
@@ -142,7 +143,8 @@ func TestAnUploadIsRecordedWhileItArrives(t *testing.T) {
 		_, _ = to.Write([]byte("abc"))
 		synctest.Wait()
 		var saved record
-		if r.must(readJSON(r.dir(j.ID)+recordSuffix, &saved)); saved.Received != 3 {
+		r.must(readJSON(r.dir(j.ID)+recordSuffix, &saved))
+		if saved.Received != 3 {
 			t.Errorf("%+v", saved)
 		}
 		_, err = r.Upload(t.Context(), "film", j.ID, 3, strings.NewReader("de"))

@@ -92,7 +92,8 @@ func (c *capitals) EncodePiece(ctx context.Context, p *transcode.Plan, n int, sr
 	if !backoff.Sleep(ctx, pieceTime) {
 		return ctx.Err()
 	}
-	if err = o.Room(1); string(letter) == "!" {
+	err = o.Room(1)
+	if string(letter) == "!" {
 		err = transcode.ErrBadFile
 	} else if c.killed.Swap(false) {
 		err = errors.New("signal: terminated")
@@ -196,7 +197,8 @@ func (s *shelf) Generation(name string) int64 {
 func (s *shelf) write(name, text string) {
 	s.generations[name] = max(s.generations[name]+1, time.Now().UnixMilli())
 	delete(s.beside, name)
-	if s.films[name] = text; text == "" {
+	s.films[name] = text
+	if text == "" {
 		delete(s.films, name)
 	}
 }
@@ -348,7 +350,8 @@ func (r *rig) has(want ...string) {
 			got = append(got, name+"="+text)
 		}
 	})
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		r.Fatalf("the library has %q, want %q", got, want)
 	}
 }

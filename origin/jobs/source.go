@@ -205,7 +205,8 @@ func (s *skipper) skipped(n int64) int64 {
 }
 
 func (s *skipper) bytes(p []byte) (err error) {
-	if p = p[s.skipped(int64(len(p))):]; len(p) > 0 {
+	p = p[s.skipped(int64(len(p))):]
+	if len(p) > 0 {
 		_, err = s.to.Write(p)
 	}
 	return err

@@ -50,7 +50,8 @@ func (q *Queue) Upload(ctx context.Context, name, id string, offset int64, body 
 	}
 	if err != nil {
 		_, interrupted := errors.AsType[interruption](err)
-		if err = fmt.Errorf("%s: upload: %w", u.r.File, err); !interrupted || u.r.Once {
+		err = fmt.Errorf("%s: upload: %w", u.r.File, err)
+		if !interrupted || u.r.Once {
 			_ = u.whileWanted(func() error { q.fail(u.j, err, false); return nil }) // else it has ended otherwise
 		}
 	}
@@ -157,7 +158,8 @@ func (u *upload) write(p []byte) error {
 	u.written += int64(len(p))
 	u.q.mu.Lock()
 	defer u.q.mu.Unlock()
-	if u.j.arrived = u.written; u.j.State != api.JobUploading {
+	u.j.arrived = u.written
+	if u.j.State != api.JobUploading {
 		return errNotWanted
 	}
 	return nil
@@ -170,7 +172,8 @@ func (u *upload) sync(complete bool) error {
 	}
 	return u.whileWanted(func() error {
 		return u.q.update(u.j, func(r *record) {
-			if r.Received = u.written; complete {
+			r.Received = u.written
+			if complete {
 				r.State, r.Size, r.Folder = api.JobQueued, u.written, isArchive(u.file)
 			}
 		})

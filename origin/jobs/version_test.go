@@ -111,7 +111,8 @@ func TestAWatchedFileLeavesTheFilmOfAnotherTitle(t *testing.T) {
 			time.Sleep(later)
 		}
 		r.has("a-b=A", "dr-no=a", "pere=A", "up=A")
-		if r.counted("weir_vod_jobs_total", "refused", 4); r.log.count("rename the file") != 4 {
+		r.counted("weir_vod_jobs_total", "refused", 4)
+		if r.log.count("rename the file") != 4 {
 			t.Error(r.log.b.String())
 		}
 	})
@@ -186,7 +187,8 @@ func TestFilesStayTakenThoughTheWatcherForgetsThem(t *testing.T) {
 				})
 				forget(r)
 				time.Sleep(later)
-				if r.has("replaced=OTHER"); r.log.count("touch the file") != 2 {
+				r.has("replaced=OTHER")
+				if r.log.count("touch the file") != 2 {
 					t.Error(r.log.b.String())
 				}
 				for _, name := range []string{"file.mkv", "folder/720p/1.ts"} {

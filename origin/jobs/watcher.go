@@ -77,7 +77,8 @@ func (w *watcher) note(v video, t taken) {
 func (s *scan) look(ctx context.Context, v video, name string, moved bool) {
 	if v.Folder { // its fingerprint is that of all its files
 		src, err := NewSource(filepath.Join(s.dir, v.Path))
-		if v.fingerprint = "unreadable"; err == nil { // take says why
+		v.fingerprint = "unreadable"
+		if err == nil { // take says why
 			v.fingerprint = src.Fingerprint
 		}
 	}
@@ -98,8 +99,10 @@ func (s *scan) look(ctx context.Context, v video, name string, moved bool) {
 		return
 	}
 	why, problem := s.take(ctx, v, seen, name), true
-	if t = s.ledger[escape(v.Path)]; why == "" && s.isFinal(v, t) {
-		if problem = t.Error != ""; problem {
+	t = s.ledger[escape(v.Path)]
+	if why == "" && s.isFinal(v, t) {
+		problem = t.Error != ""
+		if problem {
 			why = t.Error
 		} else if !s.owns(t) { // else its job has just ended
 			why = "its VOD title " + t.Film + " was removed or replaced, or its job has failed or was cancelled: touch the file to add it again"
@@ -158,7 +161,8 @@ func (s *scan) keep(ctx context.Context, v video, seen *sighting, stored film.In
 func (s *scan) amend(ctx context.Context, v video, seen *sighting, stored film.Info, t *taken) (trouble []string) {
 	beside := s.sidecarsOf(v)
 	if beside.unread {
-		if seen.postpone(); t.Stamp != "" { // a file that cannot be read for now is not removed from the title
+		seen.postpone()
+		if t.Stamp != "" { // a file that cannot be read for now is not removed from the title
 			return beside.Notes
 		}
 	}
@@ -189,7 +193,8 @@ func (w *watcher) sidecarsOf(v video) sidecars {
 	if s.unread {
 		v.stamp = ""
 	}
-	if s.Source = v.provenance.String(); !v.Folder {
+	s.Source = v.provenance.String()
+	if !v.Folder {
 		s.Untitled = untitled(v.Path)
 	}
 	return s
@@ -211,7 +216,8 @@ func (s *scan) take(ctx context.Context, v video, seen *sighting, film string) s
 	case s.q.fleet.isCutOff():
 		return ""
 	case foreign && r.Key == v.key && isOfLibrary(v.key) && !r.State.Ended() && s.q.OriginOf(film) == "": // the bucket has no copy of the file
-		if seen.orphaned = cmp.Or(seen.orphaned, now); now.Sub(seen.orphaned) < takeOverAfter {
+		seen.orphaned = cmp.Or(seen.orphaned, now)
+		if now.Sub(seen.orphaned) < takeOverAfter {
 			return ""
 		}
 	case found && !own && !foreign && r.Key == v.key && isOfLibrary(v.key) && !r.State.Ended(): // its file was moved, or another has won
@@ -219,7 +225,8 @@ func (s *scan) take(ctx context.Context, v video, seen *sighting, film string) s
 	case found && !own && (!r.State.Ended() || r.Kept && r.Watched == ""): // another job has the name
 		return ""
 	case own && s.follow(ctx, v, &r):
-		if seen.orphaned = (time.Time{}); r.Overtaken {
+		seen.orphaned = time.Time{}
+		if r.Overtaken {
 			return r.Error
 		}
 		return ""

@@ -166,7 +166,8 @@ func TestWorkIsKeptWhileAWatchedFileIsAway(t *testing.T) {
 		r.ends("film", api.JobFailed, "film.mkv: read")
 		r.must(os.Rename(r.watched+".away", r.watched))
 		time.Sleep(later)
-		if r.has("film=ABCD"); len(r.capitals.finished()) != 4 {
+		r.has("film=ABCD")
+		if len(r.capitals.finished()) != 4 {
 			t.Errorf("pieces %v were encoded", r.capitals.finished())
 		}
 	})
@@ -184,7 +185,8 @@ func TestTheWatcherRetriesAFewTimes(t *testing.T) {
 		time.Sleep(later)
 		r.shelf.set(func() { r.shelf.fault = nil })
 		time.Sleep(3 * later)
-		if r.has("film=A"); len(r.capitals.finished()) != 1 {
+		r.has("film=A")
+		if len(r.capitals.finished()) != 1 {
 			t.Errorf("pieces %v were encoded", r.capitals.finished())
 		}
 	})

@@ -100,7 +100,8 @@ func (w *Worker) serve(ctx context.Context, origin *url.URL, busy func() bool, s
 		}
 		wait, status := pollEvery, http.StatusOK
 		if r, ok := errors.AsType[*refusal](err); ok {
-			if wait, status = retryAfter, r.status; r.knowsNoPieces() {
+			wait, status = retryAfter, r.status
+			if r.knowsNoPieces() {
 				wait = retryUnsupported
 			}
 		} else if err != nil {
@@ -115,7 +116,8 @@ func (w *Worker) serve(ctx context.Context, origin *url.URL, busy func() bool, s
 		default:
 			log.Info("encoding no VOD titles for the origin", "error", err, "retry_in", wait)
 		}
-		if last = status; o == nil {
+		last = status
+		if o == nil {
 			backoff.Sleep(ctx, wait)
 		}
 	}

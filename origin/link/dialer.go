@@ -168,7 +168,8 @@ func (d *dialer) attempt(e *entry) (net.Conn, error) {
 		conn, public, err = d.handshake(ctx, conn)
 	}
 	d.mu.Lock()
-	if e.tried, e.err, e.public = time.Now(), err, public; err == nil {
+	e.tried, e.err, e.public = time.Now(), err, public
+	if err == nil {
 		e.known = conn.RemoteAddr().String()
 	}
 	d.mu.Unlock()

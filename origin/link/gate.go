@@ -65,7 +65,8 @@ func (g *gate) enter(socket net.Conn) net.Conn {
 	c.admitted, c.forget = sync.OnceValue(func() bool { return g.admit(c) }), func() { g.forget(c) }
 	var oldest *gatedConn
 	g.mu.Lock()
-	if g.unproved = append(g.unproved, c); len(g.unproved) > maxHandshakes {
+	g.unproved = append(g.unproved, c)
+	if len(g.unproved) > maxHandshakes {
 		oldest = g.unproved[0]
 	}
 	g.mu.Unlock()

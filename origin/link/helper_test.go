@@ -62,7 +62,8 @@ func (e *end) start(t testing.TB, key string, origins ...string) *end {
 		t.Fatal(err)
 	}
 	s, err := e.NewServer(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if e.asked.Add(1); e.handler != nil && req.Path != "/peer/name" {
+		e.asked.Add(1)
+		if e.handler != nil && req.Path != "/peer/name" {
 			return e.handler(ctx, req)
 		}
 		if req.Body != nil {

@@ -248,12 +248,14 @@ func TestAnEarlyResponseEndsTheUploadAndArrivesWhole(t *testing.T) {
 	a, _ := pair(t, func(context.Context, *web.Request) (*web.Response, error) { return web.Text(409, refusal), nil })
 	var returned atomic.Bool
 	resp, err := a.Serve(t.Context(), post(readerFunc(func(p []byte) (int, error) {
-		if time.Sleep(time.Millisecond); returned.Load() {
+		time.Sleep(time.Millisecond)
+		if returned.Load() {
 			t.Error("the body is read after Serve has returned")
 		}
 		return min(len(p), 100), nil
 	}), 1<<30))
-	if returned.Store(true); err != nil {
+	returned.Store(true)
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Close()
@@ -296,7 +298,8 @@ type network struct {
 
 func (n *network) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	cut := n.cut.Load()
-	if n.dials.Add(1); cut {
+	n.dials.Add(1)
+	if cut {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
@@ -362,7 +365,8 @@ func TestANameIsLookedUpForEachConnection(t *testing.T) {
 	a, b, c := listen(t, "a"), listen(t, "b"), listen(t, "c")
 	a.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address == "origin2:8082" {
-			switch address = target.Load().(string); address {
+			address = target.Load().(string)
+			switch address {
 			case "not found", "failure":
 				return nil, &net.DNSError{Err: address, IsNotFound: address == "not found"}
 			case "silence":

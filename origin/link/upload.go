@@ -45,7 +45,8 @@ func (u *upload) Read(p []byte) (int, error) {
 		p = p[:min(int64(len(p)), u.left)]
 	}
 	n, err := u.r.Read(p)
-	if u.left -= int64(n); err == io.EOF && u.left < 0 {
+	u.left -= int64(n)
+	if err == io.EOF && u.left < 0 {
 		u.left = 0
 	}
 	return n, err

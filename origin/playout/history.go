@@ -90,7 +90,8 @@ func (h *history) stretches(first, last int64) iter.Seq[stretch] {
 			}
 			a := e.plan.at(n)
 			s := stretch{a, n, min(e.plan.segmentDuration.from(a.end), h.end(i), last+1), i, e.plan, max(0, a.count+e.Offset)}
-			if n = s.next; !yield(s) {
+			n = s.next
+			if !yield(s) {
 				return
 			}
 		}
@@ -192,14 +193,16 @@ func (h *history) changed(to *plan, last, window int64, cutShort func(*outline) 
 	case old.Plan == next.Plan:
 		return list
 	case old.plan == nil: // viewers get a whole window at once
-		if next.From = max(old.From, last-window); next.From == old.From {
+		next.From = max(old.From, last-window)
+		if next.From == old.From {
 			list, next.Seam = list[:len(list)-1], old.Seam
 		}
 		next.Offset = old.Offset - to.at(max(next.From, to.segmentDuration.from(to.since))).count
 		return append(list, next)
 	}
 	p, on := old.plan.segmentDuration, old.plan.at(from-1)
-	if next.From = p.from(on.end); cutShort(on.of) {
+	next.From = p.from(on.end)
+	if cutShort(on.of) {
 		next.From = from
 	}
 	if to != nil {
@@ -211,7 +214,8 @@ func (h *history) changed(to *plan, last, window int64, cutShort func(*outline) 
 	next.Seam, next.Offset = min(on.until(), p.at(next.From)), on.count+old.Offset+1
 	if to != nil {
 		first := to.at(next.From)
-		if next.Offset -= first.count; on.goesOnAs(&first, next.From, p) {
+		next.Offset -= first.count
+		if on.goesOnAs(&first, next.From, p) {
 			next.Seam, next.Offset = 0, next.Offset-1
 		}
 	}

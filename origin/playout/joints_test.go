@@ -190,7 +190,8 @@ func TestAnUpgradeGoesOnFromTheJournal(t *testing.T) {
 			s.stop()
 			const key = "playout/tv/journal.json"
 			text, err := blob.ReadAll(t.Context(), s.journal, key, maxJournal)
-			if text = asEarlier(text); err != nil || s.journal.Put(t.Context(), key, bytes.NewReader(text), int64(len(text))) != nil {
+			text = asEarlier(text)
+			if err != nil || s.journal.Put(t.Context(), key, bytes.NewReader(text), int64(len(text))) != nil {
 				t.Fatal(err)
 			}
 			s.start()
@@ -271,7 +272,8 @@ func TestRunsKeepTheirStarts(t *testing.T) {
 				}
 			}
 			for i := range 60 {
-				if look(); i == 10 {
+				look()
+				if i == 10 {
 					s.reload("b", "a", "b")
 				}
 				time.Sleep(10 * time.Second)
@@ -283,7 +285,8 @@ func TestRunsKeepTheirStarts(t *testing.T) {
 				s.stop()
 				time.Sleep(3 * 24 * time.Hour)
 				s.start()
-				if look(); len(distinct) != runs {
+				look()
+				if len(distinct) != runs {
 					t.Errorf("days later the runs began at %v", distinct)
 				}
 			}

@@ -140,7 +140,8 @@ func (j *journal) check(p segmentDuration) error {
 	for id, s := range j.Schedules {
 		for _, e := range s.Entries {
 			for _, name := range s.programmesOf(e) {
-				if sequenced++; sequenced > maxSequenced {
+				sequenced++
+				if sequenced > maxSequenced {
 					return bad("plan " + response.Quote(id))
 				}
 				if o := j.Outlines[s.Keys[name]]; o != nil { // else newPlan refuses it

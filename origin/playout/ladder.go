@@ -23,7 +23,8 @@ func ladderOf(all []*outline) ([]rendition, *media.Presentation) {
 	for _, o := range all {
 		l.Independent = l.Independent && o.Independent
 		for _, t := range slices.Concat(o.Audio, o.Subtitles) {
-			if audioCodecs = append(audioCodecs, t.Codecs...); !slices.Contains(l.renditions, t.rendition) && len(l.renditions) < 2*maxRenditions {
+			audioCodecs = append(audioCodecs, t.Codecs...)
+			if !slices.Contains(l.renditions, t.rendition) && len(l.renditions) < 2*maxRenditions {
 				l.add(t.rendition, media.Alternative{Kind: strings.ToUpper(t.Kind), Group: t.Kind, Label: t.Title, Language: t.Language, Channels: t.Channels,
 					Characteristics: t.Characteristics, Forced: t.Forced, Autoselect: t.Rank == 0, Default: t.Kind == kindAudio && l.group(kindAudio) == ""})
 			}
@@ -41,7 +42,8 @@ func ladderOf(all []*outline) ([]rendition, *media.Presentation) {
 
 // add adds audio or subtitles. Until the variants are added, each rendition has the index of its alternative.
 func (l *ladder) add(r rendition, a media.Alternative) {
-	if a.Track = r.name(); a.Label == "" || slices.ContainsFunc(l.Alternatives, func(x media.Alternative) bool { return x.Group == a.Group && x.Label == a.Label }) {
+	a.Track = r.name()
+	if a.Label == "" || slices.ContainsFunc(l.Alternatives, func(x media.Alternative) bool { return x.Group == a.Group && x.Label == a.Label }) {
 		a.Label = a.Track // "MUST have different NAME attributes": HLSbis 4.4.6.1.1
 	}
 	l.renditions, l.Alternatives = append(l.renditions, r), append(l.Alternatives, a)
@@ -187,7 +189,8 @@ func (l *ladder) addSurround(codec string, variantCodecs [][]string) {
 		r.Twin, a.Group, a.Channels = codec, group, ""
 		for _, o := range l.programmes {
 			t := o.infoFor(r)
-			if codecs, more, averageMore = append(codecs, t.Codecs...), max(more, t.Bandwidth), max(averageMore, t.Average); channelsOf(t.Channels) > channelsOf(a.Channels) {
+			codecs, more, averageMore = append(codecs, t.Codecs...), max(more, t.Bandwidth), max(averageMore, t.Average)
+			if channelsOf(t.Channels) > channelsOf(a.Channels) {
 				a.Channels = t.Channels
 			}
 		}
@@ -195,7 +198,8 @@ func (l *ladder) addSurround(codec string, variantCodecs [][]string) {
 	}
 	for i, own := range variantCodecs {
 		v := l.Variants[i]
-		if v.Audio, v.Bandwidth, v.Codecs = group, v.Bandwidth+more, codecsOf(slices.Concat(own, codecs)); v.AverageBandwidth > 0 {
+		v.Audio, v.Bandwidth, v.Codecs = group, v.Bandwidth+more, codecsOf(slices.Concat(own, codecs))
+		if v.AverageBandwidth > 0 {
 			v.AverageBandwidth = min(v.Bandwidth, v.AverageBandwidth+averageMore)
 		}
 		l.Variants = append(l.Variants, v)

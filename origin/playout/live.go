@@ -58,12 +58,14 @@ func (c *channel) List(ctx context.Context, track string, q media.Query) (_ *med
 	h := c.history.Load()
 	listed := last
 	if e := h.editions[h.at(last)]; e.plan == nil { // the listing stalls while its media can be fetched
-		if listed = e.From - 1; listed-c.window < last-c.depth {
+		listed = e.From - 1
+		if listed-c.window < last-c.depth {
 			return nil, none, errOffAir
 		}
 	}
 	l, err := c.versions.get(c.versions.live, len(h.renditions)+1, track, version{h, 0, listed, func() (*media.Listing, error) { return c.listLive(h, r, listed) }})
-	switch l = c.versions.orShown(track, l); {
+	l = c.versions.orShown(track, l)
+	switch {
 	case errors.Is(err, errOtherFormat):
 		return nil, none, response.Gone("rendition_gone", err.Error(), response.Soon)
 	case awaited > listed, l == nil, err != nil && q.Wait:
@@ -121,7 +123,8 @@ func (c *channel) listLive(h *history, r rendition, last int64) (*media.Listing,
 			list, programmes = list[i+1:], programmes[i+1:]
 			break
 		}
-		if programmes[i] = p; err != nil {
+		programmes[i] = p
+		if err != nil {
 			return nil, err
 		}
 	}

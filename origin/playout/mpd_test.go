@@ -32,7 +32,8 @@ func TestVideosHaveMPDs(t *testing.T) {
 		}
 		s.addRanges("ranges")
 		m := s.dash("/vod/ranges/").Load()
-		if s.says(m.Text, "isoff-main", "mediaRange="); len(m.Periods) != 3 || m.Duration.Round(time.Second) != 10*time.Second {
+		s.says(m.Text, "isoff-main", "mediaRange=")
+		if len(m.Periods) != 3 || m.Duration.Round(time.Second) != 10*time.Second {
 			s.Errorf("a gap and a discontinuity make\n%s", m.Text)
 		}
 		for name, c := range map[string]struct {

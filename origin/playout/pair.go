@@ -106,7 +106,8 @@ func (s Shared) states() map[string]channelState {
 	for name, c := range *s.p.channels.Load() {
 		a := channelState{Settings: *c.settings.Load(), Listed: c.listed.Load(), Joins: true, Programmes: *c.programmes.Load()}
 		own := c.known()
-		if a.Unread = own == nil; own != nil && own.history != nil {
+		a.Unread = own == nil
+		if own != nil && own.history != nil {
 			a.Aired, a.Newest, a.Born, a.Until = true, own.numbering(), own.born, own.until
 		}
 		all[name] = a

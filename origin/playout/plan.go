@@ -127,7 +127,8 @@ func newPlan(s schedule, outlines map[string]*outline, p segmentDuration, since,
 	x.unjoinedID = digest(id...)
 	x.id, x.joints = x.unjoinedID, map[*outline][]*setup{}
 	for _, o := range x.outlines {
-		if x.joints[o] = x.jointsOf(o); slices.ContainsFunc(x.joints[o], func(j *setup) bool { return j != nil }) {
+		x.joints[o] = x.jointsOf(o)
+		if slices.ContainsFunc(x.joints[o], func(j *setup) bool { return j != nil }) {
 			x.id = digest(x.unjoinedID, "joined")
 		}
 	}
@@ -140,7 +141,8 @@ func newPlan(s schedule, outlines map[string]*outline, p segmentDuration, since,
 			continue
 		}
 		last := x.within(b, next.start-millis(p), next.start)
-		if next.before, next.resume = &last, b.resume; last.inLoop >= 0 {
+		next.before, next.resume = &last, b.resume
+		if last.inLoop >= 0 {
 			next.resume = (last.inLoop + 1) % len(x.loop.periods)
 		}
 		if next.start <= x.since {

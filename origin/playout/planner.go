@@ -86,7 +86,8 @@ func (c *planner) update(ctx context.Context) (blocked error) {
 		return fmt.Errorf("this machine's clock is before %d: set it", epochYear)
 	}
 	if c.restored.Load() == nil {
-		if c.start(ctx); ctx.Err() != nil {
+		c.start(ctx)
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if c.opts.Pair != nil && c.opts.Journal != nil {
@@ -371,7 +372,8 @@ func (c *planner) revised(surveyed bool) *history {
 		}
 		list = known
 	}
-	if list = c.converge(list, last); slices.Equal(list, h.editions) {
+	list = c.converge(list, last)
+	if slices.Equal(list, h.editions) {
 		return h
 	}
 	return h.with(list)
@@ -466,7 +468,8 @@ func (c *planner) readDue(ctx context.Context, h *history) error {
 	var gone error
 	for s := range h.stretches(last-c.window, last+c.segmentDuration.from(millisOf(readAhead))) {
 		if s.first > last {
-			if ahead++; ahead > maxReadAhead {
+			ahead++
+			if ahead > maxReadAhead {
 				break
 			}
 		}

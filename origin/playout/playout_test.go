@@ -50,7 +50,8 @@ func TestProgrammesFollowEachOtherWhole(t *testing.T) {
 			}
 			list := s.lists[rendition].Segments
 			got := s.sources(rendition, list...)
-			if got = got[slices.Index(got, round[0]):]; !slices.Equal(got[:len(round)+1], append(round, round[0])) {
+			got = got[slices.Index(got, round[0]):]
+			if !slices.Equal(got[:len(round)+1], append(round, round[0])) {
 				t.Errorf("%s plays %q", rendition, got)
 			}
 			for _, x := range list[1:] {
@@ -96,7 +97,8 @@ func TestSubtitlesAndVideoShareTheChannelsClock(t *testing.T) {
 				t.Fatalf("%v in %q", err, text)
 			}
 			cues := time.Duration(strings.Count(text, " line:1\na fr ")) * time.Second
-			if withCues++; (zero+(m*60+sec)*90000-ticks/4+20)%(1<<33) > 40 || (cues-x.Duration).Abs() >= time.Second {
+			withCues++
+			if (zero+(m*60+sec)*90000-ticks/4+20)%(1<<33) > 40 || (cues-x.Duration).Abs() >= time.Second {
 				t.Errorf("a segment of %v at %d has %q", x.Duration, ticks, text)
 			}
 		}
@@ -161,7 +163,8 @@ func TestOriginsAgreeWithoutTalking(t *testing.T) {
 		two := l.origin(Channel{}, nil, schedule...)
 		two.bodies = one.bodies
 		for i := range 50 {
-			if time.Sleep(3700 * time.Millisecond); i%10 == 0 {
+			time.Sleep(3700 * time.Millisecond)
+			if i%10 == 0 {
 				one.restart()
 			}
 			same(one, two)
@@ -290,13 +293,15 @@ func TestAChannelWithoutProgrammesIsOffTheAir(t *testing.T) {
 		for i, away := range []time.Duration{40 * time.Second, 10 * time.Minute, 0} {
 			l.add(film{name: "a", version: fmt.Sprint(i), length: time.Minute})
 			watch(30*time.Second, 10*time.Second, s)
-			if s.warns(""); testutil.ToFloat64(s.metrics.onAir) != 1 {
+			s.warns("")
+			if testutil.ToFloat64(s.metrics.onAir) != 1 {
 				t.Error("the metric says that it is off the air")
 			}
 			l.with(func() { delete(l.current, "a") })
 			time.Sleep(30 * time.Second)
 			still := s.text("640x360/index.m3u8")
-			if time.Sleep(10 * time.Second); s.text("640x360/index.m3u8") != still {
+			time.Sleep(10 * time.Second)
+			if s.text("640x360/index.m3u8") != still {
 				t.Error("the playlist goes on")
 			}
 			time.Sleep(away)
@@ -474,14 +479,16 @@ func TestARestartReadsLittleAndSurvivesADamagedJournal(t *testing.T) {
 		}
 		s := l.origin(Channel{}, nil, schedule...)
 		want, first := s.text("audio-en/index.m3u8"), l.reads
-		if s.restart(); l.reads-first > first/5 {
+		s.restart()
+		if l.reads-first > first/5 {
 			t.Errorf("the start took %d reads, a restart %d", first, l.reads-first)
 		}
 		for _, text := range []string{"", `{"pace":6006}`, `{"pace":6006,"editions":[{"plan":"x"}]}`} {
 			if err := s.journal.Put(t.Context(), "playout/tv/journal.json", strings.NewReader(text), int64(len(text))); err != nil {
 				t.Fatal(err)
 			}
-			if s.restart(); s.text("audio-en/index.m3u8") != want {
+			s.restart()
+			if s.text("audio-en/index.m3u8") != want {
 				t.Errorf("after the journal %q it lists something else", text)
 			}
 		}

@@ -247,7 +247,8 @@ func (r reader) readTrack(ctx context.Context, t *track, dir *directory) error {
 			t.periods = append(t.periods, last)
 		}
 		// As in a playlist: the names of a channel's segments follow from these times, and are the same on all origins.
-		if at += s.Duration.Round(time.Microsecond); !s.Gap {
+		at += s.Duration.Round(time.Microsecond)
+		if !s.Gap {
 			last.init = init
 		}
 		last.files, last.starts, before = append(last.files, f), append(last.starts, millisOf(at)), s

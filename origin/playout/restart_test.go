@@ -40,7 +40,8 @@ func TestAnOldMarkReplacesNothingThatWasListed(t *testing.T) {
 			l.twoFilms()
 			one, two := l.paired("a"), l.paired("a")
 			disk := &fullStore{Store: two.journal}
-			if two.journal = disk; alone {
+			two.journal = disk
+			if alone {
 				two.pair = nil
 			}
 			two.restart()
@@ -52,7 +53,8 @@ func TestAnOldMarkReplacesNothingThatWasListed(t *testing.T) {
 			two.stop()
 			disk.full.Store(false)
 			two.startUnready()
-			if two.pull(one.Shared()); two.look() != shown {
+			two.pull(one.Shared())
+			if two.look() != shown {
 				t.Errorf("it listed\n%s\nand then\n%s", shown, two.look())
 			}
 		})
@@ -75,7 +77,8 @@ func TestAProgrammeThatArrivesLateIsAired(t *testing.T) {
 			two.l.add(film{name: "b", version: "2", length: 10 * time.Minute})
 			two.startUnready("films")
 			two.pull(one.Shared())
-			if time.Sleep(retryFor + 30*time.Second); len(schedule) > 1 {
+			time.Sleep(retryFor + 30*time.Second)
+			if len(schedule) > 1 {
 				two.look()
 			}
 			two.l.twoFilms()
@@ -137,7 +140,8 @@ func TestAStopAtTheStartLogsNoFault(t *testing.T) {
 		s.opts.Log = slog.New(slog.NewTextHandler(&log, nil))
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if newPlanner(newChannel(s.common, "tv", s.cfg)).run(ctx); log.Len() > 0 {
+		newPlanner(newChannel(s.common, "tv", s.cfg)).run(ctx)
+		if log.Len() > 0 {
 			t.Error(log.String())
 		}
 	})

@@ -45,7 +45,8 @@ func (c *planner) start(ctx context.Context) {
 	c.restored.Store(own)
 	h := own.history
 	if theirs := c.awaitPeer(ctx, own); theirs != nil {
-		if h = c.resumed(own, theirs); h != own.history {
+		h = c.resumed(own, theirs)
+		if h != own.history {
 			c.unsaved = c.store(ctx, h)
 			c.hold(h)
 			c.opts.Log.Info("a scheduled channel goes on from what the other origin has aired", "channel", c.name)

@@ -131,7 +131,8 @@ func TestAnOriginThatReturnsTakesTheChangesThatItMissed(t *testing.T) {
 			if ok, err := getJSON(t.Context(), two.journal, "playout/tv/until.json", &mark); !ok {
 				t.Fatal("no mark:", err)
 			}
-			if two.stop(); killed {
+			two.stop()
+			if killed {
 				if err := putJSON(t.Context(), two.journal, "playout/tv/until.json", mark); err != nil {
 					t.Fatal(err)
 				}
@@ -146,7 +147,8 @@ func TestAnOriginThatReturnsTakesTheChangesThatItMissed(t *testing.T) {
 				one.forget()
 				one.startUnready()
 			}
-			if two.startUnready(); together {
+			two.startUnready()
+			if together {
 				one.pull(two.Shared())
 			}
 			two.pull(one.Shared())
@@ -207,7 +209,8 @@ func TestAnOriginThatBeganAloneGetsTheOlderCatchUp(t *testing.T) {
 			two := l.paired(schedule)
 			shown := two.look()
 			two.pull(one.Shared())
-			if two.lacks(false); two.look() != shown {
+			two.lacks(false)
+			if two.look() != shown {
 				t.Errorf("it listed\n%s\nand then\n%s", shown, two.look())
 			}
 			two.restart()
@@ -399,7 +402,8 @@ func TestConfigsThatDifferForAMinuteAreNamed(t *testing.T) {
 			var got string
 			for range length / time.Second {
 				time.Sleep(time.Second)
-				if got = strings.Join(two.Shared().Warnings(), "\n"); want == "" && got != "" {
+				got = strings.Join(two.Shared().Warnings(), "\n")
+				if want == "" && got != "" {
 					break
 				}
 			}
@@ -428,7 +432,8 @@ func TestConfigsThatDifferForAMinuteAreNamed(t *testing.T) {
 			t.Fatal(err)
 		}
 		f(time.Second, "schedule (none here)")
-		if two.stop(); strings.Count(log.String(), "another config") != 4 {
+		two.stop()
+		if strings.Count(log.String(), "another config") != 4 {
 			t.Errorf("it has logged\n%s", log.String())
 		}
 	})

@@ -43,7 +43,8 @@ func (x runs) beganWithin(s *media.Segment, rotation time.Duration) (time.Time, 
 	own := &x.list[0]
 	var earlier []stretch
 	for is := range x.history.stretches(x.channel.segmentDuration.from(own.start), int64(s.Number)) {
-		if earlier = append(earlier, is); is.start != own.start || is.of != own.of || is.index != own.index {
+		earlier = append(earlier, is)
+		if is.start != own.start || is.of != own.of || is.index != own.index {
 			earlier = nil
 		}
 	}

@@ -73,7 +73,8 @@ func (c *channel) open(ctx context.Context, h *history, r rendition, name string
 		if !isShared {
 			return c.readFile(ctx, r, &s, n, name)
 		}
-		if data, err = c.sharedInit(ctx, h, r, id); data != nil {
+		data, err = c.sharedInit(ctx, h, r, id)
+		if data != nil {
 			contentType = response.ContentType(".mp4", r.Height > 0)
 		}
 		return data, contentType, err
@@ -119,7 +120,8 @@ func (c *channel) readFile(ctx context.Context, r rendition, s *stretch, n int64
 	switch {
 	case name == initName(id, first) && r.Kind != kindSubtitles && t != nil && t.periods[s.index].init.exists():
 		data, err = c.reader.get(ctx, t.periods[s.index].init, maxInit)
-		if extension = ".mp4"; p.moves(s.index) {
+		extension = ".mp4"
+		if p.moves(s.index) {
 			t.periods[s.index].times.MoveInit(data)
 		}
 	case name == segmentName(id, n, media.KeyFrameMark+extension) && hasVideo:
@@ -213,7 +215,8 @@ func (r reader) join(ctx context.Context, p *programme, x *period, a *airing, fr
 			return nil, err
 		}
 		if p.moves(a.index) {
-			if more = x.times.Move(more, start-p.lead().periods[a.index].times.Base); from == 0 && data == nil {
+			more = x.times.Move(more, start-p.lead().periods[a.index].times.Base)
+			if from == 0 && data == nil {
 				more = x.times.WithoutDelay(more)
 			}
 		}

@@ -196,7 +196,8 @@ func (p *Policy) change(edit func(*settings)) {
 	}
 	for subject, x := range s.stored {
 		s.hasLost = s.hasLost || x.lost != 0
-		if s.protects = s.protects || x.Scheme != media.Clear; strings.HasPrefix(subject, Series) {
+		s.protects = s.protects || x.Scheme != media.Clear
+		if strings.HasPrefix(subject, Series) {
 			s.series = append(s.series, subject)
 		}
 	}

@@ -100,7 +100,8 @@ func (p *Policy) Remember(ctx context.Context, channels []string) error {
 		next := map[string]*media.Scheme{}
 		for _, name := range channels {
 			title := Channel + name
-			if next[formerPrefix+title] = nil; s.own[title] != media.Clear && s.own[title] != s.own[Channel] {
+			next[formerPrefix+title] = nil
+			if s.own[title] != media.Clear && s.own[title] != s.own[Channel] {
 				next[formerPrefix+title] = new(s.own[title])
 			}
 		}

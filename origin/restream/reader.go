@@ -73,7 +73,8 @@ func (r *reader) start(ctx context.Context) error {
 			names = append(names, v.Track)
 		}
 	}
-	if r.track = r.target.rendition; r.track == "" {
+	r.track = r.target.rendition
+	if r.track == "" {
 		r.track = names[0]
 	} else if !slices.Contains(names, r.track) {
 		return fmt.Errorf("rendition=%.40q: the channel has only %s", r.track, strings.Join(names, ", "))
@@ -125,7 +126,8 @@ func keepLanguage(c *frames.Chunk, want string) error {
 	var others []string
 	index := make([]int, len(c.Streams))
 	for i, s := range c.Streams {
-		if index[i] = len(kept); s.Coding.IsAudio() && !language.Same(s.Language, want) {
+		index[i] = len(kept)
+		if s.Coding.IsAudio() && !language.Same(s.Language, want) {
 			index[i], others = -1, append(others, s.Language)
 			continue
 		}

@@ -116,7 +116,8 @@ func (r *rtmp) tagsOf(c *frames.Chunk) (tags []tag, _ error) {
 					t.body = append(binary.BigEndian.AppendUint32(t.body, uint32(len(nal.Data))), nal.Data...)
 				}
 			}
-			if started, keyed = true, keyed || f.Key; len(t.body) > empty {
+			started, keyed = true, keyed || f.Key
+			if len(t.body) > empty {
 				tags = append(tags, t)
 			}
 		}

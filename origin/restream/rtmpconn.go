@@ -44,7 +44,8 @@ type socket struct {
 func (s *socket) Read(p []byte) (int, error) {
 	s.mu.Unlock()
 	n, err := s.conn.Read(p)
-	if s.mu.Lock(); err != nil {
+	s.mu.Lock()
+	if err != nil {
 		s.err = err
 	}
 	return n, err
@@ -75,10 +76,12 @@ func connectRTMP(ctx context.Context, t *Target) (*rtmpConn, error) {
 	}
 	c := &rtmpConn{socket: &socket{conn: conn}}
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
-	if err = c.publish(t); !stop() {
+	err = c.publish(t)
+	if !stop() {
 		return nil, fmt.Errorf("the target has not accepted the stream: %w", context.Cause(ctx))
 	} else if err != nil {
-		if _ = c.Close(); errors.Is(err, io.EOF) {
+		_ = c.Close()
+		if errors.Is(err, io.EOF) {
 			err = fmt.Errorf("%w: check the stream key", errClosed)
 		}
 		return nil, err
@@ -105,7 +108,8 @@ func (c *rtmpConn) publish(t *Target) error {
 	c.media.SetChunkSize(chunkSize)
 	calls, err := 0, c.messages.Write(&message.SetChunkSize{Value: chunkSize})
 	call := func(stream uint32, name string, arguments ...any) {
-		if calls++; err == nil {
+		calls++
+		if err == nil {
 			err = c.messages.Write(&message.CommandAMF0{ChunkStreamID: 3, MessageStreamID: stream, Name: name, CommandID: calls, Arguments: arguments})
 		}
 	}
@@ -117,7 +121,8 @@ func (c *rtmpConn) publish(t *Target) error {
 	}
 	call(0, "releaseStream", nil, t.key)
 	call(0, "FCPublish", nil, t.key)
-	if call(0, "createStream", nil); err != nil {
+	call(0, "createStream", nil)
+	if err != nil {
 		return err
 	}
 	if m, err := c.await(result); err != nil {
@@ -125,7 +130,8 @@ func (c *rtmpConn) publish(t *Target) error {
 	} else if len(m.Arguments) < 2 || m.Arguments[1] != any(1.0) {
 		return errors.New("the target has made no stream with the ID 1")
 	}
-	if call(firstStream, "publish", nil, t.key, "live"); err == nil {
+	call(firstStream, "publish", nil, t.key, "live")
+	if err == nil {
 		_, err = c.await(func(m *message.CommandAMF0) bool { return statusOf(m, "code") == "NetStream.Publish.Start" })
 	}
 	return err

@@ -78,7 +78,8 @@ func (t *Target) readPath(path, query string) error {
 	if path == "" {
 		return errors.New("an RTMP target needs the application and the stream key, as in rtmp://live.example/app/KEY")
 	}
-	if t.app = path; strings.Contains(path, "/") {
+	t.app = path
+	if strings.Contains(path, "/") {
 		at := strings.LastIndexByte(path, '/')
 		t.app, t.key = path[:at], path[at+1:]
 		t.shown += "/" + t.app
@@ -96,7 +97,8 @@ func (t *Target) readPath(path, query string) error {
 func (t *Target) readOptions(mark, options string, allowed ...string) error {
 	for option := range strings.FieldsFuncSeq(options, func(r rune) bool { return r == '&' }) {
 		name, value, _ := strings.Cut(option, "=")
-		if name = strings.ToLower(name); !slices.Contains(allowed, name) {
+		name = strings.ToLower(name)
+		if !slices.Contains(allowed, name) {
 			return fmt.Errorf("after %s this target takes only %s", mark, strings.Join(allowed, ", "))
 		}
 		shown := value
@@ -140,7 +142,8 @@ func (t *Target) set(name, value string) (rule string) {
 		t.keyLength = n
 		return check(n == 16 || n == 24 || n == 32, "allowed are 16, 24 and 32")
 	case "latency":
-		if t.latency = time.Duration(n) * time.Millisecond; n >= 20_000 { // FFmpeg and OBS count microseconds
+		t.latency = time.Duration(n) * time.Millisecond
+		if n >= 20_000 { // FFmpeg and OBS count microseconds
 			t.latency = time.Duration(n) * time.Microsecond
 		}
 		return check(err == nil && n > 0 && n <= 20_000_000, "write milliseconds, or microseconds from 20000 on, for up to 20 s")

@@ -40,7 +40,8 @@ func needsMark(text string) bool {
 }
 
 func escape(text string) string {
-	if text = replaceInner(text, innerFormula, "$1'$2"); needsMark(text) {
+	text = replaceInner(text, innerFormula, "$1'$2")
+	if needsMark(text) {
 		return "'" + text
 	}
 	return text

@@ -62,7 +62,8 @@ func (c calendar) read(cell string) (string, error) {
 		return cell, nil
 	}
 	cell, _ = readText(cell)
-	if cell = foldDate(cell); isNone(cell) || strings.HasPrefix(cell, "0000-00-00") { // MySQL's date for none
+	cell = foldDate(cell)
+	if isNone(cell) || strings.HasPrefix(cell, "0000-00-00") { // MySQL's date for none
 		return "", nil
 	}
 	t, err := c.parse(cell)
@@ -110,7 +111,8 @@ func checkedTime(year, month, day int, clock []int, zone *time.Location) (time.T
 
 // date finds year, month and day among the parts of a date.
 func (c calendar) date(a, sign, b, last string) (year, month, day int, _ error) {
-	if year = number(last); len(last) == 2 {
+	year = number(last)
+	if len(last) == 2 {
 		year += 2000
 	}
 	order := c.order
@@ -123,7 +125,8 @@ func (c calendar) date(a, sign, b, last string) (year, month, day int, _ error) 
 	case len(last) != 2 && len(last) != 4:
 		return 0, 0, 0, errNoDate
 	case !isDigits(a) || !isDigits(b):
-		if month = cmp.Or(monthOf(a), monthOf(b)); month == 0 {
+		month = cmp.Or(monthOf(a), monthOf(b))
+		if month == 0 {
 			return 0, 0, 0, errNoDate
 		}
 		return year, month, number(a) + number(b), nil

@@ -112,7 +112,8 @@ func TestChangesReachHundredsOfWaitingEdgesInOneResponseEach(t *testing.T) {
 		}
 		(&edge{}).has(r, "bob:2 | all basic", 1) // from the first snapshot and the changes since
 		began = time.Now()
-		if edges[0].has(r, "bob:2 | all basic", 1); time.Since(began) != subscriber.MaxWait {
+		edges[0].has(r, "bob:2 | all basic", 1)
+		if time.Since(began) != subscriber.MaxWait {
 			t.Error("without a change it waits", time.Since(began))
 		}
 	})
@@ -184,7 +185,8 @@ func TestAnEdgeThatIsFarBehindLoadsAllAgain(t *testing.T) {
 		check(t, err)
 		near.has(r, "| all large", 1)
 	}
-	if far.has(r, "| all large", 2); len(r.feed.log) > maxLog {
+	far.has(r, "| all large", 2)
+	if len(r.feed.log) > maxLog {
 		t.Error("the log has", len(r.feed.log))
 	}
 }

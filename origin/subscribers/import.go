@@ -59,7 +59,8 @@ func (r *Registry) Import(ctx context.Context, file []byte, o ImportOptions) (ou
 		im.refuse(err)
 		return out, im.refusal()
 	}
-	if im.survey(); len(im.names) > maxRows {
+	im.survey()
+	if len(im.names) > maxRows {
 		return out, im.refusal()
 	}
 	if err := r.change(ctx, func() ([]records.Change, error) { return im.plan(ctx) }); err != nil {
@@ -100,9 +101,12 @@ func (im *importer) survey() {
 		name, _ := readText(row.cells[fieldName])
 		if key := subscriber.Fold(name); im.names[key] != 0 && key != "" {
 			im.refuse(problem{row.line, fmt.Sprintf("line %d has the same name, and case does not count: delete or rename one", im.names[key])})
-		} else if im.names[key] = row.line; len(im.names) > maxRows {
-			im.refuse(problem{row.line, fmt.Sprintf("a file may have %d subscribers: split it", maxRows)})
-			return
+		} else {
+			im.names[key] = row.line
+			if len(im.names) > maxRows {
+				im.refuse(problem{row.line, fmt.Sprintf("a file may have %d subscribers: split it", maxRows)})
+				return
+			}
 		}
 		if order := orderOf(row.cells[fieldExpires]); order != "" && orders[order] == 0 {
 			orders[order] = row.line
@@ -146,7 +150,8 @@ func (im *importer) plan(ctx context.Context) ([]records.Change, error) {
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
 		case err != nil:
-			if im.refuse(err); len(im.problems) > maxProblems {
+			im.refuse(err)
+			if len(im.problems) > maxProblems {
 				return nil, im.refusal()
 			}
 			continue
@@ -185,7 +190,8 @@ func (im *importer) finish() ([]records.Change, error) {
 	case im.result.Generated > 0 && !im.dryRun:
 		im.result.Passwords = byteOrderMark + "name,password,link\r\n" + im.passwords.String()
 	}
-	if im.result.Warnings = im.warnings; im.noPackage > 0 {
+	im.result.Warnings = im.warnings
+	if im.noPackage > 0 {
 		im.result.Warnings = append(im.warnings, fmt.Sprintf("subscribers without a package may watch nothing, and this import leaves %d without one", im.noPackage))
 	}
 	changes := im.changes
@@ -205,7 +211,8 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 	if err != nil {
 		return nil, nil, "", im.about(row.line, field, err)
 	}
-	if old, _ = im.find(name); old == nil && req.Password == nil { // else the name is free
+	old, _ = im.find(name)
+	if old == nil && req.Password == nil { // else the name is free
 		if _, marked := readText(row.cells[fieldName]); !marked && row.cells[fieldSuspended] == "" && (row.alone && strings.ContainsAny(name, " :#") || footer.MatchString(name)) {
 			return nil, nil, "", problem{row.line, `it looks like a total or a remark: delete the line, or write the name as ="NAME" if it is a subscriber`}
 		}
@@ -261,7 +268,8 @@ func (im *importer) request(row *row) (name string, req api.SubscriberRequest, f
 		case fieldName:
 			name, err = readExact(cell)
 		case fieldPassword:
-			if text, err = readPassword(cell); text != "" {
+			text, err = readPassword(cell)
+			if text != "" {
 				req.Password = &text
 			}
 		case fieldExternalID:

@@ -22,7 +22,8 @@ func (r running) export() (text string) {
 	for after := ""; ; {
 		part, err := r.Export(r.t.Context(), after)
 		check(r.t, err)
-		if text, after = text+part.CSV, part.Next; after == "" {
+		text, after = text+part.CSV, part.Next
+		if after == "" {
 			return text
 		}
 	}

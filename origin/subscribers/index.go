@@ -91,7 +91,8 @@ func newIndex() index {
 
 // set replaces the entry of a key, or with nil removes it. It returns the one before.
 func (x *index) set(key string, e *entry) (old *entry) {
-	if old = x.byKey[key]; old != nil {
+	old = x.byKey[key]
+	if old != nil {
 		x.count(old, -1)
 		delete(x.byKey, key)
 		if x.byExternalID[old.externalID] == old {
@@ -100,11 +101,13 @@ func (x *index) set(key string, e *entry) (old *entry) {
 	}
 	if e != nil {
 		x.count(e, 1)
-		if key, x.byKey[e.key] = e.key, e; e.externalID != "" {
+		key, x.byKey[e.key] = e.key, e
+		if e.externalID != "" {
 			x.byExternalID[e.externalID] = e
 		}
 	}
-	if x.dirty = append(x.dirty, key); len(x.dirty) > 1000+len(x.order)/4 {
+	x.dirty = append(x.dirty, key)
+	if len(x.dirty) > 1000+len(x.order)/4 {
 		x.sorted()
 	}
 	return old
@@ -127,10 +130,12 @@ func (x *index) sorted() []*entry {
 	next, rest := make([]*entry, 0, len(x.byKey)), x.order
 	for _, key := range slices.Compact(x.dirty) {
 		i, found := search(rest, key)
-		if next = append(next, rest[:i]...); found {
+		next = append(next, rest[:i]...)
+		if found {
 			i++
 		}
-		if rest = rest[i:]; x.byKey[key] != nil {
+		rest = rest[i:]
+		if x.byKey[key] != nil {
 			next = append(next, x.byKey[key])
 		}
 	}

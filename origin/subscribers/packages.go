@@ -52,7 +52,8 @@ func packageChange(p *api.Package) *subscriber.Change {
 // setPackage replaces a package in memory, or with nil removes it. The caller holds r.mu.
 func (r *Registry) setPackage(name string, p *api.Package, version int64) {
 	r.feed.publish(packageChange(r.packages[name]), packageChange(p), version)
-	if r.packages[name] = p; p == nil {
+	r.packages[name] = p
+	if p == nil {
 		delete(r.packages, name)
 	}
 }
@@ -163,7 +164,8 @@ func checkPackage(name string, p *api.PackageRequest) error {
 		*list = slices.Clone(*list)
 		for i, item := range *list {
 			item = strings.TrimSpace(item)
-			if (*list)[i] = item; (field == "channels" || field == "videos") && !titleName.MatchString(item) {
+			(*list)[i] = item
+			if (field == "channels" || field == "videos") && !titleName.MatchString(item) {
 				return api.Invalid(field, "%.80q is not a name: a name is a-z, 0-9, - and _, and begins with a letter or digit", item)
 			} else if item == "" || !isLine(item, maxTitle) {
 				return api.Invalid(field, "each must be one line of 1 to %d bytes", maxTitle)
@@ -187,7 +189,8 @@ func checkPackage(name string, p *api.PackageRequest) error {
 func (r *Registry) RemovePackage(ctx context.Context, name, version string) (was api.Package, _ error) {
 	err := r.change(ctx, func() (_ []records.Change, err error) {
 		var current int64
-		switch was, current, err = r.findPackage(name); {
+		was, current, err = r.findPackage(name)
+		switch {
 		case err != nil:
 			return nil, err
 		case was.Name == allPackage:

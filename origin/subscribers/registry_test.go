@@ -188,7 +188,8 @@ func TestListsAreSearchedAndPagedWhileTheyChange(t *testing.T) {
 		}
 	}
 	_, err := r.Remove(t.Context(), "bob", "")
-	if check(t, err); list(Query{After: "bob"}) != "[cy dan] 3 " {
+	check(t, err)
+	if list(Query{After: "bob"}) != "[cy dan] 3 " {
 		t.Error(list(Query{After: "bob"}))
 	}
 }
@@ -233,10 +234,12 @@ func TestARecordThatCannotBeReadKeepsNoOtherFromEdges(t *testing.T) {
 	check(t, r.o.Records.Write(t.Context(), records.Change{Kind: subscriberKind, Key: "bob", Value: []byte(`{"name": "bob", "hash": "AA=="}`)}))
 	check(t, r.ready(t.Context()))
 	var e edge
-	if check(t, e.fetch(r)); e.String() != "ann:0 | all" || !slices.ContainsFunc(r.Warnings(), func(w string) bool { return strings.Contains(w, "subscriber bob") }) {
+	check(t, e.fetch(r))
+	if e.String() != "ann:0 | all" || !slices.ContainsFunc(r.Warnings(), func(w string) bool { return strings.Contains(w, "subscriber bob") }) {
 		t.Errorf("%s, %q", &e, r.Warnings())
 	}
-	if r.put("bob", `{}`); len(r.Warnings()) > 0 {
+	r.put("bob", `{}`)
+	if len(r.Warnings()) > 0 {
 		t.Error(r.Warnings())
 	}
 }

@@ -102,7 +102,8 @@ func readSheet(file []byte) (*sheet, error) {
 				best, most = s, n
 			}
 		}
-		if rest, skipped = rest[len(line):], skipped+1; skipped == headerWithin || most > 2 {
+		rest, skipped = rest[len(line):], skipped+1
+		if skipped == headerWithin || most > 2 {
 			break
 		}
 	}
@@ -117,10 +118,12 @@ func readSheet(file []byte) (*sheet, error) {
 
 // asUTF8 returns a file in UTF-8 with line feeds, and whether it had lines in Windows-1252.
 func asUTF8(file []byte) (text []byte, legacy bool) {
-	if text = textfile.UTF8(file); bytes.Count(text, []byte("\n"))*2 < bytes.Count(text, []byte("\r")) { // from a Mac
+	text = textfile.UTF8(file)
+	if bytes.Count(text, []byte("\n"))*2 < bytes.Count(text, []byte("\r")) { // from a Mac
 		text = bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 	}
-	if text = bytes.TrimSuffix(text, []byte("\x1a")); utf8.Valid(text) { // copy on Windows ends joined files so
+	text = bytes.TrimSuffix(text, []byte("\x1a"))
+	if utf8.Valid(text) { // copy on Windows ends joined files so
 		return text, false
 	}
 	out := make([]byte, 0, len(text)+len(text)/8)
@@ -148,7 +151,8 @@ func (s *sheet) findColumns() (found int) {
 	for field, names := range headings {
 		s.columns[field] = -1
 		for _, name := range names {
-			if s.columns[field] = slices.Index(folded, name); s.columns[field] >= 0 {
+			s.columns[field] = slices.Index(folded, name)
+			if s.columns[field] >= 0 {
 				found++
 				break
 			}
@@ -166,7 +170,8 @@ func (s *sheet) checkHeader() error {
 	for i, heading := range s.header {
 		folded := foldHeading(heading)
 		twin := slices.ContainsFunc(s.columns[:], func(c int) bool { return c >= 0 && foldHeading(s.header[c]) == folded })
-		switch s.header[i] = fmt.Sprintf("%.40s", strings.TrimSpace(heading)); {
+		s.header[i] = fmt.Sprintf("%.40s", strings.TrimSpace(heading))
+		switch {
 		case folded == "" || slices.Contains(s.columns[:], i):
 		case twin:
 			return problem{s.skipped + 1, fmt.Sprintf("two columns are named %q: delete one", s.header[i])}
@@ -229,7 +234,8 @@ func (s *sheet) rows() iter.Seq2[*row, error] {
 func (s *sheet) fill(out *row, cells []string) (has bool, _ error) {
 	filled, width, isHeader := 0, 0, len(s.header) > 1 && len(cells) >= len(s.header)
 	for i := range cells {
-		if cells[i] = strings.TrimSpace(cells[i]); cells[i] != "" {
+		cells[i] = strings.TrimSpace(cells[i])
+		if cells[i] != "" {
 			filled, width = filled+1, i+1
 		}
 		isHeader = isHeader && (i >= len(s.header) || cells[i] == s.header[i])

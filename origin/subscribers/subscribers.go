@@ -60,7 +60,8 @@ func (r *Registry) List(ctx context.Context, q Query) (out api.Subscribers, _ er
 	out.Total, out.Subscribers = len(all), []api.Subscriber{}
 	all = all[min(upTo(all, q.After)+q.Offset, len(all)):]
 	for _, e := range all[:min(q.Limit, len(all))] {
-		if out.Subscribers = append(out.Subscribers, r.describe(e)); len(all) > q.Limit {
+		out.Subscribers = append(out.Subscribers, r.describe(e))
+		if len(all) > q.Limit {
 			out.Next = e.key
 		}
 	}
@@ -149,7 +150,8 @@ func (r *Registry) setOnce(ctx context.Context, name string, req api.SubscriberR
 	var generated string
 	err := r.change(ctx, func() ([]records.Change, error) {
 		old, err := r.find(name)
-		if added = old == nil; added && !add {
+		added = old == nil
+		if added && !add {
 			return nil, err
 		}
 		if err := checkVersion(subscriberKind, name, req.Version, cmp.Or(old, &entry{}).version); err != nil {
@@ -227,7 +229,8 @@ func (r *Registry) edited(old *entry, name string, req *api.SubscriberRequest) (
 	if err := cmp.Or(badExpiry, checkValues(&e, &t), r.relate(&e, &t, req.Packages, old == nil)); err != nil {
 		return nil, err
 	}
-	if e.terms = unique.Make(t); old != nil && e == *old {
+	e.terms = unique.Make(t)
+	if old != nil && e == *old {
 		return old, nil
 	}
 	return &e, nil
@@ -287,12 +290,14 @@ func (r *Registry) relate(e *entry, t *terms, packages *[]string, isNew bool) er
 	}
 	names := make([]string, len(*packages))
 	for i, name := range *packages {
-		if names[i] = subscriber.Fold(strings.TrimSpace(name)); r.packages[names[i]] == nil && !slices.Contains(split(t.packages), names[i]) {
+		names[i] = subscriber.Fold(strings.TrimSpace(name))
+		if r.packages[names[i]] == nil && !slices.Contains(split(t.packages), names[i]) {
 			return api.Invalid("packages", "name %d in the list is no package: add it first, or choose among %.200s", i+1, strings.Join(r.packageNames(), ", "))
 		}
 	}
 	slices.Sort(names)
-	if names = slices.Compact(names); len(names) > subscriber.MaxPackages {
+	names = slices.Compact(names)
+	if len(names) > subscriber.MaxPackages {
 		return api.Invalid("packages", "has more than %d names", subscriber.MaxPackages)
 	}
 	t.packages = strings.Join(names, ",")

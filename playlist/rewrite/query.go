@@ -36,7 +36,8 @@ func splice(dst, playlist []byte, marks []Mark, query string) []byte {
 	at := 0
 	for _, m := range marks {
 		dst = append(dst, playlist[at:m.At]...)
-		if at = m.At; m.Sign != 0 {
+		at = m.At
+		if m.Sign != 0 {
 			dst = append(dst, m.Sign)
 		}
 		dst = append(dst, query...)

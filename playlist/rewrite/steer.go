@@ -86,7 +86,8 @@ func nextURI(playlist []byte) string {
 	for len(playlist) > 0 {
 		line, rest := syntax.CutLine(playlist)
 		playlist = rest
-		if line = bytes.TrimSpace(line); len(line) > 0 && line[0] != '#' {
+		line = bytes.TrimSpace(line)
+		if len(line) > 0 && line[0] != '#' {
 			return string(line)
 		}
 	}

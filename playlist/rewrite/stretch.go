@@ -33,10 +33,12 @@ func Cut(text []byte, last bool) int {
 			break
 		}
 		line := text[at : at+n]
-		if at += n; bytes.HasPrefix(text[at:], syntax.ByteOrderMark) || at == len(text) && !last {
+		at += n
+		if bytes.HasPrefix(text[at:], syntax.ByteOrderMark) || at == len(text) && !last {
 			continue // the next one would begin with a byte order mark
 		}
-		if end = at; at-n > leastStretch && line[0] != '#' && crc32.ChecksumIEEE(line)%stretchURIs == 0 {
+		end = at
+		if at-n > leastStretch && line[0] != '#' && crc32.ChecksumIEEE(line)%stretchURIs == 0 {
 			break
 		}
 	}

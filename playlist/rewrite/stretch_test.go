@@ -84,7 +84,8 @@ func TestVersionsShareTheirStretches(t *testing.T) {
 	for _, span := range [][2]int{{1000, 60_001}, {1000, 60_100}, {1001, 60_001}, {1700, 60_700}, {9000, 60_000}} {
 		anew, all := 0, 0
 		for _, lines := range cutAll(aPast(nil, span[0], span[1])) {
-			if all += len(lines); !known[string(lines)] {
+			all += len(lines)
+			if !known[string(lines)] {
 				anew += len(lines)
 			}
 		}

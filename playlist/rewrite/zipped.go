@@ -46,7 +46,8 @@ func Pack(text []byte, marks []Mark, n int) *Stretch {
 	at := 0
 	for _, m := range marks {
 		p.text = append(p.text, text[at:m.At]...)
-		if at = m.At; m.Sign != 0 {
+		at = m.At
+		if m.Sign != 0 {
 			p.text = append(p.text, m.Sign)
 		}
 		p.holes = append(p.holes, len(p.text))

@@ -16,7 +16,8 @@ import (
 var weir string
 
 func TestMain(m *testing.M) {
-	if flag.Parse(); testing.Short() {
+	flag.Parse()
+	if testing.Short() {
 		os.Exit(m.Run())
 	}
 	os.Exit(tier.WithBinary(func(path string) int {

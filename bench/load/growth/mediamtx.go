@@ -152,7 +152,8 @@ func (r *rival) measure(ctx context.Context, channels int) {
 		}
 	}
 	r.processor = 100 * (cpu() - before).Seconds() / time.Since(started).Seconds() / float64(channels)
-	if viewers.Wait(); r.err == nil && r.longest < time.Second {
+	viewers.Wait()
+	if r.err == nil && r.longest < time.Second {
 		r.err = errors.New("it does not hold requests until the next segment, so the viewers cost it more")
 	}
 }

@@ -91,7 +91,8 @@ func tree(ctx context.Context, weir string, size int) ([]figure, error) {
 				return out, err
 			}
 			isRelay := func(e *watchedEdge) bool { return e == relay }
-			if live = slices.DeleteFunc(live, isRelay); phase.fault == syscall.SIGSTOP {
+			live = slices.DeleteFunc(live, isRelay)
+			if phase.fault == syscall.SIGSTOP {
 				watched = slices.DeleteFunc(watched, isRelay) // its own viewers wait for their players' timeouts
 			}
 		}

@@ -117,7 +117,8 @@ func (l *load) run() (*tally, error) {
 				t.Requests++
 				last := float64(now.Sub(c.asked)) / float64(time.Millisecond)
 				first, done = append(first, min(c.first, last)), append(done, last)
-				if c.over = l.once; !l.once {
+				c.over = l.once
+				if !l.once {
 					c.path = (c.path + 1) % len(l.paths)
 					c.ask(requests, now)
 				}
@@ -201,7 +202,8 @@ func (c *asker) read(buf []byte, copies bool, t *tally) (over bool, err error) {
 			}
 			c.left, n = size, len(head)-end
 		}
-		if c.left -= int64(n); c.left == 0 {
+		c.left -= int64(n)
+		if c.left == 0 {
 			return true, nil
 		}
 		if c.first > 1e9 {
@@ -212,7 +214,8 @@ func (c *asker) read(buf []byte, copies bool, t *tally) (over bool, err error) {
 
 // sizeOf returns how long the body of an answer is, and where it begins; -1: not yet.
 func sizeOf(head []byte) (size int64, end int, err error) {
-	if end = bytes.Index(head, headEnd); end < 0 {
+	end = bytes.Index(head, headEnd)
+	if end < 0 {
 		return 0, -1, nil
 	}
 	if !bytes.HasPrefix(head, okay) {
@@ -221,7 +224,8 @@ func sizeOf(head []byte) (size int64, end int, err error) {
 	from := bytes.Index(head, length)
 	if from < 0 {
 		head = bytes.ToLower(head[:end+2])
-		if from = bytes.Index(head, bytes.ToLower(length)); from < 0 {
+		from = bytes.Index(head, bytes.ToLower(length))
+		if from < 0 {
 			return 0, 0, errLength
 		}
 	}

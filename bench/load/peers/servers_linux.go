@@ -93,11 +93,13 @@ func (s *server) ready(path string) error {
 	var last error
 	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		resp, err := http.Get("http://" + s.addr + s.prefix + path)
-		if last = err; err != nil {
+		last = err
+		if err != nil {
 			continue
 		}
 		_ = resp.Body.Close()
-		if last = s.speaks(); last == nil && resp.StatusCode == http.StatusOK {
+		last = s.speaks()
+		if last == nil && resp.StatusCode == http.StatusOK {
 			return nil
 		}
 		last = cmp.Or(last, errors.New(resp.Status))

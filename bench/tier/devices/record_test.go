@@ -43,7 +43,8 @@ func (r record) untilItPlays(s source) record {
 		if m.seen.second != last && m.seen.second != last+1 {
 			start = m.seen.second
 		}
-		if last = m.seen.second; last-start+1 == enough {
+		last = m.seen.second
+		if last-start+1 == enough {
 			return r[:i+1]
 		}
 	}

@@ -116,7 +116,8 @@ func (v *viewer) seesTheEnd(s source, last int) {
 	v.t.Helper()
 	tier.Await(v.t, "the end", func() error {
 		over, err := v.over()
-		if must(v.t, err); !over {
+		must(v.t, err)
+		if !over {
 			return errHang
 		}
 		return nil

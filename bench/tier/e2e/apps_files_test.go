@@ -101,12 +101,14 @@ func TestAnAppSeeksAndReadsSubtitles(t *testing.T) {
 			return errors.New("it goes on")
 		}
 	})
-	if mono.isFlawless(); mono.err != nil {
+	mono.isFlawless()
+	if mono.err != nil {
 		t.Errorf("the stream ends with %v", mono.err)
 	}
 	h.eventually(20*time.Second, "a stream in stereo", func() error {
 		p := start(t, "ffprobe", "ffprobe", "-v", "error", "-analyzeduration", "500000", "-select_streams", "a", "-show_entries", "stream=channels", "-of", "csv=p=0", live)
-		if p.wait(smokeBound); !strings.HasPrefix(p.tail(500), "2") {
+		p.wait(smokeBound)
+		if !strings.HasPrefix(p.tail(500), "2") {
 			return errors.New(p.tail(500))
 		}
 		return nil

@@ -234,7 +234,8 @@ func oversize(t *testing.T, h *house) {
 		return req
 	}())
 	if err == nil {
-		if resp.Body.Close(); resp.StatusCode != 413 {
+		resp.Body.Close()
+		if resp.StatusCode != 413 {
 			t.Errorf("80 MiB without a length: %s", resp.Status)
 		}
 	}

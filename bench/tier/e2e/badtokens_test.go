@@ -299,7 +299,8 @@ func withoutAdminToken(t *testing.T, h *house) {
 	h.reload(t, "origin", "admin: {listen:", "admin: {token_file: admin.token, listen:")
 	for _, pairs := range [][]string{nil, {"Authorization", "Bearer wrong"}, {"Authorization", "admin-token-0123456789"}, {"Authorization", "Basic " + basic("admin-token-0123456789")}} {
 		r := send(t, "POST", reload, nil, pairs...)
-		if r.is(t, 401, ""); r.header.Get("WWW-Authenticate") == "" {
+		r.is(t, 401, "")
+		if r.header.Get("WWW-Authenticate") == "" {
 			t.Error("a 401 without a challenge")
 		}
 	}

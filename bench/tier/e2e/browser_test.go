@@ -160,7 +160,8 @@ func (b *browser) advance(by, bound time.Duration) playback {
 	from := b.playback().Time
 	var p playback
 	eventually(b.t, bound, "playback goes on", func() error {
-		if p = b.playback(); p.Time < from+by.Seconds() {
+		p = b.playback()
+		if p.Time < from+by.Seconds() {
 			return fmt.Errorf("it stands: %+v", p)
 		}
 		return nil

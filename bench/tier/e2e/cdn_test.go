@@ -240,7 +240,8 @@ func crowd(t *testing.T, base string, n, segments int) {
 			for i := range n {
 				all.Go(func() {
 					resp, body := askCDN(t, base+"240p/"+name, "Authorization", "Bearer of-my-own", "Cookie", "weir_token=x")
-					if sizes[i] = len(body); resp.StatusCode != 200 || len(body) == 0 {
+					sizes[i] = len(body)
+					if resp.StatusCode != 200 || len(body) == 0 {
 						t.Errorf("%s: %d, %d bytes", name, resp.StatusCode, len(body))
 					}
 				})

@@ -47,7 +47,8 @@ func TestViewersWhoMoveBetweenEdgesAreCountedOnce(t *testing.T) {
 
 	near := func(what string, got, want int) {
 		t.Helper()
-		if t.Logf("%s: %d", what, got); math.Abs(float64(got-want)) > 0.02*float64(want) {
+		t.Logf("%s: %d", what, got)
+		if math.Abs(float64(got-want)) > 0.02*float64(want) {
 			t.Errorf("%s: %d, want %d within 2 %%", what, got, want)
 		}
 	}
@@ -94,7 +95,8 @@ func (h *house) firstSegment(channel string) (path string) {
 	h.eventually(5*time.Second, "a segment of "+channel, func() error {
 		list, err := h.get(h.origin + dir + "index.m3u8")
 		for line := range strings.Lines(list) {
-			if line = strings.TrimSpace(line); err == nil && line != "" && line[0] != '#' {
+			line = strings.TrimSpace(line)
+			if err == nil && line != "" && line[0] != '#' {
 				path = dir + line
 				return nil
 			}
@@ -161,7 +163,8 @@ func fetchAll(t *testing.T, urls []string) {
 			}
 		})
 	}
-	if fetching.Wait(); t.Failed() {
+	fetching.Wait()
+	if t.Failed() {
 		t.FailNow()
 	}
 }

@@ -269,7 +269,8 @@ func sendFeed(t *testing.T, feed []byte, to []string, onAir func() bool) {
 	}
 	lead := int(feedLead.Seconds()-2) * feedRate / 188 * 188
 	eventually(t, time.Minute, "the channels are on air", func() error {
-		if send(feed[:lead]); !onAir() {
+		send(feed[:lead])
+		if !onAir() {
 			return fmt.Errorf("not all of %d", len(to))
 		}
 		return nil

@@ -80,7 +80,8 @@ channels:
 			held = p
 			return
 		}
-		if _, _ = to.Write(p); late.Load() && held != nil {
+		_, _ = to.Write(p)
+		if late.Load() && held != nil {
 			_, _ = to.Write(held)
 			held = nil
 		}
@@ -96,7 +97,8 @@ channels:
 				return
 			}
 		}
-		if _, _ = to.Write(p); late.Load() && last != nil {
+		_, _ = to.Write(p)
+		if late.Load() && last != nil {
 			_, _ = to.Write(last)
 			last = nil
 		}

@@ -59,7 +59,8 @@ func TestChromiumPlaysThroughEverything(t *testing.T) {
 			}
 			h.nodes[[]string{"e1", "e2", "e3"}[dead]].kill()
 			eventually(t, 40*time.Second, "the viewer moves", func() error {
-				if p = b.playback(); p.Edge == h.edges[dead] {
+				p = b.playback()
+				if p.Edge == h.edges[dead] {
 					return fmt.Errorf("not yet: %+v", p)
 				}
 				return nil
@@ -68,7 +69,8 @@ func TestChromiumPlaysThroughEverything(t *testing.T) {
 			p = b.advance(lasting(3*time.Second, 8*time.Second), 40*time.Second)
 			b.screenshot("after-edge-loss")
 			eventually(t, 10*time.Second, "the page tells a latency", func() error {
-				if p = b.playback(); deref(p.Latency) < 0 {
+				p = b.playback()
+				if deref(p.Latency) < 0 {
 					return fmt.Errorf("%+v", p)
 				}
 				return nil

@@ -184,7 +184,8 @@ func (w *wall) waitUntilAllPlay() {
 	was := make([]bool, len(w.players))
 	eventually(w.t, 15*time.Second, "all players play again", func() (err error) {
 		for i, s := range w.screens() {
-			if was[i] = was[i] || !s.Stands; !was[i] {
+			was[i] = was[i] || !s.Stands
+			if !was[i] {
 				err = fmt.Errorf("%s says %+v", w.players[i].name, s)
 			}
 		}

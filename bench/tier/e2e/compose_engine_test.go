@@ -54,7 +54,8 @@ func startEngine(t *testing.T, ctx context.Context) *engine {
 	e := docker(ctx)
 	if e == nil {
 		var why string
-		if e, why = podman(t, ctx); e == nil {
+		e, why = podman(t, ctx)
+		if e == nil {
 			t.Fatal("no container engine at hand: no Docker daemon answers, and " + why)
 		}
 	}

@@ -128,7 +128,8 @@ func TestTheComposeFilePlays(t *testing.T) {
 			return err
 		}
 		rest := slices.DeleteFunc(slices.Clone(firing), judgesSpeed)
-		if slices.Sort(rest); !slices.Equal(rest, want) {
+		slices.Sort(rest)
+		if !slices.Equal(rest, want) {
 			return fmt.Errorf("%q fire, want %q", firing, want)
 		}
 		aboutSpeed = len(firing) - len(rest)

@@ -146,7 +146,8 @@ func TestThePagesRequestAVendorsLicences(t *testing.T) {
 	b64 := base64.RawURLEncoding
 	licences := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Access-Control-Allow-Origin", "*")
-		if w.Header().Set("Access-Control-Allow-Headers", "X-Entitlement"); r.Method == http.MethodOptions {
+		w.Header().Set("Access-Control-Allow-Headers", "X-Entitlement")
+		if r.Method == http.MethodOptions {
 			return
 		}
 		var asked struct{ Kids []string }

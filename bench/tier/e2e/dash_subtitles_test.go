@@ -42,7 +42,8 @@ func (j juror) shows(period float64, into time.Duration, label string) {
 			const texts = cues.filter((x) => x.startTime <= video.currentTime && video.currentTime < x.endTime).map((x) => x.text ? x.getCueAsHTML().textContent : drawn(x));
 			return video.seeking ? 'seeking' : 'step ' + Math.round(c.getImageData(8, 8, 1, 1).data[1] * 219 / 255 / 22) + ': ' + texts.join(' and ');
 		})()`)
-		if j.finding(); got != want {
+		j.finding()
+		if got != want {
 			return fmt.Errorf("it shows %q", got)
 		}
 		return nil

@@ -44,7 +44,8 @@ func TestDASHPlayersCrossAGapAndReachTheEnd(t *testing.T) {
 	var live []juror
 	seatings := []seating{dashjsOnDASH, shakaOnDASH}
 	for n := range 12 { // five segments at once, and the others at their pace
-		if time.Sleep(time.Until(began.Add(time.Duration(n-4) * 2 * time.Second))); n == 7 {
+		time.Sleep(time.Until(began.Add(time.Duration(n-4) * 2 * time.Second)))
+		if n == 7 {
 			feed.Cut(5)
 		} else if err := feed.Step(t.Context()); err != nil {
 			t.Fatal(err)

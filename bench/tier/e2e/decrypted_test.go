@@ -126,7 +126,8 @@ func TestOthersDecryptToTheClearSamples(t *testing.T) {
 				}
 				want, got := clear[title+"/"+filepath.Base(trackOf(track))], map[string][]string{}
 				for _, run := range runs {
-					if keys[run.id] = true; scheme == model.AES128 {
+					keys[run.id] = true
+					if scheme == model.AES128 {
 						continue
 					}
 					got["FFmpeg"] = append(got["FFmpeg"], samplesOf(t, run.data, fmt.Sprintf("-decryption_key %x -f mp4 -i pipe:0", run.key))...)
@@ -138,7 +139,8 @@ func TestOthersDecryptToTheClearSamples(t *testing.T) {
 				}
 				slices.Sort(want)
 				for by, samples := range got {
-					if slices.Sort(samples); len(want) < 20 || !slices.Equal(samples, want) {
+					slices.Sort(samples)
+					if len(want) < 20 || !slices.Equal(samples, want) {
 						t.Errorf("%s: %s decrypts %d samples, which are not the %d clear ones", what, by, len(samples), len(want))
 					}
 				}
@@ -283,7 +285,8 @@ func keepTrack(p []byte, n int) {
 	for i := 0; len(p) > 0; p = p[binary.BigEndian.Uint32(p):] {
 		name, body := string(p[4:8]), p[8:binary.BigEndian.Uint32(p)]
 		if name == "trak" || name == "trex" || name == "traf" {
-			if i++; i != n+1 {
+			i++
+			if i != n+1 {
 				copy(p[4:], "free")
 			}
 		}

@@ -50,7 +50,8 @@ func TestServeInAContainer(t *testing.T) {
 		sh(line)
 		c.eventually(30*time.Second, "the greeting", func() error {
 			log := sh("docker logs " + name)
-			if _, code, _ = strings.Cut(regexp.MustCompile(`http://127.0.0.1:9180/#login=\S+`).FindString(log), "="); code == "" {
+			_, code, _ = strings.Cut(regexp.MustCompile(`http://127.0.0.1:9180/#login=\S+`).FindString(log), "=")
+			if code == "" {
 				return fmt.Errorf("the log has:\n%s", log)
 			}
 			return nil

@@ -221,7 +221,8 @@ func TestEndlessMPEGTSRunsOnThroughFailures(t *testing.T) {
 		}
 		boxes[0].awaitFrames(50)
 		tier.AtMost(t, fmt.Sprintf("2 s of media after an origin is %v", harm), time.Since(began), 6*time.Second)
-		if _ = victim.Signal(syscall.SIGCONT); i == 0 {
+		_ = victim.Signal(syscall.SIGCONT)
+		if i == 0 {
 			ready("o1")
 			boxes[0].awaitFrames(50)
 		}
@@ -291,7 +292,8 @@ func TestASubscriberWatchesAScheduleAsMPEGTS(t *testing.T) {
 	for path, want := range map[string]string{"/vod/red/index.ts": "90", "/vod/red/video.mp4": "90", "/live/tv/320x180/index.ts": "403", "/vod/blue/video.mp4": "403",
 		"/vod/blue/index.ts": "403", "/live/tv/weir-ts.json": "403", "/live/tv/320x180/weir-1-1.ts": "403", "/live/none/index.ts": "404"} {
 		p := start(t, "ffprobe", "ffprobe", "-v", "error", "-select_streams", "v", "-show_entries", "stream=height", "-of", "csv=p=0", bob+path)
-		if p.wait(smokeBound); !regexp.MustCompile(`(^|returned )` + want).MatchString(p.tail(500)) {
+		p.wait(smokeBound)
+		if !regexp.MustCompile(`(^|returned )` + want).MatchString(p.tail(500)) {
 			t.Errorf("%s for at most 100 lines: %s, want %s", path, p.tail(500), want)
 		}
 	}
@@ -349,7 +351,8 @@ func TestPlayersSeekInAVideoAsOneFile(t *testing.T) {
 	}
 	mpv := start(t, "mpv", "mpv", "--no-config", "--vo=null", "--ao=null", "--msg-level=all=warn,term-msg=info", "--start=100", "--length=0.5",
 		"--term-playing-msg=at ${=time-pos} of ${=duration}", address)
-	if plays(t, mpv, smokeBound, false); !regexp.MustCompile(`^at (99\.9|100\.)\d* of 120\.\d*\s*$`).MatchString(mpv.tail(4000)) {
+	plays(t, mpv, smokeBound, false)
+	if !regexp.MustCompile(`^at (99\.9|100\.)\d* of 120\.\d*\s*$`).MatchString(mpv.tail(4000)) {
 		t.Errorf("mpv said:\n%s", mpv.tail(4000))
 	}
 	b := open(t, address)
@@ -379,7 +382,8 @@ func TestPlayersSeekInAVideoAsOneFile(t *testing.T) {
 					t.Fatalf("%v, %v", resp, err)
 				}
 				size, err := io.Copy(io.Discard, resp.Body)
-				if total += size; err != nil || resp.Body.Close() != nil {
+				total += size
+				if err != nil || resp.Body.Close() != nil {
 					t.Fatal(err)
 				}
 			}

@@ -70,7 +70,8 @@ func (h *house) refusal(t *testing.T, reason string) {
 func (h *house) awaitCount(t *testing.T, node, counter string, n float64) (got float64) {
 	t.Helper()
 	eventually(t, 5*time.Second, counter+" of "+node, func() error {
-		if got = h.metric(node, counter); got < n {
+		got = h.metric(node, counter)
+		if got < n {
 			return fmt.Errorf("it is %v, want %v", got, n)
 		}
 		return nil

@@ -102,7 +102,8 @@ func (j juror) finding() finding {
 func (j juror) until(what string, holds func(finding) bool) (f finding) {
 	j.t.Helper()
 	eventually(j.t, 15*time.Second, j.name+": "+what, func() error {
-		if f = j.finding(); !holds(f) {
+		f = j.finding()
+		if !holds(f) {
 			return fmt.Errorf("%+v", f)
 		}
 		return nil

@@ -62,7 +62,8 @@ func TestLowLatencyDASH(t *testing.T) {
 	}
 	for i, p := range ordinary {
 		f := p.playsOn(10)
-		if tier.AtMost(t, fmt.Sprint("DASH, ordinary player ", i, ": stalls"), f.Stalls-before[i], 0); f.Latency < 6 {
+		tier.AtMost(t, fmt.Sprint("DASH, ordinary player ", i, ": stalls"), f.Stalls-before[i], 0)
+		if f.Latency < 6 {
 			t.Errorf("%s is only %.1f s behind the encoder, which is less than three segments", p.name, f.Latency)
 		}
 		p.leave()

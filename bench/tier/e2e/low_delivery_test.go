@@ -142,7 +142,8 @@ func (f *follower) follow(ctx context.Context, parts int) {
 		var listErr error
 		waiting.Go(func() { // as players do: the playlist and the part at once
 			var at time.Time
-			if _, _, at, listErr = f.get(ctx, f.playlist+directives); listErr == nil {
+			_, _, at, listErr = f.get(ctx, f.playlist+directives)
+			if listErr == nil {
 				f.lists[hint] = at
 			}
 		})

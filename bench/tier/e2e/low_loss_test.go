@@ -55,7 +55,8 @@ func (b *browser) freshAgain() (latency float64) {
 	b.t.Helper()
 	const within = 100 * time.Second
 	for end := time.Now().Add(within); ; time.Sleep(100 * time.Millisecond) {
-		if latency = b.playback().latency(); latency <= recovers || !tier.Timed() || time.Now().After(end) {
+		latency = b.playback().latency()
+		if latency <= recovers || !tier.Timed() || time.Now().After(end) {
 			return latency
 		}
 	}

@@ -41,7 +41,8 @@ func TestWhoWaitsOutlivesTheOwner(t *testing.T) {
 		f := newFollower(strings.TrimSuffix(h.url(0, "live"), "index.m3u8") + uri)
 		all = append(all, f)
 		viewers.Go(func() {
-			if f.follow(ctx, math.MaxInt); f.err != nil {
+			f.follow(ctx, math.MaxInt)
+			if f.err != nil {
 				t.Errorf("%s: %v", uri, maskedText(f.err.Error()))
 			}
 		})

@@ -64,7 +64,8 @@ func (b *browser) sampleFor(length time.Duration) (s series) {
 		time.Sleep(length) // questions would disturb the page
 	}
 	eventually(b.t, length+30*time.Second, "playback goes on", func() error {
-		if s = b.samples(); s.played() < length.Seconds() {
+		s = b.samples()
+		if s.played() < length.Seconds() {
 			return fmt.Errorf("%.1f s in %d samples", s.played(), len(s))
 		}
 		return nil

@@ -20,7 +20,8 @@ import (
 var weirBinary string
 
 func TestMain(m *testing.M) {
-	if flag.Parse(); testing.Short() { // no story runs, so no weir is built
+	flag.Parse()
+	if testing.Short() { // no story runs, so no weir is built
 		os.Exit(manual.Audit(m.Run))
 	}
 	os.Exit(tier.WithBinary(func(weir string) int {

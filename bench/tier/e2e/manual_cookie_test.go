@@ -83,7 +83,8 @@ func TestPagePlaysByCookie(t *testing.T) {
 		say(fmt.Sprintf(`window.said = ''; (async () => { %s; const r = await fetch('https://edge%d.example.com/live/news/index.m3u8', {credentials: 'include'});
 			return r.status + ' ' + (await r.text()).slice(0, 7); })().then((s) => { said = s; }, () => { said = 'nothing'; }); ''`, before, edge))
 		eventually(t, 10*time.Second, "an answer", func() error {
-			if said = say("said"); said == "" {
+			said = say("said")
+			if said == "" {
 				return errNotYet
 			}
 			return nil

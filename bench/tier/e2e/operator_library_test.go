@@ -382,7 +382,8 @@ func browseALargeLibrary(t *testing.T, _ *served.Node, p *chromium.Page) {
 	p.Fill("Search videos", "27182")
 	p.Click("Add Épisode 27182")
 	largest := chromium.Await[int](p, `Math.max(...performance.getEntriesByType('resource').filter(r => r.name.includes('/api/')).map(r => r.decodedBodySize))`)
-	if t.Logf("the largest response has %d bytes", largest); largest > 16<<10 {
+	t.Logf("the largest response has %d bytes", largest)
+	if largest > 16<<10 {
 		t.Error("that is too much")
 	}
 }

@@ -226,7 +226,8 @@ func reportAsViewer(h *house, edge int, code string) error {
 		}
 		base := url[:strings.LastIndex(url, "/")+1]
 		for line := range strings.Lines(text) {
-			if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+			line = strings.TrimSpace(line)
+			if line != "" && line[0] != '#' {
 				url = base + line
 			}
 		}

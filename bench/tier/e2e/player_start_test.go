@@ -89,7 +89,8 @@ func (d *doorway) saw(t *testing.T, want ...string) {
 	t.Helper()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if slices.Sort(d.seen); !slices.Equal(d.seen, slices.Sorted(slices.Values(want))) {
+	slices.Sort(d.seen)
+	if !slices.Equal(d.seen, slices.Sorted(slices.Values(want))) {
 		t.Errorf("the edge has sent %q, want %q", d.seen, want)
 	}
 	d.seen = nil

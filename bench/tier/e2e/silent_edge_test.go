@@ -103,7 +103,8 @@ func (v traveller) begin() journey { return chromium.Await[journey](v.Page, "beg
 func (v traveller) until(what string, holds func(journey) bool) (j journey) {
 	v.t.Helper()
 	eventually(v.t, 15*time.Second, what, func() error {
-		if j = v.journey(); !holds(j) {
+		j = v.journey()
+		if !holds(j) {
 			return fmt.Errorf("%+v", j)
 		}
 		return nil

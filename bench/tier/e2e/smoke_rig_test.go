@@ -189,7 +189,8 @@ func (b *browser) showsFrames() (p playback) {
 	from := b.playback().Frames
 	eventually(b.t, smokeBound, "two seconds of video", func() error {
 		p = b.playback()
-		if from = min(from, p.Frames); p.Frames < from+2*smokeRate { // the count restarts when the page loads the stream again
+		from = min(from, p.Frames)
+		if p.Frames < from+2*smokeRate { // the count restarts when the page loads the stream again
 			return fmt.Errorf("%+v", p)
 		}
 		return nil

@@ -108,7 +108,8 @@ func TestSmokeRTMPBecomesALadder(t *testing.T) {
 		for _, v := range ladder.Variants {
 			heights = append(heights, v.Height)
 		}
-		if slices.Sort(heights); !slices.Equal(heights, []int{90, 144}) {
+		slices.Sort(heights)
+		if !slices.Equal(heights, []int{90, 144}) {
 			return fmt.Errorf("the heights are %v", heights)
 		}
 		return nil

@@ -56,7 +56,8 @@ func TestStartOverBeginsAtTheStart(t *testing.T) {
 			}
 			return err
 		})
-		if p = b.advance(2*time.Second, 40*time.Second); p.Moves > 0 || p.Recoveries > 0 {
+		p = b.advance(2*time.Second, 40*time.Second)
+		if p.Moves > 0 || p.Recoveries > 0 {
 			t.Errorf("after delta updates: %+v", p)
 		}
 	}

@@ -245,7 +245,8 @@ func TestPlayersMoveWhenTheirEdgeDies(t *testing.T) {
 
 	var before *steeringSeen
 	h.eventually(20*time.Second, "the steering manifest offers the player's edge", func() error {
-		if before = look(); !slices.Contains(before.Offered, before.host()) {
+		before = look()
+		if !slices.Contains(before.Offered, before.host()) {
 			return fmt.Errorf("%+v", *before)
 		}
 		return nil
@@ -277,7 +278,8 @@ func (h *house) plays(look func() *steeringSeen, seconds float64) (s *steeringSe
 	h.t.Helper()
 	from := look().Time
 	h.eventually(30*time.Second, "the player plays on", func() error {
-		if s = look(); s.Time < from+seconds {
+		s = look()
+		if s.Time < from+seconds {
 			return fmt.Errorf("%+v", *s)
 		}
 		return nil

@@ -58,7 +58,8 @@ func TestSubscribersByCommandsAndThroughABackup(t *testing.T) {
 	run("name;password;expires\ncy;hunter2;1/2/2030\ndan;;\n", "subscribers import - --date-order dmy", `2 added`, `dan,[a-z]{10},/s/`)
 	run("", "subscribers list --state active --limit 2", `ann active .* cy active 2030-02-01 `, `These are 2 of 3`)
 	export, err := n.Command("subscribers", "export").Output()
-	if run(string(export), "subscribers import -", `0 added, 0 changed, 4 unchanged`); err != nil {
+	run(string(export), "subscribers import -", `0 added, 0 changed, 4 unchanged`)
+	if err != nil {
 		t.Fatal(err)
 	}
 

@@ -29,7 +29,8 @@ func keyTags(playlist string) map[string]map[string]string {
 	for _, line := range regexp.MustCompile(`#EXT-X-KEY:.*`).FindAllString(playlist, -1) {
 		attributes := map[string]string{}
 		for _, m := range regexp.MustCompile(`([A-Z]+)=("[^"]*"|[^,]*)`).FindAllStringSubmatch(line, -1) {
-			if attributes[m[1]] = m[2]; strings.HasPrefix(m[2], "0x") {
+			attributes[m[1]] = m[2]
+			if strings.HasPrefix(m[2], "0x") {
 				attributes[m[1]] = strings.ToLower(m[2])
 			}
 		}
@@ -59,7 +60,8 @@ func contentProtection(t *testing.T, text string) map[string]string {
 	}
 	says := map[string]string{}
 	for _, p := range mpd.Sets[0].ContentProtection {
-		if says[p.Scheme] = ""; p.Scheme == "urn:mpeg:dash:mp4protection:2011" { // the value of a system's element is only a label
+		says[p.Scheme] = ""
+		if p.Scheme == "urn:mpeg:dash:mp4protection:2011" { // the value of a system's element is only a label
 			says[p.Scheme] = p.Value + " " + p.KeyID
 		}
 		for _, c := range p.Children {

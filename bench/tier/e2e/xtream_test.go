@@ -133,7 +133,8 @@ func TestAnXtreamAppListsAndPlays(t *testing.T) {
 	var tuned []struct{ GuideNumber, GuideName, URL string }
 	text, _ := get(t.Context(), s.link+"/discover.json")
 	s.must(text, json.Unmarshal([]byte(text), &tuner))
-	if text, _ = get(t.Context(), tuner.LineupURL); json.Unmarshal([]byte(text), &tuned) != nil || len(tuned) != 1 {
+	text, _ = get(t.Context(), tuner.LineupURL)
+	if json.Unmarshal([]byte(text), &tuned) != nil || len(tuned) != 1 {
 		t.Fatalf("the tuner's lineup: %s", text)
 	}
 	made, err := s.API.MakeLink(t.Context(), api.LinkRequest{Channel: "news"})
@@ -270,10 +271,12 @@ func TestListsOfALargeService(t *testing.T) {
 				resp, err := http.DefaultClient.Do(req)
 				s.must(resp, err)
 				n, err := io.Copy(io.Discard, resp.Body)
-				if resp.Body.Close(); err != nil || resp.StatusCode != 200 {
+				resp.Body.Close()
+				if err != nil || resp.StatusCode != 200 {
 					t.Fatalf("%s: %d %v", list.name, resp.StatusCode, err)
 				}
-				if took = append(took, time.Since(began).Seconds()*1000); i == 0 {
+				took = append(took, time.Since(began).Seconds()*1000)
+				if i == 0 {
 					t.Logf("%s, %s: %d bytes, the first in %.0f ms", list.name, coding, n, took[0])
 				}
 			}

@@ -160,7 +160,8 @@ func (w *world) fetches() (all []fetch) {
 func tally(all []fetch, from, to time.Time) (objects map[int]int, most int) {
 	first, count := map[string]time.Time{}, map[string]int{}
 	for _, f := range all {
-		if count[f.path]++; count[f.path] == 1 {
+		count[f.path]++
+		if count[f.path] == 1 {
 			first[f.path] = f.at
 		}
 	}

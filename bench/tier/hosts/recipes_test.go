@@ -176,7 +176,8 @@ func (w *world) ffmpeg(args ...[]string) <-chan struct{} {
 	go func() { _ = cmd.Wait(); close(ended) }()
 	w.Cleanup(func() {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		if <-ended; w.Failed() {
+		<-ended
+		if w.Failed() {
 			w.Logf("---- ffmpeg %s said:\n%s", cmd.Args[len(cmd.Args)-1], said.String())
 		}
 	})

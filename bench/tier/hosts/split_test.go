@@ -74,7 +74,8 @@ func (w *world) noticed(cut time.Time, others []int) (last time.Time) {
 		}
 		var at []time.Time
 		eventually(w, e.name+" notices the cut", func() error {
-			if at = e.times("cluster member unreachable"); len(at) < others[i] {
+			at = e.times("cluster member unreachable")
+			if len(at) < others[i] {
 				return fmt.Errorf("it has lost %d of the %d that it was cut off from", len(at), others[i])
 			}
 			return e.sees(len(w.edges) - others[i])

@@ -107,7 +107,8 @@ func follow(c *http.Client, address string) error {
 	}
 	var last *url.URL
 	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' {
 			last, err = resp.Request.URL.Parse(line)
 		}
 	}

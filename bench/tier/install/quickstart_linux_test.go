@@ -83,7 +83,8 @@ func TestTheQuickstartLeadsToAPageThatPlays(t *testing.T) {
 				p.Keys("News")
 			}
 		}
-		if key = copied["Stream key"]; copied["Server"] != "rtmp://10.0.0.1:1935/live" {
+		key = copied["Stream key"]
+		if copied["Server"] != "rtmp://10.0.0.1:1935/live" {
 			t.Fatalf("OBS is given %v", copied)
 		}
 		refused(m, "KEY=not-the-key\n"+push)

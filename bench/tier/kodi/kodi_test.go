@@ -176,7 +176,8 @@ origin:
 	k.Must("Player.PlayPause", object{"playerid": 1, "play": true}, nil)
 	var requests []string
 	tier.Await(t, "Kodi's request for catch-up", func() error {
-		if requests = append(requests, w.take()...); len(requests) == 0 {
+		requests = append(requests, w.take()...)
+		if len(requests) == 0 {
 			return errors.New("there is none")
 		}
 		return nil

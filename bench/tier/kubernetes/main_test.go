@@ -27,7 +27,8 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	if flag.Parse(); testing.Short() || os.Getenv(insideKey) != "" {
+	flag.Parse()
+	if testing.Short() || os.Getenv(insideKey) != "" {
 		os.Exit(m.Run())
 	}
 	code, err := runIsolated(m)

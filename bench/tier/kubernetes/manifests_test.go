@@ -131,7 +131,8 @@ func checkWorkload(t *testing.T, all objects, w workload) {
 	for _, m := range c.VolumeMounts {
 		mounted = append(mounted, m.Name)
 	}
-	if slices.Sort(volumes); !slices.Equal(volumes, slices.Sorted(slices.Values(mounted))) {
+	slices.Sort(volumes)
+	if !slices.Equal(volumes, slices.Sorted(slices.Values(mounted))) {
 		t.Errorf("%s has the volumes %v and mounts %v", w.name, volumes, mounted)
 	}
 }

@@ -213,7 +213,8 @@ func (all objects) files(t *testing.T, v core.Volume) (files map[string][]byte, 
 		return data, mode
 	}
 	for _, item := range v.Secret.Items {
-		if files[item.Path] = data[item.Key]; len(data[item.Key]) == 0 {
+		files[item.Path] = data[item.Key]
+		if len(data[item.Key]) == 0 {
 			t.Fatalf("the Secret %s has no %s", v.Secret.SecretName, item.Key)
 		}
 	}

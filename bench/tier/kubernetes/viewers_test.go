@@ -60,7 +60,8 @@ func play(client *http.Client, address string) (segment string, err error) {
 		}
 		gap := false
 		for line := range strings.Lines(body) {
-			switch line = strings.TrimSpace(line); {
+			line = strings.TrimSpace(line)
+			switch {
 			case line == "#EXT-X-GAP": // players do not ask for the next URI
 				gap = true
 			case line == "" || line[0] == '#':

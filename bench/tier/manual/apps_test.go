@@ -89,7 +89,8 @@ func TestAppsReadTheCatalogue(t *testing.T) {
 		appsAdd(m, m.Shell, appsTitle, start, start.Add(2*time.Second))
 		appsAdd(m, m.Shell, "Election Talk", start.Add(2*time.Second), start.Add(4*time.Second))
 		out, code := m.Try("weir vod record news --programme election" + appsToken)
-		if m.Contains(out, "fits 2 programmes", "Election Talk", "Election Special", "--at TIME"); code != 1 {
+		m.Contains(out, "fits 2 programmes", "Election Talk", "Election Special", "--at TIME")
+		if code != 1 {
 			m.Errorf("exit code %d", code)
 		}
 		m.Contains(m.Run(m.Block("sh", "weir vod record")), "election is cut at", "pending", "election is cancelled")
@@ -150,7 +151,8 @@ func TestAppsReadTheCatalogue(t *testing.T) {
 		// Kodi's README: {utc} is a programme's start and {utcend} its end, in Unix seconds.
 		m.Run(m.Block("sh", "weir token sign"))
 		url := strings.TrimSpace(m.Sh(`echo "$LIST"`))
-		if list = appsListAt(m, url); len(list.Items) != 1 || !strings.HasPrefix(list.Items[0].CatchUp.Source, "http://edge1:8090/t/") {
+		list = appsListAt(m, url)
+		if len(list.Items) != 1 || !strings.HasPrefix(list.Items[0].CatchUp.Source, "http://edge1:8090/t/") {
 			m.Fatalf("the token opens one channel: %+v", list)
 		}
 		fill := strings.NewReplacer("{utc}", fmt.Sprint(start.Unix()), "{utcend}", fmt.Sprint(start.Unix()+2))

@@ -101,7 +101,8 @@ func audit(run func() int) (code int, err error) {
 		return 0, err
 	}
 	flag.Parse()
-	if code = run(); code != 0 || testing.Short() || hasFlag("test.list") {
+	code = run()
+	if code != 0 || testing.Short() || hasFlag("test.list") {
 		return code, nil
 	}
 	noted, err := os.ReadFile(ledger.Name())
@@ -161,7 +162,8 @@ func debts(root fs.FS) (map[string][]Block, error) {
 			}
 			dir := path.Dir(list)
 			for line := range strings.Lines(string(text)) {
-				if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+				line = strings.TrimSpace(line)
+				if line == "" || line[0] == '#' {
 					continue
 				}
 				words := append(strings.SplitN(line, " ", 3), "", "")

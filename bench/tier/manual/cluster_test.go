@@ -12,7 +12,8 @@ func newestSegment(m *Machine, server string) string {
 	const rendition = "/live/news/180p/"
 	var last string
 	for line := range strings.Lines(m.Get(server+rendition+"index.m3u8", "#EXTINF")) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' {
 			last = line
 		}
 	}

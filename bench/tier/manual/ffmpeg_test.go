@@ -29,7 +29,8 @@ var ffmpegDuration = regexp.MustCompile(`#EXTINF:([\d.]+)`)
 func ffmpegSegments(m *Machine, url string) (playlist string) {
 	m.Helper()
 	m.Eventually("three segments of "+url, func() error {
-		if _, playlist = m.Fetch(url); strings.Count(playlist, "#EXTINF") < 3 {
+		_, playlist = m.Fetch(url)
+		if strings.Count(playlist, "#EXTINF") < 3 {
 			return fmt.Errorf("it has: %s", playlist)
 		}
 		return nil

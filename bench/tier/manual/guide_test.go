@@ -64,7 +64,8 @@ func TestALargeEPGTakesLittleMemory(t *testing.T) {
 			status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID))
 			m.Must(err)
 			peak, _ := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))
-			if m.Logf("%d programmes take %d MiB", programmes, peak>>10); peak>>10 > most {
+			m.Logf("%d programmes take %d MiB", programmes, peak>>10)
+			if peak>>10 > most {
 				m.Errorf("that is more than %d MiB", most)
 			}
 		}

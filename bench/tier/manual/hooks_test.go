@@ -53,8 +53,11 @@ func TestHooksSendWhatThePageShows(t *testing.T) {
 					m.Errorf("%s: %v", body, err)
 				}
 				events = append(events, list...)
-			} else if asked = append(asked, string(body)); strings.Contains(string(body), "bob") {
-				http.Error(w, "unpaid bill\nsince May", http.StatusForbidden)
+			} else {
+				asked = append(asked, string(body))
+				if strings.Contains(string(body), "bob") {
+					http.Error(w, "unpaid bill\nsince May", http.StatusForbidden)
+				}
 			}
 		})
 		m.Origin()

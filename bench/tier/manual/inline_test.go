@@ -39,7 +39,8 @@ func newSpeller(t *testing.T) *speller {
 func (s *speller) help(command string) string {
 	if _, asked := s.helps[command]; !asked {
 		out, _ := exec.Command(os.Getenv(tier.BinaryKey), append(strings.Fields(command), "--help")...).Output()
-		if s.helps[command] = ""; regexp.MustCompile(`^Usage: weir` + command + `\s`).Match(out) {
+		s.helps[command] = ""
+		if regexp.MustCompile(`^Usage: weir` + command + `\s`).Match(out) {
 			s.helps[command] = string(out)
 		}
 	}

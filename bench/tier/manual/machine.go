@@ -41,7 +41,8 @@ func Main(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	if flag.Parse(); testing.Short() {
+	flag.Parse()
+	if testing.Short() {
 		return Audit(m.Run)
 	}
 	return tier.WithBinary(func(weir string) int {

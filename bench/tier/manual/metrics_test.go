@@ -42,7 +42,8 @@ func TestMetricsHaveTheTypesAndLabelsOfTheirRows(t *testing.T) {
 				for _, l := range label.FindAllStringSubmatch(series, -1) {
 					got = append(got, l[1])
 				}
-				if slices.Sort(want); !slices.Equal(got, want) {
+				slices.Sort(want)
+				if !slices.Equal(got, want) {
 					m.Errorf("%s has the labels %v, and the page says %v", name, got, want)
 				}
 			}

@@ -19,7 +19,8 @@ func listedMedia(m *Machine, dir string) map[string]string {
 	m.Helper()
 	media, gap := map[string]string{}, false
 	for line := range strings.Lines(m.Get("http://127.0.0.1:8080" + dir + "index.m3u8")) {
-		switch line = strings.TrimSpace(line); {
+		line = strings.TrimSpace(line)
+		switch {
 		case line == "#EXT-X-GAP":
 			gap = true
 		case line == "" || line[0] == '#':
@@ -81,7 +82,8 @@ func TestABackupRestoresAnOriginWithoutReusingNames(t *testing.T) {
 				saved := len(listedMedia(m, live))
 				m.Eventually("a segment after the backup", func() error {
 					push(1)
-					if cached = listedMedia(m, live); len(cached) == saved {
+					cached = listedMedia(m, live)
+					if len(cached) == saved {
 						return errors.New("the channel stands still")
 					}
 					return nil

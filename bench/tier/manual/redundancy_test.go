@@ -33,7 +33,8 @@ func (v *pairViewer) newest() (name string, discontinuities uint64) {
 	}
 	discontinuities = list.DiscontinuitySequence
 	for _, s := range list.Segments {
-		if name = s.URI; s.Discontinuity {
+		name = s.URI
+		if s.Discontinuity {
 			discontinuities++
 		}
 	}
@@ -45,7 +46,8 @@ func (v *pairViewer) goesOn() (name string, discontinuities uint64) {
 	v.m.Helper()
 	before, _ := v.newest()
 	v.m.Eventually("a segment after "+before, func() error {
-		if name, discontinuities = v.newest(); name == before {
+		name, discontinuities = v.newest()
+		if name == before {
 			return errors.New("the playlist stands still")
 		}
 		return nil
@@ -58,7 +60,8 @@ func (v *pairViewer) goesOn() (name string, discontinuities uint64) {
 func (v *pairViewer) follows(n uint64) (discontinuities uint64) {
 	v.m.Helper()
 	v.m.Eventually("the other encoder's segments", func() error {
-		if _, discontinuities = v.newest(); discontinuities < n {
+		_, discontinuities = v.newest()
+		if discontinuities < n {
 			return fmt.Errorf("there were %d discontinuities of %d", discontinuities, n)
 		}
 		return nil

@@ -63,7 +63,8 @@ func TestRestreaming(t *testing.T) {
 		if code := m.Processes[0].Stop(syscall.SIGTERM); code != 0 {
 			m.Errorf("the origin has exited with %d", code)
 		}
-		if all += m.Processes[0].Log(); strings.Contains(all, "app/KEY") || strings.Contains(all, "0123456789&") || strings.Contains(all, "=0123456789") {
+		all += m.Processes[0].Log()
+		if strings.Contains(all, "app/KEY") || strings.Contains(all, "0123456789&") || strings.Contains(all, "=0123456789") {
 			m.Errorf("a secret is shown:\n%s", all)
 		}
 	})

@@ -27,7 +27,8 @@ func (m *Machine) greeted(p *Process) string {
 func (s *Shell) refuses(script string, want ...string) {
 	s.m.Helper()
 	out, code := s.Try(script)
-	if s.m.Contains(out, want...); code == 0 {
+	s.m.Contains(out, want...)
+	if code == 0 {
 		s.m.Errorf("%s\nshould have failed, and printed:\n%s", script, out)
 	}
 }
@@ -88,7 +89,8 @@ func (s *service) grows(multivariant string) {
 		text = m.Get(list, "#EXTM3U")
 		uris := regexp.MustCompile(`(?m)^[^#\n].*`).FindAllString(text, -1)
 		base, err := url.Parse(list)
-		if m.Must(err); len(uris) == 0 {
+		m.Must(err)
+		if len(uris) == 0 {
 			return "", text
 		}
 		next, err := base.Parse(uris[len(uris)-1])

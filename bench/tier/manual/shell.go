@@ -99,7 +99,8 @@ func commands(script string) (all []string, err error) {
 		if text := strings.TrimSpace(line); command == "" && (text == "" || text[0] == '#') {
 			continue
 		}
-		if command += line; strings.HasSuffix(line, "\\\n") {
+		command += line
+		if strings.HasSuffix(line, "\\\n") {
 			err = errors.New("the last line ends in a backslash")
 		} else if err = syntax(command, "bash", "-n"); err == nil {
 			all, command = append(all, command), ""
@@ -211,7 +212,8 @@ func (p *Process) Wait() (code int) {
 	p.stopped = true
 	p.m.Eventually("the end of "+p.command, func() error {
 		var ended bool
-		if code, ended = p.Ended(); !ended {
+		code, ended = p.Ended()
+		if !ended {
 			return errors.New("it runs")
 		}
 		return nil

@@ -38,7 +38,8 @@ func TestStartWithARefusedPort(t *testing.T) {
 			}
 			m.Sh("cat > c.yaml <<E\n" + config + "\nE")
 			out, code := m.Try(weir + kind + " -c c.yaml")
-			if m.Contains(out, want...); code != 1 {
+			m.Contains(out, want...)
+			if code != 1 {
 				m.Errorf("exit code %d", code)
 			}
 			if _, ss, taken := strings.Cut(out, "which program: "); taken {

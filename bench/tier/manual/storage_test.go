@@ -41,7 +41,8 @@ func TestStorage(t *testing.T) {
 			m.Helper()
 			m.Write("other.yaml", strings.Replace(config.Text, old, new, 1))
 			out, code := m.Try(environment + " weir check -q --bucket other.yaml")
-			if said += out; code != wantCode {
+			said += out
+			if code != wantCode {
 				m.Errorf("with %s: exit code %d: %s", new, code, out)
 			}
 			m.Contains(out, want...)
@@ -77,7 +78,8 @@ func TestStorage(t *testing.T) {
 		said += m.Get(admin+"/metrics", "weir_bucket_up 1")
 		shown := m.Sh("curl -fsS -H 'Authorization: Bearer " + AdminToken + "' " + admin + "/debug/config")
 		m.Contains(shown, "bucket: media")
-		if said += shown + origin.Log(); strings.Contains(said, s3server.SecretKey) || strings.Contains(said, "YOUR_SECRET_KEY") {
+		said += shown + origin.Log()
+		if strings.Contains(said, s3server.SecretKey) || strings.Contains(said, "YOUR_SECRET_KEY") {
 			m.Errorf("a secret key is shown:\n%s", said)
 		}
 	})

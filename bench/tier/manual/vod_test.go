@@ -39,7 +39,8 @@ func (m *Machine) jobWhere(film string, wanted func(vodJob) bool) (j vodJob, tex
 	m.Helper()
 	m.Eventually("the job of "+film, func() error {
 		j = vodJob{}
-		if _, text = m.Fetch("http://127.0.0.1:9180/api/v1/jobs/" + film); json.Unmarshal([]byte(text), &j) != nil || !wanted(j) {
+		_, text = m.Fetch("http://127.0.0.1:9180/api/v1/jobs/" + film)
+		if json.Unmarshal([]byte(text), &j) != nil || !wanted(j) {
 			return fmt.Errorf("it is %s", text)
 		}
 		return nil
@@ -108,7 +109,8 @@ func TestFilmsAreAddedAsThePageSays(t *testing.T) {
 		fails := func(command string, want ...string) {
 			m.Helper()
 			out, code := m.Try(command)
-			if m.Contains(out, want...); code == 0 {
+			m.Contains(out, want...)
+			if code == 0 {
 				m.Fatalf("%s succeeds", command)
 			}
 		}
@@ -367,7 +369,8 @@ func TestAFullDiskFailsOnlyTheFilm(t *testing.T) {
 		add := m.Start("weir vod add new.mkv sintel --replace" + vodToken + " || true")
 		m.jobWhere("sintel", func(j vodJob) bool { return j.State == "encoding" })
 		m.Sh("head -c 28M /dev/zero > /var/small/other; rm hold")
-		if add.Wait(); !regexp.MustCompile(`weir: new.mkv: encode .*store.keep_free`).MatchString(add.Log()) {
+		add.Wait()
+		if !regexp.MustCompile(`weir: new.mkv: encode .*store.keep_free`).MatchString(add.Log()) {
 			m.Fatal(add.Log())
 		}
 		m.noWorkIn("/var/small/jobs")

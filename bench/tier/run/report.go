@@ -136,7 +136,8 @@ func (r *report) take(e event, variant string, running map[id]*result) {
 // end records a result, and prints it if it is a failure or that of a package.
 func (r *report) end(res *result, action string, seconds float64) {
 	said := strings.Join(res.output, "")
-	switch res.seconds = seconds; {
+	res.seconds = seconds
+	switch {
 	case action == "fail":
 		res.outcome = failed
 		fmt.Fprint(r.out, said)

@@ -160,7 +160,8 @@ func (l *link) carry(ctx context.Context, w *spool.Writer, b web.Body, hold int6
 		if err != nil {
 			return err
 		}
-		if off += int64(n); off == hold {
+		off += int64(n)
+		if off == hold {
 			select {
 			case <-gate:
 				hold = -1

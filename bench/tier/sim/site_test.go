@@ -167,8 +167,10 @@ func (v *watcher) directives() playlist.Directives {
 	if v.list == nil || v.query == "" {
 		return d
 	}
-	if d.MSN = int64(v.list.Next()); strings.HasPrefix(v.query, "part") {
-		if d.Part = 0; v.list.Partial != nil {
+	d.MSN = int64(v.list.Next())
+	if strings.HasPrefix(v.query, "part") {
+		d.Part = 0
+		if v.list.Partial != nil {
 			d.Part = int64(len(v.list.Partial.Parts))
 		}
 	}

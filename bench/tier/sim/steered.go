@@ -117,7 +117,8 @@ func (p *steeredPlayer) play(ctx context.Context, first string, phase time.Durat
 		if resp := p.get(ctx, dice, p.at(), dir+nameAhead(name, uint64(n)), query); resp != nil {
 			resp.Close()
 		}
-		if starved = ""; time.Since(due) > buffered {
+		starved = ""
+		if time.Since(due) > buffered {
 			p.note(func() { p.stalled = time.Now() })
 			starved, n = "bs,", time.Since(began)/bench.ClipSegment-1
 		}

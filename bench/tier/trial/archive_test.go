@@ -195,7 +195,8 @@ func (w *witness) watch() error {
 			if status != http.StatusOK || err != nil {
 				return fmt.Errorf("%s is %d (%v)", file, status, err)
 			}
-			if w.sums[file] = crc32.ChecksumIEEE(body); file == s.URI {
+			w.sums[file] = crc32.ChecksumIEEE(body)
+			if file == s.URI {
 				w.listed = append(w.listed, s)
 			}
 		}

@@ -140,7 +140,8 @@ func (n *node) fill() *stock {
 	s := &stock{At: time.Now(), Lists: map[string]map[string]uint32{}}
 	for _, dir := range dirs {
 		var err error
-		if s.Lists[dir], err = n.played(dir); len(s.Lists[dir]) < 3 {
+		s.Lists[dir], err = n.played(dir)
+		if len(s.Lists[dir]) < 3 {
 			n.Fatalf("%s lists %v (%v)", dir, s.Lists[dir], err)
 		}
 	}

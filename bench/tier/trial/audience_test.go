@@ -86,7 +86,8 @@ func (a *audience) prove(proof, what string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	kind, _, _ := strings.Cut(what, ":")
-	if a.broken[kind]++; a.broken[kind] > 1 {
+	a.broken[kind]++
+	if a.broken[kind] > 1 {
 		return
 	}
 	a.first[kind] = what

@@ -28,7 +28,8 @@ func TestAnMPDFollowsItsChannelThroughAFleet(t *testing.T) {
 			if status != http.StatusOK || err != nil || !m.Dynamic() || m.Published.Before(last) {
 				t.Fatalf("after the MPD of %v: %d %s, %v", last, status, text, err)
 			}
-			if last = m.Published; last.Before(date) {
+			last = m.Published
+			if last.Before(date) {
 				return false
 			}
 			for _, r := range m.Periods[len(m.Periods)-1].Representations {

@@ -231,7 +231,8 @@ func (f *fleet) watch(channels ...string) (stop func() bench.Report) {
 // sawNoError fails if a viewer got an error, or a playlist that breaks a rule.
 func (f *fleet) sawNoError(r bench.Report) {
 	f.Helper()
-	if f.Log(r); len(r.Failures)+len(r.Broken) > 0 {
+	f.Log(r)
+	if len(r.Failures)+len(r.Broken) > 0 {
 		f.Errorf("viewers saw failures %v and broken rules %v", r.Failures, r.Broken)
 	}
 }

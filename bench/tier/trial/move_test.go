@@ -190,7 +190,8 @@ func playThroughMoves(t *testing.T, clip string, throughEdge bool) {
 				Fatal              bool
 			}]("events.splice(0).filter(e => e.error || e.log)"))
 			for _, e := range events {
-				if log = append(log, fmt.Sprint(e.At%1e6, " ", e.Player, " ", e.Error, e.Log)); e.Fatal {
+				log = append(log, fmt.Sprint(e.At%1e6, " ", e.Player, " ", e.Error, e.Log))
+				if e.Fatal {
 					err = errors.Join(err, fmt.Errorf("%s: %s", e.Player, e.Error))
 				}
 			}

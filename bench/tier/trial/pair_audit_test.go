@@ -108,7 +108,8 @@ func (a *audit) follow(ctx context.Context, r reader, o *originHost) {
 		ready, query := true, ""
 		if o != nil {
 			_, err := a.get(ctx, "http://"+o.admin+"/-/ready")
-			if ready = err == nil; o.unwatched.Load() {
+			ready = err == nil
+			if o.unwatched.Load() {
 				continue
 			}
 		}
@@ -119,14 +120,16 @@ func (a *audit) follow(ctx context.Context, r reader, o *originHost) {
 		if ctx.Err() != nil {
 			return
 		}
-		if now.ready = ready; o != nil {
+		now.ready = ready
+		if o != nil {
 			r.life = o.forgot.Load()
 		}
 		a.record.add(func() { a.record.readings[r] = append(a.record.readings[r], now) })
 		if now.err != nil || now.media == last.media {
 			continue
 		}
-		if last = now; r.blocking {
+		last = now
+		if r.blocking {
 			pause = 0
 		}
 		for _, p := range listed(r.path, now.media) {

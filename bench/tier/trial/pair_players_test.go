@@ -130,7 +130,8 @@ func (p *players) startFFmpeg(name, url string, apart bool) {
 				return
 			}
 			step := max(frame, min(readPicture(buf).taken()-last.taken(), target))
-			if at, last = at.Add(step), readPicture(buf); time.Now().After(at) {
+			at, last = at.Add(step), readPicture(buf)
+			if time.Now().After(at) {
 				at = time.Now()
 			}
 			p.record.add(func() {

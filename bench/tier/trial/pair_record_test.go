@@ -139,7 +139,8 @@ func (r *record) holds(node, path string, body []byte) {
 	var was file
 	var known bool
 	r.add(func() {
-		if was, known = r.files[path]; !known {
+		was, known = r.files[path]
+		if !known {
 			r.files[path] = file{body, node, time.Now()}
 		}
 	})

@@ -116,7 +116,8 @@ func (s *site) report(figures []string) {
 		line := fmt.Sprintf("%s %s\n", r.clock(f.at), f.text)
 		if f.rule != "" {
 			line = fmt.Sprintf("%s BROKEN (%s): %s\n", r.clock(f.at), f.rule, f.text)
-			if count[f.rule]++; count[f.rule] == 1 {
+			count[f.rule]++
+			if count[f.rule] == 1 {
 				broken = append(broken, f.rule)
 			}
 		}

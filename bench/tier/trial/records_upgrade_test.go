@@ -227,7 +227,8 @@ func (n *operated) quiet() {
 		Adopted   bool
 		Conflicts []any
 	}
-	if n.call("POST", "/store/adopt", "", &a); a.Adopted || len(a.Conflicts) > 0 {
+	n.call("POST", "/store/adopt", "", &a)
+	if a.Adopted || len(a.Conflicts) > 0 {
 		n.Errorf("the adoption is %+v", a)
 	}
 }
@@ -303,7 +304,8 @@ func (l *ledger) change(n *operated) {
 		} else {
 			n.call("PATCH", "/catalog/films/"+name, fmt.Sprintf(`{"title": %q}`, text), nil)
 		}
-		if l.titles[name] = text; n.older {
+		l.titles[name] = text
+		if n.older {
 			l.olderTitles[name] = text
 		}
 	}

@@ -166,7 +166,8 @@ func TestPairIsCutInSilence(t *testing.T) {
 		return err == nil
 	}
 	// The relay accepts and dials before it can filter a connection. Once a byte has passed, it can.
-	if _, _ = client.Write([]byte{0}); !arrives(time.Minute) {
+	_, _ = client.Write([]byte{0})
+	if !arrives(time.Minute) {
 		t.Fatal("no byte passed before the cut")
 	}
 	mend := r.cut()

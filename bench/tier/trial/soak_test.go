@@ -231,7 +231,8 @@ func (n *node) metricsWithoutGarbage() (m map[string]float64) {
 				n.Fatalf("collect garbage: %d %v", status, err)
 			}
 		}
-		if m = n.metrics(); m["weir_origin_bytes"] > media-1<<20 { // media released meanwhile are garbage again
+		m = n.metrics()
+		if m["weir_origin_bytes"] > media-1<<20 { // media released meanwhile are garbage again
 			break
 		}
 	}

@@ -69,7 +69,8 @@ func AppendVariant(dst []byte, names []string, h *web.Header) []byte {
 			dst = append(dst, '-')
 		default:
 			from := len(dst)
-			if dst = appendList(append(dst, '='), name, h); name == "accept-language" {
+			dst = appendList(append(dst, '='), name, h)
+			if name == "accept-language" {
 				lower(dst[from:]) // "Language tags are case-insensitive" (RFC 5646 section 2.1.1)
 			}
 		}

@@ -163,7 +163,8 @@ func (h *History) Reach(key string, values func(name string) iter.Seq[string]) R
 	path = web.WidePath(path)
 	s, levels := emptySum, 0
 	for i := range len(path) {
-		if s = s.add(path[i]); path[i] == '/' && levels < MaxLevels {
+		s = s.add(path[i])
+		if path[i] == '/' && levels < MaxLevels {
 			levels++
 			look(s.of(prefixHash))
 		}
@@ -179,7 +180,8 @@ func (h *History) Reach(key string, values func(name string) iter.Seq[string]) R
 	}
 	n := 0
 	for tag := range tagsOf(values) {
-		if n++; n > maxTags {
+		n++
+		if n > maxTags {
 			r.add(h.tags)
 			break
 		}
@@ -193,7 +195,8 @@ func tagsOf(values func(name string) iter.Seq[string]) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for line := range values("Cache-Tag") {
 			for tag := range strings.SplitSeq(line, ",") {
-				if tag = strings.Trim(tag, " \t"); tag != "" && !yield(tag) {
+				tag = strings.Trim(tag, " \t")
+				if tag != "" && !yield(tag) {
 					return
 				}
 			}

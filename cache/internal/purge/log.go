@@ -127,8 +127,11 @@ func (l *Log) read() (last uint64, whole bool, err error) {
 	p := make([]byte, min(size, int64(len(fileHeader)+4*MaxRemembered*RecordBytes)))
 	if n, err := f.ReadAt(p, 0); err != nil && !errors.Is(err, io.EOF) {
 		return 0, false, err
-	} else if p = p[:n]; n < len(fileHeader) || string(p[:len(fileHeader)]) != fileHeader {
-		return 0, false, nil
+	} else {
+		p = p[:n]
+		if n < len(fileHeader) || string(p[:len(fileHeader)]) != fileHeader {
+			return 0, false, nil
+		}
 	}
 	now := time.Now()
 	for p = p[len(fileHeader):]; len(p) >= RecordBytes; p = p[RecordBytes:] {

@@ -32,7 +32,8 @@ func Describe(t reflect.Type) (keys []Key) {
 		if tag("enum") != "" {
 			k.Enum = strings.Split(tag("enum"), ",")
 		}
-		switch k.Wanted = wanted(ft, f.Tag); {
+		k.Wanted = wanted(ft, f.Tag)
+		switch {
 		case !leaf(ft):
 			k.Type, k.Keys = "object", Describe(ft)
 		case ft == durationType:

@@ -229,8 +229,10 @@ func (c *Channels) merged(next *Channels, running []string) Channels {
 			}
 		default:
 			delete(out.former, name)
-			if e = withLive(c.entry(name), next.entry(name)); after || len(channelDiff(e, out.entry(name))) > 0 {
-				if out.Named[name] = e; !after {
+			e = withLive(c.entry(name), next.entry(name))
+			if after || len(channelDiff(e, out.entry(name))) > 0 {
+				out.Named[name] = e
+				if !after {
 					out.retained[name] = true
 				}
 			}

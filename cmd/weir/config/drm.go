@@ -137,7 +137,8 @@ func (c *DRM) check(s *source) {
 	if !web.IsToken(k.Header) {
 		s.badf("drm.key_server.header", "%q is not the name of a header field", k.Header)
 	}
-	if s.distinct("drm.key_server.systems", k.Systems); len(k.Systems) == 0 {
+	s.distinct("drm.key_server.systems", k.Systems)
+	if len(k.Systems) == 0 {
 		s.badf("drm.key_server.systems", "is empty: allowed are widevine, playready and fairplay")
 	}
 	for _, p := range k.playerURLs() {
@@ -154,7 +155,8 @@ func (c *Origin) KeySettings(recordsFile string) *drm.Settings {
 	out := &drm.Settings{Rotate: d.Rotate, Layout: drm.Layout(d.Keys), Guarded: c.Access.Mode != AccessOpen, Public: d.Public,
 		Secret: drm.SecretFile{Name: d.SecretFile, Replaces: d.ReplacesSecret, Read: readContentSecret}}
 	if f := &out.Secret; f.Name == "" {
-		if f.Make, f.Seeds = !c.InFleet(), c.Peer.Keys; recordsFile != "" {
+		f.Make, f.Seeds = !c.InFleet(), c.Peer.Keys
+		if recordsFile != "" {
 			made := filepath.Join(filepath.Dir(recordsFile), drmSecretFile)
 			if _, err := os.Stat(made); f.Make || !errors.Is(err, fs.ErrNotExist) { // an origin that joins a fleet keeps its secret
 				f.Name = made

@@ -21,7 +21,8 @@ func TestOnlyKeysWithoutEffectAreWarnedOf(t *testing.T) {
 				got = append(got, strings.TrimPrefix(w.Key, "channels."))
 			}
 		}
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Errorf("%s: warnings for %v, want %v", text, got, want)
 		}
 	}

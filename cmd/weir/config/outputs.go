@@ -21,7 +21,8 @@ func maskedOutputs(outputs []string) (shown []string) {
 
 // outputs checks those of a channel.
 func (s *source) outputs(key string, ch *Channel) {
-	switch key += ".outputs"; {
+	key += ".outputs"
+	switch {
 	case len(ch.Outputs) > 0 && key == "channels.defaults.outputs":
 		s.badf(key, "a target takes one channel: move it to channels.NAME.outputs")
 	case len(ch.Outputs) > restream.MaxOutputs:

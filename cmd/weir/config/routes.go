@@ -96,7 +96,8 @@ func (c *Edge) As(r *Route) *Edge {
 		*t = Tokens{Keys: own.Keys, KeysDir: own.KeysDir, DirKeys: own.DirKeys, KeySets: own.KeySets, Issuers: own.Issuers,
 			Audience: own.Audience, AddressKey: t.AddressKey}
 	default:
-		if t.Audience = cmp.Or(own.Audience, t.Audience); len(own.Issuers) > 0 {
+		t.Audience = cmp.Or(own.Audience, t.Audience)
+		if len(own.Issuers) > 0 {
 			t.Issuers = own.Issuers
 		}
 	}

@@ -74,7 +74,8 @@ func (c *Origin) ReadSchedule(name string, r *api.ScheduleRequest) (playout.Chan
 	text, _ := json.Marshal(map[string]any{"channel": keys}) // they are texts
 	s, ch := newSource("request"), &into.Channel
 	s.root = reflect.TypeOf(into)
-	if decode(text, &into, s); len(s.bad) == 0 {
+	decode(text, &into, s)
+	if len(s.bad) == 0 {
 		ch.Archive = 0 // a schedule has none that its dvr could contradict
 		s.channel("channel", &c.Store, *ch)
 		s.playout("channel", &ch.Playout, &inherited.Playout)

@@ -32,7 +32,8 @@ var ownFlags = regexp.MustCompile(` \(--[^)]*\)`)
 func (s *source) gather(name string, part *source) {
 	full := func(all Problems) (out Problems) {
 		for _, p := range all {
-			if p.Key, p.Text = join(name, p.Key), ownFlags.ReplaceAllString(p.Text, ""); !s.reported(p.Key) {
+			p.Key, p.Text = join(name, p.Key), ownFlags.ReplaceAllString(p.Text, "")
+			if !s.reported(p.Key) {
 				out = append(out, p)
 			}
 		}

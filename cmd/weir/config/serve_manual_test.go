@@ -16,7 +16,8 @@ func TestTheManualOfServeIsTheCode(t *testing.T) {
 	read := func(text []byte) *Serve {
 		c, s := defaultServe(), newSource(file)
 		s.root = reflect.TypeFor[Serve]()
-		if decode(text, c, s); s.err() != nil {
+		decode(text, c, s)
+		if s.err() != nil {
 			t.Error(s.err())
 		}
 		return c

@@ -26,7 +26,8 @@ func serveOf(t *testing.T, text string, flags ...string) (c *Serve, said string)
 	h := host{memory: 4 * GiB, disk: func(string) int64 { return int64(20 * GiB) }}
 	c, warn, err := loadServe(filepath.Join(dir, "weir.yaml"), all, keys, h)
 	warn = slices.DeleteFunc(warn, func(p Problem) bool { return p.Key == "origin.encoder.ffmpeg" }) // the machine may lack it
-	if said = warn.Error(); err != nil {
+	said = warn.Error()
+	if err != nil {
 		said = err.Error()
 	}
 	return c, strings.ReplaceAll(said, dir+"/", "")
@@ -47,7 +48,8 @@ func TestServeIsClosedByDefault(t *testing.T) {
 	if shown := string(c.Effective()); strings.Contains(shown, e.Admin.Token) || strings.Contains(shown, e.OriginKey) || strings.Contains(shown, "PRIVATE") {
 		t.Errorf("a secret is shown:\n%s", shown)
 	}
-	if c, _ = serveOf(t, "public: true"); c.Edge.Tokens.On() || !c.Origin.Ingest.Keyed() || len(c.Warnings()) > 0 {
+	c, _ = serveOf(t, "public: true")
+	if c.Edge.Tokens.On() || !c.Origin.Ingest.Keyed() || len(c.Warnings()) > 0 {
 		t.Errorf("public should open to viewers alone, without a warning: %q\n%s", c.Warnings(), c.Effective())
 	}
 }

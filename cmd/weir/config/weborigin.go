@@ -49,7 +49,8 @@ func webOrigins(s string) (string, error) {
 
 // nearOrigin returns the origin that was meant by a link or a bare host; "": it is not known.
 func nearOrigin(s string) string {
-	if s = strings.TrimSpace(s); !strings.Contains(s, "://") {
+	s = strings.TrimSpace(s)
+	if !strings.Contains(s, "://") {
 		s = "https://" + s
 	}
 	u, err := url.Parse(s)

@@ -21,7 +21,8 @@ const (
 // Run measures what idle connections cost, and ends early when ctx is done.
 func Run(ctx context.Context, o Options) (*Report, error) {
 	var each int64
-	if o.Protocol = cmp.Or(o.Protocol, Plain); o.Protocol != Plain {
+	o.Protocol = cmp.Or(o.Protocol, Plain)
+	if o.Protocol != Plain {
 		each = idleMemory
 	}
 	return measure(ctx, o, each, func(r *runner) (*Report, error) {

@@ -172,7 +172,8 @@ func overridden(config string, sets []string) (string, error) {
 			}
 			at = at[names[0]].(map[string]any)
 		}
-		if at[names[0]] = value; value == nil {
+		at[names[0]] = value
+		if value == nil {
 			delete(at, names[0])
 		}
 	}
@@ -235,7 +236,8 @@ func (r *runner) warm(ctx context.Context) error {
 			return err
 		}
 		resp, err := client.Do(req)
-		if last = err; err != nil && (!ours || r.processes.lost()) {
+		last = err
+		if err != nil && (!ours || r.processes.lost()) {
 			return err
 		} else if err != nil {
 			time.Sleep(20 * time.Millisecond)

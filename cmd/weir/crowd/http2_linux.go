@@ -176,7 +176,8 @@ func (c *http2) status(s *stream, size int) error {
 }
 
 func (c *http2) data(s *stream, size int) error {
-	if c.unpaid += size; c.unpaid > window/2 {
+	c.unpaid += size
+	if c.unpaid > window/2 {
 		c.grant(c.unpaid)
 		c.unpaid = 0
 	}

@@ -130,7 +130,8 @@ func (s *socket) Read(p []byte) (int, error) {
 func (s *socket) receiveStamped(fd uintptr) (done bool) {
 	control := unsafe.Slice((*byte)(unsafe.Pointer(&s.control)), unsafe.Sizeof(s.control))
 	var size int
-	if s.n, size, _, _, s.err = unix.Recvmsg(int(fd), s.into, control, 0); s.err != nil {
+	s.n, size, _, _, s.err = unix.Recvmsg(int(fd), s.into, control, 0)
+	if s.err != nil {
 		return s.err != unix.EAGAIN
 	}
 	if size == 0 { // the kernel begins to stamp a moment after the first socket asks for it

@@ -94,7 +94,8 @@ func (h *holder) watch(a *activity, v *viewer) error {
 			return err
 		}
 		a.update(func(all *result) { all.Times.addSteady(v.arrived.Sub(begin), watchEvery) })
-		if time.Sleep(watchEvery - time.Since(begin)); a.signalled() {
+		time.Sleep(watchEvery - time.Since(begin))
+		if a.signalled() {
 			break
 		}
 	}

@@ -53,7 +53,8 @@ func (t times) count() (n int64) {
 func (t times) at(part float64) time.Duration {
 	left := min(int64(part*float64(t.count())), t.count()-1)
 	for i, n := range t {
-		if left -= n; left < 0 {
+		left -= n
+		if left < 0 {
 			shift := max(i/places-1, 0)
 			return time.Duration(i-shift*places) << shift * time.Microsecond
 		}

@@ -38,7 +38,8 @@ func TestTheDemoHasAGuideAndAFilm(t *testing.T) {
 		Films    []struct{ URL, Poster string }
 	}
 	for end := time.Now().Add(3 * ample); len(page.Films) == 0; time.Sleep(200 * time.Millisecond) {
-		if read(base+"/catalog.json", &page); time.Now().After(end) {
+		read(base+"/catalog.json", &page)
+		if time.Now().After(end) {
 			t.Fatalf("no film in %+v", page)
 		}
 	}

@@ -60,7 +60,8 @@ func build(o Options) (_ *stage, err error) {
 		}
 	}()
 	if s.ffmpeg {
-		if s.dir, missing = os.MkdirTemp("", "weir-demo-"); missing != nil {
+		s.dir, missing = os.MkdirTemp("", "weir-demo-")
+		if missing != nil {
 			o.Log.Warn("the demo has no VOD title: TMPDIR must name a directory that it can write to", "error", missing)
 		}
 	}
@@ -140,7 +141,8 @@ func (s *stage) addOrigins(o Options, pull string) error {
 		} else if s.ffmpeg {
 			encode(c, o)
 		}
-		if describeChannel(c); s.dir != "" {
+		describeChannel(c)
+		if s.dir != "" {
 			s.keepFilms(c, name, o)
 		}
 		x, err := newOrigin(name, c, o)

@@ -75,7 +75,8 @@ func (m *fake) set(pairs ...string) {
 		if strings.HasPrefix(name, "net.") || strings.HasPrefix(name, "fs.") {
 			name = "proc/sys/" + strings.ReplaceAll(name, ".", "/")
 		}
-		if m.files[name] = (&fstest.MapFile{Data: []byte(pairs[i+1] + "\n")}); pairs[i+1] == gone {
+		m.files[name] = &fstest.MapFile{Data: []byte(pairs[i+1] + "\n")}
+		if pairs[i+1] == gone {
 			delete(m.files, name)
 		}
 	}

@@ -101,10 +101,13 @@ func (x *exam) tcpBuffers() (found []Finding) {
 	const viewerRate, kernelDefault = 50e6 / 8, 4 << 20
 	if is := x.numbers(one, 3); is == nil {
 		found = x.unreadable(check, one)
-	} else if found = ok(check, "%s lets a connection have %d bytes", one, is[2]); is[2] < inFlight(viewerRate) {
-		found[0].Status, found[0].Fix = Problem, []string{set(one, is[0], is[1], kernelDefault)}
-		found[0].Why = fmt.Sprintf("Players choose a lower rendition when segments come slowly. 50 Mbit/s over a round trip of %v, counted twice as the kernel does, need %d bytes.",
-			roundTrip, inFlight(viewerRate))
+	} else {
+		found = ok(check, "%s lets a connection have %d bytes", one, is[2])
+		if is[2] < inFlight(viewerRate) {
+			found[0].Status, found[0].Fix = Problem, []string{set(one, is[0], is[1], kernelDefault)}
+			found[0].Why = fmt.Sprintf("Players choose a lower rendition when segments come slowly. 50 Mbit/s over a round trip of %v, counted twice as the kernel does, need %d bytes.",
+				roundTrip, inFlight(viewerRate))
+		}
 	}
 	is := x.numbers(all, 3)
 	if is == nil {

@@ -94,7 +94,8 @@ func Choose(all []Entry, groups []string) (entries []api.Entry, skipped []api.Im
 		}
 	}
 	for _, x := range all {
-		if x.Omit = omitted(x); x.Omit && x.Skip == "" && (wanted[x.Input] || wanted[Stem("", x.Title)]) {
+		x.Omit = omitted(x)
+		if x.Omit && x.Skip == "" && (wanted[x.Input] || wanted[Stem("", x.Title)]) {
 			entries = append(entries, x.Entry)
 		}
 	}

@@ -40,11 +40,13 @@ func Parse(text []byte) ([]Entry, error) {
 	for line := range strings.FieldsFuncSeq(string(textfile.UTF8(text)), func(r rune) bool { return r == '\n' || r == '\r' }) {
 		line = strings.TrimSpace(asUTF8(line))
 		tag, value, _ := strings.Cut(line, ":")
-		switch tag = strings.ToUpper(tag); {
+		tag = strings.ToUpper(tag)
+		switch {
 		case tag == "#EXT-X-TARGETDURATION", tag == "#EXT-X-STREAM-INF":
 			return nil, errors.New("this is the HLS playlist of one stream, and no list of channels: weir channel add NAME --input URL takes it")
 		case tag == "#EXTINF":
-			if isList = true; next.described { // the one before has no URL
+			isList = true
+			if next.described { // the one before has no URL
 				all, next = append(all, next.entry("", group)), pending{}
 			}
 			next.describe(value)
@@ -118,7 +120,8 @@ func (p *pending) describe(rest string) {
 		rest = rest[1:]
 	}
 	for range maxAttributes {
-		if rest = strings.TrimSpace(rest); rest == "" || rest[0] == ',' {
+		rest = strings.TrimSpace(rest)
+		if rest == "" || rest[0] == ',' {
 			break
 		}
 		m := attribute.FindStringSubmatchIndex(rest)
@@ -149,7 +152,8 @@ var vlcOptions = map[string]string{"http-user-agent": input.UserAgent, "user-age
 // option reads a line by which a player is given headers.
 func (p *pending) option(tag, text string) {
 	name, value, _ := strings.Cut(text, "=")
-	switch name = strings.ToLower(strings.TrimSpace(name)); {
+	name = strings.ToLower(strings.TrimSpace(name))
+	switch {
 	case (tag == "#EXTVLCOPT" || tag == "#KODIPROP") && vlcOptions[name] != "":
 		p.options = append(p.options, input.Option{Name: vlcOptions[name], Value: strings.Trim(value, `" `)})
 	case tag == "#EXTHTTP":
@@ -233,7 +237,8 @@ const maxTags = 32
 // tags returns groups without empty and repeated ones.
 func tags(groups []string) (out []string) {
 	for _, g := range groups {
-		if g = printable(g); g != "" && len(out) < maxTags && !slices.Contains(out, g) {
+		g = printable(g)
+		if g != "" && len(out) < maxTags && !slices.Contains(out, g) {
 			out = append(out, g)
 		}
 	}

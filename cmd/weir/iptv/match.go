@@ -84,7 +84,8 @@ func Match(entries []api.Entry, prefix string, known map[string]api.Entry, taken
 		give(i, byInput[e.Input])
 		for names[i] == "" && !e.Omit {
 			name := stems[i]
-			if last[name]++; last[name] > 1 {
+			last[name]++
+			if last[name] > 1 {
 				name += "_" + strconv.Itoa(last[name])
 			}
 			if _, exists := known[name]; !exists && !taken(name) {

@@ -32,7 +32,8 @@ func (w *Writer) pass(done chan struct{}) {
 			w.o.Lost(&line, untold)
 			if w.write(line.Bytes()) != nil {
 				n, end := w.drop()
-				if untold += n; end {
+				untold += n
+				if end {
 					return
 				}
 				continue

@@ -248,7 +248,8 @@ func TestAdminTLSAndTokensAreReloaded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if resp.Body.Close(); resp.TLS.PeerCertificates[0].DNSNames[0] != "tv.example.com" {
+	resp.Body.Close()
+	if resp.TLS.PeerCertificates[0].DNSNames[0] != "tv.example.com" {
 		t.Errorf("the listener shows %v", resp.TLS.PeerCertificates[0].DNSNames)
 	}
 }

@@ -80,7 +80,8 @@ func (s *acmeSite) dial(ctx context.Context, network, address string) (net.Conn,
 		if closed != "" && strings.Contains(closed, address[strings.Index(address, ":"):]) {
 			return nil, errors.New("closed")
 		}
-		if nodes = slices.DeleteFunc(nodes, stopped); len(nodes) == 0 {
+		nodes = slices.DeleteFunc(nodes, stopped)
+		if len(nodes) == 0 {
 			continue
 		}
 		to := nodes[max(slices.IndexFunc(nodes, func(n *running) bool { return !ordered(n) }), 0)].Addrs()
@@ -246,7 +247,8 @@ func acmeTenEdgesPlaceOneOrder(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if resp.Close(); resp.Status != http.StatusMethodNotAllowed {
+		resp.Close()
+		if resp.Status != http.StatusMethodNotAllowed {
 			t.Errorf("POST %s: %d, want 405", path, resp.Status)
 		}
 	}

@@ -133,7 +133,8 @@ func TestDrainAndUndrainEdge(t *testing.T) {
 		t.Fatal(err)
 	}
 	isDrained()
-	if say(t, "POST", e+api.ClusterPath+"/drain", adminToken, "", &d); !d.Draining {
+	say(t, "POST", e+api.ClusterPath+"/drain", adminToken, "", &d)
+	if !d.Draining {
 		t.Errorf("drained twice: %+v", d)
 	}
 	if code := say(t, "POST", e+api.ClusterPath+"/undrain", adminToken, "", &d); code != 200 || d != (api.Drained{Node: "e2", Ready: true, Told: true}) {

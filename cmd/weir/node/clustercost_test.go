@@ -44,7 +44,8 @@ func TestALargeClusterCostsAnEdgeAtMostThreeTimesAsMuch(t *testing.T) {
 		line := "| " + row.name
 		for j, what := range []string{"messages, mean", "messages, busiest edge", "kB, mean", "kB, busiest edge"} {
 			few, many := row.figures[j], large[i].figures[j]
-			if line += fmt.Sprintf(" | %.0f / %.0f", few, many); many > 3*few || few == 0 {
+			line += fmt.Sprintf(" | %.0f / %.0f", few, many)
+			if many > 3*few || few == 0 {
 				t.Errorf("%s: %s: %.1f among 40, %.1f among %d", row.name, what, few, many, *largeCluster)
 			}
 		}
@@ -178,7 +179,8 @@ func (c *meteredCluster) run(part func(context.Context) error) {
 func (c *meteredCluster) agree() time.Duration {
 	began := time.Now()
 	for slices.ContainsFunc(c.edges, func(e *meteredEdge) bool { return e.cluster.Alive() != len(c.edges) }) {
-		if time.Sleep(100 * time.Millisecond); time.Since(began) > time.Minute {
+		time.Sleep(100 * time.Millisecond)
+		if time.Since(began) > time.Minute {
 			c.t.Fatalf("%d edges do not agree after a minute", len(c.edges))
 		}
 	}

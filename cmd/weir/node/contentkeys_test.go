@@ -91,7 +91,8 @@ func TestAPairPublishesAVendorsKeysOverTLS(t *testing.T) {
 	vendor.Away.Store(true)
 	b.halt()
 	b.start(strings.Repeat("k", 32))
-	if b.becomes("in_sync"); keyTags(t, b.Addrs().Viewers) != tags {
+	b.becomes("in_sync")
+	if keyTags(t, b.Addrs().Viewers) != tags {
 		t.Error("an origin that restarts without the key server has other keys")
 	}
 }
@@ -131,7 +132,8 @@ func TestARestoreBringsTheSecretBack(t *testing.T) {
 	c.Channels.Defaults.Encryption = "cbcs"
 	store, saved := backup.Store{Dir: c.Store.Dir, SecretFile: c.DRM.SecretFile}, t.TempDir()
 	must := func(_ any, err error) {
-		if t.Helper(); err != nil {
+		t.Helper()
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -127,7 +127,8 @@ func (c *contract) observe(routes []string, h http.Handler) http.Handler {
 			return
 		}
 		x := &exchange{ResponseWriter: w, status: http.StatusOK}
-		if r = r.Clone(r.Context()); op.RequestBody.Content["application/json"] != nil {
+		r = r.Clone(r.Context())
+		if op.RequestBody.Content["application/json"] != nil {
 			r.Body = io.NopCloser(io.TeeReader(r.Body, &x.request))
 		}
 		h.ServeHTTP(x, r)

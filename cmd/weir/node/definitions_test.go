@@ -102,7 +102,8 @@ func TestTheAPITakesEveryKeyOfAChannel(t *testing.T) {
 		t.Errorf("source %s; want warnings of part_target and on_demand: %q", d.Source, d.Warnings)
 	}
 	var listed api.Listing
-	if say(t, "GET", "http://"+o.admin+api.CatalogPath+"/channels/news", "", "", &listed); *listed.Title != "News 📺" || *listed.Number != 7 {
+	say(t, "GET", "http://"+o.admin+api.CatalogPath+"/channels/news", "", "", &listed)
+	if *listed.Title != "News 📺" || *listed.Number != 7 {
 		t.Errorf("the catalogue has %+v", listed)
 	}
 }
@@ -160,7 +161,8 @@ func TestTwoOperatorsEditOneChannel(t *testing.T) {
 
 	edit := func(d api.Definition, key string, value any) api.Settings {
 		s := maps.Clone(d.Settings)
-		if s["version"], s[key] = d.Version, value; value == nil {
+		s["version"], s[key] = d.Version, value
+		if value == nil {
 			delete(s, key)
 		}
 		return s
@@ -182,11 +184,13 @@ func TestTwoOperatorsEditOneChannel(t *testing.T) {
 	d := o.definition("news")
 	o.want("400 bad_request input[0]", "news", edit(d, "input", "rtsp://admin:***@127.0.0.2:9/1"))
 	o.want("200", "news", api.Settings{"input": d.Settings["input"]})
-	if d = o.definition("news"); d.Settings["title"] != "News 24" || d.Settings["dvr"] != nil {
+	d = o.definition("news")
+	if d.Settings["title"] != "News 24" || d.Settings["dvr"] != nil {
 		t.Errorf("a script that names no title must keep it: %v", d.Settings)
 	}
 	o.want("200", "news", edit(d, "title", nil))
-	if d = o.definition("news"); d.Settings["title"] != nil {
+	d = o.definition("news")
+	if d.Settings["title"] != nil {
 		t.Errorf("the title was cleared: %v", d.Settings)
 	}
 	stored, _ := os.ReadFile(c.Encoder.ChannelsFile)
@@ -231,11 +235,13 @@ func TestALiveChannelTakesNewSettings(t *testing.T) {
 	if _, after := playlist(""); after != before || strings.Count(n.log.String(), "channel restarts") != 1 {
 		t.Errorf("before:\n%s\nafter:\n%s\n%s", before, after, n.log)
 	}
-	if n.stop(); n.wait(t) != nil {
+	n.stop()
+	if n.wait(t) != nil {
 		t.Fatal(n.log)
 	}
 	n = startOrigin(t, c)
-	if check(); strings.Contains(n.log.String(), "channel restarts") {
+	check()
+	if strings.Contains(n.log.String(), "channel restarts") {
 		t.Error("the origin started the channel with the defaults")
 	}
 }
@@ -303,7 +309,8 @@ func TestFindingChannelsAmongThousands(t *testing.T) {
 	if c := all.Channels[1]; c.Title != "Channel 5000 HD" || c.Number != 1000 || !slices.Equal(c.Tags, []string{"Télé"}) || len(c.Problems) != 1 {
 		t.Errorf("%+v", c)
 	}
-	if say(t, "GET", base+api.ChannelsPath+"?q=Channel+7&order=status&limit=1", "", "", &all); all.Channels[0].Name != "channel-7-hd" {
+	say(t, "GET", base+api.ChannelsPath+"?q=Channel+7&order=status&limit=1", "", "", &all)
+	if all.Channels[0].Name != "channel-7-hd" {
 		t.Errorf("Channel 7 finds %s first", all.Channels[0].Name)
 	}
 	f("q=5999", 1, "channel-1-hd")

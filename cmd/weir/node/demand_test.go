@@ -88,7 +88,8 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		b := p.clip[at : at+188]
 		if b[1] == 0x41 && b[2] == 0 && b[3]&0x20 != 0 && b[4] > 0 && b[5]&0x40 != 0 { // video with random_access_indicator
-			if keys++; keys == 2 {
+			keys++
+			if keys == 2 {
 				p.with(func() { p.secondKey = time.Now() })
 			}
 		}
@@ -380,7 +381,8 @@ func TestAnOnDemandChannelStartsAfreshAfterACrash(t *testing.T) {
 			t.Errorf("%s\n%s", m.Append(nil), o.log)
 		}
 		last = watchFor(t, variant, 2)
-		if o.sees(state); state == "idle, idle" {
+		o.sees(state)
+		if state == "idle, idle" {
 			o.end(t)
 			continue
 		}
@@ -413,7 +415,8 @@ func TestAPairOpensAndClosesAnOnDemandChannelTogether(t *testing.T) {
 		if last != nil {
 			wantNewWindow(t, last, mediaAt(t, variant))
 		}
-		if last = watchFor(t, variant, 3); p.connections("/c") != 2 {
+		last = watchFor(t, variant, 3)
+		if p.connections("/c") != 2 {
 			t.Errorf("%d origins read the channel", p.connections("/c"))
 		}
 	}

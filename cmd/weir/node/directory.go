@@ -57,7 +57,8 @@ func (b *originNode) ownChannels() func() *directory.Directory {
 				names = append(names, name)
 			}
 		}
-		if slices.Sort(names); last == nil || !slices.Equal(names, listed) {
+		slices.Sort(names)
+		if last == nil || !slices.Equal(names, listed) {
 			last, listed = &directory.Directory{Channels: make(map[string]directory.Placement, len(names))}, names
 			for _, name := range names {
 				last.Channels[name] = directory.Placement{}

@@ -223,7 +223,8 @@ func (b *originNode) withEncrypted(channels func() *directory.Directory) func() 
 		if d != nil && (d != from || titles != listed || epoch != announced) {
 			last, from, listed = new(*d), d, titles
 			announced = epoch
-			if last.Unsure = titles == nil; titles != nil {
+			last.Unsure = titles == nil
+			if titles != nil {
 				last.Encrypted = inEpoch(encryptedOf(*titles), epoch)
 			}
 		}
@@ -313,7 +314,8 @@ func (b *originNode) watchEncryption(ctx context.Context) error {
 		problems, known := map[string]string{}, *b.encryption.problems.Load()
 		for _, name := range slices.Concat(b.origin.RunningChannels(), b.playout.Names()) {
 			if why := b.whyNotEncrypted(ctx, policy.Channel+name); why != "" {
-				if problems[name] = why; known[name] != why {
+				problems[name] = why
+				if known[name] != why {
 					b.log.Error("a channel cannot be encrypted, and is not served", "channel", name, "keys", "channels."+name+".encryption", "error", why)
 				}
 			}

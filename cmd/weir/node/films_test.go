@@ -292,7 +292,8 @@ func firstByte(b *testing.B, url string) (wait time.Duration) {
 		_, err = io.ReadFull(resp.Body, make([]byte, 1))
 		wait = time.Since(began)
 		rest, _ := io.ReadAll(resp.Body)
-		if resp.Body.Close(); err != nil || resp.StatusCode != 200 {
+		resp.Body.Close()
+		if err != nil || resp.StatusCode != 200 {
 			b.Fatal(url, resp.Status, err)
 		}
 		if strings.HasSuffix(url, ".m3u8") {

@@ -102,7 +102,8 @@ func TestTheGuideHasNowAndNextOfEachChannel(t *testing.T) {
 	if news := g.Channels[0]; !slices.Equal(names, []string{"news", "b", "a"}) || !news.Now.Added || news.Next.Title != "Filed" || news.Next.Added || news.Keeps.Duration() != time.Hour {
 		t.Errorf("the guide is %v, with %+v and %+v", names, news.Now, news.Next)
 	}
-	if g, names = list("?q=zoo"); g.Total != 1 || names[0] != "b" || g.Channels[0].Now != nil {
+	g, names = list("?q=zoo")
+	if g.Total != 1 || names[0] != "b" || g.Channels[0].Now != nil {
 		t.Errorf("a search gives %+v", g)
 	}
 }

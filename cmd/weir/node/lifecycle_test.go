@@ -36,7 +36,8 @@ func TestNewKeysDoNotWaitForAReload(t *testing.T) {
 	e := startEdge(t, cfg, func(o *Options[config.Edge]) {
 		reloads := 0
 		o.Reread = func() (*config.Edge, error) {
-			if reloads++; reloads == 2 {
+			reloads++
+			if reloads == 2 {
 				close(reading)
 				<-answers
 			}

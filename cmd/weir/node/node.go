@@ -286,7 +286,8 @@ func (s *state) Draining() bool { p := s.phase(); return p == draining || p == d
 
 // SetDrained notes that an operator drained the node, or undid that.
 func (s *state) SetDrained(yes bool) {
-	if s.drained.Store(yes); yes {
+	s.drained.Store(yes)
+	if yes {
 		s.endless.End(false)
 	}
 }

@@ -12,7 +12,8 @@ import (
 // uris returns the lines of a playlist that are URIs.
 func uris(playlist string) (out []string) {
 	for line := range strings.Lines(playlist) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' {
 			out = append(out, line)
 		}
 	}

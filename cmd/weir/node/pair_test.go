@@ -100,7 +100,8 @@ func (s *pairSite) relay(in net.Conn) {
 	back.Go(func() { _, _ = io.Copy(in, out); in.Close() })
 	for buf := make([]byte, 256<<10); err == nil; {
 		var n int
-		if n, err = in.Read(buf); n > 0 {
+		n, err = in.Read(buf)
+		if n > 0 {
 			time.Sleep(time.Duration(s.delay.Load()))
 			_, err = out.Write(buf[:n])
 		}
@@ -227,7 +228,8 @@ func TestReadinessWaitsForTheCatchUpAlone(t *testing.T) {
 	if got := s.status(admin.Status{}); s.Ready() || s.Draining() || len(got.Reasons) != 1 || !strings.Contains(got.Reasons[0], "catching up") {
 		t.Errorf("while it catches up: %+v", got)
 	}
-	if caughtUp = true; !s.Ready() {
+	caughtUp = true
+	if !s.Ready() {
 		t.Error("it is not ready after it has caught up")
 	}
 }

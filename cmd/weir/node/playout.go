@@ -107,7 +107,8 @@ func (b *originNode) servePlayout(cfg *config.Origin) error {
 	})
 	b.public = p.Viewers(b.public)
 	b.encryption.finder = &programmeSource{Handler: b.public}
-	if b.pushOutputs(b.encryption.finder); b.fleet != nil {
+	b.pushOutputs(b.encryption.finder)
+	if b.fleet != nil {
 		b.public = b.withGeneration(b.public)
 	}
 	admit := b.beforeBody
@@ -174,7 +175,8 @@ func (b *originNode) schedulesChanged() {
 	b.catalog.merging.Lock()
 	b.configureSchedules(b.catalog.merged.Load())
 	b.catalog.merging.Unlock()
-	if b.catalog.reloads.Add(1); b.fleet != nil {
+	b.catalog.reloads.Add(1)
+	if b.fleet != nil {
 		b.fleet.Refresh()
 	}
 }

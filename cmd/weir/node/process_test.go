@@ -103,7 +103,8 @@ func TestGarbageIsCollectedWhenIdle(t *testing.T) {
 	var l idleHeap
 	allocated, at := uint64(0), []int{}
 	look := func(i int, more uint64, garbage int64) {
-		if allocated += more; l.collectable(allocated, garbage) {
+		allocated += more
+		if l.collectable(allocated, garbage) {
 			at = append(at, i)
 		}
 	}
@@ -112,7 +113,8 @@ func TestGarbageIsCollectedWhenIdle(t *testing.T) {
 	}
 	garbage := int64(60 * mib)
 	for i := 100; i < 200; i++ {
-		if look(i, 1000, garbage); len(at) > 0 {
+		look(i, 1000, garbage)
+		if len(at) > 0 {
 			garbage = 0
 		}
 	}

@@ -93,7 +93,8 @@ func TestKeysOfTheAPIStandBesideThoseOfTheFile(t *testing.T) {
 	if !o.admits(secret, "news") {
 		t.Error("a restart has lost the key")
 	}
-	if o.withdraws("studio"); o.admits(secret, "news") || o.admits("none", "news") {
+	o.withdraws("studio")
+	if o.admits(secret, "news") || o.admits("none", "news") {
 		t.Error("ingest is open without its last key")
 	}
 }

@@ -98,7 +98,8 @@ func TestSessionsResumeByAKeyFile(t *testing.T) {
 		t.Error("a reload of limits lost the process's own keys")
 	}
 	reload(func(c *config.Edge) { *c = *load(shared) }, "tls.ticket_key_file")
-	if resumes(a); !resumes(b) {
+	resumes(a)
+	if !resumes(b) {
 		t.Error("edges with one file do not share tickets")
 	}
 	if shown := string(src.cfg.Effective()); strings.Contains(shown, secret) || !strings.Contains(shown, "tickets.key") {

@@ -234,7 +234,8 @@ func revocationIsNotWritten(t *testing.T, secret string) {
 		return r.Set.All(time.Now())
 	}
 	var second api.Revocation
-	if code, second, text = revokeBy(t, e, `{"subject": "bob"}`); code != 200 || second.Unsaved != "" || len(saved()) != 2 {
+	code, second, text = revokeBy(t, e, `{"subject": "bob"}`)
+	if code != 200 || second.Unsaved != "" || len(saved()) != 2 {
 		t.Errorf("%d %s", code, text)
 	}
 }

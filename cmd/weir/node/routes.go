@@ -110,7 +110,8 @@ func (e *edgeNode) prepareRoute(c *changes, r *edgeRoute, cfg *config.Edge) (edg
 	}
 	switch {
 	case !say.Tokens.Own():
-		if r.verifier, r.stop = nil, func() {}; !say.Tokens.Open {
+		r.verifier, r.stop = nil, func() {}
+		if !say.Tokens.Open {
 			route.Tokens, route.Subscribers = e.verifier.Source(), true
 		}
 		return route, nil

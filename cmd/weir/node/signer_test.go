@@ -140,7 +140,8 @@ func TestTokenClientRateLimit(t *testing.T) {
 		}
 	}
 	text, _ := io.ReadAll(resp.Body)
-	if resp.Body.Close(); resp.StatusCode != 429 || resp.Header.Get("Retry-After") != "1" || !strings.Contains(string(text), `"rate"`) {
+	resp.Body.Close()
+	if resp.StatusCode != 429 || resp.Header.Get("Retry-After") != "1" || !strings.Contains(string(text), `"rate"`) {
 		t.Errorf("%d, Retry-After %q: %s", resp.StatusCode, resp.Header.Get("Retry-After"), text)
 	}
 	signs(t, e, shopKey, `{"path": ["/live/news/"]}`)
@@ -259,7 +260,8 @@ func TestEdgesUseTheKeySetOfASigningEdge(t *testing.T) {
 		t.Fatal(err)
 	}
 	text, _ := io.ReadAll(resp.Body)
-	if resp.Body.Close(); resp.StatusCode != 200 || resp.Header.Get("Cache-Control") != "max-age=300" || strings.Contains(string(text), `"d"`) {
+	resp.Body.Close()
+	if resp.StatusCode != 200 || resp.Header.Get("Cache-Control") != "max-age=300" || strings.Contains(string(text), `"d"`) {
 		t.Errorf("%d %v %s", resp.StatusCode, resp.Header, text)
 	}
 	follows := edgeConfig(media)

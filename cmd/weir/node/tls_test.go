@@ -405,7 +405,8 @@ origin_tls: {ca_file: ca.pem, server_name: origin.example` + show + `}
 	}
 	name := ""
 	for line := range strings.Lines(list) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' {
 			name = line
 			break
 		}

@@ -100,7 +100,8 @@ func (th *thing) body(o told) []byte {
 	for len(b) < n {
 		b = append(b, line...)
 		for i := len(line) - 2; ; i-- { // count on
-			if line[i]++; line[i] <= '9' {
+			line[i]++
+			if line[i] <= '9' {
 				break
 			}
 			line[i] = '0'
@@ -385,7 +386,8 @@ func (a *reply) send(c net.Conn, r *rand.Rand, req *http.Request) bool {
 	default:
 		h += fmt.Sprintf("Content-Length: %d\r\n", len(a.body))
 	}
-	if last = r.IntN(20) == 0; last {
+	last = r.IntN(20) == 0
+	if last {
 		h += "Connection: close\r\n"
 	}
 	if _, err := io.WriteString(c, h+"\r\n"); err != nil || req.Method == "HEAD" || a.status == 304 {

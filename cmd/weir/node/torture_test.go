@@ -145,7 +145,8 @@ type torture struct {
 func (s *torture) bad(format string, args ...any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.said++; s.said <= 30 {
+	s.said++
+	if s.said <= 30 {
 		s.t.Errorf(format, args...)
 	}
 }
@@ -184,7 +185,8 @@ func (s *torture) nothingIsHeld() {
 			if err := json.Unmarshal([]byte(debug), &cache); err != nil {
 				s.t.Fatal(err)
 			}
-			if held = e.counter(s.t, "weir_cache_bytes", "tier", "held") - cache.Disk.Index; held < idle || time.Now().After(end) {
+			held = e.counter(s.t, "weir_cache_bytes", "tier", "held") - cache.Disk.Index
+			if held < idle || time.Now().After(end) {
 				break
 			}
 		}

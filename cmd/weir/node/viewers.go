@@ -207,7 +207,8 @@ func loadCertificate(p listen.KeyPair) (tls.Certificate, error) {
 func (v *viewerListeners) acmeSettings(id identity) acme.Settings {
 	a := &id.tls.ACME
 	s := acme.Settings{Names: a.Names, CA: a.CA, Roots: a.Roots.Pool(), Email: a.Email, BindingID: a.EABKeyID, BindingKey: a.EABKey}
-	if s.HTTP, s.TLS = v.addrs(); id.tls.ClientCAFile != "" {
+	s.HTTP, s.TLS = v.addrs()
+	if id.tls.ClientCAFile != "" {
 		s.TLS = "" // the CA has no client certificate
 	}
 	if id.cluster != nil && id.cluster.Secret != "" {

@@ -54,7 +54,8 @@ func TestEachReasonOfTheSourceIsDocumented(t *testing.T) {
 			}
 			text, err := fs.ReadFile(root, name)
 			for _, found := range pattern.FindAllStringSubmatch(string(text), -1) {
-				if n++; !slices.ContainsFunc(api.Reasons(), func(r api.Reason) bool { return r.Name == found[1] }) {
+				n++
+				if !slices.ContainsFunc(api.Reasons(), func(r api.Reason) bool { return r.Name == found[1] }) {
 					t.Errorf("%s has the reason %s, and api.Reasons does not", name, found[1])
 				}
 			}

@@ -37,7 +37,8 @@ func describeAPI(origin key) (*document, error) {
 	for _, section := range api.Sections() {
 		for _, op := range section.Operations {
 			method, path, _ := strings.Cut(op.Route, " ")
-			if method = strings.ToLower(method); d.paths[path] == nil {
+			method = strings.ToLower(method)
+			if d.paths[path] == nil {
 				d.paths[path] = object{}
 			} else if d.paths[path][method] != nil {
 				return nil, fmt.Errorf("%s is in the table of operations twice", op.Route)
@@ -55,7 +56,8 @@ func (d *document) operation(section api.Section, op api.Operation) object {
 	responses := object{"default": object{"$ref": "#/components/responses/Error"}}
 	for _, r := range op.Responses {
 		response := object{"description": cmp.Or(r.Description, http.StatusText(r.Status))}
-		if responses[strconv.Itoa(r.Status)] = response; r.Body != nil {
+		responses[strconv.Itoa(r.Status)] = response
+		if r.Body != nil {
 			response["content"] = d.content(r.Body)
 		}
 	}

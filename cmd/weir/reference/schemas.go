@@ -62,7 +62,8 @@ func (s *schemas) of(t reflect.Type) *schema {
 		s.addStruct(t)
 	default:
 		plain := (&jsonschema.Reflector{DoNotReference: true, Anonymous: true}).ReflectFromType(t)
-		if plain.Version = ""; t.Kind() == reflect.Int64 || t.Kind() == reflect.Uint64 {
+		plain.Version = ""
+		if t.Kind() == reflect.Int64 || t.Kind() == reflect.Uint64 {
 			plain.Format = "int64"
 		}
 		return plain
@@ -133,7 +134,8 @@ func keySchema(k key) (*schema, error) {
 			if err != nil {
 				return nil, err
 			}
-			if s.Properties.Set(inner.Name, property); inner.Required {
+			s.Properties.Set(inner.Name, property)
+			if inner.Required {
 				s.Required = append(s.Required, inner.Name)
 			}
 		}

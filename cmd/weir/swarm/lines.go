@@ -30,7 +30,8 @@ func ParseLines(text string) (lines []Line, err error) {
 		if !ok || err != nil || !strings.HasSuffix(percent, "%") || !(l.Percent > 0) || l.Speed < 10_000 {
 			return nil, fmt.Errorf("%q is not a line: write 30%%:4M for 30 %% of the viewers at 4 Mbit/s, and 10k at least", strings.TrimSpace(item))
 		}
-		if total += l.Percent; total > 100.001 {
+		total += l.Percent
+		if total > 100.001 {
 			return nil, fmt.Errorf("the shares add up to %g %%, which is more than all viewers", total)
 		}
 		lines = append(lines, l)
@@ -43,7 +44,8 @@ func ParseLines(text string) (lines []Line, err error) {
 func speedOf(lines []Line, n int) int64 {
 	_, at := math.Modf(float64(n) * math.Phi)
 	for _, l := range lines {
-		if at -= l.Percent / 100; at < 0 {
+		at -= l.Percent / 100
+		if at < 0 {
 			return l.Speed
 		}
 	}

@@ -92,7 +92,8 @@ func (p Plan) Check() error {
 	arrivals, now, length := 0, 0, time.Duration(0)
 	for _, s := range p.Steps {
 		arrivals, now = arrivals+max(0, s.Viewers-now), s.Viewers
-		if length += min(s.Over, maxLength+1); length > maxLength {
+		length += min(s.Over, maxLength+1)
+		if length > maxLength {
 			return errors.New("a run lasts a week at most")
 		}
 	}

@@ -83,7 +83,8 @@ func Run(ctx context.Context, o Options) *Result {
 			if !o.Share.has(n) {
 				continue
 			}
-			if backoff.Sleep(ctx, time.Until(r.start.Add(s.from))); ctx.Err() != nil {
+			backoff.Sleep(ctx, time.Until(r.start.Add(s.from)))
+			if ctx.Err() != nil {
 				break
 			}
 			viewers.Go(func() { r.occupy(ctx, n, s) })
@@ -124,7 +125,8 @@ func (r *run) occupy(ctx context.Context, n int, s seat) {
 		if from < s.until {
 			<-stay.Done()
 		}
-		if leave(); from == s.until || ctx.Err() != nil {
+		leave()
+		if from == s.until || ctx.Err() != nil {
 			return
 		}
 		r.mu.Lock()

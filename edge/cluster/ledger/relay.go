@@ -21,7 +21,8 @@ func (l *Ledger) syncAll() {
 	if l.closed || l.passes == 2 {
 		return
 	}
-	if l.passes++; l.passes > 1 {
+	l.passes++
+	if l.passes > 1 {
 		return
 	}
 	l.work.Go(func() {

@@ -170,7 +170,8 @@ func (a *Control) verifyToken(req *web.Request, q *Request) (Grant, error) {
 	keyless := errors.Is(err, token.ErrKey)
 	if err != nil && q.Carrier != token.None {
 		other, without := a.findAnotherToken(v, req, q, client)
-		if keyless = keyless || without; other != nil {
+		keyless = keyless || without
+		if other != nil {
 			c, err = other, nil
 		}
 	}
@@ -212,7 +213,8 @@ func (a *Control) findAnotherToken(v *token.Verifier, req *web.Request, q *Reque
 	var raw string
 	var by token.Carrier
 	for other, carrier := range token.Tokens(req.Path, req.Query, req.Header.Joined("Cookie"), req.Header.Joined("Authorization")) {
-		if tried++; tried > maxTokens {
+		tried++
+		if tried > maxTokens {
 			break
 		}
 		if carrier == token.Query {

@@ -43,7 +43,8 @@ func (h *Hold) Check(active bool) error {
 		a.MarkReplay(q, time.Now())
 	}
 	t, err := a.Recheck(q.Grant, q)
-	if q.Grant = t; err != nil || t.Claims == nil && a.opts.Doorkeeper == nil {
+	q.Grant = t
+	if err != nil || t.Claims == nil && a.opts.Doorkeeper == nil {
 		return err
 	}
 	if t.Account != nil && !t.Free && lowered(q.MaxQuality, t.Claims.Most) { // the player reconnects, and gets what it may have now
@@ -67,7 +68,8 @@ func (h *Hold) Check(active bool) error {
 	if active {
 		signs = streams.Continued | streams.Media
 	}
-	if h.play.Limit = t.Claims.Streams; a.opts.Plays.Seen(&h.play, signs, time.Now()) {
+	h.play.Limit = t.Claims.Streams
+	if a.opts.Plays.Seen(&h.play, signs, time.Now()) {
 		return t.tooManyStreams()
 	}
 	return nil

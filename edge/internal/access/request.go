@@ -45,7 +45,8 @@ func (a *Control) Parse(req *web.Request, q *Request) error {
 	own := a.opts.Subscribers != nil
 	links := own || a.opts.Default != nil && a.opts.Default.opts.Subscribers != nil
 	if links {
-		if q.link, path = CutLink(path, own); q.link != "" {
+		q.link, path = CutLink(path, own)
+		if q.link != "" {
 			sent = "" // no origin may get the link
 		}
 		if !own { // it opens nothing on this route

@@ -24,7 +24,8 @@ func CutLink(path string, anything bool) (code, rest string) {
 	if !anything {
 		_, ok = subscriber.ParseCode(code)
 	}
-	switch rest = after[len(code):]; {
+	rest = after[len(code):]
+	switch {
 	case !ok || code == "":
 		return "", path
 	case len(rest) <= 1:

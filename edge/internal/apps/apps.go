@@ -164,7 +164,8 @@ func fetch(ctx context.Context, e Edge, path string) (*web.Response, error) {
 	if resp.Status == http.StatusOK && resp.Body != nil && resp.Get(request.CatalogField) != "" {
 		return resp, nil
 	}
-	if resp.Close(); resp.Status == http.StatusServiceUnavailable {
+	resp.Close()
+	if resp.Status == http.StatusServiceUnavailable {
 		return nil, &web.Error{Status: resp.Status, Reason: "starting", RetryAfter: time.Second, Err: fmt.Errorf("the origin does not have %s yet", path)}
 	}
 	return nil, refusal(http.StatusBadGateway, "no_catalog", "the origin has no catalogue at %s (status %d): it needs catalog.serve, and this release of weir", path, resp.Status)

@@ -353,7 +353,8 @@ func TestTheLineupOutlastsARestart(t *testing.T) {
 	r.start(file)
 	before := r.api("red", "get_vod_streams")
 	r.origin = nil
-	if r.start(file); r.api("red", "get_vod_streams") != before || len(before) < 1000 {
+	r.start(file)
+	if r.api("red", "get_vod_streams") != before || len(before) < 1000 {
 		t.Errorf("after the restart: %.200s", r.api("red", "get_vod_streams"))
 	}
 	r.has(r.browse("red", "/catalog.json"), `"url":"/live/red-0/steady.m3u8"`, `"low_latency_url":"/live/red-0/index.m3u8"`)

@@ -72,7 +72,8 @@ func (f *Follower) Load() *lineup.Lineup { return f.current.Load() }
 // Run keeps the lineup current while there are subscribers, until ctx is done.
 func (f *Follower) Run(ctx context.Context) {
 	for tick := time.Tick(checkEvery / 10); ; { // the first subscriber must not wait long
-		if f.polled.Store(f.edge.Subscribers()); f.polled.Load() {
+		f.polled.Store(f.edge.Subscribers())
+		if f.polled.Load() {
 			c, _ := f.check(ctx)
 			<-c.done
 		}
@@ -103,7 +104,8 @@ func (f *Follower) Get(ctx context.Context) (*lineup.Lineup, error) {
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	if l = f.Load(); l == nil {
+	l = f.Load()
+	if l == nil {
 		return nil, c.err
 	}
 	return l, nil
@@ -113,7 +115,8 @@ func (f *Follower) Get(ctx context.Context) (*lineup.Lineup, error) {
 func (f *Follower) check(ctx context.Context) (c *check, isNew bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if c = f.last; c != nil {
+	c = f.last
+	if c != nil {
 		select {
 		case <-c.done:
 			isNew = time.Since(c.started) >= checkEvery
@@ -127,7 +130,8 @@ func (f *Follower) check(ctx context.Context) (c *check, isNew bool) {
 	f.last = c
 	go func() {
 		defer close(c.done)
-		if c.err = f.refresh(ctx); c.err != nil && !f.failing && ctx.Err() == nil {
+		c.err = f.refresh(ctx)
+		if c.err != nil && !f.failing && ctx.Err() == nil {
 			f.log.Warn("no new lineup: groups and series in packages, and apps' lists, stay as they are", "error", c.err)
 		}
 		f.failing = c.err != nil

@@ -73,7 +73,8 @@ func eachLine(ctx context.Context, resp *web.Response, do func(line []byte)) (er
 		if err != nil && err != io.EOF {
 			return fmt.Errorf("read a document of the catalogue: %w", err)
 		}
-		if do(line); err != nil {
+		do(line)
+		if err != nil {
 			return nil
 		}
 		total += int64(len(line))
@@ -106,7 +107,8 @@ func (s *Server) guide(ctx context.Context, req *web.Request, v *Viewer, l *line
 			if !opens {
 				return dst
 			}
-			if dst = append(dst, line...); programme && zone.String() != "UTC" {
+			dst = append(dst, line...)
+			if programme && zone.String() != "UTC" {
 				moveTo(zone, valueOf(dst, ` start="`))
 				moveTo(zone, valueOf(dst, ` stop="`))
 			}
@@ -142,7 +144,8 @@ func (s *Server) m3u(ctx context.Context, req *web.Request, v *Viewer, l *lineup
 			}
 			// Kodi pauses a channel by its catch-up only if it knows the format, and does not recognise MPEG-TS by itself.
 			// The line stands first, since some apps take the one after #EXTINF for the URL.
-			if dst = rewrite(dst, line); bytes.Contains(dst, []byte(".ts?utc={utc}")) {
+			dst = rewrite(dst, line)
+			if bytes.Contains(dst, []byte(".ts?utc={utc}")) {
 				dst = slices.Insert(dst, 0, []byte("#KODIPROP:mimetype=video/mp2t\n")...)
 			}
 			return dst

@@ -201,7 +201,8 @@ func (p *page) choose(dir, list, slug string) (channels []*lineup.Entry, _ error
 		}
 		return list == "" || e.IsChannel() == (list == "channels")
 	})
-	if p.Total, p.Pages = len(all), max(1, (len(all)+pageSize-1)/pageSize); p.Page > p.Pages || slug != "" && all == nil {
+	p.Total, p.Pages = len(all), max(1, (len(all)+pageSize-1)/pageSize)
+	if p.Page > p.Pages || slug != "" && all == nil {
 		return nil, ErrNoPage
 	}
 	if p.Page < p.Pages {

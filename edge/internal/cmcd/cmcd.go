@@ -65,7 +65,8 @@ func (d *Data) Read() (r Report) {
 	if r.Version > newest {
 		return Report{Version: r.Version}
 	}
-	if r.Video = r.object == video; !r.Video && r.object != unknown {
+	r.Video = r.object == video
+	if !r.Video && r.object != unknown {
 		r.Bitrate = 0
 	}
 	r.Bitrate = max(r.Bitrate, r.videoBitrate)

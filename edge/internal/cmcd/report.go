@@ -131,7 +131,8 @@ func (r *Report) take(key, value []byte) {
 	case "br":
 		for rest := items(value); len(rest) > 0; {
 			var item, flag []byte
-			switch item, flag, rest = nextItem(rest); objectOf(flag) {
+			item, flag, rest = nextItem(rest)
+			switch objectOf(flag) {
 			case unknown:
 				r.Bitrate = 1000 * integer(item, maxBitrate)
 			case video:
@@ -201,7 +202,8 @@ func integer(value []byte, most int64) (n int64) {
 		if c == '.' && i > 0 {
 			break
 		}
-		if n = 10*n + int64(c-'0'); c-'0' > 9 || n > most {
+		n = 10*n + int64(c-'0')
+		if c-'0' > 9 || n > most {
 			return 0
 		}
 	}

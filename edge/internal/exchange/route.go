@@ -79,7 +79,8 @@ func ServePeer(ctx context.Context, req *web.Request, find func(id string) web.H
 
 func (r *Route) serveOrigin(ctx context.Context, h web.Handler, req *web.Request) (*web.Response, error) {
 	if rest, ok := strings.CutPrefix(req.Path, r.Strip); ok && r.Strip != "" && (rest == "" || rest[0] == '/') {
-		if req.Path = max(rest, "/"); req.Path == directory.Path { // it is for edges only
+		req.Path = max(rest, "/")
+		if req.Path == directory.Path { // it is for edges only
 			return web.Text(http.StatusNotFound, "not found\n"), nil
 		}
 		if req.Sent != "" {
@@ -118,7 +119,8 @@ func (r *Route) setLifetime(req *web.Request, resp *web.Response) {
 
 // hide removes a field from a response.
 func hide(resp *web.Response, name string) {
-	if resp.Header.Del(name); resp.Get(name) != "" {
+	resp.Header.Del(name)
+	if resp.Get(name) != "" {
 		resp.Header.Set(name, "")
 	}
 }

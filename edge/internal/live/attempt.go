@@ -64,7 +64,8 @@ func (f *attempt) fetchBySchedule(ctx context.Context, prior *cache.Object) (*we
 	if list {
 		resp, err = f.awaitReach(ctx, resp, err, start)
 		var done bool
-		if resp, err, done = f.handlePeerProgress(ctx, resp, err); done {
+		resp, err, done = f.handlePeerProgress(ctx, resp, err)
+		if done {
 			return resp, err
 		}
 	}
@@ -146,13 +147,15 @@ type localErrorBody struct{ web.Body }
 // fetchOnce sends the request to the next stage.
 func (f *attempt) fetchOnce(ctx context.Context, prior *cache.Object) (*web.Response, error) {
 	f.r.ShieldLags = f.progress.behind || f.pastPeers
-	if f.purges = f.opts.Cache.Era(); !f.repeated { // else the time-outs of the first request go on
+	f.purges = f.opts.Cache.Era()
+	if !f.repeated { // else the time-outs of the first request go on
 		f.r.Started = time.Now()
 	}
 	f.r.Mark = f.currentMark(&f.r.Target).String()
 	r := f.forUpstream() // the body keeps using r while f changes
 	got, err := f.opts.Next.Fetch(ctx, &r, prior)
-	if f.fromCache = errors.Is(err, request.ErrBecameOwner); f.fromCache {
+	f.fromCache = errors.Is(err, request.ErrBecameOwner)
+	if f.fromCache {
 		got, err = f.fetchAsOwner(ctx)
 	}
 	f.source, f.progress, f.early = got.Source, parseProgress(got.Progress), f.early || got.Early

@@ -63,7 +63,8 @@ func (f *attempt) askOtherOrigins(ctx context.Context) (resp *web.Response, err 
 			other.Close()
 			return false
 		}
-		if resp, err = f.judgeReplacement(ctx, other); resp != nil && f.schedule.Stalled(f.r.Key, time.Now()) {
+		resp, err = f.judgeReplacement(ctx, other)
+		if resp != nil && f.schedule.Stalled(f.r.Key, time.Now()) {
 			resp.Close()
 			resp = nil
 		}
@@ -110,7 +111,8 @@ func (f *attempt) fetchPeerCopy(ctx context.Context, node string) (*web.Response
 	if resp == nil || err != nil {
 		return nil, err
 	}
-	if resp, err = f.judgeReplacement(ctx, resp); resp != nil {
+	resp, err = f.judgeReplacement(ctx, resp)
+	if resp != nil {
 		f.source = request.FromPeer
 		f.metrics.playlists.WithLabelValues("shown").Inc()
 	}

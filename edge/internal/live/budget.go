@@ -90,7 +90,8 @@ func (c *prefetchBudget) addMedia(size int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.total.MediaBytes += size
-	if c.media += size; c.media > 1<<30 { // older bytes count less
+	c.media += size
+	if c.media > 1<<30 { // older bytes count less
 		c.media /= 2
 		c.unwanted /= 2
 	}

@@ -62,7 +62,8 @@ func (g *generations) accept(channel, fleet string, number uint64, now time.Time
 	case number != c.number:
 		outdated, c.outdated = c.outdated, nil
 	}
-	if c.number, c.seen = number, now; fleet != "" {
+	c.number, c.seen = number, now
+	if fleet != "" {
 		c.fleet = fleet
 	}
 	return true, outdated

@@ -71,7 +71,8 @@ func (f *attempt) holdUntilListed(ctx context.Context, resp *web.Response, start
 				plain := c.target.ForKey(f.rendition(c.target.Key)) // the copy may be of a request that named a version
 				f.pollPlaylist(&plain)
 			}
-			if looks = looks[1:]; len(looks) > 0 {
+			looks = looks[1:]
+			if len(looks) > 0 {
 				look.Reset(time.Until(looks[0]))
 			}
 		case <-end.C:
@@ -106,7 +107,8 @@ func (h *holds) add(key string) *heldFetch {
 func (h *holds) remove(key string, p *heldFetch) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if p.n--; p.n == 0 && h.all[key] == p {
+	p.n--
+	if p.n == 0 && h.all[key] == p {
 		delete(h.all, key)
 	}
 }

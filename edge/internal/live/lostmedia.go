@@ -90,7 +90,8 @@ func (f *attempt) newestMedia(resp *web.Response, raw []byte) (media []request.T
 	_, before, _, _ := f.schedule.Next(id)
 	lately, last := 2*l.Target+time.Second, l.Segments[len(l.Segments)-1]
 	watched := f.isWatched(f.r.Path, before, l.Target, lately, now)
-	if result, patient = forPeers, l.Target/4; watched {
+	result, patient = forPeers, l.Target/4
+	if watched {
 		result = "fetched"
 	}
 	if !last.Gap && (watched || f.requested.within(segmentsKey(id), now, lately)) {

@@ -42,7 +42,8 @@ func (f *attempt) keepPublishing(ctx context.Context, resp *web.Response) (*web.
 		return resp, nil
 	}
 	err := f.opts.Peers.Newer(ctx, new(f.forUpstream()), true, false, func(other *web.Response) (done bool) {
-		if done = other.Status == http.StatusOK && other.Get(PublishingField) == held.header.Get(PublishingField) && generationOf(other) == generationOf(resp); done {
+		done = other.Status == http.StatusOK && other.Get(PublishingField) == held.header.Get(PublishingField) && generationOf(other) == generationOf(resp)
+		if done {
 			resp, other = other, resp
 		}
 		other.Close()
@@ -92,7 +93,8 @@ func (a *Stage) representationFiles(key string, l *schedule.Listing) (all []vari
 				v.names, templates = append(v.names, t), templates+1
 			}
 			for url := range r.Files {
-				if files++; files > maxTitleFiles/4 {
+				files++
+				if files > maxTitleFiles/4 {
 					break
 				}
 				v.hashes = append(v.hashes, a.hashOf(resolve(url)))

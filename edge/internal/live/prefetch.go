@@ -63,7 +63,8 @@ func (p *prefetcher) prefetchNew(f *attempt, rep *schedule.Report, now time.Time
 			more = append(more, q)
 		}
 	}
-	if may = may && !p.overBudget(unsure, now) && len(p.queue)+len(more) <= maxQueue; may {
+	may = may && !p.overBudget(unsure, now) && len(p.queue)+len(more) <= maxQueue
+	if may {
 		for _, q := range more {
 			coming = append(coming, p.expect(q.Key))
 		}
@@ -160,7 +161,8 @@ func (p *prefetcher) start(target time.Duration) {
 			return
 		}
 		q := p.queue[0]
-		if p.queue = p.queue[1:]; len(p.queue) == 0 {
+		p.queue = p.queue[1:]
+		if len(p.queue) == 0 {
 			p.queue = nil
 		}
 		p.inFlight++

@@ -330,7 +330,8 @@ func (a *Stage) readPlaylist(ctx context.Context, key string, limit int64) ([]by
 	o, ok := a.Lookup(&target)
 	if !ok {
 		f := a.Get(ctx, &target)
-		if o = f.Object; f.Err != nil {
+		o = f.Object
+		if f.Err != nil {
 			return nil, f.Err
 		}
 	}

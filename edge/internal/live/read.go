@@ -156,12 +156,14 @@ func (f *attempt) judge(ctx context.Context, resp *web.Response, raw []byte, fir
 			resp.Header.Set(request.SteerableField, "1")
 		}
 		var live bool
-		if body.maxLifetime, live = f.recordVariants(l, now); live {
+		body.maxLifetime, live = f.recordVariants(l, now)
+		if live {
 			CapLifetime(resp, body.maxLifetime, now)
 		}
 		return resp, nil
 	}
-	if l.Passed = passed; l.MPD != nil {
+	l.Passed = passed
+	if l.MPD != nil {
 		f.recordMPD(resp, l)
 	}
 	kind := schedule.Live

@@ -139,11 +139,13 @@ func (f *attempt) lacksAnswer(res stitch.Result, text []byte) bool {
 // forUpstream returns the request by upstream's numbers, which may not be those that viewers get.
 func (f *attempt) forUpstream() request.Request {
 	r := f.r
-	if f.early, f.renumbered = false, false; r.Class != cache.Playlist || !r.Blocking || f.opts.QueryAll {
+	f.early, f.renumbered = false, false
+	if r.Class != cache.Playlist || !r.Blocking || f.opts.QueryAll {
 		return r
 	}
 	q := f.opts.Stitcher.Translate(r.Path, r.Directives)
-	if f.early, f.renumbered = q.Early, q.Renumbered; q.Directives != r.Directives {
+	f.early, f.renumbered = q.Early, q.Renumbered
+	if q.Directives != r.Directives {
 		r.Directives, r.Query = q.Directives, q.Canonical()
 	}
 	return r

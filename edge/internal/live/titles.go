@@ -176,7 +176,8 @@ func (t *titleTable) store(x *title, files *titleFiles) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	close(x.reading)
-	if x.reading = nil; t.find(x.key) != x {
+	x.reading = nil
+	if t.find(x.key) != x {
 		return
 	}
 	t.forgetFiles([]*title{x})
@@ -221,7 +222,8 @@ func (a *Stage) readTitle(key string, old *titleFiles) *titleFiles {
 	if failed && old != nil && !old.live && old.count() > files.count() {
 		files.variants = old.variants
 	}
-	switch files.read = time.Now(); {
+	files.read = time.Now()
+	switch {
 	case failed:
 		files.due = files.read.Add(retryUnavailable)
 	case filmVersionOf(key) == "":

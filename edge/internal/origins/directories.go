@@ -128,12 +128,14 @@ func (d *directories) read(ctx context.Context, name string, r *report, allAsked
 	for pause, hadOne := time.Duration(0), false; backoff.Sleep(ctx, pause); {
 		all, began := d.list(), time.Now()
 		i := indexOf(all, name)
-		if pause = time.Second; i < 0 {
+		pause = time.Second
+		if i < 0 {
 			continue
 		}
 		waiting, cancel := context.WithTimeout(upstream.Polling(ctx), directory.MaxWait+5*time.Second)
 		got, tag, err := directory.Read(waiting, all[i].Handler, etag)
-		if cancel(); ctx.Err() != nil {
+		cancel()
+		if ctx.Err() != nil {
 			return
 		}
 		hadNone := r.none // only this goroutine changes it
@@ -181,7 +183,8 @@ func (d *directories) record(r *report, got *directory.Directory, err error) boo
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	was := *r
-	switch r.asked = true; {
+	r.asked = true
+	switch {
 	case errors.Is(err, directory.ErrNone):
 		r.Directory, r.none, r.failing = nil, true, time.Time{}
 	case got != nil:

@@ -60,7 +60,8 @@ func (e *Encrypted) load() bool {
 	if err == nil {
 		err = json.Unmarshal(text, &titles)
 	}
-	if e.saved = err == nil; e.saved {
+	e.saved = err == nil
+	if e.saved {
 		e.titles.Store(&titles)
 	} else {
 		e.Log.Warn("cannot read which titles were encrypted, so all encrypted titles are purged", "file", e.File, "error", err)
@@ -189,7 +190,8 @@ func (d *directories) learn(path string, resp *web.Response) {
 	}
 	d.encryption.follow(func() []directory.Encrypted {
 		next := directory.Encrypted{}
-		if maps.Copy(next, d.encryption.known()); scheme == "" {
+		maps.Copy(next, d.encryption.known())
+		if scheme == "" {
 			delete(next, title)
 		} else if len(next) < maxLearned {
 			next[title] = scheme

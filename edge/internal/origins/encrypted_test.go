@@ -39,7 +39,8 @@ func TestAChangeOfEncryptionPurgesOnceAndKeepsClearCopiesOut(t *testing.T) {
 		t.Helper()
 		purged = nil
 		o.opts.Encrypted.follow(func() []directory.Encrypted { return said })
-		if slices.Sort(purged); !slices.Equal(purged, want) {
+		slices.Sort(purged)
+		if !slices.Equal(purged, want) {
 			t.Errorf("%v purges %q, want %q", said, purged, want)
 		}
 	}
@@ -82,7 +83,8 @@ func TestOnlyAnOriginOfWeirIsAskedForItsDirectoryAndAgainAfterARefusal(t *testin
 			if _, err := o.Guard(from).Fetch(t.Context(), &request.Request{}, nil); err != nil {
 				t.Fatal(err)
 			}
-			if time.Sleep(retryUnknown * 3 / 2); int(asked.Load()) != 2*i {
+			time.Sleep(retryUnknown * 3 / 2)
+			if int(asked.Load()) != 2*i {
 				t.Errorf("%d requests after a response with %q", asked.Load(), from)
 			}
 		}

@@ -92,7 +92,8 @@ func (o *Stage) fetchWhole(ctx context.Context, some []request.Origin, r *reques
 		var resp *web.Response
 		var err error
 		one := all[i]
-		if *early = false; liveList && r.Blocking && i < len(well) && one.Name != lister && (lister != "" || pace.Renumbered) {
+		*early = false
+		if liveList && r.Blocking && i < len(well) && one.Name != lister && (lister != "" || pace.Renumbered) {
 			resp, err = o.look(ctx, one, r, pace)
 			*early = resp != nil
 		}
@@ -118,7 +119,8 @@ func (o *Stage) fetchWhole(ctx context.Context, some []request.Origin, r *reques
 		case len(well) > 1 && o.hedgeable(r, live):
 			o.earnRetries(one.Name)
 			var how raceResult
-			if resp, err, how = o.sendHedged(ctx, one, all[1], r, req, pace); how != firstAlone {
+			resp, err, how = o.sendHedged(ctx, one, all[1], r, req, pace)
+			if how != firstAlone {
 				i++
 			}
 			if how == secondWon {
@@ -137,7 +139,8 @@ func (o *Stage) fetchWhole(ctx context.Context, some []request.Origin, r *reques
 		case errors.Is(err, errRetryBudget):
 			continue
 		case err != nil:
-			if lastErr = err; web.ReasonOf(err) == request.ReasonClosed || errors.Is(err, errSilent) {
+			lastErr = err
+			if web.ReasonOf(err) == request.ReasonClosed || errors.Is(err, errSilent) {
 				brokeOff = append(brokeOff, one)
 			}
 			continue
@@ -153,7 +156,8 @@ func (o *Stage) fetchWhole(ctx context.Context, some []request.Origin, r *reques
 		if last != nil {
 			last.Close()
 		}
-		if last, from = resp, one.Name; resp.Status < 500 && !missing() {
+		last, from = resp, one.Name
+		if resp.Status < 500 && !missing() {
 			break
 		}
 	}

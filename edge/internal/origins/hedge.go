@@ -65,7 +65,8 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 	c := &race{done: make(chan struct{}), firstDone: make(chan struct{})}
 	late := time.AfterFunc(delay, func() {
 		defer close(c.done)
-		if c.asked = r.Blocking || o.hedges.take(time.Now()); !c.asked { // a held request costs an origin no work
+		c.asked = r.Blocking || o.hedges.take(time.Now())
+		if !c.asked { // a held request costs an origin no work
 			c.err = errRetryBudget
 			o.metrics.hedges.WithLabelValues("withheld").Inc()
 			return

@@ -207,7 +207,8 @@ func (o *Stage) markSilent(name string, since time.Time) {
 		if other.Name == name || o.states[other.Name].unhealthy(now) || l.lastResponse.After(since) {
 			continue
 		}
-		if l.silent = true; l.spell != nil {
+		l.silent = true
+		if l.spell != nil {
 			l.end() // the requests are cancelled in goroutines of their own
 			l.spell = nil
 		}

@@ -63,7 +63,8 @@ func (m *mismatch) describe(now time.Time) error {
 		}
 		parts = append(parts, part)
 	}
-	if slices.Sort(parts); len(parts) == 0 {
+	slices.Sort(parts)
+	if len(parts) == 0 {
 		return nil
 	}
 	return fmt.Errorf("the origins serve different channels, so viewers may receive 404 (%s): "+
@@ -74,7 +75,8 @@ func (m *mismatch) describe(now time.Time) error {
 func (m *mismatch) news(now time.Time) error {
 	lasting := false
 	for _, since := range m.since {
-		if lasting = now.Sub(since) >= mismatchAfter; lasting {
+		lasting = now.Sub(since) >= mismatchAfter
+		if lasting {
 			break
 		}
 	}

@@ -240,7 +240,8 @@ func (o *Stage) lostHedge(name string, class cache.Class, took time.Duration, no
 	defer o.mu.Unlock()
 	s := o.stateOf(name)
 	s.headTimes[headKind(class)].add(took, now) // it would have taken longer than that
-	if s.hedgesLost++; s.hedgesLost >= maxHedgesLost || s.backoff != nil {
+	s.hedgesLost++
+	if s.hedgesLost >= maxHedgesLost || s.backoff != nil {
 		s.hedgesLost = 0
 		return s.failed(now)
 	}
@@ -250,7 +251,8 @@ func (o *Stage) lostHedge(name string, class cache.Class, took time.Duration, no
 // Up returns how many origins are healthy, of how many.
 func (o *Stage) Up(now time.Time) (up, all int) {
 	for _, well := range o.each(now) {
-		if all++; well {
+		all++
+		if well {
 			up++
 		}
 	}

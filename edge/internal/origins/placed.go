@@ -103,13 +103,15 @@ func (f *placedFetch) fetch(ctx context.Context, rt route) (*web.Response, error
 		if !held {
 			f.metrics.fleet.WithLabelValues("held").Inc()
 		}
-		if backoff.SleepOrWake(ctx, pause, rt.current.Done()); ctx.Err() != nil {
+		backoff.SleepOrWake(ctx, pause, rt.current.Done())
+		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		} else if rt.current.Err() != nil {
 			pause = 0
 		}
 		var placed bool
-		if rt, placed = f.routeOf(f.directories.view.Load(), f.r.Path); !placed {
+		rt, placed = f.routeOf(f.directories.view.Load(), f.r.Path)
+		if !placed {
 			return f.fetchAmong(ctx, f.opts.List(), f.r, f.req, f.early)
 		}
 	}
@@ -181,7 +183,8 @@ func (f *placedFetch) askOrigins(ctx context.Context, rt route) (*web.Response, 
 	if len(rt.own) > 0 {
 		// The relay probably waits for a dead origin. That must not take the connections for its own channels' media.
 		req = req.Clone()
-		if req.Blocks = true; f.r.HasStale {
+		req.Blocks = true
+		if f.r.HasStale {
 			var cancel context.CancelCauseFunc
 			ctx, cancel = context.WithCancelCause(ctx)
 			defer time.AfterFunc(recoveryTimeout, func() { cancel(request.ErrTimeout) }).Stop()

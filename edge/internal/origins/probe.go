@@ -52,7 +52,8 @@ func (h *health) record(ok bool, p *Probe) (changed bool) {
 		h.row = 0
 		return false
 	}
-	if h.row++; h.down && h.row < p.Up || !h.down && h.row < p.Down {
+	h.row++
+	if h.down && h.row < p.Up || !h.down && h.row < p.Down {
 		return false
 	}
 	h.down, h.row = !h.down, 0

@@ -65,7 +65,8 @@ func (q *quantiles) at(p float64, now time.Time) (time.Duration, bool) {
 	}
 	above := (1 - p) * q.total
 	for i := len(q.counts) - 1; i > 0; i-- {
-		if above -= q.counts[i]; above < 0 {
+		above -= q.counts[i]
+		if above < 0 {
 			return endOf(i), true
 		}
 	}

@@ -79,7 +79,8 @@ func merge(reports map[string]*report, old *view, now time.Time, starting bool) 
 			continue
 		}
 		p.outage = new(outage)
-		if p.current, p.end = context.WithCancel(context.Background()); known && !starting {
+		p.current, p.end = context.WithCancel(context.Background())
+		if known && !starting {
 			p.moved = now
 			moved++
 		}

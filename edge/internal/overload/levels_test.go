@@ -141,7 +141,8 @@ func TestBandwidthIsAveraged(t *testing.T) {
 	if r := f(2000, 10*time.Second); r < 1.9 {
 		t.Errorf("twice the bandwidth counts %v", r)
 	}
-	if f(0, 20*time.Second); o.rate > 1 {
+	f(0, 20*time.Second)
+	if o.rate > 1 {
 		t.Errorf("%v bytes/s of silence", o.rate)
 	}
 }
@@ -181,7 +182,8 @@ func TestPlayersInStepAreNoOverload(t *testing.T) {
 	var o levelControl
 	now, u := time.Unix(1000, 0), Usage{MaxRate: 1000}
 	for i := range 240 {
-		if now = now.Add(measureInterval); i%8 < 6 { // the link is full for 1.5 s of 2 s
+		now = now.Add(measureInterval)
+		if i%8 < 6 { // the link is full for 1.5 s of 2 s
 			u.Sent += 280
 		}
 		if l, _ := o.step(now, u); o.Refuses(Joining) || i > 40 && percent(l.rate) != 84 {
@@ -195,7 +197,8 @@ func TestAFullLinkRefusesNewViewersSoon(t *testing.T) {
 	var o levelControl
 	now, u := time.Unix(1000, 0), Usage{MaxRate: 1000}
 	for i := -40; i < 9; i++ {
-		if now, u.Sent = now.Add(measureInterval), u.Sent+700/4; i >= 0 {
+		now, u.Sent = now.Add(measureInterval), u.Sent+700/4
+		if i >= 0 {
 			u.Sent += 380 / 4 // overload.bandwidth is 92 % of the link
 		}
 		o.step(now, u)

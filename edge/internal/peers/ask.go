@@ -115,7 +115,8 @@ func (p *Stage) askPeerOnce(ctx context.Context, peer Peer, whose func(key strin
 	}
 	if err == nil && (resp.Get(request.NodeField) == "" || resp.Get(request.RefusedField) != "") {
 		resp.Close()
-		switch err = ErrNotPeer; {
+		err = ErrNotPeer
+		switch {
 		case resp.Get(request.RefusedField) == request.ReasonBusy:
 			err = ErrOverloaded
 		case resp.Get(request.RefusedField) == reasonReferred:

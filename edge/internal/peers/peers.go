@@ -227,7 +227,8 @@ func (p *Stage) Newer(ctx context.Context, r *request.Request, asked, lags bool,
 			continue
 		}
 		resp = p.resumable(resp, r, p.request(r, nil))
-		if p.clean(resp); use(resp) {
+		p.clean(resp)
+		if use(resp) {
 			break
 		}
 	}

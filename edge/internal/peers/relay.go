@@ -43,7 +43,8 @@ func (r *relayedBodies) remove(key string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	one := r.byKey[key]
-	if one.n--; one.n == 0 {
+	one.n--
+	if one.n == 0 {
 		close(one.done)
 		delete(r.byKey, key)
 	}

@@ -97,7 +97,8 @@ func (s *resumableBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
 		var more int64
 		more, err = s.resume(ctx, sink, s.part.First+n)
 		n += more
-		switch brought += more; {
+		brought += more
+		switch {
 		case err == nil:
 			s.stage.metrics.resumes.WithLabelValues("ok").Inc()
 			if ok, before := s.stage.quiet.Allow("resume", time.Second); ok {
@@ -151,7 +152,8 @@ func (s *resumableBody) resume(ctx context.Context, w *exchange.TrackingWriter, 
 			resp.Close()
 			return false, nil
 		}
-		if n, verdict = s.copyRest(ctx, w, nil, resp, skip, at); verdict != nil && w.Err == nil && ctx.Err() == nil {
+		n, verdict = s.copyRest(ctx, w, nil, resp, skip, at)
+		if verdict != nil && w.Err == nil && ctx.Err() == nil {
 			cut = verdict
 		}
 		return true, cut
@@ -321,7 +323,8 @@ func (s *resumableBody) setRelaying(on bool) {
 	if on == s.relaying {
 		return
 	}
-	if s.relaying = on; on {
+	s.relaying = on
+	if on {
 		s.stage.relays.add(s.request.Key)
 	} else {
 		s.stage.relays.remove(s.request.Key)

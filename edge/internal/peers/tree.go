@@ -94,7 +94,8 @@ func (p *Stage) askRelays(ctx context.Context, first *referral, r *request.Reque
 			continue
 		}
 		relay := p.opts.Cluster.Named(ref.relays[0])
-		if ref.relays = ref.relays[1:]; relay == nil {
+		ref.relays = ref.relays[1:]
+		if relay == nil {
 			continue
 		}
 		asks++

@@ -46,7 +46,8 @@ func (t *waits) end(key string, w wait) {
 	defer t.mu.Unlock()
 	all := t.byKey[key]
 	i := slices.Index(all, w)
-	if t.byKey[key] = slices.Delete(all, i, i+1); len(all) == 1 {
+	t.byKey[key] = slices.Delete(all, i, i+1)
+	if len(all) == 1 {
 		delete(t.byKey, key)
 	}
 }

@@ -97,7 +97,8 @@ func (z *gzippedPlaylists) compress(ctx context.Context, t *playlistio.Text, n i
 		if err != nil {
 			return err
 		}
-		if size += s.Len(); size > playlistio.MaxTextBytes {
+		size += s.Len()
+		if size > playlistio.MaxTextBytes {
 			return t.TooLongError("%d MiB with the token in each URI, gzipped", playlistio.MaxTextBytes>>20)
 		}
 		list = append(list, s)
@@ -106,7 +107,8 @@ func (z *gzippedPlaylists) compress(ctx context.Context, t *playlistio.Text, n i
 	if err != nil {
 		return gzippedText{}, err
 	}
-	if made.Zipped = rewrite.Join(list...); n == variables {
+	made.Zipped = rewrite.Join(list...)
+	if n == variables {
 		sum := sha256.New()
 		_, _ = web.Copy(ctx, sum, gzippedBody(made.Zipped, ""), 0)
 		made.tag = `"` + hex.EncodeToString(sum.Sum(nil)[:12]) + `"`

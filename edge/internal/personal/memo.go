@@ -40,7 +40,8 @@ func (m *memo[K, V]) get(key K, do func() (v V, size int, err error)) (V, error)
 		x.v, x.err = v, err
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if x.size = size + memoCost; m.young[key] == x {
+		x.size = size + memoCost
+		if m.young[key] == x {
 			m.grow(x.size)
 		}
 	})
@@ -72,7 +73,8 @@ func (m *memo[K, V]) find(key K) *memoEntry[V] {
 	if x != nil {
 		return x
 	}
-	if x = m.old[key]; x == nil {
+	x = m.old[key]
+	if x == nil {
 		x = &memoEntry[V]{}
 	}
 	if m.young == nil {
@@ -86,7 +88,8 @@ func (m *memo[K, V]) find(key K) *memoEntry[V] {
 
 // grow adds to the size of the younger generation. The caller holds m.mu.
 func (m *memo[K, V]) grow(size int) {
-	if m.bytes += size; m.bytes > m.maxBytes/2 {
+	m.bytes += size
+	if m.bytes > m.maxBytes/2 {
 		m.old, m.young, m.bytes = m.young, nil, 0
 	}
 }

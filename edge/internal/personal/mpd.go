@@ -70,12 +70,14 @@ func (w *Writer) personaliseMPD(ctx context.Context, resp *web.Response, v *View
 			return false, nil
 		}
 		_, err = t.Whole(ctx, dash.MaxBytes)
-		if resp.Body = t.Body; err != nil {
+		resp.Body = t.Body
+		if err != nil {
 			return false, unreadableMPD(v, err)
 		}
 	}
 	key := mpdKey{changes: c, fill: -1}
-	if key.text, _ = t.Digest(w.gzipped.seed); v.Gzip {
+	key.text, _ = t.Digest(w.gzipped.seed)
+	if v.Gzip {
 		key.fill = len(fill)
 	}
 	text, err := w.mpdTexts.get(key, func() (mpdText, int, error) { return w.rewriteMPD(context.WithoutCancel(ctx), &t, key) })
@@ -93,7 +95,8 @@ func (w *Writer) personaliseMPD(ctx context.Context, resp *web.Response, v *View
 	} else {
 		resp.Body = filled{web.Bytes(nil), text.plain, "", fill}
 	}
-	if setRewrittenHeader(resp, text.tag); private || v.Forwarded && text.sited {
+	setRewrittenHeader(resp, text.tag)
+	if private || v.Forwarded && text.sited {
 		makePrivate(resp)
 	}
 	if v.Gzip {
@@ -135,7 +138,8 @@ func (w *Writer) rewriteMPD(ctx context.Context, t *playlistio.Text, key mpdKey)
 		marks[i].At = at
 	}
 	// A viewer whose response may be cached has the bytes for the holes in their URL.
-	if made.tag = fmt.Sprintf(`"%.12x"`, sha256.Sum256(text)); key.fill < 0 {
+	made.tag = fmt.Sprintf(`"%.12x"`, sha256.Sum256(text))
+	if key.fill < 0 {
 		made.plain = &template{text, marks}
 		return made, size + cap(text) + 16*len(marks), nil
 	}

@@ -37,7 +37,8 @@ func (w *Writer) sendCopy(ctx context.Context, req *web.Request, resp *web.Respo
 	resp.Body = nil
 	makePrivate(resp)
 	resp.Header.Set("Cache-Control", "private, no-cache") // the viewer's own cache may keep it, and revalidates
-	if resp.Header.Set("ETag", tag); zip {
+	resp.Header.Set("ETag", tag)
+	if zip {
 		resp.Header.Set("ETag", gzippedTag(tag))
 		resp.Header.Set("Content-Encoding", "gzip")
 	}
@@ -56,7 +57,8 @@ func (w *Writer) sendCopy(ctx context.Context, req *web.Request, resp *web.Respo
 		c := makeCopy(write)
 		return c, cap(c.gzipped), nil
 	})
-	if resp.Body = web.Bytes(c.gzipped); !zip {
+	resp.Body = web.Bytes(c.gzipped)
+	if !zip {
 		resp.Body = gunzippedBody{resp.Body, c.n}
 	}
 	return err

@@ -21,7 +21,8 @@ func TestAListIsRewrittenOnlyWhenItsBytesAreNeeded(t *testing.T) {
 		if err := w.Relist(t.Context(), req, resp, l); err != nil {
 			t.Fatal(err)
 		}
-		if resp = web.Select(req, resp); resp.Status != status || rewrites != wantRewrites {
+		resp = web.Select(req, resp)
+		if resp.Status != status || rewrites != wantRewrites {
 			t.Errorf("%s by %s: status %d after %d rewrites, want %d after %d", method, token, resp.Status, rewrites, status, wantRewrites)
 		}
 		return resp

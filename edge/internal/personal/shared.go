@@ -104,7 +104,8 @@ func writeShared(d *Shared, fill int) (t sharedText, size int, err error) {
 		for more := true; more; {
 			var piece []byte
 			piece, p, more = bytes.Cut(p, []byte(Hole))
-			if text = append(text, piece...); more {
+			text = append(text, piece...)
+			if more {
 				holes = append(holes, rewrite.Mark{At: len(text)})
 			}
 		}
@@ -114,7 +115,8 @@ func writeShared(d *Shared, fill int) (t sharedText, size int, err error) {
 		}
 	}}
 	err = d.Write(&out)
-	if out.flush(); fill < 0 {
+	out.flush()
+	if fill < 0 {
 		t.plain, size = &template{bytes.Clone(text), holes}, len(text)+16*cap(holes)
 	}
 	return t, size, err
@@ -189,7 +191,8 @@ func (f filled) View(off int64) ([]byte, web.State) {
 	}
 	// i is the first hole that ends after the offset.
 	i := sort.Search(len(f.holes), func(i int) bool { return f.holes[i].At+(i+1)*len(f.fill) > at })
-	if at -= i * len(f.fill); i == len(f.holes) {
+	at -= i * len(f.fill)
+	if i == len(f.holes) {
 		return f.text[min(at, len(f.text)):], web.Complete
 	}
 	if f.holes[i].At-at >= maxCopied {

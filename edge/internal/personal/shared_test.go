@@ -71,7 +71,8 @@ func TestALargeSharedDocumentStaysOutOfMemory(t *testing.T) {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		resp, err := w.Share(t.Context(), &web.Request{Header: web.NewHeader("Accept-Encoding", coding)}, d)
-		if runtime.ReadMemStats(&after); err != nil || after.TotalAlloc-before.TotalAlloc > 16<<20 {
+		runtime.ReadMemStats(&after)
+		if err != nil || after.TotalAlloc-before.TotalAlloc > 16<<20 {
 			t.Fatalf("%s: %d MiB were allocated: %v", coding, (after.TotalAlloc-before.TotalAlloc)>>20, err)
 		}
 		if got, err := playlistio.TextOf(t.Context(), resp, 1<<30); !bytes.Equal(got, text) {

@@ -136,13 +136,15 @@ func (w *Writer) addToken(ctx context.Context, resp *web.Response, t *playlistio
 		if err != nil {
 			return fmt.Errorf("add the token to the playlist: %w", err)
 		}
-		if body = gzippedBody(z.Zipped, query); !zip {
+		body = gzippedBody(z.Zipped, query)
+		if !zip {
 			body = gunzippedBody{body, int64(z.Plain())}
 		}
 	}
 	resp.Body.Close()
 	resp.Body = body
-	if makePrivate(resp); zip {
+	makePrivate(resp)
+	if zip {
 		resp.Header.Set("Content-Encoding", "gzip")
 	}
 	return nil

@@ -172,7 +172,8 @@ func (t *Text) EachStretch(ctx context.Context, do func(lines []byte, first, las
 			}
 			n, err := r.Read(buf[len(buf):cap(buf)])
 			buf = buf[:len(buf)+n]
-			if total += n; total > MaxTextBytes {
+			total += n
+			if total > MaxTextBytes {
 				return t.TooLongError("%d MiB", MaxTextBytes>>20)
 			}
 			switch {

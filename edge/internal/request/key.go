@@ -28,7 +28,8 @@ func Rendition(key string) string {
 	if !ok {
 		return key
 	}
-	if query = withoutDirectives(query); query == "" {
+	query = withoutDirectives(query)
+	if query == "" {
 		return path
 	}
 	return path + KeySeparator + query

@@ -84,7 +84,8 @@ func endOfQuoted(s string, i int) int {
 func QuotesBalanced(s string) bool {
 	for i := 0; i < len(s); i++ {
 		if s[i] == '"' {
-			if i = endOfQuoted(s, i); i >= len(s) {
+			i = endOfQuoted(s, i)
+			if i >= len(s) {
 				return false
 			}
 		}

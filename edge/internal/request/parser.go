@@ -41,7 +41,8 @@ func (p *Parser) Parse(r *Target, req *web.Request, query string) error {
 		return errDirectory
 	}
 	r.Gzip = web.AcceptsGzip(&req.Header)
-	if r.CDNLoop = req.Header.Joined("CDN-Loop"); r.CDNLoop != "" {
+	r.CDNLoop = req.Header.Joined("CDN-Loop")
+	if r.CDNLoop != "" {
 		if p.Headers.Loop.Contains(r.CDNLoop) {
 			return ErrLoop
 		}

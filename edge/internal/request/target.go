@@ -91,7 +91,8 @@ func (r *Target) ForKey(key string) Target {
 // tokens are in use it refuses paths that some servers read differently: a token for one path could
 // open another.
 func (r *Target) SetRawPath(path, sent, text string, tokens bool) error {
-	if r.ambiguous = !web.IsPlain(path); r.ambiguous && tokens {
+	r.ambiguous = !web.IsPlain(path)
+	if r.ambiguous && tokens {
 		plain, err := web.PlainPath(path)
 		if err != nil {
 			return errAmbiguousPath

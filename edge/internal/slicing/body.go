@@ -137,7 +137,8 @@ func (b *slicedBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
 		case n > 0:
 			try = 0
 		}
-		if try++; try > maxSliceTries {
+		try++
+		if try > maxSliceTries {
 			return done, err
 		}
 		if next != nil {

@@ -56,7 +56,8 @@ func (o *origin) partName() string {
 func (o *origin) air(n int) {
 	for range n {
 		e := o.open()
-		if e.Parts = append(e.Parts, playlist.Part{URI: o.partName(), Duration: partTime}); len(e.Parts) == perSegment {
+		e.Parts = append(e.Parts, playlist.Part{URI: o.partName(), Duration: partTime})
+		if len(e.Parts) == perSegment {
 			o.cut()
 		}
 	}

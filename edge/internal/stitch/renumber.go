@@ -123,11 +123,13 @@ func (s *seam) current(ago time.Duration) (n uint64, known bool) {
 		return n, s.was.await != nil && int64(n)-s.up.added >= s.was.await.MSN || ago >= s.was.target()
 	}
 	// Upstream has up to a part more than it lists, and viewers see less than a segment twice.
-	if ago -= s.up.PartTarget; ago <= 0 {
+	ago -= s.up.PartTarget
+	if ago <= 0 {
 		return s.up.Next(), true
 	}
 	for ; n > s.up.First(); n-- {
-		if ago -= length(s.up.at(n)); ago <= 0 {
+		ago -= length(s.up.at(n))
+		if ago <= 0 {
 			break
 		}
 	}
@@ -175,7 +177,8 @@ func (s *Stitcher) Translate(path string, d playlist.Directives) UpstreamRequest
 	if r.await != nil && !Answers(r.list, d) {
 		return UpstreamRequest{Directives: *r.await, Early: true}
 	}
-	if d.MSN = max(0, d.MSN-r.added); r.joined {
+	d.MSN = max(0, d.MSN-r.added)
+	if r.joined {
 		d.Skip = "" // a delta update would be of no use
 	}
 	return UpstreamRequest{Directives: d, Renumbered: r.offset != 0 || r.added != 0}

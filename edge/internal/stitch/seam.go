@@ -152,7 +152,8 @@ func keepTarget(m, shown *playlist.Media) bool {
 	if m.TargetDuration >= shown.TargetDuration {
 		return false
 	}
-	if m.TargetDuration = shown.TargetDuration; m.Control != nil && shown.Control != nil {
+	m.TargetDuration = shown.TargetDuration
+	if m.Control != nil && shown.Control != nil {
 		c := *m.Control
 		c.HoldBack, c.CanSkipUntil = shown.Control.HoldBack, shown.Control.CanSkipUntil
 		m.Control = &c
@@ -334,7 +335,8 @@ func (s *seam) join(chosen uint64, now time.Time) (m *playlist.Media, by int64, 
 			from = s.firstUnseen(last+1, last+1)
 		}
 		all = s.fill(all, from)
-		switch outcome = Broken; {
+		outcome = Broken
+		switch {
 		case s.up.at(from) != nil:
 			by, s.resumes = s.ours.timeline(last)+1-s.up.timeline(from), s.up.at(from).ProgramDateTime
 		case !s.up.EndList:
@@ -446,7 +448,8 @@ func (s *seam) playlist(first uint64, all []playlist.Segment) *playlist.Media {
 		shown, theirs := s.ours.at(first+uint64(i)), s.up.at(first+uint64(i))
 		// Parts stay for as long as upstream lists them: else its playlists would never pass again.
 		recent := behind <= partsListed*time.Duration(m.TargetDuration)*time.Second || theirs != nil && theirs.URI == seg.URI && len(theirs.Parts) > 0
-		if listed = listed && recent && (len(seg.Parts) > 0 || shown == nil || len(shown.Parts) == 0); !listed {
+		listed = listed && recent && (len(seg.Parts) > 0 || shown == nil || len(shown.Parts) == 0)
+		if !listed {
 			seg.Parts = nil
 		}
 	}

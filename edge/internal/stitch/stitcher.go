@@ -219,7 +219,8 @@ func (s *Stitcher) remove(path string) {
 		return
 	}
 	s.bytes -= r.cost(path)
-	if delete(s.channels[channel], path); len(s.channels[channel]) == 0 {
+	delete(s.channels[channel], path)
+	if len(s.channels[channel]) == 0 {
 		delete(s.channels, channel)
 	}
 }

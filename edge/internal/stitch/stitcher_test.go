@@ -47,7 +47,8 @@ func (e *edge) take(rendition string, v Version) Outcome {
 	e.t.Helper()
 	v.Path, v.Now = "/live/c/"+rendition+"/index.m3u8", e.now
 	res := e.Stitch(v)
-	if e.outcomes[res.Outcome]++; res.Outcome == NeedWhole {
+	e.outcomes[res.Outcome]++
+	if res.Outcome == NeedWhole {
 		return NeedWhole
 	}
 	if res.List != nil {
@@ -244,7 +245,8 @@ func TestMemoryIsBounded(t *testing.T) {
 		t.Errorf("%d channels take %d bytes", len(s.channels), s.bytes)
 	}
 	v.Now = start.Add(remembered + time.Second)
-	if s.Stitch(v); len(s.channels) != 1 {
+	s.Stitch(v)
+	if len(s.channels) != 1 {
 		t.Errorf("%d channels are left", len(s.channels))
 	}
 }
@@ -376,10 +378,12 @@ func TestALongPlaylistIsForgotten(t *testing.T) {
 	for _, long := range []Version{version(0, playlist.MaxBytes/16), version(maxSegments-10, 11)} {
 		var s Stitcher
 		v := version(0, maxSegments)
-		if s.Stitch(v); s.bytes < segmentCost*maxSegments+len(v.Text) {
+		s.Stitch(v)
+		if s.bytes < segmentCost*maxSegments+len(v.Text) {
 			t.Errorf("a text of %d bytes counts as %d", len(v.Text), s.bytes)
 		}
-		if s.Stitch(long); s.bytes != 0 {
+		s.Stitch(long)
+		if s.bytes != 0 {
 			t.Errorf("%d bytes are left after a text of %d", s.bytes, len(long.Text))
 		}
 	}

@@ -159,7 +159,8 @@ func TestTheKernelsDropsAndTimesOfArrivalAreReported(t *testing.T) {
 	for deadline := after.Add(hang); got+r.lost.Load() < sent && time.Now().Before(deadline); {
 		select {
 		case a := <-r.got:
-			if got++; a.at.After(after) {
+			got++
+			if a.at.After(after) {
 				t.Fatalf("a datagram arrived %v after the last was sent", a.at.Sub(after))
 			}
 		case <-time.After(time.Millisecond):

@@ -206,7 +206,8 @@ func TestDatagramsGatherAsLongAsTheBufferAllows(t *testing.T) {
 			pause = g.pause(c.size, start.Add(time.Duration(ms)*time.Millisecond))
 			used := 0.0
 			for range max(1, pause.Milliseconds()) {
-				if used += c.perMs * charge; ms%2000 >= 1995 {
+				used += c.perMs * charge
+				if ms%2000 >= 1995 {
 					used += c.burst / 5 * charge
 				}
 				ms++

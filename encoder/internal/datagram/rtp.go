@@ -35,7 +35,8 @@ func parseRTP(b []byte) (h header, payload []byte, ok bool) {
 	}
 	start, end := 12+4*int(b[0]&0x0f), len(b)
 	if b[0]&0x10 != 0 {
-		if start += 4; start <= end {
+		start += 4
+		if start <= end {
 			start += 4 * int(binary.BigEndian.Uint16(b[start-2:]))
 		}
 	}

@@ -80,7 +80,8 @@ func (w *window) add(h header, payload []byte, arrived time.Time) {
 	}
 	if p := &w.slots[h.sequence%windowSize]; !p.held {
 		p.hold(payload, arrived)
-		if w.held++; w.held == 1 {
+		w.held++
+		if w.held == 1 {
 			w.since = arrived
 		}
 	}
@@ -114,7 +115,8 @@ func (w *window) skip(limit uint16) {
 		lost++
 	}
 	known := min(lost, w.counted)
-	if w.counted -= known; lost > known {
+	w.counted -= known
+	if lost > known {
 		w.count(lost-known, 0)
 	}
 	w.release()

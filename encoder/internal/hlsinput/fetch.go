@@ -206,7 +206,8 @@ func (f *follower) getClear(ctx context.Context, uri string, part *playlist.Byte
 	if i < 0 {
 		return nil, fmt.Errorf("it is encrypted by %.20s: %w", key.Method, ErrUnsupported)
 	}
-	if key = &keys[i]; key.URI != f.key.name {
+	key = &keys[i]
+	if key.URI != f.key.name {
 		secret, _, err := f.get(ctx, f.base, key.URI, nil, 1<<10)
 		if err == nil && len(secret) < aes.BlockSize {
 			err = fmt.Errorf("it has %d bytes", len(secret))

@@ -136,7 +136,8 @@ func (s *Source) readVariant(ctx context.Context, x *index, v playlist.Variant, 
 	texts := s.announceTexts(x, v, to)
 	textsEnded := make(chan struct{})
 	for first := true; ; b, first = video.receive(ctx), false {
-		if m.pass(ctx, b); first { // the sink can place cues once it has frames
+		m.pass(ctx, b)
+		if first { // the sink can place cues once it has frames
 			running.Go(func() {
 				s.readTexts(ctx, texts, start, to)
 				close(textsEnded)

@@ -138,11 +138,13 @@ func (m *merger) catchUp(ctx context.Context, until int64) {
 			ahead := mpegts.Since(u.DTS, until)
 			a.queue.units = a.queue.units[1:]
 			// A rendition may have been joined before a jump, and the variant after it.
-			if a.expected = abs(ahead) < far || a.queue.begin < 2*a.patience(m.wait); !a.expected && !a.inStep && !a.warned {
+			a.expected = abs(ahead) < far || a.queue.begin < 2*a.patience(m.wait)
+			if !a.expected && !a.inStep && !a.warned {
 				a.warned = true
 				a.follower.source.warn(fmt.Errorf("the timestamps of %s do not match those of the variant", a.follower.name))
 			}
-			if a.inStep, a.last = ahead <= 0 && mpegts.Since(u.DTS, m.floor) > 0, u.DTS; !a.inStep {
+			a.inStep, a.last = ahead <= 0 && mpegts.Since(u.DTS, m.floor) > 0, u.DTS
+			if !a.inStep {
 				continue
 			}
 			if s := a.describe(u); s.Coding != a.stream.Coding {

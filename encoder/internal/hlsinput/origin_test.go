@@ -216,7 +216,8 @@ func (s *sink) Unit(u *mpegts.Unit) {
 func (s *sink) Cue(_ int, c subtitle.Cue) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.cues = append(s.cues, c.Text); s.onCue != nil {
+	s.cues = append(s.cues, c.Text)
+	if s.onCue != nil {
 		s.onCue(c)
 	}
 }

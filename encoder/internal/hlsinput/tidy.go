@@ -53,7 +53,8 @@ func tidy(text []byte) ([]byte, error) {
 		case "#EXTINF":
 			line, awaitsURI, media = "#EXTINF:"+cmp.Or(decimal.FindString(value), "0")+",", true, true
 		case "#EXT-X-STREAM-INF":
-			if awaitsURI = true; !strings.Contains(value, "BANDWIDTH=") {
+			awaitsURI = true
+			if !strings.Contains(value, "BANDWIDTH=") {
 				line = strings.TrimSuffix(tag+":BANDWIDTH=1,"+value, ",")
 			} else if !bandwidth.MatchString(value) {
 				line = strings.Replace(line, "BANDWIDTH=0", "BANDWIDTH=1", 1)
@@ -84,7 +85,8 @@ func tidy(text []byte) ([]byte, error) {
 func parseMedia(text []byte) (*playlist.Media, error) {
 	var segments []playlist.Segment
 	m, err := playlist.WalkMedia(text, func(g *playlist.Segment) error {
-		if segments = append(segments, *g); len(segments) > maxListed {
+		segments = append(segments, *g)
+		if len(segments) > maxListed {
 			return fmt.Errorf("it has more than %d segments", maxListed)
 		}
 		return nil

@@ -73,7 +73,8 @@ func TestSamplesOfMP4BecomeElementaryStreams(t *testing.T) {
 				must(fmt.Sscan(times[0], &want))
 				// With negative composition offsets FFmpeg delays the presentation, where weir advances the decoding.
 				want -= map[string]float64{"negative offsets": 0.04, "hevc.mp4": 0.08}[name]
-				if stream, times = append(stream, u.Data...), times[1:]; abs(mpegts.Since(u.PTS, int64(want*second))) > second/10000 || mpegts.Since(u.PTS, u.DTS) < 0 {
+				stream, times = append(stream, u.Data...), times[1:]
+				if abs(mpegts.Since(u.PTS, int64(want*second))) > second/10000 || mpegts.Since(u.PTS, u.DTS) < 0 {
 					t.Fatalf("%s, stream %d: PTS %d, DTS %d, want %g s", name, i, u.PTS, u.DTS, want)
 				}
 			}

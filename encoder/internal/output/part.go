@@ -39,7 +39,8 @@ func (p *part) fit(c *fragment.Chunk, timescale uint32, target time.Duration) (c
 		}
 		p.filled = 0
 	}
-	if p.filled += length; p.filled >= least && p.filled+length > target { // an origin does not wait for a shorter chunk
+	p.filled += length
+	if p.filled >= least && p.filled+length > target { // an origin does not wait for a shorter chunk
 		p.filled = 0
 	}
 	return append(chunks, rest), nil

@@ -86,7 +86,8 @@ func TestFlushDoesNotWaitForAnOriginThatIsAway(t *testing.T) {
 			c.play(s, 0, 3*time.Second, 0)
 			s.End()
 			began := time.Now()
-			if c.Flush(); time.Since(began) < least || time.Since(began) > most {
+			c.Flush()
+			if time.Since(began) < least || time.Since(began) > most {
 				t.Errorf("%s: it waits for %v", what, time.Since(began))
 			}
 		})

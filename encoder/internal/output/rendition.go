@@ -97,7 +97,8 @@ func (x *Rendition) speaks(code string) bool {
 // audio in any language before a track with a role. Other viewers keep their language before their role.
 func (r *rendition) distance(x *Rendition) (n int) {
 	if x.Role != r.Role {
-		if n = 1; x.Role != "" {
+		n = 1
+		if x.Role != "" {
 			n = 4
 		}
 	}

@@ -279,7 +279,8 @@ func (s *Stream) ticks(track int) int64 {
 // noteEnd moves the channel's edge to the end of a rendition's open segment, if that is later.
 func (s *Stream) noteEnd(r *rendition) {
 	end := r.open.end + s.place.nudges[r.Track]
-	if r.end = end + s.place.later; r.end > s.o.edge.At {
+	r.end = end + s.place.later
+	if r.end > s.o.edge.At {
 		s.o.edge = seam.Edge{At: r.end, Date: s.zero.Add(end), Format: s.place.format}
 	}
 }

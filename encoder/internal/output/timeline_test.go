@@ -240,7 +240,8 @@ func (s *station) fetch(name string, x seen) seen {
 	if x.Gap {
 		return x
 	}
-	if x.body = s.get(name + "/" + x.URI); x.body == nil {
+	x.body = s.get(name + "/" + x.URI)
+	if x.body == nil {
 		s.t.Errorf("%s/%s is listed and missing", name, x.URI)
 	}
 	if x.Map == nil {
@@ -300,7 +301,8 @@ func (s *station) judge(timelines int, publishers string) {
 	if got := string(slices.Compact(video)); got != publishers {
 		s.t.Errorf("the video was by %q, want %q", got, publishers)
 	}
-	if s.mu.Lock(); timelines == 1 && s.tags > 0 {
+	s.mu.Lock()
+	if timelines == 1 && s.tags > 0 {
 		s.t.Errorf("a playlist had %d discontinuities", s.tags)
 	}
 	s.mu.Unlock()
@@ -522,7 +524,8 @@ func TestRestartContinuesTheTimeline(t *testing.T) {
 				out, end := s.encoder(encoder)
 				publisher{name: 'a'}.send(t, out, 15*time.Second)
 				end()
-				if time.Sleep(3 * time.Second); origins {
+				time.Sleep(3 * time.Second)
+				if origins {
 					s.stop()
 					s.start(opts)
 				}
@@ -655,7 +658,8 @@ func TestMoveKeepsMediaTimesAndTheFormerPeriod(t *testing.T) {
 				out, end := s.encoder("")
 				publisher{name: 'a'}.send(t, out, 41*time.Second)
 				end()
-				if time.Sleep(time.Second); planned {
+				time.Sleep(time.Second)
+				if planned {
 					former.Yield("c")
 				}
 				checkpoint := former.Checkpoint("c")

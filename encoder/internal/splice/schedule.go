@@ -199,7 +199,8 @@ func (s *Schedule) advance(key, ahead time.Duration) {
 	for len(s.pending) > 0 && s.pending[0].at+s.pending[0].waits <= key+ahead {
 		e := s.pending[0]
 		s.pending = slices.Delete(s.pending, 0, 1)
-		if e.key = key; e.immediate {
+		e.key = key
+		if e.immediate {
 			e.at = key
 		}
 		s.apply(e)
@@ -241,7 +242,8 @@ func (s *Schedule) end(e event) {
 
 // pass makes an event known to markers.
 func (s *Schedule) pass(e event) {
-	if s.passed = append(s.passed, e); len(s.passed) > maxEvents {
+	s.passed = append(s.passed, e)
+	if len(s.passed) > maxEvents {
 		s.passed = slices.Delete(s.passed, 0, 1)
 		s.dropped++
 	}

@@ -49,7 +49,8 @@ func (s *screen) enhance(data []byte) {
 		if address >= columns {
 			switch mode {
 			case 0x04: // set active position
-				if s.active = address - columns; s.active == 0 {
+				s.active = address - columns
+				if s.active == 0 {
 					s.active = 24
 				}
 			case 0x1f: // the end

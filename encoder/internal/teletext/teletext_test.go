@@ -120,7 +120,8 @@ func TestCharactersAreThoseOfLibzvbi(t *testing.T) {
 		}
 		var want []string
 		for line := range strings.Lines(string(out)) {
-			if line = strings.TrimSpace(line); line != "" && line != "WEBVTT" && !strings.Contains(line, " --> ") {
+			line = strings.TrimSpace(line)
+			if line != "" && line != "WEBVTT" && !strings.Contains(line, " --> ") {
 				want = append(want, line)
 			}
 		}

@@ -89,7 +89,8 @@ func (a *audioTrack) add(m *Muxer, u *mpegts.Unit) {
 		placed, expected := false, a.next()
 		if timestamp, ok := m.timestampOf(u, (!a.begun || lost) && (m.video == nil || m.timeline.begun)); ok && p.First {
 			m.timeline.anchor(timestamp, m.opts.Anchored)
-			if placed = leads; leads {
+			placed = leads
+			if leads {
 				m.push(frame{at: m.lead(timestamp), key: true})
 			}
 			if !u.Timed { // it is made up from the video's clock
@@ -262,12 +263,14 @@ func (a *audioTrack) take(m *Muxer, until int64) {
 				a.silence = a.latest.Silence()
 			}
 			write(a.silence, int64(a.latest.Samples))
-			if a.fixing = true; a.hasSource || a.missing > maxMissing { // silence before a track's first frame repairs nothing
+			a.fixing = true
+			if a.hasSource || a.missing > maxMissing { // silence before a track's first frame repairs nothing
 				filled += length
 			}
 			continue
 		case keep:
-			if write(rest[0].data, rest[0].samples); a.latest != rest[0].config {
+			write(rest[0].data, rest[0].samples)
+			if a.latest != rest[0].config {
 				a.latest, a.silence = rest[0].config, nil
 			}
 			if !a.hasSource { // what came before only aligned the track
@@ -325,7 +328,8 @@ func (a *audioTrack) judge(f *audioFrame, at, length int64) verdict {
 		a.off = 0
 	}
 	a.off += length * early / abs(early)
-	switch a.fixing = a.fixing || f.lost || abs(early) > maxJitter || abs(a.off) > second/2; {
+	a.fixing = a.fixing || f.lost || abs(early) > maxJitter || abs(a.off) > second/2
+	switch {
 	case !a.fixing:
 		return keep
 	case early > 0:

@@ -141,7 +141,8 @@ func (m *Muxer) write(track int, from, to, scale int64, media []byte, delay int6
 	}
 	c := fragment.Chunk{Track: track, Start: scaled(from, scale), Delay: duration(delay), Samples: len(m.samples), Key: m.samples[0].Key}
 	c.Duration = scaled(to, scale) - c.Start
-	if c.Bytes, m.err = cmaf.WriteFragment(uint32(track+1), uint64(from), m.samples, media); m.err == nil {
+	c.Bytes, m.err = cmaf.WriteFragment(uint32(track+1), uint64(from), m.samples, media)
+	if m.err == nil {
 		m.opts.Write(m.header, c)
 	}
 }

@@ -41,7 +41,8 @@ func (d *drift) observe(now, lag int64) (ended bool) {
 		d.open, d.began, d.end = true, now, now+driftWindow
 	}
 	if n := len(d.lags); now >= d.end || n == 0 {
-		if ended = n > 0; ended {
+		ended = n > 0
+		if ended {
 			slices.Sort(d.lags)
 			d.spread = 2 * (d.lags[n*3/4] - d.lags[n/4])
 			d.add(float64(d.end-driftWindow/2-d.began), float64(d.lags[n/2]))
@@ -62,7 +63,8 @@ func (d *drift) jump() { d.jumped, d.lags = d.n > 0, d.lags[:0] }
 func (d *drift) add(x, y float64) {
 	d.lag += d.slope() * driftWindow
 	if step := y - d.base - d.lag; d.jumped && (math.Abs(step) > second/10 || d.found && math.Abs(step) > minDrift) {
-		if d.stepped += step; d.found { // a wrong clock starts anew with its source
+		d.stepped += step
+		if d.found { // a wrong clock starts anew with its source
 			d.lag += step
 		} else {
 			d.base += step
@@ -70,7 +72,8 @@ func (d *drift) add(x, y float64) {
 	}
 	d.jumped = false
 	d.line.add(x, y-d.stepped)
-	if d.recent.add(x, y-d.stepped); d.recent.n == recentWindows {
+	d.recent.add(x, y-d.stepped)
+	if d.recent.n == recentWindows {
 		if !d.isStraight() && d.recent.isStraight() && math.Abs(d.recent.slope())*recentWindows*driftWindow > minDrift {
 			d.line = d.recent
 		}

@@ -94,7 +94,8 @@ func TestAHealthyFeedIsNeverRepaired(t *testing.T) {
 			t.Parallel()
 			length, r := dayOr(t, 3*minute), newReference(t, c.clip)
 			v := r.viewer(t).watch(c.how(r.loop().Shift(damage.All, damage.Step(0, damage.Wrap-length/2))).Until(length))
-			if v.endsInSync(0.9, 0); len(v.events) > 0 || v.played < length-10*sec {
+			v.endsInSync(0.9, 0)
+			if len(v.events) > 0 || v.played < length-10*sec {
 				t.Errorf("%v are played, with these reports: %v", v.played, v.events[:min(8, len(v.events))])
 			}
 		})
@@ -247,7 +248,8 @@ func TestCopiedVideoDecodesStrictlyAfterLosses(t *testing.T) {
 		r := newReference(t, damage.Clapper{Size: "160x90", Options: "-preset veryfast -crf 12 " + frames})
 		v := r.viewer(t)
 		v.keep = 0
-		if v.watch(r.loop().Lose(1, 0.005).Duplicate(2, 0.002, 200*ms).Until(minute)); v.played < 45*sec {
+		v.watch(r.loop().Lose(1, 0.005).Duplicate(2, 0.002, 200*ms).Until(minute))
+		if v.played < 45*sec {
 			t.Errorf("%s: only %v are played", frames, v.played)
 		}
 		for _, file := range v.files {

@@ -44,7 +44,8 @@ func (t *timeline) anchor(timestamp int64, isMediaTime bool) {
 		return
 	}
 	t.anchored, t.newest = true, int64(fragment.Zero/time.Second)*second
-	if t.offset = t.newest - timestamp; isMediaTime {
+	t.offset = t.newest - timestamp
+	if isMediaTime {
 		t.offset, t.newest = 0, max(timestamp, maxSkew)
 	}
 }

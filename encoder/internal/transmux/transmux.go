@@ -129,7 +129,8 @@ func (m *Muxer) Streams(list []mpegts.Stream) {
 		if m.video != nil {
 			m.video.abandon(m)
 		}
-		if m.video = nil; i >= 0 {
+		m.video = nil
+		if i >= 0 {
 			m.video = &videoTrack{pid: list[i].PID, coding: list[i].Coding, skips: true}
 		}
 	}
@@ -216,7 +217,8 @@ func (m *Muxer) interrupt(why string, length int64) {
 	if n := len(m.frames); n > 0 && m.frames[n-1].duration == 0 {
 		m.frames[n-1].duration, m.frames[n-1].last = length, true
 	}
-	if m.broken = why; m.video != nil {
+	m.broken = why
+	if m.video != nil {
 		m.video.skips = true
 	}
 }

@@ -118,7 +118,8 @@ func (v *videoTrack) showStill(m *Muxer, at int64) {
 func (v *videoTrack) abandon(m *Muxer) {
 	m.media = m.media[:len(m.media)-v.size]
 	if n := len(m.frames); v.queued && n > 0 && m.frames[n-1].key {
-		if v.still = (frame{}); v.idr {
+		v.still = frame{}
+		if v.idr {
 			v.still, v.stillData = m.frames[n-1], append(v.stillData[:0], m.media[len(m.media)-m.frames[n-1].size:]...)
 		}
 	}
@@ -162,12 +163,14 @@ func (v *videoTrack) read(m *Muxer, n *mpegts.NAL) {
 	}
 	before := len(m.media)
 	if n.Kind != mpegts.Continued {
-		if m.media, v.lastNAL = append(m.media, 0, 0, 0, 1), 0; v.coding == mpegts.MPEG2 {
+		m.media, v.lastNAL = append(m.media, 0, 0, 0, 1), 0
+		if v.coding == mpegts.MPEG2 {
 			m.media = append(m.media[:before], 0, 0, 1)
 		}
 	}
 	m.media = append(m.media, n.Data...)
-	if v.lastNAL += len(n.Data); v.coding != mpegts.MPEG2 { // a length in the place of the start code
+	v.lastNAL += len(n.Data)
+	if v.coding != mpegts.MPEG2 { // a length in the place of the start code
 		binary.BigEndian.PutUint32(m.media[len(m.media)-v.lastNAL-4:], uint32(v.lastNAL))
 	}
 	*size += len(m.media) - before
@@ -225,7 +228,8 @@ func (v *videoTrack) timestamp(m *Muxer) int64 {
 	u, t := &v.unit, &m.timeline
 	switch {
 	case u.Timed:
-		if v.stamp, v.delay = u.DTS, mpegts.Since(u.PTS, u.DTS); abs(v.delay) > maxSkew {
+		v.stamp, v.delay = u.DTS, mpegts.Since(u.PTS, u.DTS)
+		if abs(v.delay) > maxSkew {
 			v.delay = 0
 		}
 	case t.begun && t.newest-v.timed < second: // a source needs a timestamp only every 0.7 s
@@ -234,7 +238,8 @@ func (v *videoTrack) timestamp(m *Muxer) int64 {
 		v.stamp, _ = m.timestampOf(u, true)
 		v.delay = 0
 	}
-	if t.anchor(v.stamp, m.opts.Anchored); u.Timed {
+	t.anchor(v.stamp, m.opts.Anchored)
+	if u.Timed {
 		v.timed, u.Timed = t.newest, false
 	}
 	if m.opts.RealTime && t.begun {

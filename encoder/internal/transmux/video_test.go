@@ -232,7 +232,8 @@ type lossy struct {
 func (l *lossy) Unit(u *mpegts.Unit) {
 	if u.PID == 0x100 {
 		u.Lost = slices.Contains(l.lost, l.frames-1)
-		if l.frames++; slices.Contains(l.lost, l.frames-1) {
+		l.frames++
+		if slices.Contains(l.lost, l.frames-1) {
 			return
 		}
 	}

@@ -189,7 +189,8 @@ func (v *viewer) write(h *fragment.Header, c fragment.Chunk) {
 			v.t.Fatalf("at %v a header starts with track %d at %v, after %v; key frame: %v", v.now, c.Track, c.Start, v.newest, c.Key)
 		}
 		v.header, v.ends, v.shown = h, make([]int64, len(h.Tracks)), nil
-		if v.headers++; v.headers != 1+v.count(transmux.Changed) {
+		v.headers++
+		if v.headers != 1+v.count(transmux.Changed) {
 			v.t.Fatalf("at %v there are %d headers, and these reports: %v", v.now, v.headers, v.events)
 		}
 		if v.files != nil {
@@ -237,7 +238,8 @@ func (v *viewer) hear(at, offset, length time.Duration) {
 		return
 	}
 	v.late = offset - v.shown[0].offset
-	if v.late -= v.late.Round(v.clips[0].Length); v.late.Abs() > v.worst.Abs() {
+	v.late -= v.late.Round(v.clips[0].Length)
+	if v.late.Abs() > v.worst.Abs() {
 		v.worst, v.worstAt = v.late, v.now
 	}
 	if v.late.Abs() <= inSync {

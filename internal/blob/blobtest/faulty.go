@@ -220,7 +220,8 @@ type faultyBody struct {
 
 func (b *faultyBody) Read(p []byte) (n int, err error) {
 	var down bool
-	if b.f.locked(func() { down = b.f.down }); down {
+	b.f.locked(func() { down = b.f.down })
+	if down {
 		return 0, ErrOutage
 	}
 	n, err = b.r.Read(p)

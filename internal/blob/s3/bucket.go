@@ -87,7 +87,8 @@ func New(o Options) (*Bucket, error) {
 	b := &Bucket{keys: &keySource{files: shared}, endpoint: endpoint.Scheme + "://" + endpoint.Host, name: o.Bucket,
 		region: o.Region, swept: o.Swept,
 		buffers: semaphore.NewWeighted(uploadMemory), log: cmp.Or(o.Log, slog.New(slog.DiscardHandler))}
-	if b.prefix = strings.Trim(o.Prefix, "/"); b.prefix != "" {
+	b.prefix = strings.Trim(o.Prefix, "/")
+	if b.prefix != "" {
 		if err := blob.CheckKey(b.prefix); err != nil {
 			return nil, fmt.Errorf("store.s3.prefix: %w", err)
 		}
@@ -275,7 +276,8 @@ func (b *Bucket) page(ctx context.Context, prefix, after string, n int) (page []
 				return errUnsorted
 			}
 			last = object.Key
-			if page = append(page, infoOf(object.Key[len(b.prefix):], object)); len(page) == n {
+			page = append(page, infoOf(object.Key[len(b.prefix):], object))
+			if len(page) == n {
 				return nil
 			}
 		}

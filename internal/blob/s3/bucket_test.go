@@ -168,7 +168,8 @@ func TestNoPartsOfUploadsStayBehind(t *testing.T) {
 		for _, u := range found.Uploads {
 			got = append(got, u.Key)
 		}
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Errorf("pending uploads: %q, want %q", got, want)
 		}
 	}

@@ -64,7 +64,8 @@ func TestAClockThatIsOffIsMeasured(t *testing.T) {
 func TestAMissingPermissionIsNamed(t *testing.T) {
 	t.Parallel()
 	b := open(t, s3server.StartWith(t, s3server.Options{ReadOnly: true}).URL, Options{})
-	if b.probe(t.Context()); len(b.Warnings()) > 0 {
+	b.probe(t.Context())
+	if len(b.Warnings()) > 0 {
 		t.Errorf("an origin that only reads is warned: %q", b.Warnings())
 	}
 	_, err := b.Check(t.Context())
@@ -237,7 +238,8 @@ func TestSlowTransfersAreNotGivenUp(t *testing.T) {
 		intercept(b, func(r *http.Request, _ http.RoundTripper) (*http.Response, error) {
 			slowly := func(from io.Reader) io.Reader {
 				return readerFunc(func(p []byte) (int, error) {
-					if time.Sleep(19 * time.Second); r.Context().Err() != nil {
+					time.Sleep(19 * time.Second)
+					if r.Context().Err() != nil {
 						return 0, r.Context().Err()
 					}
 					return from.Read(p[:1])

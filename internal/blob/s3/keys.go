@@ -42,7 +42,8 @@ func (s *keySource) IsExpired() bool { return time.Since(s.current().at) >= rere
 func (s *keySource) Retrieve() (credentials.Value, error) {
 	k, err := s.files.keys()
 	if err != nil {
-		if k = s.current().keys; k.id == "" {
+		k = s.current().keys
+		if k.id == "" {
 			return credentials.Value{}, fmt.Errorf("%w: %v", errNoKeys, err)
 		}
 	}

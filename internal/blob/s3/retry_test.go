@@ -20,7 +20,8 @@ func overloaded(t *testing.T, status int, code string, lasts time.Duration) (b *
 	end := time.Now().Add(lasts)
 	intercept(b, func(r *http.Request, _ http.RoundTripper) (*http.Response, error) {
 		var body []byte
-		if *requests++; r.Body != nil {
+		*requests++
+		if r.Body != nil {
 			body, _ = io.ReadAll(r.Body)
 		}
 		switch {
@@ -78,11 +79,13 @@ func TestALastingOverloadFailsViewersAtOnceAndUploadsAfterAMinute(t *testing.T) 
 		began := time.Now()
 		*requests = 0
 		_, err = b.Get(t.Context(), "a", 0, -1)
-		if says(t, err, "503 SlowDown"); time.Since(began) > time.Second || *requests != tries {
+		says(t, err, "503 SlowDown")
+		if time.Since(began) > time.Second || *requests != tries {
 			t.Errorf("a viewer waits %v for %d requests", time.Since(began), *requests)
 		}
 		began = time.Now()
-		if says(t, put(b, "a", nil), "503 SlowDown"); time.Since(began) < time.Minute || time.Since(began) > 70*time.Second {
+		says(t, put(b, "a", nil), "503 SlowDown")
+		if time.Since(began) < time.Minute || time.Since(began) > 70*time.Second {
 			t.Errorf("an upload fails after %v", time.Since(began))
 		}
 	})

@@ -63,7 +63,8 @@ func (f sharedFiles) complete(o *Options) (*url.URL, error) {
 		if err == nil {
 			text, err = textfile.PEM(text)
 		}
-		if o.Roots = x509.NewCertPool(); err == nil && !o.Roots.AppendCertsFromPEM(text) {
+		o.Roots = x509.NewCertPool()
+		if err == nil && !o.Roots.AppendCertsFromPEM(text) {
 			err = errors.New("it holds no certificate")
 		}
 		if err != nil {

@@ -106,7 +106,8 @@ func TestBadCredentialsFilesAreNamedAndNotQuoted(t *testing.T) {
 		t.Helper()
 		file := write(t, "credentials", text)
 		_, err := sharedFilesOf(&Options{CredentialsFile: file, Getenv: environment()}).keys()
-		if says(t, err, words...); strings.Contains(fmt.Sprint(err), "hush") {
+		says(t, err, words...)
+		if strings.Contains(fmt.Sprint(err), "hush") {
 			t.Errorf("the error has the secret: %v", err)
 		}
 	}
@@ -167,7 +168,8 @@ func TestOnlyTheEndpointIsEverAsked(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), probeIdle+probeFailing/2)
 			defer cancel()
 			must(t, b.Run(ctx))
-			if warnings = b.Warnings(); !slices.Equal(*seen, want) {
+			warnings = b.Warnings()
+			if !slices.Equal(*seen, want) {
 				t.Errorf("requests: %q, want %q", *seen, want)
 			}
 		})

@@ -60,7 +60,8 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	watchdog := time.AfterFunc(t.timeout, stalled)
 	var answered atomic.Bool
 	defer func() { answered.Store(true); watchdog.Stop() }()
-	if req = req.WithContext(ctx); req.Body != nil {
+	req = req.WithContext(ctx)
+	if req.Body != nil {
 		req.Body = requestBody{req.Body, func() {
 			if !answered.Load() {
 				watchdog.Reset(t.timeout)

@@ -145,7 +145,8 @@ func (b *Bucket) sweep(ctx context.Context, before time.Time) error {
 			if err != nil {
 				return b.failed("abort abandoned uploads in", prefix, b.explain(opSweep, err))
 			}
-			if more = found.IsTruncated; more && found.NextKeyMarker == key && found.NextUploadIDMarker == id {
+			more = found.IsTruncated
+			if more && found.NextKeyMarker == key && found.NextUploadIDMarker == id {
 				return b.failed("abort abandoned uploads in", prefix, errors.New("the server lists the same ones again and again"))
 			}
 			key, id = found.NextKeyMarker, found.NextUploadIDMarker

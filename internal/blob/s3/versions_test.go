@@ -55,7 +55,8 @@ func TestABucketThatKeepsDeletedObjectsGetsAWarningUntilARuleDeletesThem(t *test
 				t.Errorf("version %q, rule %q: warnings %q", version, first, all)
 			}
 			rule.Store(new(enabled + expires))
-			if time.Sleep(2 * rulesEvery); len(b.Warnings()) > 0 {
+			time.Sleep(2 * rulesEvery)
+			if len(b.Warnings()) > 0 {
 				t.Errorf("after the rule was added: %q", b.Warnings())
 			}
 		})

@@ -79,7 +79,8 @@ func split(name string) []string {
 func (d *Fake) find(op Op, name string) (*node, error) {
 	n := d.root
 	for _, e := range split(name) {
-		if n = n.names[e]; n == nil {
+		n = n.names[e]
+		if n == nil {
 			return nil, &fs.PathError{Op: string(op), Path: name, Err: fs.ErrNotExist}
 		}
 	}
@@ -97,7 +98,8 @@ func (d *Fake) parent(op Op, name string) (*node, string, error) {
 
 // unlink counts a name less; with the last one the room is free again.
 func (d *Fake) unlink(n *node) {
-	if n.links--; n.links == 0 && d.room >= 0 {
+	n.links--
+	if n.links == 0 && d.room >= 0 {
 		d.room += int64(len(n.data))
 	}
 }

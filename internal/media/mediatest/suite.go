@@ -55,7 +55,8 @@ func track(t *testing.T, sel media.Selection) []media.Segment {
 	}
 	for i := range list {
 		s := &list[i]
-		if *s = segment(t, sel, *s); s.Duration <= 0 || s.Duration.Round(time.Second) > l.Target {
+		*s = segment(t, sel, *s)
+		if s.Duration <= 0 || s.Duration.Round(time.Second) > l.Target {
 			t.Errorf("%s/%s lasts %v, and the target duration is %v", sel.Track, s.Name(), s.Duration, l.Target)
 		}
 		if i == 0 || s.StartsPeriod(&list[i-1]) {

@@ -108,7 +108,8 @@ func ffmpeg(t testing.TB, input []byte, args string) (output []byte, log string)
 	var stderr strings.Builder
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &stderr
 	output, err := cmd.Output()
-	if log = stderr.String(); err != nil {
+	log = stderr.String()
+	if err != nil {
 		t.Fatalf("ffmpeg %s: %v\n%s", args, err, log[max(0, len(log)-2000):])
 	}
 	return output, log

@@ -62,14 +62,16 @@ func Play(stream []byte) Feed {
 		datagram, last := make([]byte, 0, maxDatagram), first
 		for p := range packets(stream) {
 			pcr, ticked := p.pcr()
-			if ticked = ticked && p.pid() == clock; len(datagram) == maxDatagram || ticked && len(datagram) > 0 {
+			ticked = ticked && p.pid() == clock
+			if len(datagram) == maxDatagram || ticked && len(datagram) > 0 {
 				if !yield(duration(elapsed), datagram) {
 					return
 				}
 				datagram = datagram[:0]
 			}
 			if step := (pcr - last) & (wrap - 1); ticked {
-				if last = pcr; step < second {
+				last = pcr
+				if step < second {
 					elapsed += step
 				}
 			}

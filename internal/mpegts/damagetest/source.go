@@ -155,7 +155,8 @@ func (f Feed) Resample(share float64, frame time.Duration) Feed {
 					}
 					t.repeat = t.repeat[:0]
 					p.shift(ticks(time.Duration(t.ahead * float64(frame))))
-					if t.removed = t.ahead > 0.5 && share < 0; t.removed {
+					t.removed = t.ahead > 0.5 && share < 0
+					if t.removed {
 						t.ahead--
 					} else {
 						t.ahead -= share / (1 + share)

@@ -38,7 +38,8 @@ func Judge(p []byte) Verdict {
 			continue
 		}
 		if p[3]&0x20 != 0 {
-			if payload = p[5+int(p[4]) : 188]; p[4] > 0 {
+			payload = p[5+int(p[4]) : 188]
+			if p[4] > 0 {
 				flags = p[5]
 			}
 		}

@@ -56,7 +56,8 @@ func (s *Store) pull(ctx context.Context, r *replica) (err error) {
 				return err
 			}
 			upTo, edits, err := s.read(ctx, from)
-			if more = len(edits) == pageRecords; err == nil && (len(edits) > 0 || from.Fleet == "") {
+			more = len(edits) == pageRecords
+			if err == nil && (len(edits) > 0 || from.Fleet == "") {
 				err = r.Apply(&upTo, edits)
 			}
 			return err
@@ -79,7 +80,8 @@ func (s *Store) read(ctx context.Context, from records.Source) (upTo records.Sou
 		var version, oldest int
 		var now time.Time
 		err := row.Scan(&upTo.Fleet, &upTo.Secret, &version, &oldest, &now)
-		switch found = err == nil; {
+		found = err == nil
+		switch {
 		case err != nil:
 			return err
 		case from.Fleet != "" && upTo.Fleet != from.Fleet:
@@ -155,7 +157,8 @@ func (s *Store) commit(ctx context.Context, r *replica, draft func(records.Repli
 
 // forget deletes from a copy what no feed reports as deleted.
 func (s *Store) forget(ctx context.Context, r *replica, edits []records.Edit) error {
-	if edits = slices.DeleteFunc(edits, func(e records.Edit) bool { return e.Record != nil }); len(edits) == 0 {
+	edits = slices.DeleteFunc(edits, func(e records.Edit) bool { return e.Record != nil })
+	if len(edits) == 0 {
 		return nil
 	}
 	return s.inTurn(ctx, r, func() error { return r.Apply(nil, edits) })
@@ -166,7 +169,8 @@ func (s *Store) send(ctx context.Context, d records.Draft) (done bool, err error
 	n, size := len(d.Edits), 0
 	kinds, keys, bodies := make([]string, n), make([][]byte, n), make([][]byte, n)
 	for i, e := range d.Edits {
-		if kinds[i], keys[i] = e.Kind, []byte(e.Key); e.Record != nil {
+		kinds[i], keys[i] = e.Kind, []byte(e.Key)
+		if e.Record != nil {
 			e.Record.Position = 0
 			if bodies[i], err = json.Marshal(e.Record); err != nil {
 				return false, err

@@ -26,7 +26,8 @@ func (s *Store) Run(ctx context.Context) error {
 	tasks.Go(func() {
 		for {
 			err := s.listen(ctx)
-			if loop.Wake(s.wake); !backoff.Sleep(ctx, s.poll) {
+			loop.Wake(s.wake)
+			if !backoff.Sleep(ctx, s.poll) {
 				return
 			}
 			if s.Err() == nil {

@@ -129,7 +129,8 @@ func (s *Store) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.fleet.Store(&source); source.Fleet != "" {
+	s.fleet.Store(&source)
+	if source.Fleet != "" {
 		ctx, cancel := context.WithTimeout(ctx, startWithin)
 		defer cancel()
 		s.report(s.follow(ctx, false))
@@ -277,7 +278,8 @@ func (s *Store) MayWrite() error { return s.tenancy.MayWrite() }
 
 // Adopt implements [records.Owned]. It also accepts a database that is empty or another fleet's, and adds the local copy to it.
 func (s *Store) Adopt(ctx context.Context, merge func(yield bool) error) (adopted bool, err error) {
-	if adopted = errors.Is(s.Err(), errEmpty) || errors.Is(s.Err(), errForeign); adopted {
+	adopted = errors.Is(s.Err(), errEmpty) || errors.Is(s.Err(), errForeign)
+	if adopted {
 		s.report(s.follow(context.WithoutCancel(ctx), true))
 	}
 	if err := s.Err(); err != nil {

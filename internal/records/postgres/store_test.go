@@ -209,7 +209,8 @@ func (m *meter) before(t *testing.T, pg *pgserver.Server) (url string) {
 			pass := func(to, from net.Conn) {
 				defer to.Close()
 				_, _ = io.Copy(to, io.TeeReader(from, writerFunc(func(p []byte) {
-					if m.bytes.Add(int64(len(p))); answered.Swap(from == db) && from == client {
+					m.bytes.Add(int64(len(p)))
+					if answered.Swap(from == db) && from == client {
 						m.trips.Add(1)
 					}
 				})))
@@ -235,7 +236,8 @@ func TestAWriteCostsTheSameAmongManyRecords(t *testing.T) {
 		m.trips.Store(0)
 		m.bytes.Store(0)
 		// The pool pings a connection that was idle for a second, as on a busy machine.
-		if must(t, s.Write(t.Context(), batch...)); n <= 300 && m.trips.Load() > 4 {
+		must(t, s.Write(t.Context(), batch...))
+		if n <= 300 && m.trips.Load() > 4 {
 			t.Errorf("%d records take %d round trips", n, m.trips.Load())
 		}
 		return m.bytes.Load()
@@ -273,7 +275,8 @@ func TestOthersGetATurnWhileACopyCatchesUp(t *testing.T) {
 			return err
 		}))
 	}
-	if must(t, <-synced); !between {
+	must(t, <-synced)
+	if !between {
 		t.Error("no call had a turn between two pages")
 	}
 }
@@ -395,7 +398,8 @@ func TestAnEmptyOrForeignDatabaseWaitsForAnOperator(t *testing.T) {
 	adopt(a, true)
 	b.gets("ours", "1")
 	fresh := on(t, pg.URL)
-	if fresh.gets("ours", "1"); fresh.ID() != id || string(fresh.Secret()) != string(b.Secret()) {
+	fresh.gets("ours", "1")
+	if fresh.ID() != id || string(fresh.Secret()) != string(b.Secret()) {
 		t.Error("the refilled database is another fleet's")
 	}
 
@@ -406,12 +410,14 @@ func TestAnEmptyOrForeignDatabaseWaitsForAnOperator(t *testing.T) {
 	stranger.set("ours", "2")
 	stranger.set("ours", "")
 	a = start(t, &Store{opts: o})
-	if a.refuses("another fleet"); a.value("both") != "1" || a.value("ours") != "1" || a.ID() != id {
+	a.refuses("another fleet")
+	if a.value("both") != "1" || a.value("ours") != "1" || a.ID() != id {
 		t.Fatal("the other fleet's records have reached the copy")
 	}
 	adopt(a, true)
 	stranger.gets("both", "2", "ours", "1")
-	if a.gets("both", "2", "ours", "1"); a.ID() != stranger.ID() || a.conflicts() != "both=1 ours=" {
+	a.gets("both", "2", "ours", "1")
+	if a.ID() != stranger.ID() || a.conflicts() != "both=1 ours=" {
 		t.Errorf("fleet %s, conflicts %s", a.ID(), a.conflicts())
 	}
 }
@@ -435,7 +441,8 @@ func TestTwoReleasesShareADatabase(t *testing.T) {
 	upgraded.refuses(want)
 	old.stop()
 	old = start(t, &Store{opts: o})
-	if old.refuses(want); old.value("a") != "3" {
+	old.refuses(want)
+	if old.value("a") != "3" {
 		t.Errorf("the old release has %s", old.value("a"))
 	}
 	if _, err := Open(t.Context(), Options{URL: pg.URL, Wait: time.Hour}); !errors.Is(err, errNewer) {
@@ -498,7 +505,8 @@ func TestEmbeddedStoresAreMovedWithTheirBuckets(t *testing.T) {
 		t.Error("a store that has changed counts as moved")
 	}
 	both()
-	if n.gets("filed1", "4", "only1", "", "only2", "", "filed2", ""); n.conflicts() != "filed=2 both=2" {
+	n.gets("filed1", "4", "only1", "", "only2", "", "filed2", "")
+	if n.conflicts() != "filed=2 both=2" {
 		t.Errorf("conflicts: %s", n.conflicts())
 	}
 

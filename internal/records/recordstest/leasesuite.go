@@ -49,7 +49,8 @@ func (l leases) are(want string, keys ...string) {
 	found, err := l.all.Leases(l.t.Context(), "k", keys...)
 	var got []string
 	for _, f := range found {
-		if got = append(got, fmt.Sprintf("%s %s %s %v", f.Key, f.Holder, f.Note, f.For > 0)); f.Kind != "k" || f.For > time.Hour || f.For > 0 && f.For < time.Hour/2 {
+		got = append(got, fmt.Sprintf("%s %s %s %v", f.Key, f.Holder, f.Note, f.For > 0))
+		if f.Kind != "k" || f.For > time.Hour || f.For > 0 && f.For < time.Hour/2 {
 			l.t.Errorf("lease %+v", f)
 		}
 	}
@@ -87,7 +88,8 @@ func takers(l leases) {
 		for i := range holders {
 			all.Go(func() { holders[i] = l.hold(key, fmt.Sprint(i), "", time.Hour) })
 		}
-		if all.Wait(); len(slices.Compact(slices.Clone(holders))) != 1 || holders[0] == "x" {
+		all.Wait()
+		if len(slices.Compact(slices.Clone(holders))) != 1 || holders[0] == "x" {
 			l.t.Errorf("the takers of the %s lease see the holders %v", key, holders)
 		}
 	}

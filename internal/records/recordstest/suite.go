@@ -56,7 +56,8 @@ func (s store) write(changes ...records.Change) error { return s.Write(s.t.Conte
 func (s store) has(key, value string) int64 {
 	s.t.Helper()
 	r, err := s.Get(s.t.Context(), "k", key)
-	if s.is(err, nil); string(r.Value) != value || r.Key != key {
+	s.is(err, nil)
+	if string(r.Value) != value || r.Key != key {
 		s.t.Fatalf("%s is %s, want %s", key, r.Value, value)
 	}
 	return r.Version
@@ -94,7 +95,8 @@ func writers(s store) {
 			}
 		})
 	}
-	if all.Wait(); len(won) != 1 {
+	all.Wait()
+	if len(won) != 1 {
 		s.t.Fatalf("%d writers won", len(won))
 	}
 	s.has("a", <-won)
@@ -110,16 +112,20 @@ func feeds(s store) {
 	s.is(s.write(change("7", "", s.has("7", "1"))), nil)
 	var got []records.Record
 	feed := records.NewFeed(s, "k", func(page []records.Record) { got = append(got, page...) })
-	if s.is(feed.Sync(s.t.Context()), nil); len(got) != many || got[many-1].Key != "7" || got[many-1].Value != nil {
+	s.is(feed.Sync(s.t.Context()), nil)
+	if len(got) != many || got[many-1].Key != "7" || got[many-1].Value != nil {
 		s.t.Fatalf("%d records, the last %+v", len(got), got[len(got)-1])
 	}
-	if s.is(s.write(records.Change{Kind: "other", Key: "8", Value: json.RawMessage("1")}), nil); feed.Behind() {
+	s.is(s.write(records.Change{Kind: "other", Key: "8", Value: json.RawMessage("1")}), nil)
+	if feed.Behind() {
 		s.t.Error("a change of another kind puts the feed behind")
 	}
-	if s.is(s.write(change("8", "2", s.has("8", "1"))), nil); !feed.Behind() {
+	s.is(s.write(change("8", "2", s.has("8", "1"))), nil)
+	if !feed.Behind() {
 		s.t.Error("the feed has not noticed a change")
 	}
-	if s.is(feed.Sync(s.t.Context()), nil); len(got) != many+1 || string(got[many].Value) != "2" || feed.Behind() {
+	s.is(feed.Sync(s.t.Context()), nil)
+	if len(got) != many+1 || string(got[many].Value) != "2" || feed.Behind() {
 		s.t.Errorf("%d records, the last %+v", len(got), got[len(got)-1])
 	}
 }
@@ -133,7 +139,8 @@ func merges(s store) {
 	s.is(s.Merge(ctx, false, old, rival, rival, old), nil)
 	s.has("a", "3")
 	all, err := records.Conflicts(ctx, s)
-	if s.is(err, nil); len(all) != 1 || string(all[0].Lost.Value) != "2" {
+	s.is(err, nil)
+	if len(all) != 1 || string(all[0].Lost.Value) != "2" {
 		s.t.Fatalf("conflicts: %+v", all)
 	}
 	s.is(records.Settle(ctx, s, all[0].ID, true), nil)

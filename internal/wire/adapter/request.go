@@ -28,7 +28,8 @@ func ParseFields(raw string, req *web.Request) error {
 		if line == "" {
 			break
 		}
-		if fields++; fields > MaxFields {
+		fields++
+		if fields > MaxFields {
 			return TooManyFields()
 		}
 		name, value, ok := strings.Cut(line, ":")
@@ -81,7 +82,8 @@ func ParseFields(raw string, req *web.Request) error {
 // dropListed removes the fields that a Connection field names.
 func dropListed(h *web.Header, connection string) {
 	for token := range strings.SplitSeq(connection, ",") {
-		if token = strings.TrimSpace(token); token != "" && !strings.EqualFold(token, "Content-Length") {
+		token = strings.TrimSpace(token)
+		if token != "" && !strings.EqualFold(token, "Content-Length") {
 			h.Del(token)
 		}
 	}

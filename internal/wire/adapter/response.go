@@ -15,7 +15,8 @@ func Sane(r *Record, resp *web.Response, err error) *web.Response {
 	case err != nil && isGone(r.Err):
 		return web.Text(statusGone, "") // nobody reads it; it is counted
 	case err != nil:
-		if r.Reason = web.ReasonOf(err); web.StatusOf(err) == http.StatusInternalServerError {
+		r.Reason = web.ReasonOf(err)
+		if web.StatusOf(err) == http.StatusInternalServerError {
 			r.failed(err)
 		}
 		return web.ErrorResponse(err)

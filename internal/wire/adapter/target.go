@@ -55,7 +55,8 @@ func cutAuthority(url string) (host, rest string) {
 	if end < 0 {
 		end = len(rest)
 	}
-	if host, rest = rest[:end], rest[end:]; !IsAuthority(host) {
+	host, rest = rest[:end], rest[end:]
+	if !IsAuthority(host) {
 		return "", ""
 	}
 	if rest == "" || rest[0] != '/' { // "an empty path component is equivalent to [...] "/"" (4.2.3)

@@ -45,7 +45,8 @@ func (d *drained) Write(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
-	if d.change(func() { d.piece = p }); !<-d.sent {
+	d.change(func() { d.piece = p })
+	if !<-d.sent {
 		return 0, context.Cause(d.ctx)
 	}
 	return len(p), nil
@@ -53,7 +54,8 @@ func (d *drained) Write(p []byte) (int, error) {
 
 func (d *drained) end(err error) {
 	d.change(func() {
-		if d.state, d.err = web.Complete, err; err != nil {
+		d.state, d.err = web.Complete, err
+		if err != nil {
 			d.state = web.Aborted
 		}
 	})

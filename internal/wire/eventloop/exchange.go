@@ -236,7 +236,8 @@ func (l *loop) sayEarly(t *exchange, early *interim) {
 // answer begins to send resp.
 func (l *loop) answer(t *exchange, resp *web.Response) {
 	t.stage = sending
-	if resp = l.prepare(t, resp); resp == nil {
+	resp = l.prepare(t, resp)
+	if resp == nil {
 		t.letGo()
 		t.closes = true
 		resp = l.prepare(t, web.ErrorResponse(adapter.ErrPanic))
@@ -269,7 +270,8 @@ func (l *loop) prepare(t *exchange, resp *web.Response) *web.Response {
 // recover is deferred where methods of a body or a pending request are called: their panic ends one exchange.
 func (t *exchange) recover(err *error) {
 	if v := recover(); v != nil {
-		if t.Caught(v); err != nil {
+		t.Caught(v)
+		if err != nil {
 			*err = adapter.ErrPanic
 		}
 	}
@@ -304,7 +306,8 @@ func (t *exchange) advance() (err error) {
 	if t.c.tls != nil { // a part of up to 64 KiB goes out whole: a second turn costs a third more processor time
 		long = 4 * maxRecord
 	}
-	if t.brief = st == web.Open && t.off == 0 && len(p) > long; t.brief {
+	t.brief = st == web.Open && t.off == 0 && len(p) > long
+	if t.brief {
 		p = p[:fewBytes]
 	}
 	if len(p) >= leastFile && t.c.tls == nil {

@@ -117,7 +117,8 @@ func (o *ownFields) update(h *web.Header, altSvc bool) bool {
 	}
 	for f := range h.All() {
 		last := &list[0]
-		if list = list[1:]; f.Name != last.Name {
+		list = list[1:]
+		if f.Name != last.Name {
 			return false
 		}
 		if f.Value != last.Value {
@@ -173,7 +174,8 @@ func (m *commonHeads) of(h *web.Header) *commonHead {
 	}
 	c, ok := m.known[h]
 	if !ok {
-		if c = renderCommon(h); m.known == nil || len(m.known) >= maxCommonHeads {
+		c = renderCommon(h)
+		if m.known == nil || len(m.known) >= maxCommonHeads {
 			m.known = make(map[*web.Header]*commonHead)
 		}
 		m.known[h] = c

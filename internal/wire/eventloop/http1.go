@@ -45,7 +45,8 @@ func (l *loop) read(c *conn) {
 // requests answers what data holds. It keeps what has to wait: data is the caller's.
 func (l *loop) requests(c *conn, data []byte) {
 	for len(data) > 0 {
-		if l.allowance--; l.allowance < 0 && !c.begun { // next would not look at the rest of one that has begun
+		l.allowance--
+		if l.allowance < 0 && !c.begun { // next would not look at the rest of one that has begun
 			c.rest = bytes.Clone(data)
 			l.later(c)
 			return
@@ -60,7 +61,8 @@ func (l *loop) requests(c *conn, data []byte) {
 			return
 		}
 		c.begun = false
-		if data = data[h.length:]; c.gone {
+		data = data[h.length:]
+		if c.gone {
 			return
 		}
 		if c.exchange != nil {

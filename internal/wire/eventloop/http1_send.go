@@ -66,7 +66,8 @@ func (l *loop) send(t *exchange) (more bool, err error) {
 			return false, errno
 		}
 		t.took(n)
-		switch l.allowance--; {
+		l.allowance--
+		switch {
 		case len(t.head)+len(t.piece) == 0 && t.ended:
 			return false, nil
 		case full:
@@ -92,7 +93,8 @@ func (t *exchange) transmit(l *loop) (n int, full bool, errno syscall.Errno) {
 		return c.transmit(t.head[:len(t.head)+len(t.piece)], nil)
 	case t.file != 0 && len(t.piece) > 0:
 		if len(t.head) > 0 {
-			if n, errno = c.socket.transmitHead(t.head); errno != 0 || n < len(t.head) {
+			n, errno = c.socket.transmitHead(t.head)
+			if errno != 0 || n < len(t.head) {
 				return n, true, errno
 			}
 		}

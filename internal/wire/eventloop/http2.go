@@ -258,7 +258,8 @@ func (h *http2) unused() bool { return h.c.young && !h.Failed() }
 // linger closes the connection when the client has taken all, or takes it too slowly. If it were closed before,
 // the client's next WINDOW_UPDATE would have the kernel reset it, and throw the end of a response away.
 func (h *http2) linger(waited time.Duration) {
-	if h.lingered += waited; h.c.socket.queued() == 0 && h.lingered >= lingerFor || h.tooSlow(waited) {
+	h.lingered += waited
+	if h.c.socket.queued() == 0 && h.lingered >= lingerFor || h.tooSlow(waited) {
 		if h.unused() {
 			h.c.tls.closeWrite()
 		}

@@ -137,7 +137,8 @@ func (h *http2) send(gather bool) {
 	case h.unused():
 		h.lingers, h.looked = true, l.now
 	default:
-		if c.tls.closeWrite(); !c.tls.full() {
+		c.tls.closeWrite()
+		if !c.tls.full() {
 			c.socket.closeWrite()
 			h.lingers, h.looked = true, l.now
 		}
@@ -175,7 +176,8 @@ func (h *http2) burst(gather bool) syscall.Errno {
 			return errno
 		}
 		n += len(record)
-		if l.allowance--; brief {
+		l.allowance--
+		if brief {
 			l.allowance = 0
 			break
 		}

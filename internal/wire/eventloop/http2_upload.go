@@ -54,7 +54,8 @@ func (h *http2) Data(s *h2.Stream, p []byte, last bool) {
 		return
 	}
 	*l.req = t.upload.req
-	if l.req.Came = l.now; len(t.upload.data) > 0 {
+	l.req.Came = l.now
+	if len(t.upload.data) > 0 {
 		l.req.Body = bytes.NewReader(t.upload.data)
 	}
 	l.start(t)

@@ -91,7 +91,8 @@ func TestTheShortcutsFitThisReleaseOfGo(t *testing.T) {
 		if string(got) != "HTTP/1.1 404" {
 			t.Errorf("%q, %v", got, err)
 		}
-		if _ = c.CloseWrite(); sealed {
+		_ = c.CloseWrite()
+		if sealed {
 			if b, err := s.seal(nil, []byte("more")); err == nil {
 				t.Errorf("%d bytes were sealed behind close_notify", len(b))
 			}
@@ -134,7 +135,8 @@ func (c *dripping) Read(p []byte) (int, error) {
 	if !c.drips {
 		return c.Conn.Read(p)
 	}
-	if c.dry = !c.dry; c.dry {
+	c.dry = !c.dry
+	if c.dry {
 		return 0, errAgain
 	}
 	return c.Conn.Read(p[:3])

@@ -62,7 +62,8 @@ func TestAPipeKeepsNothingForTheNextSocket(t *testing.T) {
 	}
 	defer ln.Close()
 	var p pipe
-	if p.open(); !p.works {
+	p.open()
+	if !p.works {
 		t.Fatal("the pipe does not open")
 	}
 	defer p.close()

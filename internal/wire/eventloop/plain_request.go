@@ -94,10 +94,12 @@ func parsePlain(lines []byte) *plainFields {
 		if !ok || !web.IsToken(name) || !isPlainValue(value) {
 			return nil
 		}
-		switch value = strings.Trim(value, " \t"); len(name) {
+		value = strings.Trim(value, " \t")
+		switch len(name) {
 		case len("Host"):
 			if strings.EqualFold(name, "Host") {
-				if hosts++; !adapter.IsPlainHost(value) {
+				hosts++
+				if !adapter.IsPlainHost(value) {
 					return nil
 				}
 			}

@@ -98,7 +98,8 @@ const breathing = time.Millisecond / 2
 func (p *poller) wait(sleeps func() bool) []event {
 	p.now = time.Now()
 	p.yields = p.now.Sub(p.breath) > breathing
-	if p.sleeps = nil; p.yields || !p.ask(0) {
+	p.sleeps = nil
+	if p.yields || !p.ask(0) {
 		p.sleeps = sleeps
 		_ = p.raw.Read(p.poll)
 		p.now = time.Now()
@@ -142,7 +143,8 @@ func (p *poller) ask(uintptr) bool {
 		return false
 	}
 	n, _, errno := syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(p.fd), uintptr(unsafe.Pointer(&p.events[0])), uintptr(len(p.events)), 0, 0, 0)
-	if p.found = int(n); errno != 0 {
+	p.found = int(n)
+	if errno != 0 {
 		p.found = 0
 	}
 	return p.found > 0 || p.sleeps != nil && !p.sleeps()

@@ -102,12 +102,14 @@ func (l *loop) dispatch() {
 	}
 	for i := 0; i < len(l.streams); i++ {
 		h := l.streams[i]
-		if l.streams[i] = nil; h.listed || h.c.tls.gathered {
+		l.streams[i] = nil
+		if h.listed || h.c.tls.gathered {
 			l.allowance, h.listed = visit, false
 			h.send(false)
 		}
 	}
-	if l.streams = l.streams[:0]; len(l.outbox) > 0 {
+	l.streams = l.streams[:0]
+	if len(l.outbox) > 0 {
 		l.now, l.sending = time.Now(), true
 	}
 	for i, t := range l.outbox {

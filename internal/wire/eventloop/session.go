@@ -231,7 +231,8 @@ func (s *Session) flush() syscall.Errno {
 		return 0
 	}
 	n, errno := s.conn.socket.transmit(s.unsent, nil)
-	if s.unsent = s.unsent[n:]; !s.full() {
+	s.unsent = s.unsent[n:]
+	if !s.full() {
 		s.unsent = nil
 	} else if s.gathered {
 		s.unsent, s.crowded = bytes.Clone(s.unsent), true
@@ -246,8 +247,10 @@ func (s *Session) flush() syscall.Errno {
 // Encryption cannot be undone, so it encrypts no more than the socket has room for: a slow client holds a
 // record or two.
 func (s *Session) transmit(head, body []byte) (n int, full bool, errno syscall.Errno) {
-	if errno = s.flush(); errno == 0 && !s.full() && s.owed == 0 {
-		if s.owed, errno = s.sealBurst(head, body); errno == 0 {
+	errno = s.flush()
+	if errno == 0 && !s.full() && s.owed == 0 {
+		s.owed, errno = s.sealBurst(head, body)
+		if errno == 0 {
 			errno = s.write(s.owed < len(head)+len(body) && s.loop.allowance > 0)
 		}
 	}
@@ -268,7 +271,8 @@ func (s *Session) prepare(p []byte) {
 
 // sealBurst encrypts the beginning of head and body, and returns how many bytes that is.
 func (s *Session) sealBurst(head, body []byte) (n int, errno syscall.Errno) {
-	if n = len(head) + len(body); n > s.unasked()+maxRecord {
+	n = len(head) + len(body)
+	if n > s.unasked()+maxRecord {
 		if most := max(min(s.conn.socket.room(), s.burst), maxRecord); n > most+maxRecord {
 			n = max(most/maxRecord*maxRecord, len(head))
 		}
@@ -315,7 +319,8 @@ func (c *carrier) Read(b []byte) (int, error) {
 	switch {
 	case len(c.heard) > 0:
 		n := copy(b, c.heard)
-		if c.heard = c.heard[n:]; len(c.heard) == 0 {
+		c.heard = c.heard[n:]
+		if len(c.heard) == 0 {
 			c.heard = nil
 		}
 		if c.blocking == nil {

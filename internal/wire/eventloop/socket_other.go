@@ -43,7 +43,8 @@ func (r *relay) read(report func(event)) {
 		r.mu.Lock()
 		r.in, r.ended = buf[:n], err != nil
 		r.mu.Unlock()
-		if report(event{in: true, end: err != nil, lost: err != nil && err != io.EOF}); err != nil {
+		report(event{in: true, end: err != nil, lost: err != nil && err != io.EOF})
+		if err != nil {
 			return
 		}
 		select {

@@ -98,7 +98,8 @@ func (p *peer) send() (id uint32, n int) {
 	}
 	id, left := s.id, p.left[s]
 	_, n = p.conn.AppendData(nil, s, zeros[:min(left, len(zeros))], left <= len(zeros), maxFrame)
-	if p.left[s] = left - n; left == n {
+	p.left[s] = left - n
+	if left == n {
 		delete(p.left, s)
 	}
 	return id, n
@@ -262,7 +263,8 @@ func TestARequestIsNotJudgedByTheOneBefore(t *testing.T) {
 	for _, path := range []string{"", "/a"} {
 		p.open(true, ":method", "CONNECT", ":authority", "weir", ":path", path)
 	}
-	if p.mustDeliver(); len(p.requests) != 1 || p.malformed != 1 {
+	p.mustDeliver()
+	if len(p.requests) != 1 || p.malformed != 1 {
 		t.Errorf("%d requests, %d malformed", len(p.requests), p.malformed)
 	}
 }
@@ -355,7 +357,8 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 	p := newPeer(t, 128)
 	for range maxControl {
 		p.now = p.now.Add(time.Second)
-		if _ = p.WritePing(false, [8]byte{}); p.deliver() != nil {
+		_ = p.WritePing(false, [8]byte{})
+		if p.deliver() != nil {
 			return
 		}
 	}
@@ -370,7 +373,8 @@ func TestFramesOfGoodClientsPass(t *testing.T) {
 		p := wide(t)
 		for i := range times {
 			p.now, p.requests = p.now.Add(each), nil
-			if one(p); p.deliver() != nil {
+			one(p)
+			if p.deliver() != nil {
 				t.Fatalf("%s: cut after %d", name, i)
 			}
 		}
@@ -401,7 +405,8 @@ func TestFramesOfResetStreamsAreIgnored(t *testing.T) {
 		_ = p.WriteData(id, false, zeros[:1000])
 		_ = p.WriteHeaders(http2.HeadersFrameParam{StreamID: id, EndStream: true, EndHeaders: true})
 	}
-	if p.mustDeliver(); p.malformed > 0 {
+	p.mustDeliver()
+	if p.malformed > 0 {
 		t.Errorf("%d count as malformed", p.malformed)
 	}
 }
@@ -417,10 +422,12 @@ func TestGoAwayLetsOpenStreamsEnd(t *testing.T) {
 		t.Fatal(f, err)
 	}
 	p.ask("/", true)
-	if p.mustDeliver(); len(p.requests) != 1 || p.conn.Over() {
+	p.mustDeliver()
+	if len(p.requests) != 1 || p.conn.Over() {
 		t.Errorf("%d requests, over: %v", len(p.requests), p.conn.Over())
 	}
-	if p.send(); !p.conn.Over() {
+	p.send()
+	if !p.conn.Over() {
 		t.Error("it is not over")
 	}
 }

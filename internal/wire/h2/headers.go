@@ -41,10 +41,12 @@ func (c *Conn) headers(f *frame) *Error {
 // that says so, and one that is far too large ends the connection.
 func (c *Conn) continuation(f *frame) *Error {
 	b, most := c.block, 2*c.server.MaxHeader+maxFrame
-	if b.frames++; b.frames > maxContinuations+most/maxFrame || len(b.data)+len(f.payload) > most {
+	b.frames++
+	if b.frames > maxContinuations+most/maxFrame || len(b.data)+len(f.payload) > most {
 		return abused(TooManyContinuations)
 	}
-	if b.data = append(b.data, f.payload...); f.flags&flagEndBlock == 0 {
+	b.data = append(b.data, f.payload...)
+	if f.flags&flagEndBlock == 0 {
 		return nil
 	}
 	c.block = nil

@@ -83,13 +83,15 @@ func decodeBehind(prefix string, code []byte, buf *bytes.Buffer) (string, error)
 func (p *pathPrefix) learn(code []byte, path string) {
 	end, longest, at := 0, leastToken-1, 0
 	for segment := range strings.SplitSeq(path[:min(len(path), mostPrefix)], "/") {
-		if at += len(segment) + 1; len(segment) > longest {
+		at += len(segment) + 1
+		if len(segment) > longest {
 			end, longest = at-1, len(segment)
 		}
 	}
 	lengths, bits, symbols, size := codeLengths(), 0, 0, 0
 	for i := range end {
-		if bits += int(lengths[path[i]]); bits%8 == 0 {
+		bits += int(lengths[path[i]])
+		if bits%8 == 0 {
 			symbols, size = i+1, bits/8
 		}
 	}

@@ -64,7 +64,8 @@ func (c *Conn) frames(data []byte) (rest []byte, err *Error) {
 		if len(c.control) > maxControl {
 			return nil, abused(TooManyControls)
 		}
-		if data = data[end:]; c.block == nil {
+		data = data[end:]
+		if c.block == nil {
 			c.partial = time.Time{}
 		}
 	}
@@ -153,7 +154,8 @@ func (c *Conn) data(f *frame) *Error {
 // body passes a piece of a request's body on.
 func (c *Conn) body(s *Stream, p []byte, last bool) *Error {
 	if s.expected >= 0 {
-		if s.expected -= int64(len(p)); s.expected < 0 || last && s.expected > 0 { // section 8.1.1
+		s.expected -= int64(len(p))
+		if s.expected < 0 || last && s.expected > 0 { // section 8.1.1
 			return c.streamError(s.id, ProtocolError, "a body is not as long as its Content-Length")
 		}
 	}
@@ -202,7 +204,8 @@ func (c *Conn) windowUpdate(f *frame) *Error {
 	}
 	n := int64(uint31(f.payload))
 	if f.stream == 0 {
-		if c.window += n; n == 0 {
+		c.window += n
+		if n == 0 {
 			return broken(ProtocolError, "WINDOW_UPDATE by 0")
 		} else if c.window > maxWindow {
 			return broken(FlowControlError, "a window exceeds 2^31-1")
@@ -256,7 +259,8 @@ func (c *Conn) settings(f *frame) *Error {
 	// difference between the new value and the old value" (section 6.9.2).
 	if change := window - c.streamWindow; change != 0 {
 		for _, s := range c.streams {
-			if c.turns.widen(s, change); s.window > maxWindow {
+			c.turns.widen(s, change)
+			if s.window > maxWindow {
 				return broken(FlowControlError, "a window exceeds 2^31-1")
 			}
 		}

@@ -44,7 +44,8 @@ func (r *repeated) begin(b []byte) []byte {
 		return b
 	}
 	r.stale, r.fields, r.size = false, r.fields[:0], 0
-	if b = append(b, 0x20); r.most > 0 {
+	b = append(b, 0x20)
+	if r.most > 0 {
 		b = appendInt(b, 0x20, 5, int(r.most))
 	}
 	return b

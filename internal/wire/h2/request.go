@@ -34,7 +34,8 @@ func (last *lastRequest) read(r *Request, l *fieldList, complete bool) (malforme
 		r.Target = target
 		return ""
 	}
-	if malformed = r.read(l, complete); malformed == "" && r.Err == nil && r.Target != "" { // CONNECT has other rules
+	malformed = r.read(l, complete)
+	if malformed == "" && r.Err == nil && r.Target != "" { // CONNECT has other rules
 		last.fields, last.request = append(last.fields[:0], l.fields...), *r
 	}
 	return malformed
@@ -75,7 +76,8 @@ func (l *fieldList) begin(most int) {
 
 func (l *fieldList) add(f hpack.HeaderField) {
 	l.size += len(f.Name) + len(f.Value) + len(": \r\n")
-	if l.count++; l.size <= l.most && l.count <= adapter.MaxFields+pseudoFields {
+	l.count++
+	if l.size <= l.most && l.count <= adapter.MaxFields+pseudoFields {
 		l.fields = append(l.fields, web.Field{Name: f.Name, Value: f.Value})
 	}
 }
@@ -111,7 +113,8 @@ func (r *Request) read(l *fieldList, complete bool) (malformed string) {
 	case !isTarget(r.Target):
 		return "a request has no valid path"
 	}
-	if malformed = r.readFields(fields); malformed != "" {
+	malformed = r.readFields(fields)
+	if malformed != "" {
 		return malformed
 	}
 	if complete && r.Length > 0 {

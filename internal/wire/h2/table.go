@@ -76,7 +76,8 @@ func (t *table) pack() {
 	t.decoder.SetEmitFunc(func(f hpack.HeaderField) { entries = append(entries, f) })
 	var block []byte
 	for i := staticEntries + 1; ; i++ {
-		if block = appendInt(block[:0], 0x80, 7, i); t.write(block) != nil {
+		block = appendInt(block[:0], 0x80, 7, i)
+		if t.write(block) != nil {
 			break
 		}
 	}
@@ -89,11 +90,13 @@ func (t *table) pack() {
 
 // cutInt reads a number below 2^28 that begins in the low bits of b[0] (RFC 7541 section 5.1).
 func cutInt(b []byte, bits uint) (n uint32, rest []byte, ok bool) {
-	if n = uint32(b[0]) & (1<<bits - 1); n < 1<<bits-1 {
+	n = uint32(b[0]) & (1<<bits - 1)
+	if n < 1<<bits-1 {
 		return n, b[1:], true
 	}
 	for i := 1; i < min(len(b), 5); i++ {
-		if n += uint32(b[i]&0x7f) << (7 * (i - 1)); b[i] < 0x80 {
+		n += uint32(b[i]&0x7f) << (7 * (i - 1))
+		if b[i] < 0x80 {
 			return n, b[i+1:], true
 		}
 	}

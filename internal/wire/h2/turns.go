@@ -38,7 +38,8 @@ func (t *turns) move(s *Stream, q queue) {
 			*first = s.next
 		}
 	}
-	if s.queue = q; q < immediate {
+	s.queue = q
+	if q < immediate {
 		return
 	}
 	first := &t.first[q-immediate]
@@ -60,7 +61,8 @@ func (t *turns) enqueue(s *Stream) {
 
 // widen changes the window of a stream.
 func (t *turns) widen(s *Stream, n int64) {
-	if s.window += n; s.queue == blocked || s.queue >= byUrgency {
+	s.window += n
+	if s.queue == blocked || s.queue >= byUrgency {
 		t.enqueue(s)
 	}
 }
@@ -104,7 +106,8 @@ func (t *turns) next(all []*Stream, window bool) *Stream {
 	if s == nil || s.queue == immediate {
 		return s
 	}
-	if t.given++; t.given%spareTurn != 0 {
+	t.given++
+	if t.given%spareTurn != 0 {
 		return s
 	}
 	for range all {

@@ -143,7 +143,8 @@ func (c *conn) end(abandoned bool) bool {
 	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.active--; c.active == 0 && !c.over {
+	c.active--
+	if c.active == 0 && !c.over {
 		c.idleSince = now
 		c.timer.Reset(c.patience())
 	}

@@ -96,7 +96,8 @@ func (d *door) admit(ctx context.Context) bool {
 func (d *door) place(v *visit) bool {
 	why := full
 	if d.open.Add(1) <= int64(d.limits().Connections) {
-		if v.placed = d.gate == nil || d.gate.Enter(v.remote.Addr()); v.placed {
+		v.placed = d.gate == nil || d.gate.Enter(v.remote.Addr())
+		if v.placed {
 			d.metrics.open.Inc()
 			return true
 		}

@@ -53,7 +53,8 @@ func serveExchange(c *conn, w http.ResponseWriter, r *http.Request) (abandoned b
 		x.Err = x.blame(err)
 	}
 	code := http3.ErrCodeInternalError
-	if abandoned = errors.Is(x.Err, adapter.ErrClientGone); abandoned || errors.Is(x.Err, adapter.ErrTooSlow) {
+	abandoned = errors.Is(x.Err, adapter.ErrClientGone)
+	if abandoned || errors.Is(x.Err, adapter.ErrTooSlow) {
 		code = http3.ErrCodeRequestCanceled
 	}
 	x.stream.CancelWrite(quic.StreamErrorCode(code))
@@ -122,7 +123,8 @@ func (x *exchange) deliver(ctx context.Context, resp *web.Response) (err error) 
 	defer func() {
 		if v := recover(); v != nil { // from the body's methods
 			x.Caught(v)
-			if err = adapter.ErrPanic; !x.headed {
+			err = adapter.ErrPanic
+			if !x.headed {
 				clear(x.w.Header())
 				err = x.sendHeader(web.NewResponse(http.StatusInternalServerError, nil), 0)
 			}

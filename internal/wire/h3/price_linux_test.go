@@ -153,7 +153,8 @@ func startPriced(b *testing.B) *priced {
 	if err == nil {
 		err = cmd.Start()
 	}
-	if _ = theirs.Close(); err != nil {
+	_ = theirs.Close()
+	if err != nil {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { _, _, _ = in.Close(), cmd.Wait(), out.Close() })

@@ -34,7 +34,8 @@ func (x *exchange) request() (*web.Request, error) {
 	fields := 0
 	for _, name := range slices.Sorted(maps.Keys(r.Header)) {
 		for _, value := range r.Header[name] {
-			switch fields++; {
+			fields++
+			switch {
 			case fields > adapter.MaxFields:
 				return nil, adapter.TooManyFields()
 			case name == "Host" && !strings.EqualFold(value, r.Host):
@@ -99,7 +100,8 @@ func (u *upload) Read(p []byte) (n int, err error) {
 	n, err = x.r.Body.Read(p[:min(int64(len(p)), u.left+1)])
 	x.uploaded.Add(int64(n))
 	all := x.s.uploaded.Add(int64(n))
-	switch u.left -= int64(n); {
+	u.left -= int64(n)
+	switch {
 	case u.left < 0:
 		n, u.err = 0, adapter.BodyTooLarge(x.limits.MaxBody)
 	case n > 0 && all > x.limits.maxBodies:

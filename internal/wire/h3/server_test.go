@@ -133,7 +133,8 @@ func TestSilentClientsAreCut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _ = resp.Body.Close(); resp.StatusCode != http.StatusRequestTimeout {
+	_ = resp.Body.Close()
+	if resp.StatusCode != http.StatusRequestTimeout {
 		t.Errorf("a body that never comes: status %d", resp.StatusCode)
 	}
 	if _, err := raw.Read(make([]byte, 1)); !errors.Is(err, &quic.StreamError{StreamID: raw.StreamID(), ErrorCode: quic.StreamErrorCode(http3.ErrCodeRequestIncomplete), Remote: true}) {
@@ -192,7 +193,8 @@ func TestUrgentResponsesGoFirst(t *testing.T) {
 		go func() {
 			for buf := make([]byte, 8<<10); ; time.Sleep(10 * time.Millisecond) {
 				n, err := resp.Body.Read(buf)
-				if got[i].Add(int64(n)); err != nil {
+				got[i].Add(int64(n))
+				if err != nil {
 					return
 				}
 			}
@@ -343,7 +345,8 @@ func TestShutdownServesTheFirstRequestOfANewConnection(t *testing.T) {
 	eventually(t, "the used connection to be dismissed", func() bool { return used.qc.Context().Err() != nil })
 	time.Sleep(100 * time.Millisecond) // for a GOAWAY to arrive, if one was sent
 	status := fresh.status("/")
-	if <-stopped; status != 200 {
+	<-stopped
+	if status != 200 {
 		t.Errorf("status %d", status)
 	}
 }

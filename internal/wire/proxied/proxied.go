@@ -47,7 +47,8 @@ func readHeader(r io.Reader) (netip.AddrPort, error) {
 		}
 		text = slices.Grow(text, n)
 		n, err = r.Read(text[len(text) : len(text)+n])
-		if text = text[:len(text)+n]; n > 0 {
+		text = text[:len(text)+n]
+		if n > 0 {
 			continue
 		}
 		if err != nil && len(text) > 0 {

@@ -176,7 +176,8 @@ func (b *bridge) body(req *http.Request) (sent <-chan struct{}) {
 		return done
 	}
 	for name := range strings.SplitSeq(req.Header.Get("Trailer"), ",") {
-		if name = strings.TrimSpace(name); name != "" {
+		name = strings.TrimSpace(name)
+		if name != "" {
 			if req.Trailer == nil {
 				req.Trailer = http.Header{}
 			}

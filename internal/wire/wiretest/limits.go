@@ -78,7 +78,8 @@ func endlessHeader(t *testing.T, start Start) {
 		}
 		for n < 1<<30 {
 			m, err := c.Write(line)
-			if n += m; err != nil {
+			n += m
+			if err != nil {
 				return
 			}
 		}
@@ -140,7 +141,8 @@ func take(c net.Conn, rate int, d time.Duration) (n int) {
 	buf := make([]byte, rate/int(time.Second/step))
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(step) {
 		m, err := io.ReadFull(c, buf)
-		if n += m; err != nil {
+		n += m
+		if err != nil {
 			return n
 		}
 	}

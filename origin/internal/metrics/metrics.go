@@ -137,7 +137,8 @@ func (m *Set) Hidden() *Set {
 
 // ShowGaps has the gaps of a hidden channel counted in the published one's Set while viewers get them.
 func (m *Set) ShowGaps(published *Set, onAir bool) {
-	if m.Gaps = m.unseenGaps; onAir {
+	m.Gaps = m.unseenGaps
+	if onAir {
 		m.Gaps = published.Gaps
 	}
 }

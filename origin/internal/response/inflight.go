@@ -78,7 +78,8 @@ func (s *InFlight[K]) use(seg *sentSegment, data []byte) []byte {
 func (s *InFlight[K]) release(key K, seg *sentSegment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if seg.responses--; seg.responses == 0 {
+	seg.responses--
+	if seg.responses == 0 {
 		s.drop(seg)
 		delete(s.all, key)
 	}

@@ -36,17 +36,20 @@ func ParseAttributes(s string) (Attributes, error) {
 			return nil, fmt.Errorf("has more than %d attributes", maxAttributes)
 		}
 		a := Attribute{Name: name}
-		if a.Quoted = strings.HasPrefix(rest, `"`); a.Quoted {
+		a.Quoted = strings.HasPrefix(rest, `"`)
+		if a.Quoted {
 			if a.Value, rest, ok = strings.Cut(rest[1:], `"`); !ok {
 				return nil, fmt.Errorf("has no closing quote after %s", name)
 			}
-			if rest = strings.TrimSpace(rest); rest != "" && rest[0] != ',' {
+			rest = strings.TrimSpace(rest)
+			if rest != "" && rest[0] != ',' {
 				return nil, fmt.Errorf("has no comma after %s", name)
 			}
 			s = strings.TrimPrefix(rest, ",")
 		} else {
 			a.Value, s, _ = strings.Cut(rest, ",")
-			if a.Value = strings.TrimSpace(a.Value); a.Value == "" || strings.ContainsAny(a.Value, "\" \t") {
+			a.Value = strings.TrimSpace(a.Value)
+			if a.Value == "" || strings.ContainsAny(a.Value, "\" \t") {
 				return nil, fmt.Errorf("has no usable value for %s", name)
 			}
 		}

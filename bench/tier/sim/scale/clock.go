@@ -21,7 +21,8 @@ type clock struct {
 
 // after calls f after d, rounded to ticks, and at once if that is none.
 func (c *clock) after(d time.Duration, f func()) {
-	if d = d.Round(tick); d <= 0 {
+	d = d.Round(tick)
+	if d <= 0 {
 		f()
 		return
 	}

@@ -143,7 +143,8 @@ func (w *world) parse(name string, a *answer) *answer {
 		return a
 	}
 	key := xxhash.Sum64(a.text) ^ xxhash.Sum64String(name)
-	if a.listing = w.parsed[key]; a.listing == nil {
+	a.listing = w.parsed[key]
+	if a.listing == nil {
 		var err error
 		if a.listing, err = w.parseListing(path.Dir(name), a.text); err != nil {
 			return &answer{failure: "invalid playlist: " + err.Error()}

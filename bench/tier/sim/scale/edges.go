@@ -118,7 +118,8 @@ func (e *edgeNode) announceLoad(ctx context.Context) error {
 	var gauge steering.Gauge
 	for range loop.Every(ctx, steeringInterval) {
 		used := gauge.Tell(time.Now(), e.edge.Overload().Load)
-		if e.cluster.SetUsed(uint8(used)); used >= strainedLoad {
+		e.cluster.SetUsed(uint8(used))
+		if used >= strainedLoad {
 			e.strained.Store(time.Now().Add(steeringTTL).Unix()) // the other edges learn late that it is over
 		}
 	}

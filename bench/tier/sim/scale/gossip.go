@@ -32,7 +32,8 @@ func (gossipLink) Tune(c *memberlist.Config) {
 
 // WriteToAddress implements [memberlist.NodeAwareTransport].
 func (l gossipLink) WriteToAddress(packet []byte, to memberlist.Address) (time.Time, error) {
-	if packet = l.delivered.news(packet, to.Addr); packet == nil {
+	packet = l.delivered.news(packet, to.Addr)
+	if packet == nil {
 		return time.Now(), nil
 	}
 	return l.NodeAwareTransport.WriteToAddress(packet, to)
@@ -74,7 +75,8 @@ func (d *deliveries) news(packet []byte, addr string) []byte {
 	var keptLengths, kept []byte
 	for ; len(lengths) > 0; lengths = lengths[2:] {
 		part := rest[:binary.BigEndian.Uint16(lengths)]
-		if rest = rest[len(part):]; !d.repeats(part, to) {
+		rest = rest[len(part):]
+		if !d.repeats(part, to) {
 			keptLengths, kept = append(keptLengths, lengths[:2]...), append(kept, part...)
 		}
 	}

@@ -127,7 +127,8 @@ func (p *player) steer(then func()) {
 // poll reloads the steering manifest.
 func (p *player) poll() {
 	e := p.media.edge
-	switch p.polls++; {
+	p.polls++
+	switch {
 	case p.left:
 	case e == nil || e.lost() || p.entry.edge == nil || p.entry.edge.lost() || time.Now().Unix() < e.strained.Load() || p.polls%steeringSample == 0:
 		p.steer(func() {})

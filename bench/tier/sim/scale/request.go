@@ -66,7 +66,8 @@ func (r *request) arrive() {
 
 func (r *request) respond(a *answer) {
 	e, party := r.edge, r.p.w.Party
-	switch e.waiting -= party; {
+	e.waiting -= party
+	switch {
 	case r.over:
 	case e.lost():
 		r.lost()
@@ -113,8 +114,10 @@ func (r *request) finish(a *answer) {
 		return
 	}
 	p, c, e := r.p, r.c, r.edge
-	if r.over = true; a.failure != "" {
-		if p.leave(c, e); !r.retry {
+	r.over = true
+	if a.failure != "" {
+		p.leave(c, e)
+		if !r.retry {
 			r.sendRetry()
 			return
 		}

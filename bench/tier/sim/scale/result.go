@@ -94,11 +94,13 @@ func (r *Result) stepDown(player int, now time.Duration) {
 // request counts a player's request by its last answer.
 func (r *Result) request(retried bool, a *answer) {
 	s, n := &r.current, float64(r.Party)
-	if s.Requests += n; retried {
+	s.Requests += n
+	if retried {
 		s.Retried += n
 	}
 	if a.failure != "" {
-		if s.Failed += n; s.Failures == nil {
+		s.Failed += n
+		if s.Failures == nil {
 			s.Failures = map[string]float64{}
 		}
 		s.Failures[a.failure] += n
@@ -106,7 +108,8 @@ func (r *Result) request(retried bool, a *answer) {
 }
 
 func (r *Result) fromPeer(peer *machine, req *web.Request, resp *web.Response, bytes float64) {
-	if r.current.PeerBytes += bytes; isSegment(req.Path) && resp.Status == http.StatusOK {
+	r.current.PeerBytes += bytes
+	if isSegment(req.Path) && resp.Status == http.StatusOK {
 		note(r.copies, sending{peer.name, req.Path}, len(r.Seconds))
 	}
 }

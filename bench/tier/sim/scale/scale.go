@@ -141,7 +141,8 @@ func Run(ctx context.Context, d Deployment, s Scenario, progress func(*Result)) 
 		return nil, err
 	}
 	for w.now < warmUp || w.now%segmentDuration != 0 || !w.joined() {
-		if w.advance(); w.now > 5*time.Minute {
+		w.advance()
+		if w.now > 5*time.Minute {
 			return nil, errors.New("scale: the edges have not found each other in five minutes")
 		}
 	}

@@ -46,7 +46,8 @@ func (c *wire) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 		c.idle.Add(1)
 		trip *= 2 // TCP's handshake
 	}
-	if backoff.Sleep(ctx, trip); ctx.Err() != nil {
+	backoff.Sleep(ctx, trip)
+	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
 	if c.broken() {
@@ -56,7 +57,8 @@ func (c *wire) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	detach := context.AfterFunc(ctx, cancel) // from the header on, the body keeps the request alive
 	resp, err := c.handler.Serve(serving, req)
 	if !detach() || c.broken() {
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			resp.Close()
 		}
 		return nil, c.fail(ctx, true)
@@ -81,7 +83,8 @@ func (c *wire) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	case body == nil:
 	case scale == 1 && size <= firstFlight && complete(body):
 		text, err := web.ReadAll(serving, body, maxBody)
-		if body.Close(); err != nil {
+		body.Close()
+		if err != nil {
 			cancel()
 			return nil, err
 		}
@@ -89,13 +92,15 @@ func (c *wire) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 		c.to.sent.Add(size)
 	default:
 		writer, buffer := w.slab.New(max(0, size))
-		if out.Body = buffer; size >= 0 {
+		out.Body = buffer
+		if size >= 0 {
 			writer.SetLen(size)
 		}
 		go func() {
 			defer cancel()
 			err := c.carry(serving, writer, body, scale)
-			if body.Close(); c.broken() {
+			body.Close()
+			if c.broken() {
 				stalled, stop := context.WithTimeoutCause(c.from.ctx, stallTimeout, errSilent)
 				defer stop()
 				err = c.fail(stalled, true)
@@ -133,7 +138,8 @@ func (c *wire) fail(ctx context.Context, connected bool) error {
 			return errRefused
 		}
 	default:
-		if backoff.Sleep(ctx, dialTimeout); ctx.Err() == nil {
+		backoff.Sleep(ctx, dialTimeout)
+		if ctx.Err() == nil {
 			return errSilent
 		}
 	}

@@ -29,7 +29,8 @@ func (g *guard) caller(r *http.Request) caller {
 	c := caller{Caller: api.Caller{ReadOnly: true}}
 	c.address, _, _ = net.SplitHostPort(r.RemoteAddr) // "" for a request that came by no socket
 	scheme, shown, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if shown = strings.TrimSpace(shown); !strings.EqualFold(scheme, "Bearer") {
+	shown = strings.TrimSpace(shown)
+	if !strings.EqualFold(scheme, "Bearer") {
 		return c
 	}
 	expires, login := loginExpiry(shown)
@@ -40,7 +41,8 @@ func (g *guard) caller(r *http.Request) caller {
 			c.Caller, c.token = api.Caller{Name: t.Name, ReadOnly: t.ReadOnly, Expires: expires}, &t
 		}
 	}
-	if c.login = login; c.token != nil && !c.login && isPassedOn(r) {
+	c.login = login
+	if c.token != nil && !c.login && isPassedOn(r) {
 		said, err := url.ParseQuery(r.Header.Get(operatorField))
 		c.via, c.Name, c.address = c.Name, clip(said.Get("name"), 64), clip(said.Get("address"), 64)
 		c.ReadOnly = c.ReadOnly || err != nil || said.Get("read_only") != "false" || c.Name == ""

@@ -92,7 +92,8 @@ func timesOf(r *http.Request, required bool) (from, to time.Time, err error) {
 		return t
 	}
 	from = read("from", time.Now())
-	if to = read("to", from.Add(24*time.Hour)); err == nil && !to.After(from) {
+	to = read("to", from.Add(24*time.Hour))
+	if err == nil && !to.After(from) {
 		err = api.BadRequest("to: must be after from")
 	}
 	return from, to, err

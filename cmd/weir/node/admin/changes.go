@@ -106,7 +106,8 @@ func (a *Server) note(p *Part, c caller, action, object string, status int, err 
 	if err != nil { // without its text, which may quote a secret of the request
 		change.Status, change.Reason, result = web.StatusOf(err), cmp.Or(web.ReasonOf(err), "internal"), "failed"
 	}
-	if a.guard.metrics.changes.WithLabelValues(result).Inc(); p.Changes != nil {
+	a.guard.metrics.changes.WithLabelValues(result).Inc()
+	if p.Changes != nil {
 		_ = p.Changes.Add(change) // the journal logs why it is not saved, and tries again
 	}
 }
@@ -138,7 +139,8 @@ func objectOf(r *http.Request, body []byte, response any) string {
 		path, _, _ := strings.Cut(x.Value, "?")
 		words = []string{x.Scope, path}
 	case api.Link:
-		if words = []string{titleOf(&x)}; x.ID != "" {
+		words = []string{titleOf(&x)}
+		if x.ID != "" {
 			words = append(words, "("+x.ID+")")
 		}
 	}

@@ -195,7 +195,8 @@ func playlistRange(a *api.DateRange) (playlist.DateRange, error) {
 func valueOf(written string) any {
 	text, quoted := strings.CutPrefix(written, `"`)
 	if quoted {
-		if text = strings.TrimSuffix(text, `"`); isHex(text) {
+		text = strings.TrimSuffix(text, `"`)
+		if isHex(text) {
 			return written
 		}
 		return text

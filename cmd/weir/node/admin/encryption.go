@@ -74,7 +74,8 @@ func (a Encryption) serve(r *http.Request, prefix string) (int, any, error) {
 		_, missing = a.Catalog.Listing(map[string]catalog.Kind{policy.Channel: catalog.KindChannel, policy.Video: catalog.KindFilm}[prefix], name)
 	case policy.Series:
 		var s api.Series
-		if s, missing = a.Catalog.Series(name); missing == nil {
+		s, missing = a.Catalog.Series(name)
+		if missing == nil {
 			name = s.Title
 		}
 		err = (&catalog.Listing{Title: name}).Check()
@@ -94,7 +95,8 @@ func (a Encryption) serve(r *http.Request, prefix string) (int, any, error) {
 		return 0, nil, err
 	}
 	out, err := a.describe(ctx, subject, verdict(subject))
-	if out.Absent = missing != nil; prefix == policy.Channel || prefix == policy.Video {
+	out.Absent = missing != nil
+	if prefix == policy.Channel || prefix == policy.Video {
 		out.Problem = a.Problem(ctx, subject)
 	}
 	return http.StatusOK, out, err
@@ -138,7 +140,8 @@ func (a Encryption) Marking(routes []Route, problem func(channel string) string)
 			verdict, _ := a.Policy.Verdicts(r.Context()) // /-/ready reports an error, and these are the last that could be read
 			of := func(title string) string { return string(verdict(title).Scheme) }
 			mark := func(c *api.Channel) {
-				if c.Encryption = of(policy.Channel + c.Name); problem(c.Name) != "" {
+				c.Encryption = of(policy.Channel + c.Name)
+				if problem(c.Name) != "" {
 					c.Problems = append(slices.Clip(c.Problems), "It is not served: "+problem(c.Name)+".")
 				}
 			}

@@ -144,7 +144,8 @@ func (a fleetAPI) complete(ctx context.Context, c api.Channel) api.Channel {
 		if resp != nil {
 			err = decode(ctx, resp, &there)
 		}
-		if c.Encoder = cmp.Or(there.Encoder, c.Encoder); err != nil {
+		c.Encoder = cmp.Or(there.Encoder, c.Encoder)
+		if err != nil {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("the status of its encoder on %s is missing: %v", p.Encoder, err))
 		}
 	}
@@ -152,7 +153,8 @@ func (a fleetAPI) complete(ctx context.Context, c api.Channel) api.Channel {
 }
 
 func (a fleetAPI) placed(c api.Channel) api.Channel {
-	if c.Placement = a.fleet.Placement(c.Name); c.Placement != nil && c.Placement.Problem != "" {
+	c.Placement = a.fleet.Placement(c.Name)
+	if c.Placement != nil && c.Placement.Problem != "" {
 		c.Warnings = append(c.Warnings, c.Placement.Problem)
 	}
 	return c
@@ -203,7 +205,8 @@ func (a fleetAPI) gather(ctx context.Context) (lists map[string]map[string]api.C
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			if failures[place] = err; err == nil {
+			failures[place] = err
+			if err == nil {
 				lists[place] = byName(all)
 			}
 		})

@@ -41,7 +41,8 @@ func selectionOf(r *http.Request, others ...string) (s selection, err error) {
 	if s.Values, err = strictQuery(r, append([]string{"q", "offset", "limit"}, others...)...); err != nil {
 		return s, err
 	}
-	if s.paging, err = pagingOf(r); !s.Has("limit") {
+	s.paging, err = pagingOf(r)
+	if !s.Has("limit") {
 		s.limit = usualRows
 	}
 	s.offset = min(s.offset, maxRows)
@@ -82,7 +83,8 @@ func rowsOf[T any](j *journal.Journal[T], s selection, node string, match func(s
 		if !match(s, v) {
 			continue
 		}
-		if out.Total++; out.Total <= s.offset+s.limit {
+		out.Total++
+		if out.Total <= s.offset+s.limit {
 			out.Rows = append(out.Rows, *v)
 		}
 	}

@@ -129,7 +129,8 @@ func checkLink(r *api.LinkRequest) (dir string, life time.Duration, err error) {
 	if r.Video != "" {
 		field, name, dir = "video", r.Video, "/vod/"+r.Video
 	}
-	if life = usualLinkLife; r.TTL != nil {
+	life = usualLinkLife
+	if r.TTL != nil {
 		life = r.TTL.Duration()
 	}
 	switch {

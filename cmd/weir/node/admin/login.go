@@ -146,7 +146,8 @@ func (l *logins) redeem(code string, from netip.Addr) (Token, error) {
 	}
 	if i := slices.IndexFunc(l.codes, func(c loginCode) bool { return sameSecret(code, c.Code) }); i >= 0 {
 		found := l.codes[i]
-		if l.codes = slices.Delete(l.codes, i, i+1); time.Now().Before(found.Expires) && slices.Contains(tokens, found.token) {
+		l.codes = slices.Delete(l.codes, i, i+1)
+		if time.Now().Before(found.Expires) && slices.Contains(tokens, found.token) {
 			return found.token, nil
 		}
 	}

@@ -105,13 +105,16 @@ func (a *Server) describeOrigin(r *http.Request, n *api.Node) {
 	} else if err == nil && !there.Has(api.PartOrigin) {
 		err = errors.New(origin + " is not the admin listener of an origin (admin.origins)")
 	}
-	if n.Origin = origin; err != nil {
+	n.Origin = origin
+	if err != nil {
 		n.OriginError = err.Error()
 		return
 	}
-	if n.Fleet = there.Fleet; there.Has(api.PartOrigin) && !there.Fleet && there.Status.Peer == nil {
+	n.Fleet = there.Fleet
+	if there.Has(api.PartOrigin) && !there.Fleet && there.Status.Peer == nil {
 		for _, other := range a.origins.config().URLs {
-			if other = strings.TrimRight(other, "/"); other != origin {
+			other = strings.TrimRight(other, "/")
+			if other != origin {
 				n.Unreached = append(n.Unreached, other)
 			}
 		}

@@ -77,7 +77,8 @@ func (a *originsAPI) current() api.OriginReports {
 		l.reports = askOrigins(context.Background(), o.URLs, func(ctx context.Context, r *api.OriginReport) error {
 			var all api.Channels
 			_, err := o.send(ctx, r.Origin, api.Forwarded{Method: http.MethodGet, Target: api.ChannelsPath}, &all)
-			if r.Channels = all.Channels; err == nil {
+			r.Channels = all.Channels
+			if err == nil {
 				r.Status, _ = o.status(ctx, r.Origin) // the report does without it
 			}
 			return err
@@ -151,7 +152,8 @@ func askOrigins(ctx context.Context, urls []string, ask func(context.Context, *a
 			r := &out.Origins[i]
 			r.Origin = strings.TrimRight(url, "/")
 			if err := ask(ctx, r); err != nil {
-				if r.Error = clip(err.Error(), 500); !strings.HasPrefix(r.Error, r.Origin) {
+				r.Error = clip(err.Error(), 500)
+				if !strings.HasPrefix(r.Error, r.Origin) {
 					r.Error = r.Origin + ": " + r.Error
 				}
 			}

@@ -50,7 +50,8 @@ func pageOf[T any](p paging, all []T, text func(T) string) (page []T, total int)
 	}
 	for _, item := range all {
 		if p.matches(text(item)) {
-			if total++; total > p.offset && len(page) < p.limit {
+			total++
+			if total > p.offset && len(page) < p.limit {
 				page = append(page, item)
 			}
 		}

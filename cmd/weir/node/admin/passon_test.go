@@ -181,7 +181,8 @@ func TestAnOriginsRetryAfterIsPassedOn(t *testing.T) {
 		return 0, nil, e
 	}}}
 	w := send(edgeOf(serveHTTP(t, listener(o).http.Handler).URL), "POST", api.JobsPath, asAdmin)
-	if answers(t, w, 503, "not yet"); w.Header().Get("Retry-After") != "7" {
+	answers(t, w, 503, "not yet")
+	if w.Header().Get("Retry-After") != "7" {
 		t.Errorf("the response has %v", w.Header())
 	}
 }

@@ -38,12 +38,14 @@ func TestConflictsShowNoValueButAFilms(t *testing.T) {
 		}
 	}
 	var all api.Conflicts
-	if f("GET", "", &all); len(all.Conflicts) != 2 {
+	f("GET", "", &all)
+	if len(all.Conflicts) != 2 {
 		t.Fatalf("%+v", all)
 	}
 	for _, c := range all.Conflicts {
 		var settled api.Conflict
-		if f("POST", "/"+c.ID+"/restore", &settled); settled != c || c.Removal != (c.Name == "removed") || c.Made.Unix() != 1795637700 {
+		f("POST", "/"+c.ID+"/restore", &settled)
+		if settled != c || c.Removal != (c.Name == "removed") || c.Made.Unix() != 1795637700 {
 			t.Errorf("%+v was listed, and %+v is restored", c, settled)
 		}
 	}

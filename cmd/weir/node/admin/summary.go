@@ -63,7 +63,8 @@ func withResponses(routes []Route, change func(r *http.Request, response any) (a
 }
 
 func summarize(c api.Channel, l catalog.Listing, now time.Time) api.Channel {
-	if c.Number, c.Tags = l.Number, l.Tags; l.Title != c.Name {
+	c.Number, c.Tags = l.Number, l.Tags
+	if l.Title != c.Name {
 		c.Title = l.Title
 	}
 	c.Status = channelStatus(&c, now)
@@ -220,7 +221,8 @@ func searched(c *api.Channel) string {
 
 // distance is 0 for a channel whose name or number is the text, 1 if its title has the text as whole words, and else 2.
 func distance(c *api.Channel, text string) int {
-	switch text = strings.ToLower(text); {
+	text = strings.ToLower(text)
+	switch {
 	case c.Name == text || strconv.Itoa(c.Number) == text:
 		return 0
 	case strings.Contains(" "+strings.ToLower(c.Title)+" ", " "+text+" "):

@@ -52,7 +52,8 @@ func TestOtherMachinesMustUseTLS(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if resp.Body.Close(); resp.StatusCode != want {
+			resp.Body.Close()
+			if resp.StatusCode != want {
 				t.Errorf("%s from %s: %d, want %d", scheme, from, resp.StatusCode, want)
 			}
 		}

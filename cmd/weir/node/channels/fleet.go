@@ -115,7 +115,8 @@ func costOf(c *config.Channel, onDemand bool) float64 {
 		cost = 3
 	} else if err == nil && !steps.Copies() {
 		height := float64(cmp.Or(steps.Top(), 1080)) / 720
-		if cost = max(5, 50*height*height); c.Codec != "h264" {
+		cost = max(5, 50*height*height)
+		if c.Codec != "h264" {
 			cost *= 3
 		}
 	}

@@ -104,7 +104,8 @@ func (l *Lineup) parsed(name string) *definition {
 	d, ok := known.(*definition)
 	if !ok || d.config != cfg || !bytes.Equal(d.text, text) {
 		d = &definition{config: cfg, text: text}
-		if d.err = config.CheckChannelName(name); d.err == nil {
+		d.err = config.CheckChannelName(name)
+		if d.err == nil {
 			d.channel, d.err = readDefinition(text, l.inherited(name), nil)
 		}
 		if cfg.InFleet() && d.err == nil && len(d.channel.Input) > 0 {

@@ -46,13 +46,15 @@ func ReadSchedules(store records.Store) (*Schedules, error) {
 func (s *Schedules) apply(page []records.Record) {
 	all := maps.Clone(s.all())
 	for _, r := range page {
-		if delete(all, r.Key); r.Value != nil {
+		delete(all, r.Key)
+		if r.Value != nil {
 			x := storedSchedule{Channel: playout.Channel{Saved: time.UnixMilli(r.Version)}, version: r.Version}
 			x.err = cmp.Or(config.CheckChannelName(r.Key), json.Unmarshal(r.Value, &x.Channel), x.Check())
 			all[r.Key] = x
 		}
 	}
-	if s.current.Store(&all); s.Changed != nil {
+	s.current.Store(&all)
+	if s.Changed != nil {
 		s.Changed()
 	}
 }

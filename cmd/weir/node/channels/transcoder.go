@@ -94,7 +94,8 @@ func (t *Transcoder) Run(ctx context.Context) error {
 	for {
 		if !t.lineup.isEmpty() {
 			e, err := t.open(ctx)
-			if t.lineup.ffmpegFails.Store(err != nil); t.lineup.Fleet != nil {
+			t.lineup.ffmpegFails.Store(err != nil)
+			if t.lineup.Fleet != nil {
 				t.lineup.Fleet.Refresh()
 			}
 			if err == nil {
@@ -323,7 +324,8 @@ func (t *Transcoder) RunPaired(ctx context.Context, pulled func() bool) error {
 	// An encoder would begin a channel anew that was removed while this origin was down.
 	shared := t.lineup.Added
 	for limit := time.Now().Add(pullWithin); shared.Len() > 0 && !pulled() && !t.lineup.Origin.PeerStatus().Ready && time.Now().Before(limit); {
-		if backoff.Sleep(ctx, 20*time.Millisecond); ctx.Err() != nil {
+		backoff.Sleep(ctx, 20*time.Millisecond)
+		if ctx.Err() != nil {
 			return nil
 		}
 	}
@@ -397,7 +399,8 @@ func (t *Transcoder) All() (out []encoder.Status) {
 // unencoded returns the status of a channel while FFmpeg is being looked for or is missing, or that is not placed here.
 func (t *Transcoder) unencoded(name string, c *config.Channel) encoder.Status {
 	x := encoder.Status{Channel: name, State: encoder.Starting, Input: -1}
-	if x.OnDemand = t.lineup.Origin != nil && lingerOf(t.lineup.Config(), c) > 0; x.OnDemand {
+	x.OnDemand = t.lineup.Origin != nil && lingerOf(t.lineup.Config(), c) > 0
+	if x.OnDemand {
 		x.State = encoder.Idle
 	}
 	if why := t.failure.Load(); why != nil {

@@ -71,7 +71,8 @@ func (j *Journal[T]) Add(v T) error {
 	}
 	key := rand.Text()
 	j.mu.Lock()
-	if j.insert([]entry[T]{{key, &v}}); j.Lasting() {
+	j.insert([]entry[T]{{key, &v}})
+	if j.Lasting() {
 		j.unsaved = append(j.unsaved, Line{key, text})
 	}
 	j.mu.Unlock()

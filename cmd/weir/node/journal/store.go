@@ -104,7 +104,8 @@ func (s *fileStore) Append(_ context.Context, lines []Line) error {
 	text, err := format(lines, nil)
 	size, _ := f.Seek(0, io.SeekEnd) // after an error it is 0, and Write fails too
 	if last := []byte{'\n'}; size > 0 {
-		if _, _ = f.ReadAt(last, size-1); last[0] != '\n' { // a crash has cut the last line off
+		_, _ = f.ReadAt(last, size-1)
+		if last[0] != '\n' { // a crash has cut the last line off
 			text = append([]byte{'\n'}, text...)
 		}
 	}

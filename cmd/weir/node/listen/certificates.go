@@ -158,7 +158,8 @@ func (c *Certificates) awaitExpiry(at time.Time) {
 	if c.expiry != nil {
 		c.expiry.Stop()
 	}
-	if c.expiry = nil; !at.IsZero() {
+	c.expiry = nil
+	if !at.IsZero() {
 		c.expiry = time.AfterFunc(time.Until(at), func() {
 			c.mu.Lock()
 			defer c.mu.Unlock()

@@ -77,7 +77,8 @@ func (l *Listener) Addr() string { return l.socket.Addr().String() }
 // server ends by itself.
 func (l *Listener) Serve() error {
 	l.mu.Lock()
-	if l.serving = true; l.current != nil && !l.closed {
+	l.serving = true
+	if l.current != nil && !l.closed {
 		l.run(l.current, l.duplicate)
 	}
 	l.mu.Unlock()

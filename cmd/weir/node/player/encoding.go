@@ -14,9 +14,11 @@ func prefersBrotli(h *web.Header) bool {
 	for line := range h.Values("Accept-Encoding") {
 		for element := range strings.SplitSeq(strings.ToLower(line), ",") {
 			coding, parameter, weighted := strings.Cut(element, ";")
-			switch coding = strings.TrimSpace(coding); coding {
+			coding = strings.TrimSpace(coding)
+			switch coding {
 			case "br", "gzip", "*":
-				if weights[coding] = 1; weighted {
+				weights[coding] = 1
+				if weighted {
 					weights[coding] = weight(parameter)
 				}
 			}

@@ -71,7 +71,8 @@ func New(o Options) *Handler {
 
 // Set puts settings in force.
 func (h *Handler) Set(s Settings) {
-	if h.settings.Store(&s); s.Hosts != nil {
+	h.settings.Store(&s)
+	if s.Hosts != nil {
 		go h.bundle() // compresses the files before the first viewer comes, whose request reports an error
 	}
 }

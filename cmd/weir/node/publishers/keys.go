@@ -99,7 +99,8 @@ func (k *Keys) apply(page []records.Record) {
 	defer k.mu.Unlock()
 	for _, r := range page {
 		var key issuedKey
-		if delete(k.issued, r.Key); r.Value != nil {
+		delete(k.issued, r.Key)
+		if r.Value != nil {
 			if json.Unmarshal(r.Value, &key) != nil {
 				key = issuedKey{} // publish finds it invalid
 			}

@@ -17,8 +17,8 @@ import (
 // Options configures a [Keeper]. All fields are required.
 type Options struct {
 	Ledger *Ledger
-	Name   string // of the node
-	Parts  []string      // what it runs, such as [api.PartEdge]
+	Name   string   // of the node
+	Parts  []string // what it runs, such as [api.PartEdge]
 	// Held returns the secrets of its config.
 	Held func() []Held
 	// Earliest returns when a secret of a kind may take over on this node, or why none may; zero: at any time.

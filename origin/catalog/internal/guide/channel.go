@@ -153,8 +153,11 @@ func (c *Channel) WithOthers(settled []Programme, from, to time.Time) []Programm
 			during := Between(settled, p.Start, p.Start.Add(max(p.End.Sub(p.Start), time.Second)))
 			if i := slices.IndexFunc(during, func(q Programme) bool { return q.text.spool != c.spool }); i < 0 {
 				all = append(all, p)
-			} else if p.End = during[i].Start; p.End.After(p.Start) { // another source hides the rest
-				all = append(all, p)
+			} else {
+				p.End = during[i].Start
+				if p.End.After(p.Start) { // another source hides the rest
+					all = append(all, p)
+				}
 			}
 		}
 	}
@@ -233,7 +236,8 @@ func Load(all []Programme) (err error) {
 			return fmt.Errorf("read the EPG from store.dir: %w", err)
 		}
 		p.fill(b)
-		if loaded += len(p.Description) + len(p.Image) + len(strings.Join(p.Categories, "")); loaded > maxLoaded {
+		loaded += len(p.Description) + len(p.Image) + len(strings.Join(p.Categories, ""))
+		if loaded > maxLoaded {
 			p.Description, p.Image, p.Categories = "", "", nil
 		}
 	}
@@ -257,7 +261,8 @@ func (p *Programme) fill(xmltv []byte) {
 		case name == "desc":
 			set(&p.Description, text, maxText)
 		case name == "category":
-			if text = cut(unescaper.Replace(text), maxTitle); len(p.Categories) < maxCategories && !slices.Contains(p.Categories, text) {
+			text = cut(unescaper.Replace(text), maxTitle)
+			if len(p.Categories) < maxCategories && !slices.Contains(p.Categories, text) {
 				p.Categories = append(p.Categories, text)
 			}
 		case name == "icon":

@@ -179,7 +179,8 @@ func (e *element) appendRest(b []byte) []byte {
 	for _, a := range e.attributes {
 		b = append(append(append(append(append(b, ' '), a[0]...), `="`...), Escape(a[1])...), '"')
 	}
-	if b = append(b, '>'); e.form.text {
+	b = append(b, '>')
+	if e.form.text {
 		b = append(b, Escape(e.text)...)
 	}
 	for _, c := range e.children {
@@ -209,8 +210,11 @@ func ranks(preferred []string) func(lang string) int {
 		for _, p := range preferred {
 			if w, b := tagOf(p); w == whole {
 				break
-			} else if rank++; b == base {
-				break
+			} else {
+				rank++
+				if b == base {
+					break
+				}
 			}
 			rank++
 		}

@@ -244,7 +244,8 @@ type foreign struct {
 
 func (f *foreign) Read(p []byte) (int, error) {
 	if f.r.Len() == 0 {
-		if f.left--; f.left < 0 {
+		f.left--
+		if f.left < 0 {
 			return 0, io.EOF
 		}
 		var m runtime.MemStats
@@ -340,7 +341,8 @@ func FuzzRead(f *testing.F) {
 		all := []byte("<tv>" + c.Names + c.Links)
 		for _, p := range allOf(t, c) {
 			all, _ = AppendXMLTV(append(all, "<programme"...), &p)
-			if all = append(all, "</programme>"...); p.Title == "" {
+			all = append(all, "</programme>"...)
+			if p.Title == "" {
 				t.Fatalf("no title: %s", all)
 			}
 		}

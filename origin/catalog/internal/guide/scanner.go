@@ -54,7 +54,8 @@ func newScanner(r io.Reader) *scanner {
 
 // next reads a token, which is valid until the next call.
 func (s *scanner) next() bool {
-	if s.line, s.lines = s.line+s.lines, 0; !s.in.Scan() {
+	s.line, s.lines = s.line+s.lines, 0
+	if !s.in.Scan() {
 		return false
 	}
 	piece := s.in.Bytes()
@@ -72,7 +73,8 @@ func (s *scanner) next() bool {
 		return true
 	}
 	inside, after, ended := bytes.Cut(piece, []byte(s.within))
-	if s.text = after; s.within == "]]>" {
+	s.text = after
+	if s.within == "]]>" {
 		s.verbatim = inside
 	}
 	if ended {
@@ -87,14 +89,16 @@ func (s *scanner) tag(piece []byte) {
 	rest, s.ends = bytes.CutPrefix(rest, []byte("/"))
 	name, rest := cutName(rest)
 	for s.attributes = s.attributes[:0]; ok && len(name) > 0; {
-		if rest, s.empty = bytes.CutPrefix(skipSpace(rest), []byte("/")); len(rest) > 0 && rest[0] == '>' {
+		rest, s.empty = bytes.CutPrefix(skipSpace(rest), []byte("/"))
+		if len(rest) > 0 && rest[0] == '>' {
 			s.name, s.text = name, rest[1:]
 			return
 		}
 		var key, value []byte
 		key, rest = cutName(rest)
 		rest, ok = bytes.CutPrefix(skipSpace(rest), []byte("="))
-		if rest = skipSpace(rest); !ok || len(key) == 0 || len(rest) == 0 {
+		rest = skipSpace(rest)
+		if !ok || len(key) == 0 || len(rest) == 0 {
 			return
 		}
 		if value, rest, ok = cutValue(rest); ok {
@@ -112,7 +116,8 @@ func cutValue(b []byte) (value, rest []byte, ok bool) {
 	for i := 1; i < len(b); i++ {
 		if b[i] == b[0] {
 			name, after := cutName(skipSpace(b[i+1:]))
-			if after = skipSpace(after); len(after) > 0 && (after[0] == '=' || len(name) == 0 && (after[0] == '>' || after[0] == '/')) {
+			after = skipSpace(after)
+			if len(after) > 0 && (after[0] == '=' || len(name) == 0 && (after[0] == '>' || after[0] == '/')) {
 				return b[1:i], b[i+1:], true
 			}
 		}
@@ -152,7 +157,8 @@ func (s *scanner) attribute(name string) string {
 func appendUnescaped(to, text []byte) []byte {
 	for {
 		before, after, found := bytes.Cut(text, []byte("&"))
-		if to = append(to, before...); !found {
+		to = append(to, before...)
+		if !found {
 			return to
 		}
 		name, rest := cutReference(after)

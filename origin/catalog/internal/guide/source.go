@@ -104,7 +104,8 @@ func (s *source) refreshURL(ctx context.Context, w *Wants, disk Disk, downloads 
 	select {
 	case d := <-s.download:
 		s.cancel()
-		if s.download, s.checked, err = nil, time.Now(), d.err; err == nil && d.body != nil && (outdated || d.Sum != s.head.Validators.Sum) {
+		s.download, s.checked, err = nil, time.Now(), d.err
+		if err == nil && d.body != nil && (outdated || d.Sum != s.head.Validators.Sum) {
 			r, err = readBody(d.body)
 		}
 		if err != nil {
@@ -112,7 +113,8 @@ func (s *source) refreshURL(ctx context.Context, w *Wants, disk Disk, downloads 
 			s.retry = time.Now().Add(s.pause)
 			return nil, err
 		}
-		if s.head.Validators, s.failure, s.pause, s.retry = d.validators, "", 0, (time.Time{}); d.body != nil {
+		s.head.Validators, s.failure, s.pause, s.retry = d.validators, "", 0, time.Time{}
+		if d.body != nil {
 			s.body = d.body
 		}
 		return r, nil
@@ -203,7 +205,8 @@ func (r *reading) begins() time.Time {
 			starts = append(starts, c.settled[0].start)
 		}
 	}
-	if slices.Sort(starts); len(starts) == 0 {
+	slices.Sort(starts)
+	if len(starts) == 0 {
 		return time.Time{}
 	}
 	return time.Unix(int64(starts[len(starts)/2]), 0)

@@ -102,7 +102,8 @@ func (s *Sources) Wait() { s.downloads.Wait() }
 // Refresh reads the sources that have changed or have newly wanted channels, and starts the downloads that are due. It
 // waits for none of those. Calls must not overlap.
 func (s *Sources) Refresh(ctx context.Context, w Wants) {
-	if s.Restore(ctx); ctx.Err() != nil {
+	s.Restore(ctx)
+	if ctx.Err() != nil {
 		return
 	}
 	if len(w.Sources) == 0 { // what is saved stays, for the key may be missing by mistake
@@ -124,7 +125,8 @@ func (s *Sources) Refresh(ctx context.Context, w Wants) {
 			s.log.Info("catalog.guide read", "file", from.shown, "channels", len(r.Channels), "took", time.Since(began).Round(time.Millisecond))
 		}
 		if problem := from.problem(); problem != from.said {
-			if from.said = problem; problem != "" {
+			from.said = problem
+			if problem != "" {
 				s.log.Warn("catalog.guide needs attention", "error", problem)
 			}
 			if from.failure != "" {

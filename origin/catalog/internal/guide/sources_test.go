@@ -89,11 +89,13 @@ func TestAFileKeepsItsLastGoodGuide(t *testing.T) {
 	r.has("old yesterday planned", "line 2")
 	step(file("UTF-8", on(2, "later"), item("soon", "", "bad"), sport(on(1, "match"))), "yesterday later", "left out (1), the first on line 4")
 	r.wants.Channels["absent"] = 0
-	if r.has("yesterday later", "left out"); r.reads[true] != 2 || r.reads[false] != 3 {
+	r.has("yesterday later", "left out")
+	if r.reads[true] != 2 || r.reads[false] != 3 {
 		t.Errorf("read %v times", r.reads)
 	}
 	r.wants.Channels["sport.example"] = 0
-	if r.has("yesterday later", "left out"); r.Guide().Channels["sport.example"] == nil {
+	r.has("yesterday later", "left out")
+	if r.Guide().Channels["sport.example"] == nil {
 		t.Error("a channel that began has no programmes")
 	}
 	step(file("UTF-8", sport(on(1, "a day without the news"))), "yesterday", "")
@@ -216,7 +218,8 @@ func TestDownloadsAreBounded(t *testing.T) {
 	defer server.Close()
 	r := newRig(t)
 	r.wants.Sources, r.wants.Limit = []string{server.URL, r.write("a.xml", file("UTF-8", on(1, "a")))}, 2<<20
-	if r.Refresh(t.Context(), r.wants); r.Statuses()[1].Programmes != 1 {
+	r.Refresh(t.Context(), r.wants)
+	if r.Statuses()[1].Programmes != 1 {
 		t.Errorf("%+v", r.Statuses())
 	}
 	close(start)

@@ -120,7 +120,8 @@ func (p *parser) document() (err error) {
 			p.appendText(s.verbatim, s.text)
 		}
 	}
-	switch err = cmp.Or(err, s.in.Err()); {
+	err = cmp.Or(err, s.in.Err())
+	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF), err == nil && inRoot:
 		return errCutShort
 	case err == nil && roots == 0:
@@ -146,7 +147,8 @@ func (p *parser) begin() error {
 		p.into, p.open, p.size, p.count = p.channel(key), append(p.open[:0], elementOf(name, s)), 0, 0
 		p.line, p.start, p.stop = s.line, s.attribute("start"), s.attribute("stop")
 	}
-	if s.nested = true; s.empty {
+	s.nested = true
+	if s.empty {
 		return p.end()
 	}
 	return nil
@@ -168,7 +170,8 @@ func (p *parser) child() {
 		for _, a := range e.attributes {
 			p.size += len(a[1])
 		}
-		if p.count++; p.isFull() {
+		p.count++
+		if p.isFull() {
 			return
 		}
 		if first := parent.child("credits"); first != nil && e.name == first.name {
@@ -176,7 +179,8 @@ func (p *parser) child() {
 		} else {
 			e.order, parent.children = order, append(parent.children, e)
 		}
-		if p.open = p.open[:depth+1]; !s.empty {
+		p.open = p.open[:depth+1]
+		if !s.empty {
 			p.open = append(p.open, e)
 		}
 		return
@@ -198,7 +202,8 @@ func (p *parser) appendText(verbatim, escaped []byte) {
 // end ends the channel or programme that is open, if there is one.
 func (p *parser) end() error {
 	c := p.into
-	if p.into, p.s.nested = nil, false; c == nil {
+	p.into, p.s.nested = nil, false
+	if c == nil {
 		return nil
 	}
 	e := p.open[0]
@@ -212,7 +217,8 @@ func (p *parser) end() error {
 	if err == nil && p.stop != "" {
 		end, err = parseDate(p.stop, p.wants.Zone)
 	}
-	switch p.buffer = e.appendRest(p.buffer[:0]); {
+	p.buffer = e.appendRest(p.buffer[:0])
+	switch {
 	case err != nil:
 		p.skip(p.line, err)
 	case p.isFull() || len(p.buffer) > maxProgramme:
@@ -233,7 +239,8 @@ func (p *parser) end() error {
 }
 
 func (p *parser) skip(line int, why error) {
-	if p.skipped++; p.why == nil {
+	p.skipped++
+	if p.why == nil {
 		p.why = fmt.Errorf("line %d: %w", line, why)
 	}
 }
@@ -267,7 +274,8 @@ func (l *limited) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	n, err := l.r.Read(p)
-	if l.read += int64(n); l.read > l.limit {
+	l.read += int64(n)
+	if l.read > l.limit {
 		return 0, tooLarge(l.limit)
 	}
 	return n, err

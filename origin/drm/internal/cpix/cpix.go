@@ -204,8 +204,11 @@ func (d *drmSystem) read(id string) (s media.System, _ error) {
 	}
 	if strings.TrimSpace(d.DASH) == "" {
 		s.DASH = "<cenc:pssh>" + base64.StdEncoding.EncodeToString(s.PSSH) + "</cenc:pssh>"
-	} else if s.DASH = strings.TrimSpace(string(decode(d.DASH))); !isFragment(s.DASH) {
-		return s, errors.New("ContentProtectionData is not well-formed XML")
+	} else {
+		s.DASH = strings.TrimSpace(string(decode(d.DASH)))
+		if !isFragment(s.DASH) {
+			return s, errors.New("ContentProtectionData is not well-formed XML")
+		}
 	}
 	return s, nil
 }
@@ -217,11 +220,13 @@ func isFragment(text string) bool {
 	for depth := 0; ; {
 		switch t, _ := d.Token(); t := t.(type) {
 		case xml.StartElement:
-			if depth++; undeclared(t.Name) || slices.ContainsFunc(t.Attr, func(a xml.Attr) bool { return undeclared(a.Name) }) {
+			depth++
+			if undeclared(t.Name) || slices.ContainsFunc(t.Attr, func(a xml.Attr) bool { return undeclared(a.Name) }) {
 				return false
 			}
 		case xml.EndElement:
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				_, err := d.Token()
 				return err == io.EOF && text != ""
 			}

@@ -102,7 +102,8 @@ func (r *response) idFor(proposed media.KeyID, period int64) (media.KeyID, error
 			ids = append(ids, strings.ToLower(u.KeyID))
 		}
 	}
-	switch ids = slices.Compact(ids); {
+	ids = slices.Compact(ids)
+	switch {
 	case len(ids) == 0:
 		return proposed, errors.New("the response omits it, and has no usage rule for its tracks")
 	case len(ids) > 1:
@@ -110,7 +111,8 @@ func (r *response) idFor(proposed media.KeyID, period int64) (media.KeyID, error
 	}
 	var id media.KeyID
 	raw, _ := hex.DecodeString(strings.ReplaceAll(ids[0], "-", "")) // what is no ID does not come out the same
-	if copy(id[:], raw); id.UUID() != ids[0] || id == (media.KeyID{}) {
+	copy(id[:], raw)
+	if id.UUID() != ids[0] || id == (media.KeyID{}) {
 		return proposed, errors.New("the kid of its usage rule is no key ID")
 	}
 	return id, nil

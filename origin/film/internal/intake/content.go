@@ -126,7 +126,8 @@ func inspectFragments(r io.Reader, init *cmaf.Init, buf []byte) (*content, error
 			return nil, readErr
 		}
 	}
-	switch init = scanner.Init(); {
+	init = scanner.Init()
+	switch {
 	case !scanner.Boundary() || len(sums) == 0:
 		return nil, errors.New("it is truncated: it ends within a box of MP4, or has no fragment")
 	case init == nil:
@@ -178,7 +179,8 @@ func inspectTransport(r io.Reader, wantTracks bool, buf []byte) (*content, error
 	var head []byte
 	for at, more := 0, true; more; {
 		n, err := io.ReadFull(r, buf)
-		if more = err == nil; !more && err != io.EOF && err != io.ErrUnexpectedEOF {
+		more = err == nil
+		if !more && err != io.EOF && err != io.ErrUnexpectedEOF {
 			return nil, err
 		}
 		if wantTracks && len(head) < tracksBytes {
@@ -236,7 +238,8 @@ func (c *content) addPacket(p []byte) {
 		}
 		since := (pts - s.origin) << 31 >> 31 // of 33 bits, with a sign
 		s.low, s.high, s.step = min(s.low, since), max(s.high, since), max(s.step, since-s.high)
-		if s.left = int(u[4])<<8 | int(u[5]); s.left > 0 {
+		s.left = int(u[4])<<8 | int(u[5])
+		if s.left > 0 {
 			s.left += 6
 		}
 	}

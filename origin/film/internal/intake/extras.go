@@ -119,7 +119,8 @@ func (c *checker) addDetails(text []byte) error {
 		slices.ContainsFunc(d.Tags, func(tag string) bool { return len(tag) > maxTag }) {
 		return fmt.Errorf("the title may have %d bytes, the description %d, and each of at most %d tags %d", maxTitle, maxDescription, maxTags, maxTag)
 	}
-	if d.Facts = d.Bounded().Facts; len(d.Tags) == 0 {
+	d.Facts = d.Bounded().Facts
+	if len(d.Tags) == 0 {
 		d.Tags = nil
 	}
 	return nil

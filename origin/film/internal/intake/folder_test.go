@@ -38,7 +38,8 @@ func (d dir) fs() fs.FS {
 func (d dir) with(pairs ...string) dir {
 	out := maps.Clone(d)
 	for p := range slices.Chunk(pairs, 2) {
-		if out[p[0]] = p[1]; p[1] == "" {
+		out[p[0]] = p[1]
+		if p[1] == "" {
 			delete(out, p[0])
 		}
 	}
@@ -131,7 +132,8 @@ func taken(t *testing.T, d dir, lines ...string) *Folder {
 	var all string
 	var size int64
 	for _, file := range f.Files {
-		if size += file.Size; IsPlaylist(file.Path) || file.Path == Thumbnails {
+		size += file.Size
+		if IsPlaylist(file.Path) || file.Path == Thumbnails {
 			all += textOf(t, f, file.Path)
 		}
 	}

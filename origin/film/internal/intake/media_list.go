@@ -74,7 +74,8 @@ func (c *checker) parseMedia(at place) (*mediaList, error) {
 	var longest time.Duration
 	m, err := playlist.WalkMedia(text, func(s *playlist.Segment) error {
 		longest = max(longest, s.Duration)
-		if l.duration += s.Duration; first == "" && !s.Gap {
+		l.duration += s.Duration
+		if first == "" && !s.Gap {
 			first = pathOf(dir, s.URI)
 		}
 		return nil
@@ -110,7 +111,8 @@ func (c *checker) mediaURI(dir, tag, uri string) (string, error) {
 	at, err := c.tree.resolve(dir, uri)
 	if tag == "" && errors.Is(err, fs.ErrNotExist) {
 		name, _ := url.PathUnescape(withoutQuery(uri))
-		if name = path.Join(dir, name); fs.ValidPath(name) && name != dir && c.files[name] == nil {
+		name = path.Join(dir, name)
+		if fs.ValidPath(name) && name != dir && c.files[name] == nil {
 			return relative(dir, name), nil
 		}
 	}

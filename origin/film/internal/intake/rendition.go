@@ -62,7 +62,8 @@ func (r *rendition) checkSegment(s *playlist.Segment) error {
 		return err
 	}
 	if s.Gap || s.Discontinuity {
-		if r.last = nil; s.Gap || r.short != nil {
+		r.last = nil
+		if s.Gap || r.short != nil {
 			return r.short
 		}
 	}

@@ -80,7 +80,8 @@ func uriAttribute(line string) (from, to int) {
 			value, _, _ = strings.Cut(value, ",")
 			at = from + len(value)
 		}
-		if name = strings.TrimSpace(name); name == "URI" || name == "SERVER-URI" {
+		name = strings.TrimSpace(name)
+		if name == "URI" || name == "SERVER-URI" {
 			return from, from + len(value)
 		}
 	}

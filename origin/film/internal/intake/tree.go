@@ -119,7 +119,8 @@ func (t tree) follow(name string, links *int) (source string, info fs.FileInfo, 
 	if path.IsAbs(target) || !fs.ValidPath(next) {
 		return "", nil, fmt.Errorf("the symbolic link %s: %w; if viewers may have its target, copy that into the folder", source, errOutside)
 	}
-	if *links++; *links > maxLinks {
+	*links++
+	if *links > maxLinks {
 		return "", nil, fmt.Errorf("the symbolic link %s is part of a loop", source)
 	}
 	return t.follow(next, links)

@@ -34,7 +34,8 @@ func ReadBlock(r io.Reader, p []byte, want uint32) error {
 	// io.ReadFull would not tell a short object from a connection that broke.
 	for n := 0; n < len(p); {
 		k, err := r.Read(p[n:])
-		switch n += k; {
+		n += k
+		switch {
 		case n == len(p):
 		case err == io.EOF:
 			return fmt.Errorf("%w: it is too short", ErrDamaged)
@@ -74,7 +75,8 @@ func (r *Reader) Read(p []byte) (int, error) {
 			return 0, io.EOF
 		}
 		next := r.buf[:min(BlockBytes, r.file.Size-r.block*BlockBytes)]
-		if r.err = ReadBlock(r.from, next, want); r.err != nil {
+		r.err = ReadBlock(r.from, next, want)
+		if r.err != nil {
 			return 0, r.err
 		}
 		r.ready, r.block = next, r.block+1

@@ -84,7 +84,8 @@ func EncodeOver(base string, duration time.Duration, files []File) []byte {
 				open, body = len(body), append(body, '[')
 			}
 			text, _ := json.Marshal(row) // strings and numbers cannot fail
-			if body = append(append(body, text...), ','); len(body)-open >= pageBytes {
+			body = append(append(body, text...), ',')
+			if len(body)-open >= pageBytes {
 				end()
 			}
 		}

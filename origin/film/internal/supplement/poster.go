@@ -26,7 +26,8 @@ const (
 
 // SetPoster puts an image at a path as JPEG. nil removes it.
 func (l *Layer) SetPoster(path string, file []byte) error {
-	if delete(l.Posters, path); file == nil {
+	delete(l.Posters, path)
+	if file == nil {
 		return nil
 	}
 	size, format, err := image.DecodeConfig(bytes.NewReader(file))

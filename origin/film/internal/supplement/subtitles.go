@@ -89,7 +89,8 @@ func (s *State) tracks() (shown, below []track) {
 	for i := range below {
 		t := &below[i]
 		t.ID = idOf(t.Label)
-		if count[t.ID]++; count[t.ID] > 1 {
+		count[t.ID]++
+		if count[t.ID] > 1 {
 			t.ID += fmt.Sprint(".", count[t.ID])
 		}
 		if !slices.Contains(s.Removed, s.digest(t)) {
@@ -182,12 +183,15 @@ func (s *State) Set(id string, file []byte) error {
 	l, number := parseLabel(id), numbered.FindString(id)
 	if i := slices.IndexFunc(shown, withID(id)); i >= 0 {
 		l, id = shown[i].Label, shown[i].ID
-	} else if id = idOf(l); l.Language == "" {
-		return errors.New("weir does not know their language: name it by its code or its English name, as in de or German")
-	} else if l.Title != "" {
-		id += "." + strings.ToLower(strings.ReplaceAll(l.Title, " ", "-"))
 	} else {
-		id += number
+		id = idOf(l)
+		if l.Language == "" {
+			return errors.New("weir does not know their language: name it by its code or its English name, as in de or German")
+		} else if l.Title != "" {
+			id += "." + strings.ToLower(strings.ReplaceAll(l.Title, " ", "-"))
+		} else {
+			id += number
+		}
 	}
 	s.Operator.Subtitles = slices.DeleteFunc(s.Operator.Subtitles, withID(id))
 	t, err := s.convert(l, file)
@@ -294,7 +298,8 @@ func (x *index) with(subtitles []playlist.Rendition) (out []byte) {
 					out = append(out, tag...)
 				}
 			}
-			if line, listed = groupOfLine.ReplaceAll(line, nil), true; len(subtitles) > 0 {
+			line, listed = groupOfLine.ReplaceAll(line, nil), true
+			if len(subtitles) > 0 {
 				line = append(bytes.TrimSpace(line), `,SUBTITLES="`+group+"\"\n"...)
 			}
 		}

@@ -239,7 +239,8 @@ func (s *Set) Adopt(list []Range, shift, target time.Duration) []playlist.DateRa
 				known.Duration != nil && !start.Before(known.Start.Add(*known.Duration)) {
 				continue
 			}
-			if out[i] = (playlist.DateRange{ID: known.ID}); known.Duration == nil && d.Duration != nil {
+			out[i] = playlist.DateRange{ID: known.ID}
+			if known.Duration == nil && d.Duration != nil {
 				out[i].Duration, out[i].SCTE35In = new(max(0, start.Add(*d.Duration).Sub(known.Start)).Truncate(time.Millisecond)), d.SCTE35In
 			}
 		}

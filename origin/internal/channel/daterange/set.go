@@ -222,7 +222,8 @@ func (s *Set) put(list *[]Range, d Range, in Listed, now time.Time) (changed, cr
 		return false, false, s.errFull(*list)
 	}
 	changed = !reflect.DeepEqual(is, was.DateRange)
-	if was.DateRange = is; changed {
+	was.DateRange = is
+	if changed {
 		was.since = now
 	}
 	if d.pushed {

@@ -100,7 +100,8 @@ func (c *Channel) openPart(ctx context.Context, r *Rendition, p PartID) (f media
 	f.Body, f.Segment, f.Held = web.Section(f.Body, is.From, is.To-is.From), seg.Past(), held
 	f.Header = response.MediaHeader(response.ContentType(path.Ext(p.Segment), seg.Header == nil || f.Segment.HasVideo()), p.String())
 	// It is listed for three target durations and can be fetched for as long again.
-	if f.Left = 2 * PartsKept * r.Live.Latest().TargetDuration(); !seg.Listed.IsZero() {
+	f.Left = 2 * PartsKept * r.Live.Latest().TargetDuration()
+	if !seg.Listed.IsZero() {
 		f.Left = max(f.Left, r.Window+r.Retention-time.Since(seg.Listed))
 	}
 	return f, nil

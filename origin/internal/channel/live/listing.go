@@ -35,7 +35,8 @@ func (c *Playlist) list(ctx context.Context, q media.Query) (_ *media.Listing, c
 			return nil, caching, err
 		}
 	}
-	switch caching.Life = s.lives.plain; {
+	caching.Life = s.lives.plain
+	switch {
 	case s.Gone:
 		return nil, caching, errGone
 	case len(s.Window) == 0:

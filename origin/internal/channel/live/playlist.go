@@ -196,7 +196,8 @@ func (c *Playlist) enter(g Goal, since time.Time, within time.Duration) (*Versio
 func (c *Playlist) leave(at *barrier) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if at.n--; at.n == 0 && c.remove(at) {
+	at.n--
+	if at.n == 0 && c.remove(at) {
 		at.timer.Stop()
 	}
 }
@@ -300,7 +301,8 @@ func (c *Playlist) awaitPart(ctx context.Context, p PartID) (seg *Segment, is *P
 			return nil, nil, held, err
 		}
 	}
-	if seg, is = s.partAt(number, p); is != nil {
+	seg, is = s.partAt(number, p)
+	if is != nil {
 		return seg, is, held, nil
 	}
 	absent := &response.Refusal{Status: http.StatusNotFound, Reason: "no_such_part", Text: "no such part, or no more: " + response.Quote(p.String()), Keep: response.Soon}

@@ -87,7 +87,8 @@ func TestRevision(t *testing.T) {
 	c := NewPlaylist("hi", &Group{}, NewMetrics(nil), &Version{})
 	f := func(want, next uint64, log ...*Segment) {
 		t.Helper()
-		if c.Publish(&Version{Log: log, Next: next}); c.Latest().Revision() != want {
+		c.Publish(&Version{Log: log, Next: next})
+		if c.Latest().Revision() != want {
 			t.Errorf("revision %d, want %d", c.Latest().Revision(), want)
 		}
 	}

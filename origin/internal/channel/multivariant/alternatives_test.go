@@ -32,11 +32,13 @@ func TestAlternativesAreNamedForPeople(t *testing.T) {
 	if got[0].Name != "English" || !got[0].Default || got[1].Name != "Director" || got[1].Default || got[2].Name != "c" || got[2].Forced {
 		t.Errorf("%+v", got)
 	}
-	if got = says.alternatives("SUBTITLES", "g", rs[2:], ""); got[0].Default || !got[0].Forced || got[1].Default {
+	got = says.alternatives("SUBTITLES", "g", rs[2:], "")
+	if got[0].Default || !got[0].Forced || got[1].Default {
 		t.Errorf("%+v", got)
 	}
 	says.Renditions["d"] = playlist.Rendition{Name: "Director"}
-	if got = says.alternatives("AUDIO", "g", []*Rendition{rs[1], rs[3]}, ""); got[1].Name != "Director (d)" {
+	got = says.alternatives("AUDIO", "g", []*Rendition{rs[1], rs[3]}, "")
+	if got[1].Name != "Director (d)" {
 		t.Errorf("%+v", got)
 	}
 }

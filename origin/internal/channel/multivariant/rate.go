@@ -31,7 +31,8 @@ func (c *RateCandidate) Update(stated, rate float64) float64 {
 	case c.times == 0 || !near(rate, c.rate):
 		*c = RateCandidate{rate: rate}
 	}
-	if c.times++; c.times < rateConfirmations {
+	c.times++
+	if c.times < rateConfirmations {
 		return stated
 	}
 	*c = RateCandidate{}

@@ -57,7 +57,8 @@ func (r Writer) Copy(x *Copy, now time.Time) bool {
 		seg.Upload = pub.share(s.Upload, x.Complete)
 	}
 	seg.Init = r.initLike(s.Init)
-	if r.bridge(seg, now); x.Complete {
+	r.bridge(seg, now)
+	if x.Complete {
 		r.appendWhole(seg, now)
 	} else {
 		r.setOpen(seg, now)

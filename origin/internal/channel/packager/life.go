@@ -114,7 +114,8 @@ func (pub *Publication) Rest() {
 
 // Close releases all published media.
 func (pub *Publication) Close() {
-	if pub.status.Closed = true; pub.gate != nil {
+	pub.status.Closed = true
+	if pub.gate != nil {
 		pub.gate.Drop()
 	}
 	for _, r := range pub.renditions {

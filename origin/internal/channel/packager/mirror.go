@@ -20,12 +20,14 @@ import (
 // Share notes that the other origin of a pair may publish from now on. Versions of playlists reach viewers through the
 // gate, which is the same in each call.
 func (pub *Publication) Share(gate *pair.Gate) {
-	if pub.status.Borrowed = true; pub.gate != nil {
+	pub.status.Borrowed = true
+	if pub.gate != nil {
 		return
 	}
 	pub.gate = gate
 	for _, r := range pub.renditions {
-		if r.gate = gate; len(r.log) > 0 {
+		r.gate = gate
+		if len(r.log) > 0 {
 			pub.rule.Epoch = r.log[len(r.log)-1].Epoch // for gaps in the place of segments that the disk lacks
 		}
 	}
@@ -65,7 +67,8 @@ func (pub *Publication) Apply(u *pair.Update, keepFork bool, join func(rendition
 	}
 	if u.Multivariant != nil {
 		withdrawn := pub.View.Withdrawn()
-		if pub.View.Publish(u.Multivariant); withdrawn {
+		pub.View.Publish(u.Multivariant)
+		if withdrawn {
 			pub.View.Withdraw()
 		}
 		pub.renditions.rankUrgency(pub.renditions.facts())
@@ -75,7 +78,8 @@ func (pub *Publication) Apply(u *pair.Update, keepFork bool, join func(rendition
 
 // applyChannel takes over what all renditions have in common.
 func (pub *Publication) applyChannel(x *pair.ChannelUpdate) {
-	if pub.status.Since = x.Since; x.Target > 0 {
+	pub.status.Since = x.Since
+	if x.Target > 0 {
 		if pub.rule == nil {
 			pub.target.setRule(x.Target, x.First)
 		}
@@ -171,7 +175,8 @@ func (r follower) applyState(x *pair.RenditionUpdate, now time.Time) {
 	}
 	r.delist(max(r.from, from), now)
 	if r.open == nil && s.Next > 0 {
-		if r.next = max(s.Next, r.BehindLast()); !r.newWindow && len(r.log) > r.from { // a window has no holes
+		r.next = max(s.Next, r.BehindLast())
+		if !r.newWindow && len(r.log) > r.from { // a window has no holes
 			r.next, r.skippedNumbers = r.BehindLast(), r.next-r.BehindLast()
 		}
 	}

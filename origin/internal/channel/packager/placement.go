@@ -86,7 +86,8 @@ func (p *placement) judge() (ok bool) {
 			return true
 		}
 	}
-	if p.how, p.lost = r.judge(s, m); p.misdated() {
+	p.how, p.lost = r.judge(s, m)
+	if p.misdated() {
 		p.how, p.lost = followsNot, 0
 	}
 	return true
@@ -148,7 +149,8 @@ func (p *placement) listBefore(init *live.Init) {
 	}
 	r.unproven, r.unlistedLoss, r.format = false, 0, p.step.Upload.Format
 	r.expectedStart, r.timed = p.media.start, p.media.timed
-	if r.tracks = pushed.Union(r.tracks, p.media.tracks); p.how >= followsNot || p.fill != nil {
+	r.tracks = pushed.Union(r.tracks, p.media.tracks)
+	if p.how >= followsNot || p.fill != nil {
 		r.tracks = p.media.tracks
 	}
 }
@@ -198,7 +200,8 @@ func (p *placement) changeTimeline() {
 		if x == r.Rendition || !x.placed || x.gone {
 			continue
 		}
-		if at.OthersUntil = sequence.Later(at.OthersUntil, x.date); x.timeline == pub.status.Lines.Latest.Number {
+		at.OthersUntil = sequence.Later(at.OthersUntil, x.date)
+		if x.timeline == pub.status.Lines.Latest.Number {
 			at.JoinedUntil = sequence.Later(at.JoinedUntil, x.date)
 		}
 	}

@@ -158,7 +158,8 @@ func (r *Rendition) appendSegment(seg *live.Segment, now time.Time) {
 // gap appends EXT-X-GAP segments for dur: as many as [window.pieces] says, and at least one for
 // each skipped number. It reports false where that would be too many.
 func (r *Rendition) gap(dur time.Duration, now time.Time) (n int, ok bool) {
-	if n = r.pieces(dur, max(1, int(r.skippedNumbers))); n == 0 {
+	n = r.pieces(dur, max(1, int(r.skippedNumbers)))
+	if n == 0 {
 		return 0, false
 	}
 	skipped := r.skippedNumbers > 0
@@ -198,7 +199,8 @@ func (r *Rendition) slide(now time.Time) {
 
 // publishVersion publishes the present state as a version of the playlist, or leaves that to the end of a batch.
 func (r *Rendition) publishVersion() {
-	if r.pending = r.batches > 0; r.pending {
+	r.pending = r.batches > 0
+	if r.pending {
 		return
 	}
 	r.followRun()
@@ -262,7 +264,8 @@ func (r *Rendition) skipNumbers(end uint64) {
 	if end <= r.next {
 		return
 	}
-	if r.skippedNumbers = end - r.next; r.skippedNumbers > maxSkipped || r.newWindow || len(r.log) == 0 {
+	r.skippedNumbers = end - r.next
+	if r.skippedNumbers > maxSkipped || r.newWindow || len(r.log) == 0 {
 		r.next, r.skippedNumbers, r.newWindow = end, 0, true
 	}
 }

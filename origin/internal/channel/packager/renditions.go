@@ -124,7 +124,8 @@ func (all Renditions) timeline() (number uint64) {
 // Next returns the number behind all segments, open ones too; 0: there are none.
 func (all Renditions) Next() (next uint64) {
 	for _, r := range all {
-		if next = max(next, r.BehindLast()); r.open != nil {
+		next = max(next, r.BehindLast())
+		if r.open != nil {
 			next = max(next, r.open.Number+1)
 		}
 	}

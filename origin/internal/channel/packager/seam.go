@@ -103,7 +103,8 @@ func (r Writer) planFill(u, init *pushed.Upload, at time.Duration, date time.Tim
 	if f.hole < -pushed.Continuity || f.hole > maxHole {
 		return nil
 	}
-	if f.hole -= time.Duration(r.skippedNumbers) * time.Millisecond; f.hole < time.Millisecond {
+	f.hole -= time.Duration(r.skippedNumbers) * time.Millisecond
+	if f.hole < time.Millisecond {
 		return f
 	}
 	if init != nil {
@@ -115,7 +116,8 @@ func (r Writer) planFill(u, init *pushed.Upload, at time.Duration, date time.Tim
 	}
 	// Players switch by number, so renditions whose holes differ by a frame get as many segments.
 	target, until, like := r.TargetDuration(), r.date.Add(f.hole), r.pub.filled
-	if f.pieces = int((f.hole + target - 1) / target); like.until.Sub(until).Abs() < seam.MinHole && r.pieces(f.hole, like.pieces) == like.pieces {
+	f.pieces = int((f.hole + target - 1) / target)
+	if like.until.Sub(until).Abs() < seam.MinHole && r.pieces(f.hole, like.pieces) == like.pieces {
 		f.pieces = like.pieces
 	}
 	r.pub.filled = cutting{until, f.pieces}
@@ -146,7 +148,8 @@ func (r Writer) warnUnfilled(err error) {
 // listFill appends the segments of a fill. Numbers that an earlier process may have used come first, as gaps of that epoch.
 func (r Writer) listFill(f *fill, init *live.Init, gapEpoch string, now time.Time) {
 	r.fillSkipped(gapEpoch, r.date, now)
-	if r.lag = 0; f.pieces == 0 {
+	r.lag = 0
+	if f.pieces == 0 {
 		return
 	}
 	segments := slices.Repeat([][]byte{[]byte(seam.NoText)}, f.pieces)
@@ -162,7 +165,8 @@ func (r Writer) listFill(f *fill, init *live.Init, gapEpoch string, now time.Tim
 	for _, raw := range segments {
 		u := r.pub.Store.NewUpload(r.pub.Env.Slab, r.pub.Env.Seed, raw)
 		seg := &live.Segment{Duration: f.hole / time.Duration(f.pieces), Init: init, Upload: u}
-		if u.Done, u.Seam.Format = now, f.format; init != nil {
+		u.Done, u.Seam.Format = now, f.format
+		if init != nil {
 			u.Complete(init.Upload.Init)
 			u.Sound = pushed.SoundUnknown // its silence is not the encoder's
 			seg.Start, seg.Timed, seg.Duration, seg.KeyFrame = u.Start, u.Timed, u.End-u.Start, leadingKeyFrame(u)
@@ -189,7 +193,8 @@ func (r Writer) moved(x *Copy, seg *live.Segment) (own *pushed.Upload, body *spo
 		own.Path, own.Done = u.Path, u.Done
 		return own, nil
 	}
-	if body, r.body = r.body, nil; body != nil {
+	body, r.body = r.body, nil
+	if body != nil {
 		own = pub.share(r.open.Upload, false)
 	} else {
 		own = &pushed.Upload{Path: u.Path, Holders: 1}
@@ -212,7 +217,8 @@ func (r Writer) moved(x *Copy, seg *live.Segment) (own *pushed.Upload, body *spo
 	}
 	by := media.DurationOf(ticks, scale)
 	seg.Start, seg.KeyFrame.At = seg.Start+by, seg.KeyFrame.At+by
-	if own.Done, own.Format = u.Done, u.Format; !x.Complete {
+	own.Done, own.Format = u.Done, u.Format
+	if !x.Complete {
 		return own, body
 	}
 	_ = body.Complete() // no length was announced that it could differ from

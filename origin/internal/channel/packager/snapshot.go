@@ -29,14 +29,16 @@ func (pub *Publication) TakeChanges() Changes {
 // record collects for the recorder the segments published in this change, and the rendition's state with a reservation of
 // its next media sequence numbers. need: how many of these are needed at once.
 func (r Writer) record(need int, now time.Time) {
-	if r.revision++; !r.pub.Recorded {
+	r.revision++
+	if !r.pub.Recorded {
 		r.unrecorded = nil
 		return
 	}
 	list := make([]recording.Segment, 0, len(r.unrecorded))
 	for _, seg := range r.unrecorded {
 		x := recording.SegmentOf(r.Name, seg, r.format)
-		if x.State.Lag = r.pub.Env.Clock.Lag(seg.Listed); r.pub.gate != nil {
+		x.State.Lag = r.pub.Env.Clock.Lag(seg.Listed)
+		if r.pub.gate != nil {
 			x.State.Skips = r.firstSkipped(seg.Number)
 		}
 		list = append(list, x)

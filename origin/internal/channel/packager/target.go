@@ -193,7 +193,8 @@ func (t *targets) follow(leader *recording.ChannelState, block time.Duration) {
 		target = leader.Target
 	}
 	rule.Chosen, rule.configured = leader.TargetChosen, leader.TargetConfigured
-	if t.set(target); target == leader.Target {
+	t.set(target)
+	if target == leader.Target {
 		rule.Block = block
 	}
 	if target != was {
@@ -224,7 +225,8 @@ func (t *targets) set(target int) {
 	x, d := t.pub.rule, &t.pub.Config
 	t.current.Store(int32(target))
 	x.Target = target
-	if x.Hold = d.HoldFor; x.Hold == 0 {
+	x.Hold = d.HoldFor
+	if x.Hold == 0 {
 		x.Hold = x.targetDuration() * 3 / 2
 	}
 	x.Block = d.blockFor(target)

@@ -30,7 +30,8 @@ func (pub *Publication) Inherit(from *recording.ChannelState, now time.Time) {
 		t.setRule(from.Target, 1)
 	}
 	pub.rule.Chosen, pub.rule.configured = from.TargetChosen, from.TargetConfigured
-	if pub.rule.Part = from.Part; pub.Config.NoParts {
+	pub.rule.Part = from.Part
+	if pub.Config.NoParts {
 		pub.rule.Part = 0
 	}
 	t.change(from.Target)
@@ -54,12 +55,14 @@ func (pub *Publication) Floor(t *recording.Tenure, now time.Time) recording.Floo
 	}
 	// The other origin of a pair may still publish.
 	f := recording.Floor{Generation: t.Generation, Timeline: max(pub.status.Lines.Latest.Number, pub.renditions.timeline()), Final: t.Yielded && pub.gate == nil}
-	if f.Edge = pub.Edge(); pub.renditions.Alive() == 0 && !pub.left.edge.Date.IsZero() {
+	f.Edge = pub.Edge()
+	if pub.renditions.Alive() == 0 && !pub.left.edge.Date.IsZero() {
 		f.Edge = pub.left.edge
 	}
 	each := pub.TargetDuration()
 	for _, r := range pub.renditions {
-		if f.Date = sequence.Later(f.Date, r.date); !r.gone {
+		f.Date = sequence.Later(f.Date, r.date)
+		if !r.gone {
 			each = min(each, r.AverageDuration())
 		}
 	}
@@ -73,7 +76,8 @@ func (pub *Publication) unusedFrom() (next uint64) {
 		next = pub.rule.first
 	}
 	for _, r := range pub.renditions {
-		if next = max(next, r.next+r.skippedNumbers); r.open != nil {
+		next = max(next, r.next+r.skippedNumbers)
+		if r.open != nil {
 			next = max(next, r.next+1)
 		}
 	}

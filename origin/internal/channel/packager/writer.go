@@ -120,7 +120,8 @@ func (r Writer) OpenSegment(s *sequence.Step, first cmaf.Span, now time.Time) bo
 	}
 	r.startWindow(now)
 	r.openSegment(&live.Segment{Epoch: r.rule.Epoch, Init: init, Upload: s.Upload, Start: first.Start, Timed: true, Tags: r.sharedTags(r.pub.viewerTags(s))}, s.Upload.Format.Extension(s.Upload.Path), now)
-	if r.justOpened = true; len(r.unrecorded) > 0 { // gaps before it
+	r.justOpened = true
+	if len(r.unrecorded) > 0 { // gaps before it
 		r.commit(now)
 	}
 	return true
@@ -138,7 +139,8 @@ func (r Writer) openSegment(seg *live.Segment, ext string, now time.Time) {
 // ended and has been inspected.
 func (r Writer) AppendParts(parts []live.Part, last bool, now time.Time) {
 	first := r.justOpened
-	if r.justOpened = false; last {
+	r.justOpened = false
+	if last {
 		r.complete(parts, now)
 		return
 	}
@@ -182,7 +184,8 @@ func (r Writer) End(now time.Time) {
 
 // noteChange commits, or leaves that to the end of a batch.
 func (r Writer) noteChange(now time.Time) {
-	if r.changed = true; r.batches == 0 {
+	r.changed = true
+	if r.batches == 0 {
 		r.commit(now)
 	}
 }
@@ -206,7 +209,8 @@ func (pub *Publication) Batch(now time.Time, change func(), renditions ...*Rendi
 		if r.changed {
 			pub.Writer(r).commit(now)
 		}
-		if r.batches--; r.batches == 0 && r.pending {
+		r.batches--
+		if r.batches == 0 && r.pending {
 			r.publishVersion()
 		}
 	}

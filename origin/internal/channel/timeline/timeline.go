@@ -125,7 +125,8 @@ func (ts *Lines) Next(at Position, slack time.Duration) (uint64, time.Time) {
 		at.Number = ts.Latest.Number + 1
 	}
 	if ts.Opened {
-		if ts.Past = append(ts.Past, ts.Latest); len(ts.Past) > MaxFillers+1 {
+		ts.Past = append(ts.Past, ts.Latest)
+		if len(ts.Past) > MaxFillers+1 {
 			ts.Past = ts.Past[1:]
 		}
 	}

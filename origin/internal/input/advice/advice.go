@@ -180,7 +180,8 @@ func (p *Rendition) segments(target int, r *report) {
 			dependent++
 		}
 		if s.Measured > 0 && (s.Declared-s.Measured).Abs() > offBy {
-			if off++; (s.Declared - s.Measured).Abs() > (worst.Declared - worst.Measured).Abs() {
+			off++
+			if (s.Declared - s.Measured).Abs() > (worst.Declared - worst.Measured).Abs() {
 				worst = s
 			}
 		}
@@ -228,7 +229,8 @@ func unaligned(all []Rendition, target int, r *report) {
 			near := slices.ContainsFunc(first.Segments, func(x Segment) bool {
 				return x.Timeline != s.Timeline || x.Date.Sub(s.Date).Abs() <= aligned
 			})
-			if of++; !near {
+			of++
+			if !near {
 				apart++
 			}
 		}

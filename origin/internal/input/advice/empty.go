@@ -31,7 +31,8 @@ func (h *EmptyPlaylists) Note(channel string, now time.Time) bool {
 	if h.due == nil || !ok && len(h.due) >= maxEmptyPlaylists {
 		h.due = map[string]time.Time{}
 	}
-	if h.due[channel] = now.Add(time.Hour); !ok {
+	h.due[channel] = now.Add(time.Hour)
+	if !ok {
 		h.due[channel] = now.Add(ExplainAfter)
 	}
 	return ok

@@ -47,7 +47,8 @@ type gzipBody struct {
 // Read implements [io.Reader].
 func (u *gzipBody) Read(p []byte) (n int, err error) {
 	if u.z == nil && u.err == nil {
-		if u.z, u.err = gzip.NewReader(u.from); u.err == io.EOF {
+		u.z, u.err = gzip.NewReader(u.from)
+		if u.err == io.EOF {
 			u.err = io.ErrUnexpectedEOF
 		}
 	}

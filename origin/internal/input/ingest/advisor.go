@@ -189,7 +189,8 @@ func (a *Advisor) noteIgnoredMPD() {
 	if !a.resumed.Equal(a.pub.Status().Resumed) {
 		a.resumed, a.ignoredMPDs = a.pub.Status().Resumed, 0
 	}
-	if a.ignoredMPDs++; a.ignoredMPDs == 5 {
+	a.ignoredMPDs++
+	if a.ignoredMPDs == 5 {
 		a.pub.Log.Warn("DASH push is ignored, since the channel came by HLS, RTMP or SRT before: push under another name, or remove the channel first (weir channel remove)")
 	}
 }

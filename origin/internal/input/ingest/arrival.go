@@ -87,7 +87,8 @@ func (a *arrival) chunkBegins(frag *cmaf.Fragment, own inlineInit, sum uint64, n
 			a.inline, a.stream.endless = inlineInit{bytes.Clone(own.raw), own.init}, true
 		}
 		dst := c.streams.chunkBegins(a, frag, sum, now)
-		if dst.stripInit = own.raw != nil; dst.stripInit && dst.piece == nil {
+		dst.stripInit = own.raw != nil
+		if dst.stripInit && dst.piece == nil {
 			dst.offset = a.piece.size // the chunk follows the one before it, as if no init segment had stood between them
 		}
 		return dst
@@ -177,14 +178,16 @@ func (a *arrival) finish(mixed bool, sum pushed.Digest) *pushed.Upload {
 	p.ended = true
 	if a.feed != nil {
 		p.close(c.Pub.Store)
-		if u.Feed = a.feed.id; u.Format == pushed.Unknown {
+		u.Feed = a.feed.id
+		if u.Format == pushed.Unknown {
 			u.Format = pushed.FMP4
 		}
 		c.mu.Unlock()
 		return u
 	}
 	whole := a.playlistOnly || mixed || len(p.chunks) == 0
-	if a.playlistOnly = whole; !whole {
+	a.playlistOnly = whole
+	if !whole {
 		a.complete(c.Pub.Store)
 	}
 	c.mu.Unlock()
@@ -251,11 +254,13 @@ func (a *arrival) endInStream(rest inlineInit, ends bool) result {
 		}
 	case len(p.chunks) > 0 && !p.ended && !s.alreadyHas(a, &p.chunks[len(p.chunks)-1]) && len(s.backups) < maxBackups:
 		p.close(c.Pub.Store)
-		if s.backups = append(s.backups, p); s.leader == nil {
+		s.backups = append(s.backups, p)
+		if s.leader == nil {
 			c.streams.publishBackups(s, now)
 		}
 	default:
-		if p.abort(errRepeated); rest.raw == nil {
+		p.abort(errRepeated)
+		if rest.raw == nil {
 			res = resultRepeated
 		}
 		c.streams.publishWaiting(s, now) // segments may have waited for the init segment

@@ -128,7 +128,8 @@ func (ss *streams) nextPiece(a *arrival, now time.Time) *piece {
 // demote leaves a stream without a leading source, and publishes the complete chunks that a has sent.
 func (ss *streams) demote(a *arrival, now time.Time) {
 	s, p := a.stream, a.piece
-	if s.leader = nil; a.feed != nil {
+	s.leader = nil
+	if a.feed != nil {
 		p.close(ss.pub.Store)
 		a.feed = nil
 		ss.seq.advance(s.r, nil, now)

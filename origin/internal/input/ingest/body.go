@@ -69,7 +69,8 @@ func (rcv *Receiver) receive(ctx context.Context, c *Channel, t Target, req *web
 	if err != nil {
 		w.Abort(err)
 		buf.Close()
-		if c.abandon(t.path); empty && paths.IsStream(t.path) { // "POST of the CMAF header (or empty)" tests a publishing point
+		c.abandon(t.path)
+		if empty && paths.IsStream(t.path) { // "POST of the CMAF header (or empty)" tests a publishing point
 			rcv.count(resultIgnored)
 			return nil, nil
 		}
@@ -232,7 +233,8 @@ func (t *bodyReader) count(p []byte, err error) error {
 	if t.n > t.limit {
 		return errTooLarge
 	}
-	if t.charge(t.charged + int64(n)); t.n >= t.nextCheck {
+	t.charge(t.charged + int64(n))
+	if t.n >= t.nextCheck {
 		t.nextCheck = t.n + MemoryEvery
 		if err := t.room(); err != nil {
 			return err

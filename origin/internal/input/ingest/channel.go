@@ -95,7 +95,8 @@ func (c *Channel) InitsInUse() map[string]pushed.Digest {
 // has media, but no longer than three target durations. Where neither the operator nor the encoder names renditions, it
 // waits up to a second for more.
 func (c *Channel) Patience() (wait time.Duration, missing []string) {
-	switch missing = c.missing(); {
+	missing = c.missing()
+	switch {
 	case len(missing) > 0:
 		wait = 3 * c.Pub.TargetDuration()
 	case c.Expected == nil && len(c.Pub.Config.Renditions) == 0 && (len(c.streams.manifests) == 0 || c.seq.listed()):
@@ -176,7 +177,8 @@ func (c *Channel) Settled(now, due time.Time) time.Time {
 	}
 	for _, r := range c.seq.all() {
 		sooner(r.Intake.Due())
-		if sooner(r.joinBy); len(r.held) > 0 && r.joinBy.IsZero() || r.feed.hasPending() {
+		sooner(r.joinBy)
+		if len(r.held) > 0 && r.joinBy.IsZero() || r.feed.hasPending() {
 			sooner(now.Add(TickEvery))
 		}
 	}
@@ -198,7 +200,8 @@ func (c *Channel) Retry(now time.Time) {
 
 // Flush publishes the segments that wait for more to come, because the process stops.
 func (c *Channel) Flush(now time.Time) {
-	if c.seq.leaving = true; c.seq.stopped {
+	c.seq.leaving = true
+	if c.seq.stopped {
 		return
 	}
 	for _, r := range c.seq.all() {
@@ -302,7 +305,8 @@ func (c *Channel) Close() {
 	store := c.Pub.Store
 	c.streams.close()
 	for _, r := range c.seq.all() {
-		if r.feed.dropAll(); r.feed != nil {
+		r.feed.dropAll()
+		if r.feed != nil {
 			r.feed.open = nil
 		}
 		r.discardHeld(store)

@@ -151,7 +151,8 @@ func (x *chunkReader) moofComplete(parsed []byte, now time.Time) {
 	default:
 		x.p.write(x.buffered, now)
 	}
-	if x.buffered = x.buffered[:0]; cap(x.buffered) > maxIdleBuffer {
+	x.buffered = x.buffered[:0]
+	if cap(x.buffered) > maxIdleBuffer {
 		x.buffered = nil
 	}
 }

@@ -54,10 +54,14 @@ func (q *sequencer) publishChunks(f *feed, now time.Time) (closed bool) {
 			f.grid.Add(grid.Chunk{To: x.End, Dur: s.Dur, Independent: s.Independent}, func(y live.Part) { f.parts = append(f.parts, y) })
 		}
 		came, chunks := f.parts, p.chunks[shown:]
-		if closed = p.ended || f.overdue(p, now); closed {
+		closed = p.ended || f.overdue(p, now)
+		if closed {
 			q.closeSegment(f, came, now)
-		} else if r.AppendParts(came, false, now); len(came) > 0 {
-			f.lastPublished = now
+		} else {
+			r.AppendParts(came, false, now)
+			if len(came) > 0 {
+				f.lastPublished = now
+			}
 		}
 		q.countParts(r, came, chunks)
 		return closed
@@ -202,10 +206,12 @@ func (f *feed) leaveToPlaylists(p *piece) {
 	if !p.ended {
 		return
 	}
-	if p.close(f.files); u.Probe.Format == pushed.Unknown {
+	p.close(f.files)
+	if u.Probe.Format == pushed.Unknown {
 		u.Probe = pushed.Probe{Format: pushed.FMP4, Outline: p.outline()}
 	}
-	if u.Feed = 0; !u.Unstored { // the store has its own reference
+	u.Feed = 0
+	if !u.Unstored { // the store has its own reference
 		f.files.Release(u)
 	}
 }

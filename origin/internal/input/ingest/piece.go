@@ -178,7 +178,8 @@ func (c *recentChunks) add(s cmaf.Span, sum uint64) {
 	if !s.Timed {
 		return
 	}
-	if c.end = s.Start + s.Dur; len(c.ring) < maxRecent {
+	c.end = s.Start + s.Dur
+	if len(c.ring) < maxRecent {
 		c.ring = append(c.ring, chunkID{s.Start, s.Dur, sum})
 		return
 	}
@@ -192,7 +193,8 @@ func (c *recentChunks) repeats(lasts, target time.Duration, now time.Time) bool 
 	if c.repeatedFor == 0 {
 		c.repeatedSince = now
 	}
-	if c.repeatedFor += lasts; c.repeatedFor > target && now.Sub(c.repeatedSince) >= c.repeatedFor/2 {
+	c.repeatedFor += lasts
+	if c.repeatedFor > target && now.Sub(c.repeatedSince) >= c.repeatedFor/2 {
 		*c = recentChunks{}
 		return false
 	}

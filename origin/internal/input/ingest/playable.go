@@ -20,7 +20,8 @@ func (q *sequencer) playable(r *Input, upload *pushed.Upload) *pushed.Upload {
 	if u.ParameterSets != nil {
 		r.ParameterSets = u.ParameterSets
 	}
-	if u = q.remuxer.WithParameterSets(u, r.ParameterSets); u != upload {
+	u = q.remuxer.WithParameterSets(u, r.ParameterSets)
+	if u != upload {
 		upload.Copied = true
 	}
 	return u

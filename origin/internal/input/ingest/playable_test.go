@@ -46,7 +46,8 @@ func FuzzCaptions(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		u := &pushed.Upload{Buffer: slab.NewBuffer([]byte(text))}
 		defer u.Buffer.Close()
-		if u.Probe = pushed.Inspect(u.Buffer); u.Format != pushed.WebVTT {
+		u.Probe = pushed.Inspect(u.Buffer)
+		if u.Format != pushed.WebVTT {
 			return
 		}
 		q := &sequencer{remuxer: remux.Remuxer{Slab: slab, Store: uploads.New(uploads.Limits{})}, standing: &standing{cues: pushed.CueClock{Seen: true, Known: true, Delay: cueDelay}}}
@@ -62,7 +63,8 @@ func FuzzCaptions(f *testing.F) {
 			t.Errorf("%q became %q", text, p)
 		}
 		again := &pushed.Upload{Buffer: x.Buffer}
-		if again.Probe = pushed.Inspect(x.Buffer); again.Captions == nil || !again.Captions.Mapped || again.Captions.FirstCue != u.Captions.FirstCue {
+		again.Probe = pushed.Inspect(x.Buffer)
+		if again.Captions == nil || !again.Captions.Mapped || again.Captions.FirstCue != u.Captions.FirstCue {
 			t.Errorf("%q is read as %+v", p, again.Captions)
 		}
 	})

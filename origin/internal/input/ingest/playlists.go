@@ -44,7 +44,8 @@ func parsePushed(channel, path string, text []byte, now time.Time) (x parsedPlay
 // onlyHeader reports whether text is a playlist that lists nothing yet.
 func onlyHeader(text []byte) bool {
 	for line := range bytes.Lines(text) {
-		if line = bytes.TrimSpace(line); len(line) > 0 && !bytes.HasPrefix(line, []byte("#EXTM3U")) && !bytes.HasPrefix(line, []byte("#EXT-X-VERSION")) {
+		line = bytes.TrimSpace(line)
+		if len(line) > 0 && !bytes.HasPrefix(line, []byte("#EXTM3U")) && !bytes.HasPrefix(line, []byte("#EXT-X-VERSION")) {
 			return false
 		}
 	}
@@ -91,7 +92,8 @@ func (c *Channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playl
 	c.seq.start(p.TargetDuration, now)
 	r := c.seq.at(path)
 	if r == nil {
-		if r = c.streams.renditionListedIn(p); r != nil {
+		r = c.streams.renditionListedIn(p)
+		if r != nil {
 			c.seq.byPath[path] = r
 		}
 	}
@@ -141,7 +143,8 @@ func (c *Channel) findAlias(list string, p *sequence.Playlist) {
 			if path.Base(at) != path.Base(e.Path) || c.seq.hasPlaylistIn(dir) {
 				continue
 			}
-			if found++; found > 1 && dir != from {
+			found++
+			if found > 1 && dir != from {
 				return
 			}
 			from = dir

@@ -25,7 +25,8 @@ func (q *sequencer) start(requested int, now time.Time) {
 // the seconds of that; 0: it has none, or has ended.
 func (c *Channel) FollowParent() (usual int) {
 	q := c.seq
-	if q.usual = q.parent.Rule().Target; q.parent.Renditions().Ended() {
+	q.usual = q.parent.Rule().Target
+	if q.parent.Renditions().Ended() {
 		q.usual = 0
 	}
 	q.pub.RaiseTarget(q.usual, "")

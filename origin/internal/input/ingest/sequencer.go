@@ -160,7 +160,8 @@ func (q *sequencer) publishFirst(r *Input, s *sequence.Step, now time.Time) bool
 	if !q.mergeShort(r, now) {
 		return false
 	}
-	if *s = r.held[0]; s.Upload != nil {
+	*s = r.held[0]
+	if s.Upload != nil {
 		if !q.admits(now) {
 			return false
 		}

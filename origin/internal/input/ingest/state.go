@@ -112,7 +112,8 @@ func (c *Channel) SetState(s State, now time.Time) {
 }
 
 func (c *Channel) showState(s State) {
-	if c.state.Store(uint32(s)); s == StateRemoved {
+	c.state.Store(uint32(s))
+	if s == StateRemoved {
 		c.Pub.View.Remove()
 	}
 	c.Pub.Env.Metrics.SetState(c.Pub.Name, s.String())
@@ -138,7 +139,8 @@ func (c *Channel) SeedInit(path string, raw []byte, now time.Time) {
 // Snapshot returns the state of the channel and its publication, as it is recorded and sent to the other origin.
 func (c *Channel) Snapshot() recording.ChannelState {
 	s := recording.ChannelState{StateAt: c.StateAt, CueDelay: c.cues.Delay, CueKnown: c.cues.Known, Preambles: c.preambles, Tenure: c.Tenure()}
-	if c.Pub.Snapshot(&s); c.State() != StateLive {
+	c.Pub.Snapshot(&s)
+	if c.State() != StateLive {
 		s.State = c.State().String()
 	}
 	if x := c.Expected; x != nil {

@@ -170,7 +170,8 @@ func (s *stream) endPiece(p *piece, now time.Time) {
 
 // describe gives the stream its representation in an MPD, if it has one, and its rendition that language.
 func (s *stream) describe(rep *mpdingest.Representation) {
-	if s.rep = rep; rep != nil && s.r != nil {
+	s.rep = rep
+	if rep != nil && s.r != nil {
 		s.r.Language = rep.Language
 	}
 }

@@ -51,7 +51,8 @@ func (ss *streams) getOrCreate(key, playlistPath, initPath string) *stream {
 // number of that upload in the stream.
 func (ss *streams) forPath(path string) (s *stream, number uint64) {
 	if name, ok := paths.StreamPlaylist(path); ok {
-		if s = ss.getOrCreate(path, name, path+"/init"); s != nil {
+		s = ss.getOrCreate(path, name, path+"/init")
+		if s != nil {
 			s.requests++
 			return s, s.requests
 		}

@@ -58,7 +58,8 @@ func parseLocal(p string) (Target, error) {
 func splitChannel(rest string) (t Target, err error) {
 	name, file, _ := strings.Cut(rest, "/")
 	channel, source, named := strings.Cut(name, "@")
-	switch t.Channel, t.Source, t.path = channel, source, file; {
+	t.Channel, t.Source, t.path = channel, source, file
+	switch {
 	case !paths.ValidChannel(t.Channel):
 		bad := t.Channel
 		t.Channel = ""

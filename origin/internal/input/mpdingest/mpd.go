@@ -142,7 +142,8 @@ func (r *Representation) Playlist() string {
 			break
 		}
 	}
-	switch file = strings.Trim(file, "-_."); {
+	file = strings.Trim(file, "-_.")
+	switch {
 	case file != "":
 		return dir + file + ".m3u8"
 	case r.id != "" && strings.HasSuffix(dir, r.id+"/"):

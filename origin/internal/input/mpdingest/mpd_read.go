@@ -29,7 +29,8 @@ func ReadUntimed(r io.Reader) ([]byte, error) {
 	for total := 0; ; {
 		n, err := r.Read(b[len(b):cap(b)])
 		b = b[:len(b)+n]
-		if total += n; total > MaxPushed {
+		total += n
+		if total > MaxPushed {
 			return nil, fmt.Errorf("%w: at most %d bytes are read", ErrTooLarge, MaxPushed)
 		}
 		if err != nil && err != io.EOF {

@@ -66,7 +66,8 @@ func (s *Store) Put(channel, encoder string, p Preamble) Channel {
 	defer s.mu.Unlock()
 	s.digest.Add(1)
 	if known := s.newest(channel, encoder); p.Version == 0 {
-		if p.Version = known.Version; !reflect.DeepEqual(p, known) {
+		p.Version = known.Version
+		if !reflect.DeepEqual(p, known) {
 			p.Version++
 		}
 	}

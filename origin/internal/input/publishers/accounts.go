@@ -135,7 +135,8 @@ func (a *Accounts) Pacer(u *Upload) func(n int) time.Duration {
 		defer a.mu.Unlock()
 		now := time.Now()
 		x := a.of(u, now)
-		if x.level -= float64(n); x.level >= 0 {
+		x.level -= float64(n)
+		if x.level >= 0 {
 			return 0
 		}
 		if x.dry.IsZero() {

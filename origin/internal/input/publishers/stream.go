@@ -67,7 +67,8 @@ func (s *Streams) Begin(who *Publisher, channel string, stream io.Reader) (paced
 	return s.Pace(who, channel, stream), func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if channels[channel]--; channels[channel] == 0 {
+		channels[channel]--
+		if channels[channel] == 0 {
 			delete(channels, channel)
 		}
 		if len(channels) == 0 {

@@ -79,7 +79,8 @@ func TestReconnectDoesNotCountAsAnotherChannel(t *testing.T) {
 	if _, _, err := s.Begin(who, "y", endless{}); err == nil {
 		t.Error("a second channel was admitted")
 	}
-	if endNew(); len(s.open) != 0 {
+	endNew()
+	if len(s.open) != 0 {
 		t.Errorf("still counted: %v", s.open)
 	}
 }

@@ -15,7 +15,8 @@ var Families = [...]string{"aac", "mp3", "ac-3", "ec-3", "opus"}
 // Family returns the family of an audio codec: a player that plays one codec of a family plays all of them.
 // xHE-AAC is a family of its own: Chromium and Firefox play it on few systems.
 func Family(codec string) string {
-	switch codec = strings.ToLower(codec); codec {
+	codec = strings.ToLower(codec)
+	switch codec {
 	case "mp4a.40.34", "mp4a.69", "mp4a.6b":
 		return "mp3"
 	case "mp4a.40.32", "mp4a.40.33": // MPEG audio layers I and II, which no browser plays

@@ -138,7 +138,8 @@ func Inspect(b *spool.Buffer) Probe {
 		keyFirst := p.startsWithKeyFrame()
 		p.OpenGOP = !keyFirst && len(p.KeyFrames) > 0 && (info.StartsIndependent || info.LacksSets)
 		p.Independent = p.Independent && keyFirst
-		if p.ParameterSets = info.Sets; info.LacksSets {
+		p.ParameterSets = info.Sets
+		if info.LacksSets {
 			p.LacksSets = info
 		}
 		return p
@@ -178,7 +179,8 @@ func inspectAudio(b *spool.Buffer, f Format) Probe {
 		v, _ := b.View(off)
 		return v
 	})
-	if p.Sound = is.Sound; err != nil {
+	p.Sound = is.Sound
+	if err != nil {
 		return p
 	}
 	p.Tracks, p.Start, p.End, p.Timed = []cmaf.Track{is.Track}, is.Start, is.Start+is.Duration, is.Timed

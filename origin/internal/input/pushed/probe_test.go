@@ -51,12 +51,14 @@ func soundOf(t *testing.T, init, segment []byte) Sound {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if segment = segment[n:]; event == cmaf.End {
+		segment = segment[n:]
+		if event == cmaf.End {
 			byParts.Outline.Add(new(f.Fragment()))
 		}
 	}
 	whole.Complete(InspectInit(init).Init)
-	if byParts.Complete(InspectInit(init).Init); byParts.Sound != whole.Sound {
+	byParts.Complete(InspectInit(init).Init)
+	if byParts.Sound != whole.Sound {
 		t.Errorf("sound is %d in the whole segment, and %d in its parts", whole.Sound, byParts.Sound)
 	}
 	return whole.Sound

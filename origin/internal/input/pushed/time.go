@@ -13,7 +13,8 @@ const ClockWrap = time.Duration(1<<33) * time.Second / 90000
 func TimeDifference(a, b time.Duration, ts bool) time.Duration {
 	d := a - b
 	if ts {
-		switch d %= ClockWrap; {
+		d %= ClockWrap
+		switch {
 		case d > ClockWrap/2:
 			d -= ClockWrap
 		case d < -ClockWrap/2:

@@ -122,7 +122,8 @@ func (m *Remuxer) SplitOnArrival(u *pushed.Upload, target int) {
 	if target == 0 || sequence.Seconds(u.End-u.Start) <= target {
 		return
 	}
-	if u.Cuts = planCuts(u.KeyFrames, u.Start, u.End-u.Start, target); u.Cuts != nil {
+	u.Cuts = planCuts(u.KeyFrames, u.Start, u.End-u.Start, target)
+	if u.Cuts != nil {
 		u.Pieces = m.pieces(u, u.Cuts)
 	}
 }

@@ -27,7 +27,8 @@ func (w MissingInits) Note(from string, p *Playlist, f Files, now time.Time) {
 	}
 	next := neededInit{mapPath: last.InitPath, dir: path.Dir(last.Path), ext: path.Ext(last.Path), grace: 2 * time.Duration(p.TargetDuration) * time.Second}
 	if f.Complete(next.mapPath) == nil {
-		if next.since = now; w[from].mapPath == next.mapPath && !w[from].since.IsZero() {
+		next.since = now
+		if w[from].mapPath == next.mapPath && !w[from].since.IsZero() {
 			next.since = w[from].since
 		}
 	}

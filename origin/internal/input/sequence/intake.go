@@ -81,7 +81,8 @@ func (in *Intake) AddPlaylist(p *Playlist, f Files) (steps []Step, stale bool) {
 	p.ordinal = in.ordinal
 	in.Patience = max(in.Hold, 2*time.Duration(p.TargetDuration)*time.Second)
 	if x := in.formerRunOf(p, f); x != nil {
-		if steps = in.listedByFormerRun(x, p, f); len(steps) == 0 {
+		steps = in.listedByFormerRun(x, p, f)
+		if len(steps) == 0 {
 			in.deferPlaylist(p)
 		}
 		return append(steps, in.Ready(p.Received, f)...), len(steps) == 0
@@ -158,7 +159,8 @@ func (in *Intake) hasPublishedNothing(p *Playlist, f Files) bool {
 }
 
 func (in *Intake) deferPlaylist(p *Playlist) {
-	if in.deferred = append(in.deferred, p); len(in.deferred) > maxDeferred {
+	in.deferred = append(in.deferred, p)
+	if len(in.deferred) > maxDeferred {
 		in.deferred = in.deferred[1:]
 	}
 }
@@ -266,7 +268,8 @@ func (in *Intake) fillUnlisted(p *Playlist, f Files) (found bool) {
 		}
 		was := e.Listed
 		*e = p.Entries[e.Number-p.First()]
-		if e.Listed, found = was, true; e.InitPath != "" {
+		e.Listed, found = was, true
+		if e.InitPath != "" {
 			e.Init = in.initOf(e, f)
 		}
 	}
@@ -473,17 +476,20 @@ func (in *Intake) take(u *pushed.Upload) Step {
 	in.interrupted = false
 	if first {
 		// isOfCurrentRun uses this to tell older uploads as the previous run's.
-		if in.runUnpublished = false; in.firstOfRun.Generation == 0 {
+		in.runUnpublished = false
+		if in.firstOfRun.Generation == 0 {
 			in.firstOfRun = pushed.Mark{Generation: u.Generation, At: u.Begun}
 		}
 	}
 	if _, ok := in.published[e.Path]; !ok {
-		if in.publishedPaths = append(in.publishedPaths, e.Path); len(in.publishedPaths) > maxKnown {
+		in.publishedPaths = append(in.publishedPaths, e.Path)
+		if len(in.publishedPaths) > maxKnown {
 			delete(in.published, in.publishedPaths[0])
 			in.publishedPaths = in.publishedPaths[1:]
 		}
 	}
-	if in.lastActive = Later(in.lastActive, u.Done); e.Init != nil {
+	in.lastActive = Later(in.lastActive, u.Done)
+	if e.Init != nil {
 		in.init = e.Init
 	}
 	if t, ok := in.known[e.Number]; ok {

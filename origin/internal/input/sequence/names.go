@@ -72,7 +72,8 @@ func (n *Names) Release(now time.Time, all bool) (out []*pushed.Upload) {
 				keep = append(keep, u)
 			}
 		}
-		if n.kept[path] = keep; len(keep) == 0 {
+		n.kept[path] = keep
+		if len(keep) == 0 {
 			delete(n.kept, path)
 		}
 	}

@@ -82,7 +82,8 @@ func Parse(channel, path string, text []byte, now time.Time) (*Playlist, error) 
 		if !s.ProgramDateTime.IsZero() || s.Discontinuity {
 			clock = s.ProgramDateTime
 		}
-		if e.Clock = clock; !clock.IsZero() {
+		e.Clock = clock
+		if !clock.IsZero() {
 			clock = clock.Add(s.Duration)
 		}
 		if err := supported(s); err != nil {

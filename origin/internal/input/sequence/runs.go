@@ -314,7 +314,8 @@ func (in *Intake) listedByFormerRun(x *run, p *Playlist, f Files) (steps []Step)
 // switchTo makes x the current run.
 func (in *Intake) switchTo(x *run) {
 	if in.started {
-		if in.former = append(in.former, in.run); len(in.former) > maxFormer {
+		in.former = append(in.former, in.run)
+		if len(in.former) > maxFormer {
 			in.former = slices.Delete(in.former, 0, 1)
 		}
 		in.runNumber++

@@ -82,7 +82,8 @@ func (s *Store) Begin(path string) (gen uint64, ok bool) {
 // End records that an upload in progress has ended.
 func (s *Store) End(path string) {
 	s.Uploading--
-	if s.UploadingByPath[path]--; s.UploadingByPath[path] == 0 {
+	s.UploadingByPath[path]--
+	if s.UploadingByPath[path] == 0 {
 		delete(s.UploadingByPath, path)
 	}
 }
@@ -189,7 +190,8 @@ func (s *Store) Spill(inUse func(*pushed.Upload) bool) (out []*pushed.Upload) {
 	copy(s.InOrder[from:n], keep)
 	clear(s.InOrder[:from])
 	s.InOrder = s.InOrder[from:]
-	if s.spillWaiting, s.spillBytes = 0, 0; s.overLimits() {
+	s.spillWaiting, s.spillBytes = 0, 0
+	if s.overLimits() {
 		s.spillWaiting, s.spillBytes = s.Waiting, s.Bytes
 	}
 	return out

@@ -197,7 +197,8 @@ func (f *Found) audio(ctx context.Context, track string, during *media.Segment) 
 	for ; err == nil; l, err = await(patient, lister, l, until) {
 		list = segmentsOf(l)
 		behind := during.End().Sub(list[len(list)-1].End())
-		if late = !l.Ended && behind > near; !late || behind > 3*l.Target {
+		late = !l.Ended && behind > near
+		if !late || behind > 3*l.Target {
 			break
 		}
 	}

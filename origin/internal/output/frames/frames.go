@@ -185,7 +185,8 @@ func (f *Found) read(ctx context.Context, index int, late int64) (*Chunk, error)
 		return nil, err
 	}
 	c := &Chunk{At: positionOf(s), Next: after(s), Left: own.left, Fields: own.fields}
-	if c.At.Time += late; c.At.Time+own.lasts > c.Next.Time+minLate {
+	c.At.Time += late
+	if c.At.Time+own.lasts > c.Next.Time+minLate {
 		c.Next.Time = c.At.Time + own.lasts
 	}
 	if f.asStored {

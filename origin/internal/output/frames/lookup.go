@@ -48,7 +48,8 @@ func Lookup(ctx context.Context, src media.Source, track string, want media.Segm
 	case err != nil:
 		return nil, err
 	case past != nil:
-		if f.lister = past.lister; is(past.list[past.index]) {
+		f.lister = past.lister
+		if is(past.list[past.index]) {
 			f.list, f.index = past.list, past.index
 		}
 	case unlisted != nil: // nothing says what its audio is

@@ -52,7 +52,8 @@ func unpack(ctx context.Context, src media.Source, track string, s *media.Segmen
 	p, err := web.AppendAll(ctx, arena.Get(int(size)), f.Body, maxSegment)
 	var init []byte
 	if s.Init != nil && err == nil {
-		if init = s.Init.Raw; init == nil {
+		init = s.Init.Raw
+		if init == nil {
 			init, err = media.Read(ctx, src, track, s.Init.Place)
 		}
 	}

@@ -97,7 +97,8 @@ func newest(l *media.Listing) (last media.Segment, window time.Duration) {
 func coming(l *media.Listing, last media.Segment, name string) (s media.Segment, ok bool) {
 	var wait time.Duration
 	if open := l.Live.Open; open != nil {
-		if last, wait = *open, l.Target; open.Name() == name {
+		last, wait = *open, l.Target
+		if open.Name() == name {
 			return last, true
 		}
 		for _, p := range l.Live.OpenParts {
@@ -152,14 +153,16 @@ func (b *body) sendParts(ctx context.Context, out *summed) error {
 					return err
 				}
 				_, err = web.Copy(ctx, out, f.Body, 0)
-				if f.Body.Close(); err != nil {
+				f.Body.Close()
+				if err != nil {
 					return err
 				}
 			}
 		}
 		wait, cancel := context.WithTimeoutCause(ctx, patience, errAbandoned)
 		next, _, err := b.src.List(wait, b.track, media.Query{Wait: true, OrWhole: true, Position: media.Position{Number: b.number, Part: int64(sent)}})
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return err
 		}
 		if next == l { // the source does not wait

@@ -108,7 +108,8 @@ func render(l *media.Listing, skip string, renderings response.Counter) *respons
 	return media.Once(&f.texts, skip, func() *response.Playlist {
 		m := f.whole
 		if skip != "" {
-			if m = delta(l, m, skip == "v2"); m == nil {
+			m = delta(l, m, skip == "v2")
+			if m == nil {
 				return render(l, "", renderings)
 			}
 		}

@@ -21,7 +21,8 @@ func keyOf(p *media.Protection) *playlist.Key {
 		key.Method, key.IV = "SAMPLE-AES-CTR", ""
 	}
 	if len(p.Systems) == 0 {
-		if key.URI = p.KeyURI; p.Scheme != media.AES128 {
+		key.URI = p.KeyURI
+		if p.Scheme != media.AES128 {
 			key.KeyFormat = "identity"
 		}
 		return &key

@@ -42,7 +42,8 @@ func ParsePresentation(text []byte) (*media.Presentation, error) {
 		if uri == "" || err != nil {
 			return
 		}
-		if *track, err = fileOf(uri); PathOf(TrackOf(*track)) == *track {
+		*track, err = fileOf(uri)
+		if PathOf(TrackOf(*track)) == *track {
 			*track = TrackOf(*track)
 		}
 	}
@@ -62,7 +63,8 @@ func ParseListing(track string, text []byte) (*media.Listing, error) {
 		dir = "../"
 	}
 	place := func(uri string, part *playlist.ByteRange) (at media.Place, err error) {
-		if at.Name, err = fileOf(uri); part != nil {
+		at.Name, err = fileOf(uri)
+		if part != nil {
 			at.Offset, at.Length = part.Offset, part.Length
 		}
 		at.Name = dir + at.Name
@@ -83,7 +85,8 @@ func ParseListing(track string, text []byte) (*media.Listing, error) {
 			if err != nil {
 				return err
 			}
-			if s.Init, tags.MapKey = before.Init, x.Map.Key; s.Init == nil || s.Init.Place != at {
+			s.Init, tags.MapKey = before.Init, x.Map.Key
+			if s.Init == nil || s.Init.Place != at {
 				s.Init = &media.Init{Place: at}
 			}
 		}

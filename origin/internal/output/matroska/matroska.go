@@ -175,7 +175,8 @@ func Clusters(p Piece, blocks []Block) ([]byte, error) {
 			finish()
 			open(at)
 		}
-		if out = b.append(out, int16(at-base)); int64(len(out)) > p.Size {
+		out = b.append(out, int16(at-base))
+		if int64(len(out)) > p.Size {
 			return nil, ErrNoRoom
 		}
 	}

@@ -23,7 +23,8 @@ func TestVideoAndTheLowestAudioHaveTheBandwidthOfTheVariant(t *testing.T) {
 // Both origins of a pair state the same rate for a span, whichever spans their viewers have requested before.
 func TestASpanHasItsOwnAudioRate(t *testing.T) {
 	x := newTitle(t, simple(), 20, func(_ *media.Listing, s *media.Segment) {
-		if s.Size = 500; s.Number >= 10 { // silence, then sound
+		s.Size = 500
+		if s.Number >= 10 { // silence, then sound
 			s.Size = 32_000
 		}
 	})

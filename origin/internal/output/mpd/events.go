@@ -83,7 +83,8 @@ func (d *document) writeEvents(w *writer, p *period) {
 		for _, e := range list {
 			at := later(e.date, start)
 			w.open("Event").number("id", int64(e.id)).number("presentationTime", at.Sub(start).Milliseconds())
-			if w.positive("duration", int(e.date.Add(e.duration).Sub(at).Milliseconds())); scheme == rangeScheme {
+			w.positive("duration", int(e.date.Add(e.duration).Sub(at).Milliseconds()))
+			if scheme == rangeScheme {
 				w.text("Event", e.text)
 				continue
 			}

@@ -14,7 +14,8 @@ func TestKeysThatChangeASegmentApart(t *testing.T) {
 	const n, rotation = 10, 10 * time.Second
 	for _, late := range []string{"v", "a"} {
 		x := newTitle(t, simple(), n, func(l *media.Listing, s *media.Segment) {
-			if s.Date = s.Date.Add(s.Date.Sub(s.KeyDate()) + 10*time.Millisecond); l.Track != late {
+			s.Date = s.Date.Add(s.Date.Sub(s.KeyDate()) + 10*time.Millisecond)
+			if l.Track != late {
 				s.Date = s.Date.Add(-21 * time.Millisecond)
 			}
 			key := byte(min(1, max(0, s.KeyDate().Sub(noon)/rotation)))
@@ -24,7 +25,8 @@ func TestKeysThatChangeASegmentApart(t *testing.T) {
 		for _, p := range m.Periods {
 			for _, r := range p.Representations {
 				for _, s := range r.Segments {
-					if listed[s.Path]++; listed[s.Path] > 1 || s.Place < p.Start.Duration-100*time.Millisecond {
+					listed[s.Path]++
+					if listed[s.Path] > 1 || s.Place < p.Start.Duration-100*time.Millisecond {
 						t.Errorf("%s is in two periods, or begins before its own:\n%s", s.Path, m.Text)
 					}
 				}

@@ -163,7 +163,8 @@ func list(ctx context.Context, sel media.Selection, name string) (*input, media.
 		switch status := web.StatusOf(err); {
 		case err == nil:
 			// The MPD of a video changes with its version, and that of a span that is not over with its end.
-			if in.listings = append(in.listings, l); len(in.listings) == 1 && p.Span.Start.IsZero() && (l.Live != nil || !l.Span.Start.IsZero()) {
+			in.listings = append(in.listings, l)
+			if len(in.listings) == 1 && p.Span.Start.IsZero() && (l.Live != nil || !l.Span.Start.IsZero()) {
 				caching = c
 			}
 		case status != 404 && status != 410, web.ReasonOf(err) == "not_over":
@@ -222,7 +223,8 @@ func versionOf(l *media.Listing) uint64 {
 		if s.Init != nil {
 			is.init = s.Init.Name
 		}
-		if sum = maphash.Comparable(seed, is); s.Protection != nil { // a vendor's URLs can change
+		sum = maphash.Comparable(seed, is)
+		if s.Protection != nil { // a vendor's URLs can change
 			sum = maphash.String(seed, fmt.Sprint(sum, s.Protection.Systems))
 		}
 	}

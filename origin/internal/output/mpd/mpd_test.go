@@ -150,7 +150,8 @@ func TestProtectionIsSignalled(t *testing.T) {
 	p.Variants = append(p.Variants, media.Variant{Track: "hd", Bandwidth: 5e6, Audio: "g"})
 	x := newTitle(t, p, 10, func(l *media.Listing, s *media.Segment) {
 		s.Protection = &media.Protection{Scheme: media.CBCS, KeyID: media.KeyID{l.Track[0], byte(s.Number / 5)}, LicenseURL: "weir.clearkey"}
-		if s.Ext = fmt.Sprintf(".%d.m4s", s.Number/5); l.Track == "hd" {
+		s.Ext = fmt.Sprintf(".%d.m4s", s.Number/5)
+		if l.Track == "hd" {
 			s.Protection.Systems = []media.System{{ID: "edef8ba9-79d6-4ace-a3c8-27dcd51d21ed", DASH: "<cenc:pssh>AAAA</cenc:pssh>", LicenseURL: "https://drm.example.com/?a&b"}, {ID: "hls-only"}}
 		}
 	})
@@ -174,7 +175,8 @@ func TestWhatDASHCannotCarryIsRefusedWithTheReason(t *testing.T) {
 		}),
 	} {
 		_, err := x.Serve(t.Context(), &web.Request{Method: "GET", Path: "/" + Index})
-		if says(t, fmt.Sprint(err), why); web.ReasonOf(err) != "no_dash" {
+		says(t, fmt.Sprint(err), why)
+		if web.ReasonOf(err) != "no_dash" {
 			t.Errorf("%s: %v", why, err)
 		}
 	}
@@ -230,7 +232,8 @@ func TestALongSpanIsNotRead(t *testing.T) {
 		s.Date = noon.Add(time.Duration(s.Number) * s.Duration)
 	})
 	_, text := x.player(t).Get("/"+Index, "")
-	if says(t, string(text), `mediaPresentationDuration="PT86400S"`); x.opened.Load() > 12 || len(text) > 4000 {
+	says(t, string(text), `mediaPresentationDuration="PT86400S"`)
+	if x.opened.Load() > 12 || len(text) > 4000 {
 		t.Errorf("%d files were read for %d bytes", x.opened.Load(), len(text))
 	}
 }

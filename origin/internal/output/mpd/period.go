@@ -72,7 +72,8 @@ func (in *input) document(ctx context.Context, all *inits) (*document, error) {
 	if err := d.choose(); err != nil {
 		return nil, err
 	}
-	if d.arrange(); len(d.periods) == 0 {
+	d.arrange()
+	if len(d.periods) == 0 {
 		return nil, response.Absent("not_yet", "there is no time for which both the video and the audio are published", response.Soon)
 	}
 	return d, cmp.Or(d.readLead(ctx), d.readThumbnails(ctx))
@@ -176,7 +177,8 @@ func (d *document) starts() (all []*period) {
 	var list []start
 	for _, t := range d.tracks {
 		for _, r := range t.runs {
-			if r.Video = t.kind == cmaf.Video; t.kind != cmaf.Text {
+			r.Video = t.kind == cmaf.Video
+			if t.kind != cmaf.Text {
 				list = append(list, start{r.Run, t})
 			}
 		}
@@ -201,7 +203,8 @@ next:
 			}
 			// The video decides: a player drops its key frame if that lies before the period.
 			if p.Gap == s.Gap && !slices.Contains(p.starters, s.track) && (p.Timeline == s.Timeline || s.Date.Sub(p.Date) < overlap) {
-				if p.starters = append(p.starters, s.track); s.Video && !p.Video {
+				p.starters = append(p.starters, s.track)
+				if s.Video && !p.Video {
 					p.Run = s.Run
 				}
 				continue next
@@ -220,7 +223,8 @@ func (d *document) arrange() {
 		if i+1 < len(all) {
 			p.end = all[i+1].Date
 		}
-		if d.fill(p); d.isComplete(p) {
+		d.fill(p)
+		if d.isComplete(p) {
 			d.periods = append(d.periods, p)
 		}
 	}
@@ -301,7 +305,8 @@ func (p *period) runOf(t *track) (r *run, segments []media.Segment) {
 // within returns those of consecutive segments that reach into the period.
 func (p *period) within(list []media.Segment) []media.Segment {
 	from := sort.Search(len(list), func(i int) bool { return list[i].End().Sub(p.Date) > overlap })
-	if list = list[from:]; !p.end.IsZero() {
+	list = list[from:]
+	if !p.end.IsZero() {
 		list = list[:sort.Search(len(list), func(i int) bool { return p.end.Sub(list[i].Date) <= overlap })]
 	}
 	return list

@@ -64,7 +64,8 @@ func (d *document) renderPeriods(dvb bool) (text []byte, lists bool) {
 		w.attr("xmlns:cenc", "urn:mpeg:cenc:2013").attr("xmlns:mspr", "urn:microsoft:playready").attr("xmlns:dashif", "https://dashif.org/CPS")
 	}
 	usual := lead.usual()
-	if w.duration("minBufferTime", usual); d.ended {
+	w.duration("minBufferTime", usual)
+	if d.ended {
 		// It counts from time 0. If it counted from the first period, Shaka could not start a channel that has ended.
 		w.attr("type", "static").duration("mediaPresentationDuration", end)
 	} else {
@@ -104,7 +105,8 @@ func (t *track) usual() time.Duration {
 			all = append(all, s.Duration)
 		}
 	}
-	if slices.Sort(all); len(all) == 0 {
+	slices.Sort(all)
+	if len(all) == 0 {
 		return t.Target
 	}
 	return max(time.Second, all[len(all)/2].Round(time.Second))

@@ -28,7 +28,8 @@ func (d *document) writeSegments(w *writer, r *representation) {
 	if offset := media.TicksOf(r.offset, first.Timescale); offset > 0 {
 		w.number("presentationTimeOffset", offset)
 	}
-	if d.writeAvailability(w, r); fits {
+	d.writeAvailability(w, r)
+	if fits {
 		w.attr("initialization", literal(r.url(first.Init.Name))).attr("media", template).number("startNumber", int64(number)).children()
 	} else {
 		w.children()
@@ -55,7 +56,8 @@ func writeTimeline(w *writer, list []media.Segment, repeat bool) {
 		for next++; repeat && next < len(list) && duration(next) == duration(i); {
 			next++
 		}
-		if w.open("S"); i == 0 {
+		w.open("S")
+		if i == 0 {
 			w.number("t", list[0].Start)
 		}
 		w.number("d", duration(i)).positive("r", next-i-1).end()
@@ -116,7 +118,8 @@ next:
 				continue next
 			}
 		}
-		if template = "$Number$"; len(text) > 1 && text[0] == '0' {
+		template = "$Number$"
+		if len(text) > 1 && text[0] == '0' {
 			template = fmt.Sprintf("$Number%%0%dd$", len(text))
 		}
 		return literal(escapePath(before)) + template + literal(escapePath(after)), number, true

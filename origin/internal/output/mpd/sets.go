@@ -81,7 +81,8 @@ func (d *document) contentOf(r *representation) content {
 	default:
 		is.main = a.Default
 	}
-	if is.language = strings.ReplaceAll(is.language, "_", "-"); !languageTag.MatchString(is.language) {
+	is.language = strings.ReplaceAll(is.language, "_", "-")
+	if !languageTag.MatchString(is.language) {
 		is.language = ""
 	}
 	if r.kind != cmaf.Video { // DASH-IF and DVB require one

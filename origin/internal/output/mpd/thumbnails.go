@@ -55,7 +55,8 @@ func thumbnailsOf(cues []timedtext.Cue) *thumbnails {
 		if n, _ := fmt.Sscanf(area, "%d,%d,%d,%d", &places[i].X, &places[i].Y, &size.X, &size.Y); err != nil || n < 4 || size.X <= 0 || size.Y <= 0 || i > 0 && size != t.tile {
 			return nil
 		}
-		if t.tile = size; i == 0 || name != sheets[len(sheets)-1] {
+		t.tile = size
+		if i == 0 || name != sheets[len(sheets)-1] {
 			sheets = append(sheets, name)
 		}
 		t.grid = image.Pt(max(t.grid.X, places[i].X/size.X+1), max(t.grid.Y, places[i].Y/size.Y+1))

@@ -47,7 +47,8 @@ func (in *input) newTrack(l *media.Listing, lines map[uint64]time.Time) *track {
 	}
 	switch undated := isUndated(t.segments); {
 	case t.about.Kind == media.Subtitles:
-		if t.kind = cmaf.Text; undated && t.segments[0].Init == nil {
+		t.kind = cmaf.Text
+		if undated && t.segments[0].Init == nil {
 			t.segments = slices.Collect(wvtt.Dated(l))
 			break
 		}
@@ -130,7 +131,8 @@ func (t *track) measure(ctx context.Context, sel media.Selection, all *inits) (e
 	}
 	t.kind = cmp.Or(t.kind, cmaf.Audio)
 	if i := t.longestRun(); t.kind == cmaf.Audio && i >= 0 {
-		if t.bitRate = t.BitRate; t.bitRate == 0 {
+		t.bitRate = t.BitRate
+		if t.bitRate == 0 {
 			t.bitRate, err = all.peak(ctx, sel, t, t.runs[i])
 		}
 	}
@@ -252,7 +254,8 @@ func (x *inits) get(ctx context.Context, sel media.Selection, track string, r *r
 	if err != nil {
 		return nil, fmt.Errorf("read %s/%s/%s: %w", sel.Title, track, key.at.Name, err)
 	}
-	if f = parseFormat(raw); first.Elsewhere { // its delay is not known, and moves its period's offset and segments alike
+	f = parseFormat(raw)
+	if first.Elsewhere { // its delay is not known, and moves its period's offset and segments alike
 		return f, nil
 	}
 	if f != nil && f.lead.Kind == cmaf.Video && !r.Shown {

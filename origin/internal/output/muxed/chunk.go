@@ -52,7 +52,8 @@ type chunk struct {
 
 func newChunk(packets []byte, key int, next frames.Position) chunk {
 	h := response.MediaHeader("video/mp2t", fmt.Sprintf("%x-%x", len(packets), crc32.ChecksumIEEE(packets)))
-	if h.Add(progressive.NextField, progressive.ChunkName(next.Number, next.Time)); key >= 0 {
+	h.Add(progressive.NextField, progressive.ChunkName(next.Number, next.Time))
+	if key >= 0 {
 		h.Add(progressive.KeyField, strconv.Itoa(key))
 	}
 	return chunk{packets: packets, header: h}

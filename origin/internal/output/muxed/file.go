@@ -206,7 +206,8 @@ func (x *laying) add(ctx context.Context, l *media.Listing, about media.Alternat
 	var before *media.Segment
 	var listed, at time.Duration
 	for s := range l.Segments.All() {
-		if listed += s.Duration; s.Gap {
+		listed += s.Duration
+		if s.Gap {
 			at += s.Duration
 			continue
 		}
@@ -266,8 +267,11 @@ func (x *laying) start(ctx context.Context, member *cmaf.Member, p *part, listed
 	}
 	if on := x.periods[p.timeline]; on != nil {
 		on.zero = min(on.zero, at)
-	} else if x.periods[p.timeline] = (&period{listed, at}); len(x.periods) > maxPeriods {
-		return 0, noFile(p.track, fmt.Sprintf("it has more than %d discontinuities", maxPeriods))
+	} else {
+		x.periods[p.timeline] = &period{listed, at}
+		if len(x.periods) > maxPeriods {
+			return 0, noFile(p.track, fmt.Sprintf("it has more than %d discontinuities", maxPeriods))
+		}
 	}
 	return at, nil
 }
@@ -295,7 +299,8 @@ func (x *laying) arrange(ctx context.Context, subtitles []media.Alternative) err
 	for i := range x.parts {
 		p := &x.parts[i]
 		p.by = x.periods[p.timeline].starts - x.periods[p.timeline].zero
-		if p.Start += p.by; p.Member == 0 {
+		p.Start += p.by
+		if p.Member == 0 {
 			lead = append(lead, *p)
 		}
 	}

@@ -84,7 +84,8 @@ func offer(ctx context.Context, sel media.Selection, name string, variants func(
 	}
 	if sel.Track != "" {
 		one := &media.Presentation{Variants: slices.DeleteFunc(slices.Clone(p.Variants), func(v media.Variant) bool { return v.Track != sel.Track })}
-		if p = one; len(one.Variants) == 0 { // it is audio
+		p = one
+		if len(one.Variants) == 0 { // it is audio
 			one.Variants = []media.Variant{{Track: sel.Track}}
 		}
 	}

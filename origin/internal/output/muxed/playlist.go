@@ -168,7 +168,8 @@ type renamed struct{ media.Segments }
 func (r renamed) All() iter.Seq[media.Segment] {
 	return func(yield func(media.Segment) bool) {
 		for s := range r.Segments.All() {
-			if rename(&s); !yield(s) {
+			rename(&s)
+			if !yield(s) {
 				return
 			}
 		}

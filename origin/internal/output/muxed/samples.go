@@ -30,7 +30,8 @@ func overlapping(cues []timedtext.Cue, from, to time.Duration) (samples []cmaf.T
 			if c.Start > cuts[k] || c.End < end || shown == maxAtOnce {
 				continue
 			}
-			if shown++; shown > 1 {
+			shown++
+			if shown > 1 {
 				s.Phrases = append(s.Phrases, cmaf.Phrase{Text: "\n"})
 			}
 			s.Phrases = append(s.Phrases, phrases[i]...)

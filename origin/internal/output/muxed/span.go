@@ -53,7 +53,8 @@ func (f *Files) serveSpan(ctx context.Context, req *web.Request, sel media.Selec
 		level = 0
 	}
 	for {
-		if level = max(level, x.level.Load()); level > maxLevel {
+		level = max(level, x.level.Load())
+		if level > maxLevel {
 			return nil, caching, onlyStream("its chunks are far larger than its segments")
 		}
 		if err := f.busy(); err != nil {
@@ -69,7 +70,8 @@ func (f *Files) serveSpan(ctx context.Context, req *web.Request, sel media.Selec
 		if err == nil {
 			return resp, caching, nil
 		}
-		if resp.Close(); !errors.Is(err, errSlotFull) {
+		resp.Close()
+		if !errors.Is(err, errSlotFull) {
 			return nil, caching, err
 		}
 	}

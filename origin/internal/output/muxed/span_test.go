@@ -145,7 +145,8 @@ func lengthOf(t testing.TB, resp *web.Response) int64 {
 func padding(p []byte) (all, longest int) {
 	row := 0
 	for packet := range slices.Chunk(p, 188) {
-		if row += 188; packet[1] != 0x1f || packet[2] != 0xff {
+		row += 188
+		if packet[1] != 0x1f || packet[2] != 0xff {
 			row = 0
 		}
 		all, longest = all+min(row, 188), max(longest, row)
@@ -214,7 +215,8 @@ func TestThreeHoursOfCatchUpReadOnlyWhatARangeHas(t *testing.T) {
 			t.Errorf("%d segments were read for %d bytes from %d on", n, len(p), from)
 		}
 		other, same := get(t, c.origin(), catchUp(3*3600), "Range", rangeOf(from, 1000), "If-Range", resp.Get("ETag"))
-		if c.opened.Store(0); lengthOf(t, other) != total || !bytes.Equal(p, same) {
+		c.opened.Store(0)
+		if lengthOf(t, other) != total || !bytes.Equal(p, same) {
 			t.Errorf("another origin has other bytes from %d on", from)
 		}
 	}
@@ -295,7 +297,8 @@ func TestChunksThatAreTooLargeGetLargerSlots(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = web.ReadAll(t.Context(), resp.Body, 64<<20)
-	if resp.Close(); err == nil {
+	resp.Close()
+	if err == nil {
 		t.Error("the first response looks complete")
 	}
 	again, p := get(t, h, catchUp(8), "Range", "bytes=1000-", "If-Range", resp.Get("ETag"))

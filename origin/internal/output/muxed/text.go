@@ -85,7 +85,8 @@ func (x *laying) addText(ctx context.Context, a media.Alternative, video []part)
 		if s.Gap || on == nil {
 			continue
 		}
-		if f.by = on.starts - on.zero; s.Duration > longText {
+		f.by = on.starts - on.zero
+		if s.Duration > longText {
 			err = x.addLongText(ctx, parts, f)
 		} else {
 			err = x.addShortText(ctx, parts, f)
@@ -165,7 +166,8 @@ func (p *part) readCues(ctx context.Context, src media.Source) ([]timedtext.Cue,
 			return nil, fmt.Errorf("read %s/%s: %w", p.track, f.place.Name, err)
 		}
 		more, repeats := f.cues(text, from, to)
-		if cues = append(more, cues...); repeats && f.start <= from {
+		cues = append(more, cues...)
+		if repeats && f.start <= from {
 			break
 		}
 	}

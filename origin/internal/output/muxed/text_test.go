@@ -143,7 +143,8 @@ func TestEachIndexLeadsToTheVideo(t *testing.T) {
 		to := at + len(box) + int(binary.BigEndian.Uint64(box[28:]))
 		for entries := box[40:]; len(entries) > 0; entries, to = entries[12:], to+int(number(entries)) {
 			_, header, _ := bytes.Cut(p[to:], []byte("tfhd"))
-			if references++; string(p[to+4:to+8]) != "moof" || number(header[4:]) != 1 {
+			references++
+			if string(p[to+4:to+8]) != "moof" || number(header[4:]) != 1 {
 				t.Errorf("the index of track %d leads to %q of track %d", number(box[12:]), p[to+4:to+8], number(header[4:]))
 			}
 		}

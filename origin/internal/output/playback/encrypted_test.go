@@ -117,7 +117,8 @@ func TestEncryptedSegmentsAreTheSameEverywhere(t *testing.T) {
 				if s.Key == nil || s.Key.Method != c.method || s.Key.URI != id.String()+".key" || (s.Key.IV == "") != (c.scheme == media.CENC) || !c.ts && strings.Contains(s.Map.URI, id.String()) == (c.scheme == media.AES128) {
 					r.Fatalf("%s has %+v and %+v", s.URI, s.Key, s.Map)
 				}
-				if tags[s.URI] = s.Key; !s.Gap {
+				tags[s.URI] = s.Key
+				if !s.Gap {
 					sent[s.URI] = r.body("/live/c/hi/" + s.URI)
 					r.refused("/live/c/hi/"+clear, "/live/c is encrypted")
 					r.checkEncrypted("/live/c/hi/", s.URI, &scheme)
@@ -134,7 +135,8 @@ func TestEncryptedSegmentsAreTheSameEverywhere(t *testing.T) {
 				same := 0
 				for _, s := range x.list(x.dir + "hi/index.m3u8").Segments {
 					if name := strings.TrimPrefix(s.URI, "../../hi/"); sent[name] != nil {
-						if same++; !bytes.Equal(x.body("/live/c/hi/"+name), sent[name]) || s.Key.URI != tags[name].URI {
+						same++
+						if !bytes.Equal(x.body("/live/c/hi/"+name), sent[name]) || s.Key.URI != tags[name].URI {
 							r.Errorf("%s of %s differs from the live segment", name, x.dir)
 						}
 					}
@@ -151,7 +153,8 @@ func TestEncryptedSegmentsAreTheSameEverywhere(t *testing.T) {
 				mediatest.Source(r.T, sel.Source, sel.Whole)
 			}
 			// The blocks of a span's playlist are not shared with those of the clear one.
-			if scheme = media.Clear; bytes.Contains(r.body(r.span(0, 30)+"hi/index.m3u8"), []byte("KEY")) {
+			scheme = media.Clear
+			if bytes.Contains(r.body(r.span(0, 30)+"hi/index.m3u8"), []byte("KEY")) {
 				r.Error("the span is still encrypted without the setting")
 			}
 		})
@@ -165,7 +168,8 @@ func (r *rig) checkEncrypted(dir, name string, scheme *media.Scheme) {
 	got := r.plain(dir, name)
 	*scheme = media.Clear
 	clear := r.body(dir + clearName)
-	if *scheme = is; is == media.AES128 {
+	*scheme = is
+	if is == media.AES128 {
 		if !bytes.Equal(got, clear) {
 			r.Errorf("%s does not decrypt to %s", name, clearName)
 		}
@@ -186,12 +190,14 @@ func TestEncryptedParts(t *testing.T) {
 				m, held := r.list(dir+"index.m3u8"), make(chan answer)
 				go func() { held <- r.request("GET", dir+m.Hints[0].URI) }()
 				synctest.Wait()
-				if c.push(1); (<-held).status != http.StatusOK || !bytes.Contains(r.body(dir+"index.m3u8"), []byte(`,URI="`+m.Hints[0].URI+`"`)) {
+				c.push(1)
+				if (<-held).status != http.StatusOK || !bytes.Contains(r.body(dir+"index.m3u8"), []byte(`,URI="`+m.Hints[0].URI+`"`)) {
 					r.Fatalf("%s was hinted, and did not come", m.Hints[0].URI)
 				}
 				r.checkEncrypted(dir, m.Hints[0].URI, &scheme)
 				if len(m.Hints) > 1 {
-					if hintedInits++; r.list(dir+"index.m3u8").Partial.Map.URI != m.Hints[1].URI {
+					hintedInits++
+					if r.list(dir+"index.m3u8").Partial.Map.URI != m.Hints[1].URI {
 						r.Errorf("%s was hinted, and did not come", m.Hints[1].URI)
 					}
 				}
@@ -208,7 +214,8 @@ func TestEncryptedParts(t *testing.T) {
 				for _, p := range s.Parts {
 					joined = append(joined, r.body(dir+p.URI)...)
 				}
-				if parted += len(s.Parts); len(s.Parts) > 0 && scheme != media.AES128 && !bytes.Equal(joined, r.body(dir+s.URI)) {
+				parted += len(s.Parts)
+				if len(s.Parts) > 0 && scheme != media.AES128 && !bytes.Equal(joined, r.body(dir+s.URI)) {
 					r.Errorf("the parts of %s are not its bytes", s.URI)
 				}
 			}
@@ -221,7 +228,8 @@ func TestEncryptedParts(t *testing.T) {
 			last := dir + m.Segments[len(m.Segments)-1].URI
 			r.body(last)
 			before := counted(reg, "weir_origin_encrypted_bytes_total")
-			if r.body(last); before <= 0 || counted(reg, "weir_origin_encrypted_bytes_total") != before {
+			r.body(last)
+			if before <= 0 || counted(reg, "weir_origin_encrypted_bytes_total") != before {
 				r.Errorf("%s was encrypted again", last)
 			}
 		})
@@ -266,7 +274,8 @@ func TestInitSegmentsStayClearUnderAES128(t *testing.T) {
 			r.checkEncrypted(dir, strings.Replace(init, ".mp4", ".aes-128-"+id.String()+".mp4", 1), &scheme)
 			scheme = media.CBCS
 			r.refused(dir+s.Map.URI, "is encrypted")
-			if scheme = media.Clear; !bytes.Equal(got, r.body(dir+init)) {
+			scheme = media.Clear
+			if !bytes.Equal(got, r.body(dir+init)) {
 				r.Errorf("%s%s is not the clear init segment", dir, s.Map.URI)
 			}
 			scheme = media.AES128

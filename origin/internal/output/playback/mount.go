@@ -143,7 +143,8 @@ func (m *Mount) Respond(ctx context.Context, req *web.Request) (response.Kind, *
 	if !ok {
 		return kind, nil, err
 	}
-	if resp = response.Status(r.Status, r.Reason, r.Text, r.Keep); r.Keep == 0 {
+	resp = response.Status(r.Status, r.Reason, r.Text, r.Keep)
+	if r.Keep == 0 {
 		resp.Header.Set("Cache-Control", "no-store")
 	}
 	return kind, withCaching(resp, media.Caching{Fields: r.Fields}), nil
@@ -218,7 +219,8 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 		return kind, withCaching(resp, caching), err
 	}
 	clear, _, _ := media.CutMark(name)
-	if kind = response.Segment; strings.HasPrefix(name, media.InitPrefix) {
+	kind = response.Segment
+	if strings.HasPrefix(name, media.InitPrefix) {
 		kind = response.Init
 	} else if _, ok := live.ParsePart(clear); ok {
 		kind = response.Part
@@ -253,7 +255,8 @@ func send(ctx context.Context, req *web.Request, f media.File) (*web.Response, e
 			return nil, err
 		}
 	}
-	if withCaching(resp, f.Caching); f.Urgency > 0 && resp.Status < 300 {
+	withCaching(resp, f.Caching)
+	if f.Urgency > 0 && resp.Status < 300 {
 		resp.Header.Set("Priority", "u="+strconv.Itoa(f.Urgency))
 	}
 	return resp, nil

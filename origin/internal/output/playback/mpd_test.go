@@ -89,7 +89,8 @@ func TestMPDsHaveAPeriodAfterEachGapAndRestart(t *testing.T) {
 		m := live.Load()
 		r.outlines(m, troubled)
 		hi, err := playlist.ParseMedia(r.request("GET", "/live/c/hi/index.m3u8").body)
-		if r.must(err); m.Type != "dynamic" || m.Periods[0].Representations[0].Segments[0].Path != "/live/c/hi/"+hi.Segments[0].URI {
+		r.must(err)
+		if m.Type != "dynamic" || m.Periods[0].Representations[0].Segments[0].Path != "/live/c/hi/"+hi.Segments[0].URI {
 			r.Errorf("HLS begins with %s, and the MPD is\n%s", hi.Segments[0].URI, m.Text)
 		}
 		over := r.dash(r.span(0, 0))
@@ -102,7 +103,8 @@ func TestMPDsHaveAPeriodAfterEachGapAndRestart(t *testing.T) {
 		r.must(err)
 		for _, p := range []*mpdtest.Player{r.dash(r.span(0, 30)), r.another(o).dash(r.span(0, 30)), r.dash("/vod/a/")} {
 			m := p.Load()
-			if r.outlines(m, "0s: hi×3 lo×3 audio×3 6s: hi×3 lo×3 audio×3 12s: hi×8 lo×8 audio×7"); m.Type != "static" || m.Duration.Round(time.Second) != 28*time.Second {
+			r.outlines(m, "0s: hi×3 lo×3 audio×3 6s: hi×3 lo×3 audio×3 12s: hi×8 lo×8 audio×7")
+			if m.Type != "static" || m.Duration.Round(time.Second) != 28*time.Second {
 				r.Errorf("%s is %s, and lasts %v", p.Path, m.Type, m.Duration)
 			}
 		}
@@ -129,7 +131,8 @@ func TestAPeriodOutlivesTheOrigin(t *testing.T) {
 		go func() { defer close(ended); _ = again.Run(r.Context()) }()
 		r.Cleanup(func() { <-ended; _ = again.Close() })
 		synctest.Wait()
-		if live.From = again.Viewers(); live.Load().Text != before.Text {
+		live.From = again.Viewers()
+		if live.Load().Text != before.Text {
 			r.Errorf("it was\n%s\nand is\n%s", before.Text, live.Load().Text)
 		}
 	})
@@ -192,7 +195,8 @@ func TestAChannelInMPEGTSSaysWhyItHasNoMPD(t *testing.T) {
 	inRig(t, origin.Options{}, &strings.Builder{}, func(r *rig) {
 		r.push(r.feed(bench.FeedOptions{TS: true}), 4)
 		a := r.request("GET", "/live/c/index.mpd")
-		if r.says(string(a.body), "/live/c has no DASH", "MPEG-TS", "-hls_segment_type fmp4"); a.status != 404 {
+		r.says(string(a.body), "/live/c has no DASH", "MPEG-TS", "-hls_segment_type fmp4")
+		if a.status != 404 {
 			r.Errorf("the status is %d", a.status)
 		}
 	})
@@ -215,7 +219,8 @@ func TestEventsLieWithinTheirPeriods(t *testing.T) {
 		f.Restart(0)
 		periods := strings.Split(r.watch(live, f, 2).Text, "<Period")
 		r.says(periods[1], `presentationTime="1000">{&#34;CLASS&#34;:&#34;tv&#34;`)
-		if r.says(periods[2], `presentationTime="3000" duration="30000">`); strings.Contains(periods[1], "scte35") || strings.Contains(periods[2], "daterange") {
+		r.says(periods[2], `presentationTime="3000" duration="30000">`)
+		if strings.Contains(periods[1], "scte35") || strings.Contains(periods[2], "daterange") {
 			r.Errorf("an event is in the wrong period: %s", periods)
 		}
 	})
@@ -248,7 +253,8 @@ func TestTheClockOfLowLatencyIsFiner(t *testing.T) {
 	inRig(t, origin.Options{}, &strings.Builder{}, func(r *rig) {
 		c, live := r.chunker(), r.dash("/live/c/")
 		for range 16 {
-			if c.push(1); r.request("GET", live.Path).status == 200 {
+			c.push(1)
+			if r.request("GET", live.Path).status == 200 {
 				r.says(live.Load().Text, `value="weir-time"`)
 			}
 		}
@@ -279,7 +285,8 @@ hi/index.m3u8
 		push := func(segments int) {
 			for range segments {
 				r.push(f, 1)
-				if list += fmt.Sprintf("#EXTINF:2,\n%d.vtt\n", n); n != 3 {
+				list += fmt.Sprintf("#EXTINF:2,\n%d.vtt\n", n)
+				if n != 3 {
 					r.must(r.put(fmt.Sprintf("text/%d.vtt", n), strings.NewReader(fmt.Sprintf(
 						"WEBVTT\nX-TIMESTAMP-MAP=MPEGTS:0,LOCAL:00:00:00.000\n\n%02d:%02d.500 --> %02[1]d:%02[2]d.900\ncue %d.\n", 2*n/60, 2*n%60, n))))
 				}

@@ -74,7 +74,8 @@ func inRig(t *testing.T, o origin.Options, out *strings.Builder, f func(r *rig))
 // another starts an origin with an empty disk that writes to the same transcript.
 func (r rig) another(o origin.Options) *rig {
 	r.reg, r.disk = prometheus.NewRegistry(), disktest.NewFake()
-	if o.Registerer, o.OpenIngest = r.reg, true; o.Store != nil {
+	o.Registerer, o.OpenIngest = r.reg, true
+	if o.Store != nil {
 		o.Store = &origin.Store{Dir: "/data", KeepFree: 1, FS: r.disk.FS()}
 	}
 	var err error
@@ -297,7 +298,8 @@ func (c *chunker) push(chunks int) {
 				c.Cleanup(func() { _ = w.CloseWithError(io.ErrUnexpectedEOF) })
 			}
 			_, _ = c.uploads[name].Write(c.sources[name].MP4(time.Duration(c.n)*bench.Unit, 1))
-			if synctest.Wait(); c.n%5 == 4 {
+			synctest.Wait()
+			if c.n%5 == 4 {
 				_ = c.uploads[name].Close()
 				synctest.Wait()
 				text := "#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXT-X-MAP:URI=\"init.mp4\"\n"

@@ -92,7 +92,8 @@ func TestSegmentsOfMPEGTSAreTheSameEverywhere(t *testing.T) {
 				if s.Gap || s.Discontinuity {
 					runs = append(runs, nil)
 				}
-				if sent[s.URI] = r.segmentTS(live, s); s.Gap {
+				sent[s.URI] = r.segmentTS(live, s)
+				if s.Gap {
 					gaps++
 				} else {
 					runs[len(runs)-1] = append(runs[len(runs)-1], sent[s.URI]...)
@@ -206,7 +207,8 @@ func TestAPlaylistOfMPEGTSWaitsForAWholeSegment(t *testing.T) {
 		for range 3 {
 			go func() { answers <- r.request("GET", fmt.Sprint(hi, "?_HLS_msn=", next)) }()
 		}
-		if c.push(3); len(answers) > 0 {
+		c.push(3)
+		if len(answers) > 0 {
 			r.Fatalf("a part has ended the wait:\n%s", (<-answers).body)
 		}
 		c.push(1)

@@ -76,7 +76,8 @@ func Dated(l *media.Listing) iter.Seq[media.Segment] {
 	return func(yield func(media.Segment) bool) {
 		date := time.Unix(0, 0)
 		for s := range l.Segments.All() {
-			if s.Date, s.Epoch = date, ""; !yield(s) {
+			s.Date, s.Epoch = date, ""
+			if !yield(s) {
 				return
 			}
 			date = s.End()
@@ -177,7 +178,8 @@ func (r reader) read(ctx context.Context, number uint64) (f media.File, text str
 		return media.File{Segment: s, Left: response.Soon}, "WEBVTT", nil
 	}
 	body := f.Body
-	if f.Body = nil; r.listing != nil {
+	f.Body = nil
+	if r.listing != nil {
 		f.Segment = s
 	}
 	if s.Place != nil && s.Place.Length > 0 {
@@ -185,7 +187,8 @@ func (r reader) read(ctx context.Context, number uint64) (f media.File, text str
 	}
 	defer body.Close()
 	p, err := web.ReadAll(ctx, body, maxFile)
-	if text = strings.TrimLeft(string(p), "\ufeff \t\r\n"); !strings.HasPrefix(text, "WEBVTT") {
+	text = strings.TrimLeft(string(p), "\ufeff \t\r\n")
+	if !strings.HasPrefix(text, "WEBVTT") {
 		text = ""
 	}
 	return f, text, err

@@ -76,7 +76,8 @@ func (x *Checkpoint) Before() map[string]*live.Before {
 		for _, r := range w.Runs {
 			s := media.Segment{Timeline: r.Timeline, Epoch: r.Epoch, Ext: r.Ext, Gap: r.Gap, Init: inits[r.Init], Date: r.Date, Elsewhere: true}
 			for _, s.Duration = range r.Durations {
-				if s.Number = w.Began.Number + uint64(len(b.Segments)); s.Init != nil && !s.Gap {
+				s.Number = w.Began.Number + uint64(len(b.Segments))
+				if s.Init != nil && !s.Gap {
 					s.SetTimes(media.Timescale(s.Init.Tracks), r.At, r.At+s.Duration)
 				}
 				b.Segments = append(b.Segments, s)

@@ -50,7 +50,8 @@ const never = 100 * 365 * 24 * time.Hour
 // longer than that origin has been reached.
 func Remote(list []Encoder, reached time.Duration) []Encoder {
 	for i := range list {
-		if list[i].Remote = true; list[i].Health != Stalled {
+		list[i].Remote = true
+		if list[i].Health != Stalled {
 			list[i].For = min(list[i].For, reached)
 		}
 	}

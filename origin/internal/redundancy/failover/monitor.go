@@ -98,7 +98,8 @@ func (m *Monitor) judge(f *Facts, silent time.Duration, now time.Time) (Health, 
 // Encoder returns the encoder as it was last observed.
 func (m *Monitor) Encoder(name string, now time.Time) Encoder {
 	e := Encoder{Name: name, Health: m.health, Fault: m.fault, For: now.Sub(m.since), Age: now.Sub(m.began)}
-	if e.Idle = never; !m.newest.IsZero() {
+	e.Idle = never
+	if !m.newest.IsZero() {
 		e.Idle = now.Sub(m.newest)
 	}
 	return e

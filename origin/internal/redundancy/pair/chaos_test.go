@@ -74,7 +74,8 @@ func randomFaults(w *world, k kind, dice *rand.Rand) {
 			pause(0, 8*time.Second)
 			nodes[i].start()
 		case 1:
-			if encoders[i].stop(); encoders[i].feed != nil && runs%2 == 0 { // by a signal, with a last segment
+			encoders[i].stop()
+			if encoders[i].feed != nil && runs%2 == 0 { // by a signal, with a last segment
 				w.quit(encoders[i], len(k.renditions), 1)
 			}
 			pause(time.Second, 8*time.Second)

@@ -20,7 +20,8 @@ type codec struct {
 var errHeadCut = errors.New("a field of its head is cut")
 
 func (c *codec) fail(err error) {
-	if c.err = cmp.Or(c.err, err); c.reads {
+	c.err = cmp.Or(c.err, err)
+	if c.reads {
 		c.buf = nil
 	}
 }
@@ -75,7 +76,8 @@ func (c *codec) flags(fields ...*bool) {
 			bits |= 1 << i
 		}
 	}
-	if bits = c.varint(bits); c.reads {
+	bits = c.varint(bits)
+	if c.reads {
 		for i, f := range fields {
 			*f = bits>>i&1 == 1
 		}
@@ -104,7 +106,8 @@ func asJSON[T any](c *codec, f **T) {
 	if *f != nil {
 		text, err = json.Marshal(*f)
 	}
-	if text = c.bytes(text); len(text) > 0 {
+	text = c.bytes(text)
+	if len(text) > 0 {
 		err = json.Unmarshal(text, f)
 	}
 	if err != nil {

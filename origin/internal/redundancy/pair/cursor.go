@@ -74,7 +74,8 @@ func (c *Cursor) Hurry(l Log) (skips bool) {
 	if c.joins {
 		return false
 	}
-	if _, skips = l.Index.From(c.next); skips && len(l.Memory) > 0 {
+	_, skips = l.Index.From(c.next)
+	if skips && len(l.Memory) > 0 {
 		c.next = max(c.next, l.Memory[0].Number)
 	}
 	return skips
@@ -99,7 +100,8 @@ func (c *Cursor) Advance(l Log, in Reading) (u *RenditionUpdate, more bool) {
 	if c.joins && !c.reachJoin(l) {
 		return nil, false
 	}
-	if c.rewind, c.version = nil, nil; u.Join {
+	c.rewind, c.version = nil, nil
+	if u.Join {
 		c.joined = in.Now
 	}
 	for {
@@ -108,7 +110,8 @@ func (c *Cursor) Advance(l Log, in Reading) (u *RenditionUpdate, more bool) {
 			break
 		}
 		u.Segments, c.next = append(u.Segments, s), s.Number+1
-		if in.Budget -= s.Size - s.Offset; (in.Budget <= 0 || len(u.Segments) == MaxSegments) && c.next < v.Next {
+		in.Budget -= s.Size - s.Offset
+		if (in.Budget <= 0 || len(u.Segments) == MaxSegments) && c.next < v.Next {
 			return u, true
 		}
 	}

@@ -52,7 +52,8 @@ func (w *world) outrun(told bool) (shown uint64) {
 	shown = w.a.stream().Renditions[0].Last
 	w.a.kill()
 	e.stop()
-	if w.set(func() { w.cutMedia = false }); !told {
+	w.set(func() { w.cutMedia = false })
+	if !told {
 		w.b.start()
 	}
 	time.Sleep(2 * time.Second)
@@ -65,7 +66,8 @@ func TestSkippedNumbersOutliveAHandover(t *testing.T) {
 		inWorld(t, origin.Channel{}, func(w *world) {
 			shown := w.outrun(told)
 			w.a.start()
-			if time.Sleep(3 * time.Second); told {
+			time.Sleep(3 * time.Second)
+			if told {
 				for _, n := range []*node{w.a, w.b} {
 					status, _ := n.get("/live/c/hi/index.m3u8")
 					is(t, "status at "+n.name+" without an encoder", status, 503)

@@ -261,7 +261,8 @@ func TestAnAdBreakGoesOnThroughAFailover(t *testing.T) {
 			name := fmt.Sprint(n, ".ts")
 			list += map[int]string{5: "#EXT-X-CUE-OUT:20\n", 15: "#EXT-X-CUE-IN\n"}[n] + "#EXTINF:2,\n" + name + "\n"
 			for e, phase := range []time.Duration{1700 * time.Millisecond, 300 * time.Millisecond} {
-				if time.Sleep(phase); e == 1 || n < 8 {
+				time.Sleep(phase)
+				if e == 1 || n < 8 {
 					put("ab"[e:e+1]+"/v/"+name, fmt.Sprint(e, n))
 					put("ab"[e:e+1]+"/v/index.m3u8", list)
 				}

@@ -95,7 +95,8 @@ func complete(ctx context.Context, resp *web.Response) error {
 			resp.Close()
 			return err
 		}
-		if off += int64(len(v)); len(v) == 0 {
+		off += int64(len(v))
+		if len(v) == 0 {
 			break
 		}
 	}
@@ -146,7 +147,8 @@ func (l *Link) Do(cmd Command) (Result, error) {
 		if res, err := l.tryBoth(ctx, h, cmd); !errors.Is(err, ErrFollows) {
 			return res, err
 		}
-		if time.Sleep(askEvery / 4); ctx.Err() != nil {
+		time.Sleep(askEvery / 4)
+		if ctx.Err() != nil {
 			break
 		}
 	}

@@ -38,7 +38,8 @@ func (g *Gate) Touch() {
 	if g == nil {
 		return
 	}
-	if g.serial++; g.unsent.IsZero() {
+	g.serial++
+	if g.unsent.IsZero() {
 		g.unsent = time.Now()
 	}
 	g.gatherer.wake(g.wake)
@@ -46,13 +47,15 @@ func (g *Gate) Touch() {
 
 // Show notes a change, and calls show under the lock when viewers may see it. Changes are shown in order.
 func (g *Gate) Show(show func()) {
-	if g.Touch(); g == nil || !g.holds {
+	g.Touch()
+	if g == nil || !g.holds {
 		show()
 		return
 	}
 	now := time.Now()
 	g.gatherer.count(now)
-	if g.queue = append(g.queue, change{g.serial, now, show}); len(g.queue) > 1 {
+	g.queue = append(g.queue, change{g.serial, now, show})
+	if len(g.queue) > 1 {
 		return
 	}
 	if g.timer == nil {
@@ -76,7 +79,8 @@ func (g *Gate) release(due func(*change) bool) (n int) {
 		g.m.wait.Observe(time.Since(g.queue[n].at).Seconds())
 	}
 	clear(g.queue[:n])
-	if g.queue = g.queue[n:]; len(g.queue) > 0 {
+	g.queue = g.queue[n:]
+	if len(g.queue) > 0 {
 		g.timer.Reset(maxWait - time.Since(g.queue[0].at))
 	} else if n > 0 {
 		g.timer.Stop()

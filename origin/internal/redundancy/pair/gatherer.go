@@ -39,8 +39,11 @@ func (g *gatherer) wake(session chan<- struct{}) {
 	defer g.mu.Unlock()
 	if !g.busy {
 		nudge(session)
-	} else if g.waiting = append(g.waiting, session); len(g.waiting) == 1 {
-		time.AfterFunc(gatherFor, g.flush)
+	} else {
+		g.waiting = append(g.waiting, session)
+		if len(g.waiting) == 1 {
+			time.AfterFunc(gatherFor, g.flush)
+		}
 	}
 }
 

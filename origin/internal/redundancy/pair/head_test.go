@@ -58,7 +58,8 @@ func TestEveryFieldOfAnUpdateArrives(t *testing.T) {
 		var c codec
 		record(&c, &sent, updateFields)
 		c.reads = true
-		if record(&c, &got, updateFields); c.err != nil || !reflect.DeepEqual(got, sent) {
+		record(&c, &got, updateFields)
+		if c.err != nil || !reflect.DeepEqual(got, sent) {
 			t.Fatalf("seed %d: %v\nsent %+v\n got %+v", seed, c.err, sent, got)
 		}
 	}
@@ -73,7 +74,8 @@ func TestAReleaseMayAddFieldsToARecord(t *testing.T) {
 		var got []Segment
 		list(&c, &[]Segment{{Number: 7, Epoch: "e1", Parts: []live.Part{{To: 2}}}, {Number: 8, Gap: true}}, 2, write)
 		c.reads = true
-		if list(&c, &got, 2, read); c.err != nil || !reflect.DeepEqual(got, []Segment{{Number: 7}, {Number: 8}}) {
+		list(&c, &got, 2, read)
+		if c.err != nil || !reflect.DeepEqual(got, []Segment{{Number: 7}, {Number: 8}}) {
 			t.Errorf("got %+v: %v", got, c.err)
 		}
 	}
@@ -85,7 +87,8 @@ func TestADamagedListIsRefused(t *testing.T) {
 	f := func(text, want string) {
 		t.Helper()
 		c := codec{reads: true, buf: []byte(text)}
-		if list(&c, new([]Init), 2, initFields); c.err == nil || c.err.Error() != want {
+		list(&c, new([]Init), 2, initFields)
+		if c.err == nil || c.err.Error() != want {
 			t.Errorf("%q: got %v, want %s", text, c.err, want)
 		}
 	}
@@ -109,7 +112,8 @@ func TestTheHeadKeepsItsFormat(t *testing.T) {
 	head, err := hex.DecodeString(text)
 	var got Update
 	c := codec{reads: true, buf: head, err: err}
-	if record(&c, &got, updateFields); c.err != nil || !reflect.DeepEqual(got, want) {
+	record(&c, &got, updateFields)
+	if c.err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v: %v", got, c.err)
 	}
 }

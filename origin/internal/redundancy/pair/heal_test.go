@@ -326,7 +326,8 @@ func TestAHandoverSoonAfterASplitKeepsDiscontinuityNumbers(t *testing.T) {
 				w.set(func() { w.cut = false })
 				time.Sleep(after)
 				w.set(func() { w.lateAck = ack })
-				if is(t, "winner", w.leader(), w.a); dies {
+				is(t, "winner", w.leader(), w.a)
+				if dies {
 					a.stop()
 				} else {
 					is(t, "switch", w.a.process().Switch("c", "b"), nil)

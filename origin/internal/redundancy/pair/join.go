@@ -153,7 +153,8 @@ func (w *Winner) hasJoin(held holdings, above uint64) bool {
 // nextBoundary returns the date of the first segment that no rendition has begun.
 func (w *Winner) nextBoundary() (date time.Time) {
 	for _, r := range w.Renditions {
-		if date = sequence.Later(date, r.Date); r.Log.Live.Open != nil {
+		date = sequence.Later(date, r.Date)
+		if r.Log.Live.Open != nil {
 			date = sequence.Later(date, r.Date.Add(w.Pace.Segment))
 		}
 	}
@@ -184,7 +185,8 @@ func (all holdings) extended(p Pace, until time.Time, part time.Duration) holdin
 	for name, h := range all {
 		if late := p.segments(h.Ends, ends); late <= maxLate {
 			h.Next += late + uint64(whole)
-			if h.Ends = ends; whole > 0 {
+			h.Ends = ends
+			if whole > 0 {
 				h.Ends = until
 			}
 		}

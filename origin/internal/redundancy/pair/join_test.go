@@ -108,7 +108,8 @@ func TestTheLoserOfASplitIsInSyncOnceItHasCountedUp(t *testing.T) {
 				if ends && w.a.count("hi/index.m3u8", tag) == 1 {
 					is(t, "end", w.b.process().End("c"), nil)
 				}
-				if time.Sleep(100 * time.Millisecond); i > 150 {
+				time.Sleep(100 * time.Millisecond)
+				if i > 150 {
 					t.Fatal("the loser is never in sync")
 				}
 			}
@@ -219,7 +220,8 @@ func TestTheLoserOfASplitPublishesUntilItJoins(t *testing.T) {
 				start(w, "c@b", 2, tape.record(2, tee(w.b)))
 				pause(3 * target)
 				w.set(func() { w.cut = true })
-				if pause(target); seed/2%2 == 1 { // then A is ahead in numbers and discontinuities
+				pause(target)
+				if seed/2%2 == 1 { // then A is ahead in numbers and discontinuities
 					a.stop()
 					start(w, "c@a", 3, tape.record(3, tee(w.a)))
 					pause(3 * target)
@@ -291,7 +293,8 @@ func TestAnEncoderFailsAsASplitHeals(t *testing.T) {
 				mend, i := s.unlink(time.Minute), s.dice.IntN(2)
 				time.Sleep(target + s.upTo(target))
 				time.AfterFunc(s.upTo(target), mend)
-				if time.Sleep(s.upTo(2 * target)); s.dice.IntN(2) == 0 {
+				time.Sleep(s.upTo(2 * target))
+				if s.dice.IntN(2) == 0 {
 					s.encoders[i].stop()
 					s.start(i)
 				} else {

@@ -304,7 +304,8 @@ func (l *Link) ask(ctx context.Context) {
 	l.tellChannels(h, asked, !sure)
 	l.pullShared(h)
 	l.mu.Lock()
-	if was = l.heard.Load(); !l.woke.After(asked) {
+	was = l.heard.Load()
+	if !l.woke.After(asked) {
 		l.heard.Store(h)
 		if !was.known {
 			close(was.later)

@@ -22,7 +22,8 @@ func TestBothOriginsHaveTheSamePeriods(t *testing.T) {
 				w.a.start()
 				time.Sleep(10 * time.Second)
 				e := k.push(w, "c", 0, w.a, w.b)
-				if time.Sleep(7 * time.Second); e.feed != nil {
+				time.Sleep(7 * time.Second)
+				if e.feed != nil {
 					e.do(func(f *bench.Feed) { f.Restart(0) })
 				}
 				time.Sleep(time.Minute)
@@ -41,7 +42,8 @@ func TestBothOriginsHaveTheSamePeriods(t *testing.T) {
 				k.push(w, "c", 3, w.b)
 				for i := range 20 {
 					time.Sleep(target)
-					if p.Load(); i == 3 { // Shaka requests all that it has seen, also a segment that was growing
+					p.Load()
+					if i == 3 { // Shaka requests all that it has seen, also a segment that was growing
 						listed := first.Periods[len(first.Periods)-1].Representations[0].Segments
 						status, _ := p.Get(listed[len(listed)-1].Path, "")
 						is(w, "the status of the leader's last segment", status, map[bool]int{false: 200, true: 204}[k.name == low.name])

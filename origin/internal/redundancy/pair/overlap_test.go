@@ -147,7 +147,8 @@ func (s *site) suffer() {
 	}
 	if n.process() == nil {
 		s.note(n.name, "starts")
-		if n.start(); s.joins > 0 {
+		n.start()
+		if s.joins > 0 {
 			s.tape.excuse(s.joins)
 		}
 		time.Sleep(target)

@@ -278,7 +278,8 @@ func TestTheOriginWithTheViewersWinsASplit(t *testing.T) {
 				time.Sleep(9 * time.Second)
 				viewers, winner, discontinuities := k.watch(w, w.a), w.a, 0
 				time.Sleep(time.Second)
-				if w.set(func() { w.cut = true }); !stay {
+				w.set(func() { w.cut = true })
+				if !stay {
 					winner, discontinuities = w.b, 1
 					viewers.use(w.b)
 				}

@@ -27,7 +27,8 @@ func (n *node) awaitReady() time.Duration {
 	n.w.Helper()
 	began := time.Now()
 	for !n.process().PeerStatus().Ready {
-		if time.Sleep(10 * time.Millisecond); time.Since(began) > time.Minute {
+		time.Sleep(10 * time.Millisecond)
+		if time.Since(began) > time.Minute {
 			n.w.Fatalf("%s is not ready: %+v", n.name, n.process().PeerStatus())
 		}
 	}
@@ -75,7 +76,8 @@ func TestAnOriginCatchesUpBeforeItIsReady(t *testing.T) {
 				w.a.withDisk()
 				w.b.withDisk()
 				w.b.opts.Memory = 1 << 20 // so that the past takes many updates
-				if w.a.start(); wasThere {
+				w.a.start()
+				if wasThere {
 					w.b.start()
 				}
 				began, r := time.Now(), k.renditions[0]
@@ -331,7 +333,8 @@ func TestAnOriginThatLacksRoomAnswersWithThePeersDVR(t *testing.T) {
 		inWorld(t, origin.Channel{DVR: time.Hour, Window: 12 * time.Second, Retention: time.Second}, func(w *world) {
 			w.a.withDisk()
 			w.b.withDisk()
-			if w.b.opts.Store.Max = 1 << 20; both {
+			w.b.opts.Store.Max = 1 << 20
+			if both {
 				w.a.opts.Store.Max = 1 << 20
 			}
 			w.a.start()

@@ -80,7 +80,8 @@ func (l *Link) pull(ctx context.Context, s *share, version string) {
 	}))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch s.pulling = false; {
+	s.pulling = false
+	switch {
 	case err == nil:
 		s.pulled, s.failures, s.err = version, 0, nil
 		l.Kick() // the origin may be ready now

@@ -72,7 +72,8 @@ func FuzzReadUpdate(f *testing.F) {
 				}
 			}
 		}
-		if u.Close(); slab.InUse() != 0 {
+		u.Close()
+		if slab.InUse() != 0 {
 			t.Errorf("%d bytes are kept", slab.InUse())
 		}
 	})

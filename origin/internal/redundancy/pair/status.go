@@ -57,7 +57,8 @@ func (l *Link) updateStatus(h *hearing) {
 		s.Warnings = slices.Concat(l.machineWarnings(h), s.Warnings)
 		s.Arbiter = l.isArbiter(h.report)
 		s.NoSteady, s.NoTS = !h.report.Steady, !h.report.TS
-		if s.State = InSync; len(s.Behind) > 0 {
+		s.State = InSync
+		if len(s.Behind) > 0 {
 			s.State = CatchingUp
 		}
 	}
@@ -88,7 +89,8 @@ func (l *Link) compare(r *report) (behind, warnings []string, waits bool) {
 		if s.Gone || s.Next == 0 || s.Outrun || c != nil && !c.Behind() && !(s.Leads && !s.HandsOver && c.Standing(time.Now()).Leads) || c == nil && s.Withdrawn && (s.Stored && s.State == Removed || l.hasDeleted(name)) {
 			continue
 		}
-		if behind = append(behind, name); s.Refused != "" {
+		behind = append(behind, name)
+		if s.Refused != "" {
 			warnings = append(warnings, "this origin does not copy a channel, and passes its viewers to the other: "+s.Refused)
 		}
 		waits = waits || s.Refused == "" && !r.Deaf
@@ -100,7 +102,8 @@ func (l *Link) compare(r *report) (behind, warnings []string, waits bool) {
 		if lacks {
 			behind = append(behind, s.Name())
 		}
-		if waits = waits || lacks && err == nil; err != nil {
+		waits = waits || lacks && err == nil
+		if err != nil {
 			warnings = append(warnings, fmt.Sprintf("cannot copy the %s of the other origin: %v", s.Name(), err))
 		}
 		if c, ok := s.Shared.(Comparer); ok {
@@ -124,7 +127,8 @@ func (l *Link) machineWarnings(h *hearing) (list []string) {
 	logged := l.warned
 	l.warned = nil
 	warn := func(kind, text string) {
-		if list, l.warned = append(list, text), append(l.warned, kind); !slices.Contains(logged, kind) {
+		list, l.warned = append(list, text), append(l.warned, kind)
+		if !slices.Contains(logged, kind) {
 			l.opts.Log.Warn("pair of origins: "+text, "reason", kind)
 		}
 	}

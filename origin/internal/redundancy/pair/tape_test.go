@@ -148,7 +148,8 @@ func (t *tape) beginnings(v *viewer, rendition string, all map[uint64]shot) (tex
 		if !s.Discontinuity {
 			continue
 		}
-		if timeline++; len(s.Parts) > 0 && all[timeline].run == 0 {
+		timeline++
+		if len(s.Parts) > 0 && all[timeline].run == 0 {
 			all[timeline], _ = t.ends(v.nodes[0], rendition+"/"+s.Parts[0].URI)
 		}
 	}
@@ -185,7 +186,8 @@ func (t *tape) replay(n *node, from time.Time, rendition string) {
 	var last shot
 	marked := true
 	for _, s := range m.Segments {
-		if marked = marked || s.Discontinuity; s.Gap {
+		marked = marked || s.Discontinuity
+		if s.Gap {
 			continue
 		}
 		this, end := t.ends(n, strings.TrimPrefix(s.URI, "../../"))

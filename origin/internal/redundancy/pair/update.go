@@ -182,7 +182,8 @@ func (u *Update) Promised() map[string][]Segment {
 		if r.Rewind != nil || r.Join {
 			continue
 		}
-		if all[r.Name] = slices.Clone(r.Segments); r.Open != nil && r.Open.Offset == 0 {
+		all[r.Name] = slices.Clone(r.Segments)
+		if r.Open != nil && r.Open.Offset == 0 {
 			s := *r.Open
 			s.Duration = live.Total(s.Parts)
 			all[r.Name] = append(all[r.Name], s)
@@ -226,7 +227,8 @@ func (u *Update) encode(ctx context.Context) (io.Reader, int64, error) {
 	body, size := []io.Reader{nil}, int64(0)
 	for s := range u.segments() {
 		if s.Load != nil {
-			if s.Media = s.Load(); s.Media == nil {
+			s.Media = s.Load()
+			if s.Media == nil {
 				s.Gap, s.Size = true, 0
 				s.Offset, s.Parts = 0, nil
 				s.KeyFrame = cmaf.KeyFrame{}
@@ -237,7 +239,8 @@ func (u *Update) encode(ctx context.Context) (io.Reader, int64, error) {
 		}
 	}
 	head := codec{buf: make([]byte, 0, 1<<10)}
-	if record(&head, u, updateFields); head.err != nil {
+	record(&head, u, updateFields)
+	if head.err != nil {
 		return nil, 0, head.err
 	}
 	body[0] = bytes.NewReader(head.buf)
@@ -274,7 +277,8 @@ func readHead(r io.Reader) (u *Update, size int64, err error) {
 	}
 	u = &Update{}
 	c := codec{reads: true, buf: head.Bytes()}
-	if updateFields(&c, u); c.err != nil {
+	updateFields(&c, u)
+	if c.err != nil {
 		return nil, 0, c.err
 	}
 	if err := u.check(); err != nil {

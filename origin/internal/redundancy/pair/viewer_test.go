@@ -122,11 +122,13 @@ func (v *viewer) read(book *bench.Rulebook, from *node, text string) {
 	timeline := m.DiscontinuitySequence
 	for i, s := range m.Segments {
 		if s.Discontinuity {
-			if timeline++; s.Gap && (from.edge == nil || len(s.Parts) == 0 && !v.timelines[timeline]) { // an edge lists the parts of a lost origin as a gap
+			timeline++
+			if s.Gap && (from.edge == nil || len(s.Parts) == 0 && !v.timelines[timeline]) { // an edge lists the parts of a lost origin as a gap
 				v.gapTimelines++
 			}
 		}
-		if v.timelines[timeline] = true; s.Gap {
+		v.timelines[timeline] = true
+		if s.Gap {
 			v.gaps[m.MediaSequence+uint64(i)] = true
 		}
 	}

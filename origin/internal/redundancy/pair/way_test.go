@@ -103,7 +103,8 @@ func (all ways) Serve(_ context.Context, req *web.Request) (*web.Response, error
 	var err error
 	for buf := make([]byte, 32<<10); req.Body != nil && err == nil; {
 		var n int
-		if n, err = req.Body.Read(buf); n > 0 {
+		n, err = req.Body.Read(buf)
+		if n > 0 {
 			p := bytes.Clone(buf[:n])
 			send(func(u *upload) { u.write(p) })
 		}

@@ -162,7 +162,8 @@ func (n *node) kill() {
 	if err := p.Close(); err != nil {
 		n.w.Error(err)
 	}
-	if synctest.Wait(); p.slab.InUse() != 0 {
+	synctest.Wait()
+	if p.slab.InUse() != 0 {
 		n.w.Errorf("%s holds %d bytes after its end", n.name, p.slab.InUse())
 	}
 }
@@ -199,7 +200,8 @@ func (n *node) serve(ctx context.Context, req *web.Request, handler func(*proces
 	out := &web.Response{Status: resp.Status, Header: resp.Flatten()}
 	if resp.Body != nil {
 		text, err := web.ReadAll(ctx, resp.Body, 1<<30)
-		if out.Body = web.Bytes(text); err != nil {
+		out.Body = web.Bytes(text)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -221,7 +223,8 @@ func (n *node) callPeer(ctx context.Context, req *web.Request) (*web.Response, e
 		if cutMedia {
 			all = all[:4+binary.BigEndian.Uint32(all)]
 		}
-		if req.Body = bytes.NewReader(all); len(all) > 30<<10 {
+		req.Body = bytes.NewReader(all)
+		if len(all) > 30<<10 {
 			delay += bulk
 		}
 		time.Sleep(delay)
@@ -298,7 +301,8 @@ type encoder struct {
 
 // whole starts an encoder of whole segments of 2 s, whose media times begin at start.
 func (w *world) whole(channel string, o bench.FeedOptions, to ...*node) *encoder {
-	if o.Channel = channel; o.Ingest == nil {
+	o.Channel = channel
+	if o.Ingest == nil {
 		o.Ingest = tee(to...)
 	}
 	f, err := bench.NewFeed(o)

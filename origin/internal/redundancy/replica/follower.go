@@ -108,7 +108,8 @@ func (ro paired) Apply(u *pair.Update) error {
 		// The leader retries. By then it has those parts too, or this origin has completed their segment.
 		return pair.Conflict("the follower has listed parts in a split that the leader does not have yet")
 	}
-	if ro.inStep = u.InStep; u.Current {
+	ro.inStep = u.InStep
+	if u.Current {
 		ro.updatedAt = now
 	} else if !ro.servesOwn(now) {
 		ro.Lags.Store(true)
@@ -135,11 +136,13 @@ func (ro paired) Apply(u *pair.Update) error {
 		ro.session = ""
 		return pair.Conflict(err.Error())
 	}
-	if ro.promised, ro.split, ro.outrun, ro.watchedUntil = nil, false, u.Outrun, (time.Time{}); u.Joining {
+	ro.promised, ro.split, ro.outrun, ro.watchedUntil = nil, false, u.Outrun, time.Time{}
+	if u.Joining {
 		ro.watchedUntil = ro.joinsBy(now)
 	}
 	ro.switcher.Bridge(u.Bridge, now)
-	if ro.current = ro.current || u.Current; u.InStep {
+	ro.current = ro.current || u.Current
+	if u.InStep {
 		ro.syncedAt = now
 		ro.woke.Store(nil)
 		ro.Lags.Store(ro.outrun)
@@ -158,7 +161,8 @@ func (ro paired) Apply(u *pair.Update) error {
 // no longer live. was: its state before the update.
 func (ro *Role) followEncoders(x *pair.ChannelUpdate, was ingest.State, now time.Time) {
 	pub, sw := ro.pub, ro.switcher
-	if sw.Floor = x.Floor; x.Air != nil {
+	sw.Floor = x.Floor
+	if x.Air != nil {
 		if ro.current && x.Air.Failovers == sw.Air.Failovers+1 {
 			pub.Env.Metrics.Failovers.WithLabelValues(pub.Name).Inc()
 		}

@@ -27,7 +27,8 @@ func (ro paired) Greet() pair.Greeting {
 func (ro paired) Fail(err error) {
 	ro.mu.Lock()
 	defer ro.mu.Unlock()
-	if ro.sending = nil; ro.Leading {
+	ro.sending = nil
+	if ro.Leading {
 		ro.refused = pair.Refusal(err)
 		ro.gate.Open()
 	}
@@ -136,7 +137,8 @@ func (s *session) collect() (*pair.Update, error) {
 	u := &pair.Update{Current: true, Outrun: ro.outrun}
 	if s.state != ro.in.Revision()+1 {
 		s.state, u.Channel = ro.in.Revision()+1, &pair.ChannelUpdate{ChannelState: ro.switcher.Snapshot(), Names: pub.Status().Epoch, Floor: ro.switcher.Floor, AirFor: now.Sub(ro.switcher.Since)}
-		if u.Channel.Preambles = nil; pub.Rule().Target > 0 {
+		u.Channel.Preambles = nil
+		if pub.Rule().Target > 0 {
 			u.Channel.Names, u.Channel.Block = pub.Rule().Epoch, pub.Rule().Block
 		}
 	}
@@ -155,13 +157,16 @@ func (s *session) collect() (*pair.Update, error) {
 		cur, is := s.cursor(r), r.Status()
 		u.Skips = handsOver && cur.Hurry(r.Whole()) || u.Skips
 		x, more := cur.Advance(r.Whole(), in)
-		if u.Joining = u.Joining || cur.Joining(); x == nil {
+		u.Joining = u.Joining || cur.Joining()
+		if x == nil {
 			continue
 		}
-		if x.Name = r.Name; cur.state != is.Revision+1 || len(x.Segments) > 0 {
+		x.Name = r.Name
+		if cur.state != is.Revision+1 || len(x.Segments) > 0 {
 			cur.state, x.State = is.Revision+1, &pair.RenditionState{RenditionState: r.Snapshot(recording.Reservation{}), Format: is.Format, Language: r.Language, NewWindow: is.NewWindow}
 		}
-		if u.Current = u.Current && !more; !more && x.State != nil {
+		u.Current = u.Current && !more
+		if !more && x.State != nil {
 			x.State.Next = is.Next
 		}
 		u.Renditions = append(u.Renditions, *x)
@@ -196,7 +201,8 @@ func (s *session) Ack(u *pair.Update) {
 	if ro.sending != s {
 		return
 	}
-	if s.acked, ro.refused = true, ""; u.Current {
+	s.acked, ro.refused = true, ""
+	if u.Current {
 		ro.gate.Ack(s.serial)
 	} else {
 		ro.gate.Open()

@@ -252,7 +252,8 @@ func (ro paired) Hear(n pair.News) pair.Verdict {
 		ro.losePeer(n, now)
 		return pair.Stay
 	}
-	if ro.peerForked = peer.Forked; ro.alone {
+	ro.peerForked = peer.Forked
+	if ro.alone {
 		ro.alone, ro.metAt = false, n.Asked
 	}
 	if ro.handsOverBy.IsZero() { // during a handover the value stays, for yield
@@ -277,7 +278,8 @@ func (ro paired) Hear(n pair.News) pair.Verdict {
 	}
 	own := ro.standing(now)
 	own.Paused = n.Paused
-	if ro.newcomer = 0; own.Next > 0 && peer.Next > 0 && !own.Since.Equal(peer.Since) {
+	ro.newcomer = 0
+	if own.Next > 0 && peer.Next > 0 && !own.Since.Equal(peer.Since) {
 		ro.newcomer = n.Newcomer
 	}
 	switch {
@@ -393,7 +395,8 @@ func (ro *Role) HandOver(now time.Time) {
 // numbers ends like a split.
 func (ro *Role) yield(took bool, now time.Time) {
 	pub := ro.pub
-	if ro.split = took || ro.handsOverBy.IsZero() || ro.peerCountsUp; ro.split {
+	ro.split = took || ro.handsOverBy.IsZero() || ro.peerCountsUp
+	if ro.split {
 		ro.updatedAt = now // no update could come during the split
 		if (ro.viewers(now) > 0 || ro.mayBeWatched(now)) && (!pub.Status().Borrowed || ro.unshared) {
 			ro.watchedUntil = ro.joinsBy(now)
@@ -419,7 +422,8 @@ func (ro *Role) yield(took bool, now time.Time) {
 // adoptDecisions does what the operator has told the peer while the two were apart.
 func (ro *Role) adoptDecisions(peer *pair.Standing, now time.Time) {
 	pub, state := ro.pub, ingest.ParseState(peer.State)
-	if ro.switcher.AdoptPin(peer, now); state != ingest.StateRemoved {
+	ro.switcher.AdoptPin(peer, now)
+	if state != ingest.StateRemoved {
 		pair.Order(&ro.in.StateAt, &peer.StateAt, ro.in.TookState.Age(ro.in.StateAt, now), peer.StateAge)
 	}
 	if !peer.StateAt.After(ro.in.StateAt) || ro.in.State() == ingest.StateRemoved {

@@ -43,7 +43,8 @@ func (s *session) spareFork() {
 		w.Renditions = append(w.Renditions, pair.Position{Name: r.Name, Log: r.Whole(), Cursor: s.cursor(r).Cursor, Next: r.Status().Next, Date: r.Status().Date, Average: r.AverageDuration()})
 	}
 	var floor *pair.Floor
-	if floor, s.bridge = w.PlanJoin(s.holding); floor != nil {
+	floor, s.bridge = w.PlanJoin(s.holding)
+	if floor != nil {
 		sw.Floor = sw.Floor.Raised(*floor)
 	}
 }

@@ -44,7 +44,8 @@ func (sw *Switcher) begin(sp *Splice, now time.Time) bool {
 	continues := pub.Status().Lines.Opened || sw.Floor != nil
 	restarted := pub.Renditions().Stopped() || slices.ContainsFunc(pub.Renditions(), func(r *packager.Rendition) bool { return r.Status().Restored })
 	pub.Cut(f, func() timeline.Line {
-		if sp.line = first.Timeline; continues {
+		sp.line = first.Timeline
+		if continues {
 			sp.align(pub, f, first, elapsed, began)
 			sw.Air.Ahead = max(0, -elapsed) + sp.follow(pub, sw.edge(), sw.Floor == nil || sw.arrival.goesOn)
 		}
@@ -53,7 +54,8 @@ func (sw *Switcher) begin(sp *Splice, now time.Time) bool {
 		}
 		return timeline.Line{Number: sp.line + sp.lines, At: first.Start + sp.later, Timed: first.Timed, Date: first.Date.Add(sp.shift)}
 	}, now)
-	if sw.arrival = (arrival{}); sp.joins {
+	sw.arrival = arrival{}
+	if sp.joins {
 		sw.Floor = nil
 	}
 	if continues && f.Next == nil && !restarted { // with a floor the origins only agree on numbers
@@ -97,7 +99,8 @@ func (sp *Splice) findTwin(pub *packager.Publication) bool {
 			return false
 		}
 		other := theirs // of the rendition before
-		if ours, theirs = sameSegment(r, from.Status()); ours == nil || ours.Timeline != pub.Status().Lines.Latest.Number || other != nil && other.Timeline != theirs.Timeline {
+		ours, theirs = sameSegment(r, from.Status())
+		if ours == nil || ours.Timeline != pub.Status().Lines.Latest.Number || other != nil && other.Timeline != theirs.Timeline {
 			return false
 		}
 	}
@@ -162,7 +165,8 @@ func (sp *Splice) firstSegment(pub *packager.Publication, ahead time.Duration) (
 		if !at.After(since) {
 			break
 		}
-		if at = at.Add(-s.Duration); s.Upload != nil && since.Sub(at) < target+target/4 {
+		at = at.Add(-s.Duration)
+		if s.Upload != nil && since.Sub(at) < target+target/4 {
 			first, began = s, at
 		}
 	}
@@ -201,7 +205,8 @@ func (sp *Splice) align(pub *packager.Publication, f *pair.Floor, first *live.Se
 			sp.line = max(sp.line, s.Timeline)
 		}
 	}
-	if sp.base, sp.lines = sp.line, pub.Status().Lines.Latest.Number+1-sp.line; f.NewWindow {
+	sp.base, sp.lines = sp.line, pub.Status().Lines.Latest.Number+1-sp.line
+	if f.NewWindow {
 		sp.lines = max(pub.Status().Lines.Latest.Number, f.Timeline) + 1 - sp.line
 	}
 }
@@ -214,7 +219,8 @@ func (sp *Splice) follow(pub *packager.Publication, edge seam.Edge, may bool) (d
 		return 0
 	}
 	sp.later = (edge.At + edge.Hole(sp.begins) - first.Start).Round(time.Millisecond) // subtitles have no finer times
-	if sp.joins = may && sp.line == first.Timeline && edge.Takes(first.Upload.Seam.Format, sp.begins); !sp.joins {
+	sp.joins = may && sp.line == first.Timeline && edge.Takes(first.Upload.Seam.Format, sp.begins)
+	if !sp.joins {
 		return 0
 	}
 	delay = edge.Date.Add(first.Start + sp.later - edge.At).Sub(sp.begins)

@@ -187,10 +187,12 @@ func (s *Source) health(published packager.Renditions, audio bool) failover.Fact
 			continue
 		}
 		// One that has died counts for as long as another encoder has it on air.
-		if f.Gaps += r.GapCount; r.Last.IsZero() || r.Gone && cmp.Or(published.Named(r.Name), r.Rendition).Status().Gone {
+		f.Gaps += r.GapCount
+		if r.Last.IsZero() || r.Gone && cmp.Or(published.Named(r.Name), r.Rendition).Status().Gone {
 			continue
 		}
-		if f.Newest = sequence.Later(f.Newest, r.Last); f.Oldest.IsZero() || r.Last.Before(f.Oldest) {
+		f.Newest = sequence.Later(f.Newest, r.Last)
+		if f.Oldest.IsZero() || r.Last.Before(f.Oldest) {
 			f.Oldest, f.Slowest = r.Last, r.Name
 		}
 		if !s.In.Input(r.Rendition).ComesByChunks() {

@@ -66,7 +66,8 @@ func (sw *Switcher) flow(now time.Time) {
 		return
 	}
 	if !sp.begun {
-		if sp.begun = sw.begin(sp, now); !sp.begun {
+		sp.begun = sw.begin(sp, now)
+		if !sp.begun {
 			return
 		}
 		// Each discontinuity counts one, and gaps that carry them would stop hls.js: it takes one splice for each.
@@ -216,7 +217,8 @@ func (sp *Splice) copyNext(pub *packager.Publication, t *track, now time.Time) b
 	if !pub.Writer(t.to).Copy(&x, now) {
 		return false
 	}
-	if t.next, t.begun, t.owns = s.Number, t.to.Status().Date, !complete; complete {
+	t.next, t.begun, t.owns = s.Number, t.to.Status().Date, !complete
+	if complete {
 		t.next, t.begun, t.inherited = s.Number+1, t.begun.Add(-s.Duration), nil
 	}
 	return complete

@@ -129,7 +129,8 @@ func TestAnOutageOfHoursIsCaughtUp(t *testing.T) {
 		n.crash()
 		asked := n.reads() + n.bucket.Calls(blobtest.Put)
 		w.run(90*minute, e)
-		if asked = n.reads() + n.bucket.Calls(blobtest.Put) - asked; asked > 90*31 {
+		asked = n.reads() + n.bucket.Calls(blobtest.Put) - asked
+		if asked > 90*31 {
 			t.Errorf("%d requests went to a bucket that is down", asked)
 		}
 		n.has(13*minute, 20*minute)
@@ -295,7 +296,8 @@ func TestASplitCorruptsNothing(t *testing.T) {
 		for _, s := range w.seen["a"] {
 			if at := s.ProgramDateTime; at.After(w.at(2*minute)) && at.Before(w.at(4*minute)) {
 				epoch, _, _ := strings.Cut(s.URI, "-")
-				if epochs[epoch] = true; sum(stranger.is("/live/c/a/"+s.URI, 200).body) != w.sums["a/"+s.URI] {
+				epochs[epoch] = true
+				if sum(stranger.is("/live/c/a/"+s.URI, 200).body) != w.sums["a/"+s.URI] {
 					t.Errorf("%s has other bytes", s.URI)
 				}
 			}
@@ -308,7 +310,8 @@ func TestASplitCorruptsNothing(t *testing.T) {
 				one, other := n.play(w.span(from, 8*minute), "a"), n.play(w.span(from, 8*minute), "b")
 				var total time.Duration
 				for i, s := range one.Segments {
-					if total += s.Duration; len(other.Segments) != len(one.Segments) || path.Base(s.URI) != path.Base(other.Segments[i].URI) {
+					total += s.Duration
+					if len(other.Segments) != len(one.Segments) || path.Base(s.URI) != path.Base(other.Segments[i].URI) {
 						t.Fatalf("the renditions differ at %s", s.URI)
 					}
 					if epoch, _, _ := strings.Cut(s.URI, "-"); i > 0 && !strings.HasPrefix(one.Segments[i-1].URI, epoch) && !s.Discontinuity {

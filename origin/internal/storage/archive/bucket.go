@@ -145,7 +145,8 @@ func (b *bucket) list(ctx context.Context, prefix, after string, most int) (keys
 				return err
 			}
 			progress()
-			if keys = append(keys, info); len(keys) == most {
+			keys = append(keys, info)
+			if len(keys) == most {
 				break
 			}
 		}

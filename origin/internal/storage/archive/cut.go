@@ -41,7 +41,8 @@ func (a *Archive) Extend(ctx context.Context, c *Channel, own assets.Cut, from, 
 	default:
 		for _, r := range own.Renditions {
 			r.Segments = slices.DeleteFunc(slices.Clone(r.Segments), func(s dvr.Stored) bool { return s.Number < c.FirstOwn() })
-			if kept[r.Name] = r; len(r.Segments) > 0 {
+			kept[r.Name] = r
+			if len(r.Segments) > 0 {
 				until = later(until, r.Segments[0].Date)
 			}
 		}
@@ -121,7 +122,8 @@ func (x *copier) rendition(packs []*pack, name string, from, to time.Time, own a
 		} else {
 			p.disk, body = own.Segments[i-n].Body, own.Segments[i-n].Body
 		}
-		if body.File = uint64(len(x.pieces) + 1); s.Gap {
+		body.File = uint64(len(x.pieces) + 1)
+		if s.Gap {
 			body = seglog.Ref{}
 		} else {
 			x.pieces = append(x.pieces, p)

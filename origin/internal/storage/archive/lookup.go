@@ -205,7 +205,8 @@ func (a *Archive) segment(ctx context.Context, channel, rendition, name string) 
 				continue
 			}
 			if e := p.find(rendition, epoch, number); e != nil && e.Name() == name {
-				if found = e; e.hasMedia() {
+				found = e
+				if e.hasMedia() {
 					return e, nil
 				}
 			}

@@ -278,11 +278,13 @@ func (p *past) list(ctx context.Context, track string) (_ *media.Listing, none m
 		l.Ended = time.Since(edge) > late
 	}
 	l.Ended = l.Ended || !edge.Before(p.to) || !p.span.Open() && time.Since(p.to) >= late
-	if list.Slice = c.segments; !p.span.Open() {
+	list.Slice = c.segments
+	if !p.span.Open() {
 		if !l.Ended {
 			return nil, none, dvr.NotOver()
 		}
-		if list.Slice = dvr.Trim(c.segments); len(list.Slice) == 0 {
+		list.Slice = dvr.Trim(c.segments)
+		if len(list.Slice) == 0 {
 			return nil, none, nil
 		}
 	}
@@ -341,7 +343,8 @@ func (c *Channel) multivariant(packs []*pack, to time.Time) *playlist.Multivaria
 	}
 	lasts, has, best := map[string]int64{}, map[string]bool{}, ""
 	count := func(text string, millis int64) {
-		if lasts[text] += max(1, millis); text != "" && (best == "" || lasts[text] > lasts[best]) {
+		lasts[text] += max(1, millis)
+		if text != "" && (best == "" || lasts[text] > lasts[best]) {
 			best = text
 		}
 	}

@@ -98,7 +98,8 @@ func (n *node) sums(dir string) map[string]uint32 {
 	}
 	all := map[string]uint32{}
 	for _, s := range m.Segments {
-		if all[path.Base(s.URI)] = sum(n.get(path.Join(dir, s.URI)).body); s.Map != nil {
+		all[path.Base(s.URI)] = sum(n.get(path.Join(dir, s.URI)).body)
+		if s.Map != nil {
 			all[path.Base(s.Map.URI)] = sum(n.get(path.Join(dir, s.Map.URI)).body)
 		}
 	}

@@ -70,7 +70,8 @@ func inWorldAt(t *testing.T, now time.Time, config origin.Channel, f func(w *wor
 		w := &world{T: t, bucket: blob.NewMemory(), config: config, began: time.Now(), sums: map[string]uint32{}, seen: map[string][]playlist.Segment{}}
 		defer func() {
 			for _, n := range w.nodes {
-				if n.stop(); t.Failed() {
+				n.stop()
+				if t.Failed() {
 					t.Logf("an origin's log:\n%s", n.log.String())
 				}
 			}
@@ -197,7 +198,8 @@ func (n *node) stop() {
 	<-p.ended
 	synctest.Wait()
 	_ = p.Close() // it fails after a kill
-	if synctest.Wait(); p.slab.InUse() != 0 || n.bucket.Open() != 0 {
+	synctest.Wait()
+	if p.slab.InUse() != 0 || n.bucket.Open() != 0 {
 		n.w.Errorf("%d bytes and %d bodies are held after the end", p.slab.InUse(), n.bucket.Open())
 	}
 }
@@ -293,7 +295,8 @@ func (n *node) encoder(o bench.FeedOptions) *encoder {
 	o.Ingest = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		return e.to.serve(ctx, req, (*process).Ingest)
 	})
-	if o.Channel, o.Units = "c", int(segment/bench.Unit); o.Rungs == nil {
+	o.Channel, o.Units = "c", int(segment/bench.Unit)
+	if o.Rungs == nil {
 		o.Rungs = []bench.Rung{{Path: "a", Source: "lo"}, {Path: "b", Source: "hi"}}
 	}
 	var err error

@@ -128,7 +128,8 @@ func (t *transfer) writeSegment(ctx context.Context, log *seglog.Log, rendition 
 		return err
 	}
 	t.count(size)
-	if t.is.Bytes -= s.Body.Size; e.Promised {
+	t.is.Bytes -= s.Body.Size
+	if e.Promised {
 		switch err := read(ctx, s.Body, buf); {
 		case errors.Is(err, seglog.ErrDamaged):
 			e.Promised, t.is.Info.Gaps, t.is.Info.Bytes = false, t.is.Info.Gaps+1, t.is.Info.Bytes-s.Body.Size

@@ -220,7 +220,8 @@ func (l *Library) remove(r records.Record, d *directory) error {
 	}
 	var unsynced error
 	if d != nil {
-		if unsynced = l.removeDescription(d); !d.bare {
+		unsynced = l.removeDescription(d)
+		if !d.bare {
 			return unsynced
 		}
 	}
@@ -233,7 +234,8 @@ func (l *Library) remove(r records.Record, d *directory) error {
 		d.known = true
 	}
 	l.changed[r.Key] = true // after an error, the description is written again
-	if l.sync(); err != nil {
+	l.sync()
+	if err != nil {
 		return err
 	}
 	l.eraseDue(time.Now(), l.dirs[r.Key])
@@ -259,7 +261,8 @@ func (l *Library) forget(d *directory) {
 	name, is := d.is.Info.Asset, func(x *directory) bool { return x == d }
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.dirs[name] = slices.DeleteFunc(slices.Clone(l.dirs[name]), is); len(l.dirs[name]) == 0 {
+	l.dirs[name] = slices.DeleteFunc(slices.Clone(l.dirs[name]), is)
+	if len(l.dirs[name]) == 0 {
 		delete(l.dirs, name)
 	}
 }

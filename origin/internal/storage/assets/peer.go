@@ -62,7 +62,8 @@ func (s remote) get(ctx context.Context, path string, size int64, read func(cont
 // bytes returns a body of at most limit bytes that has its checksum in the header.
 func (s remote) bytes(ctx context.Context, path string, limit int64) (p []byte, err error) {
 	err = s.get(ctx, path, 0, func(ctx context.Context, resp *web.Response) error {
-		switch p, err = web.ReadAll(ctx, resp.Body, limit); {
+		p, err = web.ReadAll(ctx, resp.Body, limit)
+		switch {
 		case errors.Is(err, web.ErrTooLarge):
 			return fmt.Errorf("the other origin's response to %s has more than %d bytes", path, limit)
 		case err != nil:
@@ -119,10 +120,12 @@ type verifier struct {
 
 func (v *verifier) Write(p []byte) (int, error) {
 	v.left, v.sum = v.left-int64(len(p)), crc32.Update(v.sum, castagnoli, p)
-	if v.wrong = v.wrong || v.left < 0 || v.left == 0 && v.sum != v.want; v.wrong {
+	v.wrong = v.wrong || v.left < 0 || v.left == 0 && v.sum != v.want
+	if v.wrong {
 		return 0, errChecksum
 	}
-	if v.stopped = v.stopped || !v.yield(p); v.stopped {
+	v.stopped = v.stopped || !v.yield(p)
+	if v.stopped {
 		return 0, io.ErrClosedPipe
 	}
 	return len(p), nil

@@ -87,7 +87,8 @@ func (p *programme) read(is *load) {
 	<-p.l.slots
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if is.renditions, is.err = renditions, err; err == nil {
+	is.renditions, is.err = renditions, err
+	if err == nil {
 		is.log, is.unread = log.Log, log.Unread
 	}
 	switch {

@@ -55,7 +55,8 @@ func (s *Shared) run(ctx context.Context) {
 		if last == nil || s.l.copying.Load() > copied {
 			pause = 0
 		}
-		if last, pause = err, backoff.Next(pause, time.Second, time.Minute); err == nil {
+		last, pause = err, backoff.Next(pause, time.Second, time.Minute)
+		if err == nil {
 			pause = time.Hour
 		}
 	}
@@ -89,7 +90,8 @@ func (s *Shared) copyLacking(ctx context.Context, from remote) error {
 		if _, away := errors.AsType[unreachable](err); away || ctx.Err() != nil {
 			return errors.Join(first, err)
 		}
-		if failed++; first == nil {
+		failed++
+		if first == nil {
 			first = err
 		}
 	}

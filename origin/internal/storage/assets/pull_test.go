@@ -114,7 +114,8 @@ func TestFailingCopiesKeepTheirProgress(t *testing.T) {
 		b.fails(err, "asset one", "1 more")
 		a.make("three", 4, 100)
 		pull()
-		if synctest.Wait(); b.get("three") == nil || failed > 20 {
+		synctest.Wait()
+		if b.get("three") == nil || failed > 20 {
 			t.Errorf("%v are served after %d failures", b.List(), failed)
 		}
 		fixed.Store(true)

@@ -150,7 +150,8 @@ func (l *Library) takeIn() error {
 			if err != nil {
 				return err
 			}
-			if d.known = d.known || r.Seen[d.is.ID] > 0; !d.known {
+			d.known = d.known || r.Seen[d.is.ID] > 0
+			if !d.known {
 				unknown, news = append(unknown, d), append(news, d.is.record())
 			}
 		}
@@ -172,7 +173,8 @@ func (l *Library) reconcile(name string) error {
 		return err
 	}
 	id := IDIn(r)
-	if err = l.heedTombstones(r); l.tombstones[id] != "" {
+	err = l.heedTombstones(r)
+	if l.tombstones[id] != "" {
 		id = ""
 	}
 	plays := l.find(name, id)
@@ -183,13 +185,15 @@ func (l *Library) reconcile(name string) error {
 	}
 
 	l.mu.Lock()
-	if delete(l.all, name); plays != nil {
+	delete(l.all, name)
+	if plays != nil {
 		l.all[name] = plays.programme
 	}
 	if _, lacked := l.lacking[name]; lacked || lacks {
 		l.shared.kick()
 	}
-	if delete(l.lacking, name); lacks {
+	delete(l.lacking, name)
+	if lacks {
 		l.lacking[name] = id
 	}
 	l.mu.Unlock()

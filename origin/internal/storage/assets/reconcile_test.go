@@ -84,7 +84,8 @@ func TestLoserOfAConflictIsKept(t *testing.T) {
 				a.serves("in the conflict", want)
 			}
 			b.must(records.Settle(b.Context(), b.db, b.conflicts(1)[0].ID, restore))
-			if a.meet(); restore {
+			a.meet()
+			if restore {
 				want = loser
 			}
 			for _, n := range []*node{a, b} {
@@ -323,7 +324,8 @@ func TestUpgradeHeedsTombstones(t *testing.T) {
 			removed := a.make("final", 4, 100)
 			a.meet()
 			a.remove("final")
-			if a.keeps(0); year != "" {
+			a.keeps(0)
+			if year != "" {
 				a.make("final", 5, 100)
 				a.redate("final", year)
 			}
@@ -333,7 +335,8 @@ func TestUpgradeHeedsTombstones(t *testing.T) {
 			b.meet()
 			b.serves("after the upgrade", want)
 			b.keeps(len(a.List()))
-			if b.conflicts(0); a.requests > 0 {
+			b.conflicts(0)
+			if a.requests > 0 {
 				t.Error("the removed asset was requested")
 			}
 		})

@@ -94,7 +94,8 @@ func (n *node) start() {
 	if err != nil {
 		n.Fatal(err)
 	}
-	if n.Library = l; l.own != nil {
+	n.Library = l
+	if l.own != nil {
 		n.db = l.own.db
 	}
 	ctx, cancel := context.WithCancel(n.Context())
@@ -186,7 +187,8 @@ func (n *node) meet() map[string]string {
 	var err error
 	for i, was := 0, ""; was != digests(); i++ {
 		was = digests()
-		if err = cmp.Or(n.pull(), n.peer.pull()); i > 5 {
+		err = cmp.Or(n.pull(), n.peer.pull())
+		if i > 5 {
 			n.Fatal("the records keep changing")
 		}
 	}
@@ -219,7 +221,8 @@ func (n *node) served() map[string]string {
 	all := map[string]string{}
 	get := func(file string, want int) string {
 		status, body := n.fetch(file)
-		if all[file] = body; status != want {
+		all[file] = body
+		if status != want {
 			n.Fatalf("%s: %d %.200s", file, status, body)
 		}
 		return body
@@ -272,13 +275,15 @@ func (n *node) record(segments, size int) (Cut, *recording.Recorder) {
 			}
 			x := recording.Segment{Rendition: name, Number: s.Number, Date: s.Date, Duration: s.Duration, State: recording.SegmentState{Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Tags: s.Tags}}
 			x.InitName = fmt.Sprintf("init-%s%d.mp4", name, s.Timeline)
-			if x.Init = []byte(x.InitName); !s.Gap {
+			x.Init = []byte(x.InitName)
+			if !s.Gap {
 				x.Media = slab.NewBuffer([]byte(name + "/" + s.Name() + strings.Repeat(".", size)))
 			}
 			rec.Put([]recording.Segment{x}, recording.RenditionState{Name: name}, true)
 			var body seglog.Ref
 			for w := []recording.Written(nil); len(w) == 0; {
-				if w = <-c.written; len(w) > 0 {
+				w = <-c.written
+				if len(w) > 0 {
 					body = w[0].Media
 				}
 			}
@@ -320,7 +325,8 @@ func (n *node) remove(name string) {
 func (n *node) onDisk(dir string) (names []string, bytes int64) {
 	infos, _ := n.disk.FS().ReadDir(dir)
 	for _, i := range infos {
-		if names = append(names, i.Name); i.Dir {
+		names = append(names, i.Name)
+		if i.Dir {
 			_, below := n.onDisk(path.Join(dir, i.Name))
 			bytes += below
 		} else if strings.HasSuffix(i.Name, ".weirlog") {

@@ -158,7 +158,8 @@ func TestCopyIsResumed(t *testing.T) {
 		b.link = func(path string, resp *web.Response) (*web.Response, error) {
 			if strings.Contains(path, "/media/") {
 				body := cutOff{Body: resp.Body}
-				if media++; media%5 == 0 {
+				media++
+				if media%5 == 0 {
 					body.err = io.ErrUnexpectedEOF
 				}
 				resp.Body = body
@@ -221,7 +222,8 @@ func TestCopyRespectsTheBoundsOfTheStore(t *testing.T) {
 			b.remove("small")
 			b.config.Max, b.config.KeepFree, b.link = 0, 1, nil
 			b.powerCut()
-			if a.meet(); len(b.List()) != 1 || b.get("large") == nil {
+			a.meet()
+			if len(b.List()) != 1 || b.get("large") == nil {
 				t.Errorf("%s: %v are served", knob, b.List())
 			}
 		})
@@ -288,7 +290,8 @@ func TestInvalidAnswersAreRefused(t *testing.T) {
 		refused := func(what, want string) {
 			t.Helper()
 			b.fails(b.pull(), want)
-			if b.powerCut(); len(b.List()) > 0 {
+			b.powerCut()
+			if len(b.List()) > 0 {
 				t.Fatalf("%s is taken", what)
 			}
 		}

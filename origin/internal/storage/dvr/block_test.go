@@ -194,7 +194,8 @@ func (h *history) plainly(s playlist.Span) string {
 	to := s.End
 	if s.Open() {
 		m.Type, m.EndList = playlist.Event, false
-		if to = s.Start.Add(h.r.Depth); h.r.Edge.After(to) {
+		to = s.Start.Add(h.r.Depth)
+		if h.r.Edge.After(to) {
 			m.EndList = true
 		} else {
 			to = h.r.Edge.Add(time.Hour)
@@ -318,7 +319,8 @@ func TestPlaylistOfBlocksEqualsOneRenderedWhole(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			h := newHistory(t, seed)
 			for range 500 {
-				if h.step(); !h.oneIn(16) {
+				h.step()
+				if !h.oneIn(16) {
 					continue
 				}
 				oldest, _, ok := h.r.Index.Span()

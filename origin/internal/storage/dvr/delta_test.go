@@ -38,7 +38,8 @@ func TestReadingALongIndexDoesNotBlockPublishers(t *testing.T) {
 	p := newPastRig(10, 32<<20)
 	l := list{index: p.r.Index, to: p.at.UnixNano(), tail: noTail}
 	read := map[blockKey]*block{}
-	if l.someBlocks(&blocks{}, read, &media.Listing{}, false); len(read) != maxRead {
+	l.someBlocks(&blocks{}, read, &media.Listing{}, false)
+	if len(read) != maxRead {
 		t.Errorf("%d pages were read at once", len(read))
 	}
 }

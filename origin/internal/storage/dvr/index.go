@@ -116,7 +116,8 @@ func (x *Index) Keep(seg *media.Segment, body seglog.Ref, published, until time.
 	}
 	s.name = x.names.use(nameForm{seg.Epoch, seg.Ext})
 	if seg.Init != nil {
-		if s.init = x.placeOf(seg.Init); s.init == 0 {
+		s.init = x.placeOf(seg.Init)
+		if s.init == 0 {
 			s.body = seglog.Ref{} // nothing plays it without
 		}
 	}
@@ -149,7 +150,8 @@ func (x *Index) Keep(seg *media.Segment, body seglog.Ref, published, until time.
 func (x *Index) placeOf(init *media.Init) uint16 {
 	i := slices.Index(x.inits, init)
 	if i < 0 { // in the place of one that is not used any more, if there is
-		if i = slices.Index(x.inits[1:], nil) + 1; i > 0 {
+		i = slices.Index(x.inits[1:], nil) + 1
+		if i > 0 {
 			x.inits[i] = init
 		}
 	}
@@ -334,7 +336,8 @@ func (x *Index) Expire(now time.Time, depth time.Duration, gone uint64) (n int) 
 			x.drop(&p.all[i])
 			i++
 		}
-		if n += i; i < len(p.all) {
+		n += i
+		if i < len(p.all) {
 			if i > 0 {
 				for k := range p.all[:i] {
 					if s := &p.all[k]; !s.superseded { // the target stays: see summaryOf
@@ -398,7 +401,8 @@ func (x *Index) Truncate(from uint64) {
 		p.least, p.listed = 0, summary{}
 		for i := range slices.Backward(p.all) {
 			s := &p.all[i]
-			if s.superseded = supersedes(later, s.date, s.dur); !s.superseded {
+			s.superseded = supersedes(later, s.date, s.dur)
+			if !s.superseded {
 				p.listed.add(s.dur)
 			}
 			later, p.least = min(later, s.date), older(p.least, s.body.File)
@@ -425,7 +429,8 @@ func (x *Index) over(s *entry, now, depth time.Duration, gone uint64) bool {
 func (x *Index) drop(s *entry) {
 	delete(x.tags, s.number)
 	x.names.release(s.name)
-	if x.uses[s.init]--; x.uses[s.init] == 0 {
+	x.uses[s.init]--
+	if x.uses[s.init] == 0 {
 		x.inits[s.init] = nil // its place stays, for another: entries refer to places behind it
 	}
 }
@@ -465,7 +470,8 @@ func (x *Index) recount(p *page) {
 	was := p.least
 	p.least = 0
 	for i := range p.all {
-		if p.least = older(p.least, p.all[i].body.File); p.least == was && was > 0 {
+		p.least = older(p.least, p.all[i].body.File)
+		if p.least == was && was > 0 {
 			return
 		}
 	}

@@ -67,7 +67,8 @@ func (x *List) identify(of *media.Listing, list []media.Segment, before *media.S
 	}
 	key = blockKey{from: maphash.Comparable(listSeed, place{x.Channel, of.Track, list[0].Number}), head: before == nil, gzip: gzip}
 	is = blockVersion{first: list[0].Number, last: list[len(list)-1].Number}
-	if key.mark = of.MarkAt(is.last); last && of.Ended {
+	key.mark = of.MarkAt(is.last)
+	if last && of.Ended {
 		key.until = is.last
 	}
 	add := func(s *media.Segment) {

@@ -38,7 +38,8 @@ func (t *nameTable) at(i uint32) nameForm { return t.places[i].form }
 
 func (t *nameTable) release(i uint32) {
 	p := &t.places[i]
-	if p.uses--; p.uses == 0 {
+	p.uses--
+	if p.uses == 0 {
 		delete(t.byForm, p.form)
 		p.form, t.unused = nameForm{}, append(t.unused, i)
 	}

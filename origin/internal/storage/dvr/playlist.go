@@ -94,7 +94,8 @@ func (l *list) allBlocks(kept *blocks, of *media.Listing, gzip bool) (list []*bl
 	read := map[blockKey]*block{}
 	for {
 		n := len(read)
-		if list, first = l.someBlocks(kept, read, of, gzip); len(read) < n+maxRead {
+		list, first = l.someBlocks(kept, read, of, gzip)
+		if len(read) < n+maxRead {
 			return list, first // all of them as they were at one time
 		}
 	}

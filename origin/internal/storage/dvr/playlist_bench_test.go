@@ -110,7 +110,8 @@ func (p *pastRig) get(b testing.TB, after int, fields ...string) (size int64) {
 	}
 	for {
 		view, _ := resp.Body.View(size)
-		if size += int64(len(view)); len(view) == 0 {
+		size += int64(len(view))
+		if len(view) == 0 {
 			return size
 		}
 	}

@@ -36,7 +36,8 @@ func (x pages) listedBefore(p position) (position, bool) {
 			p.page--
 			p.at = len(x[p.page].all)
 		}
-		if p.at--; !x.at(p).superseded {
+		p.at--
+		if !x.at(p).superseded {
 			return p, true
 		}
 	}

@@ -84,7 +84,8 @@ func nanos(t time.Time) int64 {
 // target duration, in seconds, of a playlist that lists them. It takes no lock that a publisher
 // holds for long.
 func (r *Rendition) Between(from, to time.Time) (list []media.Segment, target int) {
-	if list = r.merged(nanos(from), nanos(to)); list == nil {
+	list = r.merged(nanos(from), nanos(to))
+	if list == nil {
 		list = r.listed(nanos(from), nanos(to))
 	}
 	return list, Target(r.Target, list) // the target duration may have been another then

@@ -211,7 +211,8 @@ func (b *backlog) done(written int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.count(-written)
-	if b.since = time.Now(); len(b.queue) == 0 {
+	b.since = time.Now()
+	if len(b.queue) == 0 {
 		b.since = time.Time{}
 	}
 }

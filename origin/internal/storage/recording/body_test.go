@@ -62,7 +62,8 @@ func TestStalledViewersKeepNobodyOut(t *testing.T) {
 	for _, body := range bodies {
 		body.Close()
 	}
-	if r.Close(); r.InUse() != 0 {
+	r.Close()
+	if r.InUse() != 0 {
 		t.Errorf("%d bytes are left", r.InUse())
 	}
 }

@@ -86,7 +86,8 @@ func (c *Clock) load(d *directory) {
 func (c *Clock) Save(stops bool) {
 	unlock := c.look()
 	due, text := stops || time.Since(c.saved) >= saveEvery || c.jumped.After(c.saved), encode(c.state)
-	if unlock(); due && c.fs != nil {
+	unlock()
+	if due && c.fs != nil {
 		c.saved = time.Now()
 		_ = disk.Replace(c.fs, c.file, text) // recorders report a disk that fails
 	}
@@ -104,7 +105,8 @@ func (c *Clock) look() (unlock func()) {
 	}
 	n := len(s.Jumps)
 	c.jumped, c.undone = now, n > 0 && (s.Jumps[n-1].By+by).Abs() < by.Abs()/2
-	if s.Jumps = append(s.Jumps, jump{was.Add(-s.Lag), by}); n >= maxJumps {
+	s.Jumps = append(s.Jumps, jump{was.Add(-s.Lag), by})
+	if n >= maxJumps {
 		s.Jumps = s.Jumps[1:]
 	}
 	s.Lag += by

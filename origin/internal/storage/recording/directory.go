@@ -187,7 +187,8 @@ func (d *directory) removeLog(channel string) error {
 
 func (d *directory) close() error {
 	unlock := d.unlock
-	if d.unlock = nil; unlock == nil {
+	d.unlock = nil
+	if unlock == nil {
 		return nil
 	}
 	return unlock()

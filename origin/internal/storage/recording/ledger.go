@@ -73,7 +73,8 @@ func (l *ledger) EndWrite(segments []Written, reserved []Reserved) {
 		onDisk := !x.Media.IsZero() && x.Media.File > l.deleted // its file may have been removed already, to make room
 		i, inMemory := slices.BinarySearchFunc(r.Log, x.Number, func(s *live.Segment, n uint64) int { return cmp.Compare(s.Number, n) })
 		if inMemory && r.Log[i].Epoch == x.Epoch {
-			if r.Log[i].Recorded = true; onDisk {
+			r.Log[i].Recorded = true
+			if onDisk {
 				r.Log[i].Disk.Store(&x.Media)
 			}
 		} else if onDisk {
@@ -140,7 +141,8 @@ func (r *Recorder) Verify(ctx context.Context, view *live.Channel, renditions []
 	for _, x := range renditions {
 		for _, s := range x.Index.Stored() {
 			err := r.ReadBody(s.Body, io.Discard)
-			if r.m.verified.WithLabelValues(resultOf(err)).Inc(); errors.Is(err, seglog.ErrDamaged) {
+			r.m.verified.WithLabelValues(resultOf(err)).Inc()
+			if errors.Is(err, seglog.ErrDamaged) {
 				sum.Damaged++
 				view.MarkDamaged(x, s.Number, err)
 			}

@@ -69,7 +69,8 @@ func (l *Loader) Load(s *RenditionState, segments []RestoredSegment, first int, 
 			Number: x.Number, Timeline: x.Timeline, Epoch: x.Epoch, Name: dvr.SegmentName(x.Epoch, x.Number, x.Ext), Duration: x.Duration, Date: x.Date,
 			Init: l.inits[x.Init], Listed: listed, Recorded: true, Start: x.Start, Timed: x.Timed, Tags: lastTags,
 		}
-		if log = append(log, seg); x.Body.IsZero() {
+		log = append(log, seg)
+		if x.Body.IsZero() {
 			continue
 		}
 		buf, err := Load(l.Slab, l.Source, x.Body)
@@ -79,7 +80,8 @@ func (l *Loader) Load(s *RenditionState, segments []RestoredSegment, first int, 
 		}
 		seg.Disk.Store(new(x.Body)) // a pointer to x.Body would keep the whole list in memory
 		seg.Upload = &pushed.Upload{Buffer: buf, Done: listed, Probe: pushed.Inspect(buf)}
-		if l.Store.ChargeUpload(seg.Upload); seg.Init != nil {
+		l.Store.ChargeUpload(seg.Upload)
+		if seg.Init != nil {
 			seg.Upload.Complete(seg.Init.Upload.Init)
 		}
 		seg.Header = response.MediaHeader(response.ContentType(x.Ext, cmaf.HasVideo(s.Tracks)), seg.Name)

@@ -43,8 +43,10 @@ func (s *Store) Owners() (o *Owners, err error) {
 			o.peers = append(o.peers, id)
 		}
 	}
-	if err = errors.Join(err, unread); o.ID == "" {
-		if o.ID = rand.Text(); err == nil {
+	err = errors.Join(err, unread)
+	if o.ID == "" {
+		o.ID = rand.Text()
+		if err == nil {
 			err = o.store(ownPrefix + o.ID)
 		}
 	}

@@ -81,7 +81,8 @@ func recordAgain(t *testing.T, rng *rand.Rand) {
 				r.writeAll()
 			}
 		}
-		if durable = rng.IntN(2) == 0; durable {
+		durable = rng.IntN(2) == 0
+		if durable {
 			for !r.writeAll() {
 			}
 		} else {

@@ -148,7 +148,8 @@ func (r *Restored) Segments(rendition string) []RestoredSegment {
 	var last SegmentState
 	for _, e := range entries {
 		s := RestoredSegment{Number: e.Number, Date: e.Date.UTC(), Duration: e.Duration, Init: e.Blob, Body: e.Body}
-		if s.SegmentState, s.Err = decode[SegmentState]("entry", e.Meta); s.Err != nil {
+		s.SegmentState, s.Err = decode[SegmentState]("entry", e.Meta)
+		if s.Err != nil {
 			s.SegmentState, s.Body = SegmentState{Timeline: last.Timeline, Epoch: last.Epoch, Ext: ".gap", Listed: e.Date.UnixMilli(), Lag: last.Lag}, seglog.Ref{}
 		}
 		if s.Init != "" && r.Inits[s.Init] == nil {

@@ -38,7 +38,8 @@ func (s *Store) Take(ctx context.Context, n, rest int64) error {
 	defer s.wanted.Store(0)
 	var lacks error
 	err := s.await(ctx, func(free int64) bool {
-		if lacks = s.fits(n, free, 0); lacks != nil && s.fits(max(n, rest), free, s.spare.Load()) == nil {
+		lacks = s.fits(n, free, 0)
+		if lacks != nil && s.fits(max(n, rest), free, s.spare.Load()) == nil {
 			s.wanted.Store(max(n, rest))
 		}
 		return lacks == nil

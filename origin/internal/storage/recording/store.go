@@ -277,7 +277,8 @@ func (s *Store) Expire(now time.Time) Files {
 			if f.Last.Before(last) {
 				f.Last = last
 			}
-			if last = f.Last; mayGo(f) {
+			last = f.Last
+			if mayGo(f) {
 				left.old = append(left.old, oldFile{r, f})
 			}
 		}

@@ -56,7 +56,8 @@ var ofSystems = []string{"lost+found", "@eadir", "@recycle", "@recently-snapshot
 
 // litter returns why a file or folder is ignored wherever it lies; "": it is not.
 func litter(name string) string {
-	switch name = strings.ToLower(name); {
+	name = strings.ToLower(name)
+	switch {
 	case strings.HasPrefix(name, ".") && !strings.HasPrefix(name, "..."): // a title may start with an ellipsis
 		return "it is hidden"
 	case slices.Contains(ofSystems, name), strings.HasSuffix(name, ".trickplay"):

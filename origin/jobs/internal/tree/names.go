@@ -80,7 +80,8 @@ func withoutRelease(s string) (_ string, found bool) {
 // parseName reads names such as "Heat (1995) {tmdb-949} - Director's Cut - cd1" and "Heat.1995.1080p.BluRay-GROUP".
 func parseName(s string) (n name) {
 	whole := s
-	if s = plainNumbers(s); strings.ContainsAny(s, "[{") {
+	s = plainNumbers(s)
+	if strings.ContainsAny(s, "[{") {
 		if m := editionTag.FindStringSubmatch(s); m != nil {
 			n.edition = m[1]
 		}
@@ -98,7 +99,8 @@ func parseName(s string) (n name) {
 	s = strings.TrimSpace(s)
 	spaced, unparted := strings.Contains(s, " "), s
 	if m := partAtEnd.FindStringSubmatch(s); m != nil {
-		if s, n.part = strings.TrimSuffix(s, m[0]), number(m[1]); m[2] != "" {
+		s, n.part = strings.TrimSuffix(s, m[0]), number(m[1])
+		if m[2] != "" {
 			n.part = int(unicode.ToLower(rune(m[2][0]))-'a') + 1
 		}
 	} else if m := partWithin.FindStringSubmatch(s); m != nil {
@@ -111,7 +113,8 @@ func parseName(s string) (n name) {
 		if _, tagged, ok := strings.Cut(whole, s[m[0]:m[1]]); ok {
 			after = tagged
 		}
-		if rest, _ = withoutRelease(s[m[1]:]); words(rest, spaced) == "" && after != "" { // "Heat (1995) [Extended]"
+		rest, _ = withoutRelease(s[m[1]:])
+		if words(rest, spaced) == "" && after != "" { // "Heat (1995) [Extended]"
 			rest = cases.Title(language.English).String(cut.FindString(after))
 		}
 	} else {
@@ -186,7 +189,8 @@ var (
 
 // parseSeason reads the name of a season's folder, which may start with the series.
 func parseSeason(s string) (series string, season int, ok bool) {
-	if s = plainNumbers(s); slices.Contains(specials, strings.ToLower(s)) {
+	s = plainNumbers(s)
+	if slices.Contains(specials, strings.ToLower(s)) {
 		return "", 0, true
 	}
 	m := seasonFolder.FindStringSubmatchIndex(s)

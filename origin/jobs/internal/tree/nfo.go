@@ -76,7 +76,8 @@ func ParseNFO(data []byte) (n NFO, err error) {
 			}
 			return NFO{}, fmt.Errorf("it is broken XML: %w", err)
 		}
-		if text = text[m[0]+int(d.InputOffset()):]; first {
+		text = text[m[0]+int(d.InputOffset()):]
+		if first {
 			n = next
 		} else if next.Title != n.Title && len(n.Title) < 200 {
 			n.Title, n.Plot = n.Title+" / "+next.Title, n.Plot+"\n\n"+next.Plot
@@ -88,7 +89,8 @@ func ParseNFO(data []byte) (n NFO, err error) {
 func (n NFO) details() (d api.Details) {
 	d.Title, d.Description = strings.Join(strings.Fields(n.Title), " "), cmp.Or(strings.TrimSpace(n.Plot), strings.TrimSpace(n.Outline))
 	for genre := range strings.SplitSeq(strings.Join(n.Genres, " / "), " / ") {
-		if genre = strings.TrimSpace(genre); genre != "" && len(d.Tags) < 100 && !slices.Contains(d.Tags, genre) {
+		genre = strings.TrimSpace(genre)
+		if genre != "" && len(d.Tags) < 100 && !slices.Contains(d.Tags, genre) {
 			d.Tags = append(d.Tags, genre)
 		}
 	}
@@ -126,7 +128,8 @@ func Describe(byPath api.Details, own, series NFO) api.Details {
 			show.Title = strings.TrimSpace(show.Title + " " + strings.TrimSpace(mark.FindString(d.Series)))
 		}
 	}
-	if d.Series = cmp.Or(show.Title, d.Series, strings.TrimSpace(own.ShowTitle)); d.Series == "" {
+	d.Series = cmp.Or(show.Title, d.Series, strings.TrimSpace(own.ShowTitle))
+	if d.Series == "" {
 		return d
 	}
 	if season, err := strconv.ParseUint(strings.TrimSpace(own.Season), 10, 14); err == nil {

@@ -153,9 +153,11 @@ func (r *reader) dir(at string) *dir {
 			d = newDir(d, text)
 		}
 	}
-	if d.id = strings.ToLower(providerID.FindString(d.text)); d.id != "" {
+	d.id = strings.ToLower(providerID.FindString(d.text))
+	if d.id != "" {
 		name := folded(d.name.withYear())
-		if r.ids[name] = cmp.Or(r.ids[name], d.id); r.ids[name] != d.id {
+		r.ids[name] = cmp.Or(r.ids[name], d.id)
+		if r.ids[name] != d.id {
 			r.ids[name] = several
 		}
 	}
@@ -167,7 +169,8 @@ func newDir(parent *dir, text string) *dir {
 	d := &dir{parent: parent, text: AsText(text), season: -1, named: map[string]*entry{}}
 	d.name = plainName(d.text)
 	if series, season, ok := parseSeason(d.text); ok {
-		if d.series, d.season = series, season; parent != nil && series == "" && season > 0 { // movies may have "Specials" too
+		d.series, d.season = series, season
+		if parent != nil && series == "" && season > 0 { // movies may have "Specials" too
 			parent.seasons = true
 		}
 	}
@@ -221,7 +224,8 @@ func (d *dir) whyIgnored() string {
 
 // findVideos decides which files of a folder are videos, and describes them.
 func (r *reader) findVideos(d *dir) {
-	if d.ignored = d.whyIgnored(); d.ignored != "" && d.parent.ignored == "" {
+	d.ignored = d.whyIgnored()
+	if d.ignored != "" && d.parent.ignored == "" {
 		r.ignored = append(r.ignored, Ignored{Path: d.path, Reason: d.ignored})
 	}
 	var media []*entry
@@ -241,7 +245,8 @@ func (r *reader) findVideos(d *dir) {
 		case isMedia && e.Size == 0 && !r.Loose:
 			r.ignore(e, "it is empty", false)
 		case isMedia:
-			if media = append(media, e); e.kind == video {
+			media = append(media, e)
+			if e.kind == video {
 				moving[strings.ToLower(e.stem)] = e
 			}
 		}
@@ -260,7 +265,8 @@ func (r *reader) findVideos(d *dir) {
 		}
 	}
 	for _, e := range d.videos {
-		if e.used = true; !r.describeEpisode(d, e) {
+		e.used = true
+		if !r.describeEpisode(d, e) {
 			r.describeMovie(d, e)
 		}
 	}
@@ -284,7 +290,8 @@ func (d *dir) isExtra(e *entry, moving map[string]*entry) bool {
 func (r *reader) describeEpisode(d *dir, e *entry) bool {
 	ep, ok := parseEpisode(e.stem)
 	if around, isEpisode := parseEpisode(d.text); isEpisode && d.path != "." { // a folder for each episode
-		if d = d.parent; !ok {
+		d = d.parent
+		if !ok {
 			ep, ok = around, true
 		}
 	} else if d.name.title == "" && d.name.part != 0 && d.path != "." && (ok || d.parent.season >= 0) { // "Season 1/Disc 1"
@@ -307,7 +314,8 @@ func (r *reader) describeEpisode(d *dir, e *entry) bool {
 		if show != nil { // the number in "The 100" is no episode
 			stem = cmp.Or(afterTitle(stem, show.name.title), stem)
 		}
-		if ep, _ = parseLoosely(stem, marked, bare); ep.season < 0 && season > 0 && ep.first/100 == season {
+		ep, _ = parseLoosely(stem, marked, bare)
+		if ep.season < 0 && season > 0 && ep.first/100 == season {
 			ep.first %= 100
 		}
 		series = ep.series
@@ -333,7 +341,8 @@ func (r *reader) describeEpisode(d *dir, e *entry) bool {
 		return false
 	}
 	if ep.season < 0 {
-		if ep.season = season; season < 0 {
+		ep.season = season
+		if season < 0 {
 			ep.season = 1
 		}
 	}
@@ -354,7 +363,8 @@ func (e *entry) numberEpisode(ep episode, season int) {
 	e.Number = fmt.Sprintf("s%02de%02d", ep.season, ep.first)
 	switch {
 	case ep.date != "":
-		if e.Number, e.Details.Year = strings.TrimSpace(ep.date+" "+title), ep.season; season >= 0 {
+		e.Number, e.Details.Year = strings.TrimSpace(ep.date+" "+title), ep.season
+		if season >= 0 {
 			e.Details.Season = season
 		}
 		title = cmp.Or(title, ep.date)
@@ -424,7 +434,8 @@ func (r *reader) describeMovie(d *dir, e *entry) {
 	if title != e.stem || n.year != 0 { // else a title within the file is the better one
 		e.Details.Title = title
 	}
-	if e.Key = "movie/" + strings.ToLower(e.Name+"/"+e.Number); n.year == 0 { // many folders may have an "Introduction"
+	e.Key = "movie/" + strings.ToLower(e.Name+"/"+e.Number)
+	if n.year == 0 { // many folders may have an "Introduction"
 		e.Key += "/" + AsText(d.path)
 	}
 	if plain {

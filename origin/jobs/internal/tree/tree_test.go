@@ -231,7 +231,8 @@ func TestAWalkEndsAtLoopsAndObeysListsOfWhatToIgnore(t *testing.T) {
 	top := t.TempDir()
 	for name, text := range map[string]string{"in/a/1.mkv": "x", "in/a/2.avi": "x", "in/.plexignore": "\ufeff# old\r\n*.avi\r\nb/c\r\n", "in/b/c/3.mkv": "x",
 		"in/d/.nomedia": "", "in/d/4.mkv": "x", "in/#recycle/5.mkv": "x", "out/6.mkv": "x", "private.mkv": "x"} {
-		if name = filepath.Join(top, name); os.MkdirAll(filepath.Dir(name), 0o700) != nil || os.WriteFile(name, []byte(text), 0o600) != nil {
+		name = filepath.Join(top, name)
+		if os.MkdirAll(filepath.Dir(name), 0o700) != nil || os.WriteFile(name, []byte(text), 0o600) != nil {
 			t.Fatal(name)
 		}
 	}
@@ -251,7 +252,8 @@ func TestAWalkEndsAtLoopsAndObeysListsOfWhatToIgnore(t *testing.T) {
 				problems = append(problems, i.Path)
 			}
 		}
-		if slices.Sort(problems); err != nil || strings.Join(paths, " ") != want || strings.Join(problems, " ") != "0 a/self up x y" {
+		slices.Sort(problems)
+		if err != nil || strings.Join(paths, " ") != want || strings.Join(problems, " ") != "0 a/self up x y" {
 			t.Errorf("%q %+v %v", paths, found.Ignored, err)
 		}
 	}

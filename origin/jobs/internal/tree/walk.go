@@ -169,7 +169,8 @@ func rulesOf(d folder, entries []fs.DirEntry) ([]rule, error) {
 			lines = "*"
 		}
 		for line := range strings.Lines(lines) {
-			if line = strings.Trim(strings.TrimSpace(line), "/"); line != "" && line[0] != '#' {
+			line = strings.Trim(strings.TrimSpace(line), "/")
+			if line != "" && line[0] != '#' {
 				rules = append(rules, rule{path.Join(d.path, e.Name()), strings.TrimPrefix(line, "**/")})
 			}
 		}

@@ -144,7 +144,8 @@ func (p *Player) Load() *MPD {
 			p.play(x, &x.Representations[j])
 		}
 	}
-	if p.last = m; !failed && p.T.Failed() {
+	p.last = m
+	if !failed && p.T.Failed() {
 		p.T.Fatalf("in %s at %v:\n%s", p.Path, time.Now().UTC(), text)
 	}
 	return m
