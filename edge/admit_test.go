@@ -92,7 +92,7 @@ func TestTK01WithoutAGoodTokenNothingHappens(t *testing.T) {
 		if strings.Contains(log.String(), good[dot:]) || strings.Contains(log.String(), good[:20]) {
 			t.Errorf("the log shows a token: %s", log.String())
 		}
-		if !strings.Contains(log.String(), "token_missing") || !strings.Contains(log.String(), "/live/news/s.m4s") {
+		if !strings.Contains(log.String(), "token_missing") || !strings.Contains(log.String(), "path=/live/***.m4s") {
 			t.Errorf("the log does not say what was refused: %s", log.String())
 		}
 	})

@@ -136,7 +136,7 @@ func TestErrorsOfSourcesSayWhatIsWrong(t *testing.T) {
 	f("the source announces video, but sent no key frame", "[mp4 @ 0x56] [error] dimensions not set")
 	f("the reason", "[error] the reason", "[error] ")
 	f("signal: killed", "[warning] something that FFmpeg says all day", "EOF", "kill -9 $$", "cat <<'EOF'")
-	f("rtsp://camera/x: Connection refused", "[hevc @ 0x56] [error] PPS id out of range: 0", "[error] rtsp://camera/x: Connection refused")
+	f("rtsp://camera/***: Connection refused", "[hevc @ 0x56] [error] PPS id out of range: 0", "[error] rtsp://camera/x: Connection refused")
 }
 
 // What FFmpeg says over and over does not hide what it said once.

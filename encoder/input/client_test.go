@@ -94,11 +94,11 @@ func TestUnusualServers(t *testing.T) {
 			fmt.Fprint(z, "#EXTM3U")
 			_ = z.Close()
 		default:
-			w.Header().Set("Location", map[string]string{"loop": "/loop?t=hunter2", "file": "file:///hunter2", "broken": "/hunter2%zz"}[name])
+			w.Header().Set("Location", map[string]string{"loop": "/loop?t=hunter2", "local": "file:///hunter2", "broken": "/hunter2%zz"}[name])
 			w.WriteHeader(http.StatusFound)
 		}
 	})
-	for path, want := range map[string]string{"shoutcast": "media", "gzip": "#EXTM3U", "loop": "redirects more than 8 times", "file": "redirects to file:", "broken": "Location"} {
+	for path, want := range map[string]string{"shoutcast": "media", "gzip": "#EXTM3U", "loop": "redirects more than 8 times", "local": "redirects to file:", "broken": "Location"} {
 		if got := fetched(t, "http://me:hunter2@"+host+"/"+path+"?t=hunter2"); !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
 			t.Errorf("%s: %s, want %s", path, got, want)
 		}
