@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -235,7 +234,8 @@ func TestARecordThatCannotBeReadKeepsNoOtherFromEdges(t *testing.T) {
 	check(t, r.ready(t.Context()))
 	var e edge
 	check(t, e.fetch(r))
-	if e.String() != "ann:0 | all" || !slices.ContainsFunc(r.Warnings(), func(w string) bool { return strings.Contains(w, "subscriber bob") }) {
+	warnings := strings.Join(r.Warnings(), "\n") // /-/ready shows them without a token, so they name nobody
+	if e.String() != "ann:0 | all" || !strings.Contains(warnings, "1 subscribers or packages cannot be read") || strings.Contains(warnings, "bob") {
 		t.Errorf("%s, %q", &e, r.Warnings())
 	}
 	r.put("bob", `{}`)
