@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -171,7 +172,8 @@ func (h grownHouse) linkAfter(verb string) string {
 // secret runs weir secret against a node.
 func (h grownHouse) secret(node string, args ...string) {
 	h.t.Helper()
-	h.t.Log(h.weir(append([]string{"secret", "--admin", h.admin[node], "--admin-token", filepath.Join(h.dir, "admin.token")}, args...)...))
+	flags := []string{"--admin", h.admin[node], "--admin-token", filepath.Join(h.dir, "admin.token")}
+	h.t.Log(h.weir(slices.Concat([]string{"secret"}, args, flags)...))
 }
 
 func fetchWithKey(ctx context.Context, url, pullKey string) (status int, body string, _ error) {
