@@ -97,6 +97,20 @@ func (k Key) Beside(others ...Key) Key {
 	return k
 }
 
+// Renewing returns the key that signs the token which follows raw: the one beside k that has signed raw, or else k. So no
+// token outlasts its key by being renewed.
+func (k Key) Renewing(raw string) Key {
+	if !compact(raw) {
+		return k
+	}
+	for _, other := range k.beside {
+		if text, signature, _, err := parts(raw); err == nil && other.CanSign() && other.signed(text, signature) {
+			return other
+		}
+	}
+	return k
+}
+
 // PEM returns the halves of a key pair as [GenerateKey] does. private is nil if the key cannot sign, and both are for a secret.
 func (k Key) PEM() (private, public []byte) {
 	if der, err := x509.MarshalPKCS8PrivateKey(k.sign); err == nil {

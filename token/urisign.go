@@ -277,21 +277,11 @@ func RenewSigned(k Key, raw string, c *Claims, now time.Time) (string, error) {
 	if k.ID != "" {
 		t.Header["kid"] = k.ID
 	}
-	next, err := t.SignedString(k.renewing(raw))
+	next, err := t.SignedString(k.Renewing(raw).sign)
 	if err == nil && len(next) > MaxLen {
 		err = fmt.Errorf("renew with %s: %w: %d bytes, at most %d", k, ErrTooLong, len(next), MaxLen)
 	}
 	return next, err
-}
-
-// renewing returns the private part that signs the token which follows raw.
-func (k *Key) renewing(raw string) any {
-	for _, other := range k.beside {
-		if text, signature, _, err := parts(raw); err == nil && other.CanSign() && other.signed(text, signature) {
-			return other.sign
-		}
-	}
-	return k.sign
 }
 
 // Opens reports whether the token is for a URI, whoever serves it, as far as its container says.

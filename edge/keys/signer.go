@@ -209,7 +209,7 @@ func (s *signing) sign(c *clientState, r *api.TokenRequest, now time.Time) (t ap
 	}
 	claims.ID, claims.Issuer = rand.Text(), s.Issuer
 	claims.IssuedAt, claims.Expires = now, now.Add(life).Truncate(time.Second).UTC()
-	raw, err := token.Sign(s.Key, *claims)
+	raw, err := token.Sign(s.Key.Renewing(strings.TrimSpace(r.Refresh)), *claims)
 	if errors.Is(err, token.ErrClaims) || errors.Is(err, token.ErrTooLong) {
 		err = api.BadRequest("%w", err)
 	}
