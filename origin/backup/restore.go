@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -234,7 +235,7 @@ func (r *reader) putOther(ctx context.Context, e entry, name string) error {
 		if name == "" {
 			why = "the config names no such file outside store.dir"
 		} else if e.path == secretPath {
-			why = name + " exists, and stays as it is"
+			return r.keepSecret(ctx, e, name)
 		}
 		r.Notes = append(r.Notes, fmt.Sprintf("%q is not restored: %s", e.path, why))
 		return r.read(ctx, e, io.Discard)
@@ -248,4 +249,19 @@ func (r *reader) putOther(ctx context.Context, e entry, name string) error {
 	}
 	defer root.Close()
 	return cmp.Or(r.put(ctx, e, root, filepath.Base(name)), directory{Root: root}.sync())
+}
+
+// keepSecret leaves the file of the secret of content keys as it is, and warns if the backup has another.
+func (r *reader) keepSecret(ctx context.Context, e entry, name string) error {
+	var saved bytes.Buffer
+	if err := r.read(ctx, e, &saved); err != nil {
+		return err
+	}
+	note := fmt.Sprintf("%q is not restored: %s exists, and stays as it is", e.path, name)
+	if now, err := os.ReadFile(name); err == nil && !bytes.Equal(now, saved.Bytes()) {
+		note += "; it differs from the backup's, so encrypted titles may be refused: if weir secret replace content has changed it, " +
+			"copy secrets.json from the former store.dir or another node into the restored one, or else set drm.replaces_secret as weir check says"
+	}
+	r.Notes = append(r.Notes, note)
+	return nil
 }

@@ -164,3 +164,19 @@ func TestRootRestoresForTheOriginsUser(t *testing.T) {
 	elsewhere := backupOf(t, header{Format: format, Owner: owner{User: "nobody", UID: 4321}}, entry{path: storePrefix + "live", mode: fs.ModeDir})
 	wantOwner(restored(t, elsewhere), must(strconv.Atoi(must(user.Lookup("nobody")).Uid)))
 }
+
+// The origin would refuse all encrypted titles, and nothing would say that the restore is why.
+func TestARestoreSaysThatTheSecretOfContentKeysHasChangedSince(t *testing.T) {
+	s, outside, dir := newStore(t), t.TempDir(), t.TempDir()
+	s.SecretFile = filepath.Join(outside, "drm.secret")
+	write(outside, "drm.secret", "former")
+	must(Make(t.Context(), s, dir, quiet))
+	for _, secret := range []string{"former", "new"} {
+		write(outside, "drm.secret", secret)
+		got := must(Restore(t.Context(), dir, Store{Dir: t.TempDir(), SecretFile: s.SecretFile}, strictly(t)))
+		if strings.Contains(strings.Join(got.Notes, "\n"), "secrets.json") != (secret == "new") {
+			t.Errorf("with the %s secret: %q", secret, got.Notes)
+		}
+		wantContents(t, outside, "drm.secret", secret)
+	}
+}

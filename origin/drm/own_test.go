@@ -83,6 +83,9 @@ func TestALostOrOtherSecretIsNamedAndNeverReplacedSilently(t *testing.T) {
 				s.Fatal(err)
 			}
 			time.Sleep(2 * tick)
+			if content != string(text) {
+				b.warns("are not served", "backup made before weir secret replace content", "secrets.json")
+			}
 		}
 		b.warns()
 		if b.key(news, media.HD, date).Secret != key.Secret {

@@ -119,7 +119,9 @@ func (f *SecretFile) load(p *plan, needed bool) (*secret, error) {
 		}
 		s := f.resolve(text)
 		if !first && !s.follows(p.Secret) {
-			return nil, fmt.Errorf("drm.secret_file: %s has the secret %s, but the keys are made with the secret %s: %s", f.Name, s.id, p.Secret, remedy(p))
+			return nil, fmt.Errorf("drm.secret_file: %s has the secret %s, but the keys are made with the secret %s: "+
+				"if the store is from a backup made before weir secret replace content, copy the later secrets.json into store.dir and restart; else %s",
+				f.Name, s.id, p.Secret, remedy(p))
 		}
 		return s, nil
 	}
