@@ -574,7 +574,8 @@ issue:
 # Customers with a name, a password and a link. See docs/subscribers.md.
 subscribers:
   # A file with the origins' secret of subscribers. With it, viewers need a
-  # subscription or a token.
+  # subscription or a token. A reload takes only a secret that weir secret replace
+  # has made, and any other needs a restart. (live)
   #secret_file: /etc/weir/subscribers.secret
 
 # weir's own keys of encrypted channels and videos. See docs/drm.md.

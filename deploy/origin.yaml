@@ -599,7 +599,8 @@ vod:
 subscribers:
   # A file with a secret of at least 16 characters, the same on all origins and edges.
   # Without it there are no subscribers. Keep a copy: passwords and links work only
-  # with the secret under which they were set.
+  # with the secret under which they were set. A reload takes only a secret that
+  # weir secret replace has made, and any other needs a restart. (live)
   #secret_file: /etc/weir/subscribers.secret
 
 # Channels and videos that are limited to countries, or free to all. An entry wins over

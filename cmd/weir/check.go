@@ -96,7 +96,7 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 	case config.KindOrigin:
 		var o *config.Origin
 		if o, places, err = config.LoadOrigin(file); err == nil {
-			effective = withSecretID(o.Effective(), &o.Subscribers)
+			effective = withSecretID(o.Effective(), o.Subscribers, o, nil)
 			// An origin may share its file with encoders, so the keys alone do not tell.
 			if c.Kind != "auto" || len(o.Encoder.Origins) == 0 && !o.InFleet() || filepath.Base(file) != kindEncoder+".yaml" {
 				warn = slices.Concat(o.Warnings(), bucketWarnings(&o.Store.S3), nearbyStoreWarnings(o.Store.Dir))
@@ -116,7 +116,7 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 	case config.KindEdge:
 		var o *config.Edge
 		if o, places, err = config.LoadEdge(file); err == nil {
-			effective, warn = withSecretID(o.Effective(), &o.Subscribers.Subscribers), o.Warnings()
+			effective, warn = withSecretID(o.Effective(), o.Subscribers.Subscribers, nil, o), o.Warnings()
 			if !o.Closed() && o.Hooks.Authorize == "" && !o.DRM.Public {
 				effective = append(effective, "# This edge checks no viewer, so it refuses the keys of encrypted titles (drm.public).\n"...)
 			}
@@ -133,10 +133,17 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 	return effective, warn, err
 }
 
-// withSecretID adds a comment by which operators compare the secret of subscribers on several machines.
-func withSecretID(effective []byte, s *config.Subscribers) []byte {
+// withSecretID adds a comment by which operators compare the secret of subscribers on several machines. s is that of an
+// origin or of an edge, and the other is nil.
+func withSecretID(effective []byte, s config.Subscribers, o *config.Origin, e *config.Edge) []byte {
 	if !s.On() {
 		return effective
+	}
+	ledger, err := node.OpenLedger(o, e)
+	if err != nil {
+		effective = fmt.Appendf(effective, "# The following ID is that of the file, whose secret may have been replaced: %v\n", err)
+	} else {
+		ledger.Subscribers(&s)
 	}
 	return fmt.Appendf(effective, "# The secret of subscribers has the ID %s, which must be the same on all origins and edges.\n", subscriber.NewKeys(s.Secret).ID())
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,7 +12,9 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node"
+	"weir/cmd/weir/node/secrets"
 	"weir/internal/api"
+	"weir/token"
 )
 
 type secretCmd struct {
@@ -160,48 +163,106 @@ type secretSaveCmd struct {
 // Help implements kong's HelpProvider.
 func (secretSaveCmd) Help() string {
 	return `A node writes a new secret to its file by itself. If it may not, as in the package's /etc/weir, it uses the new
-secret all the same, and this command updates the file. Run it with sudo. Owners and modes stay.`
+secret all the same, and this command updates the file. Run it with sudo. Owners and modes stay.
+Root leaves out a file in a directory that another user may change: run the command as that user.`
 }
 
 // Run implements the command.
 func (c *secretSaveCmd) Run(e env) error {
-	if c.Config != "" {
-		return saveSecrets(e, c.Config, stateFlag())
-	}
-	nodes, hidden := thisMachine().nodes()
-	if len(nodes) == 0 {
-		return errors.Join(errors.New("no node runs on this machine: name its config by --config FILE"), hidden)
-	}
-	var failures []error
+	nodes, err := c.nodes()
+	failures := []error{err}
+	var named []secrets.Held // by any of the nodes, which may share a file
 	for _, n := range nodes {
-		switch n.kind {
-		case config.KindServe:
-			failures = append(failures, saveSecrets(e, n.Config, flags{}.add("--state", "state", n.State)))
-		case config.KindOrigin, config.KindEdge:
-			failures = append(failures, saveSecrets(e, filepath.Join(packageConfigs, n.kind+".yaml"), nil))
+		named = append(named, n.held...)
+	}
+	var changed []string
+	for _, n := range nodes {
+		save := n.ledger.Save
+		if os.Geteuid() == 0 {
+			save = n.ledger.SaveAsRoot
 		}
+		files, err := save(n.held, named...)
+		changed, failures = append(changed, files...), append(failures, err)
 	}
-	return errors.Join(failures...)
-}
-
-// saveSecrets updates the files that a config names. A weir serve has that state, and may have no config file.
-func saveSecrets(e env, file string, state flags) error {
-	origin, edge, err := loadParts(file, state)
-	if err != nil {
-		return withAdvice(usageError{err})
-	}
-	ledger, err := node.OpenLedger(origin, edge)
-	if err != nil {
-		return err
-	}
-	changed, err := ledger.Save(node.HeldSecrets(origin, edge))
 	for _, name := range changed {
 		fmt.Fprintf(e.out, "%s has the new secret.\n", name)
 	}
+	err = errors.Join(failures...)
 	if len(changed) == 0 && err == nil {
 		fmt.Fprintln(e.out, "No file has a secret that was replaced.")
 	}
 	return err
+}
+
+func (c *secretSaveCmd) nodes() ([]nodeSecrets, error) {
+	if c.Config == "" {
+		return localSecrets()
+	}
+	n, err := readSecrets(c.Config, stateFlag())
+	if err != nil {
+		return nil, err
+	}
+	return []nodeSecrets{n}, nil
+}
+
+// nodeSecrets are the secrets that a node's config names, and which have replaced them.
+type nodeSecrets struct {
+	held   []secrets.Held
+	ledger *secrets.Ledger
+}
+
+// localSecrets returns those of the nodes that run on this machine, and why some are missing.
+func localSecrets() (all []nodeSecrets, _ error) {
+	nodes, hidden := thisMachine().nodes()
+	if len(nodes) == 0 {
+		return nil, errors.Join(errors.New("no node runs on this machine: name its config by --config FILE"), hidden)
+	}
+	var failures []error
+	for _, n := range nodes {
+		if n.kind == kindEncoder {
+			continue
+		}
+		found, err := n.secrets()
+		if err == nil {
+			all = append(all, found)
+		}
+		failures = append(failures, err)
+	}
+	return all, errors.Join(failures...)
+}
+
+func (n localNode) secrets() (nodeSecrets, error) {
+	if n.kind != config.KindServe {
+		return readSecrets(filepath.Join(packageConfigs, n.kind+".yaml"), nil)
+	}
+	if n.Config != "" && os.Geteuid() == 0 { // the node has announced it, and must not choose the files that root writes
+		if err := secrets.CheckTrusted(n.Config); err != nil {
+			return nodeSecrets{}, fmt.Errorf("the weir serve in %s names the config %q, but %w: run weir secret save as its user, or give --config FILE if you trust that file",
+				n.State, n.Config, err)
+		}
+	}
+	return readSecrets(n.Config, flags{}.add("--state", "state", n.State))
+}
+
+// readSecrets reads a node's config. A weir serve has that state, and may have no config file.
+func readSecrets(file string, state flags) (nodeSecrets, error) {
+	origin, edge, err := loadParts(file, state)
+	if err != nil {
+		return nodeSecrets{}, withAdvice(usageError{err})
+	}
+	ledger, err := node.OpenLedger(origin, edge)
+	return nodeSecrets{node.HeldSecrets(origin, edge), ledger}, err
+}
+
+// successorOf returns the key that the nodes on this machine use in the place of one, and whether that is another.
+func successorOf(k token.Key) (_ token.Key, replaced bool) {
+	nodes, _ := localSecrets() // a key is also used where no node runs, and by users who may not read a node's files
+	for _, n := range nodes {
+		if next := n.ledger.Key(k); secrets.KeyID(next) != secrets.KeyID(k) {
+			return next, true
+		}
+	}
+	return k, false
 }
 
 func loadParts(file string, state flags) (origin *config.Origin, edge *config.Edge, err error) {

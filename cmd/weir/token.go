@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node"
 	"weir/edge"
 	"weir/edge/keys"
 	"weir/internal/textfile"
@@ -46,13 +47,13 @@ type shown struct {
 func (c *shown) keyed() bool { return c.Config != "" || len(c.Key) > 0 }
 
 // verifier returns what checks a token for a request with that path; "": it is not known.
-func (c *shown) verifier(path string) (*token.Verifier, error) {
+func (c *shown) verifier(e env, path string) (*token.Verifier, error) {
 	o := token.Options{Issuers: c.Issuer, Audience: c.Audience, Memo: 1}
 	switch {
 	case c.Config != "" && len(c.Key) > 0:
 		return nil, errors.New("--config and --key contradict each other: give one")
 	case c.Config != "":
-		return verifierOf(c.Config, c.host, path)
+		return verifierOf(e, c.Config, c.host, path)
 	case len(c.Key) == 0:
 		return nil, errors.New("no key to verify the token by: give --config edge.yaml or --key FILE")
 	case len(c.Key) > 1 && c.ID != "":
@@ -70,10 +71,16 @@ func (c *shown) verifier(path string) (*token.Verifier, error) {
 
 // verifierOf returns a verifier with the keys of an edge that are on this machine: of the keys that
 // issuers publish these are the copies.
-func verifierOf(file, host, path string) (*token.Verifier, error) {
+func verifierOf(e env, file, host, path string) (*token.Verifier, error) {
 	cfg, _, err := loadEdge(file)
 	if err != nil {
 		return nil, err
+	}
+	ledger, err := node.OpenLedger(nil, cfg)
+	if err != nil {
+		fmt.Fprintf(e.err, "warning: keys count as their files have them: %v\n", err)
+	} else {
+		cfg = ledger.Edge(cfg)
 	}
 	all := cfg
 	cfg = all.For(host, path)

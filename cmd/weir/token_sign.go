@@ -57,6 +57,10 @@ func (c *signCmd) Run(e env) error {
 	if err != nil {
 		return usageError{err}
 	}
+	k, replaced := successorOf(k)
+	if replaced {
+		fmt.Fprintf(e.err, "warning: the key in %s was replaced, so the new one signs this token: weir secret save updates a node's files\n", c.Key)
+	}
 	now := time.Now()
 	claims := token.Claims{ID: c.JTI, Subject: c.Subject, Issuer: c.Issuer, Audience: c.Audience,
 		Expires: now.Add(c.TTL), IssuedAt: now, Paths: token.Readings(c.Path), From: c.From, Until: c.Until, Session: c.Session, Streams: c.Streams,

@@ -38,7 +38,7 @@ func (c *verifyCmd) Run(e env) error {
 	if err != nil {
 		return usageError{err}
 	}
-	v, err := c.verifier(path)
+	v, err := c.verifier(e, path)
 	if err != nil {
 		return usageError{err}
 	}
@@ -169,7 +169,7 @@ func (c *explainCmd) Run(e env) error {
 		fmt.Fprintln(e.err, "not verified: its signature was not checked. Give --config edge.yaml or --key FILE")
 		return nil
 	}
-	v, err := c.verifier(path)
+	v, err := c.verifier(e, path)
 	if err != nil {
 		return usageError{err}
 	}

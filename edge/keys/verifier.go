@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -75,6 +76,20 @@ func (v *Verifier) On() bool { return !v.settings.Load().Off }
 
 // Missing returns the URLs of key sets of which no keys are known.
 func (v *Verifier) Missing() []string { return v.keySets.missing() }
+
+// Fetched returns the keys of key sets in whose place no key is configured.
+func (v *Verifier) Fetched() (all []token.Key) {
+	s := v.settings.Load()
+	for _, set := range s.KeySets {
+		for _, k := range v.keySets.knownOf(set).keys {
+			k.Issuer = set.Issuer
+			if !slices.ContainsFunc(s.Token.Keys, k.Rivals) {
+				all = append(all, k)
+			}
+		}
+	}
+	return all
+}
 
 // make returns what checks tokens by the keys that are known now; nil: viewers need none.
 func (v *Verifier) make(s *VerifierSettings) (*token.Verifier, error) {

@@ -41,14 +41,15 @@ type NodeSecrets struct {
 
 // A Secret is one secret of a node.
 type Secret struct {
-	Name     string       `json:"name" enum:"links,subscribers,content,pull,cluster"` // What it is for.
-	ID       string       `json:"id"`                                                 // The ID of the secret that is in use.
-	Until    time.Time    `json:"until,omitzero"`                                     // When it stops counting, if another is about to take over.
-	Others   []SecretTerm `json:"others,omitempty"`                                   // The secrets that count beside it.
-	File     string       `json:"file,omitempty"`                                     // Where the node's config has it.
-	Outdated bool         `json:"outdated,omitempty"`                                 // That file has an earlier secret, because the node may not write it.
-	Earliest time.Time    `json:"earliest,omitzero"`                                  // No other secret can take over before then.
-	Obstacle string       `json:"obstacle,omitempty"`                                 // Why it cannot be replaced now.
+	Name       string       `json:"name" enum:"links,subscribers,content,pull,cluster"` // What it is for.
+	ID         string       `json:"id"`                                                 // The ID of the secret that is in use.
+	Until      time.Time    `json:"until,omitzero"`                                     // When it stops counting, if another is about to take over.
+	Others     []SecretTerm `json:"others,omitempty"`                                   // The secrets that count beside it.
+	File       string       `json:"file,omitempty"`                                     // Where the node's config has it.
+	Outdated   bool         `json:"outdated,omitempty"`                                 // That file has an earlier secret, because the node may not write it.
+	SharedWith string       `json:"shared_with,omitempty"`                              // The config key that names that file for something else, which is why the node does not write it.
+	Earliest   time.Time    `json:"earliest,omitzero"`                                  // No other secret can take over before then.
+	Obstacle   string       `json:"obstacle,omitempty"`                                 // Why it cannot be replaced now.
 }
 
 // A SecretTerm is a secret that counts, and is not in use.

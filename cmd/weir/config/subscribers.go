@@ -5,7 +5,7 @@ import "weir/internal/subscriber"
 // Subscribers is the secret behind subscribers' passwords and links, which origins and edges share. Without it there are
 // no subscribers.
 type Subscribers struct {
-	SecretFile string `yaml:"secret_file" kind:"file"`
+	SecretFile string `yaml:"secret_file" kind:"file" live:"true"`
 
 	Secret string   `yaml:"-" file:"secret_file" live:"true"`
 	Accept []string `yaml:"-" file:"secret_file" live:"true"` // the secrets that count beside it while it is replaced

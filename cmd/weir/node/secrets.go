@@ -16,6 +16,7 @@ import (
 	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/fleet"
+	"weir/token"
 )
 
 // secretsPart is what a node needs to have its secrets replaced. Its origin and its edge each add to it.
@@ -45,23 +46,23 @@ func OpenLedger(o *config.Origin, e *config.Edge) (*secrets.Ledger, error) {
 // HeldSecrets returns the secrets that the configs of such a node name, with their files.
 func HeldSecrets(o *config.Origin, e *config.Edge) (all []secrets.Held) {
 	if o != nil {
-		all = append(secrets.OfOrigin(o), secrets.Held{Kind: api.SecretContent, File: o.KeySettings(RecordsFile(o)).Secret.Name})
+		all = heldByOrigin(o, "")
 	}
 	if e != nil {
-		all = append(all, secrets.OfEdge(e)...)
+		all = append(all, secrets.OfEdge(e, nil)...)
 	}
 	return all
+}
+
+func heldByOrigin(c *config.Origin, content string) []secrets.Held {
+	return secrets.OfOrigin(c, content, c.KeySettings(RecordsFile(c)).Secret.Name)
 }
 
 // addSecrets has the origin's secrets replaced.
 func (b *originNode) addSecrets(cfg *config.Origin) error {
 	p := &b.secrets
 	p.parts, p.content = append(p.parts, api.PartOrigin), b.keys.NextChange
-	p.held = append(p.held, func() []secrets.Held {
-		all := HeldSecrets(b.live.get(), nil)
-		all[len(all)-1].Text = b.keys.Secret()
-		return all
-	})
+	p.held = append(p.held, func() []secrets.Held { return heldByOrigin(b.live.get(), b.keys.Secret()) })
 	if cfg.Peer.On() && b.database == nil { // a fleet has both among its nodes
 		p.groups = append(p.groups, secrets.Group{Name: "pair", Members: func() map[string]secrets.Neighbour {
 			if b.origin.PeerStatus().State == origin.PeerAway {
@@ -83,8 +84,9 @@ func (b *originNode) addSecrets(cfg *config.Origin) error {
 func (e *edgeNode) addSecrets(*config.Edge) error {
 	p := &e.secrets
 	p.parts = append(p.parts, api.PartEdge)
-	p.held = append(p.held, func() []secrets.Held { return HeldSecrets(nil, e.live.get()) })
-	p.groups = append(p.groups, secrets.Group{Name: "admin.origins", Members: func() map[string]secrets.Neighbour { return e.adminOrigins().Neighbours() }})
+	p.held = append(p.held, func() []secrets.Held { return secrets.OfEdge(e.live.get(), e.fetchedKeys()) })
+	p.groups = append(p.groups, secrets.Group{Name: "admin.origins", OneWay: true,
+		Members: func() map[string]secrets.Neighbour { return e.adminOrigins().Neighbours() }})
 	if e.cluster == nil {
 		return nil
 	}
@@ -100,6 +102,17 @@ func (e *edgeNode) addSecrets(*config.Edge) error {
 		return all
 	}})
 	return nil
+}
+
+// fetchedKeys returns the keys that the edge and its routes have from key sets.
+func (e *edgeNode) fetchedKeys() []token.Key {
+	all := e.verifier.Fetched()
+	for _, r := range e.routed.all() {
+		if r.verifier != nil {
+			all = append(all, r.verifier.Fetched()...)
+		}
+	}
+	return all
 }
 
 // shareSecrets has the node exchange its ledger with the others of its fleet.
@@ -128,7 +141,8 @@ func (n *Node) keepSecrets(o *admin.Options) {
 	if host, err := os.Hostname(); err == nil && name == api.PartOrigin {
 		name += " on " + host
 	}
-	p.keeper = secrets.NewKeeper(secrets.Options{Ledger: p.ledger, Name: name, Parts: p.parts, Apply: n.refresh, Groups: p.groups, Log: n.log,
+	p.keeper = secrets.NewKeeper(secrets.Options{Ledger: p.ledger, Name: name, Parts: p.parts, Apply: n.refresh, Groups: p.groups,
+		Log: n.log, Registerer: o.Registerer,
 		Held: func() (all []secrets.Held) {
 			for _, held := range p.held {
 				all = append(all, held()...)

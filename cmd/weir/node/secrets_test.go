@@ -12,6 +12,7 @@ import (
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
+	"weir/internal/api"
 	"weir/origin/policy"
 )
 
@@ -83,4 +84,82 @@ func TestAChannelsPastIsNotServedInTheClearAfterItsRecordIsLost(t *testing.T) {
 	if _, ready := ask(t, "GET", "http://"+o.Addrs().Admin+"/-/ready"); !strings.Contains(ready, "which titles are encrypted are lost") {
 		t.Error(ready)
 	}
+}
+
+// signingEdge is an edge whose key of links can be replaced.
+func signingEdge(t *testing.T) *config.Edge {
+	media, _ := webServer(t, "media")
+	c := issuing(t, media)
+	c.Cluster.StateDir = t.TempDir()
+	return c
+}
+
+// Else a stolen token would outlive the key that was replaced because of it.
+func TestARefreshedTokenEndsWithTheKeyOfTheFirst(t *testing.T) {
+	e := startEdge(t, signingEdge(t))
+	w := walker{t, e, adminToken}
+	const news, segment = `{"path": ["/live/news/"]}`, "/live/news/1.ts"
+	refreshed := func(raw string) string { return signs(t, e, shopKey, fmt.Sprintf(`{"refresh": " %s"}`, raw)).Token }
+	first := signs(t, e, shopKey, news).Token
+	w.call(`POST secrets/links/replace {}`)
+	former, current := refreshed(first), refreshed(signs(t, e, shopKey, news).Token)
+	plays(t, e, former, segment, http.StatusOK)
+	during := e.counter(t, "weir_node_former_secrets", "secret", "links")
+	w.call(`POST secrets/links/end {}`)
+	plays(t, e, former, segment, http.StatusForbidden)
+	plays(t, e, current, segment, http.StatusOK)
+	if after := e.counter(t, "weir_node_former_secrets"); during != 1 || after != 0 {
+		t.Errorf("%v former secrets during the grace, and %v after it", during, after)
+	}
+}
+
+func TestALinkIsListedWithTheEndOfItsKey(t *testing.T) {
+	e := startEdge(t, signingEdge(t))
+	w := walker{t, e, adminToken}
+	w.call(`POST links {"channel": "former"}`)
+	w.call(`POST secrets/links/replace {}`)
+	w.call(`POST links {"channel": "current"}`)
+	w.call(`POST secrets/links/end {}`)
+	var got api.Links
+	say(t, "GET", "http://"+e.Addrs().Admin+api.LinksPath, adminToken, "", &got)
+	if len(got.Links) != 2 {
+		t.Fatal(got)
+	}
+	for _, l := range got.Links {
+		if l.Expires.After(time.Now()) != (l.Channel == "current") {
+			t.Errorf("the link of the %s key expires at %v", l.Channel, l.Expires)
+		}
+	}
+}
+
+// That edge would refuse all former links at its next fetch.
+func TestAKeySetThatHasTheKeyOfLinksStopsItsReplacement(t *testing.T) {
+	c := signingEdge(t)
+	publisher := startEdge(t, c)
+	follows := *c
+	follows.Cluster.StateDir, follows.Tokens.Keys = t.TempDir(), nil
+	follows.Tokens.KeySets = []config.KeySet{{URL: "http://" + publisher.Addrs().Admin + api.KeySetPath, Issuer: c.Issue.Issuer}}
+	e := startEdge(t, &follows)
+	plays(t, e, signs(t, e, shopKey, `{"path": ["/live/news/"]}`).Token, "/live/news/1.ts", http.StatusOK)
+	var refusal api.Error
+	status := say(t, "POST", "http://"+e.Addrs().Admin+api.SecretsPath+"/links/replace", adminToken, "{}", &refusal)
+	if status != http.StatusConflict || !strings.Contains(refusal.Text, "tokens.key_sets") {
+		t.Errorf("%d %+v", status, refusal)
+	}
+}
+
+func TestALoneOriginThatWasAwayLearnsThePullKeyFromItsEdge(t *testing.T) {
+	tier.Long(t)
+	oc := guardedOrigin(t)
+	oc.Listen, oc.Admin.Listen = unusedAddr(t), unusedAddr(t)
+	c := edgeConfig("http://" + oc.Listen)
+	c.OriginKey, c.Cluster.StateDir = firstPullKey, t.TempDir()
+	c.Admin.Token, c.Admin.OriginToken, c.Admin.Origins = adminToken, adminToken, []string{"http://" + oc.Admin.Listen}
+	edge := startEdge(t, c)
+	walker{t, edge, adminToken}.call(`POST secrets/pull/replace {"force": true}`)
+	startOrigin(t, oc)
+	eventually(t, "the origin admits the edge", func() bool {
+		status, _ := ask(t, "GET", "http://"+edge.Addrs().Viewers+"/live/news/index.m3u8")
+		return status == http.StatusNotFound
+	})
 }

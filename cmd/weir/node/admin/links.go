@@ -16,6 +16,7 @@ import (
 	"unicode"
 
 	"weir/cmd/weir/node/journal"
+	"weir/cmd/weir/node/secrets"
 	"weir/edge/subscribers"
 	"weir/internal/api"
 	"weir/token"
@@ -34,6 +35,7 @@ const (
 type storedLink struct {
 	api.Link
 	Issuer string `json:"issuer,omitempty"`
+	Key    string `json:"key,omitempty"` // the [secrets.KeyID] of the key that has signed it
 }
 
 // Links are the viewers' links that an edge has made, until they expire.
@@ -72,6 +74,7 @@ func titleOf(l *api.Link) (text string) {
 type Linking struct {
 	Links       *Links
 	Key         func() (key token.Key, audience string) // in force; the key has its issuer
+	Replaced    *secrets.Ledger                         // says when the links of former keys end
 	Revocations RevocationService
 	Revoked     *token.Revocations
 	NeedsToken  func() bool // reports whether any viewers need a token now
@@ -115,6 +118,9 @@ func (a linkAPI) list(r *http.Request) (int, any, error) {
 	out := api.Links{Links: []api.Link{}, Total: all.Total, Missing: all.Missing}
 	for _, l := range all.Rows {
 		l.Revoked = a.Revoked.Reaches(&token.Claims{ID: l.ID, Subject: l.Subject, Issuer: l.Issuer, IssuedAt: l.Made}, time.Now())
+		if end := a.Replaced.EndOfLink(l.Key, l.Made); !end.IsZero() && end.Before(l.Expires) {
+			l.Expires = end.Truncate(time.Second)
+		}
 		out.Links = append(out.Links, l.Link)
 	}
 	return http.StatusOK, out, nil
@@ -181,7 +187,7 @@ func (a linkAPI) make(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	if err = a.Links.Add(storedLink{l, key.Issuer}); err == nil && !a.Links.Lasting() {
+	if err = a.Links.Add(storedLink{l, key.Issuer, secrets.KeyID(key)}); err == nil && !a.Links.Lasting() {
 		err = errors.New("this edge has no state directory (cluster.state_dir)")
 	}
 	if err != nil {

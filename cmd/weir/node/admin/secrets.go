@@ -48,7 +48,7 @@ func (o Origins) Neighbours() map[string]secrets.Neighbour {
 		origin = strings.TrimRight(origin, "/")
 		all[origin] = func(ctx context.Context, m secrets.Message, response *secrets.Response) error {
 			f, err := api.JSONPost(api.SecretExchangePath, m)
-			if m.Hops == 0 { // it changes nothing there, and must not fill the log
+			if m.Hops == 0 && len(m.Replacements) == 0 { // it changes nothing there, and must not fill the log
 				f = api.Forwarded{Method: http.MethodGet, Target: api.SecretExchangePath + "?digest=" + url.QueryEscape(m.Digest)}
 			}
 			if err == nil {

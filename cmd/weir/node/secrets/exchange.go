@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/api"
@@ -41,6 +42,8 @@ type Neighbour func(ctx context.Context, m Message, response *Response) error
 type Group struct {
 	Name    string                      // the same on all nodes that have this group
 	Members func() map[string]Neighbour // by their names
+	// OneWay says that the members cannot ask this node, and may not know each other. So it has each of them catch up.
+	OneWay bool
 }
 
 // A Message is what a node tells another.
@@ -56,6 +59,7 @@ type Message struct {
 type Response struct {
 	Nodes        []api.NodeSecrets `json:"nodes,omitempty"`
 	Replacements []replacement     `json:"replacements,omitempty"` // all, unless the sender has the same
+	Digest       string            `json:"digest"`                 // of the ledger, with what the message has added
 }
 
 // Exchange takes a message in, and passes it on.
@@ -64,16 +68,19 @@ func (k *Keeper) Exchange(ctx context.Context, m Message) Response {
 	if m.Hops > 0 {
 		m.Hops = min(m.Hops, maxHops+1) - 1
 		out.Nodes = k.spread(ctx, m)
+	} else if len(m.Replacements) > 0 {
+		_ = k.take(m.Replacements) // Warnings has the error
 	}
-	if k.o.Ledger.digest() != m.Digest {
+	out.Digest = k.o.Ledger.digest()
+	if out.Digest != m.Digest {
 		out.Replacements = k.o.Ledger.list()
 	}
 	return out
 }
 
-// tell gives replacements to this node and to all that it reaches, and returns their reports, its own first.
+// tell gives the ledger and further replacements to this node and to all that it reaches, and returns their reports, its own first.
 func (k *Keeper) tell(ctx context.Context, news ...replacement) []api.NodeSecrets {
-	return k.spread(ctx, Message{Replacements: append(news, k.o.Ledger.running(time.Now())...), Hops: maxHops})
+	return k.spread(ctx, Message{Replacements: append(news, k.o.Ledger.list()...), Hops: maxHops})
 }
 
 func (k *Keeper) spread(ctx context.Context, m Message) []api.NodeSecrets {
@@ -94,7 +101,8 @@ func (k *Keeper) spread(ctx context.Context, m Message) []api.NodeSecrets {
 	var calls sync.WaitGroup
 	for name, send := range members {
 		calls.Go(func() {
-			reports, err := k.ask(ctx, send, m)
+			response, err := k.ask(ctx, send, m)
+			reports := response.Nodes
 			if err != nil || len(reports) == 0 {
 				reports = []api.NodeSecrets{{Name: name, Secrets: []api.Secret{}, Error: fmt.Sprintf("it does not respond, or runs an older weir: %v", err)}}
 			}
@@ -115,18 +123,18 @@ func (k *Keeper) spread(ctx context.Context, m Message) []api.NodeSecrets {
 }
 
 // ask sends a message to one node, and takes in what that knows more.
-func (k *Keeper) ask(ctx context.Context, send Neighbour, m Message) ([]api.NodeSecrets, error) {
+func (k *Keeper) ask(ctx context.Context, send Neighbour, m Message) (Response, error) {
 	var response Response
 	if err := send(ctx, m, &response); err != nil {
-		return nil, err
+		return Response{}, err
 	}
 	if len(response.Replacements) > 0 {
 		_ = k.take(response.Replacements) // Warnings has the error
 	}
-	return response.Nodes, nil
+	return response, nil
 }
 
-// catchUp asks one member of a group after the other, until ctx is done.
+// catchUp keeps the ledger the same as those of a group, until ctx is done.
 func (k *Keeper) catchUp(ctx context.Context, g Group) {
 	for wait := catchUpFirst; backoff.Sleep(ctx, wait); {
 		members := slices.Collect(maps.Values(g.Members()))
@@ -135,12 +143,41 @@ func (k *Keeper) catchUp(ctx context.Context, g Group) {
 			continue
 		}
 		wait = catchUpEvery
-		bounded, cancel := context.WithTimeout(ctx, hopTime)
-		if _, err := k.ask(bounded, members[rand.N(len(members))], Message{Digest: k.o.Ledger.digest()}); err != nil {
-			k.o.Log.Debug("another node has not said which secrets were replaced", "error", err) // others warn that it is away
+		if !g.OneWay {
+			members = members[rand.N(len(members)):][:1]
 		}
-		cancel()
+		all := k.reconcileAll(ctx, members)
+		if !all && g.OneWay && len(k.o.Ledger.running(time.Now())) > 0 {
+			wait = catchUpFirst // an origin that returns refuses the new pull key until it is told
+		}
 	}
+}
+
+// reconcileAll reports whether all members have responded.
+func (k *Keeper) reconcileAll(ctx context.Context, members []Neighbour) bool {
+	ctx, cancel := context.WithTimeout(ctx, hopTime)
+	defer cancel()
+	var failed atomic.Bool
+	var calls sync.WaitGroup
+	for _, send := range members {
+		calls.Go(func() {
+			if err := k.reconcile(ctx, send); err != nil {
+				failed.Store(true)
+				k.o.Log.Debug("another node has not said which secrets were replaced", "error", err) // others warn that it is away
+			}
+		})
+	}
+	calls.Wait()
+	return !failed.Load()
+}
+
+// reconcile takes in what another node knows more, and gives it the ledger if it still lacks something.
+func (k *Keeper) reconcile(ctx context.Context, send Neighbour) error {
+	response, err := k.ask(ctx, send, Message{Digest: k.o.Ledger.digest()})
+	if digest := k.o.Ledger.digest(); err == nil && response.Digest != digest {
+		_, err = k.ask(ctx, send, Message{Replacements: k.o.Ledger.list(), Digest: digest})
+	}
+	return err
 }
 
 // Serve responds to another node at [PeerPath]. The caller verifies that node.

@@ -7,9 +7,21 @@ import (
 	"testing"
 	"time"
 
+	"weir/cmd/weir/config"
 	"weir/internal/api"
 	"weir/token"
 )
+
+func write(t *testing.T, file, text string) string {
+	check(t, os.WriteFile(file, []byte(text), 0o600))
+	return file
+}
+
+func read(t *testing.T, file string) string {
+	text, err := os.ReadFile(file)
+	check(t, err)
+	return string(text)
+}
 
 // replaced returns a ledger in which a secret has just been replaced.
 func replaced(t *testing.T, kind, text string) *Ledger {
@@ -66,5 +78,78 @@ func TestADamagedLedgerIsNotTakenForAnEmptyOne(t *testing.T) {
 	check(t, os.WriteFile(file, []byte(`[{"kind":"pull"`), 0o600))
 	if _, err := Open(file); err == nil || !strings.Contains(err.Error(), file) {
 		t.Error(err)
+	}
+}
+
+// The other key would change at the next start, on this node alone.
+func TestAFileThatAnotherKeyNamesIsNotRewritten(t *testing.T) {
+	for key, name := range map[string]func(c *config.Edge, file string){
+		"cluster.secret_file":        func(c *config.Edge, file string) { c.Cluster.SecretFile = file },
+		"subscribers.secret_file":    func(c *config.Edge, file string) { c.Subscribers.SecretFile = file },
+		"admin.token_file":           func(c *config.Edge, file string) { c.Admin.TokenFile = file },
+		"routes.s3.credentials_file": func(c *config.Edge, file string) { c.Routes[0].S3.CredentialsFile = file },
+		"":                           func(c *config.Edge, file string) { c.Routes[0].OriginKeyFile = file }, // is a pull key too
+	} {
+		file := write(t, filepath.Join(t.TempDir(), "secret"), pull)
+		check(t, os.Symlink(file, file+".link"))
+		c := &config.Edge{OriginKey: pull, OriginKeyFile: file, Routes: make([]config.Route, 1)}
+		name(c, file+".link")
+		_, err := replaced(t, api.SecretPull, pull).Save(OfEdge(c, nil))
+		if kept := read(t, file) == pull; kept != (key != "") || kept != (err != nil) || kept && !strings.Contains(err.Error(), key+" names") {
+			t.Errorf("%q: kept: %t, %v", key, kept, err)
+		}
+	}
+}
+
+func TestBothHalvesInADirectoryOfKeysAreSaved(t *testing.T) {
+	private, public, err := token.GenerateKey(token.ES256, "")
+	check(t, err)
+	k, err := token.ParseKey("k1", token.ES256, public)
+	check(t, err)
+	dir, l := t.TempDir(), replaced(t, api.SecretLinks, string(private))
+	next := l.inUse(api.SecretLinks, string(private))
+	want := map[string]string{
+		write(t, filepath.Join(dir, "k1.key"), string(private)):     next,
+		write(t, filepath.Join(dir, "k1.pub"), string(public)):      publicHalf(next),
+		write(t, filepath.Join(dir, "k1.key.bak"), string(private)): string(private),
+	}
+	_, err = l.Save(OfEdge(&config.Edge{Tokens: config.Tokens{KeysDir: dir, DirKeys: []token.Key{k}}}, nil))
+	check(t, err)
+	for file, text := range want {
+		if read(t, file) != text {
+			t.Errorf("%s has the wrong key", file)
+		}
+	}
+}
+
+// A directory that all may write stands for one of the service's user.
+func TestRootWritesOnlyWhereTheServiceCannotRedirectIt(t *testing.T) {
+	top, l := t.TempDir(), replaced(t, api.SecretPull, pull)
+	for dir, mode := range map[string]os.FileMode{".": 0o700, "etc": 0o700, "state": 0o777, "state/keys": 0o700} {
+		check(t, os.MkdirAll(filepath.Join(top, dir), mode))
+		check(t, os.Chmod(filepath.Join(top, dir), mode))
+	}
+	at := func(name string) string { return filepath.Join(top, name) }
+	l.files = []string{at("state/" + FileName)}
+	for _, link := range []string{"state/link", "state/keys/link", "etc/link"} {
+		check(t, os.Symlink(at("etc/pull.key"), at(link)))
+	}
+	check(t, os.Symlink("../state/link", at("etc/detour")))
+	for name, saved := range map[string]bool{"etc/pull.key": true, "etc/link": true, "state/link": false, "state/keys/link": false, "etc/detour": false} {
+		file := write(t, at("etc/pull.key"), pull)
+		_, err := l.SaveAsRoot([]Held{{Kind: api.SecretPull, File: at(name)}})
+		if saved != (err == nil) || saved == (read(t, file) == pull) {
+			t.Errorf("%s: %v, want it saved: %t", name, err, saved)
+		}
+	}
+}
+
+func TestALedgerCannotAddLinesToAFile(t *testing.T) {
+	const lines = "a-new-pull-key\nguest another-pull-key"
+	r := replacement{Kind: api.SecretPull, Old: idOf(api.SecretPull, pull), New: idOf(api.SecretPull, lines)}
+	e, err := r.seal(pull, lines)
+	check(t, err)
+	if got := r.open(e, pull, r.New); got != "" {
+		t.Errorf("%q is taken for a secret", got)
 	}
 }

@@ -10,11 +10,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"weir/internal/api"
 	"weir/internal/loop"
 )
 
-// Options configures a [Keeper]. All fields are required.
+// Options configures a [Keeper]. All fields but Registerer are required.
 type Options struct {
 	Ledger *Ledger
 	Name   string   // of the node
@@ -26,8 +28,9 @@ type Options struct {
 	// Apply puts in force what the ledger makes of its config now.
 	Apply func() error
 	// Groups are the nodes that it reaches.
-	Groups []Group
-	Log    *slog.Logger
+	Groups     []Group
+	Log        *slog.Logger
+	Registerer prometheus.Registerer
 }
 
 // A Keeper has a node follow its ledger, and keeps that the same as those of the other nodes.
@@ -42,7 +45,10 @@ type Keeper struct {
 }
 
 // NewKeeper returns a Keeper that has applied nothing yet.
-func NewKeeper(o Options) *Keeper { return &Keeper{o: o, id: rand.Text()} }
+func NewKeeper(o Options) *Keeper {
+	exportFormers(o.Registerer, o.Ledger)
+	return &Keeper{o: o, id: rand.Text()}
+}
 
 // Run puts each change in force at its time, and catches up with the other nodes, until ctx is done.
 func (k *Keeper) Run(ctx context.Context) error {
@@ -100,23 +106,30 @@ func (k *Keeper) Warnings() []string {
 	return nil
 }
 
-func (k *Keeper) held() []Held {
-	return slices.DeleteFunc(k.o.Held(), func(h Held) bool { return h.Text == "" })
-}
-
 // report returns this node's secrets.
 func (k *Keeper) report() api.NodeSecrets {
 	n := api.NodeSecrets{ID: k.id, Name: k.o.Name, Parts: k.o.Parts, Secrets: []api.Secret{}}
-	for _, h := range k.held() {
-		s := k.describe(h)
-		if !slices.ContainsFunc(n.Secrets, func(o api.Secret) bool { return o.Name == s.Name && o.ID == s.ID && (o.File == s.File || !s.Outdated) }) {
+	all := k.o.Held()
+	for _, h := range all {
+		if h.Text == "" {
+			continue
+		}
+		s := k.describe(h, all)
+		says := func(o api.Secret) bool {
+			return o.Name == s.Name && o.ID == s.ID && o.Obstacle == s.Obstacle && (o.File == s.File || !s.Outdated)
+		}
+		if !slices.ContainsFunc(n.Secrets, says) {
 			n.Secrets = append(n.Secrets, s)
 		}
 	}
 	return n
 }
 
-func (k *Keeper) describe(h Held) api.Secret {
+func (k *Keeper) describe(h Held, all []Held) api.Secret {
+	if h.Key == keySets {
+		return api.Secret{Name: h.Kind, ID: idOf(h.Kind, h.Text), Obstacle: "it fetches the key by " + keySets +
+			", so it would refuse new links at first, and former ones from its next fetch on: add the public half to its tokens.keys"}
+	}
 	now := time.Now()
 	terms := k.o.Ledger.succession(h.Kind, h.Text, now).counting(now)
 	s := api.Secret{Name: h.Kind, ID: terms[0].id, Until: terms[0].until, File: h.File}
@@ -128,6 +141,9 @@ func (k *Keeper) describe(h Held) api.Secret {
 		s.Others = append(s.Others, other)
 	}
 	_, s.Outdated, _ = k.o.Ledger.updated(h.Kind, h.File) // a reload reports a file that cannot be read
+	if s.Outdated {
+		s.SharedWith = sharedWith(h.Kind, h.File, all)
+	}
 	earliest, err := k.o.Earliest(h.Kind)
 	s.Earliest = earliest
 	if err != nil {

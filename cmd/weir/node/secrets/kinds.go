@@ -42,11 +42,20 @@ func kinds() map[string]kind {
 			missing: "use a node that has subscribers.secret_file"},
 		api.SecretContent: {grace: day, least: settle, next: random,
 			missing: "use an origin, which has one once it has encrypted a title"},
-		api.SecretPull: {grace: day, least: settle, needs: []string{api.PartOrigin}, next: random,
+		api.SecretPull: {grace: day, least: settle, needs: []string{api.PartOrigin, api.PartEdge}, next: random,
 			missing: "use an edge that has origin_key_file, or an origin with access.mode pull-key"},
 		api.SecretCluster: {grace: 10 * time.Minute, least: 2 * settle, late: true, next: random,
 			missing: "use an edge that has cluster.secret_file"},
 	}
+}
+
+// KeyID returns the public name of a key pair of links; "": the key is no pair.
+func KeyID(k token.Key) string {
+	text := textOf(k)
+	if text == "" {
+		return ""
+	}
+	return idOf(api.SecretLinks, text)
 }
 
 // idOf returns the public name of a secret, which is the one that weir check prints. Both halves of a key pair have the same.

@@ -4,8 +4,8 @@
 // A node applies its ledger to its config, and a [Keeper] exchanges it with the other nodes.
 //
 // It promises that no node uses a new secret before all nodes accept it, unless an operator forces that; that a former
-// secret stops counting at its time, also if a file still has it; that a ledger tells nothing to whoever lacks the secrets in
-// it; and that a secret which is not in the ledger holds as its file has it.
+// secret stops counting at its time, also if a file still has it; and that a secret which is not in the ledger holds as
+// its file has it. A ledger gives all later secrets to whoever has a former one, so it is as secret as they are.
 package secrets
 
 import (
@@ -20,6 +20,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"weir/internal/disk"
@@ -45,7 +46,7 @@ type replacement struct {
 	From  time.Time `json:"from,omitzero"`  // when the new secret takes over
 	Until time.Time `json:"until,omitzero"` // when the old one stops counting
 
-	Forward  *envelope `json:"forward"`            // has the new secret for whoever has the old one
+	Forward  *envelope `json:"forward"`            // has the new secret for whoever has the old one; it stays, since a file may have that for ever
 	Backward *envelope `json:"backward,omitempty"` // has the old one, while it counts, for nodes that start with the new one
 }
 
@@ -91,7 +92,8 @@ func Open(files ...string) (*Ledger, error) {
 		if err == nil {
 			err = json.Unmarshal(text, &saved)
 		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // going on could bring a secret back that has leaked
+		missing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+		if err != nil && !missing { // going on could bring a secret back that has leaked
 			return nil, fmt.Errorf("%s says which secrets were replaced, and cannot be read: copy it from another node or a backup, "+
 				"or delete it if this node's files have the current secrets: %w", name, err)
 		}

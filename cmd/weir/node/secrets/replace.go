@@ -41,8 +41,8 @@ func (k *Keeper) changeOf(name string, req api.SecretRequest) (*change, error) {
 	if c.grace < 0 || c.grace > maxGrace {
 		return nil, api.Invalid("grace", "must be from 0 to 366 days")
 	}
-	for _, h := range k.held() {
-		if h.Kind == name && (name != api.SecretLinks || h.Text != publicHalf(h.Text)) {
+	for _, h := range k.o.Held() {
+		if h.Kind == name && h.Text != "" && (name != api.SecretLinks || h.Text != publicHalf(h.Text)) {
 			c.text = h.Text
 			return c, nil
 		}
@@ -151,12 +151,15 @@ func (k *Keeper) decide(ctx context.Context, c *change, id string, all ...replac
 	}
 	out := api.Secrets{Nodes: k.tell(context.WithoutCancel(ctx), all...)} // an operator who leaves must not stop it halfway
 	for _, n := range out.Nodes {
-		has := slices.ContainsFunc(n.Secrets, func(s api.Secret) bool { return s.Name == c.name })
+		has := slices.ContainsFunc(n.Secrets, func(s api.Secret) bool { return s.Name == c.name && s.Obstacle == "" })
 		switch s := secretOf(n, c.name, id); {
 		case n.Error != "":
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has not taken the change, and catches up when it can (%s)", n.Name, n.Error))
 		case s == nil && has:
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has another secret %s, which stays as it is", n.Name, c.name))
+		case s != nil && s.SharedWith != "":
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s uses the new secret, but leaves %s as it is, because %s names it too: give each key a copy of its own, "+
+				"and run weir secret save there", n.Name, s.File, s.SharedWith))
 		case s != nil && s.Outdated:
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s uses the new secret, but may not write it to %s: run sudo weir secret save there", n.Name, s.File))
 		}
@@ -193,8 +196,9 @@ func (c *change) check(nodes []api.NodeSecrets, old, offered string) error {
 			continue
 		}
 		parts = append(parts, n.Parts...)
-		if s.Obstacle != "" {
-			problems = append(problems, n.Name+": "+s.Obstacle)
+		hindered := func(o api.Secret) bool { return o.Name == s.Name && o.ID == s.ID && o.Obstacle != "" }
+		if i := slices.IndexFunc(n.Secrets, hindered); i >= 0 {
+			problems = append(problems, n.Name+": "+n.Secrets[i].Obstacle)
 		} else if offered != "" && n.Error == "" && secretOf(n, c.name, offered) == nil {
 			problems = append(problems, n.Name+": it does not accept the new secret")
 		}

@@ -6,7 +6,9 @@ import (
 	"crypto/hkdf"
 	"crypto/sha256"
 	"fmt"
+	"strings"
 	"time"
+	"unicode"
 
 	"weir/internal/api"
 	"weir/token"
@@ -77,7 +79,8 @@ func (r *replacement) open(e *envelope, secret, id string) string {
 	} else if r.proves(e, secret) { // anybody could seal for a public half
 		text = publicHalf(e.Public)
 	}
-	if text == "" || idOf(r.Kind, text) != id {
+	oneWord := r.Kind == api.SecretLinks || !strings.ContainsFunc(text, unicode.IsSpace) // or it would add lines to a file
+	if text == "" || !oneWord || idOf(r.Kind, text) != id {
 		return ""
 	}
 	return text

@@ -98,7 +98,7 @@ func (s *service) start(n *node) {
 			return apply()
 		}}
 	for name, members := range n.groups {
-		o.Groups = append(o.Groups, Group{name, func() map[string]Neighbour {
+		o.Groups = append(o.Groups, Group{Name: name, OneWay: name == "admin.origins", Members: func() map[string]Neighbour {
 			all := map[string]Neighbour{}
 			for _, other := range members {
 				all[other.name] = Peer(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
@@ -203,6 +203,50 @@ func TestANodeThatIsAwayStopsAReplacementOrCatchesUp(t *testing.T) {
 	})
 }
 
+// separate makes the service an edge with two lone origins in admin.origins, which reach nobody.
+func (s *service) separate() {
+	s.edge.groups = map[string][]*node{"admin.origins": {s.serve, s.origin}}
+	s.serve.groups, s.origin.groups = nil, nil
+	s.serve.parts = []string{api.PartOrigin}
+	for _, n := range s.nodes() {
+		n.stop()
+		s.start(n)
+	}
+}
+
+// It would refuse the edge for good.
+func TestAnOriginThatCannotAskIsToldWhatItHasMissed(t *testing.T) {
+	for away, soon := range map[time.Duration]time.Duration{time.Minute: catchUpFirst, 2 * time.Hour: catchUpEvery} {
+		inService(t, func(s *service) {
+			s.separate()
+			s.origin.down.Store(true)
+			req := within(time.Hour)
+			req.Force = true
+			_, err := s.edge.Replace(s.Context(), api.SecretPull, req)
+			check(s.T, err)
+			time.Sleep(away)
+			s.origin.down.Store(false)
+			time.Sleep(soon + time.Millisecond)
+			if got := s.origin.has(api.SecretPull)[0]; got == pull || got != s.edge.has(api.SecretPull)[0] {
+				s.Errorf("after %v away, the origin lacks the new key", away)
+			}
+		})
+	}
+}
+
+// Its edges would be refused when the grace is over.
+func TestAnOriginThatReachesNoEdgeKeepsItsPullKeyUnlessForced(t *testing.T) {
+	inService(t, func(s *service) {
+		s.separate()
+		if _, err := s.origin.Replace(s.Context(), api.SecretPull, api.SecretRequest{}); err == nil || !strings.Contains(err.Error(), "reaches no edge") {
+			s.Error(err)
+		}
+		s.origin.down.Store(true) // only a CDN fetches from it
+		_, err := s.origin.Replace(s.Context(), api.SecretPull, api.SecretRequest{Force: true})
+		check(s.T, err)
+	})
+}
+
 // The edge's requests would be refused.
 func TestAnEdgeThatReachesNoOriginKeepsItsPullKey(t *testing.T) {
 	inService(t, func(s *service) {
@@ -256,6 +300,15 @@ func TestNoSecretOutlastsItsSuccessor(t *testing.T) {
 		}
 		time.Sleep(time.Minute + time.Second)
 		s.counts(api.SecretLinks, 1)
+		l := s.edge.o.Ledger
+		if n := l.formers(api.SecretLinks, time.Now()); n != 0 {
+			s.Errorf("the metric has %d former keys", n)
+		}
+		for _, id := range []string{idOf(api.SecretLinks, s.public), ""} { // an earlier release has not noted the key
+			if end := l.EndOfLink(id, time.Now().Add(-time.Hour)); end.IsZero() || end.After(time.Now()) {
+				s.Errorf("a link of the key %q ends at %v", id, end)
+			}
+		}
 	})
 }
 

@@ -118,3 +118,38 @@ func (l *Ledger) ContentTerms(text string) (all []drm.Term) {
 	}
 	return all
 }
+
+// end returns when the secret with an ID stops counting, which is no later than its successors do; zero: it is not replaced.
+func (l *Ledger) end(kind, id string) (end time.Time) {
+	for _, r := range l.list() {
+		if r.Kind != kind || r.Old != id || !r.decided() {
+			continue
+		}
+		id = r.New
+		if end.IsZero() || r.Until.Before(end) {
+			end = r.Until
+		}
+	}
+	return end
+}
+
+// EndOfLink returns when a link stops working because its key was replaced; zero: it was not. keyID is the [KeyID] of that
+// key. Earlier releases have not noted it, so for "" the time at which the link was made decides.
+func (l *Ledger) EndOfLink(keyID string, made time.Time) time.Time {
+	for _, r := range l.list() {
+		if keyID == "" && r.Kind == api.SecretLinks && made.Before(r.From) {
+			keyID = r.Old
+		}
+	}
+	return l.end(api.SecretLinks, keyID)
+}
+
+// formers returns how many secrets of a kind still count whose successors have taken over.
+func (l *Ledger) formers(kind string, now time.Time) (n int) {
+	for _, r := range l.list() {
+		if r.Kind == kind && r.decided() && !now.Before(r.From) && now.Before(l.end(kind, r.Old)) {
+			n++
+		}
+	}
+	return n
+}
