@@ -9,7 +9,30 @@ import (
 // [Response.MakePrivate] costs a cache hit no copy, and listeners render that form once too.
 type StoredHeader struct {
 	Header
-	private atomic.Pointer[Header] // nil: it was not needed yet
+	private atomic.Pointer[privateForm] // nil: it was not needed yet
+}
+
+// A privateForm is what all private responses of a stored object share.
+type privateForm struct {
+	Header
+	// own is the latest Cache-Control that a response has put over the stored one. Hits of a live playlist whose lifetime
+	// is capped all have the same.
+	own atomic.Pointer[rewrittenValue]
+}
+
+type rewrittenValue struct{ from, to string }
+
+// directives is [privateDirectives]. p may be nil.
+func (p *privateForm) directives(value string) string {
+	if p == nil {
+		return privateDirectives(value)
+	}
+	last := p.own.Load()
+	if last == nil || last.from != value && last.to != value {
+		last = &rewrittenValue{value, privateDirectives(value)}
+		p.own.Store(last)
+	}
+	return last.to
 }
 
 // NewAnswer is [NewAnswer] with s as the base.
@@ -22,12 +45,18 @@ func (s *StoredHeader) NewAnswer(status int) *Response {
 // MakePrivate forbids shared caches to store the response (RFC 9111 section 5.2.2.7). The client's own cache may keep it
 // for as long as before.
 func (r *Response) MakePrivate() {
-	r.Base = r.privateBase()
+	shared := r.sharedPrivateForm()
+	switch {
+	case shared != nil:
+		r.Base = &shared.Header
+	case r.Base != nil:
+		r.Base = new(privateHeader(r.Base))
+	}
 	stated := false
 	for i := range r.Header.fields {
 		switch f := &r.Header.fields[i]; {
 		case equalFold(f.Name, "Cache-Control"):
-			f.Value, stated = privateDirectives(f.Value), true
+			f.Value, stated = shared.directives(f.Value), true
 		case isForSharedCaches(f.Name):
 			f.Value = ""
 		}
@@ -37,30 +66,25 @@ func (r *Response) MakePrivate() {
 	}
 }
 
-// privateBase returns the private form of r.Base, or nil if there is no Base.
-func (r *Response) privateBase() *Header {
-	if r.Base == nil {
-		return nil
-	}
+// sharedPrivateForm returns the private form of r.Base, or nil if that is not the header of a stored object.
+func (r *Response) sharedPrivateForm() *privateForm {
 	if r.answer == nil || r.answer.stored == nil {
-		return privateHeader(r.Base)
+		return nil
 	}
 	s := r.answer.stored
 	switch private := s.private.Load(); {
-	case r.Base == private:
+	case private != nil && (r.Base == &s.Header || r.Base == &private.Header):
 		return private
 	case r.Base != &s.Header:
-		return privateHeader(r.Base)
-	case private != nil:
-		return private
+		return nil
 	}
-	s.private.CompareAndSwap(nil, privateHeader(r.Base))
+	s.private.CompareAndSwap(nil, &privateForm{Header: privateHeader(r.Base)})
 	return s.private.Load()
 }
 
 // privateHeader returns a copy of h that always has a Cache-Control field.
-func privateHeader(h *Header) *Header {
-	private := &Header{fields: make([]Field, 0, h.Len()+1)}
+func privateHeader(h *Header) Header {
+	private := Header{fields: make([]Field, 0, h.Len()+1)}
 	for _, f := range h.fields {
 		if !isForSharedCaches(f.Name) {
 			private.fields = append(private.fields, f)

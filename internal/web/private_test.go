@@ -52,4 +52,15 @@ func TestAStoredHeaderIsMadePrivateOnce(t *testing.T) {
 	}); n != 0 || resp.Header.Len() != 1 {
 		t.Errorf("%v allocations, and the own fields are %v: one that hides a shared field has listeners render all anew", n, resp.Header)
 	}
+
+	for _, capped := range []string{"max-age=1", "max-age=0, must-revalidate"} { // as the edge caps the lifetime of a live playlist
+		n := testing.AllocsPerRun(100, func() {
+			resp.Base = &stored.Header
+			resp.Header.Set("Cache-Control", capped)
+			resp.MakePrivate()
+		})
+		if got := resp.Get("Cache-Control"); n != 0 || got != "private, "+capped {
+			t.Errorf("%s became %s, with %v allocations", capped, got, n)
+		}
+	}
 }
