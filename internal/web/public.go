@@ -25,7 +25,7 @@ func (u PublicURL) Path() string {
 
 // An Arrival is what a listener knows about the way of a request, beyond the request itself.
 type Arrival struct {
-	Trusted  bool // it came from a proxy that the operator has listed
+	Trusted  bool // it came from the address of a proxy that the operator has listed
 	OnPort80 bool // the listener for plain HTTP has that port, so a host without a port may be its own
 }
 
@@ -42,12 +42,12 @@ func (u PublicURL) Covers(req *Request, by Arrival) bool {
 	public, publicPort := splitHost(host)
 	name, port := splitHost(OuterHost(req))
 	switch {
-	case by.Trusted || isForwarded(req):
+	case isForwarded(req, by):
 		return strings.EqualFold(name, public) || isLocalName(name)
 	case !strings.EqualFold(name, public), req.TLS && scheme != "https":
 		return false
 	case port == "" && !req.TLS: // nginx's $host has no port
-		return !by.OnPort80
+		return by.Trusted || !by.OnPort80
 	}
 	return portOr(port, "https") == portOr(publicPort, scheme)
 }
@@ -64,14 +64,15 @@ func OuterHost(req *Request) string {
 }
 
 // isForwarded reports whether a request shows the traces of a proxy. An nginx with nothing but proxy_pass adds no header
-// field, and gives itself away by HTTP/1.0. Old players speak that too, but do not run on the server.
-func isForwarded(req *Request) bool {
+// field, and gives itself away by HTTP/1.0. Old players speak that too, but do not run on the server or the proxy.
+// The address alone is no trace, since a browser on the proxy's machine has it too.
+func isForwarded(req *Request, by Arrival) bool {
 	for _, name := range [...]string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip", "Forwarded", "Via"} {
 		if req.Header.Has(name) {
 			return true
 		}
 	}
-	return req.HTTP10 && req.Remote.Addr().Unmap().IsLoopback()
+	return req.HTTP10 && (by.Trusted || req.Remote.Addr().Unmap().IsLoopback())
 }
 
 // isLocalName reports whether a host is an address, or a name without a domain, such as that of a container.

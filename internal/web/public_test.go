@@ -41,6 +41,13 @@ func TestThePublicURLCoversWhatCameThroughTheProxy(t *testing.T) {
 	f(false, "192.168.1.5:8090")
 	by = Arrival{Trusted: true}
 	f(true, "192.168.1.5:8090")
+	like = Request{Remote: netip.MustParseAddrPort("127.0.0.1:4000")} // a browser on the proxy's machine
+	f(false, "127.0.0.1:8090")
+	f(false, "localhost:8090")
+	f(false, "tv.example.com:8090")
+	by.OnPort80 = true
+	f(false, "localhost")
+	f(true, "tv.example.com") // by a proxy that only ends TLS
 
 	by = Arrival{OnPort80: true}
 	f(false, "tv.example.com") // a set-top box without TLS
