@@ -19,9 +19,13 @@ import (
 //  3. The edge admits that like any other, and repeats the field in its response if the key stands for those bytes.
 //
 // None of these responses allows a cache to store it, so a viewer who sends the field opens nothing for others.
+//
+// A cache that passes a segment on to all its viewers while it arrives adds "Weir-Cache: ask-growing" instead. Only such a
+// cache receives the key of a segment that still grows, which another would hold back until it is whole.
 const (
 	cacheField      = "Weir-Cache"
 	wantsKey        = "ask"
+	wantsAnyKey     = "ask-growing"
 	statusDelegated = http.StatusUseProxy
 )
 
@@ -32,8 +36,11 @@ func (e *Edge) delegate(req *web.Request, q *parsedRequest, resp *web.Response, 
 	if asked == "" || !mayDelegate(req, q, resp) {
 		return resp
 	}
+	if asked == wantsKey && resp.Body != nil && resp.Body.Len() < 0 {
+		return resp
+	}
 	switch key := e.delegationKey(q, resp); asked {
-	case wantsKey:
+	case wantsKey, wantsAnyKey:
 		e.reply.metrics.delegated.Inc()
 		resp.Close()
 		return web.NewResponse(statusDelegated, nil, cacheField, key, "Cache-Control", "no-store")
@@ -41,6 +48,7 @@ func (e *Edge) delegate(req *web.Request, q *parsedRequest, resp *web.Response, 
 		e.reply.metrics.filled.Inc()
 		viewer.Kind = audience.File // it was counted with the key
 		resp.Header.Set(cacheField, key)
+		resp.MakePrivate() // the cache repeats this header to later viewers, who may need a right that this one did not
 	}
 	return resp
 }

@@ -10,7 +10,9 @@ import (
 	"weir/cache"
 	"weir/edge/audience"
 	"weir/edge/visits"
+	"weir/internal/spool"
 	"weir/internal/subscriber"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 
@@ -171,4 +173,40 @@ func TestACacheSendsTheSegmentsThatTheViewerMayHave(t *testing.T) {
 	if keyOf(links[0]+segment) == key {
 		t.Error("other bytes have the same key")
 	}
+}
+
+// A title that is free now may need a subscription by the time that the cache sends this response to another viewer.
+func TestAFillIsPrivateAlsoOnAnOpenEdge(t *testing.T) {
+	e := newEdge(t, Options{}, &fake{answer: forCaches})
+	const segment = "/live/news/hd/1.m4s"
+	key := get(t, e, segment, cacheField, wantsKey).Get(cacheField)
+	if g := get(t, e, segment, cacheField, key); key == "" || g.Get(cacheField) != key || isShared(g) {
+		t.Errorf("the fill for %q has %v", key, flat(g))
+	}
+	if g := get(t, e, segment); !isShared(g) {
+		t.Errorf("without a recipe, the segment has %v", flat(g))
+	}
+}
+
+// Behind nginx, a viewer of low-latency DASH would wait for the end of each segment that another viewer's request fetches.
+func TestAGrowingSegmentIsDelegatedOnlyToACacheThatWantsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEdge(t, Options{}, web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+			w, body := spool.NewSlab(spool.SlabOptions{}).New(0)
+			w.Append([]byte("a part"))
+			time.AfterFunc(time.Second, func() { _ = w.Complete() }) // the viewer's text shows a failure
+			return web.NewResponse(http.StatusOK, body, web.GrowingField, "1", "ETag", `"1"`, "Cache-Control", "max-age=60"), nil
+		}))
+		const segment = "/live/news/hd/1.m4s"
+		early := get(t, e, segment, cacheField, wantsAnyKey)
+		if early.Status != statusDelegated {
+			t.Errorf("a cache that wants it: %d", early.Status)
+		}
+		if g := get(t, e, segment, cacheField, wantsKey); g.Status != http.StatusOK || g.text != "a part" {
+			t.Errorf("another cache: %d %q", g.Status, g.text)
+		}
+		if g := get(t, e, segment, cacheField, wantsKey); g.Status != statusDelegated || g.Get(cacheField) != early.Get(cacheField) {
+			t.Errorf("once it is whole: %d with %v", g.Status, flat(g))
+		}
+	})
 }

@@ -1,5 +1,7 @@
 # Varnish as a CDN before a weir edge that checks its viewers:
-#   varnishd -a :80 -f varnish-edge.vcl -s malloc,4g
+#   varnishd -a :80 -f varnish-edge.vcl -s malloc,4g \
+#     -p idle_send_timeout=1800 -p send_timeout=3600 -p pipe_timeout=1800
+# Without those three, Varnish disconnects a viewer who pauses a video for a minute.
 # The edge decides about every request, and Varnish sends the segments from its cache.
 # What to change: the edge's address and port.
 # The edge needs this machine's address in clients.trusted_proxies.
@@ -30,8 +32,8 @@ sub vcl_recv {
 		return (pipe);
 	}
 
-	# Every other request goes to the edge too.
-	set req.http.Weir-Cache = "ask";
+	# Every other request goes to the edge too. Varnish can share a segment that still grows.
+	set req.http.Weir-Cache = "ask-growing";
 	return (pass);
 }
 

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -147,6 +148,13 @@ func startVarnish(t *testing.T, dir, listen, origin string) {
 
 func runVarnish(t *testing.T, dir, listen, file string) {
 	args := []string{"-F", "-a", listen, "-f", file, "-n", filepath.Join(dir, "n"), "-s", "malloc,64m"}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, parameter := range regexp.MustCompile(`-p (\w+=\w+)`).FindAllStringSubmatch(string(text), -1) { // as its first lines say
+		args = append(args, "-p", parameter[1])
+	}
 	if os.Geteuid() == 0 {
 		args = append([]string{"-j", "none"}, args...)
 	}
