@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -62,6 +63,7 @@ type badLine struct {
 	cutAt   int
 	passed  int   // bytes of all uploads
 	offsets []int // at which they started
+	lost    int   // responses
 	wrong   bool  // some bytes were not those of the file
 }
 
@@ -82,7 +84,13 @@ func (l *badLine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	response := httptest.NewRecorder()
 	l.next.ServeHTTP(response, r)
 	l.passed, l.offsets, l.wrong = l.passed+sent.Len(), append(l.offsets, offset), l.wrong || !bytes.HasPrefix(l.file[offset:], sent.Bytes())
-	panic(http.ErrAbortHandler) // the response to the last part is lost too
+	if l.passed >= l.cutAt || offset+sent.Len() == len(l.file) { // the response to the last piece is lost too
+		l.lost++
+		panic(http.ErrAbortHandler)
+	}
+	maps.Copy(w.Header(), response.Header())
+	w.WriteHeader(response.Code)
+	_, _ = response.Body.WriteTo(w) // the page may have been left
 }
 
 func (l *badLine) moveCut(to int) {
@@ -176,8 +184,8 @@ func uploadOverABadLine(t *testing.T, n *served.Node, p *chromium.Page) {
 	p.Shows("is uploaded")
 	p.ShowsIn("[aria-label=videos]", "Война и мир", "peace", "180p")
 	line.moveCut(0)
-	if again := line.passed - len(content); line.wrong || len(line.offsets) != 3 || again > 2*64<<10 {
-		t.Errorf("the uploads started at %d, and sent %d bytes again; wrong bytes: %v", line.offsets, again, line.wrong)
+	if again := line.passed - len(content); line.wrong || line.lost != 3 || again > 2*64<<10 {
+		t.Errorf("the uploads started at %d, lost %d responses, and sent %d bytes again; wrong bytes: %v", line.offsets, line.lost, again, line.wrong)
 	}
 	t.Logf("the uploads started at %d, and sent %d of %d bytes again", line.offsets, line.passed-len(content), len(content))
 
