@@ -117,6 +117,9 @@ func (o *Origin) Asset(name string) (AssetInfo, bool) {
 // CutFrom returns the channels whose media viewers can fetch under the name of an asset, also of a removed one.
 func (o *Origin) CutFrom(asset string) []string { return o.assets.CutFrom(asset) }
 
+// RemovedAssets returns the names of the assets that were removed, and whose media viewers can still fetch.
+func (o *Origin) RemovedAssets() []string { return o.assets.Removed() }
+
 // RemoveAsset removes an asset. Its playlists respond with 410 from now on. Its media stay until
 // players that have a playlist can have played it to the end ("segments remain available for at least the
 // playlist duration", HLSbis 6.2.2), or until the disk is short of room; until then its name is taken.

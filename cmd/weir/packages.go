@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -154,12 +155,13 @@ type packageListCmd struct {
 // Run implements the command.
 func (c *packageListCmd) Run(ctx context.Context, e env) error {
 	return callAPI(&c.operatorFlags, e, func(client *api.Client) (api.Packages, error) { return client.Packages(ctx) }, func(a api.Packages) error {
-		t := newTable("NAME", "SUBSCRIBERS", "CHANNELS", "VIDEOS", "GROUPS", "SERIES")
+		t := newTable("NAME", "SUBSCRIBERS", "CHANNELS", "VIDEOS", "GROUPS", "SERIES", "COUNTRIES")
 		for _, p := range a.Packages {
+			countries := cmp.Or(strings.Join(p.Countries, ","), api.AllCountries)
 			if p.All {
-				t.line(p.Name, p.Subscribers, "all", "all", "all", "all")
+				t.line(p.Name, p.Subscribers, "all", "all", "all", "all", countries)
 			} else {
-				t.line(p.Name, p.Subscribers, len(p.Channels), len(p.Videos), len(p.Groups), len(p.Series))
+				t.line(p.Name, p.Subscribers, len(p.Channels), len(p.Videos), len(p.Groups), len(p.Series), countries)
 			}
 		}
 		return t.print(e.out)

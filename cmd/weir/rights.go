@@ -12,7 +12,7 @@ import (
 )
 
 type rightsCmd struct {
-	List  rightsListCmd  `cmd:"" help:"List the channels and videos that are limited to countries or free to all."`
+	List  rightsListCmd  `cmd:"" help:"List the channels, videos and packages that are limited to countries or free to all."`
 	Set   rightsSetCmd   `cmd:"" help:"Limit a channel, a video or a package to countries, or make a title free to all."`
 	Reset rightsResetCmd `cmd:"" help:"Take such a setting back."`
 }
@@ -24,7 +24,12 @@ type rightsListCmd struct {
 // Run implements the command.
 func (c *rightsListCmd) Run(ctx context.Context, e env) error {
 	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.RightsList, error) { return a.AllRights(ctx) },
-		func(e env, all api.RightsList) error { return printRights(e, all.Titles...) })
+		func(e env, all api.RightsList) error {
+			for _, p := range all.Packages {
+				all.Titles = append(all.Titles, api.Rights{Kind: "packages", Name: p.Name, Limited: true, Countries: p.Countries, Source: api.ByAPI})
+			}
+			return printRights(e, all.Titles...)
+		})
 }
 
 func printRights(e env, all ...api.Rights) error {
@@ -63,6 +68,7 @@ func (c *rightsSubject) changeTitle(e env, change func(a *api.Client, kind, name
 		if x.Absent && x.Source == api.ByAPI {
 			fmt.Fprintf(e.err, "warning: none of the %s is named %q now: check the spelling, unless you add it later\n", kind, name)
 		}
+		printWarnings(e, x.Warnings)
 		return printRights(e, x)
 	})
 }

@@ -25,12 +25,24 @@ type Rights struct {
 	From    []string `json:"from,omitempty"`   // Up to ten limited titles whose media and so whose countries it has, such as /live/news.
 	Absent  bool     `json:"absent,omitempty"` // The catalogue has nothing of this name now. The setting holds for it later.
 	Version string   `json:"version"`          // It differs after each change by the API, and is "0" without a setting in the store.
+
+	Unreadable bool `json:"unreadable,omitempty"` // Its setting is damaged, so it plays nowhere. A new one must have countries, or `all`.
+	// Why nobody can watch it, and which other titles a change has limited. The list of all titles has none.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // RightsList is a list of the titles that are limited or free.
 type RightsList struct {
 	Titles []Rights `json:"titles"` // The channels and then the videos, by name.
 	Total  int      `json:"total"`  // How many match, on all pages.
+
+	Packages []LimitedPackage `json:"packages,omitempty"` // All packages that are limited to countries, by name.
+}
+
+// A LimitedPackage opens its titles only in some countries.
+type LimitedPackage struct {
+	Name      string   `json:"name"`      // Which one.
+	Countries []string `json:"countries"` // Their codes of ISO 3166-1.
 }
 
 // A RightsRequest replaces the setting of a channel or a video.
@@ -85,7 +97,7 @@ func rightsOperations() []Operation {
 				Body: RightsRequest{}, Responses: ok(Rights{})},
 			Operation{ID: "reset" + k.id + "Rights", Route: "DELETE" + path, Summary: "Take back the rights of " + k.what,
 				Allow: Operators, Redact: Nothing, Audit: Listed, Forward: AfterSync,
-				Responses: ok(Rights{})})
+				Query: []Parameter{optional("version", "", "It is taken back only if it has this version.")}, Responses: ok(Rights{})})
 	}
 	return all
 }

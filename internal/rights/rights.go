@@ -24,11 +24,31 @@ func (r Rule) Equal(other Rule) bool {
 	return r.Free == other.Free && r.Countries.Equal(other.Countries)
 }
 
+// Narrows reports whether the rule bars a country that an earlier one admitted.
+func (r Rule) Narrows(earlier Rule) bool {
+	return !earlier.Countries.Within(r.Countries).Equal(earlier.Countries)
+}
+
 // Rules has the titles whose Rule is not zero, as /live/news or /vod/sintel. It is never changed, only replaced.
 type Rules map[string]Rule
 
 // Equal reports whether both are the same.
 func (r Rules) Equal(other Rules) bool { return maps.EqualFunc(r, other, Rule.Equal) }
+
+// Following returns the rules with the changes from was to next, for the titles in which they agree with was.
+func (r Rules) Following(was, next Rules) Rules {
+	changed := Rules{}
+	maps.Copy(changed, r)
+	for _, titles := range []Rules{was, next} {
+		for title := range titles {
+			if r[title].Equal(was[title]) {
+				changed[title] = next[title]
+			}
+		}
+	}
+	maps.DeleteFunc(changed, func(_ string, rule Rule) bool { return rule.Equal(Rule{}) })
+	return changed
+}
 
 // A group is how JSON has the titles that share a rule, since a library has many titles and few lists of countries.
 type group struct {

@@ -89,6 +89,18 @@ func (r *Registry) Packages(ctx context.Context) (all []api.Package, _ error) {
 	return all, nil
 }
 
+// LimitedPackages returns those that have countries, by name.
+func (r *Registry) LimitedPackages() (all []api.LimitedPackage) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, name := range r.packageNames() {
+		if p := r.packages[name]; len(p.Countries) > 0 {
+			all = append(all, api.LimitedPackage{Name: p.Name, Countries: p.Countries})
+		}
+	}
+	return all
+}
+
 // Package returns one package.
 func (r *Registry) Package(ctx context.Context, name string) (p api.Package, err error) {
 	if err = r.ready(ctx); err == nil {
@@ -103,6 +115,9 @@ func (r *Registry) Choices() []api.PackageChoice { return r.o.Choices() }
 // withWarnings returns a package, and says which of its names open nothing now. They may be misspelt, or be added later.
 func (r *Registry) withWarnings(name string) (api.Package, error) {
 	p, _, err := r.findPackage(name)
+	if len(p.Countries) > 0 && r.o.CountryWarnings != nil {
+		p.Warnings = r.o.CountryWarnings()
+	}
 	if err != nil || p.All {
 		return p, err
 	}

@@ -44,6 +44,8 @@ type Options struct {
 	Choices func() []api.PackageChoice
 	// NoCatalog says that edges do not receive the catalogue, and so know no groups and series.
 	NoCatalog bool
+	// CountryWarnings returns why the countries of a package would not work as they should; nil: they do.
+	CountryWarnings func() []string
 	// Sync fetches what other nodes have written; nil: that is not possible. Without success the local records serve.
 	Sync func(context.Context) error
 	// Stale returns why the records may lack changes that edges have, or nil. nil: they never do.

@@ -70,6 +70,8 @@ func (r *Registry) Set(ctx context.Context, title, version string, set *Setting)
 			return api.Errorf(http.StatusConflict, "configured", "the config file has the rights of %s, and wins: change them there, and reload", title)
 		case version != "" && version != versionOf(was):
 			return api.Changed("the rights of " + title)
+		case set != nil && !set.hasCountries() && s.stored[title].isUnreadable(): // its caller could not know what it drops
+			return api.Invalid("countries", "the setting of %s cannot be read, and may have had some: give it countries, or all", title)
 		case string(was.Value) == string(value):
 			return nil
 		case was.Value == nil && len(s.stored) >= maxSettings:

@@ -1,8 +1,9 @@
 // Package territories keeps in which countries an origin's channels and videos may be watched, and which are free to all.
 // Edges learn that from the directory, and enforce it.
 //
-// It promises that a title with the media of limited titles is limited too, unless it has countries of its own, and that a
-// setting which cannot be read closes its title. A title is a path such as /live/news or /vod/sintel.
+// It promises that a title with the media of limited titles is limited too, unless it has countries of its own, that this
+// lasts as long as those media do, and that a setting which cannot be read closes its title. A title is a path such as
+// /live/news or /vod/sintel.
 //
 // Its exported names are for cmd/weir, and may change in any release.
 package territories
@@ -39,6 +40,12 @@ func ParseSetting(countries []string, free bool) (s Setting, err error) {
 	return s, err
 }
 
+// hasCountries reports whether the setting overrules those of a title's parts.
+func (s Setting) hasCountries() bool { return s.Countries != nil || s.Everywhere }
+
+// isUnreadable reports whether the setting stands for one that cannot be read. No operator can set an empty list.
+func (s Setting) isUnreadable() bool { return s.Countries != nil && len(s.Countries) == 0 }
+
 // Codes undoes [ParseSetting].
 func (s Setting) Codes() []string {
 	if s.Everywhere {
@@ -58,24 +65,27 @@ type Options struct {
 	Parts func(title string) []string
 	// Composed returns all titles that may have parts.
 	Composed func() []string
+	// Recorded returns when the media of an asset begin, or the zero time if that is not known.
+	Recorded func(title string) (start time.Time, isAsset bool)
 }
 
 // A Registry is safe for concurrent use.
 type Registry struct {
-	o    Options
-	feed *records.Feed
+	o     Options
+	feeds []*records.Feed
 
-	mu      sync.Mutex        // guards the rest
-	stored  map[string]stored // is replaced, never changed
-	last    *State            // nil: the settings have changed since
-	rules   *rights.Rules     // of the last State
-	changes int               // how often stored was replaced
+	mu      sync.Mutex            // guards the rest
+	stored  map[string]stored     // is replaced, never changed
+	inputs  map[string]pastInputs // likewise
+	newest  *State                // nil: there was none
+	last    *State                // newest, or nil if the records have changed since
+	changes int                   // how often they have
 }
 
 // New returns a Registry that reads its records when it is first asked.
 func New(o Options) *Registry {
 	r := &Registry{o: o}
-	r.feed = records.NewFeed(o.Records, kind, r.follow)
+	r.feeds = []*records.Feed{records.NewFeed(o.Records, kind, r.follow), records.NewFeed(o.Records, inputsKind, r.followInputs)}
 	return r
 }
 
@@ -89,32 +99,37 @@ type State struct {
 
 	configured *map[string]Setting
 	stored     map[string]stored
+	inputs     map[string]pastInputs
+	remnants   map[string]remnant
 	limitedBy  map[string][]string // the parts from which a title has its countries
 	at         time.Time
 }
 
 // Now returns the present State.
 func (r *Registry) Now(ctx context.Context) (*State, error) {
-	if r.feed.Behind() {
-		if err := r.feed.Sync(ctx); err != nil {
+	for _, feed := range r.feeds {
+		if !feed.Behind() {
+			continue
+		}
+		if err := feed.Sync(ctx); err != nil {
 			return nil, fmt.Errorf("read the rights of titles: %w", err)
 		}
 	}
 	s := &State{configured: r.o.Configured(), at: time.Now()}
 	r.mu.Lock()
-	last, changes := r.last, r.changes
-	s.stored = r.stored
+	last, newest, changes := r.last, r.newest, r.changes
+	s.stored, s.inputs = r.stored, r.inputs
 	r.mu.Unlock()
 	if last != nil && last.configured == s.configured && s.at.Sub(last.at) < keep {
 		return last, nil
 	}
-	rules := s.resolve(&r.o)
+	s.Rules = new(s.resolve(&r.o, s.remnantsAfter(newest)))
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.rules == nil || !rules.Equal(*r.rules) {
-		r.rules = &rules
+	if r.newest != nil && s.Rules.Equal(*r.newest.Rules) {
+		s.Rules = r.newest.Rules
 	}
-	s.Rules = r.rules
+	r.newest = s
 	if r.changes == changes {
 		r.last = s
 	}
@@ -133,9 +148,9 @@ func (s *State) setting(title string) (_ Setting, source string) {
 }
 
 // resolve returns the rules of all titles, and notes which have them from their parts.
-func (s *State) resolve(o *Options) rights.Rules {
+func (s *State) resolve(o *Options, remnants map[string]remnant) rights.Rules {
 	rules := rights.Rules{}
-	s.limitedBy = map[string][]string{}
+	s.limitedBy, s.remnants = map[string][]string{}, map[string]remnant{}
 	titles := slices.AppendSeq(slices.Collect(maps.Keys(*s.configured)), maps.Keys(s.stored))
 	limits := slices.ContainsFunc(titles, func(title string) bool {
 		set, _ := s.setting(title)
@@ -143,7 +158,16 @@ func (s *State) resolve(o *Options) rights.Rules {
 	})
 	parts := func(string) []string { return nil }
 	if limits {
-		titles, parts = append(titles, o.Composed()...), o.Parts
+		titles = slices.Concat(titles, o.Composed(), slices.Collect(maps.Keys(s.inputs)), slices.Collect(maps.Keys(remnants)))
+		parts = func(title string) []string {
+			all := s.partsOf(o, title)
+			if x, ok := remnants[title]; ok && len(all) == 0 {
+				s.remnants[title] = x
+				return x.parts
+			}
+			slices.Sort(all)
+			return slices.Compact(all)
+		}
 	}
 	known := map[string]rights.Countries{}
 	for _, title := range titles {
@@ -157,7 +181,7 @@ func (s *State) resolve(o *Options) rights.Rules {
 
 // countriesOf returns where a title may be watched. known has the titles that were looked at already.
 func (s *State) countriesOf(title string, parts func(string) []string, known map[string]rights.Countries) (all rights.Countries) {
-	if set, _ := s.setting(title); set.Countries != nil || set.Everywhere {
+	if set, _ := s.setting(title); set.hasCountries() {
 		return set.Countries
 	}
 	if found, ok := known[title]; ok {
@@ -182,7 +206,7 @@ func (s *State) Titles() []string {
 	return slices.Compact(all)
 }
 
-// maxNamed is how many of the parts that limit a title the API names.
+// maxNamed is how many titles the API names in one place.
 const maxNamed = 10
 
 // Describe returns a title as the API has it.
@@ -190,10 +214,48 @@ func (s *State) Describe(title string) api.Rights {
 	set, source := s.setting(title)
 	rule, parts := (*s.Rules)[title], s.limitedBy[title]
 	out := api.Rights{Kind: "videos", Limited: rule.Countries != nil, Countries: append([]string{}, rule.Countries...), Free: rule.Free,
-		Own: set.Codes(), Source: source, From: parts[:min(len(parts), maxNamed)], Version: fmt.Sprint(s.stored[title].version)}
+		Own: set.Codes(), Unreadable: set.isUnreadable(), Source: source, From: parts[:min(len(parts), maxNamed)], Version: fmt.Sprint(s.stored[title].version)}
 	if strings.HasPrefix(title, "/live/") {
 		out.Kind = "channels"
 	}
 	out.Name = title[strings.LastIndexByte(title, '/')+1:]
 	return out
+}
+
+// Warnings returns what an operator may not expect of a title's rights, and of the others' since an earlier State.
+func (s *State) Warnings(title string, earlier *State) (all []string) {
+	switch set, _ := s.setting(title); {
+	case set.isUnreadable():
+		all = append(all, "the setting of "+title+" cannot be read, so it plays nowhere: give it countries, or all")
+	case playsNowhere((*s.Rules)[title]):
+		all = append(all, title+" plays nowhere, since the titles whose media it has share no country: give it countries of its own")
+	}
+	var limited, closed []string
+	for other := range s.limitedBy {
+		switch rule, was := (*s.Rules)[other], (*earlier.Rules)[other]; {
+		case other == title, !rule.Narrows(was):
+		case playsNowhere(rule):
+			closed = append(closed, other)
+		default:
+			limited = append(limited, other)
+		}
+	}
+	if limited != nil {
+		all = append(all, "this also limits what has its media: "+someOf(limited))
+	}
+	if closed != nil {
+		all = append(all, "these now play nowhere, since the titles whose media they have share no country: "+someOf(closed))
+	}
+	return all
+}
+
+func playsNowhere(r rights.Rule) bool { return r.Countries != nil && len(r.Countries) == 0 }
+
+// someOf names the first of some titles, which it sorts.
+func someOf(titles []string) string {
+	slices.Sort(titles)
+	if len(titles) > maxNamed {
+		return fmt.Sprintf("%s and %d more", strings.Join(titles[:maxNamed], ", "), len(titles)-maxNamed)
+	}
+	return strings.Join(titles, ", ")
 }

@@ -17,6 +17,7 @@ type rig struct {
 	store      records.Store
 	configured *map[string]Setting
 	parts      map[string][]string
+	starts     map[string]time.Time // of assets
 }
 
 func newRig(t *testing.T) *rig {
@@ -27,7 +28,8 @@ func newRig(t *testing.T) *rig {
 	t.Cleanup(func() { _ = db.Close() })
 	r := &rig{t: t, store: db, configured: &map[string]Setting{}, parts: map[string][]string{}}
 	r.Registry = New(Options{Records: r.store, Configured: func() *map[string]Setting { return r.configured },
-		Parts: func(title string) []string { return r.parts[title] },
+		Parts:    func(title string) []string { return r.parts[title] },
+		Recorded: func(title string) (time.Time, bool) { return r.starts[title], strings.HasPrefix(title, "/vod/") },
 		Composed: func() (all []string) {
 			for title := range r.parts {
 				all = append(all, title)
@@ -75,7 +77,7 @@ func TestWhatHasTheMediaOfLimitedTitlesIsLimited(t *testing.T) {
 		r.set("/vod/film", "FR DE", false)
 		r.has("/live/again:{[DE] false} /live/sport:{[AT DE] true} /vod/film:{[DE FR] false} /vod/final:{[AT DE] true}")
 		r.set("/vod/film", "FR", false)
-		if again := r.now().Describe("/live/again"); !again.Limited || len(again.Countries) > 0 || fmt.Sprint(again.From) != "[/vod/final /vod/film]" {
+		if again := r.now().Describe("/live/again"); !again.Limited || len(again.Countries) > 0 || fmt.Sprint(again.From) != "[/vod/film /vod/final]" {
 			t.Errorf("a schedule of titles for different countries is %+v", again)
 		}
 		r.set("/vod/final", "all", false)
@@ -123,4 +125,65 @@ func TestASettingThatCannotBeReadClosesItsTitle(t *testing.T) {
 	if film := r.now().Describe("/vod/film"); !film.Limited || len(film.Countries) > 0 || film.Free {
 		t.Errorf("it is %+v", film)
 	}
+	if err := r.Set(t.Context(), "/vod/film", "", &Setting{Free: true}); err == nil || !r.now().Describe("/vod/film").Unreadable {
+		t.Errorf("making it free has opened it everywhere: %v", err)
+	}
+	r.set("/vod/film", "all", true)
+	r.has("/vod/film:{[] true}")
+}
+
+func TestARemovedTitleStaysLimitedWhileCachesMayHaveIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.parts["/vod/final"] = []string{"/live/sport", "/live/sport"}
+		r.set("/live/sport", "DE", false)
+		if from := r.now().Describe("/vod/final").From; len(from) != 1 {
+			t.Errorf("it is limited by %q", from)
+		}
+		delete(r.parts, "/vod/final")
+		for range 4 {
+			time.Sleep(cacheLife / 4)
+			r.has("/live/sport:{[DE] false} /vod/final:{[DE] false}")
+		}
+		time.Sleep(keep)
+		r.has("/live/sport:{[DE] false}")
+	})
+}
+
+// A channel has relayed another, and then has a camera. Its catch-up and its assets still have the other's programmes.
+func TestRecordingsKeepTheLimitOfAFormerInput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const depth = 24 * time.Hour
+		r := newRig(t)
+		if err := r.NoteInputs(t.Context(), []Relay{{"/live/relay", []string{"/live/sport"}, depth}}); err != nil {
+			t.Fatal(err)
+		}
+		r.parts = map[string][]string{"/vod/match": {"/live/relay"}, "/vod/camera": {"/live/relay"}}
+		r.starts = map[string]time.Time{"/vod/match": time.Now(), "/vod/camera": time.Now().Add(inputStep)}
+		time.Sleep(depth)
+		r.Registry = New(r.o) // the origin restarts
+		r.set("/live/sport", "DE", false)
+		r.has("/live/relay:{[DE] false} /live/sport:{[DE] false} /vod/camera:{[DE] false} /vod/match:{[DE] false}")
+		time.Sleep(inputStep + cacheLife)
+		r.has("/live/sport:{[DE] false} /vod/match:{[DE] false}")
+		r.set("/live/relay", "all", false)
+		r.has("/live/sport:{[DE] false}")
+	})
+}
+
+func TestAChangeWarnsOfTheOtherTitlesThatItLimits(t *testing.T) {
+	r := newRig(t)
+	r.parts = map[string][]string{"/vod/final": {"/live/sport"}, "/live/mix": {"/vod/final", "/vod/film"}}
+	f := func(title, countries, want string) {
+		t.Helper()
+		before := r.now()
+		r.set(title, countries, false)
+		if got := strings.Join(r.now().Warnings(title, before), "; "); got != want {
+			t.Errorf("%s in %s: %q, want %q", title, countries, got, want)
+		}
+	}
+	f("/live/sport", "DE", "this also limits what has its media: /live/mix, /vod/final")
+	f("/live/sport", "DE AT", "")
+	f("/vod/film", "FR", "these now play nowhere, since the titles whose media they have share no country: /live/mix")
+	f("/live/mix", "", "/live/mix plays nowhere, since the titles whose media it has share no country: give it countries of its own")
 }

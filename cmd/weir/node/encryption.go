@@ -202,7 +202,7 @@ func (b *originNode) composedTitles() (titles []string) {
 	for _, name := range slices.Concat(b.playout.Names(), b.added.Names(), slices.Collect(maps.Keys(b.live.get().Channels.InFile()))) {
 		titles = append(titles, policy.Channel+name)
 	}
-	for _, name := range append(b.films.library.Removed(), b.assetNames()...) {
+	for _, name := range slices.Concat(b.films.library.Removed(), b.origin.RemovedAssets(), b.assetNames()) {
 		titles = append(titles, policy.Video+name)
 	}
 	return titles

@@ -26,7 +26,6 @@ import (
 	"weir/origin/link"
 	"weir/origin/restream"
 	"weir/origin/subscribers"
-	"weir/origin/territories"
 )
 
 // ingestIdle is how long an encoder may keep a connection open between two segments.
@@ -103,7 +102,7 @@ type originNode struct {
 	demand  channels.Demand
 
 	encryption encryptionPart
-	rights     *territories.Registry
+	rights     rightsPart
 
 	directory   directoryPart
 	subscribers *subscribers.Feed

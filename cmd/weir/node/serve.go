@@ -70,6 +70,7 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	if s.edge, err = s.addEdge(partOptions(&s.o, s.edgeConfig(cfg))); err != nil {
 		return &PartError{"edge", err}
 	}
+	s.origin.rights.edgeKnowsCountries = s.edge.countries.Loaded
 	s.life.background("idle live media", s.dropIdleLive)
 	s.reload = func() (Applied, error) {
 		s.reloading.Lock()

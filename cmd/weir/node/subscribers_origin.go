@@ -16,7 +16,7 @@ import (
 func (b *originNode) openSubscribers(cfg *config.Origin) error {
 	o := subscribers.Options{Records: b.records, Secret: cfg.Subscribers.Secret, Volatile: b.database == nil && RecordsFile(cfg) == "",
 		Choices: b.packageChoices, NoCatalog: !cfg.Catalog.Serve, Log: b.log, Registerer: b.o.Registry}
-	o.Sync = b.syncRecords
+	o.Sync, o.CountryWarnings = b.syncRecords, b.packageCountryWarnings
 	o.Stale = func() error {
 		switch err := b.records.MayWrite(); {
 		case errors.Is(err, records.ErrNotAdopted):
@@ -34,7 +34,7 @@ func (b *originNode) openSubscribers(cfg *config.Origin) error {
 		c.add(func() { registry.SetSecrets(next.Subscribers.Secrets()) }, nil)
 		return nil
 	})
-	b.subscribers = registry.Feed()
+	b.subscribers, b.rights.packages = registry.Feed(), registry.LimitedPackages
 	b.routes, b.warners = append(b.routes, admin.SubscriberRoutes(registry)...), append(b.warners, registry.Warnings)
 	b.life.background("subscribers", registry.Run)
 	return nil

@@ -15,6 +15,10 @@ type Rights struct {
 	Catalog  *catalog.Catalog
 	// CheckName returns an error for a text that cannot be the name of a channel or a video.
 	CheckName func(string) error
+	// Packages returns those that have countries.
+	Packages func() []api.LimitedPackage
+	// CountryWarnings returns why a limit would not work as it should.
+	CountryWarnings func() []string
 }
 
 // Routes returns the API about rights.
@@ -38,7 +42,7 @@ func (a Rights) list(r *http.Request) (int, any, error) {
 		return 0, nil, err
 	}
 	page, total := pageOf(p, state.Titles(), strings.ToLower)
-	out := api.RightsList{Titles: make([]api.Rights, len(page)), Total: total}
+	out := api.RightsList{Titles: make([]api.Rights, len(page)), Total: total, Packages: a.Packages()}
 	for i, title := range page {
 		out.Titles[i] = state.Describe(title)
 	}
@@ -48,14 +52,16 @@ func (a Rights) list(r *http.Request) (int, any, error) {
 // serve changes the setting of a title as the method says, and responds with what is in force. The title need not exist yet.
 func (a Rights) serve(r *http.Request, area string, kind catalog.Kind) (int, any, error) {
 	name := r.PathValue("name")
-	err := a.CheckName(name)
+	if err := a.CheckName(name); err != nil {
+		return 0, nil, api.About("name", api.BadRequest("%w", err))
+	}
+	before, err := a.Registry.Now(r.Context())
 	switch {
 	case err != nil:
-		err = api.About("name", api.BadRequest("%w", err))
 	case r.Method == http.MethodPut:
 		err = a.set(r, area+name)
 	case r.Method == http.MethodDelete:
-		err = a.Registry.Set(r.Context(), area+name, "", nil)
+		err = a.reset(r, area+name)
 	}
 	if err != nil {
 		return 0, nil, err
@@ -67,7 +73,19 @@ func (a Rights) serve(r *http.Request, area string, kind catalog.Kind) (int, any
 	out := state.Describe(area + name)
 	_, missing := a.Catalog.Listing(kind, name)
 	out.Absent = missing != nil
+	if out.Limited {
+		out.Warnings = a.CountryWarnings()
+	}
+	out.Warnings = append(out.Warnings, state.Warnings(area+name, before)...)
 	return http.StatusOK, out, nil
+}
+
+func (a Rights) reset(r *http.Request, title string) error {
+	q, err := strictQuery(r, "version")
+	if err != nil {
+		return err
+	}
+	return a.Registry.Set(r.Context(), title, q.Get("version"), nil)
 }
 
 func (a Rights) set(r *http.Request, title string) error {

@@ -29,6 +29,7 @@ type listings struct {
 	Encryption policy.Rules `json:"encryption"` // nil: the node is of a release without it
 	Steady     bool         `json:"steady"`     // false: likewise, for the steady form of channels
 	TS         bool         `json:"ts"`         // false: likewise, for HLS in MPEG-TS
+	Rights     bool         `json:"rights"`     // false: likewise, for territories
 }
 
 // A Listing is what a config file says of a channel to apps.
@@ -48,7 +49,7 @@ func ListingOf(c *config.Channel) Listing {
 // listings returns those of this node.
 func (l *Lineup) listings() listings {
 	cfg := l.Config()
-	own := listings{Zone: cfg.Catalog.TimeZone, Channels: map[string]Listing{}, Gone: l.gone(), Encryption: cfg.EncryptionRules(), Steady: true, TS: true}
+	own := listings{Zone: cfg.Catalog.TimeZone, Channels: map[string]Listing{}, Gone: l.gone(), Encryption: cfg.EncryptionRules(), Steady: true, TS: true, Rights: true}
 	var schedules map[string]playout.Channel
 	if l.Origin != nil {
 		own.Defaults, own.Films, schedules = new(ListingOf(&cfg.Channels.Defaults)), cfg.Catalog.Films, cfg.Scheduled()
@@ -89,6 +90,7 @@ type NodeListings struct {
 	Unprotecting string // an origin that knows no encryption
 	NoSteady     bool   // an origin lacks the steady form of channels
 	NoTS         bool   // likewise, HLS in MPEG-TS
+	NoRights     string // an origin that knows no territories
 }
 
 func readListings(texts map[string]json.RawMessage) *NodeListings {
@@ -109,6 +111,9 @@ func readListings(texts map[string]json.RawMessage) *NodeListings {
 		}
 		if !x.TS && x.Defaults != nil {
 			m.NoTS = true
+		}
+		if !x.Rights && x.Defaults != nil {
+			m.NoRights = node
 		}
 		for name := range x.Channels {
 			m.inFile[name] = true

@@ -68,6 +68,15 @@ func TestAnOlderOriginKeepsTheSteadyFormOutOfTheLists(t *testing.T) {
 	f(`{}`, false)
 }
 
+// Such an origin hands out packages without their countries. Encoders hand out none.
+func TestAnOriginWithoutTerritoriesIsNamed(t *testing.T) {
+	for other, want := range map[string]string{`{"defaults": {}, "rights": true}`: "", `{"defaults": {}, "ts": true}`: "b", `{}`: ""} {
+		if m := readListings(map[string]json.RawMessage{"b": []byte(other)}); m.NoRights != want {
+			t.Errorf("beside %s, %q lacks territories", other, m.NoRights)
+		}
+	}
+}
+
 // The release before HLS in MPEG-TS has the steady form, and only that may be listed.
 func TestAnOlderOriginKeepsMPEGTSOutOfTheLists(t *testing.T) {
 	for other, want := range map[string]bool{`{"defaults": {}, "steady": true, "ts": true}`: false, `{"defaults": {}, "steady": true}`: true, `{}`: false} {

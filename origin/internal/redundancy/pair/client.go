@@ -47,6 +47,7 @@ type report struct {
 	Deaf     bool                `json:"deaf,omitempty"`   // it is queried, and gets no responses
 	Steady   bool                `json:"steady,omitempty"` // it serves the steady form of channels, which older releases lack
 	TS       bool                `json:"ts,omitempty"`     // likewise, HLS in MPEG-TS
+	Rights   bool                `json:"rights,omitempty"` // likewise, territories
 	Channels map[string]Standing `json:"channels"`
 	Shared   map[string]string   `json:"shared,omitempty"` // digests by name
 }
