@@ -20,15 +20,52 @@ import (
 )
 
 type vodAddCmd struct {
-	File           string `arg:"" help:"A movie or episode in any format that FFmpeg reads, a folder of them, or a folder of ready-made HLS."`
-	Name           string `arg:"" optional:"" help:"Its name: a-z, 0-9, - and _ (default: that of the file)."`
-	Ladder         string `placeholder:"LADDER" help:"Renditions: 720p is that and all below it, 720p:3Mbit/s,360p just these (default: the origin's vod.ladder)."`
-	api.JobOptions `embed:""`
-	Replace        bool   `help:"Replace a VOD title of that name. Viewers who watch it play on."`
-	Encryption     string `placeholder:"SCHEME" complete:"none,cbcs,cenc,cbcs-cenc,aes-128" help:"How viewers receive it from its first moment on: cbcs, cenc, cbcs-cenc, aes-128 or none (default: what its name has, or vod.encryption)."`
-	NoWait         bool   `help:"Return as soon as the file is uploaded."`
+	File       string `arg:"" help:"A movie or episode in any format that FFmpeg reads, a folder of them, or a folder of ready-made HLS."`
+	Name       string `arg:"" optional:"" help:"Its name: a-z, 0-9, - and _ (default: that of the file)."`
+	Ladder     string `placeholder:"LADDER" help:"Renditions: 720p is that and all below it, 720p:3Mbit/s,360p just these (default: the origin's vod.ladder)."`
+	jobFlags   `embed:""`
+	Replace    bool   `help:"Replace a VOD title of that name. Viewers who watch it play on."`
+	Encryption string `placeholder:"SCHEME" complete:"none,cbcs,cenc,cbcs-cenc,aes-128" help:"How viewers receive it from its first moment on: cbcs, cenc, cbcs-cenc, aes-128 or none (default: what its name has, or vod.encryption)."`
+	NoWait     bool   `help:"Return as soon as the file is uploaded."`
 
 	operatorFlags `embed:""`
+}
+
+// jobFlags are the flags for [api.JobOptions]. Those that are nil were not given.
+type jobFlags struct {
+	BurnSubtitles string `placeholder:"LANG|N" help:"Draw bitmap subtitles into the video: those of a language, the file's Nth, or none."`
+	AcceptDamage  *bool  `negatable:"" help:"Take a file with damage that FFmpeg can conceal, as recordings of broadcasts have."`
+	FieldRate     *bool  `negatable:"" help:"Make a frame of each field of interlaced video, which keeps sport and shows smooth."`
+	Loudness      *int   `placeholder:"LUFS" help:"Level each audio track to this loudness by EBU R 128, such as --loudness=-23. 0 leaves it as it is."`
+	Surround      string `placeholder:"CODEC" help:"Always make a second audio group, in ac3 or eac3. With source, only a file with Dolby or more than two channels gets one."`
+}
+
+// options returns what the flags request.
+func (f jobFlags) options() api.JobOptions {
+	o := api.JobOptions{BurnSubtitles: f.BurnSubtitles, Surround: f.Surround}
+	o.AcceptDamage = valueOrOff(f.AcceptDamage, api.OptionAcceptDamage, &o.Off)
+	o.FieldRate = valueOrOff(f.FieldRate, api.OptionFieldRate, &o.Off)
+	o.Loudness = valueOrOff(f.Loudness, api.OptionLoudness, &o.Off)
+	return o
+}
+
+// valueOrOff returns the value of a flag. If that was given as false or 0, it adds the option to off.
+func valueOrOff[T comparable](flag *T, option string, off *[]string) T {
+	var zero T
+	if flag == nil {
+		return zero
+	}
+	if *flag == zero {
+		*off = append(*off, option)
+	}
+	return *flag
+}
+
+// needEncoding reports whether the flags turn something on.
+func (f jobFlags) needEncoding() bool {
+	o := f.options()
+	burns := o.BurnSubtitles != "" && o.BurnSubtitles != api.NoSubtitles
+	return burns || o.AcceptDamage || o.FieldRate || o.Loudness != 0 || o.Surround != ""
 }
 
 // Help implements kong's HelpProvider.
@@ -66,8 +103,11 @@ func (c *vodAddCmd) Run(ctx context.Context, e env) error {
 	if err != nil {
 		return usageError{err}
 	}
-	if src.Folder && (c.Ladder != "" || c.JobOptions != api.JobOptions{}) {
+	if src.Folder && (c.Ladder != "" || c.needEncoding()) {
 		return usageError{fmt.Errorf("%s is a folder, and is not encoded: leave out --ladder and the other flags about encoding", c.File)}
+	}
+	if src.Folder {
+		c.jobFlags = jobFlags{} // there is nothing to turn off
 	}
 	path, err := filepath.Abs(c.File) // so that "." has a name
 	if err != nil {

@@ -48,14 +48,31 @@ func TestFlagsOfVODAddTurnOptionsOff(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := json.Marshal(parsed.Selected().Target.Interface().(vodAddCmd).JobOptions)
+		got, err := json.Marshal(parsed.Selected().Target.Interface().(vodAddCmd).options())
 		if err != nil || string(got) != want {
 			t.Errorf("%q sends %s (%v), want %s", flags, got, err, want)
 		}
 	}
 	f("", `{}`)
 	f("--field-rate --accept-damage --loudness=-23", `{"accept_damage":true,"field_rate":true,"loudness":-23}`)
-	f("--no-field-rate --accept-damage=false --loudness=0 --burn-subtitles none", `{"burn_subtitles":"none","accept_damage":false,"field_rate":false,"loudness":0}`)
+	f("--no-field-rate --accept-damage=false --loudness=0 --burn-subtitles none", `{"burn_subtitles":"none","off":["accept_damage","field_rate","loudness"]}`)
+}
+
+// A script gives the same flags to files and to folders of HLS, which are not encoded.
+func TestAFolderOfHLSTakesFlagsThatTurnOptionsOff(t *testing.T) {
+	dir := t.TempDir()
+	fileWith(t, dir, "index.m3u8", "#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:2,\n0.ts\n#EXT-X-ENDLIST\n")
+	fileWith(t, dir, "0.ts", "media")
+	origin := "http://" + unusedAddr(t)
+	for flag, want := range map[string]string{
+		"--accept-damage=false": "is the origin up", "--loudness=0": "is the origin up", "--burn-subtitles=": "is the origin up",
+		"--accept-damage": "is not encoded", "--loudness=-23": "is not encoded",
+	} {
+		_, _, errs := weir(t, "", "vod", "add", dir, "film", flag, "--admin", origin)
+		if !strings.Contains(errs, want) {
+			t.Errorf("%s: %s", flag, errs)
+		}
+	}
 }
 
 // The time that the command waits for an origin counts from the failure, however long the upload had lasted by then.

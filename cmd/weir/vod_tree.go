@@ -118,7 +118,7 @@ func (c *vodAddCmd) uploadOne(ctx context.Context, e env, client *api.Client, v 
 // submit starts the job of a video in dir, and gives it the video's sidecars.
 func (c *vodAddCmd) submit(ctx context.Context, a *addition, dir string, v api.TreeVideo) (err error) {
 	a.job, err = a.client.Submit(ctx, api.JobRequest{Film: v.Film, File: v.Path, Size: a.src.Size, Fingerprint: a.src.Fingerprint,
-		Ladder: c.Ladder, JobOptions: c.JobOptions, Replace: c.Replace, Encryption: c.Encryption})
+		Ladder: c.Ladder, JobOptions: c.options(), Replace: c.Replace, Encryption: c.Encryption})
 	if err != nil || len(v.Sidecars) == 0 && reflect.ValueOf(v.Details).IsZero() {
 		return err
 	}

@@ -16,7 +16,7 @@ func (s Settings) of(req api.JobRequest) transcode.Settings {
 	// Defaults stay zero, so that the same request finds a job that an earlier release began.
 	if o.BurnSubtitles != "" && o.BurnSubtitles != api.NoSubtitles {
 		t.Burn = o.BurnSubtitles
-		t.BurnIfThere = req.BurnSubtitles == nil
+		t.BurnIfThere = req.BurnSubtitles == ""
 	}
 	if o.Surround != "source" {
 		t.Surround = o.Surround

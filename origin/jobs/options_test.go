@@ -18,16 +18,15 @@ func TestKeysAndFlagsBecomeSettings(t *testing.T) {
 		}
 	}
 	f(api.JobDefaults{Surround: "source"}, api.JobOptions{}, transcode.Settings{})
-	f(api.JobDefaults{BurnSubtitles: "de", Surround: "ac3", Loudness: -23}, api.JobOptions{FieldRate: new(true)},
+	f(api.JobDefaults{BurnSubtitles: "de", Surround: "ac3", Loudness: -23}, api.JobOptions{FieldRate: true},
 		transcode.Settings{Burn: "de", BurnIfThere: true, Surround: "ac3", Loudness: -23, FieldRate: true})
-	f(api.JobDefaults{BurnSubtitles: "de", Surround: "ac3"}, api.JobOptions{BurnSubtitles: new("fr"), Surround: "source"}, transcode.Settings{Burn: "fr"})
+	f(api.JobDefaults{BurnSubtitles: "de", Surround: "ac3"}, api.JobOptions{BurnSubtitles: "fr", Surround: "source"}, transcode.Settings{Burn: "fr"})
 
 	// A job turns off what the config has turned on.
 	all := api.JobDefaults{BurnSubtitles: "de", AcceptDamage: true, FieldRate: true, Loudness: -23, Surround: "ac3"}
 	f(all, api.JobOptions{}, transcode.Settings{Burn: "de", BurnIfThere: true, AcceptDamage: true, FieldRate: true, Loudness: -23, Surround: "ac3"})
-	for _, none := range []string{"", api.NoSubtitles} {
-		f(all, api.JobOptions{BurnSubtitles: &none, AcceptDamage: new(false), FieldRate: new(false), Loudness: new(0), Surround: "source"}, transcode.Settings{})
-	}
+	f(all, api.JobOptions{BurnSubtitles: api.NoSubtitles, Surround: "source", Off: []string{"accept_damage", "field_rate", "loudness"}}, transcode.Settings{})
+	f(all, api.JobOptions{Off: []string{"field_rate"}}, transcode.Settings{Burn: "de", BurnIfThere: true, AcceptDamage: true, Loudness: -23, Surround: "ac3"})
 }
 
 // After an upgrade, the same request finds the job that an earlier release began or finished, and encodes nothing again.

@@ -355,8 +355,11 @@ func (q *Queue) describe(r *record, req api.JobRequest) (err error) {
 	if err := q.o.Library.CheckName(req.Film); err != nil {
 		return err
 	}
-	if len(req.Fingerprint) > 256 || len(req.Ladder) > 512 || req.BurnSubtitles != nil && len(*req.BurnSubtitles) > 64 {
+	if len(req.Fingerprint) > 256 || len(req.Ladder) > 512 || len(req.BurnSubtitles) > 64 {
 		return api.BadRequest("fingerprint, ladder and burn_subtitles may have 256, 512 and 64 bytes")
+	}
+	if err := req.CheckOff(); err != nil {
+		return err
 	}
 	r.Title = printable(req.Title, maxTitle)
 	if max(len(req.Title), len(r.Title)) > maxTitle {

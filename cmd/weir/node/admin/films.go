@@ -160,17 +160,14 @@ func parseInto(into any, text string) error {
 	switch into := into.(type) {
 	case *string:
 		*into = text
-	case **string:
-		*into = &text
+	case *[]string:
+		*into = strings.FieldsFunc(text, func(r rune) bool { return r == ',' })
 	case *bool:
 		on, err := strconv.ParseBool(text)
 		if err != nil {
 			return errors.New("must be true or false")
 		}
 		*into = on
-	case **bool:
-		*into = new(bool)
-		return parseInto(*into, text)
 	default:
 		if json.Unmarshal([]byte(text), into) != nil {
 			return errors.New("must be a number")

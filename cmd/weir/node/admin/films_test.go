@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -97,19 +96,20 @@ func TestOnlyUploadsOutlastTheListenersBounds(t *testing.T) {
 	f(400, "DELETE", api.AssetsPath+"/film?version=", "")
 }
 
-// A parameter that says false or 0 differs from one that is left out, which stands for the config's value.
+// Only off and none turn off what the config has turned on. Scripts and older pages send false, 0 and "" for the default.
 func TestAnUploadCanTurnOptionsOff(t *testing.T) {
-	f := func(query string, want api.JobOptions) {
+	config := api.JobDefaults{BurnSubtitles: "de", AcceptDamage: true, FieldRate: true, Loudness: -23}
+	f := func(query string, want api.JobDefaults) {
 		t.Helper()
 		got, err := jobOfUpload(httptest.NewRequest("PUT", "/?"+query, nil))
-		if err != nil || !reflect.DeepEqual(got.JobOptions, want) {
-			t.Errorf("%s: %+v, %v", query, got.JobOptions, err)
+		if err != nil || got.Or(config) != want {
+			t.Errorf("%s: %+v, %v", query, got.Or(config), err)
 		}
 	}
-	f("ladder=720p", api.JobOptions{})
-	f("burn_subtitles=none&accept_damage=false&field_rate=0&loudness=0&surround=source",
-		api.JobOptions{BurnSubtitles: new("none"), AcceptDamage: new(false), FieldRate: new(false), Loudness: new(0), Surround: "source"})
-	f("field_rate=true&loudness=-23", api.JobOptions{FieldRate: new(true), Loudness: new(-23)})
+	f("ladder=720p", config)
+	f("burn_subtitles=&accept_damage=false&field_rate=0&loudness=0&off=", config)
+	f("burn_subtitles=none&off=accept_damage,field_rate,loudness", api.JobDefaults{BurnSubtitles: "none"})
+	f("off=accept_damage&loudness=-16", api.JobDefaults{BurnSubtitles: "de", FieldRate: true, Loudness: -16})
 	for _, query := range []string{"field_rate=", "accept_damage=no", "loudness=loud"} {
 		if _, err := jobOfUpload(httptest.NewRequest("PUT", "/?"+query, nil)); web.StatusOf(err) != 400 {
 			t.Errorf("%s: %v", query, err)

@@ -31,8 +31,14 @@ const nothing: Choice = { files: new Map(), tree: { videos: [], ignored: [] }, c
 
 const switches = { "": "As in the config", on: "Yes", off: "No" };
 
-/** switchOf returns the value of a field with `switches`. A request without it has the config's. */
-const switchOf = (chosen: string) => (chosen ? chosen === "on" : undefined);
+/** turnedOff returns the options that the form turns off. In a request, false and 0 stand for the config's value. */
+function turnedOff(value: Values): Options["off"] {
+  const off: Options["off"] = [];
+  if (value("accept_damage") === "off") off.push("accept_damage");
+  if (value("field_rate") === "off") off.push("field_rate");
+  if (value("loudness") && Number(value("loudness")) === 0) off.push("loudness");
+  return off.length ? off : undefined; // an origin of an earlier release refuses the field
+}
 
 /** useAdding returns a function that opens the dialog, and the dialog. Files that are dropped on the page open it too. */
 export function useAdding() {
@@ -92,10 +98,11 @@ export function useAdding() {
     const { files, tree, folder, chosen } = choice ?? nothing;
     const options: Options = {
       ladder: value("ladder"),
-      burn_subtitles: value("burn_subtitles") || undefined,
-      accept_damage: switchOf(value("accept_damage")),
-      field_rate: switchOf(value("field_rate")),
-      loudness: value("loudness") ? Number(value("loudness")) : undefined,
+      burn_subtitles: value("burn_subtitles"),
+      accept_damage: value("accept_damage") === "on",
+      field_rate: value("field_rate") === "on",
+      loudness: Number(value("loudness")),
+      off: turnedOff(value),
       surround: value("surround"),
       replace: !!value("replace"),
       encryption: (value("encryption") || undefined) as Options["encryption"],
