@@ -318,7 +318,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} keeps {{ $value }} change(s) that lost a conflict"
-          action: "weir store conflicts lists them. Settle each by weir store restore or weir store discard."
+          action: "sudo weir store conflicts lists them. Settle each by sudo weir store restore or sudo weir store discard."
 
       - alert: WeirStoreLoses
         expr: increase(weir_store_lost_total[5m]) > 0

@@ -452,7 +452,7 @@ tests:
           - exp_labels: {severity: ticket, instance: origin}
             exp_annotations:
               summary: "origin keeps 2 change(s) that lost a conflict"
-              action: "weir store conflicts lists them. Settle each by weir store restore or weir store discard."
+              action: "sudo weir store conflicts lists them. Settle each by sudo weir store restore or sudo weir store discard."
       - alertname: WeirStoreConflicts
         eval_time: 16m
 

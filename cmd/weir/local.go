@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"net/netip"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/machine"
+	"weir/cmd/weir/pass"
 	"weir/cmd/weir/statedir"
 	"weir/internal/api"
 )
@@ -109,6 +111,7 @@ func (f finder) target(kind, admin, tokenFile string) (o api.Options, err error)
 	case o.URL == "":
 		o.URL = usualAdmin[kind]
 	}
+	o.URL, o.Pass = withPass(o.URL)
 	const give = "give its admin token by " + envToken + " or --admin-token FILE"
 	wrong := func(source string) string { return o.URL + " does not accept the token " + source + ": " + give }
 	switch named := f.getenv(envAdmin); {
@@ -135,6 +138,25 @@ func (f finder) target(kind, admin, tokenFile string) (o api.Options, err error)
 		o.Refused = fmt.Sprintf("this command needs a token for %s, and found none: %s", o.URL, give)
 	}
 	return o, nil
+}
+
+// withPass returns the pass of the node at a URL, if it hands one out to this user, and the URL to send that to.
+func withPass(admin string) (to, handedOut string) {
+	u, err := url.Parse(admin)
+	if err != nil {
+		return admin, ""
+	}
+	host := strings.Replace(strings.ToLower(u.Host), "localhost:", "127.0.0.1:", 1)
+	address, err := netip.ParseAddrPort(host)
+	if err != nil {
+		return admin, ""
+	}
+	handedOut = pass.Fetch(address)
+	if handedOut == "" || u.Scheme != "http" { // a certificate vouches for its name
+		return admin, handedOut
+	}
+	u.Host = host // localhost may also lead to another program, at ::1
+	return u.String(), handedOut
 }
 
 // sameListener reports whether two URLs differ in their spelling at most.

@@ -67,9 +67,6 @@ func TestAnOperatorAndTheSessions(t *testing.T) {
 	if status := watch(two.Viewers, "ann", "/live/sport/1.ts"); status == 403 {
 		t.Error("somebody else is thrown out")
 	}
-	if code, out, errs := weir(t, "", "sessions", "list", "--admin", "http://"+one.Admin); code == 0 || !strings.Contains(errs, "--admin-token") {
-		t.Errorf("without a token: %d %s%s", code, out, errs)
-	}
 	alone := runEdge(t, "e3", "")
 	if code, out, errs := weir(t, "", "sessions", "list", "--admin", "http://"+alone.Admin, "--admin-token", file); code != 0 || !strings.Contains(out, "0 sessions") {
 		t.Errorf("an edge without hooks: %d %s%s", code, out, errs)

@@ -26,10 +26,14 @@ const (
 	slow        = 5 * time.Minute // to make an asset of many files
 )
 
+// PassField is the header field by which a command proves that root or the node's own user runs it.
+const PassField = "Weir-Pass"
+
 // Options configures a [Client].
 type Options struct {
 	URL     string        // of a node's admin listener, as in http://127.0.0.1:9180
 	Token   string        // of its admin.token_file; "": none is sent
+	Pass    string        // that the node has handed out on its machine; "": none is sent
 	Timeout time.Duration // of one request, connecting included. 0: 15 s
 	Kind    string        // of node, for errors: "origin" or "edge". "": origin
 	Refused string        // the text of the error if the node refuses a request for its token; "": the node's own
@@ -47,6 +51,7 @@ type Client struct {
 	kind    string
 	base    string
 	token   string
+	pass    string
 	refused string
 	timeout time.Duration
 	http    http.Client
@@ -64,7 +69,7 @@ func New(o Options) (*Client, error) {
 		return nil, fmt.Errorf("%q: leave out everything after the port", u.Redacted())
 	}
 	base := u.Scheme + "://" + u.Host + strings.TrimRight(u.EscapedPath(), "/")
-	c := &Client{base: base, token: o.Token, refused: o.Refused, timeout: o.Timeout, kind: kind}
+	c := &Client{base: base, token: o.Token, pass: o.Pass, refused: o.Refused, timeout: o.Timeout, kind: kind}
 	c.timeout = cmp.Or(c.timeout, 15*time.Second)
 	c.http.Transport = &http.Transport{ // without a proxy: an admin listener is asked directly
 		DialContext:            dns.Dial(5 * time.Second),
@@ -200,7 +205,18 @@ func (c *Client) do(req *http.Request) (*http.Response, error) {
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
+	if c.pass != "" {
+		req.Header.Set(PassField, c.pass)
+	}
 	return c.http.Do(req)
+}
+
+// refusal returns what to tell a user whose request the node has refused for its token, with that text.
+func (c *Client) refusal(req *http.Request, text string) string {
+	if c.refused != "" && req.Method == http.MethodGet { // the node may know other ways to read than by a token
+		return c.refused + " (the node says: " + text + ")"
+	}
+	return cmp.Or(c.refused, text)
 }
 
 // send sends a request, and decodes the body into response.
@@ -228,7 +244,7 @@ func (c *Client) send(req *http.Request, response any) (status int, err error) {
 			return resp.StatusCode, c.notAnAPI(resp.StatusCode, text)
 		}
 		if e.Status == http.StatusUnauthorized && e.Reason == "admin_token" {
-			e.Text = cmp.Or(c.refused, e.Text)
+			e.Text = c.refusal(req, e.Text)
 		}
 		if e.Reason == "no_such_path" { // a node of the other kind, as a rule
 			return resp.StatusCode, fmt.Errorf("%w (is %s the admin listener of an %s?)", e, c.base, c.kind)

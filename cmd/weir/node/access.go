@@ -126,6 +126,7 @@ type adminPart struct {
 	viewers      *viewerListeners                    // whose certificates admin.tls.as_viewers takes
 	certificates atomic.Pointer[listen.Certificates] // of admin.tls.cert_file; nil: there were never any
 	observe      observer
+	pass         string // as in admin.Options
 }
 
 // serveAdmin says what the admin listener serves.
@@ -148,6 +149,7 @@ func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure
 	o.Access, o.TLS, o.Site = func() admin.Access { return d().access() }, a.tlsConfig, a.site
 	o.Metrics, o.Registerer, o.Log, o.Observe = reg, reg, n.log, a.observe
 	n.keepSecrets(&o)
+	o.Pass = a.pass
 	n.reportHealth(&o)
 	a.server = admin.New(o)
 	return a.listener.Replace(a.server)

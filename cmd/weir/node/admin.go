@@ -8,6 +8,7 @@ import (
 
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/listen"
+	"weir/cmd/weir/pass"
 	"weir/edge/cluster"
 	"weir/internal/api"
 	"weir/internal/contentkey"
@@ -22,7 +23,24 @@ func (n *Node) openAdmin(address string) (err error) {
 	}
 	n.life.serve("admin listener", n.admin.listener)
 	n.addrs.Admin = n.admin.listener.Addr()
+	n.issuePass()
 	return nil
+}
+
+// issuePass lets the commands of root and of the node's user read without a token. Its socket closes before the admin
+// listener does, so that the next node on that address finds the name free.
+func (n *Node) issuePass() {
+	issuer, err := pass.Listen(n.addrs.Admin)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return
+	}
+	if err != nil {
+		n.log.Warn("commands such as weir sessions list need --admin-token for this node, even on its machine", "error", err)
+		return
+	}
+	n.admin.pass = issuer.Pass()
+	n.life.onStop("socket for commands", func(context.Context) error { return issuer.Close() }) // also of a node that never ran
+	n.life.background("passes for commands", issuer.Run)
 }
 
 // adminOptions returns what the admin listener shows of the edge.

@@ -3,7 +3,7 @@
 //
 // It serves only the operations of the table in package api, each by the rules that it has there. So it promises that
 // a change needs an admin token that is not read-only, and is noted under the token's name. Personal data and the
-// config need a token even on this machine, and other machines read only metrics and health without one. No web page
+// config need a token or a pass even on this machine, and other machines read only metrics and health without one. No web page
 // in a browser can use the listener under a name of its own.
 // It reads no cookie. docs/admin.md describes tokens, logins and TLS.
 //
@@ -47,6 +47,9 @@ type Options struct {
 	// the paths of inputs from clients on this machine that show no token, whatever Access.TrustLocal says.
 	Closed bool
 
+	// Pass lets a client on this machine read as under Access.TrustLocal. Package pass hands it out. "": there is none.
+	Pass string
+
 	Part    Part
 	Origin  *Options              // of an origin in the same node as this edge: its API and Part count; nil: there is none
 	Origins func() Origins        // in force; nil: the node is no edge
@@ -79,7 +82,7 @@ type Server struct {
 // New returns a server that is ready to serve.
 func New(o Options) *Server {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	g := &guard{access: o.Access, metrics: newMetrics(o.Registerer), closed: o.Closed, restricted: o.Page.Restricted}
+	g := &guard{access: o.Access, metrics: newMetrics(o.Registerer), closed: o.Closed, pass: o.Pass, restricted: o.Page.Restricted}
 	a := &Server{o: o, log: o.Log, guard: g, logins: &logins{guard: g, site: o.Site}}
 	if o.Origins != nil {
 		a.origins = &originsAPI{config: o.Origins, guard: g}

@@ -15,6 +15,9 @@ import (
 // operatorField says for whom an edge passes a request on. It is a query with name, address and read_only.
 const operatorField = "Weir-Operator"
 
+// passHolder is the name under which an edge passes on the requests of a command that has a pass and no token.
+const passHolder = "local command"
+
 // A caller is who sent a request.
 type caller struct {
 	api.Caller
@@ -22,12 +25,14 @@ type caller struct {
 	token   *Token // that the request shows, itself or by a login; nil: none
 	login   bool   // the request has the token of a login, which is valid only if token is set
 	via     string // the name of the token of the edge that passes the request on; "": none does
+	hasPass bool   // it is a command of root or of the node's user
 }
 
 // caller returns who sent a request. An edge's word for that counts only with a lasting token, and adds no rights to it.
 func (g *guard) caller(r *http.Request) caller {
 	c := caller{Caller: api.Caller{ReadOnly: true}}
 	c.address, _, _ = net.SplitHostPort(r.RemoteAddr) // "" for a request that came by no socket
+	c.hasPass = g.pass != "" && isLocal(r) && !isPassedOn(r) && sameSecret(r.Header.Get(api.PassField), g.pass)
 	scheme, shown, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	shown = strings.TrimSpace(shown)
 	if !strings.EqualFold(scheme, "Bearer") {
@@ -55,7 +60,11 @@ func isPassedOn(r *http.Request) bool { return r.Header.Get(operatorField) != ""
 
 // header returns the fields with which an edge passes a request of c on.
 func (c caller) header() http.Header {
-	return http.Header{operatorField: {url.Values{"name": {c.Name}, "address": {c.address}, "read_only": {strconv.FormatBool(c.ReadOnly)}}.Encode()}}
+	name := c.Name
+	if name == "" && c.hasPass {
+		name = passHolder
+	}
+	return http.Header{operatorField: {url.Values{"name": {name}, "address": {c.address}, "read_only": {strconv.FormatBool(c.ReadOnly)}}.Encode()}}
 }
 
 // sameSecret compares in constant time, so that how long it takes says nothing about the secret.

@@ -43,6 +43,7 @@ type guard struct {
 	access     func() Access
 	metrics    *metrics    // nil: nothing is counted
 	closed     bool        // as in Options
+	pass       string      // as in Options
 	restricted func() bool // as in Page
 }
 
@@ -98,7 +99,7 @@ var (
 	refuseReadOnly = refusal{http.StatusForbidden, "this token is read-only (admin.tokens_file): it cannot change anything"}
 	refuseWrong    = refusal{http.StatusUnauthorized, "this is not the token of the node's admin.token_file, nor one of its admin.tokens_file"}
 	refuseLogin    = refusal{http.StatusUnauthorized, "this login has expired, or its token was withdrawn: log in again (weir login prints a link)"}
-	refusePrivate  = refusal{http.StatusUnauthorized, "personal data and the config need an admin token, even on the node's own machine: send Authorization: Bearer TOKEN, or set admin.trust_local"}
+	refusePrivate  = refusal{http.StatusUnauthorized, "personal data and the config need an admin token, even on the node's own machine: send Authorization: Bearer TOKEN, run weir's commands with sudo, or set admin.trust_local"}
 	refuseNameless = refusal{http.StatusForbidden, "the origin shows personal data and its config only to operators with a token: log in at the edge (admin.token_file), or set admin.trust_local on the origin"}
 )
 
@@ -129,7 +130,7 @@ func (g *guard) mayRead(r *http.Request) *refusal {
 // shown the edge none.
 func (g *guard) mayReadPrivate(r *http.Request) *refusal {
 	switch c := g.caller(r); {
-	case g.access().trustsLocal():
+	case g.access().trustsLocal(), c.hasPass:
 		return g.mayRead(r)
 	case c.via != "" && c.Name == "":
 		return &refuseNameless

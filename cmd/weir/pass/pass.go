@@ -1,0 +1,117 @@
+// Package pass lets commands prove to a node that root or the node's own user runs them, which no proxy can do for its
+// visitors. Each node hands out a random pass on a Unix socket that is named after its admin listener.
+//
+// It promises that only those two users receive a pass, and that a pass is worth nothing at another listener or after
+// the node has stopped. The socket has an abstract name: it needs no directory, and ends with its process. Only Linux
+// has such names. Elsewhere there are no passes.
+package pass
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"regexp"
+	"time"
+)
+
+const (
+	timeout = 2 * time.Second        // for a node that hangs
+	pause   = 100 * time.Millisecond // after Accept has failed, as when no more files may be opened
+	maxPass = 64
+)
+
+// socketOf returns the name of the socket for a listener. Like loopback, it belongs to a network namespace.
+func socketOf(listener netip.AddrPort) string {
+	if listener.Addr().IsUnspecified() {
+		listener = netip.AddrPortFrom(netip.IPv6Unspecified(), listener.Port())
+	}
+	return "@weir/admin/" + listener.String()
+}
+
+// An Issuer hands out the pass of one admin listener.
+type Issuer struct {
+	socket *net.UnixListener
+	pass   string
+	user   int // who receives it, beside root
+}
+
+// Listen opens the socket for the listener at an address. The error is [errors.ErrUnsupported] if the system has none.
+func Listen(address string) (*Issuer, error) {
+	if !supported {
+		return nil, errors.ErrUnsupported
+	}
+	listener, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return nil, err
+	}
+	socket, err := net.ListenUnix("unix", &net.UnixAddr{Net: "unix", Name: socketOf(listener)})
+	if err != nil {
+		return nil, err
+	}
+	return &Issuer{socket: socket, pass: rand.Text(), user: os.Geteuid()}, nil
+}
+
+// Pass returns what is handed out.
+func (i *Issuer) Pass() string { return i.pass }
+
+// Run hands out the pass until ctx is done, and closes the socket then.
+func (i *Issuer) Run(ctx context.Context) error {
+	defer context.AfterFunc(ctx, func() { _ = i.Close() })()
+	for {
+		conn, err := i.socket.AcceptUnix()
+		if errors.Is(err, net.ErrClosed) {
+			return nil
+		}
+		if err != nil {
+			time.Sleep(pause)
+			continue
+		}
+		if user, err := peerOf(conn); err == nil && i.serves(user) {
+			_, _ = io.WriteString(conn, i.pass) // it fits into the buffer, and fails only if the command has gone
+		}
+		_ = conn.Close()
+	}
+}
+
+func (i *Issuer) serves(user int) bool { return user == 0 || user == i.user }
+
+// Close frees the socket's name. It may be called again.
+func (i *Issuer) Close() error {
+	if err := i.socket.Close(); !errors.Is(err, net.ErrClosed) {
+		return err
+	}
+	return nil
+}
+
+var wellFormed = regexp.MustCompile(`^[A-Z2-7]+$`)
+
+// Fetch returns the pass of the node that listens at an address of loopback; "": there is none for this user.
+// Any user can take the name of a socket that is free, but learns nothing by it: a command sends nothing there.
+func Fetch(address netip.AddrPort) string {
+	if !supported || !address.Addr().IsLoopback() {
+		return ""
+	}
+	if pass := read(socketOf(address)); pass != "" {
+		return pass
+	}
+	return read(socketOf(netip.AddrPortFrom(netip.IPv6Unspecified(), address.Port())))
+}
+
+// read returns the pass that a socket hands out. It reports no error, since the node's refusal says what helps.
+func read(socket string) string {
+	conn, err := net.DialTimeout("unix", socket, timeout)
+	if err != nil {
+		return ""
+	}
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(timeout))
+	text, err := io.ReadAll(io.LimitReader(conn, maxPass))
+	if err != nil || !wellFormed.Match(text) {
+		return ""
+	}
+	return string(text)
+}
