@@ -48,7 +48,8 @@ type Input struct {
 	filter  string   // fits a slate into the channel's frame
 	source  []string // options of FFmpeg, from the format to -i and what is behind it
 	secrets []string
-	shown   string // of a URL: what String returns, which each list of channels needs
+	shown   string            // what String returns, which each list of channels needs; "": it is derived from Text
+	masks   map[string]string // what is shown in the place of those words of source that are not known to be harmless
 
 	settings settings
 }
@@ -132,6 +133,7 @@ func (in Input) file(kind Kind, name string) (Input, error) {
 	}
 	in.Kind = kind
 	in.source = []string{"-i", "file:" + name}
+	in.maskFile(name)
 	if kind == Loop {
 		in.source = append([]string{"-stream_loop", "-1"}, in.source...)
 	}
@@ -144,6 +146,7 @@ func (in Input) slateFile(name string) (Input, error) {
 		return in, nil
 	}
 	in.source = []string{"-i", "file:" + name}
+	in.maskFile(name)
 	switch strings.ToLower(path.Ext(name)) {
 	case ".png", ".jpg", ".jpeg", ".webp", ".bmp":
 		in.source = append([]string{"-loop", "1", "-framerate", "25"}, in.source...)
@@ -175,7 +178,7 @@ func (in Input) args(text string) (Input, error) {
 		return in, errors.New("args: FFmpeg's options have no -i with an input, as in args: -f v4l2 -framerate 30 -i /dev/video0")
 	}
 	in.Kind, in.source = Args, words
-	in.secrets = secretsOf(words)
+	in.secrets, in.masks = secretsOf(words), masksOf(words)
 	return in, nil
 }
 
@@ -257,6 +260,9 @@ func (in Input) url(name string) (Input, error) {
 		in.source = append(append(in.settings.args(name), options(in.Kind)...), "-i", source)
 	}
 	in.secrets, in.shown = secretsOf(append([]string{in.Text}, in.source...)), show(in.Text)
+	if agent := in.settings.userAgent; agent != "" {
+		in.masks = map[string]string{agent: hidden}
+	}
 	return in, err
 }
 

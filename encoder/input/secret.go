@@ -24,7 +24,7 @@ func (in *Input) Editable() string {
 	case Args:
 		return "args: " + strings.Join(in.hideSecrets(in.source), " ")
 	case File, Loop, Slate, Device:
-		return in.Text
+		return in.String()
 	}
 	return hide(in.Text)
 }

@@ -3,9 +3,12 @@ package input
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
+
+	"weir/internal/redact"
 )
 
 // A provider's password is in no log, status or error, whatever form its URLs have.
@@ -34,5 +37,42 @@ func TestOnlyWhatIsHarmlessOfAnInputIsShown(t *testing.T) {
 		if shown := fmt.Sprint(in.String(), in.Mask(in.source), err); strings.Contains(shown, "tulips") {
 			t.Errorf("%s is shown as %s", text, shown)
 		}
+	}
+}
+
+// A URL without its scheme is read as a file's name, and an option may have any text.
+func TestNoPasswordIsShownOfAFileOrAnOption(t *testing.T) {
+	dir := t.TempDir()
+	f := func(text, want string) {
+		t.Helper()
+		in := parsed(t, text)
+		if got := in.String(); got != want {
+			t.Errorf("%s is shown as %s, want %s", text, got, want)
+		}
+		echo := redact.Secrets(in.Unshown()).Text(strings.Join(in.source, " "))
+		if shown := fmt.Sprint(in.Mask(in.source), in.ShownFileName(), echo); strings.Contains(shown, "tulips") {
+			t.Errorf("%s: FFmpeg is shown with %s", text, shown)
+		}
+	}
+	f("tv.example/get.php?username=ann&password=tulips", "tv.example/***")
+	f("tv.example:8080/ann/tulips/1.ts", "***")
+	f("ann.lee:tulips@tv.example", "***")
+	f("//tv/ann/tulips/1.ts", "tv/***")
+	f("loop:"+dir+"/tv.example/ann/tulips/1.ts", "loop:"+dir+"/tv.example/***")
+	f(dir+"/missing.mp4", dir+"/missing.mp4")
+	if err := os.WriteFile(dir+"/Q&A.mp4", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f(dir+"/Q&A.mp4", dir+"/Q&A.mp4")
+
+	f("http://h/1.ts|Referer=portal.example/ann/tulips/", "http://h/1.ts|Referer=***")
+	f("https://h/1.ts|User-Agent=App/1 token=tulips&verify_tls=true", "https://h/1.ts|User-Agent=***&verify_tls=true")
+	f("http://h/1.ts|Referer=http://site/?a&tulips=1", "http://h/1.ts|Referer=http://site/?***&***")
+	f("args: -re -referer /ann/tulips/ -user_agent -tulips -i http://h/1.ts", "args: -re -referer *** -user_agent *** -i http://h/1.ts")
+	f("args: -f mpegts -i tv.example/ann/tulips/1.ts", "args: -f mpegts -i tv.example/***")
+	f("args: -f lavfi -i movie=/ann/tulips/1.ts", "args: -f lavfi -i ***")
+	f("args: -f decklink -format_code Hi50 -i 'DeckLink SDI'", "args: -f decklink -format_code Hi50 -i DeckLink SDI")
+	if _, err := Parse("http:/h/ann/tulips/1.ts"); err == nil || strings.Contains(err.Error(), "tulips") {
+		t.Errorf("a URL that lacks a slash: %v", err)
 	}
 }

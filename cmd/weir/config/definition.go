@@ -43,7 +43,7 @@ func (s *source) definition(c *Channel, store *Store) {
 			if len(c.Input) > 1 {
 				key = item(key, i)
 			}
-			s.badf(key, "%s: files, devices and options of FFmpeg can be named in the config file alone", in.String())
+			s.badf(key, "files, devices and options of FFmpeg can be named in the config file alone; if this is a URL, begin it with http://")
 		}
 	}
 	for _, key := range keysOf(reflect.TypeFor[Playout]()) {

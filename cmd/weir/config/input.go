@@ -194,15 +194,29 @@ func (s *source) inputs(key string, ch *Channel, own func(...string) bool) {
 		for _, advice := range in.Advice() {
 			s.warnf(at, "%s", advice)
 		}
-		if name := in.FileName(); name != "" {
-			if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
-				s.warnf(at, "there is no file %s: the input has no video until it is there", name)
-			} else if err != nil {
-				s.warnf(at, "%v", err)
-			}
+		if problem := fileProblem(&in); problem != "" {
+			s.warnf(at, "%s", problem)
 		}
 		if j := slices.Index(ch.Input, text); j < i {
 			s.badf(at, "is given twice, first as input[%d]", j)
 		}
 	}
+}
+
+// fileProblem says why the file of an input cannot be read; "": it is there, or the input has none.
+func fileProblem(in *input.Input) string {
+	name, shown := in.FileName(), in.ShownFileName()
+	if name == "" {
+		return ""
+	}
+	_, err := os.Stat(name)
+	switch {
+	case err == nil:
+		return ""
+	case !errors.Is(err, fs.ErrNotExist):
+		return shown + ": " + errors.Unwrap(err).Error() // without the whole name
+	case shown != name:
+		return "there is no file " + shown + ": the input has no video until it is there; if it is a URL, begin it with http://"
+	}
+	return "there is no file " + shown + ": the input has no video until it is there"
 }
