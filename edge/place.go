@@ -25,11 +25,13 @@ type Place struct {
 }
 
 // Place returns the place of an object. Target is a path with its query, or a URL, and may contain a
-// token. A path alone matches only routes without hosts. An error says why a viewer's request for it would be malformed.
+// token or a link. A URL may be below the public URL. A path alone matches only routes without hosts. An error says why
+// a viewer's request for it would be malformed, or that it stands for no object of its own.
 func (e *Edge) Place(target string) (Place, error) {
 	target, _, _ = strings.Cut(strings.TrimSpace(target), "#") // players do not send fragments
 	raw, query, _ := strings.Cut(target, "?")
 	var host string
+	var secure bool
 	if !strings.HasPrefix(raw, "/") {
 		u, err := url.Parse(raw)
 		if err != nil || u.Host == "" {
@@ -37,7 +39,9 @@ func (e *Edge) Place(target string) (Place, error) {
 		}
 		_, raw, _ = strings.Cut(raw, "://")
 		host, raw = u.Host, raw[len(u.Host):] // as it is written; a URL with user information has no valid path
+		secure = u.Scheme == "https"
 	}
+	raw = e.cutSubPath(host, secure, raw)
 	path, sent, err := web.ParsePath(raw)
 	if err != nil {
 		return Place{}, badTarget("%.200q: %w", redact.Path(raw), err)
@@ -49,11 +53,33 @@ func (e *Edge) Place(target string) (Place, error) {
 	} else if err != nil {
 		return Place{}, err
 	}
+	if e.apps.HasPassword(path) {
+		return Place{}, badTarget("it is a URL of the Xtream Codes API: give weir's own path, as in /live/news/index.m3u8")
+	}
 	var q access.Request
 	if err := e.access.Parse(&web.Request{Method: http.MethodGet, Path: path, Sent: sent, Query: query}, &q); err != nil {
 		return Place{}, err
 	}
 	return Place{Route: route, Path: q.Path, Query: q.Query, Kind: q.Class.String(), Key: q.Key, Owner: q.OwnerKey()}, nil
+}
+
+// cutSubPath returns the path of a target as the edge would receive it, without what a proxy removes. A path without a host
+// is the edge's own, unless a token or a link shows that it was copied from a public URL.
+func (e *Edge) cutSubPath(host string, secure bool, path string) string {
+	if e.opts.PublicURL == nil {
+		return path
+	}
+	rest, ok := strings.CutPrefix(path, web.PublicURL(strings.TrimSuffix(e.opts.PublicURL(), "/")).Path())
+	if !ok || !strings.HasPrefix(rest, "/") {
+		return path
+	}
+	if link, _ := access.CutLink(rest, false); link != "" || strings.HasPrefix(rest, token.PathPrefix) {
+		return rest
+	}
+	if host != "" && e.SubPath(&web.Request{Host: host, TLS: secure}) != "" {
+		return rest
+	}
+	return path
 }
 
 func badTarget(format string, args ...any) error {

@@ -9,6 +9,7 @@ import (
 
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
+	"weir/internal/subscriber"
 	"weir/internal/web"
 )
 
@@ -65,6 +66,36 @@ func TestPlaceMatchesRequests(t *testing.T) {
 	}
 	if p, err := e.Place(" /live/c.ts#t=10 "); err != nil || p.Path != "/live/c.ts" {
 		t.Errorf("%+v %v", p, err)
+	}
+}
+
+// An operator purges a URL as a viewer has reported it. That must reach the object, and leave no credential in the purge.
+func TestPlaceOfAViewersURL(t *testing.T) {
+	r := newRegister(t)
+	link := r.put(subscriber.Subscriber{Name: "ann"})[0]
+	tokens, sign := signer(t)
+	e := newEdge(t, Options{Tokens: tokens, Subscribers: r.Copy, PublicURL: atPublicSite, Xtream: func() *time.Location { return time.UTC }}, &fake{answer: media})
+	f := func(target, want string) {
+		t.Helper()
+		if p, err := e.Place(target); p.Path != want || (err == nil) != (want != "") || err != nil && strings.Contains(err.Error(), "tulips") {
+			t.Errorf("%s is at %q, want %q: %v", target, p.Path, want, err)
+		}
+	}
+	const list = "/live/news/index.m3u8"
+	for _, credential := range []string{"/t/" + sign(time.Hour, "/live/"), link} {
+		for _, site := range []string{publicSite, "/tv", "https://second.example/tv", "http://192.168.1.5:8090", ""} {
+			f(site+credential+list, list)
+		}
+	}
+	f(publicSite+list, list)
+	f(publicSite+"/", "/")
+	f(publicSite+"/tv/a.ts", "/tv/a.ts")
+	f(publicSite+"2/a.ts", "/tv2/a.ts")
+	f("/tv/a.ts", "/tv/a.ts")
+	f("http://www.example.com:8090/tv/a.ts", "/tv/a.ts")
+	for _, xtream := range []string{"/live/ann/tulips/12.m3u8", "/ann/tulips/12", "/movie/ann/tulips/", "/get.php?username=ann&password=tulips"} {
+		f(xtream, "")
+		f(publicSite+xtream, "")
 	}
 }
 

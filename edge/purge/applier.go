@@ -78,7 +78,7 @@ func (a *Applier) Apply(r cluster.Record) {
 	a.mu.Lock()
 	a.latest = append(a.latest[max(0, len(a.latest)-maxPurges+1):], done)
 	a.mu.Unlock()
-	a.log.Info("purged", "scope", p.scope, "value", p.value, "soft", p.soft, "edge", r.Node, "id", purgeID(r))
+	a.log.Info("purged", "scope", p.scope, "value", p.shown(), "soft", p.soft, "edge", r.Node, "id", purgeID(r))
 }
 
 // LostRecords is called when records of the cluster were lost: what they may have purged is purged.

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"weir/cache"
+	"weir/internal/redact"
 )
 
 // RecordKind is the kind of the cluster's records that purge. Their payload is a byte of flags (bit
@@ -31,6 +32,17 @@ type purge struct {
 	scope purgeScope
 	value string // as the cache wants it
 	soft  bool   // they become stale and are kept
+}
+
+// shown returns what a log may show of the value. An operator may have pasted a viewer's URL of any form.
+func (p purge) shown() string {
+	switch p.scope {
+	case byURL:
+		return redact.Key(p.value)
+	case byPrefix:
+		return redact.Directory(p.value)
+	}
+	return p.value
 }
 
 func (p purge) payload() []byte {

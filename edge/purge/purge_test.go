@@ -2,7 +2,9 @@ package purge
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
+	"strings"
 	"testing"
 
 	"weir/cache"
@@ -50,5 +52,28 @@ func TestUnknownScopePurgesEverything(t *testing.T) {
 	get()
 	if fills != 2 {
 		t.Errorf("%d requests upstream after the purge", fills)
+	}
+}
+
+// No edge logs a password that a purged URL has in a form which weir does not know.
+func TestThePurgesLogShowsOnlyWhatIsHarmless(t *testing.T) {
+	c, err := cache.New(cache.Options{Bytes: 16 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	for want, p := range map[string]purge{
+		"/live/***/12.m3u8":     {scope: byURL, value: "/live/ann/tulips/12.m3u8"},
+		"/live/news/index.m3u8": {scope: byURL, value: "/live/news/index.m3u8\npassword=tulips"},
+		"/***":                  {scope: byPrefix, value: "/ann/tulips"},
+		"/vod/sintel/":          {scope: byPrefix, value: "/vod/sintel/"},
+		"show-7":                {scope: byTag, value: "show-7"},
+	} {
+		var log strings.Builder
+		a := NewApplier(ApplierOptions{Cache: c, Log: slog.New(slog.NewTextHandler(&log, nil))})
+		a.Apply(cluster.Record{Node: "e2", Kind: RecordKind, Payload: p.payload()})
+		if !strings.Contains(log.String(), " value="+want+" ") || strings.Contains(log.String(), "tulips") {
+			t.Errorf("the log has %s, want %s", &log, want)
+		}
 	}
 }

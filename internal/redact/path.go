@@ -25,6 +25,17 @@ func Key(key string) string {
 	return Path(path)
 }
 
+// Directory returns what may be shown of a path that stands for all below it, such as /vod/sintel.
+func Directory(p string) string {
+	const file = "/index.m3u8"
+	dir := strings.TrimSuffix(p, "/")
+	shown, ok := strings.CutSuffix(Path(dir+file), file)
+	if !ok || dir == "" {
+		return Path(p)
+	}
+	return shown + p[len(dir):]
+}
+
 // Prefixes begin the paths that an operator has called harmless, such as "/images/".
 type Prefixes []string
 

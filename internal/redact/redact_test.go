@@ -44,6 +44,17 @@ func TestWeirsOwnPathsAreShown(t *testing.T) {
 	f("/images/summer/beach.png", "/***.png")
 }
 
+// An operator sees which title a purge of a prefix has removed.
+func TestADirectoryIsShownWithItsTitle(t *testing.T) {
+	f := shows(t, Directory)
+	f("/")
+	f("/vod/sintel")
+	f("/live/news/720p/")
+	f("/live/ann/tulips/", "/live/ann/***/")
+	f("/ann/tulips", "/***")
+	f("/s/ntkkhwwwuamuvh/vod/sintel", "/s/***/vod/sintel")
+}
+
 // secretPaths have %s where some server or app has a password, a key or a token.
 var secretPaths = []string{
 	"/%s", "/%s/", "/%s.m3u8", "/%s/index.m3u8", "/ann/%s/1.ts", "/ann/%s/1234", "/ann/%s", "/ann/%s.m3u8", "/get/ann/%s.m3u8",

@@ -236,6 +236,20 @@ func (w walker) plantSubscriber() string {
 	return fmt.Sprint(w.call(`PUT subscribers/carol-customer {"note": "pays-in-cash"}`)["link"])
 }
 
+// plantPurges purges the URLs of a subscriber who has reported a fault. Those of their app have a name and a password.
+func (w walker) plantPurges(link string) {
+	code := link[strings.LastIndexByte(link, '/')+1:]
+	w.call(`POST purge {"url": "https://tv.example.com/tv/s/%s/live/news/purged.m3u8"}`, code)
+	w.call(`POST purge {"prefix": "/s/%s/vod/sintel"}`, code)
+	client, err := api.New(api.Options{URL: "http://" + w.node.Addrs().Admin, Token: w.token})
+	if err != nil {
+		w.Fatal(err)
+	}
+	if _, err := client.Purge(w.Context(), api.PurgeRequest{URL: "/live/carol-customer/lemon/12.m3u8"}); err == nil || !strings.Contains(err.Error(), "Xtream") {
+		w.Errorf("the purge of a URL with a password: %v", err)
+	}
+}
+
 func (w walker) plantViewers() {
 	w.call(`POST links {"channel": "news", "subject": "dave-viewer"}`)
 	w.call(`POST revocations {"subject": "erin-revoked"}`)
@@ -294,7 +308,9 @@ func TestEveryOperationWithEveryKindOfCaller(t *testing.T) {
 			l.closed, l.restricted = true, true
 			w.plantChannel()
 			w.plantViewers()
-			l.walk(t, w.node, w.plantSubscriber(), append(personalData, "lemon")...)
+			link := w.plantSubscriber()
+			w.plantPurges(link)
+			l.walk(t, w.node, link, append(personalData, "lemon", `"/live/news/purged.m3u8"`, "prefix /vod/sintel")...)
 		})
 	}
 	for _, op := range api.Operations() {
@@ -334,7 +350,7 @@ func serveForCallers(t *testing.T, trustLocal bool) *config.Serve {
 state: .
 ports: {http: '127.0.0.1:0', rtmp: none, srt: none, ingest: '127.0.0.1:0', admin: '127.0.0.1:0'}
 origin: {store: {keep_free: 16MiB}, catalog: {guide: ['http://%s/melon/guide.xml']}, encoder: {hardware: 'off'}}
-edge: {drain: {delay: 0s}, admin: {trust_local: %v}}
+edge: {public_url: 'https://tv.example.com/tv', drain: {delay: 0s}, admin: {trust_local: %v}}
 `, unusedAddr(t), trustLocal)
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)

@@ -97,7 +97,7 @@ func (s *Server) KindOf(req *web.Request) Kind {
 		if s.opts.Links {
 			return Login
 		}
-	case s.opts.Xtream() != nil && isXtream(oneSlash(path)):
+	case s.HasPassword(path):
 		if strings.HasSuffix(path, ".php") && oneSlash(path) != timeshiftPath {
 			return API
 		}
@@ -111,6 +111,11 @@ func (s *Server) KindOf(req *web.Request) Kind {
 		return CatchUp
 	}
 	return None
+}
+
+// HasPassword reports whether a path is one of the Xtream Codes API, whose URLs have a subscriber's password.
+func (s *Server) HasPassword(path string) bool {
+	return s.opts.Xtream() != nil && isXtream(oneSlash(path))
 }
 
 // oneSlash returns a path without the empty segment that it begins with if a viewer has typed a slash after the server.

@@ -13,6 +13,7 @@ import (
 
 	"weir/cmd/weir/node/journal"
 	"weir/internal/api"
+	"weir/internal/redact"
 	"weir/internal/web"
 )
 
@@ -136,8 +137,7 @@ func objectOf(r *http.Request, body []byte, response any) string {
 	case api.Revocation:
 		words = []string{x.By, x.Value}
 	case api.Purge:
-		path, _, _ := strings.Cut(x.Value, "?")
-		words = []string{x.Scope, path}
+		words = []string{x.Scope, shownOfPurge(x)}
 	case api.Link:
 		words = []string{titleOf(&x)}
 		if x.ID != "" {
@@ -155,4 +155,16 @@ func objectOf(r *http.Request, body []byte, response any) string {
 		words = []string{cmp.Or(named.Name, named.Film, named.Asset, named.Channel, named.Video, named.Subject)}
 	}
 	return viewerToken.ReplaceAllString(strings.TrimSpace(strings.Join(words, " ")), "***")
+}
+
+// shownOfPurge returns as much of what a purge names as the log shows.
+func shownOfPurge(p api.Purge) string {
+	path, _, _ := strings.Cut(p.Value, "?")
+	switch p.Scope {
+	case "url":
+		return redact.Path(path)
+	case "prefix":
+		return redact.Directory(path)
+	}
+	return p.Value
 }
