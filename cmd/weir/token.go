@@ -127,6 +127,7 @@ func (c *shown) token(e env) (raw, path string, err error) {
 		return "", "", errors.New("neither a token nor a URL")
 	}
 	c.host = u.Host
+	cutBeforeToken(u)
 	raw, _, path, _, err = token.Extract(u.Path, u.RawQuery, "", "")
 	if err == nil && raw == "" {
 		err = errors.New("the URL contains no token: it belongs before the path, as in /t/TOKEN/live/news/index.m3u8")

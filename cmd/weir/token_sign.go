@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 
@@ -115,6 +116,7 @@ func link(text, raw string, claims token.Claims, now time.Time) (string, error) 
 	if err != nil || u.Host == "" {
 		return "", fmt.Errorf("--url: %q is not a URL, as in http://edge1:8090/live/news/index.m3u8", text)
 	}
+	subPath := cutBeforeToken(u)
 	former, by, _, query, err := token.Extract(u.Path, u.RawQuery, "", "")
 	if err != nil {
 		return "", fmt.Errorf("--url: the token in it: %w: leave it out", err)
@@ -130,11 +132,43 @@ func link(text, raw string, claims token.Claims, now time.Time) (string, error) 
 	if err != nil {
 		return "", fmt.Errorf("--url: edges with tokens refuse paths like %s", escaped)
 	}
-	if err := everOpens(claims, path, now); err != nil {
-		return "", err
+	refusal := everOpens(claims, path, now)
+	prefix := token.PathPrefix + raw
+	// What stands before one of weir's own paths is either a proxy's, or part of a path of another origin.
+	if at := ownPath.FindStringIndex(escaped); at != nil && at[0] > 0 && by != token.Prefix {
+		own, _ := web.CleanPath(escaped[at[0]:]) // it is the end of a valid path
+		switch asOwn := everOpens(claims, own, now); {
+		case asOwn == nil && refusal == nil: // only the query is right for both
+			prefix, query = "", strings.TrimPrefix(query+"&"+token.QueryName+"="+raw, "&")
+		case asOwn == nil:
+			subPath, escaped, refusal = escaped[:at[0]], escaped[at[0]:], nil
+		}
 	}
-	u.Path, u.RawPath, u.RawQuery = token.PathPrefix+raw+path, token.PathPrefix+raw+escaped, query
+	if refusal != nil {
+		return "", refusal
+	}
+	setEscapedPath(u, subPath+prefix+escaped)
+	u.RawQuery = query
 	return u.String(), nil
+}
+
+// ownPath matches where a path of weir's edge begins.
+var ownPath = regexp.MustCompile(`/(live|vod|catalog|play|embed)/|/(playlist\.m3u|guide\.xml|(catalog|discover|lineup)\.json)$`)
+
+// cutBeforeToken removes what a proxy has put before the token in the path of a URL, such as "/tv", and returns it.
+func cutBeforeToken(u *url.URL) (subPath string) {
+	escaped := u.EscapedPath()
+	at := strings.Index(escaped, token.PathPrefix+"eyJ") // every JSON Web Token begins so
+	if at <= 0 {
+		return ""
+	}
+	setEscapedPath(u, escaped[at:])
+	return escaped[:at]
+}
+
+func setEscapedPath(u *url.URL, escaped string) {
+	u.RawPath = escaped
+	u.Path, _ = url.PathUnescape(escaped) // its parts are from EscapedPath
 }
 
 // everOpens returns why claims can never open path; nil: they can.

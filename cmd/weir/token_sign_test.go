@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -42,6 +43,20 @@ func TestSignedLinksOpen(t *testing.T) {
 		t.Errorf("%s from %s", got, old)
 	}
 
+	// A proxy removes /tv, and the edge looks for the token at the start of the rest, or in the query.
+	becomes := func(want, url string, args ...string) {
+		t.Helper()
+		if got := regexp.MustCompile(`eyJ[\w.-]+`).ReplaceAllString(opens(url, args...), "TOKEN"); got != want {
+			t.Errorf("%s %q became %s, want %s", url, args, got, want)
+		}
+	}
+	const site, list = "https://tv.example.com/tv", "/live/news/index.m3u8"
+	becomes(site+"/t/TOKEN"+list, site+list, "--path", "/live/news/")
+	becomes(site+"/t/TOKEN"+list, site+"/t/eyJh.eyJl.c2ln"+list, "--path", "/")
+	becomes(site+"/a%20b/t/TOKEN/playlist.m3u", site+"/a%20b/playlist.m3u", "--path", "/live/news/")
+	becomes(site+list+"?x=1&token=TOKEN", site+list+"?x=1", "--path", "/")
+	becomes("http://e/t/TOKEN/hls"+list, "http://e/hls"+list, "--path", "/hls/")
+
 	refused := func(want, url string, args ...string) {
 		t.Helper()
 		if code, out, errs := sign(url, args...); code != 2 || out != "" || !strings.Contains(errs, want) {
@@ -49,6 +64,7 @@ func TestSignedLinksOpen(t *testing.T) {
 		}
 	}
 	refused(`its path "/live/a.ts" is not below --path "/vod/"`, "http://e:8090/live/a.ts", "--path", "/vod/")
+	refused(`is not below --path "/live/"`, "http://e:8090/vod/live/index.m3u8", "--path", "/live/")
 	refused(`"/live2/a.ts" is not below --path "/vod/" "/live/"`, "http://e:8090/live2/a.ts", "--path", "/vod/", "--path", "/live/")
 	refused("never between --from and --until", "http://e:8090/live/a/index.m3u8", "--path", "/", "--until", "2026-01-01T00:00:00Z")
 	refused("--ttl", "http://e:8090/live/a/index.m3u8", "--path", "/", "--from", "2126-01-01T00:00:00Z")
