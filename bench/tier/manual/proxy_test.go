@@ -194,6 +194,9 @@ func (p *proxied) watch(site string) {
 	for _, path := range []string{p.link, p.link + "/lineup.json", p.link + "/discover.json", "/get.php" + login, "/get.php" + login + "&output=m3u8"} {
 		p.follow(site, get(path))
 	}
+	for _, path := range regexp.MustCompile(`"(?:url|poster)":"(/[^"]+)"`).FindAllStringSubmatch(get(p.link+"/catalog.json"), -1) {
+		p.follow(site, site+p.link+path[1])
+	}
 	p.follow(site, regexp.MustCompile(`<UTCTiming[^>]*value="http[^>]*>`).FindString(get(p.link+"/live/news/index.mpd")))
 	p.Contains(get("/player_api.php"+login), `"url":"tv.example.com"`, `"server_protocol":"https"`, `"port":"443"`)
 	p.follow(site, p.Sh(p.curl(`-f `+proxiedToken+` -d '{"channel": "news"}' `+proxyAdmin+"/api/v1/links")))
