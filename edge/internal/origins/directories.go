@@ -1,6 +1,7 @@
 package origins
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -15,6 +16,7 @@ import (
 	"weir/internal/backoff"
 	"weir/internal/directory"
 	"weir/internal/faultlog"
+	"weir/internal/rights"
 	"weir/internal/upstream"
 )
 
@@ -56,9 +58,10 @@ type directories struct {
 
 // A report is what one origin has said.
 type report struct {
-	*directory.Directory           // nil: none is known
-	none                 bool      // it is no origin of weir, or an older one
-	failing              time.Time // since when it cannot be read; zero: it can
+	*directory.Directory               // nil: none is known
+	none                 bool          // it is no origin of weir, or an older one
+	failing              time.Time     // since when it cannot be read; zero: it can
+	rights               *rights.Rules // the last that it has stated; nil: none
 	asked                bool
 	stop                 context.CancelFunc
 }
@@ -105,6 +108,9 @@ func (d *directories) run(ctx context.Context) {
 		}
 		warning := d.mismatch.news(time.Now())
 		d.mu.Unlock()
+		if changed {
+			d.rights.follow(d.hearRights)
+		}
 		if warning != nil {
 			d.log.Warn("origins serve different channels", "error", warning)
 		}
@@ -141,7 +147,7 @@ func (d *directories) read(ctx context.Context, name string, r *report, allAsked
 		hadNone := r.none // only this goroutine changes it
 		asked := d.record(r, got, err)
 		if got != nil || err != nil {
-			d.rights.follow(d.statedRights)
+			d.rights.follow(d.hearRights)
 		}
 		if got != nil || r.none && !hadNone {
 			d.encryption.follow(d.encrypted)
@@ -189,6 +195,7 @@ func (d *directories) record(r *report, got *directory.Directory, err error) boo
 		r.Directory, r.none, r.failing = nil, true, time.Time{}
 	case got != nil:
 		r.Directory, r.none, r.failing = got, false, time.Time{}
+		r.rights = cmp.Or(got.Rights, r.rights)
 	case err != nil && r.failing.IsZero():
 		r.failing = time.Now()
 	}
