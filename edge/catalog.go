@@ -22,7 +22,7 @@ func (e *Edge) browse(ctx context.Context, req *web.Request, q *parsedRequest, r
 			return e.reply.refuse(req, q.Class, err), nil
 		}
 	}
-	ownLists := q.Browses && q.Grant.HasOwnLists()
+	ownLists := q.FiltersList(q.Grant)
 	if ownLists && resp.Status == http.StatusNotFound && !e.access.View(req, &q.Request, true).Opens(q.Path) { // the origin's would show which names exist
 		resp.Close()
 		return e.reply.refuse(req, cache.Other, apps.ErrNoPage), nil
@@ -60,6 +60,22 @@ func (e *Edge) browse(ctx context.Context, req *web.Request, q *parsedRequest, r
 		return nil, context.Cause(ctx)
 	}
 	return e.reply.fail(req, q, err), nil
+}
+
+// listBelowPrefix returns a list of a route that strips a prefix, without the titles that are not for the viewer's country.
+// It closes resp unless it returns neither a response nor an error.
+func (e *Edge) listBelowPrefix(ctx context.Context, req *web.Request, q *parsedRequest, resp *web.Response) (instead *web.Response, err error) {
+	base := resp.Get(request.CatalogField)
+	if base == "" {
+		return nil, nil
+	}
+	view, path := e.access.ViewBelowPrefix(req, &q.Request)
+	own, err := e.apps.Browse(ctx, req, path, &apps.Viewer{Site: base, Opens: view.Opens, Reach: e.route.upstream.ID + view.Reach})
+	if own == nil && err == nil {
+		return nil, nil
+	}
+	resp.Close()
+	return e.apps.finish(ctx, req, own, err)
 }
 
 // mayBeScript reports whether a page's script may have sent a request. Browsers send Sec-Fetch-Dest only to secure

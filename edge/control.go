@@ -21,7 +21,7 @@ var errNotStored = &web.Error{Status: http.StatusGatewayTimeout, Reason: request
 // that, else by asking upstream, if need be for this request only.
 func (e *Edge) negotiate(ctx context.Context, req *web.Request, q parsedRequest, t access.Grant) (*web.Response, error) {
 	// What passes through is not adapted to the viewer, so it would have too many renditions, or be refused to a subscriber.
-	mayPass := e.opts.QueryAll && !q.LimitsRenditions() && !(q.Browses && t.HasOwnLists())
+	mayPass := e.opts.QueryAll && !q.LimitsRenditions() && !q.FiltersList(t)
 	if mayPass && (req.Header.Has("If-Match") || req.Header.Has("If-Unmodified-Since")) {
 		q.fwd = fwdRequest
 		return e.proxy.pass(ctx, req, &q)

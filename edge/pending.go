@@ -135,7 +135,7 @@ func (p *viewerRequest) Cancel() {
 
 // TryAnswer implements [web.PendingRequest].
 func (p *viewerRequest) TryAnswer() (*web.Response, bool) {
-	if p.next != awaitFetch || p.q.Browses { // rights that have come meanwhile may call for lists of the viewer's own
+	if p.next != awaitFetch || p.q.Browses || p.q.ListsBelowPrefix { // rights that have come meanwhile may call for lists of the viewer's own
 		return nil, false
 	}
 	q := p.parsed()

@@ -53,6 +53,10 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 		if instead, err := e.browse(ctx, req, q, resp); instead != nil || err != nil {
 			return instead, err
 		}
+	} else if q.FiltersList(q.Grant) {
+		if instead, err := e.listBelowPrefix(ctx, req, q, resp); instead != nil || err != nil {
+			return instead, err
+		}
 	}
 	// The field may also be that of a playlist on disk from before steering was switched off.
 	made := resp.Get(request.SteerableField) != "" && e.writer.Steer(ctx, resp, q.ThisHostOnly || e.opts.Steering == nil)
@@ -164,10 +168,13 @@ func (q *parsedRequest) needsRewrite(o *cache.Object) bool {
 		n := o.Len()
 		return o.Filling() || o.Passed() || n > personal.ShortBody || n > personal.ShortBody/16 && o.Header().Has("Content-Encoding")
 	}
+	if q.FiltersList(q.Grant) {
+		return true
+	}
 	if !q.HandsDownToken && !q.LimitsRenditions() && !q.Browses {
 		return false
 	}
-	if q.Browses && (!q.Gzip || q.Grant.HasOwnLists() || q.Path == request.ListPath || !o.Header().Has(request.CatalogField)) || strings.HasSuffix(q.Path, request.ThumbnailsName) {
+	if q.Browses && (!q.Gzip || q.Path == request.ListPath || !o.Header().Has(request.CatalogField)) || strings.HasSuffix(q.Path, request.ThumbnailsName) {
 		return true
 	}
 	n := o.Len()

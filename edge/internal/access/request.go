@@ -28,13 +28,14 @@ type Request struct {
 	tokenErr    error // the token is malformed
 
 	// The small fields stand together, since each viewer who waits keeps a Request.
-	Carrier         token.Carrier
-	NotFirst        bool // the query has another token before this one
-	HandsDownToken  bool // if the response is a playlist, the token has to be added to its URIs
-	ThisHostOnly    bool // the token is valid for URIs of this host only
-	tls             bool // the request came over TLS
-	qualityLookedUp bool // the quality of the rendition was looked up already
-	counted         bool // the result of the token check was counted in the metrics
+	Carrier          token.Carrier
+	NotFirst         bool // the query has another token before this one
+	HandsDownToken   bool // if the response is a playlist, the token has to be added to its URIs
+	ThisHostOnly     bool // the token is valid for URIs of this host only
+	tls              bool // the request came over TLS
+	qualityLookedUp  bool // the quality of the rendition was looked up already
+	ListsBelowPrefix bool // it is for a list of the catalogue on a route that strips a prefix: only territories apply to that
+	counted          bool // the result of the token check was counted in the metrics
 }
 
 // Parse reads a viewer's request.
@@ -71,13 +72,19 @@ func (a *Control) Parse(req *web.Request, q *Request) error {
 		q.Token, q.Carrier, q.tokenErr = "", token.None, nil
 	}
 	q.Class, q.host, q.query, q.tls = request.ClassOf(q.Path), req.Host, rest, req.TLS || a.overTLS(req)
-	q.Browses = q.Class != cache.Segment && request.IsCatalog(q.Path) && (req.Method == http.MethodGet || req.Method == http.MethodHead)
+	if q.Class != cache.Segment && (req.Method == http.MethodGet || req.Method == http.MethodHead) {
+		q.Browses = request.IsCatalog(q.Path)
+		q.ListsBelowPrefix = !q.Browses && a.opts.Strip != "" && isList(a.titlePath(q.Path))
+	}
 	q.HandsDownToken = q.tokenErr == nil && tokens && q.mayHandDownToken()
 	if err := q.SetRawPath(path, sent, q.Token, tokens || own || a.rights() != nil); err != nil {
 		return err
 	}
 	return a.opts.Parser.Parse(&q.Target, req, rest)
 }
+
+// isList reports whether a path is one of the catalogue that belongs to no single title.
+func isList(path string) bool { return request.IsCatalog(path) && !strings.HasPrefix(path, "/vod/") }
 
 // mayHandDownToken reports whether the response may be a playlist whose URIs need the viewer's token.
 func (q *Request) mayHandDownToken() bool {
@@ -156,6 +163,7 @@ type Grant struct {
 	anonymous bool // they needed neither a token nor a subscription
 	guest     bool // that holds only for free titles
 	barred    bool // they browse, and some titles are not for their country
+	marksFree bool // they browse with a token, and a page has to tell which titles they may watch beside its paths
 }
 
 // Client returns the address of the viewer.

@@ -96,8 +96,9 @@ func (a *Control) applyRights(table *rights.Table, q *Request, t Grant, refused 
 		}
 		t = Grant{client: t.client, anonymous: true, guest: true}
 	}
-	if q.Browses {
+	if q.Browses || q.ListsBelowPrefix {
 		t.barred = table != nil && table.Limited > 0 && table.Bars(a.countryOf(t.client))
+		t.marksFree = table != nil && table.Free > 0 && t.Claims != nil && isReadByPlayer(q.Path)
 		return t, nil
 	}
 	rule := table.Of(a.titlePath(q.TokenPath()))
@@ -106,6 +107,11 @@ func (a *Control) applyRights(table *rights.Table, q *Request, t Grant, refused 
 	}
 	t.Free = rule.Free
 	return t, nil
+}
+
+// isReadByPlayer reports whether the viewers' page takes its lists of titles from a path of the catalogue.
+func isReadByPlayer(path string) bool {
+	return path == "/catalog/index.json" || strings.HasPrefix(path, "/catalog/series/")
 }
 
 // mayBeFree reports whether a request is for a title or the catalogue, whose rights the edge does not know yet.
@@ -130,7 +136,7 @@ func (a *Control) IsOpenToAll(q *Request) bool {
 		return false
 	}
 	switch table := a.rights(); { // the edge may have learned of them during a fetch
-	case q.Browses:
+	case q.Browses, q.ListsBelowPrefix:
 		return !q.Grant.guest && (table == nil || table.Limited == 0)
 	case table != nil:
 		return table.Of(a.titlePath(q.TokenPath())).Countries == nil
@@ -158,6 +164,9 @@ type View struct {
 	Opens func(path string) bool // whether they list another path of this host
 	Reach string                 // equal for two viewers only if Opens is
 	Guest bool                   // they list only what is free
+
+	Free   func(path string) bool  // whether its title is free to all
+	Barred func(path string) error // ErrTerritory if only their country keeps it from the lists, and else nil
 }
 
 // View returns what an admitted viewer may watch. With anyPath, the paths of their token do not count. The result does not
@@ -179,11 +188,29 @@ func (a *Control) View(req *web.Request, q *Request, anyPath bool) View {
 	if table != nil {
 		reach += " rights " + table.Version
 	}
-	return View{Reach: reach + " in " + country, Guest: guest, Opens: func(path string) bool {
+	v := View{Reach: reach + " in " + country, Guest: guest, Free: func(path string) bool { return table.Of(path).Free }}
+	opens := func(path string) bool {
 		rule := table.Of(path)
 		return rule.Countries.Has(country) && (rule.Free || paid(path))
-	}}
+	}
+	v.Opens, v.Barred = opens, func(path string) error {
+		if !opens(path) && (table.Of(path).Free || paid(path) || account != nil && account.Opens(path)) {
+			return ErrTerritory
+		}
+		return nil
+	}
+	return v
+}
+
+// ViewBelowPrefix returns what a request that [Request.ListsBelowPrefix] may list, and its path as the origins have it.
+func (a *Control) ViewBelowPrefix(req *web.Request, q *Request) (_ View, path string) {
+	return a.View(req, &Request{}, true), a.titlePath(q.Path)
+}
+
+// FiltersList reports whether a viewer does not get a list of the catalogue as the origin has it.
+func (q *Request) FiltersList(t Grant) bool {
+	return q.Browses && t.HasOwnLists() || q.ListsBelowPrefix && t.barred
 }
 
 // HasOwnLists reports whether the catalogue has to be filtered for a viewer who browses it.
-func (g Grant) HasOwnLists() bool { return g.Account != nil || g.guest || g.barred }
+func (g Grant) HasOwnLists() bool { return g.Account != nil || g.guest || g.barred || g.marksFree }
