@@ -136,6 +136,14 @@ func parsePlan(r records.Record) *plan {
 	return p
 }
 
+// RecordVersion returns the version of the record that says how keys are made; 0: there is none.
+func (k *Keys) RecordVersion() int64 {
+	if p := k.plan.Load(); p != nil {
+		return p.version
+	}
+	return 0
+}
+
 func (k *Keys) readPlan(changes []records.Record) {
 	for _, r := range changes {
 		if r.Key == planKey && r.Value != nil {

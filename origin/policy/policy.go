@@ -132,16 +132,20 @@ type Policy struct {
 
 // settings are all that origins have been told. Only their memos change.
 type settings struct {
-	own    Rules
-	others []Rules
-	stored map[string]stored
+	own      Rules
+	others   []Rules
+	recorded history   // by the store
+	kept     testimony // what the copies add to that
+	// offered is what the bucket's copy adds, until the origin has taken that in. The bucket may be another store's, so
+	// it can only encrypt, and does not reach the file.
+	offered testimony
 
-	unknown bool // which titles were encrypted before the records were lost; a setting for All ends that
-
-	files    Rules    // the strongest of own and others
-	series   []string // the subjects that are stored
-	protects bool     // anything
-	hasLost  bool     // some of stored are not in the store
+	files    Rules             // the strongest of own and others
+	stored   map[string]stored // the records that are in force
+	floor    Rules             // for titles without a setting, if they would be clear
+	series   []string          // the subjects that are stored
+	protects bool              // anything
+	unknown  bool              // which titles were encrypted before the records were lost; a setting for All ends that
 
 	long   sync.Map // a *memo for each title of many parts
 	titles atomic.Pointer[listed]
@@ -157,15 +161,12 @@ type Verdict struct {
 // New returns a Policy that has read its records, and has no config file yet.
 func New(o Options) (*Policy, error) {
 	p := &Policy{o: o, asked: sync.OnceValue(time.Now)}
-	p.current.Store(&settings{stored: map[string]stored{}})
+	p.current.Store(&settings{recorded: history{}})
 	p.feed = records.NewFeed(o.Records, kind, p.follow)
-	err := p.feed.Sync(context.Background())
-	if err == nil {
-		err = p.openWitness(context.Background())
-	}
-	if err != nil {
+	if err := p.feed.Sync(context.Background()); err != nil {
 		return nil, fmt.Errorf("read which titles are encrypted: %w", err)
 	}
+	p.openWitness()
 	return p, nil
 }
 
@@ -183,19 +184,16 @@ func (p *Policy) change(edit func(*settings)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	was := p.current.Load()
-	s := &settings{own: was.own, others: was.others, stored: was.stored, unknown: was.unknown, files: Rules{}}
+	s := &settings{own: was.own, others: was.others, recorded: was.recorded, kept: was.kept, offered: was.offered, files: Rules{}}
 	edit(s)
+	s.combine()
 	for _, rules := range append([]Rules{s.own}, s.others...) {
 		for subject, scheme := range rules {
 			s.files[subject] = stronger(Verdict{Scheme: s.files[subject]}, Verdict{Scheme: scheme}).Scheme
 			s.protects = s.protects || scheme != media.Clear
 		}
 	}
-	if _, decided := s.stored[All]; decided {
-		s.unknown = false
-	}
 	for subject, x := range s.stored {
-		s.hasLost = s.hasLost || x.lost != 0
 		s.protects = s.protects || x.Scheme != media.Clear
 		if strings.HasPrefix(subject, Series) {
 			s.series = append(s.series, subject)
@@ -203,6 +201,27 @@ func (p *Policy) change(edit func(*settings)) {
 	}
 	slices.Sort(s.series)
 	p.current.Store(s)
+}
+
+// combine works out what the store and the copies say together.
+func (s *settings) combine() {
+	s.kept.Settings, s.offered.Settings = s.kept.Settings.ahead(s.recorded), s.offered.Settings.ahead(s.recorded)
+	own := s.recorded.merge(s.kept.Settings)
+	s.stored = make(map[string]stored, len(own))
+	for key, r := range own.merge(s.offered.Settings.encrypting(own)) {
+		if !r.Removed && key != markKey {
+			s.stored[key] = stored{r.Scheme, s.recorded[key].Version}
+		}
+	}
+	s.floor = strongest(s.kept.Titles, s.offered.Titles)
+	for _, scheme := range s.floor {
+		s.protects = s.protects || scheme != media.Clear
+	}
+	if _, decided := s.stored[All]; decided {
+		s.kept.Doubt.Ended = s.kept.Doubt.Since
+	} else {
+		s.unknown = s.kept.Doubt.merge(s.offered.Doubt).holds()
+	}
 }
 
 // stronger returns the verdict whose setting more DRM systems and devices can use, or else the first.
@@ -238,7 +257,8 @@ var (
 
 // Known reports whether the origin knows all settings: those of the other origins, and those of its own past.
 func (p *Policy) Known() bool {
-	return p.hasHeard() && !p.witness.unread.Load() && !p.current.Load().unknown
+	w := &p.witness
+	return p.hasHeard() && (!w.unread.Load() || w.hadFile && w.bucketDown.Load()) && !p.current.Load().unknown
 }
 
 func (p *Policy) hasHeard() bool {
@@ -249,21 +269,28 @@ func (p *Policy) hasHeard() bool {
 }
 
 // Scheme implements [media.Policy]. An origin that encrypts nothing does not wait for the others, or each restart would hold
-// up viewers for a feature that is not in use. Edges refuse its clear copies of a title that it has missed.
+// up viewers for a feature that is not in use. Edges refuse its clear copies of a title that it has missed. With a new
+// store.dir it cannot tell that it encrypts nothing, and waits briefly.
 func (p *Policy) Scheme(ctx context.Context, title string) (media.Scheme, error) {
+	w := &p.witness
 	for {
-		heard, unread := p.hasHeard(), p.witness.awaitsBucket(title) // before the settings, which then have what has come
+		heard, awaited, unread := p.hasHeard(), w.awaitsBucket(), w.unread.Load() // before the settings, which then have what has come
 		s, err := p.now(ctx)
-		missing := errUnheard
-		switch {
-		case err != nil:
+		if err != nil {
 			return media.Clear, err
-		case unread:
+		}
+		scheme, encrypts := media.Clear, s.protects || s.unknown
+		if encrypts {
+			scheme, err = p.judge(s).scheme(title)
+		}
+		var missing error
+		switch {
+		case awaited, unread && scheme == media.Clear && !w.vouchesFor(title):
 			missing = errUnread
-		case !s.protects && !s.unknown:
-			return media.Clear, nil
-		case heard:
-			return p.judge(s).scheme(title)
+		case !heard && (encrypts || w.isNew() && time.Since(p.asked()) < briefly):
+			missing = errUnheard
+		default:
+			return scheme, err
 		}
 		if time.Since(p.asked()) >= patience || !backoff.Sleep(ctx, 10*time.Millisecond) {
 			return media.Clear, unknown(missing)
@@ -344,7 +371,11 @@ func (j *judge) verdict(subject string, depth int) Verdict {
 	case subject == All:
 		return Verdict{Source: api.ByDefault}
 	default:
-		return stronger(j.usual(subject), j.ofParts(subject, depth))
+		v = stronger(j.usual(subject), j.ofParts(subject, depth))
+		if floor := j.floor.Of(subject); v.Scheme == media.Clear && floor != media.Clear && strings.HasPrefix(subject, "/") {
+			return Verdict{floor, api.ByAPI, ""} // it is to become a setting
+		}
+		return v
 	}
 	if v.Scheme != media.Clear {
 		return v
@@ -427,6 +458,7 @@ func (j *judge) ofParts(title string, depth int) (v Verdict) {
 // all returns the result of [Policy.Titles].
 func (j *judge) all() Rules {
 	titles := slices.AppendSeq(j.o.Composed(), maps.Keys(j.files))
+	titles = slices.AppendSeq(titles, maps.Keys(j.floor))
 	for key := range j.stored {
 		titles = append(titles, strings.TrimPrefix(key, formerPrefix))
 	}

@@ -19,45 +19,31 @@ const (
 	kind = "encryption"
 	// formerPrefix begins the key that remembers a channel's entry in a config file.
 	formerPrefix = "former"
+	// markKey is the key of a record of which only the version counts. See [Policy.noteTitles].
+	markKey = "titles"
 	// unreadable is the scheme of a record that cannot be read. No title is served by it.
 	unreadable media.Scheme = "unreadable"
 )
 
-// A stored is such a record.
+// A stored is the value of such a record.
 type stored struct {
 	Scheme  media.Scheme `json:"scheme"`
-	version int64
-
-	lost    int64 // it is from the second copy, and holds until the store has this version; 0: it is from the store
-	implied bool  // it is lost, and never was a setting of its own
+	version int64        // in the store, which may be behind the copy that the scheme is from
 }
 
-func parse(r records.Record) stored {
-	x := stored{version: r.Version}
-	if json.Unmarshal(r.Value, &x) != nil {
+func parse(r records.Record) revision {
+	var x stored
+	if r.Value != nil && json.Unmarshal(r.Value, &x) != nil {
 		x.Scheme = unreadable
 	}
-	return x
-}
-
-// take puts a record in force.
-func (s *settings) take(r records.Record) {
-	delete(s.stored, r.Key)
-	if r.Value != nil {
-		s.stored[r.Key] = parse(r)
-	}
+	return revision{Scheme: x.Scheme, Removed: r.Value == nil, Version: r.Version}
 }
 
 func (p *Policy) follow(page []records.Record) {
 	p.change(func(s *settings) {
-		s.stored = maps.Clone(s.stored)
+		s.recorded = maps.Clone(s.recorded)
 		for _, r := range page {
-			if x := s.stored[r.Key]; r.Version < x.lost {
-				x.version = r.Version
-				s.stored[r.Key] = x
-			} else {
-				s.take(r)
-			}
+			s.recorded[r.Key] = parse(r)
 		}
 	})
 }
@@ -121,25 +107,15 @@ func (p *Policy) write(ctx context.Context, plan func(*settings) (map[string]*me
 			return err
 		}
 		var changes []records.Change
-		var lost []string
 		for key, scheme := range next {
 			was, isSet := s.stored[key]
-			if was.lost != 0 {
-				lost = append(lost, key)
-			} else if isSet == (scheme != nil) && (!isSet || was.Scheme == *scheme) {
+			unchanged := isSet == (scheme != nil) && (!isSet || was.Scheme == *scheme)
+			if _, isOffered := s.offered.Settings[key]; unchanged && !isOffered {
 				continue
 			}
-			c := records.Change{Kind: kind, Key: key, Replaces: was.version}
+			c := records.Change{Kind: kind, Key: key, Replaces: s.recorded[key].Version} // a removal has a version too
 			if scheme != nil {
 				c.Value, _ = json.Marshal(stored{Scheme: *scheme}) // it is a text
-			}
-			if !isSet { // a removal has a version too
-				r, err := p.o.Records.Get(ctx, kind, key)
-				if err != nil {
-					return err
-				} else if r.Value == nil {
-					c.Replaces = r.Version
-				}
 			}
 			changes = append(changes, c)
 		}
@@ -148,8 +124,7 @@ func (p *Policy) write(ctx context.Context, plan func(*settings) (map[string]*me
 		}
 		err = p.o.Records.Write(ctx, changes...)
 		if err == nil {
-			err = p.trust(ctx, lost)
-			p.testify(ctx, nil)
+			p.testify(ctx)
 		}
 		if !errors.Is(err, records.ErrChanged) || ctx.Err() != nil {
 			return err

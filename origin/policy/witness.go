@@ -26,264 +26,294 @@ import (
 )
 
 // Media outlive their records: they come back from the disk or the bucket when the store was damaged, deleted or replaced
-// by an older one. A missing record would then say that a title is clear. So a second copy of the settings lies beside the
-// media. What it has and the store lacks holds at once, and is written to the store when the other origins have been heard.
+// by an older one. A missing record would then say that a title is clear. So copies of the settings lie beside the media.
+//
+// Any of them may be the older one, so each start merges all: the later version of a setting wins. A copy that is ahead of
+// the store shows that records of other kinds may be lost too, so every title that it has as encrypted stays so. All this
+// holds at once, and is written to the store when the other origins have been heard.
 
-// WitnessName is the name of the second copy, in store.dir and in the bucket.
+// WitnessName is the name of the copies, in store.dir and in the bucket.
 const WitnessName = "encryption.json"
 
 const (
 	maxWitness = 64 << 20 // bytes
-	// firstRead is how long live channels wait for the bucket's copy, on an origin that has none of its own.
-	firstRead = 2 * time.Second
-	// bucketTimeout bounds the later requests.
+	// briefly is how long the bucket may hold up viewers after a start, and a stop.
+	briefly = 2 * time.Second
+	// bucketTimeout bounds the other requests.
 	bucketTimeout = time.Minute
 )
 
-// Witness says where a [Policy] keeps the second copy of its settings. The zero Witness keeps none.
+// Witness says where a [Policy] keeps copies of its settings. The zero Witness keeps none.
 type Witness struct {
 	File   string     // "": the origin has no disk
 	Bucket blob.Store // nil: it has none
 	// Settled reports whether the origin has the records of the others and of its bucket, and may change them.
 	Settled func() bool
-	// Suspect says that the origin has encrypted before, and that its store knows nothing of it. Without a second copy,
-	// all titles that have no setting are then withheld.
+	// Had reports whether the origin had a video before it read its bucket. It is needed with a Bucket.
+	Had func(video string) bool
+	// Suspect says that the origin has encrypted before, and that its store knows nothing of it. Without a copy, all
+	// titles that have no setting are then withheld.
 	Suspect bool
-	Log     *slog.Logger
+	// KeysVersion is that of the store's record of content keys; 0: it has none. A store that had one before a loss is
+	// the one that was lost, or a backup of it.
+	KeysVersion int64
+	Log         *slog.Logger
 }
 
-// A testimony is the content of the second copy.
-type testimony struct {
-	Settings map[string]witnessed `json:"settings,omitempty"` // by the keys of their records
-	// Implied are the titles that are encrypted for their series or their parts, which other records name.
-	Implied Rules `json:"implied,omitempty"`
-	Unknown bool  `json:"unknown,omitempty"` // see [Witness.Suspect]
-}
-
-type witnessed struct {
-	Scheme  media.Scheme `json:"scheme"`
-	Version int64        `json:"version"`
-}
-
-// witness is the state of the second copy.
+// witness is the state of the copies.
 type witness struct {
 	Witness
-	unread     atomic.Bool // only the bucket can have it, and has not responded yet
-	bucketDown atomic.Bool // the first request for it has failed
+	hadFile    bool        // at the start
+	unread     atomic.Bool // the bucket has not responded since the start
+	bucketDown atomic.Bool // the first request for its copy has failed
 	faults     faultlog.Log
 	fault      atomic.Pointer[string] // why File cannot be written
-	uploaded   []byte                 // only for Run
 
-	mu      sync.Mutex // is held while File is written; guards the rest
-	implied *Rules     // the result of Titles that was seen last; nil: none yet
-	before  Rules      // stands in for that
-	from    *settings  // what text was made of
-	text    []byte
+	// Only Run uses these.
+	uploaded []byte
+	restored bool   // the store has got lost settings back, and no mark since
+	listed   *Rules // the result of Titles that titles is made of
+
+	mu     sync.Mutex // is held while File is written; guards the rest
+	titles Rules      // as in a testimony, when the origin last knew all
+	from   *settings  // what text was made of; nil: it is out of date
+	text   []byte
 }
 
 var errWithheld = api.Errorf(http.StatusServiceUnavailable, "storage", "the records that say which titles are encrypted are lost, "+
 	"so titles without a setting are not served: restore a backup, or set the encrypted titles again and then run weir encryption set none --all")
 
-// openWitness puts in force what the file has and the store has lost.
-func (p *Policy) openWitness(ctx context.Context) error {
+// openWitness puts in force what the file has and the store lacks.
+func (p *Policy) openWitness() {
 	w := &p.witness
 	w.Witness = p.o.Witness
+	w.unread.Store(w.Bucket != nil)
 	var t testimony
 	text, err := os.ReadFile(w.File)
 	if err == nil {
 		err = json.Unmarshal(text, &t)
 	}
-	switch {
-	case err == nil:
-		return p.recall(ctx, t)
-	case !errors.Is(err, fs.ErrNotExist):
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		w.Log.Warn("the second copy of the encryption settings cannot be read, and is made anew", "file", w.File, "error", err)
 	}
-	if w.Bucket != nil {
-		w.unread.Store(true)
-		return nil
+	w.hadFile = err == nil
+	if !w.hadFile {
+		t = w.absence(w.Suspect && w.Bucket == nil)
 	}
-	return p.recall(ctx, testimony{Unknown: w.Suspect})
+	w.titles = t.Titles
+	p.change(func(s *settings) { s.kept = w.beyond(s.recorded, t) })
 }
 
-// readBucket is openWitness for an origin that has no file.
-func (p *Policy) readBucket(ctx context.Context) error {
+// absence returns what stands in for a copy that is missing.
+func (w *witness) absence(suspect bool) (t testimony) {
+	if suspect && !w.hadFile {
+		t.Doubt.Since = max(time.Now().UnixMilli(), 1)
+	}
+	return t
+}
+
+// beyond returns what a copy adds to the records of the store.
+func (w *witness) beyond(recorded history, t testimony) testimony {
+	t.Settings = t.Settings.ahead(recorded)
+	if len(t.Settings) == 0 {
+		t.Titles = nil
+	}
+	if 0 < w.KeysVersion && w.KeysVersion < t.Doubt.Since {
+		t.Doubt.Ended = t.Doubt.Since
+	}
+	return t
+}
+
+// readBucket puts in force what the bucket's copy has and the store lacks. It returns the copy; nil: there is none.
+func (p *Policy) readBucket(ctx context.Context) ([]byte, error) {
 	w := &p.witness
-	timeout := firstRead
-	if w.bucketDown.Load() {
-		timeout = bucketTimeout
+	timeout := bucketTimeout
+	if w.unread.Load() && !w.bucketDown.Load() {
+		timeout = briefly
 	}
 	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var t testimony
 	text, err := blob.ReadAll(bounded, w.Bucket, WitnessName, maxWitness)
-	switch {
-	case errors.Is(err, blob.ErrNotFound):
-		t.Unknown = w.Suspect
-	case err != nil:
+	missing := errors.Is(err, blob.ErrNotFound)
+	if err != nil && !missing {
 		w.bucketDown.Store(true)
-		return err
-	case json.Unmarshal(text, &t) != nil:
-		t = testimony{Unknown: len(p.current.Load().stored) == 0} // only an origin that encrypts writes it
+		return nil, fmt.Errorf("read %s in the bucket: %w", WitnessName, err)
 	}
-	w.uploaded = text
-	if err := p.recall(ctx, t); err != nil {
-		return err
+	s, err := p.now(ctx) // the copy is ahead only of records that are still lacking after it was read
+	if err != nil {
+		return nil, err
 	}
-	w.unread.Store(false)
-	return nil
-}
-
-// recall puts in force those settings of a testimony that the store lacks.
-func (p *Policy) recall(ctx context.Context, t testimony) error {
-	lost := map[string]stored{}
-	for key, was := range t.Settings {
-		r, err := p.o.Records.Get(ctx, kind, key)
-		if err != nil {
-			return err
-		}
-		if r.Version < was.Version && (r.Value == nil || parse(r).Scheme != was.Scheme) {
-			lost[key] = stored{Scheme: was.Scheme, version: r.Version, lost: was.Version}
-		}
+	var found, absent testimony
+	if missing {
+		absent = w.absence(w.Suspect)
+	} else if err := json.Unmarshal(text, &found); err != nil {
+		w.Log.Warn("the second copy of the encryption settings cannot be read, and is made anew", "file", WitnessName+" in store.s3", "error", err)
+		found, absent = testimony{}, w.absence(len(s.recorded) == 0) // only an origin that encrypts writes it
 	}
-	if n := len(lost); n > 0 {
-		p.witness.Log.Warn("the records lack settings of encryption, which are taken from their second copy", "value", n)
-		for title, scheme := range t.Implied {
-			r, err := p.o.Records.Get(ctx, kind, title)
-			if err != nil {
-				return err
-			}
-			if _, isLost := lost[title]; !isLost && r.Value == nil {
-				lost[title] = stored{Scheme: scheme, version: r.Version, lost: r.Version + 1, implied: true}
-			}
-		}
-	}
-	p.witness.mu.Lock()
-	p.witness.before = t.Implied
-	p.witness.mu.Unlock()
 	p.change(func(s *settings) {
-		s.unknown = t.Unknown
-		s.stored = maps.Clone(s.stored)
-		for key, x := range lost {
-			if s.stored[key].version < x.lost { // else it has come meanwhile
-				s.stored[key] = x
-			}
+		s.offered = w.beyond(s.recorded, found)
+		if w.unread.Load() {
+			s.kept = s.kept.merge(absent)
 		}
 	})
-	return nil
+	w.unread.Store(false)
+	return text, nil
 }
 
-// awaitsBucket reports whether the bucket may have a setting for a title that the origin lacks. While the bucket is away,
-// so are the videos in it, whereas live channels must go on.
-func (w *witness) awaitsBucket(title string) bool {
-	return w.unread.Load() && (strings.HasPrefix(title, Video) || !w.bucketDown.Load())
+// awaitsBucket reports whether the bucket's first response may still come in time for a viewer.
+func (w *witness) awaitsBucket() bool { return w.unread.Load() && !w.bucketDown.Load() }
+
+// vouchesFor reports whether a title is clear if the origin's own disk says so, while its bucket is away. Live channels
+// must go on.
+func (w *witness) vouchesFor(title string) bool {
+	name, isVideo := strings.CutPrefix(title, Video)
+	return !isVideo || w.Had(name) && (w.hadFile || !w.Suspect)
 }
 
-// Run keeps the second copy up to date, and gives the store back what it has lost, until ctx is done.
+// isNew reports whether store.dir had no copy at the start. It may have replaced one that was lost.
+func (w *witness) isNew() bool { return w.File != "" && !w.hadFile }
+
+// Run keeps the copies up to date, and gives the store back what it has lost, until ctx is done.
 func (p *Policy) Run(ctx context.Context) error {
 	w := &p.witness
-	step := func() {
-		if err := p.attend(ctx); err != nil && ctx.Err() == nil {
-			w.faults.Any("attend").Warn(w.Log, "the encryption settings and their second copy cannot be brought together, retrying", "error", err)
+	step := func(ctx context.Context) {
+		if err := p.attend(ctx); err != nil && !errors.Is(ctx.Err(), context.Canceled) {
+			w.faults.Any("attend").Warn(w.Log, "the encryption settings and their second copy cannot be brought together", "error", err)
 		}
 	}
-	step()
+	step(ctx)
 	for range loop.Every(ctx, time.Second) {
-		step()
+		step(ctx)
 	}
-	p.testify(context.WithoutCancel(ctx), nil)
+	if !w.unread.Load() { // the copies get the last second too
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), briefly)
+		defer cancel()
+		p.current.Load().titles.Store(nil)
+		step(last)
+	}
 	return nil
 }
 
+// attend brings the store and the copies together as far as the origin may.
 func (p *Policy) attend(ctx context.Context) error {
 	w := &p.witness
+	defer p.testify(ctx)
 	if w.unread.Load() {
-		if err := p.readBucket(ctx); err != nil {
-			return fmt.Errorf("read %s in the bucket: %w", WitnessName, err)
+		if _, err := p.readBucket(ctx); err != nil {
+			return err
 		}
 	}
-	if !w.Settled() {
-		p.testify(ctx, nil)
+	if !w.Settled() || !p.hasHeard() {
 		return nil
 	}
-	restoring := p.restore(ctx)
-	titles, err := p.Titles(ctx)
+	if err := p.restore(ctx); err != nil {
+		return fmt.Errorf("restore the lost settings: %w", err)
+	}
+	if err := p.noteTitles(ctx); err != nil {
+		return fmt.Errorf("record which titles are encrypted: %w", err)
+	}
+	return p.upload(ctx)
+}
+
+// restore writes to the store what only the copies have.
+func (p *Policy) restore(ctx context.Context) error {
+	s, err := p.now(ctx)
 	if err != nil {
 		return err
 	}
-	return errors.Join(restoring, w.upload(ctx, p.testify(ctx, titles)))
-}
-
-// restore writes the lost settings to the store. An implied title gets a setting of its own if nothing implies it any more.
-func (p *Policy) restore(ctx context.Context) error {
-	s, err := p.now(ctx)
-	if err != nil || !s.hasLost {
-		return err
+	if s.hasOffer() {
+		p.change(func(s *settings) { s.kept, s.offered = s.kept.merge(s.offered), testimony{} })
+		s = p.current.Load()
 	}
-	explicit := &settings{files: s.files, series: s.series, protects: s.protects, stored: maps.Clone(s.stored)}
-	maps.DeleteFunc(explicit.stored, func(_ string, x stored) bool { return x.implied })
-	j := p.judge(explicit)
-	var keys []string
-	var changes []records.Change
-	for key, x := range s.stored {
-		if x.lost == 0 {
-			continue
-		}
-		keys = append(keys, key)
-		if !x.implied || j.verdict(key, 0).Scheme == media.Clear {
-			value, _ := json.Marshal(x) // it is a text
-			changes = append(changes, records.Change{Kind: kind, Key: key, Value: value, Replaces: x.version})
-		}
-	}
-	if err := p.o.Records.Write(ctx, changes...); err != nil {
-		return err
-	}
-	return p.trust(ctx, keys)
-}
-
-// trust has the store's records of some keys count again, whatever their versions.
-func (p *Policy) trust(ctx context.Context, keys []string) error {
-	page := make([]records.Record, len(keys))
-	for i, key := range keys {
-		r, err := p.o.Records.Get(ctx, kind, key)
-		if err != nil {
+	if lost := s.kept.Settings; len(lost) > 0 { // else the other origins have had all
+		p.witness.Log.Warn("the records lack settings of encryption, which are taken from their second copy", "value", len(lost))
+		// This comes first, since nothing shows the loss once the store has the settings.
+		if err := p.o.Records.Write(ctx, p.orphans(s)...); err != nil {
 			return err
 		}
-		page[i] = r
-	}
-	p.change(func(s *settings) {
-		s.stored = maps.Clone(s.stored)
-		for _, r := range page {
-			if s.stored[r.Key].lost != 0 {
-				s.take(r)
-			}
+		var all []records.Record
+		for key, r := range lost {
+			all = append(all, r.record(key))
 		}
-	})
+		if err := p.o.Records.Merge(ctx, false, all...); err != nil {
+			return err
+		}
+		p.witness.restored = true
+	}
+	if s, err = p.now(ctx); err == nil && len(s.floor) > 0 && len(s.kept.Settings) == 0 {
+		p.change(func(s *settings) { s.kept.Titles = nil })
+	}
+	return err
+}
+
+// orphans returns settings of their own for the titles that only the copies' lists of titles encrypt.
+func (p *Policy) orphans(s *settings) (changes []records.Change) {
+	j := p.judge(&settings{files: s.files, series: s.series, protects: s.protects, stored: s.stored}) // without the floor
+	for title := range strongest(s.floor, j.all()) {
+		scheme := s.floor.Of(title)
+		if scheme == media.Clear || title == areaOf(title) || s.names(title) {
+			continue
+		}
+		v := j.verdict(title, 0)
+		exists := true
+		if v.Source == api.BySeries { // also one that the library lacks has this, and may come back without a series
+			_, exists = j.lib().SeriesOf(strings.TrimPrefix(title, Video))
+		}
+		if v.Scheme == media.Clear || !exists {
+			value := revision{Scheme: scheme}.record(title).Value
+			changes = append(changes, records.Change{Kind: kind, Key: title, Value: value, Replaces: s.recorded[title].Version})
+		}
+	}
+	return changes
+}
+
+// names reports whether a title has a setting of its own.
+func (s *settings) names(title string) bool {
+	_, isSet := s.stored[title]
+	_, remembered := s.stored[formerPrefix+title]
+	_, inFile := s.files[title]
+	return isSet || remembered || inFile
+}
+
+// noteTitles takes the present titles for the copies. A title may become encrypted or clear by its series or its parts while
+// no setting changes. It then writes the record markKey, and after a restore too: any store from before is seen to be older.
+func (p *Policy) noteTitles(ctx context.Context) error {
+	w := &p.witness
+	listed, err := p.Titles(ctx)
+	if err != nil || listed == w.listed {
+		return err
+	}
+	s, titles := p.current.Load(), maps.Clone(*listed)
+	maps.DeleteFunc(titles, func(title string, _ media.Scheme) bool { return title != areaOf(title) && s.names(title) })
+	if w.restored || encryptOthers(w.titles, titles) { // only Run changes w.titles
+		mark := records.Change{Kind: kind, Key: markKey, Value: revision{}.record(markKey).Value, Replaces: s.recorded[markKey].Version}
+		if err := p.o.Records.Write(ctx, mark); errors.Is(err, records.ErrChanged) { // by another origin; the next turn writes it
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.listed, w.titles, w.from, w.restored = listed, titles, nil, false
 	return nil
 }
 
-// testify brings the file up to date, and returns its content. titles is a result of [Policy.Titles], or nil for the last.
-func (p *Policy) testify(ctx context.Context, titles *Rules) []byte {
+// testify brings the file up to date, and returns its content.
+func (p *Policy) testify(ctx context.Context) []byte {
 	w := &p.witness
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s, _ := p.now(ctx) // /-/ready reports an error, and these are the last that could be read
-	if titles == nil {
-		titles = w.implied
-	}
-	if w.unread.Load() { // with a file, the next start would not look in the bucket
+	if w.unread.Load() && !w.hadFile { // the next start would take the file for one that has seen the past
 		return nil
 	}
-	if s == w.from && titles == w.implied && w.fault.Load() == nil {
+	s, _ := p.now(ctx) // /-/ready reports an error, and these are the last that could be read
+	if s == w.from && w.fault.Load() == nil {
 		return w.text
 	}
-	implied := w.before
-	if titles != nil {
-		implied = *titles
-	}
-	text, _ := json.Marshal(s.testimony(implied)) // they are texts and numbers
+	text, _ := json.Marshal(s.kept.merge(testimony{Settings: s.recorded, Titles: w.titles})) // they are texts and numbers
 	unchanged := bytes.Equal(text, w.text) && w.fault.Load() == nil
-	w.from, w.implied, w.text = s, titles, text
+	w.from, w.text = s, text
 	if w.File == "" || unchanged {
 		return text
 	}
@@ -295,37 +325,34 @@ func (p *Policy) testify(ctx context.Context, titles *Rules) []byte {
 	return text
 }
 
-func (s *settings) testimony(titles Rules) testimony {
-	t := testimony{Settings: map[string]witnessed{}, Implied: Rules{}, Unknown: s.unknown}
-	for key, x := range s.stored {
-		if x.implied {
-			t.Implied[key] = x.Scheme
-		} else {
-			t.Settings[key] = witnessed{x.Scheme, max(x.version, x.lost)}
-		}
-	}
-	for title, scheme := range titles {
-		_, isSet := s.stored[title]
-		_, inFile := s.files[title]
-		if scheme != media.Clear && !isSet && !inFile && title != areaOf(title) {
-			t.Implied[title] = scheme
-		}
-	}
-	return t
-}
-
-// upload gives the bucket a text, unless neither has anything to say.
-func (w *witness) upload(ctx context.Context, text []byte) error {
-	if w.Bucket == nil || bytes.Equal(text, w.uploaded) || w.uploaded == nil && string(text) == "{}" {
+// upload brings the bucket's copy up to date. It reads that first, since other origins write it too.
+func (p *Policy) upload(ctx context.Context) error {
+	w := &p.witness
+	text := p.testify(ctx)
+	if w.Bucket == nil || bytes.Equal(text, w.uploaded) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
-	defer cancel()
-	if err := w.Bucket.Put(ctx, WitnessName, bytes.NewReader(text), int64(len(text))); err != nil {
-		return fmt.Errorf("write %s in the bucket: %w", WitnessName, err)
+	there, err := p.readBucket(ctx)
+	if err != nil {
+		return err
+	}
+	if p.current.Load().hasOffer() { // the next turn takes that in
+		return nil
+	}
+	if !bytes.Equal(text, there) && (len(there) > 0 || string(text) != "{}") { // an origin that never encrypted leaves no object
+		ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
+		defer cancel()
+		if err := w.Bucket.Put(ctx, WitnessName, bytes.NewReader(text), int64(len(text))); err != nil {
+			return fmt.Errorf("write %s in the bucket: %w", WitnessName, err)
+		}
 	}
 	w.uploaded = text
 	return nil
+}
+
+// hasOffer reports whether the bucket's copy has anything that the origin has not taken in.
+func (s *settings) hasOffer() bool {
+	return len(s.offered.Settings) > 0 || len(s.offered.Titles) > 0 || s.kept.Doubt != s.kept.Doubt.merge(s.offered.Doubt)
 }
 
 // Warnings returns what operators have to settle.

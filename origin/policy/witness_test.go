@@ -40,9 +40,12 @@ func boot(t *testing.T, db *records.DB, w Witness, series string) machine {
 	if w.Settled == nil {
 		w.Settled = func() bool { return true }
 	}
+	if w.Had == nil {
+		w.Had = func(string) bool { return false }
+	}
 	p, err := New(Options{Records: db, Witness: w, Known: func() bool { return true },
 		Parts: func(string) []string { return nil }, Composed: func() []string { return nil },
-		Library: func() Library { return library{"pilot": series, "pay": "", "free": ""} },
+		Library: func() Library { return library{"pilot": series, "pay": "", "free": "", "old": ""} },
 		Episodes: func(string) []string {
 			if series == "" {
 				return nil
@@ -211,5 +214,89 @@ func TestANewDiskServesNoVideoBeforeItHasReadTheBucket(t *testing.T) {
 		bucket.down.Store(false)
 		time.Sleep(2 * time.Second)
 		m.serves(want)
+	})
+}
+
+func TestAStartWithoutItsBucketServesTheVideosThatItHad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket, db := &flakyBucket{Store: blob.NewMemory()}, blank(t)
+		w := Witness{File: filepath.Join(t.TempDir(), WitnessName), Bucket: bucket, Had: func(video string) bool { return video != "free" }}
+		want := encrypting(t, db, w)
+		other := boot(t, blank(t), Witness{Bucket: bucket}, "dragons")
+		other.set("/vod/free", new(media.CENC))
+		time.Sleep(3 * time.Second)
+		other.stop()
+
+		bucket.down.Store(true)
+		m := boot(t, db, w, "dragons")
+		want["/vod/free"], want["/vod/old"] = withheld, media.Clear
+		m.serves(want)
+		if !m.Known() {
+			t.Error("edges are not told which titles are encrypted")
+		}
+		m.set("/live/sport", new(media.CBCS))
+		time.Sleep(3 * time.Second) // an upload would succeed
+		bucket.down.Store(false)
+		time.Sleep(3 * time.Second)
+		boot(t, blank(t), Witness{Bucket: bucket}, "").serves(Rules{"/vod/free": media.CENC, "/live/sport": media.CBCS})
+	})
+}
+
+func TestAnotherStoresBucketDisclosesNothingAndLeavesNothingBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, db := Witness{File: filepath.Join(t.TempDir(), WitnessName)}, blank(t)
+		want := encrypting(t, db, w)
+		foreign := Witness{File: w.File, Bucket: blob.NewMemory(), Settled: func() bool { return false }}
+		m := boot(t, blank(t), Witness{Bucket: foreign.Bucket}, "")
+		m.set("/vod/pilot", new(media.Clear))
+		m.set("/live/news", new(media.CBCS))
+		m.set("/live/news", nil)
+		m.set("/vod/free", new(media.CENC))
+		time.Sleep(3 * time.Second)
+		m.stop()
+
+		m = boot(t, db, foreign, "dragons")
+		m.serves(Rules{"/vod/pilot": media.CENC, "/live/news": media.AES128, "/vod/free": media.CENC})
+		time.Sleep(3 * time.Second)
+		m.stop()
+		boot(t, db, w, "dragons").serves(want)
+	})
+}
+
+func TestPuttingTheRecordsBackEndsTheWithholding(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		intact, keys := blank(t), time.Now().UnixMilli()
+		want := encrypting(t, intact, Witness{})
+		w, db := Witness{File: filepath.Join(t.TempDir(), WitnessName), Bucket: blob.NewMemory()}, blank(t)
+		start := func(db *records.DB, w Witness, want Rules) {
+			t.Helper()
+			m := boot(t, db, w, "dragons")
+			time.Sleep(3 * time.Second)
+			m.serves(want)
+			m.stop()
+		}
+		start(db, Witness{File: w.File, Bucket: w.Bucket, Suspect: true}, Rules{"/vod/free": withheld})
+		start(db, Witness{File: w.File, Bucket: w.Bucket, KeysVersion: time.Now().UnixMilli()}, Rules{"/vod/free": withheld})
+		start(blank(t), Witness{Bucket: w.Bucket}, Rules{"/vod/free": withheld})
+		start(intact, Witness{File: w.File, Bucket: w.Bucket, KeysVersion: keys}, want)
+		start(blank(t), Witness{Bucket: w.Bucket}, want)
+	})
+}
+
+// Its store.dir may have been lost, and the other origin has the settings then.
+func TestAnOriginWithANewDiskWaitsBrieflyForTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := Witness{File: filepath.Join(t.TempDir(), WitnessName)}
+		for _, want := range []time.Duration{briefly, 0} {
+			p, err := New(Options{Records: blank(t), Witness: w, Known: func() bool { return false }})
+			if err != nil {
+				t.Fatal(err)
+			}
+			began := time.Now()
+			if _, err := p.Scheme(t.Context(), "/live/news"); err != nil || time.Since(began) != want {
+				t.Errorf("%v after %v, want %v", err, time.Since(began), want)
+			}
+			p.testify(t.Context())
+		}
 	})
 }

@@ -26,6 +26,7 @@ import (
 	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/encrypt"
+	"weir/origin/film"
 	"weir/origin/policy"
 )
 
@@ -42,12 +43,16 @@ type encryptionPart struct {
 	listed   atomic.Pointer[policy.Rules]      // for the catalogue, which the policy reads in turn
 }
 
-func (b *originNode) openEncryption(cfg *config.Origin) (err error) {
+func (b *originNode) openEncryption(cfg *config.Origin) error {
 	e := &b.encryption
 	e.problems.Store(&map[string]string{})
 	e.listed.Store(&policy.Rules{})
 	exportUnencryptable(b.o.Registry, func() int { return len(*e.problems.Load()) })
-	e.Policy, err = policy.New(policy.Options{Records: b.records, Witness: b.witness(cfg), Known: b.hasHeardOthers, Parts: b.partsOf, Composed: b.composedTitles,
+	witness, err := b.witness(cfg)
+	if err != nil {
+		return err
+	}
+	e.Policy, err = policy.New(policy.Options{Records: b.records, Witness: witness, Known: b.hasHeardOthers, Parts: b.partsOf, Composed: b.composedTitles,
 		Library: func() policy.Library { return b.catalog.served.Overview() },
 		Episodes: func(series string) (names []string) {
 			for _, f := range b.catalog.served.Episodes(series) {
@@ -74,8 +79,8 @@ func (b *originNode) openEncryption(cfg *config.Origin) (err error) {
 }
 
 // witness returns where the origin keeps the second copy of its settings.
-func (b *originNode) witness(cfg *config.Origin) policy.Witness {
-	w := policy.Witness{Bucket: b.storage.bucket, Log: b.log,
+func (b *originNode) witness(cfg *config.Origin) (policy.Witness, error) {
+	w := policy.Witness{Bucket: b.storage.bucket, KeysVersion: b.keys.RecordVersion(), Log: b.log,
 		Settled: func() bool { return b.hasMetOthers() && b.records.MayWrite() == nil }}
 	if cfg.Store.Dir != "" {
 		w.File = filepath.Join(cfg.Store.Dir, policy.WitnessName)
@@ -83,7 +88,21 @@ func (b *originNode) witness(cfg *config.Origin) policy.Witness {
 	if db, alone := b.records.(*records.DB); alone && !cfg.Peer.On() && w.File != "" { // other origins have the records too
 		w.Suspect = b.keys.HasUnrecordedSecret() && (cfg.DRM.SecretFile == "" || db.WasDamaged())
 	}
-	return w
+	if w.Bucket == nil {
+		return w, nil
+	}
+	recorded := map[string]bool{}
+	for r, err := range records.All(context.Background(), b.records, film.Kind) {
+		if err != nil {
+			return w, fmt.Errorf("read which videos the store has: %w", err)
+		}
+		recorded[r.Key] = true
+	}
+	w.Had = func(video string) bool {
+		_, isAsset := b.films.assets.Asset(video)
+		return recorded[video] || isAsset
+	}
+	return w, nil
 }
 
 // hasMetOthers reports whether the store has met the peer's and the bucket's. A write before that makes it foreign to them.
