@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"os"
@@ -118,4 +119,24 @@ func TestAThousandSubscribersThroughACDN(t *testing.T) {
 			links[30+i] = links[40+i] // that subscriber's stream stays refused for a while
 		})
 	}
+}
+
+// An edge lets a viewer pause a video for 30 minutes. By their defaults, both caches disconnect them after one.
+func TestTheRecipesForAnEdgeAllowItsPauses(t *testing.T) {
+	story(t, tier.Edge)
+	f := func(file, setting string) {
+		t.Helper()
+		text, err := os.ReadFile(recipe(t, t.TempDir(), file))
+		found := regexp.MustCompile(`\s` + setting + `[ =](\d+)(m?)\b`).FindStringSubmatch(string(text))
+		if err != nil || found == nil {
+			t.Fatalf("%s does not set %s: %v", file, setting, err)
+		}
+		if allowed, err := time.ParseDuration(found[1] + cmp.Or(found[2], "s")); err != nil || allowed < 30*time.Minute {
+			t.Errorf("%s: %s is %s: %v", file, setting, allowed, err)
+		}
+	}
+	f("nginx-edge.conf", "send_timeout")
+	f("varnish-edge.vcl", "send_timeout")
+	f("varnish-edge.vcl", "idle_send_timeout")
+	f("varnish-edge.vcl", "pipe_timeout")
 }
