@@ -47,8 +47,8 @@ type Caller struct {
 	Expires  time.Time `json:"expires,omitzero"` // When their login ends. If it is absent, they sent a lasting token, or none.
 }
 
-// PublicURLs are the scheme, host and port of a service's listeners, without a path. Each is absent if there is no such
-// listener.
+// PublicURLs are the scheme, host and port of a service's listeners. Only that for viewers may have a path, which is that
+// of public_url. Each is absent if there is no such listener.
 type PublicURLs struct {
 	Viewers string `json:"viewers,omitempty"` // For viewers, as in https://tv.example.com.
 	RTMP    string `json:"rtmp,omitempty"`    // For publishers, as in rtmp://tv.example.com:1935.
