@@ -77,6 +77,7 @@ func browseLargeAudience(t *testing.T, h *house, p *chromium.Page) {
 	p.Keys(kb.Backspace + "99" + kb.Enter)
 	p.Shows("Viewers of local-4999", "1080p")
 	p.Keys(kb.Escape)
+	p.Shows("1–25 of 5,000") // both views have the tabs, and a click is lost while one replaces the other
 
 	f.respond("GET "+api.SessionsPath, func() any {
 		return api.Sessions{All: 2, Sessions: []api.Session{

@@ -154,7 +154,7 @@ func runClusterFromPage(t *testing.T, h *house, p *chromium.Page) {
 
 	p.Fill("Path or URL", "<b>x</b>"+pageMarkup)
 	p.Click("Look up")
-	p.Shows(`"<b>x</b><img`)
+	p.Shows("it is neither a path that begins with / nor a URL")
 	p.Click("Log out")
 	p.Shows("Log in")
 }
