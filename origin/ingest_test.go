@@ -65,9 +65,9 @@ func TestPublishersAreToldApart(t *testing.T) {
 	no(403, "publish_channel", "/ingest/cups/x.ts", "Authorization", "Bearer key-of-sport")
 	no(403, "publish_channel", "/ingest/sport/x.ts", "Authorization", "Bearer key-of-sport")
 
-	r.logged("channel=news", "path=x.ts", "status=401", "reason=publish_key_missing")
+	r.logged("channel=news", "path=/ingest/***.ts", "status=401", "reason=publish_key_missing")
 	r.logged("channel=cup", "publisher=sport")
-	r.logged("channel=cups", "path=x.ts", "status=403", "reason=publish_channel")
+	r.logged("channel=cups", "path=/ingest/***.ts", "status=403", "reason=publish_channel")
 	// FFmpeg with user:password in its URL asks before it shows the password, for each upload:
 	// an operator is not woken for that, and still sees who never shows one.
 	refusals, lines := r.metric("weir_origin_refusals_total"), r.log.String()
@@ -108,7 +108,22 @@ func TestPathTricksAreRefused(t *testing.T) {
 	if n := len(r.o.Streams()); n != 0 {
 		t.Errorf("%d channels came to be", n)
 	}
-	r.logged("reason=bad_path", "channel=c", "path=../d/x.ts")
+	r.logged("reason=bad_path", "channel=c", "path=/ingest/***.ts")
+}
+
+// A stranger's path may have a password in it, even if it begins like that of a channel.
+func TestThePathOfAStrangerIsNotLogged(t *testing.T) {
+	for path, status := range map[string]int{
+		"/ingest/ann/tulips/1.ts": 401, "/ingest/k/wrong-key/ann/tulips/1.ts": 403, "/ingest/ann/tulips//1.ts": 403, "/ingest/ann:tulips/1.ts": 403,
+	} {
+		r := newRig(t, Options{Publishers: func() []Publisher { return []Publisher{{Name: "all", Secret: "key-of-all"}} }})
+		r.refused(path, "x", status)
+		r.logged("ingest refused")
+		if strings.Contains(r.log.String(), "tulips") {
+			t.Errorf("%s is logged as %s", path, r.log.String())
+		}
+		r.close()
+	}
 }
 
 // PUT and POST are the same, DELETE takes nothing from viewers, GET and HEAD give back what was

@@ -73,5 +73,8 @@ func TestMisplacedKeyIsNotLogged(t *testing.T) {
 	other := newRig(t, Options{Publishers: keys})
 	defer other.close()
 	_, _ = other.send("PUT", "/ingest/k/secret-of-a/Bad/x.ts", strings.NewReader("x"))
-	other.logged("Bad", "reason=bad_path")
+	other.logged("a channel's name is a-z", "reason=bad_path")
+	if strings.Contains(other.log.String(), "Bad") { // it may be a key that this origin does not know
+		t.Errorf("what is no channel's name is in the log:\n%s", other.log.String())
+	}
 }

@@ -74,6 +74,9 @@ func (rcv *Receiver) refused(req *web.Request, t Target, err error) error {
 	}
 	if line := rcv.refusalLine(reason, t.Channel); line != nil {
 		channel, file, why := t.Channel, maskedPath(req.Path, t), err.Error()
+		if reason == reasonPath && t.Channel == "" { // the error quotes what stands in the place of a channel
+			why = errPath.Error() + ", and a channel's name is a-z, 0-9, - and _"
+		}
 		if rcv.hasMisplacedKey(req.Path, t) {
 			channel, file, why = "", "***", "a publisher key stands at a wrong place of the path: it is /ingest/k/KEY/CHANNEL/FILE"
 		}
@@ -108,9 +111,9 @@ func (rcv *Receiver) hasMisplacedKey(p string, t Target) bool {
 	return rcv.keyring.Within(rcv.Publishers(), p)
 }
 
-// maskedPath returns a request's path for the log, without the publisher key.
+// maskedPath returns a request's path for the log. Only that of an authorized publisher is known to name a file.
 func maskedPath(p string, t Target) string {
-	if t.Channel == "" {
+	if t.Channel == "" || t.Publisher == "" {
 		return redact.Path(p)
 	}
 	return t.path[:min(len(t.path), paths.MaxLength)]
