@@ -129,7 +129,7 @@ func (a *appServer) Admit(ctx context.Context, req *web.Request) (*apps.Viewer, 
 }
 
 func (a *appServer) viewer(req *web.Request, q *parsedRequest, view access.View) (v *apps.Viewer, err error) {
-	v = &apps.Viewer{Opens: view.Opens, Reach: view.Reach, Guest: view.Guest}
+	v = &apps.Viewer{Opens: view.Opens, Reach: view.Reach, Guest: view.Guest, Free: view.Free, Barred: view.Barred}
 	v.Prefix, v.Query = tokenInList(req, q)
 	if q.Grant.Claims != nil {
 		v.Streams = q.Grant.Claims.Streams

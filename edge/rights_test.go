@@ -235,6 +235,120 @@ func TestRightsOutlastTheOriginsAndARestart(t *testing.T) {
 	})
 }
 
+// Only one origin has news limited, as by its config file. Both have sport limited, as by the API.
+func TestAnOriginThatFailsLiftsNoLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, german := Options{Countries: atlas{}, RightsFile: filepath.Join(t.TempDir(), "rights.json")}, rights.Rule{Countries: []string{"DE"}}
+		lax, strict := newLicensor(), newLicensor()
+		lax.set(rights.Rules{"/live/sport": german})
+		strict.set(rights.Rules{"/live/sport": german, "/live/news": german})
+		e := following(t, o, lax, strict)
+		are := func(news, sport string) {
+			t.Helper()
+			for name, want := range map[string]string{"news": news, "sport": sport} {
+				if got := verdictOn(t, e, comingFrom(inFR, "/live/"+name+"/hd/1.m4s")); got != want {
+					t.Errorf("%s: %s, want %s", name, got, want)
+				}
+			}
+		}
+		strict.down.Store(true)
+		time.Sleep(5 * time.Minute)
+		are("territory", "territory")
+		e = following(t, o, lax, strict)
+		are("territory", "territory")
+		lax.set(rights.Rules{})
+		time.Sleep(time.Second)
+		are("territory", "shared")
+		e = following(t, o, lax, web.HandlerFunc(func(ctx context.Context, _ *web.Request) (*web.Response, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}))
+		are("territory", "shared")
+	})
+}
+
+func TestTheRightsOfARemovedOriginEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lax := newLicensor()
+		lax.set(rights.Rules{})
+		var list atomic.Pointer[[]Origin]
+		list.Store(new(originsOf(lax, newLicensor())))
+		e := following(t, Options{Countries: atlas{}, Origins: func() []Origin { return *list.Load() }})
+		for _, want := range []string{"territory", "shared"} {
+			if got := verdictOn(t, e, comingFrom(inFR, "/live/news/hd/1.m4s")); got != want {
+				t.Errorf("%s, want %s", got, want)
+			}
+			list.Store(new(originsOf(lax)))
+			time.Sleep(2 * time.Second)
+		}
+	})
+}
+
+// An asset that was removed before its channel was limited is in no list, and the cache may still have it.
+func TestALimitPurgesTheAssetsOfItsChannel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		origin, fetches := newLicensor(), 0
+		e := following(t, Options{Countries: atlas{}}, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			if !strings.HasPrefix(req.Path, "/vod/") {
+				return origin.Serve(ctx, req)
+			}
+			fetches++
+			return web.NewResponse(200, web.String("media"), "Cache-Control", "max-age=3600", "Cache-Tag", "weir-channel-sport"), nil
+		}))
+		for _, rule := range []rights.Rule{{}, {Free: true}, {Countries: []string{"DE"}}} {
+			origin.set(rights.Rules{"/live/sport": rule})
+			time.Sleep(time.Second)
+			ask(t, e, comingFrom(inFR, "/vod/final/hd/1.m4s"))
+		}
+		if fetches != 2 {
+			t.Errorf("the asset was fetched %d times", fetches)
+		}
+	})
+}
+
+func TestAnAppAbroadLearnsWhyItIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegister(t)
+		r.batches <- (&subscriber.Change{Op: subscriber.Commit, Cursor: "0"}).Append(
+			(&subscriber.Change{Op: subscriber.SetPackage, Package: subscriber.Package{Name: "sport", Channels: []string{"sport"}, Countries: []string{"DE"}}}).Append(nil))
+		<-r.applied
+		r.put(subscriber.Subscriber{Name: "ann"}, subscriber.Subscriber{Name: "bob", Packages: []string{"sport"}})
+		e := following(t, Options{Subscribers: r.Copy, Countries: atlas{}, Xtream: func() *time.Location { return time.UTC }}, newLicensor())
+		for path, want := range map[string]string{"/live/ann/pw/1.m3u8": "territory", "/live/bob/pw/2.ts": "territory",
+			"/live/bob/pw/1.m3u8": "no_such_stream", "/live/ann/pw/9.m3u8": "no_such_stream"} {
+			if got := verdictOn(t, e, comingFrom(inFR, path)); got != want {
+				t.Errorf("%s: %s, want %s", path, got, want)
+			}
+		}
+	})
+}
+
+func TestListsBelowAPrefixLeaveOutWhatIsBarred(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := following(t, Options{Countries: atlas{}}, newLicensor())
+		setRoutes(t, e, Route{Name: "tv", Paths: []string{"/tv/"}, Strip: "/tv", Origins: originsOf(newLicensor())})
+		time.Sleep(time.Second)
+		for _, path := range []string{"/tv/playlist.m3u", "/tv/catalog/index.json"} {
+			for address, want := range map[string]string{inDE: "news sport local promo", inFR: "sport promo"} {
+				if got := listedFor(t, e, comingFrom(address, path)); got != want {
+					t.Errorf("%s has %q for %s", path, got, address)
+				}
+			}
+		}
+	})
+}
+
+// The viewers' page lists what a token's paths open, and has to know what else plays.
+func TestTheIndexTellsTheHolderOfATokenWhatIsFree(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, sign := signer(t)
+		e := following(t, Options{Tokens: src, Countries: atlas{}}, newLicensor())
+		if g := ask(t, e, comingFrom(inDE, "/t/"+sign(time.Hour, "/live/sport/")+"/catalog/index.json")); strings.Count(g.text, `"free":true`) != 2 {
+			t.Error(g.text)
+		}
+	})
+}
+
 func TestARunningResponseFollowsTheRightsOfItsTitle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, origin, plays := newRegister(t), newLicensor(), streams.NewPlays(100, 1)

@@ -30,6 +30,9 @@ type Viewer struct {
 	Reach   string                 // equal for two viewers only if Opens is
 	Guest   bool                   // they have neither a token nor a subscription, and may watch only what is free
 	Streams int                    // how many they may watch at once; 0: any number
+
+	Free   func(path string) bool  // whether its title is free to all; nil: none is
+	Barred func(path string) error // the refusal if only their country keeps them from it; nil: it never does
 }
 
 // An Account is that of a subscriber who has given their password.
@@ -187,3 +190,16 @@ func (v *Viewer) opened(all []*lineup.Entry, match func(*lineup.Entry) bool) (ou
 }
 
 func (v *Viewer) opens(e *lineup.Entry) bool { return v.Opens(e.Dir + "index.m3u8") }
+
+// refusalOf returns why a subscriber may not watch an entry, which is nil if the lineup lacks it.
+func (v *Viewer) refusalOf(e *lineup.Entry) error {
+	if e != nil && v.Barred != nil {
+		if err := v.Barred(e.Dir + "index.m3u8"); err != nil {
+			return err
+		}
+	}
+	if e == nil || !v.opens(e) {
+		return refusal(http.StatusNotFound, "no_such_stream", "the subscription has no channel or video with this ID: reload the app's lists")
+	}
+	return nil
+}

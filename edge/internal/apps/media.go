@@ -98,8 +98,8 @@ func (s *Server) serveMedia(ctx context.Context, req *web.Request) (*web.Respons
 	}
 	id, _ := strconv.Atoi(m.id) // 0 is no entry's
 	e := l.ByID(id)
-	if e == nil || !a.opens(e) { // the redirect would name a title that the packages lack
-		return nil, refusal(http.StatusNotFound, "no_such_stream", "the subscription has no channel or video with this ID: reload the app's lists")
+	if err := a.refusalOf(e); err != nil { // the redirect would name a title that the packages lack
+		return nil, err
 	}
 	if e.Encrypted && m.extension != "jpg" { // many apps choose the extension themselves
 		m.extension = "m3u8"

@@ -140,6 +140,7 @@ type listed struct {
 	Season  *int     `json:"season,omitempty"`
 	Year    int      `json:"year,omitempty"`
 	Episode int      `json:"episode,omitempty"`
+	Free    bool     `json:"free,omitempty"`
 }
 
 type film struct {
@@ -161,8 +162,8 @@ type series struct {
 	URL         string `json:"url,omitempty"`
 }
 
-func listedOf(l *lineup.Lineup, e *lineup.Entry) listed {
-	out := listed{Name: e.Name(), Title: e.Title, Number: e.Number, Tags: e.Groups, Year: e.Year}
+func (v *Viewer) listed(l *lineup.Lineup, e *lineup.Entry) listed {
+	out := listed{Name: e.Name(), Title: e.Title, Number: e.Number, Tags: e.Groups, Year: e.Year, Free: v.Free != nil && v.Free(e.Dir+"index.m3u8")}
 	if s := l.SeriesOf(e); s != nil {
 		out.Series, out.Season, out.Episode = s.Slug, &e.Season, e.Episode
 	}
@@ -177,11 +178,11 @@ func index(l *lineup.Lineup, v *Viewer) any {
 		OnlyFree bool     `json:"only_free,omitempty"`
 	}{Channels: []listed{}, Films: []listed{}, OnlyFree: v.Guest}
 	for _, e := range v.opened(l.Channels, nil) {
-		out.Channels = append(out.Channels, listedOf(l, e))
+		out.Channels = append(out.Channels, v.listed(l, e))
 	}
 	var last *lineup.Set
 	for _, e := range v.opened(l.Videos, nil) {
-		out.Films = append(out.Films, listedOf(l, e))
+		out.Films = append(out.Films, v.listed(l, e))
 		if s := l.SeriesOf(e); s != nil && s != last {
 			out.Series, last = append(out.Series, series{Name: s.Slug, Title: s.Name}), s
 		}
@@ -216,7 +217,7 @@ func (p *page) choose(dir, list, slug string) (channels []*lineup.Entry, _ error
 			channels = append(channels, e)
 			continue
 		}
-		p.Films = append(p.Films, film{listedOf(l, e), e.Description, e.Image, e.Playlist(), e.Duration, e.Rating, e.AgeRating})
+		p.Films = append(p.Films, film{p.viewer.listed(l, e), e.Description, e.Image, e.Playlist(), e.Duration, e.Rating, e.AgeRating})
 		if s := l.SeriesOf(e); s != nil && (p.Series == nil || p.Series[len(p.Series)-1].Name != s.Slug) {
 			p.Series = append(p.Series, series{s.Slug, s.Name, s.Description, p.viewer.cover(s, e), s.Year, "/catalog/series/" + s.Slug + "/1.json"})
 		}

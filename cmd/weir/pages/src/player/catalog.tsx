@@ -32,7 +32,7 @@ function itemsOf(kind: Kind, entries: Entry[] = [], allSeries: Entry[] = []): It
   const byName = new Map(allSeries.map((series) => [series.name, series]));
   const two = (n = 0) => String(n).padStart(2, "0");
   return entries.flatMap((entry, i) => {
-    if (!linkAllows({ kind, name: entry.name })) return [];
+    if (!linkAllows({ kind, name: entry.name, free: entry.free })) return [];
     const of = byName.get(entry.series ?? "");
     const series = of && { entry: of, text: fold([of.title, ...(entry.tags ?? [])].join(" ")) };
     const place = series && `${series.text} s${two(entry.season)}e${two(entry.episode)} ${placeOf(entry)}`;

@@ -31,6 +31,7 @@ export interface Entry {
   series?: string;
   season?: number;
   episode?: number;
+  free?: boolean;
 }
 
 export interface Page {

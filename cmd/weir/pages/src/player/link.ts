@@ -90,9 +90,10 @@ const paths = ((): string[] => {
   }
 })();
 
-export function linkAllows({ kind, name }: Title): boolean {
+/** Whether the link opens a title. Every link opens a free one. */
+export function linkAllows({ kind, name, free }: Title & { free?: boolean }): boolean {
   const directory = `/${kind}/${name}/`;
-  return paths.some((path) => directory.startsWith(path));
+  return !!free || paths.some((path) => directory.startsWith(path));
 }
 
 /** Whether the link is for more than one title. */

@@ -61,7 +61,7 @@ function useEpisodes(series: string): Entry[] {
       episodes: [...new Map([...episodes, ...page.films].map((entry) => [entry.name, entry])).values()],
     }));
   }, [page]);
-  return read.episodes.filter(({ name }) => linkAllows({ kind: "vod", name }));
+  return read.episodes.filter(({ name, free }) => linkAllows({ kind: "vod", name, free }));
 }
 
 /** Lists one season at a time, at first that of the episode that plays. */
