@@ -30,7 +30,8 @@ func (e *ladderEdge) Serve(ctx context.Context, req *web.Request) (*web.Response
 			e.audio.Add(1)
 		} else {
 			e.last.Store(kbit)
-			if e.next.Swap(n+1) != n {
+			expected := e.next.Swap(n + 1)
+			if expected != n {
 				e.jumps.Add(1)
 			}
 		}

@@ -129,7 +129,8 @@ const minBytes = 64 << 10
 // Close cancels all fills, fails waiting requests with [ErrClosed], and frees all bytes that nobody
 // reads. It waits for fills to return, at most closeWait.
 func (c *Cache) Close() {
-	if c.closed.Swap(true) {
+	wasClosed := c.closed.Swap(true)
+	if wasClosed {
 		return
 	}
 	c.stop(ErrClosed)

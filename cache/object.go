@@ -104,7 +104,8 @@ func (o *Object) Response(now time.Time) *web.Response {
 		r.Header.Add(name, value)
 	}
 	if o.body == nil {
-		if o.private.given.Swap(true) {
+		given := o.private.given.Swap(true)
+		if given {
 			panic("BUG: cache: second Response of an object that was passed through")
 		}
 		r.Body = o.private.raw
@@ -123,8 +124,11 @@ func (o *Object) Release() {
 	switch {
 	case o.body != nil:
 		o.body.Close()
-	case o.private != nil && !o.private.given.Swap(true) && o.private.raw != nil:
-		o.private.raw.Close()
+	case o.private != nil:
+		given := o.private.given.Swap(true)
+		if !given && o.private.raw != nil {
+			o.private.raw.Close()
+		}
 	}
 }
 

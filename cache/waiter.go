@@ -67,7 +67,8 @@ func (c *Cache) admit(f *flight, w *waiter) (rejection, bool) {
 	if w.q.Blocks {
 		places, most = &c.blocked, c.opts.MaxBlocked
 	}
-	switch n := places.Add(1); {
+	n := places.Add(1)
+	switch {
 	case f == nil:
 	case n > int64(most):
 		places.Add(-1)

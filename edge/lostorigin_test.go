@@ -40,7 +40,9 @@ func (w *fleetWorld) play(e *Edge) (last func() string) {
 				w.Errorf("the playlist: %d, %v", resp.Status, err)
 				return
 			}
-			if uri := m.Segments[len(m.Segments)-1].URI; name.Swap(uri) != uri {
+			uri := m.Segments[len(m.Segments)-1].URI
+			before := name.Swap(uri)
+			if before != uri {
 				if resp, err = e.Serve(w.ctx, newRequest("GET", "/live/news/r/"+uri)); err == nil && read(resp).text != "bytes" {
 					w.Errorf("%s is listed, and is %d or cut short", uri, resp.Status)
 				}
@@ -72,8 +74,11 @@ func TestMediaThatDieWithTheirOriginAreNotListed(t *testing.T) {
 			withFleet(t, func(w *fleetWorld) {
 				var dead atomic.Bool
 				b := func(ctx context.Context, req *web.Request) (*web.Response, error) {
-					if strings.HasSuffix(req.Path, c.at) && !dead.Swap(true) {
-						c.dies(w.b)
+					if strings.HasSuffix(req.Path, c.at) {
+						wasDead := dead.Swap(true)
+						if !wasDead {
+							c.dies(w.b)
+						}
 					}
 					return w.b.Serve(ctx, req)
 				}

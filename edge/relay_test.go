@@ -22,7 +22,8 @@ func dying(r *rotten) web.Handler {
 		if req.Method == "OPTIONS" {
 			return web.NewResponse(204, nil, request.NodeField, "owner"), nil
 		}
-		if asked.Swap(true) {
+		again := asked.Swap(true)
+		if again {
 			return unreachable(ctx, req)
 		}
 		resp, err := h.Serve(ctx, req)

@@ -57,10 +57,11 @@ func (r *pausingReader) Read(p []byte) (int, error) {
 func pausingPeer(body pausingBody, tag string, alive bool) web.Handler {
 	var asked atomic.Bool
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		switch {
-		case req.Method == http.MethodOptions && alive:
+		if req.Method == http.MethodOptions && alive {
 			return web.NewResponse(204, nil, request.NodeField, "owner"), nil
-		case asked.Swap(true):
+		}
+		again := asked.Swap(true)
+		if again {
 			return silent(ctx, req)
 		}
 		body.Body = web.String(body.text)

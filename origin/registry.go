@@ -220,7 +220,8 @@ func (reg *registry) memoryLimits(name string) uploads.Limits {
 
 // remove forgets a channel whose media have expired, and deletes its log on disk.
 func (reg *registry) remove(c *channel) {
-	if c.leaves.Swap(true) { // its log goes to its successor
+	wasLeaving := c.leaves.Swap(true)
+	if wasLeaving { // its log goes to its successor
 		return
 	}
 	defer close(c.left)

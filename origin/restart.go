@@ -21,7 +21,11 @@ const maxAhead = 6 * time.Second
 // settings, it alone restarts as it would with its origin: its DVR stays, and viewers get one discontinuity.
 func (o *Origin) Reconfigure(name string) {
 	c := o.channel(name)
-	if c == nil || c.in.State() != StateLive || c.yielded() || fixed(c.pub.Config) == fixed(o.channelConfig(name)) || c.leaves.Swap(true) {
+	if c == nil || c.in.State() != StateLive || c.yielded() || fixed(c.pub.Config) == fixed(o.channelConfig(name)) {
+		return
+	}
+	wasLeaving := c.leaves.Swap(true)
+	if wasLeaving {
 		return
 	}
 	o.restarts.Add(1)

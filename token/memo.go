@@ -122,7 +122,8 @@ func (m *memo) renew(raw string, c *Claims, g ground, by uint32) bool {
 func (m *memo) put(raw string, x verdict, most int) {
 	x.hash, x.raw, x.length = maphash.String(memoSeed, raw), shorten(raw), uint16(len(raw))
 	x.cost = verdictCost(x.raw, x.claims)
-	if n := m.news.Add(1); n > m.size.Load()/4 {
+	n := m.news.Add(1)
+	if n > m.size.Load()/4 {
 		m.news.Add(-n)
 		m.turn.Add(1)
 	}

@@ -112,7 +112,8 @@ func (r *Revocations) Keep(x Revocation, now time.Time) (news bool, err error) {
 		return false, ErrFull
 	}
 	r.all[k] = x
-	if r.version.Add(1) == 0 { // it has overflowed
+	version := r.version.Add(1)
+	if version == 0 { // it has overflowed
 		r.version.Store(1)
 	}
 	return true, nil

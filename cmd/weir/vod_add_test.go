@@ -83,7 +83,8 @@ func TestAnAdditionWaitsFromWhenTheOriginFails(t *testing.T) {
 		var requests atomic.Int64
 		origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
-			if requests.Add(1) <= failures {
+			nth := requests.Add(1)
+			if nth <= failures {
 				panic(http.ErrAbortHandler)
 			}
 			w.Header().Set("Content-Type", "application/json")

@@ -230,7 +230,8 @@ func (c *Cluster) Drain(timeout time.Duration) error {
 }
 
 func (c *Cluster) drain(timeout time.Duration) error {
-	if c.draining.Swap(true) || c.ml == nil || c.left || c.Twin() != "" {
+	wasDraining := c.draining.Swap(true)
+	if wasDraining || c.ml == nil || c.left || c.Twin() != "" {
 		return nil
 	}
 	// Memberlist's queue can lose a message before it is sent: when a node replaces its own last one,
@@ -252,7 +253,8 @@ func (c *Cluster) Undrain(timeout time.Duration) error {
 	if c.left {
 		return fmt.Errorf("cluster: %s has left", c.opts.Name)
 	}
-	if !c.draining.Swap(false) || c.ml == nil || c.Twin() != "" {
+	wasDraining := c.draining.Swap(false)
+	if !wasDraining || c.ml == nil || c.Twin() != "" {
 		return nil
 	}
 	if c.opts.Ramp >= 2*rampPause {

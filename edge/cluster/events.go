@@ -32,7 +32,8 @@ func (c *Cluster) emit(e Event) {
 
 // report logs an event and passes it on.
 func (c *Cluster) report(e Event) {
-	if n := c.dropped.Swap(0); n > 0 {
+	n := c.dropped.Swap(0)
+	if n > 0 {
 		c.log.Warn("too many membership changes, some were not logged", "suppressed", n)
 	}
 	m := e.Member

@@ -137,7 +137,8 @@ func (c *Cluster) publishChange() {
 func (c *Cluster) exchangeStates(ctx context.Context) {
 	last := time.Now()
 	for soon := 0; backoff.Sleep(ctx, backoff.Jitter(exchangeEvery)); soon = max(soon-1, 0) {
-		if c.pacer.changes.Swap(0) > burst {
+		changes := c.pacer.changes.Swap(0)
+		if changes > burst {
 			soon = 2 // now, and once more when it is over
 		}
 		members := c.view.Load().members

@@ -160,7 +160,11 @@ const Closed = 255
 // viewers can be sent to other edges. Each change is gossiped to all members and should be rare.
 // Without Options.Public it is not announced.
 func (c *Cluster) SetUsed(percent uint8) {
-	if c.opts.Public != "" && c.used.Swap(int32(percent)) != int32(percent) {
+	if c.opts.Public == "" {
+		return
+	}
+	before := c.used.Swap(int32(percent))
+	if before != int32(percent) {
 		c.announceSoon()
 	}
 }

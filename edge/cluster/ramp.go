@@ -106,7 +106,8 @@ func (c *Cluster) runRamp(ctx context.Context) {
 		}
 		was := used
 		used = c.used.Load()
-		if c.lacks.Swap(int32(lacks)) != int32(lacks) || used != was || !said {
+		lacked := c.lacks.Swap(int32(lacks))
+		if lacked != int32(lacks) || used != was || !said {
 			said = c.tryAnnounce()
 		}
 	}

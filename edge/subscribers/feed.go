@@ -74,13 +74,15 @@ func (c *Copy) failed(faults []string, since time.Duration) {
 	}
 	why := cmp.Or(strings.Join(faults, "; "), "none is configured for /live/")
 	c.started.Store(true)
-	if c.trouble.Swap(new("no origin sends changes of subscribers: "+why)) == nil {
+	before := c.trouble.Swap(new("no origin sends changes of subscribers: " + why))
+	if before == nil {
 		c.o.Log.Warn("no origin sends changes of subscribers: the edge goes on with those that it has", "error", why)
 	}
 }
 
 func (c *Copy) recovered() {
-	if c.trouble.Swap(nil) != nil {
+	before := c.trouble.Swap(nil)
+	if before != nil {
 		c.o.Log.Info("the edge receives changes of subscribers again")
 	}
 }

@@ -126,7 +126,8 @@ func (c *Copy) save(ctx context.Context) {
 			continue
 		}
 		text := "subscribers cannot be saved, so a restart needs an origin: " + err.Error()
-		if f.trouble.Swap(&text) == nil {
+		before := f.trouble.Swap(&text)
+		if before == nil {
 			c.o.Log.Warn("subscribers cannot be saved, so a restart needs an origin", "file", f.name, "error", err)
 		}
 		if !backoff.Sleep(ctx, retrySave) {

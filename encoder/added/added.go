@@ -218,7 +218,8 @@ func (c *Channels) CatchUp() {
 }
 
 func (c *Channels) fail(err error) {
-	if c.failure.Swap(new(err.Error())) == nil {
+	before := c.failure.Swap(new(err.Error()))
+	if before == nil {
 		c.opts.Log.Warn("added channels cannot be brought up to date, retrying", "error", err)
 	}
 }

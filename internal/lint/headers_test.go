@@ -3,30 +3,66 @@ package lint
 import (
 	"go/ast"
 	"go/token"
+	"go/types"
+	"strings"
 	"testing"
 )
 
-// plainHeaders refuses a statement in the header of an if or a switch, unless it only serves that if or switch.
+// plainHeaders refuses a statement in the header of an if or a switch, unless it only serves that if or switch. It
+// refuses a change of an atomic there too, and among the cases of a switch.
 func plainHeaders(t *tree) (out []string) {
 	for _, f := range t.gos {
 		ast.Inspect(f.syntax, func(n ast.Node) bool {
 			var first ast.Stmt
 			var condition ast.Expr
+			var asked []ast.Expr
 			switch n := n.(type) {
 			case *ast.IfStmt:
-				first, condition = n.Init, n.Cond
+				first, condition, asked = n.Init, n.Cond, []ast.Expr{n.Cond}
 			case *ast.SwitchStmt:
-				first = n.Init
+				first, asked = n.Init, []ast.Expr{n.Tag}
+			case *ast.CaseClause:
+				asked = n.List
 			case *ast.TypeSwitchStmt:
 				first = n.Init
 			}
 			if first != nil && !declares(first) && !isChecked(first, condition) {
 				out = append(out, t.at(first.Pos(), "this header hides a side effect: put the statement on a line of its own"))
 			}
+			if a, ok := first.(*ast.AssignStmt); ok && !mentions(a.Lhs[len(a.Lhs)-1], "err") { // no atomic returns an error
+				asked = append(asked, a.Rhs...)
+			}
+			for _, e := range asked {
+				if name := changeIn(e); name != "" {
+					out = append(out, t.at(e.Pos(), "this header hides a side effect: call %s on a line of its own", name))
+				}
+			}
 			return true
 		})
 	}
 	return out
+}
+
+// changeIn returns the name of a method in an expression that swaps or counts, or "". CompareAndSwap is a question.
+func changeIn(e ast.Expr) (name string) {
+	if e == nil {
+		return ""
+	}
+	ast.Inspect(e, func(n ast.Node) bool {
+		if call, ok := n.(*ast.CallExpr); ok {
+			if method, ok := call.Fun.(*ast.SelectorExpr); ok && (method.Sel.Name == "Swap" || method.Sel.Name == "Add" && isOne(call.Args)) {
+				name = method.Sel.Name
+			}
+		}
+		_, hasOwnLines := n.(*ast.FuncLit)
+		return !hasOwnLines
+	})
+	return name
+}
+
+// isOne reports whether arguments are a literal 1 or -1.
+func isOne(args []ast.Expr) bool {
+	return len(args) == 1 && strings.TrimLeft(types.ExprString(args[0]), "+-") == "1"
 }
 
 func declares(s ast.Stmt) bool {
@@ -80,6 +116,12 @@ func TestTheHeaderRuleCanFail(t *testing.T) {
 		"if err := g(func() { if n++; x {} }); err != nil {}",
 		"switch n++; {}",
 		"switch f(); x.(type) {}",
+		"if n.Add(1) > 3 {}",
+		"if x && c.open.Add(-1) == 0 {}",
+		"if k.fault.Swap(&err) == nil {}",
+		"if was := done.Swap(true); was {}",
+		"switch n.Add(1) {}",
+		"switch { case !done.Swap(true): }",
 	} {
 		complains(t, plainHeaders, "x_test.go:3: this header hides a side effect", "x/x_test.go", source(statement))
 	}
@@ -90,6 +132,10 @@ func TestTheHeaderRuleCanFail(t *testing.T) {
 		"if err = f(); err != nil {}",
 		"if c.n, err = f(); errors.Is(err, io.EOF) {}",
 		"if v, ok = m[k]; !ok {}",
+		"if done.CompareAndSwap(false, true) {}",
+		"if now.Add(time.Second).After(end) {}",
+		"if err := list.Add(1); err != nil {}",
+		"if try(func() { n.Add(1) }) {}",
 		"switch n := f(); n {}",
 		"switch v := x.(type) {}",
 		"for n = 0; n < 3; n++ {}",

@@ -118,7 +118,8 @@ func (b *Buffer) File(off int64) (fd uintptr, pos, n int64, ok bool) {
 		return 0, 0, 0, false
 	}
 	if b.status.has(onStandby) { // a store at each call would slow readers on other processors
-		if b.uses.Add(1) <= CopiedSends*int32(len(*b.chunks.Load())) {
+		uses := b.uses.Add(1)
+		if uses <= CopiedSends*int32(len(*b.chunks.Load())) {
 			return 0, 0, 0, false
 		}
 		b.status.clear(onStandby)

@@ -68,7 +68,8 @@ const PopularReads = 16
 // countRead notes a reader of adopted bytes, and moves them into sendable memory once they are popular. Readers that
 // have a view of the adopted bytes can go on with it.
 func (b *Buffer) countRead() {
-	if b.uses.Add(1) <= PopularReads || !b.status.clear(scattered) {
+	uses := b.uses.Add(1)
+	if uses <= PopularReads || !b.status.clear(scattered) {
 		return
 	}
 	old, size := *b.chunks.Load(), b.Size()

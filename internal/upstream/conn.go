@@ -30,7 +30,8 @@ func (c *conn) Read(p []byte) (int, error) {
 
 // Write implements [net.Conn]. The first one of a request waits until the connection is idle.
 func (c *conn) Write(p []byte) (int, error) {
-	if c.holdsHeader.Swap(false) && isHeader(p) {
+	holds := c.holdsHeader.Swap(false)
+	if holds && isHeader(p) {
 		c.header = append(c.header[:0], p...)
 		return len(p), nil
 	}

@@ -45,7 +45,8 @@ func TestAReadyBodySharesAWriteWithItsHeader(t *testing.T) {
 			}
 			got, err := web.ReadAll(t.Context(), resp.Body, 1<<20)
 			resp.Close()
-			if n := writes.Swap(0); err != nil || string(got) != body || n != want {
+			n := writes.Swap(0)
+			if err != nil || string(got) != body || n != want {
 				t.Errorf("%d bytes arrived as %d in %d writes, want %d: %v", len(body), len(got), n, want, err)
 			}
 		}

@@ -88,7 +88,8 @@ const maxParted = 1024
 // leave frees the place of a connection that has its last answer. It reports false where as many are kept
 // so as may be: then it keeps its place.
 func (r *connLimiter) leave() bool {
-	if r.parted.Add(1) > maxParted {
+	parted := r.parted.Add(1)
+	if parted > maxParted {
 		r.parted.Add(-1)
 		return false
 	}

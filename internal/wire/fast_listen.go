@@ -142,7 +142,8 @@ func (f *Fast) adopt(c eventloop.Conn) {
 
 // reserve takes a place for a new connection, if the listener has one.
 func (f *Fast) reserve() bool {
-	if f.open.Add(1) > int64(f.limiter.most) {
+	open := f.open.Add(1)
+	if open > int64(f.limiter.most) {
 		f.open.Add(-1)
 		return false
 	}

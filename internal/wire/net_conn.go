@@ -139,7 +139,8 @@ func (c *netConn) CloseWrite() error {
 // the client would lose the answer that says why. net/http does as much itself,
 // but not where the client said "Connection: close", as FFmpeg does.
 func (c *netConn) Close() error {
-	if until := c.hungUp.Swap(0); until != 0 {
+	until := c.hungUp.Swap(0)
+	if until != 0 {
 		_ = c.CloseWrite()
 		_ = c.Conn.SetReadDeadline(time.Unix(0, until))
 		_, _ = io.Copy(io.Discard, c.Conn)

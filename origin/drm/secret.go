@@ -238,7 +238,8 @@ func (k *Keys) loadSecret(ctx context.Context, needed bool) error {
 			return fmt.Errorf("drm.replaces_secret: the new secret cannot be recorded: %w", err)
 		}
 	}
-	if before := k.secret.Swap(s); before == nil || before.id != s.id {
+	former := k.secret.Swap(s)
+	if former == nil || former.id != s.id {
 		k.o.Log.Info("content keys are made with this secret", "file", f.Name, "value", s.id)
 	}
 	return nil

@@ -20,7 +20,8 @@ func TestFilmsInARowChangeNoClaimTwiceWithinASecondAndDoNotWait(t *testing.T) {
 		var changed sync.Map
 		way.fail(func(_ context.Context, op, key string) error {
 			if (op == "put" || op == "delete") && strings.HasPrefix(key, claimPrefix) {
-				if last, ok := changed.Swap(key, time.Now()); ok && time.Since(last.(time.Time)) < time.Second {
+				last, ok := changed.Swap(key, time.Now())
+				if ok && time.Since(last.(time.Time)) < time.Second {
 					t.Errorf("%s %s after %v", op, key, time.Since(last.(time.Time)))
 				}
 			}

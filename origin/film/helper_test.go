@@ -90,7 +90,8 @@ func hang(ctx context.Context, _, _ string) error {
 func after(n int64, err error) func(context.Context, string, string) error {
 	var count atomic.Int64
 	return func(context.Context, string, string) error {
-		if count.Add(1) > n {
+		nth := count.Add(1)
+		if nth > n {
 			return err
 		}
 		return nil

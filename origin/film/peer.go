@@ -147,7 +147,8 @@ type peer struct {
 }
 
 func (p *peer) setReachable(is bool) {
-	if p.reachable.Swap(is) != is {
+	was := p.reachable.Swap(is)
+	if was != is {
 		p.changed()
 	}
 }

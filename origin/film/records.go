@@ -127,7 +127,8 @@ func (l *inventory) refresh(ctx context.Context, d *depot) error {
 
 // mergeIndex merges records of an index into the store of records: those that were read, or all unless that was done.
 func (l *inventory) mergeIndex(ctx context.Context, d *depot, read []*record, yield bool) error {
-	if !d.merged.Swap(false) {
+	wasMerged := d.merged.Swap(false)
+	if !wasMerged {
 		read = slices.Collect(maps.Values(d.index.all()))
 	}
 	var news []records.Record
@@ -191,7 +192,8 @@ func (l *inventory) Adopt(ctx context.Context) (adopted bool, err error) {
 			l.main.merged.Store(false)
 			return l.mergeIndex(ctx, l.main, nil, yield)
 		})
-		if l.foreign.Swap(false) { // after a failure the next refresh decides again
+		wasForeign := l.foreign.Swap(false)
+		if wasForeign { // after a failure the next refresh decides again
 			l.main.merged.Store(adopted)
 			l.show(slices.Collect(maps.Keys(l.main.index.all()))...)
 		}

@@ -277,7 +277,8 @@ func (f *Fleet) catchUp(ctx context.Context) error {
 			return err
 		}
 	}
-	if f.stale.Swap(false) {
+	stale := f.stale.Swap(false)
+	if stale {
 		f.self, f.dirty = f.o.Self(), true
 		f.self.Address, f.self.Origin = f.o.Address, f.o.Origin != nil
 	}

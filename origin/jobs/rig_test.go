@@ -95,8 +95,11 @@ func (c *capitals) EncodePiece(ctx context.Context, p *transcode.Plan, n int, sr
 	err = o.Room(1)
 	if string(letter) == "!" {
 		err = transcode.ErrBadFile
-	} else if c.killed.Swap(false) {
-		err = errors.New("signal: terminated")
+	} else {
+		killed := c.killed.Swap(false)
+		if killed {
+			err = errors.New("signal: terminated")
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("%s: encode %s: %w", src.Name, p.Pieces[n].Name, err)

@@ -75,7 +75,11 @@ func TestHTTPSInACluster(t *testing.T) {
 			},
 			Listener: httpsListen(m, ":9000"),
 			Before: func(_ http.ResponseWriter, r *http.Request) bool {
-				if !strings.HasPrefix(r.URL.Path, "/finalize-order/") || held.Swap(true) {
+				if !strings.HasPrefix(r.URL.Path, "/finalize-order/") {
+					return false
+				}
+				wasHeld := held.Swap(true)
+				if wasHeld {
 					return false
 				}
 				_, _ = io.Copy(io.Discard, r.Body)

@@ -226,7 +226,11 @@ func TestAnUploadOfAFilmGoesOn(t *testing.T) {
 		proxy := http.Server{Handler: &httputil.ReverseProxy{ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
 			Rewrite: func(r *httputil.ProxyRequest) {
 				r.Out.URL.Scheme, r.Out.URL.Host = "http", "127.0.0.1:9180"
-				if r.In.Method == http.MethodPut && rest.Swap(r.In.ContentLength) == 0 {
+				if r.In.Method != http.MethodPut {
+					return
+				}
+				before := rest.Swap(r.In.ContentLength)
+				if before == 0 {
 					r.Out.Body = io.NopCloser(io.MultiReader(io.LimitReader(r.In.Body, r.In.ContentLength/2), stalled(cut)))
 				}
 			}}}

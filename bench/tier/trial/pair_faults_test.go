@@ -186,7 +186,11 @@ func (s *site) suffer(f fault) bool {
 func (s *site) superviseEncoders(o *originHost, h harm) (restart func()) {
 	var running []*encoder
 	for _, e := range s.encoders {
-		if h != unlinked && len(e.ways) == 1 && e.ways[o] != nil && !e.ended.Swap(true) {
+		if h == unlinked || len(e.ways) != 1 || e.ways[o] == nil {
+			continue
+		}
+		hadEnded := e.ended.Swap(true)
+		if !hadEnded {
 			running = append(running, e)
 		}
 	}

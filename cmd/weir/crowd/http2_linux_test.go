@@ -95,7 +95,8 @@ func TestRequestsLookLikeABrowsers(t *testing.T) {
 func TestViewersWhoAreRefusedAreNotAlive(t *testing.T) {
 	var asked atomic.Int64
 	h := holderOf(t, 3, 0, func(w http.ResponseWriter, _ *http.Request) {
-		switch asked.Add(1) {
+		nth := asked.Add(1)
+		switch nth {
 		case 4:
 			panic(http.ErrAbortHandler)
 		case 5:
@@ -112,7 +113,8 @@ func TestViewersWhoAreRefusedAreNotAlive(t *testing.T) {
 func TestAStormCountsItsFailures(t *testing.T) {
 	var asked atomic.Int64
 	h := holderOf(t, 3, 0, func(w http.ResponseWriter, _ *http.Request) {
-		if asked.Add(1) == 1 {
+		nth := asked.Add(1)
+		if nth == 1 {
 			w.WriteHeader(http.StatusForbidden)
 		}
 	})
@@ -147,8 +149,11 @@ func TestPartsAreTimedAtTheLastPlayer(t *testing.T) {
 	h := holderOf(t, 2, 0, func(w http.ResponseWriter, r *http.Request) {
 		if n, err := strconv.Atoi(r.URL.Path[1:]); err == nil {
 			published := begin.Add(time.Duration(n) * time.Second)
-			if n == 4 && finals.Add(1) == 2 {
-				done()
+			if n == 4 {
+				final := finals.Add(1)
+				if final == 2 {
+					done()
+				}
 			} else if n > 4 {
 				published = time.Now()
 			}

@@ -273,7 +273,11 @@ func keyIn(text string) string {
 func acmeAnotherEdgeTakesOverTheOrder(t *testing.T) {
 	var held atomic.Bool
 	s := newACMESite(t, testca.Options{Before: func(_ http.ResponseWriter, r *http.Request) bool {
-		if !strings.HasPrefix(r.URL.Path, "/finalize-order/") || held.Swap(true) {
+		if !strings.HasPrefix(r.URL.Path, "/finalize-order/") {
+			return false
+		}
+		wasHeld := held.Swap(true)
+		if wasHeld {
 			return false
 		}
 		_, _ = io.Copy(io.Discard, r.Body) // net/http notices that a client has gone only after the body

@@ -18,7 +18,8 @@ func (p *Stage) copyWhileAlive(ctx context.Context, w *exchange.TrackingWriter, 
 	defer cancel(nil)
 	to, heard := &progressWriter{to: w}, time.Now()
 	ended := poll(p.opts.HopTimeout/8, cancel, func() error {
-		if !to.moved.Swap(false) {
+		moved := to.moved.Swap(false)
+		if !moved {
 			if time.Since(heard) < p.opts.HopTimeout/2 {
 				return nil
 			}

@@ -172,7 +172,8 @@ func (s *Stage) keepFirst(o *object, body web.Body) {
 	fetch := s.Fill(r)
 	var taken atomic.Bool
 	s.opts.Cache.Ask(cq, func(ctx context.Context, prior *cache.Object) (*web.Response, error) {
-		if taken.Swap(true) {
+		wasTaken := taken.Swap(true)
+		if wasTaken {
 			return fetch(ctx, prior)
 		}
 		return sliceOf(&p, web.Section(body, 0, p.Length())), nil
@@ -180,7 +181,8 @@ func (s *Stage) keepFirst(o *object, body web.Body) {
 		if got != nil {
 			got.Release()
 		}
-		if !taken.Swap(true) {
+		wasTaken := taken.Swap(true)
+		if !wasTaken {
 			body.Close() // the slice was cached already
 		}
 	})

@@ -21,7 +21,8 @@ func (b *Bucket) checkRules(ctx context.Context) {
 		return
 	}
 	hoards := err != nil || !slices.ContainsFunc(rules.Rules, b.deletesHidden)
-	if was := b.hoards.Swap(hoards); hoards && !was {
+	was := b.hoards.Swap(hoards)
+	if hoards && !was {
 		b.log.Warn("deleted objects stay in the bucket", "error", b.hoardingWarning())
 	}
 }

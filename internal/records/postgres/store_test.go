@@ -210,7 +210,8 @@ func (m *meter) before(t *testing.T, pg *pgserver.Server) (url string) {
 				defer to.Close()
 				_, _ = io.Copy(to, io.TeeReader(from, writerFunc(func(p []byte) {
 					m.bytes.Add(int64(len(p)))
-					if answered.Swap(from == db) && from == client {
+					wasAnswered := answered.Swap(from == db)
+					if wasAnswered && from == client {
 						m.trips.Add(1)
 					}
 				})))

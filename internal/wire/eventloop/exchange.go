@@ -100,7 +100,11 @@ func (l *loop) makeExchange() *exchange {
 	}
 	t.inform = func(status int, h *web.Header) {
 		t.called.Store(true)
-		if web.IsInterim(status) && t.informed.Add(1) <= adapter.MaxInterim {
+		if !web.IsInterim(status) {
+			return
+		}
+		informed := t.informed.Add(1)
+		if informed <= adapter.MaxInterim {
 			l.post(post{exchange: t, early: &interim{status, h.Clone()}})
 		}
 	}

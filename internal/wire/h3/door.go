@@ -95,7 +95,8 @@ func (d *door) admit(ctx context.Context) bool {
 // and reports false.
 func (d *door) place(v *visit) bool {
 	why := full
-	if d.open.Add(1) <= int64(d.limits().Connections) {
+	open := d.open.Add(1)
+	if open <= int64(d.limits().Connections) {
 		v.placed = d.gate == nil || d.gate.Enter(v.remote.Addr())
 		if v.placed {
 			d.metrics.open.Inc()

@@ -121,9 +121,11 @@ func TestAChangeIsSentToOneOriginOnce(t *testing.T) {
 				writeJSON(w, 503, Status{State: "starting", Reasons: []string{"catching up"}})
 			case r.URL.Path == "/-/ready":
 				writeJSON(w, 200, Status{State: "ready"})
-			case changes[i].Add(1) > 0 && dies.Load():
-				panic(http.ErrAbortHandler)
 			default:
+				changes[i].Add(1)
+				if dies.Load() {
+					panic(http.ErrAbortHandler)
+				}
 				w.WriteHeader(http.StatusNoContent)
 			}
 		})))

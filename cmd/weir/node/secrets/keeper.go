@@ -73,7 +73,10 @@ func (k *Keeper) take(theirs []replacement) error {
 	}
 	if err == nil {
 		k.fault.Store(nil)
-	} else if k.fault.Swap(&err) == nil {
+		return nil
+	}
+	before := k.fault.Swap(&err)
+	if before == nil {
 		k.o.Log.Error("a change of secrets is not in force, retrying", "error", err)
 	}
 	return err

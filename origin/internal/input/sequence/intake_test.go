@@ -200,7 +200,7 @@ func TestALostSegmentIsAGapInPlace(t *testing.T) {
 	w.is("|x0:a")
 	w.wait(time.Second - 1)
 	w.is("")
-	if due := w.in.Due(); !due.Equal(w.now.Add(1)) {
+	if due := w.in.Due(); !due.Equal(w.now.Add(time.Nanosecond)) {
 		t.Errorf("due at %v, now %v", due, w.now)
 	}
 	w.wait(1)

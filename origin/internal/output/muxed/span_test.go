@@ -205,13 +205,15 @@ func TestThreeHoursOfCatchUpReadOnlyWhatARangeHas(t *testing.T) {
 	h := c.origin()
 	resp, first := get(t, h, catchUp(3*3600), "Range", "bytes=0-187")
 	total := lengthOf(t, resp)
-	if n := c.opened.Swap(0); first[0] != 0x47 || n != 2 {
+	n := c.opened.Swap(0)
+	if first[0] != 0x47 || n != 2 {
 		t.Errorf("%d segments were read for the first packet, want one of video and one of audio", n)
 	}
 	for _, from := range []int64{total / 2, total - 1000} {
 		resp, p := get(t, h, catchUp(3*3600), "Range", rangeOf(from, 1000))
 		// A slot may need the first segment of its period, or the last of the period before.
-		if n := c.opened.Swap(0); n > 10 || len(p) != 1000 {
+		n := c.opened.Swap(0)
+		if n > 10 || len(p) != 1000 {
 			t.Errorf("%d segments were read for %d bytes from %d on", n, len(p), from)
 		}
 		other, same := get(t, c.origin(), catchUp(3*3600), "Range", rangeOf(from, 1000), "If-Range", resp.Get("ETag"))

@@ -36,7 +36,8 @@ func (a *Audience) Forget(now time.Time) {
 
 // Reset forgets all requests so far.
 func (a *Audience) Reset(now time.Time) {
-	if a.now.Swap(0)+a.before > 0 {
+	lately := a.now.Swap(0)
+	if lately+a.before > 0 {
 		a.left = now
 	}
 	a.before, a.began = 0, now

@@ -286,7 +286,8 @@ func (c *checker) check(key string, at seglog.Ref) error {
 
 // markDamaged makes a gap of a segment, for as long as the index of its pack is cached.
 func (a *Archive) markDamaged(channel, rendition string, e *entry, err error) {
-	if e.damaged.Swap(true) {
+	known := e.damaged.Swap(true)
+	if known {
 		return
 	}
 	a.opts.Metrics.failures.WithLabelValues(failedChecksum).Inc()
