@@ -12,6 +12,7 @@ import (
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/channels"
+	"weir/cmd/weir/node/encryption"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/catalog"
@@ -149,7 +150,7 @@ func (b *originNode) catalogIsBehind() bool {
 func (b *originNode) catalogContents() *catalog.Contents {
 	p, library := &b.catalog, b.films.library
 	added := b.added.Revision()
-	from := catalogSources{reloads: p.reloads.Load(), config: b.live.get(), fleet: b.fleetListings(), encrypted: b.encryption.listed.Load()}
+	from := catalogSources{reloads: p.reloads.Load(), config: b.live.get(), fleet: b.fleetListings(), encrypted: b.encryption.Listed()}
 	if b.fleet != nil && from.fleet == nil {
 		from.unavailable = errCatalogJoining
 	} else if b.link != nil && b.catalogIsBehind() {
@@ -176,7 +177,7 @@ func (b *originNode) catalogContents() *catalog.Contents {
 	c := &catalog.Contents{Unavailable: from.unavailable, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL,
 		PublicURL: web.PublicURL(cfg.PublicURL), OnPort80: config.OnPort80(cfg.Listen),
 		Guides: cfg.Catalog.Guide, GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
-		Encrypted: encryptedOf(*from.encrypted), NoSteady: from.noSteady, NoTS: from.noTS}
+		Encrypted: encryption.ForDirectory(*from.encrypted), NoSteady: from.noSteady, NoTS: from.noTS}
 	for _, name := range names {
 		c.Channels = append(c.Channels, p.channel(name, channels.ListingOf(new(b.lineup.Settings(name))), c.Zone))
 	}

@@ -47,7 +47,7 @@ func (b *originNode) runJobs(cfg *config.Origin) error {
 		Transcoder: filmTranscoder(&cfg.Encoder, b.log),
 		Settings:   func() jobs.Settings { return jobSettings(&b.live.get().VOD) },
 		Partner:    b.films.partner,
-		Protect:    b.protectUpload,
+		Protect:    b.encryption.ProtectUpload,
 		Log:        b.log,
 		Registerer: b.o.Registry,
 	}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/encryption"
 	"weir/internal/media"
 	"weir/origin"
 	"weir/origin/restream"
@@ -15,7 +16,7 @@ func (b *originNode) pushOutputs(finder media.Finder) {
 	}
 	var targets map[string][]string
 	l := b.lineup
-	b.outputs = restream.New(restream.Options{Finder: clearOutputs{finder, b}, Pushes: b.pushesOutputs, Log: b.log, Registerer: b.o.Registry,
+	b.outputs = restream.New(restream.Options{Finder: encryption.ClearOutputs{Finder: finder, Lineup: b.lineup}, Pushes: b.pushesOutputs, Log: b.log, Registerer: b.o.Registry,
 		Targets: func() map[string][]string {
 			names, revision := l.Added.ChangedSince(from.added)
 			from.added = revision

@@ -1,0 +1,51 @@
+package encryption
+
+import (
+	"context"
+
+	"weir/internal/directory"
+	"weir/origin/policy"
+)
+
+// Announcing returns the source of a directory that also says which titles are encrypted.
+func (s *Service) Announcing(channels func() *directory.Directory) func() *directory.Directory {
+	var last, from *directory.Directory
+	var listed *policy.Rules
+	var announced string
+	return func() *directory.Directory {
+		d := channels()
+		titles, err := s.Titles(context.Background())
+		if err != nil || !s.Known() { // viewers receive the error
+			titles = nil
+		}
+		epoch := s.o.Keys.Epoch()
+		if d != nil && (d != from || titles != listed || epoch != announced) {
+			last, from, listed = new(*d), d, titles
+			announced = epoch
+			last.Unsure = titles == nil
+			if titles != nil {
+				last.Encrypted = inEpoch(ForDirectory(*titles), epoch)
+			}
+		}
+		return last
+	}
+}
+
+// ForDirectory returns titles as a directory lists them.
+func ForDirectory(titles policy.Rules) directory.Encrypted {
+	all := make(directory.Encrypted, len(titles))
+	for title, scheme := range titles {
+		all[title] = string(scheme)
+	}
+	return all
+}
+
+// inEpoch adds the epoch of the keys to the schemes. Edges of every release purge a title whose value changes.
+func inEpoch(titles directory.Encrypted, epoch string) directory.Encrypted {
+	for title, scheme := range titles {
+		if scheme != "" && epoch != "" {
+			titles[title] = scheme + " " + epoch
+		}
+	}
+	return titles
+}
