@@ -372,9 +372,11 @@ func TestEveryURLThroughASharedCacheWithAndWithoutTheRight(t *testing.T) {
 	// The plain caches do store what is open to all, so the refusals above are not for want of trying. The recipes
 	// follow the edge at once when it closes a title.
 	t.Run("open, then closed", func(t *testing.T) {
-		const video = "/vod/green/index.m3u8"
-		weir("rights", "reset", "--video", "green")
-		weir("rights", "set", "--video", "green", "--free")
+		const video = "/vod/white/index.m3u8" // no cache has any of it yet
+		dir := filepath.Join(t.TempDir(), "white")
+		readyMade(t, dir, "color=white:r=25:d=2", "160x90")
+		weir("vod", "add", dir)
+		weir("rights", "set", "--video", "white", "--free")
 		abroad.awaits(t, n.Viewers+video, http.StatusOK, "")
 		segments := map[string]string{}
 		for name, cache := range caches {
@@ -385,7 +387,7 @@ func TestEveryURLThroughASharedCacheWithAndWithoutTheRight(t *testing.T) {
 			}
 			segments[name] = steps[i].address
 		}
-		weir("rights", "reset", "--video", "green")
+		weir("rights", "reset", "--video", "white")
 		abroad.awaits(t, n.Viewers+video, http.StatusForbidden, "token_missing")
 		customer := visitor{address: inGermany, fields: []string{"Cookie", "weir_token=" + lasting}}
 		for name, segment := range segments {
