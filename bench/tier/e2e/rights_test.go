@@ -79,6 +79,11 @@ func TestTerritoriesAndFreeTitles(t *testing.T) {
 
 	weir("rights", "set", "--package", "basic", "--countries", "FR")
 	has(home, ann.Link, "red")
+	for list, want := range map[string]string{"rights": "packages basic FR", "packages": "basic 1 all all all all FR"} {
+		if said := strings.Join(strings.Fields(weir(list, "list")), " "); !strings.Contains(said, want) {
+			t.Error(said)
+		}
+	}
 	home.awaits(t, n.Viewers+ann.Link+"/vod/blue/video.mp4", http.StatusForbidden, "territory")
 
 	config += "  rights: [{videos: blue, countries: [NO, DE], free: true}]\n"
@@ -125,8 +130,16 @@ func TestSettingRightsInChromium(t *testing.T) {
 	s.Go(base + "#/videos/blue")
 	s.Click("Change rights…")
 	s.Fill("Countries", "de, at")
+	weir("rights", "set", "--video", "blue", "--countries", "NO")
+	s.Shows("Norway")
+	s.Click("Save")
+	s.Shows("Nothing was saved")
+	s.Click("Cancel")
+	s.Click("Change rights…")
+	s.Fill("Countries", "de, at")
 	s.Click("Save")
 	s.Shows("Austria, Germany")
+	s.Shows("edge.tokens.countries_file")
 	s.Screenshots("rights")
 	s.Accessible()
 

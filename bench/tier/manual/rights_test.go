@@ -10,6 +10,8 @@ func TestSetTheRightsOfTitles(t *testing.T) {
 			return missingFrom(out, "everything")
 		})
 		m.Contains(m.Run(m.Block("sh", "weir rights list")), "AT,CH,DE", "trailer", "countries")
+		said, _ := m.Try("weir rights set --channel news --countries DE 2>&1")
+		m.Contains(said, "set edge.tokens.countries_file")
 		m.Check("origin", m.Block("yaml", "rights:"))
 	})
 }

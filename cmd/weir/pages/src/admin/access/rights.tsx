@@ -1,5 +1,7 @@
 // Where a channel or a video may be watched, and whether it is free to all.
-import { Action, api, body, Card, Facts, Field, Loaded, Note, type Schema, usePoll, type Values } from "../ui";
+import { useState } from "preact/hooks";
+import { Action, api, body, Card, Facts, Field, Loaded, Note, type Schema, toast, usePoll, type Values } from "../ui";
+import { sentence } from "./parts";
 
 type Rights = Schema<"Rights">;
 
@@ -18,6 +20,12 @@ function placesOf(r: Rights) {
   return r.from ? `${places}, since it has the media of ${r.from.join(", ")}` : places;
 }
 
+/** Keeps the version that a form has opened with, while the card goes on polling. */
+function Version({ of }: { of: Rights }) {
+  const [version] = useState(of.version);
+  return <input type="hidden" name="version" value={version} />;
+}
+
 export function RightsCard({ kind, name }: Pick<Rights, "kind" | "name">) {
   // Both kinds have the same operations.
   const path = `/api/v1/rights/${kind}/{name}` as "/api/v1/rights/videos/{name}";
@@ -25,17 +33,23 @@ export function RightsCard({ kind, name }: Pick<Rights, "kind" | "name">) {
   const poll = usePoll((signal) => api.GET(path, { params, signal }), [path, name], 5000);
   const r = poll.data;
   async function submit(value: Values) {
-    const setting = { countries: countriesIn(value("countries")), free: !!value("free"), version: r?.version };
+    const version = value("version");
+    const setting = { countries: countriesIn(value("countries")), free: !!value("free"), version };
     const isDefault = !setting.free && setting.countries.length === 0;
-    await body(isDefault ? api.DELETE(path, { params }) : api.PUT(path, { params, body: setting }));
+    const request = isDefault
+      ? api.DELETE(path, { params: { ...params, query: { version } } })
+      : api.PUT(path, { params, body: setting });
+    for (const text of (await body(request)).warnings ?? []) toast(sentence(text), "warn");
     return "The rights are saved.";
   }
   const change = r && r.source !== "file" && (
     <Action label="Change rights…" title="Change the rights" verb="Save" submit={submit}>
+      <Version of={r} />
       <Field
         label="Countries"
         name="countries"
         initial={r.own?.join(", ")}
+        required={r.unreadable}
         placeholder="DE, AT, CH"
         hint="Their codes of two letters. Without any, only the titles whose media it has can limit it. With “all”, it plays everywhere."
       />
@@ -54,6 +68,11 @@ export function RightsCard({ kind, name }: Pick<Rights, "kind" | "name">) {
         {(r) => (
           <>
             {r.source === "file" && <Note>The config file sets them.</Note>}
+            {r.warnings?.map((text) => (
+              <Note key={text} tone="warn">
+                {sentence(text)}
+              </Note>
+            ))}
             <Facts of={{ Countries: placesOf(r), "Free to all": r.free ? "Yes" : "No" }} />
           </>
         )}
