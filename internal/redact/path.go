@@ -101,11 +101,15 @@ func hideUnlessEmpty(s string) string {
 	return Hidden
 }
 
+// epoch matches what stands before the number of a segment: the millisecond at which a channel began, in base 36 and
+// perhaps with three random characters; the digest of a scheduled airing; or the s of an encrypted folder.
+const epoch = `([m-z][0-9a-z]{7}([0-9a-z]{3})?|[0-9a-f]{16}|s)`
+
 var (
 	// title matches the name of a channel or a video. A word of 14 characters may be a subscriber's link or a key.
 	title = regexp.MustCompile(`^[a-z0-9]{1,13}([_-]+[a-z0-9]{1,13})*$`)
 	// ownSegment matches the names that weir gives to the files of a rendition.
-	ownSegment = regexp.MustCompile(`^([a-z0-9]+-\d+(-\d+)?(\.p\d+)?\.(m4s|ts|mp4|vtt|aac)|\d+(\.p\d+)?\.(m4s|vtt)|seg\d+\.(m4s|ts)|init-[0-9a-f-]+\.mp4|weir-[0-9a-f]+\.key)$`)
+	ownSegment = regexp.MustCompile(`^(` + epoch + `-\d+(-\d+)?(\.p\d+)?\.(m4s|ts|mp4|vtt|aac)|\d+(\.p\d+)?\.(m4s|vtt)|seg\d+\.(m4s|ts)|init-[0-9a-f-]+\.mp4|weir-[0-9a-f]+\.key)$`)
 )
 
 func isTitle(name string) bool { return len(name) <= maxName && title.MatchString(name) }

@@ -27,6 +27,8 @@ func TestWeirsOwnPathsAreShown(t *testing.T) {
 	f("/live/news/720p/n7p3wxjk-179999.p2.m4s")
 	f("/live/news/@20261125T201500Z-20261125T211500Z/1280x720/index.m3u8")
 	f("/live/news/audio-fr/init-9ef1df0e.mp4")
+	f("/live/news/720p/n7p3wxjk1zq-7.ts")
+	f("/live/films/720p/8028c5e5a92fd719-7.m4s")
 	f("/vod/sintel/video.mp4")
 	f("/play/live/news")
 	f("/play/files/main.js")
@@ -59,6 +61,7 @@ func TestADirectoryIsShownWithItsTitle(t *testing.T) {
 var secretPaths = []string{
 	"/%s", "/%s/", "/%s.m3u8", "/%s/index.m3u8", "/ann/%s/1.ts", "/ann/%s/1234", "/ann/%s", "/ann/%s.m3u8", "/get/ann/%s.m3u8",
 	"/live/%s", "/live/%s.ts", "/live/ann/%s", "/live/ann/%s.ts", "/live/ann/%s/", "/live/ann/%s/1.ts", "/live/ann/%s/index.m3u8",
+	"/live/ann/hd/%s-1234.ts", "/live/ann/hd/%s-1-2.m4s",
 	"/live/ann/%s/hd/1.m4s", "/vod/ann/%s/1.mp4", "/movie/ann/%s/1.mkv", "/timeshift/ann/%s/60/2026-01-01:20-15/7.ts",
 	"/playlist/ann/%s/m3u_plus", "/hls/%s/news/mono.m3u8", "/play/live/ann/%s", "/play/%s/1", "/catalog/%s.json", "//ann//%s//1.ts",
 	"/t/%s", "/t//%s/live/news/index.m3u8", "/T/%s/live/news/index.m3u8", "/t/x/../%s/a.ts", "/t/x/t/%s/live", "/s/x/ann/%s/1.ts",
