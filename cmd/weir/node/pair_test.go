@@ -60,6 +60,8 @@ type pairSite struct {
 	origins []string               // of both sites
 	target  atomic.Pointer[string] // the origin's peer.listen; nil: it does not run
 	delay   atomic.Int64           // of each piece that the origin receives
+
+	toPeer func(web.Handler) web.Handler // takes the place of patiently; nil: nothing does
 }
 
 func newPairSites(t *testing.T) (a, b *pairSite) {
@@ -134,6 +136,9 @@ func (s *pairSite) start(key string) {
 	}
 	o, log := Options[config.Origin]{Config: c, Reread: s.load, toPeer: patiently}, &record{}
 	o.Log = log.logger()
+	if s.toPeer != nil {
+		o.toPeer = s.toPeer
+	}
 	n, err := NewOrigin(o)
 	if err != nil {
 		s.t.Fatal(err)
