@@ -54,6 +54,11 @@ func (l *inventory) catchUp(ctx context.Context, maxAge time.Duration) {
 // Loaded reports whether the store has been read since the start. Until then List lacks VOD titles.
 func (l *inventory) Loaded() bool { return l.main == nil || l.main.index.state().loaded }
 
+// IsInFormer reports whether [Options.Former] lists a VOD title.
+func (l *inventory) IsInFormer(name string) bool {
+	return l.former != nil && l.former.index.get(name) != nil
+}
+
 // Hold keeps a version from being erased, by any origin of the bucket, until release is called and for the usual time
 // after that. This origin serves its playlists also when the VOD title is removed.
 func (l *inventory) Hold(name, version string) (release func()) {

@@ -97,7 +97,7 @@ func (b *originNode) witness(cfg *config.Origin) (policy.Witness, error) {
 	}
 	w.Had = func(video string) bool {
 		_, isAsset := b.films.assets.Asset(video)
-		return recorded[video] || isAsset
+		return recorded[video] || isAsset || b.films.library.IsInFormer(video)
 	}
 	return w, nil
 }
