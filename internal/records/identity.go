@@ -88,6 +88,12 @@ func (db *DB) state() (identity, mark, standing) {
 	return db.is, db.at, db.standing
 }
 
+// ID returns the identity of the DB. An adoption changes it.
+func (db *DB) ID() string {
+	is, _, _ := db.state()
+	return is.ID
+}
+
 // find changes the standing, and logs what is new in it.
 func (db *DB) find(change func(*standing)) {
 	db.mu.Lock()

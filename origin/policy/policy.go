@@ -252,7 +252,7 @@ func unknown(why error) error {
 
 var (
 	errUnheard = fmt.Errorf("it has not heard the other origins within %v", patience)
-	errUnread  = fmt.Errorf("it has not read %s in its bucket (store.s3)", WitnessName)
+	errUnread  = fmt.Errorf("it has not read %s in its bucket (store.s3)", copiesPrefix)
 )
 
 // Known reports whether the origin knows all settings: those of the other origins, and those of its own past.

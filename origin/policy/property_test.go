@@ -67,7 +67,7 @@ func start(t *rapid.T, file string, from state) *lifetime {
 		must(t, os.WriteFile(file, from.file, 0o600))
 	}
 	if from.bucket != nil {
-		must(t, l.w.Bucket.Put(ctx, WitnessName, bytes.NewReader(from.bucket), int64(len(from.bucket))))
+		must(t, l.w.Bucket.Put(ctx, l.w.object(), bytes.NewReader(from.bucket), int64(len(from.bucket))))
 	}
 	l.Policy, err = New(Options{Records: db, Witness: l.w, Known: func() bool { return true },
 		Parts: func(string) []string { return nil }, Composed: func() []string { return nil },
@@ -97,7 +97,7 @@ func (l *lifetime) left() (s state) {
 	if s.file, err = os.ReadFile(l.w.File); !errors.Is(err, fs.ErrNotExist) {
 		must(l.t, err)
 	}
-	if s.bucket, err = blob.ReadAll(context.Background(), l.w.Bucket, WitnessName, maxWitness); !errors.Is(err, blob.ErrNotFound) {
+	if s.bucket, err = blob.ReadAll(context.Background(), l.w.Bucket, l.w.object(), maxWitness); !errors.Is(err, blob.ErrNotFound) {
 		must(l.t, err)
 	}
 	return s

@@ -32,11 +32,10 @@ import (
 // the store shows that records of other kinds may be lost too, so every title that it has as encrypted stays so. All this
 // holds at once, and is written to the store when the other origins have been heard.
 
-// WitnessName is the name of the copies, in store.dir and in the bucket.
+// WitnessName is the name of the copy in store.dir.
 const WitnessName = "encryption.json"
 
 const (
-	maxWitness = 64 << 20 // bytes
 	// briefly is how long the bucket may hold up viewers after a start, and a stop.
 	briefly = 2 * time.Second
 	// bucketTimeout bounds the other requests.
@@ -47,6 +46,7 @@ const (
 type Witness struct {
 	File   string     // "": the origin has no disk
 	Bucket blob.Store // nil: it has none
+	Store  string     // names the copy in the Bucket; "": the origin shares its records with others, or has no disk
 	// Settled reports whether the origin has the records of the others and of its bucket, and may change them.
 	Settled func() bool
 	// Had reports whether the origin had a video before it read its bucket. It is needed with a Bucket.
@@ -133,31 +133,30 @@ func (p *Policy) readBucket(ctx context.Context) ([]byte, error) {
 	}
 	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	text, err := blob.ReadAll(bounded, w.Bucket, WitnessName, maxWitness)
-	missing := errors.Is(err, blob.ErrNotFound)
-	if err != nil && !missing {
+	found, err := w.fetch(bounded)
+	if err != nil {
 		w.bucketDown.Store(true)
-		return nil, fmt.Errorf("read %s in the bucket: %w", WitnessName, err)
+		return nil, err
 	}
 	s, err := p.now(ctx) // the copy is ahead only of records that are still lacking after it was read
 	if err != nil {
 		return nil, err
 	}
-	var found, absent testimony
-	if missing {
+	var absent testimony
+	switch {
+	case found.damaged:
+		absent = w.absence(len(s.recorded) == 0)
+	case found.areMissing():
 		absent = w.absence(w.Suspect)
-	} else if err := json.Unmarshal(text, &found); err != nil {
-		w.Log.Warn("the second copy of the encryption settings cannot be read, and is made anew", "file", WitnessName+" in store.s3", "error", err)
-		found, absent = testimony{}, w.absence(len(s.recorded) == 0) // only an origin that encrypts writes it
 	}
 	p.change(func(s *settings) {
-		s.offered = w.beyond(s.recorded, found)
+		s.offered = w.beyond(s.recorded, found.testimony)
 		if w.unread.Load() {
 			s.kept = s.kept.merge(absent)
 		}
 	})
 	w.unread.Store(false)
-	return text, nil
+	return found.own, nil
 }
 
 // awaitsBucket reports whether the bucket's first response may still come in time for a viewer.
@@ -325,7 +324,7 @@ func (p *Policy) testify(ctx context.Context) []byte {
 	return text
 }
 
-// upload brings the bucket's copy up to date. It reads that first, since other origins write it too.
+// upload brings the bucket's copy up to date. It reads that first, since the other origins of a pair or a fleet write it too.
 func (p *Policy) upload(ctx context.Context) error {
 	w := &p.witness
 	text := p.testify(ctx)
@@ -339,11 +338,11 @@ func (p *Policy) upload(ctx context.Context) error {
 	if p.current.Load().hasOffer() { // the next turn takes that in
 		return nil
 	}
-	if !bytes.Equal(text, there) && (len(there) > 0 || string(text) != "{}") { // an origin that never encrypted leaves no object
+	if !bytes.Equal(text, there) {
 		ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 		defer cancel()
-		if err := w.Bucket.Put(ctx, WitnessName, bytes.NewReader(text), int64(len(text))); err != nil {
-			return fmt.Errorf("write %s in the bucket: %w", WitnessName, err)
+		if err := w.Bucket.Put(ctx, w.object(), bytes.NewReader(text), int64(len(text))); err != nil {
+			return fmt.Errorf("write %s in the bucket: %w", w.object(), err)
 		}
 	}
 	w.uploaded = text

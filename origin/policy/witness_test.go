@@ -263,6 +263,26 @@ func TestAnotherStoresBucketDisclosesNothingAndLeavesNothingBehind(t *testing.T)
 	})
 }
 
+func TestLoneOriginsThatShareABucketKeepTheirOwnSettings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket, first, second := blob.NewMemory(), blank(t), blank(t)
+		run := func(db *records.DB, store, series string, act func(machine)) {
+			m := boot(t, db, Witness{Bucket: bucket, Store: store}, series)
+			time.Sleep(3 * time.Second)
+			act(m)
+			time.Sleep(3 * time.Second)
+			m.stop()
+		}
+		nothing := func(m machine) { m.serves(Rules{"/vod/pilot": media.Clear, "/live/news": media.Clear}) }
+		run(second, "second", "", nothing)
+		want := encrypting(t, first, Witness{Bucket: bucket, Store: "first"})
+		run(second, "second", "", nothing)
+		run(blank(t), "successor", "", func(m machine) { m.serves(want) })
+		run(first, "first", "dragons", func(m machine) { m.set(Series+"Dragons", nil) })
+		run(first, "first", "dragons", func(m machine) { m.serves(Rules{"/vod/pilot": media.Clear, "/live/news": media.AES128}) })
+	})
+}
+
 func TestPuttingTheRecordsBackEndsTheWithholding(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		intact, keys := blank(t), time.Now().UnixMilli()

@@ -83,6 +83,7 @@ func (b *originNode) witness(cfg *config.Origin) (policy.Witness, error) {
 		w.File = filepath.Join(cfg.Store.Dir, policy.WitnessName)
 	}
 	if db, alone := b.records.(*records.DB); alone && !cfg.Peer.On() && w.File != "" { // other origins have the records too
+		w.Store = db.ID()
 		w.Suspect = b.keys.HasUnrecordedSecret() && (cfg.DRM.SecretFile == "" || db.WasDamaged())
 	}
 	if w.Bucket == nil {
