@@ -142,7 +142,7 @@ func loggedTo(t *testing.T, kind string, w *os.File) *loggedNode {
 	if kind == "edge" {
 		more = "origins: [http://" + port() + "]" // a closed port
 	}
-	n.file("node.yaml", fmt.Sprintf("listen: %s\nadmin: {listen: %s}\nlog: {requests: true, format: json}\ndrain: {delay: 0s}\n%s\n", viewers, admin, more))
+	n.file("node.yaml", fmt.Sprintf("listen: %s\nadmin: {listen: %s}\nlog: {requests: true, format: json, harmless_paths: [/site/]}\ndrain: {delay: 0s}\n%s\n", viewers, admin, more))
 	n.cmd = exec.Command(weirBinary, kind, "--config", filepath.Join(n.dir, "node.yaml"))
 	n.cmd.Stderr = w
 	if err := n.cmd.Start(); err != nil {
@@ -165,7 +165,7 @@ func (n *loggedNode) audience(t *testing.T) int {
 	for i := range viewers {
 		all.Go(func() {
 			for range times {
-				resp, err := client.Get(fmt.Sprintf("http://%s/live/%d/%s.m3u8", n.viewers, i%10, strings.Repeat("x", 900)))
+				resp, err := client.Get(fmt.Sprintf("http://%s/site/%d/%s.m3u8", n.viewers, i%10, strings.Repeat("x", 900)))
 				if err != nil {
 					failed <- err
 					return

@@ -179,6 +179,6 @@ async function run() {
 	if frames := tree.FrameTree.ChildFrames; len(frames) != 2 || !strings.HasPrefix(frames[1].Frame.URL, "chrome-error:") {
 		t.Errorf("the operator's page is not refused in a frame: %+v", frames[len(frames)-1].Frame)
 	}
-	// The form and the first fetch have arrived without a token, and no attempt to log in was used up.
-	p.Holds(`fetch('/metrics').then(r => r.text()).then(m => m.includes('refusals_total{reason="admin_token"} 2\n') && m.includes('refusals_total{reason="login_code"} 0\n'))`)
+	// The form, the first fetch and the last have arrived without a token, and no attempt to log in was used up.
+	p.Holds(`fetch('/metrics').then(r => r.text()).then(m => m.includes('refusals_total{reason="admin_token"} 3\n') && m.includes('refusals_total{reason="login_code"} 0\n'))`)
 }

@@ -18,6 +18,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/bench/tier/manual"
+	"weir/internal/redact"
 	"weir/playlist"
 )
 
@@ -150,7 +151,7 @@ func (w *world) recipe(name, addr, config string) *node {
 func (w *world) airs(origin *node, channel, recipe string) {
 	w.Helper()
 	preferred := regexp.MustCompile(`(?s)  ` + channel + `:.*?input: \[?"?([^",\n]+)`).FindStringSubmatch(recipe)[1]
-	line := regexp.MustCompile(`"input is on air" channel=` + channel + ` input=\S*` + regexp.QuoteMeta(preferred))
+	line := regexp.MustCompile(`"input is on air" channel=` + channel + ` input=\S*` + regexp.QuoteMeta(redact.Text(preferred)))
 	eventually(w, preferred+" on air", func() error {
 		if !line.MatchString(origin.said()) {
 			return errors.New("the log does not say so")
