@@ -109,6 +109,7 @@ func (c *Cluster) meta() meta {
 		started:  c.started,
 		lacks:    uint8(c.lacks.Load()),
 		public:   c.opts.Public,
+		secrets:  true,
 	}
 	if m.public != "" {
 		m.used, m.readsNotes, m.relaysNotes = uint8(c.used.Load()), true, true

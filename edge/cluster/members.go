@@ -40,6 +40,8 @@ type Member struct {
 	Lacks    int     `json:"lacks,omitempty"`               // percent of its weight that do not count at the moment
 
 	Gone time.Duration `json:"-"` // since it was lost or began to drain
+	// ExchangesSecrets says that its release can replace secrets. An earlier one warns of each message about them.
+	ExchangesSecrets bool `json:"-"`
 }
 
 // Members returns all members that are alive or lost, by name.
@@ -57,6 +59,7 @@ func (c *Cluster) Members() []Member {
 	for _, m := range v.members {
 		out := m.describe(c.opts.Zone)
 		out.Ahead = clocks[m.name]
+		out.ExchangesSecrets = m.secrets
 		if out.State == OtherZone && m.zone == c.opts.shield() {
 			out.Why = c.whyShield(m)
 		}

@@ -17,7 +17,7 @@ import (
 // fields are skipped, so that new ones can be added.
 //
 //	1 byte   version, 1
-//	1 byte   flags: bit 0 draining, bit 1 it reads notes, bit 2 it relays them
+//	1 byte   flags: bit 0 draining, bit 1 it reads notes, bit 2 it relays them, bit 3 it exchanges secrets
 //	1 byte   protocol between peers
 //	uvarint  weight, 1 to 1000
 //	1 byte length, then the zone
@@ -37,6 +37,7 @@ type meta struct {
 
 	readsNotes  bool // see Post; versions that do not would log each note as an error
 	relaysNotes bool // see PostToAll; likewise
+	secrets     bool // see Member.ExchangesSecrets
 }
 
 // Optional fields.
@@ -57,6 +58,7 @@ const (
 	flagDraining = 1 << 0
 	flagNotes    = 1 << 1
 	flagRelays   = 1 << 2
+	flagSecrets  = 1 << 3
 )
 
 // append encodes m in at most 24+4*auth.MaxKeys+maxZone+maxPeer+maxPublic bytes: memberlist panics
@@ -71,6 +73,9 @@ func (m meta) append(b []byte) []byte {
 	}
 	if m.relaysNotes {
 		flags |= flagRelays
+	}
+	if m.secrets {
+		flags |= flagSecrets
 	}
 	b = append(b, metaVersion, flags, m.protocol)
 	b = binary.AppendUvarint(b, uint64(m.weight))
@@ -109,6 +114,7 @@ func parseMeta(b []byte) (m meta, err error) {
 	}
 	m.draining, m.readsNotes, m.protocol = b[1]&flagDraining != 0, b[1]&flagNotes != 0, b[2]
 	m.relaysNotes = b[1]&flagRelays != 0
+	m.secrets = b[1]&flagSecrets != 0
 	w, n := binary.Uvarint(b[3:])
 	if n <= 0 {
 		return meta{}, errMeta

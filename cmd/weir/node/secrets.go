@@ -93,9 +93,13 @@ func (e *edgeNode) addSecrets(*config.Edge) error {
 	p.groups = append(p.groups, secrets.Group{Name: "cluster", Members: func() map[string]secrets.Neighbour {
 		all := map[string]secrets.Neighbour{}
 		for _, m := range e.cluster.Members() {
-			if m.State == cluster.Lost {
+			peer := e.cluster.Peer(m.Name)
+			switch {
+			case m.State == cluster.Lost:
 				all[m.Name] = secrets.Away()
-			} else if peer := e.cluster.Peer(m.Name); peer != nil {
+			case peer != nil && !m.ExchangesSecrets:
+				all[m.Name] = secrets.Older()
+			case peer != nil:
 				all[m.Name] = secrets.Peer(peer)
 			}
 		}
