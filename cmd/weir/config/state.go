@@ -31,6 +31,17 @@ func (c *Edge) stateDirs() []string {
 	return slices.DeleteFunc(all, func(dir string) bool { return dir == "" })
 }
 
+// StateKey returns the key that names the directory of an edge's state.
+func (c *Edge) StateKey() string {
+	switch {
+	case c.Cluster.StateDir == "" && c.Viewers.Dir != "":
+		return "viewers.dir"
+	case c.Cluster.StateDir == "" && c.source.servicePath("edge") == "":
+		return "cache.disk.dir"
+	}
+	return "cluster.state_dir"
+}
+
 // ViewersDir returns where the edge keeps the viewers' days; "": in memory.
 func (c *Edge) ViewersDir() string {
 	return cmp.Or(c.Viewers.Dir, below(cmp.Or(c.stateDirs()...), "viewers"))

@@ -3,6 +3,10 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -33,14 +37,18 @@ type secretsPart struct {
 // OpenLedger reads which secrets were replaced on a node with an origin, an edge or both; the other is nil. Each part has
 // a copy, so that separate processes can take over from weir serve.
 func OpenLedger(o *config.Origin, e *config.Edge) (*secrets.Ledger, error) {
-	var files []string
+	keys := map[string]string{} // that name the directories, by the files
 	if o != nil && o.Store.Dir != "" {
-		files = append(files, filepath.Join(o.Store.Dir, secrets.FileName))
+		keys[filepath.Join(o.Store.Dir, secrets.FileName)] = "store.dir"
 	}
 	if e != nil {
-		files = append(files, e.StateFile(secrets.FileName))
+		keys[e.StateFile(secrets.FileName)] = e.StateKey()
 	}
-	return secrets.Open(files...)
+	ledger, err := secrets.Open(slices.Sorted(maps.Keys(keys))...)
+	if refused, ok := errors.AsType[*fs.PathError](err); ok {
+		return nil, fmt.Errorf("%s: %w", keys[refused.Path], refused)
+	}
+	return ledger, err
 }
 
 // HeldSecrets returns the secrets that the configs of such a node name, with their files.
