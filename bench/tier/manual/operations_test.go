@@ -81,6 +81,8 @@ func TestAPublisherGetsTheLimitsOfItsLine(t *testing.T) {
 			return m.Sh(`curl -s -w ' %{http_code}' -T a.ts -u "x:$(awk '/^sport /{print $2}' /etc/weir/publishers.keys)" http://127.0.0.1:8081/ingest/` + channel + "/a.ts")
 		}
 		m.Eventually("the reload", func() error { return missingFrom(push("sport-1"), " 20") })
+		// Without a listed segment, a removed channel has nothing left to serve, and goes at once.
+		m.Sh(`printf '#EXTM3U\n#EXT-X-TARGETDURATION:1\n#EXTINF:1,\na.ts\n' | curl -fsS -T - -u "x:$(awk '/^sport /{print $2}' /etc/weir/publishers.keys)" http://127.0.0.1:8081/ingest/sport-1/index.m3u8`)
 		for _, channel := range []string{"sport-2", "sport-3", "sport-4"} {
 			m.Contains(push(channel), " 20")
 		}

@@ -37,9 +37,10 @@ func TestRestreaming(t *testing.T) {
 			"srt":   "-i 'srt://:9000?mode=listener&passphrase=0123456789'",
 			"udp":   "-i udp://239.1.1.1:5000",
 		}
+		// A receiver of UDP joins between key frames, which are a second apart, and must analyse up to the next one.
 		receivers := map[string]*Process{}
 		for name, input := range inputs {
-			receivers[name] = m.Start(fmt.Sprintf("ffmpeg -nostdin -v warning -analyzeduration 1M %s -map 0:v -map 0:a -t 14 -c copy %s.mkv", input, name))
+			receivers[name] = m.Start(fmt.Sprintf("ffmpeg -nostdin -v warning -analyzeduration 3M %s -map 0:v -map 0:a -t 14 -c copy %s.mkv", input, name))
 		}
 		show("*** is pushing", "passphrase=*** is pushing")
 		encoder.Stop(syscall.SIGKILL)
