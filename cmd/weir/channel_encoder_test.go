@@ -105,7 +105,7 @@ func TestMistakesWithChannelsThatWeirEncodes(t *testing.T) {
 	f("add news --input test", "channel news", "channels.news")
 	f("remove news", "channel news", "channels.news.input")
 	f("add sport --input tset", "channel sport: input", "did you mean test?")
-	f("add sport --input /etc/hosts", "channel sport: input: /etc/hosts", "config file alone")
+	f("add sport --input /etc/hosts", "channel sport: input: files", "config file alone")
 	f("add sport --input test --ladder 4k", "channel sport: ladder", "did you mean 2160p?")
 	f("add sport --input test --codec h265", "channel sport: codec", "did you mean hevc?")
 	f("add sport --input test --end 2020-01-01T00:00:00Z", "channel sport: end", "is over")
