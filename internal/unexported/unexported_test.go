@@ -14,7 +14,7 @@ type connection struct {
 }
 
 func TestAFieldCanBeChanged(t *testing.T) {
-	c := new(connection)
+	c := &connection{state: new(state), name: "edge"}
 	sequence, err := Field[int](c, "out", "sequence")
 	if err != nil {
 		t.Fatal(err)
