@@ -51,7 +51,7 @@ func (e *Edge) serveContentKey(ctx context.Context, req *web.Request) (*web.Resp
 	if err := e.admit(ctx, req, &q); err != nil {
 		return e.reply.refuse(req, cache.Other, err), nil
 	}
-	if q.Grant.Claims == nil && !q.Grant.Free && !e.keys.public.Load() {
+	if q.Grant.Claims == nil && !q.Grant.IsFree() && !e.keys.public.Load() {
 		if ok, before := e.reply.quiet.Allow("keys closed", time.Second); ok {
 			e.reply.log.Warn("viewers cannot play an encrypted title", "path", redact.Path(q.Path), "error", errKeysClosed, "suppressed", before)
 		}

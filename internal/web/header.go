@@ -58,8 +58,18 @@ func NewHeader(pairs ...string) Header {
 
 // index returns the index of the first field called name, or -1.
 func (h *Header) index(name string) int {
-	for i := range h.fields {
-		if equalFold(h.fields[i].Name, name) {
+	fields := h.fields
+	for i := range fields {
+		if mayEqualFold(fields[i].Name, name) {
+			return indexFrom(fields, i, name) // the loop has no call, so a name that is absent costs little
+		}
+	}
+	return -1
+}
+
+func indexFrom(fields []Field, first int, name string) int {
+	for i := first; i < len(fields); i++ {
+		if equalFold(fields[i].Name, name) {
 			return i
 		}
 	}
@@ -91,24 +101,15 @@ func (h *Header) Values(name string) iter.Seq[string] {
 // Joined returns all values of name as one comma-separated list, which is what
 // several lines of one name mean (RFC 9110 section 5.3).
 func (h *Header) Joined(name string) string {
-	first, n := "", 0
-	var b strings.Builder
-	for v := range h.Values(name) {
-		n++
-		switch n {
-		case 1:
-			first = v
-			continue
-		case 2:
-			b.WriteString(first)
-		}
-		b.WriteString(", ")
-		b.WriteString(v)
+	i := h.index(name)
+	if i < 0 {
+		return ""
 	}
-	if n < 2 {
-		return first
+	rest := Header{fields: h.fields[i+1:]}
+	if rest.index(name) < 0 {
+		return h.fields[i].Value
 	}
-	return b.String()
+	return strings.Join(slices.Collect(h.Values(name)), ", ")
 }
 
 // Add appends a field.
@@ -169,6 +170,12 @@ func (h *Header) Clip() { h.fields = slices.Clip(h.fields) }
 // equalFold is strings.EqualFold for header names: equal strings and unequal
 // lengths, by far the most frequent cases, are decided at once.
 func equalFold(a, b string) bool { return len(a) == len(b) && (a == b || strings.EqualFold(a, b)) }
+
+// mayEqualFold compares the lengths and the first letters of two names, in which most differ.
+func mayEqualFold(a, b string) bool {
+	const lower = 0x20
+	return len(a) == len(b) && (a == "" || a[0]|lower == b[0]|lower)
+}
 
 // IsToken reports whether s is a field's name (RFC 9110 section 5.6.2).
 func IsToken(s string) bool {

@@ -55,6 +55,7 @@ func (r *Response) MakePrivate() {
 	stated := false
 	for i := range r.Header.fields {
 		switch f := &r.Header.fields[i]; {
+		case !mayControlCaches(f.Name):
 		case equalFold(f.Name, "Cache-Control"):
 			f.Value, stated = shared.directives(f.Value), true
 		case isForSharedCaches(f.Name):
@@ -92,6 +93,12 @@ func privateHeader(h *Header) Header {
 	}
 	private.Set("Cache-Control", privateDirectives(h.Joined("Cache-Control")))
 	return private
+}
+
+// mayControlCaches rules out most fields of a hit by their last letter: the names that matter end in Control or Expires.
+func mayControlCaches(name string) bool {
+	const lower = 0x20
+	return name != "" && (name[len(name)-1]|lower == 'l' || mayEqualFold(name, "X-Accel-Expires"))
 }
 
 // isForSharedCaches reports whether some shared caches obey a field in the place of Cache-Control. Those are the targeted

@@ -123,13 +123,13 @@ func (a *Control) authorizeToken(req *web.Request, q *Request) (Grant, error) {
 		return t, err
 	}
 	q.Grant = t
-	if t.guest { // a token that they have is not valid
+	if t.has(guest) { // a token that they have is not valid
 		q.HandsDownToken = false
 	}
 	if t.Claims != nil && t.Claims.Signed.Container != "" {
 		a.applySignedToken(q, t.Claims)
 	}
-	if t.Claims != nil && !t.Free {
+	if t.Claims != nil && !t.IsFree() {
 		q.MaxQuality = t.Claims.Most
 	}
 	if c := a.opts.Clients; t.Claims != nil && c.LimitsTokens() && !req.Counted {
@@ -145,7 +145,7 @@ func (a *Control) authorizeToken(req *web.Request, q *Request) (Grant, error) {
 			return t, err
 		}
 	}
-	if !t.Free && (t.Account != nil || t.Claims != nil && t.Claims.Streams > 0) {
+	if !t.IsFree() && (t.Account != nil || t.Claims != nil && t.Claims.Streams > 0) {
 		return t, a.checkStreams(req, q, t)
 	}
 	return t, nil
@@ -164,7 +164,7 @@ func (a *Control) verifyToken(req *web.Request, q *Request) (Grant, error) {
 		if err := a.refusesOthers(); err != nil {
 			return Grant{}, err
 		}
-		return Grant{client: client, anonymous: true}, nil
+		return Grant{client: client, traits: anonymous}, nil
 	}
 	c, err := verify(v, q, client)
 	keyless := errors.Is(err, token.ErrKey)
@@ -306,7 +306,7 @@ func (a *Control) recheckToken(t Grant, q *Request) (Grant, error) {
 	v := a.opts.Tokens.Load()
 	var err error
 	switch {
-	case t.guest:
+	case t.has(guest):
 		err = token.ErrMissing
 	case t.Account != nil:
 		account, err := a.opts.Subscribers.Now(t.Account)

@@ -47,7 +47,7 @@ func (h *Hold) Check(active bool) error {
 	if err != nil || t.Claims == nil && a.opts.Doorkeeper == nil {
 		return err
 	}
-	if t.Account != nil && !t.Free && lowered(q.MaxQuality, t.Claims.Most) { // the player reconnects, and gets what it may have now
+	if t.Account != nil && !t.IsFree() && lowered(q.MaxQuality, t.Claims.Most) { // the player reconnects, and gets what it may have now
 		return Forbidden(token.ErrRendition)
 	}
 	if a.opts.Doorkeeper != nil && active {
@@ -55,7 +55,7 @@ func (h *Hold) Check(active bool) error {
 			return err
 		}
 	}
-	if t.Free {
+	if t.IsFree() {
 		return nil
 	}
 	if h.play.Customer == 0 {

@@ -158,13 +158,32 @@ type Grant struct {
 	Claims   *token.Claims
 	Account  *subscribers.Account // nil: the viewer is no subscriber
 	client   netip.Addr           // address at the time of the request
-
-	Free      bool // the title is free to all, so no limit of theirs counts
-	anonymous bool // they needed neither a token nor a subscription
-	guest     bool // that holds only for free titles
-	barred    bool // they browse, and some titles are not for their country
-	marksFree bool // they browse with a token, and a page has to tell which titles they may watch beside its paths
+	traits   traits
 }
+
+// traits say how a request was admitted. As one byte they let a Grant and an error fit into the registers of a return.
+type traits uint8
+
+const (
+	free      traits = 1 << iota // see Grant.IsFree
+	anonymous                    // the viewer needed neither a token nor a subscription
+	guest                        // that holds only for free titles
+	barred                       // they browse, and some titles are not for their country
+	marksFree                    // they browse with a token, and a page has to tell which titles they may watch beside its paths
+)
+
+// has reports whether the grant has any of the traits.
+func (g *Grant) has(some traits) bool { return g.traits&some != 0 }
+
+func (g *Grant) set(trait traits, on bool) {
+	g.traits &^= trait
+	if on {
+		g.traits |= trait
+	}
+}
+
+// IsFree reports whether the title is free to all, so that no limit of the viewer's counts.
+func (g *Grant) IsFree() bool { return g.has(free) }
 
 // Client returns the address of the viewer.
 func (g Grant) Client() netip.Addr { return g.client }

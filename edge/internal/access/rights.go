@@ -94,18 +94,18 @@ func (a *Control) applyRights(table *rights.Table, q *Request, t Grant, refused 
 		if !a.admitsGuest(table, q) {
 			return t, refused
 		}
-		t = Grant{client: t.client, anonymous: true, guest: true}
+		t = Grant{client: t.client, traits: anonymous | guest}
 	}
 	if q.Browses || q.ListsBelowPrefix {
-		t.barred = table != nil && table.Limited > 0 && table.Bars(a.countryOf(t.client))
-		t.marksFree = table != nil && table.Free > 0 && t.Claims != nil && isReadByPlayer(q.Path)
+		t.set(barred, table != nil && table.Limited > 0 && table.Bars(a.countryOf(t.client)))
+		t.set(marksFree, table != nil && table.Free > 0 && t.Claims != nil && isReadByPlayer(q.Path))
 		return t, nil
 	}
 	rule := table.Of(a.titlePath(q.TokenPath()))
 	if rule.Countries != nil && !rule.Countries.Has(a.countryOf(t.client)) {
 		return t, ErrTerritory
 	}
-	t.Free = rule.Free
+	t.set(free, rule.Free)
 	return t, nil
 }
 
@@ -132,12 +132,12 @@ func isUnknownRights(err error) bool {
 // IsOpenToAll reports whether a request was admitted by nothing that another request for its URL could lack, and gets what
 // that would get.
 func (a *Control) IsOpenToAll(q *Request) bool {
-	if !q.Grant.anonymous || a.opts.Doorkeeper != nil && !a.opts.OnlyCounts {
+	if !q.Grant.has(anonymous) || a.opts.Doorkeeper != nil && !a.opts.OnlyCounts {
 		return false
 	}
 	switch table := a.rights(); { // the edge may have learned of them during a fetch
 	case q.Browses, q.ListsBelowPrefix:
-		return !q.Grant.guest && (table == nil || table.Limited == 0)
+		return !q.Grant.has(guest) && (table == nil || table.Limited == 0)
 	case table != nil:
 		return table.Of(a.titlePath(q.TokenPath())).Countries == nil
 	}
@@ -172,12 +172,12 @@ type View struct {
 // View returns what an admitted viewer may watch. With anyPath, the paths of their token do not count. The result does not
 // refer to q, which would move every request to the heap.
 func (a *Control) View(req *web.Request, q *Request, anyPath bool) View {
-	table, account, claims, guest := a.rights(), q.Grant.Account, q.Grant.Claims, q.Grant.guest
+	table, account, claims, isGuest := a.rights(), q.Grant.Account, q.Grant.Claims, q.Grant.has(guest)
 	country := ""
 	if table != nil && table.Limited > 0 || account != nil && account.HasCountries() {
 		country = a.countryOf(a.Client(req))
 	}
-	paid, reach := func(string) bool { return !guest }, fmt.Sprint("guest ", guest)
+	paid, reach := func(string) bool { return !isGuest }, fmt.Sprint("guest ", isGuest)
 	switch host, tls := q.host, q.tls; {
 	case account != nil:
 		paid, reach = func(path string) bool { return account.OpensIn(path, country) }, account.Reach()
@@ -188,7 +188,7 @@ func (a *Control) View(req *web.Request, q *Request, anyPath bool) View {
 	if table != nil {
 		reach += " rights " + table.Version
 	}
-	v := View{Reach: reach + " in " + country, Guest: guest, Free: func(path string) bool { return table.Of(path).Free }}
+	v := View{Reach: reach + " in " + country, Guest: isGuest, Free: func(path string) bool { return table.Of(path).Free }}
 	opens := func(path string) bool {
 		rule := table.Of(path)
 		return rule.Countries.Has(country) && (rule.Free || paid(path))
@@ -209,8 +209,8 @@ func (a *Control) ViewBelowPrefix(req *web.Request, q *Request) (_ View, path st
 
 // FiltersList reports whether a viewer does not get a list of the catalogue as the origin has it.
 func (q *Request) FiltersList(t Grant) bool {
-	return q.Browses && t.HasOwnLists() || q.ListsBelowPrefix && t.barred
+	return q.Browses && t.HasOwnLists() || q.ListsBelowPrefix && t.has(barred)
 }
 
 // HasOwnLists reports whether the catalogue has to be filtered for a viewer who browses it.
-func (g Grant) HasOwnLists() bool { return g.Account != nil || g.guest || g.barred || g.marksFree }
+func (g Grant) HasOwnLists() bool { return g.Account != nil || g.has(guest|barred|marksFree) }

@@ -74,7 +74,7 @@ func isEntry(rest string) bool {
 
 // countsPlays reports whether the viewer's streams are counted by device and channel.
 func (a *Control) countsPlays(t Grant) bool {
-	return a.opts.Plays != nil && !t.Free && (t.Account != nil || t.Claims != nil && t.Claims.Streams > 0 && a.opts.TokenPlays != nil && a.opts.TokenPlays())
+	return a.opts.Plays != nil && !t.IsFree() && (t.Account != nil || t.Claims != nil && t.Claims.Streams > 0 && a.opts.TokenPlays != nil && a.opts.TokenPlays())
 }
 
 func (a *Control) playOf(req *web.Request, t Grant, title string) streams.Play {
