@@ -13,7 +13,7 @@ import (
 )
 
 // A name and a password have one first link, which follows from them alone. When that link is replaced, a record of
-// deadLinkKind says so for ever, and whoever gets that name and password again gets a random link. The record outlives
+// deadLinkKind says so for ever, and a later subscriber with that name and password gets a random link. The record outlives
 // the subscriber, and names nobody.
 
 func (r *Registry) link(e *entry) string {

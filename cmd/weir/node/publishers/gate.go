@@ -81,7 +81,7 @@ func (s *admittedStream) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// publisher returns who has the stream's key now.
+// publisher returns the publisher that has the stream's key now.
 func (s *admittedStream) publisher(all []origin.Publisher) (*origin.Publisher, error) {
 	if s.digest != "" {
 		if who := s.gate.keys.FindIssued(all, s.digest, s.channel); who != nil {

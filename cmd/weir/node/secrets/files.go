@@ -25,7 +25,7 @@ func (l *Ledger) Save(own []Held, nearby ...Held) (changed []string, _ error) {
 func (l *Ledger) save(own, nearby []Held, write func(file, text string) error) (changed []string, _ error) {
 	var failures []error
 	all := slices.Concat(own, nearby)
-	seen := map[[2]string]bool{} // by kind and file, so that each failure is told once
+	seen := map[[2]string]bool{} // by kind and file, so that each failure is reported once
 	for _, h := range own {
 		files := []string{h.File}
 		if base, ok := strings.CutSuffix(h.File, ".pem"); ok && h.Kind == api.SecretLinks {

@@ -46,7 +46,7 @@ type replacement struct {
 	From  time.Time `json:"from,omitzero"`  // when the new secret takes over
 	Until time.Time `json:"until,omitzero"` // when the old one stops counting
 
-	Forward  *envelope `json:"forward"`            // has the new secret for whoever has the old one; it stays, since a file may have that for ever
+	Forward  *envelope `json:"forward"`            // the new secret, encrypted with the old one; it stays, since a read-only file may keep the old one
 	Backward *envelope `json:"backward,omitempty"` // has the old one, while it counts, for nodes that start with the new one
 }
 
