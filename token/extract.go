@@ -52,25 +52,31 @@ func Extract(path, query, cookieHeader, authorization string) (raw string, c Car
 	fromQuery, cleanQuery, errQuery := cutQuery(query)
 	signedPath, cleanPath, errSigned := cutSignedPath(cleanPath)
 	signedQuery, cleanQuery, errSignedQuery := cutSigned(cleanQuery, '&')
-	fromAuth, errAuth := bearer(authorization)
-	fromCookie, errCookie := cookie(cookieHeader)
-	for _, found := range [...]struct {
-		raw string
-		c   Carrier
-		err error
-	}{
-		{fromPath, Prefix, errPath},
-		{fromQuery, Query, errQuery},
-		{signedPath, SignedPath, errSigned},
-		{signedQuery, SignedQuery, errSignedQuery},
-		{fromAuth, Authorization, errAuth},
-		{fromCookie, Cookie, errCookie},
-	} {
-		if found.raw != "" || found.err != nil {
-			return found.raw, found.c, cleanPath, cleanQuery, found.err
-		}
+	switch {
+	case fromPath != "" || errPath != nil:
+		return fromPath, Prefix, cleanPath, cleanQuery, errPath
+	case fromQuery != "" || errQuery != nil:
+		return fromQuery, Query, cleanPath, cleanQuery, errQuery
+	case signedPath != "" || errSigned != nil:
+		return signedPath, SignedPath, cleanPath, cleanQuery, errSigned
+	case signedQuery != "" || errSignedQuery != nil:
+		return signedQuery, SignedQuery, cleanPath, cleanQuery, errSignedQuery
+	case authorization == "" && cookieHeader == "":
+		return "", None, cleanPath, cleanQuery, nil
 	}
-	return "", None, cleanPath, cleanQuery, nil
+	raw, c, err = fromHeader(cookieHeader, authorization)
+	return raw, c, cleanPath, cleanQuery, err
+}
+
+// fromHeader returns the token of a request whose URL has none.
+func fromHeader(cookieHeader, authorization string) (string, Carrier, error) {
+	if raw, err := bearer(authorization); raw != "" || err != nil {
+		return raw, Authorization, err
+	}
+	if raw, err := cookie(cookieHeader); raw != "" || err != nil {
+		return raw, Cookie, err
+	}
+	return "", None, nil
 }
 
 // Tokens yields all tokens of a request in the order of Extract: an old token in a URL does not
