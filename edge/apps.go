@@ -118,9 +118,9 @@ func (a *appServer) Admit(ctx context.Context, req *web.Request) (*apps.Viewer, 
 	if err := a.e.access.Parse(req, &q.Request); err != nil {
 		return nil, err
 	}
-	t, err := a.e.access.Enter(req, &q.Request)
+	err := a.e.access.Enter(req, &q.Request)
 	if a.e.access.MayAdmitLater(err) {
-		_, err = a.e.access.AdmitAfterWait(ctx, req, &q.Request, t, err)
+		err = a.e.access.AdmitAfterWait(ctx, req, &q.Request, err)
 	}
 	if err != nil {
 		return nil, err

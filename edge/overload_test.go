@@ -388,7 +388,7 @@ func BenchmarkEnter(b *testing.B) {
 			b.Run("authorize", func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
-					if _, err := e.access.Authorize(req, &q); err != nil {
+					if err := e.access.Authorize(req, &q); err != nil {
 						b.Fatal(err)
 					}
 				}
@@ -396,7 +396,7 @@ func BenchmarkEnter(b *testing.B) {
 			b.Run("enter", func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
-					if _, err := e.access.Enter(req, &q); err != nil {
+					if err := e.access.Enter(req, &q); err != nil {
 						b.Fatal(err)
 					}
 				}

@@ -36,7 +36,7 @@ type viewerRequest struct {
 // newPending returns a request that waits for the next step.
 func (e *Edge) newPending(req *web.Request, q *parsedRequest, s progress, wake func()) *viewerRequest {
 	p := &viewerRequest{e: e, req: req, q: *q, wake: wake, next: s.next, finished: true, o: s.o, err: s.err}
-	p.q.Now, p.q.Grant = time.Time{}, s.grant
+	p.q.Now = time.Time{}
 	if s.next == awaitFetch && e.needsOnlyFetch(req, &p.q) {
 		p.finished = false
 		p.fetch()
@@ -159,7 +159,7 @@ func (p *viewerRequest) Answer(ctx context.Context) (resp *web.Response, err err
 	if p.next == awaitFetch {
 		resp, err = p.e.respond(ctx, p.req, &q, p.q.Grant, p.e.live.Refresh(ctx, &q.Target, p.result()))
 	} else {
-		resp, err = p.e.complete(ctx, p.req, &q, progress{next: p.next, grant: p.q.Grant, o: p.o, err: p.err})
+		resp, err = p.e.complete(ctx, p.req, &q, progress{next: p.next, o: p.o, err: p.err})
 	}
 	return p.e.restrictCaching(&q, resp), err
 }

@@ -26,12 +26,12 @@ func (q *parsedRequest) isProgressive() bool {
 var errInternal = &web.Error{Status: http.StatusForbidden, Reason: "bad_path", Err: errors.New("only edges request this file: viewers request index.ts or video.mp4")}
 
 // serveProgressive responds with the best variant that the viewer may have, for as long as they may watch.
-func (e *Edge) serveProgressive(ctx context.Context, req *web.Request, q *parsedRequest, t access.Grant) (*web.Response, error) {
+func (e *Edge) serveProgressive(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, error) {
 	if progressive.IsInternal(q.Path) { // their paths do not say which times and qualities they lead to
 		return e.reply.refuse(req, q.Class, errInternal), nil
 	}
 	list, resp, err := progressive.Offer(ctx, e.fetchShared, q.Path)
-	if _, refused := e.access.Recheck(t, &q.Request); refused != nil && len(list) > 0 { // the edge may have learned the rights meanwhile
+	if _, refused := e.access.Recheck(q.Grant, &q.Request); refused != nil && len(list) > 0 { // the edge may have learned the rights meanwhile
 		return e.reply.refuse(req, q.Class, refused), nil
 	}
 	best := slices.IndexFunc(list, func(v progressive.Variant) bool {
@@ -44,7 +44,7 @@ func (e *Edge) serveProgressive(ctx context.Context, req *web.Request, q *parsed
 	case resp != nil || err != nil:
 	case len(list) == 0:
 		q.ordinary = true
-		return e.complete(ctx, req, q, e.lookUp(req, q, t))
+		return e.complete(ctx, req, q, e.lookUp(req, q))
 	case best < 0:
 		return e.reply.refuse(req, q.Class, access.Forbidden(token.ErrRendition)), nil
 	case list[best].Preferred(q.Path) != "":

@@ -73,7 +73,7 @@ func (e *Edge) readReport(req *web.Request, q *parsedRequest) (string, error) {
 	}
 	err := e.access.Parse(req, &q.Request)
 	if err == nil {
-		_, err = e.access.Authorize(req, &q.Request)
+		err = e.access.Authorize(req, &q.Request)
 	}
 	switch {
 	case e.access.MayAdmitLater(err):

@@ -67,11 +67,10 @@ func (q *parsedRequest) steering() bool { return strings.HasSuffix(q.Path, "/"+s
 
 // A progress is how far a viewer's request has come without blocking.
 type progress struct {
-	resp  *web.Response // if done
-	next  step
-	grant access.Grant
-	o     *cache.Object // to be sent
-	err   error         // why the viewer is not admitted yet
+	resp *web.Response // if done
+	next step
+	o    *cache.Object // to be sent
+	err  error         // why the viewer is not admitted yet
 }
 
 // A step is what remains to be done for a request, and may block.
@@ -125,23 +124,23 @@ func (e *Edge) begin(req *web.Request, q *parsedRequest) progress {
 	if q.steering() {
 		return progress{resp: e.steerer.steer(req, q)}
 	}
-	t, err := e.access.Enter(req, &q.Request)
+	err := e.access.Enter(req, &q.Request)
 	switch {
 	case err == nil:
-		return e.lookUp(req, q, t)
+		return e.lookUp(req, q)
 	case e.access.MayAdmitLater(err):
-		return progress{next: admission, grant: t, err: err}
+		return progress{next: admission, err: err}
 	}
 	return progress{resp: e.readFailed(req, q, e.reply.refuse(req, q.Class, err))}
 }
 
 // lookUp answers an admitted viewer from the cache, if that does not block.
-func (e *Edge) lookUp(req *web.Request, q *parsedRequest, t access.Grant) progress {
+func (e *Edge) lookUp(req *web.Request, q *parsedRequest) progress {
 	if q.Class != cache.Playlist && q.isProgressive() {
-		return progress{next: muxing, grant: t}
+		return progress{next: muxing}
 	}
 	if e.needsNegotiation(req) {
-		return progress{next: negotiation, grant: t}
+		return progress{next: negotiation}
 	}
 	if q.Now.IsZero() {
 		q.Now = time.Now()
@@ -149,9 +148,9 @@ func (e *Edge) lookUp(req *web.Request, q *parsedRequest, t access.Grant) progre
 	o, ok := e.live.Lookup(&q.Target)
 	switch {
 	case !ok:
-		return progress{next: awaitFetch, grant: t}
+		return progress{next: awaitFetch}
 	case mayBlock(req, o) || q.needsRewrite(o):
-		return progress{next: delivery, grant: t, o: o}
+		return progress{next: delivery, o: o}
 	}
 	resp, _ := e.answer(context.Background(), req, q, o, request.LookupOutcome(o), request.FromNone)
 	return progress{resp: resp}
@@ -189,11 +188,10 @@ func isOriginCondition(name string) bool {
 func (e *Edge) complete(ctx context.Context, req *web.Request, q *parsedRequest, s progress) (*web.Response, error) {
 	q.Now = time.Time{}
 	if s.next == admission {
-		t, err := e.access.AdmitAfterWait(ctx, req, &q.Request, s.grant, s.err)
-		if err != nil {
+		if err := e.access.AdmitAfterWait(ctx, req, &q.Request, s.err); err != nil {
 			return e.reply.refuse(req, q.Class, err), nil
 		}
-		s = e.lookUp(req, q, t)
+		s = e.lookUp(req, q)
 		q.Now = time.Time{}
 	}
 	switch s.next {
@@ -206,13 +204,13 @@ func (e *Edge) complete(ctx context.Context, req *web.Request, q *parsedRequest,
 	case keyDelivery:
 		return e.serveContentKey(ctx, req)
 	case muxing:
-		return e.serveProgressive(ctx, req, q, s.grant)
+		return e.serveProgressive(ctx, req, q)
 	case negotiation:
-		return e.negotiate(ctx, req, *q, s.grant)
+		return e.negotiate(ctx, req, *q, q.Grant)
 	case delivery:
 		return e.answer(ctx, req, q, s.o, request.LookupOutcome(s.o), request.FromNone)
 	}
-	return e.fetch(ctx, req, *q, s.grant)
+	return e.fetch(ctx, req, *q, q.Grant)
 }
 
 // servePassed passes a request through whose method a cache does not handle.
@@ -229,9 +227,9 @@ func (e *Edge) admit(ctx context.Context, req *web.Request, q *parsedRequest) er
 	if err := e.access.Parse(req, &q.Request); err != nil {
 		return err
 	}
-	t, err := e.access.Enter(req, &q.Request)
+	err := e.access.Enter(req, &q.Request)
 	if err != nil {
-		_, err = e.access.AdmitAfterWait(ctx, req, &q.Request, t, err)
+		err = e.access.AdmitAfterWait(ctx, req, &q.Request, err)
 	}
 	return err
 }

@@ -105,11 +105,11 @@ func (s *steerer) steer(req *web.Request, q *parsedRequest) *web.Response {
 	if s.opts == nil {
 		return s.reply.refuse(req, q.Class, errUnsteered) // "410 (Gone)": the player does not ask again
 	}
-	t, err := s.access.Authorize(req, &q.Request)
+	err := s.access.Authorize(req, &q.Request)
 	if err != nil {
 		return s.reply.refuse(req, q.Class, err)
 	}
-	m, why := s.manifest(req, q, s.viewerKey(req, q, t))
+	m, why := s.manifest(req, q, s.viewerKey(req, q))
 	text, err := json.Marshal(m)
 	if err != nil {
 		return s.reply.fail(req, q, err)
@@ -123,10 +123,10 @@ func (s *steerer) steer(req *web.Request, q *parsedRequest) *web.Response {
 
 // viewerKey returns a hash that tells viewers apart without a cookie: of the token, the address, and the
 // session ID that Apple's players send.
-func (s *steerer) viewerKey(req *web.Request, q *parsedRequest, t access.Grant) uint64 {
+func (s *steerer) viewerKey(req *web.Request, q *parsedRequest) uint64 {
 	who := s.access.Client(req).String() + req.Header.Get("X-Playback-Session-Id")
-	if t.Claims != nil {
-		who += access.TokenID(t.Claims, q.Token)
+	if q.Grant.Claims != nil {
+		who += access.TokenID(q.Grant.Claims, q.Token)
 	}
 	return xxhash.Sum64String(who)
 }

@@ -258,7 +258,7 @@ func TestARunningResponseEndsWithItsRight(t *testing.T) {
 			req := newRequest("GET", prefix+"/live/news/index.ts")
 			err := e.access.Parse(req, &q.Request)
 			if err == nil {
-				_, err = e.access.Enter(req, &q.Request)
+				err = e.access.Enter(req, &q.Request)
 			}
 			if err != nil {
 				t.Fatal(err)

@@ -82,11 +82,11 @@ func TestExpiredTokenDoesNotAffectTheNextOne(t *testing.T) {
 		if err := e.access.Parse(req, &q); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := e.access.Authorize(req, &q); err != nil || q.Renewable == nil {
+		if err := e.access.Authorize(req, &q); err != nil || q.Renewable == nil {
 			t.Fatalf("%v, renewable %v", err, q.Renewable)
 		}
 		time.Sleep(time.Second)
-		if _, err := e.access.Authorize(req, &q); err != nil || q.Token != next || q.Renewable != nil || q.ThisHostOnly {
+		if err := e.access.Authorize(req, &q); err != nil || q.Token != next || q.Renewable != nil || q.ThisHostOnly {
 			t.Errorf("%v, renewable %v, here %v", err, q.Renewable, q.ThisHostOnly)
 		}
 	})

@@ -13,9 +13,9 @@ func (a *Control) EndBrowsing(ctx context.Context, req *web.Request, q *Request)
 		return nil
 	}
 	q.Browses, req.Counted = false, true
-	t, err := a.authorizeToken(req, q)
+	err := a.authorizeToken(req, q)
 	if a.MayAdmitLater(err) {
-		_, err = a.AdmitAfterWait(ctx, req, q, t, err)
+		err = a.AdmitAfterWait(ctx, req, q, err)
 	}
 	return err
 }

@@ -86,21 +86,20 @@ func New(o Options) *Control {
 }
 
 // Enter admits a viewer's request, or returns why not: the viewer is not authorized, or the edge is
-// overloaded.
-func (a *Control) Enter(req *web.Request, q *Request) (Grant, error) {
-	t, err := a.Authorize(req, q)
-	if err != nil {
-		return t, err
+// overloaded. It sets q.Grant once the token and the rights of the title allow the request.
+func (a *Control) Enter(req *web.Request, q *Request) error {
+	if err := a.Authorize(req, q); err != nil {
+		return err
 	}
-	return t, a.shedLoad(req, q)
+	return a.shedLoad(req, q)
 }
 
 // Authorize checks everything but the load: the request rate of the client's address, and what
 // authorizeToken checks.
-func (a *Control) Authorize(req *web.Request, q *Request) (Grant, error) {
+func (a *Control) Authorize(req *web.Request, q *Request) error {
 	if a.opts.Clients.LimitsAddresses() {
 		if err := a.limitAddress(req, q.Time()); err != nil {
-			return Grant{}, err
+			return err
 		}
 	}
 	return a.authorizeToken(req, q)
@@ -117,12 +116,11 @@ func (a *Control) limitAddress(req *web.Request, now time.Time) error {
 
 // authorizeToken checks the viewer's token, its request rate, the rendition that it is for, the session,
 // and the number of concurrent streams.
-func (a *Control) authorizeToken(req *web.Request, q *Request) (Grant, error) {
-	t, err := a.grant(req, q)
-	if err != nil {
-		return t, err
+func (a *Control) authorizeToken(req *web.Request, q *Request) error {
+	if err := a.grant(req, q); err != nil {
+		return err
 	}
-	q.Grant = t
+	t := &q.Grant
 	if t.has(guest) { // a token that they have is not valid
 		q.HandsDownToken = false
 	}
@@ -134,21 +132,21 @@ func (a *Control) authorizeToken(req *web.Request, q *Request) (Grant, error) {
 	}
 	if c := a.opts.Clients; t.Claims != nil && c.LimitsTokens() && !req.Counted {
 		if wait := c.Token(TokenID(t.Claims, q.Token), c.Who(req.Remote.Addr(), &req.Header), q.Time()); wait > 0 {
-			return Grant{}, rateLimited(ReasonTokenRate, "too many requests with this token", wait)
+			return rateLimited(ReasonTokenRate, "too many requests with this token", wait)
 		}
 	}
 	if err := a.checkRendition(q); err != nil || q.Browses { // who browses does not watch yet
-		return t, err
+		return err
 	}
 	if a.opts.Doorkeeper != nil {
-		if err := a.checkSession(req, q, t); err != nil {
-			return t, err
+		if err := a.checkSession(req, q, q.Grant); err != nil {
+			return err
 		}
 	}
 	if !t.IsFree() && (t.Account != nil || t.Claims != nil && t.Claims.Streams > 0) {
-		return t, a.checkStreams(req, q, t)
+		return a.checkStreams(req, q, q.Grant)
 	}
-	return t, nil
+	return nil
 }
 
 // verifyToken checks the tokens of a request. The first valid one decides, with all its claims. The
@@ -182,7 +180,7 @@ func (a *Control) verifyToken(req *web.Request, q *Request) (Grant, error) {
 	case err == nil:
 		return Grant{verifier: v, Claims: c, client: client}, nil
 	case keyless:
-		return Grant{verifier: v}, unknownKeyError{Forbidden(err)}
+		return Grant{}, unknownKeyError{Forbidden(err), v}
 	}
 	return Grant{}, Forbidden(err)
 }
@@ -240,7 +238,10 @@ func (a *Control) findAnotherToken(v *token.Verifier, req *web.Request, q *Reque
 
 // An unknownKeyError refuses a viewer one of whose tokens was signed with a key that is not known here:
 // a newer key set may have it.
-type unknownKeyError struct{ error }
+type unknownKeyError struct {
+	error
+	verifier *token.Verifier // the one that lacks the key
+}
 
 func (u unknownKeyError) Unwrap() error { return u.error }
 
@@ -260,10 +261,9 @@ func (a *Control) MayAdmitLater(err error) bool {
 // Enter returned. It may wait for the rights of titles; for a new key set, since keys are changed while viewers watch; for the
 // decision about a new session; and for the multivariant playlist that says how good a rendition is,
 // where the token is limited to some.
-func (a *Control) AdmitAfterWait(ctx context.Context, req *web.Request, q *Request, t Grant, err error) (Grant, error) {
-	v := t.verifier
+func (a *Control) AdmitAfterWait(ctx context.Context, req *web.Request, q *Request, err error) error {
 	again := func() {
-		if t, err = a.authorizeToken(req, q); err == nil { // the request was counted against the limits before
+		if err = a.authorizeToken(req, q); err == nil { // the request was counted against the limits before
 			err = a.shedLoad(req, q)
 		}
 	}
@@ -273,26 +273,26 @@ func (a *Control) AdmitAfterWait(ctx context.Context, req *web.Request, q *Reque
 			again()
 		}
 	}
-	if isUnknownKey(err) && a.opts.Tokens.Renew(ctx, v) {
+	if unknown, ok := errors.AsType[unknownKeyError](err); ok && a.opts.Tokens.Renew(ctx, unknown.verifier) {
 		again()
 	}
 	if errors.Is(err, errQualityUnknown) {
 		if err = a.shedLoad(req, q); err != nil {
-			return t, err
+			return err
 		}
 		a.opts.Renditions.LoadQuality(ctx, q.TokenPath())
 		q.qualityLookedUp, req.Counted = true, true
 		again()
 	}
 	if errors.Is(err, errNewSession) {
-		if err = a.startSession(ctx, req, q, t); err == nil && a.countsPlays(t) {
-			err = a.checkStreams(req, q, t)
+		if err = a.startSession(ctx, req, q, q.Grant); err == nil && a.countsPlays(q.Grant) {
+			err = a.checkStreams(req, q, q.Grant)
 		}
 		if err == nil {
 			err = a.shedLoad(req, q)
 		}
 	}
-	return t, err
+	return err
 }
 
 // Recheck checks again, after a wait, what may have changed meanwhile: the time, the keys, the subscription and the rights of

@@ -53,23 +53,34 @@ func (a *Control) countryOf(client netip.Addr) string {
 // titlePath returns a path as the origins have it.
 func (a *Control) titlePath(path string) string { return strings.TrimPrefix(path, a.opts.Strip) }
 
-// grant checks the viewer's token or link, and the rights of the title.
-func (a *Control) grant(req *web.Request, q *Request) (Grant, error) {
+// grant checks the viewer's token or link, and the rights of the title. It sets q.Grant if they allow the request.
+func (a *Control) grant(req *web.Request, q *Request) (err error) {
+	var t Grant
 	table := a.rights()
-	if table != nil && !q.hasCredentials() && a.isClosed() && a.admitsGuest(table, q) { // the metrics count no missing token
+	if table == nil {
+		t, err = a.verifyToken(req, q)
+	} else {
+		t, err = a.verifyWithRights(table, req, q)
+	}
+	switch {
+	case err == nil:
+		q.Grant = t
+	case table == nil && a.mayBeFree(q):
+		return unknownRightsError{err}
+	}
+	return err
+}
+
+// verifyWithRights is verifyToken for an edge that has rights of titles.
+func (a *Control) verifyWithRights(table *rights.Table, req *web.Request, q *Request) (Grant, error) {
+	if !q.hasCredentials() && a.isClosed() && a.admitsGuest(table, q) { // the metrics count no missing token
 		return a.applyRights(table, q, Grant{client: a.Client(req)}, token.ErrMissing)
 	}
 	t, err := a.verifyToken(req, q)
-	switch {
-	case table != nil:
-		if err != nil {
-			t.client = a.Client(req)
-		}
-		return a.applyRights(table, q, t, err)
-	case err != nil && a.mayBeFree(q):
-		return t, unknownRightsError{err}
+	if err != nil {
+		t.client = a.Client(req)
 	}
-	return t, err
+	return a.applyRights(table, q, t, err)
 }
 
 func (q *Request) hasCredentials() bool { return q.link != "" || q.Carrier != token.None }
