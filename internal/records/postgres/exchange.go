@@ -18,6 +18,7 @@ const (
 	pageRecords = 2000
 
 	// Codes of PostgreSQL's errors.
+	readOnly         = "25006"
 	undefinedTable   = "42P01"
 	cannotConnectNow = "57P03"
 )
@@ -115,7 +116,7 @@ func (s *Store) read(ctx context.Context, from records.Source) (upTo records.Sou
 		})
 		return err
 	})
-	err = s.pool.SendBatch(ctx, &batch).Close()
+	err = s.transact(ctx, &batch)
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == undefinedTable && !found {
 		err = errEmpty
 	}
@@ -183,7 +184,9 @@ func (s *Store) send(ctx context.Context, d records.Draft) (done bool, err error
 	// A frozen database finds the request when it runs again. By the deadline it knows that the caller was refused.
 	deadline, _ := ctx.Deadline()
 	clock := s.clock.Load()
-	err = s.pool.QueryRow(ctx, `SELECT weir_write($1, $2, $3, $4, $5, $6, $7, $8, $9)`, d.Base.Fleet, len(s.migrations), d.Base.Writer, d.Base.Position,
-		s.state.Load().writer, clock.theirs.Add(deadline.Sub(clock.ours)), kinds, keys, bodies).Scan(&done)
+	var batch pgx.Batch
+	batch.Queue(`SELECT weir_write($1, $2, $3, $4, $5, $6, $7, $8, $9)`, d.Base.Fleet, len(s.migrations), d.Base.Writer, d.Base.Position,
+		s.state.Load().writer, clock.theirs.Add(deadline.Sub(clock.ours)), kinds, keys, bodies).QueryRow(func(row pgx.Row) error { return row.Scan(&done) })
+	err = s.transact(ctx, &batch)
 	return done, err
 }

@@ -43,16 +43,28 @@ func (s *Store) Run(ctx context.Context) error {
 		}
 	})
 	for backoff.SleepOrWake(ctx, s.poll, s.wake); ctx.Err() == nil; backoff.SleepOrWake(ctx, s.poll, s.wake) {
-		if err := s.follow(ctx, false); ctx.Err() == nil {
+		if err := s.check(ctx); ctx.Err() == nil {
 			s.report(err)
 		}
 	}
 	return nil
 }
 
+// check brings the local copy up to date, and returns the database's fault.
+func (s *Store) check(ctx context.Context) error {
+	if err := s.follow(ctx, false); err != nil {
+		return err
+	}
+	return s.probe(ctx)
+}
+
 // listen wakes Run at each change, until its connection fails.
 func (s *Store) listen(ctx context.Context) error {
-	conn, err := pgx.ConnectConfig(ctx, s.pool.Config().ConnConfig)
+	cfg, err := parse(s.opts.URL)
+	if err != nil {
+		return err
+	}
+	conn, err := pgx.ConnectConfig(ctx, cfg.ConnConfig)
 	if err != nil {
 		return err
 	}

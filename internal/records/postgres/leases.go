@@ -13,14 +13,18 @@ import (
 // keepExpired is how long an expired lease keeps its note for a successor.
 const keepExpired = 30 * 24 * time.Hour
 
-// lease runs statements on leases in one round trip.
-func (s *Store) lease(ctx context.Context, batch *pgx.Batch) error {
-	if st := s.state.Load(); st.fault != nil && !st.local {
+// lease runs statements on leases in one round trip. held is the lease that they renew, if any.
+func (s *Store) lease(ctx context.Context, batch *pgx.Batch, held records.Lease) error {
+	if st := s.state.Load(); st.fault != nil && !st.leasesWork {
 		return st.fault
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.patience)
 	defer cancel()
-	return s.failure(s.pool.SendBatch(ctx, batch).Close())
+	err := s.transact(ctx, batch)
+	if err != nil {
+		s.suspect(held)
+	}
+	return s.failure(err)
 }
 
 // Hold implements [records.Leases].
@@ -34,7 +38,7 @@ func (s *Store) Hold(ctx context.Context, l records.Lease) (holder string, err e
 		WHERE old.holder = $3 OR old.expires <= clock_timestamp()`, l.Kind, []byte(l.Key), l.Holder, l.Note, l.For)
 	// The row stays locked until the batch ends, also if it was not changed.
 	batch.Queue(`SELECT holder FROM weir_leases WHERE kind = $1 AND key = $2`, l.Kind, []byte(l.Key)).QueryRow(func(row pgx.Row) error { return row.Scan(&holder) })
-	if err := s.lease(ctx, &batch); err != nil {
+	if err := s.lease(ctx, &batch, l); err != nil {
 		return "", err
 	}
 	return holder, nil
@@ -60,7 +64,7 @@ func (s *Store) Leases(ctx context.Context, kind string, keys ...string) (found 
 		})
 		return err
 	})
-	if err := s.lease(ctx, &batch); err != nil {
+	if err := s.lease(ctx, &batch, records.Lease{}); err != nil {
 		return nil, err
 	}
 	return found, nil
@@ -70,12 +74,12 @@ func (s *Store) Leases(ctx context.Context, kind string, keys ...string) (found 
 func (s *Store) Drop(ctx context.Context, kind, key, holder string) error {
 	var batch pgx.Batch
 	batch.Queue(`DELETE FROM weir_leases WHERE kind = $1 AND key = $2 AND (holder = $3 OR expires <= clock_timestamp())`, kind, []byte(key), holder)
-	return s.lease(ctx, &batch)
+	return s.lease(ctx, &batch, records.Lease{})
 }
 
 // sweep deletes the leases that expired long ago.
 func (s *Store) sweep(ctx context.Context) error {
 	var batch pgx.Batch
 	batch.Queue(`DELETE FROM weir_leases WHERE expires < clock_timestamp() - $1::interval`, keepExpired)
-	return s.lease(ctx, &batch)
+	return s.lease(ctx, &batch, records.Lease{})
 }

@@ -98,9 +98,10 @@ const migrationLock = 0x77656972
 func (s *Store) migrate(ctx context.Context, fleet records.Source) error {
 	ctx, cancel := context.WithTimeout(ctx, migrateWithin)
 	defer cancel()
-	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		// The timeout frees the lock of a node that hangs.
-		_, err := tx.Exec(ctx, fmt.Sprintf(`SET LOCAL idle_in_transaction_session_timeout = %d; SELECT pg_advisory_xact_lock(%d)`, patience.Milliseconds(), migrationLock))
+	// The timeout frees the lock of a node that hangs.
+	start := fmt.Sprintf(`%s; %s; SET LOCAL idle_in_transaction_session_timeout = %d`, begin, setLocal, patience.Milliseconds())
+	err := pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: start}, func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `SELECT pg_advisory_xact_lock($1)`, migrationLock)
 		var exists bool
 		if err == nil { // unlike to_regclass, this sees a table that was made during the wait
 			err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_tables WHERE tablename = 'weir_fleet' AND schemaname = ANY (current_schemas(false)))`).Scan(&exists)
@@ -121,6 +122,7 @@ func (s *Store) migrate(ctx context.Context, fleet records.Source) error {
 		return err
 	})
 	if err != nil {
+		s.pool.Reset() // the session may be read-only for good
 		return fmt.Errorf("migrate the schema to version %d: %w", len(s.migrations), err)
 	}
 	return nil

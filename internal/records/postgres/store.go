@@ -25,7 +25,6 @@ import (
 
 	"weir/internal/backoff"
 	"weir/internal/blob"
-	"weir/internal/loop"
 	"weir/internal/records"
 	"weir/internal/web"
 )
@@ -69,14 +68,15 @@ type Store struct {
 	reporting sync.Mutex // is held while state is replaced
 	state     atomic.Pointer[state]
 	fleet     atomic.Pointer[records.Source]
-	clock     atomic.Pointer[reading] // nil only while state has a fault
+	clock     atomic.Pointer[reading]       // nil only while state has a fault
+	suspected atomic.Pointer[records.Lease] // not nil: a call has failed, and no probe has succeeded since
 	refilled  atomic.Pointer[time.Time]
 }
 
 // A state is what the last look at the database found.
 type state struct {
-	fault error
-	local bool // the fault is that of the copy's disk, so leases work
+	fault      error
+	leasesWork bool // the fault is that of the copy's disk, or only of changes
 	// writer names this process in the database. It changes at each fault, which may have lost its last write.
 	writer string
 }
@@ -165,7 +165,14 @@ func (s *Store) failure(err error) error {
 	if _, ours := errors.AsType[*web.Error](err); ours || err == nil {
 		return err
 	}
-	if errors.Is(err, context.DeadlineExceeded) {
+	e, refused := errors.AsType[*pgconn.PgError](err)
+	late := errors.Is(err, context.DeadlineExceeded)
+	switch {
+	case refused && e.Code == readOnly:
+		err = fmt.Errorf("it is read-only, as a standby or a full database is: %w", e)
+	case late && (errors.Is(err, errNoLeases) || errors.Is(err, errNoChanges)):
+		err = fmt.Errorf("it does not respond to writes, as when they wait for a lock or a synchronous standby: %w", context.DeadlineExceeded)
+	case late:
 		err = fmt.Errorf("it does not respond: %w", context.DeadlineExceeded)
 	}
 	return &web.Error{Status: http.StatusServiceUnavailable, Reason: "database", Err: oneLine{fmt.Errorf("database %s: %w", Redacted(s.opts.URL), err)}}
@@ -185,7 +192,8 @@ func (s *Store) report(err error) {
 	defer s.reporting.Unlock()
 	was := s.state.Load()
 	next := &state{fault: s.failure(err), writer: was.writer}
-	_, next.local = errors.AsType[*web.Error](err)
+	_, local := errors.AsType[*web.Error](err)
+	next.leasesWork = local || errors.Is(err, errNoChanges)
 	switch {
 	case err != nil && was.fault == nil:
 		next.writer = newID()
@@ -218,7 +226,7 @@ func (s *Store) use(f func() error) error {
 		return err
 	}
 	if err = s.failure(f()); web.StatusOf(err) == http.StatusServiceUnavailable {
-		loop.Wake(s.wake)
+		s.suspect(records.Lease{})
 	}
 	return err
 }

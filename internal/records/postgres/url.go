@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/url"
 	"regexp"
@@ -13,7 +14,7 @@ import (
 
 var (
 	userPassword  = regexp.MustCompile(`^([^:]*://[^:@]*):.*@`)
-	queryPassword = regexp.MustCompile(`(?i)([?&][^=&]*password=)[^&]*`)
+	queryPassword = regexp.MustCompile(`(?i)([?&][^=&]*(?:password|_secret|_key)=)[^&]*`)
 )
 
 // Redacted returns a URL that [CheckURL] accepts with *** in the place of its passwords.
@@ -27,6 +28,7 @@ func CheckURL(address string) error {
 	return err
 }
 
+// parse reads a URL, the environment, and the files that they name.
 func parse(address string) (*pgxpool.Config, error) {
 	scheme, rest, _ := strings.Cut(address, "://")
 	user, host, hasUser := strings.Cut(rest, "@")
@@ -38,7 +40,7 @@ func parse(address string) (*pgxpool.Config, error) {
 	case badEscape != nil || strings.ContainsAny(rest, "# \t\r\n") || hasUser && (strings.ContainsAny(user, "/?") || strings.Contains(host, "@")):
 		return nil, errors.New("the URL has a character that must be escaped: in a password write %40 for @, %2F for /, %3F for ?, %23 for #, %25 for % and %20 for a space")
 	}
-	cfg, err := pgxpool.ParseConfig(address)
+	cfg, err := parseAsLibpq(address)
 	if err != nil {
 		text := err.Error()
 		if i := strings.LastIndex(text, "`: "); i >= 0 { // pgx quotes the URL before that
@@ -49,9 +51,48 @@ func parse(address string) (*pgxpool.Config, error) {
 	c := cfg.ConnConfig
 	c.DefaultQueryExecMode = pgx.QueryExecModeExec          // prepares nothing, so neither a migration nor PgBouncer can fail a statement
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, patience/2) // for each host, so that the second of two is reached in time
-	c.RuntimeParams["application_name"] = cmp.Or(c.RuntimeParams["application_name"], "weir")
+	c.RuntimeParams["client_encoding"] = "UTF8"
+	c.AfterConnect = keepSession
+	// Certificates and the password file may have been replaced since.
+	cfg.BeforeConnect = func(_ context.Context, next *pgx.ConnConfig) error {
+		fresh, err := parse(address)
+		if err == nil {
+			*next = *fresh.ConnConfig
+		}
+		return err
+	}
 	if !strings.Contains(address, "pool_max_conns=") {
 		cfg.MaxConns = maxConns
 	}
 	return cfg, nil
+}
+
+// parseAsLibpq adds the parameters that pgx lacks.
+func parseAsLibpq(address string) (*pgxpool.Config, error) {
+	cfg, err := pgxpool.ParseConfig(address)
+	if err != nil {
+		return nil, err
+	}
+	// Two of them decide whether pgx has to set up TLS, so it parses again.
+	p := takeParameters(&cfg.ConnConfig.Config)
+	if p["hostaddr"] != "" && strings.HasPrefix(cfg.ConnConfig.Host, "/") {
+		address = withParameter(address, "host", p["hostaddr"])
+	}
+	if p["requiressl"] == "1" && !strings.Contains(address, "sslmode=verify") {
+		address = withParameter(address, "sslmode", "require")
+	}
+	if cfg, err = pgxpool.ParseConfig(address); err != nil {
+		return nil, err
+	}
+	c := &cfg.ConnConfig.Config
+	return cfg, takeParameters(c).apply(c)
+}
+
+func withParameter(address, name, value string) string {
+	address = strings.TrimRight(address, "?&")
+	separator := "?"
+	if strings.Contains(address, "?") {
+		separator = "&"
+	}
+	return address + separator + name + "=" + url.QueryEscape(value)
 }

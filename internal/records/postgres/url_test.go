@@ -11,6 +11,8 @@ func TestNoPartOfAPasswordIsShown(t *testing.T) {
 		"postgresql://u:hush:%40hush@a:1,b:2/weir":               "postgresql://u:***@a:1,b:2/weir",
 		"postgres://u@db:5432/weir?password=hush&sslmode=allow":  "postgres://u@db:5432/weir?password=***&sslmode=allow",
 		"postgres:///weir?host=/run/postgresql&sslpassword=hush": "postgres:///weir?host=/run/postgresql&sslpassword=***",
+		"postgres://db?oauth_client_secret=hush":                 "oauth_client_secret=***",
+		"postgres://db?scram_client_key=hush":                    "scram_client_key=***",
 		"host=db password=hush":                                  "no URL of PostgreSQL",
 		"mysql://u:hush@db/weir":                                 "no URL of PostgreSQL",
 		"postgres://u:12/hush@db/weir":                           "must be escaped",
