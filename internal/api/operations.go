@@ -7,6 +7,7 @@ import "time"
 func Sections() []Section {
 	return []Section{
 		{"Node", "Every admin listener serves these.", OnAll, nodeOperations()},
+		{"Settings", "Settings are config keys that hold for all nodes. A key in a node's file wins there.", OnOrigin, settingsOperations()},
 		{"Channels", "A change responds with the channel, and may be repeated.", OnOrigin, channelOperations()},
 		{"Stream keys", "A publisher is an encoder, or a group of them, with one stream key.", OnOrigin, publisherOperations()},
 		{"VOD", "VOD titles are made from files, and assets are cut from channels. They share their names, and need store.dir.", OnOrigin, vodOperations()},

@@ -106,7 +106,8 @@ func (s *source) channel(key string, store *Store, ch Channel) {
 	if ch.Window < 3*ch.TargetDuration && own("target_duration", "window") {
 		s.badf(key+".window", "%s is less than three times target_duration %s: allowed is %s and more", short(ch.Window), short(ch.TargetDuration), short(3*ch.TargetDuration))
 	}
-	if ch.DVR > 0 && dir == "" && own("dvr") {
+	ofOrigins := s.encoder && s.lines[key+".dvr"] == settingsLayer
+	if ch.DVR > 0 && dir == "" && own("dvr") && !ofOrigins {
 		s.badf(key+".dvr", "%s needs a disk: name a directory in store.dir (--data DIR), or set 0s", short(ch.DVR))
 	}
 	switch {

@@ -209,6 +209,8 @@ type Edge struct {
 
 	OriginKey string `yaml:"-" file:"origin_key_file" live:"true"` // the secret in OriginKeyFile
 
+	Domain Domain `yaml:"-" file:"domain" live:"true"`
+
 	source  *source
 	derived []Derived
 }

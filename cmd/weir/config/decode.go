@@ -30,13 +30,20 @@ var (
 // decode reads YAML into the struct that into points to. What is wrong goes to
 // s; what is right is set, so that everything wrong is found in one pass.
 func decode(text []byte, into any, s *source) {
+	if top := s.parse(text); top != nil {
+		s.value(top, reflect.ValueOf(into).Elem(), "", "")
+	}
+}
+
+// parse returns the top of a YAML document; nil: it is empty, or no YAML.
+func (s *source) parse(text []byte) *yaml.Node {
 	d := yaml.NewDecoder(strings.NewReader(string(text)))
 	var doc yaml.Node
 	if err := d.Decode(&doc); err != nil {
 		if !errors.Is(err, io.EOF) { // an empty file says nothing
 			s.syntax(text, err)
 		}
-		return
+		return nil
 	}
 	var more yaml.Node
 	if err := d.Decode(&more); err == nil {
@@ -44,9 +51,10 @@ func decode(text []byte, into any, s *source) {
 	} else if !errors.Is(err, io.EOF) {
 		s.syntax(text, err)
 	}
-	if len(doc.Content) == 1 {
-		s.value(doc.Content[0], reflect.ValueOf(into).Elem(), "", "")
+	if len(doc.Content) != 1 {
+		return nil
 	}
+	return doc.Content[0]
 }
 
 var (
@@ -197,6 +205,10 @@ func (s *source) scalar(n *yaml.Node, v reflect.Value, key string, tag reflect.S
 	}
 	if n.ShortTag() == "!!binary" {
 		s.badAt(n.Line, key, "binary values are not allowed: give %s", wanted(v.Type(), tag))
+		return
+	}
+	if n.Line == settingsLayer && tag.Get("kind") == "guide" && !isGuideURL(n.Value) {
+		s.badAt(n.Line, key, "files can be named in the config file alone; if this is a URL, begin it with https://")
 		return
 	}
 	if err := s.set(v, n.Value, tag); err != nil {

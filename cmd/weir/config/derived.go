@@ -131,7 +131,7 @@ func (h host) fitServe(c *Serve, e *source) {
 	h.fitEdge(&c.Edge, e, serveCachePart, h.leftBy(o, "store.memory", store.Memory, cache.Memory))
 	o.cache = cache.Memory
 
-	isDVR := func(key string) bool { return strings.HasSuffix(key, ".dvr") }
+	isDVR := func(key string) bool { return strings.HasSuffix(key, ".dvr") && o.lines[key] != settingsLayer }
 	if o.anyKey(isDVR) || o.given("store.max") {
 		return
 	}

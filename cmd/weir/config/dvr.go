@@ -10,7 +10,7 @@ func (c *Origin) HasDefaultMax() bool {
 	return c.source != nil && c.source.serve && c.Store.Max > 0 && !c.source.given("store.max")
 }
 
-const raiseMax = "set origin.store.max in the config file, and restart weir"
+const raiseMax = "raise it under Settings, or with weir settings set origin.store.max=SIZE"
 
 // DVRWarnings says that the default store.max may cut a DVR that is longer than the default one.
 func (c *Origin) DVRWarnings(dvr time.Duration) []string {

@@ -78,12 +78,18 @@ func (c *Edge) readFiles(s *source) {
 	c.Issue.readFiles(s)
 	c.Subscribers.readFiles(s)
 	if f := c.Tokens.CountriesFile; f != "" {
-		if _, err := LoadCountries(f); err != nil { // else it is not kept: it is large, and a node follows the file by itself
+		if _, err := readOnce(s.snapshotFor("tokens.countries_file"), f, checkCountries); err != nil {
 			s.badf("tokens.countries_file", "%v", err)
 		}
 	}
 	c.TLS.readFiles(s)
 	c.Admin.readFiles(s)
+}
+
+// checkCountries keeps nothing of the file: it is large, and a node follows it by itself.
+func checkCountries(file string) (struct{}, error) {
+	_, err := LoadCountries(file)
+	return struct{}{}, err
 }
 
 func first(all []string) (string, []string) {
@@ -199,7 +205,7 @@ func (t *Tokens) readDir(s *source) {
 	if t.KeysDir == "" {
 		return
 	}
-	entries, err := os.ReadDir(t.KeysDir)
+	entries, err := s.readDir(key, t.KeysDir)
 	if err != nil {
 		s.badf(key, "%v", err)
 		return

@@ -217,29 +217,38 @@ func (s *source) readBytes(key, file string, secret bool) ([]byte, bool) {
 }
 
 func (s *source) readUpTo(most Size, key, file string, secret bool) ([]byte, bool) {
-	f, err := os.Open(file)
+	f, err := readOnce(s.snapshotFor(key), file, func(file string) (smallFile, error) { return readSmall(file, most) })
 	if err != nil {
 		s.badf(key, "%v", err)
 		return nil, false
+	}
+	if secret && f.mode.Perm()&0o007 != 0 {
+		s.warnf(key, "%s holds a secret and all users of this machine may read it: chmod o-rwx %s", file, file)
+	}
+	return f.text, true
+}
+
+type smallFile struct {
+	text []byte
+	mode os.FileMode
+}
+
+func readSmall(file string, most Size) (smallFile, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return smallFile{}, err
 	}
 	defer f.Close()
 	info, err := f.Stat()
-	if err == nil && info.IsDir() {
-		err = errorf("%s is a directory", file)
+	if err != nil {
+		return smallFile{}, err
 	}
-	var text []byte
-	if err == nil {
-		text, err = io.ReadAll(io.LimitReader(f, int64(most)+1))
+	if info.IsDir() {
+		return smallFile{}, errorf("%s is a directory", file)
 	}
+	text, err := io.ReadAll(io.LimitReader(f, int64(most)+1))
 	if err == nil && len(text) > int(most) {
 		err = errorf("%s is larger than %s", file, most)
 	}
-	if err != nil {
-		s.badf(key, "%v", err)
-		return nil, false
-	}
-	if secret && info.Mode().Perm()&0o007 != 0 {
-		s.warnf(key, "%s holds a secret and all users of this machine may read it: chmod o-rwx %s", file, file)
-	}
-	return text, true
+	return smallFile{text, info.Mode()}, err
 }

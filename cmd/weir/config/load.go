@@ -22,18 +22,18 @@ type Flag struct {
 // flags, and every file these name. A returned error is Problems if the
 // content is wrong. The warnings are worth telling either way.
 func LoadOrigin(file string, flags ...Flag) (*Origin, Problems, error) {
-	return loadOrigin(file, flags, false)
+	return newInputs(KindOrigin, file, flags).origin()
 }
 
 // LoadEncoder is LoadOrigin for weir encode. It neither reads nor requires the key
 // of a pair, which belongs on the two origins alone.
 func LoadEncoder(file string, flags ...Flag) (*Origin, Problems, error) {
-	return loadOrigin(file, flags, true)
+	return newInputs(kindEncoder, file, flags).origin()
 }
 
-func loadOrigin(file string, flags []Flag, encoder bool) (*Origin, Problems, error) {
-	c := DefaultOrigin()
-	s, err := load(file, c, flags)
+func (in *inputs) origin() (*Origin, Problems, error) {
+	c, encoder := DefaultOrigin(), in.kind == kindEncoder
+	s, err := in.load(c)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -43,44 +43,32 @@ func loadOrigin(file string, flags []Flag, encoder bool) (*Origin, Problems, err
 	if encoder { // it stores no media, and its FFmpegs have the memory
 		most = DefaultMemory
 	}
-	thisHost().fitOrigin(c, NodePart, most)
+	in.host.fitOrigin(c, NodePart, most)
 	c.check(s)
 	return c, s.warn, s.err()
 }
 
 // LoadEdge is LoadOrigin for an edge.
 func LoadEdge(file string, flags ...Flag) (*Edge, Problems, error) {
+	return newInputs(KindEdge, file, flags).edge()
+}
+
+func (in *inputs) edge() (*Edge, Problems, error) {
 	c := DefaultEdge()
-	s, err := load(file, c, flags)
+	s, err := in.load(c)
 	if err != nil {
 		return nil, nil, err
 	}
 	c.source = s
 	c.readFiles(s)
-	thisHost().fitEdge(c, s, NodePart, maxMemory)
+	in.host.fitEdge(c, s, NodePart, maxMemory)
 	c.check(s)
 	return c, s.warn, s.err()
 }
 
+// load decodes a file and flags alone.
 func load(file string, into any, flags []Flag) (*source, error) {
-	s := newSource(file)
-	s.root = reflect.TypeOf(into).Elem()
-	if file != "" {
-		text, err := readConfig(file)
-		if err != nil {
-			return nil, err
-		}
-		s.dir = filepath.Dir(file)
-		decode(text, into, s)
-		if s.broken {
-			return nil, s.err() // what else may be wrong cannot be determined
-		}
-	}
-	s.dir = ""
-	for _, f := range flags {
-		s.flag(f, reflect.ValueOf(into).Elem())
-	}
-	return s, nil
+	return (&inputs{file: file, flags: flags}).load(into)
 }
 
 func readConfig(file string) ([]byte, error) {

@@ -34,6 +34,16 @@ func (p Problem) String() string {
 	return b.String()
 }
 
+// at places p on a line of its file, or in a layer.
+func (p Problem) at(line int) Problem {
+	if line < 0 {
+		p.File = layerName(line)
+		return p
+	}
+	p.Line = line
+	return p
+}
+
 // Problems are all that were found, in the order of their lines. As an error
 // they are one line each.
 type Problems []Problem
@@ -54,12 +64,14 @@ func (ps Problems) sort() {
 type source struct {
 	file   string            // "" for a config made in code
 	dir    string            // what relative file names start from
-	lines  map[string]int    // full key -> line it was given on
+	lines  map[string]int    // full key -> line it was given on, or its layer
 	flags  map[string]string // full key -> flag that gave it
 	root   reflect.Type      // the struct being filled, to say where a key belongs
 	bad    Problems
 	broken bool // the text is no YAML, so that what it says is unknown
 	warn   Problems
+
+	from *inputs // nil for a config made in code
 
 	encoder bool // the config is for weir encode, which is no origin of a pair
 
@@ -84,8 +96,7 @@ func (s *source) problem(key, format string, args ...any) Problem {
 			return p
 		}
 		if line, ok := s.lines[at]; ok {
-			p.Line = line
-			return p
+			return p.at(line)
 		}
 	}
 	if s.file != "" {
@@ -99,14 +110,14 @@ func (s *source) badf(key, format string, args ...any) {
 }
 
 func (s *source) badAt(line int, key, format string, args ...any) {
-	s.bad = append(s.bad, Problem{File: s.file, Line: line, Key: key, Text: fmt.Sprintf(format, args...)})
+	s.bad = append(s.bad, Problem{File: s.file, Key: key, Text: fmt.Sprintf(format, args...)}.at(line))
 }
 
 func (s *source) warnf(key, format string, args ...any) {
 	s.warn = append(s.warn, s.problem(key, format, args...))
 }
 
-// given reports whether the operator said this key, in the file or by a flag.
+// given reports whether the operator said this key, in the file, in a layer or by a flag.
 func (s *source) given(key string) bool {
 	_, inFile := s.lines[key]
 	_, byFlag := s.flags[key]

@@ -164,7 +164,7 @@ func routePath(s string) (string, error) {
 // within runs a check that knows the keys as they are called below from, for the same keys below to.
 func (s *source) within(to, from string, check func(*source)) {
 	inner := newSource(s.file)
-	inner.dir = s.dir
+	inner.dir, inner.from = s.dir, s.from
 	for key, line := range s.lines {
 		if rest, ok := strings.CutPrefix(key, to+"."); ok {
 			inner.lines[join(from, rest)] = line

@@ -11,7 +11,7 @@ import (
 // section returns a source for the keys below name, which sees them as if they were at the top of a file.
 func (s *source) section(name string) *source {
 	part := newSource(s.file)
-	part.serve = true
+	part.serve, part.from = true, s.from
 	for key, line := range s.lines {
 		if rest, ok := strings.CutPrefix(key, name+"."); ok {
 			part.lines[rest] = line
@@ -60,6 +60,8 @@ func (s *source) standsFor(short, key string) bool {
 		s.flags[key] = flag
 	case !s.inFile(key):
 		s.lines[key] = s.lines[short]
+	case s.lines[short] < 0: // the file wins over a layer
+		return false
 	default:
 		s.badf(short, "says the same as %s on line %d: delete one", key, s.lines[key])
 		return false

@@ -23,6 +23,8 @@ type Serve struct {
 	Origin Origin `yaml:"origin"`
 	// The first of Edge.Origins is Origin. Edge has the admin, log and drain of the process.
 	Edge Edge `yaml:"edge"`
+
+	source *source
 }
 
 // Ports are where weir serve listens. Each is a number, an address, NoListener, or "" for the default.
@@ -74,8 +76,14 @@ func CheckServe(file string, flags ...Flag) (*Serve, Problems, error) {
 }
 
 func loadServe(file string, flags []Flag, keys map[string][]byte, h host) (*Serve, Problems, error) {
+	in := newInputs(KindServe, file, flags)
+	in.keys, in.host = keys, h
+	return in.serve()
+}
+
+func (in *inputs) serve() (*Serve, Problems, error) {
 	c := defaultServe()
-	s, err := load(file, c, flags)
+	s, err := in.load(c)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -85,16 +93,14 @@ func loadServe(file string, flags []Flag, keys map[string][]byte, h host) (*Serv
 		return nil, nil, err
 	}
 	c.shareSections(s)
-	c.applyDomain(s)
-	c.applyPorts(s)
-	c.applyPublicURL()
+	c.applyAddresses(s)
 	c.applyState(s)
 	o, e := s.section("origin"), s.section("edge")
-	c.Origin.source = o
+	c.source, c.Origin.source, c.Edge.source = s, o, e
 	c.Origin.readFiles(o)
 	c.Edge.readFiles(e)
-	h.fitServe(c, e)
-	c.useKeys(s, keys)
+	in.host.fitServe(c, e)
+	c.useKeys(s, in.keys)
 	c.connect(s)
 	c.checkListeners(s)
 	c.Origin.check(o)

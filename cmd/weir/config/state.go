@@ -10,7 +10,7 @@ import (
 // servicePath returns the path of name in the directory that systemd gives its unit (StateDirectory= in
 // systemd.exec(5)); "": there is none. A config made in code does not depend on the environment.
 func (s *source) servicePath(name string) string {
-	if s == nil {
+	if s == nil || s.from == nil || s.serve {
 		return ""
 	}
 	return below(cmp.Or(filepath.SplitList(os.Getenv("STATE_DIRECTORY"))...), name)

@@ -1,0 +1,193 @@
+package config
+
+import (
+	"cmp"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// A config is made of layers, and for each key the highest one that has it decides. The file and the flags lie above these.
+// A key of a layer has the layer's number in the place of a line, so all decoding and checking is that of a file.
+const (
+	membershipLayer = -1 - iota // what follows from the machines of the service
+	settingsLayer               // the service's settings
+	inheritedLayer              // what the first machine of the service has in effect
+)
+
+// A Layer has values that can be written as YAML, by their dotted keys in the config file.
+type Layer map[string]any
+
+// layerName returns what problems call a layer.
+func layerName(layer int) string {
+	return map[int]string{membershipLayer: "the service's machines", settingsLayer: "the service's settings", inheritedLayer: "the first machine"}[layer]
+}
+
+// inputs are what a config is loaded from. A config keeps them, so that it can be loaded again with other layers.
+type inputs struct {
+	kind  string // such as KindEdge
+	file  string
+	flags []Flag
+	host  host
+	keys  map[string][]byte // of weir serve, if they are made up
+	read  snapshot
+
+	membership, inherited Layer
+	service               Service
+}
+
+// kindEncoder is the kind of an origin's file that weir encode has loaded.
+const kindEncoder = "encoder"
+
+func newInputs(kind, file string, flags []Flag) *inputs {
+	return &inputs{kind: kind, file: file, flags: flags, host: thisHost(), read: snapshot{}}
+}
+
+// A snapshot has what one load has read from the disk. An operator may be editing those files when a layer changes, and
+// only a reload is to apply that.
+type snapshot map[reading]any
+
+type reading struct {
+	name string
+	as   reflect.Type
+}
+
+// readOnce returns what read has returned for a name before, or else calls it. A nil snapshot remembers nothing.
+func readOnce[T any](from snapshot, name string, read func(string) (T, error)) (T, error) {
+	key := reading{name, reflect.TypeFor[T]()}
+	if known, ok := from[key]; ok {
+		return known.(T), nil
+	}
+	value, err := read(name)
+	if err == nil && from != nil {
+		from[key] = value
+	}
+	return value, err
+}
+
+// snapshotFor returns the snapshot for the file that a key names. The files of membership change with their layer.
+func (s *source) snapshotFor(key string) snapshot {
+	if s.from == nil || s.lines[key] == membershipLayer {
+		return nil
+	}
+	return s.from.read
+}
+
+func (s *source) readDir(key, dir string) ([]os.DirEntry, error) {
+	return readOnce(s.snapshotFor(key), dir, os.ReadDir)
+}
+
+// state returns the state directory of weir serve, which no layer can change; "": it is not known.
+func (in *inputs) state() string {
+	c := Serve{State: DefaultState()}
+	if _, err := in.load(&c); err != nil {
+		return "" // the load that follows reports it
+	}
+	return c.State
+}
+
+// load decodes the layers, the file and the flags into a config that has its defaults.
+func (in *inputs) load(into any) (*source, error) {
+	s := newSource(in.file)
+	s.root, s.from = reflect.TypeOf(into).Elem(), in
+	var top *yaml.Node
+	if in.file != "" {
+		text, err := readOnce(in.read, in.file, readConfig)
+		if err != nil {
+			return nil, err
+		}
+		s.dir = filepath.Dir(in.file)
+		top = s.parse(text)
+	}
+	top = overlay(top, s.treeOf(in.membership, membershipLayer))
+	top = overlay(top, inLayer(in.service.Settings.tree(in.kind), settingsLayer))
+	top = overlay(top, s.treeOf(in.inherited, inheritedLayer))
+	top = overlay(top, inLayer(in.service.Offered.tree(in.kind), inheritedLayer))
+	if top != nil {
+		s.value(top, reflect.ValueOf(into).Elem(), "", "")
+	}
+	if s.broken {
+		return nil, s.err() // what else may be wrong cannot be determined
+	}
+	s.dir = ""
+	for _, f := range in.flags {
+		s.flag(f, reflect.ValueOf(into).Elem())
+	}
+	return s, nil
+}
+
+// treeOf returns a layer as a file would have it; nil: it is empty.
+func (s *source) treeOf(l Layer, layer int) (top *yaml.Node) {
+	for _, key := range slices.Sorted(maps.Keys(l)) {
+		value := new(yaml.Node)
+		if err := value.Encode(l[key]); err != nil {
+			s.badAt(layer, key, "%v", err)
+			continue
+		}
+		top = overlay(top, atKey(key, value))
+	}
+	return inLayer(top, layer)
+}
+
+// atKey returns the mappings that have a value at a dotted key.
+func atKey(key string, value *yaml.Node) *yaml.Node {
+	for _, name := range slices.Backward(strings.Split(key, ".")) {
+		value = &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{nodeOfJSON(name), value}}
+	}
+	return value
+}
+
+// inLayer marks n and all below it as being of a layer.
+func inLayer(n *yaml.Node, layer int) *yaml.Node {
+	if n == nil {
+		return nil
+	}
+	n.Line = layer
+	for _, child := range n.Content {
+		inLayer(child, layer)
+	}
+	return n
+}
+
+// overlay returns upper with the keys of lower that it lacks. Either may be nil. It changes neither, since an alias may
+// share them. A list is one value.
+func overlay(upper, lower *yaml.Node) *yaml.Node {
+	if upper == nil || lower == nil {
+		return cmp.Or(upper, lower)
+	}
+	upper, lower = cmp.Or(upper.Alias, upper), cmp.Or(lower.Alias, lower)
+	switch {
+	case lower.Kind != yaml.MappingNode:
+		return upper
+	case upper.ShortTag() == "!!null": // a section whose lines are all commented out
+		return lower
+	case upper.Kind != yaml.MappingNode:
+		return upper
+	}
+	both := *upper
+	both.Content = slices.Clone(upper.Content)
+	for pair := range slices.Chunk(lower.Content, 2) {
+		switch i := valueIndex(&both, pair[0].Value); {
+		case i < 0:
+			both.Content = append(both.Content, pair...)
+		case pair[0].Value != "ladder": // which is a list, also where it is written as a mapping
+			both.Content[i] = overlay(both.Content[i], pair[1])
+		}
+	}
+	return &both
+}
+
+// valueIndex returns where a mapping has the value of a key, or -1.
+func valueIndex(mapping *yaml.Node, key string) int {
+	for i := 0; i+1 < len(mapping.Content); i += 2 {
+		if mapping.Content[i].Value == key {
+			return i + 1
+		}
+	}
+	return -1
+}

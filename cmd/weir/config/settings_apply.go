@@ -1,0 +1,192 @@
+package config
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Service is what a node has received of its service's settings.
+type Service struct {
+	Settings Values `json:"settings,omitempty"`
+	// Offered is what the edge of a weir serve has in effect. Other edges have it in the place of their defaults.
+	Offered Values `json:"offered,omitempty"`
+}
+
+// Config is the config of any kind of node.
+type Config interface{ Origin | Edge | Serve }
+
+// sourceOf returns where the keys of a config were said. That of a config made in code says nothing.
+func sourceOf(c any) (s *source) {
+	switch c := c.(type) {
+	case *Origin:
+		s = c.source
+	case *Edge:
+		s = c.source
+	case *Serve:
+		s = c.source
+	}
+	if s == nil {
+		return newSource("")
+	}
+	return s
+}
+
+// With loads a config again with a service's settings. It takes the files as they were when base was loaded.
+func With[C Config](base *C, service Service) (*C, error) {
+	if e, ok := any(base).(*Edge); ok && (len(e.Routes) > 0 || e.Query == QueryAll) {
+		service.Offered = nil // the player and the apps would take paths from other sites
+	}
+	from := sourceOf(base).from
+	if from == nil {
+		return withInCode(*base, service)
+	}
+	in := *from
+	in.service, in.read = service, maps.Clone(from.read)
+	var loaded []any
+	var err error
+	switch in.kind {
+	case KindServe:
+		var c *Serve
+		if c, _, err = in.serve(); err == nil {
+			loaded = []any{c, &c.Origin, &c.Edge} // a joined machine may run one part alone
+		}
+	case KindEdge:
+		loaded = make([]any, 1)
+		loaded[0], _, err = in.edge()
+	default:
+		loaded = make([]any, 1)
+		loaded[0], _, err = in.origin()
+	}
+	for _, c := range loaded {
+		if c, ok := c.(*C); ok && err == nil {
+			return c, nil
+		}
+	}
+	return nil, err
+}
+
+// withInCode is With for a config made in code, all of whose values count as defaults.
+func withInCode[C Config](c C, service Service) (*C, error) {
+	in := inputs{kind: kindOfConfig(&c), service: service}
+	s, err := in.load(&c)
+	if err != nil {
+		return nil, err
+	}
+	s.from = nil
+	switch c := any(&c).(type) {
+	case *Origin:
+		c.check(s)
+		c.source = s
+	case *Edge:
+		c.check(s)
+		c.source = s
+	}
+	return &c, s.err()
+}
+
+func kindOfConfig(c any) string {
+	switch c.(type) {
+	case *Serve:
+		return KindServe
+	case *Edge:
+		return KindEdge
+	}
+	if sourceOf(c).encoder {
+		return kindEncoder
+	}
+	return KindOrigin
+}
+
+// Fit is [With] without those settings that are wrong for this node, so that none keeps it from running. It says why it
+// has left out each of them. The error is about the other layers.
+func Fit[C Config](base *C, service Service) (_ *C, unfit map[string]string, _ error) {
+	c, err := With(base, service)
+	if err == nil {
+		return c, nil, nil
+	}
+	var taken Service
+	if c, err = With(base, taken); err != nil {
+		return nil, nil, err
+	}
+	take := func(next Service) error {
+		fitting, err := With(base, next)
+		if err == nil {
+			c, taken = fitting, next
+		}
+		return err
+	}
+	unfit = map[string]string{}
+	// One setting may need another, as a long window needs its retention.
+	for left, before := slices.Sorted(maps.Keys(service.Settings)), 0; len(left) != before; left = slices.Sorted(maps.Keys(unfit)) {
+		before = len(left)
+		clear(unfit)
+		for _, key := range left {
+			if err := take(Service{Settings: taken.Settings.With(key, service.Settings[key])}); err != nil {
+				unfit[key] = reason(key, err)
+			}
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(service.Offered)) {
+		_ = take(Service{taken.Settings, taken.Offered.With(key, service.Offered[key])}) // the edge keeps its own default
+	}
+	return c, unfit, nil
+}
+
+// reason returns the first problem in err, with its key unless that is the setting's.
+func reason(key string, err error) string {
+	all, ok := errors.AsType[Problems](err)
+	if !ok {
+		return err.Error()
+	}
+	if about := withoutPart(all[0].Key); about != key && parent(about) != key {
+		return about + ": " + all[0].Text
+	}
+	return all[0].Text
+}
+
+// Adopt returns the config in force with those settings of next that a reload of the file would leave for a restart. A
+// reload interrupts no channel, whereas an operator who changes a setting expects it to hold.
+func Adopt[C Origin | Edge](inForce, next *C) *C {
+	c, ok := any(new(*inForce)).(*Origin)
+	if !ok {
+		return inForce
+	}
+	for _, x := range allSettings() {
+		layered := sourceOf(c).lines[x.key] < 0 || sourceOf(next).lines[x.key] < 0
+		if layered && !x.describe().Live {
+			c.adopt(any(next).(*Origin), x.key)
+		}
+	}
+	return any(c).(*C)
+}
+
+// adopt takes over one key. c shares its maps with the config in force, so it replaces them.
+func (c *Origin) adopt(next *Origin, key string) {
+	s, said := *sourceOf(c), sourceOf(next)
+	s.lines = maps.Clone(s.lines)
+	delete(s.lines, key)
+	if line, ok := said.lines[key]; ok {
+		s.lines[key] = line
+	}
+	if key == storeMaxKey {
+		s.derived = said.derived
+	}
+	c.source = &s
+	value, _ := fieldAt(next, key)
+	own, _ := fieldAt(c, key)
+	was := own.Interface()
+	own.Set(value)
+	name, inherits := strings.CutPrefix(key, defaultsKey+".")
+	if !inherits {
+		return
+	}
+	c.Channels.Named = maps.Clone(c.Channels.Named)
+	for channel, entry := range c.Channels.Named {
+		if own, _ := fieldAt(&entry, name); own.Interface() == was && !said.given("channels."+channel+"."+name) {
+			own.Set(value)
+			c.Channels.Named[channel] = entry
+		}
+	}
+}
