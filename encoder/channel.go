@@ -38,7 +38,8 @@ type channel struct {
 	sources []*source // in the order of Channel.Inputs
 	demand  *demand   // nil: the channel is always open
 
-	runs sync.WaitGroup
+	runs    sync.WaitGroup
+	workers sync.WaitGroup // the feeds, which may start before the channel does
 
 	mu        sync.Mutex // guards what follows, the sources, and Start, End and Return
 	began     time.Time
@@ -127,8 +128,7 @@ func (c *channel) publish(ctx context.Context) {
 // run runs the channel until ctx is done or it goes idle.
 func (c *channel) run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
-	var workers sync.WaitGroup
-	defer workers.Wait()
+	defer c.workers.Wait()
 	defer c.runs.Wait()
 	defer cancel()
 	defer c.closeSources()
@@ -136,7 +136,7 @@ func (c *channel) run(ctx context.Context) {
 	t := time.NewTimer(tick)
 	defer t.Stop()
 	for ctx.Err() == nil && !c.goesIdle(time.Now()) {
-		c.step(ctx, time.Now(), &workers)
+		c.step(ctx, time.Now(), &c.workers)
 		t.Reset(tick - time.Duration(time.Now().UnixNano())%tick) // all channels at once, which wakes the process once
 		select {
 		case <-t.C:

@@ -74,11 +74,12 @@ type Encoder struct {
 	onDemand sync.Map      // a *channel by name, for viewers' requests; changed under mu
 	stopped  chan struct{} // closed when Run's context is done
 
-	mu       sync.Mutex
-	ctx      context.Context // nil before Run, and after it
-	channels map[string]*running
-	latest   map[string]*running // the channel started last under each name, until it has ended
-	all      sync.WaitGroup
+	mu        sync.Mutex
+	ctx       context.Context // nil before Run, and after it
+	channels  map[string]*running
+	latest    map[string]*running // the channel started last under each name, until it has ended
+	preloaded map[string]*preloaded
+	all       sync.WaitGroup
 }
 
 // running is a channel with the means to stop it and to wait for it.
@@ -96,6 +97,7 @@ func New(o Options) (*Encoder, error) {
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	e := &Encoder{opts: o, env: &env{tools: o.Tools, limits: o.Limits, origin: o.Origin, hosts: hosts{limit: o.Connections}}, channels: map[string]*running{}, latest: map[string]*running{}, stopped: make(chan struct{})}
+	e.preloaded = map[string]*preloaded{}
 	e.backlog.Bytes = o.Backlog
 	return e, nil
 }
@@ -112,6 +114,9 @@ func (e *Encoder) Run(ctx context.Context) error {
 	close(e.stopped)
 	e.mu.Lock()
 	e.ctx = nil
+	for name := range e.preloaded {
+		e.dropPreloaded(name)
+	}
 	e.mu.Unlock()
 	e.all.Wait()
 	return nil
@@ -132,7 +137,7 @@ func (e *Encoder) Replace(names []string, list []Channel) error {
 			next[c.Name] = was
 			continue
 		}
-		x, err := e.make(c)
+		x, err := e.makeOrPreloaded(c)
 		if err != nil {
 			return err
 		}
@@ -168,6 +173,9 @@ func (e *Encoder) staysPushed(c *running) bool {
 func (e *Encoder) put(name string, c *running) {
 	if was := e.channels[name]; was != nil && was.cancel != nil {
 		was.cancel()
+	}
+	if c != nil {
+		e.endPreload(c)
 	}
 	if c != nil && c.demand != nil {
 		e.onDemand.Store(name, c.channel)
