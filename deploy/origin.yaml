@@ -249,6 +249,10 @@ fleet:
   # How long a node may be silent before its channels move to others. Raise it if the
   # database or the network pauses for longer.
   lease: 4s
+  # How long a node has to be back after a restart, a failure or a drain before this
+  # origin returns its channels to it. With 0s they stay, until you run weir fleet
+  # rebalance.
+  return_after: 10s
 
 # Where published media are kept.
 store:

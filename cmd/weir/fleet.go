@@ -10,10 +10,12 @@ import (
 )
 
 type fleetCmd struct {
-	Status  fleetStatusCmd  `cmd:"" help:"Show the origins and encoder machines, their load, and the channels that fit nowhere."`
-	Drain   fleetDrainCmd   `cmd:"" help:"Move a node's channels to others that have room, and keep new ones away."`
-	Undrain fleetUndrainCmd `cmd:"" help:"Undo drain."`
-	Remove  fleetRemoveCmd  `cmd:"" help:"Forget a node that is dead and will not return."`
+	Status    fleetStatusCmd    `cmd:"" help:"Show the origins and encoder machines, their load, and the channels that fit nowhere."`
+	Move      fleetMoveCmd      `cmd:"" help:"Move a channel to another node."`
+	Rebalance fleetRebalanceCmd `cmd:"" help:"Move channels until the nodes' load is even."`
+	Drain     fleetDrainCmd     `cmd:"" help:"Move a node's channels to others that have room, and keep new ones away."`
+	Undrain   fleetUndrainCmd   `cmd:"" help:"Undo drain."`
+	Remove    fleetRemoveCmd    `cmd:"" help:"Forget a node that is dead and will not return."`
 }
 
 type fleetStatusCmd struct {
@@ -40,8 +42,12 @@ type fleetNodeArgs struct {
 	operatorFlags `embed:""`
 }
 
+type fleetDrainCmd struct {
+	fleetNodeArgs `embed:""`
+	Force         bool `help:"Do not check that the other nodes can read the channels' inputs."`
+}
+
 type (
-	fleetDrainCmd   fleetNodeArgs
 	fleetUndrainCmd fleetNodeArgs
 	fleetRemoveCmd  fleetNodeArgs
 )
@@ -49,7 +55,7 @@ type (
 // Help implements kong's HelpProvider.
 func (fleetDrainCmd) Help() string {
 	return `The node stays drained after a restart. A channel that fits nowhere else stays on it. A node that is
-stopped hands its channels over by itself.
+stopped hands its channels over by itself. The drain is refused if a channel's next node cannot read its input.
 
 Examples:
   weir fleet drain origin2`
@@ -57,12 +63,17 @@ Examples:
 
 // Run implements the command.
 func (c *fleetDrainCmd) Run(ctx context.Context, e env) error {
-	return callFleet(&c.operatorFlags, e, func(client *api.Client) (api.Fleet, error) { return client.DrainNode(ctx, c.Node, true) })
+	return callFleet(&c.operatorFlags, e, func(client *api.Client) (api.Fleet, error) {
+		if c.Force {
+			return client.ForceDrainNode(ctx, c.Node)
+		}
+		return client.DrainNode(ctx, c.Node, true)
+	})
 }
 
 // Help implements kong's HelpProvider.
 func (fleetUndrainCmd) Help() string {
-	return `No channel moves back: the node gets new ones, and those of nodes that fail or drain.
+	return `The channels that the node had return to it after fleet.return_after.
 
 Examples:
   weir fleet undrain origin2`
@@ -103,7 +114,7 @@ func callFleet(f *operatorFlags, e env, call func(*api.Client) (api.Fleet, error
 				problems = append(problems, "node "+n.Name+": "+n.Trouble)
 			}
 		}
-		if err := t.print(e.out); err != nil || len(problems) == 0 {
+		if err := t.print(e.out); err != nil || len(problems)+len(all.Moves) == 0 {
 			return err
 		}
 		fmt.Fprintln(e.out)
@@ -111,10 +122,18 @@ func callFleet(f *operatorFlags, e env, call func(*api.Client) (api.Fleet, error
 		for _, p := range problems {
 			t.line("problem", p)
 		}
+		for _, m := range all.Moves {
+			t.line("returning", fmt.Sprintf("channel %s, from %s to %s", m.Channel, m.From, m.To))
+		}
 		return t.print(e.out)
 	})
+	return explainNoFleet(err)
+}
+
+// explainNoFleet replaces the error of a node that lacks an operation about a fleet.
+func explainNoFleet(err error) error {
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Reason == "no_such_path" {
-		return errors.New("this node is in no fleet: it has no database (docs/fleet.md)")
+		return errors.New("this node is in no fleet: it has no database (docs/fleet.md), or its release lacks this command")
 	}
 	return err
 }

@@ -5,8 +5,8 @@
 // version that they replace, so two nodes that place at once do no harm. Each node runs what the records give it, and
 // passes requests for other channels on to their nodes.
 //
-// It promises that a channel stays where it is while that place works, that it moves only to a place with room, and
-// that a node without the database goes on with what it knew last.
+// It promises that a channel leaves a place that works only at an operator's request or to return to its home, that it
+// moves only to a place with room, and that a node without the database goes on with what it knew last.
 //
 // Its exported names are for cmd/weir, and may change in any release.
 package fleet
@@ -52,6 +52,10 @@ type Node struct {
 	Channels int             `json:"channels,omitempty"` // how many it may publish
 	Labels   []string        `json:"labels,omitempty"`
 	File     map[string]Want `json:"file,omitempty"` // the channels that its config file defines
+	// Unable says, by ability, why the origin lacks that, as in "has no secret". See [Options.Requires].
+	Unable map[string]string `json:"unable,omitempty"`
+	// UnableToEncode is the same for its encoder.
+	UnableToEncode map[string]string `json:"unable_to_encode,omitempty"`
 	// Listings is what it adds to the catalogue. The fleet only passes that on: see [Fleet.Lineup].
 	Listings json.RawMessage `json:"listings,omitempty"`
 }
@@ -80,10 +84,15 @@ type Options struct {
 	Records records.Store
 	Leases  records.Leases
 	Lease   time.Duration // how long a silent node keeps its channels. 0: 4 s
+	// ReturnAfter is how long a node has to be back before this origin returns its channels. 0: it never does.
+	ReturnAfter time.Duration
 
 	Self   func() Node             // describes this node; called again after [Fleet.Refresh]
 	Added  func() cowmap.Map[Want] // the channels that the API added, as Records has them now; likewise
 	Origin Origin                  // nil: the node only encodes
+	// Requires reports whether a channel needs an ability that some node lacks: see [Node.Unable]. It must not
+	// block, and is called again after [Fleet.Refresh]. nil: no channel needs any.
+	Requires func(channel, ability string) bool
 	// Changed is called with the channels for which [Fleet.Encodes] has changed; nil: the node does not encode.
 	Changed func(channels []string)
 	// Dial returns a client of the [Fleet.Handler] of the node at an address.
@@ -107,6 +116,9 @@ type Fleet struct {
 	beating  gate // held during a renewal, so that an older one does not undo Leave
 	pulse    atomic.Pointer[pulse]
 	view     atomic.Pointer[view]
+
+	staying     context.Context // ends with [Fleet.PrepareToLeave]
+	stopStaying context.CancelFunc
 
 	turn  gate // held while the node catches up or writes placements; guards what follows
 	feeds []*records.Feed
@@ -136,6 +148,9 @@ type facts struct {
 	placed  cowmap.Map[stored[Placement]]
 	added   cowmap.Map[Want]
 	pulse   *pulse
+
+	requires  func(channel, ability string) bool
+	refreshes int // counts how often its results may have changed while they mattered
 }
 
 // samePlaces reports whether the nodes offer the same in k and in old, and are in the same state.
@@ -144,7 +159,7 @@ func (k *facts) samePlaces(old *facts) bool {
 		a.value.Listings = b.value.Listings // they do not count for placing
 		return reflect.DeepEqual(a.value, b.value)
 	}
-	return maps.EqualFunc(k.nodes, old.nodes, sameOffer) && maps.Equal(k.drained, old.drained) &&
+	return maps.EqualFunc(k.nodes, old.nodes, sameOffer) && maps.Equal(k.drained, old.drained) && k.refreshes == old.refreshes &&
 		(k.pulse.states == nil) == (old.pulse.states == nil) && maps.Equal(k.pulse.states, old.pulse.states)
 }
 
@@ -153,11 +168,12 @@ func New(o Options) *Fleet {
 	o.Log, o.Lease = cmp.Or(o.Log, slog.New(slog.DiscardHandler)), cmp.Or(o.Lease, 4*time.Second)
 	f := &Fleet{o: o, metrics: newMetrics(o.Registerer), services: map[Service]web.Handler{}, wake: make(chan struct{}, 1),
 		turn: newGate(), beating: newGate()}
+	f.staying, f.stopStaying = context.WithCancel(context.Background())
 	f.Offer(placements, web.HandlerFunc(f.tell))
 	if o.Origin != nil {
 		f.host = newHost(&f.o)
 	}
-	f.known = facts{pulse: &pulse{}, nodes: follow[Node](f, kindNode), drained: follow[bool](f, kindDrained)}
+	f.known = facts{pulse: &pulse{}, nodes: follow[Node](f, kindNode), drained: follow[bool](f, kindDrained), requires: o.Requires}
 	onChanges(f, kindPlacement, func(changes map[string]*stored[Placement]) { f.known.placed = f.known.placed.With(changes) })
 	f.lost = follow[records.Record](f, records.ConflictKind)
 	f.stale.Store(true)
@@ -216,6 +232,9 @@ func (f *Fleet) Run(ctx context.Context) error {
 	defer running.Wait()
 	f.beat(ctx) // a node whose name is taken starts no channels
 	running.Go(func() { f.keepBeating(ctx) })
+	if f.host != nil && f.o.ReturnAfter > 0 {
+		running.Go(func() { f.giveBack(ctx) })
+	}
 	for {
 		nodes, drained, placed := f.o.Records.Changed(kindNode), f.o.Records.Changed(kindDrained), f.o.Records.Changed(kindPlacement)
 		if err := f.step(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, records.ErrChanged) {
@@ -281,6 +300,9 @@ func (f *Fleet) catchUp(ctx context.Context) error {
 	if stale {
 		f.self, f.dirty = f.o.Self(), true
 		f.self.Address, f.self.Origin = f.o.Address, f.o.Origin != nil
+	}
+	if stale && f.known.anyUnable() {
+		f.known.refreshes++
 	}
 	if f.dirty { // after the placements, so that none is newer than its channel's definition
 		f.known.added = f.o.Added()

@@ -37,6 +37,9 @@ type world struct {
 	mu    sync.Mutex // guards what follows, and the origins of the nodes
 	nodes map[string]*node
 	added cowmap.Map[fleet.Want]
+
+	returnAfter time.Duration // of the nodes that start next
+	encrypted   string        // the channel that requires the ability "encrypt"
 }
 
 func inWorld(t *testing.T, story func(w *world)) {
@@ -69,6 +72,9 @@ type node struct {
 	idle      bool
 	removed   string // a channel
 	received  string // of publishers' streams
+
+	unreadable string // a channel
+	preloaded  []string
 }
 
 var errNoDatabase = errors.New("no database")
@@ -170,7 +176,11 @@ func (w *world) start(address string, offer fleet.Node, onDisk ...string) *node 
 	if name[0] != 'e' {
 		o.Origin, offer.Channels = n, 1000
 	}
+	o.ReturnAfter, o.Requires = w.returnAfter, w.requires
 	n.Fleet = fleet.New(o)
+	if offer.Version != earlierRelease {
+		n.OfferInputs(n)
+	}
 	n.viewers = n.Router().Viewers(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if n.slow.Load() && !backoff.Sleep(ctx, 2*time.Second) {
 			return nil, context.Cause(ctx)

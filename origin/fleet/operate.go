@@ -19,6 +19,9 @@ import (
 func (f *Fleet) Status(ctx context.Context) api.Fleet {
 	v := f.view.Load()
 	out := api.Fleet{Node: f.o.Name, Nodes: []api.FleetNode{}, Problems: v.problems()}
+	if f.o.ReturnAfter > 0 {
+		out.Moves = describe(v.returns())
+	}
 	for _, name := range slices.Sorted(maps.Keys(v.nodes)) {
 		n := v.nodes[name].value
 		at := v.plan.places[placeOf(name, &n)]
@@ -118,7 +121,29 @@ func (f *Fleet) Writable() error {
 }
 
 // Drain moves a node's channels to others that have room and keeps new ones away, also after a restart, or undoes that.
+// It changes nothing if a channel's next node cannot read its input.
 func (f *Fleet) Drain(ctx context.Context, node string, drained bool) error {
+	if !drained {
+		return f.setDrained(ctx, node, false)
+	}
+	v, err := f.latest(ctx)
+	if err != nil {
+		return err
+	}
+	moves, _ := v.without(node) // the others stay on air where they are
+	f.preload(ctx, moves)
+	if why := refusalsOf(moves); why != "" {
+		return cannotMove("node %s is not drained, because channels would go off the air: %s", node, why+forceHint)
+	}
+	return f.ForceDrain(ctx, node)
+}
+
+// ForceDrain drains a node without opening its channels' inputs on their next nodes first.
+func (f *Fleet) ForceDrain(ctx context.Context, node string) error {
+	return f.setDrained(ctx, node, true)
+}
+
+func (f *Fleet) setDrained(ctx context.Context, node string, drained bool) error {
 	var value any
 	if drained {
 		value = true
@@ -155,12 +180,16 @@ func (f *Fleet) change(node string, write func() error) error {
 	f.turn.Lock()
 	defer f.turn.Unlock()
 	if _, known := f.known.nodes[node]; !known {
-		return api.Errorf(http.StatusNotFound, "no_such_node", "the fleet has no node %.64q (weir fleet status)", node)
+		return errNoNode(node)
 	}
 	if err := f.Writable(); err != nil {
 		return err
 	}
 	return write()
+}
+
+func errNoNode(node string) error {
+	return api.Errorf(http.StatusNotFound, "no_such_node", "the fleet has no node %.64q (weir fleet status)", node)
 }
 
 func (f *Fleet) removeNode(ctx context.Context, node string) error {

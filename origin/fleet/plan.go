@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"weir/internal/cowmap"
 )
@@ -18,6 +17,7 @@ type Placement struct {
 	Former     string `json:"former,omitempty"` // the origin of the generation before
 	Generation uint64 `json:"generation"`
 	Want       Want   `json:"want,omitzero"`
+	Home       Site   `json:"home,omitzero"` // where it was until that stopped, died or was drained
 }
 
 func (w Want) equal(x Want) bool {
@@ -57,6 +57,7 @@ type plan struct {
 	order    []*place
 	moves    map[string]Placement // what differs from the records
 	problems map[string]string    // why a channel is not where it should be, or may be the wrong one
+	requires func(channel, ability string) bool
 
 	// These follow from the config files.
 	files     map[string]Want     // the channels of config files
@@ -78,7 +79,7 @@ type usage struct {
 }
 
 func newPlan(k *facts) *plan {
-	p := &plan{unsettled: map[string]bool{}, usage: map[string]usage{}}
+	p := &plan{unsettled: map[string]bool{}, usage: map[string]usage{}, requires: k.requires}
 	p.findPlaces(k)
 	p.readFiles(k)
 	return p.after(&facts{}, k, distinct(k.placed.Keys(), k.added.Keys(), slices.Collect(maps.Keys(p.files))))
@@ -186,10 +187,12 @@ func (p *plan) findMoves(k *facts) {
 		at.load = p.usage[at.name].load
 		at.channels = p.usage[at.name].published
 	}
-	// Channels that were on air come before new ones, and big ones before those that fit into what is left.
+	// Channels that were on air come before new ones, those that need a pair before those that could fill it, and big
+	// ones before those that fit into what is left.
 	pending := slices.SortedFunc(maps.Keys(p.unsettled), func(a, b string) int {
 		return cmp.Or(
 			cmp.Compare(min(k.placed.Get(b).version, 1), min(k.placed.Get(a).version, 1)),
+			cmp.Compare(oneIf(p.wants.Get(b).Pair), oneIf(p.wants.Get(a).Pair)),
 			cmp.Compare(p.wants.Get(b).Cost, p.wants.Get(a).Cost),
 			cmp.Compare(a, b))
 	})
@@ -204,6 +207,7 @@ func (p *plan) findMoves(k *facts) {
 		if why != "" {
 			next, p.problems[name] = old, why
 		} else {
+			next.Home = p.homeAfter(old, next)
 			p.moves[name] = next
 		}
 		p.count(next, 1)
@@ -224,6 +228,9 @@ func (p *plan) findPlaces(k *facts) {
 		if at == nil {
 			at = &place{name: placeOf(name, &n), Node: n}
 			p.places[at.name], p.order = at, append(p.order, at)
+		}
+		if state == Alive && at.open {
+			at.addAbilities(&n)
 		}
 		if state == Alive && !at.open {
 			at.Node, at.open, at.nodes = n, true, slices.Insert(at.nodes, 0, name)
@@ -273,7 +280,8 @@ func (p *plan) count(x Placement, sign int) {
 // suits reports whether a channel can stay where it is.
 func (p *plan) suits(name string, x Placement) bool {
 	o, e, w := p.places[x.Origin], p.places[x.Encoder], p.wants.Get(name)
-	return o != nil && e != nil && o.open && e.open && o.Origin && (!w.Pair || o.Pair != "") && (o == e || !e.Origin) && p.lacks(e, name, w) == ""
+	return o != nil && e != nil && o.open && e.open && o.Origin && (!w.Pair || o.Pair != "") && (o == e || !e.Origin) &&
+		p.lacks(e, name, w) == "" && p.inability(o.Unable, name) == ""
 }
 
 // lacks returns why a place cannot encode a channel, however much room it has.
@@ -289,12 +297,14 @@ func (p *plan) lacks(at *place, name string, w Want) string {
 		return "is no origin"
 	case w.Cost > 0 && at.Capacity == 0:
 		return "does not encode (fleet.encode, encoder.ffmpeg)"
+	case w.Cost > 0:
+		return p.inability(at.UnableToEncode, name)
 	}
 	return ""
 }
 
 // refusesToPublish returns why a place cannot be the origin of one more channel.
-func (at *place) refusesToPublish(w Want) string {
+func (p *plan) refusesToPublish(at *place, name string, w Want) string {
 	switch {
 	case !at.open:
 		return "is dead or draining"
@@ -305,30 +315,72 @@ func (at *place) refusesToPublish(w Want) string {
 	case at.channels >= at.Channels:
 		return "is full (ingest.max_channels)"
 	}
+	return p.inability(at.Unable, name)
+}
+
+// tolerance is the difference of two loads that rounding may cause.
+const tolerance = 1e-9
+
+// refusesToEncode returns why a place cannot encode one more channel.
+func (p *plan) refusesToEncode(at *place, name string, w Want) string {
+	switch lack := p.lacks(at, name, w); {
+	case lack != "":
+		return lack
+	case !at.open:
+		return "is dead or draining"
+	case w.Cost > 0 && (at.load+w.Cost)/at.Capacity > 1+tolerance:
+		return fmt.Sprintf("has %.1f left (fleet.capacity), and the channel costs %.1f", max(0, at.Capacity-at.load), w.Cost)
+	}
 	return ""
 }
 
-// choose returns the best placement of a channel, or why there is none. It keeps what it can of old, and else takes the
-// encoder that has the largest share of its capacity left and the origin with the fewest channels.
+// refuses returns which place cannot take its part of a placement, and why. The channel's load must not be counted.
+func (p *plan) refuses(name string, x Placement) string {
+	origin, encoder := p.places[x.Origin], p.places[x.Encoder]
+	if origin == nil || encoder == nil {
+		return "its node has left the fleet"
+	}
+	if encoder.Origin && encoder != origin {
+		return encoder.name + " encodes only what it publishes"
+	}
+	if why := p.refusesToEncode(encoder, name, x.Want); why != "" {
+		return encoder.name + " " + why
+	}
+	if why := p.refusesToPublish(origin, name, x.Want); why != "" {
+		return origin.name + " " + why
+	}
+	return ""
+}
+
+// chooseOrigin returns the best origin for a channel of an encoder machine, or nil.
+func (p *plan) chooseOrigin(name string, w Want, old Placement) (best *place) {
+	var bestRank []int
+	for _, at := range p.order {
+		rank := at.rank(w, at.name != old.Origin, false, 0)
+		if p.refusesToPublish(at, name, w) == "" && (best == nil || slices.Compare(rank, bestRank) < 0) {
+			best, bestRank = at, rank
+		}
+	}
+	return best
+}
+
+// choose returns the best placement of a channel, or why there is none. A channel that loses its node goes home if it can.
+// Any other keeps what it can of old, and else takes the encoder that has the largest share of its capacity left and the
+// origin with the fewest channels.
 func (p *plan) choose(name string, w Want, old Placement) (best Placement, why string) {
-	var origin *place // for an encoder machine
+	home := Placement{Origin: old.Home.Origin, Encoder: old.Home.Encoder, Want: w}
+	if !p.isOpen(old.Origin, old.Encoder) && p.refuses(name, home) == "" {
+		return home, ""
+	}
+	origin := p.chooseOrigin(name, w, old)
 	var refusals []string
 	var bestRank []int
 	for _, at := range p.order {
-		if rank := at.rank(w, at.name != old.Origin, false, 0); at.refusesToPublish(w) == "" && (origin == nil || slices.Compare(rank, bestRank) < 0) {
-			origin, bestRank = at, rank
-		}
-	}
-	for _, at := range p.order {
-		to, refusal := at, p.lacks(at, name, w)
+		to, refusal := at, p.refusesToEncode(at, name, w)
 		switch {
 		case refusal != "":
-		case !at.open:
-			refusal = "is dead or draining"
-		case w.Cost > 0 && at.load+w.Cost > at.Capacity+1e-6:
-			refusal = fmt.Sprintf("has %.1f left (fleet.capacity), and the channel costs %.1f", max(0, at.Capacity-at.load), w.Cost)
 		case at.Origin:
-			refusal = at.refusesToPublish(w)
+			refusal = p.refusesToPublish(at, name, w)
 		case origin == nil:
 			refusal = "has no origin to push to"
 		default:
@@ -349,18 +401,18 @@ func (p *plan) choose(name string, w Want, old Placement) (best Placement, why s
 	if best.Origin != "" {
 		return best, ""
 	}
-	if len(refusals) > maxRefusals {
-		refusals = append(refusals[:maxRefusals], fmt.Sprintf("and %d more", len(refusals)-maxRefusals))
-	}
-	return best, "it fits nowhere: " + cmp.Or(strings.Join(refusals, "; "), "the fleet has no nodes yet")
+	return best, "it fits nowhere: " + cmp.Or(joinRefusals(refusals), "the fleet has no nodes yet")
 }
 
-// maxRefusals is how many places a message names.
-const maxRefusals = 8
-
-// rank orders the origins of possible placements, the best one first. A pair does all work twice, so it comes last for
-// channels that need none.
+// rank orders the origins of possible placements, the best one first. A pair does all work twice, so it comes last among
+// equals.
 func (at *place) rank(w Want, newOrigin, newEncoder bool, share int) []int {
-	cost := map[bool]int{true: 1}
-	return []int{cost[newOrigin], cost[newEncoder], cost[at.Pair != "" && !w.Pair], share, at.channels}
+	return []int{oneIf(newOrigin), oneIf(newEncoder), share, at.channels, oneIf(at.Pair != "" && !w.Pair)}
+}
+
+func oneIf(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
 }

@@ -27,6 +27,8 @@ const (
 	folders    Service = "folders"    // uploads from watched folders
 	streams    Service = "streams"    // MPEG-TS of RTMP and SRT publishers
 	placements Service = "placements" // for a node that does not reach the database
+	shares     Service = "shares"     // which inputs another node may read too
+	preloads   Service = "preloads"   // opens the inputs of channels that are about to come
 	ping       Service = "ping"
 )
 

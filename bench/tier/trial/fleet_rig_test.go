@@ -203,6 +203,12 @@ func (n *node) awaitLive(channel string, after time.Time) (m *playlist.Media) {
 // watch has a viewer play each channel at the edge. The result stops them and returns what they saw.
 func (f *fleet) watch(channels ...string) (stop func() bench.Report) {
 	f.Helper()
+	return f.watchFile("index.m3u8", channels...)
+}
+
+// watchFile is watch for any of a channel's playlists and MPDs.
+func (f *fleet) watchFile(file string, channels ...string) (stop func() bench.Report) {
+	f.Helper()
 	base, _ := url.Parse(f.edge.view)
 	edge, err := upstream.New(upstream.Options{Base: base, MaxConns: 4096})
 	if err != nil {
@@ -212,7 +218,7 @@ func (f *fleet) watch(channels ...string) (stop func() bench.Report) {
 	var viewers sync.WaitGroup
 	stats := &bench.Stats{}
 	for _, name := range channels {
-		v, err := bench.NewViewer(bench.ViewerOptions{Edges: []web.Handler{edge}, Path: "/live/" + name + "/index.m3u8", Stats: stats})
+		v, err := bench.NewViewer(bench.ViewerOptions{Edges: []web.Handler{edge}, Path: "/live/" + name + "/" + file, Stats: stats})
 		if err != nil {
 			f.Fatal(err)
 		}

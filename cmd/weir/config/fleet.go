@@ -15,9 +15,13 @@ type Fleet struct {
 	Encode    bool          `yaml:"encode" live:"true"`
 	Capacity  int           `yaml:"capacity" min:"0" max:"1000000" live:"true"`
 	Lease     time.Duration `yaml:"lease" min:"1s" max:"10m"`
+
+	ReturnAfter time.Duration `yaml:"return_after" min:"0s" max:"24h"`
 }
 
-func defaultFleet() Fleet { return Fleet{Listen: ":8083", Encode: true, Lease: 4 * time.Second} }
+func defaultFleet() Fleet {
+	return Fleet{Listen: ":8083", Encode: true, Lease: 4 * time.Second, ReturnAfter: 10 * time.Second}
+}
 
 // InFleet reports whether the node shares a database with others.
 func (c *Origin) InFleet() bool { return c.DatabaseURL() != "" }

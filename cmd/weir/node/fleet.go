@@ -45,13 +45,14 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 			}
 			return db.ID()
 		}}
+	options.ReturnAfter = cfg.ReturnAfter
 	if l.Origin != nil {
 		options.Origin = l.Movable()
 	}
 	l.Fleet = fleet.New(options)
 	n.shareHealth(l.Fleet, options.Name)
 	n.shareSecrets(l.Fleet)
-	n.leave = l.Fleet.Leave
+	n.leave = func(ctx context.Context) { leaveFleet(ctx, l.Fleet) }
 	return func() error {
 		s, err := mesh.NewServer(l.Fleet.Handler(), o.Registry)
 		if err != nil {
@@ -61,6 +62,17 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 		n.life.background("fleet", l.Fleet.Run)
 		return ln.Replace(s)
 	}, nil
+}
+
+// leaveWithin is how long the database may delay a stop.
+const leaveWithin = 1500 * time.Millisecond
+
+// leaveFleet hands the channels of a node that stops over to others.
+func leaveFleet(ctx context.Context, f *fleet.Fleet) {
+	f.PrepareToLeave(ctx)
+	ctx, cancel := context.WithTimeout(ctx, leaveWithin)
+	defer cancel()
+	f.Leave(ctx)
 }
 
 // advertised returns the address at which other nodes probably reach a listener: with the address from which this machine

@@ -204,17 +204,12 @@ func (n *Node) serve(ctx context.Context) (failure error) {
 	return nil
 }
 
-// leaveWithin is how long the database may delay a stop.
-const leaveWithin = 1500 * time.Millisecond
-
 // drainFor reports the node as not ready, and serves on while load balancers notice.
 func (n *Node) drainFor(delay time.Duration) {
 	n.state.set(draining)
 	n.log.Info("stopping: not ready any more", "node", n.name, "drain_delay", delay)
 	if n.leave != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), leaveWithin)
-		n.leave(ctx)
-		cancel()
+		n.leave(context.Background())
 	}
 	if delay == 0 {
 		return

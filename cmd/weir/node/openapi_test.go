@@ -372,6 +372,8 @@ func TestAFleetIsAsTheOpenAPIDocumentSays(t *testing.T) {
 	w.calls(`
 		PUT channels/news/encoder {"input": "test", "on_air": false}
 		GET channels
+		POST fleet/channels/news/move {"to": "origin1"}
+		POST fleet/rebalance {"dry_run": true}
 		POST fleet/nodes/encoder1/drain
 		POST fleet/nodes/encoder1/undrain`)
 	encoder.stop()

@@ -25,15 +25,44 @@ type fleetAPI struct{ fleet *fleet.Fleet }
 
 // routes returns the API about the nodes.
 func (a fleetAPI) routes() []Route {
-	drain := func(drained bool) Call {
-		return a.change(func(ctx context.Context, node string) error { return a.fleet.Drain(ctx, node, drained) })
-	}
+	undrain := func(ctx context.Context, node string) error { return a.fleet.Drain(ctx, node, false) }
 	return []Route{
 		{"getFleet", func(r *http.Request) (int, any, error) { return http.StatusOK, a.fleet.Status(r.Context()), nil }},
 		{"removeNode", a.change(a.fleet.Remove)},
-		{"drainNode", drain(true)},
-		{"undrainNode", drain(false)},
+		{"drainNode", a.drain},
+		{"undrainNode", a.change(undrain)},
+		{"moveChannel", a.move},
+		{"rebalanceFleet", a.rebalance},
 	}
+}
+
+func (a fleetAPI) drain(r *http.Request) (int, any, error) {
+	if r.URL.Query().Get("force") == "true" {
+		return a.change(a.fleet.ForceDrain)(r)
+	}
+	return a.change(func(ctx context.Context, node string) error { return a.fleet.Drain(ctx, node, true) })(r)
+}
+
+func (a fleetAPI) move(r *http.Request) (int, any, error) {
+	var asked api.MoveRequest
+	if err := api.ReadBody(r, &asked); err != nil {
+		return 0, nil, err
+	}
+	to := strings.TrimSpace(asked.To)
+	if to == "" {
+		return 0, nil, api.Invalid("to", "must name a node or a pair (weir fleet status)")
+	}
+	moves, err := a.fleet.Move(r.Context(), r.PathValue("channel"), to, asked.Force)
+	return http.StatusOK, moves, err
+}
+
+func (a fleetAPI) rebalance(r *http.Request) (int, any, error) {
+	var asked api.RebalanceRequest
+	if err := api.ReadBody(r, &asked); err != nil {
+		return 0, nil, err
+	}
+	moves, err := a.fleet.Rebalance(r.Context(), asked.DryRun)
+	return http.StatusOK, moves, err
 }
 
 // change returns a call that does something to a node, and responds with the fleet after that.

@@ -65,6 +65,7 @@ func NewTranscoder(log *slog.Logger, reg prometheus.Registerer, lineup *Lineup, 
 	t.ended, t.encodings = map[string]bool{}, map[string]encoding{}
 	if lineup.Fleet != nil {
 		t.takeThere = lineup.Fleet.Router().Streams(t.takeHere, lineup.streamedWant, publish.WithDatagrams)
+		lineup.Fleet.OfferInputs(t)
 	}
 	if err := reg.Register(encoder.NewLossCollector(t.encoder.Load)); err != nil {
 		return nil, err

@@ -1,0 +1,151 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"weir/internal/api"
+)
+
+// Rebalance moves channels until the nodes' load is even, or with dryRun only returns those moves. A channel stays if its
+// next node cannot read its input.
+func (f *Fleet) Rebalance(ctx context.Context, dryRun bool) (api.Moves, error) {
+	v, err := f.latest(ctx)
+	if err != nil {
+		return api.Moves{}, err
+	}
+	moves := balance(&v.facts)
+	if dryRun {
+		return api.Moves{Moves: describe(moves)}, nil
+	}
+	if err := f.forgetHomes(ctx, (*view).returning); err != nil { // or their return would undo the balance
+		return api.Moves{}, err
+	}
+	f.preload(ctx, moves)
+	err = f.commit(ctx, moves)
+	return api.Moves{Moves: describe(moves)}, err
+}
+
+// A measure is one kind of load that a balancer evens out.
+type measure struct {
+	bearer func(Placement) string            // the place that has this load of a channel; "": none has
+	of     func(*place, *Want) float64       // the load of a place, with one more channel unless that is nil
+	moved  func(Placement, *place) Placement // the placement that gives the load to another place
+}
+
+// encodingLoad is the share of its capacity that a place uses.
+func encodingLoad() measure {
+	return measure{
+		bearer: func(x Placement) string {
+			if x.Want.Cost == 0 {
+				return ""
+			}
+			return x.Encoder
+		},
+		of: func(at *place, w *Want) float64 {
+			return (at.load + cmp.Or(w, &Want{}).Cost) / max(at.Capacity, tolerance)
+		},
+		moved: func(x Placement, to *place) Placement {
+			x.Encoder = to.name
+			if to.Origin {
+				x.Origin = to.name
+			}
+			return x
+		},
+	}
+}
+
+// publishingLoad is the number of an origin's channels. Only those move for it that the origin does not encode.
+func publishingLoad() measure {
+	return measure{
+		bearer: func(x Placement) string {
+			if x.Want.Cost > 0 && x.Encoder == x.Origin {
+				return ""
+			}
+			return x.Origin
+		},
+		of: func(at *place, w *Want) float64 {
+			if w != nil {
+				return float64(at.channels + 1)
+			}
+			return float64(at.channels)
+		},
+		moved: func(x Placement, to *place) Placement {
+			x.Origin = to.name
+			if x.Want.Cost == 0 {
+				x.Encoder = to.name
+			}
+			return x
+		},
+	}
+}
+
+// A balancer moves channels in a plan of its own.
+type balancer struct {
+	plan     *plan
+	channels []*move // all that may move, the most costly first
+}
+
+// balance returns the moves after which no further one would lower the load of the busier of its two places.
+func balance(k *facts) []move {
+	b := balancer{plan: newPlan(k)}
+	for name, s := range k.placed.All() {
+		if !b.plan.unsettled[name] && !b.plan.isRemoved(k, name) {
+			b.channels = append(b.channels, &move{channel: name, from: s.value, to: s.value})
+		}
+	}
+	slices.SortFunc(b.channels, func(x, y *move) int {
+		return cmp.Or(cmp.Compare(y.from.Want.Cost, x.from.Want.Cost), cmp.Compare(x.channel, y.channel))
+	})
+	for _, load := range []measure{encodingLoad(), publishingLoad()} {
+		for again := true; again; {
+			again = b.pass(load)
+		}
+	}
+	var moves []move
+	for _, m := range b.channels {
+		if b.plan.isOpen(m.to.Home.Origin, m.to.Home.Encoder) {
+			m.to.Home = Site{}
+		}
+		if m.to.site() != m.from.site() {
+			moves = append(moves, *m)
+		}
+	}
+	return moves
+}
+
+// pass tries each channel once, always one of the busiest place next. It reports whether it has moved any.
+func (b *balancer) pass(load measure) (moved bool) {
+	untried := map[string][]*move{}
+	for _, m := range b.channels {
+		untried[load.bearer(m.to)] = append(untried[load.bearer(m.to)], m)
+	}
+	for {
+		var busiest *place
+		for _, at := range b.plan.order {
+			if len(untried[at.name]) > 0 && (busiest == nil || load.of(at, nil) > load.of(busiest, nil)) {
+				busiest = at
+			}
+		}
+		if busiest == nil {
+			return moved
+		}
+		moved = b.relieve(busiest, untried[busiest.name][0], load) || moved
+		untried[busiest.name] = untried[busiest.name][1:]
+	}
+}
+
+// relieve gives a channel to the place that then has the least load, if that is less than its present place has.
+func (b *balancer) relieve(from *place, m *move, load measure) (moved bool) {
+	least, was := load.of(from, nil), m.to
+	b.plan.count(was, -1)
+	for _, at := range b.plan.order {
+		x, then := load.moved(was, at), load.of(at, &was.Want)
+		if then < least-tolerance && b.plan.refuses(m.channel, x) == "" {
+			m.to, least, moved = x, then, true
+		}
+	}
+	b.plan.count(m.to, 1)
+	return moved
+}
