@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/edge/cluster/internal/hostaddr"
 	"weir/edge/cluster/internal/nodename"
+	"weir/internal/hostaddr"
 	"weir/internal/web"
 )
 

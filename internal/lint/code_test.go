@@ -68,7 +68,7 @@ var sockets = map[string][]string{
 // rim lists the packages and files that may have sockets, besides cmd and bench.
 var rim = []string{
 	"internal/wire", "internal/wire/wiretest", "internal/upstream", "internal/dns", "internal/blob/s3", "internal/api/client.go",
-	"edge/cluster", "edge/cluster/internal/hostaddr",
+	"edge/cluster", "internal/hostaddr",
 	"encoder/input/client.go", "encoder/relay", "origin/jobs/worker.go", "origin/restream/datagrams.go", "origin/restream/rtmpconn.go",
 }
 
