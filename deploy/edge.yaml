@@ -433,7 +433,7 @@ cluster:
   # every edge, including itself. weir contacts them about every 5 s, so that a split
   # cluster heals. It looks names up each time, tries all their addresses (as for a
   # headless service in Kubernetes), and waits for names that do not exist yet. Write
-  # a name of SRV records without a port, as _gossip._tcp.edges.example.
+  # a name of SRV records without a port, as _gossip._tcp.edges.example. (live)
   #join: [edge1.example:7946, edge2.example:7946]
   # A file with the secret that all edges share. It must have at least 16 characters
   # and be random (openssl rand -hex 32). It encrypts gossip, signs requests between

@@ -203,8 +203,8 @@ peer:
   listen: :8082
   # The peer.listen of the other origin, as HOST:PORT. You may list both origins, so
   # that they can share one file: each finds out which entry is its own. Names are
-  # looked up for each connection, and need not resolve when weir starts. Joining or
-  # leaving a pair needs a restart. (live)
+  # looked up for each connection, and need not resolve when weir starts. A reload
+  # forms or ends a pair. In a fleet, forming one needs a restart. (live)
   #origins: [origin1:8082, origin2:8082]
   # A file with the key that both origins share, which origins requires. The key must
   # have at least 32 characters and be random (openssl rand -hex 32), because any

@@ -142,7 +142,7 @@ func assemble(o Options, r *route) (*Edge, error) {
 	if err != nil {
 		return nil, err
 	}
-	playlists := live.New(live.Options{Playlists: o.Aware, Stitcher: shown, Cache: r.cache, QueryAll: o.QueryAll, Steering: o.Steering != nil,
+	playlists := live.New(live.Options{Playlists: o.Aware, Stitcher: shown, Cache: r.cache, QueryAll: o.QueryAll, Steering: func() bool { return o.steering() != nil },
 		Headers: headers, Parser: parser, MayPrefetch: shedder.MayPrefetch, Placed: origins.Placed, Responds: origins.Responds, Next: slices, Peers: peers, Log: o.Log})
 
 	access := access.New(access.Options{Parser: parser, Shedder: shedder, Tokens: o.Tokens, Clients: o.Clients, Sessions: o.Sessions,
@@ -158,7 +158,7 @@ func assemble(o Options, r *route) (*Edge, error) {
 		videos:  shared.videos,
 		writer:  personal.New(steeringName, entryPathway, o.Packed, o.Registerer),
 		proxy:   &proxy{access: access, queryAll: o.QueryAll, headers: headers, origins: origins, cache: r.cache, reply: reply},
-		steerer: &steerer{opts: o.Steering, node: o.Node, access: access, reply: reply},
+		steerer: &steerer{opts: o.steering, node: o.Node, access: access, reply: reply},
 		server: &peerServer{node: o.Node, cluster: o.Peers, shielded: o.Shield != nil, ledger: o.Ledger, vitals: o.Vitals, cache: r.cache,
 			parser: parser, live: playlists, slices: slices, peers: peers, shedder: shedder, reply: reply},
 	}

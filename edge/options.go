@@ -202,6 +202,9 @@ type Options struct {
 
 	// Steering configures HLS Content Steering. nil: off.
 	Steering *Steering
+	// CurrentSteering takes the place of Steering for an edge that may start to steer while it runs. It must not block,
+	// and may return nil only until then.
+	CurrentSteering func() *Steering
 }
 
 // The types of fields of [Options].

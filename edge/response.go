@@ -59,7 +59,7 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 		}
 	}
 	// The field may also be that of a playlist on disk from before steering was switched off.
-	made := resp.Get(request.SteerableField) != "" && e.writer.Steer(ctx, resp, q.ThisHostOnly || e.opts.Steering == nil)
+	made := resp.Get(request.SteerableField) != "" && e.writer.Steer(ctx, resp, q.ThisHostOnly || e.opts.steering() == nil)
 	if q.HandsDownToken || q.LimitsRenditions() || q.isMPD() {
 		own, err := e.writer.Personalise(ctx, resp, e.viewer(req, q))
 		made = made || own
@@ -137,7 +137,7 @@ func (e *Edge) viewer(req *web.Request, q *parsedRequest) *personal.Viewer {
 			v.Prefix = web.EscapePath(prefix)
 		}
 		// With another scheme, a proxy may have ended TLS, and pages could not load the absolute URLs.
-		if s := e.opts.Steering; s != nil && !q.ThisHostOnly && q.Query == "" && strings.HasPrefix(v.Site, s.Scheme+":") {
+		if s := e.opts.steering(); s != nil && !q.ThisHostOnly && q.Query == "" && strings.HasPrefix(v.Site, s.Scheme+":") {
 			v.Steered, v.Pathways = true, e.steerer.pathways(req)
 		}
 	}

@@ -178,7 +178,7 @@ func (e *Edge) newRoute(r Route) (_ *route, err error) {
 		}
 	}
 	if len(r.Hosts) > 0 || o.Aware == nil { // steering replaces the host, which would lead players to another route
-		o.Steering = nil
+		o.Steering, o.CurrentSteering = nil, nil
 	}
 	one.cache = request.RouteCache(o.Cache, one.upstream.ID, judge)
 	one.origins.Store(&r.Origins)

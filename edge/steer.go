@@ -34,6 +34,14 @@ type Steering struct {
 	Verdicts func() steering.Verdicts
 }
 
+// steering returns how the edge steers players now; nil: it does not.
+func (o *Options) steering() *Steering {
+	if o.CurrentSteering != nil {
+		return o.CurrentSteering()
+	}
+	return o.Steering
+}
+
 // Tallies returns what a [steering.Judge] needs to know of an edge's audience.
 func Tallies(s *audience.Snapshot) []steering.Tally {
 	tallies := make([]steering.Tally, len(s.Networks))
@@ -94,7 +102,7 @@ type replacement struct {
 
 // A steerer answers requests for steering manifests.
 type steerer struct {
-	opts   *Steering // nil: steering is disabled
+	opts   func() *Steering // returns nil while steering is off
 	node   string
 	access *access.Control
 	reply  *responder
@@ -102,7 +110,7 @@ type steerer struct {
 
 // steer returns a steering manifest. It does so under overload as well: that is when it is needed most.
 func (s *steerer) steer(req *web.Request, q *parsedRequest) *web.Response {
-	if s.opts == nil {
+	if s.opts() == nil {
 		return s.reply.refuse(req, q.Class, errUnsteered) // "410 (Gone)": the player does not ask again
 	}
 	err := s.access.Authorize(req, &q.Request)
@@ -133,7 +141,7 @@ func (s *steerer) viewerKey(req *web.Request, q *parsedRequest) uint64 {
 
 // manifest returns the steering manifest for a viewer, and why its first pathway was chosen.
 func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (manifest, steering.Reason) {
-	edges := s.opts.Edges()
+	edges := s.opts().Edges()
 	self := edgeNamed(edges, s.node)
 	host, port := splitAuthority(req.Host)
 	direct := self != nil && strings.EqualFold(host, self.Host)
@@ -177,7 +185,7 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 		chosen = s.withListed(chosen, listedEdges(edges, cmp.Or(v.At, s.node), ""), v)
 	}
 
-	m := manifest{Version: 1, TTL: int(s.opts.TTL / time.Second)}
+	m := manifest{Version: 1, TTL: int(s.opts().TTL / time.Second)}
 	if why == steering.Unknown {
 		// This edge has just started, or is cut off from the edge that the player uses. The player is
 		// not.
@@ -212,7 +220,7 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 	}
 	m.Reload = steeringName
 	if direct { // else a load balancer may have set the host
-		m.Reload = s.opts.Scheme + "://" + nextSteeringEdge(self, chosen).Host + port + web.EscapePath(req.Path)
+		m.Reload = s.opts().Scheme + "://" + nextSteeringEdge(self, chosen).Host + port + web.EscapePath(req.Path)
 	}
 	m.Reload += "?" + viaParameter + "=" + url.QueryEscape(via)
 	if left := edgeLeft(edges, v, why); left != "" {
@@ -255,7 +263,7 @@ func (s *steerer) pathways(req *web.Request) (pathways []dash.Pathway) {
 	if !req.Header.Has("Origin") && !req.Header.Has("Sec-Fetch-Mode") {
 		return nil
 	}
-	for _, e := range listedEdges(s.opts.Edges(), s.node, "") {
+	for _, e := range listedEdges(s.opts().Edges(), s.node, "") {
 		pathways = append(pathways, dash.Pathway{ID: pathwayID(e), Host: e.Host})
 	}
 	return pathways
@@ -300,10 +308,10 @@ func listedEdges(edges []steering.Edge, name, wasOpen string) []*steering.Edge {
 }
 
 func (s *steerer) verdicts() steering.Verdicts {
-	if s.opts.Verdicts == nil {
+	if s.opts().Verdicts == nil {
 		return nil
 	}
-	return s.opts.Verdicts()
+	return s.opts().Verdicts()
 }
 
 // edgeLeft returns the edge that a viewer returns to when its path has healed; "": none. It is kept until

@@ -43,7 +43,7 @@ func (reg *registry) archived(name string, c *channel) *archive.Channel {
 	x := &archive.Channel{Name: name, DVR: c.pub.Config.DVR, Depth: c.pub.Config.Archive, View: c.pub.View, FirstOwn: c.firstOwn, Standing: func() (bool, time.Time) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		return c.role.Leads(), c.in.StateAt
+		return c.role().Leads(), c.in.StateAt
 	}}
 	if c.recorder != nil {
 		x.Disk = channelLog{c}

@@ -19,13 +19,13 @@ import (
 // under one lock. Requests of viewers take no lock; those of an encoder wait only for the lock of its own channel.
 type channel struct {
 	name     string
-	by       string              // name of the publisher that created it
-	nextDue  atomic.Int64        // unix nanoseconds at which tick has something to do
-	switched atomic.Bool         // it has a switcher
-	leaves   atomic.Bool         // it is being removed, or replaced by [Origin.Reconfigure]
-	left     chan struct{}       // is closed when that is done, or takes too long
-	role     *replica.Role       // nil: the origin is alone
-	recorder *recording.Recorder // nil: memory only
+	by       string                       // name of the publisher that created it
+	nextDue  atomic.Int64                 // unix nanoseconds at which tick has something to do
+	switched atomic.Bool                  // it has a switcher
+	leaves   atomic.Bool                  // it is being removed, or replaced by [Origin.Reconfigure]
+	left     chan struct{}                // is closed when that is done, or takes too long
+	assigned atomic.Pointer[replica.Role] // set once, under mu
+	recorder *recording.Recorder          // nil: memory only
 	memory   *memoryShare
 	hidden   bool // it takes in one encoder's push to another channel
 
@@ -42,6 +42,9 @@ type channel struct {
 	passedOn        uint64 // the revision that the recorder and the other origin know of
 	stalled         bool   // as it was logged last
 }
+
+// role returns the channel's part in a pair; nil: the origin has never had a peer.
+func (c *channel) role() *replica.Role { return c.assigned.Load() }
 
 // A channelLock is the lock of a channel and of its hidden channels.
 type channelLock struct {
@@ -65,7 +68,7 @@ func (c *channel) passOn() {
 	changes, changed := c.pub.TakeChanges(), c.passedOn != c.in.Revision()
 	c.passedOn = c.in.Revision()
 	if changed {
-		c.role.Gate().Touch()
+		c.role().Gate().Touch()
 	}
 	if c.recorder == nil {
 		return
@@ -101,7 +104,7 @@ func (c *channel) logStall() {
 
 // beginSwitching gives the channel a switcher, with the arguments of [splice.New].
 func (c *channel) beginSwitching(air recording.Air, direct bool, now time.Time) {
-	c.switcher = splice.New(c.in, c.role, air, direct, now)
+	c.switcher = splice.New(c.in, c.role(), air, direct, now)
 	c.switched.Store(true)
 }
 
@@ -110,7 +113,7 @@ func (c *channel) beginSwitching(air recording.Air, direct bool, now time.Time) 
 func (c *channel) tick(now time.Time, short bool) (over bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.role.Tick(now) {
+	if c.role().Tick(now) {
 		return true
 	}
 	if c.switcher != nil {
@@ -136,7 +139,7 @@ func (c *channel) Maintain(now time.Time, short bool) (over bool) {
 		c.recorder.Yield()
 	}
 	c.accountMemory(now)
-	if !c.role.Publishes() { // the leader decides, but for deleting what this origin no longer needs
+	if !c.role().Publishes() { // the leader decides, but for deleting what this origin no longer needs
 		c.settle(now)
 		return (c.pub.View.Withdrawn() || c.pub.Status().First.IsZero() && c.finished(now, short)) && c.isEmpty()
 	}
@@ -151,7 +154,7 @@ func (c *channel) Maintain(now time.Time, short bool) (over bool) {
 // settle updates what depends on all renditions, such as the multivariant playlist, and the time at
 // which tick has to run next.
 func (c *channel) settle(now time.Time) {
-	if c.role.Leads() {
+	if c.role().Leads() {
 		c.pub.Describe(c.in.Expected, c.awaitsRenditions, now)
 	}
 	if c.switcher != nil && c.rests() {
@@ -262,7 +265,7 @@ func (c *channel) isEmpty() bool {
 	if !c.memory.Idle() && c.in.State() == StateLive && time.Since(c.memory.refusedAt) < sequence.StaleAfter {
 		return false // it needs its init segments and its numbers to return
 	}
-	if c.role.Paired() && c.in.State() == StateLive && time.Since(c.memory.evictedAt) < sequence.StaleAfter {
+	if c.role().Paired() && c.in.State() == StateLive && time.Since(c.memory.evictedAt) < sequence.StaleAfter {
 		return false // a follower that has not heard of the withdrawal would take over, and send the window back
 	}
 	if c.rests() && time.Since(c.pub.Renditions().Latest()) < packager.IdleFor { // its numbers have to continue for returning viewers

@@ -167,8 +167,8 @@ func (c *channel) accountMemory(now time.Time) {
 		m.need = packager.Need{}
 	}
 	inTheWay := m.Idle() && use.Held > 0 && (m.of.Refused() > 0 || m.of.Load() > 1)
-	c.role.ReportInTheWay(inTheWay)
-	if inTheWay || m.Idle() && c.role.InTheWayAtPeer() {
+	c.role().ReportInTheWay(inTheWay)
+	if inTheWay || m.Idle() && c.role().InTheWayAtPeer() {
 		c.evict(now)
 	}
 	m.offAir.Store(m.Refused() || m.offAir.Load() && !m.Idle() && c.pub.View.Multivariant() == nil)
@@ -248,16 +248,16 @@ func (c *channel) evict(now time.Time) {
 			in.Interrupt()
 			continue
 		case in != c.in || all.Alive() == 0:
-		case c.role.Publishes() && c.memory.Idle():
+		case c.role().Publishes() && c.memory.Idle():
 			c.pub.Log.Info("channel is withdrawn: its encoder has stopped, and others need its memory (store.memory)")
-		case c.role.Publishes():
-		case c.memory.Refused() && !c.role.Leading && !c.recorder.KeepsUp():
-			c.role.FallBehind()
+		case c.role().Publishes():
+		case c.memory.Refused() && !c.role().Leading && !c.recorder.KeepsUp():
+			c.role().FallBehind()
 		default: // the disk takes the follower's window, or the leader withdraws it
 			continue
 		}
 		c.memory.evictedAt = now
-		c.role.KeepPosition()
+		c.role().KeepPosition()
 		in.Evict(now)
 		in.Settle(now)
 	}

@@ -125,7 +125,7 @@ func (reg *registry) continueFrom(c *channel, generation uint64, from []byte, ra
 	case was == nil && ranAlone: // no other origin has published it
 		c.in.SetTenure(recording.Tenure{Generation: generation, Stores: x.Stores})
 		x.Preambles = nil
-	case was == nil || generation > was.Generation || was.Yielded && (generation < was.Generation || c.role.Leads()):
+	case was == nil || generation > was.Generation || was.Yielded && (generation < was.Generation || c.role().Leads()):
 		bad = errors.Join(bad, c.beginTenure(generation, x, now))
 	case generation < was.Generation:
 		return fmt.Errorf("channel %s: this origin has generation %d, which is later than %d", name, was.Generation, generation)
@@ -158,8 +158,8 @@ func (c *channel) beginTenure(generation uint64, x *checkpoint.Checkpoint, now t
 	pub, was := c.pub, c.in.Tenure()
 	c.in.SetTenure(recording.Tenure{Generation: generation, Since: now, Floor: &x.Floor, Stores: x.Stores})
 	c.leaveAir(now)
-	if c.role.Leads() { // what it has missed of an earlier generation no longer keeps it from serving
-		c.role.Published()
+	if c.role().Leads() { // what it has missed of an earlier generation no longer keeps it from serving
+		c.role().Published()
 	}
 	defer c.settle(now)
 	if x.Floor.Generation == 0 || was != nil && was.Floor == nil && was.Generation > x.Floor.Generation {

@@ -23,7 +23,7 @@ func (o *Origin) Rest(name, encoder string) {
 	if !sw.Rest(encoder, now) {
 		return
 	}
-	if c.role.Publishes() && c.pub.Renditions().Alive() > 0 {
+	if c.role().Publishes() && c.pub.Renditions().Alive() > 0 {
 		if sw != nil {
 			sw.Remote = nil // the other origin's encoder stops too, and must not take over for its last moments
 		}

@@ -103,10 +103,10 @@ func (o *Origin) do(verb pair.Verb, name string) error {
 
 // command has the channel's leader execute an operator's command.
 func (o *Origin) command(cmd pair.Command) (pair.Result, error) {
-	if o.link == nil {
+	if o.link.Load() == nil {
 		return linked{o}.Execute(cmd)
 	}
-	res, err := o.link.Do(cmd)
+	res, err := o.link.Load().Do(cmd)
 	if e, ok := errors.AsType[*web.Error](err); ok && sentinel(e.Reason) != nil && !errors.Is(err, sentinel(e.Reason)) {
 		e.Err = peerError{e.Err.Error(), sentinel(e.Reason)}
 	}
@@ -179,12 +179,12 @@ func (reg *registry) operate(name string, f func(*channel, time.Time) (bool, err
 	}
 	c.mu.Lock()
 	changed, err := false, pair.ErrFollows
-	if c.role.Publishes() {
+	if c.role().Publishes() {
 		changed, err = f(c, time.Now())
 	}
 	c.mu.Unlock()
 	if err == nil {
-		c.role.Gate().Flush() // the operator may query the other origin next
+		c.role().Gate().Flush() // the operator may query the other origin next
 	}
 	if changed {
 		c.pub.Log.Info(done, "by", "operator")
@@ -211,10 +211,10 @@ func (c *channel) setState(to State, now time.Time) (changed bool, err error) {
 		if c.in.Stopped() {
 			c.switcher.Drain(now)
 		}
-		c.role.Published()
+		c.role().Published()
 		c.in.End(now)
 	default:
-		c.role.Published()
+		c.role().Published()
 		c.in.Remove(now)
 		c.switcher.Close()
 		c.multivariantDue = time.Time{}

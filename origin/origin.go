@@ -82,7 +82,7 @@ type Options struct {
 	MaxUpload   int64                 // bytes of one pushed file; more is 413. 0: 64 MiB
 	Store       *Store                // nil: memory only
 	Bucket      Bucket                // for the archive of channels; origins may share it. nil: there is none
-	Peer        *Peer                 // nil: the origin is alone
+	Peer        *Peer                 // nil: the origin is alone until [Origin.Pair]
 	Memory      int64                 // bytes of memory for uploads, media and pushed playlists together. 0: 1 GiB
 	Slab        *spool.Slab           // buffers of uploads; all that is allocated from it counts against Memory. nil: a new one
 	Encrypter   *encrypt.Encrypter    // of the titles that are protected. nil: none is
@@ -130,7 +130,9 @@ type Origin struct {
 	assets   *assets.Library // nil: memory only
 	viewers  *playback.Mount
 
-	diskFailed atomic.Pointer[time.Time] // when the store was last seen to fail; only in a pair
+	pairMetrics *pair.Metrics
+	paired      chan struct{}             // closed when there is a link
+	diskFailed  atomic.Pointer[time.Time] // when the store was last seen to fail; only in a pair
 }
 
 // New returns an Origin. It starts nothing.
@@ -191,8 +193,9 @@ func New(opts Options) (*Origin, error) {
 	if err := o.openArchive(); err != nil {
 		return nil, errors.Join(err, o.Close())
 	}
-	if m := pair.NewMetrics(opts.Registerer); opts.Peer != nil {
-		o.pairUp(m)
+	o.pairMetrics, o.paired = pair.NewMetrics(opts.Registerer), make(chan struct{})
+	if opts.Peer != nil {
+		o.startPaired(*opts.Peer)
 	}
 	o.mountViewers()
 	return o, nil
@@ -203,11 +206,9 @@ func New(opts Options) (*Origin, error) {
 // a few seconds at most. An Origin without Run serves, but frees no media and, with a Store,
 // publishes hardly anything: segment numbers are reserved on disk first.
 func (o *Origin) Run(ctx context.Context) error {
-	if o.link != nil {
-		linked := make(chan struct{})
-		go func() { defer close(linked); o.link.Run(ctx) }()
-		defer func() { wait(linked, time.After(recording.CloseTimeout)) }() // it may be reading from the disk
-	}
+	linked := make(chan struct{})
+	go func() { defer close(linked); o.runLink(ctx) }()
+	defer func() { wait(linked, time.After(recording.CloseTimeout)) }() // it may be reading from the disk
 	if o.store != nil {
 		defer o.record(ctx)()
 		followed := make(chan struct{})
@@ -276,7 +277,7 @@ func (o *Origin) Configure(defaults Channel, named map[string]Channel) error {
 	}
 	o.rules.Store(newRules(defaults, named))
 	for _, c := range *o.channels.Load() {
-		c.role.CompareAgain()
+		c.role().CompareAgain()
 	}
 	return nil
 }

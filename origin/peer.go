@@ -46,20 +46,73 @@ const (
 	PeerInSync     = pair.InSync
 )
 
-// pairUp gives the origin its link to the peer, and the restored channels their roles.
-func (o *Origin) pairUp(m *pair.Metrics) {
-	shared := append([]Shared{o.env.Preambles}, o.opts.Peer.Shared...)
+// linkOptions returns those of the link to a peer.
+func (o *Origin) linkOptions(peer Peer) pair.Options {
+	shared := append([]Shared{o.env.Preambles}, peer.Shared...)
 	if o.assets != nil {
 		if m := o.assets.Mirror(); m != nil {
 			shared = append(shared, m)
 		}
 		shared = append(shared, o.assets.Shared()) // after the records, which say what it lacks
 	}
-	o.link = pair.New(pair.Options{Origin: linked{o}, Client: o.opts.Peer.Client, Shared: shared, Owners: o.owners, Slab: o.env.Slab, Metrics: m, Log: o.opts.Log})
+	return pair.Options{Origin: linked{o}, Client: peer.Client, Shared: shared, Owners: o.owners, Slab: o.env.Slab, Metrics: o.pairMetrics, Log: o.opts.Log}
+}
+
+// startPaired gives a new origin its link to the peer, and the restored channels their roles.
+func (o *Origin) startPaired(peer Peer) {
+	o.link.Store(pair.New(o.linkOptions(peer)))
 	for _, c := range *o.channels.Load() {
 		c.mu.Lock()
 		o.assignRole(c, time.Now())
 		c.mu.Unlock()
+	}
+	close(o.paired)
+}
+
+// Pair makes a lone origin one of a pair, also while it runs. It stays ready and leads its channels, whose encoders and
+// viewers notice nothing. An origin keeps its first Peer for life, so after [Origin.Unpair] that one's Client has to
+// reach the next peer.
+func (o *Origin) Pair(peer Peer) {
+	if o.assets != nil {
+		o.assets.SetPaired(true)
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if link := o.link.Load(); link != nil {
+		link.Resume()
+		return
+	}
+	opts := o.linkOptions(peer)
+	opts.WasAlone = true
+	link := pair.New(opts)
+	for _, c := range *o.channels.Load() {
+		c.mu.Lock()
+		if c.switcher == nil {
+			c.beginSwitching(recording.Air{}, true, time.Now())
+		}
+		c.assigned.Store(replica.NewLeader(c.switcher, o.roleOptions(c, link)))
+		c.mu.Unlock()
+	}
+	o.link.Store(link)
+	close(o.paired)
+}
+
+// Unpair has an origin of a pair go on alone. It takes over all channels as if its peer had failed, but misses no peer.
+func (o *Origin) Unpair() {
+	if link := o.link.Load(); link != nil {
+		link.Suspend()
+	}
+	if o.assets != nil {
+		o.assets.SetPaired(false)
+	}
+}
+
+// runLink runs the link from when there is one, until ctx is done.
+func (o *Origin) runLink(ctx context.Context) {
+	select {
+	case <-o.paired:
+		o.link.Load().Run(ctx)
+	case <-ctx.Done():
 	}
 }
 
@@ -68,28 +121,33 @@ func (reg *registry) assignRole(c *channel, now time.Time) {
 	if c.switcher == nil {
 		c.beginSwitching(recording.Air{}, false, now)
 	}
-	c.role = replica.New(c.switcher, replica.Options{
-		Link: reg.link, Lock: c.mu, Adopted: c.by == byPeer, Memory: reg.opts.Memory, Disk: reg.storeStatus, SetState: c.setState, AddRange: c.addRange,
+	c.assigned.Store(replica.New(c.switcher, reg.roleOptions(c, reg.link.Load())))
+}
+
+func (reg *registry) roleOptions(c *channel, link *pair.Link) replica.Options {
+	return replica.Options{
+		Link: link, Lock: c.mu, Adopted: c.by == byPeer, Memory: reg.opts.Memory, Disk: reg.storeStatus, SetState: c.setState, AddRange: c.addRange,
 		Load: func(at seglog.Ref) (*spool.Buffer, error) { return recording.Load(reg.env.Slab, channelLog{c}, at) },
-	})
+	}
 }
 
 // PeerHandler responds to the other origin. It checks no access: its listener does.
 func (o *Origin) PeerHandler() web.Handler {
-	if o.link != nil {
-		return o.link
-	}
-	return web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if link := o.link.Load(); link.Active() {
+			return link.Serve(ctx, req)
+		}
 		return nil, response.Errorf(http.StatusNotFound, "no_peer", "this origin has no peer")
 	})
 }
 
 // PeerStatus returns how the origin stands with its peer.
 func (o *Origin) PeerStatus() PeerStatus {
-	if o.link == nil {
+	link := o.link.Load()
+	if !link.Active() {
 		return PeerStatus{State: PeerOff, Ready: true}
 	}
-	s := o.link.Status()
+	s := link.Status()
 	if o.assets != nil {
 		s.Warnings = slices.Concat(s.Warnings, o.assets.Warnings())
 	}
@@ -106,7 +164,7 @@ const byPeer = "the other origin"
 func (e linked) Channels() iter.Seq2[string, pair.Channel] {
 	return func(yield func(string, pair.Channel) bool) {
 		for name, c := range *e.o.channels.Load() {
-			if !yield(name, c.role.Channel()) {
+			if !yield(name, c.role().Channel()) {
 				return
 			}
 		}
@@ -116,7 +174,7 @@ func (e linked) Channels() iter.Seq2[string, pair.Channel] {
 // Channel implements [pair.Origin].
 func (e linked) Channel(name string) pair.Channel {
 	if c := e.o.channel(name); c != nil {
-		return c.role.Channel()
+		return c.role().Channel()
 	}
 	return nil
 }
@@ -130,7 +188,7 @@ func (e linked) Adopt(name string) (pair.Channel, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.role.Channel(), nil
+	return c.role().Channel(), nil
 }
 
 // Gone implements [pair.Origin].
@@ -159,7 +217,7 @@ func (e linked) Bury(name string, s *pair.Standing) {
 
 // View implements [pair.Origin].
 func (e linked) View(ctx context.Context, req *web.Request) (*web.Response, error) {
-	if err := e.o.link.Await(ctx); err != nil {
+	if err := e.o.link.Load().Await(ctx); err != nil {
 		return nil, err
 	}
 	compares := req.Method == http.MethodHead && isSpanFile(req.Path)

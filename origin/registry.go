@@ -42,7 +42,8 @@ type registry struct {
 	gone     map[string]pair.Standing             // deleted channels, for the peer; guarded by mu
 	mu       sync.Mutex
 
-	link *pair.Link // nil: the origin is alone
+	// link is nil until the origin gets a peer. It is set once, under mu, when all channels have their roles.
+	link atomic.Pointer[pair.Link]
 
 	store    *recording.Store   // nil: memory only
 	recorded *recording.Metrics // of the store; there without one, too
@@ -93,7 +94,7 @@ func (reg *registry) startChannel(name, by string) *channel {
 	c := reg.newChannel(name, by, time.Now(), reg.store != nil && !reg.lost[name])
 	c.mu.Lock() // the recorder calls the channel as soon as it has one
 	defer c.mu.Unlock()
-	if reg.link != nil {
+	if reg.link.Load() != nil {
 		c.in.StateAt = reg.gone[c.name].StateAt // what the operator decided before then is done with
 		reg.assignRole(c, time.Now())
 	}
@@ -307,7 +308,7 @@ func (reg *registry) rememberEnded(name string, at time.Time) {
 // rememberGone remembers what the operator last decided about a deleted channel, so that a peer which was away
 // does not bring it back. Beyond MaxChannels of them the oldest are forgotten. The caller holds reg.mu.
 func (reg *registry) rememberGone(name string, state State, was pair.Standing) {
-	if reg.link == nil {
+	if reg.link.Load() == nil {
 		return
 	}
 	s := pair.Standing{Gone: true, StateAt: was.StateAt, Since: was.Since, Stored: was.Stored}
@@ -337,7 +338,7 @@ func (reg *registry) epoch(now time.Time) string {
 		next := max(now.UnixMilli(), last+1)
 		if reg.lastEpoch.CompareAndSwap(last, next) {
 			name := strconv.FormatInt(next, 36)
-			if reg.store != nil || reg.opts.Peer != nil || reg.inFleet.Load() { // random, in case the clock is set back, or another origin's says the same
+			if reg.store != nil || reg.link.Load() != nil || reg.inFleet.Load() { // random, in case the clock is set back, or another origin's says the same
 				name += strconv.FormatInt(36*36+rand.Int64N(35*36*36), 36)
 			}
 			return name

@@ -113,7 +113,7 @@ func (reg *registry) restart(c *channel) bool {
 		}
 		next := reg.restoreFrom(c.name, from, time.Now())
 		next.by = c.by
-		if reg.link != nil {
+		if reg.link.Load() != nil {
 			next.mu.Lock()
 			reg.assignRole(next, time.Now())
 			next.mu.Unlock()

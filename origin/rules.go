@@ -42,7 +42,7 @@ func (o *Origin) ConfigureChannel(name string, settings *Channel) error {
 		named.Store(name, *settings)
 	}
 	if c := o.channel(name); c != nil {
-		c.role.CompareAgain()
+		c.role().CompareAgain()
 	}
 	return nil
 }

@@ -171,9 +171,9 @@ func (c *channel) info() StreamInfo {
 			s.OnAirAt = sw.Since
 		}
 	}
-	if c.role != nil {
+	if c.role().Paired() {
 		s.Role = "follower"
-		if c.role.Leading {
+		if c.role().Leading {
 			s.Role = "leader"
 		}
 	}

@@ -106,7 +106,7 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.recorder = reg.store.RecordLive(reg.recording(name, from.Channel.Epoch), recorded{c}, from)
-	c.pub.Restore(from, c.recorder, reg.opts.Peer == nil, now)
+	c.pub.Restore(from, c.recorder, reg.opts.Peer == nil && reg.link.Load() == nil, now)
 	c.in.Restore(from, now)
 	if air := from.Channel.Air; air != nil {
 		c.in.Stop() // its own uploads are no encoder's preamble

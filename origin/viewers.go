@@ -35,11 +35,12 @@ func (o *Origin) mountViewers() {
 			o.env.Metrics.Live.Stalled.Inc()
 		}
 	}}
-	answer := o.viewers.Respond
-	if o.link != nil {
-		answer = o.answerInPair
-	}
-	answer = o.acrossRestarts(answer)
+	answer := o.acrossRestarts(func(ctx context.Context, req *web.Request) (response.Kind, *web.Response, error) {
+		if o.link.Load() != nil {
+			return o.answerInPair(ctx, req)
+		}
+		return o.viewers.Respond(ctx, req)
+	})
 	o.viewers.Around = func(ctx context.Context, req *web.Request) (response.Kind, *web.Response, error) {
 		if o.inFleet.Load() {
 			return o.answerInFleet(ctx, req, answer)
@@ -72,19 +73,19 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 	began, isSlot := time.Now(), dash.IsSlot(req.Path)
 	c, list, past := o.asked(ctx, req.Path)
 	if list {
-		if err := o.link.Await(ctx); err != nil {
+		if err := o.link.Load().Await(ctx); err != nil {
 			return response.Other, nil, err
 		}
-		for c != nil && c.role.JustWoke() {
+		for c != nil && c.role().JustWoke() {
 			if !backoff.Sleep(ctx, 10*time.Millisecond) {
 				return response.Other, nil, context.Cause(ctx)
 			}
 		}
 	}
-	behind := c != nil && c.role.Lags.Load()
-	forwarded := list && c != nil && (behind || past && o.lostPast(c, req.Path) && o.link.PeerRecords())
+	behind := c != nil && c.role().Lags.Load()
+	forwarded := list && c != nil && (behind || past && o.lostPast(c, req.Path) && o.link.Load().PeerRecords())
 	if forwarded {
-		if resp := o.link.Forward(ctx, req); resp != nil {
+		if resp := o.link.Load().Forward(ctx, req); resp != nil {
 			return response.MediaPlaylist, resp, nil
 		}
 	}
@@ -103,7 +104,7 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 		defer cancel()
 	}
 	if (kind == response.MediaPlaylist || kind == response.MPD || progressive.IsChunk(req.Path) || isSlot) && c != nil && !past && req.Method == http.MethodGet { // edges probe by HEAD
-		c.role.Audience.Add()
+		c.role().Audience.Add()
 	}
 	if list && !past && !forwarded && isOffAir(c, resp, err) {
 		resp, err = o.orPeers(ctx, req, resp, err)
@@ -131,11 +132,11 @@ func isSpanFile(path string) bool {
 // peerHasMore reports whether the peer has recorded more of a span than this origin. A request that goes on with a
 // file keeps that.
 func (o *Origin) peerHasMore(ctx context.Context, c *channel, req *web.Request) bool {
-	if req.Header.Get("If-Range") != "" || !o.lostPast(c, req.Path) || !o.link.PeerRecords() {
+	if req.Header.Get("If-Range") != "" || !o.lostPast(c, req.Path) || !o.link.Load().PeerRecords() {
 		return false
 	}
 	head := &web.Request{Method: http.MethodHead, Path: req.Path}
-	theirs := o.link.Forward(ctx, head)
+	theirs := o.link.Load().Forward(ctx, head)
 	if theirs == nil {
 		return false
 	}
@@ -160,7 +161,7 @@ func isOffAir(c *channel, resp *web.Response, err error) bool {
 // orPeers replaces such a response if the peer has the playlist, or has refused the channel for now: players
 // give up at 404 and 410.
 func (o *Origin) orPeers(ctx context.Context, req *web.Request, own *web.Response, err error) (*web.Response, error) {
-	theirs := o.link.Forward(ctx, req)
+	theirs := o.link.Load().Forward(ctx, req)
 	if theirs == nil {
 		return own, err
 	}
@@ -179,7 +180,7 @@ func (o *Origin) orPeers(ctx context.Context, req *web.Request, own *web.Respons
 // answerAlone responds from what this origin has, but with no live playlist that is older than the peer's.
 // If the peer has forwarded the request, an origin that is behind refuses playlists of the past too.
 func (o *Origin) answerAlone(ctx context.Context, req *web.Request, forPeer bool) (response.Kind, *web.Response, error) {
-	if c, list, past := o.asked(ctx, req.Path); c != nil && list && (!past || forPeer) && c.role.Lags.Load() {
+	if c, list, past := o.asked(ctx, req.Path); c != nil && list && (!past || forPeer) && c.role().Lags.Load() {
 		if err := c.errOffAir(); err != nil && forPeer && !past {
 			return response.MediaPlaylist, nil, err
 		}
@@ -210,7 +211,7 @@ func isPart(file string) bool {
 
 // peersFile returns the peer's response to a viewer; nil: it does not have the file.
 func (o *Origin) peersFile(ctx context.Context, req *web.Request) *web.Response {
-	resp := o.link.Forward(ctx, req)
+	resp := o.link.Load().Forward(ctx, req)
 	if resp != nil && resp.Status >= http.StatusBadRequest {
 		resp.Close()
 		return nil
@@ -221,5 +222,5 @@ func (o *Origin) peersFile(ctx context.Context, req *web.Request) *web.Response 
 // lostPast reports whether the playlist at that path may lack segments that the peer's DVR has.
 func (o *Origin) lostPast(c *channel, path string) bool {
 	within := func(at *time.Time) bool { return at != nil && time.Since(*at) < c.pub.Config.DVR }
-	return within(o.diskFailed.Load()) || within(c.switcher.HoleAt.Load()) || o.link.PeerKeepsMore(c.pub.Config.DVR) && c.pub.View.Clips(path)
+	return within(o.diskFailed.Load()) || within(c.switcher.HoleAt.Load()) || o.link.Load().PeerKeepsMore(c.pub.Config.DVR) && c.pub.View.Clips(path)
 }

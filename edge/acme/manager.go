@@ -65,7 +65,7 @@ type Options struct {
 	Use func([]tls.Certificate)
 
 	Edge  string                // this node's name
-	Peers func() []cluster.Peer // the other edges that are alive; nil: the node is in no cluster
+	Peers func() []cluster.Peer // the other edges that are alive; while it is nil or there are no Secrets, the node is alone
 
 	Log        *slog.Logger          // nil: discard
 	Registerer prometheus.Registerer // nil: no metrics
@@ -110,11 +110,8 @@ type entry struct {
 
 // New loads the certificates that are on disk. It does not contact the CA.
 func New(o Options) (*Manager, error) {
-	switch {
-	case o.CA == "" || o.Use == nil:
+	if o.CA == "" || o.Use == nil {
 		return nil, errors.New("acme: Options.CA and Use must be given")
-	case o.Peers != nil && len(o.Secrets) == 0:
-		return nil, errors.New("acme: a cluster needs Options.Secrets")
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	m := &Manager{o: o, store: store{o.Dir}, wake: make(chan struct{}, 1), challenges: map[challengeKey]*challenge{}}
@@ -221,6 +218,9 @@ func (e *entry) due(ca string) bool {
 	return e.held == nil || e.held.CA != ca || !time.Now().Before(e.renewAt)
 }
 
+// inCluster reports whether the node shares certificates with other edges under these settings.
+func (m *Manager) inCluster(s *Settings) bool { return m.o.Peers != nil && len(s.Secrets) > 0 }
+
 // current returns the settings in force.
 func (m *Manager) current() *Settings {
 	m.mu.Lock()
@@ -314,7 +314,7 @@ func (m *Manager) Starting() bool {
 	missing := m.count(missing)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.o.Peers != nil && missing > 0 && (m.startedBy.IsZero() || time.Now().Before(m.startedBy))
+	return m.inCluster(m.settings) && missing > 0 && (m.startedBy.IsZero() || time.Now().Before(m.startedBy))
 }
 
 // started notes that the other edges have no more to give. It reports whether a load balancer has had some time to

@@ -24,7 +24,7 @@ func (m *Manager) obtain(ctx context.Context, due []string) time.Duration {
 	v := m.survey(ctx, s, due...)
 	// Larger clusters poll less often, because each edge queries all others. The jitter parts two edges that claim at once.
 	poll := 300*time.Millisecond + rand.N(300*time.Millisecond) + time.Duration(len(v.members))*20*time.Millisecond
-	if m.o.Peers != nil && (m.doubt.lasts(v) || !m.started()) {
+	if m.inCluster(s) && (m.doubt.lasts(v) || !m.started()) {
 		return poll
 	}
 	sleep := longestSleep
@@ -67,7 +67,7 @@ func (m *Manager) claim(ctx context.Context, s *Settings, name string) {
 	defer m.with(name, func(e *entry) { e.claimed = false })
 	v := m.survey(ctx, s, name)
 	st := m.standing(v, s, name)
-	if !st.first || st.claimed || st.backoff > 0 || m.o.Peers != nil && m.doubt.lasts(v) || m.current() != s {
+	if !st.first || st.claimed || st.backoff > 0 || m.inCluster(s) && m.doubt.lasts(v) || m.current() != s {
 		return
 	}
 	m.o.Log.Info("ordering a certificate", "certificate", name, "url", s.CA)

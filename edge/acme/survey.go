@@ -39,10 +39,11 @@ func (v *survey) usable(a *account, s *Settings) bool {
 // broadcast sends l to all other edges at once. The cluster bounds how many there are.
 func (m *Manager) broadcast(ctx context.Context, l *request) *survey {
 	v := &survey{responses: map[string]*response{}}
-	if m.o.Peers == nil {
+	s := m.current()
+	if !m.inCluster(s) {
 		return v
 	}
-	secret := m.current().Secrets[0]
+	secret := s.Secrets[0]
 	var mu sync.Mutex // guards v.answers
 	var wg sync.WaitGroup
 	for _, p := range m.o.Peers() {

@@ -63,6 +63,9 @@ type Cluster struct {
 	lines   *gossiplog.Writer // memberlist's log
 	bound   netip.AddrPort    // address that gossip listens on; zero: a Transport is used. Set before gossip starts
 
+	sockets *guard                   // that Listen has opened
+	join    atomic.Pointer[[]string] // Options.Join, as SetSeeds has changed it
+
 	started int64 // milliseconds since 1970
 
 	duplicate   atomic.Pointer[duplicate]     // nil: no other node has this name
@@ -118,6 +121,7 @@ func New(opts Options) (*Cluster, error) {
 		announceDue: make(chan struct{}, 1),
 		joined:      make(chan struct{}, 1),
 	}
+	c.SetSeeds(opts.Join)
 	if opts.Ramp > 0 {
 		c.lacks.Store(allWithheld)
 	}
@@ -139,6 +143,15 @@ func New(opts Options) (*Cluster, error) {
 	return c, nil
 }
 
+// Listen opens the sockets of gossip ahead of Run, for a caller that has to know first whether the port is free. It must
+// not be called while Run or Close runs.
+func (c *Cluster) Listen() (err error) {
+	if c.sockets == nil {
+		c.sockets, err = c.open()
+	}
+	return err
+}
+
 // Run gossips until ctx is done or Close is called. It returns an error if gossip cannot listen,
 // but not if no other member can be reached: they may come later. If Leave was not called before,
 // the others take its end for a crash.
@@ -154,8 +167,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	c.mu.Unlock()
 	defer close(c.done)
 
-	sockets, err := c.open()
-	if err != nil {
+	if err := c.Listen(); err != nil {
 		return err
 	}
 	kept := newPeerFile(c.opts.StateDir, c.opts.Name)
@@ -165,7 +177,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	seeds, unresolved := c.seeds(look)
 	p := c.findAddress(look, seeds)
 	c.life.Lock()
-	err = c.startGossip(sockets, p)
+	err := c.startGossip(c.sockets, p)
 	c.life.Unlock()
 	if err != nil {
 		return err
@@ -338,6 +350,8 @@ func (c *Cluster) Close() error {
 	if cancel != nil {
 		cancel()
 		<-c.done
+	} else if c.sockets != nil {
+		c.sockets.discard()
 	}
 	c.ledger.Close()
 	c.mu.Lock()

@@ -73,6 +73,20 @@ func (g *guard) Shutdown() (err error) {
 	return err
 }
 
+// discard shuts down a Transport that no memberlist has used. The Transport may wait until its packets are taken.
+func (g *guard) discard() {
+	go func() {
+		for {
+			select {
+			case <-g.PacketCh():
+			case <-g.over:
+				return
+			}
+		}
+	}()
+	_ = g.Shutdown() // nothing was sent that could be lost
+}
+
 // A stream is a connection that another machine has opened.
 type stream struct {
 	net.Conn

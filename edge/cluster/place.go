@@ -208,7 +208,7 @@ func (c *Cluster) localOnly() string {
 // Alone returns why this node is a cluster of one although Join names others; "": it is not, or
 // nothing is known.
 func (c *Cluster) Alone() string {
-	if c.Alive() > 1 || len(c.opts.Join) == 0 {
+	if c.Alive() > 1 || len(*c.join.Load()) == 0 {
 		return ""
 	}
 	if o := c.diagnosis.Load(); o != nil {

@@ -71,7 +71,7 @@ func (c *Cluster) rejoin(ctx context.Context, kept *peerFile, seeds []netip.Addr
 		c.diagnose(seeds, tried > reached || failed != nil, err)
 		if (tried > 0 || failed != nil) && reached == 0 && c.Alive() == 1 && time.Since(said) >= logEvery && ctx.Err() == nil {
 			said = time.Now()
-			c.log.Warn("no other cluster member reachable, trying to connect", "join", c.opts.Join, "error", err)
+			c.log.Warn("no other cluster member reachable, trying to connect", "join", *c.join.Load(), "error", err)
 		}
 		c.savePeers(kept)
 		c.closeRetiredPeers()

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"regexp"
+	"slices"
 	"sync"
 	"time"
 )
@@ -27,6 +28,9 @@ var srvName = regexp.MustCompile(`^_[A-Za-z0-9-]{1,62}\._(tcp|udp)\.[A-Za-z0-9_.
 // isSRV reports whether a seed is the name of SRV records (RFC 2782), which have hosts and ports.
 func isSRV(seed string) bool { return srvName.MatchString(seed) }
 
+// SetSeeds replaces [Options.Join] from the next attempt on.
+func (c *Cluster) SetSeeds(join []string) { c.join.Store(new(slices.Clone(join))) }
+
 // seeds resolves all of Join concurrently, and returns the addresses found within lookupTime. The
 // error is one of those that occurred, for the log: a name may resolve in the next round.
 func (c *Cluster) seeds(ctx context.Context) (found []netip.AddrPort, failed error) {
@@ -35,7 +39,7 @@ func (c *Cluster) seeds(ctx context.Context) (found []netip.AddrPort, failed err
 	_, port, _ := splitHost(c.opts.Bind, -1)
 	var wg sync.WaitGroup
 	var mu sync.Mutex // guards found and failed
-	for _, seed := range c.opts.Join {
+	for _, seed := range *c.join.Load() {
 		wg.Go(func() {
 			at, err := c.opts.lookUp(ctx, seed, port)
 			mu.Lock()

@@ -38,12 +38,12 @@ type Readiness interface {
 	SetDrained(on bool)
 }
 
-// Options configures a reporter. All but Cluster must be given.
+// Options configures a reporter. All must be given.
 type Options struct {
 	Name, Zone, Version string
 	Weight              int
 
-	Cluster  *cluster.Cluster // nil: the edge is alone
+	Cluster  func() *cluster.Cluster // returns nil until the edge is in a cluster
 	Edge     *edge.Edge
 	State    Readiness
 	Requests func() int64 // in flight at this edge
@@ -82,7 +82,7 @@ func (r *Reporter) Cluster(ctx context.Context) api.Cluster {
 // Snapshot returns what this edge knows of its cluster without requests to the others.
 func (r *Reporter) Snapshot() api.Cluster {
 	out := api.Cluster{
-		Node: r.o.Name, Zone: r.o.Zone, Shield: r.shield(), On: r.o.Cluster != nil, Ready: r.o.State.Ready(), Draining: r.o.State.Draining(),
+		Node: r.o.Name, Zone: r.o.Zone, Shield: r.shield(), On: r.o.Cluster() != nil, Ready: r.o.State.Ready(), Draining: r.o.State.Draining(),
 		Requests: r.o.Requests(), Hash: r.hash(), Members: []api.Member{}, Warnings: r.warnings(),
 	}
 	for _, m := range r.members() {
@@ -105,8 +105,8 @@ func (r *Reporter) warnings() []string {
 	for _, url := range r.o.MissingKeys() {
 		out = append(out, "no keys from "+url+": viewers whose tokens are signed with them are refused")
 	}
-	if r.o.Cluster != nil {
-		out = append(out, clusterWarnings(r.o.Cluster)...)
+	if r.o.Cluster() != nil {
+		out = append(out, clusterWarnings(r.o.Cluster())...)
 	}
 	return out
 }
@@ -149,8 +149,8 @@ func agreement(c *api.Cluster) string {
 
 // members returns the cluster's, or this edge alone.
 func (r *Reporter) members() []cluster.Member {
-	if r.o.Cluster != nil {
-		return r.o.Cluster.Members()
+	if r.o.Cluster() != nil {
+		return r.o.Cluster().Members()
 	}
 	m := cluster.Member{Name: r.o.Name, Self: true, State: cluster.Alive, Zone: r.o.Zone, Weight: r.o.Weight, Share: 1}
 	if r.o.State.Draining() && !r.o.State.Stopping() {
@@ -161,19 +161,19 @@ func (r *Reporter) members() []cluster.Member {
 
 // Members returns what /debug/cluster shows.
 func (r *Reporter) Members() any {
-	if r.o.Cluster == nil {
+	if r.o.Cluster() == nil {
 		return map[string]any{"node": r.o.Name, "cluster": "off"}
 	}
-	return map[string]any{"node": r.o.Name, "hash": r.o.Cluster.Hash(), "members": r.o.Cluster.Members()}
+	return map[string]any{"node": r.o.Name, "hash": r.o.Cluster().Hash(), "members": r.o.Cluster().Members()}
 }
 
 // Peers returns the other edges that can be queried.
 func (r *Reporter) Peers() (peers []cluster.Peer) {
-	if r.o.Cluster == nil {
+	if r.o.Cluster() == nil {
 		return nil
 	}
-	for _, m := range r.o.Cluster.Members() {
-		if p := r.o.Cluster.Peer(m.Name); p != nil {
+	for _, m := range r.o.Cluster().Members() {
+		if p := r.o.Cluster().Peer(m.Name); p != nil {
 			peers = append(peers, p)
 		}
 	}
@@ -183,18 +183,18 @@ func (r *Reporter) Peers() (peers []cluster.Peer) {
 // hash returns what names the set of owners, in 16 hexadecimal digits as requests between edges carry
 // it; "": the edge is alone.
 func (r *Reporter) hash() string {
-	if r.o.Cluster == nil {
+	if r.o.Cluster() == nil {
 		return ""
 	}
-	return fmt.Sprintf("%016x", r.o.Cluster.Hash())
+	return fmt.Sprintf("%016x", r.o.Cluster().Hash())
 }
 
 // shield returns the zone that is queried before the origins; "": none.
 func (r *Reporter) shield() string {
-	if r.o.Cluster == nil || r.o.Cluster.Shield() == nil {
+	if r.o.Cluster() == nil || r.o.Cluster().Shield() == nil {
 		return ""
 	}
-	return r.o.Cluster.Shield().Zone()
+	return r.o.Cluster().Shield().Zone()
 }
 
 // Owner returns which edge owns the object of a URL, and why.
@@ -233,8 +233,8 @@ func (r *Reporter) Owner(url string) (api.Ownership, error) {
 }
 
 func (r *Reporter) claims(key string) []cluster.Claim {
-	if r.o.Cluster != nil {
-		return r.o.Cluster.Claims(key)
+	if r.o.Cluster() != nil {
+		return r.o.Cluster().Claims(key)
 	}
 	return []cluster.Claim{{Member: r.members()[0], Rank: 1}}
 }
@@ -263,10 +263,10 @@ func explainRanks(claims []api.Claim) {
 
 // Keys returns which members have which of the cluster's secrets.
 func (r *Reporter) Keys() api.Keys {
-	if r.o.Cluster == nil {
+	if r.o.Cluster() == nil {
 		return keysOf(r.o.Name, map[string][]string{r.o.Name: nil})
 	}
-	return keysOf(r.o.Name, r.o.Cluster.KeyMarks())
+	return keysOf(r.o.Name, r.o.Cluster().KeyMarks())
 }
 
 // keysOf compares the marks of each member's secrets, the one it uses first.
@@ -314,7 +314,7 @@ func (r *Reporter) SetDrained(on bool) (api.Drained, error) {
 		r.o.State.SetDrained(true)
 	}
 	var untold error
-	if c := r.o.Cluster; c != nil {
+	if c := r.o.Cluster(); c != nil {
 		tell := c.Undrain
 		if on {
 			tell = c.Drain

@@ -235,3 +235,6 @@ func (s Shared) compare() map[string]string {
 	}
 	return found
 }
+
+// paired reports whether the origin is one of a pair now.
+func (o *Options) paired() bool { return o.Pair != nil && (o.Alone == nil || !o.Alone()) }

@@ -30,6 +30,7 @@ type planner struct {
 	*channel
 
 	checkpoints     sync.WaitGroup
+	checkpointing   bool // keepCheckpoint runs
 	unsaved         error
 	outlines        map[string]*outline // by key
 	failures        map[string]*failure // by key
@@ -90,9 +91,10 @@ func (c *planner) update(ctx context.Context) (blocked error) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if c.opts.Pair != nil && c.opts.Journal != nil {
-			c.checkpoints.Go(func() { c.keepCheckpoint(ctx) })
-		}
+	}
+	if c.opts.paired() && c.opts.Journal != nil && !c.checkpointing {
+		c.checkpointing = true
+		c.checkpoints.Go(func() { c.keepCheckpoint(ctx) })
 	}
 	if err := c.exchange(ctx); err != nil {
 		c.faults.Of("note", c.name).Warn(c.opts.Log, "a scheduled channel cannot compare its numbers with those of other origins (store.s3)", "channel", c.name, "error", err)
@@ -110,7 +112,7 @@ func (c *planner) update(ctx context.Context) (blocked error) {
 	if blocked == nil {
 		c.tried.Store(true)
 	}
-	if c.opts.Pair != nil {
+	if c.opts.paired() {
 		c.setProgrammesDigest()
 	}
 	c.raiseFloor()

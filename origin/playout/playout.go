@@ -65,6 +65,8 @@ type Options struct {
 	// Pair returns Ready and Behind of origin.PeerStatus; nil: the origin is alone. In a pair a channel starts when
 	// it has the state of the other origin through [Playout.Shared], or when this one is ready without that.
 	Pair func() (ready bool, behind []string)
+	// Alone reports whether an origin with Pair has no peer at present. nil: it always has one.
+	Alone func() bool
 	// ClockJumped is origin.Origin.ClockJumped; nil: the clock is trusted.
 	ClockJumped func(within time.Duration) time.Duration
 	Encrypter   *encrypt.Encrypter // nil: no channel is encrypted

@@ -37,7 +37,7 @@ func (c *planner) start(ctx context.Context) {
 		c.opts.Log.Error("the journal of a scheduled channel cannot be read (store.dir): its catch-up and its discontinuity numbers begin anew", "channel", c.name, "error", err)
 	}
 	c.hold(own.history)
-	if c.opts.Pair != nil {
+	if c.opts.paired() {
 		own.until = min(own.until, c.readCheckpoint(ctx))
 	} else if err := c.removeCheckpoint(ctx); err != nil {
 		c.cannotCheckpoint(err)
@@ -63,7 +63,7 @@ func (c *planner) start(ctx context.Context) {
 // while the origin is unready: for the other to respond, and for programmes that may be on their way from there.
 // A channel that a reload has replaced has missed nothing, and sends no request.
 func (c *planner) awaitPeer(ctx context.Context, own *past) (theirs *history) {
-	if c.opts.Pair == nil {
+	if !c.opts.paired() {
 		return nil
 	}
 	if ready, _ := c.opts.Pair(); ready && own.history != nil && own.until+1 >= c.last() {

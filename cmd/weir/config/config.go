@@ -322,7 +322,7 @@ type Cluster struct {
 	Advertise      string   `yaml:"advertise" kind:"hostport"`
 	Peers          string   `yaml:"peers" kind:"listen"`
 	AdvertisePeers string   `yaml:"advertise_peers" kind:"hostport"`
-	Join           []string `yaml:"join" kind:"seed"`
+	Join           []string `yaml:"join" kind:"seed" live:"true"`
 	SecretFile     string   `yaml:"secret_file" kind:"file" live:"true"`
 	StateDir       string   `yaml:"state_dir" kind:"dir"`
 	Zone           string   `yaml:"zone" kind:"name"`

@@ -231,6 +231,7 @@ func TestDiffSaysWhatNeedsARestart(t *testing.T) {
 	b.Listen = ":1"
 	b.Origins = []string{"http://o:1"}
 	b.Tokens.Keys = []TokenKey{{ID: "k", Alg: "ES256"}}
+	a.Cluster.Join, b.Cluster.Join = []string{"localhost:7946"}, []string{"localhost:7946"}
 	b.Cluster.Secret = "changed file"
 	b.Log.Level = "debug"
 	want := []Change{{"listen", false}, {"origins", true}, {"cluster.secret_file", false}, {"tokens.keys", true}, {"log.level", true}}

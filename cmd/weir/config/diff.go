@@ -31,17 +31,11 @@ func Diff[T Origin | Edge](old, new *T, running ...string) []Change {
 			out[i].Live = out[i].Live && out[i].Key != "ingest.keys_file"
 		}
 	}
-	// An origin joins or leaves a pair by a restart.
-	if a, ok := any(old).(*Origin); ok && a.Peer.On() != any(new).(*Origin).Peer.On() {
-		for i := range out {
-			out[i].Live = out[i].Live && !strings.HasPrefix(out[i].Key, "peer.")
-		}
-	}
-	// Whether gossip is encrypted at all, and whether there is any, is decided when it starts.
-	if a, ok := any(old).(*Edge); ok && (a.Cluster.Secret == "") != (any(new).(*Edge).Cluster.Secret == "") {
-		for i := range out {
-			out[i].Live = out[i].Live && out[i].Key != "cluster.secret_file"
-		}
+	switch a := any(old).(type) {
+	case *Origin:
+		markPair(out, a, any(new).(*Origin))
+	case *Edge:
+		markCluster(out, &a.Cluster, &any(new).(*Edge).Cluster)
 	}
 	// Only a secret that has replaced the one of subscribers checks the same passwords.
 	if !subscribersOf(old).samePasswords(subscribersOf(new)) {
@@ -203,7 +197,7 @@ func merge(into, from reflect.Value, key string, live map[string]bool) {
 			merge(into.Field(i), from.Field(i), key, live)
 		case f.Type.Kind() == reflect.Struct && hasKeys(f.Type):
 			merge(into.Field(i), from.Field(i), full, live)
-		case f.Tag.Get("live") == "true" && live[full]:
+		case live[full]:
 			into.Field(i).Set(from.Field(i))
 		}
 	}

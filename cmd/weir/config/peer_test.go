@@ -118,7 +118,7 @@ func TestPeerKeysMeanTheSameWhicheverEditorSavedThem(t *testing.T) {
 	}
 }
 
-func TestJoiningOrLeavingAPairNeedsARestart(t *testing.T) {
+func TestOnlyFormingAPairInAFleetNeedsARestart(t *testing.T) {
 	f := func(old, new *Origin, live bool) {
 		t.Helper()
 		if got, want := Diff(old, new), []Change{{"peer.origins", live}, {"peer.key_file", live}}; !slices.Equal(got, want) {
@@ -130,7 +130,13 @@ func TestJoiningOrLeavingAPairNeedsARestart(t *testing.T) {
 		c.Peer.Origins, c.Peer.Keys = []string{origin}, []string{key}
 		return c
 	}
-	f(DefaultOrigin(), paired("a:8082", "one"), false)
-	f(paired("a:8082", "one"), DefaultOrigin(), false)
+	f(DefaultOrigin(), paired("a:8082", "one"), true)
+	f(paired("a:8082", "one"), DefaultOrigin(), true)
+	inFleet := func(c *Origin) *Origin {
+		c.Database = "postgres://db.example/weir"
+		return c
+	}
+	f(inFleet(DefaultOrigin()), inFleet(paired("a:8082", "one")), false)
+	f(inFleet(paired("a:8082", "one")), inFleet(DefaultOrigin()), true)
 	f(paired("a:8082", "one"), paired("b:8082", "two"), true)
 }

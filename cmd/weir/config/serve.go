@@ -47,11 +47,14 @@ func portOrAddress(s string) (string, error) {
 	return s, nil
 }
 
+// PrivateListen is the default origin.listen of weir serve: a free port that only this machine reaches.
+const PrivateListen = "127.0.0.1:0"
+
 // defaultServe returns the defaults that depend on no other key.
 func defaultServe() *Serve {
 	c := &Serve{State: DefaultState(), Origin: *DefaultOrigin(), Edge: *DefaultEdge()}
 	o, e := &c.Origin, &c.Edge
-	o.Listen, o.Access.Mode = "127.0.0.1:0", AccessPullKey
+	o.Listen, o.Access.Mode = PrivateListen, AccessPullKey
 	o.Ingest.RequireKey = true
 	o.Channels.Defaults.DVR = 2 * time.Hour
 	e.Cache.Memory = DefaultMemory / 4

@@ -112,11 +112,11 @@ func (e *edgeNode) fetchMedia(ctx context.Context, req *web.Request) (resp *web.
 func (e *edgeNode) status() admin.Status {
 	up, all := e.edge.OriginsUp()
 	s := admin.Status{Origins: &admin.OriginsStatus{Up: up, All: all}}
-	if e.cluster != nil {
-		s.Members = e.cluster.Alive()
-		s.Advertised = advertisedBy(e.cluster)
+	if c := e.seat.Cluster(); c != nil {
+		s.Members = c.Alive()
+		s.Advertised = advertisedBy(c)
 	}
-	if len(e.live.get().Cluster.Join) > 0 && e.needsTokens() && e.revoker.Starting() {
+	if len(e.o.Config.Cluster.Join) > 0 && e.needsTokens() && e.revoker.Starting() {
 		s.Reasons = append(s.Reasons, "starting: requesting revocations from the other edges")
 	}
 	if e.subscribers != nil && e.subscribers.Starting() && (e.subscribers.Len() > 0 || e.o.Config.Subscribers.Required()) { // weir serve may have none

@@ -153,7 +153,7 @@ func (b *originNode) catalogContents() *catalog.Contents {
 	from := catalogSources{reloads: p.reloads.Load(), config: b.live.get(), fleet: b.fleetListings(), encrypted: b.encryption.Listed()}
 	if b.fleet != nil && from.fleet == nil {
 		from.unavailable = errCatalogJoining
-	} else if b.link != nil && b.catalogIsBehind() {
+	} else if b.isPaired() && b.catalogIsBehind() {
 		from.unavailable = errCatalogBehind
 	} else if !library.Loaded() && time.Since(p.opened) < waitForFilms {
 		from.unavailable = errCatalogLoading

@@ -25,9 +25,9 @@ func TestReloadChangesClusterSecrets(t *testing.T) {
 		if _, err := b.Reload(); err != nil {
 			t.Fatal(err)
 		}
-		return b.cluster.Keys().Keys
+		return b.seat.Cluster().Keys().Keys
 	}
-	first := b.cluster.Keys().Keys
+	first := b.seat.Cluster().Keys().Keys
 	both := apply("a secret for tests only", "another secret for tests")
 	turned := apply("another secret for tests", "a secret for tests only")
 	last := apply("another secret for tests")

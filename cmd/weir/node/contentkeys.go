@@ -24,7 +24,7 @@ func (b *originNode) openKeys(cfg *config.Origin) (err error) {
 		return nil
 	})
 	b.keys, err = drm.New(drm.Options{Settings: settings.Load, Records: b.records, Sync: b.syncRecords, Channels: b.encryptedChannels,
-		HasMetPeer: func() bool { return b.link == nil || b.pulled() },
+		HasMetPeer: b.pulled,
 		Keeps: func(title string) time.Duration {
 			c := b.lineup.Settings(strings.TrimPrefix(title, "/live/"))
 			return max(c.DVR, c.Archive, c.Window+c.Retention)

@@ -13,13 +13,10 @@ import (
 	"weir/cache"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
-	"weir/cmd/weir/node/listen"
 	"weir/cmd/weir/node/player"
 	"weir/edge"
-	"weir/edge/acme"
 	"weir/edge/audience"
 	"weir/edge/census"
-	"weir/edge/cluster"
 	"weir/edge/hooks"
 	"weir/edge/keys"
 	"weir/edge/members"
@@ -56,8 +53,6 @@ type edgeNode struct {
 	meter  wire.Meter // of all viewer and peer listeners
 
 	viewers     *viewerListeners
-	peerSocket  *listen.Listener // nil: the edge is alone
-	peers       *limitedListener // likewise
 	clients     *limit.Clients
 	origins     *originClients // of the default route
 	routed      edgeRoutes
@@ -69,14 +64,15 @@ type edgeNode struct {
 	signer      *keys.Signer
 	purges      *purge.Applier
 	records     *clusterRecords
-	cluster     *cluster.Cluster // nil: the edge is alone
-	hooks       *hooks.Hooks     // nil: there are none
+	hooks       *hooks.Hooks // nil: there are none
 	streams     *streamlimit.Limiter
 	subscribers *subscribers.Copy // nil: there are none
 	capacity    *capacity
 	audience    *audience.Counter
 	edge        *edge.Edge
 	player      *player.Handler // in front of edge
+
+	clusterPart
 
 	// What operators use.
 	reporter *members.Reporter
@@ -149,14 +145,7 @@ func (e *edgeNode) assemble(cfg *config.Edge) error {
 			return err
 		}
 	}
-	if e.cluster != nil {
-		e.life.onStop("leave the cluster", func(context.Context) error {
-			if err := e.cluster.Leave(leaveTimeout); err != nil {
-				e.log.Warn("no other edge knows yet that this one leaves: they notice within seconds that it is gone", "error", err)
-			}
-			return nil
-		})
-	}
+	e.life.onStop("leave the cluster", e.leaveCluster)
 	return nil
 }
 
@@ -227,45 +216,6 @@ func (e *edgeNode) openTokens(cfg *config.Edge) (err error) {
 	return err
 }
 
-// openCluster makes the edge a member of its cluster, if there is one.
-func (e *edgeNode) openCluster(cfg *config.Edge) error {
-	c := &cfg.Cluster
-	if !c.On() {
-		return nil
-	}
-	ln, err := openSocket(e.life, listen.Options{Key: "cluster.peers", Address: c.Peers, Log: e.log})
-	if err != nil {
-		return err
-	}
-	e.addrs.Peers = ln.Addr()
-	e.peerSocket = ln
-	secret, accept := clusterSecrets(c)
-	o := cluster.Options{
-		Name: e.name, Bind: c.Bind, Advertise: c.Advertise, PeerAddr: cmp.Or(c.AdvertisePeers, ln.Addr()),
-		Join: c.Join, StateDir: c.StateDir, Secret: secret, Accept: accept,
-		Public: cfg.Steering.Public, Zone: c.Zone, Shield: c.Shield, Weight: c.Weight, Ramp: c.Ramp,
-		Ready: func() bool { // to own keys; not called before Run
-			up, _ := e.edge.OriginsUp()
-			return e.Ready() && up > 0
-		},
-		Dial:        e.dialer.dialPeer,
-		ApplyRecord: e.records.apply,
-		LostRecords: e.records.lost,
-		LedgerState: e.purges.LedgerState(),
-		Log:         e.log, Registerer: e.o.Registry,
-	}
-	if cfg.Cache.Disk.Dir != "" {
-		o.SaveLedger = e.purges.SaveLedger
-	}
-	if e.cluster, err = cluster.New(o); err != nil {
-		return err
-	}
-	e.gossip = e.cluster
-	e.life.background("gossip", e.cluster.Run)
-	e.life.onStopBounded("cluster", e.cluster.Close) // it saves which purges were applied, and a disk may hang
-	return nil
-}
-
 // openHooks opens what tracks sessions, if it is on.
 func (e *edgeNode) openHooks(cfg *config.Edge) error {
 	h := &cfg.Hooks
@@ -298,13 +248,9 @@ func (e *edgeNode) openHooks(cfg *config.Edge) error {
 
 // openEdge makes what serves viewers of all the parts before it.
 func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
-	alive, keeper := func() int { return 1 }, func(string) (cluster.Peer, bool) { return nil, true }
-	if e.cluster != nil {
-		alive, keeper = e.cluster.Alive, e.cluster.Keeper
-	}
-	e.capacity = &capacity{config: e.live.get, meter: &e.meter, cache: e.cache, machine: e.machine, members: alive,
+	e.capacity = &capacity{config: e.live.get, meter: &e.meter, cache: e.cache, machine: e.machine, members: e.seat.Alive,
 		ignoreMachine: ignoresMachine()}
-	e.streams = streamlimit.New(streamlimit.Options{Keeper: keeper, Edges: alive, Log: e.log, Registerer: e.o.Registry,
+	e.streams = streamlimit.New(streamlimit.Options{Keeper: e.seat.Keeper, Edges: e.seat.Alive, Log: e.log, Registerer: e.o.Registry,
 		RefuseNewest: func() bool { return e.live.get().Tokens.Streams == config.StreamsRefuseNewest }})
 	e.life.background("streams", e.streams.Run)
 	e.audience = audience.New(audience.Options{Edge: e.name, Country: e.countries.Lookup, Registerer: e.o.Registry})
@@ -335,13 +281,10 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	if e.hooks != nil {
 		o.Doorkeeper, o.DoorkeeperOnlyCounts = e.hooks, cfg.Hooks.Authorize == ""
 	}
-	if e.cluster != nil {
-		o.Peers, o.Ledger = e.cluster, e.cluster
-		if s := e.cluster.Shield(); s != nil {
-			o.Shield = s
-		}
+	o.Peers, o.Ledger, o.CurrentSteering = &e.seat, &e.seat, e.steering.Load
+	if c := e.seat.Cluster(); c != nil && c.Shield() != nil {
+		o.Shield = c.Shield()
 	}
-	o.Steering = e.openSteering(cfg)
 	e.admitSubscribers(cfg, &o)
 	if e.edge, err = edge.New(o); err != nil {
 		return err
@@ -353,37 +296,13 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	return nil
 }
 
-// openSteering returns how the edge steers players; nil: it does not.
-func (e *edgeNode) openSteering(cfg *config.Edge) *edge.Steering {
-	if cfg.Steering.Public == "" || e.cluster == nil {
-		return nil
-	}
-	table := members.NewSteeringTable(e.log)
-	e.life.background("steering", func(ctx context.Context) error {
-		public := func() string { return e.live.get().Steering.Public }
-		load := func() float64 { return e.edge.Overload().Load }
-		return table.Run(ctx, e.cluster, public, load, e.Ready)
-	})
-	quality := &members.QualitySteering{Name: e.name, Cluster: e.cluster, Audience: e.audience, Edges: table.Edges, Log: e.log,
-		On: func() bool { return e.live.get().Steering.ByQuality }}
-	e.life.background("steering by quality", quality.Run)
-	scheme, _, _ := members.SplitPublic(cfg.Steering.Public)
-	return &edge.Steering{TTL: cfg.Steering.TTL, Scheme: scheme, Edges: table.Edges, Verdicts: quality.Verdicts}
-}
-
 // openOperations makes what the operator's API uses.
 func (e *edgeNode) openOperations(cfg *config.Edge) error {
 	e.reporter = members.NewReporter(members.Options{Name: e.name, Zone: cfg.Cluster.Zone, Version: e.o.Version, Weight: cfg.Cluster.Weight,
-		Cluster: e.cluster, Edge: e.edge, State: &e.state, Requests: e.capacity.Requests, MissingKeys: e.missingKeys, Log: e.log})
-	var ledger purge.Ledger = &localLedger{edge: e.name, records: e.records}
-	if e.cluster != nil {
-		ledger = e.cluster
-	}
+		Cluster: e.seat.Cluster, Edge: e.edge, State: &e.state, Requests: e.capacity.Requests, MissingKeys: e.missingKeys, Log: e.log})
+	ledger := &edgeLedger{edge: e.name, records: e.records, seat: &e.seat, run: uint64(time.Now().UnixNano())}
 	e.purger = purge.NewPurger(purge.PurgerOptions{Applier: e.purges, Ledger: ledger, Place: e.edge.Place})
 	e.revoker = keys.NewRevoker(keys.RevokerOptions{Revocations: e.revocations, Ledger: ledger, Log: e.log})
-	if e.cluster != nil {
-		e.life.background("revocations of others", func(ctx context.Context) error { return e.revoker.Pull(ctx, e.cluster) })
-	}
 	e.sessions = &members.SessionList{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Log: e.log}
 	if e.hooks != nil {
 		e.sessions.Own = e.hooks
@@ -404,28 +323,6 @@ func (e *edgeNode) routes() []admin.Route {
 	return slices.Concat(admin.ClusterRoutes(e.reporter), admin.PurgeRoutes(e.purger), admin.SessionRoutes(e.sessions), admin.ViewerRoutes(e.census))
 }
 
-// servePeers serves the listener that other edges use.
-func (e *edgeNode) servePeers(cfg *config.Edge) (err error) {
-	if e.cluster == nil {
-		return nil
-	}
-	h := &peerHandler{verify: e.cluster.Verify, objects: e.edge.PeerHandler(), drain: admin.PeerDrain(e.reporter), revocations: e.revoker, sessions: e.sessions, streams: e.streams, census: e.census}
-	h.machine, h.secrets = e.peerMachine(), e.peerSecrets()
-	h.history = admin.PeerHistory(e.name, e.changes, e.links)
-	h.acme = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) { // not called before Run
-		if e.viewers.acme == nil {
-			return nil, acme.ErrOff
-		}
-		return e.viewers.acme.Serve(ctx, req)
-	})
-	e.peers, err = listenPlain(e.life, e.peerSocket, wire.FastOptions{
-		Handler: h, Name: "peers", Log: e.log.With("listener", "peers"), Registerer: e.o.Registry,
-		Meter: &e.meter, AnyPath: true, Vital: true,
-		MaxHeader: web.MaxPath, // more than a viewer may send: another edge encodes the viewer's path, and adds a proof of membership
-	}, edgeLimits(cfg))
-	return err
-}
-
 // serveViewers serves the listeners that viewers use.
 func (e *edgeNode) serveViewers(cfg *config.Edge) error {
 	if e.viewers == nil {
@@ -439,21 +336,7 @@ func (e *edgeNode) serveViewers(cfg *config.Edge) error {
 }
 
 func (e *edgeNode) identity(cfg *config.Edge) identity {
-	id := identity{tls: &cfg.TLS, cluster: &cfg.Cluster, name: e.name}
-	if e.cluster != nil {
-		id.peers = e.alivePeers
-	}
-	return id
-}
-
-// alivePeers returns the other edges in all zones, without those that are lost.
-func (e *edgeNode) alivePeers() (peers []cluster.Peer) {
-	for _, m := range e.cluster.Members() {
-		if p := e.cluster.Peer(m.Name); p != nil && m.State != cluster.Lost {
-			peers = append(peers, p)
-		}
-	}
-	return peers
+	return identity{tls: &cfg.TLS, cluster: &cfg.Cluster, name: e.name, peers: e.alivePeers}
 }
 
 // prepare gets ready what a reload changes.
@@ -482,6 +365,9 @@ func (e *edgeNode) prepare(c *changes, old, new *config.Edge) error {
 		return err
 	}
 	c.add(countries, nil)
+	if err := e.prepareCluster(c, new); err != nil { // before the certificates get the cluster's secret
+		return err
+	}
 	if err := e.viewers.prepare(c, edgeLimits(old), edgeLimits(new), e.identity(new), e.peers); err != nil {
 		return err
 	}
@@ -506,16 +392,4 @@ func (e *edgeNode) prepare(c *changes, old, new *config.Edge) error {
 		setLogLevel(e.o.Level, new.Log)
 	}, nil)
 	return nil
-}
-
-// setClusterSecrets puts the cluster's secrets in force. The config has checked them as the cluster
-// does; to start or stop using any takes a restart.
-func (e *edgeNode) setClusterSecrets(c *config.Cluster) {
-	if e.cluster == nil || c.Secret == "" {
-		return
-	}
-	secret, accept := clusterSecrets(c)
-	if err := e.cluster.SetSecrets(append([][]byte{secret}, accept...)); err != nil {
-		e.log.Error("the cluster's new secrets cannot be used: the previous ones stay in force", "error", err)
-	}
 }

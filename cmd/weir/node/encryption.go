@@ -23,7 +23,7 @@ type encryptionPart struct {
 	*encryption.Service
 	encrypter *encrypt.Encrypter
 	finder    media.Finder   // of all titles, in the clear
-	pair      *policy.Shared // nil: the origin is in no pair
+	pair      *policy.Shared // nil: the origin is in a fleet
 }
 
 func (b *originNode) openEncryption(cfg *config.Origin) error {
@@ -48,7 +48,7 @@ func (b *originNode) openEncryption(cfg *config.Origin) error {
 		return nil
 	})
 	e := &b.encryption
-	if cfg.Peer.On() && b.database == nil { // a fleet has the rules among its listings
+	if b.database == nil { // a fleet has the rules among its listings
 		e.pair = policy.NewShared(p)
 		b.shared = append(b.shared, e.pair)
 	}
@@ -105,7 +105,7 @@ func (b *originNode) witness(cfg *config.Origin) (policy.Witness, error) {
 
 // hasMetOthers reports whether the store has met the peer's and the bucket's. A write before that makes it foreign to them.
 func (b *originNode) hasMetOthers() bool {
-	return (b.link == nil || b.pulled()) && b.films.library.Loaded()
+	return b.pulled() && b.films.library.Loaded()
 }
 
 // serveEncryption adds encryption to the API, whose other routes are complete but for those about channels. It returns these

@@ -264,7 +264,7 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 				}
 				edges = append(edges, startEdge(t, c))
 			}
-			eventually(t, "the edges find each other", func() bool { return edges[0].edge.cluster.Alive() == 2 && edges[1].edge.cluster.Alive() == 2 })
+			eventually(t, "the edges find each other", func() bool { return edges[0].edge.seat.Alive() == 2 && edges[1].edge.seat.Alive() == 2 })
 			withDisk := edgeConfig("http://" + s.Addrs().Viewers)
 			withDisk.Cache.Disk = config.Disk{Dir: filepath.Join(t.TempDir(), "cache"), Max: 256 * config.MiB}
 			down := startEdge(t, withDisk)

@@ -19,7 +19,7 @@ type filmsPart struct {
 	library  *film.Library         // never nil; it refuses VOD titles where the origin has no store
 	assets   fleet.LocalAssets     // the origin's, or those of its fleet
 	announce func(context.Context) // reports a new asset to the fleet
-	partner  *jobs.Partner         // nil: the origin is in no pair that shares its folders
+	partner  *jobs.Partner         // nil: the origin has no folders, or is in a fleet
 }
 
 func (b *originNode) openFilms(cfg *config.Origin) (err error) {
@@ -36,7 +36,7 @@ func (b *originNode) openFilms(cfg *config.Origin) (err error) {
 	if o.Store != nil && b.database == nil { // also with a bucket: the other origin may have none, or another
 		b.shared = append(b.shared, b.films.library.Shared())
 	}
-	if cfg.Peer.On() && b.database == nil && (cfg.VOD.Library != "" || cfg.VOD.Watch != "") {
+	if b.database == nil && (cfg.VOD.Library != "" || cfg.VOD.Watch != "") {
 		b.films.partner = jobs.NewPartner()
 		b.shared = append(b.shared, b.films.partner)
 	}

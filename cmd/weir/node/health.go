@@ -13,7 +13,6 @@ import (
 	"weir/cmd/weir/node/secrets"
 	"weir/internal/api"
 	"weir/internal/web"
-	"weir/origin"
 	"weir/origin/fleet"
 )
 
@@ -85,10 +84,10 @@ func (n *Node) shareHealth(f *fleet.Fleet, name string) {
 func (b *originNode) shareHealthWithPeer(next web.Handler) web.Handler {
 	if b.fleet == nil { // a fleet has both among its nodes
 		b.health.otherNodes = func() map[string]web.Handler {
-			if b.origin.PeerStatus().State == origin.PeerAway { // which is a warning already
+			if !b.peerResponds() { // a peer that is away is a warning already
 				return nil
 			}
-			return map[string]web.Handler{admin.PeerName: b.link}
+			return map[string]web.Handler{admin.PeerName: &b.pair}
 		}
 	}
 	own := b.peerMachine()

@@ -29,6 +29,7 @@ import (
 	"weir/cmd/weir/machine"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/health"
+	"weir/edge/members"
 	"weir/internal/handover"
 	"weir/internal/progressive"
 	"weir/internal/web"
@@ -98,19 +99,14 @@ type Node struct {
 	drain   func() config.Drain // in force
 	reload  func() (Applied, error)
 	refresh func() error          // puts in force the secrets that count now
-	gossip  gossip                // nil: the node is in no cluster
+	seat    members.Seat          // in a cluster of edges
 	leave   func(context.Context) // hands its channels over; nil: the node is in no fleet
+
+	liveAddrs []func(*Addrs) // add the listeners that a reload may open or close
 
 	edgeTLS func() *tls.Config // of the edge's viewers, for an origin in the same node; nil: the node is not both
 
 	warnings func() []string // beside the node's own; nil: none
-}
-
-// gossip is what a running node needs of its cluster.
-type gossip interface {
-	Up() <-chan struct{}
-	Addr() string
-	Wane(over time.Duration)
 }
 
 // newNode fills in the defaults of o and returns a node without parts.
@@ -134,8 +130,8 @@ func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node
 // gossip is known once the node is Up.
 func (n *Node) Addrs() Addrs {
 	a := n.addrs
-	if n.gossip != nil {
-		a.Gossip = n.gossip.Addr()
+	for _, add := range n.liveAddrs {
+		add(&a)
 	}
 	return a
 }
@@ -179,9 +175,9 @@ func (n *Node) Run(ctx context.Context) error {
 
 // serve returns when the node is to stop: nil because ctx is done, else because a part failed.
 func (n *Node) serve(ctx context.Context) (failure error) {
-	if n.gossip != nil {
+	if c := n.seat.Cluster(); c != nil {
 		select {
-		case <-n.gossip.Up():
+		case <-c.Up():
 		case <-ctx.Done():
 		case failure = <-n.life.failed:
 		}
@@ -214,8 +210,8 @@ func (n *Node) drainFor(delay time.Duration) {
 	if delay == 0 {
 		return
 	}
-	if n.gossip != nil {
-		n.gossip.Wane(delay)
+	if c := n.seat.Cluster(); c != nil {
+		c.Wane(delay)
 	}
 	t := time.NewTimer(delay)
 	defer t.Stop()

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
-	"slices"
 	"time"
 
 	"weir/cmd/weir/config"
@@ -23,7 +22,6 @@ import (
 	"weir/origin/drm"
 	"weir/origin/fleet"
 	"weir/origin/folder"
-	"weir/origin/link"
 	"weir/origin/restream"
 	"weir/origin/subscribers"
 )
@@ -90,9 +88,10 @@ type originNode struct {
 	guarded    replaceableHandler // that, behind the access check in force
 	lineup     *channels.Lineup
 	transcoder *channels.Transcoder // runs the channels that have inputs
-	link       *link.Link           // to the other origin of a pair; nil: there is none
+	outerSlot  *slot                // for a further listener like that of the viewers
 	fleet      *fleet.Fleet         // nil: the origin has no database
 
+	pair    pairPart
 	storage storagePart
 	recordsPart
 	films   filmsPart
@@ -145,14 +144,11 @@ func (b *originNode) openSlab(cfg *config.Origin) *spool.Slab {
 }
 
 // assemble makes all parts, in the order that stopping reverses.
-func (b *originNode) assemble(cfg *config.Origin) error {
+func (b *originNode) assemble(cfg *config.Origin) (err error) {
+	b.pair.ranAlone.Store(!cfg.Peer.On())
 	slab := b.openSlab(cfg)
 	b.publishers.SetFile(cfg.Ingest.Publishers)
 	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openKeys, b.openPublishers, b.openSubscribers, b.openEncryption, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
-		return err
-	}
-	peer, err := b.openLink(&cfg.Peer, append(b.shared, &b.demand)...)
-	if err != nil {
 		return err
 	}
 	b.lineup = &channels.Lineup{Config: b.live.get, Added: b.added, Stored: b.playout.stored, Policy: b.encryption.Policy}
@@ -170,7 +166,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		MayWrite:    b.records.MayWrite,
 		Records:     b.records,
 		Fleet:       b.database != nil,
-		Peer:        peer,
+		Peer:        b.peer(&cfg.Peer),
 		Memory:      int64(cfg.Store.Memory),
 		Slab:        slab,
 		Encrypter:   b.encryption.encrypter,
@@ -222,8 +218,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	if err := b.serveIngest(&cfg.Ingest); err != nil {
 		return err
 	}
-	if b.link != nil {
-		b.life.background("viewers of the other origin", func(ctx context.Context) error { return b.demand.FollowPeer(ctx, b.origin) })
+	if cfg.Peer.On() {
 		b.life.background("encoder", func(ctx context.Context) error { return b.transcoder.RunPaired(ctx, b.pulled) })
 	} else {
 		b.life.background("encoder", b.transcoder.Run)
@@ -247,49 +242,11 @@ func (b *originNode) adminOptions() admin.Options {
 	}
 }
 
-// openLink returns how the origin reaches the other one of its pair; nil: it is alone.
-func (b *originNode) openLink(cfg *config.Peer, shared ...origin.Shared) (_ *origin.Peer, err error) {
-	if !cfg.On() {
-		return nil, nil
-	}
-	if b.link, err = link.New(link.Options{Settings: linkSettings(cfg), Log: b.log, Registerer: b.o.Registry}); err != nil {
-		return nil, err
-	}
-	b.life.onStop("peer link", func(context.Context) error { b.link.Close(); return nil })
-	peer := &origin.Peer{Client: b.link, Shared: shared}
-	if b.o.toPeer != nil {
-		peer.Client = b.o.toPeer(b.link)
-	}
-	return peer, nil
-}
-
-func linkSettings(cfg *config.Peer) link.Settings {
-	return link.Settings{Origins: cfg.Origins, Keys: cfg.Keys}
-}
-
-// servePeer serves the listener for the other origin of a pair, and has readiness wait for the catch-up.
-func (b *originNode) servePeer(cfg *config.Peer) error {
-	if b.link == nil {
-		return nil
-	}
-	b.state.caughtUp.Store(new(func() bool { return b.origin.PeerStatus().Ready }))
-	ln, err := openSocket(b.life, listen.Options{Key: "peer.listen", Address: cfg.Listen, Log: b.log})
-	if err != nil {
-		return err
-	}
-	b.addrs.Peers = ln.Addr()
-	s, err := b.link.NewServer(b.shareHealthWithPeer(b.origin.PeerHandler()))
-	if err != nil {
-		return err
-	}
-	b.life.serve("peer listener", ln)
-	return ln.Replace(s)
-}
-
 func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 	if b.viewers, err = openViewers(b.life, b.log, cfg.Listen, &cfg.TLS, false); err != nil {
 		return err
 	}
+	b.outerSlot = b.life.reserve("listener for other machines")
 	handler := b.stragglers.Before(&b.guarded)
 	if b.isBehindEdge() {
 		b.viewers.name = "origin" // the edge's requests must not count as those of viewers
@@ -375,12 +332,8 @@ func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 			return err
 		}
 	}
-	if b.link != nil && !(slices.Equal(old.Peer.Origins, new.Peer.Origins) && slices.Equal(old.Peer.Keys, new.Peer.Keys)) {
-		apply, err := b.link.Prepare(linkSettings(&new.Peer))
-		if err != nil {
-			return err
-		}
-		c.add(apply, nil)
+	if err := b.preparePair(c, &old.Peer, &new.Peer); err != nil {
+		return err
 	}
 	c.add(func() {
 		b.guarded.replace(originAccess(new.Access, b.log).Guard(b.subscribers.Before(b.directory.Before(b.unguarded))))
@@ -422,24 +375,6 @@ func (b *originNode) status() admin.Status {
 		s.Warnings = append(s.Warnings, warnings()...)
 	}
 	return b.Node.status(b.viewers.status(b.peerStatus(s)))
-}
-
-// peerStatus adds how the origin stands with the other one of its pair. A peer that is away leaves it ready.
-func (b *originNode) peerStatus(s admin.Status) admin.Status {
-	if b.link == nil {
-		return s
-	}
-	peer := b.origin.PeerStatus()
-	s.Peer = &admin.PeerStatus{State: string(peer.State), Since: peer.Since, Behind: append([]string{}, peer.Behind...)}
-	if peer.State == origin.PeerAway {
-		warning := "the other origin is away, so this one has no backup"
-		if err := b.link.Failure(); err != nil {
-			warning += ": " + err.Error()
-		}
-		s.Warnings = append(s.Warnings, warning)
-	}
-	s.Warnings = slices.Concat(s.Warnings, b.link.Warnings(), peer.Warnings, b.transcoder.Warnings())
-	return s
 }
 
 func originAccess(a config.Access, log *slog.Logger) origin.Access {

@@ -4,8 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
-	"sync"
-	"time"
+	"sync/atomic"
 
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/secrets"
@@ -95,34 +94,46 @@ func (r *clusterRecords) lost() {
 	r.purges.LostRecords()
 }
 
-// A localLedger stands in for the cluster of an edge that has none: its records are for this edge
-// alone.
-type localLedger struct {
+// An edgeLedger issues records to the edge's cluster. While there is none, they are for this edge alone.
+type edgeLedger struct {
 	edge    string
 	records *clusterRecords
+	seat    *members.Seat
 
-	mu  sync.Mutex // guards what follows
-	run uint64
-	seq uint64
+	run uint64 // marks the records for this edge alone
+	seq atomic.Uint64
 }
 
-// Issue applies a record.
-func (l *localLedger) Issue(_ context.Context, kind byte, payload []byte) (cluster.Record, error) {
-	l.mu.Lock()
-	if l.run == 0 {
-		l.run = uint64(time.Now().UnixNano())
+// Issue applies a record, and sends it to the other edges.
+func (l *edgeLedger) Issue(ctx context.Context, kind byte, payload []byte) (cluster.Record, error) {
+	if c := l.seat.Cluster(); c != nil {
+		return c.Issue(ctx, kind, payload)
 	}
-	l.seq++
-	r := cluster.Record{Node: l.edge, Run: l.run, Seq: l.seq, Kind: kind, Payload: payload}
-	l.mu.Unlock()
+	r := cluster.Record{Node: l.edge, Run: l.run, Seq: l.seq.Add(1), Kind: kind, Payload: payload}
 	l.records.apply(r)
 	return r, nil
 }
 
-// Await returns at once: Issue has applied r.
-func (l *localLedger) Await(_ context.Context, r cluster.Record) []cluster.Ack { return l.Acks(r) }
+// clusterOf returns the cluster that has r; nil: the edge was alone when it issued r.
+func (l *edgeLedger) clusterOf(r cluster.Record) *cluster.Cluster {
+	if r.Node == l.edge && r.Run == l.run && r.Seq <= l.seq.Load() {
+		return nil
+	}
+	return l.seat.Cluster()
+}
 
-// Acks says that this edge has applied r.
-func (l *localLedger) Acks(cluster.Record) []cluster.Ack {
+// Await waits until all edges that r is for have applied it.
+func (l *edgeLedger) Await(ctx context.Context, r cluster.Record) []cluster.Ack {
+	if c := l.clusterOf(r); c != nil {
+		return c.Await(ctx, r)
+	}
+	return l.Acks(r)
+}
+
+// Acks says which edges have applied r.
+func (l *edgeLedger) Acks(r cluster.Record) []cluster.Ack {
+	if c := l.clusterOf(r); c != nil {
+		return c.Acks(r)
+	}
 	return []cluster.Ack{{Member: l.edge, Done: true}}
 }

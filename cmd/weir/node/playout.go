@@ -52,11 +52,10 @@ func (b *originNode) openPlayout(cfg *config.Origin) (err error) {
 			return b.films.library.Hold(p.Name, p.Version)
 		}}
 	o.ClockJumped = func(within time.Duration) time.Duration { return b.origin.ClockJumped(within) }
-	if cfg.Peer.On() {
-		o.Pair = func() (ready bool, behind []string) {
-			s := b.origin.PeerStatus()
-			return s.Ready, s.Behind
-		}
+	o.Alone = func() bool { return !b.isPaired() }
+	o.Pair = func() (ready bool, behind []string) {
+		s := b.origin.PeerStatus()
+		return s.Ready, s.Behind
 	}
 	if cfg.Store.Dir != "" {
 		// It is small, and has to be written also when the DVR has filled the disk up to store.keep_free.

@@ -22,7 +22,7 @@ type recordsPart struct {
 	records  records.Owned
 	database *postgres.Store // the same store if the origin is in a fleet, else nil
 	added    *added.Channels
-	pulled   func() bool // reports whether the records have what the other origin of a pair has
+	pulled   func() bool // reports whether the records have what the other origin of a pair has, or need not wait for it
 }
 
 // RecordsFile returns where an origin with this config keeps its records; "": in memory.
@@ -106,7 +106,7 @@ func (b *originNode) openEmbedded(cfg *config.Origin) error {
 	}
 	b.life.onStopBounded("records", db.Close)
 	b.life.background("records", db.Run)
-	b.records, b.pulled = db, db.Mirror().Pulled
+	b.records, b.pulled = db, func() bool { return b.pair.ranAlone.Load() || db.Mirror().Pulled() }
 	b.shared = append(b.shared, db.Mirror(), added.EarlierPeer{Records: db})
 	b.warners = append(b.warners, db.Warnings)
 	b.added, err = added.Open(added.Options{Records: db, File: cfg.ChannelsFile(false), Paired: cfg.Peer.On(), Log: b.log})

@@ -44,7 +44,7 @@ func TestFailedReloadChangesNothing(t *testing.T) {
 		c.Origins = []string{"http://127.0.0.1:2"}
 		c.Tokens.Keys = []config.TokenKey{key}
 	})
-	if err := e.edge.peerSocket.Shutdown(context.Background()); err != nil { // it cannot be duplicated any more
+	if err := e.edge.peerSocket.Load().Shutdown(context.Background()); err != nil { // it cannot be duplicated any more
 		t.Fatal(err)
 	}
 	if _, err := e.Reload(); err == nil {

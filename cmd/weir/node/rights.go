@@ -98,7 +98,7 @@ func (b *originNode) olderOriginWarnings() []string {
 	switch m := b.catalog.merged.Load(); {
 	case m != nil && m.NoRights != "":
 		who = "origin " + m.NoRights
-	case b.link != nil && b.origin.PeerStatus().NoRights:
+	case b.origin.PeerStatus().NoRights:
 		who = "the other origin"
 	default:
 		return nil

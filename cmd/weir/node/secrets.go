@@ -71,12 +71,15 @@ func (b *originNode) addSecrets(cfg *config.Origin) error {
 	p := &b.secrets
 	p.parts, p.content = append(p.parts, api.PartOrigin), b.keys.NextChange
 	p.held = append(p.held, func() []secrets.Held { return heldByOrigin(b.live.get(), b.keys.Secret()) })
-	if cfg.Peer.On() && b.database == nil { // a fleet has both among its nodes
+	if b.database == nil { // a fleet has both among its nodes
 		p.groups = append(p.groups, secrets.Group{Name: "pair", Members: func() map[string]secrets.Neighbour {
+			if !b.isPaired() {
+				return nil
+			}
 			if b.origin.PeerStatus().State == origin.PeerAway {
 				return map[string]secrets.Neighbour{admin.PeerName: secrets.Away()}
 			}
-			return map[string]secrets.Neighbour{admin.PeerName: secrets.Peer(b.link)}
+			return map[string]secrets.Neighbour{admin.PeerName: secrets.Peer(&b.pair)}
 		}})
 	}
 	b.stragglers.Follow(p.ledger, cfg)
@@ -95,13 +98,14 @@ func (e *edgeNode) addSecrets(*config.Edge) error {
 	p.held = append(p.held, func() []secrets.Held { return secrets.OfEdge(e.live.get(), e.fetchedKeys()) })
 	p.groups = append(p.groups, secrets.Group{Name: "admin.origins", OneWay: true,
 		Members: func() map[string]secrets.Neighbour { return e.adminOrigins().Neighbours() }})
-	if e.cluster == nil {
-		return nil
-	}
 	p.groups = append(p.groups, secrets.Group{Name: "cluster", Members: func() map[string]secrets.Neighbour {
+		c := e.seat.Cluster()
+		if c == nil {
+			return nil
+		}
 		all := map[string]secrets.Neighbour{}
-		for _, m := range e.cluster.Members() {
-			peer := e.cluster.Peer(m.Name)
+		for _, m := range c.Members() {
+			peer := c.Peer(m.Name)
 			switch {
 			case m.State == cluster.Lost:
 				all[m.Name] = secrets.Away()

@@ -47,6 +47,7 @@ type serveNode struct {
 	o      Options[config.Serve]
 	origin *originNode
 	edge   *edgeNode
+	outer  outerListener
 
 	reloading sync.Mutex
 	current   atomic.Pointer[config.Serve] // as it was read last; its parts have the keys that are in force
@@ -65,8 +66,9 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 		return &PartError{"origin", err}
 	}
 	a := &s.addrs
-	a.Origin, a.OriginTLS, a.OriginPeer = a.Viewers, a.ViewersTLS, a.Peers
-	a.Viewers, a.ViewersTLS, a.Peers = "", "", ""
+	a.Origin, a.OriginTLS = a.Viewers, a.ViewersTLS
+	a.Viewers, a.ViewersTLS = "", ""
+	s.reserveOuterListener(&cfg.Origin)
 	if s.edge, err = s.addEdge(partOptions(&s.o, s.edgeConfig(cfg))); err != nil {
 		return &PartError{"edge", err}
 	}
@@ -114,7 +116,7 @@ func (s *serveNode) edgeConfig(cfg *config.Serve) *config.Edge {
 
 // stage gets ready what a reload changes of both parts.
 func (s *serveNode) stage(c *changes, next *config.Serve) (done Applied, err error) {
-	origin, err := s.origin.live.stage(c, &next.Origin)
+	origin, err := s.stageOrigin(c, &next.Origin)
 	if err != nil {
 		return done, &PartError{"origin", err}
 	}
@@ -149,6 +151,9 @@ func (s *serveNode) adminOptions() admin.Options {
 	o.Config = func() []byte {
 		c := *s.current.Load()
 		c.Origin, c.Edge = *s.origin.live.get(), *s.edge.live.get()
+		if l := s.outer.current.Load(); l != nil {
+			c.Origin.Listen = l.Addr()
+		}
 		return c.Effective()
 	}
 	return o

@@ -8,7 +8,6 @@ import (
 	"weir/cmd/weir/node/admin"
 	"weir/internal/api"
 	"weir/internal/records"
-	"weir/origin"
 	"weir/origin/subscribers"
 )
 
@@ -23,7 +22,7 @@ func (b *originNode) openSubscribers(cfg *config.Origin) error {
 			return err
 		case b.database != nil:
 			return b.database.Err()
-		case b.link != nil && !b.pulled():
+		case !b.pulled():
 			return errors.New("it has not heard from the other origin of its pair since it started")
 		}
 		return nil
@@ -45,7 +44,7 @@ func (b *originNode) syncRecords(ctx context.Context) error {
 	if b.database != nil {
 		return b.database.Sync(ctx)
 	}
-	if db, ok := b.records.(*records.DB); ok && b.link != nil && b.origin.PeerStatus().State != origin.PeerAway {
+	if db, ok := b.records.(*records.DB); ok && b.peerResponds() {
 		return db.Mirror().Sync(ctx)
 	}
 	return nil

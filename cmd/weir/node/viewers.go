@@ -174,7 +174,7 @@ type identity struct {
 	tls     *config.TLS
 	cluster *config.Cluster       // nil: the node is an origin
 	name    string                // of the node
-	peers   func() []cluster.Peer // nil: the node is in no cluster
+	peers   func() []cluster.Peer // likewise; called only while cluster has a secret
 }
 
 // openCertificates loads the certificates of files, and those that a CA has issued before.

@@ -115,7 +115,7 @@ func (f *attempt) fetchBySchedule(ctx context.Context, prior *cache.Object) (*we
 // anew, because it has to be read to be steered.
 func (f *attempt) mayValidate(prior *cache.Object) bool {
 	id := f.rendition(f.r.Key)
-	if f.opts.Steering && f.r.Class == cache.Playlist && !prior.Header().Has(request.SteerableField) {
+	if f.opts.Steering() && f.r.Class == cache.Playlist && !prior.Header().Has(request.SteerableField) {
 		if _, media := f.schedule.Limit(id, id, time.Now()); !media {
 			return false
 		}

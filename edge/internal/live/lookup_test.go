@@ -23,7 +23,7 @@ func stageWith(t *testing.T, query string) (*Stage, func(query string) *request.
 	}
 	t.Cleanup(func() { c.Close() })
 	headers := &request.HeaderPolicy{}
-	s := New(Options{Stitcher: new(stitch.Stitcher), Playlists: a, Cache: c, Headers: headers, Parser: request.NewParser(headers, false), MayPrefetch: func() bool { return false },
+	s := New(Options{Steering: func() bool { return false }, Stitcher: new(stitch.Stitcher), Playlists: a, Cache: c, Headers: headers, Parser: request.NewParser(headers, false), MayPrefetch: func() bool { return false },
 		Peers: alone{}, Next: parts("#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXT-X-SERVER-CONTROL:CAN-BLOCK-RELOAD=YES\n#EXT-X-PART-INF:PART-TARGET=0.5\n" +
 			"#EXT-X-MEDIA-SEQUENCE:19\n#EXTINF:2,\ns19.m4s\n#EXT-X-PART:DURATION=0.5,URI=\"s20.p0.m4s\"\n#EXT-X-PART:DURATION=0.5,URI=\"s20.p1.m4s\"\n")})
 	target := func(query string) *request.Target {

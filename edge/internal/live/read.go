@@ -152,7 +152,7 @@ func (f *attempt) judge(ctx context.Context, resp *web.Response, raw []byte, fir
 	case l.Multivariant:
 		f.metrics.playlists.WithLabelValues("multivariant").Inc()
 		f.generations.evictAtMove(&f.r.Target)
-		if f.opts.Steering {
+		if f.opts.Steering() {
 			resp.Header.Set(request.SteerableField, "1")
 		}
 		var live bool

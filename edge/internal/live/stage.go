@@ -18,8 +18,8 @@ type Options struct {
 	Playlists   *Playlists
 	Stitcher    *stitch.Stitcher // keeps playlists of weir's origins consistent when the origin changes
 	Cache       request.Cache
-	QueryAll    bool // the whole query is part of the cache key, and responses are cached as upstream says
-	Steering    bool // multivariant playlists are marked in the cache, so that content steering can be added to them
+	QueryAll    bool        // the whole query is part of the cache key, and responses are cached as upstream says
+	Steering    func() bool // multivariant playlists are marked in the cache, so that content steering can be added to them
 	Headers     *request.HeaderPolicy
 	Parser      *request.Parser
 	MayPrefetch func() bool                                 // reports whether the node has capacity to spare for prefetching

@@ -26,7 +26,7 @@ func TestTitlesAreRequestedWithVia(t *testing.T) {
 	}
 	defer c.Close()
 	headers := &request.HeaderPolicy{Via: "1.1 edge1"}
-	s := New(Options{Stitcher: new(stitch.Stitcher), Playlists: a, Cache: c, Headers: headers, Parser: request.NewParser(headers, false),
+	s := New(Options{Steering: func() bool { return false }, Stitcher: new(stitch.Stitcher), Playlists: a, Cache: c, Headers: headers, Parser: request.NewParser(headers, false),
 		Peers: alone{}, Next: viaEcho{}})
 	if via, err := s.readPlaylist(t.Context(), "/v/index.m3u8", 100); string(via) != headers.Via {
 		t.Errorf("Via is %q: %v", via, err)

@@ -242,12 +242,17 @@ func (t *Transcoder) encodingOf(name string) (encoding, bool) {
 	if !ok {
 		return encoding{}, false
 	}
-	if x := t.encodings[name]; x.config == cfg && reflect.DeepEqual(x.from, c) { // parsing inputs is slow
-		return x, true
+	running, runs := t.encodings[name]
+	unchanged := runs && reflect.DeepEqual(running.from, c)
+	if unchanged && running.config == cfg { // parsing inputs is slow
+		return running, true
 	}
 	channel, err := EncoderChannel(cfg, name, &c)
 	if err != nil {
 		t.log.Error("channel cannot be encoded", "channel", name, "error", err)
+	}
+	if unchanged { // a pair that forms or ends must not restart the channel, which would disconnect its publisher
+		channel.Reported = running.Reported
 	}
 	return encoding{channel, cfg, c}, err == nil
 }
@@ -258,10 +263,10 @@ func (t *Transcoder) followsPeer() bool { return t.lineup.Origin != nil && t.lin
 // followPeer stops and starts the channels that an operator ends or resumes at the other origin of a pair, until ctx is
 // done. Only the origin that gets the command calls Refresh.
 func (t *Transcoder) followPeer(ctx context.Context, e *encoder.Encoder) {
-	if !t.followsPeer() {
-		return
-	}
 	for range loop.Every(ctx, time.Second) {
+		if !t.followsPeer() { // a reload may form the pair
+			continue
+		}
 		t.mu.Lock()
 		if changed := Differing(t.ended, t.endedChannels(e)); len(changed) > 0 {
 			if err := t.set(e, changed); err != nil {

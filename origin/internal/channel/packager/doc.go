@@ -12,7 +12,7 @@
 //   - Ingest publishes uploads with Append, or by parts with OpenSegment and AppendParts. It frees media with Expire.
 //   - A splice begins with Cut, or with RenewEpoch where the timeline goes on, and publishes another publication's
 //     segments with Copy. The loser of a split does so within InEpoch.
-//   - An origin of a pair uses Share, Apply and Lead; one of a fleet uses Inherit, InheritWindows and Succeed.
+//   - An origin of a pair uses UseGate, Share, Apply and Lead; one of a fleet uses Inherit, InheritWindows and Succeed.
 //   - The channel uses Restore, Describe, Maintain, Withdraw, Rest, Seal and Close. It passes TakeChanges to its recorder
 //     before it unlocks.
 //

@@ -24,12 +24,19 @@ func (pub *Publication) Share(gate *pair.Gate) {
 	if pub.gate != nil {
 		return
 	}
-	pub.gate = gate
+	pub.UseGate(gate)
 	for _, r := range pub.renditions {
-		r.gate = gate
 		if len(r.log) > 0 {
 			pub.rule.Epoch = r.log[len(r.log)-1].Epoch // for gaps in the place of segments that the disk lacks
 		}
+	}
+}
+
+// UseGate has versions of playlists reach viewers through the gate from now on. The epoch stays this origin's own.
+func (pub *Publication) UseGate(gate *pair.Gate) {
+	pub.gate = gate
+	for _, r := range pub.renditions {
+		r.gate = gate
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 func TestOtherPackagesHaveOnlyTheseVerbsAndFields(t *testing.T) {
 	const (
 		verbs = `Start Add EnableParts RaiseTarget EditRanges Batch CloseSegment End
-			Append OpenSegment AppendParts Expire   Cut RenewEpoch Copy InEpoch   Share Apply Lead   Inherit InheritWindows Succeed
+			Append OpenSegment AppendParts Expire   Cut RenewEpoch Copy InEpoch   UseGate Share Apply Lead   Inherit InheritWindows Succeed
 			Restore Describe Maintain Withdraw Rest Seal Close TakeChanges`
 		queries = `Status Rule Renditions Writer Snapshot Floor Edge Windows TargetDuration SplitAbove
 			Whole Ends BehindLast Ceiling AverageDuration UsualDuration BitRates HasVideo Ahead LossBefore OrEncoder`

@@ -126,6 +126,9 @@ type Options struct {
 	Slab    *spool.Slab
 	Metrics *Metrics
 	Log     *slog.Logger
+
+	// WasAlone says that the origin has run without a peer until now, so it neither waits for one nor has to catch up.
+	WasAlone bool
 }
 
 // A Link connects an origin with its peer.
@@ -145,6 +148,8 @@ type Link struct {
 	shares   []*share
 	tasks    sync.WaitGroup
 	warned   []string // the kinds of warning that are logged and still hold; of Run alone
+
+	suspended atomic.Bool
 
 	mu      sync.Mutex // guards what follows
 	sending map[Channel]*sender
@@ -188,6 +193,10 @@ func New(o Options) *Link {
 	l.pulse.Store(new(time.Now()))
 	l.calls.Store(&calls{})
 	l.heard.Store(&hearing{later: make(chan struct{})})
+	if o.WasAlone {
+		l.status.State, l.status.Ready = Away, true
+		l.heard.Store(&hearing{known: true, err: errAlone})
+	}
 	for _, s := range o.Shared {
 		l.shares = append(l.shares, &share{Shared: s})
 	}
@@ -211,6 +220,27 @@ func (l *Link) Run(ctx context.Context) {
 			time.Sleep(kickPause)
 		}
 	}
+}
+
+// Suspend has the origin take its peer for away without querying it, and without a warning.
+func (l *Link) Suspend() {
+	l.suspended.Store(true)
+	l.Kick()
+}
+
+// Resume undoes Suspend, from the next query on.
+func (l *Link) Resume() { l.suspended.Store(false) }
+
+// Active reports whether the origin is meant to have a peer. l may be nil.
+func (l *Link) Active() bool { return l != nil && !l.suspended.Load() }
+
+var errAlone = errors.New("this origin has no peer")
+
+func (l *Link) fetchReport(ctx context.Context) (*report, error) {
+	if !l.Active() {
+		return nil, errAlone
+	}
+	return l.client.fetchReport(ctx, l.id)
 }
 
 // NewGate returns the gate of a channel with that lock.
@@ -283,9 +313,9 @@ func (l *Link) await(ctx context.Context) (*hearing, error) {
 func (l *Link) ask(ctx context.Context) {
 	sure, asked := l.Sure(), time.Now()
 	h := &hearing{known: true}
-	h.report, h.err = l.client.fetchReport(ctx, l.id)
+	h.report, h.err = l.fetchReport(ctx)
 	if h.err != nil && time.Since(asked) < awayAfter { // a kept connection may have been closed
-		h.report, h.err = l.client.fetchReport(ctx, l.id)
+		h.report, h.err = l.fetchReport(ctx)
 	}
 	if ctx.Err() != nil || l.wokeSince(asked) {
 		return
@@ -335,6 +365,7 @@ func (l *Link) changeContact(ctx context.Context, was, h *hearing) {
 		h.contact, h.hangUp = context.WithCancel(ctx)
 		h.past = make(chan struct{}, maxPast)
 		l.opts.Log.Info("the other origin responds", "channels", len(h.report.Channels))
+	case !l.Active():
 	case was.err == nil:
 		l.opts.Log.Warn("the other origin is away: this one publishes alone (peer.origins)", "error", h.err)
 	default:

@@ -63,10 +63,7 @@ func (l *Link) updateStatus(h *hearing) {
 			s.State = CatchingUp
 		}
 	}
-	m := l.opts.Metrics
-	m.up.WithLabelValues().Set(float64(prefer(h.report != nil, false)))
-	m.behind.WithLabelValues().Set(float64(len(s.Behind)))
-	m.warnings.WithLabelValues().Set(float64(len(s.Warnings)))
+	l.export(&s)
 	if n := len(s.Warnings); n > maxWarnings {
 		s.Warnings = append(s.Warnings[:maxWarnings], fmt.Sprintf("%d more warnings about the other origin are in the log", n-maxWarnings))
 	}
@@ -78,6 +75,20 @@ func (l *Link) updateStatus(h *hearing) {
 	if s.Ready && !was.Ready && h.report != nil {
 		l.opts.Log.Info("caught up with the other origin", "took", time.Since(s.Since).Round(time.Millisecond))
 	}
+}
+
+// export shows a status in the metrics. A suspended link has no series, so that no alert misses its peer.
+func (l *Link) export(s *Status) {
+	m := l.opts.Metrics
+	if !l.Active() {
+		m.up.Reset()
+		m.behind.Reset()
+		m.warnings.Reset()
+		return
+	}
+	m.up.WithLabelValues().Set(float64(prefer(s.State != Away, false)))
+	m.behind.WithLabelValues().Set(float64(len(s.Behind)))
+	m.warnings.WithLabelValues().Set(float64(len(s.Warnings)))
 }
 
 // compare returns what this origin lacks. waits: some of it is on its way, and is not held up by a fault.

@@ -92,6 +92,7 @@ func (ro *Role) passNumbers(h *pair.Holding) (below bool) {
 		below = below || !r.Status().Gone && r.Status().ListedFrom < theirs.Next
 	}
 	if sw := ro.switcher; below && sw.Floor == nil {
+		sw.EndDirect()
 		sw.Floor, sw.OnAir = &f, nil
 	}
 	return below
@@ -137,7 +138,7 @@ func (s *session) collect() (*pair.Update, error) {
 	u := &pair.Update{Current: true, Outrun: ro.outrun}
 	if s.state != ro.in.Revision()+1 {
 		s.state, u.Channel = ro.in.Revision()+1, &pair.ChannelUpdate{ChannelState: ro.switcher.Snapshot(), Names: pub.Status().Epoch, Floor: ro.switcher.Floor, AirFor: now.Sub(ro.switcher.Since)}
-		u.Channel.Preambles = nil
+		u.Channel.Preambles, u.Channel.Air = nil, new(ro.switcher.Air)
 		if pub.Rule().Target > 0 {
 			u.Channel.Names, u.Channel.Block = pub.Rule().Epoch, pub.Rule().Block
 		}

@@ -102,15 +102,28 @@ type Options struct {
 
 // New makes a channel that is not in use yet a follower.
 func New(sw *splice.Switcher, opts Options) *Role {
-	ro := &Role{opts: opts, link: opts.Link, mu: opts.Lock, pub: sw.Pub, in: sw.In, switcher: sw, gate: opts.Link.NewGate(opts.Lock)}
+	ro := newRole(sw, opts)
 	ro.Lags.Store(true)
-	sw.Role = ro
 	sw.Pub.Share(ro.gate)
 	return ro
 }
 
+// NewLeader makes a channel that a lone origin has published until now a leader. Its encoder stays on air.
+func NewLeader(sw *splice.Switcher, opts Options) *Role {
+	ro := newRole(sw, opts)
+	ro.Leading, ro.current = true, true
+	sw.Pub.UseGate(ro.gate)
+	return ro
+}
+
+func newRole(sw *splice.Switcher, opts Options) *Role {
+	ro := &Role{opts: opts, link: opts.Link, mu: opts.Lock, pub: sw.Pub, in: sw.In, switcher: sw, gate: opts.Link.NewGate(opts.Lock)}
+	sw.Role = ro
+	return ro
+}
+
 // Paired reports whether the origin has a peer.
-func (ro *Role) Paired() bool { return ro != nil }
+func (ro *Role) Paired() bool { return ro != nil && ro.link.Active() }
 
 // Gate returns the gate between the channel's playlists and their viewers; nil: the origin is alone.
 func (ro *Role) Gate() *pair.Gate {
@@ -139,7 +152,7 @@ func (ro *Role) MayHandOver(urgent bool) bool {
 // AwaitsPeer reports whether an encoder that has just returned waits for the peer's report. If its encoders have been
 // silent since it lost its peer, the origin may have been cut off itself. The peer has then gone on without it.
 func (ro *Role) AwaitsPeer(now time.Time) bool {
-	if ro == nil || !ro.alone && !now.Before(ro.asksUntil) {
+	if !ro.Paired() || !ro.alone && !now.Before(ro.asksUntil) {
 		return false
 	}
 	if ro.alone && failover.LostFor(ro.switcher.LocalEncoders(now), now.Sub(ro.lostAt)) {
@@ -317,6 +330,9 @@ func (ro paired) Hear(n pair.News) pair.Verdict {
 // losePeer takes the lead, since the peer is away.
 func (ro *Role) losePeer(n pair.News, now time.Time) {
 	sw := ro.switcher
+	if !ro.Paired() { // its encoders will not return
+		sw.Remote = nil
+	}
 	if !ro.alone {
 		ro.alone, ro.lostAt, sw.Remote = true, now, failover.Lost(sw.Remote)
 		sw.RemoteAt = now
@@ -395,6 +411,7 @@ func (ro *Role) HandOver(now time.Time) {
 // numbers ends like a split.
 func (ro *Role) yield(took bool, now time.Time) {
 	pub := ro.pub
+	ro.switcher.EndDirect()
 	ro.split = took || ro.handsOverBy.IsZero() || ro.peerCountsUp
 	if ro.split {
 		ro.updatedAt = now // no update could come during the split

@@ -298,7 +298,7 @@ func (sp *Splice) place(pub *packager.Publication, t *track, s *live.Segment) (u
 
 // Encoder returns the state of the splice's encoder, and whether the splice has begun. sp may be nil.
 func (sp *Splice) Encoder(now time.Time) (e failover.Encoder, begun bool) {
-	if sp == nil || !sp.begun {
+	if sp == nil || !sp.begun && sp.from.channel != nil { // an encoder that pushes to the channel itself needs no splice
 		return e, false
 	}
 	return sp.from.monitor.Encoder("", now), true

@@ -97,6 +97,15 @@ func (sw *Switcher) stopIntake() {
 	sw.Sources = slices.DeleteFunc(sw.Sources, func(s *Source) bool { return s.In == sw.In })
 }
 
+// EndDirect takes an encoder that pushes to the channel itself off the air, if there is one. Its next upload makes it a
+// source like any other.
+func (sw *Switcher) EndDirect() {
+	if !sw.In.Stopped() {
+		sw.OnAir = nil
+		sw.stopIntake()
+	}
+}
+
 // DirectChanges calls Direct if a source has published anything. It runs before each unlock.
 func (sw *Switcher) DirectChanges() {
 	for _, s := range sw.Sources {
@@ -168,6 +177,9 @@ func (sw *Switcher) Preference() *failover.Rule {
 // choose changes the encoder on air if another one is better.
 func (sw *Switcher) choose(now time.Time) {
 	pub := sw.Pub
+	if sw.Floor != nil { // only a splice can begin above it
+		sw.EndDirect()
+	}
 	all := sw.encoders(now)
 	// A follower that catches up takes over only from an encoder that fails: it would lack the rest of the past.
 	if !sw.Role.MayHandOver(sw.OnAir == nil || all[slices.Index(sw.Sources, sw.OnAir.from)].Health != failover.Healthy) {
@@ -198,12 +210,10 @@ func (sw *Switcher) choose(now time.Time) {
 		pub.Log.Info(next.String()+" goes on air", "reason", choice.Why)
 	}
 	sw.OnAir, sw.pinned = nil, sw.pinned && choice.Next.Name != sw.Air.Pinned
+	sw.EndDirect()
 	if choice.Next.Remote {
 		sw.Role.HandOver(now)
 		return
-	}
-	if !sw.In.Stopped() {
-		sw.stopIntake()
 	}
 	sw.OnAir = &Splice{from: sw.Source(choice.Next.Name), again: choice.Next.Name == air.Last}
 }

@@ -106,7 +106,7 @@ func (d *Draft) Make(ctx context.Context, c Cut, from *recording.Recorder) (Info
 
 // describe returns the description of the programme, but for its files, and which log files have its media.
 func (d *Draft) describe(c *Cut) (*description, map[uint64]bool, error) {
-	is := &description{ID: newID(), Paired: d.l.opts.Paired, Epoch: c.Epoch, Multivariant: c.Multivariant}
+	is := &description{ID: newID(), Paired: d.l.paired.Load(), Epoch: c.Epoch, Multivariant: c.Multivariant}
 	info, files := &is.Info, map[uint64]bool{}
 	*info = Info{Asset: d.name, Channel: c.Channel, ID: is.ID, Made: time.Now().UTC().Truncate(time.Millisecond)}
 	for _, r := range c.Renditions {

@@ -83,6 +83,7 @@ type Library struct {
 	ctx    context.Context // of those
 	stop   context.CancelFunc
 
+	paired atomic.Bool // Options.Paired, as SetPaired has changed it
 	own    *ownRecords // nil: it was given records
 	shared Shared
 	folder
@@ -116,6 +117,7 @@ func Open(o Options) (*Library, error) {
 	}
 	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, dirs: map[string][]*directory{},
 		lacking: map[string]string{}, making: map[string]bool{}, paused: map[string]*transfer{}}
+	l.paired.Store(o.Paired)
 	l.shared = Shared{l: l, wake: make(chan struct{}, 1)}
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	var tombstones string
@@ -152,8 +154,11 @@ func Open(o Options) (*Library, error) {
 	return l, nil
 }
 
+// SetPaired notes that the origin has become one of a pair, or is alone again.
+func (l *Library) SetPaired(paired bool) { l.paired.Store(paired) }
+
 // isAlone reports whether no other origin changes the records.
-func (l *Library) isAlone() bool { return !l.opts.Paired && !l.opts.Fleet }
+func (l *Library) isAlone() bool { return !l.paired.Load() && !l.opts.Fleet }
 
 // restore takes in a directory that Open has found.
 func (l *Library) restore(base string) {

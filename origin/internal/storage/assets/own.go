@@ -21,10 +21,11 @@ const ownFile = "asset-records.json"
 // they are in memory, where they fit any peer, and are saved whole through the store's file system. The Library's turn
 // guards them.
 type ownRecords struct {
-	l     *Library
-	db    *records.DB
-	file  string // "": the origin was never in a pair, so its directories say everything
-	saved string // the digest of what the file has
+	l        *Library
+	db       *records.DB
+	file     string
+	unneeded bool   // the origin was never in a pair, so its directories say everything
+	saved    string // the digest of what the file has
 }
 
 func (l *Library) openOwnRecords() error {
@@ -38,8 +39,8 @@ func (l *Library) openOwnRecords() error {
 	if err == nil {
 		err = cmp.Or(json.NewDecoder(io.NewSectionReader(f, 0, math.MaxInt64)).Decode(&all), f.Close(), db.Merge(l.ctx, false, all...))
 	}
-	if missing := errors.Is(err, fs.ErrNotExist); missing && !l.opts.Paired {
-		l.own.file = ""
+	if missing := errors.Is(err, fs.ErrNotExist); missing && !l.paired.Load() {
+		l.own.unneeded = true
 	} else if err != nil && !missing {
 		l.opts.Log.Error("cannot read the records of the assets: removals that the other origin has missed are undone", "file", l.own.file, "error", err)
 	}
@@ -49,7 +50,7 @@ func (l *Library) openOwnRecords() error {
 
 // save writes the file if the records have changed. o may be nil.
 func (o *ownRecords) save() error {
-	if o == nil || o.file == "" || o.saved == o.db.Mirror().Digest() {
+	if o == nil || o.unneeded && !o.l.paired.Load() || o.saved == o.db.Mirror().Digest() {
 		return nil
 	}
 	digest, all := o.db.Mirror().Digest(), []records.Record{}
@@ -63,7 +64,7 @@ func (o *ownRecords) save() error {
 		err = disk.Replace(o.l.fs, o.file, text)
 	}
 	if err == nil {
-		o.saved = digest
+		o.saved, o.unneeded = digest, false
 	}
 	return err
 }

@@ -218,7 +218,7 @@ func (l *Library) reconcile(name string) error {
 
 // isElsewhere reports whether an asset that is not here belongs to another origin of the fleet. The caller has the turn.
 func (l *Library) isElsewhere(name, id string) bool {
-	return l.opts.Fleet && (!l.opts.Paired || l.elsewhere[name] == id)
+	return l.opts.Fleet && (!l.paired.Load() || l.elsewhere[name] == id)
 }
 
 // standIn returns the directory that plays where no record names one that is here: the one that plays now, or else the

@@ -1,0 +1,32 @@
+package config
+
+import "slices"
+
+// mark says of the changes of some keys whether a reload applies them.
+func mark(changes []Change, live bool, keys ...string) {
+	for i, c := range changes {
+		if slices.Contains(keys, c.Key) {
+			changes[i].Live = live
+		}
+	}
+}
+
+// markPair lets a reload form and end a pair. In a fleet only a restart forms one, since fleet.pair makes the origin
+// another node.
+func markPair(changes []Change, old, new *Origin) {
+	if old.Peer.On() != new.Peer.On() {
+		mark(changes, old.Peer.On() || !old.InFleet() && !new.InFleet(), "peer.listen", "peer.origins", "peer.key_file")
+	}
+}
+
+// markCluster lets a reload make a lone edge a member of a cluster, unless that changes its zone or gives it a shield.
+// Whether gossip is encrypted is decided when it starts, and it ends only with the process.
+func markCluster(changes []Change, old, new *Cluster) {
+	switch {
+	case !old.On() && new.On():
+		mark(changes, old.Zone == new.Zone && old.Shield == "" && new.Shield == "", "cluster.secret_file", "cluster.join", "cluster.bind",
+			"cluster.advertise", "cluster.peers", "cluster.advertise_peers", "cluster.ramp", "steering.public", "steering.ttl")
+	case old.On() != new.On(), (old.Secret == "") != (new.Secret == ""):
+		mark(changes, false, "cluster.secret_file", "cluster.join")
+	}
+}
