@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"weir/internal/api"
 )
 
 type loginCmd struct {
@@ -15,6 +17,7 @@ type loginCmd struct {
 func (loginCmd) Help() string {
 	return `The link works once, within 15 minutes. The browser then stays logged in for 7 days, with the rights of
 the admin token that this command used. Without --admin it is for this machine's origin, edge or encoder.
+To log in without this command, give yourself a password: weir operators add NAME.
 
 Examples:
   weir login
@@ -25,6 +28,23 @@ Examples:
 type loginLink struct {
 	URL     string    `json:"url"`
 	Expires time.Time `json:"expires"`
+	Local   string    `json:"local_url,omitempty"` // the same link by loopback, if URL has an address for other machines
+}
+
+func linkOfCode(code api.LoginCode) loginLink {
+	if code.RemoteURL == "" {
+		return loginLink{URL: code.URL, Expires: code.Expires}
+	}
+	return loginLink{URL: code.RemoteURL, Expires: code.Expires, Local: code.URL}
+}
+
+// print writes only the link to standard output, for scripts.
+func (l loginLink) print(e env) error {
+	_, err := fmt.Fprintln(e.out, l.URL)
+	if l.Local != "" {
+		fmt.Fprintln(e.err, "Through a tunnel or a container's published port, open this instead:", l.Local)
+	}
+	return err
 }
 
 // Run implements the command.
@@ -35,17 +55,16 @@ func (c *loginCmd) Run(ctx context.Context, e env) error {
 	}
 	var first error
 	for _, client := range clients {
-		var l loginLink
-		l.URL, l.Expires, err = client.LoginLink(ctx)
+		code, err := client.LoginCode(ctx)
 		switch {
 		case isAbsent(err):
 			first = cmp.Or(first, err)
 			continue
 		case err != nil:
 		case c.JSON:
-			err = printJSON(e, l)
+			err = printJSON(e, linkOfCode(code))
 		default:
-			_, err = fmt.Fprintln(e.out, l.URL)
+			err = linkOfCode(code).print(e)
 		}
 		return err
 	}

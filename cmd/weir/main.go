@@ -211,6 +211,7 @@ type commands struct {
 	Restore restoreCmd     `cmd:"" help:"Verify a backup, and restore an origin's store from it."`
 	Doctor  doctorCmd      `cmd:"" help:"Find what on this machine will hurt with many viewers, and say how to fix it."`
 	Login   loginCmd       `cmd:"" help:"Print a link that opens the operator's page, logged in."`
+	Staff   operatorsCmd   `cmd:"" name:"operators" help:"Add, list and remove the operators who log in to the page with a password."`
 	Token   tokenCmd       `cmd:"" help:"Make, check and revoke viewers' tokens, and make keys."`
 	Bench   benchCmd       `cmd:"" help:"Load tests with simulated viewers and idle connections."`
 	Version versionCmd     `cmd:"" help:"Print the version."`

@@ -11,6 +11,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node"
+	"weir/internal/api"
 )
 
 // greetWhenUp tells the person who started weir serve what to do next. systemd's journal gets no login link, since
@@ -23,21 +24,24 @@ func greetWhenUp(ctx context.Context, to io.Writer, o node.Options[config.Serve]
 	}
 	text := "weir is running. For a link to its page: sudo weir login\n"
 	if os.Getenv("NOTIFY_SOCKET") == "" {
-		link, expires, err := n.LoginLink()
+		code, err := n.LoginCode()
 		if err != nil {
 			o.Log.Error("no login link can be made", "error", err)
 			return
 		}
-		text = greeting(link, expires) + "\n" + briefing(o.Config)
+		text = greeting(code) + "\n" + briefing(o.Config)
 	}
 	fmt.Fprint(to, text)
 }
 
 // greeting presents a login link, and says how to use it on another computer.
-func greeting(link string, expires time.Time) string {
+func greeting(code api.LoginCode) string {
 	text := fmt.Sprintf("\nweir is running. Open its page with this link, which logs you in:\n\n    %s\n\n"+
-		"The link works once, within %.0f minutes. weir login prints a new one.\n", link, time.Until(expires).Minutes())
-	if u, err := url.Parse(link); err == nil && config.Loopback(u.Host) {
+		"The link works once, within %.0f minutes. weir login prints a new one.\n", code.URL, time.Until(code.Expires).Minutes())
+	if code.RemoteURL != "" {
+		return text + "On another computer, open this instead: " + code.RemoteURL + "\n"
+	}
+	if u, err := url.Parse(code.URL); err == nil && config.Loopback(u.Host) {
 		text += fmt.Sprintf("To open it on another computer, first run this there: ssh -N -L %s:%s USER@THIS-MACHINE\n", u.Port(), u.Host)
 	}
 	return text

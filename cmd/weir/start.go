@@ -55,10 +55,10 @@ func (startCmd) Run(ctx context.Context, e env) error {
 	if err != nil {
 		return err
 	}
-	link, expires, err := client.LoginLink(ctx)
+	code, err := client.LoginCode(ctx)
 	if err != nil {
 		return fmt.Errorf("the service runs, but made no login link: %w", err)
 	}
-	_, err = fmt.Fprint(e.out, strings.Replace(greeting(link, expires), "weir login", "sudo weir login", 1))
+	_, err = fmt.Fprint(e.out, strings.Replace(greeting(code), "weir login", "sudo weir login", 1))
 	return err
 }

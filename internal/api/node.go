@@ -42,7 +42,7 @@ func (n *Node) Has(part string) bool { return slices.Contains(n.Parts, part) }
 
 // A Caller is who sent a request to an admin listener.
 type Caller struct {
-	Name     string    `json:"name"`             // The name of their admin token. It is empty for a reader on the node's machine who sent none.
+	Name     string    `json:"name"`             // The name of the operator, or of their admin token. It is empty for a reader on the node's machine who sent none.
 	ReadOnly bool      `json:"read_only"`        // True if they can change nothing.
 	Expires  time.Time `json:"expires,omitzero"` // When their login ends. If it is absent, they sent a lasting token, or none.
 }

@@ -21,6 +21,7 @@ import (
 	"weir/cmd/weir/node/health"
 	"weir/cmd/weir/node/journal"
 	"weir/cmd/weir/node/listen"
+	"weir/cmd/weir/node/operators"
 	"weir/internal/api"
 	"weir/internal/loop"
 	"weir/internal/records"
@@ -126,7 +127,8 @@ type adminPart struct {
 	viewers      *viewerListeners                    // whose certificates admin.tls.as_viewers takes
 	certificates atomic.Pointer[listen.Certificates] // of admin.tls.cert_file; nil: there were never any
 	observe      observer
-	pass         string // as in admin.Options
+	pass         string              // as in admin.Options
+	accounts     *operators.Accounts // nil: the node has no records of the service
 }
 
 // serveAdmin says what the admin listener serves.
@@ -150,6 +152,8 @@ func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure
 	o.Metrics, o.Registerer, o.Log, o.Observe = reg, reg, n.log, a.observe
 	n.keepSecrets(&o)
 	o.Pass = a.pass
+	o.Accounts = a.accounts
+	o.Address = a.address
 	n.reportHealth(&o)
 	a.server = admin.New(o)
 	return a.listener.Replace(a.server)
@@ -188,11 +192,31 @@ func (a *adminPart) tlsConfig() *tls.Config {
 
 // LoginLink returns a URL that opens the operator's page logged in, once, and when it expires.
 func (n *Node) LoginLink() (link string, expires time.Time, err error) {
+	code, err := n.LoginCode()
+	return code.URL, code.Expires, err
+}
+
+// LoginCode returns a new code, always with a URL.
+func (n *Node) LoginCode() (api.LoginCode, error) {
 	code, err := n.admin.server.LoginCode()
-	if err != nil {
-		return "", expires, err
+	if err == nil {
+		code.URL = cmp.Or(code.URL, config.LocalURL(n.addrs.Admin)+api.LoginFragment+code.Code)
 	}
-	return cmp.Or(code.URL, config.LocalURL(n.addrs.Admin)+api.LoginFragment+code.Code), code.Expires, nil
+	return code, err
+}
+
+// address returns a URL by which other machines reach a listener that is on all addresses; "": it is on only one.
+func (a *adminPart) address() string {
+	host, port, _ := net.SplitHostPort(a.listener.Addr())
+	all, _ := net.InterfaceAddrs() // without them, there is the link for this machine
+	outer := outerAddress(all)
+	switch {
+	case outer == "" || !net.ParseIP(host).IsUnspecified():
+		return ""
+	case a.exposure().admin.TLS.On():
+		return "https://" + net.JoinHostPort(outer, port)
+	}
+	return "http://" + net.JoinHostPort(outer, port)
 }
 
 // site returns the URL by which other machines reach the listener with TLS; "": they do not, or by no known name.

@@ -9,6 +9,7 @@ import (
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/channels"
+	"weir/cmd/weir/node/operators"
 	"weir/cmd/weir/node/publishers"
 	"weir/encoder/added"
 	"weir/internal/api"
@@ -125,6 +126,7 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 		return err
 	}
 	b.database = db
+	b.admin.accounts = operators.New(operators.Options{Records: db, Lasts: true})
 	if err := b.followPublishers(&b.publishers, db, b.o.Config); err != nil {
 		return err
 	}

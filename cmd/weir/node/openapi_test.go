@@ -180,6 +180,11 @@ func TestEachOperationSucceedsAsTheOpenAPIDocumentSays(t *testing.T) {
 		t.Errorf("a reload without a token: %d", status)
 	}
 	origin.calls(`
+		POST operators {"name": "carol", "password": "a walk by the river"}
+		PATCH operators/carol {"read_only": true}
+		POST login {"name": "carol", "password": "a walk by the river"}
+		GET operators
+		DELETE operators/carol
 		DELETE publishers/studio
 		DELETE vod/bulletin
 		DELETE channels/news?force=true`)

@@ -25,6 +25,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/cmd/weir/node/operators"
 	"weir/edge/cluster"
 	"weir/internal/api"
 	"weir/internal/web"
@@ -50,6 +51,9 @@ type Options struct {
 	// Pass lets a client on this machine read as under Access.TrustLocal. Package pass hands it out. "": there is none.
 	Pass string
 
+	// Accounts are the operators who have a password; nil: those of Origins, if the node is an edge.
+	Accounts *operators.Accounts
+
 	Part    Part
 	Origin  *Options              // of an origin in the same node as this edge: its API and Part count; nil: there is none
 	Origins func() Origins        // in force; nil: the node is no edge
@@ -61,6 +65,7 @@ type Options struct {
 
 	TLS        func() *tls.Config    // for the next connection, or nil for none; nil: never
 	Site       func() string         // the URL by which other machines reach the listener with TLS, or ""; nil: there is none
+	Address    func() string         // as Site, but with an IP address and with or without TLS
 	Log        *slog.Logger          // nil: discard
 	Registerer prometheus.Registerer // nil: no metrics
 
@@ -83,9 +88,14 @@ type Server struct {
 func New(o Options) *Server {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	g := &guard{access: o.Access, metrics: newMetrics(o.Registerer), closed: o.Closed, pass: o.Pass, restricted: o.Page.Restricted}
-	a := &Server{o: o, log: o.Log, guard: g, logins: &logins{guard: g, site: o.Site}}
+	a := &Server{o: o, log: o.Log, guard: g, logins: &logins{guard: g, site: o.Site, address: o.Address}}
 	if o.Origins != nil {
 		a.origins = &originsAPI{config: o.Origins, guard: g}
+	}
+	if o.Accounts != nil {
+		g.accounts = o.Accounts
+	} else if a.origins != nil {
+		g.accounts = newOriginAccounts(a.origins, a.log)
 	}
 	a.routes = a.allRoutes()
 	h := a.handler()

@@ -114,6 +114,9 @@ func serveAPI(w http.ResponseWriter, r *http.Request, route Route, g *guard, log
 	if err != nil {
 		status = web.StatusOf(err)
 	}
+	if login, ok := response.(api.Login); ok && err == nil {
+		by.Name = login.Caller.Name
+	}
 	if isLogged(op, err) {
 		logChange(log, by, r, status, err)
 	}

@@ -26,6 +26,8 @@ type caller struct {
 	login   bool   // the request has the token of a login, which is valid only if token is set
 	via     string // the name of the token of the edge that passes the request on; "": none does
 	hasPass bool   // it is a command of root or of the node's user
+
+	unchecked error // why the operator of a login by password could not be looked up
 }
 
 // caller returns who sent a request. An edge's word for that counts only with a lasting token, and adds no rights to it.
@@ -47,6 +49,12 @@ func (g *guard) caller(r *http.Request) caller {
 		}
 	}
 	c.login = login
+	if login && c.token == nil {
+		c.token, c.unchecked = g.operatorOf(r.Context(), shown, expires)
+		if c.token != nil {
+			c.Caller = api.Caller{Name: c.token.Name, ReadOnly: c.token.ReadOnly, Expires: expires}
+		}
+	}
 	if c.token != nil && !c.login && isPassedOn(r) {
 		said, err := url.ParseQuery(r.Header.Get(operatorField))
 		c.via, c.Name, c.address = c.Name, clip(said.Get("name"), 64), clip(said.Get("address"), 64)

@@ -45,6 +45,7 @@ type guard struct {
 	closed     bool        // as in Options
 	pass       string      // as in Options
 	restricted func() bool // as in Page
+	accounts   accounts    // nil: the node takes no passwords
 }
 
 // checkHost refuses requests for host names that are not this listener's. A web page in a browser on
@@ -96,12 +97,20 @@ const (
 )
 
 var (
-	refuseReadOnly = refusal{http.StatusForbidden, "this token is read-only (admin.tokens_file): it cannot change anything"}
+	refuseReadOnly = refusal{http.StatusForbidden, "this token is read-only (admin.tokens_file, or weir operators): it cannot change anything"}
 	refuseWrong    = refusal{http.StatusUnauthorized, "this is not the token of the node's admin.token_file, nor one of its admin.tokens_file"}
-	refuseLogin    = refusal{http.StatusUnauthorized, "this login has expired, or its token was withdrawn: log in again (weir login prints a link)"}
+	refuseLogin    = refusal{http.StatusUnauthorized, "this login has expired, or its token or password was withdrawn: log in again (weir login prints a link)"}
 	refusePrivate  = refusal{http.StatusUnauthorized, "personal data and the config need an admin token, even on the node's own machine: send Authorization: Bearer TOKEN, run weir's commands with sudo, or set admin.trust_local"}
 	refuseNameless = refusal{http.StatusForbidden, "the origin shows personal data and its config only to operators with a token: log in at the edge (admin.token_file), or set admin.trust_local on the origin"}
 )
+
+// loginRefusal says why the login of a caller does not count.
+func (c caller) loginRefusal() *refusal {
+	if c.unchecked != nil {
+		return &refusal{http.StatusUnauthorized, "this login cannot be checked (" + c.unchecked.Error() + "): use the link that weir login prints"}
+	}
+	return &refuseLogin
+}
 
 func (r *refusal) reason() string {
 	switch *r {
@@ -119,7 +128,7 @@ func (g *guard) mayRead(r *http.Request) *refusal {
 	switch c := g.caller(r); {
 	case c.token != nil:
 	case c.login: // on this machine too, so that the page notices
-		return &refuseLogin
+		return c.loginRefusal()
 	case !isLocal(r):
 		return &refusal{http.StatusUnauthorized, "requests from other machines need the token of admin.token_file, as Authorization: Bearer TOKEN"}
 	}
@@ -163,7 +172,7 @@ func (g *guard) needToken(r *http.Request) *refusal {
 	case c.token != nil:
 		return nil
 	case c.login:
-		return &refuseLogin
+		return c.loginRefusal()
 	case len(g.access().tokens()) == 0:
 		return &refusal{http.StatusForbidden, "requests that change something need a token, and none is configured: set admin.token_file (a reload by SIGHUP needs none)"}
 	case r.Header.Get("Authorization") != "":

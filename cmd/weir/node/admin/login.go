@@ -40,6 +40,9 @@ func loginToken(t Token, expires time.Time) string {
 	return text + base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
 }
 
+// loginEnd returns when a login expires that is made now.
+func loginEnd() time.Time { return time.Now().Add(loginLife).Truncate(time.Second).UTC() }
+
 // loginExpiry returns when a token says that it expires; ok: it has the form of a login's.
 func loginExpiry(shown string) (expires time.Time, ok bool) {
 	rest, ok := strings.CutPrefix(shown, loginPrefix)
@@ -52,10 +55,10 @@ func isLogin(shown string, t Token, expires time.Time) bool {
 	return time.Now().Before(expires) && sameSecret(shown, loginToken(t, expires))
 }
 
-// logins makes the codes of login links, and exchanges them for tokens.
+// logins makes the codes of login links, and exchanges them and passwords for tokens.
 type logins struct {
-	guard *guard
-	site  func() string // as in Options
+	guard         *guard
+	site, address func() string // as in Options
 
 	mu      sync.Mutex // guards what follows
 	codes   []loginCode
@@ -98,6 +101,8 @@ func (l *logins) newCode(t Token) api.LoginCode {
 	code, own := api.LoginCode{Code: rand.Text(), Expires: time.Now().Add(codeLife).Truncate(time.Second).UTC()}, 0
 	if l.site != nil && l.site() != "" {
 		code.URL = l.site() + api.LoginFragment + code.Code
+	} else if l.address != nil && l.address() != "" {
+		code.RemoteURL = l.address() + api.LoginFragment + code.Code
 	}
 	l.codes = slices.DeleteFunc(slices.Insert(l.codes, 0, loginCode{code, t}), func(c loginCode) bool {
 		if c.token.Name == t.Name {
@@ -115,10 +120,12 @@ func (l *logins) login(r *http.Request) (int, any, error) {
 	var t Token
 	switch kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); {
 	case err != nil:
-	case asked.Code == "":
+	case asked == api.LoginRequest{}:
 		t, err = l.lastingToken(r)
 	case kind != "application/json": // which no other site can make a browser send, and so use up the operator's attempts
-		err = api.BadRequest("a code must be sent with Content-Type: application/json")
+		err = api.BadRequest("a password or a code must be sent with Content-Type: application/json")
+	case asked.Code == "":
+		return okWith(l.byPassword(r, asked))
 	default:
 		from, _ := netip.ParseAddrPort(r.RemoteAddr) // all that have no address count as one
 		t, err = l.redeem(asked.Code, limit.Of(from.Addr()))
@@ -126,7 +133,7 @@ func (l *logins) login(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	expires := time.Now().Add(loginLife).Truncate(time.Second).UTC()
+	expires := loginEnd()
 	return http.StatusOK, api.Login{Token: loginToken(t, expires), Caller: api.Caller{Name: t.Name, ReadOnly: t.ReadOnly, Expires: expires}}, nil
 }
 
@@ -157,10 +164,8 @@ func (l *logins) redeem(code string, from netip.Addr) (Token, error) {
 
 // LoginCode returns a code that logs in with the first token that is not read-only.
 func (a *Server) LoginCode() (api.LoginCode, error) {
-	for _, t := range a.guard.access().tokens() {
-		if !t.ReadOnly {
-			return a.logins.newCode(t), nil
-		}
+	if t, ok := a.guard.access().signer(); ok {
+		return a.logins.newCode(t), nil
 	}
 	return api.LoginCode{}, errors.New("this node has no admin token to log in with: set admin.token_file")
 }

@@ -3,6 +3,7 @@ package admin
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/api"
 	"weir/internal/metric"
 )
 
@@ -13,8 +14,8 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	auto := metric.With(reg)
 	return &metrics{
 		changes: metric.Begin(auto.CounterVec("weir_admin_changes_total", "Changes that operators requested, by result: done or failed.", "result"), "done", "failed"),
-		refusals: metric.Begin(auto.CounterVec("weir_admin_refusals_total", "Requests to the API that were refused, by reason: admin_token, read_only, no_operator or login_code.", "reason"),
-			reasonToken, reasonReadOnly, reasonOperator, reasonCode),
+		refusals: metric.Begin(auto.CounterVec("weir_admin_refusals_total", "Requests to the API that were refused, by reason: admin_token, read_only, no_operator, login_code or wrong_password.", "reason"),
+			reasonToken, reasonReadOnly, reasonOperator, reasonCode, api.ReasonPassword),
 	}
 }
 
