@@ -60,6 +60,9 @@ func (c *channelImportCmd) Run(ctx context.Context, e env) error {
 		err = printJSON(e, result)
 	} else {
 		err = c.print(e, result)
+		if len(iptv.Guides(all, nil)) > 0 { // its URL may have a password
+			fmt.Fprintln(e.err, "The list names an EPG in its first line. To use it: weir settings set catalog.guide=URL")
+		}
 	}
 	if err == nil && !slices.ContainsFunc(result.Entries, func(x api.Imported) bool { return x.Result != api.Skipped }) {
 		return errors.New("every entry was skipped")

@@ -58,6 +58,7 @@ type Import struct {
 	Warnings []string   `json:"warnings,omitempty"` // What to check about the import as a whole.
 	Groups   []Group    `json:"groups,omitempty"`   // All groups of list or url, by name.
 	Refusal  string     `json:"refusal,omitempty"`  // In a dry run of list or url, why so many channels cannot be imported.
+	Guides   []string   `json:"guides,omitempty"`   // In a dry run of list or url, the whole URLs of its url-tvg that catalog.guide lacks.
 }
 
 // A Group is a group of an IPTV list.

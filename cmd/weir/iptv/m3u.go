@@ -28,6 +28,8 @@ import (
 type Entry struct {
 	api.Entry
 	Skip string // why it is no channel; "": it is one
+
+	guides []string // the EPG sources in the header of its list
 }
 
 // Parse reads an extended M3U list, or one of bare URLs. A stream that is listed in several groups is one entry.
@@ -35,6 +37,7 @@ func Parse(text []byte) ([]Entry, error) {
 	var all []Entry
 	var next pending
 	var group string // of EXTGRP in front of an entry, which holds until the next one
+	var guides []string
 	seen := map[[2]string]int{}
 	isList := false
 	for line := range strings.FieldsFuncSeq(string(textfile.UTF8(text)), func(r rune) bool { return r == '\n' || r == '\r' }) {
@@ -44,6 +47,8 @@ func Parse(text []byte) ([]Entry, error) {
 		switch {
 		case tag == "#EXT-X-TARGETDURATION", tag == "#EXT-X-STREAM-INF":
 			return nil, errors.New("this is the HLS playlist of one stream, and no list of channels: weir channel add NAME --input URL takes it")
+		case strings.HasPrefix(tag, "#EXTM3U") && guides == nil:
+			guides = headerGuides(line[len("#EXTM3U"):])
 		case tag == "#EXTINF":
 			isList = true
 			if next.described { // the one before has no URL
@@ -66,7 +71,7 @@ func Parse(text []byte) ([]Entry, error) {
 			seen[[2]string{e.Title, e.Input}] = len(all)
 			all = append(all, e)
 		case isList: // it may be a part of a URL, so it is not shown
-			all = append(all, Entry{api.Entry{Title: "(no name)"}, notAStream})
+			all = append(all, Entry{Entry: api.Entry{Title: "(no name)"}, Skip: notAStream})
 		}
 	}
 	if !isList {
@@ -74,6 +79,9 @@ func Parse(text []byte) ([]Entry, error) {
 	}
 	if next.described {
 		all = append(all, next.entry("", group))
+	}
+	for i := range all {
+		all[i].guides = guides
 	}
 	return all, nil
 }

@@ -77,6 +77,9 @@ func (im Importer) Import(ctx context.Context, list *api.ImportRequest) (out api
 		out, err = api.Import{Entries: []api.Imported{}, Refusal: err.Error()}, nil
 	}
 	out.Entries, out.Groups = append(out.Entries, skipped...), iptv.Groups(all)
+	if list.DryRun {
+		out.Guides = iptv.Guides(all, im.Transcoder.lineup.Config().Catalog.Guide)
+	}
 	return out, err
 }
 
