@@ -263,7 +263,7 @@ func switchEncodersWithAKey(t *testing.T, n *served.Node, p *chromium.Page) {
 	p.Shows("Encoder a has been on air")
 	sendVideo(t, hls, strings.Replace(url, "/match/", "/match@b/", 1))
 	p.Click("Put on air")
-	p.Shows("Encoder b has been on air", "Unpin encoder b", "It accepts the stream key studio")
+	p.Shows("Encoder b has been on air", "Unpin encoder b", "It accepts the stream key named studio")
 	p.Screenshots("encoders")
 	p.Click("Stream keys")
 	p.ClickIn("studio", "Withdraw…")

@@ -82,6 +82,16 @@ func runARealFleet(t *testing.T, p *chromium.Page) {
 
 	p.Click("Machines")
 	p.ShowsIn("[aria-label=nodes]", first+" origin alive 1", second+" origin alive 0")
+	for _, to := range []string{second, first} {
+		p.Click("Move a channel…")
+		p.Fill("Channel", "news")
+		p.Fill("To", to)
+		p.Screenshots("move")
+		p.Click("Move channel")
+		p.ShowsIn("[aria-label=nodes]", to+" origin alive 1")
+	}
+	p.Click("Rebalance…")
+	p.Shows("The load is even")
 	p.ClickIn(first+"\n", "Drain…")
 	p.Click("Drain node")
 	p.ShowsIn("[aria-label=nodes]", first+" origin draining 0", second+" origin alive 1")

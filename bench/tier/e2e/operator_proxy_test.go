@@ -105,6 +105,7 @@ func lookAtAPair(t *testing.T, h *house, p *chromium.Page) {
 	p.LogIn(pageEdgeToken)
 	p.ShowsIn(".problems", "origin1:9180: the peer says", "origin3:9180: connection refused", "news: It is ended on origin1:9180", "sport: It is missing on origin1:9180")
 	p.Click("origin3:9180")
+	p.ShowsIn(".note", "origin1:9180: the peer says "+pageMarkup)
 	p.ShowsIn("table[aria-label=origins]", "catching up", "in sync", "unreachable")
 }
 
@@ -128,6 +129,15 @@ func runAFleet(t *testing.T, h *house, p *chromium.Page) {
 	p.Shows("channel sport fits nowhere", "origin1 origin, pair a alive 120 39 %", "sintel "+pageMarkup)
 	p.Screenshots("machines")
 	p.Accessible()
+	f.respond("POST "+api.FleetPath+"/rebalance", func() any {
+		return api.Moves{Moves: []api.Move{{Channel: "news", From: "a", To: "origin3"}, {Channel: "sport", From: "a", To: "origin3", Problem: pageMarkup}}}
+	})
+	p.Click("Rebalance…")
+	p.ShowsIn("dialog tr", "news a origin3")
+	p.Click("Move 2 channels")
+	p.ShowsIn("dialog [role=alert]", "Moved 1 channel. sport stays on a: "+pageMarkup)
+	p.Screenshots("rebalance")
+	p.Click("Cancel")
 	for _, c := range []struct{ row, button, confirm, request, done string }{
 		{"origin1", "Drain…", "Drain node", "POST /api/v1/fleet/nodes/origin1/drain", "origin1 is draining"},
 		{"origin2", "Undrain…", "Undrain node", "POST /api/v1/fleet/nodes/origin2/undrain", "origin2 is undrained"},

@@ -20,6 +20,10 @@ func TestEveryViewOfANewServiceInChromium(t *testing.T) {
 	p.Click("Add a channel")
 	p.ShowsIn("dialog, form", "Name")
 	p.Accessible()
+	p.Click("Transcoding")
+	p.Holds(`(scrollTo(0, 0), document.querySelector('[type=submit]').getBoundingClientRect().bottom <= innerHeight)`)
+	p.Holds(`[...document.querySelectorAll('.field small')].every(hint => hint.textContent.length < 110)`)
+	p.Screenshots("add-channel")
 	p.Click("Add channel")
 
 	// Over plain HTTP from another machine, a browser has no navigator.clipboard.

@@ -32,6 +32,16 @@ func TestTheAdminListener(t *testing.T) {
 		changes := m.getAs("/etc/weir/admin.token", "http://127.0.0.1:9190/api/v1/changes")
 		m.Contains(changes, `"by": "ann"`, `"via": "admin"`, `"object": "studio"`)
 
+		m.Sh("echo 'a walk by the river' > password.txt")
+		add := m.Block("sh", "weir operators add")
+		add.Text = strings.TrimSpace(add.Text) + " < password.txt"
+		m.Contains(m.Run(add), "carol can log in")
+		const logIn = `curl -sS -H 'Content-Type: application/json' -d '{"name": "carol", "password": "a walk by the river"}' http://127.0.0.1:9190/api/v1/login`
+		m.Contains(m.Sh(logIn), "weir-login.")
+		m.Sh("echo 'another long password' | weir operators set carol --password --read-only")
+		m.Contains(m.Sh(logIn), "wrong_password")
+		m.Contains(m.Sh("weir operators list"), "carol", "read-only")
+
 		const direct = "weir publisher list --admin-token /etc/weir/admin.token --admin "
 		m.Contains(m.Sh(direct+"https://origin1:9180 --admin-ca /etc/weir/ca.crt"), "studio")
 		m.Contains(m.Sh(direct+"http://origin1:9180"), "studio") // this machine, by its address

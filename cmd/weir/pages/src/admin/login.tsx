@@ -1,16 +1,16 @@
-// Logging in, by a link's code or an admin token. The page stores only the login that it receives for either.
+// Logging in, by a password, a link's code or an admin token. The page stores only the login that it receives.
 import { signal } from "@preact/signals";
 import { Wordmark } from "../design/icons";
-import { ApiError, api, asError, body, Card, Dialog, Field, Form, Note, toast } from "./ui";
+import { ApiError, api, asError, body, Card, Dialog, Field, Form, fieldError, Note, type Submit, toast } from "./ui";
 import { token, waiting } from "./ui/api";
 import { described } from "./ui/node";
 
 /** linkError says why the link that opened the page did not log in. */
 const linkError = signal("");
 
-async function logIn(secret: { code: string } | { token: string }) {
+export async function logIn(secret: { name: string; password: string } | { code: string } | { token: string }) {
   const request =
-    "code" in secret ? { body: secret } : { body: {}, headers: { Authorization: `Bearer ${secret.token}` } };
+    "token" in secret ? { body: {}, headers: { Authorization: `Bearer ${secret.token}` } } : { body: secret };
   token.value = (await body(api.POST("/api/v1/login", request))).token;
   linkError.value = "";
 }
@@ -43,21 +43,34 @@ function release(loggedIn: boolean) {
 
 token.subscribe((now) => now && release(true));
 
+async function byToken(token: string) {
+  const wrong = fieldError("token", "This is not an admin token of this node.");
+  if (!/^[ -~]+$/.test(token)) throw wrong;
+  await logIn({ token }).catch((e) => {
+    throw e instanceof ApiError && e.status === 401 ? wrong : e;
+  });
+}
+
+async function byPassword(name: string, password: string) {
+  if (!name) throw fieldError("name", "Enter your name and password, or an admin token.");
+  await logIn({ name, password }).catch((e) => {
+    const wrong = e instanceof ApiError && e.reason === "wrong_password";
+    throw wrong ? fieldError("password", "The name or the password is wrong.") : e;
+  });
+}
+
 function LoginForm({ onCancel }: { onCancel?: () => void }) {
-  async function submit(value: (name: string) => string) {
-    const refuse = (error: string) => new ApiError(error, 401, "admin_token", [{ field: "token", error }]);
-    const wrong = "This is not an admin token of this node.";
-    if (!/^[ -~]+$/.test(value("token"))) throw refuse(wrong);
-    await logIn({ token: value("token") }).catch((e) => {
-      throw e instanceof ApiError && e.status === 401 ? refuse(wrong) : e;
-    });
-  }
+  const submit: Submit = (value) =>
+    value("token") ? byToken(value("token")) : byPassword(value("name"), value("password"));
   return (
     <Form verb="Log in" submit={submit} onCancel={onCancel}>
-      <p>
-        Run <code>weir login</code> on the node, and open the link that it prints. Or paste an admin token here.
+      {!isSecureContext && <Note tone="warn">This page has no HTTPS, so the network can read what you type.</Note>}
+      <Field label="Name" name="name" autocomplete="username" autofocus />
+      <Field label="Password" name="password" type="password" autocomplete="current-password" />
+      <p class="alternative dim">
+        Without a password, run <code>weir login</code> on the node and open the link that it prints, or paste a token.
       </p>
-      <Field label="Admin token" name="token" type="password" required autofocus />
+      <Field label="Admin token" name="token" type="password" />
     </Form>
   );
 }

@@ -5,6 +5,7 @@ import { EPG } from "./epg";
 import { Machines } from "./machines";
 import { Overview } from "./overview";
 import { Schedules } from "./schedules";
+import { Settings } from "./settings";
 import { Subscribers } from "./subscribers";
 import type { IconName } from "./ui";
 import { Videos } from "./videos";
@@ -25,5 +26,6 @@ export const views: ViewEntry[] = [
   { path: "links", title: "Links", icon: "link", view: Links },
   { path: "viewers", title: "Viewers", icon: "viewers", view: Viewers },
   { path: "machines", title: "Machines", icon: "machine", view: Machines },
+  { path: "settings", title: "Settings", icon: "settings", view: Settings },
   { path: "changes", title: "Changes", icon: "list", view: Changes },
 ];

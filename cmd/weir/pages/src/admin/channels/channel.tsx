@@ -5,7 +5,7 @@ import { LinkPanel } from "../access";
 import { EncryptionCard } from "../access/encryption";
 import { RightsCard } from "../access/rights";
 import { ChannelEPG } from "../epg/ChannelEPG";
-import { PurgeButton } from "../machines";
+import { MoveChannel, PurgeButton } from "../machines";
 import { ScheduleEditor } from "../schedules/ScheduleEditor";
 import {
   Action,
@@ -207,6 +207,7 @@ function Actions({ of: c, definition }: { of: Channel; definition?: Definition }
           <p>Viewers play to the end and stop. Encoders are refused until you resume it.</p>
         </Action>
       )}
+      {c.placement?.origin && <MoveChannel channel={name} />}
       <PurgeButton channel={name} />
       {!configured && <Delete of={c} />}
     </>

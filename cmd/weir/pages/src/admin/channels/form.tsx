@@ -187,6 +187,7 @@ export function AddChannel() {
           {(properties) => (
             <Form
               verb="Add channel"
+              pinned
               disabled={readOnly.value}
               submit={(value, data) => add(value("channel"), data)}
               onCancel={() => go(["channels"])}
@@ -246,6 +247,7 @@ export function EditChannel({ of: c, definition }: { of: Channel; definition: De
             <Form
               key={opened.version}
               verb="Save"
+              pinned
               disabled={owned || readOnly.value}
               submit={(_, data) => save(data, properties)}
             >

@@ -21,6 +21,7 @@ import {
   toast,
   View,
 } from "../ui";
+import { OfferGuides } from "./guides";
 import { back } from "./parts";
 
 type Request = Schema<"ImportRequest">;
@@ -141,6 +142,7 @@ function Result(props: {
           {text}
         </Note>
       ))}
+      {result.guides && <OfferGuides urls={result.guides} />}
       {groups.length > 1 && (
         <details open={!!result.refusal || !!request.groups}>
           <summary>Only some groups</summary>

@@ -126,7 +126,7 @@ export function PushCard({ of: c, byHTTP }: { of: Channel; byHTTP: boolean }) {
         <>
           <p>
             {names.length
-              ? `It accepts the stream ${names.length > 1 ? "keys" : "key"} ${names.slice(0, 5).join(", ")}${names.length > 5 ? " and others" : ""}. weir shows a key only when it is made.`
+              ? `It accepts the stream ${names.length > 1 ? "keys" : "key"} named ${names.slice(0, 5).join(", ")}${names.length > 5 ? " and others" : ""}. weir shows a key only when it is made.`
               : "It has no stream key yet."}
           </p>
           <div class="row">

@@ -1,6 +1,7 @@
 // The fields for a channel's settings. They are made from the API's description, so a new key appears by itself.
 import { useState } from "preact/hooks";
 import { api, Field, format, Icon, usePoll, type Values } from "../ui";
+import { hints } from "./hints";
 
 export type Settings = Record<string, unknown>;
 
@@ -102,7 +103,7 @@ export function parse(key: string, text: string, p: Property): unknown {
   if (isURLs(p)) return items(text, "\n");
   if (key === "ladder" && ladders.includes(text)) return text;
   if (p["x-kind"] === "date" && /^[\d-]+T[\d:]+$/.test(text)) return new Date(text).toISOString();
-  // The help writes lists in brackets, as the config file does. A group's name may have brackets of its own.
+  // A list may be in brackets, as in the config file. A group's name may have brackets of its own.
   return isList(p) ? items(key === "tags" ? text : text.replace(/^\[(.*)\]$/, "$1"), ",") : text;
 }
 
@@ -151,8 +152,6 @@ export function Groups(props: Props & { backups: string[] }) {
   );
 }
 
-const helpOf = (p?: Property) => p?.description?.replace(/ See docs\/\S+/, "");
-
 function Setting({ name, properties, settings, defaults }: Props & { name: string }) {
   const p = properties[name];
   if (!p) return null;
@@ -162,13 +161,10 @@ function Setting({ name, properties, settings, defaults }: Props & { name: strin
     const hint = "Write one RTMP, RTMPS, SRT or UDP URL a line. Keys are shown as ***.";
     return <Field name={name} label={labelOf(name)} initial={initial} rows={3} placeholder={example} hint={hint} />;
   }
-  const usual = p.type === "boolean" ? (defaults[name] ? "on" : "off") : textOf(defaults[name], p);
+  const usual = textOf(defaults[name], p);
   const hint = (
     <>
-      {helpOf(p)} {isList(p) && name !== "ladder" && "Put commas between them. "}
-      {p["x-kind"] === "date" && "It is in your time zone. "}
-      {usual && `The default is ${usual}. `}
-      <code>{name}</code>
+      {hints[name] ?? p.description} <code>{name}</code>
     </>
   );
   const common = { name, label: labelOf(name), hint, initial };
@@ -200,7 +196,7 @@ function Backups({ initial }: { initial: string[] }) {
 const programmeKeys = { title: "Programme", start: "Starts at", length: "Length", days: "Days", description: "About" };
 const examples: Record<string, string> = { start: "20:15", length: "30m", days: "sat, sun" };
 
-function Programmes({ properties, settings }: Props) {
+function Programmes({ settings }: Props) {
   const initial = (settings.programmes ?? []) as Settings[];
   const [count, setCount] = useState(initial.length);
   return (
@@ -220,7 +216,7 @@ function Programmes({ properties, settings }: Props) {
         </div>
       ))}
       <small>
-        {helpOf(properties.programmes)} To remove one, clear its fields. <code>programmes</code>
+        {hints.programmes} To remove one, clear its fields. <code>programmes</code>
       </small>
       <div class="row">
         <button type="button" onClick={() => setCount(count + 1)}>

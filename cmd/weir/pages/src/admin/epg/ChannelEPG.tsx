@@ -7,6 +7,7 @@ import {
   Empty,
   Field,
   format,
+  href,
   Icon,
   now,
   paged,
@@ -119,7 +120,8 @@ export function ChannelEPG({ name }: { name: string }) {
         }
         empty={
           <Empty icon="calendar" title="The EPG has nothing for this day">
-            Add a programme, or name an XMLTV file or URL in <code>catalog.guide</code> and give the channel its EPG ID.
+            Add a programme, or add an EPG source in <a href={href(["settings"], { q: "EPG" })}>Settings</a> and give
+            the channel its EPG ID.
           </Empty>
         }
         columns={[

@@ -1,4 +1,4 @@
-import { api, Badge, Card, Empty, format, Note, now, type Schema, Table, usePoll } from "../ui";
+import { api, Badge, Card, Empty, format, href, Note, now, type Schema, Table, usePoll } from "../ui";
 
 function State({ of: s }: { of: Schema<"GuideSource"> }) {
   if (s.problem) return <Badge tone="warn">needs attention</Badge>;
@@ -29,7 +29,7 @@ export function Sources() {
         error={error}
         empty={
           <Empty icon="calendar" title="The EPG has no source">
-            Name XMLTV files or URLs in the config file, as <code>catalog.guide</code>.
+            Add the URL of an XMLTV guide in <a href={href(["settings"], { q: "EPG" })}>Settings</a>.
           </Empty>
         }
         columns={[
@@ -44,8 +44,8 @@ export function Sources() {
       />
       {!!rows?.length && (
         <p class="dim">
-          The config file names these sources in <code>catalog.guide</code>. A later one fills the gaps of the earlier
-          ones.
+          You change these sources in <a href={href(["settings"], { q: "EPG" })}>Settings</a>. A later one fills the
+          gaps of the earlier ones.
         </p>
       )}
     </Card>

@@ -83,8 +83,8 @@ function NowAndNext() {
       )}
       {!!rows?.length && rows.every((c) => !c.now && !c.next) && (
         <Note>
-          These channels have no EPG. Open one to add programmes, or name an XMLTV file or URL in{" "}
-          <code>catalog.guide</code>.
+          These channels have no EPG. Open one to add programmes, or add an EPG source in{" "}
+          <a href={href(["settings"], { q: "EPG" })}>Settings</a>.
         </Note>
       )}
       <Table

@@ -1,23 +1,29 @@
+import { machineProblems } from "../overview/problems";
 import { Card, Facts, Failure, format, has, Note, node, View } from "../ui";
 import { Edges, Owners } from "./edges";
-import { Disk, Fleet, Origins, Peer, State, Store, useFleet } from "./origins";
-import { useOrigins, warningsOf } from "./status";
+import { Invite } from "./invite";
+import { Invitations, Members, useMembership } from "./members";
+import { Disk, Fleet, Origins, Peer, State, Store } from "./origins";
+import { useFleet, useMachines, useOrigins, warningsOf } from "./status";
 import { Resources } from "./use";
 
+export { MoveChannel } from "./moves";
 export { PurgeButton } from "./purge";
 
 export function Machines() {
   const { name, version, parts, status, origin } = node.value;
   const origins = useOrigins();
   const fleet = useFleet(parts.some((part) => part !== "edge"));
+  const machines = useMachines();
+  const { data: membership, error } = useMembership();
   const own = warningsOf(status);
   const passedTo = origins.data?.origins.find((o) => o.origin === origin);
   const roles = origins.data || origin ? ["edge"] : parts;
   return (
-    <View title="Machines">
-      {own.map((text) => (
-        <Note key={text} tone="warn">
-          {text}
+    <View title="Machines" actions={membership?.may_invite && <Invite to={membership} />}>
+      {machineProblems(node.value, machines.data).map(({ about, text }) => (
+        <Note key={about + text} tone="warn">
+          <b>{about}</b>: {text}
         </Note>
       ))}
       <Card title="This node">
@@ -35,7 +41,10 @@ export function Machines() {
           }}
         />
       </Card>
-      <Resources />
+      <Failure error={error} />
+      {membership && <Members of={membership} />}
+      {membership && <Invitations of={membership} />}
+      <Resources machines={machines} />
       {has("edge") && <Edges />}
       <Failure error={origins.error ?? fleet.error} />
       {origins.data && <Origins of={origins.data.origins} />}

@@ -1,7 +1,23 @@
 // The origins: those of an edge, the fleet, and the store of records.
-import { Action, api, Badge, body, Card, Failure, format, Note, node, type Schema, Table, usePoll } from "../ui";
+import {
+  Action,
+  api,
+  Badge,
+  body,
+  Card,
+  Failure,
+  format,
+  ifServed,
+  Note,
+  node,
+  type Schema,
+  Table,
+  usePoll,
+} from "../ui";
 import { Load } from "./edges";
-import { ifServed, peerDetail, peerTone, warningsOf } from "./status";
+import { useForce } from "./force";
+import { MoveChannel, Rebalance } from "./moves";
+import { peerDetail, peerTone, warningsOf } from "./status";
 
 export function Peer({ of }: { of: Schema<"PeerStatus"> }) {
   return (
@@ -69,9 +85,6 @@ export function Origins({ of }: { of: Schema<"OriginReport">[] }) {
   );
 }
 
-export const useFleet = (served: boolean) =>
-  usePoll((signal) => served && ifServed(api.GET("/api/v1/fleet", { signal })), [served], 5000);
-
 export function Fleet({ of }: { of: Schema<"Fleet"> }) {
   const tones: Record<string, "good" | "warn"> = { alive: "good", draining: "warn" };
   const about = (n: Schema<"FleetNode">) => [
@@ -80,7 +93,8 @@ export function Fleet({ of }: { of: Schema<"Fleet"> }) {
     ...(n.labels ?? []),
   ];
   return (
-    <Card title="Fleet">
+    <Card title="Fleet" actions={[<MoveChannel key="move" />, <Rebalance key="rebalance" />]}>
+      {of.moves && <Note icon="clock">The fleet has yet to move {format.plural(of.moves.length, "channel")}.</Note>}
       {of.problems?.map((text) => (
         <Note key={text} tone="warn">
           {text}
@@ -115,6 +129,7 @@ export function Fleet({ of }: { of: Schema<"Fleet"> }) {
 
 function NodeAction({ of: { name, state } }: { of: Schema<"FleetNode"> }) {
   const params = { path: { node: name } };
+  const force = useForce("cannot_move", "Drain it anyway");
   const [label, done, effect, send] =
     state === "dead"
       ? [
@@ -134,7 +149,7 @@ function NodeAction({ of: { name, state } }: { of: Schema<"FleetNode"> }) {
             "Drain",
             "draining",
             "Its channels move to other nodes, and it takes no new ones.",
-            () => api.POST("/api/v1/fleet/nodes/{node}/drain", { params }),
+            (force?: true) => api.POST("/api/v1/fleet/nodes/{node}/drain", { params: { ...params, query: { force } } }),
           ];
   return (
     <Action
@@ -142,9 +157,10 @@ function NodeAction({ of: { name, state } }: { of: Schema<"FleetNode"> }) {
       title={`${label} ${name}?`}
       verb={`${label} node`}
       danger={state !== "draining"}
-      submit={() => send().then(() => `${name} is ${done}.`)}
+      submit={(value) => send(!!value("force") || undefined).then(() => `${name} is ${done}.`, force.offer)}
     >
       <p>{effect}</p>
+      {force.field}
     </Action>
   );
 }

@@ -1,13 +1,6 @@
 // What the overview and the machines both read.
 import { useState } from "preact/hooks";
-import { ApiError, api, format, has, node, type Schema, usePoll } from "../ui";
-
-/** ifServed turns a route that the node does not have into null. */
-export const ifServed = <T>(request: Promise<{ data?: T }>): Promise<{ data?: T | null }> =>
-  request.catch((e) => {
-    if (e instanceof ApiError && e.reason === "no_such_path") return { data: null };
-    throw e;
-  });
+import { api, format, has, ifServed, node, type Schema, usePoll } from "../ui";
 
 /** useOrigins polls the origins of admin.origins, and less often when their lists of channels are long. */
 export function useOrigins() {
@@ -38,3 +31,6 @@ export function peerDetail({ state, since, behind }: Schema<"PeerStatus">) {
   if (behind.length) return `behind with ${behind.slice(0, 2).join(", ")}${more}`;
   return since && `${state === "away" ? "for" : "connected for"} ${format.since(since)}`;
 }
+
+export const useFleet = (served: boolean) =>
+  usePoll((signal) => served && ifServed(api.GET("/api/v1/fleet", { signal })), [served], 5000);

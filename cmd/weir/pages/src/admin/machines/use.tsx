@@ -1,12 +1,10 @@
 // What each machine has in use.
-import { Card, format, Loaded, type Schema, Table } from "../ui";
+import { Card, format, Loaded, type Poll, type Schema, Table } from "../ui";
 import { Load } from "./edges";
-import { useMachines } from "./status";
 
 type Use = Schema<"MachineUse">;
 
-export function Resources() {
-  const machines = useMachines();
+export function Resources({ machines }: { machines: Poll<Schema<"Machines">> }) {
   return (
     <Card title="Resources">
       <Loaded of={machines}>
@@ -16,7 +14,7 @@ export function Resources() {
             rows={all.machines}
             id={(m) => m.id ?? m.name}
             columns={[
-              { title: "Machine", kind: "title", cell: (m) => <About of={m} own={m === all.machines[0]} /> },
+              { title: "Machine", kind: "title", cell: (m) => <About of={m} /> },
               { title: "Processor", cell: ({ use }) => (use?.memory_limit_bytes ? processor(use) : "–") },
               { title: "Memory", cell: ({ use }) => (use?.memory_limit_bytes ? memory(use) : "–") },
               { title: "Disk", cell: ({ use }) => (use?.disk_bytes ? disk(use) : "–") },
@@ -29,18 +27,13 @@ export function Resources() {
   );
 }
 
-/** About leaves out this node's own warnings, which are at the top of the view. */
-function About({ of: m, own }: { of: Schema<"Machine">; own: boolean }) {
-  const faults = own ? [] : [m.error ?? [], m.warnings ?? []].flat();
+/** About only counts the warnings, which are at the top of the view. */
+function About({ of: m }: { of: Schema<"Machine"> }) {
   return (
     <>
       {m.name}
       <small>{m.parts?.join(" and ")}</small>
-      {faults.map((text) => (
-        <small key={text} class="warn">
-          {text}
-        </small>
-      ))}
+      <small class="warn">{m.error ?? (m.warnings && format.plural(m.warnings.length, "warning"))}</small>
     </>
   );
 }

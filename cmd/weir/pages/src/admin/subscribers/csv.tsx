@@ -1,16 +1,22 @@
 import { useState } from "preact/hooks";
-import { api, asError, body, ChangeButton, Dialog, Field, Form, format, Icon, Note, type Schema, toast } from "../ui";
+import {
+  api,
+  asError,
+  body,
+  ChangeButton,
+  Dialog,
+  download,
+  Field,
+  Form,
+  format,
+  Icon,
+  Note,
+  type Schema,
+  toast,
+} from "../ui";
 import { sentence } from "./subscriber";
 
 type Result = Schema<"SubscribersImport">;
-
-function download(name: string, parts: string[]) {
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob(parts, { type: "text/csv" }));
-  link.download = name;
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
-}
 
 export function Export() {
   const [busy, setBusy] = useState(false);
@@ -25,7 +31,7 @@ export function Export() {
         parts.push(part.csv);
         after = part.next;
       } while (after);
-      download("subscribers.csv", parts);
+      download("subscribers.csv", parts, "text/csv");
     } catch (e) {
       toast(asError(e).message, "bad");
     }
@@ -124,7 +130,7 @@ function Importer({ onClose }: { onClose: () => void }) {
 function Passwords({ of: result, onClose }: { of: Result; onClose: () => void }) {
   const [saved, setSaved] = useState(false);
   function save() {
-    download("passwords.csv", [result.passwords ?? ""]);
+    download("passwords.csv", [result.passwords ?? ""], "text/csv");
     setSaved(true);
   }
   return (

@@ -29,7 +29,7 @@ const route = "/api/v1/subscribers/{name}";
 const change = (name: string, request: Schema<"SubscriberRequest">) =>
   body(api.PATCH(route, { params: { path: { name } }, body: request }));
 
-export const sentence = (text: string) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
+export const sentence = (text: string) => `${format.capital(text)}.`;
 
 /** Subscriber shows one subscriber with what they need to watch. */
 export function Subscriber({ name }: { name: string }) {

@@ -18,6 +18,9 @@ export class ApiError extends Error {
   }
 }
 
+/** fieldError is a refusal by the page itself, which a form shows at that field. */
+export const fieldError = (field: string, error: string) => new ApiError(error, 400, "", [{ field, error }]);
+
 /** proxyLimit is the reason of a 413 that the node has not sent. */
 export const proxyLimit = "proxy_limit";
 
@@ -110,3 +113,10 @@ export async function body<T>(request: Promise<{ data?: T }>): Promise<T> {
   if (data === undefined) throw new Error("The node's response is empty.");
   return data;
 }
+
+/** ifServed turns a route that the node does not have into null. */
+export const ifServed = <T>(request: Promise<{ data?: T }>): Promise<{ data?: T | null }> =>
+  request.catch((e) => {
+    if (e instanceof ApiError && e.reason === "no_such_path") return { data: null };
+    throw e;
+  });

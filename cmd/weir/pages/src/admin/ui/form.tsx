@@ -37,6 +37,8 @@ export type FormProps = {
   /** The text of its button. */
   verb: string;
   danger?: boolean;
+  /** Its buttons stay on the screen, however long it is. */
+  pinned?: boolean;
   /** It shows its fields, but has no button and takes no input. */
   disabled?: boolean;
   onDone?: () => void;
@@ -45,7 +47,7 @@ export type FormProps = {
 };
 
 /** Form keeps what was typed when the node refuses it, and shows the errors at their fields. */
-export function Form({ submit, verb, danger, disabled, onDone, onCancel, children }: FormProps) {
+export function Form({ submit, verb, danger, pinned, disabled, onDone, onCancel, children }: FormProps) {
   const form = useRef<HTMLFormElement>(null);
   const [busy, setBusy] = useState(false);
   const [edited, setEdited] = useState(false);
@@ -96,7 +98,7 @@ export function Form({ submit, verb, danger, disabled, onDone, onCancel, childre
       <fieldset class="stack" disabled={disabled}>
         <FieldErrors.Provider value={refusal?.fields ?? new Map()}>{children}</FieldErrors.Provider>
       </fieldset>
-      <div class="row buttons">
+      <div class={pinned && !disabled ? "row buttons pinned" : "row buttons"}>
         {onCancel && (
           <button type="button" onClick={onCancel}>
             Cancel
@@ -139,6 +141,8 @@ type FieldProps = {
   multiple?: boolean;
   /** A field for files takes a folder. */
   webkitdirectory?: boolean;
+  /** It lets a password manager fill the field in. */
+  autocomplete?: "username" | "current-password" | "new-password";
   placeholder?: string;
   accept?: string;
   min?: number | string;
@@ -169,7 +173,7 @@ export function Field({ label, hint, options, rows, type, initial, value, onInpu
       onInput?.(now, [...(input?.files ?? [])]);
     },
   };
-  const plain = { autocomplete: "off", autocapitalize: "off", spellcheck: false } as const;
+  const plain = { autocomplete: rest.autocomplete ?? "off", autocapitalize: "off", spellcheck: false } as const;
   let control = (
     <input {...common} {...plain} {...({ type, list: suggestions && `${id}-list` } as object)} value={text} />
   );
@@ -209,10 +213,24 @@ export function Field({ label, hint, options, rows, type, initial, value, onInpu
   );
 }
 
-/** CopyField shows a text, such as a URL, with a button that copies it. With `open` it also links to it. */
-export function CopyField(props: { label: string; value: string; hint?: ComponentChildren; open?: boolean }) {
+/** CopyField shows a text, such as a URL, with a button that copies it. `open` links to it, and `rows` wraps it. */
+export function CopyField(props: {
+  label: string;
+  value: string;
+  hint?: ComponentChildren;
+  open?: boolean;
+  rows?: number;
+}) {
   const id = useId();
-  const input = useRef<HTMLInputElement>(null);
+  const input = useRef<HTMLInputElement & HTMLTextAreaElement>(null);
+  const common = {
+    id,
+    ref: input,
+    class: "copy",
+    readOnly: true,
+    value: props.value,
+    onFocus: () => input.current?.select(),
+  };
   const [copied, setCopied] = useState(false);
   async function copy(button: HTMLElement) {
     input.current?.select();
@@ -232,14 +250,7 @@ export function CopyField(props: { label: string; value: string; hint?: Componen
     <div class="field">
       <label for={id}>{props.label}</label>
       <div class="row">
-        <input
-          id={id}
-          ref={input}
-          class="copy"
-          readOnly
-          value={props.value}
-          onFocus={(e) => e.currentTarget.select()}
-        />
+        {props.rows ? <textarea {...common} rows={props.rows} /> : <input {...common} />}
         <button type="button" aria-live="polite" onClick={(e) => copy(e.currentTarget)}>
           <Icon name={copied ? "check" : "copy"} />
           {copied ? "Copied" : "Copy"}

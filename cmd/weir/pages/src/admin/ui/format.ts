@@ -57,4 +57,5 @@ export const ago = (t: Time) => (t ? `${since(t)} ago` : "–");
 
 /** words turns a state of the API, such as on_air, into words. */
 export const words = (state: string) => state.replaceAll("_", " ");
+export const capital = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
 export const host = (url: string) => url.replace(/^\w+:\/\//, "");

@@ -9,11 +9,14 @@ export {
   body,
   changes,
   errorOf,
+  fieldError,
+  ifServed,
   now,
   proxyLimit,
   type Schema,
 } from "./api";
 export * from "./dialog";
+export { download } from "./download";
 export * from "./form";
 export * as format from "./format";
 export * from "./layout";

@@ -1,0 +1,119 @@
+// The operators who log in with a name and a password.
+import { logIn } from "../login";
+import {
+  Action,
+  api,
+  body,
+  Card,
+  Empty,
+  Field,
+  fieldError,
+  format,
+  node,
+  type Schema,
+  type Submit,
+  Table,
+  usePoll,
+  type Values,
+} from "../ui";
+
+type Operator = Schema<"Operator">;
+
+const rights = { "": "Can change everything", read: "Can only read" };
+const rightsOf = (o?: Operator) => (o?.read_only ? "read" : "");
+const isSelf = (o: Operator) => o.name === node.value.caller.name;
+
+export function Operators() {
+  const { data, error } = usePoll((signal) => api.GET("/api/v1/operators", { signal }), [], 5000);
+  return (
+    <Card>
+      <Table
+        label="operators"
+        rows={data?.operators}
+        id={(o) => o.name}
+        error={error}
+        empty={
+          <Empty icon="person" title="Nobody has a password yet">
+            Add yourself and your colleagues. You then log in without a link, and Changes shows who did what.
+          </Empty>
+        }
+        columns={[
+          { title: "Operator", kind: "title", cell: (o) => (isSelf(o) ? `${o.name} (you)` : o.name) },
+          { title: "Rights", cell: (o) => rights[rightsOf(o)] },
+          { title: "Password set", cell: (o) => format.dateTime(o.password_set) },
+          {
+            title: "Actions",
+            kind: "actions",
+            cell: (o) => [<Edit key="edit" of={o} />, <Remove key="remove" of={o} />],
+          },
+        ]}
+      />
+    </Card>
+  );
+}
+
+function Fields({ of }: { of?: Operator }) {
+  const secret = { type: "password", autocomplete: "new-password", required: !of } as const;
+  const hint = of ? "Leave it empty to keep the old one. A new one ends their logins." : "Use at least 12 characters.";
+  return (
+    <>
+      <Field {...secret} label={of ? "New password" : "Password"} name="password" hint={hint} />
+      <Field {...secret} label="Repeat the password" name="repeated" />
+      <Field label="Rights" name="rights" options={rights} initial={rightsOf(of)} />
+    </>
+  );
+}
+
+function passwordOf(value: Values) {
+  if (value("password") !== value("repeated")) throw fieldError("repeated", "The two passwords differ.");
+  return value("password");
+}
+
+export function AddOperator() {
+  const submit: Submit = async (value) => {
+    const wanted = { name: value("name"), password: passwordOf(value), read_only: !!value("rights") };
+    const { name } = await body(api.POST("/api/v1/operators", { body: wanted }));
+    return `${name} can log in now.`;
+  };
+  return (
+    <Action
+      label="Add an operator"
+      icon="add"
+      kind="primary"
+      title="Add an operator"
+      verb="Add operator"
+      submit={submit}
+    >
+      <Field label="Name" name="name" autocomplete="username" required />
+      <Fields />
+    </Action>
+  );
+}
+
+function Edit({ of }: { of: Operator }) {
+  const { name } = of;
+  const submit: Submit = async (value) => {
+    const password = passwordOf(value) || undefined;
+    const own = isSelf(of);
+    const change = { password, read_only: !!value("rights") };
+    await api.PATCH("/api/v1/operators/{name}", { params: { path: { name } }, body: change });
+    if (password && own) await logIn({ name, password }); // the change has ended this login too
+    return `${name} is saved.`;
+  };
+  return (
+    <Action label="Edit…" title={`Edit ${name}`} verb="Save" submit={submit}>
+      <Fields of={of} />
+    </Action>
+  );
+}
+
+function Remove({ of }: { of: Operator }) {
+  const { name } = of;
+  const submit = () =>
+    api.DELETE("/api/v1/operators/{name}", { params: { path: { name } } }).then(() => `${name} is removed.`);
+  return (
+    <Action label="Remove…" title={`Remove ${name}?`} verb="Remove operator" danger submit={submit}>
+      <p>{isSelf(of) ? "You" : "They"} are logged out on all machines, and the password stops working.</p>
+    </Action>
+  );
+}
