@@ -282,6 +282,13 @@ func (o *Origin) Configure(defaults Channel, named map[string]Channel) error {
 	return nil
 }
 
+// LimitStore replaces Max, AssetsApart, Headroom and Assured of Options.Store. It does nothing if either is nil.
+func (o *Origin) LimitStore(s *Store) {
+	if o.store != nil && s != nil {
+		o.store.Limit(*s)
+	}
+}
+
 // Leave ends request bodies without end where their next chunk begins, because the process is about
 // to exit: they would never end by themselves, and their encoders continue at another origin, or
 // reconnect.

@@ -199,6 +199,7 @@ type commands struct {
 	Catalog catalogCmd     `cmd:"" help:"Show and change the titles and programmes that apps receive."`
 	Sched   scheduleCmd    `cmd:"" name:"schedule" help:"Make, change and remove channels that air VOD titles around the clock."`
 	Encrypt encryptionCmd  `cmd:"" name:"encryption" help:"Encrypt channels and videos, and list those that are."`
+	Setting settingsCmd    `cmd:"" name:"settings" help:"Show and change the settings that hold for all nodes."`
 	Rights  rightsCmd      `cmd:"" help:"Limit channels, videos and packages to countries, or make titles free to all."`
 	Store   storeCmd       `cmd:"" help:"Adopt an origin's store that is foreign or restored, move it into a database, settle conflicts."`
 	Publish publisherCmd   `cmd:"" name:"publisher" help:"Make, list and withdraw the keys with which encoders push."`

@@ -5,6 +5,7 @@
 package directory
 
 import (
+	"encoding/json"
 	"strings"
 	"time"
 
@@ -29,6 +30,14 @@ type Directory struct {
 	Unsure    bool      `json:"unsure,omitempty"` // the origin does not know yet what is encrypted
 
 	Rights *rights.Rules `json:"rights,omitempty"` // nil: the origin does not know them yet, or is of an earlier release
+
+	Settings *Settings `json:"settings,omitempty"` // nil: the service has none
+}
+
+// Settings are those of the service that concern edges.
+type Settings struct {
+	Document json.RawMessage `json:"document"`
+	Proofs   [][]byte        `json:"proofs,omitempty"` // its HMACs, by each secret of subscribers that counts
 }
 
 // Encrypted has the schemes of the defaults, /live/ and /vod/, and of the titles that differ from theirs, such as /live/news.

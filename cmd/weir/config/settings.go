@@ -24,11 +24,12 @@ type settingGroup struct {
 
 // The keys of settings that have rules of their own.
 const (
-	DomainKey   = "domain"
-	publicKey   = "public"
-	guideKey    = "catalog.guide"
-	storeMaxKey = "store.max"
-	defaultsKey = "channels.defaults"
+	DomainKey    = "domain"
+	ProvidersKey = "encoder.source_hosts"
+	publicKey    = "public"
+	guideKey     = "catalog.guide"
+	storeMaxKey  = "store.max"
+	defaultsKey  = "channels.defaults"
 )
 
 // settingGroups returns all settings, in the order in which operators see them. None may name a local file or program, or
@@ -70,7 +71,7 @@ func settingGroups() []settingGroup {
 			{"catalog.time_zone", origin, "EPG's time zone", "It applies to times that name no zone.", ""},
 		}},
 		{"Providers", []setting{
-			{"encoder.source_hosts", encoding, "Connection limits", "How many connections each provider allows at once.", ""},
+			{ProvidersKey, encoding, "Connection limits", "How many connections each provider allows at once.", ""},
 		}},
 		{"Channels", []setting{
 			{"channels.defaults.dvr", encoding, "Catch-up", "How far back viewers can go, such as 2h or 7d.", deletes + " " + restarts},

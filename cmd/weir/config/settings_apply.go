@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"weir/internal/api"
 )
 
 // Service is what a node has received of its service's settings.
@@ -69,7 +71,7 @@ func With[C Config](base *C, service Service) (*C, error) {
 
 // withInCode is With for a config made in code, all of whose values count as defaults.
 func withInCode[C Config](c C, service Service) (*C, error) {
-	in := inputs{kind: kindOfConfig(&c), service: service}
+	in := inputs{kind: kindOfConfig(&c), service: Service{Settings: service.Settings}}
 	s, err := in.load(&c)
 	if err != nil {
 		return nil, err
@@ -144,6 +146,28 @@ func reason(key string, err error) string {
 		return about + ": " + all[0].Text
 	}
 	return all[0].Text
+}
+
+// AtSettings puts each problem at the one of some changed settings that has most likely caused it: the one that it is
+// about, or else one that it names.
+func (ps Problems) AtSettings(changed []string) (all []api.FieldError) {
+	for _, p := range ps {
+		i := slices.IndexFunc(changed, func(key string) bool { return strings.HasPrefix(withoutPart(p.Key)+"[", key+"[") })
+		if i < 0 {
+			i = slices.IndexFunc(changed, func(key string) bool { return strings.Contains(p.Text, key[strings.LastIndexByte(key, '.')+1:]) })
+		}
+		key := changed[max(i, 0)]
+		if !slices.ContainsFunc(all, func(f api.FieldError) bool { return f.Field == key }) {
+			all = append(all, api.FieldError{Field: key, Text: reason(key, Problems{p})})
+		}
+	}
+	return all
+}
+
+// RestartsFor reports whether a running channel has to restart to get the keys of next.
+func (c Channel) RestartsFor(next Channel) bool {
+	_, restart := Split(channelDiff(c, next))
+	return len(restart) > 0
 }
 
 // Adopt returns the config in force with those settings of next that a reload of the file would leave for a restart. A

@@ -151,6 +151,7 @@ func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure
 	o.Access, o.TLS, o.Site = func() admin.Access { return d().access() }, a.tlsConfig, a.site
 	o.Metrics, o.Registerer, o.Log, o.Observe = reg, reg, n.log, a.observe
 	n.keepSecrets(&o)
+	n.followSettings()
 	o.Pass = a.pass
 	o.Accounts = a.accounts
 	o.Address = a.address

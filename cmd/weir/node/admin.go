@@ -123,7 +123,7 @@ func (e *edgeNode) status() admin.Status {
 		s.Reasons = append(s.Reasons, "starting: reading the subscribers")
 	}
 	c := e.reporter.Snapshot()
-	s.Warnings = c.Wrong()
+	s.Warnings = append(c.Wrong(), e.domain.warnings()...)
 	return e.Node.status(e.viewers.status(s))
 }
 

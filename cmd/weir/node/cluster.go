@@ -142,10 +142,11 @@ func (e *edgeNode) peerHandler() *peerHandler {
 	h.machine, h.secrets = e.peerMachine(), e.peerSecrets()
 	h.history = admin.PeerHistory(e.name, e.changes, e.links)
 	h.acme = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) { // not called before Run
-		if e.viewers.acme == nil {
+		orders := e.orders()
+		if orders == nil {
 			return nil, acme.ErrOff
 		}
-		return e.viewers.acme.Serve(ctx, req)
+		return orders.Serve(ctx, req)
 	})
 	return h
 }

@@ -21,7 +21,7 @@ func (b *originNode) openDirectory(*config.Origin) error {
 	if p.current == nil {
 		p.current = b.ownChannels()
 	}
-	p.Server = directory.NewServer(b.withRights(b.encryption.Announcing(p.current)))
+	p.Server = directory.NewServer(b.settings.Announcing(b.withRights(b.encryption.Announcing(p.current)), b.live.get))
 	return nil
 }
 

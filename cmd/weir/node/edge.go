@@ -53,6 +53,7 @@ type edgeNode struct {
 	meter  wire.Meter // of all viewer and peer listeners
 
 	viewers     *viewerListeners
+	domain      domainPart
 	clients     *limit.Clients
 	origins     *originClients // of the default route
 	routed      edgeRoutes
@@ -102,8 +103,13 @@ func newEdge(o Options[config.Edge]) (*edgeNode, error) {
 	if err := n.openAdmin(o.Config.Admin.Listen); err != nil {
 		return nil, err
 	}
+	layers := openLayers(n, &o, false)
 	e, err := n.addEdge(o)
 	if err == nil {
+		layers.govern(n, &e.live.mu, e.live.stage)
+		n.settings.follow = func(ctx context.Context) error {
+			return n.settings.FollowDirectories(ctx, e.edge.AnnouncedSettings, e.live.get)
+		}
 		err = n.serveAdmin(e.adminOptions(), o.Registry, e.exposure, e.viewers)
 	}
 	if err != nil {
@@ -115,9 +121,9 @@ func newEdge(o Options[config.Edge]) (*edgeNode, error) {
 // addEdge makes the parts of an edge in n. After an error the caller closes n.
 func (n *Node) addEdge(o Options[config.Edge]) (*edgeNode, error) {
 	e := &edgeNode{Node: n, o: o, slab: spool.NewSlab(spool.SlabOptions{Sendable: int64(o.Config.Cache.Memory)})}
-	e.live = live[config.Edge]{reread: o.Reread, prepare: e.prepare, secrets: n.secrets.ledger.Edge, log: n.log, metrics: n.metrics}
+	e.live = live[config.Edge]{prepare: e.prepare, secrets: n.secrets.ledger.Edge}
 	e.o.Config = e.live.start(o.Config)
-	e.reload, e.refresh = e.live.reload, e.live.refresh
+	e.refresh = e.live.refresh
 	e.drain = func() config.Drain { return e.live.get().Drain }
 	e.dialer = &dialer{fetch: o.Config.Fetch, slab: e.slab, log: n.log, reg: o.Registry}
 	if o.handover != nil {
@@ -331,8 +337,9 @@ func (e *edgeNode) serveViewers(cfg *config.Edge) error {
 		}
 	}
 	balancer := func(a netip.Addr) bool { return e.live.get().Balancers.Has(a) }
-	return e.viewers.serve(e.life, wire.FastOptions{Handler: e.player, Log: e.log, Registerer: e.o.Registry, Meter: &e.meter, AnyPath: true, Gate: e.clients, Balancer: balancer},
-		edgeLimits(cfg), e.identity(cfg))
+	o := wire.FastOptions{Handler: e.player, Log: e.log, Registerer: e.o.Registry, Meter: &e.meter, AnyPath: true, Gate: e.clients, Balancer: balancer}
+	e.serveDomain(o)
+	return e.viewers.serve(e.life, o, edgeLimits(cfg), e.identity(cfg))
 }
 
 func (e *edgeNode) identity(cfg *config.Edge) identity {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"weir/cmd/weir/node/channels"
 	"weir/cmd/weir/node/operators"
 	"weir/cmd/weir/node/publishers"
+	"weir/cmd/weir/node/settings"
 	"weir/encoder/added"
 	"weir/internal/api"
 	"weir/internal/records"
@@ -31,11 +33,12 @@ func NewEncoder(o Options[config.Origin]) (*Node, error) {
 	if len(o.Config.Encoder.Origins) == 0 && !o.Config.InFleet() {
 		return nil, errors.New("encoder.origins: name the origins to push to, as in [http://origin1:8081] (--origin URL), or the database of their fleet")
 	}
+	layers := openLayers(n, &o, true)
 	b := &encodeNode{Node: n, o: o}
 	b.name = "encoder"
-	b.live = live[config.Origin]{reread: o.Reread, prepare: b.prepare, log: n.log, metrics: n.metrics}
+	b.live = live[config.Origin]{prepare: b.prepare}
 	b.live.start(o.Config)
-	b.reload, b.refresh = b.live.reload, func() error { return nil }
+	b.refresh = func() error { return nil }
 	b.secrets.parts = []string{api.PartEncoder}
 	b.secrets.ledger, err = OpenLedger(nil, nil)
 	if err != nil {
@@ -45,6 +48,7 @@ func NewEncoder(o Options[config.Origin]) (*Node, error) {
 	if err := b.assemble(o.Config); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
+	layers.govern(n, &b.live.mu, b.live.stage)
 	return n, nil
 }
 
@@ -102,6 +106,7 @@ func (b *encodeNode) openAlone(cfg *config.Origin) error {
 		}
 		origins = append(origins, c)
 	}
+	b.settings.follow = func(ctx context.Context) error { return b.settings.FollowIngest(ctx, origins) }
 	inMemory, err := records.Open(records.Options{}) // the file alone keeps the channels
 	if err != nil {
 		return err
@@ -127,6 +132,8 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 	}
 	b.database = db
 	b.admin.accounts = operators.New(operators.Options{Records: db, Lasts: true})
+	b.settings.follow = settings.OpenStore(b.settings.Keeper, db, api.OnEncoder).Run
+	b.o.Config = b.live.start(b.loadedOrigin())
 	if err := b.followPublishers(&b.publishers, db, b.o.Config); err != nil {
 		return err
 	}

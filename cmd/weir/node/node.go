@@ -96,6 +96,9 @@ type Node struct {
 	health  healthPart
 	secrets secretsPart
 
+	settings    settingsPart
+	applyLayers func() (Applied, error)
+
 	drain   func() config.Drain // in force
 	reload  func() (Applied, error)
 	refresh func() error          // puts in force the secrets that count now
@@ -150,6 +153,7 @@ func (n *Node) status(s admin.Status) admin.Status {
 	if n.warnings != nil {
 		s.Warnings = append(s.Warnings, n.warnings()...)
 	}
+	s.Warnings = append(s.Warnings, n.settings.Warnings()...)
 	return n.state.status(s)
 }
 

@@ -325,6 +325,9 @@ func (w walker) walkSubscribers() {
 		PUT rights/channels/spare {"countries": ["DE"]}
 		GET rights/channels/spare
 		GET rights
+		PATCH settings {"set": {"player.latency": "steady"}}
+		GET settings
+		GET settings/export
 		DELETE rights/channels/spare
 		PUT rights/videos/spare {"countries": ["DE"]}
 		GET rights/videos/spare

@@ -53,8 +53,10 @@ func newOrigin(o Options[config.Origin]) (*originNode, error) {
 	if err := n.openAdmin(o.Config.Admin.Listen); err != nil {
 		return nil, err
 	}
+	layers := openLayers(n, &o, false)
 	b, err := n.addOrigin(o)
 	if err == nil {
+		layers.govern(n, &b.live.mu, b.live.stage)
 		err = n.serveAdmin(b.adminOptions(), o.Registry, func() exposure { return originExposure(b.live.get()) }, b.viewers)
 	}
 	if err != nil {
@@ -67,9 +69,9 @@ func newOrigin(o Options[config.Origin]) (*originNode, error) {
 func (n *Node) addOrigin(o Options[config.Origin]) (*originNode, error) {
 	b := &originNode{Node: n, o: o}
 	b.name = "origin"
-	b.live = live[config.Origin]{reread: o.Reread, prepare: b.prepare, secrets: n.secrets.ledger.Origin, log: n.log, metrics: n.metrics}
+	b.live = live[config.Origin]{prepare: b.prepare, secrets: n.secrets.ledger.Origin}
 	b.o.Config = b.live.start(o.Config)
-	b.reload, b.refresh = b.live.reload, b.live.refresh
+	b.refresh = b.live.refresh
 	b.drain = func() config.Drain { return b.live.get().Drain }
 	b.exportLimits()
 	return b, b.assemble(b.o.Config)
@@ -148,7 +150,11 @@ func (b *originNode) assemble(cfg *config.Origin) (err error) {
 	b.pair.ranAlone.Store(!cfg.Peer.On())
 	slab := b.openSlab(cfg)
 	b.publishers.SetFile(cfg.Ingest.Publishers)
-	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openKeys, b.openPublishers, b.openOperators, b.openSubscribers, b.openEncryption, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
+	if err := inTurn(cfg, b.openStorage, b.openRecords); err != nil {
+		return err
+	}
+	cfg = b.openSettings()
+	if err := inTurn(cfg, b.openKeys, b.openPublishers, b.openOperators, b.openSubscribers, b.openEncryption, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
 		return err
 	}
 	b.lineup = &channels.Lineup{Config: b.live.get, Added: b.added, Stored: b.playout.stored, Policy: b.encryption.Policy}
@@ -202,7 +208,7 @@ func (b *originNode) assemble(cfg *config.Origin) (err error) {
 		return err
 	}
 	b.life.background("timers", b.origin.Run)
-	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.serveRights, b.openDirectory, b.runKeys, b.addSecrets, b.serveViewers); err != nil {
+	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.serveRights, b.serveSettings, b.openDirectory, b.runKeys, b.addSecrets, b.serveViewers); err != nil {
 		return err
 	}
 	own := admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout, b.scheduler())
@@ -346,6 +352,8 @@ func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 		if err := b.transcoder.Apply(); err != nil {
 			b.log.Error("channels cannot be changed", "error", err)
 		}
+		b.origin.LimitStore(originStore(new))
+		b.lineup.FollowDefaults(old)
 	}, nil)
 	return nil
 }

@@ -21,11 +21,8 @@ type live[C config.Origin | config.Edge] struct {
 	current atomic.Pointer[C]
 	read    *C                                  // current, with the secrets as the files have them
 	secrets func(read *C) *C                    // replaces those that others have followed; nil: the node has no such secrets
-	reread  func() (*C, error)                  // nil: there is nothing to read again
 	prepare func(c *changes, old, new *C) error // gets ready all that differs
 	running func() []string                     // the channels that an origin has; nil: the node is no origin
-	log     *slog.Logger
-	metrics *metrics
 }
 
 func (l *live[C]) get() *C { return l.current.Load() }
@@ -55,13 +52,6 @@ func (l *live[C]) refresh() error {
 	}
 	c.commit()
 	return nil
-}
-
-// reload implements [Node.Reload].
-func (l *live[C]) reload() (Applied, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return reload(l.log, l.metrics, l.reread, l.stage)
 }
 
 // reload reads a config again, has stage get it ready, and puts all of it in force, or nothing.
@@ -99,8 +89,12 @@ func (l *live[C]) stage(c *changes, next *C) (done Applied, err error) {
 	if l.running != nil {
 		running = l.running()
 	}
-	done.Live, done.Restart = config.Split(config.Diff(l.read, next, running...))
-	return done, l.stageRead(c, config.Live(l.read, next, running...))
+	adopted := config.Adopt(l.read, next)
+	done.Live, done.Restart = config.Split(config.Diff(adopted, next, running...))
+	for _, change := range config.Diff(l.read, adopted, running...) {
+		done.Live = append(done.Live, change.Key)
+	}
+	return done, l.stageRead(c, config.Live(adopted, next, running...))
 }
 
 func (l *live[C]) stageRead(c *changes, read *C) error {

@@ -34,7 +34,6 @@ func NewServe(o Options[config.Serve]) (*Node, error) {
 	}
 	o.handover = new(handover.Table)
 	s := &serveNode{Node: n, o: o}
-	s.current.Store(o.Config)
 	if err := s.assemble(o.Config); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
@@ -61,10 +60,13 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	if err != nil {
 		return err
 	}
+	layers := openLayers(s.Node, &s.o, false)
 	s.edgeTLS = func() *tls.Config { return s.edge.viewers.certificates.Config() } // not called before Run
 	if s.origin, err = s.addOrigin(partOptions(&s.o, &cfg.Origin)); err != nil {
 		return &PartError{"origin", err}
 	}
+	cfg = layers.loaded() // with the settings in the origin's records
+	s.current.Store(cfg)
 	a := &s.addrs
 	a.Origin, a.OriginTLS = a.Viewers, a.ViewersTLS
 	a.Viewers, a.ViewersTLS = "", ""
@@ -74,11 +76,7 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	}
 	s.origin.rights.edgeKnowsCountries = s.edge.countries.Loaded
 	s.life.background("idle live media", s.dropIdleLive)
-	s.reload = func() (Applied, error) {
-		s.reloading.Lock()
-		defer s.reloading.Unlock()
-		return reload(s.log, s.metrics, s.o.Reread, s.stage)
-	}
+	layers.govern(s.Node, &s.reloading, s.stage)
 	s.refresh = func() error {
 		s.reloading.Lock()
 		defer s.reloading.Unlock()

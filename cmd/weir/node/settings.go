@@ -1,140 +1,126 @@
 package node
 
 import (
-	"cmp"
-	"log/slog"
+	"context"
+	"path/filepath"
+	"slices"
 	"strings"
-	"time"
 
-	"weir/cache"
 	"weir/cmd/weir/config"
-	"weir/edge"
-	"weir/edge/keys"
-	"weir/token"
+	"weir/cmd/weir/node/admin"
+	"weir/cmd/weir/node/settings"
+	"weir/internal/api"
+	"weir/internal/web"
+	"weir/origin"
 )
 
-// What the config says in the terms of the parts of a node.
+// settingsPart is what a node needs to go by the service's settings.
+type settingsPart struct {
+	*settings.Keeper
+	layers settings.Node
+	follow func(context.Context) error // passes changes to the keeper
+}
 
-func edgeLimits(c *config.Edge) serverLimits {
-	l := serverLimits{Limits: c.Limits, requests: c.Log.Requests, harmless: strings.Join(c.Log.HarmlessPaths, "\n"),
-		streams: c.TLS.Streams, shortcuts: c.TLS.Shortcuts, http2: c.TLS.HTTP2}
-	if c.PassesWrites() {
-		l.body = c.Proxy.MaxBody
+// SettingsFile returns where a node with an *Origin, an *Edge or a *Serve keeps its copy of the service's settings; "":
+// nowhere. encoder: the node is a weir encode.
+func SettingsFile(cfg any, encoder bool) string {
+	if e, ok := cfg.(*config.Edge); ok {
+		return e.StateFile("edge-settings.json")
 	}
+	switch o := originOf(cfg); {
+	case o.Store.Dir != "" && !encoder:
+		return filepath.Join(o.Store.Dir, "settings.json")
+	case o.ChannelsFile(encoder) != "":
+		return o.ChannelsFile(encoder) + ".settings"
+	}
+	return ""
+}
+
+// originOf returns an *Origin, or that of a *Serve.
+func originOf(cfg any) *config.Origin {
+	if both, ok := cfg.(*config.Serve); ok {
+		return &both.Origin
+	}
+	return cfg.(*config.Origin)
+}
+
+// openLayers lays the node's copy of the settings into o.Config.
+func openLayers[C config.Config](n *Node, o *Options[C], encoder bool) *layered[C] {
+	l := &layered[C]{reread: o.Reread, log: n.log, metrics: n.metrics}
+	l.state.Store(&layering[C]{base: o.Config, loaded: o.Config})
+	n.settings.layers = l
+	n.settings.Keeper = settings.Open(settings.Options{File: SettingsFile(o.Config, encoder), Node: l, Log: n.log, Registerer: o.Registry})
+	o.Config = l.loaded()
 	return l
 }
 
-func originLimits(c *config.Origin) serverLimits {
-	return serverLimits{Limits: c.Limits, requests: c.Log.Requests, harmless: strings.Join(c.Log.HarmlessPaths, "\n"),
-		streams: c.TLS.Streams, shortcuts: c.TLS.Shortcuts, http2: c.TLS.HTTP2}
+// ApplyLayers is [Node.Reload] for a change of the service's machines. It takes the config file as it was last read, since
+// an operator may be editing it.
+func (n *Node) ApplyLayers() (Applied, error) { return n.applyLayers() }
+
+// followSettings comes after all parts that settings change, so that it stops before them.
+func (n *Node) followSettings() {
+	n.life.background("copy of the settings", n.settings.Run)
+	n.life.background("settings", n.settings.follow)
 }
 
-func verifierSettingsOf(c *config.Edge) keys.VerifierSettings {
-	s := keys.VerifierSettings{Off: !c.Tokens.On(), Token: c.Tokens.Options()}
-	s.Token.Memo = max(token.DefaultMemo, c.Limits.Connections) // a viewer has a token and a connection
-	for _, k := range c.Tokens.KeySets {
-		s.KeySets = append(s.KeySets, keys.KeySet(k))
-	}
-	return s
+// loadedOrigin returns the origin's or the encoder's config with the settings that the node has now.
+func (n *Node) loadedOrigin() *config.Origin {
+	_, loaded := n.settings.layers.Configs()
+	return originOf(loaded)
 }
 
-func signerSettingsOf(c *config.Edge) keys.SignerSettings {
-	s := keys.SignerSettings{Key: c.Issue.Key.Key, Issuer: c.Issue.Issuer, Audience: c.Tokens.Audience}
-	for _, client := range c.Issue.Clients {
-		s.Clients = append(s.Clients, keys.Client(client))
-	}
-	return s
-}
-
-// clusterSecrets returns the secret that is used, and those that are accepted beside it.
-func clusterSecrets(c *config.Cluster) (secret []byte, accept [][]byte) {
-	if c.Secret == "" {
-		return nil, nil
-	}
-	for _, s := range c.Accept {
-		accept = append(accept, []byte(s))
-	}
-	return []byte(c.Secret), accept
-}
-
-// edgeOptions returns what the config says of how viewers are served. The parts are missing.
-func edgeOptions(cfg *config.Edge) edge.Options {
-	return edge.Options{
-		QueryAll:        cfg.Query == config.QueryAll,
-		CORSOrigins:     cfg.CORS.Origins,
-		PublicKeys:      cfg.DRM.Public || cfg.Hooks.Authorize != "",
-		SliceOver:       int64(min(cfg.Cache.SliceOver, cfg.Cache.MaxObject)),
-		Slice:           int64(cfg.Cache.Slice),
-		HideCacheStatus: !cfg.CacheStatus,
-		HonourRequests:  cfg.Cache.RequestDirectives == config.DirectivesHonour,
-		DropCookies:     cfg.Proxy.Cookies == config.CookiesDrop,
-		HideVia:         !cfg.Fetch.Via,
-		HopTimeout:      cfg.Fetch.PeerTimeout,
-		OriginTimeout:   cfg.Fetch.HeadTimeout,
-		BlockTimeout:    cfg.Fetch.BlockTimeout,
-		Fallback:        cfg.Fetch.Fallback,
-		Hedge:           cfg.Fetch.HedgeDelay(),
-		Probe:           edge.Probe(cfg.Fetch.Probe),
-		Sessions:        2 * cfg.Limits.Connections,
-		Packed:          int64(min(64*config.MiB, cfg.Cache.Memory/16)),
-	}
-}
-
-// awareOptions returns what the config says of how playlists are read.
-func awareOptions(p *config.Playlists) edge.AwareOptions {
-	return edge.AwareOptions{NoPrefetch: !p.Prefetch, Hold: cmp.Or(p.Hold, -1), MaxHolds: p.MaxHolds, Bytes: int64(p.Memory)} // a hold of 0 is none
-}
-
-// cacheOptions returns what the config says of the cache.
-func cacheOptions(cfg *config.Edge) cache.Options {
-	return cache.Options{
-		Bytes:     int64(cfg.Cache.Memory),
-		Young:     int64(cfg.Cache.Young),
-		Shares:    cache.Shares{Live: cfg.Cache.Shares.Live, Recorded: cfg.Cache.Shares.Recorded, Other: cfg.Cache.Shares.Other},
-		Disk:      cacheDisk(cfg.Cache.Disk),
-		MaxObject: int64(cfg.Cache.MaxObject),
-		Limits:    staleLimits(cfg.Cache.Stale),
-
-		MaxWaiters:   cfg.Cache.Waiting.All,
-		MaxFollowers: cfg.Cache.Waiting.PerObject,
-		MaxParked:    int64(cfg.Cache.Waiting.Memory),
-
-		FillTimeout: max(cfg.Fetch.BlockTimeout, cfg.Fetch.HeadTimeout, cfg.Fetch.StallTimeout) + cfg.Fetch.PeerTimeout + 3*time.Second,
-	}
-}
-
-// cacheDisk returns the cache's disk tier; nil: there is none.
-func cacheDisk(d config.Disk) *cache.Disk {
-	if d.Dir == "" {
-		return nil
-	}
-	return &cache.Disk{Dir: d.Dir, Max: int64(d.Max), KeepFree: int64(d.KeepFree)}
-}
-
-// staleLimits returns how long stale objects may be served. In the config 0 is not at all, for the
-// cache it is the default.
-func staleLimits(s config.Stale) map[cache.Class]cache.Limits {
-	of := func(revalidate, onError time.Duration) cache.Limits {
-		if revalidate == 0 {
-			revalidate = -1
+// openSettings reads the settings from the records, and returns the config that the other parts are to be made of. A
+// store that was opened with a shorter DVR would delete the rest.
+func (b *originNode) openSettings() *config.Origin {
+	store := settings.OpenStore(b.settings.Keeper, b.records, api.OnAll)
+	b.settings.follow = store.Run
+	b.o.Config = b.live.start(b.loadedOrigin())
+	editor := &settings.Editor{Store: store, Check: b.checkSettings, Volatile: b.database == nil && RecordsFile(b.o.Config) == ""}
+	b.routes = append(b.routes, admin.SettingsRoutes(editor)...)
+	b.warners = append(b.warners, func() []string {
+		if !b.pulled() { // a new origin has its copy before its records
+			return nil
 		}
-		if onError == 0 {
-			onError = -1
-		}
-		return cache.Limits{StaleWhileRevalidate: revalidate, StaleIfError: onError}
-	}
-	media := of(s.Media, s.MediaOnError)
-	return map[cache.Class]cache.Limits{
-		cache.Playlist: of(s.Playlists, s.PlaylistsOnError),
-		cache.Segment:  media,
-		cache.Init:     media,
-		cache.Other:    of(s.Other, s.OtherOnError),
-	}
+		return store.Warnings()
+	})
+	return b.o.Config
 }
 
-func setLogLevel(v *slog.LevelVar, l config.Log) {
-	var level slog.Level
-	if v != nil && level.UnmarshalText([]byte(l.Level)) == nil {
-		v.Set(level)
+// checkSettings returns why the service cannot change to a config.
+func (b *originNode) checkSettings(ctx context.Context, next any) error {
+	if both, ok := next.(*config.Serve); ok {
+		_, now := b.settings.layers.Configs()
+		if err := checkDomainPorts(now.(*config.Serve).Edge.Domain, both.Edge.Domain); err != nil {
+			return err
+		}
 	}
+	return b.lineup.CheckDefaults(originOf(next))
+}
+
+// serveSettings has the ingest listener tell encoders their settings.
+func (b *originNode) serveSettings(cfg *config.Origin) error {
+	var keys origin.Keyring
+	ingest, beforeBody := b.ingest, b.beforeBody
+	b.ingest = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if !settings.IsEncoderRequest(req) {
+			return ingest.Serve(ctx, req)
+		}
+		if !cfg.Ingest.Keyed() { // only this machine reaches the listener
+			return b.settings.ToEncoder(true), nil
+		}
+		all := b.publishers.All()
+		for i := range keys.Having(all, strings.TrimPrefix(req.Header.Get("Authorization"), "Bearer ")) {
+			p := &all[i]
+			return b.settings.ToEncoder(len(p.Channels) == 0 || slices.Contains(p.Channels, "*") || slices.Contains(b.live.get().VOD.Encoders, p.Name)), nil
+		}
+		return settings.UnknownPublisher(), nil
+	})
+	b.beforeBody = func(req *web.Request) error {
+		if settings.IsEncoderRequest(req) {
+			return nil
+		}
+		return beforeBody(req)
+	}
+	return nil
 }

@@ -136,6 +136,8 @@ func objectOf(r *http.Request, body []byte, response any) string {
 	switch x := response.(type) {
 	case api.Revocation:
 		words = []string{x.By, x.Value}
+	case api.ServiceSettings:
+		words = keysOfSettings(body, x)
 	case api.Purge:
 		words = []string{x.Scope, shownOfPurge(x)}
 	case api.Link:

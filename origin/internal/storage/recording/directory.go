@@ -43,12 +43,14 @@ type directory struct {
 	clean   bool      // the origin before ended in order, and nothing it published is missing
 	stopped time.Time // when it did so; zero: that is not known
 
-	free   atomic.Int64 // bytes of the file system, as last seen
+	limits atomic.Pointer[Config] // has the Max, AssetsApart, Headroom and Assured in force
+	free   atomic.Int64           // bytes of the file system, as last seen
 	broken atomic.Pointer[error]
 }
 
 func openDirectory(c Config) (*directory, error) {
 	d := &directory{Config: c}
+	d.limits.Store(&c)
 	d.KeepFree = cmp.Or(c.KeepFree, 1<<30)
 	if d.FS == nil {
 		d.FS = disk.OS()
@@ -147,7 +149,7 @@ func (d *directory) channels() ([]string, error) {
 // beside what may be kept.
 func (d *directory) logOptions(c Channel) seglog.Options {
 	o := seglog.Options{FS: d.FS, Dir: d.live(c.Name), FileBytes: 64 << 20}
-	if least := cmp.Or(c.MaxBytes, d.Max); least > 0 {
+	if least := cmp.Or(c.MaxBytes, d.limits.Load().Max); least > 0 {
 		o.FileBytes = max(1<<20, min(o.FileBytes, least/16))
 	}
 	o.FileAge = max(time.Minute, c.Kept/16)

@@ -26,7 +26,7 @@ func (s *Store) Fits(ctx context.Context, n int64) error {
 	var err error
 	waited := s.await(ctx, func(free int64) bool {
 		err = s.fits(n, free, s.spare.Load())
-		return s.counted.Load() || s.dir.Max == 0 && err == nil
+		return s.counted.Load() || s.dir.limits.Load().Max == 0 && err == nil
 	})
 	return cmp.Or(waited, err)
 }
@@ -58,7 +58,7 @@ func (s *Store) Claim(ctx context.Context, n, rest int64) error {
 	var err error
 	waited := s.await(ctx, func(free int64) bool {
 		err = s.fits(max(n, rest), free, 0)
-		return s.counted.Load() || s.dir.Max == 0
+		return s.counted.Load() || s.dir.limits.Load().Max == 0
 	})
 	if err = cmp.Or(waited, err); err == nil {
 		s.bytes.Add(n)
@@ -85,7 +85,8 @@ func (s *Store) await(ctx context.Context, done func(free int64) bool) error {
 
 // fits returns an error if n more bytes break a bound even after spare bytes have been removed.
 func (s *Store) fits(n, free, spare int64) error {
-	if left := s.dir.Max - s.bytes.Load() + spare; s.dir.Max > 0 && !s.dir.AssetsApart && n > left {
+	limits := s.dir.limits.Load()
+	if left := limits.Max - s.bytes.Load() + spare; limits.Max > 0 && !limits.AssetsApart && n > left {
 		return fmt.Errorf("%w for %d bytes: store.max leaves %d; raise it, or remove assets", ErrNoRoom, n, max(0, left))
 	}
 	if left := free - s.dir.KeepFree + spare; free >= 0 && n > left {

@@ -94,6 +94,9 @@ func Open(o Options) (*Store, error) {
 	return &Store{opts: o, dir: d, all: map[*Recorder]struct{}{}, newest: map[string]*Recorder{}, clean: true}, nil
 }
 
+// Limit puts the Max, AssetsApart, Headroom and Assured of c in force.
+func (s *Store) Limit(c Config) { s.dir.limits.Store(&c) }
+
 // Close unlocks the directory.
 func (s *Store) Close() error { return s.dir.close() }
 
@@ -299,13 +302,13 @@ func (s *Store) MakeRoom(f Files) {
 		old = old[1:]
 		s.cut.Store(&cut{time.Now(), reason})
 	}
-	free := s.dir.free.Load()
+	free, limits := s.dir.free.Load(), s.dir.limits.Load()
 	beside := wanted // what counts towards Max beside the total
-	if s.dir.AssetsApart {
+	if limits.AssetsApart {
 		beside = -f.assets()
 	}
-	most, reason := s.dir.Max, removedByTotal
-	if left := max(1, s.dir.Assured, total+beside+free-s.dir.Headroom); s.dir.Headroom > 0 && free >= 0 && left < most {
+	most, reason := limits.Max, removedByTotal
+	if left := max(1, limits.Assured, total+beside+free-limits.Headroom); limits.Headroom > 0 && free >= 0 && left < most {
 		most, reason = left, removedByFree
 	}
 	if most > 0 && total+beside > most {

@@ -17,17 +17,17 @@ const warnFor = 10 * time.Minute
 // Warnings tells operators that the DVR is being cut short, which share the assets have in that, and what helps. It is
 // silent about a configured Max that the channels fill by themselves, since that is what the limit is for.
 func (s *Store) Warnings() []string {
-	c := s.cut.Load()
-	if c == nil && !s.dir.AssetsApart {
+	c, limits := s.cut.Load(), s.dir.limits.Load()
+	if c == nil && !limits.AssetsApart {
 		return nil
 	}
 	if c == nil {
 		c = &cut{reason: removedByTotal} // a default limit is reported before its first cut, and after a restart
 	}
-	assets, most := s.assets.Load(), s.dir.Max
+	assets, most := s.assets.Load(), limits.Max
 	dvr := max(0, s.bytes.Load()-assets)
 	counted := dvr + assets
-	if s.dir.AssetsApart {
+	if limits.AssetsApart {
 		counted = dvr
 	}
 	// A full store swings between lowMax and 100 %, and a large one takes long to do so.
@@ -40,7 +40,7 @@ func (s *Store) Warnings() []string {
 		cause = fmt.Sprintf("the disk is nearly full (store.keep_free), with %s of DVR and %s of recordings",
 			size(dvr), size(assets))
 		remedy = "remove recordings or videos, or give store.dir a larger disk"
-	case s.dir.AssetsApart:
+	case limits.AssetsApart:
 		cause = fmt.Sprintf("it has reached its default limit of %s, towards which recordings do not count", size(most))
 		remedy = "shorten dvr, or set store.max"
 	case assets >= most/10:

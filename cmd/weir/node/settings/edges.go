@@ -1,0 +1,133 @@
+package settings
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"weir/cmd/weir/config"
+	"weir/internal/api"
+	"weir/internal/directory"
+	"weir/internal/loop"
+)
+
+const (
+	maxDocument = 1 << 20 // bytes
+	// lookEvery is how often an edge looks at the directories that it has. That costs no request.
+	lookEvery = 250 * time.Millisecond
+)
+
+// Announcing adds the settings of edges to the directories of source. A CDN may read those, so they have no other settings.
+func (k *Keeper) Announcing(source func() *directory.Directory, inForce func() *config.Origin) func() *directory.Directory {
+	type state struct {
+		document *document
+		inForce  *config.Origin
+		loaded   any
+	}
+	var announced state
+	var settings *directory.Settings
+	var last, from *directory.Directory
+	return func() *directory.Directory {
+		_, loaded := k.o.Node.Configs()
+		if now := (state{k.current.Load(), inForce(), loaded}); now != announced {
+			announced, settings = now, k.announcement(loaded, &now.inForce.Subscribers)
+		}
+		d := source()
+		if d == nil {
+			return nil
+		}
+		if d != from || settings != last.Settings {
+			last, from = new(*d), d
+			last.Settings = settings
+		}
+		return last
+	}
+}
+
+// announcement returns what the origin tells edges; nil: nothing.
+func (k *Keeper) announcement(loaded any, shared *config.Subscribers) *directory.Settings {
+	d := k.share(api.OnEdge)
+	if serve, ok := loaded.(*config.Serve); ok {
+		d.Offered = serve.Offer()
+	} else if d.Version == 0 {
+		return nil
+	}
+	out := &directory.Settings{Document: d.text()}
+	if shared.On() {
+		for _, secret := range shared.Secrets() {
+			out.Proofs = append(out.Proofs, proof(secret, out.Document))
+		}
+	}
+	return out
+}
+
+func proof(secret string, text []byte) []byte {
+	h := hmac.New(sha256.New, []byte(secret))
+	h.Write([]byte("weir settings\n"))
+	h.Write(text)
+	return h.Sum(nil)
+}
+
+func isProven(s *directory.Settings, secrets []string) bool {
+	return slices.ContainsFunc(secrets, func(secret string) bool {
+		want := proof(secret, s.Document)
+		return slices.ContainsFunc(s.Proofs, func(p []byte) bool { return hmac.Equal(p, want) })
+	})
+}
+
+// FollowDirectories takes the settings that an edge's origins announce, until ctx is done.
+func (k *Keeper) FollowDirectories(ctx context.Context, announced func() []*directory.Settings, inForce func() *config.Edge) error {
+	var heard []*directory.Settings
+	var under *config.Edge
+	for range loop.Every(ctx, lookEvery) {
+		if all, cfg := announced(), inForce(); !slices.Equal(all, heard) || cfg != under {
+			heard, under = all, cfg
+			k.report(receiving, k.hear(all, &cfg.Subscribers.Subscribers))
+		}
+	}
+	return nil
+}
+
+// hear takes the newest announcement that the edge can trust.
+func (k *Keeper) hear(all []*directory.Settings, shared *config.Subscribers) (refusal error) {
+	var trusted []*document
+	for _, s := range all {
+		d, err := decode(s.Document, api.OnEdge)
+		switch {
+		case err != nil:
+			refusal = err
+		case !shared.On(): // such an edge has no key that could open it, and follows only what an operator has set
+			d.Offered = nil
+			trusted = append(trusted, d)
+		case isProven(s, shared.Secrets()):
+			trusted = append(trusted, d)
+		case d.Version > 0:
+			refusal = errors.New("its origins cannot prove theirs: give them the same subscribers.secret_file")
+		}
+	}
+	if len(trusted) == 0 {
+		return refusal
+	}
+	return k.takeNewest(trusted)
+}
+
+// decode reads a document from the network, without what does not concern a part.
+func decode(text []byte, part api.Parts) (*document, error) {
+	if len(text) > maxDocument {
+		return nil, fmt.Errorf("an origin sends settings of %d bytes, and %d are allowed", len(text), maxDocument)
+	}
+	var d document
+	if err := json.Unmarshal(text, &d); err != nil {
+		return nil, fmt.Errorf("an origin sends settings that cannot be read: %w", err)
+	}
+	d.Settings = d.Settings.For(part)
+	if d.Offered != nil {
+		d.Offered = d.Offered.For(part)
+	}
+	return &d, nil
+}

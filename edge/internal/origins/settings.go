@@ -1,0 +1,17 @@
+package origins
+
+import "weir/internal/directory"
+
+// Settings returns those in the directories of the origins that respond, in the order of the origins.
+func (o *Stage) Settings() (all []*directory.Settings) {
+	d := &o.directories
+	origins := d.list()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, one := range origins {
+		if r := d.reports[one.Name]; r != nil && r.current() && r.Settings != nil {
+			all = append(all, r.Settings)
+		}
+	}
+	return all
+}

@@ -1,0 +1,7 @@
+package edge
+
+import "weir/internal/directory"
+
+// AnnouncedSettings returns what the origins of the default route say of the service's settings, in their order. Those of
+// other routes may be another party's. It is for cmd/weir, and may change in any release.
+func (e *Edge) AnnouncedSettings() []*directory.Settings { return e.origins.Settings() }
