@@ -135,7 +135,9 @@ func typedNode(k Key, typed any) (*yaml.Node, error) {
 		return parseList("[" + text + "]")
 	case k.List && text[0] == '[':
 		return parseList(text)
-	case !k.List || k.Kind == "ladder": // which has a notation of its own
+	case k.Kind == "ladder" && strings.ContainsAny(text, ",:"):
+		return parseList("[" + text + "]")
+	case !k.List || k.Kind == "ladder": // one height stands for a whole ladder
 		return nodeOfJSON(text), nil
 	}
 	if k.Kind == "guide" { // a URL and its options may have commas and blanks

@@ -21,7 +21,7 @@ func TestReloadChangesClusterSecrets(t *testing.T) {
 		t.Helper()
 		next := *cfg
 		next.Cluster.Secret, next.Cluster.Accept = secret, accept
-		b.live.reread = func() (*config.Edge, error) { return &next, nil }
+		b.settings.layers.(*layered[config.Edge]).reread = func() (*config.Edge, error) { return &next, nil }
 		if _, err := b.Reload(); err != nil {
 			t.Fatal(err)
 		}

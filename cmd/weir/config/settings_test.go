@@ -1,0 +1,100 @@
+package config
+
+import (
+	"fmt"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/api"
+)
+
+func serveOfText(t *testing.T, text string, flags ...Flag) *Serve {
+	t.Helper()
+	c, _, err := CheckServe(filepath.Join(write(t, ServeFile, "state: .\n"+text), ServeFile), flags...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// Whoever has an admin token must not reach the machine's files, nor wait for a restart.
+func TestEachSettingIsLiveAndNamesNothingLocal(t *testing.T) {
+	for _, x := range allSettings() {
+		k := x.describe()
+		if slices.Contains([]string{"file", "dir", "input", "listen", "viewers", "port"}, k.Kind) || Shared(x.key) {
+			t.Errorf("%s belongs to a machine", x.key)
+		}
+		adopted := x.key == storeMaxKey || strings.HasPrefix(x.key, defaultsKey) && !k.List
+		if !k.Live && !adopted && x.on != 0 {
+			t.Errorf("%s needs a restart", x.key)
+		}
+	}
+}
+
+func TestTheFileAndFlagsWinOverSettings(t *testing.T) {
+	base := serveOfText(t, "edge:\norigin:\n  channels:\n    defaults: &usual {window: 20s}\n    news: {dvr: 1h}\n    sport: *usual",
+		Flag{"--public", "public", []string{"true"}})
+	c, err := With(base, Service{Settings: Values{"public": false, "player.latency": "steady", "channels.defaults.window": "10s", "channels.defaults.dvr": "3h"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := map[string]string{"public": "flag true", "player.latency": "settings steady", "channels.defaults.window": "file 20s", "xtream.serve": "default true"}
+	for _, x := range ListSettings(c) {
+		if got := fmt.Sprint(x.Source, " ", x.Value); want[x.Key] != "" && got != want[x.Key] {
+			t.Errorf("%s: %s, want %s", x.Key, got, want[x.Key])
+		}
+	}
+	adopted := Adopt(&base.Origin, &c.Origin)
+	if named := adopted.Channels.Named; named["news"].DVR != time.Hour || named["sport"].DVR != 3*time.Hour {
+		t.Errorf("news has %s of DVR, and sport %s", named["news"].DVR, named["sport"].DVR)
+	}
+	if left := Diff(Adopt(adopted, &base.Origin), &base.Origin); len(left) > 0 {
+		t.Errorf("without the settings, these stay: %v", left)
+	}
+}
+
+func TestANodeLeavesOutOnlyTheSettingsThatDoNotFit(t *testing.T) {
+	c, unfit, err := Fit(serveOfText(t, ""), Service{Settings: Values{"of.a.later.release": 1, "vod.codec": "vvc", guideKey: []any{"guide.xml"},
+		"channels.defaults.dvr": "10s", "channels.defaults.window": "6s"}})
+	if err != nil || len(unfit) != 2 || unfit["vod.codec"] == "" || unfit[guideKey] == "" {
+		t.Fatal(unfit, err)
+	}
+	if c.Origin.Channels.Defaults.DVR != 10*time.Second || !c.Origin.HasDefaultMax() {
+		t.Errorf("dvr is %s, and store.max %s", c.Origin.Channels.Defaults.DVR, c.Origin.Store.Max)
+	}
+}
+
+func TestPastedSettingsAreUnderstood(t *testing.T) {
+	f := func(key string, typed any, want string) {
+		t.Helper()
+		key, _ = SettingKey(key)
+		if got, err := ParseSetting(key, typed, nil); err != nil || fmt.Sprintf("%q", got) != want {
+			t.Errorf("%s=%q: %q, %v, want %s", key, typed, got, err, want)
+		}
+	}
+	f(" Edge.Player.Latency", "\ufeffSteady\r\n", `"steady"`)
+	f("public_url", "https://TV.example.com/ ", `"https://tv.example.com"`)
+	f("catalog.languages", "de, en\r\nno", `["de" "en" "no"]`)
+	f("catalog.languages", []any{" de\r"}, `["de"]`)
+	f("catalog.languages", "[]", `[]`)
+	f("vod.ladder", "720p,360p", `["720p" "360p"]`)
+	f(guideKey, "http://a.example/?ids=1,2|User-Agent=My App, http://b.example", `["http://a.example/?ids=1,2|User-Agent=My App" "http://b.example"]`)
+}
+
+func TestAnExportIsAConfigFile(t *testing.T) {
+	values := ValuesOf(serveOfText(t, "origin: {encoder: {source_hosts: [{host: a.example, connections: 2}]}, catalog: {languages: [no]}}"))
+	set := values.For(api.OnAll)
+	for key, value := range set {
+		if value == "" {
+			delete(set, key)
+		}
+	}
+	text, err := set.YAML(KindServe)
+	if got := ValuesOf(serveOfText(t, string(text))); err != nil || !reflect.DeepEqual(got, values) {
+		t.Errorf("%v, want %v: %v", got, values, err)
+	}
+}
