@@ -85,7 +85,7 @@ func (e *edgeNode) openDomain(ctx context.Context, cfg *config.Edge, o wire.Fast
 	life, id := newLifecycle(e.log), e.domainIdentity(cfg)
 	v, err := openViewers(life, e.log, cfg.Domain.HTTP, id.tls, cfg.SharePort)
 	if err == nil {
-		v.name = config.DomainKey
+		v.name += "-domain"
 		err = v.serve(life, o, edgeLimits(cfg), id)
 	}
 	if err != nil {
