@@ -8,6 +8,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -35,7 +36,9 @@ type Options struct {
 	Records records.Store
 	File    string // encoder.channels_file; "": none
 	Paired  bool   // another origin has the same records
-	Log     *slog.Logger
+	// Fetch brings into Records what other origins have written. It is called before each change, and may be nil.
+	Fetch func(context.Context) error
+	Log   *slog.Logger
 }
 
 // Channels are the channels that operators added or stopped.
@@ -120,6 +123,7 @@ func (c *Channels) Define(name string, text json.RawMessage) error {
 // Update is Define with the text that define returns. That gets the channel's [Channels.Version], and no other change
 // comes in between.
 func (c *Channels) Update(name string, define func(version string) (json.RawMessage, error)) error {
+	c.fetch()
 	return c.change([]string{name}, func(read channels) (texts, error) {
 		text, err := define(read[name].version())
 		return valuesOf(texts{name: text}), err
@@ -137,7 +141,7 @@ func (c *Channels) DefineAll(entries map[string]json.RawMessage) error {
 		}
 	}
 	names := slices.Collect(maps.Keys(entries))
-	return c.change(names, func(channels) (texts, error) { return valuesOf(entries), nil }, false)
+	return c.overwrite(names, valuesOf(entries), false)
 }
 
 // Remove deletes a channel's definition and its stopped state.
@@ -146,9 +150,36 @@ func (c *Channels) Remove(name string) error { return c.Define(name, nil) }
 // SetOnAir starts or stops a channel, which may be one of the config file. It counts as a change also if nothing
 // changes here: the other origin may differ.
 func (c *Channels) SetOnAir(name string, on bool) error {
-	return c.change([]string{name}, func(channels) (texts, error) {
-		return texts{name + onAirSuffix: json.RawMessage(strconv.FormatBool(on))}, nil
-	}, true)
+	return c.overwrite([]string{name}, texts{name + onAirSuffix: json.RawMessage(strconv.FormatBool(on))}, true)
+}
+
+const (
+	fetchWithin = time.Second
+	maxAttempts = 4
+)
+
+// fetch lets a change replace what an operator has just done at another origin. Otherwise the two would conflict, and
+// the earlier one might win.
+func (c *Channels) fetch() {
+	if c.opts.Fetch == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), fetchWithin)
+	defer cancel()
+	_ = c.opts.Fetch(ctx) // changes go on in a split, of which the origin warns by itself
+}
+
+// overwrite is change for values that hold whatever the records say. It starts again if a record of another origin arrives
+// while it writes the file.
+func (c *Channels) overwrite(names []string, values texts, alsoEqual bool) (err error) {
+	for range maxAttempts {
+		c.fetch()
+		err = c.change(names, func(channels) (texts, error) { return values, nil }, alsoEqual)
+		if !errors.Is(err, records.ErrChanged) {
+			break
+		}
+	}
+	return err
 }
 
 // change writes values to the file and then to the records, so that a lone origin's file never lacks a confirmed change.

@@ -55,8 +55,11 @@ type page struct {
 	End     mark     `json:"end"`
 }
 
-// Name returns the name of the collection.
-func (*Mirror) Name() string { return "records" }
+// MirrorName is the name of the collection.
+const MirrorName = "records"
+
+// Name returns [MirrorName].
+func (*Mirror) Name() string { return MirrorName }
 
 // Digest changes whenever the peer has something new to pull or to judge.
 func (m *Mirror) Digest() string {

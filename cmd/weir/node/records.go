@@ -109,6 +109,6 @@ func (b *originNode) openEmbedded(cfg *config.Origin) error {
 	b.records, b.pulled = db, func() bool { return b.pair.ranAlone.Load() || db.Mirror().Pulled() }
 	b.shared = append(b.shared, db.Mirror(), added.EarlierPeer{Records: db})
 	b.warners = append(b.warners, db.Warnings)
-	b.added, err = added.Open(added.Options{Records: db, File: cfg.ChannelsFile(false), Paired: cfg.Peer.On(), Log: b.log})
+	b.added, err = added.Open(added.Options{Records: db, File: cfg.ChannelsFile(false), Paired: cfg.Peer.On(), Fetch: b.syncRecords, Log: b.log})
 	return err
 }

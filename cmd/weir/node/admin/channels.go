@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/encoder"
 	"weir/internal/api"
 	"weir/internal/web"
 	"weir/origin"
@@ -87,10 +88,16 @@ func (a channelAPI) follow(name string, on bool, err error) error {
 		return err
 	}
 	err = a.encoder.SetOnAir(name, on)
-	if status := web.StatusOf(err); err != nil && (status == http.StatusNotFound || status == http.StatusConflict) {
-		return a.encoder.Refresh(name)
+	if status := web.StatusOf(err); err == nil || status != http.StatusNotFound && status != http.StatusConflict {
+		return err
 	}
-	return err
+	if err := a.encoder.Refresh(name); err != nil {
+		return err
+	}
+	if s, _ := a.encoder.Status(name); on && s.State == encoder.Stopped && web.ReasonOf(err) != "configured" {
+		return err // the records have refused, and still keep it stopped
+	}
+	return nil
 }
 
 // do returns a call that does f to a channel, and answers with its state after that.

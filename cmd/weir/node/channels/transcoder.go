@@ -24,6 +24,7 @@ import (
 	"weir/internal/api"
 	"weir/internal/backoff"
 	"weir/internal/loop"
+	"weir/internal/records"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/fleet"
@@ -221,11 +222,7 @@ func (t *Transcoder) set(e *encoder.Encoder, names []string) error {
 	for _, name := range names {
 		t.logOverridden(name)
 		t.logUnusable(name)
-		delete(t.ended, name)
-		if t.followsPeer() && t.lineup.state(name) != origin.StateLive {
-			t.ended[name] = true
-		}
-		if x, ok := t.encodingOf(name); ok {
+		if x, ok := t.encodingInState(name); ok {
 			t.encodings[name] = x
 			list = append(list, x.Channel)
 		} else {
@@ -233,6 +230,24 @@ func (t *Transcoder) set(e *encoder.Encoder, names []string) error {
 		}
 	}
 	return e.Replace(names, list)
+}
+
+// encodingInState is encodingOf, and notes for followPeer whether the channel was ended then. The other origin may change
+// that at any moment. The caller holds t.mu.
+func (t *Transcoder) encodingInState(name string) (encoding, bool) {
+	delete(t.ended, name)
+	for t.followsPeer() {
+		state := t.lineup.state(name)
+		x, ok := t.encodingOf(name)
+		if t.lineup.state(name) != state {
+			continue
+		}
+		if state != origin.StateLive {
+			t.ended[name] = true
+		}
+		return x, ok
+	}
+	return t.encodingOf(name)
 }
 
 // encodingOf returns what the encoder is to do for a channel, if anything. The caller holds t.mu.
@@ -322,14 +337,15 @@ func (t *Transcoder) Warnings() []string {
 	return all
 }
 
-// pullWithin is how long an origin of a pair that starts waits for the other's added channels before it encodes.
+// pullWithin is how long an origin of a pair that starts waits for the added channels of an earlier release, which has
+// no records.
 const pullWithin = 3 * time.Second
 
 // RunPaired is Run for an origin of a pair. pulled reports whether it has the other origin's records.
 func (t *Transcoder) RunPaired(ctx context.Context, pulled func() bool) error {
 	// An encoder would begin a channel anew that was removed while this origin was down.
 	shared := t.lineup.Added
-	for limit := time.Now().Add(pullWithin); shared.Len() > 0 && !pulled() && !t.lineup.Origin.PeerStatus().Ready && time.Now().Before(limit); {
+	for limit := time.Now().Add(pullWithin); shared.Len() > 0 && !pulled() && t.awaitsPeer(limit); {
 		backoff.Sleep(ctx, 20*time.Millisecond)
 		if ctx.Err() != nil {
 			return nil
@@ -337,6 +353,12 @@ func (t *Transcoder) RunPaired(ctx context.Context, pulled func() bool) error {
 	}
 	shared.CatchUp()
 	return t.Run(ctx)
+}
+
+// awaitsPeer reports whether the other origin's channels are still on their way. That origin keeps them on air meanwhile.
+func (t *Transcoder) awaitsPeer(limit time.Time) bool {
+	s := t.lineup.Origin.PeerStatus()
+	return !s.Ready && (s.State == origin.PeerStarting || slices.Contains(s.Behind, records.MirrorName) || time.Now().Before(limit))
 }
 
 // Refresh implements [admin.Encoder].
