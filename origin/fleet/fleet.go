@@ -233,7 +233,7 @@ func (f *Fleet) Run(ctx context.Context) error {
 	f.beat(ctx) // a node whose name is taken starts no channels
 	running.Go(func() { f.keepBeating(ctx) })
 	if f.host != nil && f.o.ReturnAfter > 0 {
-		running.Go(func() { f.giveBack(ctx) })
+		running.Go(func() { f.returnChannels(ctx) })
 	}
 	for {
 		nodes, drained, placed := f.o.Records.Changed(kindNode), f.o.Records.Changed(kindDrained), f.o.Records.Changed(kindPlacement)

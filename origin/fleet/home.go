@@ -39,8 +39,8 @@ func (p *plan) homeAfter(old, next Placement) Site {
 	return Site{}
 }
 
-// returning returns the channels whose homes take channels again, in order.
-func (v *view) returning() (channels []string) {
+// awayFromHome returns the channels whose homes take channels again, in order.
+func (v *view) awayFromHome() (channels []string) {
 	for name, s := range v.placed.All() {
 		if home := s.value.Home; v.plan.isOpen(home.Origin, home.Encoder) && !v.plan.isRemoved(&v.facts, name) {
 			channels = append(channels, name)
@@ -50,9 +50,9 @@ func (v *view) returning() (channels []string) {
 	return channels
 }
 
-// returns are the moves of those channels, as far as their homes have room.
-func (v *view) returns() (moves []move) {
-	channels := v.returning()
+// movesHome returns the moves of those channels, as far as their homes have room.
+func (v *view) movesHome() (moves []move) {
+	channels := v.awayFromHome()
 	if len(channels) == 0 {
 		return nil
 	}
@@ -60,7 +60,7 @@ func (v *view) returns() (moves []move) {
 	for _, name := range channels {
 		from := v.placed.Get(name).value
 		to := Placement{Origin: from.Home.Origin, Encoder: from.Home.Encoder, Want: p.wants.Get(name)}
-		if p.shift(name, p.counted(&v.facts, name), to) == "" {
+		if p.shiftLoad(name, p.counted(&v.facts, name), to) == "" {
 			moves = append(moves, move{channel: name, from: from, to: to})
 		}
 	}
@@ -118,15 +118,15 @@ func (t *returnTimer) due(possible []move, now time.Time) (moves []move) {
 	return moves
 }
 
-// giveBack moves this origin's channels to their homes, until ctx is done.
-func (f *Fleet) giveBack(ctx context.Context) {
+// returnChannels moves this origin's channels to their homes, until ctx is done.
+func (f *Fleet) returnChannels(ctx context.Context) {
 	timer := returnTimer{after: f.o.ReturnAfter, attempts: map[string]attempts{}}
 	var v *view
 	var possible []move
 	for range loop.Every(ctx, time.Second) {
 		if next := f.view.Load(); next != v {
 			v = next
-			possible = slices.DeleteFunc(v.returns(), func(m move) bool {
+			possible = slices.DeleteFunc(v.movesHome(), func(m move) bool {
 				return !v.pulse.holds() || slices.Index(v.nodesOf(m.from.Origin), f.o.Name) != 0
 			})
 		}

@@ -60,7 +60,7 @@ func (f *Fleet) Move(ctx context.Context, channel, to string, force bool) (api.M
 	m := &moves[0]
 	p.count(p.counted(&v.facts, channel), -1)
 	m.to, m.refusal = p.chooseAt(at, channel, m.from)
-	if m.to.site() == m.from.site() && m.from.Origin != "" {
+	if m.to.site() == m.from.site() && p.isOpen(m.from.Origin, m.from.Encoder) {
 		return api.Moves{Moves: []api.Move{}}, f.forgetHomes(ctx, func(*view) []string { return []string{channel} })
 	}
 	if m.refusal == "" && !force {
@@ -87,7 +87,7 @@ func (p *plan) chooseAt(at *place, name string, old Placement) (_ Placement, ref
 		return x, p.refuses(name, x)
 	}
 	encoders := []string{old.Encoder, at.name}
-	if old.Origin == at.name {
+	if old.Origin == at.name { // only its encoding can still move there
 		slices.Reverse(encoders)
 	}
 	for _, other := range p.order {
@@ -135,7 +135,7 @@ func (f *Fleet) commit(ctx context.Context, moves []move) error {
 		for before := -1; len(next) > before; { // one move may make room for another
 			before = len(next)
 			for _, m := range pending {
-				m.refusal = p.shift(m.channel, p.counted(&v.facts, m.channel), m.to)
+				m.refusal = p.shiftLoad(m.channel, p.counted(&v.facts, m.channel), m.to)
 				if m.refusal == "" {
 					next[m.channel] = m.to
 				}
@@ -154,8 +154,8 @@ func (p *plan) counted(k *facts, name string) Placement {
 	return k.placed.Get(name).value
 }
 
-// shift moves the load of a channel to another placement, or returns why that is refused.
-func (p *plan) shift(name string, from, to Placement) (refusal string) {
+// shiftLoad moves the load of a channel to another placement, or returns why that is refused.
+func (p *plan) shiftLoad(name string, from, to Placement) (refusal string) {
 	p.count(from, -1)
 	refusal = p.refuses(name, to)
 	if refusal != "" {
@@ -165,8 +165,8 @@ func (p *plan) shift(name string, from, to Placement) (refusal string) {
 	return refusal
 }
 
-// without returns the moves that draining a node would cause, and those that it would need but the plan refuses.
-func (v *view) without(node string) (possible, refused []move) {
+// movesOff returns the moves that draining a node would cause, and those that it would need but the plan refuses.
+func (v *view) movesOff(node string) (possible, refused []move) {
 	k := v.facts
 	k.drained = maps.Clone(k.drained)
 	k.drained[node] = stored[bool]{value: true}
@@ -187,7 +187,7 @@ func (v *view) without(node string) (possible, refused []move) {
 
 // CanSpare returns an error with status 409 if some of a node's channels fit on no other node.
 func (f *Fleet) CanSpare(node string) error {
-	_, refused := f.view.Load().without(node)
+	_, refused := f.view.Load().movesOff(node)
 	if len(refused) > 0 {
 		return cannotMove("without node %s, channels would go off the air: %s", node, refusalsOf(refused))
 	}

@@ -20,7 +20,7 @@ func (f *Fleet) Status(ctx context.Context) api.Fleet {
 	v := f.view.Load()
 	out := api.Fleet{Node: f.o.Name, Nodes: []api.FleetNode{}, Problems: v.problems()}
 	if f.o.ReturnAfter > 0 {
-		out.Moves = describe(v.returns())
+		out.Moves = describe(v.movesHome())
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.nodes)) {
 		n := v.nodes[name].value
@@ -130,7 +130,7 @@ func (f *Fleet) Drain(ctx context.Context, node string, drained bool) error {
 	if err != nil {
 		return err
 	}
-	moves, _ := v.without(node) // the others stay on air where they are
+	moves, _ := v.movesOff(node) // the others stay on air where they are
 	f.preload(ctx, moves)
 	if why := refusalsOf(moves); why != "" {
 		return cannotMove("node %s is not drained, because channels would go off the air: %s", node, why+forceHint)

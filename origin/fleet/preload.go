@@ -35,6 +35,11 @@ const (
 
 var errStopping = errors.New("the node is stopping")
 
+// A channelError is what a node says of one channel, as opposed to the failure of a whole request.
+type channelError string
+
+func (e channelError) Error() string { return string(e) }
+
 // OfferInputs lets the fleet preload the node's inputs. It is called before the node runs.
 func (f *Fleet) OfferInputs(in Inputs) {
 	f.Offer(shares, forChannels(func(_ context.Context, channel string) error {
@@ -93,8 +98,14 @@ func (f *Fleet) preload(ctx context.Context, moves []move) {
 	calls.Go(func() { f.refuseUnreachable(ctx, moves) })
 	shared := f.callPlaces(ctx, shares, leaving, respondWithin)
 	calls.Wait()
-	for _, m := range moves {
-		if err, responded := shared[m.channel]; responded && err == nil && m.refusal == "" {
+	for i, m := range moves {
+		err, offered := shared[m.channel]
+		_, unshared := errors.AsType[channelError](err)
+		switch {
+		case !offered, unshared, m.refusal != "":
+		case err != nil:
+			moves[i].refusal = fmt.Sprintf("%s does not say whether it is on air: %v", m.from.Encoder, err)
+		default:
 			coming[m.to.Encoder] = append(coming[m.to.Encoder], m.channel)
 		}
 	}
@@ -176,7 +187,7 @@ func (f *Fleet) callNode(ctx context.Context, node string, s Service, channels [
 	for i := range errs {
 		errs[i] = err
 		if err == nil && failures[i] != "" {
-			errs[i] = errors.New(failures[i])
+			errs[i] = channelError(failures[i])
 		}
 	}
 	return errs
@@ -192,7 +203,7 @@ func (f *Fleet) PrepareToLeave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, preloadBeforeStop)
 	defer cancel()
 	if v := f.view.Load(); v.pulse.holds() {
-		moves, _ := v.without(f.o.Name)
+		moves, _ := v.movesOff(f.o.Name)
 		f.preload(ctx, moves)
 	}
 }

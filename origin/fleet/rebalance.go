@@ -19,11 +19,11 @@ func (f *Fleet) Rebalance(ctx context.Context, dryRun bool) (api.Moves, error) {
 	if dryRun {
 		return api.Moves{Moves: describe(moves)}, nil
 	}
-	if err := f.forgetHomes(ctx, (*view).returning); err != nil { // or their return would undo the balance
-		return api.Moves{}, err
-	}
 	f.preload(ctx, moves)
 	err = f.commit(ctx, moves)
+	if err == nil && refusalsOf(moves) == "" { // the load is even, and returns would undo that
+		err = f.forgetHomes(ctx, (*view).awayFromHome)
+	}
 	return api.Moves{Moves: describe(moves)}, err
 }
 
