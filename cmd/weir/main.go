@@ -44,6 +44,7 @@ const (
 	exitOK    = 0
 	exitFail  = 1
 	exitUsage = 2
+	exitLeft  = 3 // the machine has left its service
 )
 
 // usageError is an error of the command line or configuration: nothing was started.
@@ -186,6 +187,10 @@ type commands struct {
 	Serve   serveCmd       `cmd:"" help:"Run weir on one machine: an origin, an edge, the operator's page and the player."`
 	Start   startCmd       `cmd:"" help:"Start the service of the package, now and at each boot, and print a link to its page."`
 	Status  statusCmd      `cmd:"" help:"Show on one screen whether all is well."`
+	Invite  inviteCmd      `cmd:"" help:"Make an invitation with which another machine joins as an edge, an origin or an encoder."`
+	Join    joinCmd        `cmd:"" help:"Take an invitation, and serve on this machine."`
+	Members machinesCmd    `cmd:"" name:"machines" help:"List the machines that have joined."`
+	Leave   leaveCmd       `cmd:"" help:"Drain a machine, and remove it from the service."`
 	Demo    demoCmd        `cmd:"" help:"Run the whole system on this machine: an origin, edges, a live channel, a player page."`
 	Encode  encodeCmd      `cmd:"" help:"Run an encoder, which has FFmpeg encode channels and pushes them to origins."`
 	Origin  originCmd      `cmd:"" help:"Run an origin, which takes streams from encoders and serves them to edges."`

@@ -9,6 +9,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node"
+	"weir/cmd/weir/node/membership"
 	"weir/cmd/weir/statedir"
 )
 
@@ -35,10 +36,10 @@ type serveCmd struct {
 func (serveCmd) Help() string {
 	return `Runs an origin and an edge in one process, and prints a link that opens the operator's page, logged in.
 Publishers need a stream key and viewers need a link; you make both in the page. A PORT is a number,
-an address with a port, or none.
+an address with a port, or none. A machine that has joined a service runs in its role.
 
 Signals: TERM and INT drain and stop (a second one stops at once), HUP reloads the config.
-Exit codes: 0 stopped on request, 1 failed, 2 wrong command line or config.
+Exit codes: 0 stopped on request, 1 failed, 2 wrong command line or config, 3 the machine has left.
 
 Examples:
   weir serve
@@ -69,27 +70,52 @@ func (c *serveCmd) flags() flags {
 
 // Run implements the command.
 func (c *serveCmd) Run(ctx context.Context, e env) error {
+	for {
+		outdated, err := c.runOnce(ctx, e)
+		if err != nil || !outdated || ctx.Err() != nil {
+			return withLeft(e, err)
+		}
+	}
+}
+
+// runOnce serves until ctx is done, or until the node no longer fits the machine's place in its service.
+func (c *serveCmd) runOnce(ctx context.Context, e env) (outdated bool, _ error) {
+	own, wrong := config.OwnServe(c.Config, c.flags()...)
+	if wrong == nil { // else CheckServe reports all that is
+		if err := membership.Check(own.State); err != nil {
+			return false, withAdvice(err, own.State)
+		}
+	}
 	checked, _, err := config.CheckServe(c.Config, c.flags()...)
 	if err != nil {
-		return withAdvice(usageError{err})
+		return false, withAdvice(usageError{err})
 	}
 	dir, err := statedir.Open(checked.State)
 	if err != nil {
-		return withAdvice(err, checked.State)
+		return false, withAdvice(err, checked.State)
 	}
 	defer dir.Close()
-	load := func() (*config.Serve, config.Problems, error) {
-		if next, _, err := config.CheckServe(c.Config, c.flags()...); err == nil && next.State != checked.State {
-			return nil, nil, fmt.Errorf("state: %s is in use, and only a restart can change it to %s", checked.State, next.State)
-		}
-		return config.LoadServe(c.Config, c.flags()...)
+	if err := membership.Resume(ctx, checked); err != nil {
+		return false, withAdvice(err, checked.State)
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	err = c.serve(ctx, e, dir, checked.State, stop)
+	return ctx.Err() != nil, err
+}
+
+func (c *serveCmd) serve(ctx context.Context, e env, dir *statedir.Dir, state string, outdated func()) error {
+	load := func() (*config.Serve, config.Problems, error) {
+		if next, _, err := config.CheckServe(c.Config, c.flags()...); err == nil && next.State != state {
+			return nil, nil, fmt.Errorf("state: %s is in use, and only a restart can change it to %s", state, next.State)
+		}
+		return config.LoadServe(c.Config, c.flags()...)
+	}
 	return runNode(ctx, e, load, (*config.Serve).Warnings, func(o node.Options[config.Serve]) (*node.Node, error) {
 		nearby, others := nearbyStoreWarnings(o.Config.Origin.Store.Dir), o.Warnings // before the origin writes to the directory
 		warn(o.Log, nearby, nil)
 		o.Warnings = func() []string { return slices.Concat(others(), nearby, dir.Warnings(), ffmpegWarnings(o.Config)) }
+		o.Outdated = outdated
 		n, err := node.NewServe(o)
 		if err != nil {
 			return nil, withPortFlag(err)

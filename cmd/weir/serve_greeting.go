@@ -23,7 +23,9 @@ func greetWhenUp(ctx context.Context, to io.Writer, o node.Options[config.Serve]
 		return
 	}
 	text := "weir is running. For a link to its page: sudo weir login\n"
-	if os.Getenv("NOTIFY_SOCKET") == "" {
+	if role := o.Config.Role(); role != api.PartOrigin {
+		text = "weir is running as an " + role + ". You run the service from the page of an origin.\n"
+	} else if os.Getenv("NOTIFY_SOCKET") == "" {
 		code, err := n.LoginCode()
 		if err != nil {
 			o.Log.Error("no login link can be made", "error", err)

@@ -25,25 +25,20 @@ Examples:
 
 // Run implements the command.
 func (startCmd) Run(ctx context.Context, e env) error {
-	if _, err := os.Stat("/run/systemd/system"); err != nil { // as sd_booted(3) tells
+	if !hasSystemd() {
 		return errors.New("systemd does not run here, so there is no service to start: run weir serve")
 	}
 	if os.Geteuid() != 0 {
 		return errors.New("only root can start the service: run sudo weir start, or weir serve as yourself")
 	}
-	holds := func(args ...string) bool { return exec.CommandContext(ctx, "systemctl", args...).Run() == nil }
-	if !holds("cat", "weir.service") {
+	if !hasService(ctx) {
 		return errors.New("weir.service is not installed: install weir's package, or run weir serve")
 	}
-	for _, unit := range []string{"weir-origin", "weir-edge", "weir-encoder"} { // systemd would stop them without a word
-		if holds("is-active", unit) || holds("is-enabled", unit) {
-			return fmt.Errorf("this machine runs %s, which weir.service would stop. To replace it, first run: sudo systemctl disable --now %[1]s", unit)
-		}
+	if err := checkNoOtherUnit(ctx); err != nil {
+		return err
 	}
-	if out, err := exec.CommandContext(ctx, "systemctl", "enable", "--now", "--quiet", "weir.service").CombinedOutput(); err != nil {
-		log, _ := exec.CommandContext(ctx, "journalctl", "--unit=weir.service", "--lines=10", "--output=cat", "--no-pager").Output() // it may have none
-		return fmt.Errorf("the service did not start (%w): %s\nIts log ends with:\n%s\nCorrect /etc/weir/%s, and run sudo weir start again",
-			err, strings.TrimSpace(string(out)), strings.TrimSpace(string(log)), config.ServeFile)
+	if err := startService(ctx); err != nil {
+		return err
 	}
 	here := thisMachine()
 	here.getenv, here.state = func(string) string { return "" }, "" // the service, whichever node the environment names
@@ -61,4 +56,40 @@ func (startCmd) Run(ctx context.Context, e env) error {
 	}
 	_, err = fmt.Fprint(e.out, strings.Replace(greeting(code), "weir login", "sudo weir login", 1))
 	return err
+}
+
+// hasSystemd reports whether systemd runs, as sd_booted(3) does.
+func hasSystemd() bool {
+	_, err := os.Stat("/run/systemd/system")
+	return err == nil
+}
+
+func systemctlSucceeds(ctx context.Context, args ...string) bool {
+	return exec.CommandContext(ctx, "systemctl", args...).Run() == nil
+}
+
+// hasService reports whether the package's service can be started.
+func hasService(ctx context.Context) bool {
+	return hasSystemd() && systemctlSucceeds(ctx, "cat", "weir.service")
+}
+
+// checkNoOtherUnit returns an error for a unit that systemd would stop for weir.service, without a word.
+func checkNoOtherUnit(ctx context.Context) error {
+	for _, unit := range []string{"weir-origin", "weir-edge", "weir-encoder"} {
+		if systemctlSucceeds(ctx, "is-active", unit) || systemctlSucceeds(ctx, "is-enabled", unit) {
+			return fmt.Errorf("this machine runs %s, which weir.service would stop. To replace it, first run: sudo systemctl disable --now %[1]s", unit)
+		}
+	}
+	return nil
+}
+
+// startService starts weir.service, now and at each boot, and returns when it is ready.
+func startService(ctx context.Context) error {
+	out, err := exec.CommandContext(ctx, "systemctl", "enable", "--now", "--quiet", "weir.service").CombinedOutput()
+	if err == nil {
+		return nil
+	}
+	log, _ := exec.CommandContext(ctx, "journalctl", "--unit=weir.service", "--lines=10", "--output=cat", "--no-pager").Output() // it may have none
+	return fmt.Errorf("the service did not start (%w): %s\nIts log ends with:\n%s\nCorrect /etc/weir/%s, and run sudo weir start again",
+		err, strings.TrimSpace(string(out)), strings.TrimSpace(string(log)), config.ServeFile)
 }

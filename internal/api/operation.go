@@ -33,7 +33,8 @@ const (
 	OnOrigin Parts = 1 << iota
 	OnEdge
 	OnEncoder
-	OnAll = OnOrigin | OnEdge | OnEncoder
+	OnServe // only weir serve, whichever parts it runs
+	OnAll   = OnOrigin | OnEdge | OnEncoder
 )
 
 // An Operation is one method at one path. Bodies are given as values of their Go types, or as [Media] or [OneOf].

@@ -122,7 +122,7 @@ var fences = []fence{
 	{path: "github.com/chromedp/cdproto", places: []string{"bench/fixture/chromium"}, tests: true}, // what Chromium says of its network
 	{path: "github.com/google/go-cmp", tests: true},
 	{path: "go.uber.org/goleak", tests: true},
-	{path: "golang.org/x/net", places: []string{"cmd/weir/config/weborigin.go", "internal/wire/h2", "encoder/internal/datagram", "origin/restream"}, tests: true}, // hosts as browsers write them; HTTP/2 frame by frame; multicast groups
+	{path: "golang.org/x/net", places: []string{"cmd/weir/config/weborigin.go", "cmd/weir/node/membership/server.go", "internal/wire/h2", "encoder/internal/datagram", "origin/restream"}, tests: true}, // hosts as browsers write them; HTTP/2 frame by frame; multicast groups
 	{path: "golang.org/x/text", places: []string{"origin/catalog/internal/guide", "origin/jobs/name.go", "origin/jobs/internal/tree", "cmd/weir/iptv/m3u.go", "cmd/weir/node/operators", "origin/subscribers/sheet.go", "internal/subscriber", "origin/film/internal/intake", "encoder/internal/teletext", "internal/timedtext"}}, // letters with accents
 	{path: "golang.org/x/crypto", places: []string{"cmd/weir/node/operators"}},
 	{path: "golang.org/x/term", places: []string{"cmd/weir/accounts.go"}},

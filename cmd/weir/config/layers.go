@@ -82,15 +82,6 @@ func (s *source) readDir(key, dir string) ([]os.DirEntry, error) {
 	return readOnce(s.snapshotFor(key), dir, os.ReadDir)
 }
 
-// state returns the state directory of weir serve, which no layer can change; "": it is not known.
-func (in *inputs) state() string {
-	c := Serve{State: DefaultState()}
-	if _, err := in.load(&c); err != nil {
-		return "" // the load that follows reports it
-	}
-	return c.State
-}
-
 // load decodes the layers, the file and the flags into a config that has its defaults.
 func (in *inputs) load(into any) (*source, error) {
 	s := newSource(in.file)

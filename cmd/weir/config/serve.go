@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"weir/internal/api"
 )
 
 // Serve is what weir.yaml says: an origin and an edge in one process. Its short keys stand for keys of those two.
@@ -24,6 +26,8 @@ type Serve struct {
 	// The first of Edge.Origins is Origin. Edge has the admin, log and drain of the process.
 	Edge Edge `yaml:"edge"`
 
+	role string
+
 	source *source
 }
 
@@ -36,7 +40,12 @@ type Ports struct {
 	SRT    string `yaml:"srt" kind:"port"`
 	Ingest string `yaml:"ingest" kind:"port"`
 	Admin  string `yaml:"admin" kind:"port"`
+
+	Join int `yaml:"join" min:"1" max:"65535"`
 }
+
+// DefaultJoinPort is where an origin listens for the other machines of its service.
+const DefaultJoinPort = 8084
 
 const portExample = "a port, as in 8090, an address and port, as in 127.0.0.1:8090, or none"
 
@@ -52,7 +61,7 @@ const PrivateListen = "127.0.0.1:0"
 
 // defaultServe returns the defaults that depend on no other key.
 func defaultServe() *Serve {
-	c := &Serve{State: DefaultState(), Origin: *DefaultOrigin(), Edge: *DefaultEdge()}
+	c := &Serve{State: DefaultState(), Ports: Ports{Join: DefaultJoinPort}, Origin: *DefaultOrigin(), Edge: *DefaultEdge()}
 	o, e := &c.Origin, &c.Edge
 	o.Listen, o.Access.Mode = PrivateListen, AccessPullKey
 	o.Ingest.RequireKey = true
@@ -85,14 +94,17 @@ func loadServe(file string, flags []Flag, keys map[string][]byte, h host) (*Serv
 }
 
 func (in *inputs) serve() (*Serve, Problems, error) {
+	role, err := in.readMembership()
+	if err != nil {
+		return nil, nil, err
+	}
 	c := defaultServe()
+	c.role = role
 	s, err := in.load(c)
 	if err != nil {
 		return nil, nil, err
 	}
-	if c.State == "" {
-		s.badf("state", "is missing, and this user has no home directory to keep state in: name a directory (--state DIR)")
-	} else if c.State, err = filepath.Abs(c.State); err != nil {
+	if err := c.findState(s); err != nil {
 		return nil, nil, err
 	}
 	c.shareSections(s)
@@ -100,6 +112,31 @@ func (in *inputs) serve() (*Serve, Problems, error) {
 	c.applyState(s)
 	o, e := s.section("origin"), s.section("edge")
 	c.source, c.Origin.source, c.Edge.source = s, o, e
+	switch role {
+	case api.PartEdge:
+		c.asEdge(s, e, in)
+	case api.PartEncoder:
+		c.asEncoder(s, o, in)
+	default:
+		c.asBoth(s, o, e, in)
+	}
+	s.useShortKeys()
+	c.Origin.Admin.Listen = c.Edge.Admin.Listen // as it is shown
+	return c, s.warn, s.err()
+}
+
+// findState makes the path of the state directory absolute.
+func (c *Serve) findState(s *source) (err error) {
+	if c.State == "" {
+		s.badf("state", "is missing, and this user has no home directory to keep state in: name a directory (--state DIR)")
+		return nil
+	}
+	c.State, err = filepath.Abs(c.State)
+	return err
+}
+
+// asBoth completes the config of a machine that runs an origin and an edge, whose keys o and e have.
+func (c *Serve) asBoth(s, o, e *source, in *inputs) {
 	c.Origin.readFiles(o)
 	c.Edge.readFiles(e)
 	in.host.fitServe(c, e)
@@ -111,9 +148,6 @@ func (in *inputs) serve() (*Serve, Problems, error) {
 	c.Edge.Player.LicenceOrigins = append(c.Edge.Player.LicenceOrigins, c.Origin.DRM.KeyServer.LicenceOrigins()...)
 	s.gather("origin", o)
 	s.gather("edge", e)
-	s.useShortKeys()
-	c.Origin.Admin.Listen = c.Edge.Admin.Listen // as it is shown
-	return c, s.warn, s.err()
 }
 
 // Shared reports whether a key of an origin is one that weir serve takes from its edge.
@@ -265,12 +299,18 @@ func (c *Serve) connect(s *source) {
 	if len(e.Admin.Origins) > 0 {
 		s.badf("edge.admin.origins", "weir serve has the API of its own origin, and passes none on: delete this key")
 	}
+	c.applyPublic(s)
+	e.Origins = slices.Insert(e.Origins, 0, LocalURL(o.Listen))
+}
+
+// applyPublic decides what the edge serves to all.
+func (c *Serve) applyPublic(s *source) {
+	e := &c.Edge
 	if c.Public && e.Tokens.On() {
 		s.badf("public", "contradicts edge.tokens, whose keys would still be required of viewers: delete one of them")
 	}
 	e.Xtream.Implied = !s.given("edge.xtream.serve")
 	e.DRM.Public = e.DRM.Public || c.Public
-	e.Origins = slices.Insert(e.Origins, 0, LocalURL(o.Listen))
 }
 
 // LocalURL returns the URL at which this machine reaches a listener for plain HTTP.
@@ -303,8 +343,13 @@ func (c *Serve) checkListeners(s *source) {
 
 // Warnings are what an operator should know of a config that is right.
 func (c *Serve) Warnings() (w []string) {
+	if c.Role() == api.PartEncoder { // it has none of their listeners
+		return nil
+	}
 	for _, text := range c.Origin.Warnings() {
-		w = append(w, "origin: "+text)
+		if c.Role() == api.PartOrigin {
+			w = append(w, "origin: "+text)
+		}
 	}
 	for _, text := range c.Edge.Warnings() {
 		if !c.Public || !strings.HasPrefix(text, "no token key") {
@@ -317,7 +362,7 @@ func (c *Serve) Warnings() (w []string) {
 // LacksFFmpeg reports whether the program of origin.encoder.ffmpeg is missing.
 func (c *Serve) LacksFFmpeg() bool {
 	_, err := exec.LookPath(c.Origin.Encoder.FFmpeg)
-	return err != nil
+	return err != nil && c.Role() != api.PartEdge
 }
 
 // LogConfig returns what is logged, and how.
@@ -325,6 +370,12 @@ func (c *Serve) LogConfig() Log { return c.Edge.Log }
 
 // MemoryConfig returns the keys that media take their memory by, and their sum.
 func (c *Serve) MemoryConfig() (key string, size Size) {
+	switch c.Role() {
+	case api.PartEdge:
+		return "edge.cache.memory", c.Edge.Cache.Memory
+	case api.PartEncoder:
+		return "origin.store.memory", c.Origin.Store.Memory
+	}
 	return "origin.store.memory+edge.cache.memory", c.Origin.Store.Memory + c.Edge.Cache.Memory
 }
 

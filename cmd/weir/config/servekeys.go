@@ -64,25 +64,8 @@ func NewKeys() (map[string][]byte, error) {
 // useKeys uses the keys of the state directory wherever the config names none of its own. Unless made is nil, it has
 // the content of their files.
 func (c *Serve) useKeys(s *source, made map[string][]byte) {
-	use := func(name string, parse func(file string, text []byte) error) {
-		file, text, ok := filepath.Join(c.State, KeysDir, name), made[name], true
-		if made == nil {
-			text, ok = s.readBytes("state", file, true)
-		}
-		if !ok {
-			return
-		}
-		if err := parse(file, textfile.UTF8(text)); err != nil {
-			s.badf("state", "%v; restore the file from a backup, or delete it to have a new key made", err)
-		}
-	}
-	if a := &c.Edge.Admin; a.TokenFile == "" {
-		use(AdminTokenFile, func(file string, text []byte) (err error) {
-			a.TokenFile = file
-			a.Token, err = ParseSecret(file, text, minCluster)
-			return err
-		})
-	}
+	use := func(name string, parse func(file string, text []byte) error) { c.useKey(s, made, name, parse) }
+	c.useAdminToken(s, made)
 	if a := &c.Origin.Access; a.Mode == AccessPullKey && a.KeysFile == "" {
 		use(PullKeyFile, func(file string, text []byte) (err error) {
 			a.KeysFile = file
@@ -107,16 +90,46 @@ func (c *Serve) useKeys(s *source, made map[string][]byte) {
 	}
 	c.Edge.Subscribers.Optional = true
 	use(SigningKeyFile, func(file string, text []byte) error {
-		k, err := ParseTokenKey(KeyID(file), string(token.ES256), text)
-		if err != nil {
-			return errorf("%s: %w", file, err)
-		}
-		if i := &c.Edge.Issue; !i.Key.given() {
+		k, err := c.acceptLinks(file, text)
+		if i := &c.Edge.Issue; err == nil && !i.Key.given() {
 			i.Key = IssueKey{ID: k.ID, Alg: string(k.Alg), File: file, Key: k}
 		}
-		if t := &c.Edge.Tokens; !c.Public {
-			t.Keys = append(t.Keys, TokenKey{ID: k.ID, Alg: string(k.Alg), File: file, Key: k})
-		}
-		return nil
+		return err
 	})
+}
+
+// useKey has parse read one file in KeysDir.
+func (c *Serve) useKey(s *source, made map[string][]byte, name string, parse func(file string, text []byte) error) {
+	file, text, ok := filepath.Join(c.State, KeysDir, name), made[name], true
+	if made == nil {
+		text, ok = s.readBytes("state", file, true)
+	}
+	if !ok {
+		return
+	}
+	if err := parse(file, textfile.UTF8(text)); err != nil {
+		s.badf("state", "%v; restore the file from a backup, or delete it to have a new key made", err)
+	}
+}
+
+func (c *Serve) useAdminToken(s *source, made map[string][]byte) {
+	if a := &c.Edge.Admin; a.TokenFile == "" {
+		c.useKey(s, made, AdminTokenFile, func(file string, text []byte) (err error) {
+			a.TokenFile = file
+			a.Token, err = ParseSecret(file, text, minCluster)
+			return err
+		})
+	}
+}
+
+// acceptLinks has the edge accept the tokens of either half of the service's key, unless all may watch.
+func (c *Serve) acceptLinks(file string, text []byte) (token.Key, error) {
+	k, err := ParseTokenKey(KeyID(file), string(token.ES256), text)
+	if err != nil {
+		return k, errorf("%s: %w", file, err)
+	}
+	if t := &c.Edge.Tokens; !c.Public {
+		t.Keys = append(t.Keys, TokenKey{ID: k.ID, Alg: string(k.Alg), File: file, Key: k})
+	}
+	return k, nil
 }

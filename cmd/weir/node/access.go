@@ -152,6 +152,9 @@ func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure
 	o.Metrics, o.Registerer, o.Log, o.Observe = reg, reg, n.log, a.observe
 	n.keepSecrets(&o)
 	n.followSettings()
+	if err := n.openMember(&o); err != nil {
+		return err
+	}
 	o.Pass = a.pass
 	o.Accounts = a.accounts
 	o.Address = a.address

@@ -52,6 +52,7 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 	l.Fleet = fleet.New(options)
 	n.shareHealth(l.Fleet, options.Name)
 	n.shareSecrets(l.Fleet)
+	n.membership.placer = l.Fleet
 	n.leave = func(ctx context.Context) { leaveFleet(ctx, l.Fleet) }
 	return func() error {
 		s, err := mesh.NewServer(l.Fleet.Handler(), o.Registry)

@@ -29,6 +29,7 @@ import (
 	"weir/cmd/weir/machine"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/health"
+	"weir/cmd/weir/node/membership"
 	"weir/edge/members"
 	"weir/internal/handover"
 	"weir/internal/progressive"
@@ -51,6 +52,11 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 	// Warnings are added to those that /-/ready shows; nil: none.
 	Warnings func() []string
 
+	// Outdated is called when a weir serve has to stop because the service's machines have changed: it has left, or its
+	// parts have to be made anew. It may be nil.
+	Outdated func()
+
+	state    string          // the directory of a weir serve
 	handover *handover.Table // takes bodies from the origin to the edge of one node; nil: it has only one of them
 
 	toPeer  func(web.Handler) web.Handler // for tests: wraps the client of the other origin of a pair
@@ -99,6 +105,9 @@ type Node struct {
 	settings    settingsPart
 	applyLayers func() (Applied, error)
 
+	membership membershipPart
+	member     *membership.Member // nil: the node is no weir serve
+
 	drain   func() config.Drain // in force
 	reload  func() (Applied, error)
 	refresh func() error          // puts in force the secrets that count now
@@ -124,6 +133,7 @@ func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node
 	n := &Node{log: o.Log, life: newLifecycle(o.Log), up: make(chan struct{}), warnings: o.Warnings}
 	o.Registry = n.openHealth(o.Config, o.Registry)
 	n.admin.observe = o.observe
+	n.membership = membershipPart{state: o.state, onChange: o.Outdated}
 	n.metrics = newMetrics(o.Registry, o.Version, &n.state)
 	return n, nil
 }

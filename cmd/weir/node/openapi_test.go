@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -19,6 +20,8 @@ import (
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/membership"
+	"weir/cmd/weir/statedir"
 	"weir/internal/api"
 	"weir/internal/records"
 )
@@ -83,6 +86,10 @@ func TestEachKindOfNodeHasTheRoutesOfTheOpenAPIDocument(t *testing.T) {
 	encoder.Encoder.Origins = []string{"http://" + unusedAddr(t)}
 	c.hasRoutesOf(t, startUnder(c, encoder, NewEncoder), false, "encode")
 
+	c.hasRoutesOf(t, startUnder(c, serveConfigIn(t), NewServe), false, "origin", "edge", "serve")
+}
+
+func serveConfigIn(t *testing.T) *config.Serve {
 	file := filepath.Join(t.TempDir(), "weir.yaml")
 	text := "state: .\nports: {http: '127.0.0.1:0', rtmp: none, srt: none, ingest: '127.0.0.1:0', admin: '127.0.0.1:0'}\nedge: {drain: {delay: 0s}}\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -92,7 +99,30 @@ func TestEachKindOfNodeHasTheRoutesOfTheOpenAPIDocument(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.hasRoutesOf(t, startUnder(c, both, NewServe), false, "origin", "edge")
+	return both
+}
+
+// walkMembership has a machine take an invitation of a weir serve, and removes it.
+func walkMembership(t *testing.T, c *contract) {
+	cfg := serveConfigIn(t)
+	dir, err := statedir.Open(cfg.State)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer dir.Close()
+	first := walker{t, startUnder(c, cfg, NewServe), cfg.Edge.Admin.Token}
+	made := first.call(`POST invitations {"role": "edge", "address": "127.0.0.1", "expires_in": 600}`)
+	o := membership.JoinOptions{Config: serveConfigIn(t), Name: "edge2", Check: func(context.Context) error { return nil }}
+	if o.Invitation, err = membership.ParseInvitation(fmt.Sprint(made["text"])); err == nil {
+		_, err = membership.Join(t.Context(), o)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	first.calls(`
+		GET membership
+		DELETE membership/edge2?force=true
+		DELETE invitations/%s`, made["id"])
 }
 
 // A walker sends requests that must succeed to one node.
@@ -188,6 +218,7 @@ func TestEachOperationSucceedsAsTheOpenAPIDocumentSays(t *testing.T) {
 		DELETE publishers/studio
 		DELETE vod/bulletin
 		DELETE channels/news?force=true`)
+	walkMembership(t, c)
 	c.allSucceeded(false)
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
+	"weir/internal/api"
 	"weir/internal/handover"
 	"weir/internal/loop"
 )
@@ -26,8 +27,18 @@ func (e *PartError) Error() string { return e.Part + ": " + e.Err.Error() }
 func (e *PartError) Unwrap() error { return e.Err }
 
 // NewServe assembles an origin and an edge in one node, and opens its listeners; Run serves them. The config must come
-// from [config.LoadServe]. The edge starts after the origin, and stops before it.
+// from [config.LoadServe]. The edge starts after the origin, and stops before it. A machine that has joined as an edge or
+// an encoder has only that part.
 func NewServe(o Options[config.Serve]) (*Node, error) {
+	if c := o.Config; c != nil {
+		o.state = c.State
+		switch c.Role() {
+		case api.PartEdge:
+			return newJoined(o, func(c *config.Serve) *config.Edge { return &c.Edge }, NewEdge)
+		case api.PartEncoder:
+			return newJoined(o, func(c *config.Serve) *config.Origin { return &c.Origin }, NewEncoder)
+		}
+	}
 	n, err := newNode(&o)
 	if err != nil {
 		return nil, err
@@ -82,6 +93,7 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 		defer s.reloading.Unlock()
 		return errors.Join(s.origin.live.refresh(), s.edge.live.refresh())
 	}
+	s.membership.ofOrigin = s.memberOrigin()
 	return s.serveAdmin(s.adminOptions(), s.o.Registry, s.edge.exposure, s.edge.viewers)
 }
 

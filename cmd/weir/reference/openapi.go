@@ -16,7 +16,7 @@ import (
 
 type object = map[string]any
 
-const introduction = `Every admin listener of weir serves this API. An origin, an edge and weir encode each serve the operations whose x-nodes name them, and weir serve has those of an origin and an edge.
+const introduction = `Every admin listener of weir serves this API. An origin, an edge and weir encode each serve the operations whose x-nodes name them, and weir serve has those of its parts and those that name serve.
 
 x-callers says who may call an operation: anyone, a local client or any admin token (local), any admin token (reader), one that is not read-only (operator), or a client of issue.clients_file (client).
 
@@ -84,7 +84,7 @@ func (d *document) operation(section api.Section, op api.Operation) object {
 }
 
 func nodesOf(on api.Parts) (names []string) {
-	for i, name := range []string{"origin", "edge", "encode"} {
+	for i, name := range []string{"origin", "edge", "encode", "serve"} {
 		if on&(1<<i) != 0 {
 			names = append(names, name)
 		}

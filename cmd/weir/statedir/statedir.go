@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/cmd/weir/config"
+	"weir/internal/api"
 	"weir/internal/disk"
 	"weir/internal/textfile"
 )
@@ -43,6 +44,18 @@ type Dir struct {
 
 // Open makes the directory and its keys where they are missing, and locks it.
 func Open(path string) (*Dir, error) {
+	d, err := Lock(path)
+	if err != nil {
+		return nil, err
+	}
+	if err := makeKeys(path); err != nil {
+		return nil, errors.Join(unusable(path, "store the keys", err), d.Close())
+	}
+	return d, nil
+}
+
+// Lock is [Open] without the keys, for a machine that is to receive them.
+func Lock(path string) (*Dir, error) {
 	if err := checkOwner(path); err != nil {
 		return nil, err
 	}
@@ -54,9 +67,6 @@ func Open(path string) (*Dir, error) {
 		return nil, fmt.Errorf("another weir serve uses the state directory %s: run weir login to open its page, or stop it, or give this one another --state and other ports", path)
 	} else if err != nil {
 		return nil, unusable(path, "be used", err)
-	}
-	if err := makeKeys(filepath.Join(path, config.KeysDir)); err != nil {
-		return nil, errors.Join(unusable(path, "store the keys", err), unlock())
 	}
 	return &Dir{path: path, unlock: unlock}, nil
 }
@@ -87,8 +97,8 @@ func checkOwner(path string) error {
 	return nil
 }
 
-func makeKeys(dir string) error {
-	private := disk.Private()
+func makeKeys(state string) error {
+	dir, private := filepath.Join(state, config.KeysDir), disk.Private()
 	if err := private.MkdirAll(dir); err != nil {
 		return err
 	}
@@ -96,8 +106,16 @@ func makeKeys(dir string) error {
 	if err != nil {
 		return err
 	}
+	member, err := config.ReadMembership(state)
+	if err != nil {
+		return err
+	}
 	// The public key comes before the private one and is made with it, so that a crash cannot leave halves of two keys.
-	for _, names := range [][]string{{config.AdminTokenFile}, {config.PullKeyFile}, {config.SubscribersSecretFile}, {config.PublicKeyFile, config.SigningKeyFile}} {
+	all := [][]string{{config.AdminTokenFile}, {config.PullKeyFile}, {config.SubscribersSecretFile}, {config.PublicKeyFile, config.SigningKeyFile}}
+	if member.Role == api.PartEdge || member.Role == api.PartEncoder { // the service has the others
+		all = all[:1]
+	}
+	for _, names := range all {
 		if _, err := os.Lstat(filepath.Join(dir, names[len(names)-1])); err == nil {
 			continue
 		} else if !errors.Is(err, fs.ErrNotExist) {

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"weir/internal/api"
+	"weir/internal/backoff"
+)
+
+type machinesCmd struct {
+	operatorFlags `embed:""`
+}
+
+// Help implements kong's HelpProvider.
+func (machinesCmd) Help() string {
+	return `An origin lists all of them, and another machine only the origins and itself. weir status says whether they are well.
+
+Examples:
+  weir machines`
+}
+
+// Run implements the command.
+func (c *machinesCmd) Run(ctx context.Context, e env) error {
+	ask := func(client *api.Client) (api.Membership, error) { return client.Membership(ctx) }
+	return needsServe(callAPI(c, e, ask, func(all api.Membership) error {
+		if len(all.Machines) == 0 {
+			_, err := fmt.Fprintln(e.out, "No machine has joined this one. weir invite makes an invitation.")
+			return err
+		}
+		t := newTable("NAME", "ROLE", "ADDRESS", "STATE", "SINCE")
+		for _, m := range all.Machines {
+			t.line(m.Name, m.Role, m.Address, m.State, m.Joined.Format(time.RFC3339))
+		}
+		return t.print(e.out)
+	}))
+}
+
+type leaveCmd struct {
+	Name  string `arg:"" optional:"" help:"The machine's name, as weir machines shows it (default: this machine)."`
+	Force bool   `help:"Remove it even if the other machines cannot take over, as when it is gone for good."`
+	Yes   bool   `short:"y" help:"Confirm it. A terminal needs that."`
+
+	operatorFlags `embed:""`
+}
+
+// Help implements kong's HelpProvider.
+func (leaveCmd) Help() string {
+	return `The machine hands its channels over, drains and stops. An edge or an encoder then deletes the service's secrets,
+and an origin keeps its files. To remove another machine, also one that is down, run this on an origin.
+Take the machine out of your DNS name or load balancer first.
+
+Examples:
+  weir leave --yes
+  weir leave edge2 --yes`
+}
+
+// Run implements the command.
+func (c *leaveCmd) Run(ctx context.Context, e env) error {
+	ask := func(client *api.Client) (api.JoinedMachine, error) { return c.remove(ctx, e, client) }
+	err := needsServe(callAPI(c, e, ask, func(m api.JoinedMachine) error {
+		_, err := fmt.Fprintf(e.out, "The %s %s has left the service. If you no longer trust it, replace the secrets that it had (weir secret replace).\n", m.Role, m.Name)
+		return err
+	}))
+	if isAbsent(err) {
+		return fmt.Errorf("%w\nweir: to remove a machine that does not run, run weir leave NAME on an origin", err)
+	}
+	return err
+}
+
+func (c *leaveCmd) remove(ctx context.Context, e env, client *api.Client) (m api.JoinedMachine, _ error) {
+	all, err := client.Membership(ctx)
+	if err != nil {
+		return m, err
+	}
+	name := cmp.Or(c.Name, all.Self)
+	if name == "" {
+		return m, errors.New("this machine has joined no service")
+	}
+	if err := confirm(e, c.Yes, "this stops "+name+" and removes it from the service"); err != nil {
+		return m, err
+	}
+	m, err = client.RemoveMachine(ctx, name, c.Force)
+	if err != nil || !strings.EqualFold(m.Name, all.Self) {
+		return m, err
+	}
+	return m, awaitStop(ctx, client)
+}
+
+// awaitStop returns when a machine has drained, so that a script can turn it off next.
+func awaitStop(ctx context.Context, client *api.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, 25*time.Minute) // above the limits of a handover, drain.delay and drain.timeout
+	defer cancel()
+	for backoff.Sleep(ctx, 200*time.Millisecond) {
+		_, err := client.Membership(ctx)
+		if _, gone := errors.AsType[*api.UnreachableError](err); gone && ctx.Err() == nil {
+			return nil
+		}
+	}
+	return errors.New("the machine is removed, and is still draining")
+}

@@ -1,0 +1,37 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+
+	"weir/internal/api"
+)
+
+// Membership is which machines belong to a service.
+type Membership interface {
+	List(context.Context) (api.Membership, error)
+	Invite(context.Context, api.InvitationRequest) (api.Invitation, error)
+	Withdraw(ctx context.Context, id string) (api.Invitation, error)
+	Remove(ctx context.Context, name string, force bool) (api.JoinedMachine, error)
+}
+
+// MembershipRoutes returns the API about invitations and the machines that have joined.
+func MembershipRoutes(m Membership) []Route {
+	invite := func(r *http.Request) (int, any, error) {
+		var wanted api.InvitationRequest
+		if err := api.ReadBody(r, &wanted); err != nil {
+			return 0, nil, err
+		}
+		made, err := m.Invite(r.Context(), wanted)
+		return http.StatusCreated, made, err
+	}
+	remove := func(r *http.Request) (int, any, error) {
+		return okWith(m.Remove(r.Context(), r.PathValue("name"), r.URL.Query().Get("force") == "true"))
+	}
+	return []Route{
+		{"getMembership", func(r *http.Request) (int, any, error) { return okWith(m.List(r.Context())) }},
+		{"makeInvitation", invite},
+		{"withdrawInvitation", func(r *http.Request) (int, any, error) { return okWith(m.Withdraw(r.Context(), r.PathValue("id"))) }},
+		{"removeMachine", remove},
+	}
+}

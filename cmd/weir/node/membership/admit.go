@@ -1,0 +1,194 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"crypto/subtle"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"weir/internal/api"
+	"weir/internal/records"
+)
+
+// An application is a new machine's request.
+type application struct {
+	Secret []byte `json:"secret"`
+	Name   string `json:"name"`
+	Exact  bool   `json:"exact"` // an operator has chosen the name, so no number is appended to it
+	place
+}
+
+// An offer says what an invitation is for.
+type offer struct {
+	Role    string           `json:"role"`
+	Listed  bool             `json:"listed"` // the machine has joined already
+	InFleet bool             `json:"in_fleet"`
+	Origin  machine          `json:"origin"` // that responds
+	Taken   map[string][]int `json:"taken"`  // the ports that origins and encoders keep for later, by their addresses
+}
+
+// An admission has all that a new machine starts with.
+type admission struct {
+	news
+	Self       machine           `json:"self"`
+	ServiceKey privateKey        `json:"service_key,omitempty"`
+	Secrets    map[string][]byte `json:"secrets"` // by their paths in the state directory
+}
+
+// valid returns the invitation with a secret, if the sender may use it. One who has used it may do so again until the
+// join is complete, since the response can get lost.
+func (m *Member) valid(sender string, secret []byte) (issued, error) {
+	i, found := m.registry.invitation(idOf(secret))
+	was, _ := m.registry.machine(sender)
+	switch resumes := i.User == sender && was.State == api.MachineJoining; {
+	case !found || subtle.ConstantTimeCompare([]byte(i.Digest), []byte(digestOf(secret))) != 1:
+		return i, api.Errorf(http.StatusForbidden, reasonUnknown, "the invitation was withdrawn, or the service does not know it: make a new one with weir invite")
+	case was.State == api.MachineLeft:
+		return i, errRemoved
+	case was.State == api.MachineJoined:
+		return i, cannotJoin("this machine has joined already, as %s", was.Name)
+	case i.User != "" && !resumes:
+		return i, cannotJoin("the invitation is used up, by the machine %s: make a new one with weir invite", i.UsedBy)
+	case !time.Now().Before(i.Expires) && !resumes:
+		return i, expired(i.Expires)
+	}
+	return i, m.checkRoom(i.Role)
+}
+
+// preview tells a machine what its invitation is for, and opens the ports that it will test.
+func (m *Member) preview(ctx context.Context, sender string, a application) (offer, error) {
+	if err := m.registry.feed.Sync(ctx); err != nil {
+		return offer{}, err
+	}
+	i, err := m.valid(sender, a.Secret)
+	if was, _ := m.registry.machine(sender); was.State == api.MachineJoined { // it only starts again
+		return offer{Role: cmp.Or(i.Role, was.Role), Listed: true}, nil
+	}
+	if err != nil {
+		return offer{}, err
+	}
+	o := offer{Role: i.Role, InFleet: m.Database() != "", Origin: m.state.Load().Self, Taken: map[string][]int{}}
+	for _, other := range joined(m.registry.machines()) {
+		if other.Role != api.PartEdge {
+			o.Taken[other.Address] = append(o.Taken[other.Address], other.Ports.all()...)
+		}
+	}
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	m.held = cmp.Or(m.held, new(heldPorts))
+	_ = m.held.hold(o.Origin.place, o.sockets()) // it fails for those that the node has open already
+	return o, nil
+}
+
+// sockets returns the origin's ports that the new machine tests. Gossip responds to no stranger by UDP.
+func (o offer) sockets() []socket {
+	return slices.DeleteFunc(o.Origin.socketsFor(o.Role, o.InFleet), func(s socket) bool { return s.Network == "udp" })
+}
+
+// admit uses an invitation, and responds with the secrets. No machine relies on the new one yet.
+func (m *Member) admit(ctx context.Context, sender string, a application) (out admission, _ error) {
+	i, err := m.valid(sender, a.Secret)
+	if err != nil {
+		return out, err
+	}
+	if err := cmp.Or(checkName(a.Name), a.place.check()); err != nil {
+		return out, api.BadRequest("%v", err)
+	}
+	self := m.state.Load()
+	newcomer := machine{Key: sender, Name: a.Name, Role: i.Role, State: api.MachineJoining, Joined: timestamp(),
+		place: place{Address: a.Address, Ports: a.Ports}}
+	if err := probe(ctx, newcomer.place, newcomer.socketsFor(api.PartOrigin, m.Database() != "")); err != nil {
+		return out, cannotJoin("the origin %s does not reach the new machine, because %v. Open them in the firewall, or name another address with --address", self.Self.Name, err)
+	}
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	out.Self, err = m.enter(ctx, newcomer, a)
+	if err != nil {
+		return out, err
+	}
+	out.Secrets, err = m.secretsFor(ctx, out.Self)
+	if err != nil {
+		return out, err
+	}
+	if i.Role == api.PartOrigin {
+		out.ServiceKey = self.ServiceKey
+	}
+	m.o.Log.Info("a machine has taken an invitation for an "+i.Role, "node", out.Self.Name, "address", a.Address, "id", i.ID)
+	out.news, err = m.newsFor(i.Role, 0)
+	return out, err
+}
+
+// check returns what is wrong with the place that another machine has sent, which goes into the configs of all.
+func (p place) check() error {
+	clean, err := cleanAddress(p.Address)
+	if err == nil && (clean != p.Address || slices.Min(p.Ports.all()) < 0 || slices.Max(p.Ports.all()) > 65535) {
+		return fmt.Errorf("%q has no valid address and ports", p.Address)
+	}
+	return err
+}
+
+// enter lists a machine as joining and uses its invitation up, both or neither. The caller holds m.changing.
+func (m *Member) enter(ctx context.Context, newcomer machine, a application) (machine, error) {
+	if err := m.registry.sync(ctx); err != nil {
+		return newcomer, err
+	}
+	if err := m.registry.prune(ctx, time.Now()); err != nil {
+		return newcomer, err
+	}
+	i, err := m.valid(newcomer.Key, a.Secret) // another machine may have been quicker
+	if err != nil {
+		return newcomer, err
+	}
+	for n := 2; ; n++ {
+		other, taken := m.registry.named(newcomer.Name)
+		if !taken || other.Key == newcomer.Key {
+			break
+		}
+		if a.Exact {
+			return newcomer, cannotJoin("the machine at %s has the name %s: choose another with --name, or remove that one with weir leave %[2]s", other.Address, other.Name)
+		}
+		newcomer.Name = fmt.Sprint(a.Name, "-", n)
+	}
+	was, err := m.registry.store.Get(ctx, recordKind, machineKey+newcomer.Key) // a removed record has a version too
+	if err != nil {
+		return newcomer, err
+	}
+	newcomer.version = was.Version
+	var changes []records.Change
+	if i.Reusable {
+		newcomer.Seen = newcomer.Joined
+	} else {
+		i.User, i.UsedBy = newcomer.Key, newcomer.Name
+		changes = append(changes, i.change())
+	}
+	return newcomer, m.registry.write(ctx, append(changes, newcomer.change())...)
+}
+
+// complete has the service rely on a machine that has stored its secrets. This origin opens its ports first, so a port
+// that is not free leaves all as it was.
+func (m *Member) complete(ctx context.Context, key string) error {
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	newcomer, _ := m.registry.machine(key)
+	if newcomer.State != api.MachineJoining {
+		return nil
+	}
+	if err := m.checkRoom(newcomer.Role); err != nil {
+		return err
+	}
+	newcomer.State = api.MachineJoined
+	was := m.registry.view()
+	next := was.with(newcomer)
+	next.Version = was.Version // so that the records take over again if they cannot be written
+	if err := m.change(func(s *state) { s.View = next }); err != nil {
+		return cannotJoin("the origin %s cannot take another machine: %v", m.state.Load().Self.Name, err)
+	}
+	if err := m.registry.write(ctx, newcomer.change()); err != nil {
+		return err
+	}
+	m.o.Log.Info("a machine has joined as an "+newcomer.Role, "node", newcomer.Name, "address", newcomer.Address)
+	return m.followRecords(ctx)
+}

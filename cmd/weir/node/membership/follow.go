@@ -1,0 +1,158 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"weir/internal/api"
+	"weir/internal/loop"
+)
+
+// An inquiry is a member's request for what has changed.
+type inquiry struct {
+	place
+	Shared int64 `json:"shared"` // the version that it has
+}
+
+func (s *state) inquiry() inquiry { return inquiry{s.Self.place, s.Shared.Version} }
+
+// news is an origin's response.
+type news struct {
+	View     view              `json:"view"`
+	Shared   *shared           `json:"shared,omitempty"` // nil: the member has it
+	Contents map[string][]byte `json:"contents,omitempty"`
+}
+
+const (
+	// patience is how long no origin may respond before that is a warning. A restart takes less.
+	patience = 30 * time.Second
+	// seenEvery is how often an origin records that a machine of an autoscaler still exists.
+	seenEvery = forgetAfter / 4
+)
+
+// follow asks the other origins for changes, until ctx is done. Origins do so too: one that was away learns here that it
+// was removed, or that the records have moved.
+func (m *Member) follow(ctx context.Context) {
+	var c *client
+	responded := time.Now()
+	for range loop.Every(ctx, interval) {
+		s := m.state.Load()
+		var err error
+		if s != nil && c == nil {
+			c, err = newClient(s)
+		}
+		if c != nil && !s.hasLeft() && len(s.contacts()) > 0 {
+			err = m.followOnce(ctx, c, s)
+		}
+		if err == nil {
+			responded = time.Now()
+		}
+		if err == nil || m.registry == nil && time.Since(responded) > patience { // origins warn of each other already
+			m.report(ctx, "this machine does not learn of changes to the service's machines", err)
+		}
+	}
+	if c != nil {
+		c.close()
+	}
+}
+
+// followOnce returns an error if no origin has responded.
+func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
+	if m.registry != nil {
+		c.last = "" // only the first machine has a change of its config, and two others could ask each other for ever
+	}
+	var n news
+	err := c.call(ctx, s.contacts(), followPath, s.inquiry(), &n)
+	if err != nil && !hasReason(err, reasonRemoved) {
+		return err
+	}
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	if err != nil {
+		return m.change((*state).leave)
+	}
+	err = m.change(func(s *state) { s.takeView(n.View) })
+	if n.Shared != nil && !s.isFirst() {
+		err = errors.Join(err, m.takeShared(*n.Shared, n.Contents))
+	}
+	m.report(ctx, "a change that an origin has sent is not in force", err)
+	return nil
+}
+
+// takeView takes another origin's view, unless that is stale. At the same version an origin goes by its own records.
+func (s *state) takeView(v view) {
+	if v.Version > s.View.Version || v.Version == s.View.Version && s.Role != api.PartOrigin {
+		s.View = v
+	}
+}
+
+var errRemoved = api.Errorf(http.StatusGone, reasonRemoved, "this machine was removed from the service")
+
+// member returns the machine that has sent a request.
+func (m *Member) member(sender string) (machine, error) {
+	found, known := m.registry.machine(sender)
+	if !known {
+		return found, api.Errorf(http.StatusForbidden, reasonUnknown, "the service does not list this machine: stop it, and run weir join with a valid invitation")
+	}
+	if found.State == api.MachineLeft {
+		return found, errRemoved
+	}
+	return found, nil
+}
+
+// inform responds to a member's inquiry.
+func (m *Member) inform(ctx context.Context, sender string, q inquiry) (news, error) {
+	if err := m.registry.feed.Sync(ctx); err != nil {
+		return news{}, err
+	}
+	from, err := m.member(sender)
+	if err != nil {
+		return news{}, err
+	}
+	q.Node = from.Node
+	moved := from.place != q.place && q.place.check() == nil && from.Role != api.PartOrigin // an origin writes its own record
+	if from.State == api.MachineJoining {
+		err = m.complete(ctx, sender)
+	} else if moved || !from.Seen.IsZero() && time.Since(from.Seen) > seenEvery {
+		m.note(ctx, from, q.place, moved)
+	}
+	if err != nil {
+		return news{}, err
+	}
+	return m.newsFor(from.Role, q.Shared)
+}
+
+// note records that a machine has called. The machine gets its response also while the records take no change.
+func (m *Member) note(ctx context.Context, from machine, at place, moved bool) {
+	if moved {
+		from.place = at
+	}
+	if !from.Seen.IsZero() {
+		from.Seen = timestamp()
+	}
+	if err := m.registry.write(ctx, from.change()); err != nil {
+		m.refusals.Logger(m.o.Log, "note", "", time.Minute).Warn("the record of a machine cannot be updated, retrying", "node", from.Name, "error", err)
+	}
+}
+
+// newsFor returns the news for a machine of a role that has a version of the shared keys.
+func (m *Member) newsFor(role string, has int64) (news, error) {
+	s := m.state.Load()
+	n := news{View: s.View.seenBy(role)}
+	if s.Shared.Version <= has {
+		return n, nil
+	}
+	n.Shared, n.Contents = new(s.Shared.seenBy(role)), map[string][]byte{}
+	for name := range n.Shared.Files {
+		content, err := os.ReadFile(filepath.Join(keyPath(m.o.Dir, sharedDir), name))
+		if err != nil {
+			return news{}, err
+		}
+		n.Contents[name] = content
+	}
+	return n, nil
+}

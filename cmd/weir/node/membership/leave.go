@@ -1,0 +1,166 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/api"
+	"weir/internal/web"
+)
+
+const (
+	// notice is how long an origin serves on after its removal, so that all edges have turned to the others.
+	notice = 3 * interval
+	// maxHandover is how long a machine waits for the others to take its channels.
+	maxHandover = 2 * time.Minute
+)
+
+// A resignation is a machine's request to be removed.
+type resignation struct {
+	Force bool `json:"force"`
+}
+
+func cannotLeave(format string, args ...any) error {
+	return api.Errorf(http.StatusConflict, "cannot_leave", format, args...)
+}
+
+// Remove removes a machine from the service. That machine drains and stops as soon as it learns of it.
+func (m *Member) Remove(ctx context.Context, name string, force bool) (api.JoinedMachine, error) {
+	name = strings.TrimSpace(name)
+	s := m.state.Load()
+	if s != nil && strings.EqualFold(name, s.Self.Name) {
+		return m.resign(ctx, s, force)
+	}
+	if m.registry == nil {
+		return api.JoinedMachine{}, cannotLeave("an %s removes only itself: use %s", s.Role, namesOf(s.otherOrigins()))
+	}
+	if err := m.registry.sync(ctx); err != nil {
+		return api.JoinedMachine{}, err
+	}
+	found, known := m.registry.named(name)
+	if !known || s == nil {
+		return api.JoinedMachine{}, api.Errorf(http.StatusNotFound, "no_such_machine", "no machine has joined as %.64q: weir machines shows those that have", name)
+	}
+	return m.removeSender(ctx, found.Key, resignation{force})
+}
+
+// resign has another origin remove this machine, so that the record is on one that stays.
+func (m *Member) resign(ctx context.Context, s *state, force bool) (api.JoinedMachine, error) {
+	if len(s.otherOrigins()) == 0 {
+		return api.JoinedMachine{}, cannotLeave("%s is the service's only origin: invite another first, or just stop weir", s.Self.Name)
+	}
+	c, err := newClient(s)
+	if err != nil {
+		return api.JoinedMachine{}, err
+	}
+	defer c.close()
+	err = c.call(ctx, s.contacts(), removePath, resignation{force}, new(api.JoinedMachine))
+	switch {
+	case err == nil, hasReason(err, reasonRemoved):
+	case isRefusal(err):
+		return api.JoinedMachine{}, cannotLeave("%v", err)
+	case !force || m.registry != nil: // this origin may be the last that has the service's data
+		return api.JoinedMachine{}, cannotLeave("no other origin has removed this machine (an edge or an encoder can leave anyway with --force): %v", err)
+	}
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	err = m.change((*state).leave)
+	return m.state.Load().Self.shown(), err
+}
+
+// removeSender removes the machine with a key, which is not this one.
+func (m *Member) removeSender(ctx context.Context, key string, r resignation) (api.JoinedMachine, error) {
+	if !m.o.Origin.Pulled() && !r.Force {
+		return api.JoinedMachine{}, cannotLeave("the origin %s is not in sync with the other one since its start: wait until weir status shows that it is, or give --force", m.state.Load().Self.Name)
+	}
+	if err := m.registry.feed.Sync(ctx); err != nil {
+		return api.JoinedMachine{}, err
+	}
+	if _, err := m.member(key); err != nil { // strangers do not get to wait for the lock
+		return api.JoinedMachine{}, err
+	}
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	if m.state.Load().hasLeft() {
+		return api.JoinedMachine{}, cannotLeave("this origin is leaving the service itself")
+	}
+	leaver, err := m.member(key)
+	if err == nil && leaver.State == api.MachineJoined && leaver.Role != api.PartEdge {
+		err = m.relieve(ctx, leaver, r.Force)
+	}
+	if err == nil && leaver.Role == api.PartEncoder {
+		err = m.withdrawKey(ctx, leaver)
+	}
+	if err != nil {
+		return api.JoinedMachine{}, err
+	}
+	if leaver.State == api.MachineJoined { // else no pair lingers for it
+		leaver.Left = timestamp()
+	}
+	leaver.State = api.MachineLeft
+	if err := m.registry.write(ctx, leaver.change()); err != nil {
+		return api.JoinedMachine{}, err
+	}
+	m.o.Log.Info("a machine was removed", "node", leaver.Name, "address", leaver.Address)
+	return leaver.shown(), m.followRecords(ctx)
+}
+
+// relieve has the other machines take over from an origin or an encoder, or returns why they cannot.
+func (m *Member) relieve(ctx context.Context, leaver machine, force bool) error {
+	fleet := m.o.Origin.Fleet
+	if fleet == nil {
+		if leaver.Role == api.PartOrigin && !force && !m.o.Origin.InSync() {
+			return cannotLeave("the two origins are not in sync, so %s may have what the other lacks: wait until weir status shows that they are, or give --force if it is gone for good", leaver.Name)
+		}
+		return nil
+	}
+	if peer, paired := m.registry.view().peerOf(leaver, time.Now()); paired && peer.State == api.MachineJoined && fleet.Alive(peer.node()) {
+		return nil // that has the same channels
+	}
+	err := unlessNotFound(fleet.CanSpare(leaver.node()))
+	if err == nil {
+		err = unlessNotFound(fleet.Drain(ctx, leaver.node(), true))
+	}
+	if err != nil && !force {
+		return cannotLeave("%v (--force removes the machine anyway)", err)
+	}
+	return nil
+}
+
+// forgetNodes takes the machines that have left and stopped out of the fleet, where they would count as dead for a day.
+func (m *Member) forgetNodes(ctx context.Context) error {
+	fleet := m.o.Origin.Fleet
+	if fleet == nil {
+		return nil
+	}
+	var failures []error
+	isRecent := func(o machine) bool { return o.Role != api.PartEdge && time.Since(o.Left) < forgetAfter }
+	for _, o := range slices.DeleteFunc(m.registry.machines(), func(o machine) bool { return !isRecent(o) }) {
+		if _, reused := m.registry.named(o.Name); reused || fleet.Alive(o.node()) {
+			continue
+		}
+		if err := fleet.Remove(ctx, o.node()); !isConflict(err) { // it is still stopping, or another origin was quicker
+			failures = append(failures, unlessNotFound(err))
+		}
+	}
+	return errors.Join(failures...)
+}
+
+func isConflict(err error) bool { return err != nil && web.StatusOf(err) == http.StatusConflict }
+
+// stopIfRemoved stops the node of a machine that was removed, once the others have taken over.
+func (m *Member) stopIfRemoved() {
+	s := m.state.Load()
+	if s == nil || !s.hasLeft() {
+		return
+	}
+	since := time.Since(s.Self.Left)
+	if s.Role == api.PartOrigin && since < notice || since < maxHandover && m.o.Busy() {
+		return
+	}
+	m.o.Stop()
+}
