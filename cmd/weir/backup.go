@@ -61,6 +61,7 @@ func (f *storeDirFlags) load() (cfg *config.Origin, store backup.Store, err erro
 	}
 	store.Dir, store.ChannelsFile, store.KeepFree = cfg.Store.Dir, cfg.Encoder.ChannelsFile, int64(cfg.Store.KeepFree)
 	store.SecretFile = cfg.DRM.SecretFile
+	store.HasBucket = cfg.Store.S3.On()
 	if dir := filepath.Clean(store.Dir); !serve && filepath.Base(dir) == config.OriginDir { // weir serve may be stopped, or replaced by an origin
 		store.State = filepath.Dir(dir)
 		_, err := os.Stat(filepath.Join(store.State, config.KeysDir, config.SigningKeyFile))
@@ -125,6 +126,9 @@ func (c *backupCmd) Run(ctx context.Context, e env) error {
 	}
 	if cfg.Store.S3.On() {
 		made.Notes = append(made.Notes, "the VOD titles and the archive in the bucket (store.s3) are not in the backup")
+	}
+	if store.Refresh != nil {
+		made.Notes = append(made.Notes, "the DVR that other origins of the fleet have recorded is not in the backup: back them up too")
 	}
 	rest := "the config and the key files (/etc/weir) are not in the backup: copy them too"
 	if len(store.StateDirs) > 0 {

@@ -67,6 +67,7 @@ type Store struct {
 	ChannelsFile string // "": it has none
 	SecretFile   string // of content keys; "": the config names none
 	KeepFree     int64  // bytes that a backup on the same file system leaves free
+	HasBucket    bool   // its VOD titles are not in Dir
 	// State is the state directory of weir serve, of which a backup also takes StateDirs; "": there is none.
 	State     string
 	StateDirs []string

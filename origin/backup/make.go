@@ -42,6 +42,7 @@ type maker struct {
 	manifest  *gzip.Writer
 	pending   []byte // entries of the copies that were made since journaled
 	journaled time.Time
+	titles    titles
 }
 
 // A copyState is what is known of a whole copy in the directory.
@@ -62,6 +63,7 @@ type inode struct {
 // what dir lacks, and at the end deletes what only the former backup had.
 func Make(ctx context.Context, s Store, dir string, progress Progress) (_ Summary, err error) {
 	m := &maker{copier: copier{progress: progress}, copies: map[copyID]copyState{}, linked: map[inode]string{}, journaled: time.Now()}
+	m.titles = titles{assets: map[[2]string]bool{}, manifests: map[string]bool{}}
 	if err := cmp.Or(checkApart(dir, s), CheckWhole(s.Dir)); err != nil {
 		return Summary{}, err
 	}
@@ -112,6 +114,7 @@ func Make(ctx context.Context, s Store, dir string, progress Progress) (_ Summar
 	if err := cmp.Or(m.dir.RemoveAll(journalFile), m.prune(func(c copyState) bool { return c.listed })); err != nil {
 		m.Notes = append(m.Notes, "what only the former backup had cannot be deleted: "+err.Error())
 	}
+	m.Notes = append(m.Notes, m.titles.notes(s.HasBucket)...)
 	m.Made = h.Made
 	return m.Summary, nil
 }
@@ -250,6 +253,7 @@ func (m *maker) write(ctx context.Context, h header, s Store) error {
 			}
 			assets[name] = true
 		}
+		m.noteTitle(name)
 		return m.add(ctx, storePrefix+name, info, m.store.Root, name)
 	}
 	err = walk(ctx, m.store, ".", func(name string, info fs.FileInfo) error {
@@ -271,7 +275,11 @@ func (m *maker) write(ctx context.Context, h header, s Store) error {
 		if err := m.add(ctx, storePrefix+name, info, m.dir.Root, newRecords); err != nil {
 			return err
 		}
-		return walk(ctx, m.store, assetsDir, add)
+		if err := walk(ctx, m.store, assetsDir, add); err != nil {
+			return err
+		}
+		m.readNamed(ctx) // those of a fleet come last, and count
+		return nil
 	})
 	if err != nil {
 		return err

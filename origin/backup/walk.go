@@ -34,7 +34,7 @@ func rank(name string) int {
 		return -2
 	case "schedules", "objects/film-index":
 		return -1
-	case "objects/film-manifests": // the origin finds the files of an unfinished version by its manifest
+	case manifestsDir: // the origin finds the files of an unfinished version by its manifest
 		return 1
 	case "live": // it ages fastest
 		return 1

@@ -1,0 +1,85 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"weir/internal/records"
+	"weir/origin/film"
+	"weir/origin/internal/storage/assets"
+)
+
+// manifestsDir has a file NAME.VERSION for each VOD title in store.dir.
+const manifestsDir = "objects/film-manifests"
+
+// titles compares the assets and VOD titles that a backup's records name with those whose files it has. The others are on
+// other origins, or are lost.
+type titles struct {
+	named     []records.Record
+	assets    map[[2]string]bool // by name and ID
+	manifests map[string]bool
+}
+
+// readNamed reads the titles in newRecords.
+func (m *maker) readNamed(ctx context.Context) {
+	all, err := records.ReadExport(ctx, filepath.Join(m.dir.Name(), newRecords))
+	if err != nil {
+		m.Notes = append(m.Notes, "cannot tell whether the backup has all assets and VOD titles: "+err.Error())
+		return
+	}
+	m.titles.named = slices.DeleteFunc(all.Records, func(r records.Record) bool {
+		return r.Value == nil || r.Kind != assets.Kind && r.Kind != film.Kind
+	})
+}
+
+// noteTitle notes the title that a file of the backup describes, if any.
+func (m *maker) noteTitle(name string) {
+	if path.Dir(name) == manifestsDir {
+		m.titles.manifests[path.Base(name)] = true
+	}
+	if ok, _ := path.Match(assetsDir+"/*/"+assetFile, name); !ok {
+		return
+	}
+	var is struct {
+		ID   string
+		Info struct{ Asset string }
+	}
+	if text, err := m.store.ReadFile(name); err == nil && json.Unmarshal(text, &is) == nil { // else it counts as missing
+		m.titles.assets[[2]string{is.Info.Asset, is.ID}] = true
+	}
+}
+
+// notes names the titles that the backup lacks. With a bucket it is not meant to have VOD titles.
+func (t *titles) notes(hasBucket bool) (notes []string) {
+	var lackedAssets, lackedFilms []string
+	for _, r := range t.named {
+		var info film.Info
+		switch {
+		case r.Kind == assets.Kind:
+			if !t.assets[[2]string{r.Key, assets.IDIn(r)}] && !t.assets[[2]string{r.Key, ""}] { // early releases wrote no ID
+				lackedAssets = append(lackedAssets, r.Key)
+			}
+		case !hasBucket && json.Unmarshal(r.Value, &info) == nil && !t.manifests[r.Key+"."+info.Version]:
+			lackedFilms = append(lackedFilms, r.Key)
+		}
+	}
+	return slices.Concat(lackNote("recordings and other assets", lackedAssets), lackNote("VOD titles", lackedFilms))
+}
+
+func lackNote(what string, names []string) []string {
+	const most = 20
+	if len(names) == 0 {
+		return nil
+	}
+	slices.Sort(names)
+	if len(names) > most {
+		names = append(names[:most], fmt.Sprint("and ", len(names)-most, " more"))
+	}
+	return []string{fmt.Sprintf("these %s are not in the backup, because this origin has no copy of them: %s; back up an origin that has them",
+		what, strings.Join(names, ", "))}
+}
