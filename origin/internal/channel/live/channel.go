@@ -162,6 +162,11 @@ type multivariant struct {
 // Publish replaces the multivariant playlist. m must not change any more.
 func (c *Channel) Publish(m *playlist.Multivariant) {
 	c.live.Store(&multivariant{m, hls.Presentation(m)})
+	c.PublishPast(m)
+}
+
+// PublishPast is Publish for catch-up alone.
+func (c *Channel) PublishPast(m *playlist.Multivariant) {
 	whole := *m
 	whole.IFrames = nil // there are none over the past
 	c.past.Store(&multivariant{&whole, hls.Presentation(&whole)})

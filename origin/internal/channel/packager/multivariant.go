@@ -16,7 +16,11 @@ import (
 // Describe notes when the channel started to publish, and publishes a new multivariant playlist if its content has changed.
 // announced is the encoder's own, if it has one. The first one waits while awaitsRenditions says so.
 func (pub *Publication) Describe(announced *multivariant.Announced, awaitsRenditions func(now time.Time) bool, now time.Time) {
-	if pub.rule == nil || pub.renditions.Alive() == 0 {
+	if pub.rule == nil {
+		return
+	}
+	if pub.renditions.Alive() == 0 {
+		pub.describePast(announced)
 		return
 	}
 	pub.status.First = cmp.Or(pub.status.First, now)
@@ -37,6 +41,25 @@ func (pub *Publication) Describe(announced *multivariant.Announced, awaitsRendit
 	}
 	pub.View.Publish(m)
 	pub.gate.Touch()
+}
+
+// describePast gives catch-up a multivariant playlist if the channel was off the air when it was restored. It has the
+// renditions that were there until the end.
+func (pub *Publication) describePast(announced *multivariant.Announced) {
+	if pub.View.Recorded() != nil {
+		return
+	}
+	var last []multivariant.Rendition
+	for _, r := range pub.renditions {
+		if r.restored && pub.renditions.Latest().Sub(r.last) <= pub.Config.Window {
+			x := r.facts()
+			x.Gone = false
+			last = append(last, x)
+		}
+	}
+	if len(last) > 0 {
+		pub.View.PublishPast(multivariant.Describe(last, announced))
+	}
 }
 
 // described is what the multivariant playlist was built from. describe compares it when a segment
@@ -81,19 +104,22 @@ func (d *described) builtFrom(all []multivariant.Rendition, announced *multivari
 func (all Renditions) facts() []multivariant.Rendition {
 	list := make([]multivariant.Rendition, 0, len(all))
 	for _, r := range all {
-		if len(r.log) == 0 {
-			continue
+		if len(r.log) > 0 {
+			list = append(list, r.facts())
 		}
-		x := multivariant.Rendition{Name: r.Name, Path: r.Path, Gone: r.gone, Format: r.format, Tracks: r.tracks, FrameRate: r.rate, Independent: r.independent}
-		x.Language, r.bandwidth.Planned = r.Language, r.BitRate
-		x.BitRates.Peak, x.BitRates.Average = r.bandwidth.State()
-		if r.newest.Framed() {
-			x.IFrames = r.Name + "/" + hls.IFrames
-			x.IFrameBitRates.Peak, x.IFrameBitRates.Average = r.iframeBandwidth.State()
-		}
-		list = append(list, x)
 	}
 	return list
+}
+
+func (r *Rendition) facts() multivariant.Rendition {
+	x := multivariant.Rendition{Name: r.Name, Path: r.Path, Gone: r.gone, Format: r.format, Tracks: r.tracks, FrameRate: r.rate, Independent: r.independent}
+	x.Language, r.bandwidth.Planned = r.Language, r.BitRate
+	x.BitRates.Peak, x.BitRates.Average = r.bandwidth.State()
+	if r.newest.Framed() {
+		x.IFrames = r.Name + "/" + hls.IFrames
+		x.IFrameBitRates.Peak, x.IFrameBitRates.Average = r.iframeBandwidth.State()
+	}
+	return x
 }
 
 // rankUrgency sets the urgency (RFC 9218) of the renditions' media: video by bit rate, the lowest first.
