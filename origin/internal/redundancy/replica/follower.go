@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"slices"
@@ -37,6 +38,9 @@ func (ro paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 		ro.superseded = true
 		return nil, pair.Conflict("the channel is being deleted")
 	}
+	if own.Next == 0 && ro.awaitsDepth(g, now) {
+		return nil, pair.Conflict("the follower may not have the channel's settings yet")
+	}
 	ro.compareSettings(g.Settings)
 	ro.session, ro.deep = rand.Text(), pub.Recorded && disk == recording.StateOK && pub.Config.DVR > 0
 	h := &pair.Holding{Session: ro.session, Settings: ro.settings(), Depth: pub.Config.Window + pub.Config.Retention, Batch: ro.opts.Memory / 32,
@@ -63,6 +67,26 @@ func (ro paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 		h.Pace = sp.Replan(now)
 	}
 	return h, nil
+}
+
+// settingsWithin is how long an origin that lacks a channel waits for the settings that the leader has for it.
+const settingsWithin = 10 * time.Second
+
+// awaitsDepth reports whether a follower without segments should not take any yet, because the leader has a past that it
+// would not keep. No later session brings what the first one leaves out, and a new origin's settings may still be on their
+// way. Once they have come, the channel is deleted so that it starts with them.
+func (ro *Role) awaitsDepth(g *pair.Greeting, now time.Time) bool {
+	own := &ro.pub.Config
+	theirs, _ := time.ParseDuration(g.Settings["dvr"]) // without one there is nothing to wait for
+	if !ro.pub.Recorded || theirs <= own.DVR || now.Sub(g.Leader.Since) < own.DVR+settingsWithin {
+		return false
+	}
+	if ro.pub.Env.Config(ro.pub.Name).DVR > own.DVR {
+		ro.superseded = true
+		return true
+	}
+	ro.greetedAt = cmp.Or(ro.greetedAt, now)
+	return now.Sub(ro.greetedAt) < settingsWithin
 }
 
 // checkSession returns an error if the update is not of the session that the channel follows.

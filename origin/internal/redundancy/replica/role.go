@@ -77,6 +77,7 @@ type asFollower struct {
 	peerNext, peerTimeline uint64                    // as the leader last reported them; 0: it has not led
 	split                  bool                      // it has led beside the peer, and has had no update since
 	watchedUntil           time.Time                 // until when it may keep what it published then
+	greetedAt              time.Time                 // since when it waits for its settings; see [Role.awaitsDepth]
 }
 
 const (
