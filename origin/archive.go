@@ -3,19 +3,21 @@ package origin
 import (
 	"time"
 
+	"weir/internal/web"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/storage/archive"
 )
 
-// openArchive gives the origin its archive, if it has a bucket.
+// openArchive gives the origin its archive, if it has a bucket or is in a fleet.
 func (reg *registry) openArchive() (err error) {
 	m := archive.NewMetrics(reg.opts.Registerer)
-	if reg.opts.Bucket == nil {
+	if reg.opts.Bucket == nil && reg.opts.Others == nil {
 		return nil
 	}
 	reg.archive, err = archive.New(archive.Options{
 		Bucket: reg.opts.Bucket, MayWrite: reg.opts.MayWrite, Store: reg.store, Clock: reg.env.Clock, Owners: reg.owners, Playlists: reg.pasts,
 		Slab: reg.env.Slab, Memory: reg.opts.Memory, Metrics: m, Log: reg.opts.Log,
+		Others: reg.opts.Others, Own: web.HandlerFunc(reg.serveDVR), Records: reg.opts.Records,
 		Depth: func(name string) time.Duration { return reg.channelConfig(name).Archive },
 		Channels: func() (list []archive.Channel) {
 			for name, c := range *reg.channels.Load() {
@@ -40,7 +42,11 @@ func (reg *registry) archived(name string, c *channel) *archive.Channel {
 	if c.pub.Config.Archive == 0 {
 		return nil
 	}
-	x := &archive.Channel{Name: name, DVR: c.pub.Config.DVR, Depth: c.pub.Config.Archive, View: c.pub.View, FirstOwn: c.firstOwn, Standing: func() (bool, time.Time) {
+	return c.forArchive()
+}
+
+func (c *channel) forArchive() *archive.Channel {
+	x := &archive.Channel{Name: c.name, DVR: c.pub.Config.DVR, Depth: c.pub.Config.Archive, View: c.pub.View, FirstOwn: c.firstOwn, Standing: func() (bool, time.Time) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return c.role().Leads(), c.in.StateAt

@@ -38,8 +38,8 @@ type AssetRequest struct {
 // MakeAsset makes a VOD asset of what a channel published between two times, in whole segments. It copies
 // no media: channel and assets share the files, which are deleted when none of them needs them any more.
 // It returns when the asset can be played. If the disk takes longer than 20 s, or than ctx allows, it
-// returns an error (503), and the asset may still appear later. An asset that begins in the archive is
-// copied to the disk instead, for which MakeAsset waits 4 minutes.
+// returns an error (503), and the asset may still appear later. An asset that begins in the archive or
+// on another origin is copied to the disk instead, for which MakeAsset waits 4 minutes.
 //
 // Errors: [ErrNoStore] without a store on disk (409), [ErrNoChannel] (404), [ErrAssetExists]
 // (409), [ErrNothingKept] where no segment of that time is left (409), 400 for an invalid name or
@@ -56,14 +56,18 @@ func (o *Origin) MakeAsset(ctx context.Context, r AssetRequest) (AssetInfo, erro
 		return AssetInfo{}, err
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, copyWait,
-		response.Errorf(http.StatusServiceUnavailable, "copying", "asset %s is still being copied from the archive: weir vod list shows it when it is done", r.Asset))
+		response.Errorf(http.StatusServiceUnavailable, "copying", "asset %s is still being copied from the archive or another origin: weir vod list shows it when it is done", r.Asset))
 	defer cancel()
 	soon, cancel := context.WithTimeoutCause(ctx, assetWait,
 		response.Errorf(http.StatusServiceUnavailable, "disk", "asset %s: the disk has not taken all of channel %s yet (store.dir)", r.Asset, r.Channel))
 	defer cancel()
 	c := o.channel(r.Channel)
 	cut, err := c.cutFor(soon, r)
-	if x := o.archived(r.Channel, c); x != nil && !r.Start.IsZero() && soon.Err() == nil {
+	x := o.pastOf(r.Channel, c)
+	if x != nil && r.Start.IsZero() {
+		x = x.OnDisks()
+	}
+	if x != nil && (x.InFleet || !r.Start.IsZero()) && soon.Err() == nil {
 		whole, read, failed := o.archive.Extend(ctx, x, cut, r.Start, cmp.Or(r.End, time.Now()))
 		if read != nil {
 			return draft.Copy(ctx, whole, read)

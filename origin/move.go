@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/backoff"
 	"weir/internal/directory"
+	"weir/internal/progressive"
 	"weir/internal/web"
 	"weir/origin/internal/channel/daterange"
 	"weir/origin/internal/channel/packager"
@@ -295,7 +296,9 @@ func (o *Origin) answerInFleet(ctx context.Context, req *web.Request, answer ans
 // players take a 404 or 410 for final. list and past are as [Origin.asked] returns them.
 func (c *channel) answerIn(ctx context.Context, t *recording.Tenure, req *web.Request, list, past bool, answer answerer) (response.Kind, *web.Response, error) {
 	starts := list && c.in.State() == StateLive && (time.Since(t.Since) < moveSettles || t.Floor != nil && !past)
-	if list && c.yielded() || starts && t.Floor != nil {
+	arriving := starts && t.Floor != nil
+	recorded := past || progressive.IsChunk(req.Path) && time.Since(t.Since) >= moveSettles // catch-up needs no encoder
+	if list && c.yielded() || arriving && !recorded {
 		return response.MediaPlaylist, nil, nil
 	}
 	kind, resp, err := answer(ctx, req)
@@ -307,7 +310,7 @@ func (c *channel) answerIn(ctx context.Context, t *recording.Tenure, req *web.Re
 	if resp.Status != http.StatusNotFound && resp.Status != http.StatusGone && !over {
 		return kind, resp, nil
 	}
-	if starts && !past || left && (list || isPart(req.Path)) {
+	if arriving || starts && !past || left && (list || isPart(req.Path)) {
 		resp.Close()
 		return kind, nil, nil
 	}

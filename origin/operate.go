@@ -68,6 +68,9 @@ func (o *Origin) removeChannel(name string, force bool) error {
 		}
 	}
 	err := o.do(pair.Remove, name)
+	if err == nil {
+		o.removePast(name)
+	}
 	if x == nil || err != nil && (!errors.Is(err, ErrNoChannel) || o.archive.Lacks(name)) {
 		return err
 	}

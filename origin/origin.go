@@ -29,6 +29,7 @@ import (
 	"weir/internal/loop"
 	"weir/internal/records"
 	"weir/internal/spool"
+	"weir/internal/web"
 	"weir/origin/encrypt"
 	"weir/origin/internal/channel/admission"
 	"weir/origin/internal/channel/live"
@@ -75,8 +76,11 @@ type Options struct {
 	// Records says which asset has each name; in a pair the caller mirrors it through [Peer.Shared]. nil: the origin
 	// keeps and mirrors records of its own, in the Store.
 	Records records.Store
-	// Fleet says that Records also names the assets of origins other than the Peer, which stay with those.
+	// Fleet says that Records also names the assets of origins other than the Peer. Without Others they stay with those.
 	Fleet bool
+	// Others returns a client of [Origin.FleetHandler] for each other origin of the fleet, by its name. This origin reads
+	// from them what its channels have published there, and copies their assets. It needs Records, and must not block.
+	Others func() map[string]web.Handler
 
 	MaxChannels int                   // channels that may exist at once; more are refused with 503. 0: 1000
 	MaxUpload   int64                 // bytes of one pushed file; more is 413. 0: 64 MiB

@@ -25,7 +25,7 @@ func (o *Origin) openStore() (err error) {
 	err = o.restoreAll()
 	if err == nil {
 		o.assets, err = assets.Open(assets.Options{Store: o.store, Reader: o.reader, Playlists: o.pasts, Log: o.opts.Log,
-			Paired: o.opts.Peer != nil, Fleet: o.opts.Fleet, Records: o.opts.Records})
+			Paired: o.opts.Peer != nil, Fleet: o.opts.Fleet, Others: o.opts.Others, Records: o.opts.Records})
 	}
 	if err != nil {
 		return errors.Join(err, o.Close())

@@ -56,7 +56,7 @@ func (o *Origin) findSource(ctx context.Context, area, name, file string) (src m
 		return src, file, err
 	}
 	c := o.viewed(ctx, name)
-	if x := o.archived(name, c); x != nil {
+	if x := o.pastOf(name, c); x != nil {
 		return o.archive.Source(x), file, nil
 	}
 	if c == nil {

@@ -110,8 +110,9 @@ type Options struct {
 
 	// Cut makes a film of what a channel published between two times. The Contents or the Library have it when Cut returns.
 	Cut func(ctx context.Context, name, channel string, start, end time.Time) error
-	// Published returns the date up to which a channel is published, and whether the other origin of a pair leads it.
-	Published func(channel string) (until time.Time, follows bool)
+	// Published returns the date up to which a channel is published, and whether its recordings should wait for another
+	// origin: that of a pair leads it, or one of a fleet may return with a part of it.
+	Published func(channel string) (until time.Time, wait bool)
 	// Elsewhere reports whether another origin of a fleet publishes a channel, and so records it. nil: none does.
 	Elsewhere func(channel string) bool
 	// Radio reports whether a channel is published here, and then whether without video. nil: none is.

@@ -132,15 +132,15 @@ func (rec *recorder) add(ctx context.Context, r Recording) (Recording, error) {
 	return made, err
 }
 
-// isOver reports whether all of a recording is published here. The origin that follows waits for patience longer.
+// isOver reports whether all of a recording is published here. It waits for another origin for patience longer.
 func (rec *recorder) isOver(r Recording, patience time.Duration) bool {
 	end := r.End.Add(r.After)
 	late := time.Since(end)
 	if late < 0 || rec.opts.Elsewhere != nil && rec.opts.Elsewhere(r.Channel) {
 		return false
 	}
-	until, follows := rec.opts.Published(r.Channel)
-	if follows {
+	until, wait := rec.opts.Published(r.Channel)
+	if wait {
 		late -= patience
 	}
 	return late >= waitForMedia || late >= 0 && !until.Before(end)

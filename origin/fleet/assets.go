@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -38,8 +39,8 @@ type LocalAssets interface {
 	Asset(name string) (origin.AssetInfo, bool)
 }
 
-// Assets are those of all origins. An asset stays on the disk of the origin that made it, and the others pass its
-// viewers' requests on.
+// Assets are those of all origins. An origin that has no copy of an asset yet passes its viewers' requests on to one that
+// has it.
 type Assets struct {
 	f     *Fleet
 	local LocalAssets
@@ -113,6 +114,38 @@ func (a *Assets) Assets() []origin.AssetInfo {
 	unlock()
 	slices.SortStableFunc(all, func(x, y origin.AssetInfo) int { return strings.Compare(x.Asset, y.Asset) })
 	return slices.CompactFunc(all, func(x, y origin.AssetInfo) bool { return x.Asset == y.Asset })
+}
+
+// Unavailable returns why no origin can serve an asset now; nil: one can, or there is no such asset.
+func (a *Assets) Unavailable(name string) error {
+	v := a.f.view.Load()
+	if _, here := a.local.Asset(name); here || !v.started {
+		return nil
+	}
+	defer a.lock()()
+	h, ok := a.held(name)
+	if !ok || slices.ContainsFunc(v.nodesOf(h.Place), func(node string) bool { return node != a.f.o.Name && v.alive(node) }) {
+		return nil
+	}
+	return fmt.Errorf("its files were on %s, and no origin that is alive has a copy", h.Place)
+}
+
+// Warnings tells operators of the assets that do not play.
+func (a *Assets) Warnings() []string {
+	unlock := a.lock()
+	names := slices.Sorted(maps.Keys(a.holdings))
+	unlock()
+	var lost []string
+	for _, name := range names {
+		if err := a.Unavailable(name); err != nil {
+			lost = append(lost, fmt.Sprintf("asset %s does not play: %v: start that origin, restore its backup, or remove the asset", name, err))
+		}
+	}
+	const most = 3
+	if len(lost) > most {
+		return append(lost[:most], fmt.Sprintf("%d more assets do not play", len(lost)-most))
+	}
+	return lost
 }
 
 // Run calls Announce until ctx is done, for the assets that were restored or copied.

@@ -22,6 +22,9 @@ const (
 	Pieces  Service = "pieces"  // of jobs, for the nodes that encode them
 	Titles  Service = "titles"  // their files, for the origins that copy them
 
+	Recorded  Service = "recorded"  // the DVR and the assets on an origin's disk
+	Schedules Service = "schedules" // what scheduled channels have aired
+
 	assetMedia Service = "assets" // viewers' requests
 )
 

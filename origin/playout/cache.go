@@ -76,6 +76,13 @@ func (s *programmeCache) forgetGone(key string) {
 	}
 }
 
+// markGone has a programme count as gone until forgetGone.
+func (s *programmeCache) markGone(p Programme) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.programmes[p.key()] = &cachedProgramme{nil, readError(p.Path, errGone), time.Now()}
+}
+
 // sweep forgets the programmes that are not in use.
 func (s *programmeCache) sweep() {
 	s.mu.Lock()

@@ -188,6 +188,9 @@ type site struct {
 	rules   map[string]*bench.Rulebook
 	lists   map[string]*playlist.Media
 	bodies  map[string]string // by URL; nil: media are not fetched
+
+	others      func() map[string]web.Handler
+	unavailable func(Programme) error
 }
 
 func (l *library) origin(cfg Channel, bucket blob.Store, schedule ...string) *site {
@@ -215,6 +218,7 @@ func entries(t testing.TB, lines ...string) (list []Entry) {
 func (s *site) start() {
 	l := s.l
 	p, err := New(Options{Source: l, Journal: s.journal, Bucket: s.bucket, Pair: s.pair, ClockJumped: s.jumped, Log: s.log,
+		Others: s.others, Unavailable: s.unavailable,
 		Find: func(names []string) (found map[string]Programme, _ error) {
 			l.with(func() { found, l.finds = maps.Clone(l.current), l.finds+1 })
 			maps.DeleteFunc(found, func(name string, _ Programme) bool { return !slices.Contains(names, name) })

@@ -140,20 +140,29 @@ func (s Shared) Serve(_ context.Context, req *web.Request) (*web.Response, error
 
 // Pull reads what the other origin sends of its channels. Each channel then requests the history if it needs that.
 func (s Shared) Pull(ctx context.Context, peer web.Handler) error {
-	h := &peerState{handler: peer}
-	if err := h.request(ctx, statesPath, maxStates, &h.states); err != nil {
+	h, err := readStates(ctx, peer)
+	if err != nil {
 		return err
-	}
-	for name, a := range h.states {
-		if !paths.ValidChannel(name) || !counts(a.Born, a.Newest.From, max(a.Newest.Offset, -a.Newest.Offset)) {
-			return fmt.Errorf("the other origin's account of channel %s is %w", response.Quote(name), errDamaged)
-		}
 	}
 	s.p.peer.Store(h)
 	for _, c := range *s.p.channels.Load() {
 		c.wake()
 	}
 	return nil
+}
+
+// readStates requests the states of another origin's channels.
+func readStates(ctx context.Context, peer web.Handler) (*peerState, error) {
+	h := &peerState{handler: peer}
+	if err := h.request(ctx, statesPath, maxStates, &h.states); err != nil {
+		return nil, err
+	}
+	for name, a := range h.states {
+		if !paths.ValidChannel(name) || !counts(a.Born, a.Newest.From, max(a.Newest.Offset, -a.Newest.Offset)) {
+			return nil, fmt.Errorf("the other origin's account of channel %s is %w", response.Quote(name), errDamaged)
+		}
+	}
+	return h, nil
 }
 
 func (h *peerState) request(ctx context.Context, path string, limit int64, into any) error {

@@ -152,6 +152,7 @@ func (c *planner) survey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	unavailable := c.dropUnavailable(found)
 	mayJoin := c.mayJoin()
 	if c.surveyed.settled && c.surveyed.mayJoin == mayJoin && c.surveyed.config == cfg && maps.Equal(c.surveyed.found, found) && maps.EqualFunc(c.surveyed.series, series, slices.Equal) {
 		return nil
@@ -159,6 +160,11 @@ func (c *planner) survey(ctx context.Context) error {
 	next := survey{config: cfg, found: found, series: series, mayJoin: mayJoin, settled: true}
 	var fit []*outline
 	for began, i := time.Now(), 0; i < len(names); i++ {
+		if why := unavailable[names[i]]; why != nil {
+			next.skipped = append(next.skipped, fmt.Sprintf("%s is left out: %v", names[i], why))
+			next.settled = false
+			continue
+		}
 		p, ok := found[names[i]]
 		if !ok {
 			next.skipped = append(next.skipped, fmt.Sprintf("%s is left out: there is no VOD title, series or asset of that name (weir vod list)", names[i]))
@@ -195,6 +201,20 @@ func (c *planner) survey(ctx context.Context) error {
 	maps.DeleteFunc(c.outlines, func(key string, _ *outline) bool { return !current(key) })
 	maps.DeleteFunc(c.failures, func(key string, _ *failure) bool { return !current(key) })
 	return nil
+}
+
+// dropUnavailable takes the programmes that no origin can serve out of found and out of all listings, and returns why by
+// their names.
+func (c *planner) dropUnavailable(found map[string]Programme) map[string]error {
+	why := map[string]error{}
+	for name, p := range found {
+		if err := c.opts.Unavailable(p); err != nil {
+			why[name] = err
+			c.cache.markGone(p)
+			delete(found, name)
+		}
+	}
+	return why
 }
 
 // mayJoin reports false while the other origin of the pair runs an earlier release, which could not serve the segments of

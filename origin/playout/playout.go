@@ -4,7 +4,7 @@
 // the clock alone. So origins agree without talking, and a request costs the same at any age of a channel. A change
 // takes effect after the segments that are listed, and a journal keeps it over a restart. The name of a segment stands
 // for its bytes, and only segments that have been listed can be fetched. An origin of a pair takes from the other's
-// journal what was aired before it started or while it was down.
+// journal what was aired before it started or while it was down. In a fleet it takes the former from any origin.
 //
 // Programmes of one format are joined: their media times go on to the frame, and no discontinuity lies between them.
 package playout
@@ -67,6 +67,11 @@ type Options struct {
 	Pair func() (ready bool, behind []string)
 	// Alone reports whether an origin with Pair has no peer at present. nil: it always has one.
 	Alone func() bool
+	// Others returns a client of [Playout.Shared] for each other origin of a fleet, by its name. It may be nil.
+	Others func() map[string]web.Handler
+	// Unavailable returns why no origin can serve a programme that Find returns, without I/O. Channels neither air nor list
+	// it meanwhile. It may be nil.
+	Unavailable func(Programme) error
 	// ClockJumped is origin.Origin.ClockJumped; nil: the clock is trusted.
 	ClockJumped func(within time.Duration) time.Duration
 	Encrypter   *encrypt.Encrypter // nil: no channel is encrypted
@@ -156,6 +161,7 @@ type common struct {
 	inFlight  response.InFlight[sentKey]
 	dismissed chan struct{} // closed when no request may wait any more
 	peer      atomic.Pointer[peerState]
+	fleet     atomic.Pointer[[]*peerState] // of [Options.Others]
 }
 
 // New returns a Playout without channels.
@@ -166,12 +172,16 @@ func New(o Options) (*Playout, error) {
 	if o.ClockJumped == nil {
 		o.ClockJumped = func(time.Duration) time.Duration { return 0 }
 	}
+	if o.Unavailable == nil {
+		o.Unavailable = func(Programme) error { return nil }
+	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	p := &Playout{changed: make(chan struct{}, 1),
 		common: &common{opts: o, metrics: newMetrics(o.Registerer), reading: make(chan struct{}, maxReading), dismissed: make(chan struct{})}}
 	p.dismiss = sync.OnceFunc(func() { close(p.dismissed) })
 	p.channels.Store(&map[string]*channel{})
 	p.peer.Store(&peerState{})
+	p.fleet.Store(new([]*peerState))
 	return p, nil
 }
 
@@ -205,6 +215,11 @@ func (p *Playout) channel(name string) *channel { return (*p.channels.Load())[na
 
 // Run keeps the channels on the air until ctx is done.
 func (p *Playout) Run(ctx context.Context) error {
+	var following sync.WaitGroup
+	defer following.Wait()
+	if p.opts.Others != nil {
+		following.Go(func() { p.followFleet(ctx) })
+	}
 	running := map[*channel]func(){}
 	defer func() {
 		for _, stop := range running {

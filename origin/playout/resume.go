@@ -180,11 +180,11 @@ func (c *channel) lacksPast(peer *peerState) bool {
 	return h != nil && c.canTake(a) && a.Born < h.born && h.born > c.last()-c.depth
 }
 
-// takePast puts the other origin's older history before the channel's own, or in its place if nothing of that has
+// takePast puts another origin's older history before the channel's own, or in its place if nothing of that has
 // been listed.
 func (c *planner) takePast(ctx context.Context) {
-	peer, own := c.peer.Load(), c.history.Load()
-	if !c.lacksPast(peer) {
+	peer, own := c.elder(), c.history.Load()
+	if peer == nil {
 		return
 	}
 	theirs, err := c.fetch(ctx, peer)

@@ -119,12 +119,13 @@ func (f *fleet) awaitNodes(n int) {
 	}
 }
 
-func (f *fleet) startEdge() {
+func (f *fleet) startEdge(flags ...string) {
 	f.edge = newNode(f.T, false, "")
 	f.edge.args = []string{"edge", "--listen", strings.TrimPrefix(f.edge.view, "http://"), "--admin", strings.TrimPrefix(f.edge.admin, "http://")}
 	for _, o := range f.origins {
 		f.edge.args = append(f.edge.args, "--origin", o.view)
 	}
+	f.edge.args = append(f.edge.args, flags...)
 	f.edge.start()
 	f.edge.ready()
 }

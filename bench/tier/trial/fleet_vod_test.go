@@ -144,9 +144,7 @@ func TestEachOriginServesTheWholeCatalogue(t *testing.T) {
 		t.Fatal(err)
 	}
 	other.plays("clip", "weather")
-	if made, _ := filepath.Glob(filepath.Join(other.data(), "*", "*", "asset.json")); len(made) > 0 {
-		t.Errorf("the origin without the channel has %v", made)
-	}
+	other.hasCopies(2)
 	refused := func(words string, err error) {
 		t.Helper()
 		if err == nil || !strings.Contains(err.Error(), words) {

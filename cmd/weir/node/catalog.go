@@ -128,15 +128,16 @@ func (b *originNode) isElsewhere(channel string) bool {
 	return p != nil && p.Origin != "" && p.Origin != b.fleet.Here()
 }
 
-// published returns the date up to which all renditions of a channel are published, and whether the peer leads it.
-func (b *originNode) published(channel string) (until time.Time, follows bool) {
+// published returns the date up to which all renditions of a channel are published, and whether its recordings should
+// wait: the peer leads it, or an origin that may have a part of them is restarting.
+func (b *originNode) published(channel string) (until time.Time, wait bool) {
 	s, _ := b.origin.Stream(channel) // one that is not there has published nothing
 	for _, r := range s.Renditions {
 		if !r.Dead && (until.IsZero() || r.Ends.Before(until)) {
 			until = r.Ends
 		}
 	}
-	return until, s.Role == "follower"
+	return until, s.Role == "follower" || b.siblings != nil && b.siblings.MayReturnWith(channel)
 }
 
 // catalogIsBehind reports whether the other origin may list more. VOD titles can take hours to copy, but are listed before that.

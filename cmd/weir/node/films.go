@@ -73,6 +73,7 @@ func (b *originNode) shareFilms() error {
 	assets := fleet.NewAssets(b.fleet, b.origin)
 	b.public, b.films.assets, b.films.announce = assets.Viewers(b.public), assets, assets.Announce
 	b.life.background("assets of the fleet", assets.Run)
+	b.warners = append(b.warners, assets.Warnings)
 	if b.storage.objects == nil {
 		b.warners = append(b.warners, func() []string {
 			for range records.All(context.Background(), b.records, film.Kind) {

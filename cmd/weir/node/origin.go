@@ -92,6 +92,7 @@ type originNode struct {
 	transcoder *channels.Transcoder // runs the channels that have inputs
 	outerSlot  *slot                // for a further listener like that of the viewers
 	fleet      *fleet.Fleet         // nil: the origin has no database
+	siblings   *fleet.Siblings      // the other origins of that fleet
 
 	pair    pairPart
 	storage storagePart
@@ -172,6 +173,7 @@ func (b *originNode) assemble(cfg *config.Origin) (err error) {
 		MayWrite:    b.records.MayWrite,
 		Records:     b.records,
 		Fleet:       b.database != nil,
+		Others:      b.otherOrigins(fleet.Recorded),
 		Peer:        b.peer(&cfg.Peer),
 		Memory:      int64(cfg.Store.Memory),
 		Slab:        slab,
@@ -208,7 +210,7 @@ func (b *originNode) assemble(cfg *config.Origin) (err error) {
 		return err
 	}
 	b.life.background("timers", b.origin.Run)
-	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.serveRights, b.serveSettings, b.openDirectory, b.runKeys, b.addSecrets, b.serveViewers); err != nil {
+	if err := inTurn(cfg, b.sharePast, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.serveRights, b.serveSettings, b.openDirectory, b.runKeys, b.addSecrets, b.serveViewers); err != nil {
 		return err
 	}
 	own := admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout, b.scheduler())

@@ -17,6 +17,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/catalog"
+	"weir/origin/fleet"
 	"weir/origin/playout"
 )
 
@@ -52,6 +53,7 @@ func (b *originNode) openPlayout(cfg *config.Origin) (err error) {
 			return b.films.library.Hold(p.Name, p.Version)
 		}}
 	o.ClockJumped = func(within time.Duration) time.Duration { return b.origin.ClockJumped(within) }
+	o.Others, o.Unavailable = b.otherOrigins(fleet.Schedules), b.whyUnavailable
 	o.Alone = func() bool { return !b.isPaired() }
 	o.Pair = func() (ready bool, behind []string) {
 		s := b.origin.PeerStatus()
@@ -218,6 +220,14 @@ func (b *originNode) findProgrammes(names []string) (map[string]playout.Programm
 		}
 	}
 	return found, nil
+}
+
+// whyUnavailable returns an error for an asset that no living origin of the fleet has.
+func (b *originNode) whyUnavailable(p playout.Programme) error {
+	if all, ok := b.films.assets.(*fleet.Assets); ok && p.Path == assetPath(p.Name) {
+		return all.Unavailable(p.Name)
+	}
+	return nil
 }
 
 // episodesOf returns the VOD titles of a series.

@@ -1,4 +1,4 @@
-// Package archive keeps the past of live channels in a bucket, and serves it from there.
+// Package archive keeps the past of live channels in a bucket, and serves it from there and from the disks of a fleet.
 //
 // The segments that begin within one period make a pack: an object with an index and the media of all
 // renditions. Packs are named by their time and contents and never change, so origins share a bucket
@@ -12,6 +12,9 @@
 // Publishing never waits for the bucket. Uploads read from the disk, which keeps a segment until
 // the bucket has it ([dvr.Index.Hold]). After a failed read, requests that need the bucket get
 // 503 at once until a probe succeeds.
+//
+// In a fleet, each origin that has had a channel keeps that part in its DVR. Readers take the pages of those DVRs for
+// packs, so playlists and cuts join them as they join the bucket's, also where there is no bucket. offer.go has the protocol.
 //
 // No request costs more as the archive deepens: a playlist lists the hours of its span, and a segment
 // is found by one listing. Indexes and listings share a cache of fixed size. Indexes and media are
@@ -33,13 +36,15 @@ import (
 	"weir/internal/duration"
 	"weir/internal/faultlog"
 	"weir/internal/loadcache"
+	"weir/internal/records"
 	"weir/internal/spool"
+	"weir/internal/web"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/storage/dvr"
 	"weir/origin/internal/storage/recording"
 )
 
-// Reason is that of the 503 for what only the bucket has, while that cannot be read.
+// Reason is that of the 503 for what only the bucket or another origin has, while that cannot be read.
 const Reason = "archive_unavailable"
 
 const (
@@ -56,7 +61,7 @@ const (
 
 // Options configures an [Archive].
 type Options struct {
-	Bucket   blob.Store
+	Bucket   blob.Store        // nil: there are only the disks of Others
 	MayWrite func() error      // why the bucket must not be changed now; nil: it always may
 	Store    *recording.Store  // for removals that the bucket has not taken yet; nil: memory only
 	Clock    *recording.Clock  // nil: one that remembers nothing
@@ -69,13 +74,22 @@ type Options struct {
 	Memory    int64 // of the origin
 	Metrics   *Metrics
 	Log       *slog.Logger
+
+	// The rest is nil outside a fleet.
+	Others  func() map[string]web.Handler // clients of the other origins, by their names
+	Own     web.Handler                   // responds as this origin does to those
+	Records records.Store
 }
 
-// A Channel is a channel that has an archive.
+// A Channel is a channel that has an archive, or a DVR in a fleet.
 type Channel struct {
 	Name  string
 	DVR   time.Duration // depth on the disk
 	Depth time.Duration // and in the bucket
+
+	InFleet  bool   // the disks of a fleet may have some of its past
+	Arrived  uint64 // about the number at which it came to this origin
+	noBucket bool
 
 	// The rest is nil if this origin does not have the channel.
 	View *live.Channel
@@ -85,6 +99,12 @@ type Channel struct {
 	FirstOwn func() uint64
 	// Standing reports whether this origin leads the channel, and when the operator last changed its state.
 	Standing func() (leads bool, changed time.Time)
+}
+
+// OnDisks returns the channel without its part in the bucket.
+func (c Channel) OnDisks() *Channel {
+	c.Depth, c.noBucket = c.DVR, true
+	return &c
 }
 
 // NoneOwn is what [Channel.FirstOwn] returns while the channel moves to or from this origin.
@@ -135,8 +155,11 @@ type delay struct {
 
 // New returns an Archive. It starts nothing, and does not query the bucket.
 func New(o Options) (*Archive, error) {
-	if o.Bucket == nil || o.Channels == nil || o.Depth == nil || o.Playlists == nil || o.Slab == nil || o.Metrics == nil || o.Log == nil {
-		return nil, errors.New("archive.Options: all fields but MayWrite, Store, Clock and Owners must be given")
+	if o.Bucket == nil && o.Others == nil || o.Channels == nil || o.Depth == nil || o.Playlists == nil || o.Slab == nil || o.Metrics == nil || o.Log == nil {
+		return nil, errors.New("archive.Options: Bucket or Others, and Channels, Depth, Playlists, Slab, Metrics and Log must be given")
+	}
+	if o.Others != nil && (o.Own == nil || o.Records == nil) {
+		return nil, errors.New("archive.Options: Others needs Own and Records")
 	}
 	if o.Clock == nil {
 		o.Clock = recording.NewClock(o.Log)
@@ -158,6 +181,9 @@ func New(o Options) (*Archive, error) {
 
 // Run uploads and removes until ctx is done. What is not uploaded by then waits on the disk for the next process.
 func (a *Archive) Run(ctx context.Context) {
+	if a.opts.Bucket == nil {
+		return
+	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { a.bucket.probe(ctx) })

@@ -80,11 +80,11 @@ func explained(err error) error {
 	return err
 }
 
-// watched calls f with a context that ends when f has not called progress for so long.
-func watched(ctx context.Context, patience time.Duration, f func(ctx context.Context, progress func()) error) error {
+// watched calls f with a context that ends when f has not called progress for so long. who is what f waits for.
+func watched(ctx context.Context, who string, patience time.Duration, f func(ctx context.Context, progress func()) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	t := time.AfterFunc(patience, func() { cancel(fmt.Errorf("the bucket has not responded for %v", patience)) })
+	t := time.AfterFunc(patience, func() { cancel(fmt.Errorf("%s has not responded for %v", who, patience)) })
 	defer t.Stop()
 	err := f(ctx, func() { t.Reset(patience) })
 	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
@@ -98,7 +98,7 @@ func (b *bucket) guard(ctx context.Context, f func(ctx context.Context, progress
 	if err := b.failure(); err != nil {
 		return unavailable(err)
 	}
-	err := watched(ctx, readPatience, f)
+	err := watched(ctx, "the bucket", readPatience, f)
 	if err == nil || errors.Is(err, blob.ErrNotFound) || ctx.Err() != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func (b *bucket) probe(ctx context.Context) {
 		}
 		began := time.Now()
 		for pause := probeEvery / 20; b.failure() != nil && backoff.Sleep(ctx, pause); pause = probeEvery {
-			err := watched(ctx, shortPatience, func(ctx context.Context, _ func()) error {
+			err := watched(ctx, "the bucket", shortPatience, func(ctx context.Context, _ func()) error {
 				for _, err := range b.store.List(ctx, "archive/probe/", "") {
 					return err
 				}
@@ -219,7 +219,7 @@ func (b *bucket) write(ctx context.Context, patience time.Duration, f func(ctx c
 	if err := b.mayWrite(); err != nil {
 		return err
 	}
-	return watched(ctx, patience, f)
+	return watched(ctx, "the bucket", patience, f)
 }
 
 // put stores a pack.

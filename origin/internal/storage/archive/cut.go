@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,8 +26,8 @@ const (
 	copyPatience = time.Minute
 )
 
-// Extend puts what only the bucket has between two dates before own, which is what this origin has of that time.
-// The cut's media are then to be copied by the function that it returns. If the bucket adds nothing, that is nil and
+// Extend puts what the bucket and other disks have between two dates before own, which is what this origin has of that time.
+// The cut's media are then to be copied by the function that it returns. If they add nothing, that is nil and
 // the cut is own.
 func (a *Archive) Extend(ctx context.Context, c *Channel, own assets.Cut, from, to time.Time) (assets.Cut, assets.ReadFunc, error) {
 	from = later(from, time.Now().Add(-c.Depth))
@@ -50,10 +51,7 @@ func (a *Archive) Extend(ctx context.Context, c *Channel, own assets.Cut, from, 
 	if until.Equal(from) {
 		until = to
 	}
-	if err := c.checkLength(from, until); err != nil {
-		return own, nil, err
-	}
-	packs, err := a.between(ctx, c.Name, from, until)
+	packs, err := a.stored(ctx, c, "", from, until)
 	m := c.multivariant(packs, to)
 	if m == nil {
 		return own, nil, explained(err)
@@ -74,7 +72,7 @@ func (a *Archive) Extend(ctx context.Context, c *Channel, own assets.Cut, from, 
 			cut.Epoch, cut.Renditions = r.Segments[0].Epoch, append(cut.Renditions, r)
 		}
 	}
-	if !slices.ContainsFunc(media.pieces, func(p piece) bool { return p.entry != nil }) {
+	if !slices.ContainsFunc(media.pieces, func(p piece) bool { return p.entry != nil && (p.entry.disk == nil || p.entry.disk.origin != here) }) {
 		return own, nil, nil
 	}
 	return cut, media.read, nil
@@ -154,10 +152,40 @@ func (x *copier) read(ctx context.Context, at seglog.Ref, w io.Writer) error {
 	}
 }
 
-// fetch returns the media of a piece from the bucket.
-func (x *copier) fetch(ctx context.Context, i int) (media []byte, err error) {
+// fetch returns the media of a piece from where its entry says, or else from another disk or the bucket.
+func (x *copier) fetch(ctx context.Context, i int) ([]byte, error) {
 	p := &x.pieces[i]
-	if p.entry == nil { // it has left the disk since the copy began
+	if p.entry != nil && p.entry.disk == nil {
+		return x.fromBucket(ctx, i)
+	}
+	copies, failure := x.a.copies(ctx, x.c, p.rendition, p.name)
+	if len(copies) == 0 && p.entry != nil { // its origin may be restarting
+		copies = append(copies, p.entry)
+	}
+	for _, e := range slices.DeleteFunc(copies, func(e *entry) bool { return e.Gap }) {
+		var media bytes.Buffer
+		err := x.a.sourceOf(e).ReadBody(e.at, &media)
+		if err == nil {
+			return media.Bytes(), nil
+		}
+		if !errors.Is(err, seglog.ErrGone) {
+			failure = err
+		}
+	}
+	if x.c.noBucket { // what no disk has any more becomes a gap
+		return nil, cmp.Or(failure, seglog.ErrDamaged)
+	}
+	media, err := x.fromBucket(ctx, i)
+	if err != nil {
+		return nil, cmp.Or(failure, err)
+	}
+	return media, nil
+}
+
+// fromBucket returns the media of a piece from the bucket.
+func (x *copier) fromBucket(ctx context.Context, i int) (media []byte, err error) {
+	p := &x.pieces[i]
+	if p.entry == nil || p.entry.disk != nil { // it has left the disk since the copy began
 		if p.entry, err = x.a.segment(ctx, x.c.Name, p.rendition, p.name); err != nil {
 			return nil, err
 		}

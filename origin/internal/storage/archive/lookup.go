@@ -21,6 +21,7 @@ import (
 	"weir/internal/seglog"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/dvr"
+	"weir/origin/internal/storage/recording"
 )
 
 // How an Archive finds packs, segments and init segments in the bucket.
@@ -247,6 +248,31 @@ func (a *Archive) init(ctx context.Context, channel, name string) (*media.Init, 
 		return init, err
 	}
 	return cached(ctx, a, prefix, missAge, load)
+}
+
+// stored returns the packs between two dates that the disks of a fleet and the bucket have. They have at least that
+// rendition, or all if its name is empty.
+func (a *Archive) stored(ctx context.Context, c *Channel, rendition string, from, to time.Time) ([]*pack, error) {
+	if c.noBucket {
+		return a.onDisks(ctx, c, rendition, from, to)
+	}
+	if err := c.checkLength(from, to); err != nil {
+		return nil, err
+	}
+	packs, err := a.between(ctx, c.Name, from, to)
+	pages, _ := a.onDisks(ctx, c, rendition, from, to) // a failure is logged, and the bucket has nearly all
+	if err != nil && !slices.ContainsFunc(pages, func(p *pack) bool { return p.id.start <= from.UnixMilli() }) {
+		return nil, err
+	}
+	return append(packs, pages...), nil
+}
+
+// sourceOf returns what has the media of an entry.
+func (a *Archive) sourceOf(e *entry) recording.Source {
+	if e.disk != nil {
+		return diskFile{*e.disk, e.Name()}
+	}
+	return object{a, e.key}
 }
 
 // An object is a pack as a [recording.Source].

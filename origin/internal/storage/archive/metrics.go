@@ -12,6 +12,8 @@ type Metrics struct {
 	uploaded prometheus.Counter
 	lost     prometheus.Counter
 	failures *prometheus.CounterVec
+
+	diskFailures prometheus.Counter
 }
 
 // What can fail; a metric label.
@@ -30,6 +32,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		uploaded: f.Counter("weir_archive_uploaded_bytes_total", "Bytes that this origin has uploaded to the archive."),
 		lost:     f.Counter("weir_archive_lost_total", "Segments that the disk lost before they were uploaded to the archive."),
 		failures: f.CounterVec("weir_archive_failures_total", "Failures of the archive, by step: upload, read, checksum, remove.", "step"),
+
+		diskFailures: f.Counter("weir_fleet_dvr_failures_total", "Failed requests for the DVR on the disks of a fleet's origins."),
 	}
 	for _, step := range []string{failedUpload, failedRead, failedChecksum, failedRemove} {
 		m.failures.WithLabelValues(step)

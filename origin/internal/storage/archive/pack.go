@@ -16,6 +16,7 @@ import (
 
 	"weir/internal/media"
 	"weir/internal/seglog"
+	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/dvr"
@@ -60,6 +61,35 @@ type indexSegment struct {
 	Sum      uint32                `json:"c,omitempty"` // CRC-32C
 }
 
+// newIndex returns an index of a channel, without renditions.
+func newIndex(c *live.Channel) *index {
+	x := &index{Version: version, Inits: map[string][]byte{}}
+	if m := c.Recorded(); m != nil {
+		x.Multivariant = string(m.Append(nil))
+	}
+	return x
+}
+
+func newIndexRendition(r *live.Rendition) indexRendition {
+	latest := r.Live.Latest()
+	return indexRendition{Name: r.Name, Target: latest.Target, Independent: latest.Independent}
+}
+
+// segment returns a segment as the index lists it, and adds its init segment.
+func (x *index) segment(s *dvr.Stored, gap bool) indexSegment {
+	is := indexSegment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Date: s.Date.UnixNano(), Duration: s.Duration, Tags: s.Tags, Gap: gap}
+	if s.Init != nil && s.Init.Raw != nil {
+		is.Init, x.Inits[s.Init.Name] = s.Init.Name, s.Init.Raw
+	}
+	if !gap {
+		is.Size, is.Sum = s.Body.Size, s.Body.Sum
+	}
+	return is
+}
+
+// lacksInit reports whether a segment's init segment was too large to be kept.
+func lacksInit(s *dvr.Stored) bool { return s.Init != nil && s.Init.Raw == nil }
+
 // encode returns the index as it is stored, and the name of its pack. Origins that pack the same segments
 // get the same name.
 func (x *index) encode() ([]byte, packID, error) {
@@ -97,7 +127,7 @@ func (x *index) references(channel string, id packID) (keys []string) {
 	return keys
 }
 
-// parseIndex reads the index of a pack, and returns an error unless playlists can list all that it has.
+// parseIndex reads the index of a pack, and checks it.
 func parseIndex(id packID, text []byte) (*index, error) {
 	if hashOf(text) != id.hash {
 		return nil, errChecksum
@@ -106,30 +136,38 @@ func parseIndex(id packID, text []byte) (*index, error) {
 	if err := json.Unmarshal(text, &x); err != nil {
 		return nil, err
 	}
+	if err := x.check(); err != nil {
+		return nil, err
+	}
+	return &x, nil
+}
+
+// check returns an error unless playlists can list all that the index has.
+func (x *index) check() error {
 	if x.Version != version {
-		return nil, fmt.Errorf("it is of version %d, and this release reads %d", x.Version, version)
+		return fmt.Errorf("it is of version %d, and this release reads %d", x.Version, version)
 	}
 	if len(x.Renditions) == 0 {
-		return nil, errors.New("it has no rendition")
+		return errors.New("it has no rendition")
 	}
 	for name := range x.Inits {
 		if !strings.HasPrefix(name, media.InitPrefix) || !plain(name) {
-			return nil, fmt.Errorf("an init segment is named %s", response.Quote(name))
+			return fmt.Errorf("an init segment is named %s", response.Quote(name))
 		}
 	}
 	for _, r := range x.Renditions {
 		if !plain(r.Name) || r.Target <= 0 || r.Target > 3600 || len(r.Segments) == 0 {
-			return nil, fmt.Errorf("rendition %s has %d segments and the target duration %d", response.Quote(r.Name), len(r.Segments), r.Target)
+			return fmt.Errorf("rendition %s has %d segments and the target duration %d", response.Quote(r.Name), len(r.Segments), r.Target)
 		}
 		for i := range r.Segments {
 			s := &r.Segments[i]
 			if !plain(s.Epoch+s.Ext) || s.Epoch == "" || strings.Contains(s.Epoch, "-") || s.Init != "" && x.Inits[s.Init] == nil ||
 				s.Duration < 0 || s.Duration > time.Hour || s.Size < 0 || s.Size > maxSegment || i > 0 && s.Number <= r.Segments[i-1].Number {
-				return nil, fmt.Errorf("segment %d of %s is invalid", s.Number, r.Name)
+				return fmt.Errorf("segment %d of %s is invalid", s.Number, r.Name)
 			}
 		}
 	}
-	return &x, nil
+	return nil
 }
 
 // plain reports whether s can be an element of a URI's path and of a key.
@@ -153,8 +191,9 @@ type packRendition struct {
 // An entry is a segment in a pack.
 type entry struct {
 	media.Segment
-	key     string     // of the pack
-	at      seglog.Ref // where its media are in the pack
+	key     string      // of the pack
+	at      seglog.Ref  // where its media are in the pack
+	disk    *diskFolder // has its media in place of the pack; nil: it is in the bucket
 	damaged atomic.Bool
 }
 

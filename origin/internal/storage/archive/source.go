@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -20,7 +21,8 @@ import (
 	"weir/playlist"
 )
 
-// Source returns a channel as viewers see it: from this origin as far as that has it, and else from the bucket.
+// Source returns a channel as viewers see it: from this origin as far as that has it, and else from the bucket
+// and the disks of its fleet.
 func (a *Archive) Source(c *Channel) media.Source { return &source{a, c} }
 
 type source struct {
@@ -100,7 +102,7 @@ func (c *Channel) renditions() map[string]*live.Rendition {
 	return c.View.Renditions()
 }
 
-// mayBeArchived reports whether the bucket may have a file that this origin lacks. It never has what viewers ask
+// mayBeArchived reports whether a pack may have a file that this origin lacks. None has what viewers ask
 // for too early, or a gap in the window: live viewers do not wait for it.
 func (c *Channel) mayBeArchived(rendition, name string) bool {
 	if _, part := live.ParsePart(name); part || c.removed() || !plain(rendition) || !plain(name) {
@@ -125,22 +127,48 @@ func (c *Channel) mayBeArchived(rendition, name string) bool {
 	return epoch != r.Live.Latest().Epoch && epoch < strconv.FormatInt(time.Now().Add(-time.Minute).UnixMilli(), 36)
 }
 
-// openInit and openSegment return no body and no error if the bucket does not have the file.
-func (s *source) openInit(ctx context.Context, _, name string) (media.File, error) {
-	i, err := s.a.init(ctx, s.c.Name, name)
+// openInit and openSegment return no body and no error if neither the bucket nor a disk has the file.
+func (s *source) openInit(ctx context.Context, track, name string) (_ media.File, failure error) {
+	var i *media.Init
+	if !s.c.noBucket {
+		i, failure = s.a.init(ctx, s.c.Name, name)
+	}
+	if i != nil {
+		return i.File(s.c.Depth), nil
+	}
+	i, err := s.a.initOnDisks(ctx, s.c, track, name)
 	if i == nil {
-		return media.File{}, err
+		return media.File{}, cmp.Or(failure, err)
 	}
 	return i.File(s.c.Depth), nil
 }
 
-func (s *source) openSegment(ctx context.Context, track, name string) (f media.File, _ error) {
-	e, err := s.a.segment(ctx, s.c.Name, track, name)
-	if e == nil {
-		return f, err
+func (s *source) openSegment(ctx context.Context, track, name string) (f media.File, failure error) {
+	if !s.c.noBucket {
+		var e *entry
+		if e, failure = s.a.segment(ctx, s.c.Name, track, name); e != nil {
+			f, failure = s.openEntry(ctx, track, name, e)
+		}
+		if f.Body != nil {
+			return f, nil
+		}
 	}
+	copies, unread := s.a.copies(ctx, s.c, track, name)
+	for _, e := range copies {
+		other, err := s.openEntry(ctx, track, name, e)
+		if other.Body != nil {
+			return other, nil
+		}
+		if failure == nil {
+			f, failure = other, err
+		}
+	}
+	return f, cmp.Or(failure, unread)
+}
+
+func (s *source) openEntry(ctx context.Context, track, name string, e *entry) (f media.File, _ error) {
 	for again := false; e.hasMedia(); again = true { // the way here may have damaged it
-		buf, err := s.a.reader.Get(ctx, object{s.a, e.key}, e.at)
+		buf, err := s.a.reader.Get(ctx, s.a.sourceOf(e), e.at)
 		switch {
 		case err == nil:
 			return media.File{Body: buf, Segment: e.Segment, Header: response.SegmentHeader(&e.Segment, name), Left: max(time.Minute, time.Until(e.End().Add(s.c.Depth)))}, nil
@@ -176,7 +204,7 @@ func (p *past) List(ctx context.Context, track string, q media.Query) (*media.Li
 	return either(ctx, *p, track, own, (*past).list)
 }
 
-// either returns what this origin has of a track, or of all if the name is empty, unless the bucket adds to it.
+// either returns what this origin has of a track, or of all if the name is empty, unless packs add to it.
 func either[T any](ctx context.Context, p past, track string, own func() (*T, media.Caching, error),
 	archived func(*past, context.Context, string) (*T, media.Caching, error)) (*T, media.Caching, error) {
 	c := p.c
@@ -190,6 +218,9 @@ func either[T any](ctx context.Context, p past, track string, own func() (*T, me
 		}
 	}
 	if oldest := time.Now().Add(-c.Depth); p.from.Before(oldest.Add(-grace(c.Depth))) {
+		if c.noBucket {
+			return own()
+		}
 		return nil, media.Caching{}, response.Absent("expired", "the channel's archive begins at "+oldest.UTC().Format(playlist.SpanTime)+" (channels.*.archive)", time.Minute)
 	}
 	select {
@@ -232,17 +263,17 @@ func (c *Channel) lacks(rendition string, from, to time.Time) bool {
 }
 
 // elsewhere returns the channel as an origin sees it that does not have it.
-func (c *Channel) elsewhere() *Channel { return &Channel{Name: c.Name, DVR: c.DVR, Depth: c.Depth} }
+func (c Channel) elsewhere() *Channel {
+	c.View, c.Disk = nil, nil
+	return &c
+}
 
 // earlier returns the packs for the time between two dates that lies before what this origin has.
 func (a *Archive) earlier(ctx context.Context, c *Channel, rendition string, from, to time.Time) ([]*pack, error) {
 	if at, ok := c.begins(rendition); ok && at.Before(to) {
 		to = at
 	}
-	if err := c.checkLength(from, to); err != nil {
-		return nil, err
-	}
-	return a.between(ctx, c.Name, from, to)
+	return a.stored(ctx, c, rendition, from, to)
 }
 
 // checkLength returns an error (400) if more of the bucket lies between two dates than one request may read.
@@ -253,7 +284,7 @@ func (c *Channel) checkLength(from, to time.Time) error {
 	return nil
 }
 
-// list returns the listing of a track; nil: the bucket adds nothing to what this origin has.
+// list returns the listing of a track; nil: the packs add nothing to what this origin has.
 func (p *past) list(ctx context.Context, track string) (_ *media.Listing, none media.Caching, _ error) {
 	l, list := &media.Listing{Track: track, Span: p.span, Independent: true}, &dvr.List{Cache: p.a.opts.Playlists, Channel: p.c.Name}
 	var own []media.Segment
@@ -301,7 +332,7 @@ func (p *past) list(ctx context.Context, track string) (_ *media.Listing, none m
 	}
 }
 
-// describe returns the tracks that the channel had then; nil: the bucket does not know them.
+// describe returns the tracks that the channel had then; nil: no pack knows them.
 func (p *past) describe(ctx context.Context, _ string) (*media.Presentation, media.Caching, error) {
 	packs, err := p.a.earlier(ctx, p.c, "", p.from, p.to)
 	m := p.c.multivariant(packs, p.to)

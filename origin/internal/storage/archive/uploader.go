@@ -249,18 +249,14 @@ func (u *uploader) leavesToLeader(b *batch) bool {
 }
 
 func (u *uploader) unreadable(s *dvr.Stored) bool {
-	return u.failures[s.Body] >= diskAttempts || s.Init != nil && s.Init.Raw == nil
+	return u.failures[s.Body] >= diskAttempts || lacksInit(s)
 }
 
 // indexOf returns the index of those segments that no pack has, and where their media are on disk.
 func (u *uploader) indexOf(b *batch, there []*pack) (x *index, bodies []seglog.Ref) {
-	x = &index{Version: version, Inits: map[string][]byte{}}
-	if m := u.c.View.Recorded(); m != nil {
-		x.Multivariant = string(m.Append(nil))
-	}
+	x = newIndex(u.c.View)
 	for _, run := range b.runs {
-		latest := run.r.Live.Latest()
-		r := indexRendition{Name: run.r.Name, Target: latest.Target, Independent: latest.Independent}
+		r := newIndexRendition(run.r)
 		for i := range run.segments {
 			s := &run.segments[i]
 			gap := s.Gap || u.unreadable(s)
@@ -270,14 +266,10 @@ func (u *uploader) indexOf(b *batch, there []*pack) (x *index, bodies []seglog.R
 			}) {
 				continue
 			}
-			is := indexSegment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Date: s.Date.UnixNano(), Duration: s.Duration, Tags: s.Tags, Gap: gap}
-			if s.Init != nil && s.Init.Raw != nil {
-				is.Init, x.Inits[s.Init.Name] = s.Init.Name, s.Init.Raw
-			}
 			if !gap {
-				is.Size, is.Sum, bodies = s.Body.Size, s.Body.Sum, append(bodies, s.Body)
+				bodies = append(bodies, s.Body)
 			}
-			r.Segments = append(r.Segments, is)
+			r.Segments = append(r.Segments, x.segment(s, gap))
 		}
 		if len(r.Segments) > 0 {
 			x.Renditions = append(x.Renditions, r)

@@ -7,7 +7,7 @@
 // agree: it retires what was removed or replaced, and [Shared] copies what is lacking from the other origin of a
 // pair. A copy has log files of its own, with its segments alone.
 //
-// In a fleet an asset stays with the origin or the pair that made it, and the others lack nothing.
+// In a fleet each origin copies from any other that has the asset. Such a copy never displaces its DVR.
 //
 // An asset's description is written last and removed first. A directory that no record has known is never erased.
 package assets
@@ -54,6 +54,8 @@ type Options struct {
 	Log       *slog.Logger
 	Paired    bool // the origin is one of a pair
 	Fleet     bool // Records also names the assets of origins other than the peer
+	// Others returns clients of [Shared] at those origins, by their names. nil: their assets stay with them.
+	Others func() map[string]web.Handler
 	// Records says which asset has each name. nil: the Library keeps records of its own; see [Library.Mirror].
 	Records records.Store
 }
@@ -93,6 +95,7 @@ type Library struct {
 	all       map[string]*programme   // by name: those that play
 	dirs      map[string][]*directory // by name: all that are on disk, the newest last
 	lacking   map[string]string       // by name: the ID in a record that no directory has
+	wanted    map[string]string       // likewise, with those that no origin offered when they were last requested
 	making    map[string]bool         // names that are being made or copied
 	recent    []*programme            // those that are loaded, least recently used first
 	paused    map[string]*transfer    // by name: copies that go on when the other origin answers again
@@ -116,7 +119,7 @@ func Open(o Options) (*Library, error) {
 		return nil, errors.New("assets.Options: Store, Reader, Playlists and Log must be given")
 	}
 	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, dirs: map[string][]*directory{},
-		lacking: map[string]string{}, making: map[string]bool{}, paused: map[string]*transfer{}}
+		lacking: map[string]string{}, wanted: map[string]string{}, making: map[string]bool{}, paused: map[string]*transfer{}}
 	l.paired.Store(o.Paired)
 	l.shared = Shared{l: l, wake: make(chan struct{}, 1)}
 	l.ctx, l.stop = context.WithCancel(context.Background())

@@ -31,8 +31,11 @@ type unreachable struct{ error }
 
 func (u unreachable) Unwrap() error { return u.error }
 
-// A remote is the library of the other origin.
-type remote struct{ peer web.Handler }
+// A remote is the library of another origin.
+type remote struct {
+	peer web.Handler
+	name string // in its fleet; "": it is the other origin of the pair
+}
 
 // get requests a path, and has read read the body, which is expected to have about size bytes.
 func (s remote) get(ctx context.Context, path string, size int64, read func(context.Context, *web.Response) error) error {
@@ -50,7 +53,7 @@ func (s remote) get(ctx context.Context, path string, size int64, read func(cont
 	switch resp.Status {
 	case http.StatusOK:
 		return read(ctx, resp)
-	case http.StatusGone:
+	case http.StatusGone, http.StatusNotImplemented: // an earlier release offers no copies to a fleet
 		return errGone
 	case http.StatusNoContent:
 		return errDamaged

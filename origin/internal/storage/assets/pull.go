@@ -1,6 +1,7 @@
 package assets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,10 @@ import (
 
 // Pull tells the Library that the other origin may have what is lacking. Copying goes on in the background.
 func (s *Shared) Pull(_ context.Context, peer web.Handler) error {
-	s.peer.Store(&remote{peer})
+	first := s.peer.Swap(&remote{peer: peer}) == nil
+	if first {
+		s.again.Store(true)
+	}
 	s.kick()
 	return nil
 }
@@ -41,11 +45,11 @@ func (s *Shared) Lacks() (bool, error) {
 func (s *Shared) run(ctx context.Context) {
 	var last error
 	for pause := time.Hour; backoff.SleepOrWake(ctx, pause, s.wake); {
-		from, copied := s.peer.Load(), s.l.copying.Load()
-		if from == nil {
+		from, copied := s.remotes(), s.l.copying.Load()
+		if len(from) == 0 {
 			continue
 		}
-		err := s.copyLacking(ctx, *from)
+		err := s.copyLacking(ctx, from)
 		if err == nil {
 			s.failing.Store(nil)
 		} else if last != nil && ctx.Err() == nil {
@@ -62,32 +66,68 @@ func (s *Shared) run(ctx context.Context) {
 	}
 }
 
+// remotes returns the origins to copy from, the other one of a pair first.
+func (s *Shared) remotes() (all []remote) {
+	if peer := s.peer.Load(); peer != nil && s.l.paired.Load() {
+		all = append(all, *peer)
+	}
+	if s.l.opts.Others == nil {
+		return all
+	}
+	others := s.l.opts.Others()
+	for _, name := range slices.Sorted(maps.Keys(others)) {
+		all = append(all, remote{others[name], name})
+	}
+	return all
+}
+
+const (
+	watchFleetEvery = time.Second
+	// askAgainEvery is how often an asset that no origin has offered is requested, unless an origin comes or goes.
+	askAgainEvery = time.Minute
+)
+
+// watchFleet has the assets that no origin has offered requested again, until ctx is done.
+func (s *Shared) watchFleet(ctx context.Context) {
+	var asked []string
+	var at time.Time
+	for now := range loop.Every(ctx, watchFleetEvery) {
+		origins := slices.Sorted(maps.Keys(s.l.opts.Others()))
+		if !slices.Equal(origins, asked) || now.Sub(at) >= askAgainEvery {
+			asked, at = origins, now
+			s.again.Store(true)
+			s.kick()
+		}
+	}
+}
+
 // copyLacking copies the programmes that this origin lacks. One that cannot be copied does not hold up the others: the
 // error names it, and a later call tries it again.
-func (s *Shared) copyLacking(ctx context.Context, from remote) error {
+func (s *Shared) copyLacking(ctx context.Context, from []remote) error {
+	again := s.again.Swap(false)
 	s.l.mu.Lock()
-	lacking := maps.Clone(s.l.lacking)
+	lacking, wanted := maps.Clone(s.l.lacking), maps.Clone(s.l.wanted)
 	s.l.mu.Unlock()
-	for _, t := range s.l.takePaused(func(t *transfer) bool { return lacking[t.of.Name] != t.of.ID }) {
+	if again {
+		lacking = wanted
+	}
+	for _, t := range s.l.takePaused(func(t *transfer) bool { return wanted[t.of.Name] != t.of.ID }) {
 		t.abandon()
 	}
 	var first error
+	away := map[string]error{}
 	failed, noRoom := 0, false
 	defer func() { s.lacksRoom.Store(noRoom) }()
 	for _, name := range slices.Sorted(maps.Keys(lacking)) {
 		c := ref{name, lacking[name]}
-		err := s.l.copy(ctx, from, c)
-		if s.l.opts.Fleet && errors.Is(err, errGone) {
-			done := s.l.takeTurn()
-			s.l.elsewhere[name], s.l.changed[name] = c.ID, true
-			s.l.sync()
-			done()
-		}
-		if err == nil || !s.l.lacks(c) {
+		err := s.l.copyFromAny(ctx, from, c, away)
+		elsewhere := s.l.opts.Fleet && errors.Is(err, errGone)
+		s.l.setElsewhere(c, elsewhere)
+		if err == nil || elsewhere || !s.l.lacks(c) {
 			continue
 		}
 		err, noRoom = fmt.Errorf("asset %s: %w", name, err), noRoom || errors.Is(err, recording.ErrNoRoom)
-		if _, away := errors.AsType[unreachable](err); away || ctx.Err() != nil {
+		if len(away) == len(from) || ctx.Err() != nil {
 			return errors.Join(first, err)
 		}
 		failed++
@@ -101,11 +141,49 @@ func (s *Shared) copyLacking(ctx context.Context, from remote) error {
 	return first
 }
 
+// copyFromAny copies a programme from the first origin that sends it. The error is errGone only if none has it. away has the
+// errors of the origins that have not responded, which get no further request.
+func (l *Library) copyFromAny(ctx context.Context, all []remote, c ref, away map[string]error) (failure error) {
+	for _, from := range all {
+		err := away[from.name]
+		if err == nil {
+			err = l.copy(ctx, from, c)
+		}
+		if err == nil || errors.Is(err, recording.ErrNoRoom) {
+			return err
+		}
+		if _, ok := errors.AsType[unreachable](err); ok {
+			away[from.name] = err
+		}
+		if !errors.Is(err, errGone) {
+			failure = cmp.Or(failure, err)
+		}
+	}
+	return cmp.Or(failure, errGone)
+}
+
+// setElsewhere notes whether all origins have responded that they do not have an asset of the fleet.
+func (l *Library) setElsewhere(c ref, is bool) {
+	if !l.opts.Fleet {
+		return
+	}
+	defer l.takeTurn()()
+	if is == (l.elsewhere[c.Name] == c.ID) {
+		return
+	}
+	delete(l.elsewhere, c.Name)
+	if is {
+		l.elsewhere[c.Name] = c.ID
+	}
+	l.changed[c.Name] = true
+	l.sync()
+}
+
 // lacks reports whether a record names an asset that is not here.
 func (l *Library) lacks(c ref) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.lacking[c.Name] == c.ID
+	return l.wanted[c.Name] == c.ID
 }
 
 // copy copies a programme of the other origin.

@@ -58,7 +58,7 @@ type follower struct {
 	changed    map[string]bool              // names that have to be reconciled
 	losers     map[string]map[string]string // by name and conflict: the ID that lost; "": a removal
 	contested  map[string]string            // by conflict: the name
-	elsewhere  map[string]string            // by name: the ID of a fleet's asset that the peer does not have either
+	elsewhere  map[string]string            // by name: the ID of a fleet's asset that no origin has offered
 	tombstones map[string]string            // by ID: the file with which an earlier release removed it
 }
 
@@ -108,6 +108,9 @@ func (l *Library) Run(ctx context.Context) {
 	var copying sync.WaitGroup
 	defer copying.Wait()
 	copying.Go(func() { l.shared.run(ctx) })
+	if l.opts.Others != nil {
+		copying.Go(func() { l.shared.watchFleet(ctx) })
+	}
 	for ctx.Err() == nil {
 		assets, conflicts := l.opts.Records.Changed(Kind), l.opts.Records.Changed(records.ConflictKind)
 		done := l.takeTurn()
@@ -196,6 +199,10 @@ func (l *Library) reconcile(name string) error {
 	if lacks {
 		l.lacking[name] = id
 	}
+	delete(l.wanted, name)
+	if lacks || id != "" && plays == nil && l.opts.Others != nil {
+		l.wanted[name] = id
+	}
 	l.mu.Unlock()
 
 	for _, d := range l.dirs[name] {
@@ -216,9 +223,9 @@ func (l *Library) reconcile(name string) error {
 	return err
 }
 
-// isElsewhere reports whether an asset that is not here belongs to another origin of the fleet. The caller has the turn.
+// isElsewhere reports whether an asset that is not here is on an origin from which it cannot be copied. The caller has the turn.
 func (l *Library) isElsewhere(name, id string) bool {
-	return l.opts.Fleet && (!l.paired.Load() || l.elsewhere[name] == id)
+	return l.opts.Fleet && (!l.paired.Load() && l.opts.Others == nil || l.elsewhere[name] == id)
 }
 
 // standIn returns the directory that plays where no record names one that is here: the one that plays now, or else the

@@ -163,7 +163,7 @@ func (n *node) catchUp() {
 func (n *node) pull() error {
 	n.hear()
 	n.catchUp()
-	return n.shared.copyLacking(n.Context(), remote{n.toPeer()})
+	return n.shared.copyLacking(n.Context(), []remote{{peer: n.toPeer()}})
 }
 
 func (n *node) toPeer() web.Handler {

@@ -22,10 +22,11 @@ type Shared struct {
 	peer      atomic.Pointer[remote] // nil: it has not been heard
 	wake      chan struct{}
 	failing   atomic.Pointer[error]
+	again     atomic.Bool // the next round also requests the assets that no origin has offered
 	lacksRoom atomic.Bool // a copy does not fit
 }
 
-// Shared returns the Library as a collection of a pair. It needs [Options.Paired] and [Library.Run].
+// Shared returns the Library as a collection of a pair or a fleet. It needs [Library.Run].
 func (l *Library) Shared() *Shared { return &l.shared }
 
 // Name returns the name of the collection.

@@ -55,6 +55,9 @@ func (l *Library) transferOf(ctx context.Context, from remote, c ref) (*transfer
 	if err := t.is.check(c); err != nil {
 		return nil, invalid(err)
 	}
+	if from.name != "" {
+		return t, l.opts.Store.Claim(ctx, 0, t.rest())
+	}
 	return t, l.opts.Store.Fits(ctx, t.rest())
 }
 
@@ -154,7 +157,11 @@ func (t *transfer) copySegment(ctx context.Context, from remote, log *seglog.Log
 		inits = map[string][]byte{s.Init: raw}
 	}
 	size := s.Size + int64(2*len(meta)+len(inits[s.Init])) + entryBytes
-	if err := t.l.opts.Store.Take(ctx, size, t.rest()); err != nil && ctx.Err() != nil {
+	take := t.l.opts.Store.Take
+	if from.name != "" {
+		take = t.l.opts.Store.Claim
+	}
+	if err := take(ctx, size, t.rest()); err != nil && ctx.Err() != nil {
 		return fromPeer{err}
 	} else if err != nil {
 		return err
