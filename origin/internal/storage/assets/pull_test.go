@@ -106,6 +106,7 @@ func TestFailingCopiesKeepTheirProgress(t *testing.T) {
 		go b.Library.Run(ctx)
 		pull := func() {
 			b.hear()
+			synctest.Wait() // else the number of rounds depends on who wakes the copier first
 			b.must(b.shared.Pull(ctx, b.toPeer()))
 		}
 		pull()
