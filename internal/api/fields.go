@@ -61,3 +61,8 @@ func FieldsOf(err error) (fields []FieldError) {
 func Changed(what string) *web.Error {
 	return Errorf(http.StatusConflict, "changed", "%s: another operator has changed it since you read it: read it again, and repeat your change", what)
 }
+
+// OffAir returns the error for a change of a field that would take a channel off the air.
+func OffAir(field string, why error) error {
+	return About(field, Errorf(http.StatusConflict, "off_air", "nothing was changed: %v", why))
+}

@@ -9,7 +9,7 @@ import (
 // MachinesPath is where a node lists the machines of its service.
 const MachinesPath = "/api/v1/machines"
 
-// Machines lists a node, the other edges of its cluster, the nodes of its fleet, and its admin.origins.
+// Machines lists a node, the other edges of its cluster, its origins with their pair or fleet, and the edges and encoders of those.
 type Machines struct {
 	Machines []Machine `json:"machines"` // One for each node, starting with the one that responds.
 	Problems []Problem `json:"problems"` // Their warnings, with one entry for each cause.

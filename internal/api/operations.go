@@ -565,6 +565,7 @@ func Reasons() []Reason {
 		{"method", "405", "The path does not take this method. Allow lists those that it takes."},
 		{"changed", "409", "It has another version now. Get it again, and repeat your change."},
 		{"configured", "409", "The config file defines this. Change it there."},
+		{"off_air", "409", "The change would take a channel off the air, or an origin could not serve encrypted titles."},
 		{"scheduled", "409", "The channel is a scheduled one. Change its schedule instead."},
 		{"encoder_unhealthy", "409", "That encoder is not healthy, so it cannot go on air."},
 		{"channel_ended", "409", "The channel was ended. Resume it first."},

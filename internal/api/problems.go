@@ -53,6 +53,9 @@ func (p *Problems) List() []Problem {
 	return list
 }
 
+// NodesDiffer starts the warning about a config key that must agree. The key and a comma follow.
+const NodesDiffer = "nodes differ in "
+
 // NoUpload starts the problem of a channel whose uploads are overdue.
 const NoUpload = "No upload has come"
 
@@ -68,6 +71,10 @@ func (c *Channel) Cause() string {
 // causeOf returns a text without what differs between those who share its cause: their name, figures, addresses and
 // files, and the plural after a figure.
 func causeOf(name, text string) string {
+	if strings.HasPrefix(text, NodesDiffer) { // each node names those that it hears from
+		cause, _, _ := strings.Cut(text, ",")
+		return cause
+	}
 	var words []string
 	for word := range strings.FieldsSeq(text) {
 		word = strings.Trim(word, `.,:;()[]"'`)

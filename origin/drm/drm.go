@@ -26,6 +26,7 @@ import (
 	"weir/internal/faultlog"
 	"weir/internal/media"
 	"weir/internal/records"
+	"weir/internal/web"
 )
 
 const (
@@ -50,7 +51,7 @@ type Settings struct {
 	Public  bool // all that it admits may have weir's own keys
 }
 
-// Options configures [Keys]. All fields but Registerer are required.
+// Options configures [Keys]. All fields but Others and Registerer are required.
 type Options struct {
 	Settings func() *Settings // returns another pointer after each change
 	Records  records.Store
@@ -59,6 +60,8 @@ type Options struct {
 	// HasMetPeer reports false until the origin has heard the other one of its pair. A write to empty Records would then
 	// make them foreign to the peer's.
 	HasMetPeer func() bool
+	// Others returns the other origins of the pair or the fleet, which serve [SecretPath], by their names.
+	Others func() map[string]web.Handler
 	// Channels returns the settings of the running channels that are encrypted, by their titles.
 	Channels func(context.Context) map[string]media.Scheme
 	// Keeps returns for how long a channel's media are kept.

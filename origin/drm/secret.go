@@ -1,6 +1,7 @@
 package drm
 
 import (
+	"cmp"
 	"context"
 	"crypto/aes"
 	"crypto/cipher"
@@ -11,7 +12,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"slices"
 	"time"
@@ -101,6 +101,8 @@ type SecretFile struct {
 	Make bool
 	// Seeds are keys that the origins of a pair share. Each makes its file from the first, so both have the same secret.
 	Seeds []string
+	// Shared is the file for a secret that comes from another origin, or that this one makes for its fleet; "": there is none.
+	Shared string
 	// Replaces is the ID of a secret that the operator gives up.
 	Replaces string
 	// Terms returns the secrets that have replaced each other in good order, if the one with this text is among them.
@@ -111,9 +113,8 @@ type SecretFile struct {
 // load returns the secret that fits a plan, which may be nil. It makes the file if that is needed and no secret is lost by it.
 func (f *SecretFile) load(p *plan, needed bool) (*secret, error) {
 	first := p == nil || p.Secret == f.Replaces
-	_, err := os.Stat(f.Name)
-	if !errors.Is(err, fs.ErrNotExist) {
-		text, err := f.Read(f.Name)
+	if name := cmp.Or(f.Name, f.Shared); !isMissing(name) {
+		text, err := f.Read(name)
 		if err != nil {
 			return nil, fmt.Errorf("drm.secret_file: %w", err)
 		}
@@ -121,7 +122,7 @@ func (f *SecretFile) load(p *plan, needed bool) (*secret, error) {
 		if !first && !s.follows(p.Secret) {
 			return nil, fmt.Errorf("drm.secret_file: %s has the secret %s, but the keys are made with the secret %s: "+
 				"if the store is from a backup made before weir secret replace content, copy the later secrets.json into store.dir and restart; else %s",
-				f.Name, s.id, p.Secret, remedy(p))
+				name, s.id, p.Secret, remedy(p))
 		}
 		return s, nil
 	}
@@ -163,7 +164,7 @@ func (f *SecretFile) Check(all []records.Record, encrypts bool) (id string, _ er
 			p = parsePlan(r)
 		}
 	}
-	if p == nil && !encrypts {
+	if p == nil && (!encrypts || f.mayShare(p)) {
 		return "", nil
 	}
 	s, err := f.load(p, false)
@@ -209,7 +210,7 @@ func (k *Keys) loadSecret(ctx context.Context, needed bool) error {
 	f := &settings.Secret
 	p, s := k.current()
 	switch {
-	case p == nil && !needed && (f.Make || f.Name == ""), s != nil && f.Name == "":
+	case p == nil && !needed && (f.Make || f.Name == ""), s != nil && f.Name == "" && f.Shared == "":
 		return nil
 	case p == nil && needed:
 		if err := k.sync(ctx); err != nil {
@@ -219,6 +220,17 @@ func (k *Keys) loadSecret(ctx context.Context, needed bool) error {
 	}
 	needed = needed || p != nil
 	s, err := f.load(p, needed)
+	if err != nil && needed && f.mayShare(p) {
+		failure := k.share(ctx, settings)
+		p = k.plan.Load()
+		if failure != nil && p == nil {
+			return fmt.Errorf("drm.secret_file is not set, and the fleet cannot make its secret: %w", failure)
+		}
+		if failure != nil {
+			return fmt.Errorf("drm.secret_file is not set, and the secret %s cannot be fetched (%w): %s", p.Secret, failure, remedy(p))
+		}
+		s, err = f.load(p, needed)
+	}
 	if err != nil || !needed {
 		return err
 	}
@@ -240,7 +252,7 @@ func (k *Keys) loadSecret(ctx context.Context, needed bool) error {
 	}
 	former := k.secret.Swap(s)
 	if former == nil || former.id != s.id {
-		k.o.Log.Info("content keys are made with this secret", "file", f.Name, "value", s.id)
+		k.o.Log.Info("content keys are made with this secret", "file", cmp.Or(f.Name, f.Shared), "value", s.id)
 	}
 	return nil
 }

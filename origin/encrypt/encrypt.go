@@ -133,6 +133,28 @@ func (e *Encrypter) Check(ctx context.Context, title string, src media.Source) e
 	return nil
 }
 
+// Try returns the error that viewers of a live title would receive under another setting, be it for its media or for its
+// keys. It returns nil if the source has nothing to list now, or has ended.
+func (e *Encrypter) Try(ctx context.Context, title string, src media.Source, setting media.Scheme) error {
+	p, _, err := src.Describe(ctx)
+	if err != nil {
+		return nil
+	}
+	for _, track := range p.Tracks() {
+		l, _, err := src.List(ctx, track, media.Query{})
+		if err != nil || l.Ended {
+			continue
+		}
+		for _, scheme := range setting.Each() {
+			s := source{Encrypter: e, title: title, dir: title, setting: setting, scheme: scheme, clear: src, whole: src, quiet: true}
+			if _, err := s.list(ctx, track, l, false); err != nil && web.ReasonOf(err) != reasonClear {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // SettingOf returns the setting by which a selection is protected.
 func SettingOf(sel media.Selection) media.Scheme {
 	if s, ok := sel.Whole.(interface{ titleSetting() media.Scheme }); ok {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 
@@ -20,6 +21,8 @@ const (
 	Machine Service = "machine"
 	// Secrets exchanges which secrets were replaced.
 	Secrets Service = "secrets"
+	// Encryption shares the secret of content keys, and tries changes of encryption out.
+	Encryption Service = "encryption"
 
 	viewers    Service = "viewers"
 	publishers Service = "publishers" // uploads with a publisher's key
@@ -63,6 +66,13 @@ func (f *Fleet) Others(s Service) map[string]web.Handler {
 			})
 		}
 	}
+	return all
+}
+
+// OtherOrigins is [Fleet.Others] without the encoder machines.
+func (f *Fleet) OtherOrigins(s Service) map[string]web.Handler {
+	all, v := f.Others(s), f.view.Load()
+	maps.DeleteFunc(all, func(node string, _ web.Handler) bool { return !v.nodes[node].value.Origin })
 	return all
 }
 

@@ -109,6 +109,8 @@ type Options struct {
 	Library func() Library
 	// Episodes returns the names of the videos of a series, which is named by any title that it has had.
 	Episodes func(title string) []string
+	// Allow returns why a change that encrypts titles must not be made; nil: all may.
+	Allow func(context.Context, Trial) error
 }
 
 // A Library knows which videos are episodes. Series are named by their titles.
@@ -183,8 +185,13 @@ func (p *Policy) Learn(others ...Rules) {
 func (p *Policy) change(edit func(*settings)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	was := p.current.Load()
-	s := &settings{own: was.own, others: was.others, recorded: was.recorded, kept: was.kept, offered: was.offered, files: Rules{}}
+	p.current.Store(p.current.Load().with(edit))
+}
+
+// with returns the settings that follow from an edit.
+func (s *settings) with(edit func(*settings)) *settings {
+	was := s
+	s = &settings{own: was.own, others: was.others, recorded: was.recorded, kept: was.kept, offered: was.offered, files: Rules{}}
 	edit(s)
 	s.combine()
 	for _, rules := range append([]Rules{s.own}, s.others...) {
@@ -200,7 +207,7 @@ func (p *Policy) change(edit func(*settings)) {
 		}
 	}
 	slices.Sort(s.series)
-	p.current.Store(s)
+	return s
 }
 
 // combine works out what the store and the copies say together.
