@@ -39,6 +39,14 @@ groups:
           summary: "{{ $labels.instance }} is close to a limit: {{ $labels.cause }}"
           action: "weir status and the node's /-/ready say what to do.{{ with $labels.key }} The config key is {{ . }}.{{ end }}"
 
+      - alert: WeirNodesDiffer
+        expr: max by (key) (weir_node_difference) == 1
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Nodes differ in {{ $labels.key }}, so viewers may fail on some of them"
+          action: "weir status names the nodes. Make the key the same on all, or list it in admin.may_differ."
+
       - alert: WeirNoOrigin
         expr: weir_edge_origins_up == 0
         for: 15s

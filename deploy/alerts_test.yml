@@ -1001,6 +1001,21 @@ tests:
               summary: "a file did not become a VOD title on origin"
               action: "weir vod jobs and the log name the file and the step. A VOD title that it was to replace still plays."
 
+  # All nodes that see a difference raise one alert, and a rolling reload raises none.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_node_difference{instance="edge1", key="tokens.keys"}', values: "1x5"}
+      - {series: 'weir_node_difference{instance="edge2", key="tokens.keys"}', values: "1x5"}
+      - {series: 'weir_node_difference{instance="edge1", key="player.serve"}', values: "0 0 1 1 0"}
+    alert_rule_test:
+      - alertname: WeirNodesDiffer
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: ticket, key: tokens.keys}
+            exp_annotations:
+              summary: "Nodes differ in tokens.keys, so viewers may fail on some of them"
+              action: "weir status names the nodes. Make the key the same on all, or list it in admin.may_differ."
+
   # Each cause has one of these three alerts, which ends with it.
   - interval: 1m
     input_series:

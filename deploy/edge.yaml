@@ -757,6 +757,9 @@ admin:
   # token. Leave it false if a proxy on this machine forwards to the listener, because
   # anybody could then read them. It has no effect on a node without a token. (live)
   trust_local: false
+  # The keys in which this node differs from the others on purpose, as the warning
+  # "nodes differ in" names them. See docs/differences.md. (live)
+  #may_differ: [player.serve]
   # The names by which the listener may be reached, besides addresses, localhost and
   # this machine's name. weir refuses other names, so that a web page cannot reach the
   # listener through a visitor's browser. (live)

@@ -625,7 +625,8 @@ subscribers:
 # The keys of encrypted channels and videos. See docs/drm.md.
 drm:
   # A file with the secret from which keys are made (openssl rand -hex 32), the same on
-  # all origins. A fleet needs it. Otherwise weir creates drm.secret in store.dir. (live)
+  # all origins. Without it, weir creates drm.secret in store.dir, and the origins of a
+  # pair or a fleet share that. (live)
   #secret_file: /etc/weir/drm.secret
   # The ID of a secret that is lost or has leaked, as the log names it. The origin then
   # accepts another secret, and all titles receive new keys. (live)
@@ -734,6 +735,9 @@ admin:
   # token. Leave it false if a proxy on this machine forwards to the listener, because
   # anybody could then read them. It has no effect on a node without a token. (live)
   trust_local: false
+  # The keys in which this node differs from the others on purpose, as the warning
+  # "nodes differ in" names them. See docs/differences.md. (live)
+  #may_differ: [channels.defaults.dvr]
   # The names by which the listener may be reached, besides addresses, localhost and
   # this machine's name. weir refuses other names, so that a web page cannot reach the
   # listener through a visitor's browser. (live)

@@ -31,7 +31,7 @@ func TestCheckNamesWhatIsWrongWithContentKeys(t *testing.T) {
 		{1, "drm: {key_server: {url: 'https://weir:5e5e@keys.example/v2'}}", "header_file"},
 		{1, "drm: {secret_file: lost}", "lost does not exist: restore it, or make the first secret with openssl rand -hex 32; without it, channel news"},
 		{1, "drm: {secret_file: short}", "a secret is 32 to"},
-		{1, "database: postgres://weir@127.0.0.1:1/weir", "the origins of a fleet need the same secret"},
+		{0, "database: postgres://weir@127.0.0.1:1/weir", "valid"},
 		{1, "drm: {rotate: 5s}", "whole seconds from 10s"},
 		{1, "drm: {key_server: {url: 'http://keys.example/v2'}}", "use https"},
 		{1, "drm: {key_server: {header_file: auth}}", "drm.key_server.url: is missing"},
@@ -50,6 +50,9 @@ func TestCheckNamesWhatIsWrongWithContentKeys(t *testing.T) {
 	// systemd runs this before it reloads an encoder machine, which may share its config with origins and has no secret.
 	if err := os.WriteFile("fleet.yaml", []byte("database: postgres://weir@127.0.0.1:1/weir\nchannels: {news: {encryption: cbcs}}"), 0o600); err != nil {
 		t.Fatal(err)
+	}
+	if code, _, errs := weir(t, "", "check", "fleet.yaml"); code != 1 || !strings.Contains(errs, "the origins of a fleet need the same secret") {
+		t.Errorf("an origin that has no store for the fleet's secret: exit code %d\n%s", code, errs)
 	}
 	if code, _, errs := weir(t, "", "check", "--kind", "encoder", "fleet.yaml"); code != 0 {
 		t.Errorf("an encoder machine: exit code %d\n%s", code, errs)

@@ -94,7 +94,7 @@ func (s *summary) noteMachines() {
 	all, rest := api.ListMachines(s.Machines), s.Problems
 	s.Machines, s.Problems = all.Machines, []string{}
 	for _, p := range all.Problems {
-		if len(s.Machines) == 1 {
+		if len(s.Machines) == 1 || strings.HasPrefix(p.Text, api.NodesDiffer) { // that names the nodes
 			s.note("", p.Text)
 		} else {
 			s.note(affected("node", p)+": ", p.Text)

@@ -158,6 +158,9 @@ func (c *Origin) KeySettings(recordsFile string) *drm.Settings {
 		f.Make, f.Seeds = !c.InFleet(), c.Peer.Keys
 		if recordsFile != "" {
 			made := filepath.Join(filepath.Dir(recordsFile), drmSecretFile)
+			if c.InFleet() || c.Peer.On() {
+				f.Shared = made
+			}
 			if _, err := os.Stat(made); f.Make || !errors.Is(err, fs.ErrNotExist) { // an origin that joins a fleet keeps its secret
 				f.Name = made
 			}

@@ -159,6 +159,7 @@ func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure
 	o.Accounts = a.accounts
 	o.Address = a.address
 	n.reportHealth(&o)
+	n.exchangeReports(&o)
 	a.server = admin.New(o)
 	return a.listener.Replace(a.server)
 }

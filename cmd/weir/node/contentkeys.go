@@ -10,6 +10,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/secrets"
+	"weir/internal/backoff"
 	"weir/internal/media"
 	"weir/internal/records"
 	"weir/origin/drm"
@@ -23,7 +24,7 @@ func (b *originNode) openKeys(cfg *config.Origin) (err error) {
 		c.add(func() { settings.Store(keySettings(next, b.secrets.ledger)) }, nil)
 		return nil
 	})
-	b.keys, err = drm.New(drm.Options{Settings: settings.Load, Records: b.records, Sync: b.syncRecords, Channels: b.encryptedChannels,
+	b.keys, err = drm.New(drm.Options{Settings: settings.Load, Records: b.records, Sync: b.syncRecords, Channels: b.encryptedChannels, Others: b.otherOrigins,
 		HasMetPeer: b.pulled,
 		Keeps: func(title string) time.Duration {
 			c := b.lineup.Settings(strings.TrimPrefix(title, "/live/"))
@@ -61,7 +62,14 @@ func CheckContentSecret(ctx context.Context, cfg *config.Origin) (id string, _ e
 }
 
 func (b *originNode) runKeys(*config.Origin) error {
-	b.life.background("content keys", b.keys.Run)
+	b.life.background("content keys", func(ctx context.Context) error {
+		for b.fleet != nil && !b.fleet.Started() { // the secret may have to come from its other origins
+			if !backoff.Sleep(ctx, 20*time.Millisecond) {
+				return nil
+			}
+		}
+		return b.keys.Run(ctx)
+	})
 	return nil
 }
 

@@ -145,7 +145,7 @@ func (e *edgeNode) assemble(cfg *config.Edge) error {
 	e.name = edgeName(cfg, cmp.Or(e.addrs.Viewers, e.addrs.ViewersTLS, cfg.Listen))
 	e.clients = limit.New(clientRules(&cfg.Clients))
 	for _, open := range []func(*config.Edge) error{
-		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openEdge, e.openRoutes, e.openPlayer, e.openOperations, e.openCensus, e.openHistory, e.addSecrets, e.servePeers, e.serveViewers,
+		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openEdge, e.openRoutes, e.openPlayer, e.openOperations, e.openCensus, e.openHistory, e.addSecrets, e.addReports, e.servePeers, e.serveViewers,
 	} {
 		if err := open(cfg); err != nil {
 			return err

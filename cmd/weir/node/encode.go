@@ -107,6 +107,7 @@ func (b *encodeNode) openAlone(cfg *config.Origin) error {
 		origins = append(origins, c)
 	}
 	b.settings.follow = func(ctx context.Context) error { return b.settings.FollowIngest(ctx, origins) }
+	b.reportTo(&cfg.Encoder, origins)
 	inMemory, err := records.Open(records.Options{}) // the file alone keeps the channels
 	if err != nil {
 		return err
@@ -134,6 +135,7 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 	b.admin.accounts = operators.New(operators.Options{Records: db, Lasts: true})
 	b.settings.follow = settings.OpenStore(b.settings.Keeper, db, api.OnEncoder).Run
 	b.o.Config = b.live.start(b.loadedOrigin())
+	b.reports.traits = append(b.reports.traits, b.addTraits)
 	if err := b.followPublishers(&b.publishers, db, b.o.Config); err != nil {
 		return err
 	}

@@ -12,9 +12,11 @@ import (
 	"weir/cmd/weir/node/parts"
 	"weir/internal/media"
 	"weir/internal/records"
+	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/encrypt"
 	"weir/origin/film"
+	"weir/origin/fleet"
 	"weir/origin/policy"
 )
 
@@ -32,6 +34,7 @@ func (b *originNode) openEncryption(cfg *config.Origin) error {
 		return err
 	}
 	p, err := policy.New(policy.Options{Records: b.records, Witness: witness, Known: b.hasHeardOthers, Parts: b.partsOf, Composed: b.composedTitles,
+		Allow:   func(ctx context.Context, t policy.Trial) error { return b.encryption.Allow(ctx, t) },
 		Library: func() policy.Library { return b.catalog.served.Overview() },
 		Episodes: func(series string) (names []string) {
 			for _, f := range b.catalog.served.Episodes(series) {
@@ -54,6 +57,7 @@ func (b *originNode) openEncryption(cfg *config.Origin) error {
 	}
 	e.encrypter = encrypt.New(p.Scheme, b.keys, b.o.Registry)
 	e.Service = encryption.New(encryption.Options{Policy: p, Pair: e.pair, Encrypter: e.encrypter, Keys: b.keys, Config: b.live.get, Log: b.log,
+		Others:       b.otherOrigins,
 		HasMetOthers: b.hasMetOthers,
 		Finder:       func() media.Finder { return e.finder },
 		Running:      func() []string { return slices.Concat(b.origin.RunningChannels(), b.playout.Names()) },
@@ -64,6 +68,11 @@ func (b *originNode) openEncryption(cfg *config.Origin) error {
 				f.NoTS, f.Unprotecting = m.NoTS, m.Unprotecting
 			}
 			return f
+		},
+		AbilitiesChanged: func() {
+			if b.fleet != nil {
+				b.fleet.Refresh()
+			}
 		},
 		HasVideo: func(name string) bool {
 			_, exists := b.films.library.Newest(name)
@@ -114,9 +123,23 @@ func (b *originNode) serveEncryption(channels []admin.Route) []admin.Route {
 	e := &b.encryption
 	a := admin.Encryption{Policy: e.Policy, Catalog: b.catalog.served, Keys: b.keys, CheckName: config.CheckChannelName, Problem: e.WhyNotEncrypted}
 	b.routes = append(a.Marking(b.routes, e.WhyUnserved), a.Routes()...)
+	if b.fleet != nil {
+		b.fleet.Offer(fleet.Encryption, e.Service)
+	}
 	b.life.background("encryption", e.Watch)
 	b.life.background("second copy of the encryption settings", e.Policy.Run)
 	return a.Marking(channels, e.WhyUnserved)
+}
+
+// otherOrigins returns those of the fleet or the pair that are alive, for requests about encryption.
+func (b *originNode) otherOrigins() map[string]web.Handler {
+	switch {
+	case b.fleet != nil:
+		return b.fleet.OtherOrigins(fleet.Encryption)
+	case b.health.otherNodes != nil:
+		return b.health.otherNodes()
+	}
+	return nil
 }
 
 // hasHeardOthers reports whether the origin has the settings of its fleet and its pair, or has found its peer away.

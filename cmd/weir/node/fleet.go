@@ -38,7 +38,8 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 	own := advertised(ln.Addr(), o.Config.DatabaseURL())
 	options := fleet.Options{Name: cmp.Or(cfg.Name, defaultName(cmp.Or(host, n.name), port)), Address: cmp.Or(cfg.Advertise, own), Machine: host + " (" + own + ")",
 		Records: db, Leases: db, Lease: cfg.Lease, Added: l.AddedWants(), Changed: changed, Dial: mesh.Client, Log: n.log, Registerer: o.Registry,
-		Self: func() fleet.Node { return l.Offer(o.Version) },
+		Requires: l.Requires,
+		Self:     func() fleet.Node { return l.Offer(o.Version) },
 		ID: func() string { // the secret changes with it, when an operator adopts another database
 			if err := mesh.Use(string(db.Secret())); err != nil {
 				n.log.Error("the fleet's secret cannot be used", "error", err)

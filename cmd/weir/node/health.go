@@ -9,6 +9,7 @@ import (
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/machine"
 	"weir/cmd/weir/node/admin"
+	"weir/cmd/weir/node/encryption"
 	"weir/cmd/weir/node/health"
 	"weir/cmd/weir/node/secrets"
 	"weir/internal/api"
@@ -70,7 +71,9 @@ func (n *Node) reportHealth(o *admin.Options) {
 
 // peerMachine returns what reports this node to others. It must not be served before Run.
 func (n *Node) peerMachine() web.Handler {
-	return admin.PeerMachine(func() api.Machine { return n.admin.server.Machine() })
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		return n.reports.exchange.Serve(ctx, req)
+	})
 }
 
 // shareHealth has the node exchange reports with the others of its fleet, in which it has that name.
@@ -97,6 +100,9 @@ func (b *originNode) shareHealthWithPeer(next web.Handler) web.Handler {
 		}
 		if req.Path == secrets.PeerPath {
 			return b.secrets.keeper.Serve(ctx, req)
+		}
+		if encryption.IsPeerPath(req.Path) {
+			return b.encryption.Serve(ctx, req)
 		}
 		return next.Serve(ctx, req)
 	})

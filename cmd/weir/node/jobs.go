@@ -152,6 +152,7 @@ func (b *originNode) dispatchPieces(q *jobs.Queue) {
 		}
 		return "", false
 	}}
+	b.reports.admitEncoder = d.Admit
 	ingest, beforeBody := b.ingest, b.beforeBody
 	b.ingest = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if d.Handles(req) {

@@ -101,6 +101,7 @@ type Node struct {
 	admin   adminPart
 	health  healthPart
 	secrets secretsPart
+	reports reportsPart
 
 	settings    settingsPart
 	applyLayers func() (Applied, error)

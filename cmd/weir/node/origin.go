@@ -158,7 +158,7 @@ func (b *originNode) assemble(cfg *config.Origin) (err error) {
 	if err := inTurn(cfg, b.openKeys, b.openPublishers, b.openOperators, b.openSubscribers, b.openEncryption, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
 		return err
 	}
-	b.lineup = &channels.Lineup{Config: b.live.get, Added: b.added, Stored: b.playout.stored, Policy: b.encryption.Policy}
+	b.lineup = &channels.Lineup{Config: b.live.get, Added: b.added, Stored: b.playout.stored, Policy: b.encryption.Policy, Abilities: b.encryption.Service}
 	b.origin, err = origin.New(origin.Options{
 		Defaults:    channels.OriginChannel(cfg.Channels.Defaults),
 		Channels:    b.lineup.OriginChannels(),
@@ -210,7 +210,7 @@ func (b *originNode) assemble(cfg *config.Origin) (err error) {
 		return err
 	}
 	b.life.background("timers", b.origin.Run)
-	if err := inTurn(cfg, b.sharePast, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.serveRights, b.serveSettings, b.openDirectory, b.runKeys, b.addSecrets, b.serveViewers); err != nil {
+	if err := inTurn(cfg, b.sharePast, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.serveRights, b.serveSettings, b.openDirectory, b.runKeys, b.addSecrets, b.addReports, b.serveViewers); err != nil {
 		return err
 	}
 	own := admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout, b.scheduler())
@@ -268,6 +268,7 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 		b.public = b.unguarded // the operator's page plays the channels of other origins too
 	}
 	b.unguarded = b.keys.ToEdges(b.state.endless.Viewers(b.unguarded))
+	b.unguarded = b.takingReports(b.unguarded, b.isFromEdge)
 	b.guarded.replace(originAccess(cfg.Access, b.log).Guard(b.subscribers.Before(b.directory.Before(b.unguarded))))
 	balancer := func(a netip.Addr) bool { return b.live.get().Balancers.Has(a) }
 	return b.viewers.serve(b.life, wire.FastOptions{Handler: handler, Log: b.log, Registerer: b.o.Registry, Balancer: balancer}, originLimits(cfg), identity{tls: &cfg.TLS})

@@ -62,6 +62,8 @@ type Options struct {
 
 	Machine    func() api.Machine            // this node's ID, name and use; nil: not known
 	OtherNodes func() map[string]web.Handler // of its fleet or pair, which serve PeerMachinePath; nil: none
+	// Survey returns the machines beyond those and Peers; nil: none.
+	Survey func(context.Context) []api.Machine
 
 	TLS        func() *tls.Config    // for the next connection, or nil for none; nil: never
 	Site       func() string         // the URL by which other machines reach the listener with TLS, or ""; nil: there is none

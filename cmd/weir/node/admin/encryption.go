@@ -88,7 +88,7 @@ func (a Encryption) serve(r *http.Request, prefix string) (int, any, error) {
 	case http.MethodPut:
 		err = a.set(r, subject)
 	case http.MethodDelete:
-		err = a.Policy.Set(ctx, subject, "", nil)
+		err = a.Policy.Change(ctx, subject, "", nil)
 	}
 	verdict, unknown := a.Policy.Verdicts(ctx)
 	if err = cmp.Or(err, unknown); err != nil {
@@ -111,7 +111,7 @@ func (a Encryption) set(r *http.Request, subject string) error {
 	if err != nil {
 		return err
 	}
-	return a.Policy.Set(r.Context(), subject, asked.Version, &scheme)
+	return a.Policy.Change(r.Context(), subject, asked.Version, &scheme)
 }
 
 func (a Encryption) describe(ctx context.Context, subject string, v policy.Verdict) (api.Encryption, error) {

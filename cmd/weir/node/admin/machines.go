@@ -12,12 +12,13 @@ import (
 	"sync"
 	"time"
 
+	"weir/cmd/weir/node/reports"
 	"weir/internal/api"
 	"weir/internal/web"
 )
 
 // PeerMachinePath is where a node reports its [api.Machine] to the other edges or to the nodes of its fleet or pair.
-const PeerMachinePath = "/-/machine"
+const PeerMachinePath = reports.PeerPath
 
 // PeerName is what an origin calls the other one of its pair, which has no name outside a fleet.
 const PeerName = "peer"
@@ -38,8 +39,10 @@ func (a *Server) listMachines(r *http.Request) (int, any, error) {
 		others = append(others, found...)
 	}
 	var calls sync.WaitGroup
+	members := map[string]bool{a.o.Page.Name: true}
 	if a.o.Peers != nil {
 		for _, p := range a.o.Peers() {
+			members[p.Name()] = true
 			calls.Go(func() { add(fetchMachine(r.Context(), p.Name(), p)) })
 		}
 	}
@@ -51,12 +54,32 @@ func (a *Server) listMachines(r *http.Request) (int, any, error) {
 	if a.passesOn(r) {
 		o, header := a.origins.config(), a.guard.caller(r).header()
 		for _, origin := range o.URLs {
-			calls.Go(func() { add(o.machines(r.Context(), strings.TrimRight(origin, "/"), header)...) })
+			calls.Go(func() { add(o.machines(r.Context(), strings.TrimRight(origin, "/"), header, members)...) })
 		}
+	}
+	var further []api.Machine
+	if a.o.Survey != nil {
+		further = a.o.Survey(r.Context())
 	}
 	calls.Wait()
 	slices.SortFunc(others, compareMachines)
-	return http.StatusOK, api.ListMachines(append([]api.Machine{a.Machine()}, others...)), nil
+	return http.StatusOK, api.ListMachines(withFurther(append([]api.Machine{a.Machine()}, others...), further)), nil
+}
+
+// withFurther adds the machines that a list lacks. Their reports may be seconds old, so one with a listed name is taken to
+// be from before a restart.
+func withFurther(all, further []api.Machine) []api.Machine {
+	names, ids := map[string]bool{}, map[string]bool{}
+	for _, m := range all {
+		names[m.Name], ids[m.ID] = true, true
+	}
+	for _, m := range further {
+		if !names[m.Name] && !ids[m.ID] {
+			all = append(all, m)
+			ids[m.ID] = true
+		}
+	}
+	return all
 }
 
 // compareMachines orders by name. Peers come last, so that an origin which is listed twice keeps the name of its host.
@@ -93,8 +116,8 @@ func fetchMachine(ctx context.Context, name string, node web.Handler) (m api.Mac
 	return m
 }
 
-// machines returns an origin, and the other nodes of its fleet or pair.
-func (o Origins) machines(ctx context.Context, origin string, header http.Header) []api.Machine {
+// machines returns an origin and the nodes that it knows, but for the members of this edge's cluster.
+func (o Origins) machines(ctx context.Context, origin string, header http.Header, members map[string]bool) []api.Machine {
 	ctx, cancel := context.WithTimeout(ctx, originTimeout)
 	defer cancel()
 	host := origin
@@ -107,7 +130,8 @@ func (o Origins) machines(ctx context.Context, origin string, header http.Header
 		if own := &all.Machines[0]; own.Name == api.PartOrigin {
 			own.Name = host
 		}
-		return all.Machines
+		// This edge and its cluster report for themselves, and the origin's copy is seconds old.
+		return slices.DeleteFunc(all.Machines, func(m api.Machine) bool { return members[m.Name] && !slices.Contains(m.Parts, api.PartOrigin) })
 	}
 	m := api.Machine{Name: host, Parts: []string{api.PartOrigin}}
 	status, failure := o.status(ctx, origin) // an older weir has that too, and it needs no token
@@ -118,16 +142,4 @@ func (o Origins) machines(ctx context.Context, origin string, header http.Header
 		m.Error = err.Error()
 	}
 	return []api.Machine{m}
-}
-
-// PeerMachine returns what responds to another node at [PeerMachinePath]. The caller verifies that node.
-func PeerMachine(own func() api.Machine) web.Handler {
-	return web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
-		text, err := json.Marshal(own())
-		if err != nil {
-			return nil, err
-		}
-		return web.NewResponse(http.StatusOK, web.Bytes(text),
-			"Content-Type", "application/json", "Cache-Control", "no-store"), nil
-	})
 }

@@ -96,8 +96,11 @@ func (d definitions) get(name string) (api.Definition, error) {
 	return out, nil
 }
 
+// A veto returns why a channel must not get settings that are valid in themselves.
+type veto func(name string, next *config.Channel) error
+
 // define adds a channel, or replaces its settings. The text has keys of the config file, and perhaps a version.
-func (l *Lineup) define(name string, text []byte) error {
+func (l *Lineup) define(name string, text []byte, check veto) error {
 	if err := config.CheckChannelName(name); err != nil { // it becomes part of paths, and of what FFmpeg draws
 		return api.About("channel", api.BadRequest("%w", err))
 	}
@@ -117,7 +120,7 @@ func (l *Lineup) define(name string, text []byte) error {
 	return l.Added.Update(name, func(stored string) (json.RawMessage, error) {
 		switch {
 		case !versioned || version == d.version(name, stored):
-			return d.accept(name, own, versioned)
+			return d.accept(name, own, versioned, check)
 		case version == api.NewChannel:
 			return nil, api.About("channel", api.Errorf(http.StatusConflict, "exists", "there is a channel %s already: choose another name", name))
 		}
@@ -127,7 +130,7 @@ func (l *Lineup) define(name string, text []byte) error {
 
 // accept checks a channel's settings, gives the catalogue its part of them, and returns the text of the others. whole:
 // the sender has read the catalogue's part, so that a key which is missing is to be cleared.
-func (d definitions) accept(name string, own api.Settings, whole bool) (json.RawMessage, error) {
+func (d definitions) accept(name string, own api.Settings, whole bool, check veto) (json.RawMessage, error) {
 	var store *config.Store
 	if d.Origin != nil {
 		store = &d.Config().Store
@@ -142,6 +145,9 @@ func (d definitions) accept(name string, own api.Settings, whole bool) (json.Raw
 	}
 	if err != nil {
 		return nil, api.BadRequest("channel %s: %w", name, err)
+	}
+	if err := check(name, &c); err != nil {
+		return nil, err
 	}
 	if _, given := own["on_air"]; given { // a stop is recognised only as a boolean
 		own["on_air"] = c.OnAir
@@ -266,9 +272,9 @@ func (d definitions) takeEncryption(name string, own api.Settings, c *config.Cha
 	case d.Policy == nil && given && scheme != media.Clear:
 		return api.Invalid("encryption", "origins encrypt, and this is an encoder: set it by the API of an origin")
 	case d.Policy != nil && given:
-		return d.Policy.Set(context.Background(), policy.Channel+name, "", &scheme)
+		return d.Policy.Change(context.Background(), policy.Channel+name, "", &scheme)
 	case whole && d.encryptionOf(name) != "" && d.version(name, "") != api.NewChannel: // a new channel may have the past of an earlier one
-		return d.Policy.Set(context.Background(), policy.Channel+name, "", nil)
+		return d.Policy.Change(context.Background(), policy.Channel+name, "", nil)
 	}
 	return nil
 }

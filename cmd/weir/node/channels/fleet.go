@@ -17,6 +17,17 @@ import (
 	"weir/origin/fleet"
 )
 
+// Abilities are what an origin needs for some channels, as in [fleet.Node.Unable].
+type Abilities interface {
+	Unable() map[string]string
+	Requires(channel, ability string) bool
+}
+
+// Requires implements [fleet.Options.Requires]. The abilities of an encoder are its codecs.
+func (l *Lineup) Requires(channel, ability string) bool {
+	return l.Abilities != nil && l.Abilities.Requires(channel, ability) || l.Codec(channel) == ability
+}
+
 // Offer describes this node to its fleet.
 func (l *Lineup) Offer(version string) fleet.Node {
 	cfg := l.Config()
@@ -24,6 +35,10 @@ func (l *Lineup) Offer(version string) fleet.Node {
 	if l.Origin != nil {
 		n.Pair, n.Channels = cfg.Fleet.Pair, cfg.Ingest.MaxChannels
 	}
+	if l.Abilities != nil {
+		n.Unable = l.Abilities.Unable()
+	}
+	n.UnableToEncode = l.missingCodecs()
 	if l.encodesForFleet() && !l.ffmpegFails.Load() {
 		n.Capacity = float64(cmp.Or(cfg.Fleet.Capacity, 100*runtime.GOMAXPROCS(0)))
 	}

@@ -15,6 +15,7 @@ import (
 	"weir/cmd/weir/node/admin"
 	"weir/encoder"
 	"weir/encoder/added"
+	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
 	"weir/internal/api"
 	"weir/origin"
@@ -26,16 +27,18 @@ import (
 // A Lineup is which channels are encoded, and how: those of the config file, which wins, and those that were added by
 // the API.
 type Lineup struct {
-	Config  func() *config.Origin // in force
-	Added   *added.Channels
-	Stored  *Schedules       // nil: the node is no origin
-	Origin  *origin.Origin   // that publishes the channels; nil: they are pushed to other machines
-	Catalog *catalog.Catalog // of that origin
-	Policy  *policy.Policy   // of that origin
-	Fleet   *fleet.Fleet     // says which channels are this node's; nil: all are
+	Config    func() *config.Origin // in force
+	Added     *added.Channels
+	Stored    *Schedules       // nil: the node is no origin
+	Origin    *origin.Origin   // that publishes the channels; nil: they are pushed to other machines
+	Catalog   *catalog.Catalog // of that origin
+	Policy    *policy.Policy   // of that origin
+	Fleet     *fleet.Fleet     // says which channels are this node's; nil: all are
+	Abilities Abilities        // of that origin
 
-	definitions sync.Map    // a *definition by name, since parsing is slow
-	ffmpegFails atomic.Bool // so the fleet must give this node nothing to encode
+	definitions sync.Map                     // a *definition by name, since parsing is slow
+	ffmpegFails atomic.Bool                  // so the fleet must give this node nothing to encode
+	tools       atomic.Pointer[ffmpeg.Tools] // nil: FFmpeg has not been found yet
 }
 
 // isEmpty reports whether no channel may ever need FFmpeg.

@@ -125,6 +125,7 @@ func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 	if err != nil {
 		return nil, err
 	}
+	t.lineup.tools.Store(tools)
 	with := "software"
 	if tools.Hardware != "" {
 		with = string(tools.Hardware)
@@ -371,7 +372,7 @@ func (t *Transcoder) Forgets() string {
 
 // Define implements [admin.Encoder].
 func (t *Transcoder) Define(name string, text []byte) error {
-	return t.after(t.lineup.define(name, text), name)
+	return t.after(t.lineup.define(name, text, t.checkCodec), name)
 }
 
 // Definition implements [admin.Encoder].

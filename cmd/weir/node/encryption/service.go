@@ -22,6 +22,7 @@ import (
 	"weir/internal/backoff"
 	"weir/internal/faultlog"
 	"weir/internal/media"
+	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/drm"
 	"weir/origin/encrypt"
@@ -45,10 +46,14 @@ type Options struct {
 	HasMetOthers func() bool
 	// Peer returns the state of the other origin of a pair.
 	Peer func() origin.PeerStatus
+	// Others returns the other origins of the pair or the fleet, which reach [Service.Serve], by their names.
+	Others func() map[string]web.Handler
 	// FollowFleet brings the policy and Fleet up to date with the other origins of a fleet.
 	FollowFleet func()
 	Fleet       func() Fleet
-	Log         *slog.Logger
+	// AbilitiesChanged is called when [Service.Unable] or [Service.Requires] may have other results.
+	AbilitiesChanged func()
+	Log              *slog.Logger
 }
 
 // Fleet says what the releases of a fleet's origins lack. It is zero without a fleet.
@@ -136,12 +141,13 @@ func (s *Service) ProtectUpload(ctx context.Context, name, text string) error {
 	if err != nil {
 		return err
 	}
-	return s.Set(ctx, title, "", &scheme)
+	return s.Change(ctx, title, "", &scheme)
 }
 
 // Watch follows the fleet's config files, remembers this one, and looks for channels that cannot be encrypted.
 func (s *Service) Watch(ctx context.Context) error {
 	var faults faultlog.Log
+	var unable map[string]string
 	var remembered *config.Origin
 	for first := true; first || backoff.Sleep(ctx, time.Second); first = false {
 		s.o.FollowFleet()
@@ -149,6 +155,11 @@ func (s *Service) Watch(ctx context.Context) error {
 
 		if titles, err := s.Titles(ctx); err == nil && !maps.Equal(*titles, *s.listed.Load()) { // /-/ready reports an error
 			s.listed.Store(titles)
+			s.o.AbilitiesChanged()
+		}
+		if now := s.Unable(); !maps.Equal(now, unable) {
+			unable = now
+			s.o.AbilitiesChanged()
 		}
 		if cfg := s.o.Config(); cfg != remembered && s.o.HasMetOthers() {
 			if err := s.Remember(ctx, slices.Collect(maps.Keys(cfg.Channels.InFile()))); err == nil {

@@ -162,11 +162,16 @@ func (l *Ledger) keys(listed []config.TokenKey, inDir []token.Key) ([]config.Tok
 // Key returns the key that is in use in the place of one, beside the others that count. It keeps the ID, so that no config
 // and no program that signs tokens has to change.
 func (l *Ledger) Key(read token.Key) token.Key {
+	all := l.CountingKeys(read)
+	return all[0].Beside(all[1:]...)
+}
+
+// CountingKeys returns the keys that count in the place of one, the one in use first. There is at least one.
+func (l *Ledger) CountingKeys(read token.Key) (all []token.Key) {
 	text := textOf(read)
 	if text == "" {
-		return read
+		return []token.Key{read}
 	}
-	var all []token.Key
 	for _, text := range l.counting(api.SecretLinks, text) {
 		if k, err := token.ParseKey(read.ID, read.Alg, []byte(text)); err == nil { // a successor has the same algorithm
 			k.Issuer, k.Paths = read.Issuer, read.Paths
@@ -174,7 +179,7 @@ func (l *Ledger) Key(read token.Key) token.Key {
 		}
 	}
 	if len(all) == 0 {
-		return read
+		return []token.Key{read}
 	}
-	return all[0].Beside(all[1:]...)
+	return all
 }

@@ -1,0 +1,261 @@
+// Package reports lets the nodes of a service see each other's warnings, and compare the secrets and settings that must agree.
+//
+// A node polls the others of its pair or fleet, and its two neighbours in a cluster. Edges and lone encoders also post their
+// reports to their origins, which cannot reach them. So an edge's work does not grow with its cluster.
+//
+// It promises that a difference is reported within about 20 seconds, that a change which reaches all nodes within 5 seconds
+// is not, and that fingerprints appear in no warning, log, metric or response of the API.
+//
+// Its exported names are for cmd/weir, and may change in any release.
+package reports
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/api"
+	"weir/internal/backoff"
+	"weir/internal/upstream"
+	"weir/internal/web"
+)
+
+// PeerPath is where a node serves its report to the others of its cluster, its pair or its fleet.
+const PeerPath = "/-/machine"
+
+const (
+	firstRound = 2 * time.Second // after the start
+	interval   = 5 * time.Second // between rounds
+	timeout    = 2 * time.Second // of a request
+	// A report is current until the next one is overdue. It is kept for longer, so that one lost request ends no warning.
+	currentFor = interval + timeout + time.Second
+	keepFor    = 3 * interval
+
+	maxResponse = 16 << 20 // bytes
+	// queryAll requests also the machines that a node has heard from.
+	queryAll = "all"
+)
+
+// A report is what a node says of itself. Earlier releases send and read only the machine.
+type report struct {
+	api.Machine
+	Traits Traits        `json:"traits,omitempty"`
+	Others []api.Machine `json:"others,omitempty"`
+
+	received time.Time
+	posted   bool // else it was polled
+}
+
+func (r *report) isCurrent() bool { return time.Since(r.received) < currentFor }
+
+// Options configures an [Exchange]. Machine, Traits and Log are required.
+type Options struct {
+	Machine func() api.Machine // this node
+	// Traits returns those of the config in force. Calls do not overlap.
+	Traits func(*Fingerprints) Traits
+	// Nodes returns the others of the pair or the fleet, and Neighbours some edges of the cluster, by their names.
+	Nodes, Neighbours func() map[string]web.Handler
+	// Origins returns the origins to post to, and the secrets that the node shares with them.
+	Origins    func() (byName map[string]web.Handler, secrets []string)
+	Log        *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// An Exchange is one node's part in the exchange of reports.
+type Exchange struct {
+	o      Options
+	traits atomic.Pointer[Traits] // of the last round
+
+	// Only Run uses these.
+	fingerprints Fingerprints
+	judge        *judge
+	origins      map[string]*originState
+
+	mu       sync.Mutex         // guards the rest
+	heard    map[string]*report // by the sender's name, with its address if it has posted
+	warnings []string
+}
+
+// New returns an Exchange that has heard from no node yet.
+func New(o Options) *Exchange {
+	none := func() map[string]web.Handler { return nil }
+	if o.Nodes == nil {
+		o.Nodes = none
+	}
+	if o.Neighbours == nil {
+		o.Neighbours = none
+	}
+	if o.Origins == nil {
+		o.Origins = func() (map[string]web.Handler, []string) { return nil, nil }
+	}
+	x := &Exchange{o: o, judge: newJudge(o.Log, o.Registerer), heard: map[string]*report{}}
+	x.traits.Store(&Traits{})
+	return x
+}
+
+// Run exchanges and compares reports until ctx is done.
+func (x *Exchange) Run(ctx context.Context) error {
+	for wait := firstRound; backoff.Sleep(ctx, wait); wait = interval {
+		x.round(ctx)
+	}
+	return nil
+}
+
+func (x *Exchange) round(ctx context.Context) {
+	peers := map[string]web.Handler{}
+	maps.Copy(peers, x.o.Neighbours())
+	maps.Copy(peers, x.o.Nodes())
+	origins, secrets := x.o.Origins()
+	own := &report{}
+	if len(peers)+len(origins)+len(x.reports()) > 0 { // a node that is alone spends nothing on fingerprints
+		own.Traits, own.Machine = x.o.Traits(&x.fingerprints), x.o.Machine()
+		x.fingerprints.sweep()
+	}
+	x.traits.Store(&own.Traits)
+
+	var calls sync.WaitGroup
+	for name, peer := range peers {
+		calls.Go(func() { x.poll(ctx, name, peer) })
+	}
+	x.postToAll(ctx, own, origins, secrets)
+	calls.Wait()
+
+	own.received = time.Now()
+	warnings := x.judge.review(append([]*report{own}, x.reports()...))
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.warnings = warnings
+}
+
+func (x *Exchange) poll(ctx context.Context, name string, peer web.Handler) {
+	r, _, err := fetch(ctx, peer, &web.Request{Method: http.MethodGet, Path: PeerPath})
+	if err != nil {
+		x.o.Log.Debug("another node has sent no report", "node", name, "error", err) // others warn that it is away
+		return
+	}
+	r.Name, r.received = name, time.Now()
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.heard[name] = r
+}
+
+// fetch returns the report that a node responds with. The status is 0 if there is no response.
+func fetch(ctx context.Context, node web.Handler, req *web.Request) (_ *report, status int, _ error) {
+	ctx, cancel := context.WithTimeout(upstream.Polling(ctx), timeout)
+	defer cancel()
+	text, status, err := web.Fetch(ctx, node, req, maxResponse)
+	if err != nil {
+		return nil, status, err
+	}
+	r := new(report)
+	return r, status, json.Unmarshal(text, r)
+}
+
+// reports drops the reports that have expired, and returns the others in the order of their senders.
+func (x *Exchange) reports() (all []*report) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	maps.DeleteFunc(x.heard, func(_ string, r *report) bool { return time.Since(r.received) > keepFor })
+	for _, sender := range slices.Sorted(maps.Keys(x.heard)) {
+		all = append(all, x.heard[sender])
+	}
+	return all
+}
+
+// Warnings returns a line for each key in which nodes differ.
+func (x *Exchange) Warnings() []string {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.warnings
+}
+
+// Serve responds to another node at [PeerPath]. The caller verifies that node.
+func (x *Exchange) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
+	if req.Query == queryAll {
+		return respond(x.overview())
+	}
+	return respond(&report{Machine: x.o.Machine(), Traits: *x.traits.Load()})
+}
+
+// overview returns this machine and those that it hears from, without traits.
+func (x *Exchange) overview() *report {
+	out := &report{Machine: x.o.Machine()}
+	for _, r := range x.reports() {
+		if r.isCurrent() {
+			out.Others = append(out.Others, r.Machine)
+		}
+	}
+	return out
+}
+
+func respond(r *report) (*web.Response, error) {
+	text, err := json.Marshal(r)
+	if err != nil {
+		return nil, err
+	}
+	return web.NewResponse(http.StatusOK, web.Bytes(text), "Content-Type", "application/json", "Cache-Control", "no-store"), nil
+}
+
+// Survey returns the machines beyond this node's cluster, pair and fleet: its origins, those that post to it, and those
+// that the origins hear from. One may come more than once, and then its first entry is the best.
+func (x *Exchange) Survey(ctx context.Context) (all []api.Machine) {
+	var ofNodes []*report
+	var asking sync.WaitGroup
+	asking.Go(func() { ofNodes = x.overviews(ctx, x.o.Nodes(), PeerPath, nil) })
+	origins, secrets := x.o.Origins()
+	ofOrigins := x.overviews(ctx, origins, OriginPath, secrets)
+	asking.Wait()
+	for _, r := range ofOrigins {
+		all = append(all, r.Machine)
+	}
+	for _, r := range x.reports() {
+		if r.posted && r.isCurrent() {
+			all = append(all, r.Machine)
+		}
+	}
+	for _, r := range slices.Concat(ofOrigins, ofNodes) {
+		all = append(all, r.Others...)
+	}
+	return all
+}
+
+// overviews returns those of the nodes that respond, in the order of their names.
+func (x *Exchange) overviews(ctx context.Context, nodes map[string]web.Handler, path string, secrets []string) []*report {
+	all := make([]*report, len(nodes))
+	var calls sync.WaitGroup
+	for i, name := range slices.Sorted(maps.Keys(nodes)) {
+		calls.Go(func() {
+			r, _, err := fetch(ctx, nodes[name], &web.Request{Method: http.MethodGet, Path: path, Query: queryAll, Header: credentials(secrets)})
+			if err != nil || r.ID == "" {
+				x.o.Log.Debug("another node has sent no report", "node", name, "error", err) // it may be an earlier release, or no weir
+				return
+			}
+			if r.Name == api.PartOrigin {
+				r.Name = name
+			}
+			all[i] = r
+		})
+	}
+	calls.Wait()
+	return slices.DeleteFunc(all, func(r *report) bool { return r == nil })
+}
+
+// Ring returns the names before and after self in a circle of sorted names, which may include it. If all nodes agree with
+// those two, all agree.
+func Ring(self string, sorted []string) []string {
+	others := slices.DeleteFunc(slices.Clone(sorted), func(name string) bool { return name == self })
+	n := len(others)
+	if n <= 2 {
+		return others
+	}
+	i, _ := slices.BinarySearch(others, self)
+	return []string{others[(i+n-1)%n], others[i%n]}
+}
