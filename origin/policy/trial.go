@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"math"
+	"slices"
 
 	"weir/internal/media"
 )
@@ -51,9 +52,12 @@ func (p *Policy) Change(ctx context.Context, subject, version string, scheme *me
 	return p.Set(ctx, subject, version, scheme)
 }
 
-// TryConfig returns why [Options.Allow] refuses other rules in this origin's config.
+// TryConfig returns why [Options.Allow] refuses other rules in this origin's config, and in the configs that are like it.
 func (p *Policy) TryConfig(ctx context.Context, own Rules) error {
-	return p.try(ctx, func(s *settings) { s.own = own })
+	return p.try(ctx, func(s *settings) {
+		s.others = slices.DeleteFunc(slices.Clone(s.others), func(other Rules) bool { return maps.Equal(other, s.own) })
+		s.own = own
+	})
 }
 
 func (p *Policy) try(ctx context.Context, edit func(*settings)) error {

@@ -121,6 +121,11 @@ func TestEncryptionThatWouldEndAChannelIsRefused(t *testing.T) {
 	wantOffAir(t, err, "channel news would go off the air, because the key server")
 	_, err = s.Define(t.Context(), "news", map[string]any{"input": []string{}, "encryption": "cenc"})
 	wantOffAir(t, err, "key server")
+	_, err = s.ChangeSettings(t.Context(), api.SettingsRequest{Set: map[string]any{"channels.defaults.encryption": "cbcs"}})
+	wantOffAir(t, err, "key server")
+	if got := api.FieldsOf(err); len(got) != 1 || got[0].Field != "channels.defaults.encryption" {
+		t.Errorf("the refusal is about %v", got)
+	}
 	s.wantScheme("/live/news", "none")
 	if got := s.origin.keys.Warnings(); got != nil {
 		t.Errorf("a refusal leaves %q", got)

@@ -95,7 +95,14 @@ func (b *originNode) checkSettings(ctx context.Context, next any) error {
 			return err
 		}
 	}
-	return b.lineup.CheckDefaults(originOf(next))
+	cfg := originOf(next)
+	if err := b.lineup.CheckDefaults(cfg); err != nil {
+		return err
+	}
+	if err := b.transcoder.CheckConfig(cfg); err != nil {
+		return err
+	}
+	return b.encryption.CheckConfig(ctx, cfg)
 }
 
 // serveSettings has the ingest listener tell encoders their settings.

@@ -62,6 +62,10 @@ func (t *Transcoder) CheckConfig(next *config.Origin) error {
 	if was.Codec == now.Codec && codecOf(was) == codecOf(now) {
 		return nil
 	}
+	key := "channels.defaults.codec"
+	if was.Codec == now.Codec {
+		key = "channels.defaults.ladder"
+	}
 	var names []string
 	if l.Fleet != nil {
 		names = l.Fleet.Channels()
@@ -71,7 +75,7 @@ func (t *Transcoder) CheckConfig(next *config.Origin) error {
 	then := &Lineup{Config: func() *config.Origin { return next }, Added: l.Added}
 	for _, name := range names {
 		if err := t.checkCodec(name, new(then.Settings(name))); err != nil {
-			return err
+			return api.About(key, err)
 		}
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"weir/cmd/weir/config"
 	"weir/internal/api"
 	"weir/internal/media"
 	"weir/internal/web"
@@ -44,6 +45,15 @@ func (s *Service) Allow(ctx context.Context, t policy.Trial) error {
 		return api.OffAir("encryption", err)
 	}
 	return nil
+}
+
+// CheckConfig is [Service.Allow] for the config that would follow from a change of the service's settings.
+func (s *Service) CheckConfig(ctx context.Context, next *config.Origin) error {
+	key := "channels.defaults.encryption"
+	if next.Channels.Defaults.Encryption == s.o.Config().Channels.Defaults.Encryption {
+		key = "vod.encryption"
+	}
+	return api.About(key, s.TryConfig(ctx, next.EncryptionRules()))
 }
 
 // try returns this origin's objection.
