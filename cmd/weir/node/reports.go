@@ -160,8 +160,11 @@ func (b *encodeNode) reportTo(cfg *config.Encoder, clients []web.Handler) {
 
 func (b *encodeNode) addTraits(t reports.Traits, _ *reports.Fingerprints) { t.AddEncoder(b.live.get()) }
 
-// hostOfOrigin returns the host and port in the URL of an origin, which the config has checked.
+// hostOfOrigin returns the host and port in the URL of an origin.
 func hostOfOrigin(text string) string {
-	u, _ := url.Parse(text)
+	u, err := url.Parse(text)
+	if err != nil {
+		return text
+	}
 	return u.Host
 }

@@ -121,7 +121,7 @@ func (r rule) describe(all []*report, value string) string {
 	}
 	start := fmt.Sprintf("%s%s, so %s", api.NodesDiffer, r.key, r.effect)
 	if r.remedy != "" {
-		return fmt.Sprintf("%s: one that is in use on %s is missing on %s: %s", start, list(users), list(others), r.remedy)
+		return fmt.Sprintf("%s: one that is in use on %s is missing on %s: %s, or list it in admin.may_differ", start, list(users), list(others), r.remedy)
 	}
 	return fmt.Sprintf("%s: it is %.100s on %s, but %s on %s: make it the same, or list it in admin.may_differ",
 		start, value, list(users), list(otherValues), list(others))

@@ -66,7 +66,7 @@ func (s *originState) post(ctx context.Context, origin web.Handler, own report, 
 	if !s.takes {
 		r, status, err := fetch(ctx, origin, &web.Request{Method: http.MethodGet, Path: OriginPath, Header: credentials(secrets)})
 		if err != nil || r.ID != greeting {
-			if status != 0 {
+			if status != 0 && status < http.StatusInternalServerError {
 				s.nextProbe = time.Now().Add(probeAgain)
 			}
 			return err
