@@ -24,7 +24,7 @@ func (b *originNode) openKeys(cfg *config.Origin) (err error) {
 		c.add(func() { settings.Store(keySettings(next, b.secrets.ledger)) }, nil)
 		return nil
 	})
-	b.keys, err = drm.New(drm.Options{Settings: settings.Load, Records: b.records, Sync: b.syncRecords, Channels: b.encryptedChannels, Others: b.otherOrigins,
+	b.keys, err = drm.New(drm.Options{Settings: settings.Load, Records: b.records, Sync: b.syncRecords, Channels: b.encryptedChannels, Others: b.encryptionPeers,
 		HasMetPeer: b.pulled,
 		Keeps: func(title string) time.Duration {
 			c := b.lineup.Settings(strings.TrimPrefix(title, "/live/"))

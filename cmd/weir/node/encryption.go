@@ -57,7 +57,7 @@ func (b *originNode) openEncryption(cfg *config.Origin) error {
 	}
 	e.encrypter = encrypt.New(p.Scheme, b.keys, b.o.Registry)
 	e.Service = encryption.New(encryption.Options{Policy: p, Pair: e.pair, Encrypter: e.encrypter, Keys: b.keys, Config: b.live.get, Log: b.log,
-		Others:       b.otherOrigins,
+		Others:       b.encryptionPeers,
 		HasMetOthers: b.hasMetOthers,
 		Finder:       func() media.Finder { return e.finder },
 		Running:      func() []string { return slices.Concat(b.origin.RunningChannels(), b.playout.Names()) },
@@ -131,8 +131,8 @@ func (b *originNode) serveEncryption(channels []admin.Route) []admin.Route {
 	return a.Marking(channels, e.WhyUnserved)
 }
 
-// otherOrigins returns those of the fleet or the pair that are alive, for requests about encryption.
-func (b *originNode) otherOrigins() map[string]web.Handler {
+// encryptionPeers returns those of the fleet or the pair that are alive, for requests about encryption.
+func (b *originNode) encryptionPeers() map[string]web.Handler {
 	switch {
 	case b.fleet != nil:
 		return b.fleet.OtherOrigins(fleet.Encryption)

@@ -29,7 +29,7 @@ func (s *pairSite) joinsFleet(database string, earlier []*pairSite, lines ...str
 	s.t.Helper()
 	s.operated(append(lines, "database: '"+database+"'", fmt.Sprintf("fleet: {name: origin%d, listen: 127.0.0.1:0}", len(earlier)))...)
 	for _, o := range append(earlier, s) {
-		eventually(s.t, "the origins know each other", func() bool { return len(o.origin.otherOrigins()) == len(earlier) })
+		eventually(s.t, "the origins know each other", func() bool { return len(o.origin.encryptionPeers()) == len(earlier) })
 	}
 }
 
