@@ -41,3 +41,20 @@ func TestRecordingsDoNotUseUpTheDVRUnnoticed(t *testing.T) {
 	f(Store{Max: 50 << 20, AssetsApart: true, Headroom: 94 << 20}, "the disk is nearly full")
 	f(Store{Max: 50 << 20, AssetsApart: true, Headroom: 94 << 20, Assured: 6 << 20}, "")
 }
+
+// An operator changes store.max while the origin runs.
+func TestTheDVRFollowsANewLimit(t *testing.T) {
+	tier.LongIfRaced(t)
+	o := Options{Store: &Store{Max: 2 << 20}, Defaults: Channel{Window: 12 * time.Second, DVR: time.Hour}}
+	onDisk(t, 4, o, func(m *machine) {
+		m.disk.Full(100 << 20)
+		e := &evening{rig: m.rig}
+		for _, most := range []int64{50 << 20, 2 << 20} {
+			m.o.LimitStore(&Store{Max: most})
+			e.play(80, 0, 1) // 5 MiB
+			if kept := m.o.StoreStatus().Bytes; (kept > 4<<20) != (most > 4<<20) {
+				t.Errorf("with a limit of %d bytes, the store has %d", most, kept)
+			}
+		}
+	})
+}

@@ -26,7 +26,7 @@ type settingGroup struct {
 const (
 	DomainKey    = "domain"
 	ProvidersKey = "encoder.source_hosts"
-	publicKey    = "public"
+	OpenToAllKey = "public"
 	guideKey     = "catalog.guide"
 	storeMaxKey  = "store.max"
 	defaultsKey  = "channels.defaults"
@@ -46,15 +46,15 @@ func settingGroups() []settingGroup {
 	return []settingGroup{
 		{"Address and access", []setting{
 			{DomainKey, 0, "Domain", "Viewers get HTTPS at this name, with a free certificate. It must lead to ports 80 and 443 of this service.",
-				"You agree to the terms of the certificate authority, by default Let's Encrypt. New links have this name."},
+				"You agree to the terms of the certificate authority, by default Let's Encrypt. Links with a former domain stop working."},
 			{"public_url", edge | origin, "Public address", "Links begin with this. Set it behind a proxy or a CDN.", ""},
-			{publicKey, 0, "Open to all", "Anybody may watch, without a link or a subscription.", "While this is on, paid channels and videos are free too."},
-			{"tokens.streams", edge, "Too many streams", "What happens when a viewer exceeds their concurrent streams.", ""},
-			{"tokens.streams_per", edge, "Count streams by", "What counts as one stream of a link.", ""},
+			{OpenToAllKey, 0, "Open to all", "Anybody may watch, without a link or a subscription.", "While this is on, paid channels and videos are free too."},
+			{"tokens.streams", edge, "Too many streams", "With one stream too many, either a viewer's oldest stream ends, or their newest is refused.", ""},
+			{"tokens.streams_per", edge, "Count streams by", "A link has one stream for each address that uses it, or for each channel that it plays.", ""},
 		}},
 		{"Player", []setting{
 			{"player.serve", edge, "Web player", "Viewers can watch in a browser, at /play/.", ""},
-			{"player.latency", edge, "Latency", "Whether the player prefers a short delay or steady playback.", ""},
+			{"player.latency", edge, "Latency", "Choose lowest for a short delay, or steady for weak connections. With auto the player decides.", ""},
 			{"player.hosts", edge, "Host names", "Only these names have the player. Without any, all do.", ""},
 			{"player.frame_origins", edge, "Embedding sites", "The sites that may embed the player.", ""},
 			{"player.licence_origins", edge, "Licence sites", "The sites of a DRM vendor that the player may contact.", ""},
@@ -86,8 +86,8 @@ func settingGroups() []settingGroup {
 			{"channels.defaults.low_latency", encoding, "Low latency", "Segments are published in parts, while they arrive.", restarts},
 			{"channels.defaults.target_duration", encoding, "Channels' segments", "How long a segment may be. 0s follows the encoder.", restarts},
 			{"channels.defaults.window", encoding, "Live window", "How much a live playlist lists.", restarts},
-			{"channels.defaults.retention", encoding, "Keep in memory", "How long live segments are kept: at least the live window.", restarts},
-			{"channels.defaults.ad_markers", origin, "Ad markers", "How playlists mark breaks.", restarts},
+			{"channels.defaults.retention", encoding, "Retention", "How long slow players can still get a live segment. It is at least the live window.", restarts},
+			{"channels.defaults.ad_markers", origin, "Ad markers", "Playlists mark breaks by EXT-X-DATERANGE, by the encoder's original tags, or by both.", restarts},
 		}},
 		{"Videos", []setting{
 			{"vod.ladder", origin, "Videos' qualities", "The heights that new videos get, such as 1080p and 720p.", ""},
@@ -95,12 +95,12 @@ func settingGroups() []settingGroup {
 			{"vod.preset", origin, "Videos' preset", "A slower one looks better, and takes longer.", ""},
 			{"vod.segment", origin, "Videos' segments", "How long a segment is.", ""},
 			{"vod.loudness", origin, "Loudness", "The level of new videos in LUFS, such as -23. 0 leaves it as it is.", ""},
-			{"vod.surround", origin, "Surround audio", "One of source, ac3 and eac3.", ""},
+			{"vod.surround", origin, "Surround audio", "The codec of surround audio in new videos: ac3, eac3, or source to follow the file.", ""},
 			{"vod.max_size", origin, "Largest upload", "Larger files are refused.", ""},
 		}},
 		{"Encryption", []setting{
-			{"channels.defaults.encryption", origin, "Encrypt channels", "The scheme of channels that have none of their own.", encrypts},
-			{"vod.encryption", origin, "Encrypt videos", "The scheme of videos that have none of their own.", encrypts},
+			{"channels.defaults.encryption", origin, "Encrypt channels", "For channels without a scheme of their own. DRM uses cbcs, or cenc on old devices, and simple players know aes-128.", encrypts},
+			{"vod.encryption", origin, "Encrypt videos", "The same for videos.", encrypts},
 			{"drm.keys", origin, "Keys of a title", "Whether audio, video and qualities have separate keys.", rekeys},
 			{"drm.key_server.widevine_url", origin, "Widevine licences", "Where players get them. It needs a key server in the config file.", ""},
 			{"drm.key_server.playready_url", origin, "PlayReady licences", "Where players get them. It needs a key server in the config file.", ""},

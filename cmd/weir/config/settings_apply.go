@@ -142,7 +142,7 @@ func reason(key string, err error) string {
 	if !ok {
 		return err.Error()
 	}
-	if about := withoutPart(all[0].Key); about != key && parent(about) != key {
+	if about := withoutPart(all[0].Key); !strings.HasPrefix(about+"[", key+"[") {
 		return about + ": " + all[0].Text
 	}
 	return all[0].Text

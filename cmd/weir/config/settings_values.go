@@ -78,6 +78,9 @@ func (v Values) YAML(kind string) ([]byte, error) {
 	if top == nil {
 		return nil, nil
 	}
+	if i := valueIndex(top, DomainKey); i >= 0 {
+		top.Content[i].LineComment = "in a file, this also moves viewers to port 80 and opens the page to other machines: see ports"
+	}
 	var text bytes.Buffer
 	e := yaml.NewEncoder(&text)
 	e.SetIndent(2)
@@ -114,6 +117,9 @@ func ParseSetting(key string, typed, former any) (any, error) {
 		s.root = s.root.Elem()
 	}
 	s.value(inLayer(n, settingsLayer), v, key, f.Tag)
+	if hosts, ok := v.Interface().([]SourceHost); ok { // as plain, a missing field would be a wrong one
+		(&Origin{Encoder: Encoder{SourceHosts: hosts}}).checkDemand(s)
+	}
 	if len(s.bad) > 0 {
 		return nil, errorf("%s", s.bad[0].Text)
 	}

@@ -19,7 +19,7 @@ type Value struct {
 func SettingsOf(c any) (all []Value) {
 	values := ValuesOf(c)
 	if e, ok := c.(*Edge); ok {
-		values[publicKey] = !e.Closed()
+		values[OpenToAllKey] = !e.Closed()
 	}
 	for _, x := range allSettings() {
 		if value, ok := values[x.key]; ok {

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -12,6 +11,7 @@ import (
 	"weir/edge/acme"
 	"weir/internal/api"
 	"weir/internal/loop"
+	"weir/internal/metric"
 	"weir/internal/wire"
 )
 
@@ -83,6 +83,9 @@ func (e *edgeNode) domainIdentity(cfg *config.Edge) identity {
 
 func (e *edgeNode) openDomain(ctx context.Context, cfg *config.Edge, o wire.FastOptions) error {
 	life, id := newLifecycle(e.log), e.domainIdentity(cfg)
+	metrics := &metric.Tentative{Registerer: o.Registerer}
+	o.Registerer = metrics
+	life.onStop("metrics of the domain", func(context.Context) error { metrics.Undo(); return nil })
 	v, err := openViewers(life, e.log, cfg.Domain.HTTP, id.tls, cfg.SharePort)
 	if err == nil {
 		v.name += "-domain"
@@ -116,7 +119,7 @@ func (p *domainPart) warnings() []string {
 // orders returns what orders the edge's certificates; nil: nothing does.
 func (e *edgeNode) orders() *acme.Manager {
 	if l := e.domain.open.Load(); l != nil {
-		return cmp.Or(e.viewers.acme, l.acme)
+		return l.acme
 	}
 	return e.viewers.acme
 }

@@ -1,7 +1,10 @@
 package node
 
 import (
+	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -40,7 +43,17 @@ func (l *layered[C]) reload() (Applied, error) {
 	l.changing.Lock()
 	defer l.changing.Unlock()
 	return reload(l.log, l.metrics, l.reread, func(c *changes, base *C) (Applied, error) {
-		return l.prepare(c, base, l.state.Load().service)
+		now := l.state.Load()
+		next, err := lay(base, now.service)
+		if err != nil {
+			return Applied{}, err
+		}
+		for _, key := range slices.Sorted(maps.Keys(next.unfit)) {
+			if now.unfit[key] == "" { // its default might shorten the DVR
+				return Applied{}, fmt.Errorf("the config contradicts the setting %s (%s): change or unset that with weir settings, or give the key in the file", key, next.unfit[key])
+			}
+		}
+		return l.prepare(c, next)
 	})
 }
 
@@ -67,8 +80,12 @@ func (l *layered[C]) Apply(service config.Service) error {
 }
 
 func (l *layered[C]) change(base *C, service config.Service) (Applied, error) {
+	next, err := lay(base, service)
+	if err != nil {
+		return Applied{}, err
+	}
 	var c changes
-	done, err := l.prepare(&c, base, service)
+	done, err := l.prepare(&c, next)
 	if err != nil {
 		c.discard()
 		return Applied{}, err
@@ -81,13 +98,15 @@ func (l *layered[C]) change(base *C, service config.Service) (Applied, error) {
 	return done, nil
 }
 
-func (l *layered[C]) prepare(c *changes, base *C, service config.Service) (done Applied, err error) {
-	next := &layering[C]{base: base, loaded: base, service: service}
+func lay[C config.Config](base *C, service config.Service) (next *layering[C], err error) {
+	next = &layering[C]{base: base, loaded: base, service: service}
 	if len(service.Settings)+len(service.Offered) > 0 {
-		if next.loaded, next.unfit, err = config.Fit(base, service); err != nil {
-			return done, err
-		}
+		next.loaded, next.unfit, err = config.Fit(base, service)
 	}
+	return next, err
+}
+
+func (l *layered[C]) prepare(c *changes, next *layering[C]) (done Applied, err error) {
 	if l.stage != nil {
 		done, err = l.stage(c, next.loaded)
 	}

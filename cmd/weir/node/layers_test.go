@@ -121,6 +121,7 @@ func TestASettingHoldsAtOnceAndReadsNoFile(t *testing.T) {
 	d := newConfigDir(t)
 	n := d.serve("")
 	pushClip(t, n.Addrs().Ingest, "", "news")
+	awaitText(t, n.Addrs().Origin, "/live/news/index.m3u8", "#EXTM3U")
 	d.write("weir.yaml", "edge: {")
 	d.write("token", "")
 	for _, step := range []struct {
@@ -143,16 +144,24 @@ func TestRunningChannelsAndTheStoreFollowSettings(t *testing.T) {
 	d := newConfigDir(t)
 	n := d.serve("")
 	pushClip(t, n.Addrs().Ingest, "", "news")
-	awaitText(t, n.Addrs().Origin, "/live/news/index.m3u8", "#EXT-X-MEDIA-SEQUENCE:0\n")
-	_, before := ask(t, "GET", "http://"+n.Addrs().Origin+"/live/news/index.m3u8")
+	awaitText(t, n.Addrs().Origin, "/live/news/index.m3u8", "#EXT-X-STREAM-INF")
+	channel := "http://" + n.Addrs().Origin + "/live/news/"
+	_, index := ask(t, "GET", channel+"index.m3u8")
+	lines := strings.Fields(index)
+	playlist := channel + lines[len(lines)-1]
+	_, before := ask(t, "GET", playlist)
 	d.set(n, `"channels.defaults.window": "6s", "store.max": "1GiB"`)
 	eventually(t, "the playlist is shorter", func() bool {
-		status, after := ask(t, "GET", "http://"+n.Addrs().Origin+"/live/news/index.m3u8")
+		status, after := ask(t, "GET", playlist)
 		return status == 200 && strings.Count(after, "#EXTINF") < strings.Count(before, "#EXTINF")
 	})
 	d.await(n, "/debug/config", "max: 1GiB")
 	if done, err := n.Reload(); err != nil || len(done.Restart) > 0 || !d.shows(n, "/debug/config", "window: 6s") {
 		t.Errorf("a reload has not kept the settings: %+v, %v", done, err)
+	}
+	d.write("weir.yaml", strings.Replace(serveFileWith(""), "origin: {", "origin: {channels: {defaults: {target_duration: 4s}}, ", 1))
+	if _, err := n.Reload(); err == nil || !strings.Contains(err.Error(), "contradicts the setting channels.defaults.window") {
+		t.Errorf("a file that contradicts a setting: %v", err)
 	}
 }
 
@@ -243,7 +252,7 @@ func TestEdgesFollowTheOriginsThatTheyTrust(t *testing.T) {
 	at := first.Addrs().Origin
 	pushClip(t, first.Addrs().Ingest, "", "news")
 	own, foreign, open := d.edge("own", at, withSecret), d.edge("foreign", at, "subscribers: {secret_file: other}"), d.edge("open", at, "")
-	awaitText(t, open.Addrs().Viewers, "/live/news/index.m3u8", "#EXTINF")
+	awaitText(t, open.Addrs().Viewers, "/live/news/index.m3u8", "#EXTM3U")
 	d.await(own, "/debug/config", "Europe/Oslo")
 
 	d.set(first, `"player.latency": "steady", "xtream.serve": true, "public": true`)

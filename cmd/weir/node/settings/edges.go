@@ -128,6 +128,8 @@ func decode(text []byte, part api.Parts) (*document, error) {
 	d.Settings = d.Settings.For(part)
 	if d.Offered != nil {
 		d.Offered = d.Offered.For(part)
+		delete(d.Offered, config.OpenToAllKey) // an offer has no version, so it could be replayed
+		delete(d.Offered, config.DomainKey)
 	}
 	return &d, nil
 }

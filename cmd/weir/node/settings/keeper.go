@@ -9,6 +9,7 @@ package settings
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -204,7 +205,7 @@ func (k *Keeper) takeNewest(all []*document) error {
 		}
 	}
 	if next.Version < own.Version {
-		return errors.New("its origins have older ones, as after a restore: check them with weir settings, and set any of them again")
+		return fmt.Errorf("its origins have older ones, as after a restore: set any key with weir settings, or restart this node without %s", cmp.Or(k.o.File, "a copy"))
 	}
 	if next.Offered == nil { // the weir serve among the origins is down
 		next.Offered = own.Offered
