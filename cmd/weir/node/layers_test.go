@@ -145,16 +145,13 @@ func TestRunningChannelsAndTheStoreFollowSettings(t *testing.T) {
 	n := d.serve("")
 	pushClip(t, n.Addrs().Ingest, "", "news")
 	awaitText(t, n.Addrs().Origin, "/live/news/index.m3u8", "#EXT-X-STREAM-INF")
-	channel := "http://" + n.Addrs().Origin + "/live/news/"
-	_, index := ask(t, "GET", channel+"index.m3u8")
-	lines := strings.Fields(index)
-	playlist := channel + lines[len(lines)-1]
-	_, before := ask(t, "GET", playlist)
-	d.set(n, `"channels.defaults.window": "6s", "store.max": "1GiB"`)
-	eventually(t, "the playlist is shorter", func() bool {
-		status, after := ask(t, "GET", playlist)
-		return status == 200 && strings.Count(after, "#EXTINF") < strings.Count(before, "#EXTINF")
-	})
+	const restart = "channel restarts with new settings"
+	d.set(n, `"store.max": "1GiB"`)
+	if strings.Contains(n.log.String(), restart) {
+		t.Error("a setting that is not the channel's has restarted it")
+	}
+	d.set(n, `"channels.defaults.window": "6s"`)
+	eventually(t, "the channel restarts", func() bool { return strings.Contains(n.log.String(), restart) })
 	d.await(n, "/debug/config", "max: 1GiB")
 	if done, err := n.Reload(); err != nil || len(done.Restart) > 0 || !d.shows(n, "/debug/config", "window: 6s") {
 		t.Errorf("a reload has not kept the settings: %+v, %v", done, err)
