@@ -1,0 +1,109 @@
+package manual
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"weir/bench/fixture/pgserver"
+	"weir/bench/fixture/testca"
+)
+
+const machinesPage = "docs/machines.md"
+
+var printedInvitation = regexp.MustCompile(`weir1-\w+`)
+
+// joins has a host take the invitation that a command has printed. The hosts share their files, so each has a state of its own.
+func (m *Machine) joins(host, printed string) *Process {
+	m.Helper()
+	return m.Host(host).Start(fmt.Sprintf("weir join %s --name %s --state /var/lib/%[2]s", printedInvitation.FindString(printed), host))
+}
+
+func (m *Machine) succeedsSoon(script string) {
+	m.Helper()
+	m.Eventually(script, func() error {
+		if out, code := m.Try(script); code != 0 {
+			return fmt.Errorf("it says %s", out)
+		}
+		return nil
+	})
+}
+
+// Links, revocations, videos and stream keys hold on each machine that joins, and after one has left.
+func TestMachinesJoinAndLeave(t *testing.T) {
+	On(t, machinesPage, func(m *Machine) {
+		m.Start("weir serve")
+		s := newService(m)
+		edge := m.joins("edge2", m.Run(m.Block("sh", "--reusable")))
+		s.holds("origin1", "http://edge2:8090")
+		m.answers("http://origin1:8080/vod/sintel/index.m3u8", 403, "")
+		m.Sh("echo 'state: /var/lib/edge2' >weir.yaml; weir check -q weir.yaml")
+		m.Run(m.Block("sh", "weir leave"))
+		httpsLogged(m, edge, "has left its service")
+
+		encoder := m.joins("edge2", m.Sh("weir invite encoder"))
+		m.Sh("export DATABASE_URL='" + m.onNetwork(pgserver.Start(m).URL) + "'")
+		origin := m.joins("origin2", m.Run(m.Block("sh", "weir store move")))
+		m.succeedsSoon("weir fleet status | grep 'edge2 *alive *encoder'")
+		m.succeedsSoon("weir fleet move lobby origin2")
+		s.holds("origin2", "http://origin2:8090")
+		m.Sh("weir leave origin2 --yes; weir leave edge2 --yes")
+		httpsLogged(m, origin, "has left its service")
+		httpsLogged(m, encoder, "has left its service")
+		m.succeedsSoon("test $(weir fleet status --json | jq '.nodes | length') = 1")
+		s.holds("origin1", "http://edge1:8090")
+	})
+}
+
+// onNetwork returns the URL at which other hosts reach a database on this machine's loopback.
+func (m *Machine) onNetwork(database string) string {
+	local := regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(database)
+	ln, err := net.Listen("tcp", "10.0.0.1:5432")
+	m.Must(err)
+	m.Cleanup(func() { ln.Close() })
+	pass := func(to, from net.Conn) {
+		defer to.Close()
+		_, _ = io.Copy(to, from)
+	}
+	go func() {
+		for client, err := ln.Accept(); err == nil; client, err = ln.Accept() {
+			if server, err := net.Dial("tcp", local); err == nil {
+				go pass(client, server)
+				go pass(server, client)
+			}
+		}
+	}()
+	return strings.Replace(database, local, ln.Addr().String(), 1)
+}
+
+// A closed port is named and costs no invitation. The edge then has the certificate, without another order.
+func TestAnEdgeJoinsADomainOnceItsPortsAreOpen(t *testing.T) {
+	On(t, machinesPage, func(m *Machine) {
+		ca := testca.Start(m, testca.Options{Dial: new(net.Dialer).DialContext})
+		m.Write("ca.yaml", fmt.Sprintf("edge: {tls: {acme: {ca: %s, ca_file: %s}}}", ca.URL, ca.CAFile))
+		first := m.Start("weir serve --domain tv.example.com --public --config ca.yaml")
+		httpsLogged(m, first, "certificate in force")
+		invitation := printedInvitation.FindString(m.Sh("weir invite edge"))
+		for rule, want := range map[string]string{
+			"ipproto tcp sport 8084": "port 8084 of 10.0.0.1 is closed",
+			"ipproto tcp sport 8080": "10.0.0.1 are closed: 8080/tcp",
+			"ipproto udp dport 7946": "10.0.0.2 are closed: 7946/udp",
+		} {
+			m.Sh("ip rule add blackhole " + rule)
+			m.Host("edge2").refuses("weir join --no-start --state /var/lib/edge2 "+invitation, want)
+			m.Sh("ip rule del blackhole " + rule)
+		}
+		m.joins("edge2", invitation)
+		fetch := "curl -fsS --cacert " + ca.RootFile + " --resolve tv.example.com:443:10.0.0.2 https://tv.example.com"
+		m.succeedsSoon(fetch + "/playlist.m3u")
+		first.Stop(syscall.SIGKILL)
+		m.Sh(fetch + "/play/")
+		if n := ca.Orders.Load(); n != 1 {
+			m.Errorf("%d orders", n)
+		}
+	})
+}
