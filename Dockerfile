@@ -20,7 +20,7 @@ RUN mkdir -p -m 1777 /var/lib/weir
 WORKDIR /
 USER 65532:65532
 # Viewers, peers and gossip of an edge; viewers, ingest, peer and fleet of an origin; admin of both.
-EXPOSE 8080 8081 8082 8083 8090 8091 7946 7946/udp 9180 9190
+EXPOSE 8080 8081 8082 8083 8084 8090 8091 7946 7946/udp 9180 9190
 # RTMP and SRT of weir serve.
 EXPOSE 1935 9710/udp
 ENTRYPOINT ["weir"]

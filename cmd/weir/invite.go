@@ -42,6 +42,7 @@ type (
 // Help implements kong's HelpProvider.
 func (inviteEdgeCmd) Help() string {
 	return `Prints the command to run on the new machine. Keep it secret: an edge can fetch all that viewers watch.
+Give a reusable one to weir join in WEIR_INVITATION, where ps does not show it.
 
 Examples:
   weir invite edge
@@ -70,7 +71,8 @@ func (c *inviteOriginCmd) Run(ctx context.Context, e env) error {
 // Help implements kong's HelpProvider.
 func (inviteEncoderCmd) Help() string {
 	return `Prints the command to run on the new machine. Keep it secret: an encoder can push to all channels.
-It encodes videos, and the channels that you add on it. With PostgreSQL it takes channels by itself.
+It encodes videos, and the channels that you add on it. With PostgreSQL it takes channels by itself,
+and has the database, so trust it like an origin.
 
 Examples:
   weir invite encoder`
@@ -88,10 +90,14 @@ func (f *inviteFlags) invite(ctx context.Context, e env, r api.InvitationRequest
 	r.ExpiresIn, r.Address = api.Seconds(f.Expires), f.Address
 	ask := func(client *api.Client) (api.Invitation, error) { return client.Invite(ctx, r) }
 	return needsServe(callAPI(f, e, ask, func(made api.Invitation) error {
+		text, err := membership.ParseInvitation(made.Text)
+		if err != nil {
+			return err
+		}
 		fmt.Fprintf(e.err, "Run this on the new %s, with sudo if it has the package:\n\n", made.Role)
-		_, err := fmt.Fprintln(e.out, made.Command)
-		fmt.Fprintf(e.err, "\nIt is a secret, and works %s until %s.\nThe machines have to reach each other, this one on the ports %s.\n",
-			usesOf(made), made.Expires.Format(time.RFC3339), strings.Join(made.Ports, ", "))
+		_, err = fmt.Fprintln(e.out, made.Command)
+		fmt.Fprintf(e.err, "\nIt is a secret, and works %s until %s.\nThe machines have to reach each other, this one at %s on the ports %s.\n",
+			usesOf(made), made.Expires.Format(time.RFC3339), text.Host(), strings.Join(made.Ports, ", "))
 		return err
 	}))
 }

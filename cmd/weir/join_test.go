@@ -267,9 +267,12 @@ func TestTheSecondOriginRunsTheServiceAlone(t *testing.T) {
 		newMember(t).start("join", many).serves(ann, loggedIn)
 	}
 
+	second.kill()
+	second.start("serve")
 	second.until("away", func() string { return second.get("admin", "/-/ready") })
 	second.refuses("not in sync", "leave", listed.Self)
 	second.do("leave", listed.Self, "--force")
+	edge.until("1", func() string { return fmt.Sprint(strings.Count(edge.do("machines"), " origin ")) })
 	first.refuses("has left", first.flags([]string{"serve"})...)
 	third := newMember(t).start("join", second.invite("origin"), "--name", "origin3")
 	third.until("in_sync", func() string { return third.get("admin", "/-/ready") })
@@ -297,7 +300,8 @@ func TestAnEncoderJoinsAndFollowsTheOrigins(t *testing.T) {
 	encoder.do("channel", "add", "sport", "--input", "test:160x90", "--set", "preset=ultrafast")
 	second.serves("/live/sport/index.m3u8", "#EXT-X-STREAM-INF")
 
-	second.do("leave", "gpu1")
+	second.refuses("off the air", "leave", "gpu1")
+	second.do("leave", "gpu1", "--force")
 	encoder.exitsAsLeft()
 	if list := second.do("publisher", "list"); strings.Contains(list, "gpu1") {
 		t.Error(list)

@@ -63,7 +63,7 @@ Examples:
 func (c *leaveCmd) Run(ctx context.Context, e env) error {
 	ask := func(client *api.Client) (api.JoinedMachine, error) { return c.remove(ctx, e, client) }
 	err := needsServe(callAPI(c, e, ask, func(m api.JoinedMachine) error {
-		_, err := fmt.Fprintf(e.out, "The %s %s has left the service. If you no longer trust it, replace the secrets that it had (weir secret replace).\n", m.Role, m.Name)
+		_, err := fmt.Fprintf(e.out, "The %s %s has left the service. If you no longer trust it, shut it out of your network, and then run weir secret replace.\n", m.Role, m.Name)
 		return err
 	}))
 	if isAbsent(err) {

@@ -111,24 +111,20 @@ func TestTheHowToAddsASecondMachine(t *testing.T) {
 	}
 	ann := linkFor(t, first, "ann")
 
-	typed(first, howTo(t, page, "openssl"))
-	first.Write("/etc/weir/weir.yaml", first.Read("/etc/weir/weir.yaml")+howTo(t, page, "listen:"))
-	first.Run("systemctl restart weir")
-	for _, file := range []string{"/etc/weir/cluster.key", "/var/lib/weir/keys/pull.key", "/var/lib/weir/keys/links.pub.pem", "/var/lib/weir/keys/subscribers.secret"} {
-		second.Copy(first.Path(file), "/etc/weir/")
-		second.Run("chmod 640 /etc/weir/" + filepath.Base(file))
-	}
-	second.Write("/etc/weir/edge.yaml", howTo(t, page, "join:"))
-	second.Run("systemctl enable --now weir-edge")
+	invitation := regexp.MustCompile(`weir1-\w+`).FindString(typed(first, howTo(t, page, "weir invite")))
+	says(t, second.Run(strings.Replace(howTo(t, page, "weir join"), "weir1-...", invitation, 1)), "the edge edge2")
+	second.Run("systemctl is-enabled weir && systemctl restart weir")
 	for _, m := range []*Machine{first, second} {
 		m.Await("weir cluster status --check | grep origin1 && weir cluster status | grep edge2")
-		t.Log(m.Run(howTo(t, page, "cluster status")))
+		says(t, m.Run(howTo(t, page, "weir machines")), "origin1", "edge2")
 	}
 
 	plays(second, thisEdge+ann)
 	says(t, second.Run("curl -sS "+thisEdge+"/live/news/index.m3u8 http://origin1:8080/live/news/index.m3u8"), "token_missing", "pull_key")
 	first.Run("weir token revoke --subject ann")
 	second.Await("curl -sS " + thisEdge + ann + " | grep token_revoked")
+	second.Run("weir leave --yes")
+	second.Await("systemctl show weir --property=SubState | grep =dead")
 }
 
 // The links of the installed manual lead to files of the package.

@@ -23,6 +23,18 @@ func (m *Machine) joins(host, printed string) *Process {
 	return m.Host(host).Start(fmt.Sprintf("weir join %s --name %s --state /var/lib/%[2]s", printedInvitation.FindString(printed), host))
 }
 
+// leaves waits for the end of a machine that was removed.
+func (m *Machine) leaves(p *Process) {
+	m.Helper()
+	p.stopped = true
+	m.Eventually("exit code 3", func() error {
+		if code, ended := p.Ended(); !ended || code != 3 {
+			return fmt.Errorf("ended: %v, with %d", ended, code)
+		}
+		return nil
+	})
+}
+
 func (m *Machine) succeedsSoon(script string) {
 	m.Helper()
 	m.Eventually(script, func() error {
@@ -43,7 +55,7 @@ func TestMachinesJoinAndLeave(t *testing.T) {
 		m.answers("http://origin1:8080/vod/sintel/index.m3u8", 403, "")
 		m.Sh("echo 'state: /var/lib/edge2' >weir.yaml; weir check -q weir.yaml")
 		m.Run(m.Block("sh", "weir leave"))
-		httpsLogged(m, edge, "has left its service")
+		m.leaves(edge)
 
 		encoder := m.joins("edge2", m.Sh("weir invite encoder"))
 		m.Sh("export DATABASE_URL='" + m.onNetwork(pgserver.Start(m).URL) + "'")
@@ -52,8 +64,8 @@ func TestMachinesJoinAndLeave(t *testing.T) {
 		m.succeedsSoon("weir fleet move lobby origin2")
 		s.holds("origin2", "http://origin2:8090")
 		m.Sh("weir leave origin2 --yes; weir leave edge2 --yes")
-		httpsLogged(m, origin, "has left its service")
-		httpsLogged(m, encoder, "has left its service")
+		m.leaves(origin)
+		m.leaves(encoder)
 		m.succeedsSoon("test $(weir fleet status --json | jq '.nodes | length') = 1")
 		s.holds("origin1", "http://edge1:8090")
 	})

@@ -257,26 +257,21 @@ func TestTheStateOfServeGoesOnAsMachinesAreAdded(t *testing.T) {
 		block := func(hint string) Block { return m.Block("yaml", hint) }
 		node := m.Start("weir serve")
 		s := newService(m)
-		restart := func(config Block) {
-			m.Helper()
-			node.Stop(syscall.SIGTERM)
-			m.Save(config, "/etc/weir/weir.yaml")
-			node = m.Start("weir serve --config /etc/weir/weir.yaml")
-		}
-		m.Sh("mkdir -p /etc/weir; cd /etc/weir; umask 027; openssl rand -hex 32 >cluster.key; openssl rand -hex 32 >peer.key; cp /var/lib/weir/keys/{pull.key,links.pub.pem,subscribers.secret} .; cd -")
+		m.Sh("mkdir -p /etc/weir; cd /etc/weir; umask 027; openssl rand -hex 32 >cluster.key; openssl rand -hex 32 >peer.key; cp /var/lib/weir/keys/{pull.key,links.pem,links.pub.pem,subscribers.secret} .; cd -")
 
-		howTo := Read(m, "docs/how-to/second-machine.md")
-		restart(howTo.Block(m, "yaml", "listen: :8080"))
+		byHand := func(hint string) string { return Use(m, machinesPage, "yaml", hint) }
+		node.Stop(syscall.SIGTERM)
+		m.Write("/etc/weir/weir.yaml", byHand("origin2:8082"))
+		node = m.Start("weir serve --config /etc/weir/weir.yaml")
 		m.Keys()
-		m.Write("edge2.yaml", strings.Replace(howTo.Block(m, "yaml", "join:").Text, "/var/lib/weir", "/var/lib/edge2", 1)) // the hosts share their files
+		m.Write("edge2.yaml", strings.Replace(byHand("join:"), "/var/lib/weir", "/var/lib/edge2", 1)) // the hosts share their files
 		edge2 := m.Host("edge2").Start("weir edge --config edge2.yaml")
 		s.holds("origin1", "http://edge2:8090")
 		m.answers("http://origin1:8080/vod/sintel/index.m3u8", 403, "")
 		m.Contains(m.Sh("weir cluster status"), "edge2")
 		edge2.Stop(syscall.SIGTERM)
 
-		restart(block("origin2:8082"))
-		m.Save(block("origin1:8082"), "origin2.yaml")
+		m.Write("origin2.yaml", byHand("origin1:8082"))
 		origin2 := m.Host("origin2").Start("weir origin --config origin2.yaml --data /var/lib/origin2") // the hosts share their files
 		m.Get("http://127.0.0.1:9180/-/ready", "in_sync")
 		m.Eventually("origin2 has all", func() error {

@@ -62,7 +62,7 @@ func (s *Shell) ask(line string) (string, error) {
 }
 
 var (
-	nodeCommand = regexp.MustCompile(`^\s*(sudo (-u \S+ )?)?weir (serve|origin|edge|encode)\b`)
+	nodeCommand = regexp.MustCompile(`^\s*(sudo (-u \S+ )?)?weir (serve|join|origin|edge|encode)\b`)
 	liveCommand = regexp.MustCompile(`^\s*(weir demo|ffmpeg\b(?s:.*) -(re|listen)\s)`)
 	ownEnd      = regexp.MustCompile(`(?m)(^|[^&])&\s*(#.*)?$|--help|--duration`)
 )

@@ -121,6 +121,7 @@ func (b *encodeNode) openAlone(cfg *config.Origin) error {
 	if b.transcoder, err = channels.NewTranscoder(b.log, b.o.Registry, b.lineup, origins...); err != nil {
 		return err
 	}
+	b.membership.ownChannels = func() int { return len(b.transcoder.All()) }
 	b.routes = admin.WithSummaries(admin.EncoderRoutes(b.transcoder), b.lineup.Listed)
 	return nil
 }

@@ -25,6 +25,8 @@ type membershipPart struct {
 	onChange func() // [Options.Outdated]
 	ofOrigin *membership.Origin
 	placer   *fleet.Fleet // nil: it is in no fleet
+
+	ownChannels func() int // nil: it is no encoder outside a fleet
 }
 
 // newJoined assembles the one part that a machine runs which has joined as an edge or an encoder.
@@ -56,7 +58,7 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 		return nil
 	}
 	n.member, err = membership.New(membership.Options{Dir: p.state, Origin: p.ofOrigin, Apply: n.applyMembership, Stop: p.outdated,
-		Busy: p.hasChannels, Log: n.log, Registerer: o.Registerer})
+		Busy: p.hasChannels, Channels: p.ownChannels, Log: n.log, Registerer: o.Registerer})
 	if err != nil {
 		return err
 	}
@@ -100,9 +102,8 @@ func (n *Node) applyMembership() (pending []string, _ error) {
 // memberOrigin returns what the node's member needs of its origin.
 func (s *serveNode) memberOrigin() *membership.Origin {
 	b := s.origin
-	o := &membership.Origin{Records: b.records, Publishers: &b.publishers, Config: s.inForce, Files: s.filesFor,
-		Pulled: func() bool { return !b.isPaired() || b.pulled() },
-		InSync: func() bool { return b.origin.PeerStatus().State == origin.PeerInSync }}
+	o := &membership.Origin{Records: b.records, Sync: b.syncRecords, Publishers: &b.publishers, Config: s.inForce, Files: s.filesFor,
+		InSync: func() bool { return b.pulled() && b.origin.PeerStatus().State == origin.PeerInSync }}
 	if b.fleet != nil {
 		o.Fleet = b.fleet
 	}

@@ -38,12 +38,15 @@ type admission struct {
 	Secrets    map[string][]byte `json:"secrets"` // by their paths in the state directory
 }
 
+// resumeWithin is how long after its invitation has expired a machine may go on with its join.
+const resumeWithin = time.Hour
+
 // valid returns the invitation with a secret, if the sender may use it. One who has used it may do so again until the
 // join is complete, since the response can get lost.
 func (m *Member) valid(sender string, secret []byte) (issued, error) {
 	i, found := m.registry.invitation(idOf(secret))
 	was, _ := m.registry.machine(sender)
-	switch resumes := i.User == sender && was.State == api.MachineJoining; {
+	switch resumes := i.User == sender; {
 	case !found || subtle.ConstantTimeCompare([]byte(i.Digest), []byte(digestOf(secret))) != 1:
 		return i, api.Errorf(http.StatusForbidden, reasonUnknown, "the invitation was withdrawn, or the service does not know it: make a new one with weir invite")
 	case was.State == api.MachineLeft:
@@ -52,7 +55,7 @@ func (m *Member) valid(sender string, secret []byte) (issued, error) {
 		return i, cannotJoin("this machine has joined already, as %s", was.Name)
 	case i.User != "" && !resumes:
 		return i, cannotJoin("the invitation is used up, by the machine %s: make a new one with weir invite", i.UsedBy)
-	case !time.Now().Before(i.Expires) && !resumes:
+	case !time.Now().Before(i.Expires) && !resumes, time.Since(i.Expires) > resumeWithin:
 		return i, expired(i.Expires)
 	}
 	return i, m.checkRoom(i.Role)
@@ -98,8 +101,11 @@ func (m *Member) admit(ctx context.Context, sender string, a application) (out a
 		return out, api.BadRequest("%v", err)
 	}
 	self := m.state.Load()
-	newcomer := machine{Key: sender, Name: a.Name, Role: i.Role, State: api.MachineJoining, Joined: timestamp(),
+	newcomer := machine{Key: sender, Name: a.Name, Role: i.Role, State: api.MachineJoining, Invitation: i.ID, Joined: timestamp(),
 		place: place{Address: a.Address, Ports: a.Ports}}
+	if newcomer.isLoopback() && !self.Self.isLoopback() {
+		return out, cannotJoin("the other machines cannot reach %s: name another address with --address", a.Address)
+	}
 	if err := probe(ctx, newcomer.place, newcomer.socketsFor(api.PartOrigin, m.Database() != "")); err != nil {
 		return out, cannotJoin("the origin %s does not reach the new machine, because %v. Open them in the firewall, or name another address with --address", self.Self.Name, err)
 	}
@@ -175,6 +181,9 @@ func (m *Member) complete(ctx context.Context, key string) error {
 	newcomer, _ := m.registry.machine(key)
 	if newcomer.State != api.MachineJoining {
 		return nil
+	}
+	if i, found := m.registry.invitation(newcomer.Invitation); !found || time.Since(i.Expires) > resumeWithin {
+		return cannotJoin("its invitation has expired or was withdrawn meanwhile: run weir join with a new one")
 	}
 	if err := m.checkRoom(newcomer.Role); err != nil {
 		return err

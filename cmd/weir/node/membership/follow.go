@@ -15,10 +15,11 @@ import (
 // An inquiry is a member's request for what has changed.
 type inquiry struct {
 	place
-	Shared int64 `json:"shared"` // the version that it has
+	Shared   int64 `json:"shared"`             // the version that it has
+	Channels *int  `json:"channels,omitempty"` // as in machine; nil: no news
 }
 
-func (s *state) inquiry() inquiry { return inquiry{s.Self.place, s.Shared.Version} }
+func (s *state) inquiry() inquiry { return inquiry{place: s.Self.place, Shared: s.Shared.Version} }
 
 // news is an origin's response.
 type news struct {
@@ -65,8 +66,12 @@ func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 	if m.registry != nil {
 		c.last = "" // only the first machine has a change of its config, and two others could ask each other for ever
 	}
+	q := s.inquiry()
+	if m.o.Channels != nil {
+		q.Channels = new(m.o.Channels())
+	}
 	var n news
-	err := c.call(ctx, s.contacts(), followPath, s.inquiry(), &n)
+	err := c.call(ctx, s.contacts(), followPath, q, &n)
 	if err != nil && !hasReason(err, reasonRemoved) {
 		return err
 	}
@@ -113,12 +118,10 @@ func (m *Member) inform(ctx context.Context, sender string, q inquiry) (news, er
 	if err != nil {
 		return news{}, err
 	}
-	q.Node = from.Node
-	moved := from.place != q.place && q.place.check() == nil && from.Role != api.PartOrigin // an origin writes its own record
 	if from.State == api.MachineJoining {
 		err = m.complete(ctx, sender)
-	} else if moved || !from.Seen.IsZero() && time.Since(from.Seen) > seenEvery {
-		m.note(ctx, from, q.place, moved)
+	} else if from.Role != api.PartOrigin { // which writes its own record
+		m.note(ctx, from, q)
 	}
 	if err != nil {
 		return news{}, err
@@ -126,13 +129,20 @@ func (m *Member) inform(ctx context.Context, sender string, q inquiry) (news, er
 	return m.newsFor(from.Role, q.Shared)
 }
 
-// note records that a machine has called. The machine gets its response also while the records take no change.
-func (m *Member) note(ctx context.Context, from machine, at place, moved bool) {
-	if moved {
-		from.place = at
+// note records what a machine says of itself. The machine gets its response also while the records take no change.
+func (m *Member) note(ctx context.Context, was machine, q inquiry) {
+	from := was
+	if q.place.check() == nil {
+		from.Address, from.Ports = q.Address, q.Ports
 	}
-	if !from.Seen.IsZero() {
+	if q.Channels != nil {
+		from.Channels = *q.Channels
+	}
+	if !from.Seen.IsZero() && time.Since(from.Seen) > seenEvery {
 		from.Seen = timestamp()
+	}
+	if from == was {
+		return
 	}
 	if err := m.registry.write(ctx, from.change()); err != nil {
 		m.refusals.Logger(m.o.Log, "note", "", time.Minute).Warn("the record of a machine cannot be updated, retrying", "node", from.Name, "error", err)

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"net"
 	"regexp"
 	"strings"
 	"time"
@@ -68,6 +69,12 @@ func ParseInvitation(text string) (i Invitation, _ error) {
 	n, err := binary.Decode(raw, binary.BigEndian, &i.head)
 	i.addresses = strings.Split(string(raw[n:end]), ",")
 	return i, err
+}
+
+// Host returns the address of the origin that has made the invitation.
+func (i Invitation) Host() string {
+	host, _, _ := net.SplitHostPort(i.addresses[0])
+	return host
 }
 
 // InvitationID returns the ID in a text, which may also be the invitation itself.

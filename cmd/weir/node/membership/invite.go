@@ -104,8 +104,9 @@ func (m *Member) checkReachable() error {
 // checkRoom returns why the service cannot take another machine of a role.
 func (m *Member) checkRoom(role string) error {
 	v := m.registry.view()
+	hasLeft := func(o machine) bool { return o.State == api.MachineLeft }
 	switch paired := len(joined(v.Origins)) > 1; {
-	case len(m.registry.machines()) >= maxMachines:
+	case len(slices.DeleteFunc(m.registry.machines(), hasLeft)) >= maxMachines:
 		return cannotJoin("the service has %d machines, which is the limit", maxMachines)
 	case role != api.PartEdge && v.Database.URL != "" && m.o.Origin.Fleet == nil:
 		return cannotJoin("this origin is still moving into the database: try again when weir fleet status lists it")

@@ -63,6 +63,8 @@ func (m *Member) resign(ctx context.Context, s *state, force bool) (api.JoinedMa
 	case err == nil, hasReason(err, reasonRemoved):
 	case isRefusal(err):
 		return api.JoinedMachine{}, cannotLeave("%v", err)
+	case hasReason(err, reasonUnknown) && m.registry != nil:
+		return api.JoinedMachine{}, cannotLeave("the other origin has not copied the service's records yet: wait until weir status shows that they are in sync")
 	case !force || m.registry != nil: // this origin may be the last that has the service's data
 		return api.JoinedMachine{}, cannotLeave("no other origin has removed this machine (an edge or an encoder can leave anyway with --force): %v", err)
 	}
@@ -74,9 +76,6 @@ func (m *Member) resign(ctx context.Context, s *state, force bool) (api.JoinedMa
 
 // removeSender removes the machine with a key, which is not this one.
 func (m *Member) removeSender(ctx context.Context, key string, r resignation) (api.JoinedMachine, error) {
-	if !m.o.Origin.Pulled() && !r.Force {
-		return api.JoinedMachine{}, cannotLeave("the origin %s is not in sync with the other one since its start: wait until weir status shows that it is, or give --force", m.state.Load().Self.Name)
-	}
 	if err := m.registry.feed.Sync(ctx); err != nil {
 		return api.JoinedMachine{}, err
 	}
@@ -113,6 +112,9 @@ func (m *Member) removeSender(ctx context.Context, key string, r resignation) (a
 func (m *Member) relieve(ctx context.Context, leaver machine, force bool) error {
 	fleet := m.o.Origin.Fleet
 	if fleet == nil {
+		if leaver.Channels > 0 && !force {
+			return cannotLeave("%s encodes channels (%d) that would go off the air: remove them there and add them on another machine, or give --force", leaver.Name, leaver.Channels)
+		}
 		if leaver.Role == api.PartOrigin && !force && !m.o.Origin.InSync() {
 			return cannotLeave("the two origins are not in sync, so %s may have what the other lacks: wait until weir status shows that they are, or give --force if it is gone for good", leaver.Name)
 		}

@@ -25,10 +25,13 @@ type machine struct {
 	Role  string `json:"role"`
 	State string `json:"state"` // such as api.MachineJoined
 	place
-	Joined time.Time `json:"joined"`
-	Left   time.Time `json:"left,omitzero"`
+	Invitation string    `json:"invitation,omitempty"` // the ID of the one that it has taken
+	Joined     time.Time `json:"joined"`
+	Left       time.Time `json:"left,omitzero"`
 	// Seen is about when a machine that came by a reusable invitation has last called; zero: it came otherwise.
 	Seen time.Time `json:"seen,omitzero"`
+	// Channels is how many channels only this encoder has, outside a fleet.
+	Channels int `json:"channels,omitempty"`
 
 	version int64 // of its record
 }

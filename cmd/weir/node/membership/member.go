@@ -40,6 +40,8 @@ type Options struct {
 	Apply func() (pending []string, _ error)
 	// Busy reports whether the machine still has channels that others are taking over.
 	Busy func() bool
+	// Channels returns how many channels an encoder outside a fleet has. It is nil on other machines.
+	Channels func() int
 	// Stop has the node drain and stop, because the machine was removed.
 	Stop       func()
 	Origin     *Origin // nil: the machine is an edge or an encoder
@@ -50,8 +52,8 @@ type Options struct {
 // Origin is what a [Member] needs of the origin on its machine.
 type Origin struct {
 	Records records.Store
-	// Pulled reports whether the records have what the other origin of a pair has.
-	Pulled func() bool
+	// Sync reads what other origins have written a moment ago.
+	Sync func(context.Context) error
 	// Config returns the config in force, with the addresses that its listeners really have.
 	Config func() *config.Serve
 	// Files returns what a machine of a role starts with beside the keys of Config, by paths in its state directory.
@@ -104,7 +106,7 @@ func New(o Options) (*Member, error) {
 	if o.Origin == nil {
 		return m, nil
 	}
-	m.registry = newRegistry(o.Origin.Records)
+	m.registry = newRegistry(o.Origin.Records, o.Origin.Sync)
 	m.metrics = newMetrics(o.Registerer, m.registry)
 	return m, nil
 }
@@ -144,17 +146,18 @@ func (m *Member) maintain(ctx context.Context) {
 
 // followRecords puts in force what this origin's records say. The caller holds m.changing.
 func (m *Member) followRecords(ctx context.Context) error {
-	if !m.o.Origin.Pulled() {
-		return m.change(func(*state) {}) // a former pair ends also then
-	}
 	if err := m.registry.feed.Sync(ctx); err != nil {
 		return err
 	}
 	self := m.state.Load().Self
 	self.Ports.Ingest = portOf(m.o.Origin.Config().Origin.Ingest.Listen)
 	listed, known := m.registry.machine(self.Key)
-	if !known || listed.State == api.MachineJoining { // the records have not arrived yet
-		return nil
+	isMissing := func(o machine) bool {
+		_, known := m.registry.machine(o.Key)
+		return !known
+	}
+	if !known || listed.State == api.MachineJoining || slices.ContainsFunc(m.state.Load().otherOrigins(), isMissing) {
+		return m.change(func(*state) {}) // the records have not arrived yet, but a former pair ends by the clock
 	}
 	err := m.change(func(s *state) {
 		s.Self = self

@@ -44,8 +44,9 @@ func firstMachine(t *testing.T, file string) *Member {
 	must(t, err)
 	t.Cleanup(func() { db.Close() })
 	m, err := New(Options{Dir: state, Log: slog.New(slog.DiscardHandler), Apply: func() ([]string, error) { return nil, nil },
-		Origin: &Origin{Records: db, Pulled: func() bool { return true }, Config: func() *config.Serve { return cfg },
-			Files: func(string) (map[string][]byte, error) { return map[string][]byte{}, nil }}})
+		Origin: &Origin{Records: db, Sync: func(context.Context) error { return nil },
+			Config: func() *config.Serve { return cfg },
+			Files:  func(string) (map[string][]byte, error) { return map[string][]byte{}, nil }}})
 	must(t, err)
 	t.Cleanup(m.closePorts)
 	return m
@@ -158,6 +159,20 @@ func TestAJoinIsNotCompleteWhileTheOriginCannotOpenItsPorts(t *testing.T) {
 	}
 	free.Store(true)
 	must(t, Resume(t.Context(), o.Config))
+}
+
+func TestAWithdrawnInvitationCompletesNoJoin(t *testing.T) {
+	m := firstMachine(t, "")
+	o := invited(t, m, api.InvitationRequest{Role: api.PartEdge})
+	_, err := Join(t.Context(), o)
+	must(t, err)
+	_, err = m.Withdraw(t.Context(), o.Invitation.id())
+	must(t, err)
+	if err := Resume(t.Context(), o.Config); !strings.Contains(fmt.Sprint(err), "withdrawn") {
+		t.Error(err)
+	}
+	o.Invitation = invited(t, m, api.InvitationRequest{Role: api.PartEdge}).Invitation
+	loaded(t, o)
 }
 
 func TestAnEdgeOfAnAutoscalerIsForgottenAndReturns(t *testing.T) {

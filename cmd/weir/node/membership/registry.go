@@ -24,7 +24,7 @@ const (
 
 // Limits of the records.
 const (
-	maxMachines    = 10_000
+	maxMachines    = 2_000
 	maxInvitations = 1_000
 	// forgetAfter is how long a machine stays listed that has not completed its join, or that an autoscaler has taken away.
 	forgetAfter = 24 * time.Hour
@@ -64,6 +64,7 @@ func removal(c records.Change) records.Change {
 // A registry is an origin's copy of the records in memory.
 type registry struct {
 	store records.Store
+	pull  func(context.Context) error
 	feed  *records.Feed
 
 	mu       sync.Mutex // guards what follows
@@ -73,8 +74,8 @@ type registry struct {
 	current  view
 }
 
-func newRegistry(store records.Store) *registry {
-	r := &registry{store: store, byKey: map[string]machine{}, byID: map[string]issued{}}
+func newRegistry(store records.Store, pull func(context.Context) error) *registry {
+	r := &registry{store: store, pull: pull, byKey: map[string]machine{}, byID: map[string]issued{}}
 	r.feed = records.NewFeed(store, recordKind, r.apply)
 	return r
 }
@@ -106,13 +107,14 @@ func decodeInto[T any](all map[string]T, key string, text []byte, value T) {
 	}
 }
 
+// pullTimeout is how long an origin that hangs delays a change.
+const pullTimeout = 2 * time.Second
+
 // sync reads what other origins have written a moment ago.
 func (r *registry) sync(ctx context.Context) error {
-	if shared, ok := r.store.(interface{ Sync(context.Context) error }); ok {
-		if err := shared.Sync(ctx); err != nil {
-			return err
-		}
-	}
+	pulling, cancel := context.WithTimeout(ctx, pullTimeout)
+	defer cancel()
+	_ = r.pull(pulling) // one origin of a pair goes on alone, and a database that is away refuses the write
 	return r.feed.Sync(ctx)
 }
 

@@ -104,7 +104,7 @@ func (s *state) catchUp(ctx context.Context, dir string) error {
 	case hasReason(err, reasonRemoved):
 		s.leave()
 	case joining:
-		return fmt.Errorf("the join is not complete, and the same command goes on with it: %w", err)
+		return fmt.Errorf("the join is not complete, and weir join goes on with it: %w", err)
 	}
 	return nil
 }

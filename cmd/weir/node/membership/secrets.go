@@ -35,7 +35,7 @@ func (m *Member) secretsFor(ctx context.Context, to machine) (map[string][]byte,
 	return files, err
 }
 
-// keysOfEdge returns what checks viewers and fetches for them. None of it signs a link or changes the service.
+// keysOfEdge returns what checks viewers and fetches for them. None of it signs a token or changes a record.
 func (m *Member) keysOfEdge() (map[string]string, error) {
 	e := &m.o.Origin.Config().Edge
 	own, err := m.readKeys(config.SigningKeyFile, clusterKeyFile)

@@ -33,6 +33,7 @@ const (
 
 // Limits of the listener.
 const (
+	maxConns    = 2 * maxMachines
 	maxRequest  = 8 << 10
 	readTimeout = 5 * time.Second
 	idleTimeout = 10 * time.Second
@@ -70,7 +71,7 @@ func (m *Member) listen() error {
 		ReadTimeout: readTimeout, WriteTimeout: requestTimeout, IdleTimeout: idleTimeout,
 		ErrorLog: slog.NewLogLogger(m.o.Log.Handler(), slog.LevelDebug)}} // port scanners must not fill the log
 	next.serving.Go(func() {
-		_ = next.http.Serve(tls.NewListener(netutil.LimitListener(ln, maxMachines), config)) // it ends by closeServer
+		_ = next.http.Serve(tls.NewListener(netutil.LimitListener(ln, maxConns), config)) // it ends by closeServer
 	})
 	m.server = next
 	return nil

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -85,6 +86,9 @@ func readShared(name, source string) ([]byte, error) {
 	key, _ := config.ParseTokenKey("shared", "", content) // the zero key has no halves
 	if _, public := key.PEM(); public != nil {
 		return public, nil
+	}
+	if bytes.Contains(content, []byte("PRIVATE KEY")) {
+		return nil, fmt.Errorf("%s has a private key, which edges must not get: name a file with its public half", source)
 	}
 	return content, nil
 }
