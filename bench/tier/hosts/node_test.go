@@ -39,16 +39,22 @@ var adminClient = &http.Client{Timeout: 30 * time.Second, Transport: &http.Trans
 func (n *node) start() {
 	n.Helper()
 	argv := append([]string{binary}, n.args...)
-	n.cmd = exec.Command(argv[0], argv[1:]...)
+	cmd := exec.Command(argv[0], argv[1:]...)
 	if n.host != "" {
-		n.cmd = onHost(n.host, argv...)
+		cmd = onHost(n.host, argv...)
 	}
+	n.launch(cmd)
+}
+
+func (n *node) launch(cmd *exec.Cmd) {
+	n.Helper()
+	n.cmd = cmd
 	n.cmd.Stdout, n.cmd.Stderr = n, n
 	n.cmd.SysProcAttr = tier.Leash()
 	if err := n.cmd.Start(); err != nil {
 		n.Fatalf("start %s: %v", n.name, err)
 	}
-	cmd, done := n.cmd, make(chan struct{})
+	done := make(chan struct{})
 	n.done = done
 	go func() { _ = cmd.Wait(); close(done) }()
 }
