@@ -173,6 +173,16 @@ func TestAnEdgeGoesBackOnlyToAStoreThatIsKnownToBeRight(t *testing.T) {
 	})
 }
 
+// The edge of a machine that joins as an origin must not tell subscribers that their password is wrong.
+func TestANewEdgeWaitsForTheSubscribersOfANewOrigin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, joined := start(t), start(t, func(o *Options) { o.Stale = func() error { return errors.New("it has not heard its peer") } })
+		a.put("ann", `{}`)
+		time.AfterFunc(time.Second, func() { mirror(t, a, joined) })
+		(&edge{}).has(joined, "ann:0 | all", 1)
+	})
+}
+
 func TestAnEdgeThatIsFarBehindLoadsAllAgain(t *testing.T) {
 	tier.LongIfRaced(t)
 	r := start(t)
