@@ -64,7 +64,7 @@ func (p parameters) apply(c *pgconn.Config) (err error) {
 	if c.DialFunc, err = p.dialer(); err != nil {
 		return err
 	}
-	attempts := append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
+	attempts := attemptsOf(c)
 	hosts := byHost(attempts)
 	if len(hosts) > 1 && c.ValidateConnect == nil {
 		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite // a standby is of no use
@@ -74,6 +74,10 @@ func (p parameters) apply(c *pgconn.Config) (err error) {
 	}
 	c.Host = attempts[0].Host
 	return p.restrictTLS(attempts)
+}
+
+func attemptsOf(c *pgconn.Config) []*pgconn.FallbackConfig {
+	return append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
 }
 
 // byHost groups pgx's attempts to connect. It makes two for a host where TLS is optional.

@@ -41,13 +41,14 @@ func (s *Store) probe(ctx context.Context) error {
 	var leases pgx.Batch
 	leases.Queue(`INSERT INTO weir_leases (kind, key, holder, expires) VALUES ('probe', $1, '', now())`, key)
 	leases.Queue(`DELETE FROM weir_leases WHERE kind = 'probe' AND key = $1`, key)
-	leases.Queue(`UPDATE weir_leases SET expires = expires WHERE kind = $1 AND key = $2`, l.Kind, []byte(l.Key))
 	if err := s.transact(ctx, &leases); err != nil {
 		return fmt.Errorf("%w: %w", errNoLeases, err)
 	}
 
 	var changes pgx.Batch
 	changes.Queue(`SAVEPOINT probe`)
+	// One lease that is locked is a fault too, but must not cost the node its others.
+	changes.Queue(`UPDATE weir_leases SET expires = expires WHERE kind = $1 AND key = $2`, l.Kind, []byte(l.Key))
 	changes.Queue(`SELECT weir_write($1, $2, '', 0, 'probe', 'infinity', '{probe,probe}', $3, $4)`,
 		s.ID(), len(s.migrations), [][]byte{key, key}, [][]byte{[]byte("{}"), nil})
 	changes.Queue(`ROLLBACK TO probe`)

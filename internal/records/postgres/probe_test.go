@@ -90,6 +90,8 @@ func TestALockedLeaseIsAFault(t *testing.T) {
 	operator := session(t, pg)
 	operator("BEGIN; SELECT FROM weir_leases FOR UPDATE")
 	n.finds("does not respond to writes")
+	_, err := n.Hold(t.Context(), records.Lease{Kind: "node", Key: "another", Holder: "x"})
+	must(t, err)
 	operator("COMMIT")
 	n.recovers()
 }

@@ -12,10 +12,11 @@ import (
 // Settings of the session would not do: PgBouncer refuses most at the start, and changes sessions between transactions.
 const (
 	begin = `BEGIN ISOLATION LEVEL READ COMMITTED`
-	// Values travel as text, and callers have their own deadlines.
+	// Values travel as text, and callers have their own deadlines. lock_timeout frees a backend whose caller has given
+	// up, where a proxy has lost the request to cancel.
 	setLocal = `SELECT set_config('datestyle', 'ISO', true), set_config('timezone', 'UTC0', true),
 		set_config('intervalstyle', 'postgres', true), set_config('bytea_output', 'hex', true), set_config('array_nulls', 'on', true),
-		set_config('statement_timeout', '0', true), set_config('lock_timeout', '0', true)`
+		set_config('statement_timeout', '0', true), set_config('lock_timeout', '1min', true)`
 )
 
 // transact runs statements as one transaction, in one round trip.

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
@@ -77,8 +79,14 @@ func parseAsLibpq(address string) (*pgxpool.Config, error) {
 	p := takeParameters(&cfg.ConnConfig.Config)
 	if p["hostaddr"] != "" && strings.HasPrefix(cfg.ConnConfig.Host, "/") {
 		address = withParameter(address, "host", p["hostaddr"])
+		if cfg, err = pgxpool.ParseConfig(address); err != nil {
+			return nil, err
+		}
 	}
-	if p["requiressl"] == "1" && !strings.Contains(address, "sslmode=verify") {
+	inClear := func(attempt *pgconn.FallbackConfig) bool {
+		return attempt.TLSConfig == nil && !strings.HasPrefix(attempt.Host, "/")
+	}
+	if p["requiressl"] == "1" && slices.ContainsFunc(attemptsOf(&cfg.ConnConfig.Config), inClear) {
 		address = withParameter(address, "sslmode", "require")
 	}
 	if cfg, err = pgxpool.ParseConfig(address); err != nil {

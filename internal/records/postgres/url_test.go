@@ -35,7 +35,7 @@ func TestNoPartOfAPasswordIsShown(t *testing.T) {
 func TestTheEnvironmentFillsInTheURL(t *testing.T) {
 	t.Setenv("PGPASSWORD", "hush")
 	t.Setenv("PGSSLMODE", "verify-full")
-	cfg, err := parse("postgres://u@db.example/weir")
+	cfg, err := parse("postgres://u@db.example/weir?requiressl=1")
 	must(t, err)
 	if c := cfg.ConnConfig; c.Password != "hush" || c.TLSConfig.ServerName != "db.example" || c.TLSConfig.InsecureSkipVerify || len(c.Fallbacks) > 0 {
 		t.Error("PGPASSWORD or PGSSLMODE is ignored")
