@@ -132,9 +132,17 @@ func (s *service) startViewers() {
 func (s *service) join(name, invitation string) time.Duration {
 	s.Helper()
 	m := s.machine(name)
+	var refusal error
 	began := time.Now()
 	m.boot("join", invitation, "--foreground")
-	eventually(s, name+" serves a subscriber", func() error { return playsNow(m.url(s.live["the app on pay"])) })
+	eventually(s, name+" serves a subscriber", func() error {
+		err := playsNow(m.url(s.live["the app on pay"]))
+		if errors.Is(err, errFinal) && refusal == nil {
+			refusal = err
+			s.Errorf("%s refuses a subscriber while it starts: %v", name, err)
+		}
+		return err
+	})
 	s.admit(m)
 	return time.Since(began)
 }
