@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/signal"
 	"slices"
 	"strings"
+	"syscall"
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node"
+	"weir/cmd/weir/node/listen"
 	"weir/cmd/weir/node/membership"
 	"weir/cmd/weir/statedir"
 )
@@ -30,6 +34,8 @@ type serveCmd struct {
 
 	LogLevel  string `placeholder:"LEVEL" complete:"debug,info,warn,error" help:"debug, info, warn or error (default info)."`
 	LogFormat string `placeholder:"FORMAT" complete:"text,json" help:"text or json (default text)."`
+
+	kept func() *listen.Sockets // of the process's latest node
 }
 
 // Help implements kong's HelpProvider.
@@ -70,6 +76,11 @@ func (c *serveCmd) flags() flags {
 
 // Run implements the command.
 func (c *serveCmd) Run(ctx context.Context, e env) error {
+	hangups := make(chan os.Signal, 1) // between two nodes, one would end the process
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+	c.kept = func() *listen.Sockets { return nil }
+	defer func() { c.kept().Close() }()
 	for {
 		outdated, err := c.runOnce(ctx, e)
 		if err != nil || !outdated || ctx.Err() != nil {
@@ -115,16 +126,19 @@ func (c *serveCmd) serve(ctx context.Context, e env, dir *statedir.Dir, state st
 		nearby, others := nearbyStoreWarnings(o.Config.Origin.Store.Dir), o.Warnings // before the origin writes to the directory
 		warn(o.Log, nearby, nil)
 		o.Warnings = func() []string { return slices.Concat(others(), nearby, dir.Warnings(), ffmpegWarnings(o.Config)) }
-		o.Outdated = outdated
+		o.Outdated, o.Sockets = outdated, c.kept()
 		n, err := node.NewServe(o)
 		if err != nil {
 			return nil, withPortFlag(err)
 		}
+		c.kept = n.KeptSockets
 		local := statedir.Node{URL: config.LocalURL(n.Addrs().Admin), TokenFile: o.Config.Edge.Admin.TokenFile, Config: c.Config}
 		if err := dir.Announce(local); err != nil {
 			o.Log.Warn(err.Error())
 		}
-		go greetWhenUp(ctx, screen(e.out), o, n)
+		if o.Sockets == nil { // else the former node has done so
+			go greetWhenUp(ctx, screen(e.out), o, n)
+		}
 		return n, nil
 	})
 }

@@ -11,6 +11,7 @@ import (
 // Paths of the requests about an origin's store of records.
 const (
 	AdoptPath     = "/api/v1/store/adopt"
+	StoreMovePath = "/api/v1/store/move"
 	ConflictsPath = "/api/v1/store/conflicts"
 )
 
@@ -63,5 +64,29 @@ func (c *Client) Restore(ctx context.Context, id string) (a Conflict, err error)
 // Discard deletes the change that lost a conflict.
 func (c *Client) Discard(ctx context.Context, id string) (a Conflict, err error) {
 	_, err = c.request(ctx, http.MethodDelete, ConflictsPath+"/"+url.PathEscape(id), nil, &a)
+	return a, err
+}
+
+// A StoreMoveRequest names the database that a service is to keep its records in.
+type StoreMoveRequest struct {
+	Database string `json:"database"` // The URL of an empty PostgreSQL database that all origins reach.
+}
+
+// A StoreMove says how far a service has moved into a database.
+type StoreMove struct {
+	Database string `json:"database,omitempty"` // The one that this origin uses, without its password.
+	Moving   bool   `json:"moving"`             // True until this origin and the other one of its pair serve with the service's database.
+	Problem  string `json:"problem,omitempty"`  // Why one of them cannot. It keeps trying.
+}
+
+// MoveStore copies a service's records into a database. Its origins then restart in turn.
+func (c *Client) MoveStore(ctx context.Context, r StoreMoveRequest) (a StoreMove, err error) {
+	_, err = c.request(ctx, http.MethodPost, StoreMovePath, r, &a)
+	return a, err
+}
+
+// StoreMove returns how far that is.
+func (c *Client) StoreMove(ctx context.Context) (a StoreMove, err error) {
+	_, err = c.request(ctx, http.MethodGet, StoreMovePath, nil, &a)
 	return a, err
 }

@@ -18,7 +18,7 @@ import (
 // openAdmin opens the admin listener. It comes before all other parts, and so is the first to be served and the last
 // to close: a start or a stop that hangs can be observed.
 func (n *Node) openAdmin(address string) (err error) {
-	if n.admin.listener, err = listen.Open(listen.Options{Key: "admin.listen", Address: address, Log: n.log}); err != nil {
+	if n.admin.listener, err = listen.Open(listen.Options{Key: "admin.listen", Address: address, Inherited: n.restart.inherited, Log: n.log}); err != nil {
 		return err
 	}
 	n.life.serve("admin listener", n.admin.listener)

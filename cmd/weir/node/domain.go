@@ -35,6 +35,7 @@ func (e *edgeNode) serveDomain(o wire.FastOptions) {
 	e.life.onStop("listeners of the domain", func(ctx context.Context) error { e.domain.close(ctx); return nil })
 	e.life.background("domain", func(ctx context.Context) error {
 		e.reportDomain(e.followDomain(ctx, o))
+		e.restart.inherited.Close() // these listeners are the last to take any
 		for range loop.Every(ctx, time.Second) {
 			e.reportDomain(e.followDomain(ctx, o))
 		}
@@ -86,7 +87,7 @@ func (e *edgeNode) openDomain(ctx context.Context, cfg *config.Edge, o wire.Fast
 	metrics := &metric.Tentative{Registerer: o.Registerer}
 	o.Registerer = metrics
 	life.onStop("metrics of the domain", func(context.Context) error { metrics.Undo(); return nil })
-	v, err := openViewers(life, e.log, cfg.Domain.HTTP, id.tls, cfg.SharePort)
+	v, err := openViewers(life, e.listenOptions(cfg), cfg.Domain.HTTP, id.tls)
 	if err == nil {
 		v.name += "-domain"
 		err = v.serve(life, o, edgeLimits(cfg), id)

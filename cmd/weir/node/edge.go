@@ -13,6 +13,7 @@ import (
 	"weir/cache"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
+	"weir/cmd/weir/node/listen"
 	"weir/cmd/weir/node/player"
 	"weir/edge"
 	"weir/edge/audience"
@@ -155,8 +156,13 @@ func (e *edgeNode) assemble(cfg *config.Edge) error {
 	return nil
 }
 
+// listenOptions returns what all sockets for viewers have in common.
+func (e *edgeNode) listenOptions(cfg *config.Edge) listen.Options {
+	return listen.Options{SharePort: cfg.SharePort, Inherited: e.restart.inherited, Log: e.log}
+}
+
 func (e *edgeNode) openViewers(cfg *config.Edge) (err error) {
-	if e.viewers, err = openViewers(e.life, e.log, cfg.Listen, &cfg.TLS, cfg.SharePort); err == nil {
+	if e.viewers, err = openViewers(e.life, e.listenOptions(cfg), cfg.Listen, &cfg.TLS); err == nil {
 		e.addrs.Viewers, e.addrs.ViewersTLS = e.viewers.addrs()
 	}
 	return err

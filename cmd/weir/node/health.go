@@ -12,6 +12,7 @@ import (
 	"weir/cmd/weir/node/encryption"
 	"weir/cmd/weir/node/health"
 	"weir/cmd/weir/node/secrets"
+	"weir/cmd/weir/node/storemove"
 	"weir/internal/api"
 	"weir/internal/web"
 	"weir/origin/fleet"
@@ -103,6 +104,9 @@ func (b *originNode) shareHealthWithPeer(next web.Handler) web.Handler {
 		}
 		if encryption.IsPeerPath(req.Path) {
 			return b.encryption.Serve(ctx, req)
+		}
+		if req.Path == storemove.PeerPath {
+			return b.mover.Serve(ctx, req)
 		}
 		return next.Serve(ctx, req)
 	})

@@ -29,6 +29,7 @@ import (
 	"weir/cmd/weir/machine"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/health"
+	"weir/cmd/weir/node/listen"
 	"weir/cmd/weir/node/membership"
 	"weir/edge/members"
 	"weir/internal/handover"
@@ -55,6 +56,9 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 	// Outdated is called when a weir serve has to stop because the service's machines have changed: it has left, or its
 	// parts have to be made anew. It may be nil.
 	Outdated func()
+
+	// Sockets are those that the former node of this process has kept; nil: there are none.
+	Sockets *listen.Sockets
 
 	state    string          // the directory of a weir serve
 	handover *handover.Table // takes bodies from the origin to the edge of one node; nil: it has only one of them
@@ -115,6 +119,7 @@ type Node struct {
 	seat    members.Seat          // in a cluster of edges
 	leave   func(context.Context) // hands its channels over; nil: the node is in no fleet
 
+	restart   restartPart
 	liveAddrs []func(*Addrs) // add the listeners that a reload may open or close
 
 	edgeTLS func() *tls.Config // of the edge's viewers, for an origin in the same node; nil: the node is not both
@@ -133,6 +138,7 @@ func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node
 	}
 	n := &Node{log: o.Log, life: newLifecycle(o.Log), up: make(chan struct{}), warnings: o.Warnings}
 	o.Registry = n.openHealth(o.Config, o.Registry)
+	n.restart.inherited = o.Sockets
 	n.admin.observe = o.observe
 	n.membership = membershipPart{state: o.state, onChange: o.Outdated}
 	n.metrics = newMetrics(o.Registry, o.Version, &n.state)
@@ -180,12 +186,20 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	failure := n.serve(ctx)
 	began := time.Now()
-	bound, cancel := context.WithTimeout(context.Background(), n.drain().Timeout)
+	bound, cancel := context.WithTimeout(context.Background(), n.stopWithin())
 	defer cancel()
 	n.state.endless.End(true)
 	n.life.stop(bound)
 	n.log.Info("stopped", "node", n.name, "took", time.Since(began).Round(time.Millisecond))
 	return failure
+}
+
+// stopWithin returns how long requests in flight may delay the stop. It is short if new connections wait for the next node.
+func (n *Node) stopWithin() time.Duration {
+	if n.KeptSockets() != nil {
+		return min(n.drain().Timeout, time.Second)
+	}
+	return n.drain().Timeout
 }
 
 // serve returns when the node is to stop: nil because ctx is done, else because a part failed.

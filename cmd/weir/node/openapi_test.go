@@ -71,7 +71,8 @@ func (c *contract) allSucceeded(ofFleet bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, route := range slices.Sorted(maps.Keys(openAPI().operations)) {
-		if openAPI().operations[route].isOfFleet() == ofFleet && !c.succeeded[route] {
+		needsDatabase := openAPI().operations[route].isOfFleet() || route == "POST "+api.StoreMovePath
+		if needsDatabase == ofFleet && !c.succeeded[route] {
 			c.t.Errorf("no request to %s has succeeded: add one to this test", route)
 		}
 	}
@@ -334,6 +335,7 @@ func (w walker) walkStore() {
 	}
 	w.calls(`
 		POST store/adopt
+		GET store/move
 		GET store/conflicts
 		POST store/conflicts/a/restore
 		DELETE store/conflicts/b`)
@@ -418,5 +420,6 @@ func TestAFleetIsAsTheOpenAPIDocumentSays(t *testing.T) {
 	encoder.stop()
 	eventually(t, "the encoder's end", func() bool { return strings.Contains(fmt.Sprint(w.call("GET fleet")), "state:dead") })
 	w.call("DELETE fleet/nodes/encoder1")
+	w.call(`POST store/move {"database": "` + pg.URL + `"}`)
 	c.allSucceeded(true)
 }

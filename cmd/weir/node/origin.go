@@ -15,6 +15,7 @@ import (
 	"weir/cmd/weir/node/listen"
 	"weir/cmd/weir/node/publishers"
 	"weir/cmd/weir/node/secrets"
+	"weir/cmd/weir/node/storemove"
 	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/internal/wire"
@@ -109,6 +110,7 @@ type originNode struct {
 	directory   directoryPart
 	subscribers *subscribers.Feed
 	keys        *drm.Keys
+	mover       *storemove.Mover
 	stragglers  secrets.Stragglers
 	outputs     *restream.Restreamer
 
@@ -210,7 +212,7 @@ func (b *originNode) assemble(cfg *config.Origin) (err error) {
 		return err
 	}
 	b.life.background("timers", b.origin.Run)
-	if err := inTurn(cfg, b.sharePast, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.serveRights, b.serveSettings, b.openDirectory, b.runKeys, b.addSecrets, b.addReports, b.serveViewers); err != nil {
+	if err := inTurn(cfg, b.sharePast, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.serveRights, b.serveSettings, b.openDirectory, b.runKeys, b.addSecrets, b.addReports, b.openMover, b.serveViewers); err != nil {
 		return err
 	}
 	own := admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout, b.scheduler())
@@ -251,7 +253,7 @@ func (b *originNode) adminOptions() admin.Options {
 }
 
 func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
-	if b.viewers, err = openViewers(b.life, b.log, cfg.Listen, &cfg.TLS, false); err != nil {
+	if b.viewers, err = openViewers(b.life, listen.Options{Log: b.log}, cfg.Listen, &cfg.TLS); err != nil {
 		return err
 	}
 	b.outerSlot = b.life.reserve("listener for other machines")

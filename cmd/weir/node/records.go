@@ -75,6 +75,11 @@ func (n *Node) openDatabase(o Options[config.Origin], encoder bool, bucket blob.
 	}
 	n.life.onStopBounded("records", db.Close)
 	n.life.background("records", db.Run)
+	if encoder && n.membership.state != "" {
+		if err := bringChannels(context.Background(), o.Config, db); err != nil {
+			return nil, fmt.Errorf("move this encoder's channels into the service's database: %w", err)
+		}
+	}
 	return db, checkMoved(context.Background(), o.Config, encoder, db)
 }
 

@@ -82,6 +82,7 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	a.Origin, a.OriginTLS = a.Viewers, a.ViewersTLS
 	a.Viewers, a.ViewersTLS = "", ""
 	s.reserveOuterListener(&cfg.Origin)
+	s.restart.prepare = s.prepareRestart
 	if s.edge, err = s.addEdge(partOptions(&s.o, s.edgeConfig(cfg))); err != nil {
 		return &PartError{"edge", err}
 	}

@@ -61,3 +61,18 @@ func checkMoved(ctx context.Context, cfg *config.Origin, encoder bool, db *postg
 	}
 	return nil
 }
+
+// bringChannels moves the channels of an encoder that has joined a service into that service's database, once.
+func bringChannels(ctx context.Context, cfg *config.Origin, db *postgres.Store) error {
+	x, err := Embedded(ctx, cfg, true)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	member, err := db.Get(ctx, records.MemberKind, x.ID)
+	if err != nil || x.IsMoved(member) || x.Count() == 0 {
+		return err
+	}
+	return db.Import(ctx, x)
+}

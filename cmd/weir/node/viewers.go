@@ -97,15 +97,17 @@ type viewerListeners struct {
 }
 
 // openViewers opens the sockets. Connections wait until serve is called and the node starts.
-func openViewers(life *lifecycle, log *slog.Logger, address string, t *config.TLS, sharePort bool) (v *viewerListeners, err error) {
+func openViewers(life *lifecycle, o listen.Options, address string, t *config.TLS) (v *viewerListeners, err error) {
 	v = &viewerListeners{name: "viewers"}
 	if address != config.NoListener {
-		if v.plainSocket, err = openSocket(life, listen.Options{Key: "listen", Address: address, SharePort: sharePort, Log: log}); err != nil {
+		o.Key, o.Address = "listen", address
+		if v.plainSocket, err = openSocket(life, o); err != nil {
 			return nil, err
 		}
 	}
 	if t.On() {
-		v.tlsSocket, v.http3, err = openTLSSockets(life, listen.Options{Key: "tls.listen", Address: t.Listen, SharePort: sharePort, Log: log}, t)
+		o.Key, o.Address = "tls.listen", t.Listen
+		v.tlsSocket, v.http3, err = openTLSSockets(life, o, t)
 	}
 	return v, err
 }

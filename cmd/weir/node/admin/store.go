@@ -79,3 +79,26 @@ func conflictOf(c records.Conflict) api.Conflict {
 	}
 	return out
 }
+
+// A StoreMover takes a running service into a database.
+type StoreMover interface {
+	Move(ctx context.Context, url string) error
+	Status(context.Context) api.StoreMove
+}
+
+// StoreMoveRoutes returns the API about that move.
+func StoreMoveRoutes(m StoreMover) []Route {
+	return []Route{
+		{"getStoreMove", func(r *http.Request) (int, any, error) { return http.StatusOK, m.Status(r.Context()), nil }},
+		{"moveStore", func(r *http.Request) (int, any, error) {
+			var asked api.StoreMoveRequest
+			if err := api.ReadBody(r, &asked); err != nil {
+				return 0, nil, err
+			}
+			if err := m.Move(r.Context(), asked.Database); err != nil {
+				return 0, nil, err
+			}
+			return http.StatusOK, m.Status(r.Context()), nil
+		}},
+	}
+}

@@ -22,6 +22,7 @@ type Options struct {
 	Key       string // config key of the address, for errors and the log
 	Address   string
 	SharePort bool         // other processes may listen on the same port
+	Inherited *Sockets     // may have the socket already; nil: it is opened
 	Log       *slog.Logger // nil: discard
 }
 
@@ -35,11 +36,12 @@ type Server interface {
 // each server accepts from a duplicate of the one listening socket, so that no
 // connection is refused or lost between the old and the new.
 type Listener struct {
-	key    string
-	log    *slog.Logger
-	socket *net.TCPListener
-	failed chan error    // holds that the server ended by itself
-	done   chan struct{} // closed by Shutdown
+	key     string
+	address string // as it was configured
+	log     *slog.Logger
+	socket  *net.TCPListener
+	failed  chan error    // holds that the server ended by itself
+	done    chan struct{} // closed by Shutdown
 
 	replaced  sync.WaitGroup  // servers that still finish their requests
 	finishing context.Context // of theirs
@@ -55,7 +57,7 @@ type Listener struct {
 
 // Open opens the address. Connections wait until there is a server and Serve is called.
 func Open(o Options) (*Listener, error) {
-	ln, err := socketConfig(o.SharePort).Listen(context.Background(), "tcp", o.Address)
+	ln, err := o.socket()
 	switch {
 	case errors.Is(err, errNotShared), errors.Is(err, fs.ErrPermission): // another free address would not help
 		return nil, fmt.Errorf("%s: %w", o.Key, err)
@@ -64,10 +66,17 @@ func Open(o Options) (*Listener, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w (set %s to a free address of this machine)", o.Key, err, o.Key)
 	}
-	l := &Listener{key: o.Key, log: o.Log, socket: ln.(*net.TCPListener), failed: make(chan error, 1), done: make(chan struct{})}
+	l := &Listener{key: o.Key, address: o.Address, log: o.Log, socket: ln.(*net.TCPListener), failed: make(chan error, 1), done: make(chan struct{})}
 	l.log = cmp.Or(l.log, slog.New(slog.DiscardHandler))
 	l.finishing, l.cutOff = context.WithCancel(context.Background())
 	return l, nil
+}
+
+func (o *Options) socket() (net.Listener, error) {
+	if ln := o.Inherited.take(o.Key, o.Address); ln != nil {
+		return ln, nil
+	}
+	return socketConfig(o.SharePort).Listen(context.Background(), "tcp", o.Address)
 }
 
 // Addr returns the address, with the real port where port 0 was configured.
@@ -108,14 +117,9 @@ func (l *Listener) run(s Server, duplicate net.Listener) {
 // Prepare makes s ready to take the place of the current server, if there is one. All that can fail
 // fails here, as where no more files may be opened.
 func (l *Listener) Prepare(s Server) (*Replacement, error) {
-	f, err := l.socket.File()
+	duplicate, err := l.duplicateSocket()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", l.key, err)
-	}
-	defer f.Close()
-	duplicate, err := net.FileListener(f)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", l.key, err)
+		return nil, err
 	}
 	return &Replacement{l, s, duplicate}, nil
 }
