@@ -414,7 +414,7 @@ cache:
 
 # In a cluster, edges find each other by gossip and share the work: each object has
 # one owner, which alone fetches it from the origins. The cluster is off unless
-# secret_file or join is set.
+# secret_file or join is set. A reload can turn it on, and only a restart turns it off.
 cluster:
   # The address for gossip, on TCP and UDP.
   bind: :7946

@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -54,8 +55,8 @@ func (g *growing) write(name string, lines ...string) {
 // configure writes the config file, with further keys of the origin and the edge.
 func (g *growing) configure(origin, edge string) {
 	g.write("weir.yaml", "public: true", "state: "+g.dir,
-		"ports: {http: 127.0.0.1:0, rtmp: 127.0.0.1:0, srt: none, ingest: 127.0.0.1:0, admin: 127.0.0.1:0}",
-		"origin: {access: {mode: open}, ingest: {require_key: false}, subscribers: {secret_file: shared.key}, store: {keep_free: 16MiB}, "+origin+"}",
+		"ports: {http: 127.0.0.1:0, rtmp: 127.0.0.1:0, srt: 127.0.0.1:0, ingest: 127.0.0.1:0, admin: 127.0.0.1:0}",
+		"origin: {access: {mode: open}, ingest: {require_key: false}, subscribers: {secret_file: shared.key}, encoder: {hardware: off}, store: {keep_free: 16MiB}, "+origin+"}",
 		"edge: {drain: {delay: 0s}, overload: {processor_percent: 0}, subscribers: {secret_file: shared.key}, "+edge+"}")
 }
 
@@ -66,6 +67,10 @@ func (g *growing) becomes(origin, edge string) {
 	if done, err := g.Reload(); err != nil || len(done.Restart) > 0 {
 		g.t.Fatalf("%+v, %v", done, err)
 	}
+}
+
+func peerKeys(own, other string) string {
+	return "peer: {key_file: shared.key, listen: " + own + ", origins: [" + other + "]}"
 }
 
 func awaitText(t *testing.T, addr, path, text string) {
@@ -127,16 +132,13 @@ func TestALoneMachineTakesAnOriginByAReload(t *testing.T) {
 	t.Parallel()
 	first := startGrowing(t, "", "")
 	pushClip(t, first.Addrs().Ingest, "", "news")
-	peer := func(own, other string) string {
-		return "peer: {key_file: shared.key, listen: " + own + ", origins: [" + other + "]}"
-	}
 	for range 2 {
 		a, b := unusedAddr(t), unusedAddr(t)
-		first.becomes(peer(a, b), "")
+		first.becomes(peerKeys(a, b), "")
 		if !first.Ready() || first.Addrs().OriginPeer != a {
 			t.Errorf("ready: %v, %+v", first.Ready(), first.Addrs())
 		}
-		second := startGrowing(t, peer(b, a), "")
+		second := startGrowing(t, peerKeys(b, a), "")
 		awaitText(t, second.Addrs().Admin, "/-/ready", "in_sync")
 		eventually(t, "the newcomer has the segments", func() bool { return second.counter(t, "weir_origin_segments_total") >= 4 })
 
@@ -148,4 +150,36 @@ func TestALoneMachineTakesAnOriginByAReload(t *testing.T) {
 		})
 		awaitText(t, first.Addrs().Viewers, "/live/news/index.m3u8", "#EXTM3U")
 	}
+}
+
+// FFmpeg, which never reconnects, keeps publishing by RTMP and SRT while its origin gets a peer and loses it.
+func TestPublishersStayConnectedWhileAPairFormsAndEnds(t *testing.T) {
+	tier.Long(t)
+	const channels = "channels: {studio: {input: [publish], ladder: copy}}, " // the other begins with its push
+	first := startGrowing(t, channels, "")
+	for _, output := range []string{"flv rtmp://" + first.Addrs().RTMP + "/live/studio", "mpegts srt://" + first.Addrs().SRT + "?streamid=publish:van"} {
+		args := "-nostdin -re -f lavfi -i testsrc2=size=160x90 -c:v libx264 -preset ultrafast -tune zerolatency -pix_fmt yuv420p -g 25 -f " + output
+		ffmpeg := exec.CommandContext(t.Context(), "ffmpeg", strings.Fields(args)...)
+		if err := ffmpeg.Start(); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = ffmpeg.Wait() })
+	}
+	publishes := func(g *growing) {
+		t.Helper()
+		segments := func(channel string) float64 { return g.counter(t, "weir_origin_segments_total", "channel", channel) }
+		studio, van := segments("studio"), segments("van")
+		eventually(t, "both channels go on", func() bool { return segments("studio") > studio+1 && segments("van") > van+1 })
+		if n := first.counter(t, "weir_publish_connections"); n != 2 {
+			t.Fatalf("%v publishers are connected", n)
+		}
+	}
+	publishes(first)
+	a, b := unusedAddr(t), unusedAddr(t)
+	first.becomes(channels+peerKeys(a, b), "")
+	second := startGrowing(t, channels+peerKeys(b, a), "")
+	awaitText(t, second.Addrs().Admin, "/-/ready", "in_sync")
+	publishes(second)
+	first.becomes(channels, "")
+	publishes(first)
 }
