@@ -35,7 +35,7 @@ type serveCmd struct {
 	LogLevel  string `placeholder:"LEVEL" complete:"debug,info,warn,error" help:"debug, info, warn or error (default info)."`
 	LogFormat string `placeholder:"FORMAT" complete:"text,json" help:"text or json (default text)."`
 
-	kept func() *listen.Sockets // of the process's latest node
+	latest *node.Node // of this process; nil: there was none
 }
 
 // Help implements kong's HelpProvider.
@@ -79,14 +79,21 @@ func (c *serveCmd) Run(ctx context.Context, e env) error {
 	hangups := make(chan os.Signal, 1) // between two nodes, one would end the process
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
-	c.kept = func() *listen.Sockets { return nil }
-	defer func() { c.kept().Close() }()
+	defer func() { c.keptSockets().Close() }()
 	for {
 		outdated, err := c.runOnce(ctx, e)
 		if err != nil || !outdated || ctx.Err() != nil {
 			return withLeft(e, err)
 		}
 	}
+}
+
+// keptSockets returns those that the latest node has left open for the next.
+func (c *serveCmd) keptSockets() *listen.Sockets {
+	if c.latest == nil {
+		return nil
+	}
+	return c.latest.KeptSockets()
 }
 
 // runOnce serves until ctx is done, or until the node no longer fits the machine's place in its service.
@@ -126,12 +133,12 @@ func (c *serveCmd) serve(ctx context.Context, e env, dir *statedir.Dir, state st
 		nearby, others := nearbyStoreWarnings(o.Config.Origin.Store.Dir), o.Warnings // before the origin writes to the directory
 		warn(o.Log, nearby, nil)
 		o.Warnings = func() []string { return slices.Concat(others(), nearby, dir.Warnings(), ffmpegWarnings(o.Config)) }
-		o.Outdated, o.Sockets = outdated, c.kept()
+		o.Outdated, o.Sockets = outdated, c.keptSockets()
 		n, err := node.NewServe(o)
 		if err != nil {
 			return nil, withPortFlag(err)
 		}
-		c.kept = n.KeptSockets
+		c.latest = n
 		local := statedir.Node{URL: config.LocalURL(n.Addrs().Admin), TokenFile: o.Config.Edge.Admin.TokenFile, Config: c.Config}
 		if err := dir.Announce(local); err != nil {
 			o.Log.Warn(err.Error())
