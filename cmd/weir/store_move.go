@@ -104,7 +104,7 @@ func (c *storeMoveCmd) moveService(ctx context.Context, e env) error {
 }
 
 // storeMoveWithin is how long the command waits for the origins.
-const storeMoveWithin = 2 * time.Minute
+const storeMoveWithin = 3 * time.Minute
 
 func awaitStoreMove(ctx context.Context, client *api.Client) (api.StoreMove, error) {
 	ctx, cancel := context.WithTimeout(ctx, storeMoveWithin)

@@ -112,5 +112,5 @@ func TestAPairMovesIntoADatabaseAndTakesAThirdOrigin(t *testing.T) {
 	third.serves(ann, loggedIn)
 	third.serves(newsFolder+"steady.m3u8", ".m4s")
 	first.says("No conflicts", "store", "conflicts")
-	first.says("All is well", "status")
+	first.says("3 of 3 nodes alive", "status")
 }

@@ -19,12 +19,16 @@ func markPair(changes []Change, old, new *Origin) {
 	}
 }
 
-// markCluster lets a reload make a lone edge a member of a cluster, unless that changes its zone or gives it a shield.
+// markCluster lets a reload make a lone edge a member of a cluster, unless it would join under a name, zone or weight that is about
+// to change, or with a shield.
 // Whether gossip is encrypted is decided when it starts, and it ends only with the process.
 func markCluster(changes []Change, old, new *Cluster) {
 	switch {
 	case !old.On() && new.On():
-		mark(changes, old.Zone == new.Zone && old.Shield == "" && new.Shield == "", "cluster.secret_file", "cluster.join", "cluster.bind",
+		isOther := slices.ContainsFunc(changes, func(c Change) bool {
+			return slices.Contains([]string{"name", "cluster.zone", "cluster.weight", "cluster.shield"}, c.Key)
+		})
+		mark(changes, !isOther && new.Shield == "", "cluster.secret_file", "cluster.join", "cluster.bind",
 			"cluster.advertise", "cluster.peers", "cluster.advertise_peers", "cluster.ramp", "steering.public", "steering.ttl")
 	case old.On() != new.On(), (old.Secret == "") != (new.Secret == ""):
 		mark(changes, false, "cluster.secret_file", "cluster.join")

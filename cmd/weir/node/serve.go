@@ -83,6 +83,7 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	a.Viewers, a.ViewersTLS = "", ""
 	s.reserveOuterListener(&cfg.Origin)
 	s.restart.prepare = s.prepareRestart
+	s.life.onStart(s.placeChannels)
 	if s.edge, err = s.addEdge(partOptions(&s.o, s.edgeConfig(cfg))); err != nil {
 		return &PartError{"edge", err}
 	}

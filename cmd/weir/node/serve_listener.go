@@ -1,6 +1,7 @@
 package node
 
 import (
+	"net"
 	"sync/atomic"
 
 	"weir/cmd/weir/config"
@@ -36,7 +37,11 @@ func (s *serveNode) stageOrigin(c *changes, next *config.Origin) (Applied, error
 	if err != nil {
 		return done, err
 	}
-	if next.Listen != s.outer.address {
+	switch l := s.outer.current.Load(); {
+	case next.Listen == s.outer.address:
+	case l != nil && samePort(l.Addr(), next.Listen): // both sockets cannot be open at once
+		done.Restart = append(done.Restart, "listen")
+	default:
 		done.Live = append(done.Live, "listen")
 		return done, s.prepareOuterListener(c, next)
 	}
@@ -48,6 +53,12 @@ func (s *serveNode) stageOrigin(c *changes, next *config.Origin) (Applied, error
 		c.add(r.Commit, r.Discard)
 	}
 	return done, nil
+}
+
+func samePort(a, b string) bool {
+	_, one, _ := net.SplitHostPort(a)
+	_, other, _ := net.SplitHostPort(b)
+	return one == other
 }
 
 // prepareOuterListener opens, moves or closes the listener.

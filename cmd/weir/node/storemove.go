@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
@@ -17,7 +18,7 @@ import (
 
 // openMover lets operators take the running origin into a database.
 func (b *originNode) openMover(cfg *config.Origin) error {
-	m := storemove.New(storemove.Options{URL: cfg.DatabaseURL(), Ready: b.Ready, Log: b.log,
+	m := storemove.New(storemove.Options{URL: cfg.DatabaseURL(), Ready: b.Ready, Covered: b.transcoder.PeerCanContinue, Log: b.log,
 		ID:      func() string { return b.database.ID() },
 		Export:  func(ctx context.Context) (*records.Export, error) { return Embedded(ctx, cfg, false) },
 		Prepare: func(ctx context.Context) error { return b.restart.prepare(ctx) },
@@ -71,6 +72,22 @@ func (s *serveNode) prepareRestart(ctx context.Context) error {
 	kept, err := listen.Keep(all...)
 	s.restart.kept.Store(kept)
 	return err
+}
+
+// placeWithin is how long viewers' connections may wait for their channels' places.
+const placeWithin = 2 * time.Second
+
+// placeChannels gives the channels of an origin that has just moved into a database their place, before its edge accepts
+// the viewers who have waited. They would receive 503, at which some players give up.
+func (s *serveNode) placeChannels() {
+	if s.restart.inherited == nil || s.origin.fleet == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), placeWithin)
+	defer cancel()
+	for _, name := range s.origin.origin.RunningChannels() {
+		_ = s.origin.fleet.Place(ctx, name, nil) // the fleet tries again, and warns
+	}
 }
 
 // tryFleet opens an origin's port and its database, and closes both again. That leaves a current local copy to start from.

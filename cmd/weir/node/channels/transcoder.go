@@ -338,6 +338,15 @@ func (t *Transcoder) Warnings() []string {
 	return all
 }
 
+// PeerCanContinue reports whether the other origin of a pair has a healthy encoder for each channel whose input this one pulls.
+func (t *Transcoder) PeerCanContinue() bool {
+	e := t.encoder.Load()
+	standsBy := func(x origin.EncoderInfo) bool { return x.Remote && x.Health == "healthy" }
+	return e == nil || !slices.ContainsFunc(t.lineup.Origin.Streams(), func(s origin.StreamInfo) bool {
+		return e.CanShare(s.Channel) && !slices.ContainsFunc(s.Encoders, standsBy)
+	})
+}
+
 // pullWithin is how long an origin of a pair that starts waits for the added channels of an earlier release, which has
 // no records.
 const pullWithin = 3 * time.Second

@@ -35,6 +35,7 @@ type Options struct {
 	Service func() Service     // returns nil unless the node is a weir serve
 	Peer    func() web.Handler // reaches the other origin's [Mover.Serve]; returns nil while the origin is alone
 	Ready   func() bool
+	Covered func() bool                                    // reports whether the other origin's encoders can continue the channels
 	Export  func(context.Context) (*records.Export, error) // of the embedded store
 
 	// Prepare returns why the origin could not start with the service's database. Restart starts it with that.

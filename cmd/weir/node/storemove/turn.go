@@ -10,8 +10,9 @@ import (
 
 const (
 	lookEvery = time.Second
-	// warmUp is how long the origin that restarted first must have been ready, so that its encoders can take over.
-	warmUp = 8 * time.Second
+	// The other origin must have been ready for warmUp. Until coverWithin, an origin also waits for that one's encoders.
+	warmUp      = 4 * time.Second
+	coverWithin = 40 * time.Second
 	// awayFor is how long an origin waits for a peer that does not respond.
 	awayFor = time.Minute
 )
@@ -45,8 +46,8 @@ func (m *Mover) Run(ctx context.Context) error {
 
 // A turn is what an origin remembers of its peer while it waits.
 type turn struct {
-	named           bool      // the peer has said that it knows of the database
-	heard, settling time.Time // when it last responded, and since when it serves with the database
+	named        bool      // the peer has said that it knows of the database
+	heard, ready time.Time // when it last responded, and since when it has been ready for this origin to restart
 }
 
 // isDue reports whether it is this origin's turn. Until the peer knows of the database it never is, because an origin
@@ -57,8 +58,9 @@ func (m *Mover) isDue(ctx context.Context, t *turn, now time.Time) (bool, error)
 		return true, nil
 	}
 	theirs, err := ask(ctx, peer, "")
-	if !theirs.settled() || t.settling.IsZero() {
-		t.settling = now
+	ours := theirs.settled() || theirs.Named && theirs.Ready && m.standing(ctx).Name > theirs.Name
+	if !ours || t.ready.IsZero() {
+		t.ready = now
 	}
 	switch {
 	case err != nil && t.named:
@@ -67,10 +69,8 @@ func (m *Mover) isDue(ctx context.Context, t *turn, now time.Time) (bool, error)
 		return false, fmt.Errorf("the other origin may not know of the database yet: %w", err)
 	}
 	t.named, t.heard = theirs.Named, now
-	if theirs.Database != "" {
-		return now.Sub(t.settling) >= warmUp, nil
-	}
-	return theirs.Named && theirs.Ready && m.standing(ctx).Name > theirs.Name, nil
+	waited := now.Sub(t.ready)
+	return waited >= warmUp && m.o.Covered() || waited >= coverWithin, nil
 }
 
 // report notes why the origin cannot restart, and logs that once.

@@ -19,10 +19,10 @@ const url = "postgres://db.example/weir"
 // A machine is an origin of a pair. It is down from its restart until the test starts it again.
 type machine struct {
 	Service
-	name           string
-	peer           *machine
-	named, blocked atomic.Bool
-	running        atomic.Pointer[Mover]
+	name                 string
+	peer                 *machine
+	named, blocked, cold atomic.Bool
+	running              atomic.Pointer[Mover]
 }
 
 func (m *machine) List(context.Context) (api.Membership, error) {
@@ -56,6 +56,7 @@ func (m *machine) start(t *testing.T, database string) {
 		Service: func() Service { return m },
 		Peer:    func() web.Handler { return m.peer },
 		Ready:   func() bool { return true },
+		Covered: func() bool { return !m.peer.cold.Load() },
 		Restart: func() { m.running.Store(nil) }})
 	m.running.Store(mover)
 	go mover.Run(t.Context())
@@ -95,9 +96,11 @@ func TestTheOriginsOfAPairRestartInTurn(t *testing.T) {
 
 		b.blocked.Store(false)
 		runAfter(awayFor/2, "a")
+		b.cold.Store(true)
 		b.start(t, url)
-		runAfter(warmUp/2, "ab")
-		runAfter(warmUp, "b")
+		runAfter(coverWithin/2, "ab")
+		b.cold.Store(false)
+		runAfter(lookEvery, "b")
 		a.start(t, url)
 		if s := a.running.Load().Status(t.Context()); s != (api.StoreMove{Database: url}) {
 			t.Errorf("%+v", s)
