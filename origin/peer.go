@@ -133,8 +133,11 @@ func (reg *registry) roleOptions(c *channel, link *pair.Link) replica.Options {
 
 // PeerHandler responds to the other origin. It checks no access: its listener does.
 func (o *Origin) PeerHandler() web.Handler {
+	if link := o.link.Load(); link != nil {
+		return link
+	}
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if link := o.link.Load(); link.Active() {
+		if link := o.link.Load(); link != nil {
 			return link.Serve(ctx, req)
 		}
 		return nil, response.Errorf(http.StatusNotFound, "no_peer", "this origin has no peer")

@@ -23,6 +23,9 @@ func Conflict(text string) error { return response.Errorf(http.StatusConflict, "
 
 // Serve responds to the peer.
 func (l *Link) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	if !l.Active() {
+		return nil, response.Errorf(http.StatusNotFound, "no_peer", "%w", errAlone)
+	}
 	if path, ok := strings.CutPrefix(req.Path, viewPath+"/"); ok {
 		inner := *req
 		inner.Path, inner.Sent = "/"+path, ""
