@@ -143,7 +143,7 @@ func (l *listenerUnderTest) admits(op *api.Operation, c kindOfCaller) bool {
 		return c.rank >= localClient
 	case op.ID == "listSecrets":
 		return c.rank >= readOnlyToken
-	case op.Reads() && op.ID != "getReplacements": // that has the secrets themselves
+	case op.Reads() && op.ID != "getReplacements" && op.ID != "exportSettings": // those have the secrets themselves
 		return c.rank >= trustedLocal
 	}
 	return c.rank == operatorToken

@@ -12,7 +12,6 @@ import (
 	"weir/edge/acme"
 	"weir/edge/cluster"
 	"weir/edge/members"
-	"weir/internal/metric"
 	"weir/internal/web"
 	"weir/internal/wire"
 )
@@ -81,7 +80,7 @@ func (e *edgeNode) prepareGossip(c *changes, cfg *config.Edge) (*cluster.Cluster
 	if err != nil {
 		return nil, nil, err
 	}
-	metrics := &metric.Tentative{Registerer: e.o.Registry}
+	metrics := tentativeMetrics(e.o.Registry)
 	o := e.clusterOptions(cfg, ln.Addr())
 	o.Registerer = metrics
 	member, err := cluster.New(o)

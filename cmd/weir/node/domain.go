@@ -11,7 +11,6 @@ import (
 	"weir/edge/acme"
 	"weir/internal/api"
 	"weir/internal/loop"
-	"weir/internal/metric"
 	"weir/internal/wire"
 )
 
@@ -84,7 +83,7 @@ func (e *edgeNode) domainIdentity(cfg *config.Edge) identity {
 
 func (e *edgeNode) openDomain(ctx context.Context, cfg *config.Edge, o wire.FastOptions) error {
 	life, id := newLifecycle(e.log), e.domainIdentity(cfg)
-	metrics := &metric.Tentative{Registerer: o.Registerer}
+	metrics := tentativeMetrics(o.Registerer)
 	o.Registerer = metrics
 	life.onStop("metrics of the domain", func(context.Context) error { metrics.Undo(); return nil })
 	v, err := openViewers(life, e.listenOptions(cfg), cfg.Domain.HTTP, id.tls)

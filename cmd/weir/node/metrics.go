@@ -52,3 +52,8 @@ func newMetrics(reg prometheus.Registerer, version string, s *state) *metrics {
 		pending:  auto.Gauge("weir_node_pending_restart", "Keys of the config that differ from what runs and need a restart."),
 	}
 }
+
+// tentativeMetrics returns the registerer for a part that may be discarded or replaced while the node runs.
+func tentativeMetrics(reg prometheus.Registerer) *metric.Tentative {
+	return &metric.Tentative{Registerer: reg}
+}
