@@ -88,10 +88,10 @@ func (f *Fleet) Undefined() (channels []string) {
 // status is 410 if all that are alive respond with that, and else 503. Its requests have no body.
 func (f *Fleet) AnyOrigin(s Service) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		v, last := f.view.Load(), web.NewResponse(http.StatusGone, nil)
-		if !v.started {
+		if !f.await(ctx, func(v *view) bool { return v.started }) {
 			return web.Text(http.StatusServiceUnavailable, errStarting.Error()), nil
 		}
+		v, last := f.view.Load(), web.NewResponse(http.StatusGone, nil)
 		for _, node := range slices.Sorted(maps.Keys(v.nodes)) {
 			if node == f.o.Name || !v.nodes[node].value.Origin || !v.alive(node) {
 				continue
