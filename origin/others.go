@@ -59,7 +59,7 @@ func (reg *registry) removePast(name string) {
 	if x == nil || !x.InFleet {
 		return
 	}
-	if err := reg.archive.RemoveFromFleet(name, time.Now()); err != nil {
+	if err := reg.archive.RemoveFromFleet(x, time.Now()); err != nil {
 		reg.opts.Log.Warn("cannot store that a channel is removed (database): a new one of its name would offer its catch-up", "channel", name, "error", err)
 	}
 }

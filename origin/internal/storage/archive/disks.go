@@ -29,6 +29,8 @@ const (
 	here = ""
 	// inventoryPatience is short, since an origin that does not respond may have nothing of the channel.
 	inventoryPatience = 2 * time.Second
+	// otherCopiesWithin is how long a segment that one origin has waits for the inventories of the others.
+	otherCopiesWithin = 100 * time.Millisecond
 	// nearMove is within how many numbers before a move live viewers request segments. A 404 lets them skip a lost one.
 	nearMove = 100
 )
@@ -42,21 +44,37 @@ type holding struct {
 	settled bool      // a new request would not tell more, or would keep viewers waiting
 }
 
-// holdings returns those of all origins, this one's first; none outside a fleet.
-func (a *Archive) holdings(ctx context.Context, c *Channel) ([]*holding, error) {
+// holdings returns those of all origins, this one's first; none outside a fleet. Once one suffices, it waits only a moment
+// for the others. suffices may be nil.
+func (a *Archive) holdings(ctx context.Context, c *Channel, suffices func(*holding) bool) ([]*holding, error) {
 	if !c.InFleet {
 		return nil, nil
 	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	origins := append([]string{here}, slices.Sorted(maps.Keys(a.opts.Others()))...)
 	return inParallel(origins, func(origin string) (*holding, error) {
-		key := holdingKey(c, origin)
-		load := func(ctx context.Context) (*holding, int64, error) { return a.readHolding(ctx, c, origin) }
-		h, err := cached(ctx, a, key, listingAge, load)
-		if err != nil || h.settled {
-			return h, err
+		h, err := a.holding(ctx, c, origin)
+		if errors.Is(err, errNotAwaited) {
+			return &holding{origin: origin}, nil
 		}
-		return cached(ctx, a, key, missAge, load)
+		if err == nil && suffices != nil && suffices(h) {
+			time.AfterFunc(otherCopiesWithin, func() { cancel(errNotAwaited) })
+		}
+		return h, err
 	})
+}
+
+var errNotAwaited = errors.New("another origin has responded first")
+
+func (a *Archive) holding(ctx context.Context, c *Channel, origin string) (*holding, error) {
+	key := holdingKey(c, origin)
+	load := func(ctx context.Context) (*holding, int64, error) { return a.readHolding(ctx, c, origin) }
+	h, err := cached(ctx, a, key, listingAge, load)
+	if err != nil || h.settled {
+		return h, err
+	}
+	return cached(ctx, a, key, missAge, load)
 }
 
 // pageCost is about how many bytes of memory a page of an inventory takes.
@@ -113,7 +131,7 @@ func (a *Archive) onDisks(ctx context.Context, c *Channel, rendition string, fro
 	if !from.Before(to) {
 		return nil, nil
 	}
-	all, err := a.holdings(ctx, c)
+	all, err := a.holdings(ctx, c, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -157,15 +175,18 @@ func (a *Archive) page(ctx context.Context, c *Channel, p diskPage) (*pack, erro
 }
 
 func holdingKey(c *Channel, origin string) string {
-	return fmt.Sprint(origin, DiskPath, c.Name, " ", c.FirstOwn()) // a move outdates it
+	return fmt.Sprint(origin, DiskPath, c.Name, " ", c.FirstOwn(), c.Arrived) // a move outdates it
 }
 
 // copies returns the segment of that name as each disk has it. The error is that of an origin which may have it too.
 func (a *Archive) copies(ctx context.Context, c *Channel, rendition, name string) (list []*entry, failure error) {
 	number, _ := dvr.NumberIn(name)
 	epoch, _, _ := strings.Cut(name, "-")
-	all, failure := a.holdings(ctx, c)
-	for _, page := range pagesOf(all, rendition, func(p dvr.Page) bool { return p.First <= number && number <= p.Last }) {
+	has := func(p dvr.Page) bool { return p.First <= number && number <= p.Last }
+	all, failure := a.holdings(ctx, c, func(h *holding) bool {
+		return slices.ContainsFunc(h.Pages[rendition], func(p dvr.Page) bool { return has(p) && p.Whole() })
+	})
+	for _, page := range pagesOf(all, rendition, has) {
 		p, err := a.page(ctx, c, page)
 		failure = cmp.Or(failure, err)
 		if p == nil {
@@ -185,7 +206,7 @@ func (a *Archive) copies(ctx context.Context, c *Channel, rendition, name string
 
 // initOnDisks returns the init segment of that name; nil: no disk has it.
 func (a *Archive) initOnDisks(ctx context.Context, c *Channel, rendition, name string) (*media.Init, error) {
-	all, failure := a.holdings(ctx, c)
+	all, failure := a.holdings(ctx, c, nil)
 	path := DiskPath + c.Name + "/" + rendition + "/file/" + name
 	for _, h := range all {
 		if len(h.Pages[rendition]) == 0 {
@@ -194,10 +215,16 @@ func (a *Archive) initOnDisks(ctx context.Context, c *Channel, rendition, name s
 		init, err := cached(ctx, a, h.origin+path, loadcache.Forever, func(ctx context.Context) (*media.Init, int64, error) {
 			var raw []byte
 			err := a.request(ctx, h.origin, path, "", func(r io.Reader) (err error) {
-				raw, err = io.ReadAll(io.LimitReader(r, seglog.MaxBlob))
+				raw, err = io.ReadAll(io.LimitReader(r, seglog.MaxBlob+1))
+				if len(raw) > seglog.MaxBlob {
+					return web.ErrTooLarge
+				}
 				return err
 			})
-			return dvr.ParseInit(name, raw), int64(len(raw)) + 1024, err
+			if err != nil {
+				return nil, 0, err
+			}
+			return dvr.ParseInit(name, raw), int64(len(raw)) + 1024, nil
 		})
 		if err == nil {
 			return init, nil

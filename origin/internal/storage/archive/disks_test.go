@@ -149,6 +149,10 @@ func TestAnOriginThatDoesNotRespondCostsOnlyItsOwnPart(t *testing.T) {
 		f.cutOff.Store(f.c)
 		time.Sleep(15 * time.Second)
 		began := time.Now()
+		f.b.is("/live/c/a/"+w.seen["a"][299].URI, 200)
+		if waited := time.Since(began); waited > 100*time.Millisecond {
+			t.Errorf("a live viewer waited for %v", waited)
+		}
 		f.b.has(minute, 40*minute)
 		if waited, failures := time.Since(began), f.b.metric("weir_fleet_dvr_failures_total"); waited > 2*time.Second || failures != 2 {
 			t.Errorf("viewers waited for %v, and %v requests failed", waited, failures)

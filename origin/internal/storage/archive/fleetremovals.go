@@ -14,12 +14,15 @@ const kindRemoval = "dvr-removal"
 
 // RemoveFromFleet hides what the disks of a fleet have of a channel from a later channel of that name. Its former origins
 // keep their part until that expires.
-func (a *Archive) RemoveFromFleet(channel string, at time.Time) error {
-	r, err := a.opts.Records.Get(a.ctx, kindRemoval, channel)
+func (a *Archive) RemoveFromFleet(c *Channel, at time.Time) error {
+	for _, r := range c.renditions() { // dates can run ahead
+		at = later(at, r.Live.Latest().Edge)
+	}
+	r, err := a.opts.Records.Get(a.ctx, kindRemoval, c.Name)
 	if err != nil {
 		return err
 	}
-	return a.opts.Records.Write(a.ctx, records.Change{Kind: kindRemoval, Key: channel, Value: fmt.Append(nil, at.UnixMilli()), Replaces: r.Version})
+	return a.opts.Records.Write(a.ctx, records.Change{Kind: kindRemoval, Key: c.Name, Value: fmt.Append(nil, at.UnixMilli()), Replaces: r.Version})
 }
 
 // removedFromFleet returns the time of a channel's last removal; zero: there was none.

@@ -146,7 +146,8 @@ func (s *source) openInit(ctx context.Context, track, name string) (_ media.File
 func (s *source) openSegment(ctx context.Context, track, name string) (f media.File, failure error) {
 	if !s.c.noBucket {
 		var e *entry
-		if e, failure = s.a.segment(ctx, s.c.Name, track, name); e != nil {
+		e, failure = s.a.segment(ctx, s.c.Name, track, name)
+		if e != nil {
 			f, failure = s.openEntry(ctx, track, name, e)
 		}
 		if f.Body != nil {

@@ -10,10 +10,14 @@ import (
 type Page struct {
 	First   uint64 `json:"first"`
 	Last    uint64 `json:"last"`
+	Count   int    `json:"count"`
 	Start   int64  `json:"start"`             // the earliest date, in Unix nanoseconds
 	End     int64  `json:"end"`               // the latest
 	Changes uint64 `json:"changes,omitempty"` // grows when one of them gets or loses its media
 }
+
+// Whole reports whether no number between its first and its last is missing, as after a move away and back.
+func (p Page) Whole() bool { return p.Last-p.First+1 == uint64(p.Count) }
 
 // SamePage reports whether two numbers belong to one [Page].
 func SamePage(a, b uint64) bool { return a/pageSize == b/pageSize }
@@ -25,7 +29,7 @@ func (x *Index) Pages() []Page {
 	list := make([]Page, len(x.pages))
 	for i, p := range x.pages {
 		first, last := &p.all[0], &p.all[len(p.all)-1]
-		list[i] = Page{First: first.number, Start: first.date, Changes: p.changes + x.truncations}
+		list[i] = Page{First: first.number, Count: len(p.all), Start: first.date, Changes: p.changes + x.truncations}
 		if p.listed.n < len(p.all) {
 			for _, s := range p.all {
 				list[i].extend(s.number, s.date, s.dur)
@@ -47,6 +51,7 @@ func AppendToPages(list []Page, s *media.Segment) []Page {
 	if n := len(list); n == 0 || !SamePage(list[n-1].Last, s.Number) {
 		list = append(list, Page{First: s.Number, Start: s.Date.UnixNano()})
 	}
+	list[len(list)-1].Count++
 	list[len(list)-1].extend(s.Number, s.Date.UnixNano(), s.Duration)
 	return list
 }
