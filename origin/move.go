@@ -53,19 +53,25 @@ func (m Moves) Runs(name string) bool {
 }
 
 // Checkpoint returns what the next origin of a channel needs for [Moves.Continue]; nil: the channel was never placed
-// here, or is removed. After [Moves.Yield] it is final, so that the next origin skips no numbers.
+// here, or is removed. After [Moves.Yield] it is final, so that the next origin skips no numbers. Of a pair in sync, only
+// the leader has that one.
 func (m Moves) Checkpoint(name string) []byte {
 	c := m.reg.channel(name)
 	if c == nil || c.in.Tenure() == nil || c.in.State() == StateRemoved {
 		return nil
 	}
 	c.mu.Lock()
+	if c.yielded() && c.role().Follows() {
+		c.mu.Unlock()
+		return nil
+	}
 	s := c.in.Snapshot()
 	x := checkpoint.Checkpoint{
 		Floor: c.pub.Floor(s.Tenure, time.Now()), Stores: s.Tenure.Stores, Preambles: s.Preambles,
 		Target: s.Target, Part: s.Part, TargetChosen: s.TargetChosen, TargetConfigured: s.TargetConfigured,
 		Ended: c.in.State() == StateEnded, StateAt: s.StateAt,
 	}
+	x.Floor.Final = x.Floor.Final || c.yielded() && s.Tenure.Floor == nil && c.role().Followed()
 	windows := c.pub.Windows()
 	if c.switcher != nil { // a channel from before the fleet may have none
 		x.Pinned = c.switcher.Air.Pinned
@@ -226,7 +232,11 @@ func (m Moves) Yield(name string) {
 	now := time.Now()
 	t.Yielded = true
 	c.in.SetTenure(t)
-	c.leaveAir(now)
+	if c.role().Follows() { // the leader decides where the last segments end, and withdraws the playlists of both
+		c.switcher.Close()
+	} else {
+		c.leaveAir(now)
+	}
 	c.settle(now)
 	c.pub.Env.Metrics.LastPublish.DeleteLabelValues(name)
 	c.pub.Log.Info("channel has gone to another origin", "generation", t.Generation)

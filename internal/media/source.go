@@ -89,7 +89,9 @@ type Query struct {
 	Steady  bool // the listing has only whole segments and nothing of other tracks, and a wait is for a whole segment
 	// Elsewhere: a channel that has moved also lists the last segments of its former origin, which it cannot open.
 	Elsewhere bool
-	Invalid   error // the viewer's query could not be read; a source that can wait refuses the request
+	// HandedOver is Elsewhere, but only where the channel continues those segments without a break.
+	HandedOver bool
+	Invalid    error // the viewer's query could not be read; a source that can wait refuses the request
 }
 
 // A Position is a segment of a track, or a part of it.

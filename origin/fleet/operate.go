@@ -106,6 +106,12 @@ func (f *Fleet) Places() map[string]string {
 	return nodes
 }
 
+// Published returns how many channels this node's place publishes.
+func (f *Fleet) Published() int {
+	v := f.view.Load()
+	return v.plan.usage[v.here].published
+}
+
 // Here returns the name of this node's place.
 func (f *Fleet) Here() string { return f.view.Load().here }
 

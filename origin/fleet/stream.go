@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/backoff"
 	"weir/internal/web"
 )
 
@@ -45,7 +44,7 @@ func (f Router) Streams(local Taker, want func(channel string) *Want, rewrap fun
 			return err
 		}
 		s := &sharedStream{mu: newGate(), stream: stream}
-		for giveUp := time.Now().Add(3 * f.o.Lease); ; backoff.Sleep(ctx, f.o.Lease/beatsInLease) {
+		for giveUp := time.Now().Add(3 * f.o.Lease); ; {
 			v, began := f.view.Load(), time.Now()
 			attempt, cancel := f.whileEncoded(ctx, v, channel)
 			var err error
@@ -64,6 +63,8 @@ func (f Router) Streams(local Taker, want func(channel string) *Want, rewrap fun
 			} else if !again || time.Now().After(giveUp) {
 				return err
 			}
+			failed := v.placed.Get(channel).value.Encoder
+			f.awaitFor(ctx, f.o.Lease/beatsInLease, func(v *view) bool { return v.placed.Get(channel).value.Encoder != failed })
 		}
 	}
 }

@@ -204,11 +204,11 @@ func (n *node) awaitLive(channel string, after time.Time) (m *playlist.Media) {
 // watch has a viewer play each channel at the edge. The result stops them and returns what they saw.
 func (f *fleet) watch(channels ...string) (stop func() bench.Report) {
 	f.Helper()
-	return f.watchFile("index.m3u8", channels...)
+	return f.watchFile("index.m3u8", false, channels...)
 }
 
-// watchFile is watch for any of a channel's playlists and MPDs.
-func (f *fleet) watchFile(file string, channels ...string) (stop func() bench.Report) {
+// watchFile is watch for any of a channel's playlists and MPDs. audio: the viewers also load a separate audio track.
+func (f *fleet) watchFile(file string, audio bool, channels ...string) (stop func() bench.Report) {
 	f.Helper()
 	base, _ := url.Parse(f.edge.view)
 	edge, err := upstream.New(upstream.Options{Base: base, MaxConns: 4096})
@@ -219,7 +219,7 @@ func (f *fleet) watchFile(file string, channels ...string) (stop func() bench.Re
 	var viewers sync.WaitGroup
 	stats := &bench.Stats{}
 	for _, name := range channels {
-		v, err := bench.NewViewer(bench.ViewerOptions{Edges: []web.Handler{edge}, Path: "/live/" + name + "/" + file, Stats: stats})
+		v, err := bench.NewViewer(bench.ViewerOptions{Edges: []web.Handler{edge}, Path: "/live/" + name + "/" + file, Audio: audio, Stats: stats})
 		if err != nil {
 			f.Fatal(err)
 		}

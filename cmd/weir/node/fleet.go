@@ -14,6 +14,7 @@ import (
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/channels"
 	"weir/cmd/weir/node/listen"
+	"weir/internal/backoff"
 	"weir/internal/records/postgres"
 	"weir/origin/fleet"
 	"weir/origin/link"
@@ -69,12 +70,20 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 // leaveWithin is how long the database may delay a stop.
 const leaveWithin = 1500 * time.Millisecond
 
+// lastSegmentsFor is how long an origin serves on after a handover. Only it has its last segments, and edges request
+// those when the next origin lists them.
+const lastSegmentsFor = 5 * time.Second
+
 // leaveFleet hands the channels of a node that stops over to others.
 func leaveFleet(ctx context.Context, f *fleet.Fleet) {
 	f.PrepareToLeave(ctx)
-	ctx, cancel := context.WithTimeout(ctx, leaveWithin)
+	had := f.Published()
+	leaving, cancel := context.WithTimeout(ctx, leaveWithin)
 	defer cancel()
-	f.Leave(ctx)
+	f.Leave(leaving)
+	if f.Published() < had {
+		backoff.Sleep(ctx, lastSegmentsFor)
+	}
 }
 
 // advertised returns the address at which other nodes probably reach a listener: with the address from which this machine

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -670,6 +671,7 @@ func TestMoveKeepsMediaTimesAndTheFormerPeriod(t *testing.T) {
 				time.Sleep(2 * time.Second)
 				out, _ = s.encoder("")
 				next.name = 'b'
+				time.AfterFunc(5*time.Second, func() { s.checkSteadyWindow(timelines == 1) })
 				began := next.send(t, out, 40*time.Second)
 				s.judgeMove(timelines)
 				s.checkDates('b', began, 0)
@@ -683,6 +685,15 @@ func TestMoveKeepsMediaTimesAndTheFormerPeriod(t *testing.T) {
 	f("planned", true, publisher{}, 1)
 	f("another format", true, publisher{rate: 44100}, 2)
 	f("after a death", false, publisher{}, 2)
+}
+
+// checkSteadyWindow checks whether the steady playlist still has a whole window, just after a move.
+func (s *station) checkSteadyWindow(whole bool) {
+	req := &web.Request{Method: http.MethodGet, Path: "/live/c/video/steady.m3u8"}
+	text, _, err := web.Fetch(s.t.Context(), s.origin.Load().Viewers(), req, 1<<20)
+	if err != nil || (strings.Count(string(text), "#EXTINF") > 8) != whole {
+		s.t.Errorf("a whole window is expected: %v; got %v\n%s", whole, err, text)
+	}
 }
 
 // judgeMove is judge without the gap that stands before the new timeline after a move, for hls.js.

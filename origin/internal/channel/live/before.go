@@ -58,6 +58,12 @@ func (b *Before) init(name string) *media.Init {
 	return nil
 }
 
+// continuesBefore reports whether the window, which is not empty, goes on right behind that of the former origin. Steady
+// playlists then list both: the former origin has never listed the segment that it closed at the handover.
+func (s *Version) continuesBefore() bool {
+	return s.Before != nil && s.Before.Last().Number+1 == s.Window[0].Number && s.Before.Last().Timeline == s.Window[0].Timeline
+}
+
 // withBefore returns the listing of a version with the segments of the former origin in front.
 func (s *Version) withBefore(l *media.Listing) *media.Listing {
 	l.Segments = media.Slice(slices.AppendSeq(slices.Clone(s.Before.Segments), l.Segments.All()))

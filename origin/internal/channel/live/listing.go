@@ -48,7 +48,7 @@ func (c *Playlist) list(ctx context.Context, q media.Query) (_ *media.Listing, c
 	case q.Steady:
 		caching.Life = s.lives.steady
 	}
-	switch before := q.Elsewhere && s.Before != nil; {
+	switch before := q.Elsewhere && s.Before != nil || q.HandedOver && s.continuesBefore(); {
 	case before && q.Steady:
 		return media.Once(&s.listings, "steady, before", func() *media.Listing { return s.withBefore(c.steadyListing(s)) }), caching, nil
 	case before:

@@ -64,7 +64,7 @@ func Serve(ctx context.Context, req *web.Request, sel media.Selection, rendering
 		return text.Response(req, caching.Life), caching, nil
 	}
 	d, err := playlist.ParseDirectives(req.Query)
-	q := media.Query{Wait: d.MSN >= 0, Position: media.Position{Number: uint64(d.MSN), Part: d.Part}, Steady: sel.Steady}
+	q := media.Query{Wait: d.MSN >= 0, Position: media.Position{Number: uint64(d.MSN), Part: d.Part}, Steady: sel.Steady, HandedOver: sel.Steady}
 	if err != nil {
 		q, d.Skip = media.Query{Invalid: err}, ""
 	}

@@ -150,6 +150,14 @@ func (ro *Role) MayHandOver(urgent bool) bool {
 	return s.inStep && !s.joining && !ro.peerCountsUp || urgent
 }
 
+// Followed reports whether this origin leads, and knows that the peer publishes nothing of its own.
+func (ro *Role) Followed() bool {
+	return ro != nil && !ro.alone && ro.Publishes() && ro.MayHandOver(false)
+}
+
+// Follows reports whether the peer leads, and this origin is in sync with it.
+func (ro *Role) Follows() bool { return ro != nil && !ro.alone && !ro.Leading && ro.inStep }
+
 // AwaitsPeer reports whether an encoder that has just returned waits for the peer's report. If its encoders have been
 // silent since it lost its peer, the origin may have been cut off itself. The peer has then gone on without it.
 func (ro *Role) AwaitsPeer(now time.Time) bool {

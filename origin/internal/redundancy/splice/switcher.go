@@ -125,6 +125,9 @@ func (sw *Switcher) Direct(now time.Time) {
 	if pub.Status().Closed || pub.Status().Sealed || sw.In.State() != ingest.StateLive {
 		return
 	}
+	if t := sw.In.Tenure(); t != nil && t.Yielded { // a follower that does not know of the move yet must not take over
+		return
+	}
 	sw.flowFork(now)
 	if !sw.Role.Publishes() || sw.Role.AwaitsPeer(now) {
 		return
