@@ -36,7 +36,11 @@ func TestTheChannelsOfAKilledOriginContinueElsewhere(t *testing.T) {
 	tier.In(t, tier.Timing)
 	story(t)
 	f := newFleet(t)
-	f.startOrigins(3, "")
+	for _, name := range []string{"o1", "o2", "o3"} {
+		f.join("origin", name, "return_after: 0s", "")
+	}
+	f.awaitNodes(3)
+	f.startEdge()
 	var names, lost []string
 	placed := map[string]api.Placement{}
 	for i := range *fleetChannels {
