@@ -304,7 +304,7 @@ func printMachines(w io.Writer, all []api.Machine) error {
 			disk = bytesOf(u.DiskFree) + " free"
 		}
 		if u.MemoryLimit == 0 { // it has not reported, or its system has no /proc
-			t.line(m.Name, "-", "-", disk, "-", "-")
+			t.line(printable(m.Name), "-", "-", disk, "-", "-")
 			continue
 		}
 		processor := fmt.Sprintf("%s of %.3g cores", wholePercent(u.Processor), u.Cores)
@@ -312,7 +312,7 @@ func printMachines(w io.Writer, all []api.Machine) error {
 			processor = strings.TrimSuffix(processor, "s")
 		}
 		in, out := rate(max(1, u.Received)), rate(max(1, u.Sent)) // rate takes 0 for unknown
-		t.line(m.Name, processor, bytesOf(u.Memory)+" of "+bytesOf(u.MemoryLimit), disk, in, out)
+		t.line(printable(m.Name), processor, bytesOf(u.Memory)+" of "+bytesOf(u.MemoryLimit), disk, in, out)
 	}
 	return t.print(w)
 }
