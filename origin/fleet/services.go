@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"strings"
 
@@ -66,13 +65,6 @@ func (f *Fleet) Others(s Service) map[string]web.Handler {
 			})
 		}
 	}
-	return all
-}
-
-// OtherOrigins is [Fleet.Others] without the encoder machines.
-func (f *Fleet) OtherOrigins(s Service) map[string]web.Handler {
-	all, v := f.Others(s), f.view.Load()
-	maps.DeleteFunc(all, func(node string, _ web.Handler) bool { return !v.nodes[node].value.Origin })
 	return all
 }
 

@@ -131,11 +131,11 @@ func (b *originNode) serveEncryption(channels []admin.Route) []admin.Route {
 	return a.Marking(channels, e.WhyUnserved)
 }
 
-// encryptionPeers returns those of the fleet or the pair that are alive, for requests about encryption.
+// encryptionPeers returns the other origins of the fleet or the pair, for requests about encryption.
 func (b *originNode) encryptionPeers() map[string]web.Handler {
 	switch {
 	case b.fleet != nil:
-		return b.fleet.OtherOrigins(fleet.Encryption)
+		return b.siblings.Clients(fleet.Encryption)
 	case b.health.otherNodes != nil:
 		return b.health.otherNodes()
 	}
