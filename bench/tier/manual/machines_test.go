@@ -119,3 +119,18 @@ func TestAnEdgeJoinsADomainOnceItsPortsAreOpen(t *testing.T) {
 		}
 	})
 }
+
+// sudo weir join leaves a state that the service's user can run. A script stands in for systemd, which bench/tier/install has.
+func TestJoinStoresTheStateAsTheServicesUser(t *testing.T) {
+	On(t, machinesPage, func(m *Machine) {
+		m.Start("weir serve --public --state first")
+		invitation := m.Sh("WEIR_STATE=first weir invite edge 2>/dev/null")
+		m.Write("/etc/weir/weir.yaml", "state: /var/lib/weir")
+		m.Write("/run/systemd/systemctl", "#!/bin/sh\necho \"$*\" >>/run/systemd/calls\ncase $1 in is-*) exit 1; esac\n")
+		m.Sh("mkdir -p /run/systemd/system; chmod -R a+rx /run/systemd /etc/weir; id weir || echo weir:x:65534:65534::/:/bin/false >>/etc/passwd")
+		m.Contains(m.Host("edge2").Sh("PATH=/run/systemd:$PATH "+invitation), "is the edge", "after each boot")
+		m.Contains(m.Sh("cat /run/systemd/calls"), "enable --now --quiet weir.service")
+		m.Host("edge2").Start("sudo -u weir weir serve --config /etc/weir/weir.yaml")
+		m.Get("http://edge2:8090/playlist.m3u", "#EXTM3U")
+	})
+}
