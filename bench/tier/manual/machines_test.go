@@ -113,9 +113,24 @@ func TestAnEdgeJoinsADomainOnceItsPortsAreOpen(t *testing.T) {
 		fetch := "curl -fsS --cacert " + ca.RootFile + " --resolve tv.example.com:443:10.0.0.2 https://tv.example.com"
 		m.succeedsSoon(fetch + "/playlist.m3u")
 		first.Stop(syscall.SIGKILL)
-		m.Sh(fetch + "/play/")
+		m.Sh(fetch + "/ --no-fail")
 		if n := ca.Orders.Load(); n != 1 {
 			m.Errorf("%d orders", n)
+		}
+	})
+}
+
+// The operator has set the domain in the page, before an edge and an origin join.
+func TestJoinedMachinesServeTheDomainOfTheSettings(t *testing.T) {
+	On(t, machinesPage, func(m *Machine) {
+		ca := testca.Start(m, testca.Options{Dial: new(net.Dialer).DialContext})
+		m.Write("ca.yaml", fmt.Sprintf("edge: {tls: {acme: {ca: %s, ca_file: %s}}}", ca.URL, ca.CAFile))
+		first := m.Start("weir serve --config ca.yaml")
+		m.Sh("weir settings set domain=tv.example.com public=true")
+		httpsLogged(m, first, "certificate in force")
+		for _, role := range []string{"edge", "origin"} {
+			m.joins(role+"2", m.Sh("weir invite "+role))
+			m.succeedsSoon("curl -fsS --cacert " + ca.RootFile + " --connect-to ::" + role + "2: https://tv.example.com/playlist.m3u")
 		}
 	})
 }

@@ -91,7 +91,7 @@ func newEdge(o Options[config.Edge]) (*edgeNode, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := o.Config.Check(); err != nil {
+	if err := o.Config.Check(); err != nil && o.state == "" { // weir serve has checked it by its own rules
 		return nil, err
 	}
 	if o.Config.Upstreams() == 0 {

@@ -27,7 +27,7 @@ func NewEncoder(o Options[config.Origin]) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := o.Config.Check(); err != nil {
+	if err := o.Config.Check(); err != nil && o.state == "" { // weir serve has checked it by its own rules
 		return nil, err
 	}
 	if len(o.Config.Encoder.Origins) == 0 && !o.Config.InFleet() {
