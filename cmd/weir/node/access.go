@@ -156,7 +156,9 @@ func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure
 		return err
 	}
 	o.Pass = a.pass
-	o.Accounts = a.accounts
+	if a.accounts != nil {
+		o.Accounts = a.accounts
+	}
 	o.Address = a.address
 	n.reportHealth(&o)
 	n.exchangeReports(&o)

@@ -52,7 +52,7 @@ type Options struct {
 	Pass string
 
 	// Accounts are the operators who have a password; nil: those of Origins, if the node is an edge.
-	Accounts *operators.Accounts
+	Accounts operators.Checker
 
 	Part    Part
 	Origin  *Options              // of an origin in the same node as this edge: its API and Part count; nil: there is none
@@ -97,7 +97,7 @@ func New(o Options) *Server {
 	if o.Accounts != nil {
 		g.accounts = o.Accounts
 	} else if a.origins != nil {
-		g.accounts = newOriginAccounts(a.origins, a.log)
+		g.accounts = operators.NewCopy(originAccounts{a.origins}, a.log)
 	}
 	a.routes = a.allRoutes()
 	h := a.handler()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/cmd/weir/node/operators"
 	"weir/internal/api"
 )
 
@@ -41,11 +42,11 @@ func (a Access) trustsLocal() bool { return a.TrustLocal || len(a.tokens()) == 0
 // A guard decides who may do what on the admin listener.
 type guard struct {
 	access     func() Access
-	metrics    *metrics    // nil: nothing is counted
-	closed     bool        // as in Options
-	pass       string      // as in Options
-	restricted func() bool // as in Page
-	accounts   accounts    // nil: the node takes no passwords
+	metrics    *metrics          // nil: nothing is counted
+	closed     bool              // as in Options
+	pass       string            // as in Options
+	restricted func() bool       // as in Page
+	accounts   operators.Checker // nil: the node takes no passwords
 }
 
 // checkHost refuses requests for host names that are not this listener's. A web page in a browser on

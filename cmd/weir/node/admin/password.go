@@ -12,13 +12,6 @@ import (
 	"weir/internal/web"
 )
 
-// accounts are the operators who have a password: those in the node's records, or those of an edge's origins.
-// [operators.Accounts] describes the methods.
-type accounts interface {
-	Verify(ctx context.Context, name, password string, client netip.Addr) (api.Operator, error)
-	Find(ctx context.Context, name string) (api.Operator, error)
-}
-
 // claimSeparator is between the signature of a login by password, the password's ID and the operator's name.
 const claimSeparator = "~"
 
@@ -70,7 +63,7 @@ func (l *logins) byPassword(r *http.Request, asked api.LoginRequest) (none api.L
 	signer, ok := g.access().signer()
 	switch {
 	case g.accounts == nil:
-		return none, noPasswords("it is in no fleet")
+		return none, noPasswords("it has joined no service or fleet")
 	case !ok:
 		return none, noPasswords("it has no admin token that may make changes (admin.token_file)")
 	case isPassedOn(r) && (by.via == "" || by.token.ReadOnly): // they could evade the rate limit by naming other clients

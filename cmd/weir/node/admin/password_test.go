@@ -24,11 +24,12 @@ func originWithCarol(t *testing.T, access *Access) (http.Handler, *operators.Acc
 	}
 	t.Cleanup(func() { db.Close() })
 	o := anOrigin(access)
-	o.Accounts = operators.New(operators.Options{Records: db, Lasts: true})
-	o.API = append(o.API, AccountRoutes(o.Accounts)...)
+	accounts := operators.New(operators.Options{Records: db, Lasts: true})
+	o.Accounts = accounts
+	o.API = append(o.API, AccountRoutes(accounts)...)
 	h := listener(o).http.Handler
 	answers(t, post(h, api.OperatorsPath, carolLogsIn, asAnn), 201, "carol")
-	return h, o.Accounts
+	return h, accounts
 }
 
 func logInCarol(t *testing.T, h http.Handler) string {
@@ -92,29 +93,18 @@ func TestALoginByPasswordCannotBeForged(t *testing.T) {
 func TestAnEdgeTakesThePasswordsOfItsOrigins(t *testing.T) {
 	h, _ := originWithCarol(t, new(Access))
 	origin := serveHTTP(t, h)
-	server := listener(Options{Access: func() Access { return Access{Token: edgeToken} }, Part: partOf(api.PartEdge),
-		Origins: func() Origins { return Origins{URLs: []string{origin.URL}, Token: originToken} }})
-	edge, copied := server.http.Handler, server.guard.accounts.(*originAccounts)
-	age := func(d time.Duration) {
-		copied.requests.Forget(api.OperatorsPath)
-		copied.requested = copied.requested.Add(-d)
-	}
+	edge := listener(Options{Access: func() Access { return Access{Token: edgeToken} }, Part: partOf(api.PartEdge),
+		Origins: func() Origins { return Origins{URLs: []string{origin.URL}, Token: originToken} }}).http.Handler
 	answers(t, post(edge, api.LoginPath, `{"name": "carol", "password": "wrong"}`), 403, api.ReasonPassword)
 	login := logInCarol(t, edge)
 	answers(t, send(edge, "DELETE", api.OperatorsPath+"/carol", login), 200, "")
 	if got := changesOf(t, h, "")[0]; got != "carol admin 127.0.0.1 Remove an operator: carol 200" {
 		t.Errorf("the last change is %q", got)
 	}
-	age(accountsFresh)
-	answers(t, send(edge, "GET", api.NodePath, login), 401, "log in again")
-
 	answers(t, post(h, api.OperatorsPath, carolLogsIn, asAnn), 201, "")
-	login = logInCarol(t, edge)
-	answers(t, send(edge, "GET", api.NodePath, login), 200, "carol")
+	second := logInCarol(t, edge)
+	answers(t, send(edge, "GET", api.NodePath, login), 401, "log in again")
 	origin.Close()
-	age(accountsFresh)
-	answers(t, send(edge, "GET", api.NodePath, login), 200, "carol")
+	answers(t, send(edge, "GET", api.NodePath, second), 200, "carol")
 	answers(t, post(edge, api.LoginPath, carolLogsIn), 502, "weir login")
-	age(accountsStale)
-	answers(t, send(edge, "GET", api.NodePath, login), 401, "cannot be checked")
 }

@@ -124,6 +124,10 @@ func (s *Accounts) awaitTurn(ctx context.Context) (release func(), _ error) {
 	case s.hashing <- struct{}{}:
 		return func() { <-s.hashing }, nil
 	case <-ctx.Done():
-		return nil, api.Errorf(http.StatusServiceUnavailable, "busy", "too many passwords are being checked: try again, or use the link that weir login prints")
+		return nil, busy()
 	}
+}
+
+func busy() error {
+	return api.Errorf(http.StatusServiceUnavailable, "busy", "too many passwords are being checked: try again, or use the link that weir login prints")
 }
