@@ -13,6 +13,7 @@ import (
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/membership"
+	"weir/cmd/weir/node/operators"
 	"weir/cmd/weir/node/secrets"
 	"weir/internal/api"
 	"weir/origin"
@@ -63,6 +64,9 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 		return err
 	}
 	n.life.background("membership", n.member.Run)
+	if n.admin.accounts == nil { // it has joined as an edge or an encoder
+		o.Accounts = operators.NewCopy(n.member.Operators(), n.log)
+	}
 	status := o.Status
 	o.Status = func() admin.Status {
 		s := status()
@@ -102,7 +106,7 @@ func (n *Node) applyMembership() (pending []string, _ error) {
 // memberOrigin returns what the node's member needs of its origin.
 func (s *serveNode) memberOrigin() *membership.Origin {
 	b := s.origin
-	o := &membership.Origin{Records: b.records, Sync: b.syncRecords, Publishers: &b.publishers, Config: s.inForce, Files: s.filesFor,
+	o := &membership.Origin{Records: b.records, Sync: b.syncRecords, Publishers: &b.publishers, Operators: b.admin.accounts, Config: s.inForce, Files: s.filesFor,
 		InSync: func() bool { return b.pulled() && b.origin.PeerStatus().State == origin.PeerInSync }}
 	if b.fleet != nil {
 		o.Fleet = b.fleet

@@ -27,6 +27,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/operators"
 	"weir/internal/api"
 	"weir/internal/backoff"
 	"weir/internal/faultlog"
@@ -61,6 +62,7 @@ type Origin struct {
 	// InSync reports whether both origins of the pair have the same.
 	InSync     func() bool
 	Publishers Publishers
+	Operators  operators.Source
 	Fleet      Fleet // nil: there is no database
 }
 

@@ -67,6 +67,8 @@ func (m *Member) listen() error {
 	mux.Handle("POST "+admitPath, handler(m, m.admit))
 	mux.Handle("POST "+followPath, handler(m, m.inform))
 	mux.Handle("POST "+removePath, handler(m, m.removeSender))
+	mux.Handle("POST "+operatorsPath, handler(m, m.listOperators))
+	mux.Handle("POST "+passwordPath, handler(m, m.verifyPassword))
 	next := &server{address: address, http: &http.Server{Handler: mux, MaxHeaderBytes: maxRequest,
 		ReadTimeout: readTimeout, WriteTimeout: requestTimeout, IdleTimeout: idleTimeout,
 		ErrorLog: slog.NewLogLogger(m.o.Log.Handler(), slog.LevelDebug)}} // port scanners must not fill the log

@@ -35,6 +35,7 @@ func withAnn(t *testing.T) *Accounts {
 
 // A password from a file of Notepad works on a phone, which capitalises the name and encodes the accent otherwise.
 func TestOnlyTheRightPasswordLogsIn(t *testing.T) {
+	tier.Long(t)
 	s := withAnn(t)
 	f := func(name, password, reason string) {
 		t.Helper()
@@ -88,11 +89,15 @@ func TestWrongPasswordsAreRateLimited(t *testing.T) {
 			return web.ReasonOf(err)
 		}
 		reasons := make([]string, 30)
+		started := time.Now()
 		var guessing sync.WaitGroup
 		for i := range reasons {
 			guessing.Go(func() { reasons[i] = try("the same wrong one", elsewhere) })
 		}
 		guessing.Wait()
+		if took := time.Since(started); took != 2*time.Second {
+			t.Errorf("the guesses were checked in %v, want five a second", took)
+		}
 		if checked := strings.Count(strings.Join(reasons, " "), api.ReasonPassword); checked != 10 {
 			t.Errorf("%d guesses were checked: %v", checked, reasons)
 		}

@@ -34,6 +34,9 @@ const (
 // maxQueueing is how long a request waits while the passwords of others are hashed.
 const maxQueueing = 10 * time.Second
 
+// pauseAfterWrong leaves the processor to viewers while many addresses guess.
+const pauseAfterWrong = 200 * time.Millisecond
+
 // A hash is what is stored of a password.
 type hash struct {
 	Scheme string `json:"scheme"`
@@ -97,10 +100,15 @@ func (s *Accounts) Verify(ctx context.Context, name, password string, client net
 	if err != nil {
 		return none, err
 	}
-	if a := accountOf(r); a.Hash.matches(password) {
+	a := accountOf(r)
+	if a.Hash.Scheme != "" && a.Hash.Scheme != scheme {
+		return none, api.Errorf(http.StatusConflict, "no_passwords", "a later release has set this password: upgrade this node, or set the password again")
+	}
+	if a.Hash.matches(password) {
 		return a.shown(r.Key), nil
 	}
 	s.guesses().Wrong(guess, time.Now())
+	time.Sleep(pauseAfterWrong) // also if the client has left, or it could skip the pause
 	return none, api.Errorf(http.StatusForbidden, api.ReasonPassword, "the name or the password is wrong")
 }
 
