@@ -179,6 +179,7 @@ func wantSettings(t *testing.T, n *served.Node, part string) {
 
 func editBesideAnother(t *testing.T, n *served.Node, p *chromium.Page) {
 	p.Click("Nëws")
+	p.ShowsIn(".tabs", "Settings") // the navigation has that word too
 	p.Click("Settings")
 	p.Fill("Title", "Channel 7 HD")
 	p.Holds(openGroups)
@@ -234,6 +235,7 @@ func seeTheConfigsChannel(_ *testing.T, _ *served.Node, p *chromium.Page) {
 	p.ShowsIn("[aria-label=inputs]", "rtsp://admin:***@127.0.0.1:9/1", "refused")
 	p.Hides("Delete…")
 	p.Screenshots("failing")
+	p.ShowsIn(".tabs", "Settings") // the navigation has that word too
 	p.Click("Settings")
 	p.Shows("The config file defines this channel", "Playlist window")
 	p.Holds(`document.querySelector('[name=window]').value === '40s' && !document.querySelector('main form :is(input, select, button):enabled')`)

@@ -73,6 +73,7 @@ func runARealFleet(t *testing.T, p *chromium.Page) {
 	second := map[string]string{"origin1": "origin2", "origin2": "origin1"}[first]
 	p.Screenshots("waiting")
 
+	p.ShowsIn(".tabs", "Settings") // the navigation has that word too
 	p.Click("Settings")
 	p.Fill("Title", "News 24")
 	p.Holds(`(document.querySelector('main').focus(), true)`)

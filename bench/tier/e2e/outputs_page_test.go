@@ -21,6 +21,7 @@ func TestOutputsInChromium(t *testing.T) {
 	s := spectate(t, n.LoginLink())
 	set := func(outputs string) {
 		t.Helper()
+		s.ShowsIn(".tabs", "Settings") // the navigation has that word too
 		s.Click("Settings")
 		s.Click("Restreaming")
 		s.Fill("Push it on to", outputs)

@@ -50,6 +50,17 @@ func TestTheAdminListener(t *testing.T) {
 	})
 }
 
+// The operator of a server without a screen opens the link of weir login on their own computer.
+func TestALoginLinkForAnotherMachine(t *testing.T) {
+	On(t, "docs/admin.md", func(m *Machine) {
+		m.greeted(m.Start("weir serve --admin :9180"))
+		site, code, _ := strings.Cut(strings.TrimSpace(m.Sh("weir login 2>/dev/null")), "/#login=")
+		logIn := `curl -sS -H 'Content-Type: application/json' -d '{"code": "` + code + `"}' ` + site + "/api/v1/login"
+		m.Contains(m.Host("edge2").Sh(logIn), "weir-login.")
+		m.Contains(m.Sh("weir login 2>&1"), "http://127.0.0.1:9180/#login=")
+	})
+}
+
 // getAs returns the body of a GET with the admin token in a file.
 func (m *Machine) getAs(tokenFile, url string) string {
 	m.Helper()

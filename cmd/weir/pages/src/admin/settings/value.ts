@@ -12,5 +12,5 @@ export function linesOf(s: Setting, value: unknown) {
   const lines = itemsOf(value).map((item) =>
     s.fields ? s.fields.map((f) => (item as Record<string, unknown>)[f.name]).join(": ") : String(item),
   );
-  return lines.length ? lines : ["None"];
+  return lines.length ? lines : ["Not set"];
 }
