@@ -83,6 +83,7 @@ func runARealFleet(t *testing.T, p *chromium.Page) {
 
 	p.Click("Machines")
 	p.ShowsIn("[aria-label=nodes]", first+" origin alive 1", second+" origin alive 0")
+	p.ShowsIn("[aria-label=nodes]", second+" origin alive 0 0 %") // it has no capacity while its probe of FFmpeg fails
 	for _, to := range []string{second, first} {
 		p.Click("Move a channel…")
 		p.Fill("Channel", "news")
