@@ -62,7 +62,9 @@ async function byPassword(name: string, password: string) {
 function LoginForm({ onCancel }: { onCancel?: () => void }) {
   // A password manager may put the password into both fields.
   const submit: Submit = (value) =>
-    value("token") && value("token") !== value("password") ? byToken(value("token")) : byPassword(value("name"), value("password"));
+    value("token") && value("token") !== value("password")
+      ? byToken(value("token"))
+      : byPassword(value("name"), value("password"));
   return (
     <Form verb="Log in" submit={submit} onCancel={onCancel}>
       {!isSecureContext && <Note tone="warn">This page has no HTTPS, so the network can read what you type.</Note>}
