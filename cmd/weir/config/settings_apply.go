@@ -14,6 +14,24 @@ type Service struct {
 	Settings Values `json:"settings,omitempty"`
 	// Offered is what the edge of a weir serve has in effect. Other edges have it in the place of their defaults.
 	Offered Values `json:"offered,omitempty"`
+	// Fallbacks are what [Service.NextFallbacks] has returned last on this node.
+	Fallbacks Values `json:"-"`
+}
+
+// NextFallbacks returns what an origin has in force of those settings whose defaults could delete media, or serve it in
+// the clear. unfit is what [Fit] has returned for s.
+func (s Service) NextFallbacks(unfit map[string]string) Values {
+	all := Values{}
+	for _, key := range []string{defaultsKey + ".dvr", defaultsKey + ".dvr_max", defaultsKey + ".archive", storeMaxKey, defaultsKey + ".encryption", "vod.encryption"} {
+		from := s.Settings
+		if unfit[key] != "" {
+			from = s.Fallbacks
+		}
+		if value, ok := from[key]; ok {
+			all[key] = value
+		}
+	}
+	return all
 }
 
 // Config is the config of any kind of node.
@@ -101,8 +119,8 @@ func kindOfConfig(c any) string {
 	return KindOrigin
 }
 
-// Fit is [With] without those settings that are wrong for this node, so that none keeps it from running. It says why it
-// has left out each of them. The error is about the other layers.
+// Fit is [With] without those settings that are wrong for this node. It says why it has left out each of them, and puts
+// its fallback in its place if it has one. The error is about the other layers, or a fallback that they contradict.
 func Fit[C Config](base *C, service Service) (_ *C, unfit map[string]string, _ error) {
 	c, err := With(base, service)
 	if err == nil {
@@ -130,8 +148,15 @@ func Fit[C Config](base *C, service Service) (_ *C, unfit map[string]string, _ e
 			}
 		}
 	}
+	for _, key := range slices.Sorted(maps.Keys(unfit)) {
+		value, ok := service.Fallbacks[key]
+		if ok && take(Service{Settings: taken.Settings.With(key, value)}) != nil {
+			return nil, nil, errorf("the config contradicts the setting %s (%s), whose default could delete or expose media: "+
+				"undo the config's last change, or give that key in the file", key, unfit[key])
+		}
+	}
 	for _, key := range slices.Sorted(maps.Keys(service.Offered)) {
-		_ = take(Service{taken.Settings, taken.Offered.With(key, service.Offered[key])}) // the edge keeps its own default
+		_ = take(Service{Settings: taken.Settings, Offered: taken.Offered.With(key, service.Offered[key])}) // the edge keeps its own default
 	}
 	return c, unfit, nil
 }

@@ -156,7 +156,10 @@ func (b *originNode) assemble(cfg *config.Origin) (err error) {
 	if err := inTurn(cfg, b.openStorage, b.openRecords); err != nil {
 		return err
 	}
-	cfg = b.openSettings()
+	cfg, err = b.openSettings()
+	if err != nil {
+		return err
+	}
 	if err := inTurn(cfg, b.openKeys, b.openPublishers, b.openOperators, b.openSubscribers, b.openEncryption, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
 		return err
 	}

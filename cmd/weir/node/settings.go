@@ -49,7 +49,7 @@ func openLayers[C config.Config](n *Node, o *Options[C], encoder bool) *layered[
 	l := &layered[C]{reread: o.Reread, log: n.log, metrics: n.metrics}
 	l.state.Store(&layering[C]{base: o.Config, loaded: o.Config})
 	n.settings.layers = l
-	n.settings.Keeper = settings.Open(settings.Options{File: SettingsFile(o.Config, encoder), Node: l, Log: n.log, Registerer: o.Registry})
+	n.settings.Keeper = settings.Open(settings.Options{File: SettingsFile(o.Config, encoder), Encoder: encoder, Node: l, Log: n.log, Registerer: o.Registry})
 	o.Config = l.loaded()
 	return l
 }
@@ -72,8 +72,11 @@ func (n *Node) loadedOrigin() *config.Origin {
 
 // openSettings reads the settings from the records, and returns the config that the other parts are to be made of. A
 // store that was opened with a shorter DVR would delete the rest.
-func (b *originNode) openSettings() *config.Origin {
+func (b *originNode) openSettings() (*config.Origin, error) {
 	store := settings.OpenStore(b.settings.Keeper, b.records, api.OnAll)
+	if err := b.settings.Err(); err != nil {
+		return nil, err
+	}
 	b.settings.follow = store.Run
 	b.o.Config = b.live.start(b.loadedOrigin())
 	editor := &settings.Editor{Store: store, Check: b.checkSettings, Volatile: b.database == nil && RecordsFile(b.o.Config) == ""}
@@ -84,7 +87,7 @@ func (b *originNode) openSettings() *config.Origin {
 		}
 		return store.Warnings()
 	})
-	return b.o.Config
+	return b.o.Config, nil
 }
 
 // checkSettings returns why the service cannot change to a config.

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -87,21 +88,24 @@ func (k *Keeper) FollowDirectories(ctx context.Context, announced func() []*dire
 	for range loop.Every(ctx, lookEvery) {
 		if all, cfg := announced(), inForce(); !slices.Equal(all, heard) || cfg != under {
 			heard, under = all, cfg
-			k.report(receiving, k.hear(all, &cfg.Subscribers.Subscribers))
+			k.report(receiving, k.hear(all, cfg))
 		}
 	}
 	return nil
 }
 
 // hear takes the newest announcement that the edge can trust.
-func (k *Keeper) hear(all []*directory.Settings, shared *config.Subscribers) (refusal error) {
+func (k *Keeper) hear(all []*directory.Settings, cfg *config.Edge) (refusal error) {
+	shared := &cfg.Subscribers.Subscribers
 	var trusted []*document
 	for _, s := range all {
 		d, err := decode(s.Document, api.OnEdge)
 		switch {
 		case err != nil:
 			refusal = err
-		case !shared.On(): // such an edge has no key that could open it, and follows only what an operator has set
+		case !shared.On() && cfg.Closed(): // another party's origin must not say where links with tokens lead
+			refusal = cmp.Or(refusal, checkUnproven(d.Settings, cfg))
+		case !shared.On(): // an open edge follows only what an operator has set
 			d.Offered = nil
 			trusted = append(trusted, d)
 		case isProven(s, shared.Secrets()):
@@ -114,6 +118,16 @@ func (k *Keeper) hear(all []*directory.Settings, shared *config.Subscribers) (re
 		return refusal
 	}
 	return k.takeNewest(trusted)
+}
+
+// checkUnproven returns an error if an edge that cannot verify settings misses one that its file leaves open.
+func checkUnproven(values config.Values, cfg *config.Edge) error {
+	for _, x := range config.ListSettings(cfg) {
+		if _, set := values[x.Key]; set && !x.ReadOnly {
+			return fmt.Errorf("its origins set %s, and an edge that checks viewers needs proof: give it their subscribers.secret_file, or that key in its file", x.Key)
+		}
+	}
+	return nil
 }
 
 // decode reads a document from the network, without what does not concern a part.

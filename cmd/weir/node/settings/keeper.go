@@ -40,6 +40,12 @@ type document struct {
 
 func (d *document) text() []byte { return encode(d) }
 
+// A savedCopy is the content of [Options.File].
+type savedCopy struct {
+	document
+	InForce config.Values `json:"in_force,omitempty"` // [config.Service.Fallbacks]
+}
+
 func encode(value any) []byte {
 	text, _ := json.Marshal(value) // it has only what JSON decodes to
 	return text
@@ -60,6 +66,7 @@ type Node interface {
 // Options configures a [Keeper].
 type Options struct {
 	File       string // for the node's copy; "": it has no directory
+	Encoder    bool   // the node stores no media, so it needs no fallbacks
 	Node       Node
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
@@ -73,6 +80,7 @@ type Keeper struct {
 
 	mu             sync.Mutex // is held while a document is applied and saved; guards the rest
 	applied, saved []byte
+	fallbacks      config.Values
 }
 
 // What may fail, as warnings begin.
@@ -87,29 +95,29 @@ const retryEvery = 2 * time.Second
 // Open returns a Keeper that has applied the node's copy. A copy that cannot be read does not keep the node from starting.
 func Open(o Options) *Keeper {
 	k := &Keeper{o: o, applied: encode(config.Service{})}
-	d, err := readCopy(o.File)
-	k.saved = d.text()
+	c, err := readCopy(o.File)
+	k.saved, k.fallbacks = encode(c), c.InForce
 	if err != nil {
 		o.Log.Warn("the copy of the service's settings cannot be read: defaults hold until the node has received them again", "file", o.File, "error", err)
 	}
-	k.take(d)
+	k.take(&c.document)
 	k.export()
 	return k
 }
 
-func readCopy(file string) (*document, error) {
+func readCopy(file string) (*savedCopy, error) {
 	text, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return &document{}, nil
+		return &savedCopy{}, nil
 	}
-	var d document
+	var c savedCopy
 	if err == nil {
-		err = json.Unmarshal(text, &d)
+		err = json.Unmarshal(text, &c)
 	}
 	if err != nil {
-		return &document{}, err
+		return &savedCopy{}, err
 	}
-	return &d, nil
+	return &c, nil
 }
 
 // Copy returns the content of [Options.File] for a new node with some parts.
@@ -143,19 +151,29 @@ func (k *Keeper) settle() {
 }
 
 func (k *Keeper) apply(d *document) error {
-	text := encode(d.Service)
-	if bytes.Equal(text, k.applied) {
-		return nil
+	service := d.Service
+	service.Fallbacks = k.fallbacks
+	if text := encode(service); !bytes.Equal(text, k.applied) {
+		if err := k.o.Node.Apply(service); err != nil {
+			return err
+		}
+		k.applied = text
 	}
-	if err := k.o.Node.Apply(d.Service); err != nil {
-		return err
+	if !k.o.Encoder {
+		k.fallbacks = service.NextFallbacks(k.o.Node.Unfit()) // a reload too can make a setting fit
 	}
-	k.applied = text
 	return nil
 }
 
+// Err returns why the node has refused its current settings as a whole, or nil.
+func (k *Keeper) Err() error {
+	fault, _ := k.faults.Load(applying)
+	err, _ := fault.(error)
+	return err
+}
+
 func (k *Keeper) save(d *document) error {
-	text := d.text()
+	text := encode(savedCopy{*d, k.fallbacks})
 	if k.o.File == "" || bytes.Equal(text, k.saved) {
 		return nil
 	}
