@@ -209,7 +209,10 @@ func TestAnEdgeJoinsServesAndLeaves(t *testing.T) {
 
 	began := time.Now()
 	edge := newMember(t).start("join", invitation, "--name", "edge2")
-	edge.serves(ann, loggedIn)
+	edge.until("200 OK", func() string { return edge.get("admin", "/-/ready") })
+	if got := edge.get("viewers", ann); !strings.Contains(got, loggedIn) {
+		t.Errorf("a load balancer sends subscribers too early: %s", got)
+	}
 	tier.AtMost(t, "from weir join to a subscriber's login", time.Since(began), 10*time.Second)
 	edge.serves(old, "#EXTM3U")
 	edge.serves("/playlist.m3u", "token_missing")

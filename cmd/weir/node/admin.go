@@ -119,7 +119,8 @@ func (e *edgeNode) status() admin.Status {
 	if len(e.o.Config.Cluster.Join) > 0 && e.needsTokens() && e.revoker.Starting() {
 		s.Reasons = append(s.Reasons, "starting: requesting revocations from the other edges")
 	}
-	if e.subscribers != nil && e.subscribers.Starting() && (e.subscribers.Len() > 0 || e.o.Config.Subscribers.Required()) { // weir serve may have none
+	hasJoined := e.o.state != ""
+	if e.subscribers != nil && e.subscribers.Starting() && (hasJoined || e.subscribers.Len() > 0 || e.o.Config.Subscribers.Required()) { // weir serve may have none
 		s.Reasons = append(s.Reasons, "starting: reading the subscribers")
 	}
 	c := e.reporter.Snapshot()
