@@ -40,7 +40,7 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    stop_grace_period: 15s
+    stop_grace_period: 30s
     hostname: origin3
     command: [origin, --config, /etc/weir/origin.yaml]
     volumes: ["./deploy/compose/fleet/origin.yaml:/etc/weir/origin.yaml:ro", "fleet3:/var/lib/weir"]
