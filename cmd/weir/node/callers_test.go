@@ -26,7 +26,7 @@ var (
 	forAnyone = strings.Fields(`getOpenAPI logIn getHealthy getReady getMetrics getKeySet page page/file debug`)
 	// A proxy on the node's machine may publish these, so they must have no personal data and nothing of the config.
 	forLocalClients = strings.Fields(`
-		getNode listMachines listChannels getChannel listDateRanges listPublishers getFleet
+		getNode listMachines listChannels getChannel listDateRanges listPublishers getFleet getMembership
 		listVOD getVOD listSubtitles listJobs suggestVODName getJob listFolders
 		listNowAndNext getChannelListing getFilmListing listSeries getSeries listProgrammes listRecordings
 		listRights getChannelRights getVideoRights
