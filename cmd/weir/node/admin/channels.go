@@ -94,7 +94,10 @@ func (a channelAPI) follow(name string, on bool, err error) error {
 	if err := a.encoder.Refresh(name); err != nil {
 		return err
 	}
-	if s, _ := a.encoder.Status(name); on && s.State == encoder.Stopped && web.ReasonOf(err) != "configured" {
+	if reason := web.ReasonOf(err); reason == "no_input" || reason == "configured" {
+		return nil
+	}
+	if s, encoded := a.encoder.Status(name); on && encoded && s.State == encoder.Stopped {
 		return err // the records have refused, and still keep it stopped
 	}
 	return nil

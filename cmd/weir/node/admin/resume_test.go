@@ -23,7 +23,7 @@ func (refusingEncoder) Status(string) (encoder.Status, bool) {
 
 // An operator must not read that a channel is resumed while its encoder stays stopped.
 func TestAResumeReportsThatItsRecordWasRefused(t *testing.T) {
-	for reason, reported := range map[string]bool{"changed": true, "not_adopted": true, "configured": false} {
+	for reason, reported := range map[string]bool{"changed": true, "not_adopted": true, "configured": false, "no_input": false} {
 		refusal := api.Errorf(http.StatusConflict, reason, "refused")
 		a := channelAPI{encoderAPI{encoder: refusingEncoder{err: refusal}}}
 		if err := a.follow("c", true, nil); errors.Is(err, refusal) != reported {
