@@ -166,6 +166,7 @@ func (e *Encoder) staysPushed(c *running) bool {
 		return false
 	}
 	settings, err := e.opts.Pushed(c.Name)
+	settings.Reported = c.Reported // they change when a pair forms or ends, which must not disconnect a publisher
 	return err == nil && c.adjust(settings)
 }
 
