@@ -66,11 +66,20 @@ func (reg *registry) removePast(name string) {
 
 // AssetWarnings tells operators why this origin cannot copy the assets of [Options.Others].
 func (o *Origin) AssetWarnings() []string {
-	if o.assets == nil || o.link.Load() != nil { // the status of a pair says so
+	if o.assets == nil || o.link.Load().Active() { // the status of a pair says so
 		return nil
 	}
 	if _, err := o.assets.Shared().Lacks(); err != nil {
 		return []string{"cannot copy the assets of the other origins, so they may be lost with those: " + err.Error()}
 	}
 	return nil
+}
+
+// LacksAssets reports whether the origin has yet to copy assets of other origins.
+func (o *Origin) LacksAssets() bool {
+	if o.assets == nil {
+		return false
+	}
+	lacks, _ := o.assets.Shared().Lacks() // the warnings say why
+	return lacks
 }

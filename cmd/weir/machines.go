@@ -63,6 +63,9 @@ Examples:
 func (c *leaveCmd) Run(ctx context.Context, e env) error {
 	ask := func(client *api.Client) (api.JoinedMachine, error) { return c.remove(ctx, e, client) }
 	err := needsServe(callAPI(c, e, ask, func(m api.JoinedMachine) error {
+		if m.Role == api.PartOrigin {
+			fmt.Fprintf(e.out, "Catch-up that %s has recorded stays only if the other origin of its pair or a bucket has it too.\n", m.Name)
+		}
 		_, err := fmt.Fprintf(e.out, "The %s %s has left the service. If you no longer trust it, shut it out of your network, and then run weir secret replace.\n", m.Role, m.Name)
 		return err
 	}))

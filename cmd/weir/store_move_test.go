@@ -75,6 +75,7 @@ func TestALoneServiceMovesIntoADatabase(t *testing.T) {
 	encoder := newMember(t).start("join", first.invite("encoder"), "--name", "gpu1")
 	encoder.do("channel", "add", "studio", "--input", "publish")
 	first.refuses("postgres://", "store", "move", "--database", "db.example/weir")
+	first.refuses("local file", "store", "move", "--database", strings.Split(pg.URL, "?")[0]+"?passfile="+first.state)
 	pg.Stop()
 	first.refuses("database", "store", "move", "--database", pg.URL)
 	pg.Restart()
@@ -113,4 +114,10 @@ func TestAPairMovesIntoADatabaseAndTakesAThirdOrigin(t *testing.T) {
 	third.serves(newsFolder+"steady.m3u8", ".m4s")
 	first.says("No conflicts", "store", "conflicts")
 	first.says("3 of 3 nodes alive", "status")
+
+	stopFirst = first.watchNews()
+	first.says("has left", "leave", "origin2")
+	second.exitsAsLeft()
+	stopFirst()
+	first.says("2 of 2 nodes alive", "status")
 }

@@ -27,7 +27,7 @@ type clusterPart struct {
 
 // openCluster makes the edge a member of its cluster, if there is one.
 func (e *edgeNode) openCluster(cfg *config.Edge) error {
-	e.gossipSlot = e.life.reserve("membership of the cluster")
+	e.gossipSlot = e.life.reserve("cluster")
 	e.liveAddrs = append(e.liveAddrs, func(a *Addrs) {
 		if c := e.seat.Cluster(); c != nil {
 			a.Gossip, a.Peers = c.Addr(), e.peerSocket.Load().Addr()
@@ -88,7 +88,7 @@ func (e *edgeNode) prepareGossip(c *changes, cfg *config.Edge) (*cluster.Cluster
 		return nil, nil, err
 	}
 	life.background("gossip", member.Run)
-	life.onStopBounded("cluster", member.Close) // it saves which purges were applied, and a disk may hang
+	life.onStopBounded("ledger and peers", member.Close) // it saves which purges were applied, and a disk may hang
 	c.add(func() {
 		e.peerSocket.Store(ln)
 		e.seat.Take(member)

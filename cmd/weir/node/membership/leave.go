@@ -116,11 +116,17 @@ func (m *Member) relieve(ctx context.Context, leaver machine, force bool) error 
 			return cannotLeave("%s encodes channels (%d) that would go off the air: remove them there and add them on another machine, or give --force", leaver.Name, leaver.Channels)
 		}
 		if leaver.Role == api.PartOrigin && !force && !m.o.Origin.InSync() {
-			return cannotLeave("the two origins are not in sync, so %s may have what the other lacks: wait until weir status shows that they are, or give --force if it is gone for good", leaver.Name)
+			return notInSync(leaver)
 		}
 		return nil
 	}
+	if leaver.Role == api.PartOrigin && !force && m.o.Origin.LacksMedia() {
+		return cannotLeave("%s has not copied all videos and recordings yet, so %s may have the only copy: wait for that, or give --force", m.state.Load().Self.Name, leaver.Name)
+	}
 	if peer, paired := m.registry.view().peerOf(leaver, time.Now()); paired && peer.State == api.MachineJoined && fleet.Alive(peer.node()) {
+		if peer.Key == m.state.Load().Self.Key && !force && !m.o.Origin.InSync() {
+			return notInSync(leaver)
+		}
 		return nil // that has the same channels
 	}
 	err := unlessNotFound(fleet.CanSpare(leaver.node()))
@@ -131,6 +137,10 @@ func (m *Member) relieve(ctx context.Context, leaver machine, force bool) error 
 		return cannotLeave("%v (--force removes the machine anyway)", err)
 	}
 	return nil
+}
+
+func notInSync(leaver machine) error {
+	return cannotLeave("the two origins are not in sync, so %s may have what the other lacks: wait until weir status shows that they are, or give --force if it is gone for good", leaver.Name)
 }
 
 // forgetNodes takes the machines that have left and stopped out of the fleet, where they would count as dead for a day.

@@ -59,6 +59,8 @@ type Origin struct {
 	Config func() *config.Serve
 	// Files returns what a machine of a role starts with beside the keys of Config, by paths in its state directory.
 	Files func(role string) (map[string][]byte, error)
+	// LacksMedia reports whether this origin has yet to copy videos or recordings of others.
+	LacksMedia func() bool
 	// InSync reports whether both origins of the pair have the same.
 	InSync     func() bool
 	Publishers Publishers

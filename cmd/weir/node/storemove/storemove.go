@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync/atomic"
 
@@ -65,7 +66,7 @@ const byHand = "add database to the config file of each origin, and run weir sto
 // stores the URL.
 func (m *Mover) Move(ctx context.Context, url string) error {
 	url = strings.TrimSpace(strings.TrimPrefix(url, "\ufeff"))
-	if err := postgres.CheckURL(url); err != nil {
+	if err := checkURL(url); err != nil {
 		return api.About("database", api.BadRequest("database: %w", err))
 	}
 	service := m.o.Service()
@@ -92,6 +93,18 @@ func (m *Mover) Move(ctx context.Context, url string) error {
 		return err
 	}
 	return service.SetDatabase(ctx, url)
+}
+
+// checkURL refuses the parameters by which a request could have this machine's own passwords sent to a server.
+func checkURL(text string) error {
+	if u, err := url.Parse(text); err == nil {
+		for _, name := range []string{"passfile", "service", "servicefile"} {
+			if u.Query().Has(name) {
+				return fmt.Errorf("%s reads a local file, so only a config file may set it: put the password into the URL", name)
+			}
+		}
+	}
+	return postgres.CheckURL(text)
 }
 
 // fill copies the records into a database that is empty, or that an earlier attempt has filled.

@@ -14,7 +14,7 @@ import (
 	"weir/internal/web"
 )
 
-const url = "postgres://db.example/weir"
+const databaseURL = "postgres://db.example/weir"
 
 // A machine is an origin of a pair. It is down from its restart until the test starts it again.
 type machine struct {
@@ -31,7 +31,7 @@ func (m *machine) List(context.Context) (api.Membership, error) {
 
 func (m *machine) Database() string {
 	if m.named.Load() {
-		return url
+		return databaseURL
 	}
 	return ""
 }
@@ -97,12 +97,12 @@ func TestTheOriginsOfAPairRestartInTurn(t *testing.T) {
 		b.blocked.Store(false)
 		runAfter(awayFor/2, "a")
 		b.cold.Store(true)
-		b.start(t, url)
+		b.start(t, databaseURL)
 		runAfter(coverWithin/2, "ab")
 		b.cold.Store(false)
 		runAfter(lookEvery, "b")
-		a.start(t, url)
-		if s := a.running.Load().Status(t.Context()); s != (api.StoreMove{Database: url}) {
+		a.start(t, databaseURL)
+		if s := a.running.Load().Status(t.Context()); s != (api.StoreMove{Database: databaseURL}) {
 			t.Errorf("%+v", s)
 		}
 	})
