@@ -7,6 +7,7 @@
 # Encoders may push to any of the ports 8081, 8181 and 8281. Paths start at docker-compose.yml.
 
 x-origin: &origin
+  stop_grace_period: 30s
   depends_on: [postgres]
   secrets: [publishers, pull.key, admin.token, database.url]
 
@@ -40,7 +41,6 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    stop_grace_period: 30s
     hostname: origin3
     command: [origin, --config, /etc/weir/origin.yaml]
     volumes: ["./deploy/compose/fleet/origin.yaml:/etc/weir/origin.yaml:ro", "fleet3:/var/lib/weir"]
