@@ -200,8 +200,10 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 		return err == nil && strings.Contains(text, "weir_fleet_nodes{")
 	})
 
+	both := startUnder(newContract(t), serveConfigIn(t), NewServe)
+
 	nodes := map[string]map[string][]map[string]string{} // by node and metric: the labels of each series
-	for name, n := range map[string]*running{"origin": origin, "paired origin": paired, "origin of a fleet": member, "edge": edge} {
+	for name, n := range map[string]*running{"origin": origin, "paired origin": paired, "origin of a fleet": member, "edge": edge, "serve": both} {
 		families, err := n.reg.Gather()
 		if err != nil {
 			t.Fatal(err)
@@ -235,7 +237,7 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 	}
 	elsewhere := regexp.MustCompile(`^weir_(tokens?|hook|log)_`) // what none of them has switched on
 	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)[^|]*\\| counter").FindAllStringSubmatch(string(page), -1) {
-		if counter := row[1]; nodes["edge"][counter] == nil && nodes["origin"][counter] == nil && nodes["paired origin"][counter] == nil && nodes["origin of a fleet"][counter] == nil && !elsewhere.MatchString(counter) {
+		if counter := row[1]; nodes["edge"][counter] == nil && nodes["origin"][counter] == nil && nodes["paired origin"][counter] == nil && nodes["origin of a fleet"][counter] == nil && nodes["serve"][counter] == nil && !elsewhere.MatchString(counter) {
 			t.Errorf("%s appears with its first event: begin it at 0 in metrics.go", counter)
 		}
 	}
