@@ -16,6 +16,9 @@ import (
 	"weir/internal/api"
 )
 
+// adminURL is that of each machine, on the machine itself.
+const adminURL = "http://127.0.0.1:9180"
+
 // password is that of all subscribers.
 const password = "correct-horse"
 
@@ -52,7 +55,7 @@ func (m *machine) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// boot starts weir, and waits until it listens.
+// boot starts weir, and waits until it is ready, as a balancer does.
 func (m *machine) boot(args ...string) {
 	m.Helper()
 	const ready = "msg=ready"
@@ -65,7 +68,7 @@ func (m *machine) boot(args ...string) {
 		if m.lines(ready) == before {
 			return errors.New("it is not ready")
 		}
-		return nil
+		return onHost(m.host, "curl", "-sf", "--noproxy", "*", adminURL+"/-/ready").Run()
 	})
 }
 
@@ -120,7 +123,7 @@ func (m *machine) key(name string) string {
 func (m *machine) call(method, path, body string, response any) {
 	m.Helper()
 	out, err := onHost(m.host, "curl", "-sS", "--noproxy", "*", "--fail-with-body", "-X", method, "-d", body, "-H", "Content-Type: application/json",
-		"-H", "Authorization: Bearer "+m.key("admin.token"), "http://127.0.0.1:9180/api/v1"+path).CombinedOutput()
+		"-H", "Authorization: Bearer "+m.key("admin.token"), adminURL+"/api/v1"+path).CombinedOutput()
 	if err != nil {
 		m.Fatalf("%s %s on %s: %v: %s", method, path, m.name, err, out)
 	}

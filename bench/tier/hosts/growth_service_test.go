@@ -139,7 +139,7 @@ func (s *service) join(name, invitation string) time.Duration {
 		err := playsNow(m.url(s.live["the app on pay"]))
 		if errors.Is(err, errFinal) && refusal == nil {
 			refusal = err
-			s.Errorf("%s refuses a subscriber while it starts: %v", name, err)
+			s.Errorf("%s refuses a subscriber although it is ready: %v", name, err)
 		}
 		return err
 	})
