@@ -70,6 +70,9 @@ func (k *Keys) deliver(next web.Handler, admit func(*web.Request) error) web.Han
 
 // byID returns one of weir's own keys of a title. The ID of a vendor's key has another signature.
 func (k *Keys) byID(ctx context.Context, title string, id contentkey.ID) (none contentkey.Found, _ error) {
+	if k.plan.Load() == nil && !k.o.HasMetPeer() { // after a 404 the edge would not try the other origin
+		return none, contentkey.Refusal(http.StatusServiceUnavailable, "this origin has not received the keys of the other one of its pair yet")
+	}
 	if k.plan.Load() != nil {
 		p, newest, err := k.ready(ctx, title)
 		if err != nil {

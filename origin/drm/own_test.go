@@ -191,3 +191,13 @@ func TestOnlyEdgesReceiveKeysAndOnlyThoseOfTheTitle(t *testing.T) {
 		ask(404, far, path+contentkey.Name(m.key(news, media.HD).KeyID), edge...)
 	})
 }
+
+// Viewers of an origin that has just joined get their key from the other one.
+func TestANewOriginDoesNotDenyItsPeersKeys(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.alone.Store(true)
+		if _, err := s.start().byID(s.Context(), news, contentkey.ID{1}); web.StatusOf(err) != 503 {
+			s.Errorf("got %v, want 503", err)
+		}
+	})
+}
