@@ -17,7 +17,7 @@ const beforeInvitations = "319b528a"
 // it grows to three origins and two edges. Each node restarts in turn, and the first machine loses its power. All the
 // while an app, a browser and an old link keep playing, and the catch-up that the earlier release recorded stays.
 func TestAServiceGrowsByInvitationsAndLosesItsFirstMachine(test *testing.T) {
-	tier.In(test, tier.Origin, tier.Timing)
+	tier.In(test, tier.Timing)
 	t := story(test)
 	needHosts(t)
 	old, err := tier.Release(beforeInvitations)
