@@ -61,7 +61,7 @@ func (p parameters) apply(c *pgconn.Config) (err error) {
 		return errors.New("gssencmode must be disable or prefer, since weir has no GSSAPI: encrypt with sslmode=verify-full")
 	}
 	c.RuntimeParams["application_name"] = cmp.Or(c.RuntimeParams["application_name"], p["fallback_application_name"], "weir")
-	if c.DialFunc, err = p.dialer(); err != nil {
+	if c.DialFunc, err = p.dialer(c.DialFunc); err != nil {
 		return err
 	}
 	attempts := attemptsOf(c)
@@ -113,8 +113,8 @@ func (p parameters) setAddresses(hosts [][]*pgconn.FallbackConfig) error {
 	return nil
 }
 
-// dialer applies the keepalives and requirepeer.
-func (p parameters) dialer() (pgconn.DialFunc, error) {
+// dialer applies the keepalives and requirepeer to the connections of dial.
+func (p parameters) dialer(dial pgconn.DialFunc) (pgconn.DialFunc, error) {
 	on, err1 := p.number("keepalives", 1)
 	idle, err2 := p.number("keepalives_idle", 0)
 	interval, err3 := p.number("keepalives_interval", 0)
@@ -122,20 +122,26 @@ func (p parameters) dialer() (pgconn.DialFunc, error) {
 	if err := cmp.Or(err1, err2, err3, err4); err != nil {
 		return nil, err
 	}
-	d := net.Dialer{KeepAlive: -1, KeepAliveConfig: net.KeepAliveConfig{
+	keepAlive := net.KeepAliveConfig{
 		Enable:   on != 0,
 		Idle:     time.Duration(idle) * time.Second,
 		Interval: time.Duration(interval) * time.Second,
 		Count:    count,
-	}}
+	}
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := d.DialContext(ctx, network, address)
-		socket, local := conn.(*net.UnixConn)
-		if !local || p["requirepeer"] == "" {
-			return conn, err
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
 		}
-		if err := checkPeer(socket, p["requirepeer"]); err != nil {
-			return nil, errors.Join(fmt.Errorf("requirepeer: %w", err), conn.Close())
+		if socket, ok := conn.(*net.TCPConn); ok {
+			if err := socket.SetKeepAliveConfig(keepAlive); err != nil {
+				return nil, errors.Join(fmt.Errorf("keepalives: %w", err), conn.Close())
+			}
+		}
+		if socket, ok := conn.(*net.UnixConn); ok && p["requirepeer"] != "" {
+			if err := checkPeer(socket, p["requirepeer"]); err != nil {
+				return nil, errors.Join(fmt.Errorf("requirepeer: %w", err), conn.Close())
+			}
 		}
 		return conn, nil
 	}, nil
