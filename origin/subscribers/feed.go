@@ -219,7 +219,8 @@ func (f *Feed) serve(ctx context.Context, cursor string) (all []byte, d delta, e
 		return nil, d, errors.New("it is still reading its subscribers")
 	}
 	// A new origin is about to receive its peer's subscribers. An edge would refuse them all if it had the blank list.
-	if d = f.since(digest); !d.known && d.newest == 0 && f.stale() != nil {
+	d = f.since(digest)
+	if !d.known && d.newest == 0 && f.stale() != nil {
 		f.await(ctx, d.changed, deadline)
 	}
 	// The edge may come from another origin, which has had a change a moment earlier.
