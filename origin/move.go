@@ -308,6 +308,9 @@ func (c *channel) answerIn(ctx context.Context, t *recording.Tenure, req *web.Re
 	starts := list && c.in.State() == StateLive && (time.Since(t.Since) < moveSettles || t.Floor != nil && !past)
 	arriving := starts && t.Floor != nil
 	recorded := past || progressive.IsChunk(req.Path) && time.Since(t.Since) >= moveSettles // catch-up needs no encoder
+	if c.yielded() && progressive.IsChunk(req.Path) {
+		return retainedChunk(ctx, req, answer)
+	}
 	if list && c.yielded() || arriving && !recorded {
 		return response.MediaPlaylist, nil, nil
 	}
@@ -325,4 +328,15 @@ func (c *channel) answerIn(ctx context.Context, t *recording.Tenure, req *web.Re
 		return kind, nil, nil
 	}
 	return kind, resp, nil
+}
+
+// retainedChunk is [channel.answerIn] for a chunk of a yielded channel. This origin sends the segments that it still has,
+// but only the next one knows where the stream skips or ends.
+func retainedChunk(ctx context.Context, req *web.Request, answer answerer) (response.Kind, *web.Response, error) {
+	kind, resp, err := answer(ctx, req)
+	if err == nil && (resp.Status >= http.StatusBadRequest || resp.Get(progressive.SkipsField) != "") {
+		resp.Close()
+		return kind, nil, nil
+	}
+	return kind, resp, err
 }

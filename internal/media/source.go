@@ -35,6 +35,12 @@ type Recorded interface {
 	Past(span string) (Source, error)
 }
 
+// A Retaining source keeps its last segments for some time after its playlists were withdrawn, as at a move.
+type Retaining interface {
+	// Retained returns the source that lists those as ended tracks; nil: it is on air, or was removed.
+	Retained() Source
+}
+
 // A Seekable source knows where the key frames are in its segments.
 type Seekable interface {
 	// KeyFrames lists the first key frame of each segment, as a byte range. A segment without one is a gap.

@@ -46,6 +46,7 @@ const (
 	NextField   = "Weir-Next"   // the name of the next chunk; also in the 404 for a lost one
 	KeyField    = "Weir-Key"    // the offset at which a decoder can start; absent: nowhere
 	FormatField = "Weir-Format" // its [Format]; absent: the origin is of an earlier release
+	SkipsField  = "Weir-Skips"  // the number of segments that this origin lacks, and for which the chunk is a pause; absent: none
 )
 
 const maxOffer = 1 << 20 // bytes

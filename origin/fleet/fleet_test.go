@@ -18,6 +18,7 @@ import (
 	"weir/internal/api"
 	"weir/internal/backoff"
 	"weir/internal/cowmap"
+	"weir/internal/progressive"
 	"weir/internal/records"
 	"weir/internal/records/recordstest"
 	"weir/internal/synctest"
@@ -184,6 +185,9 @@ func (w *world) start(address string, offer fleet.Node, onDisk ...string) *node 
 	n.viewers = n.Router().Viewers(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if n.slow.Load() && !backoff.Sleep(ctx, 2*time.Second) {
 			return nil, context.Cause(ctx)
+		}
+		if strings.Contains(req.Path, "/skipped-by-"+name+"/") {
+			return web.NewResponse(http.StatusOK, web.String("a pause"), progressive.SkipsField, "1"), nil
 		}
 		if _, of, ok := strings.Cut(req.Path, "/of-"); ok && of != name {
 			return nil, web.Errorf(http.StatusNotFound, "not here")

@@ -100,6 +100,23 @@ func TestAMovePreloadsTheInputAndHandsTheChannelOver(t *testing.T) {
 	})
 }
 
+func TestAStreamGetsWhatItWouldSkipFromTheFormerOrigin(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1, o2 := w.start("o1", usual), w.start("o2", usual)
+		w.add(small, "a")
+		w.equal(w.moved(o1.Move(w.Context(), "a", "o2", false)), "a o1>o2")
+		const skipped = "/live/a/skipped-by-o2/weir-1-1.ts"
+		for _, n := range []*node{o1, o2} {
+			w.equal(n.get(skipped), "o1")
+			w.equal(n.get("/live/a/video/weir-2-2.ts"), "o2")
+		}
+		o1.slow.Store(true)
+		w.equal(o2.get(skipped), "a pause")
+		o1.kill()
+		w.equal(o2.get(skipped), "a pause")
+	})
+}
+
 func TestAMoveTakesAnyKindOfNode(t *testing.T) {
 	inWorld(t, func(w *world) {
 		o1 := w.start("o1", usual)

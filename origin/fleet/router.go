@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"weir/internal/dash"
 	"weir/internal/progressive"
@@ -71,7 +72,11 @@ func channelOf(path, prefix string) string {
 // Viewers returns a handler that has each live channel's origin serve it, and local all else. It is called once.
 func (f Router) Viewers(local web.Handler) web.Handler {
 	f.Offer(viewers, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if channel := channelOf(req.Path, "/live/"); channel != "" && isPlaylist(req) && !f.await(ctx, func(v *view) bool { return v.publishes(channel) }) {
+		channel := channelOf(req.Path, "/live/")
+		serves := func(v *view) bool {
+			return v.publishes(channel) || progressive.IsChunk(req.Path) && v.placed.Get(channel).value.Former == v.here
+		}
+		if channel != "" && isPlaylist(req) && !f.await(ctx, serves) {
 			return nil, unavailable(errMoved)
 		}
 		return local.Serve(ctx, req)
@@ -90,24 +95,45 @@ func (f Router) Viewers(local web.Handler) web.Handler {
 		case !placed:
 			return local.Serve(ctx, req) // the bucket may have its past
 		}
-		from := func(v *view, place string) (*web.Response, error) {
+		from := func(ctx context.Context, v *view, place string) (*web.Response, error) {
 			if place == v.here {
 				return local.Serve(ctx, req)
 			}
 			return f.sendTo(ctx, v, place, channel, viewers, viewersRequest(req))
 		}
-		if isPlaylist(req) {
+		switch {
+		case progressive.IsChunk(req.Path):
+			return f.chunk(ctx, v, channel, from)
+		case isPlaylist(req):
 			return f.playlist(ctx, v, channel, from)
 		}
-		return media(v, channel, from)
+		return media(ctx, v, channel, from)
 	})
+}
+
+// A placeFetch has a place respond to one request of a viewer.
+type placeFetch func(ctx context.Context, v *view, place string) (*web.Response, error)
+
+// formerChunkWithin is how long a stream waits for a segment that it would otherwise skip.
+const formerChunkWithin = time.Second
+
+// chunk is [Router.playlist] for a chunk of an endless stream. Where the channel's origin would skip segments, the former
+// one may have them.
+func (f Router) chunk(ctx context.Context, v *view, channel string, from placeFetch) (*web.Response, error) {
+	resp, err := f.playlist(ctx, v, channel, from)
+	if err != nil || resp.Get(progressive.SkipsField) == "" {
+		return resp, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, formerChunkWithin)
+	defer cancel()
+	return orFormers(ctx, f.view.Load(), channel, from, resp, nil)
 }
 
 // playlist has a channel's origin serve a playlist, and its successor if it fails. Players give up after a few errors,
 // so the request waits for the successor of an origin that cannot be reached.
-func (f Router) playlist(ctx context.Context, v *view, channel string, from func(*view, string) (*web.Response, error)) (*web.Response, error) {
+func (f Router) playlist(ctx context.Context, v *view, channel string, from placeFetch) (*web.Response, error) {
 	p := v.placed.Get(channel).value
-	resp, err := from(v, p.Origin)
+	resp, err := from(ctx, v, p.Origin)
 	if statusOf(resp, err) != http.StatusServiceUnavailable {
 		return resp, err
 	}
@@ -122,19 +148,27 @@ func (f Router) playlist(ctx context.Context, v *view, channel string, from func
 		resp.Close()
 	}
 	v = f.view.Load()
-	return from(v, v.placed.Get(channel).value.Origin)
+	return from(ctx, v, v.placed.Get(channel).value.Origin)
 }
 
 // media has a channel's origin serve a file, or else its former one: a player may still request what that has listed.
-func media(v *view, channel string, from func(*view, string) (*web.Response, error)) (*web.Response, error) {
-	p := v.placed.Get(channel).value
-	resp, err := from(v, p.Origin)
+func media(ctx context.Context, v *view, channel string, from placeFetch) (*web.Response, error) {
+	resp, err := from(ctx, v, v.placed.Get(channel).value.Origin)
 	status := statusOf(resp, err) // 204: this origin takes the segment for abandoned
 	lacks := status == http.StatusNotFound || status == http.StatusNoContent || web.ReasonOf(err) == reasonNoOrigin
-	if !lacks || !slices.ContainsFunc(v.nodesOf(p.Former), func(node string) bool { return v.state(node) != Dead }) {
+	if !lacks {
 		return resp, err
 	}
-	former, failure := from(v, p.Former)
+	return orFormers(ctx, v, channel, from, resp, err)
+}
+
+// orFormers returns the response of a channel's former origin if that has the file, and else resp and err.
+func orFormers(ctx context.Context, v *view, channel string, from placeFetch, resp *web.Response, err error) (*web.Response, error) {
+	p := v.placed.Get(channel).value
+	if !slices.ContainsFunc(v.nodesOf(p.Former), func(node string) bool { return v.state(node) != Dead }) {
+		return resp, err
+	}
+	former, failure := from(ctx, v, p.Former)
 	if statusOf(former, failure) < http.StatusBadRequest {
 		resp, err, former, failure = former, nil, resp, err
 	}

@@ -35,8 +35,8 @@ func (f *fleet) provider(admit func(*http.Request) bool) string {
 	return s.URL + "/live.ts"
 }
 
-// Viewers of steady HLS and DASH watch channels that weir copies, encodes, opens on demand and receives by RTMP. Their
-// provider takes 4 s for each connection. The channels move between single origins and a pair.
+// Viewers of steady HLS, steady DASH and HLS in MPEG-TS watch channels that weir copies, encodes, opens on demand and receives
+// by RTMP. Their provider takes 4 s for each connection. The channels move between single origins and a pair.
 func TestAPlannedMoveStallsNoSteadyViewer(t *testing.T) {
 	tier.In(t, tier.Timing)
 	story(t)
@@ -76,7 +76,7 @@ func TestAPlannedMoveStallsNoSteadyViewer(t *testing.T) {
 	watched := func(what string, change func()) {
 		viewers := map[string]func() bench.Report{}
 		for _, name := range channels {
-			for _, file := range []string{"steady.m3u8", "steady.mpd"} {
+			for _, file := range []string{"steady.m3u8", "steady.mpd", "ts.m3u8"} {
 				viewers[name+"/"+file] = f.watchFile(file, true, name)
 			}
 		}

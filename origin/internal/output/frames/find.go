@@ -110,6 +110,11 @@ func Find(ctx context.Context, src media.Source, track string, at Position) (*Fo
 			return f, err
 		}
 	}
+	if isAbsent(err) {
+		if f := findRetained(ctx, src, track, at); f != nil {
+			return f, nil
+		}
+	}
 	for since := time.Now(); err == nil; l, err = await(ctx, src, l, since.Add(3*l.Target)) {
 		if f := findIn(l, src, src, track, at); f != nil {
 			return f, nil
@@ -138,6 +143,30 @@ func findIn(l *media.Listing, whole, lister media.Source, track string, at Posit
 		return nil
 	}
 	return &Found{whole: whole, lister: lister, track: track, list: list, index: i, late: late(&list[i])}
+}
+
+// retainedOf is [media.Retaining.Retained] for any source.
+func retainedOf(src media.Source) media.Source {
+	if r, ok := src.(media.Retaining); ok {
+		return r.Retained()
+	}
+	return nil
+}
+
+// findRetained returns the segment at a position of a channel that is withdrawn; nil: it does not have that one.
+func findRetained(ctx context.Context, src media.Source, track string, at Position) *Found {
+	retained := retainedOf(src)
+	if retained == nil {
+		return nil
+	}
+	l, _, err := retained.List(ctx, track, media.Query{})
+	if err != nil { // the caller reports that the track is absent
+		return nil
+	}
+	if f := findIn(l, src, retained, track, at); f != nil && f.At().Number == at.Number {
+		return f
+	}
+	return nil
 }
 
 // findPast returns nil without an error if the past has no such segment.

@@ -52,8 +52,11 @@ func Lookup(ctx context.Context, src media.Source, track string, want media.Segm
 		if is(past.list[past.index]) {
 			f.list, f.index = past.list, past.index
 		}
-	case unlisted != nil: // nothing says what its audio is
-		return nil, unlisted
+	case unlisted != nil:
+		f.lister = retainedOf(src)
+		if f.lister == nil { // nothing says what its audio is
+			return nil, unlisted
+		}
 	}
 	return f, nil
 }

@@ -101,6 +101,9 @@ func render(ctx context.Context, f *frames.Found, at frames.Position, scratch *s
 	} else {
 		c = newChunk(m.Pause(at.Time, x.At.Time), -1, x.At)
 	}
+	if x.At.Number > at.Number {
+		c.header.Add(progressive.SkipsField, strconv.FormatUint(x.At.Number-at.Number, 10))
+	}
 	c.header.Add(progressive.FormatField, string(formatOf(x)))
 	c.left, c.fields = x.Left, x.Fields
 	return c, nil

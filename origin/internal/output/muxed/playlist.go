@@ -129,7 +129,6 @@ type remuxed struct{ media.Source }
 
 // List implements [media.Source].
 func (r remuxed) List(ctx context.Context, track string, q media.Query) (*media.Listing, media.Caching, error) {
-	q.HandedOver = false // an origin that has yielded a channel cannot remux it
 	l, caching, err := r.Source.List(ctx, track, q)
 	if err == nil {
 		err = checkSegments(l)

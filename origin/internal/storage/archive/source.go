@@ -54,6 +54,14 @@ func (s *source) KeyFrames(track string) (*media.Listing, media.Caching, error) 
 	return s.c.View.KeyFrames(track)
 }
 
+// Retained implements [media.Retaining].
+func (s *source) Retained() media.Source {
+	if s.c.View == nil {
+		return nil
+	}
+	return s.c.View.Retained()
+}
+
 func (s *source) Open(ctx context.Context, track, name string) (media.File, error) {
 	f, absent := s.own().Open(ctx, track, name)
 	if absent == nil || web.StatusOf(absent) != http.StatusNotFound || !s.c.mayBeArchived(track, name) {
