@@ -105,8 +105,8 @@ func (c *joinCmd) join(ctx context.Context, e env, invitation membership.Invitat
 
 // checkRunning says why a machine whose node runs cannot join. To one that has joined, --no-start has nothing to do.
 func (c *joinCmd) checkRunning(o membership.JoinOptions, running statedir.Node) error {
-	if err := o.CheckState(); err != nil {
-		return fmt.Errorf("%w\nweir: weir runs on that state, so stop it first", err)
+	if err := o.CheckRunning(); err != nil {
+		return err
 	}
 	if c.NoStart {
 		return nil

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -377,4 +378,34 @@ func TestAJoinThatFailsLosesNothing(t *testing.T) {
 	if strings.Contains(first.log.String()+m.log.String(), "weir1-") {
 		t.Error("a log has an invitation")
 	}
+}
+
+// The package was upgraded, and its service still runs the former binary.
+func TestCommandsForGrowingNameAnEarlierRelease(t *testing.T) {
+	earlier := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusNotFound)
+		_ = json.NewEncoder(w).Encode(api.Error{Text: "that is not in this node's API", Reason: "no_such_path"})
+	}))
+	defer earlier.Close()
+	for _, command := range []string{"invite edge", "invite list", "machines", "leave", "store move --database postgres://db.example/weir"} {
+		newMember(t).refuses("earlier release", append(strings.Fields(command), "--admin", earlier.URL)...)
+	}
+}
+
+// Under systemd, weir join runs these arguments as the service's user, and reports success if they succeed.
+func TestAJoinWithoutAStartSucceedsOnlyForItsOwnInvitation(t *testing.T) {
+	tier.Long(t)
+	first, edge := newMember(t).start("serve"), newMember(t)
+	invitation := first.invite("edge")
+	join := func() {
+		t.Helper()
+		if code, _, errs := weir(t, invitation, edge.flags([]string{"join", "-", "--no-start", "--name=", "--address="})...); code != exitOK {
+			t.Fatal(errs)
+		}
+	}
+	join()
+	edge.start("serve")
+	join()
+	edge.cannotJoin("runs as the edge", first.invite("origin"))
 }

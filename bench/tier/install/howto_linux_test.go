@@ -109,6 +109,7 @@ func TestTheHowToAddsASecondMachine(t *testing.T) {
 		[]*Machine{first, second}[i].Run(fmt.Sprintf(`ip addr add 10.0.0.%d/24 dev eth0; ip link set eth0 up; hostname %s
 			printf '10.0.0.1 origin1\n10.0.0.2 edge2\n' >>/etc/hosts`, i+1, name))
 	}
+	first.Run("systemctl restart weir") // under ProtectHostname= it keeps the host name of its start
 	ann := linkFor(t, first, "ann")
 
 	invitation := regexp.MustCompile(`weir1-\w+`).FindString(typed(first, howTo(t, page, "weir invite")))

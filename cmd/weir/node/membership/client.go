@@ -71,6 +71,13 @@ func (c *client) dial(ctx context.Context, network, address string) (net.Conn, e
 
 func (c *client) close() { c.transport.CloseIdleConnections() }
 
+// prefer has the next call begin with the origin that has made an invitation with these addresses.
+func (c *client) prefer(via []string) {
+	if len(via) > 0 {
+		c.last = via[0]
+	}
+}
+
 // call sends a request to the origins in turn, until one decides it.
 func (c *client) call(ctx context.Context, origins []string, path string, request, response any) error {
 	failure := errors.New("this machine knows no other origin")

@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/api"
 	"weir/internal/loop"
+	"weir/internal/records/postgres"
 )
 
 // An inquiry is a member's request for what has changed.
@@ -75,6 +76,13 @@ func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 	if err != nil && !hasReason(err, reasonRemoved) {
 		return err
 	}
+	if s.entersFleet(n.View) {
+		unreached := tryDatabase(ctx, n.View.Database.URL)
+		m.report(ctx, "this encoder does not reach the service's database, and runs its own channels until it does", unreached)
+		if unreached != nil {
+			n.View.Database = database{}
+		}
+	}
 	m.changing.Lock()
 	defer m.changing.Unlock()
 	if err != nil {
@@ -86,6 +94,19 @@ func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 	}
 	m.report(ctx, "a change that an origin has sent is not in force", err)
 	return nil
+}
+
+// entersFleet reports whether a view gives an encoder its first database, without which it could then not start.
+func (s *state) entersFleet(v view) bool {
+	return s.Role == api.PartEncoder && s.View.Database.URL == "" && v.Database.URL != ""
+}
+
+func tryDatabase(ctx context.Context, url string) error {
+	db, err := postgres.Open(ctx, postgres.Options{URL: url})
+	if err != nil {
+		return err
+	}
+	return db.Close()
 }
 
 // takeView takes another origin's view, unless that is stale. At the same version an origin goes by its own records.

@@ -176,7 +176,7 @@ func (m *Member) prepareService(ctx context.Context, address string) error {
 		return cannotJoin("this origin is leaving the service: use %s", namesOf(s.otherOrigins()))
 	case !listed && len(s.otherOrigins()) > 0:
 		return cannotJoin("this origin has not received the service's records yet: use %s", namesOf(s.otherOrigins()))
-	case moves && s.Grown:
+	case moves && s.Grown && !hasMoved(s.Self.Address, address):
 		return api.About("address", cannotJoin("the other machines know this one as %s: leave the address out", s.Self.Address))
 	}
 	c := m.o.Origin.Config()

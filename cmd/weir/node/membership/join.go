@@ -36,6 +36,9 @@ func Join(ctx context.Context, o JoinOptions) (api.JoinedMachine, error) {
 	if err == nil {
 		err = o.checkState(was)
 	}
+	if errors.Is(err, ErrLeft) { // it still has its secrets if it was killed while it drained
+		err = Check(dir)
+	}
 	if err != nil {
 		return api.JoinedMachine{}, err
 	}
@@ -49,7 +52,7 @@ func Join(ctx context.Context, o JoinOptions) (api.JoinedMachine, error) {
 	}
 	defer c.close()
 	if was.isMember() {
-		return was.Self.shown(), o.rejoin(ctx, c, was, s)
+		return o.rejoin(ctx, c, was, s)
 	}
 	err = o.join(ctx, c, was, s)
 	if hasReason(err, reasonRemoved) { // while it was joining: the next attempt needs another key
@@ -72,27 +75,39 @@ func (o *JoinOptions) check() (err error) {
 // isMember reports whether a machine, whose state may be nil, has all that it needs to serve.
 func (s *state) isMember() bool { return s != nil && s.Self.State != "" && !s.hasLeft() }
 
-// CheckState returns an error if joining would lose what the machine has. It needs no lock.
-func (o *JoinOptions) CheckState() error {
+// CheckRunning is [Join] for a machine whose node runs. It returns an error unless that has joined by this invitation.
+// It needs no lock.
+func (o *JoinOptions) CheckRunning() error {
 	was, err := readState(o.Config.State)
-	if err != nil {
-		return err
+	if err == nil {
+		err = o.checkState(was)
 	}
-	return o.checkState(was)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w\nweir: weir runs on that state, so stop it first", err)
+	case !was.isMember():
+		return errors.New("this machine has left its service, and is still draining: run the same command again when weir has stopped")
+	case was.Invitation != o.Invitation.id():
+		return fmt.Errorf("this machine has joined already, and runs as the %s %s: stop weir first, or run weir leave to give it another role", was.Role, was.Self.Name)
+	}
+	return nil
 }
 
 func (o *JoinOptions) checkState(was *state) error {
 	dir := o.Config.State
+	store := filepath.Clean(o.Config.Origin.Store.Dir)
 	const remedy = "move that directory away, or name another with --state DIR"
 	switch {
 	case was == nil:
-		for _, used := range []string{keyPath(dir, ""), o.Config.Origin.Store.Dir, o.Config.Edge.Cluster.StateDir} {
+		for _, used := range []string{keyPath(dir, ""), store, o.Config.Edge.Cluster.StateDir} {
 			if hasFiles(used) {
 				return fmt.Errorf("this machine already has a state in %s, whose keys, channels and subscribers a join would replace: %s", dir, remedy)
 			}
 		}
 	case was.hasLeft() && was.Invitation == o.Invitation.id(): // as when a container is restarted
 		return ErrLeft
+	case was.hasLeft() && store != filepath.Join(dir, config.OriginDir) && hasFiles(store): // setAside does not move it
+		return fmt.Errorf("this machine already has a state in %s (origin.store.dir), from before it left: move that directory away", store)
 	case !was.isMember():
 	case was.Service != o.Invitation.service():
 		return fmt.Errorf("the invitation is for another service: this machine already has a state in %s, as the %s %s. Run weir leave first, %s", dir, was.Role, was.Self.Name, remedy)
@@ -109,31 +124,38 @@ func hasFiles(dir string) bool {
 	return errors.Is(err, fs.ErrPermission) || slices.ContainsFunc(entries, counts)
 }
 
-// rejoin is Join for a member. That takes the invitation only if the service has forgotten it, and starts anyway if it cannot.
-func (o *JoinOptions) rejoin(ctx context.Context, c *client, was, s *state) error {
+// rejoin is Join for a member. That takes the invitation only if the service has forgotten or removed it, and starts
+// anyway if no origin says so.
+func (o *JoinOptions) rejoin(ctx context.Context, c *client, was, s *state) (none api.JoinedMachine, _ error) {
 	dir := o.Config.State
 	if was.Invitation != s.Invitation || o.Address != "" && o.Address != was.Self.Address {
 		was.Via = s.Via // the origins may have other addresses by now
 		was.Self.Address, was.Roams = cmp.Or(o.Address, was.Self.Address), was.Roams && s.Roams
 		was.derive(time.Now())
 		if err := was.write(dir); err != nil {
-			return err
+			return none, err
 		}
 	}
 	asking, cancel := context.WithTimeout(ctx, startPatience)
 	defer cancel()
+	c.prefer(s.Via)
 	var offered offer
-	if c.call(asking, was.contacts(), previewPath, application{Secret: o.Invitation.head.Secret[:]}, &offered) != nil {
-		return nil
-	}
-	if offered.Role != was.Role {
-		return fmt.Errorf("the invitation is for an %s, and this machine already has the state of an %s: run weir leave first", offered.Role, was.Role)
-	}
-	if offered.Listed {
-		return nil
+	err := c.call(asking, was.contacts(), previewPath, application{Secret: o.Invitation.head.Secret[:]}, &offered)
+	switch {
+	case hasReason(err, reasonRemoved): // while it was down
+		was.leave()
+		if err := was.write(dir); err != nil {
+			return none, err
+		}
+		return Join(ctx, *o)
+	case err == nil && offered.Role != was.Role:
+		return none, fmt.Errorf("the invitation is for an %s, and this machine already has the state of an %s: run weir leave first", offered.Role, was.Role)
+	case err != nil, offered.Listed:
+		return was.Self.shown(), nil
 	}
 	s.Self.Ports = was.Self.Ports
-	return o.join(ctx, c, was, s)
+	err = o.join(ctx, c, was, s)
+	return s.Self.shown(), err
 }
 
 func (o *JoinOptions) join(ctx context.Context, c *client, was, s *state) error {

@@ -44,7 +44,11 @@ func (s *state) derive(now time.Time) {
 
 func (s *state) addShared(l config.Layer) {
 	maps.Copy(l, s.Shared.Keys)
-	if slices.ContainsFunc(s.View.Origins, func(o machine) bool { return o.Key != s.Self.Key && o.Address == s.Self.Address }) {
+	sharesHost := func(o machine) bool {
+		wasGone := o.State == api.MachineLeft && !o.Left.After(s.Self.Joined) // as this machine itself, before it joined again
+		return o.Key != s.Self.Key && o.Address == s.Self.Address && !wasGone
+	}
+	if slices.ContainsFunc(s.View.Origins, sharesHost) {
 		maps.DeleteFunc(l, func(key string, _ any) bool { return strings.HasPrefix(key, "ports.") }) // the origin has them
 	}
 }

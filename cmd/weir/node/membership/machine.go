@@ -159,5 +159,10 @@ func isOwnAddress(address string) bool {
 	return err != nil || slices.ContainsFunc(all, func(a net.Addr) bool { return strings.HasPrefix(a.String(), address+"/") })
 }
 
+// hasMoved reports whether this machine has one IP address in place of another, as after a restore on a new machine.
+func hasMoved(from, to string) bool {
+	return net.ParseIP(from) != nil && !isOwnAddress(from) && isOwnAddress(to)
+}
+
 // timestamp returns the time as records have it.
 func timestamp() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }

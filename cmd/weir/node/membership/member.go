@@ -199,6 +199,9 @@ func (m *Member) change(edit func(*state)) error {
 		}
 	}
 	m.state.Store(&next)
+	if was.Layer["origin.database_file"] != nil && was.View.Database.URL != next.View.Database.URL {
+		m.report(context.Background(), "restart this machine", errors.New("the URL of the service's database has changed"))
+	}
 	return nil
 }
 

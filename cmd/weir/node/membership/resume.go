@@ -90,9 +90,7 @@ func (s *state) catchUp(ctx context.Context, dir string) error {
 	var n news
 	q := s.inquiry()
 	q.Shared = math.MaxInt64 // the running node takes those, once it has checked them
-	if len(s.Via) > 0 {
-		c.last = s.Via[0] // which has admitted the machine, as a rule
-	}
+	c.prefer(s.Via)
 	err = c.call(ctx, s.contacts(), followPath, q, &n)
 	if local := c.local.Load(); local != nil && s.Roams && !isOwnAddress(s.Self.Address) {
 		s.Self.Address = *local
@@ -100,6 +98,9 @@ func (s *state) catchUp(ctx context.Context, dir string) error {
 	switch {
 	case err == nil:
 		s.Self.State = api.MachineJoined
+		if s.entersFleet(n.View) { // the running node does so, once it has reached the database
+			n.View.Database = database{}
+		}
 		s.takeView(n.View)
 	case hasReason(err, reasonRemoved):
 		s.leave()

@@ -1,0 +1,70 @@
+package membership
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"weir/bench/fixture/testport"
+	"weir/internal/api"
+)
+
+func TestAnEdgeFollowsAnOriginThatWasRestoredAtAnotherAddress(t *testing.T) {
+	m := firstMachine(t, "")
+	o := withSecond(t, m, api.PartEdge)
+	_, err := m.Invite(t.Context(), api.InvitationRequest{Role: api.PartEdge, Address: "localhost"})
+	wantError(t, err, "leave the address out")
+
+	const lost = "127.0.0.2" // which no interface lists
+	must(t, m.change(func(s *state) { s.Self.Address = lost }))
+	must(t, m.followRecords(t.Context()))
+	s := stateOf(t, o)
+	s.View, s.Via = m.registry.view(), nil
+	must(t, s.write(o.Config.State))
+
+	o.Invitation = invited(t, m, api.InvitationRequest{Role: api.PartEdge}).Invitation
+	must(t, m.followRecords(t.Context())) // as it does each second
+	if origins := fmt.Sprint(loaded(t, o).Edge.Origins); !strings.Contains(origins, "127.0.0.1") {
+		t.Errorf("the edge fetches from %s", origins)
+	}
+}
+
+// oneKey gives all publishers the same key.
+type oneKey struct{}
+
+func (oneKey) Add(context.Context, api.PublisherRequest) (api.Publisher, error) {
+	return api.Publisher{Secret: strings.Repeat("4f1c2b9a", 4)}, nil
+}
+
+func (oneKey) Withdraw(context.Context, string) (api.Publisher, error) { return api.Publisher{}, nil }
+
+// The URL names the origin's loopback, or a firewall is in the way.
+func TestAnEncoderThatDoesNotReachTheNewDatabaseKeepsItsConfig(t *testing.T) {
+	m := firstMachine(t, "")
+	m.o.Origin.Publishers = oneKey{}
+	o := withSecond(t, m, api.PartEncoder)
+	must(t, m.SetDatabase(t.Context(), "postgres://weir@"+testport.Loopback(t, 1)()+"/weir"))
+	must(t, Resume(t.Context(), o.Config))
+	encoder, err := New(Options{Dir: o.Config.State, Log: m.o.Log, Apply: m.o.Apply})
+	must(t, err)
+	c, err := newClient(encoder.state.Load())
+	must(t, err)
+	defer c.close()
+	must(t, encoder.followOnce(t.Context(), c, encoder.state.Load()))
+	if l := stateOf(t, o).Layer; l["origin.database_file"] != nil || len(encoder.Warnings()) != 1 {
+		t.Errorf("it has %v, and warns of %q", l, encoder.Warnings())
+	}
+}
+
+// A running node connects with the former password, and would lose its database at the next connection.
+func TestANewPasswordOfTheDatabaseAsksForARestart(t *testing.T) {
+	m := firstMachine(t, "")
+	withSecond(t, m, api.PartEdge)
+	for want, password := range []string{"former", "next"} {
+		must(t, m.SetDatabase(t.Context(), "postgres://weir:"+password+"@db.example/weir"))
+		if got := m.Warnings(); len(got) != want {
+			t.Errorf("with the %s password it warns of %q", password, got)
+		}
+	}
+}
