@@ -32,6 +32,8 @@ type Directory struct {
 	Rights *rights.Rules `json:"rights,omitempty"` // nil: the origin does not know them yet, or is of an earlier release
 
 	Settings *Settings `json:"settings,omitempty"` // nil: the service has none
+
+	Reports bool `json:"reports,omitempty"` // the origin takes the reports of its edges
 }
 
 // Settings are those of the service that concern edges.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/reports"
 	"weir/internal/directory"
 )
 
@@ -21,7 +22,9 @@ func (b *originNode) openDirectory(*config.Origin) error {
 	if p.current == nil {
 		p.current = b.ownChannels()
 	}
-	p.Server = directory.NewServer(b.settings.Announcing(b.withRights(b.encryption.Announcing(p.current)), b.live.get))
+	source := b.withRights(b.encryption.Announcing(p.current))
+	source = b.settings.Announcing(source, b.live.get)
+	p.Server = directory.NewServer(reports.Announcing(source))
 	return nil
 }
 

@@ -99,15 +99,18 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 // openAlone makes an encoder that pushes all its channels to the origins of its config.
 func (b *encodeNode) openAlone(cfg *config.Origin) error {
 	var origins []web.Handler
+	var ingests []*settings.Ingest
 	for _, text := range cfg.Encoder.Origins {
 		c, err := b.client(text, cfg.Encoder.Key)
 		if err != nil {
 			return fmt.Errorf("encoder.origins: %w", err)
 		}
-		origins = append(origins, c)
+		ingest := &settings.Ingest{Client: c}
+		origins = append(origins, ingest)
+		ingests = append(ingests, ingest)
 	}
-	b.settings.follow = func(ctx context.Context) error { return b.settings.FollowIngest(ctx, origins) }
-	b.reportTo(&cfg.Encoder, origins)
+	b.settings.follow = func(ctx context.Context) error { return b.settings.FollowIngest(ctx, ingests) }
+	b.reportTo(&cfg.Encoder, ingests)
 	inMemory, err := records.Open(records.Options{}) // the file alone keeps the channels
 	if err != nil {
 		return err

@@ -105,6 +105,32 @@ func TestAnOriginWithoutTheSecretGetsNoEncryptedChannel(t *testing.T) {
 	b.wantScheme("/live/free", "none")
 }
 
+func TestAChannelLeavesAnOriginWhoseKeyServerFails(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	database := pgserver.Start(t).URL
+	join := func(away bool, earlier ...*pairSite) *pairSite {
+		vendor := new(keyserver.Server)
+		vendor.Away.Store(away)
+		server := httptest.NewServer(vendor)
+		t.Cleanup(server.Close)
+		s := loneSite(t)
+		s.write("auth", keyserver.Authorization)
+		s.joinsFleet(database, earlier, "channels: {news: {encryption: cbcs}}",
+			"drm: {key_server: {url: '"+server.URL+"/v2', header_file: "+filepath.Join(s.dir, "auth")+"}}")
+		return s
+	}
+	a := join(true)
+	pushClip(t, a.Addrs().Ingest, "", "news")
+	pushClip(t, a.Addrs().Ingest, "", "free")
+	eventually(t, "the key server fails", a.origin.keys.LacksKeyServer)
+	b := join(false, a)
+	eventually(t, "the encrypted channel moves", func() bool { return b.origin.fleet.Placement("news").Origin == "origin1" })
+	if got := b.origin.fleet.Placement("free").Origin; got != "origin0" {
+		t.Errorf("the clear channel is on %s", got)
+	}
+}
+
 func TestEncryptionThatWouldEndAChannelIsRefused(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()

@@ -231,6 +231,7 @@ func (b *originNode) assemble(cfg *config.Origin) (err error) {
 	if err := b.serveIngest(&cfg.Ingest); err != nil {
 		return err
 	}
+	b.life.onStop("requests for settings", b.settings.encoders.Dismiss)
 	if cfg.Peer.On() {
 		b.life.background("encoder", func(ctx context.Context) error { return b.transcoder.RunPaired(ctx, b.pulled) })
 	} else {
@@ -273,7 +274,7 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 		b.public = b.unguarded // the operator's page plays the channels of other origins too
 	}
 	b.unguarded = b.keys.ToEdges(b.state.endless.Viewers(b.unguarded))
-	b.unguarded = b.takingReports(b.unguarded, b.isFromEdge)
+	b.unguarded = b.takingReports(b.unguarded, b.trustOfEdge)
 	b.guarded.replace(originAccess(cfg.Access, b.log).Guard(b.subscribers.Before(b.directory.Before(b.unguarded))))
 	balancer := func(a netip.Addr) bool { return b.live.get().Balancers.Has(a) }
 	return b.viewers.serve(b.life, wire.FastOptions{Handler: handler, Log: b.log, Registerer: b.o.Registry, Balancer: balancer}, originLimits(cfg), identity{tls: &cfg.TLS})

@@ -8,6 +8,8 @@ import (
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/reports"
+	"weir/cmd/weir/node/settings"
+	"weir/edge"
 	"weir/edge/cluster"
 	"weir/internal/api"
 	"weir/internal/web"
@@ -52,11 +54,13 @@ func (n *Node) traits(f *reports.Fingerprints) reports.Traits {
 	return all
 }
 
-// takingReports returns next with the path for the nodes whose requests it admits.
-func (n *Node) takingReports(next web.Handler, admits func(*web.Request) bool) web.Handler {
+// takingReports returns next with the path for the nodes that it has some trust in.
+func (n *Node) takingReports(next web.Handler, trustOf func(*web.Request) reports.Trust) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if req.Path == reports.OriginPath && admits(req) {
-			return n.reports.exchange.ServeOrigin(req)
+		if req.Path == reports.OriginPath {
+			if trust := trustOf(req); trust != reports.Stranger {
+				return n.reports.exchange.ServeOrigin(req, trust)
+			}
 		}
 		return next.Serve(ctx, req)
 	})
@@ -68,7 +72,7 @@ func (b *originNode) addReports(*config.Origin) error {
 		t.AddOrigin(f, b.live.get(), b.keys.UnrecordedSecret())
 	})
 	b.reports.encrypts = func() bool { return len(*b.encryption.Listed()) > 0 }
-	b.ingest = b.takingReports(b.ingest, b.isFromEncoder)
+	b.ingest = b.takingReports(b.ingest, b.trustOfEncoder)
 	admit := b.beforeBody
 	b.beforeBody = func(req *web.Request) error {
 		if req.Path == reports.OriginPath && b.isFromEncoder(req) {
@@ -79,14 +83,20 @@ func (b *originNode) addReports(*config.Origin) error {
 	return nil
 }
 
-// isFromEdge reports whether a request proves a secret that the origin shares with its edges.
-func (b *originNode) isFromEdge(req *web.Request) bool {
+func (b *originNode) trustOfEdge(req *web.Request) reports.Trust {
 	cfg := b.live.get()
-	all := cfg.Subscribers.Secrets()
+	var pullKeys []string
 	for _, k := range cfg.Access.Keys {
-		all = append(all, k.Secret)
+		pullKeys = append(pullKeys, k.Secret)
 	}
-	return reports.Proves(req, all)
+	return reports.TrustOfEdge(req, cfg.Subscribers.Secrets(), pullKeys)
+}
+
+func (b *originNode) trustOfEncoder(req *web.Request) reports.Trust {
+	if b.isFromEncoder(req) {
+		return reports.Member
+	}
+	return reports.Stranger
 }
 
 // isFromEncoder reports whether a request has the key of a publisher in vod.encoders. Other publishers may be customers.
@@ -103,9 +113,9 @@ func (e *edgeNode) addReports(*config.Edge) error {
 	p := &e.reports
 	p.neighbours, p.origins = e.neighbours, e.reportedOrigins
 	p.traits = append(p.traits, func(t reports.Traits, f *reports.Fingerprints) {
-		origins, _ := e.reportedOrigins()
+		pulls := slices.ContainsFunc(e.origins.List(), func(o edge.Origin) bool { return o.Name != e.dialer.local })
 		t.AddEdge(f, reports.Edge{Config: e.live.get(), Counting: e.secrets.ledger.CountingKeys, Fetched: e.verifier.Fetched(),
-			HasSubscribers: e.subscribers != nil && e.subscribers.Len() > 0, Pulls: len(origins) > 0,
+			HasSubscribers: e.subscribers != nil && e.subscribers.Len() > 0, Pulls: pulls,
 			HasEncrypted: p.encrypts != nil && p.encrypts()})
 	})
 	return nil
@@ -132,30 +142,31 @@ func (e *edgeNode) neighbours() map[string]web.Handler {
 	return all
 }
 
-// reportedOrigins returns the edge's origins in other processes, if it has secrets to show them. Those of routes may
-// belong to other services.
+// reportedOrigins returns the edge's origins in other processes that take reports, if it has secrets to show them.
+// Those of routes may belong to other services.
 func (e *edgeNode) reportedOrigins() (all map[string]web.Handler, secrets []string) {
 	cfg := e.live.get()
 	secrets = slices.DeleteFunc([]string{cfg.OriginKey, cfg.Subscribers.Secret}, func(s string) bool { return s == "" })
 	all = map[string]web.Handler{}
 	for _, o := range e.origins.List() {
-		if len(secrets) > 0 && o.Name != e.dialer.local {
+		if len(secrets) > 0 && o.Name != e.dialer.local && e.edge.TakesReports(o.Name) {
 			all[hostOfOrigin(o.Name)] = o.Handler
 		}
 	}
 	return all, secrets
 }
 
-// reportTo has an encoder outside a fleet post to the clients of encoder.origins.
-func (b *encodeNode) reportTo(cfg *config.Encoder, clients []web.Handler) {
-	if cfg.Key == "" {
-		return
+// reportTo has an encoder outside a fleet post to those of encoder.origins that take its reports.
+func (b *encodeNode) reportTo(cfg *config.Encoder, origins []*settings.Ingest) {
+	b.reports.origins = func() (map[string]web.Handler, []string) {
+		all := map[string]web.Handler{}
+		for i, origin := range origins {
+			if origin.TakesReports() {
+				all[hostOfOrigin(cfg.Origins[i])] = origin
+			}
+		}
+		return all, nil // the clients send the key
 	}
-	all := map[string]web.Handler{}
-	for i, client := range clients {
-		all[hostOfOrigin(cfg.Origins[i])] = client
-	}
-	b.reports.origins = func() (map[string]web.Handler, []string) { return all, nil } // the clients send the key
 }
 
 func (b *encodeNode) addTraits(t reports.Traits, _ *reports.Fingerprints) { t.AddEncoder(b.live.get()) }

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -11,7 +12,7 @@ import (
 	"weir/cmd/weir/node/reports"
 )
 
-// No node has admin.origins, and the edges are in no cluster.
+// No node has admin.origins, and the edges are in no cluster and have the same name.
 func TestEachNodeShowsTheWarningsOfAll(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
@@ -20,11 +21,13 @@ func TestEachNodeShowsTheWarningsOfAll(t *testing.T) {
 	c.Ingest.Publishers = []config.Publisher{{Name: "box", Secret: encoderKey}, {Name: "customer", Secret: "key-of-a-customer"}}
 	c.VOD.Encoders = []string{"box"}
 	origin := startOrigin(t, c, func(o *Options[config.Origin]) { o.Warnings = warnsOf("rain") })
+	pushClip(t, origin.Addrs().Ingest, encoderKey, "news")
 	nodes := []*running{origin}
 	for _, name := range []string{"hail", "snow"} {
 		c := edgeConfig("http://" + origin.Addrs().Viewers)
-		c.Name, c.OriginKey = name+"-edge", firstPullKey
+		c.Name, c.OriginKey = "twin", firstPullKey
 		nodes = append(nodes, startEdge(t, c, func(o *Options[config.Edge]) { o.Warnings = warnsOf(name) }))
+		awaitText(t, nodes[len(nodes)-1].Addrs().Viewers, "/live/news/index.m3u8", "#EXTM3U") // that shows the origin to be a weir
 	}
 	c = originConfig()
 	c.Encoder.Origins, c.Encoder.Key = []string{"http://" + origin.Addrs().Ingest}, encoderKey
@@ -46,6 +49,36 @@ func TestEachNodeShowsTheWarningsOfAll(t *testing.T) {
 			t.Errorf("%s receives %s", who, body)
 		}
 	}
+}
+
+func TestAnotherServerHearsNothingOfReports(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == reports.OriginPath {
+			t.Errorf("it receives %s %s", r.Method, r.URL)
+		}
+		http.NotFound(w, r)
+	}))
+	t.Cleanup(other.Close)
+	origin := startOrigin(t, guardedOrigin(t))
+	c := edgeConfig("http://" + origin.Addrs().Viewers)
+	c.Origins, c.OriginKey = append(c.Origins, other.URL), firstPullKey
+	edge := startEdge(t, c, func(o *Options[config.Edge]) { o.Warnings = warnsOf("hail") })
+	origin.awaitProblem(t, 2, "hail")
+	edge.awaitProblem(t, 2, "hail")
+}
+
+func TestAnEdgeWithAnotherSecretIsNoticed(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	o := guardedOrigin(t)
+	o.Subscribers.Secret = pairKey
+	origin := startOrigin(t, o)
+	c := edgeConfig("http://" + origin.Addrs().Viewers)
+	c.OriginKey, c.Subscribers.Secret, c.Cluster.StateDir = firstPullKey, "another-"+pairKey, t.TempDir()
+	startEdge(t, c)
+	origin.awaitProblem(t, 1, `differ in subscribers.secret_file, .*the edge at 127.0.0.1`)
 }
 
 func warnsOf(text string) func() []string { return func() []string { return []string{text} } }

@@ -19,6 +19,8 @@ type settingsPart struct {
 	*settings.Keeper
 	layers settings.Node
 	follow func(context.Context) error // passes changes to the keeper
+
+	encoders *settings.EncoderServer // of an origin
 }
 
 // SettingsFile returns where a node with an *Origin, an *Edge or a *Serve keeps its copy of the service's settings; "":
@@ -111,21 +113,22 @@ func (b *originNode) checkSettings(ctx context.Context, next any) error {
 // serveSettings has the ingest listener tell encoders their settings.
 func (b *originNode) serveSettings(cfg *config.Origin) error {
 	var keys origin.Keyring
-	ingest, beforeBody := b.ingest, b.beforeBody
-	b.ingest = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if !settings.IsEncoderRequest(req) {
-			return ingest.Serve(ctx, req)
-		}
+	identify := func(req *web.Request) settings.Publisher {
 		if !cfg.Ingest.Keyed() { // only this machine reaches the listener
-			return b.settings.ToEncoder(true), nil
+			return settings.Publisher{Known: true, Own: true}
 		}
 		all := b.publishers.All()
 		for i := range keys.Having(all, strings.TrimPrefix(req.Header.Get("Authorization"), "Bearer ")) {
 			p := &all[i]
-			return b.settings.ToEncoder(len(p.Channels) == 0 || slices.Contains(p.Channels, "*") || slices.Contains(b.live.get().VOD.Encoders, p.Name)), nil
+			named := slices.Contains(b.live.get().VOD.Encoders, p.Name)
+			own := named || len(p.Channels) == 0 || slices.Contains(p.Channels, "*")
+			return settings.Publisher{Known: true, Own: own, Reports: named && b.isFromEncoder(req)}
 		}
-		return settings.UnknownPublisher(), nil
-	})
+		return settings.Publisher{}
+	}
+	b.settings.encoders = &settings.EncoderServer{Keeper: b.settings.Keeper, Identify: identify, Next: b.ingest}
+	b.ingest = b.settings.encoders
+	beforeBody := b.beforeBody
 	b.beforeBody = func(req *web.Request) error {
 		if settings.IsEncoderRequest(req) {
 			return nil

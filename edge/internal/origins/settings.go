@@ -15,3 +15,12 @@ func (o *Stage) Settings() (all []*directory.Settings) {
 	}
 	return all
 }
+
+// TakesReports reports whether the directory of an origin says so.
+func (o *Stage) TakesReports(origin string) bool {
+	d := &o.directories
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	r := d.reports[origin]
+	return r != nil && r.Directory != nil && r.Reports
+}

@@ -31,8 +31,8 @@ const (
 
 // listMachines requests the reports of all other nodes at once.
 func (a *Server) listMachines(r *http.Request) (int, any, error) {
-	var mu sync.Mutex // guards others
-	var others []api.Machine
+	var mu sync.Mutex // guards others and copies
+	var others, copies []api.Machine
 	add := func(found ...api.Machine) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -54,7 +54,18 @@ func (a *Server) listMachines(r *http.Request) (int, any, error) {
 	if a.passesOn(r) {
 		o, header := a.origins.config(), a.guard.caller(r).header()
 		for _, origin := range o.URLs {
-			calls.Go(func() { add(o.machines(r.Context(), strings.TrimRight(origin, "/"), header, members)...) })
+			calls.Go(func() {
+				found := o.machines(r.Context(), strings.TrimRight(origin, "/"), header)
+				mu.Lock()
+				defer mu.Unlock()
+				for _, m := range found {
+					if members[m.Name] && !slices.Contains(m.Parts, api.PartOrigin) { // the cluster's edges report for themselves
+						copies = append(copies, m)
+					} else {
+						others = append(others, m)
+					}
+				}
+			})
 		}
 	}
 	var further []api.Machine
@@ -62,19 +73,20 @@ func (a *Server) listMachines(r *http.Request) (int, any, error) {
 		further = a.o.Survey(r.Context())
 	}
 	calls.Wait()
+	further = append(further, copies...)
 	slices.SortFunc(others, compareMachines)
 	return http.StatusOK, api.ListMachines(withFurther(append([]api.Machine{a.Machine()}, others...), further)), nil
 }
 
-// withFurther adds the machines that a list lacks. Their reports may be seconds old, so one with a listed name is taken to
-// be from before a restart.
+// withFurther adds the machines that a list lacks. Their reports may be seconds old, so none stands in for a listed
+// machine that has not responded.
 func withFurther(all, further []api.Machine) []api.Machine {
-	names, ids := map[string]bool{}, map[string]bool{}
+	silent, ids := map[string]bool{}, map[string]bool{}
 	for _, m := range all {
-		names[m.Name], ids[m.ID] = true, true
+		silent[m.Name], ids[m.ID] = m.ID == "", true
 	}
 	for _, m := range further {
-		if !names[m.Name] && !ids[m.ID] {
+		if !silent[m.Name] && !ids[m.ID] {
 			all = append(all, m)
 			ids[m.ID] = true
 		}
@@ -116,8 +128,8 @@ func fetchMachine(ctx context.Context, name string, node web.Handler) (m api.Mac
 	return m
 }
 
-// machines returns an origin and the nodes that it knows, but for the members of this edge's cluster.
-func (o Origins) machines(ctx context.Context, origin string, header http.Header, members map[string]bool) []api.Machine {
+// machines returns an origin and the nodes that it knows.
+func (o Origins) machines(ctx context.Context, origin string, header http.Header) []api.Machine {
 	ctx, cancel := context.WithTimeout(ctx, originTimeout)
 	defer cancel()
 	host := origin
@@ -130,8 +142,7 @@ func (o Origins) machines(ctx context.Context, origin string, header http.Header
 		if own := &all.Machines[0]; own.Name == api.PartOrigin {
 			own.Name = host
 		}
-		// This edge and its cluster report for themselves, and the origin's copy is seconds old.
-		return slices.DeleteFunc(all.Machines, func(m api.Machine) bool { return members[m.Name] && !slices.Contains(m.Parts, api.PartOrigin) })
+		return all.Machines
 	}
 	m := api.Machine{Name: host, Parts: []string{api.PartOrigin}}
 	status, failure := o.status(ctx, origin) // an older weir has that too, and it needs no token

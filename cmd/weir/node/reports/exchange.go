@@ -50,11 +50,14 @@ type report struct {
 	Traits Traits        `json:"traits,omitempty"`
 	Others []api.Machine `json:"others,omitempty"`
 
-	received time.Time
-	posted   bool // else it was polled
+	received   time.Time
+	postedFrom string // an address; "": it was polled
+	doubtful   bool   // it is compared, but not listed
+	superseded bool   // its sender seems to have restarted
 }
 
-func (r *report) isCurrent() bool { return time.Since(r.received) < currentFor }
+func (r *report) isCurrent() bool { return !r.superseded && time.Since(r.received) < currentFor }
+func (r *report) isListed() bool  { return r.isCurrent() && !r.doubtful }
 
 // Options configures an [Exchange]. Machine, Traits and Log are required.
 type Options struct {
@@ -63,7 +66,7 @@ type Options struct {
 	Traits func(*Fingerprints) Traits
 	// Nodes returns the others of the pair or the fleet, and Neighbours some edges of the cluster, by their names.
 	Nodes, Neighbours func() map[string]web.Handler
-	// Origins returns the origins to post to, and the secrets that the node shares with them.
+	// Origins returns the origins that have said that they take reports, and the secrets that the node shares with them.
 	Origins    func() (byName map[string]web.Handler, secrets []string)
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
@@ -80,7 +83,7 @@ type Exchange struct {
 	origins      map[string]*originState
 
 	mu       sync.Mutex         // guards the rest
-	heard    map[string]*report // by the sender's name, with its address if it has posted
+	heard    map[string]*report // by the sender's name, with its ID if it has posted
 	warnings []string
 }
 
@@ -189,7 +192,7 @@ func (x *Exchange) Serve(_ context.Context, req *web.Request) (*web.Response, er
 func (x *Exchange) overview() *report {
 	out := &report{Machine: x.o.Machine()}
 	for _, r := range x.reports() {
-		if r.isCurrent() {
+		if r.isListed() {
 			out.Others = append(out.Others, r.Machine)
 		}
 	}
@@ -217,7 +220,7 @@ func (x *Exchange) Survey(ctx context.Context) (all []api.Machine) {
 		all = append(all, r.Machine)
 	}
 	for _, r := range x.reports() {
-		if r.posted && r.isCurrent() {
+		if r.postedFrom != "" && r.isListed() {
 			all = append(all, r.Machine)
 		}
 	}
@@ -235,7 +238,7 @@ func (x *Exchange) overviews(ctx context.Context, nodes map[string]web.Handler, 
 		calls.Go(func() {
 			r, _, err := fetch(ctx, nodes[name], &web.Request{Method: http.MethodGet, Path: path, Query: queryAll, Header: credentials(secrets)})
 			if err != nil || r.ID == "" {
-				x.o.Log.Debug("another node has sent no report", "node", name, "error", err) // it may be an earlier release, or no weir
+				x.o.Log.Debug("another node has sent no report", "node", name, "error", err) // it may be an earlier release, or have another secret
 				return
 			}
 			if r.Name == api.PartOrigin {

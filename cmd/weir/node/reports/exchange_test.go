@@ -29,7 +29,7 @@ type node struct {
 func startNode(t *testing.T, name string, o Options, warnings ...string) *node {
 	n := new(node)
 	o.Log = slog.New(slog.DiscardHandler)
-	o.Machine = func() api.Machine { return api.Machine{ID: name, Name: name, Warnings: warnings} }
+	o.Machine = func() api.Machine { return api.Machine{ID: fmt.Sprintf("%p", n), Name: name, Warnings: warnings} }
 	o.Traits = func(*Fingerprints) Traits {
 		all := Traits{}
 		all.set("player.serve", n.player.Load())
@@ -41,13 +41,13 @@ func startNode(t *testing.T, name string, o Options, warnings ...string) *node {
 }
 
 func (n *node) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
-	switch {
+	switch trust := TrustOfEdge(req, []string{"", "shared"}, []string{"pull"}); {
 	case n.dead.Load():
 		return nil, errors.New("connection refused")
 	case req.Path == PeerPath:
 		return n.Exchange.Serve(ctx, req)
-	case Proves(req, []string{"", "shared"}):
-		return n.ServeOrigin(req)
+	case trust != Stranger:
+		return n.ServeOrigin(req, trust)
 	}
 	return web.Text(http.StatusNotFound, ""), nil
 }
@@ -130,21 +130,52 @@ func TestAnOriginHearsOnlyNodesThatShareASecret(t *testing.T) {
 	})
 }
 
-func TestAnotherServerReceivesNoReport(t *testing.T) {
+func TestAPullKeyAloneShowsOnlyADifference(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var requests atomic.Int32
-		startNode(t, "a", posting(web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
-			requests.Add(1)
-			if req.Body != nil {
-				t.Error("it receives one")
+		origin := startNode(t, "origin", Options{})
+		start := func(name, secret string) *Exchange {
+			o := posting(origin, secret)
+			o.Log = slog.New(slog.DiscardHandler)
+			o.Machine = func() api.Machine { return api.Machine{ID: "same", Name: name, Warnings: []string{name}} }
+			o.Traits = func(*Fingerprints) Traits {
+				all := Traits{}
+				for _, key := range []string{"subscribers.secret_file", "tokens", "cors.origins"} {
+					all.set(key, name)
+				}
+				return all
 			}
-			return web.Text(http.StatusOK, "{}"), nil
-		}), "shared"))
-		time.Sleep(3 * time.Minute)
-		if n := requests.Load(); n != 3 {
-			t.Errorf("%d probes", n)
+			x := New(o)
+			go x.Run(t.Context())
+			return x
+		}
+		own, cdn := start("own", "shared"), start("CDN", "pull")
+		time.Sleep(20 * time.Second)
+		if got := cdn.Survey(t.Context()); got != nil {
+			t.Errorf("it reads %v", got)
+		}
+		if got := own.Survey(t.Context()); len(got) != 2 {
+			t.Errorf("the machines are %v", got)
+		}
+		if got := origin.Warnings(); len(got) != 1 || !strings.Contains(got[0], "subscribers.secret_file") || strings.Contains(got[0], "CDN") {
+			t.Errorf("the warnings are %q", got)
 		}
 	})
+}
+
+func TestARestartedEdgeIsListedOnce(t *testing.T) {
+	x := New(Options{Log: slog.New(slog.DiscardHandler)})
+	for _, step := range []struct {
+		id   string
+		want int
+	}{{"first", 1}, {"second", 1}, {"first", 2}, {"second", 2}} { // they turn out to be two of one name
+		body := strings.NewReader(fmt.Sprintf(`{"id": %q, "name": "edge"}`, step.id))
+		if err := x.take(&web.Request{Body: body}, Member); err != nil {
+			t.Fatal(err)
+		}
+		if got := x.Survey(t.Context()); len(got) != step.want {
+			t.Errorf("after a post of the %s: %v", step.id, got)
+		}
+	}
 }
 
 func TestSecretsAgreeWhileTheyAreReplaced(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"weir/internal/api"
+	"weir/internal/directory"
 	"weir/internal/web"
 )
 
@@ -27,21 +29,33 @@ const OriginPath = "/-/reports"
 const (
 	// credentialField proves that a request comes from a node. The pull key does not, since a CDN adds it to viewers' requests.
 	credentialField = "Weir-Report-Credential"
-	// greeting is the ID in the response to a probe.
-	greeting = "weir takes reports"
-	// probeAgain is how long a server is left alone that takes no reports.
-	probeAgain = time.Minute
+	// afterRefusal is how long a node posts nothing to an origin that has refused its report.
+	afterRefusal = time.Minute
 
 	maxPost     = 32 << 10 // bytes
 	maxWarnings = 16 << 10 // bytes of those, as JSON
 	maxSenders  = 2048
+	maxDoubtful = 64 // of those
 )
 
-// An originState is what a node knows of an origin. It posts only after a probe, since the server may be another company's.
-type originState struct {
-	takes     bool
-	nextProbe time.Time
+// Announcing has the directories of source say that the origin takes reports. Edges send nothing to other servers.
+func Announcing(source func() *directory.Directory) func() *directory.Directory {
+	var last, from *directory.Directory
+	return func() *directory.Directory {
+		d := source()
+		if d == nil {
+			return nil
+		}
+		if d != from {
+			last, from = new(*d), d
+			last.Reports = true
+		}
+		return last
+	}
 }
+
+// An originState is what a node knows of an origin.
+type originState struct{ nextPost time.Time }
 
 func (x *Exchange) postToAll(ctx context.Context, own *report, origins map[string]web.Handler, secrets []string) {
 	states := make(map[string]*originState, len(origins))
@@ -60,17 +74,8 @@ func (x *Exchange) postToAll(ctx context.Context, own *report, origins map[strin
 }
 
 func (s *originState) post(ctx context.Context, origin web.Handler, own report, secrets []string) error {
-	if time.Now().Before(s.nextProbe) {
+	if time.Now().Before(s.nextPost) {
 		return nil
-	}
-	if !s.takes {
-		r, status, err := fetch(ctx, origin, &web.Request{Method: http.MethodGet, Path: OriginPath, Header: credentials(secrets)})
-		if err != nil || r.ID != greeting {
-			if status != 0 && status < http.StatusInternalServerError {
-				s.nextProbe = time.Now().Add(probeAgain)
-			}
-			return err
-		}
 	}
 	own.Warnings = shortened(own.Warnings)
 	text, err := json.Marshal(own)
@@ -80,8 +85,10 @@ func (s *originState) post(ctx context.Context, origin web.Handler, own report, 
 	header := credentials(secrets)
 	header.Set("Content-Type", "application/json")
 	header.Set("Content-Length", strconv.Itoa(len(text)))
-	_, _, err = fetch(ctx, origin, &web.Request{Method: http.MethodPost, Path: OriginPath, Header: header, Body: bytes.NewReader(text)})
-	s.takes = err == nil
+	_, status, err := fetch(ctx, origin, &web.Request{Method: http.MethodPost, Path: OriginPath, Header: header, Body: bytes.NewReader(text)})
+	if status/100 == 4 {
+		s.nextPost = time.Now().Add(afterRefusal)
+	}
 	return err
 }
 
@@ -116,8 +123,32 @@ func credential(secret string) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// Proves reports whether a request comes from a node that has one of the secrets.
-func Proves(req *web.Request, secrets []string) bool {
+// Trust is how far an origin believes the sender of a request.
+type Trust int
+
+// The degrees of trust.
+const (
+	Stranger Trust = iota
+	Doubtful       // a CDN, or an edge that lacks the subscribers' secret
+	Member         // a node of the service
+)
+
+// TrustOfEdge returns what a request proves to an origin with these secrets. A CDN has a pull key too, so that makes a
+// member only where there is no subscribers' secret.
+func TrustOfEdge(req *web.Request, subscribers, pullKeys []string) Trust {
+	switch {
+	case proves(req, subscribers):
+		return Member
+	case !proves(req, pullKeys):
+		return Stranger
+	case cmp.Or(subscribers...) != "":
+		return Doubtful
+	}
+	return Member
+}
+
+// proves reports whether a request comes from a node that has one of the secrets.
+func proves(req *web.Request, secrets []string) bool {
 	if req.Header.Has("CDN-Loop") {
 		return false
 	}
@@ -128,32 +159,79 @@ func Proves(req *web.Request, secrets []string) bool {
 	})
 }
 
-// ServeOrigin responds to an edge or an encoder at [OriginPath]. The caller verifies that node. No response has traits.
-func (x *Exchange) ServeOrigin(req *web.Request) (*web.Response, error) {
+// ServeOrigin responds at [OriginPath] to a sender that is no [Stranger]. No response has traits.
+func (x *Exchange) ServeOrigin(req *web.Request, trust Trust) (*web.Response, error) {
 	if req.Method == http.MethodPost && req.Body != nil {
-		if err := x.take(req); err != nil {
+		if err := x.take(req, trust); err != nil {
 			return nil, err
 		}
-	} else if req.Query == queryAll {
-		return respond(x.overview())
+		return respond(&report{})
 	}
-	return respond(&report{Machine: api.Machine{ID: greeting}})
+	if trust != Member {
+		return nil, web.Errorf(http.StatusForbidden, "warnings are only for edges with the origin's subscribers.secret_file")
+	}
+	return respond(x.overview())
 }
 
-func (x *Exchange) take(req *web.Request) error {
-	r := &report{received: time.Now(), posted: true}
+func (x *Exchange) take(req *web.Request, trust Trust) error {
+	address := req.Remote.Addr().Unmap().String()
+	r := &report{received: time.Now(), postedFrom: address}
 	if err := json.NewDecoder(io.LimitReader(req.Body, maxPost)).Decode(r); err != nil {
 		return api.BadRequest("the report cannot be read, or has more than %d KiB: %w", maxPost>>10, err)
 	}
-	sender := r.Name + " at " + req.Remote.Addr().Unmap().String()
-	if r.Name == api.PartEncoder { // all have that name
-		r.Name = sender
+	if trust != Member {
+		r.doubt()
+	} else if r.Name == api.PartEncoder { // all have that name
+		r.Name += " at " + address
 	}
+	sender := r.Name + " " + r.ID
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.heard[sender] == nil && len(x.heard) >= maxSenders {
-		return web.Errorf(http.StatusTooManyRequests, "the origin has the reports of %d nodes already", maxSenders)
+	if x.heard[sender] == nil {
+		if err := x.checkRoom(r); err != nil {
+			return err
+		}
+		x.supersede(r)
 	}
 	x.heard[sender] = r
 	return nil
+}
+
+// doubt leaves of a report only how its sender admits viewers, so that no text of the sender's reaches an operator.
+func (r *report) doubt() {
+	r.doubtful = true
+	r.Machine = api.Machine{ID: "doubtful " + r.ID, Name: "the edge at " + r.postedFrom}
+	isText := func(value string) bool { return value != onOff(true) && value != onOff(false) }
+	maps.DeleteFunc(r.Traits, func(key string, t Trait) bool {
+		if key == "tokens" || key == "subscribers" {
+			return slices.ContainsFunc(slices.Concat(t.Uses, t.Accepts), isText)
+		}
+		return key != "subscribers.secret_file" // its values are never shown
+	})
+}
+
+// checkRoom returns an error if a new sender is one too many. The caller holds mu.
+func (x *Exchange) checkRoom(r *report) error {
+	doubtful := 0
+	for _, other := range x.heard {
+		if other.doubtful {
+			doubtful++
+		}
+	}
+	if len(x.heard) >= maxSenders || r.doubtful && doubtful >= maxDoubtful {
+		return web.Errorf(http.StatusTooManyRequests, "the origin has the reports of too many nodes already")
+	}
+	return nil
+}
+
+// supersede takes the reports with a new sender's name and address to be from before its restart. Another node of that
+// name counts again with its next post. The caller holds mu.
+func (x *Exchange) supersede(r *report) {
+	for sender, other := range x.heard {
+		if other.Name == r.Name && other.postedFrom == r.postedFrom {
+			former := *other // others read it without the lock
+			former.superseded = true
+			x.heard[sender] = &former
+		}
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -98,14 +99,19 @@ func (k *Keeper) FollowDirectories(ctx context.Context, announced func() []*dire
 func (k *Keeper) hear(all []*directory.Settings, cfg *config.Edge) (refusal error) {
 	shared := &cfg.Subscribers.Subscribers
 	var trusted []*document
+	var missed error
 	for _, s := range all {
 		d, err := decode(s.Document, api.OnEdge)
 		switch {
 		case err != nil:
 			refusal = err
-		case !shared.On() && cfg.Closed(): // another party's origin must not say where links with tokens lead
+		case !shared.On() && (cfg.Closed() || cfg.Hooks.Authorize != ""):
 			refusal = cmp.Or(refusal, checkUnproven(d.Settings, cfg))
-		case !shared.On(): // an open edge follows only what an operator has set
+		case !shared.On(): // an open edge follows only what an operator has set, and what can do no harm
+			risky := maps.Clone(d.Settings)
+			maps.DeleteFunc(risky, func(key string, _ any) bool { return isHarmless(key) })
+			maps.DeleteFunc(d.Settings, func(key string, _ any) bool { return !isHarmless(key) })
+			missed = cmp.Or(missed, checkUnproven(risky, cfg))
 			d.Offered = nil
 			trusted = append(trusted, d)
 		case isProven(s, shared.Secrets()):
@@ -117,14 +123,24 @@ func (k *Keeper) hear(all []*directory.Settings, cfg *config.Edge) (refusal erro
 	if len(trusted) == 0 {
 		return refusal
 	}
-	return k.takeNewest(trusted)
+	return cmp.Or(k.takeNewest(trusted), missed)
+}
+
+// isHarmless reports whether another party may choose a setting for an edge at which all may watch anyway. It must not
+// lead viewers elsewhere, or give another site a right.
+func isHarmless(key string) bool {
+	switch key {
+	case "player.serve", "player.latency", "player.hosts", "xtream.serve", "xtream.time_zone", "tokens.streams", "tokens.streams_per":
+		return true
+	}
+	return false
 }
 
 // checkUnproven returns an error if an edge that cannot verify settings misses one that its file leaves open.
 func checkUnproven(values config.Values, cfg *config.Edge) error {
 	for _, x := range config.ListSettings(cfg) {
 		if _, set := values[x.Key]; set && !x.ReadOnly {
-			return fmt.Errorf("its origins set %s, and an edge that checks viewers needs proof: give it their subscribers.secret_file, or that key in its file", x.Key)
+			return fmt.Errorf("its origins set %s, which this edge takes only with proof: give it that key in its file, or their subscribers.secret_file", x.Key)
 		}
 	}
 	return nil

@@ -64,18 +64,24 @@ func TestTheDVRNeverFallsBackToItsDefault(t *testing.T) {
 	}
 }
 
-func TestAClosedEdgeTakesNoUnprovenSettings(t *testing.T) {
-	announced := []*directory.Settings{{Document: documentWith("public_url", "https://other.example").text()}}
-	for _, closed := range []bool{false, true} {
-		base := config.DefaultEdge()
-		base.Origins = []string{"http://origin"}
-		if closed {
-			base.Tokens.KeysDir = t.TempDir()
-		}
-		k, _ := openBare(t.TempDir(), base)
-		err := k.hear(announced, base)
-		if taken := len(k.current.Load().Settings) > 0; taken == closed || (err != nil) != closed {
-			t.Errorf("closed %v: taken %v, %v", closed, taken, err)
+func TestOnlyAnOpenEdgeTakesUnprovenSettingsAndOnlyHarmlessOnes(t *testing.T) {
+	const other = "https://other.example"
+	for _, guard := range []string{"none", "tokens", "hook"} {
+		for key, value := range map[string]string{"player.latency": "steady", "public_url": other, "player.frame_origins": other, "player.licence_origins": other} {
+			base := config.DefaultEdge()
+			base.Origins = []string{"http://origin"}
+			switch guard {
+			case "tokens":
+				base.Tokens.KeysDir = t.TempDir()
+			case "hook":
+				base.Hooks.Authorize = "https://shop.example"
+			}
+			k, _ := openBare(t.TempDir(), base)
+			err := k.hear([]*directory.Settings{{Document: documentWith(key, value).text()}}, base)
+			want := guard == "none" && value != other
+			if taken := len(k.current.Load().Settings) > 0; taken != want || (err == nil) != want {
+				t.Errorf("guard %s, %s: taken %v, %v", guard, key, taken, err)
+			}
 		}
 	}
 }
