@@ -44,9 +44,10 @@ func TestAnEncoderWaitsForAnUpgradeAndThenForChanges(t *testing.T) {
 			}
 		}
 		uploadFor(20)
-		if n := asked.Swap(0); n != 1 || in.TakesReports() {
+		if n := asked.Load(); n != 1 || in.TakesReports() {
 			t.Errorf("an older origin: %d requests, reports %v", n, in.TakesReports())
 		}
+		asked.Store(0)
 		upgraded.Store(true)
 		uploadFor(1)
 		if n := asked.Load(); n > 5 || !in.TakesReports() {
