@@ -220,7 +220,7 @@ func TestTargetsAreFewAndSeedsFirst(t *testing.T) {
 		}
 	}
 	f(12, 16)
-	c.opts.Join = seeds[:3]
+	c.SetSeeds(seeds[:3])
 	f(3, 16)
 	c.lost = map[string]lostPeer{}
 	f(3, 3)

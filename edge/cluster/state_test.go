@@ -63,7 +63,7 @@ func TestADiskThatHangsHoldsUpNoNode(t *testing.T) {
 	ended := make(chan error, 2)
 	go func() { ended <- a.Run(t.Context()) }()
 	<-a.Up()
-	b.opts.Join = []string{a.Addr()}
+	b.SetSeeds([]string{a.Addr()})
 	go func() { ended <- b.Run(t.Context()) }()
 	late := time.After(2 * time.Minute)
 	for met := false; !met; {

@@ -83,6 +83,7 @@ var paths = map[string][]tier.Name{
 	"internal/faultlog":    {wire, origin, edge, encoder},
 	"internal/redact":      {wire, origin, edge, encoder, docs},
 	"internal/handover":    {origin, edge, docs},
+	"internal/hostaddr":    {edge, docs},
 	"internal/rawsocket":   {origin, encoder},
 	"internal/keyring":     {origin},
 	"internal/timedtext":   {origin, encoder},

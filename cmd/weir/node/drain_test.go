@@ -71,7 +71,7 @@ func TestDrainFinishesRequestsInFlight(t *testing.T) {
 		t.Error("the admin listener is still there")
 	}
 	order := []string{`not ready any more`, `step="leave the cluster"`, `step="viewers listener"`, `step="peers listener"`,
-		`step=cluster`, `step=gossip`, `step=cache`, `step="admin listener"`, "msg=stopped"}
+		`step="ledger and peers"`, `step=gossip`, `step=cache`, `step="admin listener"`, "msg=stopped"}
 	log := e.log.String()
 	for _, want := range order {
 		_, after, found := strings.Cut(log, want)

@@ -15,7 +15,7 @@ import (
 func TestTheConfigFileWinsOverAddedChannels(t *testing.T) {
 	cfg := config.DefaultOrigin()
 	l := lineupOf(t, func() *config.Origin { return cfg })
-	if err := l.define("news", []byte(`{"input": "srt://a.example:9000"}`)); err != nil {
+	if err := l.define("news", []byte(`{"input": "srt://a.example:9000"}`), noVeto); err != nil {
 		t.Fatal(err)
 	}
 	f := func(want string, onAir bool) {
@@ -39,7 +39,7 @@ func TestTheConfigFileWinsOverAddedChannels(t *testing.T) {
 		t.Error(err)
 	}
 	f("test", false)
-	if l.define("news", []byte(`{"input": "slate"}`)) == nil || l.forget("news") == nil {
+	if l.define("news", []byte(`{"input": "slate"}`), noVeto) == nil || l.forget("news") == nil {
 		t.Error("the API changes a channel of the config file")
 	}
 	if err := l.setOnAir("news", true, true); err != nil {
@@ -69,7 +69,7 @@ func TestAnAddedChannelHasTheSettingsOfItsEntry(t *testing.T) {
 	named.TargetDuration, named.OnAir = time.Second, false
 	cfg.Channels.Named = map[string]config.Channel{"news": named}
 	l := lineupOf(t, func() *config.Origin { return cfg })
-	if err := l.define("news", []byte(`{"input": "test", "on_air": true}`)); err != nil {
+	if err := l.define("news", []byte(`{"input": "test", "on_air": true}`), noVeto); err != nil {
 		t.Fatal(err)
 	}
 	if x, err := EncoderChannel(l.Config(), "news", new(l.channels()["news"])); err != nil || x.Segment != time.Second || !x.Stopped {
@@ -109,3 +109,5 @@ func lineupOf(t *testing.T, current func() *config.Origin) *Lineup {
 	}
 	return &Lineup{Config: current, Added: byAPI}
 }
+
+func noVeto(string, *config.Channel) error { return nil }
