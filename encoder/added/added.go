@@ -145,7 +145,12 @@ func (c *Channels) DefineAll(entries map[string]json.RawMessage) error {
 }
 
 // Remove deletes a channel's definition and its stopped state.
-func (c *Channels) Remove(name string) error { return c.Define(name, nil) }
+func (c *Channels) Remove(name string) error {
+	if err := c.Define(name, nil); err != nil || !c.IsStopped(name) {
+		return err
+	}
+	return c.Define(name, nil) // the other origin's stop arrived meanwhile, in a record that the removal did not write
+}
 
 // SetOnAir starts or stops a channel, which may be one of the config file. It counts as a change also if nothing
 // changes here: the other origin may differ.
