@@ -420,6 +420,6 @@ func TestAFleetIsAsTheOpenAPIDocumentSays(t *testing.T) {
 	encoder.stop()
 	eventually(t, "the encoder's end", func() bool { return strings.Contains(fmt.Sprint(w.call("GET fleet")), "state:dead") })
 	w.call("DELETE fleet/nodes/encoder1")
-	w.call(`POST store/move {"database": "` + pg.URL + `"}`)
+	w.call(`POST store/move {"database": %q}`, pg.URL)
 	c.allSucceeded(true)
 }

@@ -122,7 +122,7 @@ func TestReplacedSecretsAreNoDifference(t *testing.T) {
 	startEdge(t, c)
 	eventually(t, "a cluster of two", func() bool { return len(serve.reports.neighbours()) == 1 })
 	for _, kind := range []string{"links", "subscribers", "pull"} {
-		walker{t, serve, first.Admin.Token}.call("POST secrets/" + kind + "/replace {}")
+		walker{t, serve, first.Admin.Token}.call("POST secrets/%s/replace {}", kind)
 	}
 	serve.awaitProblem(t, 2, `differ in player.serve, [^{]* 2 \[`)
 	if serve.counter(t, "weir_node_difference") != 1 || serve.counter(t, "weir_node_former_secrets") != 3 {
