@@ -98,7 +98,6 @@ func (in *inputs) load(into any) (*source, error) {
 	top = overlay(top, s.treeOf(in.membership, membershipLayer))
 	top = overlay(top, inLayer(in.service.Settings.tree(in.kind), settingsLayer))
 	top = overlay(top, s.treeOf(in.inherited, inheritedLayer))
-	top = overlay(top, inLayer(in.service.Offered.tree(in.kind), inheritedLayer))
 	if top != nil {
 		s.value(top, reflect.ValueOf(into).Elem(), "", "")
 	}

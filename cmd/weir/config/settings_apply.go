@@ -12,8 +12,6 @@ import (
 // Service is what a node has received of its service's settings.
 type Service struct {
 	Settings Values `json:"settings,omitempty"`
-	// Offered is what the edge of a weir serve has in effect. Other edges have it in the place of their defaults.
-	Offered Values `json:"offered,omitempty"`
 	// Fallbacks are what [Service.NextFallbacks] has returned last on this node.
 	Fallbacks Values `json:"-"`
 }
@@ -55,9 +53,6 @@ func sourceOf(c any) (s *source) {
 
 // With loads a config again with a service's settings. It takes the files as they were when base was loaded.
 func With[C Config](base *C, service Service) (*C, error) {
-	if e, ok := any(base).(*Edge); ok && (len(e.Routes) > 0 || e.Query == QueryAll) {
-		service.Offered = nil // the player and the apps would take paths from other sites
-	}
 	from := sourceOf(base).from
 	if from == nil {
 		return withInCode(*base, service)
@@ -154,9 +149,6 @@ func Fit[C Config](base *C, service Service) (_ *C, unfit map[string]string, _ e
 			return nil, nil, errorf("the config contradicts the setting %s (%s), whose default could delete or expose media: "+
 				"undo the config's last change, or give that key in the file", key, unfit[key])
 		}
-	}
-	for _, key := range slices.Sorted(maps.Keys(service.Offered)) {
-		_ = take(Service{Settings: taken.Settings, Offered: taken.Offered.With(key, service.Offered[key])}) // the edge keeps its own default
 	}
 	return c, unfit, nil
 }

@@ -49,14 +49,6 @@ func (x setting) masked(value any) any {
 	return value
 }
 
-// Offer returns what other edges take over from the edge of weir serve. Its address may lead to this machine alone, and
-// who may watch is for their own keys to say.
-func (c *Serve) Offer() Values {
-	all := ValuesOf(&c.Edge)
-	delete(all, "public_url")
-	return all
-}
-
 // AnyEdge returns a config that stands for the edges of an origin, whose files it does not know.
 func AnyEdge() *Edge {
 	c := DefaultEdge()

@@ -100,7 +100,7 @@ func (l *layered[C]) change(base *C, service config.Service) (Applied, error) {
 
 func lay[C config.Config](base *C, service config.Service) (next *layering[C], err error) {
 	next = &layering[C]{base: base, loaded: base, service: service}
-	if len(service.Settings)+len(service.Offered) > 0 {
+	if len(service.Settings) > 0 {
 		next.loaded, next.unfit, err = config.Fit(base, service)
 	}
 	return next, err

@@ -250,7 +250,6 @@ func TestEdgesFollowTheOriginsThatTheyTrust(t *testing.T) {
 	pushClip(t, first.Addrs().Ingest, "", "news")
 	own, foreign, open := d.edge("own", at, withSecret), d.edge("foreign", at, "subscribers: {secret_file: other}"), d.edge("open", at, "")
 	awaitText(t, open.Addrs().Viewers, "/live/news/index.m3u8", "#EXTM3U")
-	d.await(own, "/debug/config", "Europe/Oslo")
 
 	d.set(first, `"player.latency": "steady", "xtream.serve": true, "public": true`)
 	d.await(own, "/debug/config", "latency: steady")
@@ -259,6 +258,9 @@ func TestEdgesFollowTheOriginsThatTheyTrust(t *testing.T) {
 	d.await(foreign, "/-/ready", "cannot prove")
 	if d.shows(foreign, "/debug/config", "latency: steady") || d.shows(open, "/debug/config", "Europe/Oslo") {
 		t.Error("an edge has taken what it cannot trust")
+	}
+	if d.shows(own, "/debug/config", "Europe/Oslo") {
+		t.Error("the file of another machine has changed an edge that was set up by hand")
 	}
 	if got, _ := ask(t, "GET", "http://"+own.Addrs().Viewers+"/live/news/index.m3u8"); got != 403 {
 		t.Errorf("an edge that its file closes responds to a stranger with %d", got)

@@ -29,15 +29,13 @@ func (k *Keeper) Announcing(source func() *directory.Directory, inForce func() *
 	type state struct {
 		document *document
 		inForce  *config.Origin
-		loaded   any
 	}
 	var announced state
 	var settings *directory.Settings
 	var last, from *directory.Directory
 	return func() *directory.Directory {
-		_, loaded := k.o.Node.Configs()
-		if now := (state{k.current.Load(), inForce(), loaded}); now != announced {
-			announced, settings = now, k.announcement(loaded, &now.inForce.Subscribers)
+		if now := (state{k.current.Load(), inForce()}); now != announced {
+			announced, settings = now, k.announcement(&now.inForce.Subscribers)
 		}
 		d := source()
 		if d == nil {
@@ -52,11 +50,9 @@ func (k *Keeper) Announcing(source func() *directory.Directory, inForce func() *
 }
 
 // announcement returns what the origin tells edges; nil: nothing.
-func (k *Keeper) announcement(loaded any, shared *config.Subscribers) *directory.Settings {
+func (k *Keeper) announcement(shared *config.Subscribers) *directory.Settings {
 	d := k.share(api.OnEdge)
-	if serve, ok := loaded.(*config.Serve); ok {
-		d.Offered = serve.Offer()
-	} else if d.Version == 0 {
+	if d.Version == 0 {
 		return nil
 	}
 	out := &directory.Settings{Document: d.text()}
@@ -107,12 +103,11 @@ func (k *Keeper) hear(all []*directory.Settings, cfg *config.Edge) (refusal erro
 			refusal = err
 		case !shared.On() && (cfg.Closed() || cfg.Hooks.Authorize != ""):
 			refusal = cmp.Or(refusal, checkUnproven(d.Settings, cfg))
-		case !shared.On(): // an open edge follows only what an operator has set, and what can do no harm
+		case !shared.On(): // an open edge follows only what can do no harm
 			risky := maps.Clone(d.Settings)
 			maps.DeleteFunc(risky, func(key string, _ any) bool { return isHarmless(key) })
 			maps.DeleteFunc(d.Settings, func(key string, _ any) bool { return !isHarmless(key) })
 			missed = cmp.Or(missed, checkUnproven(risky, cfg))
-			d.Offered = nil
 			trusted = append(trusted, d)
 		case isProven(s, shared.Secrets()):
 			trusted = append(trusted, d)
@@ -156,10 +151,5 @@ func decode(text []byte, part api.Parts) (*document, error) {
 		return nil, fmt.Errorf("an origin sends settings that cannot be read: %w", err)
 	}
 	d.Settings = d.Settings.For(part)
-	if d.Offered != nil {
-		d.Offered = d.Offered.For(part)
-		delete(d.Offered, config.OpenToAllKey) // an offer has no version, so it could be replayed
-		delete(d.Offered, config.DomainKey)
-	}
 	return &d, nil
 }

@@ -218,15 +218,12 @@ func (k *Keeper) takeNewest(all []*document) error {
 	own := k.current.Load()
 	next := *all[0]
 	for _, d := range all {
-		if d.Version > next.Version || d.Version == next.Version && next.Offered == nil && d.Offered != nil {
+		if d.Version > next.Version {
 			next = *d
 		}
 	}
 	if next.Version < own.Version {
 		return fmt.Errorf("its origins have older ones, as after a restore: set any key with weir settings, or restart this node without %s", cmp.Or(k.o.File, "a copy"))
-	}
-	if next.Offered == nil { // the weir serve among the origins is down
-		next.Offered = own.Offered
 	}
 	k.take(&next)
 	return nil
