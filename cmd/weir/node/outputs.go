@@ -52,6 +52,6 @@ func (b *originNode) pushesOutputs(channel string) bool {
 		s := b.origin.PeerStatus()
 		return s.State == origin.PeerOff || s.State == origin.PeerAway || s.Ready && s.Arbiter
 	}
-	_, follows := b.published(channel)
-	return !follows
+	s, _ := b.origin.Stream(channel) // the output of one that is not there waits for it
+	return s.Role != "follower"
 }
