@@ -18,7 +18,7 @@ var (
 	codeSpan    = regexp.MustCompile("`([^`]+)`")
 	weirCall    = regexp.MustCompile(`(?:^|sudo (?:-u \w+ )?|[;&|(] *)weir ((?:[^|;&#()\\]|\\\|)+)`)
 	flagWord    = regexp.MustCompile(`(?:^|[ \[])(--[a-z][a-z0-9-]*)`)
-	flagInHelp  = regexp.MustCompile(`(?m)^  (?:-\w, | {4})(--[a-z0-9-]+)`)
+	flagInHelp  = regexp.MustCompile(`(?m)^  (?:-\w, | {4})--(?:\[(no-)\])?([a-z0-9-]+)`)
 	commandWord = regexp.MustCompile(`^[a-z][a-z\\|-]*$`)
 	dottedKey   = regexp.MustCompile(`^([a-z_]+(?:\.(?:[a-z0-9_]+|[A-Z]+))+)(?:$|[:=])`)
 	noSuchKey   = regexp.MustCompile(`(?m)^([\w.]+):1: .*(unknown key|this is a key of)`)
@@ -64,7 +64,7 @@ func (s *speller) call(line string) (wrong []string) {
 	}
 	known := flagInHelp.FindAllStringSubmatch(s.help(command), -1)
 	for _, f := range flagWord.FindAllStringSubmatch(line, -1) {
-		if !slices.ContainsFunc(known, func(k []string) bool { return k[1] == f[1] }) {
+		if !slices.ContainsFunc(known, func(k []string) bool { return f[1] == "--"+k[2] || f[1] == "--"+k[1]+k[2] }) {
 			wrong = append(wrong, "weir"+command+" has no flag "+f[1])
 		}
 	}
@@ -163,6 +163,7 @@ func TestWrongInlineCodeIsFound(t *testing.T) {
 	f("weir chanel show", "there is no command weir chanel")
 	f(`weir purge url\|all`, "there is no command weir purge all")
 	f("weir channel show news --jso", "weir channel show has no flag --jso")
+	f("weir operators set carol --no-read-only --no-password", "weir operators set has no flag --no-password")
 	f("cache.disk.dir", "")
 	f("channels.NAME.dvr: 2h", "")
 	f("hls.latency", "")
