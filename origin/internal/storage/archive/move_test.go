@@ -280,7 +280,12 @@ func (r *roamer) move(from *site, generation uint64) (to *site) {
 	switch how {
 	case 0: // it drains
 		from.yield()
-		saved = writer.moves().Checkpoint("c")
+		saved = nil
+		for _, n := range from.nodes { // of a pair, only the leader has the final checkpoint
+			if final := n.moves().Checkpoint("c"); final != nil {
+				saved = final
+			}
+		}
 	case 1: // it dies, and starts again
 		r.step()
 		from.encoder = nil
