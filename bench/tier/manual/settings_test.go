@@ -44,6 +44,8 @@ func TestChangeTheSettingsOfARunningService(t *testing.T) {
 		other.Close()
 		serves("tv.example.com")
 
+		m.Sh("weir settings unset domain && weir settings set domain=tv.example.com") // while weir still has the ports
+		serves("tv.example.com")
 		m.Sh("weir settings unset domain")
 		m.Eventually("port 443 closes", func() error {
 			out, _ := m.Try("curl -s https://tv.example.com; echo code $?")

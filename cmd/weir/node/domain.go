@@ -100,9 +100,9 @@ func (e *edgeNode) openDomain(ctx context.Context, cfg *config.Edge, o wire.Fast
 }
 
 func (p *domainPart) close(ctx context.Context) {
-	l := p.open.Swap(nil)
-	if l != nil {
+	if l := p.open.Load(); l != nil {
 		l.life.stop(ctx)
+		p.open.Store(nil) // only now are the ports free
 	}
 }
 
@@ -124,9 +124,10 @@ func (e *edgeNode) orders() *acme.Manager {
 	return e.viewers.acme
 }
 
-// checkDomainPorts refuses a first domain whose ports this process cannot open.
-func checkDomainPorts(now, next config.Domain) error {
-	if now.Name != "" || next.Name == "" {
+// checkPorts refuses a first domain whose ports this process cannot open. It may still have them for a domain that was
+// unset a moment ago.
+func (p *domainPart) checkPorts(now, next config.Domain) error {
+	if now.Name != "" || next.Name == "" || p.open.Load() != nil {
 		return nil
 	}
 	for _, address := range []string{next.HTTP, next.HTTPS} {

@@ -94,6 +94,7 @@ type originNode struct {
 	outerSlot  *slot                // for a further listener like that of the viewers
 	fleet      *fleet.Fleet         // nil: the origin has no database
 	siblings   *fleet.Siblings      // the other origins of that fleet
+	edgeDomain *domainPart          // of the edge of weir serve; nil in any other node
 
 	pair    pairPart
 	storage storagePart

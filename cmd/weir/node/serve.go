@@ -88,6 +88,7 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 		return &PartError{"edge", err}
 	}
 	s.origin.rights.edgeKnowsCountries = s.edge.countries.Loaded
+	s.origin.edgeDomain = &s.edge.domain
 	s.life.background("idle live media", s.dropIdleLive)
 	layers.govern(s.Node, &s.reloading, s.stage)
 	s.refresh = func() error {

@@ -96,7 +96,7 @@ func (b *originNode) openSettings() (*config.Origin, error) {
 func (b *originNode) checkSettings(ctx context.Context, next any) error {
 	if both, ok := next.(*config.Serve); ok {
 		_, now := b.settings.layers.Configs()
-		if err := checkDomainPorts(now.(*config.Serve).Edge.Domain, both.Edge.Domain); err != nil {
+		if err := b.edgeDomain.checkPorts(now.(*config.Serve).Edge.Domain, both.Edge.Domain); err != nil {
 			return err
 		}
 	}
