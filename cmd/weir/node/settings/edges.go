@@ -52,7 +52,8 @@ func (k *Keeper) Announcing(source func() *directory.Directory, inForce func() *
 // announcement returns what the origin tells edges; nil: nothing.
 func (k *Keeper) announcement(shared *config.Subscribers) *directory.Settings {
 	d := k.share(api.OnEdge)
-	if d.Version == 0 {
+	_, loaded := k.o.Node.Configs()
+	if _, isServe := loaded.(*config.Serve); !isServe && d.Version == 0 { // the edges of a weir serve warn when it has lost its settings
 		return nil
 	}
 	out := &directory.Settings{Document: d.text()}
