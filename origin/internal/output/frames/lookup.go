@@ -22,7 +22,7 @@ func Lookup(ctx context.Context, src media.Source, track string, want media.Segm
 	is := func(s media.Segment) bool {
 		return s.Number == want.Number && s.Ext == want.Ext && (s.Ext == "" || s.Epoch == want.Epoch)
 	}
-	f := &Found{whole: src, lister: src, track: track, index: -1, asStored: true}
+	f := &Found{whole: src, lister: orRetained{src}, track: track, index: -1, asStored: true}
 	l, _, unlisted := src.List(ctx, track, media.Query{})
 	if unlisted == nil {
 		f.list = segmentsOf(l)
