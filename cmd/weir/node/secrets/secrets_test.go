@@ -43,6 +43,7 @@ type node struct {
 	file    string
 	groups  map[string][]*node
 	down    atomic.Bool
+	serving atomic.Pointer[Keeper]              // for the requests of other nodes, which go on while this one restarts
 	inForce atomic.Pointer[map[string][]string] // by kind
 	stop    func()
 }
@@ -102,10 +103,10 @@ func (s *service) start(n *node) {
 			all := map[string]Neighbour{}
 			for _, other := range members {
 				all[other.name] = Peer(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-					if other.down.Load() || n.down.Load() {
+					if other.down.Load() || n.down.Load() || other.serving.Load() == nil {
 						return nil, errors.New("connection refused")
 					}
-					return other.Serve(ctx, req)
+					return other.serving.Load().Serve(ctx, req)
 				}))
 			}
 			return all
@@ -113,6 +114,7 @@ func (s *service) start(n *node) {
 	}
 	check(s.T, apply())
 	n.Keeper = NewKeeper(o)
+	n.serving.Store(n.Keeper)
 	ctx, cancel := context.WithCancel(s.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = n.Run(ctx) })
