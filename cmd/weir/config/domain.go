@@ -6,7 +6,7 @@ import (
 )
 
 // A Domain is the listeners that the setting domain adds to those of an edge. Unlike the key in a file, the setting moves
-// no listener and leaves the operator's page alone: a mistyped name must break no link, and lock nobody out.
+// no listener and leaves the operator's page alone: a mistyped name must neither break links nor lock operators out.
 type Domain struct {
 	Name        string // "": there are none
 	HTTP, HTTPS string // where they listen; HTTP may be NoListener

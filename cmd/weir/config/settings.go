@@ -81,7 +81,7 @@ func settingGroups() []settingGroup {
 			{"channels.defaults.ladder", encoding, "Channels' qualities", "Heights such as 1080p and 720p, or copy to leave the video as it is.", restarts},
 			{"channels.defaults.codec", encoding, "Channels' codec", "All devices play h264.", restarts},
 			{"channels.defaults.preset", encoding, "Channels' preset", "A slower one looks better, and needs more processors.", restarts},
-			{"channels.defaults.on_demand", encoding, "On demand", "A channel without catch-up reads its input only while somebody watches.", ""},
+			{"channels.defaults.on_demand", encoding, "On demand", "A channel without catch-up reads its input only while it has viewers.", ""},
 			{"channels.defaults.linger", encoding, "Stay open for", "How long such a channel runs after its last viewer.", ""},
 			{"channels.defaults.low_latency", encoding, "Low latency", "Segments are published in parts, while they arrive.", restarts},
 			{"channels.defaults.target_duration", encoding, "Channels' segments", "How long a segment may be. 0s follows the encoder.", restarts},

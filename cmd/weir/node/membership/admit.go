@@ -41,7 +41,7 @@ type admission struct {
 // resumeWithin is how long after its invitation has expired a machine may go on with its join.
 const resumeWithin = time.Hour
 
-// valid returns the invitation with a secret, if the sender may use it. One who has used it may do so again until the
+// valid returns the invitation with a secret, if the sender may use it. The same machine may use it again until the
 // join is complete, since the response can get lost.
 func (m *Member) valid(sender string, secret []byte) (issued, error) {
 	i, found := m.registry.invitation(idOf(secret))

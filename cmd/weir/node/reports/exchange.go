@@ -188,7 +188,7 @@ func (x *Exchange) Serve(_ context.Context, req *web.Request) (*web.Response, er
 	return respond(&report{Machine: x.o.Machine(), Traits: *x.traits.Load()})
 }
 
-// overview returns this machine and those that it hears from, without traits.
+// overview returns this machine and those whose reports it has, without traits.
 func (x *Exchange) overview() *report {
 	out := &report{Machine: x.o.Machine()}
 	for _, r := range x.reports() {
