@@ -22,6 +22,8 @@ export const wantsDASH = new URLSearchParams(location.search).get("format") === 
 export interface Account {
   name: string;
   link: string;
+  /** The ID of the profile that they have chosen on this device. */
+  profile?: string;
 }
 
 /** Services below different paths of one host share the browser's storage. */
@@ -67,22 +69,31 @@ export function edgeURL(path: string): string {
   return location.origin + subPath + (token ? `/t/${encodeURIComponent(token)}` : (account?.link ?? "")) + path;
 }
 
-/** Returns the URL of a title's page, or else of the catalogue. */
-export function pageURL(title?: Title): string {
+export type Params = Record<string, string | number | undefined>;
+
+/** Returns a query with its question mark, without the parameters that are empty. */
+export function queryOf(params: Params): string {
+  const given = Object.entries(params).filter(([, value]) => value !== undefined && value !== "");
+  return given.length ? `?${new URLSearchParams(given.map(([name, value]) => [name, String(value)]))}` : "";
+}
+
+/** Returns the URL of a title's page, or else of the view that the parameters name. */
+export function pageURL(title?: Title, params: Params = {}): string {
   const path = title ? `${title.kind}/${encodeURIComponent(title.name)}` : "";
-  const query = new URLSearchParams({
+  const query = queryOf({
     ...(token && { token }),
     ...(wantsDASH && { format: "dash" }),
     ...(linkedPreference && { latency: linkedPreference }),
-  }).toString();
+    ...params,
+  });
   const credential = /[#&]licence_(header|query)\./.test(location.hash) ? location.hash : "";
-  return `${subPath}/play/${path}${query && `?${query}`}${credential}`;
+  return `${subPath}/play/${path}${query}${credential}`;
 }
 
 /** The paths that the token opens, each with all below it. The edge checks them: here they only shorten the lists. */
 const paths = ((): string[] => {
   try {
-    const payload = atob(token?.split(".")[1]?.replaceAll("-", "+").replaceAll("_", "/") ?? "");
+    const payload = atob(token?.split(".")[1]?.replace(/-/g, "+").replace(/_/g, "/") ?? "");
     const claims = JSON.parse(new TextDecoder().decode(Uint8Array.from(payload, (c) => c.charCodeAt(0))));
     return [claims.path].flat().map((path: string) => path.replace(/\/?$/, "/"));
   } catch {
