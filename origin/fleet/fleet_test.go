@@ -465,6 +465,32 @@ func TestAnHourWithoutTheDatabaseMovesNothing(t *testing.T) {
 	})
 }
 
+// All leases have expired when the database returns. An operator's command must still reach the channel's origin.
+func TestTheFirstNodeBackAtTheDatabaseTakesNoOtherForDead(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		inWorld(t, func(w *world) {
+			o1, o2 := w.start("o1", usual), w.start("o2", usual)
+			w.add(small, "a", "b")
+			w.down.Store(true)
+			time.Sleep(time.Minute)
+			if restarts {
+				o1.kill()
+				o1 = w.start("o1", usual)
+			}
+			o2.cut.Store(true)
+			w.down.Store(false)
+			time.Sleep(2 * time.Second)
+			resp, err := o1.Router().Call(w.Context(), "b", false, &web.Request{Method: http.MethodDelete, Path: "/b"})
+			if resp == nil && err == nil {
+				t.Errorf("restarted %v: o1 serves a command about o2's channel itself", restarts)
+			}
+			o2.kill()
+			settle()
+			w.has("o1: a b")
+		})
+	}
+}
+
 func TestAnOriginThatLostTheDatabaseYieldsWhenItIsBack(t *testing.T) {
 	inWorld(t, func(w *world) {
 		o1, o2 := w.start("o1", usual), w.start("o2", usual)

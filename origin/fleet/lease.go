@@ -33,8 +33,9 @@ type pulse struct {
 	takenBy string // the machine of another node with this one's name
 	// steady says that this node has reached the database for a whole lease without a pause. Until then an expired lease
 	// may mean that the database was away, or that the fleet is starting.
-	steady    bool
-	at, since time.Time // of the last success, and of the first in a row
+	steady     bool
+	recovering bool      // it has lost the database, and has not been steady since
+	at, since  time.Time // of the last success, and of the first in a row
 
 	heard map[string]Placement // from another node, while this one did not reach the database
 	asked int                  // how often it has asked for them
@@ -83,6 +84,7 @@ func (f *Fleet) beat(life context.Context) {
 	}
 	if p.err != nil { // the store reports that
 		p.steady, p.at = false, time.Time{}
+		p.recovering = true
 		f.hear(life, &p)
 		return
 	}
@@ -95,9 +97,27 @@ func (f *Fleet) beat(life context.Context) {
 		p.since = now
 	}
 	p.at, p.steady = now, now.Sub(p.since) >= f.o.Lease
-	p.states = statesOf(all)
 	if p.steady {
-		p.heard = nil
+		p.heard, p.recovering = nil, false
+	}
+	states := statesOf(all)
+	if p.recovering {
+		keepAlive(states, p.states)
+	}
+	p.states = states
+}
+
+// keepAlive gives the nodes whose leases have expired the states that they had before an outage of the database, since
+// they may only reconnect later than this one. before is nil in a node that has started during the outage.
+func keepAlive(states, before map[string]State) {
+	for name, s := range states {
+		switch {
+		case s != Dead:
+		case before == nil:
+			states[name] = Alive
+		case before[name] != "":
+			states[name] = before[name]
+		}
 	}
 }
 
