@@ -150,16 +150,15 @@ func readCue(name, value string) (c Cue, ok bool) {
 		return c, false
 	}
 	// All of "30", "DURATION=30", "8.308/30" and "ElapsedTime=8.308,Duration=30,SCTE35=..." are in
-	// use, with quotes and without.
-	if elapsed, length, both := strings.Cut(value, "/"); both && c.Kind == CueCont {
-		var known bool
-		c.Elapsed, known = readSeconds(elapsed)
-		if known {
-			c.Duration, _ = readSeconds(length)
-			return c, true
+	// use, with quotes and without, and further fields may follow each.
+	bare, _, _ := strings.Cut(value, ",")
+	bare = strings.Trim(bare, `" `)
+	if elapsed, length, both := strings.Cut(bare, "/"); both && c.Kind == CueCont {
+		if seconds, known := readSeconds(elapsed); known {
+			c.Elapsed, bare = seconds, length
 		}
 	}
-	c.Duration, _ = readSeconds(value)
+	c.Duration, _ = readSeconds(bare)
 	if c.Kind == CueIn {
 		c.Duration = 0
 	}

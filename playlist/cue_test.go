@@ -43,6 +43,8 @@ func TestMarksOfEncodersAreUnderstood(t *testing.T) {
 	out := Cue{Kind: CueOut, Duration: 30 * time.Second}
 	f("#EXT-X-CUE-OUT:30.000", out)
 	f("#EXT-X-CUE-OUT:30", out)
+	f("#EXT-X-CUE-OUT:30,SpliceType=VOD_DAI", out)
+	f(`#EXT-X-CUE-OUT:"30"`, out)
 	f("#EXT-X-CUE-OUT:DURATION=30", out)
 	f(`#EXT-X-CUE-OUT:ID="7",DURATION="30.0"`, out)
 	f("#EXT-X-CUE-OUT", Cue{Kind: CueOut})
@@ -51,6 +53,7 @@ func TestMarksOfEncodersAreUnderstood(t *testing.T) {
 	f("#EXT-X-CUE-IN", Cue{Kind: CueIn})
 	cont := Cue{Kind: CueCont, Duration: 30 * time.Second, Elapsed: 8308 * time.Millisecond}
 	f("#EXT-X-CUE-OUT-CONT:8.308/30", cont)
+	f("#EXT-X-CUE-OUT-CONT:8.308/30,SpliceType=VOD_DAI", cont)
 	f("#EXT-X-CUE-OUT-CONT: 8.308/30", cont)
 	f("#EXT-X-CUE-OUT-CONT:ElapsedTime=8.308,Duration=30", cont)
 	cont.Splice = hexOf(insert(true))
