@@ -3,7 +3,6 @@ package mpegts
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"time"
 )
 
@@ -74,7 +73,7 @@ type lane struct {
 	Stream
 	counter   int    // continuity_counter of the last packet; -1: none
 	repeated  bool   // that packet had the counter of the one before
-	tail      uint64 // its last bytes
+	payload   []byte // a copy of its payload
 	table     bool   // it carries the association table or programme maps
 	scrambled bool   // its last payload was
 	open      bool   // buf has the beginning of a unit or section
@@ -199,7 +198,7 @@ func (d *Demuxer) packet(b []byte) {
 		return
 	}
 	d.monitor.bytes += packetSize
-	if !hasPayload || !d.continues(l, b, flags&discontinuity != 0) {
+	if !hasPayload || !d.continues(l, int(b[3]&15), k.payload, flags&discontinuity != 0) {
 		return
 	}
 	l.seen = d.monitor.elapsed
@@ -225,21 +224,29 @@ func (d *Demuxer) packet(b []byte) {
 
 // continues checks a packet's continuity counter. It returns false for a duplicate: "duplicate packets may be sent as
 // two, and only two, consecutive Transport Stream packets of the same PID" (ISO 13818-1 2.4.3.3).
-func (d *Demuxer) continues(l *lane, b []byte, mayJump bool) bool {
-	counter, tail := int(b[3]&15), binary.LittleEndian.Uint64(b[packetSize-8:])
-	last, same, repeated := l.counter, tail == l.tail, l.repeated
-	l.counter, l.tail, l.repeated = counter, tail, counter == last
+func (d *Demuxer) continues(l *lane, counter int, payload []byte, mayJump bool) bool {
+	last, repeated := l.counter, l.repeated
+	duplicate := counter == last && bytes.Equal(payload, l.payload)
+	l.counter, l.repeated = counter, counter == last
+	l.payload = append(l.payload[:0], payload...)
 	switch {
 	case last < 0, mayJump, counter == (last+1)&15:
 	case counter == last && repeated: // some encoders never count
-	case counter == last && same:
+	case duplicate:
 		return false
+	case counter == last && (l.table || l.Coding == SCTE35): // a section's CRC shows a loss
 	default:
 		d.monitor.health.continuityErrors.Add(1)
 		d.monitor.health.lost.Add(int64((counter - last - 1) & 15))
 		d.lose(l)
 	}
 	return true
+}
+
+// Holds reports whether a unit of a stream has begun, and waits for its end or for the start of the next.
+func (d *Demuxer) Holds(pid uint16) bool {
+	l := d.lanes[pid]
+	return l != nil && l.open
 }
 
 // lose ends a lane's unit where packets are missing: what follows the hole may belong to another one.

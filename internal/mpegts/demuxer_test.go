@@ -261,3 +261,17 @@ func TestCountersThatNeverAdvanceAreIgnored(t *testing.T) {
 		t.Errorf("%d whole frames of 20", len(whole))
 	}
 }
+
+// An inserter that never advances its counter sends two messages, which both end in stuffing. The second ends the break.
+func TestOnlyTheSamePayloadIsADuplicate(t *testing.T) {
+	stuffing := bytes.Repeat([]byte{0xff}, 180)
+	for second, want := range map[string]bool{"out ": false, "in  ": true} {
+		var h Health
+		d := NewDemuxer(Discard, DemuxerOptions{Health: &h})
+		l := &lane{Stream: Stream{Coding: SCTE35}, counter: -1}
+		d.continues(l, 0, append([]byte("out "), stuffing...), false)
+		if got := d.continues(l, 0, append([]byte(second), stuffing...), false); got != want || h.Report().LostPackets > 0 {
+			t.Errorf("%q is read: %v, with %+v", second, got, h.Report())
+		}
+	}
+}
