@@ -104,12 +104,16 @@ func (r *reading) readHLS(ctx context.Context, first *http.Response) error {
 		p := r.newProgram(ctx, false)
 		err := f.hls.Read(ctx, first, struct {
 			mpegts.Sink
+			hlsinput.BreakSink
 			hlsinput.TextSink
-		}{p, p.texts.ofHLS(ctx)})
+		}{p, p, p.texts.ofHLS(ctx)})
 		p.mux.Flush()
 		if !errors.Is(err, hlsinput.ErrUnsupported) {
 			return err
 		}
+	}
+	if f.hls.HasMarks() && !f.noBreaks {
+		f.warn("ad breaks in the input's playlist are left out", "weir gets them only from a source that FFmpeg does not read")
 	}
 	_ = first.Body.Close()
 	r.in = r.in.AsHLS()

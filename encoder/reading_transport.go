@@ -63,13 +63,14 @@ func (r *reading) readTransport(ctx context.Context, broadcast bool, receive fun
 // A program takes the units of a reading, and hands each to the part that reads it.
 type program struct {
 	*reading
-	mux     *transmux.Muxer
-	texts   *liveTexts
-	streams []mpegts.Stream
-	splices *splice.Schedule
-	chunks  int
-	held    int   // frames of video that wait for their audio
-	fatal   error // a problem of the muxer that ends the reading at once; nil: none does
+	mux      *transmux.Muxer
+	texts    *liveTexts
+	streams  []mpegts.Stream
+	splices  *splice.Schedule
+	messages [][]byte // of SCTE 35, which the schedule lacks
+	chunks   int
+	held     int   // frames of video that wait for their audio
+	fatal    error // a problem of the muxer that ends the reading at once; nil: none does
 }
 
 // newProgram returns the sink of a reading. anchored: the source's timestamps are media times.
@@ -119,22 +120,10 @@ func (p *program) Unit(u *mpegts.Unit) {
 	p.held = held
 	p.check()
 	if slices.ContainsFunc(p.streams, func(s mpegts.Stream) bool { return s.PID == u.PID && s.Coding == mpegts.SCTE35 }) {
-		p.addSplice(u.Data)
+		p.queueSplice(u.Data)
 	}
-}
-
-// addSplice takes a message of SCTE 35.
-func (p *program) addSplice(section []byte) {
-	f := p.feed
-	if _, timed := p.mux.Time(0); !timed || f.noBreaks {
-		return // a message before the first frame is repeated, as a rule
-	}
-	timestamp, at := p.mux.Newest()
-	if news, err := p.splices.Add(section, timestamp, at); err != nil {
-		f.warn("SCTE 35 message of the input is ignored", err.Error())
-	} else if news != "" {
-		log := f.logged.Logger(f.log, "scte35", "", time.Second/10) // a source could flood the log
-		log.Info("input has sent an SCTE 35 message", "input", f.in.String(), "reason", news)
+	if len(p.messages) > 0 {
+		p.scheduleSplices()
 	}
 }
 

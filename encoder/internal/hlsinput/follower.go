@@ -53,6 +53,7 @@ type follower struct {
 	proven    bool          // a segment was read
 	broken    bool          // the segment before next was not read
 	key, init resource
+	breaks    breaks // if it leads
 
 	tries, failures int // of the next segment; consecutive ones of any kind
 	faults          faultlog.Log
@@ -65,6 +66,7 @@ type segment struct {
 	discontinuity    bool
 	gap              bool // it has no data
 	data, init       []byte
+	cues             []playlist.Cue // of ad breaks
 }
 
 // resume loads the variant's playlist and chooses the first segment.
@@ -80,6 +82,7 @@ func (f *follower) resume(ctx context.Context, x *index, at position) (start, er
 		return start{}, fmt.Errorf("%w: %w", err, ErrUnsupported)
 	}
 	f.list, f.base = m, base
+	f.source.marked = hasMarks(m)
 	f.reload = time.Now().Add(f.interval(true))
 	listed := at.begun && at.next >= m.First() && at.next <= m.Next()
 	switch {
@@ -188,16 +191,33 @@ func (f *follower) readSegment(ctx context.Context, g *playlist.Segment, use fun
 		f.key, f.init = resource{}, resource{} // a packager that restarts writes others under the same names
 	}
 	data, init, err := f.download(ctx, g)
+	cues, breaks := f.cuesOf(g)
 	if err == nil {
-		err = use(&segment{number: f.next, offset: f.offset, duration: g.Duration, discontinuity: g.Discontinuity || f.broken, data: data, init: init})
+		err = use(&segment{number: f.next, offset: f.offset, duration: g.Duration, discontinuity: g.Discontinuity || f.broken, data: data, init: init, cues: cues})
 	}
 	if err != nil {
 		f.tries++
 		return fmt.Errorf("segment %d of %s: %w", f.next, f.name, err)
 	}
+	f.breaks = breaks
 	f.advance(g, false)
 	f.failures, f.proven = 0, true
 	return nil
+}
+
+// cuesOf returns the cues of the next segment, and the breaks after it.
+func (f *follower) cuesOf(g *playlist.Segment) (cues []playlist.Cue, after breaks) {
+	if !f.leads {
+		return nil, after
+	}
+	if err := lostMarks(f.list.DateRanges, g); err != nil {
+		if ok, _ := f.faults.Allow("marks", time.Hour); ok {
+			f.source.warn(err)
+		}
+	}
+	after = f.breaks
+	cues = after.read(f.list, f.next, f.offset)
+	return cues, after
 }
 
 func (f *follower) advance(g *playlist.Segment, skipped bool) {

@@ -44,7 +44,11 @@ type Source struct {
 
 	index    atomic.Pointer[index] // the newest
 	position position
+	marked   bool
 }
+
+// HasMarks reports whether the variant's playlist marked ad breaks when the last Read started.
+func (s *Source) HasMarks() bool { return s.marked }
 
 // A position is how far the variant has been passed on.
 type position struct {
@@ -62,9 +66,17 @@ type TextSink interface {
 	Cue(rendition int, c subtitle.Cue)
 }
 
-// A Sink takes all that a source has. The calls of the mpegts.Sink come from the goroutine of Read.
+// A BreakSink takes the ad breaks that a source's playlist marks.
+type BreakSink interface {
+	// Breaks follows the unit that starts a segment, and has the timestamp pts. Each cue is a start, an end or a signal,
+	// and its Late is negative if it lies within the segment.
+	Breaks(pts int64, cues []playlist.Cue)
+}
+
+// A Sink takes all that a source has. The calls of the mpegts.Sink and the BreakSink come from the goroutine of Read.
 type Sink interface {
 	mpegts.Sink
+	BreakSink
 	TextSink
 }
 

@@ -21,7 +21,7 @@ const (
 // A merger passes on the variant, and before each of its frames the audio of the renditions up to that time. It goes by
 // timestamps, since many sources do not number their discontinuities, or do not mark them.
 type merger struct {
-	to    mpegts.Sink
+	to    Sink
 	audio []*alternative
 	wait  time.Duration // for a segment of audio, before the video goes on without it
 
@@ -87,6 +87,9 @@ func (m *merger) pass(ctx context.Context, b batch) {
 		}
 		if slices.ContainsFunc(m.told, func(s mpegts.Stream) bool { return s.PID == u.PID }) {
 			m.to.Unit(&u.Unit)
+		}
+		if len(u.cues) > 0 {
+			m.to.Breaks(u.PTS, u.cues)
 		}
 	}
 }

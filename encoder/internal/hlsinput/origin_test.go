@@ -192,6 +192,7 @@ type sink struct {
 	streams [][]mpegts.Stream
 	units   []received
 	texts   []Rendition
+	breaks  []string
 	onCue   func(subtitle.Cue)
 
 	mu   sync.Mutex

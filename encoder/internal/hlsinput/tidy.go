@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"unicode"
 
 	"weir/playlist"
 )
@@ -28,6 +29,7 @@ func isM3U(text []byte) bool {
 
 var (
 	decimal   = regexp.MustCompile(`^[0-9]+(\.[0-9]+)?`)
+	dateTag   = regexp.MustCompile(`#EXT-X-PROGRAM-DATE-TIME.*\n`)
 	bandwidth = regexp.MustCompile(`(^|,) *BANDWIDTH=[1-9]`)
 )
 
@@ -41,6 +43,7 @@ func tidy(text []byte) ([]byte, error) {
 	header := map[string]string{}
 	awaitsURI, media := false, false
 	whole := 0 // the length of body up to its last URI
+	hasRanges := bytes.Contains(text, []byte("#EXT-X-DATERANGE")) && bytes.Contains(text, []byte("#EXTINF"))
 	for line := range strings.Lines(strings.ToValidUTF8(string(text), "\ufffd")) {
 		line = strings.Trim(line, "\ufeff\x00 \t\r\n")
 		tag, value, _ := strings.Cut(line, ":")
@@ -60,7 +63,15 @@ func tidy(text []byte) ([]byte, error) {
 				line = strings.Replace(line, "BANDWIDTH=0", "BANDWIDTH=1", 1)
 			}
 		case "#EXT-X-MEDIA", "#EXT-X-BYTERANGE", "#EXT-X-DISCONTINUITY", "#EXT-X-GAP", "#EXT-X-KEY", "#EXT-X-MAP", "#EXT-X-ENDLIST":
+		case "#EXT-X-DATERANGE", "#EXT-X-PROGRAM-DATE-TIME":
+			if !hasRanges || !isPlain(value) {
+				continue
+			}
+			line = tag + ":" + value
 		default:
+			if len(playlist.SplitMarks(tag)) > 0 && isPlain(line) {
+				break
+			}
 			if line == "" || line[0] == '#' || !awaitsURI {
 				continue
 			}
@@ -81,10 +92,28 @@ func tidy(text []byte) ([]byte, error) {
 	return append(head, body...), nil
 }
 
-// parseMedia parses a tidy media playlist, which may be longer than playlist.ParseMedia allows.
+// isPlain reports whether package playlist takes a line with this text.
+func isPlain(text string) bool {
+	const longest = 8 << 10
+	return len(text) <= longest && !strings.ContainsFunc(text, unicode.IsControl)
+}
+
+// parseMedia parses a tidy media playlist. It does without the dates if one is malformed.
 func parseMedia(text []byte) (*playlist.Media, error) {
+	m, err := walkMedia(text)
+	if err != nil && dateTag.Match(text) {
+		return walkMedia(dateTag.ReplaceAll(text, nil))
+	}
+	return m, err
+}
+
+// walkMedia parses a playlist that may be longer than playlist.ParseMedia allows. It dates each segment after a date.
+func walkMedia(text []byte) (*playlist.Media, error) {
 	var segments []playlist.Segment
 	m, err := playlist.WalkMedia(text, func(g *playlist.Segment) error {
+		if n := len(segments); g.ProgramDateTime.IsZero() && n > 0 && !segments[n-1].ProgramDateTime.IsZero() {
+			g.ProgramDateTime = segments[n-1].ProgramDateTime.Add(segments[n-1].Duration)
+		}
 		segments = append(segments, *g)
 		if len(segments) > maxListed {
 			return fmt.Errorf("it has more than %d segments", maxListed)

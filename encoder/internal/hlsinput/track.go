@@ -12,6 +12,7 @@ import (
 	"weir/internal/audio"
 	"weir/internal/cmaf"
 	"weir/internal/mpegts"
+	"weir/playlist"
 )
 
 const (
@@ -25,6 +26,7 @@ const (
 type unit struct {
 	mpegts.Unit
 	streams *[]mpegts.Stream
+	cues    []playlist.Cue // of the segment that it starts
 }
 
 // A batch is the units of a segment.
@@ -96,12 +98,12 @@ func (t *track) Streams(list []mpegts.Stream) { t.mapped = &list }
 // Unit takes a unit from the demuxer.
 func (t *track) Unit(u *mpegts.Unit) {
 	if len(t.units) < maxUnits {
-		t.units = append(t.units, unit{*u, t.mapped})
+		t.units = append(t.units, unit{Unit: *u, streams: t.mapped})
 		t.units[len(t.units)-1].Data = bytes.Clone(u.Data)
 	}
 }
 
-// demux reads a segment by its content: names and media types may be anything.
+// demux reads a segment, and gives its cues to its first frame.
 func (t *track) demux(g *segment) error {
 	if g.discontinuity || g.gap {
 		t.demuxer.Flush()
@@ -109,6 +111,26 @@ func (t *track) demux(g *segment) error {
 	if g.gap {
 		return nil
 	}
+	before := len(t.units)
+	held := t.mapped != nil && t.demuxer.Holds(clockOf(*t.mapped)) // the last frame of the segment before
+	if err := t.demuxByContent(g); err != nil {
+		return err
+	}
+	for i := before; i < len(t.units); i++ {
+		switch u := &t.units[i]; {
+		case u.PID != clockOf(*u.streams):
+		case held:
+			held = false
+		case u.Timed:
+			u.cues = g.cues
+			return nil
+		}
+	}
+	return nil
+}
+
+// demuxByContent finds the format of a segment: names and media types may be anything.
+func (t *track) demuxByContent(g *segment) error {
 	if isMP4(g.data) {
 		err := t.demuxMP4(g)
 		if errors.Is(err, cmaf.ErrNoFraming) {
@@ -150,7 +172,7 @@ func (t *track) demuxMP4(g *segment) error {
 	arrived := time.Now()
 	for _, s := range samples {
 		u := mpegts.Unit{PID: mediaPID + uint16(s.Track), PTS: s.PTS & clockMask, DTS: s.DTS & clockMask, Timed: true, Random: s.Key, PCR: -1, Arrived: arrived, Data: s.Data}
-		t.units = append(t.units, unit{u, t.tracks})
+		t.units = append(t.units, unit{Unit: u, streams: t.tracks})
 	}
 	return err
 }
@@ -204,7 +226,7 @@ func (t *track) demuxPacked(p []byte) error {
 			continue
 		}
 		at := (t.packed + samples*second/int64(g.Track.SampleRate)) & clockMask
-		t.units = append(t.units, unit{mpegts.Unit{PID: mediaPID, PTS: at, DTS: at, Timed: true, Random: true, PCR: -1, Arrived: arrived, Data: data}, streams})
+		t.units = append(t.units, unit{Unit: mpegts.Unit{PID: mediaPID, PTS: at, DTS: at, Timed: true, Random: true, PCR: -1, Arrived: arrived, Data: data}, streams: streams})
 		samples += int64(f.Samples)
 	}
 	t.packed += ticks(g.Duration)

@@ -71,7 +71,10 @@ func (m Marker) Mark(b Boundary) Marks {
 		if on.on.Duration > 0 {
 			tag += ",Duration=" + seconds(on.on.Duration)
 		}
-		x.Tags = append(x.Tags, tag+",SCTE35="+on.on.message)
+		if on.on.message != "" {
+			tag += ",SCTE35=" + on.on.message
+		}
+		x.Tags = append(x.Tags, tag)
 	}
 	for _, e := range events {
 		if e.Kind == scte35.Other && len(x.Tags) < maxTags && !slices.Contains(x.Tags, messageTag+e.message) {

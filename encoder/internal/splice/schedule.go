@@ -1,4 +1,5 @@
-// Package splice turns the SCTE 35 messages of an input into the marks of ad breaks that segments carry.
+// Package splice turns the SCTE 35 messages of an input, and the cues of its playlist, into the marks of ad breaks that
+// segments carry.
 //
 // It promises that breaks never overlap, that each is marked once however often it is announced, and that each ends,
 // also when its input fails or its last message is lost.
@@ -7,6 +8,7 @@ package splice
 import (
 	"cmp"
 	"encoding/base64"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,6 +18,7 @@ import (
 
 	"weir/internal/mpegts"
 	"weir/internal/scte35"
+	"weir/playlist"
 )
 
 // A splice falls on a frame that is presented at most early before it, or less than oneFrame after it: encoders round
@@ -48,12 +51,27 @@ type Schedule struct {
 	open     *event  // the start of the break that is on
 }
 
+// A cause is what has announced a splice.
+type cause uint8
+
+const (
+	byMessage cause = iota
+	byPlaylist
+	byDuration // the end of a break, in case nothing else ends it
+)
+
+// playlistLevel is below that of all messages. Where a source has both for one break, the message is more exact.
+const playlistLevel = -1
+
+var errFull = fmt.Errorf("more than %d splices are announced", maxEvents)
+
 // An event is a splice.
 type event struct {
 	scte35.Event
+	from      cause
 	at        time.Duration
 	immediate bool          // it falls on the next key frame after at
-	message   string        // in base64; "": the end of a break that no message ends
+	message   string        // in base64; "": it has none
 	waits     time.Duration // how long after at it applies
 	key       time.Duration // the first key frame that reached it
 	stray     bool          // it is the end of a break whose start the schedule lacks
@@ -101,14 +119,37 @@ func (s *Schedule) Add(section []byte, pts int64, at time.Duration) (news string
 			}
 		case e.Kind == scte35.Other && aboutBreak, e.Duration > 0 && e.at+e.Duration < at, s.repeats(e):
 		case len(s.pending) >= maxEvents:
-			return "", fmt.Errorf("more than %d splices are announced", maxEvents)
+			return "", errFull
 		default:
-			s.pending = slices.DeleteFunc(s.pending, func(o event) bool { return o.message != "" && e.matches(o) })
+			s.pending = slices.DeleteFunc(s.pending, func(o event) bool { return o.from == byMessage && e.matches(o) })
 			s.plan(e)
 			texts = append(texts, e.describe(ahead))
 		}
 	}
 	return strings.Join(texts, "; "), nil
+}
+
+// AddCue takes a start, an end or a signal from the input's playlist, for the segment that starts at a media time.
+func (s *Schedule) AddCue(c playlist.Cue, at time.Duration) error {
+	e := event{Event: scte35.Event{Kind: scte35.Other, Level: playlistLevel, Duration: c.Duration}, from: byPlaylist, at: at - c.Late}
+	switch c.Kind {
+	case playlist.CueOut:
+		e.Kind = scte35.Out
+	case playlist.CueIn:
+		e.Kind = scte35.In
+	}
+	if section, err := hex.DecodeString(strings.TrimPrefix(strings.ToLower(c.Splice), "0x")); err == nil {
+		e.message = base64.StdEncoding.EncodeToString(section)
+	} else if e.Kind == scte35.Other {
+		return fmt.Errorf("its SCTE 35 message is malformed: %w", err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.pending) >= maxEvents {
+		return errFull
+	}
+	s.plan(e)
+	return nil
 }
 
 // describe returns the text for the log of an event that is so far ahead.
@@ -125,7 +166,7 @@ func (e *event) describe(ahead time.Duration) string {
 func (s *Schedule) cancel(e event) bool {
 	had := len(s.pending)
 	s.pending = slices.DeleteFunc(s.pending, func(o event) bool {
-		withdrawn := o.message != "" && e.sharesID(o)
+		withdrawn := o.from == byMessage && e.sharesID(o)
 		if withdrawn {
 			s.lastSeen = slices.DeleteFunc(s.lastSeen, o.matches)
 		}
@@ -141,7 +182,7 @@ func (s *Schedule) repeats(e event) (repeat bool) {
 		switch apart := (e.at - was.at).Abs(); {
 		case e.immediate && was.immediate:
 			repeat = apart < repeatsWithin
-		case slices.ContainsFunc(s.pending, func(o event) bool { return o.message != "" && e.matches(o) }):
+		case slices.ContainsFunc(s.pending, func(o event) bool { return o.from == byMessage && e.matches(o) }):
 			repeat = apart < early && e.Duration == was.Duration // else it is an update
 		default:
 			repeat = apart < nearby
@@ -213,10 +254,15 @@ func (s *Schedule) apply(e event) {
 	switch {
 	case e.Kind == scte35.Other:
 		s.pass(e)
+	case on != nil && e.from == byPlaylist && e.Kind == scte35.In:
+		if e.at > on.at {
+			s.end(e)
+		}
 	case on != nil && e.Level < on.Level:
+	case on != nil && on.from == byPlaylist && e.from == byMessage && e.Kind == scte35.Out: // the same break, or an ad in it
 	case e.Kind == scte35.In:
 		ends := func(o event) bool { return o.Kind == scte35.In && o.Level >= e.Level && o.at-e.at-e.waits < nearby }
-		if e.message != "" || !slices.ContainsFunc(s.pending, ends) { // durations are rounded, messages exact
+		if e.from != byDuration || !slices.ContainsFunc(s.pending, ends) { // durations are rounded, messages exact
 			s.end(e)
 		}
 	case on == nil || e.at-on.at >= nearby: // else both commands announce one break
@@ -225,7 +271,10 @@ func (s *Schedule) apply(e event) {
 		}
 		s.open = &e
 		s.pass(e)
-		end := event{Event: scte35.Event{Kind: scte35.In, Level: e.Level}, at: e.at + cmp.Or(e.Duration, maxBreak)}
+		end := event{Event: scte35.Event{Kind: scte35.In, Level: e.Level}, from: byDuration, at: e.at + cmp.Or(e.Duration, maxBreak)}
+		if e.from == byPlaylist { // its reader tells whether it ends as planned
+			end.at = e.at + max(e.Duration, maxBreak)
+		}
 		if !e.Returns {
 			end.waits = overrun
 		}
@@ -236,7 +285,7 @@ func (s *Schedule) apply(e event) {
 // end ends the break that is on.
 func (s *Schedule) end(e event) {
 	e.stray, s.open = s.open == nil, nil
-	s.pending = slices.DeleteFunc(s.pending, func(o event) bool { return o.message == "" })
+	s.pending = slices.DeleteFunc(s.pending, func(o event) bool { return o.from == byDuration })
 	s.pass(e)
 }
 

@@ -214,3 +214,25 @@ func FuzzSchedule(f *testing.F) {
 		}
 	})
 }
+
+// A source that marks a break in its playlist and in its segments has one break, with the message's time.
+func TestCuesOfAPlaylistBecomeBreaks(t *testing.T) {
+	f := func(want string, from, to time.Duration, messages ...sent) {
+		t.Helper()
+		in := &input{messages: messages}
+		for at, kind := range map[time.Duration]playlist.CueKind{from: playlist.CueOut, to: playlist.CueIn} {
+			if err := in.AddCue(playlist.Cue{Kind: kind, Duration: 4 * second}, at*second); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := marked(t, func(int) *Schedule { return &in.Schedule }, in); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+	out, in := sent{2, Insert(1, true, pts(8), 0, false)}, sent{9, Insert(1, false, pts(12), 0, false)}
+	f("8out(4s) 30in", 8, 30)
+	f("8out* 12in*", 8, 12, out, in)
+	f("8out* 12in*", 10, 14, out, in)
+	f("8out* 14in", 10, 14, out)
+	f("6out(4s) 12in*", 6, 12, out, in)
+}
