@@ -58,10 +58,15 @@ func (c *subscriberImportCmd) Run(ctx context.Context, e env) error {
 	}
 	printWarnings(e, a.Warnings)
 	summary := "%d added, %d changed, %d unchanged; %d passwords were generated.\n"
+	suspended := "The import has suspended %d of these subscribers.\n"
 	if c.DryRun {
+		suspended = "The import would suspend %d of these subscribers.\n"
 		summary = "Dry run: %d would be added, %d changed, %d unchanged; %d passwords would be generated.\n"
 	}
 	fmt.Fprintf(e.err, summary, a.Added, a.Updated, a.Unchanged, a.Generated)
+	if a.Suspended > 0 {
+		fmt.Fprintf(e.err, suspended, a.Suspended)
+	}
 	_, err = io.WriteString(e.out, a.Passwords)
 	return err
 }

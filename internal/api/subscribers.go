@@ -112,6 +112,7 @@ type SubscribersImport struct {
 	Added     int `json:"added"`     // How many subscribers are new.
 	Updated   int `json:"updated"`   // How many were changed.
 	Unchanged int `json:"unchanged"` // How many were as the file has them.
+	Suspended int `json:"suspended"` // How many of the new and changed ones the import suspends.
 	Generated int `json:"generated"` // How many of the new ones have no password in the file, and get a generated one.
 	// A CSV file with the name, password and link of each of those. weir cannot show it again. A dry run has none.
 	Passwords string   `json:"passwords,omitempty"`

@@ -10,10 +10,8 @@ import (
 
 var (
 	// mangled matches what a spreadsheet makes of digits that it takes for a number: 1.23457E+11, 1234.0 and 1,234,567.
-	mangled = regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$|^\d+[.,]00?$|^[1-9]\d{0,2}((,\d{3})+|(\.\d{3})+)$|^#{3,}$|^#(NAME\?|VALUE!|REF!|N/A)$`)
-	// passwordHash matches the form of crypt(3).
-	passwordHash = regexp.MustCompile(`^\$(\d[a-z]?|y|P|argon2\w*|pbkdf2[\w-]*)\$.{20,}`)
-	wholeNumber  = regexp.MustCompile(`^(\d+|\d{1,3}([,. '\x{a0}\x{202f}]\d{3})+)([.,]00?)?$`)
+	mangled     = regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$|^\d+[.,]00?$|^[1-9]\d{0,2}((,\d{3})+|(\.\d{3})+)$|^#{3,}$|^#(NAME\?|VALUE!|REF!|N/A)$`)
+	wholeNumber = regexp.MustCompile(`^(\d+|\d{1,3}([,. '\x{a0}\x{202f}]\d{3})+)([.,]00?)?$`)
 	// innerFormula matches a formula within a text. A spreadsheet that splits lines at semicolons or tabs, as in much of
 	// Europe, starts a cell there, and ignores the quotes around the text.
 	innerFormula = regexp.MustCompile(`([;\t\n])(['" ]*[=+@＝＋－＠-])`)
@@ -82,10 +80,12 @@ func readExact(cell string) (string, error) {
 	return text, nil
 }
 
-func readPassword(cell string) (string, error) {
+// readPassword returns a password. plain: the column's name says that it has no hashes.
+func readPassword(cell string, plain bool) (string, error) {
 	switch {
-	case passwordHash.MatchString(cell):
-		return "", errors.New("it is a hash, and weir needs the password itself: empty the column to have passwords generated")
+	case !plain && looksHashed(cell):
+		return "", errors.New("it is a hash by its looks, and weir needs the password itself: empty the column to have passwords generated, " +
+			"or name it plain_password if these are the passwords")
 	case len(cell) > 2 && strings.Trim(cell, "*•") == "":
 		return "", errors.New("it is masked: export the passwords themselves, or empty the column to have passwords generated")
 	case strings.Contains(cell, "'") && !strings.HasPrefix(cell, `="`): // no export has marked it

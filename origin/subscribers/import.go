@@ -163,6 +163,9 @@ func (im *importer) plan(ctx context.Context) ([]records.Change, error) {
 		default:
 			im.result.Updated++
 		}
+		if e.terms.Value().suspended && (old == nil || !old.terms.Value().suspended) {
+			im.result.Suspended++
+		}
 		if e.terms.Value().packages == "" {
 			im.noPackage++
 		}
@@ -211,6 +214,9 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 	if err != nil {
 		return nil, nil, "", im.about(row.line, field, err)
 	}
+	if err := im.contradiction(row); err != nil {
+		return nil, nil, "", err
+	}
 	old, _ = im.find(name)
 	if old == nil && req.Password == nil { // else the name is free
 		if _, marked := readText(row.cells[fieldName]); !marked && row.cells[fieldSuspended] == "" && (row.alone && strings.ContainsAny(name, " :#") || footer.MatchString(name)) {
@@ -225,8 +231,10 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 	if e, err = im.edited(old, name, &req); err != nil {
 		return nil, nil, "", problem{row.line, api.FieldsOf(err)[0].Error()}
 	}
-	if e.expires == 0 && strings.EqualFold(row.cells[fieldStatus], "expired") && !e.terms.Value().suspended {
-		return nil, nil, "", im.about(row.line, fieldStatus, errors.New("it says expired, and there is no date: give the date in a column expires, or write suspended"))
+	if strings.EqualFold(row.cells[fieldStatus], "expired") && !e.terms.Value().suspended {
+		if err := checkExpired(e.expires); err != nil {
+			return nil, nil, "", im.about(row.line, fieldStatus, err)
+		}
 	}
 	if line := im.ids[e.externalID]; line != 0 && e != old {
 		return nil, nil, "", problem{row.line, fmt.Sprintf("line %d has the same ID: each subscriber needs their own", line)}
@@ -268,7 +276,7 @@ func (im *importer) request(row *row) (name string, req api.SubscriberRequest, f
 		case fieldName:
 			name, err = readExact(cell)
 		case fieldPassword:
-			text, err = readPassword(cell)
+			text, err = readPassword(cell, im.plain)
 			if text != "" {
 				req.Password = &text
 			}

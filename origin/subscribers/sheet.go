@@ -51,7 +51,7 @@ var headings = [fieldCount][]string{
 	fieldMaxBitrate:   {"maxbitrate"},
 	fieldSuspended:    {"suspended", "issuspended", "disabled", "blocked", "banned", "gesperrt"},
 	fieldNote:         {"note", "notes", "adminnotes", "comment", "comments", "notiz"},
-	fieldPassword:     {"password", "pass", "passwd", "pwd", "passwort", "kennwort", "contraseña"},
+	fieldPassword:     {"plainpassword", "password", "pass", "passwd", "pwd", "passwort", "kennwort", "contraseña"},
 	fieldEnabled:      {"enabled", "isenabled", "active", "isactive", "aktiv"},
 	fieldAdminEnabled: {"adminenabled"}, // Xtream Codes has it beside enabled
 	fieldStatus:       {"status", "state"},
@@ -75,6 +75,8 @@ type sheet struct {
 	comma    rune
 	header   []string
 	columns  [fieldCount]int // -1: the file has none
+	rivals   []rival
+	plain    bool // the column of passwords is named plain_password
 	warnings []string
 }
 
@@ -179,19 +181,29 @@ func (s *sheet) checkHeader() error {
 			return problem{s.skipped + 1, fmt.Sprintf("it is not clear what column %q is: name it expires, or password if it has the passwords themselves, or delete it", s.header[i])}
 		case len(unread) < 50:
 			unread = append(unread, s.header[i])
+			if field := rivalOf(folded); field >= 0 && s.columns[field] >= 0 {
+				s.rivals = append(s.rivals, rival{field, i})
+			}
 		}
 	}
+	s.plain = s.hasHeading(fieldPassword, "plainpassword")
 	if len(unread) > 0 {
 		s.warnings = append(s.warnings, "these columns are not read: "+strings.Join(unread, ", "))
 	}
 	return nil
 }
 
+// hasHeading reports whether a field's column has one of some folded names.
+func (s *sheet) hasHeading(field int, names ...string) bool {
+	return s.columns[field] >= 0 && slices.Contains(names, foldHeading(s.header[s.columns[field]]))
+}
+
 // A row has the trimmed cells of a line by their fields.
 type row struct {
 	line  int
 	cells [fieldCount]string
-	alone bool // only one of its cells has a value
+	all   []string // by their columns
+	alone bool     // only one of its cells has a value
 }
 
 // rows yields the rows below the header, without empty ones and repeated headers. An error is a [problem].
@@ -253,6 +265,7 @@ func (s *sheet) fill(out *row, cells []string) (has bool, _ error) {
 			out.cells[field] = cells[column]
 		}
 	}
+	out.all = cells
 	out.alone = filled == 1 && len(s.header) > 1
 	return true, nil
 }

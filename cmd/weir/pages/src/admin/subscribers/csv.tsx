@@ -115,6 +115,9 @@ function Importer({ onClose }: { onClose: () => void }) {
               {checked.generated > 0 && ` weir generates ${format.plural(checked.generated, "password")}.`}
             </Note>
           )}
+          {checked && checked.suspended > 0 && (
+            <Note tone="warn">The import would suspend {format.plural(checked.suspended, "subscriber")}.</Note>
+          )}
           {checked?.warnings?.map((text) => (
             <Note key={text} tone="warn">
               {sentence(text)}

@@ -1,0 +1,103 @@
+package subscribers
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A rival is a further column with a name of a field that decides who may watch. It has to agree with the one that is read.
+type rival struct{ field, column int }
+
+// rivalOf returns the field that a column would have if the file had no other for it, or -1. Fields such as the name are
+// left out, since their headings often stand for different things in one file.
+func rivalOf(folded string) int {
+	for _, field := range [...]int{fieldPassword, fieldExpires, fieldSuspended, fieldEnabled} {
+		if slices.Contains(headings[field], folded) {
+			return field
+		}
+	}
+	return -1
+}
+
+// contradiction returns the problem of a row whose columns disagree, or nil. Each of its fields can be read.
+func (im *importer) contradiction(row *row) error {
+	for _, r := range im.rivals {
+		if im.differ(r.field, row.cells[r.field], row.all[r.column]) {
+			return problem{row.line, fmt.Sprintf("the columns %q and %q differ: delete the one that should not count",
+				im.header[im.columns[r.field]], im.header[r.column])}
+		}
+	}
+	allows, suspends := im.opposed(row)
+	if allows < 0 || suspends < 0 {
+		return nil
+	}
+	return problem{row.line, fmt.Sprintf("column %q lets them watch, and column %q suspends them: delete the one that means something else, such as open connections",
+		im.header[im.columns[allows]], im.header[im.columns[suspends]])}
+}
+
+// differ reports whether a rival's cell has another value than the cell that is read. What cannot be read is no value.
+func (im *importer) differ(field int, cell, other string) bool {
+	if other == "" || isNull(other) {
+		return false
+	}
+	switch field {
+	case fieldExpires:
+		date, _ := im.calendar.read(cell)
+		otherDate, err := im.calendar.read(other)
+		day, _, _ := strings.Cut(date, "T")
+		otherDay, _, _ := strings.Cut(otherDate, "T")
+		return err == nil && day != otherDay
+	case fieldPassword:
+		return cell != other && !looksHashed(other)
+	}
+	suspends, _ := readSuspended(field, cell)
+	otherSuspends, err := readSuspended(field, other)
+	return err == nil && otherSuspends && !suspends
+}
+
+// opposed returns a field that lets a row's subscriber watch and one that suspends them; one is -1 if there is no such
+// pair. Switches such as enabled, admin_enabled and banned are independent, and each can suspend. A status sums them up.
+func (im *importer) opposed(row *row) (allows, suspends int) {
+	allows, suspends = -1, -1
+	for _, field := range [...]int{fieldAdminEnabled, fieldSuspended, fieldEnabled} {
+		if off, stated := row.suspends(field); stated && off {
+			suspends = field
+		} else if stated {
+			allows = field
+		}
+	}
+	switch off, stated := row.suspends(fieldStatus); {
+	case stated && !off:
+		return fieldStatus, suspends
+	case stated && suspends < 0:
+		return allows, fieldStatus
+	case !stated && allows == fieldEnabled && suspends == fieldSuspended && !im.hasHeading(fieldSuspended, "banned", "blocked"):
+		return allows, suspends
+	}
+	return -1, -1
+}
+
+// suspends reports whether a field about suspension suspends, and whether its cell says either.
+func (r *row) suspends(field int) (suspends, stated bool) {
+	cell := r.cells[field]
+	if cell == "" || isNull(strings.ToUpper(cell)) || strings.EqualFold(cell, "expired") {
+		return false, false
+	}
+	suspends, err := readSuspended(field, cell)
+	return suspends, err == nil
+}
+
+// checkExpired returns why the status expired does not fit an end in Unix seconds, or nil.
+func checkExpired(expires int64) error {
+	const vague = 48 * time.Hour // a date may lack its time of day and its zone
+	switch {
+	case expires == 0:
+		return errors.New("it says expired, and there is no date: give the date in a column expires, or write suspended")
+	case time.Until(time.Unix(expires, 0)) > vague:
+		return errors.New("it says expired, and the date is in the future: correct the date or the order of day and month, or write suspended")
+	}
+	return nil
+}
