@@ -25,8 +25,13 @@ func Lookup(ctx context.Context, host string) ([]netip.Addr, error) {
 // Dial returns a function that connects within timeout, the lookup included.
 func Dial(timeout time.Duration) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		return (&net.Dialer{Timeout: timeout, Resolver: system.get()}).DialContext(ctx, network, address)
+		return Dialer(timeout).DialContext(ctx, network, address)
 	}
+}
+
+// Dialer returns the dialer for one such connection.
+func Dialer(timeout time.Duration) *net.Dialer {
+	return &net.Dialer{Timeout: timeout, Resolver: system.get()}
 }
 
 // resolvers hands out a resolver, and replaces it after [shareFor].

@@ -69,7 +69,7 @@ var sockets = map[string][]string{
 var rim = []string{
 	"internal/wire", "internal/wire/wiretest", "internal/upstream", "internal/dns", "internal/blob/s3", "internal/api/client.go",
 	"edge/cluster", "internal/hostaddr",
-	"encoder/input/client.go", "encoder/relay", "origin/jobs/worker.go", "origin/restream/datagrams.go", "origin/restream/rtmpconn.go",
+	"encoder/input/client.go", "encoder/input/confined.go", "encoder/relay", "origin/jobs/worker.go", "origin/restream/datagrams.go", "origin/restream/rtmpconn.go",
 }
 
 func socketsAtTheRim(t *tree) (out []string) {

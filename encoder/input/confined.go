@@ -1,0 +1,136 @@
+package input
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"syscall"
+
+	"weir/internal/dns"
+)
+
+// ErrPrivate is why an [Input.ConfinedClient] refuses a server.
+var ErrPrivate = errors.New("a URL in a list or an EPG may lead to no private address but that source's own host")
+
+// A fence keeps requests away from private addresses.
+type fence struct {
+	own    string // the host that may have any address; "": none
+	lookup func(ctx context.Context, host string) ([]netip.Addr, error)
+	proxy  func(*http.Request) (*url.URL, error)
+}
+
+// check returns why a host may not be contacted at an address.
+func (f fence) check(ctx context.Context, host string, a netip.Addr) error {
+	if isGlobal(a) || f.own != "" && strings.EqualFold(host, f.own) {
+		return nil
+	}
+	if f.own != "" {
+		own, _ := f.lookup(ctx, f.own) // without its addresses, none is allowed
+		if slices.ContainsFunc(own, func(x netip.Addr) bool { return x.Unmap() == a.Unmap() }) {
+			return nil
+		}
+	}
+	return fmt.Errorf("%s is refused: %w", a.Unmap(), ErrPrivate)
+}
+
+// dial checks each address just before it connects, so neither a redirect nor a changed DNS record gets around it.
+func (f fence) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	host, _, _ := net.SplitHostPort(address) // the dialer reports a bad one
+	d := dns.Dialer(connectTimeout)
+	d.ControlContext = func(ctx context.Context, _, resolved string, _ syscall.RawConn) error {
+		a, err := netip.ParseAddrPort(resolved)
+		if err != nil {
+			return err
+		}
+		return f.check(ctx, host, a.Addr())
+	}
+	return d.DialContext(ctx, network, address)
+}
+
+// A fencedTransport sends a request either by the fence's dial, or through the operator's proxy.
+type fencedTransport struct {
+	fence
+	direct, proxied *transport
+}
+
+// RoundTrip implements http.RoundTripper. A proxy dials by itself, so then all addresses of the host are checked first.
+func (t *fencedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	through, err := t.proxy(req)
+	if err != nil {
+		return nil, err
+	}
+	if through == nil {
+		return t.direct.RoundTrip(req)
+	}
+	if host := req.URL.Hostname(); !strings.EqualFold(host, t.own) {
+		all, err := t.lookup(req.Context(), host)
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range all {
+			if err := t.check(req.Context(), host, a); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return t.proxied.RoundTrip(req)
+}
+
+// CloseIdleConnections is called by that method of the client.
+func (t *fencedTransport) CloseIdleConnections() {
+	t.direct.CloseIdleConnections()
+	t.proxied.CloseIdleConnections()
+}
+
+var (
+	// reserved are the ranges that netip takes for global, but that the internet does not route (RFC 6890), or that
+	// stand for an IPv4 address in a tunnel.
+	reserved = []netip.Prefix{
+		netip.MustParsePrefix("0.0.0.0/8"),
+		netip.MustParsePrefix("100.64.0.0/10"),
+		netip.MustParsePrefix("192.0.0.0/24"),
+		netip.MustParsePrefix("198.18.0.0/15"),
+		netip.MustParsePrefix("240.0.0.0/4"),
+		netip.MustParsePrefix("2001::/32"),
+		netip.MustParsePrefix("2002::/16"),
+	}
+	global6 = netip.MustParsePrefix("2000::/3")
+	nat64   = netip.MustParsePrefix("64:ff9b::/96") // RFC 6052 section 2.1
+)
+
+// isGlobal reports whether an address is one of the internet.
+func isGlobal(a netip.Addr) bool {
+	a = a.Unmap()
+	if nat64.Contains(a) {
+		a = netip.AddrFrom4([4]byte(a.AsSlice()[12:]))
+	}
+	if !a.IsGlobalUnicast() || a.IsPrivate() || a.Is6() && !global6.Contains(a) {
+		return false
+	}
+	return !slices.ContainsFunc(reserved, func(p netip.Prefix) bool { return p.Contains(a) })
+}
+
+// ConfinedClient is [Input.Client] for a URL that a list or an EPG has named. It connects to no private address but
+// those of own, which is that source's host, with or without a port. A file has "".
+func (in *Input) ConfinedClient(own string) *http.Client {
+	if host, _, err := net.SplitHostPort(own); err == nil {
+		own = host
+	}
+	return in.clientWithin(fence{own: strings.Trim(own, "[]"), lookup: dns.Lookup, proxy: proxy})
+}
+
+func (in *Input) clientWithin(f fence) *http.Client {
+	c := in.Client()
+	proxied := c.Transport.(*transport)
+	proxied.Proxy = f.proxy
+	direct := &transport{Transport: proxied.Clone(), settings: proxied.settings, own: proxied.own}
+	direct.Proxy, direct.DialContext = nil, f.dial
+	c.Transport = &fencedTransport{f, direct, proxied}
+	return c
+}
