@@ -11,8 +11,10 @@ type Identity struct {
 // A Service is what an app has to know before a viewer logs in.
 type Service struct {
 	Identity
-	Login bool  `json:"login"` // The service has subscribers, who can log in.
-	Time  int64 `json:"time"`  // The time of the edge, for devices whose clocks are wrong.
+	Login    bool  `json:"login"`    // The service has subscribers, who can log in.
+	Profiles bool  `json:"profiles"` // Subscribers have profiles.
+	History  bool  `json:"history"`  // Apps may keep what viewers have watched.
+	Time     int64 `json:"time"`     // The time of the edge, for devices whose clocks are wrong.
 }
 
 // The kinds of titles.
@@ -34,10 +36,12 @@ type Title struct {
 
 	Description string `json:"description,omitempty"` // What it is about. Lists have only the first 200 characters.
 
-	Number  int        `json:"number,omitempty"`  // The number of a channel. Those that the operator has not numbered get the free numbers after the others.
-	CatchUp int64      `json:"catchup,omitempty"` // How far back a channel can be watched.
-	Now     *Programme `json:"now,omitempty"`     // What a channel shows now.
-	Next    *Programme `json:"next,omitempty"`    // What it shows next.
+	Number    int        `json:"number,omitempty"`     // The number of a channel. Those that the operator has not numbered get the free numbers after the others.
+	SubNumber int        `json:"sub_number,omitempty"` // The 1 of the number 7.1.
+	Radio     bool       `json:"radio,omitempty"`      // The channel has no video.
+	CatchUp   int64      `json:"catchup,omitempty"`    // How far back a channel can be watched.
+	Now       *Programme `json:"now,omitempty"`        // What a channel shows now.
+	Next      *Programme `json:"next,omitempty"`       // What it shows next.
 
 	Year     int     `json:"year,omitempty"`     // When a video or a series was released.
 	Rating   float64 `json:"rating,omitempty"`   // Its rating, up to 10.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"weir/internal/api"
+	"weir/internal/viewerapi"
 )
 
 const apiIntroduction = `# API reference
@@ -26,18 +27,24 @@ func apiPage(d *document) *page {
 		p.printf("\n## Operations: %s\n\n%s\n", section.Name, markdown(section.Description))
 		p.WriteString("\n| request | node | effect | body | response |\n|---|---|---|---|---|\n")
 		for _, op := range section.Operations {
-			p.operation(d, section, op)
+			nodes := strings.Join(nodesOf(cmp.Or(op.On, section.On)), ", ")
+			p.printf("| `%s` | %s | %s |\n", op.Route, nodes, strings.Join(d.cells(op), " | "))
 		}
 	}
-	p.WriteString("\n## Types\n")
-	for _, name := range slices.Sorted(maps.Keys(d.schemas.named)) {
-		p.fields(name, d.schemas.named[name])
-	}
+	p.types(d)
 	p.WriteString("\n## Reasons\n\n" + reasonsTable())
 	return p
 }
 
-func (p *page) operation(d *document, section api.Section, op api.Operation) {
+func (p *page) types(d *document) {
+	p.WriteString("\n## Types\n")
+	for _, name := range slices.Sorted(maps.Keys(d.schemas.named)) {
+		p.fields(name, d.schemas.named[name])
+	}
+}
+
+// cells returns the effect, the body and the responses of an operation.
+func (d *document) cells(op api.Operation) []string {
 	effect := markdown(strings.TrimSpace(op.Summary + ". " + op.Description))
 	effect += callersOf(op)
 	for _, q := range op.Query {
@@ -47,13 +54,16 @@ func (p *page) operation(d *document, section api.Section, op api.Operation) {
 		if media, ok := v.(api.Media); ok || v == nil {
 			return string(media)
 		}
+		if form, ok := v.(viewerapi.Form); ok {
+			return typeName(d.bodySchema(form.Fields)) + " as a form"
+		}
 		return typeName(d.bodySchema(v))
 	}
 	var responses []string
 	for _, r := range op.Responses {
 		responses = append(responses, strings.TrimSuffix(strconv.Itoa(r.Status)+" "+body(r.Body)+": "+markdown(r.Description), ": "))
 	}
-	p.printf("| `%s` | %s | %s | %s | %s |\n", op.Route, strings.Join(nodesOf(cmp.Or(op.On, section.On)), ", "), effect, body(op.Body), strings.Join(responses, "<br>"))
+	return []string{effect, body(op.Body), strings.Join(responses, "<br>")}
 }
 
 // callersOf says who may call an operation, where that differs from the conventions.
@@ -81,7 +91,7 @@ func (p *page) fields(name string, s *schema) {
 	p.WriteString("\n| field | type | meaning |\n|---|---|---|\n")
 	for f := s.Properties.Oldest(); f != nil; f = f.Next() {
 		if f.Value.Description == "" {
-			p.lacking = append(p.lacking, "internal/api: "+name+"."+f.Key)
+			p.lacking = append(p.lacking, "the field "+name+"."+f.Key)
 		}
 		optional := map[bool]string{false: ", optional"}[slices.Contains(s.Required, f.Key)]
 		p.printf("| `%s` | %s%s | %s |\n", f.Key, typeName(f.Value), optional, markdown(f.Value.Description))

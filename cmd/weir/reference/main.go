@@ -1,14 +1,15 @@
-// Command reference generates the OpenAPI document and the manual's reference pages. Run it in the repository's root:
+// Command reference generates the OpenAPI documents and the manual's reference pages. Run it in the repository's root:
 //
 //	go run ./cmd/weir/reference
 //
-// The API is described by the table of operations in internal/api and the comments of its types, and the config by the
-// commented files in deploy. A test fails when a generated file is stale.
+// The two APIs are described by the tables of operations in internal/api and internal/viewerapi and the comments of their
+// types, and the config by the commented files in deploy. A test fails when a generated file is stale.
 package main
 
 import (
 	"fmt"
 	"os"
+	"slices"
 )
 
 func main() {
@@ -46,8 +47,20 @@ func generate() (files map[string][]byte, lacking []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	text, err := doc.encode()
+	text, err := encodeAPI(doc)
+	if err != nil {
+		return nil, nil, err
+	}
+	viewerText, viewerFields, err := describeViewerAPI()
+	if err != nil {
+		return nil, nil, err
+	}
 	keys, fields := configPage(roots), apiPage(doc)
-	return map[string][]byte{"internal/api/openapi.json": text, "docs/config.md": []byte(keys.String()), "docs/api-reference.md": []byte(fields.String())},
-		append(keys.lacking, fields.lacking...), err
+	return map[string][]byte{
+		"internal/api/openapi.json":       text,
+		"internal/viewerapi/openapi.json": viewerText,
+		"docs/config.md":                  []byte(keys.String()),
+		"docs/api-reference.md":           []byte(fields.String()),
+		"docs/viewer-api-reference.md":    []byte(viewerFields.String()),
+	}, slices.Concat(keys.lacking, fields.lacking, viewerFields.lacking), nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"weir/internal/api"
+	"weir/internal/viewerapi"
 )
 
 // The page's types and the manual would describe an API or a config that the nodes do not have.
@@ -33,12 +34,14 @@ func TestTheGeneratedFilesAreCurrent(t *testing.T) {
 
 // Operators generate clients from the document with tools of their own.
 func TestTheDocumentIsValidOpenAPI(t *testing.T) {
-	doc, err := openapi3.NewLoader().LoadFromData([]byte(api.OpenAPI))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := doc.Validate(t.Context(), openapi3.EnableSchemaFormatValidation()); err != nil || !doc.IsOpenAPI31OrLater() {
-		t.Errorf("OpenAPI %s: %v", doc.OpenAPI, err)
+	for _, text := range []string{api.OpenAPI, viewerapi.OpenAPI} {
+		doc, err := openapi3.NewLoader().LoadFromData([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := doc.Validate(t.Context(), openapi3.EnableSchemaFormatValidation()); err != nil || !doc.IsOpenAPI31OrLater() {
+			t.Errorf("%s in OpenAPI %s: %v", doc.Info.Title, doc.OpenAPI, err)
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"reflect"
 	"regexp"
@@ -12,6 +13,7 @@ import (
 	"strings"
 
 	"weir/internal/api"
+	"weir/internal/viewerapi"
 )
 
 type object = map[string]any
@@ -22,19 +24,33 @@ x-callers says who may call an operation: anyone, a local client or any admin to
 
 A body is one JSON object of at most 64 KiB, without unknown or repeated fields. Times are RFC 3339, durations are seconds, sizes are bytes and rates are bits per second. A Host that is not the listener's own gets 421 in plain text. Within v1, fields may be added but never change their meaning.`
 
-// A document is the OpenAPI document.
+// A document is an OpenAPI document.
 type document struct {
-	schemas *schemas
-	paths   map[string]object
+	schemas  *schemas
+	sections []api.Section
+	paths    map[string]object
 }
 
+// describeAPI describes the operator's API.
 func describeAPI(origin key) (*document, error) {
-	s, err := newSchemas(origin)
+	s, err := newSchemas("internal/api")
 	if err != nil {
 		return nil, err
 	}
-	d := &document{s, map[string]object{}}
-	for _, section := range api.Sections() {
+	s.named["Seconds"] = &schema{Type: "number", Description: "A duration in seconds."}
+	if s.named[settingsName], err = settingsSchema(origin.below("channels.defaults")); err != nil {
+		return nil, err
+	}
+	s.of(reflect.TypeFor[api.Error]())
+	return describe(s, api.Sections(), func(section api.Section, op api.Operation) object {
+		return object{"x-nodes": nodesOf(cmp.Or(op.On, section.On)), "security": securityOf(op), "x-callers": callerNames[op.Allow]}
+	})
+}
+
+// describe describes a table of operations. access returns the fields that say who may call one, and where.
+func describe(s *schemas, sections []api.Section, access func(api.Section, api.Operation) object) (*document, error) {
+	d := &document{s, sections, map[string]object{}}
+	for _, section := range sections {
 		for _, op := range section.Operations {
 			method, path, _ := strings.Cut(op.Route, " ")
 			method = strings.ToLower(method)
@@ -43,10 +59,11 @@ func describeAPI(origin key) (*document, error) {
 			} else if d.paths[path][method] != nil {
 				return nil, fmt.Errorf("%s is in the table of operations twice", op.Route)
 			}
-			d.paths[path][method] = d.operation(section, op)
+			o := d.operation(section, op)
+			maps.Copy(o, access(section, op))
+			d.paths[path][method] = o
 		}
 	}
-	s.of(reflect.TypeFor[api.Error]())
 	return d, nil
 }
 
@@ -61,8 +78,7 @@ func (d *document) operation(section api.Section, op api.Operation) object {
 			response["content"] = d.content(r.Body)
 		}
 	}
-	o := object{"operationId": op.ID, "summary": op.Summary, "tags": []string{section.Name}, "responses": responses,
-		"x-nodes": nodesOf(cmp.Or(op.On, section.On)), "security": securityOf(op), "x-callers": callerNames[op.Allow]}
+	o := object{"operationId": op.ID, "summary": op.Summary, "tags": []string{section.Name}, "responses": responses}
 	if op.Description != "" {
 		o["description"] = op.Description
 	}
@@ -117,6 +133,9 @@ func (d *document) content(body any) object {
 	if media, ok := body.(api.Media); ok {
 		return object{string(media): object{}}
 	}
+	if form, ok := body.(viewerapi.Form); ok {
+		return object{"application/x-www-form-urlencoded": object{"schema": d.bodySchema(form.Fields)}}
+	}
 	return object{"application/json": object{"schema": d.bodySchema(body)}}
 }
 
@@ -132,32 +151,37 @@ func (d *document) bodySchema(body any) *schema {
 	return s
 }
 
-func (d *document) encode() ([]byte, error) {
-	var tags []object
-	for _, section := range api.Sections() {
-		tags = append(tags, object{"name": section.Name, "description": section.Description})
-	}
+func encodeAPI(d *document) ([]byte, error) {
 	bearer := func(description string) object {
 		return object{"type": "http", "scheme": "bearer", "description": description}
 	}
+	return d.encode("weir", introduction, object{"url": "/", "description": "The admin listener that serves this document."}, object{
+		"responses": object{"Error": object{"description": "The request failed.\n\n" + reasonsTable(), "content": d.content(api.Error{})}},
+		"securitySchemes": object{
+			"adminToken": bearer("An admin token. A GET from the node's own machine that no proxy forwarded needs none if its x-callers is local."),
+			"clientKey":  bearer("A secret of the edge's issue.clients_file."),
+		},
+	})
+}
+
+// encode returns the document's text. It adds the schemas to the components.
+func (d *document) encode(title, description string, server, components object) ([]byte, error) {
+	var tags []object
+	for _, section := range d.sections {
+		tags = append(tags, object{"name": section.Name, "description": section.Description})
+	}
+	components["schemas"] = d.schemas.named
 	var text bytes.Buffer
 	e := json.NewEncoder(&text)
 	e.SetEscapeHTML(false)
 	e.SetIndent("", " ")
 	err := e.Encode(object{
-		"openapi": "3.1.0",
-		"info":    object{"title": "weir", "version": "1", "description": introduction, "license": object{"name": "Apache-2.0", "identifier": "Apache-2.0"}},
-		"servers": []object{{"url": "/", "description": "The admin listener that serves this document."}},
-		"tags":    tags,
-		"paths":   d.paths,
-		"components": object{
-			"schemas":   d.schemas.named,
-			"responses": object{"Error": object{"description": "The request failed.\n\n" + reasonsTable(), "content": d.content(api.Error{})}},
-			"securitySchemes": object{
-				"adminToken": bearer("An admin token. A GET from the node's own machine that no proxy forwarded needs none if its x-callers is local."),
-				"clientKey":  bearer("A secret of the edge's issue.clients_file."),
-			},
-		},
+		"openapi":    "3.1.0",
+		"info":       object{"title": title, "version": "1", "description": description, "license": object{"name": "Apache-2.0", "identifier": "Apache-2.0"}},
+		"servers":    []object{server},
+		"tags":       tags,
+		"paths":      d.paths,
+		"components": components,
 	})
 	return text.Bytes(), err
 }

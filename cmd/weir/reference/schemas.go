@@ -12,7 +12,6 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/encoder/input"
-	"weir/internal/api"
 )
 
 type schema = jsonschema.Schema
@@ -26,24 +25,24 @@ const (
 type schemas struct {
 	reflector jsonschema.Reflector
 	named     map[string]*schema
+	dirs      []string // of the packages that have those types
 }
 
 var docLink = regexp.MustCompile(`\[([A-Z][\w.]*)\]`)
 
-func newSchemas(origin key) (*schemas, error) {
-	s := &schemas{named: map[string]*schema{}}
+func newSchemas(dirs ...string) (*schemas, error) {
+	s := &schemas{named: map[string]*schema{}, dirs: dirs}
 	// Fields may be added within a version of the API, so objects are open.
 	s.reflector = jsonschema.Reflector{Anonymous: true, ExpandedStruct: true, AllowAdditionalProperties: true}
-	if err := s.reflector.AddGoComments("weir", "internal/api", jsonschema.WithFullComment()); err != nil {
-		return nil, err
+	for _, dir := range dirs {
+		if err := s.reflector.AddGoComments("weir", dir, jsonschema.WithFullComment()); err != nil {
+			return nil, err
+		}
 	}
 	for name, text := range s.reflector.CommentMap {
 		s.reflector.CommentMap[name] = docLink.ReplaceAllString(strings.Join(strings.Fields(text), " "), "$1")
 	}
-	s.named["Seconds"] = &schema{Type: "number", Description: "A duration in seconds."}
-	var err error
-	s.named[settingsName], err = settingsSchema(origin.below("channels.defaults"))
-	return s, err
+	return s, nil
 }
 
 // of returns the schema of a type. For a struct of the API that is a reference, and the struct is added to s.
@@ -58,7 +57,7 @@ func (s *schemas) of(t reflect.Type) *schema {
 		return &schema{Type: "array", Items: nullable(s.of(t.Elem()), t.Elem())}
 	case t.Kind() == reflect.Map:
 		return &schema{Type: "object", AdditionalProperties: s.of(t.Elem())}
-	case t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[api.Error]().PkgPath():
+	case t.Kind() == reflect.Struct && slices.Contains(s.dirs, strings.TrimPrefix(t.PkgPath(), "weir/")):
 		s.addStruct(t)
 	default:
 		plain := (&jsonschema.Reflector{DoNotReference: true, Anonymous: true}).ReflectFromType(t)
@@ -111,7 +110,7 @@ func anys(words []string) (out []any) {
 	return out
 }
 
-// settingsSchema returns the schema of [api.Settings]: a channel's keys without those of schedules.
+// settingsSchema returns the schema of api.Settings: a channel's keys without those of schedules.
 func settingsSchema(channel key) (*schema, error) {
 	refused := config.Describe(reflect.TypeFor[config.Playout]())
 	channel.keys = slices.DeleteFunc(slices.Clone(channel.keys), func(k key) bool {
