@@ -44,3 +44,10 @@ func run(t *testing.T, program string, args ...string) {
 		t.Fatalf("%s: %v\n%s", program, err, out)
 	}
 }
+
+// The check for old browsers finds what they lack.
+func TestTheCheckForOldBrowsers(t *testing.T) {
+	tier.Long(t)
+	tier.Need(t, "node")
+	run(t, "node", "--test", "tools/compat.test.js")
+}

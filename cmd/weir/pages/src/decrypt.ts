@@ -7,9 +7,9 @@ export const clearKey = "org.w3.clearkey";
 
 const base64url = (bytes: Uint8Array | null) =>
   btoa(String.fromCharCode(...(bytes ?? [])))
-    .replaceAll("+", "-")
-    .replaceAll("/", "_")
-    .replaceAll("=", "");
+    .replace(/\+/g, "-")
+    .replace(/\//g, "_")
+    .replace(/=/g, "");
 
 const json = (value: object) => new TextEncoder().encode(JSON.stringify(value)).buffer as ArrayBuffer;
 
@@ -34,7 +34,7 @@ export function linkedCredential(fragment = location.hash): Credential {
 
 /** Returns a licence server's URL with the query of a credential. Its own query stays as it is spelt. */
 export function withQuery(url: string, { query }: Credential): string {
-  const more = new URLSearchParams(query).toString().replaceAll("+", "%20");
+  const more = new URLSearchParams(query).toString().replace(/\+/g, "%20");
   return more ? url + (url.includes("?") ? "&" : "?") + more : url;
 }
 

@@ -46,7 +46,7 @@ export interface LiveOptions {
 export class Live {
   readonly #policy: Policy;
   readonly #timer: number;
-  readonly #listening = new AbortController();
+  readonly #sought = () => this.#policy.sought();
   #placed = false;
   #started = false;
   #startedWeak: boolean;
@@ -69,7 +69,7 @@ export class Live {
       if (this.#placed) this.#check();
       else this.#place(details);
     });
-    video.addEventListener("seeking", () => this.#policy.sought(), { signal: this.#listening.signal });
+    video.addEventListener("seeking", this.#sought);
     hls.on(Events.ERROR, (_, { details }) => {
       if (details === ErrorDetails.BUFFER_STALLED_ERROR) this.#policy.stalled();
     });
@@ -86,7 +86,7 @@ export class Live {
 
   release() {
     clearInterval(this.#timer);
-    this.#listening.abort();
+    this.video.removeEventListener("seeking", this.#sought);
     this.video.playbackRate = 1;
   }
 

@@ -13,7 +13,7 @@ export const preferences: Record<Preference, string> = {
 };
 
 const parse = (text: string | null | undefined) =>
-  text && Object.hasOwn(preferences, text) ? (text as Preference) : undefined;
+  text && Object.keys(preferences).includes(text) ? (text as Preference) : undefined;
 
 const key = "weir-latency";
 

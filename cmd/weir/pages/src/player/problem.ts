@@ -13,15 +13,22 @@ export class Failure extends Error {
 export const problemOf = (error: unknown): Problem => (error instanceof Failure ? error.problem : "unreachable");
 
 /** Whether the edge refuses this viewer. The player does not retry then: it would take the stream from another device. */
-export const isRefusal = (problem: Problem) => /^(token_|subscriber_|territory|session_refused|refused)/.test(problem);
+export const isRefusal = (problem: Problem) => /^(token_|subscriber_|territory|age_limit|session_refused|refused)/.test(problem);
 
 /** Whether the player stops trying. */
 export const isFinal = (problem: Problem) =>
   isRefusal(problem) || problem === "insecure" || problem === "undecryptable";
 
+/** Does what AbortSignal.timeout does, which televisions lack. */
+export function abortAfter(seconds: number): AbortSignal {
+  const controller = new AbortController();
+  setTimeout(() => controller.abort(), 1000 * seconds);
+  return controller.signal;
+}
+
 /** Returns a successful response, or throws. The deadline allows for a channel on demand that is opening. */
 export async function request(url: string | URL, init?: RequestInit): Promise<Response> {
-  const response = await fetch(url, { signal: AbortSignal.timeout(20_000), ...init });
+  const response = await fetch(url, { signal: abortAfter(20), ...init });
   if (response.ok) return response;
   const reason = /^[a-z_]+/.exec(await response.text())?.[0] ?? "";
   if (response.status === 403) throw new Failure(isRefusal(reason) ? reason : "refused");

@@ -9,7 +9,7 @@ import type shaka from "shaka-player/dist/shaka-player.dash-es2021";
 const deadline = 20;
 
 /** The URL of one of the player's files, with the page's version. */
-export const fileURL = (name: string) => new URL(name + new URL(import.meta.url).search, import.meta.url);
+export export const fileURL = (name: string) => new URL(name + new URL(import.meta.url).search, import.meta.url);
 
 /** Returns a function that loads a script once. After a failure, the next call tries again. */
 function loader<T>(name: string, exported: () => T | undefined): () => Promise<T> {
@@ -46,6 +46,31 @@ function loader<T>(name: string, exported: () => T | undefined): () => Promise<T
     document.head.append(script);
   };
   return () => (loading ??= new Promise(load));
+}
+
+/** Adds a style sheet to the page. */
+function loadStyles(name: string): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const link = Object.assign(document.createElement("link"), { rel: "stylesheet", href: fileURL(name).href });
+    link.onload = resolve;
+    link.onerror = () => {
+      link.remove();
+      reject(new Error(`${name} did not load`));
+    };
+    document.head.append(link);
+  });
+}
+
+/** Returns a function that loads a file of the folder scripts, and returns its exports. */
+export function loadPart<T>(name: string, { styles = false } = {}): () => Promise<T> {
+  const loadScript = loader<T>(`${name}.js`, () => Reflect.get(window, "weirParts")?.[name]);
+  let styled: Promise<unknown> | undefined;
+  return async () => {
+    if (styles) styled ??= loadStyles(`${name}.css`);
+    styled?.catch(() => (styled = undefined));
+    const [exports] = await Promise.all([loadScript(), styled]);
+    return exports;
+  };
 }
 
 /** hls.js, with its second loader. */

@@ -4,6 +4,7 @@ import type Hls from "hls.js";
 import type { HlsConfig } from "hls.js";
 import { isCached, type Line, timesOf } from "./line.ts";
 import { lowestVariant } from "./playlists.ts";
+import { abortAfter } from "./problem.ts";
 import { withSession } from "./reports.ts";
 
 // Two settings keep their defaults on purpose:
@@ -153,7 +154,7 @@ export class HeadStart {
 
   #request(url: string, as: "text" | "arrayBuffer") {
     const read = async () => {
-      const response = await fetch(withSession(url), { signal: AbortSignal.timeout(10_000) });
+      const response = await fetch(withSession(url), { signal: abortAfter(10) });
       return response.ok ? { url: response.url, data: await response[as](), arrived: performance.now() } : undefined;
     };
     const coming = read().catch(() => undefined);

@@ -1,0 +1,87 @@
+// What the app remembers of a viewer. A component that reads it is rendered again when it changes.
+
+import { computed } from "@preact/signals";
+import { change, copy, keyPrefix, stopStoring, store } from "./copy.ts";
+import { type Item, idOf, type Languages, type Memory } from "./merge.ts";
+import { sendSoon } from "./sync.ts";
+
+export type { Item };
+
+export interface Viewing extends Item {
+  /** Unix milliseconds. */
+  at: number;
+  /** Seconds. Both are 0 for a channel. */
+  position: number;
+  duration: number;
+  finished: boolean;
+  series?: string;
+}
+
+const history = computed(() => {
+  const present = copy.value.history?.filter(({ removed }) => !removed);
+  return new Map(present?.map((item) => [idOf(item), { position: 0, duration: 0, finished: false, ...item }]));
+});
+
+/** Returns the history, latest first. */
+export const viewings = (): Viewing[] => [...history.value.values()];
+
+export const viewingOf = (item: Item): Viewing | undefined => history.value.get(idOf(item));
+
+/** Returns the videos that are not finished, latest first. Of a series, only the latest episode counts. */
+export function toContinue(): Viewing[] {
+  const seen = new Set<string>();
+  return viewings().filter(({ kind, series, finished }) => {
+    if (kind !== "vod" || (series && seen.has(series))) return false;
+    if (series) seen.add(series);
+    return !finished;
+  });
+}
+
+/** Notes what plays. The server hears of it with the next report. */
+export function noteViewing(viewing: Item & Partial<Viewing>) {
+  if (!copy.peek().historyOff) change((at) => ({ history: [{ ...viewing, at }] }));
+}
+
+/** Makes a change that the viewer has asked for, and expects on their other devices. */
+function choose(make: (at: number) => Memory) {
+  change(make);
+  sendSoon();
+}
+
+export const forget = ({ kind, name }: Item) => choose((at) => ({ history: [{ kind, name, at, removed: true }] }));
+
+export const clearHistory = () => choose((cleared) => ({ cleared }));
+
+export const favourites = (): Item[] => copy.value.favourites?.filter(({ removed }) => !removed) ?? [];
+
+export const isFavourite = (item: Item) => favourites().some((other) => idOf(other) === idOf(item));
+
+export const setFavourite = ({ kind, name }: Item, on: boolean) =>
+  choose((at) => ({ favourites: [{ kind, name, at, removed: !on || undefined }] }));
+
+export const languages = (): Languages => copy.value.languages ?? {};
+
+export const setLanguages = (chosen: Languages) => choose((at) => ({ languages: { ...languages(), ...chosen, at } }));
+
+export const keepsHistory = computed(() => !copy.value.historyOff);
+
+/** Follows the operator's switch. Turning it off deletes the device's history. */
+export function setKeepsHistory(on: boolean) {
+  if (on !== keepsHistory.peek()) store({ historyOff: !on });
+}
+
+function removeCopies(matches: (key: string) => boolean) {
+  try {
+    for (const key of Object.keys(localStorage).filter(matches)) localStorage.removeItem(key);
+  } catch {
+    // The browser allows this page no storage.
+  }
+}
+
+/** Removes the copies of all profiles at a logout. The server keeps its own. */
+export function forgetDevice() {
+  stopStoring();
+  removeCopies((key) => key.startsWith(keyPrefix));
+}
+
+export const forgetProfile = (id: string) => removeCopies((key) => key === keyPrefix + id);

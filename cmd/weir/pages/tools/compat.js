@@ -1,0 +1,29 @@
+// Refuses what the viewers' app uses and the oldest browsers lack, unless tolerated.json says why that does no harm.
+
+import { readdirSync, readFileSync } from "node:fs";
+import ts from "typescript";
+import { inBundle, inSources } from "./scripts.js";
+import { inStyles } from "./styles.js";
+
+const read = (file) => readFileSync(file, "utf8");
+const filesIn = (directory) => readdirSync(directory).map((name) => `${directory}/${name}`);
+const inBuilt = (extension, find) =>
+  filesIn("dist/player")
+    .filter((file) => file.endsWith(extension))
+    .flatMap((file) => find(read(file)).map((finding) => ({ ...finding, file })));
+
+const { options } = ts.convertCompilerOptionsFromJson(JSON.parse(read("tsconfig.json")).compilerOptions, ".");
+const tolerated = JSON.parse(read("tools/tolerated.json"));
+const refused = [
+  ...inSources(["src/player/main.tsx", ...filesIn("src/player/scripts")], options),
+  ...inBuilt(".js", inBundle),
+  ...inBuilt(".css", inStyles),
+].filter(({ file, name }) => !tolerated[file]?.[name]);
+
+for (const { file, name, browsers, where } of refused) {
+  console.error(`${file}: ${name} is missing in ${browsers}: ${where.replaceAll(/\s+/g, " ")}`);
+}
+if (refused.length > 0) {
+  console.error("Use something older or @supports. If its absence does no harm, say why in tools/tolerated.json.");
+  process.exitCode = 1;
+}
