@@ -1,10 +1,11 @@
 // When the pages load what playing does not need, and what playing will need.
 
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { pageLine } from "./line.ts";
 import { wantsDASH } from "./link.ts";
 import { native } from "./playback.ts";
-import { loadControls, prefetch } from "./scripts.ts";
+import { loadPart, prefetch } from "./scripts.ts";
+import { loadTexts } from "./texts/texts.ts";
 
 /** After so many seconds, a line of 500 kbit/s has carried the scripts and the first media. */
 const headStart = 8;
@@ -34,19 +35,40 @@ export function useLineIsFree(starting: boolean): boolean {
   return free;
 }
 
-/** Loads Media Chrome once it is wanted, until that succeeds. It returns whether its elements are defined. */
-export function useMediaChrome(wanted: boolean): boolean {
-  const [defined, setDefined] = useState(false);
+type Controls = typeof import("./scripts/controls.ts");
+
+const loadControls = loadPart<Controls>("controls", { styles: true });
+let loaded: Controls | undefined;
+
+/** Loads Media Chrome and all else that lies over the picture once that is wanted, until it succeeds. */
+export function useControls(wanted: boolean): Controls | undefined {
+  const [controls, setControls] = useState(loaded);
   useEffect(() => {
-    if (!wanted) return;
+    if (!wanted || controls) return;
     const load = () =>
-      loadControls().then(
-        () => setDefined(true),
+      Promise.all([loadControls(), loadTexts()]).then(
+        ([exports]) => {
+          exports.translateControls();
+          loaded = exports;
+          setControls(exports);
+        },
         () => setTimeout(load, 1000 * retryPause),
       );
     load();
-  }, [wanted]);
-  return defined;
+  }, [wanted, controls]);
+  return controls;
+}
+
+/** Collects the first few keys that the viewer presses while the controls are not there to handle them. */
+export function useEarlyKeys(waiting: boolean): KeyboardEvent[] {
+  const [keys] = useState<KeyboardEvent[]>([]);
+  useLayoutEffect(() => {
+    if (!waiting) return;
+    const keep = (event: KeyboardEvent) => !event.repeat && keys.length < 5 && keys.push(event);
+    addEventListener("keydown", keep, true);
+    return () => removeEventListener("keydown", keep, true);
+  }, [waiting, keys]);
+  return keys;
 }
 
 /** Gets the player's scripts into the cache while the viewer chooses, so that a title starts sooner. */

@@ -5,6 +5,7 @@ import type Hls from "hls.js";
 import { cannotDecrypt, decryption, type Locked, lockOf } from "../decrypt.ts";
 import { newShaka, type Shaka, type ShakaError, shakaLock, statusOf } from "./dash.ts";
 import { leaveSilentEdges } from "./edges.ts";
+import { Lifetime } from "./lifetime.ts";
 import { pageLine } from "./line.ts";
 import { wantsDASH } from "./link.ts";
 import { Live } from "./live.ts";
@@ -29,8 +30,13 @@ export interface Source {
   position?: number;
 }
 
+/** Shaka takes a while to free the video element, also for the next title. */
+let detached: Promise<unknown> | undefined;
+
 export class Playback {
   native = native;
+  /** Its end frees the video element for another title. */
+  readonly lifetime = new Lifetime();
   /** Each load has a new instance of one of the engines. */
   readonly hls = signal<Hls>();
   readonly shaka = signal<Shaka>();
@@ -49,7 +55,7 @@ export class Playback {
   #live: Live | undefined;
   #resume: number | undefined; // the date at which a channel was interrupted
   #release: (() => void) | undefined;
-  #detached: Promise<unknown> | undefined; // Shaka takes a while to free the element.
+
 
   constructor(readonly video: HTMLVideoElement) {
     this.reports = new Reports(video, this);
@@ -61,8 +67,9 @@ export class Playback {
       resume: () => this.#resumeHLS(),
       tryOtherEdge: () => this.#tryOtherEdge(),
       lacksForm: () => this.#lacksSteady(),
-    });
-    const on = (type: keyof HTMLVideoElementEventMap, listener: () => void) => video.addEventListener(type, listener);
+    }, this.lifetime);
+    this.lifetime.atEnd(() => this.#stop());
+    const on = (type: keyof HTMLVideoElementEventMap, listener: () => void) => this.lifetime.on(video, type, listener);
     on("play", () => (this.#wanted.value = true));
     on("pause", () => (this.#wanted.value &&= video.ended || !!video.error || video.readyState < 2));
     on("ended", () => this.source.live && this.#fail());
@@ -81,11 +88,12 @@ export class Playback {
       this.#fail();
     });
     let preferred = preference.value;
-    preference.subscribe((choice) => {
+    const unsubscribe = preference.subscribe((choice) => {
       if (choice === preferred) return;
       preferred = choice;
       if (this.#loads && this.source.live && this.wanted) this.load(this.source);
     });
+    this.lifetime.atEnd(unsubscribe);
   }
 
   /** What keeps the stream from playing. */
@@ -141,6 +149,7 @@ export class Playback {
 
   /** Plays a source, or else the present one from where it stands. */
   load(source?: Source) {
+    if (this.lifetime.ended) return;
     this.#stop();
     // Media that have failed would fail again, so a channel then continues live.
     if (source || this.#badMedia || this.#recovery.exhausted) this.#resume = undefined;
@@ -235,7 +244,7 @@ export class Playback {
       else if (statusOf(error) === 403) this.#recovery.ask();
     };
     try {
-      const [shaka] = await Promise.all([newShaka(), this.#detached]);
+      const [shaka] = await Promise.all([newShaka(), detached]);
       if (load !== this.#loads) return void shaka.destroy();
       this.shaka.value = shaka;
       shaka.addEventListener("error", (event) => failed((event as CustomEvent).detail));
@@ -254,7 +263,7 @@ export class Playback {
       if (!`${error.data[2]}`.startsWith("no_dash")) return this.#fail();
       // A title in MPEG-TS or with AES-128 has no MPD.
       this.#detach();
-      await this.#detached;
+      await detached;
       if (load === this.#loads) this.#loadHLS();
     }
   }
@@ -276,7 +285,7 @@ export class Playback {
   }
 
   #detach() {
-    this.#detached = this.shaka.value?.destroy() ?? this.#detached;
+    detached = this.shaka.value?.destroy() ?? detached;
     this.shaka.value = undefined;
   }
 

@@ -2,73 +2,115 @@
 
 import "./video.ts";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { Icon } from "../design/icons.tsx";
-import { clock, type Entry } from "./entries.tsx";
-import { frames } from "./frames.ts";
-import { edgeURL, type Title } from "./link.ts";
-import { useLineIsFree, useMediaChrome, usePrefetch } from "./loading.ts";
+import type { Details, Programme } from "./api.ts";
+import { edgeURL, pageURL, type Title } from "./link.ts";
+import { useControls, useEarlyKeys, useLineIsFree, usePrefetch } from "./loading.ts";
 import { Message } from "./message.tsx";
-import { choosePreference, preference, preferences } from "./preference.ts";
-import { roundDown, type Timeshift } from "./timeshift.ts";
+import { spanURL } from "./playlists.ts";
+import type { Problem } from "./problem.ts";
+import { keepHistory, pastProgramme, positionOf } from "./resume.ts";
+import { copyIsRecent } from "./sync.ts";
+import { t } from "./texts/texts.ts";
 import type { WeirVideo } from "./video.ts";
 
 interface Props extends Title {
   /** What the catalogue says. It is null if the title is not listed, and undefined until that is known. */
-  entry: Entry | null | undefined;
-  /** An iframe starts muted, and shows the title over the video. */
+  entry: Details | null | undefined;
+  /** Where to begin: seconds of a video, or Unix seconds of a channel. */
+  start?: number;
+  /** An iframe starts muted, keeps no history, and leads to no other title. */
   embedded?: boolean;
-  onOpen?: (media: WeirVideo) => void;
-  /** Tells when the page may load more without delaying the first frame. */
-  onLineIsFree?: (free: boolean) => void;
+  /** The service has nothing but this channel. */
+  alone?: boolean;
 }
 
-export function Player({ kind, name, entry, embedded, onOpen, onLineIsFree }: Props) {
-  const directory = edgeURL(`/${kind}/${encodeURIComponent(name)}/`);
+const autoplay = new URLSearchParams(location.search).get("autoplay") !== "0";
+
+const directoryOf = ({ kind, name }: Title) => edgeURL(`/${kind}/${encodeURIComponent(name)}/`);
+
+/** Plays the title in the element, and the next one when the properties change. */
+function useTitle({ kind, name, start, embedded, entry }: Props) {
   const element = useRef<WeirVideo>(null);
-  const [media, setMedia] = useState<WeirVideo>();
-  const [started, setStarted] = useState(false);
-  // The player has started muted, and the viewer has not turned the sound on yet.
-  const [silent, setSilent] = useState(true);
-  const autoplay = new URLSearchParams(location.search).get("autoplay") !== "0";
+  const [opened, setOpened] = useState<{ media?: WeirVideo; past?: Programme; started?: boolean }>({});
+  // A title's last position is noted when the properties are already those of the next.
+  const listed = useRef(entry);
+  useEffect(() => {
+    listed.current = entry;
+  }, [entry]);
 
   useLayoutEffect(() => {
     const media = element.current as WeirVideo;
-    const source = { url: `${directory}index.m3u8`, live: kind === "live" };
-    const playback = media.open(source.url, source.live);
     media.muted = !!embedded && autoplay;
     media.volume = keptVolume();
-    if (autoplay) playback.load(source);
+  }, [embedded]);
+
+  useLayoutEffect(() => {
+    const media = element.current as WeirVideo;
+    const title = { kind, name };
+    const url = `${directoryOf(title)}index.m3u8`;
+    let left = false;
+    const open = (from?: number, past?: Programme) => {
+      if (left) return;
+      const playback = media.open(past ? spanURL(url, past.start, past.end) : url, kind === "live" && !past, from);
+      const shown = () => left || setOpened({ media, past, started: true });
+      playback.lifetime.on(playback.video, "loadeddata", () => setTimeout(shown, 50));
+      if (!embedded) keepHistory(playback, title, () => listed.current);
+      if (autoplay) media.begin();
+      setOpened({ media, past });
+    };
+    setOpened({ media });
     if (!embedded) media.focus({ preventScroll: true }); // for the keys
-    setMedia(media);
-    onOpen?.(media);
-  }, [directory, kind, embedded, autoplay, onOpen]);
+    if (kind === "live" && start) pastProgramme(name, start).then((past) => open(start - (past?.start ?? 0), past));
+    else if (kind === "live" || embedded) open(start);
+    else copyIsRecent().then(() => open(start ?? positionOf(title)));
+    // A reload continues the video.
+    if (kind === "vod" && start !== undefined && !embedded) history.replaceState(history.state, "", pageURL(title));
+    return () => {
+      left = true;
+      media.close();
+    };
+  }, [kind, name, start, embedded]);
+  return { element, ...opened };
+}
+
+/** Tells apart the reasons for which the edge may not find a stream. */
+function refine(problem: Problem | undefined, { kind, entry }: Props, past?: Programme): Problem | undefined {
+  if (past && (problem === "unknown" || problem === "off_air")) return "gone";
+  if (problem !== "unknown") return problem;
+  if (entry === undefined) return undefined;
+  return entry && kind === "live" ? "off_air" : `unknown_${kind}`;
+}
+
+export function Player(props: Props) {
+  const { kind, name, entry, embedded, alone } = props;
+  const directory = directoryOf(props);
+  const { element, media, past, started } = useTitle(props);
+  // The player has started muted, and the viewer has not turned the sound on yet.
+  const [silent, setSilent] = useState(true);
 
   const shift = media?.timeshift;
-  let problem = media?.playback?.problem.value;
-  if (problem === "unknown") problem = entry === undefined ? undefined : entry && shift ? "off_air" : `unknown_${kind}`;
+  const problem = refine(media?.playback?.problem.value, props, past);
   // Only the DVR itself can tell whether a channel that is not listed has one.
   const mayHaveDVR = entry ? entry.catchup && (started || problem === "off_air") : entry === null && started;
-  const probe = () => mayHaveDVR && shift?.probe(entry?.catchup?.seconds);
+  const probe = () => mayHaveDVR && shift?.probe(entry?.catchup);
   useEffect(() => void probe());
-  const hasBar = kind === "vod" || shift?.oldest.value !== undefined;
-  const hasControls = !problem || (problem === "off_air" && hasBar);
   // A browser may refuse to start without a click.
   const starting = autoplay && !started && !problem && media?.playback?.wanted !== false;
-  const lineIsFree = useLineIsFree(starting);
-  useEffect(() => onLineIsFree?.(lineIsFree), [lineIsFree, onLineIsFree]);
-  const hasChrome = useMediaChrome(lineIsFree);
+  const controls = useControls(useLineIsFree(starting));
+  const hasChrome = !!controls;
+  const earlyKeys = useEarlyKeys(!controls && !embedded);
+  const Screen = embedded ? controls?.EmbeddedScreen : controls?.Screen;
   usePrefetch(hasChrome && !autoplay && !started);
 
   return (
     <div class="player">
-      <media-controller nomutedpref="" onuserinactivechange={probe}>
+      <media-controller nomutedpref="" autohide={embedded ? 2 : 5} onuserinactivechange={probe}>
         <weir-video slot="media" ref={element} tabindex="-1">
           {/* biome-ignore lint/a11y/useMediaCaption: the stream brings its own subtitles. */}
           <video
             slot="media"
             playsInline
             poster={kind === "vod" && !autoplay ? `${directory}poster.jpg` : undefined}
-            onLoadedData={() => setTimeout(() => setStarted(true), 50)}
             onPlaying={({ currentTarget }) => setSilent((was) => was && currentTarget.muted)}
             onVolumeChange={({ currentTarget }) => currentTarget.muted || setSilent(false)}
           >
@@ -77,11 +119,6 @@ export function Player({ kind, name, entry, embedded, onOpen, onLineIsFree }: Pr
             )}
           </video>
         </weir-video>
-        {embedded && hasChrome && (
-          <p slot="top-chrome" class="caption">
-            <b>{entry?.title}</b> {entry?.now?.title}
-          </p>
-        )}
         {silent && started && media?.muted && !problem && (
           <button
             type="button"
@@ -90,14 +127,14 @@ export function Player({ kind, name, entry, embedded, onOpen, onLineIsFree }: Pr
             {...{ noautohide: "" }}
             onClick={() => (media.muted = false)}
           >
-            Turn the sound on
+{t("player.soundOn")}
           </button>
         )}
         {problem ? (
           <Message problem={problem} retry={() => media?.playback?.load(shift && { url: shift.url, live: true })} />
         ) : starting ? (
           // Media Chrome would take a video that waits for its engine for a paused one.
-          <div slot="centered-chrome" class="spinner" role="status" aria-label="Loading" {...{ noautohide: "" }} />
+          <div slot="centered-chrome" class="spinner" role="status" aria-label={t("player.loading")} {...{ noautohide: "" }} />
         ) : (
           hasChrome && <media-loading-indicator slot="centered-chrome" noautohide="" />
         )}
@@ -107,11 +144,11 @@ export function Player({ kind, name, entry, embedded, onOpen, onLineIsFree }: Pr
           (hasChrome ? (
             <media-play-button slot="centered-chrome" class="start" notooltip="" />
           ) : (
-            <button type="button" class="start" aria-label="Play" onClick={() => media?.play().catch(() => {})}>
-              <Icon name="play" />
+            <button type="button" class="start" aria-label={t("player.play")} onClick={() => media?.play().catch(() => {})}>
+              ▶
             </button>
           ))}
-        {hasChrome && <Controls shift={shift} hasBar={hasBar} hidden={!hasControls} />}
+        {Screen && media && <Screen {...{ kind, name, entry, alone, media, past, problem, earlyKeys }} />}
       </media-controller>
     </div>
   );
@@ -127,106 +164,6 @@ function keptVolume(): number {
   }
 }
 
-function Controls({ shift, hasBar, hidden }: { shift?: Timeshift; hasBar: boolean; hidden: boolean }) {
-  return (
-    <>
-      <media-rendition-menu anchor="auto" hidden ontoggle={keepFocus} />
-      <media-audio-track-menu anchor="auto" hidden ontoggle={keepFocus} />
-      <media-captions-menu anchor="auto" hidden ontoggle={keepFocus} />
-      {shift && <LatencyMenu />}
-      <div class="controls" hidden={hidden}>
-        {hasBar && (shift ? <ChannelBar shift={shift} /> : <media-time-range />)}
-        <media-control-bar>
-          <media-play-button />
-          <media-mute-button />
-          <media-volume-range />
-          {shift ? <LiveButton shift={shift} /> : <media-time-display showduration="" />}
-          <span class="space" />
-          <media-captions-menu-button />
-          <media-audio-track-menu-button />
-          <media-rendition-menu-button />
-          {shift && (
-            <media-chrome-menu-button id="latency-button" invoketarget="latency-menu" aria-label="Latency">
-              <Icon name="clock" />
-              <span slot="tooltip-content">Latency</span>
-            </media-chrome-menu-button>
-          )}
-          <media-airplay-button />
-          <media-pip-button />
-          <media-fullscreen-button />
-        </media-control-bar>
-      </div>
-    </>
-  );
-}
-
-function LatencyMenu() {
-  return (
-    <media-chrome-menu
-      id="latency-menu"
-      anchor="latency-button"
-      aria-label="Latency"
-      hidden
-      ontoggle={keepFocus}
-      onchange={({ currentTarget }: Event) => choosePreference((currentTarget as HTMLSelectElement).value)}
-    >
-      {Object.entries(preferences).map(([value, words]) => (
-        <media-chrome-menu-item key={value} type="radio" value={value} checked={value === preference.value}>
-          {words}
-        </media-chrome-menu-item>
-      ))}
-    </media-chrome-menu>
-  );
-}
-
-/** A menu that closes would take the focus with it, and the player's keys would stop working. */
-function keepFocus({ target, newState }: ToggleEvent) {
-  const menu = target as HTMLElement;
-  const lost = document.activeElement === document.body || menu.contains(document.activeElement);
-  if (newState === "closed" && lost) document.querySelector<HTMLElement>(`${menu.localName}-button`)?.focus();
-}
-
 function loadTrack(element: HTMLTrackElement | null) {
   if (element) element.track.mode = "hidden";
-}
-
-/** Shows whether the picture is live, or else its time of day, and leads back to live. */
-function LiveButton({ shift }: { shift: Timeshift }) {
-  const [date, setDate] = useState<number>();
-  useEffect(() => {
-    const timer = setInterval(() => setDate(shift.isLive ? undefined : Math.floor(shift.date)), 250);
-    return () => clearInterval(timer);
-  }, [shift]);
-  return (
-    <>
-      {date && <time class="shifted">{clock(1000 * date, true)}</time>}
-      <media-live-button>
-        <span slot="text">{date ? "Go live" : "Live"}</span>
-      </media-live-button>
-    </>
-  );
-}
-
-/** The DVR's time bar, which shows the frame and the time of day under the pointer. */
-function ChannelBar({ shift }: { shift: Timeshift }) {
-  const canvas = useRef<HTMLCanvasElement>(null);
-  const show = useRef<(second: number) => void>(null);
-  const [date, setDate] = useState(0);
-  const preview = ({ detail }: CustomEvent<number | null>) => {
-    const oldest = shift.oldest.value;
-    if (detail === null || !oldest || !canvas.current) return;
-    // A browser lets no page copy a frame that it has decrypted.
-    if (!shift.playback.video.mediaKeys) show.current ??= frames(canvas.current, shift.url);
-    const step = shift.now - oldest > 600 ? 10 : 2;
-    show.current?.(Math.max(Math.ceil(oldest), roundDown(Math.min(oldest + detail, shift.now - 2), step)));
-    setDate(oldest + detail);
-  };
-  return (
-    <media-time-range onmediapreviewrequest={preview}>
-      <div slot="preview" class="preview">
-        <canvas ref={canvas} width={160} height={90} hidden />
-        <time>{clock(1000 * date, true)}</time>
-      </div>
-    </media-time-range>
-  );
 }

@@ -5,15 +5,9 @@ import { signal } from "@preact/signals";
 /** With "auto", the player finds the latency that the line allows. */
 export type Preference = "auto" | "lowest" | "steady";
 
-/** The words of the menu. */
-export const preferences: Record<Preference, string> = {
-  auto: "Automatic",
-  lowest: "Lowest latency",
-  steady: "Steady playback",
-};
+export const preferences: Preference[] = ["auto", "lowest", "steady"];
 
-const parse = (text: string | null | undefined) =>
-  text && Object.keys(preferences).includes(text) ? (text as Preference) : undefined;
+const parse = (text: string | null | undefined) => preferences.find((name) => name === text);
 
 const key = "weir-latency";
 

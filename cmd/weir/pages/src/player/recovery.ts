@@ -1,6 +1,7 @@
 // Notices that a stream does not play, asks the edge why, and has the stream loaded again once that can help.
 
 import { signal } from "@preact/signals";
+import type { Lifetime } from "./lifetime.ts";
 import { inspect } from "./playlists.ts";
 import { Failure, isFinal, isRefusal, type Problem, problemOf } from "./problem.ts";
 
@@ -38,16 +39,17 @@ export class Recovery {
   constructor(
     readonly video: HTMLVideoElement,
     readonly player: Player,
+    lifetime: Lifetime,
   ) {
-    video.addEventListener("loadeddata", () => (this.problem.value = undefined));
+    lifetime.on(video, "loadeddata", () => (this.problem.value = undefined));
     let time = 0;
-    setInterval(() => {
+    lifetime.every(500, () => {
       const advanced = video.currentTime !== time && video.readyState > 2;
       time = video.currentTime;
       if (advanced && !this.#broken) this.#attempts = 0;
       if (advanced || !player.wanted() || video.ended || !this.#stops) this.#moved = performance.now();
       else if (this.#stalled > stallAsks && !isFinal(this.problem.value ?? "")) this.ask();
-    }, 500);
+    });
   }
 
   /** Whether the last loads have all ended without a frame. */

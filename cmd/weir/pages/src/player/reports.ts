@@ -2,6 +2,7 @@
 // first frame, the latency or the length of a stall, and native players report nothing, so the page posts those.
 
 import type { HlsConfig } from "hls.js";
+import type { Lifetime } from "./lifetime.ts";
 
 /** The session is that of the page, so a viewer who loads the stream again still counts once. */
 const sid = Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) => b.toString(16).padStart(2, "0")).join("");
@@ -20,6 +21,7 @@ export function withSession(url: string): string {
 
 /** What the reports need to know of a player. */
 interface Player {
+  readonly lifetime: Lifetime;
   readonly url: string;
   readonly native: boolean;
   readonly bitrate: number | undefined;
@@ -37,20 +39,21 @@ export class Reports {
     readonly video: HTMLVideoElement,
     readonly player: Player,
   ) {
-    for (const type of ["emptied", "seeking"]) video.addEventListener(type, () => (this.#playing = false));
-    video.addEventListener("seeked", () => (this.#playing = video.readyState > 2));
-    video.addEventListener("waiting", () => {
+    const { lifetime } = player;
+    for (const type of ["emptied", "seeking"]) lifetime.on(video, type, () => (this.#playing = false));
+    lifetime.on(video, "seeked", () => (this.#playing = video.readyState > 2));
+    lifetime.on(video, "waiting", () => {
       if (!this.#playing || video.seeking || this.#stalled) return;
       this.#stalled = performance.now();
       this.#post("ps");
     });
-    video.addEventListener("playing", () => {
+    lifetime.on(video, "playing", () => {
       const length = this.#stalled && `(${Math.max(1, Math.round(performance.now() - this.#stalled))})`;
       this.#stalled = undefined;
       this.#playing = true;
       this.#post("ps", { bsd: length });
     });
-    setInterval(() => this.#playing && !video.paused && this.#post("t"), 10_000);
+    lifetime.every(10_000, () => this.#playing && !video.paused && this.#post("t"));
   }
 
   /** Starts the clock for the first frame. */
@@ -58,6 +61,7 @@ export class Reports {
     if (this.#started) return;
     this.#started = performance.now();
     const shown = () => {
+      if (this.player.lifetime.ended) return; // The frame is that of the next title.
       const ms = Math.max(1, Math.round(performance.now() - this.#started));
       this.firstFrame = ms / 1000;
       this.#post("ps", { msd: ms, sta: "p" });
@@ -66,7 +70,7 @@ export class Reports {
     const video = this.video;
     const reportsFrames = "requestVideoFrameCallback" in HTMLVideoElement.prototype;
     if (reportsFrames) video.requestVideoFrameCallback(shown);
-    video.addEventListener("loadeddata", () => (reportsFrames && video.videoWidth) || shown(), { once: true });
+    this.player.lifetime.on(video, "loadeddata", () => (reportsFrames && video.videoWidth) || shown(), { once: true });
   }
 
   error(code: string) {

@@ -80,9 +80,6 @@ export const loadHls = loader<Engine>("hls.js", () => Reflect.get(window, "Hls")
 
 export const loadShaka = loader<typeof shaka>("shaka.js", () => Reflect.get(window, "shaka"));
 
-/** Defines the elements of Media Chrome. */
-export const loadControls = loader<unknown>("controls.js", () => customElements.get("media-controller"));
-
 /** Brings a script into the browser's cache without running it, behind other requests. */
 export async function prefetch(name: string) {
   try {

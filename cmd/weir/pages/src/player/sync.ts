@@ -1,7 +1,6 @@
 // Keeps the device's copy of a profile and the server's alike. There is no queue: the device sends whatever its copy
 // has that the server's lacks, so a change survives a closed page, a dead origin and an edge that has lost its batch.
 
-import { signal } from "@preact/signals";
 import { copy, profile, store } from "./copy.ts";
 import { account, edgeURL } from "./link.ts";
 import { batch, type Memory, merge, news, notAfter } from "./merge.ts";
@@ -13,13 +12,14 @@ const reportEvery = 300;
 const firstPause = 5;
 /** The server allows for a clock that is so many milliseconds ahead. */
 const tolerance = 5000;
-
-/** Whether the copy is as recent as it will get: the server has responded or failed, or there is none to ask. */
-export const settled = signal(!account);
+/** A video waits at most so many milliseconds for the position that another device may have. */
+const patience = 2000;
 
 /** What the server has, as far as the device knows. */
 let theirs: Memory = {};
 let mustRead = true;
+let reading: Promise<unknown> | undefined;
+let readAt = 0;
 let started = false;
 let pause = firstPause;
 let timer = 0;
@@ -38,14 +38,14 @@ async function call(init: RequestInit): Promise<Memory> {
 }
 
 async function read() {
-  try {
-    theirs = await call({ cache: "no-store" });
-    mustRead = false;
-    store(merge(copy.value, theirs));
-  } finally {
-    settled.value = true;
-  }
+  readAt = Date.now();
+  theirs = await call({ cache: "no-store" });
+  mustRead = false;
+  store(merge(copy.value, theirs));
 }
+
+/** Resolves when the server has responded, has failed, or takes too long. */
+export const copyIsRecent = () => Promise.race([reading, new Promise((done) => setTimeout(done, patience))]);
 
 async function send() {
   const changes = news(copy.value, theirs);
@@ -67,7 +67,8 @@ function failed(error: unknown) {
 
 async function sync() {
   schedule(reportEvery);
-  if (mustRead) await read().catch(failed);
+  if (mustRead) reading = read().catch(failed);
+  await reading;
   await send().catch(failed); // An edge takes changes even while it cannot read.
   if (!mustRead && !news(copy.value, theirs)) pause = firstPause;
 }
@@ -90,10 +91,14 @@ export function startSync() {
     mustRead = true;
     sync();
   };
-  const leave = () => settled.value && send().catch(failed);
+  const leave = () => send().catch(failed);
   // These run after the player's listener on the document, which notes the last position.
   addEventListener("visibilitychange", () => (document.hidden ? leave() : refresh()));
   addEventListener("pagehide", leave);
   addEventListener("online", refresh);
+  // A television's page stays visible while the viewer watches elsewhere.
+  for (const type of ["keydown", "pointerdown"]) {
+    addEventListener(type, () => Date.now() - readAt > 1000 * reportEvery && refresh(), true);
+  }
   sync();
 }

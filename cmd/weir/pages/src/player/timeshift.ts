@@ -25,29 +25,32 @@ export class Timeshift {
   #timer = 0;
   #probed = 0;
   #depth = reach;
+  /** The start of a programme that has been started over, which the bar reaches even if it is long. */
+  #programme = Infinity;
 
   constructor(
     readonly playback: Playback,
     readonly url: string,
   ) {
-    const video = playback.video;
-    video.addEventListener("timeupdate", () => {
+    const { video, lifetime } = playback;
+    lifetime.atEnd(() => clearTimeout(this.#timer));
+    lifetime.on(video, "timeupdate", () => {
       const date = playback.date;
       if (date && this.isLive && !video.paused) this.#offset = date - Date.now() / 1000;
     });
-    video.addEventListener("pause", () => {
+    lifetime.on(video, "pause", () => {
       if (!playback.wanted && playback.source.live) this.#pinned ??= playback.date;
     });
-    video.addEventListener("play", () => {
+    lifetime.on(video, "play", () => {
       if (!playback.source.live || !this.#pinned || this.#timer) return;
       if (this.now - this.#pinned < nearLive) this.#pinned = undefined;
       else this.#load(this.oldest.value ? this.#pinned : Infinity);
     });
-    video.addEventListener("loadeddata", () => {
+    lifetime.on(video, "loadeddata", () => {
       if (!this.#timer) this.#pinned = undefined;
     });
     // A recording ends when it is as long as the DVR is deep, or with the channel.
-    video.addEventListener("ended", () => {
+    lifetime.on(video, "ended", () => {
       if (!playback.source.live) this.#load(this.date > this.#loaded + nearLive ? this.date : Infinity);
     });
     // The viewer has reached a time of which the DVR has nothing.
@@ -71,9 +74,9 @@ export class Timeshift {
 
   /** Finds the start of the recording, at most once a minute. The depth is in seconds, if the catalogue has it. */
   async probe(depth?: number) {
-    if (Date.now() < this.#probed + 60_000) return;
+    if (Date.now() < this.#probed + 60_000 || this.playback.lifetime.ended) return;
     this.#probed = Date.now();
-    this.#depth = Math.min(depth ?? reach, reach);
+    this.#depth = Math.max(Math.min(depth ?? reach, reach), this.now - this.#programme);
     const last = roundDown(this.now - nearLive, 600);
     try {
       const first = await firstRecorded(this.url, last - Math.ceil(this.#depth), last).catch(() =>
@@ -86,6 +89,15 @@ export class Timeshift {
       this.#probed = 0;
       setTimeout(() => this.playback.problem.value || this.probe(depth), 5000);
     }
+  }
+
+  /** Plays from the start of the present programme. */
+  startAt(date: number) {
+    this.#programme = date;
+    this.#depth = Math.max(this.#depth, this.now - date + 1);
+    this.oldest.value = Math.min(this.oldest.value ?? date, date);
+    this.#probed = 0; // The recording may begin later.
+    this.#load(date);
   }
 
   /** Seeks once the viewer has stopped dragging. */

@@ -5,20 +5,25 @@ import { CustomVideoElement } from "custom-media-element";
 import type Hls from "hls.js";
 import { MediaTracksMixin } from "media-tracks";
 import type { Shaka } from "./dash.ts";
+import { languages } from "./memory.ts";
 import { Playback } from "./playback.ts";
 import { Timeshift } from "./timeshift.ts";
+import { inLanguage, type Track } from "./tracks.ts";
 
 export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
   /** CustomVideoElement calls these for the properties of a video element. */
-  declare get: (name: string) => unknown;
-  declare set: (name: string, value: unknown) => void;
+  declare get?: (name: string) => unknown;
+  declare set?: (name: string, value: unknown) => void;
 
   playback: Playback | undefined;
   /** Only a channel has one. */
   timeshift: Timeshift | undefined;
 
-  /** Prepares a stream. It is loaded by the first call of play. */
-  open(url: string, live: boolean): Playback {
+  /** Loads the stream that `open` has prepared. The first call of play does that too. */
+  begin = () => {};
+
+  /** Prepares a stream, from some seconds of a video or Unix seconds of a channel on. */
+  open(url: string, live: boolean, from?: number): Playback {
     const playback = new Playback(this.nativeEl);
     playback.hls.subscribe((hls) => hls && this.#showHLS(hls));
     playback.shaka.subscribe((shaka) => shaka && this.#showDASH(shaka));
@@ -28,9 +33,25 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
       if (this.readyState > 1) this.#chosen.subtitles = [...textTracks].find((t) => t.mode === "showing")?.label ?? "";
     };
     this.playback = playback;
-    this.nativeEl.addEventListener("play", () => playback.url || playback.load({ url, live }), { once: true });
+    this.begin = () => {
+      if (playback.url) return;
+      if (live && from) this.timeshift?.startAt(from);
+      else playback.load({ url, live, position: from || undefined });
+    };
+    playback.lifetime.on(this.nativeEl, "play", this.begin);
+    playback.lifetime.on(this.nativeEl, "loadeddata", () => playback.native && this.#chooseNatively());
     if (live) this.#showTimeshift(new Timeshift(playback, url));
+    this.dispatchEvent(new Event("streamtypechange"));
     return playback;
+  }
+
+  /** Ends the stream. The element can then open another. */
+  close() {
+    this.playback?.lifetime.end();
+    this.playback = this.timeshift = this.get = this.set = undefined;
+    this.audioTracks.onchange = this.videoRenditions.onchange = () => {};
+    for (const old of [...this.audioTracks]) this.removeAudioTrack(old);
+    this.#chosen = {};
   }
 
   get streamType() {
@@ -61,10 +82,9 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
       else Reflect.set(this.nativeEl, name, value);
     };
     this.timeshift = shift;
-    this.dispatchEvent(new Event("streamtypechange"));
     const grown = () => this.dispatchEvent(new Event("seekablechange"));
     shift.oldest.subscribe(grown);
-    setInterval(grown, 1000);
+    shift.playback.lifetime.every(1000, grown);
   }
 
   /** The viewer's choices, by name, which hold when the stream is loaded again. */
@@ -94,7 +114,7 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
   #showAudio(all: { name: string; lang?: string; default: boolean }[], select: (index: number) => void) {
     for (const old of [...this.audioTracks]) this.removeAudioTrack(old);
     if (all.length < 2) return;
-    const chosen = all.find((t) => t.name === this.#chosen.audio) ?? all.find((t) => t.default) ?? all[0];
+    const chosen = all.find((t) => t.name === this.#chosen.audio) ?? inLanguage(all, languages().audio) ?? all.find((t) => t.default) ?? all[0];
     all.forEach((audio, i) => {
       const track = this.addAudioTrack("main", audio.name, audio.lang);
       track.id = `${i}`;
@@ -122,10 +142,27 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
       }),
     );
     hls.on(Events.SUBTITLE_TRACKS_UPDATED, (_, { subtitleTracks }) => {
-      const name = this.#chosen.subtitles;
-      if (name !== undefined)
-        queueMicrotask(() => (hls.subtitleTrack = subtitleTracks.findIndex((t) => t.name === name)));
+      const track = this.#subtitlesAmong(subtitleTracks, (t) => t.name);
+      if (track !== undefined) queueMicrotask(() => (hls.subtitleTrack = track ? subtitleTracks.indexOf(track) : -1));
     });
+  }
+
+  /** Returns the subtitles that the viewer wants: null for none, and undefined if the stream decides. */
+  #subtitlesAmong<T extends Track>(all: T[], nameOf: (track: T) => string | null): T | null | undefined {
+    const name = this.#chosen.subtitles;
+    if (name !== undefined) return all.find((t) => nameOf(t) === name) ?? null;
+    const { subtitles } = languages();
+    if (subtitles === "off") return all.find((t) => t.forced && t.default) ?? null;
+    return inLanguage(all, subtitles);
+  }
+
+  #chooseNatively() {
+    const audios = [...this.audioTracks];
+    const audio = inLanguage(audios, languages().audio);
+    if (audio) for (const track of audios) track.enabled = track === audio;
+    const texts = [...this.nativeEl.textTracks].filter(({ kind }) => kind === "subtitles" || kind === "captions");
+    const subtitles = this.#subtitlesAmong(texts, (t) => t.label);
+    if (subtitles !== undefined) for (const track of texts) track.mode = track === subtitles ? "showing" : "disabled";
   }
 
   #showDASH(shaka: Shaka) {
@@ -145,7 +182,7 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
         audios.map((t) => ({ name: t.label ?? t.language, lang: t.language, default: t.active })),
         (i) => isPlaying() && audios[i] && !shaka.getAudioTracks()[i]?.active && shaka.selectAudioTrack(audios[i]),
       );
-      const subtitles = shaka.getTextTracks().find((t) => t.label === this.#chosen.subtitles);
+      const subtitles = this.#subtitlesAmong(shaka.getTextTracks(), (t) => t.label);
       if (subtitles) shaka.selectTextTrack(subtitles);
     });
   }

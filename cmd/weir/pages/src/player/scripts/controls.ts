@@ -1,4 +1,4 @@
-// The script controls.js, which `loadControls` loads: the elements of Media Chrome that the player uses.
+// The script controls.js: the elements of Media Chrome that the player uses, and all else that lies over the picture.
 
 import "media-chrome/dist/media-controller.js";
 import "media-chrome/dist/media-airplay-button.js";
@@ -26,3 +26,7 @@ import "media-chrome/dist/menu/media-captions-menu.js";
 import "media-chrome/dist/menu/media-captions-menu-button.js";
 import "media-chrome/dist/menu/media-rendition-menu.js";
 import "media-chrome/dist/menu/media-rendition-menu-button.js";
+import "../screen/screen.css";
+
+export { translateControls } from "../screen/labels.ts";
+export { EmbeddedScreen, Screen } from "../screen/screen.tsx";

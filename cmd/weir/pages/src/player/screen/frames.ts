@@ -1,9 +1,9 @@
 // Thumbnails for a channel, which has no images: a hidden player decodes one segment of the smallest rendition.
 
-import { native } from "./playback.ts";
-import { spanURL } from "./playlists.ts";
-import { cmcd } from "./reports.ts";
-import { loadHls } from "./scripts.ts";
+import { native } from "../playback.ts";
+import { spanURL } from "../playlists.ts";
+import { cmcd } from "../reports.ts";
+import { loadHls } from "../scripts.ts";
 
 /** Draws the first frame of a recording's second. It leaves the canvas empty if nothing was recorded then. */
 async function draw(canvas: HTMLCanvasElement, url: string, second: number) {

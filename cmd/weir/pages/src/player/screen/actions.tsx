@@ -1,0 +1,47 @@
+// The row of buttons above the time bar.
+
+import { Icon, type IconName } from "../../design/icons.tsx";
+import { type Item, isFavourite, setFavourite } from "../memory.ts";
+import { t } from "../texts/texts.ts";
+import type { PanelName, Showing } from "./screen.tsx";
+import { play } from "./transport.ts";
+import { switchTo } from "./zapping.ts";
+
+interface Props extends Showing {
+  list?: PanelName;
+  hasMore: boolean;
+  open(panel: PanelName): void;
+}
+
+export function Actions({ kind, name, entry, past, media, problem, list, hasMore, open }: Props) {
+  const shift = media.timeshift;
+  const next = kind === "vod" && entry?.following;
+  const item: Item = entry?.series ? { kind: "series", name: entry.series } : { kind, name };
+  const liked = isFavourite(item);
+  const startOver = () => {
+    play(media);
+    if (shift && entry?.now) shift.startAt(entry.now.start);
+    else media.currentTime = 0;
+  };
+  return (
+    <div class="screen-actions">
+      {list && <Action icon="list" text={t(`screen.${list}`)} act={() => open(list)} />}
+      {(shift ? entry?.now?.url : !problem) && <Action icon="again" text={t("screen.startOver")} act={startOver} />}
+      {past && <Action icon="channel" text={t("screen.goLive")} act={() => switchTo({ kind, name })} />}
+      {next && <Action icon="skip" text={t("screen.nextEpisode")} act={() => switchTo(next)} />}
+      {entry && hasMore && (
+        <Action icon="heart" text={t("screen.favourite")} pressed={liked} act={() => setFavourite(item, !liked)} />
+      )}
+      {(entry || !problem) && <Action icon="info" text={t("screen.about")} act={() => open("about")} />}
+    </div>
+  );
+}
+
+function Action({ icon, text, pressed, act }: { icon: IconName; text: string; pressed?: boolean; act(): void }) {
+  return (
+    <button type="button" aria-label={text} aria-pressed={pressed} onClick={act}>
+      <Icon name={icon} />
+      <span>{text}</span>
+    </button>
+  );
+}
