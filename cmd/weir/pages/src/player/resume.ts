@@ -1,9 +1,10 @@
 // Where a title begins, and how far the viewer has come.
 
-import { type Broadcast, type Details, get, type Programme } from "./api.ts";
-import { queryOf, type Title } from "./link.ts";
+import { endpoint, type Details, get, type Programme } from "./api.ts";
+import { type Title } from "./link.ts";
 import { noteViewing, viewingOf } from "./memory.ts";
 import type { Playback } from "./playback.ts";
+import { now } from "./service.ts";
 import { sendSoon } from "./sync.ts";
 
 /** Fewer seconds than these are not worth resuming, and make no channel a watched one. */
@@ -17,10 +18,10 @@ export function positionOf(title: Title): number | undefined {
 
 /** Returns what a channel showed at a time, if that is over. Where the EPG has nothing, half an hour stands in. */
 export async function pastProgramme(channel: string, at: number): Promise<Programme | undefined> {
-  const found = await get<Broadcast>(`programme${queryOf({ channel, at })}`).catch(() => undefined);
-  const programme = found?.programme ?? { title: "", start: at, end: at + 1800 };
+  const found = await get(endpoint("programme", { channel, at })).catch(() => undefined);
+  const programme: Programme = found?.programme ?? { title: "", start: at, end: at + 1800 };
   // The edge's clock has chosen the URL, and the device's may be wrong.
-  const isOver = programme.url ? /\/@\d+-/.test(programme.url) : programme.end < Date.now() / 1000;
+  const isOver = programme.url ? /\/@\d+-/.test(programme.url) : programme.end < now();
   return isOver ? programme : undefined;
 }
 

@@ -1,6 +1,7 @@
 // Keeps the device's copy of a profile and the server's alike. There is no queue: the device sends whatever its copy
 // has that the server's lacks, so a change survives a closed page, a dead origin and an edge that has lost its batch.
 
+import { apiRoot } from "./api.ts";
 import { copy, profile, store } from "./copy.ts";
 import { account, edgeURL } from "./link.ts";
 import { batch, type Memory, merge, news, notAfter } from "./merge.ts";
@@ -29,7 +30,7 @@ const wasAhead = (skew: number) => skew > (copy.value.skew ?? 0) + tolerance;
 
 /** Sends a request for the memory, and sets the copy's clock by the response. */
 async function call(init: RequestInit): Promise<Memory> {
-  const response = await request(edgeURL(`/catalog/viewer/v1/profiles/${encodeURIComponent(profile)}/memory`), init);
+  const response = await request(edgeURL(`${apiRoot}profiles/${encodeURIComponent(profile)}/memory`), init);
   const { now, ...memory } = await response.json();
   const { skew = 0 } = copy.value;
   store({ skew: now - Date.now() });
@@ -60,7 +61,7 @@ async function send() {
 
 function failed(error: unknown) {
   // A refusal, such as that of a service without profiles, would be the same in a moment.
-  if (!/^(unreachable|rate_|profiles_unavailable)/.test(problemOf(error))) return;
+  if (problemOf(error) !== "unreachable") return;
   schedule(pause * (0.5 + Math.random()));
   pause = Math.min(2 * pause, reportEvery);
 }

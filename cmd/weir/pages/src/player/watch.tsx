@@ -2,14 +2,14 @@
 
 import "./watch.css";
 import { useEffect } from "preact/hooks";
-import { type Details, useAPI } from "./api.ts";
-import { queryOf, type Title } from "./link.ts";
+import { type Details, endpoint, useAPI } from "./api.ts";
+import { type Title } from "./link.ts";
 import { Player } from "./player.tsx";
 import { param } from "./router.ts";
 
 /** Returns what the catalogue says of a title: null if it is not listed, and undefined until that is known. */
 function useEntry({ kind, name }: Title): Details | null | undefined {
-  const { data, problem } = useAPI<Details>(`title${queryOf({ id: `${kind}/${name}` })}`, kind === "live" ? 30 : 600);
+  const { data, problem } = useAPI(endpoint("title", { id: `${kind}/${name}` }), kind === "live" ? 30 : 600);
   const entry = problem === "unknown" ? null : (data ?? (problem ? null : undefined));
   useEffect(() => {
     document.title = entry?.title ?? name;

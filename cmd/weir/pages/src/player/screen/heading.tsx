@@ -1,8 +1,9 @@
 // The top of the screen, which says what plays.
 
 import { Icon } from "../../design/icons.tsx";
-import { type Broadcast, imageURL, type Programme, useAPI } from "../api.ts";
-import { pageURL, queryOf } from "../link.ts";
+import { endpoint, imageURL, type Programme, useAPI } from "../api.ts";
+import { pageURL } from "../link.ts";
+import { now } from "../service.ts";
 import { back } from "../router.ts";
 import { clock, day, placeOf } from "../texts/format.ts";
 import { rightToLeft, t } from "../texts/texts.ts";
@@ -50,7 +51,7 @@ function Programmes({ name, entry, past, media }: Showing) {
     const shift = media.timeshift;
     return shift && !shift.isLive && shift.date < (entry?.now?.start ?? 0) ? roundDown(shift.date, 60) : undefined;
   }, 1000);
-  const rewound = useAPI<Broadcast>(at ? `programme${queryOf({ channel: name, at })}` : undefined).data?.programme;
+  const rewound = useAPI(at ? endpoint("programme", { channel: name, at }) : undefined).data?.programme;
   const earlier = past ?? rewound;
   if (earlier) return <Line programme={earlier} dated />;
   return (
@@ -74,7 +75,7 @@ function Line({ programme: { start, title }, dated }: { programme: Programme; da
 }
 
 function Clock({ media }: Showing) {
-  const time = usePolled(() => clock(Date.now()), 1000) ?? clock(Date.now());
+  const time = usePolled(() => clock(1000 * now()), 1000) ?? clock(1000 * now());
   const seconds = usePolled(() => {
     const latency = media.timeshift?.isLive && media.readyState > 2 && media.playback?.latency;
     return latency ? latency.toFixed(latency < 4 ? 1 : 0) : "";

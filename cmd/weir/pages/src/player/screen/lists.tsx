@@ -1,10 +1,11 @@
 // The lists of channels and of episodes over the picture.
 
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { type Details, type Genres, imageURL, type Titles, useAPI } from "../api.ts";
+import { type Details, type Entry, endpoint, imageURL, type Schema, useAPI } from "../api.ts";
 import { type Kind, type Params, pageURL, queryOf } from "../link.ts";
 import { favourites, viewingOf } from "../memory.ts";
-import { explain } from "../problem.ts";
+import { explain } from "../explain.ts";
+import { now as edgeTime } from "../service.ts";
 import { length, seasonName } from "../texts/format.ts";
 import { t } from "../texts/texts.ts";
 import { Panel } from "./panel.tsx";
@@ -17,7 +18,7 @@ interface Group {
 }
 
 export function Channels({ playing, close }: { playing: string; close(): void }) {
-  const named = useAPI<Genres>("genres").data?.channels ?? [];
+  const named = useAPI(endpoint("genres")).data?.channels ?? [];
   const ids = favourites().flatMap(({ kind, name }) => (kind === "live" ? `live/${name}` : []));
   const query = { around: playing, limit: 50 };
   const groups = [
@@ -29,7 +30,7 @@ export function Channels({ playing, close }: { playing: string; close(): void })
 }
 
 export function Episodes({ playing: { name, series, season = 0 }, close }: { playing: Details; close(): void }) {
-  const details = useAPI<Details>(`title${queryOf({ id: `series/${series}` })}`).data;
+  const details = useAPI(endpoint("title", { id: `series/${series}` })).data;
   const seasons = details?.seasons?.map(({ number }) => number) ?? [season];
   const groups = seasons.map((n) => ({ heading: seasonName(n), path: "episodes", query: { series, season: n, limit: 200 } }));
   return <Groups groups={groups} first={Math.max(0, seasons.indexOf(season))} playing={name} close={close} />;
@@ -54,7 +55,7 @@ function Groups({ groups, first, ...choice }: Choice & { groups: Group[]; first:
 /** Shows one page of a group. The focus turns the page by reaching the button at either end. */
 function List({ path, query, playing, close }: Group & Choice) {
   const [page, setPage] = useState<{ offset: number; backwards: boolean }>();
-  const { data, problem } = useAPI<Titles>(path + queryOf(page ? { ...query, around: "", offset: page.offset } : query), 60);
+  const { data, problem } = useAPI<Schema<"Titles">>(path + queryOf(page ? { ...query, around: "", offset: page.offset } : query), 60);
   const list = useRef<HTMLUListElement>(null);
   const loaded = !!data;
   useLayoutEffect(() => {
@@ -89,11 +90,11 @@ function List({ path, query, playing, close }: Group & Choice) {
   );
 }
 
-function Row({ title, playing, close }: Choice & { title: Titles["titles"][number] }) {
+function Row({ title, playing, close }: Choice & { title: Entry }) {
   const { kind, name, now, duration } = title;
   const image = imageURL(title.image);
   const watched = duration && (viewingOf(title)?.position ?? 0) / duration;
-  const share = now ? (Date.now() / 1000 - now.start) / (now.end - now.start) : watched;
+  const share = now ? (edgeTime() - now.start) / (now.end - now.start) : watched;
   const href = pageURL({ kind: kind as Kind, name });
   return (
     <li>

@@ -1,9 +1,10 @@
 // Changes to another title in place: by a step, or by a channel's number.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { type Details, get, type Titles } from "../api.ts";
+import { type Details, get, endpoint } from "../api.ts";
 import { type Kind, pageURL } from "../link.ts";
-import { explain, problemOf } from "../problem.ts";
+import { explain } from "../explain.ts";
+import { problemOf } from "../problem.ts";
 import { navigate } from "../router.ts";
 import { t } from "../texts/texts.ts";
 
@@ -54,7 +55,7 @@ export function useDial(tuned: () => void) {
   const tune = async (number: number) => {
     cancel();
     const mine = timer.current;
-    const found = await get<Titles>(`channels?number=${number}&limit=1`).then(
+    const found = await get(endpoint("channels", { number, limit: 1 })).then(
       ({ titles }) => titles.find((title) => title.number === number) ?? t("screen.noNumber", { number }),
       (error) => explain(problemOf(error))[0],
     );

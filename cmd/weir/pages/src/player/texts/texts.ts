@@ -3,10 +3,10 @@
 import { signal } from "@preact/signals";
 import { request } from "../problem.ts";
 import { fileURL } from "../scripts.ts";
-import { type browsing, player as english } from "./en.json";
+import { type browsing, type controls, player as english } from "./en.json";
 import { directions, localeFor } from "./languages.ts";
 
-export type TextKey = keyof typeof english | keyof typeof browsing;
+export type TextKey = keyof typeof english | keyof typeof controls | keyof typeof browsing;
 
 /** A text, or its forms by the plural categories of CLDR. */
 type Text = string | Record<string, string>;
@@ -35,7 +35,7 @@ function pluralOf(count: number): string {
 /** Loads the file of the viewer's language. */
 export async function loadTexts() {
   const file = await (await request(fileURL(`${language}.json`))).json();
-  texts.value = { ...english, ...file.player, ...file.browsing };
+  texts.value = { ...english, ...file.player, ...file.controls, ...file.browsing };
   document.documentElement.lang = language;
   document.documentElement.dir = rightToLeft ? "rtl" : "ltr";
 }
