@@ -17,9 +17,13 @@ func TestModules(t *testing.T) {
 	if _, err := os.Stat(esbuild); err != nil {
 		t.Fatalf("run make pages first: %v", err)
 	}
-	tests, err := filepath.Glob("src/*/*.test.js")
-	views, _ := filepath.Glob("src/admin/*/*.test.js") // it fails as the first does
-	tests = append(tests, views...)
+	var tests []string
+	err := filepath.WalkDir("src", func(path string, _ os.DirEntry, err error) error {
+		if strings.HasSuffix(path, ".test.js") {
+			tests = append(tests, path)
+		}
+		return err
+	})
 	if err != nil || len(tests) == 0 {
 		t.Fatalf("found the tests %q: %v", tests, err)
 	}

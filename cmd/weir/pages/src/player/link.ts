@@ -1,5 +1,6 @@
 // The viewer's link: its token or their subscription, and the URLs that carry it.
 
+import type { Schema } from "./api.ts";
 import { linkedPreference } from "./preference.ts";
 
 export type Kind = "live" | "vod";
@@ -24,6 +25,8 @@ export interface Account {
   link: string;
   /** The ID of the profile that they have chosen on this device. */
   profile?: string;
+  /** Their profiles, as the edge listed them last. */
+  household?: Schema<"Profiles">;
 }
 
 /** Services below different paths of one host share the browser's storage. */
@@ -57,11 +60,27 @@ function linkedAccount(): Account | undefined {
 /** The subscriber, unless the page's URL has a token. */
 export const account = token ? undefined : (linkedAccount() ?? keptAccount());
 
-/** Logs a subscriber in or out, and loads the page again. */
-export function setAccount(next: Account | undefined) {
+/** Logs a subscriber in or out, and loads the page again, or else that of a URL. */
+export function setAccount(next: Account | undefined, url?: string) {
   if (next) localStorage.setItem(accountKey, JSON.stringify(next));
   else localStorage.removeItem(accountKey);
+  if (url) history.replaceState(null, "", url);
   location.reload();
+}
+
+const isStillKept = () => {
+  const kept = keptAccount();
+  return kept?.link === account?.link && kept?.profile === account?.profile;
+};
+
+/** Adds to what the device keeps of the subscriber, unless another tab has changed who that is. */
+export function keepAccount(more: Partial<Account>) {
+  if (account && isStillKept()) localStorage.setItem(accountKey, JSON.stringify({ ...account, ...more }));
+}
+
+/** A page that the browser has kept for its Back button must not return a child to an adult's profile. */
+export function reloadIfAccountChanged() {
+  if (!token && !isStillKept()) location.reload();
 }
 
 /** Returns the URL of a path of the edge. The token is in the path, where relative URIs inherit it. */
@@ -90,7 +109,7 @@ export function pageURL(title?: Title, params: Params = {}): string {
   return `${subPath}/play/${path}${query}${credential}`;
 }
 
-/** The paths that the token opens, each with all below it. The edge checks them: here they only shorten the lists. */
+/** The paths that the token opens, each with all below it. The edge checks them: here they only say whether to offer Home. */
 const paths = ((): string[] => {
   try {
     const payload = atob(token?.split(".")[1]?.replace(/-/g, "+").replace(/_/g, "/") ?? "");
@@ -100,12 +119,6 @@ const paths = ((): string[] => {
     return ["/"]; // There is no token, or one without paths.
   }
 })();
-
-/** Whether the link opens a title. Every link opens a free one. */
-export function linkAllows({ kind, name, free }: Title & { free?: boolean }): boolean {
-  const directory = `/${kind}/${name}/`;
-  return !!free || paths.some((path) => directory.startsWith(path));
-}
 
 /** Whether the link is for more than one title. */
 export const linkHasMore = paths.length > 1 || paths.some((path) => path.split("/").length < 4);

@@ -1,17 +1,52 @@
-import "../design/base.css";
-import "./player.css";
-import { render } from "preact";
-import { Catalog } from "./catalog.tsx";
-import { subPath } from "./link.ts";
-import { Account } from "./login.tsx";
-import { Series } from "./series.tsx";
+// The script of every page. It has what a title needs for its first frame, and loads the other views when they show.
+
+import "./theme.css";
+import { signal } from "@preact/signals";
+import { type ComponentType, render } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { reloadIfAccountChanged, subPath } from "./link.ts";
+import { needsLogin } from "./login.tsx";
+import { Message } from "./message.tsx";
+import { markUseOfKeys } from "./remote/keys.ts";
+import { routeTitle, startRouter } from "./router.ts";
+import { loadPart } from "./scripts.ts";
+import { loadService } from "./service.ts";
+import { startSync } from "./sync.ts";
+import { language, loadTexts } from "./texts/texts.ts";
 import { Embed, Watch } from "./watch.tsx";
 
-const [, root, kind, spelled] = location.pathname.slice(subPath.length).split("/");
-if (kind === "live" || kind === "vod") {
-  const title = { kind, name: decodeURIComponent(spelled ?? "") } as const;
-  render(root === "embed" ? <Embed {...title} /> : <Watch {...title} />, document.body);
-} else if (root === "play") {
-  const series = new URLSearchParams(location.search).get("series");
-  render(series ? <Series name={series} /> : [<Account key="account" />, <Catalog key="catalog" />], document.body);
+const loadApp = loadPart<typeof import("./scripts/app.tsx")>("app", { styles: true });
+const app = signal<ComponentType | undefined>(undefined);
+
+/** Loads the views for browsing until that succeeds, and shows them. */
+function Browse() {
+  const [failed, setFailed] = useState(false);
+  useEffect(() => {
+    const load = async () => {
+      try {
+        const [{ App }] = await Promise.all([loadApp(), loadTexts()]);
+        app.value = App;
+      } catch {
+        setFailed(true);
+        setTimeout(load, 3000);
+      }
+    };
+    if (!app.value) load();
+  }, []);
+  if (app.value) return <app.value />;
+  return <main class="embed">{failed && <Message problem="unreachable" retry={() => location.reload()} />}</main>;
 }
+
+function Page() {
+  const title = routeTitle();
+  if (!title || needsLogin.value) return <Browse />;
+  return location.pathname.startsWith(`${subPath}/embed/`) ? <Embed {...title} /> : <Watch {...title} />;
+}
+
+markUseOfKeys();
+startRouter();
+startSync();
+addEventListener("pageshow", (event) => event.persisted && reloadIfAccountChanged());
+render(<Page />, document.body);
+loadService();
+if (routeTitle() && language !== "en") loadTexts().catch((error) => console.warn("The texts stay English.", error));

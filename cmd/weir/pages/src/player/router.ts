@@ -13,15 +13,13 @@ export function routeTitle(url = route.value): Title | undefined {
   return kind === "live" || kind === "vod" ? { kind, name: decodeURIComponent(name) } : undefined;
 }
 
-/** Whether this page's script has the view of a URL. */
-let hasView = (_: URL) => false;
+const isView = ({ href }: { href: string }) => href.startsWith(`${location.origin}${subPath}/play/`);
 
 /** How many of the app's views the history has before this one. */
 export const depth = (): number => history.state?.depth ?? 0;
 
 export function navigate(to: string, { replace = false } = {}) {
   const url = new URL(to, location.href);
-  if (!hasView(url)) return replace ? location.replace(url.href) : location.assign(url.href);
   if (replace || url.href === location.href) history.replaceState({ depth: depth() }, "", url.href);
   else history.pushState({ depth: depth() + 1 }, "", url.href);
   route.value = url;
@@ -33,18 +31,17 @@ export function back() {
   else navigate(pageURL(), { replace: true });
 }
 
-/** Follows links and the history without loading the page again, as far as this script has the views. */
-export function startRouter(has: (url: URL) => boolean) {
-  hasView = (url) => url.origin === location.origin && has(url);
+/** Follows links and the history without loading the page again. */
+export function startRouter() {
   addEventListener("popstate", () => {
-    const url = new URL(location.href);
-    if (hasView(url)) route.value = url;
-    else location.reload();
+    // A subscriber's link that is opened in this tab changes only the fragment.
+    if (location.hash.startsWith("#link=")) location.reload();
+    else route.value = new URL(location.href);
   });
   addEventListener("click", (event) => {
     const link = event.target instanceof Element && event.target.closest<HTMLAnchorElement>("a[href]:not([target])");
     const plain = !(event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey);
-    if (!link || !plain || !hasView(new URL(link.href))) return;
+    if (!link || !plain || !isView(link)) return;
     event.preventDefault();
     navigate(link.href, { replace: link.hasAttribute("data-replace") });
   });

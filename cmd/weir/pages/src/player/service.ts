@@ -4,6 +4,7 @@ import { signal } from "@preact/signals";
 import { apiRoot, type Schema } from "./api.ts";
 import { accentOf } from "./colour.ts";
 import { subPath } from "./link.ts";
+import { setKeepsHistory } from "./memory.ts";
 import { problemOf, request } from "./problem.ts";
 
 /** It is undefined until the edge has responded, and empty if that does not describe the service. */
@@ -23,6 +24,7 @@ export async function loadService() {
     for (const [name, colour] of Object.entries(accentOf(read.colour))) {
       document.documentElement.style.setProperty(name, colour);
     }
+    setKeepsHistory(read.history);
     service.value = read;
   } catch (error) {
     service.value ??= {};

@@ -32,8 +32,16 @@ function pluralOf(count: number): string {
   return plurals.select(count);
 }
 
-/** Loads the file of the viewer's language. */
-export async function loadTexts() {
+let loading: Promise<void> | undefined;
+
+/** Loads the file of the viewer's language once. After a failure, the next call tries again. */
+export function loadTexts(): Promise<void> {
+  loading ??= readTexts();
+  loading.catch(() => (loading = undefined));
+  return loading;
+}
+
+async function readTexts() {
   const file = await (await request(fileURL(`${language}.json`))).json();
   texts.value = { ...english, ...file.player, ...file.controls, ...file.browsing };
   document.documentElement.lang = language;

@@ -1,0 +1,41 @@
+import { Icon } from "../../../design/icons.tsx";
+import { account } from "../../link.ts";
+import { LogOut } from "../../login.tsx";
+import { keepsHistory } from "../../memory.ts";
+import { t } from "../../texts/texts.ts";
+import { Glyph } from "../ui/glyph.tsx";
+import { Contact, Heading } from "../ui/states.tsx";
+import { viewURL } from "../urls.ts";
+import { Avatar } from "./choose.tsx";
+import { currentProfile, household } from "./profiles.ts";
+
+/** Leads to all that is the viewer's own. A child cannot log out, since that would end the age limit without the PIN. */
+export function Account() {
+  const profile = currentProfile();
+  const name = profile?.name || account?.name;
+  const isAdult = account && !household.value?.child;
+  const items = [
+    { view: "profiles", text: t("profiles.switch"), icon: <Icon name="viewers" />, shown: household.value },
+    { view: "favourites", text: t("view.favourites"), icon: <Glyph name="heart" />, shown: true },
+    { view: "history", text: t("view.history"), icon: <Icon name="clock" />, shown: keepsHistory.value },
+    { view: "link", text: t("code.heading"), icon: <Glyph name="live" />, shown: isAdult },
+    { view: "pin", text: t("pin.change"), icon: <Icon name="lock" />, shown: isAdult && household.value?.has_pin },
+  ];
+  return (
+    <div class="sheet stack account">
+      <div class="owner">
+        <Avatar name={name} colour={profile?.colour} />
+        <Heading text={name || t("view.account")} />
+      </div>
+      {!account && <p class="dim">{t("account.local")}</p>}
+      {items.filter(({ shown }) => shown).map(({ view, text, icon }) => (
+        <a key={view} id={`open-${view}`} class="button" href={viewURL(view)}>
+          {icon}
+          {text}
+        </a>
+      ))}
+      {isAdult && <LogOut />}
+      <Contact />
+    </div>
+  );
+}

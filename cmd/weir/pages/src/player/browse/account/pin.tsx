@@ -1,0 +1,52 @@
+// The PIN that it takes to leave a child's profile.
+
+import { pageURL, setAccount } from "../../link.ts";
+import { back } from "../../router.ts";
+import { t } from "../../texts/texts.ts";
+import { Form } from "../ui/form.tsx";
+import { Heading } from "../ui/states.tsx";
+import { viewURL } from "../urls.ts";
+import { setHousehold } from "./profiles.ts";
+import { post } from "./send.ts";
+
+/** An Arabic keyboard has digits of its own, and a remote control has the Latin ones. */
+const latinDigits = (pin: string) => pin.replace(/[٠-٩۰-۹]/g, (digit) => `${digit.charCodeAt(0) % 16}`);
+
+/** The field is no password to the browser, which would offer to fill it in for the child. A style hides its digits. */
+export function PINField({ label, hint }: { label: string; hint: string }) {
+  return (
+    <label>
+      {label}
+      <input class="pin" name="pin" inputMode="numeric" pattern="[0-9٠-٩۰-۹]{4,8}" maxLength={8} autocomplete="off" required />
+      <small>{hint}</small>
+    </label>
+  );
+}
+
+export const savePIN = async (pin: string) => setHousehold(await post("pin", { pin: latinDigits(pin) }));
+
+export function ChangePIN() {
+  return (
+    <div class="sheet stack">
+      <Heading text={t("pin.change")} />
+      <Form verb={t("form.save")} submit={(field) => savePIN(field("pin")).then(back)}>
+        <PINField label={t("pin.new")} hint={t("pin.why")} />
+      </Form>
+    </div>
+  );
+}
+
+export function LeaveChildsProfile() {
+  const leave = async (pin: string) => setAccount(await post("leave", { pin: latinDigits(pin) }), pageURL());
+  return (
+    <div class="sheet stack">
+      <Heading text={t("pin.enter")} />
+      <Form verb={t("form.continue")} submit={(field) => leave(field("pin"))}>
+        <PINField label={t("pin.pin")} hint={t("pin.why")} />
+      </Form>
+      <a class="button" href={viewURL("login")}>
+        {t("pin.forgotten")}
+      </a>
+    </div>
+  );
+}

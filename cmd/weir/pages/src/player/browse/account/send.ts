@@ -1,0 +1,20 @@
+// The API's operations that change something. Unlike the player, their callers need the edge's exact reason.
+
+import { apiRoot, type ResponseOf, type Routes } from "../../api.ts";
+import { edgeURL, subPath } from "../../link.ts";
+import { abortAfter, Failure } from "../../problem.ts";
+
+type BodyOf<O> = O extends { requestBody?: { content: { "application/json": infer T } } } ? T : never;
+
+/** Posts to a route. `id` replaces its {id}, and an anonymous request has no link, which may have been revoked. */
+export async function post<R extends keyof Routes>(
+  route: R,
+  body?: BodyOf<Routes[R]["post"]>,
+  { id = "", anonymous = false } = {},
+): Promise<ResponseOf<Routes[R]["post"]>> {
+  const path = apiRoot + route.replace("{id}", encodeURIComponent(id));
+  const init = { method: "POST", body: JSON.stringify(body ?? {}), signal: abortAfter(20) };
+  const response = await fetch(anonymous ? subPath + path : edgeURL(path), init);
+  if (!response.ok) throw new Failure(/^[a-z_]+/.exec(await response.text())?.[0] ?? "unreachable");
+  return response.json();
+}

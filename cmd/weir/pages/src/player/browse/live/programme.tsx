@@ -1,0 +1,51 @@
+import { Icon } from "../../../design/icons.tsx";
+import { endpoint, useAPI } from "../../api.ts";
+import { param } from "../../router.ts";
+import { now } from "../../service.ts";
+import { day, length } from "../../texts/format.ts";
+import { t } from "../../texts/texts.ts";
+import { Facts, timesOf } from "../ui/cards.tsx";
+import { Glyph } from "../ui/glyph.tsx";
+import { Favourite, Hero, Play, StartOver, Synopsis } from "../ui/hero.tsx";
+import { Heading, PendingTitle } from "../ui/states.tsx";
+import { playURL } from "../urls.ts";
+
+/** Shows a programme, and the ways to watch it. */
+export function ProgrammeDetails() {
+  const { data, problem } = useAPI(endpoint("programme", { channel: param("channel") ?? "", at: Number(param("at")) || undefined }), 30);
+  if (!data) return <PendingTitle problem={problem} />;
+  const { channel, programme } = data;
+  const { start, end, url } = programme;
+  const isOn = start <= now() && now() < end;
+  return (
+    <Hero entry={{ ...channel, now: isOn ? programme : undefined }}>
+      <p class="eyebrow">
+        <Facts of={[channel.number, channel.title]} />
+      </p>
+      <Heading text={programme.title} />
+      <p class="dim">
+        <Facts of={[day(1000 * start), timesOf(programme), length(end - start)]} />
+      </p>
+      {!isOn && !url && <p>{t(start > now() ? "live.notYet" : "live.notKept")}</p>}
+      <div class="actions" data-row>
+        {!isOn && url && (
+          <a id="play" class="button primary" href={playURL(channel, start)}>
+            <Icon name="play" />
+            {t("title.play")}
+          </a>
+        )}
+        {isOn ? (
+          <Play entry={channel} />
+        ) : (
+          <a id="live" class="button" href={playURL(channel)}>
+            <Glyph name="live" />
+            {t("live.watch")}
+          </a>
+        )}
+        {isOn && url && <StartOver entry={channel} start={start} />}
+        <Favourite entry={channel} />
+      </div>
+      <Synopsis text={programme.description} />
+    </Hero>
+  );
+}

@@ -1,0 +1,64 @@
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { endpoint, type Schema, useAPI } from "../api.ts";
+import { moveFocus } from "../remote/focus.ts";
+import { navigate, param } from "../router.ts";
+import { clock, day } from "../texts/format.ts";
+import { t } from "../texts/texts.ts";
+import { Card, Row, Shelf } from "./ui/cards.tsx";
+import { Glyph } from "./ui/glyph.tsx";
+import { Empty, Heading, Pending } from "./ui/states.tsx";
+import { useSettled } from "./ui/windowed.tsx";
+import { programmeURL, viewURL } from "./urls.ts";
+
+/** The API takes 200 bytes, and a field counts units of up to three. */
+const maxLength = 66;
+
+export function Search() {
+  const [typed, setTyped] = useState(param("q")?.slice(0, maxLength) ?? "");
+  const q = useSettled(typed.trim(), 250);
+  // The URL keeps the search for a viewer who returns from a title.
+  useEffect(() => navigate(viewURL("search", { q }), { replace: true }), [q]);
+  const { data, problem } = useAPI(q ? endpoint("search", { q }) : undefined);
+  const results = useMemo(() => data && <Results key={q} q={q} found={data} />, [q, data]);
+  const field = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => {
+    if (!field.current?.value) field.current?.focus();
+  }, []);
+  return (
+    <>
+      <Heading text={t("view.search")} unseen />
+      <form
+        class="search-field"
+        onSubmit={(event) => {
+          event.preventDefault();
+          moveFocus("down"); // That also closes the screen's keyboard.
+        }}
+      >
+        <Glyph name="search" />
+        <input ref={field} id="search" type="search" aria-label={t("view.search")} placeholder={t("view.search")} autocomplete="off" maxLength={maxLength} value={typed} onInput={(event) => setTyped(event.currentTarget.value)} />
+      </form>
+      {q ? (results ?? <Pending problem={problem} />) : <Empty glyph="search" text={t("search.hint")} />}
+    </>
+  );
+}
+
+function Results({ q, found }: { q: string; found: Schema<"Results"> }) {
+  if (!Object.values(found).some((list) => list.length)) return <Empty glyph="search" text={t("search.none", { q })} />;
+  return (
+    <>
+      <Row heading={t("list.channels")} entries={found.channels} wide />
+      <Row heading={t("view.movies")} entries={found.movies} />
+      <Row heading={t("view.series")} entries={found.series} />
+      {found.programmes.length > 0 && (
+        <Shelf heading={t("list.programmes")} wide>
+          {found.programmes.map(({ channel, programme }) => (
+            <li key={`${channel.name} ${programme.start}`}>
+              <Card entry={{ ...channel, now: undefined }} list={`at-${programme.start}`} wide href={programmeURL(channel, programme)} title={programme.title} facts={[day(1000 * programme.start), clock(1000 * programme.start), channel.title]} />
+            </li>
+          ))}
+        </Shelf>
+      )}
+      <Row heading={t("list.episodes")} entries={found.episodes} wide />
+    </>
+  );
+}

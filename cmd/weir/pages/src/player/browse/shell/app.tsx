@@ -1,0 +1,99 @@
+// Chooses the view for the URL and the viewer.
+
+import "../ui/ui.css";
+import "./shell.css";
+import type { ComponentChildren, ComponentType } from "preact";
+import { useEffect } from "preact/hooks";
+import { endpoint, type Schema, useAPI } from "../../api.ts";
+import { account } from "../../link.ts";
+import { usePrefetch } from "../../loading.ts";
+import { needsLogin, offersLogin } from "../../login.tsx";
+import { isRefusal } from "../../problem.ts";
+import { param } from "../../router.ts";
+import { service } from "../../service.ts";
+import { Watch } from "../../watch.tsx";
+import { Account } from "../account/account.tsx";
+import { ChooseProfile } from "../account/choose.tsx";
+import { ConfirmCode } from "../account/code.tsx";
+import { EditProfile } from "../account/edit.tsx";
+import { Login } from "../account/login.tsx";
+import { ChangePIN } from "../account/pin.tsx";
+import { loadProfiles, mayChoose, mustChoose } from "../account/profiles.ts";
+import { Home } from "../home.tsx";
+import { Channels } from "../live/channels.tsx";
+import { Guide } from "../live/guide.tsx";
+import { ProgrammeDetails } from "../live/programme.tsx";
+import { Favourites, History } from "../remembered.tsx";
+import { Search } from "../search.tsx";
+import { Pending } from "../ui/states.tsx";
+import { currentView } from "../urls.ts";
+import { VideoDetails } from "../videos/details.tsx";
+import { Library } from "../videos/library.tsx";
+import { Dial } from "./dial.tsx";
+import { Header } from "./header.tsx";
+import { useKeptPlace } from "./place.ts";
+import { useRemoteControl, useStirred } from "./remote.ts";
+
+const views = new Map<string, ComponentType>([
+  ["live", Channels],
+  ["guide", Guide],
+  ["programme", ProgrammeDetails],
+  ["movies", () => <Library list="movies" />],
+  ["series", () => <Library list="series" />],
+  ["details", () => <VideoDetails key={`${param("series")}/${param("video")}`} />],
+  ["search", Search],
+  ["favourites", Favourites],
+  ["history", History],
+  ["account", Account],
+]);
+
+/** These need a login. Another site could make a viewer click in them unawares, so an iframe has none. */
+const subscribersViews = new Map<string, ComponentType>([
+  ["profiles", ChooseProfile],
+  ["profile", EditProfile],
+  ["pin", ChangePIN],
+  ["link", ConfirmCode],
+]);
+
+export function App() {
+  const { data: home, problem } = useAPI(endpoint("home"), 60);
+  useEffect(() => void loadProfiles(), []);
+  usePrefetch(useStirred() && !!home);
+
+  const view = currentView();
+  const wantsLogin = view === "login" || (subscribersViews.has(view) && !account);
+  const plain = (content: ComponentChildren) => <Shell>{content}</Shell>;
+  if (!service.value) return plain(<Pending />);
+  if (needsLogin.value || (wantsLogin && offersLogin())) return plain(<Login />);
+  if (problem && isRefusal(problem)) return plain(<Pending problem={problem} />);
+  if (view === "home" && mustChoose()) return plain(<ChooseProfile />);
+  const channel = view === "home" && home && onlyChannel(home);
+  if (channel) return <Watch kind="live" name={channel.name} alone />;
+
+  const View = views.get(view) ?? (account && window === top ? subscribersViews.get(view) : undefined) ?? Home;
+  return (
+    <Shell counts={home?.counts}>
+      <View />
+    </Shell>
+  );
+}
+
+/** Returns the channel that is all there is, unless a login or another profile may offer more. */
+function onlyChannel({ counts, only_free, on_now }: Schema<"Home">) {
+  const mayHaveMore = (only_free && offersLogin()) || mayChoose();
+  return counts.channels === 1 && counts.movies + counts.series === 0 && !mayHaveMore ? on_now[0] : undefined;
+}
+
+function Shell({ counts, children }: { counts?: Schema<"Counts">; children: ComponentChildren }) {
+  useRemoteControl();
+  useKeptPlace();
+  return (
+    <div class="app">
+      <Header counts={counts} />
+      <main>
+        {children}
+        {!!counts?.channels && <Dial />}
+      </main>
+    </div>
+  );
+}

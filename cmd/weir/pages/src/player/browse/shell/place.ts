@@ -1,0 +1,62 @@
+// Gives each view the focus, and returns a viewer who goes back to where they were.
+
+import { useLayoutEffect } from "preact/hooks";
+import { depth, route } from "../../router.ts";
+
+interface Place {
+  url: string;
+  top: number;
+  /** The id of the element with the focus. */
+  id?: string;
+}
+
+/** The places of the history's entries, by depth. */
+const places: Place[] = [];
+
+const controls = 'main a:not([tabindex="-1"]), main button, main input';
+
+/** Returns the control at which a view begins. In a view that has scrolled, that is the first on the screen. */
+export function firstControl(): HTMLElement | undefined {
+  const onScreen = (selector: string) =>
+    [...document.querySelectorAll<HTMLElement>(selector)].find((element) => element.getBoundingClientRect().top > 0);
+  return onScreen("main [data-first]") ?? onScreen("main [aria-current]") ?? onScreen(controls);
+}
+
+export function useKeptPlace() {
+  const url = route.value.href;
+  useLayoutEffect(() => {
+    history.scrollRestoration = "manual";
+    const at = depth();
+    const last = places[at];
+    places.length = at + 1;
+    // Content arrives in steps, so the place is sought after each, until the viewer acts.
+    let sought = last?.url === url ? last : undefined;
+    if (!last) scrollTo(0, 0);
+    places[at] = sought ?? { url, top: scrollY };
+
+    const settle = () => {
+      if (sought) scrollTo(0, sought.top);
+      const found = document.getElementById(sought?.id ?? "");
+      if (found) {
+        found.focus({ preventScroll: true });
+        found.closest(".shelf li")?.scrollIntoView({ block: "nearest", inline: "center" });
+        sought = undefined;
+      } else if (document.activeElement === document.body) {
+        firstControl()?.focus({ preventScroll: true });
+      }
+    };
+    const note = ({ target }: Event) => {
+      sought = undefined;
+      places[at] = { url, top: scrollY, id: target instanceof Element ? target.closest("[id]")?.id : undefined };
+    };
+    const observer = new MutationObserver(settle);
+    observer.observe(document.body, { childList: true, subtree: true });
+    const types = ["click", "keydown", "wheel", "touchstart"];
+    for (const type of types) addEventListener(type, note, { capture: true, passive: true });
+    settle();
+    return () => {
+      observer.disconnect();
+      for (const type of types) removeEventListener(type, note, true);
+    };
+  }, [url]);
+}

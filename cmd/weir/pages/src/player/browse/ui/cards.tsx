@@ -1,0 +1,123 @@
+// The cards of titles, and the rows in which they stand.
+
+import type { ComponentChildren } from "preact";
+import { useRef } from "preact/hooks";
+import { Icon } from "../../../design/icons.tsx";
+import { type Entry, idOf, type Programme } from "../../api.ts";
+import { viewingOf } from "../../memory.ts";
+import { now } from "../../service.ts";
+import { clock, length, placeOf } from "../../texts/format.ts";
+import { t } from "../../texts/texts.ts";
+import { openURL } from "../urls.ts";
+import { Art } from "./images.tsx";
+
+type Fact = string | number | false | undefined;
+
+/** Shows short facts in a line. Each keeps its own direction of writing. */
+export const Facts = ({ of }: { of: Fact[] }) => (
+  <>{of.filter(Boolean).map((fact, i) => [i > 0 && " · ", <bdi key={fact}>{fact}</bdi>])}</>
+);
+
+export const timesOf = ({ start, end }: Programme) => `${clock(1000 * start)} – ${clock(1000 * end)}`;
+
+export function factsOf(entry: Entry): Fact[] {
+  if (entry.kind === "live") return [entry.number, entry.now ? entry.title : entry.genres?.[0]];
+  if (entry.series) return [entry.series_title, placeOf(entry)];
+  const extent = entry.episodes ? t("series.episodes", { count: entry.episodes }) : entry.duration && length(entry.duration);
+  return [entry.year, extent];
+}
+
+/** Shows how far a channel's programme is, or how far the viewer has come in a video. */
+export function Progress({ entry }: { entry: Entry }) {
+  const viewing = entry.kind === "vod" ? viewingOf(entry) : undefined;
+  let share = viewing && (viewing.finished ? 1 : viewing.position / viewing.duration);
+  if (entry.now) share = (now() - entry.now.start) / (entry.now.end - entry.now.start);
+  if (!share) return null;
+ return <span class="watched"><span class="elapsed" style={{ width: `${100 * Math.min(1, share)}%` }} /></span>;
+}
+
+interface CardProps {
+  entry: Entry;
+  /** Makes the card's id unique on the page. The focus returns to a card by that. */
+  list: string;
+  wide?: boolean;
+  href?: string;
+  title?: string;
+  facts?: Fact[];
+}
+
+export function Card({ entry, list, wide, href, title, facts }: CardProps) {
+  return (
+    <a class="card" id={`${list}/${idOf(entry)}`} href={href ?? openURL(entry)}>
+      <Art entry={entry} wide={wide}>
+        <Progress entry={entry} />
+      </Art>
+      <b class="clipped" dir="auto">
+        {title ?? entry.now?.title ?? entry.title}
+      </b>
+      <small class="clipped">
+        <Facts of={facts ?? factsOf(entry)} />
+      </small>
+    </a>
+  );
+}
+
+/** A row that scrolls sideways. Its arrows are for a mouse, which cannot swipe. */
+export function Shelf({ heading, wide, children }: { heading: string; wide?: boolean; children: ComponentChildren }) {
+  const list = useRef<HTMLUListElement>(null);
+  const arrow = (side: "left" | "right", share: number) => {
+    const scroll = () => list.current?.scrollBy({ left: share * list.current.clientWidth, behavior: "smooth" });
+    return (
+      <button type="button" tabIndex={-1} aria-hidden="true" onClick={scroll}>
+        <Icon name={side} />
+      </button>
+    );
+  };
+  return (
+    <section class={`shelf ${wide ? "of-wide" : ""}`} data-lrud-consider-container-distance>
+      <h2>{heading}</h2>
+      <div class="shelf-arrows" dir="ltr">
+        {arrow("left", -0.8)}
+        {arrow("right", 0.8)}
+      </div>
+      <ul ref={list} data-row>
+        {children}
+      </ul>
+    </section>
+  );
+}
+
+interface RowProps {
+  heading: string;
+  entries?: Entry[];
+  wide?: boolean;
+  urlOf?: (entry: Entry) => string;
+  /** The URL of the whole list, which a full row offers at its end. */
+  all?: string;
+}
+
+const rowLength = 20;
+
+/** A shelf of titles, or nothing without any. */
+export function Row({ heading, entries, wide, urlOf = openURL, all }: RowProps) {
+  if (!entries?.length) return null;
+  const list = heading.replace(/\s/g, "-");
+  return (
+    <Shelf heading={heading} wide={wide}>
+      {(all ? entries.slice(0, rowLength) : entries).map((entry) => (
+        <li key={idOf(entry)}>
+          <Card entry={entry} list={list} wide={wide} href={urlOf(entry)} />
+        </li>
+      ))}
+      {all && entries.length >= rowLength && (
+        <li>
+          <a class="card" id={`${list}/all`} href={all}>
+            <div class={`art ${wide ? "wide" : ""}`}>
+              <span class="lettering">{t("list.seeAll")}</span>
+            </div>
+          </a>
+        </li>
+      )}
+    </Shelf>
+  );
+}

@@ -1,0 +1,66 @@
+// The large presentation of one title, and its buttons.
+
+import type { ComponentChildren } from "preact";
+import { Icon } from "../../../design/icons.tsx";
+import type { Entry } from "../../api.ts";
+import { isFavourite, setFavourite, viewingOf } from "../../memory.ts";
+import { placeOf } from "../../texts/format.ts";
+import { t } from "../../texts/texts.ts";
+import { playURL } from "../urls.ts";
+import { Progress } from "./cards.tsx";
+import { Glyph } from "./glyph.tsx";
+import { Art, tint } from "./images.tsx";
+
+export function Hero({ entry, children }: { entry: Entry; children: ComponentChildren }) {
+  return (
+    <section class="hero" style={tint(entry)} data-lrud-consider-container-distance>
+      <div class={`hero-art ${entry.kind === "live" ? "of-wide" : ""}`}>
+        <Art entry={entry} wide={entry.kind === "live"}>
+          <Progress entry={entry} />
+        </Art>
+      </div>
+      <div class="stack">{children}</div>
+    </section>
+  );
+}
+
+export const Synopsis = ({ text, short }: { text?: string; short?: boolean }) =>
+  text ? (
+    <p class={`synopsis ${short ? "two-lines" : ""}`} dir="auto">
+      {text}
+    </p>
+  ) : null;
+
+export function isBegun(entry: Entry): boolean {
+  const viewing = viewingOf(entry);
+  return !!viewing?.position && !viewing.finished;
+}
+
+export function Play({ entry }: { entry: Entry }) {
+  const verb = isBegun(entry) ? "title.resume" : "title.play";
+  return (
+    <a id="play" class="button primary" href={playURL(entry)} data-first>
+      <Icon name="play" />
+      {t(entry.kind === "live" ? "live.watch" : verb)} {entry.series && placeOf(entry)}
+    </a>
+  );
+}
+
+export function StartOver({ entry, start }: { entry: Entry; start: number }) {
+  return (
+    <a id="start-over" class="button" href={playURL(entry, start)}>
+      <Glyph name="again" />
+      {t("title.startOver")}
+    </a>
+  );
+}
+
+export function Favourite({ entry }: { entry: Entry }) {
+  const on = isFavourite(entry);
+  return (
+    <button type="button" id="favourite" aria-pressed={on} onClick={() => setFavourite(entry, !on)}>
+      <Glyph name="heart" />
+      {t(entry.kind === "live" ? "live.favourite" : "title.favourite")}
+    </button>
+  );
+}

@@ -1,0 +1,84 @@
+// What a view shows instead of titles: that they load, that there are none, or why they cannot be read.
+
+import type { ComponentChildren } from "preact";
+import { useEffect } from "preact/hooks";
+import { Icon } from "../../../design/icons.tsx";
+import { LogOut, useLogin } from "../../login.tsx";
+import { explain } from "../../explain.ts";
+import { isRefusal, type Problem } from "../../problem.ts";
+import { service } from "../../service.ts";
+import { t } from "../../texts/texts.ts";
+import { viewURL } from "../urls.ts";
+import { Glyph, type GlyphName } from "./glyph.tsx";
+
+/** Names the view, also in the browser's tab. */
+export function Heading({ text, unseen }: { text: string; unseen?: boolean }) {
+  const name = service.value?.name;
+  useEffect(() => {
+    document.title = name ? `${text} · ${name}` : text;
+  }, [text, name]);
+  return (
+    <h1 class={unseen ? "offscreen" : undefined}>
+      <bdi>{text}</bdi>
+    </h1>
+  );
+}
+
+export function Empty({ glyph, text, children }: { glyph: GlyphName; text: string; children?: ComponentChildren }) {
+  return (
+    <div class="vacant" role="status">
+      <Glyph name={glyph} />
+      <p>{text}</p>
+      {children}
+    </div>
+  );
+}
+
+const Loading = () => <div class="awaited" role="progressbar" aria-label={t("state.loading")} />;
+
+export const Pending = ({ problem }: { problem?: Problem }) => (problem ? <Trouble problem={problem} /> : <Loading />);
+
+/** Is Pending for one title, which may have been removed. */
+export function PendingTitle({ problem }: { problem?: Problem }) {
+  if (problem !== "unknown") return <Pending problem={problem} />;
+  return (
+    <div class="vacant" role="alert">
+      <Icon name="info" />
+      <Heading text={t("state.gone")} />
+      <a class="button" href={viewURL("home")}>
+        {t("view.home")}
+      </a>
+    </div>
+  );
+}
+
+function Trouble({ problem }: { problem: Problem }) {
+  const [headline, advice] = explain(problem);
+  if (useLogin(problem)) return <Loading />;
+  return (
+    <div class="vacant" role="alert">
+      <Icon name="warning" />
+      <Heading text={headline} />
+      <p>{advice}</p>
+      <Contact />
+      <div class="actions" data-row>
+        {isRefusal(problem) && problem !== "token_missing" && problem !== "token_expired" && (
+          <button type="button" onClick={() => location.reload()}>
+            {t("player.retry")}
+          </button>
+        )}
+        {problem.startsWith("subscriber_") && <LogOut />}
+      </div>
+    </div>
+  );
+}
+
+export function Contact() {
+  const contact = service.value?.contact;
+  if (!contact) return null;
+  return (
+    <p class="dim">
+      {t("state.contact")} <bdi>{contact}</bdi>
+    </p>
+  );
+}

@@ -1,0 +1,33 @@
+// The URLs of the views.
+
+import type { Entry, Programme } from "../api.ts";
+import { type Params, pageURL, subPath } from "../link.ts";
+import { param, route } from "../router.ts";
+
+export const viewURL = (view: string, params: Params = {}) =>
+  pageURL(undefined, { view: view === "home" ? undefined : view, ...params });
+
+/** Where a subscriber confirms a television's code. It has no query, since people type it. */
+export const linkPath = `${subPath}/play/link`;
+
+export function currentView(): string {
+  if (route.value.pathname.startsWith(linkPath)) return "link";
+  return param("series") || param("video") ? "details" : (param("view") ?? "home");
+}
+
+/** Returns the URL of this view with some parameters changed. */
+export const changedURL = (params: Params) =>
+  pageURL(undefined, { ...Object.fromEntries(route.value.searchParams), ...params });
+
+/** A start is a position in a video, or a time on a channel. */
+export const playURL = ({ kind, name }: Pick<Entry, "kind" | "name">, start?: number) =>
+  pageURL({ kind: kind === "live" ? "live" : "vod", name }, { start });
+
+/** Channels and episodes play at once. Movies and series show their details first. */
+export function openURL(entry: Entry): string {
+  if (entry.kind === "live" || entry.series) return playURL(entry);
+  return pageURL(undefined, { [entry.kind === "series" ? "series" : "video"]: entry.name });
+}
+
+export const programmeURL = (channel: Entry, programme: Programme) =>
+  viewURL("programme", { channel: channel.name, at: programme.start });

@@ -1,0 +1,1 @@
+export { App } from "../browse/shell/app.tsx";
