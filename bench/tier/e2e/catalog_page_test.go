@@ -90,7 +90,9 @@ catalog: {max_age: 1s, films: [{name: tones, title: "`+markup+`"}]}
 func (s spectator) usesEveryControl(h *house) {
 	s.Holds(senses)
 	s.Holds(`video.currentTime > 0.3 && colour(video, 20, 20) === 'red' && heard(440) && subtitle() === ''`)
+	s.Click("Details")
 	s.ShowsIn("nav", "0:00 Dawn", "0:20 "+markup)
+	s.Click("Close")
 
 	s.choose("rendition", "90p")
 	s.Holds(`video.videoHeight === 90`)
@@ -116,10 +118,12 @@ func (s spectator) usesEveryControl(h *house) {
 	s.Holds(`document.fullscreenElement?.contains(video)`)
 	s.Keys("fk")
 	s.Holds(`!document.fullscreenElement && video.paused`)
+	s.Click("Details")
 	s.Click("0:00 Dawn")
 	s.Holds(`video.currentTime < 0.1 && colour(video, 20, 20) === 'red' && subtitle() === 'Es wird Tag.'`)
 
 	// A video goes on where it was when its edge returns, with the same audio and subtitles.
+	s.Click("Details")
 	s.Click("0:20")
 	s.Holds(`video.currentTime === 20 && !video.seeking`)
 	h.nodes["e1"].kill()

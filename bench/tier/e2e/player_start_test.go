@@ -44,7 +44,9 @@ func newDoorway(t *testing.T, edge string) *doorway {
 		if name == d.refused {
 			return errNotYet
 		}
-		if strings.HasPrefix(r.Request.URL.Path, "/play/") {
+		// The browser decides by itself when it reads the manifest and the icons.
+		dest := r.Request.Header.Get("Sec-Fetch-Dest")
+		if strings.HasPrefix(r.Request.URL.Path, "/play/") && dest != "manifest" && dest != "image" {
 			d.seen = append(d.seen, strings.TrimSpace(fmt.Sprint(name, " ", r.StatusCode, " ", r.Header.Get("Content-Encoding"))))
 		}
 		return nil
@@ -114,10 +116,10 @@ func fetched(name string) string {
 func TestThePlayerLoadsFirstWhatPlayingNeeds(t *testing.T) {
 	story(t, tier.Players)
 	tier.Need(t, "ffmpeg")
-	h := playerHouse(t, "")
+	h := playerHouse(t, "channels: {sport: {title: Sport}}\n") // with one channel, the app would be just that
 	h.push(t, "news")
 	h.awaitListed("news", 3)
-	s, query := spectate(t, "about:blank"), "?token="+h.token
+	s, query := spectate(t, "about:blank"), "?token="+h.sign("--path /live/")
 	s.atEachLoad(t, `addEventListener('loadeddata', () => { window.first ??= performance.now(); }, true)`)
 
 	// Each doorway has a port of its own, and so starts with an empty cache.
@@ -130,18 +132,20 @@ func TestThePlayerLoadsFirstWhatPlayingNeeds(t *testing.T) {
 	if early := chromium.Await[[]float64](s.Page, `[Math.min(first, 5000) - `+fetched("controls.js")+`.startTime]`)[0]; early > 0 {
 		t.Errorf("the controls were requested %.0f ms before the first frame", early)
 	}
-	d.saw(t, "news 200", "main.css 200 br", "main.js 200 br", "hls.js 200 br", "controls.js 200 br")
+	d.saw(t, "news 200", "main.css 200 br", "main.js 200 br", "hls.js 200 br", "controls.js 200 br", "controls.css 200 br", "en.json 200 br")
 	s.Go(d.url + "/play/live/news" + query)
 	s.Holds(control("play-button"))
 	d.saw(t, "news 304")
 
 	d = newDoorway(t, h.edges[0])
 	s.Go(d.url + "/play/" + query)
+	s.Shows("On now")
+	s.Keys(kb.ArrowDown)
 	s.Holds(fetched("controls.js") + ` && !window.Hls`)
-	d.saw(t, "play 200", "main.css 200 br", "main.js 200 br", "hls.js 200 br", "controls.js 200 br")
+	d.saw(t, "play 200", "main.css 200 br", "main.js 200 br", "app.js 200 br", "app.css 200 br", "en.json 200 br", "hls.js 200 br", "controls.js 200 br")
 	s.Click("news")
 	s.Holds(control("play-button"))
-	d.saw(t, "news 200")
+	d.saw(t, "controls.css 200 br")
 
 	d = newDoorway(t, h.edges[0])
 	d.refuse("controls.js")

@@ -43,6 +43,8 @@ function Page() {
   return location.pathname.startsWith(`${subPath}/embed/`) ? <Embed {...title} /> : <Watch {...title} />;
 }
 
+// Any other page that imports this script gets only the element weir-video.
+if (/^\/(play|embed)\b/.test(location.pathname.slice(subPath.length))) {
 markUseOfKeys();
 startRouter();
 startSync();
@@ -50,3 +52,4 @@ addEventListener("pageshow", (event) => event.persisted && reloadIfAccountChange
 render(<Page />, document.body);
 loadService();
 if (routeTitle() && language !== "en") loadTexts().catch((error) => console.warn("The texts stay English.", error));
+}

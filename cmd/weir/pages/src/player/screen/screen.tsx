@@ -70,7 +70,7 @@ export function Screen({ earlyKeys, ...showing }: Showing & { earlyKeys: Keyboar
       </Controls>
       <UpNext key={name} {...showing} />
       {dial.text && (
-        <p class="dialled" role="status" {...{ noautohide: "" }}>
+        <p class="screen-digits" role="status" {...{ noautohide: "" }}>
           {dial.text}
         </p>
       )}

@@ -1,0 +1,177 @@
+package e2e
+
+import (
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"weir/bench/fixture/chromium"
+	"weir/bench/fixture/served"
+	"weir/bench/tier"
+)
+
+const mainMemory = "/catalog/viewer/v1/profiles/main/memory"
+
+// With keys alone, a television logs in by a code, zaps, plays yesterday's programme, and begins an episode with other
+// subtitles. A phone continues it through another edge, also while the origin and its database are dead.
+func TestATelevisionBeginsWhatAPhoneContinues(t *testing.T) {
+	story(t, tier.Players)
+	s := startSmallService(t)
+	edge := s.joinEdge(t)
+	tv, phone := newTelevision(t), newPhone(t)
+
+	tv.Go(s.Viewers + "/play/")
+	code := chromium.Await[string](tv.Page, `/\w+-\w+/.exec(document.querySelector('output').textContent)?.[0]`)
+	tv.examine("code")
+	phone.Go(edge + "/play/link")
+	phone.logIn()
+	phone.Fill("Code", code)
+	phone.Click("Confirm")
+	phone.Shows("Your TV is logged in.")
+
+	tv.zaps(tv.examine)
+	tv.replaysYesterday(tv.examine)
+	position := tv.beginsAnEpisode(tv.examine)
+	s.awaits(t, edge, mainMemory, fmt.Sprintf(`"position":%d,`, position))
+
+	phone.Go(edge + "/play/")
+	phone.Shows("Continue watching")
+	phone.examine("home")
+	phone.Click("Resume")
+	phone.watches("Hatching", "/vod/")
+	phone.beganAt(position)
+	phone.reads("Buenos días")
+	phone.Holds(`navigator.mediaSession.metadata.title === 'Hatching' && navigator.mediaSession.metadata.artist === 'Dragons'`)
+	phone.pausesAt()
+	phone.examine("episode")
+	phone.Holds(theVideo + `.buffered.end(` + theVideo + `.buffered.length - 1) > 299`) // so the edge has it too
+
+	s.Kill()
+	phone.push(keyForward)
+	position = phone.pausesAt()
+	phone.Click("Favourite")
+	phone.Holds(`!localStorage.removeItem('weir-account')`)
+	phone.Go(edge + "/play/")
+	phone.logIn()
+	phone.Shows("Continue watching", "Favourites", "Harbour")
+	phone.Click("Resume")
+	phone.watches("Hatching", "/vod/")
+	phone.beganAt(position)
+	position = phone.pausesAt()
+
+	s.options.Args = []string{"--admin", strings.TrimPrefix(s.Admin, "http://"), "--http", strings.TrimPrefix(s.Viewers, "http://")}
+	s.Node = served.Start(t, s.options)
+	s.awaits(t, s.Viewers, mainMemory, fmt.Sprintf(`"position":%d,`, position))
+	s.awaits(t, s.Viewers, mainMemory, `"kind":"series"`)
+
+	// The next episode starts by itself, in the same floating window and with the same subtitles.
+	phone.Holds(theVideo + `.currentTime = 297`)
+	phone.Shows("Next episode in 3 s")
+	phone.examine("next")
+	phone.press("pip-button")
+	phone.Holds(`!!document.pictureInPictureElement`)
+	phone.press("play-button")
+	phone.watches("First Flight", "/vod/")
+	phone.reads("Buenos días")
+	phone.Holds(`!!document.pictureInPictureElement`)
+}
+
+// The same evening works without the APIs and the scripts' selectors that Chromium 79 or Safari 14 lacks, also with DASH.
+func TestTheAppNeedsNoNewerAPIs(t *testing.T) {
+	story(t, tier.Players)
+	tier.Need(t, "node")
+	removal, err := exec.CommandContext(t.Context(), "node", "../../../cmd/weir/pages/tools/age.js").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := startSmallService(t)
+	tv := newTelevision(t)
+	// The test itself counts frames.
+	tv.atEachLoad(t, `{const {getVideoPlaybackQuality} = HTMLVideoElement.prototype;`+string(removal)+
+		`;Object.assign(HTMLVideoElement.prototype, {getVideoPlaybackQuality})}`)
+	tv.Go(s.Viewers + s.link)
+	tv.Holds(`![].at && !''.replaceAll && !AbortSignal.timeout && !window.structuredClone && !navigator.mediaSession`)
+	unexamined := func(string) {} // axe-core needs a newer browser
+	tv.zaps(unexamined)
+	tv.replaysYesterday(unexamined)
+	position := tv.beginsAnEpisode(unexamined)
+
+	tv.Go(chromium.Await[string](tv.Page, `location.href`) + "?format=dash")
+	tv.watches("Hatching", "/vod/")
+	tv.Holds(`!!` + thePlayback + `.shaka.value`)
+	tv.beganAt(position)
+	tv.reads("Buenos días")
+}
+
+// zaps changes the channel by its key, by digits and by the list, starts a programme over, and returns to Home.
+func (d viewersDevice) zaps(examine func(view string)) {
+	d.Shows("On now")
+	examine("home")
+	d.Keys("1")
+	d.watches("One", "/live/one/index")
+	d.Holds(theVideo + `.clientWidth === 1920 && ` + theVideo + `.clientHeight === 1080`)
+	d.push(keyChannelUp)
+	d.watches("Two", "/live/two/index")
+	d.Keys("31")
+	d.watches("Nature", "/live/nature/index")
+	d.push(keyUp)
+	d.focuses("Nature")
+	examine("channels")
+	d.selects(keyUp, "One")
+	d.watches("One", "/live/one/index")
+
+	// A scheduled channel plays behind the clock, so a programme of the EPG may not have begun in the picture.
+	d.Holds(`Date.now() / 1000 % 1200 > 75 && Date.now() / 1000 % 1200 < 1170`)
+	d.push(keyPause, keyDown, keyUp)
+	examine("live")
+	d.selects(keyRight, "Start over")
+	d.watches("One", "/live/one/@")
+	d.Holds(thePlayback + `.date % 1200 < 60`)
+	d.push(keyPause, keyDown, keyBack, keyBack)
+	d.Shows("On now")
+}
+
+func (d viewersDevice) replaysYesterday(examine func(view string)) {
+	d.opens("Guide")
+	d.ShowsIn(".epg-slot", "Harbour")
+	d.push(keyDown, keyDown)
+	d.focuses("Harbour")
+	d.push(keyRewind)
+	d.focuses("Harbour")
+	start := chromium.Await[int](d.Page, `[+document.activeElement.id.split('/').pop()].find((start) => start < Date.now() / 1000 - 20 * 3600)`)
+	examine("guide")
+	d.push(keyOK)
+	d.focuses("Play")
+	d.push(keyOK)
+	d.Shows("Go live")
+	d.watches("", fmt.Sprintf("/@%d-%d/", start, start+1200))
+	d.Holds(fmt.Sprintf(`Math.abs(%s.date - %s.currentTime - %d) < 10`, thePlayback, theVideo, start))
+	d.push(keyOK)
+	d.Holds(theVideo + `.paused`)
+	examine("yesterday")
+	d.push(keyBack)
+}
+
+// beginsAnEpisode returns the position at which it has paused.
+func (d viewersDevice) beginsAnEpisode(examine func(view string)) int {
+	d.opens("Series")
+	d.ShowsIn(".card", "Dragons")
+	d.selects(keyDown, "Dragons")
+	d.focuses("Play")
+	examine("series")
+	d.push(keyOK)
+	d.watches("Hatching", "/vod/")
+	d.push(keyForward, keyRight, keyRight, keyLeft, keyPause, keyUp)
+	d.focuses("Hatching")
+	examine("episodes")
+	d.push(keyBack, keyDown)
+	d.selects(keyRight, "Subtitles")
+	d.focuses("Off")
+	examine("subtitles")
+	d.selects(keyDown, "Español")
+	d.reads("Buenos días")
+	d.Holds(theVideo + `.currentTime >= 40`)
+	examine("episode")
+	return d.pausesAt()
+}
