@@ -9,7 +9,7 @@ import type shaka from "shaka-player/dist/shaka-player.dash-es2021";
 const deadline = 20;
 
 /** The URL of one of the player's files, with the page's version. */
-export export const fileURL = (name: string) => new URL(name + new URL(import.meta.url).search, import.meta.url);
+export const fileURL = (name: string) => new URL(name + new URL(import.meta.url).search, import.meta.url);
 
 /** Returns a function that loads a script once. After a failure, the next call tries again. */
 function loader<T>(name: string, exported: () => T | undefined): () => Promise<T> {
