@@ -28,4 +28,6 @@ function remove(globals, members, selectors) {
 
 const all = { ...api, ...javascript.builtins };
 const members = children(all).map(([name, owner]) => [name, newer(owner)]);
-console.log(`(${remove})(...${JSON.stringify([[...newer(all), ...newer(api.Window)], members, newer(css.selectors)])})`);
+console.log(
+  `(${remove})(...${JSON.stringify([[...newer(all), ...newer(api.Window)], members, newer(css.selectors)])})`,
+);

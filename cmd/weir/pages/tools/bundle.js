@@ -25,13 +25,17 @@ const minified = { ...lowered, minify: true, legalComments: "none" };
 const bundled = { ...minified, bundle: true, loader: { ".woff2": "file" } };
 
 /** Rewrites selectors of Media Chrome at which Chromium 79 throws or drops a rule. compat.js finds new ones. */
-const olderSelectors = { name: "selectors", setup: (bundler) => bundler.onLoad({ filter: /media-chrome.*\.js$/ }, ({ path }) => ({
-  contents: readFileSync(path, "utf8")
-    .replaceAll(":is(video,audio) > track", "track")
-    .replaceAll(':is([role="menuitemradio"],[role="menuitemcheckbox"])', '[role="menuitemradio"]')
-    .replaceAll(/:is\(\[\S+MEDIA_PREVIEW_IMAGE\}\], (\[\S+MEDIA_PREVIEW_TIME\}\])\)/g, "$1")
-    .replaceAll('matches(":focus-visible")', 'matches(":focus")'),
-}))};
+const olderSelectors = {
+  name: "selectors",
+  setup: (bundler) =>
+    bundler.onLoad({ filter: /media-chrome.*\.js$/ }, ({ path }) => ({
+      contents: readFileSync(path, "utf8")
+        .replaceAll(":is(video,audio) > track", "track")
+        .replaceAll(':is([role="menuitemradio"],[role="menuitemcheckbox"])', '[role="menuitemradio"]')
+        .replaceAll(/:is\(\[\S+MEDIA_PREVIEW_IMAGE\}\], (\[\S+MEDIA_PREVIEW_TIME\}\])\)/g, "$1")
+        .replaceAll('matches(":focus-visible")', 'matches(":focus")'),
+    })),
+};
 
 const { metafile } = await build({ ...bundled, entryPoints: [main], format: "esm", write: false, metafile: true });
 

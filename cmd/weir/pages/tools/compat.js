@@ -18,7 +18,7 @@ const refused = [
   ...inSources(["src/player/main.tsx", ...filesIn("src/player/scripts")], options),
   ...inBuilt(".js", inBundle),
   ...inBuilt(".css", inStyles),
-].filter(({ file, name }) => !tolerated[file]?.[name]);
+].filter(({ file, name }) => !tolerated[file]?.[name] && !tolerated["*"][name]);
 
 for (const { file, name, browsers, where } of refused) {
   console.error(`${file}: ${name} is missing in ${browsers}: ${where.replaceAll(/\s+/g, " ")}`);

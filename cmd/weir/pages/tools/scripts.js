@@ -9,14 +9,15 @@ function visit(node, each) {
   ts.forEachChild(node, (child) => visit(child, each));
 }
 
-const member = (owner, name) => owners[owner]?.[`${name}_static`] ?? owners[owner]?.[name];
+const member = (owner, name) => owners[owner]?.[name] ?? owners[owner]?.[`${name}_static`];
 const global = (name) => owners[name] ?? api.Window[name];
 
 /** Returns findings, {name, browsers, where}, in TypeScript files and all that they import. Types identify each API. */
 export function inSources(files, options) {
   const program = ts.createProgram(files, options);
   const checker = program.getTypeChecker();
-  const isBuiltIn = (symbol) => symbol?.declarations?.some((d) => program.isSourceFileDefaultLibrary(d.getSourceFile()));
+  const isBuiltIn = (symbol) =>
+    symbol?.declarations?.some((d) => program.isSourceFileDefaultLibrary(d.getSourceFile()));
   const lineage = (type) => [type.symbol?.name, ...(type.types ?? type.getBaseTypes() ?? []).flatMap(lineage)];
 
   /** Returns the name and the feature that an identifier refers to. */
@@ -65,7 +66,8 @@ export function inSources(files, options) {
 
 /** The members of the objects that libraries commonly handle, unless the oldest browsers have one of the same name. */
 const newMembers = (() => {
-  const common = /^(Array|String|Object|Promise|Map|Set|TypedArray|ArrayBuffer|Blob|Crypto|Document|Element|Node|ShadowRoot|Navigator|Response|URL|AbortSignal|HTML(|Media|Video|Dialog)Element)$/;
+  const common =
+    /^(Array|String|Object|Promise|Map|Set|TypedArray|ArrayBuffer|Blob|Crypto|Document|Element|Node|ShadowRoot|Navigator|Response|URL|AbortSignal|HTML(|Media|Video|Dialog)Element)$/;
   const found = new Map(children(owners).flatMap(([name, owner]) => (common.test(name) ? children(owner) : [])));
   for (const [name, feature] of Object.values(owners).flatMap(children)) {
     if (!lacking(feature)) found.delete(name);
@@ -79,7 +81,8 @@ export function inBundle(text) {
   visit(ts.createSourceFile("bundle.js", text, ts.ScriptTarget.Latest, true), (node) => {
     const use = (name, feature) => {
       const browsers = lacking(feature);
-      if (browsers) findings.set(name, { name, browsers, where: text.slice(Math.max(0, node.end - 90), node.end + 30) });
+      if (browsers)
+        findings.set(name, { name, browsers, where: text.slice(Math.max(0, node.end - 90), node.end + 30) });
     };
     if (ts.isStringLiteral(node) || ts.isTemplateLiteralToken(node)) {
       for (const [, name] of node.text.matchAll(/:([a-z-]+)[()]/g)) use(`:${name}`, css.selectors[name]);
@@ -87,7 +90,8 @@ export function inBundle(text) {
       const [owner, name] = [node.expression.text, node.name.text];
       if (/^(window|self|globalThis)$/.test(owner)) use(name, global(name));
       else if (member(owner, name)) use(`${owner}.${name}`, member(owner, name));
-      else if (ts.isCallExpression(node.parent) && node.parent.expression === node) use(`.${name}()`, newMembers.get(name));
+      else if (ts.isCallExpression(node.parent) && node.parent.expression === node)
+        use(`.${name}()`, newMembers.get(name));
     } else if (ts.isIdentifier(node) && node.parent.expression === node && node.text.length > 3) {
       use(node.text, global(node.text)); // Shorter names are the minifier's.
     }

@@ -7,6 +7,8 @@ import { type Memory, merge } from "./merge.ts";
 export interface Copy extends Memory {
   /** The milliseconds from the device's clock to the server's. */
   skew?: number;
+  /** An edge has taken all changes. */
+  sent?: boolean;
   /** The operator has turned the history off. */
   historyOff?: boolean;
 }
@@ -20,7 +22,9 @@ export const keyPrefix = `weir-memory${subPath}:`;
 const checksum = (link: string) => [...link].reduce((sum, letter) => (131 * sum + letter.charCodeAt(0)) % 16777213, 0);
 
 // Every subscriber has a profile "main". Other profiles have random IDs, and a child's link changes with its limit.
-const key = account ? keyPrefix + (profile === "main" ? checksum(account.link) : profile) : `weir-memory${subPath}`;
+export const key = account
+  ? keyPrefix + (profile === "main" ? `main-${checksum(account.link)}` : profile)
+  : `weir-memory${subPath}`;
 
 function stored(): Copy {
   try {
@@ -62,5 +66,5 @@ export function change(make: (at: number) => Memory) {
   const old = copy.peek();
   const times = [old.history?.[0]?.at, old.favourites?.[0]?.at, old.languages?.at, old.cleared];
   const at = Math.max(Date.now() + (old.skew ?? 0), ...times.map((time = 0) => time + 1));
-  store(merge(old, make(at)));
+  store({ ...merge(old, make(at)), sent: false });
 }

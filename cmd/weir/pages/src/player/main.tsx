@@ -45,11 +45,11 @@ function Page() {
 
 // Any other page that imports this script gets only the element weir-video.
 if (/^\/(play|embed)\b/.test(location.pathname.slice(subPath.length))) {
-markUseOfKeys();
-startRouter();
-startSync();
-addEventListener("pageshow", (event) => event.persisted && reloadIfAccountChanged());
-render(<Page />, document.body);
-loadService();
-if (routeTitle() && language !== "en") loadTexts().catch((error) => console.warn("The texts stay English.", error));
+  markUseOfKeys();
+  startRouter();
+  startSync();
+  addEventListener("pageshow", (event) => event.persisted && reloadIfAccountChanged());
+  render(<Page />, document.body);
+  loadService();
+  if (routeTitle() && language !== "en") loadTexts().catch((error) => console.warn("The texts stay English.", error));
 }

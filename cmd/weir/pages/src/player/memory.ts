@@ -1,7 +1,7 @@
 // What the app remembers of a viewer. A component that reads it is rendered again when it changes.
 
 import { computed } from "@preact/signals";
-import { change, copy, keyPrefix, stopStoring, store } from "./copy.ts";
+import { change, copy, key, keyPrefix, profile, stopStoring, store } from "./copy.ts";
 import { type Item, idOf, type Languages, type Memory } from "./merge.ts";
 import { sendSoon } from "./sync.ts";
 
@@ -50,7 +50,11 @@ function choose(make: (at: number) => Memory) {
 
 export const forget = ({ kind, name }: Item) => choose((at) => ({ history: [{ kind, name, at, removed: true }] }));
 
-export const clearHistory = () => choose((cleared) => ({ cleared }));
+export function clearHistory() {
+  choose((cleared) => ({ cleared }));
+  // A link that was replaced has left a copy behind.
+  if (profile === "main") removeCopies((other) => other !== key && other.startsWith(`${keyPrefix}main-`));
+}
 
 export const favourites = (): Item[] => copy.value.favourites?.filter(({ removed }) => !removed) ?? [];
 

@@ -35,6 +35,6 @@ test("a whole memory reaches a server that has lost it, in a few requests", () =
 });
 
 test("a clock that was ahead does not win against a later change", () => {
-  const ahead = notAfter({ history: [video("a", 9000), video("b", 9000)], cleared: 8000 }, 100);
-  assert.deepEqual(merge(ahead, { history: [video("a", 101)] }).history, [video("a", 101), video("b", 100)]);
+  const ahead = notAfter({ history: [video("a", 9000), video("b", 9000)], cleared: 8990 }, 100, 8910);
+  assert.deepEqual(merge(ahead, { history: [video("a", 101)] }).history, [video("a", 101), video("b", 90)]);
 });

@@ -76,13 +76,14 @@ export function news(mine: Memory, theirs: Memory): Memory | undefined {
   return any ? { history, favourites, languages, cleared } : undefined;
 }
 
-/** Moves the times that lie after `now` back to it. A clock that was ahead would otherwise win against later changes. */
-export function notAfter(memory: Memory, now: number): Memory {
-  const lower = <T extends { at: number }>(change: T) => ({ ...change, at: Math.min(change.at, now) });
+/** Corrects the times after `now`, which a clock has given that is `lead` ahead. They would win against later changes. */
+export function notAfter(memory: Memory, now: number, lead: number): Memory {
+  const corrected = (time = 0) => (time > now ? Math.min(time - lead, now) : time);
+  const lower = <T extends { at: number }>(change: T) => ({ ...change, at: corrected(change.at) });
   return {
     history: memory.history?.map(lower),
     favourites: memory.favourites?.map(lower),
     languages: memory.languages && lower(memory.languages),
-    cleared: Math.min(memory.cleared ?? 0, now - 1),
+    cleared: corrected(memory.cleared),
   };
 }

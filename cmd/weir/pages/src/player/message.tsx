@@ -1,8 +1,8 @@
-import { LogOut, useLogin } from "./login.tsx";
 import { explain } from "./explain.ts";
+import { LogOut, useLogin } from "./login.tsx";
+import { isRefusal, type Problem } from "./problem.ts";
 import { service } from "./service.ts";
 import { t } from "./texts/texts.ts";
-import { isRefusal, type Problem } from "./problem.ts";
 
 /** Says why nothing plays. The player retries by itself unless the edge refuses the viewer. */
 export function Message({ problem, retry }: { problem: Problem; retry: () => void }) {
@@ -13,10 +13,10 @@ export function Message({ problem, retry }: { problem: Problem; retry: () => voi
     <div class="message" role="alert" slot="centered-chrome" {...{ noautohide: "" }}>
       <h2>{headline}</h2>
       <p>{advice}</p>
-{contact && <p dir="auto">{contact}</p>}
+      {contact && <p dir="auto">{contact}</p>}
       {isRefusal(problem) && problem !== "token_missing" && problem !== "token_expired" && (
         <button type="button" onClick={retry}>
-{t("player.retry")}
+          {t("player.retry")}
         </button>
       )}
       {(problem === "subscriber_expired" || problem === "subscriber_suspended") && <LogOut />}

@@ -56,18 +56,21 @@ export class Playback {
   #resume: number | undefined; // the date at which a channel was interrupted
   #release: (() => void) | undefined;
 
-
   constructor(readonly video: HTMLVideoElement) {
     this.reports = new Reports(video, this);
-    this.#recovery = new Recovery(video, {
-      source: () => this.source,
-      wanted: () => this.wanted,
-      load: () => this.load(),
-      stop: () => this.#stop(),
-      resume: () => this.#resumeHLS(),
-      tryOtherEdge: () => this.#tryOtherEdge(),
-      lacksForm: () => this.#lacksSteady(),
-    }, this.lifetime);
+    this.#recovery = new Recovery(
+      video,
+      {
+        source: () => this.source,
+        wanted: () => this.wanted,
+        load: () => this.load(),
+        stop: () => this.#stop(),
+        resume: () => this.#resumeHLS(),
+        tryOtherEdge: () => this.#tryOtherEdge(),
+        lacksForm: () => this.#lacksSteady(),
+      },
+      this.lifetime,
+    );
     this.lifetime.atEnd(() => this.#stop());
     const on = (type: keyof HTMLVideoElementEventMap, listener: () => void) => this.lifetime.on(video, type, listener);
     on("play", () => (this.#wanted.value = true));

@@ -127,14 +127,20 @@ export function Player(props: Props) {
             {...{ noautohide: "" }}
             onClick={() => (media.muted = false)}
           >
-{t("player.soundOn")}
+            {t("player.soundOn")}
           </button>
         )}
         {problem ? (
           <Message problem={problem} retry={() => media?.playback?.load(shift && { url: shift.url, live: true })} />
         ) : starting ? (
           // Media Chrome would take a video that waits for its engine for a paused one.
-          <div slot="centered-chrome" class="spinner" role="status" aria-label={t("player.loading")} {...{ noautohide: "" }} />
+          <div
+            slot="centered-chrome"
+            class="spinner"
+            role="status"
+            aria-label={t("player.loading")}
+            {...{ noautohide: "" }}
+          />
         ) : (
           hasChrome && <media-loading-indicator slot="centered-chrome" noautohide="" />
         )}
@@ -144,7 +150,12 @@ export function Player(props: Props) {
           (hasChrome ? (
             <media-play-button slot="centered-chrome" class="start" notooltip="" />
           ) : (
-            <button type="button" class="start" aria-label={t("player.play")} onClick={() => media?.play().catch(() => {})}>
+            <button
+              type="button"
+              class="start"
+              aria-label={t("player.play")}
+              onClick={() => media?.play().catch(() => {})}
+            >
               ▶
             </button>
           ))}

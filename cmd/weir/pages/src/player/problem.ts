@@ -13,7 +13,8 @@ export class Failure extends Error {
 export const problemOf = (error: unknown): Problem => (error instanceof Failure ? error.problem : "unreachable");
 
 /** Whether the edge refuses this viewer. The player does not retry then: it would take the stream from another device. */
-export const isRefusal = (problem: Problem) => /^(token_|subscriber_|territory|age_limit|session_refused|refused)/.test(problem);
+export const isRefusal = (problem: Problem) =>
+  /^(token_|subscriber_|territory|age_limit|session_refused|refused)/.test(problem);
 
 /** Whether the player stops trying. */
 export const isFinal = (problem: Problem) =>

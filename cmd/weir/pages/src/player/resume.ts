@@ -1,7 +1,7 @@
 // Where a title begins, and how far the viewer has come.
 
-import { endpoint, type Details, get, type Programme } from "./api.ts";
-import { type Title } from "./link.ts";
+import { type Details, endpoint, get, type Programme } from "./api.ts";
+import type { Title } from "./link.ts";
 import { noteViewing, viewingOf } from "./memory.ts";
 import type { Playback } from "./playback.ts";
 import { now } from "./service.ts";
@@ -34,6 +34,7 @@ export function keepHistory(playback: Playback, title: Title, details: () => Det
     const duration = Math.floor(video.duration);
     // A device that stands paused must not overwrite what another has played since.
     if (!video.played.length || !Number.isFinite(duration) || position === noted) return;
+    if (position < Math.min(glimpse, duration)) return;
     noted = position;
     const { series, following } = details() ?? {};
     const credits = Math.min(0.05 * duration, 300);

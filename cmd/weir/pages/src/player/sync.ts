@@ -17,7 +17,7 @@ const tolerance = 5000;
 const patience = 2000;
 
 /** What the server has, as far as the device knows. */
-let theirs: Memory = {};
+let theirs: Memory = copy.value.sent ? copy.value : {};
 let mustRead = true;
 let reading: Promise<unknown> | undefined;
 let readAt = 0;
@@ -34,7 +34,7 @@ async function call(init: RequestInit): Promise<Memory> {
   const { now, ...memory } = await response.json();
   const { skew = 0 } = copy.value;
   store({ skew: now - Date.now() });
-  if (wasAhead(skew)) store(notAfter(copy.value, now));
+  if (wasAhead(skew)) store(notAfter(copy.value, now, Date.now() + skew - now));
   return memory;
 }
 
@@ -71,7 +71,9 @@ async function sync() {
   if (mustRead) reading = read().catch(failed);
   await reading;
   await send().catch(failed); // An edge takes changes even while it cannot read.
-  if (!mustRead && !news(copy.value, theirs)) pause = firstPause;
+  if (news(copy.value, theirs)) return;
+  store({ sent: true });
+  if (!mustRead) pause = firstPause;
 }
 
 function schedule(seconds: number) {

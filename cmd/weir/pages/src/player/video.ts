@@ -114,7 +114,11 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
   #showAudio(all: { name: string; lang?: string; default: boolean }[], select: (index: number) => void) {
     for (const old of [...this.audioTracks]) this.removeAudioTrack(old);
     if (all.length < 2) return;
-    const chosen = all.find((t) => t.name === this.#chosen.audio) ?? inLanguage(all, languages().audio) ?? all.find((t) => t.default) ?? all[0];
+    const chosen =
+      all.find((t) => t.name === this.#chosen.audio) ??
+      inLanguage(all, languages().audio) ??
+      all.find((t) => t.default) ??
+      all[0];
     all.forEach((audio, i) => {
       const track = this.addAudioTrack("main", audio.name, audio.lang);
       track.id = `${i}`;

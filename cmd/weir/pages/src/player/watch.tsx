@@ -3,7 +3,7 @@
 import "./watch.css";
 import { useEffect } from "preact/hooks";
 import { type Details, endpoint, useAPI } from "./api.ts";
-import { type Title } from "./link.ts";
+import type { Title } from "./link.ts";
 import { Player } from "./player.tsx";
 import { param } from "./router.ts";
 

@@ -44,7 +44,12 @@ function Chapters({ name, seek }: { name: string; seek(seconds: number): void })
     <nav aria-label={t("screen.chapters")}>
       {chapters.map(({ start, title }) => (
         <button key={start} type="button" class="side-row" onClick={() => seek(start)}>
-          <span class="side-number">{new Date(1000 * start).toISOString().slice(11, 19).replace(/^00:0?|^0/, "")}</span>
+          <span class="side-number">
+            {new Date(1000 * start)
+              .toISOString()
+              .slice(11, 19)
+              .replace(/^00:0?|^0/, "")}
+          </span>
           <span class="side-text">{title}</span>
         </button>
       ))}
@@ -62,7 +67,10 @@ async function readChapters(name: string): Promise<Chapter[]> {
   try {
     const response = await request(edgeURL(`/vod/${encodeURIComponent(name)}/chapters.json`));
     const all: { "start-time": number; titles?: { title: string }[] }[] = await response.json();
-    return all.map((c, i) => ({ start: c["start-time"], title: c.titles?.[0]?.title || t("screen.chapter", { number: i + 1 }) }));
+    return all.map((c, i) => ({
+      start: c["start-time"],
+      title: c.titles?.[0]?.title || t("screen.chapter", { number: i + 1 }),
+    }));
   } catch (error) {
     if (problemOf(error) === "unreachable") console.warn("The chapters could not be read.", error);
     return [];

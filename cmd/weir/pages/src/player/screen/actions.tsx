@@ -1,7 +1,9 @@
 // The row of buttons above the time bar.
 
 import { Icon, type IconName } from "../../design/icons.tsx";
+import { account, pageURL } from "../link.ts";
 import { type Item, isFavourite, setFavourite } from "../memory.ts";
+import { navigate } from "../router.ts";
 import { t } from "../texts/texts.ts";
 import type { PanelName, Showing } from "./screen.tsx";
 import { play } from "./transport.ts";
@@ -13,7 +15,10 @@ interface Props extends Showing {
   open(panel: PanelName): void;
 }
 
-export function Actions({ kind, name, entry, past, media, problem, list, hasMore, open }: Props) {
+/** A service with one channel has no menu, so the player leads to these views. */
+const visit = (view: string) => navigate(pageURL(undefined, { view }));
+
+export function Actions({ kind, name, entry, past, media, problem, list, hasMore, alone, open }: Props) {
   const shift = media.timeshift;
   const next = kind === "vod" && entry?.following;
   const item: Item = entry?.series ? { kind: "series", name: entry.series } : { kind, name };
@@ -33,6 +38,8 @@ export function Actions({ kind, name, entry, past, media, problem, list, hasMore
         <Action icon="heart" text={t("screen.favourite")} pressed={liked} act={() => setFavourite(item, !liked)} />
       )}
       {(entry || !problem) && <Action icon="info" text={t("screen.about")} act={() => open("about")} />}
+      {alone && entry?.now && <Action icon="calendar" text={t("view.guide")} act={() => visit("guide")} />}
+      {alone && account && <Action icon="person" text={t("view.account")} act={() => visit("account")} />}
     </div>
   );
 }

@@ -23,28 +23,29 @@ export function Controls({ media, problem, children }: Showing & { children?: Co
       <media-captions-menu anchor="auto" hidden ontoggle={keepFocus} />
       {shift && <LatencyMenu />}
       <div class="controls" {...{ noautohide: problem && "" }}>
-{children}
-<div class="bars" dir="ltr" hidden={hidden}>
-        {hasBar && (shift ? <ChannelBar key={shift.url} shift={shift} /> : <media-time-range />)}
-        <media-control-bar>
-          <media-play-button />
-          <media-mute-button />
-          <media-volume-range />
-          {shift ? <LiveButton shift={shift} /> : <media-time-display class="lrud-ignore" showduration="" />}
-          <span class="space" />
-          <media-captions-menu-button />
-          <media-audio-track-menu-button />
-          <media-rendition-menu-button />
-          {shift && (
-            <media-chrome-menu-button id="latency-button" invoketarget="latency-menu" aria-label={t("latency.menu")}>
-              <Icon name="clock" />
-              <span slot="tooltip-content">{t("latency.menu")}</span>
-            </media-chrome-menu-button>
-          )}
-          <media-airplay-button />
-          <media-pip-button />
-          <media-fullscreen-button />
-        </media-control-bar></div>
+        {children}
+        <div class="bars" dir="ltr" hidden={hidden}>
+          {hasBar && (shift ? <ChannelBar key={shift.url} shift={shift} /> : <media-time-range />)}
+          <media-control-bar>
+            <media-play-button />
+            <media-mute-button />
+            <media-volume-range />
+            {shift ? <LiveButton shift={shift} /> : <media-time-display class="lrud-ignore" showduration="" />}
+            <span class="space" />
+            <media-captions-menu-button />
+            <media-audio-track-menu-button />
+            <media-rendition-menu-button />
+            {shift && (
+              <media-chrome-menu-button id="latency-button" invoketarget="latency-menu" aria-label={t("latency.menu")}>
+                <Icon name="clock" />
+                <span slot="tooltip-content">{t("latency.menu")}</span>
+              </media-chrome-menu-button>
+            )}
+            <media-airplay-button />
+            <media-pip-button />
+            <media-fullscreen-button />
+          </media-control-bar>
+        </div>
       </div>
     </>
   );

@@ -2,9 +2,10 @@
 
 import { Icon } from "../../design/icons.tsx";
 import { endpoint, imageURL, type Programme, useAPI } from "../api.ts";
+import { Image } from "../browse/ui/images.tsx";
 import { pageURL } from "../link.ts";
-import { now } from "../service.ts";
 import { back } from "../router.ts";
+import { now } from "../service.ts";
 import { clock, day, placeOf } from "../texts/format.ts";
 import { rightToLeft, t } from "../texts/texts.ts";
 import { roundDown } from "../timeshift.ts";
@@ -25,7 +26,7 @@ export function Heading({ hasMore, ...showing }: Showing & { hasMore: boolean })
           <Icon name={rightToLeft ? "right" : "left"} />
         </a>
       )}
-      {logo && <img key={logo} src={logo} alt="" />}
+      {logo && <Image src={logo} />}
       <div>
         {entry !== undefined && (
           <h1>

@@ -2,9 +2,10 @@
 
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type Details, type Entry, endpoint, imageURL, type Schema, useAPI } from "../api.ts";
+import { Image } from "../browse/ui/images.tsx";
+import { explain } from "../explain.ts";
 import { type Kind, type Params, pageURL, queryOf } from "../link.ts";
 import { favourites, viewingOf } from "../memory.ts";
-import { explain } from "../explain.ts";
 import { now as edgeTime } from "../service.ts";
 import { length, seasonName } from "../texts/format.ts";
 import { t } from "../texts/texts.ts";
@@ -23,7 +24,9 @@ export function Channels({ playing, close }: { playing: string; close(): void })
   const query = { around: playing, limit: 50 };
   const groups = [
     { heading: t("screen.channels"), path: "channels", query },
-    ...(ids.length ? [{ heading: t("screen.favourites"), path: "titles", query: { ids: ids.join() } }] : []),
+    ...(ids.length
+      ? [{ heading: t("screen.favourites"), path: "titles", query: { ids: ids.slice(0, query.limit).join() } }]
+      : []),
     ...named.map(({ name }) => ({ heading: name, path: "channels", query: { ...query, group: name } })),
   ];
   return <Groups groups={groups} first={0} playing={playing} close={close} />;
@@ -32,7 +35,11 @@ export function Channels({ playing, close }: { playing: string; close(): void })
 export function Episodes({ playing: { name, series, season = 0 }, close }: { playing: Details; close(): void }) {
   const details = useAPI(endpoint("title", { id: `series/${series}` })).data;
   const seasons = details?.seasons?.map(({ number }) => number) ?? [season];
-  const groups = seasons.map((n) => ({ heading: seasonName(n), path: "episodes", query: { series, season: n, limit: 200 } }));
+  const groups = seasons.map((n) => ({
+    heading: seasonName(n),
+    path: "episodes",
+    query: { series, season: n, limit: 200 },
+  }));
   return <Groups groups={groups} first={Math.max(0, seasons.indexOf(season))} playing={name} close={close} />;
 }
 
@@ -55,7 +62,10 @@ function Groups({ groups, first, ...choice }: Choice & { groups: Group[]; first:
 /** Shows one page of a group. The focus turns the page by reaching the button at either end. */
 function List({ path, query, playing, close }: Group & Choice) {
   const [page, setPage] = useState<{ offset: number; backwards: boolean }>();
-  const { data, problem } = useAPI<Schema<"Titles">>(path + queryOf(page ? { ...query, around: "", offset: page.offset } : query), 60);
+  const { data, problem } = useAPI<Schema<"Titles">>(
+    path + queryOf(page ? { ...query, around: "", offset: page.offset } : query),
+    60,
+  );
   const list = useRef<HTMLUListElement>(null);
   const loaded = !!data;
   useLayoutEffect(() => {
@@ -101,7 +111,7 @@ function Row({ title, playing, close }: Choice & { title: Entry }) {
       <a class="side-row" href={href} data-replace aria-current={name === playing || undefined} onClick={close}>
         <span class="side-number">{title.number ?? title.episode}</span>
         <span class="side-image" aria-hidden="true">
-          {image ? <img src={image} alt="" /> : [...title.title][0]}
+          <Image src={image}>{[...title.title][0]}</Image>
         </span>
         <span class="side-text">
           <bdi>{title.title}</bdi>

@@ -3,7 +3,7 @@
 
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { Lifetime } from "../lifetime.ts";
-import { pageURL } from "../link.ts";
+import { linkHasMore, pageURL } from "../link.ts";
 import { moveFocus } from "../remote/focus.ts";
 import { isDigit, isDirection, isTelevision, type Key, keyOf } from "../remote/keys.ts";
 import { back, navigate } from "../router.ts";
@@ -45,7 +45,7 @@ function everywhere({ kind, media, hasMore, zap, open }: Remote): Bindings {
     channelUp: kind === "live" && (() => zap(1)),
     channelDown: kind === "live" && (() => zap(-1)),
     info: () => open("about"),
-    guide: hasMore && (() => navigate(pageURL(undefined, { view: "guide" }))),
+    guide: linkHasMore && (() => navigate(pageURL(undefined, { view: "guide" }))),
     subtitles: () => find("media-captions-menu-button[mediasubtitleslist]")?.click(),
   };
 }
@@ -53,7 +53,11 @@ function everywhere({ kind, media, hasMore, zap, open }: Remote): Bindings {
 function onPicture({ media, hasMore, list, open, problem }: Remote, held: boolean): Bindings {
   const step = held ? 30 : 10;
   const toButtons = () =>
-    (find(".message button") ?? find(".bars:not([hidden]) media-play-button") ?? find(".screen-actions button"))?.focus();
+    (
+      find(".message button") ??
+      find(".bars:not([hidden]) media-play-button") ??
+      find(".screen-actions button")
+    )?.focus();
   return {
     ok: problem ? toButtons : () => togglePause(media),
     left: () => skip(media, -step),

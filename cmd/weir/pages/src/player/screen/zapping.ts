@@ -1,9 +1,9 @@
 // Changes to another title in place: by a step, or by a channel's number.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { type Details, get, endpoint } from "../api.ts";
-import { type Kind, pageURL } from "../link.ts";
+import { type Details, endpoint, get } from "../api.ts";
 import { explain } from "../explain.ts";
+import { type Kind, pageURL } from "../link.ts";
 import { problemOf } from "../problem.ts";
 import { navigate } from "../router.ts";
 import { t } from "../texts/texts.ts";
