@@ -118,7 +118,8 @@ export function pageLine(): Line {
   performance.addEventListener("resourcetimingbufferfull", () => performance.clearResourceTimings());
   const entries = performance.getEntriesByType("resource") as PerformanceResourceTiming[];
   const script = entries.filter(({ name }) => /\/(hls|shaka)\.js/.test(name)).pop();
-  if (!script || script.transferSize < large) return line; // It has come from the browser's cache.
+  // It has come from the browser's cache, or the browser reports no sizes.
+  if (!script?.transferSize || script.transferSize < large) return line;
   // Other files have shared the line with it.
   const files = entries.filter(
     (f) => f.requestStart > 0 && f.responseEnd >= script.requestStart && f.responseEnd <= script.responseEnd,

@@ -25,7 +25,6 @@ export function About({ kind, name, entry, past, media, close }: Showing & { clo
   };
   return (
     <Panel heading={programme?.title || (entry?.title ?? name)} close={close}>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keys scroll a long text. */}
       <div class="side-about stack" tabindex={0} ref={focus}>
         <p class="dim">{facts.filter(Boolean).join(" · ")}</p>
         <p dir="auto">{programme?.description ?? entry?.description}</p>

@@ -14,7 +14,7 @@ interface Props {
 export function Panel({ heading, close, turn, children }: Props) {
   return (
     <>
-      <div class="side-shade" aria-hidden="true" onClick={close} {...{ noautohide: "" }} />
+      <div class="side-shade" aria-hidden="true" onClick={close} />
       <section class="side-panel" aria-label={heading} {...{ noautohide: "" }}>
         <header>
           {turn && (
