@@ -492,15 +492,28 @@ channels:
     #logo: https://tv.example/news.png
     # The groups in which apps show the channel. (live)
     tags: []
-    # The channel's position in apps' lists. Channels with 0 follow the others, by
-    # title. (live)
+    # The channel's position in apps' lists. Channels with 0 follow the others, in
+    # the order of the list that they were imported from, and then by title. (live)
     number: 0
+    # What follows the dot in a number such as 7.1. (live)
+    sub_number: 0
     # The channel's ID in catalog.guide and in apps. Without it, weir searches the
-    # file for the channel's name, and apps receive NAME.weir. (live)
+    # file for the channel's name and title, and apps receive NAME.weir. (live)
     #guide_id: news.example
+    # The channel's display-name in catalog.guide, if that is not its title. It
+    # counts only if the file lacks the channel's ID. (live)
+    #guide_name: News Twenty-Four
+    # How much later the channel airs its programmes than catalog.guide says, such as
+    # 1h for a "+1" channel. (live)
+    guide_shift: 0s
     # The channel's ID in the Xtream Codes API. Set the one that it had in another
     # system, so that viewers keep their favourites. With 0, weir chooses one. (live)
     stream_id: 0
+    # Who the channel and its recordings are suitable for. (live)
+    #age_rating: TV-14
+    # If true, apps are told that the channel is only for adults, and children's
+    # profiles cannot watch it. (live)
+    adult: false
     # If true, the channel is left out of the catalogue. It still plays. (live)
     hidden: false
     # EPG entries that override catalog.guide. start is a time of day in

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/api"
+	"weir/internal/duration"
 )
 
 type catalogCmd struct {
@@ -62,18 +63,26 @@ func printListing(e env, l api.Listing) error {
 	text("description", l.Description)
 	text("logo", l.Logo)
 	text("poster", l.Poster)
-	if l.Tags != nil {
-		text("tags", new(strings.Join(*l.Tags, ", ")))
+	list := func(name string, all *[]string) {
+		if all != nil {
+			text(name, new(strings.Join(*all, ", ")))
+		}
 	}
+	list("tags", l.Tags)
 	number := func(name string, n *int) {
 		if n != nil && *n != 0 {
 			t.line(name, *n)
 		}
 	}
 	number("number", l.Number)
+	number("sub_number", l.SubNumber)
 	number("stream_id", l.StreamID)
 	number("year", l.Year)
 	text("guide_id", l.GuideID)
+	text("guide_name", l.GuideName)
+	if l.GuideShift != nil && *l.GuideShift != 0 {
+		t.line("guide_shift", duration.Format(l.GuideShift.Duration()))
+	}
 	if l.Rating != nil && *l.Rating != 0 {
 		t.line("rating", *l.Rating)
 	}
@@ -81,6 +90,14 @@ func printListing(e env, l api.Listing) error {
 	text("series", l.Series)
 	number("season", l.Season)
 	number("episode", l.Episode)
+	list("genres", l.Genres)
+	list("cast", l.Cast)
+	list("directors", l.Directors)
+	text("released", l.Released)
+	number("tmdb_id", l.TMDBID)
+	if l.Adult != nil && *l.Adult {
+		t.line("adult", true)
+	}
 	if l.Hidden != nil && *l.Hidden {
 		t.line("hidden", true)
 	}
@@ -90,21 +107,30 @@ func printListing(e env, l api.Listing) error {
 type catalogSetCmd struct {
 	listed `embed:""`
 
-	Title       *string  `placeholder:"TEXT" help:"Its title."`
-	Description *string  `placeholder:"TEXT" help:"What it is about."`
-	Logo        *string  `placeholder:"URL" help:"A channel's logo."`
-	Poster      *string  `placeholder:"URL" help:"A VOD title's poster."`
-	Tag         []string `sep:"none" placeholder:"TEXT" help:"A tag, which apps show as a group; repeat it for more. These replace all tags."`
-	Number      *int     `placeholder:"N" help:"A channel's number."`
-	GuideID     *string  `name:"guide-id" placeholder:"ID" help:"A channel's ID in the XMLTV file."`
-	StreamID    *int     `name:"stream-id" placeholder:"N" help:"A channel's ID in the Xtream Codes API."`
-	Year        *int     `placeholder:"N" help:"The year of a video's release."`
-	Rating      *float64 `placeholder:"N" help:"Its rating, up to 10."`
-	AgeRating   *string  `placeholder:"TEXT" help:"Who it is suitable for, such as PG-13."`
-	Series      *string  `placeholder:"TITLE" help:"The series that it is an episode of."`
-	Season      *int     `placeholder:"N" help:"Its season; 0 for a special."`
-	Episode     *int     `placeholder:"N" help:"Its number in that season."`
-	Hidden      *bool    `help:"Leave it out of the catalogue; --hidden=false lists it. It still plays."`
+	Title       *string        `placeholder:"TEXT" help:"Its title."`
+	Description *string        `placeholder:"TEXT" help:"What it is about."`
+	Logo        *string        `placeholder:"URL" help:"A channel's logo."`
+	Poster      *string        `placeholder:"URL" help:"A VOD title's poster."`
+	Tag         []string       `sep:"none" placeholder:"TEXT" help:"A tag, which apps show as a group; repeat it for more. These replace all tags."`
+	Number      *int           `placeholder:"N" help:"A channel's number."`
+	SubNumber   *int           `placeholder:"N" help:"What follows the dot in a number such as 7.1."`
+	GuideID     *string        `name:"guide-id" placeholder:"ID" help:"A channel's ID in the XMLTV file."`
+	GuideName   *string        `placeholder:"TEXT" help:"Its name there, if that is not its title."`
+	GuideShift  *time.Duration `placeholder:"DURATION" help:"How much later it airs its programmes than that file says."`
+	StreamID    *int           `name:"stream-id" placeholder:"N" help:"A channel's ID in the Xtream Codes API."`
+	Year        *int           `placeholder:"N" help:"The year of a video's release."`
+	Rating      *float64       `placeholder:"N" help:"Its rating, up to 10."`
+	AgeRating   *string        `placeholder:"TEXT" help:"Who it is suitable for, such as PG-13."`
+	Adult       *bool          `help:"It is only for adults; --adult=false takes that back."`
+	Genre       []string       `sep:"none" placeholder:"TEXT" help:"A video's genre; repeat it for more."`
+	Actor       []string       `sep:"none" placeholder:"NAME" help:"One of its cast; repeat it for more."`
+	Director    []string       `sep:"none" placeholder:"NAME" help:"Its director; repeat it for more."`
+	Released    *string        `placeholder:"DATE" help:"The day of its release, such as 2010-09-27."`
+	TMDBID      *int           `name:"tmdb-id" placeholder:"N" help:"Its ID at The Movie Database."`
+	Series      *string        `placeholder:"TITLE" help:"The series that it is an episode of."`
+	Season      *int           `placeholder:"N" help:"Its season; 0 for a special."`
+	Episode     *int           `placeholder:"N" help:"Its number in that season."`
+	Hidden      *bool          `help:"Leave it out of the catalogue; --hidden=false lists it. It still plays."`
 
 	operatorFlags `embed:""`
 }
@@ -123,9 +149,15 @@ Examples:
 func (c *catalogSetCmd) Run(ctx context.Context, e env) error {
 	l := api.Listing{Title: c.Title, Description: c.Description, Logo: c.Logo, Poster: c.Poster, Number: c.Number, GuideID: c.GuideID, Hidden: c.Hidden, StreamID: c.StreamID,
 		FactChanges: api.FactChanges{Year: c.Year, Rating: c.Rating, AgeRating: c.AgeRating, Series: c.Series, Season: c.Season, Episode: c.Episode}}
-	if c.Tag != nil {
-		l.Tags = new(slices.DeleteFunc(c.Tag, func(tag string) bool { return tag == "" }))
+	list := func(flags []string) *[]string {
+		if flags == nil {
+			return nil
+		}
+		return new(slices.DeleteFunc(flags, func(text string) bool { return text == "" }))
 	}
+	l.Tags, l.Genres, l.Cast, l.Directors = list(c.Tag), list(c.Genre), list(c.Actor), list(c.Director)
+	l.SubNumber, l.GuideName, l.GuideShift = c.SubNumber, c.GuideName, (*api.Seconds)(c.GuideShift)
+	l.Adult, l.Released, l.TMDBID = c.Adult, c.Released, c.TMDBID
 	if l == (api.Listing{}) {
 		return usageError{errors.New("nothing to set: give --title, --tag or another flag of weir catalog set --help")}
 	}

@@ -21,9 +21,12 @@ type Listing struct {
 	Poster      *string   `json:"poster,omitempty"`      // The URL of a VOD title's poster.
 	Tags        *[]string `json:"tags,omitempty"`        // The groups in which apps show it.
 	Hidden      *bool     `json:"hidden,omitempty"`      // True leaves it out of the catalogue. It still plays.
-	Number      *int      `json:"number,omitempty"`      // A channel's position in apps' lists. Channels with 0 follow the others, by title.
+	Number      *int      `json:"number,omitempty"`      // A channel's position in apps' lists. Channels with 0 follow the others.
 	GuideID     *string   `json:"guide_id,omitempty"`    // A channel's ID in the XMLTV file and in apps.
 	StreamID    *int      `json:"stream_id,omitempty"`   // A channel's ID in the Xtream Codes API. With 0, weir chooses one.
+	SubNumber   *int      `json:"sub_number,omitempty"`  // What follows the dot in a number such as 7.1.
+	GuideName   *string   `json:"guide_name,omitempty"`  // A channel's name in the XMLTV file, if that is not its title.
+	GuideShift  *Seconds  `json:"guide_shift,omitempty"` // How much later a channel airs its programmes than the XMLTV file says.
 	FactChanges
 	// Version differs after each change by the API, and is "0" before the first. A request that names an outdated one
 	// gets 409 changed.

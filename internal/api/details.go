@@ -5,10 +5,17 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // The highest numbers of a season and of an episode.
 const MaxSeason, MaxEpisode = 9999, 99_999
+
+// MaxNames is how many genres, actors or directors a video may have.
+const MaxNames = 32
+
+// MaxTMDBID is the highest ID of The Movie Database that apps can keep.
+const MaxTMDBID = 1<<31 - 1
 
 // Details describe a video. What is not known is left out.
 type Details struct {
@@ -18,7 +25,7 @@ type Details struct {
 	Facts
 }
 
-// Facts are the details that a video has and a channel has not.
+// Facts are the details of a video besides its texts and tags. A channel has only AgeRating and Adult.
 type Facts struct {
 	Year              int     `json:"year,omitempty"`               // The year of its release.
 	Rating            float64 `json:"rating,omitempty"`             // How good viewers or critics find it, up to 10.
@@ -27,19 +34,36 @@ type Facts struct {
 	SeriesDescription string  `json:"series_description,omitempty"` // What the series is about.
 	Season            int     `json:"season,omitempty"`             // The season of an episode. Specials are in season 0.
 	Episode           int     `json:"episode,omitempty"`            // Its number in that season.
+
+	Adult        bool     `json:"adult,omitempty"`          // True if it is only for adults.
+	Genres       []string `json:"genres,omitempty"`         // Its genres. Without any, apps show its tags.
+	Cast         []string `json:"cast,omitempty"`           // Its actors, the leading ones first.
+	Directors    []string `json:"directors,omitempty"`      // Who directed it.
+	Released     string   `json:"released,omitempty"`       // The day of its release, such as 2010-09-27.
+	TMDBID       int      `json:"tmdb_id,omitempty"`        // Its ID at The Movie Database.
+	SeriesTMDBID int      `json:"series_tmdb_id,omitempty"` // The ID of its series there.
 }
 
 // Over returns d, with the details of under that it lacks.
 func (d Details) Over(under Details) Details {
-	if len(d.Tags) == 0 {
-		d.Tags = under.Tags
-	}
+	d.Tags, d.Genres = listOr(d.Tags, under.Tags), listOr(d.Genres, under.Genres)
+	d.Cast, d.Directors = listOr(d.Cast, under.Cast), listOr(d.Directors, under.Directors)
+	d.Released, d.Adult = cmp.Or(d.Released, under.Released), d.Adult || under.Adult
+	d.TMDBID, d.SeriesTMDBID = cmp.Or(d.TMDBID, under.TMDBID), cmp.Or(d.SeriesTMDBID, under.SeriesTMDBID)
 	if d.Series == "" {
 		d.Series, d.SeriesDescription, d.Season, d.Episode = under.Series, under.SeriesDescription, under.Season, under.Episode
 	}
 	d.Title, d.Description = cmp.Or(d.Title, under.Title), cmp.Or(d.Description, under.Description)
 	d.Year, d.Rating, d.AgeRating = cmp.Or(d.Year, under.Year), cmp.Or(d.Rating, under.Rating), cmp.Or(d.AgeRating, under.AgeRating)
 	return d
+}
+
+// listOr returns a list, or the other if it is empty.
+func listOr(list, other []string) []string {
+	if len(list) == 0 {
+		return other
+	}
+	return list
 }
 
 // Bounded returns details that a listing may have: it cuts texts, and drops numbers that are out of range.
@@ -59,11 +83,19 @@ func (d Details) Bounded() Details {
 	if d.Rating > 0 && d.Rating <= 10 {
 		b.Rating = d.Rating
 	}
-	for _, tag := range d.Tags {
-		tag = cut(tag, 100)
-		if tag != "" && len(b.Tags) < 32 && !slices.Contains(b.Tags, tag) {
-			b.Tags = append(b.Tags, tag)
+	names := func(all []string) (kept []string) {
+		for _, name := range all {
+			name = cut(name, 100)
+			if name != "" && len(kept) < MaxNames && !slices.Contains(kept, name) {
+				kept = append(kept, name)
+			}
 		}
+		return kept
+	}
+	b.Tags, b.Genres, b.Cast, b.Directors = names(d.Tags), names(d.Genres), names(d.Cast), names(d.Directors)
+	b.Adult, b.TMDBID, b.SeriesTMDBID = d.Adult, within(d.TMDBID, MaxTMDBID), within(d.SeriesTMDBID, MaxTMDBID)
+	if day, err := time.Parse(time.DateOnly, d.Released); err == nil {
+		b.Released, b.Year = d.Released, cmp.Or(b.Year, day.Year())
 	}
 	return b
 }
@@ -99,4 +131,11 @@ type FactChanges struct {
 	SeriesDescription *string  `json:"series_description,omitempty"` // What the series is about. The first episode that has one counts.
 	Season            *int     `json:"season,omitempty"`             // The season of an episode. Specials are in season 0.
 	Episode           *int     `json:"episode,omitempty"`            // Its number in that season.
+
+	Adult     *bool     `json:"adult,omitempty"`     // True marks a channel or video as only for adults.
+	Genres    *[]string `json:"genres,omitempty"`    // A video's genres. Without any, apps show its tags.
+	Cast      *[]string `json:"cast,omitempty"`      // Its actors, the leading ones first.
+	Directors *[]string `json:"directors,omitempty"` // Who directed it.
+	Released  *string   `json:"released,omitempty"`  // The day of its release, such as 2010-09-27.
+	TMDBID    *int      `json:"tmdb_id,omitempty"`   // Its ID at The Movie Database; 0 if it is not known.
 }

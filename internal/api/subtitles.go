@@ -37,6 +37,8 @@ type Series struct {
 	Seasons     int       `json:"seasons"`               // How many seasons it has, without the specials.
 	Count       int       `json:"count"`                 // How many episodes it has.
 	Hidden      bool      `json:"hidden,omitempty"`      // True if all its episodes are hidden.
+	AgeRating   string    `json:"age_rating,omitempty"`  // That of its first episode that has one. It applies to those that have none.
+	Adult       bool      `json:"adult,omitempty"`       // True if an episode, and so the series, is only for adults.
 	Episodes    []Episode `json:"episodes,omitempty"`    // Its episodes in order, with the specials last. A list of series leaves them out.
 }
 
@@ -61,6 +63,8 @@ type SeriesChange struct {
 	Title       *string `json:"title,omitempty"`       // Its title. With that of another series, the two become one.
 	Description *string `json:"description,omitempty"` // What it is about.
 	Hidden      *bool   `json:"hidden,omitempty"`      // True leaves its episodes out of the catalogue. They still play.
+	AgeRating   *string `json:"age_rating,omitempty"`  // Who all its episodes are suitable for, such as TV-14.
+	Adult       *bool   `json:"adult,omitempty"`       // True marks it as only for adults.
 }
 
 func subtitlesPath(film string) string { return AssetsPath + "/" + url.PathEscape(film) + "/subtitles" }

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -30,7 +31,7 @@ type Lineup struct {
 	Videos   []*Entry `json:"videos"`
 	Groups   []*Set   `json:"groups"`
 	Series   []*Set   `json:"series"`
-	// Hidden has only the groups and the series of each, under the [Digest] of its directory.
+	// Hidden has only the groups, the series and the age limits of each, under the [Digest] of its directory.
 	Hidden map[string]*Entry `json:"hidden,omitempty"`
 
 	// Version stands for the text that it was read from.
@@ -47,38 +48,77 @@ type Entry struct {
 	ID          int      `json:"id,omitempty"`
 	Title       string   `json:"title,omitempty"`
 	Description string   `json:"description,omitempty"`
-	Image       string   `json:"image,omitempty"`     // a URL, or a path on the origin
-	Groups      []string `json:"groups,omitempty"`    // its tags, each as the Name of one of the lineup's Groups
-	Series      string   `json:"series,omitempty"`    // the Name of one of the lineup's Series
-	Former      []string `json:"former,omitempty"`    // the titles that its series had before, which packages may still name
-	Encrypted   bool     `json:"encrypted,omitempty"` // it is no MPEG-TS stream and no file
-	TS          bool     `json:"ts,omitempty"`        // it has ts.m3u8, which older origins lack
+	Image       string   `json:"image,omitempty"`      // a URL, or a path on the origin
+	Groups      []string `json:"groups,omitempty"`     // its tags, each as the Name of one of the lineup's Groups
+	Series      string   `json:"series,omitempty"`     // the Name of one of the lineup's Series
+	Former      []string `json:"former,omitempty"`     // the titles that its series had before, which packages may still name
+	Encrypted   bool     `json:"encrypted,omitempty"`  // it is no MPEG-TS stream and no file
+	TS          bool     `json:"ts,omitempty"`         // it has ts.m3u8, which older origins lack
+	AgeRating   string   `json:"age_rating,omitempty"` // its own, or that of its series or of the channel that it was cut from
+	Adult       bool     `json:"adult,omitempty"`      // likewise
 
 	// Only for channels.
-	Number  int    `json:"number,omitempty"`
-	GuideID string `json:"guide_id,omitempty"` // its ID in /guide.xml
-	CatchUp int64  `json:"catchup,omitempty"`  // in seconds
-	Steady  bool   `json:"steady,omitempty"`   // it has steady.m3u8, which older origins lack
+	Number    int    `json:"number,omitempty"`
+	SubNumber int    `json:"sub_number,omitempty"` // the 1 of 7.1
+	Radio     bool   `json:"radio,omitempty"`
+	GuideID   string `json:"guide_id,omitempty"` // its ID in /guide.xml
+	CatchUp   int64  `json:"catchup,omitempty"`  // in seconds
+	Steady    bool   `json:"steady,omitempty"`   // it has steady.m3u8, which older origins lack
 
 	// Only for videos.
 	Season    int     `json:"season,omitempty"`
 	Episode   int     `json:"episode,omitempty"`
 	Year      int     `json:"year,omitempty"`
-	Rating    float64 `json:"rating,omitempty"` // up to 10
-	AgeRating string  `json:"age_rating,omitempty"`
+	Rating    float64 `json:"rating,omitempty"`    // up to 10
 	Duration  float64 `json:"duration,omitempty"`  // in seconds
 	Added     int64   `json:"added,omitempty"`     // in Unix seconds
 	Subtitled bool    `json:"subtitled,omitempty"` // it has subtitles, and video.mkv with them
+	Credits
+}
+
+// Credits describe a video or a series.
+type Credits struct {
+	Genres    []string `json:"genres,omitempty"`
+	Cast      []string `json:"cast,omitempty"`
+	Directors []string `json:"directors,omitempty"`
+	Released  string   `json:"released,omitempty"` // as 2010-09-27
+	TMDBID    int      `json:"tmdb_id,omitempty"`
 }
 
 // A Set is a group or a series.
 type Set struct {
-	Name        string `json:"name"` // as operators and viewers read it
-	Slug        string `json:"slug"` // its name in paths
-	ID          int    `json:"id"`
-	Description string `json:"description,omitempty"`
-	Image       string `json:"image,omitempty"`
-	Year        int    `json:"year,omitempty"`
+	Name        string  `json:"name"` // as operators and viewers read it
+	Slug        string  `json:"slug"` // its name in paths
+	ID          int     `json:"id"`
+	Description string  `json:"description,omitempty"`
+	Image       string  `json:"image,omitempty"`
+	Year        int     `json:"year,omitempty"`
+	Rating      float64 `json:"rating,omitempty"` // the mean of its episodes'
+	AgeRating   string  `json:"age_rating,omitempty"`
+	Adult       bool    `json:"adult,omitempty"`
+	Credits
+}
+
+// NumberText returns a channel's number as viewers read it, such as 7 or 7.1, or "" if it has none.
+func NumberText(number, subNumber int) string {
+	switch {
+	case number == 0:
+		return ""
+	case subNumber == 0:
+		return strconv.Itoa(number)
+	}
+	return strconv.Itoa(number) + "." + strconv.Itoa(subNumber)
+}
+
+// NumberText returns the entry's [NumberText].
+func (e *Entry) NumberText() string { return NumberText(e.Number, e.SubNumber) }
+
+// GenresOrGroups returns the entry's genres, or its groups if it has none.
+func (e *Entry) GenresOrGroups() []string {
+	if len(e.Genres) == 0 {
+		return e.Groups
+	}
+	return e.Genres
 }
 
 // IsChannel reports whether a listed entry is a channel.

@@ -10,11 +10,12 @@ import (
 const indexPath = pagesPath + "index.json"
 
 type indexEntry struct {
-	Name   string   `json:"name"`
-	Title  string   `json:"title"`
-	Number int      `json:"number,omitempty"`
-	Tags   []string `json:"tags,omitempty"`
-	Year   int      `json:"year,omitempty"`
+	Name      string   `json:"name"`
+	Title     string   `json:"title"`
+	Number    int      `json:"number,omitempty"`
+	SubNumber int      `json:"sub_number,omitempty"`
+	Tags      []string `json:"tags,omitempty"`
+	Year      int      `json:"year,omitempty"`
 	episodeEntry
 }
 
@@ -22,7 +23,7 @@ type indexEntry struct {
 func (v *view) index() (text []byte, changes time.Time) {
 	channels, films := make([]indexEntry, len(v.all.channels)), make([]indexEntry, len(v.all.films))
 	for i, c := range v.all.channels {
-		channels[i] = indexEntry{Name: c.Name, Title: c.Title, Number: c.Number, Tags: c.Tags}
+		channels[i] = indexEntry{Name: c.Name, Title: c.Title, Number: c.Number, SubNumber: c.SubNumber, Tags: c.Tags}
 	}
 	for i, f := range v.all.films {
 		films[i] = indexEntry{Name: f.Name, Title: f.Title, Tags: f.Tags, Year: f.Year, episodeEntry: episodeOf(f)}

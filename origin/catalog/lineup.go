@@ -33,15 +33,18 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 		return all
 	}
 	former := v.formerTitles()
-	hide := func(dir string, tags []string, series string) {
-		if len(tags) > 0 || series != "" {
-			l.Hidden[lineup.Digest(dir)] = &lineup.Entry{Groups: groups(tags), Series: series, Former: former[slugOf(series)]}
+	hide := func(dir string, from *Listing) {
+		e := &lineup.Entry{Groups: groups(from.Tags), Series: from.Series, Former: former[slugOf(from.Series)]}
+		e.AgeRating, e.Adult = ageLimits(from, v.series[slugOf(from.Series)])
+		if len(e.Groups) > 0 || e.Series != "" || e.AgeRating != "" || e.Adult {
+			l.Hidden[lineup.Digest(dir)] = e
 		}
 	}
 	set := v.streamIDs()
 	for _, c := range v.all.channels {
 		e := &lineup.Entry{Dir: "/live/" + c.Name + "/", ID: c.StreamID, Title: c.Title, Description: c.Description, Image: c.Image,
 			Groups: groups(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second), Steady: !v.contents.NoSteady}
+		e.SubNumber, e.Radio, e.AgeRating, e.Adult = c.SubNumber, c.Radio, c.AgeRating, c.Adult
 		if set[e.ID] != c.Name {
 			e.ID = ids.of(e.Dir)
 		}
@@ -49,14 +52,15 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 	}
 	for _, c := range v.channels {
 		if c.Hidden {
-			hide("/live/"+c.Name+"/", c.Tags, "")
+			hide("/live/"+c.Name+"/", &c.Listing)
 		}
 	}
 	for _, f := range v.all.films {
 		e := &lineup.Entry{Dir: "/vod/" + f.Name + "/", Title: f.Title, Description: f.Description, Image: f.Image, Groups: groups(f.Tags),
-			Season: f.Season, Episode: f.Episode, Year: f.Year, Rating: f.Rating, AgeRating: f.AgeRating,
+			Season: f.Season, Episode: f.Episode, Year: f.Year, Rating: f.Rating, Credits: creditsOf(f),
 			Duration: float64(f.Duration.Milliseconds()) / 1000, Added: max(f.Made.Unix(), 0), Subtitled: f.Subtitled}
 		e.ID = ids.of(e.Dir)
+		e.AgeRating, e.Adult = ageLimits(&f.Listing, f.series)
 		if f.series != nil {
 			e.Series, e.Former = f.series.name, former[f.series.slug]
 		}
@@ -71,14 +75,15 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 			continue
 		}
 		if f := v.film(item.Name); f != nil {
-			hide("/vod/"+f.Name+"/", f.Tags, f.Series)
+			hide("/vod/"+f.Name+"/", &f.Listing)
 		}
 	}
 	for _, slug := range slices.Sorted(maps.Keys(v.tags)) {
 		l.Groups = append(l.Groups, &lineup.Set{Name: v.tags[slug].name, Slug: slug, ID: ids.of("group " + slug)})
 	}
 	for _, s := range v.allSeries {
-		l.Series = append(l.Series, &lineup.Set{Name: s.name, Slug: s.slug, ID: ids.of("series " + s.slug), Description: s.description, Image: s.image, Year: s.year})
+		l.Series = append(l.Series, &lineup.Set{Name: s.name, Slug: s.slug, ID: ids.of("series " + s.slug), Description: s.description, Image: s.image, Year: s.year,
+			Rating: s.rating(), AgeRating: s.ageRating, Adult: s.adult, Credits: s.credits()})
 	}
 	text, err := json.Marshal(l)
 	if err != nil {

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
 	"weir/internal/api"
@@ -30,7 +32,12 @@ type Listing struct {
 	GuideID  string // its ID in XMLTV. "": the file is searched for its name, and apps receive NAME.weir
 	StreamID int    // its ID in the Xtream Codes API; 0: the origin chooses one
 
-	// Only for videos.
+	SubNumber  int           // the 1 of 7.1
+	Order      int           // its place among those with the same number or none; 0: after those that have one, by title
+	GuideName  string        // its name in XMLTV, which is tried before its title if XMLTV lacks its ID
+	GuideShift time.Duration // how much later it airs its programmes than XMLTV says
+
+	// Only for videos, but for AgeRating and Adult.
 	api.Facts
 	SeriesImage     string // the poster of its series, as Image
 	SeriesImageWins bool   // over those of other episodes, since the operator has chosen it
@@ -42,7 +49,7 @@ const (
 	maxDescription = 8192
 	maxURL         = 2048
 	maxTag         = 128
-	maxTags        = 32
+	maxTags        = api.MaxNames
 )
 
 const maxSeason, maxEpisode = api.MaxSeason, api.MaxEpisode
@@ -55,7 +62,7 @@ func (l *Listing) Check() error {
 		return api.About("title", fmt.Errorf("the title has more than %d bytes", maxTitle))
 	case len(l.Description) > maxDescription:
 		return api.About("description", fmt.Errorf("the description has more than %d bytes", maxDescription))
-	case len(l.Tags) > maxTags || slices.ContainsFunc(l.Tags, func(t string) bool { return oneLine(t) == "" || len(t) > maxTag }):
+	case !areNames(l.Tags):
 		return api.About("tags", fmt.Errorf("allowed are up to %d tags of 1 to %d bytes", maxTags, maxTag))
 	case l.Number < 0 || l.Number > 999_999:
 		return api.About("number", errors.New("the number is not from 0 to 999999"))
@@ -77,6 +84,22 @@ func (l *Listing) Check() error {
 		return api.About("season", fmt.Errorf("the season is not from 0 to %d", maxSeason))
 	case l.Episode < 0 || l.Episode > maxEpisode:
 		return api.About("episode", fmt.Errorf("the episode is not from 0 to %d", maxEpisode))
+	case l.SubNumber < 0 || l.SubNumber > 9999:
+		return api.About("sub_number", errors.New("the sub_number is not from 0 to 9999"))
+	case len(l.GuideName) > maxTitle:
+		return api.About("guide_name", fmt.Errorf("the guide_name has more than %d bytes", maxTitle))
+	case l.GuideShift.Abs() > 24*time.Hour || l.GuideShift%time.Second != 0:
+		return api.About("guide_shift", errors.New("the guide_shift is not from -24h to 24h, in whole seconds"))
+	case !areNames(l.Genres):
+		return badNames("genres")
+	case !areNames(l.Cast):
+		return badNames("cast")
+	case !areNames(l.Directors):
+		return badNames("directors")
+	case l.Released != "" && yearOf(l.Released) == 0:
+		return api.About("released", fmt.Errorf("the day of the release, %.40q, is not a date such as 2010-09-27", l.Released))
+	case l.TMDBID < 0 || l.TMDBID > api.MaxTMDBID:
+		return api.About("tmdb_id", fmt.Errorf("the tmdb_id is not from 0 to %d", api.MaxTMDBID))
 	case l.Image == "":
 	case err == nil && u.User != nil: // not echoed
 		return api.About("image", errors.New("the image's URL has a user or password, which all viewers would see"))
@@ -84,6 +107,24 @@ func (l *Listing) Check() error {
 		return api.About("image", fmt.Errorf("%.60q is not the URL of an image: allowed are https://tv.example/news.png and /vod/trailer/poster.jpg", l.Image))
 	}
 	return nil
+}
+
+// areNames reports whether a list of tags, genres or people is within its bounds.
+func areNames(all []string) bool {
+	return len(all) <= maxTags && !slices.ContainsFunc(all, func(name string) bool { return oneLine(name) == "" || len(name) > maxTag })
+}
+
+func badNames(field string) error {
+	return api.About(field, fmt.Errorf("the %s may be up to %d names of 1 to %d bytes", field, maxTags, maxTag))
+}
+
+// yearOf returns the year of a day such as 2010-09-27, or 0 for another text.
+func yearOf(day string) int {
+	t, err := time.Parse(time.DateOnly, day)
+	if err != nil {
+		return 0
+	}
+	return t.Year()
 }
 
 // isPath reports whether a URL leads to the host that served it. Browsers read \ as /.
@@ -116,14 +157,24 @@ type Edit struct {
 	GuideID     *string   `json:"guide_id,omitempty"`
 	StreamID    *int      `json:"stream_id,omitempty"`
 	api.FactChanges
+
+	SubNumber  *int         `json:"sub_number,omitempty"`
+	Order      *int         `json:"order,omitempty"`
+	GuideName  *string      `json:"guide_name,omitempty"`
+	GuideShift *api.Seconds `json:"guide_shift,omitempty"`
 }
+
+var editFields = reflect.VisibleFields(reflect.TypeFor[Edit]())
 
 // over returns e with the fields of old that e lacks.
 func (e Edit) over(old *Edit) *Edit {
-	return &Edit{cmp.Or(e.Title, old.Title), cmp.Or(e.Description, old.Description), cmp.Or(e.Image, old.Image),
-		cmp.Or(e.Tags, old.Tags), cmp.Or(e.Hidden, old.Hidden), cmp.Or(e.Number, old.Number), cmp.Or(e.GuideID, old.GuideID), cmp.Or(e.StreamID, old.StreamID),
-		api.FactChanges{Year: cmp.Or(e.Year, old.Year), Rating: cmp.Or(e.Rating, old.Rating), AgeRating: cmp.Or(e.AgeRating, old.AgeRating), Series: cmp.Or(e.Series, old.Series),
-			SeriesDescription: cmp.Or(e.SeriesDescription, old.SeriesDescription), Season: cmp.Or(e.Season, old.Season), Episode: cmp.Or(e.Episode, old.Episode)}}
+	to, from := reflect.ValueOf(&e).Elem(), reflect.ValueOf(old).Elem()
+	for _, f := range editFields {
+		if field := to.FieldByIndex(f.Index); !f.Anonymous && field.IsNil() {
+			field.Set(from.FieldByIndex(f.Index))
+		}
+	}
+	return &e
 }
 
 func (e *Edit) apply(l Listing) Listing {
@@ -142,6 +193,16 @@ func (e *Edit) apply(l Listing) Listing {
 	set(&l.SeriesDescription, e.SeriesDescription)
 	set(&l.Season, e.Season)
 	set(&l.Episode, e.Episode)
+	set(&l.Adult, e.Adult)
+	set(&l.Genres, e.Genres)
+	set(&l.Cast, e.Cast)
+	set(&l.Directors, e.Directors)
+	set(&l.Released, e.Released)
+	set(&l.TMDBID, e.TMDBID)
+	set(&l.SubNumber, e.SubNumber)
+	set(&l.Order, e.Order)
+	set(&l.GuideName, e.GuideName)
+	set(&l.GuideShift, (*time.Duration)(e.GuideShift))
 	return l
 }
 
@@ -198,11 +259,11 @@ func (c *Catalog) EditVersion(kind Kind, name, version string, e Edit) error {
 	if _, err := c.Listing(kind, name); err != nil {
 		return err
 	}
-	if kind == KindFilm && (e.Number != nil || e.GuideID != nil || e.StreamID != nil) {
-		return badRequest("VOD title %s: only channels have a number, a guide_id and a stream_id", name)
+	if kind == KindFilm && (e.Number != nil || e.GuideID != nil || e.StreamID != nil || e.SubNumber != nil || e.GuideName != nil || e.GuideShift != nil) {
+		return badRequest("VOD title %s: only channels have a number, a guide_id, a stream_id, a guide_name and a guide_shift", name)
 	}
-	if kind == KindChannel && e.FactChanges != (api.FactChanges{}) {
-		return badRequest("channel %s: only videos have a year, ratings and a series", name)
+	if kind == KindChannel && e.FactChanges != (api.FactChanges{AgeRating: e.AgeRating, Adult: e.Adult}) {
+		return badRequest("channel %s: only videos have a year, a rating, genres, credits and a series", name)
 	}
 	if err := new(e.apply(Listing{})).Check(); err != nil {
 		return badRequest("%s %s: %w", kind, name, err)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/lineup"
 	"weir/internal/progressive"
 )
 
@@ -84,9 +85,7 @@ func (v *view) appPlaylist(playlist string) string {
 
 func (m *m3u) listing(l *Listing) {
 	m.attribute("tvg-name", attributeText(l.Title))
-	if l.Number > 0 {
-		m.attribute("tvg-chno", strconv.Itoa(l.Number))
-	}
+	m.attribute("tvg-chno", lineup.NumberText(l.Number, l.SubNumber))
 	if image := urlReplacer.Replace(oneLine(l.Image)); isPath(image) {
 		m.attribute("tvg-logo", m.base+image)
 	} else {

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/internal/lineup"
 )
 
 const (
@@ -39,6 +41,7 @@ type channelEntry struct {
 	Logo        string        `json:"logo,omitempty"`
 	Tags        []string      `json:"tags,omitempty"`
 	Number      int           `json:"number,omitempty"`
+	SubNumber   int           `json:"sub_number,omitempty"`
 	GuideID     string        `json:"guide_id"`
 	URL         string        `json:"url"`
 	LowLatency  string        `json:"low_latency_url"`
@@ -64,6 +67,7 @@ type filmEntry struct {
 	Rating      float64  `json:"rating,omitempty"`
 	AgeRating   string   `json:"age_rating,omitempty"`
 	episodeEntry
+	lineup.Credits
 }
 
 type episodeEntry struct {
@@ -140,8 +144,9 @@ func (v *view) page(l *list, dir string, n int, now time.Time) (text []byte, cha
 	for i := (n - 1) * pageSize; i < min(n*pageSize, l.len()); i++ {
 		if i >= len(l.channels) {
 			f := l.films[i-len(l.channels)]
+			ageRating, _ := ageLimits(&f.Listing, f.series)
 			p.Films = append(p.Films, filmEntry{f.Name, f.Title, f.Description, f.Image, f.Tags, filmPath(f.Name), float64(f.Duration.Milliseconds()) / 1000,
-				f.Year, f.Rating, f.AgeRating, episodeOf(f)})
+				f.Year, f.Rating, ageRating, episodeOf(f), creditsOf(f)})
 			continue
 		}
 		e := v.channelEntry(l.channels[i], now)
@@ -163,7 +168,7 @@ func (v *view) page(l *list, dir string, n int, now time.Time) (text []byte, cha
 
 func (v *view) channelEntry(c *channel, now time.Time) channelEntry {
 	e := channelEntry{Name: c.Name, Title: c.Title, Description: c.Description, Logo: c.Image, Tags: c.Tags, Number: c.Number, GuideID: c.id,
-		URL: v.steadyPath(c.Name), LowLatency: channelPath(c.Name)}
+		SubNumber: c.SubNumber, URL: v.steadyPath(c.Name), LowLatency: channelPath(c.Name)}
 	if c.CatchUp > 0 {
 		e.CatchUp = &catchUpEntry{int64(c.CatchUp / time.Second), catchUpPath(c.Name)}
 	}

@@ -56,7 +56,8 @@ func (v *view) listChannels() {
 		}
 	}
 	slices.SortStableFunc(v.all.channels, func(a, b *channel) int {
-		return cmp.Or(cmp.Compare(cmp.Or(a.Number, math.MaxInt), cmp.Or(b.Number, math.MaxInt)), cmp.Compare(a.order, b.order))
+		return cmp.Or(cmp.Compare(cmp.Or(a.Number, math.MaxInt), cmp.Or(b.Number, math.MaxInt)), cmp.Compare(a.SubNumber, b.SubNumber),
+			cmp.Compare(cmp.Or(a.Order, math.MaxInt), cmp.Or(b.Order, math.MaxInt)), cmp.Compare(a.order, b.order))
 	})
 }
 

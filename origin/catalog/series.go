@@ -20,6 +20,8 @@ type series struct {
 	description string
 	image       string
 	year        int
+	ageRating   string  // also of the episodes that have none
+	adult       bool    // one of its episodes is, and so all are
 	episodes    []*film // the hidden ones too
 }
 
@@ -68,6 +70,9 @@ func (v *view) listSeries(films []*film) {
 			}
 		}
 		s.image = cmp.Or(s.image, from[0].Image)
+		for _, f := range s.episodes {
+			s.ageRating, s.adult = cmp.Or(s.ageRating, f.AgeRating), s.adult || f.Adult
+		}
 	}
 }
 
@@ -116,6 +121,7 @@ func (v *view) formerTitles() map[string][]string {
 
 func (s *series) summary() api.Series {
 	out, last := api.Series{Name: s.slug, Title: s.name, Description: s.description, Poster: s.image, Year: s.year, Count: len(s.episodes), Hidden: s.films == nil}, 0
+	out.AgeRating, out.Adult = s.ageRating, s.adult
 	for _, f := range s.episodes {
 		if f.Season > last {
 			out.Seasons, last = out.Seasons+1, f.Season
@@ -147,8 +153,9 @@ func (c *Catalog) Series(title string) (api.Series, error) {
 
 // EditSeries edits all episodes of a series in one write, and returns the series.
 func (c *Catalog) EditSeries(title string, change api.SeriesChange) (api.Series, error) {
-	e := Edit{Hidden: change.Hidden, FactChanges: api.FactChanges{Series: change.Title, SeriesDescription: change.Description}}
-	err := (&Listing{Title: *cmp.Or(change.Title, &title), Description: *cmp.Or(change.Description, new(""))}).Check()
+	e := Edit{Hidden: change.Hidden, FactChanges: api.FactChanges{Series: change.Title, SeriesDescription: change.Description, AgeRating: change.AgeRating, Adult: change.Adult}}
+	err := (&Listing{Title: *cmp.Or(change.Title, &title), Description: *cmp.Or(change.Description, new("")),
+		Facts: api.Facts{AgeRating: *cmp.Or(change.AgeRating, new(""))}}).Check()
 	if change.Title != nil && oneLine(*change.Title) == "" {
 		err = api.About("title", errors.New("a series needs a title"))
 	}

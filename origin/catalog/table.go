@@ -78,6 +78,9 @@ func (t *table) merge(name string) *channel {
 	}
 	c.Radio = c.Radio || t.entries.get(radioKey(name)).Radio
 	c.Title = cmp.Or(oneLine(c.Title), name)
+	if c.Number == 0 {
+		c.SubNumber = 0
+	}
 	c.order = orderOf(c.Title)
 	return c
 }

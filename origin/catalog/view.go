@@ -136,6 +136,12 @@ func (v *view) merged(from Film) film {
 	if r := v.entries.get(recordingKey(f.Name)).Recording; r != nil && r.is(&f) {
 		f.Title, f.Description = cmp.Or(f.Title, r.Title), cmp.Or(f.Description, r.Description)
 	}
+	if c := v.table.get(f.Channel); c != nil { // or a child could watch its recordings
+		f.AgeRating, f.Adult = cmp.Or(f.AgeRating, c.AgeRating), f.Adult || c.Adult
+	}
+	if f.Year == 0 && f.Released != "" {
+		f.Year = yearOf(f.Released)
+	}
 	f.Series = oneLine(f.Series)
 	f.Title = cmp.Or(oneLine(f.Title), f.EpisodeTitle(), f.Name)
 	return f

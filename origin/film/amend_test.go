@@ -7,6 +7,7 @@ import (
 	"image/jpeg"
 	"image/png"
 	"net/http"
+	"reflect"
 	"regexp"
 	"strings"
 	"testing"
@@ -124,7 +125,7 @@ func TestSidecarsFollowTheLibraryAndTheOperatorWins(t *testing.T) {
 		beside := Sidecars{Details: api.Details{Title: "Name", Facts: api.Facts{Series: "Show", Season: 1, Episode: 2, Rating: 87}}, Poster: picture(20, 2160), SeriesPoster: picture(30, 30),
 			Subtitles: []SubtitleFile{{"a.en.srt", "en", srt("Beside")}, {"a.fr.srt", "fr", []byte("nothing")}, {"a.de.srt", "de", srt("Eins")}}}
 		info, notes, err := s.AddWith(ctx, "film", 0, subtitled(1), beside, nil)
-		if err != nil || len(notes) != 1 || !strings.HasPrefix(notes[0], "a.fr.srt is left out") || info.Title != "Name" || info.Facts != (api.Facts{Year: 1999, Series: "Show", Season: 1, Episode: 2}) {
+		if err != nil || len(notes) != 1 || !strings.HasPrefix(notes[0], "a.fr.srt is left out") || info.Title != "Name" || !reflect.DeepEqual(info.Facts, api.Facts{Year: 1999, Series: "Show", Season: 1, Episode: 2}) {
 			t.Fatalf("%+v, %q, %v", info, notes, err)
 		}
 		s.offers(filmDir, "English: Own; English 2: Beside; Deutsch: Eins")

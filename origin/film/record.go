@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"strings"
 	"time"
 
@@ -120,10 +121,18 @@ func (r *record) isValid() bool {
 // completes reports whether other is r as an earlier release writes it, which drops the fields that it does not know.
 // Either may be nil.
 func (r *record) completes(other *record) bool {
-	hasNewFields := func(r *record) bool {
-		return r.Facts != api.Facts{} || r.Source != "" || r.Supplement != "" || r.Since != 0
+	return r.isFilm() && other.isFilm() && r.Order == other.Order && r.id() == other.id() && r.generation() > other.generation()
+}
+
+// generation is the higher, the later the release that has added one of the record's fields.
+func (r *record) generation() int {
+	switch {
+	case r.Adult || len(r.Genres)+len(r.Cast)+len(r.Directors) > 0 || r.Released != "" || r.TMDBID != 0 || r.SeriesTMDBID != 0:
+		return 2
+	case !reflect.ValueOf(r.Facts).IsZero() || r.Source != "" || r.Supplement != "" || r.Since != 0:
+		return 1
 	}
-	return r.isFilm() && other.isFilm() && r.Order == other.Order && r.id() == other.id() && hasNewFields(r) && !hasNewFields(other)
+	return 0
 }
 
 // beats reports whether r replaces another record of its name, which may be nil. All origins decide alike.

@@ -11,6 +11,8 @@ import (
 	"time"
 	_ "time/tzdata" // containers have no zones
 
+	"weir/internal/api"
+	"weir/internal/lineup"
 	"weir/origin/catalog"
 )
 
@@ -29,15 +31,20 @@ type Catalog struct {
 
 // Listing is what the catalogue says of a channel.
 type Listing struct {
-	Title       string      `yaml:"title" kind:"prose" live:"true"`
-	Description string      `yaml:"description" kind:"prose" live:"true"`
-	Logo        string      `yaml:"logo" kind:"text" live:"true"`
-	Tags        []string    `yaml:"tags" kind:"text" words:"true" live:"true"`
-	Number      int         `yaml:"number" min:"0" max:"999999" live:"true"`
-	GuideID     string      `yaml:"guide_id" kind:"text" live:"true"`
-	StreamID    int         `yaml:"stream_id" min:"0" max:"999999999" live:"true"`
-	Hidden      bool        `yaml:"hidden" live:"true"`
-	Programmes  []Programme `yaml:"programmes" live:"true"`
+	Title       string        `yaml:"title" kind:"prose" live:"true"`
+	Description string        `yaml:"description" kind:"prose" live:"true"`
+	Logo        string        `yaml:"logo" kind:"text" live:"true"`
+	Tags        []string      `yaml:"tags" kind:"text" words:"true" live:"true"`
+	Number      int           `yaml:"number" min:"0" max:"999999" live:"true"`
+	SubNumber   int           `yaml:"sub_number" min:"0" max:"9999" live:"true" json:",omitempty"`
+	GuideID     string        `yaml:"guide_id" kind:"text" live:"true"`
+	GuideName   string        `yaml:"guide_name" kind:"prose" live:"true" json:",omitempty"`
+	GuideShift  time.Duration `yaml:"guide_shift" min:"-24h" max:"24h" live:"true" json:",omitempty"`
+	StreamID    int           `yaml:"stream_id" min:"0" max:"999999999" live:"true"`
+	AgeRating   string        `yaml:"age_rating" kind:"text" live:"true" json:",omitempty"`
+	Adult       bool          `yaml:"adult" live:"true" json:",omitempty"`
+	Hidden      bool          `yaml:"hidden" live:"true"`
+	Programmes  []Programme   `yaml:"programmes" live:"true"`
 }
 
 // A FilmListing is what the catalogue says of a VOD title or asset.
@@ -72,7 +79,8 @@ func (c *Catalog) Zone() *time.Location {
 
 // Entry returns the listing as the catalogue takes it.
 func (l *Listing) Entry() catalog.Listing {
-	return catalog.Listing{Title: l.Title, Description: l.Description, Image: l.Logo, Tags: l.Tags, Hidden: l.Hidden, Number: l.Number, GuideID: l.GuideID, StreamID: l.StreamID}
+	return catalog.Listing{Title: l.Title, Description: l.Description, Image: l.Logo, Tags: l.Tags, Hidden: l.Hidden, Number: l.Number, GuideID: l.GuideID, StreamID: l.StreamID,
+		SubNumber: l.SubNumber, GuideName: l.GuideName, GuideShift: l.GuideShift, Facts: api.Facts{AgeRating: l.AgeRating, Adult: l.Adult}}
 }
 
 // Over returns what a VOD title says of itself, with what the config says in its place.
@@ -187,20 +195,24 @@ func (c *Origin) checkCatalog(s *source) {
 	if d := c.Channels.Defaults; d.Title != "" || d.Number != 0 || d.GuideID != "" || d.StreamID != 0 {
 		s.badf("channels.defaults", "title, number, guide_id and stream_id belong to one channel: give them below its name")
 	}
+	if d := c.Channels.Defaults; d.SubNumber != 0 || d.GuideName != "" {
+		s.badf("channels.defaults", "sub_number and guide_name belong to one channel: give them below its name")
+	}
 	if !s.listing("channels.defaults", &c.Channels.Defaults.Listing) {
 		return // all channels have inherited the mistake
 	}
-	numbered, identified := map[int]string{}, map[int]string{}
+	numbered, identified := map[string]string{}, map[int]string{}
 	for _, name := range slices.Sorted(maps.Keys(c.Channels.Named)) {
 		l := c.Channels.Named[name].Listing
 		s.listing("channels."+name, &l)
-		if other := numbered[l.Number]; l.Number != 0 && other != "" {
-			s.warnf("channels."+name+".number", "channel %s has %d too: apps reach only one of them by that number", other, l.Number)
+		number := lineup.NumberText(l.Number, l.SubNumber)
+		if other := numbered[number]; l.Number != 0 && other != "" {
+			s.warnf("channels."+name+".number", "channel %s has %s too: apps reach only one of them by that number", other, number)
 		}
 		if other := identified[l.StreamID]; l.StreamID != 0 && other != "" {
 			s.badf("channels."+name+".stream_id", "channel %s has %d too: an ID names one channel", other, l.StreamID)
 		}
-		numbered[l.Number], identified[l.StreamID] = name, name
+		numbered[number], identified[l.StreamID] = name, name
 	}
 }
 

@@ -132,15 +132,16 @@ type tag struct {
 
 // A listed is what the index says of a channel or a video.
 type listed struct {
-	Name    string   `json:"name"`
-	Title   string   `json:"title"`
-	Number  int      `json:"number,omitempty"`
-	Tags    []string `json:"tags,omitempty"`
-	Series  string   `json:"series,omitempty"`
-	Season  *int     `json:"season,omitempty"`
-	Year    int      `json:"year,omitempty"`
-	Episode int      `json:"episode,omitempty"`
-	Free    bool     `json:"free,omitempty"`
+	Name      string   `json:"name"`
+	Title     string   `json:"title"`
+	Number    int      `json:"number,omitempty"`
+	SubNumber int      `json:"sub_number,omitempty"`
+	Tags      []string `json:"tags,omitempty"`
+	Series    string   `json:"series,omitempty"`
+	Season    *int     `json:"season,omitempty"`
+	Year      int      `json:"year,omitempty"`
+	Episode   int      `json:"episode,omitempty"`
+	Free      bool     `json:"free,omitempty"`
 }
 
 type film struct {
@@ -151,6 +152,7 @@ type film struct {
 	Duration    float64 `json:"duration"`
 	Rating      float64 `json:"rating,omitempty"`
 	AgeRating   string  `json:"age_rating,omitempty"`
+	lineup.Credits
 }
 
 type series struct {
@@ -163,7 +165,7 @@ type series struct {
 }
 
 func (v *Viewer) listed(l *lineup.Lineup, e *lineup.Entry) listed {
-	out := listed{Name: e.Name(), Title: e.Title, Number: e.Number, Tags: e.Groups, Year: e.Year, Free: v.Free != nil && v.Free(e.Dir+"index.m3u8")}
+	out := listed{Name: e.Name(), Title: e.Title, Number: e.Number, SubNumber: e.SubNumber, Tags: e.Groups, Year: e.Year, Free: v.Free != nil && v.Free(e.Dir+"index.m3u8")}
 	if s := l.SeriesOf(e); s != nil {
 		out.Series, out.Season, out.Episode = s.Slug, &e.Season, e.Episode
 	}
@@ -217,7 +219,7 @@ func (p *page) choose(dir, list, slug string) (channels []*lineup.Entry, _ error
 			channels = append(channels, e)
 			continue
 		}
-		p.Films = append(p.Films, film{p.viewer.listed(l, e), e.Description, e.Image, e.Playlist(), e.Duration, e.Rating, e.AgeRating})
+		p.Films = append(p.Films, film{p.viewer.listed(l, e), e.Description, e.Image, e.Playlist(), e.Duration, e.Rating, e.AgeRating, e.Credits})
 		if s := l.SeriesOf(e); s != nil && (p.Series == nil || p.Series[len(p.Series)-1].Name != s.Slug) {
 			p.Series = append(p.Series, series{s.Slug, s.Name, s.Description, p.viewer.cover(s, e), s.Year, "/catalog/series/" + s.Slug + "/1.json"})
 		}

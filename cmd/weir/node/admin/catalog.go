@@ -42,13 +42,17 @@ func CatalogRoutes(c *catalog.Catalog) []Route {
 func (a catalogAPI) show(r *http.Request) (int, any, error) {
 	version := a.catalog.Version(a.kind, r.PathValue("name")) // first, so that it is never newer than the fields
 	l, err := a.catalog.Listing(a.kind, r.PathValue("name"))
-	out := api.Listing{Title: &l.Title, Description: &l.Description, Tags: new(append([]string{}, l.Tags...)), Hidden: &l.Hidden, Version: version}
+	list := func(all []string) *[]string { return new(append([]string{}, all...)) }
+	out := api.Listing{Title: &l.Title, Description: &l.Description, Tags: list(l.Tags), Hidden: &l.Hidden, Version: version}
 	if a.kind == catalog.KindFilm {
-		out.Poster, out.FactChanges = &l.Image, api.FactChanges{Year: &l.Year, Rating: &l.Rating, AgeRating: &l.AgeRating, Series: &l.Series,
-			SeriesDescription: &l.SeriesDescription, Season: &l.Season, Episode: &l.Episode}
+		out.Poster, out.FactChanges = &l.Image, api.FactChanges{Year: &l.Year, Rating: &l.Rating, Series: &l.Series,
+			SeriesDescription: &l.SeriesDescription, Season: &l.Season, Episode: &l.Episode,
+			Genres: list(l.Genres), Cast: list(l.Cast), Directors: list(l.Directors), Released: &l.Released, TMDBID: &l.TMDBID}
 	} else {
 		out.Logo, out.Number, out.GuideID, out.StreamID = &l.Image, &l.Number, &l.GuideID, &l.StreamID
+		out.SubNumber, out.GuideName, out.GuideShift = &l.SubNumber, &l.GuideName, new(api.Seconds(l.GuideShift))
 	}
+	out.AgeRating, out.Adult = &l.AgeRating, &l.Adult
 	return http.StatusOK, out, err
 }
 
@@ -61,7 +65,8 @@ func (a catalogAPI) edit(r *http.Request) (int, any, error) {
 		return 0, nil, api.BadRequest("a channel has a logo, and a VOD title a poster")
 	}
 	if err := a.catalog.EditVersion(a.kind, r.PathValue("name"), l.Version, catalog.Edit{Title: l.Title, Description: l.Description, Image: cmp.Or(l.Logo, l.Poster),
-		Tags: l.Tags, Hidden: l.Hidden, Number: l.Number, GuideID: l.GuideID, StreamID: l.StreamID, FactChanges: l.FactChanges}); err != nil {
+		Tags: l.Tags, Hidden: l.Hidden, Number: l.Number, GuideID: l.GuideID, StreamID: l.StreamID, FactChanges: l.FactChanges,
+		SubNumber: l.SubNumber, GuideName: l.GuideName, GuideShift: l.GuideShift}); err != nil {
 		if fields := api.FieldsOf(err); len(fields) == 1 && fields[0].Field == "image" {
 			name := map[catalog.Kind]string{catalog.KindChannel: "logo", catalog.KindFilm: "poster"}[a.kind]
 			err = api.WithFields(err, api.FieldError{Field: name, Text: fields[0].Text})

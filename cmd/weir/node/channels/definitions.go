@@ -1,6 +1,7 @@
 package channels
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -16,6 +17,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/internal/api"
+	"weir/internal/duration"
 	"weir/internal/media"
 	"weir/origin/catalog"
 	"weir/origin/policy"
@@ -30,7 +32,11 @@ func (d definitions) edited(name string) api.Settings {
 	all := api.Settings{}
 	if d.Catalog != nil {
 		l := d.Catalog.Edited(name)
-		all = api.Settings{"title": l.Title, "description": l.Description, "logo": l.Image, "tags": l.Tags, "number": l.Number, "guide_id": l.GuideID, "stream_id": l.StreamID, "hidden": l.Hidden}
+		all = api.Settings{"title": l.Title, "description": l.Description, "logo": l.Image, "tags": l.Tags, "number": l.Number, "guide_id": l.GuideID, "stream_id": l.StreamID, "hidden": l.Hidden,
+			"sub_number": l.SubNumber, "guide_name": l.GuideName, "guide_shift": "", "age_rating": l.AgeRating, "adult": l.Adult}
+		if l.GuideShift != 0 {
+			all["guide_shift"] = duration.Format(l.GuideShift)
+		}
 	}
 	return all
 }
@@ -158,10 +164,15 @@ func (d definitions) accept(name string, own api.Settings, whole bool, check vet
 	d.keepOnDemand(name, own, c)
 	changes, now := api.Settings{}, c.Settings()
 	for key, was := range d.edited(name) {
-		if _, given := own[key]; given || whole && !isEmpty(was) {
+		// A form sends back what it has read. That is no edit, and goes on following the channel's list.
+		isEcho := whole && !isEmpty(was) && bytes.Equal(jsonOf(api.Settings{key: was}), jsonOf(api.Settings{key: now[key]}))
+		if _, given := own[key]; !isEcho && (given || whole && !isEmpty(was)) {
 			changes[strings.Replace(key, "logo", "image", 1)] = now[key]
 		}
 		delete(own, key)
+	}
+	if changes["guide_shift"] != nil {
+		changes["guide_shift"] = api.Seconds(c.GuideShift)
 	}
 	if len(changes) > 0 {
 		var edit catalog.Edit

@@ -1,9 +1,14 @@
 /** The hints of a channel's fields. A key without one shows its description from the API. */
 export const hints: Record<string, string> = {
   number: "Its position in apps' lists.",
+  sub_number: "What follows the dot in a number such as 7.1.",
   tags: "Apps list it under these, such as News, Sport.",
   logo: "The URL of an image.",
   guide_id: "Its ID in your EPG source.",
+  guide_name: "Its name in your EPG source, if that is not its title.",
+  guide_shift: "How much later it airs than your EPG source says, such as 1h or -30m.",
+  age_rating: "Who it is suitable for, such as 12 or TV-14.",
+  adult: "Apps can lock it, and children's profiles cannot watch it.",
   stream_id: "Its ID in your former system, so that viewers keep their favourites.",
   description: "What the channel is about.",
   hidden: "It still plays.",

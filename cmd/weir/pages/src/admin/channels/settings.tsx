@@ -24,11 +24,16 @@ export function useProperties() {
 const groups: Record<string, Record<string, string>> = {
   "Listing in apps": {
     number: "Number",
+    sub_number: "Subchannel",
     tags: "Groups",
     logo: "Logo",
     guide_id: "EPG ID",
+    guide_name: "EPG name",
+    guide_shift: "EPG time shift",
     stream_id: "Xtream Codes ID",
     description: "Description",
+    age_rating: "Age rating",
+    adult: "Only for adults",
     hidden: "Hide it from lists",
     programmes: "Programmes",
   },

@@ -24,6 +24,10 @@ function ListingForm({ kind, name, latest }: Props & { latest: Schema<"Listing">
     // What is not sent keeps following the config file and the video's source.
     const changed = (field: string, was = "") => (value(field) === was ? undefined : value(field));
     const number = (field: string, was = 0) => (Number(value(field)) === was ? undefined : Number(value(field)));
+    const list = (field: string, was: string[] = []) =>
+      changed(field, was.join(", "))
+        ?.split(",")
+        .flatMap((item) => item.trim() || []);
     const fields = {
       title: changed("title", base.title),
       description: changed("description", base.description),
@@ -36,9 +40,13 @@ function ListingForm({ kind, name, latest }: Props & { latest: Schema<"Listing">
       series: changed("series", base.series),
       season: number("season", base.season),
       episode: number("episode", base.episode),
-      tags: changed("tags", tags)
-        ?.split(",")
-        .flatMap((tag) => tag.trim() || []),
+      tags: list("tags", base.tags),
+      genres: list("genres", base.genres),
+      cast: list("cast", base.cast),
+      directors: list("directors", base.directors),
+      released: changed("released", base.released),
+      tmdb_id: number("tmdb_id", base.tmdb_id),
+      adult: !!value("adult") === !!base.adult ? undefined : !base.adult,
       hidden: !!value("hidden") === base.hidden ? undefined : !base.hidden,
     };
     const params = { path: { name } };
@@ -72,6 +80,13 @@ function ListingForm({ kind, name, latest }: Props & { latest: Schema<"Listing">
               initial={base.rating || ""}
             />
           </div>
+          <div class="fields">
+            <Field label="Released on" name="released" type="date" initial={base.released} />
+            <Field label="TMDB ID" name="tmdb_id" type="number" min={0} initial={base.tmdb_id || ""} />
+          </div>
+          <Field label="Genres" name="genres" initial={base.genres?.join(", ")} hint="The default is its tags." />
+          <Field label="Cast" name="cast" initial={base.cast?.join(", ")} />
+          <Field label="Directors" name="directors" initial={base.directors?.join(", ")} />
           <Field
             label="Series"
             name="series"
@@ -100,8 +115,10 @@ function ListingForm({ kind, name, latest }: Props & { latest: Schema<"Listing">
             hint={pictureHint}
           />
           <Field label="Number" name="number" type="number" min={0} initial={base.number || ""} />
+          <Field label="Age rating" name="age_rating" initial={base.age_rating} />
         </div>
       )}
+      <Field label="Only for adults" name="adult" type="checkbox" initial={base.adult} />
       <Field
         label="Hidden"
         name="hidden"

@@ -140,7 +140,13 @@ function Details({ series: s }: { series: Schema<"Series"> }) {
     // What is not sent keeps following the library.
     const changed = (field: string, was = "") => (value(field) === was ? undefined : value(field));
     const hidden = !!value("hidden") === !!s.hidden ? undefined : !s.hidden;
-    const change = { title: changed("title", s.title), description: changed("description", s.description), hidden };
+    const change = {
+      title: changed("title", s.title),
+      description: changed("description", s.description),
+      age_rating: changed("age_rating", s.age_rating),
+      adult: !!value("adult") === !!s.adult ? undefined : !s.adult,
+      hidden,
+    };
     const saved = await body(
       api.PATCH("/api/v1/catalog/series/{name}", { params: { path: { name: s.name } }, body: change }),
     );
@@ -158,6 +164,8 @@ function Details({ series: s }: { series: Schema<"Series"> }) {
           hint="Schedules and packages that name the series follow its new title."
         />
         <Field label="Description" name="description" rows={3} initial={s.description} />
+        <Field label="Age rating" name="age_rating" initial={s.age_rating} hint="A change applies to all episodes." />
+        <Field label="Only for adults" name="adult" type="checkbox" initial={s.adult} />
         <Field
           label="Hidden"
           name="hidden"
