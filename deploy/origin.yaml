@@ -498,10 +498,11 @@ channels:
     # What follows the dot in a number such as 7.1. (live)
     sub_number: 0
     # The channel's ID in catalog.guide and in apps. Without it, weir searches the
-    # file for the channel's name and title, and apps receive NAME.weir. (live)
+    # file for the channel's name and title, and apps receive NAME.weir. With none,
+    # it takes nothing from the file. (live)
     #guide_id: news.example
     # The channel's display-name in catalog.guide, if that is not its title. It
-    # counts only if the file lacks the channel's ID. (live)
+    # counts only without a guide_id. (live)
     #guide_name: News Twenty-Four
     # How much later the channel airs its programmes than catalog.guide says, such as
     # 1h for a "+1" channel. (live)

@@ -45,8 +45,9 @@ type RenditionInfo struct {
 	Name          string    `json:"name"`
 	Path          string    `json:"path"` // of the playlist as it is pushed
 	Codecs        string    `json:"codecs"`
-	First         uint64    `json:"first"` // media sequence number of the first segment listed
-	Last          uint64    `json:"last"`  // and of the last; First-1 when nothing is listed
+	Height        int       `json:"height,omitempty"` // of its video
+	First         uint64    `json:"first"`            // media sequence number of the first segment listed
+	Last          uint64    `json:"last"`             // and of the last; First-1 when nothing is listed
 	Gaps          uint64    `json:"gaps"`
 	Discontinuity uint64    `json:"discontinuity_sequence"`
 	Bandwidth     int64     `json:"bandwidth"`         // bits a second, peak
@@ -157,11 +158,15 @@ func (c *channel) info() StreamInfo {
 		r := r.Status()
 		s.Ended = s.Ended && r.Ended
 		peak, average := r.BitRates()
+		height := 0
+		for _, t := range r.Tracks {
+			height = max(height, t.Height)
+		}
 		s.Renditions = append(s.Renditions, RenditionInfo{
 			Name: r.Name, Path: r.Path, Codecs: strings.Join(pushed.Codecs(r.Tracks, cmaf.Video, cmaf.Audio, cmaf.Text), ","),
 			First: r.Next - uint64(len(r.Window)), Last: r.Next - 1,
 			Gaps: r.GapCount, Discontinuity: r.Timeline,
-			Bandwidth: peak, Average: average, Parts: len(r.Parts), Ends: r.Ends(),
+			Height: height, Bandwidth: peak, Average: average, Parts: len(r.Parts), Ends: r.Ends(),
 			Pending: c.switcher.Pending(r.Rendition), Waiting: r.View.Live.Waiting(), LastPublished: r.Last, Dead: r.Gone,
 		})
 	}

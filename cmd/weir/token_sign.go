@@ -153,7 +153,7 @@ func link(text, raw string, claims token.Claims, now time.Time) (string, error) 
 }
 
 // ownPath matches where a path of weir's edge begins.
-var ownPath = regexp.MustCompile(`/(live|vod|catalog|play|embed)/|/(playlist\.m3u|guide\.xml|(catalog|discover|lineup)\.json)$`)
+var ownPath = regexp.MustCompile(`/(live|vod|catalog|play|embed)/|/((playlist|channels)\.m3u|(guide|device)\.xml|(catalog|discover|lineup)\.json)$`)
 
 // cutBeforeToken removes what a proxy has put before the token in the path of a URL, such as "/tv", and returns it.
 func cutBeforeToken(u *url.URL) (subPath string) {

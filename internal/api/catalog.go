@@ -59,11 +59,27 @@ type GuideChannel struct {
 	Keeps  Seconds    `json:"keeps,omitzero"`   // How far back it can be recorded; absent without DVR.
 	Now    *Programme `json:"now,omitempty"`    // What is on.
 	Next   *Programme `json:"next,omitempty"`   // What follows within seven days.
+
+	SubNumber int      `json:"sub_number,omitempty"` // What follows the dot in a number such as 7.1.
+	GuideID   string   `json:"guide_id,omitempty"`   // Its ID in the EPG's sources, if one is set.
+	ByName    *Station `json:"by_name,omitempty"`    // What it has found there by its name instead.
+}
+
+// A Station is a channel that has programmes in a source of the EPG.
+type Station struct {
+	GuideID string `json:"guide_id"` // Its ID. A channel with this guide_id has its programmes.
+	Title   string `json:"title"`    // Its first display-name, or else its ID.
+}
+
+// Stations lists the channels of the EPG's sources.
+type Stations struct {
+	Stations []Station `json:"stations"` // The stations, by their likeness and then by title.
+	Total    int       `json:"total"`    // How many match, on all pages.
 }
 
 // Guide lists what is on now and next on each channel.
 type Guide struct {
-	Channels []GuideChannel `json:"channels"`          // The channels by number, then by title; hidden ones come last.
+	Channels []GuideChannel `json:"channels"`          // The channels in the order of apps' lists; hidden ones come last.
 	Total    int            `json:"total"`             // How many match, on all pages.
 	Sources  []GuideSource  `json:"sources,omitempty"` // The files and URLs of catalog.guide on the origin that responds, in their order.
 }

@@ -308,7 +308,10 @@ func catalogOperations() []Operation {
 	return []Operation{
 		{ID: "listNowAndNext", Route: "GET /api/v1/catalog/channels", Summary: "List what is on now and next on each channel",
 			Allow: Local, Redact: Nothing, Audit: Silent, Forward: AfterSync,
-			Query: paged("name or title"), Responses: ok(Guide{})},
+			Query: append(paged("name or title"), optional("epg", "", "missing for the channels without programmes, or by_name for those that have found theirs by name.")), Responses: ok(Guide{})},
+		{ID: "listStations", Route: "GET /api/v1/catalog/stations", Summary: "List the channels that the EPG's sources have",
+			Allow: Local, Redact: Nothing, Audit: Silent, Forward: AfterSync,
+			Query: append(paged("ID or names"), optional("like", "", "A title. The most similar names come first.")), Responses: ok(Stations{})},
 		{ID: "getChannelListing", Route: "GET /api/v1/catalog/channels/{name}", Summary: "Get a channel's listing",
 			Allow: Local, Redact: Nothing, Audit: Silent, Forward: AfterSync,
 			Responses: ok(Listing{})},

@@ -58,12 +58,14 @@ type Entry struct {
 	Adult       bool     `json:"adult,omitempty"`      // likewise
 
 	// Only for channels.
-	Number    int    `json:"number,omitempty"`
-	SubNumber int    `json:"sub_number,omitempty"` // the 1 of 7.1
-	Radio     bool   `json:"radio,omitempty"`
-	GuideID   string `json:"guide_id,omitempty"` // its ID in /guide.xml
-	CatchUp   int64  `json:"catchup,omitempty"`  // in seconds
-	Steady    bool   `json:"steady,omitempty"`   // it has steady.m3u8, which older origins lack
+	Number    int     `json:"number,omitempty"`
+	SubNumber int     `json:"sub_number,omitempty"` // the 1 of 7.1
+	Radio     bool    `json:"radio,omitempty"`
+	GuideID   string  `json:"guide_id,omitempty"` // its ID in /guide.xml
+	CatchUp   int64   `json:"catchup,omitempty"`  // in seconds
+	Steady    bool    `json:"steady,omitempty"`   // it has steady.m3u8, which older origins lack
+	Tuner     string  `json:"tuner,omitempty"`    // its number in /guide.xml, which no other has; older origins give none
+	Lowest    Quality `json:"lowest,omitzero"`    // when it was last published; zero: not known
 
 	// Only for videos.
 	Season    int     `json:"season,omitempty"`
@@ -74,6 +76,12 @@ type Entry struct {
 	Added     int64   `json:"added,omitempty"`     // in Unix seconds
 	Subtitled bool    `json:"subtitled,omitempty"` // it has subtitles, and video.mkv with them
 	Credits
+}
+
+// A Quality is that of a rendition.
+type Quality struct {
+	Height  int   `json:"height"`  // in lines
+	Bitrate int64 `json:"bitrate"` // in bits a second
 }
 
 // Credits describe a video or a series.

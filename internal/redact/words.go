@@ -30,7 +30,7 @@ func (s set) has(word string) bool { return s[strings.ToLower(word)] }
 // pathWords make up the names in paths. None is a likely password, such as "test", "admin" or "demo".
 var pathWords = setOf(`
 	live vod play embed files catalog ingest movie series timeshift tags guide epg xml playlist lineup status discover login
-	player api get xmltv weir steering time whole index master manifest chunklist steady simple iframes init archive mono
+	player panel device post api get xmltv weir steering time whole index master manifest chunklist steady simple iframes init archive mono
 	poster thumbnails chapters sheet logo main controls shaka decrypt licences ready healthy metrics favicon robots
 	stream streams streaming channel channels ch cam realmonitor axis media app seg segment chunk part sub track
 	hd sd uhd hi lo high low mid v a p text subtitles en de es fr it nl pt`)

@@ -4,7 +4,7 @@
 // It promises that an answer is the same for all viewers, and on all origins that know the same; that caches keep it
 // no longer than until the next programme begins; and that no title breaks a format.
 //
-// What [Catalog.Edit] and [Catalog.SetProgrammes] say wins over the [Contents], and those win over XMLTV.
+// What [Catalog.Edit] and [Catalog.SetProgrammes] say wins over [Catalog.Import], that over the [Contents], and those over XMLTV.
 package catalog
 
 import (
@@ -117,6 +117,10 @@ type Options struct {
 	Elsewhere func(channel string) bool
 	// Radio reports whether a channel is published here, and then whether without video. nil: none is.
 	Radio func(channel string) (radio, published bool)
+	// Qualities returns the lowest quality of each channel that is published here with video. nil: none is known.
+	Qualities func() map[string]Quality
+	// Image returns what viewers receive in the place of an image's URL. It must not wait. nil: they receive the URL.
+	Image func(ImageRef) string
 
 	Log        *slog.Logger          // nil: discard
 	Registerer prometheus.Registerer // nil: metrics are kept but not registered
@@ -211,6 +215,9 @@ func (c *Catalog) Run(ctx context.Context) error {
 	if c.opts.Radio != nil {
 		every(time.Second/2, (&radios{entries: c.entries, view: c.view, opts: c.opts, next: map[string]nextCheck{}}).check)
 	}
+	if c.opts.Qualities != nil {
+		every(2*time.Second, (&qualities{entries: c.entries, opts: c.opts}).check)
+	}
 	every(time.Hour, c.recorder.forgetRemoved)
 	var yesterday time.Time // entries expire a day late, so that a clock that is wrong for hours erases nothing
 	every(24*time.Hour, func() {
@@ -271,7 +278,7 @@ func (c *Catalog) view() *view {
 		from.guide = nil
 	}
 	if c.current == nil || c.current.sources != from {
-		c.current = newView(from, c.entries, c.opts.Library, c.current)
+		c.current = newView(from, c.entries, &c.opts, c.current)
 	}
 	for name, x := range changed {
 		c.current.table.set(name, x)

@@ -35,9 +35,14 @@ type value struct {
 	Programme *Programme `json:"programme,omitempty"` // at programme/CHANNEL/START
 	Recording *Recording `json:"recording,omitempty"` // at recording/NAME
 	Radio     bool       `json:"radio,omitempty"`     // at radio/CHANNEL
+	Lowest    Quality    `json:"lowest,omitzero"`     // at quality/CHANNEL
 	Renamed   string     `json:"renamed,omitempty"`   // at series/DIGEST: the title that this series has received
 	Former    string     `json:"former,omitempty"`    // with Renamed: the title that it had
 	Expires   time.Time  `json:"expires,omitzero"`    // from when it may be dropped; zero: never
+
+	Imported *Imported `json:"imported,omitempty"` // with Edit, which then is Own over this
+	Own      Edit      `json:"own,omitzero"`
+	OwnImage bool      `json:"own_image,omitempty"` // with Edit: the operator is known to have named its image
 }
 
 // An entry is a record. That of a removal has only a version, and perhaps an expiry.

@@ -19,6 +19,7 @@ import (
 )
 
 // idKind is that of the records which say, for each ID that an origin has chosen, what it names. They are never removed.
+// Those below [lineup.FirstID] are the numbers of [view.tunerNumbers].
 const idKind = "id"
 
 // ids chooses the IDs of the lineup. Each name has its own sequence of hashes, and gets the first that no other name
@@ -54,13 +55,18 @@ func (s *ids) of(name string) int {
 	for sum := sha256.Sum256([]byte(name)); ; sum = sha256.Sum256(sum[:]) {
 		id := lineup.FirstID + int(binary.BigEndian.Uint64(sum[:])%(lineup.LastID-lineup.FirstID+1))
 		if s.names[id] == "" {
-			value, _ := json.Marshal(name) // a string always has a form
-			s.names[id], s.unsaved = name, append(s.unsaved, records.Record{Kind: idKind, Key: strconv.Itoa(id), Value: value})
+			s.claim(id, name)
 		}
 		if s.names[id] == name {
 			return id
 		}
 	}
+}
+
+// claim gives a free ID to a name. The caller holds s.mu.
+func (s *ids) claim(id int, name string) {
+	value, _ := json.Marshal(name) // a string always has a form
+	s.names[id], s.unsaved = name, append(s.unsaved, records.Record{Kind: idKind, Key: strconv.Itoa(id), Value: value})
 }
 
 // saveIDs stores the new IDs, and logs a failure once.

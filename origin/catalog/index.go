@@ -53,7 +53,7 @@ func (v *view) findEntry(path string) *list {
 			if f.Series != "" {
 				f.series = v.series[slugOf(f.Series)]
 			}
-			return &list{films: []*film{f}}
+			return &list{films: []*film{new(v.withPosters(*f))}}
 		}
 	}
 	return nil

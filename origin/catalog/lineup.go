@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -15,10 +14,7 @@ import (
 
 // lineup renders [lineup.Path].
 func (v *view) lineup() (text []byte, changes time.Time) {
-	ids := v.entries.ids
-	if err := ids.feed.Sync(context.Background()); err != nil {
-		v.entries.log.Warn("the stored IDs of the lineup could not be read", "error", err)
-	}
+	ids, numbers := v.entries.ids, v.tunerNumbers() // which reads the stored IDs
 	l := lineup.Lineup{Channels: []*lineup.Entry{}, Videos: []*lineup.Entry{}, Hidden: map[string]*lineup.Entry{}}
 	groupOf := map[string]string{} // by tag
 	groups := func(tags []string) (all []string) {
@@ -41,10 +37,11 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 		}
 	}
 	set := v.streamIDs()
-	for _, c := range v.all.channels {
+	for i, c := range v.all.channels {
 		e := &lineup.Entry{Dir: "/live/" + c.Name + "/", ID: c.StreamID, Title: c.Title, Description: c.Description, Image: c.Image,
 			Groups: groups(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second), Steady: !v.contents.NoSteady}
 		e.SubNumber, e.Radio, e.AgeRating, e.Adult = c.SubNumber, c.Radio, c.AgeRating, c.Adult
+		e.Tuner, e.Lowest = numbers[i], v.entries.get(qualityKey(c.Name)).Lowest
 		if set[e.ID] != c.Name {
 			e.ID = ids.of(e.Dir)
 		}

@@ -29,12 +29,12 @@ type Listing struct {
 
 	// Only for channels.
 	Number   int    // its place in the list; 0: after those that have one
-	GuideID  string // its ID in XMLTV. "": the file is searched for its name, and apps receive NAME.weir
+	GuideID  string // its ID in XMLTV. "": the file is searched for its names, and apps receive NAME.weir
 	StreamID int    // its ID in the Xtream Codes API; 0: the origin chooses one
 
 	SubNumber  int           // the 1 of 7.1
 	Order      int           // its place among those with the same number or none; 0: after those that have one, by title
-	GuideName  string        // its name in XMLTV, which is tried before its title if XMLTV lacks its ID
+	GuideName  string        // its name in XMLTV, which is tried before its title if it has no GuideID
 	GuideShift time.Duration // how much later it airs its programmes than XMLTV says
 
 	// Only for videos, but for AgeRating and Adult.
@@ -301,13 +301,24 @@ func (c *Catalog) EditChannels(edits map[string]Edit) error {
 
 // edited returns the value that lays an edit over the earlier ones.
 func (c *Catalog) edited(key string, e Edit) *value {
-	return &value{Edit: e.over(cmp.Or(c.entries.get(key).Edit, &Edit{}))}
+	v := c.entries.get(key).value
+	v.OwnImage = v.OwnImage || e.Image != nil
+	return v.layered(*e.over(new(v.own())), v.Imported)
 }
 
-// Reset takes back all edits of a channel or VOD title, also of one that is gone.
+// Reset takes back all edits of a channel or VOD title, also of one that is gone. What a list says of a channel stays
+// while there is that channel.
 func (c *Catalog) Reset(kind Kind, name string) error {
-	if _, err := c.Listing(kind, name); err != nil && c.entries.get(kind.key(name)).Edit == nil {
-		return err
+	key := kind.key(name)
+	_, gone := c.Listing(kind, name)
+	if gone != nil && c.entries.get(key).Edit == nil {
+		return gone
 	}
-	return c.entries.update(func() (changes, error) { return changes{kind.key(name): nil}, nil })
+	return c.entries.update(func() (changes, error) {
+		said := c.entries.get(key).Imported
+		if said == nil || gone != nil {
+			return changes{key: nil}, nil
+		}
+		return changes{key: value{}.layered(Edit{}, said)}, c.checkStreamIDs(map[string]Edit{name: said.Edit})
+	})
 }

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"strconv"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -11,6 +12,7 @@ import (
 type metrics struct {
 	requests   *prometheus.CounterVec
 	channels   prometheus.Gauge
+	withoutEPG prometheus.Gauge
 	reads      *prometheus.CounterVec
 	guideEnd   prometheus.Gauge
 	recordings *prometheus.GaugeVec
@@ -26,6 +28,7 @@ func newMetrics(reg prometheus.Registerer, films func() float64) *metrics {
 		channels:   f.Labelled(prometheus.Labels{"kind": string(KindChannel)}).Gauge(entries, entriesHelp),
 		reads:      metric.Begin(f.CounterVec("weir_catalog_guide_reads_total", "Readings of the sources of the EPG.", "result"), "ok", "failed"),
 		recordings: f.GaugeVec("weir_catalog_recordings", "Recordings by the EPG that are pending, or have failed.", "state"),
+		withoutEPG: f.Gauge("weir_catalog_channels_without_epg", "Listed channels that have no programmes from now on."),
 		guideEnd:   f.Gauge("weir_catalog_guide_end_timestamp_seconds", "When the last programme from catalog.guide ends; 0 without any."),
 	}
 	for _, format := range []string{"json", "m3u", "xmltv"} {
@@ -48,14 +51,19 @@ func (m *metrics) read(ok bool) {
 }
 
 func (m *metrics) observe(v *view) {
-	var listed, end int64
+	var listed, withoutEPG, end int64
+	now := time.Now()
 	for _, c := range v.table.all() {
 		if !c.Hidden {
 			listed++
 		}
+		if c.lacksEPG(now) {
+			withoutEPG++
+		}
 		end = max(end, c.filed.Ends().Unix())
 	}
 	m.channels.Set(float64(listed))
+	m.withoutEPG.Set(float64(withoutEPG))
 	m.guideEnd.Set(float64(end))
 	in := map[State]float64{}
 	for _, r := range v.recordings {

@@ -11,7 +11,7 @@ import (
 // An Item is a channel or VOD title in the lists for operators, which also have the hidden ones.
 type Item struct {
 	Name, Title        string
-	Number             int
+	Number, SubNumber  int
 	Hidden             bool
 	Series, SeriesName string // the title of its series, and the name in paths
 	Text               string // its name and title in lower case, for a search
@@ -19,7 +19,7 @@ type Item struct {
 
 func itemOf(name string, l *Listing) Item {
 	title := l.FullTitle(l.Title)
-	i := Item{Name: name, Title: title, Number: l.Number, Hidden: l.Hidden, Series: l.Series, Text: name + " " + strings.ToLower(title)}
+	i := Item{Name: name, Title: title, Number: l.Number, SubNumber: l.SubNumber, Hidden: l.Hidden, Series: l.Series, Text: name + " " + strings.ToLower(title)}
 	if l.Series != "" {
 		i.SeriesName = slugOf(l.Series)
 	}

@@ -31,6 +31,9 @@ type channel struct {
 	order string         // what its title is sorted by
 	told  []Programme    // by SetProgrammes
 	filed *guide.Channel // by XMLTV; nil: nothing
+
+	matched *Station // that it has found by its name; nil: none
+	logo    ImageRef // unless XMLTV has named it
 }
 
 // past returns how far back the EPG of a channel goes. It counts from the last whole hour, so programmes are kept
@@ -47,8 +50,8 @@ func (v *view) listChannels() {
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.channels)) {
 		c := v.channels[name]
-		c.id = name + idSuffix
-		if c.GuideID != "" && !c.Hidden && !taken[c.key] { // an HD and an SD channel may have one EPG
+		c.id, c.Image = name+idSuffix, v.logoOf(c)
+		if c.GuideID != "" && !c.wantsNoGuide() && c.GuideShift == 0 && !c.Hidden && !taken[c.key] { // an HD and an SD channel may have one EPG
 			c.id, taken[c.key] = c.GuideID, true
 		}
 		if !c.Hidden {
@@ -181,7 +184,7 @@ func (v *view) unknownIDs() string {
 	}
 	var all []string
 	for _, c := range v.table.all() {
-		if c.GuideID != "" && c.filed.Ends().Before(time.Now()) {
+		if c.GuideID != "" && !c.wantsNoGuide() && c.filed.Ends().Before(time.Now()) {
 			all = append(all, c.Name+" ("+c.GuideID+")")
 		}
 	}
@@ -204,7 +207,7 @@ func (v *view) wants() guide.Wants {
 		return w
 	}
 	for _, c := range v.table.all() {
-		w.Channels[c.key] = max(w.Channels[c.key], c.past()+time.Hour)
+		w.Channels[c.key] = max(w.Channels[c.key], c.past()+time.Hour+max(c.GuideShift, 0))
 	}
 	return w
 }

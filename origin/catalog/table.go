@@ -68,12 +68,13 @@ func (t *table) merge(name string) *channel {
 		return nil
 	}
 	c := &channel{Channel: *t.given[name], told: t.entries.programmes(name)}
-	if e := t.entries.get(KindChannel.key(name)).Edit; e != nil {
-		c.Listing = e.apply(c.Listing)
+	e := t.entries.get(KindChannel.key(name))
+	if e.Edit != nil {
+		c.Listing = e.Edit.apply(c.Listing)
 	}
-	c.key = guide.Key(cmp.Or(c.GuideID, name))
-	if t.guide != nil && t.guide.Channels[c.key] != nil {
-		c.filed = t.guide.Channels[c.key]
+	c.logo = e.logoRef(c.Image)
+	c.findStation(t.guide)
+	if c.filed != nil {
 		c.Title, c.Image = cmp.Or(c.Title, c.filed.Title), cmp.Or(c.Image, c.filed.Logo)
 	}
 	c.Radio = c.Radio || t.entries.get(radioKey(name)).Radio

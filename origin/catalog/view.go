@@ -25,8 +25,9 @@ type sources struct {
 type view struct {
 	sources
 	entries    *entries
-	library    Library          // nil: there is none
-	named      map[string]*Film // of the contents
+	library    Library               // nil: there is none
+	serveImage func(ImageRef) string // as [Options.Image]
+	named      map[string]*Film      // of the contents
 	table      *table
 	recordings []*Recording // that are pending or have failed, by start
 
@@ -67,8 +68,8 @@ type list struct {
 func (l *list) len() int { return len(l.channels) + len(l.films) }
 
 // newView returns the view that follows last, which may be nil.
-func newView(from sources, all *entries, library Library, last *view) *view {
-	v := &view{sources: from, entries: all, library: library, recordings: all.recordings(false)}
+func newView(from sources, all *entries, o *Options, last *view) *view {
+	v := &view{sources: from, entries: all, library: o.Library, serveImage: o.Image, recordings: all.recordings(false)}
 	if last != nil && last.contents == from.contents {
 		v.named = last.named
 	} else {
@@ -86,7 +87,7 @@ func newView(from sources, all *entries, library Library, last *view) *view {
 		v.table = last.table
 	}
 	v.withChannels = sync.OnceValue(func() *view {
-		l := &view{sources: from, entries: all, library: library, named: v.named, table: v.table}
+		l := &view{sources: from, entries: all, library: o.Library, serveImage: o.Image, named: v.named, table: v.table}
 		l.listChannels()
 		l.channelItems = sync.OnceValue(l.listChannelItems)
 		return l
@@ -97,12 +98,12 @@ func newView(from sources, all *entries, library Library, last *view) *view {
 // withLists returns a view that also lists the VOD titles of the contents and these of the library.
 func (v *view) withLists(stored []Film) *view {
 	l := &view{sources: v.sources, entries: v.entries, library: v.library, named: v.named, channels: v.channels, all: v.all,
-		table: v.table, stored: stored, tags: map[string]*list{},
+		serveImage: v.serveImage, table: v.table, stored: stored, tags: map[string]*list{},
 		series: map[string]*series{}, documents: map[string]*document{}}
 	films := make([]film, 0, len(v.contents.Films)+len(stored))
 	for _, source := range [][]Film{v.contents.Films, stored} {
 		for _, f := range source {
-			films = append(films, v.merged(f))
+			films = append(films, v.withPosters(v.merged(f)))
 		}
 	}
 	l.listFilms(films)

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -113,8 +114,8 @@ func xmlText(s string) string { return guide.Escape(oneLine(s)) }
 func (v *view) xmltv(ctx context.Context, to io.Writer, hour time.Time, whole bool) (err error) {
 	w := bufio.NewWriterSize(to, 32<<10) // Flush returns its first error
 	_, _ = w.WriteString("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<!DOCTYPE tv SYSTEM \"xmltv.dtd\">\n<tv generator-info-name=\"weir\">\n")
-	for _, c := range v.all.channels {
-		_, _ = w.WriteString(c.xmltv())
+	for i, number := range v.tunerNumbers() {
+		_, _ = w.WriteString(v.all.channels[i].xmltv(number))
 	}
 	var line []byte
 	for _, c := range v.all.channels {
@@ -144,8 +145,9 @@ func (v *view) xmltv(ctx context.Context, to io.Writer, hour time.Time, whole bo
 	return w.Flush()
 }
 
-// xmltv returns a channel's line. The title and logo of the catalogue come before those of XMLTV.
-func (c *channel) xmltv() string {
+// xmltv returns a channel's line. The title and logo of the catalogue come before those of XMLTV. Media servers find
+// a tuner's channel by the display-name that is its number.
+func (c *channel) xmltv(number string) string {
 	var from guide.Channel
 	if c.filed != nil {
 		from = *c.filed
@@ -153,8 +155,10 @@ func (c *channel) xmltv() string {
 	if c.Title != from.Title || from.Names == "" {
 		from.Names = "<display-name>" + xmlText(c.Title) + "</display-name>" + from.Names
 	}
+	from.Names += "<display-name>" + number + "</display-name>"
+	logo := cmp.Or(c.logo.URL, from.Logo)
 	// An image on this origin would need the viewer's token, and the M3U has that.
-	if icon := `<icon src="` + xmlText(c.Image) + `"`; c.Image != "" && !isPath(c.Image) && !strings.HasPrefix(from.Links, icon) {
+	if icon := `<icon src="` + xmlText(logo) + `"`; logo != "" && !isPath(logo) && !strings.HasPrefix(from.Links, icon) {
 		from.Links = icon + "/>" + from.Links
 	}
 	return `<channel id="` + xmlText(c.id) + `">` + from.Names + "<display-name>" + xmlText(c.Name) + "</display-name>" + from.Links + "</channel>\n"

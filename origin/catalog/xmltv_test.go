@@ -36,7 +36,7 @@ func TestTheEPGIsPassedOnWhole(t *testing.T) {
 		r.run()
 		_, text := r.get("/guide.xml")
 		same(t, linesOf(text, "<channel"), `<channel id="news.weir"><display-name lang="en">News</display-name><display-name lang="de">Nachrichten</display-name>`+
-			`<display-name>news</display-name><icon src="http://a/b" width="1"/><url>http://a/</url></channel>`+"\n")
+			`<display-name>1001</display-name><display-name>news</display-name><icon src="http://a/b" width="1"/><url>http://a/</url></channel>`+"\n")
 		const slot = `<programme start="20000101000000 +0000" stop="20000101010000 +0000" channel="news.weir" `
 		same(t, linesOf(text, "<programme"), slot+`clumpidx="0/2"><title lang="en">Weather</title><title lang="de">Wetter</title></programme>`+"\n"+
 			slot+`clumpidx="1/2"><title>Sport</title><new/></programme>`+"\n"+

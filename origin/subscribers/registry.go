@@ -84,6 +84,9 @@ func (r *Registry) size() float64 {
 	return float64(len(r.byKey))
 }
 
+// IsEmpty reports whether there is no subscriber.
+func (r *Registry) IsEmpty() bool { return r.size() == 0 }
+
 // Feed returns the server of the feed.
 func (r *Registry) Feed() *Feed { return r.feed }
 

@@ -12,7 +12,8 @@ import (
 	"weir/bench/tier"
 )
 
-// An operator sees which source of the EPG works and why another does not, and no password.
+// An operator sees which source of the EPG works and why another does not, and no password. They choose the
+// EPG of a channel that has found none.
 func TestTheSourcesOfTheEPGInChromium(t *testing.T) {
 	story(t, tier.Players)
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -23,7 +24,7 @@ func TestTheSourcesOfTheEPGInChromium(t *testing.T) {
 		fmt.Fprintf(w, `<tv><programme channel="news" start="%s"><title>Headlines</title></programme></tv>`, time.Now().UTC().Format("20060102150405"))
 	}))
 	t.Cleanup(provider.Close)
-	n := served.Start(t, served.Options{Weir: weirBinary, Config: fmt.Sprintf(`origin: {channels: {news: {title: News 24}},
+	n := served.Start(t, served.Options{Weir: weirBinary, Config: fmt.Sprintf(`origin: {channels: {news: {title: News 24}, other: {title: Newsroom}},
  catalog: {guide: ["%s/guide.xml", "%[1]s/xmltv.php?password=hunter2"]}}`, provider.URL)})
 	p := chromium.Visit(t, n.Admin+"/#/epg")
 	p.LogIn(n.Token)
@@ -35,4 +36,14 @@ func TestTheSourcesOfTheEPGInChromium(t *testing.T) {
 	p.Hides("hunter2")
 	p.Screenshots("sources")
 	p.Accessible()
+
+	p.Click("Without EPG")
+	p.ShowsIn("tr", "Newsroom", "fits none")
+	p.Hides("News 24")
+	p.Click("Choose EPG")
+	p.Shows("1 channel found")
+	p.Screenshots("choose")
+	p.Accessible()
+	p.Click("Save")
+	p.Shows("No channel lacks an EPG")
 }

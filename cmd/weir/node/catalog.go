@@ -30,6 +30,8 @@ type catalogPart struct {
 	// for any other channel.
 	schedule func(channel string) (programmes func(from, to time.Time) []catalog.Programme, catchUp time.Duration)
 
+	noSubscribers func() bool
+
 	served  *catalog.Catalog
 	opened  time.Time
 	reloads atomic.Uint64 // counts changes of the schedules, which follow those of the config
@@ -69,7 +71,7 @@ func (b *originNode) openCatalog(cfg *config.Origin) (err error) {
 			_, err := b.jobs.MakeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end})
 			return err
 		}}
-	o.Changes = b.catalogChanges
+	o.Changes, o.Qualities = b.catalogChanges, b.qualities
 	if cfg.Store.Dir != "" {
 		o.Dir, o.KeepFree = filepath.Join(cfg.Store.Dir, "catalog"), int64(cfg.Store.KeepFree)
 	}
@@ -117,6 +119,15 @@ func (b *originNode) fleetListings() *channels.FleetListings {
 	b.configureSchedules(m)
 	p.merged.Store(m)
 	return m
+}
+
+// qualities returns the lowest quality of each channel here. Only subscribers' lists need that, and a store without records
+// may still join a pair.
+func (b *originNode) qualities() map[string]catalog.Quality {
+	if b.catalog.noSubscribers() {
+		return nil
+	}
+	return channels.LowestQualities(b.origin.Streams())
 }
 
 // isElsewhere reports whether a channel is placed on another origin of the fleet.

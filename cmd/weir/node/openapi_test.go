@@ -295,6 +295,8 @@ func (w walker) walkCatalogue() {
 		POST catalog/channels/news/programmes {"programmes": [{"title": "Weather", "start": "%[1]s", "end": "%[2]s"}]}
 		GET catalog/channels/news/programmes
 		GET catalog/channels
+		GET catalog/channels?epg=missing
+		GET catalog/stations?like=News
 		POST recordings {"channel": "news", "programme": "Weather", "asset": "weather", "after": 60}
 		GET recordings
 		DELETE recordings/weather

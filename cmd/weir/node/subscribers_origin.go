@@ -33,6 +33,7 @@ func (b *originNode) openSubscribers(cfg *config.Origin) error {
 		c.add(func() { registry.SetSecrets(next.Subscribers.Secrets()) }, nil)
 		return nil
 	})
+	b.catalog.noSubscribers = registry.IsEmpty
 	b.subscribers, b.rights.packages = registry.Feed(), registry.LimitedPackages
 	b.routes, b.warners = append(b.routes, admin.SubscriberRoutes(registry)...), append(b.warners, registry.Warnings)
 	b.life.background("subscribers", registry.Run)

@@ -24,6 +24,7 @@ func CatalogRoutes(c *catalog.Catalog) []Route {
 	a, films := catalogAPI{c, catalog.KindChannel}, catalogAPI{c, catalog.KindFilm}
 	return []Route{
 		{"listNowAndNext", a.nowAndNext},
+		{"listStations", a.stations},
 		{"getChannelListing", a.show},
 		{"editChannelListing", a.edit},
 		{"resetChannelListing", a.reset},
@@ -139,14 +140,20 @@ func (a catalogAPI) nowAndNext(r *http.Request) (int, any, error) {
 		return 0, nil, err
 	}
 	overview := a.catalog.Overview()
-	page, total := pageOf(p, overview.Channels(), textOfItem)
+	channels, err := channelsByEPG(r, overview)
+	if err != nil {
+		return 0, nil, err
+	}
+	page, total := pageOf(p, channels, textOfItem)
 	out := api.Guide{Channels: []api.GuideChannel{}, Total: total}
 	for _, s := range a.catalog.Guides() {
 		out.Sources = append(out.Sources, api.GuideSource(s))
 	}
 	for _, c := range page {
 		now, next := overview.NowAndNext(c.Name)
+		match := overview.Match(c.Name)
 		out.Channels = append(out.Channels, api.GuideChannel{Name: c.Name, Title: c.Title, Number: c.Number, Hidden: c.Hidden,
+			SubNumber: c.SubNumber, GuideID: match.GuideID, ByName: stationOf(match.ByName),
 			Keeps: api.Seconds(overview.Keeps(c.Name)), Now: a.programmeOf(c.Name, now), Next: a.programmeOf(c.Name, next)})
 	}
 	return http.StatusOK, out, nil

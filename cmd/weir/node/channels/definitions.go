@@ -162,6 +162,11 @@ func (d definitions) accept(name string, own api.Settings, whole bool, check vet
 		return nil, err
 	}
 	d.keepOnDemand(name, own, c)
+	if d.Catalog != nil && !(slices.Equal(c.Input, before.Input) && reflect.DeepEqual(c.Ladder, before.Ladder)) {
+		if err := d.Catalog.ForgetQuality(name); err != nil {
+			return nil, err
+		}
+	}
 	changes, now := api.Settings{}, c.Settings()
 	for key, was := range d.edited(name) {
 		// A form sends back what it has read. That is no edit, and goes on following the channel's list.

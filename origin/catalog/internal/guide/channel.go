@@ -24,6 +24,8 @@ const (
 // A Guide is the wanted part of one source, or of all. It never changes.
 type Guide struct {
 	Channels map[string]*Channel // by [Key]
+
+	directories []directory // of each source
 }
 
 // Key returns a channel's XMLTV ID as it is compared: apps disregard case, so EPGs do not keep to one.
@@ -35,6 +37,8 @@ type Channel struct {
 	Logo  string `json:"logo,omitempty"`
 	Names string `json:"names,omitempty"` // its display-name elements
 	Links string `json:"links,omitempty"` // its icon and url elements
+
+	LogoSource string `json:"-"` // the file or URL that has named Logo, with its secrets
 
 	spool           *Spool
 	settled, others []slot   // as [settle] returns them
@@ -116,6 +120,23 @@ func (c *Channel) settle() error {
 	settled, others := settle(kept)
 	c.settled, c.others = slotsOf(settled), slotsOf(others)
 	return nil
+}
+
+// Shifted returns the channel with programmes that are so much later.
+func (c *Channel) Shifted(by time.Duration) *Channel {
+	if c == nil || by == 0 {
+		return c
+	}
+	shift := func(slots []slot) []slot {
+		slots = slices.Clone(slots)
+		for i, s := range slots {
+			slots[i].start = uint32(max(s.begins().Add(by).Unix(), 0))
+		}
+		return slots
+	}
+	later := *c
+	later.settled, later.others, later.below = shift(c.settled), shift(c.others), c.below.Shifted(by)
+	return &later
 }
 
 // Between returns the settled programmes that overlap [from, to).

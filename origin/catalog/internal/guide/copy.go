@@ -26,6 +26,7 @@ type head struct {
 	Wanted     map[string]bool     `json:"wanted"`   // then
 	Validators validators          `json:"validators,omitzero"`
 	Channels   map[string]*Channel `json:"channels"`
+	Stations   map[string]*Station `json:"stations"`
 }
 
 // A savedProgramme has its XMLTV, and for older releases its title.
@@ -44,7 +45,7 @@ func save(ctx context.Context, name string, h head, r *reading) error {
 		return err
 	}
 	defer os.Remove(f.Name()) // a no-op after the rename
-	h.Channels = r.Channels
+	h.Channels, h.Stations = r.Channels, r.stations
 	if err := errors.Join(writeCopy(ctx, f, h), f.Sync(), f.Close()); err != nil {
 		return err
 	}
@@ -140,7 +141,9 @@ func restore(ctx context.Context, name string, disk Disk, whole bool) (h head, r
 					c.spool, r.Channels[key] = r.spool, c
 				}
 			}
-			h.Channels = nil
+			maps.DeleteFunc(h.Stations, func(_ string, s *Station) bool { return s == nil })
+			r.stations = h.Stations
+			h.Channels, h.Stations = nil, nil
 			return err
 		case !whole:
 			return errEnough

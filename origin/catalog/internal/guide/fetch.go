@@ -51,6 +51,18 @@ func Check(source string) (err error) {
 	return err
 }
 
+// HostOf returns the host of a source, perhaps with a port, or "" for a file.
+func HostOf(source string) string {
+	if !IsURL(source) {
+		return ""
+	}
+	in, err := inputOf(source)
+	if err != nil {
+		return ""
+	}
+	return in.Address().Host
+}
+
 // Shown returns what is known to be harmless of a source.
 func Shown(source string) string {
 	if !IsURL(source) {

@@ -51,7 +51,7 @@ func (w *Wants) settings() string { return fmt.Sprint(w.Zone, w.Languages, w.Lim
 
 // isOutdated reports whether the same text would give another EPG now.
 func (s *source) isOutdated(w *Wants) bool {
-	if s.good == nil || s.head.Settings != w.settings() {
+	if s.good == nil || s.good.stations == nil || s.head.Settings != w.settings() {
 		return true
 	}
 	for key := range w.Channels {
@@ -170,6 +170,10 @@ func (r *reading) keepPast(old *reading, keep map[string]time.Duration, now time
 	} else if now.Before(old.begins()) { // the clock is behind, or there is no past yet
 		now = begins
 	}
+	titles := map[string]bool{} // a station with one of these has only changed its ID
+	for _, s := range r.stations {
+		titles[s.Title()] = true
+	}
 	var text []byte
 	for key, was := range old.Channels {
 		c, from, until := r.Channels[key], since.Add(-keep[key]), now
@@ -183,6 +187,9 @@ func (r *reading) keepPast(old *reading, keep map[string]time.Duration, now time
 			}
 			c = r.channel(key)
 			c.Title, c.Logo, c.Names, c.Links = was.Title, was.Logo, was.Names, was.Links
+		}
+		if s := old.stations[key]; s != nil && len(past) > 0 && r.stations[key] == nil && !titles[s.Title()] {
+			r.stations[key] = s // so that it is still found by its name
 		}
 		room := max(maxOfChannel-len(c.settled)-len(c.others), 0)
 		for _, p := range past[max(len(past)-room, 0):] {

@@ -189,9 +189,14 @@ func (s *Sources) merge() {
 		if from.good == nil {
 			continue
 		}
+		g.directories = slices.Insert(g.directories, 0, directory{from.good.stations, from.good.aliases()})
 		for key, c := range from.good.Channels {
+			c = new(*c)
+			c.LogoSource = from.name
 			if below := g.Channels[key]; below != nil {
-				c = new(*c)
+				if c.Logo == "" {
+					c.LogoSource = below.LogoSource
+				}
 				c.Title, c.Logo, c.below = cmp.Or(c.Title, below.Title), cmp.Or(c.Logo, below.Logo), below
 				c.Names, c.Links = cmp.Or(c.Names, below.Names), cmp.Or(c.Links, below.Links)
 			}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -29,6 +30,9 @@ type reading struct {
 	ids     map[string]bool // of all channels in the source, also those that were not wanted; nil: unknown
 	skipped int             // programmes that cannot be used, but for those of channels that are not wanted
 	why     error           // of the first of those
+
+	stations map[string]*Station // by [Key]; nil: an earlier release has read it
+	byCore   map[string][]alias  // as aliases returns it
 
 	// settle sets these, as [Status] describes them.
 	channels, programmes int
@@ -69,8 +73,11 @@ type parser struct {
 	rankOf     func(lang string) int
 	seen, kept int // programmes
 	buffer     []byte
+	names      map[string][]string // of all channels, by [Key]
+	nameBytes  int
 
 	// Of the channel or programme that is being read:
+	key         string
 	into        *Channel   // nil: it is not wanted
 	open        []*element // the outermost first
 	size, count int        // of its texts and elements
@@ -87,12 +94,15 @@ func read(ctx context.Context, r io.Reader, w *Wants, d Disk) (_ *reading, err e
 		return nil, err
 	}
 	p := &parser{reading: newReading(d), s: newScanner(r), wants: w, rankOf: ranks(w.Languages)}
-	p.ids = map[string]bool{}
+	p.ids, p.stations, p.names = map[string]bool{}, map[string]*Station{}, map[string][]string{}
 	if err := p.document(); err != nil {
 		return nil, fmt.Errorf("line %d: %w", p.s.line, err)
 	}
 	if p.kept == 0 && p.why != nil {
 		return nil, p.why
+	}
+	for key, s := range p.stations {
+		s.Names = p.names[key]
 	}
 	return p.reading, p.settle()
 }
@@ -143,8 +153,16 @@ func (p *parser) begin() error {
 	if len(p.ids) < maxIDs && len(key) <= maxID {
 		p.ids[key] = true
 	}
+	if name == "programme" && p.stations[key] == nil && key != "" && p.ids[key] {
+		p.stations[key] = &Station{ID: strings.Clone(strings.TrimSpace(s.attribute(id)))}
+	}
 	if _, wanted := p.wants.Channels[key]; wanted {
-		p.into, p.open, p.size, p.count = p.channel(key), append(p.open[:0], elementOf(name, s)), 0, 0
+		p.into = p.channel(key)
+	} else if name == "channel" { // only its names are kept
+		p.into = &Channel{}
+	}
+	if p.into != nil {
+		p.key, p.open, p.size, p.count = key, append(p.open[:0], elementOf(name, s)), 0, 0
 		p.line, p.start, p.stop = s.line, s.attribute("start"), s.attribute("stop")
 	}
 	s.nested = true
@@ -210,6 +228,7 @@ func (p *parser) end() error {
 	hasTitle := e.finish(p.rankOf)
 	if e.name == "channel" {
 		c.describe(e)
+		p.noteNames(e)
 		return nil
 	}
 	var end time.Time

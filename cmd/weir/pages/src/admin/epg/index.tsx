@@ -18,6 +18,7 @@ import {
 import { useListing } from "../videos/listing";
 import { WithOrigin } from "../videos/shared";
 import { ChannelEPG } from "./ChannelEPG";
+import { ChooseEPG, Matches } from "./Matches";
 import { RecordButton, Recordings, span, useRecordings } from "./record";
 import { Sources } from "./Sources";
 
@@ -28,12 +29,19 @@ export function EPG({ path: [name] }: { path: string[] }) {
         <OneChannel name={name} />
       ) : (
         <View title="EPG">
-          <Tabs tabs={{ "": "Now and next", recordings: "Recordings", sources: "Sources" }} />
-          {param("tab") === "recordings" ? <Recordings /> : param("tab") === "sources" ? <Sources /> : <NowAndNext />}
+          <Tabs tabs={{ "": "Now and next", missing: "Without EPG", by_name: "Found by name", recordings: "Recordings", sources: "Sources" }} />
+<Tab />
         </View>
       )}
     </WithOrigin>
   );
+}
+
+function Tab() {
+const tab = param("tab");
+if (tab === "missing" || tab === "by_name") return <Matches key={tab} epg={tab} />;
+if (tab === "recordings") return <Recordings />;
+return tab === "sources" ? <Sources /> : <NowAndNext />;
 }
 
 function OneChannel({ name }: { name: string }) {
@@ -43,9 +51,10 @@ function OneChannel({ name }: { name: string }) {
       title={data?.title || name}
       back={{ title: "EPG", href: href(["epg"]) }}
       actions={
-        <a class="button" href={href(["channels", name])}>
+<><ChooseEPG name={name} title={data?.title || name} />
+<a class="button" href={href(["channels", name])}>
           Open the channel
-        </a>
+</a></>
       }
     >
       <ChannelEPG name={name} />
@@ -106,7 +115,7 @@ function NowAndNext() {
             cell: (c) => (
               <>
                 <a href={href(["epg", c.channel])}>{c.title}</a> {c.hidden && <Badge>hidden</Badge>}
-                <small>{[c.number, c.title !== c.channel && c.channel].filter(Boolean).join(" · ")}</small>
+                <small>{[c.sub_number ? `${c.number}.${c.sub_number}` : c.number, c.title !== c.channel && c.channel].filter(Boolean).join(" · ")}</small>
               </>
             ),
           },

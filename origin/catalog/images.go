@@ -1,0 +1,42 @@
+package catalog
+
+import "weir/origin/catalog/internal/guide"
+
+// An ImageRef is a logo or poster on another server.
+type ImageRef struct {
+	URL     string
+	Foreign bool   // a list or an EPG has named it, and not the operator
+	Host    string // of that list or EPG, perhaps with a port; "" for a file
+}
+
+// image returns what viewers receive for a logo or poster.
+func (v *view) image(ref ImageRef) string {
+	if v.serveImage == nil || ref.URL == "" || isPath(ref.URL) {
+		return ref.URL
+	}
+	return v.serveImage(ref)
+}
+
+// logoOf returns what viewers receive for a channel's logo.
+func (v *view) logoOf(c *channel) string {
+	ref := c.logo
+	if ref.URL == "" && c.filed != nil {
+		ref = ImageRef{URL: c.filed.Logo, Foreign: true, Host: guide.HostOf(c.filed.LogoSource)}
+	}
+	return v.image(ref)
+}
+
+// withPosters returns a video with the posters that viewers receive.
+func (v *view) withPosters(f film) film {
+	f.Image, f.SeriesImage = v.image(ImageRef{URL: f.Image}), v.image(ImageRef{URL: f.SeriesImage})
+	return f
+}
+
+// logoRef returns who has named the logo that results from the contents and a channel's entry.
+func (v value) logoRef(url string) ImageRef {
+	if v.Imported != nil && v.Imported.Image != nil && v.Own.Image == nil {
+		return ImageRef{URL: url, Foreign: true, Host: v.Imported.Host}
+	}
+	// Earlier releases stored a list's logo as an edit, with no sign of that.
+	return ImageRef{URL: url, Foreign: v.Edit != nil && v.Edit.Image != nil && !v.OwnImage}
+}

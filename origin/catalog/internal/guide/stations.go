@@ -1,0 +1,154 @@
+package guide
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Bounds of what is kept of channels that are not wanted.
+const (
+	maxNames     = 8       // of a channel
+	maxNameBytes = 8 << 20 // of a source
+	maxNamesakes = 256     // a name that more have is ambiguous
+)
+
+// A Station is a channel that has programmes in a source, whether or not it is wanted.
+type Station struct {
+	ID    string   `json:"id"`
+	Names []string `json:"names,omitempty"`
+}
+
+// Title returns its first name, or else its ID.
+func (s *Station) Title() string {
+	if len(s.Names) == 0 {
+		return s.ID
+	}
+	return s.Names[0]
+}
+
+// noteNames keeps the names in a <channel>.
+func (p *parser) noteNames(e *element) {
+	for _, child := range e.children {
+		known := p.names[p.key]
+		isNumber := len(known) > 0 && strings.Trim(child.text, "0123456789.- ") == "" // its place in some lineup
+		if child.name == "display-name" && !isNumber && len(child.text) <= 2*maxID && len(known) < maxNames && p.nameBytes < maxNameBytes && p.ids[p.key] {
+			p.names[p.key] = append(known, child.text)
+			p.nameBytes += len(child.text)
+		}
+	}
+}
+
+// An alias is one name of a station.
+type alias struct {
+	spelling
+	key     string
+	station *Station
+}
+
+// aliases returns the names of a reading's stations by their cores. It makes them at the first call.
+func (r *reading) aliases() map[string][]alias {
+	if r.byCore != nil {
+		return r.byCore
+	}
+	r.byCore = map[string][]alias{}
+	for key, s := range r.stations {
+		names, stem, country := s.Names, key, ""
+		if m := countryOfID.FindStringSubmatch(key); m != nil {
+			stem, country = strings.TrimSuffix(key, m[0]), countryOf(m[1])
+		}
+		if len(names) == 0 {
+			names = []string{stem}
+		}
+		for _, name := range names {
+			a := alias{spell(name), key, s}
+			a.country = cmp.Or(a.country, country)
+			r.byCore[a.core] = append(r.byCore[a.core], a)
+		}
+	}
+	return r.byCore
+}
+
+// A directory has the stations of one source.
+type directory struct {
+	byKey  map[string]*Station
+	byCore map[string][]alias
+}
+
+// Has reports whether a source has programmes for a key.
+func (g *Guide) Has(key string) bool {
+	return !g.Channels[key].Ends().IsZero() || slices.ContainsFunc(g.directories, func(d directory) bool { return d.byKey[key] != nil })
+}
+
+// Find returns the station of the first name that only one can be meant by, or nil.
+func (g *Guide) Find(names ...string) *Station {
+	for _, name := range slices.Compact(names) {
+		all := g.namesakes(spell(name))
+		if len(all) > 0 && !slices.ContainsFunc(all, func(a alias) bool { return a.key != all[0].key }) {
+			return all[0].station
+		}
+	}
+	return nil
+}
+
+// namesakes returns the names that fit one best.
+func (g *Guide) namesakes(name spelling) (all []alias) {
+	for _, d := range g.directories {
+		if name.core == "" || len(d.byCore[name.core]) > maxNamesakes {
+			return nil
+		}
+		all = append(all, d.byCore[name.core]...)
+	}
+	prefer := func(fits func(alias) bool) {
+		if slices.ContainsFunc(all, fits) {
+			all = slices.DeleteFunc(all, func(a alias) bool { return !fits(a) })
+		}
+	}
+	if name.country != "" {
+		all = slices.DeleteFunc(all, func(a alias) bool { return a.country != "" && a.country != name.country })
+		prefer(func(a alias) bool { return a.country == name.country })
+	}
+	prefer(func(a alias) bool { return a.whole == name.whole })
+	if !slices.ContainsFunc(all, func(a alias) bool { return a.country != all[0].country }) { // they are forms of one channel
+		prefer(func(a alias) bool { return a.bare == name.bare })
+		prefer(func(a alias) bool { return a.bare == a.core })
+	}
+	return all
+}
+
+// Like returns all stations: first those whose names are most like a title, and else by their titles.
+func (g *Guide) Like(title string) []*Station {
+	type scored struct {
+		*Station
+		score float64
+	}
+	wanted, byKey := spell(cut(title, maxID)).core, map[string]scored{}
+	for _, d := range g.directories {
+		for core, aliases := range d.byCore {
+			score := likeness(wanted, core)
+			for _, a := range aliases {
+				known := byKey[a.key]
+				byKey[a.key] = scored{cmp.Or(known.Station, a.station), max(known.score, score)}
+			}
+		}
+	}
+	var all []*Station
+	for _, s := range slices.SortedFunc(maps.Values(byKey), func(a, b scored) int {
+		return cmp.Or(cmp.Compare(b.score, a.score), strings.Compare(a.Title(), b.Title()), strings.Compare(a.ID, b.ID))
+	}) {
+		all = append(all, s.Station)
+	}
+	return all
+}
+
+// likeness rises with the share of neighbouring bytes that two texts have in common.
+func likeness(a, b string) float64 {
+	shared := 0
+	for i := range len(a) - 1 {
+		if strings.Contains(b, a[i:i+2]) {
+			shared++
+		}
+	}
+	return float64(shared) / float64(1+len(a)+len(b))
+}

@@ -1,0 +1,62 @@
+package catalog
+
+import (
+	"cmp"
+	"time"
+
+	"weir/origin/catalog/internal/guide"
+)
+
+// noGuide is the guide_id of a channel that is to have no programmes from XMLTV.
+const noGuide = "none"
+
+// A Station is a channel of the EPG's sources, whether or not the origin uses it.
+type Station = guide.Station
+
+// findStation gives a channel its key in XMLTV, and what XMLTV says of it. g may be nil.
+func (c *channel) findStation(g *guide.Guide) {
+	c.key = guide.Key(cmp.Or(c.GuideID, c.Name))
+	if g == nil || c.wantsNoGuide() {
+		return
+	}
+	if c.GuideID == "" && !g.Has(c.key) {
+		c.matched = g.Find(c.GuideName, cmp.Or(c.Title, c.Name))
+	}
+	if c.matched != nil {
+		c.key = guide.Key(c.matched.ID)
+	}
+	c.filed = g.Channels[c.key].Shifted(c.GuideShift)
+}
+
+func (c *channel) wantsNoGuide() bool { return guide.Key(c.GuideID) == noGuide }
+
+// lacksEPG reports whether a listed channel should have programmes from now on, and no source has any.
+func (c *channel) lacksEPG(now time.Time) bool {
+	isTold := len(c.told) > 0 && c.told[len(c.told)-1].End.After(now)
+	return !c.Hidden && !c.wantsNoGuide() && !isTold && len(c.Programmes) == 0 && c.filed.Ends().Before(now)
+}
+
+// A Match says how a channel has found its EPG.
+type Match struct {
+	GuideID string   // its own
+	ByName  *Station // what it has found without one; nil: nothing
+	Missing bool     // it is listed, and has no programmes from now on
+}
+
+// Match returns how a channel has found its EPG.
+func (o Overview) Match(channel string) Match {
+	c := o.v.table.get(channel)
+	if c == nil {
+		return Match{}
+	}
+	return Match{c.GuideID, c.matched, c.lacksEPG(time.Now())}
+}
+
+// Stations returns the channels that have programmes in the EPG's sources. Those whose names are most like a title come
+// first. The caller must not change them.
+func (o Overview) Stations(title string) []*Station {
+	if o.v.guide == nil {
+		return nil
+	}
+	return o.v.guide.Like(title)
+}
