@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -133,6 +134,10 @@ func (a *appServer) viewer(req *web.Request, q *parsedRequest, view access.View)
 	v.Prefix, v.Query = tokenInList(req, q)
 	if q.Grant.Claims != nil {
 		v.Streams = q.Grant.Claims.Streams
+	}
+	if account := q.Grant.Account; account != nil && !account.Claims.Most.Any() {
+		v.Most = account.Claims.Most
+		v.Reach += fmt.Sprint(" up to ", v.Most)
 	}
 	v.Site, err = a.e.access.Site(req, &q.Request)
 	return v, err

@@ -19,6 +19,7 @@ import (
 	"weir/internal/lineup"
 	"weir/internal/subscriber"
 	"weir/internal/web"
+	"weir/token"
 )
 
 // A Viewer is admitted to the catalogue.
@@ -30,6 +31,7 @@ type Viewer struct {
 	Reach   string                 // equal for two viewers only if Opens is
 	Guest   bool                   // they have neither a token nor a subscription, and may watch only what is free
 	Streams int                    // how many they may watch at once; 0: any number
+	Most    token.Quality          // the best that they may watch; Reach differs with it
 
 	Free   func(path string) bool  // whether its title is free to all; nil: none is
 	Barred func(path string) error // the refusal if only their country keeps them from it; nil: it never does
@@ -105,8 +107,8 @@ func (s *Server) KindOf(req *web.Request) Kind {
 			return API
 		}
 		return Media
-	case !read:
-	case strings.HasSuffix(path, ".json"):
+	case !read && !strings.HasSuffix(path, scanPath):
+	case strings.HasSuffix(path, ".json"), strings.HasSuffix(path, devicePath), strings.HasSuffix(path, scanPath), strings.HasSuffix(path, channelsPath):
 		if tunerPath.MatchString(path) {
 			return HDHomeRun
 		}
@@ -182,11 +184,24 @@ func fetch(ctx context.Context, e Edge, path string) (*web.Response, error) {
 // opened returns the entries that a viewer may watch, among those that match.
 func (v *Viewer) opened(all []*lineup.Entry, match func(*lineup.Entry) bool) (out []*lineup.Entry) {
 	for _, e := range all {
-		if (match == nil || match(e)) && v.opens(e) {
+		if (match == nil || match(e)) && v.Lists(e) {
 			out = append(out, e)
 		}
 	}
 	return out
+}
+
+// Lists reports whether an entry belongs in the viewer's lists.
+func (v *Viewer) Lists(e *lineup.Entry) bool { return v.opens(e) && v.fits(e) }
+
+// fits reports whether an entry, which may be nil, has a rendition within the viewer's limit, as far as that is known.
+func (v *Viewer) fits(e *lineup.Entry) bool {
+	if e == nil {
+		return true
+	}
+	lowest := token.Quality(e.Lowest)
+	lowest.Bitrate -= lowest.Bitrate / 5 // the margin with which the edge admits a rendition
+	return lowest.Within(v.Most) || v.Free != nil && v.Free(e.Dir+"index.m3u8")
 }
 
 func (v *Viewer) opens(e *lineup.Entry) bool { return v.Opens(e.Dir + "index.m3u8") }

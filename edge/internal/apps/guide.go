@@ -135,6 +135,9 @@ func moveTo(zone *time.Location, text []byte) {
 // m3u responds with the M3U list of what a viewer may watch. d and list say how its URLs get the viewer's credentials.
 func (s *Server) m3u(ctx context.Context, req *web.Request, v *Viewer, l *lineup.Lineup, d *personal.Shared, list personal.List) (*web.Response, error) {
 	d.Key = append(d.Key, l.Version, v.Reach, v.Site)
+	if opens := list.Opens; !v.Most.Any() {
+		list.Opens = func(path string) bool { return opens(path) && v.fits(l.Find(path)) }
+	}
 	return s.rewritten(ctx, req, request.ListPath, d, func(resp *web.Response) func(dst, line []byte) []byte {
 		list.Base, list.Site = resp.Get(request.CatalogField), v.Site
 		rewrite := list.Rewriter()
@@ -151,6 +154,18 @@ func (s *Server) m3u(ctx context.Context, req *web.Request, v *Viewer, l *lineup
 			return dst
 		}
 	})
+}
+
+// channelList responds with the M3U list without videos, of which a media server would make channels.
+func (s *Server) channelList(ctx context.Context, req *web.Request, v *Viewer, l *lineup.Lineup) (*web.Response, error) {
+	list := personal.List{Opens: func(path string) bool { return strings.HasPrefix(path, "/live/") && v.Opens(path) }}
+	d := &personal.Shared{Key: []string{channelsPath}}
+	if v.Query == "" {
+		list.Prefix, d.Fill = personal.Hole, v.Prefix
+	} else {
+		list.Query, d.Fill, d.Key = personal.Hole, v.Query, append(d.Key, "query")
+	}
+	return s.m3u(ctx, req, v, l, d, list)
 }
 
 // xtreamList responds to get.php with the M3U list, with the API's URLs in it.

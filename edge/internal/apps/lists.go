@@ -61,7 +61,10 @@ func (l *lister) write(w io.Writer, action string, category int) error {
 		}
 		return l.writeCategories(w, all)
 	case "get_live_streams":
-		return writeList(l, w, l.opened(l.Channels, func(e *lineup.Entry) bool { return inCategory(e.Groups) }), l.channel)
+		all := l.opened(l.Channels, nil)
+		numbers := wholeNumbers(all)
+		all = slices.DeleteFunc(all, func(e *lineup.Entry) bool { return !inCategory(e.Groups) })
+		return writeList(l, w, all, func(e *lineup.Entry, _ int) any { return l.channel(e, numbers[e]) })
 	case "get_vod_streams":
 		return writeList(l, w, l.opened(l.Videos, func(e *lineup.Entry) bool { return isMovie(e) && inCategory(e.Groups) }), l.movie)
 	}
@@ -176,17 +179,43 @@ type stream struct {
 }
 
 func (l *lister) stream(e *lineup.Entry, kind string, num int) stream {
-	return stream{Num: num, Name: e.Title, Type: kind, ID: e.ID, Icon: l.image(e.Image), Added: digits(e.Added), categories: l.categories(e.Groups)}
+	return stream{Num: num, Name: e.Title, Type: kind, ID: e.ID, Icon: l.image(e.Image), Added: digits(e.Added), IsAdult: flag(e.Adult), categories: l.categories(e.Groups)}
 }
 
-func (l *lister) channel(e *lineup.Entry, place int) any {
+// wholeNumbers gives channels that are in order a different number each: their own, or else the next that is free.
+func wholeNumbers(channels []*lineup.Entry) map[*lineup.Entry]int {
+	numbers, taken := map[*lineup.Entry]int{}, map[int]bool{0: true}
+	for _, e := range channels {
+		if !taken[e.Number] {
+			numbers[e], taken[e.Number] = e.Number, true
+		}
+	}
+	next := 0
+	for _, e := range channels {
+		next = max(next, e.Number)
+		if numbers[e] != 0 {
+			continue
+		}
+		for taken[next] {
+			next++
+		}
+		numbers[e], taken[next] = next, true
+	}
+	return numbers
+}
+
+func (l *lister) channel(e *lineup.Entry, number int) any {
 	const day = 24 * 3600
+	kind := "live"
+	if e.Radio {
+		kind = "radio_streams"
+	}
 	return struct {
 		stream
 		GuideID     string `json:"epg_channel_id"`
 		Archive     int    `json:"tv_archive"`
 		ArchiveDays int64  `json:"tv_archive_duration"`
-	}{l.stream(e, "live", cmp.Or(e.Number, place)), e.GuideID, flag(e.CatchUp > 0), (e.CatchUp + day - 1) / day}
+	}{l.stream(e, kind, number), e.GuideID, flag(e.CatchUp > 0), (e.CatchUp + day - 1) / day}
 }
 
 // container returns the extension of a video's URL.
@@ -219,6 +248,16 @@ func year(n int) string {
 	return digits(n)
 }
 
+// releaseDate returns the day of a release, or the first of its year if only that is known: clients parse a whole date.
+func releaseDate(day string, year int) string {
+	if day == "" && year != 0 {
+		return fmt.Sprintf("%04d-01-01", year)
+	}
+	return day
+}
+
+func commas(names []string) string { return strings.Join(names, ", ") }
+
 func minutes(e *lineup.Entry) int { return int(e.Duration+30) / 60 }
 
 // cover returns the poster of a series. That may be the poster of an episode which the subscriber's packages lack.
@@ -233,17 +272,24 @@ func (l *lister) show(episodes []*lineup.Entry, place int) object {
 	first, groups := episodes[0], groupsOf(episodes)
 	s, c := l.SeriesOf(first), l.categories(groups)
 	newest := slices.MaxFunc(episodes, func(a, b *lineup.Entry) int { return cmp.Compare(a.Added, b.Added) })
+	genres, released := s.Genres, releaseDate(s.Released, s.Year)
+	if len(genres) == 0 {
+		genres = groups
+	}
 	return object{"num": place, "name": s.Name, "title": s.Name, "stream_type": "series", "series_id": s.ID, "cover": l.image(l.cover(s, first)),
-		"plot": s.Description, "genre": strings.Join(groups, ", "), "year": year(s.Year), "releaseDate": year(s.Year), "release_date": year(s.Year),
-		"last_modified": digits(newest.Added), "rating": "0", "rating_5based": 0, "backdrop_path": []string{}, "episode_run_time": digits(minutes(first)),
+		"plot": s.Description, "genre": commas(genres), "year": year(s.Year), "releaseDate": released, "release_date": released,
+		"cast": commas(s.Cast), "director": commas(s.Directors), "tmdb_id": s.TMDBID, "is_adult": flag(s.Adult),
+		"last_modified": digits(newest.Added), "rating": fmt.Sprint(s.Rating), "rating_5based": s.Rating / 2, "backdrop_path": []string{}, "episode_run_time": digits(minutes(first)),
 		"category_id": c.ID, "category_ids": c.IDs}
 }
 
 func (l *lister) details(e *lineup.Entry) object {
 	image, length := l.image(e.Image), time.Duration(e.Duration)*time.Second
+	released := releaseDate(e.Released, e.Year)
 	return object{"name": e.Title, "o_name": e.Title, "plot": e.Description, "description": e.Description, "movie_image": image, "cover_big": image,
-		"genre": strings.Join(e.Groups, ", "), "releasedate": year(e.Year), "release_date": year(e.Year), "rating": e.Rating, "mpaa_rating": e.AgeRating,
-		"duration_secs": int(e.Duration), "episode_run_time": minutes(e), "backdrop_path": []string{}, "subtitles": []string{}, "tmdb_id": 0,
+		"genre": commas(e.GenresOrGroups()), "cast": commas(e.Cast), "actors": commas(e.Cast), "director": commas(e.Directors),
+		"releasedate": released, "release_date": released, "rating": e.Rating, "mpaa_rating": e.AgeRating,
+		"duration_secs": int(e.Duration), "episode_run_time": minutes(e), "backdrop_path": []string{}, "subtitles": []string{}, "tmdb_id": e.TMDBID,
 		"duration": fmt.Sprintf("%02d:%02d:%02d", int(length.Hours()), int(length.Minutes())%60, int(length.Seconds())%60)}
 }
 

@@ -36,7 +36,7 @@ func isXtream(path string) bool {
 			return file != "" && (file[0] <= '9' || file[0] == 'u' || file[0] == 'n') && idFile.MatchString(file)
 		}
 	}
-	return path == "/player_api.php" || path == "/get.php" || path == "/xmltv.php" || path == timeshiftPath
+	return path == "/player_api.php" || path == "/panel_api.php" || path == "/get.php" || path == "/xmltv.php" || path == timeshiftPath
 }
 
 // Apps write "undefined" or "null" for an ID that they lack, and such a path has the password all the same.
