@@ -502,7 +502,7 @@ channels:
     # it takes nothing from the file. (live)
     #guide_id: news.example
     # The channel's display-name in catalog.guide, if that is not its title. It
-    # counts only without a guide_id. (live)
+    # counts only if you set no guide_id. (live)
     #guide_name: News Twenty-Four
     # How much later the channel airs its programmes than catalog.guide says, such as
     # 1h for a "+1" channel. (live)

@@ -278,7 +278,8 @@ func (c *Catalog) view() *view {
 		from.guide = nil
 	}
 	if c.current == nil || c.current.sources != from {
-		c.current = newView(from, c.entries, &c.opts, c.current)
+		c.current = newView(from, c.entries, c.opts.Library, c.current)
+		c.current.serveImage = c.opts.Image
 	}
 	for name, x := range changed {
 		c.current.table.set(name, x)

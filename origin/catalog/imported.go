@@ -24,14 +24,18 @@ func (c *Catalog) Import(all map[string]Imported) (changed []string, err error) 
 		edits = map[string]Edit{}
 		for name, next := range all {
 			key := KindChannel.key(name)
-			v, differs := c.entries.get(key).importing(next)
+			was := c.entries.get(key)
+			v, differs := was.importing(next)
 			if !differs {
 				continue
 			}
 			if err := new(next.apply(Listing{})).Check(); err != nil {
 				return nil, badRequest("channel %s: %w", name, err)
 			}
-			values[key], edits[name] = v, *v.Edit
+			values[key], edits[name] = v, Edit{}
+			if v.streamID() != was.streamID() { // after a split, two channels may have one already
+				edits[name] = *v.Edit
+			}
 		}
 		return values, c.checkStreamIDs(edits)
 	})

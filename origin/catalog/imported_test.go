@@ -110,7 +110,7 @@ func TestChannelsFindTheirEPGByNameAndShiftIt(t *testing.T) {
 		r.must(os.WriteFile(c.Guide, []byte(text+"</tv>"), 0o600))
 		r.imports("a", Edit{Title: new("A"), GuideID: new("h"), GuideShift: new(api.Seconds(90 * time.Minute)), Image: new("http://a/")})
 		r.imports("b", Edit{Title: new("B"), GuideID: new("h"), Image: new("http://b/")})
-		r.imports("c", Edit{Title: new("C"), GuideName: new("Harbour_TV HD")})
+		r.imports("c", Edit{Title: new("C"), GuideID: new("c.weir"), GuideName: new("Harbour_TV HD")})
 		r.imports("d", Edit{Title: new("News")})
 		r.must(r.Edit(KindChannel, "b", Edit{Image: new("http://own/")}))
 		airs := func(want string) {

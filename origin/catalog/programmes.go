@@ -32,6 +32,7 @@ type channel struct {
 	told  []Programme    // by SetProgrammes
 	filed *guide.Channel // by XMLTV; nil: nothing
 
+	chosen  bool     // the operator has set its GuideID. Those of a list are often for another EPG
 	matched *Station // that it has found by its name; nil: none
 	logo    ImageRef // unless XMLTV has named it
 }
@@ -51,8 +52,8 @@ func (v *view) listChannels() {
 	for _, name := range slices.Sorted(maps.Keys(v.channels)) {
 		c := v.channels[name]
 		c.id, c.Image = name+idSuffix, v.logoOf(c)
-		if c.GuideID != "" && !c.wantsNoGuide() && c.GuideShift == 0 && !c.Hidden && !taken[c.key] { // an HD and an SD channel may have one EPG
-			c.id, taken[c.key] = c.GuideID, true
+		if key := guide.Key(c.GuideID); key != "" && !c.wantsNoGuide() && c.GuideShift == 0 && !c.Hidden && !taken[key] { // an HD and an SD channel may have one EPG
+			c.id, taken[key] = c.GuideID, true
 		}
 		if !c.Hidden {
 			v.all.channels = append(v.all.channels, c)
@@ -184,7 +185,7 @@ func (v *view) unknownIDs() string {
 	}
 	var all []string
 	for _, c := range v.table.all() {
-		if c.GuideID != "" && !c.wantsNoGuide() && c.filed.Ends().Before(time.Now()) {
+		if c.chosen && !c.wantsNoGuide() && c.filed.Ends().Before(time.Now()) {
 			all = append(all, c.Name+" ("+c.GuideID+")")
 		}
 	}

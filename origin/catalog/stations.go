@@ -14,13 +14,18 @@ const noGuide = "none"
 type Station = guide.Station
 
 // findStation gives a channel its key in XMLTV, and what XMLTV says of it. g may be nil.
-func (c *channel) findStation(g *guide.Guide) {
+func (c *channel) findStation(g *guide.Guide, entry value) {
+	var listed Listing
+	if entry.Imported != nil {
+		listed = entry.Imported.apply(listed)
+	}
+	c.chosen = c.GuideID != "" && (listed.GuideID == "" || entry.Own.GuideID != nil)
 	c.key = guide.Key(cmp.Or(c.GuideID, c.Name))
 	if g == nil || c.wantsNoGuide() {
 		return
 	}
-	if c.GuideID == "" && !g.Has(c.key) {
-		c.matched = g.Find(c.GuideName, cmp.Or(c.Title, c.Name))
+	if !c.chosen && !g.Has(c.key) {
+		c.matched = g.Find(c.GuideID, c.GuideName, listed.Title, cmp.Or(c.Title, c.Name))
 	}
 	if c.matched != nil {
 		c.key = guide.Key(c.matched.ID)
@@ -39,7 +44,7 @@ func (c *channel) lacksEPG(now time.Time) bool {
 // A Match says how a channel has found its EPG.
 type Match struct {
 	GuideID string   // its own
-	ByName  *Station // what it has found without one; nil: nothing
+	ByName  *Station // what it has found by its name instead; nil: nothing
 	Missing bool     // it is listed, and has no programmes from now on
 }
 

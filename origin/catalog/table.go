@@ -73,7 +73,7 @@ func (t *table) merge(name string) *channel {
 		c.Listing = e.Edit.apply(c.Listing)
 	}
 	c.logo = e.logoRef(c.Image)
-	c.findStation(t.guide)
+	c.findStation(t.guide, e.value)
 	if c.filed != nil {
 		c.Title, c.Image = cmp.Or(c.Title, c.filed.Title), cmp.Or(c.Image, c.filed.Logo)
 	}

@@ -68,8 +68,8 @@ type list struct {
 func (l *list) len() int { return len(l.channels) + len(l.films) }
 
 // newView returns the view that follows last, which may be nil.
-func newView(from sources, all *entries, o *Options, last *view) *view {
-	v := &view{sources: from, entries: all, library: o.Library, serveImage: o.Image, recordings: all.recordings(false)}
+func newView(from sources, all *entries, library Library, last *view) *view {
+	v := &view{sources: from, entries: all, library: library, recordings: all.recordings(false)}
 	if last != nil && last.contents == from.contents {
 		v.named = last.named
 	} else {
@@ -87,7 +87,7 @@ func newView(from sources, all *entries, o *Options, last *view) *view {
 		v.table = last.table
 	}
 	v.withChannels = sync.OnceValue(func() *view {
-		l := &view{sources: from, entries: all, library: o.Library, serveImage: o.Image, named: v.named, table: v.table}
+		l := &view{sources: from, entries: all, library: library, serveImage: v.serveImage, named: v.named, table: v.table}
 		l.listChannels()
 		l.channelItems = sync.OnceValue(l.listChannelItems)
 		return l
@@ -139,6 +139,9 @@ func (v *view) merged(from Film) film {
 	}
 	if c := v.table.get(f.Channel); c != nil { // or a child could watch its recordings
 		f.AgeRating, f.Adult = cmp.Or(f.AgeRating, c.AgeRating), f.Adult || c.Adult
+	} else if f.Channel != "" { // the edits outlast the channel
+		l := cmp.Or(v.entries.get(KindChannel.key(f.Channel)).Edit, &Edit{}).apply(Listing{})
+		f.AgeRating, f.Adult = cmp.Or(f.AgeRating, l.AgeRating), f.Adult || l.Adult
 	}
 	if f.Year == 0 && f.Released != "" {
 		f.Year = yearOf(f.Released)

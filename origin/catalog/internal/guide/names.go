@@ -72,6 +72,14 @@ func joined(name string) string {
 	return string(text)
 }
 
+// cutCountry returns a key without the country that it ends with, and that country or "".
+func cutCountry(key string) (stem, country string) {
+	if m := countryOfID.FindStringSubmatch(key); m != nil {
+		return strings.TrimSuffix(key, m[0]), countryOf(m[1])
+	}
+	return key, ""
+}
+
 // countryOf returns the country of a code in lower case, or "".
 func countryOf(code string) string {
 	if code == "ger" {

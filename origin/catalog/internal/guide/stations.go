@@ -45,6 +45,7 @@ type alias struct {
 	spelling
 	key     string
 	station *Station
+	source  *reading
 }
 
 // aliases returns the names of a reading's stations by their cores. It makes them at the first call.
@@ -54,15 +55,13 @@ func (r *reading) aliases() map[string][]alias {
 	}
 	r.byCore = map[string][]alias{}
 	for key, s := range r.stations {
-		names, stem, country := s.Names, key, ""
-		if m := countryOfID.FindStringSubmatch(key); m != nil {
-			stem, country = strings.TrimSuffix(key, m[0]), countryOf(m[1])
-		}
+		names := s.Names
+		stem, country := cutCountry(key)
 		if len(names) == 0 {
 			names = []string{stem}
 		}
 		for _, name := range names {
-			a := alias{spell(name), key, s}
+			a := alias{spell(name), key, s, r}
 			a.country = cmp.Or(a.country, country)
 			r.byCore[a.core] = append(r.byCore[a.core], a)
 		}
@@ -81,10 +80,14 @@ func (g *Guide) Has(key string) bool {
 	return !g.Channels[key].Ends().IsZero() || slices.ContainsFunc(g.directories, func(d directory) bool { return d.byKey[key] != nil })
 }
 
-// Find returns the station of the first name that only one can be meant by, or nil.
-func (g *Guide) Find(names ...string) *Station {
+// Find returns the station of the first name that only one can be meant by, or nil. id, which no source has, may tell
+// the country.
+func (g *Guide) Find(id string, names ...string) *Station {
+	_, country := cutCountry(Key(id))
 	for _, name := range slices.Compact(names) {
-		all := g.namesakes(spell(name))
+		spelled := spell(name)
+		spelled.country = cmp.Or(spelled.country, country)
+		all := g.namesakes(spelled)
 		if len(all) > 0 && !slices.ContainsFunc(all, func(a alias) bool { return a.key != all[0].key }) {
 			return all[0].station
 		}
@@ -110,7 +113,14 @@ func (g *Guide) namesakes(name spelling) (all []alias) {
 		prefer(func(a alias) bool { return a.country == name.country })
 	}
 	prefer(func(a alias) bool { return a.whole == name.whole })
-	if !slices.ContainsFunc(all, func(a alias) bool { return a.country != all[0].country }) { // they are forms of one channel
+	countries := map[string]bool{}
+	for _, a := range all {
+		countries[a.country] = true
+	}
+	delete(countries, "")
+	if len(all) > 0 && len(countries) <= 1 { // they are forms of one channel, for which each source has its own IDs
+		first := all[0].source
+		prefer(func(a alias) bool { return a.source == first })
 		prefer(func(a alias) bool { return a.bare == name.bare })
 		prefer(func(a alias) bool { return a.bare == a.core })
 	}

@@ -9,7 +9,7 @@ import (
 // A channel gets its programmes however its list spells it, and never those of another channel.
 func TestStationsAreFoundByUnambiguousNames(t *testing.T) {
 	text := `<tv><channel id="empty"><display-name>Harbour TV</display-name></channel>`
-	for id, names := range map[string]string{"h": "Harbour TV;24", "h1": "Harbour TV +1", "t": "Télé 5", "ae": "A&amp;E", "r": "Первый канал",
+	for id, names := range map[string]string{"h": "Harbour TV;24", "h1": "Harbour TV +1", "t": "Télé 5", "ae": "A & E", "r": "Первый канал",
 		"s.de": "Sport 1", "s.uk": "Sport 1 HD", "n1": "News", "n2": "News", "f": "Film", "fhd": "Film HD", "east": "Life (East)",
 		"c": "Canal+", "k.fr": "Kids", "p": "NL: Polder", "NoName.us@SD": "", "71": "Local 71"} {
 		text += fmt.Sprintf(`<channel id="%s"><display-name>%s</display-name></channel><programme channel="%[1]s"></programme>`,
@@ -20,6 +20,11 @@ func TestStationsAreFoundByUnambiguousNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	g := &Guide{directories: []directory{{r.stations, r.aliases()}}}
+	later := &reading{stations: map[string]*Station{"other": {"other", []string{"Harbour TV"}}, "k.it": {"k.it", []string{"Kids"}}}}
+	g.directories = append(g.directories, directory{later.stations, later.aliases()})
+	if s := g.Find("Sport1.nl", "Sport 1"); s != nil {
+		t.Errorf("a Dutch channel finds %s", s.ID)
+	}
 	for want, names := range map[string]string{
 		"h":            "harbour_tv;HarbourTV;UK: HARBOUR TV FHD;|UK| Harbour TV ᴴᴰ;Harbour TV (1080p) [Not 24/7];Harbour TV H.265 Ⓢ;VIP - Harbour-TV Ⓖ",
 		"h1":           "Harbour TV+1;Harbour TV Plus 1 HD",
@@ -32,11 +37,11 @@ func TestStationsAreFoundByUnambiguousNames(t *testing.T) {
 		"fhd":          "Film HD;US: Film HD",
 		"p":            "Polder",
 		"NoName.us@SD": "No Name",
-		"":             ";***;24;News;News HD;Sport 1 FHD;Sport 11;Harbour;Harbour TV +2;Life;Life (West);Canal;DE: Kids;Local 7.1;HD",
+		"":             ";***;24;News;News HD;Sport 1 FHD;Sport 11;Harbour;Harbour TV +2;Life;Life (West);Canal;Kids;DE: Kids;Local 7.1;HD",
 	} {
 		for name := range strings.SplitSeq(names, ";") {
 			got := ""
-			if s := g.Find(name); s != nil {
+			if s := g.Find("", name); s != nil {
 				got = s.ID
 			}
 			if got != want {

@@ -1,6 +1,21 @@
 // Which channel of the EPG's sources a channel takes its programmes from.
 import { useState } from "preact/hooks";
-import { Action, api, Card, Empty, Failure, Field, format, href, listQuery, Note, type Schema, Table, usePoll, type Values } from "../ui";
+import {
+  Action,
+  api,
+  Card,
+  Empty,
+  Failure,
+  Field,
+  format,
+  href,
+  listQuery,
+  Note,
+  type Schema,
+  Table,
+  usePoll,
+  type Values,
+} from "../ui";
 
 const labelOf = (s: Schema<"Station">) => (s.title === s.guide_id ? s.title : `${s.title} (${s.guide_id})`);
 
@@ -29,7 +44,11 @@ export function Matches({ epg }: { epg: "missing" | "by_name" }) {
         total={data?.total}
         search={!!data?.total || !!query.q}
         error={error}
-        empty={<Empty icon="calendar" title={none}>A channel without an EPG ID takes the programmes of the one channel in your sources that has its name.</Empty>}
+        empty={
+          <Empty icon="calendar" title={none}>
+            A channel without an EPG ID takes the programmes of the one channel in your sources that has its name.
+          </Empty>
+        }
         columns={[
           { title: "Channel", kind: "title", cell: (c) => <a href={href(["epg", c.channel])}>{c.title}</a> },
           { title: "In the EPG's sources", kind: "text", cell: stateOf },
@@ -57,7 +76,11 @@ export function ChooseEPG({ name, title }: { name: string; title: string }) {
 function Stations({ like }: { like: string }) {
   const [q, setQ] = useState("");
   const query = { like, q, limit: 30 };
-  const { data, error } = usePoll((signal) => api.GET("/api/v1/catalog/stations", { params: { query }, signal }), [query], 0);
+  const { data, error } = usePoll(
+    (signal) => api.GET("/api/v1/catalog/stations", { params: { query }, signal }),
+    [query],
+    0,
+  );
   const found = (data?.stations ?? []).map((s): [string, string] => [s.guide_id, labelOf(s)]);
   return (
     <>

@@ -29,8 +29,16 @@ export function EPG({ path: [name] }: { path: string[] }) {
         <OneChannel name={name} />
       ) : (
         <View title="EPG">
-          <Tabs tabs={{ "": "Now and next", missing: "Without EPG", by_name: "Found by name", recordings: "Recordings", sources: "Sources" }} />
-<Tab />
+          <Tabs
+            tabs={{
+              "": "Now and next",
+              missing: "Without EPG",
+              by_name: "Found by name",
+              recordings: "Recordings",
+              sources: "Sources",
+            }}
+          />
+          <Tab />
         </View>
       )}
     </WithOrigin>
@@ -38,10 +46,10 @@ export function EPG({ path: [name] }: { path: string[] }) {
 }
 
 function Tab() {
-const tab = param("tab");
-if (tab === "missing" || tab === "by_name") return <Matches key={tab} epg={tab} />;
-if (tab === "recordings") return <Recordings />;
-return tab === "sources" ? <Sources /> : <NowAndNext />;
+  const tab = param("tab");
+  if (tab === "missing" || tab === "by_name") return <Matches key={tab} epg={tab} />;
+  if (tab === "recordings") return <Recordings />;
+  return tab === "sources" ? <Sources /> : <NowAndNext />;
 }
 
 function OneChannel({ name }: { name: string }) {
@@ -51,10 +59,12 @@ function OneChannel({ name }: { name: string }) {
       title={data?.title || name}
       back={{ title: "EPG", href: href(["epg"]) }}
       actions={
-<><ChooseEPG name={name} title={data?.title || name} />
-<a class="button" href={href(["channels", name])}>
-          Open the channel
-</a></>
+        <>
+          <ChooseEPG name={name} title={data?.title || name} />
+          <a class="button" href={href(["channels", name])}>
+            Open the channel
+          </a>
+        </>
       }
     >
       <ChannelEPG name={name} />
@@ -115,7 +125,11 @@ function NowAndNext() {
             cell: (c) => (
               <>
                 <a href={href(["epg", c.channel])}>{c.title}</a> {c.hidden && <Badge>hidden</Badge>}
-                <small>{[c.sub_number ? `${c.number}.${c.sub_number}` : c.number, c.title !== c.channel && c.channel].filter(Boolean).join(" · ")}</small>
+                <small>
+                  {[c.sub_number ? `${c.number}.${c.sub_number}` : c.number, c.title !== c.channel && c.channel]
+                    .filter(Boolean)
+                    .join(" · ")}
+                </small>
               </>
             ),
           },
