@@ -621,6 +621,19 @@ cors:
   # docs/tokens.md.
   #origins: [https://player.example]
 
+# How the service presents itself in the viewers' app. Settings in the operator's
+# page has these keys too. See docs/viewer-api.md.                     (all live)
+brand:
+  # The name of the service, in at most 60 characters.
+  #name: Harbour TV
+  # The path that POST /api/v1/images returns for the logo. The app shows it on a
+  # dark background, and has it as its icon.
+  #logo: /catalog/images/0123456789abcdef0123456789abcdef
+  # The colour of buttons and highlights. It needs quotes, since # begins a comment.
+  #colour: "#2f81f7"
+  # How viewers reach you. The app shows it as text.
+  #contact: help@tv.example.com
+
 # The viewers' pages: the catalogue at /play/, a page for each channel and video,
 # and iframes below /embed/. See docs/player.md.                       (all live)
 player:

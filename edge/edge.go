@@ -54,6 +54,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/access"
+	"weir/edge/internal/browse"
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/holding"
 	"weir/edge/internal/live"
@@ -80,6 +81,7 @@ type Edge struct {
 	writer  *personal.Writer
 	reply   *responder
 	apps    *appServer
+	browser *browse.Server
 	proxy   *proxy
 	steerer *steerer
 	server  *peerServer
@@ -164,6 +166,7 @@ func assemble(o Options, r *route) (*Edge, error) {
 	}
 	e.SetPublicKeys(e.opts.PublicKeys)
 	e.apps = newAppServer(e, parser)
+	e.browser = newBrowser(e)
 	return e, nil
 }
 

@@ -88,7 +88,7 @@ func newMetrics(r prometheus.Registerer, table func() *rights.Table) *metrics {
 	m := &metrics{
 		refused: metric.Begin(f.CounterVec("weir_edge_refused_total",
 			"Viewers' requests refused, by reason; those that begin with token_ are verdicts on tokens.", "reason"), refusals()...),
-		apps:  metric.Begin(f.CounterVec("weir_edge_app_requests_total", "Requests in the forms of IPTV apps, and logins of the viewers' page, by kind.", "kind"), apps.Kinds()...),
+		apps:  metric.Begin(f.CounterVec("weir_edge_app_requests_total", "Requests in the forms of IPTV apps, and of the viewers' API, by kind.", "kind"), append(apps.Kinds(), browsingKind)...),
 		peers: f.CounterVec("weir_edge_peer_requests_total", "Requests of other edges, by how they were answered.", "outcome"),
 		stalled: f.Counter("weir_edge_stalled_total",
 			"Viewers' requests for what the encoder did not send in time: the origin held them back, and answered 503."),

@@ -21,6 +21,7 @@ import (
 	"weir/edge/subscribers"
 	"weir/internal/limit"
 	"weir/internal/progressive"
+	"weir/internal/viewerapi"
 	"weir/token"
 )
 
@@ -134,6 +135,12 @@ type Options struct {
 	// Xtream returns the time zone of the Xtream Codes API for Subscribers, or nil while that API is off. It is called for
 	// each request. nil: it is off.
 	Xtream func() *time.Location
+
+	// Service returns what the viewers' API says of the service. It is for cmd/weir, and may be nil.
+	Service func() viewerapi.Service
+
+	// Watched returns for how many hours each channel of Audience was watched lately. nil: apps get no most watched titles.
+	Watched func() (map[string]float64, error)
 
 	// LineupFile keeps the origins' list of channels and videos over a restart. "": none does.
 	LineupFile string

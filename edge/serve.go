@@ -82,6 +82,7 @@ const (
 	passThrough        // pass the request through to an origin
 	eventReport        // read what a player reports
 	keyDelivery        // a content key, or a ClearKey licence
+	browsing           // an operation of the viewers' API
 	muxing             // endless MPEG-TS, or a video as one file
 	negotiation        // the request has conditions, or directives for caches
 	delivery           // the object is cached, but making the response may block
@@ -120,6 +121,9 @@ func (e *Edge) begin(req *web.Request, q *parsedRequest) progress {
 	}
 	if q.Class == cache.Other && utc.Is(req) {
 		return progress{resp: e.reply.tellTime(req)}
+	}
+	if q.Browses && e.browser.Has(q.Path) {
+		return progress{next: browsing}
 	}
 	if q.steering() {
 		return progress{resp: e.steerer.steer(req, q)}
@@ -203,6 +207,8 @@ func (e *Edge) complete(ctx context.Context, req *web.Request, q *parsedRequest,
 		return e.takeReport(req), nil
 	case keyDelivery:
 		return e.serveContentKey(ctx, req)
+	case browsing:
+		return e.serveBrowsing(ctx, req, q)
 	case muxing:
 		return e.serveProgressive(ctx, req, q)
 	case negotiation:

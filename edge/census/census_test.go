@@ -44,6 +44,11 @@ func TestMidnightDividesTheTotals(t *testing.T) {
 		if string(got) != want {
 			t.Errorf("%s", got)
 		}
+		for days, want := range map[int]int{1: 6, 2: 14} {
+			if hours, err := f.edge("e01").Hours(days); err != nil || int(60*hours["news"]+0.5) != want {
+				t.Errorf("in %d days: %v hours, %v; want %d minutes", days, hours, err, want)
+			}
+		}
 		for query, want := range map[[3]string]int{{}: 2, {"sport"}: 0, {"news", "2000-01-02"}: 1, {"", "", "2000-01-01"}: 1, {"", "", "2000-02-01"}: 1} {
 			if all, err := f.edge("e01").Days(f.t.Context(), query[0], query[1], query[2]); err != nil || len(all.Days) != want {
 				t.Errorf("%q: %+v, %v", query, all, err)

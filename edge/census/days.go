@@ -54,6 +54,24 @@ func (c *Census) Days(ctx context.Context, channel, from, to string) (api.Viewer
 	return out, nil
 }
 
+// Hours returns for how many hours each channel was watched in the last days, of which today is one.
+func (c *Census) Hours(days int) (map[string]float64, error) {
+	from, hours := dayOf(time.Now().AddDate(0, 0, 1-days)), map[string]float64{}
+	for _, p := range c.book.all() {
+		if p.Day < from {
+			continue
+		}
+		content, err := parseContent(p.data)
+		if err != nil {
+			return nil, fmt.Errorf("read the totals of %s: %w", p.Day, err)
+		}
+		for _, r := range content.Rows {
+			hours[r.Channel] += float64(r.Watched) / 3.6e6
+		}
+	}
+	return hours, nil
+}
+
 // period checks the first and the last day, and fills in those that are empty.
 func period(from, to string) (first, last string, err error) {
 	to = cmp.Or(to, dayOf(time.Now()))

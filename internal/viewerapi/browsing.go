@@ -33,6 +33,7 @@ type Title struct {
 	URL       string   `json:"url,omitempty"`               // The path of its HLS playlist. A series has none.
 	Genres    []string `json:"genres,omitempty"`            // Its genres, or the groups of a channel.
 	AgeRating string   `json:"age_rating,omitempty"`        // Its age rating, as the operator wrote it.
+	Adult     bool     `json:"adult,omitempty"`             // It is only for adults.
 
 	Description string `json:"description,omitempty"` // What it is about. Lists have only the first 200 characters.
 

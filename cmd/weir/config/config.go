@@ -194,6 +194,7 @@ type Edge struct {
 	Issue         Issue     `yaml:"issue"`
 	Hooks         Hooks     `yaml:"hooks"`
 	CORS          CORS      `yaml:"cors"`
+	Brand         Brand     `yaml:"brand"`
 	Player        Player    `yaml:"player"`
 	Xtream        Xtream    `yaml:"xtream"`
 	Limits        Limits    `yaml:"limits"`

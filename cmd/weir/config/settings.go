@@ -52,6 +52,12 @@ func settingGroups() []settingGroup {
 			{"tokens.streams", edge, "Too many streams", "With one stream too many, either a viewer's oldest stream ends, or their newest is refused.", ""},
 			{"tokens.streams_per", edge, "Count streams by", "A link has one stream for each address that uses it, or for each channel that it plays.", ""},
 		}},
+		{"Brand", []setting{
+			{"brand.name", edge, "Service name", "Viewers see it in the app, and on their home screen.", ""},
+			{"brand.logo", edge, "Logo", "The app shows it on a dark background, and has it as its icon.", ""},
+			{"brand.colour", edge, "Colour", "The colour of the app's buttons and highlights, such as #2f81f7.", ""},
+			{"brand.contact", edge, "Contact", "How viewers reach you, such as an email address or a phone number.", ""},
+		}},
 		{"Player", []setting{
 			{"player.serve", edge, "Web player", "Viewers can watch in a browser, at /play/.", ""},
 			{"player.latency", edge, "Latency", "Choose lowest for a short delay, or steady for weak connections. With auto the player decides.", ""},

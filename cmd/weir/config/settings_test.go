@@ -81,8 +81,20 @@ func TestPastedSettingsAreUnderstood(t *testing.T) {
 	f("catalog.languages", "de, en\r\nno", `["de" "en" "no"]`)
 	f("catalog.languages", []any{" de\r"}, `["de"]`)
 	f("catalog.languages", "[]", `[]`)
+	f("brand.colour", " #F80\n", `"#ff8800"`)
+	f("brand.colour", "123456", `"#123456"`)
+	f("brand.name", "Télé: #1 ", `"Télé: #1"`)
 	f("vod.ladder", "720p,360p", `["720p" "360p"]`)
 	f(guideKey, "http://a.example/?ids=1,2|User-Agent=My App, http://b.example", `["http://a.example/?ids=1,2|User-Agent=My App" "http://b.example"]`)
+}
+
+// The brand gets into the viewers' pages.
+func TestABrandHasOnlyValuesThatThePagesCanUse(t *testing.T) {
+	for key, typed := range map[string]string{"brand.colour": "red;x", "brand.logo": "/vod/paid/poster.jpg", "brand.name": strings.Repeat("n", maxBrand+1)} {
+		if got, err := ParseSetting(key, typed, nil); err == nil {
+			t.Errorf("%s takes %q", key, got)
+		}
+	}
 }
 
 func TestAnExportIsAConfigFile(t *testing.T) {

@@ -66,6 +66,10 @@ var kinds = map[string]kind{
 	"fault":  {"auto, off or a duration, as in 10s", asIs(checkFault)},
 	"date":   {"a date, as in 2026-12-31T20:00:00Z", asIs(checkDate)},
 
+	"brand":  {brandExample, asIs(checkBrand)},
+	"image":  {imageExample, asIs(checkImage)},
+	"colour": {colourExample, colour},
+
 	"dnsname":   {"a DNS name, as in tv.example.com", dnsName},
 	"email":     {"an email address, as in ops@example.com", asIs(checkEmail)},
 	"directory": {"the URL of an ACME directory, as in https://ca.example/acme/directory", asIs(checkDirectory)},

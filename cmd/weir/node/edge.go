@@ -297,6 +297,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	if c := e.seat.Cluster(); c != nil && c.Shield() != nil {
 		o.Shield = c.Shield()
 	}
+	e.serveViewerAPI(cfg, &o)
 	e.admitSubscribers(cfg, &o)
 	if e.edge, err = edge.New(o); err != nil {
 		return err

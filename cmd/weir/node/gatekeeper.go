@@ -26,7 +26,7 @@ func (e *edgeNode) admitSubscribers(cfg *config.Edge, o *edge.Options) {
 	e.setSubscribersSecrets(cfg)
 	o.Subscribers, o.Public = e.subscribers, !cfg.Subscribers.Required()
 	e.life.background("subscribers of the edge", e.subscribers.Run)
-	e.serveApps(cfg, o)
+	e.serveApps(o)
 }
 
 func (e *edgeNode) setSubscribersSecrets(cfg *config.Edge) {

@@ -6,6 +6,7 @@ import (
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/player"
 	"weir/cmd/weir/pages"
+	"weir/internal/viewerapi"
 )
 
 // openPlayer puts the viewers' pages in front of the edge.
@@ -22,7 +23,7 @@ func (e *edgeNode) openPlayer(cfg *config.Edge) error {
 func (e *edgeNode) preparePlayer(c *changes, cfg *config.Edge) (err error) {
 	// Steering starts and stops only with the process.
 	s := player.Settings{FrameOrigins: cfg.Player.FrameOrigins, Licensers: cfg.Player.LicenceOrigins,
-		Latency: cfg.Player.Latency, Steered: e.o.Config.Steering.Public != ""}
+		Brand: viewerapi.Identity(cfg.Brand), Latency: cfg.Player.Latency, Steered: e.o.Config.Steering.Public != ""}
 	if cfg.Player.Serve {
 		if s.Hosts, err = cfg.Player.HostTable(); err != nil {
 			return fmt.Errorf("player.hosts: %w", err)

@@ -5,12 +5,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/cmd/weir/config"
 	"weir/edge"
 )
 
 // serveApps has the edge follow the origins' lineup, and serve the Xtream Codes API while the config says so.
-func (e *edgeNode) serveApps(cfg *config.Edge, o *edge.Options) {
+func (e *edgeNode) serveApps(o *edge.Options) {
 	var last atomic.Pointer[time.Location] // loading a zone reads a file
 	o.Xtream = func() *time.Location {
 		x := &e.live.get().Xtream
@@ -23,6 +22,5 @@ func (e *edgeNode) serveApps(cfg *config.Edge, o *edge.Options) {
 		}
 		return last.Load()
 	}
-	o.LineupFile = cfg.StateFile("lineup.json.gz")
 	e.life.background("lineup", func(ctx context.Context) error { return e.edge.RunLineup(ctx) })
 }

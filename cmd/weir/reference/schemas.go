@@ -75,7 +75,7 @@ func (s *schemas) addStruct(t reflect.Type) {
 	object := s.reflector.ReflectFromType(t)
 	object.Version, object.Definitions, object.Required = "", nil, nil
 	s.named[t.Name()] = object
-	for _, f := range reflect.VisibleFields(t) {
+	for _, f := range jsonFields(t) {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		found, ok := object.Properties.Get(name)
 		if !ok {
@@ -93,6 +93,20 @@ func (s *schemas) addStruct(t reflect.Type) {
 		field.Description = found.Description
 		object.Properties.Set(name, field)
 	}
+}
+
+// jsonFields returns the fields of a struct and of those that it embeds. Unlike in Go, the name of an embedded struct
+// hides none of them.
+func jsonFields(t reflect.Type) (all []reflect.StructField) {
+	for _, f := range reflect.VisibleFields(t) {
+		all = append(all, f)
+		if f.Anonymous && f.Type.Kind() == reflect.Struct {
+			if namesake, ok := f.Type.FieldByName(f.Name); ok {
+				all = append(all, namesake)
+			}
+		}
+	}
+	return all
 }
 
 // nullable allows null too if t is a pointer.

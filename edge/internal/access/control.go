@@ -105,6 +105,9 @@ func (a *Control) Authorize(req *web.Request, q *Request) error {
 	return a.authorizeToken(req, q)
 }
 
+// LimitAddress checks only the request rate of the client's address, for a request that needs no token.
+func (a *Control) LimitAddress(req *web.Request) error { return a.limitAddress(req, time.Now()) }
+
 func (a *Control) limitAddress(req *web.Request, now time.Time) error {
 	if c := a.opts.Clients; c.LimitsAddresses() && !req.Counted {
 		if wait := c.Request(c.Who(req.Remote.Addr(), &req.Header), now); wait > 0 {

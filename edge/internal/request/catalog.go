@@ -1,6 +1,10 @@
 package request
 
-import "strings"
+import (
+	"strings"
+
+	"weir/internal/viewerapi"
+)
 
 // CatalogField marks the responses that make up the catalogue of weir's origin. Another origin may have private files
 // under the same paths. In the response for [ListPath], its value is what the origin's own URLs in the list begin with.
@@ -16,6 +20,7 @@ const ListPath = "/playlist.m3u"
 const ThumbnailsName = "thumbnails.vtt"
 
 // IsCatalog reports whether weir's origin has a part of its catalogue at path: a page, the list, the guide or a poster.
+// The viewers' API counts too, although the edge serves it.
 func IsCatalog(path string) bool {
 	switch {
 	case path == ListPath, path == "/catalog.json", path == "/guide.xml":
@@ -23,5 +28,5 @@ func IsCatalog(path string) bool {
 	case strings.HasPrefix(path, "/vod/"):
 		return (strings.HasSuffix(path, "/poster.jpg") || strings.HasSuffix(path, "/series.jpg")) && strings.Count(path, "/") == 3
 	}
-	return strings.HasPrefix(path, "/catalog/") && strings.HasSuffix(path, ".json")
+	return strings.HasPrefix(path, "/catalog/") && (strings.HasSuffix(path, ".json") || strings.HasPrefix(path, viewerapi.Root))
 }

@@ -2,7 +2,7 @@ package player
 
 import (
 	"cmp"
-	"net/http"
+	"html"
 	"net/url"
 	"strings"
 
@@ -12,18 +12,23 @@ import (
 // pageName is the one HTML file. Its script shows the view that the URL names.
 const pageName = "index.html"
 
+// noFavicon is in the HTML file, and keeps a browser from requesting one.
+const noFavicon = `<link rel="icon" href="data:,">`
+
 // page returns the HTML for a request, with further header fields. It fits one packet, so it is not compressed.
-func (b *bundle) page(req *web.Request, kind, latency, subPath string, fields ...string) *web.Response {
-	latency = cmp.Or(latency, "auto")
-	tag, preload := b.version+"-"+latency+subPath, ""
+func (b *bundle) page(req *web.Request, kind string, s *Settings, subPath string, fields ...string) *web.Response {
+	preload := ""
 	if script := engine(req, kind); script != "" {
-		tag += "-" + script
-		preload = `<link rel="preload" as="script" href="` + filesPath + script + "?v=" + b.version + `">`
+		preload = `<link rel="preload" as="script" href="` + subPath + filesPath + script + "?v=" + b.version + `">`
 	}
-	text := strings.Replace(strings.Replace(b.html, "LATENCY", latency, 1), "<!-- PRELOAD -->", preload, 1)
-	text = strings.ReplaceAll(text, filesPath, subPath+filesPath)
-	return web.NewResponse(http.StatusOK, web.Bytes([]byte(text)),
-		append(fields, "Content-Type", "text/html; charset=utf-8", "ETag", `"`+tag+`"`, "Vary", "User-Agent")...)
+	text := strings.NewReplacer(
+		"LATENCY", cmp.Or(s.Latency, "auto"),
+		"<title>Player", "<title>"+html.EscapeString(cmp.Or(s.Brand.Name, "Player")),
+		noFavicon, installTags(req, kind, s.Brand, subPath),
+		"<!-- PRELOAD -->", preload,
+		filesPath, subPath+filesPath,
+	).Replace(b.html)
+	return tagged([]byte(text), "text/html; charset=utf-8", append(fields, "Vary", "User-Agent")...)
 }
 
 // engine returns the script that a page will need to play, which the browser can load beside main.js. A wrong guess

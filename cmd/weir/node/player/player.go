@@ -1,8 +1,8 @@
 // Package player serves the viewers' pages in front of an edge: the catalogue at /play/, a page for each channel and
 // video at /play/live/NAME and /play/vod/NAME, and the same below /embed/ for iframes. It leads browsers there from the
-// server's address and from subscribers' links.
+// server's address and from subscribers' links, and has the manifest and the icons by which phones install the app.
 //
-// It promises that the pages are static and need no token: their script requests the catalogue and the media as any
+// It promises that the pages need no token: their script requests the catalogue and the media as any
 // player does, so the edge decides what a viewer gets. All other requests reach the edge after a look at their path.
 package player
 
@@ -19,6 +19,8 @@ import (
 
 	"weir/edge/routing"
 	"weir/internal/limit"
+	"weir/internal/loadcache"
+	"weir/internal/viewerapi"
 	"weir/internal/web"
 )
 
@@ -41,6 +43,7 @@ type Settings struct {
 	Licensers    []string       // the sites of licence servers
 	Latency      string         // how channels play unless the viewer chooses: auto, lowest or steady; "": auto
 	Steered      bool           // players are sent to other edges
+	Brand        viewerapi.Identity
 }
 
 // A Handler serves the pages, and passes all other requests on. The player is off until [Handler.Set].
@@ -50,6 +53,7 @@ type Handler struct {
 	subPath  func(*web.Request) string
 	bundle   func() (*bundle, error)
 	ready    atomic.Bool // bundle returns at once
+	icons    *loadcache.Cache
 	clients  *limit.Clients
 	requests *prometheus.CounterVec
 	limited  prometheus.Counter
@@ -60,6 +64,7 @@ type Handler struct {
 func New(o Options) *Handler {
 	h := &Handler{next: web.Async(o.Next), bundle: lazyBundle(o.Files), clients: o.Clients, requests: newRequests(o.Registerer)}
 	h.limited = newLimited(o.Registerer)
+	h.icons = loadcache.New(loadcache.Options{Bytes: maxIcons})
 	h.routes = o.Routes
 	h.subPath = o.SubPath
 	if h.subPath == nil {
@@ -92,7 +97,7 @@ func (h *Handler) Start(req *web.Request, wake func()) (*web.Response, web.Pendi
 // startFile responds without a goroutine, so that files leave in the order of their requests. An engine that overtook
 // main.js would fill a slow line's queue, whatever its priority.
 func (h *Handler) startFile(req *web.Request, wake func()) (*web.Response, web.PendingRequest) {
-	resp, err := h.servePage(req)
+	resp, err := h.servePage(context.Background(), req) // a file never waits
 	if err == nil {
 		return resp, nil
 	}
@@ -108,13 +113,13 @@ func (h *Handler) Serve(ctx context.Context, req *web.Request) (*web.Response, e
 	if !h.owns(req) {
 		return h.next.Serve(ctx, req)
 	}
-	return h.servePage(req)
+	return h.servePage(ctx, req)
 }
 
 // servePage responds with a page or one of its files, and counts that.
-func (h *Handler) servePage(req *web.Request) (*web.Response, error) {
+func (h *Handler) servePage(ctx context.Context, req *web.Request) (*web.Response, error) {
 	kind := kindOf(req.Path)
-	resp, err := h.respond(req, kind)
+	resp, err := h.respond(ctx, req, kind)
 	if err != nil {
 		kind = kindRefused
 	}
@@ -140,21 +145,30 @@ func (h *Handler) hasPages(host string) bool {
 
 // What a request is for, as the metric names it.
 const (
-	kindCatalog = "catalog"
-	kindPage    = "page"
-	kindEmbed   = "embed"
-	kindFile    = "file"
-	kindRefused = "refused"
+	kindCatalog  = "catalog"
+	kindPage     = "page"
+	kindEmbed    = "embed"
+	kindFile     = "file"
+	kindManifest = "manifest"
+	kindIcon     = "icon"
+	kindRefused  = "refused"
 )
 
-const filesPath = "/play/files/"
+const (
+	filesPath = "/play/files/"
+	linkPath  = "/play/link" // where a subscriber types the code that their television shows
+)
 
 func kindOf(path string) string {
 	switch parts := strings.Split(strings.TrimSuffix(path[1:], "/"), "/"); {
-	case len(parts) == 1 && parts[0] == "play":
+	case len(parts) == 1 && parts[0] == "play", strings.TrimSuffix(path, "/") == linkPath:
 		return kindCatalog
 	case strings.HasPrefix(path, filesPath):
 		return kindFile
+	case path == manifestPath:
+		return kindManifest
+	case len(parts) == 2 && iconSize(path) > 0:
+		return kindIcon
 	case len(parts) != 3 || parts[1] != "live" && parts[1] != "vod":
 		return kindRefused
 	case parts[0] == "embed":
@@ -163,7 +177,7 @@ func kindOf(path string) string {
 	return kindPage
 }
 
-func (h *Handler) respond(req *web.Request, kind string) (*web.Response, error) {
+func (h *Handler) respond(ctx context.Context, req *web.Request, kind string) (*web.Response, error) {
 	if c := h.clients; c.LimitsAddresses() {
 		if wait := c.Request(c.Who(req.Remote.Addr(), &req.Header), time.Now()); wait > 0 {
 			h.limited.Inc()
@@ -188,13 +202,20 @@ func (h *Handler) respond(req *web.Request, kind string) (*web.Response, error) 
 	case kind == kindRefused, kind == kindFile && f == nil:
 		return nil, &web.Error{Status: http.StatusNotFound, Reason: "no_such_page",
 			Err: errors.New("the player's pages are /play/, /play/live/NAME, /play/vod/NAME, /embed/live/NAME and /embed/vod/NAME")}
+	case kind == kindManifest:
+		resp, err = manifest(req, settings.Brand, h.subPath(req), fields...)
+	case kind == kindIcon:
+		resp, err = h.icon(ctx, req, settings.Brand, fields...)
 	case kind != kindFile:
-		resp = b.page(req, kind, settings.Latency, h.subPath(req), append(fields, "Cache-Control", "no-cache", "X-Robots-Tag", "noindex")...)
+		resp = b.page(req, kind, settings, h.subPath(req), append(fields, "Cache-Control", revalidated(req), "X-Robots-Tag", "noindex")...)
 	case req.Query == "v="+b.version:
 		resp = f.response(req, append(fields, "Cache-Control", "max-age=31536000, immutable")...)
 	default:
 		// During an upgrade, the page may have come from an edge with other files. Those must not stay in a cache.
 		resp = f.response(req, append(fields, "Cache-Control", "no-cache")...)
+	}
+	if err != nil {
+		return nil, err
 	}
 	if kind == kindFile {
 		resp.Header.Add("Priority", priorityOf(name))
@@ -209,7 +230,7 @@ func (s *Settings) policy() string {
 	if s.Steered {
 		edges = "*"
 	}
-	p := "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; base-uri 'none'; form-action 'none'" +
+	p := "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; manifest-src 'self'; base-uri 'none'; form-action 'none'" +
 		"; connect-src " + strings.Join(append([]string{edges}, s.Licensers...), " ") + "; media-src blob: data: " + edges
 	if len(s.FrameOrigins) > 0 {
 		p += "; frame-ancestors 'self' " + strings.Join(s.FrameOrigins, " ")

@@ -126,7 +126,7 @@ func (k *Keeper) hear(all []*directory.Settings, cfg *config.Edge) (refusal erro
 // lead viewers elsewhere, or give another site a right.
 func isHarmless(key string) bool {
 	switch key {
-	case "player.serve", "player.latency", "player.hosts", "xtream.serve", "xtream.time_zone", "tokens.streams", "tokens.streams_per":
+	case "brand.colour", "player.serve", "player.latency", "player.hosts", "xtream.serve", "xtream.time_zone", "tokens.streams", "tokens.streams_per":
 		return true
 	}
 	return false

@@ -1,0 +1,52 @@
+package browse
+
+import (
+	"slices"
+
+	"weir/internal/viewerapi"
+)
+
+func (v *view) details(q query) (any, error) {
+	x := v.find(q.Get("id"))
+	if x == nil {
+		return nil, errNoTitle
+	}
+	d := &viewerapi.Details{Title: v.titleOf(x), Cast: x.entry.Cast, Directors: x.entry.Directors}
+	d.Description = x.entry.Description
+	switch {
+	case x.kind == viewerapi.Live:
+		if all := v.filter(v.channels); len(all) > 1 {
+			i := slices.Index(all, x)
+			d.Preceding = v.titleAt(all, (i+len(all)-1)%len(all))
+			d.Following = v.titleAt(all, (i+1)%len(all))
+		}
+	case x.kind == viewerapi.Series:
+		all := v.filter(x.episodes)
+		d.Seasons = seasonsOf(all)
+		d.Following = v.titleAt(all, 0)
+	case x.series != nil:
+		all := v.filter(x.series.episodes)
+		i := slices.Index(all, x)
+		d.Preceding = v.titleAt(all, i-1)
+		d.Following = v.titleAt(all, i+1)
+	}
+	return d, nil
+}
+
+// titleAt returns nil for a place outside the list.
+func (v *view) titleAt(all []*item, i int) *viewerapi.Title {
+	if i < 0 || i >= len(all) {
+		return nil
+	}
+	return new(v.titleOf(all[i]))
+}
+
+func seasonsOf(episodes []*item) (all []viewerapi.Season) {
+	for _, x := range episodes {
+		if len(all) == 0 || all[len(all)-1].Number != x.entry.Season {
+			all = append(all, viewerapi.Season{Number: x.entry.Season})
+		}
+		all[len(all)-1].Episodes++
+	}
+	return all
+}

@@ -1,0 +1,113 @@
+package browse
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"weir/internal/viewerapi"
+)
+
+const maxGenres = 1000
+
+func (v *view) home(query) (any, error) {
+	row := func(all []*item) []viewerapi.Title { return v.titlesOf(first(all, viewerapi.RowLength)) }
+	// Adult titles stay off the screen that everybody in the room sees first, unless the viewer has no others.
+	notAdult := func(x *item) bool { return !x.entry.Adult }
+	hasOthers := slices.ContainsFunc(v.items, func(x *item) bool { return v.lists(x) && notAdult(x) })
+	fits := func(x *item) bool { return notAdult(x) || !hasOthers }
+	wasWatched := func(x *item) bool { return v.popularity[x.place] > 0 }
+	return viewerapi.Home{
+		Counts:   v.counts,
+		OnlyFree: v.viewer.Guest,
+		OnNow:    row(v.filter(v.popularChannels, fits)),
+		New:      row(v.filter(v.worksByDate, fits)),
+		Popular:  row(v.filter(v.popularWorks, fits, wasWatched)),
+	}, nil
+}
+
+func (v *view) lookUp(q query) (any, error) {
+	ids := strings.Split(q.Get("ids"), ",")
+	if len(ids) > viewerapi.MaxLimit {
+		return nil, badRequest("ids has %d IDs, and at most %d are allowed", len(ids), viewerapi.MaxLimit)
+	}
+	var found []*item
+	for _, text := range ids {
+		if x := v.find(text); x != nil && !slices.Contains(found, x) {
+			found = append(found, x)
+		}
+	}
+	return viewerapi.Titles{Total: len(found), Titles: v.titlesOf(found)}, nil
+}
+
+func (v *view) listGenres(query) (any, error) {
+	largest := func(kind string) []viewerapi.Genre {
+		all := genresOf(v.filter(v.worksByTitle, ofKind(kind)))
+		slices.SortFunc(all, func(a, b viewerapi.Genre) int { return cmp.Or(b.Count-a.Count, strings.Compare(a.Name, b.Name)) })
+		return first(all, maxGenres)
+	}
+	groups := first(genresOf(v.filter(v.channels)), maxGenres)
+	return viewerapi.Genres{Channels: groups, Movies: largest(viewerapi.Video), Series: largest(viewerapi.Series)}, nil
+}
+
+// genresOf returns the genres of items in the order in which they appear.
+func genresOf(all []*item) []viewerapi.Genre {
+	genres, places := []viewerapi.Genre{}, map[*trait]int{}
+	for _, x := range all {
+		for _, t := range x.traits {
+			if t.isPerson {
+				continue
+			}
+			if _, known := places[t]; !known {
+				places[t] = len(genres)
+				genres = append(genres, viewerapi.Genre{Name: t.name})
+			}
+			genres[places[t]].Count++
+		}
+	}
+	return genres
+}
+
+func (v *view) listChannels(q query) (any, error) {
+	number := q.number("number", -1)
+	hasNumber := func(x *item) bool { return number < 0 || int64(x.number) == number }
+	return v.pageOf(v.filter(v.channels, v.inGenre(q.Get("group")), hasNumber), q), nil
+}
+
+func (v *view) listMovies(q query) (any, error) { return v.listWorks(viewerapi.Video, q) }
+
+func (v *view) listSeries(q query) (any, error) { return v.listWorks(viewerapi.Series, q) }
+
+func (v *view) listWorks(kind string, q query) (any, error) {
+	orders := map[string][]*item{"title": v.worksByTitle, "new": v.worksByDate, "popular": v.popularWorks, "rating": v.worksByRating}
+	all, ok := orders[cmp.Or(q.Get("sort"), "title")]
+	if !ok {
+		return nil, badRequest("sort: %.40q is not title, new, popular or rating", q.Get("sort"))
+	}
+	return v.pageOf(v.filter(all, ofKind(kind), v.inGenre(q.Get("genre"))), q), nil
+}
+
+func (v *view) listEpisodes(q query) (any, error) {
+	series := v.find(viewerapi.Series + "/" + q.Get("series"))
+	if series == nil {
+		return nil, errNoTitle
+	}
+	season := q.number("season", -1)
+	inSeason := func(x *item) bool { return season < 0 || int64(x.entry.Season) == season }
+	return v.pageOf(v.filter(series.episodes, inSeason), q), nil
+}
+
+func (v *view) pageOf(all []*item, q query) viewerapi.Titles {
+	page, offset := q.page(all)
+	return viewerapi.Titles{Total: len(all), Offset: offset, Titles: v.titlesOf(page)}
+}
+
+func ofKind(kind string) func(*item) bool {
+	return func(x *item) bool { return x.kind == kind }
+}
+
+// inGenre returns a test for a genre or a group. Without a name all items pass.
+func (v *view) inGenre(name string) func(*item) bool {
+	genre := v.traits[traitKey{folded: fold(name)}]
+	return func(x *item) bool { return name == "" || slices.Contains(x.traits, genre) }
+}

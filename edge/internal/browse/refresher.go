@@ -1,0 +1,81 @@
+package browse
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+const (
+	loadTimeout = 5 * time.Minute
+	// restFactor is how many times as long as a load took the next one waits, so that a huge EPG which changes all the
+	// time takes only a small share of one processor.
+	restFactor = 20
+	maxRest    = 5 * time.Minute
+)
+
+// A refresher keeps the last good result of a slow load, and repeats that in the background while viewers want it.
+type refresher[T any] struct {
+	every time.Duration
+	load  func(ctx context.Context, last T) (T, error)
+	warn  func(error) // gets the first of each run of failures
+
+	mu      sync.Mutex // guards what follows
+	value   T
+	version int // counts the good loads
+	failing bool
+	started time.Time     // of the latest load
+	due     time.Time     // of the next
+	done    chan struct{} // is closed when the load ends; nil: none runs
+}
+
+// get returns the value, which is zero before the first good load. It waits only for a load that has just started.
+func (r *refresher[T]) get(ctx context.Context) (value T, version int) {
+	if done, wait := r.start(ctx); done != nil && wait > 0 {
+		select {
+		case <-done:
+		case <-time.After(wait):
+		case <-ctx.Done():
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.value, r.version
+}
+
+// start starts a load if one is due. It returns the load that runs, and how long that is worth waiting for.
+func (r *refresher[T]) start(ctx context.Context) (done <-chan struct{}, wait time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := time.Now()
+	if r.done == nil && !now.Before(r.due) {
+		r.started, r.done = now, make(chan struct{})
+		go r.run(context.WithoutCancel(ctx), r.value)
+	}
+	return r.done, patience - now.Sub(r.started)
+}
+
+func (r *refresher[T]) run(ctx context.Context, last T) {
+	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
+	defer cancel()
+	value, err := r.load(ctx, last)
+	if failedBefore := r.finish(value, err); err != nil && !failedBefore {
+		r.warn(err)
+	}
+}
+
+func (r *refresher[T]) finish(value T, err error) (failedBefore bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	rest := r.every
+	if err == nil {
+		r.value = value
+		r.version++
+		rest = min(max(rest, restFactor*time.Since(r.started)), maxRest)
+	}
+	r.due = time.Now().Add(rest)
+	close(r.done)
+	r.done = nil
+	failedBefore, r.failing = r.failing, err != nil
+	return failedBefore
+}

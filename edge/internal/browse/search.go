@@ -1,0 +1,104 @@
+package browse
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"weir/internal/viewerapi"
+)
+
+const maxSearch = 200 // bytes
+
+// A pattern is what a viewer searches for, folded.
+type pattern struct {
+	phrase string
+	words  []string
+}
+
+func newPattern(text string) pattern {
+	words := strings.FieldsFunc(fold(text), func(r rune) bool { return unicode.IsSpace(r) || unicode.IsPunct(r) })
+	return pattern{searchable(text), slices.Compact(slices.Sorted(slices.Values(words)))}
+}
+
+// matches reports whether a folded text has all words.
+func (p pattern) matches(text string) bool {
+	for _, word := range p.words {
+		if !strings.Contains(text, word) {
+			return false
+		}
+	}
+	return len(p.words) > 0
+}
+
+// score says how well an item fits whose keywords match.
+func (p pattern) score(x *item) float64 {
+	switch {
+	case x.foldedTitle == p.phrase, x.number > 0 && strconv.Itoa(x.number) == p.phrase:
+		return 3
+	case strings.HasPrefix(x.foldedTitle, p.phrase):
+		return 2
+	case p.matches(x.foldedTitle):
+		return 1
+	}
+	return 0
+}
+
+func (v *view) search(q query) (any, error) {
+	if n := len(q.Get("q")); n > maxSearch {
+		return nil, badRequest("q has %d bytes, and at most %d are allowed", n, maxSearch)
+	}
+	p, limit := newPattern(q.Get("q")), q.limit(viewerapi.RowLength)
+	matches := func(x *item) bool { return p.matches(x.keywords) }
+	// A series that matches stands for its episodes.
+	beyondSeries := func(x *item) bool { return p.matches(x.foldedTitle) || !p.matches(x.series.foldedTitle) }
+	best := func(found []*item) []viewerapi.Title {
+		t := top[*item]{limit: limit}
+		for _, x := range found {
+			t.add(x, p.score(x))
+		}
+		return v.titlesOf(t.values)
+	}
+	return viewerapi.Results{
+		Channels:   best(v.filter(v.popularChannels, matches)),
+		Movies:     best(v.filter(v.popularWorks, ofKind(viewerapi.Video), matches)),
+		Series:     best(v.filter(v.popularWorks, ofKind(viewerapi.Series), matches)),
+		Episodes:   best(v.filter(v.episodes, matches, beyondSeries)),
+		Programmes: v.searchProgrammes(p, limit),
+	}, nil
+}
+
+// searchProgrammes returns the matches that are nearest in time, without those that can no longer be watched.
+func (v *view) searchProgrammes(p pattern, limit int) []viewerapi.Broadcast {
+	matches := make([]bool, len(v.guide.folded))
+	for i, title := range v.guide.folded {
+		matches[i] = p.matches(title)
+	}
+	type airing struct {
+		channel *item
+		slot    slot
+	}
+	nearest := top[airing]{limit: limit}
+	for _, channel := range v.filter(v.popularChannels) {
+		for _, s := range v.guide.after(channel, v.now-channel.entry.CatchUp) {
+			// A channel without an EPG has its own title for each hour.
+			if !matches[s.title] || v.guide.folded[s.title] == channel.foldedTitle {
+				continue
+			}
+			start, end := int64(s.start), int64(s.end)
+			switch {
+			case start <= v.now && v.now < end:
+				nearest.add(airing{channel, s}, 0)
+			case start > v.now, v.replays(channel, s):
+				nearest.add(airing{channel, s}, -math.Abs(float64(start-v.now)))
+			}
+		}
+	}
+	found := make([]viewerapi.Broadcast, len(nearest.values))
+	for i, a := range nearest.values {
+		found[i] = viewerapi.Broadcast{Channel: v.titleOf(a.channel), Programme: v.programmeOf(a.channel, a.slot)}
+	}
+	return found
+}

@@ -1,0 +1,125 @@
+package browse
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/edge/internal/apps"
+	"weir/internal/lineup"
+	"weir/internal/loadcache"
+	"weir/internal/viewerapi"
+)
+
+// A view is the catalogue as the viewers with some rights see it at one time.
+type view struct {
+	*index
+	*ranking
+	*selection
+	guide  guide
+	viewer *apps.Viewer
+	now    int64 // Unix seconds
+}
+
+// A selection is what some viewers may watch of an index. It never changes.
+type selection struct {
+	listed []bool // by place
+	counts viewerapi.Counts
+}
+
+func (s *Server) viewOf(ctx context.Context, l *lineup.Lineup, g guide, viewer *apps.Viewer) (_ *view, err error) {
+	v := &view{guide: g, viewer: viewer, now: time.Now().Unix()}
+	v.index, err = loadcache.Compute(ctx, s.index, l.Version, func() (*index, int64, error) { return newIndex(l), 0, nil })
+	if err != nil {
+		return nil, err
+	}
+	watched, version := s.watched.get(ctx)
+	v.ranking, err = loadcache.Compute(ctx, s.ranking, fmt.Sprintln(l.Version, version), func() (*ranking, int64, error) {
+		return newRanking(v.index, watched), 0, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	v.selection, err = loadcache.Compute(ctx, s.selections, l.Version+viewer.Reach, func() (*selection, int64, error) {
+		made, err := inTurn(ctx, s.turns, func() (*selection, error) { return newSelection(v.index, viewer), nil })
+		return made, int64(len(v.items)), err
+	})
+	return v, err
+}
+
+func newSelection(x *index, viewer *apps.Viewer) *selection {
+	s := &selection{listed: make([]bool, len(x.items))}
+	for _, it := range x.items {
+		if it.kind == viewerapi.Series || !viewer.Lists(it.entry) {
+			continue
+		}
+		s.listed[it.place] = true
+		switch {
+		case it.kind == viewerapi.Live:
+			s.counts.Channels++
+		case it.series == nil:
+			s.counts.Movies++
+		case !s.lists(it.series):
+			s.listed[it.series.place] = true
+			s.counts.Series++
+		}
+	}
+	return s
+}
+
+// lists reports whether the viewers may watch an item, or an episode of it.
+func (s *selection) lists(x *item) bool { return s.listed[x.place] }
+
+// filter returns the items that the viewers may watch, and that pass all tests.
+func (s *selection) filter(all []*item, tests ...func(*item) bool) (out []*item) {
+	for _, x := range all {
+		if s.lists(x) && !slices.ContainsFunc(tests, func(passes func(*item) bool) bool { return !passes(x) }) {
+			out = append(out, x)
+		}
+	}
+	return out
+}
+
+// find returns the item with an ID such as live/news, or nil unless the viewers may watch it.
+func (v *view) find(text string) *item {
+	kind, name, _ := strings.Cut(strings.TrimSpace(text), "/")
+	if x := v.byID[id{kind, name}]; x != nil && v.lists(x) {
+		return x
+	}
+	return nil
+}
+
+func (v *view) titlesOf(all []*item) []viewerapi.Title {
+	out := make([]viewerapi.Title, len(all))
+	for i, x := range all {
+		out[i] = v.titleOf(x)
+	}
+	return out
+}
+
+// titleOf returns what lists say of an item that the viewers may watch.
+func (v *view) titleOf(x *item) viewerapi.Title {
+	e := x.entry
+	t := viewerapi.Title{Kind: x.kind, Name: x.name, Title: cmp.Or(e.Title, x.name), Image: e.Image, Genres: e.GenresOrGroups(),
+		AgeRating: e.AgeRating, Description: shorten(e.Description), Year: e.Year, Rating: e.Rating, Duration: e.Duration,
+		Number: x.number, SubNumber: e.SubNumber, Adult: e.Adult, Radio: e.Radio, CatchUp: e.CatchUp}
+	if x.kind == viewerapi.Series {
+		episodes := v.filter(x.episodes)
+		t.Episodes = len(episodes)
+		t.Image = v.viewer.Poster(x.set, episodes[0].entry)
+		return t
+	}
+	t.URL = e.Dir + "index.m3u8"
+	if x.kind == viewerapi.Live {
+		t.Now, t.Next = v.nowAndNext(x)
+	}
+	if s := x.series; s != nil {
+		t.Series, t.SeriesTitle = s.name, s.entry.Title
+		t.SeriesImage = v.viewer.Poster(s.set, e)
+		t.Season, t.Episode = &e.Season, e.Episode
+	}
+	return t
+}

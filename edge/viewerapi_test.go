@@ -1,0 +1,52 @@
+package edge
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/edge/internal/live"
+	"weir/internal/subscriber"
+	"weir/internal/viewerapi"
+	"weir/internal/web"
+)
+
+// The check that admits a viewer to media decides what their app lists, and no shared cache may keep that.
+func TestTheViewersAPIListsWhatALinkOrATokenOpens(t *testing.T) {
+	r := newRegister(t)
+	links := r.put(subscriber.Subscriber{Name: "ann"}, subscriber.Subscriber{Name: "bob", Suspended: true})
+	tokens, sign := signer(t)
+	origin := &fake{answer: func(context.Context, *web.Request) (*web.Response, error) {
+		const text = `{"channels": [{"dir": "/live/news/", "id": 1}, {"dir": "/live/premium/", "id": 2}], "videos": []}`
+		return web.NewResponse(200, web.String(text), "Weir-Catalog", "1", "Cache-Control", "max-age=10"), nil
+	}}
+	e := awareEdge(t, live.PlaylistsOptions{}, Options{Subscribers: r.Copy, Tokens: tokens}, origin)
+	f := func(prefix string, status int, want string) {
+		t.Helper()
+		resp := ask(t, e, newRequest("GET", prefix+viewerapi.Root+"channels"))
+		var page viewerapi.Titles
+		_ = json.Unmarshal([]byte(resp.text), &page) // a refusal has no titles
+		var names []string
+		for _, title := range page.Titles {
+			names = append(names, title.Name)
+		}
+		if resp.Status != status || strings.Join(names, " ") != want || status == 200 && !strings.Contains(resp.Get("Cache-Control"), "private") {
+			t.Errorf("%d %v %s, want %d %s", resp.Status, resp.Header, resp.text, status, want)
+		}
+	}
+	f("/t/"+sign(time.Hour, "/live/"), 200, "news premium")
+	f("/t/"+sign(time.Hour, "/live/premium/"), 200, "premium")
+	f(links[0], 200, "news")
+	f(links[1], 403, "")
+	f("", 403, "")
+	if resp := ask(t, e, newRequest("GET", viewerapi.Root+"service")); !strings.Contains(resp.text, `"login":true`) {
+		t.Errorf("before a login, the service is %d %s", resp.Status, resp.text)
+	}
+	document := ask(t, e, newRequest("GET", viewerapi.Root+"openapi.json"))
+	again := ask(t, e, newRequest("GET", viewerapi.Root+"openapi.json", "If-None-Match", document.Get("ETag")))
+	if document.text != viewerapi.OpenAPI || again.Status != 304 {
+		t.Errorf("the OpenAPI document has the status %d, and then %d", document.Status, again.Status)
+	}
+}
