@@ -8,8 +8,7 @@ import (
 	"slices"
 )
 
-// Imported is all that a partner's list says of a channel. The operator's edits lie over it, except that they do not
-// show a channel which it hides.
+// Imported is all that a partner's list says of a channel. The operator's edits lie over it.
 type Imported struct {
 	Edit
 	Host string `json:"host,omitempty"` // of the list, perhaps with a port; "" for a file
@@ -71,9 +70,6 @@ func (v value) layered(own Edit, said *Imported) *value {
 	if own.Number != nil { // 7.1 becomes 5, and not 5.1
 		result.SubNumber = own.SubNumber
 	}
-	if said.Hidden != nil && *said.Hidden {
-		result.Hidden = said.Hidden
-	}
 	return &value{Edit: result, Own: own, Imported: said, OwnImage: v.OwnImage}
 }
 
@@ -100,6 +96,9 @@ func (v value) importing(next Imported) (_ *value, differs bool) {
 	next.StreamID = cmp.Or(v.Imported.StreamID, next.StreamID) // viewers' favourites rest on it
 	if storedAlike(&next, v.Imported) {
 		return nil, false
+	}
+	if next.Hidden != nil && v.Imported.Hidden == nil { // it has left the list, which the operator did not know when they showed it
+		own = own.without(Edit{Hidden: new(false)})
 	}
 	return v.layered(own, &next), true
 }
