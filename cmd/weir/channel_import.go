@@ -3,10 +3,12 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +22,7 @@ type channelImportCmd struct {
 	Group         []string `sep:"none" placeholder:"GROUP" help:"Import only this group; * stands for any text. May be repeated."`
 	Prefix        string   `placeholder:"TEXT" help:"Put this in front of the channels' names, to keep two providers apart."`
 	OnDemand      *bool    `negatable:"" help:"Read a channel's input only while it has viewers (default for new channels), or always."`
+	Force         bool     `help:"Take a list that has lost most of its channels."`
 	DryRun        bool     `help:"Print what would change, and change nothing."`
 	operatorFlags `embed:""`
 }
@@ -27,8 +30,9 @@ type channelImportCmd struct {
 // Help implements kong's HelpProvider.
 func (channelImportCmd) Help() string {
 	return `Each live stream of the list becomes a channel with its title, logo, groups, number, EPG ID and headers.
-Movies, episodes and local files are skipped. Repeat the command when the list changes: channels keep their
-names and get the new URLs. Those that have left the list stay until weir channel remove.
+Movies, episodes and local files are skipped. weir remembers the list as a source (weir source list), and refreshes
+a URL every six hours. Repeat the command when a file changes. Channels keep their names and what you have changed.
+Those that have left the list are hidden until they return or you remove them.
 
 Examples:
   weir channel import list.m3u --dry-run
@@ -37,37 +41,64 @@ Examples:
 
 // Run implements the command.
 func (c *channelImportCmd) Run(ctx context.Context, e env) error {
-	client, err := c.client()
-	if err != nil {
-		return err
-	}
-	all, err := c.read(ctx, e)
-	if err != nil {
-		return err
-	}
-	entries, skipped, err := iptv.Choose(all, c.Group)
-	if err != nil {
-		return fmt.Errorf("--group: %w. %s", err, groupsOf(all))
-	}
-	result, err := client.Import(ctx, api.ImportRequest{Entries: entries, Prefix: c.Prefix, OnDemand: c.OnDemand, DryRun: c.DryRun})
-	if refusal, ok := errors.AsType[*api.Error](err); ok && (refusal.Reason == "too_many" || refusal.Reason == "too_large") {
-		return fmt.Errorf("%w\nChoose fewer channels with --group. %s", err, groupsOf(all))
-	} else if err != nil {
-		return err
-	}
-	result.Entries = append(result.Entries, skipped...)
-	if c.JSON {
-		err = printJSON(e, result)
-	} else {
-		err = c.print(e, result)
-		if len(iptv.Guides(all, nil)) > 0 { // its URL may have a password
-			fmt.Fprintln(e.err, "The list names an EPG in its first line. To use it: weir settings set catalog.guide=URL")
-		}
-	}
-	if err == nil && !slices.ContainsFunc(result.Entries, func(x api.Imported) bool { return x.Result != api.Skipped }) {
+	return runImport(&c.operatorFlags, e, c.DryRun, func(a *api.Client) (api.Import, error) {
+		return sendList(ctx, e, a, c.List, api.ImportRequest{Groups: c.Group, Prefix: c.Prefix, OnDemand: c.OnDemand, Force: c.Force, DryRun: c.DryRun})
+	})
+}
+
+// runImport makes a request, and prints what became of each entry.
+func runImport(f *operatorFlags, e env, dry bool, request func(*api.Client) (api.Import, error)) error {
+	var result api.Import
+	err := askOrigin(f, e, func(a *api.Client) (_ api.Import, err error) {
+		result, err = request(a)
+		return result, err
+	}, func(e env, result api.Import) error { return printImport(e, result, dry) })
+	if err == nil && len(result.Entries) > 0 && !slices.ContainsFunc(result.Entries, func(x api.Imported) bool { return x.Result != api.Skipped }) {
 		return errors.New("every entry was skipped")
 	}
 	return err
+}
+
+// sendList reads a list on this machine, and imports its entries.
+func sendList(ctx context.Context, e env, client *api.Client, list string, r api.ImportRequest) (api.Import, error) {
+	all, err := readList(ctx, e, list)
+	if err != nil {
+		return api.Import{}, err
+	}
+	entries, skipped, err := iptv.Choose(all, r.Groups)
+	if err != nil {
+		return api.Import{}, fmt.Errorf("--group: %w. %s", err, groupsOf(iptv.Groups(all)))
+	}
+	r.Entries, r.Guides, r.Complete = entries, iptv.Guides(all, nil), true
+	if strings.Contains(list, "://") {
+		r.From = list
+	} else if list != "-" {
+		r.From = filepath.Base(list)
+	}
+	if text, _ := json.Marshal(r); len(text) > api.MaxImport { // the request reports an error
+		r.Entries, r.Complete = iptv.Shorten(entries), false
+		printWarnings(e, []string{"the list is too long to be sent whole, so the channels that have left it are not found"})
+	}
+	result, err := client.Import(ctx, r)
+	if err != nil && r.Source == "" && strings.Contains(err.Error(), "unknown field") {
+		printWarnings(e, []string{"the origin is of an earlier release, which does not remember lists"})
+		result, err = client.Import(ctx, forEarlierRelease(r))
+	}
+	if refusal, ok := errors.AsType[*api.Error](err); ok && (refusal.Reason == "too_many" || refusal.Reason == "too_large") {
+		err = fmt.Errorf("%w\nChoose fewer channels with --group. %s", err, groupsOf(iptv.Groups(all)))
+	}
+	result.Entries = append(result.Entries, skipped...)
+	return result, err
+}
+
+// forEarlierRelease returns a request without the fields that came with sources.
+func forEarlierRelease(r api.ImportRequest) api.ImportRequest {
+	out := api.ImportRequest{Prefix: r.Prefix, OnDemand: r.OnDemand, DryRun: r.DryRun}
+	for _, e := range iptv.Shorten(r.Entries) {
+		out.Entries = append(out.Entries, api.Entry{Input: e.Input, Title: e.Title, Logo: e.Logo, Tags: e.Tags, Number: e.Number,
+			GuideID: e.GuideID, StreamID: e.StreamID, Radio: e.Radio, Omit: e.Omit})
+	}
+	return out
 }
 
 // Limits of a list.
@@ -76,20 +107,20 @@ const (
 	fetchWithin = 5 * time.Minute
 )
 
-// read returns the entries of the list.
-func (c *channelImportCmd) read(ctx context.Context, e env) (all []iptv.Entry, err error) {
+// readList returns the entries of a file, a URL or standard input.
+func readList(ctx context.Context, e env, list string) (all []iptv.Entry, err error) {
 	from := e.in
 	switch {
-	case strings.Contains(c.List, "://"):
+	case strings.Contains(list, "://"):
 		ctx, cancel := context.WithTimeout(ctx, fetchWithin)
 		defer cancel()
-		if all, err = iptv.Fetch(ctx, c.List, maxList); errors.Is(err, iptv.ErrNoURL) {
+		if all, err = iptv.Fetch(ctx, list, maxList); errors.Is(err, iptv.ErrNoURL) {
 			err = usageError{errors.New("the list is a file or an http or https URL")}
 		}
 		return all, err
-	case c.List != "-":
-		f, err := os.Open(c.List)
-		if err != nil && strings.Contains(c.List, "?") {
+	case list != "-":
+		f, err := os.Open(list)
+		if err != nil && strings.Contains(list, "?") {
 			return nil, usageError{errors.New("there is no such file, and a URL starts with http:// or https://")}
 		} else if err != nil {
 			return nil, err
@@ -102,15 +133,15 @@ func (c *channelImportCmd) read(ctx context.Context, e env) (all []iptv.Entry, e
 		all, err = iptv.Parse(text)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", c.List, err)
+		return nil, fmt.Errorf("%s: %w", list, err)
 	}
 	return all, nil
 }
 
 // groupsOf lists the groups that have channels.
-func groupsOf(all []iptv.Entry) string {
+func groupsOf(all []api.Group) string {
 	var text strings.Builder
-	for _, g := range iptv.Groups(all) {
+	for _, g := range all {
 		if g.Channels > 0 {
 			fmt.Fprintf(&text, "\n%6d  %s", g.Channels, g.Name)
 		}
@@ -118,8 +149,8 @@ func groupsOf(all []iptv.Entry) string {
 	return "Its channels by group:" + cmp.Or(text.String(), " it has no groups.")
 }
 
-// print lists what changes, and sums up the skipped entries by their reasons.
-func (c *channelImportCmd) print(e env, result api.Import) error {
+// printImport lists what changes, and sums up the skipped entries by their reasons.
+func printImport(e env, result api.Import, dry bool) error {
 	t := newTable()
 	count, skipped := map[string]int{}, map[string][]string{}
 	for _, x := range result.Entries {
@@ -127,8 +158,8 @@ func (c *channelImportCmd) print(e env, result api.Import) error {
 		switch x.Result {
 		case api.Skipped:
 			skipped[x.Why] = append(skipped[x.Why], x.Title)
-		case api.Added, api.Updated:
-			t.line(x.Result, x.Channel, x.Title)
+		case api.Added, api.Updated, api.Gone:
+			t.line(x.Result, x.Channel, x.Title, x.Why)
 		}
 	}
 	if err := t.print(e.out); err != nil {
@@ -141,13 +172,28 @@ func (c *channelImportCmd) print(e env, result api.Import) error {
 		}
 		fmt.Fprintf(e.out, "skipped %s: %s\n", strings.Join(titles, ", "), why)
 	}
-	for _, warning := range result.Warnings {
-		fmt.Fprintf(e.err, "warning: %s\n", warning)
+	for _, d := range result.Dropped {
+		fmt.Fprintf(e.out, "dropped %s\n", droppedText(d))
 	}
-	dry := ""
-	if c.DryRun {
-		dry = " This was a dry run: nothing is changed."
+	printWarnings(e, result.Warnings)
+	if s := result.Source; s != nil && !dry {
+		fmt.Fprintf(e.out, "The list is source %s, which is refreshed %s.\n", s.Name, refreshed(*s))
 	}
-	_, err := fmt.Fprintf(e.out, "%d added, %d updated, %d unchanged, %d skipped.%s\n", count[api.Added], count[api.Updated], count[api.Unchanged], count[api.Skipped], dry)
+	end := "."
+	if count[api.Gone] > 0 {
+		end = fmt.Sprintf(", %d gone.", count[api.Gone])
+	}
+	if dry {
+		end += " This was a dry run: nothing is changed."
+	}
+	_, err := fmt.Fprintf(e.out, "%d added, %d updated, %d unchanged, %d skipped%s\n", count[api.Added], count[api.Updated], count[api.Unchanged], count[api.Skipped], end)
 	return err
+}
+
+func droppedText(d api.Dropped) string {
+	text := printable(d.What + ": " + d.Example)
+	if d.Entries > 1 {
+		text += fmt.Sprintf(" and %d more", d.Entries-1)
+	}
+	return text
 }

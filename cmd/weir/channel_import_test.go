@@ -61,7 +61,7 @@ func TestAListIsImportedAndUpdated(t *testing.T) {
 	}
 	imports(list, "--group n*", 0, "1 added, 0 updated, 0 unchanged, 0 skipped", "set store.dir")
 	imports(list, "", 0, "2 added, 0 updated, 1 unchanged, 2 skipped", "skipped Own: the config file", "skipped Local: it is no URL")
-	channel("add news-24 --input "+provider.URL+"/old --input slate --ladder 720p", "is added")
+	channel("add news-24 --input "+provider.URL+"/1.ts?token=hunter2|User-Agent=P --input slate --ladder 720p", "is added")
 	channel("stop sport", "is stopped")
 	imports([]string{sport(3, "hunter3"), sport(2, "hunter3"), news("hunter3")}, "", 0, "0 added, 3 updated")
 	const want = `{"news-24":{"input":["HOST/1.ts?token=hunter3|User-Agent=P","slate"],"ladder":"720p"},` +
@@ -69,7 +69,7 @@ func TestAListIsImportedAndUpdated(t *testing.T) {
 	if got := definitions(); got != want {
 		t.Errorf("stored:\n%s, want\n%s", got, want)
 	}
-	imports([]string{news("hunter3")}, "--on-demand", 0, "1 updated")
+	imports([]string{sport(3, "hunter3"), sport(2, "hunter3"), news("hunter3")}, "--on-demand", 0, "1 updated")
 
 	resp, err := http.Get("http://" + a.Viewers + "/playlist.m3u")
 	if err != nil {
@@ -80,7 +80,7 @@ func TestAListIsImportedAndUpdated(t *testing.T) {
 	if text, _ := io.ReadAll(resp.Body); !strings.Contains(string(text), listed) || !strings.Contains(string(text), "/live/sport_2/") {
 		t.Errorf("apps get\n%s", text)
 	}
-	imports([]string{sport(3, "hunter3")}, "--no-on-demand", 0, "updated +sport_2")
+	imports([]string{sport(3, "hunter3")}, "--no-on-demand", 0, "updated +sport_2", "gone +news-24")
 	if got := definitions(); !strings.HasSuffix(got, `3.ts"],"on_demand":false}}`) {
 		t.Errorf("stored: %s", got)
 	}

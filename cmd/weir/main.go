@@ -196,6 +196,7 @@ type commands struct {
 	Origin  originCmd      `cmd:"" help:"Run an origin, which takes streams from encoders and serves them to edges."`
 	Edge    edgeCmd        `cmd:"" help:"Run an edge, which serves viewers and requests each object once from other edges or origins."`
 	Channel channelCmd     `cmd:"" help:"Add, import, list, start, stop and remove channels, switch encoders, mark ad breaks."`
+	Source  sourceCmd      `cmd:"" help:"Add, list, refresh and remove partners' lists: files, URLs and Xtream logins."`
 	Fleet   fleetCmd       `cmd:"" help:"Show the origins and encoder machines that share a database, drain one."`
 	Cluster clusterCmd     `cmd:"" help:"Show the edges of a cluster and which owns what, drain an edge."`
 	Session sessionCmd     `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`

@@ -144,6 +144,25 @@ func (c *Channels) DefineAll(entries map[string]json.RawMessage) error {
 	return c.overwrite(names, valuesOf(entries), false)
 }
 
+// DefineWith is DefineAll together with other records, in one write. The error is [records.ErrChanged] if a channel no
+// longer has the [Channels.Version] that versions has for it.
+func (c *Channels) DefineWith(entries map[string]json.RawMessage, versions map[string]string, others []records.Change) error {
+	return c.change(slices.Collect(maps.Keys(entries)), func(read channels) (texts, error) {
+		for name, x := range read {
+			if x.version() != versions[name] {
+				return nil, fmt.Errorf("channel %s: %w", name, records.ErrChanged)
+			}
+		}
+		return valuesOf(entries), nil
+	}, false, others...)
+}
+
+// WasRemoved reports whether a channel had a definition, and has none now.
+func (c *Channels) WasRemoved(name string) bool {
+	x := c.get(name)
+	return x.definition.Version != 0 && !x.isAdded()
+}
+
 // Remove deletes a channel's definition and its stopped state.
 func (c *Channels) Remove(name string) error {
 	if err := c.Define(name, nil); err != nil || !c.IsStopped(name) {
@@ -189,7 +208,7 @@ func (c *Channels) overwrite(names []string, values texts, alsoEqual bool) (err 
 
 // change writes values to the file and then to the records, so that a lone origin's file never lacks a confirmed change.
 // The values are those of the named channels.
-func (c *Channels) change(names []string, next func(channels) (texts, error), alsoEqual bool) error {
+func (c *Channels) change(names []string, next func(channels) (texts, error), alsoEqual bool, others ...records.Change) error {
 	defer c.CatchUp() // which takes the file back if the records refuse
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -204,7 +223,7 @@ func (c *Channels) change(names []string, next func(channels) (texts, error), al
 	if err := c.save(read, values); err != nil {
 		return err
 	}
-	return c.write(read, values, alsoEqual)
+	return c.write(read, values, alsoEqual, others...)
 }
 
 // lookUp returns some channels as they are now.
@@ -217,7 +236,7 @@ func (c *Channels) lookUp(names []string) channels {
 }
 
 // write puts values in the records, in place of those that were read.
-func (c *Channels) write(read channels, values texts, alsoEqual bool) error {
+func (c *Channels) write(read channels, values texts, alsoEqual bool, others ...records.Change) error {
 	var changes []records.Change
 	for key, value := range values {
 		was := read[nameOf(key)]
@@ -225,6 +244,7 @@ func (c *Channels) write(read channels, values texts, alsoEqual bool) error {
 			changes = append(changes, records.Change{Kind: kind, Key: key, Value: value, Replaces: old.Version})
 		}
 	}
+	changes = append(changes, others...)
 	if len(changes) == 0 {
 		return nil
 	}

@@ -16,10 +16,23 @@ type ImportRequest struct {
 	Entries  []Entry  `json:"entries,omitempty"`   // The channels of the list. Give one of entries, list and url.
 	List     string   `json:"list,omitempty"`      // An M3U file as it was saved, in base64.
 	URL      string   `json:"url,omitempty"`       // The http or https URL of an M3U list, which the origin fetches.
-	Groups   []string `json:"groups,omitempty"`    // Only these groups of list or url are imported. A * stands for any text.
+	Groups   []string `json:"groups,omitempty"`    // Only these groups are imported. A * stands for any text.
 	Prefix   string   `json:"prefix,omitempty"`    // It is put in front of the channels' names.
 	OnDemand *bool    `json:"on_demand,omitempty"` // Whether the channels are on demand. Without it, new channels are, and the others stay as they are.
 	DryRun   bool     `json:"dry_run,omitempty"`   // True reports what would happen, and changes nothing.
+
+	Source      string   `json:"source,omitempty"`      // The source that remembers the list, which is made if it is new. Without it, weir looks for the one that had this list.
+	Username    string   `json:"username,omitempty"`    // With it, url is that of a server with the Xtream Codes API.
+	Password    string   `json:"password,omitempty"`    // The password for that username.
+	BackupOf    string   `json:"backup_of,omitempty"`   // A new source adds no channels, but gives those of this source a further input.
+	Force       bool     `json:"force,omitempty"`       // True takes a list that has lost most of its channels.
+	Every       *Seconds `json:"every,omitempty"`       // How often the source's URL is refreshed: 0 for never, or at least 60. A new source has six hours.
+	Connections *int     `json:"connections,omitempty"` // How many connections the source allows. With 0, what its Xtream account says, or any number.
+	EPG         *bool    `json:"epg,omitempty"`         // Whether the EPG that the source names is used, as it is for a new one.
+
+	From     string   `json:"from,omitempty"`     // The name of the file, or the URL, from which entries or list were read. The origin refreshes a URL.
+	Complete bool     `json:"complete,omitempty"` // True says that entries are the whole list, so that the source's other channels have left it.
+	Guides   []string `json:"guides,omitempty"`   // With entries, the URLs of the EPG that the list names.
 }
 
 // An Entry is a channel as a list has it.
@@ -33,6 +46,12 @@ type Entry struct {
 	StreamID int      `json:"stream_id,omitempty"` // Its ID in the Xtream Codes API. The channel gets it unless it has one, or another channel has this one.
 	Radio    bool     `json:"radio,omitempty"`     // True lists it as a radio station until it is published with video.
 	Omit     bool     `json:"omit,omitempty"`      // True skips it, and keeps other entries of the same title from taking its channel.
+
+	SubNumber  int      `json:"sub_number,omitempty"`  // The 1 of the number 7.1.
+	GuideName  string   `json:"guide_name,omitempty"`  // Its name in the XMLTV file, if that is not its title.
+	GuideShift Seconds  `json:"guide_shift,omitempty"` // How much later than in that file its programmes start.
+	Adult      bool     `json:"adult,omitempty"`       // True says that it is for adults.
+	Dropped    []string `json:"dropped,omitempty"`     // What else the list says of it, for the report.
 }
 
 // What an import does with an entry.
@@ -48,17 +67,27 @@ type Imported struct {
 	Title   string `json:"title"`             // The entry's title.
 	Channel string `json:"channel,omitempty"` // The name of its channel.
 	// What the import did with it.
-	Result string `json:"result" enum:"added,updated,unchanged,skipped"`
-	Why    string `json:"why,omitempty"` // Why it was skipped.
+	Result string `json:"result" enum:"added,updated,unchanged,skipped,gone"`
+	Why    string `json:"why,omitempty"` // Why it was skipped, or why its channel lacks the list's URL.
 }
 
 // An Import is the result of importing a list.
 type Import struct {
-	Entries  []Imported `json:"entries"`            // The entries that were not omitted, in order.
+	Entries  []Imported `json:"entries"`            // The entries that were not omitted, in order, and the channels that have left the list.
 	Warnings []string   `json:"warnings,omitempty"` // What to check about the import as a whole.
 	Groups   []Group    `json:"groups,omitempty"`   // All groups of list or url, by name.
 	Refusal  string     `json:"refusal,omitempty"`  // In a dry run of list or url, why so many channels cannot be imported.
 	Guides   []string   `json:"guides,omitempty"`   // In a dry run of list or url, the whole URLs of its url-tvg that catalog.guide lacks.
+
+	Source  *Source   `json:"source,omitempty"`  // The source that remembers the list, as it is afterwards.
+	Dropped []Dropped `json:"dropped,omitempty"` // What the list says, and weir does not keep.
+}
+
+// A Dropped is something that a list says, and that weir does not keep.
+type Dropped struct {
+	What    string `json:"what"`    // What it is.
+	Entries int    `json:"entries"` // How many entries say it.
+	Example string `json:"example"` // The title of the first of those.
 }
 
 // A Group is a group of an IPTV list.
@@ -69,7 +98,11 @@ type Group struct {
 
 // Import imports a list.
 func (c *Client) Import(ctx context.Context, r ImportRequest) (a Import, err error) {
-	patient := &Client{kind: c.kind, base: c.base, token: c.token, timeout: max(c.timeout, slow), http: c.http}
-	_, err = patient.request(ctx, http.MethodPost, ImportPath, r, &a)
+	_, err = c.patient().request(ctx, http.MethodPost, ImportPath, r, &a)
 	return a, err
+}
+
+// patient returns the client for a request that takes as long as a list is.
+func (c *Client) patient() *Client {
+	return &Client{kind: c.kind, base: c.base, token: c.token, timeout: max(c.timeout, slow), http: c.http}
 }

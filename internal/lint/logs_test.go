@@ -45,6 +45,7 @@ var logKeys = map[string]string{
 	"piece":       "number of a piece of a film",
 	"encoder":     "software, or the family of the hardware that encodes",
 	"source":      "name of an encoder that pushes to CHANNEL@NAME",
+	"list":        "name of a partner's list, which operators know as a source",
 	"input":       "an input of a channel, without its secrets",
 	"target":      "where an output pushes a channel to, without its secrets",
 	"publisher":   "name of whom a publisher key belongs to",

@@ -70,6 +70,10 @@ type Contents struct {
 	Languages  []string       // those of XMLTV that come first
 	Zone       *time.Location // of its dates that name none. nil: UTC
 
+	// GuideHosts has those of the Guides that a partner's list names, each with the host of that list. They and their
+	// images may be on no other private host.
+	GuideHosts map[string]string
+
 	MaxAge time.Duration // the longest that caches may keep an answer. 0: 10 s
 	URL    string        // what the URLs in /playlist.m3u begin with. "": PublicURL, or else the scheme and host of the request
 

@@ -22,6 +22,9 @@ func (v *view) logoOf(c *channel) string {
 	ref := c.logo
 	if ref.URL == "" && c.filed != nil {
 		ref = ImageRef{URL: c.filed.Logo, Foreign: true, Host: guide.HostOf(c.filed.LogoSource)}
+		if host, isListed := v.contents.GuideHosts[c.filed.LogoSource]; isListed {
+			ref.Host = host
+		}
 	}
 	return v.image(ref)
 }

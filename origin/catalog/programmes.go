@@ -199,7 +199,7 @@ func (v *view) unknownIDs() string {
 // wants returns what the view needs of XMLTV.
 func (v *view) wants() guide.Wants {
 	from := v.contents
-	w := guide.Wants{Sources: from.Guides, Zone: cmp.Or(from.Zone, time.UTC), Languages: from.Languages,
+	w := guide.Wants{Sources: from.Guides, Hosts: from.GuideHosts, Zone: cmp.Or(from.Zone, time.UTC), Languages: from.Languages,
 		Every: cmp.Or(from.GuideEvery, 6*time.Hour), Limit: cmp.Or(from.GuideLimit, 2<<30), Channels: map[string]time.Duration{}}
 	if from.Guide != "" {
 		w.Sources = append([]string{from.Guide}, from.Guides...)

@@ -101,6 +101,15 @@ func (r *Registry) LimitedPackages() (all []api.LimitedPackage) {
 	return all
 }
 
+// Sells reports whether a package contains a group of the catalogue.
+func (r *Registry) Sells(group string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.packageNames(), func(name string) bool {
+		return slices.ContainsFunc(r.packages[name].Groups, func(g string) bool { return strings.EqualFold(g, group) })
+	})
+}
+
 // Package returns one package.
 func (r *Registry) Package(ctx context.Context, name string) (p api.Package, err error) {
 	if err = r.ready(ctx); err == nil {

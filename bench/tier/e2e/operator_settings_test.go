@@ -131,8 +131,6 @@ func changeSettings(t *testing.T, n *served.Node, p *chromium.Page) {
 	p.Click("Preview")
 	p.Shows("The list names an EPG")
 	p.Screenshots("import")
-	p.Click("Use this EPG")
-	p.Shows("is among your EPG sources")
 	p.Click("Settings")
 	shows(provider.URL)
 	p.Hides("hunter22")
@@ -141,7 +139,7 @@ func changeSettings(t *testing.T, n *served.Node, p *chromium.Page) {
 
 	p.Click("Export as YAML…")
 	yaml := p.Value("weir.yaml")
-	for _, want := range []string{"dvr: 3h", "connections: 2", own, listed} {
+	for _, want := range []string{"dvr: 3h", "connections: 2", own} {
 		if !strings.Contains(yaml, want) {
 			t.Errorf("the export lacks %s:\n%s", want, yaml)
 		}

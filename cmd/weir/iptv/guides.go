@@ -13,10 +13,8 @@ import (
 var nextURL = regexp.MustCompile(`(?i),\s*(https?://)`)
 
 // headerGuides returns the EPG sources in the attributes of EXTM3U. A list must not name a local file.
-func headerGuides(attributes string) (urls []string) {
-	var header pending
-	header.describe(attributes)
-	text := cmp.Or(header.attributes["url-tvg"], header.attributes["x-tvg-url"], header.attributes["tvg-url"])
+func headerGuides(header map[string]string) (urls []string) {
+	text := cmp.Or(header["url-tvg"], header["x-tvg-url"], header["tvg-url"])
 	for url := range strings.FieldsSeq(nextURL.ReplaceAllString(text, " $1")) {
 		_, isURL, err := catalog.ParseGuide(url)
 		if isURL && err == nil && len(urls) < catalog.MaxGuides && !slices.Contains(urls, url) {

@@ -98,7 +98,15 @@ func (known imports) of(t *testing.T, prefix, want string, lines ...string) {
 		f := strings.Fields(line)
 		entries = append(entries, api.Entry{Title: strings.TrimPrefix(f[0], "-"), Input: "http://" + f[1], Tags: f[2:], Omit: line[0] == '-'})
 	}
-	names := Match(entries, prefix, known, func(name string) bool { return name == "pushed" })
+	k := Known{Own: imports{}, Loose: imports{}, Taken: func(name string) bool { return name == "pushed" }}
+	for name, e := range known {
+		if e.Title == "" || strings.HasPrefix(name, "b-") != (prefix == "b-") {
+			k.Loose[name] = e
+		} else {
+			k.Own[name] = e
+		}
+	}
+	names := Match(entries, prefix, k)
 	if got := strings.Join(names, " "); got != want {
 		t.Errorf("%q are %q, want %q", lines, got, want)
 	}
@@ -128,6 +136,13 @@ func TestChannelsKeepTheirNames(t *testing.T) {
 	known.of(t, "b-", "b-news", "News b/1")
 	known.of(t, "", "news", "News h/2")
 
+	known = imports{} // event channels trade their titles, also while their login or token changes
+	known.of(t, "", "cup idle", "Cup h/u/p/501", "Idle h/u/p/502")
+	known.of(t, "", "cup idle", "Idle h/u/p/501", "Derby h/u/p/502")
+	known.of(t, "", "cup idle", "Derby h/u/q/501", "Idle h/u/q/502")
+	known.of(t, "", "cup idle", "Derby new/play?stream=1&t=a", "Idle new/play?stream=2&t=a")
+	known.of(t, "", "cup idle", "Idle new/play?stream=1&t=b", "Race new/play?stream=2&t=b")
+
 	known = imports{"news": {Input: "http://own/1"}, "kids": {Input: "http://h/2?t=a"}}
 	known.of(t, "", "news_2 kids pushed_2", "News h/1", "Kids h/2?t=b", "Pushed h/3")
 }
@@ -150,11 +165,11 @@ func TestTheWorkGrowsWithTheList(t *testing.T) {
 		entries, known := make([]api.Entry, n), imports{}
 		for i := range entries {
 			entries[i] = api.Entry{Title: "TV", Input: fmt.Sprintf("http://h/%d.ts?t=new", n-i)}
-			known[fmt.Sprint("tv_", i+1)] = api.Entry{Title: "TV", Input: fmt.Sprintf("http://h/%d.ts?t=old", i+1)}
+			known[fmt.Sprint("tv_", i+1)] = api.Entry{Title: "TV", Input: fmt.Sprintf("http://g/%d.ts?t=old", i+1)}
 		}
 		candidates := len((&family{entries: []int{0}, channels: slices.Collect(maps.Keys(known))}).pairs(entries, known))
 		return testing.AllocsPerRun(1, func() {
-			if names := Match(entries, "", known, nil); names[0] != fmt.Sprint("tv_", n) || candidates != 1 {
+			if names := Match(entries, "", Known{Own: known}); names[0] != fmt.Sprint("tv_", n) || candidates != 1 {
 				t.Errorf("the first is %s, and has %d candidates", names[0], candidates)
 			}
 		})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"regexp"
 	"slices"
@@ -20,20 +21,32 @@ var ErrNoURL = errors.New("it is no http or https URL")
 
 // Fetch returns the entries of the list at a URL. Its errors name only the host, since the rest is the operator's account.
 func Fetch(ctx context.Context, url string, limit int) ([]Entry, error) {
+	var all []Entry
+	text, err := download(ctx, url, limit)
+	if errors.Is(err, ErrNoURL) {
+		return nil, err
+	}
+	if err == nil {
+		all, err = Parse(text)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the list at %s: %w", Host(url), err)
+	}
+	return all, nil
+}
+
+// download returns the body at a URL, which its errors do not repeat.
+func download(ctx context.Context, url string, limit int) ([]byte, error) {
 	address, options := input.Cut(url)
 	in, err := Check(input.Join(address, append([]input.Option{{Name: input.VerifyTLS, Value: "true"}}, options...)...))
 	if err != nil || in.Address() == nil {
 		return nil, ErrNoURL
 	}
-	var all []Entry
 	text, err := get(ctx, &in, limit)
-	if err = in.Explain(err); err == nil {
-		all, err = Parse(text)
+	if e, ok := errors.AsType[*net.OpError](err); ok && e.Source != nil { // its port would make each error a new one
+		err = e.Err
 	}
-	if err != nil {
-		return nil, fmt.Errorf("the list at %s: %w", in.Host(), err)
-	}
-	return all, nil
+	return text, in.Explain(err)
 }
 
 func get(ctx context.Context, in *input.Input, limit int) ([]byte, error) {
@@ -62,44 +75,46 @@ func Read(from io.Reader, limit int) ([]byte, error) {
 	return text, err
 }
 
-// Choose returns the entries of some groups, or of all, and those of them that are no channels. Namesakes in other groups
-// are marked as omitted, since they may have channels from an earlier import.
+// Choose returns the live streams of a list, with Omit on those outside some groups, and the entries of these groups that
+// are no channels. Without groups it chooses all. If the list lacks a group, it returns an error beside the others' result.
 func Choose(all []Entry, groups []string) (entries []api.Entry, skipped []api.Imported, err error) {
 	chosen := map[string]bool{}
 	known := Groups(all)
 	for _, group := range groups {
 		pattern := strings.ReplaceAll(regexp.QuoteMeta(strings.ToValidUTF8(strings.TrimSpace(group), "")), `\*`, ".*")
-		matches, err := regexp.Compile("(?i)^" + pattern + "$")
+		matches, invalid := regexp.Compile("(?i)^" + pattern + "$")
 		found := false
 		for _, g := range known {
-			if err == nil && matches.MatchString(g.Name) {
+			if invalid == nil && matches.MatchString(g.Name) {
 				chosen[g.Name], found = true, true
 			}
 		}
 		if !found {
-			return nil, nil, fmt.Errorf("the list has no group %.80q", group)
-		}
-	}
-	omitted := func(x Entry) bool {
-		return len(groups) > 0 && !slices.ContainsFunc(x.Tags, func(tag string) bool { return chosen[tag] })
-	}
-	wanted := map[string]bool{}
-	for _, x := range all {
-		switch {
-		case omitted(x):
-		case x.Skip != "":
-			skipped = append(skipped, api.Imported{Title: x.Title, Result: api.Skipped, Why: x.Skip})
-		default:
-			entries, wanted[Stem("", x.Title)], wanted[x.Input] = append(entries, x.Entry), true, true
+			err = fmt.Errorf("the list has no group %.80q", group)
 		}
 	}
 	for _, x := range all {
-		x.Omit = omitted(x)
-		if x.Omit && x.Skip == "" && (wanted[x.Input] || wanted[Stem("", x.Title)]) {
+		if len(groups) > 0 && !slices.ContainsFunc(x.Tags, func(tag string) bool { return chosen[tag] }) {
+			x.Omit = true
+		}
+		if x.Skip == "" {
 			entries = append(entries, x.Entry)
+		} else if !x.Omit {
+			skipped = append(skipped, api.Imported{Title: x.Title, Result: api.Skipped, Why: x.Skip})
 		}
 	}
-	return entries, skipped, nil
+	return entries, skipped, err
+}
+
+// Shorten returns entries without the omitted ones, except namesakes of the others: those may have channels already.
+func Shorten(entries []api.Entry) []api.Entry {
+	wanted := map[string]bool{}
+	for _, e := range entries {
+		if !e.Omit {
+			wanted[Stem("", e.Title)], wanted[e.Input] = true, true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(entries), func(e api.Entry) bool { return !wanted[e.Input] && !wanted[Stem("", e.Title)] })
 }
 
 // Groups returns the groups of a list by name.

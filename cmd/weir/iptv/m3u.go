@@ -35,7 +35,7 @@ type Entry struct {
 // Parse reads an extended M3U list, or one of bare URLs. A stream that is listed in several groups is one entry.
 func Parse(text []byte) ([]Entry, error) {
 	var all []Entry
-	var next pending
+	var header, next pending
 	var group string // of EXTGRP in front of an entry, which holds until the next one
 	var guides []string
 	seen := map[[2]string]int{}
@@ -47,20 +47,26 @@ func Parse(text []byte) ([]Entry, error) {
 		switch {
 		case tag == "#EXT-X-TARGETDURATION", tag == "#EXT-X-STREAM-INF":
 			return nil, errors.New("this is the HLS playlist of one stream, and no list of channels: weir channel add NAME --input URL takes it")
-		case strings.HasPrefix(tag, "#EXTM3U") && guides == nil:
-			guides = headerGuides(line[len("#EXTM3U"):])
+		case strings.HasPrefix(tag, "#EXTM3U"): // joined lists have several
+			header.describe(line[len("#EXTM3U"):])
+			if guides == nil {
+				guides = headerGuides(header.attributes)
+			}
 		case tag == "#EXTINF":
 			isList = true
 			if next.described { // the one before has no URL
 				all, next = append(all, next.entry("", group)), pending{}
 			}
 			next.describe(value)
+			next.inherit(header.attributes)
 		case tag == "#EXTGRP" && next.described:
 			next.group = value
 		case tag == "#EXTGRP":
 			group = value
 		case line == "", line[0] == '#':
 			next.option(tag, value)
+		case !isList && webDocument.MatchString(line): // its text may have lines that are URLs
+			return nil, errors.New("this is no M3U list of channels, but a web page")
 		case next.described || bareURL.MatchString(line):
 			e := next.entry(line, group)
 			isList, next = true, pending{}
@@ -102,10 +108,14 @@ type pending struct {
 	attributes map[string]string
 	options    []input.Option
 	encrypted  bool
+	program    string
+	dropped    []string
 }
 
 var (
 	bareURL = regexp.MustCompile(`^[A-Za-z]+://`)
+
+	webDocument = regexp.MustCompile(`(?i)^<(!doctype|html|head|body)`)
 
 	// Not every quote ends a value, since names have quotes of their own.
 	attribute = regexp.MustCompile(`^([\w-]+)\s*=\s*(?:"([^"]*)"(?:[\s,]|$)|"(.*?)"\s*(?:,|$|[\w-]+\s*=)|'(.*?)'\s*(?:,|$|[\w-]+\s*=)|([^\s,]*))`)
@@ -166,7 +176,9 @@ func (p *pending) option(tag, text string) {
 		p.options = append(p.options, input.Option{Name: vlcOptions[name], Value: strings.Trim(value, `" `)})
 	case tag == "#EXTHTTP":
 		var headers map[string]string
-		_ = json.Unmarshal([]byte(text), &headers) // it keeps those that are strings
+		if json.Unmarshal([]byte(text), &headers) != nil { // it keeps those that are strings
+			p.drop("an unreadable option")
+		}
 		for _, name := range slices.Sorted(maps.Keys(headers)) {
 			p.options = append(p.options, input.Option{Name: name, Value: headers[name]})
 		}
@@ -175,6 +187,12 @@ func (p *pending) option(tag, text string) {
 		p.options = append(p.options, options...)
 	case tag == "#KODIPROP" && (strings.HasSuffix(name, ".license_key") || strings.Contains(name, ".drm")):
 		p.encrypted = true
+	case tag == "#EXTVLCOPT" && name == "program":
+		p.program = strings.Trim(value, `" `)
+	case tag == "#EXTVLCOPT", tag == "#KODIPROP":
+		p.dropNamed("option", name)
+	case strings.HasPrefix(tag, "#EXT") && text != "":
+		p.dropNamed("tag", tag[1:])
 	}
 }
 
@@ -185,7 +203,8 @@ func (p *pending) entry(line, group string) Entry {
 	e.Logo, e.GuideID = cmp.Or(a["tvg-logo"], a["logo"]), printable(a["tvg-id"])
 	e.Radio = strings.EqualFold(a["radio"], "true")
 	e.Tags = tags(strings.Split(cmp.Or(a["group-title"], p.group, group), ";"))
-	e.Number, _ = strconv.Atoi(cmp.Or(a["tvg-chno"], a["channel-number"], a["tvg-num"], a["ch-number"]))
+	e.Number, e.SubNumber = p.number()
+	e.GuideShift = p.shift()
 	address, own := input.Cut(line)
 	in, err := Check(address)
 	e.Title = cmp.Or(printable(p.title), printable(a["tvg-name"]), e.GuideID)
@@ -195,6 +214,9 @@ func (p *pending) entry(line, group string) Entry {
 			shown, _, _ := strings.Cut(in.Editable(), "?")
 			e.Title = printable(path.Base(shown[strings.LastIndexByte(shown, '@')+1:]))
 		}
+	}
+	if name := printable(a["tvg-name"]); name != e.Title && !strings.Contains(name, "://") {
+		e.GuideName = name
 	}
 	switch u := in.Address(); {
 	case line == "":
@@ -209,17 +231,18 @@ func (p *pending) entry(line, group string) Entry {
 		e.Skip = "it is a movie or an episode"
 	default:
 		if u != nil {
-			if m := xtreamPath.FindStringSubmatch(u.EscapedPath()); m != nil && (m[1] != "" || m[3] != ".m3u8") {
-				e.StreamID, _ = strconv.Atoi(m[2]) // they are digits
-			}
+			e.StreamID, _ = strconv.Atoi(streamID(u)) // 0 without one
 		}
 		var options []input.Option
 		for _, name := range slices.Sorted(maps.Keys(a)) {
 			if vlcOptions[name] != "" {
 				options = append(options, input.Option{Name: vlcOptions[name], Value: a[name]})
+			} else {
+				p.checkAttribute(name, a[name])
 			}
 		}
-		e.Input = in.With(slices.Concat(options, p.options, own))
+		e.Input = p.input(in, slices.Concat(options, p.options, own))
+		e.Dropped = p.dropped
 	}
 	return e
 }

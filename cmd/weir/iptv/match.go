@@ -9,7 +9,6 @@ import (
 	"strings"
 	"unicode"
 
-	"weir/encoder/input"
 	"weir/internal/api"
 	"weir/origin/jobs"
 )
@@ -32,83 +31,169 @@ func Stem(prefix, title string) string {
 
 var ordinal = regexp.MustCompile(`_\d+$`)
 
-// Match returns the name of each entry's channel. known are the channels that were added earlier, with their first
-// input and their entries in the catalogue. A new channel gets no name that is known or taken.
+// Known are the channels that entries may belong to, by name.
+type Known struct {
+	Own   map[string]api.Entry   // as the same list had them last
+	Loose map[string]api.Entry   // those of no list, with an input and their details in the catalogue
+	Taken func(name string) bool // reports whether a new channel cannot have a name that neither of the two has
+}
+
+// Match returns the name of each entry's channel, which is "" for an omitted entry that has none.
 //
-// An entry belongs to a known channel of its title, or else to the one with its URL. Where several have one title,
-// those belong together that have the most in common.
-func Match(entries []api.Entry, prefix string, known map[string]api.Entry, taken func(name string) bool) []string {
-	stems := make([]string, len(entries))
-	families := map[string]*family{}
-	for i, e := range entries {
-		stems[i] = Stem(prefix, e.Title)
-		f := cmp.Or(families[stems[i]], &family{hosts: map[string]bool{}})
-		families[stems[i]], f.entries, f.hosts[host(e.Input)] = f, append(f.entries, i), true
-	}
-	byInput := map[string]string{}
-	for _, name := range slices.Sorted(maps.Keys(known)) {
-		c, stem := known[name], ordinal.ReplaceAllString(name, "")
-		if !strings.HasPrefix(name, prefix) {
-			continue
-		}
-		byInput[c.Input] = name
-		f := families[stem]
-		// A channel keeps its name when its title changes. On another host it may belong to a list with a prefix.
-		if renamed := families[Stem(prefix, c.Title)]; renamed != nil && renamed.hosts[host(c.Input)] {
-			f = renamed
-		}
-		if f != nil && (c.Title != "" || f.hosts[host(c.Input)]) { // one without a title was added by hand, as a rule
-			f.channels = append(f.channels, name)
-		}
-	}
-	names, used := make([]string, len(entries)), map[string]bool{}
-	give := func(entry int, name string) {
-		if names[entry] == "" && name != "" && !used[name] {
-			names[entry], used[name] = name, true
-		}
-	}
-	for _, f := range families {
-		for _, p := range f.pairs(entries, known) {
-			give(p.entry, p.channel)
-		}
-		rest := slices.DeleteFunc(f.channels, func(name string) bool { return used[name] })
-		for _, i := range f.entries {
-			if len(rest) > 0 && names[i] == "" {
-				give(i, rest[0])
-				rest = rest[1:]
-			}
-		}
-	}
+// An entry belongs to the channel with its URL, also if a token or a login in that has changed; else to one of its title;
+// else to the only one with its ID in the EPG. Where several have one title, those belong together that have the most in
+// common.
+func Match(entries []api.Entry, prefix string, known Known) []string {
+	m := newMatching(entries)
+	m.byURL(known.Own)
+	m.byTitle(known.Own, prefix, func(name string) string { return Stem(prefix, known.Own[name].Title) })
+	m.byKey(known.Own, guideKey)
+	m.byLikeness(known.Own, func(e api.Entry) string { return e.Input }, func(name string) string { return known.Own[name].Input }) // several share a URL
+	m.adopt(known, prefix)
 	last := map[string]int{}
 	for i, e := range entries {
-		give(i, byInput[e.Input])
-		for names[i] == "" && !e.Omit {
-			name := stems[i]
+		for m.names[i] == "" && !e.Omit {
+			name := Stem(prefix, e.Title)
 			last[name]++
 			if last[name] > 1 {
 				name += "_" + strconv.Itoa(last[name])
 			}
-			if _, exists := known[name]; !exists && !taken(name) {
-				give(i, name)
+			_, own := known.Own[name]
+			_, loose := known.Loose[name]
+			if !own && !loose && !known.Taken(name) {
+				m.give(i, name)
 			}
 		}
 	}
-	return names
+	return m.names
 }
 
-func host(text string) string {
-	in, err := input.Parse(text)
-	if err != nil {
-		return ""
+// A matching pairs entries with channels in several passes. An earlier pass wins.
+type matching struct {
+	entries []api.Entry
+	names   []string
+	used    map[string]bool
+}
+
+func newMatching(entries []api.Entry) *matching {
+	return &matching{entries, make([]string, len(entries)), map[string]bool{}}
+}
+
+func (m *matching) give(entry int, name string) {
+	if m.names[entry] == "" && !m.used[name] {
+		m.names[entry], m.used[name] = name, true
 	}
-	return in.Host()
 }
 
-// A family is the entries and the known channels of one title.
+// isDone reports whether a further pass over some channels would find nothing.
+func (m *matching) isDone(channels map[string]api.Entry) bool {
+	for name := range channels {
+		if !m.used[name] {
+			return len(m.used) == len(m.entries)
+		}
+	}
+	return true
+}
+
+func (m *matching) byURL(channels map[string]api.Entry) {
+	m.byKey(channels, func(e api.Entry) string { return e.Input + "\n" + e.Title })
+	m.byKey(channels, func(e api.Entry) string { return Address(e.Input) })
+	m.byKey(channels, locator)
+}
+
+// byKey pairs an entry and a channel if they alone have a key. "" is no key.
+func (m *matching) byKey(channels map[string]api.Entry, key func(api.Entry) string) {
+	if m.isDone(channels) {
+		return
+	}
+	families := m.families(key)
+	for name, c := range channels {
+		if f := families[key(c)]; f != nil {
+			f.channels = append(f.channels, name)
+		}
+	}
+	for key, f := range families {
+		if key != "" && len(f.entries) == 1 && len(f.channels) == 1 {
+			m.give(f.entries[0], f.channels[0])
+		}
+	}
+}
+
+func (m *matching) families(key func(api.Entry) string) map[string]*family {
+	all := map[string]*family{}
+	for i, e := range m.entries {
+		k := key(e)
+		all[k] = cmp.Or(all[k], &family{})
+		all[k].entries = append(all[k].entries, i)
+	}
+	return all
+}
+
+func (m *matching) byTitle(channels map[string]api.Entry, prefix string, stemOf func(name string) string) {
+	m.byLikeness(channels, func(e api.Entry) string { return Stem(prefix, e.Title) }, stemOf)
+}
+
+// byLikeness pairs as many as it can of the entries and the channels that share a key.
+func (m *matching) byLikeness(channels map[string]api.Entry, ofEntry func(api.Entry) string, ofChannel func(name string) string) {
+	if m.isDone(channels) {
+		return
+	}
+	families := m.families(ofEntry)
+	for _, name := range slices.Sorted(maps.Keys(channels)) {
+		if f := families[ofChannel(name)]; f != nil && !m.used[name] {
+			f.channels = append(f.channels, name)
+		}
+	}
+	for _, f := range families {
+		for _, p := range f.pairs(m.entries, channels) {
+			m.give(p.entry, p.channel)
+		}
+		rest := slices.DeleteFunc(f.channels, func(name string) bool { return m.used[name] })
+		for _, i := range f.entries {
+			if len(rest) > 0 && m.names[i] == "" {
+				m.give(i, rest[0])
+				rest = rest[1:]
+			}
+		}
+	}
+}
+
+// adopt finds the channels that were made of a list before weir remembered it. Their titles may be the operator's, so
+// their names count too.
+func (m *matching) adopt(known Known, prefix string) {
+	if m.isDone(known.Loose) {
+		return
+	}
+	hosts := m.families(func(e api.Entry) string { return Host(e.Input) })
+	near, far := map[string]api.Entry{}, map[string]api.Entry{}
+	for name, c := range known.Loose {
+		switch {
+		case !strings.HasPrefix(name, prefix):
+		case hosts[Host(c.Input)] != nil:
+			near[name] = c
+		case c.Title != "": // one without a title was added by hand, as a rule
+			far[name] = c
+		}
+	}
+	stemOf := func(name string) string { return ordinal.ReplaceAllString(name, "") }
+	m.byURL(near)
+	m.byTitle(near, prefix, func(name string) string { return Stem(prefix, near[name].Title) })
+	m.byTitle(near, prefix, stemOf)
+	m.byKey(far, func(e api.Entry) string { return address(e.Input).RequestURI() + "\n" + e.Title }) // the provider has moved
+	if len(known.Own) == 0 && len(m.used) > 0 {                                                      // the list was imported before, so these have the operator's URLs
+		m.byTitle(far, prefix, stemOf)
+	}
+}
+
+// SameStream reports whether one input is probably a later form of another: it has its host, or all but that.
+func SameStream(a, b string) bool {
+	return Host(a) == Host(b) || address(a).RequestURI() == address(b).RequestURI()
+}
+
+// A family is the entries and the known channels that share a title or another key.
 type family struct {
 	entries  []int
 	channels []string
-	hosts    map[string]bool // of the entries
 }
 
 type pair struct {

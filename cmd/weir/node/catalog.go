@@ -13,6 +13,7 @@ import (
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/channels"
 	"weir/cmd/weir/node/encryption"
+	"weir/cmd/weir/node/sources"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/catalog"
@@ -53,6 +54,7 @@ type catalogSources struct {
 	reloads     uint64
 	fleet       *channels.FleetListings
 	encrypted   *policy.Rules
+	guides      *sources.Guides
 	noSteady    bool
 	noTS        bool
 	unavailable error
@@ -89,7 +91,7 @@ func (b *originNode) serveCatalog(cfg *config.Origin) error {
 	}
 	b.routes = append(b.routes, admin.CatalogRoutes(c)...)
 	b.routes = append(b.routes, admin.ScheduleRoutes(b.playout.Playout, b.scheduler(), c)...)
-	b.routes = append(b.routes, admin.ImportRoute(channels.Importer{Transcoder: b.transcoder, Listings: b.fleetListings}.Import))
+	b.serveSources()
 	b.warners = append(b.warners, c.Warnings)
 	b.life.background("catalogue", c.Run)
 	if b.fleet != nil {
@@ -170,6 +172,7 @@ func (b *originNode) catalogContents() *catalog.Contents {
 	} else if !library.Loaded() && time.Since(p.opened) < waitForFilms {
 		from.unavailable = errCatalogLoading
 	}
+	from.guides = b.sources.Guides()
 	peer := b.origin.PeerStatus()
 	from.noSteady = from.fleet != nil && from.fleet.NoSteady || peer.NoSteady
 	from.noTS = from.fleet != nil && from.fleet.NoTS || peer.NoTS
@@ -188,8 +191,9 @@ func (b *originNode) catalogContents() *catalog.Contents {
 	}
 	c := &catalog.Contents{Unavailable: from.unavailable, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL,
 		PublicURL: web.PublicURL(cfg.PublicURL), OnPort80: config.OnPort80(cfg.Listen),
-		Guides: cfg.Catalog.Guide, GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
+		GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
 		Encrypted: encryption.ForDirectory(*from.encrypted), NoSteady: from.noSteady, NoTS: from.noTS}
+	c.Guides, c.GuideHosts = from.guides.After(cfg.Catalog.Guide)
 	for _, name := range names {
 		c.Channels = append(c.Channels, p.channel(name, channels.ListingOf(new(b.lineup.Settings(name))), c.Zone))
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -244,6 +245,19 @@ func (w walker) walkChannels() {
 		POST import {"entries": [{"title": "Radio", "input": "http://%[2]s/1"}], "dry_run": true}
 		GET channels?q=sport&order=status&limit=10
 		DELETE channels/sport/encoder`, time.Now().Format(time.RFC3339), unusedAddr(w))
+	partner := httptest.NewServer(http.HandlerFunc(func(list http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(list, "#EXTINF:-1 catchup=\"shift\",Listed\nhttp://%s/1.ts\n", r.Host)
+	}))
+	defer partner.Close()
+	w.calls(`POST import {"source": "partner", "url": %q}
+		GET sources
+		GET sources/partner
+		GET sources/partner/channels?q=listed
+		PATCH sources/partner {"every": 3600}
+		POST sources/partner/refresh {}
+		POST sources/partner/restore {}
+		DELETE sources/partner
+		DELETE channels/listed/encoder`, partner.URL)
 }
 
 func (w walker) walkVideos() {

@@ -107,6 +107,7 @@ type originNode struct {
 
 	encryption encryptionPart
 	rights     rightsPart
+	sources    sourcesPart
 
 	directory   directoryPart
 	subscribers *subscribers.Feed
@@ -154,7 +155,7 @@ func (b *originNode) assemble(cfg *config.Origin) (err error) {
 	b.pair.ranAlone.Store(!cfg.Peer.On())
 	slab := b.openSlab(cfg)
 	b.publishers.SetFile(cfg.Ingest.Publishers)
-	if err := inTurn(cfg, b.openStorage, b.openRecords); err != nil {
+	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openSources); err != nil {
 		return err
 	}
 	cfg, err = b.openSettings()
@@ -193,7 +194,7 @@ func (b *originNode) assemble(cfg *config.Origin) (err error) {
 	b.live.running = b.origin.RunningChannels
 	b.warners = append(b.warners, b.origin.ArchiveWarnings, b.origin.ClockWarnings, b.origin.RoomWarnings)
 	b.life.onStop("store", func(context.Context) error { return b.origin.Close() })
-	b.lineup.Origin = b.origin
+	b.lineup.Origin, b.lineup.SourceLimit = b.origin, b.sources.Connections
 	encoderIngest := b.origin.EncoderIngest()
 	b.public, b.ingest, b.beforeBody, b.folderIngest = b.origin.Viewers(), b.origin.Ingest(), b.origin.BeforeBody, b.origin.LocalIngest()
 	serveFleet := func() error { return nil }

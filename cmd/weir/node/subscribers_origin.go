@@ -35,6 +35,7 @@ func (b *originNode) openSubscribers(cfg *config.Origin) error {
 	})
 	b.catalog.noSubscribers = registry.IsEmpty
 	b.subscribers, b.rights.packages = registry.Feed(), registry.LimitedPackages
+	b.sources.sells = registry.Sells
 	b.routes, b.warners = append(b.routes, admin.SubscriberRoutes(registry)...), append(b.warners, registry.Warnings)
 	b.life.background("subscribers", registry.Run)
 	return nil

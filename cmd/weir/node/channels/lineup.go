@@ -36,9 +36,20 @@ type Lineup struct {
 	Fleet     *fleet.Fleet     // says which channels are this node's; nil: all are
 	Abilities Abilities        // of that origin
 
+	// SourceLimit returns how many connections the imported lists allow to a host; 0: any number. It may be nil.
+	SourceLimit func(host string) int
+
 	definitions sync.Map                     // a *definition by name, since parsing is slow
 	ffmpegFails atomic.Bool                  // so the fleet must give this node nothing to encode
 	tools       atomic.Pointer[ffmpeg.Tools] // nil: FFmpeg has not been found yet
+}
+
+// connections returns how many connections inputs may have to a host; 0: any number.
+func (l *Lineup) connections(host string) int {
+	if n := l.Config().Encoder.Connections(host); n > 0 || l.SourceLimit == nil {
+		return n
+	}
+	return l.SourceLimit(host)
 }
 
 // isEmpty reports whether no channel may ever need FFmpeg.

@@ -140,7 +140,7 @@ func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 	}
 	o := encoder.Options{
 		Tools: tools, Ingest: t.ingest, Name: cfg.Name, Pushed: t.lineup.pushed, Log: t.log, Limits: limits,
-		Connections: func(host string) int { return t.lineup.Config().Encoder.Connections(host) },
+		Connections: t.lineup.connections,
 		Backlog:     int64(t.lineup.Config().Store.Memory / 4),
 	}
 	if t.lineup.Origin != nil {

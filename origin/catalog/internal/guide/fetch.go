@@ -94,8 +94,8 @@ type download struct {
 	err  error
 }
 
-// fetch requests a URL, unless it still fits the validators.
-func fetch(ctx context.Context, url string, have validators, limit int64, disk Disk) download {
+// fetch requests a URL, unless it still fits the validators. hosts is [Wants.Hosts].
+func fetch(ctx context.Context, url string, hosts map[string]string, have validators, limit int64, disk Disk) download {
 	in, err := inputOf(url)
 	if err != nil {
 		return download{err: err}
@@ -123,7 +123,11 @@ func fetch(ctx context.Context, url string, have validators, limit int64, disk D
 			req.Header.Set(name, value)
 		}
 	}
-	resp, err := in.Client().Do(req)
+	client := in.Client()
+	if own, isListed := hosts[url]; isListed {
+		client = in.ConfinedClient(own)
+	}
+	resp, err := client.Do(req)
 	if err != nil {
 		return failed(err)
 	}

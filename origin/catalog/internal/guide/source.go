@@ -132,13 +132,13 @@ func (s *source) refreshURL(ctx context.Context, w *Wants, disk Disk, downloads 
 		}
 		s.failure, s.retry = failure, retry
 	case due && s.download == nil:
-		have, done, url, limit := s.head.Validators, make(chan download, 1), s.name, w.Limit
+		have, done, url, hosts, limit := s.head.Validators, make(chan download, 1), s.name, w.Hosts, w.Limit
 		if outdated {
 			have = validators{}
 		}
 		ctx, s.cancel = context.WithCancel(ctx)
 		s.download = done
-		downloads.Go(func() { done <- fetch(ctx, url, have, limit, disk) })
+		downloads.Go(func() { done <- fetch(ctx, url, hosts, have, limit, disk) })
 	}
 	return r, err
 }

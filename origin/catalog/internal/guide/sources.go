@@ -25,6 +25,8 @@ type Wants struct {
 	// Channels has the [Key] of each wanted channel, and for how long its past programmes are kept after a source has
 	// dropped them.
 	Channels map[string]time.Duration
+	// Hosts has the sources that a partner's list names, each with the only private host that it may lead to.
+	Hosts map[string]string
 }
 
 // A Status says how a source is.
@@ -119,6 +121,9 @@ func (s *Sources) Refresh(ctx context.Context, w Wants) {
 			return
 		case err != nil:
 			from.failure = fmt.Sprintf("catalog.guide %s cannot be used, so the last good EPG stays: %v", from.shown, err)
+			if _, isListed := w.Hosts[from.name]; isListed {
+				from.failure += " (a partner's list names it: weir source set NAME --no-epg leaves it out)"
+			}
 		case r != nil:
 			s.count(true)
 			s.merge()

@@ -239,3 +239,19 @@ func TestURLsAreShownWithoutSecrets(t *testing.T) {
 		}
 	}
 }
+
+// A partner must not make the origin request a URL in its own network.
+func TestAListsEPGIsOnNoOtherPrivateHost(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, "<tv>"+on(1, "Listed")+"</tv>")
+	}))
+	defer server.Close()
+	f := func(listHost, titles, problem string) {
+		t.Helper()
+		r := newRig(t)
+		r.wants.Sources, r.wants.Hosts = []string{server.URL}, map[string]string{server.URL: listHost}
+		r.has(titles, problem)
+	}
+	f("127.0.0.1", "Listed", "")
+	f("", "", "no private address")
+}

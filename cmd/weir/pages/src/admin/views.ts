@@ -6,6 +6,7 @@ import { Machines } from "./machines";
 import { Overview } from "./overview";
 import { Schedules } from "./schedules";
 import { Settings } from "./settings";
+import { Sources } from "./sources";
 import { Subscribers } from "./subscribers";
 import type { IconName } from "./ui";
 import { Videos } from "./videos";
@@ -18,6 +19,7 @@ export type ViewEntry = { path: string; title: string; icon: IconName; view: Com
 export const views: ViewEntry[] = [
   { path: "", title: "Overview", icon: "overview", view: Overview },
   { path: "channels", title: "Channels", icon: "channel", view: Channels },
+  { path: "sources", title: "Partner lists", icon: "upload", view: Sources },
   { path: "keys", title: "Stream keys", icon: "key", view: StreamKeys },
   { path: "videos", title: "Videos", icon: "video", view: Videos },
   { path: "epg", title: "EPG", icon: "calendar", view: EPG },

@@ -1,7 +1,7 @@
 // The import of an M3U list, with a preview.
 import { useRef, useState } from "preact/hooks";
+import { countOf, Dropped, ForceField, ListFields, listOf, refreshed } from "../sources/parts";
 import {
-  ApiError,
   api,
   asError,
   Badge,
@@ -19,27 +19,15 @@ import {
   type Submit,
   Table,
   toast,
+  usePoll,
   View,
 } from "../ui";
-import { OfferGuides } from "./guides";
 import { back } from "./parts";
 
 type Request = Schema<"ImportRequest">;
 
-/** maxList is what fits into a request in base64. */
-const maxList = 23 << 20;
-
-const base64 = (list: Blob) =>
-  new Promise<string>((resolve, reject) => {
-    const reader = new FileReader();
-    reader.onload = () => resolve(String(reader.result).replace(/^[^,]*,?/, ""));
-    reader.onerror = () => reject(reader.error);
-    reader.readAsDataURL(list);
-  });
-
 const send = (request: Request) => body(api.POST("/api/v1/import", { body: request }));
 
-const places = { file: "A file", url: "A URL", text: "Text that I paste" };
 const modes = {
   "": "New ones on demand, the others as before",
   true: "All on demand",
@@ -47,7 +35,9 @@ const modes = {
 };
 
 export function ImportList() {
-  const [place, setPlace] = useState("file");
+  const known = usePoll((signal) => api.GET("/api/v1/sources", { signal }), [], 10000);
+  const firsts = known.data?.sources.filter((s) => !s.backup_of) ?? [];
+  const roles = firsts.map((s): [string, string] => [s.name, `Backups for the channels of ${s.name}`]);
   const [preview, setPreview] = useState<{ request: Request; result: Schema<"Import">; outdated?: boolean }>();
   const wanted = useRef<Request>(undefined);
   async function look(request: Request) {
@@ -61,25 +51,22 @@ export function ImportList() {
     setPreview(undefined);
   }
   const submit: Submit = async (value, data) => {
-    const list = new Blob([data.get("list") ?? ""]);
-    if (list.size > maxList) {
-      const error = "It has more than 23 MiB. Give its URL, or use the command weir channel import.";
-      throw new ApiError(error, 413, "too_large", [{ field: "list", error }]);
-    }
-    const from = place === "url" ? { url: value("url") } : { list: await base64(list) };
-    await look({ ...from, prefix: value("prefix"), on_demand: value("mode") ? value("mode") === "true" : undefined });
+    await look({
+      ...(await listOf(value, data)),
+      source: value("source"),
+      backup_of: value("backup_of"),
+      prefix: value("prefix"),
+      on_demand: value("mode") ? value("mode") === "true" : undefined,
+      epg: value("no_epg") ? false : undefined,
+      force: !!value("force"),
+    });
   };
   return (
-    <View title="Import a list" about="Each live stream of an M3U list becomes a channel." back={back}>
+    <View title="Import a list" about="Each live stream of a partner's list becomes a channel." back={back}>
       <Card>
         <div onInput={forget}>
           <Form verb="Preview" submit={submit} disabled={readOnly.value}>
-            <div class="columns">
-              <Field label="The list is" name="place" options={places} value={place} onInput={setPlace} />
-              {place === "file" && <Field label="M3U file" name="list" type="file" required />}
-              {place === "text" && <Field label="M3U text" name="list" rows={6} required placeholder="#EXTM3U" />}
-              {place === "url" && <Field label="URL" name="url" required hint="The origin fetches it." />}
-            </div>
+            <ListFields />
             <div class="columns">
               <Field
                 label="Read the channels"
@@ -89,6 +76,18 @@ export function ImportList() {
               />
               <Field label="Prefix" name="prefix" hint="It goes in front of the names, to keep two providers apart." />
             </div>
+            <div class="columns">
+              <Field
+                label="Name of the source"
+                name="source"
+                hint="Without one, weir recognises a list that it has had before."
+              />
+              {roles.length > 0 && (
+                <Field label="Its streams are" name="backup_of" options={[["", "Channels of their own"], ...roles]} />
+              )}
+            </div>
+            <Field label="Leave out the EPG that the list names" name="no_epg" type="checkbox" />
+            {roles.length > 0 && <ForceField />}
           </Form>
         </div>
       </Card>
@@ -102,7 +101,7 @@ export function ImportList() {
   );
 }
 
-const results = { added: "add", updated: "update", unchanged: "unchanged", skipped: "skip" };
+const results = { added: "add", updated: "update", unchanged: "unchanged", skipped: "skip", gone: "gone" };
 
 function Result(props: {
   request: Request;
@@ -111,7 +110,8 @@ function Result(props: {
   choose: (groups: string[]) => void;
 }) {
   const { request, result } = props;
-  const count = (kind: string) => result.entries.filter((e) => e.result === kind).length;
+  const count = (kind: string) => countOf(result, kind);
+  const { source } = result;
   const changes = count("added") + count("updated");
   const groups = result.groups?.filter((g) => g.channels) ?? [];
   const rows = result.entries.map((e, place) => ({ ...e, place }));
@@ -122,8 +122,8 @@ function Result(props: {
     return `Imported ${format.plural(entries.filter((e) => /added|updated/.test(e.result)).length, "channel")}.`;
   }
   const button = (
-    <ChangeButton kind="primary" disabled={!changes || props.outdated} onClick={run}>
-      Import {format.plural(changes, "channel")}
+    <ChangeButton kind="primary" disabled={!source || props.outdated} onClick={run}>
+      {changes || !source ? `Import ${format.plural(changes, "channel")}` : "Take the list"}
     </ChangeButton>
   );
   return (
@@ -135,6 +135,8 @@ function Result(props: {
           Nothing is changed yet. The import adds {format.count(count("added"))}, updates{" "}
           {format.count(count("updated"))}, leaves {format.count(count("unchanged"))} unchanged and skips{" "}
           {format.count(count("skipped"))}.
+          {count("gone") > 0 && ` The list no longer has ${format.plural(count("gone"), "channel")}.`}
+          {source && ` Its source is ${source.name}, which is refreshed ${refreshed(source)}.`}
         </p>
       )}
       {result.warnings?.map((text) => (
@@ -142,7 +144,10 @@ function Result(props: {
           {text}
         </Note>
       ))}
-      {result.guides && <OfferGuides urls={result.guides} />}
+      {source?.epg && source.guides && (
+        <Note icon="calendar">The list names an EPG at {source.guides.join(", ")}, which weir will use.</Note>
+      )}
+      <Dropped all={result.dropped} />
       {groups.length > 1 && (
         <details open={!!result.refusal || !!request.groups}>
           <summary>Only some groups</summary>

@@ -26,7 +26,7 @@ export function Home() {
     { heading: t("list.popular"), entries: home.popular },
   ];
   const [continuing, , onNow, added] = rows;
- const featured = [continuing, added, onNow].find((row) => row?.entries?.length);
+  const featured = [continuing, added, onNow].find((row) => row?.entries?.length);
   return (
     <>
       <Heading text={t("view.home")} unseen />
@@ -46,7 +46,9 @@ export function Home() {
 
 function Featured({ why, entry }: { why: string; entry: Entry }) {
   const { now, series, kind } = entry;
-  const facts = series ? [placeOf(entry), entry.title] : [...factsOf(entry), now && timesOf(now), kind !== "live" && entry.genres?.[0]];
+  const facts = series
+    ? [placeOf(entry), entry.title]
+    : [...factsOf(entry), now && timesOf(now), kind !== "live" && entry.genres?.[0]];
   return (
     <Hero entry={entry}>
       <p class="eyebrow">{why}</p>
@@ -61,7 +63,11 @@ function Featured({ why, entry }: { why: string; entry: Entry }) {
         {kind !== "series" && <Play entry={entry} />}
         {now?.url && <StartOver entry={entry} start={now.start} />}
         {kind !== "live" && (
-          <a id="details" class={`button ${kind === "series" ? "primary" : ""}`} href={series ? pageURL(undefined, { series }) : openURL(entry)}>
+          <a
+            id="details"
+            class={`button ${kind === "series" ? "primary" : ""}`}
+            href={series ? pageURL(undefined, { series }) : openURL(entry)}
+          >
             <Icon name={kind === "series" || series ? "list" : "info"} />
             {t(kind === "series" || series ? "list.episodes" : "title.details")}
           </a>

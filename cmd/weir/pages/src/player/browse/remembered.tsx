@@ -33,7 +33,12 @@ function watched(listed: Entry) {
   const at = viewingOf(entry)?.at;
   return (
     <Strip entry={entry} title={entry.title} facts={[at && day(at), ...factsOf(entry)]}>
-      <button type="button" id={`forget/${idOf(entry)}`} aria-label={t("history.remove", { title: entry.title })} onClick={() => forget(entry)}>
+      <button
+        type="button"
+        id={`forget/${idOf(entry)}`}
+        aria-label={t("history.remove", { title: entry.title })}
+        onClick={() => forget(entry)}
+      >
         <Icon name="remove" />
       </button>
     </Strip>
@@ -47,10 +52,16 @@ export function History() {
     <div class="history">
       <section class="view-head" data-lrud-consider-container-distance>
         <Heading text={t("view.history")} />
-        {all.length > 0 && <Confirmed verb={t("history.clear")} question={t("history.question")} submit={clearHistory} />}
+        {all.length > 0 && (
+          <Confirmed verb={t("history.clear")} question={t("history.question")} submit={clearHistory} />
+        )}
       </section>
       {data?.length === 0 && <Empty glyph="again" text={t(keepsHistory.value ? "history.empty" : "history.off")} />}
-      {data ? <Windowed total={data.length} itemAt={(i) => data[i]} layout={strips} render={watched} /> : <Pending problem={problem} />}
+      {data ? (
+        <Windowed total={data.length} itemAt={(i) => data[i]} layout={strips} render={watched} />
+      ) : (
+        <Pending problem={problem} />
+      )}
     </div>
   );
 }

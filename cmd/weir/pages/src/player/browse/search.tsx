@@ -35,7 +35,17 @@ export function Search() {
         }}
       >
         <Glyph name="search" />
-        <input ref={field} id="search" type="search" aria-label={t("view.search")} placeholder={t("view.search")} autocomplete="off" maxLength={maxLength} value={typed} onInput={(event) => setTyped(event.currentTarget.value)} />
+        <input
+          ref={field}
+          id="search"
+          type="search"
+          aria-label={t("view.search")}
+          placeholder={t("view.search")}
+          autocomplete="off"
+          maxLength={maxLength}
+          value={typed}
+          onInput={(event) => setTyped(event.currentTarget.value)}
+        />
       </form>
       {q ? (results ?? <Pending problem={problem} />) : <Empty glyph="search" text={t("search.hint")} />}
     </>
@@ -53,7 +63,14 @@ function Results({ q, found }: { q: string; found: Schema<"Results"> }) {
         <Shelf heading={t("list.programmes")} wide>
           {found.programmes.map(({ channel, programme }) => (
             <li key={`${channel.name} ${programme.start}`}>
-              <Card entry={{ ...channel, now: undefined }} list={`at-${programme.start}`} wide href={programmeURL(channel, programme)} title={programme.title} facts={[day(1000 * programme.start), clock(1000 * programme.start), channel.title]} />
+              <Card
+                entry={{ ...channel, now: undefined }}
+                list={`at-${programme.start}`}
+                wide
+                href={programmeURL(channel, programme)}
+                title={programme.title}
+                facts={[day(1000 * programme.start), clock(1000 * programme.start), channel.title]}
+              />
             </li>
           ))}
         </Shelf>

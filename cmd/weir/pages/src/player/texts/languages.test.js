@@ -5,7 +5,8 @@ import { directions, localeFor } from "./languages.ts";
 
 const folder = "src/player/texts";
 const read = (language) => JSON.parse(readFileSync(`${folder}/${language}.json`, "utf8"));
-const keysOf = (file) => Object.entries(file).flatMap(([part, texts]) => Object.keys(texts).map((key) => `${part} ${key}`));
+const keysOf = (file) =>
+  Object.entries(file).flatMap(([part, texts]) => Object.keys(texts).map((key) => `${part} ${key}`));
 const textsOf = (file) => Object.assign({}, ...Object.values(file));
 const namesIn = (text) => (text.match(/{\w+}/g) ?? []).sort();
 const english = read("en");

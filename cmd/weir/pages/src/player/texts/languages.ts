@@ -12,7 +12,8 @@ export const directions: Record<string, "ltr" | "rtl"> = {
 export function localeFor(wanted: readonly string[]): string {
   for (const tag of wanted) {
     const [language = "", region = ""] = tag.toLowerCase().split(/[-_.@]/);
-    if (directions[language]) return /^([a-z]{2}|\d{3})$/.test(region) ? `${language}-${region.toUpperCase()}` : language;
+    if (directions[language])
+      return /^([a-z]{2}|\d{3})$/.test(region) ? `${language}-${region.toUpperCase()}` : language;
   }
   return "en";
 }

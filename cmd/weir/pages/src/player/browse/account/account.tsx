@@ -28,12 +28,14 @@ export function Account() {
         <Heading text={name || t("view.account")} />
       </div>
       {!account && <p class="dim">{t("account.local")}</p>}
-      {items.filter(({ shown }) => shown).map(({ view, text, icon }) => (
-        <a key={view} id={`open-${view}`} class="button" href={viewURL(view)}>
-          {icon}
-          {text}
-        </a>
-      ))}
+      {items
+        .filter(({ shown }) => shown)
+        .map(({ view, text, icon }) => (
+          <a key={view} id={`open-${view}`} class="button" href={viewURL(view)}>
+            {icon}
+            {text}
+          </a>
+        ))}
       {isAdult && <LogOut />}
       <Contact />
     </div>

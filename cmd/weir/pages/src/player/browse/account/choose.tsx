@@ -1,11 +1,11 @@
 import "./account.css";
 import { Icon } from "../../../design/icons.tsx";
 import { t } from "../../texts/texts.ts";
+import { Refusal } from "../ui/form.tsx";
 import { Heading } from "../ui/states.tsx";
 import { viewURL } from "../urls.ts";
 import { LeaveChildsProfile } from "./pin.tsx";
 import { enter, household, isChilds } from "./profiles.ts";
-import { Refusal } from "../ui/form.tsx";
 
 /** Returns the style for one of a profile's 16 colours. Neighbouring numbers are far apart on the colour wheel. */
 export const colourStyle = (colour = 0) => ({ "--hue": `${(205 + colour * 137.5) % 360}` });

@@ -94,7 +94,17 @@ export function ConfirmCode() {
         <Form verb={t("code.confirm")} submit={(field) => confirm(field("code"))}>
           <label>
             {t("code.code")}
-            <input class="code" name="code" dir="ltr" defaultValue={/^#code=([\w-]+)$/.exec(location.hash)?.[1]} maxLength={20} autocomplete="off" autocapitalize="characters" spellcheck={false} required />
+            <input
+              class="code"
+              name="code"
+              dir="ltr"
+              defaultValue={/^#code=([\w-]+)$/.exec(location.hash)?.[1]}
+              maxLength={20}
+              autocomplete="off"
+              autocapitalize="characters"
+              spellcheck={false}
+              required
+            />
           </label>
         </Form>
       )}

@@ -30,7 +30,9 @@ export function EditProfile() {
     <div class="sheet stack">
       <Heading text={t(profile ? "profiles.change" : "profiles.add")} />
       <ProfileForm key={id} profile={profile} />
-      {id && id !== mainID && <Confirmed verb={t("profiles.delete")} question={t("profiles.question")} submit={() => remove(id)} />}
+      {id && id !== mainID && (
+        <Confirmed verb={t("profiles.delete")} question={t("profiles.question")} submit={() => remove(id)} />
+      )}
     </div>
   );
 }
@@ -57,22 +59,40 @@ function ProfileForm({ profile }: { profile?: Profile }) {
         <legend>{t("profiles.colour")}</legend>
         <div class="options" data-row>
           {colours.map((n) => (
-            <button key={n} type="button" class="swatch" style={colourStyle(n)} aria-label={`${t("profiles.colour")} ${n + 1}`} aria-pressed={n === colour} onClick={() => setColour(n)}>
+            <button
+              key={n}
+              type="button"
+              class="swatch"
+              style={colourStyle(n)}
+              aria-label={`${t("profiles.colour")} ${n + 1}`}
+              aria-pressed={n === colour}
+              onClick={() => setColour(n)}
+            >
               {n === colour && <Icon name="check" />}
             </button>
           ))}
         </div>
       </fieldset>
-      {profile?.id !== mainID && <Switch label={t("profiles.child")} on={forChild} set={(on) => setAge(on ? 6 : undefined)} />}
+      {profile?.id !== mainID && (
+        <Switch label={t("profiles.child")} on={forChild} set={(on) => setAge(on ? 6 : undefined)} />
+      )}
       {forChild && (
         <fieldset>
           <legend>{t("profiles.age")}</legend>
           <div class="options" data-row>
-            {[...new Set([...ages, profile?.age_limit ?? 0])].sort((a, b) => a - b).map((n) => (
-              <button key={n} type="button" class={n === age ? "primary" : ""} aria-pressed={n === age} onClick={() => setAge(n)}>
-                {n}
-              </button>
-            ))}
+            {[...new Set([...ages, profile?.age_limit ?? 0])]
+              .sort((a, b) => a - b)
+              .map((n) => (
+                <button
+                  key={n}
+                  type="button"
+                  class={n === age ? "primary" : ""}
+                  aria-pressed={n === age}
+                  onClick={() => setAge(n)}
+                >
+                  {n}
+                </button>
+              ))}
           </div>
         </fieldset>
       )}

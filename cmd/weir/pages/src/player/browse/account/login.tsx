@@ -39,7 +39,14 @@ export function Login() {
         <Form verb={t("login.submit")} submit={sendPassword}>
           <label>
             {t("login.name")}
-            <input name="username" defaultValue={account?.name} autocomplete="username" autocapitalize="none" spellcheck={false} required />
+            <input
+              name="username"
+              defaultValue={account?.name}
+              autocomplete="username"
+              autocapitalize="none"
+              spellcheck={false}
+              required
+            />
           </label>
           <label>
             {t("login.password")}

@@ -17,7 +17,15 @@ export function PINField({ label, hint }: { label: string; hint: string }) {
   return (
     <label>
       {label}
-      <input class="pin" name="pin" inputMode="numeric" pattern="[0-9٠-٩۰-۹]{4,8}" maxLength={8} autocomplete="off" required />
+      <input
+        class="pin"
+        name="pin"
+        inputMode="numeric"
+        pattern="[0-9٠-٩۰-۹]{4,8}"
+        maxLength={8}
+        autocomplete="off"
+        required
+      />
       <small>{hint}</small>
     </label>
   );

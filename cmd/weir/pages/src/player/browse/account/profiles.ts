@@ -24,7 +24,8 @@ export function currentProfile(): Profile | undefined {
 export const mayChoose = () => !!household.value && (household.value.child || household.value.profiles.length > 1);
 
 /** Whether the device has yet to choose among several profiles, or has one that was removed. */
-export const mustChoose = () => window === top && !!household.value && (!currentProfile() || (!account?.profile && mayChoose()));
+export const mustChoose = () =>
+  window === top && !!household.value && (!currentProfile() || (!account?.profile && mayChoose()));
 
 /** Makes a profile this device's. With a child's, the device forgets all other links, so only the PIN leads back. */
 export function enter(profile: Profile, url = pageURL()) {

@@ -17,7 +17,14 @@ export function Channels() {
         <Heading text={t("view.live")} />
       </div>
       <ByGenre list="channels">
-        <Paged key={group} pathOf={(page) => endpoint("channels", { group, ...page })} itemsOf={(page) => page.titles} layout={wideCards} render={card} empty={<Empty glyph="live" text={t("list.empty")} />} />
+        <Paged
+          key={group}
+          pathOf={(page) => endpoint("channels", { group, ...page })}
+          itemsOf={(page) => page.titles}
+          layout={wideCards}
+          render={card}
+          empty={<Empty glyph="live" text={t("list.empty")} />}
+        />
       </ByGenre>
     </>
   );

@@ -34,7 +34,10 @@ export function Guide() {
   const to = from + span;
   const shift = (seconds: number) => navigate(changedURL({ from: from + seconds }), { replace: true });
   const cursor = useGridKeys(from, to, shift);
-  const render = useCallback((row: Row) => <GridRow {...row} from={from} to={to} present={present} cursor={cursor} />, [from, to, present, cursor]);
+  const render = useCallback(
+    (row: Row) => <GridRow {...row} from={from} to={to} present={present} cursor={cursor} />,
+    [from, to, present, cursor],
+  );
   const loaded = { from: floor(from, block) - block, to: floor(from, block) + 3 * block };
   const swipe = useSwipe((sign) => shift(sign * hour));
   return (
@@ -43,14 +46,26 @@ export function Guide() {
         <Heading text={t("view.guide")} />
         <Chips label={t("guide.day")}>
           <Chip text={t("guide.dayBefore")} to={{ from: from - aDay }} />
-          <Chip text={t("guide.now")} to={{ from: floor(present, halfHour) }} current={from <= present && present < to} />
+          <Chip
+            text={t("guide.now")}
+            to={{ from: floor(present, halfHour) }}
+            current={from <= present && present < to}
+          />
           <Chip text={t("guide.dayAfter")} to={{ from: from + aDay }} />
         </Chips>
       </div>
       <ByGenre list="channels">
         <div class="epg" {...swipe}>
           <Ruler from={from} to={to} present={present} shift={shift} />
-          <Paged key={group} pathOf={(page) => endpoint("grid", { group, ...loaded, ...page })} itemsOf={(page) => page.rows} limit={40} layout={rows} render={render} empty={<Empty glyph="guide" text={t("list.empty")} />} />
+          <Paged
+            key={group}
+            pathOf={(page) => endpoint("grid", { group, ...loaded, ...page })}
+            itemsOf={(page) => page.rows}
+            limit={40}
+            layout={rows}
+            render={render}
+            empty={<Empty glyph="guide" text={t("list.empty")} />}
+          />
         </div>
       </ByGenre>
     </>
@@ -90,7 +105,17 @@ function useSwipe(swiped: (sign: number) => void) {
   };
 }
 
-function Ruler({ from, to, present, shift }: { from: number; to: number; present: number; shift: (by: number) => void }) {
+function Ruler({
+  from,
+  to,
+  present,
+  shift,
+}: {
+  from: number;
+  to: number;
+  present: number;
+  shift: (by: number) => void;
+}) {
   const marks = Array.from({ length: (to - from) / halfHour }, (_, i) => from + i * halfHour);
   return (
     <div class="epg-ruler epg-row lrud-ignore">

@@ -12,7 +12,10 @@ import { playURL } from "../urls.ts";
 
 /** Shows a programme, and the ways to watch it. */
 export function ProgrammeDetails() {
-  const { data, problem } = useAPI(endpoint("programme", { channel: param("channel") ?? "", at: Number(param("at")) || undefined }), 30);
+  const { data, problem } = useAPI(
+    endpoint("programme", { channel: param("channel") ?? "", at: Number(param("at")) || undefined }),
+    30,
+  );
   if (!data) return <PendingTitle problem={problem} />;
   const { channel, programme } = data;
   const { start, end, url } = programme;

@@ -37,7 +37,15 @@ export function GridRow({ channel, programmes, from, to, present, cursor }: Prop
         {slotsOf(programmes, from, to).map(({ programme, ...slot }) => {
           const start = programme?.start ?? slot.from;
           return (
-            <a key={start} id={`slot/${channel.name}/${start}`} class={`epg-slot ${stateOf(programme, present)}`} style={spanStyle(slot, from, to)} href={programme ? programmeURL(channel, programme) : playURL(channel)} data-from={slot.from} data-to={slot.to}>
+            <a
+              key={start}
+              id={`slot/${channel.name}/${start}`}
+              class={`epg-slot ${stateOf(programme, present)}`}
+              style={spanStyle(slot, from, to)}
+              href={programme ? programmeURL(channel, programme) : playURL(channel)}
+              data-from={slot.from}
+              data-to={slot.to}
+            >
               <b class="clipped" dir="auto">
                 {programme?.title ?? t("guide.unknown")}
               </b>

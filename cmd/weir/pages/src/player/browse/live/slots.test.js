@@ -3,7 +3,11 @@ import { test } from "node:test";
 import { slotsOf } from "./slots.ts";
 
 const row = (...times) =>
-  slotsOf(times.map(([start, end]) => ({ start, end })), 1000, 4000).map(({ from, to, programme }) => `${from}-${to}${programme ? "" : " gap"}`);
+  slotsOf(
+    times.map(([start, end]) => ({ start, end })),
+    1000,
+    4000,
+  ).map(({ from, to, programme }) => `${from}-${to}${programme ? "" : " gap"}`);
 
 test("programmes are cut to the window", () => {
   assert.deepEqual(row([0, 500], [500, 2000], [2000, 9000], [9000, 9500]), ["1000-2000", "2000-4000"]);

@@ -9,7 +9,11 @@ export interface Slot<P> {
 const leastGap = 300;
 
 /** Cuts programmes, which are in order, to a window. Gaps become slots too, so that every channel can have the focus. */
-export function slotsOf<P extends { start: number; end: number }>(programmes: P[], from: number, to: number): Slot<P>[] {
+export function slotsOf<P extends { start: number; end: number }>(
+  programmes: P[],
+  from: number,
+  to: number,
+): Slot<P>[] {
   const slots: Slot<P>[] = [];
   let reached = from;
   for (const programme of programmes.filter(({ start, end }) => end > from && start < to)) {

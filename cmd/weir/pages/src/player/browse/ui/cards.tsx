@@ -23,7 +23,9 @@ export const timesOf = ({ start, end }: Programme) => `${clock(1000 * start)} â€
 export function factsOf(entry: Entry): Fact[] {
   if (entry.kind === "live") return [entry.number, entry.now ? entry.title : entry.genres?.[0]];
   if (entry.series) return [entry.series_title, placeOf(entry)];
-  const extent = entry.episodes ? t("series.episodes", { count: entry.episodes }) : entry.duration && length(entry.duration);
+  const extent = entry.episodes
+    ? t("series.episodes", { count: entry.episodes })
+    : entry.duration && length(entry.duration);
   return [entry.year, extent];
 }
 
@@ -33,7 +35,11 @@ export function Progress({ entry }: { entry: Entry }) {
   let share = viewing && (viewing.finished ? 1 : viewing.position / viewing.duration);
   if (entry.now) share = (now() - entry.now.start) / (entry.now.end - entry.now.start);
   if (!share) return null;
- return <span class="watched"><span class="elapsed" style={{ width: `${100 * Math.min(1, share)}%` }} /></span>;
+  return (
+    <span class="watched">
+      <span class="elapsed" style={{ width: `${100 * Math.min(1, share)}%` }} />
+    </span>
+  );
 }
 
 interface CardProps {

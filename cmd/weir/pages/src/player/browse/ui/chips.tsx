@@ -52,10 +52,15 @@ export function ByGenre({ list, children }: { list: keyof Schema<"Genres">; chil
         <Chips label={label}>
           <Chip text={t("list.all")} to={choice()} current={!chosen && !showsAll} />
           {genres.length > inRow && <Chip text={`${label}…`} to={{ all: 1 }} current={showsAll} />}
-          {!showsAll && names.map((name) => <Chip key={name} text={name} to={choice(name)} current={name === chosen} />)}
+          {!showsAll &&
+            names.map((name) => <Chip key={name} text={name} to={choice(name)} current={name === chosen} />)}
         </Chips>
       )}
-      {showsAll ? <Windowed total={genres.length} itemAt={(i) => genres[i]} layout={allGenres} render={genreChip} /> : children}
+      {showsAll ? (
+        <Windowed total={genres.length} itemAt={(i) => genres[i]} layout={allGenres} render={genreChip} />
+      ) : (
+        children
+      )}
     </>
   );
 }

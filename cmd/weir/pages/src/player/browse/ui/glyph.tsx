@@ -16,5 +16,9 @@ const isOwn = (name: GlyphName): name is keyof typeof paths => name in paths;
 
 export function Glyph({ name }: { name: GlyphName }) {
   if (!isOwn(name)) return <Icon name={name} />;
-  return <svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d={paths[name]} /></svg>;
+  return (
+    <svg class="icon" viewBox="0 0 24 24" aria-hidden="true">
+      <path d={paths[name]} />
+    </svg>
+  );
 }

@@ -3,8 +3,8 @@
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { Icon } from "../../../design/icons.tsx";
-import { LogOut, useLogin } from "../../login.tsx";
 import { explain } from "../../explain.ts";
+import { LogOut, useLogin } from "../../login.tsx";
 import { isRefusal, type Problem } from "../../problem.ts";
 import { service } from "../../service.ts";
 import { t } from "../../texts/texts.ts";

@@ -58,7 +58,8 @@ function People({ label, names }: { label: string; names?: string[] }) {
 function episodeStrip(entry: Entry) {
   const { episode, title, duration } = entry;
   // The library gives an episode without a title this English one.
-  const numbered = title === `Episode ${episode}` ? t("series.episode", { episode: episode ?? 0 }) : `${episode}. ${title}`;
+  const numbered =
+    title === `Episode ${episode}` ? t("series.episode", { episode: episode ?? 0 }) : `${episode}. ${title}`;
   return <Strip entry={entry} title={episode ? numbered : title} facts={[duration && length(duration)]} />;
 }
 
@@ -73,7 +74,13 @@ function Episodes({ series, next }: { series: Details; next?: Entry }) {
           <Chip key={number} text={seasonName(number)} to={{ season: number }} current={number === season} />
         ))}
       </Chips>
-      <Paged pathOf={(page) => endpoint("episodes", { series: series.name, season, ...page })} itemsOf={(page) => page.titles} layout={strips} render={episodeStrip} empty={null} />
+      <Paged
+        pathOf={(page) => endpoint("episodes", { series: series.name, season, ...page })}
+        itemsOf={(page) => page.titles}
+        layout={strips}
+        render={episodeStrip}
+        empty={null}
+      />
     </>
   );
 }

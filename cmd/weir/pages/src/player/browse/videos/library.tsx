@@ -25,7 +25,14 @@ export function Library({ list }: { list: "movies" | "series" }) {
         </Chips>
       </div>
       <ByGenre list={list}>
-        <Paged key={`${sort} ${genre}`} pathOf={(page) => endpoint(list, { genre, sort, ...page })} itemsOf={(page) => page.titles} layout={uprightCards} render={card} empty={<Empty glyph={list} text={t("list.empty")} />} />
+        <Paged
+          key={`${sort} ${genre}`}
+          pathOf={(page) => endpoint(list, { genre, sort, ...page })}
+          itemsOf={(page) => page.titles}
+          layout={uprightCards}
+          render={card}
+          empty={<Empty glyph={list} text={t("list.empty")} />}
+        />
       </ByGenre>
     </>
   );

@@ -1,0 +1,248 @@
+// One source, with its channels.
+import {
+  Action,
+  api,
+  Badge,
+  body,
+  Card,
+  ChangeButton,
+  Facts,
+  Field,
+  format,
+  go,
+  href,
+  Loaded,
+  listQuery,
+  Note,
+  type Schema,
+  type Submit,
+  Table,
+  toast,
+  usePoll,
+  View,
+} from "../ui";
+import { countOf, Dropped, ForceField, ListFields, listOf, origin, refreshed, type Source } from "./parts";
+
+const at = (name: string) => ({ params: { path: { name } } });
+
+/** summary shows the warnings of an import, and returns a sentence about it. */
+function summary(result: Schema<"Import">) {
+  for (const text of result.warnings ?? []) toast(text, "warn");
+  const counts = ["added", "updated", "gone", "skipped"].map(
+    (kind) => `${format.count(countOf(result, kind))} ${kind}`,
+  );
+  return `${counts.join(", ")}.`;
+}
+
+const refresh = (name: string, force = false) =>
+  body(api.POST("/api/v1/sources/{name}/refresh", { ...at(name), body: { force } })).then(summary);
+
+async function restore(name: string, channels?: string[]) {
+  const result = await body(api.POST("/api/v1/sources/{name}/restore", { ...at(name), body: { channels } }));
+  const skipped = result.entries.find((e) => e.result === "skipped");
+  if (skipped) toast(`${skipped.title}: ${skipped.why}`, "warn");
+  return summary(result);
+}
+
+export function SourceView({ name }: { name: string }) {
+  const source = usePoll((signal) => api.GET("/api/v1/sources/{name}", { ...at(name), signal }), [name]);
+  return (
+    <View
+      title={name}
+      back={{ title: "Partner lists", href: href(["sources"]) }}
+      actions={source.data && <Actions source={source.data} />}
+    >
+      <Loaded of={source}>
+        {(s) => (
+          <>
+            {s.problem && (
+              <Note tone="warn">
+                {format.capital(s.problem)}.{" "}
+                {s.problem.includes("--force") && (
+                  <ChangeButton onClick={() => refresh(name, true)}>Take the shorter list</ChangeButton>
+                )}
+              </Note>
+            )}
+            <Card>
+              <Facts
+                across
+                of={{
+                  From: origin(s),
+                  "Backup of": s.backup_of,
+                  Refreshed: refreshed(s),
+                  Checked: s.checked && format.ago(s.checked),
+                  Changed: format.ago(s.changed),
+                  Groups: s.groups?.join(", ") ?? "all",
+                  Connections: s.connections || "any number",
+                  EPG: s.epg ? (s.guides?.join(", ") ?? "none") : "not used",
+                }}
+              />
+              <Dropped all={s.dropped} />
+            </Card>
+            <Members source={s} />
+          </>
+        )}
+      </Loaded>
+    </View>
+  );
+}
+
+function Actions({ source }: { source: Source }) {
+  const { name } = source;
+  const replace: Submit = async (value, data) => {
+    const request = { ...(await listOf(value, data)), source: name, force: !!value("force") };
+    return summary(await body(api.POST("/api/v1/import", { body: request })));
+  };
+  async function remove() {
+    await api.DELETE("/api/v1/sources/{name}", at(name));
+    go(["sources"]);
+  }
+  return (
+    <>
+      {source.kind !== "file" && (
+        <ChangeButton kind="primary" onClick={() => refresh(name)}>
+          Refresh now
+        </ChangeButton>
+      )}
+      <Action label="Replace the list" title="A new file, URL or login" verb="Replace" submit={replace} wide>
+        <ListFields initial={source.kind} />
+        <ForceField />
+      </Action>
+      <Edit source={source} />
+      <Action label="Remove" title={`Remove the source ${name}`} verb="Remove" submit={remove} danger>
+        <p>
+          {source.backup_of
+            ? "The channels lose the inputs that this backup gave them."
+            : "Its channels stay, but no longer follow the list, and lose its EPG and its limit of connections."}
+        </p>
+      </Action>
+    </>
+  );
+}
+
+function Edit({ source }: { source: Source }) {
+  const save: Submit = async (value) => {
+    const connections = Number(value("connections"));
+    await api.PATCH("/api/v1/sources/{name}", {
+      ...at(source.name),
+      body: {
+        every: source.kind === "file" ? undefined : Math.round(Number(value("every")) * 3600),
+        connections: connections === source.connections ? undefined : connections, // or it would stop following the account
+        groups: value("groups")
+          .split(/\s*\n\s*/)
+          .filter(Boolean),
+        epg: !!value("epg"),
+      },
+    });
+    return "The source is saved.";
+  };
+  return (
+    <Action label="Edit" title={`Edit the source ${source.name}`} verb="Save" submit={save}>
+      {source.kind !== "file" && (
+        <Field
+          label="Hours between refreshes"
+          name="every"
+          type="number"
+          min={0}
+          step="any"
+          required
+          initial={source.every / 3600}
+          hint="With 0, weir refreshes it only when you ask."
+        />
+      )}
+      <Field
+        label="Connections"
+        name="connections"
+        type="number"
+        min={0}
+        initial={source.connections}
+        hint="With 0, what its Xtream account says, or any number."
+      />
+      <Field
+        label="Groups"
+        name="groups"
+        rows={3}
+        initial={source.groups?.join("\n")}
+        hint="A refresh adds channels of these groups, one on each line, or else of all. A * stands for any text."
+      />
+      <Field label="Use the EPG that the list names" name="epg" type="checkbox" initial={source.epg} />
+    </Action>
+  );
+}
+
+function Members({ source }: { source: Source }) {
+  const { name } = source;
+  const query = listQuery();
+  const { data, error } = usePoll(
+    (signal) => api.GET("/api/v1/sources/{name}/channels", { params: { path: { name }, query }, signal }),
+    [name, query],
+    10000,
+  );
+  const tools = (
+    <>
+      {source.deleted > 0 && <ChangeButton onClick={() => restore(name)}>Restore all deleted</ChangeButton>}
+      {source.gone > 0 && <DeleteGone source={source} />}
+    </>
+  );
+  return (
+    <Card title="Channels">
+      <Table
+        label="channels"
+        search
+        tools={tools}
+        rows={data?.channels}
+        total={data?.total}
+        error={error}
+        id={(c) => c.channel}
+        columns={[
+          {
+            title: "Title in the list",
+            kind: "title",
+            cell: (c) => (c.state === "deleted" ? c.title : <a href={href(["channels", c.channel])}>{c.title}</a>),
+          },
+          { title: "Name", cell: (c) => c.channel },
+          {
+            title: "State",
+            cell: (c) => (
+              <>
+                <Badge tone={c.state === "gone" ? "warn" : "dim"}>{c.state}</Badge>
+                {c.state === "gone" && <small>It left the list {format.ago(c.left)}, and is hidden.</small>}
+                {c.own_input && <small>It has your inputs instead of the list's.</small>}
+              </>
+            ),
+          },
+          {
+            title: "Actions",
+            kind: "actions",
+            cell: (c) =>
+              (c.state === "deleted" || c.own_input) && (
+                <ChangeButton onClick={() => restore(name, [c.channel])}>Restore</ChangeButton>
+              ),
+          },
+        ]}
+      />
+    </Card>
+  );
+}
+
+function DeleteGone({ source }: { source: Source }) {
+  async function remove() {
+    const all = await body(api.GET("/api/v1/sources/{name}/channels", at(source.name)));
+    const channels = all.channels.filter((c) => c.state === "gone").map((c) => c.channel);
+    const { done, refused } = await body(api.POST("/api/v1/channels-batch", { body: { channels, remove: true } }));
+    const [why] = Object.values(refused ?? {});
+    if (why) toast(why, "warn");
+    return `Deleted ${format.plural(done, "channel")}.`;
+  }
+  return (
+    <Action
+      label="Delete all gone"
+      title={`Delete ${format.plural(source.gone, "channel")}`}
+      verb="Delete"
+      submit={remove}
+      danger
+    >
+      <p>They have left the list. If it has them again, they return only when you restore them.</p>
+    </Action>
+  );
+}

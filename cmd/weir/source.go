@@ -1,0 +1,240 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/api"
+)
+
+type sourceCmd struct {
+	Add     sourceAddCmd     `cmd:"" help:"Import a partner's list from a file, a URL or an Xtream login, and remember it under a name."`
+	List    sourceListCmd    `cmd:"" help:"List the sources."`
+	Show    sourceShowCmd    `cmd:"" help:"Show a source, and those of its channels that are gone or deleted."`
+	Set     sourceSetCmd     `cmd:"" help:"Change a source's schedule, groups, limit of connections or use of its EPG."`
+	Refresh sourceRefreshCmd `cmd:"" help:"Refresh a source now, or give it another file, URL or login."`
+	Restore sourceRestoreCmd `cmd:"" help:"Add deleted channels of a source again."`
+	Remove  sourceRemoveCmd  `cmd:"" help:"Forget a source. Its channels stay."`
+}
+
+type sourceArg struct {
+	Name          string `arg:"" help:"The source's name."`
+	operatorFlags `embed:""`
+}
+
+type sourceFlags struct {
+	Group       []string       `sep:"none" placeholder:"GROUP" help:"Take new channels only from this group; * stands for any text. May be repeated."`
+	Every       *time.Duration `placeholder:"DURATION" help:"How often to refresh a URL or a login; 0s: never. A new source has 6h."`
+	Connections *int           `placeholder:"N" help:"How many connections the partner allows; 0: what its Xtream account says, or any number."`
+	EPG         *bool          `negatable:"" help:"Whether to use the EPG that the source names, as a new one does."`
+}
+
+type sourceLoginFlags struct {
+	Username string `placeholder:"NAME" help:"Log in to the Xtream server at the URL. weir asks for the password, or reads it from standard input."`
+	DryRun   bool   `help:"Print what would change, and change nothing."`
+}
+
+// send imports a list into a named source. The origin fetches a URL itself, which shows that it can refresh it.
+func (f *sourceLoginFlags) send(ctx context.Context, e env, client *api.Client, list string, r api.ImportRequest) (result api.Import, err error) {
+	r.Username, r.DryRun = f.Username, f.DryRun
+	isURL := strings.Contains(list, "://")
+	switch {
+	case !isURL && f.Username != "":
+		return result, usageError{errors.New("--username needs the server's URL, such as http://partner.example:8080")}
+	case !isURL:
+		return sendList(ctx, e, client, list, r)
+	case f.Username != "":
+		if r.Password, err = readNewPassword(e); err != nil {
+			return result, err
+		}
+	}
+	r.URL = list
+	result, err = client.Import(ctx, r)
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Reason == "too_many" {
+		return result, fmt.Errorf("%w\nChoose fewer channels with --group. --dry-run lists the groups", err)
+	} else if result.Refusal != "" {
+		return result, fmt.Errorf("%s\nChoose fewer channels with --group. %s", result.Refusal, groupsOf(result.Groups))
+	}
+	return result, err
+}
+
+type sourceAddCmd struct {
+	sourceArg        `embed:""`
+	List             string `arg:"" help:"An M3U list's file or URL, - for standard input, or the URL of an Xtream server."`
+	Prefix           string `placeholder:"TEXT" help:"Put this in front of the channels' names."`
+	BackupOf         string `placeholder:"SOURCE" help:"Add no channels, but give those of this source a further input."`
+	OnDemand         *bool  `negatable:"" help:"Read a channel's input only while it has viewers (default), or always."`
+	sourceFlags      `embed:""`
+	sourceLoginFlags `embed:""`
+}
+
+// Help implements kong's HelpProvider.
+func (sourceAddCmd) Help() string {
+	return `What you change in a channel stays at each refresh. A channel that leaves the list is hidden until it returns or
+you remove it.
+
+Examples:
+  weir source add partner https://partner.example/list.m3u --group News --every 12h
+  weir source add spare http://other.example:8080 --username me --backup-of partner`
+}
+
+// Run implements the command.
+func (c *sourceAddCmd) Run(ctx context.Context, e env) error {
+	return runImport(&c.operatorFlags, e, c.DryRun, func(a *api.Client) (api.Import, error) {
+		all, err := a.Sources(ctx)
+		if err != nil {
+			return api.Import{}, err
+		}
+		if slices.ContainsFunc(all.Sources, func(s api.Source) bool { return s.Name == c.Name }) {
+			return api.Import{}, fmt.Errorf("there is a source %s already: weir source refresh %[1]s LIST gives it another list", c.Name)
+		}
+		return c.send(ctx, e, a, c.List, api.ImportRequest{Source: c.Name, Prefix: c.Prefix, BackupOf: c.BackupOf, OnDemand: c.OnDemand,
+			Groups: c.Group, Every: (*api.Seconds)(c.Every), Connections: c.Connections, EPG: c.EPG})
+	})
+}
+
+type sourceRefreshCmd struct {
+	sourceArg        `embed:""`
+	List             string `arg:"" optional:"" help:"The list's file, or the URL that the source has from now on."`
+	Force            bool   `help:"Take a list that has lost most of its channels."`
+	sourceLoginFlags `embed:""`
+}
+
+// Run implements the command.
+func (c *sourceRefreshCmd) Run(ctx context.Context, e env) error {
+	return runImport(&c.operatorFlags, e, c.DryRun, func(a *api.Client) (api.Import, error) {
+		if c.List == "" && c.Username == "" {
+			return a.RefreshSource(ctx, c.Name, api.RefreshRequest{Force: c.Force, DryRun: c.DryRun})
+		}
+		if _, err := a.Source(ctx, c.Name); err != nil { // the import would make it
+			return api.Import{}, err
+		}
+		return c.send(ctx, e, a, c.List, api.ImportRequest{Source: c.Name, Force: c.Force})
+	})
+}
+
+type sourceRestoreCmd struct {
+	sourceArg `embed:""`
+	Channels  []string `arg:"" optional:"" help:"Only these channels. One whose inputs you have replaced gets the list's URL back."`
+}
+
+// Run implements the command.
+func (c *sourceRestoreCmd) Run(ctx context.Context, e env) error {
+	return runImport(&c.operatorFlags, e, false, func(a *api.Client) (api.Import, error) {
+		return a.RestoreChannels(ctx, c.Name, api.RestoreRequest{Channels: c.Channels})
+	})
+}
+
+type sourceListCmd struct {
+	operatorFlags `embed:""`
+}
+
+// Run implements the command.
+func (c *sourceListCmd) Run(ctx context.Context, e env) error {
+	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.Sources, error) { return a.Sources(ctx) }, func(e env, all api.Sources) error {
+		t := newTable("SOURCE", "FROM", "REFRESHED", "CHANNELS", "GONE", "BACKUP OF", "PROBLEM")
+		for _, s := range all.Sources {
+			t.line(s.Name, s.Kind+" "+printable(s.From), refreshed(s), s.Listed, s.Gone, dash(s.BackupOf), dash(printable(s.Problem)))
+		}
+		return t.print(e.out)
+	})
+}
+
+func refreshed(s api.Source) string {
+	if s.Every == 0 {
+		return "on request"
+	}
+	return "every " + strings.TrimSuffix(span(s.Every.Duration()), " 0m")
+}
+
+type sourceShowCmd struct {
+	sourceArg `embed:""`
+}
+
+// Run implements the command.
+func (c *sourceShowCmd) Run(ctx context.Context, e env) error {
+	type shown struct {
+		api.Source
+		api.SourceChannels
+	}
+	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (x shown, err error) {
+		if x.Source, err = a.Source(ctx, c.Name); err == nil {
+			x.SourceChannels, err = a.SourceChannels(ctx, c.Name)
+		}
+		return x, err
+	}, func(e env, x shown) error {
+		t := sourceTable(x.Source)
+		for _, channel := range x.Channels {
+			if channel.OwnInput {
+				t.line("own input", channel.Channel, printable(channel.Title))
+			} else if channel.State != api.InList {
+				t.line(channel.State, channel.Channel, printable(channel.Title))
+			}
+		}
+		return t.print(e.out)
+	})
+}
+
+func sourceTable(s api.Source) *table {
+	t := newTable("source", s.Name)
+	t.line("from", s.Kind+" "+printable(s.From))
+	t.line("refreshed", refreshed(s))
+	t.line("changed", at(s.Changed, time.Now()))
+	t.line("checked", at(s.Checked, time.Now()))
+	t.line("channels", fmt.Sprintf("%d listed, %d gone, %d deleted", s.Listed, s.Gone, s.Deleted))
+	optional := func(name, value string) {
+		if value != "" {
+			t.line(name, printable(value))
+		}
+	}
+	optional("groups", strings.Join(s.Groups, ", "))
+	optional("prefix", s.Prefix)
+	optional("backup of", s.BackupOf)
+	if s.Connections > 0 {
+		t.line("connections", s.Connections)
+	}
+	if s.EPG {
+		optional("EPG", strings.Join(s.Guides, ", "))
+	}
+	optional("problem", s.Problem)
+	for _, d := range s.Dropped {
+		t.line("dropped", droppedText(d))
+	}
+	return t
+}
+
+type sourceSetCmd struct {
+	sourceArg   `embed:""`
+	sourceFlags `embed:""`
+	AllGroups   bool `help:"Take new channels from all groups."`
+}
+
+// Run implements the command.
+func (c *sourceSetCmd) Run(ctx context.Context, e env) error {
+	to := api.SourceSettings{Every: (*api.Seconds)(c.Every), Connections: c.Connections, EPG: c.EPG}
+	switch {
+	case c.AllGroups && len(c.Group) > 0:
+		return usageError{errors.New("give --group or --all-groups")}
+	case c.AllGroups || len(c.Group) > 0:
+		to.Groups = append([]string{}, c.Group...)
+	}
+	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.Source, error) { return a.ChangeSource(ctx, c.Name, to) },
+		func(e env, s api.Source) error { return sourceTable(s).print(e.out) })
+}
+
+type sourceRemoveCmd struct {
+	sourceArg `embed:""`
+}
+
+// Run implements the command.
+func (c *sourceRemoveCmd) Run(ctx context.Context, e env) error {
+	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.Source, error) { return a.RemoveSource(ctx, c.Name) },
+		func(e env, s api.Source) error {
+			_, err := fmt.Fprintf(e.out, "Source %s is removed. No channel is deleted.\n", s.Name)
+			return err
+		})
+}

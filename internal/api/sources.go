@@ -1,0 +1,149 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// SourcesPath lists the partners' lists that weir remembers. An [ImportRequest] makes one.
+const SourcesPath = "/api/v1/sources"
+
+// A Source is a partner's list that weir remembers. Of its URL and its login it shows only the host.
+type Source struct {
+	Name        string   `json:"name"`                        // Its name.
+	Kind        string   `json:"kind" enum:"file,url,xtream"` // Where the list comes from.
+	From        string   `json:"from,omitempty"`              // The name of the file, or the host of the URL.
+	Prefix      string   `json:"prefix,omitempty"`            // It is in front of its channels' names.
+	Groups      []string `json:"groups,omitempty"`            // New channels are taken only from these groups.
+	BackupOf    string   `json:"backup_of,omitempty"`         // The source to whose channels it gives a further input.
+	Every       Seconds  `json:"every"`                       // How often it is refreshed. With 0, only on request.
+	Connections int      `json:"connections"`                 // How many connections it allows. With 0, any number.
+	EPG         bool     `json:"epg"`                         // Whether the EPG that it names is used.
+	Guides      []string `json:"guides,omitempty"`            // The hosts of that EPG.
+
+	Listed  int       `json:"listed"`            // How many of its channels the list has.
+	Gone    int       `json:"gone"`              // How many have left the list, and are hidden.
+	Deleted int       `json:"deleted"`           // How many an operator has deleted.
+	Changed time.Time `json:"changed,omitzero"`  // When its channels last changed.
+	Checked time.Time `json:"checked,omitzero"`  // When this origin last requested the list, if it has since its start.
+	Problem string    `json:"problem,omitempty"` // What was wrong with the last refresh.
+	Dropped []Dropped `json:"dropped,omitempty"` // What the list says, and weir does not keep.
+}
+
+// Sources is a list of sources.
+type Sources struct {
+	Sources []Source `json:"sources"` // All of them, in the order in which apps list their channels.
+}
+
+// SourceSettings changes a source. What is left out stays as it is.
+type SourceSettings struct {
+	Groups      []string `json:"groups,omitzero"`       // New channels are taken only from these groups. A * stands for any text, and an empty array for all.
+	Every       *Seconds `json:"every,omitempty"`       // How often its URL is refreshed: 0 for never, or at least 60. A new source has six hours.
+	Connections *int     `json:"connections,omitempty"` // How many connections it allows. With 0, what its Xtream account says, or any number.
+	EPG         *bool    `json:"epg,omitempty"`         // Whether the EPG that it names is used, as it is for a new source.
+}
+
+// The states of a source's channel. Gone is also a result of an import.
+const (
+	InList  = "listed"
+	Gone    = "gone"
+	Deleted = "deleted"
+)
+
+// A SourceChannel is a channel of a source.
+type SourceChannel struct {
+	Channel  string    `json:"channel"`                          // Its name.
+	Title    string    `json:"title"`                            // Its title in the list.
+	State    string    `json:"state" enum:"listed,gone,deleted"` // Whether the list has it, it has left the list, or an operator has deleted it.
+	Left     time.Time `json:"left,omitzero"`                    // When it left the list.
+	OwnInput bool      `json:"own_input,omitempty"`              // An operator has removed the list's URL from its inputs.
+}
+
+// SourceChannels is a list of a source's channels.
+type SourceChannels struct {
+	Channels []SourceChannel `json:"channels"` // Those that are gone, and then the others in the list's order.
+	Total    int             `json:"total"`    // How many match, on all pages.
+}
+
+// A RefreshRequest has the origin fetch a source's list now.
+type RefreshRequest struct {
+	Force  bool `json:"force,omitempty"`   // True takes a list that has lost most of its channels.
+	DryRun bool `json:"dry_run,omitempty"` // True reports what would happen, and changes nothing.
+}
+
+// A RestoreRequest adds deleted channels of a source again, and gives others the list's URL back.
+type RestoreRequest struct {
+	Channels []string `json:"channels,omitempty"` // Their names. Without any, all deleted channels that the list still has.
+}
+
+// Sources returns all sources.
+func (c *Client) Sources(ctx context.Context) (a Sources, err error) {
+	_, err = c.request(ctx, http.MethodGet, SourcesPath, nil, &a)
+	return a, err
+}
+
+// Source returns one source.
+func (c *Client) Source(ctx context.Context, name string) (a Source, err error) {
+	_, err = c.request(ctx, http.MethodGet, sourcePath(name), nil, &a)
+	return a, err
+}
+
+// SourceChannels returns the channels of a source.
+func (c *Client) SourceChannels(ctx context.Context, name string) (a SourceChannels, err error) {
+	_, err = c.request(ctx, http.MethodGet, sourcePath(name)+"/channels", nil, &a)
+	return a, err
+}
+
+// ChangeSource changes the settings of a source.
+func (c *Client) ChangeSource(ctx context.Context, name string, r SourceSettings) (a Source, err error) {
+	_, err = c.request(ctx, http.MethodPatch, sourcePath(name), r, &a)
+	return a, err
+}
+
+// RemoveSource forgets a source. Its channels stay.
+func (c *Client) RemoveSource(ctx context.Context, name string) (a Source, err error) {
+	_, err = c.patient().request(ctx, http.MethodDelete, sourcePath(name), nil, &a)
+	return a, err
+}
+
+// RefreshSource has the origin fetch a source's list.
+func (c *Client) RefreshSource(ctx context.Context, name string, r RefreshRequest) (a Import, err error) {
+	_, err = c.patient().request(ctx, http.MethodPost, sourcePath(name)+"/refresh", r, &a)
+	return a, err
+}
+
+// RestoreChannels restores channels of a source.
+func (c *Client) RestoreChannels(ctx context.Context, name string, r RestoreRequest) (a Import, err error) {
+	_, err = c.patient().request(ctx, http.MethodPost, sourcePath(name)+"/restore", r, &a)
+	return a, err
+}
+
+func sourcePath(name string) string { return SourcesPath + "/" + url.PathEscape(name) }
+
+func sourceOperations() []Operation {
+	return []Operation{
+		{ID: "listSources", Route: "GET /api/v1/sources", Summary: "List the sources",
+			Allow: Local, Redact: Nothing, Audit: Silent, Forward: AfterSync,
+			Responses: ok(Sources{})},
+		{ID: "getSource", Route: "GET /api/v1/sources/{name}", Summary: "Get a source",
+			Allow: Local, Redact: Nothing, Audit: Silent, Forward: AfterSync,
+			Responses: ok(Source{})},
+		{ID: "listSourceChannels", Route: "GET /api/v1/sources/{name}/channels", Summary: "List a source's channels",
+			Allow: Local, Redact: Nothing, Audit: Silent, Forward: AfterSync,
+			Query: paged("name, title or state"), Responses: ok(SourceChannels{})},
+		{ID: "changeSource", Route: "PATCH /api/v1/sources/{name}", Summary: "Change a source",
+			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: AfterSync,
+			Description: "An import that names the source gives it another file, URL or login.", Body: SourceSettings{}, Responses: ok(Source{})},
+		{ID: "refreshSource", Route: "POST /api/v1/sources/{name}/refresh", Summary: "Refresh a source",
+			Allow: Operators, Redact: Nothing, Audit: ListedUnlessDryRun, Forward: AfterSync,
+			Body: RefreshRequest{}, Responses: ok(Import{})},
+		{ID: "restoreSourceChannels", Route: "POST /api/v1/sources/{name}/restore", Summary: "Restore channels of a source",
+			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: AfterSync,
+			Body: RestoreRequest{}, Responses: ok(Import{})},
+		{ID: "removeSource", Route: "DELETE /api/v1/sources/{name}", Summary: "Remove a source",
+			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: AfterSync,
+			Description: "Its channels stay as they are. A backup takes its inputs with it.", Responses: ok(Source{})},
+	}
+}
