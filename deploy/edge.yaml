@@ -667,6 +667,15 @@ xtream:
   # show the EPG or play catch-up some hours off.
   time_zone: UTC
 
+# What the viewers' app remembers. See docs/profiles.md.               (all live)
+profiles:
+  # Subscribers have profiles, which origins store. Turn it off to store nothing
+  # more about them: each device then remembers for itself.
+  serve: true
+  # Remember what viewers have watched, and where they stopped. Without it, profiles
+  # still have favourites, languages and age limits.
+  history: true
+
 # Limits on the clients of listen and cluster.peers. (all live)
 limits:
   # How many connections may be open. One more gets 503. Each needs an open file, so

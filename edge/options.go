@@ -17,6 +17,7 @@ import (
 	"weir/edge/internal/overload"
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
+	"weir/edge/profiles"
 	"weir/edge/streams"
 	"weir/edge/subscribers"
 	"weir/internal/limit"
@@ -116,6 +117,7 @@ type Options struct {
 	// Subscribers may watch by their links, beside viewers with tokens. Without token keys all others are refused, unless
 	// Public is set. nil: there are none.
 	Subscribers *subscribers.Copy
+	Profiles    *profiles.Service // of those subscribers; nil: they have none
 	Public      bool
 
 	// PublicKeys has the keys of encrypted titles delivered also to viewers without a token or a subscription. Set it

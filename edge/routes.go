@@ -282,6 +282,9 @@ func (e *Edge) Warnings() (all []string) {
 	if e.opts.Subscribers != nil {
 		all = e.opts.Subscribers.Warnings()
 	}
+	if e.opts.Profiles != nil {
+		all = append(all, e.opts.Profiles.Warnings()...)
+	}
 	all = append(all, e.rightsWarnings()...)
 	edges, routed := e.byName(), e.routes.table.Load() != nil
 	for _, name := range slices.Sorted(maps.Keys(edges)) {

@@ -81,6 +81,7 @@ const (
 	admission          // the viewer may be admitted after a wait
 	passThrough        // pass the request through to an origin
 	eventReport        // read what a player reports
+	profileCall        // a subscriber's profiles, or a login by code
 	keyDelivery        // a content key, or a ClearKey licence
 	browsing           // an operation of the viewers' API
 	muxing             // endless MPEG-TS, or a video as one file
@@ -110,6 +111,9 @@ func (e *Edge) begin(req *web.Request, q *parsedRequest) progress {
 		if req.Method == http.MethodPost && e.isReport(req) {
 			return progress{next: eventReport}
 		}
+		if e.isAboutProfiles(req) {
+			return progress{next: profileCall}
+		}
 		if !e.proxy.passesMethod(req.Method) {
 			return progress{resp: e.reply.refuse(req, cache.Other, e.proxy.refusedMethod())}
 		}
@@ -118,6 +122,9 @@ func (e *Edge) begin(req *web.Request, q *parsedRequest) progress {
 	q.Now = req.Came
 	if err := e.access.Parse(req, &q.Request); err != nil {
 		return progress{resp: e.reply.refuse(req, q.Class, err)}
+	}
+	if q.Browses && e.isAboutProfiles(req) {
+		return progress{next: profileCall}
 	}
 	if q.Class == cache.Other && utc.Is(req) {
 		return progress{resp: e.reply.tellTime(req)}
@@ -205,6 +212,8 @@ func (e *Edge) complete(ctx context.Context, req *web.Request, q *parsedRequest,
 		return e.servePassed(ctx, req, q)
 	case eventReport:
 		return e.takeReport(req), nil
+	case profileCall:
+		return e.serveProfiles(ctx, req)
 	case keyDelivery:
 		return e.serveContentKey(ctx, req)
 	case browsing:

@@ -12,6 +12,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/internal/api"
+	"weir/internal/records"
 	"weir/internal/records/postgres"
 	"weir/origin/backup"
 )
@@ -72,6 +73,7 @@ func (f *storeDirFlags) load() (cfg *config.Origin, store backup.Store, err erro
 	}
 	if url := cfg.DatabaseURL(); url != "" {
 		store.Refresh = func(ctx context.Context, file string) error { return postgres.Refresh(ctx, url, file) }
+		store.DumpProfiles = func(ctx context.Context, to records.Table) error { return postgres.DumpProfiles(ctx, url, to) }
 	}
 	return cfg, store, nil
 }

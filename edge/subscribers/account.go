@@ -26,6 +26,7 @@ var (
 	ErrSuspended = refusal("subscriber_suspended", "the subscription is suspended")
 	ErrExpired   = refusal("subscriber_expired", "the subscription has expired")
 	ErrPackage   = refusal("subscriber_package", "the subscription does not include this")
+	ErrAge       = refusal("age_limit", "the age limit of this profile does not allow this")
 	ErrStreams   = refusal("subscriber_streams", "more streams are playing than the subscription allows")
 	ErrLoading   = &web.Error{Status: http.StatusServiceUnavailable, Reason: "subscribers_loading", RetryAfter: 2 * time.Second,
 		Err: errors.New("this edge has not received the subscribers yet")}
@@ -40,20 +41,22 @@ func refusal(reason, text string) *web.Error {
 
 // Reasons returns the reason codes of all refusals.
 func Reasons() []string {
-	return []string{ErrUnknown.Reason, ErrSuspended.Reason, ErrExpired.Reason, ErrPackage.Reason, ErrStreams.Reason, ErrLoading.Reason, ReasonGuessing}
+	return []string{ErrUnknown.Reason, ErrSuspended.Reason, ErrExpired.Reason, ErrPackage.Reason, ErrAge.Reason, ErrStreams.Reason, ErrLoading.Reason, ReasonGuessing}
 }
 
 // An Account is a subscriber as they were at one moment. It is shared and must not be changed.
 type Account struct {
 	subscriber.Subscriber
-	Code   string       // of their link
-	Claims token.Claims // what a token would say of their name, quality and streams
+	Code   string            // of their link
+	Claims token.Claims      // what a token would say of their name, quality and streams
+	Child  *subscriber.Child // not nil: Code is that of a child's link
 
-	code     subscriber.Code
+	code     subscriber.Code // the subscriber's own
 	contents []*contents
 	lineup   func() *lineup.Lineup
 	opened   atomic.Pointer[opened]     // the last title that a group or a series has opened
 	client   atomic.Pointer[netip.Addr] // that used the link last
+	children atomic.Pointer[[]*Account] // whose links were used lately
 }
 
 type opened struct {

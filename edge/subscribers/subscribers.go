@@ -132,7 +132,7 @@ func (c *Copy) withPassword(name string, hash subscriber.Hash) *Account {
 	return c.account(code)
 }
 
-// Link returns the account with the code of a link, also if it is suspended or has expired.
+// Link returns the account with the code of a subscriber's or a child's link, also if it is suspended or has expired.
 func (c *Copy) Link(text string, client netip.Addr, now time.Time) (*Account, error) {
 	if !c.loaded.Load() {
 		return nil, ErrLoading
@@ -141,6 +141,8 @@ func (c *Copy) Link(text string, client netip.Addr, now time.Time) (*Account, er
 	var a *Account
 	if code, ok := subscriber.ParseCode(text); ok {
 		a = c.account(code)
+	} else {
+		a = c.childAccount(text)
 	}
 	if a != nil {
 		if last := a.client.Load(); last != nil && *last == client {
@@ -168,11 +170,14 @@ func tooManyGuesses(wait time.Duration) error {
 
 // Now returns an account as it is now, or [ErrUnknown] if it is gone or has another link.
 func (c *Copy) Now(a *Account) (*Account, error) {
-	a = c.account(a.code)
-	if a == nil {
+	now := c.account(a.code)
+	switch {
+	case now == nil:
 		return nil, ErrUnknown
+	case a.Child != nil:
+		return c.childOf(now, *a.Child), nil
 	}
-	return a, nil
+	return now, nil
 }
 
 // account returns the account that a code opens. It has that code, so a link that is about to end does not lead to the

@@ -36,3 +36,6 @@ func (s system) Lock(name string) (func() error, error) {
 
 // Held is false: these systems cannot lock a directory.
 func Held(string) bool { return false }
+
+// LockDir locks nothing on these systems, which have no weir backup.
+func LockDir(string, bool) (unlock func() error, err error) { return func() error { return nil }, nil }

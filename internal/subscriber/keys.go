@@ -1,6 +1,8 @@
 package subscriber
 
 import (
+	"crypto/aes"
+	"crypto/cipher"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -51,7 +53,8 @@ type Code uint64
 // Keys are what comes from the secret that origins and edges share. They are safe for concurrent use.
 type Keys struct {
 	link, feed, id []byte
-	hash, hashID   []byte // these pass from a secret to its successors
+	hash, hashID   []byte       // these pass from a secret to its successors
+	child          cipher.Block // and so does this
 }
 
 const (
@@ -71,7 +74,13 @@ func NewKeys(secret string) *Keys {
 		// An earlier release would refuse all passwords with this secret. So it gets no feed, and says why.
 		k.feed = derive("feed with inherited passwords")
 	}
+	k.child, _ = aes.NewCipher(k.Sum("child", "")) // the key has a valid size
 	return k
+}
+
+// Sum returns a keyed hash of a text for some use. It is the same by all secrets that check the same passwords.
+func (k *Keys) Sum(use, text string) []byte {
+	return mac(mac(k.hash, []byte("\xff\xff"+use)), []byte(text)) // no name is that long, so no password has this hash
 }
 
 // Successor returns a new secret with which all links change, and all passwords stay. Since only their hashes are known,

@@ -35,6 +35,8 @@ func Sections() []api.Section {
 	return []api.Section{
 		{Name: "Service", Description: "An app begins with these.", Operations: serviceOperations()},
 		{Name: "Browsing", Description: "These list only what the viewer may watch. Any other title is 404, as if it did not exist.", Operations: browsingOperations()},
+		{Name: "Profiles", Description: "These need a subscriber's link, and their times are Unix milliseconds. While no origin responds, all but changes to a memory are 503.", Operations: ProfileOperations()},
+		{Name: "Login by code", Description: "A television shows a code, and the subscriber confirms it on a device that is logged in.", Operations: LoginOperations()},
 		{Name: "Playback", Description: "The URIs in playlists are relative, so they keep the viewer's prefix.", Operations: playbackOperations()},
 	}
 }

@@ -73,6 +73,8 @@ type Store struct {
 	StateDirs []string
 	// Refresh brings a copy of the origin's copy of its database up to date. nil: it has no database.
 	Refresh func(ctx context.Context, file string) error
+	// DumpProfiles copies viewers' profiles out of that database.
+	DumpProfiles func(ctx context.Context, to records.Table) error
 }
 
 // others returns the files outside Dir, by their paths in a manifest.

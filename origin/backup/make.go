@@ -43,6 +43,8 @@ type maker struct {
 	pending   []byte // entries of the copies that were made since journaled
 	journaled time.Time
 	titles    titles
+
+	formerProfiles entry // in the former backup; zero: it has none
 }
 
 // A copyState is what is known of a whole copy in the directory.
@@ -154,6 +156,9 @@ func (m *maker) readFormer(ctx context.Context) (id string, err error) {
 		if e.hasContent() {
 			m.copies[e.id()] = copyState{sum: e.sum, former: true}
 		}
+		if e.path == profilesPath {
+			m.formerProfiles = e
+		}
 		return context.Cause(ctx)
 	})
 	switch {
@@ -256,7 +261,11 @@ func (m *maker) write(ctx context.Context, h header, s Store) error {
 		m.noteTitle(name)
 		return m.add(ctx, storePrefix+name, info, m.store.Root, name)
 	}
+	fresh := false // the database has responded
 	err = walk(ctx, m.store, ".", func(name string, info fs.FileInfo) error {
+		if name == records.ProfilesFile {
+			return errSkip // it is written in place, so addProfiles copies it
+		}
 		if name != recordsFile && name != fleetFile {
 			return add(name, info)
 		}
@@ -264,6 +273,8 @@ func (m *maker) write(ctx context.Context, h header, s Store) error {
 		if err == nil && name == fleetFile && s.Refresh != nil {
 			if err := s.Refresh(ctx, filepath.Join(m.dir.Name(), newRecords)); err != nil {
 				m.Notes = append(m.Notes, "the backup has the records as this origin last saw them: "+err.Error())
+			} else {
+				fresh = true
 			}
 		}
 		if err == nil {
@@ -283,6 +294,9 @@ func (m *maker) write(ctx context.Context, h header, s Store) error {
 	})
 	if err != nil {
 		return err
+	}
+	if err := m.addProfiles(ctx, s, fresh); err != nil {
+		return fmt.Errorf("viewers' profiles: %w", err)
 	}
 	for path, name := range s.others() {
 		if err := m.addOther(ctx, path, name); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -329,11 +343,16 @@ func (m *maker) add(ctx context.Context, path string, info fs.FileInfo, from *os
 	if err != nil {
 		return err
 	}
+	return m.list(e)
+}
+
+// list writes an entry into the manifest.
+func (m *maker) list(e entry) error {
 	m.count(e)
 	if e.hasContent() {
 		m.copies[e.id()] = copyState{sum: e.sum, listed: true}
 	}
-	_, err = m.manifest.Write(e.line())
+	_, err := m.manifest.Write(e.line())
 	return err
 }
 

@@ -45,7 +45,7 @@ func rank(name string) int {
 // isLeftOut reports whether a backup does without a file or directory of store.dir.
 func isLeftOut(name string) bool {
 	switch name {
-	case lockFile, recordsFile + records.ReserveSuffix, fleetFile + records.ReserveSuffix, "objects/.incoming":
+	case lockFile, recordsFile + records.ReserveSuffix, fleetFile + records.ReserveSuffix, records.ProfilesFile + records.LockSuffix, "objects/.incoming":
 		return true
 	case "clean": // with this mark a restored origin would use the names of segments again that caches still hold
 		return true

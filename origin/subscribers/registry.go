@@ -56,11 +56,12 @@ type Options struct {
 
 // A Registry has the subscribers and packages of a store in memory. It is safe for concurrent use.
 type Registry struct {
-	o       Options
-	keys    *subscriber.Keys // of passwords; the feed has those of links, which can be replaced
-	follows [2]*records.Feed
-	writing sync.Mutex // is held from the reading of what a change replaces until it is in the index
-	feed    *Feed
+	o        Options
+	keys     *subscriber.Keys // of passwords; the feed has those of links, which can be replaced
+	follows  [2]*records.Feed
+	writing  sync.Mutex // is held from the reading of what a change replaces until it is in the index
+	feed     *Feed
+	removals removals
 
 	mu sync.Mutex // guards the rest; it comes before the Feed's
 	index
@@ -72,6 +73,7 @@ type Registry struct {
 func New(o Options) *Registry {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	r := &Registry{o: o, keys: subscriber.NewKeys(o.Secret), index: newIndex(), packages: map[string]*api.Package{}, unreadable: map[string]bool{}}
+	r.removals.young = map[string]int64{}
 	r.feed = newFeed(&o, r.keys, r.snapshot, newMetrics(o.Registerer, r.size))
 	r.follows = [...]*records.Feed{records.NewFeed(stoppable{o.Records}, packageKind, r.apply), records.NewFeed(stoppable{o.Records}, subscriberKind, r.apply)}
 	r.setPackage(allPackage, &api.Package{Name: allPackage, PackageRequest: api.PackageRequest{All: true}}, 0)
@@ -208,7 +210,9 @@ func (r *Registry) apply(page []records.Record) {
 			delete(r.unreadable, rec.Kind+" "+rec.Key)
 		}
 		if rec.Kind != packageKind {
-			r.feed.publish(r.set(rec.Key, e).change(), e.change(), rec.Version)
+			old := r.set(rec.Key, e)
+			r.removals.note(old, e)
+			r.feed.publish(old.change(), e.change(), rec.Version)
 		} else if rec.Key != allPackage {
 			r.setPackage(rec.Key, p, rec.Version)
 		}

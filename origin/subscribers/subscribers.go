@@ -200,7 +200,8 @@ func (r *Registry) Remove(ctx context.Context, name, version string) (was api.Su
 // edited returns what a request makes of a subscriber, and old itself if that is the same. If old is nil, the request
 // must have a password. The errors quote no value, since a password may stand in the wrong column of a file.
 func (r *Registry) edited(old *entry, name string, req *api.SubscriberRequest) (*entry, error) {
-	e, t := entry{key: subscriber.Fold(name), name: name, created: time.Now().Unix()}, terms{}
+	key := subscriber.Fold(name)
+	e, t := entry{key: key, name: name, created: r.removals.creationTime(key)}, terms{}
 	if old != nil {
 		e, t = *old, old.terms.Value()
 	} else if err := checkName(name); err != nil {

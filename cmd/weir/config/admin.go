@@ -16,7 +16,7 @@ type Admin struct {
 	TrustLocal bool     `yaml:"trust_local" live:"true"`
 	Hosts      []string `yaml:"hosts" kind:"host" live:"true"`
 	TLS        AdminTLS `yaml:"tls"`
-	MayDiffer  []string `yaml:"may_differ" words:"true" live:"true" enum:"tokens,tokens.keys,subscribers,subscribers.secret_file,access.keys_file,drm.secret_file,access.mode,xtream.serve,xtream.time_zone,player.serve,tokens.issuers,tokens.audience,tokens.countries_file,tokens.streams,tokens.streams_per,hooks.authorize,drm.public,cors.origins,cache.slice,ingest.keys_file,ingest.require_key,ingest.create,store.s3,channels.defaults.dvr,channels.defaults.archive,channels.defaults.window,channels.defaults.target_duration,channels.defaults.low_latency,channels.defaults.ladder,channels.defaults.codec"`
+	MayDiffer  []string `yaml:"may_differ" words:"true" live:"true" enum:"tokens,tokens.keys,subscribers,subscribers.secret_file,access.keys_file,drm.secret_file,access.mode,xtream.serve,xtream.time_zone,profiles.serve,profiles.history,player.serve,tokens.issuers,tokens.audience,tokens.countries_file,tokens.streams,tokens.streams_per,hooks.authorize,drm.public,cors.origins,cache.slice,ingest.keys_file,ingest.require_key,ingest.create,store.s3,channels.defaults.dvr,channels.defaults.archive,channels.defaults.window,channels.defaults.target_duration,channels.defaults.low_latency,channels.defaults.ladder,channels.defaults.codec"`
 
 	Token  string       `yaml:"-" file:"token_file" live:"true"`
 	Tokens []AdminToken `yaml:"-" file:"tokens_file" live:"true"` // the lines of TokensFile

@@ -197,6 +197,7 @@ type Edge struct {
 	Brand         Brand     `yaml:"brand"`
 	Player        Player    `yaml:"player"`
 	Xtream        Xtream    `yaml:"xtream"`
+	Profiles      Profiles  `yaml:"profiles"`
 	Limits        Limits    `yaml:"limits"`
 	Clients       Clients   `yaml:"clients"`
 	Overload      Overload  `yaml:"overload"`

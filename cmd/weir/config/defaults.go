@@ -42,6 +42,8 @@ func DefaultEdge() *Edge {
 		Player: Player{Latency: PlayerLatencyAuto},
 		Xtream: Xtream{TimeZone: "UTC"},
 
+		Profiles: Profiles{Serve: true, History: true},
+
 		OriginHost: OriginHostUpstream,
 		OriginTLS:  OriginTLS{MinVersion: "1.2"},
 

@@ -65,6 +65,10 @@ func settingGroups() []settingGroup {
 			{"player.frame_origins", edge, "Embedding sites", "The sites that may embed the player.", ""},
 			{"player.licence_origins", edge, "Licence sites", "The sites of a DRM vendor that the player may contact.", ""},
 		}},
+		{"Profiles", []setting{
+			{"profiles.serve", edge, "Subscribers' profiles", "Subscribers have profiles, which follow them from one device to the next.", ""},
+			{"profiles.history", edge, "Playback history", "The app remembers what viewers have watched, and where they stopped.", ""},
+		}},
 		{"IPTV apps", []setting{
 			{"xtream.serve", edge, "Xtream Codes API", "Subscribers can log in to apps with their name and password.", ""},
 			{"xtream.time_zone", edge, "Apps' time zone", "Apps request catch-up in this zone, such as Europe/Berlin.", ""},

@@ -140,6 +140,9 @@ func (e *edgeNode) peerHandler() *peerHandler {
 	h := &peerHandler{verify: e.seat.Verify, objects: e.edge.PeerHandler(), drain: admin.PeerDrain(e.reporter), revocations: e.revoker, sessions: e.sessions, streams: e.streams, census: e.census}
 	h.machine, h.secrets = e.peerMachine(), e.peerSecrets()
 	h.history = admin.PeerHistory(e.name, e.changes, e.links)
+	if e.profiles != nil {
+		h.logins = e.profiles.PeerHandler()
+	}
 	h.acme = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) { // not called before Run
 		orders := e.orders()
 		if orders == nil {

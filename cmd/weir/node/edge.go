@@ -21,6 +21,7 @@ import (
 	"weir/edge/hooks"
 	"weir/edge/keys"
 	"weir/edge/members"
+	"weir/edge/profiles"
 	"weir/edge/purge"
 	"weir/edge/streamlimit"
 	"weir/edge/subscribers"
@@ -69,6 +70,7 @@ type edgeNode struct {
 	hooks       *hooks.Hooks // nil: there are none
 	streams     *streamlimit.Limiter
 	subscribers *subscribers.Copy // nil: there are none
+	profiles    *profiles.Service // likewise
 	capacity    *capacity
 	audience    *audience.Counter
 	edge        *edge.Edge

@@ -27,6 +27,7 @@ func (e *edgeNode) admitSubscribers(cfg *config.Edge, o *edge.Options) {
 	o.Subscribers, o.Public = e.subscribers, !cfg.Subscribers.Required()
 	e.life.background("subscribers of the edge", e.subscribers.Run)
 	e.serveApps(o)
+	e.serveProfiles(cfg, o)
 }
 
 func (e *edgeNode) setSubscribersSecrets(cfg *config.Edge) {

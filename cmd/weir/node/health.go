@@ -14,6 +14,7 @@ import (
 	"weir/cmd/weir/node/secrets"
 	"weir/cmd/weir/node/storemove"
 	"weir/internal/api"
+	"weir/internal/profile"
 	"weir/internal/web"
 	"weir/origin/fleet"
 )
@@ -107,6 +108,9 @@ func (b *originNode) shareHealthWithPeer(next web.Handler) web.Handler {
 		}
 		if req.Path == storemove.PeerPath {
 			return b.mover.Serve(ctx, req)
+		}
+		if req.Path == profile.Path && b.profiles != nil {
+			return b.profiles.PeerHandler().Serve(ctx, req)
 		}
 		return next.Serve(ctx, req)
 	})

@@ -23,6 +23,7 @@ import (
 	"weir/origin/drm"
 	"weir/origin/fleet"
 	"weir/origin/folder"
+	"weir/origin/profiles"
 	"weir/origin/restream"
 	"weir/origin/subscribers"
 )
@@ -111,6 +112,7 @@ type originNode struct {
 
 	directory   directoryPart
 	subscribers *subscribers.Feed
+	profiles    *profiles.Server // nil: the origin has no subscribers
 	keys        *drm.Keys
 	mover       *storemove.Mover
 	stragglers  secrets.Stragglers
@@ -277,6 +279,9 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 	}
 	b.unguarded = b.keys.ToEdges(b.state.endless.Viewers(b.unguarded))
 	b.unguarded = b.takingReports(b.unguarded, b.trustOfEdge)
+	if b.profiles != nil {
+		b.unguarded = b.profiles.Before(b.unguarded)
+	}
 	b.guarded.replace(originAccess(cfg.Access, b.log).Guard(b.subscribers.Before(b.directory.Before(b.unguarded))))
 	balancer := func(a netip.Addr) bool { return b.live.get().Balancers.Has(a) }
 	return b.viewers.serve(b.life, wire.FastOptions{Handler: handler, Log: b.log, Registerer: b.o.Registry, Balancer: balancer}, originLimits(cfg), identity{tls: &cfg.TLS})

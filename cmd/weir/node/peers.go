@@ -15,6 +15,7 @@ import (
 	"weir/edge/members"
 	"weir/edge/purge"
 	"weir/edge/streamlimit"
+	"weir/internal/profile"
 	"weir/internal/web"
 )
 
@@ -23,7 +24,7 @@ type peerHandler struct {
 	verify  func(*web.Request) error // that the request comes from a member of the cluster
 	objects web.Handler              // what viewers of other edges request, and the cluster's records
 
-	drain, revocations, sessions, streams, census, acme, history, machine, secrets web.Handler
+	drain, revocations, sessions, streams, census, acme, history, machine, secrets, logins web.Handler
 }
 
 // Serve implements [web.Handler].
@@ -56,6 +57,8 @@ func (h *peerHandler) route(req *web.Request) web.Handler {
 		return h.drain
 	case req.Path == secrets.PeerPath && req.Method == http.MethodPost && !req.Header.Has("CDN-Loop"):
 		return h.secrets
+	case req.Path == profile.Path && req.Method == http.MethodPost && !req.Header.Has("CDN-Loop"):
+		return h.logins
 	case req.Method != http.MethodGet || req.Header.Has("CDN-Loop"):
 		return nil
 	case req.Path == keys.RevocationsPath:

@@ -38,7 +38,7 @@ func (b *originNode) openSubscribers(cfg *config.Origin) error {
 	b.sources.sells = registry.Sells
 	b.routes, b.warners = append(b.routes, admin.SubscriberRoutes(registry)...), append(b.warners, registry.Warnings)
 	b.life.background("subscribers", registry.Run)
-	return nil
+	return b.openProfiles(cfg, registry)
 }
 
 // syncRecords fetches what the other origins of a fleet or a pair have written.

@@ -102,7 +102,7 @@ func (a *Control) admitsGuest(table *rights.Table, q *Request) bool {
 // applyRights returns what becomes of the verdict on a viewer's token or link by the rights of titles. It does not change q.
 func (a *Control) applyRights(table *rights.Table, q *Request, t Grant, refused error) (Grant, error) {
 	if refused != nil {
-		if !a.admitsGuest(table, q) {
+		if !a.admitsGuest(table, q) || refused == error(subscribers.ErrAge) {
 			return t, refused
 		}
 		t = Grant{client: t.client, traits: anonymous | guest}
@@ -209,6 +209,23 @@ func (a *Control) View(req *web.Request, q *Request, anyPath bool) View {
 			return ErrTerritory
 		}
 		return nil
+	}
+	if account != nil && account.Child != nil {
+		return v.ofChild(account)
+	}
+	return v
+}
+
+// ofChild returns the view without the titles above a child's age limit.
+func (v View) ofChild(account *subscribers.Account) View {
+	opens, barred := v.Opens, v.Barred
+	v.Reach += fmt.Sprint(" up to ", account.Child.AgeLimit, account.Child.Unrated)
+	v.Opens = func(path string) bool { return opens(path) && account.IsOldEnough(path) }
+	v.Barred = func(path string) error {
+		if !account.IsOldEnough(path) {
+			return nil
+		}
+		return barred(path)
 	}
 	return v
 }

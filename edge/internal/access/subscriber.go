@@ -22,7 +22,7 @@ func CutLink(path string, anything bool) (code, rest string) {
 	}
 	code, _, _ = strings.Cut(after, "/")
 	if !anything {
-		_, ok = subscriber.ParseCode(code)
+		ok = subscriber.IsCode(code)
 	}
 	rest = after[len(code):]
 	switch {
@@ -81,6 +81,9 @@ func (a *Control) verifyLink(q *Request, client netip.Addr) (Grant, error) {
 }
 
 func (a *Control) allows(account *subscribers.Account, q *Request, client netip.Addr, now time.Time) error {
+	if account.Child != nil && !q.Browses && !account.IsOldEnough(q.TokenPath()) { // first, since a free title lifts the others
+		return subscribers.ErrAge
+	}
 	if err := account.Active(now); err != nil || q.Browses {
 		return err
 	}

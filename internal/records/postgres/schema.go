@@ -89,6 +89,12 @@ BEGIN
 	PERFORM pg_notify('weir', '');
 	RETURN true;
 END $$;
+`}, {oldestReader: 1, sql: `
+-- Viewers' profiles, of which no node has a copy. The free room lets a position be updated within its page.
+CREATE TABLE IF NOT EXISTS weir_profiles (
+	key   bytea PRIMARY KEY,
+	value bytea -- JSON; null only within a transaction
+) WITH (fillfactor = 70);
 `}}
 
 // migrationLock is the key of the advisory lock that a migration holds: "weir" in ASCII.

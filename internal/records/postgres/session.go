@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // Each transaction sets what its statements depend on, since a server, a database or a role may have any defaults.
@@ -23,9 +24,13 @@ const (
 //
 // After an error the transaction stays open, so the pool closes the connection, and PgBouncer closes its own. That
 // ends a session which started while the database was read-only, and would stay so.
-func (s *Store) transact(ctx context.Context, batch *pgx.Batch) error {
+func transact(ctx context.Context, pool *pgxpool.Pool, batch *pgx.Batch) error {
 	all := slices.Concat([]*pgx.QueuedQuery{{SQL: begin}, {SQL: setLocal}}, batch.QueuedQueries, []*pgx.QueuedQuery{{SQL: "COMMIT"}})
-	return s.pool.SendBatch(ctx, &pgx.Batch{QueuedQueries: all}).Close()
+	return pool.SendBatch(ctx, &pgx.Batch{QueuedQueries: all}).Close()
+}
+
+func (s *Store) transact(ctx context.Context, batch *pgx.Batch) error {
+	return transact(ctx, s.pool, batch)
 }
 
 // keepSession switches off the timeouts that end a whole session, where the server's release has them.

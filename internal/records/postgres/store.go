@@ -151,13 +151,17 @@ func (s *Store) start(ctx context.Context) error {
 
 // Close frees the copy and the connections. It does not wait for a database that hangs.
 func (s *Store) Close() error {
+	closePool(s.pool)
+	return s.local.Close()
+}
+
+func closePool(pool *pgxpool.Pool) {
 	closed := make(chan struct{})
-	go func() { s.pool.Close(); close(closed) }()
+	go func() { pool.Close(); close(closed) }()
 	select {
 	case <-closed:
 	case <-time.After(time.Second):
 	}
-	return s.local.Close()
 }
 
 // failure gives an error of the database its name and a status.

@@ -49,6 +49,8 @@ func rules() []rule {
 		{"access.mode", "some origins serve clients that others refuse", ""},
 		{"xtream.serve", "IPTV apps cannot log in on some edges", ""},
 		{"xtream.time_zone", "catch-up in IPTV apps starts at wrong times", ""},
+		{"profiles.serve", "subscribers have no profiles on some edges", ""},
+		{"profiles.history", "only some edges store what subscribers watch", ""},
 		{"player.serve", "links to the player fail on some edges", ""},
 		{"tokens.issuers", tokens, ""},
 		{"tokens.audience", tokens, ""},
@@ -129,6 +131,10 @@ func (t Traits) AddEdge(f *Fingerprints, e Edge) {
 	}
 	if c.Subscribers.On() {
 		t.setIf(e.HasSubscribers, "xtream.serve", c.Xtream.Serve)
+	}
+	if c.Subscribers.On() {
+		t.set("profiles.serve", c.Profiles.Serve)
+		t.set("profiles.history", c.Profiles.History)
 	}
 	if c.Xtream.Serve {
 		t.set("xtream.time_zone", c.Xtream.Zone())

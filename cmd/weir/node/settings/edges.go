@@ -128,6 +128,8 @@ func isHarmless(key string) bool {
 	switch key {
 	case "brand.colour", "player.serve", "player.latency", "player.hosts", "xtream.serve", "xtream.time_zone", "tokens.streams", "tokens.streams_per":
 		return true
+	case "profiles.serve", "profiles.history":
+		return true
 	}
 	return false
 }

@@ -1,0 +1,13 @@
+package profiles
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/metric"
+)
+
+func newMetrics(r prometheus.Registerer, q *queue) (failures prometheus.Counter) {
+	f := metric.With(r)
+	f.GaugeFunc("weir_edge_profiles_queued_bytes", "Changes to profiles that no origin has stored yet.", func() float64 { return float64(q.bytes()) })
+	return f.Counter("weir_edge_profiles_failures_total", "Calls about profiles that no origin served.")
+}

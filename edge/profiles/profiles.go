@@ -1,0 +1,223 @@
+// Package profiles serves the viewers' API about profiles, and logs televisions in by a code.
+//
+// It promises that a link reaches only its own profiles, that a child gets the subscriber's link only for the PIN, and
+// that changes to a memory and logins are accepted while no origin responds.
+//
+// Its exported names are for cmd/weir, and may change in any release.
+package profiles
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/edge/cluster"
+	"weir/edge/internal/request"
+	"weir/edge/subscribers"
+	"weir/internal/api"
+	"weir/internal/limit"
+	"weir/internal/profile"
+	"weir/internal/viewerapi"
+	"weir/internal/web"
+)
+
+// Settings say what the operator offers.
+type Settings struct{ Serve, History bool }
+
+// Options configures a [Service]. The first four are required.
+type Options struct {
+	Subscribers *subscribers.Copy
+	Origins     func() []request.Origin                           // the preferred one first
+	Keeper      func(key string) (keeper cluster.Peer, self bool) // as in package cluster
+	Settings    func() Settings
+	File        string // keeps the changes that no origin has taken over a restart; "": none
+
+	Log        *slog.Logger          // nil: discard
+	Registerer prometheus.Registerer // nil: no metrics
+}
+
+// A Service is one edge's part in profiles. It is safe for concurrent use.
+type Service struct {
+	o       Options
+	routes  []route
+	origins *origins
+	queue   *queue
+	sender  *sender
+	logins  *profile.Logins
+
+	requests *limit.Keyed // of each subscriber, and apart from that of their children
+	starts   *limit.Keyed // of logins, from each address
+	polls    *limit.Keyed // of each code
+
+	loginCalls sync.Map // an origin's name -> *viewerCalls; anybody can cause these, so they have their own bounds
+}
+
+// A route is an operation of the API with its handler.
+type route struct {
+	api.Operation
+	handler
+}
+
+type handler struct {
+	serve    func(context.Context, *call) (any, error)
+	children bool // a child's link may call it
+	always   bool // it is served while profiles are off
+}
+
+// New returns a Service. [Service.Run] passes its changes on.
+func New(o Options) *Service {
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	s := &Service{o: o, queue: newQueue(), logins: profile.NewLogins(),
+		requests: limit.NewKeyed(limit.Rate{PerSecond: 1, Burst: 120}),
+		starts:   limit.NewKeyed(limit.Rate{PerSecond: 0.5, Burst: 60}),
+		polls:    limit.NewKeyed(limit.Rate{PerSecond: 1, Burst: 30})}
+	s.origins = &origins{list: o.Origins, subscribers: o.Subscribers, log: o.Log, failures: newMetrics(o.Registerer, s.queue)}
+	s.sender = &sender{queue: s.queue, origins: s.origins, file: o.File, log: o.Log}
+	handlers := map[string]handler{
+		"listProfiles":  {serve: s.list, children: true},
+		"addProfile":    {serve: s.add},
+		"changeProfile": {serve: s.replace},
+		"removeProfile": {serve: s.remove},
+		"setPIN":        {serve: s.setPIN},
+		"leaveProfile":  {serve: s.leave, children: true, always: true},
+		"getMemory":     {serve: s.getMemory, children: true},
+		"changeMemory":  {serve: s.changeMemory, children: true, always: true},
+		"startLogin":    {serve: s.startLogin, always: true},
+		"pollLogin":     {serve: s.pollLogin, always: true},
+		"confirmLogin":  {serve: s.confirmLogin, always: true},
+	}
+	for _, op := range slices.Concat(viewerapi.ProfileOperations(), viewerapi.LoginOperations()) {
+		s.routes = append(s.routes, route{op, handlers[op.ID]})
+	}
+	return s
+}
+
+// Run passes changes on to the origins until ctx is done.
+func (s *Service) Run(ctx context.Context) error {
+	s.sender.run(ctx)
+	return nil
+}
+
+// Warnings returns why changes have been waiting for long.
+func (s *Service) Warnings() []string { return s.sender.warnings() }
+
+// PeerHandler returns what serves the other edges of the cluster.
+func (s *Service) PeerHandler() web.Handler { return profile.Handler(s.logins.Respond) }
+
+// find returns the route of a request, or nil, and the ID in its path.
+func (s *Service) find(method, path string) (_ *route, id string) {
+	if !strings.HasPrefix(path, viewerapi.Root) {
+		return nil, ""
+	}
+	const one = viewerapi.Root + "profiles/"
+	if rest, ok := strings.CutPrefix(path, one); ok {
+		id, _, _ = strings.Cut(rest, "/")
+		path = one + "{id}" + rest[len(id):]
+	}
+	for i := range s.routes {
+		if r := &s.routes[i]; r.Method() == method && r.Path() == path {
+			return r, strings.Clone(id)
+		}
+	}
+	return nil, ""
+}
+
+// Serves reports whether a request is for the Service. The path is what follows the viewer's link or token.
+func (s *Service) Serves(method, path string) bool {
+	r, _ := s.find(method, path)
+	return r != nil
+}
+
+// A Request is one that the Service [Service.Serves].
+type Request struct {
+	Method, Path string
+	Body         io.Reader // may be nil
+	Client       netip.Addr
+	// Account checks the viewer's link. It is nil if they have none.
+	Account func() (*subscribers.Account, error)
+}
+
+// A call is a request that was admitted.
+type call struct {
+	Request
+	account *subscribers.Account // nil for an operation that is open to anyone
+	profile string               // the ID in the path
+}
+
+var (
+	errNoSubscriber = profile.Refusal(http.StatusForbidden, "no_subscriber", "this needs a subscriber's link")
+	errChild        = profile.Refusal(http.StatusForbidden, "child_profile", "a child's profile may not do this")
+	errOff          = profile.Refusal(http.StatusNotFound, "profiles_off", "this service has no profiles (profiles.serve)")
+)
+
+// Respond responds to a request. It may block.
+func (s *Service) Respond(ctx context.Context, req Request) (*web.Response, error) {
+	r, id := s.find(req.Method, req.Path)
+	c := &call{Request: req, profile: id}
+	if r.Allow != api.Anyone {
+		if err := s.admit(r, c); err != nil {
+			return nil, err
+		}
+	}
+	result, err := r.serve(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	text, err := json.Marshal(result)
+	if err != nil {
+		return nil, err
+	}
+	return web.NewResponse(http.StatusOK, web.Bytes(text), "Content-Type", "application/json", "Cache-Control", "no-store", "X-Content-Type-Options", "nosniff"), nil
+}
+
+// admit sets the call's account, if that may use the route. One that is suspended or has expired still may, so that a
+// former customer can delete their history.
+func (s *Service) admit(r *route, c *call) (err error) {
+	if c.Account == nil {
+		return errNoSubscriber
+	}
+	if c.account, err = c.Account(); err != nil {
+		return err
+	}
+	child, hasID := c.account.Child, strings.Contains(r.Route, "{id}")
+	switch {
+	case !r.always && !s.o.Settings().Serve:
+		return errOff
+	case child != nil && (!r.children || hasID && c.profile != idOf(child)):
+		return errChild
+	case hasID && !isID(c.profile):
+		return profile.ErrNoProfile
+	}
+	if wait := s.requests.Take(fmt.Sprint(child != nil, c.account.ID()), time.Now()); wait > 0 {
+		return profile.TooMany(reasonRate, "requests about the profiles of this subscription", wait)
+	}
+	return nil
+}
+
+const reasonRate = "rate_profiles"
+
+func badRequest(format string, args ...any) error {
+	return profile.Refusal(http.StatusBadRequest, "bad_request", format, args...)
+}
+
+// decode reads the body, whatever its Content-Type, which a page's beacon cannot choose.
+func (c *call) decode(into any) error {
+	if c.Body == nil {
+		return badRequest("the request needs a body of JSON")
+	}
+	if err := json.NewDecoder(io.LimitReader(c.Body, profile.MaxCall)).Decode(into); err != nil {
+		return badRequest("the body must be JSON of at most %d KiB: %.200v", profile.MaxCall>>10, err)
+	}
+	return nil
+}

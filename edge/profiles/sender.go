@@ -1,0 +1,164 @@
+package profiles
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/backoff"
+	"weir/internal/disk"
+	"weir/internal/faultlog"
+	"weir/internal/loop"
+	"weir/internal/profile"
+)
+
+const (
+	gather       = 250 * time.Millisecond // between two batches that are not full
+	retryAfter   = time.Second
+	batchTimeout = 10 * time.Second
+	lastTimeout  = time.Second // for the batches of an edge that stops
+	saveEvery    = 5 * time.Second
+	warnAfter    = time.Minute
+)
+
+// A sender takes a queue to the origins, one batch at a time. While they fail, it keeps the queue in a file.
+type sender struct {
+	queue   *queue
+	origins *origins
+	file    string
+	log     *slog.Logger
+	outage  atomic.Pointer[outage] // nil: the last batch was stored
+
+	// Only keepFile uses these.
+	hasFile bool
+	saved   int // the version of the queue that the file has
+	faults  faultlog.Log
+}
+
+type outage struct {
+	since time.Time
+	err   error
+}
+
+func (s *sender) run(ctx context.Context) {
+	longer, stop := context.WithCancel(context.WithoutCancel(ctx))
+	var saving sync.WaitGroup
+	defer saving.Wait()
+	defer stop()
+	if s.file != "" {
+		saving.Go(func() { s.keepFile(longer) })
+	}
+	for ctx.Err() == nil {
+		switch {
+		case s.queue.bytes() == 0:
+			select {
+			case <-s.queue.wake:
+			case <-ctx.Done():
+			}
+		case !s.sendBatch(ctx):
+			backoff.Sleep(ctx, retryAfter)
+		case s.queue.bytes() < maxBatch:
+			backoff.Sleep(ctx, gather)
+		}
+	}
+	last, cancel := context.WithTimeout(longer, lastTimeout)
+	defer cancel()
+	for works := true; works && s.queue.bytes() > 0; {
+		works = s.sendBatch(last)
+	}
+}
+
+// sendBatch reports whether an origin has stored the oldest changes.
+func (s *sender) sendBatch(ctx context.Context) bool {
+	batch, _ := s.queue.first(maxBatch)
+	_, err := s.origins.call(ctx, batchTimeout, &profile.Call{Op: profile.Store, Changes: batch})
+	if err == nil {
+		s.queue.stored(batch)
+		s.outage.Store(nil)
+		return true
+	}
+	next := &outage{time.Now(), err}
+	if before := s.outage.Load(); before != nil {
+		next.since = before.since
+	}
+	s.outage.Store(next)
+	return false
+}
+
+func (s *sender) warnings() []string {
+	if o := s.outage.Load(); o != nil && time.Since(o.since) >= warnAfter {
+		return []string{"no origin stores viewers' profiles, so their changes do not reach other devices: " + o.err.Error()}
+	}
+	return nil
+}
+
+// keepFile reads the file, and then keeps it current until ctx is done.
+func (s *sender) keepFile(ctx context.Context) {
+	if err := s.load(); err != nil {
+		s.log.Warn("the saved changes to profiles cannot be read: devices send them again", "file", s.file, "error", err)
+	}
+	for range loop.Every(ctx, saveEvery) {
+		s.save(s.outage.Load() != nil)
+	}
+	s.save(true)
+}
+
+func (s *sender) load() error {
+	text, err := os.ReadFile(s.file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	s.hasFile = true
+	var all []profile.Change
+	if err := json.Unmarshal(text, &all); err != nil {
+		return err
+	}
+	for _, c := range all {
+		err = cmp.Or(err, s.queue.add(c.Owner, queued{household: c.Household}.decode()))
+	}
+	return err
+}
+
+// save writes the queue if it is at risk, and removes the file once the origins have caught up.
+func (s *sender) save(atRisk bool) {
+	var err error
+	switch size := s.queue.bytes(); {
+	case atRisk && size > 0:
+		err = s.write()
+	case s.hasFile && size < maxBatch:
+		err = os.RemoveAll(s.file)
+		s.hasFile, s.saved = err != nil, 0
+	}
+	if err != nil {
+		s.faults.Any("save").Warn(s.log, "the changes to profiles cannot be saved: after a restart, devices send them again", "file", s.file, "error", err)
+	}
+}
+
+func (s *sender) write() error {
+	all, version := s.queue.first(maxQueue)
+	if version == s.saved {
+		return nil
+	}
+	text, err := json.Marshal(all)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(s.file), 0o750); err != nil {
+		return err
+	}
+	if err := disk.ReplaceShared(disk.Private(), s.file, text); err != nil {
+		return err
+	}
+	s.hasFile, s.saved = true, version
+	return nil
+}

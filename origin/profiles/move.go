@@ -1,0 +1,42 @@
+package profiles
+
+import (
+	"context"
+
+	"weir/internal/records"
+	"weir/internal/subscriber"
+)
+
+// moveFile merges the file into the database, as after weir store move or a restore. Then it deletes the file, which
+// would keep what viewers delete.
+func (s *Server) moveFile(ctx context.Context) error {
+	if !s.moving.Load() {
+		return nil
+	}
+	for rows, err := range records.Pages(ctx, s.o.File, false) {
+		if err == nil {
+			err = s.take(ctx, changesOf(rows))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	s.moving.Store(false)
+	return s.o.File.Remove()
+}
+
+// moveFirst moves the household of a subscriber who needs it before moveFile has ended.
+func (s *Server) moveFirst(ctx context.Context, owner subscriber.ID) error {
+	if !s.moving.Load() {
+		return nil
+	}
+	keys := keysOf(owner)
+	values, err := s.o.File.Get(ctx, keys)
+	switch {
+	case !s.moving.Load(): // the file has just been closed
+		return nil
+	case err != nil:
+		return err
+	}
+	return s.take(ctx, changesOf([]records.Row{{Key: keys[0], Value: values[0]}, {Key: keys[1], Value: values[1]}}))
+}

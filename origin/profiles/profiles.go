@@ -1,0 +1,196 @@
+// Package profiles stores viewers' profiles for edges, in a file that a pair mirrors or in a fleet's database.
+//
+// It promises that a batch is durable when it is acknowledged, that an attempt at a PIN is stored before it is answered,
+// that a subscriber's profiles are deleted with them, and that it holds no profile in memory.
+//
+// Its exported names are for cmd/weir, and may change in any release.
+package profiles
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/faultlog"
+	"weir/internal/loop"
+	"weir/internal/profile"
+	"weir/internal/records"
+	"weir/internal/subscriber"
+	"weir/internal/web"
+)
+
+const (
+	callTimeout = 10 * time.Second
+	maxCalls    = 1024 // at once
+	warnFor     = time.Minute
+)
+
+// Subscribers are those who may have profiles.
+type Subscribers interface {
+	// Admits reports whether a credential is that of an edge.
+	Admits(credential string) bool
+	// Gone returns those of some subscribers who are known to be deleted.
+	Gone(context.Context, []subscriber.ID) ([]subscriber.ID, error)
+	// TakeRemoved returns who was deleted since the last call, and whether those are all.
+	TakeRemoved() (ids []subscriber.ID, all bool)
+}
+
+// Options configures a [Server]. Subscribers is required, and File or Database.
+type Options struct {
+	File        *records.TableFile // with a Database, its content is moved there
+	Database    records.Table
+	Subscribers Subscribers
+	Peer        func() web.Handler // returns the other origin of a pair, or nil; may be nil
+
+	Log        *slog.Logger          // nil: discard
+	Registerer prometheus.Registerer // nil: no metrics
+}
+
+// A Server responds to the calls of edges. It is safe for concurrent use.
+type Server struct {
+	o       Options
+	store   *store
+	logins  *profile.Logins
+	metrics metrics
+	calls   atomic.Int64
+	moving  atomic.Bool // the file may have what the database lacks
+	faults  faultlog.Log
+	failure atomic.Pointer[failure] // the last one
+}
+
+type failure struct {
+	err error
+	at  time.Time
+}
+
+// New returns a Server.
+func New(o Options) *Server {
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	s := &Server{o: o, store: &store{table: o.Database, log: o.Log}, logins: profile.NewLogins(), metrics: newMetrics(o.Registerer)}
+	if o.Database == nil {
+		s.store.table = o.File
+	}
+	s.moving.Store(o.Database != nil && o.File != nil)
+	return s
+}
+
+// Run follows the peer, moves the file into the database, and deletes the profiles of former subscribers, until ctx is done.
+func (s *Server) Run(ctx context.Context) error {
+	sweeper := &sweeper{store: s.store, subscribers: s.o.Subscribers, due: time.Now().Add(firstSweep)}
+	var tasks sync.WaitGroup
+	for _, task := range []func(context.Context) error{s.pull, s.moveFile, sweeper.sweep} {
+		tasks.Go(func() {
+			for range loop.Every(ctx, time.Second) {
+				s.note(ctx, task(ctx))
+			}
+		})
+	}
+	tasks.Wait()
+	return nil
+}
+
+// note tells operators of an error, if it is a failure.
+func (s *Server) note(ctx context.Context, err error) {
+	if err == nil || profile.IsRefusal(err) || ctx.Err() != nil {
+		return
+	}
+	s.metrics.failures.Inc()
+	s.faults.Any("store").Warn(s.o.Log, "viewers' profiles cannot be read or stored: edges and devices keep the changes", "error", err)
+	if web.ReasonOf(err) != "database" { // that has its own warning
+		s.failure.Store(&failure{err, time.Now()})
+	}
+}
+
+// Warnings returns why profiles have failed within the last minute.
+func (s *Server) Warnings() []string {
+	if f := s.failure.Load(); f != nil && time.Since(f.at) < warnFor {
+		return []string{"viewers' profiles cannot be read or stored: " + f.err.Error()}
+	}
+	return nil
+}
+
+// Before returns a handler that serves the calls of edges, and passes all other requests on to next. So it does with the
+// requests that an edge forwards for its viewers, which have CDN-Loop.
+func (s *Server) Before(next web.Handler) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if req.Path != profile.Path || req.Method != http.MethodPost || req.Header.Has("CDN-Loop") ||
+			!s.o.Subscribers.Admits(req.Header.Get(subscriber.CredentialField)) {
+			return next.Serve(ctx, req)
+		}
+		return profile.Handler(s.respond).Serve(ctx, req)
+	})
+}
+
+var errBusy = errors.New("too many calls wait for the disk or the database")
+
+func (s *Server) respond(ctx context.Context, c *profile.Call) (reply profile.Reply, err error) {
+	if c.Op == profile.Poll || c.Op == profile.Confirm {
+		return s.logins.Respond(ctx, c)
+	}
+	waiting := s.calls.Add(1)
+	defer s.calls.Add(-1)
+	limited, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	switch {
+	case waiting > maxCalls:
+		err = errBusy
+	case c.Op == profile.Store:
+		err = s.take(limited, c.Changes)
+	default:
+		reply.Household, err = s.household(limited, c)
+	}
+	s.note(ctx, err)
+	return reply, err
+}
+
+// take stores changes, but for those of subscribers who were deleted while they were on the way.
+func (s *Server) take(ctx context.Context, changes []profile.Change) error {
+	owners := make([]subscriber.ID, len(changes))
+	for i, c := range changes {
+		owners[i] = c.Owner
+	}
+	gone, err := s.o.Subscribers.Gone(ctx, owners)
+	if err != nil {
+		return err
+	}
+	changes = slices.DeleteFunc(changes, func(c profile.Change) bool { return slices.Contains(gone, c.Owner) })
+	if err := s.store.merge(ctx, changes); err != nil {
+		return err
+	}
+	s.metrics.changes.Add(float64(len(changes)))
+	return nil
+}
+
+// household serves a call about one household, and returns what the edge needs of that.
+func (s *Server) household(ctx context.Context, c *profile.Call) (h profile.Household, err error) {
+	if err := s.moveFirst(ctx, c.Owner); err != nil {
+		return h, err
+	}
+	var refusal error
+	switch c.Op {
+	case profile.Read:
+		h, err = s.store.read(ctx, c.Owner)
+	case profile.Add, profile.Replace, profile.Remove, profile.SetPIN, profile.TryPIN:
+		err = s.store.edit(ctx, []subscriber.ID{c.Owner}, func(_ subscriber.ID, stored *profile.Household) {
+			refusal = apply(stored, c, time.Now().UnixMilli())
+			h = *stored
+		})
+	default:
+		err = profile.ErrUnknownOp
+	}
+	h.Lock.Hash = ""
+	for id, p := range h.Profiles {
+		if id != c.Profile {
+			h.Profiles[id] = profile.Profile{Details: p.Details}
+		}
+	}
+	return h, cmp.Or(err, refusal)
+}

@@ -1,0 +1,99 @@
+package subscribers
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/subscriber"
+)
+
+const (
+	// maxRemovals bounds the IDs that wait for [Registry.TakeRemoved].
+	maxRemovals = 1000
+	// clockSlack is by how many seconds a time of creation may be ahead of this origin's clock.
+	clockSlack = 60
+)
+
+// removals remembers who was deleted lately.
+type removals struct {
+	mu       sync.Mutex
+	ids      []subscriber.ID
+	overflow bool
+	young    map[string]int64 // the times of creation that a new subscriber of the same key could get again
+}
+
+// note is called when e, which may be nil, has replaced old.
+func (r *removals) note(old, e *entry) {
+	if old == nil || e != nil && e.created == old.created {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.ids) < maxRemovals {
+		r.ids = append(r.ids, subscriber.NewID(old.key, old.created))
+	} else {
+		r.overflow = true
+	}
+	if now := time.Now().Unix(); old.created >= now {
+		maps.DeleteFunc(r.young, func(_ string, created int64) bool { return created < now })
+		r.young[old.key] = old.created
+	}
+}
+
+// creationTime returns the time for a new subscriber. It is after that of the last one with their key, whose ID and
+// profiles they would else have.
+func (r *removals) creationTime(key string) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return max(time.Now().Unix(), r.young[key]+1)
+}
+
+// TakeRemoved returns who was deleted since the last call, and whether those are all.
+func (r *Registry) TakeRemoved() (ids []subscriber.ID, all bool) {
+	r.removals.mu.Lock()
+	defer r.removals.mu.Unlock()
+	ids, all = r.removals.ids, !r.removals.overflow
+	r.removals.ids, r.removals.overflow = nil, false
+	return ids, all
+}
+
+// Admits reports whether a credential is that of an edge.
+func (r *Registry) Admits(credential string) bool {
+	return r.o.Secret != "" && r.feed.admits(credential)
+}
+
+// Gone returns those of some subscribers whom a record shows to be deleted. One whom the store merely lacks is not among
+// them, since it may be behind, restored or damaged.
+func (r *Registry) Gone(ctx context.Context, ids []subscriber.ID) (gone []subscriber.ID, err error) {
+	missing := slices.DeleteFunc(slices.Clone(ids), r.has)
+	if len(missing) == 0 {
+		return nil, nil
+	}
+	if err := r.ready(ctx); err != nil {
+		return nil, err
+	}
+	for _, id := range missing {
+		key, created := id.Parts()
+		rec, err := r.o.Records.Get(ctx, subscriberKind, key)
+		if err != nil {
+			return nil, err
+		}
+		e, unreadable := decodeEntry(rec)
+		replaced := rec.Value == nil || unreadable == nil && e.created != created
+		if replaced && created <= time.UnixMilli(rec.Version).Unix()+clockSlack {
+			gone = append(gone, id)
+		}
+	}
+	return gone, nil
+}
+
+func (r *Registry) has(id subscriber.ID) bool {
+	key, created := id.Parts()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	e := r.byKey[key]
+	return e != nil && e.created == created
+}
