@@ -41,7 +41,7 @@ type bound struct {
 	kind playlist.CueKind
 }
 
-// A mark is a cue with its time. One with the zero cue is a segment without tags.
+// A mark is a cue with its time. One with the zero cue is a segment without a tag about a break.
 type mark struct {
 	playlist.Cue
 	at time.Duration
@@ -57,6 +57,10 @@ func (b *breaks) read(m *playlist.Media, number uint64, offset time.Duration) (c
 		x, isNews := b.follow(x, g.Duration)
 		x.Late = offset - x.at
 		switch {
+		case !isNews && x.Kind == playlist.CueOut && len(cues) > 0 && cues[len(cues)-1].Kind == playlist.CueOut:
+			start := &cues[len(cues)-1]
+			start.Duration = b.planned
+			start.Splice = cmp.Or(start.Splice, x.Splice)
 		case !isNews:
 		case x.Kind == playlist.CueOther && (x.Late > g.Duration || slices.Contains(cues, x.Cue)):
 		case x.Kind == playlist.CueIn && x.Late >= 0:
@@ -79,10 +83,12 @@ func (b *breaks) readTags(m *playlist.Media, number uint64, offset time.Duration
 	segments := m.Segments[from-m.First() : b.next-m.First()]
 	at := offset - length(segments[:len(segments)-1])
 	for i := range segments {
-		if len(segments[i].Marks) == 0 {
+		cues := playlist.ReadCues(segments[i].Marks)
+		isAboutBreak := slices.ContainsFunc(cues, func(c playlist.Cue) bool { return c.Kind != playlist.CueOther })
+		if !isAboutBreak {
 			marks = append(marks, mark{at: at})
 		}
-		for _, c := range playlist.ReadCues(segments[i].Marks) {
+		for _, c := range cues {
 			marks = append(marks, mark{c, at - c.Late})
 		}
 		at += segments[i].Duration
@@ -146,6 +152,7 @@ func (b *breaks) follow(x mark, segment time.Duration) (_ mark, isNews bool) {
 		b.repeated = true
 		return x, false
 	case x.Kind == playlist.CueOut && b.on && lasted < segment-rounding: // a date range and a tag mark one break
+		b.planned = cmp.Or(b.planned, x.Duration)
 		return x, false
 	case x.Kind == playlist.CueOut, x.Kind == playlist.CueCont:
 		b.on = true
@@ -155,7 +162,7 @@ func (b *breaks) follow(x mark, segment time.Duration) (_ mark, isNews bool) {
 		return mark{playlist.Cue{Kind: playlist.CueOut, Duration: x.Duration, Splice: x.Splice}, b.began}, true
 	case x.Kind == playlist.CueOther && x.Splice != "":
 		return x, true
-	case b.on && lasted <= 0:
+	case b.on && lasted <= rounding: // the end of the break before
 		return x, false
 	case x.Kind == playlist.CueIn:
 		if b.ended && !b.on {

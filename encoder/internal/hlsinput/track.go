@@ -49,7 +49,8 @@ type track struct {
 	init     []byte           // of the unpacker
 	tracks   *[]mpegts.Stream // likewise
 	units    []unit
-	packed   int64 // where the last segment of packed audio ended
+	cues     []playlist.Cue // wait for a frame
+	packed   int64          // where the last segment of packed audio ended
 }
 
 func newTrack(f *follower, health *mpegts.Health) *track {
@@ -116,13 +117,16 @@ func (t *track) demux(g *segment) error {
 	if err := t.demuxByContent(g); err != nil {
 		return err
 	}
+	if len(g.cues) > 0 {
+		t.cues = g.cues
+	}
 	for i := before; i < len(t.units); i++ {
 		switch u := &t.units[i]; {
 		case u.PID != clockOf(*u.streams):
 		case held:
 			held = false
 		case u.Timed:
-			u.cues = g.cues
+			u.cues, t.cues = t.cues, nil
 			return nil
 		}
 	}
