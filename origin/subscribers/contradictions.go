@@ -11,15 +11,18 @@ import (
 // A rival is a further column with a name of a field that decides who may watch. It has to agree with the one that is read.
 type rival struct{ field, column int }
 
-// rivalOf returns the field that a column would have if the file had no other for it, or -1. Fields such as the name are
-// left out, since their headings often stand for different things in one file.
-func rivalOf(folded string) int {
+// maxRivals is more than there are such headings.
+const maxRivals = 50
+
+// noteUnread notes what a column that is not read says about the others. Fields such as the name have no rivals, since
+// their headings often stand for different things in one file.
+func (s *sheet) noteUnread(column int, folded string) {
+	s.showsOnline = s.showsOnline || folded == "online"
 	for _, field := range [...]int{fieldPassword, fieldExpires, fieldSuspended, fieldEnabled} {
-		if slices.Contains(headings[field], folded) {
-			return field
+		if s.columns[field] >= 0 && len(s.rivals) < maxRivals && slices.Contains(headings[field], folded) {
+			s.rivals = append(s.rivals, rival{field, column})
 		}
 	}
-	return -1
 }
 
 // contradiction returns the problem of a row whose columns disagree, or nil. Each of its fields can be read.
@@ -31,11 +34,14 @@ func (im *importer) contradiction(row *row) error {
 		}
 	}
 	allows, suspends := im.opposed(row)
-	if allows < 0 || suspends < 0 {
-		return nil
+	if allows >= 0 && suspends >= 0 {
+		return problem{row.line, fmt.Sprintf("column %q lets them watch, and column %q suspends them: delete the one that means something else, such as open connections",
+			im.header[im.columns[allows]], im.header[im.columns[suspends]])}
 	}
-	return problem{row.line, fmt.Sprintf("column %q lets them watch, and column %q suspends them: delete the one that means something else, such as open connections",
-		im.header[im.columns[allows]], im.header[im.columns[suspends]])}
+	if im.showsOnline && row.cells[fieldEnabled] == "0" && im.hasHeading(fieldEnabled, "active") {
+		return im.about(row.line, fieldEnabled, errors.New("beside a column Online it may count open connections: delete it, or name it enabled if 0 suspends"))
+	}
+	return nil
 }
 
 // differ reports whether a rival's cell has another value than the cell that is read. What cannot be read is no value.
@@ -55,7 +61,7 @@ func (im *importer) differ(field int, cell, other string) bool {
 	}
 	suspends, _ := readSuspended(field, cell)
 	otherSuspends, err := readSuspended(field, other)
-	return err == nil && otherSuspends && !suspends
+	return err == nil && otherSuspends != suspends && (otherSuspends || field == fieldEnabled) // who is not banned may still be disabled
 }
 
 // opposed returns a field that lets a row's subscriber watch and one that suspends them; one is -1 if there is no such

@@ -13,6 +13,8 @@ func TestColumnsThatContradictEachOtherAreNamed(t *testing.T) {
 		"name,Status,Active\nann,Active,1\nbob,Active,0":     `line 3: column "Status" lets them watch, and column "Active" suspends them`,
 		"name,status,enabled\nann,disabled,yes":              `column "enabled" lets them watch, and column "status" suspends them`,
 		"name,disabled,enabled\nann,1,1":                     `column "enabled" lets them watch, and column "disabled" suspends them`,
+		"name,Online,Active\nann,No,0":                       "Active: beside a column Online",
+		"name,enabled,active\nann,0,1":                       `"enabled" and "active" differ`,
 		"name,disabled,banned\nann,0,1":                      `"disabled" and "banned" differ`,
 		"name,expires,paid until\nann,2030-01-31,2031-01-31": `"expires" and "paid until" differ`,
 		"name,password,pwd\nann,hunter2,hunter3":             `"password" and "pwd" differ`,

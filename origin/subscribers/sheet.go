@@ -70,14 +70,15 @@ func foldHeading(text string) string {
 
 // A sheet is a CSV file whose header was found.
 type sheet struct {
-	body     []byte // from the header on, in UTF-8
-	skipped  int    // lines before the header
-	comma    rune
-	header   []string
-	columns  [fieldCount]int // -1: the file has none
-	rivals   []rival
-	plain    bool // the column of passwords is named plain_password
-	warnings []string
+	body        []byte // from the header on, in UTF-8
+	skipped     int    // lines before the header
+	comma       rune
+	header      []string
+	columns     [fieldCount]int // -1: the file has none
+	rivals      []rival
+	showsOnline bool // a column says who is watching now
+	plain       bool // the column of passwords is named plain_password
+	warnings    []string
 }
 
 // A problem is why a line of a file is refused.
@@ -179,10 +180,10 @@ func (s *sheet) checkHeader() error {
 			return problem{s.skipped + 1, fmt.Sprintf("two columns are named %q: delete one", s.header[i])}
 		case s.columns[fieldExpires] < 0 && strings.Contains(folded, "expir"), s.columns[fieldPassword] < 0 && strings.Contains(folded, "passw"):
 			return problem{s.skipped + 1, fmt.Sprintf("it is not clear what column %q is: name it expires, or password if it has the passwords themselves, or delete it", s.header[i])}
-		case len(unread) < 50:
-			unread = append(unread, s.header[i])
-			if field := rivalOf(folded); field >= 0 && s.columns[field] >= 0 {
-				s.rivals = append(s.rivals, rival{field, i})
+		default:
+			s.noteUnread(i, folded)
+			if len(unread) < 50 {
+				unread = append(unread, s.header[i])
 			}
 		}
 	}
