@@ -54,6 +54,9 @@ func (c *vodAddCmd) addTree(ctx context.Context, e env) error {
 	}
 	for n, v := range t.Videos {
 		fmt.Fprintf(e.err, "%d of %d: %q\n", n+1, len(t.Videos), v.Path)
+		if v.Doubt != "" {
+			fmt.Fprintln(e.err, "in doubt:", v.Doubt)
+		}
 		a, err := c.uploadOne(ctx, e, client, v)
 		if err == nil && a != nil {
 			started = append(started, a)
@@ -157,10 +160,13 @@ func (c *vodIgnoredCmd) Run(ctx context.Context, e env) error {
 			_, err := fmt.Fprintln(e.out, "This origin reads no folder: vod.library and vod.watch name one.")
 			return err
 		}
-		if err := printFolders(e.out, all.Folders); err != nil || len(all.Ignored) == 0 {
+		if err := printFolders(e.out, all.Folders); err != nil || len(all.Ignored)+len(all.Doubts) == 0 {
 			return err
 		}
 		t := newTable("FOLDER", "FILE", "REASON")
+		for _, d := range all.Doubts {
+			t.line("library", d.Path, d.Reason)
+		}
 		for _, i := range all.Ignored {
 			t.line(i.Folder, i.Path, i.Reason)
 		}

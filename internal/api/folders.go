@@ -38,10 +38,11 @@ type Tree struct {
 
 // A TreeVideo is a file that becomes a VOD title.
 type TreeVideo struct {
-	Path     string    `json:"path"`     // Its path within the folder.
-	Film     string    `json:"film"`     // Its name in URLs, which may be taken.
-	Details  Details   `json:"details"`  // What its path says of it.
-	Sidecars []Sidecar `json:"sidecars"` // The files that add to it.
+	Path     string    `json:"path"`            // Its path within the folder.
+	Film     string    `json:"film"`            // Its name in URLs, which may be taken.
+	Details  Details   `json:"details"`         // What its path says of it.
+	Sidecars []Sidecar `json:"sidecars"`        // The files that add to it.
+	Doubt    string    `json:"doubt,omitempty"` // Why it may be a second file of another video.
 }
 
 // A SidecarKind says what a [Sidecar] adds to its video.
@@ -87,9 +88,20 @@ type IgnoredFile struct {
 
 // Folders says what an origin has made of vod.library and vod.watch.
 type Folders struct {
-	Folders []Folder      `json:"folders"` // Those that its config names.
-	Ignored []IgnoredFile `json:"ignored"` // What it ignores in them: the problems first, and then by path.
-	Total   int           `json:"total"`   // How many ignored files match, on all pages.
+	Folders []Folder      `json:"folders"`          // Those that its config names.
+	Ignored []IgnoredFile `json:"ignored"`          // What it ignores in them: the problems first, and then by path.
+	Total   int           `json:"total"`            // How many ignored files match, on all pages.
+	Doubts  []Doubt       `json:"doubts,omitempty"` // Up to 200 videos that may be there twice.
+}
+
+// MaxDoubts bounds the doubts of [Folders].
+const MaxDoubts = 200
+
+// A Doubt is a file that weir takes, although it may be a second file of another video.
+type Doubt struct {
+	Path   string `json:"path"`   // Its path within the library.
+	Film   string `json:"film"`   // Its name in URLs.
+	Reason string `json:"reason"` // Which file it resembles.
 }
 
 // A Folder is vod.library or vod.watch, as the origin has last read it.

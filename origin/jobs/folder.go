@@ -66,6 +66,7 @@ type turn struct {
 type folderReport struct {
 	api.Folder
 	ignored []api.IgnoredFile
+	doubts  []api.Doubt
 }
 
 // Watch makes titles of the files and HLS folders in dir that have not changed for settle, until ctx is done.
@@ -119,6 +120,7 @@ func (q *Queue) Folders() api.Folders {
 	var others []api.IgnoredFile
 	for _, r := range q.reports() {
 		all.Folders = append(all.Folders, r.Folder)
+		all.Doubts = append(all.Doubts, r.doubts...)
 		all.Ignored, others = append(all.Ignored, r.ignored[:r.Problems]...), append(others, r.ignored[r.Problems:]...)
 	}
 	all.Ignored = append(all.Ignored, others...)
@@ -190,6 +192,9 @@ func (w *watcher) scan(ctx context.Context) (read time.Duration, _ error) {
 			return read, nil
 		}
 		s.look(ctx, *t.video, t.film, t.moved)
+		if t.Doubt != "" && len(s.doubts) < api.MaxDoubts {
+			s.doubts = append(s.doubts, api.Doubt{Path: printable(t.Path, 4096), Film: t.film, Reason: printable(t.Doubt, 4096)})
+		}
 	}
 	w.said = s.problems
 	s.publish(began)
@@ -233,12 +238,28 @@ func (w *watcher) read(files []tree.File) {
 	})
 	videos, ignored := tree.Read(files, tree.Layout{Root: tree.RootOf(w.dir), Loose: w.kind == watchFolder,
 		Published: func(f tree.File) bool { return published()[fingerprintOf(f.Size, f.Modified)] }})
+	w.logDoubts(videos)
 	w.files, w.videos, w.ignored = files, make([]video, len(videos)), ignored
 	for i, v := range videos {
-		p := provenance{w.kind[:1] + digest(v.Key), digest(fmt.Sprint(v.Path, v.Details, v.Sidecars)), fingerprintOf(v.Size, v.Modified)}
+		p := provenance{w.kind[:1] + digest(v.Key), stampOf(v), fingerprintOf(v.Size, v.Modified)}
 		w.videos[i] = video{v, p, nameInTree(v)}
 		if w.kind == watchFolder {
 			w.videos[i].name = NameOf(v.Path, v.Folder)
+		}
+	}
+}
+
+// logDoubts logs the doubts that the last reading did not have.
+func (w *watcher) logDoubts(videos []tree.Video) {
+	logged := map[string]bool{}
+	for _, v := range w.videos {
+		if v.Doubt != "" {
+			logged[v.Path] = true
+		}
+	}
+	for _, v := range videos {
+		if v.Doubt != "" && !logged[v.Path] {
+			w.q.o.Log.Warn("a video in the folder of vod."+w.kind+" may be there twice", "file", printable(v.Path, 1024), "error", printable(v.Doubt, 2000))
 		}
 	}
 }
@@ -329,13 +350,6 @@ func (s *scan) publish(began time.Time) {
 	}
 }
 
-// names are those of the titles and jobs that were made of a library's files.
-type names struct {
-	byKey   map[string]string
-	holders map[string]string // keys by name
-	spare   map[string]string // by their fingerprint: titles that were uploaded, or whose file has left its place
-}
-
 // index finds out which titles and jobs the files have.
 func (s *scan) index() {
 	jobs := s.q.folderJobs()
@@ -350,49 +364,17 @@ func (s *scan) index() {
 	if s.kind != libraryFolder {
 		return
 	}
-	n, there := names{map[string]string{}, map[string]string{}, map[string]string{}}, make(map[string]bool, len(s.videos))
+	there := make(map[string]bool, len(s.videos))
 	for i := range s.videos {
 		there[s.videos[i].key] = true
 	}
+	jobs = slices.DeleteFunc(jobs, func(r record) bool { return !there[r.Key] })
 	failed := 0
 	for _, r := range jobs {
-		if r.hasWork() && there[r.Key] {
-			n.byKey[r.Key], n.holders[r.Film] = r.Film, r.Key
-		}
-		if r.State == api.JobFailed && !r.BadFile && !r.Overtaken && there[r.Key] && time.Since(r.Ended) < time.Hour {
+		if r.State == api.JobFailed && !r.BadFile && !r.Overtaken && time.Since(r.Ended) < time.Hour {
 			failed++
 		}
 	}
 	s.failing = failed >= s.q.half()
-	for _, i := range s.q.o.Library.List() {
-		p := provenanceOf(i)
-		if isOfLibrary(p.key) {
-			n.byKey[p.key], n.holders[i.Name] = i.Name, p.key
-		}
-		if p.key == "" || isOfLibrary(p.key) && !there[p.key] {
-			n.spare[p.fingerprint] = i.Name
-		}
-	}
-	s.names = n
-}
-
-func isOfLibrary(key string) bool { return strings.HasPrefix(key, libraryFolder[:1]) }
-
-// nameOf returns the name of a video's title. That of a title never changes, wherever its file is moved.
-func (s *scan) nameOf(v video) (name string, moved bool) {
-	n := s.names
-	if name, known := n.byKey[v.key]; known || s.kind != libraryFolder {
-		return cmp.Or(name, v.name), false
-	}
-	name, moved = n.spare[v.fingerprint]
-	if moved {
-		delete(n.spare, v.fingerprint)
-	} else {
-		name = v.name
-		if n.holders[name] != "" {
-			name = secondName(name, v.Video)
-		}
-	}
-	n.holders[name] = v.key
-	return name, moved
+	s.names = s.matchTitles(jobs)
 }

@@ -81,7 +81,7 @@ func describeTree(found tree.Listing, l tree.Layout) api.Tree {
 	videos, ignored := tree.Read(found.Files, l)
 	t, taken := api.Tree{Videos: []api.TreeVideo{}, Ignored: []api.IgnoredFile{}}, map[string]bool{}
 	for _, v := range videos {
-		x := api.TreeVideo{Path: v.Path, Film: nameInTree(v), Details: v.Details, Sidecars: []api.Sidecar{}}
+		x := api.TreeVideo{Path: v.Path, Film: nameInTree(v), Details: v.Details, Sidecars: []api.Sidecar{}, Doubt: printable(v.Doubt, 4096)}
 		if l.Loose {
 			x.Film = NameOf(v.Path, v.Folder)
 		} else if taken[x.Film] {

@@ -36,6 +36,7 @@ type taken struct {
 	Stamp       string   `json:"stamp,omitempty"`   // of the sidecars that the notes are about
 	Found       string   `json:"found,omitempty"`   // of a title of an earlier release: the stamp that its file had at the upgrade
 	Error       string   `json:"error,omitempty"`   // why the file has made no title
+	Credits     bool     `json:"credits,omitempty"` // its .nfo files were read by a release that takes the cast from them
 	// Settings are those with which the file has failed. With others it is tried again.
 	Settings *transcode.Settings `json:"settings,omitempty"`
 }
@@ -129,7 +130,7 @@ func (w *watcher) isCurrent(s transcode.Settings) bool {
 func (s *scan) keep(ctx context.Context, v video, seen *sighting, stored film.Info) []string {
 	t, p := s.ledger[escape(v.Path)], provenanceOf(stored)
 	if t.Fingerprint != v.fingerprint || t.Version != stored.Version || t.Film != stored.Name || t.Stamp == "" && p.stamp != "" {
-		t, seen.tries, seen.notBefore = taken{Fingerprint: v.fingerprint, Film: stored.Name, Version: stored.Version, Stamp: p.stamp}, 0, time.Time{}
+		t, seen.tries, seen.notBefore = taken{Fingerprint: v.fingerprint, Film: stored.Name, Version: stored.Version, Stamp: p.stamp, Credits: true}, 0, time.Time{}
 		j, r := s.q.find(stored.Name)
 		switch own := j != nil && r.Key == v.key && r.Fingerprint == v.fingerprint; {
 		case own && s.q.status(j).State == api.JobStoring:
@@ -146,8 +147,9 @@ func (s *scan) keep(ctx context.Context, v video, seen *sighting, stored film.In
 	if stored.Source == "" { // an upgrade alone changes no title
 		t.Found = cmp.Or(t.Found, v.stamp)
 	}
+	lacksCredits := !t.Credits && slices.ContainsFunc(v.Sidecars, func(x tree.Sidecar) bool { return x.Kind == api.SidecarNFO || x.Kind == api.SidecarSeriesNFO })
 	switch quiet := time.Since(seen.stamped); {
-	case p.stamp == v.stamp && p.key == v.key, stored.Source == "" && t.Found == v.stamp:
+	case p.stamp == v.stamp && p.key == v.key && !lacksCredits, stored.Source == "" && t.Found == v.stamp:
 		seen.trouble = nil
 	case quiet < s.settle, time.Now().Before(seen.notBefore), s.isUnsure(v), s.q.fleet.isCutOff(), quiet < s.settle+s.partner().lag:
 	default:
@@ -174,6 +176,7 @@ func (s *scan) amend(ctx context.Context, v video, seen *sighting, stored film.I
 		return []string{"the changes beside it cannot be applied, retrying: " + err.Error()}
 	default:
 		t.Stamp, t.Notes = provenanceOf(film.Info{Source: beside.Source}).stamp, slices.Concat(beside.Notes, notes)
+		t.Credits = true
 		s.q.metrics.amended.Inc()
 	}
 	return nil

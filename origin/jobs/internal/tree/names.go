@@ -33,6 +33,8 @@ func folded(s string) string {
 	}, s)
 }
 
+const releaseWords = `\d{3,4}[pi]|\d{3,4}x\d{3,4}|[48]k|uhd|hdr(?:10)?|blu-?ray|remux|(?:bd|br|dvd|hd|web|tv)-?rip|web-?dl|[hs]dtv|[xh]\.?26[45]|hevc|xvid|divx|10bit|aac|e?ac3|dts|repack`
+
 const separators = " ._-–—,"
 
 var (
@@ -49,7 +51,7 @@ var (
 	providerID = regexp.MustCompile(`(?i)(?:imdb|tmdb|tvdb)(?:id)?[-= ]\w+`)
 	// A country in brackets keeps the remake of a series apart.
 	country     = regexp.MustCompile(` ?[(\[](US|UK|AU|CA|NZ)[)\]]`)
-	releaseWord = regexp.MustCompile(`(?i)(?:^|[ ._(-])(?:\d{3,4}[pi]|\d{3,4}x\d{3,4}|[48]k|uhd|hdr(?:10)?|blu-?ray|remux|(?:bd|br|dvd|hd|web|tv)-?rip|web-?dl|[hs]dtv|[xh]\.?26[45]|hevc|xvid|divx|10bit|aac|e?ac3|dts|repack)(?:$|[^\pL\d])`)
+	releaseWord = regexp.MustCompile(`(?i)(?:^|[ ._(-])(?:` + releaseWords + `)(?:$|[^\pL\d])`)
 )
 
 // A name is what the name of a movie, a series or an episode says.
@@ -163,7 +165,7 @@ func number(s string) int {
 }
 
 const (
-	seasonWords  = `season|series|staffel|saison|temporada|stagione|seizoen|sezon|säsong|sæson|sesong|kausi|сезон|シーズン|시즌|الموسم|עונה`
+	seasonWords  = `season|series|staffel|saison|temporada|stagione|seizoen|sezon|sez[oó]na|sezonul|säsong|seasong|sæson|sesong|kausi|сезон|シーズン|시즌|الموسم|עונה`
 	episodeWords = `episode|episodio|episódio|épisode|folge|aflevering|odcinek|cap[ií]tulo|серия|серія|эпизод|الحلقة|פרק|ep|e`
 	start        = `(?:^|[ ._\-\[(])`
 )
@@ -173,7 +175,7 @@ var (
 	specials     = []string{"specials", "special"}
 
 	numbered = regexp.MustCompile(`(?i)` + `(?:^|[^a-z\d])(?:s|` + seasonWords + `)[ ._]?(\d{1,4})[ ._,x-]*(?:` + episodeWords + `)[ ._]?(\d{1,4})`)
-	crossed  = regexp.MustCompile(`(?i)` + start + `s?(\d{1,2})x(\d{2,3})`)
+	crossed  = regexp.MustCompile(`(?i)` + start + `s?(?:(\d{1,2})x(\d{2,3})|((?:19|20)\d\d)x(\d{1,2}))`)
 	// further is the next episode in the same file.
 	further = regexp.MustCompile(`(?i)^(?:[ ._+&-]*(?:s\d{1,4})?e|[ ._-]*\d{0,2}x|-)(\d{1,3})(?:$|[^\dpi])`)
 	dated   = regexp.MustCompile(start + `(?:((?:19|20)\d\d)[ ._-]([01]\d)[ ._-]([0-3]\d)|([0-3]\d)[ ._-]([01]\d)[ ._-]((?:19|20)\d\d))`)
@@ -181,10 +183,15 @@ var (
 	marked = regexp.MustCompile(`(?i)` + start + `(?:` + episodeWords + `)[ ._]?(\d{1,4})|[ _]-[ _](\d{2,4})(?:v\d)?(?:\b|_)|第(\d{1,4})[集話话]|(\d{1,3}) ?(?:серия|серія|화)`)
 	bare   = regexp.MustCompile(`^(\d{1,3}|1[0-8]\d\d)(?:\b|_)|[ ._](\d{2,3}|1[0-8]\d\d)(?:$|[ ._-])`)
 	// Releases of anime start with their group, and may have the episode in brackets too. A recap is a half episode.
-	fansub    = regexp.MustCompile(`^\[[^\]]+\][^(]*[ _]-[ _]\d`)
-	enclosed  = regexp.MustCompile(`\[([0-3]?\d\d)(?:v\d)?\]`)
-	half      = regexp.MustCompile(`^\.5(?:$|[ (\[])`)
-	firstOnes = regexp.MustCompile(`^[ ._-]+0\d+(?:$|[ ._-])`)
+	fansub          = regexp.MustCompile(`^\[[^\]]+\][^(]*(?:[ _]-[ _]\d|[^(]\[[0-3]?\d\d(?:v\d)?\])`)
+	bracketedSeries = regexp.MustCompile(`^\[[^\]]+\]\[([^\]]+)\]\[\d`)
+	enclosed        = regexp.MustCompile(`\[([0-3]?\d\d)(?:v\d)?\]`)
+	half            = regexp.MustCompile(`^\.5(?:$|[ (\[])`)
+	firstOnes       = regexp.MustCompile(`^[ ._-]+0\d+(?:$|[ ._-])`)
+	laterOnes       = regexp.MustCompile(`^[ ._-]+\d{2,3}(?:$|[ ._]-[ ._]| ?\[)`)
+	yearAtEnd       = regexp.MustCompile(`[ ._](?:19|20)\d\d$`)
+	// A name with a date is that of a daily show if it says where it was recorded. Cameras write dates too.
+	broadcast = regexp.MustCompile(`(?i)\b(?:[hsp]dtv|web-?(?:dl|rip))\b`)
 )
 
 // parseSeason reads the name of a season's folder, which may start with the series.
@@ -224,7 +231,7 @@ func parseEpisode(s string) (e episode, ok bool) {
 	m := numbered.FindStringSubmatchIndex(s)
 	if m == nil {
 		m = crossed.FindStringSubmatchIndex(s)
-		if m == nil || number(s[m[1]:min(m[1]+1, len(s))]) > 0 || m[0] == 0 && closedYear.MatchString(s[m[1]:min(m[1]+7, len(s))]) { // "10x10 (2018)"
+		if m == nil || strings.IndexFunc(s[m[1]:], unicode.IsDigit) == 0 || m[0] == 0 && closedYear.MatchString(s[m[1]:min(m[1]+7, len(s))]) { // "10x10 (2018)"
 			return e, false
 		}
 	}
@@ -285,6 +292,9 @@ func afterTitle(s, title string) string {
 
 func episodeAt(s string, m []int, season, first int) episode {
 	e := episode{series: s[:m[0]], season: season, first: first, rest: s[m[1]:]}
+	if season >= 1900 { // further takes no year, which may be a width as in 1920x800
+		e.rest = strings.ReplaceAll(e.rest, strconv.Itoa(season)+"x", "x")
+	}
 	for m := further.FindStringSubmatchIndex(e.rest); m != nil && numbers(e.rest, m)[0] > max(first, e.last); m = further.FindStringSubmatchIndex(e.rest) {
 		e.last, e.rest = numbers(e.rest, m)[0], e.rest[m[3]:]
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/htmlindex"
@@ -38,6 +39,14 @@ type NFO struct {
 		Max     string `xml:"max,attr"`
 		Value   string `xml:"value"`
 	} `xml:"ratings>rating"`
+	Released  string   `xml:"releasedate"`
+	Actors    []string `xml:"actor>name"`
+	Directors []string `xml:"director"`
+	TMDBID    string   `xml:"tmdbid"`
+	IDs       []struct {
+		Type  string `xml:"type,attr"`
+		Value string `xml:",chardata"`
+	} `xml:"uniqueid"`
 }
 
 var (
@@ -86,14 +95,48 @@ func ParseNFO(data []byte) (n NFO, err error) {
 	return n, nil
 }
 
-func (n NFO) details() (d api.Details) {
-	d.Title, d.Description = strings.Join(strings.Fields(n.Title), " "), cmp.Or(strings.TrimSpace(n.Plot), strings.TrimSpace(n.Outline))
-	for genre := range strings.SplitSeq(strings.Join(n.Genres, " / "), " / ") {
-		genre = strings.TrimSpace(genre)
-		if genre != "" && len(d.Tags) < 100 && !slices.Contains(d.Tags, genre) {
-			d.Tags = append(d.Tags, genre)
+// listOf returns the items of some elements, each once. Older programs write several into one.
+func listOf(elements []string) (all []string) {
+	for item := range strings.SplitSeq(strings.Join(elements, " / "), " / ") {
+		item = strings.TrimSpace(item)
+		if item != "" && len(all) < 100 && !slices.Contains(all, item) {
+			all = append(all, item)
 		}
 	}
+	return all
+}
+
+// released returns the day on which it was first shown, or "". Some programs write year 1 for none.
+func (n NFO) released() string {
+	for _, text := range []string{n.Aired, n.Premiered, n.Released} {
+		text = strings.TrimSpace(text)
+		day, err := time.Parse(time.DateOnly, text[:min(len(text), len(time.DateOnly))])
+		if err == nil && day.Year() > 1800 {
+			return day.Format(time.DateOnly)
+		}
+	}
+	return ""
+}
+
+func (n NFO) tmdbID() int {
+	text := strings.TrimSpace(n.TMDBID)
+	for _, id := range n.IDs {
+		if strings.EqualFold(id.Type, "tmdb") {
+			text = cmp.Or(strings.TrimSpace(id.Value), text)
+		}
+	}
+	id, err := strconv.ParseUint(text, 10, 31)
+	if err != nil {
+		return 0
+	}
+	return int(id)
+}
+
+func (n NFO) details() (d api.Details) {
+	d.Title, d.Description = strings.Join(strings.Fields(n.Title), " "), cmp.Or(strings.TrimSpace(n.Plot), strings.TrimSpace(n.Outline))
+	d.Tags, d.Genres = listOf(n.Genres), listOf(n.Genres) // packages sell tags
+	d.Cast, d.Directors = listOf(n.Actors), listOf(n.Directors)
+	d.Released, d.TMDBID = n.released(), n.tmdbID()
 	for _, date := range []string{n.Aired, n.Premiered, n.Year} {
 		year, _, _ := strings.Cut(strings.TrimSpace(date), "-")
 		if y := number(year); y > 1800 && y < 3000 {
@@ -136,5 +179,6 @@ func Describe(byPath api.Details, own, series NFO) api.Details {
 		d.Season = int(season)
 	}
 	d.Episode, d.SeriesDescription = cmp.Or(number(strings.TrimSpace(own.Episode)), d.Episode), show.Description
-	return d.Over(api.Details{Tags: show.Tags, Facts: api.Facts{Year: show.Year, AgeRating: show.AgeRating}})
+	d.SeriesTMDBID = show.TMDBID
+	return d.Over(api.Details{Tags: show.Tags, Facts: api.Facts{Year: show.Year, AgeRating: show.AgeRating, Genres: show.Genres, Cast: show.Cast, Directors: show.Directors}})
 }

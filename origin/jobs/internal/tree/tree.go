@@ -39,6 +39,7 @@ type Video struct {
 	Name, Number string
 	Details      api.Details // what its path says
 	Sidecars     []Sidecar
+	Doubt        string // why it may be a second file of another video; "": it is not
 }
 
 // A Sidecar is a file that adds to a video.
@@ -83,6 +84,8 @@ type dir struct {
 	files  []*entry
 	named  map[string]*entry // files by their name in lower case
 	videos []*entry
+
+	numbering *numbering // nil: no video has needed it yet
 }
 
 // An entry is a file of a dir.
@@ -94,6 +97,8 @@ type entry struct {
 	show *dir   // of an episode: the folder of its series; nil: there is none
 	own  bool   // of a movie: its folder is named after it
 	slot [2]int // of an episode: its season and number
+
+	phrases []string // see furtherPhrases; only of files that share their key
 }
 
 type reader struct {
@@ -261,8 +266,12 @@ func (r *reader) findVideos(d *dir) {
 		case d.isExtra(e, moving):
 			r.ignore(e, isExtra, false)
 		default:
-			d.videos, d.counted = append(d.videos, e), d.counted || e.kind == video && d.path != "." && firstOnes.MatchString(afterTitle(e.stem, d.name.title))
+			d.videos = append(d.videos, e)
+			d.counted = d.counted || d.counts(e)
 		}
+	}
+	if !r.Loose && r.isNumberedSeason(d) {
+		d.season, d.parent.seasons = number(d.text), true
 	}
 	for _, e := range d.videos {
 		e.used = true
@@ -270,6 +279,15 @@ func (r *reader) findVideos(d *dir) {
 			r.describeMovie(d, e)
 		}
 	}
+}
+
+// counts reports whether a file has the folder's name and the number of an episode. "Rocky 2" is a movie.
+func (d *dir) counts(e *entry) bool {
+	rest := afterTitle(e.stem, d.name.title)
+	if e.kind != video || d.path == "." || rest == "" {
+		return false
+	}
+	return firstOnes.MatchString(rest) || laterOnes.MatchString(rest) && !d.isCollection() && !d.has("movie.nfo") && parseName(e.stem).year == 0
 }
 
 // isExtra reports whether a file has the name of an extra, and something that it can be an extra of.
@@ -288,6 +306,7 @@ func (d *dir) isExtra(e *entry, moving map[string]*entry) bool {
 
 // describeEpisode describes a file if it is an episode.
 func (r *reader) describeEpisode(d *dir, e *entry) bool {
+	home := d
 	ep, ok := parseEpisode(e.stem)
 	if around, isEpisode := parseEpisode(d.text); isEpisode && d.path != "." { // a folder for each episode
 		d = d.parent
@@ -309,21 +328,23 @@ func (r *reader) describeEpisode(d *dir, e *entry) bool {
 	case r.Loose, season > 0 && len(d.videos) == 1 && folded(parseName(e.stem).title) == folded(d.name.title): // "Open Season 2"
 		return false
 	case season > 0, season == 0 && (!slices.Contains(specials, strings.ToLower(d.text)) || show != nil && show.isSeries()), d.has("tvshow.nfo"),
+		leadOf(e.stem) > 0 && e.kind == video && d.path != "." && parseName(e.stem).year == 0 && home.numberingOf(show, season).listed,
 		d.counted && afterTitle(e.stem, d.name.title) != "" && !closedYear.MatchString(e.stem[min(len(d.text), len(e.stem)):]):
-		stem := e.stem
-		if show != nil { // the number in "The 100" is no episode
-			stem = cmp.Or(afterTitle(stem, show.name.title), stem)
-		}
-		ep, _ = parseLoosely(stem, marked, bare)
-		if ep.season < 0 && season > 0 && ep.first/100 == season {
-			ep.first %= 100
-		}
+		ep = home.numberingOf(show, season).read(ownPart(e.stem, show), season)
 		series = ep.series
 	default:
 		ep, ok = parseLoosely(e.stem, marked)
 		series = ep.series
 		unnamed, isMovie := series == "" && ep.date == "" && d.path != ".", ep.date == "" && (ep.first >= 1900 || closedYear.MatchString(ep.rest))
-		if !ok || isMovie || !unnamed && !(ep.date == "" && fansub.MatchString(e.stem)) && !d.isNamed(plainName(series).title) {
+		if !ok || isMovie {
+			return false
+		}
+		if m := bracketedSeries.FindStringSubmatch(e.stem); m != nil && series == "" && d.isCollection() {
+			series = m[1]
+		}
+		isRelease := ep.date == "" && fansub.MatchString(e.stem) || ep.date != "" && broadcast.MatchString(ep.rest)
+		isSerial := ep.date == "" && series != "" && !yearAtEnd.MatchString(ep.rest) && home.numberingOf(show, season).serials[folded(series)]
+		if !unnamed && !isRelease && !isSerial && !d.isNamed(plainName(series).title) {
 			return false
 		}
 	}
@@ -441,33 +462,4 @@ func (r *reader) describeMovie(d *dir, e *entry) {
 	if plain {
 		e.Key += strings.Join(tag.FindAllString(releaseTag.ReplaceAllString(e.stem, ""), -1), "") // "Talk [Alice]" is not "Talk [Bob]"
 	}
-}
-
-// choose returns one file for each movie and episode: the published one, else the largest.
-func (r *reader) choose() (taken []*entry) {
-	rivals := map[string][]*entry{}
-	for _, d := range r.order {
-		for _, e := range d.videos {
-			if r.Loose {
-				e.Key = e.Path
-			}
-			rivals[e.Key] = append(rivals[e.Key], e)
-		}
-	}
-	for _, all := range rivals {
-		slices.SortFunc(all, func(a, b *entry) int { return cmp.Or(cmp.Compare(b.Size, a.Size), strings.Compare(a.Path, b.Path)) })
-		best := all[0]
-		if len(all) > 1 && r.Published != nil {
-			best = all[max(0, slices.IndexFunc(all, func(e *entry) bool { return r.Published(e.File) }))]
-		}
-		for _, e := range all {
-			if e != best {
-				r.ignore(e, "it is a second file for "+strings.TrimSpace(e.Name+" "+e.Number)+": weir takes "+best.Path, true)
-				e.Key = ""
-			}
-		}
-		taken = append(taken, best)
-	}
-	slices.SortFunc(taken, func(a, b *entry) int { return strings.Compare(a.Path, b.Path) })
-	return taken
 }

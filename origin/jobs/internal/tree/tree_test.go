@@ -291,6 +291,17 @@ func TestNFOFilesAreReadAsProgramsAndPeopleWriteThem(t *testing.T) {
 	}
 }
 
+func TestAnNFOFileHasTheCredits(t *testing.T) {
+	own, err := ParseNFO([]byte(`<episodedetails><aired>0001-01-01</aired><premiered> 2010-09-27T20:00 </premiered><director>Ann / Bea</director>
+<uniqueid type="TMDB"> 4567890 </uniqueid><uniqueid type="imdb">tt1</uniqueid></episodedetails>`))
+	show, _ := ParseNFO([]byte(`<tvshow><title>Pier</title><tmdbid>7</tmdbid><genre>Drama</genre>
+<actor><name>Cy</name><role>Cook</role><tmdbid>9</tmdbid></actor><actor><name/></actor><actor><name>Di</name></actor></tvshow>`))
+	d := Describe(api.Details{}, own, show)
+	if got := fmt.Sprintln(d.Released, d.Directors, d.Cast, d.Genres, d.TMDBID, d.SeriesTMDBID); got != "2010-09-27 [Ann Bea] [Cy Di] [Drama] 4567890 7\n" {
+		t.Error(got, err)
+	}
+}
+
 // Whatever a client sends, videos have different keys and no file is lost without a word.
 func FuzzRead(f *testing.F) {
 	f.Add("Show/Season 1", "S01E01-E02 - x.mkv\nS01E01.de.srt\nSubs/a/b.srt\nHeat (1995) [x] - cd1.avi\n第2季/1.ts", false)
