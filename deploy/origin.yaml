@@ -706,6 +706,10 @@ catalog:
   # The start of the URLs in /playlist.m3u, if a proxy or CDN is in front of the
   # origin. The default is public_url or the request's host. Edges put in their own. (live)
   #url: https://tv.example
+  # weir fetches the logos and posters of other hosts once, and serves them itself. Set
+  # it to false if the origin cannot reach those hosts: apps then receive their URLs,
+  # and weir's own pages do not show them. (live)
+  fetch_images: true
   # What apps receive about VOD titles and assets, instead of what their sources said,
   # and how each is encrypted. (live)
   #films: [{name: bunny, title: Bunny, description: A rabbit, poster: "https://tv.example/b.jpg", tags: [Kids], hidden: false, encryption: cbcs}]

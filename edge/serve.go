@@ -151,7 +151,7 @@ func (e *Edge) lookUp(req *web.Request, q *parsedRequest) progress {
 		return progress{next: muxing}
 	}
 	if e.needsNegotiation(req) {
-		return progress{next: negotiation}
+		return e.miss(req, q, negotiation)
 	}
 	if q.Now.IsZero() {
 		q.Now = time.Now()
@@ -159,12 +159,20 @@ func (e *Edge) lookUp(req *web.Request, q *parsedRequest) progress {
 	o, ok := e.live.Lookup(&q.Target)
 	switch {
 	case !ok:
-		return progress{next: awaitFetch}
+		return e.miss(req, q, awaitFetch)
 	case mayBlock(req, o) || q.needsRewrite(o):
 		return progress{next: delivery, o: o}
 	}
 	resp, _ := e.answer(context.Background(), req, q, o, request.LookupOutcome(o), request.FromNone)
 	return progress{resp: resp}
+}
+
+// miss goes on with a step that may reach an origin.
+func (e *Edge) miss(req *web.Request, q *parsedRequest, next step) progress {
+	if err := e.access.LimitImageMisses(req, &q.Request); err != nil {
+		return progress{resp: e.reply.refuse(req, q.Class, err)}
+	}
+	return progress{next: next}
 }
 
 // needsNegotiation reports whether a fresh cached response may not be the answer to a GET or HEAD: the

@@ -126,7 +126,7 @@ var fences = []fence{
 	{path: "golang.org/x/text", places: []string{"edge/internal/browse/text.go", "origin/catalog/internal/guide", "origin/jobs/name.go", "origin/jobs/internal/tree", "cmd/weir/iptv/m3u.go", "cmd/weir/node/operators", "origin/subscribers/sheet.go", "internal/subscriber", "origin/film/internal/intake", "encoder/internal/teletext", "internal/timedtext"}}, // letters with accents
 	{path: "golang.org/x/crypto", places: []string{"cmd/weir/node/operators"}},
 	{path: "golang.org/x/term", places: []string{"cmd/weir/accounts.go"}},
-	{path: "golang.org/x/image", places: []string{"cmd/weir/demo/artwork", "cmd/weir/node/player/icon.go", "origin/film/internal/supplement"}},
+	{path: "golang.org/x/image", places: []string{"cmd/weir/demo/artwork", "cmd/weir/node/player/icon.go", "internal/imagefile"}},
 	{path: "pgregory.net/rapid", tests: true},
 	{path: "github.com/getkin/kin-openapi", tests: true},
 	{path: "github.com/santhosh-tekuri/jsonschema/v6", tests: true},

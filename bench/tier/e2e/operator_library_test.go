@@ -240,7 +240,7 @@ func editAVideo(t *testing.T, n *served.Node, p *chromium.Page) {
 	p.Fill("Poster URL", "javascript:alert(1)")
 	p.Click("Save")
 	p.ShowsIn(".field", "is not the URL of an image")
-	p.Fill("Poster URL", "https://tv.example.com/peace.jpg")
+	p.Fill("Poster URL", "/vod/peace/series.jpg")
 
 	// Another operator is first.
 	if _, err := n.API.EditListing(t.Context(), "film", "peace", api.Listing{Title: new("Theirs"), Description: new("A long story")}); err != nil {

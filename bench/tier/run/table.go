@@ -30,6 +30,7 @@ func areas() []tier.Name {
 var paths = map[string][]tier.Name{
 	"origin":                               {origin},
 	"origin/backup":                        {docs, encoder},
+	"origin/images":                        {origin, docs},
 	"origin/catalog":                       {origin, players, docs},
 	"origin/film":                          {origin, encoder},
 	"origin/jobs":                          {encoder},
@@ -70,6 +71,7 @@ var paths = map[string][]tier.Name{
 	"internal/loop":        {origin, edge, encoder},
 	"internal/progressive": {origin, edge, players},
 	"internal/records":     {origin},
+	"internal/imagefile":   {origin},
 	"internal/blob":        {origin},
 	"internal/viewerapi":   {edge, players},
 	"internal/catchup":     {origin, edge},

@@ -18,15 +18,16 @@ import (
 
 // Catalog is what apps receive about channels and VOD titles.
 type Catalog struct {
-	Serve      bool          `yaml:"serve"`
-	Guide      []string      `yaml:"guide" kind:"guide" words:"true" live:"true"`
-	GuideEvery time.Duration `yaml:"guide_every" min:"1m" max:"7d" live:"true"`
-	GuideLimit Size          `yaml:"guide_limit" min:"1MiB" max:"64GiB" live:"true"`
-	Languages  []string      `yaml:"languages" kind:"name" words:"true" live:"true"`
-	TimeZone   string        `yaml:"time_zone" kind:"text" live:"true"`
-	MaxAge     time.Duration `yaml:"max_age" min:"1s" max:"24h" live:"true"`
-	URL        string        `yaml:"url" kind:"url" live:"true"`
-	Films      []FilmListing `yaml:"films" live:"true"`
+	Serve       bool          `yaml:"serve"`
+	Guide       []string      `yaml:"guide" kind:"guide" words:"true" live:"true"`
+	GuideEvery  time.Duration `yaml:"guide_every" min:"1m" max:"7d" live:"true"`
+	GuideLimit  Size          `yaml:"guide_limit" min:"1MiB" max:"64GiB" live:"true"`
+	Languages   []string      `yaml:"languages" kind:"name" words:"true" live:"true"`
+	TimeZone    string        `yaml:"time_zone" kind:"text" live:"true"`
+	MaxAge      time.Duration `yaml:"max_age" min:"1s" max:"24h" live:"true"`
+	URL         string        `yaml:"url" kind:"url" live:"true"`
+	FetchImages bool          `yaml:"fetch_images" live:"true"`
+	Films       []FilmListing `yaml:"films" live:"true"`
 }
 
 // Listing is what the catalogue says of a channel.
@@ -68,7 +69,7 @@ type Programme struct {
 }
 
 func defaultCatalog() Catalog {
-	return Catalog{Serve: true, GuideEvery: 6 * time.Hour, GuideLimit: 2 << 30, TimeZone: "UTC", MaxAge: 10 * time.Second}
+	return Catalog{Serve: true, FetchImages: true, GuideEvery: 6 * time.Hour, GuideLimit: 2 << 30, TimeZone: "UTC", MaxAge: 10 * time.Second}
 }
 
 // Zone returns the zone of times that name none.

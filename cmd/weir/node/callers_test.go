@@ -27,7 +27,7 @@ var (
 	// A proxy on the node's machine may publish these, so they must have no personal data and nothing of the config.
 	forLocalClients = strings.Fields(`
 		getNode listMachines listChannels getChannel listDateRanges listPublishers getFleet getMembership
-		listVOD getVOD listSubtitles listJobs suggestVODName getJob listFolders
+		listVOD getVOD listSubtitles listJobs suggestVODName getJob listFolders getImage
 		listNowAndNext getChannelListing getFilmListing listSeries getSeries listProgrammes listRecordings
 		listRights getChannelRights getVideoRights
 		listSchedules getSchedule listPackages listPackageChoices getPackage

@@ -300,6 +300,7 @@ func (w walker) walkVideos() {
 }
 
 func (w walker) walkCatalogue() {
+	w.walkImages()
 	now := time.Now().UTC()
 	w.calls(`
 		PATCH catalog/channels/news {"title": "News 24", "tags": ["News"], "number": 1}

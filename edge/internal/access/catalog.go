@@ -12,6 +12,9 @@ func (a *Control) EndBrowsing(ctx context.Context, req *web.Request, q *Request)
 	if !q.Browses {
 		return nil
 	}
+	if q.isForImage() { // nothing was checked, so a refusal must not count as open to all
+		q.Grant = Grant{}
+	}
 	q.Browses, req.Counted = false, true
 	err := a.authorizeToken(req, q)
 	if a.MayAdmitLater(err) {

@@ -72,10 +72,12 @@ type Control struct {
 	sessions *limit.Seen // live sessions; nil: load is not shed
 	replays  *limit.Seen // likewise, those of recordings
 	quiet    faultlog.Log
+
+	imageMisses *limit.Clients
 }
 
 func New(o Options) *Control {
-	a := &Control{opts: o}
+	a := &Control{opts: o, imageMisses: newImageMisses()}
 	if o.Default != nil {
 		a.sessions, a.replays = o.Default.sessions, o.Default.replays
 	} else if o.Shedder.Enabled() {
@@ -120,6 +122,10 @@ func (a *Control) limitAddress(req *web.Request, now time.Time) error {
 // authorizeToken checks the viewer's token, its request rate, the rendition that it is for, the session,
 // and the number of concurrent streams.
 func (a *Control) authorizeToken(req *web.Request, q *Request) error {
+	if q.isForImage() {
+		q.Grant, q.HandsDownToken = Grant{client: a.Client(req), traits: anonymous}, false
+		return nil
+	}
 	if err := a.grant(req, q); err != nil {
 		return err
 	}
@@ -301,6 +307,9 @@ func (a *Control) AdmitAfterWait(ctx context.Context, req *web.Request, q *Reque
 // Recheck checks again, after a wait, what may have changed meanwhile: the time, the keys, the subscription and the rights of
 // the title. It returns the grant as it is now, and does not change q.
 func (a *Control) Recheck(t Grant, q *Request) (Grant, error) {
+	if q.isForImage() {
+		return t, nil
+	}
 	t, err := a.recheckToken(t, q)
 	return a.applyRights(a.rights(), q, t, err)
 }

@@ -10,6 +10,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/subscribers"
 	"weir/internal/dash"
+	"weir/internal/lineup"
 	"weir/internal/web"
 	"weir/playlist"
 	"weir/token"
@@ -73,7 +74,7 @@ func (a *Control) Parse(req *web.Request, q *Request) error {
 	}
 	q.Class, q.host, q.query, q.tls = request.ClassOf(q.Path), req.Host, rest, req.TLS || a.overTLS(req)
 	if q.Class != cache.Segment && (req.Method == http.MethodGet || req.Method == http.MethodHead) {
-		q.Browses = request.IsCatalog(q.Path)
+		q.Browses = request.IsCatalog(q.Path) || lineup.IsImage(q.Path)
 		q.ListsBelowPrefix = !q.Browses && a.opts.Strip != "" && isList(a.titlePath(q.Path))
 	}
 	q.HandsDownToken = q.tokenErr == nil && tokens && q.mayHandDownToken()

@@ -3,7 +3,7 @@ export const hints: Record<string, string> = {
   number: "Its position in apps' lists.",
   sub_number: "What follows the dot in a number such as 7.1.",
   tags: "Apps list it under these, such as News, Sport.",
-  logo: "The URL of an image.",
+  logo: "Paste the URL of an image, or upload one.",
   guide_id: "Its ID in your EPG source.",
   guide_name: "Its name in your EPG source, if that is not its title.",
   guide_shift: "How much later it airs than your EPG source says, such as 1h or -30m.",

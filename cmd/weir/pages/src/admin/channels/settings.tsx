@@ -1,6 +1,6 @@
 // The fields for a channel's settings. They are made from the API's description, so a new key appears by itself.
 import { useState } from "preact/hooks";
-import { api, Field, format, Icon, usePoll, type Values } from "../ui";
+import { api, Field, format, Icon, ImageField, usePoll, type Values } from "../ui";
 import { hints } from "./hints";
 
 export type Settings = Record<string, unknown>;
@@ -173,6 +173,7 @@ function Setting({ name, properties, settings, defaults }: Props & { name: strin
     </>
   );
   const common = { name, label: labelOf(name), hint, initial };
+  if (name === "logo") return <ImageField {...common} />;
   if (p.type === "boolean") return <Field {...common} type="checkbox" />;
   if (p.enum) {
     return <Field {...common} options={[["", `Default (${usual})`], ...p.enum.map((e): [string, string] => [e, e])]} />;

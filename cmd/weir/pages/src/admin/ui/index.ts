@@ -19,6 +19,7 @@ export * from "./dialog";
 export { download } from "./download";
 export * from "./form";
 export * as format from "./format";
+export { ImageField, Picture } from "./image";
 export * from "./layout";
 export * from "./media";
 export { has, node, readOnly } from "./node";

@@ -6,6 +6,7 @@ import { decryption, type Locked, lockOf } from "../../decrypt";
 import { Icon, type IconName } from "../../design/icons";
 import { asError, authorization, token } from "./api";
 import { duration } from "./format";
+import { loadImage } from "./image";
 
 const urlOf = (path: string) => new URL(`page${path}`, document.baseURI).href;
 
@@ -104,8 +105,7 @@ export const forgetPicture = (path: string) => pictures.delete(path);
 /** take returns an image, or a frame of a stream's smallest rendition. */
 async function take(path: string, signal: AbortSignal) {
   if (!path.endsWith(".m3u8")) {
-    const response = await fetch(urlOf(path), { headers: authorization(), signal });
-    return createImageBitmap(await response.blob(), { resizeWidth: width, resizeQuality: "medium" });
+    return createImageBitmap(await loadImage(path, signal), { resizeWidth: width, resizeQuality: "medium" });
   }
   const video = Object.assign(document.createElement("video"), { muted: true, playsInline: true });
   // A browser lets no page copy a frame that it has decrypted, so a thumbnail needs no licence.
@@ -147,7 +147,7 @@ async function renew(path: string, canvas: HTMLCanvasElement, gone: AbortSignal)
 }
 
 /**
- * Thumbnail shows a frame of a stream, or an image below /vod/ or /live/, and without a path an icon. The page takes
+ * Thumbnail shows a frame of a stream, or a logo or poster, and without a path an icon. The page takes
  * one at a time. Give no path of a channel on demand, because the request would keep its input open.
  */
 export function Thumbnail({ path, icon = "channel" }: { path?: string | false; icon?: IconName }) {

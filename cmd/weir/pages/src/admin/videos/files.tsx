@@ -131,7 +131,7 @@ export function PosterCard({ of, name, path }: { of: "vod" | "catalog/series"; n
     <Card title="Poster">
       <div class="row">
         <div class="poster">
-          <Thumbnail icon="video" path={path?.startsWith("/vod/") && path} />
+          <Thumbnail icon="video" path={path} />
         </div>
         <Action
           label="Upload a poster…"

@@ -1,5 +1,5 @@
 // What apps show of a video or a scheduled channel.
-import { api, body, Card, Field, Form, Loaded, type Poll, readOnly, type Schema, usePoll, type Values } from "../ui";
+import { api, body, Card, Field, Form, ImageField, Loaded, type Poll, readOnly, type Schema, usePoll, type Values } from "../ui";
 import { useDraft } from "./shared";
 
 type Props = { kind: "films" | "channels"; name: string };
@@ -14,8 +14,6 @@ export function ListingCard({ of, ...props }: Props & { of: Poll<Schema<"Listing
     </Card>
   );
 }
-
-const pictureHint = "Apps load any URL. weir's player shows only a path, such as /vod/sintel/poster.jpg.";
 
 function ListingForm({ kind, name, latest }: Props & { latest: Schema<"Listing"> }) {
   const { base, loads, save, conflict } = useDraft(latest);
@@ -97,23 +95,11 @@ function ListingForm({ kind, name, latest }: Props & { latest: Schema<"Listing">
             <Field label="Season" name="season" type="number" min={0} initial={base.series ? base.season : ""} />
             <Field label="Episode" name="episode" type="number" min={0} initial={base.episode || ""} />
           </div>
-          <Field
-            label="Poster URL"
-            name="poster"
-            initial={base.poster}
-            placeholder="https://tv.example.com/sintel.jpg"
-            hint={pictureHint}
-          />
+          <ImageField label="Poster URL" name="poster" initial={base.poster} />
         </>
       ) : (
         <div class="fields">
-          <Field
-            label="Logo URL"
-            name="logo"
-            initial={base.logo}
-            placeholder="https://tv.example.com/cinema.png"
-            hint={pictureHint}
-          />
+          <ImageField label="Logo URL" name="logo" initial={base.logo} />
           <Field label="Number" name="number" type="number" min={0} initial={base.number || ""} />
           <Field label="Age rating" name="age_rating" initial={base.age_rating} />
         </div>

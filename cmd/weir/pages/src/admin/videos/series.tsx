@@ -49,7 +49,7 @@ export function SeriesList() {
           {
             title: "Poster",
             kind: "picture",
-            cell: (s) => <Thumbnail icon="video" path={s.poster?.startsWith("/vod/") && s.poster} />,
+            cell: (s) => <Thumbnail icon="video" path={s.poster} />,
           },
           {
             title: "Title",

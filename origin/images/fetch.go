@@ -1,0 +1,86 @@
+package images
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	"weir/encoder/input"
+)
+
+const (
+	maxFetched    = 4 << 20
+	fetchWithin   = 20 * time.Second // and again for its turn
+	fetchesOfHost = 4                // at once
+	userAgent     = "Mozilla/5.0 (compatible; weir)"
+)
+
+var (
+	errNoTurn = errors.New("too many images are being fetched")
+	errBadURL = errors.New("it is no http or https URL")
+)
+
+// fetch returns the checked image of a source.
+func (s *Store) fetch(ctx context.Context, from Source) ([]byte, error) {
+	address, _ := input.Cut(from.URL) // a list may not choose header fields
+	u, err := url.Parse(address)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return nil, errBadURL
+	}
+	lane := s.lanes[maphash.String(s.seed, u.Host)%uint64(len(s.lanes))]
+	select {
+	case lane <- struct{}{}:
+		defer func() { <-lane }()
+	case <-time.After(fetchWithin):
+		return nil, errNoTurn
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	if !from.Foreign { // the operator has chosen the host, but not where that redirects to
+		from.Host = u.Host
+	}
+	file, err := download(ctx, u, from.Host)
+	if err != nil {
+		return nil, err
+	}
+	return s.check(file)
+}
+
+// download returns the body at a URL. own is the one host that may have a private address.
+func download(ctx context.Context, u *url.URL, own string) ([]byte, error) {
+	options := []input.Option{{Name: input.UserAgent, Value: userAgent}}
+	if u.Scheme == "https" {
+		options = append(options, input.Option{Name: input.VerifyTLS, Value: "true"})
+	}
+	in, err := input.Parse(input.Join(u.String(), options...))
+	if err != nil {
+		return nil, errBadURL
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, fetchWithin, fmt.Errorf("it takes more than %s", fetchWithin))
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, in.URL(), nil)
+	if err != nil {
+		return nil, errBadURL
+	}
+	req.Header.Set("Accept", "image/png, image/jpeg, image/webp, image/gif")
+	client := in.ConfinedClient(own)
+	defer client.CloseIdleConnections()
+	resp, err := client.Do(req)
+	if err != nil {
+		return nil, in.Explain(err)
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("the server responds with %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
+	}
+	file, err := io.ReadAll(io.LimitReader(resp.Body, maxFetched+1))
+	if len(file) > maxFetched {
+		return nil, fmt.Errorf("it has more than %d MiB", maxFetched>>20)
+	}
+	return file, in.Explain(err)
+}

@@ -1,0 +1,210 @@
+// Package images serves the logos and posters that lists, EPGs and operators name, and those that operators upload.
+//
+// It fetches an image when that is first requested, and then keeps it on the disk. It requests only URLs that the
+// catalogue has, and serves only what decodes as JPEG or PNG. Uploads are records, so all origins and backups have them.
+//
+// Its exported names are for cmd/weir, and may change in any release.
+package images
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"hash/maphash"
+	"log/slog"
+	"net/http"
+	"path"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/disk"
+	"weir/internal/faultlog"
+	"weir/internal/imagefile"
+	"weir/internal/lineup"
+	"weir/internal/loadcache"
+	"weir/internal/records"
+	"weir/internal/redact"
+	"weir/internal/web"
+	"weir/origin/internal/response"
+)
+
+const (
+	memoryBytes = 32 << 20
+	maxLoads    = 256 // fetches that run or wait
+	// patience is how long a request waits for a fetch. Edges take an origin for failed that is silent for 10 s.
+	patience   = 5 * time.Second
+	retryAfter = 15 * time.Minute // a failed fetch
+)
+
+// A Source says where an image is, and who has named it.
+type Source struct {
+	URL     string
+	Foreign bool   // a list or an EPG has named it, and not the operator
+	Host    string // of that list or EPG; "": it is a file
+}
+
+// Options configures a [Store].
+type Options struct {
+	// Find returns the source of a path that the catalogue has handed out.
+	Find func(path string) (Source, bool)
+	// Records keeps the uploads.
+	Records records.Store
+	// Dir keeps what was fetched. "": only memory does.
+	Dir string
+	// KeepFree is how many bytes of that disk the images must leave.
+	KeepFree int64
+
+	Log        *slog.Logger          // nil: discard
+	Registerer prometheus.Registerer // nil: metrics are kept but not registered
+}
+
+// A Store has an origin's images.
+type Store struct {
+	opts    Options
+	folder  folder
+	results *loadcache.Cache
+	metrics *metrics
+	quiet   faultlog.Log
+
+	// A host has one of the lanes, so that it gets few requests at once, and holds up few other hosts if it is silent.
+	lanes    [16]chan struct{}
+	seed     maphash.Seed
+	decoding sync.Mutex // one image at a time: a large one takes a processor and much memory
+
+	running context.Context
+	stop    context.CancelFunc
+}
+
+// New returns a Store. It contacts nobody.
+func New(o Options) (*Store, error) {
+	if o.Find == nil || o.Records == nil {
+		return nil, errors.New("images: Find and Records are required")
+	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	s := &Store{opts: o, metrics: newMetrics(o.Registerer), seed: maphash.MakeSeed(),
+		folder:  folder{fs: disk.OS(), dir: o.Dir, limit: diskBytes, keepFree: o.KeepFree},
+		results: loadcache.New(loadcache.Options{Bytes: memoryBytes, MaxLoads: maxLoads})}
+	for i := range s.lanes {
+		s.lanes[i] = make(chan struct{}, fetchesOfHost)
+	}
+	s.running, s.stop = context.WithCancel(context.Background())
+	return s, nil
+}
+
+// Close ends the fetches that are under way.
+func (s *Store) Close() error {
+	s.stop()
+	s.results.Close()
+	return nil
+}
+
+// Viewers serves the paths below [lineup.ImageDir], and passes all else to next.
+func (s *Store) Viewers(next web.Handler) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if !lineup.IsImage(req.Path) || req.Method != http.MethodGet && req.Method != http.MethodHead {
+			return next.Serve(ctx, req)
+		}
+		file, err := s.Get(ctx, req.Path)
+		if web.ReasonOf(err) == reasonAbsent { // only operators learn why, since that may describe their network
+			return response.ForPages(response.NotFound(reasonAbsent, "the origin does not have this image", 2*time.Second)), nil
+		}
+		if err != nil {
+			return nil, response.ErrorForPages(err)
+		}
+		resp := web.NewResponse(http.StatusOK, web.Bytes(file),
+			"Content-Type", http.DetectContentType(file),
+			"X-Content-Type-Options", "nosniff",
+			"Content-Security-Policy", "sandbox; default-src 'none'",
+			"Cache-Control", "max-age=86400, stale-while-revalidate=86400, stale-if-error=604800",
+			"ETag", `"`+path.Base(lineup.ImagePath(string(file)))+`"`,
+			"Weir-Catalog", "1") // without it, edges require a token
+		return response.ForPages(web.Select(req, resp)), nil
+	})
+}
+
+const reasonAbsent = "no_such_image"
+
+// absent returns a 404. A 5xx would have edges and alerts blame the origin for another host.
+func absent(format string, args ...any) error {
+	return response.Errorf(http.StatusNotFound, reasonAbsent, format, args...)
+}
+
+// Get returns the image at a path.
+func (s *Store) Get(ctx context.Context, at string) ([]byte, error) {
+	if !lineup.IsImage(at) {
+		return nil, absent("%s is not the path of an image", response.Quote(at))
+	}
+	id := path.Base(at)
+	if file, err := s.uploaded(ctx, id); file != nil || err != nil {
+		return file, err
+	}
+	from, ok := s.opts.Find(at)
+	if !ok {
+		return nil, absent("no listing names this image, or catalog.fetch_images is false")
+	}
+	file, err := s.folder.read(id)
+	s.warnOfDisk(err)
+	if file != nil {
+		return file, nil
+	}
+	return s.await(ctx, id, from)
+}
+
+// A result is what a fetch has brought.
+type result struct {
+	file []byte
+	err  error
+	from Source
+	at   time.Time
+}
+
+// await returns the result of an image's fetch. That goes on if it takes longer than patience.
+func (s *Store) await(ctx context.Context, id string, from Source) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	load := func(context.Context) (result, int64, error) {
+		r, err := s.load(id, from)
+		return r, int64(cap(r.file) + len(from.URL)), err
+	}
+	r, err := loadcache.Load(ctx, s.results, id, loadcache.Forever, load)
+	if r.err != nil && (time.Since(r.at) >= retryAfter || r.from != from) {
+		r, err = loadcache.Load(ctx, s.results, id, max(time.Since(r.at), 1), load) // only a later result will do
+	}
+	switch {
+	case err != nil:
+		return nil, absent("the image has not been fetched yet, because its host is slow")
+	case r.err != nil:
+		return nil, absent("the image cannot be fetched: %w", r.err)
+	}
+	return r.file, nil
+}
+
+// load fetches an image and keeps it. An error says that it was not tried to the end.
+func (s *Store) load(id string, from Source) (result, error) {
+	file, err := s.fetch(s.running, from)
+	if errors.Is(err, errNoTurn) || s.running.Err() != nil {
+		return result{}, errNoTurn
+	}
+	s.metrics.fetched(err)
+	if err == nil {
+		s.warnOfDisk(s.folder.write(id, file))
+	} else {
+		s.quiet.Logger(s.opts.Log, "fetch", "", time.Minute).Warn("a logo or poster cannot be fetched", "url", redact.URL(from.URL), "error", err, "retry_in", retryAfter)
+	}
+	return result{file, err, from, time.Now()}, nil
+}
+
+func (s *Store) warnOfDisk(err error) {
+	if err != nil {
+		s.quiet.Logger(s.opts.Log, "disk", "", time.Hour).Warn("store.dir cannot keep logos and posters, so they will be fetched again", "error", err)
+	}
+}
+
+// check returns a file as it is served.
+func (s *Store) check(file []byte) ([]byte, error) {
+	s.decoding.Lock()
+	defer s.decoding.Unlock()
+	return imagefile.JPEGOrPNG(file)
+}

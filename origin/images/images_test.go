@@ -1,0 +1,140 @@
+package images
+
+import (
+	"bytes"
+	"image"
+	"image/png"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"weir/internal/disk"
+	"weir/internal/lineup"
+	"weir/internal/records"
+	"weir/internal/synctest"
+	"weir/internal/web"
+)
+
+func logo() []byte {
+	var b bytes.Buffer
+	_ = png.Encode(&b, image.NewNRGBA(image.Rect(0, 0, 4, 4)))
+	return b.Bytes()
+}
+
+// storeOf returns a Store whose catalogue has one image.
+func storeOf(t *testing.T, dir string, from Source) *Store {
+	t.Helper()
+	db, err := records.Open(records.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := New(Options{Records: db, Dir: dir, Find: func(at string) (Source, bool) { return from, at == lineup.ImagePath(from.URL) }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close(); db.Close() })
+	return s
+}
+
+func hostOf(t *testing.T, file []byte) (_ Source, requests *atomic.Int32) {
+	requests = &atomic.Int32{}
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		w.Header().Set("Content-Type", "image/png")
+		_, _ = w.Write(file)
+	}))
+	t.Cleanup(s.Close)
+	return Source{URL: s.URL + "/News 24.png", Foreign: true, Host: s.Listener.Addr().String()}, requests
+}
+
+func TestALogoIsFetchedOnceForAllViewersAndRestarts(t *testing.T) {
+	dir := t.TempDir()
+	from, requests := hostOf(t, logo())
+	for range 2 {
+		s := storeOf(t, dir, from)
+		var viewers sync.WaitGroup
+		for range 10 {
+			viewers.Go(func() {
+				if file, err := s.Get(t.Context(), lineup.ImagePath(from.URL)); !bytes.Equal(file, logo()) {
+					t.Errorf("%q %v", file, err)
+				}
+			})
+		}
+		viewers.Wait()
+		if _, err := s.Get(t.Context(), lineup.ImagePath(from.URL+"?unlisted")); web.StatusOf(err) != 404 || requests.Load() != 1 {
+			t.Errorf("%v after %d requests", err, requests.Load())
+		}
+	}
+}
+
+func TestWhatIsNoImageIsNeitherServedNorFetchedAgain(t *testing.T) {
+	for file, want := range map[string]string{
+		`<svg xmlns="http://www.w3.org/2000/svg"><script/></svg>`: "no JPEG",
+		"":                                   "no JPEG",
+		string(logo()[:45]):                  "damaged",
+		"GIF89a\xff\xff\xff\xff\x00\x00\x00": "megapixels",
+		string(logo()) + strings.Repeat(" ", maxFetched): "more than 4 MiB",
+	} {
+		from, requests := hostOf(t, []byte(file))
+		s := storeOf(t, "", from)
+		for range 2 {
+			if _, err := s.Get(t.Context(), lineup.ImagePath(from.URL)); err == nil || !strings.Contains(err.Error(), want) || requests.Load() != 1 {
+				t.Errorf("%.20q: %v after %d requests, want %s", file, err, requests.Load(), want)
+			}
+		}
+	}
+}
+
+func TestAFailureIsRetriedLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := storeOf(t, "", Source{URL: "no URL"})
+		for _, want := range []float64{1, 1, 2, 2} {
+			_, err := s.Get(t.Context(), lineup.ImagePath("no URL"))
+			if got := testutil.ToFloat64(s.metrics.fetches.WithLabelValues("failed")); got != want {
+				t.Errorf("%v after %v fetches, want %v", err, got, want)
+			}
+			time.Sleep(retryAfter / 2)
+		}
+	})
+}
+
+func TestAnUploadIsServedUntilItIsRemoved(t *testing.T) {
+	s, ctx := storeOf(t, "", Source{}), t.Context()
+	if _, err := s.Add(ctx, []byte("<html>")); web.ReasonOf(err) != "bad_file" {
+		t.Error(err)
+	}
+	for range 2 {
+		at, err := s.Add(ctx, logo())
+		if file, _ := s.Get(ctx, at); err != nil || !bytes.Equal(file, logo()) {
+			t.Fatalf("%q %v", file, err)
+		}
+		err = s.Remove(ctx, path.Base(at))
+		if file, _ := s.Get(ctx, at); err != nil || file != nil {
+			t.Fatalf("%q %v", file, err)
+		}
+	}
+}
+
+func TestAFullFolderDropsItsOldestImages(t *testing.T) {
+	f := folder{fs: disk.OS(), dir: t.TempDir(), limit: 10 * blockBytes}
+	for _, id := range "abcdefghijkl" {
+		if err := f.write(string(id), logo()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if left, _ := os.ReadDir(f.dir); len(left) != 10 || left[0].Name() != "c" {
+		t.Error(left)
+	}
+	f.keepFree = 1 << 62
+	if f.write("m", logo()) == nil {
+		t.Error("it takes the room of store.keep_free")
+	}
+}
