@@ -37,19 +37,14 @@ func (s *scan) matchTitles(jobs []record) names {
 			n.held[t.name] = true
 		}
 	}
-	for _, fits := range []func(v *video, t storedTitle) bool{
-		func(v *video, t storedTitle) bool { return t.key == v.key && t.fingerprint == v.fingerprint },
-		func(v *video, t storedTitle) bool { return isOfLibrary(t.key) && t.fingerprint == v.fingerprint },
-		func(v *video, t storedTitle) bool { return t.key == v.key && t.name == s.ledger[escape(v.Path)].Film },
-		func(v *video, t storedTitle) bool { return t.key == v.key },
-		func(_ *video, t storedTitle) bool { return t.key == "" }, // the same file was uploaded
-	} {
+	// match gives each video that has no title yet the first free one that fits.
+	match := func(candidates func(*video) []storedTitle, fits func(*video, storedTitle) bool) {
 		for i := range s.videos {
 			v := &s.videos[i]
 			if n.byKey[v.key] != "" {
 				continue
 			}
-			for _, t := range slices.Concat(byKey[v.key], byFile[v.fingerprint]) {
+			for _, t := range candidates(v) {
 				if !matched[t.name] && fits(v, t) {
 					n.byKey[v.key], n.moved[t.name] = t.name, t.key != v.key
 					matched[t.name], n.held[t.name] = true, true
@@ -58,6 +53,17 @@ func (s *scan) matchTitles(jobs []record) names {
 			}
 		}
 	}
+	ofKey := func(v *video) []storedTitle { return byKey[v.key] }
+	ofFile := func(v *video) []storedTitle { return byFile[v.fingerprint] } // of its size and time, which others may share
+	inLedger := func(v *video, t storedTitle) bool {
+		return isOfLibrary(t.key) && t.name == s.ledger[escape(v.Path)].Film
+	}
+	match(ofKey, func(v *video, t storedTitle) bool { return t.fingerprint == v.fingerprint })
+	match(ofFile, inLedger)
+	match(ofFile, func(_ *video, t storedTitle) bool { return isOfLibrary(t.key) })
+	match(ofKey, inLedger)
+	match(ofKey, func(*video, storedTitle) bool { return true })
+	match(ofFile, func(_ *video, t storedTitle) bool { return t.key == "" }) // the same file was uploaded
 	for _, r := range jobs {
 		if r.hasWork() && !matched[r.Film] {
 			n.byKey[r.Key] = cmp.Or(n.byKey[r.Key], r.Film)
@@ -74,8 +80,8 @@ func (s *scan) nameOf(v video) (name string, moved bool) {
 		return cmp.Or(name, v.name), n.moved[name]
 	}
 	name = v.name
-	if n.held[name] {
-		name = secondName(name, v.Video)
+	for ; n.held[name]; v.Key += "+" {
+		name = secondName(v.name, v.Video)
 	}
 	n.held[name] = true
 	return name, false

@@ -32,6 +32,7 @@ func TestNeighboursDecideWhatANameMeans(t *testing.T) {
 		{"", "Gala (2019) [Day 1]; Gala (2019) [Day 2]", "Gala (2019) Day 1?; Gala (2019) Day 2?"},
 		{"", "Ann/Wedding (2019); Bea/Wedding (2019)", "Wedding (2019) Ann?; Wedding (2019) Bea?"},
 		{"Pier/Season 1/", "Disc 1/01; Disc 2/01", "Pier s01e01 Disc 1?; Pier s01e01 Disc 2?"},
+		{"", "Anime/Pier/S01E01; TV/Pier/S01E01", "Pier s01e01 Anime?; Pier s01e01 TV?"},
 		{"Pier/", "S01E01 - Fog; S01E01 - Home", "Pier s01e01 Fog?; Pier s01e01 Home?"},
 
 		{"", "4K Movies/Reef.2019.2160p.WEB-DL.DDP5.1.H.265-AB; Movies/Reef (2019)/Reef (2019) [Bluray-1080p][DTS 5.1]-CD", "Reef (2019)"},

@@ -64,7 +64,7 @@ func sameVideos(all []*entry) map[string][]*entry {
 	groups, copies := map[string][]*entry{}, map[[2]int64]*entry{}
 	for _, e := range all {
 		e.phrases = e.furtherPhrases()
-		if _, stated := parseEpisode(e.stem); stated && titled >= 0 && e.Details.Title == "" && releaseWord.MatchString(e.stem) {
+		if _, stated := parseEpisode(e.stem); stated && titled >= 0 && e.Details.Title == "" && isRelease(e.stem) {
 			e.phrases = append(e.phrases, e.without(all[titled].Details.Title, nil)) // most releases leave out the episode's title
 		}
 		id := [2]int64{e.Size, e.Modified}
@@ -87,10 +87,13 @@ var (
 	technical = regexp.MustCompile(`(?i)\b(?:(?:ddp?|e?ac3|aac|dts|ma|truehd|atmos|flac|opus)\+?[ .]?[1-7][ .][01]|dts-hd|` + releaseWords +
 		`|[57]\.1|ddp?|truehd|atmos|flac|opus|mp3|avc|av1|vp9|8bit|hi10p|f?hd|sd|sdr|dv|dovi|web|bd|dvd|pdtv|amzn|nf|dsnp|hmax|atvp|proper|internal|multi|dual|dl)\b`)
 	// A release has its group first or last, and perhaps a checksum and a revision.
-	groupAtEnd = regexp.MustCompile(`(?i)(26[45]|hevc|avc|av1|xvid|divx|rip|dl|web|ray|remux|tv|aac|ac3|dts|\.[01]|\])-[a-z]\w*(?:\[[^\]]*\])?$`)
+	groupAtEnd = regexp.MustCompile(`(?i)(26[45]|hevc|avc|av1|xvid|divx|(?:bd|br|dvd|hd|web)rip|web|web-?dl|blu-?ray|remux|dtv|aac|ac3|dts|\.[01]|\])-[a-z]\w*(?:\[[^\]]*\])?$`)
 	fansubTags = regexp.MustCompile(`^\[[^\]]+\]|\[[0-9A-F]{8}\]|(\d)v\d\b`)
 	episodeTag = regexp.MustCompile(`(?i)\b(?:` + episodeWords + `)[ .]?(\d)`)
 )
+
+// isRelease reports whether a name states a quality or a format.
+func isRelease(s string) bool { return releaseWord.MatchString(strings.ReplaceAll(s, "[", " ")) }
 
 // furtherPhrases returns what each folder and the name of a file say beyond its title, its numbers and its quality.
 func (e *entry) furtherPhrases() (all []string) {
@@ -99,7 +102,7 @@ func (e *entry) furtherPhrases() (all []string) {
 		var known []string
 		isFile := i == len(parts)-1
 		s = strings.ReplaceAll(plainNumbers(s), "_", " ")
-		if releaseWord.MatchString(s) && !partAtEnd.MatchString(s) {
+		if isRelease(s) && !partAtEnd.MatchString(s) {
 			s = groupAtEnd.ReplaceAllString(s, "$1")
 		}
 		if e.Details.Series != "" {
@@ -112,7 +115,9 @@ func (e *entry) furtherPhrases() (all []string) {
 				s = seasonFolder.ReplaceAllString(s, " ")
 			}
 		}
-		if s := e.without(s, known); isFile || !collection.MatchString(s) {
+		s = e.without(s, known)
+		// "Movies" says nothing, but "Anime" and "TV" may each have a series of that name.
+		if isFile || e.Details.Series != "" || strings.Contains(s, " ") || !collection.MatchString(s) {
 			all = append(all, s)
 		}
 	}
@@ -123,7 +128,10 @@ func (e *entry) furtherPhrases() (all []string) {
 func (e *entry) without(text string, known []string) string {
 	var rest []string
 	known = append(known, wordsOf(e.Name+" "+e.Number)...)
-	for _, w := range wordsOf(technical.ReplaceAllString(text, " ")) {
+	if isRelease(text) { // else "Web" may be a title
+		text = technical.ReplaceAllString(text, " ")
+	}
+	for _, w := range wordsOf(text) {
 		i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, w) || number(k) > 0 && number(k) == number(w) })
 		if i < 0 {
 			rest = append(rest, w)

@@ -342,9 +342,9 @@ func (r *reader) describeEpisode(d *dir, e *entry) bool {
 		if m := bracketedSeries.FindStringSubmatch(e.stem); m != nil && series == "" && d.isCollection() {
 			series = m[1]
 		}
-		isRelease := ep.date == "" && fansub.MatchString(e.stem) || ep.date != "" && broadcast.MatchString(ep.rest)
+		namesSeries := ep.date == "" && fansub.MatchString(e.stem) || ep.date != "" && broadcast.MatchString(ep.rest)
 		isSerial := ep.date == "" && series != "" && !yearAtEnd.MatchString(ep.rest) && home.numberingOf(show, season).serials[folded(series)]
-		if !unnamed && !isRelease && !isSerial && !d.isNamed(plainName(series).title) {
+		if !unnamed && !namesSeries && !isSerial && !d.isNamed(plainName(series).title) {
 			return false
 		}
 	}
