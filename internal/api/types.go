@@ -82,6 +82,7 @@ type Channel struct {
 	Status   string   `json:"status,omitempty" enum:"live,failing,waiting,idle,stopped,ended,removed"`
 	Problems []string `json:"problems,omitempty"` // What needs an operator's attention now, each as a sentence.
 	Title    string   `json:"title,omitempty"`    // Its title in the catalogue, unless that is its name.
+	Logo     string   `json:"logo,omitempty"`     // The URL or path of its logo.
 	Number   int      `json:"number,omitempty"`   // Its number in the catalogue.
 	Tags     []string `json:"tags,omitempty"`     // Its groups in the catalogue.
 	Warning  string   `json:"warning,omitempty"`  // In the response to a change, why a restart would forget that change.

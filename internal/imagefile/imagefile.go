@@ -21,15 +21,16 @@ import (
 const MaxBytes = 16 << 20
 
 const (
-	maxPixels = 25_000_000
-	longSide  = 1080      // the most pixels of a result's longer side
-	pngSide   = 512       // likewise where it is encoded as PNG, which takes more bytes
-	keptBytes = 400 << 10 // a larger file is encoded again
+	posterPixels = 25_000_000
+	logoPixels   = 13_000_000 // fewer, since a viewer's request may cause the decoding
+	longSide     = 1080       // the most pixels of a result's longer side
+	pngSide      = 512        // likewise where it is encoded as PNG, which takes more bytes
+	keptBytes    = 400 << 10  // a larger file is encoded again
 )
 
 // JPEG returns an image as JPEG.
 func JPEG(file []byte) ([]byte, error) {
-	from, format, err := decode(file)
+	from, format, err := decode(file, posterPixels)
 	switch {
 	case err != nil:
 		return nil, err
@@ -41,7 +42,7 @@ func JPEG(file []byte) ([]byte, error) {
 
 // JPEGOrPNG returns an image in one of those formats, and keeps its transparency.
 func JPEGOrPNG(file []byte) ([]byte, error) {
-	from, format, err := decode(file)
+	from, format, err := decode(file, logoPixels)
 	switch {
 	case err != nil:
 		return nil, err
@@ -56,7 +57,7 @@ func JPEGOrPNG(file []byte) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-func decode(file []byte) (_ image.Image, format string, _ error) {
+func decode(file []byte, maxPixels int64) (_ image.Image, format string, _ error) {
 	size, format, err := image.DecodeConfig(bytes.NewReader(file))
 	switch {
 	case err != nil:

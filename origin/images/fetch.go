@@ -22,8 +22,12 @@ const (
 
 var (
 	errNoTurn = errors.New("too many images are being fetched")
+	errFailed = errors.New("the image cannot be fetched")
 	errBadURL = errors.New("it is no http or https URL")
 )
+
+// A lane has a slot for each fetch that waits or runs, and one for each that runs.
+type lane struct{ admitted, running chan struct{} }
 
 // fetch returns the checked image of a source.
 func (s *Store) fetch(ctx context.Context, from Source) ([]byte, error) {
@@ -34,8 +38,14 @@ func (s *Store) fetch(ctx context.Context, from Source) ([]byte, error) {
 	}
 	lane := s.lanes[maphash.String(s.seed, u.Host)%uint64(len(s.lanes))]
 	select {
-	case lane <- struct{}{}:
-		defer func() { <-lane }()
+	case lane.admitted <- struct{}{}:
+		defer func() { <-lane.admitted }()
+	default:
+		return nil, errNoTurn
+	}
+	select {
+	case lane.running <- struct{}{}:
+		defer func() { <-lane.running }()
 	case <-time.After(fetchWithin):
 		return nil, errNoTurn
 	case <-ctx.Done():

@@ -69,7 +69,7 @@ type Store struct {
 	quiet   faultlog.Log
 
 	// A host has one of the lanes, so that it gets few requests at once, and holds up few other hosts if it is silent.
-	lanes    [16]chan struct{}
+	lanes    [16]lane
 	seed     maphash.Seed
 	decoding sync.Mutex // one image at a time: a large one takes a processor and much memory
 
@@ -87,7 +87,7 @@ func New(o Options) (*Store, error) {
 		folder:  folder{fs: disk.OS(), dir: o.Dir, limit: diskBytes, keepFree: o.KeepFree},
 		results: loadcache.New(loadcache.Options{Bytes: memoryBytes, MaxLoads: maxLoads})}
 	for i := range s.lanes {
-		s.lanes[i] = make(chan struct{}, fetchesOfHost)
+		s.lanes[i] = lane{make(chan struct{}, maxLoads/4), make(chan struct{}, fetchesOfHost)}
 	}
 	s.running, s.stop = context.WithCancel(context.Background())
 	return s, nil
@@ -108,7 +108,11 @@ func (s *Store) Viewers(next web.Handler) web.Handler {
 		}
 		file, err := s.Get(ctx, req.Path)
 		if web.ReasonOf(err) == reasonAbsent { // only operators learn why, since that may describe their network
-			return response.ForPages(response.NotFound(reasonAbsent, "the origin does not have this image", 2*time.Second)), nil
+			keep := 2 * time.Second
+			if errors.Is(err, errFailed) {
+				keep = time.Minute
+			}
+			return response.ForPages(response.NotFound(reasonAbsent, "the origin does not have this image", keep)), nil
 		}
 		if err != nil {
 			return nil, response.ErrorForPages(err)
@@ -176,7 +180,7 @@ func (s *Store) await(ctx context.Context, id string, from Source) ([]byte, erro
 	case err != nil:
 		return nil, absent("the image has not been fetched yet, because its host is slow")
 	case r.err != nil:
-		return nil, absent("the image cannot be fetched: %w", r.err)
+		return nil, absent("%w: %w", errFailed, r.err)
 	}
 	return r.file, nil
 }

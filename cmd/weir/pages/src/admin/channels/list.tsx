@@ -92,7 +92,7 @@ export function ChannelList() {
             has("origin") && {
               title: "Picture",
               kind: "picture",
-              cell: (c) => <Thumbnail path={c.status === "live" && !c.encoder?.on_demand && pathOf(c)} />,
+              cell: (c) => <Thumbnail path={c.status === "live" && !c.encoder?.on_demand ? pathOf(c) : c.logo} />,
             },
             { title: "Channel", kind: "title", sort: "name", cell: (c) => <Title of={c} /> },
             { title: "Status", sort: "status", cell: (c) => <Status of={c} /> },

@@ -104,7 +104,7 @@ export const forgetPicture = (path: string) => pictures.delete(path);
 
 /** take returns an image, or a frame of a stream's smallest rendition. */
 async function take(path: string, signal: AbortSignal) {
-  if (!path.endsWith(".m3u8")) {
+  if (!path.startsWith("/") || !path.endsWith(".m3u8")) {
     return createImageBitmap(await loadImage(path, signal), { resizeWidth: width, resizeQuality: "medium" });
   }
   const video = Object.assign(document.createElement("video"), { muted: true, playsInline: true });
