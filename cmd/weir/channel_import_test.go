@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"weir/cmd/weir/config"
+	"weir/internal/lineup"
 )
 
 // An operator imports a provider's list, and again after its tokens and order have changed.
@@ -76,7 +77,7 @@ func TestAListIsImportedAndUpdated(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	const listed = `tvg-id="news.example" tvg-name="News 24" tvg-chno="7" tvg-logo="https://tv.example/n.png" group-title="News",News 24`
+	listed := `tvg-id="news.example" tvg-name="News 24" tvg-chno="7" tvg-logo="http://` + resp.Request.URL.Host + lineup.ImagePath("https://tv.example/n.png") + `" group-title="News",News 24`
 	if text, _ := io.ReadAll(resp.Body); !strings.Contains(string(text), listed) || !strings.Contains(string(text), "/live/sport_2/") {
 		t.Errorf("apps get\n%s", text)
 	}

@@ -1,6 +1,10 @@
 package catalog
 
-import "weir/origin/catalog/internal/guide"
+import (
+	"net/url"
+
+	"weir/origin/catalog/internal/guide"
+)
 
 // An ImageRef is a logo or poster on another server.
 type ImageRef struct {
@@ -18,7 +22,9 @@ func (v *view) image(ref ImageRef) string {
 }
 
 // logoOf returns what viewers receive for a channel's logo.
-func (v *view) logoOf(c *channel) string {
+func (v *view) logoOf(c *channel) string { return v.image(v.logoRef(c)) }
+
+func (v *view) logoRef(c *channel) ImageRef {
 	ref := c.logo
 	if ref.URL == "" && c.filed != nil {
 		ref = ImageRef{URL: c.filed.Logo, Foreign: true, Host: guide.HostOf(c.filed.LogoSource)}
@@ -26,7 +32,41 @@ func (v *view) logoOf(c *channel) string {
 			ref.Host = host
 		}
 	}
-	return v.image(ref)
+	return ref
+}
+
+// FindImage returns the logo or poster, also of a hidden title, for which [Options.Image] returns a path.
+func (c *Catalog) FindImage(path string) (ref ImageRef, ok bool) {
+	ref, ok = c.listedView().images()[path]
+	return ref, ok
+}
+
+// listImages returns the images on other servers by their paths.
+func (v *view) listImages() map[string]ImageRef {
+	all := map[string]ImageRef{}
+	add := func(ref ImageRef) {
+		path := v.image(ref)
+		if _, named := all[path]; path != ref.URL && (!named || ref.isOnOwnHost()) {
+			all[path] = ref
+		}
+	}
+	for _, c := range v.channels {
+		add(v.logoRef(c))
+	}
+	for _, source := range [][]Film{v.contents.Films, v.stored} {
+		for _, from := range source {
+			f := v.merged(from)
+			add(ImageRef{URL: f.Image})
+			add(ImageRef{URL: f.SeriesImage})
+		}
+	}
+	return all
+}
+
+// isOnOwnHost reports whether the image may have a private address. Of several that name one URL, such a one counts.
+func (r ImageRef) isOnOwnHost() bool {
+	u, err := url.Parse(r.URL)
+	return !r.Foreign || err == nil && u.Hostname() == (&url.URL{Host: r.Host}).Hostname()
 }
 
 // withPosters returns a video with the posters that viewers receive.

@@ -46,6 +46,7 @@ type view struct {
 	// These are made at the first call.
 	template                 func() *template
 	filmsByName, newestFilms func() []Item
+	images                   func() map[string]ImageRef
 
 	mu        sync.Mutex           // guards documents and hosts
 	documents map[string]*document // by path
@@ -110,6 +111,7 @@ func (v *view) withLists(stored []Film) *view {
 	l.listTags()
 	l.filmsByName = filmItems(films, func(_, _ *film) int { return 0 })
 	l.newestFilms = filmItems(films, func(a, b *film) int { return b.Made.Compare(a.Made) })
+	l.images = sync.OnceValue(l.listImages)
 	l.template = sync.OnceValue(func() *template { return newTemplate(l) })
 	return l
 }

@@ -11,6 +11,7 @@ import (
 	"hash/maphash"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
+	"weir/internal/lineup"
 	"weir/internal/web"
 	"weir/origin/catalog/internal/guide"
 	"weir/origin/internal/response"
@@ -28,6 +30,8 @@ const (
 	// largeEPG is from how many bytes on the EPG is renewed in the background, and not by a request.
 	largeEPG = 8 << 20
 )
+
+var iconElement = regexp.MustCompile(`</?icon[^>]*>`)
 
 // An epg has /guide.xml. It outlasts a view, since most changes of a view leave its text as it is.
 type epg struct {
@@ -115,7 +119,7 @@ func (v *view) xmltv(ctx context.Context, to io.Writer, hour time.Time, whole bo
 	w := bufio.NewWriterSize(to, 32<<10) // Flush returns its first error
 	_, _ = w.WriteString("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<!DOCTYPE tv SYSTEM \"xmltv.dtd\">\n<tv generator-info-name=\"weir\">\n")
 	for i, number := range v.tunerNumbers() {
-		_, _ = w.WriteString(v.all.channels[i].xmltv(number))
+		_, _ = w.WriteString(v.all.channels[i].xmltv(v.contents.URL, number))
 	}
 	var line []byte
 	for _, c := range v.all.channels {
@@ -147,7 +151,8 @@ func (v *view) xmltv(ctx context.Context, to io.Writer, hour time.Time, whole bo
 
 // xmltv returns a channel's line. The title and logo of the catalogue come before those of XMLTV. Media servers find
 // a tuner's channel by the display-name that is its number.
-func (c *channel) xmltv(number string) string {
+// site is where the images are that the origin serves; "": not known.
+func (c *channel) xmltv(site, number string) string {
 	var from guide.Channel
 	if c.filed != nil {
 		from = *c.filed
@@ -157,7 +162,10 @@ func (c *channel) xmltv(number string) string {
 	}
 	from.Names += "<display-name>" + number + "</display-name>"
 	logo := cmp.Or(c.logo.URL, from.Logo)
-	// An image on this origin would need the viewer's token, and the M3U has that.
+	if site != "" && lineup.IsImage(c.Image) {
+		logo, from.Links = strings.TrimRight(site, "/")+c.Image, iconElement.ReplaceAllString(from.Links, "")
+	}
+	// Any other image on this origin would need the viewer's token, and the M3U has that.
 	if icon := `<icon src="` + xmlText(logo) + `"`; logo != "" && !isPath(logo) && !strings.HasPrefix(from.Links, icon) {
 		from.Links = icon + "/>" + from.Links
 	}

@@ -3,7 +3,6 @@ package jobs
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"weir/origin/jobs/internal/tree"

@@ -219,7 +219,7 @@ func (b *originNode) assemble(cfg *config.Origin) (err error) {
 		return err
 	}
 	b.life.background("timers", b.origin.Run)
-	if err := inTurn(cfg, b.sharePast, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.serveRights, b.serveSettings, b.openDirectory, b.runKeys, b.addSecrets, b.addReports, b.openMover, b.serveViewers); err != nil {
+	if err := inTurn(cfg, b.sharePast, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.serveImages, b.serveRights, b.serveSettings, b.openDirectory, b.runKeys, b.addSecrets, b.addReports, b.openMover, b.serveViewers); err != nil {
 		return err
 	}
 	own := admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout, b.scheduler())

@@ -9,18 +9,18 @@ const isURL = (image: string) => /^https?:\/\//i.test(image);
 
 /** loadImage returns an image that the API names by a URL or a path. */
 export async function loadImage(image: string, signal: AbortSignal) {
-if (/^\/(vod|live)\//.test(image)) {
-const response = await fetch(new URL(`page${image}`, document.baseURI), { headers: authorization(), signal });
-if (!response.ok) throw errorOf(response.status, await response.text());
-return response.blob();
-}
-const { type, data } = await body(api.GET("/api/v1/images", { params: { query: { image } }, signal }));
-return new Blob([Uint8Array.from(atob(data), (c) => c.charCodeAt(0))], { type });
+  if (/^\/(vod|live)\//.test(image)) {
+    const response = await fetch(new URL(`page${image}`, document.baseURI), { headers: authorization(), signal });
+    if (!response.ok) throw errorOf(response.status, await response.text());
+    return response.blob();
+  }
+  const { type, data } = await body(api.GET("/api/v1/images", { params: { query: { image } }, signal }));
+  return new Blob([Uint8Array.from(atob(data), (c) => c.charCodeAt(0))], { type });
 }
 
 /** load returns an image as a data URL, since an img element would send no token. */
 async function load(image: string, signal: AbortSignal) {
-signal.throwIfAborted();
+  signal.throwIfAborted();
   const reader = new FileReader();
   reader.readAsDataURL(await loadImage(image, signal));
   await new Promise((resolve) => reader.addEventListener("loadend", resolve));

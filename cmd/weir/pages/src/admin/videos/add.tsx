@@ -176,7 +176,7 @@ export function useAdding() {
             </div>
           </fieldset>
         ))}
-<Doubts all={choice.tree.videos.filter((v) => v.doubt)} />
+        <Doubts all={choice.tree.videos.filter((v) => v.doubt)} />
         <Ignored all={choice.tree.ignored} />
         <Field label="Replace a video of the same name" name="replace" type="checkbox" />
         <Field
@@ -313,11 +313,13 @@ function Found({ videos }: { videos: Schema<"TreeVideo">[] }) {
 }
 
 function Doubts({ all }: { all: Schema<"TreeVideo">[] }) {
-if (!all.length) return null;
-return (<details open={all.length <= 4}>
-<summary>{counted(all.length, "video")} may be there twice</summary>
-<List lines={all.map((v) => [v.path, sentence(v.doubt ?? "")])} />
-</details>);
+  if (!all.length) return null;
+  return (
+    <details open={all.length <= 4}>
+      <summary>{counted(all.length, "video")} may be there twice</summary>
+      <List lines={all.map((v) => [v.path, sentence(v.doubt ?? "")])} />
+    </details>
+  );
 }
 
 function Ignored({ all }: { all: Schema<"IgnoredFile">[] }) {

@@ -41,12 +41,20 @@ export function Folders() {
           </dl>
         </section>
       ))}
-{data?.doubts && (<Card title="Videos that may be there twice">
-<Table label="videos in doubt" rows={data.doubts} id={(d) => d.path} columns={[
-{ title: "File", kind: "title", cell: (d) => d.path },
-{ title: "Name", cell: (d) => d.film },
-{ title: "Reason", kind: "text", cell: (d) => sentence(d.reason) },
-]} /></Card>)}
+      {data?.doubts && (
+        <Card title="Videos that may be there twice">
+          <Table
+            label="videos in doubt"
+            rows={data.doubts}
+            id={(d) => d.path}
+            columns={[
+              { title: "File", kind: "title", cell: (d) => d.path },
+              { title: "Name", cell: (d) => d.film },
+              { title: "Reason", kind: "text", cell: (d) => sentence(d.reason) },
+            ]}
+          />
+        </Card>
+      )}
       <Card title="Ignored files">
         <Table
           label="ignored files"

@@ -1,5 +1,18 @@
 // What apps show of a video or a scheduled channel.
-import { api, body, Card, Field, Form, ImageField, Loaded, type Poll, readOnly, type Schema, usePoll, type Values } from "../ui";
+import {
+  api,
+  body,
+  Card,
+  Field,
+  Form,
+  ImageField,
+  Loaded,
+  type Poll,
+  readOnly,
+  type Schema,
+  usePoll,
+  type Values,
+} from "../ui";
 import { useDraft } from "./shared";
 
 type Props = { kind: "films" | "channels"; name: string };
