@@ -55,12 +55,12 @@ catalog: {max_age: 1s, films: [{name: tones, title: "`+markup+`"}]}
 	token := h.sign("--path /vod/tones/ --ttl 1h")
 	prefix, catalogue := "/t/"+token, h.edges[0]+"/play/?token="+token
 	s := spectate(t, catalogue)
-	const listed = `[...document.querySelectorAll('h3')].map((h) => h.textContent).join() === '` + markup + `' && document.querySelector('.poster img')?.naturalWidth > 0`
+	const listed = `[...new Set([...document.querySelectorAll('.card b')].map((b) => b.textContent))].join() === '` + markup + `' && document.querySelector('.poster img')?.naturalWidth > 0`
 	s.Holds(listed)
 	if index, err := h.get(h.edges[0] + prefix + "/catalog/index.json"); !strings.Contains(index, `"other"`) {
 		t.Errorf("the catalogue lacks the channel that the link does not allow: %v %s", err, index)
 	}
-	s.Do(chromedp.MouseClickXY(s.point(`document.querySelector('.poster')`, 0.5)))
+	s.Click("Play")
 	s.ShowsIn("h1", markup)
 	s.Holds(`document.referrer === ''`)
 	s.usesEveryControl(h)

@@ -38,7 +38,7 @@ func TestThePlayerHasEveryControlWithDASH(t *testing.T) {
 	h := keyedHouse(t, "none")
 	h.operate("vod", "add", h.twoLanguages())
 	s := spectate(t, h.edges[0]+"/play/?format=dash&token="+h.token)
-	s.Do(chromedp.MouseClickXY(s.point(`document.querySelector('.poster')`, 0.5)))
+	s.Click("Play")
 	s.Holds(requested(`index\.mpd`))
 	s.usesEveryControl(h)
 	s.Holds("!" + requested(`\.m3u8\?CMCD`))

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -229,68 +228,4 @@ func TestThePlayersFirstFrame(t *testing.T) {
 	if n := h.metric("e1", `weir_player_requests_total{kind="file"}`); int(n) < 3*2*loads {
 		t.Errorf("%v requests for scripts and styles in %d loads: the cache was not cold", n, 2*loads)
 	}
-}
-
-// The catalogue of a large service opens and searches with a few requests, and shows a few cards.
-func TestTheCatalogueIsFluentWith55000Titles(t *testing.T) {
-	story(t, tier.Players, tier.Timing)
-	type entry map[string]any
-	now := time.Now()
-	programme := func(title string, from, to time.Duration) entry {
-		return entry{"title": title, "start": now.Add(from * time.Minute), "end": now.Add(to * time.Minute)}
-	}
-	entries := func(kind string, from, to int, detailed bool) (all []entry) {
-		for i := from + 1; i <= to; i++ {
-			e := entry{"name": fmt.Sprint(kind, i), "title": fmt.Sprint("Vidéo number ", i)}
-			if kind == "channels" {
-				e["title"], e["number"], e["logo"] = fmt.Sprint("Channel ", i), i, "https://logos.example/1.png"
-			}
-			if detailed {
-				e["duration"], e["now"], e["next"] = 5400, programme(fmt.Sprint("Programme ", i), -time.Duration(i%50), 10), programme("The weather", 10, 15)
-			}
-			all = append(all, e)
-		}
-		return all
-	}
-	origin := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Weir-Catalog", "1")
-		kind, file, paged := strings.Cut(strings.TrimPrefix(r.URL.Path, "/catalog/"), "/")
-		var body any
-		if n, _ := strconv.Atoi(strings.TrimSuffix(file, ".json")); paged {
-			body = map[string]any{kind: entries(kind, 100*(n-1), 100*n, true)}
-		} else if kind == "index.json" {
-			body = map[string]any{"channels": entries("channels", 0, 5000, false), "films": entries("films", 0, 50_000, false)}
-		}
-		_ = json.NewEncoder(w).Encode(body)
-	}))
-	h := playerHouse(t, "")
-	h.reload(t, "e1", h.origin, origin)
-	s := spectate(t, h.edges[0]+"/play/?token="+h.sign("--path /live/ --path /vod/"))
-	s.Shows("Channels 5,000", "Videos 50,000", "Programme 20", "1 h 30 min")
-	s.Screenshots("catalogue")
-	s.Holds(`document.querySelectorAll('li').length === 40 && performance.getEntriesByType('resource').filter((r) => r.name.includes('/catalog/')).length === 3`)
-	s.Click("Show more channels")
-	s.Shows("Programme 60")
-
-	slowest := chromium.Await[float64](s.Page, `(async () => {
-		const field = document.querySelector('input');
-		let slowest = 0;
-		for (const letter of 'VIDEO 49999') {
-			const began = performance.now();
-			field.value += letter;
-			field.dispatchEvent(new Event('input'));
-			await new Promise((done) => requestAnimationFrame(() => setTimeout(done)));
-			slowest = Math.max(slowest, performance.now() - began);
-		}
-		return slowest;
-	})()`)
-	t.Logf("the slowest key took %.0f ms", slowest)
-	tier.AtMost(t, "from a key to the results, ms", slowest, 100)
-	s.Shows("Videos 1", "Vidéo number 49999", "1 h 30 min")
-	s.Hides("Channel 1")
-	s.Holds(`!void (document.querySelector('input').focus(), document.querySelector('input').select())`)
-	s.Keys("channel 4321")
-	s.Shows("Programme 4321")
-	s.Keys("x")
-	s.Shows("No channel or video matches “channel 4321x”.")
 }

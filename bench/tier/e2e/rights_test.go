@@ -152,7 +152,7 @@ func TestSettingRightsInChromium(t *testing.T) {
 	s.Fill("Name", "ann")
 	s.Fill("Password", "secret12")
 	s.Click("Log in")
-	s.Shows("Log out")
+	s.Shows("Account ann")
 	s.Go(n.Viewers + "/play/vod/blue")
 	s.Shows("This is not available in your country")
 }

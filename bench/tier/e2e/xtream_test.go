@@ -206,6 +206,7 @@ func TestASubscriberLogsInToTheViewersPage(t *testing.T) {
 	p.Go(s.Viewers + "/play/vod/premium")
 	p.Shows("Your subscription does not include this")
 	p.Go(s.Viewers + "/play/")
+	p.Click("Account")
 	p.Click("Log out")
 	p.Shows("Log in to watch")
 
@@ -219,7 +220,7 @@ func TestASubscriberLogsInToTheViewersPage(t *testing.T) {
 	p.Shows("Log in to watch")
 
 	p.Go(s.Viewers + ann.Link)
-	p.Shows("News 24", "Log out")
+	p.Shows("News 24", "Account ann")
 	p.Holds(`location.pathname === '/play/' && !location.hash`)
 }
 

@@ -123,6 +123,8 @@ func (s *service) startViewers() {
 		s.players = append(s.players, startPlayer(s, name, public+path))
 	}
 	s.browser = chromium.Visit(s, public+s.subscriber)
+	s.browser.Holds(`localStorage.getItem("weir-account")`)
+	s.browser.Go(public + "/play/?view=account")
 	s.browser.Shows("Log out")
 	s.browser.Go(public + "/play/live/pay")
 	s.browser.Plays()

@@ -221,6 +221,7 @@ func (p *proxied) watch(site string) {
 	b.Fill("Password", "tu/lips")
 	b.Click("Log in")
 	b.Holds(`document.querySelector('.poster img')?.naturalWidth > 0`)
+	b.Click("Account")
 	b.Click("Log out")
 	b.Shows("Log in to watch")
 	b.Go(site + p.link)

@@ -4,6 +4,10 @@ const circle = "M3 12a9 9 0 1 0 18 0a9 9 0 1 0-18 0";
 const paths = {
   overview: "M4 4h7v9H4zM15 4h5v5h-5zM15 13h5v7h-5zM4 17h7v3H4z",
   channel: "M3 8h18v12H3zM8 3l4 5 4-5",
+  home: "M4 11l8-7 8 7v9h-5v-6H9v6H4z",
+  guide: "M3 5h18v14H3zM3 12h18M10 5v7M15 12v7",
+  movies: "M4 4h16v16H4zM8 4v16M16 4v16M4 9h4M4 15h4M16 9h4M16 15h4",
+  series: "M3 10h18v10H3zM5 7h14M8 4h8",
   video: "M3 5h18v14H3zM10 9l5 3-5 3z",
   calendar: "M4 6h16v15H4zM4 11h16M8 3v5M16 3v5",
   clock: `${circle}M12 7v5l3 2`,

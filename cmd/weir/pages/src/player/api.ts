@@ -85,7 +85,7 @@ export function useAPI<T>(path: Path<T> | undefined, seconds = 300): Reading<T> 
   return ((own.path === path ? own.reading : readings.get(path ?? "")) ?? {}) as Reading<T>;
 }
 
-export const idOf = ({ kind, name }: { kind: string; name: string }) => `${kind}/${name}`;
+export { idOf } from "./merge.ts";
 
 /** Returns the URL of a poster or logo. One on another host is not loaded. */
 export const imageURL = (path?: string) => (path?.match(/^\/[^/]/) ? edgeURL(path) : undefined);

@@ -2,7 +2,7 @@
 
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import { pageURL, setAccount } from "./link.ts";
+import { account, pageURL, setAccount } from "./link.ts";
 import { forgetDevice } from "./memory.ts";
 import type { Problem } from "./problem.ts";
 import { service } from "./service.ts";
@@ -24,7 +24,9 @@ export function useLogin(problem: Problem): boolean {
   return offered || (helps && !service.value);
 }
 
+/** A child cannot log out, since that would end the age limit without the PIN. */
 export function LogOut() {
+  if (account?.household?.child) return null;
   const logOut = () => {
     forgetDevice();
     setAccount(undefined, pageURL());

@@ -1,7 +1,10 @@
+import { signal } from "@preact/signals";
+import { useEffect } from "preact/hooks";
 import { Icon } from "../../design/icons.tsx";
 import { type Entry, endpoint, useAPI } from "../api.ts";
 import { pageURL } from "../link.ts";
 import { favourites, toContinue } from "../memory.ts";
+import { copyIsRecent } from "../sync.ts";
 import { placeOf } from "../texts/format.ts";
 import { t } from "../texts/texts.ts";
 import { useEntries } from "./lookup.ts";
@@ -13,11 +16,15 @@ import { openURL, playURL, viewURL } from "./urls.ts";
 /** More titles are looked up than a row shows, since some may be gone. */
 const lookedUp = 30;
 
+/** Whether the profile has been read once. Before that, the first button might change its title under the focus. */
+const remembers = signal(false);
+
 export function Home() {
+  useEffect(() => void copyIsRecent().then(() => (remembers.value = true)), []);
   const { data: home, problem } = useAPI(endpoint("home"), 60);
   const begun = useEntries(toContinue().slice(0, lookedUp));
   const liked = useEntries(favourites().slice(0, lookedUp));
-  if (!home || !(begun.data || begun.problem)) return <Pending problem={problem} />;
+  if (!home || !remembers.value || !(begun.data || begun.problem)) return <Pending problem={problem} />;
   const rows = [
     { heading: t("home.continue"), entries: begun.data, wide: true, urlOf: playURL, all: viewURL("history") },
     { heading: t("view.favourites"), entries: liked.data, wide: true, all: viewURL("favourites") },
@@ -33,7 +40,7 @@ export function Home() {
       {featured?.entries?.[0] ? (
         <Featured why={featured.heading} entry={featured.entries[0]} />
       ) : (
-        <Empty glyph="live" text={t("home.empty")}>
+        <Empty icon="channel" text={t("home.empty")}>
           <Contact />
         </Empty>
       )}

@@ -22,7 +22,7 @@ export function Favourites() {
       <div class="view-head">
         <Heading text={t("view.favourites")} />
       </div>
-      {data.length === 0 && <Empty glyph="heart" text={t("favourites.empty")} />}
+      {data.length === 0 && <Empty icon="heart" text={t("favourites.empty")} />}
       <Windowed total={data.length} itemAt={(i) => data[i]} layout={wideCards} render={favourite} />
     </>
   );
@@ -56,7 +56,7 @@ export function History() {
           <Confirmed verb={t("history.clear")} question={t("history.question")} submit={clearHistory} />
         )}
       </section>
-      {data?.length === 0 && <Empty glyph="again" text={t(keepsHistory.value ? "history.empty" : "history.off")} />}
+      {data?.length === 0 && <Empty icon="again" text={t(keepsHistory.value ? "history.empty" : "history.off")} />}
       {data ? (
         <Windowed total={data.length} itemAt={(i) => data[i]} layout={strips} render={watched} />
       ) : (

@@ -1,14 +1,14 @@
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { Icon } from "../../design/icons.tsx";
 import { endpoint, type Schema, useAPI } from "../api.ts";
 import { moveFocus } from "../remote/focus.ts";
 import { navigate, param } from "../router.ts";
-import { clock, day } from "../texts/format.ts";
 import { t } from "../texts/texts.ts";
-import { Card, Row, Shelf } from "./ui/cards.tsx";
-import { Glyph } from "./ui/glyph.tsx";
+import { Broadcasts } from "./live/broadcasts.tsx";
+import { Row } from "./ui/cards.tsx";
 import { Empty, Heading, Pending } from "./ui/states.tsx";
 import { useSettled } from "./ui/windowed.tsx";
-import { programmeURL, viewURL } from "./urls.ts";
+import { viewURL } from "./urls.ts";
 
 /** The API takes 200 bytes, and a field counts units of up to three. */
 const maxLength = 66;
@@ -34,7 +34,7 @@ export function Search() {
           moveFocus("down"); // That also closes the screen's keyboard.
         }}
       >
-        <Glyph name="search" />
+        <Icon name="search" />
         <input
           ref={field}
           id="search"
@@ -47,34 +47,19 @@ export function Search() {
           onInput={(event) => setTyped(event.currentTarget.value)}
         />
       </form>
-      {q ? (results ?? <Pending problem={problem} />) : <Empty glyph="search" text={t("search.hint")} />}
+      {q ? (results ?? <Pending problem={problem} />) : <Empty icon="search" text={t("search.hint")} />}
     </>
   );
 }
 
 function Results({ q, found }: { q: string; found: Schema<"Results"> }) {
-  if (!Object.values(found).some((list) => list.length)) return <Empty glyph="search" text={t("search.none", { q })} />;
+  if (!Object.values(found).some((list) => list.length)) return <Empty icon="search" text={t("search.none", { q })} />;
   return (
     <>
       <Row heading={t("list.channels")} entries={found.channels} wide />
       <Row heading={t("view.movies")} entries={found.movies} />
       <Row heading={t("view.series")} entries={found.series} />
-      {found.programmes.length > 0 && (
-        <Shelf heading={t("list.programmes")} wide>
-          {found.programmes.map(({ channel, programme }) => (
-            <li key={`${channel.name} ${programme.start}`}>
-              <Card
-                entry={{ ...channel, now: undefined }}
-                list={`at-${programme.start}`}
-                wide
-                href={programmeURL(channel, programme)}
-                title={programme.title}
-                facts={[day(1000 * programme.start), clock(1000 * programme.start), channel.title]}
-              />
-            </li>
-          ))}
-        </Shelf>
-      )}
+      <Broadcasts heading={t("list.programmes")} broadcasts={found.programmes} />
       <Row heading={t("list.episodes")} entries={found.episodes} wide />
     </>
   );

@@ -32,6 +32,7 @@ export function length(seconds: number): string {
   const minutes = Math.round(seconds / 60);
   if (seconds < 60) return t("time.seconds", { seconds: Math.round(seconds) });
   if (minutes < 60) return t("time.minutes", { minutes });
+  if (minutes % 60 === 0) return t("time.wholeHours", { hours: minutes / 60 });
   return t("time.hours", { hours: Math.floor(minutes / 60), minutes: minutes % 60 });
 }
 

@@ -3,22 +3,21 @@ import { account } from "../../link.ts";
 import { LogOut } from "../../login.tsx";
 import { keepsHistory } from "../../memory.ts";
 import { t } from "../../texts/texts.ts";
-import { Glyph } from "../ui/glyph.tsx";
 import { Contact, Heading } from "../ui/states.tsx";
 import { viewURL } from "../urls.ts";
 import { Avatar } from "./choose.tsx";
 import { currentProfile, household } from "./profiles.ts";
 
-/** Leads to all that is the viewer's own. A child cannot log out, since that would end the age limit without the PIN. */
+/** Leads to all that is the viewer's own. */
 export function Account() {
   const profile = currentProfile();
   const name = profile?.name || account?.name;
   const isAdult = account && !household.value?.child;
   const items = [
     { view: "profiles", text: t("profiles.switch"), icon: <Icon name="viewers" />, shown: household.value },
-    { view: "favourites", text: t("view.favourites"), icon: <Glyph name="heart" />, shown: true },
+    { view: "favourites", text: t("view.favourites"), icon: <Icon name="heart" />, shown: true },
     { view: "history", text: t("view.history"), icon: <Icon name="clock" />, shown: keepsHistory.value },
-    { view: "link", text: t("code.heading"), icon: <Glyph name="live" />, shown: isAdult },
+    { view: "link", text: t("code.heading"), icon: <Icon name="channel" />, shown: isAdult },
     { view: "pin", text: t("pin.change"), icon: <Icon name="lock" />, shown: isAdult && household.value?.has_pin },
   ];
   return (

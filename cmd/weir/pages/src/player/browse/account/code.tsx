@@ -22,6 +22,7 @@ function useCode(onConfirmed: (account: Account) => void) {
     let issued: { code: string; secret: string; interval: number } | undefined;
     const poll = async () => {
       if (stopped) return;
+      if (document.hidden) return void setTimeout(poll, 1000);
       let pause = retryPause;
       try {
         issued ??= await post("login/code", undefined, { anonymous: true });

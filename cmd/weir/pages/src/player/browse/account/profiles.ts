@@ -1,6 +1,7 @@
 // The subscriber's profiles. The device keeps the list with the account, for when the origins are away.
 
 import { signal } from "@preact/signals";
+import { useEffect } from "preact/hooks";
 import { endpoint, get, type Schema } from "../../api.ts";
 import { account, keepAccount, pageURL, setAccount } from "../../link.ts";
 import { problemOf } from "../../problem.ts";
@@ -43,8 +44,17 @@ export function setHousehold(list: Household | undefined) {
   else keepAccount({ household: list });
 }
 
-export async function loadProfiles() {
-  if (!account) return;
+/** Follows the edge's list, so that a lower age limit also reaches a television that is never turned off. */
+export function useProfiles() {
+  useEffect(() => {
+    if (!account) return;
+    loadProfiles();
+    const timer = setInterval(() => document.hidden || loadProfiles(), 300_000);
+    return () => clearInterval(timer);
+  }, []);
+}
+
+async function loadProfiles() {
   try {
     setHousehold(await get(endpoint("profiles")));
   } catch (error) {

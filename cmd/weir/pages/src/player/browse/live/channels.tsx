@@ -23,7 +23,7 @@ export function Channels() {
           itemsOf={(page) => page.titles}
           layout={wideCards}
           render={card}
-          empty={<Empty glyph="live" text={t("list.empty")} />}
+          empty={<Empty icon="channel" text={t("list.empty")} />}
         />
       </ByGenre>
     </>

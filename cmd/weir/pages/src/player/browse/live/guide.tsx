@@ -29,8 +29,7 @@ export function Guide() {
   const { span, present } = useWindowAndClock();
   const group = param("genre");
   const asked = Number(param("from"));
-  const [opened] = useState(present);
-  const from = floor(Math.abs(asked - present) < 400 * aDay ? asked : opened, halfHour);
+  const from = floor(Math.abs(asked - present) < 400 * aDay ? asked : present, halfHour);
   const to = from + span;
   const shift = (seconds: number) => navigate(changedURL({ from: from + seconds }), { replace: true });
   const cursor = useGridKeys(from, to, shift);
@@ -46,11 +45,7 @@ export function Guide() {
         <Heading text={t("view.guide")} />
         <Chips label={t("guide.day")}>
           <Chip text={t("guide.dayBefore")} to={{ from: from - aDay }} />
-          <Chip
-            text={t("guide.now")}
-            to={{ from: floor(present, halfHour) }}
-            current={from <= present && present < to}
-          />
+          <Chip text={t("guide.now")} to={{ from: undefined }} current={from <= present && present < to} />
           <Chip text={t("guide.dayAfter")} to={{ from: from + aDay }} />
         </Chips>
       </div>
@@ -64,7 +59,7 @@ export function Guide() {
             limit={40}
             layout={rows}
             render={render}
-            empty={<Empty glyph="guide" text={t("list.empty")} />}
+            empty={<Empty icon="guide" text={t("list.empty")} />}
           />
         </div>
       </ByGenre>

@@ -1,6 +1,7 @@
 // The arrows in the grid follow time, not distance: up and down keep the moment, and the window moves at its ends.
 
-import { useRef } from "preact/hooks";
+import { type Signal, useSignal } from "@preact/signals";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { focus } from "../../remote/focus.ts";
 import { now } from "../../service.ts";
 import { rightToLeft } from "../../texts/texts.ts";
@@ -10,9 +11,13 @@ import { useKeys } from "../shell/remote.ts";
 export interface Cursor {
   time: number;
   channel?: string;
+  /** Moving all rows takes a television too long for one frame, so the row with the focus moves ahead of the others. */
+  lead: Signal<{ channel?: string; from: number } | undefined>;
 }
 
 const step = 3600;
+/** The milliseconds after which the other rows follow the lead. */
+const catchUp = 100;
 const aDay = 86_400;
 
 /** Returns the slot of a row that has a time, or else its last. */
@@ -22,16 +27,25 @@ export function slotAt(row: Element | null | undefined, time: number): HTMLEleme
 }
 
 export function useGridKeys(from: number, to: number, shift: (seconds: number) => void): Cursor {
-  const cursor = useRef<Cursor>({ time: now() }).current;
+  const lead: Cursor["lead"] = useSignal(undefined);
+  const cursor = useRef<Cursor>({ time: now(), lead }).current;
+  const timer = useRef(0);
+  useLayoutEffect(() => () => clearTimeout(timer.current), []);
   useKeys(
     (key, slot) => {
       cursor.channel = undefined;
       if (!slot.dataset.to) return false;
       const [start, end] = [Number(slot.dataset.from), Number(slot.dataset.to)];
       if (cursor.time < start || cursor.time >= end) cursor.time = start;
+      const ahead = (lead.peek()?.from ?? from) - from;
       const moveWindow = (seconds: number, time: number) => {
         Object.assign(cursor, { time, channel: slot.parentElement?.dataset.channel });
-        shift(seconds);
+        lead.value = { channel: cursor.channel, from: from + ahead + seconds };
+        clearTimeout(timer.current);
+        timer.current = setTimeout(() => {
+          lead.value = undefined;
+          shift(ahead + seconds);
+        }, catchUp);
         return true;
       };
       switch (key) {
@@ -39,13 +53,14 @@ export function useGridKeys(from: number, to: number, shift: (seconds: number) =
         case "down": {
           const row = slot.closest("[data-row]");
           const next = slotAt(key === "up" ? row?.previousElementSibling : row?.nextElementSibling, cursor.time);
+          cursor.channel = next?.parentElement?.dataset.channel;
           focus(next);
           return !!next;
         }
         case rightToLeft ? "right" : "left":
-          return !slot.previousElementSibling && moveWindow(-step, from - 1);
+          return !slot.previousElementSibling && moveWindow(-step, from + ahead - 1);
         case rightToLeft ? "left" : "right":
-          return !slot.nextElementSibling && moveWindow(step, to);
+          return !slot.nextElementSibling && moveWindow(step, to + ahead);
         case "rewind":
           return moveWindow(-aDay, cursor.time - aDay);
         case "forward":

@@ -1,14 +1,14 @@
 import { Icon } from "../../../design/icons.tsx";
-import { endpoint, useAPI } from "../../api.ts";
+import { type Entry, endpoint, useAPI } from "../../api.ts";
 import { param } from "../../router.ts";
 import { now } from "../../service.ts";
 import { day, length } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { Facts, timesOf } from "../ui/cards.tsx";
-import { Glyph } from "../ui/glyph.tsx";
 import { Favourite, Hero, Play, StartOver, Synopsis } from "../ui/hero.tsx";
 import { Heading, PendingTitle } from "../ui/states.tsx";
 import { playURL } from "../urls.ts";
+import { Broadcasts } from "./broadcasts.tsx";
 
 /** Shows a programme, and the ways to watch it. */
 export function ProgrammeDetails() {
@@ -21,34 +21,43 @@ export function ProgrammeDetails() {
   const { start, end, url } = programme;
   const isOn = start <= now() && now() < end;
   return (
-    <Hero entry={{ ...channel, now: isOn ? programme : undefined }}>
-      <p class="eyebrow">
-        <Facts of={[channel.number, channel.title]} />
-      </p>
-      <Heading text={programme.title} />
-      <p class="dim">
-        <Facts of={[day(1000 * start), timesOf(programme), length(end - start)]} />
-      </p>
-      {!isOn && !url && <p>{t(start > now() ? "live.notYet" : "live.notKept")}</p>}
-      <div class="actions" data-row>
-        {!isOn && url && (
-          <a id="play" class="button primary" href={playURL(channel, start)}>
-            <Icon name="play" />
-            {t("title.play")}
-          </a>
-        )}
-        {isOn ? (
-          <Play entry={channel} />
-        ) : (
-          <a id="live" class="button" href={playURL(channel)}>
-            <Glyph name="live" />
-            {t("live.watch")}
-          </a>
-        )}
-        {isOn && url && <StartOver entry={channel} start={start} />}
-        <Favourite entry={channel} />
-      </div>
-      <Synopsis text={programme.description} />
-    </Hero>
+    <>
+      <Hero entry={{ ...channel, now: isOn ? programme : undefined }}>
+        <p class="eyebrow">
+          <Facts of={[channel.number, channel.title]} />
+        </p>
+        <Heading text={programme.title} />
+        <p class="dim">
+          <Facts of={[day(1000 * start), timesOf(programme), length(end - start)]} />
+        </p>
+        {!isOn && !url && <p>{t(start > now() ? "live.notYet" : "live.notKept")}</p>}
+        <div class="actions" data-row>
+          {!isOn && url && (
+            <a id="play" class="button primary" href={playURL(channel, start)}>
+              <Icon name="play" />
+              {t("title.play")}
+            </a>
+          )}
+          {isOn ? (
+            <Play entry={channel} />
+          ) : (
+            <a id="live" class="button" href={playURL(channel)}>
+              <Icon name="channel" />
+              {t("live.watch")}
+            </a>
+          )}
+          {isOn && url && <StartOver entry={channel} start={start} />}
+          <Favourite entry={channel} />
+        </div>
+        <Synopsis text={programme.description} />
+      </Hero>
+      <Afterwards channel={channel} from={end} />
+    </>
   );
+}
+
+function Afterwards({ channel, from }: { channel: Entry; from: number }) {
+  const row = useAPI(endpoint("grid", { channel: channel.name, from, to: from + 8 * 3600 })).data?.rows[0];
+  const broadcasts = row?.programmes.slice(0, 20).map((programme) => ({ channel, programme })) ?? [];
+  return <Broadcasts heading={t("live.afterwards")} broadcasts={broadcasts} />;
 }

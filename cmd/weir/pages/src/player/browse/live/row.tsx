@@ -1,12 +1,13 @@
+import { useComputed } from "@preact/signals";
 import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
+import { Icon } from "../../../design/icons.tsx";
 import { type Entry, imageURL, type Programme, type Schema } from "../../api.ts";
 import { rightToLeft, t } from "../../texts/texts.ts";
 import { timesOf } from "../ui/cards.tsx";
-import { Glyph } from "../ui/glyph.tsx";
 import { Image } from "../ui/images.tsx";
 import { playURL, programmeURL } from "../urls.ts";
 import { type Cursor, slotAt } from "./keys.ts";
-import { slotsOf } from "./slots.ts";
+import { type Slot, slotsOf } from "./slots.ts";
 
 export type Row = Schema<"GridRow">;
 
@@ -24,41 +25,70 @@ interface Props extends Row {
 }
 
 /** Shows one channel of the grid. */
-export function GridRow({ channel, programmes, from, to, present, cursor }: Props) {
+export function GridRow({ channel, programmes, present, cursor, ...shown }: Props) {
+  const lead = useComputed(() => (cursor.lead.value?.channel === channel.name ? cursor.lead.value : undefined));
+  const from = lead.value?.from ?? shown.from;
+  const to = from + shown.to - shown.from;
   const element = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
-    if (cursor.channel === channel.name) slotAt(element.current, cursor.time)?.focus({ preventScroll: true });
+    const hasFocus = cursor.channel === channel.name && document.activeElement?.matches("body, .epg-slot");
+    if (hasFocus) slotAt(element.current, cursor.time)?.focus({ preventScroll: true });
   });
   const station = useMemo(() => <Station channel={channel} />, [channel]);
   return (
     <div class="epg-row">
       {station}
       <div ref={element} class="epg-slots" data-channel={channel.name}>
-        {slotsOf(programmes, from, to).map(({ programme, ...slot }) => {
-          const start = programme?.start ?? slot.from;
-          return (
-            <a
-              key={start}
-              id={`slot/${channel.name}/${start}`}
-              class={`epg-slot ${stateOf(programme, present)}`}
-              style={spanStyle(slot, from, to)}
-              href={programme ? programmeURL(channel, programme) : playURL(channel)}
-              data-from={slot.from}
-              data-to={slot.to}
-            >
-              <b class="clipped" dir="auto">
-                {programme?.title ?? t("guide.unknown")}
-              </b>
-              {programme && (
-                <small class="clipped">
-                  {programme.url && <Glyph name="again" />} {timesOf(programme)}
-                </small>
-              )}
-            </a>
-          );
-        })}
+        {slotsOf(programmes, from, to).map((slot) => (
+          <SlotLink
+            key={slot.programme?.start ?? slot.from}
+            {...slot}
+            channel={channel}
+            style={spanStyle(slot, from, to)}
+            state={stateOf(slot.programme, present)}
+          />
+        ))}
       </div>
     </div>
+  );
+}
+
+interface SlotProps extends Slot<Programme> {
+  channel: Entry;
+  style: ReturnType<typeof spanStyle>;
+  state: string;
+}
+
+/** When the window moves, most slots only change their place. */
+function SlotLink({ channel, programme, from, to, style, state }: SlotProps) {
+  const href = useMemo(() => (programme ? programmeURL(channel, programme) : playURL(channel)), [channel, programme]);
+  const label = useMemo(() => <Label programme={programme} />, [programme]);
+  return (
+    <a
+      id={`slot/${channel.name}/${programme?.start ?? from}`}
+      class={`epg-slot ${state}`}
+      style={style}
+      href={href}
+      data-from={from}
+      data-to={to}
+    >
+      {label}
+    </a>
+  );
+}
+
+function Label({ programme }: { programme?: Programme }) {
+  return (
+    <>
+      <b class="clipped" dir="auto">
+        {programme?.title ?? t("guide.unknown")}
+      </b>
+      {programme && (
+        <small class="clipped">
+          {programme.url && <Icon name="again" />} {timesOf(programme)}
+        </small>
+      )}
+    </>
   );
 }
 

@@ -3,10 +3,8 @@
 import "../ui/ui.css";
 import "./shell.css";
 import type { ComponentChildren, ComponentType } from "preact";
-import { useEffect } from "preact/hooks";
 import { endpoint, type Schema, useAPI } from "../../api.ts";
 import { account } from "../../link.ts";
-import { usePrefetch } from "../../loading.ts";
 import { needsLogin, offersLogin } from "../../login.tsx";
 import { isRefusal } from "../../problem.ts";
 import { param } from "../../router.ts";
@@ -18,7 +16,7 @@ import { ConfirmCode } from "../account/code.tsx";
 import { EditProfile } from "../account/edit.tsx";
 import { Login } from "../account/login.tsx";
 import { ChangePIN } from "../account/pin.tsx";
-import { loadProfiles, mayChoose, mustChoose } from "../account/profiles.ts";
+import { mayChoose, mustChoose, useProfiles } from "../account/profiles.ts";
 import { Home } from "../home.tsx";
 import { Channels } from "../live/channels.tsx";
 import { Guide } from "../live/guide.tsx";
@@ -32,12 +30,13 @@ import { Library } from "../videos/library.tsx";
 import { Dial } from "./dial.tsx";
 import { Header } from "./header.tsx";
 import { useKeptPlace } from "./place.ts";
-import { useRemoteControl, useStirred } from "./remote.ts";
+import { Prefetch } from "./prefetch.ts";
+import { useRemoteControl } from "./remote.ts";
 
 const views = new Map<string, ComponentType>([
   ["live", Channels],
   ["guide", Guide],
-  ["programme", ProgrammeDetails],
+  ["programme", () => <ProgrammeDetails key={param("at")} />],
   ["movies", () => <Library list="movies" />],
   ["series", () => <Library list="series" />],
   ["details", () => <VideoDetails key={`${param("series")}/${param("video")}`} />],
@@ -57,8 +56,7 @@ const subscribersViews = new Map<string, ComponentType>([
 
 export function App() {
   const { data: home, problem } = useAPI(endpoint("home"), 60);
-  useEffect(() => void loadProfiles(), []);
-  usePrefetch(useStirred() && !!home);
+  useProfiles();
 
   const view = currentView();
   const wantsLogin = view === "login" || (subscribersViews.has(view) && !account);
@@ -94,6 +92,7 @@ function Shell({ counts, children }: { counts?: Schema<"Counts">; children: Comp
         {children}
         {!!counts?.channels && <Dial />}
       </main>
+      {counts && <Prefetch />}
     </div>
   );
 }

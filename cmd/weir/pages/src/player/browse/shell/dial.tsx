@@ -35,7 +35,7 @@ export function Dial() {
   }, [digits, known, channel, confirmed]);
   if (!digits) return null;
   return (
-    <p class="dialled" role="status">
+    <p class="channel-number" role="status">
       <b>{digits}</b> <bdi>{data && (channel?.title ?? t("live.noSuchNumber"))}</bdi>
     </p>
   );

@@ -1,3 +1,4 @@
+import { Icon } from "../../../design/icons.tsx";
 import type { Schema } from "../../api.ts";
 import { account, subPath } from "../../link.ts";
 import { offersLogin } from "../../login.tsx";
@@ -5,7 +6,6 @@ import { service } from "../../service.ts";
 import { t } from "../../texts/texts.ts";
 import { Avatar } from "../account/choose.tsx";
 import { currentProfile } from "../account/profiles.ts";
-import { Glyph } from "../ui/glyph.tsx";
 import { Image } from "../ui/images.tsx";
 import { currentView, viewURL } from "../urls.ts";
 
@@ -38,7 +38,7 @@ function Sections({ channels, movies, series }: Schema<"Counts">) {
       <div class="sections">
         {sections.map((view) => (
           <a key={view} {...link(view)}>
-            <Glyph name={view} />
+            <Icon name={view === "live" ? "channel" : view} />
             <span>{t(`view.${view}`)}</span>
           </a>
         ))}

@@ -1,6 +1,6 @@
 // What a remote control's keys do while the viewer browses.
 
-import { useEffect, useLayoutEffect, useState } from "preact/hooks";
+import { useLayoutEffect } from "preact/hooks";
 import { focus, moveFocus } from "../../remote/focus.ts";
 import { type Direction, isDirection, type Key, keyOf } from "../../remote/keys.ts";
 import { back, navigate } from "../../router.ts";
@@ -12,6 +12,7 @@ export function useKeys(use: (key: Key, target: HTMLElement) => boolean, { first
   useLayoutEffect(() => {
     const listen = (event: KeyboardEvent) => {
       const key = keyOf(event);
+      if (event.repeat && (key === "back" || key === "ok")) event.preventDefault(); // It would run through the views.
       if (key && !event.defaultPrevented && use(key, document.activeElement as HTMLElement)) event.preventDefault();
     };
     addEventListener("keydown", listen, first);
@@ -74,18 +75,4 @@ function turnPage(sign: number, from: HTMLElement) {
   const { left, top, width, height } = from.getBoundingClientRect();
   scrollBy(0, sign * row * Math.max(1, Math.floor(innerHeight / row) - 1));
   requestAnimationFrame(() => focus(document.elementFromPoint(left + width / 2, top + height / 2)?.closest("a")));
-}
-
-/** Returns whether the viewer has pressed or pointed at anything. */
-export function useStirred(): boolean {
-  const [stirred, setStirred] = useState(false);
-  useEffect(() => {
-    const stir = () => setStirred(true);
-    const types = ["keydown", "pointerover"];
-    for (const type of types) addEventListener(type, stir, { once: true });
-    return () => {
-      for (const type of types) removeEventListener(type, stir);
-    };
-  }, []);
-  return stirred;
 }

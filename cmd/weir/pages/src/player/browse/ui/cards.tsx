@@ -58,7 +58,7 @@ export function Card({ entry, list, wide, href, title, facts }: CardProps) {
       <Art entry={entry} wide={wide}>
         <Progress entry={entry} />
       </Art>
-      <b class="clipped" dir="auto">
+      <b class={wide ? "clipped" : "two-lines"} dir="auto">
         {title ?? entry.now?.title ?? entry.title}
       </b>
       <small class="clipped">

@@ -50,8 +50,8 @@ export function ByGenre({ list, children }: { list: keyof Schema<"Genres">; chil
     <>
       {names.length > 0 && (
         <Chips label={label}>
-          <Chip text={t("list.all")} to={choice()} current={!chosen && !showsAll} />
           {genres.length > inRow && <Chip text={`${label}…`} to={{ all: 1 }} current={showsAll} />}
+          <Chip text={t("list.all")} to={choice()} current={!chosen && !showsAll} />
           {!showsAll &&
             names.map((name) => <Chip key={name} text={name} to={choice(name)} current={name === chosen} />)}
         </Chips>

@@ -8,12 +8,11 @@ import { placeOf } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { playURL } from "../urls.ts";
 import { Progress } from "./cards.tsx";
-import { Glyph } from "./glyph.tsx";
 import { Art, tint } from "./images.tsx";
 
 export function Hero({ entry, children }: { entry: Entry; children: ComponentChildren }) {
   return (
-    <section class="hero" style={tint(entry)} data-lrud-consider-container-distance>
+    <section class="hero" style={tint(entry)}>
       <div class={`hero-art ${entry.kind === "live" ? "of-wide" : ""}`}>
         <Art entry={entry} wide={entry.kind === "live"}>
           <Progress entry={entry} />
@@ -49,7 +48,7 @@ export function Play({ entry }: { entry: Entry }) {
 export function StartOver({ entry, start }: { entry: Entry; start: number }) {
   return (
     <a id="start-over" class="button" href={playURL(entry, start)}>
-      <Glyph name="again" />
+      <Icon name="again" />
       {t("title.startOver")}
     </a>
   );
@@ -59,7 +58,7 @@ export function Favourite({ entry }: { entry: Entry }) {
   const on = isFavourite(entry);
   return (
     <button type="button" id="favourite" aria-pressed={on} onClick={() => setFavourite(entry, !on)}>
-      <Glyph name="heart" />
+      <Icon name="heart" />
       {t(entry.kind === "live" ? "live.favourite" : "title.favourite")}
     </button>
   );

@@ -2,14 +2,13 @@
 
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
-import { Icon } from "../../../design/icons.tsx";
+import { Icon, type IconName } from "../../../design/icons.tsx";
 import { explain } from "../../explain.ts";
 import { LogOut, useLogin } from "../../login.tsx";
 import { isRefusal, type Problem } from "../../problem.ts";
 import { service } from "../../service.ts";
 import { t } from "../../texts/texts.ts";
 import { viewURL } from "../urls.ts";
-import { Glyph, type GlyphName } from "./glyph.tsx";
 
 /** Names the view, also in the browser's tab. */
 export function Heading({ text, unseen }: { text: string; unseen?: boolean }) {
@@ -24,10 +23,10 @@ export function Heading({ text, unseen }: { text: string; unseen?: boolean }) {
   );
 }
 
-export function Empty({ glyph, text, children }: { glyph: GlyphName; text: string; children?: ComponentChildren }) {
+export function Empty({ icon, text, children }: { icon: IconName; text: string; children?: ComponentChildren }) {
   return (
     <div class="vacant" role="status">
-      <Glyph name={glyph} />
+      <Icon name={icon} />
       <p>{text}</p>
       {children}
     </div>

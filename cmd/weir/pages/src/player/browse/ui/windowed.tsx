@@ -11,17 +11,16 @@ export type Layout = (width: number) => { columns: number; height: number };
 /** The space between columns, as in ui.css. */
 const gap = 1;
 
-/** Lays out cards of at least a width, whose images have a ratio of height to width. */
-function cards(least: number, ratio: number, onPhone: number): Layout {
-  const caption = 4.3;
+/** Lays out cards of at least a width, whose images have a ratio of height to width, and a caption below. A phone has so many columns. */
+function cards({ least, ratio, onPhone, caption }: Record<"least" | "ratio" | "onPhone" | "caption", number>): Layout {
   return (width) => {
     const columns = Math.min(10, Math.max(onPhone, Math.floor((width + gap) / (least + gap))));
     return { columns, height: ((width + gap) / columns - gap) * ratio + caption };
   };
 }
 
-export const uprightCards = cards(8.5, 3 / 2, 3);
-export const wideCards = cards(12, 9 / 16, 2);
+export const uprightCards = cards({ least: 8.5, ratio: 3 / 2, onPhone: 3, caption: 5.2 });
+export const wideCards = cards({ least: 12, ratio: 9 / 16, onPhone: 2, caption: 4.3 });
 
 /** The rows beyond each end of the screen, to which the focus can move before the list has followed. */
 const spareRows = 2;
@@ -41,13 +40,26 @@ interface WindowProps<T> extends Props<T> {
 
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
 
-export function Windowed<T>({ total, itemAt, layout, render, onMiddle }: WindowProps<T>) {
+/** Follows a list's columns, the pixels of its rows, and the row at the top of the screen. */
+function useGeometry(layout: Layout) {
   const element = useRef<HTMLElement>(null);
   const [{ columns, height }, setShape] = useState({ columns: 1, height: 0 });
   const [top, setTop] = useState(0);
   useLayoutEffect(() => {
     let row = 1;
-    const follow = () => setTop(Math.max(0, Math.floor(-(element.current?.getBoundingClientRect().top ?? 0) / row)));
+    let followed = 0;
+    let timer = 0;
+    const topRow = () => Math.max(0, Math.floor(-(element.current?.getBoundingClientRect().top ?? 0) / row));
+    const follow = () => {
+      followed = topRow();
+      setTop(followed);
+    };
+    // The spare rows cover one step, so the frame that moves the focus need not wait for a new row.
+    const scrolled = () => {
+      clearTimeout(timer);
+      if (Math.abs(topRow() - followed) >= spareRows) follow();
+      else timer = setTimeout(follow, 60);
+    };
     const measure = () => {
       const rem = Number.parseFloat(getComputedStyle(document.documentElement).fontSize);
       const shape = layout((element.current?.clientWidth ?? 0) / rem);
@@ -57,15 +69,21 @@ export function Windowed<T>({ total, itemAt, layout, render, onMiddle }: WindowP
     };
     measure();
     addEventListener("resize", measure);
-    addEventListener("scroll", follow);
+    addEventListener("scroll", scrolled);
     addEventListener("keydown", follow, true); // A held key repeats faster than a slow device reports scrolling.
     return () => {
+      clearTimeout(timer);
       removeEventListener("resize", measure);
-      removeEventListener("scroll", follow);
+      removeEventListener("scroll", scrolled);
       removeEventListener("keydown", follow, true);
     };
   }, [layout]);
 
+  return { element, columns, height, top };
+}
+
+export function Windowed<T>({ total, itemAt, layout, render, onMiddle }: WindowProps<T>) {
+  const { element, columns, height, top } = useGeometry(layout);
   const rows = height && Math.ceil(total / columns);
   const onScreen = height && Math.ceil(innerHeight / height);
   const middle = (top + onScreen / 2) * columns;
@@ -85,7 +103,7 @@ export function Windowed<T>({ total, itemAt, layout, render, onMiddle }: WindowP
 }
 
 function Cell<T>({ item, render }: { item?: T; render: Props<T>["render"] }) {
-  return useMemo(() => (item ? <>{render(item)}</> : <div class="skeleton" />), [item, render]);
+  return useMemo(() => (item ? render(item) : <div class="skeleton" />), [item, render]);
 }
 
 /** Returns a value once it has stayed the same for some milliseconds. */

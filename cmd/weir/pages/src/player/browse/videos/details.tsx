@@ -1,11 +1,10 @@
 // The details of a movie or a series.
 
-import { type Details, type Entry, endpoint, useAPI } from "../../api.ts";
-import { toContinue } from "../../memory.ts";
+import { type Details, type Entry, endpoint, idOf, useAPI } from "../../api.ts";
+import { viewings } from "../../memory.ts";
 import { param } from "../../router.ts";
 import { length, seasonName } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
-import { useEntries } from "../lookup.ts";
 import { Facts, factsOf, Row } from "../ui/cards.tsx";
 import { Chip, Chips } from "../ui/chips.tsx";
 import { Favourite, Hero, isBegun, Play, StartOver, Synopsis } from "../ui/hero.tsx";
@@ -18,9 +17,11 @@ export function VideoDetails() {
   const id = series ? `series/${series}` : `vod/${param("video")}`;
   const { data: title, problem } = useAPI(endpoint("title", { id }));
   const similar = useAPI(endpoint("similar", { id })).data?.titles;
-  const begun = useEntries(toContinue().filter((viewing) => series && viewing.series === series));
-  if (!title || !(begun.data || begun.problem)) return <PendingTitle problem={problem} />;
-  const video = series ? (begun.data?.[0] ?? title.following) : title;
+  const latest = viewings().find((viewing) => series && viewing.series === series);
+  const seen = useAPI(latest && endpoint("title", { id: idOf(latest) }));
+  if (!title || (latest && !seen.data && !seen.problem)) return <PendingTitle problem={problem} />;
+  const episode = latest?.finished ? seen.data?.following : seen.data;
+  const video = series ? (episode ?? title.following) : title;
   return (
     <>
       <Hero entry={title}>

@@ -31,7 +31,7 @@ export function Library({ list }: { list: "movies" | "series" }) {
           itemsOf={(page) => page.titles}
           layout={uprightCards}
           render={card}
-          empty={<Empty glyph={list} text={t("list.empty")} />}
+          empty={<Empty icon={list} text={t("list.empty")} />}
         />
       </ByGenre>
     </>
