@@ -17,6 +17,9 @@ func (c *Config) Silence() []byte {
 	}
 }
 
+// SilentStereo returns a silent frame of AAC-LC with two channels.
+func SilentStereo() []byte { return silentAAC(2) }
+
 // SilenceLike returns a silent frame for a track of MP4 that has such a sample; nil: the sample is damaged.
 func SilenceLike(track *cmaf.Elementary, sample []byte) []byte {
 	format := Dolby

@@ -33,13 +33,14 @@ type tag struct {
 	body []byte
 }
 
-// rtmp sends the video and the first audio in AAC.
+// rtmp sends the video and the first audio in AAC, or silence if there is no audio.
 type rtmp struct {
 	io.Closer
 	write    func(tag) error
 	sets     [mpegts.PPS + 1][]byte // of the video as it is declared
 	config   []byte                 // likewise, of the audio
 	splitter audio.Splitter
+	audioEnd int64 // of the last frame of audio
 }
 
 func dialRTMP(ctx context.Context, t *Target) (sink, error) {
@@ -104,6 +105,7 @@ func (r *rtmp) tagsOf(c *frames.Chunk) (tags []tag, _ error) {
 			_ = r.splitter.Write(f.Data, func(p audio.Piece) { // a damaged frame is left out
 				tags, config = append(tags, audioTag(framePacket, pts, p.Data)), p.Config.Entry.Config
 				pts += int64(p.Samples) * second / int64(p.Config.Entry.Timescale)
+				r.audioEnd = pts
 			})
 		case f.Stream == 0 && video.IsVideo() && (started || f.Key):
 			t := videoTag(video, framePacket, f)
@@ -124,6 +126,9 @@ func (r *rtmp) tagsOf(c *frames.Chunk) (tags []tag, _ error) {
 	}
 	if !started || len(tags) == 0 {
 		return nil, nil
+	}
+	if sound < 0 {
+		tags, config = r.withSilence(tags), []byte(silentConfig)
 	}
 	slices.SortStableFunc(tags, func(a, b tag) int { return cmp.Compare(a.dts, b.dts) })
 	if slices.EqualFunc(sets[:], r.sets[:], bytes.Equal) && bytes.Equal(config, r.config) {

@@ -44,7 +44,7 @@ func TestRTMPFlagsKeyFramesAndDeclaresEachEncoding(t *testing.T) {
 		{mpegts.HEVC, hevc + " 2a01ac", "0201d0", "3000:02000d4073 3000:9068766331 3000:9168766331 3040:a168766331"},
 	} {
 		at := int64(i) * second
-		tags, err := r.tagsOf(&frames.Chunk{Streams: []mpegts.Stream{{Coding: step.coding}}, Frames: []mpegts.Frame{
+		tags, err := r.tagsOf(&frames.Chunk{Streams: []mpegts.Stream{{Coding: step.coding}, {Coding: mpegts.ADTS}}, Frames: []mpegts.Frame{
 			{DTS: at, PTS: at + 2*second/25, Key: step.key != "", Data: annexB(step.key)},
 			{DTS: at + second/25, PTS: at + second/25, Data: annexB(step.next)}}})
 		var got []string
@@ -57,6 +57,31 @@ func TestRTMPFlagsKeyFramesAndDeclaresEachEncoding(t *testing.T) {
 		if err != nil || strings.Join(got, " ") != step.want {
 			t.Errorf("chunk %d: %s, %v; want %s", i, got, err, step.want)
 		}
+	}
+}
+
+// YouTube shows no stream without audio. The silence has no holes between chunks, and does not fill an outage.
+func TestRTMPAddsSilenceToVideoWithoutAudio(t *testing.T) {
+	r := &rtmp{}
+	var headers, times []int64
+	for _, at := range []int64{second, 2 * second, 60 * second} {
+		tags, err := r.tagsOf(&frames.Chunk{Streams: []mpegts.Stream{{Coding: mpegts.H264}}, Frames: []mpegts.Frame{
+			{DTS: at, PTS: at, Key: true, Data: annexB("6764000aacd9428df93011000003000100000300140f122596 68ef8fcb 6588")}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, x := range tags {
+			switch {
+			case x.kind != message.TypeAudio:
+			case x.body[1] == headerPacket:
+				headers = append(headers, x.dts)
+			default:
+				times = append(times, x.dts)
+			}
+		}
+	}
+	if len(headers) != 1 || len(times) != 48 || times[46] != second+46*1920 || times[47] != 60*second {
+		t.Errorf("headers at %d, frames at %d", headers, times)
 	}
 }
 

@@ -57,7 +57,7 @@ func Parse(text string) (*Target, error) {
 	case "rtmp", "rtmps":
 		err = t.readPath(strings.Trim(u.Path, "/"), query)
 	case "srt":
-		err = t.readOptions("?", query, "streamid", "passphrase", "pbkeylen", "latency", "mode", "pkt_size")
+		err = t.readOptions("?", query, "streamid", "passphrase", "pbkeylen", "latency", "mode", "transtype", "pkt_size", "payload_size")
 	case "udp":
 		err = t.readOptions("?", query, "ttl", "interface", "localaddr", "pkt_size")
 	default:
@@ -73,10 +73,16 @@ func Parse(text string) (*Target, error) {
 	return t, nil
 }
 
+// ivsDomain is that of Amazon IVS. Its application is always app, which Kick leaves out of the address that it shows.
+const ivsDomain = ".live-video.net"
+
 // readPath takes the last element of an RTMP path, with the query, for the stream key.
 func (t *Target) readPath(path, query string) error {
 	if path == "" {
 		return errors.New("an RTMP target needs the application and the stream key, as in rtmp://live.example/app/KEY")
+	}
+	if host, _, _ := net.SplitHostPort(t.address); !strings.Contains(path, "/") && strings.HasSuffix(strings.ToLower(host), ivsDomain) {
+		path = "app/" + path
 	}
 	t.app = path
 	if strings.Contains(path, "/") {
@@ -152,7 +158,9 @@ func (t *Target) set(name, value string) (rule string) {
 		return check(n >= 1 && n <= 255, "allowed are 1 to 255")
 	case "mode":
 		return check(value == "caller", "weir connects to the target, so only caller is allowed")
-	case "pkt_size":
+	case "transtype":
+		return check(value == "live", "weir sends a live stream, so only live is allowed")
+	case "pkt_size", "payload_size":
 		return check(n == datagramSize, "weir always sends 1316 bytes")
 	}
 	return ""
@@ -190,5 +198,17 @@ func (t *Target) explain(err error) string {
 			text = strings.ReplaceAll(text, secret, hidden)
 		}
 	}
-	return fmt.Sprintf("%.300s", text)
+	text = fmt.Sprintf("%.300s", text)
+	if advice := t.Advice(); advice != "" {
+		text += "; " + advice
+	}
+	return text
+}
+
+// Advice says what most servers would miss in the target; "": nothing.
+func (t *Target) Advice() string {
+	if t.app == "" || t.key != "" {
+		return ""
+	}
+	return "the URL has only an application or only a stream key, and most services need both, as in " + t.scheme + "://HOST/app/KEY"
 }

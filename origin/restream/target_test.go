@@ -44,6 +44,20 @@ func TestBadTargetsAreRefusedWithoutTheirText(t *testing.T) {
 	}
 }
 
+func TestAddressesWorkAsServicesGiveThem(t *testing.T) {
+	if _, err := Parse("srt://h.example:6000?mode=caller&transtype=live&streamid=a.stream,mode:publish"); err != nil {
+		t.Error(err)
+	}
+	kick, _ := Parse("rtmps://a" + ivsDomain + "/s3cret")
+	if kick.app != "app" || kick.key != "s3cret" || kick.Advice() != "" {
+		t.Errorf("%#v", kick)
+	}
+	other, _ := Parse("rtmps://h.example/s3cret")
+	if said := other.explain(errClosed); !strings.Contains(said, "rtmps://HOST/app/KEY") {
+		t.Error(said)
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add("rtmp://h.example/app/key?a=b|rendition=hd")
 	f.Add("srt://h.example:1?streamid=#!::r=a&latency=1")

@@ -34,5 +34,8 @@ func (s *source) outputs(key string, ch *Channel) {
 		if j := slices.Index(ch.Outputs, text); j < i {
 			s.badf(item(key, i), "is given twice, first as outputs[%d]", j)
 		}
+		if t, err := restream.Parse(text); err == nil && t.Advice() != "" {
+			s.warnf(item(key, i), "%s", t.Advice())
+		}
 	}
 }
