@@ -130,6 +130,20 @@ func (c *Channels) Update(name string, define func(version string) (json.RawMess
 	}, false)
 }
 
+// UpdateAll is Update for many channels in one write. A channel stays as it is if define returns nil for it.
+func (c *Channels) UpdateAll(names []string, define func(name string) json.RawMessage) error {
+	c.fetch()
+	return c.change(names, func(channels) (texts, error) {
+		entries := texts{}
+		for _, name := range names {
+			if text := define(name); text != nil {
+				entries[name] = text
+			}
+		}
+		return valuesOf(entries), nil
+	}, false)
+}
+
 // Version returns a text that changes with a channel's definition, and when it is started or stopped.
 func (c *Channels) Version(name string) string { return c.get(name).version() }
 

@@ -344,4 +344,29 @@ func TestThousandsOfChannelsInChromium(t *testing.T) {
 		t.Errorf("the responses have %v bytes", sizes)
 	}
 	t.Log("the largest response has", slices.Max(sizes), "bytes")
+	changeAndDeleteAll(t, n, p)
+}
+
+// changeAndDeleteAll undoes the import of 5,000 channels, but for the first.
+func changeAndDeleteAll(t *testing.T, n *served.Node, p *chromium.Page) {
+	p.Click("Channels")
+	p.Click("Select all 5,000")
+	p.Click("Change…")
+	p.Fill("Add to the group", "Basic")
+	p.Fill("On air", "Stopped")
+	p.Screenshots("change-many")
+	p.Click("Change 5,000 channels")
+	p.Shows("5,000 channels are changed")
+	p.ShowsIn("tbody tr:first-child", "stopped", "TV, Basic")
+	p.Click("Select all 5,000")
+	p.Shows("5,000 selected")
+	p.Click("Select Channel 1 HD")
+	p.Screenshots("selection")
+	p.Accessible()
+	p.Click("Delete…")
+	p.Click("Delete 4,999 channels")
+	p.Shows("4,999 channels are deleted", "0 of 1 live")
+	if all, err := n.API.Channels(t.Context()); err != nil || len(all) != 1 || all[0].Name != "channel-1-hd" {
+		t.Errorf("%d channels are left: %v", len(all), err)
+	}
 }

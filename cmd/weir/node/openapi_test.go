@@ -238,6 +238,7 @@ func (w walker) walkChannels() {
 		POST channels/news/dateranges {"id": "break", "duration": 88.5}
 		GET channels/news/dateranges
 		PUT channels/sport/encoder {"input": [{"url": "http://%[2]s/a.m3u8", "user_agent": "weir"}, "slate"], "ladder": "240p", "linger": "0.5d", "on_air": false}
+		POST channels-batch {"channels": ["sport", "none"], "settings": {"linger": "1m"}, "add_tags": ["Sport"]}
 		POST channels/sport/start
 		GET channels/sport
 		GET channels/sport/encoder

@@ -225,6 +225,7 @@ func (b *originNode) assemble(cfg *config.Origin) (err error) {
 	own := admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout, b.scheduler())
 	own = b.serveEncryption(own)
 	b.api = withFleet(b.lineup, b.forwarder(), append(admin.WithOutputs(own, b.outputs.Status), b.routes...))
+	b.api = admin.WithBatch(b.api, b.transcoder, b.forwarder())
 	if err := serveFleet(); err != nil {
 		return err
 	}
@@ -275,8 +276,8 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 	b.unguarded = b.demand.Viewers(b.public)
 	if b.fleet != nil {
 		b.unguarded = b.fleet.Router().Viewers(b.unguarded)
-		b.public = b.unguarded // the operator's page plays the channels of other origins too
 	}
+	b.public = b.unguarded // the operator's page opens channels on demand, and plays those of other origins
 	b.unguarded = b.keys.ToEdges(b.state.endless.Viewers(b.unguarded))
 	b.unguarded = b.takingReports(b.unguarded, b.trustOfEdge)
 	if b.profiles != nil {

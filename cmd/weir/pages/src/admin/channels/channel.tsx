@@ -121,9 +121,8 @@ function Sentences({ tone, all }: { tone: "bad" | "warn" | "info"; all?: string[
 /** Screen plays a channel as soon as it is live, and else says why there is nothing to see. */
 function Screen({ of: c }: { of: Channel }) {
   const [opened, setOpened] = useState(false);
-  // Through an edge or a fleet, the preview's requests open a channel on demand and keep it open.
-  const opens = !!(c.placement || node.value.origin);
-  const onDemand = opens && !!c.encoder?.on_demand && ["live", "idle", "waiting"].includes(c.status ?? "");
+  // The preview's requests open a channel on demand and keep it open.
+  const onDemand = !!c.encoder?.on_demand && ["live", "idle", "waiting"].includes(c.status ?? "");
   if (onDemand ? opened : c.status === "live" || (c.complete && !c.gone_at && c.renditions.length > 0)) {
     return <Preview key={c.encryption} path={pathOf(c)} />;
   }
@@ -136,7 +135,6 @@ function Screen({ of: c }: { of: Channel }) {
         ? ["Waiting for your encoder", encoder]
         : ["Waiting for the input", "It plays here by itself."],
     failing: ["No signal", isPushed(c) ? encoder : "weir keeps trying its inputs."],
-    idle: ["It runs on demand", "It plays here while it has viewers."],
     stopped: ["It is stopped", "weir reads no input until you start it."],
     ended: ["It has ended", c.state === "ended" ? "Encoders are refused until you resume it." : "Its event is over."],
     removed: ["It is deleted", "Its name is free again when its media have expired."],

@@ -13,7 +13,7 @@ export const hints: Record<string, string> = {
   description: "What the channel is about.",
   hidden: "It still plays.",
   programmes: "They override the EPG source, daily or on the days that you name.",
-  ladder: "copy leaves the video as it is. 720p encodes that height and all below it.",
+  ladder: "copy leaves the video as it is, if players can play that. 720p encodes that height and all below it.",
   codec: "h264 plays everywhere. The others need less bandwidth and more CPU.",
   preset: "A slower one looks better and needs more CPU.",
   tune: "The kind of content.",

@@ -11,6 +11,7 @@ import {
   listQuery,
   node,
   param,
+  readOnly,
   setParams,
   Table,
   Thumbnail,
@@ -18,11 +19,14 @@ import {
   View,
 } from "../ui";
 import { countOf, useViewers } from "../viewers/quality";
+import { BatchTools, Select, useSelection } from "./batch";
 import { type Channel, inputName, pathOf, Start, Status, statuses, titleOf } from "./parts";
 
 export function ChannelList() {
   const query = { ...listQuery(), state: param("state") || undefined, order: param("sort") || "status" };
   const { data, error } = usePoll((signal) => api.GET("/api/v1/channels", { params: { query }, signal }), [query]);
+  const selection = useSelection(query);
+  const selects = has("origin") && !readOnly.value;
   const watched = useViewers().data;
   const viewers = new Map(watched?.channels.map((c) => [c.channel, c]));
   const counts = data?.counts;
@@ -86,9 +90,10 @@ export function ChannelList() {
           error={error}
           search
           sort="status"
-          tools={filter}
+          tools={<>{filter}{selects && <BatchTools selection={selection} filter={query} total={data?.total ?? 0} />}</>}
           empty="No channel has this status."
           columns={[
+selects && { title: "Selected", kind: "select", cell: (c) => <Select of={c} selection={selection} /> },
             has("origin") && {
               title: "Picture",
               kind: "picture",

@@ -10,7 +10,7 @@ export type Column<Row> = {
   title: string;
   cell: (row: Row) => ComponentChildren;
   /** A title heads its card on a phone, a text takes a whole line there, and a detail is left out. */
-  kind?: "picture" | "title" | "text" | "number" | "detail" | "actions";
+  kind?: "select" | "picture" | "title" | "text" | "number" | "detail" | "actions";
   /** A click on the heading sets the param `sort` to this. */
   sort?: string;
 };
@@ -85,7 +85,7 @@ export function Table<Row>(props: Props<Row>) {
   );
 }
 
-const isLabelled = (kind = "") => !["picture", "title", "actions"].includes(kind);
+const isLabelled = (kind = "") => !["select", "picture", "title", "actions"].includes(kind);
 
 function Heading<Row>({ column: { title, kind, sort }, order }: { column: Column<Row>; order?: string }) {
   const sorted = !!sort && sort === order;
@@ -98,7 +98,7 @@ function Heading<Row>({ column: { title, kind, sort }, order }: { column: Column
           {sorted && <Icon name="down" />}
         </button>
       ) : (
-        <span class={kind === "picture" || kind === "actions" ? "offscreen" : undefined}>{title}</span>
+        <span class={isLabelled(kind) || kind === "title" ? undefined : "offscreen"}>{title}</span>
       )}
     </th>
   );
