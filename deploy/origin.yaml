@@ -537,6 +537,11 @@ encoder:
   # The memory that each FFmpeg may use. 0B means no limit. It needs cgroups, as
   # encoder.cpu does.
   memory: 0B
+  # The CPU time that all channels' encoding may take by weir's estimate, in percent
+  # of a core. Beyond it, weir refuses a channel with ladder: copy whose source has
+  # to be encoded, such as MPEG-2. 0 means 75 for each core. Raise it if such channels
+  # are refused while the processor has time to spare. (live)
+  capacity: 0
   # The file that keeps the channels added by weir channel add. Without it they are
   # kept in store.dir (not by weir encode), or else in systemd's StateDirectory, or
   # else only in memory. A channel in the config file overrides one of the same name

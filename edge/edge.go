@@ -65,6 +65,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/internal/slicing"
 	"weir/edge/internal/stitch"
+	"weir/internal/presence"
 	"weir/internal/web"
 )
 
@@ -90,6 +91,8 @@ type Edge struct {
 	videos  *holding.Budget
 	copies  atomic.Uint64 // numbers the chunks that the cache passed through
 	keys    contentKeys
+
+	presence *presence.Reporter
 }
 
 // New returns an Edge with only the default route: see [Edge.PrepareRoutes].
@@ -144,8 +147,9 @@ func assemble(o Options, r *route) (*Edge, error) {
 	if err != nil {
 		return nil, err
 	}
+	reporter := newReporter(&o, loop, origins)
 	playlists := live.New(live.Options{Playlists: o.Aware, Stitcher: shown, Cache: r.cache, QueryAll: o.QueryAll, Steering: func() bool { return o.steering() != nil },
-		Headers: headers, Parser: parser, MayPrefetch: shedder.MayPrefetch, Placed: origins.Placed, Responds: origins.Responds, Next: slices, Peers: peers, Log: o.Log})
+		Headers: headers, Parser: parser, MayPrefetch: shedder.MayPrefetch, Placed: origins.Placed, Responds: origins.Responds, Next: presenceStage{reporter, slices}, Peers: peers, Log: o.Log})
 
 	access := access.New(access.Options{Parser: parser, Shedder: shedder, Tokens: o.Tokens, Clients: o.Clients, Sessions: o.Sessions,
 		Videos: shared.videos, Subscribers: o.Subscribers, Public: o.Public, Plays: o.Plays, TokenPlays: o.TokenPlays,
@@ -156,13 +160,14 @@ func assemble(o Options, r *route) (*Edge, error) {
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer, origins.Rights), log: o.Log}
 	e := &Edge{
 		opts: o, route: r, routes: routes{changed: make(chan struct{}, 1)}, cache: r.cache, shedder: shedder, access: access, live: playlists, origins: origins, reply: reply,
-		cmsd:    newCMSD(&o),
-		videos:  shared.videos,
-		writer:  personal.New(steeringName, entryPathway, o.Packed, o.Registerer),
-		proxy:   &proxy{access: access, queryAll: o.QueryAll, headers: headers, origins: origins, cache: r.cache, reply: reply},
-		steerer: &steerer{opts: o.steering, node: o.Node, access: access, reply: reply},
+		cmsd:     newCMSD(&o),
+		videos:   shared.videos,
+		presence: reporter,
+		writer:   personal.New(steeringName, entryPathway, o.Packed, o.Registerer),
+		proxy:    &proxy{access: access, queryAll: o.QueryAll, headers: headers, origins: origins, cache: r.cache, reply: reply},
+		steerer:  &steerer{opts: o.steering, node: o.Node, access: access, reply: reply},
 		server: &peerServer{node: o.Node, cluster: o.Peers, shielded: o.Shield != nil, ledger: o.Ledger, vitals: o.Vitals, cache: r.cache,
-			parser: parser, live: playlists, slices: slices, peers: peers, shedder: shedder, reply: reply},
+			parser: parser, live: playlists, slices: slices, peers: peers, shedder: shedder, reply: reply, presence: reporter},
 	}
 	e.SetPublicKeys(e.opts.PublicKeys)
 	e.apps = newAppServer(e, parser)

@@ -14,6 +14,7 @@ import (
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
 	"weir/edge/internal/slicing"
+	"weir/internal/presence"
 	"weir/internal/redact"
 	"weir/internal/web"
 )
@@ -32,6 +33,7 @@ type peerServer struct {
 	peers    *peers.Stage
 	shedder  *overload.Shedder
 	reply    *responder
+	presence *presence.Reporter
 }
 
 // PeerHandler returns the handler for requests of other edges. They are authenticated as members of the
@@ -136,6 +138,7 @@ func (s *peerServer) serveObject(ctx context.Context, req *web.Request, q parsed
 // respond makes the response for a peer from a cached object, which it releases.
 func (s *peerServer) respond(ctx context.Context, req *web.Request, q *parsedRequest, o *cache.Object, how cache.Outcome, from request.Source) (*web.Response, error) {
 	now := time.Now()
+	s.presence.Served(q.Path, q.CDNLoop, now)
 	told := statusParams{how: how, fwd: q.fwd, upstream: q.upstream, stored: o.Stored(now), ttl: o.TTL(now), from: from}
 	version := o.Version()
 	resp := o.Response(now)

@@ -104,6 +104,9 @@ func (e *Edge) openStream(ctx context.Context, req *web.Request, q *parsedReques
 	life, end := context.WithCancel(g.watch.Context())
 	stop := context.AfterFunc(e.opts.Endless.Life(), end)
 	context.AfterFunc(life, func() { stop() })
+	if v.Live {
+		context.AfterFunc(g.watch.Context(), e.presence.Stream(q.Path))
+	}
 	fetch := e.fetchShared
 	var mayPause func() bool
 	if request.IsRecorded(q.Path) {

@@ -34,6 +34,7 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 	s := statusParams{how: how, fwd: q.fwd, upstream: q.upstream, ttl: o.TTL(now), from: from}
 	s.stored = how == cache.Hit || o.Stored(now)
 	e.live.RecordRequest(&q.Target, now)
+	e.presence.Served(q.Path, q.CDNLoop, now)
 	resp := o.Response(now)
 	if o.Tagged() {
 		untag(resp)

@@ -61,6 +61,7 @@ type env struct {
 	limits      *ffmpeg.Limits
 	origin      Origin
 	hosts       hosts
+	capacity    capacity
 	multiplexes multiplexes
 	lostFrames  atomic.Int64 // of video, which runs were too slow to take
 }
@@ -281,6 +282,9 @@ func (c *channel) startRun(ctx context.Context, index int) *run {
 	c.runs.Go(func() {
 		var err error
 		r.plan, err = plan(&c.Ladder, r.media(), settings)
+		if err == nil {
+			err = c.env.capacity.acquire(r, c.claimFor(r), time.Now())
+		}
 		switch {
 		case err != nil:
 		case r.plan.Args == nil:
@@ -290,6 +294,7 @@ func (c *channel) startRun(ctx context.Context, index int) *run {
 			err = r.encode(ctx, c.air)
 		}
 		f.leave(x)
+		c.env.capacity.release(r)
 		c.runEnded(r, err)
 	})
 	return r
@@ -352,6 +357,7 @@ func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first
 	r.stream = c.out.Begin(h, list, r.zero(), !r.copiesTop())
 	r.stream.Follows(c.seen)
 	c.current, c.next = r, nil
+	c.endHeadStart()
 	c.published = c.published.With(r.plan, r.feed.in.Kind == input.Slate)
 	c.sources[r.index].aired(r.plan)
 	if was != nil {
@@ -407,7 +413,10 @@ func (c *channel) runEnded(r *run, err error) {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return
 	}
-	c.crashes++
+	source.noRoom = errors.Is(err, ErrNoCapacity)
+	if !source.noRoom {
+		c.crashes++
+	}
 	if r.hardware && onAir.IsZero() { // a card has a few sessions only, and not every codec
 		suspect := source.crashed != nil && source.crashed.stream == nil // the input may be at fault: viewers keep what they have
 		if c.next != r || !suspect && c.card.free() {
@@ -423,7 +432,7 @@ func (c *channel) runEnded(r *run, err error) {
 			"input", r.feed.in.String(), "error", err, "retry_in", hardwareBackoff)
 		return
 	}
-	wait := source.fail(now, !onAir.IsZero())
+	wait := source.fail(now, !onAir.IsZero() || source.noRoom)
 	source.crashed, source.crash = r, err.Error()
 	if errors.Is(err, errHangs) {
 		source.fails++ // viewers have waited too long for a second attempt: the next input takes over

@@ -10,7 +10,7 @@ import (
 // priorityOf returns how much the channel needs the connection of an input. on is the input on air; -1: none.
 func (c *channel) priorityOf(i, on int, state []condition, now time.Time) priority {
 	seeks := on < 0 || c.sources[on].in.Kind == input.Slate
-	switch watched := c.demand == nil || c.demand.isWatched(now); {
+	switch watched := c.isWatched(now); {
 	case !watched && (i == on || seeks):
 		return lingering
 	case !watched:
@@ -48,6 +48,9 @@ func (c *channel) mayConnect(s *source, p priority, now time.Time) bool {
 		l.connection = shared
 	}
 	limit, ok := c.env.hosts.acquire(l)
+	if limit > 0 && c.demand != nil {
+		c.demand.contested.Store(true)
+	}
 	if ok {
 		s.lease, s.refused = l, ""
 		return true

@@ -40,8 +40,12 @@ type Channel struct {
 
 // settings returns how one of the inputs is encoded.
 func (c *Channel) settings(tools *ffmpeg.Tools, in *input.Input) *ladder.Settings {
+	codec := c.Codec
+	if c.Ladder.Copies() {
+		codec = "h264" // for video that cannot be copied
+	}
 	// A chunk is half a part, also without low latency: the chunk that follows a segment may be what ends it.
-	return &ladder.Settings{Codec: c.Codec, Preset: c.Preset, Tune: c.Tune, Segment: c.Segment, Chunk: 167 * time.Millisecond, Tools: tools,
+	return &ladder.Settings{Codec: codec, Preset: c.Preset, Tune: c.Tune, Segment: c.Segment, Chunk: 167 * time.Millisecond, Tools: tools,
 		QuickStart: c.Linger > 0, Slate: in.Kind == input.Slate}
 }
 

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/encoder/input"
 	"weir/encoder/ladder"
 	"weir/internal/backoff"
 	"weir/internal/loop"
+	"weir/internal/presence"
 )
 
 // An Origin serves the viewers of on-demand channels.
@@ -41,13 +43,22 @@ const (
 	peerReports = time.Second
 )
 
+// A Request is one by which a viewer follows a channel.
+type Request struct {
+	Cache  string // the edge or other cache that has sent it, as [presence.Sender] returns it; "": a player has
+	Ahead  bool   // an edge may have sent it on its own, ahead of its viewers
+	Stream bool   // it starts a response of endless MPEG-TS
+}
+
 // A demand tracks the viewers of an on-demand channel. It outlasts a reload that replaces the channel.
-//
-// Players do not say that they leave. A channel counts as watched until they have missed two reloads of its playlist.
 type demand struct {
-	wake chan struct{} // signals a viewer to the idle channel
+	contested atomic.Bool   // another channel may have to wait for its connection or its capacity
+	evicted   atomic.Bool   // it lingered, and another channel has taken its capacity
+	streamed  atomic.Bool   // the request that has opened it was for endless MPEG-TS
+	wake      chan struct{} // signals a viewer to the idle channel
 
 	mu        sync.Mutex
+	viewers   viewers
 	target    time.Duration // the channel's target duration
 	requested time.Time     // the last request for a playlist
 	viewer    time.Time     // when a viewer was last known to be there
@@ -58,15 +69,45 @@ type demand struct {
 
 // note records a request, and reports whether the origin can respond to it. An edge reloads ahead of its viewers, and goes
 // on with that for a target duration and a second after the last one.
-func (d *demand) note(now time.Time, ahead bool) (opened time.Time, playable bool) {
+func (d *demand) note(now time.Time, r Request) (opened time.Time, playable bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.requested = now
-	if ahead {
+	if d.opened.IsZero() {
+		d.streamed.Store(r.Stream)
+	}
+	counts := d.viewers.request(r.Cache, now)
+	if !d.playable && (counts || !r.Ahead) { // an edge reports a player only after its first response
+		d.viewers.waiting = now
+		counts = true
+	}
+	if r.Ahead {
 		now = now.Add(-d.target - time.Second)
 	}
-	d.hadViewer(now)
+	if counts {
+		d.hadViewer(now)
+	}
 	return d.opened, d.playable
+}
+
+// noteReport records an edge's report.
+func (d *demand) noteReport(now time.Time, edge string, r *presence.Report) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.opened.IsZero() {
+		return
+	}
+	viewer := d.viewers.report(edge, r, now)
+	d.hadViewer(viewer.Add(-presence.Every)) // an app may open the next channel before it closes this one
+}
+
+// noteMedia records a player's request for a segment.
+func (d *demand) noteMedia(now time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.playable {
+		d.viewers.request("", now)
+	}
 }
 
 // noteRemote records that the other origin of a pair has viewers.
@@ -97,7 +138,15 @@ func (d *demand) hadViewerSince(t time.Time) bool {
 func (d *demand) isWatchedHere(now time.Time) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return now.Sub(d.requested) < 2*d.target
+	return d.isPresent(now)
+}
+
+// isPresent is isWatchedHere for a caller that holds d.mu. A channel for which no other waits lets players miss a reload.
+func (d *demand) isPresent(now time.Time) bool {
+	if !d.contested.Load() {
+		return now.Sub(d.requested) < 2*d.target
+	}
+	return d.viewers.arePresent(now, d.target)
 }
 
 // isWatched reports whether it has viewers at either origin.
@@ -107,7 +156,8 @@ func (d *demand) isWatched(now time.Time) bool { return d.isWanted(now, 0) }
 func (d *demand) isWanted(now time.Time, linger time.Duration) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return now.Sub(d.requested) < max(linger, 2*d.target) || now.Sub(d.remote) < max(linger-2*d.target, peerReports)
+	return linger > 0 && now.Sub(d.requested) < max(linger, 2*d.target) || d.isPresent(now) ||
+		now.Sub(d.remote) < max(linger-2*d.target, peerReports)
 }
 
 // setOpened records when the inputs were opened; zero: they are closed.
@@ -134,6 +184,7 @@ func (d *demand) setTarget(target time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.target = target
+	d.viewers.forget(time.Now().Add(-2*target - time.Minute))
 }
 
 // demandOf returns the demand for a channel that replaces former, which may be nil; nil: the channel is always open.
@@ -147,6 +198,7 @@ func demandOf(c *Channel, former *running) *demand {
 	d := &demand{wake: make(chan struct{}, 1), target: c.Segment}
 	if former != nil && former.status().State == OnAir { // it may have viewers
 		d.requested, d.opened, d.playable = time.Now(), time.Now(), true
+		d.viewers.request(presence.Unnamed, d.requested)
 	}
 	return d
 }
@@ -162,6 +214,7 @@ func (e *Encoder) serveViewers(ctx context.Context, c *channel) {
 		out, _ := e.newOutput(&c.Channel) // it has accepted these options before
 		c.mu.Lock()
 		c.out, c.seen, c.published, c.displaced = out, time.Time{}, ladder.Published{}, false
+		c.demand.evicted.Store(false)
 		c.mu.Unlock()
 	}
 }
@@ -173,6 +226,7 @@ func (e *Encoder) rest(ctx context.Context, c *channel) bool {
 		e.opts.Origin.Rest(c.Name, e.opts.Name)
 		if c.demand.isWatched(time.Now()) {
 			c.log.Info("channel has a viewer: opening its inputs")
+			c.offerHeadStart(c.demand.streamed.Load())
 			c.demand.setOpened(time.Now())
 			return true
 		}
@@ -191,16 +245,24 @@ func (c *channel) goesIdle(now time.Time) bool {
 	}
 	c.demand.setTarget(max(c.Segment, c.env.origin.TargetDuration(c.Name)))
 	linger := c.Linger
-	if c.current == nil && c.isRefused() { // it would take the next free connection without a viewer
+	if c.current == nil && (c.isRefused() || c.lacksCapacity()) { // it would take what becomes free without a viewer
 		linger = 0
 	}
-	if !c.displaced && c.demand.isWanted(now, linger) {
+	if !c.displaced && !c.demand.evicted.Load() && c.demand.isWanted(now, linger) {
 		return false
 	}
 	c.log.Info("channel has no viewers: closing its inputs")
 	c.demand.setOpened(time.Time{})
 	c.stop()
 	return true
+}
+
+// isWatched reports whether the channel is always open, or has viewers.
+func (c *channel) isWatched(now time.Time) bool { return c.demand == nil || c.demand.isWatched(now) }
+
+// lacksCapacity reports whether an input waits for room to be encoded. The caller holds c.mu.
+func (c *channel) lacksCapacity() bool {
+	return slices.ContainsFunc(c.sources, (*source).lacksCapacity)
 }
 
 // isRefused reports whether the limits of their hosts keep all inputs closed. The caller holds c.mu.
@@ -243,19 +305,23 @@ func (c *channel) refusal(came, now time.Time) error {
 			return false
 		case s.refused != "":
 			return !c.env.hosts.isBusy(s.in.Host(), came)
+		case s.lacksCapacity():
+			return c.next != nil || s.failed.Before(came) || !c.env.capacity.isBusy(came)
 		}
 		return s.cancel == nil || now.Sub(s.openedAt) < retryWait || !s.condition(now).failing
 	}
 	// An input is opened late if it has to wait for the connection of another channel.
 	opening := func(s *source) bool {
 		is := s.condition(now)
-		return s.cancel != nil && !is.failing && (is.live || now.Sub(s.openedAt) < slateWait)
+		return s.cancel != nil && !is.failing && !s.hasCrashed() && (is.live || now.Sub(s.openedAt) < slateWait)
 	}
 	switch {
 	case !late && slices.ContainsFunc(c.sources, hopeful):
 		return nil
 	case refused:
 		return ErrNoConnection
+	case c.lacksCapacity():
+		return ErrNoCapacity
 	case slices.ContainsFunc(c.sources, opening):
 		return ErrOpening
 	}
@@ -263,16 +329,16 @@ func (c *channel) refusal(came, now time.Time) error {
 }
 
 // Await records a viewer's request for a playlist. If the channel is on demand, it opens the inputs and waits until the
-// origin has the playlist. ahead: an edge may have sent the request on its own, ahead of its viewers. Await returns how
-// long it has waited. Its error is [ErrNoConnection], [ErrNoMedia], [ErrOpening] or the cause of ctx.
-func (e *Encoder) Await(ctx context.Context, channel string, ahead bool) (time.Duration, error) {
+// origin has the playlist. It returns how long it has waited. Its error is [ErrNoConnection], [ErrNoCapacity], [ErrNoMedia],
+// [ErrOpening] or the cause of ctx.
+func (e *Encoder) Await(ctx context.Context, channel string, r Request) (time.Duration, error) {
 	came := time.Now()
 	for now := came; ; now = time.Now() {
 		c := e.demanded(channel)
 		if c == nil || !c.isDue(now) {
 			return now.Sub(came), nil
 		}
-		opened, playable := c.demand.note(now, ahead)
+		opened, playable := c.demand.note(now, r)
 		if !playable && !opened.IsZero() && e.opts.Origin.PublishedSince(channel, opened) {
 			c.demand.setPlayable(opened)
 			playable = true

@@ -15,6 +15,7 @@
 //   - A source is one of the channel's inputs: a feed, and the channel's backoff for failed runs of it.
 //   - A demand tracks the viewers of an on-demand channel, whose loop runs only while it has some.
 //   - A lease lets a source connect to a host that allows only so many connections.
+//   - A claim is a run's share of the machine's capacity.
 //   - A feed keeps an input open. It starts one reading after another, and buffers the latest GOPs.
 //   - A reading is one connection to the input, or a publisher's session, as chunks of fragmented MP4. Package transmux
 //     makes them of a live source, which an FFmpeg first turns into MPEG-TS if weir does not speak its protocol.
@@ -60,6 +61,9 @@ type Options struct {
 	Origin Origin
 	// Connections returns how many connections inputs may have to a host; 0 or nil: any number.
 	Connections func(host string) int
+	// Capacity returns the processor time, in percent of a core, beyond which no source is encoded that should be copied;
+	// nil: there is no limit.
+	Capacity func() int
 	// Backlog is how many bytes of all channels may wait for their origins; 0: only each channel is bounded.
 	Backlog int64
 	Log     *slog.Logger
@@ -98,6 +102,7 @@ func New(o Options) (*Encoder, error) {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	e := &Encoder{opts: o, env: &env{tools: o.Tools, limits: o.Limits, origin: o.Origin, hosts: hosts{limit: o.Connections}}, channels: map[string]*running{}, latest: map[string]*running{}, stopped: make(chan struct{})}
 	e.preloaded = map[string]*preloaded{}
+	e.env.capacity.limit = o.Capacity
 	e.backlog.Bytes = o.Backlog
 	return e, nil
 }

@@ -51,6 +51,8 @@ type feed struct {
 	session    chan *session // hands over publishers as they connect
 
 	slate       atomic.Pointer[input.Input] // is read in place of in; nil: in is
+	headStart   atomic.Pointer[headStart]   // nil: no first viewer waits
+	converts    atomic.Bool                 // the FFmpeg of its reading encodes the video
 	multiplexes *multiplexes
 	health      mpegts.Health
 
@@ -69,8 +71,9 @@ type feed struct {
 	splices       *splice.Schedule // nil: the source cannot have any
 	bitmaps       bool             // it has bitmap subtitles, which was logged
 	repairs       Repairs
-	drift         string     // what is wrong with its clocks; "": nothing
-	buffer        *gopBuffer // nil: nothing is read
+	drift         string        // what is wrong with its clocks; "": nothing
+	buffer        *gopBuffer    // nil: nothing is read
+	backlogEnd    time.Duration // media time at which the reading's head start ends; 0: it has none
 	followers     []*follower
 	opened        time.Time               // start of the current reading; zero: there is none
 	cancelReading context.CancelCauseFunc // ends the latest reading
@@ -195,7 +198,7 @@ func (f *feed) add(h *fragment.Header, c fragment.Chunk) {
 	}
 	if f.buffer == nil || f.buffer.header != h {
 		f.endFollowers()
-		f.buffer, f.gops = &gopBuffer{header: h, keep: f.keep}, gopStats{}
+		f.buffer, f.gops = f.newBuffer(h, &c, now), gopStats{}
 	} else if c.Splice && f.isOnGrid() {
 		f.endFollowers() // only a new encoder makes a key frame here
 		f.buffer.clear()
@@ -204,6 +207,9 @@ func (f *feed) add(h *fragment.Header, c fragment.Chunk) {
 		f.last = now
 	}
 	f.buffer.clock.observe(now, c.End())
+	if f.headStart.Load() == nil {
+		f.buffer.keep = f.keep
+	}
 	f.buffer.add(c)
 	f.gops.add(h, &c)
 	for _, x := range f.followers {
@@ -216,7 +222,7 @@ func (f *feed) reset() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.endFollowers()
-	f.buffer, f.drift = nil, ""
+	f.buffer, f.drift, f.backlogEnd = nil, "", 0
 	f.opened, f.healthySince, f.fault, f.paused = time.Time{}, time.Time{}, "", false
 }
 

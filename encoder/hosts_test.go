@@ -75,7 +75,7 @@ func TestARefusalComesAsSoonAsAnotherViewerShows(t *testing.T) {
 	connect := func() *channel {
 		c := newChannel(Channel{Inputs: []input.Input{in}, Segment: 2 * time.Second, Linger: time.Hour}, e, nil, slog.New(slog.DiscardHandler))
 		c.demand = demandOf(&c.Channel, nil)
-		c.demand.note(now, false)
+		c.demand.note(now, Request{})
 		c.mayConnect(c.sources[0], needed, now)
 		return c
 	}
@@ -88,8 +88,8 @@ func TestARefusalComesAsSoonAsAnotherViewerShows(t *testing.T) {
 	}
 	f(time.Second, nil)
 	f(viewerWait, ErrNoConnection)
-	holder.demand.note(now.Add(2*time.Second), true)
+	holder.demand.note(now.Add(2*time.Second), Request{Cache: "edge", Ahead: true})
 	f(2*time.Second, nil)
-	holder.demand.note(now.Add(2*time.Second), false)
+	holder.demand.note(now.Add(2*time.Second), Request{})
 	f(2*time.Second, ErrNoConnection)
 }

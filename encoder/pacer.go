@@ -3,6 +3,7 @@ package encoder
 import (
 	"context"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,6 +29,9 @@ type pacer struct {
 	start time.Duration // media time at which the source starts
 	end   time.Duration // of the newest chunk, from the start
 	gain  time.Duration // how far a live source is played ahead of the local clock; negative: behind
+
+	lent      time.Duration // the part of its buffer that viewers have received as a head start
+	lentUntil time.Time     // from then on a quick failover matters more than that; zero: never
 
 	arrived time.Time // the last chunk
 	stalled time.Time // when the source last paused for longer than the channel waits
@@ -69,13 +73,24 @@ func (p *pacer) wait(ctx context.Context, f *feed, c *arrival, stalled *time.Tim
 	if ahead <= 0 {
 		return nil
 	}
-	stalled.Reset(f.stall + ahead)
-	f.expect(time.Now().Add(ahead))
+	stalled.Reset(f.stall + ahead + p.lent)
+	f.expect(time.Now().Add(ahead + p.lent))
 	select {
 	case <-time.After(ahead):
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
+	}
+}
+
+// allowPause keeps a pause after a frame from counting as a stall for as long as the viewers' head start bridges it.
+func (p *pacer) allowPause(f *feed, stalled *time.Timer) {
+	if !p.lentUntil.IsZero() && time.Now().After(p.lentUntil) {
+		p.lent = 0
+	}
+	if p.lent > 0 {
+		stalled.Reset(f.stall + p.lent)
+		f.expect(time.Now().Add(p.lent))
 	}
 }
 
@@ -110,6 +125,7 @@ func (p *pacer) followDrift(end, lead time.Duration) (late time.Duration) {
 		return 0
 	}
 	p.gain -= late
+	p.lent = max(0, p.lent-late)
 	return late
 }
 
@@ -157,6 +173,13 @@ func (a *readAhead) put(ctx context.Context, h *fragment.Header, c fragment.Chun
 	a.chunks, a.bytes = append(a.chunks, arrival{c, h, arrived}), a.bytes+len(c.Bytes)
 	a.mu.Unlock()
 	loop.Wake(a.filled)
+}
+
+// waiting returns the chunks that have not been taken.
+func (a *readAhead) waiting() []arrival {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Clone(a.chunks)
 }
 
 // close says that no more chunks will come.

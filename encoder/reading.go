@@ -133,11 +133,15 @@ func (r *reading) forward(ctx context.Context) error {
 			if f.in.Kind == input.Test {
 				p.began = r.opened // matches the time drawn into the video
 			}
+			r.giveHeadStart(ctx, p, &x)
 		}
 		if err := p.wait(ctx, f, &x, stalled); err != nil {
 			return err
 		}
 		f.add(x.header, x.Chunk)
+		if x.Track == max(0, x.header.Video()) {
+			p.allowPause(f, stalled)
+		}
 		if !detecting && x.Key {
 			detecting = true
 			f.detecting.Go(func() { f.detect(ctx) })

@@ -183,6 +183,8 @@ func (x *ffmpegReading) read(ctx context.Context) error {
 		f.warn("SCTE 35 messages of the input are left out", "weir gets them only from a transport stream that FFmpeg does not read")
 	}
 	if x.how.Converts {
+		f.converts.Store(true)
+		defer f.converts.Store(false)
 		f.mu.Lock()
 		f.uncopied = "its codec is not H.264"
 		f.mu.Unlock()

@@ -24,6 +24,7 @@ type source struct {
 
 	crashed *run      // the last run, if it failed
 	crash   string    // that run's error
+	noRoom  bool      // that error is ErrNoCapacity
 	fails   int       // consecutive failed runs
 	failed  time.Time // when the last run failed
 	retryAt time.Time // end of the backoff
@@ -74,6 +75,14 @@ func (s *source) fail(now time.Time, seen bool) (wait time.Duration) {
 	return wait
 }
 
+// hasCrashed reports whether the input is open, and a run of it has failed since without another getting on air.
+func (s *source) hasCrashed() bool {
+	return s.cancel != nil && s.crashed != nil && s.failed.After(s.openedAt)
+}
+
+// lacksCapacity reports whether that run had no room to be encoded.
+func (s *source) lacksCapacity() bool { return s.hasCrashed() && s.noRoom }
+
 // aired records that a run of the input went on air, and logs the new notes of its plan.
 func (s *source) aired(p *ladder.Plan) {
 	for _, note := range p.Notes {
@@ -82,4 +91,5 @@ func (s *source) aired(p *ladder.Plan) {
 		}
 	}
 	s.notes, s.crashed, s.crash = p.Notes, nil, ""
+	s.noRoom = false
 }

@@ -154,7 +154,7 @@ func Parse(words []string) (l Ladder, err error) {
 	return l, nil
 }
 
-// Copies reports whether nothing is encoded.
+// Copies reports whether only that is encoded which players could not play.
 func (l *Ladder) Copies() bool { return l.copy }
 
 // KeepsSource reports whether viewers can get the source's video as it is.

@@ -81,6 +81,7 @@ type Plan struct {
 	Skipped time.Duration // of the source
 	Notes   []string      // for the operator: where the result differs from what the ladder requests, and why
 
+	Cost       float64 // an estimate of the processor time, in percent of a core
 	SourceRate float64 // frames a second above which the source needs a new plan; 0: it never does
 	Silent     bool    // FFmpeg generates the audio, and may go on with that for a moment after the source has ended
 
@@ -109,7 +110,7 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 	case video.is("avc", "hvc1", "hev1", "av01", "vp09"):
 		p.addCopy(min(video.shown()))
 	default:
-		return nil, fmt.Errorf("the source has video of codec %s, which no HLS player plays: ladder: copy cannot publish it, ladder: 1080p encodes it", video.Codec)
+		p.convertVideo()
 	}
 	p.planAudio()
 	if s.Tools.DropsCaptions {
@@ -124,6 +125,7 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 	if out.frames == nil {
 		out.frames = p.ownFrames()
 	}
+	out.Cost = p.cost(out.frames)
 	if p.silence && l.copy {
 		out.source = &Media{Video: p.m.Video, Audio: []AudioInfo{p.silentFormat()}}
 	}
@@ -176,6 +178,13 @@ func (p *plan) planVideo() {
 		p.addEncoded(floorHeight, floorRate)
 	}
 	p.placeVideo()
+}
+
+// convertVideo plans one rendition in place of a copy that no player would play.
+func (p *plan) convertVideo() {
+	height := min(max(2, p.m.Video.Side()), 1080) &^ 1
+	p.note("the source has video of codec %s, which no HLS player plays: it is encoded in H.264, not copied", p.m.Video.Codec)
+	p.addEncoded(height, p.l.rate(height, p.usual))
 }
 
 // planSource adds the source's video as it is, if the ladder requests that and players can play it.

@@ -63,6 +63,7 @@ func TestNoVideoIsScaledUp(t *testing.T) {
 	f("audio", Media{video(1920, 1080, "avc1.640028"), []AudioInfo{de}}, "de de-ac3*")
 	f("copy", Media{nil, []AudioInfo{en}}, "en*")
 	hd, stereo, plus := video(1920, 1080, "avc1.640028"), AudioInfo{Language: "de", Codec: "mp4a.40.2"}, AudioInfo{Language: "en", Codec: "ec-3"}
+	f("copy", Media{video(720, 576, "mp4v.61"), []AudioInfo{en}}, "576p en*")
 	f("copy", Media{hd, nil}, "1080p*")
 	f("copy", Media{hd, []AudioInfo{de}}, "1080p* de de-ac3*")
 	f("copy", Media{hd, []AudioInfo{stereo, de}}, "1080p* de* de-ac3*")

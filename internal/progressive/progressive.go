@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/presence"
 	"weir/internal/web"
 )
 
@@ -48,6 +49,9 @@ const (
 	FormatField = "Weir-Format" // its [Format]; absent: the origin is of an earlier release
 	SkipsField  = "Weir-Skips"  // the number of segments that this origin lacks, and for which the chunk is a pause; absent: none
 )
+
+// FirstField marks the request for an offer that has opened its channel. That stream starts with the oldest segment.
+const FirstField = "Weir-First"
 
 const maxOffer = 1 << 20 // bytes
 
@@ -126,7 +130,7 @@ func Follows(path string) bool { return nameOf(path) == StreamOffer || IsChunk(p
 // IsInternal reports whether a path is one that edges request, and viewers do not.
 func IsInternal(path string) bool {
 	name := nameOf(path)
-	return strings.HasPrefix(name, prefix) && (name == FileOffer || name == Whole || Follows(name))
+	return strings.HasPrefix(name, prefix) && (name == FileOffer || name == Whole || name == presence.File || Follows(name))
 }
 
 // A Fetch returns the response to a GET, whose body may still be arriving.

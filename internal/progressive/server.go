@@ -2,9 +2,11 @@ package progressive
 
 import (
 	"context"
+	"crypto/rand"
 	"net/http"
 	"sync"
 
+	"weir/internal/presence"
 	"weir/internal/web"
 )
 
@@ -39,13 +41,17 @@ func (g *Group) End(final bool) {
 // Viewers returns a handler for the viewers of an origin that has no edge. It serves the best variant from next, and
 // passes all other requests on.
 func (g *Group) Viewers(next web.Handler) web.Handler {
+	reporter := g.newReporter(next)
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if !IsStream(req.Path) && !IsFile(req.Path) || req.Method != http.MethodGet && req.Method != http.MethodHead {
 			return next.Serve(ctx, req)
 		}
 		host, remote := req.Host, req.Remote
 		fetch := func(ctx context.Context, path string) (*web.Response, error) {
-			return next.Serve(ctx, &web.Request{Method: http.MethodGet, Path: path, Host: host, Remote: remote})
+			header := web.NewHeader("CDN-Loop", reporter.Name)
+			resp, err := next.Serve(ctx, &web.Request{Method: http.MethodGet, Path: path, Host: host, Remote: remote, Header: header})
+			reporter.Fetched(path, resp)
+			return resp, err
 		}
 		list, resp, err := Offer(ctx, fetch, req.Path)
 		switch {
@@ -74,13 +80,30 @@ func (g *Group) Viewers(next web.Handler) web.Handler {
 		case req.Method == http.MethodHead:
 			resp = Header()
 		default:
+			defer reporter.Stream(req.Path)() // while it waits for its first chunk
 			if resp, err = Open(ctx, g.Life(), fetch, list[0]); err != nil {
 				return nil, err
+			}
+			if f, ok := resp.Body.(*Follower); ok && f.live {
+				context.AfterFunc(f.ctx, reporter.Stream(req.Path))
 			}
 		}
 		resp.Header.Set(web.AllowOrigin, "*")
 		return resp, nil
 	})
+}
+
+// newReporter returns one that reports the streams of an origin's own viewers to it, as an edge would.
+func (g *Group) newReporter(origin web.Handler) *presence.Reporter {
+	send := func(ctx context.Context, req *web.Request) (taken bool) {
+		resp, err := origin.Serve(ctx, req)
+		if err != nil { // the streams' own requests fail too, and say why
+			return false
+		}
+		defer resp.Close()
+		return resp.Status == http.StatusOK
+	}
+	return &presence.Reporter{Name: "weir-streams; node=" + rand.Text(), Send: send, Life: g.Life}
 }
 
 // serveFile responds with the file of a variant.

@@ -42,6 +42,7 @@ type Encoder struct {
 	Hardware     string       `yaml:"hardware" enum:"auto,off,vaapi,nvenc,qsv"`
 	CPU          int          `yaml:"cpu" min:"0" max:"100000"`
 	Memory       Size         `yaml:"memory" min:"0B" max:"16TiB"`
+	Capacity     int          `yaml:"capacity" min:"0" max:"1000000" live:"true"`
 	ChannelsFile string       `yaml:"channels_file" kind:"file"`
 	Name         string       `yaml:"name" kind:"encoder"`
 	SourceHosts  []SourceHost `yaml:"source_hosts" live:"true"`

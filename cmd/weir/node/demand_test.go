@@ -31,8 +31,11 @@ type provider struct {
 	mu         sync.Mutex
 	open       map[string]int // by path
 	peak, made int
-	down       string    // the paths with this prefix are 404; "": none is
-	secondKey  time.Time // when the last connection got its second key frame
+	down       string        // the paths with this prefix are 404; "": none is
+	backlog    time.Duration // that a new connection receives at once
+	burst      time.Duration // it then sends so much at a time
+	firstKey   time.Time     // when the last connection got its first key frame
+	secondKey  time.Time     // when the last connection got its second key frame
 }
 
 const providerRate = 400_000 // bits a second
@@ -40,11 +43,17 @@ const providerRate = 400_000 // bits a second
 // newProvider returns one whose key frames are gop seconds apart. Clients join it late seconds before one.
 func newProvider(t *testing.T, gop, late int) *provider {
 	t.Helper()
+	return newProviderOf(t, "-c:v libx264 -preset ultrafast -c:a aac -aac_coder fast", gop, late)
+}
+
+// newProviderOf is newProvider with FFmpeg's options for the codecs.
+func newProviderOf(t *testing.T, codecs string, gop, late int) *provider {
+	t.Helper()
 	tier.Long(t)
 	tier.Need(t, "ffmpeg")
 	t.Parallel()
-	clip, err := exec.Command("ffmpeg", strings.Fields(fmt.Sprintf("-v error -f lavfi -i testsrc=s=320x180:r=25 -f lavfi -i sine=r=48000 -t 45 -c:v libx264 -preset ultrafast "+
-		"-pix_fmt yuv420p -b:v 100k -g %d -c:a aac -aac_coder fast -b:a 48k -muxrate %d -muxdelay 0.2 -pes_payload_size 0 -f mpegts -", 25*gop, providerRate))...).Output()
+	clip, err := exec.Command("ffmpeg", strings.Fields(fmt.Sprintf("-v error -f lavfi -i testsrc=s=320x180:r=25 -f lavfi -i sine=r=48000 -t 45 %s "+
+		"-pix_fmt yuv420p -b:v 100k -g %d -b:a 48k -muxrate %d -muxdelay 0.2 -pes_payload_size 0 -f mpegts -", codecs, 25*gop, providerRate))...).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,8 +89,12 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for at := 0; at < len(p.clip); at += 188 {
 		if at%(7*188) == 0 {
 			w.(http.Flusher).Flush()
+			due := time.Duration(at)*8*time.Second/providerRate - p.backlog
+			if due > 0 {
+				due = (due + p.burst).Truncate(p.burst)
+			}
 			select {
-			case <-time.After(time.Until(began.Add(time.Duration(at) * 8 * time.Second / providerRate))):
+			case <-time.After(time.Until(began.Add(due))):
 			case <-r.Context().Done():
 				return
 			}
@@ -89,6 +102,9 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		b := p.clip[at : at+188]
 		if b[1] == 0x41 && b[2] == 0 && b[3]&0x20 != 0 && b[4] > 0 && b[5]&0x40 != 0 { // video with random_access_indicator
 			keys++
+			if keys == 1 {
+				p.with(func() { p.firstKey = time.Now() })
+			}
 			if keys == 2 {
 				p.with(func() { p.secondKey = time.Now() })
 			}
@@ -302,9 +318,8 @@ func TestRequestsOfNoViewerOpenNoChannel(t *testing.T) {
 	refused, _ := ask(t, "GET", url)
 	probe, _ := ask(t, "OPTIONS", url, key...)
 	segment, _ := ask(t, "GET", resolve(t, url, "video/a-1.m4s"), key...)
-	page, _ := ask(t, "GET", "http://"+o.Addrs().Admin+"/page/live/c/index.m3u8", "Authorization", "Bearer "+adminToken)
-	if watched := o.origin.transcoder.Encoder().Watched(); refused/100 != 4 || probe != 204 || segment != 404 || page != 404 || len(watched) > 0 {
-		t.Errorf("%d %d %d %d; watched: %v", refused, probe, segment, page, watched)
+	if watched := o.origin.transcoder.Encoder().Watched(); refused/100 != 4 || probe != 204 || segment != 404 || len(watched) > 0 {
+		t.Errorf("%d %d %d; watched: %v", refused, probe, segment, watched)
 	}
 	if status, text := ask(t, "GET", url, key...); status != http.StatusOK {
 		t.Errorf("%d %s", status, text)

@@ -119,6 +119,7 @@ func (b *originNode) shareHealthWithPeer(next web.Handler) web.Handler {
 // exportLimits lets the monitor compare the origin with the config that is in force.
 func (b *originNode) exportLimits() {
 	b.demand.CountBusy = newSourceBusyCounter(b.o.Registry).Inc
+	b.demand.CountFull = newEncoderBusyCounter(b.o.Registry).Inc
 	health.ExportOriginLimits(b.o.Registry,
 		func() float64 { return float64(b.live.get().Ingest.MaxChannels) },
 		func() float64 { return float64(b.live.get().Store.KeepFree) })

@@ -20,6 +20,11 @@ func newSourceBusyCounter(reg prometheus.Registerer) prometheus.Counter {
 		"Requests for on-demand channels that were refused because encoder.source_hosts allows no further connection.")
 }
 
+func newEncoderBusyCounter(reg prometheus.Registerer) prometheus.Counter {
+	return metric.With(reg).Counter("weir_origin_encoder_busy_total",
+		"Requests for on-demand channels that were refused because encoder.capacity has no room to encode their source.")
+}
+
 // exportUnencryptable exports the number of channels that cannot be encrypted.
 func exportUnencryptable(reg prometheus.Registerer, count func() int) {
 	metric.With(reg).GaugeFunc("weir_origin_unencryptable_channels", "Running channels that are not served because they cannot be encrypted under their scheme.",

@@ -15,6 +15,7 @@ import (
 	"weir/encoder"
 	"weir/internal/dash"
 	"weir/internal/loop"
+	"weir/internal/presence"
 	"weir/internal/progressive"
 	"weir/internal/web"
 	"weir/origin"
@@ -27,6 +28,7 @@ type Demand struct {
 	Transcoder *Transcoder
 	remote     atomic.Pointer[[]string] // the channels that have viewers at the other origin
 	CountBusy  func()                   // counts a request that encoder.source_hosts refuses; nil: none is counted
+	CountFull  func()                   // likewise, that encoder.capacity refuses
 	Refuses    func(string) bool        // reports whether the origin has no memory for a channel; may be nil
 }
 
@@ -36,12 +38,23 @@ func (d *Demand) Viewers(next web.Handler) web.Handler {
 		rest, live := strings.CutPrefix(req.Path, "/live/")
 		name, file, _ := strings.Cut(rest, "/")
 		follows := strings.HasSuffix(file, ".m3u8") || strings.HasSuffix(file, ".mpd") || progressive.Follows(file) || dash.IsSlot(file)
-		if !live || !follows || strings.HasPrefix(file, playlist.SpanMark) || req.Method != http.MethodGet && req.Method != http.MethodHead {
+		switch {
+		case !live, strings.HasPrefix(file, playlist.SpanMark), req.Method != http.MethodGet && req.Method != http.MethodHead:
+			return next.Serve(ctx, req)
+		case file == presence.File:
+			return d.takeReport(name, req)
+		case !follows:
+			if e := d.Transcoder.Encoder(); e != nil && senderOf(req) == "" {
+				e.NoteMedia(name)
+			}
 			return next.Serve(ctx, req)
 		}
 		held, err := d.await(ctx, name, req)
 		if errors.Is(err, encoder.ErrNoConnection) && d.CountBusy != nil {
 			d.CountBusy()
+		}
+		if errors.Is(err, encoder.ErrNoCapacity) && d.CountFull != nil {
+			d.CountFull()
 		}
 		if errors.Is(err, errNoMemory) || err != nil && d.Refuses != nil && d.Refuses(name) {
 			err = nil // the source is not at fault, and the origin gives the reason
@@ -51,12 +64,45 @@ func (d *Demand) Viewers(next web.Handler) web.Handler {
 		} else if err != nil {
 			return nil, offAir(name, err)
 		}
-		resp, err := next.Serve(ctx, req)
-		if err == nil && held > 0 {
-			resp.Header.Set(web.HeldField, "ht="+strconv.FormatInt(held.Milliseconds(), 10))
-		}
-		return resp, err
+		return d.serve(ctx, next, req, name, held)
 	})
+}
+
+// serve has next respond to a request that has waited so long for its channel to open.
+func (d *Demand) serve(ctx context.Context, next web.Handler, req *web.Request, name string, held time.Duration) (*web.Response, error) {
+	if held > 0 && startsStream(req) {
+		req = req.Clone()
+		req.Header.Set(progressive.FirstField, "?1")
+	}
+	resp, err := next.Serve(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	if held > 0 {
+		resp.Header.Set(web.HeldField, "ht="+strconv.FormatInt(held.Milliseconds(), 10))
+	}
+	if e := d.Transcoder.Encoder(); e != nil && e.WantsReports(name) {
+		resp.Header.Set(presence.Field, "?1")
+	}
+	return resp, nil
+}
+
+// takeReport responds to an edge's report of a channel's viewers.
+func (d *Demand) takeReport(name string, req *web.Request) (*web.Response, error) {
+	report, err := presence.Parse(req.Query)
+	if err != nil {
+		return nil, web.Errorf(http.StatusBadRequest, "%w", err)
+	}
+	if e := d.Transcoder.Encoder(); e != nil {
+		e.Report(name, senderOf(req), &report)
+	}
+	return web.NewResponse(http.StatusOK, nil, "Cache-Control", "no-store"), nil
+}
+
+func senderOf(req *web.Request) string { return presence.Sender(req.Header.Joined("CDN-Loop")) }
+
+func startsStream(req *web.Request) bool {
+	return strings.HasSuffix(req.Path, "/"+progressive.StreamOffer)
 }
 
 var (
@@ -81,7 +127,7 @@ func (d *Demand) await(ctx context.Context, name string, req *web.Request) (time
 	}
 	// An edge's own blocking reloads request whole segments.
 	ahead := req.Header.Has("CDN-Loop") && strings.Contains(req.Query, "_HLS_msn") && !strings.Contains(req.Query, "_HLS_part")
-	return e.Await(ctx, name, ahead)
+	return e.Await(ctx, name, encoder.Request{Cache: senderOf(req), Ahead: ahead, Stream: startsStream(req)})
 }
 
 // offAir returns the response for a viewer of a channel that does not open.
@@ -90,6 +136,8 @@ func offAir(name string, why error) error {
 	switch {
 	case errors.Is(why, encoder.ErrNoConnection):
 		e.Reason = "source_busy"
+	case errors.Is(why, encoder.ErrNoCapacity):
+		e.Reason = "encoder_busy"
 	case errors.Is(why, encoder.ErrOpening):
 		e.Reason = "source_opening"
 	default:

@@ -1,6 +1,7 @@
 package channels
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"log/slog"
 	"maps"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -118,6 +120,9 @@ func (t *Transcoder) Run(ctx context.Context) error {
 	}
 }
 
+// usualCapacity is the percentage of each core that encoder.capacity has by default. The rest serves viewers.
+const usualCapacity = 75
+
 // open finds FFmpeg and returns an encoder with the channels of the config.
 func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 	cfg := t.lineup.Config().Encoder
@@ -143,6 +148,7 @@ func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 		Connections: t.lineup.connections,
 		Backlog:     int64(t.lineup.Config().Store.Memory / 4),
 	}
+	o.Capacity = func() int { return cmp.Or(t.lineup.Config().Encoder.Capacity, usualCapacity*runtime.GOMAXPROCS(0)) }
 	if t.lineup.Origin != nil {
 		o.Origin = t.lineup.Origin
 	}

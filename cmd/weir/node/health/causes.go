@@ -131,6 +131,13 @@ var causes = []cause{
 		remedy:  "raise its connections in {origin.encoder.source_hosts} if its provider allows that",
 	},
 	{
+		name:    "encoder_capacity",
+		events:  events("weir_origin_encoder_busy_total"),
+		harm:    refusedRequest,
+		because: "the machine has no capacity left to encode an on-demand channel that the log names",
+		remedy:  "add cores, or raise {origin.encoder.capacity} if the processor has time to spare",
+	},
+	{
 		name:    "srt_queue",
 		events:  events("weir_publish_srt_packets_total", "result=dropped"),
 		harm:    harm{"packet", "dropped"},

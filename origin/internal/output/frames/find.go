@@ -79,6 +79,9 @@ func Start(ctx context.Context, src media.Source, track string) (at Position, en
 	return positionOf(&list[first]), end, caching, nil
 }
 
+// First returns the position of the oldest segment of a listing.
+func First(l *media.Listing) Position { return positionOf(&segmentsOf(l)[0]) }
+
 // A Found is a segment in its listing.
 type Found struct {
 	whole, lister media.Source // the lister may be a span of the whole

@@ -34,6 +34,9 @@ func ServeStreamOffer(ctx context.Context, req *web.Request, sel media.Selection
 			return progressive.Variant{}, err
 		}
 		v := progressive.Variant{End: cmp.Or(planned, end), Live: l.Live != nil}
+		if v.Live && req.Header.Has(progressive.FirstField) {
+			at = frames.First(l)
+		}
 		if v.Live {
 			at = afterChanges(ctx, src, l, at)
 		}

@@ -1,0 +1,111 @@
+package encoder
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"weir/encoder/input"
+)
+
+// ErrNoCapacity is the error for a channel that cannot be copied while the machine has no room to encode it.
+var ErrNoCapacity = errors.New("its source has to be encoded, and the server has no capacity left for that (encoder.capacity)")
+
+// capacity keeps the encoding that no operator has asked for from slowing down the channels that are on air.
+type capacity struct {
+	limit func() int // in percent of a core; nil: there is none
+
+	mu     sync.Mutex
+	claims map[*run]claim
+}
+
+// A claim is the processor time of a run.
+type claim struct {
+	channel  *channel
+	cost     float64 // as in [ladder.Plan]
+	optional bool    // it is refused if there is no room
+}
+
+// claimFor returns the claim of a run. A channel that is always open is refused only for the video of its plan: audio
+// costs little, and its reading would go on anyway.
+func (c *channel) claimFor(r *run) claim {
+	cost, asRead := r.plan.Cost, r.feed.converts.Load()
+	if asRead {
+		cost += r.plan.ReadingCost()
+	}
+	converts := r.plan.Encoder != "" || c.demand != nil && (asRead || !r.plan.Silent)
+	return claim{c, cost, c.Ladder.Copies() && converts && r.feed.in.Kind != input.Slate}
+}
+
+// acquire puts a claim in force until release. Channels that only linger give way to one that is watched. A channel that
+// is encoded alone always has room, and so has one that needs no more than it has.
+func (k *capacity) acquire(r *run, want claim, now time.Time) error {
+	if k.limit == nil || want.cost == 0 {
+		return nil
+	}
+	limit := float64(k.limit())
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	costs := map[*channel]float64{}
+	for _, x := range k.claims {
+		costs[x.channel] = max(costs[x.channel], x.cost) // it has two runs for a moment at a failover
+	}
+	if want.optional && want.cost > costs[want.channel] {
+		delete(costs, want.channel)
+		if err := k.makeRoom(want, costs, limit, now); err != nil {
+			return err
+		}
+	}
+	if k.claims == nil {
+		k.claims = map[*run]claim{}
+	}
+	k.claims[r] = want
+	if d := want.channel.demand; d != nil && want.optional {
+		d.contested.Store(true)
+	}
+	return nil
+}
+
+// makeRoom closes as many of the other channels as a claim needs, or none if too few only linger. The caller holds k.mu.
+func (k *capacity) makeRoom(want claim, others map[*channel]float64, limit float64, now time.Time) error {
+	used := 0.0
+	for _, cost := range others {
+		used += cost
+	}
+	evicted := map[*channel]bool{}
+	for c, cost := range others {
+		if used+want.cost > limit && want.channel.isWatched(now) && !c.isWatched(now) {
+			evicted[c] = true
+			used -= cost
+		}
+	}
+	if used+want.cost > limit && len(evicted) < len(others) {
+		return fmt.Errorf("%w: it needs about %.0f%% of a core, and other channels take %.0f of %.0f%%", ErrNoCapacity, want.cost, used, limit)
+	}
+	for c := range evicted {
+		c.demand.evicted.Store(true)
+	}
+	maps.DeleteFunc(k.claims, func(_ *run, x claim) bool { return evicted[x.channel] })
+	return nil
+}
+
+// release ends the claim of a run, if it has one.
+func (k *capacity) release(r *run) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	delete(k.claims, r)
+}
+
+// isBusy is [hosts.isBusy] for the channels that are encoded.
+func (k *capacity) isBusy(since time.Time) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, x := range k.claims {
+		if d := x.channel.demand; d != nil && !d.hadViewerSince(since) {
+			return false
+		}
+	}
+	return len(k.claims) > 0
+}

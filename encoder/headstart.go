@@ -1,0 +1,138 @@
+package encoder
+
+import (
+	"context"
+	"time"
+
+	"weir/encoder/internal/fragment"
+	"weir/internal/backoff"
+)
+
+const (
+	// gatherFor is how long the first viewer waits for more of a backlog that they could start with.
+	gatherFor = 500 * time.Millisecond
+	// maxHeadStartBytes is less than what may wait for an origin.
+	maxHeadStartBytes = 14 << 20
+	// closesSegment is how much media must follow a key frame so that the segment before it is complete in all tracks.
+	closesSegment = 700 * time.Millisecond
+	// burstsShowWithin is how soon a source that delivers in bursts makes its first pause.
+	burstsShowWithin = 30 * time.Second
+)
+
+// A headStart says how much the first viewer of an on-demand channel receives of the backlog, which is the media that a
+// provider sends at once when weir connects. The pacer keeps the rest as its own buffer.
+type headStart struct {
+	segment   time.Duration
+	whole     bool // the viewer starts with the first segment; a player of HLS starts three before the last
+	hasBackup bool // another input can take over if this one stalls
+}
+
+// A backlog describes the chunks that wait for the pacer. Its times count from the start of the first.
+type backlog struct {
+	length time.Duration
+	cuts   []time.Duration // the key frames that will end segments
+}
+
+// offerHeadStart has the inputs pass their backlog on, until one of them is on air.
+func (c *channel) offerHeadStart(whole bool) {
+	h := &headStart{segment: c.Segment, whole: whole && c.Ladder.Copies(), hasBackup: len(c.sources) > 1}
+	for _, s := range c.sources {
+		s.headStart.Store(h)
+	}
+}
+
+// endHeadStart undoes offerHeadStart.
+func (c *channel) endHeadStart() {
+	for _, s := range c.sources {
+		s.headStart.Store(nil)
+	}
+}
+
+// giveHeadStart advances a new pacer by the part of the backlog that the first viewer receives.
+func (r *reading) giveHeadStart(ctx context.Context, p *pacer, first *arrival) {
+	f := r.feed
+	h := f.headStart.Load()
+	if h == nil || p.pace != buffered {
+		return
+	}
+	given := h.share(r.gather(ctx, h, first), r.segmented)
+	if given <= f.lead {
+		return
+	}
+	p.began = time.Now()
+	p.gain, p.lent = given-f.lead, given-f.lead
+	if h.hasBackup {
+		p.lentUntil = p.began.Add(burstsShowWithin)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.backlogEnd = first.Start + given
+}
+
+// gather waits while the source sends much faster than it plays. The first frame's date depends on how much follows it.
+func (r *reading) gather(ctx context.Context, h *headStart, first *arrival) backlog {
+	step := 120 * time.Millisecond
+	if r.segmented { // each file takes a round trip
+		step = gatherFor / 2
+	}
+	b := backlog{length: first.Duration}
+	for began := time.Now(); backoff.Sleep(ctx, step); {
+		before := b.length
+		b = h.measure(first, r.queue.waiting())
+		playable := len(b.cuts) > 0 && b.length >= b.cuts[0]+closesSegment
+		if b.length-before < 2*step || playable && time.Since(began) >= gatherFor {
+			break
+		}
+	}
+	return b
+}
+
+// measure describes as many chunks as can be published at once.
+func (h *headStart) measure(first *arrival, rest []arrival) backlog {
+	most := min(13*h.segment/2, 20*time.Second) // the playlists that are pushed list eight segments
+	b := backlog{length: first.Duration}
+	bytes, cut := 0, time.Duration(0)
+	for i := range rest {
+		c := &rest[i]
+		bytes += len(c.Bytes)
+		if c.header != first.header || bytes > maxHeadStartBytes || c.End()-first.Start > most {
+			break
+		}
+		if c.Track != max(0, c.header.Video()) {
+			continue
+		}
+		b.length = c.End() - first.Start
+		if at := c.Start - first.Start; c.Key && at-cut >= h.segment*9/10 {
+			cut = at
+			b.cuts = append(b.cuts, at)
+		}
+	}
+	return b
+}
+
+// share returns how much of a backlog the viewer receives.
+func (h *headStart) share(b backlog, segmented bool) time.Duration {
+	given := b.length
+	if !h.whole && len(b.cuts) >= 3 {
+		given = min(given, b.cuts[2]+closesSegment)
+	}
+	if segmented { // the pacer has to bridge the wait for each further file
+		half := b.length / 2
+		if len(b.cuts) > 0 {
+			half = max(half, b.cuts[0]+closesSegment)
+		}
+		given = min(given, half)
+	}
+	return given
+}
+
+// newBuffer returns the buffer for the chunks under a header. One that starts with a head start keeps all of that for the
+// first run, and dates it in the past. The caller holds f.mu.
+func (f *feed) newBuffer(h *fragment.Header, first *fragment.Chunk, now time.Time) *gopBuffer {
+	g := &gopBuffer{header: h, keep: f.keep}
+	if f.backlogEnd > first.Start {
+		g.keep += f.backlogEnd - first.Start
+		g.clock.observe(now, f.backlogEnd)
+	}
+	return g
+}
