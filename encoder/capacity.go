@@ -1,9 +1,11 @@
 package encoder
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,6 +28,7 @@ type claim struct {
 	channel  *channel
 	cost     float64 // as in [ladder.Plan]
 	optional bool    // it is refused if there is no room
+	video    bool    // it encodes more than audio
 }
 
 // claimFor returns the claim of a run. A channel that is always open is refused only for the video of its plan: audio
@@ -36,7 +39,7 @@ func (c *channel) claimFor(r *run) claim {
 		cost += r.plan.ReadingCost()
 	}
 	converts := r.plan.Encoder != "" || c.demand != nil && (asRead || !r.plan.Silent)
-	return claim{c, cost, c.Ladder.Copies() && converts && r.feed.in.Kind != input.Slate}
+	return claim{c, cost, c.Ladder.Copies() && converts && r.feed.in.Kind != input.Slate, asRead || r.plan.Encoder != ""}
 }
 
 // acquire puts a claim in force until release. Channels that only linger give way to one that is watched. A channel that
@@ -50,7 +53,9 @@ func (k *capacity) acquire(r *run, want claim, now time.Time) error {
 	defer k.mu.Unlock()
 	costs := map[*channel]float64{}
 	for _, x := range k.claims {
-		costs[x.channel] = max(costs[x.channel], x.cost) // it has two runs for a moment at a failover
+		if want.video || x.optional { // audio is too cheap to be refused because of the operator's ladders
+			costs[x.channel] = max(costs[x.channel], x.cost) // it has two runs for a moment at a failover
+		}
 	}
 	if want.optional && want.cost > costs[want.channel] {
 		delete(costs, want.channel)
@@ -75,10 +80,11 @@ func (k *capacity) makeRoom(want claim, others map[*channel]float64, limit float
 		used += cost
 	}
 	evicted := map[*channel]bool{}
-	for c, cost := range others {
+	dearestFirst := func(a, b *channel) int { return cmp.Compare(others[b], others[a]) }
+	for _, c := range slices.SortedFunc(maps.Keys(others), dearestFirst) {
 		if used+want.cost > limit && want.channel.isWatched(now) && !c.isWatched(now) {
 			evicted[c] = true
-			used -= cost
+			used -= others[c]
 		}
 	}
 	if used+want.cost > limit && len(evicted) < len(others) {

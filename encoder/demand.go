@@ -39,6 +39,9 @@ const (
 	slateWait = 6 * time.Second
 	// retryWait is how long a viewer waits for an input that fails. The feed makes three attempts in that time.
 	retryWait = 3 * time.Second
+	// leaveWithin is for how long an edge may still report a viewer who waits for another channel: an app may open
+	// that before it closes the last, and a server may take more than a second to notice the close.
+	leaveWithin = 2 * time.Second
 	// peerReports is how long the other origin's report of viewers holds.
 	peerReports = time.Second
 )
@@ -48,6 +51,7 @@ type Request struct {
 	Cache  string // the edge or other cache that has sent it, as [presence.Sender] returns it; "": a player has
 	Ahead  bool   // an edge may have sent it on its own, ahead of its viewers
 	Stream bool   // it starts a response of endless MPEG-TS
+	Chunk  bool   // it continues one, which may have been closed since
 }
 
 // A demand tracks the viewers of an on-demand channel. It outlasts a reload that replaces the channel.
@@ -77,7 +81,7 @@ func (d *demand) note(now time.Time, r Request) (opened time.Time, playable bool
 		d.streamed.Store(r.Stream)
 	}
 	counts := d.viewers.request(r.Cache, now)
-	if !d.playable && (counts || !r.Ahead) { // an edge reports a player only after its first response
+	if !d.playable && (counts || !r.Ahead && !r.Chunk) { // an edge reports a player only after its first response
 		d.viewers.waiting = now
 		counts = true
 	}
@@ -94,11 +98,8 @@ func (d *demand) note(now time.Time, r Request) (opened time.Time, playable bool
 func (d *demand) noteReport(now time.Time, edge string, r *presence.Report) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.opened.IsZero() {
-		return
-	}
 	viewer := d.viewers.report(edge, r, now)
-	d.hadViewer(viewer.Add(-presence.Every)) // an app may open the next channel before it closes this one
+	d.hadViewer(viewer.Add(-leaveWithin))
 }
 
 // noteMedia records a player's request for a segment.
@@ -165,6 +166,10 @@ func (d *demand) setOpened(at time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.opened, d.playable = at, false
+	if at.IsZero() {
+		d.viewers.dismiss(time.Now())
+	}
+	d.evicted.Store(false)
 }
 
 func (d *demand) openedAt() time.Time {
@@ -214,7 +219,6 @@ func (e *Encoder) serveViewers(ctx context.Context, c *channel) {
 		out, _ := e.newOutput(&c.Channel) // it has accepted these options before
 		c.mu.Lock()
 		c.out, c.seen, c.published, c.displaced = out, time.Time{}, ladder.Published{}, false
-		c.demand.evicted.Store(false)
 		c.mu.Unlock()
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"weir/encoder/input"
 	"weir/internal/backoff"
+	"weir/internal/presence"
 )
 
 // keepPreloaded is how long a preloaded input waits for its channel.
@@ -131,7 +132,7 @@ func (e *Encoder) endPreload(c *running) {
 	c.seen = now         // the other machine has published what the inputs have buffered
 	if c.demand != nil { // its viewers come with it
 		c.demand.setOpened(now)
-		c.demand.note(now, false)
+		c.demand.note(now, Request{Cache: presence.Unnamed})
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// reportCovers is for how long after an edge's report its requests say nothing new.
-	reportCovers = 3 * presence.Every
+	// reportCovers is for how long after an edge's report its requests do not count. Then the next report is overdue.
+	reportCovers = presence.Every * 3 / 2
 	// lateReload is by how much a player's next request may at least be late.
 	lateReload = 1500 * time.Millisecond
 	// maxCaches bounds the caches and the reports that a channel keeps.
@@ -28,7 +28,7 @@ type viewers struct {
 type cacheSeen struct{ requested, reported time.Time }
 
 // isCovered reports whether the cache reports the viewers for which it sends requests.
-func (c cacheSeen) isCovered() bool { return c.requested.Before(c.reported.Add(reportCovers)) }
+func (c cacheSeen) isCovered(now time.Time) bool { return now.Sub(c.reported) < reportCovers }
 
 // absence returns how long after its last request a player counts as gone. Players reload once in a target duration
 // (HLSbis 6.3.4). They may miss one reload, unless a viewer who changes channels could not wait that long.
@@ -51,7 +51,7 @@ func (v *viewers) request(cache string, at time.Time) (counts bool) {
 		seen.requested = at
 	}
 	v.setCache(cache, seen)
-	return !seen.isCovered()
+	return !seen.isCovered(at)
 }
 
 func (v *viewers) setCache(name string, seen cacheSeen) {
@@ -90,11 +90,20 @@ func (v *viewers) arePresent(now time.Time, target time.Duration) bool {
 		}
 	}
 	for _, c := range v.caches {
-		if !c.isCovered() && now.Sub(c.requested) < 2*target { // it may respond to a reload by itself
+		if !c.isCovered(now) && now.Sub(c.requested) < 2*target { // it may respond to a reload by itself
 			return true
 		}
 	}
 	return false
+}
+
+// dismiss drops the requests that reports have covered, so that a late report does not open the channel again.
+func (v *viewers) dismiss(now time.Time) {
+	for name, c := range v.caches {
+		if c.isCovered(now) {
+			v.caches[name] = cacheSeen{reported: c.reported}
+		}
+	}
 }
 
 // forget drops the evidence from before a time.
@@ -109,7 +118,7 @@ func (e *Encoder) WantsReports(channel string) bool {
 	return c != nil && c.demand.contested.Load()
 }
 
-// Report records what an edge knows of a channel's viewers. It opens no channel.
+// Report records what an edge knows of a channel's viewers.
 func (e *Encoder) Report(channel, edge string, r *presence.Report) {
 	if c := e.demanded(channel); c != nil {
 		c.demand.noteReport(time.Now(), edge, r)

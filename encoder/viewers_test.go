@@ -18,8 +18,11 @@ func TestAChannelIsWatchedUntilAllWhoFetchItHaveNoViewers(t *testing.T) {
 		v.request("edge", now)
 		v.report("edge", &presence.Report{ID: "1", Streaming: true}, now)
 		others(&v)
-		v.report("edge", &presence.Report{ID: "1", Idle: time.Hour}, now)
-		if v.arePresent(now.Add(lasts), target) || lasts > 0 && !v.arePresent(now.Add(lasts-1), target) {
+		isWatched := func(after time.Duration) bool {
+			v.report("edge", &presence.Report{ID: "1", Idle: time.Hour}, now.Add(after))
+			return v.arePresent(now.Add(after), target)
+		}
+		if lasts > 0 && !isWatched(lasts-1) || isWatched(lasts) {
 			t.Errorf("%s: it is not watched for %v", name, lasts)
 		}
 	}
@@ -28,7 +31,10 @@ func TestAChannelIsWatchedUntilAllWhoFetchItHaveNoViewers(t *testing.T) {
 	}
 	f("nobody else", 0, func(*viewers) {})
 	f("the edge fetches ahead", 0, func(v *viewers) { v.request("edge", now.Add(time.Second)) })
-	f("it fetches, and its reports fail", 3*target, func(v *viewers) { v.request("edge", now.Add(target)) })
+	f("an edge whose next report is lost", 2*target, func(v *viewers) {
+		v.request("other", now)
+		v.report("other", &presence.Report{ID: "2", Idle: target}, now)
+	})
 	f("a player at the origin", target+lateReload, func(v *viewers) { v.request("", now) })
 	f("a stream at an edge of the same name", target+lateReload, func(v *viewers) { v.report("edge", &presence.Report{ID: "2", Streaming: true}, now) })
 	f("a player at another edge", target, func(v *viewers) { v.report("other", &presence.Report{ID: "2", Idle: lateReload}, now) })

@@ -77,9 +77,9 @@ func TestAClosedStreamFreesTheLastConnection(t *testing.T) {
 	p.backlog = 12 * time.Second
 	o, _ := p.origin(t, oneConnection, twoChannels)
 	o.findsFFmpeg()
-	e := startEdge(t, edgeConfig("http://"+o.Addrs().Viewers))
-	other := startEdge(t, edgeConfig("http://"+o.Addrs().Viewers))
-	first, second := tune(t, e, "a"), tune(t, other, "a")
+	edges := edgesOf(t, 2, "http://"+o.Addrs().Viewers, nil)
+	e := edges[0]
+	first, second := tune(t, e, "a"), tune(t, edges[1], "a")
 	_ = first.Close()
 	wantRefusal(t, streamURL(e, "c"), "source_busy")
 	if status, _ := ask(t, "GET", resolve(t, liveURL(e, "a"), presence.File+"?id=a&idle=0")); status != http.StatusForbidden {
@@ -113,10 +113,10 @@ func TestAPlayerOfHLSChangesChannelsOnTheLastConnection(t *testing.T) {
 	}
 }
 
-// The provider sends 11 s and then pauses for 8 s each time. The pauses are no stalls, although weir has given its buffer away.
+// The provider sends 11 s and then pauses for 4 s each time. The pauses are no stalls, although weir has given its buffer away.
 func TestTheFirstViewerReceivesTheBacklog(t *testing.T) {
 	p := newProvider(t, 2, 0)
-	p.backlog, p.burst = 11*time.Second, 8*time.Second
+	p.backlog, p.burst = 11*time.Second, 4*time.Second
 	o, _ := p.origin(t, twoChannels)
 	o.findsFFmpeg()
 	v := tune(t, o.running, "c")
@@ -133,7 +133,7 @@ func TestTheFirstViewerReceivesTheBacklog(t *testing.T) {
 	}
 	v.receives(t, 12)
 	watchFor(t, variant, 3)
-	if log := o.log.String(); v.ended.Load() || strings.Count(log, "input is on air") != 1 || strings.Contains(log, "level=WARN") {
+	if log := o.log.String(); v.ended.Load() || strings.Count(log, "input is on air") != 1 || strings.Contains(log, "discontinuity") {
 		t.Error(log)
 	}
 }

@@ -106,7 +106,7 @@ func (l *loop) heard(c *conn, e *event, said []byte) {
 		l.read(c)
 	case c.exchange == nil:
 		l.next(c)
-	case c.broken:
+	case c.broken, c.halfClosed && c.exchange.awaitsMore(l.now):
 		l.sever(c.exchange, adapter.ErrClientGone)
 	case e.writable():
 		l.writable(c.exchange)

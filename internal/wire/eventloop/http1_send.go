@@ -177,6 +177,12 @@ func (l *loop) checkExchange(t *exchange, now time.Time) {
 	}
 }
 
+// awaitsMore reports whether an exchange has sent all that a body without a length has so far, and checkExchange would end it if
+// its client left. It ends at once then, since the viewer of an endless stream may need its source's connection for the next.
+func (t *exchange) awaitsMore(now time.Time) bool {
+	return t.stage == sending && t.want < 0 && t.stuckSince.IsZero() && now.Sub(t.Start) > minAge
+}
+
 // finish1 goes on with the connection of an exchange of HTTP/1.1 that has ended, if it is still good.
 func (l *loop) finish1(t *exchange, err error) {
 	c := t.c

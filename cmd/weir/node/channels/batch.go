@@ -17,7 +17,7 @@ import (
 // batchKeys are the settings that many channels can share.
 var batchKeys = []string{"on_air", "on_demand", "linger", "ladder", "codec", "preset", "target_duration", "low_latency", "dvr", "archive"}
 
-// ChangeAll implements [admin.Batcher]. A channel gets all of the batch, or nothing.
+// ChangeAll implements [admin.Batcher]. A channel that refuses a part of the batch gets none of it.
 func (t *Transcoder) ChangeAll(b *api.ChannelBatch, result *api.BatchResult) error {
 	for key := range b.Settings {
 		if !slices.Contains(batchKeys, key) {
@@ -42,7 +42,7 @@ func (t *Transcoder) ChangeAll(b *api.ChannelBatch, result *api.BatchResult) err
 	return t.lineup.Catalog.EditChannels(edits)
 }
 
-// batchEdit returns what a batch changes in a listing. A field that stays is left out, and so still follows a partner's list.
+// batchEdit returns what a batch changes in a listing. Groups that stay are left out, and so still follow a partner's list.
 func batchEdit(b *api.ChannelBatch, l catalog.Listing) (edit catalog.Edit, _ error) {
 	has := func(tags []string, tag string) bool {
 		return slices.ContainsFunc(tags, func(x string) bool { return strings.EqualFold(strings.TrimSpace(x), tag) })
@@ -57,9 +57,7 @@ func batchEdit(b *api.ChannelBatch, l catalog.Listing) (edit catalog.Edit, _ err
 	if !slices.Equal(tags, l.Tags) {
 		edit.Tags = &tags
 	}
-	if b.Hidden != nil && *b.Hidden != l.Hidden {
-		edit.Hidden = b.Hidden
-	}
+	edit.Hidden = b.Hidden
 	return edit, (&catalog.Listing{Tags: tags}).Check()
 }
 

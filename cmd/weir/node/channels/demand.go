@@ -62,7 +62,9 @@ func (d *Demand) Viewers(next web.Handler) web.Handler {
 		if err != nil && ctx.Err() != nil {
 			return nil, err
 		} else if err != nil {
-			return nil, offAir(name, err)
+			refusal := offAir(name, err)
+			d.askForReports(name, &refusal.Header) // or this request would keep the channel when it opens for another viewer
+			return nil, refusal
 		}
 		return d.serve(ctx, next, req, name, held)
 	})
@@ -81,10 +83,15 @@ func (d *Demand) serve(ctx context.Context, next web.Handler, req *web.Request, 
 	if held > 0 {
 		resp.Header.Set(web.HeldField, "ht="+strconv.FormatInt(held.Milliseconds(), 10))
 	}
-	if e := d.Transcoder.Encoder(); e != nil && e.WantsReports(name) {
-		resp.Header.Set(presence.Field, "?1")
-	}
+	d.askForReports(name, &resp.Header)
 	return resp, nil
+}
+
+// askForReports marks a response if edges should report the viewers of its channel.
+func (d *Demand) askForReports(name string, h *web.Header) {
+	if e := d.Transcoder.Encoder(); e != nil && e.WantsReports(name) {
+		h.Set(presence.Field, "?1")
+	}
 }
 
 // takeReport responds to an edge's report of a channel's viewers.
@@ -127,11 +134,11 @@ func (d *Demand) await(ctx context.Context, name string, req *web.Request) (time
 	}
 	// An edge's own blocking reloads request whole segments.
 	ahead := req.Header.Has("CDN-Loop") && strings.Contains(req.Query, "_HLS_msn") && !strings.Contains(req.Query, "_HLS_part")
-	return e.Await(ctx, name, encoder.Request{Cache: senderOf(req), Ahead: ahead, Stream: startsStream(req)})
+	return e.Await(ctx, name, encoder.Request{Cache: senderOf(req), Ahead: ahead, Stream: startsStream(req), Chunk: progressive.IsChunk(req.Path)})
 }
 
 // offAir returns the response for a viewer of a channel that does not open.
-func offAir(name string, why error) error {
+func offAir(name string, why error) *web.Error {
 	e := web.Errorf(http.StatusServiceUnavailable, "channel %s: %w", name, why)
 	switch {
 	case errors.Is(why, encoder.ErrNoConnection):

@@ -10,7 +10,11 @@ type Selection = { names: Set<string>; set: (names: Iterable<string>) => void };
 export function useSelection(filter: Filter): Selection {
   const key = JSON.stringify([filter.q, filter.state]);
   const [state, setState] = useState({ key, names: new Set<string>() });
-  return { names: state.key === key ? state.names : new Set(), set: (names) => setState({ key, names: new Set(names) }) };
+  if (state.key !== key) setState({ key, names: new Set() });
+  return {
+    names: state.key === key ? state.names : new Set(),
+    set: (names) => setState({ key, names: new Set(names) }),
+  };
 }
 
 export function Select({ of: c, selection: { names, set } }: { of: Channel; selection: Selection }) {
@@ -23,7 +27,9 @@ const channels = (n: number) => (n === 1 ? "1 channel" : `${format.count(n)} cha
 
 /** send applies a change to the selection, and leaves those channels selected that refuse it. */
 async function send(selection: Selection, change: Omit<Schema<"ChannelBatch">, "channels">, what: string) {
-  const result = await body(api.POST("/api/v1/channels-batch", { body: { ...change, channels: [...selection.names] } }));
+  const result = await body(
+    api.POST("/api/v1/channels-batch", { body: { ...change, channels: [...selection.names] } }),
+  );
   const refused = Object.entries(result.refused ?? {});
   const why = `${channels(refused.length)} could not be ${what}. ${refused[0]?.join(": ")}`;
   if (!result.done) throw new Error(why);
@@ -75,7 +81,13 @@ export function BatchTools({ selection, filter, total }: { selection: Selection;
 }
 
 const unchanged = { "": "Unchanged" };
-const ladders = { ...unchanged, copy: "As it arrives", "1080p": "Up to 1080p", "720p": "Up to 720p", "480p": "Up to 480p" };
+const ladders = {
+  ...unchanged,
+  copy: "As it arrives",
+  "1080p": "Up to 1080p",
+  "720p": "Up to 720p",
+  "480p": "Up to 480p",
+};
 
 function Change({ selection }: { selection: Selection }) {
   const some = channels(selection.names.size);

@@ -90,10 +90,15 @@ export function ChannelList() {
           error={error}
           search
           sort="status"
-          tools={<>{filter}{selects && <BatchTools selection={selection} filter={query} total={data?.total ?? 0} />}</>}
+          tools={
+            <>
+              {filter}
+              {selects && <BatchTools selection={selection} filter={query} total={data?.total ?? 0} />}
+            </>
+          }
           empty="No channel has this status."
           columns={[
-selects && { title: "Selected", kind: "select", cell: (c) => <Select of={c} selection={selection} /> },
+            selects && { title: "Selected", kind: "select", cell: (c) => <Select of={c} selection={selection} /> },
             has("origin") && {
               title: "Picture",
               kind: "picture",
