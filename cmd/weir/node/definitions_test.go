@@ -83,7 +83,8 @@ func TestTheAPITakesEveryKeyOfAChannel(t *testing.T) {
 		"input":["srt://127.0.0.1:9","slate"],"ladder":"720p","codec":"hevc","preset":"fast","tune":"grain","stall":"3s","black":"5s","frozen":"off","silent":"1m",
 		"return_after":"1m","standby":false,"scte35":false,"on_demand":true,"linger":"1m","start":"2999-01-01T00:00:00Z","end":"2999-01-02T00:00:00Z","on_air":false,
 		"needs":["gpu"],"cost":50,"pair":true,"title":"News \ud83d\udcfa","description":"All day","logo":"https:\/\/tv.example.com/n.png","tags":["News"],"number":7,
-		"outputs":["udp://127.0.0.1:9"],"encryption":"cbcs","clear_outputs":true,"stream_id":17,"guide_id":"news.example","hidden":true,"programmes":[{"title":"Weather","description":"Rain","start":"20:15","length":"5m","days":["sat"]}]}`
+		"outputs":["udp://127.0.0.1:9"],"encryption":"cbcs","clear_outputs":true,"sub_number":1,"guide_name":"N24","guide_shift":"-30m","age_rating":"12","adult":true,
+		"stream_id":17,"guide_id":"news.example","hidden":true,"programmes":[{"title":"Weather","description":"Rain","start":"20:15","length":"5m","days":["sat"]}]}`
 	o.want("200", "news", all)
 	var sent api.Settings
 	if err := json.Unmarshal([]byte(all), &sent); err != nil {
@@ -515,4 +516,24 @@ func TestAnUnusableDefinitionKeepsItsDVRAndSecrets(t *testing.T) {
 	})
 	o := operated{t, n.Addrs().Admin}
 	o.want("200", "news", o.definition("news").Settings)
+}
+
+// An operator who changes a channel's number in its form does not freeze the title that its list gives it.
+func TestAFormClaimsOnlyWhatItChanges(t *testing.T) {
+	t.Parallel()
+	o := operated{t, startOrigin(t, operatedConfig(t)).Addrs().Admin}
+	list := func(title string) {
+		body := `{"source": "partner", "entries": [{"title": "` + title + `", "number": 1, "input": "http://127.0.0.1:9/1.ts"}]}`
+		if code := say(t, "POST", "http://"+o.admin+api.ImportPath, adminToken, body, new(api.Import)); code != 200 {
+			t.Fatalf("the import: %d", code)
+		}
+	}
+	list("One")
+	d := o.definition("one")
+	d.Settings["version"], d.Settings["number"] = d.Version, 5
+	o.want("200", "one", d.Settings)
+	list("Uno")
+	if s := o.definition("one").Settings; s["title"] != "Uno" || s["number"] != 5.0 {
+		t.Errorf("after the next list: %v", s)
+	}
 }
