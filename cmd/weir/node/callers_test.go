@@ -28,7 +28,7 @@ var (
 	forLocalClients = strings.Fields(`
 		getNode listMachines listChannels getChannel listDateRanges listPublishers getFleet getMembership
 		listVOD getVOD listSubtitles listJobs suggestVODName getJob listFolders getImage
-		listNowAndNext getChannelListing getFilmListing listSeries getSeries listProgrammes listRecordings
+		listNowAndNext listStations getChannelListing getFilmListing listSeries getSeries listProgrammes listRecordings
 		listRights getChannelRights getVideoRights
 		listSchedules getSchedule listPackages listPackageChoices getPackage
 		listEncryption getDefaultEncryption getChannelEncryption getVideoEncryption getSeriesEncryption listChannelKeys listVideoKeys

@@ -50,3 +50,18 @@ func TestStationsAreFoundByUnambiguousNames(t *testing.T) {
 		}
 	}
 }
+
+// BenchmarkFind is what each channel without an ID costs when the EPG has changed.
+func BenchmarkFind(b *testing.B) {
+	r := &reading{stations: map[string]*Station{}}
+	for i := range 20_000 {
+		id := fmt.Sprint(i, ".uk")
+		r.stations[id] = &Station{id, []string{fmt.Sprint("Harbour Sport ", i)}}
+	}
+	g := &Guide{directories: []directory{{r.stations, r.aliases()}}}
+	for b.Loop() {
+		if g.Find("", "", "UK: Harbour Sport 4711 FHD") == nil {
+			b.Fatal("it is not found")
+		}
+	}
+}
