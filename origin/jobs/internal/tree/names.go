@@ -176,6 +176,7 @@ var (
 
 	numbered = regexp.MustCompile(`(?i)` + `(?:^|[^a-z\d])(?:s|` + seasonWords + `)[ ._]?(\d{1,4})[ ._,x-]*(?:` + episodeWords + `)[ ._]?(\d{1,4})`)
 	crossed  = regexp.MustCompile(`(?i)` + start + `s?(?:(\d{1,2})x(\d{2,3})|((?:19|20)\d\d)x(\d{1,2}))`)
+	reversed = regexp.MustCompile(`(?i)` + start + `(?:` + episodeWords + `)[ ._]?(\d{1,4})[ ._,-]+(?:` + seasonWords + `)[ ._]?(\d{1,2})$`)
 	// further is the next episode in the same file.
 	further = regexp.MustCompile(`(?i)^(?:[ ._+&-]*(?:s\d{1,4})?e|[ ._-]*\d{0,2}x|-)(\d{1,3})(?:$|[^\dpi])`)
 	dated   = regexp.MustCompile(start + `(?:((?:19|20)\d\d)[ ._-]([01]\d)[ ._-]([0-3]\d)|([0-3]\d)[ ._-]([01]\d)[ ._-]((?:19|20)\d\d))`)
@@ -230,6 +231,9 @@ func parseEpisode(s string) (e episode, ok bool) {
 	s = plainNumbers(s)
 	m := numbered.FindStringSubmatchIndex(s)
 	if m == nil {
+		if m := reversed.FindStringSubmatchIndex(s); m != nil {
+			return episodeAt(s, m, numbers(s, m)[1], numbers(s, m)[0]), true
+		}
 		m = crossed.FindStringSubmatchIndex(s)
 		if m == nil || strings.IndexFunc(s[m[1]:], unicode.IsDigit) == 0 || m[0] == 0 && closedYear.MatchString(s[m[1]:min(m[1]+7, len(s))]) { // "10x10 (2018)"
 			return e, false

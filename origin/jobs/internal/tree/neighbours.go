@@ -84,7 +84,7 @@ func (d *dir) isList(n *numbering) bool {
 	first := d.videos[0].stem
 	isNumber := number(first) > 0 && len(first) <= 2
 	switch {
-	case d.isCollection(), d.has("movie.nfo"), number(d.text) > 0, d.isNamed(parseName(first).title):
+	case d.isCollection() && !n.hyphenated, d.has("movie.nfo"), number(d.text) > 0, d.isNamed(parseName(first).title):
 		return false
 	case len(d.videos) == 1 && isNumber:
 		return !d.name.formal // else it is the movie that the folder names

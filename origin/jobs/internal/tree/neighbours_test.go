@@ -17,6 +17,7 @@ func TestNeighboursDecideWhatANameMeans(t *testing.T) {
 		{"Pier/Season 2/", "2-07 Fog; 2-08 Home", "Pier s02e07; Pier s02e08"},
 		{"Pier/Season 1/", "40 Boats - 03", "Pier s01e03"},
 		{"Pier/", "1 Fog; 2 Home", "Pier s01e01; Pier s01e02"},
+		{"Pier/", "Folge 4 Staffel 3; Folge 5 Staffel 3/video", "Pier s03e04; Pier s03e05"},
 		{"Pier/", "05 - Fog", "Pier s01e05"},
 		{"Pier/", "2014x05; 2014x06 - 2014x07", "Pier s2014e05; Pier s2014e06-e07"},
 		{"", "Dock/2/Episode 3; Pier/02/03 - Fog; Quay/2015/Episode 3", "Dock s02e03; Pier s02e03; Quay s2015e03"},

@@ -178,7 +178,7 @@ func Describe(byPath api.Details, own, series NFO) api.Details {
 	if season, err := strconv.ParseUint(strings.TrimSpace(own.Season), 10, 14); err == nil {
 		d.Season = int(season)
 	}
-	d.Episode, d.SeriesDescription = cmp.Or(number(strings.TrimSpace(own.Episode)), d.Episode), show.Description
+	d.Episode, d.SeriesDescription = cmp.Or(number(strings.TrimSpace(own.Episode)), d.Episode), cmp.Or(show.Description, d.SeriesDescription)
 	d.SeriesTMDBID = show.TMDBID
 	return d.Over(api.Details{Tags: show.Tags, Facts: api.Facts{Year: show.Year, AgeRating: show.AgeRating, Genres: show.Genres, Cast: show.Cast, Directors: show.Directors}})
 }
