@@ -18,28 +18,20 @@ export async function loadImage(image: string, signal: AbortSignal) {
   return new Blob([Uint8Array.from(atob(data), (c) => c.charCodeAt(0))], { type });
 }
 
-/** load returns an image as a data URL, since an img element would send no token. */
-async function load(image: string, signal: AbortSignal) {
-  signal.throwIfAborted();
-  const reader = new FileReader();
-  reader.readAsDataURL(await loadImage(image, signal));
-  await new Promise((resolve) => reader.addEventListener("loadend", resolve));
-  return String(reader.result);
-}
-
 /** Images load one after the other, so that slow hosts do not take the browser's few connections from the API. */
 let queue: Promise<unknown> = Promise.resolve();
 
 function useImage(image?: string) {
-  const [state, setState] = useState<{ src?: string; problem?: string }>({});
+  const [state, setState] = useState<{ bitmap?: ImageBitmap; problem?: string }>({});
   useEffect(() => {
     setState({});
     if (!image) return;
     const gone = new AbortController();
     queue = queue
-      .then(() => load(image, gone.signal))
+      .then(() => loadImage(image, gone.signal))
+      .then((file) => createImageBitmap(file))
       .then(
-        (src) => gone.signal.aborted || setState({ src }),
+        (bitmap) => gone.signal.aborted || setState({ bitmap }),
         (e) => gone.signal.aborted || setState({ problem: asError(e).message }),
       );
     return () => gone.abort();
@@ -47,10 +39,21 @@ function useImage(image?: string) {
   return state;
 }
 
+/** Canvas shows an image. An img element would send no token. */
+function Canvas({ bitmap, ...rest }: { bitmap: ImageBitmap; class?: string }) {
+  const ref = useRef<HTMLCanvasElement>(null);
+  useEffect(() => {
+    const context = ref.current?.getContext("2d");
+    context?.reset();
+    context?.drawImage(bitmap, 0, 0);
+  }, [bitmap]);
+  return <canvas {...rest} ref={ref} width={bitmap.width} height={bitmap.height} />;
+}
+
 /** Picture shows a small logo, or nothing if the node has none. */
-export function Picture(props: { image?: string; class?: string }) {
-  const { src } = useImage(props.image);
-  return src ? <img class={`small-image ${props.class ?? ""}`} src={src} alt="" /> : null;
+export function Picture({ image }: { image?: string }) {
+  const { bitmap } = useImage(image);
+  return bitmap ? <Canvas class="small-image" bitmap={bitmap} /> : null;
 }
 
 /** store has the origin keep a file, or what is at a URL, and returns its path. */
@@ -85,7 +88,7 @@ export function ImageField({ label, name = "image", hint, initial, value, onChan
   const [saved] = useState(text);
   const [status, setStatus] = useState("");
   // The origin fetches a URL only once a listing has it.
-  const { src, problem } = useImage(text === saved || text.startsWith("/") ? text : undefined);
+  const { bitmap, problem } = useImage(text === saved || text.startsWith("/") ? text : undefined);
   const change = (next: string) => {
     setStatus("");
     setTyped(next);
@@ -106,7 +109,7 @@ export function ImageField({ label, name = "image", hint, initial, value, onChan
         hint={hint ?? "Paste a URL, or upload a PNG, JPEG, WebP or GIF image."}
       />
       <div class="row">
-        {src && <img src={src} alt="Preview" />}
+        {bitmap && <Canvas bitmap={bitmap} />}
         <input
           ref={chooser}
           type="file"
