@@ -158,6 +158,12 @@ func TestAViewerBrowses(t *testing.T) {
 		p.Click("Favourites")
 		inspect(p, "favourites", "Heat", "Channel 2")
 	})
+	t.Run("a scanned code waits for the subscriber", func(t *testing.T) {
+		p := p.In(t)
+		p.Go(app + "link#code=BCDF-GHJK")
+		p.Click("Confirm")
+		inspect(p, "link", "This code is wrong or has expired.")
+	})
 	t.Run("the history lacks what is gone, and can be deleted", func(t *testing.T) {
 		p := p.In(t)
 		p.Holds(fmt.Sprintf(`fetch(%q, {method: 'POST', body: JSON.stringify({history: ['video-00298', 'video-00000', 'removed'].map(
@@ -258,9 +264,11 @@ func TestTheCatalogueIsFluentWith55000Titles(t *testing.T) {
 		name, shows string
 		rows        int
 	}{{"Home", "Épisode 49999", 3}, {"Live TV", "Channel 9", 12}, {"Guide", "Show 5.2", 16}, {"Movies", "Épisode 49999", 12}} {
-		p.Click(view.name)
+		p.Holds(fmt.Sprintf(`!void [...document.querySelectorAll('nav a')].find((a) => a.innerText === %q).focus()`, view.name))
+		p.Keys(kb.Enter)
 		p.Shows(view.shows)
 		p.Holds(`new Promise((done) => requestIdleCallback(() => done(true)))`)
+		p.Holds(`took.splice(0).length`)
 		keys := strings.Repeat(kb.ArrowDown, view.rows) + strings.Repeat(kb.ArrowRight, 8)
 		tier.AtMost(t, "an arrow in "+view.name+" at a sixth of the speed, ms", slowest(keys), 100)
 		p.Holds(`scrollY > 0 && document.activeElement.matches('.card, .epg-slot')`)
