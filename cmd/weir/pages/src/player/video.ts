@@ -83,7 +83,10 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
     };
     this.timeshift = shift;
     const grown = () => this.dispatchEvent(new Event("seekablechange"));
-    shift.oldest.subscribe(grown);
+    shift.oldest.subscribe(() => {
+      grown();
+      this.dispatchEvent(new Event("timeupdate")); // The position counts from another start, even in a pause.
+    });
     shift.playback.lifetime.every(1000, grown);
   }
 

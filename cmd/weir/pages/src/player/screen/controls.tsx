@@ -4,6 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { Icon } from "../../design/icons.tsx";
 import { choosePreference, preference, preferences } from "../preference.ts";
+import { isTelevision } from "../remote/keys.ts";
 import { clock } from "../texts/format.ts";
 import { t } from "../texts/texts.ts";
 import { roundDown, type Timeshift } from "../timeshift.ts";
@@ -29,7 +30,7 @@ export function Controls({ media, problem, children }: Showing & { children?: Co
           <media-control-bar>
             <media-play-button />
             <media-mute-button />
-            <media-volume-range />
+            {!isTelevision() && <media-volume-range />}
             {shift ? <LiveButton shift={shift} /> : <media-time-display class="lrud-ignore" showduration="" />}
             <span class="space" />
             <media-captions-menu-button />
@@ -42,7 +43,7 @@ export function Controls({ media, problem, children }: Showing & { children?: Co
               </media-chrome-menu-button>
             )}
             <media-airplay-button />
-            <media-pip-button />
+            {!isTelevision() && <media-pip-button />}
             <media-fullscreen-button />
           </media-control-bar>
         </div>
