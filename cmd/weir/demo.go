@@ -30,11 +30,12 @@ type demoCmd struct {
 // Help implements kong's HelpProvider.
 func (demoCmd) Help() string {
 	return `The whole system on this machine, with no config: an origin, edges in a gossip cluster, a live
-channel in three renditions from FFmpeg's test sources, an EPG, and a short video that is made after
-the start. It prints a link to the player, and one that opens the operator's page, logged in. That
-page shows what the player and simulated viewers report of their playback (CMCD). The demo
-sends no request to any other host, and removes its temporary directory when it ends. Where the usual
-ports (8080, 8081, 8090, 8100, ...) are in use it takes others, and prints them. Ctrl-C ends it.
+channel in three renditions from FFmpeg's test sources, and an EPG. After the start it generates more
+channels, movies and a series. It prints links to the viewers' app, and one that opens the operator's
+page, logged in. That page shows what the app and simulated viewers report of their playback (CMCD).
+The demo sends no request to any other host, and removes its temporary directory when it ends.
+Where the usual ports (8080, 8081, 8090, 8100, ...) are in use it takes others, and prints them.
+Ctrl-C ends it.
 
 Examples:
   weir demo

@@ -1,5 +1,10 @@
 package api
 
+import (
+	"context"
+	"net/http"
+)
+
 // ImagesPath takes uploads of logos and posters.
 const ImagesPath = "/api/v1/images"
 
@@ -17,4 +22,10 @@ type ImageFile struct {
 // An ImageRequest names an image on another host.
 type ImageRequest struct {
 	URL string `json:"url"` // Its http or https URL.
+}
+
+// AddImage uploads a logo or a poster.
+func (c *Client) AddImage(ctx context.Context, file []byte) (a Image, err error) {
+	err = c.sendFile(ctx, http.MethodPost, ImagesPath, file, &a)
+	return a, err
 }

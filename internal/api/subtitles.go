@@ -94,12 +94,15 @@ func (c *Client) SetPoster(ctx context.Context, name string, ofSeries bool, imag
 
 // setFile puts a file, or deletes it if that is nil.
 func (c *Client) setFile(ctx context.Context, path string, file []byte, into any) error {
+	if file == nil {
+		return c.sendFile(ctx, http.MethodDelete, path, nil, into)
+	}
+	return c.sendFile(ctx, http.MethodPut, path, file, into)
+}
+
+func (c *Client) sendFile(ctx context.Context, method, path string, file []byte, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, slow)
 	defer cancel()
-	method := http.MethodPut
-	if file == nil {
-		method = http.MethodDelete
-	}
 	req, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(file))
 	if err != nil {
 		return err

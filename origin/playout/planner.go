@@ -367,8 +367,12 @@ func (c *planner) revised(surveyed bool) *history {
 			return nil
 		}
 		want = c.first(want)
+		born := last - c.window
+		if c.opts.Backdate {
+			born = last - c.depth
+		}
 		// The first plan counts as having always been in force, as it may have been on other origins.
-		return (&history{born: last - c.window}).with(c.converge([]edition{{Plan: want.id, plan: want}}, last))
+		return (&history{born: born}).with(c.converge([]edition{{Plan: want.id, plan: want}}, last))
 	}
 	if h.born > last { // it began by a fast clock
 		h = (&history{born: last - c.window, renditions: h.renditions}).with(h.editions)

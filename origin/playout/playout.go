@@ -60,6 +60,8 @@ type Options struct {
 	Hold func(Programme) (release func())
 	// Journal is this origin's own store, for what channels have aired. Without one a restart forgets past changes.
 	Journal blob.Store
+	// Backdate gives a new channel its whole DVR at once, as if it had always aired.
+	Backdate bool
 	// Bucket is a store that origins share, by which they number discontinuities alike after a change. It may be nil.
 	Bucket blob.Store
 	// Pair returns Ready and Behind of origin.PeerStatus; nil: the origin is alone. In a pair a channel starts when

@@ -1,6 +1,6 @@
 // Package demo is the whole system on this machine with no config: one origin or
-// a pair, edges in a gossip cluster, a live channel in three renditions, a VOD title, tokens, the
-// player and the operator's page.
+// a pair, edges in a gossip cluster, a live channel in three renditions, videos, scheduled channels,
+// tokens, the viewers' app and the operator's page.
 //
 // It promises that every part of it is the real one, over real sockets: what
 // the demo shows is what weir does.
@@ -102,8 +102,8 @@ func Run(ctx context.Context, o Options) (err error) {
 		}
 		if stage.dir != "" { // only now, so that the start does not wait for it
 			all.Go(func() {
-				if err := stage.addFilm(ctx, o.FFmpeg); err != nil {
-					o.Log.Warn("the demo has no VOD title", "error", err)
+				if err := stage.fillLibrary(ctx, o.FFmpeg); err != nil {
+					o.Log.Warn("the demo lacks some of its videos and channels", "error", err)
 				}
 			})
 		}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
-	"weir/internal/api"
 )
 
 const (
@@ -45,25 +44,8 @@ func describeChannel(c *config.Origin) {
 	c.Channels.Named = map[string]config.Channel{Channel: ch}
 }
 
-// addFilm makes a file and has the first origin turn it into a film, as weir vod add does.
-func (s *stage) addFilm(ctx context.Context, ffmpeg string) error {
-	file, err := shoot(ctx, ffmpeg, s.dir)
-	if err != nil {
-		return err
-	}
-	office, err := api.New(api.Options{URL: "http://" + s.origins[0].config.Admin.Listen, Token: s.admin, Timeout: 10 * time.Second})
-	if err != nil {
-		return err
-	}
-	job, err := office.Submit(ctx, api.JobRequest{Film: filmName, Size: int64(len(file))})
-	if err == nil {
-		_, err = office.Upload(ctx, job, bytes.NewReader(file))
-	}
-	return err // the origin logs a job that fails
-}
-
-// shoot returns a Matroska file with two languages, subtitles in both, and chapters.
-func shoot(ctx context.Context, ffmpeg, dir string) ([]byte, error) {
+// shoot returns a Matroska file with the video of a filter graph, two languages, subtitles in both, and chapters.
+func shoot(ctx context.Context, ffmpeg, dir, graph string) ([]byte, error) {
 	subtitles := func(format string) string {
 		var b strings.Builder
 		for at := 0; at < filmSeconds; at += 2 {
@@ -80,16 +62,31 @@ func shoot(ctx context.Context, ffmpeg, dir string) ([]byte, error) {
 			return nil, err
 		}
 	}
-	args := strings.Fields(fmt.Sprintf(`-v error -nostdin
-		-f lavfi -i testsrc2=s=640x360:r=12:d=%[1]d,hue=h=12*t -f lavfi -i sine=330:d=%[1]d -f lavfi -i sine=660:d=%[1]d`, filmSeconds))
-	for _, name := range []string{"en.srt", "de.srt", "chapters.txt"} {
-		args = append(args, "-i", filepath.Join(dir, name))
+	return record(ctx, ffmpeg, dir, graph, fmt.Sprintf(`-f lavfi -i sine=330:d=%[1]d -f lavfi -i sine=660:d=%[1]d
+		-i en.srt -i de.srt -i chapters.txt -map 0 -map 1 -map 2 -map 3 -map 4 -map_chapters 5 -c:s srt
+		-metadata:s:a:0 language=eng -metadata:s:a:1 language=ger -metadata:s:s:0 language=eng -metadata:s:s:1 language=ger`, filmSeconds))
+}
+
+// shootSilent returns a Matroska file with the video of a filter graph and silence, which is much quicker to encode.
+func shootSilent(ctx context.Context, ffmpeg, dir, graph string) ([]byte, error) {
+	return record(ctx, ffmpeg, dir, graph, fmt.Sprint("-f lavfi -i anullsrc=r=48000,atrim=duration=", filmSeconds))
+}
+
+// record returns a file with the video of a graph, and what further arguments of FFmpeg add.
+func record(ctx context.Context, ffmpeg, dir, graph, further string) ([]byte, error) {
+	// FFmpeg runs in the directory, whose name would need escaping in a graph.
+	program, err := exec.LookPath(ffmpeg)
+	if err == nil {
+		program, err = filepath.Abs(program)
 	}
-	out := filepath.Join(dir, "film.mkv")
-	args = append(append(args, strings.Fields(`-map 0 -map 1 -map 2 -map 3 -map 4 -map_chapters 5 -c:v mpeg4 -q:v 4 -c:a flac -c:s srt -threads 1
-		-metadata:s:a:0 language=eng -metadata:s:a:1 language=ger -metadata:s:s:0 language=eng -metadata:s:s:1 language=ger`)...), out)
-	if said, err := exec.CommandContext(ctx, ffmpeg, args...).CombinedOutput(); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	args := fmt.Sprintf("-v error -nostdin -y -f lavfi -i %s,trim=duration=%d %s -c:v mpeg4 -q:v 2 -c:a flac -threads 1 film.mkv", graph, filmSeconds, further)
+	cmd := exec.CommandContext(ctx, program, strings.Fields(args)...)
+	cmd.Dir = dir
+	if said, err := cmd.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%s: %w: %s", ffmpeg, err, bytes.TrimSpace(said))
 	}
-	return os.ReadFile(out)
+	return os.ReadFile(filepath.Join(dir, "film.mkv"))
 }

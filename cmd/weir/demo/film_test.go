@@ -1,17 +1,22 @@
 package demo
 
 import (
+	"bytes"
 	"encoding/json"
+	"fmt"
+	"image"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"weir/bench/tier"
+	"weir/internal/viewerapi"
 	"weir/playlist"
 )
 
-// With the token of the demo's link, the catalogue says what is on, and soon lists a film with all that the page shows.
+// With the token of the demo's link, the catalogue says what is on, and soon has all that the app shows.
 // The demo leaves no files.
 func TestTheDemoHasAGuideAndAFilm(t *testing.T) {
 	tier.Long(t)
@@ -33,24 +38,34 @@ func TestTheDemoHasAGuideAndAFilm(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var page struct {
-		Channels []struct{ Now, Next struct{ Title string } }
-		Films    []struct{ URL, Poster string }
+	var home viewerapi.Home
+	lacksGuide := func(c viewerapi.Title) bool {
+		return c.Now == nil || c.Next == nil || c.Now.End-c.Now.Start <= 2*filmSeconds
 	}
-	for end := time.Now().Add(3 * ample); len(page.Films) == 0; time.Sleep(200 * time.Millisecond) {
-		read(base+"/catalog.json", &page)
+	want := viewerapi.Counts{Channels: 6, Movies: 8, Series: 1}
+	for end := time.Now().Add(8 * ample); home.Counts != want || slices.ContainsFunc(home.OnNow, lacksGuide); time.Sleep(200 * time.Millisecond) {
+		home = viewerapi.Home{}
+		read(base+viewerapi.Root+"home", &home)
 		if time.Now().After(end) {
-			t.Fatalf("no film in %+v", page)
+			t.Fatalf("Home has only %+v", home)
 		}
 	}
-	if len(page.Channels) != 1 || page.Channels[0].Now.Title == "" || page.Channels[0].Next.Title == "" {
-		t.Errorf("channels %+v", page.Channels)
+	for _, title := range slices.Concat(home.OnNow, home.New) {
+		size, _, err := image.DecodeConfig(bytes.NewReader(fetch(t, base+title.Image)))
+		if upright := size.Height > size.Width; err != nil || upright == (title.Kind == viewerapi.Live) {
+			t.Errorf("the image of %s has %dx%d pixels: %v", title.Name, size.Width, size.Height, err)
+		}
 	}
-	film, err := playlist.ParseMultivariant(fetch(t, base+page.Films[0].URL))
+	var earlier viewerapi.Broadcast
+	read(fmt.Sprint(base, viewerapi.Root, "programme?channel=alpine&at=", time.Now().Add(-5*time.Hour).Unix()), &earlier)
+	if len(media(t, base+earlier.Programme.URL).Segments) == 0 {
+		t.Errorf("%+v does not play", earlier.Programme)
+	}
+	film, err := playlist.ParseMultivariant(fetch(t, base+"/vod/"+filmName+"/index.m3u8"))
 	if err != nil || len(film.Variants) != 2 || len(film.Renditions) != 4 {
 		t.Errorf("%+v, %v; want two sizes, and sound and subtitles in two languages", film, err)
 	}
-	for path, part := range map[string]string{page.Films[0].Poster: "\xff\xd8", "/vod/" + filmName + "/chapters.json": "Middle",
+	for path, part := range map[string]string{"/vod/" + filmName + "/poster.jpg": "\xff\xd8", "/vod/" + filmName + "/chapters.json": "Middle",
 		"/vod/" + filmName + "/thumbnails.vtt": "#xywh=", "/guide.xml": "Colour bars", "/playlist.m3u": base + "/vod/" + filmName + "/ts.m3u8"} {
 		if !strings.Contains(string(fetch(t, base+path)), part) {
 			t.Errorf("%s lacks %q", path, part)

@@ -28,7 +28,8 @@ func newOrigin(name string, c *config.Origin, o Options) (_ *origin, err error) 
 	x := &origin{config: c}
 	open := func() (*node.Node, error) {
 		metrics := prometheus.NewRegistry()
-		n, err := node.NewOrigin(node.Options[config.Origin]{Config: c, Log: o.Log.With("node", name), Registry: metrics, Version: o.Version})
+		n, err := node.NewOrigin(node.Options[config.Origin]{Config: c, Log: o.Log.With("node", name), Registry: metrics, Version: o.Version,
+			BackdateSchedules: true})
 		if err != nil {
 			return nil, fmt.Errorf("the demo's %s: %w", name, err)
 		}

@@ -110,6 +110,7 @@ func build(o Options) (_ *stage, err error) {
 		ec.Issue.Key = config.IssueKey{ID: "demo", Alg: string(token.ES256), Key: sign}
 		ec.Issue.Clients = []config.IssueClient{{Name: "demo", Secret: s.shop, Paths: viewerPaths(), TTL: tokenLife}}
 		ec.Player.Serve = true
+		ec.Brand = config.Brand{Name: "weir TV", Contact: "help@tv.example.com"}
 		ec.Drain = config.Drain{Timeout: drainTimeout}
 		if err := s.addEdge(ec, o); err != nil {
 			return nil, fmt.Errorf("the demo's %s: %w", ec.Name, err)
@@ -343,6 +344,10 @@ func (s *stage) introduce(out io.Writer, duration time.Duration) error {
 		fmt.Fprintf(out, "%-10s %s\n", what, fmt.Sprintf(format, args...))
 	}
 	line("watch", "http://%s/play/live/%s?token=%s\n", edge.Addrs().Viewers, Channel, t)
+	if s.dir != "" {
+		line("browse", "http://%s/play/?token=%s", edge.Addrs().Viewers, t)
+		line("", "More channels, movies and a series appear there during the first minute.\n")
+	}
 	line("operate", "%s", login)
 	line("", "That link logs in once. After that, log in with %s\n", s.admin)
 	if s.low {

@@ -57,6 +57,9 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 	// parts have to be made anew. It may be nil.
 	Outdated func()
 
+	// BackdateSchedules gives new scheduled channels a past, so that the demo can show catch-up.
+	BackdateSchedules bool
+
 	// Sockets are those that the former node of this process has kept; nil: there are none.
 	Sockets *listen.Sockets
 

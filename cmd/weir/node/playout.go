@@ -45,7 +45,7 @@ func (p *programmeSource) Source(ctx context.Context, path string) (media.Source
 
 func (b *originNode) openPlayout(cfg *config.Origin) (err error) {
 	o := playout.Options{Source: &b.playout.source, Find: b.findProgrammes, Episodes: b.episodesOf, Bucket: b.storage.bucket,
-		Encrypter: b.encryption.encrypter, Log: b.log, Registerer: b.o.Registry,
+		Backdate: b.o.BackdateSchedules, Encrypter: b.encryption.encrypter, Log: b.log, Registerer: b.o.Registry,
 		Hold: func(p playout.Programme) func() {
 			if p.Path == assetPath(p.Name) {
 				return func() {}
