@@ -30,9 +30,8 @@ func describeViewerAPI() (openAPI []byte, _ *page, _ error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	prefix := object{"default": "", "description": "The viewer's link as /s/CODE, or their token as /t/TOKEN."}
-	site := object{"default": "https://tv.example.com", "description": "The address of the service, with a proxy's path if it has one."}
-	server := object{"url": "{site}{prefix}", "variables": object{"site": site, "prefix": prefix}}
+	base := object{"default": "https://tv.example.com", "description": "The address of the service, and after it the viewer's /s/CODE or /t/TOKEN."}
+	server := object{"url": "{base}", "variables": object{"base": base}}
 	failure := object{"description": "The request failed. The text begins with a reason and a colon, as in no_such_title:.", "content": d.content(api.Media("text/plain"))}
 	openAPI, err = d.encode("weir for viewers", viewerIntroduction, server, object{"responses": object{"Error": failure}})
 	return openAPI, viewerPage(d), err
