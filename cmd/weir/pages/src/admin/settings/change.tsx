@@ -1,6 +1,19 @@
 // The dialogs that change one setting, and that give it its default back.
 import { useState } from "preact/hooks";
-import { Action, api, ChangeButton, Dialog, Field, Form, format, Icon, Note, type Submit, type Values } from "../ui";
+import {
+  Action,
+  api,
+  ChangeButton,
+  Dialog,
+  Field,
+  Form,
+  format,
+  Icon,
+  ImageField,
+  Note,
+  type Submit,
+  type Values,
+} from "../ui";
 import { itemsOf, linesOf, type Setting } from "./value";
 
 type Props = { of: Setting; version: string };
@@ -47,6 +60,8 @@ function Input({ of: s }: { of: Setting }) {
   const common = { label: s.title, name: s.key, hint: s.help, initial: items.join(", ") };
   if (s.type === "boolean") return <Field {...common} options={{ true: "On", false: "Off" }} />;
   if (s.enum) return <Field {...common} options={s.enum.map((word): [string, string] => [word, word])} />;
+  if (s.key === "brand.logo") return <ImageField {...common} stored />;
+  if (s.key === "brand.colour") return <ColourField {...common} />;
   if (!s.list) return <Field {...common} />;
   if (s.key.endsWith(".ladder")) {
     // Without brackets, one height also stands for all below it.
@@ -54,6 +69,23 @@ function Input({ of: s }: { of: Setting }) {
   }
   const masked = common.initial.includes("***") ? " A line with *** keeps its secret unless you edit it." : "";
   return <Field {...common} rows={4} initial={items.join("\n")} hint={`${s.help} Write one a line.${masked}`} />;
+}
+
+/** ColourField takes a pasted colour, or one from the browser's picker. */
+function ColourField({ initial, ...field }: { label: string; name: string; hint: string; initial: string }) {
+  const [colour, setColour] = useState(initial);
+  return (
+    <>
+      <Field {...field} value={colour} onInput={setColour} />
+      <input
+        type="color"
+        class="colour-picker"
+        aria-label="Pick a colour"
+        value={/^#[\da-f]{6}$/i.test(colour) ? colour : "#808080"}
+        onInput={(event) => setColour(event.currentTarget.value)}
+      />
+    </>
+  );
 }
 
 const nameOf = (s: Setting, row: number, field: string) => `${s.key}[${row}].${field}`;

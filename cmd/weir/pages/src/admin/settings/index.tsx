@@ -10,6 +10,7 @@ import {
   Loaded,
   listQuery,
   Note,
+  Picture,
   param,
   type Schema,
   Search,
@@ -91,6 +92,17 @@ const sources: Record<Setting["source"], string> = {
   flag: "command line",
 };
 
+function Value({ of: s }: { of: Setting }) {
+  const text = linesOf(s, s.value).join("\n");
+  if (s.value && s.key === "brand.logo") return <Picture image={text} />;
+  return (
+    <span class="value">
+      {!!s.value && s.key === "brand.colour" && <span class="swatch" style={{ background: text }} />}
+      {text}
+    </span>
+  );
+}
+
 function Row({ of: s, version }: { of: Setting; version: string }) {
   return (
     <li>
@@ -100,7 +112,7 @@ function Row({ of: s, version }: { of: Setting; version: string }) {
       </div>
       <div>
         <div class="row">
-          <span class="value">{linesOf(s, s.value).join("\n")}</span>
+          <Value of={s} />
           {s.source === "default" ? (
             <small>{sources.default}</small>
           ) : (
