@@ -1,0 +1,59 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+
+	"weir/bench/fixture/chromium"
+	"weir/bench/fixture/served"
+	"weir/bench/tier"
+)
+
+// An operator imports a partner's list, which later loses most of its channels.
+func TestASourceInChromium(t *testing.T) {
+	story(t, tier.Players)
+	tier.Need(t, "ffmpeg")
+	var channels atomic.Int64
+	channels.Store(5)
+	partner := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		for i := range channels.Load() {
+			fmt.Fprintf(w, "#EXTINF:-1 catchup=\"shift\",Sport %d\nhttp://%s/%[1]d.ts\n", i+1, r.Host)
+		}
+	}))
+	t.Cleanup(partner.Close)
+	n := served.Start(t, served.Options{Weir: weirBinary})
+	p := chromium.Visit(t, n.LoginLink())
+	p.Click("Partner lists")
+	p.Shows("No list is imported yet")
+	p.Click("Import a list")
+	p.Fill("The list is", "A URL")
+	p.Fill("URL", partner.URL+"/hunter22.m3u")
+	p.Fill("Name of the source", "arena")
+	p.Click("Preview")
+	p.Shows("The import adds 5", "catch-up: 5 entries")
+	p.Screenshots("import")
+	p.Click("Import 5 channels")
+	p.Shows("0 of 5 live")
+	p.Click("Partner lists")
+	p.Click("arena")
+	p.Click("Edit")
+	p.Fill("Hours between refreshes", "12")
+	p.Click("Save")
+	p.Shows("every 12 h")
+
+	channels.Store(1)
+	p.Click("Refresh now")
+	p.Click("Take the shorter list")
+	p.Shows("and is hidden")
+	p.Hides("hunter22")
+	p.Screenshots("source")
+	p.Accessible()
+	p.Click("Delete all gone")
+	p.Click("Delete")
+	p.Shows("Deleted 4 channels")
+	p.Click("Restore")
+	p.Shows("1 added")
+}
