@@ -31,6 +31,7 @@ var (
 		listNowAndNext listStations getChannelListing getFilmListing listSeries getSeries listProgrammes listRecordings
 		listRights getChannelRights getVideoRights
 		listSchedules getSchedule listPackages listPackageChoices getPackage
+		listSources getSource listSourceChannels
 		listEncryption getDefaultEncryption getChannelEncryption getVideoEncryption getSeriesEncryption listChannelKeys listVideoKeys
 		getViewers getViewerHistory listViewerDays listPurges getPurge getCluster getOwner listClusterKeys listOrigins
 		debug/streams debug/cache debug/cluster debug/overload debug/playlists
