@@ -77,6 +77,13 @@ func TestAnUnnamedListFindsItsSource(t *testing.T) {
 	r.is([]int{r.listing("b").Order, r.listing("a_2").Order}, "[2 1000001]")
 }
 
+func TestAScriptsEntriesChangeOnlyWhatTheySay(t *testing.T) {
+	r := newRig(t)
+	r.file("A h/a group-title=News tvg-chno=7", "B h/b")
+	r.is(results(r.Import(t.Context(), &api.ImportRequest{Entries: []api.Entry{{Title: "A", Input: "http://h/new"}}})), "updated a")
+	r.is([]any{r.listing("a").Tags, r.listing("a").Number}, "[[News] 7]")
+}
+
 func TestImportsOfGroupsAddUp(t *testing.T) {
 	r := newRig(t)
 	list := []string{"A h/a group-title=News", "B h/b group-title=Sport", "C h/c group-title=Shop"}

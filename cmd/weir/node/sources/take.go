@@ -1,6 +1,7 @@
 package sources
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -48,6 +49,9 @@ func (p *plan) take(l list, entries []api.Entry, skipped []api.Imported) error {
 	if l.complete || l.from != (place{}) {
 		p.noteAccount(l)
 	}
+	if !l.complete {
+		p.fillIn(items)
+	}
 	p.keepSoldGroups(items)
 	listed := p.putAll(items, l.complete)
 	p.out.Entries = append(p.out.Entries, skipped...)
@@ -56,6 +60,22 @@ func (p *plan) take(l list, entries []api.Entry, skipped []api.Imported) error {
 		p.source.Dropped = p.allDropped()
 	}
 	return nil
+}
+
+// fillIn gives the entries of an excerpt the details that they leave out. A script may send only titles and new URLs.
+func (p *plan) fillIn(items []item) {
+	for i := range items {
+		e, before := &items[i].Entry, p.members[items[i].channel]
+		e.Logo, e.GuideID = cmp.Or(e.Logo, before.Logo), cmp.Or(e.GuideID, before.GuideID)
+		e.GuideName, e.GuideShift = cmp.Or(e.GuideName, before.GuideName), cmp.Or(e.GuideShift, before.GuideShift)
+		e.Adult = e.Adult || before.Adult
+		if e.Number == 0 {
+			e.Number, e.SubNumber = before.Number, before.SubNumber
+		}
+		if len(e.Tags) == 0 {
+			e.Tags = before.Tags
+		}
+	}
 }
 
 // putAll plans the channel of each item, and returns those that are in the list.
