@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -31,6 +32,9 @@ func address(text string) *url.URL {
 // Host returns the name or the address in an input's URL, or "".
 func Host(text string) string { return strings.ToLower(address(text).Hostname()) }
 
+// credential matches the parameters of a URL that change while its stream stays.
+var credential = regexp.MustCompile(`(?i)^(t|e|st|ts|sid|mac|md5|hdn\w+|policy)=|^[^=]*(token|auth|sig|expir|time|session|secret|hash|user|pass)[^=]*=`)
+
 // locator returns what says in an entry's URL which stream it is, without what may be a token or a login.
 func locator(e api.Entry) string {
 	u := address(e.Input)
@@ -40,11 +44,8 @@ func locator(e api.Entry) string {
 	if id := streamID(u); id != "" {
 		return u.Host + " " + id
 	}
-	text, query := u.Host+u.Path, u.Query()
-	for _, name := range []string{"id", "stream", "channel", "ch", "program"} {
-		text += " " + query.Get(name)
-	}
-	return text
+	query := slices.DeleteFunc(strings.Split(u.RawQuery, "&"), credential.MatchString)
+	return u.Host + u.Path + "?" + strings.Join(query, "&")
 }
 
 // streamID returns the digits of the ID in the URL of an Xtream server's stream, or "".

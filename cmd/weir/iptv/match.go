@@ -36,6 +36,9 @@ type Known struct {
 	Own   map[string]api.Entry   // as the same list had them last
 	Loose map[string]api.Entry   // those of no list, with an input and their details in the catalogue
 	Taken func(name string) bool // reports whether a new channel cannot have a name that neither of the two has
+
+	// Excerpt says that channels without an entry are still in the list. An entry that only resembles one is then another channel.
+	Excerpt bool
 }
 
 // Match returns the name of each entry's channel, which is "" for an omitted entry that has none.
@@ -45,9 +48,12 @@ type Known struct {
 // common.
 func Match(entries []api.Entry, prefix string, known Known) []string {
 	m := newMatching(entries)
+	m.excerpt = known.Excerpt
 	m.byURL(known.Own)
 	m.byTitle(known.Own, prefix, func(name string) string { return Stem(prefix, known.Own[name].Title) })
-	m.byKey(known.Own, guideKey)
+	if !m.excerpt {
+		m.byKey(known.Own, guideKey)
+	}
 	m.byLikeness(known.Own, func(e api.Entry) string { return e.Input }, func(name string) string { return known.Own[name].Input }) // several share a URL
 	m.adopt(known, prefix)
 	last := map[string]int{}
@@ -73,10 +79,11 @@ type matching struct {
 	entries []api.Entry
 	names   []string
 	used    map[string]bool
+	excerpt bool // as in Known
 }
 
 func newMatching(entries []api.Entry) *matching {
-	return &matching{entries, make([]string, len(entries)), map[string]bool{}}
+	return &matching{entries: entries, names: make([]string, len(entries)), used: map[string]bool{}}
 }
 
 func (m *matching) give(entry int, name string) {
@@ -98,7 +105,9 @@ func (m *matching) isDone(channels map[string]api.Entry) bool {
 func (m *matching) byURL(channels map[string]api.Entry) {
 	m.byKey(channels, func(e api.Entry) string { return e.Input + "\n" + e.Title })
 	m.byKey(channels, func(e api.Entry) string { return Address(e.Input) })
-	m.byKey(channels, locator)
+	if !m.excerpt {
+		m.byKey(channels, locator)
+	}
 }
 
 // byKey pairs an entry and a channel if they alone have a key. "" is no key.

@@ -84,6 +84,16 @@ func TestAScriptsEntriesChangeOnlyWhatTheySay(t *testing.T) {
 	r.is([]any{r.listing("a").Tags, r.listing("a").Number}, "[[News] 7]")
 }
 
+func TestASimilarEntryTakesNoChannel(t *testing.T) {
+	r := newRig(t)
+	for _, name := range []string{"sd", "hd"} {
+		entry := api.Entry{Title: name, Input: "http://h/news/" + name + "/1.ts", GuideID: "news"}
+		r.is(results(r.Import(t.Context(), &api.ImportRequest{Entries: []api.Entry{entry}})), "added "+name)
+	}
+	r.file("A g/a", "B g/play?name=b")
+	r.is(r.file("A g/a", "C g/play?name=c"), "unchanged a, added c, gone b")
+}
+
 func TestImportsOfGroupsAddUp(t *testing.T) {
 	r := newRig(t)
 	list := []string{"A h/a group-title=News", "B h/b group-title=Sport", "C h/c group-title=Shop"}

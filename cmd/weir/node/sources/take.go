@@ -31,11 +31,7 @@ type item struct {
 
 // take plans all that a list changes. entries and skipped are as [iptv.Choose] returns them.
 func (p *plan) take(l list, entries []api.Entry, skipped []api.Imported) error {
-	match := p.match
-	if p.source.BackupOf != "" {
-		match = p.matchBackups
-	}
-	items := match(entries)
+	items := p.match(entries, l.complete)
 	if l.complete {
 		if err := p.checkSize(items); err != nil {
 			return err
@@ -112,7 +108,10 @@ func (p *plan) putAll(items []item, complete bool) map[string]bool {
 }
 
 // match finds the channel of each entry.
-func (p *plan) match(entries []api.Entry) []item {
+func (p *plan) match(entries []api.Entry, complete bool) []item {
+	if p.source.BackupOf != "" {
+		return p.matchBackups(entries)
+	}
 	reserved, owned := map[string]bool{}, map[string]bool{}
 	elsewhere := map[string]string{} // the source of each input
 	for name, other := range p.all.sources {
@@ -127,7 +126,7 @@ func (p *plan) match(entries []api.Entry) []item {
 			}
 		}
 	}
-	known := iptv.Known{Own: entriesOf(p.members), Loose: p.loose(entries, owned),
+	known := iptv.Known{Own: entriesOf(p.members), Loose: p.loose(entries, owned), Excerpt: !complete,
 		Taken: func(name string) bool { return reserved[name] || p.channels.IsTaken(name) }}
 	items := make([]item, len(entries))
 	for i, name := range iptv.Match(entries, p.source.Prefix, known) {
