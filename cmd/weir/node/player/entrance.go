@@ -16,9 +16,9 @@ type Routes interface {
 }
 
 // entrance returns the page for a browser that opens what a subscriber is given: the server's address, or their
-// link. For all other requests it returns "", and for media after a look at the length of their path.
+// link. For all other requests it returns "", and for media after a look at their path.
 func (h *Handler) entrance(req *web.Request) string {
-	const longest = len(subscriber.LinkPrefix) + subscriber.CodeLength + len("/")
+	const longest = len(subscriber.LinkPrefix) + subscriber.ChildCodeLength + len("/")
 	if len(req.Path) > longest || h.routes == nil {
 		return ""
 	}
@@ -27,11 +27,10 @@ func (h *Handler) entrance(req *web.Request) string {
 		return ""
 	}
 	routed, subscribers := h.routes.RouteAt(req.Host, req.Path)
-	_, valid := subscriber.ParseCode(code)
 	switch {
 	case !isLink && !routed:
 		return strings.TrimSuffix("/play/?"+req.Query, "?")
-	case valid && subscribers && onlyTracks(req.Query) && isNavigation(req):
+	case subscriber.IsCode(code) && subscribers && onlyTracks(req.Query) && isNavigation(req):
 		return "/play/#link=" + code // browsers send no fragment, so it is in no log
 	}
 	return ""

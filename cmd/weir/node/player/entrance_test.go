@@ -27,3 +27,11 @@ func TestALinkWithTrackingParametersOpensThePage(t *testing.T) {
 	f("output=ts", http.StatusTeapot, "")
 	f("utm_source=mail&output=ts", http.StatusTeapot, "")
 }
+
+func TestAChildsLinkOpensThePage(t *testing.T) {
+	const code = "ntkkhwwwuamuvhntkkhwwwuamuvh"
+	h := newHandler(t, Options{Routes: subscribersOnly{}})
+	if resp, _ := send(t, h, "GET tv/s/"+code, "Accept", "text/html", "Sec-Fetch-Dest", "document"); resp.Get("Location") != "/play/#link="+code {
+		t.Errorf("%d %s", resp.Status, resp.Get("Location"))
+	}
+}
