@@ -3,6 +3,7 @@ package browse
 import (
 	"cmp"
 	"slices"
+	"sort"
 	"strings"
 
 	"weir/internal/viewerapi"
@@ -11,18 +12,27 @@ import (
 const maxGenres = 1000
 
 func (v *view) home(query) (any, error) {
-	row := func(all []*item) []viewerapi.Title { return v.titlesOf(first(all, viewerapi.RowLength)) }
 	// Adult titles stay off the screen that everybody in the room sees first, unless the viewer has no others.
-	notAdult := func(x *item) bool { return !x.entry.Adult }
-	hasOthers := slices.ContainsFunc(v.items, func(x *item) bool { return v.lists(x) && notAdult(x) })
-	fits := func(x *item) bool { return notAdult(x) || !hasOthers }
-	wasWatched := func(x *item) bool { return v.popularity[x.place] > 0 }
+	onlyAdult := !slices.ContainsFunc(v.items, func(x *item) bool { return v.lists(x) && !x.entry.Adult })
+	row := func(all []*item) []viewerapi.Title {
+		var chosen []*item
+		for _, x := range all {
+			if len(chosen) == viewerapi.RowLength {
+				break
+			}
+			if v.lists(x) && (onlyAdult || !x.entry.Adult) {
+				chosen = append(chosen, x)
+			}
+		}
+		return v.titlesOf(chosen)
+	}
+	watched := sort.Search(len(v.popularWorks), func(i int) bool { return v.popularity[v.popularWorks[i].place] == 0 })
 	return viewerapi.Home{
 		Counts:   v.counts,
 		OnlyFree: v.viewer.Guest,
-		OnNow:    row(v.filter(v.popularChannels, fits)),
-		New:      row(v.filter(v.worksByDate, fits)),
-		Popular:  row(v.filter(v.popularWorks, fits, wasWatched)),
+		OnNow:    row(v.popularChannels),
+		New:      row(v.worksByDate),
+		Popular:  row(v.popularWorks[:watched]),
 	}, nil
 }
 
