@@ -31,7 +31,7 @@ func startListed(t *testing.T, channels, movies int) *service {
 	config := fmt.Appendf(nil, `
 edge: {brand: {name: "TV %s", contact: "Call %[1]s", colour: "#102040"}}
 origin:
-  catalog: {max_age: 1s, guide: %q}
+  catalog: {guide: %q}
   ingest: {max_channels: 5000}
   channels:
 `, markup, guide)
