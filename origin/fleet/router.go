@@ -34,13 +34,13 @@ func (f Router) sendTo(ctx context.Context, v *view, place, channel string, s Se
 	}
 	err = unavailable(fmt.Errorf("%s has left the fleet", place))
 	for _, node := range v.nodesOf(place) {
-		ctx, cancel := f.until(ctx, v, func(v *view) bool {
+		attempt, cancel := f.until(ctx, v, func(v *view) bool {
 			is := v.placed.Get(channel).value
 			return !v.alive(node) && (is.Origin != was.Origin || is.Encoder != was.Encoder || slices.ContainsFunc(v.nodesOf(place), v.alive))
 		})
-		resp, err = f.Send(ctx, node, s, req)
+		resp, err = f.Send(attempt, node, s, req)
 		cancel()
-		if err == nil || body.begun.Load() {
+		if err == nil || body.begun.Load() || ctx.Err() != nil { // the next node would count a viewer who has left
 			return resp, err
 		}
 	}
