@@ -22,6 +22,9 @@ import (
 // tick is how often a channel checks its inputs.
 const tick = 100 * time.Millisecond
 
+// stoppedTick is that of a stopped channel, which only waits for the end of its event. There may be thousands.
+const stoppedTick = 2 * time.Second
+
 // openGrace is how long a channel waits for an input that it has just opened before it resorts to the slate.
 const openGrace = 5 * time.Second
 
@@ -134,11 +137,15 @@ func (c *channel) run(ctx context.Context) {
 	defer cancel()
 	defer c.closeSources()
 	c.began = time.Now()
-	t := time.NewTimer(tick)
+	every := tick
+	if c.Stopped {
+		every = stoppedTick
+	}
+	t := time.NewTimer(every)
 	defer t.Stop()
 	for ctx.Err() == nil && !c.goesIdle(time.Now()) {
 		c.step(ctx, time.Now(), &c.workers)
-		t.Reset(tick - time.Duration(time.Now().UnixNano())%tick) // all channels at once, which wakes the process once
+		t.Reset(every - time.Duration(time.Now().UnixNano())%every) // all channels at once, which wakes the process once
 		select {
 		case <-t.C:
 		case <-ctx.Done():
