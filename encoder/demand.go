@@ -85,10 +85,15 @@ func (d *demand) note(now time.Time, r Request) (opened time.Time, playable bool
 		d.viewers.waiting = now
 		counts = true
 	}
-	if r.Ahead {
-		now = now.Add(-d.target - time.Second)
-	}
-	if counts {
+	switch {
+	case !counts:
+	case r.Ahead:
+		d.hadViewer(now.Add(-d.target - time.Second))
+	case r.Cache != "" && !d.playable: // a cache keeps waiting although its viewer has gone on to another channel
+		d.hadViewer(now.Add(-viewerWait))
+	case r.Chunk:
+		d.hadViewer(now.Add(-leaveWithin))
+	default:
 		d.hadViewer(now)
 	}
 	return d.opened, d.playable

@@ -90,6 +90,11 @@ func TestARefusalComesAsSoonAsAnotherViewerShows(t *testing.T) {
 	f(viewerWait, ErrNoConnection)
 	holder.demand.note(now.Add(2*time.Second), Request{Cache: "edge", Ahead: true})
 	f(2*time.Second, nil)
+	holder.demand.note(now.Add(2*time.Second), Request{Cache: "edge"}) // it waits for the channel to open
+	f(2*time.Second, nil)
+	holder.demand.playable = true
+	holder.demand.note(now.Add(time.Second), Request{Cache: "edge", Chunk: true})
+	f(2*time.Second, nil)
 	holder.demand.note(now.Add(2*time.Second), Request{})
 	f(2*time.Second, ErrNoConnection)
 }
