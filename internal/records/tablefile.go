@@ -35,6 +35,7 @@ const (
 type TableFile struct {
 	name    string
 	writing chan struct{} // has a value during a write
+	probe   probe
 
 	mu    sync.Mutex // guards the rest
 	bolt  *bolt.DB
@@ -43,11 +44,15 @@ type TableFile struct {
 
 // NewTableFile returns the table in a file. It opens nothing yet.
 func NewTableFile(name string) *TableFile {
-	return &TableFile{name: name, writing: make(chan struct{}, 1)}
+	return &TableFile{name: name, writing: make(chan struct{}, 1), probe: probe{read: func() error { return readUncached(name) }}}
 }
 
-// open returns nil if there is no file, and none is to be made. Unlike openFile it does not read the whole file.
-func (t *TableFile) open(create bool) (*bolt.DB, error) {
+// open returns the file for one transaction, or nil if there is none, and none is to be made.
+// Unlike openFile it does not read the whole file.
+func (t *TableFile) open(ctx context.Context, create bool) (*bolt.DB, error) {
+	if err := t.probe.await(ctx); err != nil {
+		return nil, err
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.bolt != nil || t.fault != nil {
@@ -100,7 +105,7 @@ func (t *TableFile) view(ctx context.Context, read func(tableTx)) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	db, err := t.open(false)
+	db, err := t.open(ctx, false)
 	if db == nil || err != nil {
 		return t.named(err)
 	}
@@ -126,7 +131,7 @@ func (t *TableFile) update(ctx context.Context, write func(tableTx) error) error
 	if err != nil {
 		return t.named(err)
 	}
-	db, err := t.open(true)
+	db, err := t.open(ctx, true)
 	if err == nil {
 		err = guarded(db.Update, func(tx *bolt.Tx) error {
 			if err := makeTable(tx); err != nil {
