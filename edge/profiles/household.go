@@ -44,6 +44,7 @@ func (s *Service) listAfter(ctx context.Context, c *call, order profile.Call) (a
 	if err != nil {
 		return nil, err
 	}
+	s.limitChildren(c.account, h)
 	own := c.account.Child
 	list := viewerapi.Profiles{Profiles: []viewerapi.Profile{}, HasPIN: h.Lock.Set != 0, Child: own != nil, Max: profile.Max}
 	for _, id := range h.IDs() {

@@ -103,9 +103,12 @@ func New(o Options) *Service {
 	return s
 }
 
-// Run passes changes on to the origins until ctx is done.
+// Run passes changes on to the origins, and follows children's limits, until ctx is done.
 func (s *Service) Run(ctx context.Context) error {
+	var following sync.WaitGroup
+	following.Go(func() { s.followLimits(ctx) })
 	s.sender.run(ctx)
+	following.Wait()
 	return nil
 }
 

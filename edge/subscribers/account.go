@@ -52,11 +52,12 @@ type Account struct {
 	Child  *subscriber.Child // not nil: Code is that of a child's link
 
 	code     subscriber.Code // the subscriber's own
+	link     *childLink      // nil unless it is a child's
 	contents []*contents
 	lineup   func() *lineup.Lineup
 	opened   atomic.Pointer[opened]     // the last title that a group or a series has opened
 	client   atomic.Pointer[netip.Addr] // that used the link last
-	children atomic.Pointer[[]*Account] // whose links were used lately
+	children atomic.Pointer[[]*childLink]
 }
 
 type opened struct {

@@ -1,12 +1,60 @@
 package subscribers
 
 import (
+	"sync/atomic"
+	"time"
+
 	"weir/internal/agerating"
 	"weir/internal/subscriber"
 )
 
-// maxChildren is how many accounts of children a subscriber's account keeps. One that was dropped is made again.
-const maxChildren = 8
+const (
+	// maxChildren is how many links of children a subscriber's account keeps. One that was dropped is made again.
+	maxChildren = 8
+	// checkEvery is how often a child's link that is in use is compared with its profile.
+	checkEvery = time.Minute
+	// maxUnchecked is how many links wait for that. A further one has its turn after checkEvery.
+	maxUnchecked = 1024
+)
+
+// A childLink is a child's link that was used lately.
+type childLink struct {
+	says    subscriber.Child
+	code    string
+	account atomic.Pointer[Account] // with the limit in force
+	due     atomic.Int64            // when it is next compared with its profile, in Unix seconds
+}
+
+// enforce gives the link an account with the parent's packages and streams, and the stricter of its own limit and another.
+func (l *childLink) enforce(parent *Account, other subscriber.Child) {
+	child := l.says
+	child.AgeLimit = min(child.AgeLimit, other.AgeLimit)
+	child.Unrated = child.Unrated && other.Unrated
+	l.account.Store(&Account{Subscriber: parent.Subscriber, Code: l.code, Claims: parent.Claims, Child: &child,
+		code: parent.code, link: l, contents: parent.contents, lineup: parent.lineup})
+}
+
+func (a *Account) childLinks() []*childLink {
+	if all := a.children.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+// Unchecked yields the subscribers whose children are watching, and for whom [Copy.LimitChildren] is due.
+func (c *Copy) Unchecked() <-chan *Account { return c.unchecked }
+
+// LimitChildren has the links of a subscriber's children open no more than their profiles allow now. Present returns
+// that for what a link says.
+func (c *Copy) LimitChildren(a *Account, present func(subscriber.Child) subscriber.Child) {
+	parent := c.account(a.code)
+	if parent == nil {
+		return
+	}
+	for _, l := range parent.childLinks() {
+		l.enforce(parent, present(l.says))
+	}
+}
 
 // Keys returns those of the secret in use.
 func (c *Copy) Keys() *subscriber.Keys { return c.secretInUse() }
@@ -20,7 +68,7 @@ func (c *Copy) LinkOf(a *Account, child *subscriber.Child) string {
 }
 
 // childAccount returns the account that the code of a child's link opens, or nil.
-func (c *Copy) childAccount(text string) *Account {
+func (c *Copy) childAccount(text string, now time.Time) *Account {
 	code, child, ok := c.keys.OpenChildCode(text)
 	if !ok {
 		return nil
@@ -29,24 +77,33 @@ func (c *Copy) childAccount(text string) *Account {
 	if parent == nil {
 		return nil
 	}
-	return c.childOf(parent, child)
+	return c.childOf(parent, child, now)
 }
 
-// childOf returns an account with the parent's packages and streams, and a child's link and limit.
-func (c *Copy) childOf(parent *Account, child subscriber.Child) *Account {
-	var known []*Account
-	if all := parent.children.Load(); all != nil {
-		known = *all
-	}
-	for _, a := range known {
-		if *a.Child == child {
-			return a
+// childOf returns the account of a child's link. It never waits for the profile.
+func (c *Copy) childOf(parent *Account, child subscriber.Child, now time.Time) *Account {
+	l := c.childLink(parent, child)
+	if now.Unix() >= l.due.Load() {
+		l.due.Store(now.Add(checkEvery).Unix())
+		select {
+		case c.unchecked <- parent:
+		default:
 		}
 	}
-	a := &Account{Subscriber: parent.Subscriber, Code: c.keys.ChildCode(parent.code, child), Claims: parent.Claims, Child: new(child),
-		code: parent.code, contents: parent.contents, lineup: parent.lineup}
-	parent.children.Store(new(append([]*Account{a}, known[:min(len(known), maxChildren-1)]...)))
-	return a
+	return l.account.Load()
+}
+
+func (c *Copy) childLink(parent *Account, child subscriber.Child) *childLink {
+	known := parent.childLinks()
+	for _, l := range known {
+		if l.says == child {
+			return l
+		}
+	}
+	l := &childLink{says: child, code: c.keys.ChildCode(parent.code, child)}
+	l.enforce(parent, child)
+	parent.children.Store(new(append([]*childLink{l}, known[:min(len(known), maxChildren-1)]...)))
+	return l
 }
 
 // IsOldEnough reports whether the age limit, if the account has one, allows the title that a path belongs to.

@@ -48,6 +48,8 @@ type Copy struct {
 	file    *file
 	metrics *metrics
 
+	unchecked chan *Account
+
 	loaded  atomic.Bool            // a whole copy has come from the file or from an origin
 	started atomic.Bool            // that, or the first attempts have failed
 	trouble atomic.Pointer[string] // why no origin sends changes
@@ -85,6 +87,7 @@ func New(o Options) *Copy {
 	c := &Copy{o: o, keys: subscriber.NewKeys(o.Secret), guesses: limit.NewGuesses(o.Clients, time.Now()), packages: map[string]*contents{}}
 	c.table = newTable(0, []*subscriber.Keys{c.keys})
 	c.file = &file{name: o.File, wake: make(chan struct{}, 1), whole: true}
+	c.unchecked = make(chan *Account, maxUnchecked)
 	c.metrics = newMetrics(o.Registerer, c)
 	return c
 }
@@ -142,7 +145,7 @@ func (c *Copy) Link(text string, client netip.Addr, now time.Time) (*Account, er
 	if code, ok := subscriber.ParseCode(text); ok {
 		a = c.account(code)
 	} else {
-		a = c.childAccount(text)
+		a = c.childAccount(text, now)
 	}
 	if a != nil {
 		if last := a.client.Load(); last != nil && *last == client {
@@ -175,7 +178,7 @@ func (c *Copy) Now(a *Account) (*Account, error) {
 	case now == nil:
 		return nil, ErrUnknown
 	case a.Child != nil:
-		return c.childOf(now, *a.Child), nil
+		return c.childOf(now, a.link.says, time.Now()), nil
 	}
 	return now, nil
 }

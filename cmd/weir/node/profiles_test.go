@@ -237,6 +237,39 @@ func TestAChildWatchesWithinTheLimitAndLeavesByThePIN(t *testing.T) {
 	}
 }
 
+func TestALowerLimitHoldsForAChildsFormerLink(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	o := newOperator(t, profilesOrigin(t))
+	pushClip(t, o.Addrs().Ingest, "", "teens")
+	var reply any
+	if status := say(t, "PATCH", "http://"+o.Addrs().Admin+api.CatalogPath+"/channels/teens", adminToken, `{"age_rating":"12"}`, &reply); status != 200 {
+		t.Fatal(status, reply)
+	}
+	parent := openApp(t, profilesEdge(t, o), o.linkOf("ann"))
+	parent.gets("200", "pin", `{"pin":"4711"}`)
+	tom := parent.lastProfile("profiles", `{"name":"Tom","age_limit":12}`)
+	near, far := viewerApp{t, parent.edge, tom.Link}, openApp(t, profilesEdge(t, o), tom.Link)
+	refused := func(a viewerApp) bool { return strings.HasPrefix(a.get("/live/teens/index.m3u8"), "403 age_limit") }
+	near.awaits("channels", "teens")
+	viewerApp{t, far.edge, parent.link}.awaits("channels", `"age_rating":"12"`)
+
+	parent.gets("200", "profiles/"+tom.ID, `{"name":"Tom","age_limit":6}`)
+	if !refused(near) || strings.Contains(near.call("channels", ""), "teens") {
+		t.Error("the parent's edge keeps the former limit")
+	}
+	eventually(t, "the lower limit at another edge", func() bool { return refused(far) })
+	parent.gets("200", "profiles/"+tom.ID, `{"name":"Tom","age_limit":12}`)
+	if refused(near) {
+		t.Error("the limit cannot be raised again")
+	}
+	parent.gets("200", "profiles/"+tom.ID+"/remove", "{}")
+	if !refused(near) {
+		t.Error("a removed profile keeps its limit")
+	}
+	near.gets(`200 {"link":"`+parent.link, "leave", `{"pin":"4711"}`)
+}
+
 func TestATelevisionLogsInThroughOtherEdges(t *testing.T) {
 	tier.Long(t)
 	for _, by := range []string{"origin", "cluster"} {

@@ -1,0 +1,43 @@
+package profiles
+
+import (
+	"context"
+	"time"
+
+	"weir/edge/subscribers"
+	"weir/internal/backoff"
+	"weir/internal/profile"
+	"weir/internal/subscriber"
+)
+
+// checkPause is the time between two reads of followLimits, which bounds their load on the origins.
+const checkPause = 20 * time.Millisecond
+
+// followLimits reads the profiles of the children who are watching, until ctx is done. So a lower limit also holds for a
+// device that keeps its former link.
+func (s *Service) followLimits(ctx context.Context) {
+	for backoff.Sleep(ctx, checkPause) {
+		select {
+		case a := <-s.o.Subscribers.Unchecked():
+			h, err := s.origins.household(ctx, a, profile.Call{Op: profile.Read})
+			if err == nil { // else the limits stay, and origins has logged why
+				s.limitChildren(a, h)
+			}
+		case <-ctx.Done():
+		}
+	}
+}
+
+// limitChildren puts the limits of a household in force at this edge.
+func (s *Service) limitChildren(a *subscribers.Account, h profile.Household) {
+	s.o.Subscribers.LimitChildren(a, func(link subscriber.Child) subscriber.Child {
+		id := idOf(&link)
+		switch d := h.Profiles[id].Details; {
+		case d.Removed: // the link stays valid, so that the PIN still leaves it
+			return subscriber.Child{Profile: link.Profile}
+		case d.AgeLimit != nil:
+			return *childOf(id, d.ProfileFields)
+		}
+		return link
+	})
+}
