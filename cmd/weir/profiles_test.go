@@ -19,7 +19,11 @@ import (
 // A profile of weir serve goes through a backup, into a database, and through a backup of that.
 func TestProfilesOutlastRestoresAndAMove(t *testing.T) {
 	tier.Long(t)
-	pg, m := pgserver.Start(t), newMember(t).start("serve")
+	file := filepath.Join(t.TempDir(), "weir.yaml")
+	if err := os.WriteFile(file, []byte(`origin: {fleet: {listen: "127.0.0.1:0"}}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	pg, m := pgserver.Start(t), newMember(t).start("serve", "--config", file)
 	var ann struct{ Link string }
 	m.must(json.Unmarshal([]byte(m.do("subscribers", "add", "ann", "--json")), &ann))
 	_, code, _ := strings.Cut(ann.Link, "/s/")
@@ -35,7 +39,7 @@ func TestProfilesOutlastRestoresAndAMove(t *testing.T) {
 		meanwhile()
 		m = newMember(t)
 		m.do("restore", backup)
-		m.start("serve").serves(profiles, "Tom")
+		m.start("serve", "--config", file).serves(profiles, "Tom")
 	}
 
 	replaceMachine(func() {})
