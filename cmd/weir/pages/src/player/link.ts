@@ -83,6 +83,11 @@ export function reloadIfAccountChanged() {
   if (!token && !isStillKept()) location.reload();
 }
 
+/** Nor must another tab stay in an adult's profile once the device has entered a child's. */
+export function followChildsProfile({ key }: StorageEvent) {
+  if (key === accountKey && keptAccount()?.household?.child) reloadIfAccountChanged();
+}
+
 /** Returns the URL of a path of the edge. The token is in the path, where relative URIs inherit it. */
 export function edgeURL(path: string): string {
   return location.origin + subPath + (token ? `/t/${encodeURIComponent(token)}` : (account?.link ?? "")) + path;

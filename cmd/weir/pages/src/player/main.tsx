@@ -4,7 +4,7 @@ import "./theme.css";
 import { signal } from "@preact/signals";
 import { type ComponentType, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { reloadIfAccountChanged, subPath } from "./link.ts";
+import { followChildsProfile, reloadIfAccountChanged, subPath } from "./link.ts";
 import { needsLogin } from "./login.tsx";
 import { Message } from "./message.tsx";
 import { markUseOfKeys } from "./remote/keys.ts";
@@ -49,6 +49,7 @@ if (/^\/(play|embed)\b/.test(location.pathname.slice(subPath.length))) {
   startRouter();
   startSync();
   addEventListener("pageshow", (event) => event.persisted && reloadIfAccountChanged());
+  addEventListener("storage", followChildsProfile);
   render(<Page />, document.body);
   loadService();
   if (routeTitle() && language !== "en") loadTexts().catch((error) => console.warn("The texts stay English.", error));

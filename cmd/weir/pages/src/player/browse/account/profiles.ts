@@ -59,6 +59,7 @@ async function loadProfiles() {
     setHousehold(await get(endpoint("profiles")));
   } catch (error) {
     // The operator has turned profiles off. After any other failure the device's copy stays in use.
-    if (problemOf(error) === "unknown") setHousehold(undefined);
+    // So does a child's, who would otherwise get Log out in place of the PIN.
+    if (problemOf(error) === "unknown" && !household.value?.child) setHousehold(undefined);
   }
 }
