@@ -30,14 +30,15 @@ func (s *Service) followLimits(ctx context.Context) {
 
 // limitChildren puts the limits of a household in force at this edge.
 func (s *Service) limitChildren(a *subscribers.Account, h profile.Household) {
-	s.o.Subscribers.LimitChildren(a, func(link subscriber.Child) subscriber.Child {
+	s.o.Subscribers.LimitChildren(a, func(link subscriber.Child) (subscriber.Child, int64) {
 		id := idOf(&link)
-		switch d := h.Profiles[id].Details; {
+		d := h.Profiles[id].Details
+		switch {
 		case d.Removed: // the link stays valid, so that the PIN still leaves it
-			return subscriber.Child{Profile: link.Profile}
+			return subscriber.Child{Profile: link.Profile}, d.Changed
 		case d.AgeLimit != nil:
-			return *childOf(id, d.ProfileFields)
+			return *childOf(id, d.ProfileFields), d.Changed
 		}
-		return link
+		return link, d.Changed
 	})
 }

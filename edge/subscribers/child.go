@@ -1,6 +1,7 @@
 package subscribers
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,10 +24,19 @@ type childLink struct {
 	code    string
 	account atomic.Pointer[Account] // with the limit in force
 	due     atomic.Int64            // when it is next compared with its profile, in Unix seconds
+
+	mu      sync.Mutex // is held while the account is replaced
+	changed int64      // the version of the profile that the account follows
 }
 
 // enforce gives the link an account with the parent's packages and streams, and the stricter of its own limit and another.
-func (l *childLink) enforce(parent *Account, other subscriber.Child) {
+func (l *childLink) enforce(parent *Account, other subscriber.Child, changed int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if changed < l.changed { // an edit has overtaken this read
+		return
+	}
+	l.changed = changed
 	child := l.says
 	child.AgeLimit = min(child.AgeLimit, other.AgeLimit)
 	child.Unrated = child.Unrated && other.Unrated
@@ -45,14 +55,15 @@ func (a *Account) childLinks() []*childLink {
 func (c *Copy) Unchecked() <-chan *Account { return c.unchecked }
 
 // LimitChildren has the links of a subscriber's children open no more than their profiles allow now. Present returns
-// that for what a link says.
-func (c *Copy) LimitChildren(a *Account, present func(subscriber.Child) subscriber.Child) {
+// that for what a link says, and when the profile was last changed.
+func (c *Copy) LimitChildren(a *Account, present func(subscriber.Child) (subscriber.Child, int64)) {
 	parent := c.account(a.code)
 	if parent == nil {
 		return
 	}
 	for _, l := range parent.childLinks() {
-		l.enforce(parent, present(l.says))
+		limit, changed := present(l.says)
+		l.enforce(parent, limit, changed)
 	}
 }
 
@@ -101,7 +112,7 @@ func (c *Copy) childLink(parent *Account, child subscriber.Child) *childLink {
 		}
 	}
 	l := &childLink{says: child, code: c.keys.ChildCode(parent.code, child)}
-	l.enforce(parent, child)
+	l.enforce(parent, child, 0)
 	parent.children.Store(new(append([]*childLink{l}, known[:min(len(known), maxChildren-1)]...)))
 	return l
 }
