@@ -43,7 +43,7 @@ func newHouse(t *testing.T) *house {
 		t.Fatal(err)
 	}
 	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelInfo}))
-	o, err := origin.New(origin.Options{Defaults: origin.Channel{Window: 30 * time.Second, Retention: time.Minute}, MaxChannels: 10, MaxUpload: 64 << 20, Memory: 256 << 20, Log: log})
+	o, err := origin.New(origin.Options{Defaults: origin.Channel{Window: 30 * time.Second, Retention: time.Minute}, MaxChannels: 20, MaxUpload: 64 << 20, Memory: 256 << 20, Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,8 @@
 package encoder
 
 import (
+	"bytes"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -13,6 +15,8 @@ import (
 	"weir/bench/tier"
 	"weir/internal/mpegts"
 	"weir/internal/scte35/scte35test"
+	"weir/internal/web"
+	"weir/playlist"
 )
 
 // Some streams announce their only break once, before their first frame.
@@ -64,4 +68,110 @@ func TestAPulledPlaylistKeepsItsBreak(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The origin follows the marks of a pushed playlist, and the input those of a pulled one. Viewers get the same breaks.
+func TestPushedAndPulledPlaylistsHaveTheSameBreaks(t *testing.T) {
+	t.Parallel()
+	const segments = 10
+	dir := filepath.Dir(clip(t, "a.m3u8", usualClip+" -t 10 -hls_time 1"))
+	server := httptest.NewServer(http.FileServer(http.Dir(dir)))
+	t.Cleanup(server.Close)
+	start := time.Now().Add(-segments * time.Second).UTC()
+	date := func(second time.Duration) string { return start.Add(second * time.Second).Format(time.RFC3339Nano) }
+	const adobe = `CUE:ID=1,TYPE="SpliceOut",DURATION=3`
+	dateRange := `DATERANGE:ID="a",START-DATE="` + date(2) + `",`
+	type tags = map[int]string // before the segment that starts at a second
+	cases := map[string]struct {
+		want string // start+length/planned
+		tags tags
+	}{
+		"cut-short":    {"2s+2s/30s", tags{2: "CUE-OUT:30,SpliceType=X", 3: "CUE-OUT-CONT:1/30", 4: "CUE-IN"}},
+		"back-to-back": {"2s+1s 3s+2s", tags{2: "CUE-OUT", 3: "CUE-IN|CUE-OUT", 5: "CUE-IN"}},
+		"no-ends":      {"2s+1s/1s 4s+1s/1s", tags{2: "CUE-OUT:1", 4: "CUE-OUT:1"}},
+		"no-start":     {"2s+2s/9s", tags{3: "CUE-OUT-CONT:1/9"}},
+		"other-tags":   {"2s+2s", tags{2: "CUE-OUT", 3: "CUE-OUT-CONT", 4: "ASSET:CAID=1", 5: "ASSET:CAID=1"}},
+		"adobe":        {"2s+3s/3s", tags{2: adobe, 3: adobe + ",ELAPSED=1", 4: adobe + ",ELAPSED=2"}},
+		"yes-and-no":   {"2s+2s", tags{2: "SCTE35:CUE-OUT=YES,CUE-IN=NO", 4: "SCTE35:CUE-IN=YES,CUE-OUT=NO"}},
+		"date-range":   {"2s+3s/9s", tags{2: dateRange + "PLANNED-DURATION=9,SCTE35-OUT=0xFC01", 5: dateRange + "DURATION=3,SCTE35-IN=0xFC02"}},
+		"id-alone":     {"2s+3s/9s", tags{2: dateRange + "PLANNED-DURATION=9,SCTE35-OUT=0xFC01", 5: `DATERANGE:ID="a",DURATION=3,SCTE35-IN=0xFC02`}},
+	}
+	h := newHouse(t)
+	var pulled []Channel
+	for name, x := range cases {
+		text := []byte("#EXTM3U\n#EXT-X-TARGETDURATION:1\n#EXT-X-PROGRAM-DATE-TIME:" + date(0) + "\n")
+		for n := range segments {
+			if x.tags[n] != "" {
+				text = fmt.Appendf(text, "#EXT-X-%s\n", strings.ReplaceAll(x.tags[n], "|", "\n#EXT-X-"))
+			}
+			file := fmt.Sprintf("a%d.ts", n)
+			text = fmt.Appendf(text, "#EXTINF:1,\n%s\n", file)
+			media, err := os.ReadFile(filepath.Join(dir, file))
+			if err != nil {
+				t.Fatal(err)
+			}
+			h.push("pushed-"+name+"/"+file, media)
+			h.push("pushed-"+name+"/index.m3u8", text)
+		}
+		if err := os.WriteFile(filepath.Join(dir, name+".m3u8"), append(text, "#EXT-X-ENDLIST\n"...), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c := h.channel(server.URL+"/"+name+".m3u8", "copy")
+		c.Name, c.Stall = "pulled-"+name, time.Hour
+		pulled = append(pulled, c)
+	}
+	h.set(pulled...)
+	for _, way := range []string{"pushed-", "pulled-"} {
+		for name, x := range cases {
+			if got := h.breaksAfter(way+name, 8*time.Second); got != x.want {
+				t.Errorf("%s has the breaks %q, want %q", way+name, got, x.want)
+			}
+		}
+	}
+}
+
+// push uploads a file as another encoder does.
+func (h *house) push(path string, file []byte) {
+	h.t.Helper()
+	resp, err := h.origin.LocalIngest().Serve(h.t.Context(), &web.Request{Method: http.MethodPut, Path: "/ingest/" + path, Body: bytes.NewReader(file)})
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	resp.Close()
+}
+
+// breaksAfter waits until a channel has published so much, and returns its date ranges as start+length/planned.
+func (h *house) breaksAfter(channel string, length time.Duration) string {
+	h.t.Helper()
+	var m *playlist.Media
+	h.until(channel+" is published", func() bool {
+		_, text := h.get("/live/" + channel + "/index.m3u8")
+		top, err := playlist.ParseMultivariant([]byte(text))
+		if err != nil {
+			return false
+		}
+		_, text = h.get("/live/" + channel + "/" + top.Variants[0].URI)
+		m, err = playlist.ParseMedia([]byte(text))
+		if err != nil {
+			return false
+		}
+		var listed time.Duration
+		for _, s := range m.Segments {
+			listed += s.Duration
+		}
+		return listed >= length
+	})
+	const frame = 40 * time.Millisecond
+	var all []string
+	for _, d := range m.DateRanges {
+		text := d.Start.Sub(m.Segments[0].ProgramDateTime).Round(frame).String()
+		if d.Duration != nil {
+			text += "+" + d.Duration.Round(frame).String()
+		}
+		if d.Planned != nil {
+			text += "/" + d.Planned.String()
+		}
+		all = append(all, text)
+	}
+	return strings.Join(all, " ")
 }

@@ -180,16 +180,22 @@ func readCue(name, value string) (c Cue, ok bool) {
 				c.Kind = CueIn
 			}
 		case "CUE-OUT":
-			c.Kind = CueOut
 			if strings.EqualFold(text, "CONT") {
 				c.Kind = CueCont
+			} else if !strings.EqualFold(text, "NO") {
+				c.Kind = CueOut
 			}
 		case "CUE-IN":
-			c.Kind = CueIn
+			if !strings.EqualFold(text, "NO") {
+				c.Kind = CueIn
+			}
 		}
 	}
 	if name == "EXT-X-CUE" && c.Kind == CueOther && c.Duration > 0 {
 		c.Kind = CueOut
+	}
+	if name == "EXT-X-CUE" && c.Kind == CueOut && c.Elapsed > 0 { // the packager repeats the tag with each segment
+		c.Kind = CueCont
 	}
 	return c, c.Kind != CueOther || c.Splice != ""
 }

@@ -53,8 +53,9 @@ func (b *breaks) read(m *playlist.Media, number uint64, offset time.Duration) (c
 	g := &m.Segments[number-m.First()]
 	marks := slices.Concat(b.readRanges(m.DateRanges, g, offset), b.readTags(m, number, offset))
 	slices.SortStableFunc(marks, func(x, y mark) int { return cmp.Compare(x.at, y.at) })
-	for _, x := range marks {
-		x, isNews := b.follow(x, g.Duration)
+	target := max(g.Duration, time.Duration(m.TargetDuration)*time.Second)
+	take := func(x mark) {
+		x, isNews := b.follow(x, g.Duration, target)
 		x.Late = offset - x.at
 		switch {
 		case !isNews && x.Kind == playlist.CueOut && len(cues) > 0 && cues[len(cues)-1].Kind == playlist.CueOut:
@@ -72,6 +73,13 @@ func (b *breaks) read(m *playlist.Media, number uint64, offset time.Duration) (c
 		default:
 			cues = append(cues, x.Cue)
 		}
+	}
+	for _, x := range marks {
+		end := b.began + b.planned
+		if x.Kind == playlist.CueOut && b.on && !b.repeated && b.planned > 0 && end+rounding < x.at { // its end was not stated
+			take(mark{playlist.Cue{Kind: playlist.CueIn}, end})
+		}
+		take(x)
 	}
 	return cues
 }
@@ -144,7 +152,7 @@ func marksOf(d *playlist.DateRange) (marks []mark) {
 
 // follow returns the start, end or signal that a mark amounts to, if any. As for a pushed playlist, a break ends with
 // its tag; else with the first segment without a tag, if each had one; else as planned.
-func (b *breaks) follow(x mark, segment time.Duration) (_ mark, isNews bool) {
+func (b *breaks) follow(x mark, segment, target time.Duration) (_ mark, isNews bool) {
 	lasted := x.at - b.began
 	end := playlist.Cue{Kind: playlist.CueIn}
 	switch {
@@ -170,7 +178,7 @@ func (b *breaks) follow(x mark, segment time.Duration) (_ mark, isNews bool) {
 		}
 	case b.on && b.repeated:
 		x.Cue = end
-	case b.on && b.planned > 0 && lasted >= b.planned+segment:
+	case b.on && b.planned > 0 && lasted >= b.planned+target:
 		x = mark{end, b.began + b.planned}
 	default:
 		return x, false

@@ -57,11 +57,10 @@ type Marking struct {
 func (b *Breaks) Mark(m Marking, list []Marked) (changed bool, ignored []error) {
 	x := marking{Marking: m, b: b}
 	for _, s := range list {
-		if len(s.Marks) == 0 {
-			x.unmarked(s.At)
-			continue
-		}
 		cues := playlist.ReadCues(s.Marks)
+		if !slices.ContainsFunc(cues, func(c playlist.Cue) bool { return c.Kind != playlist.CueOther }) {
+			x.unmarked(s.At)
+		}
 		for i := range cues {
 			another := slices.ContainsFunc(cues[i+1:], func(c playlist.Cue) bool { return c.Kind == playlist.CueOut })
 			x.cue(s.At.Add(-cues[i].Late), &cues[i], another)
@@ -126,7 +125,7 @@ func (x *marking) signal(at time.Time, message string) {
 	x.put(playlist.DateRange{ID: id, Class: breakClass, Start: at, Duration: new(time.Duration), SCTE35Cmd: message})
 }
 
-// unmarked takes in a segment without marks: it says that a break is over whose encoder marks it no more.
+// unmarked takes in a segment without marks of a break: it says that a break is over whose encoder marks it no more.
 func (x *marking) unmarked(at time.Time) {
 	if !x.Speaks || len(x.b.set.list) == 0 {
 		return
