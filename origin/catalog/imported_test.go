@@ -100,6 +100,18 @@ func TestChannelsKeepTheirOrderAndTheirTunerNumbers(t *testing.T) {
 	same(t, r.eachChannel(tuned), "d1004 new1005 b1003 a1006")
 }
 
+// Earlier releases called a channel without a number by its ID, and media servers have recordings planned by that.
+func TestAnUpgradeKeepsTheTunerNumbers(t *testing.T) {
+	r := newRig(t, named("new", "old", "xtream"))
+	id := r.entries.ids.of("/live/old/")
+	r.must(r.Edit(KindChannel, "xtream", Edit{StreamID: new(1001)}))
+	for range 2 {
+		r.saveIDs(t.Context())
+		r.open()
+		same(t, r.eachChannel(func(e *lineup.Entry) string { return e.Tuner }), fmt.Sprintf("1002 %d 1001", id))
+	}
+}
+
 // Channels have the right programmes or none, also after a restart without the source, and the operator can choose.
 func TestChannelsFindTheirEPGByNameAndShiftIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

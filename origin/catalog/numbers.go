@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 
 	"weir/internal/lineup"
 )
@@ -11,8 +12,12 @@ import (
 // firstSpare is the first number for channels that have none of their own. Operators mostly use lower ones.
 const firstSpare = 1001
 
+// numberPrefix stands before a channel's name in the record of such a number.
+const numberPrefix = "number "
+
 // tunerNumbers returns a different number for each listed channel, in their order. Media servers know a channel by it, so
-// one that the origin chooses is stored among the IDs, and stays when other channels come and go.
+// one that the origin chooses is stored among the IDs, and stays when other channels come and go. It chooses none for a
+// channel that has an ID already, since that was its number in earlier releases.
 func (v *view) tunerNumbers() []string {
 	numbers, taken := make([]string, len(v.all.channels)), map[string]bool{}
 	for i, c := range v.all.channels {
@@ -20,7 +25,7 @@ func (v *view) tunerNumbers() []string {
 			numbers[i], taken[own] = own, true
 		}
 	}
-	s := v.entries.ids
+	s, streamIDs := v.entries.ids, v.streamIDs()
 	if err := s.feed.Sync(context.Background()); err != nil {
 		v.entries.log.Warn("the stored IDs of the lineup could not be read", "error", err)
 	}
@@ -28,24 +33,34 @@ func (v *view) tunerNumbers() []string {
 	defer s.mu.Unlock()
 	stored := map[string][]int{} // two origins may each have chosen one
 	for n, name := range s.names {
-		if n < lineup.FirstID && !taken[strconv.Itoa(n)] {
+		if strings.HasPrefix(name, numberPrefix) || strings.HasPrefix(name, "/live/") {
 			stored[name] = append(stored[name], n)
 		}
 	}
+	isTaken := func(n int) bool { return taken[strconv.Itoa(n)] }
 	next := firstSpare
 	for i, c := range v.all.channels {
-		name := "number " + c.Name
-		switch {
-		case numbers[i] != "":
-		case stored[name] != nil:
-			numbers[i] = strconv.Itoa(slices.Min(stored[name]))
-		default:
-			for s.names[next] != "" || taken[strconv.Itoa(next)] {
-				next++
-			}
-			s.claim(next, name)
-			numbers[i] = strconv.Itoa(next)
+		if numbers[i] != "" {
+			continue
 		}
+		known := stored[numberPrefix+c.Name]
+		switch {
+		case known != nil:
+		case streamIDs[c.StreamID] == c.Name && s.names[c.StreamID] == "":
+			known = []int{c.StreamID}
+		default:
+			known = stored["/live/"+c.Name+"/"]
+		}
+		known = slices.DeleteFunc(known, isTaken)
+		if len(known) > 0 {
+			numbers[i] = strconv.Itoa(slices.Min(known))
+			continue
+		}
+		for s.names[next] != "" || streamIDs[next] != "" || isTaken(next) {
+			next++
+		}
+		s.claim(next, numberPrefix+c.Name)
+		numbers[i] = strconv.Itoa(next)
 	}
 	return numbers
 }
