@@ -27,7 +27,9 @@ func (e *Edge) browse(ctx context.Context, req *web.Request, q *parsedRequest, r
 		resp.Close()
 		return e.reply.refuse(req, cache.Other, apps.ErrNoPage), nil
 	}
-	if base != "" && ownLists && (q.Grant.Account != nil || q.Path != request.ListPath) {
+	// The EPG of a viewer without a token stays one that other caches can share.
+	needsLogos := q.Path == apps.GuidePath && q.Grant.Claims != nil && resp.Header.Has(request.LogosField)
+	if base != "" && (ownLists || needsLogos) && (q.Grant.Account != nil || q.Path != request.ListPath) {
 		var own *web.Response
 		v, err := e.apps.viewer(req, q, e.access.View(req, &q.Request, true)) // every token opens the EPG and the pages
 		if err == nil {

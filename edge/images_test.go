@@ -2,8 +2,11 @@ package edge
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
 	"strconv"
 	"testing"
+	"time"
 
 	"weir/edge/internal/live"
 	"weir/internal/lineup"
@@ -33,5 +36,27 @@ func TestOnlyTheImagesOfWeirsOriginNeedNoToken(t *testing.T) {
 		}
 		want(t, "one miss too many", status(lineup.ImagePath("more")), 429)
 		want(t, "a hit", status(logo), 200)
+	})
+}
+
+// Plex takes its logos from the EPG, and by default the origin does not know under which host viewers reach it.
+func TestTheEPGNamesLogosAtTheEdgesHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const line = `<channel id="a&amp;e"><display-name>A</display-name><icon src="%s"/><url>http://a/</url></channel>`
+		src, sign := signer(t)
+		logo := lineup.ImagePath("logo")
+		origin := &fake{answer: func(_ context.Context, req *web.Request) (*web.Response, error) {
+			text := fmt.Appendf(nil, line, "http://partner.example/a.png")
+			if req.Path == lineup.Path {
+				text, _ = json.Marshal(lineup.Lineup{Videos: []*lineup.Entry{}, Channels: []*lineup.Entry{{Dir: "/live/a/", ID: 1, GuideID: "a&e", Image: logo}}})
+			}
+			return web.NewResponse(200, web.Bytes(text), "Weir-Catalog", "1", "Weir-Logos", "1", "Cache-Control", "max-age=10"), nil
+		}}
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{Tokens: src}, origin)
+		for _, host := range []string{"one.example", "two.example"} {
+			req := newRequest("GET", "/t/"+sign(time.Hour, "/live/news/")+"/guide.xml")
+			req.Host = host
+			want(t, "the EPG", ask(t, e, req).textOf(t), fmt.Sprintf(line, "http://"+host+logo))
+		}
 	})
 }

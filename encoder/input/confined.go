@@ -116,13 +116,27 @@ func isGlobal(a netip.Addr) bool {
 	return !slices.ContainsFunc(reserved, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
+// IsFencedOff reports whether it is clear without DNS that the [Input.ConfinedClient] for own refuses a host.
+func IsFencedOff(host, own string) bool {
+	a, err := netip.ParseAddr(host)
+	if err != nil || isGlobal(a) {
+		return false
+	}
+	allowed, err := netip.ParseAddr(withoutPort(own))
+	return own == "" || err == nil && allowed.Unmap() != a.Unmap()
+}
+
+func withoutPort(address string) string {
+	if host, _, err := net.SplitHostPort(address); err == nil {
+		return host
+	}
+	return strings.Trim(address, "[]")
+}
+
 // ConfinedClient is [Input.Client] for a URL that a list or an EPG has named. It connects to no private address but
 // those of own, which is that source's host, with or without a port. A file has "".
 func (in *Input) ConfinedClient(own string) *http.Client {
-	if host, _, err := net.SplitHostPort(own); err == nil {
-		own = host
-	}
-	return in.clientWithin(fence{own: strings.Trim(own, "[]"), lookup: dns.Lookup, proxy: proxy})
+	return in.clientWithin(fence{own: withoutPort(own), lookup: dns.Lookup, proxy: proxy})
 }
 
 func (in *Input) clientWithin(f fence) *http.Client {

@@ -73,6 +73,8 @@ type Contents struct {
 	// GuideHosts has those of the Guides that a partner's list names, each with the host of that list. They and their
 	// images may be on no other private host.
 	GuideHosts map[string]string
+	// RefusesImage reports whether the origin will not serve an image, so that viewers receive its URL. nil: it serves all.
+	RefusesImage func(ImageRef) bool
 
 	MaxAge time.Duration // the longest that caches may keep an answer. 0: 10 s
 	URL    string        // what the URLs in /playlist.m3u begin with. "": PublicURL, or else the scheme and host of the request

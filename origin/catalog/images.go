@@ -15,6 +15,15 @@ type ImageRef struct {
 
 // image returns what viewers receive for a logo or poster.
 func (v *view) image(ref ImageRef) string {
+	path := v.imagePath(ref)
+	if refuses := v.contents.RefusesImage; path != ref.URL && refuses != nil && refuses(ref) {
+		return ref.URL
+	}
+	return path
+}
+
+// imagePath returns where the origin serves an image, or tells the operator why it does not.
+func (v *view) imagePath(ref ImageRef) string {
 	if v.serveImage == nil || ref.URL == "" || isPath(ref.URL) {
 		return ref.URL
 	}
@@ -45,7 +54,7 @@ func (c *Catalog) FindImage(path string) (ref ImageRef, ok bool) {
 func (v *view) listImages() map[string]ImageRef {
 	all := map[string]ImageRef{}
 	add := func(ref ImageRef) {
-		path := v.image(ref)
+		path := v.imagePath(ref)
 		if _, named := all[path]; path != ref.URL && (!named || ref.isOnOwnHost()) {
 			all[path] = ref
 		}

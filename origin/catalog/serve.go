@@ -10,6 +10,7 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -44,6 +45,9 @@ const markField = "Weir-Catalog"
 
 // plainLengthField lets an edge decompress the EPG while it sends it.
 const plainLengthField = "Weir-Plain-Length"
+
+// logosField asks an edge to write the logos that the origin serves into the EPG, with its own host.
+const logosField = "Weir-Logos"
 
 var hostPattern = regexp.MustCompile(`^[A-Za-z0-9._:\[\]-]{1,260}$`)
 
@@ -105,6 +109,9 @@ func (c *Catalog) respond(req *web.Request, format string) (*web.Response, error
 		}
 	}
 	resp := newResponse("application/xml; charset=utf-8", "1")
+	if v.contents.URL == "" && slices.ContainsFunc(v.all.channels, func(c *channel) bool { return lineup.IsImage(c.Image) }) {
+		resp.Header.Add(logosField, "1")
+	}
 	body, tag := text.plain, text.hash
 	if web.AcceptsGzip(&req.Header) {
 		resp.Header.Add("Content-Encoding", "gzip")

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"weir/encoder/input"
@@ -58,7 +59,11 @@ func (s *Store) fetch(ctx context.Context, from Source) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.check(file)
+	checked, err := s.check(file)
+	if err != nil && len(file) > 0 && !strings.HasPrefix(http.DetectContentType(file), "text/html") { // else the host has a fault
+		return nil, unfitError{err}
+	}
+	return checked, err
 }
 
 // download returns the body at a URL. own is the one host that may have a private address.
@@ -90,7 +95,7 @@ func download(ctx context.Context, u *url.URL, own string) ([]byte, error) {
 	}
 	file, err := io.ReadAll(io.LimitReader(resp.Body, maxFetched+1))
 	if len(file) > maxFetched {
-		return nil, fmt.Errorf("it has more than %d MiB", maxFetched>>20)
+		return nil, unfitError{fmt.Errorf("it has more than %d MiB", maxFetched>>20)}
 	}
 	return file, in.Explain(err)
 }

@@ -49,6 +49,8 @@ type Source struct {
 type Options struct {
 	// Find returns the source of a path that the catalogue has handed out.
 	Find func(path string) (Source, bool)
+	// Refusals learns from each fetch. nil: nobody asks for them.
+	Refusals *Refusals
 	// Records keeps the uploads.
 	Records records.Store
 	// Dir keeps what was fetched. "": only memory does.
@@ -83,6 +85,7 @@ func New(o Options) (*Store, error) {
 		return nil, errors.New("images: Find and Records are required")
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	o.Refusals = cmp.Or(o.Refusals, &Refusals{})
 	s := &Store{opts: o, metrics: newMetrics(o.Registerer), seed: maphash.MakeSeed(),
 		folder:  folder{fs: disk.OS(), dir: o.Dir, limit: diskBytes, keepFree: o.KeepFree},
 		results: loadcache.New(loadcache.Options{Bytes: memoryBytes, MaxLoads: maxLoads})}
@@ -192,6 +195,7 @@ func (s *Store) load(id string, from Source) (result, error) {
 		return result{}, errNoTurn
 	}
 	s.metrics.fetched(err)
+	s.opts.Refusals.learn(from, err)
 	if err == nil {
 		s.warnOfDisk(s.folder.write(id, file))
 	} else {

@@ -138,3 +138,27 @@ func TestAFullFolderDropsItsOldestImages(t *testing.T) {
 		t.Error("it takes the room of store.keep_free")
 	}
 }
+
+// Apps showed these images before weir fetched any, so they must go on getting their URLs.
+func TestRefusalsAreKnownByTheURLOrAfterAFetch(t *testing.T) {
+	f := func(from Source, before, after bool) {
+		t.Helper()
+		s := storeOf(t, "", from)
+		r := s.opts.Refusals
+		atFirst := r.Has(from)
+		_, err := s.Get(t.Context(), lineup.ImagePath(from.URL))
+		if atFirst != before || r.Has(from) != after || r.Revised().IsZero() == after {
+			t.Errorf("%+v: refused at first %t, and %t after %v; revised at %v", from, atFirst, r.Has(from), err, r.Revised())
+		}
+	}
+	good, _ := hostOf(t, logo())
+	f(good, false, false)
+	f(Source{URL: good.URL}, false, false)
+	f(Source{URL: good.URL, Foreign: true}, true, true)
+	f(Source{URL: strings.Replace(good.URL, "127.0.0.1", "localhost", 1), Foreign: true}, false, true)
+	drawing, _ := hostOf(t, []byte("<svg/>"))
+	f(drawing, false, true)
+	f(Source{URL: drawing.URL + ".SVG?2"}, true, true)
+	broken, _ := hostOf(t, []byte("<html>Back soon"))
+	f(broken, false, false)
+}

@@ -18,6 +18,7 @@ import (
 	"weir/origin"
 	"weir/origin/catalog"
 	"weir/origin/film"
+	"weir/origin/images"
 	"weir/origin/policy"
 )
 
@@ -32,6 +33,7 @@ type catalogPart struct {
 	schedule func(channel string) (programmes func(from, to time.Time) []catalog.Programme, catchUp time.Duration)
 
 	noSubscribers func() bool
+	refusals      images.Refusals
 
 	served  *catalog.Catalog
 	opened  time.Time
@@ -55,6 +57,7 @@ type catalogSources struct {
 	fleet       *channels.FleetListings
 	encrypted   *policy.Rules
 	guides      *sources.Guides
+	refusals    time.Time
 	noSteady    bool
 	noTS        bool
 	unavailable error
@@ -174,6 +177,7 @@ func (b *originNode) catalogContents() *catalog.Contents {
 		from.unavailable = errCatalogLoading
 	}
 	from.guides = b.sources.Guides()
+	from.refusals = p.refusals.Revised()
 	peer := b.origin.PeerStatus()
 	from.noSteady = from.fleet != nil && from.fleet.NoSteady || peer.NoSteady
 	from.noTS = from.fleet != nil && from.fleet.NoTS || peer.NoTS
@@ -194,6 +198,7 @@ func (b *originNode) catalogContents() *catalog.Contents {
 		PublicURL: web.PublicURL(cfg.PublicURL), OnPort80: config.OnPort80(cfg.Listen),
 		GuideEvery: cfg.Catalog.GuideEvery, GuideLimit: int64(cfg.Catalog.GuideLimit), Languages: cfg.Catalog.Languages,
 		Encrypted: encryption.ForDirectory(*from.encrypted), NoSteady: from.noSteady, NoTS: from.noTS}
+	c.RefusesImage = func(ref catalog.ImageRef) bool { return p.refusals.Has(images.Source(ref)) }
 	c.Guides, c.GuideHosts = from.guides.After(cfg.Catalog.Guide)
 	for _, name := range names {
 		c.Channels = append(c.Channels, p.channel(name, channels.ListingOf(new(b.lineup.Settings(name))), c.Zone))

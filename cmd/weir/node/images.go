@@ -19,7 +19,7 @@ func (b *originNode) imagePath(ref catalog.ImageRef) string {
 }
 
 func (b *originNode) serveImages(cfg *config.Origin) error {
-	o := images.Options{Records: b.records, Log: b.log, Registerer: b.o.Registry}
+	o := images.Options{Records: b.records, Refusals: &b.catalog.refusals, Log: b.log, Registerer: b.o.Registry}
 	o.Find = func(path string) (images.Source, bool) {
 		ref, ok := b.catalog.served.FindImage(path)
 		return images.Source(ref), ok

@@ -55,7 +55,8 @@ func (w walker) walkImages() {
 		DELETE images/%s`, site, at, path.Base(at))
 }
 
-// Viewers get logos from weir. An EPG in a file has no host of its own, so it cannot lead to a private one.
+// Viewers get logos from weir. An EPG in a file has no host of its own, so it cannot lead weir to a private one, and apps
+// get that URL.
 func TestAnOriginServesTheLogosThatItsCatalogueNames(t *testing.T) {
 	t.Parallel()
 	s := loneSite(t)
@@ -70,10 +71,10 @@ func TestAnOriginServesTheLogosThatItsCatalogueNames(t *testing.T) {
 	})
 	eventually(t, "the list has all images", func() bool {
 		_, list := s.view("/playlist.m3u")
-		return strings.Count(list, `tvg-logo="https://tv.example`+lineup.ImageDir) == 4
+		return strings.Count(list, `tvg-logo="https://tv.example`+lineup.ImageDir) == 3 && strings.Contains(list, site+"/kids.png")
 	})
 	for _, list := range []string{"/catalog.json", lineup.Path, "/guide.xml"} {
-		if _, text := s.view(list); !strings.Contains(text, lineup.ImagePath(site+"/sport.png")) || strings.Contains(text, site) || fetches.Load() > 0 {
+		if _, text := s.view(list); !strings.Contains(text, lineup.ImagePath(site+"/sport.png")) || strings.Count(text, site) != 1 || fetches.Load() > 0 {
 			t.Errorf("%s after %d fetches: %s", list, fetches.Load(), text)
 		}
 	}

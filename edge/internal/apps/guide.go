@@ -86,11 +86,17 @@ func eachLine(ctx context.Context, resp *web.Response, do func(line []byte)) (er
 // origin writes each channel and each programme as one line.
 func (s *Server) guide(ctx context.Context, req *web.Request, v *Viewer, l *lineup.Lineup, zone *time.Location) (*web.Response, error) {
 	var ids []string
-	for _, e := range v.opened(l.Channels, nil) {
+	channels := v.opened(l.Channels, nil)
+	for _, e := range channels {
 		ids = append(ids, e.GuideID)
 	}
 	slices.Sort(ids)
-	return s.rewritten(ctx, req, GuidePath, &personal.Shared{Key: []string{zone.String(), strings.Join(ids, "\n")}}, func(*web.Response) func(dst, line []byte) []byte {
+	logos := ownLogos(v.Site, channels)
+	d := &personal.Shared{Key: []string{zone.String(), strings.Join(ids, "\n")}}
+	for _, id := range ids {
+		d.Key = append(d.Key, logos[id])
+	}
+	return s.rewritten(ctx, req, GuidePath, d, func(*web.Response) func(dst, line []byte) []byte {
 		var last []byte // the programmes of a channel stand together
 		var opens bool
 		return func(dst, line []byte) []byte {
@@ -106,6 +112,9 @@ func (s *Server) guide(ctx context.Context, req *web.Request, v *Viewer, l *line
 			}
 			if !opens {
 				return dst
+			}
+			if !programme {
+				line = withLogo(line, logos[html.UnescapeString(string(last))])
 			}
 			dst = append(dst, line...)
 			if programme && zone.String() != "UTC" {

@@ -10,6 +10,9 @@ import (
 // under the same paths. In the response for [ListPath], its value is what the origin's own URLs in the list begin with.
 const CatalogField = "Weir-Catalog"
 
+// LogosField marks an EPG that cannot name the logos which its origin serves, because that does not know the viewers' host.
+const LogosField = "Weir-Logos"
+
 // PlainLengthField has the length of the gzipped EPG's text.
 const PlainLengthField = "Weir-Plain-Length"
 
