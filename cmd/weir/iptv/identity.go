@@ -3,6 +3,7 @@ package iptv
 import (
 	"cmp"
 	"net/url"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -46,6 +47,11 @@ func locator(e api.Entry) string {
 	}
 	query := slices.DeleteFunc(strings.Split(u.RawQuery, "&"), credential.MatchString)
 	return u.Host + u.Path + "?" + strings.Join(query, "&")
+}
+
+// SameButForLogin reports whether two inputs name one stream in one format, perhaps with different tokens or logins.
+func SameButForLogin(a, b string) bool {
+	return locator(api.Entry{Input: a}) == locator(api.Entry{Input: b}) && path.Ext(address(a).Path) == path.Ext(address(b).Path)
 }
 
 // streamID returns the digits of the ID in the URL of an Xtream server's stream, or "".

@@ -37,7 +37,7 @@ func (p *plan) put(name string, next member) {
 		case len(inputs) == 0, p.source.BackupOf != "":
 			return withBackup(inputs, next.Input), nil
 		}
-		return adopted(inputs, next.Input), nil
+		return adopted(inputs, next.Input, p.steadyURLs), nil
 	})
 }
 
@@ -93,6 +93,8 @@ func (p *plan) define(name string, m member, change func(inputs []string) ([]str
 	}
 	if indexOf(inputs, m.Input) < 0 {
 		x.Why = "it keeps the inputs that an operator gave it"
+	} else if !isMember && p.source.BackupOf == "" && indexOf(inputs, m.Input) > 0 {
+		x.Why = "it keeps its first input, and the list's URL is a backup"
 	}
 	if m.Radio && !before.Radio && p.source.BackupOf == "" {
 		p.radios = append(p.radios, name)

@@ -42,11 +42,15 @@ func without(options, others []input.Option) []input.Option {
 }
 
 // adopted is replaced for a channel of which nobody remembers what its list said. Its first input on the list's host is
-// taken for the list's, and the options of that for the operator's.
-func adopted(inputs []string, next string) []string {
+// taken for the list's, and the options of that for the operator's. But if the list's other URLs are steady, the operator
+// may as well have changed this one, so the channel gets both.
+func adopted(inputs []string, next string, steady bool) []string {
 	at := slices.IndexFunc(inputs, func(in string) bool { return iptv.SameStream(in, next) })
 	if at < 0 || indexOf(inputs, next) >= 0 {
 		return inputs
+	}
+	if steady && !iptv.SameButForLogin(inputs[at], next) {
+		return withBackup(inputs, next)
 	}
 	return replaced(inputs, iptv.Address(inputs[at]), next)
 }

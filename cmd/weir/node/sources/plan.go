@@ -39,6 +39,8 @@ type plan struct {
 	radios  []string                    // the new channels that are radio stations
 	dropped map[string]*api.Dropped
 	out     api.Import
+
+	steadyURLs bool // most channels that the source takes over still have the URLs of their entries
 }
 
 func (s *Service) newPlan(ctx context.Context) (p *plan, err error) {

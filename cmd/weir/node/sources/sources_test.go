@@ -62,6 +62,21 @@ func TestChannelsOfAnEarlierImportKeepTheirValues(t *testing.T) {
 	r.is([]any{r.inputs("b"), r.listing("b").Title, r.listing("b").Tags}, "[[http://own/feed] B2 [Basic]]")
 }
 
+// Nobody remembers who has changed a URL. If all have changed, it was the partner.
+func TestAnEarlierEditOfAnInputIsNotLost(t *testing.T) {
+	f := func(want string, entries ...string) {
+		t.Helper()
+		r := newRig(t)
+		r.define("a", `{"input": "http://h/a-hd", "title": "A"}`)
+		r.define("b", `{"input": "http://h/b", "title": "B"}`)
+		r.file(entries...)
+		r.is(r.inputs("a"), want)
+	}
+	f("[http://h/a-hd http://h/a]", "A h/a", "B h/b")
+	f("[http://h/a-hd?token=2]", "A h/a-hd?token=2", "B h/b")
+	f("[http://h/new/a]", "A h/new/a", "B h/new/b")
+}
+
 func TestAnUnnamedListFindsItsSource(t *testing.T) {
 	r := newRig(t)
 	f := func(file, want string, entries ...string) {

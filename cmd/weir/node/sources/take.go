@@ -135,7 +135,24 @@ func (p *plan) match(entries []api.Entry, complete bool) []item {
 			items[i].skip = "source " + elsewhere[entries[i].Input] + " has this stream"
 		}
 	}
+	p.steadyURLs = mostKeepTheirURLs(items, known.Loose)
 	return items
+}
+
+// mostKeepTheirURLs reports whether at least half of the loose channels that have an item have its URL.
+func mostKeepTheirURLs(items []item, loose map[string]api.Entry) bool {
+	found, kept := 0, 0
+	for _, x := range items {
+		c, isLoose := loose[x.channel]
+		if !isLoose {
+			continue
+		}
+		found++
+		if iptv.Address(c.Input) == iptv.Address(x.Input) {
+			kept++
+		}
+	}
+	return 2*kept >= found
 }
 
 // loose returns the added channels of no source. An earlier release may have made them of this list.
