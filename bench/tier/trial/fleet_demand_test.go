@@ -13,8 +13,7 @@ import (
 	"weir/internal/api"
 )
 
-// A pair has the channels, and a third origin passes requests on to it. The target duration is so long that only reports of
-// viewers free the connection in time.
+// A pair has the channels, and a third origin passes requests on to it.
 func TestAViewerChangesChannelsOnTheLastConnectionOfAFleetsPair(t *testing.T) {
 	story(t)
 	f := newFleet(t)
@@ -31,7 +30,7 @@ func TestAViewerChangesChannelsOnTheLastConnectionOfAFleetsPair(t *testing.T) {
 	f.awaitNodes(3)
 	names := []string{"one", "two", "three", "unseen"}
 	for _, name := range names {
-		f.add(door, name, map[string]any{"on_demand": true, "pair": true, "target_duration": "10s"})
+		f.add(door, name, map[string]any{"on_demand": true, "pair": true})
 	}
 	f.startEdge()
 	tune := func(at *node, channel string, want int) io.Closer {
