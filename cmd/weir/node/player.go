@@ -12,7 +12,7 @@ import (
 // openPlayer puts the viewers' pages in front of the edge.
 func (e *edgeNode) openPlayer(cfg *config.Edge) error {
 	e.player = player.New(player.Options{Next: e.edge, Routes: e.edge, SubPath: e.edge.SubPath, Files: pages.Files(),
-		Clients: e.clients, Registerer: e.o.Registry})
+		Clients: e.clients, Log: e.log, Registerer: e.o.Registry})
 	var c changes
 	err := e.preparePlayer(&c, cfg)
 	c.commit()

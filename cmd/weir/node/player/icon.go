@@ -54,10 +54,24 @@ func iconSize(path string) int {
 	return 0
 }
 
-// icon responds with the operator's logo, or without one with a play symbol in their colour.
+// icon responds with the operator's logo, or while there is none with a play symbol in their colour.
 func (h *Handler) icon(ctx context.Context, req *web.Request, brand viewerapi.Identity, fields ...string) (*web.Response, error) {
+	caching := "max-age=3600"
+	file, err := h.iconFile(ctx, req, brand)
+	if err != nil && ctx.Err() == nil { // a phone installs no app without an icon
+		h.faults.Any("logo").Warn(h.log, "the app's icon is a play symbol for now", "error", err)
+		brand.Logo, caching = "", "no-store"
+		file, err = h.iconFile(ctx, req, brand)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return tagged(file, "image/png", append(fields, "Cache-Control", caching)...), nil
+}
+
+func (h *Handler) iconFile(ctx context.Context, req *web.Request, brand viewerapi.Identity) ([]byte, error) {
 	size := iconSize(req.Path)
-	file, err := loadcache.Compute(ctx, h.icons, iconURL(size, brand), func() ([]byte, int64, error) {
+	return loadcache.Compute(ctx, h.icons, iconURL(size, brand), func() ([]byte, int64, error) {
 		icon := image.NewRGBA(image.Rect(0, 0, size, size))
 		draw.Draw(icon, icon.Rect, paint(background), image.Point{}, draw.Src)
 		if brand.Logo == "" {
@@ -65,7 +79,7 @@ func (h *Handler) icon(ctx context.Context, req *web.Request, brand viewerapi.Id
 		} else {
 			logo, err := h.fetchLogo(ctx, req, brand.Logo)
 			if err != nil {
-				return nil, 0, &web.Error{Status: http.StatusBadGateway, Reason: "no_logo", Err: fmt.Errorf("read brand.logo: %w", err)}
+				return nil, 0, fmt.Errorf("read brand.logo: %w", err)
 			}
 			drawLogo(icon, logo)
 		}
@@ -73,10 +87,6 @@ func (h *Handler) icon(ctx context.Context, req *web.Request, brand viewerapi.Id
 		err := png.Encode(&out, icon)
 		return out.Bytes(), int64(out.Cap()), err
 	})
-	if err != nil {
-		return nil, err
-	}
-	return tagged(file, "image/png", append(fields, "Cache-Control", "max-age=3600")...), nil
 }
 
 // fetchLogo requests the logo from the edge, as the viewer would.

@@ -7,9 +7,11 @@ import (
 	"image"
 	"image/draw"
 	"image/png"
+	"log/slog"
 	"strings"
 	"testing"
 
+	"weir/internal/faultlog"
 	"weir/internal/viewerapi"
 	"weir/internal/web"
 )
@@ -72,9 +74,18 @@ func TestTheIconHasTheOperatorsLogoOrColour(t *testing.T) {
 		h.next = teapot{web.NewResponse(200, web.Bytes(file.Bytes()))}
 	}
 	f(viewerapi.Identity{Colour: "#ff8001"}, "{255 128 1 255}")
-	f(viewerapi.Identity{Logo: "/logo"}, "brand.logo: /logo has the status 418")
+	standsIn := func(why string) {
+		t.Helper()
+		var log strings.Builder
+		h.log, h.faults = slog.New(slog.NewTextHandler(&log, nil)), faultlog.Log{}
+		f(viewerapi.Identity{Logo: "/logo"}, "{82 196 228 255}")
+		if !strings.Contains(log.String(), why) {
+			t.Errorf("the log has %q, want %s", &log, why)
+		}
+	}
+	standsIn("brand.logo: /logo has the status 418")
 	serveLogo(maxLogoSide + 1)
-	f(viewerapi.Identity{Logo: "/logo"}, "2049x10 pixels")
+	standsIn("2049x10 pixels")
 	serveLogo(30)
 	f(viewerapi.Identity{Logo: "/logo"}, "{0 255 0 255}")
 }

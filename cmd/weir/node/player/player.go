@@ -7,9 +7,11 @@
 package player
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -18,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/routing"
+	"weir/internal/faultlog"
 	"weir/internal/limit"
 	"weir/internal/loadcache"
 	"weir/internal/viewerapi"
@@ -30,6 +33,7 @@ type Options struct {
 	Routes     Routes         // of that; nil: no address leads to the pages
 	Files      fs.FS          // the bundles, with the directory player
 	Clients    *limit.Clients // limits the request rate of each address; nil: it is unlimited
+	Log        *slog.Logger   // nil: discard
 	Registerer prometheus.Registerer
 
 	// SubPath returns what a proxy has removed from the start of a request's path. nil: nothing.
@@ -54,6 +58,8 @@ type Handler struct {
 	bundle   func() (*bundle, error)
 	ready    atomic.Bool // bundle returns at once
 	icons    *loadcache.Cache
+	log      *slog.Logger
+	faults   faultlog.Log
 	clients  *limit.Clients
 	requests *prometheus.CounterVec
 	limited  prometheus.Counter
@@ -65,6 +71,7 @@ func New(o Options) *Handler {
 	h := &Handler{next: web.Async(o.Next), bundle: lazyBundle(o.Files), clients: o.Clients, requests: newRequests(o.Registerer)}
 	h.limited = newLimited(o.Registerer)
 	h.icons = loadcache.New(loadcache.Options{Bytes: maxIcons})
+	h.log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	h.routes = o.Routes
 	h.subPath = o.SubPath
 	if h.subPath == nil {
