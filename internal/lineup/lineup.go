@@ -63,6 +63,7 @@ type Entry struct {
 	Radio     bool    `json:"radio,omitempty"`
 	GuideID   string  `json:"guide_id,omitempty"` // its ID in /guide.xml
 	CatchUp   int64   `json:"catchup,omitempty"`  // in seconds
+	Recorded  int64   `json:"recorded,omitempty"` // its catch-up has nothing before then, in Unix seconds; 0: not known
 	Steady    bool    `json:"steady,omitempty"`   // it has steady.m3u8, which older origins lack
 	Tuner     string  `json:"tuner,omitempty"`    // its number in /guide.xml, which no other has; older origins give none
 	Lowest    Quality `json:"lowest,omitzero"`    // when it was last published; zero: not known

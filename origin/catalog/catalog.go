@@ -125,6 +125,8 @@ type Options struct {
 	Radio func(channel string) (radio, published bool)
 	// Qualities returns the lowest quality of each channel that is published here with video. nil: none is known.
 	Qualities func() map[string]Quality
+	// RecordedSince returns when the recordings of channels begin, as far as that is known. It may be nil.
+	RecordedSince func() map[string]time.Time
 	// Image returns what viewers receive in the place of an image's URL. It must not wait. nil: they receive the URL.
 	Image func(ImageRef) string
 
@@ -143,6 +145,7 @@ type Catalog struct {
 	metrics  *metrics
 	warning  atomic.Pointer[string] // about channels that lack an EPG
 	running  atomic.Bool
+	recorded atomic.Pointer[recordedSince]
 
 	mu      sync.Mutex // held while a view is built, so that it is built once
 	current *view
@@ -224,6 +227,9 @@ func (c *Catalog) Run(ctx context.Context) error {
 	if c.opts.Qualities != nil {
 		every(2*time.Second, (&qualities{entries: c.entries, opts: c.opts}).check)
 	}
+	if c.opts.RecordedSince != nil {
+		every(2*time.Second, c.followRecorded)
+	}
 	every(time.Hour, c.recorder.forgetRemoved)
 	var yesterday time.Time // entries expire a day late, so that a clock that is wrong for hours erases nothing
 	every(24*time.Hour, func() {
@@ -279,7 +285,7 @@ func (c *Catalog) view() *view {
 	if len(changed) > 0 {
 		c.changes++
 	}
-	from := sources{contents, c.guides.Guide(), revision, c.changes}
+	from := sources{contents, c.guides.Guide(), revision, c.changes, c.recorded.Load()}
 	if contents.Guide == "" && len(contents.Guides) == 0 {
 		from.guide = nil
 	}

@@ -196,3 +196,23 @@ func TestTheLowestQualityIsRemembered(t *testing.T) {
 		f(nil, "{0 0}")
 	})
 }
+
+func TestTheLineupSaysWhereAShortRecordingBegins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var since atomic.Int64
+		r := newRig(t, Contents{Channels: []Channel{{Name: "one", CatchUp: 2 * time.Hour, Keeps: 2 * time.Hour}}})
+		r.opts.RecordedSince = func() map[string]time.Time { return map[string]time.Time{"one": time.Unix(since.Load(), 0)} }
+		r.run()
+		f := func(is, want int64) {
+			t.Helper()
+			since.Store(is)
+			time.Sleep(3 * time.Second)
+			same(t, fmt.Sprint(r.lineup().Channels[0].Recorded), fmt.Sprint(want))
+		}
+		now := time.Now().Unix()
+		f(now-3600, now-3600)
+		f(now-3500, now-3600)
+		f(now-60, now-60)
+		f(now-7200, 0)
+	})
+}

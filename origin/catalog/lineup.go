@@ -42,6 +42,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 			Groups: groups(c.Tags), Number: c.Number, GuideID: c.id, CatchUp: int64(c.CatchUp / time.Second), Steady: !v.contents.NoSteady}
 		e.SubNumber, e.Radio, e.AgeRating, e.Adult = c.SubNumber, c.Radio, c.AgeRating, c.Adult
 		e.Tuner, e.Lowest = numbers[i], v.entries.get(qualityKey(c.Name)).Lowest
+		e.Recorded = v.recorded.all()[c.Name]
 		if set[e.ID] != c.Name {
 			e.ID = ids.of(e.Dir)
 		}

@@ -18,6 +18,7 @@ type sources struct {
 	guide    *guide.Guide // nil: there is no file
 	revision uint64       // of the entries
 	changes  uint64       // of single channels
+	recorded *recordedSince
 }
 
 // A view is all sources merged. Only its table and its documents change. Making one costs the same however many

@@ -80,7 +80,16 @@ func BenchmarkBrowse(b *testing.B) {
 		name, _, _ := strings.Cut(target, "?")
 		run(name, target, &s.responses)
 	}
-	run("new_lineup", "home", &s.responses, &s.selections, &s.ranking, &s.index)
+	run("new_lineup", "home", &s.responses, &s.selections, &s.ranking)
+	b.Run("new_index", func(b *testing.B) {
+		l, err := s.opts.Source.Lineup(b.Context())
+		if err != nil {
+			b.Fatal(err)
+		}
+		for b.Loop() {
+			newIndex(l)
+		}
+	})
 	b.Run("new_EPG", func(b *testing.B) {
 		for b.Loop() {
 			if _, err := s.loadGuide(b.Context(), guide{}); err != nil {

@@ -24,7 +24,7 @@ import (
 const (
 	// shareFor is for how many seconds viewers share a response, which may say what is on now.
 	shareFor = 5
-	// patience is how long a viewer waits for what a response can do without: the EPG, and the counts of viewers.
+	// patience is how long a viewer waits for what a response can do without: a new index, the EPG, and the counts of viewers.
 	patience = 500 * time.Millisecond
 
 	maxResponses  = 32 << 20 // bytes
@@ -61,7 +61,8 @@ type Server struct {
 	// longest, and must not delay the others.
 	turns, searchTurns chan struct{}
 
-	index, ranking        *loadcache.Cache // each keeps only its latest value
+	indexer               indexer
+	ranking               *loadcache.Cache // keeps only its latest value
 	selections, responses *loadcache.Cache
 }
 
@@ -79,7 +80,7 @@ func New(o Options) *Server {
 		operations:  map[string]*operation{},
 		turns:       make(chan struct{}, max(runtime.GOMAXPROCS(0)/4, 1)),
 		searchTurns: make(chan struct{}, max(runtime.GOMAXPROCS(0)/4, 1)),
-		index:       loadcache.New(loadcache.Options{Bytes: 1}),
+		indexer:     indexer{build: newIndex},
 		ranking:     loadcache.New(loadcache.Options{Bytes: 1}),
 		selections:  loadcache.New(loadcache.Options{Bytes: maxSelections}),
 		responses:   loadcache.New(loadcache.Options{Bytes: maxResponses}),
@@ -148,10 +149,14 @@ func (s *Server) documentFor(ctx context.Context, req *web.Request, op *operatio
 	if err != nil {
 		return nil, err
 	}
+	x, err := s.indexer.of(ctx, l)
+	if err != nil {
+		return nil, err
+	}
 	g, guideVersion := s.guide.get(ctx)
-	key := fmt.Sprintln(op.ID, q.Encode(), l.Version, guideVersion, time.Now().Unix()/shareFor, viewer.Reach)
+	key := fmt.Sprintln(op.ID, q.Encode(), l.Version, x.version, guideVersion, time.Now().Unix()/shareFor, viewer.Reach)
 	return s.shared(ctx, key, func() (*document, error) {
-		v, err := s.viewOf(ctx, l, g, viewer)
+		v, err := s.viewOf(ctx, l, x, g, viewer)
 		if err != nil {
 			return nil, err
 		}

@@ -234,6 +234,39 @@ func TestProgrammesPlayAsFarBackAsCatchUpReaches(t *testing.T) {
 	})
 }
 
+func TestProgrammesFromBeforeTheRecordingDoNotPlay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, xmltv := sample()
+		for since, want := range map[int64]string{
+			946682000: "-|/live/news/@946679400-946683000/index.m3u8|/live/news/@946683000/index.m3u8|-",
+			946683000: "-|-|/live/news/@946683000/index.m3u8|-",
+			946684000: "-|-|-|-",
+		} {
+			l.Channels[0].Recorded = since
+			newRig(t, l, xmltv).want("grid?channel=news&from=946670000&to=946690000", "rows.programmes.url", want)
+		}
+	})
+}
+
+func TestViewersDoNotWaitForTheIndexOfANewLineup(t *testing.T) {
+	withSample(t, func(r *rig) {
+		r.want("titles?ids=vod/alps", "total", "1")
+		slow := make(chan struct{})
+		r.server.indexer.build = func(l *lineup.Lineup) *index {
+			<-slow
+			return newIndex(l)
+		}
+		l, xmltv := sample()
+		l.Videos = l.Videos[1:]
+		r.publish(l, xmltv)
+		time.Sleep(time.Minute)
+		r.want("titles?ids=vod/alps", "total", "1")
+		close(slow)
+		time.Sleep(time.Millisecond)
+		r.want("titles?ids=vod/alps", "total", "0")
+	})
+}
+
 func TestASearchFindsTitlesPeopleAndProgrammes(t *testing.T) {
 	withSample(t, func(r *rig) {
 		r.want("search?q=CINQ+tele", "channels.name", "tele")

@@ -13,6 +13,7 @@ import (
 
 // An index is a lineup as all viewers browse it. It never changes.
 type index struct {
+	version  string // of the lineup
 	items    []*item
 	byID     map[id]*item
 	channels []*item // by number
@@ -54,7 +55,7 @@ type traitKey struct {
 }
 
 func newIndex(l *lineup.Lineup) *index {
-	x := &index{byID: map[id]*item{}, traits: map[traitKey]*trait{}}
+	x := &index{version: l.Version, byID: map[id]*item{}, traits: map[traitKey]*trait{}}
 	x.addChannels(l.Channels)
 	works := x.addVideos(l)
 	for _, w := range works {

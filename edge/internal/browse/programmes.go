@@ -83,10 +83,13 @@ func (v *view) programmeOf(channel *item, s slot) viewerapi.Programme {
 	return p
 }
 
-// replays reports whether a channel's catch-up has the start of a programme.
+// replays reports whether a channel's catch-up reaches back to the start of a programme. Of one that is over, it is
+// enough that the end was recorded.
 func (v *view) replays(channel *item, s slot) bool {
 	ago := v.now - int64(s.start)
-	return ago >= 0 && ago < channel.entry.CatchUp
+	since, end := channel.entry.Recorded, int64(s.end)
+	recorded := int64(s.start) >= since || end > since && end <= v.now
+	return ago >= 0 && ago < channel.entry.CatchUp && recorded
 }
 
 // describe adds the descriptions of programmes to a response about one channel. The guide lacks them, since those of all

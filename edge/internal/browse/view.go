@@ -30,20 +30,17 @@ type selection struct {
 	counts viewerapi.Counts
 }
 
-func (s *Server) viewOf(ctx context.Context, l *lineup.Lineup, g guide, viewer *apps.Viewer) (_ *view, err error) {
-	v := &view{guide: g, viewer: viewer, now: time.Now().Unix()}
-	v.index, err = loadcache.Compute(ctx, s.index, l.Version, func() (*index, int64, error) { return newIndex(l), 0, nil })
-	if err != nil {
-		return nil, err
-	}
+// viewOf returns a view of an index, which may be older than l. What the viewer may watch follows l at once.
+func (s *Server) viewOf(ctx context.Context, l *lineup.Lineup, x *index, g guide, viewer *apps.Viewer) (_ *view, err error) {
+	v := &view{index: x, guide: g, viewer: viewer, now: time.Now().Unix()}
 	watched, version := s.watched.get(ctx)
-	v.ranking, err = loadcache.Compute(ctx, s.ranking, fmt.Sprintln(l.Version, version), func() (*ranking, int64, error) {
+	v.ranking, err = loadcache.Compute(ctx, s.ranking, fmt.Sprintln(x.version, version), func() (*ranking, int64, error) {
 		return newRanking(v.index, watched), 0, nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	v.selection, err = loadcache.Compute(ctx, s.selections, l.Version+viewer.Reach, func() (*selection, int64, error) {
+	v.selection, err = loadcache.Compute(ctx, s.selections, l.Version+x.version+viewer.Reach, func() (*selection, int64, error) {
 		made, err := inTurn(ctx, s.turns, func() (*selection, error) { return newSelection(v.index, viewer), nil })
 		return made, int64(len(v.items)), err
 	})

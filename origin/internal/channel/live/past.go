@@ -99,6 +99,25 @@ func (c *Channel) OverUntil(p *media.Presentation) time.Time {
 	return until.Truncate(time.Second).UTC()
 }
 
+// RecordedSince returns the earliest time at which a span may start, or zero if the channel has no recording.
+func (c *Channel) RecordedSince() (since time.Time) {
+	if !c.opts.DVR {
+		return since
+	}
+	for _, r := range c.Renditions() {
+		recorded := r.Past()
+		oldest, _, ok := recorded.Index.Span()
+		if !ok && recorded.Media.Len() > 0 {
+			oldest, ok = recorded.Media.At(0).Date, true
+		}
+		oldest = oldest.Add(-time.Duration(recorded.Target) * time.Second)
+		if ok && (since.IsZero() || oldest.Before(since)) {
+			since = oldest
+		}
+	}
+	return since
+}
+
 // Clips reports whether a viewer's path has a span that begins before the oldest recording of a rendition.
 func (c *Channel) Clips(path string) bool {
 	_, file, _ := strings.Cut(path, "/"+playlist.SpanMark)
