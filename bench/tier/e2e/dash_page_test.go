@@ -90,6 +90,14 @@ func TestThePagesPlayEncryptedTitles(t *testing.T) {
 					`performance.getEntriesByType('resource').map((r) => r.responseStatus + ' ' + r.name.split('?')[0].split('/').pop()).join(', ')`)))
 			}
 		}
+		// Zapping keeps the video element, which has to give up its keys.
+		s.Go(link("live/cbcs", format))
+		s.playsOn(1)
+		for _, next := range []string{"cenc", "aes", "cbcs"} {
+			d := viewersDevice{s, t, "desktop"}
+			d.push(keyChannelUp)
+			d.watches(next, "/live/"+next+"/")
+		}
 		s.Go(insecure(link("live/cbcs", format)))
 		s.Shows("This stream needs a secure connection")
 	}

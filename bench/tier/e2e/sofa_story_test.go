@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+
 	"weir/bench/fixture/chromium"
 	"weir/bench/fixture/served"
 	"weir/bench/tier"
@@ -21,6 +24,9 @@ func TestATelevisionBeginsWhatAPhoneContinues(t *testing.T) {
 	edge := s.joinEdge(t)
 	tv, phone := newTelevision(t), newPhone(t)
 
+	if len(phone.obstaclesToInstalling()) == 0 {
+		t.Error("this Chromium would install an empty page, so it cannot judge the app")
+	}
 	tv.Go(s.Viewers + "/play/")
 	code := chromium.Await[string](tv.Page, `/\w+-\w+/.exec(document.querySelector('output').textContent)?.[0]`)
 	tv.examine("code")
@@ -38,6 +44,9 @@ func TestATelevisionBeginsWhatAPhoneContinues(t *testing.T) {
 	phone.Go(edge + "/play/")
 	phone.Shows("Continue watching")
 	phone.examine("home")
+	if obstacles := phone.obstaclesToInstalling(); len(obstacles) > 0 {
+		t.Errorf("the app cannot be installed: %s", obstacles)
+	}
 	phone.Click("Resume")
 	phone.watches("Hatching", "/vod/")
 	phone.beganAt(position)
@@ -104,6 +113,18 @@ func TestTheAppNeedsNoNewerAPIs(t *testing.T) {
 	tv.reads("Buenos días")
 }
 
+func (d viewersDevice) obstaclesToInstalling() (ids []string) {
+	d.t.Helper()
+	result, err := chromedp.Call(d.Tab, page.GetInstallabilityErrors, struct{}{})
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	for _, obstacle := range result.InstallabilityErrors {
+		ids = append(ids, obstacle.ErrorID)
+	}
+	return ids
+}
+
 // zaps changes the channel by its key, by digits and by the list, starts a programme over, and returns to Home.
 func (d viewersDevice) zaps(examine func(view string)) {
 	d.Shows("On now")
@@ -124,6 +145,7 @@ func (d viewersDevice) zaps(examine func(view string)) {
 	// A scheduled channel plays behind the clock, so a programme of the EPG may not have begun in the picture.
 	d.Holds(`Date.now() / 1000 % 1200 > 75 && Date.now() / 1000 % 1200 < 1170`)
 	d.push(keyPause, keyDown, keyUp)
+	d.Holds(control("time-range") + `.mediaCurrentTime > 3600`)
 	examine("live")
 	d.selects(keyRight, "Start over")
 	d.watches("One", "/live/one/@")
