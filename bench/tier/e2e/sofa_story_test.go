@@ -142,11 +142,10 @@ func (d viewersDevice) zaps(examine func(view string)) {
 	d.selects(keyUp, "One")
 	d.watches("One", "/live/one/index")
 
-	// A scheduled channel plays behind the clock, so a programme of the EPG may not have begun in the picture.
-	d.Holds(`Date.now() / 1000 % 1200 > 75 && Date.now() / 1000 % 1200 < 1170`)
 	d.push(keyPause, keyDown, keyUp)
 	d.Holds(control("time-range") + `.mediaCurrentTime > 3600`)
 	examine("live")
+	d.Holds(`document.querySelector('weir-video').timeshift.now % 1200 > 15`) // a programme that has just begun stays live
 	d.selects(keyRight, "Start over")
 	d.watches("One", "/live/one/@")
 	d.Holds(thePlayback + `.date % 1200 < 60`)

@@ -1,6 +1,7 @@
 // The row of buttons above the time bar.
 
 import { Icon, type IconName } from "../../design/icons.tsx";
+import { endpoint, get } from "../api.ts";
 import { account, pageURL } from "../link.ts";
 import { type Item, isFavourite, setFavourite } from "../memory.ts";
 import { navigate } from "../router.ts";
@@ -23,9 +24,14 @@ export function Actions({ kind, name, entry, past, media, problem, list, hasMore
   const next = kind === "vod" && entry?.following;
   const item: Item = entry?.series ? { kind: "series", name: entry.series } : { kind, name };
   const liked = isFavourite(item);
-  const startOver = () => {
+  const startOver = async () => {
+    // The picture is behind the clock, so it may still show an earlier programme than the EPG's present one.
+    const at = shift && Math.floor(shift.date);
+    const shown = at ? await get(endpoint("programme", { channel: name, at })).catch(() => undefined) : undefined;
+    const programme = shown?.programme.url ? shown.programme : entry?.now;
+    if (shift !== media.timeshift) return; // The viewer has zapped meanwhile.
     play(media);
-    if (shift && entry?.now) shift.startAt(entry.now.start);
+    if (shift && programme) shift.startAt(programme.start);
     else media.currentTime = 0;
   };
   return (
