@@ -26,7 +26,9 @@ import (
 func startListed(t *testing.T, channels, movies int) *service {
 	state, hour := t.TempDir(), time.Now().UTC().Truncate(time.Hour)
 	videos.List(t, filepath.Join(state, "origin"), movies)
-	at := func(hours int) string { return hour.Add(time.Duration(hours) * time.Hour).Format("20060102150405 -0700") }
+	at := func(hours int) string {
+		return hour.Add(time.Duration(hours) * time.Hour).Format("20060102150405 -0700")
+	}
 	guide := filepath.Join(t.TempDir(), "guide.xml")
 	config := fmt.Appendf(nil, `
 edge: {brand: {name: "TV %s", contact: "Call %[1]s", colour: "#102040"}}
