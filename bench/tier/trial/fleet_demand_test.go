@@ -13,7 +13,8 @@ import (
 	"weir/internal/api"
 )
 
-// A pair has the channels, and a third origin passes requests on to it.
+// A pair has the channels, and a third origin passes requests on to it. The target duration is so long that only reports of
+// viewers free the connection in time.
 func TestAViewerChangesChannelsOnTheLastConnectionOfAFleetsPair(t *testing.T) {
 	story(t)
 	f := newFleet(t)
@@ -30,7 +31,7 @@ func TestAViewerChangesChannelsOnTheLastConnectionOfAFleetsPair(t *testing.T) {
 	f.awaitNodes(3)
 	names := []string{"one", "two", "three", "unseen"}
 	for _, name := range names {
-		f.add(door, name, map[string]any{"on_demand": true, "pair": true})
+		f.add(door, name, map[string]any{"on_demand": true, "pair": true, "target_duration": "10s"})
 	}
 	f.startEdge()
 	tune := func(at *node, channel string, want int) io.Closer {

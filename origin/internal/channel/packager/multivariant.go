@@ -39,6 +39,10 @@ func (pub *Publication) Describe(announced *multivariant.Announced, awaitsRendit
 	if old != nil && reflect.DeepEqual(old, m) {
 		return
 	}
+	if pub.View.Withdrawn() { // its encoder is back; a follower would drop the playlist of a withdrawn channel
+		pub.View.Reinstate()
+		pub.status.Revision++
+	}
 	pub.View.Publish(m)
 	pub.gate.Touch()
 }
