@@ -138,6 +138,9 @@ func (p *viewerRequest) TryAnswer() (*web.Response, bool) {
 	if p.next != awaitFetch || p.q.Browses || p.q.ListsBelowPrefix { // rights that have come meanwhile may call for lists of the viewer's own
 		return nil, false
 	}
+	if isOpening(p.result()) {
+		return nil, false
+	}
 	q := p.parsed()
 	if p.err != nil {
 		if p.e.opts.HonourRequests { // the request may accept a stale response
@@ -157,7 +160,8 @@ func (p *viewerRequest) TryAnswer() (*web.Response, bool) {
 func (p *viewerRequest) Answer(ctx context.Context) (resp *web.Response, err error) {
 	q := p.parsed()
 	if p.next == awaitFetch {
-		resp, err = p.e.respond(ctx, p.req, &q, p.q.Grant, p.e.live.Refresh(ctx, &q.Target, p.result()))
+		f := p.e.awaitOpening(ctx, &q.Target, p.result())
+		resp, err = p.e.respond(ctx, p.req, &q, p.q.Grant, p.e.live.Refresh(ctx, &q.Target, f))
 	} else {
 		resp, err = p.e.complete(ctx, p.req, &q, progress{next: p.next, o: p.o, err: p.err})
 	}

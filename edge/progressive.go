@@ -12,6 +12,7 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/holding"
 	"weir/edge/internal/request"
+	"weir/internal/presence"
 	"weir/internal/progressive"
 	"weir/internal/web"
 	"weir/token"
@@ -30,7 +31,7 @@ func (e *Edge) serveProgressive(ctx context.Context, req *web.Request, q *parsed
 	if progressive.IsInternal(q.Path) { // their paths do not say which times and qualities they lead to
 		return e.reply.refuse(req, q.Class, errInternal), nil
 	}
-	list, resp, err := progressive.Offer(ctx, e.fetchShared, q.Path)
+	list, resp, err := e.offerFor(ctx, q)
 	if _, refused := e.access.Recheck(q.Grant, &q.Request); refused != nil && len(list) > 0 { // the edge may have learned the rights meanwhile
 		return e.reply.refuse(req, q.Class, refused), nil
 	}
@@ -68,6 +69,17 @@ func (e *Edge) serveProgressive(ctx context.Context, req *web.Request, q *parsed
 	return resp, nil
 }
 
+// offerFor is [progressive.Offer]. A viewer whose bit rate is limited waits until the origin has measured the channel's.
+func (e *Edge) offerFor(ctx context.Context, q *parsedRequest) ([]progressive.Variant, *web.Response, error) {
+	var wait presence.Wait
+	for {
+		list, refusal, err := progressive.Offer(ctx, e.fetchShared, q.Path)
+		if len(list) == 0 || !list[0].Estimated || q.MaxQuality.Bitrate == 0 || !wait.Again(ctx) {
+			return list, refusal, err
+		}
+	}
+}
+
 func (e *Edge) failProgressive(ctx context.Context, req *web.Request, q *parsedRequest, err error) (*web.Response, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
@@ -80,7 +92,7 @@ func (e *Edge) getShared(ctx context.Context, r *request.Target) (*cache.Object,
 	if o, ok := e.cache.Lookup(r.CacheQuery()); ok {
 		return o, request.LookupOutcome(o), request.FromNone, nil
 	}
-	f := e.live.Get(ctx, r)
+	f := e.awaitOpening(ctx, r, e.live.Get(ctx, r))
 	return f.Object, f.Outcome, f.Trace.Source(), f.Err
 }
 

@@ -165,3 +165,27 @@ func TestTheRangesOfCatchUpAreOneStream(t *testing.T) {
 		}
 	})
 }
+
+// The estimate is too high for the first viewer and would admit the second.
+func TestALimitOfTheBitRateWaitsForTheMeasuredOne(t *testing.T) {
+	f := func(estimated, measured, want int) {
+		t.Helper()
+		var asked atomic.Bool
+		tokens, _, sign := signerOf(t)
+		e := newEdge(t, Options{Tokens: tokens}, web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+			rate := fmt.Sprint(measured)
+			again := asked.Swap(true)
+			if !again {
+				rate = fmt.Sprint(estimated, `,"estimated":true`)
+			}
+			offer := `[{"path":"/live/news/hd/weir-0-0.ts","bitrate":` + rate + `}]`
+			return web.NewResponse(http.StatusOK, web.String(offer), "Content-Type", progressive.OfferType, "Cache-Control", "no-store"), nil
+		}))
+		link := "/t/" + sign(token.Claims{Paths: []string{"/live/"}, Expires: time.Now().Add(time.Hour), Most: token.Quality{Bitrate: 2_000_000}})
+		if _, status, err := web.Fetch(t.Context(), e, newRequest(http.MethodHead, link+"/live/news/index.ts"), 1000); status != want {
+			t.Errorf("with %d bit/s: %d, %v", measured, status, err)
+		}
+	}
+	f(5_000_000, 1_000_000, http.StatusOK)
+	f(1_000_000, 5_000_000, http.StatusForbidden)
+}

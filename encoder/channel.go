@@ -363,6 +363,9 @@ func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first
 	}
 	r.stream = c.out.Begin(h, list, r.zero(), !r.copiesTop())
 	r.stream.Follows(c.seen)
+	if r.feed.needsTap() {
+		r.stream.OpenTap()
+	}
 	c.current, c.next = r, nil
 	c.endHeadStart()
 	c.published = c.published.With(r.plan, r.feed.in.Kind == input.Slate)

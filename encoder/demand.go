@@ -32,8 +32,19 @@ var (
 	ErrOpening      = errors.New("its source is still being opened: try again")
 )
 
+// A pending is the refusal of a request that has only run out of time.
+type pending struct{ error }
+
+func (p pending) Unwrap() error { return p.error }
+
+// MayOpen reports whether the channel may still open for a viewer who repeats the request that [Encoder.Await] has refused.
+func MayOpen(refusal error) bool {
+	_, ok := errors.AsType[pending](refusal)
+	return ok
+}
+
 const (
-	// viewerWait is how long a viewer waits for a channel to open. Players and edges give up after 10 s.
+	// viewerWait is how long a request waits for a channel to open. Players and edges give up after 10 s.
 	viewerWait = 9 * time.Second
 	// slateWait is how long an on-demand channel waits for an input that is still opening, before it starts the slate.
 	slateWait = 6 * time.Second
@@ -52,6 +63,8 @@ type Request struct {
 	Ahead  bool   // an edge may have sent it on its own, ahead of its viewers
 	Stream bool   // it starts a response of endless MPEG-TS
 	Chunk  bool   // it continues one, which may have been closed since
+	Batch  bool   // that chunk is from a tap
+	Track  string // the rendition in its path; "": none
 }
 
 // A demand tracks the viewers of an on-demand channel. It outlasts a reload that replaces the channel.
@@ -322,17 +335,21 @@ func (c *channel) refusal(came, now time.Time) error {
 	// An input is opened late if it has to wait for the connection of another channel.
 	opening := func(s *source) bool {
 		is := s.condition(now)
-		return s.cancel != nil && !is.failing && !s.hasCrashed() && (is.live || now.Sub(s.openedAt) < slateWait)
+		return s.cancel != nil && !is.failing && !s.hasCrashed() && (is.live || now.Sub(s.openedAt) < viewerWait-time.Second)
 	}
 	switch {
 	case !late && slices.ContainsFunc(c.sources, hopeful):
 		return nil
+	case refused && slices.ContainsFunc(c.sources, hopeful):
+		return pending{ErrNoConnection}
 	case refused:
 		return ErrNoConnection
+	case c.lacksCapacity() && slices.ContainsFunc(c.sources, hopeful):
+		return pending{ErrNoCapacity}
 	case c.lacksCapacity():
 		return ErrNoCapacity
 	case slices.ContainsFunc(c.sources, opening):
-		return ErrOpening
+		return pending{ErrOpening}
 	}
 	return ErrNoMedia
 }
@@ -352,7 +369,7 @@ func (e *Encoder) Await(ctx context.Context, channel string, r Request) (time.Du
 			c.demand.setPlayable(opened)
 			playable = true
 		}
-		if playable {
+		if playable || e.isTapped(channel, r) {
 			return now.Sub(came), nil
 		}
 		if err := c.refusal(came, now); err != nil {

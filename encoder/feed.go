@@ -74,6 +74,7 @@ type feed struct {
 	drift         string        // what is wrong with its clocks; "": nothing
 	buffer        *gopBuffer    // nil: nothing is read
 	backlogEnd    time.Duration // media time at which the reading's head start ends; 0: it has none
+	backlogPlays  bool          // that has a whole segment
 	followers     []*follower
 	opened        time.Time               // start of the current reading; zero: there is none
 	cancelReading context.CancelCauseFunc // ends the latest reading
@@ -222,7 +223,7 @@ func (f *feed) reset() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.endFollowers()
-	f.buffer, f.drift, f.backlogEnd = nil, "", 0
+	f.buffer, f.drift, f.backlogEnd, f.backlogPlays = nil, "", 0, false
 	f.opened, f.healthySince, f.fault, f.paused = time.Time{}, time.Time{}, "", false
 }
 

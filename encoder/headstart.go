@@ -6,6 +6,7 @@ import (
 
 	"weir/encoder/internal/fragment"
 	"weir/internal/backoff"
+	"weir/internal/media/tap"
 )
 
 const (
@@ -33,6 +34,9 @@ type backlog struct {
 	cuts   []time.Duration // the key frames that will end segments
 }
 
+// plays reports whether it has a whole segment.
+func (b backlog) plays() bool { return len(b.cuts) > 0 && b.length >= b.cuts[0]+closesSegment }
+
 // offerHeadStart has the inputs pass their backlog on, until one of them is on air.
 func (c *channel) offerHeadStart(whole bool) {
 	h := &headStart{segment: c.Segment, whole: whole && c.Ladder.Copies(), hasBackup: len(c.sources) > 1}
@@ -55,7 +59,8 @@ func (r *reading) giveHeadStart(ctx context.Context, p *pacer, first *arrival) {
 	if h == nil || p.pace != buffered {
 		return
 	}
-	given := h.share(r.gather(ctx, h, first), r.segmented)
+	b := r.gather(ctx, h, first)
+	given := h.share(b, r.segmented)
 	if given <= f.lead {
 		return
 	}
@@ -66,7 +71,7 @@ func (r *reading) giveHeadStart(ctx context.Context, p *pacer, first *arrival) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.backlogEnd = first.Start + given
+	f.backlogEnd, f.backlogPlays = first.Start+given, b.plays()
 }
 
 // gather waits while the source sends much faster than it plays. The first frame's date depends on how much follows it.
@@ -79,8 +84,7 @@ func (r *reading) gather(ctx context.Context, h *headStart, first *arrival) back
 	for began := time.Now(); backoff.Sleep(ctx, step); {
 		before := b.length
 		b = h.measure(first, r.queue.waiting())
-		playable := len(b.cuts) > 0 && b.length >= b.cuts[0]+closesSegment
-		if b.length-before < 2*step || playable && time.Since(began) >= gatherFor {
+		if b.length-before < 2*step || b.plays() && time.Since(began) >= gatherFor {
 			break
 		}
 	}
@@ -135,4 +139,28 @@ func (f *feed) newBuffer(h *fragment.Header, first *fragment.Chunk, now time.Tim
 		g.clock.observe(now, f.backlogEnd)
 	}
 	return g
+}
+
+// needsTap reports whether a first viewer waits, and the source has yet to send the rest of their segment.
+func (f *feed) needsTap() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.headStart.Load() != nil && !f.backlogPlays && !f.in.Paced()
+}
+
+// Tap returns the media of an on-demand channel that has opened without a backlog; nil: it has none.
+func (e *Encoder) Tap(channel string) *tap.Tap {
+	c := e.demanded(channel)
+	if c == nil || c.demand.openedAt().IsZero() {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.out.Tap()
+}
+
+// isTapped reports whether the origin can respond to a request from the channel's tap.
+func (e *Encoder) isTapped(channel string, r Request) bool {
+	t := e.Tap(channel)
+	return r.Batch && t.Runs() || r.Stream && t.Offers(r.Track)
 }

@@ -87,7 +87,7 @@ func TestARefusalComesAsSoonAsAnotherViewerShows(t *testing.T) {
 		}
 	}
 	f(time.Second, nil)
-	f(viewerWait, ErrNoConnection)
+	f(viewerWait, pending{ErrNoConnection})
 	holder.demand.note(now.Add(2*time.Second), Request{Cache: "edge", Ahead: true})
 	f(2*time.Second, nil)
 	holder.demand.note(now.Add(2*time.Second), Request{Cache: "edge"}) // it waits for the channel to open
@@ -97,4 +97,7 @@ func TestARefusalComesAsSoonAsAnotherViewerShows(t *testing.T) {
 	f(2*time.Second, nil)
 	holder.demand.note(now.Add(2*time.Second), Request{})
 	f(2*time.Second, ErrNoConnection)
+	if MayOpen(other.refusal(now, now.Add(viewerWait))) {
+		t.Error("the request would be repeated")
+	}
 }

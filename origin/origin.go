@@ -27,6 +27,7 @@ import (
 
 	"weir/internal/faultlog"
 	"weir/internal/loop"
+	"weir/internal/media/tap"
 	"weir/internal/records"
 	"weir/internal/spool"
 	"weir/internal/web"
@@ -90,6 +91,7 @@ type Options struct {
 	Memory      int64                 // bytes of memory for uploads, media and pushed playlists together. 0: 1 GiB
 	Slab        *spool.Slab           // buffers of uploads; all that is allocated from it counts against Memory. nil: a new one
 	Encrypter   *encrypt.Encrypter    // of the titles that are protected. nil: none is
+	Tap         func(string) *tap.Tap // returns that of an on-demand channel, or nil. nil: none has one
 	Log         *slog.Logger          // nil: discard
 	Registerer  prometheus.Registerer // nil: metrics are kept but not registered
 }

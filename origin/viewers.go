@@ -41,12 +41,12 @@ func (o *Origin) mountViewers() {
 		}
 		return o.viewers.Respond(ctx, req)
 	})
-	o.viewers.Around = func(ctx context.Context, req *web.Request) (response.Kind, *web.Response, error) {
+	o.viewers.Around = o.withTaps(func(ctx context.Context, req *web.Request) (response.Kind, *web.Response, error) {
 		if o.inFleet.Load() {
 			return o.answerInFleet(ctx, req, answer)
 		}
 		return answer(ctx, req)
-	}
+	})
 }
 
 // findSource returns the asset or the channel of a name.
@@ -180,6 +180,12 @@ func (o *Origin) orPeers(ctx context.Context, req *web.Request, own *web.Respons
 // answerAlone responds from what this origin has, but with no live playlist that is older than the peer's.
 // If the peer has forwarded the request, an origin that is behind refuses playlists of the past too.
 func (o *Origin) answerAlone(ctx context.Context, req *web.Request, forPeer bool) (response.Kind, *web.Response, error) {
+	if forPeer && o.mayBeTapped(req) && progressive.IsBatch(req.Path) {
+		kind, resp, err := o.answerFromTap(ctx, req)
+		if resp != nil || err != nil {
+			return kind, resp, err
+		}
+	}
 	if c, list, past := o.asked(ctx, req.Path); c != nil && list && (!past || forPeer) && c.role().Lags.Load() {
 		if err := c.errOffAir(); err != nil && forPeer && !past {
 			return response.MediaPlaylist, nil, err

@@ -67,6 +67,8 @@ type Variant struct {
 	Live     bool   `json:"live,omitempty"`     // a viewer who connects again goes on at the live edge, and does not start over
 	Whole    string `json:"whole,omitempty"`    // the path of the stream as a file with a length; "": it has none
 	Matroska string `json:"matroska,omitempty"` // the path of the file as Matroska; "": the origin is of an earlier release
+
+	Estimated bool `json:"estimated,omitempty"` // Bitrate tends to be too high, since the channel has no segment yet
 }
 
 // Preferred returns the path that is tried before Path for a viewer's path; "": none is.
@@ -122,6 +124,15 @@ func IsOptional(path string) bool {
 func IsChunk(path string) bool {
 	_, _, ok := ParseChunk(nameOf(path))
 	return ok
+}
+
+// MinBatch is the lowest number in the name of a short chunk. Those of all segments are lower.
+const MinBatch = 1 << 62
+
+// IsBatch reports whether a path is that of a short chunk, which is a batch of an encoder's tap.
+func IsBatch(path string) bool {
+	number, _, ok := ParseChunk(nameOf(path))
+	return ok && number >= MinBatch
 }
 
 // Follows reports whether a path is one by which an endless stream follows a channel, as players do by its playlists.

@@ -448,7 +448,7 @@ func TestTheFirstPlaylistFollowsTheSecondKeyFrame(t *testing.T) {
 	for _, tc := range []struct {
 		ladder     string
 		gop, first int // in seconds: the input's GOP, and the first segment
-	}{{"copy", 1, 1}, {"copy", 2, 2}, {"copy", 4, 4}, {"[180p, 90p]", 1, 1}} {
+	}{{"copy", 1, 1}, {"copy", 2, 2}, {"copy", 4, 4}, {"copy", 6, 6}, {"[180p, 90p]", 1, 1}} {
 		t.Run(fmt.Sprint(tc.ladder, tc.gop), func(t *testing.T) {
 			p := newProvider(t, tc.gop, tc.gop-1)
 			o, _ := p.origin(t, "channels: {c: {input: [URL/c, slate], on_demand: true, ladder: "+tc.ladder+"}}")

@@ -1,10 +1,12 @@
 package node
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -26,14 +28,24 @@ type tuner struct {
 	video  uint16
 	frames atomic.Int64
 	ended  atomic.Bool
+
+	mu       sync.Mutex
+	received bytes.Buffer
+	first    time.Time     // when the first frame arrived
+	late     time.Duration // by how much a frame came too late at most, for a player that started then
 }
 
 func (v *tuner) Streams(list []mpegts.Stream) { v.video = list[0].PID }
 
 func (v *tuner) Unit(u *mpegts.Unit) {
-	if u.PID == v.video {
-		v.frames.Add(1)
+	if u.PID != v.video {
+		return
 	}
+	if v.first.IsZero() {
+		v.first = time.Now()
+	}
+	v.late = max(v.late, time.Since(v.first)-time.Duration(v.frames.Load())*time.Second/25)
+	v.frames.Add(1)
 }
 
 func streamURL(r *running, channel string) string {
@@ -57,7 +69,10 @@ func tune(t *testing.T, r *running, channel string) *tuner {
 		d, buf := mpegts.NewDemuxer(v, mpegts.DemuxerOptions{}), make([]byte, 32<<10)
 		for !v.ended.Load() {
 			n, err := resp.Body.Read(buf)
+			v.mu.Lock()
+			v.received.Write(buf[:n])
 			d.Write(buf[:n], time.Now())
+			v.mu.Unlock()
 			v.ended.Store(err != nil)
 		}
 	}()
@@ -113,6 +128,30 @@ func TestAPlayerOfHLSChangesChannelsOnTheLastConnection(t *testing.T) {
 	}
 }
 
+// The old channel gives way after 7.5 s, and the new one has its first segment 6 s later. No request is held for that long.
+func TestAPlayerOfHLSNeedsOneAttemptWithLongGOPs(t *testing.T) {
+	for _, server := range []string{"origin", "edge"} {
+		t.Run(server, func(t *testing.T) {
+			p := newProvider(t, 6, 0)
+			o, _ := p.origin(t, oneConnection, twoChannels)
+			o.findsFFmpeg()
+			at := o.running
+			if server == "edge" {
+				at = startEdge(t, edgeConfig("http://"+o.Addrs().Viewers))
+			}
+			mediaAt(t, tuneIn(t, at, "a"))
+			left := time.Now()
+			m := mediaAt(t, tuneIn(t, at, "c"))
+			p.with(func() {
+				t.Logf("the change takes %v, of which %v follow the first key frame; parts last %v", time.Since(left), time.Since(p.firstKey), m.PartTarget)
+			})
+			if made, peak := p.had(); made != 2 || peak != 1 {
+				t.Errorf("%d connections, %d at once\n%s", made, peak, o.log)
+			}
+		})
+	}
+}
+
 // The provider sends 11 s and then pauses for 4 s each time. The pauses are no stalls, although weir has given its buffer away.
 func TestTheFirstViewerReceivesTheBacklog(t *testing.T) {
 	p := newProvider(t, 2, 0)
@@ -138,7 +177,7 @@ func TestTheFirstViewerReceivesTheBacklog(t *testing.T) {
 	}
 }
 
-// Without a backlog, the first segment is complete only with the second key frame.
+// The viewer then plays on through the ends of the first segments.
 func TestTheFirstFrameFollowsTheProvidersKeyFrame(t *testing.T) {
 	tier.In(t, tier.Timing)
 	for _, gop := range []int{2, 4, 6} {
@@ -154,14 +193,15 @@ func TestTheFirstFrameFollowsTheProvidersKeyFrame(t *testing.T) {
 				time.Sleep(2 * presence.Every)
 				_ = old.Close()
 				left := time.Now()
-				tune(t, e, "c")
+				v := tune(t, e, "c")
+				v.receives(t, 7)
+				v.receives(t, 14)
+				v.mu.Lock()
+				defer v.mu.Unlock()
+				tier.AtMost(t, "ms of buffer that a player needs, "+name, v.late.Milliseconds(), 200)
 				p.with(func() {
-					key, which := p.firstKey, "first"
-					if backlog == 0 {
-						key, which = p.secondKey, "second"
-					}
 					tier.AtMost(t, "ms from closing a stream to the provider's next channel, "+name, p.firstKey.Sub(left).Milliseconds(), 1000)
-					tier.AtMost(t, "ms from the "+which+" key frame to the first frame, "+name, time.Since(key).Milliseconds(), 1000)
+					tier.AtMost(t, "ms from the first key frame to the first frame, "+name, v.first.Sub(p.firstKey).Milliseconds(), 1000)
 				})
 			})
 		}

@@ -16,6 +16,7 @@ import (
 	"weir/cmd/weir/node/publishers"
 	"weir/cmd/weir/node/secrets"
 	"weir/cmd/weir/node/storemove"
+	"weir/internal/presence"
 	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/internal/wire"
@@ -187,6 +188,7 @@ func (b *originNode) assemble(cfg *config.Origin) (err error) {
 		Memory:      int64(cfg.Store.Memory),
 		Slab:        slab,
 		Encrypter:   b.encryption.encrypter,
+		Tap:         b.demand.Tap,
 		Log:         b.log,
 		Registerer:  b.o.Registry,
 	})
@@ -278,7 +280,7 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 		b.unguarded = b.fleet.Router().Viewers(b.unguarded)
 	}
 	b.public = b.unguarded // the operator's page opens channels on demand, and plays those of other origins
-	b.unguarded = b.keys.ToEdges(b.state.endless.Viewers(b.unguarded))
+	b.unguarded = b.keys.ToEdges(presence.HoldPlayers(b.state.endless.Viewers(b.unguarded)))
 	b.unguarded = b.takingReports(b.unguarded, b.trustOfEdge)
 	if b.profiles != nil {
 		b.unguarded = b.profiles.Before(b.unguarded)

@@ -18,6 +18,7 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/splice"
 	"weir/internal/cmaf"
+	"weir/internal/media/tap"
 	"weir/internal/seam"
 	"weir/internal/web"
 	"weir/playlist"
@@ -48,6 +49,7 @@ type Output struct {
 	uploads    sync.WaitGroup
 	renditions map[string]*rendition
 	stream     *Stream       // on air; nil: none
+	tap        *tap.Tap      // of the first stream; nil: it has none
 	number     uint64        // of the segment that the next stream starts with
 	streams    uint64        // how many there have been
 	chunks     uint32        // likewise
@@ -129,6 +131,9 @@ func (o *Output) SetFault(fault string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.fault = fault
+	if fault != "" { // an origin may have a better encoder
+		o.tap.End()
+	}
 }
 
 // Begin puts a new stream on air, in the place of the one before. at is the date of its first frame. exact: it

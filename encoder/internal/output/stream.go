@@ -29,6 +29,7 @@ type Stream struct {
 	place  place
 	leader int
 	exact  bool      // key frames are exactly a segment apart, so that its end is known when it comes
+	tapped bool      // it writes to the tap of o
 	zero   time.Time // date of time 0 on the stream's clock
 
 	starts    []time.Duration // where the newest segments start
@@ -146,6 +147,7 @@ func (s *Stream) write(c *fragment.Chunk) {
 		}
 		r.open.file.body.add(pieces...)
 		r.open.end = c.End()
+		s.writeTap(r, c, pieces)
 	}
 	if s.isReady(c.Track) {
 		s.commit(c.Track)
@@ -401,5 +403,8 @@ func (s *Stream) end() {
 		}
 	}
 	s.publishTexts(math.MaxInt64)
+	if s.tapped {
+		s.o.tap.End()
+	}
 	s.o.number = s.first + uint64(s.committed)
 }

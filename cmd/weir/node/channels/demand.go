@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"weir/encoder"
 	"weir/internal/dash"
 	"weir/internal/loop"
+	"weir/internal/media/tap"
 	"weir/internal/presence"
 	"weir/internal/progressive"
 	"weir/internal/web"
@@ -134,7 +136,17 @@ func (d *Demand) await(ctx context.Context, name string, req *web.Request) (time
 	}
 	// An edge's own blocking reloads request whole segments.
 	ahead := req.Header.Has("CDN-Loop") && strings.Contains(req.Query, "_HLS_msn") && !strings.Contains(req.Query, "_HLS_part")
-	return e.Await(ctx, name, encoder.Request{Cache: senderOf(req), Ahead: ahead, Stream: startsStream(req), Chunk: progressive.IsChunk(req.Path)})
+	dir, _ := path.Split(strings.TrimPrefix(req.Path, "/live/"+name+"/"))
+	return e.Await(ctx, name, encoder.Request{Cache: senderOf(req), Ahead: ahead, Track: strings.TrimSuffix(dir, "/"),
+		Stream: startsStream(req), Chunk: progressive.IsChunk(req.Path), Batch: progressive.IsBatch(req.Path)})
+}
+
+// Tap is [encoder.Encoder.Tap], also while there is no encoder.
+func (d *Demand) Tap(channel string) *tap.Tap {
+	if e := d.Transcoder.Encoder(); e != nil {
+		return e.Tap(channel)
+	}
+	return nil
 }
 
 // offAir returns the response for a viewer of a channel that does not open.
@@ -152,6 +164,9 @@ func offAir(name string, why error) *web.Error {
 	}
 	e.RetryAfter = time.Second
 	e.Header = web.NewHeader(web.OffAirField, "?1", web.AllowOrigin, "*", web.ExposeHeaders, web.ExposedHeaders)
+	if encoder.MayOpen(why) {
+		e.Header.Set(web.OffAirField, presence.Opening)
+	}
 	return e
 }
 

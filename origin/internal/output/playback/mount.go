@@ -132,7 +132,11 @@ func (m *Mount) find(ctx context.Context, path string) (media.Source, string, er
 
 // Respond responds to a viewer, without counting it. It returns no response and no error for a request that is for Next.
 func (m *Mount) Respond(ctx context.Context, req *web.Request) (response.Kind, *web.Response, error) {
-	kind, resp, err := m.route(ctx, req)
+	return orRefusal(m.route(ctx, req))
+}
+
+// orRefusal makes a response of an error that is a [response.Refusal].
+func orRefusal(kind response.Kind, resp *web.Response, err error) (response.Kind, *web.Response, error) {
 	if err == nil {
 		return kind, resp, nil
 	}
