@@ -73,6 +73,19 @@ func TestTheFirstViewersNeedNoSegment(t *testing.T) {
 	}
 }
 
+// The first visit ends with a segment that is shorter than a GOP.
+func TestAShortVisitDoesNotDecideTheTargetDuration(t *testing.T) {
+	p := newProvider(t, 6, 0)
+	o, _ := p.origin(t, oneConnection, twoChannels)
+	o.findsFFmpeg()
+	_ = tune(t, o.running, "a").Close()
+	_ = tune(t, o.running, "c").Close()
+	m := mediaAt(t, tuneIn(t, o.running, "a"))
+	if log := o.log.String(); m.TargetDuration != 6 || strings.Contains(log, "the target duration") {
+		t.Errorf("it is %d s\n%s", m.TargetDuration, log)
+	}
+}
+
 // The provider ends each connection after 3 s.
 func TestTheFirstViewerGoesOnWithSegmentsAfterABreak(t *testing.T) {
 	p := newProviderOf(t, withBFrames, 2, 0)

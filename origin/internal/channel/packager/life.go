@@ -106,11 +106,15 @@ func (pub *Publication) Withdraw(now time.Time) {
 
 // Rest prepares a withdrawn channel for an encoder that starts on demand.
 func (pub *Publication) Rest() {
+	pub.target.onDemand = true
 	pub.status.First, pub.status.Stalled = time.Time{}, true
 	for _, r := range pub.renditions {
 		r.skipNumbers(r.next + r.skippedNumbers) // the new window needs no gaps for what a restart has lost
 	}
 }
+
+// Rests reports whether a channel that starts on demand lists nothing.
+func (pub *Publication) Rests() bool { return pub.target.onDemand && pub.renditions.Alive() == 0 }
 
 // Close releases all published media.
 func (pub *Publication) Close() {

@@ -21,8 +21,9 @@ import (
 //
 // [decision 018]: docs/decisions/018-the-target-follows-the-encoder.md
 type targets struct {
-	pub     *Publication
-	current atomic.Int32 // in seconds, for readers without the lock; 0: not known yet
+	pub      *Publication
+	onDemand bool         // [Publication.Rest] was called
+	current  atomic.Int32 // in seconds, for readers without the lock; 0: not known yet
 }
 
 // Rule is how a channel publishes, once its target duration is known. The channel's lock guards it.
@@ -83,6 +84,8 @@ func (pub *Publication) Start(requested int, now time.Time) {
 		pub.Log.Info("channel starts to publish", "target_duration", time.Duration(target)*time.Second, "learned", t.configured() == 0, "epoch", pub.status.Epoch)
 	case pub.renditions.Ended() && !pub.rule.Chosen.After(pub.renditions.Latest()):
 		t.reset(target, now)
+	case pub.Rests(): // the last viewer may have left within the first GOP, whose length was then not learned
+		pub.RaiseTarget(target, "")
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 // begin decides where the source continues the channel. It reports false if the source has nothing new yet.
 func (sw *Switcher) begin(sp *Splice, now time.Time) bool {
 	pub, in := sw.Pub, sp.from.In.Pub
-	if pub.Rule().Target == 0 {
+	if pub.Rule().Target == 0 || pub.Rests() {
 		pub.Start(in.Rule().Target, now)
 	}
 	sp.former = pub.Rule().Epoch
