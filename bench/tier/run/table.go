@@ -69,6 +69,7 @@ var paths = map[string][]tier.Name{
 	"internal/api":         {docs, encoder},
 	"internal/backoff":     {origin, edge, encoder},
 	"internal/loop":        {origin, edge, encoder},
+	"internal/media/tap":   {origin},
 	"internal/presence":    {origin, edge},
 	"internal/progressive": {origin, edge, players},
 	"internal/records":     {origin},
