@@ -10,9 +10,9 @@ import (
 // The leader sends its multivariant playlist once, so the follower must not take the channel for withdrawn by then.
 func TestBothOriginsPlayTheFirstSegmentAfterARest(t *testing.T) {
 	inPair(t, origin.Channel{}, func(w *world) {
-		for i := range 3 {
+		for i, first := range []*node{w.a, w.b, w.a, w.b} { // each opening is a handover
 			opened := time.Now()
-			e := fmp4.push(w, "c", i, w.a, w.b)
+			e := fmp4.push(w, "c", i, first)
 			plays := func(n *node) bool { return n.run.PublishedSince("c", opened) }
 			for !plays(w.a) && !plays(w.b) && time.Since(opened) < time.Minute {
 				time.Sleep(10 * time.Millisecond)
