@@ -57,9 +57,6 @@ catalog: {max_age: 1s, films: [{name: tones, title: "`+markup+`"}]}
 	s := spectate(t, catalogue)
 	const listed = `[...new Set([...document.querySelectorAll('.card b')].map((b) => b.textContent))].join() === '` + markup + `' && document.querySelector('.poster img')?.naturalWidth > 0`
 	s.Holds(listed)
-	if index, err := h.get(h.edges[0] + prefix + "/catalog/index.json"); !strings.Contains(index, `"other"`) {
-		t.Errorf("the catalogue lacks the channel that the link does not allow: %v %s", err, index)
-	}
 	s.Click("Play")
 	s.ShowsIn("h1", markup)
 	s.Holds(`document.referrer === ''`)
@@ -67,6 +64,9 @@ catalog: {max_age: 1s, films: [{name: tones, title: "`+markup+`"}]}
 
 	s.Go(catalogue)
 	s.Holds(listed)
+	if index, err := h.get(h.edges[0] + prefix + "/catalog/index.json"); !strings.Contains(index, `"other"`) {
+		t.Errorf("the catalogue lacks the channel that the link does not allow: %v %s", err, index)
+	}
 	list, err := h.get(h.edges[0] + prefix + "/playlist.m3u")
 	if err != nil || !strings.Contains(list, "\n"+h.edges[0]+prefix+"/vod/tones/ts.m3u8\n") || strings.Contains(list, h.origin) {
 		t.Errorf("the list: %v\n%s", err, maskedText(list))
