@@ -1,6 +1,7 @@
 // The element weir-video shows a playback to Media Chrome as a video element with renditions, audio tracks and,
 // for a channel, the DVR's time bar. Its child is the real video element.
 
+import { signal } from "@preact/signals";
 import { CustomVideoElement } from "custom-media-element";
 import type Hls from "hls.js";
 import { MediaTracksMixin } from "media-tracks";
@@ -16,8 +17,12 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
   declare set?: (name: string, value: unknown) => void;
 
   playback: Playback | undefined;
-  /** Only a channel has one. */
-  timeshift: Timeshift | undefined;
+  readonly #timeshift = signal<Timeshift>();
+
+  /** Only a channel has one. A component that reads it is rendered again when the element opens another stream. */
+  get timeshift() {
+    return this.#timeshift.value;
+  }
 
   /** Loads the stream that `open` has prepared. The first call of play does that too. */
   begin = () => {};
@@ -48,7 +53,8 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
   /** Ends the stream. The element can then open another. */
   close() {
     this.playback?.lifetime.end();
-    this.playback = this.timeshift = this.get = this.set = undefined;
+    this.#timeshift.value = undefined;
+    this.playback = this.get = this.set = undefined;
     this.audioTracks.onchange = this.videoRenditions.onchange = () => {};
     for (const old of [...this.audioTracks]) this.removeAudioTrack(old);
     this.#chosen = {};
@@ -81,7 +87,7 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
       if (name === "currentTime") shift.seek(start() + Number(value));
       else Reflect.set(this.nativeEl, name, value);
     };
-    this.timeshift = shift;
+    this.#timeshift.value = shift;
     const grown = () => this.dispatchEvent(new Event("seekablechange"));
     shift.oldest.subscribe(() => {
       grown();

@@ -20,12 +20,11 @@ interface Props extends Showing {
 const visit = (view: string) => navigate(pageURL(undefined, { view }));
 
 export function Actions({ kind, name, entry, past, media, problem, list, hasMore, alone, open }: Props) {
-  const canStartOver = kind === "live" && !past ? entry?.now?.url : !problem;
+  const shift = media.timeshift;
   const next = kind === "vod" && entry?.following;
   const item: Item = entry?.series ? { kind: "series", name: entry.series } : { kind, name };
   const liked = isFavourite(item);
   const startOver = async () => {
-    const shift = media.timeshift; // A channel opens after its buttons are rendered.
     // The picture is behind the clock, so it may still show an earlier programme than the EPG's present one.
     const at = shift && Math.floor(shift.date);
     const shown = at ? await get(endpoint("programme", { channel: name, at })).catch(() => undefined) : undefined;
@@ -38,7 +37,7 @@ export function Actions({ kind, name, entry, past, media, problem, list, hasMore
   return (
     <div class="screen-actions">
       {list && <Action icon="list" text={t(`screen.${list}`)} act={() => open(list)} />}
-      {canStartOver && <Action icon="again" text={t("screen.startOver")} act={startOver} />}
+      {(shift ? entry?.now?.url : !problem) && <Action icon="again" text={t("screen.startOver")} act={startOver} />}
       {past && <Action icon="channel" text={t("screen.goLive")} act={() => switchTo({ kind, name })} />}
       {next && <Action icon="skip" text={t("screen.nextEpisode")} act={() => switchTo(next)} />}
       {entry && hasMore && (
