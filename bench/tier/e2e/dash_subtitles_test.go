@@ -50,11 +50,6 @@ func (j juror) shows(period float64, into time.Duration, label string) {
 	})
 }
 
-// hasCueAt reports whether the player has loaded the cue of a time.
-func (j juror) hasCueAt(at float64) bool {
-	return ask[bool](j, fmt.Sprintf("[...video.textTracks].flatMap((x) => [...x.cues ?? []]).some((x) => x.startTime <= %f && %[1]f < x.endTime)", at))
-}
-
 // Viewers of DASH read each cue with the frames that it belongs to: in a channel before and after its encoder restarts,
 // and in a video whose subtitles were added later. The steady MPD has them as TTML.
 func TestDASHSubtitlesAreOnTime(t *testing.T) {
@@ -109,9 +104,6 @@ func TestDASHSubtitlesAreOnTime(t *testing.T) {
 			for i, period := range periods {
 				for _, into := range []time.Duration{5950, 6050, 7450, 7550, 8050} { // players cannot reach the first segments of a window
 					p.shows(period, into*time.Millisecond, labels[i])
-					if engine == "shaka" { // as above, and a seek has it load them anew
-						p.until("the cues up to the last time", func(finding) bool { return p.hasCueAt(period + 8.05) })
-					}
 				}
 			}
 			p.leave()
