@@ -22,7 +22,7 @@ var (
 	commandWord = regexp.MustCompile(`^[a-z][a-z\\|-]*$`)
 	dottedKey   = regexp.MustCompile(`^([a-z_]+(?:\.(?:[a-z0-9_]+|[A-Z]+))+)(?:$|[:=])`)
 	noSuchKey   = regexp.MustCompile(`(?m)^([\w.]+):1: .*(unknown key|this is a key of)`)
-	fileName    = regexp.MustCompile(`\.(md|go|ya?ml|json|pem|m3u8|example|service|conf|secret|gz)$|^(admin\.(token|crt|keys?)|clients\.keys|(cluster|encoder|peer)\.key)$`)
+	fileName    = regexp.MustCompile(`\.(md|go|ya?ml|json|pem|m3u8|example|service|conf|secret|gz|db)$|^(admin\.(token|crt|keys?)|clients\.keys|(cluster|encoder|peer)\.key)$`)
 )
 
 // A speller asks the binary which commands, flags and config keys there are.
