@@ -127,7 +127,8 @@ func TestAppsReadTheCatalogue(t *testing.T) {
 		news, sintel, tom := list.Items[0], list.Items[1], list.Items[2]
 		m.Get(sintel.TVG.Logo)
 		appsPlays(m, sintel.URL, 4)
-		if got := fmt.Sprint(news.Name, news.TVG, news.Group, news.CatchUp.Type, news.CatchUp.Days); got != "News 24{news.example https://tv.example.com/news.png} {News;HD}default2" {
+		const logo = "http://origin1:8080/catalog/images/9faa9c52197feeb20b9795462f43ba95" // stands for https://tv.example.com/news.png
+		if got := fmt.Sprint(news.Name, news.TVG, news.Group, news.CatchUp.Type, news.CatchUp.Days); got != "News 24{news.example "+logo+"} {News;HD}default2" {
 			m.Errorf("the channel is read as %s", got)
 		}
 		if tom.Name != "Tom & ”Jerry”, <b>live</b> media\uff1dtrue" || tom.URL != "http://origin1:8080/vod/tom/ts.m3u8" {

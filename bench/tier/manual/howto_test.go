@@ -151,7 +151,7 @@ http://partner.example/sport.ts
 		})
 		node := servePublic(m)
 		m.Contains(m.Run(m.Block("sh", "channel import")), "sport")
-		list := m.Get("http://edge1:8090/playlist.m3u", `tvg-chno="7"`, "news.png", `group-title="News",News`, `radio="true",Talk`)
+		list := m.Get("http://edge1:8090/playlist.m3u", `tvg-chno="7"`, `tvg-logo="http://edge1:8090/catalog/images/`, `group-title="News",News`, `radio="true",Talk`)
 		if strings.Contains(list, "Sport") || connections.Load() != 0 {
 			m.Errorf("%d connections without a viewer, and this list:\n%s", connections.Load(), list)
 		}
