@@ -44,6 +44,7 @@ func TestASecondOriginFetchesTheSecretOfTheFirst(t *testing.T) {
 	a.operatedInPair()
 	b.operatedInPair()
 	b.getsScheme("/vod/pay", "cbcs")
+	eventually(t, "the video is copied", func() bool { return b.counter(t, "weir_films") == 1 && b.counter(t, "weir_films_uncopied") == 0 })
 	a.halt()
 	b.halt()
 	b.operatedInPair()
