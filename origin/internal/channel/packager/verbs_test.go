@@ -14,7 +14,7 @@ func TestOtherPackagesHaveOnlyTheseVerbsAndFields(t *testing.T) {
 		verbs = `Start Add EnableParts RaiseTarget EditRanges Batch CloseSegment End
 			Append OpenSegment AppendParts Expire   Cut RenewEpoch Copy InEpoch   UseGate Share Apply Lead   Inherit InheritWindows Succeed
 			Restore Describe Maintain Withdraw Rest Seal Close TakeChanges`
-		queries = `Status Rule Renditions Writer Snapshot Floor Edge Windows TargetDuration SplitAbove
+		queries = `Status Rule Renditions Writer Snapshot Floor Edge Windows TargetDuration SplitAbove Rests
 			Whole Ends BehindLast Ceiling AverageDuration UsualDuration BitRates HasVideo Ahead LossBefore OrEncoder`
 		fields = "Options Upstream Rendition Name Order View" // the callers' own, or constant
 	)
