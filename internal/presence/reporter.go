@@ -19,7 +19,7 @@ const (
 	forgetAfter = 30 * time.Second
 	// retryAfter is the pause after a report that no origin took.
 	retryAfter = 10 * time.Second
-	// checkEvery is how soon a viewer is reported who comes or leaves.
+	// checkEvery is how often the reporter looks for viewers who have come or left.
 	checkEvery = 100 * time.Millisecond
 )
 

@@ -84,7 +84,7 @@ func (v *view) withPosters(f film) film {
 	return f
 }
 
-// logoRef returns who has named the logo that results from the contents and a channel's entry.
+// logoRef returns the reference to a channel's logo, which says whether a list has named it.
 func (v value) logoRef(url string) ImageRef {
 	if v.Imported != nil && v.Imported.Image != nil && v.Own.Image == nil {
 		return ImageRef{URL: url, Foreign: true, Host: v.Imported.Host}

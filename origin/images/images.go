@@ -79,7 +79,7 @@ type Store struct {
 	stop    context.CancelFunc
 }
 
-// New returns a Store. It contacts nobody.
+// New returns a Store. It sends no request.
 func New(o Options) (*Store, error) {
 	if o.Find == nil || o.Records == nil {
 		return nil, errors.New("images: Find and Records are required")

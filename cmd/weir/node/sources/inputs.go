@@ -41,9 +41,9 @@ func without(options, others []input.Option) []input.Option {
 	return slices.DeleteFunc(slices.Clone(options), func(o input.Option) bool { return slices.Contains(others, o) })
 }
 
-// adopted is replaced for a channel of which nobody remembers what its list said. Its first input on the list's host is
-// taken for the list's, and the options of that for the operator's. But if the list's other URLs are steady, the operator
-// may as well have changed this one, so the channel gets both.
+// adopted does the work of [replaced] for a channel without a record of what its list said. It takes the first input on
+// the list's host for the list's, and that input's options for the operator's. If the list's other URLs are unchanged,
+// the operator may have edited this one, so the channel gets both.
 func adopted(inputs []string, next string, steady bool) []string {
 	at := slices.IndexFunc(inputs, func(in string) bool { return iptv.SameStream(in, next) })
 	if at < 0 || indexOf(inputs, next) >= 0 {
