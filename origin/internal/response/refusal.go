@@ -50,9 +50,11 @@ func NoRendition(name string, keep time.Duration) error {
 	return CountedAs(Other, Absent("no_such_rendition", "no such rendition: "+Quote(name), keep))
 }
 
-// NoChannel refuses a channel that the origin does not have.
+// NoChannel refuses a channel that the origin does not publish. A configured channel is among those until its first
+// media arrive.
 func NoChannel(name string) error {
-	return CountedAs(Other, Absent("no_such_channel", "no such channel: "+Quote(name), Soon))
+	text := "channel " + Quote(name) + " is not on air: either its input has delivered nothing yet, or there is no such channel (weir channel list)"
+	return CountedAs(Other, Absent("no_such_channel", text, Soon))
 }
 
 // ParseSpan reads a span in the path of a channel. Its error is a 400.

@@ -147,7 +147,7 @@ func list(ctx context.Context, sel media.Selection, name string) (*input, media.
 		return nil, caching, err
 	}
 	if sel.Scheme == media.AES128 {
-		return nil, caching, refuse(sel.Title, "DASH players cannot decrypt aes-128, which encrypts whole files (set encryption to cbcs)")
+		return nil, caching, refuse(sel.Title, "DASH players cannot decrypt aes-128, which encrypts whole files (set encryption to cbcs-cenc)")
 	}
 	if whole, ok := sel.Whole.(media.Recorded); ok && !p.Span.Start.IsZero() { // it is not over, and this is what it has so far
 		if sel.Source, err = whole.Past(p.Span.String()[len(playlist.SpanMark):]); err != nil {

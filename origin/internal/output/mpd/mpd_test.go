@@ -167,6 +167,7 @@ func TestWhatDASHCannotCarryIsRefusedWithTheReason(t *testing.T) {
 	whole.scheme = media.AES128
 	for why, x := range map[string]*title{
 		"cannot decrypt aes-128": whole,
+		"to cbcs-cenc":           whole,
 		"arrived encrypted":      newTitle(t, simple(), 2, func(_ *media.Listing, s *media.Segment) { s.Tags = &playlist.SegmentTags{Key: &playlist.Key{}} }),
 		"a is MPEG-TS or packed": newTitle(t, simple(), 2, func(l *media.Listing, s *media.Segment) {
 			if l.Track == "a" {
