@@ -217,10 +217,15 @@ func (s *source) scalar(n *yaml.Node, v reflect.Value, key string, tag reflect.S
 }
 
 func (s *source) unknown(k *yaml.Node, key string, t reflect.Type) {
+	isChannel := t == reflect.TypeFor[Channel]()
+	if isChannel && k.Value == "name" {
+		s.badAt(k.Line, join(key, k.Value), "a channel's name is part of its URLs, and cannot be changed: set title to change what viewers see")
+		return
+	}
 	if of := kindOf(k.Value); key == "" && of != "" && t == reflect.TypeFor[Serve]() {
 		s.badAt(k.Line, k.Value, "this is a key of an %s's config: put it below %[1]s:", of)
 		return
-	} else if key == "" && of != "" {
+	} else if key == "" && of != "" && !isChannel { // the API's channel is in no file
 		s.badAt(k.Line, k.Value, "this is a key of an %s's config: is it the right file, or is \"weir %s\" meant?", of, of)
 		return
 	}
