@@ -12,7 +12,9 @@ import (
 	"syscall"
 
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node"
 	"weir/cmd/weir/node/membership"
+	"weir/cmd/weir/node/settings"
 	"weir/cmd/weir/statedir"
 	"weir/internal/api"
 	"weir/internal/records/postgres"
@@ -100,7 +102,45 @@ func (c *joinCmd) join(ctx context.Context, e env, invitation membership.Invitat
 		return withAdvice(err, cfg.State)
 	}
 	_, err = fmt.Fprintf(e.out, "This machine is the %s %s, at %s.\n", self.Role, self.Name, self.Address)
+	if problem := c.checkHTTPS(); problem != nil {
+		fmt.Fprintf(e.err, "warning: %v\n", problem)
+	}
 	return err
+}
+
+// checkHTTPS returns an error if viewers come by HTTPS, and the machine has received no certificate. That is so when a
+// proxy serves the first machine's HTTPS.
+func (c *joinCmd) checkHTTPS() error {
+	cfg, err := c.configWithSettings()
+	if err != nil {
+		return err
+	}
+	edge := &cfg.Edge
+	hasHTTPS := edge.TLS.On() || edge.Domain.Name != ""
+	if cfg.Role() == api.PartEncoder || hasHTTPS || !strings.HasPrefix(edge.PublicURL, "https://") {
+		return nil
+	}
+	return fmt.Errorf("viewers come to %s (public_url), but this machine has no certificate, and serves plain HTTP on %s. "+
+		"Do not add it to that name in DNS. Add it to the proxy that serves your HTTPS, and list that proxy in edge.clients.trusted_proxies (docs/https.md)",
+		edge.PublicURL, edge.Listen)
+}
+
+// configWithSettings returns the config with which a joined edge or origin starts.
+func (c *joinCmd) configWithSettings() (*config.Serve, error) {
+	cfg, _, err := config.CheckServe(c.Serve.Config, c.Serve.flags()...)
+	if err != nil {
+		return nil, err
+	}
+	file := node.SettingsFile(cfg, false)
+	if cfg.Role() == api.PartEdge {
+		file = node.SettingsFile(&cfg.Edge, false)
+	}
+	saved, err := settings.ReadSaved(file)
+	if err != nil {
+		return nil, fmt.Errorf("read the service's settings in %s: %w", file, err)
+	}
+	cfg, _, err = config.Fit(cfg, saved)
+	return cfg, err
 }
 
 // checkRunning says why a machine whose node runs cannot join. To one that has joined, --no-start has nothing to do.

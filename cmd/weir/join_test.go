@@ -336,6 +336,9 @@ func TestAJoinedEdgeFollowsTheConfigOfTheFirstMachine(t *testing.T) {
 		return conn.ConnectionState().PeerCertificates[0].Subject.CommonName
 	}
 	edge.until("former", shown)
+	if strings.Contains(edge.log.String(), servesPlainHTTP) {
+		t.Error("an edge with a certificate warns that it has none")
+	}
 	edge.serves("/playlist.m3u", "#EXTM3U")
 
 	configure("renewed", false)
@@ -343,6 +346,52 @@ func TestAJoinedEdgeFollowsTheConfigOfTheFirstMachine(t *testing.T) {
 	edge.until("renewed", shown)
 	edge.serves("/playlist.m3u", "token_missing")
 	edge.serves(first.link(), "#EXTM3U")
+}
+
+const servesPlainHTTP = "has no certificate, and serves plain HTTP"
+
+// An operator who added such a machine to their DNS name would send viewers to a closed port.
+func TestAJoinWarnsIfOnlyAProxyHasTheCertificate(t *testing.T) {
+	tier.Long(t)
+	f := func(first *member, role string, want bool) {
+		t.Helper()
+		m := newMember(t)
+		code, _, errs := m.try(m.flags([]string{"join", "--no-start", first.invite(role)})...)
+		if code != exitOK || strings.Contains(errs, servesPlainHTTP) != want || !want && errs != "" {
+			t.Errorf("an %s, which should warn (%t): %d %s", role, want, code, errs)
+		}
+	}
+	first := newMember(t).start("serve")
+	f(first, "edge", false)
+	first.do("settings", "set", "public_url=https://tv.example.com")
+	f(first, "edge", true)
+	f(first, "origin", true)
+
+	file := filepath.Join(t.TempDir(), "weir.yaml")
+	first.must(os.WriteFile(file, []byte("edge: {public_url: https://tv.example.com}"), 0o600))
+	f(newMember(t).start("serve", "--config", file), "edge", true)
+}
+
+// The name that weir status shows is the one that weir leave takes.
+func TestStatusAndMachinesAgreeOnNames(t *testing.T) {
+	tier.Long(t)
+	first := newMember(t).start("serve")
+	edge := newMember(t).start("join", first.invite("edge"), "--name", "edge2")
+	first.says("edge2", "cluster", "status")
+	names := func(m *member, command string) string {
+		var listed struct{ Machines []struct{ Name string } }
+		_, out, _ := m.try(command, "--json")
+		m.must(json.Unmarshal([]byte(out), &listed))
+		var all []string
+		for _, one := range listed.Machines {
+			all = append(all, one.Name)
+		}
+		slices.Sort(all)
+		return fmt.Sprint(all)
+	}
+	for _, m := range []*member{first, edge} {
+		m.until(names(first, "machines"), func() string { return names(m, "status") })
+	}
 }
 
 // Each mistake is named, and leaves the machine and the invitation as they were.

@@ -62,13 +62,23 @@ func (n *Node) reportHealth(o *admin.Options) {
 	o.OtherNodes = n.health.otherNodes
 	o.Machine = func() api.Machine {
 		u := n.machine.Use()
-		return api.Machine{ID: id, Name: cmp.Or(n.health.fleetName, n.name), Use: &api.MachineUse{
+		return api.Machine{ID: id, Name: n.machineName(), Use: &api.MachineUse{
 			Cores: u.Cores, Processor: u.Processor, Own: u.Own,
 			Memory: u.Memory, MemoryLimit: u.MemoryLimit, Resident: u.Resident,
 			DiskSize: u.DiskSize, DiskFree: u.DiskFree,
 			Received: u.Received, Sent: u.Sent, Link: u.Link,
 		}}
 	}
+}
+
+// machineName returns the name by which weir fleet status or weir machines knows the node's machine. The first machine's
+// edge has another one, which it had before its first invitation.
+func (n *Node) machineName() string {
+	var joinedAs string
+	if n.member != nil {
+		joinedAs = n.member.Name()
+	}
+	return cmp.Or(n.health.fleetName, joinedAs, n.name)
 }
 
 // peerMachine returns what reports this node to others. It must not be served before Run.

@@ -124,7 +124,10 @@ func fetchMachine(ctx context.Context, name string, node web.Handler) (m api.Mac
 	if err != nil {
 		m = api.Machine{Error: fmt.Sprintf("it does not respond, or runs an older weir: %v", err)}
 	}
-	m.Name = name
+	isServe := slices.Contains(m.Parts, api.PartOrigin) && slices.Contains(m.Parts, api.PartEdge)
+	if !isServe { // that has a name for each of its parts, and reports the one of its machine
+		m.Name = name
+	}
 	return m
 }
 

@@ -278,6 +278,14 @@ func (m *Member) List(ctx context.Context) (api.Membership, error) {
 	return out, nil
 }
 
+// Name returns this machine's name in its service; "": it is alone.
+func (m *Member) Name() string {
+	if s := m.state.Load(); s != nil {
+		return s.Self.Name
+	}
+	return ""
+}
+
 // Database returns the URL of the service's database; "": it has none.
 func (m *Member) Database() string {
 	if s := m.state.Load(); s != nil {

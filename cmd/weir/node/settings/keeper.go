@@ -105,6 +105,12 @@ func Open(o Options) *Keeper {
 	return k
 }
 
+// ReadSaved returns the settings in the [Options.File] of a node that need not run.
+func ReadSaved(file string) (config.Service, error) {
+	c, err := readCopy(file)
+	return c.Service, err
+}
+
 func readCopy(file string) (*savedCopy, error) {
 	text, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
