@@ -634,8 +634,8 @@ brand:
   # How viewers reach you. The app shows it as text.
   #contact: help@tv.example.com
 
-# The viewers' pages: the catalogue at /play/, a page for each channel and video,
-# and iframes below /embed/. See docs/player.md.                       (all live)
+# The viewers' app at /play/, with a page for each channel and video,
+# and the embedded player below /embed/. See docs/player.md.           (all live)
 player:
   # Serve the pages. They hide what an origin has below /play/ and /embed/. A browser
   # that opens / or a subscriber's link is led to them.
@@ -651,7 +651,7 @@ player:
   # and steady where they do not matter. A link's latency= and the viewer's own choice
   # come first.
   latency: auto
-  # The sites of a DRM vendor's licence servers, which the viewers' pages and the
+  # The sites of a DRM vendor's licence servers, which the viewers' app and the
   # operator's preview may contact. weir serve adds those of drm.key_server.
   #licence_origins: [https://licence.drm.example]
 

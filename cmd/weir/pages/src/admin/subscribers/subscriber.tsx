@@ -91,7 +91,7 @@ function serverHint(): string {
 }
 
 function linkHint(): string {
-  const browser = node.value.player ? " In a browser it opens the viewers' page." : "";
+  const browser = node.value.player ? " In a browser it opens the viewers' app." : "";
   return `It needs no password. IPTV apps take it as an M3U list.${browser}`;
 }
 
