@@ -363,6 +363,9 @@ func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first
 	}
 	r.stream = c.out.Begin(h, list, r.zero(), !r.copiesTop())
 	r.stream.Follows(c.seen)
+	if !c.Ladder.Copies() { // if the GOPs turn out too long, prepare replaces the run, which still drains its queue
+		r.stream.KeepTarget()
+	}
 	if r.feed.needsTap() {
 		r.stream.OpenTap()
 	}
@@ -438,6 +441,9 @@ func (c *channel) runEnded(r *run, err error) {
 		return
 	}
 	if r.hardware && c.card.failsAgain(now) {
+		if slices.Contains(c.card.runs, c.next) { // it started while r's FFmpeg was exiting
+			c.cancelNext()
+		}
 		c.log.Warn("hardware encoder failed twice on air: the channel is encoded by software (encoder.hardware)",
 			"input", r.feed.in.String(), "error", err, "retry_in", hardwareBackoff)
 		return

@@ -2,6 +2,7 @@ package encoder
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"weir/encoder/ffmpeg"
+	"weir/encoder/internal/fragment"
 )
 
 // nvenc gives the house a card with sessions for one FFmpeg. The file holder has the process that holds them, and
@@ -112,4 +114,30 @@ func TestACardThatKeepsFailingOnAirIsGivenUp(t *testing.T) {
 		}
 	}
 	encodes(2, "libx264")
+}
+
+// A channel starts the next run as soon as FFmpeg's output ends, which is before it knows why. If it then gives the card
+// up, that run does not get on air either.
+func TestARunThatStartedDuringAFailureIsGivenUpWithTheCard(t *testing.T) {
+	s := &source{feed: &feed{}}
+	c := &channel{sources: []*source{s}, log: slog.New(slog.DiscardHandler)}
+	start := func() *run {
+		x := newFollower(&fragment.Header{}, &clock{}, make([]fragment.Chunk, 1))
+		r := &run{feed: s.feed, follower: x, began: time.Now(), ended: make(chan struct{})}
+		r.hardware = c.card.tools(&ffmpeg.Tools{Hardware: ffmpeg.NVENC}, r).Hardware != ""
+		return r
+	}
+	c.next = start()
+	for i, givenUp := range []bool{false, true} {
+		next := start()
+		c.current, c.next = c.next, next
+		c.current.onAir = time.Now()
+		c.runEnded(c.current, errEnded)
+		if (c.next == nil) != givenUp || next.follower.isEnded() != givenUp {
+			t.Fatalf("after failure %d, the next run is wanted: %v, and ended: %v", i+1, c.next != nil, next.follower.isEnded())
+		}
+	}
+	if start().hardware {
+		t.Error("a new run uses the card")
+	}
 }

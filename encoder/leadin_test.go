@@ -1,7 +1,9 @@
 package encoder
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 )
@@ -48,6 +50,22 @@ func TestKeyFramesThatAreFarApart(t *testing.T) {
 	}
 	m := h.publishes("180p", 2)
 	if m.TargetDuration != 2 {
+		t.Errorf("target duration %d", m.TargetDuration)
+	}
+}
+
+// On a busy machine, the run that still copies such a source starts with more than a segment in its queue.
+func TestASlowStartDoesNotRaiseTheTargetDuration(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	name, tools := flash(t, "a.ts", 12, 1, 250), h.e.env.tools
+	script := fmt.Sprintf("#!/bin/sh\ncase \"$*\" in *libx264*) ;; *-progress*) sleep 3; esac\nexec %s \"$@\"\n", tools.Program)
+	tools.Program = filepath.Join(t.TempDir(), "ffmpeg")
+	if err := os.WriteFile(tools.Program, []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	h.set(h.channel(name, "source", "180p"))
+	if m := h.publishes("audio", 3); m.TargetDuration != 2 {
 		t.Errorf("target duration %d", m.TargetDuration)
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 // overlong is what a stream knows about the GOPs that exceed a segment.
 type overlong struct {
+	always  bool          // see [Stream.KeepTarget]
 	cutting bool          // the current segment is cut if it gets too long, even if the video is only copied
 	strain  int           // rises by 2 with each cut between key frames, and falls by 1 with each cut at one
 	longest time.Duration // of the segments so far: the target duration has room for that
@@ -33,6 +34,14 @@ func (x *overlong) noteCut(length time.Duration, key bool) {
 	x.strain = max(0, x.strain-1)
 }
 
+// KeepTarget has the stream cut every GOP that exceeds the target duration, even if it only copies video. It is for a
+// channel that encodes the video instead if such GOPs are usual.
+func (s *Stream) KeepTarget() {
+	s.o.mu.Lock()
+	defer s.o.mu.Unlock()
+	s.overlong.always = true
+}
+
 // overflows reports whether the chunk would make its track's open segment longer than the target duration.
 func (s *Stream) overflows(c *fragment.Chunk) bool {
 	g := s.openSegment(c.Track)
@@ -41,7 +50,7 @@ func (s *Stream) overflows(c *fragment.Chunk) bool {
 
 // mustCut reports whether the chunk has to start a segment even if it is no key frame.
 func (s *Stream) mustCut(c *fragment.Chunk) bool {
-	return s.overflows(c) && (s.overlong.cutting || s.encodesVideo())
+	return s.overflows(c) && (s.overlong.always || s.overlong.cutting || s.encodesVideo())
 }
 
 // encodesVideo reports whether any video track is encoded. Only the first one can be a copy.
