@@ -76,6 +76,9 @@ func TestFFmpegsCaptionsAreInTime(t *testing.T) {
 			// captions' times are counted from there.
 			var first time.Duration
 			pictures, words := s.media("hi"), s.media(name)
+			if off := words.Segments[0].ProgramDateTime.Sub(pictures.Segments[0].ProgramDateTime); off != 0 {
+				t.Errorf("the captions are dated %v off", off)
+			}
 			if kind == "TS" {
 				info, err := mpegts.Inspect([]byte(s.get("/live/c/hi/" + pictures.Segments[0].URI).body))
 				if err != nil {
@@ -108,6 +111,7 @@ func TestFFmpegsCaptionsAreInTime(t *testing.T) {
 	}
 	f("TS")
 	f("fMP4", "-hls_segment_type", "fmp4")
+	f("dated", "-hls_segment_type", "fmp4", "-hls_flags", "program_date_time")
 }
 
 // Captions that say when they are to be shown are nobody's to change; those of an encoder
@@ -184,4 +188,52 @@ func TestCaptionsHaveTheDatesOfTheirVideo(t *testing.T) {
 	}
 	t.Run("video first", func(t *testing.T) { f(t, "hi", "text") })
 	t.Run("captions first", func(t *testing.T) { f(t, "text", "hi") })
+}
+
+// FFmpeg's program_date_time dates only the video, and by a clock that may be far from the time of the upload. The
+// video keeps those dates, and the captions get them without delay, also after a restart of the encoder.
+func TestUndatedCaptionsHaveTheDatesOfADatedVideo(t *testing.T) {
+	f := func(t *testing.T, lag time.Duration, captionsFirst bool) {
+		underClock(t, Options{}, func(r *rig) {
+			var want []time.Time
+			for run := range 2 {
+				date := time.Now().Add(-2*time.Second - lag)
+				feed, err := bench.NewFeed(bench.FeedOptions{Ingest: r.o.Ingest(), Channel: "c", Date: date, Start: time.Duration(run) * time.Hour,
+					Rungs: []bench.Rung{{Path: "hi", Source: "hi"}}})
+				if err != nil {
+					r.Fatal(err)
+				}
+				files := []string{"0.vtt", "1.vtt", "2.vtt"}
+				for i, file := range files {
+					for _, captions := range []bool{captionsFirst, !captionsFirst} {
+						if captions {
+							r.put("text/"+file, fmt.Sprintf("WEBVTT\n\nNOTE %d %d\n", run, i))
+							r.put("text/index.m3u8", list(0, files[:i+1]...))
+						} else if err := feed.Step(r.Context()); err != nil {
+							r.Fatal(err)
+						}
+					}
+					want = append(want, date.Add(time.Duration(i)*2*time.Second))
+					for _, name := range []string{"hi", "text"} {
+						got := r.media(name).Segments
+						if len(got) != len(want) {
+							r.Fatalf("%s has %d segments, want %d", name, len(got), len(want))
+						}
+						if off := got[len(got)-1].ProgramDateTime.Sub(want[len(want)-1]); off != 0 {
+							r.Fatalf("segment %d of %s is %v off", len(got), name, off)
+						}
+					}
+					time.Sleep(2 * time.Second)
+				}
+				time.Sleep(3 * time.Second)
+			}
+			if broken := bench.Together(r.media("hi"), r.media("text")); broken != nil {
+				r.Error(broken)
+			}
+		})
+	}
+	for _, lag := range []time.Duration{300 * time.Millisecond, 1500 * time.Millisecond, time.Minute} {
+		t.Run(fmt.Sprint("video first, ", lag), func(t *testing.T) { f(t, lag, false) })
+		t.Run(fmt.Sprint("captions first, ", lag), func(t *testing.T) { f(t, lag, true) })
+	}
 }

@@ -34,6 +34,7 @@ type sequencer struct {
 	lastFeed      uint64            // id of the newest feed
 	learnBy       time.Time         // by when PART-TARGET is set; zero: there is nothing to learn it from
 	requestedPart time.Duration     // PART-TARGET that the encoder requested with its newest playlist; 0: none
+	runStart      runStart          // the newest
 	changed       bool              // a segment began or ended since the channel was settled last
 	leaving       bool              // the process shuts down: no segment waits for more to come
 	stopped       bool              // it takes no uploads: the channel's segments come from hidden ones, or from the other origin
@@ -109,10 +110,14 @@ func (q *sequencer) listed() bool {
 // advance publishes steps of a rendition and the chunks that its feed has received. It reports
 // whether the feed completed a segment.
 func (q *sequencer) advance(r *Input, steps []sequence.Step, now time.Time) (closed bool) {
+	start := q.runStart
 	q.apply(r, steps, now)
 	for r.feed != nil && q.publishChunks(r.feed, now) {
 		closed = true
 		q.apply(r, nil, now)
+	}
+	if q.runStart != start {
+		q.releaseCaptions(now)
 	}
 	return closed
 }
@@ -172,7 +177,7 @@ func (q *sequencer) publishFirst(r *Input, s *sequence.Step, now time.Time) bool
 		if s.NewRun && !r.Status().Restored {
 			r.ParameterSets = nil // they may be another encoder's
 		}
-		if q.awaitsCueClock(s, now) {
+		if q.awaitsCueClock(s, now) || !q.dateCaptions(r, s, now) {
 			return false
 		}
 		s.Discontinuity, r.interrupted = s.Discontinuity || r.interrupted, false
@@ -183,6 +188,7 @@ func (q *sequencer) publishFirst(r *Input, s *sequence.Step, now time.Time) bool
 	}, now)
 	if log := r.Status().Log; listed && log[len(log)-1].Upload != nil {
 		r.recordSkew(log[len(log)-1].Date, s.Clock)
+		q.noteRunStart(r, s, log[len(log)-1].Date)
 	}
 	return ok
 }
