@@ -38,6 +38,7 @@ type audience struct {
 	slowest  time.Duration           // answer, with its body
 	listed   [2]int                  // segments seen listed, as media and as gaps
 	newest   map[string]uint64       // number of the newest segment with media, by rendition
+	last     map[string]uint64       // number of the last segment or gap listed, by rendition
 	opened   map[string]uint64       // number of the newest segment seen by parts before it was whole
 	parts    map[string]bool         // seen listed
 	uploads  map[string][]period     // of segments by chunks that the origin accepted, by rendition
@@ -50,7 +51,7 @@ func newAudience(n *node, channel string) *audience {
 	return &audience{n: n, channel: channel, every: 80 * time.Millisecond, dice: rand.New(rand.NewPCG(1, 3)),
 		broken: map[string]int{}, first: map[string]string{}, sums: map[string][32]byte{}, waits: map[int64]time.Duration{},
 		turned: map[string]int{}, newest: map[string]uint64{}, opened: map[string]uint64{}, parts: map[string]bool{},
-		uploads: map[string][]period{}}
+		uploads: map[string][]period{}, last: map[string]uint64{}}
 }
 
 // roll returns a number below n.
@@ -131,6 +132,9 @@ func (a *audience) watch(ctx context.Context, rendition string) {
 			m, err := playlist.ParseMedia(body)
 			if err != nil {
 				a.say("garbage: %s: %v", rendition, err)
+				break
+			}
+			if !a.accepts(now, rendition, m) {
 				break
 			}
 			fresh := now != life

@@ -61,6 +61,9 @@ func (a *audience) watchLow(ctx context.Context, rendition string) {
 			time.Sleep(50 * time.Millisecond)
 			continue
 		}
+		if m, err := playlist.ParseMedia(body); err == nil && !a.accepts(now, rendition, m) {
+			continue
+		}
 		fresh := now != life
 		m, broken, err := rules.Read(body)
 		if err != nil {

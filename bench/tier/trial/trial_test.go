@@ -135,7 +135,10 @@ func (n *node) startAs(program string) {
 }
 
 // end ends the life that there is by a signal.
-func (n *node) end(sig syscall.Signal) {
+func (n *node) end(sig syscall.Signal) { n.endAfter(func(int) {}, sig) }
+
+// endAfter is end that calls prepare before the signal, when the life already counts as over.
+func (n *node) endAfter(prepare func(pid int), sig syscall.Signal) {
 	n.mu.Lock()
 	cmd, done := n.cmd, n.done
 	n.cmd = nil
@@ -144,6 +147,7 @@ func (n *node) end(sig syscall.Signal) {
 		return
 	}
 	n.life.Add(1)
+	prepare(cmd.Process.Pid)
 	_ = cmd.Process.Signal(sig)
 	select {
 	case <-done:
