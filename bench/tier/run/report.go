@@ -34,7 +34,7 @@ type result struct {
 	variant string
 	outcome outcome
 	seconds float64
-	output  []string // kept only if it has not passed
+	output  []string // kept only if it has not passed, or has missed a bar
 	figures []tier.Figure
 }
 
@@ -48,6 +48,10 @@ func (r *result) String() string {
 func (r *result) isTopLevel() bool { return r.name != "" && !strings.Contains(r.name, "/") }
 
 func (r *result) hasFigures() bool { return len(r.figures) > 0 }
+
+func (r *result) missedABar() bool {
+	return slices.ContainsFunc(r.figures, func(f tier.Figure) bool { return f.Missed })
+}
 
 // A report collects the results of all calls of go test. It prints each package and each failure at
 // once, and a summary at the end.
@@ -142,7 +146,10 @@ func (r *report) end(res *result, action string, seconds float64) {
 		res.outcome = failed
 		fmt.Fprint(r.out, said)
 	case action == "pass":
-		res.outcome, res.output = passed, nil
+		res.outcome = passed
+		if !res.missedABar() {
+			res.output = nil
+		}
 	case strings.Contains(said, tier.SkipLong):
 		res.outcome = leftToTier
 	case strings.Contains(said, tier.SkipUnraced):

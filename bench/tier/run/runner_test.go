@@ -128,6 +128,7 @@ func TestFiguresAreJudgedBesideTheRelease(t *testing.T) {
 		tier.In(t, tier.Timing)
 		tier.AtMost(t, "first frame", float64(len(os.Getenv("SLOW"))), 1.5)
 		tier.AtMost(t, "stalls", 0, 0)
+		t.Log("the playlist came late")
 	}`})
 	release := &runner{all: r.all, report: newReport(new(strings.Builder)), env: []string{"SLOW=x"}}
 	release.run(call{}, r.all)
@@ -136,7 +137,7 @@ func TestFiguresAreJudgedBesideTheRelease(t *testing.T) {
 		t.Fatalf("a figure has failed its test:\n%s", printed)
 	}
 	compare(r.report, release.report)
-	says(t, printed, "  first frame  1.5  1         2  MISSED\n", "  stalls       0    0         0\n")
+	says(t, printed, "  first frame  1.5  1         2  MISSED\n", "  stalls       0    0         0\n", "the playlist came late")
 	if got, want := r.report.failures(), []string{"origin TestStart: first frame is 2, and the bar is 1.5"}; !slices.Equal(got, want) {
 		t.Errorf("the failures are %q, want %q", got, want)
 	}

@@ -72,7 +72,11 @@ func transplant(dir string) error {
 }
 
 // compare prints the figures of a run beside those of the release, and fails it for each that misses its bar.
+// The logs of the tests that missed one come first.
 func compare(now, release *report) {
+	for _, res := range now.where((*result).missedABar) {
+		fmt.Fprint(now.out, strings.Join(res.output, ""))
+	}
 	before := map[string][]string{} // a test may report a figure more than once
 	for _, res := range release.where((*result).hasFigures) {
 		for _, f := range res.figures {
