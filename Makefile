@@ -17,6 +17,10 @@ PREFIX   ?= /usr/local
 export PATH := $(PATH):$(CURDIR)/bin/debian/usr/bin:$(CURDIR)/bin/debian/usr/sbin:/usr/sbin
 # weir has no C in it. With one setting all builds, tests and checks share Go's cache.
 export CGO_ENABLED = 0
+# The compiler and the linker spend a third of their time on collecting garbage, unless they may use more memory.
+ifeq ($(MAKELEVEL),0)
+export GOFLAGS := '-toolexec=env GOGC=400 GOMEMLIMIT=1GiB' $(shell go env GOFLAGS 2>/dev/null)
+endif
 TIERS     = origin edge wire encoder players deploy docs kodi devices
 tests     = go run ./bench/tier/run -run '$(value RUN)'
 # With these variables a target checks less than by default, or another binary.
@@ -208,7 +212,7 @@ ten-hours: ## a film of ten hours is transcoded
 	@go test -count=1 ./encoder/transcode -run TenHours -ten-hours -timeout 30m
 
 scale: ## a million viewers on 311 edges, simulated; writes bin/scale.html, and fails when a bar is missed (ARGS="-viewers 100000 -gbit 10")
-	@mkdir -p bin; go test -count=1 -v -timeout 24h -run 'TestScale$$' ./bench/tier/sim/scale -report $(CURDIR)/bin/scale.html $(ARGS)
+	@mkdir -p bin; go test -count=1 -v -timeout 24h -run 'TestScale$$' ./bench/tier/sim/scale -report $(CURDIR)/bin/scale.html -plot $(CURDIR)/bin/scale.svg $(ARGS)
 
 scale-check: ## one scenario in that simulation and with real processes, and the model's error; on an idle machine
 	@go test -count=1 -v -run TheModel ./bench/tier/sim/scale -check $(ARGS)

@@ -249,6 +249,7 @@ func TestALiveChannelTakesNewSettings(t *testing.T) {
 
 // An operator imports a provider's list as Windows saved it, and finds channels by what the list calls them.
 func TestFindingChannelsAmongThousands(t *testing.T) {
+	tier.Long(t)
 	tier.Unraced(t)
 	t.Parallel()
 	c := operatedConfig(t)
