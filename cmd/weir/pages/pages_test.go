@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,6 +10,9 @@ import (
 
 	"weir/bench/tier"
 )
+
+// globals gives Node 18, which Debian 12 has, what browsers and later releases have.
+const globals = `globalThis.crypto ??= (await import("node:crypto")).webcrypto;`
 
 // The modules that need no browser have tests beside them, which Node runs.
 func TestModules(t *testing.T) {
@@ -36,7 +40,7 @@ func TestModules(t *testing.T) {
 				}
 			}
 			bundle := filepath.Join(t.TempDir(), "test.mjs")
-			run(t, esbuild, test, "--bundle", "--platform=node", "--format=esm", "--outfile="+bundle)
+			run(t, esbuild, test, "--bundle", "--platform=node", "--format=esm", "--banner:js="+globals, "--outfile="+bundle)
 			run(t, "node", "--test", bundle)
 		})
 	}
@@ -46,6 +50,27 @@ func run(t *testing.T, program string, args ...string) {
 	t.Helper()
 	if out, err := exec.CommandContext(t.Context(), program, args...).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", program, err, out)
+	}
+}
+
+// With the npm of Debian 12, npm ci fails on an override that names another package.
+func TestNoPackageIsOverriddenByAnother(t *testing.T) {
+	judges, err := filepath.Glob("../../../bench/tier/*/judge*/package.json")
+	if err != nil || len(judges) == 0 {
+		t.Fatalf("found the judges %q: %v", judges, err)
+	}
+	for _, file := range append(judges, "package.json") {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var manifest struct{ Overrides json.RawMessage }
+		if err := json.Unmarshal(text, &manifest); err != nil {
+			t.Fatalf("%s: %v", file, err)
+		}
+		if strings.Contains(string(manifest.Overrides), `"npm:`) {
+			t.Errorf("%s has the overrides %s", file, manifest.Overrides)
+		}
 	}
 }
 
