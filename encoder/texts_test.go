@@ -221,16 +221,17 @@ func TestSubtitlesGoOnEmptyWhenTheNextInputHasNone(t *testing.T) {
 	encoded.Name = "d"
 	h.set(copied, encoded)
 	for _, channel := range []string{"c", "d"} {
-		h.emptyAfterChange(channel, "subtitles-fre")
+		h.emptyAfterChange(channel, "subtitles-fre", 11*time.Second)
 	}
 }
 
-// emptyAfterChange waits until a rendition has segments of the next input, which have no cues.
-func (h *house) emptyAfterChange(channel, rendition string) {
+// emptyAfterChange waits until a rendition has segments of the next input, which have no cues. It tells them by
+// the first input's length, since an encoder that started slowly dates that input's end after the change.
+func (h *house) emptyAfterChange(channel, rendition string, length time.Duration) {
 	h.t.Helper()
 	base := "/live/" + channel + "/" + rendition + "/"
 	h.until("the next input is on air", func() bool { s, _ := h.e.Status(channel); return s.Input == 1 })
-	changed := time.Now()
+	var changed time.Time
 	h.until(base+" goes on after its source", func() bool {
 		status, text := h.get(base + "index.m3u8")
 		if status != http.StatusOK {
@@ -239,6 +240,9 @@ func (h *house) emptyAfterChange(channel, rendition string) {
 		m, err := playlist.ParseMedia([]byte(text))
 		if err != nil {
 			h.t.Fatal(err)
+		}
+		if changed.IsZero() {
+			changed = m.Segments[0].ProgramDateTime.Add(length)
 		}
 		last := m.Segments[len(m.Segments)-1]
 		_, vtt := h.get(base + last.URI)

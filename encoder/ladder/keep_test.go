@@ -111,7 +111,7 @@ func TestAnotherInputGivesTheSameInitSegments(t *testing.T) {
 			}
 			return inits
 		}
-		want := encode("-f lavfi -i testsrc2=s=320x180:r=30 -f lavfi -i sine=r=48000 -ac 2 -color_primaries bt709 -color_trc bt709 -colorspace bt709",
+		want := encode("-f lavfi -i testsrc2=s=320x180:r=30 -f lavfi -i sine=r=48000 -ac 2 -vf setparams=color_primaries=bt709:color_trc=bt709:colorspace=bt709",
 			VideoInfo{Width: 320, Height: 180, FrameRate: 30, Colour: Colour{1, 1, 1}})
 		for source, video := range map[string]VideoInfo{
 			"s=160x120:r=25":              {Width: 160, Height: 120, FrameRate: 25},
