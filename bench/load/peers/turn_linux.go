@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,6 +17,9 @@ import (
 
 // settle is how long h2load runs before a turn begins: handshakes and first answers are not measured.
 const settle = 300 * time.Millisecond
+
+// overtime is how long h2load may run beyond its turn. On a busy machine it sometimes never stops.
+const overtime = 30 * time.Second
 
 // A turn is what was measured of one server over TLS, in a span of time during which h2load asked it.
 type turn struct {
@@ -39,8 +43,10 @@ func (o *options) h2load(s *server, c secureCell, d time.Duration) (turn, error)
 	if c.streams > 0 {
 		how, protocol = "-m"+strconv.Itoa(c.streams), "h2"
 	}
+	ctx, cancel := context.WithTimeout(context.Background(), settle+d+overtime)
+	defer cancel()
 	// Its clock starts later than ours, so it still asks when the turn ends.
-	cmd := exec.Command("taskset", "-c", o.clientCPUs, "h2load", "-t1", "-c"+strconv.Itoa(viewers), how, "--tls13-ciphers=TLS_AES_128_GCM_SHA256",
+	cmd := exec.CommandContext(ctx, "taskset", "-c", o.clientCPUs, "h2load", "-t1", "-c"+strconv.Itoa(viewers), how, "--tls13-ciphers=TLS_AES_128_GCM_SHA256",
 		fmt.Sprintf("-D%dms", (settle+d).Milliseconds()+10), "--log-file="+log, "https://"+s.secure+s.prefix+c.path)
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &said, &said
@@ -55,6 +61,9 @@ func (o *options) h2load(s *server, c secureCell, d time.Duration) (turn, error)
 	var t turn
 	var lines []byte
 	err := cmd.Wait()
+	if ctx.Err() != nil {
+		err = fmt.Errorf("still running %v after its turn; measure on an idle machine", overtime)
+	}
 	if err == nil {
 		lines, err = os.ReadFile(log)
 	}
