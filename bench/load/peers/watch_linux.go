@@ -126,6 +126,7 @@ func overSlowLine() *http.Transport {
 		return &slowLine{Conn: c}, err
 	}}
 	t.Protocols.SetHTTP2(true)
+	t.MaxConnsPerHost = 1 // or each of the first requests makes a handshake of its own
 	return t
 }
 
