@@ -143,7 +143,8 @@ func (n *versionTable) isOutdated(q *request.Target, o *cache.Object) bool {
 		return false
 	}
 	if q.Query == "" {
-		return s.newerReported() || s.hasVersion() && o.Version() != s.newestReach().Version()
+		newest := s.newestReach() // once: each playlist hit comes here
+		return s.report.next > newest.Next || newest != schedule.Reach{} && o.Version() != newest.Version()
 	}
 	now := q.Time()
 	since := s.restarted
@@ -212,9 +213,6 @@ func (n *versionTable) newestVersion(path string) uint16 {
 
 // newerReported reports whether a newer version is reported than has arrived.
 func (s *renditionVersions) newerReported() bool { return s.report.next > s.newestReach().Next }
-
-// hasVersion reports whether any version has arrived.
-func (s *renditionVersions) hasVersion() bool { return s.newestReach() != schedule.Reach{} }
 
 // addReport records a report. It replaces no other rendition in the table.
 func (n *versionTable) addReport(id string, r renditionReport) {

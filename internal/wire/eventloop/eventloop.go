@@ -7,7 +7,7 @@
 // says anything else over with what was read of it.
 //
 // A loop works in rounds, so that the processor's caches serve one task at a time: it reads from up to
-// 64 connections, handles all requests, encrypts all small responses, then sends them. Head and body go
+// 64 connections, handles about 64 requests, encrypts all small responses, then sends them. Head and body go
 // out in one system call, which takes up to 256 KiB of TLS records. A slow reader holds a record or
 // two, and up to 80 KB the first time that its socket is full. A body that is still arriving calls back
 // when there is more; only a request that waits for something else gets a goroutine.

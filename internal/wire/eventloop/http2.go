@@ -93,6 +93,7 @@ func (h *http2) Open(s *h2.Stream, r *h2.Request) {
 	t := l.newExchange(h.c, r.Method, "")
 	t.stream, s.Owner = s, t
 	h.opened++
+	l.opened++
 	to, err := l.Targets.Read(r.Method, r.Target)
 	switch {
 	case r.Err != nil:

@@ -12,6 +12,7 @@ type round struct {
 	said    [roundSize][]byte // by event; nil: nothing was heard yet
 	outbox  []*exchange       // small answers that are to be sent
 	streams []*http2          // connections of HTTP/2 that have frames to send
+	opened  int               // requests of HTTP/2 since the last dispatch
 	mark    int               // where their text ends in the loop's buffer
 	sending bool              // they are being sent: others go out at once
 }
@@ -19,7 +20,7 @@ type round struct {
 const (
 	// maxEvents is how many events a loop takes from the kernel at a time.
 	maxEvents = 256
-	// roundSize is how many events, or how many posts, make a round.
+	// roundSize is how many events, posts or requests make a round.
 	roundSize = 64
 	// earSize is how much is heard beforehand: a request has some hundred bytes, as a rule.
 	earSize = 64 << 10
@@ -37,6 +38,9 @@ func (l *loop) serve(events []event) {
 			if c := l.connOf(&some[i]); c != nil {
 				l.allowance = visit
 				l.heard(c, &some[i], l.said[i])
+			}
+			if l.opened >= roundSize { // more responses would not stay in the processor's caches
+				l.dispatch()
 			}
 		}
 		l.dispatch()
@@ -108,7 +112,7 @@ func (l *loop) dispatch() {
 			h.send(false)
 		}
 	}
-	l.streams = l.streams[:0]
+	l.streams, l.opened = l.streams[:0], 0
 	if len(l.outbox) > 0 {
 		l.now, l.sending = time.Now(), true
 	}
