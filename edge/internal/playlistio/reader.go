@@ -165,6 +165,9 @@ func (s *sink) write(p []byte) error {
 
 // Drain implements [web.Drainer]: it writes the buffer and then the rest to w.
 func (t *PartialBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
+	if ctx.Err() != nil { // AfterFunc may run only when all is written
+		return 0, context.Cause(ctx)
+	}
 	t.sink <- sink{w: w}
 	stop := context.AfterFunc(ctx, func() { t.cancel(context.Cause(ctx)) })
 	defer stop()
