@@ -108,6 +108,24 @@ func TestLowLatencyDASHPlaysOnIntoNewPeriods(t *testing.T) {
 	}
 }
 
+// Shaka starts a channel that is younger than the suggested delay at its earliest segment. That is of the audio, which
+// FFmpeg begins a frame before the video.
+func TestLowLatencyDASHPlaysAChannelThatHasJustBegun(t *testing.T) {
+	story(t, tier.Players)
+	j := openJury(t)                                                          // first, or the channel would age while Chromium starts
+	h := keyedHouse(t, "none", pattern("news", "window: 5m, retention: 15m")) // a player that hangs is freed when the window moves
+	h.eventually(30*time.Second, "an MPD of low latency", func() error {
+		text, err := h.get(h.link("/live/news/") + "index.mpd")
+		if err == nil && !strings.Contains(text, "availabilityTimeOffset") {
+			return fmt.Errorf("it is\n%s", maskedText(text))
+		}
+		return err
+	})
+	for _, p := range j.playAll(h.link("/live/news/"), []seating{shakaOnDASH, dashjsOnDASH}) {
+		p.playsOn(smokeRate)
+	}
+}
+
 // The leader of a pair is killed while a segment grows. The other origin publishes that number under another name, and
 // players go on into its period.
 func TestLowLatencyDASHOutlivesTheLeader(t *testing.T) {

@@ -1,6 +1,7 @@
 package mpd
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -49,6 +50,22 @@ func (t *track) guess() {
 		open.Duration = longest
 	}
 	open.Ticks = media.TicksOf(open.Duration, open.Timescale)
+}
+
+// timeline returns the segments with the times at which they are listed. At low latency, a run that begins just before its
+// period, as audio does, is listed from the period's start. Shaka starts a young channel at the earliest time that is
+// listed, and would hang there, since it finds no segment for a time before the period. Without low latency it searches
+// with a tolerance.
+func (d *document) timeline(r *representation) []media.Segment {
+	first := &r.segments[0]
+	early := media.TicksOf(r.offset, first.Timescale) - first.Start
+	if d.partTarget() == 0 || !r.starter || early <= 0 || early >= first.Ticks {
+		return r.segments
+	}
+	list := slices.Clone(r.segments)
+	list[0].Start += early
+	list[0].Ticks -= early
+	return list
 }
 
 // partTarget returns how long parts are at most; 0: the MPD has no low latency.

@@ -52,6 +52,7 @@ type representation struct {
 	format   *format
 	segments []media.Segment
 	offset   time.Duration // the media time at the start of the period
+	starter  bool          // its run begins with the period
 	grid     *grid         // nil: it lists its segments, and not slots
 }
 
@@ -250,7 +251,8 @@ func (d *document) fill(p *period) {
 	var clocks []*run
 	for _, t := range d.tracks {
 		if r, segments := p.runOf(t); len(segments) > 0 && (r.format != nil || t.kind == cmaf.Text && segments[0].Init == nil) {
-			p.lists, clocks = append(p.lists, &representation{track: t, format: r.format, segments: segments}), append(clocks, r)
+			p.lists = append(p.lists, &representation{track: t, format: r.format, segments: segments, starter: slices.Contains(p.starters, t)})
+			clocks = append(clocks, r)
 		}
 	}
 	if len(clocks) == 0 || clocks[0].format == nil {

@@ -35,7 +35,7 @@ func (d *document) writeSegments(w *writer, r *representation) {
 		w.children()
 		w.open("Initialization").attr("sourceURL", r.url(first.Init.Name)).attr("range", byteRange(&first.Init.Place)).end()
 	}
-	writeTimeline(w, r.segments, fits)
+	writeTimeline(w, d.timeline(r), fits)
 	for i := 0; !fits && i < len(r.segments); i++ {
 		w.open("SegmentURL").attr("media", r.url(r.segments[i].Name())).attr("mediaRange", byteRange(r.segments[i].Place)).end()
 	}
