@@ -198,16 +198,18 @@ func TestThePlayerLeavesASilentEdge(t *testing.T) {
 	h := twoZones(t, "5m")
 	h.encodeLow(t, "steer", "0.333333")
 	h.settled(t, 0, "steer", 7)
-	f := func(name, latency string, zone bool, longest float64) {
+	f := func(name, latency string, first, zone bool, longest float64) {
 		t.Run(name, func(t *testing.T) {
 			h.whole("e1")
-			j := travel(t, h, "/play/live/steer?latency="+latency).loses(zone)
+			j := travelWith(t, h, "/play/live/steer?latency="+latency, h.tokenPlacedAt(t, "steer", first)).loses(zone)
 			tier.AtMost(t, "longest stall, s", j.Still, longest)
 		})
 	}
-	f("an edge, low latency", "lowest", false, 2)
-	f("a zone, steady", "steady", true, noStall)
-	f("a zone, low latency", "lowest", true, 2)
+	// Only one of the two edges owns the video's playlist, but both own parts.
+	f("an edge, low latency", "lowest", true, false, 2)
+	f("its neighbour, low latency", "lowest", false, false, 2)
+	f("a zone, steady", "steady", true, true, noStall)
+	f("a zone, low latency", "lowest", false, true, 2)
 }
 
 // Media from another zone costs the operator, so a viewer with a buffer moves to the neighbour of a silent edge. One of

@@ -14,7 +14,7 @@ class Loader {
 
 /** Returns a stand-in for hls.js that plays from the host "own", and has received a manifest with these keys. */
 function steered(t, keys, video = {}) {
-  const level = { pathwayId: "_entry", uri: "http://own/a.m3u8", bitrate: 1e6 };
+  const level = { pathwayId: "_entry", uri: "http://own/a.m3u8" };
   const listeners = {};
   const hls = {
     constructor: { Events: { STEERING_MANIFEST_LOADED: "steered" } },
@@ -44,13 +44,14 @@ function steered(t, keys, video = {}) {
  * Lets the player's edge go silent, and returns where it moves. Only the hosts in delays respond: with the time at once,
  * and with the playlist after their delay. The player's buffer lasts for so many seconds.
  */
-async function movesTo(t, keys, delays, { buffer = 0, failing } = {}) {
+async function movesTo(t, keys, delays, { buffer = 0, bitrate = 1e6, failing } = {}) {
   t.mock.method(globalThis, "fetch", ({ hostname, pathname }) => {
     if (!(hostname in delays)) return new Promise(() => {});
     if (pathname === "/weir-time") return sleep(0, { ok: true });
     return sleep(delays[hostname], { ok: hostname !== failing }, { ref: false });
   });
   const hls = steered(t, keys, { currentTime: 0, buffered: { length: 1, start: () => 0, end: () => buffer } });
+  hls.loadLevelObj.bitrate = bitrate;
   const xhr = new EventTarget();
   hls.config.xhrSetup(xhr, "http://own/1.m4s", {});
   xhr.dispatchEvent(Object.assign(new Event("progress"), { loaded: 1 }));
@@ -63,8 +64,21 @@ const soon = { timeout: 10_000 };
 /** Less than the player would wait for a neighbour. */
 const withoutWaiting = { timeout: 5000 };
 
-test("the player stays in its zone, even if another responds sooner", soon, async (t) => {
-  assert.equal(await movesTo(t, zones, { far: 0, near: 80 }), "near");
+test("a player with a buffer stays in its zone, even if another responds sooner", soon, async (t) => {
+  assert.equal(await movesTo(t, zones, { far: 0, near: 80 }, { buffer: 3 }), "near");
+});
+
+test("a player at low latency leaves its zone, even if a neighbour responds sooner", soon, async (t) => {
+  assert.equal(await movesTo(t, zones, { far: 80, near: 0 }, { buffer: 2.8 }), "far");
+});
+
+test("a player at low latency takes a neighbour if the other zone is silent", withoutWaiting, async (t) => {
+  assert.equal(await movesTo(t, zones, { near: 0 }, { buffer: 1 }), "near");
+});
+
+test("a player at low latency takes a neighbour if the other zone is full", soon, async (t) => {
+  const full = { ...zones, "PATHWAY-PRIORITY": ["_entry", "near", "far"] };
+  assert.equal(await movesTo(t, full, { far: 0, near: 80 }, { buffer: 1 }), "near");
 });
 
 test("a player with a buffer waits for a neighbour that is late with the playlist", soon, async (t) => {
@@ -73,6 +87,7 @@ test("a player with a buffer waits for a neighbour that is late with the playlis
 
 test("a player whose buffer would not outlast a move and a segment leaves its zone", soon, async (t) => {
   assert.equal(await movesTo(t, zones, { far: 0, near: 3000 }, { buffer: 2 }), "far");
+  assert.equal(await movesTo(t, zones, { far: 0, near: 3000 }, { buffer: 3, bitrate: 2e6 }), "far");
 });
 
 test("the player does not wait for a neighbour that has failed", withoutWaiting, async (t) => {

@@ -3,7 +3,7 @@
 // An edge that sends nothing may be lost, or may wait for the encoder, or the viewer's line may be down. So the player
 // first asks that edge for the time, which needs no origin. Without a response it asks the other edges of the steering
 // manifest for its playlist, and moves to the best that responds while its own edge is still silent. It prefers those of
-// its own zone.
+// its own zone, unless its buffer is short.
 
 import type Hls from "hls.js";
 import type {
@@ -29,6 +29,8 @@ const longestSearch = 5000;
 const leastExcuse = 1000;
 /** What a move takes at least, before the first segment begins to arrive. */
 const timeToMove = 1500;
+/** How long a neighbour can take for an object that the silent edge owns, with the default fetch.peer_timeout. */
+const neighbourDelay = 3000;
 /** For so long, manifests do not send the player back to an edge that it has left. Gossip needs less to notice a loss. */
 const avoidFor = 60_000;
 /** For so long after a move, a playlist may list parts that came from the former edge. */
@@ -167,6 +169,8 @@ class Edges {
   #priority: string[] = [];
   /** Those of them that are worth a short wait, since they are in the viewer's zone. */
   #near: string[] = [];
+  /** The pathways in the manifest's own order, in which another zone is second if it has room. */
+  #listed: string[] = [];
   /** By host name. */
   #silences = new Map<string, Silence>();
   /** When the player left a pathway. */
@@ -228,6 +232,7 @@ class Edges {
     // The manifest names another zone second for players that cannot tell a lost edge from a lost zone.
     const near = manifest["WEIR-NEAR"] ?? [];
     this.#near = priority.filter((id, i) => near.length > 0 && (i === 0 || near.includes(id)));
+    this.#listed = [...priority];
     priority.sort((a, b) => Number(this.#near.includes(b)) - Number(this.#near.includes(a)));
     this.#priority = [...this.#leftOnesLast(priority)];
     this.#timer ??= setInterval(() => this.#check(), checkEvery);
@@ -269,12 +274,17 @@ class Edges {
     return Math.max(Math.min(buffer / 4, mostPatience), this.#normalWait);
   }
 
+  /** How long both video and audio last. */
+  get #buffer() {
+    return 1000 * ((bufferEnd(this.video) ?? 0) - this.video.currentTime);
+  }
+
   /** Whether video and audio outlast a move and the download of a segment. */
   get #canWait() {
-    const { hls, video } = this;
+    const { hls } = this;
     const bits = (hls.loadLevelObj?.bitrate ?? 0) * (hls.latestLevelDetails?.targetduration ?? 0);
     const needed = Math.max(timeToMove, 4 * this.#normalWait) + (1000 * bits) / hls.bandwidthEstimate;
-    return 1000 * ((bufferEnd(video) ?? 0) - video.currentTime) > needed;
+    return this.#buffer > needed;
   }
 
   #check() {
@@ -334,9 +344,9 @@ class Edges {
         if (response?.ok) responded.push(id);
       });
     }
-    const near = others.filter((id) => this.#near.includes(id));
+    const preferred = this.#preferred(others);
     const alive: string[] = [];
-    for (const id of near) {
+    for (const id of preferred) {
       ask(new URL("weir-time", playlist), this.#hosts.get(id) ?? "", "GET").then(
         (response) => response && alive.push(id),
       );
@@ -344,13 +354,24 @@ class Edges {
     if (!(await staysSilent(longestSearch, () => responded.length > 0)) || !responded.length) return;
     // A slow response means that the line was down. Then the player's own edge is about to respond too.
     if (!(await staysSilent(Math.min(performance.now() - asked, wait)))) return;
-    // Another zone may respond first only because the player has a connection to the edge that steers it.
-    const hasBest = () => !near.length || near.some((id) => responded.includes(id));
+    // Another edge may respond first only because it steers the player, which has a connection to it.
+    const hasBest = () => !preferred.length || preferred.some((id) => responded.includes(id));
     if (!(await staysSilent(asked + wait - performance.now(), hasBest))) return;
     // A neighbour that gets the playlist from the silent edge needs two seconds to give that up.
     const expectsNeighbour = () => !hasBest() && alive.some((id) => pending.has(id));
     if (!(await staysSilent(longestSearch, () => !expectsNeighbour() || !this.#canWait))) return;
-    this.#restart(() => others.some((id) => responded.includes(id) && this.#moveTo(id)));
+    const ranked = [...new Set([...preferred, ...others])];
+    this.#restart(() => ranked.some((id) => responded.includes(id) && this.#moveTo(id)));
+  }
+
+  /**
+   * Returns those of some pathways that are worth a short wait. A neighbour that has the playlist may still wait for the
+   * silent edge, which owns a share of the zone's other objects. So with a short buffer, the manifest's order holds.
+   */
+  #preferred(pathways: string[]) {
+    const near = pathways.filter((id) => this.#near.includes(id));
+    if (!near.length || this.#buffer >= neighbourDelay) return near;
+    return this.#leftOnesLast(this.#listed.filter((id) => pathways.includes(id))).slice(0, 1);
   }
 
   /** Returns whether hls.js has moved. It refuses a pathway that has failed in the last five minutes. */
