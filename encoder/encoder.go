@@ -319,6 +319,16 @@ func (e *Encoder) pushed(name string) (*running, error) {
 // reconnectGrace is how long a channel that a publisher created waits for it to reconnect.
 const reconnectGrace = time.Minute
 
+// Release stops a channel that a publisher created and has left, without waiting for the publisher to reconnect.
+func (e *Encoder) Release(channel string) {
+	e.mu.Lock()
+	c := e.channels[channel]
+	e.mu.Unlock()
+	if c != nil {
+		e.removeIfIdle(c)
+	}
+}
+
 // removeIfIdle stops a channel that a publisher created, unless a publisher is connected.
 func (e *Encoder) removeIfIdle(c *running) {
 	e.mu.Lock()

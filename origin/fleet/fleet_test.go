@@ -741,7 +741,8 @@ func TestAPublishersStreamFollowsItsChannelWhichIsReleasedWhenIdle(t *testing.T)
 		if err := o1.Drain(w.Context(), "o2", true); err != nil {
 			t.Fatal(err)
 		}
-		if err := <-ended; err != nil || o2.received != "0123" || o1.received != "456789" {
+		// The 3 reaches o2 when that has lost the channel, and it may be a key frame.
+		if err := <-ended; err != nil || o2.received != "0123" || o1.received != "3456789" {
 			t.Errorf("the origins received %q and %q (%v)", o2.received, o1.received, err)
 		}
 		time.Sleep(time.Hour)

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,7 +28,7 @@ func (f Router) Streams(local Taker, want func(channel string) *Want, rewrap fun
 		}
 		publisher, _ := url.QueryUnescape(req.Query) // it is only shown
 		ctx, cancel := f.whileEncoded(ctx, f.view.Load(), channel)
-		err := local(ctx, channel, publisher, turn{ctx, s})
+		err := local(ctx, channel, publisher, turn{ctx, s, func() {}})
 		moved := ctx.Err() != nil
 		cancel()
 		s.mu.Lock() // the server must not find the body in use
@@ -43,15 +44,17 @@ func (f Router) Streams(local Taker, want func(channel string) *Want, rewrap fun
 		if err := f.Place(ctx, channel, want(channel)); err != nil {
 			return err
 		}
-		s := &sharedStream{mu: newGate(), stream: stream}
+		replay := &replayer{stream: stream}
+		s := &sharedStream{mu: newGate(), stream: replay}
 		for giveUp := time.Now().Add(3 * f.o.Lease); ; {
 			v, began := f.view.Load(), time.Now()
 			attempt, cancel := f.whileEncoded(ctx, v, channel)
+			next := turn{attempt, s, sync.OnceFunc(replay.rewind)}
 			var err error
 			if v.encodes(channel) {
-				err = local(attempt, channel, publisher, rewrap(turn{attempt, s}, stream))
+				err = local(attempt, channel, publisher, rewrap(next, stream))
 			} else {
-				err = f.sendStream(attempt, v, channel, publisher, turn{attempt, s})
+				err = f.sendStream(attempt, v, channel, publisher, next)
 			}
 			again := attempt.Err() != nil || web.ReasonOf(err) == reasonNoOrigin
 			cancel()
@@ -100,6 +103,7 @@ type sharedStream struct {
 type turn struct {
 	ctx context.Context
 	*sharedStream
+	prepare func() // is called before each read, when none of an earlier turn is under way
 }
 
 // Read implements [io.Reader].
@@ -109,6 +113,7 @@ func (t turn) Read(p []byte) (int, error) {
 	if t.ctx.Err() != nil {
 		return 0, context.Cause(t.ctx)
 	}
+	t.prepare()
 	n, err := t.stream.Read(p)
 	if err != nil {
 		t.ended.Store(true)

@@ -512,5 +512,9 @@ func (t *Transcoder) takeHere(ctx context.Context, channel, publisher string, st
 	} else if err != nil {
 		return err
 	}
-	return e.Take(ctx, channel, publisher, stream)
+	err = e.Take(ctx, channel, publisher, stream)
+	if f := t.lineup.Fleet; f != nil && !f.Encodes(channel) {
+		e.Release(channel) // or else its last uploads would go on air if the channel came back
+	}
+	return err
 }
