@@ -234,6 +234,7 @@ func (t *Transcoder) set(e *encoder.Encoder, names []string) error {
 			list = append(list, x.Channel)
 		} else {
 			delete(t.encodings, name)
+			t.releaseIfMoved(e, name)
 		}
 	}
 	return e.Replace(names, list)
@@ -512,9 +513,14 @@ func (t *Transcoder) takeHere(ctx context.Context, channel, publisher string, st
 	} else if err != nil {
 		return err
 	}
-	err = e.Take(ctx, channel, publisher, stream)
+	defer t.releaseIfMoved(e, channel)
+	return e.Take(ctx, channel, publisher, stream)
+}
+
+// releaseIfMoved stops a publisher's channel that has gone to another node. Its last uploads would otherwise go on air if
+// it came back. The publisher's stream may end before or after this node learns of the move.
+func (t *Transcoder) releaseIfMoved(e *encoder.Encoder, channel string) {
 	if f := t.lineup.Fleet; f != nil && !f.Encodes(channel) {
-		e.Release(channel) // or else its last uploads would go on air if the channel came back
+		e.Release(channel)
 	}
-	return err
 }
