@@ -5,8 +5,9 @@ import (
 	"crypto/rand"
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 func TestAReplayIsBounded(t *testing.T) {
