@@ -241,7 +241,7 @@ bench-peers: build ## weir beside H2O, nginx, Varnish and Traffic Server on this
 profile: build ## cmd/weir/hits.pprof anew: the profile of cache hits by which make build optimises
 	@.ci/deps bench
 	@dir=$$(mktemp -d); trap 'rm -r $$dir' EXIT; go run ./bench/load/peers -quick -rounds 1 -peers h2o -profile $$dir >/dev/null; \
-	go tool pprof -proto $$dir/*.pprof > $$dir/all; mv $$dir/all cmd/weir/hits.pprof
+	go tool pprof -proto bin/weir $$dir/*.pprof > $$dir/all; mv $$dir/all cmd/weir/hits.pprof
 
 bench-growth: build ## what weir costs for ten and a hundred times as many channels, viewers, hours, keys (ARGS="-weir old=FILE,new=bin/weir -tables dvr")
 	@go run ./bench/load/growth $(ARGS)
