@@ -17,9 +17,10 @@ PREFIX   ?= /usr/local
 export PATH := $(PATH):$(CURDIR)/bin/debian/usr/bin:$(CURDIR)/bin/debian/usr/sbin:/usr/sbin
 # weir has no C in it. With one setting all builds, tests and checks share Go's cache.
 export CGO_ENABLED = 0
-# The compiler and the linker spend a third of their time on collecting garbage, unless they may use more memory.
+# Building is most of a cold test run. It takes a quarter less if the compiler and the linker collect garbage only
+# near a limit, and write no data for debuggers, which go test and these targets strip anyway.
 ifeq ($(MAKELEVEL),0)
-export GOFLAGS := '-toolexec=env GOGC=400 GOMEMLIMIT=1GiB' $(shell go env GOFLAGS 2>/dev/null)
+export GOFLAGS := '-toolexec=env GOGC=off GOMEMLIMIT=768MiB' -gcflags=all=-dwarf=false $(shell go env GOFLAGS 2>/dev/null)
 endif
 TIERS     = origin edge wire encoder players deploy docs kodi devices
 tests     = go run ./bench/tier/run -run '$(value RUN)'
@@ -140,7 +141,7 @@ deps: ## install the tools of all tiers (Debian, Ubuntu), or say what to install
 
 # Go compiles while apt installs. The tests report whatever fails here.
 precompile:
-	@go build ./cmd/weir/config ./edge/... ./origin/... >/dev/null 2>&1 || true
+	@go build ./cmd/weir/config ./edge/... ./origin/... ./encoder/... ./internal/... ./bench/fixture/... ./bench/tier/run >/dev/null 2>&1 || true
 
 tiers:
 	@$(submake) deps

@@ -157,7 +157,7 @@ func TestAColdObjectHasNoTree(t *testing.T) {
 
 // The receivers of a relay that fails spread over the other relays, and none turns to the owner or the origin.
 func TestAFailingRelayIsPassedBy(t *testing.T) {
-	tier.LongIfRaced(t)
+	tier.Long(t)
 	for name, f := range map[string]struct {
 		fault web.HandlerFunc
 		delay time.Duration

@@ -48,7 +48,7 @@ func TestStalledDiskDelaysNoPublisher(t *testing.T) {
 // A disk that is full costs depth and nothing else, says so, and is used again when there is
 // room; a disk that fails likewise.
 func TestLiveSurvivesAFullOrFailingDisk(t *testing.T) {
-	tier.LongIfRaced(t)
+	tier.Long(t)
 	f := func(want StoreState, breaks, heals func(m *machine)) {
 		t.Helper()
 		onDisk(t, 32, Options{Defaults: Channel{Window: 12 * time.Second, DVR: 5 * time.Minute}}, func(m *machine) {

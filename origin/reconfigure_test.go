@@ -35,7 +35,7 @@ func (r *rig) reconfigure(c Channel, meanwhile func()) {
 // Players give up at a 410, and caches keep a 404. No viewer gets either while a channel restarts, and the archive gets
 // every segment.
 func TestViewersAndTheArchiveMissNothingOfAReconfiguredChannel(t *testing.T) {
-	tier.LongIfRaced(t)
+	tier.Long(t)
 	c := Channel{DVR: 2 * time.Minute, Archive: time.Hour}
 	onDisk(t, 1, Options{Defaults: c, Bucket: blob.NewMemory()}, func(m *machine) {
 		past := "/live/c/@" + time.Now().UTC().Format("20060102T150405Z") + "/180p/"

@@ -69,6 +69,7 @@ func TestMemberlistIsTheVersionThatPacingWasCheckedWith(t *testing.T) {
 // A program that imports this package may select a memberlist whose queue has another name. Its edge warns, and joins a
 // large cluster all the same.
 func TestGossipRunsWithoutPacingIfTheQueueIsMissing(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		defer w.end()

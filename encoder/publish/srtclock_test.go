@@ -16,10 +16,13 @@ import (
 	srt "github.com/datarhei/gosrt"
 	"github.com/datarhei/gosrt/packet"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"weir/bench/tier"
 )
 
 // The time that is left to repair a loss stays the same, also when timestamps wrap and some packets are repeats.
 func TestSRTClockFollowsDaysOfDrift(t *testing.T) {
+	tier.Long(t)
 	for _, ppm := range []int64{-100, 100} {
 		c := &srtClock{start: time.Unix(0, 0), drift: new(uint64)}
 		p := packet.NewPacket(nil)
@@ -202,6 +205,7 @@ func TestSRTRepairsLossesWhileTheClockDrifts(t *testing.T) {
 }
 
 func TestSRTCountsWhatStaysLost(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	counter := make(chan DatagramCounter, 1)
 	st := newTestServer(t, "srt", Options{Latency: time.Second, Take: func(_ context.Context, _ Session, r io.Reader) error {

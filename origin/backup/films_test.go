@@ -13,6 +13,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"weir/bench/tier"
 	"weir/internal/blob"
 	"weir/internal/disk"
 	"weir/internal/records"
@@ -69,6 +70,7 @@ func editionOf(t *testing.T, l *film.Library, info film.Info) (edition int) {
 // Films are added, replaced and removed between the steps of each backup. A restored origin plays the films of one
 // moment of its backup, all of them, and has nothing to warn of.
 func TestARestoredOriginPlaysAllFilmsThatChangedDuringTheBackup(t *testing.T) {
+	tier.Long(t)
 	s, dir := newStore(t), t.TempDir()
 	l, _ := openFilms(t, s.Dir)
 	random, now, edition := rand.New(rand.NewPCG(1, 2)), map[string]int{}, 0

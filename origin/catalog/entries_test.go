@@ -94,6 +94,7 @@ func TestTheJournalsOfAPairAreMigrated(t *testing.T) {
 
 // Old programmes leave nothing behind, and the journal does not bring them back.
 func TestOldProgrammesAreDropped(t *testing.T) {
+	tier.Long(t)
 	tier.Unraced(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := upgraded(t, journalLine(programme("old", 0, 1), 1))
@@ -111,6 +112,7 @@ func TestOldProgrammesAreDropped(t *testing.T) {
 
 // A start with a clock that is 30 days ahead erases no programme, and the recording is made when the clock is right.
 func TestAWrongClockErasesNothing(t *testing.T) {
+	tier.Long(t)
 	tier.Unraced(t)
 	c := news()
 	c.Guide = filepath.Join(t.TempDir(), "guide.xml")

@@ -294,7 +294,7 @@ func (w *world) playLosers() {
 
 // Origins are killed, cut off from each other, restored from old copies and started with wrong directories and clocks.
 func TestNothingConfirmedIsLostAndNothingRemovedReturns(t *testing.T) {
-	tier.LongIfRaced(t)
+	tier.Long(t)
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -7,11 +7,13 @@ import (
 	"reflect"
 	"testing"
 
+	"weir/bench/tier"
 	"weir/internal/cowmap"
 )
 
 // A node that follows the changes one by one places, counts and lists the channels like one that has just started.
 func TestAViewThatFollowsChangesEqualsANewOne(t *testing.T) {
+	tier.Long(t)
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		f := &Fleet{o: Options{Name: "n0", ID: func() string { return "id" }}}

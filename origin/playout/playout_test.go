@@ -498,7 +498,7 @@ func TestARestartReadsLittleAndSurvivesADamagedJournal(t *testing.T) {
 // A schedule reaches the second origin half a second after the first. At whichever moment of a programme that happens,
 // both air the same.
 func TestOriginsApplyASavedScheduleAlike(t *testing.T) {
-	tier.LongIfRaced(t)
+	tier.Long(t)
 	for phase := range time.Duration(50) {
 		at(t, "2026-01-01 01:00:00", func(t *testing.T, l *library) {
 			l.add(film{name: "a", length: 20 * time.Second})

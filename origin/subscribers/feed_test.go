@@ -184,7 +184,7 @@ func TestANewEdgeWaitsForTheSubscribersOfANewOrigin(t *testing.T) {
 }
 
 func TestAnEdgeThatIsFarBehindLoadsAllAgain(t *testing.T) {
-	tier.LongIfRaced(t)
+	tier.Long(t)
 	r := start(t)
 	var far, near edge
 	far.has(r, "| all", 1)

@@ -200,6 +200,7 @@ func FuzzImport(f *testing.F) {
 }
 
 func TestALargeExportComesInPartsThatJoin(t *testing.T) {
+	tier.Long(t)
 	tier.Unraced(t)
 	r, file := start(t), []byte("name,note\n")
 	for i := range 5000 {

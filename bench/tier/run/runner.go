@@ -37,8 +37,10 @@ type call struct {
 // short runs the short tests, and then the smoke stories alone on the machine.
 func (r *runner) short(tests set) {
 	r.report.step("short tests")
+	// Most tests have tiny heaps, and would collect garbage all the time.
+	roomy := call{env: []string{"GOGC=400"}}
 	// The modules beside weir's have only long tests, and large libraries to compile.
-	r.runShort(call{}, tests.where(func(t test) bool { return !isModule(t.dir) }))
+	r.runShort(roomy, tests.where(func(t test) bool { return !isModule(t.dir) }))
 	if r.report.failed() {
 		return
 	}

@@ -33,6 +33,7 @@ func TestModules(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(filepath.Base(test), func(t *testing.T) {
+			t.Parallel()
 			// Go keeps the result of a test until a file changes that the test itself has looked at.
 			for _, source := range []string{test, strings.TrimSuffix(test, ".test.js") + ".ts"} {
 				if _, err := os.Stat(source); err != nil {
@@ -41,7 +42,7 @@ func TestModules(t *testing.T) {
 			}
 			bundle := filepath.Join(t.TempDir(), "test.mjs")
 			run(t, esbuild, test, "--bundle", "--platform=node", "--format=esm", "--banner:js="+globals, "--outfile="+bundle)
-			run(t, "node", "--test", bundle)
+			run(t, "node", bundle)
 		})
 	}
 }

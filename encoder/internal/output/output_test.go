@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/encoder/internal/fragment"
 	"weir/internal/cmaf"
 	"weir/internal/synctest"
@@ -350,6 +351,7 @@ func TestWhatWaitsForAnOriginIsBounded(t *testing.T) {
 // A player stays on the renditions that it found at its start. Each of them continues at a change of the source,
 // however long the channel has run, and a slate leaves no renditions of its own behind.
 func TestRenditionsContinueWithEverySource(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		g := &ingest{}
 		c := start(t, g)

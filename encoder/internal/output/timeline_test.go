@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/subtitle"
 	"weir/internal/cmaf"
@@ -618,6 +619,7 @@ func TestFailoverOfAPairContinuesTheTimeline(t *testing.T) {
 
 // Each of two encoders has media times of its own.
 func TestFailoverToAnotherEncoderContinuesTheTimeline(t *testing.T) {
+	tier.Long(t)
 	f := func(name string, offset time.Duration, standby publisher, timelines int) {
 		t.Run(name, func(t *testing.T) {
 			opts := withStore(t)
@@ -648,6 +650,7 @@ func TestFailoverToAnotherEncoderContinuesTheTimeline(t *testing.T) {
 
 // dash.js stops for good if the period that it plays vanishes.
 func TestMoveKeepsMediaTimesAndTheFormerPeriod(t *testing.T) {
+	tier.Long(t)
 	f := func(name string, planned bool, next publisher, timelines int) {
 		t.Run(name, func(t *testing.T) {
 			first, second := withStore(t), withStore(t)

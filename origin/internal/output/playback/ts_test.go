@@ -68,7 +68,7 @@ func (r *rig) sameList(dir string) *playlist.Media {
 // A player finds the same gaps, discontinuities and keys as in the other forms. A segment has one name and the same bytes
 // in the live window, in spans, and on an origin that reads it from the archive.
 func TestSegmentsOfMPEGTSAreTheSameEverywhere(t *testing.T) {
-	tier.LongIfRaced(t)
+	tier.Long(t)
 	for _, c := range []struct {
 		scheme media.Scheme
 		ts     bool

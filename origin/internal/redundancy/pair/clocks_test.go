@@ -167,6 +167,7 @@ func TestACommandOverridesOneThatAnotherClockDated(t *testing.T) {
 
 // Both origins take a command in one split, so neither date builds on the other.
 func TestTheLaterSwitchInOneSplitHoldsWhateverTheClocksSay(t *testing.T) {
+	tier.Long(t)
 	withTwoClocksAndEncoders(t, func(w *world) {
 		w.set(func() { w.cut = true })
 		time.Sleep(3 * time.Second)

@@ -14,7 +14,7 @@ import (
 // The origins keep a removed channel for different times, and its encoder never stops. The channel that it begins at the
 // first origin to free the name stays.
 func TestARemovalSparesTheNextChannelOfItsName(t *testing.T) {
-	tier.LongIfRaced(t)
+	tier.Long(t)
 	for _, longer := range []string{"leader", "follower"} {
 		t.Run(longer, func(t *testing.T) {
 			inWorld(t, origin.Channel{Window: 12 * time.Second, Retention: 30 * time.Second}, func(w *world) {
@@ -60,7 +60,7 @@ func TestAnExpiredChannelIsNotCopiedBack(t *testing.T) {
 // B starts with the store of an origin that was never in the pair, and had a channel of the same name. A keeps its own
 // channel and all of its recording.
 func TestAForeignStoreChangesNothingOfTheOtherOrigin(t *testing.T) {
-	tier.LongIfRaced(t)
+	tier.Long(t)
 	for _, foreign := range []string{"removed", "ended", "live"} {
 		for _, healthy := range []string{"publishing", "idle", "restarted"} {
 			t.Run(foreign+" beside "+healthy, func(t *testing.T) {

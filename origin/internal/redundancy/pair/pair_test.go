@@ -107,6 +107,7 @@ func TestBothOriginsPublishWhatIsPushedToEither(t *testing.T) {
 // One encoder pushes to both. Viewers notice nothing of the leader's death, wherever in a segment it comes, nor of
 // its return without a disk and the death of the other.
 func TestOneEncoderContinuesAtTheOtherOrigin(t *testing.T) {
+	tier.Long(t)
 	tier.Unraced(t)
 	eachKind(t, func(t *testing.T, k kind) {
 		inPair(t, origin.Channel{}, func(w *world) {

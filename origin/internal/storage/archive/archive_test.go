@@ -180,6 +180,7 @@ func TestWhatTheDiskCannotKeepIsACountedHole(t *testing.T) {
 
 // Whichever step of an upload a crash or a lost answer interrupts, the archive has each segment once.
 func TestUploadsGoOnAfterACrash(t *testing.T) {
+	tier.Long(t)
 	tier.Unraced(t)
 	inWorld(t, usual, func(w *world) {
 		n := w.origin()
