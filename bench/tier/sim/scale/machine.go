@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Seconds of a core, as measured in docs/internals/performance.
+// Seconds of a core, which the model assumes. Each is near or above its figure in docs/internals/performance.
 const (
 	cpuPerByte        = 3.75e-9 // lines.md: a hundred slow lines over TLS, the dear end of docs/capacity.md
 	cpuPerRequest     = 19.1e-6 // tls.md: a hit of 2 KiB over HTTP/2
