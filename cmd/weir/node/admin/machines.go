@@ -125,7 +125,7 @@ func fetchMachine(ctx context.Context, name string, node web.Handler) (m api.Mac
 		m = api.Machine{Error: fmt.Sprintf("it does not respond, or runs an older weir: %v", err)}
 	}
 	isServe := slices.Contains(m.Parts, api.PartOrigin) && slices.Contains(m.Parts, api.PartEdge)
-	if !isServe { // that has a name for each of its parts, and reports the one of its machine
+	if !isServe { // weir serve has a name for each part, so the machine's name that it reports stays
 		m.Name = name
 	}
 	return m

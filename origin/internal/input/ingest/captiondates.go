@@ -10,14 +10,14 @@ import (
 // A runStart is the segment with which an encoder's video or audio has begun, or gone on after a discontinuity.
 //
 // Captions have no media times, and FFmpeg gives them no dates even where the video has some. DASH places them by date,
-// so their first segment takes that of the one which the encoder has cut together with it.
+// so their first segment takes the date of the video or audio segment that the encoder cut at the same time.
 type runStart struct {
 	number uint64    // the encoder's
 	listed time.Time // when the encoder's playlist arrived
 	date   time.Time // as it is published
 }
 
-// matches reports whether the encoder has cut s together with it.
+// matches reports whether the encoder cut s at the same time as this segment.
 func (x runStart) matches(s *sequence.Step) bool {
 	return s.Number == x.number && s.Listed.Sub(x.listed).Abs() < s.Duration/2
 }
