@@ -232,9 +232,10 @@ func TestPublishersPushToAnyOrigin(t *testing.T) {
 	}
 	at(other, 2)
 	// Its last uploads would otherwise go on air when the channel returns.
-	if _, _, metrics, err := door.get(door.admin + "/metrics"); err != nil || strings.Contains(string(metrics), `weir_encoder_on_air{channel="streamed"}`) {
-		t.Errorf("the drained origin still has the channel in its encoder (%v)", err)
-	}
+	door.until("the drained origin's encoder to release the channel", func() bool {
+		_, _, metrics, err := door.get(door.admin + "/metrics")
+		return err == nil && !strings.Contains(string(metrics), `weir_encoder_on_air{channel="streamed"}`)
+	})
 	if said := door.command("channel", "list"); strings.Count(said, other.name) != 2 {
 		t.Errorf("weir channel list says %s", said)
 	}
