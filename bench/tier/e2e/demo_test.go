@@ -73,7 +73,7 @@ func startDemo(t *testing.T, cmd *exec.Cmd) *process {
 	demoPorts.Lock()
 	defer demoPorts.Unlock()
 	p := launch(t, "demo", cmd)
-	eventually(t, 2*time.Minute, "the demo starts", func() error { // make demo builds first
+	eventually(t, 2*time.Minute, "the demo starts", func() error {
 		select {
 		case <-p.done:
 		default:
