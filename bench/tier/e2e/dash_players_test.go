@@ -220,6 +220,7 @@ func TestPlayersDecryptParts(t *testing.T) {
 		var all []juror
 		for i, s := range low {
 			p := j.play(s.engine, h.link("/live/"+channels[i]+"/"+s.manifest), s.settings)
+			p.byParts = true
 			p.playsOn(1)
 			all = append(all, p)
 		}

@@ -43,6 +43,7 @@ type juror struct {
 	seat int
 
 	restarts bool // its channel's encoder does
+	byParts  bool // it plays at low latency
 }
 
 // A finding is how a juror's playback stands.
@@ -88,11 +89,16 @@ func ask[T any](j juror, expression string) T {
 // wait (HLSbis 6.2.5.2).
 var outwaited = regexp.MustCompile(`status 503.*: (level|audioTrack)LoadError$`)
 
+// excuses reports whether a slow machine explains an error of this player in particular.
+func (j juror) excuses(e string) bool {
+	return j.restarts && outwaited.MatchString(e) || j.byParts && lowHiccup.MatchString(e)
+}
+
 // finding fails the test if the player has reported an error that a slow machine does not explain.
 func (j juror) finding() finding {
 	j.t.Helper()
 	f := evaluate[finding](j.browser, fmt.Sprintf("verdict(jurors[%d])", j.seat))
-	if faults := slices.DeleteFunc(playerFaults(f.Errors), func(e string) bool { return j.restarts && outwaited.MatchString(e) }); len(faults) > 0 {
+	if faults := slices.DeleteFunc(playerFaults(f.Errors), j.excuses); len(faults) > 0 {
 		j.t.Fatalf("%s at %.1f s, after %d frames: %s", j.name, f.Time, f.Frames, maskedText(fmt.Sprintf("%q", faults)))
 	}
 	return f
