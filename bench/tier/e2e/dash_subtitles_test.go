@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,7 +32,11 @@ func (h *house) steppedInput(file, label string) []string {
 // shows seeks to a time, and waits until the video has the step that lies so far into its period, and the cue says so.
 func (j juror) shows(period float64, into time.Duration, label string) {
 	j.t.Helper()
-	ask[float64](j, fmt.Sprintf("(video.pause(), video.currentTime = %f)", period+into.Seconds()))
+	seek := func() time.Time {
+		ask[float64](j, fmt.Sprintf("(video.pause(), video.currentTime = %f)", period+into.Seconds()))
+		return time.Now()
+	}
+	sought := seek()
 	want := fmt.Sprintf("step %d: %s %[1]d", int(into/subtitleStep), label)
 	eventually(j.t, 10*time.Second, fmt.Sprintf("%s shows %q after %v", j.name, want, into), func() error {
 		got := ask[string](j, `(() => {
@@ -43,6 +48,10 @@ func (j juror) shows(period float64, into time.Duration, label string) {
 			return video.seeking ? 'seeking' : 'step ' + Math.round(c.getImageData(8, 8, 1, 1).data[1] * 219 / 255 / 22) + ': ' + texts.join(' and ');
 		})()`)
 		j.finding()
+		// dash.js hands its cues to the browser as a seek ends, so a paused video can lack those that arrived later.
+		if strings.HasPrefix(j.name, "dashjs") && strings.HasSuffix(got, ": ") && time.Since(sought) > 2*time.Second {
+			sought = seek()
+		}
 		if got != want {
 			return fmt.Errorf("it shows %q", got)
 		}
