@@ -207,7 +207,7 @@ func (h *house) evenSegment(channel string) (within time.Time) {
 
 // hls.js and Shaka play the parts of encrypted channels, across a rotation of the keys.
 func TestPlayersDecryptParts(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Players, tier.Timing)
 	h := keyedHouse(t, "none", pattern("cbcs", "encryption: cbcs"), pattern("aes", "encryption: aes-128"))
 	h.awaitListed("cbcs", 3)
 	h.awaitListed("aes", 3)
@@ -220,7 +220,7 @@ func TestPlayersDecryptParts(t *testing.T) {
 		var all []juror
 		for i, s := range low {
 			p := j.play(s.engine, h.link("/live/"+channels[i]+"/"+s.manifest), s.settings)
-			p.byParts = true
+			p.mayJump = true
 			p.playsOn(1)
 			all = append(all, p)
 		}
@@ -230,9 +230,12 @@ func TestPlayersDecryptParts(t *testing.T) {
 		}
 		from := []finding{all[0].finding(), all[1].finding()}
 		for i, p := range all {
-			p.until("more than it had loaded under the first key", func(f finding) bool {
+			last := p.until("more than it had loaded under the first key", func(f finding) bool {
 				return f.Frames > from[i].Frames+4*smokeRate && f.Audio > from[i].Audio
 			})
+			if low[i].engine == "hlsjs" {
+				tier.AtMost(t, "jumps of hls.js in "+channels[i], strings.Count(fmt.Sprint(last.Errors), jumped), 0)
+			}
 			p.leave()
 		}
 	}

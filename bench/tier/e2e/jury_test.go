@@ -43,7 +43,7 @@ type juror struct {
 	seat int
 
 	restarts bool // its channel's encoder does
-	byParts  bool // it plays at low latency
+	mayJump  bool // its test counts the jumps as a figure
 }
 
 // A finding is how a juror's playback stands.
@@ -89,9 +89,12 @@ func ask[T any](j juror, expression string) T {
 // wait (HLSbis 6.2.5.2).
 var outwaited = regexp.MustCompile(`status 503.*: (level|audioTrack)LoadError$`)
 
+// jumped ends what hls.js reports when it jumps over a part, as it does over one that it has not loaded in time.
+const jumped = "bufferSeekOverHole"
+
 // excuses reports whether a slow machine explains an error of this player in particular.
 func (j juror) excuses(e string) bool {
-	return j.restarts && outwaited.MatchString(e) || j.byParts && lowHiccup.MatchString(e)
+	return j.restarts && outwaited.MatchString(e) || j.mayJump && strings.HasSuffix(e, jumped)
 }
 
 // finding fails the test if the player has reported an error that a slow machine does not explain.

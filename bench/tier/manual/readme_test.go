@@ -23,9 +23,13 @@ func TestTheReadmesFirstCommandPlays(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	player := exec.CommandContext(ctx, "ffmpeg", "-v", "error", "-xerror", "-progress", "-", "-i", channel, "-frames:v", "60", "-f", "null", "-")
-	if out, err := player.CombinedOutput(); err != nil || !strings.Contains(string(out), "frame=60\n") {
-		t.Errorf("FFmpeg has not decoded 60 frames (%v):\n%s", err, out)
+	player := exec.CommandContext(ctx, "ffmpeg", "-v", "error", "-xerror", "-progress", "-", "-i", channel,
+		"-map", "0:v:0", "-map", "0:a:0", "-frames:v", "60", "-f", "null", "-")
+	var complaints strings.Builder
+	player.Stderr = &complaints
+	progress, err := player.Output()
+	if err != nil || complaints.Len() > 0 || !strings.Contains(string(progress), "frame=60\n") {
+		t.Errorf("FFmpeg has not decoded 60 frames without an error (%v):\n%s%s", err, &complaints, progress)
 	}
 }
 
