@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -37,6 +38,26 @@ func coded(h web.Handler) web.Handler {
 		resp.Header.Set("Content-Encoding", "gzip")
 		resp.Header.Set("ETag", strings.TrimSuffix(resp.Get("ETag"), `"`)+`-gz"`)
 		return resp, nil
+	})
+}
+
+// oncePerCoding fails the test if h receives one blocking reload more often than there are
+// codings within a second. After that time a version can expire, and a viewer whom a busy
+// machine has held up makes the edge fetch it again.
+func oncePerCoding(t *testing.T, h web.Handler) web.Handler {
+	var mu sync.Mutex
+	asked := map[string][]time.Time{}
+	expired := func(at time.Time) bool { return time.Since(at) >= time.Second }
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		query := strings.Clone(req.Query)
+		mu.Lock()
+		asked[query] = append(slices.DeleteFunc(asked[query], expired), time.Now())
+		n := len(asked[query])
+		mu.Unlock()
+		if n > 2 && strings.Contains(query, "_HLS_msn") {
+			t.Errorf("%s was asked for %d times within a second", query, n)
+		}
+		return h.Serve(ctx, req)
 	})
 }
 
@@ -73,11 +94,11 @@ func announced(text string) int {
 // Viewers of all kinds follow a programme that runs as fast as it can, in both codings,
 // whole or by delta updates; some fall behind, begin anew, or leave while they wait.
 // No viewer receives less than they requested or have seen, and none an error; and the
-// origin is asked for no version twice in one coding.
+// origin is asked for no fresh version twice in one coding.
 func TestNothingGoesBackWhileEverybodyAsks(t *testing.T) {
 	tier.Long(t)
 	w := newTower(20, 2)
-	edges, _ := towerCluster(t, 3, coded(w), Options{HopTimeout: time.Minute, OriginTimeout: time.Minute}) // a machine under load is no dead peer
+	edges, _ := towerCluster(t, 3, oncePerCoding(t, coded(w)), Options{HopTimeout: time.Minute, OriginTimeout: time.Minute}) // a machine under load is no dead peer
 	over, silence := make(chan struct{}), make(chan struct{})
 	go func() { // until nobody waits any more
 		defer close(silence)
@@ -100,13 +121,6 @@ func TestNothingGoesBackWhileEverybodyAsks(t *testing.T) {
 	all.Wait()
 	close(over)
 	<-silence
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for what, n := range w.asked {
-		if strings.Contains(what, "_HLS_msn") && n > 2 {
-			t.Errorf("%s was asked for %d times", what, n)
-		}
-	}
 }
 
 // A racer is a viewer who is in a hurry.
