@@ -87,6 +87,36 @@ func TestATelevisionBeginsWhatAPhoneContinues(t *testing.T) {
 	phone.Holds(`!!document.pictureInPictureElement`)
 }
 
+// On a busy device, subtitles can arrive before the browser has opened the MediaSource or loaded their track element.
+func TestSubtitlesWaitForASlowBrowser(t *testing.T) {
+	story(t, tier.Players)
+	s := startSmallService(t)
+	for name, delay := range map[string]string{
+		"source": `const {set} = Object.getOwnPropertyDescriptor(HTMLMediaElement.prototype, 'src')
+			Object.defineProperty(HTMLMediaElement.prototype, 'src', {set(url) { setTimeout(() => set.call(this, url), 3000) }})`,
+		"track": `Object.defineProperty(HTMLTrackElement.prototype, 'src', {set(url) {
+				Object.defineProperty(this, 'readyState', {value: this.NONE, configurable: true})
+				this.onload = () => delete this.readyState
+				setTimeout(() => this.setAttribute('src', url), 3000)
+			}})`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			phone := newPhone(t)
+			phone.atEachLoad(t, `{`+delay+`}`)
+			phone.Go(s.Viewers + s.link)
+			phone.Shows("Dragons")
+			phone.Holds(fmt.Sprintf(`fetch(%q, {method: 'POST', body: JSON.stringify({languages: {subtitles: 'es', at: Date.now()}})})
+				.then((response) => response.ok)`, s.link+mainMemory))
+			phone.Go(chromium.Await[string](phone.Page, `[...document.links].find((a) => a.textContent.includes('Dragons'))?.href`))
+			phone.Holds(`Object.values(localStorage).join().includes('"subtitles":"es"')`)
+			phone.Holds(`[...document.links].filter((a) => a.textContent.includes('Hatching')).some((a) => !a.click())`)
+			phone.watches("Hatching", "/vod/")
+			phone.Holds(`document.querySelector('track[srclang=es]').readyState === HTMLTrackElement.LOADED`)
+			phone.reads("Buenos días")
+		})
+	}
+}
+
 // The same evening works without the APIs and the scripts' selectors that Chromium 79 or Safari 14 lacks, also with DASH.
 func TestTheAppNeedsNoNewerAPIs(t *testing.T) {
 	story(t, tier.Players)

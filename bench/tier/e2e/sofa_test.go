@@ -225,10 +225,14 @@ func (d viewersDevice) watches(title, url string) {
 	d.playsOn(1)
 }
 
-// reads waits for a subtitle.
+// reads waits for a subtitle. If none comes, the error has the state of the tracks.
 func (d viewersDevice) reads(text string) {
 	d.t.Helper()
-	d.Holds(fmt.Sprintf(`[...%s.textTracks].some((t) => t.mode === 'showing' && t.activeCues[0]?.text === %q)`, theVideo, text))
+	d.Holds(fmt.Sprintf(`[%s].some(({textTracks: [...tracks], currentTime}) => {
+		if (tracks.some((t) => t.mode === 'showing' && t.activeCues[0]?.text === %q)) return true
+		const states = tracks.map((t) => ({label: t.label, mode: t.mode, cues: t.cues?.length, active: t.activeCues?.[0]?.text}))
+		throw new Error(JSON.stringify({currentTime, states}))
+	})`, theVideo, text))
 }
 
 // pausesAt pauses, and returns the position in whole seconds.

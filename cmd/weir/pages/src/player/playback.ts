@@ -17,6 +17,7 @@ import { Recovery } from "./recovery.ts";
 import { cmcd, Reports } from "./reports.ts";
 import { type Engine, loadHls } from "./scripts.ts";
 import { HeadStart, measureLine, quickStart, seekQuickly } from "./start.ts";
+import { holdSubtitles } from "./subtitles.ts";
 
 /** An iPhone has no MediaSource. Its own player saves power, and has AirPlay. */
 export const native = !("MediaSource" in window);
@@ -196,12 +197,13 @@ export class Playback {
     const { url, live, position } = this.source;
     const { Events, ErrorTypes, ErrorDetails } = engine;
     const line = pageLine();
-    const loader = headStart.loader(engine.DefaultConfig.loader);
+    const adapt = (base: Hls["config"]["loader"]) => headStart.loader(holdSubtitles(base, this.video));
+    const loader = adapt(engine.DefaultConfig.loader);
     const firstSegment = new FirstSegment();
     const hls = new engine({
       ...quickStart(line),
       ...decryption(engine, undefined, loader),
-      loader: firstSegment.loader(engine, loader, (base) => headStart.loader(base)),
+      loader: firstSegment.loader(engine, loader, adapt),
       cmcd: cmcd(),
       startPosition: position ?? -1,
       liveDurationInfinity: live,
