@@ -60,7 +60,7 @@ func TestOnlyTheTextFilesOfAFolderAreTraces(t *testing.T) {
 	if _, err := readTraces(dir); err == nil {
 		t.Error("an empty folder has traces")
 	}
-	for name, text := range map[string]string{"a b.txt": "1 1 1", "C.TXT": "1 1 1", "._a b.txt": "\x00\x05", "README.md": "Traces"} {
+	for name, text := range map[string]string{"a b.txt": "1 1 1", "C.TXT": "1 1 1", "._a b.txt": "\x00\x05", "NOTES.md": "Traces"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
