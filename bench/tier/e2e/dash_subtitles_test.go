@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -21,7 +21,7 @@ const subtitleStep = 1500 * time.Millisecond
 // steppedInput returns FFmpeg's arguments for that video with audio, and writes its subtitles into a file.
 func (h *house) steppedInput(file, label string) []string {
 	text := []byte("WEBVTT\n")
-	for n := range time.Duration(20) {
+	for n := range 5 * time.Minute / subtitleStep { // as long as the channel runs
 		text = timedtext.Cue{Start: n * subtitleStep, End: (n + 1) * subtitleStep, Text: fmt.Sprint(label, " ", int(n))}.Append(text)
 	}
 	h.file(file, string(text))
@@ -32,26 +32,18 @@ func (h *house) steppedInput(file, label string) []string {
 // shows seeks to a time, and waits until the video has the step that lies so far into its period, and the cue says so.
 func (j juror) shows(period float64, into time.Duration, label string) {
 	j.t.Helper()
-	seek := func() time.Time {
-		ask[float64](j, fmt.Sprintf("(video.pause(), video.currentTime = %f)", period+into.Seconds()))
-		return time.Now()
-	}
-	sought := seek()
+	ask[float64](j, fmt.Sprintf("(video.pause(), video.currentTime = %f)", period+into.Seconds()))
 	want := fmt.Sprintf("step %d: %s %[1]d", int(into/subtitleStep), label)
 	eventually(j.t, 10*time.Second, fmt.Sprintf("%s shows %q after %v", j.name, want, into), func() error {
 		got := ask[string](j, `(() => {
 			const c = document.createElement('canvas').getContext('2d');
 			c.drawImage(video, 0, 0);
-			const drawn = (cue) => document.getElementById(cue.cueID)?.textContent.trim(); // dash.js draws TTML itself
+			const drawn = (cue) => player.getTTMLRenderingDiv?.().children[cue.cueID]?.textContent.trim(); // dash.js draws TTML itself
 			const cues = [...video.textTracks].filter((x) => x.mode != 'disabled').flatMap((x) => [...x.cues ?? []]);
 			const texts = cues.filter((x) => x.startTime <= video.currentTime && video.currentTime < x.endTime).map((x) => x.text ? x.getCueAsHTML().textContent : drawn(x));
 			return video.seeking ? 'seeking' : 'step ' + Math.round(c.getImageData(8, 8, 1, 1).data[1] * 219 / 255 / 22) + ': ' + texts.join(' and ');
 		})()`)
 		j.finding()
-		// dash.js hands its cues to the browser as a seek ends, so a paused video can lack those that arrived later.
-		if strings.HasPrefix(j.name, "dashjs") && strings.HasSuffix(got, ": ") && time.Since(sought) > 2*time.Second {
-			sought = seek()
-		}
 		if got != want {
 			return fmt.Errorf("it shows %q", got)
 		}
@@ -110,7 +102,11 @@ func TestDASHSubtitlesAreOnTime(t *testing.T) {
 			p.until("the first cue", func(finding) bool { // Shaka loses subtitles that it is loading when the viewer seeks
 				return ask[bool](p, "[...video.textTracks].some((x) => x.cues?.length > 0)")
 			})
-			for i, period := range periods {
+			order := slices.All(periods)
+			if engine == "dashjs" { // paused, it can miss its target or its cues when it seeks into a period that it has loaded ahead
+				order = slices.Backward(periods)
+			}
+			for i, period := range order {
 				for _, into := range []time.Duration{5950, 6050, 7450, 7550, 8050} { // players cannot reach the first segments of a window
 					p.shows(period, into*time.Millisecond, labels[i])
 				}
