@@ -25,6 +25,7 @@ type reportingPlayer struct {
 	length bool // and the length of a stall
 	rate   bool // and its bitrate
 	late   bool // and its latency
+	during bool // it reports a stall only with the requests that it makes meanwhile
 	errors int  // that it reports on a good day
 }
 
@@ -35,7 +36,7 @@ var reportingPlayers = []reportingPlayer{
 	{name: "hlsjs-1-headers", page: "player=hls&version=1&headers", edge: 1, rate: true},
 	{name: "hlsjs-2-events", page: "player=hls&version=2&events", edge: 0, starts: true, length: true, rate: true},
 	{name: "shaka-2-events", page: "player=shaka&version=2&events", edge: 1, starts: true, length: true, rate: true, late: true},
-	{name: "shaka-2-headers", page: "player=shaka&version=2&headers&debug", edge: 0, starts: true, rate: true, late: true},
+	{name: "shaka-2-headers", page: "player=shaka&version=2&headers&debug", edge: 0, starts: true, rate: true, late: true, during: true},
 	{name: "dashjs-style", page: "player=dash", edge: 0, starts: true, length: true, rate: true, late: true, errors: 1},
 }
 
@@ -63,6 +64,7 @@ func TestPlayersReportTheirStartAndAStall(t *testing.T) {
 	w.throttle(true)
 	w.openOperatorsPage()
 	w.waitUntilAllStall()
+	w.agrees("a playlist's reload reports the stall", w.ongoingStall)
 	w.throttle(false)
 	w.waitUntilAllPlay()
 	ended := time.Now()
@@ -192,6 +194,14 @@ func (s sighting) waits() int {
 		return s.own.Stalls
 	}
 	return s.own.Stalls + s.own.Seeks
+}
+
+// ongoingStall checks a player that is still stalled.
+func (w *wall) ongoingStall(s sighting) error {
+	if s.during && s.metric("weir_player_stalls_total") <= w.before[s.name] {
+		return errors.New("the metric lacks its stall")
+	}
+	return nil
 }
 
 // stall checks a player that has stalled.
