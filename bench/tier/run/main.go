@@ -78,7 +78,11 @@ func run(weir, only string, args []string) error {
 	case "timing":
 		r.timing(tests)
 	case "release":
-		return release(ctx, os.Stdout, r.parts(), pattern)
+		parts, err := r.divide(r.parts())
+		if err != nil {
+			return err
+		}
+		return release(ctx, os.Stdout, parts, pattern)
 	default:
 		return fmt.Errorf("%q is none of short, race, tiers, ffmpeg, timing, release and changed", args[0])
 	}

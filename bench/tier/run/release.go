@@ -62,7 +62,7 @@ func newCandidate(out io.Writer, parts []part) (*candidate, error) {
 		if err != nil {
 			return nil, err
 		}
-		p.fingerprint = source.fingerprint(p.inputs)
+		p.fingerprint += source.fingerprint(wholeFiles(p))
 		c.parts = append(c.parts, p)
 	}
 	return c, os.MkdirAll(string(c.ledger), 0o755)

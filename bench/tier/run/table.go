@@ -197,6 +197,10 @@ func isSuite(dir string) bool {
 	return slices.ContainsFunc(suites, func(s suite) bool { return s.dir == dir })
 }
 
+func suiteOf(dir string) suite {
+	return suites[slices.IndexFunc(suites, func(s suite) bool { return s.dir == dir })]
+}
+
 // readingAllPages are the suites that any page of the manual concerns.
 var readingAllPages = []string{"bench/tier/manual", "bench/tier/install"}
 

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"go/build"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestAReleaseRepeatsOnlyTheStoriesThatReachAChange(t *testing.T) {
+	r, printed, runs := project(t, map[string]string{longestSuite: `
+		func TestDocs(t *testing.T) {
+			tier.In(t, tier.Docs)
+			if os.Getenv(tier.TiersKey) != "" { ran(t) } // as the manual's audit does
+		}
+		func TestTimed(t *testing.T) { tier.In(t, tier.Timing); ran(t); t.Log(helper()) }
+		func helper() any { return viewer{} }
+		type viewer struct{}
+		func (viewer) String() string { return "one" }
+		func init() { _ = "two" }`})
+	f := func(change, want string) {
+		t.Helper()
+		commit(t, ": >runs; (cd "+longestSuite+"; "+change+")")
+		var err error
+		r.all, err = scan(os.DirFS("."), build.Default)
+		if err != nil {
+			t.Fatal(err)
+		}
+		parts, err := r.divide(slices.DeleteFunc(r.parts(), func(p part) bool { return p.dir != longestSuite }))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := release(t.Context(), printed, parts, allParts); err != nil {
+			t.Fatalf("%v\n%s", err, printed)
+		}
+		if got := strings.ReplaceAll(strings.Join(runs(), " "), ":false", ""); got != want {
+			t.Errorf("after %s: ran %q, want %q", change, got, want)
+		}
+	}
+	f("true", "TestDocs TestTimed TestTimed")
+	f(`echo '// a comment' >>a_test.go`, "")
+	f("sed -i s/one/1/ a_test.go", "TestTimed TestTimed")
+	f(`echo 'func TestNew(t *testing.T) { ran(t) }' >>a_test.go`, "TestNew TestTimed")
+	f("sed -i s/two/2/ a_test.go", "TestDocs TestNew TestTimed TestTimed")
+	f("echo >page.html", "TestDocs TestNew TestTimed TestTimed")
+}
