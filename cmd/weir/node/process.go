@@ -125,7 +125,7 @@ func (n *Node) limitHeap(slab *spool.Slab) {
 					debug.SetGCPercent(rate)
 				}
 			}
-			if idle.collectable(allocated, int64(objects)-int64(live)) {
+			if idle.collectable(allocated, int64(live), int64(objects)-int64(live)) {
 				debug.FreeOSMemory()
 			}
 			if now := slab.Outside() / step * step; now != last {
@@ -148,17 +148,17 @@ func garbageRate(live int64) int { return int(min(max(4*minGarbage/max(live, 1),
 // that would stay until there is more of it can be collected at no cost, and its memory returned to
 // the system. After a short pause that would cost more than it is worth.
 type idleHeap struct {
-	allocated uint64 // bytes, in total
-	quiet     int    // for how many calls in a row
+	allocated [60]uint64 // bytes in total, at each of the last calls
+	calls     int
 }
 
 // collectable reports whether there has been a long pause and there is garbage worth collecting.
-func (h *idleHeap) collectable(allocated uint64, garbage int64) bool {
-	const little, long, worth = 64 << 10, 60, 4 << 20 // bytes between two calls, calls, bytes
-	h.quiet++
-	if allocated-h.allocated > little {
-		h.quiet = 0
-	}
-	h.allocated = allocated
-	return h.quiet >= long && garbage >= worth
+// It judges the pause as a whole, since an idle node still checks its health every few seconds.
+func (h *idleHeap) collectable(allocated uint64, live, garbage int64) bool {
+	const little, worth = 8 << 20, 4 << 20 // bytes
+	oldest := &h.allocated[h.calls%len(h.allocated)]
+	quiet := h.calls >= len(h.allocated) && allocated-*oldest < little
+	*oldest = allocated
+	h.calls++
+	return quiet && garbage >= max(worth, live/16) // a collection costs in proportion to what is live
 }

@@ -104,7 +104,7 @@ func TestGarbageIsCollectedWhenIdle(t *testing.T) {
 	allocated, at := uint64(0), []int{}
 	look := func(i int, more uint64, garbage int64) {
 		allocated += more
-		if l.collectable(allocated, garbage) {
+		if l.collectable(allocated, 20*mib, garbage) {
 			at = append(at, i)
 		}
 	}
@@ -113,12 +113,18 @@ func TestGarbageIsCollectedWhenIdle(t *testing.T) {
 	}
 	garbage := int64(60 * mib)
 	for i := 100; i < 200; i++ {
+		if i%20 == 0 {
+			allocated += 3 * mib / 2 // the node checks its health
+		}
 		look(i, 1000, garbage)
 		if len(at) > 0 {
 			garbage = 0
 		}
 	}
-	if len(at) != 1 || at[0] != 159 {
+	if len(at) != 1 || at[0] != 156 {
 		t.Errorf("collected at %v", at)
+	}
+	if l.collectable(allocated, 500*mib, 5*mib) {
+		t.Error("a large heap is collected for a little garbage")
 	}
 }
