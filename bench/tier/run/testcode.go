@@ -91,7 +91,8 @@ func namesIn(root ast.Node) (names []string) {
 }
 
 // fingerprint returns a hash of the code that these tests can reach. It follows names and ignores
-// their scopes, so it includes more than they use.
+// their scopes, so it includes more than they use. It misses directives, and the side effects
+// of imports and variables that they do not reach.
 func (c testCode) fingerprint(tests ...string) string {
 	reached := map[string]bool{}
 	queue := append([]string{"TestMain", "init", "_"}, tests...)
@@ -106,6 +107,7 @@ func (c testCode) fingerprint(tests ...string) string {
 		}
 	}
 	hash := sha256.New()
+	fmt.Fprintln(hash, tests)
 	for _, name := range slices.Sorted(maps.Keys(reached)) {
 		for _, d := range c[name] {
 			fmt.Fprintln(hash, d.text)
