@@ -225,9 +225,11 @@ func TestThePlayerOfASilentEdgeStaysInItsZone(t *testing.T) {
 			v := travelWith(t, h, "/play/live/steer?latency=steady", h.tokenPlacedAt(t, "steer", edge == h.edges[0]))
 			neighbour := h.neighbour(v.journey().Media)
 			j := v.loses(false)
-			if j.Media != neighbour {
-				t.Errorf("the player has moved to %s, want %s", j.Media, neighbour)
+			strays := 0
+			if j.Media != neighbour { // on a busy machine its buffer can be too short to wait for the neighbour
+				strays++
 			}
+			tier.AtMost(t, "moves to another zone", strays, 0)
 			tier.AtMost(t, "longest stall, s", j.Still, noStall)
 		})
 	}
