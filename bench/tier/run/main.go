@@ -78,7 +78,7 @@ func run(weir, only string, args []string) error {
 	case "timing":
 		r.timing(tests)
 	case "release":
-		parts, err := r.divide(r.parts())
+		parts, err := r.resumable(r.parts())
 		if err != nil {
 			return err
 		}

@@ -16,7 +16,6 @@ import (
 type testCode map[string][]declaration
 
 type declaration struct {
-	file string
 	text string   // with the imports of its file
 	uses []string // each name in it
 }
@@ -51,7 +50,7 @@ func (c testCode) read(file string) error {
 	}
 	for _, d := range syntax.Decls {
 		for _, name := range namesOf(d) {
-			c[name] = append(c[name], declaration{file: file, text: imports + text(d), uses: namesIn(d)})
+			c[name] = append(c[name], declaration{text: imports + text(d), uses: namesIn(d)})
 		}
 	}
 	return nil
@@ -90,12 +89,12 @@ func namesIn(root ast.Node) (names []string) {
 	return names
 }
 
-// fingerprint returns a hash of the code that these tests can reach. It follows names and ignores
-// their scopes, so it includes more than they use. It misses directives, and the side effects
-// of imports and variables that they do not reach.
-func (c testCode) fingerprint(tests ...string) string {
+// fingerprint returns a hash of the code that a test can reach. It follows names and ignores
+// their scopes, so it includes more than the test uses. It misses directives, and the side effects
+// of imports and variables that the test does not reach.
+func (c testCode) fingerprint(test string) string {
 	reached := map[string]bool{}
-	queue := append([]string{"TestMain", "init", "_"}, tests...)
+	queue := []string{"TestMain", "init", "_", test}
 	for ; len(queue) > 0; queue = queue[1:] {
 		name := queue[0]
 		if reached[name] {
@@ -107,7 +106,6 @@ func (c testCode) fingerprint(tests ...string) string {
 		}
 	}
 	hash := sha256.New()
-	fmt.Fprintln(hash, tests)
 	for _, name := range slices.Sorted(maps.Keys(reached)) {
 		for _, d := range c[name] {
 			fmt.Fprintln(hash, d.text)

@@ -19,7 +19,7 @@ func TestAReleaseRepeatsOnlyTheStoriesThatReachAChange(t *testing.T) {
 		type viewer struct{}
 		func (viewer) String() string { return "one" }
 		func init() { _ = "two" }`})
-	f := func(change, want string) {
+	f := func(change, want string, green bool) {
 		t.Helper()
 		commit(t, ": >runs; (cd "+longestSuite+"; "+change+")")
 		var err error
@@ -27,21 +27,25 @@ func TestAReleaseRepeatsOnlyTheStoriesThatReachAChange(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		parts, err := r.divide(slices.DeleteFunc(r.parts(), func(p part) bool { return p.dir != longestSuite }))
+		parts, err := r.resumable(slices.DeleteFunc(r.parts(), func(p part) bool { return p.dir != longestSuite }))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := release(t.Context(), printed, parts, allParts); err != nil {
-			t.Fatalf("%v\n%s", err, printed)
+		err = release(t.Context(), printed, parts, allParts)
+		if (err == nil) != green {
+			t.Fatalf("after %s: %v\n%s", change, err, printed)
 		}
 		if got := strings.ReplaceAll(strings.Join(runs(), " "), ":false", ""); got != want {
 			t.Errorf("after %s: ran %q, want %q", change, got, want)
 		}
 	}
-	f("true", "TestDocs TestTimed TestTimed")
-	f(`echo '// a comment' >>a_test.go`, "")
-	f("sed -i s/one/1/ a_test.go", "TestTimed TestTimed")
-	f(`echo 'func TestNew(t *testing.T) { ran(t) }' >>a_test.go`, "TestNew TestTimed")
-	f("sed -i s/two/2/ a_test.go", "TestDocs TestNew TestTimed TestTimed")
-	f("echo >page.html", "TestDocs TestNew TestTimed TestTimed")
+	f("true", "TestDocs TestTimed TestTimed", true)
+	f("true", "", true)
+	f(`echo '// a comment' >>a_test.go`, "TestDocs", true)
+	f("sed -i s/one/1/ a_test.go", "TestDocs TestTimed TestTimed", true)
+	f(`echo 'func TestNew(t *testing.T) { ran(t); t.Fail() }' >>a_test.go`, "TestDocs TestNew", false)
+	f("sed -i s/two/2/ a_test.go", "TestDocs TestNew TestTimed TestTimed", false)
+	f("true", "TestDocs TestNew", false)
+	f("sed -i s/Fail/Log/ a_test.go", "TestDocs TestNew", true)
+	f("echo >page.html", "TestDocs TestNew TestTimed TestTimed", true)
 }
