@@ -140,6 +140,7 @@ func TestThePlayerLoadsFirstWhatPlayingNeeds(t *testing.T) {
 	d = newDoorway(t, h.edges[0])
 	s.Go(d.url + "/play/" + query)
 	s.Shows("On now")
+	s.Holds(`new Promise((done) => requestAnimationFrame(() => setTimeout(done, 0, true)))`) // Preact adds listeners after it has painted
 	s.Keys(kb.ArrowDown)
 	s.Holds(fetched("controls.js") + ` && !window.Hls`)
 	d.saw(t, "play 200", "main.css 200 br", "main.js 200 br", "app.js 200 br", "app.css 200 br", "en.json 200 br", "hls.js 200 br", "controls.js 200 br")
