@@ -60,19 +60,20 @@ func (r *runner) resume(log io.Writer, code testCode) error {
 		own.env = append(own.env, tier.TiersKey+"="+join(areas(), ","))
 		own.stories(suiteOf(longestSuite), open)
 	})(log)
-	if err := c.recordStories(ran); err != nil {
+	if err := c.recordStories(tests, ran); err != nil {
 		return err
 	}
 	return outcome
 }
 
-// recordStories writes a verdict for each story that has passed with all its subtests.
-func (c *candidate) recordStories(ran *report) error {
-	faults := strings.Fields(strings.Join(ran.failures(), " "))
-	for _, p := range c.parts {
-		family := ran.where(func(res *result) bool { return strings.HasPrefix(res.name+"/", p.item+"/") })
-		flawed := slices.ContainsFunc(family, func(res *result) bool { return res.outcome != passed })
-		if flawed || !slices.ContainsFunc(family, (*result).isTopLevel) || slices.Contains(faults, p.item) {
+// recordStories writes a verdict for each story that has passed. After a panic it writes none,
+// since a story that has passed may have left the goroutine behind.
+func (c *candidate) recordStories(tests set, ran *report) error {
+	if len(ran.where(hasPanicked)) > 0 {
+		return nil
+	}
+	for i, p := range c.parts {
+		if !hasPassed(tests[i], ran) {
 			continue
 		}
 		if err := c.source.unchanged(p.inputs); err != nil {
@@ -83,6 +84,17 @@ func (c *candidate) recordStories(ran *report) error {
 		}
 	}
 	return nil
+}
+
+func hasPanicked(res *result) bool {
+	return slices.ContainsFunc(res.output, func(line string) bool { return strings.HasPrefix(line, "panic: ") })
+}
+
+// hasPassed reports whether a test has passed with all its subtests, and has no figure that no part judges.
+func hasPassed(t test, ran *report) bool {
+	family := ran.where(func(res *result) bool { return strings.HasPrefix(res.name+"/", t.name+"/") })
+	flawed := func(res *result) bool { return res.outcome != passed || res.hasFigures() && !isTimed(t) }
+	return slices.ContainsFunc(family, (*result).isTopLevel) && !slices.ContainsFunc(family, flawed)
 }
 
 // wholeFiles returns those inputs of a part of which every byte counts. A part that starts with a
