@@ -97,7 +97,7 @@ func TestGarbageRateGrowsWithSmallHeaps(t *testing.T) {
 	}
 }
 
-// Garbage is collected when nobody asks for anything, once, and never while somebody does.
+// The garbage that an audience has left is collected after a pause, and not while it watches.
 func TestGarbageIsCollectedWhenIdle(t *testing.T) {
 	const mib = 1 << 20
 	var l idleHeap
