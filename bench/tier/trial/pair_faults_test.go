@@ -147,6 +147,9 @@ func (s *site) suffer(f fault) bool {
 	}
 	ending.Wait()
 	time.Sleep(f.lasts)
+	if f.unwatched && from.Sub(s.healed) < window { // its peer's window may have other segments of that split
+		o.forgot.Add(1)
+	}
 	if f.then != "" {
 		s.record.note("%s %s", o.name, f.then)
 		repairs = append(repairs, s.superviseEncoders(o, f.then), s.harmOrigin(fault{origin: f.then, which: f.which}))

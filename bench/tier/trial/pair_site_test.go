@@ -57,8 +57,8 @@ type originHost struct {
 	view, ingest, admin, peer string // where it listens
 	fromEdge, fromPeer        *relay
 	ways                      []*relay // all that lead to it
-	// forgot counts how often it was ended or frozen in a split, or ended while that was listed. Its viewers have left,
-	// and it may return with the other's segments.
+	// forgot counts how often it was ended or frozen in a split, or ended or unwatched while that was listed.
+	// Its viewers have left, and it may return with the other's segments.
 	forgot    atomic.Int32
 	unwatched atomic.Bool // the judges do not ask it: it takes them for viewers
 }
