@@ -22,8 +22,7 @@ func TestLowLatencyOutlivesEdgeAndEncoder(t *testing.T) {
 	h.settled(t, 0, "live", 4)
 	b := open(t, h.lowPage(t, "live", h.edges[0])+"/?engine=hls")
 	b.firstFrame(20 * time.Second)
-	// The player can start a segment further behind, and gains a tenth of a second in each second.
-	p := b.advance(lasting(2*time.Second, 15*time.Second), 30*time.Second)
+	p := b.advance(lasting(2*time.Second, 6*time.Second), 30*time.Second)
 	tier.AtMost(t, "while all is well: stalls", p.Stalls, 0)
 	tier.AtMost(t, "while all is well: latency, s", p.latency(), recovers)
 
