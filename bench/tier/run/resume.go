@@ -3,6 +3,7 @@ package main
 import (
 	"io"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -66,10 +67,10 @@ func (r *runner) resume(log io.Writer, code testCode) error {
 	return outcome
 }
 
-// recordStories writes a verdict for each story that has passed. After a panic it writes none,
+// recordStories writes a verdict for each story that has passed. After a crash it writes none,
 // since a story that has passed may have left the goroutine behind.
 func (c *candidate) recordStories(tests set, ran *report) error {
-	if len(ran.where(hasPanicked)) > 0 {
+	if len(ran.where(hasCrashed)) > 0 {
 		return nil
 	}
 	for i, p := range c.parts {
@@ -86,9 +87,9 @@ func (c *candidate) recordStories(tests set, ran *report) error {
 	return nil
 }
 
-func hasPanicked(res *result) bool {
-	return slices.ContainsFunc(res.output, func(line string) bool { return strings.HasPrefix(line, "panic: ") })
-}
+var crashLine = regexp.MustCompile(`^(panic|fatal error): `)
+
+func hasCrashed(res *result) bool { return slices.ContainsFunc(res.output, crashLine.MatchString) }
 
 // hasPassed reports whether a test has passed with all its subtests, and has no figure that no part judges.
 func hasPassed(t test, ran *report) bool {

@@ -49,9 +49,10 @@ func TestAReleaseRepeatsOnlyTheStoriesThatReachAChange(t *testing.T) {
 	f("sed -i s/Fail/Log/ a_test.go", "TestDocs TestNew", true)
 	f("echo >page.html", "TestDocs TestNew TestTimed TestTimed", true)
 
-	// The failure of another story hides neither a figure that no part judges, nor the source of a panic.
+	// The failure of another story hides neither a figure that no part judges, nor the source of a crash.
 	f(`echo 'func TestBar(t *testing.T) { ran(t); tier.AtMost(t, "a", 1, 0) }; func TestLast(t *testing.T) { t.Fail() }' >>a_test.go`, "TestBar TestDocs", false)
 	f("sed -i 's/t.Fail()/print(3)/' a_test.go", "TestBar TestDocs", false)
 	f("sed -i 's/tier.AtMost(t,/t.Log(/; s/print(3)/panic(3)/' a_test.go", "TestBar TestDocs", false)
-	f("sed -i 's/panic(3)//' a_test.go", "TestBar TestDocs", true)
+	f("sed -i 's/panic(3)/go (func())(nil)()/' a_test.go", "TestBar TestDocs", false) // a fatal error of the runtime
+	f("sed -i 's/go (func())(nil)()//' a_test.go", "TestBar TestDocs", true)
 }
