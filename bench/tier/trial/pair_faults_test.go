@@ -74,7 +74,7 @@ func eachFaultOnce() plan {
 			fault{origin: terminated, which: 1, lasts: time.Second},
 			fault{origin: frozen, which: 0, lasts: lasts},
 			fault{origin: unlinked, lasts: lasts},
-			fault{origin: isolated, which: 0, lasts: lasts, unwatched: true},
+			fault{origin: isolated, which: 0, lasts: lasts, unwatched: true, wait: window}, // or it may forget the last split
 			fault{encoders: killed, lasts: time.Second},
 			fault{encoders: frozen, lasts: lasts},
 			fault{encoders: terminated, lasts: time.Second},
