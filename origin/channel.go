@@ -39,6 +39,7 @@ type channel struct {
 	placedAs uint64           // the generation for which [Moves.Continue] was last called
 
 	multivariantDue time.Time // when the multivariant playlist is published at the latest
+	peerRestsBy     time.Time // until when the other origin may withdraw what the channel lists
 	maintainedAt    time.Time
 	passedOn        uint64 // the revision that the recorder and the other origin know of
 	stalled         bool   // as it was logged last

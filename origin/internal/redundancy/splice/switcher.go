@@ -270,6 +270,14 @@ func (sw *Switcher) Rest(encoder string, now time.Time) bool {
 	return sw == nil || sw.OnAir == nil || sw.OnAir.from.name == encoder || sw.OnAir.from.monitor.Encoder("", now).Health == failover.Stalled
 }
 
+// PeerLingers reports whether the other origin still has an encoder of an earlier viewing. One that has delivered for
+// less than a second belongs to the viewing that begins. A stalled one counts for a target duration. sw may be nil.
+func (sw *Switcher) PeerLingers(now time.Time) bool {
+	return sw != nil && slices.ContainsFunc(sw.encoders(now), func(e failover.Encoder) bool {
+		return e.Remote && e.Age >= time.Second && (e.Health != failover.Stalled || e.Idle < sw.Pub.TargetDuration())
+	})
+}
+
 // Drain publishes what the encoder on air has listed and uploaded, and forgets all encoders. The first one may not
 // be on air yet.
 func (sw *Switcher) Drain(now time.Time) {
