@@ -16,6 +16,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/steering"
 	"weir/edge/streams"
+	"weir/internal/dash"
 	"weir/internal/limit"
 	"weir/internal/subscriber"
 	"weir/internal/synctest"
@@ -77,6 +78,35 @@ func TestALiveMPDIsFreshAndSharedAndOutlastsItsOrigin(t *testing.T) {
 		s.put(newsMPD, ended, "Cache-Control", "max-age=3600")
 		wait(2 * time.Second)
 		want(t, "lifetime of a static one", says(t, e, newsMPD, 200, ended).Get("Cache-Control"), "max-age=3600")
+	})
+}
+
+// Only the MPD tells players of low latency that a segment has opened, and they have no buffer for an old one.
+func TestALowLatencyMPDStaysYoungAcrossTwoEdges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		origin := newStudio()
+		s := splitOf(t, Options{}, one(origin), one(origin))
+		s.heal("e2")
+		low := func(last int) string { return strings.Replace(mpdOf(last), "PT2S", "PT0.5S", 1) }
+		const step, steps = 50 * time.Millisecond, 41 // of a segment, so that each opens at another age of the cached MPD
+		for last := 10; last < 30; last++ {
+			origin.put(newsMPD, low(last), live.PublishingField, "a", "Content-Type", dash.MIMEType, "ETag", fmt.Sprintf(`"%d"`, last),
+				"Cache-Control", "max-age=1, stale-while-revalidate=1, stale-if-error=60")
+			for age := time.Duration(0); age < steps*step; age += step {
+				for i, e := range s.edges {
+					if get(t, e, newsMPD).text != low(last) && age >= 500*time.Millisecond {
+						t.Fatalf("edge %d lacks segment %d after %v", i+1, last, age)
+					}
+				}
+				wait(step)
+			}
+			if n := origin.count(newsMPD); n > 9 {
+				t.Fatalf("the origin had %d requests during segment %d", n, last)
+			}
+		}
+		origin.files[newsMPD] = web.NewResponse(503, nil)
+		wait(10 * time.Second)
+		says(t, s.edges[0], newsMPD, 200, low(29))
 	})
 }
 

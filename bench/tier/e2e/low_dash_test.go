@@ -14,7 +14,7 @@ import (
 	"weir/bench/tier"
 )
 
-// shakaForParts are the settings that docs/transcoding.md has.
+// shakaForParts are the settings that docs/reference/pushing.md has.
 const shakaForParts = "manifest: {defaultPresentationDelay: 1.8, dash: {ignoreSuggestedPresentationDelay: true, autoCorrectDrift: false}}, " +
 	"streaming: {liveSync: {enabled: true, targetLatency: 0, targetLatencyTolerance: 0.3}}"
 
@@ -38,9 +38,8 @@ func TestLowLatencyDASH(t *testing.T) {
 	h.settled(t, 0, "live", 5)
 	ordinary := []juror{
 		j.play("shaka", encrypted[0]+path, ""),
-		// By the query it shares no MPD with Shaka in the browser's cache. It avoids the address of the
-		// Shaka on HTTP/1.1, which stalls if another player of the same browser uses that.
-		j.play("dashjs", encrypted[0]+path+"?ordinary", "streaming: {applyServiceDescription: false, liveCatchup: {enabled: false}}"),
+		// By the query it shares no MPD with Shaka in the browser's cache.
+		j.play("dashjs", h.edges[0]+path+"?ordinary", "streaming: {applyServiceDescription: false, liveCatchup: {enabled: false}}"),
 	}
 	var before []int
 	for _, p := range ordinary {

@@ -9,6 +9,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
+	"weir/internal/dash"
 	"weir/internal/web"
 )
 
@@ -100,10 +101,14 @@ func (f *attempt) cap404Lifetime(resp *web.Response) {
 	}
 }
 
+// lowLatencyMPDLifetime is how long an edge caches weir's MPD of low latency. Its players allow
+// for a second in all caches together. Age counts only whole seconds, so each edge on the way
+// adds its lifetime, and there are four with a shield.
+const lowLatencyMPDLifetime = 250 * time.Millisecond
+
 // boundLive bounds the lifetime of a live playlist in this edge's cache. Final says that its key
-// names the version. Own says that it comes from weir's origin, which knows best how long it may be
-// served stale.
-func boundLive(may web.Freshness, lim schedule.Limit, final, own bool) web.Freshness {
+// names the version. weir's origin knows best how long its playlists may be served stale.
+func boundLive(may web.Freshness, lim schedule.Limit, final bool, resp *web.Response) web.Freshness {
 	most := liveLifetime(lim, final)
 	if !may.Explicit && may.Store {
 		may.Lifetime = maxLifetime
@@ -111,6 +116,11 @@ func boundLive(may web.Freshness, lim schedule.Limit, final, own bool) web.Fresh
 	// A response from another cache may have reached that age already. It lives for a second more,
 	// so that concurrent requests share it.
 	may.Lifetime = min(may.Lifetime, max(most, may.InitialAge+time.Second))
+	own := resp.Get(PublishingField) != ""
+	if own && lim.Parts && resp.Get("Content-Type") == dash.MIMEType {
+		may.Lifetime = min(may.Lifetime, may.InitialAge+lowLatencyMPDLifetime)
+		may.StaleWhileRevalidate = 0
+	}
 	if own {
 		return may
 	}

@@ -87,9 +87,10 @@ func (c *playlistCopy) purged(a *Stage) bool {
 // usableOnError reports whether the copy may be served while upstream fails.
 func (c *playlistCopy) usableOnError(now time.Time, a *Stage) bool {
 	req := web.Request{Method: http.MethodGet}
-	may := web.Judge(&req, &web.Response{Status: http.StatusOK, Header: c.header}, c.received, c.received)
+	resp := &web.Response{Status: http.StatusOK, Header: c.header}
+	may := web.Judge(&req, resp, c.received, c.received)
 	lim, _ := a.schedule.Limit(a.rendition(c.target.Key), c.target.Key, now)
-	may = boundLive(may, lim, false, c.header.Get(PublishingField) != "")
+	may = boundLive(may, lim, false, resp)
 	return may.Store && !may.NoCache && !may.MustRevalidate &&
 		may.InitialAge+now.Sub(c.received) < may.Lifetime+may.StaleIfError
 }
