@@ -5,7 +5,7 @@ import (
 )
 
 // peerRestsWithin is how long the other origin of a pair may still withdraw a channel that a viewer has opened here. By then
-// its encoder has either learned of that viewer and stays open, or has uploaded its last media.
+// it has either learned of that viewer and stays open, or has withdrawn its last media, unless it is overloaded.
 const peerRestsWithin = 2 * time.Second
 
 // Rest withdraws a channel whose encoder has stopped for lack of viewers; encoder is its name, if it has one. The

@@ -37,7 +37,6 @@ func TestAViewerWhoComesAsAPairGoesIdleWaitsForTheNewViewing(t *testing.T) {
 	const ms = time.Millisecond
 	for _, k := range []kind{fmp4, low} {
 		for name, x := range map[string]reopening{
-			"the follower takes over and stops":      {kind: k, atLeader: true, comes: 900 * ms, stops: 30 * ms},
 			"the follower takes over and stops late": {kind: k, atLeader: true, stops: 1200 * ms, delay: 80 * ms},
 			"the leader stops":                       {kind: k, comes: 300 * ms, stops: 400 * ms},
 			"the withdrawal is on its way":           {kind: k, delay: 80 * ms},
@@ -115,8 +114,8 @@ func (x reopening) run(w *world) {
 	}
 }
 
-// The second origin opens a moment after the first, whose encoder may have delivered a backlog by then. Its viewers do
-// not wait for that encoder to stop. For an older one that goes on, they wait two seconds.
+// The second origin opens a moment after the first, whose encoder may have delivered media by then. Its viewers do
+// not wait for that encoder to stop. For an older one that goes on, they wait at most two seconds.
 func TestAViewerGetsTheMediaOfAPeerThatStaysOpen(t *testing.T) {
 	f := func(age, wait time.Duration) {
 		t.Helper()

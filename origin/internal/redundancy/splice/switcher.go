@@ -270,12 +270,19 @@ func (sw *Switcher) Rest(encoder string, now time.Time) bool {
 	return sw == nil || sw.OnAir == nil || sw.OnAir.from.name == encoder || sw.OnAir.from.monitor.Encoder("", now).Health == failover.Stalled
 }
 
-// PeerLingers reports whether the other origin still has an encoder of an earlier viewing. One that has delivered for
-// less than a second belongs to the viewing that begins. A stalled one counts for a target duration. sw may be nil.
+// PeerLingers reports whether the other origin still has an encoder of an earlier viewing. sw may be nil.
 func (sw *Switcher) PeerLingers(now time.Time) bool {
-	return sw != nil && slices.ContainsFunc(sw.encoders(now), func(e failover.Encoder) bool {
-		return e.Remote && e.Age >= time.Second && (e.Health != failover.Stalled || e.Idle < sw.Pub.TargetDuration())
+	return sw != nil && slices.ContainsFunc(sw.Remote, func(e failover.Encoder) bool {
+		return lingers(e.Later(now.Sub(sw.RemoteAt)), sw.Pub.TargetDuration())
 	})
+}
+
+// opensWithin is how soon the second origin of a pair opens a channel after the first.
+const opensWithin = time.Second
+
+// lingers reports whether an encoder is older than the viewing that begins, and may still upload its last media.
+func lingers(e failover.Encoder, target time.Duration) bool {
+	return e.Age >= opensWithin && (e.Health != failover.Stalled || e.Idle < target)
 }
 
 // Drain publishes what the encoder on air has listed and uploaded, and forgets all encoders. The first one may not
