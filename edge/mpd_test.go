@@ -110,6 +110,24 @@ func TestALowLatencyMPDStaysYoungAcrossTwoEdges(t *testing.T) {
 	})
 }
 
+func TestOnlyWeirsLowLatencyMPDIsRevalidatedWithinASecond(t *testing.T) {
+	f := func(name, updates string, requests int, pairs ...string) {
+		synctest.Test(t, func(t *testing.T) {
+			origin := newStudio()
+			e := awareEdge(t, live.PlaylistsOptions{NoPrefetch: true}, Options{}, origin)
+			origin.put(newsMPD, strings.Replace(mpdOf(10), "PT2S", updates, 1), append(pairs, "Content-Type", dash.MIMEType, "Cache-Control", "max-age=1")...)
+			for range 3 {
+				crowd(e, 20, func(int) *web.Request { return newRequest("GET", newsMPD) })
+				wait(300 * time.Millisecond)
+			}
+			want(t, "requests for "+name, origin.count(newsMPD), requests)
+		})
+	}
+	f("low latency", "PT0.5S", 3, live.PublishingField, "a")
+	f("a steady one", "PT2S", 1, live.PublishingField, "a")
+	f("another origin's", "PT0.5S", 1)
+}
+
 func TestAnMPDNeverGoesBackwards(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, second := newStudio(), newStudio()

@@ -102,8 +102,7 @@ func (f *attempt) cap404Lifetime(resp *web.Response) {
 }
 
 // lowLatencyMPDLifetime is how long an edge caches weir's MPD of low latency. Its players allow
-// for a second in all caches together. Age counts only whole seconds, so each edge on the way
-// adds its lifetime, and there are four with a shield.
+// for an age of one second, and each edge on the way adds its lifetime, since Age has only whole seconds.
 const lowLatencyMPDLifetime = 250 * time.Millisecond
 
 // boundLive bounds the lifetime of a live playlist in this edge's cache. Final says that its key
