@@ -20,8 +20,6 @@ func TestLowLatencyOutlivesEdgeAndEncoder(t *testing.T) {
 	h := build(t, 3)
 	encoder := h.encodeLow(t, "live", "0.333")
 	h.settled(t, 0, "live", 4)
-	// The edge may serve the playlists that this test has just requested for 2 s more. The viewer would start that much behind.
-	time.Sleep(2 * time.Second)
 	b := open(t, h.lowPage(t, "live", h.edges[0])+"/?engine=hls")
 	b.firstFrame(20 * time.Second)
 	p := b.advance(lasting(2*time.Second, 6*time.Second), 30*time.Second)
