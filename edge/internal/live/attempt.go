@@ -29,6 +29,7 @@ type received struct {
 	progress   peerProgress // what the peer that answered said of the playlist, if a peer did
 	fromCache  bool         // of this edge, so it is stitched already
 	early      bool         // upstream was asked for an earlier version than the request blocks for
+	number     int64        // of the segment that upstream was asked to block for
 	renumbered bool         // upstream's numbers may not be those of the request
 }
 
@@ -62,6 +63,7 @@ func (f *attempt) fetchBySchedule(ctx context.Context, prior *cache.Object) (*we
 		resp, err = f.keepPublishing(ctx, resp)
 	}
 	if list {
+		resp, err = f.repeatIfRenumbered(ctx, resp, err)
 		resp, err = f.awaitReach(ctx, resp, err, start)
 		var done bool
 		resp, err, done = f.handlePeerProgress(ctx, resp, err)

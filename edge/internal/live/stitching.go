@@ -72,6 +72,19 @@ func (f *attempt) stitched(ctx context.Context, resp *web.Response, raw []byte) 
 	}
 }
 
+// repeatIfRenumbered repeats a blocking request that upstream refuses as too far ahead, if another request has
+// found out meanwhile that upstream's numbers are lower now. That happens while a request waits for a channel to move.
+func (f *attempt) repeatIfRenumbered(ctx context.Context, resp *web.Response, err error) (*web.Response, error) {
+	if err != nil || resp.Status != http.StatusBadRequest || !f.r.Blocking || f.opts.QueryAll {
+		return resp, err
+	}
+	if f.opts.Stitcher.Translate(f.r.Path, f.r.Directives).MSN >= f.number {
+		return resp, nil
+	}
+	resp.Close()
+	return f.fetch(ctx, nil)
+}
+
 // awaitReach repeats a blocking request that an origin of a pair refuses as too far ahead, although it is
 // for the next version: in a split the numbers of one origin may be a few segments behind the other's. It
 // gives up when a held request would have timed out, and at once if the origin has another numbering.
@@ -145,6 +158,7 @@ func (f *attempt) forUpstream() request.Request {
 	}
 	q := f.opts.Stitcher.Translate(r.Path, r.Directives)
 	f.early, f.renumbered = q.Early, q.Renumbered
+	f.number = q.MSN
 	if q.Directives != r.Directives {
 		r.Directives, r.Query = q.Directives, q.Canonical()
 	}
