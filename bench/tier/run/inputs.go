@@ -24,7 +24,14 @@ const (
 )
 
 // judging are the files of this command that decide how a test runs, and whether it has passed.
-var judging = []string{"bench/tier/run/parts.go", "bench/tier/run/report.go", "bench/tier/run/runner.go", "bench/tier/run/timing.go"}
+var judging = []string{
+	"bench/tier/run/parts.go",
+	"bench/tier/run/report.go",
+	"bench/tier/run/resume.go",
+	"bench/tier/run/runner.go",
+	"bench/tier/run/testcode.go",
+	"bench/tier/run/timing.go",
+}
 
 func isManual(file string) bool {
 	return strings.HasPrefix(file, "docs/") || strings.HasSuffix(file, ".md") || path.Base(file) == "manual.txt"
