@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"net/http"
 	"net/url"
@@ -72,11 +73,20 @@ func receive(t *testing.T, protocol, address string) *receiver {
 		text, _ := io.ReadAll(io.LimitReader(r.resp.Body, 500))
 		t.Fatalf("%s: %s %q", protocol, r.resp.Status, text)
 	}
-	go func() { _, r.err = io.Copy(&r.process, r.resp.Body); close(r.done) }()
+	go func() { _, r.err = io.Copy(r, r.resp.Body); close(r.done) }()
 	return r
 }
 
-func (r *receiver) verdict() streamtest.Verdict { return streamtest.Judge([]byte(r.tail(4 << 20))) }
+// Write keeps the whole stream. A process drops output beyond a limit, which would cut a packet.
+func (r *receiver) Write(b []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.out.Write(b)
+}
+
+func (r *receiver) stream() string { return r.tail(math.MaxInt) }
+
+func (r *receiver) verdict() streamtest.Verdict { return streamtest.Judge([]byte(r.stream())) }
 
 // awaitFrames waits for so many more frames of video.
 func (r *receiver) awaitFrames(n int) {
@@ -239,7 +249,7 @@ func TestEndlessMPEGTSRunsOnThroughFailures(t *testing.T) {
 		t.Error("the streams kept the edge from stopping")
 	}
 	for _, box := range boxes {
-		if err := box.awaitEnd(); err != nil || len(box.tail(4<<20))%188 != 0 {
+		if err := box.awaitEnd(); err != nil || len(box.stream())%188 != 0 {
 			t.Errorf("%s ends with %v", box.name, err)
 		}
 		box.isFlawless()
@@ -426,7 +436,7 @@ func TestPlayersSeekInAVideoAsOneFile(t *testing.T) {
 func probedFrames(t *testing.T, r *receiver) string {
 	t.Helper()
 	cmd := exec.Command("ffprobe", strings.Fields("-v error -select_streams v -show_data_hash crc32 -show_entries packet=data_hash -of csv=p=0 -")...)
-	cmd.Stdin = strings.NewReader(r.tail(4 << 20))
+	cmd.Stdin = strings.NewReader(r.stream())
 	out, err := cmd.Output()
 	if err != nil || len(out) == 0 {
 		t.Fatalf("ffprobe finds no frames: %v", err)
@@ -487,6 +497,7 @@ func TestEveryKindOfTitleIsMPEGTS(t *testing.T) {
 	if past.awaitEnd() != nil || past.verdict().Faults != nil || !strings.HasPrefix(probedFrames(t, boxes["mp4"]), probedFrames(t, past)) {
 		t.Errorf("catch-up differs from what was live: %+v and %+v", past.verdict(), boxes["mp4"].verdict())
 	}
+	t.Logf("the catch-up of %v has %d bytes", past.verdict().Lasts, len(past.stream()))
 	weir("vod", "cut", "mp4", "clip", "--start", began.UTC().Format(time.RFC3339), "--end", end.UTC().Format(time.RFC3339))
 	for _, path := range []string{"/vod/clip/video.mp4", "/vod/clip/index.ts", "/vod/sintel/video.mp4", "/vod/sintel/index.ts"} {
 		h.eventually(20*time.Second, path, func() error { _, err := h.get(n.Viewers + path); return err })
