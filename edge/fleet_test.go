@@ -280,15 +280,21 @@ func TestAPairInAFleetFailsOverWithinItself(t *testing.T) {
 // edge, of one behind that as a shield, and of a peer of the second see no error. Those of another channel see nothing.
 func TestAMoveIsNoErrorForViewers(t *testing.T) {
 	tier.LongIfRaced(t)
+	refuses := func(o *fleetOrigin) {
+		o.refuses.Store(true)
+		o.breakOff()
+	}
+	fallsSilent := func(o *fleetOrigin) { o.silent.Store(true) }
 	for name, c := range map[string]struct {
 		dies  func(o *fleetOrigin)
-		ahead int // segments by which the successor's numbers are
+		ahead int     // segments by which the successor's numbers are
+		held  float64 // the two blocking requests, and the two revalidations that a silent origin has when the channel moves
 	}{
-		"refused":              {func(o *fleetOrigin) { o.refuses.Store(true); o.breakOff() }, 6},
-		"silent":               {func(o *fleetOrigin) { o.silent.Store(true) }, 6},
-		"beyond the window":    {func(o *fleetOrigin) { o.refuses.Store(true); o.breakOff() }, 30},
-		"with the same number": {func(o *fleetOrigin) { o.silent.Store(true) }, 0},
-		"with far lower ones":  {func(o *fleetOrigin) { o.refuses.Store(true); o.breakOff() }, -30},
+		"refused":              {refuses, 6, 2},
+		"silent":               {fallsSilent, 6, 4},
+		"beyond the window":    {refuses, 30, 2},
+		"with the same number": {fallsSilent, 0, 4},
+		"with far lower ones":  {refuses, -30, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, func(w *fleetWorld) {
@@ -317,7 +323,7 @@ func TestAMoveIsNoErrorForViewers(t *testing.T) {
 				}
 				want(w.T, "edges taken for dead", view.failures(), []string{})
 				want(w.T, "moves", counted(peer, "weir_edge_channel_moves_total"), 1)
-				want(w.T, "held", counted(shield, "weir_edge_fleet_requests_total", "held"), 2)
+				want(w.T, "held", counted(shield, "weir_edge_fleet_requests_total", "held"), c.held)
 				if log := w.log.String(); strings.Contains(log, "origin=o1") || strings.Contains(log, "origin=o3") || strings.Contains(log, "reach each other") {
 					w.Errorf("a healthy origin is blamed:\n%s", log)
 				}

@@ -193,7 +193,8 @@ func (b *Book) RecordResponse(key string, has bool, size int64, now time.Time) {
 type Limit struct {
 	Kind   Kind
 	Target time.Duration
-	Parts  bool // it has parts
+	Parts  bool          // it has parts
+	Part   time.Duration // their target duration
 	Reach  Reach
 	Media  time.Duration // how long its segments may be requested
 	Due    time.Duration // time until a missing object should come; 0: not known
@@ -229,6 +230,7 @@ func (b *Book) Limit(id, key string, now time.Time) (Limit, bool) {
 // limits sets the fields that do not depend on the object.
 func (r *rendition) limits(lim *Limit) {
 	lim.Kind, lim.Target, lim.Parts, lim.Reach, lim.Media = r.kind, r.target, r.part > 0, r.reach, 2*r.longest+r.target
+	lim.Part = r.part
 }
 
 // CopyToServe returns the caller's copy of the newest version of a rendition, nil if there is none, or

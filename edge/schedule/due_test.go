@@ -159,7 +159,7 @@ func TestLimitsFollowFromWhatIsListed(t *testing.T) {
 	tell(t, b, 0, window(10, 5))
 	tell(t, b, 2, window(11, 5))
 	lim, ok := b.Limit("/v/index.m3u8", "", at(3))
-	expect(t, "playlist", fmt.Sprintf("%v %+v", ok, lim), "true {Kind:live Target:2s Parts:false Reach:{First:11 Next:16 Last:0 Tail:0 End:false} Media:22s Due:0s}")
+	expect(t, "playlist", fmt.Sprintf("%v %+v", ok, lim), "true {Kind:live Target:2s Parts:false Part:0s Reach:{First:11 Next:16 Last:0 Tail:0 End:false} Media:22s Due:0s}")
 	lim, _ = b.Limit("", "/v/seg16.ts", at(3.5))
 	expect(t, "due", lim.Due, 500*time.Millisecond)
 	lim, _ = b.Limit("", "/v/seg16.ts", at(4.5))

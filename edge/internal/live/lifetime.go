@@ -9,7 +9,6 @@ import (
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
-	"weir/internal/dash"
 	"weir/internal/web"
 )
 
@@ -101,14 +100,15 @@ func (f *attempt) cap404Lifetime(resp *web.Response) {
 	}
 }
 
-// lowLatencyMPDLifetime is how long an edge caches weir's MPD of low latency. Its players allow
-// for an age of one second, and each edge on the way adds its lifetime, since Age has only whole seconds.
-const lowLatencyMPDLifetime = 250 * time.Millisecond
+// lowLatencyLifetime is how long an edge caches a playlist or MPD with parts from weir's origin. Its
+// age adds to the latency of players, and each edge on the way adds its lifetime, since Age has only
+// whole seconds.
+const lowLatencyLifetime = 250 * time.Millisecond
 
-// boundLive bounds the lifetime of a live playlist in this edge's cache. Final says that its key
-// names the version. weir's origin knows best how long its playlists may be served stale.
-func boundLive(may web.Freshness, lim schedule.Limit, final bool, resp *web.Response) web.Freshness {
-	most := liveLifetime(lim, final)
+// boundLive bounds the lifetime of a live playlist that this edge caches under key. weir's origin
+// knows best how long its playlists may be served stale.
+func (a *Playlists) boundLive(may web.Freshness, lim schedule.Limit, key string, resp *web.Response) web.Freshness {
+	most := liveLifetime(lim, a.namesVersion(key, lim.Reach))
 	if !may.Explicit && may.Store {
 		may.Lifetime = maxLifetime
 	}
@@ -116,8 +116,8 @@ func boundLive(may web.Freshness, lim schedule.Limit, final bool, resp *web.Resp
 	// so that concurrent requests share it.
 	may.Lifetime = min(may.Lifetime, max(most, may.InitialAge+time.Second))
 	own := resp.Get(PublishingField) != ""
-	if own && lim.Parts && resp.Get("Content-Type") == dash.MIMEType {
-		may.Lifetime = min(may.Lifetime, may.InitialAge+lowLatencyMPDLifetime)
+	if own && lim.Parts && !request.HasBlockingDirective(key) {
+		may.Lifetime = min(may.Lifetime, may.InitialAge+lowLatencyLifetime)
 		may.StaleWhileRevalidate = 0
 	}
 	if own {
@@ -142,6 +142,16 @@ func liveLifetime(lim schedule.Limit, final bool) time.Duration {
 		return time.Second
 	}
 	return max(time.Second, (lim.Target / 2).Truncate(time.Second))
+}
+
+// currentFor is how long the newest version answers requests without directives, whichever request
+// has fetched it. With parts, that ends when the next one is due.
+func currentFor(lim schedule.Limit) time.Duration {
+	most := liveLifetime(lim, false)
+	if lim.Parts {
+		return min(most, lim.Part)
+	}
+	return most
 }
 
 // boundNotFound bounds the lifetime of a 404 in this edge's cache.

@@ -85,7 +85,7 @@ func (a *Stage) lookupVersion(q *request.Target, d playlist.Directives) (*cache.
 			return nil, false // viewers of the newest version request the next one, or any
 		case v.reach.Before(of[0].reach) && now.Sub(of[0].seen) > storeDelay:
 			return nil, false
-		case plain && now.Sub(v.seen) >= v.lifetime, !plain && (!v.reach.Has(d.MSN, d.Part) || !v.reach.End && now.After(v.expected)):
+		case plain && now.Sub(v.seen) >= v.current, !plain && (!v.reach.Has(d.MSN, d.Part) || !v.reach.End && now.After(v.expected)):
 			return nil, false // the next entry is older still
 		}
 		o, ok := a.opts.Cache.Lookup(cache.Query{Now: q.Now, Key: v.key, Header: q.Header, Class: q.Class})

@@ -89,8 +89,9 @@ func (c *playlistCopy) usableOnError(now time.Time, a *Stage) bool {
 	req := web.Request{Method: http.MethodGet}
 	resp := &web.Response{Status: http.StatusOK, Header: c.header}
 	may := web.Judge(&req, resp, c.received, c.received)
-	lim, _ := a.schedule.Limit(a.rendition(c.target.Key), c.target.Key, now)
-	may = boundLive(may, lim, false, resp)
+	id := a.rendition(c.target.Key)
+	lim, _ := a.schedule.Limit(id, c.target.Key, now)
+	may = a.boundLive(may, lim, id, resp)
 	return may.Store && !may.NoCache && !may.MustRevalidate &&
 		may.InitialAge+now.Sub(c.received) < may.Lifetime+may.StaleIfError
 }

@@ -101,7 +101,7 @@ func (a *Playlists) Judge(q cache.Query, resp *web.Response, may web.Freshness) 
 	case resp.Status == http.StatusNotFound:
 		may = boundNotFound(may, lim, id != "" && request.HasBlockingDirective(q.Key))
 	case resp.Status == http.StatusOK && id != "": // renewed by a 304
-		may = boundLive(may, lim, a.namesVersion(q.Key, lim.Reach), resp)
+		may = a.boundLive(may, lim, q.Key, resp)
 	case resp.Status == http.StatusOK && !may.Explicit && may.Store:
 		// "a cache MAY assign a heuristic expiration time" (RFC 9111 section 4.2.2).
 		may.Lifetime = max(may.Lifetime, may.InitialAge+lim.Media)
@@ -121,7 +121,7 @@ func (a *Playlists) judgeRead(q cache.Query, resp *web.Response, may web.Freshne
 		may.Lifetime = min(may.Lifetime, max(b.maxLifetime, may.InitialAge+time.Second))
 	case b.limit.Kind == schedule.Live:
 		may.Explicit = may.Explicit && !b.capped
-		may = boundLive(may, b.limit, a.namesVersion(q.Key, b.limit.Reach), resp)
+		may = a.boundLive(may, b.limit, q.Key, resp)
 	}
 	return may
 }

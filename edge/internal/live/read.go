@@ -170,7 +170,7 @@ func (f *attempt) judge(ctx context.Context, resp *web.Response, raw []byte, fir
 	if l.End {
 		kind = schedule.VOD
 	}
-	body.capped = f.capLiveLifetime(resp, f.r.Key, schedule.Limit{Kind: kind, Target: l.Target, Parts: l.PartTarget > 0, Reach: l.Reach()}, now)
+	body.capped = f.capLiveLifetime(resp, f.r.Key, schedule.Limit{Kind: kind, Target: l.Target, Parts: l.PartTarget > 0, Part: l.PartTarget, Reach: l.Reach()}, now)
 	v := schedule.Version{ID: id, Publishing: resp.Get(PublishingField), Tag: tag, Digest: digest, Listing: l, Now: now,
 		Key: func(uri string) string { return f.opts.Parser.Resolve(&f.r.Target, uri) }}
 	if l.Skipped == 0 && len(raw) <= maxCopy {
@@ -383,13 +383,13 @@ func (f *attempt) recordVersion(id string, lim schedule.Limit, anew bool, now ti
 		}
 		skip = d.Skip
 	}
-	f.versions.add(id, deltaKind(skip), version{key: f.r.Key, reach: lim.Reach, lifetime: liveLifetime(lim, false),
+	f.versions.add(id, deltaKind(skip), version{key: f.r.Key, reach: lim.Reach, lifetime: liveLifetime(lim, false), current: currentFor(lim),
 		seen: now, expected: now.Add(time.Duration(overdueTargets * float64(lim.Target))), asked: f.r.Started}, anew)
 }
 
 // limitOf returns the caching limits of the version in a report.
 func limitOf(rep *schedule.Report) schedule.Limit {
-	return schedule.Limit{Kind: rep.Kind, Target: rep.Target, Parts: rep.Part > 0, Reach: rep.Reach}
+	return schedule.Limit{Kind: rep.Kind, Target: rep.Target, Parts: rep.Part > 0, Part: rep.Part, Reach: rep.Reach}
 }
 
 // recordRenditionReports records what the playlist q says of other renditions

@@ -37,6 +37,7 @@ type version struct {
 	key      string // cache key
 	reach    schedule.Reach
 	lifetime time.Duration // how long a downstream cache may keep it if requested without directives
+	current  time.Duration // for how long after seen it answers requests without directives
 	seen     time.Time     // when upstream had it last
 	expected time.Time     // when there should be a newer one
 	asked    time.Time     // when upstream was asked for it

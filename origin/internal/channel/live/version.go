@@ -262,7 +262,8 @@ func (s *Version) livesOf() lives {
 	half := lifetime(s.TargetDuration() / 2)
 	l := lives{plain: half, steady: half, version: lifetime(6 * s.TargetDuration())}
 	if s.PartTarget > 0 {
-		l.plain = lifetime(response.Soon) // by then there is another part
+		// By then there is another part. Players of low latency have no buffer for a stale version.
+		l.plain = response.CacheFor(response.Soon, "", response.WhileAway)
 	}
 	return l
 }
