@@ -2,6 +2,7 @@ package hosts
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"runtime"
 	"testing"
@@ -27,6 +28,10 @@ func TestMain(m *testing.M) {
 	}
 	os.Exit(tier.WithBinary(func(weir string) int {
 		binary = weir
+		// The earlier release needs other modules, and Go cannot download them among the hosts.
+		if _, err := tier.Release(beforeInvitations); err != nil {
+			fmt.Fprintln(os.Stderr, err) // only the story that needs it fails
+		}
 		code, err := enter()
 		if err != nil {
 			why = err.Error()
