@@ -10,7 +10,7 @@ import (
 	"weir/bench/tier"
 )
 
-// longestSuite takes half an hour. A release keeps a verdict for each of its stories, so that an
+// longestSuite takes up to an hour. A release keeps a verdict for each of its stories, so that an
 // interruption or a fix to one story does not repeat all of them.
 const longestSuite = "bench/tier/e2e"
 

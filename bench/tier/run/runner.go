@@ -84,7 +84,11 @@ func (r *runner) tiers(tiers []tier.Name, tests set) {
 }
 
 func (r *runner) stories(s suite, tests set) {
-	r.run(call{flags: []string{"-parallel", fmt.Sprint(s.parallel)}}, tests)
+	flags := []string{"-parallel", fmt.Sprint(s.parallel)}
+	if s.dir == longestSuite {
+		flags = append(flags, "-timeout=2h")
+	}
+	r.run(call{flags: flags}, tests)
 }
 
 // whole runs tests under the race detector, then without it those that ask for that, then the

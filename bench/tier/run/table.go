@@ -1,6 +1,7 @@
 package main
 
 import (
+	"runtime"
 	"slices"
 	"strings"
 
@@ -190,7 +191,8 @@ func isSmoke(t test) bool { return t.dir == "bench/tier/e2e" && strings.HasPrefi
 
 // suites run in this order: those that need a long build come last.
 var suites = []suite{
-	{"bench/tier/e2e", 3}, {"bench/load/lines", 3}, {"bench/tier/hosts", 4}, {"bench/tier/trial", 4}, {"bench/tier/kodi", 1}, {"bench/tier/devices", 1}, {"bench/tier/manual", 8}, {"bench/load/growth", 1}, {"bench/tier/install", 6}, {"bench/tier/kubernetes", 2},
+	{"bench/tier/e2e", min(3, runtime.GOMAXPROCS(0))}, // a story with a browser and an encoder takes a core
+	{"bench/load/lines", 3}, {"bench/tier/hosts", 4}, {"bench/tier/trial", 4}, {"bench/tier/kodi", 1}, {"bench/tier/devices", 1}, {"bench/tier/manual", 8}, {"bench/load/growth", 1}, {"bench/tier/install", 6}, {"bench/tier/kubernetes", 2},
 }
 
 func isSuite(dir string) bool {
