@@ -204,11 +204,7 @@ func cachesOfEdges(t *testing.T, n *served.Node) map[string]string {
 	varnish := func(dir string, change ...string) string {
 		return recipe(t, dir, "varnish-edge.vcl", append(change, `"192.0.2.20"`, `"`+host+`"`, `"8090"`, `"`+port+`"`)...)
 	}
-	add("nginx", func(dir, listen string) {
-		// A worker takes the cache's lock after its miss, and does not look again. So it fetches a
-		// segment once more if another worker has stored that in between.
-		runNginx(t, dir, listen, "nginx-edge.conf", "192.0.2.20:8090", edge, "worker_processes auto;", "worker_processes 1;")
-	})
+	add("nginx", func(dir, listen string) { runNginx(t, dir, listen, "nginx-edge.conf", "192.0.2.20:8090", edge) })
 	add("varnish", func(dir, listen string) { runVarnish(t, dir, listen, varnish(dir)) })
 	add("plain nginx", func(dir, listen string) {
 		runNginx(t, dir, listen, "nginx-edge.conf", "192.0.2.20:8090", edge, "set $weir_cache ask;", `set $weir_cache "";`,
