@@ -94,6 +94,8 @@ func watchFromAnEdge(t *testing.T, h *house, p *chromium.Page) {
 	p.Shows("log in to watch")
 	p.Click("Log in")
 	p.Holds(`document.activeElement.name === 'name'`)
+	// The field takes the focus once more after the dialog's first frame.
+	p.Holds(`new Promise((done) => requestAnimationFrame(() => setTimeout(done, 0, true)))`)
 	p.Keys(kb.Tab + kb.Tab + "wrong" + kb.Enter)
 	p.ShowsIn("dialog .field", "not an admin token")
 	p.Holds(`document.activeElement.value === 'wrong'`)
