@@ -90,6 +90,8 @@ type Options struct {
 	Self   func() Node             // describes this node; called again after [Fleet.Refresh]
 	Added  func() cowmap.Map[Want] // the channels that the API added, as Records has them now; likewise
 	Origin Origin                  // nil: the node only encodes
+	// OnAir reports whether Origin lists a recent whole segment of a channel. nil: no stop waits for that.
+	OnAir func(channel string) bool
 	// Requires reports whether a channel needs an ability that some node lacks: see [Node.Unable]. It must not
 	// block, and is called again after [Fleet.Refresh]. nil: no channel needs any.
 	Requires func(channel, ability string) bool
@@ -172,6 +174,9 @@ func New(o Options) *Fleet {
 	f.Offer(placements, web.HandlerFunc(f.tell))
 	if o.Origin != nil {
 		f.host = newHost(&f.o)
+	}
+	if o.OnAir != nil {
+		f.Offer(airings, forChannels(f.awaitOnAir))
 	}
 	f.known = facts{pulse: &pulse{}, nodes: follow[Node](f, kindNode), drained: follow[bool](f, kindDrained), requires: o.Requires}
 	onChanges(f, kindPlacement, func(changes map[string]*stored[Placement]) { f.known.placed = f.known.placed.With(changes) })

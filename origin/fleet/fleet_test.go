@@ -63,6 +63,7 @@ type node struct {
 	cut     atomic.Bool  // from the database
 	frozen  atomic.Bool  // it responds to no other node
 	slow    atomic.Bool  // it responds to viewers after 2 s
+	silent  atomic.Bool  // its channels have no segments
 	noted   atomic.Int64 // bytes of the leases' notes that it has written or read
 	kill    func()
 	viewers web.Handler
@@ -178,6 +179,9 @@ func (w *world) start(address string, offer fleet.Node, onDisk ...string) *node 
 		o.Origin, offer.Channels = n, 1000
 	}
 	o.ReturnAfter, o.Requires = w.returnAfter, w.requires
+	if o.Origin != nil && offer.Version != earlierRelease {
+		o.OnAir = func(channel string) bool { return n.Runs(channel) && !n.silent.Load() }
+	}
 	n.Fleet = fleet.New(o)
 	if offer.Version != earlierRelease {
 		n.OfferInputs(n)

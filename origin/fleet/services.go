@@ -31,6 +31,7 @@ const (
 	placements Service = "placements" // for a node that does not reach the database
 	shares     Service = "shares"     // which inputs another node may read too
 	preloads   Service = "preloads"   // opens the inputs of channels that are about to come
+	airings    Service = "airings"    // waits until channels that have come are on air
 	ping       Service = "ping"
 )
 

@@ -110,6 +110,33 @@ func TestAPlannedMoveStallsNoSteadyViewer(t *testing.T) {
 	})
 }
 
+// The next origin lists the last segment of a stopped one only with its own first, for which a slow provider makes it wait.
+func TestAStoppedOriginServesItsLastSegmentAfterASlowMove(t *testing.T) {
+	story(t)
+	f := newFleet(t)
+	var admitsAt atomic.Int64
+	input := f.provider(func(r *http.Request) bool {
+		return backoff.Sleep(r.Context(), time.Until(time.UnixMilli(admitsAt.Load())))
+	})
+	first := f.join("origin", "o1", "", "")
+	f.awaitNodes(1)
+	f.add(first, "news", map[string]any{"input": input})
+	f.join("origin", "o2", "", "")
+	f.awaitNodes(2)
+	f.startEdge()
+	f.edge.awaitLive("news", time.Now().Add(8*time.Second))
+	var viewers []func() bench.Report
+	for _, file := range []string{"steady.m3u8", "steady.mpd", "ts.m3u8"} {
+		viewers = append(viewers, f.watchFile(file, true, "news"))
+	}
+	admitsAt.Store(time.Now().Add(8 * time.Second).UnixMilli())
+	first.stopped()
+	f.edge.awaitLive("news", time.Now().Add(6*time.Second))
+	for _, stop := range viewers {
+		f.sawNoError(stop())
+	}
+}
+
 // A provider refuses further connections. The channel stays on air where it is, and moves once the provider admits them.
 func TestAChannelMovesOnlyToANodeThatReadsItsInput(t *testing.T) {
 	story(t)

@@ -50,6 +50,7 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 	options.ReturnAfter = cfg.ReturnAfter
 	if l.Origin != nil {
 		options.Origin = l.Movable()
+		options.OnAir = l.OnAir
 	}
 	l.Fleet = fleet.New(options)
 	n.shareHealth(l.Fleet, options.Name)
@@ -70,18 +71,19 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 // leaveWithin is how long the database may delay a stop.
 const leaveWithin = 1500 * time.Millisecond
 
-// lastSegmentsFor is how long an origin serves on after a handover. Only it has its last segments, and edges request
-// those when the next origin lists them.
+// lastSegmentsFor is how long an origin serves on once the next origins list its last segments, so that edges fetch them.
 const lastSegmentsFor = 5 * time.Second
 
 // leaveFleet hands the channels of a node that stops over to others.
 func leaveFleet(ctx context.Context, f *fleet.Fleet) {
 	f.PrepareToLeave(ctx)
 	had := f.Published()
+	onAir := f.OnAir()
 	leaving, cancel := context.WithTimeout(ctx, leaveWithin)
 	defer cancel()
 	f.Leave(leaving)
 	if f.Published() < had {
+		f.AwaitSuccessors(ctx, onAir)
 		backoff.Sleep(ctx, lastSegmentsFor)
 	}
 }

@@ -7,7 +7,7 @@
 # Encoders may push to any of the ports 8081, 8181 and 8281. Paths start at docker-compose.yml.
 
 x-origin: &origin
-  stop_grace_period: 30s
+  stop_grace_period: 40s
   depends_on: [postgres]
   secrets: [publishers, pull.key, admin.token, database.url]
 

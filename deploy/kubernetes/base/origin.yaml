@@ -17,7 +17,7 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: weir, app.kubernetes.io/component: origin}
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 40
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:

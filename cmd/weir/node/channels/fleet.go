@@ -13,6 +13,7 @@ import (
 	"weir/cmd/weir/config"
 	"weir/encoder/ladder"
 	"weir/internal/cowmap"
+	"weir/internal/seam"
 	"weir/origin"
 	"weir/origin/fleet"
 )
@@ -165,4 +166,16 @@ func (m movable) RunningChannels() []string { return m.lineup.Origin.RunningChan
 func (m movable) Idle(channel string) bool {
 	s, err := m.lineup.Origin.Stream(channel)
 	return errors.Is(err, origin.ErrNoChannel) || s.State == origin.StateLive && time.Since(s.LastPush) > time.Hour+m.lineup.Settings(channel).DVR
+}
+
+// OnAir is for [fleet.Options.OnAir]. Recent segments are those that the channel's next origin would list too.
+func (l *Lineup) OnAir(channel string) bool {
+	s, err := l.Origin.Stream(channel)
+	if err != nil || s.Ended {
+		return false
+	}
+	return slices.ContainsFunc(s.Renditions, func(r origin.RenditionInfo) bool {
+		listed := r.Last + 1 - r.First
+		return listed > 0 && !r.Dead && time.Since(r.LastPublished) < seam.MaxHole
+	})
 }
