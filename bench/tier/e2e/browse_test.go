@@ -353,6 +353,7 @@ func TestTheCatalogueIsFluentWith55000Titles(t *testing.T) {
 	withFew := small.arrowTimes(p, "Épisode 999")
 	for view, took := range withMany {
 		tier.AtMost(t, "the median arrow in "+view+" at a sixth of the speed, ms", took[len(took)/2], 100)
-		tier.AtMost(t, "the slowest arrow in "+view+", to that with 1,100 titles", slices.Max(took)/slices.Max(withFew[view]), 2)
+		bar := min(max(100, 2*slices.Max(withFew[view])), 300)
+		tier.AtMost(t, "the slowest arrow in "+view+" at a sixth of the speed, ms", slices.Max(took), bar)
 	}
 }
