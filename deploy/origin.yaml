@@ -799,6 +799,6 @@ drain:
   # for. (live)
   delay: 1s
   # How long requests in flight may take after the delay. Let your supervisor wait for
-  # delay + timeout + 8s before it kills weir. By default Docker waits 10 s,
-  # Kubernetes 30 s and systemd 90 s. See docs/reference/nodes.md. (live)
+  # delay + timeout + 8s before it kills weir, and 20s more in a fleet. By default Docker
+  # waits 10 s, Kubernetes 30 s and systemd 90 s. See docs/reference/nodes.md. (live)
   timeout: 7s

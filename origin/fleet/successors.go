@@ -36,7 +36,7 @@ func (f *Fleet) AwaitSuccessors(ctx context.Context, channels []string) {
 	}
 	for channel, err := range f.callPlaces(ctx, airings, moved, successorsWithin+2*checkOnAirEvery) {
 		if err != nil {
-			f.o.Log.Warn("stopping: a channel's next origin has not continued it, so viewers may miss its last segment", "channel", channel, "error", err)
+			f.faults.Any("successor").Warn(f.o.Log, "stopping: a channel's next origin has not continued it, so viewers may miss its last segment", "channel", channel, "error", err)
 		}
 	}
 }
