@@ -229,6 +229,10 @@ var patient = []string{"bench/tier/sim", "cache", "edge", "origin/catalog", "ori
 // punctual are the packages below those that also test in real time, and so keep the usual priority.
 var punctual = []string{"edge/acme", "edge/census", "edge/cluster", "edge/hooks", "edge/keys", "edge/members", "edge/purge"}
 
+// unpooled are the packages that a release runs one at a time, like stories. Beside other packages, their nodes miss
+// deadlines, and their transcoding jobs get no processor time, since those have the lowest priority.
+var unpooled = []string{"cmd/weir/demo", "cmd/weir/node"}
+
 func isPatient(t test) bool { return within(t.dir, patient) && !within(t.dir, punctual) }
 
 func within(dir string, roots []string) bool {

@@ -31,12 +31,12 @@ import (
 
 const tv = "tv.example.com"
 
-// The cases run at once, whatever -parallel says: they mostly wait.
+// Ten edges need all processors under the race detector. The other cases mostly wait, and so run at once, whatever -parallel says.
 func TestACME(t *testing.T) {
 	tier.Long(t)
+	t.Run("TenEdgesPlaceOneOrder", acmeTenEdgesPlaceOneOrder)
 	var all sync.WaitGroup
 	for name, f := range map[string]func(*testing.T){
-		"TenEdgesPlaceOneOrder":        acmeTenEdgesPlaceOneOrder,
 		"AnotherEdgeTakesOverTheOrder": acmeAnotherEdgeTakesOverTheOrder,
 		"RenewalWaitsForTheCA":         acmeRenewalWaitsForTheCA,
 		"EdgeStartsWithoutTheCA":       acmeEdgeStartsWithoutTheCA,
