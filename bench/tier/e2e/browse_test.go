@@ -292,43 +292,10 @@ origin: {channels: {c1: {title: Channel 1}, c2: {title: Channel 2}}}
 const timeKeys = `(window.took = [], !void addEventListener('keydown', (key) =>
 	requestAnimationFrame(() => setTimeout(() => took.push(performance.now() - key.timeStamp))), true))`
 
-// pressTimes presses keys in a page that has [timeKeys], and returns their milliseconds in rising order.
-func pressTimes(t *testing.T, p *chromium.Page, keys string) []float64 {
-	for i, key := range []rune(keys) {
-		p.Keys(string(key))
-		p.Holds(fmt.Sprintf(`took.length > %d && new Promise((done) => setTimeout(done, 200, true))`, i))
-	}
-	took := chromium.Await[[]float64](p, `took.splice(0)`)
-	t.Logf("keys took %.0f ms", took)
-	slices.Sort(took)
-	return took
-}
-
-// arrowTimes returns the [pressTimes] of arrows in each view, with the browser at a sixth of its speed.
-func (s *service) arrowTimes(p *chromium.Page, newestVideo string) map[string][]float64 {
-	s.must(chromedp.Call(p.Tab, emulation.SetCPUThrottlingRate, emulation.SetCPUThrottlingRateParams{Rate: 6}))
-	times := map[string][]float64{}
-	for _, view := range []struct {
-		name, shows string
-		rows        int
-	}{{"Home", newestVideo, 3}, {"Live TV", "Channel 9", 12}, {"Guide", "Show 5.2", 16}, {"Movies", newestVideo, 12}} {
-		p.Holds(fmt.Sprintf(`!void [...document.querySelectorAll('nav a')].find((a) => a.innerText === %q).focus()`, view.name))
-		p.Keys(kb.Enter)
-		p.Shows(view.shows)
-		p.Holds(`new Promise((done) => requestIdleCallback(() => done(true)))`)
-		p.Holds(`took.splice(0).length`)
-		keys := strings.Repeat(kb.ArrowDown, view.rows) + strings.Repeat(kb.ArrowRight, 8)
-		times[view.name] = pressTimes(s.t, p, keys)
-		p.Holds(`scrollY > 0 && document.activeElement.matches('.card, .epg-slot')`)
-	}
-	return times
-}
-
 // A large service opens with few bytes, and a slow television follows its remote control.
 func TestTheCatalogueIsFluentWith55000Titles(t *testing.T) {
 	story(t, tier.Players, tier.Timing)
 	s := startListed(t, 5000, 50_000)
-	small := startListed(t, 100, 1000)
 	p := chromium.Visit(t, "about:blank")
 	p.Do(chromedp.EmulateViewport(1920, 1080))
 	p.Go(s.link)
@@ -340,20 +307,31 @@ func TestTheCatalogueIsFluentWith55000Titles(t *testing.T) {
 	}
 
 	p.Holds(timeKeys)
+	slowest := func(keys string) float64 {
+		for i, key := range []rune(keys) {
+			p.Keys(string(key))
+			p.Holds(fmt.Sprintf(`took.length > %d && new Promise((done) => setTimeout(done, 200, true))`, i))
+		}
+		took := chromium.Await[[]float64](p, `took.splice(0)`)
+		t.Logf("keys took %.0f ms", took)
+		return slices.Max(took)
+	}
 	p.Click("Search")
-	tier.AtMost(t, "a key in the search, ms", slices.Max(pressTimes(t, p, "episode 49998")), 100)
+	tier.AtMost(t, "a key in the search, ms", slowest("episode 49998"), 100)
 	p.Shows("Épisode 49998")
-	withMany := s.arrowTimes(p, "Épisode 49999")
 
-	// The slowest press depends on the machine, so a small catalogue sets its bar.
-	p.Go(small.link)
-	p.Shows("Show 1.", "Épisode 999")
-	p.Holds(timeKeys)
-	p.Click("Search")
-	withFew := small.arrowTimes(p, "Épisode 999")
-	for view, took := range withMany {
-		tier.AtMost(t, "the median arrow in "+view+" at a sixth of the speed, ms", took[len(took)/2], 100)
-		bar := min(max(100, 2*slices.Max(withFew[view])), 300)
-		tier.AtMost(t, "the slowest arrow in "+view+" at a sixth of the speed, ms", slices.Max(took), bar)
+	s.must(chromedp.Call(p.Tab, emulation.SetCPUThrottlingRate, emulation.SetCPUThrottlingRateParams{Rate: 6}))
+	for _, view := range []struct {
+		name, shows string
+		rows        int
+	}{{"Home", "Épisode 49999", 3}, {"Live TV", "Channel 9", 12}, {"Guide", "Show 5.2", 16}, {"Movies", "Épisode 49999", 12}} {
+		p.Holds(fmt.Sprintf(`!void [...document.querySelectorAll('nav a')].find((a) => a.innerText === %q).focus()`, view.name))
+		p.Keys(kb.Enter)
+		p.Shows(view.shows)
+		p.Holds(`new Promise((done) => requestIdleCallback(() => done(true)))`)
+		p.Holds(`took.splice(0).length`)
+		keys := strings.Repeat(kb.ArrowDown, view.rows) + strings.Repeat(kb.ArrowRight, 8)
+		tier.AtMost(t, "an arrow in "+view.name+" at a sixth of the speed, ms", slowest(keys), 100)
+		p.Holds(`scrollY > 0 && document.activeElement.matches('.card, .epg-slot')`)
 	}
 }
