@@ -65,8 +65,11 @@ func (r *runner) tierParts() (parts []part) {
 		tests := r.all.of(dir)
 		c := call{nice: isPatient(tests[0])}
 		p := part{row: "packages", item: dir, phase: pooled, dir: dir}
-		if c.nice {
+		switch {
+		case c.nice:
 			p.phase = background
+		case isUnpooled(tests[0]):
+			p.phase = story
 		}
 		p.run = r.separately(tests, func(own *runner, tests set) { own.whole(c, tests) })
 		parts = append(parts, p)

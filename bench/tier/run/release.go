@@ -9,7 +9,6 @@ import (
 	"os"
 	"regexp"
 	"runtime"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -34,7 +33,7 @@ func release(ctx context.Context, out io.Writer, parts []part, chosen *regexp.Re
 		var running errgroup.Group
 		running.SetLimit(atOnce)
 		for _, p := range c.parts {
-			if scheduled(p) == when && chosen.MatchString(p.String()) {
+			if p.phase == when && chosen.MatchString(p.String()) {
 				running.Go(func() error { return c.try(ctx, p) })
 			}
 		}
@@ -50,14 +49,6 @@ func release(ctx context.Context, out io.Writer, parts []part, chosen *regexp.Re
 	errs = append(errs, inPhase(alone, 1))
 	errs = append(errs, c.summarize(out))
 	return errors.Join(errs...)
-}
-
-// scheduled returns the phase in which a part runs.
-func scheduled(p part) phase {
-	if p.phase == pooled && slices.Contains(unpooled, p.dir) {
-		return story
-	}
-	return p.phase
 }
 
 func newCandidate(out io.Writer, parts []part) (*candidate, error) {

@@ -78,7 +78,10 @@ func (r *runner) tiers(tiers []tier.Name, tests set) {
 		}
 	}
 	r.report.step("packages")
-	r.whole(call{flags: []string{"-p", twiceTheCores()}}, packages.where(func(t test) bool { return !isPatient(t) }))
+	for _, dir := range unpooled {
+		r.whole(call{}, packages.of(dir))
+	}
+	r.whole(call{flags: []string{"-p", twiceTheCores()}}, packages.where(func(t test) bool { return !isPatient(t) && !isUnpooled(t) }))
 	beside.Wait()
 	r.report.expect(tests)
 }

@@ -229,9 +229,11 @@ var patient = []string{"bench/tier/sim", "cache", "edge", "origin/catalog", "ori
 // punctual are the packages below those that also test in real time, and so keep the usual priority.
 var punctual = []string{"edge/acme", "edge/census", "edge/cluster", "edge/hooks", "edge/keys", "edge/members", "edge/purge"}
 
-// unpooled are the packages that a release runs one at a time, like stories. Beside other packages, their nodes miss
+// unpooled are the packages that run one at a time, like stories. Beside other packages, their nodes miss
 // deadlines, and their transcoding jobs get no processor time, since those have the lowest priority.
 var unpooled = []string{"cmd/weir/demo", "cmd/weir/node"}
+
+func isUnpooled(t test) bool { return slices.Contains(unpooled, t.dir) }
 
 func isPatient(t test) bool { return within(t.dir, patient) && !within(t.dir, punctual) }
 
