@@ -218,6 +218,22 @@ func TestLL22AndLL26DeltaUpdatesAreKeptApartThroughAnEdge(t *testing.T) {
 	})
 }
 
+// Viewers whose line was down lack what the newest delta update skips. They share one whole playlist.
+func TestViewersWhoAreFarBehindGetTheWholePlaylist(t *testing.T) {
+	onAir(t, func(t *testing.T, w *tower, e *Edge) {
+		get(t, e, "/v/index.m3u8")
+		delta, whole := parks(t, e, up(20, 2)+"&_HLS_skip=YES"), parks(t, e, up(20, 2))
+		w.air()
+		delta.got(200)
+		whole.got(200)
+		w.count("")
+		for msn := range 16 {
+			says(t, e, up(msn, 1)+"&_HLS_skip=YES", 200, w.text(false))
+		}
+		want(t, "asked", w.count(""), 0)
+	})
+}
+
 func TestLL32LifetimesThroughAnEdge(t *testing.T) {
 	onAir(t, func(t *testing.T, w *tower, e *Edge) {
 		l := parks(t, e, up(20, 2))

@@ -75,8 +75,8 @@ func (s *stage) part() {
 	s.r.AppendParts([]live.Part{{Duration: s.r.Rule().Part, From: 100 * n, To: 100*n + 100, Independent: n == 0}}, false, time.Now())
 }
 
-// whole makes the open segment a whole one.
-func (s *stage) whole() { s.r.AppendParts(nil, true, time.Now()) }
+// whole makes the open segment a whole one. It counts as listed a while ago, so that delta updates may skip it.
+func (s *stage) whole() { s.r.AppendParts(nil, true, time.Now().Add(-7*time.Second)) }
 
 // publish publishes one more part.
 func (s *stage) publish() {

@@ -20,6 +20,16 @@ type Directives struct {
 // None reports whether there are no directives.
 func (d Directives) None() bool { return d.MSN < 0 && d.Part < 0 && d.Skip == "" }
 
+// alwaysListed is how many segments each delta update lists. Four last at most six target durations.
+const alwaysListed = 4
+
+// NeedsWhole reports whether the player requests a delta update, but is so far behind that it may lack the skipped
+// segments. next is the number after the playlist's last segment. video.js makes such a request after an outage of its
+// network, and stops for good unless it receives the whole playlist.
+func (d Directives) NeedsWhole(next uint64) bool {
+	return d.Skip != "" && d.MSN >= 0 && uint64(d.MSN)+alwaysListed < next
+}
+
 // ParseDirectives reads the directives in a raw query and ignores everything else. An error is the
 // client's and calls for a 400: a part without a segment (6.2.5.2), an invalid or absurd number, a
 // directive given twice, a skip that is neither YES nor v2. Unknown names that begin with _HLS_ are

@@ -74,9 +74,11 @@ func (s Slice) All() iter.Seq[Segment] { return slices.Values(s) }
 type Live struct {
 	Waits      bool          // requests can wait for the next segment or part
 	Updates    bool          // players can request only what has changed
+	Unseen     time.Duration // of the newest segments, which such players may not know yet
 	Published  time.Time     // when the listing was
 	Depth      time.Duration // that the window has when it is full
 	Lead       time.Duration // by which the dates of the newest segments were ahead of the clock when they arrived
+	Lost       time.Duration // by which Lead has fallen lately, because the source was slower than real time
 	PartTarget time.Duration
 	Parts      [][]Part // of the last segments, as many as are still played by parts
 	Open       *Segment // follows the last, and has only OpenParts yet; nil: none does

@@ -63,6 +63,45 @@ func TestPlainHLSPlaysAcrossAReconnect(t *testing.T) {
 	}, reconnect)
 }
 
+// A publisher is away for longer than a delta update reaches back. weir then lists all of the fill at once.
+func TestAChannelPlaysAfterALongOutage(t *testing.T) {
+	s := newStation(t, "news: {input: [publish]}")
+	publisher := tier.Launch(t, s.publisher(first, "news"))
+	s.awaitWindow("news")
+	reconnect := func() {
+		publisher.Kill()
+		time.Sleep(18 * time.Second)
+		tier.Launch(t, s.publisher(second, "news"))
+	}
+	watch(t, table, func(v *viewer) {
+		v.open(s.url(v.t, title{channel: "news"}, v.device))
+		v.sees(first, "the publisher")
+		v.awaitEvent()
+		v.await("the publisher after the outage", func(r record) bool { return r.untilItPlays(second) != nil })
+	}, reconnect)
+}
+
+// A publisher manages only half of real time for a while, and so loses more than a window. Players that compute the live
+// edge from their clock stall meanwhile, and then go on.
+func TestDASHPlaysAfterItsPublisherWasSlow(t *testing.T) {
+	const from, lost = 35, 40 // seconds of the source
+	s := newStation(t, "news: {input: [publish]}")
+	pace := fmt.Sprintf("setpts='(T+clip(T-%d,0,%d))/TB',realtime,setpts=N/25/TB", from, lost)
+	tier.Launch(t, s.publisher(first, "news", "-vf", pace))
+	recovered := time.Now().Add((from + 2*lost) * time.Second)
+	s.awaitWindow("news")
+	onDASH := slices.DeleteFunc(slices.Clone(table), func(d device) bool { return d.file != dash })
+	watch(t, onDASH, func(v *viewer) {
+		v.open(s.url(v.t, title{channel: "news"}, v.device))
+		v.sees(first, "the publisher")
+		v.awaitEvent()
+		v.await("the publisher at its full pace", func(r record) bool {
+			i := slices.IndexFunc(r, func(m moment) bool { return m.seen.second >= from+lost })
+			return i >= 0 && r[i:].untilItPlays(first) != nil
+		})
+	}, func() { time.Sleep(time.Until(recovered)) })
+}
+
 // A channel airs two videos by turns. Viewers join in either, and see the next two programmes from their beginning.
 func TestAScheduleRunsIntoItsNextProgrammes(t *testing.T) {
 	s := newStation(t, "")

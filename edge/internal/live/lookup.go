@@ -66,7 +66,8 @@ func (a *Stage) tracksVersions() bool { return a.Playlists != nil && !a.opts.Que
 
 // lookupVersion finds a cached version that is as new as d asks for. Requests without directives,
 // and those for a version that has left the window, may get any version; downstream caches may then
-// keep it only as long as a playlist without directives.
+// keep it only as long as a playlist without directives. If the viewer is too far behind for a
+// delta update, q becomes a request for the whole playlist.
 func (a *Stage) lookupVersion(q *request.Target, d playlist.Directives) (*cache.Object, bool) {
 	s := a.versions.slot(q.Path).Load()
 	if s == nil || s.id != q.Path {
@@ -75,6 +76,10 @@ func (a *Stage) lookupVersion(q *request.Target, d playlist.Directives) (*cache.
 	plain := d.MSN < 0
 	if plain && s.newerReported() {
 		return nil, false
+	}
+	if d.NeedsWhole(s.kinds[deltaKind(d.Skip)][0].reach.Next) {
+		d.Skip = ""
+		q.SetDirectives(d)
 	}
 	now := q.Time()
 	of := &s.kinds[deltaKind(d.Skip)]

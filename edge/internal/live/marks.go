@@ -66,9 +66,9 @@ func (a *Stage) ReadPeerMark(req *web.Request, q *request.Target) {
 			a.recordPeerMark(a.rendition(q.Key), m, node)
 		}
 		if by := a.opts.Stitcher.Excess(q.Path, m.Publishing); by > 0 && q.Blocking && !a.opts.QueryAll && q.Directives.MSN >= max(by, int64(m.Next)) {
-			q.Directives.MSN -= by
-			q.Query = q.Directives.Canonical()
-			q.Key = request.Key(q.Path, q.Query)
+			d := q.Directives
+			d.MSN -= by
+			q.SetDirectives(d)
 		}
 	}
 }

@@ -135,3 +135,10 @@ func (r *Target) TokenPath() string {
 	plain, _ := web.PlainPath(r.Path) // "" matches no token
 	return plain
 }
+
+// SetDirectives replaces those of a blocking request, and with them its query and its key.
+func (r *Target) SetDirectives(d playlist.Directives) {
+	r.Directives = d
+	r.Query = d.Canonical()
+	r.Key = Key(r.Path, r.Query)
+}

@@ -85,7 +85,9 @@ func (c *Playlist) keyFrames() (*media.Listing, media.Caching, error) {
 
 // steadyListing returns the whole segments of a version, as the model has them.
 func (c *Playlist) steadyListing(s *Version) *media.Listing {
-	live := &media.Live{Waits: s.blocksForSegments(), Updates: true, Published: s.made, Depth: s.Depth, Lead: s.lead(), Removed: daterange.IDs(s.removed)}
+	lead, _ := s.lead()
+	live := &media.Live{Waits: s.blocksForSegments(), Updates: true, Unseen: s.unseen(), Published: s.made, Depth: s.Depth,
+		Lead: lead, Lost: s.slip.lost, Removed: daterange.IDs(s.removed)}
 	return &media.Listing{Track: c.name, Segments: window(s.Window), Events: daterange.Events(s.Ranges), Target: s.TargetDuration(),
 		BitRate: s.BitRate, Independent: s.Independent, Ended: s.Ended, Publishing: s.Epoch, Live: live, Runs: runs{s, c.group}}
 }

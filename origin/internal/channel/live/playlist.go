@@ -257,6 +257,7 @@ func (c *Playlist) prepare(s *Version) {
 	}
 	c.removed = daterange.RemovedLately(c.removed, c.Latest().Ranges, s.Ranges, s.made, hls.SkipUntil*s.TargetDuration())
 	s.removed, s.lives = c.removed, s.livesOf()
+	s.slip = c.Latest().slip.after(s)
 }
 
 // park waits for g, but no longer than a request may: then it returns 503. held is for how long it

@@ -40,7 +40,7 @@ func (r *Rendition) Past() dvr.Rendition {
 		Name: r.Name, Epoch: s.Epoch, Window: r.Window, Depth: r.DVR, Index: r.Index,
 		Live: dvr.Live{
 			Media: s, Revision: s.Revision(), First: max(first, r.Oldest.Load()), // what left memory since is in the index, or gone
-			Edge: s.Edge, Target: s.Target, Independent: s.Independent, Over: s.Over,
+			Edge: s.Edge, Target: s.Target, Independent: s.Independent, Over: s.Over, Unseen: s.unseen(),
 		},
 	}
 }

@@ -47,17 +47,3 @@ func (r runs) Former() (all [][]media.Run) {
 	}
 	return all
 }
-
-// leadOf is how many segments tell the lead of the dates. One that was late by chance does not count.
-const leadOf = 4
-
-// lead returns [media.Live.Lead].
-func (s *Version) lead() (lead time.Duration) {
-	known := false
-	for _, seg := range s.Window[max(0, len(s.Window)-leadOf):] {
-		if by := seg.Date.Add(seg.Duration).Sub(seg.Listed); seg.Upload != nil && seg.Timeline == s.lastListed().Timeline && (!known || by > lead) {
-			lead, known = by, true
-		}
-	}
-	return lead
-}

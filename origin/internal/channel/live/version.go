@@ -56,6 +56,7 @@ type Version struct {
 	Began       media.Began // of the first segment listed
 	Before      *Before     // nil: MPDs list nothing of a former origin
 	made        time.Time
+	slip        slip
 	revision    uint64              // see Revision
 	Ranges      []daterange.Range   // that are listed; to Publish: all of the channel
 	removed     []daterange.Removed // that were listed until lately

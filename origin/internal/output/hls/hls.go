@@ -6,7 +6,7 @@
 // follows. An I-frame playlist has the numbers of the playlist beside it, and a frame lasts until the next segment's.
 //
 // PART-HOLD-BACK is three parts and HOLD-BACK three target durations. Delta updates skip what is older than six, unless
-// it has a discontinuity.
+// it has a discontinuity or was only just listed.
 //
 // The steady form of a channel has playlists of its own, which name the same segments and no parts. They keep blocking
 // reload, by which edges follow them.
@@ -75,7 +75,7 @@ func Serve(ctx context.Context, req *web.Request, sel media.Selection, rendering
 		}
 		b, ok := l.Segments.(Blocks)
 		if !ok {
-			return render(l, d.Skip, renderings).Response(req, caching.Life), caching, nil
+			return render(l, d, renderings).Response(req, caching.Life), caching, nil
 		}
 		if text := b.Playlist(l, web.AcceptsGzip(&req.Header), d.Skip != "" && !l.Ended); text != nil {
 			return text.Response(req, caching.Life), caching, nil
@@ -90,7 +90,7 @@ func ServeIFrames(_ context.Context, req *web.Request, sel media.Selection, rend
 	if err != nil {
 		return nil, caching, err
 	}
-	return render(l, "", renderings).Response(req, caching.Life), caching, nil
+	return render(l, playlist.Directives{}, renderings).Response(req, caching.Life), caching, nil
 }
 
 // forms are the playlists of one listing.
@@ -100,9 +100,10 @@ type forms struct {
 }
 
 // render returns the playlist of a listing in the form that _HLS_skip requests.
-func render(l *media.Listing, skip string, renderings response.Counter) *response.Playlist {
+func render(l *media.Listing, d playlist.Directives, renderings response.Counter) *response.Playlist {
 	f := media.Once(&l.Memo, Index, func() *forms { return &forms{whole: Media(l)} })
-	if skip != "YES" && skip != "v2" {
+	skip := d.Skip
+	if skip != "YES" && skip != "v2" || d.NeedsWhole(f.whole.Next()) {
 		skip = ""
 	}
 	return media.Once(&f.texts, skip, func() *response.Playlist {
@@ -110,7 +111,7 @@ func render(l *media.Listing, skip string, renderings response.Counter) *respons
 		if skip != "" {
 			m = delta(l, m, skip == "v2")
 			if m == nil {
-				return render(l, "", renderings)
+				return render(l, playlist.Directives{}, renderings)
 			}
 		}
 		renderings.Inc()

@@ -173,6 +173,9 @@ func parts(list []media.Part) []playlist.Part {
 //
 // Discontinuities are never skipped, though they may be. hls.js up to 1.5.18 counts them anew with each update, so
 // that what it plays seems to be of another timeline each time, and 1.6.2 stops with a fatal error (hls.js 6949, 7282).
+//
+// Nor are segments that were only just listed, of which a fill brings many at once. video.js stops for good at a skipped
+// segment that it does not know.
 func delta(l *media.Listing, m *playlist.Media, ranges bool) *playlist.Media {
 	// In an update hls.js 1.7.4 overlooks a discontinuity before the open segment. If it overlooks that of the video
 	// and sees that of the audio, it loads no audio until the segment is complete. So it gets the whole playlist.
@@ -185,7 +188,7 @@ func delta(l *media.Listing, m *playlist.Media, ranges bool) *playlist.Media {
 	old := func(id string) bool {
 		return slices.ContainsFunc(l.Events, func(e media.Event) bool { return e.ID == id && e.Changed.Before(since) })
 	}
-	d, ok := m.Delta(m.Control.CanSkipUntil, ranges, old, l.Live.Removed)
+	d, ok := m.Delta(max(m.Control.CanSkipUntil, l.Live.Unseen), ranges, old, l.Live.Removed)
 	if !ok || slices.ContainsFunc(m.Segments[:d.Skip.Segments], func(s playlist.Segment) bool { return s.Discontinuity }) {
 		return nil
 	}

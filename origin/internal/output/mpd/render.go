@@ -79,7 +79,7 @@ func (d *document) renderPeriods(dvb bool) (text []byte, lists bool) {
 		w.date("availabilityStartTime", zero).date("publishTime", d.published())
 	}
 	if !d.ended && lead.Live != nil {
-		w.duration("timeShiftBufferDepth", lead.depth())
+		w.duration("timeShiftBufferDepth", lead.depth()+lead.slack())
 	}
 	if !d.ended && dvb {
 		w.duration("maxSegmentDuration", d.longest())
@@ -94,8 +94,12 @@ func (d *document) renderPeriods(dvb bool) (text []byte, lists bool) {
 	return w.b, body.lists
 }
 
-// depth returns the timeShiftBufferDepth of a live track. It is that of a full window, since DVB forbids it to change.
+// depth returns that of a live track's full window. DVB forbids timeShiftBufferDepth to change as the window fills.
 func (t *track) depth() time.Duration { return max(t.Live.Depth, (delaySegments+2)*t.Target) }
+
+// slack returns what is added to the depth for the time that a slow source has lost. Shaka keeps the clock with which it
+// started, and would take even the newest segment for expired. It counts in whole depths, so that it rarely changes.
+func (t *track) slack() time.Duration { return t.Live.Lost.Round(t.depth()) }
 
 // usual returns the median duration of the newest segments, in whole seconds.
 func (t *track) usual() time.Duration {

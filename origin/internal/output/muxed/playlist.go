@@ -143,7 +143,7 @@ func remuxedListing(l *media.Listing) *media.Listing {
 	x := &media.Listing{Track: l.Track, Span: l.Span, Segments: renamed{l.Segments}, Events: l.Events, Target: l.Target,
 		Independent: l.Independent, Ended: l.Ended, Publishing: l.Publishing}
 	if edge := l.Live; edge != nil {
-		x.Live = &media.Live{Waits: edge.Waits, Updates: edge.Updates, Published: edge.Published, Lead: edge.Lead, Removed: edge.Removed}
+		x.Live = &media.Live{Waits: edge.Waits, Updates: edge.Updates, Unseen: edge.Unseen, Published: edge.Published, Lead: edge.Lead, Removed: edge.Removed}
 	}
 	if blocks, ok := l.Segments.(hls.Blocks); ok {
 		x.Segments = struct {

@@ -47,7 +47,7 @@ func (l *list) deltaUpdate(target int) *deltaUpdate {
 		} else {
 			return nil
 		}
-		if behind > most {
+		if behind > max(most, l.tail.unseen) {
 			u.before = s
 			break
 		}

@@ -23,12 +23,13 @@ type Rendition struct {
 // Live is the part of a rendition that is in memory, at one moment.
 type Live struct {
 	Media       Media
-	Revision    uint64    // changes when another segment takes the number of one in memory
-	First       uint64    // number of the first segment in memory; those before are in the index
-	Edge        time.Time // when the last segment ends
-	Target      int       // target duration, in seconds
-	Independent bool      // every segment can be decoded without those before it
-	Over        bool      // nothing more will come, or what comes is another stream
+	Revision    uint64        // changes when another segment takes the number of one in memory
+	First       uint64        // number of the first segment in memory; those before are in the index
+	Edge        time.Time     // when the last segment ends
+	Target      int           // target duration, in seconds
+	Independent bool          // every segment can be decoded without those before it
+	Over        bool          // nothing more will come, or what comes is another stream
+	Unseen      time.Duration // see [media.Live]
 }
 
 // Media are the segments in memory. They never change: a new version of a rendition has other
@@ -41,9 +42,10 @@ type Media interface {
 // A tail is the part of a playlist that comes from memory, and where the index ends before it.
 type tail struct {
 	list     []media.Segment
-	first    uint64 // numbers from it on are not taken from the index
-	claimed  int64  // nor is what has this date or a later one
-	revision uint64 // see [Live]
+	first    uint64        // numbers from it on are not taken from the index
+	claimed  int64         // nor is what has this date or a later one
+	revision uint64        // see [Live]
+	unseen   time.Duration // likewise
 }
 
 // noTail is that of a playlist over an index alone.
@@ -51,7 +53,7 @@ var noTail = tail{first: math.MaxUint64, claimed: math.MaxInt64}
 
 // tail returns the segments between two dates, in Unix nanoseconds.
 func (l *Live) tail(from, to int64) tail {
-	t := tail{first: l.First, claimed: math.MaxInt64, revision: l.Revision}
+	t := tail{first: l.First, claimed: math.MaxInt64, revision: l.Revision, unseen: l.Unseen}
 	for i := range l.Media.Len() {
 		s := l.Media.At(i)
 		if s.Number < t.first {

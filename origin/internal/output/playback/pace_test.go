@@ -1,0 +1,86 @@
+package playback_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/bench"
+	"weir/internal/synctest"
+	"weir/origin"
+	"weir/playlist"
+)
+
+// An encoder's line is down for 20 s, and then it sends all that it owes. A player has the playlist from before.
+func TestADeltaUpdateSkipsNothingThatCameAtOnce(t *testing.T) {
+	o := recorded
+	o.Defaults = origin.Channel{Window: time.Minute, DVR: time.Hour}
+	inRig(t, o, &strings.Builder{}, func(r *rig) {
+		f := r.ladder(bench.FeedOptions{})
+		r.push(f, 10)
+		time.Sleep(20 * time.Second)
+		known := map[string]*playlist.Media{}
+		for _, path := range []string{"/live/c/hi/index.m3u8", "/live/c/hi/steady.m3u8", "/live/c/hi/ts.m3u8", r.span(0, 0) + "hi/index.m3u8"} {
+			known[path] = r.list(path)
+		}
+		update := func(path string) *playlist.Media {
+			m, err := playlist.ParseUpdate(r.body(path + "?_HLS_skip=YES"))
+			r.must(err)
+			return m
+		}
+
+		for range 10 {
+			r.must(f.Step(r.Context()))
+			synctest.Wait()
+		}
+		r.push(f, 2)
+		for path, before := range known {
+			if _, err := playlist.Merge(before, update(path)); err != nil {
+				r.Errorf("%s: %v", path, err)
+			}
+		}
+
+		r.push(f, 2)
+		for path := range known {
+			if n := len(update(path).Segments); n != 7 {
+				r.Errorf("8 s later, the update of %s has %d segments", path, n)
+			}
+		}
+	})
+}
+
+// A viewer's own line was down. The number that the player waits for tells what it lacks.
+func TestAPlayerThatIsFarBehindGetsTheWholePlaylist(t *testing.T) {
+	inRig(t, origin.Options{}, &strings.Builder{}, func(r *rig) {
+		const path = "/live/c/hi/index.m3u8"
+		r.push(r.ladder(bench.FeedOptions{}), 20)
+		next := r.list(path).Next()
+		for behind, want := range map[uint64]bool{1: true, 4: true, 5: false, 18: false} {
+			text := r.body(fmt.Sprintf("%s?_HLS_msn=%d&_HLS_skip=YES", path, next-behind))
+			if skips := strings.Contains(string(text), "#EXT-X-SKIP"); skips != want {
+				r.Errorf("%d segments behind, a delta update is %v", behind, skips)
+			}
+		}
+	})
+}
+
+// An encoder loses 40 s, and later makes up for them. That its clock is also a minute slow does not count.
+func TestTheTimeShiftBufferCoversWhatASlowSourceHasLost(t *testing.T) {
+	inRig(t, origin.Options{Defaults: origin.Channel{Window: 20 * time.Second}}, &strings.Builder{}, func(r *rig) {
+		f, live := r.ladder(bench.FeedOptions{Date: r.at(-60)}), r.dash("/live/c/")
+		pushEvery := func(interval time.Duration, segments int) (mpd string) {
+			for range segments {
+				time.Sleep(interval)
+				r.must(f.Step(r.Context()))
+				synctest.Wait()
+			}
+			return live.Load().Text
+		}
+		r.says(pushEvery(2*time.Second, 5), `timeShiftBufferDepth="PT20S"`)
+		r.says(pushEvery(4*time.Second, 10), `timeShiftBufferDepth="PT40S"`)
+		r.says(pushEvery(4*time.Second, 10), `timeShiftBufferDepth="PT60S"`)
+		r.says(pushEvery(2*time.Second, 10), `timeShiftBufferDepth="PT60S"`)
+		r.says(pushEvery(0, 20), `timeShiftBufferDepth="PT20S"`)
+	})
+}
