@@ -78,7 +78,7 @@ type Live struct {
 	Published  time.Time     // when the listing was
 	Depth      time.Duration // that the window has when it is full
 	Lead       time.Duration // by which the dates of the newest segments were ahead of the clock when they arrived
-	Lost       time.Duration // by which Lead has fallen lately, because the source was slower than real time
+	Lost       time.Duration // by which the dates have lately fallen behind the clock, because the source was slow
 	PartTarget time.Duration
 	Parts      [][]Part // of the last segments, as many as are still played by parts
 	Open       *Segment // follows the last, and has only OpenParts yet; nil: none does

@@ -94,7 +94,7 @@ func (d *document) renderPeriods(dvb bool) (text []byte, lists bool) {
 	return w.b, body.lists
 }
 
-// depth returns that of a live track's full window. DVB forbids timeShiftBufferDepth to change as the window fills.
+// depth returns the duration of a live track's full window. DVB forbids timeShiftBufferDepth to change as the window fills.
 func (t *track) depth() time.Duration { return max(t.Live.Depth, (delaySegments+2)*t.Target) }
 
 // slack returns what is added to the depth for the time that a slow source has lost. Shaka keeps the clock with which it
