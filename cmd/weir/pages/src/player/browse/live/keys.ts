@@ -16,8 +16,8 @@ export interface Cursor {
 }
 
 const step = 3600;
-/** The milliseconds after which the other rows follow the lead. */
-const catchUp = 100;
+/** The milliseconds from the lead's frame until the other rows follow. */
+const catchUp = 60;
 const aDay = 86_400;
 
 /** Returns the slot of a row that has a time, or else its last. */
@@ -26,11 +26,23 @@ export function slotAt(row: Element | null | undefined, time: number): HTMLEleme
   return slots.find((slot) => Number(slot.dataset.to) > time) ?? slots.pop();
 }
 
+/** Calls a function some milliseconds after the next frame has begun, and returns what cancels that. */
+function afterFrame(run: () => void, milliseconds: number): () => void {
+  let timer = 0;
+  const frame = requestAnimationFrame(() => {
+    timer = setTimeout(run, milliseconds);
+  });
+  return () => {
+    cancelAnimationFrame(frame);
+    clearTimeout(timer);
+  };
+}
+
 export function useGridKeys(from: number, to: number, shift: (seconds: number) => void): Cursor {
   const lead: Cursor["lead"] = useSignal(undefined);
   const cursor = useRef<Cursor>({ time: now(), lead }).current;
-  const timer = useRef(0);
-  useLayoutEffect(() => () => clearTimeout(timer.current), []);
+  const cancelCatchUp = useRef(() => {});
+  useLayoutEffect(() => () => cancelCatchUp.current(), []);
   useKeys(
     (key, slot) => {
       cursor.channel = undefined;
@@ -41,8 +53,8 @@ export function useGridKeys(from: number, to: number, shift: (seconds: number) =
       const moveWindow = (seconds: number, time: number) => {
         Object.assign(cursor, { time, channel: slot.parentElement?.dataset.channel });
         lead.value = { channel: cursor.channel, from: from + ahead + seconds };
-        clearTimeout(timer.current);
-        timer.current = setTimeout(() => {
+        cancelCatchUp.current();
+        cancelCatchUp.current = afterFrame(() => {
           lead.value = undefined;
           shift(ahead + seconds);
         }, catchUp);

@@ -24,8 +24,16 @@ interface Props extends Row {
   cursor: Cursor;
 }
 
-/** Shows one channel of the grid. */
-export function GridRow({ channel, programmes, present, cursor, ...shown }: Props) {
+/** Returns the same object for as long as its content stays the same. */
+function useStable<T>(value: T): T {
+  const kept = useRef(value);
+  if (kept.current !== value && JSON.stringify(kept.current) !== JSON.stringify(value)) kept.current = value;
+  return kept.current;
+}
+
+/** Shows one channel of the grid. A response that repeats what the row shows renders none of its slots again. */
+export function GridRow({ programmes, present, cursor, ...shown }: Props) {
+  const channel = useStable(shown.channel);
   const lead = useComputed(() => (cursor.lead.value?.channel === channel.name ? cursor.lead.value : undefined));
   const from = lead.value?.from ?? shown.from;
   const to = from + shown.to - shown.from;
@@ -35,19 +43,25 @@ export function GridRow({ channel, programmes, present, cursor, ...shown }: Prop
     if (hasFocus) slotAt(element.current, cursor.time)?.focus({ preventScroll: true });
   });
   const station = useMemo(() => <Station channel={channel} />, [channel]);
+  const slots = useStable(slotsOf(programmes, from, to));
+  const links = useMemo(
+    () =>
+      slots.map((slot) => (
+        <SlotLink
+          key={slot.programme?.start ?? slot.from}
+          {...slot}
+          channel={channel}
+          style={spanStyle(slot, from, to)}
+          state={stateOf(slot.programme, present)}
+        />
+      )),
+    [slots, channel, from, to, present],
+  );
   return (
     <div class="epg-row">
       {station}
       <div ref={element} class="epg-slots" data-channel={channel.name}>
-        {slotsOf(programmes, from, to).map((slot) => (
-          <SlotLink
-            key={slot.programme?.start ?? slot.from}
-            {...slot}
-            channel={channel}
-            style={spanStyle(slot, from, to)}
-            state={stateOf(slot.programme, present)}
-          />
-        ))}
+        {links}
       </div>
     </div>
   );
@@ -60,7 +74,8 @@ interface SlotProps extends Slot<Programme> {
 }
 
 /** When the window moves, most slots only change their place. */
-function SlotLink({ channel, programme, from, to, style, state }: SlotProps) {
+function SlotLink({ channel, from, to, style, state, ...slot }: SlotProps) {
+  const programme = useStable(slot.programme);
   const href = useMemo(() => (programme ? programmeURL(channel, programme) : playURL(channel)), [channel, programme]);
   const label = useMemo(() => <Label programme={programme} />, [programme]);
   return (

@@ -6,7 +6,7 @@ import { Synopsis } from "./hero.tsx";
 import { Art } from "./images.tsx";
 import type { Layout } from "./windowed.tsx";
 
-export const strips: Layout = () => ({ columns: 1, height: 7 });
+export const strips: Layout = () => ({ columns: 1, height: 7.2 });
 
 interface Props {
   entry: Entry;

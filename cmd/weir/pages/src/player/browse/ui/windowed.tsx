@@ -5,7 +5,10 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/ho
 import { type Path, useAPI } from "../../api.ts";
 import { Pending } from "./states.tsx";
 
-/** Returns the columns of a list and the height of its rows, for its width. Both lengths are in rem. */
+/**
+ * Returns the columns of a list and the height of its rows, for its width. Both lengths are in rem.
+ * The height includes the ring of the focus, which a row would clip.
+ */
 export type Layout = (width: number) => { columns: number; height: number };
 
 /** The space between columns, as in ui.css. */
