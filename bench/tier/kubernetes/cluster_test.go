@@ -37,6 +37,7 @@ func TestTheRenderedPodsServeViewers(t *testing.T) {
 	}
 	c.publish()
 	c.awaitMembers(t)
+	compared := time.Now().Add(30 * time.Second) // by then nodes warn of their differences
 	c.checkClosed(t)
 	census := c.of("weir-census")[0]
 	checkExec(t, page, c)
@@ -103,6 +104,8 @@ func TestTheRenderedPodsServeViewers(t *testing.T) {
 	c.awaitOrigins(t)
 	c.checkMirrored(t, viewers.latest.Load().(string), strings.Fields(read(t, page.dir, "tv/keys/pull.key"))[1])
 	viewers.stop()
+	time.Sleep(time.Until(compared))
+	c.awaitMembers(t)
 
 	// All edges go at once. The totals and the revocations come back from the census's volume.
 	_, err := fresh.exec("weir", "token", "revoke", "--subject=ann", adminToken)

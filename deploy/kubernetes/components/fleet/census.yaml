@@ -11,4 +11,17 @@ tokens:
 admin:
   origins: [http://weir-origin-0.weir-origin:9180, http://weir-origin-1.weir-origin:9180, http://weir-origin-2.weir-origin:9180]
   origin_token_file: /run/secrets/weir/admin.token
+  may_differ: # it serves no viewers, so it need not treat them as the other edges do
+    - tokens
+    - tokens.keys
+    - tokens.issuers
+    - tokens.audience
+    - tokens.countries_file
+    - tokens.streams
+    - tokens.streams_per
+    - subscribers
+    - hooks.authorize
+    - player.serve
+    - cors.origins
+    - cache.slice
 drain: {delay: 0s, timeout: 10s}
