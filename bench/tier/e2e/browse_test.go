@@ -10,7 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/css"
+	"github.com/chromedp/cdproto/dom"
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -306,6 +310,10 @@ func TestTheCatalogueIsFluentWith55000Titles(t *testing.T) {
 		t.Errorf("Home needs %d bytes before its images, want at most 300,000", size)
 	}
 
+	// These parts of the debugger work on the page's thread for each element, style and request. Viewers have none.
+	for _, disable := range []cdp.Command[cdp.Empty, cdp.Empty]{css.Disable, dom.Disable, network.Disable} {
+		s.must(chromedp.Call(p.Tab, disable, cdp.Empty{}))
+	}
 	p.Holds(timeKeys)
 	slowest := func(keys string) float64 {
 		for i, key := range []rune(keys) {
