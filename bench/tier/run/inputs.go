@@ -96,7 +96,7 @@ func listImports(template string) (map[string][]string, error) {
 var startsWeir = regexp.MustCompile(`\btier\.(WithBinary|BinaryKey|Build)\b`)
 
 // inputsOf returns the inputs of a package's tests: its own files, the code that they import or start,
-// the pages of the manual that they name, and every file that is neither code nor manual.
+// the pages of the manual and the manifests that they name, and every other file that is not code.
 func (s *source) inputsOf(dir string) (inputs, error) {
 	switch dir {
 	case allFiles:
@@ -131,6 +131,8 @@ func (s *source) inputsOf(dir string) (inputs, error) {
 			return slices.Contains(readingAllPages, dir) || strings.Contains(text, file+`"`)
 		case strings.HasPrefix(file, "cmd/weir/pages/"):
 			return used["cmd/weir/pages"]
+		case strings.HasPrefix(file, "deploy/kubernetes/"):
+			return slices.Contains(readingAllPages, dir) || strings.Contains(text, "deploy/kubernetes")
 		}
 		return true
 	}, nil

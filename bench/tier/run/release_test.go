@@ -29,7 +29,7 @@ func commit(t *testing.T, script string) {
 var allParts = regexp.MustCompile("")
 
 func TestAReleaseRepeatsOnlyWhatAChangeConcerns(t *testing.T) {
-	project(t, map[string]string{"cache": "", "edge": "", "token": `const page = "docs/tokens.md"`, "bench/tier/e2e": "", "bench/tier/manual": ""})
+	project(t, map[string]string{"cache": "", "edge": `const dir = "deploy/kubernetes"`, "token": `const page = "docs/tokens.md"`, "bench/tier/e2e": "", "bench/tier/manual": ""})
 	var ran []string
 	var parts []part
 	for _, dir := range []string{"cache", "edge", "token", "bench/tier/e2e", "bench/tier/manual"} {
@@ -60,6 +60,7 @@ func TestAReleaseRepeatsOnlyWhatAChangeConcerns(t *testing.T) {
 	f("echo >>docs/edges.md", "manual")
 	f("echo >>docs/tokens.md", "token manual")
 	f("rm docs/tokens.md", "token manual")
+	f("mkdir -p deploy/kubernetes; echo >deploy/kubernetes/a.yaml", "edge manual")
 	f("echo >>bench/tier/tier.go", "cache edge token e2e manual")
 	f("echo >>go.mod", "cache edge token e2e manual")
 }
