@@ -4,7 +4,7 @@ cache: {memory: 256MiB}
 cluster:
   zone: census # alone in its zone, it owns none of the other edges' objects
 viewers: {dir: /var/lib/weir/viewers}
-tokens:
+tokens: # it counts streams for the other edges, so give it their tokens.streams
   revoked_file: /var/lib/weir/revoked.json
   # Only an edge with a key keeps revocations. No token is signed with this one.
   keys: [{id: census, alg: HS256, file: /run/secrets/weir/census.key}]
@@ -17,7 +17,6 @@ admin:
     - tokens.issuers
     - tokens.audience
     - tokens.countries_file
-    - tokens.streams
     - tokens.streams_per
     - subscribers
     - hooks.authorize
