@@ -7,10 +7,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 
 	"github.com/chromedp/chromedp"
 
 	"weir/bench/fixture/chromium"
+	"weir/bench/tier"
 )
 
 // The libraries, by their names in testdata/page.html.
@@ -39,7 +41,11 @@ func newPage(library string) func(*room) player {
 		}
 		site := httptest.NewServer(mux)
 		r.t.Cleanup(site.Close)
-		tab, _ := chromium.Open(r.t, site.URL, chromedp.Env(r.env...), chromedp.Flag("headless", false), chromedp.Flag("mute-audio", false),
+		modify := chromedp.ModifyCmdFunc(func(cmd *exec.Cmd) {
+			cmd.SysProcAttr = tier.Leash() // chromedp ties only an unmodified command to the test
+			lowerPriority(cmd)
+		})
+		tab, _ := chromium.Open(r.t, site.URL, modify, chromedp.Env(r.env...), chromedp.Flag("headless", false), chromedp.Flag("mute-audio", false),
 			// These leave only the page on the screen, without a toolbar or a warning above it.
 			chromedp.Flag("app", site.URL), chromedp.Flag("enable-automation", false), chromedp.Flag("test-type", true),
 			chromedp.Flag("window-position", "0,0"), chromedp.WindowSize(width, height))

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -23,6 +24,13 @@ type player interface {
 	over() (bool, error)
 }
 
+// lowerPriority has a player leave the processor to weir and the publishers, which have their own machines outside a test.
+// All players together can saturate two cores, and would then slow a publisher to less than real time.
+func lowerPriority(cmd *exec.Cmd) {
+	cmd.Args = append([]string{"nice", "-n", "10"}, cmd.Args...)
+	cmd.Path, cmd.Err = exec.LookPath("nice")
+}
+
 // A program is a player that is one process, which ends with what it plays.
 type program struct {
 	*room
@@ -33,6 +41,7 @@ type program struct {
 func (p *program) start(name string, args ...string) {
 	tier.Need(p.t, name)
 	cmd := p.command(name, args...)
+	lowerPriority(cmd)
 	stdin, err := cmd.StdinPipe()
 	must(p.t, err)
 	p.stdin = stdin
@@ -125,11 +134,12 @@ type mediaCentre struct {
 }
 
 func newKodi(r *room) player {
-	return &mediaCentre{room: r, kodi: kodi.Start(r.t, kodi.Options{Env: r.env})}
+	return &mediaCentre{room: r, kodi: kodi.Start(r.t, kodi.Options{Env: r.env, Modify: lowerPriority})}
 }
 
 func newAdaptiveKodi(r *room) player {
-	return &mediaCentre{room: r, adaptive: true, kodi: kodi.Start(r.t, kodi.Options{Env: r.env, Addons: []string{"inputstream.adaptive"}})}
+	options := kodi.Options{Env: r.env, Addons: []string{"inputstream.adaptive"}, Modify: lowerPriority}
+	return &mediaCentre{room: r, adaptive: true, kodi: kodi.Start(r.t, options)}
 }
 
 func (p *mediaCentre) open(url string) {
