@@ -36,7 +36,7 @@ func newSlowPlayer(t *testing.T, sizes map[string]int, window uint32, rate int64
 		t.Fatal(err)
 	}
 	_ = raw.(*net.TCPConn).SetReadBuffer(64 << 10)
-	p := &slowPlayer{speakH2(t, tls.Client(slowly{raw}, insecure("h2")), http2.Setting{ID: http2.SettingInitialWindowSize, Val: window}), map[uint32]int{}}
+	p := &slowPlayer{speakH2(t, tls.Client(&slowly{Conn: raw}, insecure("h2")), http2.Setting{ID: http2.SettingInitialWindowSize, Val: window}), map[uint32]int{}}
 	if err := p.do(func(fr *http2.Framer) error { return fr.WriteWindowUpdate(0, 1<<30) }); err != nil {
 		t.Fatal(err)
 	}
@@ -58,6 +58,9 @@ func (p *slowPlayer) until(bytes int, streams ...uint32) (sum int) {
 	p.t.Helper()
 	for p.sum(streams...) < bytes { // all of it takes a slow line long, and a busy machine longer
 		s := p.await("more", func(seen) bool { return true })
+		if s.Type == http2.FrameRSTStream {
+			p.t.Fatalf("stream %d was cut; bytes by stream: %v", s.StreamID, p.got)
+		}
 		p.got[s.StreamID] += s.data
 	}
 	return p.sum(streams...)
@@ -136,7 +139,7 @@ func TestASlowReaderThatStopsLosesItsConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = raw.(*net.TCPConn).SetReadBuffer(64 << 10)
-	c := speakH2(t, tls.Client(&tunnel{slowly{raw}, 3 << 20, t.Context()}, insecure("h2")), http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 30})
+	c := speakH2(t, tls.Client(&tunnel{&slowly{Conn: raw}, 3 << 20, t.Context()}, insecure("h2")), http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 30})
 	if err := errors.Join(c.do(func(fr *http2.Framer) error { return fr.WriteWindowUpdate(0, 1<<30) }), c.get(1, "/")); err != nil {
 		t.Fatal(err)
 	}
@@ -160,12 +163,22 @@ func (c *tunnel) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// slowly is a connection that brings 2 MB a second.
-type slowly struct{ net.Conn }
+// slowly is a connection that brings 2 MB a second. It makes up for waking late, as it does on a busy machine.
+type slowly struct {
+	net.Conn
+	due time.Time // when the line has carried all that was read
+}
 
-func (c slowly) Read(p []byte) (int, error) {
+func (c *slowly) Read(p []byte) (int, error) {
+	const maxLate = 200 * time.Millisecond // so that a pause is not followed by a long burst
 	n, err := c.Conn.Read(p[:min(len(p), 20<<10)])
-	time.Sleep(time.Duration(n) * time.Second / 2e6)
+	if c.due.IsZero() {
+		c.due = time.Now()
+	} else if time.Since(c.due) > maxLate {
+		c.due = time.Now().Add(-maxLate)
+	}
+	c.due = c.due.Add(time.Duration(n) * time.Second / 2e6)
+	time.Sleep(time.Until(c.due))
 	return n, err
 }
 
@@ -182,7 +195,7 @@ func TestAStopCutsNobodyWhoTakesHisSegmentSlowly(t *testing.T) {
 		if err == nil {
 			_ = c.(*net.TCPConn).SetReadBuffer(64 << 10)
 		}
-		return slowly{c}, err
+		return &slowly{Conn: c}, err
 	}}
 	tr.Protocols.SetHTTP2(true)
 	resp, err := (&http.Client{Transport: tr}).Get("https://" + addr + "/a")
