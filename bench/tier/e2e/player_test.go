@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -201,7 +202,6 @@ func TestThePlayersFirstFrame(t *testing.T) {
 	h.weir("vod", "add", h.twoLanguages(), "--admin", h.admin["origin"], "--admin-token", filepath.Join(h.dir, "admin.token"))
 	encoder := h.encode(t, "news", fmp4, persistent)
 	s := spectate(t, "about:blank")
-	h.awaitListed("news", 3)
 	_, err := chromedp.Call(s.Tab, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: `
 		addEventListener('loadstart', ({target}) => target.requestVideoFrameCallback?.((_, frame) => { window.first ??= frame.expectedDisplayTime; }), true)`})
 	if err != nil {
@@ -211,18 +211,33 @@ func TestThePlayersFirstFrame(t *testing.T) {
 	if tier.Timed() {
 		loads = 5
 	}
-	for _, title := range []string{"live/news", "vod/tones"} {
-		var firsts []float64
-		for range loads {
-			if _, err := chromedp.Call(s.Tab, network.ClearBrowserCache, struct{}{}); err != nil {
-				t.Fatal(err)
-			}
-			s.Go(h.edges[0] + "/play/" + title + "?token=" + token)
-			firsts = append(firsts, chromium.Await[float64](s.Page, `window.first`)/1000)
+	firsts := map[string][]float64{}
+	load := func(title string) {
+		if _, err := chromedp.Call(s.Tab, network.ClearBrowserCache, struct{}{}); err != nil {
+			t.Fatal(err)
 		}
-		t.Logf("%s: first frames %.2f s", title, firsts)
-		tier.AtMost(t, title+": first frame after the navigation, s", slices.Max(firsts), 1)
-		encoder.kill()
+		s.Go(h.edges[0] + "/play/" + title + "?token=" + token)
+		firsts[title] = append(firsts[title], chromium.Await[float64](s.Page, `window.first`)/1000)
+	}
+	signal := func(sig syscall.Signal) {
+		if err := encoder.cmd.Process.Signal(sig); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// A viewer's device runs no encoder, so ours pauses during each load.
+	for i := range loads {
+		h.awaitListed("news", 3+i)
+		signal(syscall.SIGSTOP)
+		load("live/news")
+		signal(syscall.SIGCONT)
+	}
+	encoder.kill()
+	for range loads {
+		load("vod/tones")
+	}
+	for title, all := range firsts {
+		t.Logf("%s: first frames %.2f s", title, all)
+		tier.AtMost(t, title+": first frame after the navigation, s", slices.Max(all), 1)
 	}
 	// Each load needs the styles, main.js and hls.js. The controls may follow before the next one.
 	if n := h.metric("e1", `weir_player_requests_total{kind="file"}`); int(n) < 3*2*loads {
