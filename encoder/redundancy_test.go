@@ -61,6 +61,9 @@ func TestAnotherEncoderTakesOverFromABlackInput(t *testing.T) {
 	run(b, "test:160x90")
 	h.until("a is off air because it is black", is(origin.EncoderInfo{Name: "a", Fault: black}))
 	video := h.publishes("90p", 2)
+	if h.isFill("c", "90p", video.Segments[len(video.Segments)-1]) { // a held frame follows a's last segment
+		video = h.publishes("90p", 1)
+	}
 	h.until("b is on air", is(origin.EncoderInfo{Name: "b", OnAir: true}))
 	if s, _ := a.e.Status("c"); s.State != OnAir || s.Inputs[0].Fault != black || s.Restarts != 0 {
 		t.Errorf("a has given up its input: %+v", s)
