@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -219,17 +218,12 @@ func TestThePlayersFirstFrame(t *testing.T) {
 		s.Go(h.edges[0] + "/play/" + title + "?token=" + token)
 		firsts[title] = append(firsts[title], chromium.Await[float64](s.Page, `window.first`)/1000)
 	}
-	signal := func(sig syscall.Signal) {
-		if err := encoder.cmd.Process.Signal(sig); err != nil {
-			t.Fatal(err)
-		}
-	}
 	// A viewer's device runs no encoder, so ours pauses during each load.
 	for i := range loads {
 		h.awaitListed("news", 3+i)
-		signal(syscall.SIGSTOP)
+		wake := freeze(t, encoder)
 		load("live/news")
-		signal(syscall.SIGCONT)
+		wake()
 	}
 	encoder.kill()
 	for range loads {
