@@ -71,7 +71,7 @@ func TestAChannelWithoutADiskHasNoDVR(t *testing.T) {
 // ends where the DVR does.
 func TestPL15StartOverOnlyGrows(t *testing.T) {
 	tier.LongIfRaced(t)
-	onDisk(t, 11, Options{Defaults: Channel{Window: 12 * time.Second, DVR: time.Minute}}, func(m *machine) {
+	onDisk(t, 11, Options{Defaults: Channel{Window: 12 * time.Second, DVR: 90 * time.Second}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true})
 		m.run(e, 10)
 		start := m.past(at(time.Now().Add(-14*time.Second), time.Time{})).Segments[0].ProgramDateTime.Add(time.Second).Truncate(time.Second)
@@ -79,7 +79,7 @@ func TestPL15StartOverOnlyGrows(t *testing.T) {
 		var before string
 		var held *playlist.Media // by a player that has its playlist updated
 		ended := 0
-		for i := range 40 {
+		for i := range 55 {
 			m.run(e, 1)
 			p := m.past(where)
 			text := m.get("/live/c/" + where + "/180p/index.m3u8").body
@@ -94,7 +94,7 @@ func TestPL15StartOverOnlyGrows(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if i > 10 && !p.EndList && update.Skip == nil {
+			if len(p.Segments) > 32 && !p.EndList && update.Skip == nil {
 				t.Errorf("an update lists all %d segments", len(update.Segments))
 			}
 			if held == nil {
@@ -112,7 +112,7 @@ func TestPL15StartOverOnlyGrows(t *testing.T) {
 				for _, s := range p.Segments {
 					all += s.Duration
 				}
-				if all < time.Minute || all > time.Minute+4*time.Second {
+				if all < 90*time.Second || all > 94*time.Second {
 					t.Errorf("it ended after %v", all)
 				}
 				break

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 
+	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
 	"weir/bench/fixture/chromium"
@@ -63,6 +64,16 @@ func evaluate[T any](p *page, format string, args ...any) T {
 func (p *page) open(url string) { evaluate[bool](p, "play(%q, %q)", p.library, url) }
 
 func (p *page) seek(to int) { evaluate[bool](p, "seek(%d)", to) }
+
+// setOffline takes the browser's line down, or brings it back.
+func (p *page) setOffline(offline bool) {
+	var rules network.EmulateNetworkConditionsByRuleParams
+	rules.MatchedNetworkConditions = []*network.Conditions{{Offline: offline, DownloadThroughput: -1, UploadThroughput: -1}}
+	// The rules leave navigator.onLine alone, by which hls.js tells an outage from a refusal.
+	evaluate[bool](p, "Reflect.defineProperty(navigator, 'onLine', {value: %t, configurable: true})", !offline)
+	_, err := chromedp.Call(p.tab, network.EmulateNetworkConditionsByRule, rules)
+	must(p.t, err)
+}
 
 func (p *page) over() (bool, error) {
 	state := evaluate[struct {

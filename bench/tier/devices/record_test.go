@@ -51,6 +51,15 @@ func (r record) untilItPlays(s source) record {
 	return nil
 }
 
+// since returns the record from the first moment that shows this second or a later one.
+func (r record) since(second int) record {
+	i := slices.IndexFunc(r, func(m moment) bool { return m.seen.second >= second })
+	if i < 0 {
+		return nil
+	}
+	return r[i:]
+}
+
 // standstill returns the longest time for which the screen has shown the same second, or none.
 func (r record) standstill() time.Duration {
 	longest, start := 0, 0

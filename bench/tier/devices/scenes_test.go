@@ -95,10 +95,7 @@ func TestDASHPlaysAfterItsPublisherWasSlow(t *testing.T) {
 		v.open(s.url(v.t, title{channel: "news"}, v.device))
 		v.sees(first, "the publisher")
 		v.awaitEvent()
-		v.await("the publisher at its full pace", func(r record) bool {
-			i := slices.IndexFunc(r, func(m moment) bool { return m.seen.second >= from+lost })
-			return i >= 0 && r[i:].untilItPlays(first) != nil
-		})
+		v.await("the publisher at its full pace", func(r record) bool { return r.since(from+lost).untilItPlays(first) != nil })
 	}, func() { time.Sleep(time.Until(recovered)) })
 }
 
@@ -140,6 +137,30 @@ func TestCatchUpSeeksAndEnds(t *testing.T) {
 			v.t.Error("the player has not skipped anything")
 		}
 		v.seesTheEnd(second, after-beginning)
+	})
+}
+
+// Viewers have started over, and their line is down for longer than the skip boundary. They then play on through what
+// was listed meanwhile.
+func TestAStartOverPlaysOnAfterTheLineWasDown(t *testing.T) {
+	s := newStation(t, "news: {input: [publish]}")
+	started := time.Now()
+	tier.Launch(t, s.publisher(first, "news"))
+	s.awaitWindow("news")
+	programme := title{channel: "news", from: time.Now().Add(-20 * time.Second)}
+	time.Sleep(50 * time.Second) // a shorter playlist has no delta updates
+	onHLS := slices.DeleteFunc(slices.Clone(table), func(d device) bool { return d.file != hls })
+	watch(t, onHLS, func(v *viewer) {
+		v.open(s.url(v.t, programme, v.device))
+		v.sees(first, "the programme")
+		v.seek(55)
+		v.await("the latest part of the programme", func(r record) bool { return r.since(55).untilItPlays(first) != nil })
+		browser := v.player.(*page)
+		browser.setOffline(true)
+		time.Sleep(30 * time.Second)
+		browser.setOffline(false)
+		back := int(time.Since(started).Seconds())
+		v.await("what aired after the line was back", func(r record) bool { return r.since(back).untilItPlays(first) != nil })
 	})
 }
 

@@ -92,7 +92,7 @@ func (s *station) awaitStandby(channel string) {
 // A title is a channel, a span of one, or a video.
 type title struct {
 	channel, video string
-	from, to       time.Time // of a span
+	from, to       time.Time // of a span; a start-over has no end
 }
 
 // url returns what weir hands out for a device. Apps get it from the M3U list, and the others from a link.
@@ -125,6 +125,9 @@ func (of title) below(url string) string {
 	}
 	const layout = "20060102T150405Z"
 	dir, file := path.Split(url)
+	if of.to.IsZero() {
+		return fmt.Sprintf("%s@%s/%s", dir, of.from.UTC().Format(layout), file)
+	}
 	return fmt.Sprintf("%s@%s-%s/%s", dir, of.from.UTC().Format(layout), of.to.UTC().Format(layout), file)
 }
 

@@ -35,6 +35,14 @@ func TestStartOverBeginsAtTheStart(t *testing.T) {
 		return nil
 	})
 	span := playlist.Span{Start: start.UTC()}.String()
+	rendition := h.edges[0] + "/live/live/" + span + "/360p/index.m3u8?token=" + h.token
+	h.eventually(90*time.Second, "more segments than an update lists", func() error {
+		m, err := h.media(rendition, "")
+		if err == nil && len(m.Segments) <= 32 {
+			return errNotYet
+		}
+		return err
+	})
 	b := open(t, "about:blank")
 	for _, path := range []string{"/t/" + h.token + "/live/live/" + span + "/index.m3u8", "/live/live/" + span + "/index.m3u8?token=" + h.token} {
 		b.navigate(servePage(t, h.edges, path) + "/?engine=hls")
@@ -62,14 +70,13 @@ func TestStartOverBeginsAtTheStart(t *testing.T) {
 		}
 	}
 	b.close()
-	h.followUpdates(h.edges[0] + "/live/live/" + span + "/360p/index.m3u8?token=" + h.token)
+	h.followUpdates(rendition)
 }
 
 // followUpdates has a playlist over the past updated, as players do, and compares it with the whole.
 func (h *house) followUpdates(url string) {
 	h.t.Helper()
 	var held, whole *playlist.Media
-	skipped := 0
 	for n := range 5 {
 		from := url
 		if n > 0 {
@@ -83,8 +90,8 @@ func (h *house) followUpdates(url string) {
 		if err != nil {
 			h.t.Fatal(err)
 		}
-		if m.Skip != nil {
-			skipped++
+		if n > 0 && m.Skip == nil && len(m.Segments)%16 != 0 { // every 16th version is sent whole
+			h.t.Fatalf("an update lists all %d segments", len(m.Segments))
 		}
 		if held, err = playlist.Merge(held, m); err != nil {
 			h.t.Fatalf("%v of\n%s", err, text)
@@ -95,9 +102,6 @@ func (h *house) followUpdates(url string) {
 			}
 			return err
 		})
-	}
-	if skipped < 4 {
-		h.t.Fatalf("%d of 4 updates skipped segments", skipped)
 	}
 	whole.Segments, held.Version = whole.Segments[:len(held.Segments)], whole.Version
 	if a, b := string(held.Append(nil)), string(whole.Append(nil)); a != b {

@@ -5,8 +5,8 @@
 // EXT-X-MAP is repeated after each discontinuity: without that, Chromium's own player sometimes cannot parse what
 // follows. An I-frame playlist has the numbers of the playlist beside it, and a frame lasts until the next segment's.
 //
-// PART-HOLD-BACK is three parts and HOLD-BACK three target durations. Delta updates skip what is older than six, unless
-// it has a discontinuity or was only just listed.
+// PART-HOLD-BACK is three parts and HOLD-BACK three target durations. Delta updates of a live playlist skip what is older
+// than six, unless it has a discontinuity or was only just listed.
 //
 // The steady form of a channel has playlists of its own, which name the same segments and no parts. They keep blocking
 // reload, by which edges follow them.

@@ -144,7 +144,6 @@ func TestGoldenDVR(t *testing.T) {
 		r.play(r.span(3, 0) + "hi/index.m3u8")
 		r.forms(r.span(5, 19) + "hi/index.m3u8")
 		r.get(r.span(23, 0), "hi/index.m3u8?_HLS_skip=YES", "hi/index.m3u8?_HLS_msn=x")
-		r.note("GET", r.span(23, 0)+"hi/index.m3u8?_HLS_skip=v2", "Accept-Encoding", "gzip")
 		r.spans([2]int{40, 90}, [2]int{80, 90}, [2]int{80, 0}, [2]int{-100, 0}, [2]int{-100, -50}, [2]int{-100, 4})
 		r.get("/live/c/", "@x/index.m3u8", "@20270301T120010Z-20270301T120000Z/hi/index.m3u8", "@20270301T120000Z-/x", fmt.Sprintf("@%d-%d/hi/index.m3u8", r.at(2).Unix(), r.at(6).Unix()))
 		r.get(r.span(3, 0), "", "x/index.m3u8", "hi", "hi/x-1.m4s", "hi/iframes.m3u8")
@@ -160,6 +159,16 @@ func TestGoldenDVR(t *testing.T) {
 		r.must(r.Remove("c"))
 		r.spans([2]int{80, 0})
 		r.note("GET", "/live/c/@x/index.m3u8")
+	})
+}
+
+func TestGoldenStartOverUpdate(t *testing.T) {
+	o := recorded
+	o.Defaults.DVR = time.Hour
+	golden(t, o, func(r *rig) {
+		r.push(r.ladder(bench.FeedOptions{}), 40)
+		r.get(r.span(3, 0), "hi/index.m3u8?_HLS_skip=YES")
+		r.note("GET", r.span(3, 0)+"hi/index.m3u8?_HLS_skip=v2", "Accept-Encoding", "gzip")
 	})
 }
 
@@ -198,7 +207,8 @@ func TestGoldenArchive(t *testing.T) {
 			r.forms(r.span(3, 19) + "hi/index.m3u8")
 			m := r.play(r.span(3, 19) + "lo/index.m3u8")
 			r.forms(beside(r.span(3, 19)+"lo/", m.Segments[1].URI))
-			r.get(r.span(61, 0), "index.m3u8", "hi/index.m3u8", "hi/index.m3u8?_HLS_skip=YES")
+			r.get(r.span(61, 0), "index.m3u8", "hi/index.m3u8")
+			r.get(r.span(51, 0), "hi/index.m3u8?_HLS_skip=YES")
 			r.spans([2]int{110, 0}, [2]int{61, 300}, [2]int{200, 300}, [2]int{200, 0}, [2]int{-100, -50}, [2]int{-5000, 0}, [2]int{-5000, 4})
 			r.get(r.span(3, 0), "", "x/index.m3u8", "hi/x-1.m4s", "hi/iframes.m3u8")
 			r.get("/live/", "c/index.m3u8", "c/hi/index.m3u8", "c/@x/index.m3u8", "c/x/x-1.ts", "c/x/init-0.mp4", "d/index.m3u8", "d/@20270301T120000Z/index.m3u8")

@@ -12,16 +12,17 @@ import (
 	"weir/playlist"
 )
 
-// An encoder's line is down for 20 s, and then it sends all that it owes. A player has the playlist from before.
+// An encoder's line is down for 70 s, and then it sends all that it owes. A player has the playlist from before.
 func TestADeltaUpdateSkipsNothingThatCameAtOnce(t *testing.T) {
 	o := recorded
-	o.Defaults = origin.Channel{Window: time.Minute, DVR: time.Hour}
+	o.Defaults = origin.Channel{Window: 2 * time.Minute, DVR: time.Hour}
 	inRig(t, o, &strings.Builder{}, func(r *rig) {
 		f := r.ladder(bench.FeedOptions{})
 		r.push(f, 10)
-		time.Sleep(20 * time.Second)
+		time.Sleep(70 * time.Second)
+		usual := map[string]int{"/live/c/hi/index.m3u8": 7, "/live/c/hi/steady.m3u8": 7, "/live/c/hi/ts.m3u8": 7, r.span(0, 0) + "hi/index.m3u8": 31}
 		known := map[string]*playlist.Media{}
-		for _, path := range []string{"/live/c/hi/index.m3u8", "/live/c/hi/steady.m3u8", "/live/c/hi/ts.m3u8", r.span(0, 0) + "hi/index.m3u8"} {
+		for path := range usual {
 			known[path] = r.list(path)
 		}
 		update := func(path string) *playlist.Media {
@@ -30,7 +31,7 @@ func TestADeltaUpdateSkipsNothingThatCameAtOnce(t *testing.T) {
 			return m
 		}
 
-		for range 10 {
+		for range 35 {
 			r.must(f.Step(r.Context()))
 			synctest.Wait()
 		}
@@ -42,8 +43,8 @@ func TestADeltaUpdateSkipsNothingThatCameAtOnce(t *testing.T) {
 		}
 
 		r.push(f, 2)
-		for path := range known {
-			if n := len(update(path).Segments); n != 7 {
+		for path, want := range usual {
+			if n := len(update(path).Segments); n != want {
 				r.Errorf("8 s later, the update of %s has %d segments", path, n)
 			}
 		}

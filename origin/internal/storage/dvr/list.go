@@ -85,11 +85,11 @@ func (x *List) identify(of *media.Listing, list []media.Segment, before *media.S
 
 // skippable returns how many segments a delta update leaves out, by the rules of [list.deltaUpdate].
 func (x *List) skippable(boundary time.Duration) (n int) {
-	if x.Changed || x.Index != nil && x.Index.lostWithin(boundary) {
+	if x.Changed || isSentWhole(len(x.Slice)) || x.Index != nil && x.Index.lostWithin(boundary) {
 		return 0
 	}
 	var behind time.Duration
-	for n = len(x.Slice); n > 0 && behind <= boundary; n-- {
+	for n = len(x.Slice); n > 0 && behind <= max(boundary, minUnskipped); n-- {
 		behind += x.Slice[n-1].Duration
 	}
 	for i := 1; i < n; i++ {

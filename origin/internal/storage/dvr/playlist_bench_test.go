@@ -160,15 +160,15 @@ func BenchmarkStartOverFirst(b *testing.B) {
 func BenchmarkStartOverUpdate(b *testing.B) {
 	p := newPastRig(78, 32<<20)
 	p.query = "_HLS_skip=YES"
+	var sent int64
 	for b.Loop() {
 		p.step()
 		p.publish()
 		for i := range 10 {
-			if size := p.get(b, 100+i, "Accept-Encoding", "gzip"); size > 2000 {
-				b.Fatalf("%d bytes", size)
-			}
+			sent += p.get(b, 100+i, "Accept-Encoding", "gzip")
 		}
 	}
+	b.ReportMetric(float64(sent)/float64(10*b.N), "B/update")
 }
 
 // Further viewers ask for a playlist that was made.
