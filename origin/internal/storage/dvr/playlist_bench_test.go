@@ -160,6 +160,7 @@ func BenchmarkStartOverFirst(b *testing.B) {
 func BenchmarkStartOverUpdate(b *testing.B) {
 	p := newPastRig(78, 32<<20)
 	p.query = "_HLS_skip=YES"
+	p.r.Depth *= 10 // a start-over that fills the DVR ends, and has no more updates
 	var sent int64
 	for b.Loop() {
 		p.step()
