@@ -11,8 +11,8 @@
 // viewers, within a thirty-second of the origin's memory, and the checksum of the whole, for gzip and
 // the ETag, is combined from those of the blocks. A new segment costs its own block, and about a
 // millisecond at three days of DVR. Players load such a playlist, and then get delta updates with its
-// last minute. They get the whole playlist from time to time, if a discontinuity would be skipped, which
-// older versions of hls.js miscount, and for six target durations after media in it were lost.
+// last minute. They get the whole playlist from time to time. They also get it if a discontinuity would be
+// skipped, which older versions of hls.js miscount, and for six target durations after media in it were lost.
 package dvr
 
 import (

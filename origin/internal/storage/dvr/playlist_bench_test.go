@@ -162,12 +162,20 @@ func BenchmarkStartOverUpdate(b *testing.B) {
 	p.query = "_HLS_skip=YES"
 	p.r.Depth *= 10 // a start-over that fills the DVR ends, and has no more updates
 	var sent int64
+	large := 0
 	for b.Loop() {
 		p.step()
 		p.publish()
 		for i := range 10 {
-			sent += p.get(b, 100+i, "Accept-Encoding", "gzip")
+			size := p.get(b, 100+i, "Accept-Encoding", "gzip")
+			sent += size
+			if size > 2000 {
+				large++
+			}
 		}
+	}
+	if whole := 10 * (b.N/1024 + 1); large > whole { // at this length, one of 1,024 versions is whole
+		b.Fatalf("%d responses have over 2,000 bytes, want at most %d", large, whole)
 	}
 	b.ReportMetric(float64(sent)/float64(10*b.N), "B/update")
 }
