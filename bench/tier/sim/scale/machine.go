@@ -8,9 +8,10 @@ import (
 	"time"
 )
 
-// Seconds of a core, which the model assumes. Each is near or above its figure in docs/internals/performance.
+// Seconds of a core, which the model assumes. The named pages of docs/internals/performance measure the same steps, on a
+// machine that takes up to twice as long. make scale-check compares their sum with real processes.
 const (
-	cpuPerByte        = 3.75e-9 // lines.md: a hundred slow lines over TLS, the dear end of docs/capacity.md
+	cpuPerByte        = 3.75e-9 // lines.md: a hundred slow lines over TLS
 	cpuPerRequest     = 19.1e-6 // tls.md: a hit of 2 KiB over HTTP/2
 	cpuPerHandshake   = 868e-6  // connections.md: a full handshake and a new token in a reconnect storm
 	cpuPerPeerRequest = 220e-6  // edges.md: a segment from its owner
