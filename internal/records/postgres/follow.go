@@ -60,7 +60,7 @@ func (s *Store) check(ctx context.Context) error {
 
 // listen wakes Run at each change, until its connection fails.
 func (s *Store) listen(ctx context.Context) error {
-	cfg, err := parse(s.opts.URL)
+	cfg, err := s.config()
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ type Profiles struct {
 func (s *Store) Profiles() (*Profiles, error) { return s.openProfiles(s.Err) }
 
 func (s *Store) openProfiles(refusal func() error) (*Profiles, error) {
-	cfg, err := parse(s.opts.URL)
+	cfg, err := s.config()
 	if err != nil {
 		return nil, fmt.Errorf("database: %w", err)
 	}

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -57,6 +58,7 @@ type Store struct {
 	opts           Options
 	migrations     []migration
 	patience, poll time.Duration
+	hosts          *addressBook // nil in a store that only dumps profiles
 	pool           *pgxpool.Pool
 	local          *records.DB
 	copy           *replica // local, as the copy
@@ -107,7 +109,8 @@ func (s *Store) open(ctx context.Context) error {
 func (s *Store) assemble(ctx context.Context) error {
 	o := &s.opts
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	cfg, err := parse(o.URL)
+	s.hosts = cmp.Or(s.hosts, newAddressBook(net.DefaultResolver.LookupHost, o.Log))
+	cfg, err := s.config()
 	if err != nil {
 		return fmt.Errorf("database: %w", err)
 	}
@@ -122,6 +125,15 @@ func (s *Store) assemble(ctx context.Context) error {
 	s.state.Store(&state{writer: newID()})
 	s.register()
 	return nil
+}
+
+// config returns the settings of a new pool or connection.
+func (s *Store) config() (*pgxpool.Config, error) {
+	cfg, err := parse(s.opts.URL)
+	if err == nil && s.hosts != nil {
+		cfg.ConnConfig.LookupFunc = s.hosts.lookup
+	}
+	return cfg, err
 }
 
 func (s *Store) start(ctx context.Context) error {

@@ -59,6 +59,7 @@ func parse(address string) (*pgxpool.Config, error) {
 	cfg.BeforeConnect = func(_ context.Context, next *pgx.ConnConfig) error {
 		fresh, err := parse(address)
 		if err == nil {
+			fresh.ConnConfig.LookupFunc = next.LookupFunc
 			*next = *fresh.ConnConfig
 		}
 		return err
