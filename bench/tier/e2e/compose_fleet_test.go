@@ -63,12 +63,29 @@ func (c *composition) becomesAFleet(ctx context.Context, playlists []string) {
 	}
 	shows(`count(weir_fleet_nodes{state="dead"} == 1)`, 2)
 
-	// The origin returns with the channel on its volume. Alerts about channels get no series from it.
+	// The origin returns with the channel on its volume. Alerts about channels get no series from it. The origin
+	// is drained first, since it would otherwise have the channel again within three scrapes.
+	survivor := "origin1"
+	if origin == survivor {
+		survivor = "origin2"
+	}
+	c.must(c.compose(ctx, "exec", "-T", survivor, "weir", "fleet", "drain", channel.Placement.Origin))
 	c.must(c.compose(ctx, "start", origin))
-	shows(`count(weir_fleet_nodes{state="alive"} == 3)`, 3)
+	shows(`count(weir_fleet_nodes{state="draining"} == 1)`, 3)
 	shows(`sum(weir_fleet_moves_total)`, 1)
-	shows(`count(weir_origin_last_publish_timestamp_seconds and on (instance) weir_fleet_channels == 1)`, 1)
-	shows(fmt.Sprintf(`count({__name__=~"weir_origin_(last_publish.+|encoder_healthy)|weir_encoder_on_air", instance="%s:9180"}) or vector(0)`, origin), 0)
+	const (
+		publishers = `count(weir_origin_last_publish_timestamp_seconds and on (instance) weir_fleet_channels == 1)`
+		series     = `count({__name__=~"weir_origin_(last_publish.+|encoder_healthy)|weir_encoder_on_air", instance%s"%s:9180"}) or vector(0)`
+	)
+	shows(publishers, 1)
+	shows(fmt.Sprintf(series, "=", origin), 0)
+
+	// The channel returns to its origin, and leaves no series on the others.
+	c.must(c.compose(ctx, "exec", "-T", survivor, "weir", "fleet", "undrain", channel.Placement.Origin))
+	shows(`count(weir_fleet_nodes{state="alive"} == 3)`, 3)
+	shows(`sum(weir_fleet_moves_total)`, 2)
+	shows(fmt.Sprintf(series, "!=", origin), 0)
+	shows(publishers, 1)
 }
 
 // postgresImage builds an image of this machine's PostgreSQL that starts as the official one does.
