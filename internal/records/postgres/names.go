@@ -35,7 +35,7 @@ type hostEntry struct {
 
 	asked       int       // counts the queries
 	noted       int       // the latest query that has ended; 0: none
-	silentSince time.Time // of the first query since that ended
+	silentSince time.Time // when the first query after its end was sent; zero: none was
 }
 
 func newAddressBook(ask pgconn.LookupFunc, log *slog.Logger) *addressBook {
@@ -49,8 +49,9 @@ func (b *addressBook) lookup(ctx context.Context, host string) ([]string, error)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
+		began := time.Now()
 		found, err := b.ask(context.WithoutCancel(ctx), host)
-		if kept := b.note(host, query, found, err); kept {
+		if kept := b.note(host, query, found, err, time.Since(began)); kept {
 			b.faults.Of("lookup", host).Warn(b.log, "DNS lookup failed, using the addresses known from before", "address", host, "error", err)
 		}
 	}()
@@ -83,10 +84,7 @@ func (b *addressBook) begin(host string) (query int, late <-chan time.Time) {
 
 // note stores the result of a query, unless a later one has ended first. It reports whether it kept the addresses
 // despite a failure. It drops those of a name that is gone, since they may now be another server's.
-func (b *addressBook) note(host string, query int, found []string, err error) (kept bool) {
-	failure, isDNS := errors.AsType[*net.DNSError](err)
-	gone := isDNS && failure.IsNotFound
-
+func (b *addressBook) note(host string, query int, found []string, err error, took time.Duration) (kept bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.hosts[host]
@@ -94,10 +92,17 @@ func (b *addressBook) note(host string, query int, found []string, err error) (k
 		return false
 	}
 	e.noted, e.silentSince = query, time.Time{}
-	kept = err != nil && !gone && len(e.addresses) > 0
+	kept = err != nil && !isGone(err, took) && len(e.addresses) > 0
 	if !kept {
 		e.addresses, e.err = found, err
 	}
 	b.hosts[host] = e
 	return kept
+}
+
+// isGone reports whether DNS has said that a name does not exist. A slow response proves nothing: after a timeout,
+// which takes a second or more, the resolver tries the next search domain and may report only that result.
+func isGone(err error, took time.Duration) bool {
+	failure, isDNS := errors.AsType[*net.DNSError](err)
+	return isDNS && failure.IsNotFound && took < time.Second
 }

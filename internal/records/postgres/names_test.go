@@ -31,6 +31,7 @@ func TestKnownAddressesStandInForDNS(t *testing.T) {
 			{name: "a failover", found: "192.0.2.2", want: "192.0.2.2"},
 			{name: "a failure", err: broken, want: "192.0.2.2", warns: true},
 			{name: "a stall", delay: 10 * time.Second, err: broken, want: "192.0.2.2", waits: lookupWait, warns: true},
+			{name: "a stall in one search domain", delay: 10 * time.Second, err: gone, want: "192.0.2.2", waits: lookupWait, warns: true},
 			{name: "a slow failover", delay: time.Second, found: "192.0.2.3", want: "192.0.2.2", waits: lookupWait},
 			{name: "the connection after it", delay: time.Second, found: "192.0.2.3", want: "192.0.2.3", waits: lookupWait},
 			{name: "a removed name", err: gone},
@@ -102,7 +103,7 @@ func TestANodeKeepsItsLeaseWhileDNSStalls(t *testing.T) {
 		return nil, t.Context().Err()
 	}
 	url := strings.Replace(pg.URL, pg.Addr, "db.invalid:"+port, 1)
-	n := start(t, &Store{opts: Options{URL: url}, patience: patience, hosts: newAddressBook(ask, slog.New(slog.DiscardHandler))})
+	n := start(t, &Store{opts: Options{URL: url}, hosts: newAddressBook(ask, slog.New(slog.DiscardHandler))})
 	writer := n.state.Load().writer
 
 	stalls.Store(true)
