@@ -8,8 +8,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 func TestKnownAddressesStandInForDNS(t *testing.T) {
