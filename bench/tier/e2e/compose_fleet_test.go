@@ -75,7 +75,8 @@ func (c *composition) becomesAFleet(ctx context.Context, playlists []string) {
 	shows(`sum(weir_fleet_moves_total)`, 1)
 	const (
 		publishers = `count(weir_origin_last_publish_timestamp_seconds and on (instance) weir_fleet_channels == 1)`
-		series     = `count({__name__=~"weir_origin_(last_publish.+|encoder_healthy)|weir_encoder_on_air", instance%s"%s:9180"}) or vector(0)`
+		// Only of the last three scrapes: Prometheus has the pair's series on its volume, and shows them for five minutes.
+		series = `count(last_over_time({__name__=~"weir_origin_(last_publish.+|encoder_healthy)|weir_encoder_on_air", instance%s"%s:9180"}[15s])) or vector(0)`
 	)
 	shows(publishers, 1)
 	shows(fmt.Sprintf(series, "=", origin), 0)
