@@ -31,7 +31,7 @@ import (
 func TestTheComposeFilePlays(t *testing.T) {
 	story(t, tier.Deploy, tier.Timing)
 	awaitTurnForEngine(t)
-	ctx, cancel := context.WithTimeout(t.Context(), patience(360*time.Second))
+	ctx, cancel := context.WithTimeout(t.Context(), patience(330*time.Second))
 	defer cancel()
 	engine := startEngine(t, ctx)
 	c := newComposition(t, ctx, engine)
