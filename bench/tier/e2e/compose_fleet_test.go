@@ -85,6 +85,7 @@ func (c *composition) becomesAFleet(ctx context.Context, playlists []string) {
 	c.must(c.compose(ctx, "exec", "-T", survivor, "weir", "fleet", "undrain", channel.Placement.Origin))
 	shows(`count(weir_fleet_nodes{state="alive"} == 3)`, 3)
 	shows(`sum(weir_fleet_moves_total)`, 2)
+	shows(fmt.Sprintf(series, "=", origin), 3)
 	shows(fmt.Sprintf(series, "!=", origin), 0)
 	shows(publishers, 1)
 }
