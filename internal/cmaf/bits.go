@@ -73,6 +73,15 @@ func (r *bitReader) ue(most uint32) uint32 {
 	return v
 }
 
+// se reads a signed Exp-Golomb code.
+func (r *bitReader) se() int32 {
+	v := r.ue(anyValue)
+	if v%2 == 0 {
+		return -int32(v / 2)
+	}
+	return int32(v/2 + 1)
+}
+
 const anyValue = 1<<32 - 2
 
 // AudioConfig reads an AudioSpecificConfig (ISO 14496-3 1.6.2.1): the audio object type,

@@ -99,12 +99,7 @@ func skipScaling264(r *bitReader, chroma uint32) {
 		}
 		for range size {
 			if after != 0 {
-				v := r.ue(anyValue)
-				delta := int32(v/2 + v%2)
-				if v%2 == 0 {
-					delta = -delta
-				}
-				after = (last + delta) & 0xff
+				after = (last + r.se()) & 0xff
 			}
 			if after != 0 {
 				last = after
