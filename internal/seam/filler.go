@@ -44,7 +44,13 @@ func NewFiller(rawInit, next []byte) (*Filler, error) {
 	if f.held && !f.frame.Key {
 		return nil, errors.New("the video does not begin with a key frame")
 	}
-	if !f.held {
+	if f.held { // only a frame that resets the decoder can be repeated
+		restarter, err := cmaf.NewRestarter(rawInit, next)
+		if err != nil {
+			return nil, err
+		}
+		f.data = restarter.Sample(f.data)
+	} else {
 		f.data = audio.SilenceLike(soundOf(rawInit), f.data)
 	}
 	if len(f.data) == 0 || f.frame.Duration == 0 {

@@ -42,6 +42,8 @@ type place struct {
 	lead      time.Duration   // see [Stream.Lead]
 	nudges    []time.Duration // by track: what is added to later, so that audio begins where it has ended
 	begun     []bool          // by track: it has had a chunk
+
+	restarters map[int]*cmaf.Restarter // by track, for video that has begun with an open GOP
 }
 
 // askForEdge learns from an origin where an earlier encoder has left the channel, unless a stream has begun by then.
@@ -140,6 +142,7 @@ func (s *Stream) takePlace(first *fragment.Chunk) {
 	if edge.Date.IsZero() {
 		return
 	}
+	p.restarters = map[int]*cmaf.Restarter{}
 	ahead := time.Until(edge.Date) > max(maxLead, 4*s.o.opts.Segment)
 	p.after, p.continues = edge.At, edge.Takes(p.format, date) && !ahead
 	hole := min(edge.Hole(date), seam.MaxHole)
@@ -193,14 +196,44 @@ func (s *Stream) join(c *fragment.Chunk) bool {
 			return false
 		}
 		s.pad(c)
-	case track.Kind == cmaf.Video && p.continues: // players that keep their first init segment need the new parameter sets
-		var x cmaf.Retimer
-		if _, err := x.Read(track.Init, c.Bytes); err == nil {
-			c.Bytes = x.WithParameterSets(slices.Clone(c.Bytes))
-		}
+	case track.Kind == cmaf.Video:
+		s.joinVideo(c)
 	}
 	p.begun[c.Track] = true
 	return true
+}
+
+// joinVideo prepares a track with that first chunk for decoders that have had the stream before. Many players keep their
+// decoder at a discontinuity too.
+func (s *Stream) joinVideo(c *fragment.Chunk) {
+	init := s.header.Tracks[c.Track].Init
+	if s.place.continues { // players that keep their first init segment need the new parameter sets
+		var x cmaf.Retimer
+		if _, err := x.Read(init, c.Bytes); err == nil {
+			c.Bytes = x.WithParameterSets(slices.Clone(c.Bytes))
+		}
+	}
+	restarter, err := cmaf.NewRestarter(init, c.Bytes)
+	if err != nil {
+		s.o.targets[0].fail(fmt.Errorf("reading the first frame of the video: %w", err))
+	}
+	if restarter != nil {
+		s.place.restarters[c.Track] = restarter
+	}
+}
+
+// restart rewrites a chunk of video that has begun with an open GOP.
+func (s *Stream) restart(c *fragment.Chunk) {
+	restarter := s.place.restarters[c.Track]
+	if restarter.Done() {
+		return
+	}
+	rewritten, err := restarter.Fragments(c.Bytes)
+	if err != nil {
+		s.o.targets[0].fail(fmt.Errorf("joining an open GOP to the video before it: %w", err))
+		return
+	}
+	c.Bytes = rewritten
 }
 
 // trim removes the frames of audio that would overlap the past of their renditions, and reports whether any are left. Audio

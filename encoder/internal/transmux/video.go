@@ -214,6 +214,10 @@ func (v *videoTrack) begin(m *Muxer, slice *mpegts.NAL) {
 	v.sliced, v.queued = true, f.key || !v.skips
 	v.unpaired = v.format != nil && v.format.Parameters.Interlaced
 	if v.queued {
+		// An open GOP cannot follow the still frame. Under a new header, the output makes its key frame reset the decoder.
+		if v.skips && !v.idr && v.still.format != nil && m.broken == "" {
+			m.broken = "the source's video resumed with an open GOP after a loss"
+		}
 		m.push(f)
 		v.skips = false
 	} else {

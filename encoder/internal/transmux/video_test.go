@@ -258,3 +258,16 @@ func TestALossAmongBFramesCostsNoDiscontinuity(t *testing.T) {
 		}
 	}
 }
+
+// Sources with open GOPs also send IDR frames, as at a scene cut. The still frame after a loss is then followed by frames
+// that refer to those which were dropped.
+func TestAnOpenGOPAfterAStillFrameGetsANewHeader(t *testing.T) {
+	stream := runFFmpeg(t, nil, "V -t 4 -c:v libx264 -preset superfast -g 48 -x264-params open-gop=1:b-adapt=0 -f mpegts")
+	list, changes := remuxed(stream, func(m *Muxer) mpegts.Sink {
+		m.opts.Copied = func() bool { return true }
+		return &lossy{Muxer: m, lost: []int{9}}
+	})
+	if len(list) != 2 || !list[1].chunks[0].OpensGOP() {
+		t.Fatalf("%d headers, want a second one at the open GOP: %q", len(list), changes)
+	}
+}

@@ -34,6 +34,8 @@ type Rendition struct {
 
 	body *spool.Writer // of the open segment, while that comes from the other origin
 
+	restart restart
+
 	before *live.Before // what MPDs still list of the channel's former origin; nil: nothing
 
 	Upstream

@@ -199,6 +199,7 @@ func (r Writer) moved(x *Copy, seg *live.Segment) (own *pushed.Upload, body *spo
 	} else {
 		own = &pushed.Upload{Path: u.Path, Holders: 1}
 		body, own.Buffer = pub.Env.Slab.NewStandby(0)
+		r.planRestart(x)
 	}
 	size, scale := u.Buffer.Size(), max(1, media.Timescale(x.Segment.Init.Tracks))
 	if !x.Complete {
@@ -211,7 +212,10 @@ func (r Writer) moved(x *Copy, seg *live.Segment) (own *pushed.Upload, body *spo
 	from := func(offset int64) io.Reader {
 		return io.LimitReader(web.NewReader(context.Background(), u.Buffer, offset), size-offset)
 	}
-	if err := cmaf.CopyShifted(body, from(done), ticks); err != nil {
+	if r.restart.video != nil {
+		seg.Parts = r.copyRestarted(body, x, ticks)
+		seg.KeyFrame.Length = 0 // it is measured when the segment is complete
+	} else if err := cmaf.CopyShifted(body, from(done), ticks); err != nil {
 		pub.Env.Faults.Of("unmoved", pub.Name).Warn(pub.Log, "segment keeps its own media times", "rendition", r.Name, "file", u.Path, "error", err)
 		_, _ = body.ReadFrom(from(body.Written())) // they are in memory
 	}
@@ -222,6 +226,11 @@ func (r Writer) moved(x *Copy, seg *live.Segment) (own *pushed.Upload, body *spo
 		return own, body
 	}
 	_ = body.Complete() // no length was announced that it could differ from
+	if r.restart.video != nil {
+		own.Probe = pushed.Inspect(own.Buffer)
+		own.Complete(x.Segment.Init.Upload.Init)
+		seg.KeyFrame = leadingKeyFrame(own)
+	}
 	own.Probe = u.Probe
 	own.Start, own.End, own.KeyFrames = u.Start+by, u.End+by, nil
 	pub.Store.ChargeUpload(own)

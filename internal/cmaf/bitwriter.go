@@ -1,0 +1,52 @@
+package cmaf
+
+import "math/bits"
+
+// bitWriter writes what a bitReader reads. The rest of its last byte is 0.
+type bitWriter struct {
+	p   []byte
+	pos int // in bits
+}
+
+// bits writes the lowest n bits of v.
+func (w *bitWriter) bits(v uint32, n int) {
+	for ; n > 0; n-- {
+		if w.pos&7 == 0 {
+			w.p = append(w.p, 0)
+		}
+		w.p[w.pos>>3] |= byte(v>>(n-1)&1) << (7 - w.pos&7)
+		w.pos++
+	}
+}
+
+// ue writes an Exp-Golomb code.
+func (w *bitWriter) ue(v uint32) { w.bits(v+1, 2*bits.Len32(v+1)-1) }
+
+// copy writes the bits of p from one offset to another.
+func (w *bitWriter) copy(p []byte, from, to int) {
+	r := bitReader{p: p, pos: from}
+	for range to - from {
+		w.bits(r.bit(), 1)
+	}
+}
+
+// appendEscaped appends the payload of a NAL unit with emulation prevention bytes (ITU-T H.264 7.4.1).
+func appendEscaped(out, p []byte) []byte {
+	zeros := 0
+	for _, c := range p {
+		if zeros == 2 && c <= 3 {
+			out = append(out, 3)
+			zeros = 0
+		}
+		if c == 0 {
+			zeros++
+		} else {
+			zeros = 0
+		}
+		out = append(out, c)
+	}
+	if zeros == 2 { // a cabac_zero_word
+		out = append(out, 3)
+	}
+	return out
+}

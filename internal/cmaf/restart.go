@@ -1,0 +1,168 @@
+package cmaf
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+)
+
+// A Restarter rewrites video that begins with an open GOP, so that it can follow any other video in one decoder.
+//
+// The key frame of an open GOP does not reset a decoder, which would look for the frames before it among those of the
+// other video. So a CRA frame of HEVC becomes a BLA frame, and an I-frame of H.264 becomes an IDR frame. All samples
+// keep their times.
+type Restarter struct {
+	video *videoTrack
+	h264  *restart264 // nil: the video is HEVC
+	done  bool
+}
+
+// NewRestarter returns the Restarter for a track that begins with a segment, of which first has at least one chunk. It
+// returns nil unless that begins with the key frame of an open GOP.
+func NewRestarter(rawInit, first []byte) (*Restarter, error) {
+	init, err := ParseInit(rawInit)
+	if err != nil {
+		return nil, err
+	}
+	if len(init.Tracks) != 1 {
+		return nil, nil
+	}
+	t := &init.Tracks[0]
+	if t.Kind != Video || t.Protected || len(t.Codec) < 4 {
+		return nil, nil
+	}
+	x := &Restarter{video: newVideoTrack(t)}
+	codec, ok := x.video.codec.(headers)
+	if !ok || x.video.lengthSize != 4 {
+		return nil, nil
+	}
+	frame, sample, err := FirstSample(first, init)
+	if err != nil || !frame.Key {
+		return nil, err
+	}
+	units := unitsOf(sample)
+	if sets, ok := codec.(*avcHeaders); ok {
+		x.readSets(units)
+		x.h264 = newRestart264(sets, units)
+		if x.h264 == nil {
+			return nil, nil
+		}
+	} else if !slices.ContainsFunc(units, isCRA) {
+		return nil, nil
+	}
+	return x, nil
+}
+
+// Done reports whether all further samples stay as they are. That is so for a nil Restarter.
+func (x *Restarter) Done() bool { return x == nil || x.done }
+
+// Fragments returns the next fragments of the track, rewritten. Each has to be as [Divide] requires.
+func (x *Restarter) Fragments(p []byte) (out []byte, _ error) {
+	var moof []byte
+	err := raw(p, func(name string, box, _ []byte) error {
+		switch {
+		case name == "moof" && !x.Done():
+			moof = box
+		case moof != nil:
+			fragment, err := x.fragment(p[offsetIn(p, moof):][:len(moof)+len(box)])
+			out = append(out, fragment...)
+			moof = nil
+			return err
+		default:
+			out = append(out, box...)
+		}
+		return nil
+	})
+	if err == nil && moof != nil {
+		err = errCut
+	}
+	return out, err
+}
+
+func (x *Restarter) fragment(p []byte) (_ []byte, err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("the parser of fragments panicked: %v", r)
+		}
+	}()
+	moof, samples, err := decodeFragment(p)
+	if err != nil {
+		return nil, err
+	}
+	for i := range samples {
+		s := &samples[i]
+		s.Data = x.Sample(s.Data)
+		s.Size = uint32(len(s.Data))
+	}
+	return encodeFragment(moof, samples)
+}
+
+// Sample returns the next sample of the track, rewritten. What is damaged stays as it is.
+func (x *Restarter) Sample(sample []byte) []byte {
+	if x.Done() {
+		return sample
+	}
+	units := unitsOf(sample)
+	if units == nil {
+		return sample
+	}
+	if x.h264 != nil {
+		x.readSets(units)
+		units, x.done = x.h264.rewrite(units)
+	} else {
+		breakLink(units)
+		x.done = true
+	}
+	out := make([]byte, 0, len(sample))
+	for _, nal := range units {
+		out = be.AppendUint32(out, uint32(len(nal)))
+		out = append(out, nal...)
+	}
+	return out
+}
+
+// readSets keeps the parameter sets of a sample. A damaged one leaves the former in force.
+func (x *Restarter) readSets(units [][]byte) {
+	codec := x.video.codec.(headers)
+	for _, nal := range units {
+		if !codec.isSlice(nal) {
+			x.video.try(func() error {
+				_, err := codec.read(nal)
+				return err
+			})
+		}
+	}
+}
+
+// unitsOf returns the NAL units of a sample; nil: a length is wrong.
+func unitsOf(sample []byte) (units [][]byte) {
+	for f := (fields{p: sample}); len(f.p) > 0; {
+		nal := f.take(count(f.take(4)))
+		if f.bad {
+			return nil
+		}
+		if len(nal) > 0 {
+			units = append(units, nal)
+		}
+	}
+	return units
+}
+
+// Types of NAL units (ITU-T H.265 table 7-1).
+const (
+	blaWithLeading = 16
+	cra            = 21
+)
+
+func isCRA(nal []byte) bool { return len(nal) > 2 && nal[0]>>1 == cra }
+
+// breakLink replaces the slices of a CRA frame by those of a BLA frame. A decoder then forgets its reference frames,
+// and skips the RASL frames that need them (ITU-T H.265 8.1.3).
+func breakLink(units [][]byte) {
+	for i, nal := range units {
+		if isCRA(nal) {
+			units[i] = bytes.Clone(nal)
+			units[i][0] = blaWithLeading<<1 | nal[0]&1
+		}
+	}
+}

@@ -1,0 +1,42 @@
+package cmaf
+
+import (
+	"bytes"
+	"testing"
+)
+
+// Samples come from the network, and other viewers' copies may share their bytes.
+func FuzzRestarter(f *testing.F) {
+	sps := []byte("\x67\x42\xc0\x0c\xda\x05\x07\xe8\x40\x00\x00\x03\x00\x40\x00\x00\x0c\x83\xc5\x0a\xa8")
+	pps := []byte("\x68\xce\x3c\x80")
+	init, err := WriteInit([]Entry{{Name: "avc1", Timescale: 90000, SPS: [][]byte{sps}, PPS: [][]byte{pps}}})
+	if err != nil {
+		f.Fatal(err)
+	}
+	const intra = "\x00\x00\x00\x08\x41\x88\xab\xff\x00\x00\x03\x01"
+	f.Add([]byte(intra), []byte("\x00\x00\x00\x05\x41\x9a\xc3\xff\x80"))
+	f.Add([]byte(intra), []byte("\x00\x00\x00\x01\x01"))
+	f.Add([]byte(intra), []byte(intra[:7]))
+	f.Fuzz(func(t *testing.T, key, next []byte) {
+		frames := []Frame{{Duration: 1, Size: uint32(len(key)), Key: true}, {Duration: 1, Size: uint32(len(next))}}
+		chunk, err := WriteFragment(1, 0, frames, append(bytes.Clone(key), next...))
+		if err != nil {
+			t.Fatal(err)
+		}
+		x, err := NewRestarter(init, chunk)
+		if x == nil {
+			if string(key) == intra {
+				t.Fatalf("an I-frame is not restarted: %v", err)
+			}
+			return
+		}
+		before := bytes.Clone(chunk)
+		out, err := x.Fragments(chunk)
+		if err != nil || !bytes.Equal(chunk, before) {
+			t.Fatalf("the source has changed, or: %v", err)
+		}
+		if again, err := NewRestarter(init, out); again != nil || err != nil {
+			t.Errorf("the GOP is still open, or: %v", err)
+		}
+	})
+}
