@@ -100,6 +100,7 @@ func TestVersionsAreValidAndRise(t *testing.T) {
 	host(t, dir, "install", "-D", checkout(t)+"/deploy/package/version", "deploy/package/version")
 	const prelude = `unset VERSION; export GIT_CONFIG_GLOBAL=/dev/null
 		commit() { git add . && GIT_COMMITTER_DATE="$1 12:00:00 +0100" git -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m .; }
+		release() { echo "$1 $(git rev-parse HEAD)" >>RELEASES; commit "$2"; git checkout -q HEAD~; }
 	`
 	f := func(change, want string) {
 		t.Helper()
@@ -113,13 +114,14 @@ func TestVersionsAreValidAndRise(t *testing.T) {
 		}
 		last = got
 	}
-	f("echo '## [7712784]' >CHANGELOG.md", "0.0.0")
-	f(`printf '## [%s] - 2029-12-31\n' Unreleased 1.1.0 1.0.0 >CHANGELOG.md`, "1.1.0")
-	f("git init -q; commit 2030-01-01", "1.1.0+git20300101110000.HASH")
-	f("git tag v1.2.0-rc.1", "1.2.0~rc.1")
-	f("commit 2030-01-02", "1.2.0~rc.1+git20300102110000.HASH")
-	f("git tag v1.2.0", "1.2.0")
-	f("commit 2030-01-03; git tag latest", "1.2.0+git20300103110000.HASH")
+	f("echo 1.1.0 >RELEASES; export VERSION=1.1.0", "1.1.0")
+	f("", "1.1.0+dev")
+	f("echo 1.1.0+git20291231110000.19f3e6b4 >>RELEASES", "1.1.0+git20291231110000.19f3e6b4+dev")
+	f("git init -q -b main; commit 2030-01-01", "1.1.0+git20300101110000.HASH")
+	f("release 1.2.0-rc.1 2030-01-02", "1.2.0~rc.1")
+	f("git checkout -q main", "1.2.0~rc.1+git20300102110000.HASH")
+	f("release 1.2.0 2030-01-03", "1.2.0")
+	f("git checkout -q main", "1.2.0+git20300103110000.HASH")
 	f("echo >>deploy/package/version", "1.2.0+git20300103110000.HASH.dirty")
 	f("export VERSION=v1.2.1", "1.2.1")
 	says(t, host(t, dir, "sh", "-c", "! VERSION=nightly deploy/package/version"), "nightly is no version", "VERSION=1.2.0")
