@@ -25,7 +25,7 @@ endif
 TIERS     = origin edge wire encoder players deploy docs kodi devices
 tests     = go run ./bench/tier/run -run '$(value RUN)'
 # With these variables a target checks less than by default, or another binary.
-NARROWING = MAKEFLAGS ARGS CHANNELS FFMPEGS FOR MEMORY QUERY VIEWERS WEIR WEIR_DIST WEIR_TEST_BINARY
+NARROWING = MAKEFLAGS ARGS CHANNELS FFMPEGS FOR MEMORY QUERY REF VIEWERS WEIR WEIR_DIST WEIR_TEST_BINARY
 tool      = go tool -modfile=.ci/tools/go.mod
 submake   = $(MAKE) --no-print-directory
 PKGS      = $$(go list ./... | grep -vE '/bench/(fixture/chromium|load/(growth|lines)|tier/(devices|e2e|hosts|install|kodi|manual|sim|trial))$$')
@@ -195,9 +195,11 @@ redundancy: pages ## a pair of origins suffers faults in random order while real
 outage: ## the S3 server killed under 20 live channels (FOR=10m)
 	@go test -count=1 -v -timeout 24h -run TestTheArchive ./bench/tier/trial -outage $(or $(FOR),10m)
 
-upgrade: ## what another version stored opens whole in this tree, alone and as a pair (REF=v1 ARGS="-specimen /tmp/v1.zip")
-	@dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; git archive '$(or $(REF),HEAD)' | tar -x -C "$$dir"; go build -C "$$dir" -o weir ./cmd/weir; \
-	go test -count=1 -v -timeout 20m -run TestWhatAnOlderWeir ./bench/tier/trial -old "$$dir/weir" $(ARGS)
+upgrade: ## what each release stored opens whole in this tree, alone and as a pair (REF=1.0.0 or a commit; ARGS="-specimen /tmp/1.0.0.zip")
+	@list=$$(go run ./bench/tier/oldweir $(REF:%='%')); IFS=$$'\n'; for old in $$list; do \
+		printf '\n=== %s  upgrade from %s\n' "$$(date +%H:%M:%S)" "$$old"; \
+		go test -count=1 -v -timeout 20m -run TestWhatAnOlderWeir ./bench/tier/trial -old "$$old" $(ARGS); \
+	done
 
 soak: ## an origin with channels that restart and disks that fill, for SOAK (10m): goroutines, memory, descriptors must stay flat
 	@go test -count=1 -v -timeout 24h -run TestSoak ./bench/tier/trial -soak $(SOAK)
@@ -253,7 +255,7 @@ bench-arrivals: build ## 10,000 players with tokens arrive at one edge within 10
 bench: ## Go benchmarks with allocations (PKG=./edge BENCH=Hit)
 	@go test -run '^$$' -bench '$(or $(BENCH),.)' -benchmem $(or $(PKG),$(PKGS))
 
-bench-compare: ## benchmarks of another version and of this tree in turns, by benchstat (REF=v1 PKG=./edge BENCH=Hit COUNT=10)
+bench-compare: ## benchmarks of another version and of this tree in turns, by benchstat (REF=1.0.0 PKG=./edge BENCH=Hit COUNT=10)
 	@REF='$(REF)' PKG='$(PKG)' BENCH='$(BENCH)' COUNT='$(COUNT)' ARGS='$(ARGS)' .ci/compare
 
 fuzz: ## each fuzzer for FUZZTIME (10s)

@@ -1,24 +1,27 @@
 package tier
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 )
 
-// The commits of weir's releases.
-const (
-	FirstRelease  = "7712784"
-	SecondRelease = "83b6faa3" // the last one without subscribers and records
-	LastRelease   = "319b528a"
-)
+// pagesBuilds are the paths at which commits have the script that bundles their pages. The first two releases have
+// no such script.
+var pagesBuilds = []string{"ui/build", "cmd/weir/pages/build"}
 
-// Release returns the path of the weir of a commit. It builds it into bin/releases of this checkout
-// unless it is there.
-func Release(commit string) (weir string, err error) {
-	root, err := checkout()
+// Release returns the path of the weir of a version in RELEASES, or of any commit. It builds it into bin/releases of
+// this checkout unless it is there.
+func Release(ref string) (weir string, err error) {
+	commit, err := resolve(ref)
+	if err != nil {
+		return "", err
+	}
+	root, err := sourceRoot()
 	if err != nil {
 		return "", err
 	}
@@ -41,25 +44,60 @@ func Release(commit string) (weir string, err error) {
 	return weir, os.Rename(building, weir)
 }
 
-// Unpack writes the source of a commit into a directory, with this checkout's bundled pages.
-func Unpack(commit, dir string) error {
-	root, err := checkout()
+// Unpack writes the source of a version in RELEASES, or of any commit, into a directory, and bundles its own pages.
+func Unpack(ref, dir string) error {
+	commit, err := resolve(ref)
 	if err != nil {
 		return err
 	}
-	const script = `git archive "$1" | tar -x -C "$2"; tar -c cmd/weir/pages/dist | tar -x -C "$2"`
-	unpack := exec.Command("bash", "-eo", "pipefail", "-c", script, "unpack", commit, dir)
-	unpack.Dir = root
+	root, err := sourceRoot()
+	if err != nil {
+		return err
+	}
+	const script = `git -C "$1" archive "$2" | tar -x -C "$3"`
+	unpack := exec.Command("bash", "-eo", "pipefail", "-c", script, "unpack", root, commit, dir)
 	if text, err := unpack.CombinedOutput(); err != nil {
-		return fmt.Errorf("unpack commit %s (a shallow clone needs git fetch --unshallow): %w\n%s", commit, err, text)
+		return fmt.Errorf("unpack %s: %w\n%s", ref, err, text)
+	}
+	if err := bundlePages(dir); err != nil {
+		return fmt.Errorf("bundle the pages of %s: %w", ref, err)
 	}
 	return nil
 }
 
-func checkout() (string, error) {
-	top, err := exec.Command("git", "rev-parse", "--show-toplevel").Output()
-	if err != nil {
-		return "", fmt.Errorf("a release is built from a clone of the repository, by git: %w", err)
+// bundlePages runs the pages' build of the source in dir, if it has one.
+func bundlePages(dir string) error {
+	for _, path := range pagesBuilds {
+		script := filepath.Join(dir, path)
+		if _, err := os.Stat(script); errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		// Without npm the script succeeds, and a binary without pages would stay in bin/releases.
+		if _, err := exec.LookPath("npm"); err != nil {
+			return fmt.Errorf("%w (make deps installs it)", err)
+		}
+		if text, err := exec.Command(script).CombinedOutput(); err != nil {
+			return fmt.Errorf("%w\n%s", err, text)
+		}
 	}
-	return strings.TrimSpace(string(top)), nil
+	return nil
+}
+
+// resolve returns the full hash for a version in RELEASES, or for git's name of a commit.
+func resolve(ref string) (commit string, err error) {
+	releases, err := Releases()
+	if err != nil {
+		return "", err
+	}
+	for _, release := range releases {
+		if release.Version == ref {
+			ref = release.Commit
+		}
+	}
+	hash, err := exec.Command("git", "rev-parse", "--verify", "--end-of-options", ref+"^{commit}").Output()
+	if err != nil {
+		return "", fmt.Errorf("%s is neither a version in %s nor a commit here "+
+			"(it takes a clone, and a shallow one needs git fetch --unshallow): %w", ref, releasesFile, err)
+	}
+	return strings.TrimSpace(string(hash)), nil
 }

@@ -15,13 +15,16 @@ import (
 	"weir/internal/web"
 )
 
+// beforeViewerCounts is the last release whose edges do not count viewers.
+const beforeViewerCounts = "7712784"
+
 // In the middle of an upgrade the edge with the lowest name, which would be the keeper, is still of the first release,
 // which does not count viewers. Viewers play through all edges, the logs stay quiet, and operators are told whose
 // viewers are missing until that edge is upgraded too.
 func TestEdgesOfTheReleaseAndOfTodayFormOneCluster(t *testing.T) {
 	story(t, tier.Edge, tier.Timing)
 	tier.Need(t, "git", "tar")
-	old, err := tier.Release(tier.FirstRelease)
+	old, err := tier.Release(beforeViewerCounts)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,9 +39,7 @@ func (r *runner) parts() []part {
 	parts := []part{target(first, allFiles, "test"), target(first, allFiles, "check"), target(first, allFiles, "race")}
 	parts = append(parts, r.tierParts()...)
 	parts = append(parts, target(alone, allPackages, "test-ffmpeg"), target(alone, allPackages, "test-schema"))
-	for _, commit := range []string{tier.FirstRelease, tier.SecondRelease, tier.LastRelease} {
-		parts = append(parts, target(alone, "bench/tier/trial", "upgrade", "REF="+commit))
-	}
+	parts = append(parts, target(alone, "bench/tier/trial", "upgrade"))
 	parts = append(parts, r.timingParts()...)
 	return append(parts,
 		target(alone, "bench/load/evening", "evening"),

@@ -16,8 +16,13 @@ import (
 // tree. The run fails if a figure of this tree misses its bar.
 func (r *runner) timing(tests set) {
 	tests = tests.where(isTimed)
-	r.report.step("release " + tier.LastRelease)
-	weir, err := tier.Release(tier.LastRelease)
+	last, err := tier.LastRelease()
+	if err != nil {
+		r.report.fail(err.Error())
+		return
+	}
+	r.report.step("release " + last.Version)
+	weir, err := tier.Release(last.Commit)
 	if err != nil {
 		r.report.fail(err.Error())
 		return
@@ -25,7 +30,7 @@ func (r *runner) timing(tests set) {
 	tree, err := os.MkdirTemp("", "weir-timing-")
 	if err == nil {
 		defer os.RemoveAll(tree)
-		err = transplant(tree)
+		err = transplant(last.Commit, tree)
 	}
 	if err != nil {
 		r.report.fail(err.Error())
@@ -56,10 +61,10 @@ func (r *runner) measure(t test, tree string) {
 	r.goTest(c, []string{t.dir}, "-run", exactly([]string{t.name}))
 }
 
-// transplant fills a directory with the code of the last release and the tests of this tree, for
+// transplant fills a directory with the code of a release and the tests of this tree, for
 // the tests that measure within their own process.
-func transplant(dir string) error {
-	if err := tier.Unpack(tier.LastRelease, dir); err != nil {
+func transplant(commit, dir string) error {
+	if err := tier.Unpack(commit, dir); err != nil {
 		return err
 	}
 	const script = `find "$1" -name '*_test.go' -delete
@@ -85,7 +90,7 @@ func compare(now, release *report) {
 	}
 	table := tabwriter.NewWriter(now.out, 0, 0, 2, ' ', 0)
 	for _, res := range now.where((*result).hasFigures) {
-		fmt.Fprintf(table, "\n%s\n\tbar\t%s\tthis tree\n", res, tier.LastRelease)
+		fmt.Fprintf(table, "\n%s\n\tbar\treleased\tthis tree\n", res)
 		for _, f := range res.figures {
 			key, old, verdict := res.String()+f.Name, "", ""
 			if len(before[key]) > 0 {

@@ -26,6 +26,19 @@ var (
 	specimen  = flag.String("specimen", "", "a zip file to keep that store in, for origin/internal/storage/archive/testdata")
 )
 
+// beforeRecords is the last release without records and subscribers.
+const beforeRecords = "83b6faa3"
+
+// lastRelease returns the commit of the newest release.
+func lastRelease(t *testing.T) string {
+	t.Helper()
+	last, err := tier.LastRelease()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return last.Commit
+}
+
 // older returns the weir that is upgraded from: that of the flag, or else that of the release.
 func older(t *testing.T, release string) string {
 	t.Helper()
@@ -49,7 +62,7 @@ func offers(release, command, word string) bool {
 // that comes later. If the older one can be a pair, that is upgraded one origin after the other.
 func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
 	story(t)
-	old := older(t, tier.LastRelease)
+	old := older(t, lastRelease(t))
 	const channels = "channels: {defaults: {target_duration: 1s, window: 3s, retention: 3s, dvr: 10m%s}}\n"
 	plain := fmt.Sprintf(channels, "")
 

@@ -20,7 +20,6 @@ import (
 
 	"weir/bench"
 	"weir/bench/fixture/s3server"
-	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -28,7 +27,7 @@ import (
 // uploaded. It holds on the way back too, and forward again.
 func TestWhatAnOlderWeirWasToldHolds(t *testing.T) {
 	story(t)
-	old := older(t, tier.SecondRelease) // its files have to be migrated
+	old := older(t, beforeRecords) // its files have to be migrated
 	if !offers(old, "catalog", "catalog set") {
 		return // it has only assets, which TestWhatAnOlderWeirStoredOpensWhole covers
 	}
@@ -51,7 +50,7 @@ func TestWhatAnOlderWeirWasToldHolds(t *testing.T) {
 		}
 	}
 	t.Run("alone", func(t *testing.T) { alone(t, old) })
-	if last := older(t, tier.LastRelease); last != old {
+	if last := older(t, lastRelease(t)); last != old {
 		t.Run("alone from the last release", func(t *testing.T) { alone(t, last) })
 	}
 

@@ -143,7 +143,7 @@ func startTogether(t *testing.T, links []string, edges []*node, playlists []stri
 func TestSubscribersAreCountedSuspendedAndOutlastOriginAndDatabase(t *testing.T) {
 	story(t)
 	tier.In(t, tier.Edge, tier.Timing)
-	old, err := tier.Release(tier.SecondRelease)
+	old, err := tier.Release(beforeRecords)
 	if err != nil {
 		t.Fatal(err)
 	}
