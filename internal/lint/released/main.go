@@ -4,19 +4,18 @@
 //
 //	go run ./internal/lint/released COMMIT
 //
-// adds a release to those that the tests hold. Each has its own files, whose
-// names start with COMMIT. Types of internal packages have no name outside;
-// their names of today stand in types_test.go.
+// adds a release to those that the tests hold, and a test demands that for each
+// line of RELEASES. A package has one file, to which a release adds only what
+// is new. Types of internal packages have no name outside; their names of today
+// stand in types_test.go.
 package main
 
 import (
 	"bytes"
 	"cmp"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"go/format"
 	"go/importer"
 	"go/parser"
 	"go/token"
@@ -52,8 +51,13 @@ func main() {
 	}
 }
 
-// write generates the tests of the given commit. Those of other releases stay.
-func write(commit string) error {
+// write adds the names of a commit to the tests. Those of other releases stay.
+func write(ref string) error {
+	hash, err := exec.Command("git", "rev-parse", "--verify", "--end-of-options", ref+"^{commit}").Output()
+	if err != nil {
+		return fmt.Errorf("find commit %s: %w", ref, withStderr(err))
+	}
+	commit := strings.TrimSpace(string(hash))
 	dir, err := os.MkdirTemp("", "released")
 	if err != nil {
 		return err
@@ -67,14 +71,8 @@ func write(commit string) error {
 		return fmt.Errorf("compile %s: %w", commit, err)
 	}
 	for _, pkg := range released {
-		src, err := format.Source(render(pkg, commit))
-		if err != nil {
-			return fmt.Errorf("render %s: %w", pkg.Path(), err)
-		}
-		src = fmt.Appendf(src, "\n// sha256 of the lines above: %x\n", sha256.Sum256(src))
-		name := commit + strings.ReplaceAll(strings.TrimPrefix(pkg.Path(), module), "/", "_") + "_released_test.go"
-		if err := os.WriteFile(filepath.Join(target, name), src, 0o644); err != nil {
-			return err
+		if err := extend(filepath.Join(target, fileOf(pkg.Path())), render(pkg, commit)); err != nil {
+			return fmt.Errorf("record %s: %w", pkg.Path(), err)
 		}
 	}
 	return nil

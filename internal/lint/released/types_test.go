@@ -9,10 +9,13 @@ import (
 	"weir/internal/limit"
 	"weir/internal/lineup"
 	"weir/internal/media"
+	"weir/internal/media/tap"
 	"weir/internal/progressive"
 	"weir/internal/records"
 	"weir/internal/spool"
+	"weir/internal/viewerapi"
 	"weir/internal/web"
+	"weir/internal/wire"
 )
 
 // Types of internal packages that exported names mention, as the generated
@@ -22,6 +25,7 @@ type (
 	apiDetails         = api.Details
 	apiFactChanges     = api.FactChanges
 	apiFacts           = api.Facts
+	apiSeconds         = api.Seconds
 	apiSeries          = api.Series
 	apiSeriesChange    = api.SeriesChange
 	apiSubtitleTrack   = api.SubtitleTrack
@@ -30,23 +34,33 @@ type (
 	dashChanges        = dash.Changes
 	dashMPD            = dash.MPD
 	directoryEncrypted = directory.Encrypted
+	directorySettings  = directory.Settings
 	diskFS             = disk.FS
 	limitClients       = limit.Clients
 	lineupLineup       = lineup.Lineup
 	mediaKeys          = media.Keys
 	mediaPolicy        = media.Policy
+	mediaScheme        = media.Scheme
+	mediaSegment       = media.Segment
 	mediaSelection     = media.Selection
 	mediaSource        = media.Source
 	progressiveGroup   = progressive.Group
 	recordsOwned       = records.Owned
 	recordsStore       = records.Store
 	spoolSlab          = spool.Slab
+	tapTap             = tap.Tap
+	viewerapiService   = viewerapi.Service
+	webBody            = web.Body
+	webField           = web.Field
 	webFreshness       = web.Freshness
 	webHandler         = web.Handler
 	webHeader          = web.Header
 	webHeld            = web.Held
 	webPendingRequest  = web.PendingRequest
+	webPublicURL       = web.PublicURL
 	webRange           = web.Range
 	webRequest         = web.Request
 	webResponse        = web.Response
+	webState           = web.State
+	wireMeter          = wire.Meter
 )
