@@ -31,15 +31,15 @@ COPY bin/weir /usr/local/bin/weir
 FROM node:22-bookworm-slim AS pages
 WORKDIR /src
 COPY internal/api/openapi.json internal/api/
-COPY cmd/weir/pages cmd/weir/pages
-RUN cmd/weir/pages/build
+COPY ui ui
+RUN ui/build
 
 FROM golang:1.26-bookworm AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-COPY --from=pages /src/cmd/weir/pages/dist cmd/weir/pages/dist
+COPY --from=pages /src/ui/dist ui/dist
 # The tag follows Go's minor releases, which may change the code that tls.shortcuts relies on.
 RUN CGO_ENABLED=0 go test -vet=off -run TestShortcutsRunOnlyOnReviewedCode ./internal/wire/eventloop
 ARG VERSION

@@ -55,7 +55,7 @@ build: pages ## bin/weir as the packages have it: one static binary, optimised b
 	go build -trimpath -pgo=cmd/weir/hits.pprof -ldflags '-s -w -X main.version=$(VERSION)' -o bin/weir ./cmd/weir
 
 pages: ## bundle the operator's page and the player; without npm the binary has neither
-	@cmd/weir/pages/build
+	@ui/build
 
 compose-keys: quick ## keys for docker-compose.yml, into deploy/compose/keys (never committed)
 	@deploy/compose/keygen bin/quick/weir deploy/compose/keys
@@ -141,7 +141,7 @@ deps: ## install the tools of all tiers (Debian, Ubuntu), or say what to install
 
 # Go compiles while apt installs. The tests report whatever fails here.
 precompile:
-	@go build ./cmd/weir/config ./edge/... ./origin/... ./encoder/... ./internal/... ./bench/fixture/... ./bench/tier/run >/dev/null 2>&1 || true
+	@go build ./node/config ./edge/... ./origin/... ./encoder/... ./internal/... ./bench/fixture/... ./bench/tier/run >/dev/null 2>&1 || true
 
 tiers:
 	@$(submake) deps
@@ -167,7 +167,7 @@ lint: fmt-check
 	@.ci/deps check
 	@.ci/files
 	$(call step,"the pages' types and lint")
-	@npm run --silent --prefix cmd/weir/pages check
+	@npm run --silent --prefix ui check
 
 fmt: ## gofmt -w
 	@gofmt -s -w $(GOFILES)
@@ -184,7 +184,7 @@ package-check: ## both architectures built twice, compared, and inspected by lin
 seeds: ## the property tests and a node's torture test, with random seeds (FOR=1m)
 	@RAPID_SEED=0 go test -count=1 ./cache ./origin/catalog/internal/guide
 	@go test -count=1 -run TestNothingConfirmed ./origin/film -seed $$(date +%s) -seeds 200
-	@go test -count=1 -timeout 24h -run TestTorture ./cmd/weir/node -torture-seed 0 -torture $(or $(FOR),1m)
+	@go test -count=1 -timeout 24h -run TestTorture ./node -torture-seed 0 -torture $(or $(FOR),1m)
 
 chaos: ## an origin killed over and over while viewers watch (N=2000, SEED=7)
 	@go test -count=1 -v -timeout 24h -run TestViewersSurvive ./bench/tier/trial -kills $(N) -seed $(SEED)

@@ -3,7 +3,7 @@
 #
 # After a change to a rule or a dashboard:
 #   make check               promtool runs alerts_test.yml and rules_test.yml
-#   go test ./cmd/weir/node  fresh nodes have every selected series; every rule has a test, every alert an action
+#   go test ./node  fresh nodes have every selected series; every rule has a test, every alert an action
 #   make test-deploy         every panel's query returns data from a real Prometheus; no test runs Grafana
 groups:
   - name: weir

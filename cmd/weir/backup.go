@@ -10,10 +10,10 @@ import (
 	"syscall"
 	"time"
 
-	"weir/cmd/weir/config"
 	"weir/internal/api"
 	"weir/internal/records"
 	"weir/internal/records/postgres"
+	"weir/node/config"
 	"weir/origin/backup"
 )
 

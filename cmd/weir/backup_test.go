@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
 	"weir/internal/disk"
+	"weir/node"
+	"weir/node/config"
 )
 
 // An operator backs up an origin while films are added and replaced, and restores it elsewhere.

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/crowd"
+	"weir/bench/load/crowd"
+	"weir/node/config"
 )
 
 type benchCmd struct {

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/load/crowd"
 	"weir/bench/tier"
-	"weir/cmd/weir/crowd"
 )
 
 // measured runs weir bench with args, and returns its report.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 
-	"weir/cmd/weir/swarm"
+	"weir/bench/load/swarm"
 	"weir/internal/textfile"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/load/crowd"
 	"weir/bench/tier"
-	"weir/cmd/weir/crowd"
 	"weir/internal/upstream"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/swarm"
+	"weir/bench/load/swarm"
 	"weir/internal/textfile"
 	"weir/token"
 )

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/bench"
-	"weir/cmd/weir/swarm"
+	"weir/bench/load/swarm"
 	"weir/internal/backoff"
 	"weir/internal/redact"
 	"weir/internal/textfile"

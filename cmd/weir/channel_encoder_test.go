@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
+	"weir/node"
+	"weir/node/config"
 )
 
 // operate starts an origin, and returns its [channelCommand].

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/iptv"
 	"weir/internal/api"
+	"weir/node/iptv"
 )
 
 type channelImportCmd struct {

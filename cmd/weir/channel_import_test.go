@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/cmd/weir/config"
 	"weir/internal/lineup"
+	"weir/node/config"
 )
 
 // An operator imports a provider's list, and again after its tokens and order have changed.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
+	"weir/node"
+	"weir/node/config"
 )
 
 // runPair runs the two origins of a pair. The first learns the second's port by a reload.

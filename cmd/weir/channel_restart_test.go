@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
+	"weir/node"
+	"weir/node/config"
 )
 
 // Under systemd a node keeps added channels without being told where. With no directory at all, the command says so.

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
 	"weir/internal/api"
+	"weir/node"
+	"weir/node/config"
 )
 
 const adminToken = "0123456789abcdef"

@@ -11,13 +11,13 @@ import (
 	"sync"
 	"time"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
-	"weir/cmd/weir/node/channels"
 	"weir/encoder"
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
 	"weir/internal/subscriber"
+	"weir/node"
+	"weir/node/channels"
+	"weir/node/config"
 )
 
 type checkCmd struct {

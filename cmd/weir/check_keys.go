@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
 	"weir/internal/media"
+	"weir/node"
+	"weir/node/config"
 )
 
 // checkContentKeys reports whether an origin that encrypts, or has done so, has the secret of its keys.

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
 	"weir/internal/api"
+	"weir/node"
+	"weir/node/config"
 )
 
 // runEdge runs a whole edge that joins another, if one is given.

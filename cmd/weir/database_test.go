@@ -13,8 +13,8 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
+	"weir/node"
+	"weir/node/config"
 )
 
 // A fleetSite is the directory of an origin that can join a fleet.

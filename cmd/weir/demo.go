@@ -12,9 +12,9 @@ import (
 	"github.com/mattn/go-isatty"
 	"golang.org/x/sys/unix"
 
-	"weir/cmd/weir/config"
 	"weir/cmd/weir/demo"
-	"weir/cmd/weir/logqueue"
+	"weir/node/config"
+	"weir/node/logqueue"
 )
 
 type demoCmd struct {

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"sync"
 
-	"weir/cmd/weir/config"
 	"weir/encoder/ffmpeg"
+	"weir/node/config"
 )
 
 // examineFFmpeg logs in the background what FFmpeg lacks for a node's config, so that the operator knows before the

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/cmd/weir/config"
+	"weir/node/config"
 )
 
 // The operator of an origin without any channel reads at its start why videos will fail.

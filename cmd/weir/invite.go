@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/node/membership"
 	"weir/internal/api"
+	"weir/node/membership"
 )
 
 type inviteCmd struct {

@@ -11,13 +11,13 @@ import (
 	"strings"
 	"syscall"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
-	"weir/cmd/weir/node/membership"
-	"weir/cmd/weir/node/settings"
-	"weir/cmd/weir/statedir"
 	"weir/internal/api"
 	"weir/internal/records/postgres"
+	"weir/node"
+	"weir/node/config"
+	"weir/node/membership"
+	"weir/node/settings"
+	"weir/node/statedir"
 )
 
 const envInvitation = "WEIR_INVITATION"

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"syscall"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node/membership"
+	"weir/node/config"
+	"weir/node/membership"
 )
 
 // serviceUser is the user that the package's units run as.

@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/statedir"
 	"weir/internal/api"
+	"weir/node/statedir"
 )
 
 // A member is a machine of a service on loopback, with a process of its own.

@@ -15,11 +15,11 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/machine"
-	"weir/cmd/weir/pass"
-	"weir/cmd/weir/statedir"
 	"weir/internal/api"
+	"weir/node/config"
+	"weir/node/machine"
+	"weir/node/pass"
+	"weir/node/statedir"
 )
 
 // The variables of the environment that say where a node is.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/cmd/weir/config"
+	"weir/node/config"
 )
 
 // The node's user reads personal data without a token, however the node was started. Nobody does so through a proxy.

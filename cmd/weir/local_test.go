@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/statedir"
+	"weir/node/statedir"
 )
 
 // targetOf returns the URL and the token that a command uses, or its error. The environment is NAME=VALUE pairs.

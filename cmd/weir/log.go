@@ -11,8 +11,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/logqueue"
+	"weir/node/config"
+	"weir/node/logqueue"
 )
 
 // serving runs f, a command that serves until it is stopped. Neither its viewers nor its exit wait for

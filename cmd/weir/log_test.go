@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/cmd/weir/logqueue"
+	"weir/node/logqueue"
 )
 
 // The log's reader hangs until a node fails, and the lines before that found no room: why it failed is

@@ -20,7 +20,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"weir/cmd/weir/config"
+	"weir/node/config"
 )
 
 // version is set by the linker: -X main.version=v1.2.3. Without it the version

@@ -12,9 +12,9 @@ import (
 
 	"github.com/mattn/go-isatty"
 
-	"weir/cmd/weir/config"
 	"weir/internal/api"
 	"weir/internal/duration"
+	"weir/node/config"
 )
 
 // clientFlags are common to all commands that use the API of a running node.

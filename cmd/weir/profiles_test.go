@@ -11,9 +11,9 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/cmd/weir/config"
 	"weir/internal/records"
 	"weir/internal/viewerapi"
+	"weir/node/config"
 )
 
 // A profile of weir serve goes through a backup, into a database, and through a backup of that.

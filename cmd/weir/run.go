@@ -13,10 +13,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/logqueue"
-	"weir/cmd/weir/machine"
-	"weir/cmd/weir/node"
+	"weir/node"
+	"weir/node/config"
+	"weir/node/logqueue"
+	"weir/node/machine"
 )
 
 // configured is what all configs have.

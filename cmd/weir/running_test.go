@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"weir/cmd/weir/node"
+	"weir/node"
 )
 
 // running runs the node that a test has just made, unless err says why it has none, until

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
-	"weir/cmd/weir/node/secrets"
 	"weir/internal/api"
+	"weir/node"
+	"weir/node/config"
+	"weir/node/secrets"
 	"weir/token"
 )
 

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
-	"weir/cmd/weir/node/secrets"
-	"weir/cmd/weir/statedir"
 	"weir/internal/api"
+	"weir/node"
+	"weir/node/config"
+	"weir/node/secrets"
+	"weir/node/statedir"
 )
 
 // outdatedServe makes the working directory that of a weir serve which has replaced a secret, and could not write its

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"syscall"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
-	"weir/cmd/weir/node/listen"
-	"weir/cmd/weir/node/membership"
-	"weir/cmd/weir/statedir"
+	"weir/node"
+	"weir/node/config"
+	"weir/node/listen"
+	"weir/node/membership"
+	"weir/node/statedir"
 )
 
 type serveCmd struct {

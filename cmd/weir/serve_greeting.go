@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
 	"weir/internal/api"
+	"weir/node"
+	"weir/node/config"
 )
 
 // greetWhenUp tells the person who started weir serve what to do next. systemd's journal gets no login link, since

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/config"
+	"weir/node/config"
 	"weir/token"
 )
 

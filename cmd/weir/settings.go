@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"weir/cmd/weir/config"
 	"weir/internal/api"
+	"weir/node/config"
 )
 
 type settingsCmd struct {

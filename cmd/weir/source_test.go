@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"weir/cmd/weir/config"
+	"weir/node/config"
 )
 
 // An operator adds a partner's list, which later loses most of its channels.

@@ -8,8 +8,8 @@ import (
 	"os/exec"
 	"strings"
 
-	"weir/cmd/weir/config"
 	"weir/internal/api"
+	"weir/node/config"
 )
 
 type startCmd struct{}

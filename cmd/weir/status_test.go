@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
-	"weir/cmd/weir/statedir"
 	"weir/internal/api"
+	"weir/node"
+	"weir/node/config"
+	"weir/node/statedir"
 )
 
 func TestStatusSaysWhetherAllIsWell(t *testing.T) {

@@ -9,12 +9,12 @@ import (
 	"io/fs"
 	"time"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
-	"weir/cmd/weir/node/admin"
 	"weir/internal/api"
 	"weir/internal/loop"
 	"weir/internal/records/postgres"
+	"weir/node"
+	"weir/node/admin"
+	"weir/node/config"
 )
 
 type storeMoveCmd struct {

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
 	"weir/internal/api"
+	"weir/node"
+	"weir/node/config"
 )
 
 // A storeOrigin is an origin with a disk, and the commands that an operator runs against it.

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
 	"weir/edge"
 	"weir/edge/keys"
 	"weir/internal/textfile"
 	"weir/internal/web"
+	"weir/node"
+	"weir/node/config"
 	"weir/token"
 )
 

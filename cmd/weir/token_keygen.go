@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 
-	"weir/cmd/weir/config"
+	"weir/node/config"
 	"weir/token"
 )
 

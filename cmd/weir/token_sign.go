@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/config"
 	"weir/edge"
 	"weir/internal/web"
+	"weir/node/config"
 	"weir/token"
 )
 

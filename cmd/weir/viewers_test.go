@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
 	"weir/internal/api"
+	"weir/node"
+	"weir/node/config"
 )
 
 // segmentOrigin configures an edge with an origin that answers all requests with a segment of 1000 bytes.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/config"
 	"weir/internal/api"
+	"weir/node/config"
 	"weir/origin/jobs"
 )
 

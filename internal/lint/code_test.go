@@ -65,7 +65,7 @@ var sockets = map[string][]string{
 		"DefaultClient", "DefaultTransport", "DefaultServeMux", "Handle", "HandleFunc"},
 }
 
-// rim lists the packages and files that may have sockets, besides cmd and bench.
+// rim lists the packages and files that may have sockets, besides cmd, node and bench.
 var rim = []string{
 	"internal/wire", "internal/wire/wiretest", "internal/upstream", "internal/dns", "internal/blob/s3", "internal/api/client.go",
 	"edge/cluster", "internal/hostaddr",
@@ -74,7 +74,7 @@ var rim = []string{
 
 func socketsAtTheRim(t *tree) (out []string) {
 	for _, f := range t.gos {
-		if f.test || slices.Contains(rim, f.dir) || slices.Contains(rim, f.path) || strings.HasPrefix(f.dir, "cmd/") || strings.HasPrefix(f.dir, "bench") {
+		if f.test || slices.Contains(rim, f.dir) || slices.Contains(rim, f.path) || within(f.dir, "cmd") || within(f.dir, "node") || within(f.dir, "bench") {
 			continue
 		}
 		names := map[string][]string{} // by the local name of the import
@@ -94,7 +94,7 @@ func socketsAtTheRim(t *tree) (out []string) {
 				return true
 			}
 			if x, ok := sel.X.(*ast.Ident); ok && slices.Contains(names[x.Name], sel.Sel.Name) {
-				out = append(out, t.at(n.Pos(), "%s.%s: sockets live at the rim, in cmd and in %s", x.Name, sel.Sel.Name, strings.Join(rim, ", ")))
+				out = append(out, t.at(n.Pos(), "%s.%s: sockets live at the rim, in cmd, in node and in %s", x.Name, sel.Sel.Name, strings.Join(rim, ", ")))
 			}
 			return true
 		})

@@ -13,7 +13,8 @@ import (
 var layers = [][]string{
 	{"cmd"},
 	{"bench"},
-	{"edge", "origin"},
+	{"node"},
+	{"edge", "origin", "ui"},
 	{"cache", "encoder", "internal/media"},
 	{"playlist", "token"},
 	{"internal"},
@@ -37,7 +38,7 @@ func areaOf(dir string) (area string, layer int) {
 	return "", 0
 }
 
-// importTable checks the layers. Tests may import any package but those of cmd.
+// importTable checks the layers. Tests may import any package but those of cmd and node.
 func importTable(t *tree) (out []string) {
 	for _, f := range t.gos {
 		area, layer := areaOf(f.dir)
@@ -51,9 +52,10 @@ func importTable(t *tree) (out []string) {
 			targetArea, targetLayer := areaOf(target)
 			switch {
 			case !ours || targetArea == area || targetLayer > layer:
-			case targetArea == "cmd" && f.dir == "bench/tier/e2e": // looks at the whole from outside
 			case targetArea == "cmd":
 				out = append(out, t.at(imp.Pos(), "%s must not import %s: cmd is the top layer, for tests too", f.dir, target))
+			case targetArea == "node":
+				out = append(out, t.at(imp.Pos(), "%s must not import %s: only cmd and bench start nodes", f.dir, target))
 			case f.test || strings.HasSuffix(f.dir, "test") && slices.Contains(testHelpers, target): // a suite, such as wiretest
 			case targetLayer < layer:
 				out = append(out, t.at(imp.Pos(), "%s must not import %s: imports point down", f.dir, target))
@@ -96,9 +98,9 @@ var fences = []fence{
 	{path: "github.com/grafov/m3u8", places: []string{"playlist/parse.go"}},
 	{path: "github.com/golang-jwt/jwt/v5", places: []string{"token"}, tests: true},
 	{path: "github.com/go-jose/go-jose/v4", places: []string{"token/keyset.go", "token/jwe.go"}, tests: true}, // the second opinion of the fuzzers
-	{path: "github.com/oschwald/maxminddb-golang/v2", places: []string{"cmd/weir/config/files.go"}},
+	{path: "github.com/oschwald/maxminddb-golang/v2", places: []string{"node/config/files.go"}},
 	{path: "github.com/minio/minio-go/v7", places: []string{"internal/blob/s3"}},
-	{path: "github.com/prometheus/procfs", places: []string{"cmd/weir/machine"}, tests: true},
+	{path: "github.com/prometheus/procfs", places: []string{"node/machine"}, tests: true},
 	{path: "go.etcd.io/bbolt", places: []string{"internal/records"}},
 	{path: "github.com/jackc/pgx/v5", places: []string{"internal/records/postgres", "bench/fixture/pgserver"}},
 	{path: "github.com/klauspost/compress", places: []string{"origin/catalog/xmltv.go"}},
@@ -122,11 +124,11 @@ var fences = []fence{
 	{path: "github.com/chromedp/cdproto", places: []string{"bench/fixture/chromium"}, tests: true}, // what Chromium says of its network
 	{path: "github.com/google/go-cmp", tests: true},
 	{path: "go.uber.org/goleak", tests: true},
-	{path: "golang.org/x/net", places: []string{"cmd/weir/config/weborigin.go", "cmd/weir/node/membership/server.go", "internal/wire/h2", "encoder/internal/datagram", "origin/restream"}, tests: true}, // hosts as browsers write them; HTTP/2 frame by frame; multicast groups
-	{path: "golang.org/x/text", places: []string{"edge/internal/browse/text.go", "origin/catalog/internal/guide", "origin/jobs/name.go", "origin/jobs/internal/tree", "cmd/weir/iptv/m3u.go", "cmd/weir/node/operators", "origin/subscribers/sheet.go", "internal/subscriber", "origin/film/internal/intake", "encoder/internal/teletext", "internal/timedtext"}}, // letters with accents
-	{path: "golang.org/x/crypto", places: []string{"cmd/weir/node/operators"}},
+	{path: "golang.org/x/net", places: []string{"node/config/weborigin.go", "node/membership/server.go", "internal/wire/h2", "encoder/internal/datagram", "origin/restream"}, tests: true}, // hosts as browsers write them; HTTP/2 frame by frame; multicast groups
+	{path: "golang.org/x/text", places: []string{"edge/internal/browse/text.go", "origin/catalog/internal/guide", "origin/jobs/name.go", "origin/jobs/internal/tree", "node/iptv/m3u.go", "node/operators", "origin/subscribers/sheet.go", "internal/subscriber", "origin/film/internal/intake", "encoder/internal/teletext", "internal/timedtext"}}, // letters with accents
+	{path: "golang.org/x/crypto", places: []string{"node/operators"}},
 	{path: "golang.org/x/term", places: []string{"cmd/weir/accounts.go"}},
-	{path: "golang.org/x/image", places: []string{"cmd/weir/demo/artwork", "cmd/weir/node/player/icon.go", "internal/imagefile"}},
+	{path: "golang.org/x/image", places: []string{"cmd/weir/demo/artwork", "node/player/icon.go", "internal/imagefile"}},
 	{path: "pgregory.net/rapid", tests: true},
 	{path: "github.com/getkin/kin-openapi", tests: true},
 	{path: "github.com/santhosh-tekuri/jsonschema/v6", tests: true},
@@ -134,10 +136,10 @@ var fences = []fence{
 	{path: "github.com/alecthomas/kong", places: []string{"cmd/..."}},
 	{path: "github.com/mattn/go-isatty", places: []string{"cmd/..."}},
 	{path: "github.com/fsnotify/fsnotify", places: []string{"origin/folder"}},
-	{path: "go.yaml.in/yaml/v3", places: []string{"cmd/..."}, tests: true},
+	{path: "go.yaml.in/yaml/v3", places: []string{"cmd/...", "node/..."}, tests: true},
 	{path: "testing/synctest", places: []string{"internal/synctest"}}, // used directly, it can crash the race detector
 	{path: "os/signal", places: []string{"cmd/...", "bench/tier/run"}, tests: true},
-	{path: "os/exec", places: []string{"cmd/...", "bench/...", "encoder/ffmpeg", "internal/lint/released", "internal/mpegts/damagetest"}, tests: true},
+	{path: "os/exec", places: []string{"cmd/...", "node/...", "bench/...", "encoder/ffmpeg", "internal/lint/released", "internal/mpegts/damagetest"}, tests: true},
 }
 
 func (fe fence) admits(f *goFile) bool {
@@ -183,7 +185,8 @@ func TestTheImportTableCanFail(t *testing.T) {
 	complains(t, importTable, "imports point down", "origin/x.go", "package origin\nimport _ \"weir/bench/tier\"")
 	complains(t, importTable, "only by HTTP", "edge/cluster/x.go", "package cluster\nimport _ \"weir/origin/film\"")
 	complains(t, importTable, "only by HTTP", "origin/x.go", "package origin\nimport _ \"weir/edge\"")
-	complains(t, importTable, "cmd is the top layer", "edge/x_test.go", "package edge\nimport _ \"weir/cmd/weir/node\"")
+	complains(t, importTable, "cmd is the top layer", "edge/x_test.go", "package edge\nimport _ \"weir/cmd/weir/usage\"")
+	complains(t, importTable, "only cmd and bench", "edge/x_test.go", "package edge\nimport _ \"weir/node\"")
 	complains(t, importTable, "in no layer", "util/x.go", "package util")
 	content(t, importTable,
 		"edge/x.go", "package edge\nimport _ \"weir/cache\"",
@@ -192,7 +195,7 @@ func TestTheImportTableCanFail(t *testing.T) {
 		"token/x.go", "package token\nimport _ \"weir/playlist\"",
 		"internal/web/x_test.go", "package web\nimport _ \"weir/bench/tier\"",
 		"internal/blob/blobtest/x.go", "package blobtest\nimport _ \"weir/bench/fixture/s3server\"",
-		"cmd/weir/main.go", "package main\nimport _ \"weir/cmd/weir/node\"")
+		"cmd/weir/main.go", "package main\nimport _ \"weir/node\"")
 }
 
 // The folder shows what comes in, what is stored and what goes out.

@@ -61,7 +61,7 @@ func (s *plainSite) handler() http.Handler {
 
 // compressedHLSJS returns the release of hls.js that weir's player has too.
 func compressedHLSJS(t testing.TB) []byte {
-	script, err := os.ReadFile(filepath.Join(repository, "cmd/weir/pages/node_modules/hls.js/dist/hls.min.js"))
+	script, err := os.ReadFile(filepath.Join(repository, "ui/node_modules/hls.js/dist/hls.min.js"))
 	if err != nil {
 		t.Fatalf("%v: make pages installs it", err)
 	}

@@ -19,7 +19,7 @@ import (
 
 	"weir/bench/fixture/chromium"
 	"weir/bench/tier"
-	bundles "weir/cmd/weir/pages"
+	bundles "weir/ui"
 )
 
 // A browser is a Chromium with a page open in it.
@@ -62,7 +62,7 @@ func servePage(t *testing.T, edges []string, path string) (base string) {
 // judge serves testdata/judge.html at /, the player's bundle, and hls.js alone at /player/hls.min.js.
 func judge(t *testing.T, edges []string, path string) *http.ServeMux {
 	t.Helper()
-	const hlsjs = "../../../cmd/weir/pages/node_modules/hls.js/dist/hls.min.js"
+	const hlsjs = "../../../ui/node_modules/hls.js/dist/hls.min.js"
 	page, err := os.ReadFile("testdata/judge.html")
 	session, err2 := json.Marshal(map[string]any{"edges": edges, "path": path})
 	if _, missing := os.Stat(hlsjs); errors.Join(err, err2, missing) != nil {

@@ -30,7 +30,7 @@ hls.attachMedia(video)
 // servePlayer serves the page and returns its URL, on localhost.
 func servePlayer(t *testing.T) string {
 	t.Helper()
-	script, err := os.ReadFile("../../../cmd/weir/pages/node_modules/hls.js/dist/hls.min.js")
+	script, err := os.ReadFile("../../../ui/node_modules/hls.js/dist/hls.min.js")
 	if err != nil {
 		t.Fatalf("hls.js (make deps): %v", err)
 	}

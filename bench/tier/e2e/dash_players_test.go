@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/load/swarm"
 	"weir/bench/tier"
-	"weir/cmd/weir/swarm"
 	"weir/playlist"
 )
 

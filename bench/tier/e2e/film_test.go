@@ -96,7 +96,7 @@ func makeFilm(t *testing.T) (path string) {
 // openPlayers opens film.html, which waits to be told what to play.
 func openPlayers(t *testing.T) *browser {
 	t.Helper()
-	const player = "../../../cmd/weir/pages/node_modules/hls.js/dist/hls.min.js"
+	const player = "../../../ui/node_modules/hls.js/dist/hls.min.js"
 	if _, err := os.Stat(player); err != nil {
 		t.Fatalf("hls.js is not there (make deps): %v", err)
 	}

@@ -53,7 +53,7 @@ func TestPagePlaysByCookie(t *testing.T) {
 		}
 	})
 	site.HandleFunc("/hls.min.js", func(w http.ResponseWriter, r *http.Request) {
-		http.ServeFile(w, r, "../../../cmd/weir/pages/node_modules/hls.js/dist/hls.min.js")
+		http.ServeFile(w, r, "../../../ui/node_modules/hls.js/dist/hls.min.js")
 	})
 	site.HandleFunc("/ticket", func(w http.ResponseWriter, r *http.Request) { // for pages of other sites
 		w.Header().Set("Set-Cookie", strings.Replace(cookie, "SameSite=Lax", r.URL.Query().Get("for"), 1))

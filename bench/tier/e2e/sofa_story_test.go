@@ -121,7 +121,7 @@ func TestSubtitlesWaitForASlowBrowser(t *testing.T) {
 func TestTheAppNeedsNoNewerAPIs(t *testing.T) {
 	story(t, tier.Players)
 	tier.Need(t, "node")
-	removal, err := exec.CommandContext(t.Context(), "node", "../../../cmd/weir/pages/tools/age.js").Output()
+	removal, err := exec.CommandContext(t.Context(), "node", "../../../ui/tools/age.js").Output()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // A script that is written from the API's page works: the examples run, and the sample answers have the shape of the real
-// ones. The tests of cmd/weir/node call every operation.
+// ones. The tests of node call every operation.
 func TestTheAPIIsAsItsPageSays(t *testing.T) {
 	On(t, "docs/reference/api.md", func(m *Machine) {
 		m.Sh("weir token keygen --out k1; SECRET=5d41402abc4b2a76b9719d91; echo \"shop $SECRET path=/live/\" > clients.keys")

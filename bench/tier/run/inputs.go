@@ -129,8 +129,8 @@ func (s *source) inputsOf(dir string) (inputs, error) {
 			return used[path.Dir(file)]
 		case isManual(file):
 			return slices.Contains(readingAllPages, dir) || strings.Contains(text, file+`"`)
-		case strings.HasPrefix(file, "cmd/weir/pages/"):
-			return used["cmd/weir/pages"]
+		case strings.HasPrefix(file, "ui/"):
+			return used["ui"]
 		case strings.HasPrefix(file, "deploy/kubernetes/"):
 			return slices.Contains(readingAllPages, dir) || strings.Contains(text, "deploy/kubernetes")
 		}

@@ -49,14 +49,14 @@ func TestAReleaseRepeatsOnlyWhatAChangeConcerns(t *testing.T) {
 			t.Errorf("after %s: ran %q, want %q", change, got, want)
 		}
 	}
-	f(`mkdir -p cmd/weir/pages/src docs
-		echo 'package a' | tee cache/a.go cmd/weir/pages/a.go
+	f(`mkdir -p ui/src docs
+		echo 'package a' | tee cache/a.go ui/a.go
 		echo 'package a; import _ "weir/cache"' >edge/a.go
-		echo 'package main; import (_ "weir/edge"; _ "weir/cmd/weir/pages")' >cmd/weir/a.go`, "cache edge token e2e manual")
+		echo 'package main; import (_ "weir/edge"; _ "weir/ui")' >cmd/weir/a.go`, "cache edge token e2e manual")
 	f("true", "")
 	f("echo >>cache/a_test.go", "cache")
 	f("echo >>cache/a.go", "cache edge e2e manual")
-	f("echo >>cmd/weir/pages/src/a.ts", "e2e manual")
+	f("echo >>ui/src/a.ts", "e2e manual")
 	f("echo >>docs/edges.md", "manual")
 	f("echo >>docs/tokens.md", "token manual")
 	f("rm docs/tokens.md", "token manual")

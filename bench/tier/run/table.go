@@ -120,15 +120,15 @@ var paths = map[string][]tier.Name{
 	"internal/web":         {wire, origin, edge},
 	"internal/wire":        {wire},
 
-	"cmd/weir":             {docs, encoder},
-	"cmd/weir/config":      {docs, deploy},
-	"cmd/weir/demo":        {players, deploy},
-	"cmd/weir/doctor":      {docs, deploy},
-	"cmd/weir/hits.pprof":  {deploy},
-	"cmd/weir/node":        {origin, edge, encoder, docs},
-	"cmd/weir/node/admin":  {players, docs},
-	"cmd/weir/node/player": {players},
-	"cmd/weir/pages":       {players},
+	"cmd/weir":            {docs, encoder},
+	"node/config":         {docs, deploy},
+	"cmd/weir/demo":       {players, deploy},
+	"cmd/weir/doctor":     {docs, deploy},
+	"cmd/weir/hits.pprof": {deploy},
+	"node":                {origin, edge, encoder, docs},
+	"node/admin":          {players, docs},
+	"node/player":         {players},
+	"ui":                  {players},
 
 	"bench":                 areas(),
 	"bench/tier/e2e":        nil,
@@ -208,7 +208,7 @@ var readingAllPages = []string{"bench/tier/manual", "bench/tier/install"}
 
 // concurrent are the packages, with those below them, whose short tests make race runs.
 var concurrent = []string{
-	"cache", "edge", "origin", "token", "encoder/added", "cmd/weir/node",
+	"cache", "edge", "origin", "token", "encoder/added", "node",
 	"internal/limit", "internal/loadcache", "internal/seglog", "internal/spool", "internal/upstream", "internal/web", "internal/wire",
 }
 
@@ -231,7 +231,7 @@ var punctual = []string{"edge/acme", "edge/census", "edge/cluster", "edge/hooks"
 
 // unpooled are the packages that run one at a time, like stories. Beside other packages, their nodes miss
 // deadlines, and their transcoding jobs get no processor time, since those have the lowest priority.
-var unpooled = []string{"cmd/weir/demo", "cmd/weir/node"}
+var unpooled = []string{"cmd/weir/demo", "node"}
 
 func isUnpooled(t test) bool { return slices.Contains(unpooled, t.dir) }
 

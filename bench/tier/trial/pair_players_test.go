@@ -18,7 +18,7 @@ import (
 	"weir/bench/fixture/chromium"
 )
 
-const hlsJS = "../../../cmd/weir/pages/node_modules/hls.js/dist/hls.min.js"
+const hlsJS = "../../../ui/node_modules/hls.js/dist/hls.min.js"
 
 // players watch each channel through the edge: hls.js, Chromium's own player and FFmpeg.
 type players struct {

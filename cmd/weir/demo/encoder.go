@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
 	"weir/internal/api"
+	"weir/node"
+	"weir/node/config"
 )
 
 // An encoder is a part that pushes the channel to every origin: weir's encoder with FFmpeg, or else the clip.

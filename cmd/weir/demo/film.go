@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/config"
+	"weir/node/config"
 )
 
 const (

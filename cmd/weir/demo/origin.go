@@ -8,9 +8,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
 	"weir/internal/api"
+	"weir/node"
+	"weir/node/config"
 )
 
 // An origin is a part that serves the edges. Where the demo has no film it keeps nothing on a disk,

@@ -15,11 +15,11 @@ import (
 	"sync"
 	"time"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/node"
 	"weir/internal/api"
 	"weir/internal/upstream"
 	"weir/internal/web"
+	"weir/node"
+	"weir/node/config"
 	"weir/token"
 )
 

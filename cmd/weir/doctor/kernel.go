@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/machine"
+	"weir/node/config"
+	"weir/node/machine"
 )
 
 // set returns the command that sets a sysctl.

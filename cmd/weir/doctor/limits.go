@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/machine"
+	"weir/node/config"
+	"weir/node/machine"
 )
 
 func (x *exam) openFiles() (found []Finding) {

@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/machine"
 	"weir/encoder/ffmpeg"
+	"weir/node/config"
+	"weir/node/machine"
 )
 
 // The checks in this file are about what the configs need: names, disks and FFmpeg.

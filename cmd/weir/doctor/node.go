@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"weir/cmd/weir/config"
-	"weir/cmd/weir/machine"
+	"weir/node/config"
+	"weir/node/machine"
 )
 
 // Configs say which config files to take: Files if there are any, else those that Dir has.

@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"weir/cmd/weir/config"
+	"weir/node/config"
 )
 
 // A configFile is a file in deploy that has every key of a config, with its default and a comment.

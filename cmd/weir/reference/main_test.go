@@ -68,7 +68,7 @@ func TestEachReasonOfTheSourceIsDocumented(t *testing.T) {
 			t.Fatalf("%s: %d matches of %s: %v", dir, n, pattern, err)
 		}
 	}
-	for _, dir := range []string{"cmd/weir", "internal/api", "origin/jobs", "origin/catalog", "edge"} {
+	for _, dir := range []string{"node", "internal/api", "origin/jobs", "origin/catalog", "edge"} {
 		f(dir, regexp.MustCompile(`Errorf\(http\.Status\w+, "(\w+)",`))
 	}
 	f("origin/internal/channel/daterange", regexp.MustCompile(`Reason\w+ += "(\w+)"`))

@@ -10,8 +10,8 @@ import (
 
 	"github.com/invopop/jsonschema"
 
-	"weir/cmd/weir/config"
 	"weir/encoder/input"
+	"weir/node/config"
 )
 
 type schema = jsonschema.Schema

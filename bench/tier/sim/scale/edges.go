@@ -29,7 +29,7 @@ const (
 	steeringInterval = 250 * time.Millisecond
 )
 
-// An edgeNode is an edge, assembled as in cmd/weir/node, on its machine.
+// An edgeNode is an edge, assembled as in node, on its machine.
 type edgeNode struct {
 	*machine
 	edge    *edge.Edge

@@ -33,7 +33,7 @@ const (
 func channelName(n int) string { return fmt.Sprintf("ch%d", n+1) }
 func channelPath(n int) string { return "/live/" + channelName(n) + "/index.m3u8" }
 
-// An originNode is an origin of a fleet, assembled as in cmd/weir/node, on its machine.
+// An originNode is an origin of a fleet, assembled as in node, on its machine.
 type originNode struct {
 	*machine
 	fleet           *fleet.Fleet

@@ -1,0 +1,144 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"weir/edge/cluster"
+	"weir/internal/api"
+	"weir/internal/contentkey"
+	"weir/internal/web"
+	"weir/node/admin"
+	"weir/node/listen"
+	"weir/node/pass"
+)
+
+// openAdmin opens the admin listener. It comes before all other parts, and so is the first to be served and the last
+// to close: a start or a stop that hangs can be observed.
+func (n *Node) openAdmin(address string) (err error) {
+	if n.admin.listener, err = listen.Open(listen.Options{Key: "admin.listen", Address: address, Inherited: n.restart.inherited, Log: n.log}); err != nil {
+		return err
+	}
+	n.life.serve("admin listener", n.admin.listener)
+	n.addrs.Admin = n.admin.listener.Addr()
+	n.issuePass()
+	return nil
+}
+
+// issuePass lets the commands of root and of the node's user read without a token. Its socket closes before the admin
+// listener does, so that the next node on that address finds the name free.
+func (n *Node) issuePass() {
+	issuer, err := pass.Listen(n.addrs.Admin)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return
+	}
+	if err != nil {
+		n.log.Warn("commands such as weir sessions list need --admin-token for this node, even on its machine", "error", err)
+		return
+	}
+	n.admin.pass = issuer.Pass()
+	n.life.onStop("socket for commands", func(context.Context) error { return issuer.Close() }) // also of a node that never ran
+	n.life.background("passes for commands", issuer.Run)
+}
+
+// adminOptions returns what the admin listener shows of the edge.
+func (e *edgeNode) adminOptions() admin.Options {
+	return admin.Options{
+		Config: func() []byte { return e.live.get().Effective() },
+		Status: e.status,
+		Reload: func() (any, error) { return e.Reload() },
+		Debug: map[string]func() any{
+			"cache":    func() any { return e.cache.Stats() },
+			"cluster":  e.reporter.Members,
+			"overload": func() any { return e.edge.Overload() },
+			"playlists": func() any {
+				if e.playlists == nil {
+					return struct{}{}
+				}
+				return e.playlists.Stats()
+			},
+		},
+		API:     slices.Concat(e.routes(), admin.MemberRoutes(e.reporter, e.name, e.peer)),
+		Origins: e.adminOrigins,
+		Part:    admin.Part{Name: api.PartEdge, Node: e.name, Changes: e.changes, Describe: e.describe},
+		Peers:   e.reporter.Peers,
+		Linking: e.linking(),
+		Page: admin.Page{Name: e.name, Version: e.o.Version, Media: web.HandlerFunc(e.fetchMedia),
+			Licensers:  func() []string { return e.live.get().Player.LicenceOrigins },
+			Restricted: func() bool { return e.needsTokens() || e.live.get().Hooks.Authorize != "" || e.edge.LimitsTitles() }},
+		Tokens: e.signer,
+	}
+}
+
+func (e *edgeNode) adminOrigins() admin.Origins {
+	a := &e.live.get().Admin
+	return admin.Origins{URLs: a.Origins, Token: a.OriginToken, Roots: a.OriginCA.Pool()}
+}
+
+// exposure returns how the edge is reached now.
+func (e *edgeNode) exposure() exposure { return edgeExposure(e.live.get()) }
+
+// peer returns the other edge of that name; nil: there is none that can be reached.
+func (e *edgeNode) peer(name string) web.Handler {
+	for _, p := range e.reporter.Peers() {
+		if p.Name() == name {
+			return p
+		}
+	}
+	return nil
+}
+
+// fetchMedia gets what the operator's page plays from the first origin that has it. It passes by the
+// cache, so that previews of channels that no viewer watches start no prefetching and count as no viewer.
+func (e *edgeNode) fetchMedia(ctx context.Context, req *web.Request) (resp *web.Response, err error) {
+	err = &web.Error{Status: http.StatusNotFound, Err: errors.New("no route has this path (routes)")}
+	if contentkey.Is(req.Path) {
+		req.Header = web.NewHeader(contentkey.RequestField, "1", "CDN-Loop", "weir; node="+e.name)
+	}
+	for _, o := range e.previewOrigins(req.Path) {
+		if resp != nil {
+			resp.Close()
+		}
+		if resp, err = o.Handler.Serve(ctx, req); err == nil && resp.Status < http.StatusBadRequest {
+			break
+		}
+	}
+	return resp, err
+}
+
+// status is what /-/ready shows. The warnings of the cluster are what weir cluster status --check fails for.
+func (e *edgeNode) status() admin.Status {
+	up, all := e.edge.OriginsUp()
+	s := admin.Status{Origins: &admin.OriginsStatus{Up: up, All: all}}
+	if c := e.seat.Cluster(); c != nil {
+		s.Members = c.Alive()
+		s.Advertised = advertisedBy(c)
+	}
+	if len(e.o.Config.Cluster.Join) > 0 && e.needsTokens() && e.revoker.Starting() {
+		s.Reasons = append(s.Reasons, "starting: requesting revocations from the other edges")
+	}
+	hasJoined := e.o.state != ""
+	if e.subscribers != nil && e.subscribers.Starting() && (hasJoined || e.subscribers.Len() > 0 || e.o.Config.Subscribers.Required()) { // weir serve may have none
+		s.Reasons = append(s.Reasons, "starting: reading the subscribers")
+	}
+	c := e.reporter.Snapshot()
+	s.Warnings = append(c.Wrong(), e.domain.warnings()...)
+	return e.Node.status(e.viewers.status(s))
+}
+
+// advertisedBy returns the address that c advertises to other edges; nil: gossip does not run yet.
+func advertisedBy(c *cluster.Cluster) *admin.AdvertisedStatus {
+	addr, why := c.Advertised()
+	if addr == "" {
+		return nil
+	}
+	a := &admin.AdvertisedStatus{Gossip: addr, By: why}
+	for _, m := range c.Members() {
+		if m.Self {
+			a.Peers = m.Peer
+		}
+	}
+	return a
+}

@@ -1,0 +1,32 @@
+package admin
+
+import (
+	"net/http"
+
+	"weir/internal/api"
+	"weir/node/operators"
+)
+
+// AccountRoutes returns the API about the operators who have a password.
+func AccountRoutes(accounts *operators.Accounts) []Route {
+	list := func(r *http.Request) (int, any, error) { return okWith(accounts.List(r.Context())) }
+	add := func(r *http.Request) (int, any, error) {
+		var wanted api.OperatorRequest
+		if err := api.ReadBody(r, &wanted); err != nil {
+			return 0, nil, err
+		}
+		added, err := accounts.Add(r.Context(), wanted)
+		return http.StatusCreated, added, err
+	}
+	change := func(r *http.Request) (int, any, error) {
+		var wanted api.OperatorChange
+		if err := api.ReadBody(r, &wanted); err != nil {
+			return 0, nil, err
+		}
+		return okWith(accounts.Change(r.Context(), r.PathValue("name"), wanted))
+	}
+	remove := func(r *http.Request) (int, any, error) {
+		return okWith(accounts.Remove(r.Context(), r.PathValue("name")))
+	}
+	return []Route{{"listOperators", list}, {"addOperator", add}, {"changeOperator", change}, {"removeOperator", remove}}
+}

@@ -1,0 +1,172 @@
+// Package admin is the operator's HTTP listener: metrics, readiness, reload,
+// the page of docs/reference/operators-page.md, debug pages, and the API of docs/reference/api.md.
+//
+// It serves only the operations of the table in package api, each by the rules that it has there. So it promises that
+// a change needs an admin token that is not read-only, and is noted under the token's name. Personal data and the
+// config need a token or a pass even on this machine, and other machines read only metrics and health without one. No web page
+// in a browser can use the listener under a name of its own.
+// It reads no cookie. docs/reference/admin-access.md describes tokens, logins and TLS.
+//
+// The page is in ui. Its Content-Security-Policy allows only this listener's scripts, styles
+// and requests, forbids frames around it, and by Trusted Types keeps strings from becoming markup.
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"log"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/edge/cluster"
+	"weir/internal/api"
+	"weir/internal/web"
+	"weir/node/operators"
+)
+
+// Options configures an admin server. Access, Metrics, Config, Status and Reload must be given.
+type Options struct {
+	Access  func() Access // in force, at each request
+	Metrics prometheus.Gatherer
+	Config  func() []byte       // the config in force as YAML, secrets masked
+	Status  func() Status       // for /-/ready
+	Reload  func() (any, error) // what it returns is shown as JSON
+
+	Debug  map[string]func() any // shown as JSON by the operation debug/NAME
+	API    []Route               // below /api/; nil: none
+	Tokens TokenSigner           // nil: tokens cannot be signed here
+	Page   Page                  // what the operator's page shows beside the API
+
+	// Closed requires a token of other machines for the metrics, and for more than the state at /-/ready. It also hides
+	// the paths of inputs from clients on this machine that show no token, whatever Access.TrustLocal says.
+	Closed bool
+
+	// Pass lets a client on this machine read as under Access.TrustLocal. Package pass hands it out. "": there is none.
+	Pass string
+
+	// Accounts are the operators who have a password; nil: those of Origins, if the node is an edge.
+	Accounts operators.Checker
+
+	Part    Part
+	Origin  *Options              // of an origin in the same node as this edge: its API and Part count; nil: there is none
+	Origins func() Origins        // in force; nil: the node is no edge
+	Peers   func() []cluster.Peer // the other edges; nil: the node is no edge
+	Linking *Linking              // nil: the node is no edge
+
+	Machine    func() api.Machine            // this node's ID, name and use; nil: not known
+	OtherNodes func() map[string]web.Handler // of its fleet or pair, which serve PeerMachinePath; nil: none
+	// Survey returns the machines beyond those and Peers; nil: none.
+	Survey func(context.Context) []api.Machine
+
+	TLS        func() *tls.Config    // for the next connection, or nil for none; nil: never
+	Site       func() string         // the URL by which other machines reach the listener with TLS, or ""; nil: there is none
+	Address    func() string         // as Site, but with an IP address and with or without TLS
+	Log        *slog.Logger          // nil: discard
+	Registerer prometheus.Registerer // nil: no metrics
+
+	// Observe is for tests. It receives the methods and paths of the node's routes, and wraps all that the listener serves.
+	Observe func(routes []string, h http.Handler) http.Handler
+}
+
+// A Server is what the admin listener serves.
+type Server struct {
+	o       Options
+	http    *http.Server
+	log     *slog.Logger
+	guard   *guard
+	logins  *logins
+	origins *originsAPI // nil: the node is no edge
+	routes  []Route     // that the node serves itself
+}
+
+// New returns a server that is ready to serve.
+func New(o Options) *Server {
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	g := &guard{access: o.Access, metrics: newMetrics(o.Registerer), closed: o.Closed, pass: o.Pass, restricted: o.Page.Restricted}
+	a := &Server{o: o, log: o.Log, guard: g, logins: &logins{guard: g, site: o.Site, address: o.Address}}
+	if o.Origins != nil {
+		a.origins = &originsAPI{config: o.Origins, guard: g}
+	}
+	if o.Accounts != nil {
+		g.accounts = o.Accounts
+	} else if a.origins != nil {
+		g.accounts = operators.NewCopy(originAccounts{a.origins}, a.log)
+	}
+	a.routes = a.allRoutes()
+	h := a.handler()
+	if o.Observe != nil {
+		var all []string
+		for _, route := range a.routes {
+			all = append(all, route.op().Route)
+		}
+		h = o.Observe(all, h)
+	}
+	a.http = &http.Server{
+		Handler:           h,
+		ReadHeaderTimeout: 5 * time.Second,
+		ReadTimeout:       10 * time.Second,
+		IdleTimeout:       time.Minute,
+		MaxHeaderBytes:    16 << 10,
+		ErrorLog:          log.New(debugWriter{a.log}, "", 0),
+	}
+	return a
+}
+
+// Serve accepts connections until Shutdown.
+func (a *Server) Serve(ln net.Listener) error {
+	if a.o.TLS != nil {
+		ln = tlsListener{ln, a.o.TLS}
+	}
+	return a.http.Serve(ln)
+}
+
+// allRoutes returns all that the node serves itself.
+func (a *Server) allRoutes() []Route {
+	own := slices.Concat(a.o.API, a.nodeRoutes(), a.logins.routes(), a.debugRoutes(), a.pageRoutes())
+	if a.o.Linking != nil {
+		links := linkAPI{a.o.Linking, &a.o, a.guard}
+		own = slices.Concat(own, links.routes(), revocationAPI{links}.routes())
+	}
+	if a.o.Tokens != nil {
+		own = append(own, tokenRoutes(a.o.Tokens)...)
+	}
+	if a.origins != nil {
+		own = append(own, a.origins.routes()...)
+	}
+	all := a.noted(&a.o.Part, own)
+	if o := a.o.Origin; o != nil {
+		all = append(a.noted(&o.Part, o.API), all...)
+	}
+	return all
+}
+
+// Shutdown waits for a second at most: a profile or a scrape may be cut off.
+func (a *Server) Shutdown(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if err := a.http.Shutdown(ctx); err != nil {
+		return a.http.Close()
+	}
+	return nil
+}
+
+func (a *Server) handler() http.Handler {
+	mux := apiHandler(a.routes, a.guard, a.log)
+	mux.Handle("/api/v1/", a.passOnOr(noSuchPath(a.routes)))
+	return cutOffStalled(maxStall, a.guard.checkHost(mux))
+}
+
+// debugWriter logs what net/http says of single connections.
+type debugWriter struct{ log *slog.Logger }
+
+func (w debugWriter) Write(p []byte) (int, error) {
+	w.log.Debug("admin listener", "error", strings.TrimSpace(string(p)))
+	return len(p), nil
+}

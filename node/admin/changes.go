@@ -1,0 +1,172 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"io"
+	"log/slog"
+	"net/http"
+	"regexp"
+	"strings"
+	"time"
+
+	"weir/internal/api"
+	"weir/internal/redact"
+	"weir/internal/web"
+	"weir/node/journal"
+)
+
+// maxChanges is how many changes an edge keeps, and the origins of a pair or a fleet together.
+const maxChanges = 10_000
+
+// Changes are the requests by which operators changed something.
+type Changes = journal.Journal[api.Change]
+
+// NewChanges returns the changes in a store; nil: they are only in memory.
+func NewChanges(s journal.Store, log *slog.Logger) *Changes {
+	return journal.New(journal.Options[api.Change]{Store: s, Time: timeOfChange, Log: log,
+		Unwanted: func(newer int, _ *api.Change) bool { return newer >= maxChanges }})
+}
+
+func timeOfChange(c *api.Change) time.Time { return c.Time }
+
+func matchesChange(s selection, c *api.Change) bool {
+	return s.finds(c.By, c.Address, c.Node, c.Action, c.Object, c.Reason)
+}
+
+// listChanges merges the changes of this node, of the other edges, and of the origin.
+func (a *Server) listChanges(r *http.Request) (int, any, error) {
+	s, err := selectionOf(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	var sources []func() rows[api.Change]
+	for _, o := range a.parts(r) {
+		if p := o.Part; p.Changes != nil {
+			sources = append(sources, func() rows[api.Change] { return rowsOf(p.Changes, s, p.Node, matchesChange) })
+		}
+		if o.Peers != nil {
+			sources = append(sources, peerRows[api.Change](r.Context(), o.Peers(), "changes", s)...)
+		}
+	}
+	if a.passesOn(r) {
+		sources = append(sources, func() rows[api.Change] {
+			var theirs api.Changes
+			if _, err := a.origins.get(r, api.ChangesPath+"?"+s.fromTop().Encode(), &theirs); err != nil {
+				return rows[api.Change]{Missing: []string{"the origin: " + clip(err.Error(), 200)}}
+			}
+			return rows[api.Change]{theirs.Changes, theirs.Total, theirs.Missing}
+		})
+	}
+	all := merged(s, timeOfChange, sources)
+	return http.StatusOK, api.Changes{Changes: all.Rows, Total: all.Total, Missing: all.Missing}, nil
+}
+
+// noted returns the routes of a part, with calls that note their changes. Requests that the guard refuses do not get
+// that far, so they cannot push others out of the list.
+func (a *Server) noted(p *Part, routes []Route) []Route {
+	return wrapped(routes, func(op *api.Operation, call Call) Call {
+		if op.Audit != api.Listed && op.Audit != api.ListedUnlessDryRun {
+			return call
+		}
+		return func(r *http.Request) (int, any, error) {
+			var body bytes.Buffer
+			if b, ok := r.Body.(*boundedBody); ok { // an upload passes by this
+				b.ReadCloser = io.NopCloser(io.TeeReader(b.ReadCloser, &body))
+			}
+			by := a.guard.caller(r) // before a reload or time ends their token
+			status, response, err := call(r)
+			if _, dry := response.(dryRun); !dry || op.Audit == api.Listed {
+				a.note(p, by, actionOf(op, response), objectOf(r, body.Bytes(), response), status, err)
+			}
+			return status, response, err
+		}
+	})
+}
+
+// A dryRun is the response to a request that only asks what would happen.
+type dryRun struct{ response any }
+
+// MarshalJSON implements [json.Marshaler].
+func (d dryRun) MarshalJSON() ([]byte, error) { return json.Marshal(d.response) }
+
+// markDry returns a response, as that of a dry run if it is one.
+func markDry(dry bool, response any) any {
+	if dry {
+		return dryRun{response}
+	}
+	return response
+}
+
+// note adds a change to the list of a part.
+func (a *Server) note(p *Part, c caller, action, object string, status int, err error) {
+	result := "done"
+	change := api.Change{Time: time.Now().UTC(), By: c.Name, Via: c.via, Address: c.address, Node: p.Node,
+		Action: action, Object: clip(object, 200), Status: status}
+	if err != nil { // without its text, which may quote a secret of the request
+		change.Status, change.Reason, result = web.StatusOf(err), cmp.Or(web.ReasonOf(err), "internal"), "failed"
+	}
+	a.guard.metrics.changes.WithLabelValues(result).Inc()
+	if p.Changes != nil {
+		_ = p.Changes.Add(change) // the journal logs why it is not saved, and tries again
+	}
+}
+
+// actionOf says what a request for an operation does.
+func actionOf(op *api.Operation, response any) string {
+	if x, ok := response.(api.Revocation); ok && op.ID == "revoke" {
+		if x.By != "" && x.Before.IsZero() {
+			return "Lift a revocation"
+		}
+		return "Revoke tokens"
+	}
+	return op.Summary
+}
+
+var (
+	wildcards = regexp.MustCompile(`\{(\w+)`)
+	// A JWT that an operator has pasted in the place of an ID, or as part of a URL.
+	viewerToken = regexp.MustCompile(`eyJ[\w-]+\.[\w.-]+`)
+)
+
+// objectOf says what a request is about, by its response, its path, or the names in its body.
+func objectOf(r *http.Request, body []byte, response any) string {
+	var words []string
+	switch x := response.(type) {
+	case api.Revocation:
+		words = []string{x.By, x.Value}
+	case api.ServiceSettings:
+		words = keysOfSettings(body, x)
+	case api.Purge:
+		words = []string{x.Scope, shownOfPurge(x)}
+	case api.Link:
+		words = []string{titleOf(&x)}
+		if x.ID != "" {
+			words = append(words, "("+x.ID+")")
+		}
+	}
+	if strings.Join(words, "") == "" {
+		for _, name := range wildcards.FindAllStringSubmatch(r.Pattern, -1) {
+			words = append(words, r.PathValue(name[1]))
+		}
+	}
+	if strings.Join(words, "") == "" {
+		var named struct{ Name, Film, Asset, Channel, Video, Subject string }
+		_ = json.Unmarshal(body, &named) // the call has said what is wrong with it
+		words = []string{cmp.Or(named.Name, named.Film, named.Asset, named.Channel, named.Video, named.Subject)}
+	}
+	return viewerToken.ReplaceAllString(strings.TrimSpace(strings.Join(words, " ")), "***")
+}
+
+// shownOfPurge returns as much of what a purge names as the log shows.
+func shownOfPurge(p api.Purge) string {
+	path, _, _ := strings.Cut(p.Value, "?")
+	switch p.Scope {
+	case "url":
+		return redact.Path(path)
+	case "prefix":
+		return redact.Directory(path)
+	}
+	return p.Value
+}

@@ -1,0 +1,242 @@
+package admin
+
+import (
+	"net"
+	"net/http"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+
+	"weir/internal/api"
+	"weir/node/operators"
+)
+
+// Access says who may use the admin listener.
+type Access struct {
+	Token string   // of admin.token_file; "": there is none
+	Named []Token  // of admin.tokens_file
+	Hosts []string // names that the listener answers to, beside localhost and this machine's
+	// TrustLocal lets clients on this machine read personal data and the config without a token.
+	TrustLocal bool
+}
+
+// A Token is a lasting admin token.
+type Token struct {
+	Name, Secret string
+	ReadOnly     bool
+}
+
+// tokens returns all lasting tokens. Without any, nothing can be changed, and other machines see little.
+func (a Access) tokens() []Token {
+	if a.Token == "" {
+		return a.Named
+	}
+	return append([]Token{{Name: api.AdminName, Secret: a.Token}}, a.Named...)
+}
+
+// trustsLocal reports whether clients on this machine may read all without a token. That is not the default: a proxy on
+// this machine that adds no header field makes anybody look local.
+func (a Access) trustsLocal() bool { return a.TrustLocal || len(a.tokens()) == 0 }
+
+// A guard decides who may do what on the admin listener.
+type guard struct {
+	access     func() Access
+	metrics    *metrics          // nil: nothing is counted
+	closed     bool              // as in Options
+	pass       string            // as in Options
+	restricted func() bool       // as in Page
+	accounts   operators.Checker // nil: the node takes no passwords
+}
+
+// checkHost refuses requests for host names that are not this listener's. A web page in a browser on
+// this machine can point its own name at 127.0.0.1 (DNS rebinding), but cannot change the Host that
+// the browser sends.
+func (g *guard) checkHost(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Content-Type-Options", "nosniff")
+		probe := r.Host == "" && (r.URL.Path == "/-/ready" || r.URL.Path == "/-/healthy") // HAProxy's checks have no Host
+		if !probe && !g.isOwn(r.Host) {
+			http.Error(w, "host: use this listener's address, localhost, or a name that is in admin.hosts", http.StatusMisdirectedRequest)
+			return
+		}
+		h.ServeHTTP(w, r)
+	})
+}
+
+func (g *guard) isOwn(hostport string) bool {
+	host := hostport
+	if h, _, err := net.SplitHostPort(hostport); err == nil {
+		host = h
+	}
+	host = strings.TrimSuffix(strings.Trim(host, "[]"), ".")
+	if _, err := netip.ParseAddr(host); err == nil || strings.EqualFold(host, "localhost") {
+		return true
+	}
+	own, err := os.Hostname()
+	if err == nil && host != "" && strings.EqualFold(host, own) {
+		return true
+	}
+	return slices.ContainsFunc(g.access().Hosts, func(name string) bool { return strings.EqualFold(strings.TrimSuffix(name, "."), host) })
+}
+
+// challenge is the WWW-Authenticate field of a 401.
+const challenge = `Bearer realm="weir admin"`
+
+// A refusal is why a request is not allowed.
+type refusal struct {
+	status int
+	text   string
+}
+
+// Reasons of refusals.
+const (
+	reasonToken    = "admin_token"
+	reasonReadOnly = "read_only"
+	reasonCode     = "login_code"
+	reasonOperator = "no_operator"
+)
+
+var (
+	refuseReadOnly = refusal{http.StatusForbidden, "this token is read-only (admin.tokens_file, or weir operators): it cannot change anything"}
+	refuseWrong    = refusal{http.StatusUnauthorized, "this is not the token of the node's admin.token_file, nor one of its admin.tokens_file"}
+	refuseLogin    = refusal{http.StatusUnauthorized, "this login has expired, or its token or password was withdrawn: log in again (weir login prints a link)"}
+	refusePrivate  = refusal{http.StatusUnauthorized, "personal data and the config need an admin token, even on the node's own machine: send Authorization: Bearer TOKEN, run weir's commands with sudo, or set admin.trust_local"}
+	refuseNameless = refusal{http.StatusForbidden, "the origin shows personal data and its config only to operators with a token: log in at the edge (admin.token_file), or set admin.trust_local on the origin"}
+)
+
+// loginRefusal says why the login of a caller does not count.
+func (c caller) loginRefusal() *refusal {
+	if c.unchecked != nil {
+		return &refusal{http.StatusUnauthorized, "this login cannot be checked (" + c.unchecked.Error() + "): use the link that weir login prints"}
+	}
+	return &refuseLogin
+}
+
+func (r *refusal) reason() string {
+	switch *r {
+	case refuseReadOnly:
+		return reasonReadOnly
+	case refuseNameless: // not reasonToken, which an edge takes for a refusal of its own token
+		return reasonOperator
+	}
+	return reasonToken
+}
+
+// mayRead lets clients on this machine read, and others that show a token. A request that a proxy
+// on this machine forwards counts as one from elsewhere.
+func (g *guard) mayRead(r *http.Request) *refusal {
+	switch c := g.caller(r); {
+	case c.token != nil:
+	case c.login: // on this machine too, so that the page notices
+		return c.loginRefusal()
+	case !isLocal(r):
+		return &refusal{http.StatusUnauthorized, "requests from other machines need the token of admin.token_file, as Authorization: Bearer TOKEN"}
+	}
+	return nil
+}
+
+// mayReadPrivate decides who gets personal data and the config. An edge's token does not count for a client that has
+// shown the edge none.
+func (g *guard) mayReadPrivate(r *http.Request) *refusal {
+	switch c := g.caller(r); {
+	case g.access().trustsLocal(), c.hasPass:
+		return g.mayRead(r)
+	case c.via != "" && c.Name == "":
+		return &refuseNameless
+	case r.Header.Get("Authorization") == "":
+		return &refusePrivate
+	}
+	return g.needToken(r)
+}
+
+// mayMonitor decides who gets the metrics, and more than the state at /-/ready.
+func (g *guard) mayMonitor(r *http.Request) *refusal {
+	if g.closed {
+		return g.mayRead(r)
+	}
+	return nil
+}
+
+func isLocal(r *http.Request) bool {
+	from, err := netip.ParseAddrPort(r.RemoteAddr)
+	return err == nil && from.Addr().Unmap().IsLoopback() && !isForwarded(r)
+}
+
+func isForwarded(r *http.Request) bool {
+	return slices.ContainsFunc([]string{"Via", "Forwarded", "X-Forwarded-For", "X-Real-Ip"}, func(name string) bool { return r.Header.Get(name) != "" })
+}
+
+// needToken lets only clients through that show a token, wherever they are.
+func (g *guard) needToken(r *http.Request) *refusal {
+	switch c := g.caller(r); {
+	case c.token != nil:
+		return nil
+	case c.login:
+		return c.loginRefusal()
+	case len(g.access().tokens()) == 0:
+		return &refusal{http.StatusForbidden, "requests that change something need a token, and none is configured: set admin.token_file (a reload by SIGHUP needs none)"}
+	case r.Header.Get("Authorization") != "":
+		return &refuseWrong
+	}
+	return &refusal{http.StatusUnauthorized, "this needs the token of admin.token_file, as Authorization: Bearer TOKEN"}
+}
+
+// mayChange lets only clients change something whose token is not read-only.
+func (g *guard) mayChange(r *http.Request) *refusal {
+	if refused := g.needToken(r); refused != nil || !g.caller(r).ReadOnly {
+		return refused
+	}
+	return &refuseReadOnly
+}
+
+// mayWatch requires an admin token where viewers need a permission, also of clients on this machine.
+func (g *guard) mayWatch(r *http.Request) *refusal {
+	if g.restricted() && g.caller(r).token == nil {
+		return &refusal{http.StatusUnauthorized, "viewers of this node need a permission, so watching here needs the token of admin.token_file"}
+	}
+	return g.mayRead(r)
+}
+
+// mayCall decides on a request for an operation.
+func (g *guard) mayCall(op *api.Operation, r *http.Request) *refusal {
+	switch op.Allow {
+	case api.Anyone, api.Clients: // the signer knows its clients, and an admin token counts for nothing there
+		return nil
+	case api.Monitors:
+		return g.mayMonitor(r)
+	case api.Local:
+		return g.mayRead(r)
+	case api.Private:
+		return g.mayReadPrivate(r)
+	case api.Watchers:
+		return g.mayWatch(r)
+	case api.TokenHolders:
+		return g.needToken(r)
+	case api.Operators:
+		return g.mayChange(r)
+	}
+	panic("BUG: operation " + op.ID + " has an unknown kind of caller")
+}
+
+// refuse responds to a request that is not allowed.
+func (g *guard) refuse(w http.ResponseWriter, op *api.Operation, refused *refusal) {
+	if failsInJSON(op) {
+		writeError(w, g.asError(refused.status, refused.reason(), refused.text))
+		return
+	}
+	if refused.status == http.StatusUnauthorized {
+		w.Header().Set("WWW-Authenticate", challenge)
+	}
+	http.Error(w, refused.text, refused.status)
+}
+
+// asError counts a refusal, and returns it as an error of the API.
+func (g *guard) asError(status int, reason, text string) error {
+	g.metrics.refuse(reason)
+	e := api.Errorf(status, reason, "%s", text)
+	if status == http.StatusUnauthorized {
+		e.Header.Set("WWW-Authenticate", challenge)
+	}
+	return e
+}

@@ -1,0 +1,66 @@
+package node
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"weir/bench/fixture/pgserver"
+	"weir/internal/api"
+	"weir/node/config"
+)
+
+// BenchmarkAddingAChannel adds on-demand channels by the API beside few and beside many. Run it with -benchtime 30x.
+func BenchmarkAddingAChannel(b *testing.B) {
+	for _, keptIn := range []string{"store", "file", "fleet"} {
+		for _, others := range []int{50, 1000, 5000} {
+			b.Run(fmt.Sprint(keptIn, "/", others), func(b *testing.B) {
+				cfg := originConfig()
+				cfg.Admin.Token, cfg.Ingest.MaxChannels = adminToken, 100_000
+				cfg.Store.Dir, cfg.Store.KeepFree = b.TempDir(), 16*config.MiB
+				switch keptIn {
+				case "file":
+					cfg.Encoder.ChannelsFile = b.TempDir() + "/channels.json"
+				case "fleet":
+					cfg.Store.Dir = "" // making and closing 5,000 logs would take most of the run
+					cfg.Database = pgserver.Start(b).URL
+					cfg.Fleet.Listen, cfg.Fleet.Capacity = "127.0.0.1:0", 100_000
+				}
+				addChannelsBeside(b, cfg, others)
+			})
+		}
+	}
+}
+
+func addChannelsBeside(b *testing.B, cfg *config.Origin, others int) {
+	const source = "http://127.0.0.1:9/" // no viewer opens it
+	must := func(_ any, err error) {
+		b.Helper()
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+	o, err := newOrigin(Options[config.Origin]{Config: cfg})
+	must(o, err)
+	start(b, o.Node, &record{}, nil)
+	c, err := api.New(api.Options{URL: "http://" + o.Addrs().Admin, Token: adminToken})
+	must(c, err)
+	eventually(b, "the node is in its fleet", func() bool { return o.fleet == nil || o.fleet.Lineup().Room > 0 })
+	var list api.ImportRequest
+	for i := range others {
+		list.Entries = append(list.Entries, api.Entry{Title: fmt.Sprint("c", i), Input: fmt.Sprint(source, i)})
+	}
+	must(c.Import(b.Context(), list))
+	eventually(b, "FFmpeg is found", func() bool { return o.transcoder.Encoder() != nil })
+	e := o.transcoder.Encoder()
+	for deadline := time.Now().Add(5 * time.Minute); len(e.Channels()) < others; time.Sleep(100 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			b.Fatal("the encoder has not received the channels")
+		}
+	}
+	b.ReportAllocs()
+	for i := 0; b.Loop(); i++ {
+		name := fmt.Sprint("new-", i)
+		must(c.Define(b.Context(), name, map[string]any{"input": source + name, "on_demand": true}))
+	}
+}

@@ -1,0 +1,36 @@
+package channels
+
+import (
+	"reflect"
+
+	"weir/node/config"
+)
+
+// CheckDefaults returns [config.Problems] if a channel of the API contradicts what it would inherit from next. It would
+// go off the air.
+func (l *Lineup) CheckDefaults(next *config.Origin) error {
+	if reflect.DeepEqual(l.Config().Channels.Defaults, next.Channels.Defaults) {
+		return nil
+	}
+	then := Lineup{Config: func() *config.Origin { return next }}
+	for _, name := range l.Added.Names() {
+		if _, ok := l.defined(name); !ok {
+			continue
+		}
+		if _, err := readDefinition(l.Added.Definition(name), then.inherited(name), nil); err != nil {
+			return config.Problems{{Key: "channels." + name, Text: err.Error()}}
+		}
+	}
+	return nil
+}
+
+// FollowDefaults restarts the running channels if the service's settings have changed how they are published. old is the
+// config that was in force before. The origin must have been configured with the new one.
+func (l *Lineup) FollowDefaults(old *config.Origin) {
+	if !old.Channels.Defaults.RestartsFor(l.Config().Channels.Defaults) {
+		return
+	}
+	for _, name := range l.Origin.RunningChannels() {
+		l.Origin.Reconfigure(name)
+	}
+}

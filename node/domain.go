@@ -1,0 +1,146 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"weir/edge/acme"
+	"weir/internal/api"
+	"weir/internal/loop"
+	"weir/internal/wire"
+	"weir/node/config"
+)
+
+// domainPart opens and closes the listeners of the setting domain while the edge runs. A port that is taken stops nothing.
+type domainPart struct {
+	open  atomic.Pointer[domainListeners] // nil: there are none
+	fault atomic.Pointer[error]           // why not
+}
+
+type domainListeners struct {
+	*viewerListeners
+	life *lifecycle
+	cfg  *config.Edge // that they go by
+}
+
+// domainDrain is how long requests may go on when the domain is unset.
+const domainDrain = 2 * time.Second
+
+// serveDomain has the listeners of the domain follow the config in force.
+func (e *edgeNode) serveDomain(o wire.FastOptions) {
+	e.life.onStop("listeners of the domain", func(ctx context.Context) error { e.domain.close(ctx); return nil })
+	e.life.background("domain", func(ctx context.Context) error {
+		e.reportDomain(e.followDomain(ctx, o))
+		e.restart.inherited.Close() // these listeners are the last to take any
+		for range loop.Every(ctx, time.Second) {
+			e.reportDomain(e.followDomain(ctx, o))
+		}
+		return nil
+	})
+}
+
+func (e *edgeNode) reportDomain(err error) {
+	if err == nil {
+		e.domain.fault.Store(nil)
+		return
+	}
+	before := e.domain.fault.Swap(&err)
+	if before == nil {
+		e.log.Error("the setting domain is not served, retrying", "error", err)
+	}
+}
+
+func (e *edgeNode) followDomain(ctx context.Context, o wire.FastOptions) error {
+	cfg, l := e.live.get(), e.domain.open.Load()
+	switch {
+	case l == nil && cfg.Domain.Name != "":
+		return e.openDomain(ctx, cfg, o)
+	case l == nil:
+	case cfg.Domain.Name == "" || len(l.life.failed) > 0:
+		ctx, cancel := context.WithTimeout(ctx, domainDrain)
+		defer cancel()
+		e.domain.close(ctx)
+	case cfg != l.cfg:
+		var c changes
+		if err := l.prepare(&c, edgeLimits(l.cfg), edgeLimits(cfg), e.domainIdentity(cfg)); err != nil {
+			c.discard()
+			return err
+		}
+		c.commit()
+		l.cfg = cfg
+	}
+	return nil
+}
+
+func (e *edgeNode) domainIdentity(cfg *config.Edge) identity {
+	id := e.identity(cfg)
+	id.tls = cfg.Domain.TLS(cfg.TLS)
+	return id
+}
+
+func (e *edgeNode) openDomain(ctx context.Context, cfg *config.Edge, o wire.FastOptions) error {
+	life, id := newLifecycle(e.log), e.domainIdentity(cfg)
+	metrics := tentativeMetrics(o.Registerer)
+	o.Registerer = metrics
+	life.onStop("metrics of the domain", func(context.Context) error { metrics.Undo(); return nil })
+	v, err := openViewers(life, e.listenOptions(cfg), cfg.Domain.HTTP, id.tls)
+	if err == nil {
+		v.name += "-domain"
+		err = v.serve(life, o, edgeLimits(cfg), id)
+	}
+	if err != nil {
+		life.stop(ctx)
+		return err
+	}
+	e.domain.open.Store(&domainListeners{v, life, cfg})
+	return life.start()
+}
+
+func (p *domainPart) close(ctx context.Context) {
+	if l := p.open.Load(); l != nil {
+		l.life.stop(ctx)
+		p.open.Store(nil) // only now are the ports free
+	}
+}
+
+func (p *domainPart) warnings() []string {
+	if fault := p.fault.Load(); fault != nil {
+		return []string{fmt.Sprintf("the setting domain needs ports 80 and 443, and is not served: %v", *fault)}
+	}
+	if l := p.open.Load(); l != nil {
+		return l.acme.Warnings()
+	}
+	return nil
+}
+
+// orders returns what orders the edge's certificates; nil: nothing does.
+func (e *edgeNode) orders() *acme.Manager {
+	if l := e.domain.open.Load(); l != nil {
+		return l.acme
+	}
+	return e.viewers.acme
+}
+
+// checkPorts refuses a first domain whose ports this process cannot open. It may still have them for a domain that was
+// unset a moment ago.
+func (p *domainPart) checkPorts(now, next config.Domain) error {
+	if now.Name != "" || next.Name == "" || p.open.Load() != nil {
+		return nil
+	}
+	for _, address := range []string{next.HTTP, next.HTTPS} {
+		if address == config.NoListener {
+			continue
+		}
+		ln, err := net.Listen("tcp", address)
+		if err == nil {
+			err = ln.Close()
+		}
+		if err != nil {
+			return api.Invalid(config.DomainKey, "needs ports 80 and 443 (%v): free them and let weir open them, or behind a proxy set public_url instead", err)
+		}
+	}
+	return nil
+}

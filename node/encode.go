@@ -1,0 +1,204 @@
+package node
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/url"
+
+	"weir/encoder/added"
+	"weir/internal/api"
+	"weir/internal/records"
+	"weir/internal/upstream"
+	"weir/internal/web"
+	"weir/node/admin"
+	"weir/node/channels"
+	"weir/node/config"
+	"weir/node/operators"
+	"weir/node/publishers"
+	"weir/node/settings"
+)
+
+// NewEncoder assembles a node that encodes the channels of an origin's config and pushes them to the origins
+// that it names. It also encodes pieces of their videos, where they allow that.
+func NewEncoder(o Options[config.Origin]) (*Node, error) {
+	n, err := newNode(&o)
+	if err != nil {
+		return nil, err
+	}
+	if err := o.Config.Check(); err != nil && o.state == "" { // weir serve has checked it by its own rules
+		return nil, err
+	}
+	if len(o.Config.Encoder.Origins) == 0 && !o.Config.InFleet() {
+		return nil, errors.New("encoder.origins: name the origins to push to, as in [http://origin1:8081] (--origin URL), or the database of their fleet")
+	}
+	layers := openLayers(n, &o, true)
+	b := &encodeNode{Node: n, o: o}
+	b.name = "encoder"
+	b.live = live[config.Origin]{prepare: b.prepare}
+	b.live.start(o.Config)
+	b.refresh = func() error { return nil }
+	b.secrets.parts = []string{api.PartEncoder}
+	b.secrets.ledger, err = OpenLedger(nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	b.drain = func() config.Drain { return b.live.get().Drain }
+	if err := b.assemble(o.Config); err != nil {
+		return nil, errors.Join(err, n.Close())
+	}
+	layers.govern(n, &b.live.mu, b.live.stage)
+	return n, nil
+}
+
+// encodeNode assembles the parts of an encoder, and changes them at a reload.
+type encodeNode struct {
+	*Node
+	o          Options[config.Origin]
+	live       live[config.Origin]
+	publishers publishers.Keys
+	lineup     *channels.Lineup
+	transcoder *channels.Transcoder
+	database   records.Store // nil: the encoder is in no fleet
+	routes     []admin.Route
+	warners    []func() []string // of /-/ready
+	listeners  viewerListeners   // none: it has only the certificates for RTMPS
+}
+
+func (b *encodeNode) assemble(cfg *config.Origin) error {
+	if err := b.openAdmin(cfg.Admin.Listen); err != nil {
+		return err
+	}
+	b.publishers.SetFile(cfg.Ingest.Publishers)
+	open := b.openAlone
+	if cfg.InFleet() {
+		open = b.openInFleet
+	}
+	if err := open(cfg); err != nil {
+		return err
+	}
+	b.life.background("encoder", b.transcoder.Run)
+	if err := b.encodeFilms(cfg); err != nil {
+		return err
+	}
+	g := &publishers.Gate{Publishers: b.publishers.All, Open: !cfg.Ingest.Keyed(), Transcoder: b.transcoder}
+	if err := servePublishers(b.Node, b.o.Registry, cfg, g, &b.listeners); err != nil {
+		return err
+	}
+	return b.serveAdmin(admin.Options{
+		Part:   b.part(),
+		Config: func() []byte { return b.live.get().Effective() },
+		Status: b.status,
+		Reload: func() (any, error) { return b.Reload() },
+		API:    b.routes,
+		Page:   admin.Page{Name: b.name, Version: b.o.Version},
+	}, b.o.Registry, func() exposure { return originExposure(b.live.get()) }, &b.listeners)
+}
+
+// openAlone makes an encoder that pushes all its channels to the origins of its config.
+func (b *encodeNode) openAlone(cfg *config.Origin) error {
+	var origins []web.Handler
+	var ingests []*settings.Ingest
+	for _, text := range cfg.Encoder.Origins {
+		c, err := b.client(text, cfg.Encoder.Key)
+		if err != nil {
+			return fmt.Errorf("encoder.origins: %w", err)
+		}
+		ingest := &settings.Ingest{Client: c}
+		origins = append(origins, ingest)
+		ingests = append(ingests, ingest)
+	}
+	b.settings.follow = func(ctx context.Context) error { return b.settings.FollowIngest(ctx, ingests) }
+	b.reportTo(&cfg.Encoder, ingests)
+	inMemory, err := records.Open(records.Options{}) // the file alone keeps the channels
+	if err != nil {
+		return err
+	}
+	b.life.onStopBounded("records", inMemory.Close)
+	byAPI, err := added.Open(added.Options{Records: inMemory, File: cfg.ChannelsFile(true), Log: b.log})
+	if err != nil {
+		return err
+	}
+	b.lineup = &channels.Lineup{Config: b.live.get, Added: byAPI}
+	if b.transcoder, err = channels.NewTranscoder(b.log, b.o.Registry, b.lineup, origins...); err != nil {
+		return err
+	}
+	b.membership.ownChannels = func() int { return len(b.transcoder.All()) }
+	b.routes = admin.WithSummaries(admin.EncoderRoutes(b.transcoder), b.lineup.Listed)
+	return nil
+}
+
+// openInFleet makes an encoder that pushes the channels that are placed on it to their origins.
+func (b *encodeNode) openInFleet(*config.Origin) error {
+	db, err := b.openDatabase(b.o, true, nil)
+	if err != nil {
+		return err
+	}
+	b.database = db
+	b.admin.accounts = operators.New(operators.Options{Records: db, Lasts: true})
+	b.settings.follow = settings.OpenStore(b.settings.Keeper, db, api.OnEncoder).Run
+	b.o.Config = b.live.start(b.loadedOrigin())
+	b.reports.traits = append(b.reports.traits, b.addTraits)
+	if err := b.followPublishers(&b.publishers, db, b.o.Config); err != nil {
+		return err
+	}
+	b.lineup = &channels.Lineup{Config: b.live.get}
+	if b.lineup.Added, err = added.Open(added.Options{Records: db, Log: b.log}); err != nil {
+		return err
+	}
+	serve, err := b.joinFleet(b.o, db, b.lineup, func(names []string) { b.transcoder.FollowFleet(names) })
+	if err != nil {
+		return err
+	}
+	if b.transcoder, err = channels.NewTranscoder(b.log, b.o.Registry, b.lineup, b.lineup.Fleet.Router().Encoders(nil)); err != nil {
+		return err
+	}
+	b.routes = withFleet(b.lineup, admin.Forwarder{Fleet: b.lineup.Fleet, Log: b.log}, admin.EncoderRoutes(b.transcoder))
+	b.warners = append(b.warners, db.Warnings, b.lineup.Fleet.Warnings)
+	return serve()
+}
+
+// status is what /-/ready shows.
+func (b *encodeNode) status() admin.Status {
+	s := admin.Status{Streams: len(b.transcoder.All())}
+	for _, warnings := range b.warners {
+		s.Warnings = append(s.Warnings, warnings()...)
+	}
+	return b.Node.status(s)
+}
+
+// client returns a client of an origin's ingest listener.
+func (b *encodeNode) client(origin, key string) (*upstream.Client, error) {
+	base, err := url.Parse(origin)
+	if err != nil {
+		return nil, err
+	}
+	var h web.Header
+	if key != "" {
+		h.Set("Authorization", "Bearer "+key)
+	}
+	c, err := upstream.New(upstream.Options{Base: base, Log: b.log, Registerer: b.o.Registry, Header: h, TLS: &tls.Config{MinVersion: tls.VersionTLS12}, MaxConns: 4096})
+	if err != nil {
+		return nil, err
+	}
+	b.life.onStopBounded("client of "+base.Host, func() error { c.Close(); return nil })
+	return c, nil
+}
+
+// prepare gets ready what a reload changes.
+func (b *encodeNode) prepare(c *changes, old, new *config.Origin) error {
+	if err := b.prepareAdmin(c, &new.Admin, b.o.Registry); err != nil {
+		return err
+	}
+	c.add(func() {
+		if !samePublishers(old.Ingest.Publishers, new.Ingest.Publishers) {
+			b.publishers.SetFile(new.Ingest.Publishers)
+		}
+		if err := b.transcoder.Apply(); err != nil {
+			b.log.Error("channels cannot be changed", "error", err)
+		}
+		setLogLevel(b.o.Level, new.Log)
+	}, nil)
+	return b.listeners.prepare(c, serverLimits{}, serverLimits{}, identity{tls: &new.TLS})
+}

@@ -1,0 +1,122 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"os"
+	"time"
+
+	"weir/internal/backoff"
+	"weir/internal/records/postgres"
+	"weir/node/admin"
+	"weir/node/channels"
+	"weir/node/config"
+	"weir/node/listen"
+	"weir/origin/fleet"
+	"weir/origin/link"
+)
+
+// joinFleet makes an origin or a weir encode a node of the fleet that shares db, and has l keep to its channels. The node
+// serves the others from the step that serve adds to its life.
+func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channels.Lineup, changed func([]string)) (serve func() error, err error) {
+	cfg := &o.Config.Fleet
+	ln, err := openSocket(n.life, listen.Options{Key: "fleet.listen", Address: cfg.Listen, Log: n.log})
+	if err != nil {
+		return nil, err
+	}
+	n.addrs.Fleet = ln.Addr()
+	mesh, err := link.NewMesh(string(db.Secret()), n.log)
+	if err != nil {
+		return nil, err
+	}
+	n.life.onStop("fleet links", func(context.Context) error { mesh.Close(); return nil })
+	host, _ := os.Hostname()
+	_, port, _ := net.SplitHostPort(ln.Addr())
+	own := advertised(ln.Addr(), o.Config.DatabaseURL())
+	options := fleet.Options{Name: cmp.Or(cfg.Name, defaultName(cmp.Or(host, n.name), port)), Address: cmp.Or(cfg.Advertise, own), Machine: host + " (" + own + ")",
+		Records: db, Leases: db, Lease: cfg.Lease, Added: l.AddedWants(), Changed: changed, Dial: mesh.Client, Log: n.log, Registerer: o.Registry,
+		Requires: l.Requires,
+		Self:     func() fleet.Node { return l.Offer(o.Version) },
+		ID: func() string { // the secret changes with it, when an operator adopts another database
+			if err := mesh.Use(string(db.Secret())); err != nil {
+				n.log.Error("the fleet's secret cannot be used", "error", err)
+			}
+			return db.ID()
+		}}
+	options.ReturnAfter = cfg.ReturnAfter
+	if l.Origin != nil {
+		options.Origin = l.Movable()
+		options.OnAir = l.OnAir
+	}
+	l.Fleet = fleet.New(options)
+	n.shareHealth(l.Fleet, options.Name)
+	n.shareSecrets(l.Fleet)
+	n.membership.placer = l.Fleet
+	n.leave = func(ctx context.Context) { leaveFleet(ctx, l.Fleet) }
+	return func() error {
+		s, err := mesh.NewServer(l.Fleet.Handler(), o.Registry)
+		if err != nil {
+			return err
+		}
+		n.life.serve("fleet listener", ln)
+		n.life.background("fleet", l.Fleet.Run)
+		return ln.Replace(s)
+	}, nil
+}
+
+// leaveWithin is how long the database may delay a stop.
+const leaveWithin = 1500 * time.Millisecond
+
+// lastSegmentsFor is how long an origin serves on once the next origins list its last segments, so that edges fetch them.
+const lastSegmentsFor = 5 * time.Second
+
+// leaveFleet hands the channels of a node that stops over to others.
+func leaveFleet(ctx context.Context, f *fleet.Fleet) {
+	f.PrepareToLeave(ctx)
+	had := f.Published()
+	onAir := f.OnAir()
+	leaving, cancel := context.WithTimeout(ctx, leaveWithin)
+	defer cancel()
+	f.Leave(leaving)
+	if f.Published() < had {
+		f.AwaitSuccessors(ctx, onAir)
+		backoff.Sleep(ctx, lastSegmentsFor)
+	}
+}
+
+// advertised returns the address at which other nodes probably reach a listener: with the address from which this machine
+// reaches the database, or else one of its own that is not for loopback.
+func advertised(bound, database string) string {
+	listener, err := netip.ParseAddrPort(bound)
+	if err != nil || !listener.Addr().IsUnspecified() {
+		return bound
+	}
+	var own []net.Addr
+	var address string
+	if u, err := url.Parse(database); err == nil {
+		address = net.JoinHostPort(u.Hostname(), "5432")
+	}
+	if c, err := net.DialTimeout("udp", address, time.Second); err == nil { // that sends nothing
+		own = append(own, &net.IPNet{IP: c.LocalAddr().(*net.UDPAddr).IP})
+		_ = c.Close()
+	}
+	all, _ := net.InterfaceAddrs() // without them, weir fleet status shows the mistake
+	for _, a := range append(own, all...) {
+		if ip, ok := a.(*net.IPNet); ok && ip.IP.IsGlobalUnicast() {
+			return net.JoinHostPort(ip.IP.String(), fmt.Sprint(listener.Port()))
+		}
+	}
+	return fmt.Sprint("127.0.0.1:", listener.Port())
+}
+
+// withFleet returns a node's API with the summaries of its channels, as that of its fleet if it is in one.
+func withFleet(l *channels.Lineup, f admin.Forwarder, routes []admin.Route) []admin.Route {
+	if f.Fleet != nil {
+		routes = f.Routes(routes)
+	}
+	return admin.WithSummaries(routes, l.Listed)
+}

@@ -1,0 +1,136 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"os"
+
+	"weir/internal/api"
+	"weir/internal/profile"
+	"weir/internal/web"
+	"weir/node/admin"
+	"weir/node/config"
+	"weir/node/encryption"
+	"weir/node/health"
+	"weir/node/machine"
+	"weir/node/secrets"
+	"weir/node/storemove"
+	"weir/origin/fleet"
+)
+
+// healthPart is what a node needs to report its limits and its machine.
+type healthPart struct {
+	monitor    *health.Monitor
+	fleetName  string                        // "": the node is in no fleet
+	otherNodes func() map[string]web.Handler // of its fleet or pair; nil: it is alone
+}
+
+// ignoresMachine reports whether the node is to behave alike on an idle and a busy machine, as tests need it to.
+func ignoresMachine() bool { return os.Getenv("WEIR_IGNORE_MACHINE") == "1" }
+
+// openHealth makes the node's monitor, and returns the registry that its parts must use to be watched.
+func (n *Node) openHealth(cfg any, all health.Metrics) health.Metrics {
+	o := health.Options{Registry: health.NewRegistry(all), IgnoreMachine: ignoresMachine()}
+	var dir string
+	switch c := cfg.(type) {
+	case *config.Origin:
+		dir = c.Store.Dir
+	case *config.Edge:
+		dir = c.Cache.Disk.Dir
+	case *config.Serve:
+		dir, o.Prefixed = c.Origin.Store.Dir, true
+	}
+	n.machine = machine.NewSampler("/", cmp.Or(dir, "/"))
+	n.health.monitor = health.New(o)
+	health.ExportMachine(o.Registry, n.machine.Use)
+	n.life.background("machine", n.machine.Run) // it stops last, since it may hang on a disk
+	return o.Registry
+}
+
+// reportHealth adds the monitor's warnings and the machines to the admin listener, once all parts are made.
+func (n *Node) reportHealth(o *admin.Options) {
+	monitor, status := n.health.monitor, o.Status
+	monitor.Warnings() // the first scrape finds its metrics
+	n.life.background("health", monitor.Run)
+	o.Status = func() admin.Status {
+		s := status()
+		s.Warnings = monitor.Warnings(s.Warnings...)
+		return s
+	}
+	id := rand.Text()
+	o.OtherNodes = n.health.otherNodes
+	o.Machine = func() api.Machine {
+		u := n.machine.Use()
+		return api.Machine{ID: id, Name: n.machineName(), Use: &api.MachineUse{
+			Cores: u.Cores, Processor: u.Processor, Own: u.Own,
+			Memory: u.Memory, MemoryLimit: u.MemoryLimit, Resident: u.Resident,
+			DiskSize: u.DiskSize, DiskFree: u.DiskFree,
+			Received: u.Received, Sent: u.Sent, Link: u.Link,
+		}}
+	}
+}
+
+// machineName returns the name by which weir fleet status or weir machines knows the node's machine. The first machine's
+// edge has another one, which it had before its first invitation.
+func (n *Node) machineName() string {
+	var joinedAs string
+	if n.member != nil {
+		joinedAs = n.member.Name()
+	}
+	return cmp.Or(n.health.fleetName, joinedAs, n.name)
+}
+
+// peerMachine returns what reports this node to others. It must not be served before Run.
+func (n *Node) peerMachine() web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		return n.reports.exchange.Serve(ctx, req)
+	})
+}
+
+// shareHealth has the node exchange reports with the others of its fleet, in which it has that name.
+func (n *Node) shareHealth(f *fleet.Fleet, name string) {
+	f.Offer(fleet.Machine, n.peerMachine())
+	n.health.fleetName = name
+	n.health.otherNodes = func() map[string]web.Handler { return f.Others(fleet.Machine) }
+}
+
+// shareHealthWithPeer has the origins of a pair exchange reports. It returns next with the path for that.
+func (b *originNode) shareHealthWithPeer(next web.Handler) web.Handler {
+	if b.fleet == nil { // a fleet has both among its nodes
+		b.health.otherNodes = func() map[string]web.Handler {
+			if !b.peerResponds() { // a peer that is away is a warning already
+				return nil
+			}
+			return map[string]web.Handler{admin.PeerName: &b.pair}
+		}
+	}
+	own := b.peerMachine()
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if req.Path == admin.PeerMachinePath {
+			return own.Serve(ctx, req)
+		}
+		if req.Path == secrets.PeerPath {
+			return b.secrets.keeper.Serve(ctx, req)
+		}
+		if encryption.IsPeerPath(req.Path) {
+			return b.encryption.Serve(ctx, req)
+		}
+		if req.Path == storemove.PeerPath {
+			return b.mover.Serve(ctx, req)
+		}
+		if req.Path == profile.Path && b.profiles != nil {
+			return b.profiles.PeerHandler().Serve(ctx, req)
+		}
+		return next.Serve(ctx, req)
+	})
+}
+
+// exportLimits lets the monitor compare the origin with the config that is in force.
+func (b *originNode) exportLimits() {
+	b.demand.CountBusy = newSourceBusyCounter(b.o.Registry).Inc
+	b.demand.CountFull = newEncoderBusyCounter(b.o.Registry).Inc
+	health.ExportOriginLimits(b.o.Registry,
+		func() float64 { return float64(b.live.get().Ingest.MaxChannels) },
+		func() float64 { return float64(b.live.get().Store.KeepFree) })
+}

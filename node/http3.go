@@ -1,0 +1,90 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+
+	"weir/internal/wire"
+	"weir/internal/wire/h3"
+	"weir/node/config"
+	"weir/node/listen"
+)
+
+// An http3Listener serves viewers on the UDP port of tls.listen.
+type http3Listener struct {
+	socket net.PacketConn
+	port   int        // that is announced to viewers
+	server *h3.Server // nil: not served yet
+
+	running sync.WaitGroup // Serve and Shutdown
+	drained error          // of Shutdown; read after running
+}
+
+// openTLSSockets opens tls.listen, and its UDP port if t enables HTTP/3.
+func openTLSSockets(life *lifecycle, o listen.Options, t *config.TLS) (*listen.Listener, *http3Listener, error) {
+	for attempt := 1; ; attempt++ {
+		tcp, err := openSocket(life, o)
+		if err != nil || !t.HTTP3 {
+			return tcp, nil, err
+		}
+		udp, err := net.ListenPacket("udp", tcp.Addr())
+		if err == nil {
+			life.onStop("tls.http3 socket", func(context.Context) error { return udp.Close() })
+			return tcp, &http3Listener{socket: udp, port: cmp.Or(t.HTTP3Port, udp.LocalAddr().(*net.UDPAddr).Port)}, nil
+		}
+		// With port 0 the kernel chose a port that is free for TCP only: try another.
+		if !strings.HasSuffix(o.Address, ":0") || attempt == 5 {
+			return nil, nil, fmt.Errorf("tls.http3: %w (set tls.listen to a port that is free for UDP too)", err)
+		}
+		_ = tcp.Shutdown(context.Background())
+	}
+}
+
+// altSvc returns the Alt-Svc value that advertises l for a day (RFC 7838 section 3), or "" if l is nil.
+func (l *http3Listener) altSvc() string {
+	if l == nil {
+		return ""
+	}
+	return fmt.Sprintf(`h3=":%d"; ma=86400`, l.port)
+}
+
+// serve has o.Handler answer from the node's start on. Its stop only starts the drain, and awaitDrain
+// ends it: the listeners on TCP drain meanwhile, so that neither uses up the other's drain.timeout.
+func (l *http3Listener) serve(life *lifecycle, o wire.FastOptions, limits serverLimits, certs *listen.Certificates) (err error) {
+	l.server, err = h3.New(h3.Options{Handler: o.Handler, Config: certs.Config, Log: o.Log, Registerer: o.Registerer, Name: o.Name,
+		Limits: limits.http3(), AnyPath: o.AnyPath, AltSvc: l.altSvc(), Gate: o.Gate, Meter: o.Meter})
+	if err != nil {
+		return err
+	}
+	life.onStart(func() {
+		l.running.Go(func() {
+			if err := l.server.Serve(l.socket); err != nil {
+				life.fail(fmt.Errorf("tls.http3: %w", err))
+			}
+		})
+	})
+	life.onStop("viewers-h3 requests", func(ctx context.Context) error {
+		l.running.Go(func() { l.drained = l.server.Shutdown(ctx) })
+		return nil
+	})
+	return nil
+}
+
+// awaitDrain returns when the last connection is closed.
+func (l *http3Listener) awaitDrain(context.Context) error {
+	l.running.Wait()
+	return l.drained
+}
+
+// http3 returns the limits as HTTP/3 takes them.
+func (l serverLimits) http3() h3.Limits {
+	return h3.Limits{
+		MaxHeader: int(l.Header), MaxBody: int64(l.body), HeaderTimeout: l.HeaderTimeout, IdleTimeout: l.IdleTimeout,
+		MinSendRate: int64(l.MinSendRate), WriteStall: l.WriteStall, Connections: l.Connections, Streams: l.streams, AccessLog: l.requests,
+		Harmless: l.harmlessPaths(),
+	}
+}

@@ -1,0 +1,276 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"time"
+
+	"weir/encoder/ladder"
+	"weir/encoder/transcode"
+	"weir/internal/api"
+	"weir/internal/disk"
+	"weir/internal/dns"
+	"weir/internal/web"
+	"weir/node/admin"
+	"weir/node/config"
+	"weir/origin"
+	"weir/origin/catalog"
+	"weir/origin/film"
+	"weir/origin/fleet"
+	"weir/origin/jobs"
+)
+
+// jobsPart adds videos, and keeps their names apart from those of assets.
+type jobsPart struct {
+	origin *origin.Origin
+	filmsPart
+	queue   *jobs.Queue
+	catalog *catalog.Catalog
+}
+
+// runJobs runs the queue that makes videos, and lets operators and other machines reach it.
+func (b *originNode) runJobs(cfg *config.Origin) error {
+	o := jobs.Options{
+		Room:       jobs.Room{FS: disk.OS(), Dir: cfg.Store.Dir, KeepFree: int64(cfg.Store.KeepFree)},
+		Library:    b.films.library,
+		Transcoder: filmTranscoder(&cfg.Encoder, b.log),
+		Settings:   func() jobs.Settings { return jobSettings(&b.live.get().VOD) },
+		Partner:    b.films.partner,
+		Protect:    b.encryption.ProtectUpload,
+		Log:        b.log,
+		Registerer: b.o.Registry,
+	}
+	if cfg.Store.Dir != "" {
+		o.Dir = filepath.Join(cfg.Store.Dir, "jobs")
+	}
+	if cfg.VOD.OnOrigin {
+		o.Workers = filmWorkers(cfg, runtime.GOMAXPROCS(0), MemoryLimit())
+	}
+	if b.fleet != nil {
+		o.Fleet = &jobs.Fleet{Name: b.fleet.Name(), Database: b.database, Bucket: b.storage.bucket, Alive: b.fleet.Alive, Takes: hasFFmpeg(cfg)}
+	}
+	q, err := jobs.Open(o)
+	if err != nil {
+		return err
+	}
+	if o.Dir != "" {
+		b.life.background("jobs", q.Run)
+	}
+	if cfg.VOD.Watch != "" {
+		b.life.background("watched videos", func(ctx context.Context) error { return q.Watch(ctx, cfg.VOD.Watch, cfg.VOD.Settle) })
+	}
+	if cfg.VOD.Library != "" {
+		b.life.background("library of videos", func(ctx context.Context) error { return q.WatchLibrary(ctx, cfg.VOD.Library, cfg.VOD.Settle) })
+	}
+	b.jobs = jobsPart{b.origin, b.films, q, b.catalog.served}
+	b.routes = slices.Concat(b.routes, admin.AssetRoutes(b.jobs, b.jobs, q), admin.DetailRoutes(b.films.library, b.catalog.served), admin.FolderRoutes(q))
+	b.routes = append(b.routes, admin.StoreRoutes(b.records, b.films.library.Adopt)...)
+	b.warners = append(b.warners, q.Warnings)
+	b.dispatchPieces(q)
+	if b.fleet == nil {
+		return nil
+	}
+	b.fleet.Offer(fleet.Pieces, &jobs.Dispatcher{Queue: q, Publisher: func(string) (string, bool) { return fleetPublisher, true }})
+	if cfg.VOD.OnOrigin {
+		w := &jobs.Worker{Beside: q, Transcoder: o.Transcoder, Room: jobs.Room{FS: disk.Private(), Dir: cmp.Or(o.Dir, os.TempDir()), KeepFree: o.Room.KeepFree}}
+		b.encodeForFleet(cfg, b.fleet, w)
+	}
+	return nil
+}
+
+// forwarder returns how the right origin of the fleet serves the API, if this one is in one.
+func (b *originNode) forwarder() admin.Forwarder {
+	synced := func(ctx context.Context) error {
+		return errors.Join(b.database.Sync(ctx), b.playout.stored.Feed.Sync(ctx))
+	}
+	return admin.Forwarder{Fleet: b.fleet, Sync: synced, OriginOf: b.jobs.queue.OriginOf, Log: b.log}
+}
+
+// fleetPublisher stands for a publisher and their key between the nodes of a fleet, whose listener admits no others.
+const fleetPublisher = "fleet"
+
+func hasFFmpeg(cfg *config.Origin) bool {
+	_, err := exec.LookPath(cfg.Encoder.FFmpeg)
+	return err == nil
+}
+
+// encodeForFleet has w encode pieces of the other origins' jobs, if this node encodes.
+func (n *Node) encodeForFleet(cfg *config.Origin, f *fleet.Fleet, w *jobs.Worker) {
+	if !cfg.Fleet.Encode || !hasFFmpeg(cfg) {
+		return
+	}
+	busy := jobs.Busy(f.Records())
+	w.Key, w.Machine, w.Client, w.Log = fleetPublisher, f.Name(), &http.Client{Transport: f.Transport(fleet.Pieces)}, n.log
+	w.Fleet = func() []string {
+		return slices.DeleteFunc(busy(), func(node string) bool { return node == f.Name() || !f.Alive(node) })
+	}
+	n.life.background("videos of the fleet", w.Run)
+}
+
+func jobSettings(v *config.VOD) jobs.Settings {
+	return jobs.Settings{MaxSize: int64(v.MaxSize), MaxJobs: v.Queue, Defaults: v.JobDefaults, Replace: v.Replace,
+		Film: transcode.Settings{Ladder: v.Ladder, Exact: true, Codec: v.Codec, Preset: v.Preset, Segment: v.Segment}}
+}
+
+func filmTranscoder(e *config.Encoder, log *slog.Logger) *jobs.FFmpeg {
+	return &jobs.FFmpeg{Program: e.FFmpeg, CPU: float64(e.CPU) / 100, Memory: int64(e.Memory), Log: log}
+}
+
+// pieceMemory is what one FFmpeg is allowed for a piece of up to 1080p. With the default ladder it peaks at about 600 MiB.
+const pieceMemory = int64(config.GiB)
+
+// filmWorkers returns how many pieces a machine encodes at once. By default they have to fit beside store.memory, because
+// a container that exceeds its limit is killed as a whole. A memory of 0 is unknown.
+func filmWorkers(cfg *config.Origin, processors int, memory int64) int {
+	if cfg.VOD.Workers > 0 || memory == 0 {
+		return cmp.Or(cfg.VOD.Workers, processors)
+	}
+	l, _ := ladder.Parse(cfg.VOD.Ladder) // the config has checked it
+	height := int64(max(l.Top(), 1080))
+	each := pieceMemory * height * height / (1080 * 1080)
+	return max(min(processors, int((memory-int64(cfg.MediaMemory()))/each)), 1)
+}
+
+// dispatchPieces has the ingest listener hand pieces to the publishers that vod.encoders names.
+func (b *originNode) dispatchPieces(q *jobs.Queue) {
+	var keys origin.Keyring
+	d := &jobs.Dispatcher{Queue: q, Publisher: func(secret string) (name string, allowed bool) {
+		all := b.publishers.All()
+		for i := range keys.Having(all, secret) {
+			return all[i].Name, slices.Contains(b.live.get().VOD.Encoders, all[i].Name)
+		}
+		return "", false
+	}}
+	b.reports.admitEncoder = d.Admit
+	ingest, beforeBody := b.ingest, b.beforeBody
+	b.ingest = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if d.Handles(req) {
+			return d.Serve(ctx, req)
+		}
+		return ingest.Serve(ctx, req)
+	})
+	b.beforeBody = func(req *web.Request) error {
+		if d.Handles(req) {
+			_, err := d.Admit(req)
+			return err
+		}
+		return beforeBody(req)
+	}
+}
+
+// MakeAsset implements [admin.Assets]. It refuses the name of a video.
+func (p jobsPart) MakeAsset(ctx context.Context, r origin.AssetRequest) (origin.AssetInfo, error) {
+	release, err := p.queue.Reserve(ctx, r.Asset)
+	if err != nil {
+		return origin.AssetInfo{}, err
+	}
+	defer release()
+	defer p.announce(ctx)
+	return p.origin.MakeAsset(ctx, r)
+}
+
+// Assets implements [admin.Assets].
+func (p jobsPart) Assets() []origin.AssetInfo { return p.assets.Assets() }
+
+// RemoveAssetByID implements [admin.Assets].
+func (p jobsPart) RemoveAssetByID(name, id string) error { return p.origin.RemoveAssetByID(name, id) }
+
+// Films implements [admin.Films].
+func (p jobsPart) Films() (all []api.Film, known bool) {
+	known = p.library.Loaded()
+	for _, i := range p.library.List() {
+		all = append(all, filmOf(i))
+	}
+	return all, known
+}
+
+// Film implements [admin.Films].
+func (p jobsPart) Film(name string) (api.Film, bool) {
+	i, found := p.library.Get(name)
+	return filmOf(i), found
+}
+
+// Listed implements [admin.Films].
+func (p jobsPart) Listed(byName bool) ([]catalog.Item, bool) {
+	all, known := p.catalog.Films(byName)
+	return all, known && p.library.Loaded()
+}
+
+func filmOf(i film.Info) api.Film {
+	return api.Film{Name: i.Name, Path: api.FilmPath(i.Name), Version: i.Version, Title: i.Title, Duration: api.Seconds(i.Duration),
+		Bytes: i.Bytes, Renditions: append([]string{}, i.Renditions...), Languages: append([]string{}, i.Languages...), Subtitles: i.Subtitles, Poster: i.Poster, Made: i.Made}
+}
+
+// RemoveFilm implements [admin.Films].
+func (p jobsPart) RemoveFilm(ctx context.Context, name, version string) (bool, error) {
+	return removeFilm(ctx, p.library, name, version, slices.ContainsFunc(p.Assets(), func(a origin.AssetInfo) bool { return a.Asset == name }))
+}
+
+// removeFilm also removes a video that is not listed: its record is lost, or another origin has just written it.
+func removeFilm(ctx context.Context, library *film.Library, name, version string, isAsset bool) (bool, error) {
+	switch _, listed := library.Get(name); {
+	case isAsset && !listed: // an asset does not wait for the bucket
+		return false, nil
+	case !library.Loaded():
+		return false, api.Errorf(http.StatusServiceUnavailable, "storage", "the list of videos has not been read yet: /-/ready says why")
+	}
+	err := library.RemoveVersion(ctx, name, version)
+	if errors.Is(err, film.ErrNotFound) {
+		return false, nil
+	}
+	return true, err
+}
+
+// encodeFilms has an encoder work on the videos of its origins. Outside a fleet they decide whether its key may.
+func (b *encodeNode) encodeFilms(cfg *config.Origin) error {
+	workers, room := filmWorkers(cfg, runtime.GOMAXPROCS(0), MemoryLimit()), jobs.Room{FS: disk.Private(), Dir: os.TempDir(), KeepFree: int64(cfg.Store.KeepFree)}
+	if f := b.lineup.Fleet; f != nil {
+		b.encodeForFleet(cfg, f, &jobs.Worker{Pieces: workers, Room: room, Transcoder: filmTranscoder(&cfg.Encoder, b.log)})
+		return nil
+	}
+	if cfg.Encoder.Key == "" {
+		return nil
+	}
+	host, err := os.Hostname()
+	if err != nil {
+		return fmt.Errorf("this machine's name: %w", err)
+	}
+	transport := &http.Transport{ // without a proxy, as channels are pushed
+		DialContext:            dns.Dial(5 * time.Second),
+		TLSClientConfig:        &tls.Config{MinVersion: tls.VersionTLS12},
+		TLSHandshakeTimeout:    5 * time.Second,
+		MaxResponseHeaderBytes: 64 << 10,
+		MaxIdleConnsPerHost:    workers + 1,
+		IdleConnTimeout:        ingestIdle / 2,
+	}
+	w := &jobs.Worker{
+		Key:        cfg.Encoder.Key,
+		Machine:    cmp.Or(cfg.Encoder.Name, host),
+		Pieces:     workers,
+		Room:       room,
+		Transcoder: filmTranscoder(&cfg.Encoder, b.log),
+		Client:     &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+		Log:        b.log,
+	}
+	for _, text := range cfg.Encoder.Origins {
+		u, err := url.Parse(text)
+		if err != nil {
+			return fmt.Errorf("encoder.origins: %w", err)
+		}
+		w.Origins = append(w.Origins, u)
+	}
+	b.life.onStop("connections for videos", func(context.Context) error { transport.CloseIdleConnections(); return nil })
+	b.life.background("videos", w.Run)
+	return nil
+}

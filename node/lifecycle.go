@@ -1,0 +1,166 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"weir/node/listen"
+)
+
+// A lifecycle starts the parts of a node in the order in which they were set up, and stops them in
+// reverse.
+type lifecycle struct {
+	log    *slog.Logger
+	failed chan error // holds the first part that ended by itself
+
+	mu     sync.Mutex // guards what follows
+	begun  bool       // started, or closed without
+	starts []func()
+	stops  []stopStep
+	hung   bool // of stop alone: a part did not end in time
+}
+
+// A stopStep stops one part. Ctx bounds how long it may wait.
+type stopStep struct {
+	name string
+	stop func(ctx context.Context) error
+}
+
+func newLifecycle(log *slog.Logger) *lifecycle {
+	return &lifecycle{log: log, failed: make(chan error, 1)}
+}
+
+// onStart registers what start calls. It may block only for moments.
+func (l *lifecycle) onStart(f func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.starts = append(l.starts, f)
+}
+
+// onStop registers how to stop, or free, what was just set up.
+func (l *lifecycle) onStop(name string, stop func(ctx context.Context) error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.stops = append(l.stops, stopStep{name, stop})
+}
+
+// onStopBounded is onStop for functions that take no context and may hang, as on a disk.
+func (l *lifecycle) onStopBounded(name string, stop func() error) {
+	l.onStop(name, func(context.Context) error {
+		var err error
+		var stopping sync.WaitGroup
+		stopping.Go(func() { err = stop() })
+		if hangs := l.wait(&stopping); hangs != nil {
+			return hangs
+		}
+		return err
+	})
+}
+
+// background runs f from the node's start to its stop, which cancels ctx and waits for f to return.
+// An error before that stops the node.
+func (l *lifecycle) background(name string, f func(ctx context.Context) error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	l.onStart(func() {
+		running.Go(func() {
+			if err := f(ctx); err != nil && ctx.Err() == nil {
+				l.fail(fmt.Errorf("%s: %w", name, err))
+			}
+		})
+	})
+	l.onStop(name, func(context.Context) error { cancel(); return l.wait(&running) })
+}
+
+// serve has a listener accept connections from the node's start to its stop.
+func (l *lifecycle) serve(name string, ln *listen.Listener) {
+	var serving sync.WaitGroup
+	l.onStart(func() {
+		serving.Go(func() {
+			if err := ln.Serve(); err != nil {
+				l.fail(err)
+			}
+		})
+	})
+	l.onStop(name, func(ctx context.Context) error {
+		err := ln.Shutdown(ctx)
+		serving.Wait()
+		return err
+	})
+}
+
+// start starts all parts. It may be called once, and not after close.
+func (l *lifecycle) start() error {
+	l.mu.Lock()
+	begun, starts := l.begun, l.starts
+	l.begun = true
+	l.mu.Unlock()
+	if begun {
+		return errors.New("node: Run was called before, or Close")
+	}
+	for _, f := range starts {
+		f()
+	}
+	return nil
+}
+
+// fail reports that a part ended without which the node is useless: the node stops.
+func (l *lifecycle) fail(err error) {
+	select {
+	case l.failed <- err:
+	default:
+	}
+}
+
+// stop stops all parts, last to first, and logs those that failed to. A second call does nothing.
+func (l *lifecycle) stop(ctx context.Context) {
+	l.mu.Lock()
+	stops := l.stops
+	l.begun, l.stops = true, nil
+	l.mu.Unlock()
+	for i := len(stops) - 1; i >= 0; i-- {
+		began := time.Now()
+		err := stops[i].stop(ctx)
+		took := time.Since(began).Round(time.Millisecond)
+		switch {
+		case errors.Is(err, context.DeadlineExceeded):
+			l.log.Warn("stopping: requests were still in flight after drain.timeout and were cut off", "step", stops[i].name, "took", took)
+		case err != nil:
+			l.log.Error("stopping: a step failed", "step", stops[i].name, "took", took, "error", err)
+		default:
+			l.log.Debug("stopping", "step", stops[i].name, "took", took)
+		}
+	}
+}
+
+// How long stop waits for a background task that was cancelled: longer than any of them takes,
+// and once one hangs, hardly longer than most take.
+const (
+	waitFirst = 4 * time.Second
+	waitNext  = 500 * time.Millisecond
+)
+
+var errHangs = errors.New("it did not end in time, as on a disk that does not respond, and is abandoned")
+
+// wait waits for background tasks that were cancelled.
+func (l *lifecycle) wait(running *sync.WaitGroup) error {
+	ended := make(chan struct{})
+	go func() { running.Wait(); close(ended) }()
+	patience := waitFirst
+	if l.hung {
+		patience = waitNext
+	}
+	t := time.NewTimer(patience)
+	defer t.Stop()
+	select {
+	case <-ended:
+		return nil
+	case <-t.C:
+		l.hung = true
+		return errHangs
+	}
+}

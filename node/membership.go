@@ -1,0 +1,156 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"weir/internal/api"
+	"weir/node/admin"
+	"weir/node/config"
+	"weir/node/membership"
+	"weir/node/operators"
+	"weir/node/secrets"
+	"weir/origin"
+	"weir/origin/fleet"
+)
+
+// membershipPart is what a weir serve needs to belong to a service of several machines.
+type membershipPart struct {
+	state    string // its directory; "": the node is no weir serve
+	onChange func() // [Options.Outdated]
+	ofOrigin *membership.Origin
+	placer   *fleet.Fleet // nil: it is in no fleet
+
+	ownChannels func() int // nil: it is no encoder outside a fleet
+}
+
+// newJoined assembles the one part that a machine runs which has joined as an edge or an encoder.
+func newJoined[C config.Origin | config.Edge](o Options[config.Serve], part func(*config.Serve) *C, assemble func(Options[C]) (*Node, error)) (*Node, error) {
+	own := partOptions(&o, part(o.Config))
+	own.Warnings, own.Outdated, own.observe, own.state = o.Warnings, o.Outdated, o.observe, o.state
+	if o.Reread != nil {
+		own.Reread = func() (*C, error) {
+			next, err := o.Reread()
+			if err != nil {
+				return nil, err
+			}
+			return part(next), nil
+		}
+	}
+	n, err := assemble(own)
+	if err != nil && o.Config.Role() == api.PartEdge {
+		return nil, &PartError{"edge", err}
+	} else if err != nil {
+		return nil, &PartError{"origin", err}
+	}
+	return n, nil
+}
+
+// openMember makes the node's member, and adds it to the admin listener, once all parts are made.
+func (n *Node) openMember(o *admin.Options) (err error) {
+	p := &n.membership
+	if p.state == "" {
+		return nil
+	}
+	n.member, err = membership.New(membership.Options{Dir: p.state, Origin: p.ofOrigin, Apply: n.applyMembership, Stop: p.outdated,
+		Busy: p.hasChannels, Channels: p.ownChannels, Log: n.log, Registerer: o.Registerer})
+	if err != nil {
+		return err
+	}
+	n.life.background("membership", n.member.Run)
+	if n.admin.accounts == nil { // it has joined as an edge or an encoder
+		o.Accounts = operators.NewCopy(n.member.Operators(), n.log)
+	}
+	status := o.Status
+	o.Status = func() admin.Status {
+		s := status()
+		s.Warnings = append(s.Warnings, n.member.Warnings()...)
+		return s
+	}
+	o.API, o.Closed = slices.Concat(o.API, admin.MembershipRoutes(n.member)), true
+	return nil
+}
+
+func (p *membershipPart) outdated() {
+	if p.onChange != nil {
+		p.onChange()
+	}
+}
+
+// hasChannels reports whether the fleet has channels that only this node publishes or encodes.
+func (p *membershipPart) hasChannels() bool {
+	f := p.placer
+	return f != nil && slices.ContainsFunc(f.Channels(), func(name string) bool {
+		at := f.Placement(name)
+		return at != nil && (at.Origin == f.Name() || at.Encoder == f.Name())
+	})
+}
+
+// applyMembership puts the stored layer in force. An encoder is made anew for other origins, or for a database.
+func (n *Node) applyMembership() (pending []string, _ error) {
+	done, err := n.ApplyLayers()
+	if n.name == api.PartEncoder && slices.ContainsFunc(done.Restart, func(key string) bool {
+		return strings.HasPrefix(key, "encoder.origins") || strings.HasPrefix(key, "database")
+	}) {
+		n.membership.outdated()
+	}
+	return done.Restart, err
+}
+
+// memberOrigin returns what the node's member needs of its origin.
+func (s *serveNode) memberOrigin() *membership.Origin {
+	b := s.origin
+	o := &membership.Origin{Records: b.records, Sync: b.syncRecords, Publishers: &b.publishers, Operators: b.admin.accounts, Config: s.inForce, Files: s.filesFor, LacksMedia: b.lacksMedia,
+		InSync: func() bool { return b.pulled() && b.origin.PeerStatus().State == origin.PeerInSync }}
+	if b.fleet != nil {
+		o.Fleet = b.fleet
+	}
+	return o
+}
+
+// lacksMedia reports whether the origin has yet to copy videos or assets of other origins.
+func (b *originNode) lacksMedia() bool {
+	videos, _ := b.films.library.Shared().Lacks() // the library's warnings say why
+	return videos || b.origin.LacksAssets()
+}
+
+// inForce returns the config with the secrets that count now, and with the ports that the system has chosen.
+func (s *serveNode) inForce() *config.Serve {
+	c, a := *s.current.Load(), s.Addrs()
+	c.Origin, c.Edge = *s.origin.live.get(), *s.edge.live.get()
+	c.Origin.Ingest.Listen = a.Ingest
+	c.Origin.Fleet.Listen = cmp.Or(a.Fleet, c.Origin.Fleet.Listen)
+	c.Edge.Cluster.Bind = cmp.Or(a.Gossip, c.Edge.Cluster.Bind)
+	c.Edge.Cluster.Peers = cmp.Or(a.Peers, c.Edge.Cluster.Peers)
+	return &c
+}
+
+// filesFor returns the copies with which a new machine serves as the others do from its first request on.
+func (s *serveNode) filesFor(role string) (map[string][]byte, error) {
+	var theirs config.Serve
+	theirs.Origin.Store.Dir, theirs.Edge.Cluster.StateDir = config.OriginDir, config.EdgeDir
+	theirs.Origin.Encoder.ChannelsFile = filepath.Join(config.OriginDir, config.EncoderChannelsFile)
+	files := map[string][]byte{}
+	switch role {
+	case api.PartEncoder:
+		files[SettingsFile(&theirs.Origin, true)] = s.settings.Copy(api.OnEncoder)
+		return files, nil
+	case api.PartEdge:
+		files[SettingsFile(&theirs.Edge, false)] = s.settings.Copy(api.OnEdge)
+	case api.PartOrigin:
+		files[SettingsFile(&theirs, false)] = s.settings.Copy(api.OnAll)
+	}
+	ledger, err := os.ReadFile(s.edge.live.get().StateFile(secrets.FileName)) // by which former links still play
+	if err == nil {
+		files[filepath.Join(config.EdgeDir, secrets.FileName)] = ledger
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read which secrets were replaced: %w", err)
+	}
+	return files, nil
+}

@@ -1,0 +1,248 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"weir/internal/api"
+	"weir/node/config"
+)
+
+// JoinOptions configures [Join].
+type JoinOptions struct {
+	Invitation Invitation
+	Config     *config.Serve // of this machine; the caller has locked its state directory
+	Name       string        // "": that of the host
+	Address    string        // "": the one from which it reaches the origin
+	// Check returns why the machine could not start with what it has received.
+	Check func(context.Context) error
+}
+
+// Join takes an invitation, and stores what the machine needs to start. [Resume] completes the join. After a failure at
+// any point, the same call goes on from there. On a member of the invitation's service it changes nothing.
+func Join(ctx context.Context, o JoinOptions) (api.JoinedMachine, error) {
+	if err := o.check(); err != nil {
+		return api.JoinedMachine{}, err
+	}
+	dir := o.Config.State
+	was, err := readState(dir)
+	if err == nil {
+		err = o.checkState(was)
+	}
+	if errors.Is(err, ErrLeft) { // it still has its secrets if it was killed while it drained
+		err = Check(dir)
+	}
+	if err != nil {
+		return api.JoinedMachine{}, err
+	}
+	s := &state{Service: o.Invitation.service(), OwnKey: newKey(), Invitation: o.Invitation.id(), Via: o.Invitation.addresses, Roams: o.Address == ""}
+	if was != nil && was.Service == s.Service && !was.hasLeft() {
+		s.OwnKey = was.OwnKey
+	}
+	c, err := newClient(s)
+	if err != nil {
+		return api.JoinedMachine{}, err
+	}
+	defer c.close()
+	if was.isMember() {
+		return o.rejoin(ctx, c, was, s)
+	}
+	err = o.join(ctx, c, was, s)
+	if hasReason(err, reasonRemoved) { // while it was joining: the next attempt needs another key
+		s.leave()
+		err = errors.Join(err, s.write(dir))
+	}
+	return s.Self.shown(), err
+}
+
+func (o *JoinOptions) check() (err error) {
+	if o.Address != "" {
+		o.Address, err = cleanAddress(o.Address)
+	}
+	if err == nil && o.Name != "" {
+		err = checkName(o.Name)
+	}
+	return err
+}
+
+// isMember reports whether a machine, whose state may be nil, has all that it needs to serve.
+func (s *state) isMember() bool { return s != nil && s.Self.State != "" && !s.hasLeft() }
+
+// CheckRunning is [Join] for a machine whose node runs. It returns an error unless that has joined by this invitation.
+// It needs no lock.
+func (o *JoinOptions) CheckRunning() error {
+	was, err := readState(o.Config.State)
+	if err == nil {
+		err = o.checkState(was)
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w\nweir: weir runs on that state, so stop it first", err)
+	case !was.isMember():
+		return errors.New("this machine has left its service, and is still draining: run the same command again when weir has stopped")
+	case was.Invitation != o.Invitation.id():
+		return fmt.Errorf("this machine has joined already, and runs as the %s %s: stop weir first, or run weir leave to give it another role", was.Role, was.Self.Name)
+	}
+	return nil
+}
+
+func (o *JoinOptions) checkState(was *state) error {
+	dir := o.Config.State
+	store := filepath.Clean(o.Config.Origin.Store.Dir)
+	const remedy = "move that directory away, or name another with --state DIR"
+	switch {
+	case was == nil:
+		for _, used := range []string{keyPath(dir, ""), store, o.Config.Edge.Cluster.StateDir} {
+			if hasFiles(used) {
+				return fmt.Errorf("this machine already has a state in %s, whose keys, channels and subscribers a join would replace: %s", dir, remedy)
+			}
+		}
+	case was.hasLeft() && was.Invitation == o.Invitation.id(): // as when a container is restarted
+		return ErrLeft
+	case was.hasLeft() && store != filepath.Join(dir, config.OriginDir) && hasFiles(store): // setAside does not move it
+		return fmt.Errorf("this machine already has a state in %s (origin.store.dir), from before it left: move that directory away", store)
+	case !was.isMember():
+	case was.Service != o.Invitation.service():
+		return fmt.Errorf("the invitation is for another service: this machine already has a state in %s, as the %s %s. Run weir leave first, %s", dir, was.Role, was.Self.Name, remedy)
+	case was.isFirst():
+		return fmt.Errorf("%s is the state of the service's first machine: run weir join on the new one, or name another directory with --state DIR", dir)
+	}
+	return nil
+}
+
+// hasFiles reports whether a directory has more than a new disk or an interrupted write leaves.
+func hasFiles(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	counts := func(e fs.DirEntry) bool { return e.Name() != "lost+found" && filepath.Ext(e.Name()) != ".new" }
+	return errors.Is(err, fs.ErrPermission) || slices.ContainsFunc(entries, counts)
+}
+
+// rejoin is Join for a member. That takes the invitation only if the service has forgotten or removed it, and starts
+// anyway if no origin says so.
+func (o *JoinOptions) rejoin(ctx context.Context, c *client, was, s *state) (none api.JoinedMachine, _ error) {
+	dir := o.Config.State
+	if was.Invitation != s.Invitation || o.Address != "" && o.Address != was.Self.Address {
+		was.Via = s.Via // the origins may have other addresses by now
+		was.Self.Address, was.Roams = cmp.Or(o.Address, was.Self.Address), was.Roams && s.Roams
+		was.derive(time.Now())
+		if err := was.write(dir); err != nil {
+			return none, err
+		}
+	}
+	asking, cancel := context.WithTimeout(ctx, startPatience)
+	defer cancel()
+	c.prefer(s.Via)
+	var offered offer
+	err := c.call(asking, was.contacts(), previewPath, application{Secret: o.Invitation.head.Secret[:]}, &offered)
+	switch {
+	case hasReason(err, reasonRemoved): // while it was down
+		was.leave()
+		if err := was.write(dir); err != nil {
+			return none, err
+		}
+		return Join(ctx, *o)
+	case err == nil && offered.Role != was.Role:
+		return none, fmt.Errorf("the invitation is for an %s, and this machine already has the state of an %s: run weir leave first", offered.Role, was.Role)
+	case err != nil, offered.Listed:
+		return was.Self.shown(), nil
+	}
+	s.Self.Ports = was.Self.Ports
+	err = o.join(ctx, c, was, s)
+	return s.Self.shown(), err
+}
+
+func (o *JoinOptions) join(ctx context.Context, c *client, was, s *state) error {
+	a := application{Secret: o.Invitation.head.Secret[:]}
+	var offered offer
+	if err := c.call(ctx, s.Via, previewPath, a, &offered); err != nil {
+		if !isRefusal(err) && !errors.Is(err, errOtherService) && was == nil && time.Now().After(o.Invitation.expires()) {
+			return expired(o.Invitation.expires())
+		}
+		return err
+	}
+	if err := probe(ctx, offered.Origin.place, offered.sockets()); err != nil {
+		return fmt.Errorf("this machine does not reach the origin %s, because %w. Open them in the firewall", offered.Origin.Name, err)
+	}
+	s.Self.Key, s.Self.Role, s.Self.Address = s.OwnKey.fingerprint(), offered.Role, cmp.Or(o.Address, *c.local.Load())
+	if err := s.Self.choosePorts(o.Config, offered.Taken[s.Self.Address]); err != nil {
+		return err
+	}
+	a.Name, a.Exact, a.place = cmp.Or(o.Name, ownName(offered.Role)), o.Name != "", s.Self.place
+	admitted, err := o.apply(ctx, c, was, s, a, s.Self.socketsFor(api.PartOrigin, offered.InFleet))
+	if err != nil {
+		return err
+	}
+	return o.store(ctx, s, admitted)
+}
+
+// apply uses the invitation. The machine's key is on the disk before that, since only it can use the invitation again.
+func (o *JoinOptions) apply(ctx context.Context, c *client, was, s *state, a application, sockets []socket) (admitted admission, err error) {
+	dir := o.Config.State
+	var held heldPorts
+	defer held.release()
+	if err := held.hold(s.Self.place, sockets); err != nil {
+		return admitted, err
+	}
+	if was != nil && (was.hasLeft() || was.Service != s.Service || was.Self.Role != s.Self.Role) {
+		err = setAside(dir)
+	}
+	if err == nil && !was.isMember() {
+		err = s.write(dir)
+	}
+	if err != nil {
+		return admitted, err
+	}
+	err = c.callOne(ctx, c.last, admitPath, a, &admitted)
+	if isRefusal(err) && was == nil {
+		err = errors.Join(err, os.Remove(keyPath(dir, config.MembershipFile)))
+	}
+	return admitted, err
+}
+
+// store writes what the origin has sent. The last write makes the machine a member.
+func (o *JoinOptions) store(ctx context.Context, s *state, a admission) error {
+	dir := o.Config.State
+	s.Self, s.ServiceKey, s.View = a.Self, a.ServiceKey, a.View
+	s.Self.State = ""
+	_, s.HasContentKey = a.Secrets[keyPath("", contentKeyFile)]
+	if err := writeFiles(dir, a.Secrets); err != nil {
+		return err
+	}
+	if err := writeFiles(keyPath(dir, sharedDir), a.Contents); err != nil {
+		return err
+	}
+	if a.Shared != nil {
+		s.Shared = *a.Shared
+	}
+	s.derive(time.Now())
+	if err := s.write(dir); err != nil {
+		return err
+	}
+	if err := o.Check(ctx); err != nil {
+		return fmt.Errorf("%w\nweir: no machine relies on this one yet. Correct that, and run the same weir join again", err)
+	}
+	s.Self.State = api.MachineJoining
+	return s.write(dir)
+}
+
+// setAside moves what a former membership has left into a directory of its own. The keys go last, since they say
+// what the rest is.
+func setAside(dir string) error {
+	aside := filepath.Join(dir, "left-"+time.Now().UTC().Format("20060102T150405.000"))
+	if err := os.Mkdir(aside, 0o700); err != nil {
+		return err
+	}
+	for _, name := range []string{config.OriginDir, config.EdgeDir, config.KeysDir} {
+		if err := os.Rename(filepath.Join(dir, name), filepath.Join(aside, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}

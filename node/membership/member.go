@@ -1,0 +1,317 @@
+// Package membership lets machines join a service by an invitation, and leave it.
+//
+// The origins keep the machines and the invitations as records. Each machine asks them for the list of origins over TLS,
+// keeps its last copy, and makes a layer of today's config keys of it. So a cluster, a pair or a fleet of joined machines
+// is the same as one that was set up by hand.
+//
+// It promises that a secret goes only to a machine that has a valid invitation for a role that needs it, that an
+// invitation goes only to the service that made it, that no machine is relied on before it has stored its secrets, and
+// that a machine starts and serves while no origin responds.
+//
+// Its exported names are for cmd/weir, and may change in any release.
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/api"
+	"weir/internal/backoff"
+	"weir/internal/faultlog"
+	"weir/internal/records"
+	"weir/node/config"
+	"weir/node/operators"
+)
+
+// Options configures a [Member]. All fields but Origin and Registerer are required.
+type Options struct {
+	Dir string // the state directory
+	// Apply puts the stored layer in force, or changes nothing. It returns the keys that need a restart.
+	Apply func() (pending []string, _ error)
+	// Busy reports whether the machine still has channels that others are taking over.
+	Busy func() bool
+	// Channels returns how many channels an encoder outside a fleet has. It is nil on other machines.
+	Channels func() int
+	// Stop has the node drain and stop, because the machine was removed.
+	Stop       func()
+	Origin     *Origin // nil: the machine is an edge or an encoder
+	Log        *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// Origin is what a [Member] needs of the origin on its machine.
+type Origin struct {
+	Records records.Store
+	// Sync reads what other origins have written a moment ago.
+	Sync func(context.Context) error
+	// Config returns the config in force, with the addresses that its listeners really have.
+	Config func() *config.Serve
+	// Files returns what a machine of a role starts with beside the keys of Config, by paths in its state directory.
+	Files func(role string) (map[string][]byte, error)
+	// LacksMedia reports whether this origin has yet to copy videos or recordings of others.
+	LacksMedia func() bool
+	// InSync reports whether both origins of the pair have the same.
+	InSync     func() bool
+	Publishers Publishers
+	Operators  operators.Source
+	Fleet      Fleet // nil: there is no database
+}
+
+// Publishers are the keys with which encoders push.
+type Publishers interface {
+	Add(context.Context, api.PublisherRequest) (api.Publisher, error)
+	Withdraw(ctx context.Context, name string) (api.Publisher, error)
+}
+
+// A Fleet places channels on the nodes that share a database.
+type Fleet interface {
+	Name() string
+	Alive(node string) bool
+	CanSpare(node string) error
+	Drain(ctx context.Context, node string, drained bool) error
+	Remove(ctx context.Context, node string) error
+}
+
+// A Member is this machine's part in its service. It does nothing until the machine has invited another, or has joined.
+type Member struct {
+	o        Options
+	registry *registry // nil: the machine is no origin
+	metrics  *metrics
+	refusals faultlog.Log
+	state    atomic.Pointer[state] // as it is on the disk; nil: the machine is alone
+
+	changing sync.Mutex // is held through each change of the state or the records; guards what follows
+	server   *server    // nil: none listens
+	held     *heldPorts // that a new machine tests; nil: none
+
+	mu     sync.Mutex        // guards faults
+	faults map[string]string // by what has failed
+}
+
+// New returns the member whose state is in a directory. It starts nothing.
+func New(o Options) (*Member, error) {
+	s, err := readState(o.Dir)
+	if err != nil {
+		return nil, err
+	}
+	m := &Member{o: o, faults: map[string]string{}}
+	m.state.Store(s)
+	if o.Origin == nil {
+		return m, nil
+	}
+	m.registry = newRegistry(o.Origin.Records, o.Origin.Sync)
+	m.metrics = newMetrics(o.Registerer, m.registry)
+	return m, nil
+}
+
+// interval is how soon a machine learns of a change.
+const interval = time.Second
+
+// Run follows the service, and on an origin serves the other machines, until ctx is done.
+func (m *Member) Run(ctx context.Context) error {
+	var following sync.WaitGroup
+	defer following.Wait()
+	following.Go(func() { m.follow(ctx) })
+	defer m.closePorts()
+	for {
+		if m.registry != nil && m.state.Load() != nil {
+			m.maintain(ctx)
+		}
+		m.stopIfRemoved()
+		if !backoff.Sleep(ctx, interval) {
+			return nil
+		}
+	}
+}
+
+// maintain does what an origin has to do from time to time.
+func (m *Member) maintain(ctx context.Context) {
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	if m.held != nil && time.Since(m.held.since) > holdFor {
+		m.releasePorts()
+	}
+	m.report(ctx, "other machines cannot join or follow this one", m.listen())
+	m.report(ctx, "a change of the service's machines is not in force", m.followRecords(ctx))
+	m.report(ctx, "other machines do not receive the keys of this one's config", m.publishShared())
+	m.report(ctx, "a machine that has left is still in the fleet", m.forgetNodes(ctx))
+}
+
+// followRecords puts in force what this origin's records say. The caller holds m.changing.
+func (m *Member) followRecords(ctx context.Context) error {
+	if err := m.registry.feed.Sync(ctx); err != nil {
+		return err
+	}
+	self := m.state.Load().Self
+	self.Ports.Ingest = portOf(m.o.Origin.Config().Origin.Ingest.Listen)
+	listed, known := m.registry.machine(self.Key)
+	isMissing := func(o machine) bool {
+		_, known := m.registry.machine(o.Key)
+		return !known
+	}
+	if !known || listed.State == api.MachineJoining || slices.ContainsFunc(m.state.Load().otherOrigins(), isMissing) {
+		return m.change(func(*state) {}) // the records have not arrived yet, but a former pair ends by the clock
+	}
+	err := m.change(func(s *state) {
+		s.Self = self
+		if listed.State == api.MachineLeft {
+			s.leave()
+		}
+		if v := m.registry.view(); v.Version >= s.View.Version {
+			s.View = v
+		}
+	})
+	if err != nil || listed.State == api.MachineLeft || listed.place == self.place {
+		return err
+	}
+	listed.place = self.place
+	return m.registry.write(ctx, listed.change())
+}
+
+// change edits a copy of the state, stores it, and puts its layer in force. The caller holds m.changing.
+func (m *Member) change(edit func(*state)) error {
+	was := m.state.Load()
+	next := *was
+	edit(&next)
+	if !next.hasLeft() { // it drains with the config that it has
+		next.derive(time.Now())
+	}
+	if reflect.DeepEqual(was, &next) {
+		return nil
+	}
+	if err := next.write(m.o.Dir); err != nil {
+		return err
+	}
+	if !reflect.DeepEqual(was.Layer, next.Layer) || !next.isFirst() && !maps.Equal(was.Shared.Files, next.Shared.Files) {
+		if err := m.apply(); err != nil {
+			return errors.Join(err, was.write(m.o.Dir)) // the next start needs a layer that works
+		}
+	}
+	m.state.Store(&next)
+	if was.Layer["origin.database_file"] != nil && was.View.Database.URL != next.View.Database.URL {
+		m.report(context.Background(), "restart this machine", errors.New("the URL of the service's database has changed"))
+	}
+	return nil
+}
+
+// apply puts the stored layer in force. The caller holds m.changing.
+func (m *Member) apply() error {
+	m.releasePorts()
+	pending, err := m.o.Apply()
+	if err != nil {
+		return err
+	}
+	// The node makes its parts anew for these by itself.
+	pending = slices.DeleteFunc(pending, func(key string) bool {
+		return strings.Contains(key, "database") || strings.Contains(key, "fleet.") || strings.HasPrefix(key, "encoder.")
+	})
+	var waiting error
+	if len(pending) > 0 {
+		waiting = errors.New(strings.Join(pending, ", "))
+	}
+	m.report(context.Background(), "restart this machine, because these keys have changed", waiting)
+	return nil
+}
+
+// report notes the outcome of a task, and logs a failure once.
+func (m *Member) report(ctx context.Context, what string, err error) {
+	if ctx.Err() != nil {
+		return
+	}
+	m.mu.Lock()
+	_, known := m.faults[what]
+	delete(m.faults, what)
+	if err != nil {
+		m.faults[what] = fmt.Sprintf("%s: %v", what, err)
+	}
+	m.mu.Unlock()
+	if err != nil && !known {
+		m.o.Log.Warn(what, "error", err)
+	}
+}
+
+// Warnings returns what operators have to fix.
+func (m *Member) Warnings() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Sorted(maps.Values(m.faults))
+}
+
+// List returns the machines and the invitations that this machine knows of.
+func (m *Member) List(ctx context.Context) (api.Membership, error) {
+	out := api.Membership{MayInvite: m.registry != nil, Machines: []api.JoinedMachine{}, Invitations: []api.Invitation{}}
+	s := m.state.Load()
+	if s == nil {
+		out.Address = ownAddress()
+		return out, nil
+	}
+	out.Self, out.Address = s.Self.Name, s.Self.Address
+	all := append(s.otherOrigins(), s.Self)
+	if m.registry != nil {
+		if err := m.registry.feed.Sync(ctx); err != nil {
+			return out, err
+		}
+		all = m.registry.machines()
+		for _, i := range m.registry.invitations() {
+			if time.Now().Before(i.Expires) {
+				out.Invitations = append(out.Invitations, i.Invitation)
+			}
+		}
+	}
+	slices.SortFunc(all, byName)
+	for _, one := range all {
+		if one.State != api.MachineLeft {
+			out.Machines = append(out.Machines, one.shown())
+		}
+	}
+	return out, nil
+}
+
+// Name returns this machine's name in its service; "": it is alone.
+func (m *Member) Name() string {
+	if s := m.state.Load(); s != nil {
+		return s.Self.Name
+	}
+	return ""
+}
+
+// Database returns the URL of the service's database; "": it has none.
+func (m *Member) Database() string {
+	if s := m.state.Load(); s != nil {
+		return s.View.Database.URL
+	}
+	return ""
+}
+
+// SetDatabase has all origins and encoders use a database, which has the records already. A pair stays one.
+func (m *Member) SetDatabase(ctx context.Context, url string) error {
+	if m.registry == nil {
+		return errors.New("only an origin sets the service's database")
+	}
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	if err := m.prepareService(ctx, ""); err != nil {
+		return err
+	}
+	v := m.registry.view()
+	d := v.Database
+	if origins := joined(v.Origins); d.URL == "" && len(origins) == 2 {
+		d.Pair = []string{origins[0].Key, origins[1].Key}
+	}
+	d.URL = url
+	if err := m.registry.write(ctx, d.change()); err != nil {
+		return err
+	}
+	return m.followRecords(ctx)
+}

@@ -1,0 +1,363 @@
+// Package node assembles an origin or an edge from its config, and runs it.
+//
+// It promises that a node starts as a whole or not at all, that it says where
+// it listens and why it is not ready, that a reload applies the keys that can
+// change while it runs, names those that need a restart and changes nothing
+// when the new config is wrong, and that a node that receives a signal to stop does so in order:
+// it reports itself as not ready, leaves the cluster, stops accepting, lets
+// requests in flight end, and closes the admin listener last, so that its end
+// can still be observed.
+package node
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"encoding/hex"
+	"errors"
+	"log/slog"
+	"net"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/edge/members"
+	"weir/internal/handover"
+	"weir/internal/progressive"
+	"weir/internal/web"
+	"weir/node/admin"
+	"weir/node/config"
+	"weir/node/health"
+	"weir/node/listen"
+	"weir/node/machine"
+	"weir/node/membership"
+)
+
+// Options configures a node. Config must be given; it may come from a file or
+// be made in code from config.DefaultOrigin or config.DefaultEdge.
+type Options[C config.Origin | config.Edge | config.Serve] struct {
+	Config *C
+
+	// Reread returns the config anew for a reload. nil: a reload changes nothing.
+	Reread func() (*C, error)
+
+	Log      *slog.Logger   // nil: discard
+	Level    *slog.LevelVar // set by a reload; nil: the level stays
+	Registry health.Metrics // nil: an own one
+	Version  string         // for metrics; "": unknown
+
+	// Warnings are added to those that /-/ready shows; nil: none.
+	Warnings func() []string
+
+	// Outdated is called when a weir serve has to stop because the service's machines have changed: it has left, or its
+	// parts have to be made anew. It may be nil.
+	Outdated func()
+
+	// BackdateSchedules gives new scheduled channels a past, so that the demo can show catch-up.
+	BackdateSchedules bool
+
+	// Sockets are those that the former node of this process has kept; nil: there are none.
+	Sockets *listen.Sockets
+
+	state    string          // the directory of a weir serve
+	handover *handover.Table // takes bodies from the origin to the edge of one node; nil: it has only one of them
+
+	toPeer  func(web.Handler) web.Handler // for tests: wraps the client of the other origin of a pair
+	observe observer                      // for tests: wraps the admin listener
+
+	diskPatience time.Duration // for tests: how long the cache waits for its disk; 0: the default
+}
+
+// Addrs are the addresses that a node listens on, host:port each, "" where it does not.
+type Addrs struct {
+	Viewers, ViewersTLS, Ingest, RTMP, RTMPS, SRT, Peers, Fleet, Gossip, Admin string
+
+	// Origin, OriginTLS and OriginPeer are the origin's Viewers, ViewersTLS and Peers in a node that also has an edge.
+	Origin, OriginTLS, OriginPeer string
+}
+
+// logFields returns the addresses that there are.
+func (a Addrs) logFields() (fields []any) {
+	for _, l := range []struct{ name, addr string }{
+		{"viewers", a.Viewers}, {"viewers_tls", a.ViewersTLS}, {"ingest", a.Ingest}, {"rtmp", a.RTMP}, {"rtmps", a.RTMPS}, {"srt", a.SRT},
+		{"peers", a.Peers}, {"fleet", a.Fleet}, {"gossip", a.Gossip}, {"admin", a.Admin},
+		{"origin_listen", a.Origin}, {"origin_tls", a.OriginTLS}, {"origin_peer", a.OriginPeer},
+	} {
+		if l.addr != "" {
+			fields = append(fields, l.name, l.addr)
+		}
+	}
+	return fields
+}
+
+// A Node is an origin, an edge or both on this machine.
+type Node struct {
+	name    string
+	addrs   Addrs
+	log     *slog.Logger
+	metrics *metrics
+	machine *machine.Sampler
+	state   state
+	life    *lifecycle
+	up      chan struct{} // closed when the node is ready for the first time
+
+	admin   adminPart
+	health  healthPart
+	secrets secretsPart
+	reports reportsPart
+
+	settings    settingsPart
+	applyLayers func() (Applied, error)
+
+	membership membershipPart
+	member     *membership.Member // nil: the node is no weir serve
+
+	drain   func() config.Drain // in force
+	reload  func() (Applied, error)
+	refresh func() error          // puts in force the secrets that count now
+	seat    members.Seat          // in a cluster of edges
+	leave   func(context.Context) // hands its channels over; nil: the node is in no fleet
+
+	restart   restartPart
+	liveAddrs []func(*Addrs) // add the listeners that a reload may open or close
+
+	edgeTLS func() *tls.Config // of the edge's viewers, for an origin in the same node; nil: the node is not both
+
+	warnings func() []string // beside the node's own; nil: none
+}
+
+// newNode fills in the defaults of o and returns a node without parts.
+func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node, error) {
+	if o.Config == nil {
+		return nil, errors.New("node: Options.Config must be given")
+	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	if o.Registry == nil {
+		o.Registry = prometheus.NewRegistry()
+	}
+	n := &Node{log: o.Log, life: newLifecycle(o.Log), up: make(chan struct{}), warnings: o.Warnings}
+	o.Registry = n.openHealth(o.Config, o.Registry)
+	n.restart.inherited = o.Sockets
+	n.admin.observe = o.observe
+	n.membership = membershipPart{state: o.state, onChange: o.Outdated}
+	n.metrics = newMetrics(o.Registry, o.Version, &n.state)
+	return n, nil
+}
+
+// Addrs returns where the node listens: the real ports, where the config says
+// port 0. The listeners are open from New on and served by Run; the address of
+// gossip is known once the node is Up.
+func (n *Node) Addrs() Addrs {
+	a := n.addrs
+	for _, add := range n.liveAddrs {
+		add(&a)
+	}
+	return a
+}
+
+// Name returns the node's name.
+func (n *Node) Name() string { return n.name }
+
+// Up is closed once all listeners of the node are served.
+func (n *Node) Up() <-chan struct{} { return n.up }
+
+// Ready reports whether the node should get traffic.
+func (n *Node) Ready() bool { return n.state.Ready() }
+
+// status completes what /-/ready shows.
+func (n *Node) status(s admin.Status) admin.Status {
+	if n.warnings != nil {
+		s.Warnings = append(s.Warnings, n.warnings()...)
+	}
+	s.Warnings = append(s.Warnings, n.settings.Warnings()...)
+	return n.state.status(s)
+}
+
+// Reload reads the config again and applies what can change while the node
+// runs. If anything is wrong with it, nothing changes.
+func (n *Node) Reload() (Applied, error) { return n.reload() }
+
+// Run serves until ctx is done or a part of the node fails, then drains and
+// stops. The error is nil if ctx ended it. It may be called once.
+func (n *Node) Run(ctx context.Context) error {
+	if err := n.life.start(); err != nil {
+		return err
+	}
+	failure := n.serve(ctx)
+	began := time.Now()
+	bound, cancel := context.WithTimeout(context.Background(), n.stopWithin())
+	defer cancel()
+	n.state.endless.End(true)
+	n.life.stop(bound)
+	n.log.Info("stopped", "node", n.name, "took", time.Since(began).Round(time.Millisecond))
+	return failure
+}
+
+// stopWithin returns how long requests in flight may delay the stop. It is short if new connections wait for the next node.
+func (n *Node) stopWithin() time.Duration {
+	if n.KeptSockets() != nil {
+		return min(n.drain().Timeout, time.Second)
+	}
+	return n.drain().Timeout
+}
+
+// serve returns when the node is to stop: nil because ctx is done, else because a part failed.
+func (n *Node) serve(ctx context.Context) (failure error) {
+	if c := n.seat.Cluster(); c != nil {
+		select {
+		case <-c.Up():
+		case <-ctx.Done():
+		case failure = <-n.life.failed:
+		}
+	}
+	if failure == nil && ctx.Err() == nil {
+		n.state.set(ready)
+		close(n.up)
+		n.log.Info("ready", append([]any{"node", n.name}, n.Addrs().logFields()...)...)
+		select {
+		case <-ctx.Done():
+		case failure = <-n.life.failed:
+		}
+	}
+	if failure != nil {
+		n.log.Error("a part of the node failed: stopping", "error", failure)
+		n.state.set(draining)
+		return failure
+	}
+	n.drainFor(n.drain().Delay)
+	return nil
+}
+
+// drainFor reports the node as not ready, and serves on while load balancers notice.
+func (n *Node) drainFor(delay time.Duration) {
+	n.state.set(draining)
+	n.log.Info("stopping: not ready any more", "node", n.name, "drain_delay", delay)
+	if n.leave != nil {
+		n.leave(context.Background())
+	}
+	if delay == 0 {
+		return
+	}
+	if c := n.seat.Cluster(); c != nil {
+		c.Wane(delay)
+	}
+	t := time.NewTimer(delay)
+	defer t.Stop()
+	select {
+	case <-t.C:
+	case <-n.life.failed:
+	}
+}
+
+// Close frees a node that was never run. After Run it does nothing.
+func (n *Node) Close() error {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	n.life.stop(ctx)
+	return nil
+}
+
+// state is whether a node is ready, and why not.
+type state struct {
+	current atomic.Int32      // the phase, but for drained and behind
+	drained atomic.Bool       // by an operator
+	endless progressive.Group // which would keep the node from ever being drained
+	// caughtUp reports whether an origin has what the other one of its pair has; nil: the node need not catch up.
+	caughtUp atomic.Pointer[func() bool]
+}
+
+type phase int32
+
+const (
+	starting phase = iota
+	ready
+	draining // after a signal to stop
+	drained  // by an operator, who may undo it
+	behind   // an origin that has not caught up with its peer yet
+)
+
+func (p phase) String() string {
+	return [...]string{"starting", "ready", "draining", "draining", "starting"}[p]
+}
+
+func (s *state) phase() phase {
+	switch p, caughtUp := phase(s.current.Load()), s.caughtUp.Load(); {
+	case p != ready:
+		return p
+	case s.drained.Load():
+		return drained
+	case caughtUp != nil && !(*caughtUp)():
+		return behind
+	}
+	return ready
+}
+
+func (s *state) set(p phase) { s.current.Store(int32(p)) }
+
+// Ready reports whether the node should get traffic.
+func (s *state) Ready() bool { return s.phase() == ready }
+
+// Stopping reports whether the node has received a signal to stop.
+func (s *state) Stopping() bool { return s.phase() == draining }
+
+// Draining reports whether the node has received a signal to stop, or was drained by an operator.
+func (s *state) Draining() bool { p := s.phase(); return p == draining || p == drained }
+
+// SetDrained notes that an operator drained the node, or undid that.
+func (s *state) SetDrained(yes bool) {
+	s.drained.Store(yes)
+	if yes {
+		s.endless.End(false)
+	}
+}
+
+// status adds to s whether the node is ready, and why not.
+func (s *state) status(out admin.Status) admin.Status {
+	p := s.phase()
+	out.State = p.String()
+	if p != ready {
+		out.Reasons = append(out.Reasons, map[phase]string{starting: "starting: not all listeners serve yet",
+			behind:   "starting: catching up with the other origin (peer.origins)",
+			draining: "draining: told to stop", drained: "draining: by an operator, until weir cluster undrain"}[p])
+	}
+	return out
+}
+
+// maxName is how long an edge's name may be.
+const maxName = 64
+
+// edgeName returns the configured name, or else the machine's name with the port of addr, so that two
+// edges on one machine differ.
+func edgeName(cfg *config.Edge, addr string) string {
+	if cfg.Name != "" {
+		return cfg.Name
+	}
+	host, err := os.Hostname()
+	if err != nil || host == "" {
+		host = "edge"
+	}
+	_, port, _ := net.SplitHostPort(addr)
+	return defaultName(host, port)
+}
+
+// defaultName returns a name for an edge on a host. The owners of keys are computed from the names of
+// edges, so it must not change from version to version. A host name that is too long is cut off, with
+// a hash of all of it behind: replicas often differ only at the end.
+func defaultName(host, port string) string {
+	name := strings.Map(func(r rune) rune {
+		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '-' {
+			return r
+		}
+		return '-'
+	}, host)
+	if room := maxName - len("-") - len(port); len(name) > room {
+		sum := sha256.Sum256([]byte(host))
+		end := "-" + hex.EncodeToString(sum[:4])
+		name = name[:room-len(end)] + end
+	}
+	return name + "-" + port
+}

@@ -1,0 +1,34 @@
+package node
+
+import (
+	"fmt"
+
+	"weir/internal/viewerapi"
+	"weir/node/config"
+	"weir/node/player"
+	"weir/ui"
+)
+
+// openPlayer puts the viewers' pages in front of the edge.
+func (e *edgeNode) openPlayer(cfg *config.Edge) error {
+	e.player = player.New(player.Options{Next: e.edge, Routes: e.edge, SubPath: e.edge.SubPath, Files: ui.Files(),
+		Clients: e.clients, Log: e.log, Registerer: e.o.Registry})
+	var c changes
+	err := e.preparePlayer(&c, cfg)
+	c.commit()
+	return err
+}
+
+// preparePlayer gets ready what a reload changes of the viewers' pages.
+func (e *edgeNode) preparePlayer(c *changes, cfg *config.Edge) (err error) {
+	// Steering starts and stops only with the process.
+	s := player.Settings{FrameOrigins: cfg.Player.FrameOrigins, Licensers: cfg.Player.LicenceOrigins,
+		Brand: viewerapi.Identity(cfg.Brand), Latency: cfg.Player.Latency, Steered: e.o.Config.Steering.Public != ""}
+	if cfg.Player.Serve {
+		if s.Hosts, err = cfg.Player.HostTable(); err != nil {
+			return fmt.Errorf("player.hosts: %w", err)
+		}
+	}
+	c.add(func() { e.player.Set(s) }, nil)
+	return nil
+}

@@ -1,0 +1,100 @@
+package node
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/encoder/publish"
+	"weir/internal/records"
+	"weir/node/admin"
+	"weir/node/config"
+	"weir/node/publishers"
+)
+
+func (b *originNode) openPublishers(cfg *config.Origin) error {
+	b.routes = append(b.routes, admin.PublisherRoutes(&b.publishers)...)
+	b.warners = append(b.warners, b.publishers.Warnings)
+	return b.followPublishers(&b.publishers, b.records, cfg)
+}
+
+// followPublishers puts the keys of a store in force, and their changes while the node runs.
+func (n *Node) followPublishers(keys *publishers.Keys, store records.Store, cfg *config.Origin) error {
+	err := keys.Follow(publishers.Store{Records: store, Open: !cfg.Ingest.Keyed(), Lasts: cfg.DatabaseURL() != "" || RecordsFile(cfg) != ""})
+	n.life.background("publishers' keys", func(ctx context.Context) error { return keys.Run(ctx, n.log) })
+	return err
+}
+
+// spareConns is how many connections there may be beside one for each channel: an encoder reconnects before its old
+// connection has timed out.
+const spareConns = 200
+
+// servePublishers serves the listeners that encoders push to by RTMP, RTMPS and SRT, if there are any. RTMPS has the
+// certificates of v.
+func servePublishers(n *Node, reg prometheus.Registerer, all *config.Origin, g *publishers.Gate, v *viewerListeners) error {
+	cfg := &all.Ingest
+	o := publish.Options{Admit: g.Admit, Take: g.Take, MaxConns: cfg.MaxChannels + spareConns, StallTimeout: cfg.StallTimeout, Latency: cfg.SRT.Latency, Passphrase: cfg.SRT.Passphrase, Log: n.log, Registerer: reg}
+	if address := cfg.RTMPAddress(); address != "" {
+		r, err := publish.NewRTMP(o)
+		if err != nil {
+			return err
+		}
+		if n.addrs.RTMP, err = serveRTMP(n, "ingest.rtmp", address, r); err != nil {
+			return err
+		}
+	}
+	if address := cfg.RTMPSAddress(); address != "" {
+		certificates := func() *tls.Config { return v.certificates.Config() }
+		if v.certificates == nil && len(all.TLS.Pairs()) == 0 && n.edgeTLS != nil {
+			certificates = n.edgeTLS
+		} else if v.certificates == nil { // no viewer needs them, and no listener answers the challenges of ACME
+			files := all.TLS
+			files.ACME = config.ACME{}
+			if err := v.openCertificates(identity{tls: &files}, n.log, reg); err != nil {
+				return err
+			}
+			n.life.background("certificates", v.certificates.Run)
+		}
+		r, err := publish.NewRTMPS(o, func() *tls.Config { return publisherTLS(certificates()) })
+		if err != nil {
+			return err
+		}
+		if n.addrs.RTMPS, err = serveRTMP(n, "ingest.rtmps", address, r); err != nil {
+			return err
+		}
+	}
+	if address := cfg.SRTAddress(); address != "" {
+		r, err := publish.NewSRT(o)
+		if err != nil {
+			return err
+		}
+		ln, err := r.Listen(address)
+		if err != nil {
+			return fmt.Errorf("ingest.srt.listen: %w", err)
+		}
+		n.addrs.SRT = ln.Addr().String()
+		n.life.onStop("SRT socket", func(context.Context) error { ln.Close(); return nil })
+		n.life.background("SRT listener", func(ctx context.Context) error { return r.Serve(ctx, ln) })
+	}
+	return nil
+}
+
+// serveRTMP serves r at the address of a config key, and returns the address that it is bound to.
+func serveRTMP(n *Node, key, address string, r *publish.RTMP) (string, error) {
+	ln, err := net.Listen("tcp", address)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", key, err)
+	}
+	n.life.onStop(key+" socket", func(context.Context) error { _ = ln.Close(); return nil })
+	n.life.background(key+" listener", func(ctx context.Context) error { return r.Serve(ctx, ln) })
+	return ln.Addr().String(), nil
+}
+
+// publisherTLS returns a config with the certificates of the viewers' one. Publishers speak no HTTP, resume no
+// sessions, and show a stream key where edges show a certificate.
+func publisherTLS(viewers *tls.Config) *tls.Config {
+	return &tls.Config{Certificates: viewers.Certificates, GetCertificate: viewers.GetCertificate, MinVersion: viewers.MinVersion, SessionTicketsDisabled: true}
+}

@@ -1,0 +1,181 @@
+package node
+
+import (
+	"context"
+	"net/url"
+	"slices"
+
+	"weir/edge"
+	"weir/edge/cluster"
+	"weir/internal/api"
+	"weir/internal/web"
+	"weir/node/admin"
+	"weir/node/config"
+	"weir/node/reports"
+	"weir/node/settings"
+)
+
+// reportsPart is what a node needs to exchange reports with the others. Its origin, edge or encoder each add to it.
+type reportsPart struct {
+	exchange   *reports.Exchange
+	traits     []func(reports.Traits, *reports.Fingerprints)
+	neighbours func() map[string]web.Handler             // nil: the node is no edge
+	origins    func() (map[string]web.Handler, []string) // nil: it posts to none
+
+	// Of an origin:
+	admitEncoder func(*web.Request) (publisher string, _ error) // nil: it makes no videos
+	encrypts     func() bool                                    // any title
+}
+
+// exchangeReports adds the differences and the other machines to the admin listener, once all parts are made.
+func (n *Node) exchangeReports(o *admin.Options) {
+	x := reports.New(reports.Options{Log: n.log, Registerer: o.Registerer, Traits: n.traits,
+		Machine: func() api.Machine { return n.admin.server.Machine() },
+		Nodes:   n.health.otherNodes, Neighbours: n.reports.neighbours, Origins: n.reports.origins})
+	n.reports.exchange = x
+	n.life.background("reports", x.Run)
+	o.Survey = x.Survey
+	status := o.Status
+	o.Status = func() admin.Status {
+		s := status()
+		s.Warnings = slices.Concat(x.Warnings(), s.Warnings) // they often explain the others
+		return s
+	}
+}
+
+func (n *Node) traits(f *reports.Fingerprints) reports.Traits {
+	all := reports.Traits{}
+	for _, add := range n.reports.traits {
+		add(all, f)
+	}
+	for _, key := range n.admin.exposure().admin.MayDiffer {
+		delete(all, key)
+	}
+	return all
+}
+
+// takingReports returns next with the path for the nodes that it has some trust in.
+func (n *Node) takingReports(next web.Handler, trustOf func(*web.Request) reports.Trust) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if req.Path == reports.OriginPath {
+			if trust := trustOf(req); trust != reports.Stranger {
+				return n.reports.exchange.ServeOrigin(req, trust)
+			}
+		}
+		return next.Serve(ctx, req)
+	})
+}
+
+// addReports has the origin compared, and its ingest listener take the reports of encoders.
+func (b *originNode) addReports(*config.Origin) error {
+	b.reports.traits = append(b.reports.traits, func(t reports.Traits, f *reports.Fingerprints) {
+		t.AddOrigin(f, b.live.get(), b.keys.UnrecordedSecret())
+	})
+	b.reports.encrypts = func() bool { return len(*b.encryption.Listed()) > 0 }
+	b.ingest = b.takingReports(b.ingest, b.trustOfEncoder)
+	admit := b.beforeBody
+	b.beforeBody = func(req *web.Request) error {
+		if req.Path == reports.OriginPath && b.isFromEncoder(req) {
+			return nil
+		}
+		return admit(req)
+	}
+	return nil
+}
+
+func (b *originNode) trustOfEdge(req *web.Request) reports.Trust {
+	cfg := b.live.get()
+	var pullKeys []string
+	for _, k := range cfg.Access.Keys {
+		pullKeys = append(pullKeys, k.Secret)
+	}
+	return reports.TrustOfEdge(req, cfg.Subscribers.Secrets(), pullKeys)
+}
+
+func (b *originNode) trustOfEncoder(req *web.Request) reports.Trust {
+	if b.isFromEncoder(req) {
+		return reports.Member
+	}
+	return reports.Stranger
+}
+
+// isFromEncoder reports whether a request has the key of a publisher in vod.encoders. Other publishers may be customers.
+func (b *originNode) isFromEncoder(req *web.Request) bool {
+	if b.reports.admitEncoder == nil {
+		return false
+	}
+	_, err := b.reports.admitEncoder(req)
+	return err == nil
+}
+
+// addReports has the edge compared with its neighbours, and by its origins.
+func (e *edgeNode) addReports(*config.Edge) error {
+	p := &e.reports
+	p.neighbours, p.origins = e.neighbours, e.reportedOrigins
+	p.traits = append(p.traits, func(t reports.Traits, f *reports.Fingerprints) {
+		pulls := slices.ContainsFunc(e.origins.List(), func(o edge.Origin) bool { return o.Name != e.dialer.local })
+		t.AddEdge(f, reports.Edge{Config: e.live.get(), Counting: e.secrets.ledger.CountingKeys, Fetched: e.verifier.Fetched(),
+			HasSubscribers: e.subscribers != nil && e.subscribers.Len() > 0, Pulls: pulls,
+			HasEncrypted: p.encrypts != nil && p.encrypts()})
+	})
+	return nil
+}
+
+// neighbours returns the edges before and after this one in its cluster.
+func (e *edgeNode) neighbours() map[string]web.Handler {
+	c := e.seat.Cluster()
+	if c == nil {
+		return nil
+	}
+	var names []string
+	for _, m := range c.Members() {
+		if m.State != cluster.Lost && m.ExchangesSecrets { // an earlier release may not know the path
+			names = append(names, m.Name)
+		}
+	}
+	all := map[string]web.Handler{}
+	for _, name := range reports.Ring(e.name, names) {
+		if peer := c.Peer(name); peer != nil {
+			all[name] = peer
+		}
+	}
+	return all
+}
+
+// reportedOrigins returns the edge's origins in other processes that take reports, if it has secrets to show them.
+// Those of routes may belong to other services.
+func (e *edgeNode) reportedOrigins() (all map[string]web.Handler, secrets []string) {
+	cfg := e.live.get()
+	secrets = slices.DeleteFunc([]string{cfg.OriginKey, cfg.Subscribers.Secret}, func(s string) bool { return s == "" })
+	all = map[string]web.Handler{}
+	for _, o := range e.origins.List() {
+		if len(secrets) > 0 && o.Name != e.dialer.local && e.edge.TakesReports(o.Name) {
+			all[hostOfOrigin(o.Name)] = o.Handler
+		}
+	}
+	return all, secrets
+}
+
+// reportTo has an encoder outside a fleet post to those of encoder.origins that take its reports.
+func (b *encodeNode) reportTo(cfg *config.Encoder, origins []*settings.Ingest) {
+	b.reports.origins = func() (map[string]web.Handler, []string) {
+		all := map[string]web.Handler{}
+		for i, origin := range origins {
+			if origin.TakesReports() {
+				all[hostOfOrigin(cfg.Origins[i])] = origin
+			}
+		}
+		return all, nil // the clients send the key
+	}
+}
+
+func (b *encodeNode) addTraits(t reports.Traits, _ *reports.Fingerprints) { t.AddEncoder(b.live.get()) }
+
+// hostOfOrigin returns the host and port in the URL of an origin.
+func hostOfOrigin(text string) string {
+	u, err := url.Parse(text)
+	if err != nil {
+		return text
+	}
+	return u.Host
+}

@@ -1,0 +1,184 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"weir/edge/cluster"
+	"weir/internal/api"
+	"weir/internal/web"
+	"weir/node/admin"
+	"weir/node/config"
+	"weir/node/secrets"
+	"weir/origin"
+	"weir/origin/fleet"
+	"weir/token"
+)
+
+// secretsPart is what a node needs to have its secrets replaced. Its origin and its edge each add to it.
+type secretsPart struct {
+	ledger *secrets.Ledger
+	keeper *secrets.Keeper
+
+	parts   []string
+	held    []func() []secrets.Held
+	groups  []secrets.Group
+	content func() (time.Time, error) // when the secret of content keys may change; nil: the node is no origin
+}
+
+// OpenLedger reads which secrets were replaced on a node with an origin, an edge or both; the other is nil. Each part has
+// a copy, so that separate processes can take over from weir serve.
+func OpenLedger(o *config.Origin, e *config.Edge) (*secrets.Ledger, error) {
+	keys := map[string]string{} // that name the directories, by the files
+	if o != nil && o.Store.Dir != "" {
+		keys[filepath.Join(o.Store.Dir, secrets.FileName)] = "store.dir"
+	}
+	if e != nil {
+		keys[e.StateFile(secrets.FileName)] = e.StateKey()
+	}
+	ledger, err := secrets.Open(slices.Sorted(maps.Keys(keys))...)
+	if refused, ok := errors.AsType[*fs.PathError](err); ok {
+		return nil, fmt.Errorf("%s: %w", keys[refused.Path], refused)
+	}
+	return ledger, err
+}
+
+// HeldSecrets returns the secrets that the configs of such a node name, with their files.
+func HeldSecrets(o *config.Origin, e *config.Edge) (all []secrets.Held) {
+	if o != nil {
+		all = heldByOrigin(o, "")
+	}
+	if e != nil {
+		all = append(all, secrets.OfEdge(e, nil)...)
+	}
+	return all
+}
+
+func heldByOrigin(c *config.Origin, content string) []secrets.Held {
+	return secrets.OfOrigin(c, content, c.KeySettings(RecordsFile(c)).Secret.Name)
+}
+
+// addSecrets has the origin's secrets replaced.
+func (b *originNode) addSecrets(cfg *config.Origin) error {
+	p := &b.secrets
+	p.parts, p.content = append(p.parts, api.PartOrigin), b.keys.NextChange
+	p.held = append(p.held, func() []secrets.Held { return heldByOrigin(b.live.get(), b.keys.Secret()) })
+	if b.database == nil { // a fleet has both among its nodes
+		p.groups = append(p.groups, secrets.Group{Name: "pair", Members: func() map[string]secrets.Neighbour {
+			if !b.isPaired() {
+				return nil
+			}
+			if b.origin.PeerStatus().State == origin.PeerAway {
+				return map[string]secrets.Neighbour{admin.PeerName: secrets.Away()}
+			}
+			return map[string]secrets.Neighbour{admin.PeerName: secrets.Peer(&b.pair)}
+		}})
+	}
+	b.stragglers.Follow(p.ledger, cfg)
+	b.preparers = append(b.preparers, func(c *changes, _, next *config.Origin) error {
+		c.add(func() { b.stragglers.Follow(p.ledger, next) }, nil)
+		return nil
+	})
+	b.warners = append(b.warners, b.stragglers.Warnings)
+	return nil
+}
+
+// addSecrets has the edge's secrets replaced.
+func (e *edgeNode) addSecrets(*config.Edge) error {
+	p := &e.secrets
+	p.parts = append(p.parts, api.PartEdge)
+	p.held = append(p.held, func() []secrets.Held { return secrets.OfEdge(e.live.get(), e.fetchedKeys()) })
+	p.groups = append(p.groups, secrets.Group{Name: "admin.origins", OneWay: true,
+		Members: func() map[string]secrets.Neighbour { return e.adminOrigins().Neighbours() }})
+	p.groups = append(p.groups, secrets.Group{Name: "cluster", Members: func() map[string]secrets.Neighbour {
+		c := e.seat.Cluster()
+		if c == nil {
+			return nil
+		}
+		all := map[string]secrets.Neighbour{}
+		for _, m := range c.Members() {
+			peer := c.Peer(m.Name)
+			switch {
+			case m.State == cluster.Lost:
+				all[m.Name] = secrets.Away()
+			case peer != nil && !m.ExchangesSecrets:
+				all[m.Name] = secrets.Older()
+			case peer != nil:
+				all[m.Name] = secrets.Peer(peer)
+			}
+		}
+		return all
+	}})
+	return nil
+}
+
+// fetchedKeys returns the keys that the edge and its routes have from key sets.
+func (e *edgeNode) fetchedKeys() []token.Key {
+	all := e.verifier.Fetched()
+	for _, r := range e.routed.all() {
+		if r.verifier != nil {
+			all = append(all, r.verifier.Fetched()...)
+		}
+	}
+	return all
+}
+
+// shareSecrets has the node exchange its ledger with the others of its fleet.
+func (n *Node) shareSecrets(f *fleet.Fleet) {
+	f.Offer(fleet.Secrets, n.peerSecrets())
+	n.secrets.groups = append(n.secrets.groups, secrets.Group{Name: "fleet", Members: func() map[string]secrets.Neighbour {
+		all := map[string]secrets.Neighbour{}
+		for name, node := range f.Others(fleet.Secrets) {
+			all[name] = secrets.Peer(node)
+		}
+		return all
+	}})
+}
+
+// peerSecrets returns what responds to other nodes about secrets. It must not be served before Run.
+func (n *Node) peerSecrets() web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		return n.secrets.keeper.Serve(ctx, req)
+	})
+}
+
+// keepSecrets makes the node's keeper, and adds it to the admin listener, once all parts are made.
+func (n *Node) keepSecrets(o *admin.Options) {
+	p := &n.secrets
+	name := cmp.Or(n.health.fleetName, n.name)
+	if host, err := os.Hostname(); err == nil && name == api.PartOrigin {
+		name += " on " + host
+	}
+	p.keeper = secrets.NewKeeper(secrets.Options{Ledger: p.ledger, Name: name, Parts: p.parts, Apply: n.refresh, Groups: p.groups,
+		Log: n.log, Registerer: o.Registerer,
+		Held: func() (all []secrets.Held) {
+			for _, held := range p.held {
+				all = append(all, held()...)
+			}
+			return all
+		},
+		Earliest: func(kind string) (time.Time, error) {
+			if kind == api.SecretContent {
+				return p.content()
+			}
+			return time.Time{}, nil
+		}})
+	n.life.background("secrets", p.keeper.Run)
+	status := o.Status
+	o.Status = func() admin.Status {
+		s := status()
+		s.Warnings = append(s.Warnings, p.keeper.Warnings()...)
+		return s
+	}
+	if len(p.held) > 0 { // an encoder only passes messages on
+		o.API = slices.Concat(o.API, admin.SecretRoutes(p.keeper))
+	}
+}

@@ -1,0 +1,94 @@
+package sources
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"weir/internal/api"
+	"weir/node/iptv"
+)
+
+// List returns all sources.
+func (s *Service) List(ctx context.Context) ([]api.Source, error) {
+	all, err := s.store.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	out := []api.Source{}
+	for _, name := range all.names() {
+		out = append(out, s.describe(name, all.sources[name], all.members[name]))
+	}
+	return out, nil
+}
+
+// Get returns one source.
+func (s *Service) Get(ctx context.Context, name string) (api.Source, error) {
+	all, err := s.readSource(ctx, name)
+	if err != nil {
+		return api.Source{}, err
+	}
+	return s.describe(name, all.sources[name], all.members[name]), nil
+}
+
+// Channels returns those of a source: the ones that are gone, and then the others in the list's order.
+func (s *Service) Channels(ctx context.Context, source string) ([]api.SourceChannel, error) {
+	all, err := s.readSource(ctx, source)
+	if err != nil {
+		return nil, err
+	}
+	var gone, others []api.SourceChannel
+	for _, name := range inOrder(all.members[source]) {
+		m := all.members[source][name]
+		c := api.SourceChannel{Channel: name, Title: m.Title, State: s.stateOf(name, m), Left: m.Left}
+		c.OwnInput = c.State == api.InList && indexOf(s.opts.Lineup.Settings(name).Input, m.Input) < 0
+		if c.State != api.Gone {
+			others = append(others, c)
+		} else if all.sources[source].BackupOf == "" { // the channel itself is not gone
+			gone = append(gone, c)
+		}
+	}
+	return slices.Concat(gone, others), nil
+}
+
+// readSource returns a state that has a source.
+func (s *Service) readSource(ctx context.Context, name string) (*state, error) {
+	all, err := s.store.read(ctx)
+	if err == nil && all.sources[name] == nil {
+		return nil, notFound(name)
+	}
+	return all, err
+}
+
+func (s *Service) stateOf(channel string, m member) string {
+	switch {
+	case m.Deleted, s.opts.Lineup.Added.WasRemoved(channel):
+		return api.Deleted
+	case !m.Left.IsZero():
+		return api.Gone
+	}
+	return api.InList
+}
+
+func (s *Service) describe(name string, x *source, members map[string]member) api.Source {
+	count := map[string]int{}
+	for channel, m := range members {
+		count[s.stateOf(channel, m)]++
+	}
+	out := api.Source{Name: name, Kind: "file", From: x.shownFile(), Prefix: x.Prefix, Groups: x.Groups, BackupOf: x.BackupOf,
+		Connections: cmp.Or(x.Connections, x.Allowed), EPG: !x.NoEPG, Listed: count[api.InList],
+		Changed: x.Changed, Checked: s.lastChecked(name), Problem: x.Problem, Dropped: x.Dropped}
+	if x.BackupOf == "" {
+		out.Gone, out.Deleted = count[api.Gone], count[api.Deleted]
+	}
+	if x.URL != "" {
+		out.Kind, out.From, out.Every = "url", x.host(), x.Every
+	}
+	if x.Username != "" {
+		out.Kind = "xtream"
+	}
+	for _, url := range x.Guides {
+		out.Guides = append(out.Guides, iptv.Host(url))
+	}
+	return out
+}

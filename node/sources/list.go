@@ -1,0 +1,67 @@
+package sources
+
+import (
+	"context"
+	"time"
+
+	"weir/node/iptv"
+)
+
+// Limits of a list that the origin fetches or decompresses. The command takes larger ones.
+const (
+	maxFetched    = 64 << 20
+	fetchWithin   = 2 * time.Minute
+	accountWithin = 10 * time.Second
+)
+
+// A list is what a partner has sent.
+type list struct {
+	from     place
+	entries  []iptv.Entry
+	complete bool // a channel that it lacks has left it
+	guides   []string
+	account  *iptv.Account // nil: none is known
+}
+
+// login returns the place's Xtream login, which may be in the URL of an M3U list.
+func (p place) login() (iptv.Login, bool) {
+	if p.Username != "" {
+		return iptv.Login{Server: p.URL, Username: p.Username, Password: p.Password}, true
+	}
+	return iptv.LoginOf(p.URL)
+}
+
+func fetch(ctx context.Context, from place) (l list, err error) {
+	ctx, cancel := context.WithTimeout(ctx, fetchWithin)
+	defer cancel()
+	l = list{from: from, complete: true}
+	if from.Username == "" {
+		if l.entries, err = iptv.Fetch(ctx, from.URL, maxFetched); err == nil {
+			l.guides = iptv.Guides(l.entries, nil)
+			l.findAccount(ctx)
+		}
+		return l, err
+	}
+	login, _ := from.login()
+	account, err := login.Account(ctx)
+	if err != nil {
+		return l, err
+	}
+	l.account = &account
+	l.entries, err = login.Channels(ctx, account, maxFetched)
+	return l, err
+}
+
+// findAccount requests the EPG and the limit of an M3U list that comes from an Xtream server. Not all of those have the
+// API, so a failure leaves the two as they were.
+func (l *list) findAccount(ctx context.Context) {
+	login, ok := l.from.login()
+	if !ok {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, accountWithin)
+	defer cancel()
+	if account, err := login.Account(ctx); err == nil {
+		l.account = &account
+	}
+}

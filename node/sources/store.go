@@ -1,0 +1,209 @@
+package sources
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/api"
+	"weir/internal/records"
+	"weir/node/iptv"
+)
+
+// kind is that of the records: a source under its name, and each of its members under SOURCE/CHANNEL.
+const kind = "source"
+
+// A place is where a list comes from.
+type place struct {
+	File     string `json:"file,omitempty"` // only its name: the operator sends the text
+	URL      string `json:"url,omitempty"`
+	Username string `json:"username,omitempty"` // with it, URL is that of an Xtream server
+	Password string `json:"password,omitempty"`
+}
+
+// A source is a list's record.
+type source struct {
+	place
+	Rank        int         `json:"rank"` // among the sources, in apps' lists
+	Prefix      string      `json:"prefix,omitempty"`
+	Groups      []string    `json:"groups,omitempty"`
+	BackupOf    string      `json:"backup_of,omitempty"`
+	AlwaysOpen  bool        `json:"always_open,omitempty"` // its new channels are not on demand
+	Every       api.Seconds `json:"every"`
+	Connections int         `json:"connections,omitempty"` // the operator's, which wins over Allowed
+	NoEPG       bool        `json:"no_epg,omitempty"`
+
+	// What the list said last.
+	Entries int           `json:"entries,omitempty"` // in all groups
+	Allowed int           `json:"allowed,omitempty"` // connections
+	Hosts   []string      `json:"hosts,omitempty"`   // of its streams
+	Guides  []string      `json:"guides,omitempty"`
+	Dropped []api.Dropped `json:"dropped,omitempty"`
+	Changed time.Time     `json:"changed,omitzero"`
+	Problem string        `json:"problem,omitempty"`
+}
+
+// host returns the one private host that the source's logos and EPG may be on. A file has one if all its streams do.
+func (s *source) host() string {
+	if s.URL == "" && len(s.Hosts) == 1 {
+		return s.Hosts[0]
+	}
+	return iptv.Host(s.URL)
+}
+
+// A member is what a list said last of one channel.
+type member struct {
+	api.Entry
+	Position int       `json:"position,omitempty"`
+	Left     time.Time `json:"left,omitzero"`     // the list
+	Deleted  bool      `json:"deleted,omitempty"` // by an operator
+}
+
+func inOrder(members map[string]member) []string {
+	return slices.SortedFunc(maps.Keys(members), func(a, b string) int {
+		return cmp.Or(members[a].Position-members[b].Position, strings.Compare(a, b))
+	})
+}
+
+// A state is all records at one time. It never changes.
+type state struct {
+	sources  map[string]*source
+	members  map[string]map[string]member // by source and channel
+	versions map[string]int64             // by key
+	limits   map[string]int               // of connections, by host
+	guides   *Guides
+}
+
+func (s *state) names() []string {
+	return slices.SortedFunc(maps.Keys(s.sources), func(a, b string) int {
+		return cmp.Or(s.sources[a].Rank-s.sources[b].Rank, strings.Compare(a, b))
+	})
+}
+
+// with returns the state after some changes.
+func (s *state) with(changes []records.Record) *state {
+	next := &state{sources: maps.Clone(s.sources), members: maps.Clone(s.members), versions: maps.Clone(s.versions), guides: s.guides}
+	copied := map[string]bool{}
+	for _, r := range changes {
+		next.versions[r.Key] = r.Version
+		name, channel, isMember := strings.Cut(r.Key, "/")
+		if !isMember {
+			decode(next.sources, name, r.Value)
+			continue
+		}
+		if !copied[name] {
+			copied[name], next.members[name] = true, map[string]member{}
+			maps.Copy(next.members[name], s.members[name])
+		}
+		decode(next.members[name], channel, r.Value)
+	}
+	next.limits = next.sumLimits()
+	if guides := next.listGuides(); !reflect.DeepEqual(guides, s.guides) {
+		next.guides = guides
+	}
+	return next
+}
+
+func decode[T any](into map[string]T, key string, text []byte) {
+	var value T
+	if json.Unmarshal(text, &value) == nil {
+		into[key] = value
+	} else { // a removal, or the form of a later release
+		delete(into, key)
+	}
+}
+
+// sumLimits adds up the accounts on each host. Sources with the same login share one.
+func (s *state) sumLimits() map[string]int {
+	type account struct{ host, username string }
+	accounts := map[account]int{}
+	for _, x := range s.sources {
+		login, _ := x.login()
+		for _, host := range x.Hosts {
+			a := account{host, login.Username}
+			accounts[a] = max(accounts[a], cmp.Or(x.Connections, x.Allowed))
+		}
+	}
+	limits := map[string]int{}
+	for a, n := range accounts {
+		limits[a.host] += n
+	}
+	return limits
+}
+
+func (s *state) listGuides() *Guides {
+	g := &Guides{hosts: map[string]string{}}
+	for _, name := range s.names() {
+		x := s.sources[name]
+		for _, url := range x.Guides {
+			if !x.NoEPG && !slices.Contains(g.urls, url) {
+				g.urls, g.hosts[url] = append(g.urls, url), x.host()
+			}
+		}
+	}
+	return g
+}
+
+// Guides are the EPGs that lists name.
+type Guides struct {
+	urls  []string
+	hosts map[string]string
+}
+
+// After returns the operator's own EPGs followed by these, and for each of the latter the host of its list.
+func (g *Guides) After(own []string) (all []string, hosts map[string]string) {
+	all, hosts = slices.Clone(own), map[string]string{}
+	for _, url := range g.urls {
+		if !slices.Contains(own, url) {
+			all, hosts[url] = append(all, url), g.hosts[url]
+		}
+	}
+	return all, hosts
+}
+
+// A Store has the records of sources in memory.
+type Store struct {
+	feed    *records.Feed
+	current atomic.Pointer[state]
+
+	reading sync.Mutex // guards unread
+	unread  []records.Record
+}
+
+// Open reads the sources. [Service.Run] keeps them up to date.
+func Open(ctx context.Context, from records.Store) (*Store, error) {
+	s := &Store{}
+	s.feed = records.NewFeed(from, kind, func(page []records.Record) { s.unread = append(s.unread, page...) })
+	empty := &state{sources: map[string]*source{}, members: map[string]map[string]member{}, versions: map[string]int64{}}
+	s.current.Store(empty.with(nil))
+	_, err := s.read(ctx)
+	return s, err
+}
+
+// read returns the state with all that was written before.
+func (s *Store) read(ctx context.Context) (*state, error) {
+	s.reading.Lock()
+	defer s.reading.Unlock()
+	if err := s.feed.Sync(ctx); err != nil {
+		return nil, fmt.Errorf("read the sources: %w", err)
+	}
+	if len(s.unread) > 0 {
+		s.current.Store(s.current.Load().with(s.unread))
+		s.unread = nil
+	}
+	return s.current.Load(), nil
+}
+
+// Connections returns how many connections the sources allow to a host; 0: any number.
+func (s *Store) Connections(host string) int { return s.current.Load().limits[strings.ToLower(host)] }
+
+// Guides returns the same pointer until they change.
+func (s *Store) Guides() *Guides { return s.current.Load().guides }

@@ -1,0 +1,71 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"path/filepath"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/blob"
+	"weir/internal/blob/s3"
+	"weir/node/config"
+	"weir/origin/backup"
+	"weir/origin/jobs"
+)
+
+// storagePart is where an origin keeps what outgrows its disk.
+type storagePart struct {
+	objects blob.Store // for videos: the bucket, else the disk; nil: there is neither
+	bucket  blob.Store // nil: no store.s3
+	disk    blob.Store // store.dir/objects, also beside a bucket; nil: no store.dir
+}
+
+func (b *originNode) openStorage(cfg *config.Origin) error {
+	if cfg.Store.Dir != "" {
+		if err := backup.CheckWhole(cfg.Store.Dir); err != nil {
+			return err
+		}
+		d, err := blob.NewDisk(blob.DiskOptions{Dir: filepath.Join(cfg.Store.Dir, "objects"), KeepFree: int64(cfg.Store.KeepFree)})
+		if err != nil {
+			return err
+		}
+		b.storage.disk, b.storage.objects = d, d
+		b.life.background("incomplete objects", func(context.Context) error {
+			if err := d.Sweep(); err != nil {
+				b.log.Warn("incomplete files in store.dir/objects cannot be removed", "error", err)
+			}
+			return nil
+		})
+	}
+	if !cfg.Store.S3.On() {
+		return nil
+	}
+	bucket, err := NewBucket(&cfg.Store.S3, b.log, b.o.Registry)
+	if err != nil {
+		return err
+	}
+	b.storage.bucket, b.storage.objects = bucket, bucket
+	b.warners = append(b.warners, bucket.Warnings)
+	b.life.onStop("connections to the bucket", func(context.Context) error { bucket.Close(); return nil })
+	b.life.background("bucket", bucket.Run)
+	return nil
+}
+
+// NewBucket returns the bucket that an origin with this config uses. It sends no request. log and reg may be nil.
+func NewBucket(c *config.S3, log *slog.Logger, reg prometheus.Registerer) (*s3.Bucket, error) {
+	return s3.New(s3.Options{
+		Endpoint:        c.Endpoint,
+		Bucket:          c.Bucket,
+		Region:          c.Region,
+		Prefix:          c.Prefix,
+		PathStyle:       map[string]*bool{"true": new(true), "false": new(false)}[c.PathStyle],
+		Roots:           c.Roots.Pool(),
+		Profile:         c.Profile,
+		CredentialsFile: c.CredentialsFile,
+		Timeout:         c.Timeout,
+		Swept:           []string{"films/", "archive/", jobs.SourcesPrefix},
+		Log:             log,
+		Registerer:      reg,
+	})
+}

@@ -1,0 +1,110 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/records"
+	"weir/internal/records/postgres"
+	"weir/internal/web"
+	"weir/node/admin"
+	"weir/node/config"
+	"weir/node/listen"
+	"weir/node/storemove"
+)
+
+// openMover lets operators take the running origin into a database.
+func (b *originNode) openMover(cfg *config.Origin) error {
+	m := storemove.New(storemove.Options{URL: cfg.DatabaseURL(), Ready: b.Ready, Covered: b.transcoder.PeerCanContinue, Log: b.log,
+		ID:      func() string { return b.database.ID() },
+		Export:  func(ctx context.Context) (*records.Export, error) { return Embedded(ctx, cfg, false) },
+		Prepare: func(ctx context.Context) error { return b.restart.prepare(ctx) },
+		Restart: b.membership.outdated,
+		Service: func() storemove.Service {
+			if b.member == nil {
+				return nil
+			}
+			return b.member
+		},
+		Peer: func() web.Handler {
+			if !b.isPaired() {
+				return nil
+			}
+			return &b.pair
+		}})
+	b.mover = m
+	b.routes, b.warners = append(b.routes, admin.StoreMoveRoutes(m)...), append(b.warners, m.Warnings)
+	b.life.background("move into a database", m.Run)
+	return nil
+}
+
+// restartPart is what a weir serve needs to be assembled anew in its process.
+type restartPart struct {
+	prepare   func(context.Context) error
+	inherited *listen.Sockets                // of the node before; nil: there was none
+	kept      atomic.Pointer[listen.Sockets] // for the next node; nil: none is to follow
+}
+
+// KeptSockets returns the sockets that a node has kept open for [Options.Sockets] of the next one, after Run; nil: it has
+// kept none. The caller closes them.
+func (n *Node) KeptSockets() *listen.Sockets { return n.restart.kept.Load() }
+
+// prepareRestart tries what could keep the next node from starting with its database. Then it keeps the sockets of viewers and
+// operators, so that their connections wait for that node.
+func (s *serveNode) prepareRestart(ctx context.Context) error {
+	if s.o.Reread == nil {
+		return errors.New("this node cannot read its config again")
+	}
+	next, err := s.o.Reread()
+	if err != nil {
+		return err
+	}
+	if err := tryFleet(ctx, &next.Origin); err != nil {
+		return err
+	}
+	all := []*listen.Listener{s.admin.listener, s.edge.viewers.plainSocket, s.edge.viewers.tlsSocket}
+	if domain := s.edge.domain.open.Load(); domain != nil {
+		all = append(all, domain.plainSocket, domain.tlsSocket)
+	}
+	kept, err := listen.Keep(all...)
+	s.restart.kept.Store(kept)
+	return err
+}
+
+// placeWithin is how long viewers' connections may wait for their channels' places.
+const placeWithin = 2 * time.Second
+
+// placeChannels gives the channels of an origin that has just moved into a database their place, before its edge accepts
+// the viewers who have waited. They would receive 503, at which some players give up.
+func (s *serveNode) placeChannels() {
+	if s.restart.inherited == nil || s.origin.fleet == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), placeWithin)
+	defer cancel()
+	for _, name := range s.origin.origin.RunningChannels() {
+		_ = s.origin.fleet.Place(ctx, name, nil) // the fleet tries again, and warns
+	}
+}
+
+// tryFleet opens an origin's port and its database, and closes both again. That leaves a current local copy to start from.
+func tryFleet(ctx context.Context, cfg *config.Origin) error {
+	if !cfg.InFleet() {
+		return errors.New("the config file leaves origin.database_file empty: delete that key")
+	}
+	ln, err := listen.Open(listen.Options{Key: "fleet.listen", Address: cfg.Fleet.Listen})
+	if err != nil {
+		return err
+	}
+	if err := ln.Shutdown(ctx); err != nil {
+		return err
+	}
+	db, err := postgres.Open(ctx, postgres.Options{URL: cfg.DatabaseURL(), File: copyFile(cfg, false)})
+	if err != nil {
+		return err
+	}
+	return errors.Join(cmp.Or(db.Sync(ctx), checkMoved(ctx, cfg, false, db)), db.Close())
+}

@@ -1,0 +1,20 @@
+package node
+
+import (
+	"weir/edge"
+	"weir/internal/viewerapi"
+	"weir/node/config"
+)
+
+// popularDays is over how many days the app finds the most watched titles.
+const popularDays = 7
+
+// serveViewerAPI gives the edge what the viewers' API needs beside the origins' catalogue.
+func (e *edgeNode) serveViewerAPI(cfg *config.Edge, o *edge.Options) {
+	o.LineupFile = cfg.StateFile("lineup.json.gz")
+	o.Service = func() viewerapi.Service {
+		cfg := e.live.get()
+		return viewerapi.Service{Identity: viewerapi.Identity(cfg.Brand), Profiles: cfg.Profiles.Serve && e.profiles != nil, History: cfg.Profiles.History}
+	}
+	o.Watched = func() (map[string]float64, error) { return e.census.Hours(popularDays) }
+}

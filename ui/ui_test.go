@@ -1,0 +1,83 @@
+package ui
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weir/bench/tier"
+)
+
+// globals gives Node 18, which Debian 12 has, what browsers and later releases have.
+const globals = `globalThis.crypto ??= (await import("node:crypto")).webcrypto;`
+
+// The modules that need no browser have tests beside them, which Node runs.
+func TestModules(t *testing.T) {
+	const esbuild = "node_modules/.bin/esbuild"
+	tier.Need(t, "node")
+	if _, err := os.Stat(esbuild); err != nil {
+		t.Fatalf("run make pages first: %v", err)
+	}
+	var tests []string
+	err := filepath.WalkDir("src", func(path string, _ os.DirEntry, err error) error {
+		if strings.HasSuffix(path, ".test.js") {
+			tests = append(tests, path)
+		}
+		return err
+	})
+	if err != nil || len(tests) == 0 {
+		t.Fatalf("found the tests %q: %v", tests, err)
+	}
+	for _, test := range tests {
+		t.Run(filepath.Base(test), func(t *testing.T) {
+			t.Parallel()
+			// Go keeps the result of a test until a file changes that the test itself has looked at.
+			for _, source := range []string{test, strings.TrimSuffix(test, ".test.js") + ".ts"} {
+				if _, err := os.Stat(source); err != nil {
+					t.Fatal(err)
+				}
+			}
+			bundle := filepath.Join(t.TempDir(), "test.mjs")
+			run(t, esbuild, test, "--bundle", "--platform=node", "--format=esm", "--banner:js="+globals, "--outfile="+bundle)
+			run(t, "node", bundle)
+		})
+	}
+}
+
+func run(t *testing.T, program string, args ...string) {
+	t.Helper()
+	if out, err := exec.CommandContext(t.Context(), program, args...).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", program, err, out)
+	}
+}
+
+// With the npm of Debian 12, npm ci fails on an override that names another package.
+func TestNoPackageIsOverriddenByAnother(t *testing.T) {
+	judges, err := filepath.Glob("../bench/tier/*/judge*/package.json")
+	if err != nil || len(judges) == 0 {
+		t.Fatalf("found the judges %q: %v", judges, err)
+	}
+	for _, file := range append(judges, "package.json") {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var manifest struct{ Overrides json.RawMessage }
+		if err := json.Unmarshal(text, &manifest); err != nil {
+			t.Fatalf("%s: %v", file, err)
+		}
+		if strings.Contains(string(manifest.Overrides), `"npm:`) {
+			t.Errorf("%s has the overrides %s", file, manifest.Overrides)
+		}
+	}
+}
+
+// The check for old browsers finds what they lack.
+func TestTheCheckForOldBrowsers(t *testing.T) {
+	tier.Long(t)
+	tier.Need(t, "node")
+	run(t, "node", "--test", "tools/compat.test.js")
+}
