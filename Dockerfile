@@ -30,7 +30,7 @@ COPY bin/weir /usr/local/bin/weir
 
 FROM node:22-bookworm-slim AS pages
 WORKDIR /src
-COPY internal/api/openapi.json internal/api/
+COPY internal/protocol/api/openapi.json internal/protocol/api/
 COPY ui ui
 RUN ui/build
 
@@ -41,7 +41,7 @@ RUN go mod download
 COPY . .
 COPY --from=pages /src/ui/dist ui/dist
 # The tag follows Go's minor releases, which may change the code that tls.shortcuts relies on.
-RUN CGO_ENABLED=0 go test -vet=off -run TestShortcutsRunOnlyOnReviewedCode ./internal/wire/eventloop
+RUN CGO_ENABLED=0 go test -vet=off -run TestShortcutsRunOnlyOnReviewedCode ./internal/transport/wire/eventloop
 ARG VERSION
 RUN CGO_ENABLED=0 go build -trimpath -pgo=cmd/weir/hits.pprof -ldflags "-s -w -X main.version=${VERSION:-$(deploy/package/version)}" -o /weir ./cmd/weir
 

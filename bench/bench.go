@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // ChunkOptions configures a [ChunkFeed].

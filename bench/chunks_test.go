@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // What is pushed by chunks is media that the origin's own reader understands, without a gap

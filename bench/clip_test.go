@@ -3,7 +3,7 @@ package bench
 import (
 	"testing"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // A channel made of the looped clip goes on in time, segment after segment.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // EncoderOptions configures an [Encoder].

@@ -12,7 +12,7 @@ import (
 	"net/http"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A Rung is one rendition of a [Feed].

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // ladderEdge serves a live channel whose variants have 200, 800 and 3200 kbit/s, in segments of 2 s, with separate

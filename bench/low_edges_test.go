@@ -15,8 +15,8 @@ import (
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 	"weir/origin"
 )
 

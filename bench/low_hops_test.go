@@ -11,9 +11,9 @@ import (
 	"weir/bench"
 	"weir/cache"
 	"weir/edge"
-	"weir/internal/upstream"
-	"weir/internal/web"
-	"weir/internal/wire"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
 	"weir/origin"
 )
 

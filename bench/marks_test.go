@@ -18,8 +18,8 @@ import (
 	"weir/cache"
 	"weir/edge"
 	"weir/edge/schedule"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 	"weir/origin"
 )
 

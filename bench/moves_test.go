@@ -14,9 +14,9 @@ import (
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge"
-	"weir/internal/directory"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/directory"
+	"weir/internal/transport/web"
 	"weir/origin"
 )
 

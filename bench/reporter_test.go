@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // reportsOf plays a live channel for 30 s, and returns the CMCD of each request after the name of its file, and what

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 )
 
 // What the sources make begins when it is told to, and lasts as long as it says: the rows and

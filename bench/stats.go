@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/redact"
+	"weir/internal/base/redact"
 )
 
 // Stats gathers what the simulated viewers of a swarm measure. It is safe for concurrent use.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

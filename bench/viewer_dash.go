@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/dash"
+	"weir/internal/format/dash"
 )
 
 func isMPD(target string) bool {

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
-	"weir/internal/utc"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/utc"
+	"weir/internal/transport/web"
 )
 
 // A dashEdge has a channel of two-second segments whose key changes every ten, and a video of a minute. It counts the

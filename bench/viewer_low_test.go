@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A viewer whose first segment cannot be had never played: the swarm's figure neither counts

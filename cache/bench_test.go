@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 func filled(tb testing.TB, n, size int, header ...string) *Cache {

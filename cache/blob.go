@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"weir/cache/shelf"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // A blob is the body of a stored response. It is charged to the budget until its last reader closes

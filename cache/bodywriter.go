@@ -4,8 +4,8 @@ import (
 	"context"
 	"io"
 
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // A bodyWriter copies a body from upstream into the cache's memory. It charges memory to the budget

@@ -40,9 +40,9 @@ import (
 	"weir/cache/internal/header"
 	"weir/cache/internal/purge"
 	"weir/cache/shelf"
-	"weir/internal/faultlog"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // A Cache stores responses and fetches missing ones. It is safe for concurrent use.

@@ -9,8 +9,8 @@ import (
 
 	"weir/cache/internal/purge"
 	"weir/cache/shelf"
-	"weir/internal/disk"
-	"weir/internal/web"
+	"weir/internal/storage/disk"
+	"weir/internal/transport/web"
 )
 
 // openDisk opens the disk tier, if there is one.

@@ -3,7 +3,7 @@ package cache
 import (
 	"testing"
 
-	"weir/internal/disk/disktest"
+	"weir/internal/storage/disk/disktest"
 )
 
 // An edge that starts on a full disk serves what the disk has, and uses it again once there is room.

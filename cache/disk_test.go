@@ -13,10 +13,10 @@ import (
 	"time"
 
 	testtier "weir/bench/tier"
-	"weir/internal/disk/disktest"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // onDisk returns a cache with a disk below it.

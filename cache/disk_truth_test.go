@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"weir/cache/shelf"
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/web"
 )
 
 // Who wants upstream's word gets it, although others who wait with him are

@@ -13,9 +13,9 @@ import (
 
 	"weir/cache/internal/header"
 	"weir/cache/internal/purge"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // A bug in whatever fills is an error for those who wait, not their end, and

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // passTTL is how long it is remembered that responses for a key are private, so that requests for

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weir/cache/internal/header"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A response is what a fill returned.

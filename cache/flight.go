@@ -14,8 +14,8 @@ import (
 
 	"weir/cache/internal/purge"
 	"weir/cache/shelf"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/redact"
+	"weir/internal/transport/web"
 )
 
 // A flightKey identifies the requests that one fill answers. Variant is what they have in the

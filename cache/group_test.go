@@ -6,8 +6,8 @@ import (
 	"time"
 
 	testtier "weir/bench/tier"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // fillUp asks once for n objects of a size, and checks the budget.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Something changed upstream by way of this cache: from then on nobody gets

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // stands returns for how long upstream's answer, which comes at once, answers

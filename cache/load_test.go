@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // What waits and what is in the air shows while it is, and not after.

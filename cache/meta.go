@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/cache/internal/header"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // The form of what is stored on disk with each body, so that a restart changes nothing: wall-clock

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weir/cache/internal/header"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // What is read back from the disk is what was written, and nothing else is taken

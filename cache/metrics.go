@@ -7,8 +7,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cache/internal/purge"
-	"weir/internal/metric"
-	"weir/internal/web"
+	"weir/internal/base/metric"
+	"weir/internal/transport/web"
 )
 
 // A rejection is why a response was not stored, or a request refused.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/cache/internal/header"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // An Object is a response: a header that does not change, and a body that may still be arriving.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/disk"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/storage/disk"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // Options configures a [Cache]. The zero value of a field is its default.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	testtier "weir/bench/tier"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // maxOverhead is what an object may take beside its body, index and header

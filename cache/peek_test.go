@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 func TestPeekSeesWhatIsKeptOfAnyAge(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // chaos is an upstream and an audience that do whatever may happen, by a seed.

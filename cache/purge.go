@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/cache/internal/purge"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A Purge names responses that must not be served any more as they are.

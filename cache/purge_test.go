@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weir/cache/internal/purge"
-	"weir/internal/disk/disktest"
-	"weir/internal/web"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/web"
 )
 
 // purged applies a purge that must be taken.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A Query is one request. Key alone does not say all of it: which stored variant fits depends on

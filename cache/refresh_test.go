@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // An answer to HEAD that passes by says that what is kept is still good, or

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/transport/web"
 )
 
 // retryJitter returns how long to wait before a retry, at random, so that edges that failed at the

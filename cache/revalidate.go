@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"weir/cache/internal/header"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // maxConditions bounds how many bytes of entity tags one If-None-Match lists.

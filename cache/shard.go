@@ -8,7 +8,7 @@ import (
 
 	"weir/cache/internal/header"
 	"weir/cache/internal/purge"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 const (

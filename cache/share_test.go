@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // A segment is being uploaded while viewers already want it: they get its

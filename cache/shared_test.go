@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A body from the same process is not copied, and counts for all the memory that it keeps.

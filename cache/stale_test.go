@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // revalidating answers 200 with an ETag first and 304 to whoever has it.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/cache/shelf"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 func (x *torture) query() Query {

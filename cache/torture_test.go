@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/disk/disktest"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/cache/internal/header"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // echo answers with what the request says in one field, and varies by it.

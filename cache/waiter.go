@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A waiter is a request without a response yet.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	testtier "weir/bench/tier"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // A crowd that watches live does not wash out what others come back for:

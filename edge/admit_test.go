@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/limit"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 	"weir/playlist"
 	"weir/token"
 )

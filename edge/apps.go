@@ -13,9 +13,9 @@ import (
 	"weir/edge/internal/apps"
 	"weir/edge/internal/request"
 	"weir/edge/subscribers"
-	"weir/internal/lineup"
-	"weir/internal/subscriber"
-	"weir/internal/web"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 )
 
 // An appServer responds to IPTV apps and to subscribers' requests for the catalogue. It is the [apps.Edge] of an Edge.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // stage is an edge before a studio that a viewer plays from: at each turn there

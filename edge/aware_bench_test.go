@@ -8,7 +8,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/live"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // maxAwareAllocs is what a hit may cost with awareness: as much as without.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A readOnce is a body that can be drained once, as one from the network.

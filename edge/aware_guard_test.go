@@ -11,8 +11,8 @@ import (
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 func packed(text string) string {

@@ -10,9 +10,9 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/live"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 
 	"github.com/prometheus/client_golang/prometheus"
 )

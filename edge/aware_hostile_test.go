@@ -13,8 +13,8 @@ import (
 	"weir/edge/internal/live"
 	"weir/edge/internal/playlistio"
 	"weir/edge/schedule"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // flowing is a body that can be read once, in pieces, and whose length nobody knows.

@@ -7,8 +7,8 @@ import (
 
 	"weir/edge/internal/live"
 	"weir/edge/schedule"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 const day = "max-age=86400, stale-if-error=86400, stale-while-revalidate=86400"

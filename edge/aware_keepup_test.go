@@ -11,8 +11,8 @@ import (
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/internal/live"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // comesBy is what a player without low latency does once in a target duration.

@@ -8,8 +8,8 @@ import (
 	"weir/cache"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // What an edge has shown is not shown by another that has purged it: it is for that one

@@ -11,8 +11,8 @@ import (
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A split is edges that read playlists, each before origins of its own, in a ring that is cut and fixed.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A player of low latency starts as far behind live as its first playlist is old.

@@ -8,8 +8,8 @@ import (
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // byViewer answers a playlist that depends on who asks, as told by a field.

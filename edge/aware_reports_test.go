@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A pair is an origin of two renditions, /a/index.m3u8 and /b/index.m3u8, that report each

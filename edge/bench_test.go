@@ -10,8 +10,8 @@ import (
 	"weir/cache"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/limit"
-	"weir/internal/web"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 )
 
 // maxHitAllocs is how much garbage one hit may make: at 50,000 requests a

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"weir/cache"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // Cache-Status says how and where each response was made (CA-34).

@@ -8,7 +8,7 @@ import (
 	"weir/edge/internal/apps"
 	"weir/edge/internal/personal"
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

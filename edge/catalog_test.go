@@ -16,9 +16,9 @@ import (
 	"weir/edge/internal/playlistio"
 	"weir/edge/streams"
 	"weir/edge/visits"
-	"weir/internal/limit"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

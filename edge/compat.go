@@ -4,7 +4,7 @@ package edge
 
 import (
 	"weir/cache"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // TryServe answers a request if that does not block.

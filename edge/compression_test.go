@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // Low-latency players fetch a playlist several times a second. With a token in the query each response

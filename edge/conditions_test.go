@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // An origin is asked with the tags of all codings of a playlist that are kept,

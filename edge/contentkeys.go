@@ -14,10 +14,10 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
-	"weir/internal/contentkey"
+	"weir/internal/base/redact"
 	model "weir/internal/media"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/protocol/contentkey"
+	"weir/internal/transport/web"
 	"weir/playlist"
 	"weir/token"
 )

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/contentkey"
-	"weir/internal/subscriber"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/contentkey"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

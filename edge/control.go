@@ -9,7 +9,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/access"
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // errNotStored answers only-if-cached if nothing suitable is cached: "SHOULD either respond using a

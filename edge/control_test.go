@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 func TestRequestCacheDirectivesAreIgnoredByDefault(t *testing.T) {

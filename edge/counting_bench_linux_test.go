@@ -24,8 +24,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/edge/audience"
-	"weir/internal/web"
-	"weir/internal/wire"
+	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
 )
 
 // BenchmarkCounting measures what counting viewers adds to a cache hit over HTTP/2: the server's processor time,

@@ -8,7 +8,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/audience"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A cache with one of the recipes in deploy/cdn passes every request on to the edge, and still sends the segments itself

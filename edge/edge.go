@@ -65,8 +65,8 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/internal/slicing"
 	"weir/edge/internal/stitch"
-	"weir/internal/presence"
-	"weir/internal/web"
+	"weir/internal/protocol/presence"
+	"weir/internal/transport/web"
 )
 
 // An Edge serves viewers. It is a [web.AsyncHandler].

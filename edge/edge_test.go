@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // Many viewers who request an uncached segment at once cause one origin request.

@@ -9,8 +9,8 @@ import (
 
 	"weir/bench/tier"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // lonely makes n edges that cannot reach each other, so that each considers itself the owner of all

@@ -11,8 +11,8 @@ import (
 
 	"weir/bench/tier"
 	"weir/cache"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // noise is a body of n bytes in which every place looks different from those

@@ -14,7 +14,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // cacheStatus writes this node's member of Cache-Status (RFC 9211). It is the last one: members of

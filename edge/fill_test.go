@@ -13,8 +13,8 @@ import (
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/origins"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // When an origin dies viewers notice nothing but, once, the time until that is detected.

@@ -16,9 +16,9 @@ import (
 	"weir/edge/internal/live"
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
-	"weir/internal/directory"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/directory"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // moves makes a cluster of three in which all keys belong to e1 and, as soon as over is true, to e2,

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // A viewer of HLS does not wait for an origin that lags, and still has a listed segment open.

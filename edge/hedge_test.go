@@ -9,8 +9,8 @@ import (
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/origins"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // after answers like media, but so much later.

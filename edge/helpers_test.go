@@ -18,8 +18,8 @@ import (
 	"weir/edge/internal/peers"
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/lineup"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 )
 
 // The service's logo shows before a login, and that opens nothing else of a closed edge.

@@ -9,7 +9,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/live"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/token"
 )
 

@@ -15,9 +15,9 @@ import (
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/internal/live"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // weather is an upstream with a live playlist, its segments and films, in which

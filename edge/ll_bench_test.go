@@ -9,7 +9,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/live"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // blockingEdge is an edge with all on before a tower, in real time.

@@ -9,8 +9,8 @@ import (
 	"weir/cache"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A purge while thousands wait tells nobody of trouble, and takes nothing from who comes

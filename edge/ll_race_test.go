@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // coded answers with what h does, compressed for who can do with it, under a tag of

@@ -17,7 +17,7 @@ import (
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/internal/live"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/playlist"
 	"weir/playlist/rewrite"
 )

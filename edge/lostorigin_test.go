@@ -9,8 +9,8 @@ import (
 
 	"weir/bench/tier"
 	"weir/edge/internal/live"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

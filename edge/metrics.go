@@ -14,8 +14,8 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/steering"
 	"weir/edge/subscribers"
-	"weir/internal/metric"
-	"weir/internal/rights"
+	"weir/internal/base/metric"
+	"weir/internal/protocol/rights"
 	"weir/token"
 )
 

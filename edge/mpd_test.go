@@ -16,11 +16,11 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/steering"
 	"weir/edge/streams"
-	"weir/internal/dash"
-	"weir/internal/limit"
-	"weir/internal/subscriber"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/format/dash"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"weir/edge/internal/access"
-	"weir/internal/presence"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/presence"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

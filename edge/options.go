@@ -20,9 +20,9 @@ import (
 	"weir/edge/profiles"
 	"weir/edge/streams"
 	"weir/edge/subscribers"
-	"weir/internal/limit"
-	"weir/internal/progressive"
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/progressive"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/limit"
 	"weir/token"
 )
 

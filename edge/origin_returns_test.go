@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // The first of two origins is back after a restart. Another edge has noticed, and its playlists list that

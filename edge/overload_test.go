@@ -16,9 +16,9 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/live"
 	"weir/edge/internal/overload"
-	"weir/internal/limit"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 )
 
 // A gauge is what a test says a node has in use, in percent.

@@ -8,8 +8,8 @@ import (
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A delayed is an upstream whose answers to questions without directives take a second to

@@ -15,9 +15,9 @@ import (
 	"weir/bench/tier"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

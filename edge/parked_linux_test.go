@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/bench/tier"
-	"weir/internal/wire"
+	"weir/internal/transport/wire"
 )
 
 // A viewer who waits for the next version of a playlist, as all do who play with low latency,

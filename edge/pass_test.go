@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 func TestPassedThroughRequestIsComplete(t *testing.T) {

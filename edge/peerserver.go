@@ -14,9 +14,9 @@ import (
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
 	"weir/edge/internal/slicing"
-	"weir/internal/presence"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/redact"
+	"weir/internal/protocol/presence"
+	"weir/internal/transport/web"
 )
 
 // A peerServer handles the requests of other edges.

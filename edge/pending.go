@@ -11,7 +11,7 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A viewerRequest is a viewer's request that waits for its response. It needs no goroutine for that: it

@@ -10,8 +10,8 @@ import (
 
 	"weir/edge/internal/access"
 	"weir/edge/internal/peers"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/redact"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
-	"weir/internal/subscriber"
-	"weir/internal/web"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 )
 
 // Place returns what requests really use: the same owner for all tokens, and for all directives of a

@@ -9,8 +9,8 @@ import (
 	"weir/edge/internal/live"
 	"weir/edge/internal/origins"
 	"weir/edge/internal/request"
-	"weir/internal/presence"
-	"weir/internal/web"
+	"weir/internal/protocol/presence"
+	"weir/internal/transport/web"
 )
 
 // newReporter returns the part that tells origins whether their on-demand channels have viewers at this edge.

@@ -14,9 +14,9 @@ import (
 
 	"weir/edge/internal/origins"
 	"weir/edge/internal/request"
-	"weir/internal/directory"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/directory"
+	"weir/internal/transport/web"
 )
 
 // healthPage is what an origin answers to probes, for now.

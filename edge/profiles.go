@@ -9,8 +9,8 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/profiles"
 	"weir/edge/subscribers"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

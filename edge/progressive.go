@@ -12,8 +12,8 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/holding"
 	"weir/edge/internal/request"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

@@ -12,11 +12,11 @@ import (
 
 	"weir/edge/internal/live"
 	"weir/edge/streams"
-	"weir/internal/presence"
-	"weir/internal/progressive"
-	"weir/internal/subscriber"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/presence"
+	"weir/internal/protocol/progressive"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

@@ -12,7 +12,7 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/origins"
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A proxy passes requests that a cache does not handle through to an origin.

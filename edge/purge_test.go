@@ -15,8 +15,8 @@ import (
 	"weir/edge/internal/live"
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // book is a Ledger of numbers: each edge has heard of all up to one.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // ranged is an edge on a socket before an origin with a segment, which is cached whole, and a film,

@@ -10,8 +10,8 @@ import (
 
 	"weir/bench/tier"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // dying is an edge that cuts the body of its first response, and is dead for all others.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/token"
 )
 

@@ -10,7 +10,7 @@ import (
 	"weir/cache"
 	"weir/edge/audience"
 	"weir/edge/internal/cmcd"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"weir/edge/audience"
-	"weir/internal/synctest"
-	"weir/internal/web"
-	"weir/internal/wire"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
 )
 
 // countingEdge returns an edge that counts its viewers, and the prefix of paths with a token.

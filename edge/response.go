@@ -17,10 +17,10 @@ import (
 	"weir/edge/internal/personal"
 	"weir/edge/internal/request"
 	"weir/edge/internal/slicing"
-	"weir/internal/faultlog"
-	"weir/internal/redact"
-	"weir/internal/utc"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/redact"
+	"weir/internal/protocol/utc"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

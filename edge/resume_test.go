@@ -10,9 +10,9 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 const whole = "0123456789abcdefghijklmnopqrstuvwxyz"

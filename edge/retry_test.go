@@ -10,8 +10,8 @@ import (
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // brokeOff is a connection that was closed after the request was sent.

@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"weir/edge/streams"
-	"weir/internal/contentkey"
-	"weir/internal/directory"
-	"weir/internal/lineup"
-	"weir/internal/rights"
-	"weir/internal/subscriber"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/contentkey"
+	"weir/internal/protocol/directory"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/rights"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

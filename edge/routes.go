@@ -24,7 +24,7 @@ import (
 	"weir/edge/internal/origins"
 	"weir/edge/internal/request"
 	"weir/edge/routing"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

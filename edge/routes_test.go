@@ -12,9 +12,9 @@ import (
 	"weir/cache"
 	"weir/edge/audience"
 	"weir/edge/internal/request"
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/web"
 )
 
 // site is an origin that says who it is and what it was asked for.

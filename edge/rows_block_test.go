@@ -11,8 +11,8 @@ import (
 	"weir/bench/tier"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A gathering is n viewers spread over all edges who ask for the same.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // All that is asked of one media playlist is asked by one edge, so that it sees every version of

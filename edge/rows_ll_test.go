@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // onAir runs a test with a tower whose newest part is part 1 of segment 20, and an

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 func TestCA23UnsafeMethodsInvalidateWhatTheyChanged(t *testing.T) {

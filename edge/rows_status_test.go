@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // statusMembers takes Cache-Status apart as RFC 9211 wants it: a list of names

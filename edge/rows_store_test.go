@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 func TestCA07NoStoreIsNeverStored(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 func TestCA09NoCacheIsValidatedEachTime(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // varies makes the origin answer with what the request said in a field, and

@@ -10,9 +10,9 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/apps"
 	"weir/edge/internal/request"
-	"weir/internal/contentkey"
-	"weir/internal/utc"
-	"weir/internal/web"
+	"weir/internal/protocol/contentkey"
+	"weir/internal/protocol/utc"
+	"weir/internal/transport/web"
 )
 
 // Serve implements [web.Handler] for viewers. Refusals and failures are responses like any other, with

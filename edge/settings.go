@@ -1,6 +1,6 @@
 package edge
 
-import "weir/internal/directory"
+import "weir/internal/protocol/directory"
 
 // AnnouncedSettings returns what the origins of the default route say of the service's settings, in their order. Those of
 // other routes may be another party's. It is for cmd/weir, and may change in any release.

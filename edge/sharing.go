@@ -1,6 +1,6 @@
 package edge
 
-import "weir/internal/web"
+import "weir/internal/transport/web"
 
 // restrictCaching decides whether shared caches in front of the edge may store a response. They may only if the edge
 // would have admitted any other request for the URL too. A token or a link in the URL is not enough, since it can expire,

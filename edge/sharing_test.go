@@ -10,10 +10,10 @@ import (
 	"weir/cache"
 	"weir/edge/audience"
 	"weir/edge/visits"
-	"weir/internal/spool"
-	"weir/internal/subscriber"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // isShared reports whether a shared cache may store a response, whatever fields its request had.

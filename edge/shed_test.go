@@ -9,8 +9,8 @@ import (
 	"weir/bench/tier"
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // pressed makes five edges, of which e1 owns all keys and e2 is the second owner, before an origin that

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A cutShield is a zone of two edges, of which the second owns all keys, and a shield of two edges that

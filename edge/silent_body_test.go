@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A pausingBody comes from the network in ten pieces, with a pause before each but the first.

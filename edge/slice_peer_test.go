@@ -13,8 +13,8 @@ import (
 
 	"weir/bench/tier"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // byHash spreads keys over n edges.

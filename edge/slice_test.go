@@ -12,8 +12,8 @@ import (
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A film is an origin with one large object, which counts what it sends.

@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/spool"
-	"weir/internal/upstream"
-	"weir/internal/web"
-	"weir/internal/wire"
-	"weir/internal/wire/wiretest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
+	"weir/internal/transport/wire/wiretest"
 )
 
 // A rawOrigin is a server that notes what arrives on its connections.

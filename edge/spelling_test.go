@@ -9,7 +9,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/peers"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // spelt is a viewer's request for a path as it stands in the request line.

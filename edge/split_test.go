@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // Two edges, or three in a circle, each consider another one to be the owner and the former owner, as

@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // encoderStall is how the body of a 503 begins if the origin gave up waiting because the encoder sent no

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/token"
 )
 

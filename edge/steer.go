@@ -19,8 +19,8 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/personal"
 	"weir/edge/steering"
-	"weir/internal/dash"
-	"weir/internal/web"
+	"weir/internal/format/dash"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

@@ -13,9 +13,9 @@ import (
 	"weir/edge/internal/live"
 	"weir/edge/internal/overload"
 	"weir/edge/steering"
-	"weir/internal/limit"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 )
 
 const ladder = "#EXTM3U\n#EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"a\",NAME=\"en\",URI=\"en/index.m3u8\"\n" +

@@ -7,10 +7,10 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/disk/disktest"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // restarts returns a function that starts an edge before origin, each time with the same disk cache.

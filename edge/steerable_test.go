@@ -9,7 +9,7 @@ import (
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 func gzipped(text string) string {

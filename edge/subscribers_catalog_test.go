@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"weir/edge/internal/live"
-	"weir/internal/subscriber"
-	"weir/internal/web"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 )
 
 // Whatever the request's conditions are, a title outside the packages looks like one that does not exist.

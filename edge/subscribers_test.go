@@ -15,10 +15,10 @@ import (
 	"weir/edge/streams"
 	"weir/edge/subscribers"
 	"weir/edge/visits"
-	"weir/internal/lineup"
-	"weir/internal/subscriber"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

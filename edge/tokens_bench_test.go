@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
-	"weir/internal/wire"
+	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
 )
 
 type tokenCase struct {

@@ -8,7 +8,7 @@ import (
 
 	"weir/edge/internal/access"
 	"weir/edge/internal/playlistio"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/token"
 )
 

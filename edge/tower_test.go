@@ -12,8 +12,8 @@ import (
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

@@ -13,8 +13,8 @@ import (
 	"weir/bench/tier"
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A bigCluster is a cluster in which e1 owns all keys and e2 is the next owner. It records on the wire

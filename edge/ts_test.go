@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/progressive"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/progressive"
 	"weir/token"
 )
 

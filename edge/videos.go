@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"weir/edge/internal/holding"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // unknownSize is the bytes that an object counts for if its length is not known.

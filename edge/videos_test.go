@@ -12,9 +12,9 @@ import (
 
 	"weir/bench/tier"
 	"weir/cache"
-	"weir/internal/progressive"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 )
 
 // smallEdge returns an edge whose cache has room for 32 slices, and admits new viewers of videos up to 16. Its origin has

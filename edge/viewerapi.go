@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"weir/edge/internal/browse"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/web"
 )
 
 // browsingKind is how weir_edge_app_requests_total names the requests of package browse.

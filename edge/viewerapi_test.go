@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"weir/edge/internal/live"
-	"weir/internal/subscriber"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/web"
 )
 
 // The check that admits a viewer to media decides what their app lists, and no shared cache may keep that.

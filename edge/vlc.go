@@ -8,7 +8,7 @@ import (
 
 	"weir/cache"
 	model "weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // hideLengthFromVLC has a segment of MP4 under aes-128 sent to VLC without a Content-Length.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // VLC would lose the audio of a channel with aes-128 after its first segments.

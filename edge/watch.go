@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weir/edge/audience"
-	"weir/internal/loop"
-	"weir/internal/web"
+	"weir/internal/base/loop"
+	"weir/internal/transport/web"
 )
 
 // watchEvery is how often the right to a running response is checked.

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/upstream"
-	"weir/internal/web"
-	"weir/internal/wire"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
 )
 
 // A cutter is an origin on a socket that closes its connection in the middle

@@ -11,9 +11,9 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/output"
 	"weir/encoder/ladder"
-	"weir/internal/cmaf"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/format/cmaf"
+	"weir/internal/transport/web"
 )
 
 // The preferred input is back, but its frames take three seconds longer than those on air. Viewers get it all the

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/mpegts/damagetest"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/format/mpegts/damagetest"
 )
 
 // A source sends its video steadily, and its audio every ten seconds. Reopening it while the video waits would leave

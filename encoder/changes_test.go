@@ -15,9 +15,9 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/output"
 	"weir/encoder/ladder"
-	"weir/internal/cmaf"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/format/cmaf"
+	"weir/internal/transport/web"
 )
 
 // A piece is a segment as an origin gets it.

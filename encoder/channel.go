@@ -16,7 +16,7 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/output"
 	"weir/encoder/ladder"
-	"weir/internal/faultlog"
+	"weir/internal/base/faultlog"
 )
 
 // tick is how often a channel checks its inputs.

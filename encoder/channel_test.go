@@ -17,7 +17,7 @@ import (
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
 	"weir/encoder/ladder"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/playlist"
 )

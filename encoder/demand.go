@@ -10,9 +10,9 @@ import (
 
 	"weir/encoder/input"
 	"weir/encoder/ladder"
-	"weir/internal/backoff"
-	"weir/internal/loop"
-	"weir/internal/presence"
+	"weir/internal/base/backoff"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/presence"
 )
 
 // An Origin serves the viewers of on-demand channels.

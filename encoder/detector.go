@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weir/encoder/ffmpeg"
-	"weir/internal/backoff"
-	"weir/internal/cmaf"
+	"weir/internal/base/backoff"
+	"weir/internal/format/cmaf"
 )
 
 // Faults holds how long an input may be black, frozen or silent before the channel fails over. 0: no limit.

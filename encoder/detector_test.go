@@ -11,8 +11,8 @@ import (
 	"weir/bench/tier"
 	"weir/encoder/ffmpeg"
 	"weir/encoder/internal/fragment"
-	"weir/internal/cmaf"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/format/cmaf"
 )
 
 // A source goes on sending, but frozen video or silence. The next input takes over, also in a copied channel whose

@@ -45,7 +45,7 @@ import (
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
 	"weir/encoder/internal/output"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Options configures an Encoder.

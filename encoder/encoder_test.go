@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/encoder/ffmpeg"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A channel without configured inputs was created for its publisher. A reload applies to it as to any other.

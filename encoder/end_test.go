@@ -6,8 +6,8 @@ import (
 
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/output"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // The last frames of a film are still being encoded when the next input could start. Viewers see them first, unless the

@@ -6,7 +6,7 @@ import (
 
 	"weir/encoder/input"
 	"weir/encoder/internal/output"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Which input is on air, for all that may be said of three inputs and a slate.

@@ -17,9 +17,9 @@ import (
 	"weir/encoder/internal/hlsinput"
 	"weir/encoder/internal/splice"
 	"weir/encoder/ladder"
-	"weir/internal/backoff"
-	"weir/internal/faultlog"
-	"weir/internal/mpegts"
+	"weir/internal/base/backoff"
+	"weir/internal/base/faultlog"
+	"weir/internal/format/mpegts"
 )
 
 // The backoff before an input is reopened or a run restarted. It doubles with each failure, and resets after a stable

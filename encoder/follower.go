@@ -9,7 +9,7 @@ import (
 
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/splice"
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 // maxBehind is how many bytes may wait for a follower: seconds of a contribution feed.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // A multicast source drops out for some seconds. Viewers keep its own video as the top rendition, until its GOPs really

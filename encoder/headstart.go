@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 	"weir/internal/media/tap"
 )
 

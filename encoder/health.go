@@ -1,6 +1,6 @@
 package encoder
 
-import "weir/internal/mpegts"
+import "weir/internal/format/mpegts"
 
 // Measured reports whether weir has read a transport stream of the input. It reads none of a file, a slate or a test
 // pattern.

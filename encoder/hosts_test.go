@@ -8,7 +8,7 @@ import (
 
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 func limited(n int) *hosts { return &hosts{limit: func(string) int { return n }} }

@@ -7,7 +7,7 @@ import (
 
 	"weir/encoder/internal/fragment"
 	"weir/encoder/ladder"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // plan returns the encoding plan for a source, or why this ladder or this FFmpeg cannot publish it.

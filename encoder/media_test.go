@@ -14,7 +14,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/encoder/ffmpeg"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/playlist"
 )
 

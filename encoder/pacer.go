@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 // A pace says when the chunks of a source are passed on.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // A live HLS source arrives a segment at a time. Also after days, and with a clock that is off, its chunks are passed on

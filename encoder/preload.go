@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weir/encoder/input"
-	"weir/internal/backoff"
-	"weir/internal/presence"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/presence"
 )
 
 // keepPreloaded is how long a preloaded input waits for its channel.

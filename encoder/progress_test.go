@@ -11,8 +11,8 @@ import (
 
 	"weir/encoder/input"
 	"weir/encoder/internal/fragment"
-	"weir/internal/cmaf"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/format/cmaf"
 )
 
 // On a machine that is too small, an operator reads why viewers are later every minute.

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/mpegts"
-	"weir/internal/scte35/scte35test"
-	"weir/internal/web"
+	"weir/internal/format/mpegts"
+	"weir/internal/format/scte35/scte35test"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

@@ -14,8 +14,8 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/hlsinput"
 	"weir/encoder/internal/transmux"
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 )
 
 // An ffmpegReading is the FFmpeg of a reading. It writes a live source as a transport stream, which weir then reads like

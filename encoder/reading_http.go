@@ -12,7 +12,7 @@ import (
 
 	"weir/encoder/input"
 	"weir/encoder/internal/hlsinput"
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 )
 
 // sniffLength is how much of a response tells what it is.

@@ -11,7 +11,7 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/splice"
 	"weir/encoder/internal/transmux"
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 )
 
 // A receiver takes a transport stream from the network. One goroutine at a time calls it.

@@ -8,7 +8,7 @@ import (
 
 	"weir/encoder/internal/output"
 	"weir/encoder/internal/subtitle"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // renditions returns the plan's video and audio, each with the track that FFmpeg writes it as.

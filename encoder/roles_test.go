@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // A description that pauses is no reason for a failover.

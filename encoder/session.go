@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 )
 
 // A session is one connection of a publisher to a channel.

@@ -12,10 +12,10 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/output"
 	"weir/encoder/ladder"
-	"weir/internal/backoff"
-	"weir/internal/cmaf"
+	"weir/internal/base/backoff"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
-	"weir/internal/seam"
+	"weir/internal/protocol/seam"
 )
 
 // fitSlates has the channel's slates rendered anew when what viewers play has changed, so that a failover keeps its format.

@@ -19,11 +19,11 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/output"
 	"weir/encoder/ladder"
-	"weir/internal/cmaf"
+	"weir/internal/base/synctest"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
-	"weir/internal/seam"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/protocol/seam"
+	"weir/internal/transport/web"
 )
 
 // newestInit returns the init segment of a rendition's newest segment.

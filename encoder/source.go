@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/encoder/ladder"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 // A source is an input as its channel sees it: the feed, and the backoff for failed runs. channel.mu guards its fields.

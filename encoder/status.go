@@ -5,7 +5,7 @@ import (
 
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 )
 
 // A State is what a channel does.

@@ -14,7 +14,7 @@ import (
 	"weir/encoder/internal/hlsinput"
 	"weir/encoder/internal/subtitle"
 	"weir/encoder/internal/teletext"
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 )
 
 // A text is subtitles in one language.

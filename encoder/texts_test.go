@@ -17,8 +17,8 @@ import (
 
 	"weir/bench/tier"
 	"weir/encoder/internal/teletext/teletexttest"
-	"weir/internal/mpegts"
-	"weir/internal/seam"
+	"weir/internal/format/mpegts"
+	"weir/internal/protocol/seam"
 	"weir/playlist"
 )
 

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/mpegts"
-	"weir/internal/scte35/scte35test"
+	"weir/internal/format/mpegts"
+	"weir/internal/format/scte35/scte35test"
 	"weir/playlist"
 )
 

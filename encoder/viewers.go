@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/presence"
+	"weir/internal/protocol/presence"
 )
 
 const (

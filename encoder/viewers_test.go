@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/presence"
+	"weir/internal/protocol/presence"
 )
 
 // In each case, an edge's last viewer has just closed their stream.

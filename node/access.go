@@ -16,9 +16,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/api"
-	"weir/internal/loop"
-	"weir/internal/records"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/health"

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"weir/edge/cluster"
-	"weir/internal/api"
-	"weir/internal/contentkey"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/contentkey"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/listen"
 	"weir/node/pass"

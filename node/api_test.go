@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 const adminToken = "0123456789abcdef"

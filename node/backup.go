@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/disk"
+	"weir/internal/storage/disk"
 )
 
 // holdPatience is how long a backup may keep videos from being erased before operators are warned.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/disk"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk"
 )
 
 func TestABackupThatKeepsFilmsFromBeingErasedForLongGetsAWarning(t *testing.T) {

@@ -3,8 +3,8 @@ package node
 import (
 	"weir/cache"
 	"weir/edge"
-	"weir/internal/limit"
-	"weir/internal/wire"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/wire"
 	"weir/node/config"
 	"weir/node/machine"
 )

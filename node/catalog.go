@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/channels"
 	"weir/node/config"

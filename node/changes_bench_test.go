@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weir/bench/fixture/pgserver"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // An operator with a partner's long list adds, changes and removes a channel as quickly as one with a short list. A pass

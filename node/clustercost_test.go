@@ -26,8 +26,8 @@ import (
 	"weir/edge/steering"
 	"weir/edge/streamlimit"
 	"weir/edge/streams"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 	"weir/internal/media"
-	"weir/internal/records"
+	"weir/internal/storage/records"
 	"weir/node/config"
 	"weir/node/secrets"
 	"weir/origin/drm"

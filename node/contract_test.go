@@ -19,7 +19,7 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A contract holds all that passes the admin listeners of a test against the OpenAPI document. [startOrigin] and

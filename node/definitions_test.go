@@ -21,8 +21,8 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/loop"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/playlist"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/dash"
+	"weir/internal/format/dash"
 )
 
 // A DASH player requests no playlist, and a returning one must not get the MPD of an earlier viewing from the edge.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/progressive"
+	"weir/internal/protocol/progressive"
 	"weir/node/config"
 	"weir/token"
 )

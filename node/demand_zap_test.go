@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/mpegts"
-	"weir/internal/presence"
+	"weir/internal/format/mpegts"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/presence"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/directory"
+	"weir/internal/protocol/directory"
 	"weir/node/config"
 	"weir/node/reports"
 )

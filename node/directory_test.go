@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/directory"
+	"weir/internal/protocol/directory"
 	"weir/node/config"
 	"weir/origin"
 )

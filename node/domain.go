@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"weir/edge/acme"
-	"weir/internal/api"
-	"weir/internal/loop"
-	"weir/internal/wire"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/wire"
 	"weir/node/config"
 )
 

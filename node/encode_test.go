@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/node/config"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"weir/internal/media"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/encryption"

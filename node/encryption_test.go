@@ -15,7 +15,7 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // schemeAt returns how the origin has encrypted a title's playlist, or "none", or the status of its refusal.

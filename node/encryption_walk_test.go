@@ -21,10 +21,10 @@ import (
 	"weir/bench"
 	"weir/bench/fixture/s3server"
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/dash"
+	"weir/internal/format/dash"
 	"weir/internal/media"
-	"weir/internal/progressive"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/progressive"
 	"weir/node/config"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 	"weir/node/config"
 	"weir/origin/film"
 	"weir/origin/fleet"

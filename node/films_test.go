@@ -15,7 +15,7 @@ import (
 
 	"weir/bench/fixture/s3server"
 	"weir/bench/tier"
-	"weir/internal/blob"
+	"weir/internal/storage/blob"
 	"weir/node/config"
 	"weir/origin/film"
 )

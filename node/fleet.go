@@ -10,8 +10,8 @@ import (
 	"os"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/records/postgres"
+	"weir/internal/base/backoff"
+	"weir/internal/storage/records/postgres"
 	"weir/node/admin"
 	"weir/node/channels"
 	"weir/node/config"

@@ -3,7 +3,7 @@ package node
 import (
 	"weir/edge"
 	"weir/edge/subscribers"
-	titles "weir/internal/lineup"
+	titles "weir/internal/protocol/lineup"
 	"weir/node/config"
 )
 

@@ -6,9 +6,9 @@ import (
 	"crypto/rand"
 	"os"
 
-	"weir/internal/api"
-	"weir/internal/profile"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/profile"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/encryption"

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weir/bench/fixture/testport"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 )
 

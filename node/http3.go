@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"weir/internal/wire"
-	"weir/internal/wire/h3"
+	"weir/internal/transport/wire"
+	"weir/internal/transport/wire/h3"
 	"weir/node/config"
 	"weir/node/listen"
 )

@@ -3,7 +3,7 @@ package node
 import (
 	"path/filepath"
 
-	"weir/internal/lineup"
+	"weir/internal/protocol/lineup"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/origin/catalog"

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/lineup"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/lineup"
 )
 
 func logoFile() string {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"weir/internal/blob"
+	"weir/internal/storage/blob"
 	"weir/origin/film"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/directory"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/directory"
 	"weir/node/config"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weir/bench/fixture/videos"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/catalog"
 )
 

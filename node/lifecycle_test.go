@@ -13,7 +13,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/edge/purge"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/node/config"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 )
 
 // client asks a node over sockets.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/membership"

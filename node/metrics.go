@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 type metrics struct {

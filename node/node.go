@@ -26,9 +26,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/members"
-	"weir/internal/handover"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/handover"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/health"

@@ -13,7 +13,7 @@ import (
 	"weir/bench/fixture/keyserver"
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 func wantOffAir(t *testing.T, err error, cause string) {

@@ -20,8 +20,8 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/node/config"
 	"weir/node/membership"
 	"weir/node/statedir"

@@ -13,11 +13,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge"
-	"weir/internal/blob/s3"
-	"weir/internal/handover"
-	"weir/internal/spool"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/storage/blob/s3"
+	"weir/internal/transport/handover"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/origin"
 )

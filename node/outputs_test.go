@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // One origin of a pair pushes a scheduled channel, and the other one when that has stopped.

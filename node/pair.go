@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/listen"

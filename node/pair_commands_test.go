@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // An origin starts while its peer is slow to send its records. It must not encode a channel that was removed meanwhile,

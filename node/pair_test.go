@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
 )

@@ -1,7 +1,7 @@
 package node
 
 import (
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/origin/fleet"
 )

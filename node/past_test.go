@@ -7,7 +7,7 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/lineup"
+	"weir/internal/protocol/lineup"
 )
 
 func TestEachOriginSaysWhereARecordingBegins(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"weir/edge/members"
 	"weir/edge/purge"
 	"weir/edge/streamlimit"
-	"weir/internal/profile"
-	"weir/internal/web"
+	"weir/internal/protocol/profile"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/secrets"
 )

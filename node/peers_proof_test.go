@@ -14,7 +14,7 @@ import (
 	"weir/edge/keys"
 	"weir/edge/members"
 	"weir/edge/streamlimit"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
 )

@@ -3,7 +3,7 @@ package node
 import (
 	"fmt"
 
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/viewerapi"
 	"weir/node/config"
 	"weir/node/player"
 	"weir/ui"

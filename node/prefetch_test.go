@@ -17,7 +17,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A channel of whole segments comes through an origin and three edges, all over sockets.

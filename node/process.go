@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/internal/loop"
-	"weir/internal/spool"
+	"weir/internal/base/loop"
+	"weir/internal/transport/spool"
 	"weir/node/config"
 	"weir/node/machine"
 )

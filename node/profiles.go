@@ -5,8 +5,8 @@ import (
 
 	"weir/edge"
 	edgeprofiles "weir/edge/profiles"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/origin/profiles"
 )

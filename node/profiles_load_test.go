@@ -14,8 +14,8 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/subscriber"
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/protocol/viewerapi"
 )
 
 // Viewers report 3,500 positions a second through an edge. Meanwhile an encoder pushes a channel, and an operator adds

@@ -14,10 +14,10 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/records"
-	"weir/internal/records/postgres"
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/storage/records"
+	"weir/internal/storage/records/postgres"
 	"weir/node/config"
 )
 

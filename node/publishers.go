@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/encoder/publish"
-	"weir/internal/records"
+	"weir/internal/storage/records"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/publishers"

@@ -13,7 +13,7 @@ import (
 	"weir/bench/fixture/pgserver"
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/origin"
 )

@@ -14,7 +14,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/edge/purge"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 )
 

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"weir/encoder/added"
-	"weir/internal/blob"
-	"weir/internal/disk"
-	"weir/internal/records"
-	"weir/internal/records/postgres"
-	"weir/internal/web"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
+	"weir/internal/storage/records/postgres"
+	"weir/internal/transport/web"
 	"weir/node/config"
 )
 

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 
 	"weir/node/config"
 )

@@ -7,8 +7,8 @@ import (
 
 	"weir/edge"
 	"weir/edge/cluster"
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/reports"

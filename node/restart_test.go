@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/edge/keys"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/token"
 )

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // startWithStore starts an origin of a pair that can keep rights. more is a further line of its config.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/playlist"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"weir/edge/cluster"
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/secrets"

@@ -11,7 +11,7 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/origin/policy"
 )

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/handover"
-	"weir/internal/loop"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/handover"
 	"weir/node/admin"
 	"weir/node/config"
 )

@@ -7,8 +7,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/blob"
-	"weir/internal/blob/s3"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/blob/s3"
 	"weir/node/config"
 	"weir/origin/backup"
 	"weir/origin/jobs"

@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/records"
-	"weir/internal/records/postgres"
-	"weir/internal/web"
+	"weir/internal/storage/records"
+	"weir/internal/storage/records/postgres"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/listen"

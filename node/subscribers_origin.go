@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"weir/internal/api"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/origin/subscribers"

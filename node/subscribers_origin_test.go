@@ -9,8 +9,8 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/subscriber"
 )
 
 const originsSecret = "the-origins-secret-of-subscribers"

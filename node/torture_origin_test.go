@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A thing is what a tortured origin has under one path, in versions. What it

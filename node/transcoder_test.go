@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 )
 

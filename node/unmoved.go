@@ -9,8 +9,8 @@ import (
 	"os"
 
 	"weir/encoder/added"
-	"weir/internal/records"
-	"weir/internal/records/postgres"
+	"weir/internal/storage/records"
+	"weir/internal/storage/records/postgres"
 	"weir/node/config"
 )
 

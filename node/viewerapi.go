@@ -2,7 +2,7 @@ package node
 
 import (
 	"weir/edge"
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/viewerapi"
 	"weir/node/config"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"weir/edge/acme"
 	"weir/edge/cluster"
-	"weir/internal/redact"
-	"weir/internal/wire"
+	"weir/internal/base/redact"
+	"weir/internal/transport/wire"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/listen"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 func TestAnOriginWarnsOfGroupsWithoutACatalogue(t *testing.T) {

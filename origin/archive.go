@@ -3,7 +3,7 @@ package origin
 import (
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/storage/archive"
 )

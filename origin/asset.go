@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 	"weir/internal/media"
-	"weir/internal/seglog"
+	"weir/internal/storage/seglog"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/assets"

@@ -7,8 +7,8 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // While a disk stalls, what waits for it in all channels together leaves live its memory: no

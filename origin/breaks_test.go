@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/scte35/scte35test"
+	"weir/internal/format/scte35/scte35test"
 	"weir/playlist"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/input/ingest"
 	"weir/origin/internal/input/sequence"

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/mpegts"
-	"weir/internal/spool"
+	"weir/internal/format/mpegts"
+	"weir/internal/transport/spool"
 	"weir/origin/internal/input/pushed"
 )
 

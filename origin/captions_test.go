@@ -10,7 +10,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 	"weir/origin/internal/input/pushed"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/playlist"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/daterange"
 	"weir/playlist"
 )

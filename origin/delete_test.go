@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // readBack returns what the encoder gets when it asks for a file of channel c, "404" where

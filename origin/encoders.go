@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/ingest"
 	"weir/origin/internal/input/preamble"
 	"weir/origin/internal/input/sequence"

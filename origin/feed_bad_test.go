@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/input/pushed"
 	"weir/origin/internal/input/sequence"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // From its second segment on a rendition that is pushed in chunks is published while its uploads

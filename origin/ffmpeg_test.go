@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/wire"
+	"weir/internal/transport/wire"
 	"weir/playlist"
 )
 

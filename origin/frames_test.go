@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 	"weir/origin/internal/output/frames"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/playlist"
 )
 

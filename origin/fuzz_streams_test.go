@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // FuzzStreams: whatever sources of one stream do, what is published is in the order of the media's

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/sequence"
 )
 

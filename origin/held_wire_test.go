@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/wire"
+	"weir/internal/transport/wire"
 	"weir/origin/internal/channel/live"
 )
 

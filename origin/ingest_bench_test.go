@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/upstream"
-	"weir/internal/wire"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/wire"
 )
 
 // BenchmarkIngestOverSockets is what a byte of media costs from an encoder's socket to where viewers

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // The rows of ingest that every receiver of pushed HLS has to pass, by number: IN-01 to IN-08

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/sequence"
 	"weir/origin/internal/input/uploads"
 )

@@ -7,7 +7,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/disk/disktest"
+	"weir/internal/storage/disk/disktest"
 	"weir/origin/internal/storage/recording"
 	"weir/playlist"
 )

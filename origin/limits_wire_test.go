@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/wire"
+	"weir/internal/transport/wire"
 )
 
 // Over a real connection: an upload that is slowed down is not taken for one that stalled, and

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/admission"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/input/ingest"

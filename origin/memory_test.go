@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/web"
 )
 
 const eveningSegment = 64 << 10

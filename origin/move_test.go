@@ -12,9 +12,9 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/directory"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/directory"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/packager"
 	"weir/playlist"
 )

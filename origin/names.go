@@ -1,7 +1,7 @@
 package origin
 
 import (
-	"weir/internal/blob"
+	"weir/internal/storage/blob"
 	"weir/origin/internal/channel/daterange"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/packager"

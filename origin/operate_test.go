@@ -11,8 +11,8 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/packager"
 )
 

@@ -25,12 +25,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/faultlog"
-	"weir/internal/loop"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
 	"weir/internal/media/tap"
-	"weir/internal/records"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/storage/records"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin/encrypt"
 	"weir/origin/internal/channel/admission"
 	"weir/origin/internal/channel/live"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/archive"
 )

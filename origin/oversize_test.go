@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/uploads"
 )
 

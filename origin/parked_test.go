@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/web"
+	"weir/internal/format/cmaf"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/input/ingest"

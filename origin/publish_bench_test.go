@@ -9,8 +9,8 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/disk/disktest"
-	"weir/internal/web"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

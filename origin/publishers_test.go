@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
-	"weir/internal/wire"
+	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
 )
 
 // Each upload costs one look-up of its key, also where the wire asks before the body: it was

@@ -6,7 +6,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Viewers of the past who are slow, or mean it, cannot take live its memory, and keep no other viewer out.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io"
 
-	"weir/internal/seglog"
+	"weir/internal/storage/seglog"
 )
 
 // A channelLog reads a channel's media from disk. A restart with new settings closes the log under its readers: viewers,

@@ -10,10 +10,10 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/blob"
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // Whoever pushes to ever new names, which are all refused, costs the log a line at once and one a minute:

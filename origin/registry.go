@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/seglog"
-	"weir/internal/web"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/input/ingest"

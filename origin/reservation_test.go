@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk/disktest"
 	"weir/origin/internal/channel/packager"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/recording"

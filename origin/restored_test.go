@@ -11,7 +11,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // An origin that is stopped and started again shows the same pictures under the same numbers,

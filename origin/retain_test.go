@@ -7,8 +7,8 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk/disktest"
 	"weir/origin/internal/storage/recording"
 )
 

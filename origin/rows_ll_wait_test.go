@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/packager"
 	"weir/playlist"

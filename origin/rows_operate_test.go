@@ -9,7 +9,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/ingest"
 	"weir/playlist"

@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"weir/internal/wire"
+	"weir/internal/transport/wire"
 	"weir/playlist"
 )
 

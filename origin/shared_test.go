@@ -4,7 +4,7 @@ import (
 	"io"
 	"testing"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // sharedUpload is a body as the encoder of the same process sends it.

@@ -9,7 +9,7 @@ import (
 	"testing/iotest"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // Bodies of a few bytes, which are too short for a box, are refused or stored, and panic nowhere.

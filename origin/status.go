@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/internal/channel/daterange"
 	"weir/origin/internal/input/advice"
 	"weir/origin/internal/input/ingest"

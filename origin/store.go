@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/sequence"
 	"weir/origin/internal/storage/assets"

@@ -11,9 +11,9 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/daterange"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/channel/timeline"

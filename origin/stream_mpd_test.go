@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/playlist"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // A caster is an encoder that pushes a stream: chunks of bench.Unit, and no playlists.

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/directory"
 	"weir/internal/media/tap"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/directory"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // follows lets the target duration change, as it has to where an encoder's segments turn out

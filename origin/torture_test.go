@@ -14,7 +14,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/disk/disktest"
+	"weir/internal/storage/disk/disktest"
 	"weir/playlist"
 )
 

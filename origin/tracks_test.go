@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/internal/input/pushed"
 	"weir/playlist"
 )

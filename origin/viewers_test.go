@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/ingest"
 	"weir/playlist"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // What the wire says of an upload that is cut, stalled or too large names no object. What

@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"weir/internal/scte35"
+	"weir/internal/format/scte35"
 	"weir/playlist/internal/syntax"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
 )
 
 // An Alg is a signature algorithm, by its name in RFC 7518 and RFC 8037.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
 )
 
 // MaxKeySet is the largest key set read, in bytes.

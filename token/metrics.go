@@ -3,7 +3,7 @@ package token
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 // metrics has its counters resolved.

@@ -14,7 +14,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
 )
 
 // minSecret is the smallest length of an HS256 secret, in bytes: "A key of the same size as the

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"weir/internal/disk/disktest"
+	"weir/internal/storage/disk/disktest"
 )
 
 // The process may die at any byte that it writes, and the power with it: what is

@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"weir/internal/disk/disktest"
+	"weir/internal/storage/disk/disktest"
 )
 
 // A full disk costs what is oldest, then what could have been kept; it is

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/disk"
-	"weir/internal/spool"
+	"weir/internal/storage/disk"
+	"weir/internal/transport/spool"
 )
 
 // A file is one file of the ring.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk/disktest"
 )
 
 // written returns the bytes of a file with three things, a new head and a

@@ -3,7 +3,7 @@ package shelf
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 // A put is what became of an object that was offered.

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/bench/tier"
-	"weir/internal/disk"
+	"weir/internal/storage/disk"
 )
 
 // synthetic makes a directory that looks like one with n objects of a size, whose

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/redact"
+	"weir/internal/base/backoff"
+	"weir/internal/base/redact"
 )
 
 // maxReads bounds the concurrent reads, maxCandidates the heads that are read for one request.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"weir/internal/disk"
+	"weir/internal/storage/disk"
 )
 
 // format is the content of the file that names the form of the directory. A directory of another

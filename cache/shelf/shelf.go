@@ -18,8 +18,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/disk"
-	"weir/internal/faultlog"
+	"weir/internal/base/faultlog"
+	"weir/internal/storage/disk"
 )
 
 // Options configures a [Shelf]. The zero value of a field is its default.

@@ -14,9 +14,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/bench/tier"
-	"weir/internal/disk"
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/disk/disktest"
 )
 
 // thing is what tests put.

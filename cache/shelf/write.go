@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 // writing is the item that is being written.

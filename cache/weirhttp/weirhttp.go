@@ -9,9 +9,9 @@ import (
 	"context"
 	"io"
 
-	"weir/internal/upstream"
-	"weir/internal/web"
-	"weir/internal/wire"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
 )
 
 type (

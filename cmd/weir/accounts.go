@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/term"
 
-	"weir/internal/api"
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
+	"weir/internal/protocol/api"
 )
 
 type operatorsCmd struct {

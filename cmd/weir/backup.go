@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/records"
-	"weir/internal/records/postgres"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
+	"weir/internal/storage/records/postgres"
 	"weir/node/config"
 	"weir/origin/backup"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/disk"
+	"weir/internal/storage/disk"
 	"weir/node"
 	"weir/node/config"
 )

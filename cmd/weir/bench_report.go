@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"weir/bench/load/swarm"
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
 )
 
 // resultFlags say how the result of simulated viewers is written.

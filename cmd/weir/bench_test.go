@@ -15,7 +15,7 @@ import (
 	"weir/bench"
 	"weir/bench/load/crowd"
 	"weir/bench/tier"
-	"weir/internal/upstream"
+	"weir/internal/transport/upstream"
 )
 
 // asWeir in the environment has this test program be weir itself, for commands that start it again.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weir/bench/load/swarm"
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
 	"weir/token"
 )
 

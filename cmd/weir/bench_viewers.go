@@ -17,9 +17,9 @@ import (
 
 	"weir/bench"
 	"weir/bench/load/swarm"
-	"weir/internal/backoff"
-	"weir/internal/redact"
-	"weir/internal/textfile"
+	"weir/internal/base/backoff"
+	"weir/internal/base/redact"
+	"weir/internal/format/textfile"
 )
 
 type benchViewersCmd struct {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/duration"
+	"weir/internal/format/duration"
+	"weir/internal/protocol/api"
 )
 
 type catalogCmd struct {

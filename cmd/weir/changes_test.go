@@ -6,7 +6,7 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // Every origin of a fleet lists each change once, also those of an origin that is gone.

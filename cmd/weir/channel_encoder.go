@@ -13,7 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 type channelAddCmd struct {

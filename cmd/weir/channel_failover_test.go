@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // answering starts an admin listener that answers every request with v, and returns its URL and the last request.

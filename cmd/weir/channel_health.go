@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // addHealth adds lines to t about what weir has measured of an input: one while all is well.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/lineup"
+	"weir/internal/protocol/lineup"
 	"weir/node/config"
 )
 

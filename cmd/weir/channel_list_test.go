@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // Of fifty channels an operator sees at a glance which are off air and why, and which are on their slates.

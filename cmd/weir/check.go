@@ -14,7 +14,7 @@ import (
 	"weir/encoder"
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/subscriber"
 	"weir/node"
 	"weir/node/channels"
 	"weir/node/config"

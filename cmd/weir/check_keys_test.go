@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 func TestCheckNamesWhatIsWrongWithContentKeys(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node"
 	"weir/node/config"
 )

@@ -6,7 +6,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"weir/internal/duration"
+	"weir/internal/format/duration"
 )
 
 // durationsWithDays makes every flag that is a duration take days too.

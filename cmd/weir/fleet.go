@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 type fleetCmd struct {

@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 type fleetMoveCmd struct {

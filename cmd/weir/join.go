@@ -11,8 +11,8 @@ import (
 	"strings"
 	"syscall"
 
-	"weir/internal/api"
-	"weir/internal/records/postgres"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records/postgres"
 	"weir/node"
 	"weir/node/config"
 	"weir/node/membership"

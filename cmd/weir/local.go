@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/node/machine"
 	"weir/node/pass"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 type loginCmd struct {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/mattn/go-isatty"
 
-	"weir/internal/api"
-	"weir/internal/duration"
+	"weir/internal/format/duration"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 )
 

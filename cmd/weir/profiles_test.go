@@ -11,8 +11,8 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/records"
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/storage/records"
 	"weir/node/config"
 )
 

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 type rightsCmd struct {

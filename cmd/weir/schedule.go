@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/duration"
+	"weir/internal/format/duration"
+	"weir/internal/protocol/api"
 )
 
 type scheduleCmd struct {

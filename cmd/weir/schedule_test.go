@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // An operator who has mistyped a video's name learns why the channel does not air it.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node"
 	"weir/node/config"
 	"weir/node/secrets"

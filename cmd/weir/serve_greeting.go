@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node"
 	"weir/node/config"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 type sessionCmd struct {

@@ -8,7 +8,7 @@ import (
 	"os/exec"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node"
 	"weir/node/config"
 	"weir/node/statedir"

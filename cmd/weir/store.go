@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 type storeCmd struct {

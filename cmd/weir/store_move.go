@@ -9,9 +9,9 @@ import (
 	"io/fs"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/loop"
-	"weir/internal/records/postgres"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records/postgres"
 	"weir/node"
 	"weir/node/admin"
 	"weir/node/config"

@@ -10,7 +10,7 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 const newsFolder = "/live/news/240p/"

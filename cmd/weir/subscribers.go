@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/duration"
-	"weir/internal/textfile"
+	"weir/internal/format/duration"
+	"weir/internal/format/textfile"
+	"weir/internal/protocol/api"
 	"weir/origin/subscribers"
 )
 

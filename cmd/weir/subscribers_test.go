@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/records"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
 )
 
 // An operator compares the secret on two machines without seeing it, and learns that a backup lacks it.

@@ -11,8 +11,8 @@ import (
 
 	"weir/edge"
 	"weir/edge/keys"
-	"weir/internal/textfile"
-	"weir/internal/web"
+	"weir/internal/format/textfile"
+	"weir/internal/transport/web"
 	"weir/node"
 	"weir/node/config"
 	"weir/token"

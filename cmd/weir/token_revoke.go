@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 type revokeCmd struct {

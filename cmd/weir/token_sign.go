@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weir/edge"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/token"
 )

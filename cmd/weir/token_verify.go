@@ -11,7 +11,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"weir/internal/duration"
+	"weir/internal/format/duration"
 	"weir/token"
 )
 

@@ -18,8 +18,8 @@ import (
 
 	"github.com/mattn/go-isatty"
 
-	"weir/internal/api"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
 )
 
 // watchInterval is how often edges count their viewers.

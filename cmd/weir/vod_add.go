@@ -15,7 +15,7 @@ import (
 
 	"github.com/mattn/go-isatty"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/jobs"
 )
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/origin/jobs"
 )

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/api"
-	"weir/internal/language"
-	"weir/internal/timedtext"
+	"weir/internal/format/language"
+	"weir/internal/format/timedtext"
+	"weir/internal/protocol/api"
 )
 
 type vodSubtitlesCmd struct {

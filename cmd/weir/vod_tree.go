@@ -10,8 +10,8 @@ import (
 	"reflect"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
 	"weir/origin/jobs"
 )
 

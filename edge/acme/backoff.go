@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 // dailyAfter is the number of refusals, about three days' worth, after which a name is tried only daily.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // The types of challenge (RFC 8555 section 8.3, RFC 8737).

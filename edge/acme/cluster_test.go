@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weir/edge/cluster"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A neighbour is another edge, which has no tls.acme while it has no Manager.

@@ -32,8 +32,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/cluster"
-	"weir/internal/faultlog"
-	"weir/internal/loop"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
 )
 
 const (

@@ -25,8 +25,8 @@ import (
 
 	"weir/bench/fixture/testca"
 	"weir/edge/cluster"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 const (

@@ -3,7 +3,7 @@ package acme
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 // A state is what a name has.

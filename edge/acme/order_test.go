@@ -24,7 +24,7 @@ import (
 
 	"weir/bench/fixture/testca"
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A site is a node without a cluster and its CA, which reaches it on port 80.

@@ -14,7 +14,7 @@ import (
 
 	"weir/edge/cluster"
 	"weir/edge/cluster/ledger"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Path is where edges exchange certificates, on their peer listeners. They use POST, which an edge

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"weir/internal/disk"
+	"weir/internal/storage/disk"
 )
 
 // A store keeps a file for each name, and one for the account, that only their owner can read. Files are replaced

@@ -37,8 +37,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/internal/cmcd"
-	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

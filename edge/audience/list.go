@@ -8,7 +8,7 @@ import (
 	"unique"
 
 	"weir/edge/visits"
-	"weir/internal/limit"
+	"weir/internal/transport/limit"
 )
 
 // maxPlayer is how many bytes of a User-Agent are kept.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

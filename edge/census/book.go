@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 // Limits of a book, beyond which it drops its oldest day. They do not depend on the clock: one that is wrong by

@@ -28,8 +28,8 @@ import (
 
 	"weir/edge/audience"
 	"weir/edge/cluster"
-	"weir/internal/backoff"
-	"weir/internal/disk"
+	"weir/internal/base/backoff"
+	"weir/internal/storage/disk"
 )
 
 const (

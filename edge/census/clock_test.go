@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk/disktest"
 )
 
 // An edge runs with a clock that is a month or years off, and is then set right. The days before are still there, and

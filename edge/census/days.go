@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // maxResponseRows keeps a response about days below the 16 MiB that the client of an earlier release reads, with names of usual length.

@@ -20,10 +20,10 @@ import (
 	"weir/edge/audience"
 	"weir/edge/cluster"
 	"weir/edge/cluster/ledger"
-	"weir/internal/api"
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weir/edge/cluster"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 const (

@@ -3,7 +3,7 @@ package census
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 // diskFaults count how viewers.dir has failed.

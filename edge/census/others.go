@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/edge/cluster"
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 const (

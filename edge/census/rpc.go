@@ -13,7 +13,7 @@ import (
 	"weir/edge/audience"
 	"weir/edge/cluster"
 	"weir/edge/cluster/ledger"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Path is where edges exchange counts of viewers, on their peer listeners. They use POST: an edge of an earlier

@@ -16,8 +16,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/disk"
-	"weir/internal/faultlog"
+	"weir/internal/base/faultlog"
+	"weir/internal/storage/disk"
 )
 
 const (

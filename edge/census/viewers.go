@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/edge/audience"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // maxErrors is how many errors of players a response has.

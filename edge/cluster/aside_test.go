@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 func TestRequestsAsideLeaveTheBreakerAlone(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"testing"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // That this node had no connection free says nothing of the peer: to blame it

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // An edge whose clock is wrong is known, by name and by how much, long before

@@ -29,7 +29,7 @@ import (
 	"weir/edge/cluster/auth"
 	"weir/edge/cluster/internal/gossiplog"
 	"weir/edge/cluster/ledger"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 const (

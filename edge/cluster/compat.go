@@ -4,7 +4,7 @@ import (
 	"weir/edge/cluster/auth"
 	"weir/edge/cluster/ledger"
 	"weir/edge/cluster/memnet"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Deprecated: use [memnet.Network].

@@ -13,7 +13,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/edge/cluster/memnet"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 func cpuTime(t testing.TB) time.Duration {

@@ -7,7 +7,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/edge/cluster/auth"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // An operator drains an edge for an hour and takes it back: meanwhile it owns

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"weir/edge/cluster/internal/gossiplog"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // late is a Transport that accepted a stream just before it was shut down: as the one

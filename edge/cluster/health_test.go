@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // A dead peer costs viewers one failed request, then one each second, two

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 var secret = []byte("a secret of thirty-two bytes....")

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"weir/bench/tier"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 var (

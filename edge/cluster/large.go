@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"weir/edge/internal/fanout"
-	"weir/internal/backoff"
-	"weir/internal/unexported"
+	"weir/internal/base/backoff"
+	"weir/internal/base/unexported"
 )
 
 // This file bounds the work that would grow with the cluster: after a burst of changes, as when all

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A hundred edges start together while their packets are lost and late, as on machines that are out of

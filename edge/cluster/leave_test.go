@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // In a rolling update one edge hands its share on and leaves while a new one comes to its share, and their

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // An edge that has left is no member of its own view, and goes on serving until it stops. It must not crash meanwhile.

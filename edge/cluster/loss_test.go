@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"weir/bench/tier"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // flock starts n nodes that know two seeds and waits until they are whole.

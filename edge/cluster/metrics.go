@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/cluster/internal/gossiplog"
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 type metrics struct {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // An edge that has shown more of a playlist is asked by its name, and an owner that

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // A note reaches the members that steer, and no other: a version without notes would log it as an error.

@@ -15,8 +15,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/cluster/internal/nodename"
-	"weir/internal/hostaddr"
-	"weir/internal/web"
+	"weir/internal/transport/hostaddr"
+	"weir/internal/transport/web"
 )
 
 // Transport carries gossip: sockets by default, a [memnet.Network] in tests and simulations.

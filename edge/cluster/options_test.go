@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A mistake in the configuration is named before anything listens; above all

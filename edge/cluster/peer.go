@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/transport/web"
 )
 
 // A Peer is another edge that requests can be sent to. It is an alias of a plain interface, so that

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"weir/bench/tier"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // A machine is a routing table: prefixes, and the address that packets to them leave from.

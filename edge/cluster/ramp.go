@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/loop"
+	"weir/internal/base/backoff"
+	"weir/internal/base/loop"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // lacking returns what each node sees each node lack of its weight.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/edge/cluster/ledger"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A Record is a message that all members apply, such as a purge. See [Cluster.Issue].

@@ -13,8 +13,8 @@ import (
 
 	"weir/bench/tier"
 	"weir/edge/cluster/ledger"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A reader is what a test's node was told.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weir/edge/cluster/internal/gossiplog"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 )

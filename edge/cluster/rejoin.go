@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // Two nodes that lost each other look for each other every five seconds, no

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // names is a DNS that changes: A records by name, and SRV records.

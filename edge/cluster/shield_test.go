@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // All zones ask the same edge of the shield for a key, the one that the shield's own

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"weir/edge/cluster/internal/nodename"
-	"weir/internal/disk"
+	"weir/internal/storage/disk"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // An edge that is started anew while none of its seeds lives finds the others

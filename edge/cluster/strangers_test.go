@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // Each zone has its own owners, weights set shares, and a node that says

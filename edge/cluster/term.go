@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 // A gossipRun is the time in which one memberlist runs. A memberlist cannot change the address that

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/edge/cluster/auth"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 
 	"github.com/hashicorp/memberlist"
 )

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weir/edge/cluster/memnet"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 
 	"github.com/prometheus/client_golang/prometheus"
 )

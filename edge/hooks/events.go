@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/edge/visits"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 const (

@@ -23,7 +23,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/visits"
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 const (

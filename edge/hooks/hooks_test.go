@@ -11,8 +11,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/edge/visits"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // The shop hangs for a minute. Those who start in its first second wait for it, and then one in five

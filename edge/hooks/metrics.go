@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/visits"
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 // hookMetrics count what the operator's services decided, and the events sent to them.

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // maxResponse is how many bytes of a refusal are read.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 // countriesInterval is how often the database is checked for changes: what downloads a new one does

@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/disk"
-	"weir/internal/loop"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/base/loop"
+	"weir/internal/storage/disk"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/token"
 )
 

@@ -3,7 +3,7 @@ package keys
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 // keySetMetrics count fetches of the keys that issuers publish.

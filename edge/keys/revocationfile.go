@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/disk"
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
+	"weir/internal/storage/disk"
 	"weir/token"
 )
 

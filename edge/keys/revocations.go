@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"weir/edge/cluster"
-	"weir/internal/backoff"
-	"weir/internal/disk"
-	"weir/internal/loop"
+	"weir/internal/base/backoff"
+	"weir/internal/base/loop"
+	"weir/internal/storage/disk"
 	"weir/token"
 )
 

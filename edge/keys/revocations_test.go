@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/disk"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk"
 	"weir/token"
 )
 

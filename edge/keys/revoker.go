@@ -19,9 +19,9 @@ import (
 
 	"weir/edge/cluster"
 	"weir/edge/internal/fanout"
-	"weir/internal/api"
-	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

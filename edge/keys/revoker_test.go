@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weir/edge/cluster"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // lateMember is a cluster whose only other edge appears at a time.

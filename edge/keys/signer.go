@@ -15,10 +15,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/api"
-	"weir/internal/faultlog"
-	"weir/internal/keyring"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/keyring"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

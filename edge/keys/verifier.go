@@ -22,7 +22,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 	"weir/token"
 )
 

@@ -10,7 +10,7 @@ import (
 	"weir/edge/audience"
 	"weir/edge/cluster"
 	"weir/edge/steering"
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 // QualitySteering exchanges with the other edges how many viewers of which network stall, and keeps the

@@ -21,7 +21,7 @@ import (
 
 	"weir/edge"
 	"weir/edge/cluster"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // drainTimeout limits how long SetDrained waits until another edge knows.

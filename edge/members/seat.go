@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"weir/edge/cluster"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A Seat is an edge's place in a cluster, which the edge may take while it runs. Until then it behaves as a cluster of

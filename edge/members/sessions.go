@@ -14,8 +14,8 @@ import (
 	"weir/edge/cluster"
 	"weir/edge/subscribers"
 	"weir/edge/visits"
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // SessionsPath is where an edge serves its sessions to others, on its peer listener.

@@ -9,7 +9,7 @@ import (
 
 	"weir/edge"
 	"weir/edge/cluster"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // The limits of requests for members' vitals.

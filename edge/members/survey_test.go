@@ -12,9 +12,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"weir/edge/cluster"
-	"weir/internal/api"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // A silent member holds nobody up for longer than a moment, fifty are not asked

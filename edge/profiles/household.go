@@ -9,10 +9,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"weir/internal/agerating"
-	"weir/internal/profile"
-	"weir/internal/subscriber"
-	"weir/internal/viewerapi"
+	"weir/internal/format/agerating"
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/protocol/viewerapi"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"weir/edge/subscribers"
-	"weir/internal/backoff"
-	"weir/internal/profile"
-	"weir/internal/subscriber"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/subscriber"
 )
 
 // checkPause is the time between two reads of followLimits, which bounds their load on the origins.

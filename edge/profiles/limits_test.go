@@ -10,11 +10,11 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/edge/subscribers"
-	"weir/internal/profile"
-	"weir/internal/subscriber"
-	"weir/internal/synctest"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/web"
 )
 
 // linkOfChild returns a copy with one subscriber, and the code of their child's link. It runs in a bubble.

@@ -20,11 +20,11 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/edge/subscribers"
-	"weir/internal/limit"
-	"weir/internal/profile"
-	"weir/internal/subscriber"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"time"
 	"unicode"
 
-	"weir/internal/profile"
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/viewerapi"
 )
 
 const (

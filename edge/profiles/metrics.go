@@ -3,7 +3,7 @@ package profiles
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 func newMetrics(r prometheus.Registerer, q *queue) (failures prometheus.Counter) {

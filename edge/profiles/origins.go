@@ -13,10 +13,10 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/edge/subscribers"
-	"weir/internal/faultlog"
-	"weir/internal/profile"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/protocol/profile"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 )
 
 const (

@@ -25,11 +25,11 @@ import (
 	"weir/edge/cluster"
 	"weir/edge/internal/request"
 	"weir/edge/subscribers"
-	"weir/internal/api"
-	"weir/internal/limit"
-	"weir/internal/profile"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 )
 
 // Settings say what the operator offers.

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/loop"
-	"weir/internal/profile"
-	"weir/internal/subscriber"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/subscriber"
 )
 
 const (

@@ -13,11 +13,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/disk"
-	"weir/internal/faultlog"
-	"weir/internal/loop"
-	"weir/internal/profile"
+	"weir/internal/base/backoff"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/profile"
+	"weir/internal/storage/disk"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"weir/cache"
-	"weir/internal/redact"
+	"weir/internal/base/redact"
 )
 
 // RecordKind is the kind of the cluster's records that purge. Their payload is a byte of flags (bit

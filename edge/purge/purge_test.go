@@ -9,7 +9,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/cluster"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // What an edge tells the others is what they apply.

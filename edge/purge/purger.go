@@ -15,9 +15,9 @@ import (
 
 	"weir/edge"
 	"weir/edge/cluster"
-	"weir/internal/api"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/redact"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

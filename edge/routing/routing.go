@@ -17,7 +17,7 @@ import (
 	"net/url"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

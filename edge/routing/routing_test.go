@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 var rules = []Rule{

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/dash"
+	"weir/internal/format/dash"
 )
 
 // A Presentation is what an MPD says.

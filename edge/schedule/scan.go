@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/dash"
+	"weir/internal/format/dash"
 )
 
 // Limits for one playlist. One that exceeds them is not read.

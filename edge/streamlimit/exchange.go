@@ -14,7 +14,7 @@ import (
 	"weir/edge/cluster"
 	"weir/edge/cluster/ledger"
 	"weir/edge/streams"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 const (

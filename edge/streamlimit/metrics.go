@@ -3,7 +3,7 @@ package streamlimit
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 // newMetrics exports how many streams the edge serves and counts, and returns the counter of those that were ended.

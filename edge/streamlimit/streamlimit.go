@@ -18,8 +18,8 @@ import (
 
 	"weir/edge/cluster"
 	"weir/edge/streams"
-	"weir/internal/loop"
-	"weir/internal/web"
+	"weir/internal/base/loop"
+	"weir/internal/transport/web"
 )
 
 // The paths on the peer listener that take reports. Edges of all releases use them.

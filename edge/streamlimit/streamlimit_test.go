@@ -16,8 +16,8 @@ import (
 
 	"weir/edge/cluster"
 	"weir/edge/streams"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A member is an edge of a cluster in memory.

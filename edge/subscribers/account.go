@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/lineup"
-	"weir/internal/subscriber"
-	"weir/internal/web"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

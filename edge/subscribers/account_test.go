@@ -3,8 +3,8 @@ package subscribers
 import (
 	"testing"
 
-	"weir/internal/lineup"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/subscriber"
 )
 
 func TestAPackageKeepsARenamedSeries(t *testing.T) {

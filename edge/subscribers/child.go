@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/agerating"
-	"weir/internal/subscriber"
+	"weir/internal/format/agerating"
+	"weir/internal/protocol/subscriber"
 )
 
 const (

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/backoff"
-	"weir/internal/subscriber"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/disk"
-	"weir/internal/subscriber"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/disk"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"slices"
 
-	"weir/internal/subscriber"
+	"weir/internal/protocol/subscriber"
 )
 
 // SetSecrets has links made and the feed requested by the first secret, and the links of the others accepted too. All must

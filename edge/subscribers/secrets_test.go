@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/subscriber"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/subscriber"
 )
 
 // opens returns the code that the account of a link has; "": the link is refused.

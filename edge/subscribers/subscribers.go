@@ -20,10 +20,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/internal/request"
-	"weir/internal/limit"
-	"weir/internal/lineup"
-	"weir/internal/subscriber"
-	"weir/internal/web"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

@@ -18,10 +18,10 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/lineup"
-	"weir/internal/subscriber"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 )
 
 const secret = "the secret of this test"

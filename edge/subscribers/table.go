@@ -9,7 +9,7 @@ import (
 	"math"
 	"slices"
 
-	"weir/internal/subscriber"
+	"weir/internal/protocol/subscriber"
 )
 
 // A table holds subscribers without a pointer for each, so that a million take about 100 MB and cost the garbage collector

@@ -18,7 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 // A channel has two records, so that a new definition on one origin and a stop on the other both hold: its definition

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 // Added and stopped channels stay so after a restart, with only a store or only a file. Other users cannot read their

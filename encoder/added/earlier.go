@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 // A history is how releases without records kept the channels of a pair: the last change of each key.

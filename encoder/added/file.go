@@ -14,9 +14,9 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/disk"
-	"weir/internal/records"
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
 )
 
 // ignoredSuffix makes the name under which an outdated file is kept.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 // A channel is the two records of a name. Those of a removed channel still have versions.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 // A removed channel stops being encoded and listed, also if a long import follows at once.

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/records"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 // A site is one origin's channels.

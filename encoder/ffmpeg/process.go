@@ -17,7 +17,7 @@ import (
 	"sync"
 	"syscall"
 
-	"weir/internal/redact"
+	"weir/internal/base/redact"
 )
 
 // Options configures a process.

@@ -3,7 +3,7 @@ package ffmpeg
 import (
 	"regexp"
 
-	"weir/internal/redact"
+	"weir/internal/base/redact"
 )
 
 // parameter matches a parameter of a URL, also of a relative one.

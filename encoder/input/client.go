@@ -20,9 +20,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/dns"
-	"weir/internal/rawsocket"
-	"weir/internal/redact"
+	"weir/internal/base/redact"
+	"weir/internal/transport/dns"
+	"weir/internal/transport/rawsocket"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"syscall"
 
-	"weir/internal/dns"
+	"weir/internal/transport/dns"
 )
 
 // ErrPrivate is why an [Input.ConfinedClient] refuses a server.

@@ -20,8 +20,8 @@ import (
 	"weir/bench/tier"
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/transmux"
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 )
 
 // soon is how long a test waits for what takes a few seconds. It only catches a hang.

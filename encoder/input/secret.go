@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/redact"
+	"weir/internal/base/redact"
 )
 
 // Secrets returns what looks like a secret in the input, in each form in which FFmpeg may write it, the longest first.

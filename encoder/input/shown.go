@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/redact"
+	"weir/internal/base/redact"
 )
 
 // String returns what is known to be harmless of the input, for logs, errors and the status.

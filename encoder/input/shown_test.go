@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/redact"
+	"weir/internal/base/redact"
 )
 
 // A provider's password is in no log, status or error, whatever form its URLs have.

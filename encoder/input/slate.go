@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/encoder/ladder"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // SlateLength is about how long a slate is before it starts again.

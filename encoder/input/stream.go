@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // A Stream is one of those that FFmpeg found in an input.

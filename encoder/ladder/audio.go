@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"slices"
 
-	"weir/internal/cmaf"
-	"weir/internal/language"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/language"
 )
 
 // The audio codecs that are published, by FFmpeg's names.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // Two tracks are one entry of the audio menu only if their language and role are equal, and every browser can play the

@@ -11,7 +11,7 @@ import (
 	"weir/bench/tier"
 	"weir/encoder/ffmpeg"
 	"weir/encoder/internal/fragment"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // sources returns a function that puts the next source of a channel on air. want has the top's size and frame rate, and the

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // A Media describes a source.

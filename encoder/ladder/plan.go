@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/encoder/ffmpeg"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // Settings are how to encode.

@@ -3,7 +3,7 @@ package publish
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 // Reasons of refusals, as metrics and log lines have them.

@@ -21,7 +21,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/opus"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 )
 
 // A recording is a connection that plays back what a client sent, and forgets the responses.

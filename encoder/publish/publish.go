@@ -19,7 +19,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/faultlog"
+	"weir/internal/base/faultlog"
 )
 
 // A Session is the connection of an admitted publisher.

@@ -12,7 +12,7 @@ import (
 
 	srt "github.com/datarhei/gosrt"
 
-	"weir/internal/unexported"
+	"weir/internal/base/unexported"
 )
 
 // SRT accepts streams by SRT.

@@ -6,7 +6,7 @@ import (
 
 	srt "github.com/datarhei/gosrt"
 
-	"weir/internal/unexported"
+	"weir/internal/base/unexported"
 )
 
 // An srtClock moves by one step for each sample. That follows a drift of 4 %; crystals are off by 0.01 % at most.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 // attempts is how often in a row a request may bring no byte.

@@ -14,8 +14,8 @@ import (
 
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/subtitle"
-	"weir/internal/api"
-	"weir/internal/language"
+	"weir/internal/format/language"
+	"weir/internal/protocol/api"
 	"weir/playlist"
 )
 

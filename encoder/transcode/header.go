@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"weir/encoder/ladder"
-	"weir/internal/language"
+	"weir/internal/format/language"
 )
 
 // A header is what a file says of itself, as ffprobe writes it.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // A viewer would see a jerk or hear the audio drift where two pieces meet.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // planVersion changes when a plan or the results of its pieces would mean something else to another release.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/encoder/ladder"
-	"weir/internal/language"
+	"weir/internal/format/language"
 )
 
 // Tolerances, and bounds of a plan.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/language"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/language"
 	"weir/internal/media/menu"
 	"weir/playlist"
 )

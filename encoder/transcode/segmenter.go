@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 var errNoFrames = fmt.Errorf("it has no frames: %w", io.EOF)

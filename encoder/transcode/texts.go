@@ -14,8 +14,8 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/subtitle"
 	"weir/encoder/internal/teletext"
-	"weir/internal/language"
-	"weir/internal/timedtext"
+	"weir/internal/format/language"
+	"weir/internal/format/timedtext"
 )
 
 const teletextCodec = "dvb_teletext"

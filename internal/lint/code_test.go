@@ -67,8 +67,8 @@ var sockets = map[string][]string{
 
 // rim lists the packages and files that may have sockets, besides cmd, node and bench.
 var rim = []string{
-	"internal/wire", "internal/wire/wiretest", "internal/upstream", "internal/dns", "internal/blob/s3", "internal/api/client.go",
-	"edge/cluster", "internal/hostaddr",
+	"internal/transport/wire", "internal/transport/wire/wiretest", "internal/transport/upstream", "internal/transport/dns", "internal/storage/blob/s3", "internal/protocol/api/client.go",
+	"edge/cluster", "internal/transport/hostaddr",
 	"encoder/input/client.go", "encoder/input/confined.go", "encoder/relay", "origin/jobs/worker.go", "origin/restream/datagrams.go", "origin/restream/rtmpconn.go",
 }
 

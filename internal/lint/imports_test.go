@@ -90,29 +90,29 @@ type fence struct {
 }
 
 var fences = []fence{
-	{path: "github.com/valyala/fasthttp", places: []string{"internal/wire", "internal/wire/wiretest"}, tests: true},
-	{path: "github.com/quic-go/quic-go", places: []string{"internal/wire/h3", "internal/wire/wiretest"}, tests: true},
-	{path: "github.com/pires/go-proxyproto", places: []string{"internal/wire/proxied"}},
+	{path: "github.com/valyala/fasthttp", places: []string{"internal/transport/wire", "internal/transport/wire/wiretest"}, tests: true},
+	{path: "github.com/quic-go/quic-go", places: []string{"internal/transport/wire/h3", "internal/transport/wire/wiretest"}, tests: true},
+	{path: "github.com/pires/go-proxyproto", places: []string{"internal/transport/wire/proxied"}},
 	{path: "github.com/hashicorp/memberlist", places: []string{"edge/cluster/...", "bench/tier/sim/...", "internal/lint/released"}}, // sim: its network in memory
 	{path: "github.com/dgraph-io/ristretto/v2", places: []string{"cache/memory.go"}},
 	{path: "github.com/grafov/m3u8", places: []string{"playlist/parse.go"}},
 	{path: "github.com/golang-jwt/jwt/v5", places: []string{"token"}, tests: true},
 	{path: "github.com/go-jose/go-jose/v4", places: []string{"token/keyset.go", "token/jwe.go"}, tests: true}, // the second opinion of the fuzzers
 	{path: "github.com/oschwald/maxminddb-golang/v2", places: []string{"node/config/files.go"}},
-	{path: "github.com/minio/minio-go/v7", places: []string{"internal/blob/s3"}},
+	{path: "github.com/minio/minio-go/v7", places: []string{"internal/storage/blob/s3"}},
 	{path: "github.com/prometheus/procfs", places: []string{"node/machine"}, tests: true},
-	{path: "go.etcd.io/bbolt", places: []string{"internal/records"}},
-	{path: "github.com/jackc/pgx/v5", places: []string{"internal/records/postgres", "bench/fixture/pgserver"}},
+	{path: "go.etcd.io/bbolt", places: []string{"internal/storage/records"}},
+	{path: "github.com/jackc/pgx/v5", places: []string{"internal/storage/records/postgres", "bench/fixture/pgserver"}},
 	{path: "github.com/klauspost/compress", places: []string{"origin/catalog/xmltv.go"}},
 	{path: "github.com/ulikunitz/xz", places: []string{"origin/catalog/internal/guide"}},
-	{path: "gopkg.in/ini.v1", places: []string{"internal/blob/s3/shared.go"}},
+	{path: "gopkg.in/ini.v1", places: []string{"internal/storage/blob/s3/shared.go"}},
 	{path: "github.com/maxmind/mmdbwriter", tests: true},
-	{path: "github.com/Eyevinn/mp4ff", places: []string{"internal/cmaf"}, tests: true},
-	{path: "github.com/asticode/go-astits", places: []string{"internal/mpegts"}, tests: true},
-	{path: "github.com/Comcast/scte35-go", places: []string{"internal/scte35"}, tests: true},
+	{path: "github.com/Eyevinn/mp4ff", places: []string{"internal/format/cmaf"}, tests: true},
+	{path: "github.com/asticode/go-astits", places: []string{"internal/format/mpegts"}, tests: true},
+	{path: "github.com/Comcast/scte35-go", places: []string{"internal/format/scte35"}, tests: true},
 	{path: "github.com/bluenviron/gohlslib/v2", tests: true},
 	{path: "github.com/bluenviron/gortmplib", places: []string{"encoder/publish", "origin/restream"}},
-	{path: "github.com/bluenviron/mediacommon/v2", places: []string{"encoder/publish", "internal/audio/splitter.go"}},
+	{path: "github.com/bluenviron/mediacommon/v2", places: []string{"encoder/publish", "internal/format/audio/splitter.go"}},
 	{path: "github.com/abema/go-mp4", places: []string{"encoder/publish"}}, // of gortmplib's messages
 	{path: "github.com/datarhei/gosrt", places: []string{"encoder/publish", "origin/restream"}},
 	{path: "github.com/caddyserver/certmagic", places: []string{"edge/acme"}},
@@ -124,11 +124,11 @@ var fences = []fence{
 	{path: "github.com/chromedp/cdproto", places: []string{"bench/fixture/chromium"}, tests: true}, // what Chromium says of its network
 	{path: "github.com/google/go-cmp", tests: true},
 	{path: "go.uber.org/goleak", tests: true},
-	{path: "golang.org/x/net", places: []string{"node/config/weborigin.go", "node/membership/server.go", "internal/wire/h2", "encoder/internal/datagram", "origin/restream"}, tests: true}, // hosts as browsers write them; HTTP/2 frame by frame; multicast groups
-	{path: "golang.org/x/text", places: []string{"edge/internal/browse/text.go", "origin/catalog/internal/guide", "origin/jobs/name.go", "origin/jobs/internal/tree", "node/iptv/m3u.go", "node/operators", "origin/subscribers/sheet.go", "internal/subscriber", "origin/film/internal/intake", "encoder/internal/teletext", "internal/timedtext"}}, // letters with accents
+	{path: "golang.org/x/net", places: []string{"node/config/weborigin.go", "node/membership/server.go", "internal/transport/wire/h2", "encoder/internal/datagram", "origin/restream"}, tests: true}, // hosts as browsers write them; HTTP/2 frame by frame; multicast groups
+	{path: "golang.org/x/text", places: []string{"edge/internal/browse/text.go", "origin/catalog/internal/guide", "origin/jobs/name.go", "origin/jobs/internal/tree", "node/iptv/m3u.go", "node/operators", "origin/subscribers/sheet.go", "internal/protocol/subscriber", "origin/film/internal/intake", "encoder/internal/teletext", "internal/format/timedtext"}}, // letters with accents
 	{path: "golang.org/x/crypto", places: []string{"node/operators"}},
 	{path: "golang.org/x/term", places: []string{"cmd/weir/accounts.go"}},
-	{path: "golang.org/x/image", places: []string{"cmd/weir/demo/artwork", "node/player/icon.go", "internal/imagefile"}},
+	{path: "golang.org/x/image", places: []string{"cmd/weir/demo/artwork", "node/player/icon.go", "internal/format/imagefile"}},
 	{path: "pgregory.net/rapid", tests: true},
 	{path: "github.com/getkin/kin-openapi", tests: true},
 	{path: "github.com/santhosh-tekuri/jsonschema/v6", tests: true},
@@ -137,9 +137,9 @@ var fences = []fence{
 	{path: "github.com/mattn/go-isatty", places: []string{"cmd/..."}},
 	{path: "github.com/fsnotify/fsnotify", places: []string{"origin/folder"}},
 	{path: "go.yaml.in/yaml/v3", places: []string{"cmd/...", "node/..."}, tests: true},
-	{path: "testing/synctest", places: []string{"internal/synctest"}}, // used directly, it can crash the race detector
+	{path: "testing/synctest", places: []string{"internal/base/synctest"}}, // used directly, it can crash the race detector
 	{path: "os/signal", places: []string{"cmd/...", "bench/tier/run"}, tests: true},
-	{path: "os/exec", places: []string{"cmd/...", "node/...", "bench/...", "encoder/ffmpeg", "internal/lint/released", "internal/mpegts/damagetest"}, tests: true},
+	{path: "os/exec", places: []string{"cmd/...", "node/...", "bench/...", "encoder/ffmpeg", "internal/lint/released", "internal/format/mpegts/damagetest"}, tests: true},
 }
 
 func (fe fence) admits(f *goFile) bool {
@@ -165,7 +165,7 @@ func thirdParties(t *tree) (out []string) {
 						p, strings.Join(append(fe.places, "(tests: "+strconv.FormatBool(fe.tests)+")"), ", ")))
 				}
 			}
-			if (p == module+"/internal/metric" || strings.HasSuffix(p, "/promauto")) && !strings.HasSuffix(f.path, "/metrics.go") && !f.test {
+			if (p == module+"/internal/base/metric" || strings.HasSuffix(p, "/promauto")) && !strings.HasSuffix(f.path, "/metrics.go") && !f.test {
 				out = append(out, t.at(imp.Pos(), "metrics are made in the package's metrics.go, and nowhere else"))
 			}
 		}
@@ -181,7 +181,7 @@ func TestThirdPartiesStayBehindTheirFences(t *testing.T) { holds(t, thirdParties
 
 func TestTheImportTableCanFail(t *testing.T) {
 	complains(t, importTable, "cache must not import edge", "cache/x.go", "package cache\nimport _ \"weir/edge\"")
-	complains(t, importTable, "imports point down", "internal/web/x.go", "package web\nimport _ \"weir/encoder/ffmpeg\"")
+	complains(t, importTable, "imports point down", "internal/transport/web/x.go", "package web\nimport _ \"weir/encoder/ffmpeg\"")
 	complains(t, importTable, "imports point down", "origin/x.go", "package origin\nimport _ \"weir/bench/tier\"")
 	complains(t, importTable, "only by HTTP", "edge/cluster/x.go", "package cluster\nimport _ \"weir/origin/film\"")
 	complains(t, importTable, "only by HTTP", "origin/x.go", "package origin\nimport _ \"weir/edge\"")
@@ -193,8 +193,8 @@ func TestTheImportTableCanFail(t *testing.T) {
 		"edge/x_test.go", "package edge\nimport _ \"weir/origin\"",
 		"origin/internal/new/x.go", "package new\nimport _ \"weir/origin/film\"",
 		"token/x.go", "package token\nimport _ \"weir/playlist\"",
-		"internal/web/x_test.go", "package web\nimport _ \"weir/bench/tier\"",
-		"internal/blob/blobtest/x.go", "package blobtest\nimport _ \"weir/bench/fixture/s3server\"",
+		"internal/transport/web/x_test.go", "package web\nimport _ \"weir/bench/tier\"",
+		"internal/storage/blob/blobtest/x.go", "package blobtest\nimport _ \"weir/bench/fixture/s3server\"",
 		"cmd/weir/main.go", "package main\nimport _ \"weir/node\"")
 }
 
@@ -209,8 +209,8 @@ func TestTheFencesCanFail(t *testing.T) {
 	complains(t, thirdParties, "behind a fence", "edge/x.go", "package edge\nimport _ \"github.com/valyala/fasthttp\"")
 	complains(t, thirdParties, "behind a fence", "cache/x.go", "package cache\nimport _ \"github.com/dgraph-io/ristretto/v2/z\"")
 	complains(t, thirdParties, "behind a fence", "token/x.go", "package token\nimport _ \"pgregory.net/rapid\"")
-	complains(t, thirdParties, "only internal/synctest", "edge/x_test.go", "package edge\nimport _ \"testing/synctest\"")
-	complains(t, thirdParties, "metrics.go", "edge/edge.go", "package edge\nimport _ \"weir/internal/metric\"")
+	complains(t, thirdParties, "only internal/base/synctest", "edge/x_test.go", "package edge\nimport _ \"testing/synctest\"")
+	complains(t, thirdParties, "metrics.go", "edge/edge.go", "package edge\nimport _ \"weir/internal/base/metric\"")
 	complains(t, thirdParties, "metrics.go", "edge/edge.go", "package edge\nimport _ \"github.com/prometheus/client_golang/prometheus/promauto\"")
 	content(t, thirdParties,
 		"cache/memory.go", "package cache\nimport _ \"github.com/dgraph-io/ristretto/v2\"",

@@ -1,8 +1,8 @@
 package media
 
 import (
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 )
 
 // KeyFrameMark stands before the extension, and before a key's Mark, in the name of a segment that ends after its first key

@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/web"
+	"weir/internal/format/cmaf"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

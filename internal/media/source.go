@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A Source is one channel or title. Its errors have a [web.Error] that says what the viewer receives.

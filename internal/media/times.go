@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
-	"weir/internal/web"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
+	"weir/internal/transport/web"
 )
 
 const (

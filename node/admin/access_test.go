@@ -16,8 +16,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/api"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
 )
 
 var reader = Token{Name: "bob", Secret: "reader-token-0123456789", ReadOnly: true}

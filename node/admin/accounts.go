@@ -3,7 +3,7 @@ package admin
 import (
 	"net/http"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/operators"
 )
 

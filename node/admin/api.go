@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // A Call handles a request, and returns the status and the response. That is sent as JSON unless it is a [document], or

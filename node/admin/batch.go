@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"slices"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A Batcher changes many channels in one write.

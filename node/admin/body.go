@@ -5,7 +5,7 @@ import (
 	"io"
 	"net/http"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // readUpTo reads a body that may be larger than [api.MaxBody]. It refuses one of more than most bytes, and does so

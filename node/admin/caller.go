@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // operatorField says for whom an edge passes a request on. It is a query with name, address and read_only.

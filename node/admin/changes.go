@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/redact"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/node/journal"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"weir/encoder"
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/playlist"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A ClusterService shows the cluster of an edge, and takes the edge out of it.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/api"
-	"weir/internal/timedtext"
+	"weir/internal/format/timedtext"
+	"weir/internal/protocol/api"
 	"weir/origin/catalog"
 	"weir/origin/film"
 )

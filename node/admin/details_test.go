@@ -8,8 +8,8 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"weir/internal/api"
-	"weir/internal/blob"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/blob"
 	"weir/origin/film"
 )
 

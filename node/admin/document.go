@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // A document is the body of a response.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"weir/encoder"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin"
 )
 

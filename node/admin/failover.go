@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin"
 )
 

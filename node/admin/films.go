@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/jobs"
 )
 

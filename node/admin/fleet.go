@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/origin/fleet"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/jobs"
 )
 

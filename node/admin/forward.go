@@ -11,8 +11,8 @@ import (
 	"slices"
 	"sync"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/origin/fleet"
 )
 

@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"strings"
 
-	"weir/internal/api"
-	"weir/internal/imagefile"
-	"weir/internal/lineup"
+	"weir/internal/format/imagefile"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/lineup"
 	"weir/origin/images"
 )
 

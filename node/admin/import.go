@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // ImportRoute returns the API by which an origin takes the channels of an IPTV list.

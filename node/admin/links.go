@@ -16,7 +16,7 @@ import (
 	"unicode"
 
 	"weir/edge/subscribers"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/journal"
 	"weir/node/secrets"
 	"weir/token"

@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/limit"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/limit"
 )
 
 const (

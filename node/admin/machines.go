@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/node/reports"
 )
 

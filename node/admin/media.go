@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Limits of what the operator's page plays, for all pages together.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weir/edge/cluster/ledger"
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // PeerDrainPath is where an edge requests, on another's peer listener, that it drain or undo that.

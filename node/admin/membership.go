@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // Membership is which machines belong to a service.

@@ -3,8 +3,8 @@ package admin
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/api"
-	"weir/internal/metric"
+	"weir/internal/base/metric"
+	"weir/internal/protocol/api"
 )
 
 // metrics count operators' changes, and the requests that the API refuses.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A Part is what a node is beside its routes: an origin, an edge or an encoder.

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/ui"
 )
 

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"net/netip"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // originAccounts are the operators of an edge's admin.origins.

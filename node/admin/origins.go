@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // OriginsPath is where an edge shows and changes the channels of its origins.

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // How long an origin may take for a request that an edge passes on.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 func serveHTTP(t *testing.T, h http.Handler) *httptest.Server {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // claimSeparator is between the signature of a login by password, the password's ID and the operator's name.

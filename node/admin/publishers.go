@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // Publishers are the keys with which encoders push.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // defaultWait is how long a request that changes all edges waits for them unless it says so.

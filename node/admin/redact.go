@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"regexp"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // redact returns the body of a response, or of an error, without what its caller may not see. It works on the text, so it

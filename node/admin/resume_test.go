@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"weir/encoder"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // refusingEncoder keeps its channels stopped.

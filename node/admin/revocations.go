@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/edge/cluster"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/token"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/catalog"
 	"weir/origin/territories"
 )

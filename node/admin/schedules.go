@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/catalog"
 	"weir/origin/playout"
 )

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/secrets"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A SessionService lists the sessions through all edges.

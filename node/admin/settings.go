@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/settings"
 )
 

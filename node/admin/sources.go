@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // Sources keeps the partners' lists of an origin.

@@ -1,6 +1,6 @@
 package admin
 
-import "weir/internal/api"
+import "weir/internal/protocol/api"
 
 // What /-/ready shows.
 type (

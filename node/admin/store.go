@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/origin/film"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/api"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 )
 
 // Anyone on the origin's machine may list conflicts, so no answer has the inputs of a channel.

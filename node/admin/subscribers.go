@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/subscribers"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weir/encoder"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/catalog"
 )
 

@@ -3,7 +3,7 @@ package admin
 import (
 	"net/http"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A TokenSigner signs viewers' tokens for clients that have a key of their own.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A ViewerService counts the viewers of all edges. An empty channel means all channels.

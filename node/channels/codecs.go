@@ -5,7 +5,7 @@ import (
 
 	"weir/encoder"
 	"weir/encoder/ladder"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 )
 

@@ -15,9 +15,9 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/duration"
+	"weir/internal/format/duration"
 	"weir/internal/media"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/origin/catalog"
 	"weir/origin/policy"

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"weir/encoder/ladder"
-	"weir/internal/cowmap"
-	"weir/internal/seam"
+	"weir/internal/base/cowmap"
+	"weir/internal/protocol/seam"
 	"weir/node/config"
 	"weir/origin"
 	"weir/origin/fleet"

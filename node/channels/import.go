@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"slices"
 
-	"weir/internal/api"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/node/admin"
 	"weir/origin"
 )

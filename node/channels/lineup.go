@@ -15,7 +15,7 @@ import (
 	"weir/encoder/added"
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/origin"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/encoder/added"
-	"weir/internal/records"
+	"weir/internal/storage/records"
 	"weir/node/config"
 )
 

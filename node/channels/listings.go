@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/cowmap"
-	"weir/internal/directory"
-	"weir/internal/loop"
+	"weir/internal/base/cowmap"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/directory"
 	"weir/node/config"
 	"weir/origin/catalog"
 	"weir/origin/fleet"

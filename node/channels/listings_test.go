@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"weir/internal/cowmap"
-	"weir/internal/directory"
+	"weir/internal/base/cowmap"
+	"weir/internal/protocol/directory"
 	"weir/origin/fleet"
 )
 

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"strconv"
 
-	"weir/internal/api"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/node/config"
 	"weir/origin/playout"
 )

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/node/config"
 	"weir/origin/playout"
 )

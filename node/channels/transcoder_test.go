@@ -13,8 +13,8 @@ import (
 	"weir/bench/tier"
 	"weir/encoder"
 	"weir/encoder/ffmpeg"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/origin"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // Admin is the operator's own listener.

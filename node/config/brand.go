@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"weir/internal/lineup"
+	"weir/internal/protocol/lineup"
 )
 
 // Brand is how the service presents itself to viewers.

@@ -11,8 +11,8 @@ import (
 	"time"
 	_ "time/tzdata" // containers have no zones
 
-	"weir/internal/api"
-	"weir/internal/lineup"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/lineup"
 	"weir/origin/catalog"
 )
 

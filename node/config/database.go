@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"weir/internal/records/postgres"
+	"weir/internal/storage/records/postgres"
 )
 
 // DatabaseURL returns the URL of the fleet's database, which may have a password; "": the node is in no fleet.

@@ -10,8 +10,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"weir/internal/duration"
-	"weir/internal/records/postgres"
+	"weir/internal/format/duration"
+	"weir/internal/storage/records/postgres"
 )
 
 // Effective writes what the node goes by, as a config file: every key that has

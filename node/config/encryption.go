@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"weir/internal/api"
 	"weir/internal/media"
+	"weir/internal/protocol/api"
 	"weir/origin/policy"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/oschwald/maxminddb-golang/v2"
 
-	"weir/internal/textfile"
-	"weir/internal/web"
+	"weir/internal/format/textfile"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

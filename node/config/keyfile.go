@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
 )
 
 // A Secret is a line of a pull keys' file: NAME SECRET.

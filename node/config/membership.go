@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // MembershipFile is in KeysDir on a machine that has invited another, or has joined. Package membership writes it.

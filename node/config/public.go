@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 const siteExample = "how viewers reach the service, as in https://tv.example.com or https://www.example.com/tv"

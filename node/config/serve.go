@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // Serve is what weir.yaml says: an origin and an edge in one process. Its short keys stand for keys of those two.

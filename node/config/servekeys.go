@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
 	"weir/token"
 )
 

@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"weir/encoder/input"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // The keys of the first machine's file that joined machines take over beside the settings. A section stands for all below it.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A setting is a key that belongs to the service, and can be set for all nodes. Its type, its default and its checks are

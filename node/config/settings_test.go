@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 func serveOfText(t *testing.T, text string, flags ...Flag) *Serve {

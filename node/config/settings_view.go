@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A Value is what a node has in effect for a setting.

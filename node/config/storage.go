@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/blob"
-	"weir/internal/blob/s3"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/blob/s3"
 )
 
 // S3 is the bucket for videos and the archive of channels. What it leaves out comes from the environment and

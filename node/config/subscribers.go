@@ -1,6 +1,6 @@
 package config
 
-import "weir/internal/subscriber"
+import "weir/internal/protocol/subscriber"
 
 // Subscribers is the secret behind subscribers' passwords and links, which origins and edges share. Without it there are
 // no subscribers.

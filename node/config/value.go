@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"weir/encoder/input"
-	"weir/internal/duration"
-	"weir/internal/records/postgres"
+	"weir/internal/format/duration"
+	"weir/internal/storage/records/postgres"
 	"weir/origin/restream"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/encoder/ladder"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // VOD is how files become videos.

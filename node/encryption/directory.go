@@ -3,7 +3,7 @@ package encryption
 import (
 	"context"
 
-	"weir/internal/directory"
+	"weir/internal/protocol/directory"
 	"weir/origin/policy"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"weir/internal/directory"
 	"weir/internal/media"
+	"weir/internal/protocol/directory"
 	"weir/node/channels"
 	"weir/origin/policy"
 )

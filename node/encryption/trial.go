@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"weir/internal/api"
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/origin/drm"
 	"weir/origin/policy"

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"weir/internal/metric"
-	"weir/internal/synctest"
+	"weir/internal/base/metric"
+	"weir/internal/base/synctest"
 )
 
 func monitor(prefixed bool) (*Monitor, metric.Factory) {

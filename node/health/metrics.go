@@ -3,7 +3,7 @@ package health
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 	"weir/node/machine"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weir/encoder/input"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // readAttributes are those of EXTINF that an entry keeps, besides the vlcOptions.

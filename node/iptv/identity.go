@@ -10,7 +10,7 @@ import (
 	"unicode"
 
 	"weir/encoder/input"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // Address returns an input without its options.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 )
 

@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"weir/encoder/input"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // ErrNoURL is the error of [Fetch] for an address that is no http or https URL.

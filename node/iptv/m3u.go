@@ -20,8 +20,8 @@ import (
 	"golang.org/x/text/encoding/charmap"
 
 	"weir/encoder/input"
-	"weir/internal/api"
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
+	"weir/internal/protocol/api"
 )
 
 // An Entry is an entry of a list.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/jobs"
 )
 

@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"weir/encoder/input"
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
 )
 
 // A Login is an account on a server with the Xtream Codes API.

@@ -17,8 +17,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/faultlog"
-	"weir/internal/loop"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/records"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/records"
 )
 
 const kept = 5

@@ -11,8 +11,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"weir/internal/disk"
-	"weir/internal/records"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
 )
 
 // A Line is an entry as a store has it.

@@ -17,9 +17,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/faultlog"
-	"weir/internal/loop"
-	"weir/internal/wire"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
+	"weir/internal/transport/wire"
 )
 
 // CertificateInterval is how often certificate files are checked for changes: what renews them does

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // A certificate is renewed on disk, and while it is loaded a reload names another one: that stays in

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
-	"weir/internal/wire"
+	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
 )
 
 // answering returns a server that answers every request with text. It is one as nodes have for viewers:

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // certificatesOf returns certificates that are made in memory, from words such as "rsa a.example".

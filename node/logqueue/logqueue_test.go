@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // A reader takes what is written, unless it was told to hang or to fail.

@@ -3,7 +3,7 @@ package logqueue
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 func register(reg prometheus.Registerer, w *Writer) {

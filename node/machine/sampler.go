@@ -16,7 +16,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 // Use is how much is in use of the machine, or of the cgroup where that sets the limit. What the system does not

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // kernelAt returns the files of a machine after some seconds. The process may use two of its three processors. Those

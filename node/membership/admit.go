@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 )
 
 // An application is a new machine's request.

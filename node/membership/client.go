@@ -15,8 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/dns"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/dns"
 )
 
 // Limits of a request to an origin.

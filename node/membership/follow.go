@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/loop"
-	"weir/internal/records/postgres"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records/postgres"
 )
 
 // An inquiry is a member's request for what has changed.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"weir/bench/fixture/testport"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 func TestAnEdgeFollowsAnOriginThatWasRestoredAtAnotherAddress(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"time"
 	"unicode"
 
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
 )
 
 // An Invitation is what an operator carries to a new machine.

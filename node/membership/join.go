@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 const (

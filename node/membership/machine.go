@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/hostaddr"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/hostaddr"
 	"weir/node/config"
 )
 

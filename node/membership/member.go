@@ -26,10 +26,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/api"
-	"weir/internal/backoff"
-	"weir/internal/faultlog"
-	"weir/internal/records"
+	"weir/internal/base/backoff"
+	"weir/internal/base/faultlog"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/node/config"
 	"weir/node/operators"
 )

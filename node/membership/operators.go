@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"sync/atomic"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/operators"
 )
 

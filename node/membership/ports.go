@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/backoff"
-	"weir/internal/dns"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/dns"
 	"weir/node/config"
 )
 

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 )
 
 // The kind of the records, and how their keys begin.

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 )
 

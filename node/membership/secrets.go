@@ -7,8 +7,8 @@ import (
 	"os"
 	"strings"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/token"
 )

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/net/netutil"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // The requests that an origin takes from other machines. A new one makes the first three in turn.

@@ -19,9 +19,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/limit"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
+	"weir/internal/transport/limit"
 )
 
 // kind is that of the operators' records. Their keys are the names.

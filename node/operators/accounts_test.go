@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/records"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 const password = "caf\u00e9 by the river"

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/faultlog"
-	"weir/internal/loadcache"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loadcache"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // A Checker is what a node needs to let operators log in. [Accounts] describes the methods.

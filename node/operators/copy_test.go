@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
 )
 
 // An unsteadyOrigin counts the requests for its list, and lets them time out while it is down.

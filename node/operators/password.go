@@ -14,8 +14,8 @@ import (
 	"golang.org/x/crypto/argon2"
 	"golang.org/x/text/unicode/norm"
 
-	"weir/internal/api"
-	"weir/internal/limit"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/limit"
 )
 
 // The length of a password, in characters.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/node/channels"
 	"weir/node/config"
 	"weir/origin/film"

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"sync"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 var contentTypes = map[string]string{

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // prefersBrotli reports whether Accept-Encoding allows Brotli, and does not give gzip a greater weight. RFC 9110 section

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strings"
 
-	"weir/internal/subscriber"
-	"weir/internal/web"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 )
 
 // Routes says what the edge has at a host and path.

@@ -17,9 +17,9 @@ import (
 	"golang.org/x/image/draw"
 	"golang.org/x/image/vector"
 
-	"weir/internal/loadcache"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/base/loadcache"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/web"
 )
 
 // The sizes of the app's icons, in pixels.

@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"net/url"
 
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/web"
 )
 
 // manifestPath has the Web App Manifest, by which a phone installs the app to its home screen.

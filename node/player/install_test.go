@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/faultlog"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/web"
 )
 
 // A phone installs the app under the operator's name, and starts it with the viewer's token, also behind a proxy.

@@ -3,7 +3,7 @@ package player
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 func newRequests(reg prometheus.Registerer) *prometheus.CounterVec {

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // pageName is the one HTML file. Its script shows the view that the URL names.

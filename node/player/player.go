@@ -20,11 +20,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/routing"
-	"weir/internal/faultlog"
-	"weir/internal/limit"
-	"weir/internal/loadcache"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loadcache"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 )
 
 // Options configures a [Handler].

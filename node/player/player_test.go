@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/edge/routing"
-	"weir/internal/limit"
-	"weir/internal/web"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 )
 
 // teapot stands for the edge.

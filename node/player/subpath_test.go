@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Below a proxy's path the page finds its scripts, and a subscriber's link leads to it.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/encoder/publish"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/origin"
 )
 

@@ -20,9 +20,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/faultlog"
-	"weir/internal/records"
+	"weir/internal/base/faultlog"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/node/config"
 	"weir/origin"
 )

@@ -22,10 +22,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/api"
-	"weir/internal/backoff"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 )
 
 // PeerPath is where a node serves its report to the others of its cluster, its pair or its fleet.

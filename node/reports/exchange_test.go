@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/token"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // grace is how long nodes may differ while a change spreads.

@@ -3,7 +3,7 @@ package reports
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 func newGauge(reg prometheus.Registerer) *prometheus.GaugeVec {

@@ -18,9 +18,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/directory"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/directory"
+	"weir/internal/transport/web"
 )
 
 // OriginPath is where an origin takes the reports of its edges and encoders.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"weir/edge/cluster/auth"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/token"
 )

@@ -16,9 +16,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // PeerPath is where a node serves the others of its cluster, its pair or its fleet.

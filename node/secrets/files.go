@@ -10,8 +10,8 @@ import (
 	"strings"
 	"syscall"
 
-	"weir/internal/api"
-	"weir/internal/disk"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/disk"
 	"weir/node/config"
 )
 

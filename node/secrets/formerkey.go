@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/origin"
 )

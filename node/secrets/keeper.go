@@ -12,8 +12,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/api"
-	"weir/internal/loop"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
 )
 
 // Options configures a [Keeper]. All fields but Registerer are required.

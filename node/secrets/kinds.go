@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/subscriber"
 	"weir/origin/drm"
 	"weir/token"
 )

@@ -23,7 +23,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/disk"
+	"weir/internal/storage/disk"
 )
 
 // FileName is the name of a ledger in a node's directory.

@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/token"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/drm"
 )
 

@@ -12,9 +12,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/directory"
-	"weir/internal/loop"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/directory"
 	"weir/node/config"
 )
 

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"sync"
 
-	"weir/internal/api"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/node/config"
 )
 

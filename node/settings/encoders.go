@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/loop"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 	"weir/node/config"
 )
 

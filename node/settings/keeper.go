@@ -26,9 +26,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/api"
-	"weir/internal/disk"
-	"weir/internal/loop"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/disk"
 	"weir/node/config"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/directory"
+	"weir/internal/protocol/directory"
 	"weir/node/config"
 )
 

@@ -1,6 +1,6 @@
 package settings
 
-import "weir/internal/metric"
+import "weir/internal/base/metric"
 
 func (k *Keeper) export() {
 	with := metric.With(k.o.Registerer)

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"weir/internal/api"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/node/config"
 )
 

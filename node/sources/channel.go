@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/iptv"
 )
 

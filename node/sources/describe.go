@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node/iptv"
 )
 

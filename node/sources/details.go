@@ -3,7 +3,7 @@ package sources
 import (
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/catalog"
 )
 

@@ -1,6 +1,6 @@
 package sources
 
-import "weir/internal/metric"
+import "weir/internal/base/metric"
 
 func (s *Service) registerMetrics() {
 	f := metric.With(s.opts.Registerer)

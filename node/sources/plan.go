@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/node/channels"
 	"weir/origin/catalog"
 )

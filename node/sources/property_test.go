@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/catalog"
 )
 

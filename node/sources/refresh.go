@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/loop"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 // Refresh fetches a source's list, and brings its channels up to date. A bad list changes only the source's problem.

@@ -14,8 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 	"weir/node/iptv"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 // Announce lets [Find] return n until Close, or until the process ends. It may be called once. After an error it

@@ -19,9 +19,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/internal/api"
-	"weir/internal/disk"
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/disk"
 	"weir/node/config"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/node/config"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/records/postgres"
-	"weir/internal/web"
+	"weir/internal/storage/records/postgres"
+	"weir/internal/transport/web"
 )
 
 // PeerPath is where an origin serves the other one of its pair. The caller of [Mover.Serve] verifies that origin.

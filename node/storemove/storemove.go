@@ -15,10 +15,10 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"weir/internal/api"
-	"weir/internal/records"
-	"weir/internal/records/postgres"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
+	"weir/internal/storage/records/postgres"
+	"weir/internal/transport/web"
 )
 
 // A Service is the machines that invitations have joined.

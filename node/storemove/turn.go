@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 const databaseURL = "postgres://db.example/weir"

@@ -26,9 +26,9 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/disk"
-	"weir/internal/records"
+	"weir/internal/base/backoff"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
 )
 
 // Names in a backup's directory.

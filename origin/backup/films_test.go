@@ -14,10 +14,10 @@ import (
 	"testing/fstest"
 
 	"weir/bench/tier"
-	"weir/internal/blob"
-	"weir/internal/disk"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 	"weir/origin/film"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 func must[T any](v T, err error) T {

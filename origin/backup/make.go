@@ -19,7 +19,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 const (

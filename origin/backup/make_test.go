@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"weir/internal/blob"
-	"weir/internal/records"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/records"
 )
 
 func wantContents(t *testing.T, dir string, files ...string) {

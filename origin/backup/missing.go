@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 	"weir/origin/film"
 	"weir/origin/internal/storage/assets"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 // An operator learns before a restore which titles would be listed and not play.

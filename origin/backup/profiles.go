@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 const (

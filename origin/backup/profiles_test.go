@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 var profileKeys = []string{"ann", "bob"}

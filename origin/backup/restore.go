@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/disk"
+	"weir/internal/storage/disk"
 )
 
 // ErrDamaged says that files of a backup are damaged or missing.

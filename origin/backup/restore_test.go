@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"weir/bench/tier"
-	"weir/internal/disk"
+	"weir/internal/storage/disk"
 )
 
 func TestEachDamagedFileIsNamedAndNoneIsRestored(t *testing.T) {

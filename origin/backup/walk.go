@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 // maxListings bounds how often a directory is listed. A slow backup may never catch up with a live channel.

@@ -23,9 +23,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/directory"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/protocol/directory"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 	"weir/origin/catalog/internal/guide"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"math"
 
-	"weir/internal/lineup"
+	"weir/internal/protocol/lineup"
 )
 
 // listedCast is how many actors of a video apps receive. Each edge holds them for all videos.

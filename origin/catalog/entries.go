@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 	"weir/origin/catalog/internal/guide"
 	"weir/origin/internal/response"
 )

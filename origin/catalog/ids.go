@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"sync"
 
-	"weir/internal/api"
-	"weir/internal/lineup"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/lineup"
+	"weir/internal/storage/records"
 	"weir/origin/internal/response"
 )
 

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/lineup"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/lineup"
 )
 
 func named(names ...string) (c Contents) {

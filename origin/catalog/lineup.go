@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/lineup"
-	"weir/internal/web"
+	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 )
 
 // lineup renders [lineup.Path].

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/lineup"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 )
 
 func (r *rig) lineup() *lineup.Lineup {

@@ -12,9 +12,9 @@ import (
 	"time"
 	"unicode"
 
-	"weir/internal/api"
-	"weir/internal/lineup"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/lineup"
-	"weir/internal/progressive"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/progressive"
 )
 
 // M3U has no escapes, so characters that would end a field are replaced by ones that look the same.

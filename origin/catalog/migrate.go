@@ -13,7 +13,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 // journalFile is where releases without records kept the entries. Each line is a JSON list of changes.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/lineup"
+	"weir/internal/protocol/lineup"
 )
 
 // firstSpare is the first number for channels that have none of their own. Operators mostly use lower ones.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/lineup"
+	"weir/internal/protocol/lineup"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/catalog/internal/guide"
 )
 

@@ -1,6 +1,6 @@
 package catalog
 
-import "weir/internal/lineup"
+import "weir/internal/protocol/lineup"
 
 // A Quality is that of a channel's lowest rendition.
 type Quality = lineup.Quality

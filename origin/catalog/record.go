@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/duration"
+	"weir/internal/format/duration"
 	"weir/origin/internal/response"
 )
 

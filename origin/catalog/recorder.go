@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

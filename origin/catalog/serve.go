@@ -16,9 +16,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/catchup"
-	"weir/internal/lineup"
-	"weir/internal/web"
+	"weir/internal/protocol/catchup"
+	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

@@ -5,7 +5,7 @@ import (
 	"crypto/sha256"
 	"sort"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A template is the M3U list without what its URLs begin with. Viewers choose their Host field, so a new one must cost

@@ -19,8 +19,8 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
-	"weir/internal/lineup"
-	"weir/internal/web"
+	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 	"weir/origin/catalog/internal/guide"
 	"weir/origin/internal/response"
 )

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"weir/internal/media"
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/contentkey"
 	"weir/internal/media"
+	"weir/internal/protocol/contentkey"
 )
 
 // ByID implements [media.Keys].

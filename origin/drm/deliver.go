@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/contentkey"
-	"weir/internal/web"
+	"weir/internal/protocol/contentkey"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/access"
 	"weir/origin/internal/response"
 )

@@ -21,12 +21,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/backoff"
-	"weir/internal/contentkey"
-	"weir/internal/faultlog"
+	"weir/internal/base/backoff"
+	"weir/internal/base/faultlog"
 	"weir/internal/media"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/protocol/contentkey"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 const (

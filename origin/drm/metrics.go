@@ -3,7 +3,7 @@ package drm
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 // The results of requests to the key server.

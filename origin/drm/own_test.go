@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/contentkey"
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/protocol/contentkey"
+	"weir/internal/transport/web"
 )
 
 func TestKeysRotateAndNewSettingsLeaveThePastAsItIs(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/contentkey"
 	"weir/internal/media"
-	"weir/internal/records"
+	"weir/internal/protocol/contentkey"
+	"weir/internal/storage/records"
 )
 
 // The record of the plan.

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 const (

@@ -19,9 +19,9 @@ import (
 	"time"
 
 	"weir/bench/fixture/keyserver"
+	"weir/internal/base/synctest"
 	"weir/internal/media"
-	"weir/internal/records"
-	"weir/internal/synctest"
+	"weir/internal/storage/records"
 )
 
 const news, sintel = "/live/news", "/vod/sintel"

@@ -16,10 +16,10 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/contentkey"
-	"weir/internal/disk"
 	"weir/internal/media"
-	"weir/internal/records"
+	"weir/internal/protocol/contentkey"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
 )
 
 // A secret is what keys and their IDs are derived from, and what a vendor's keys are encrypted with.

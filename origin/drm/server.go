@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 	"weir/origin/drm/internal/cpix"
 )
 

@@ -13,9 +13,9 @@ import (
 	"slices"
 	"sync"
 
-	"weir/internal/disk"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 // SecretPath is where an origin gives its secret to the others of its pair or its fleet.

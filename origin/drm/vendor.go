@@ -15,9 +15,9 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"weir/internal/contentkey"
 	"weir/internal/media"
-	"weir/internal/records"
+	"weir/internal/protocol/contentkey"
+	"weir/internal/storage/records"
 )
 
 // setKind is the kind of the records that hold a keySet.

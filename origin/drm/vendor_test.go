@@ -20,8 +20,8 @@ import (
 
 	"weir/bench/fixture/keyserver"
 	"weir/internal/media"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 func TestTheLastKeyStaysOnAllOriginsWhileTheServerIsAway(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/encrypt"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/response"

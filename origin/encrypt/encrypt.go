@@ -18,10 +18,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
 
-	"weir/internal/faultlog"
-	"weir/internal/loadcache"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loadcache"
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"
 )

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/encrypt"
 	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
 	"weir/origin/internal/response"
 )

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
 	"weir/origin/internal/output/hls"
 )

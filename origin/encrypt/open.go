@@ -14,10 +14,10 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/cmaf"
-	"weir/internal/loadcache"
+	"weir/internal/base/loadcache"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

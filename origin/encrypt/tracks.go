@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 	"weir/internal/media"
-	"weir/internal/mpegts"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

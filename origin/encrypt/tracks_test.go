@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
 	"weir/origin/internal/output/hls"
 )

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/blob"
+	"weir/internal/storage/blob"
 	"weir/origin/film/internal/intake"
 	"weir/origin/film/internal/manifest"
 	"weir/origin/internal/response"

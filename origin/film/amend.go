@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"reflect"
 
-	"weir/internal/api"
-	"weir/internal/blob"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/blob"
 	"weir/origin/film/internal/intake"
 	"weir/origin/film/internal/manifest"
 	"weir/origin/film/internal/supplement"

@@ -14,11 +14,11 @@ import (
 	"testing/fstest"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/blob"
-	"weir/internal/records"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 func srt(text string) []byte { return []byte("1\n00:00:01,000 --> 00:00:02,000\n" + text + "\n") }

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/blob"
-	"weir/internal/loadcache"
-	"weir/internal/web"
+	"weir/internal/base/loadcache"
+	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
 	"weir/origin/film/internal/manifest"
 	"weir/origin/internal/response"
 )

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/blob"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
 )
 
 // With store.dir and store.s3 the disk is asked first, and lacks every film that was added to the bucket.

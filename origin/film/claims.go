@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/blob"
+	"weir/internal/storage/blob"
 )
 
 const (

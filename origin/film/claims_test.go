@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/blob"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
 )
 
 // R2 and Google refuse a second change of an object within a second.

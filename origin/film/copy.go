@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/blob"
-	"weir/internal/records"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/records"
 	"weir/origin/film/internal/manifest"
 )
 

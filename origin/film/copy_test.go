@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/blob"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
 )
 
 func TestFilmsMoveIntoANewBucketAndPlayMeanwhile(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/blob"
+	"weir/internal/storage/blob"
 	"weir/origin/film/internal/intake"
 	"weir/origin/film/internal/manifest"
 )

@@ -17,10 +17,10 @@ import (
 	"testing/fstest"
 	"time"
 
-	"weir/internal/blob"
-	"weir/internal/records"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"weir/internal/blob"
+	"weir/internal/storage/blob"
 )
 
 const maxIdleBytes = 256 << 20

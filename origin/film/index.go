@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/blob"
+	"weir/internal/storage/blob"
 )
 
 const (

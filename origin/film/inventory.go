@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/faultlog"
-	"weir/internal/loop"
-	"weir/internal/records"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
+	"weir/internal/storage/records"
 )
 
 const maxDamaged = 1000 // names of videos that are kept for the warning

@@ -34,10 +34,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/backoff"
-	"weir/internal/blob"
-	"weir/internal/loop"
-	"weir/internal/records"
+	"weir/internal/base/backoff"
+	"weir/internal/base/loop"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/records"
 	"weir/origin/encrypt"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/response"

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/blob"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
 )
 
 func TestAFilmPlaysAlsoAfterARestart(t *testing.T) {

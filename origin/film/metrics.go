@@ -3,7 +3,7 @@ package film
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 	"weir/origin/internal/response"
 )
 

@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"weir/internal/blob"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
 )
 
 // A backup of terabytes takes longer than a replaced version stays.

@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/blob"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/blob"
-	"weir/internal/synctest"
+	"weir/internal/base/backoff"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
 )
 
 // lacks checks what the origin tells the link; failure is words of the error, or "" for none.

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/blob"
-	"weir/internal/records"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 var (

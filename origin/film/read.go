@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/blob"
-	"weir/internal/loadcache"
-	"weir/internal/loop"
+	"weir/internal/base/loadcache"
+	"weir/internal/base/loop"
+	"weir/internal/storage/blob"
 	"weir/origin/film/internal/manifest"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/internal/input/paths"
 )
 

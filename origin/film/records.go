@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/loop"
-	"weir/internal/records"
+	"weir/internal/base/loop"
+	"weir/internal/storage/records"
 )
 
 // Kind is the kind of videos' records. The key is the video's name, and the value its [Info].

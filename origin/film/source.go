@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/blob"
-	"weir/internal/loadcache"
+	"weir/internal/base/loadcache"
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
 	"weir/origin/film/internal/intake"
 	"weir/origin/film/internal/supplement"
 	"weir/origin/internal/output/hls"

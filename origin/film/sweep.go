@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/blob"
+	"weir/internal/storage/blob"
 	"weir/origin/film/internal/manifest"
 )
 

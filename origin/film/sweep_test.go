@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/blob"
-	"weir/internal/loop"
-	"weir/internal/synctest"
+	"weir/internal/base/loop"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
 )
 
 // By then an unused version of an hour has been erased.

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 	"weir/internal/media"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 	"weir/origin/film/internal/intake"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/output/mpd"

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"testing"
 
-	"weir/internal/blob"
-	"weir/internal/web"
+	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
 )
 
 // BenchmarkFilmFirstByte measures each of the three requests with which a player starts a film, up to its first byte.

@@ -16,9 +16,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench/tier"
-	"weir/internal/blob"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
 	"weir/origin/film/internal/manifest"
 )
 

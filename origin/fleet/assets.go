@@ -12,10 +12,10 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 	model "weir/internal/media"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/origin/internal/storage/assets"
 )

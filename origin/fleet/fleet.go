@@ -27,11 +27,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/cowmap"
-	"weir/internal/faultlog"
-	"weir/internal/loop"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/base/cowmap"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 // The kinds of the fleet's records and leases.

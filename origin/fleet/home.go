@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/loop"
+	"weir/internal/base/backoff"
+	"weir/internal/base/loop"
 )
 
 // A channel that has to leave a node which stops, dies or is drained keeps that as its home. The origin that has the

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/faultlog"
-	"weir/internal/records"
+	"weir/internal/base/backoff"
+	"weir/internal/base/faultlog"
+	"weir/internal/storage/records"
 	"weir/origin"
 )
 

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/loop"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/base/loop"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 // A State says whether a node can have channels.

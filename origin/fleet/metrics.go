@@ -3,7 +3,7 @@ package fleet
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 type metrics struct {

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/backoff"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/origin/fleet"
 )
 

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // Status returns the nodes, and the channels that have a problem. It checks that this node reaches the others.

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strconv"
 
-	"weir/internal/cowmap"
-	"weir/internal/directory"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/base/cowmap"
+	"weir/internal/protocol/directory"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 // The services for videos and assets.

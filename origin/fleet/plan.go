@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"weir/internal/cowmap"
+	"weir/internal/base/cowmap"
 )
 
 // A Placement says where a channel runs. A place is a node, or a pair of origins.

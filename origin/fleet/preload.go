@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Before a planned move, the channel's next encoder opens its input while the present one is still on air. So viewers do

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // Rebalance moves channels until the nodes' load is even, or with dryRun only returns those moves. A channel stays if its

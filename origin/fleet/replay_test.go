@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 func TestAReplayIsBounded(t *testing.T) {

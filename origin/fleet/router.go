@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/dash"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/format/dash"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/ingest"
 )
 

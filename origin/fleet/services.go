@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A Service is what a node does for other nodes. It is the first part of the paths that [Fleet.Handler] serves.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // expectBack is for how long an origin that has gone is taken to be restarting.

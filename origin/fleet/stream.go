@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A Taker encodes the MPEG-TS of a publisher. When it returns, a read of stream may still be under way.

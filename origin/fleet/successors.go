@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 // An origin that stops is alone in having its last segments, and viewers learn of those from the first playlists of the

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/cowmap"
-	"weir/internal/directory"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/base/cowmap"
+	"weir/internal/protocol/directory"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 // A view is what a node knows at one moment. It is never changed, only replaced. While the nodes stay as they are,

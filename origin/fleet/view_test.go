@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"weir/bench/tier"
-	"weir/internal/cowmap"
+	"weir/internal/base/cowmap"
 )
 
 // A node that follows the changes one by one places, counts and lists the channels like one that has just started.

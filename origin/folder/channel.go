@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 // A channel looks at the playlists of one directory of the folder, one after the other, in a

@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/origin/folder"
 	"weir/playlist"

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A stamp tells one state of a file from another, as far as its directory does.

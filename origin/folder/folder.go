@@ -35,8 +35,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/faultlog"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/transport/web"
 )
 
 // Options configures a [Folder]. A zero field has the default named beside it.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"weir/internal/disk"
+	"weir/internal/storage/disk"
 )
 
 const (

@@ -19,14 +19,14 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/disk"
-	"weir/internal/faultlog"
-	"weir/internal/imagefile"
-	"weir/internal/lineup"
-	"weir/internal/loadcache"
-	"weir/internal/records"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loadcache"
+	"weir/internal/base/redact"
+	"weir/internal/format/imagefile"
+	"weir/internal/protocol/lineup"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

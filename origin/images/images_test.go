@@ -16,11 +16,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"weir/internal/disk"
-	"weir/internal/lineup"
-	"weir/internal/records"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/lineup"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 func logo() []byte {

@@ -9,8 +9,8 @@ import (
 	"path"
 	"strings"
 
-	"weir/internal/lineup"
-	"weir/internal/records"
+	"weir/internal/protocol/lineup"
+	"weir/internal/storage/records"
 	"weir/origin/internal/response"
 )
 

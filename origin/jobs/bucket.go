@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/backoff"
-	"weir/internal/blob"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/blob"
 )
 
 // SourcesPrefix is where a fleet's bucket has the source of each job, for the origin that takes it over.

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"weir/encoder/transcode"
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // piecesPath is where an ingest listener hands out pieces. Each request has a publisher key as Bearer token.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"weir/encoder/transcode"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 const (

@@ -11,12 +11,12 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/backoff"
-	"weir/internal/blob"
-	"weir/internal/faultlog"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/base/faultlog"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 // takeOverAfter is how long an origin keeps its jobs after its lease has expired, so that a restart loses no pieces.

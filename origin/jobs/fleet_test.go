@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/blob"
-	"weir/internal/disk"
-	"weir/internal/records"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
 	"weir/origin/film"
 )
 

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/disk"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/disk"
 	"weir/origin/film"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
 	"weir/origin/jobs/internal/tree"
 )
 

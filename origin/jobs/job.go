@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"weir/encoder/transcode"
-	"weir/internal/api"
-	"weir/internal/disk"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/disk"
 )
 
 // A record is what survives a restart of a job. Their directories say which pieces are encoded.

@@ -3,8 +3,8 @@ package jobs
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/api"
-	"weir/internal/metric"
+	"weir/internal/base/metric"
+	"weir/internal/protocol/api"
 )
 
 // What becomes of a piece.

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"weir/encoder/transcode"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // of returns how the file of a request is encoded.

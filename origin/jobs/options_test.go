@@ -6,7 +6,7 @@ import (
 
 	"weir/encoder/ladder"
 	"weir/encoder/transcode"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // vod.burn_subtitles is meant for all files, so it refuses none. Defaults must equal the settings of older jobs.

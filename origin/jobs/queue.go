@@ -35,7 +35,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/encoder/transcode"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/film"
 )
 

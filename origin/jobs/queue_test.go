@@ -11,8 +11,8 @@ import (
 	"testing/iotest"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
 )
 
 // The operator sees how fast a film is encoded and how long it will take, and viewers see nothing until all is there.

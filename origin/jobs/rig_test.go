@@ -25,10 +25,10 @@ import (
 
 	"weir/encoder/relay"
 	"weir/encoder/transcode"
-	"weir/internal/api"
-	"weir/internal/backoff"
-	"weir/internal/disk"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/disk"
+	"weir/internal/transport/web"
 	"weir/origin/film"
 )
 

@@ -6,8 +6,8 @@ import (
 	"io"
 	"net/http"
 
-	"weir/internal/api"
-	"weir/internal/disk"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/disk"
 )
 
 // roomSlack covers what others write between one writer's check and its write.

@@ -13,8 +13,8 @@ import (
 	"syscall"
 
 	"weir/encoder/transcode"
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/origin/film"
 	"weir/origin/jobs/internal/tree"
 )

@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/origin/film"
 	"weir/origin/jobs/internal/tree"
 )

@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/disk"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/disk"
 )
 
 const (

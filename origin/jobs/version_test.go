@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
 )
 
 // Whatever delays a job, viewers keep what was published or removed meanwhile, until the operator says otherwise.

@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/encoder/transcode"
-	"weir/internal/api"
-	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/origin/film"
 	"weir/origin/jobs/internal/tree"
 )

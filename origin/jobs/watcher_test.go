@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
 )
 
 // later is long enough for a small file to settle and be encoded.

@@ -23,7 +23,7 @@ import (
 
 	"weir/encoder/relay"
 	"weir/encoder/transcode"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 const (

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"weir/encoder/transcode"
-	"weir/internal/api"
-	"weir/internal/disk"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/disk"
 )
 
 // Two more machines make a film three times as fast. A key for live channels gets nothing.

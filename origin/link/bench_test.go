@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // benchPair returns a function that posts size bytes to the other origin.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/rawsocket"
+	"weir/internal/transport/rawsocket"
 )
 
 // A conn is an encrypted connection. It hands the kernel up to batchSize bytes at a time, where crypto/tls would make a

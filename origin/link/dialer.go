@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/faultlog"
+	"weir/internal/base/faultlog"
 )
 
 const (

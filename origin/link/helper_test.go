@@ -17,7 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"weir/bench/fixture/testport"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

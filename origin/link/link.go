@@ -19,8 +19,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/dns"
-	"weir/internal/web"
+	"weir/internal/transport/dns"
+	"weir/internal/transport/web"
 )
 
 // Settings are what a reload may change.

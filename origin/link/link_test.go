@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 func TestWithOneConfigEachOriginFindsTheOther(t *testing.T) {

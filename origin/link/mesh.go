@@ -11,8 +11,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/dns"
-	"weir/internal/web"
+	"weir/internal/transport/dns"
+	"weir/internal/transport/web"
 )
 
 // A Mesh is one node's end of the links to all other nodes of a fleet.

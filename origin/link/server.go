@@ -8,8 +8,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/web"
-	"weir/internal/wire"
+	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
 )
 
 // A Server serves the other origin.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"sync"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // An upload is a request's body while net/http has it. Net/http may go on reading after it has returned a response or

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 	"weir/internal/media"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/blob"
+	"weir/internal/storage/blob"
 )
 
 // An origin starts once with a wrong clock. Afterwards its catch-up has what was aired before a change of schedule.

@@ -6,7 +6,7 @@ import (
 	"path"
 
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/hls"
 	"weir/playlist"
 )

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/faultlog"
-	"weir/internal/loop"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
+	"weir/internal/transport/web"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/blob"
-	"weir/internal/web"
+	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
 )
 
 // A channel that moves to an origin which has joined later keeps its catch-up, with the schedule of that time.

@@ -25,10 +25,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench"
-	"weir/internal/blob"
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/origin/film"
 	"weir/origin/playout"
@@ -333,7 +333,7 @@ func (s *station) addTS(name string) string {
 #EXT-X-STREAM-INF:BANDWIDTH=90000,AUDIO="a"
 video.m3u8
 `, "video.m3u8", list("v.ts"), "audio/fr.m3u8", list("../a.ts"), "audio/en.m3u8", list("../a.ts"),
-		"v.ts", s.read("../../internal/mpegts/testdata/hlg-sei.ts"), "a.ts", s.read("../../internal/mpegts/testdata/aac.ts"))
+		"v.ts", s.read("../../internal/format/mpegts/testdata/hlg-sei.ts"), "a.ts", s.read("../../internal/format/mpegts/testdata/aac.ts"))
 }
 
 // addAsset cuts an asset out of a live channel.

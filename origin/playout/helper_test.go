@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/blob"
-	"weir/internal/synctest"
-	"weir/internal/timedtext"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/format/timedtext"
+	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 
@@ -118,7 +118,7 @@ func (l *library) add(f film) {
 			tfdt := binary.BigEndian.AppendUint64([]byte{1, 0, 0, 0}, uint64((firstTime+t)/time.Millisecond*scale/1000))
 			l.files[dir+name+"/"+s.URI] = slices.Concat(box("moof", box("traf", box("tfhd", []byte{0, 0, 0, 0, 0, 0, 0, 1}), box("tfdt", tfdt))), box("mdat", []byte(dir+name+"/"+s.URI)))
 			if f.ts {
-				s.Map, l.files[dir+name+"/"+s.URI] = nil, read(l.t, "../../internal/mpegts/testdata/h264-aac.ts")
+				s.Map, l.files[dir+name+"/"+s.URI] = nil, read(l.t, "../../internal/format/mpegts/testdata/h264-aac.ts")
 			}
 			if f.encrypted {
 				s.Key = &playlist.Key{Method: "AES-128", URI: "key"}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Clients that stall share one copy of a segment, hold no more than the limit, and get their bytes when they go on.

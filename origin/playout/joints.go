@@ -3,7 +3,7 @@ package playout
 import (
 	"slices"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // maxHole is how much earlier than its video a track may end, if another programme is to be joined to it. Encoders end

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/blob"
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/blob"
+	"weir/internal/storage/blob"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/response"
 )

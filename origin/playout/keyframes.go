@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
 	"weir/origin/internal/response"
 )

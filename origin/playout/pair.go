@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/response"
 )

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/faultlog"
+	"weir/internal/base/faultlog"
 )
 
 const (

@@ -24,10 +24,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/blob"
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
 	"weir/origin/encrypt"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/output/playback"

@@ -16,8 +16,8 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/blob"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
 	"weir/playlist"
 )
 

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 	"weir/internal/media"
-	"weir/internal/mpegts"
 	"weir/origin/internal/input/pushed"
 	"weir/origin/internal/output/hls"
 )

@@ -7,7 +7,7 @@ import (
 	"path"
 
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/hls"
 )
 

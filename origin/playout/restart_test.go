@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/blob"
-	"weir/internal/web"
+	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
 )
 
 // emptyLibrary returns that of a new origin.

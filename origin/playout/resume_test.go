@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/blob"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
 	"weir/origin/internal/redundancy/pair"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"weir/internal/media"
 	"weir/internal/media/mediatest"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 	"weir/origin/playout"
 )

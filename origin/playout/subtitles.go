@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/timedtext"
+	"weir/internal/format/timedtext"
 	"weir/origin/internal/input/pushed"
 )
 

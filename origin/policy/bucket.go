@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"weir/internal/blob"
+	"weir/internal/storage/blob"
 )
 
 // Origins may share a bucket without sharing their records, so each store has a copy of its own there. Otherwise one would

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 const maxRules = 16 << 20 // bytes

@@ -26,10 +26,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 	"weir/internal/media"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 )
 
 // The subjects of settings. A name follows all but All. Without one, Channel and Video stand for their defaults.

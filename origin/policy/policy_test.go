@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/base/synctest"
 	"weir/internal/media"
-	"weir/internal/records"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 // A library has the series of each video.

@@ -18,9 +18,9 @@ import (
 	"pgregory.net/rapid"
 
 	"weir/bench/tier"
-	"weir/internal/blob"
 	"weir/internal/media"
-	"weir/internal/records"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/records"
 )
 
 var (

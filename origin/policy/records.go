@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"strconv"
 
-	"weir/internal/api"
 	"weir/internal/media"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"maps"
 
 	"weir/internal/media"
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 // A testimony is the content of a copy of the settings. Its maps never change.

@@ -16,13 +16,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/blob"
-	"weir/internal/disk"
-	"weir/internal/faultlog"
-	"weir/internal/loop"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
 	"weir/internal/media"
-	"weir/internal/records"
+	"weir/internal/protocol/api"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
 )
 
 // Media outlive their records: they come back from the disk or the bucket when the store was damaged, deleted or replaced

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/blob"
+	"weir/internal/base/synctest"
 	"weir/internal/media"
-	"weir/internal/records"
-	"weir/internal/synctest"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/records"
 )
 
 // A machine is an origin with a second copy of its settings.

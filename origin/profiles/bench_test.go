@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/profile"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/subscriber"
 )
 
 var households = flag.Int("households", 20_000, "how many subscribers of BenchmarkPositions have a profile")

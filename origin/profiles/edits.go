@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"weir/internal/profile"
+	"weir/internal/protocol/profile"
 )
 
 // After freeAttempts wrong PINs in a row the next attempt has to wait a minute, and each further one twice as long.

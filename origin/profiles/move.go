@@ -3,8 +3,8 @@ package profiles
 import (
 	"context"
 
-	"weir/internal/records"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
 )
 
 // moveFile merges the file into the database, as after weir store move or a restore. Then it deletes the file, which

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/profile"
-	"weir/internal/web"
+	"weir/internal/protocol/profile"
+	"weir/internal/transport/web"
 )
 
 // PeerHandler returns what serves the other origin of a pair the rows that have changed.

@@ -19,12 +19,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/faultlog"
-	"weir/internal/loop"
-	"weir/internal/profile"
-	"weir/internal/records"
-	"weir/internal/subscriber"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 const (

@@ -13,12 +13,12 @@ import (
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/tier"
-	"weir/internal/profile"
-	"weir/internal/records"
-	"weir/internal/records/postgres"
-	"weir/internal/subscriber"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/storage/records"
+	"weir/internal/storage/records/postgres"
+	"weir/internal/transport/web"
 )
 
 func must[T any](v T, err error) T {

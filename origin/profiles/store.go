@@ -7,11 +7,11 @@ import (
 	"maps"
 	"slices"
 
-	"weir/internal/faultlog"
-	"weir/internal/profile"
-	"weir/internal/records"
-	"weir/internal/subscriber"
-	"weir/internal/viewerapi"
+	"weir/internal/base/faultlog"
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/storage/records"
 )
 
 // A household is the merge of two rows, whose keys are a prefix and the subscriber's ID. Nearly all changes are positions

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/records"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
 )
 
 // All keys are checked soon after the start, and then daily. That finds who was deleted while the origin was away.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 	"weir/internal/media"
 	"weir/origin/internal/output/frames"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/mpegts"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/format/mpegts"
 	"weir/origin/internal/output/frames"
 )
 

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
 
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 	"weir/origin/internal/output/frames"
 )
 

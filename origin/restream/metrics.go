@@ -5,8 +5,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/api"
-	"weir/internal/metric"
+	"weir/internal/base/metric"
+	"weir/internal/protocol/api"
 )
 
 var (

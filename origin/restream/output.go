@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 	"weir/internal/media"
+	"weir/internal/protocol/api"
 	"weir/origin/internal/output/frames"
 )
 

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/language"
+	"weir/internal/base/backoff"
+	"weir/internal/format/language"
+	"weir/internal/format/mpegts"
 	"weir/internal/media"
-	"weir/internal/mpegts"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/frames"
 )
 

@@ -16,9 +16,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/api"
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 	"weir/internal/media"
+	"weir/internal/protocol/api"
 )
 
 // MaxOutputs is how many targets a channel may have.

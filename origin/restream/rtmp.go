@@ -13,9 +13,9 @@ import (
 	"github.com/bluenviron/gortmplib/pkg/amf0"
 	"github.com/bluenviron/gortmplib/pkg/message"
 
-	"weir/internal/audio"
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
+	"weir/internal/format/audio"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 	"weir/origin/internal/output/frames"
 )
 

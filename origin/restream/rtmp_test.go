@@ -16,8 +16,8 @@ import (
 	"github.com/bluenviron/gortmplib/pkg/message"
 
 	"weir/bench/tier"
+	"weir/internal/format/mpegts"
 	"weir/internal/media"
-	"weir/internal/mpegts"
 	"weir/origin/internal/output/frames"
 )
 

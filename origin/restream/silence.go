@@ -1,6 +1,6 @@
 package restream
 
-import "weir/internal/audio"
+import "weir/internal/format/audio"
 
 // silentConfig is the AudioSpecificConfig of the silence (ISO 14496-3 1.6.2.1): AAC-LC, 48 kHz, stereo.
 const silentConfig = "\x11\x90"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/redact"
+	"weir/internal/base/redact"
 )
 
 // Forms says how a target is written.

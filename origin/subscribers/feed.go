@@ -13,10 +13,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/records"
-	"weir/internal/subscriber"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 const (

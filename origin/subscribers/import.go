@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/records"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
 )
 
 // Limits of an import.

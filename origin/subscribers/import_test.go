@@ -10,8 +10,8 @@ import (
 	"unicode/utf16"
 
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 func (r running) load(file string, o ...ImportOptions) (api.SubscribersImport, error) {

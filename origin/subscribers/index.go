@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unique"
 
-	"weir/internal/records"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
 )
 
 // An entry is a subscriber in memory. It is never changed, only replaced.

@@ -7,9 +7,9 @@ import (
 	"encoding/json"
 	"errors"
 
-	"weir/internal/api"
-	"weir/internal/records"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
 )
 
 // A name and a password have one first link, which follows from them alone. When that link is replaced, a record of

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/subscriber"
-	"weir/internal/web"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 )
 
 // A billing system sends the password with each renewal, and may remove a customer and add them again.

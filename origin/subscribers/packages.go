@@ -12,10 +12,10 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/api"
-	"weir/internal/records"
-	"weir/internal/rights"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/rights"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
 )
 
 const (

@@ -21,10 +21,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/api"
-	"weir/internal/faultlog"
-	"weir/internal/records"
-	"weir/internal/subscriber"
+	"weir/internal/base/faultlog"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
 )
 
 // The kinds of records. The key of a subscriber is their folded name.

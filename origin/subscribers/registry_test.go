@@ -12,10 +12,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/api"
-	"weir/internal/records"
-	"weir/internal/subscriber"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 const secret = "a secret of subscribers"

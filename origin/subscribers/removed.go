@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/subscriber"
+	"weir/internal/protocol/subscriber"
 )
 
 const (

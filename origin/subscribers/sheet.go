@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
 )
 
 // headerWithin is how many lines may stand before the header.

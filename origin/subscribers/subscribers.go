@@ -13,9 +13,9 @@ import (
 	"unicode/utf8"
 	"unique"
 
-	"weir/internal/api"
-	"weir/internal/records"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/records"
 	"weir/token"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"maps"
 	"net/http"
 
-	"weir/internal/api"
-	"weir/internal/records"
-	"weir/internal/rights"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/rights"
+	"weir/internal/storage/records"
 )
 
 const (

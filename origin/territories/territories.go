@@ -17,9 +17,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/records"
-	"weir/internal/rights"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/rights"
+	"weir/internal/storage/records"
 )
 
 // A Setting is what an operator has said of a title.

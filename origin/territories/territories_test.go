@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/records"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 type rig struct {

@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 // idling is how long connections are idle before memory is measured, so that garbage in the servers does

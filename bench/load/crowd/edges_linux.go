@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/bench"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 	"weir/token"
 )
 

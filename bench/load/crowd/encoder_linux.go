@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 )
 
 // livePath is the playlist of what [encode] pushes.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 // Players measures how soon the parts of a low-latency channel reach all its players, and ends early when

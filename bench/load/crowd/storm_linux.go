@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 	"weir/playlist"
 )
 

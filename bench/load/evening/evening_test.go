@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
 )
 
 var (

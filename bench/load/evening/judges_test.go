@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/mpegts/damagetest"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/format/mpegts/damagetest"
 	"weir/playlist"
 )
 

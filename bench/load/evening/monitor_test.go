@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 const (

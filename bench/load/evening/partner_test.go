@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/mpegts/damagetest"
+	"weir/internal/base/backoff"
+	"weir/internal/format/mpegts/damagetest"
 )
 
 const (

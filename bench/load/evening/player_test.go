@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 const (

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"weir/bench/fixture/served"
-	"weir/internal/api"
-	"weir/internal/backoff"
-	"weir/internal/mpegts/damagetest"
+	"weir/internal/base/backoff"
+	"weir/internal/format/mpegts/damagetest"
+	"weir/internal/protocol/api"
 )
 
 const (

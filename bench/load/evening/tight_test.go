@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 // A regular is a subscriber who watches one channel, and tries again while it is refused.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/upstream"
+	"weir/internal/transport/upstream"
 )
 
 // A node is a weir whose cost is measured: a process with its addresses and its directory.

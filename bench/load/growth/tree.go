@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 )
 
 // treePhase is how long viewers watch before the first fault, and after each.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
 )
 
 // A trace is how a line varies. It repeats after its last step.

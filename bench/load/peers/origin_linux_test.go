@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // What a cache is asked to coalesce takes a second to come, and who asks is counted.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 // A Machine is one load generator, and how busy it was.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/duration"
+	"weir/internal/format/duration"
 )
 
 // A Step changes the number of viewers over some time.

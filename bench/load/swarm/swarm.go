@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/backoff"
-	"weir/internal/redact"
+	"weir/internal/base/backoff"
+	"weir/internal/base/redact"
 )
 
 // Options configures [Run].

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // channel serves a live channel with one variant, whose segments of 2 s have 25,000 bytes.

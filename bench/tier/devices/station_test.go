@@ -17,7 +17,7 @@ import (
 
 	"weir/bench/fixture/served"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 var otherFile = flag.String("file", "", "give all players this file of each title, such as index.ts, and not the one of the table")

@@ -22,7 +22,7 @@ import (
 	"weir/bench/fixture/served"
 	"weir/bench/fixture/videos"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // startListed starts a service whose titles have no media. Each channel has a programme an hour for a week, which is

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/subscriber"
 )
 
 // With the recipes for a cache in front of an edge, a thousand subscribers cost the edge each segment once. Strangers,

@@ -28,7 +28,7 @@ import (
 	"weir/bench/fixture/served"
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // Viewers come from these addresses of the loopback interface, and caches from 127.0.0.1.

@@ -17,7 +17,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/token"
 )
 

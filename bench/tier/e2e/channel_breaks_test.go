@@ -15,7 +15,7 @@ import (
 
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
-	"weir/internal/scte35/scte35test"
+	"weir/internal/format/scte35/scte35test"
 	"weir/playlist"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
-	"weir/internal/mpegts/damagetest"
+	"weir/internal/format/mpegts/damagetest"
 	"weir/playlist"
 )
 

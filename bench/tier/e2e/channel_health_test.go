@@ -19,8 +19,8 @@ import (
 
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/mpegts/damagetest"
+	"weir/internal/format/mpegts/damagetest"
+	"weir/internal/protocol/api"
 )
 
 // A UDP feed, an RTP feed and an SRT publisher lose datagrams. weir channel show, the API and the metrics have the

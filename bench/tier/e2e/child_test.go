@@ -10,7 +10,7 @@ import (
 
 	"weir/bench/fixture/chromium"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // Neither a second tab nor an operator who turns profiles off lets a child out. The service is below a proxy's path.

@@ -15,7 +15,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"weir/bench"
-	"weir/internal/upstream"
+	"weir/internal/transport/upstream"
 )
 
 // A wall is one page of a Chromium in which players play, each in a frame.

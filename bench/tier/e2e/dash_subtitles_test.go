@@ -11,7 +11,7 @@ import (
 
 	"weir/bench/fixture/served"
 	"weir/bench/tier"
-	"weir/internal/timedtext"
+	"weir/internal/format/timedtext"
 )
 
 // In the video of this story the brightness rises every 1.5 s, and a cue for each step says its number. So most cues

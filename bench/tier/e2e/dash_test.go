@@ -10,7 +10,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/upstream"
+	"weir/internal/transport/upstream"
 )
 
 // FFmpeg decodes every frame of a video by its MPD, and the segments that the MPD of a channel lists.

@@ -8,7 +8,7 @@ import (
 
 	"weir/bench/fixture/served"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // An operator encrypts a channel in the page, sees that in the list, and then makes it an exception from all.

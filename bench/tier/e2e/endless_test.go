@@ -25,7 +25,7 @@ import (
 	"weir/bench/fixture/served"
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
-	"weir/internal/mpegts/streamtest"
+	"weir/internal/format/mpegts/streamtest"
 )
 
 // A receiver keeps what it receives of an endless stream, as a box would.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/upstream"
+	"weir/internal/transport/upstream"
 	"weir/playlist"
 )
 

@@ -14,7 +14,7 @@ import (
 	"weir/bench/fixture/chromium"
 	"weir/bench/fixture/served"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // sendVideo has FFmpeg push a test pattern until the returned function is called.

@@ -17,8 +17,8 @@ import (
 	"weir/bench/fixture/chromium"
 	"weir/bench/fixture/served"
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/lineup"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/lineup"
 )
 
 // An operator sees an imported logo and uploads another. Viewers get both from weir, without a token.

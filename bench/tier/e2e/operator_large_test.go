@@ -14,7 +14,7 @@ import (
 
 	"weir/bench/fixture/chromium"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // browseLargeAudience looks at the made-up viewers of 5,000 channels.

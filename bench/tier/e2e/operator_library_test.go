@@ -31,7 +31,7 @@ import (
 	"weir/bench/fixture/served"
 	"weir/bench/fixture/videos"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // An operator uploads videos over a bad line, edits one, puts them on air, and records from the EPG, by the page alone.

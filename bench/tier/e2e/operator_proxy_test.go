@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"weir/bench/fixture/chromium"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // outliveALogin works from another machine, where the login expires while a form is open.

@@ -11,8 +11,8 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // beforeViewerCounts is the last release whose edges do not count viewers.

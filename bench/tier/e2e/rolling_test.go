@@ -15,8 +15,8 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 )
 
 // The edges of a cluster are upgraded one after the other while a channel is on

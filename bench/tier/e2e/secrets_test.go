@@ -19,7 +19,7 @@ import (
 
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A grownHouse is a weir serve with a second edge and a second origin, whose files are copies as the manual has them. It has

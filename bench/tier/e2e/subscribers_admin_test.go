@@ -14,7 +14,7 @@ import (
 	"weir/bench/fixture/chromium"
 	"weir/bench/fixture/served"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // An operator runs subscribers by commands, and moves them to a new machine by a backup. No password or link is left

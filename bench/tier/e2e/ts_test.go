@@ -12,7 +12,7 @@ import (
 
 	"weir/bench/fixture/served"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A subscriber's app plays what its list names as HLS in MPEG-TS: a channel with aes-128 while its publisher leaves and

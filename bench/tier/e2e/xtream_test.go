@@ -21,7 +21,7 @@ import (
 	"weir/bench/fixture/served"
 	"weir/bench/fixture/videos"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A service is weir serve with the subscriber ann, whose package has the channel news, the movie sintel and a series.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // The owner of an object is killed while its body is on its way to viewers at all edges. Those

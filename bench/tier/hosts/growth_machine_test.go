@@ -13,7 +13,7 @@ import (
 	"syscall"
 
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // adminURL is that of each machine, on the machine itself.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 	"weir/playlist"
 )
 

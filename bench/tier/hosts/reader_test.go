@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

@@ -18,7 +18,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/bench/tier/manual"
-	"weir/internal/redact"
+	"weir/internal/base/redact"
 	"weir/playlist"
 )
 

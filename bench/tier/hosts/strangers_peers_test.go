@@ -15,7 +15,7 @@ import (
 	"weir/edge/cluster"
 	"weir/edge/cluster/auth"
 	"weir/edge/cluster/memnet"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Who asks the peer listener without a proof, with one that was used, or made for another

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weir/edge/cluster"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // What comes from strangers is refused, counted and told in a few lines, and viewers notice none

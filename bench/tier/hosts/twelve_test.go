@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/upstream"
+	"weir/internal/transport/upstream"
 	"weir/playlist"
 )
 

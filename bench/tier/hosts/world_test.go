@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"weir/bench/fixture/testport"
-	"weir/internal/upstream"
+	"weir/internal/transport/upstream"
 )
 
 // A world is an origin and edges that share its work.

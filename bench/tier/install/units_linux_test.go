@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"weir/internal/spool"
+	"weir/internal/transport/spool"
 )
 
 const curlAsAdmin = `curl -fsS -H "Authorization: Bearer $(cat /etc/weir/admin.token)" `

@@ -21,7 +21,7 @@ import (
 
 	"weir/bench/fixture/served"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 var encode = fmt.Sprintf("-f lavfi -i nullsrc=s=4x4:r=10,geq=lum='%d+mod(floor(T),%d)':cb=128:cr=128,scale=160:90,setsar=1 -f lavfi -i sine=r=16000 "+

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"weir/bench"
-	"weir/internal/upstream"
+	"weir/internal/transport/upstream"
 )
 
 // The secrets in the files that [Machine.Keys] writes.

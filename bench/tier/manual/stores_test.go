@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/upstream"
+	"weir/internal/transport/upstream"
 )
 
 // listedMedia returns the bytes of each segment that a media playlist lists, by its name. Gaps are left out.

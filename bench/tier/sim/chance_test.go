@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 var seeds = flag.Uint64("seeds", 2, "how many further orders of faults a pair of origins suffers")

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // A link is the wire to a node: it counts what goes over it, and it can be cut

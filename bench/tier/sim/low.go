@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // fates [KIND] [at=e1,e2]: how viewers' requests for playlists, segments (parts are some) or

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // shelves is where an origin has objects for sweeps, as many as anybody wants:

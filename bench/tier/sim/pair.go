@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"weir/edge"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/playlist"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/netip"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A seat is the address that one viewer asks from.

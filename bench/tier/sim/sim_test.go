@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"weir/bench/tier"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 var update = flag.Bool("update", false, "rewrite the transcripts in testdata")

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 var everyLoss = flag.Int("every", 211, "play every n-th loss of an origin in a split; 1: all")

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // buffered is how much a steered player has in store.

@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"weir/bench"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

@@ -17,9 +17,9 @@ import (
 	"weir/edge"
 	"weir/edge/cluster"
 	"weir/edge/cluster/memnet"
-	"weir/internal/disk/disktest"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/token"
 )

@@ -21,7 +21,7 @@ import (
 	"weir/bench"
 	"weir/bench/fixture/s3server"
 	"weir/bench/tier"
-	"weir/internal/mpegts/streamtest"
+	"weir/internal/format/mpegts/streamtest"
 	"weir/playlist"
 )
 

@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/disk"
-	"weir/internal/seglog"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/seglog"
 	"weir/playlist"
 )
 

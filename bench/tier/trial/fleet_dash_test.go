@@ -12,7 +12,7 @@ import (
 
 	"weir/bench/fixture/chromium"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // dash.js and Shaka watch a channel through an edge. Its origin is stopped, as in a rolling upgrade, and the next one is

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"weir/bench/fixture/testport"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A pair has the channels, and a third origin passes requests on to it. The target duration is so long that only reports of

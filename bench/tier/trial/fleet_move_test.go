@@ -16,8 +16,8 @@ import (
 	"weir/bench"
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
 )
 
 // provider returns a URL of the source, at which admit decides about each connection.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/dash"
+	"weir/internal/format/dash"
 )
 
 // Every origin has the MPD of a channel. When the channel's origin is killed, the edge's MPD goes on, and never back.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/mpegts/streamtest"
+	"weir/internal/format/mpegts/streamtest"
 )
 
 // A recording keeps a transport stream while it arrives.

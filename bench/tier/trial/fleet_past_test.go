@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/dash"
+	"weir/internal/format/dash"
+	"weir/internal/protocol/api"
 	"weir/playlist"
 )
 

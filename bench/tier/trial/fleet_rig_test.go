@@ -20,10 +20,10 @@ import (
 	"weir/bench/fixture/pgserver"
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/mpegts/damagetest"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/format/mpegts/damagetest"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

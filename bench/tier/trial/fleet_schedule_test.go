@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // An operator makes, changes and removes a scheduled channel at whichever origin. It moves when its origin is killed,

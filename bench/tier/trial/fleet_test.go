@@ -18,7 +18,7 @@ import (
 	"weir/bench/fixture/s3server"
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/playlist"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/fixture/testport"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // edit replaces text in a node's config file.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"weir/bench/fixture/s3server"
-	"weir/internal/api"
-	"weir/internal/directory"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/directory"
 )
 
 const (

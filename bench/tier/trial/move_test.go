@@ -22,10 +22,10 @@ import (
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge"
-	"weir/internal/backoff"
-	"weir/internal/directory"
-	"weir/internal/web"
-	"weir/internal/wire"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/directory"
+	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
 	"weir/origin"
 )
 

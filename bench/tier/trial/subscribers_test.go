@@ -20,8 +20,8 @@ import (
 
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
-	"weir/internal/api"
-	"weir/internal/subscriber"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/subscriber"
 )
 
 const subscribersSecret = "the-secret-of-the-subscribers"

@@ -27,8 +27,8 @@ import (
 	"weir/bench"
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 )
 
 // binary is the weir under trial. There is none under -short.

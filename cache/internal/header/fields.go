@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // HopByHop returns the names of the fields of h that concern one connection only: a

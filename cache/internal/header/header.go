@@ -6,7 +6,7 @@ import (
 	"iter"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A Header is the header of one stored response. It never changes. A [Table] makes it.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A Table keeps one copy of what many headers, lists of Vary and variants have in common.

@@ -3,7 +3,7 @@ package header
 import (
 	"testing"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Headers with the same values share memory, and each is read back unchanged.

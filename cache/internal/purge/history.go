@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Bounds of a History. Beyond MaxRemembered purges the older half is replaced by one

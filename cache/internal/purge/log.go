@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/disk"
+	"weir/internal/storage/disk"
 )
 
 // A Log keeps purges on disk, so that what they removed does not come back from there

@@ -19,9 +19,9 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/api"
-	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 )
 
 // Options configures a demo. A zero field has the default named beside it.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 	"weir/node"
 	"weir/node/config"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/viewerapi"
 	"weir/playlist"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"weir/cmd/weir/demo/artwork"
-	"weir/internal/api"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
 )
 
 // A library fills the running demo with videos and scheduled channels, by the API as an operator would.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // What a part of a pair is doing. An encoder may also be faulty or stalled.

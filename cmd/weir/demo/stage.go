@@ -15,9 +15,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 	"weir/node"
 	"weir/node/config"
 	"weir/token"

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"sync"
 
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 )
 
 // A tee sends each upload of the clip to every origin that runs. It logs failures and goes on, as

@@ -2,7 +2,7 @@ package demo
 
 import (
 	"weir/cmd/weir/demo/artwork"
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A video is a movie or an episode of the demo. All titles and people are made up.

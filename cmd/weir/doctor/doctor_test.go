@@ -14,7 +14,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // fake is a machine with systemd and 16 GiB on which nothing is wrong, until a test changes it.

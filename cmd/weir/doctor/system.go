@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/internal/disk"
+	"weir/internal/storage/disk"
 )
 
 // A System is all that the checks may ask of a machine. None of it changes anything.

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/api"
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/viewerapi"
 )
 
 const apiIntroduction = `# API reference

@@ -2,7 +2,7 @@
 //
 //	go run ./cmd/weir/reference
 //
-// The two APIs are described by the tables of operations in internal/api and internal/viewerapi and the comments of their
+// The two APIs are described by the tables of operations in internal/protocol/api and internal/protocol/viewerapi and the comments of their
 // types, and the config by the commented files in deploy. A test fails when a generated file is stale.
 package main
 
@@ -57,10 +57,10 @@ func generate() (files map[string][]byte, lacking []string, err error) {
 	}
 	keys, fields := configPage(roots), apiPage(doc)
 	return map[string][]byte{
-		"internal/api/openapi.json":               text,
-		"internal/viewerapi/openapi.json":         viewerText,
-		"docs/reference/config.md":                []byte(keys.String()),
-		"docs/reference/api-operations.md":        []byte(fields.String()),
-		"docs/reference/viewer-api-operations.md": []byte(viewerFields.String()),
+		"internal/protocol/api/openapi.json":       text,
+		"internal/protocol/viewerapi/openapi.json": viewerText,
+		"docs/reference/config.md":                 []byte(keys.String()),
+		"docs/reference/api-operations.md":         []byte(fields.String()),
+		"docs/reference/viewer-api-operations.md":  []byte(viewerFields.String()),
 	}, slices.Concat(keys.lacking, fields.lacking, viewerFields.lacking), nil
 }

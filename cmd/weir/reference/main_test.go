@@ -11,8 +11,8 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"weir/internal/api"
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/viewerapi"
 )
 
 // The page's types and the manual would describe an API or a config that the nodes do not have.
@@ -68,7 +68,7 @@ func TestEachReasonOfTheSourceIsDocumented(t *testing.T) {
 			t.Fatalf("%s: %d matches of %s: %v", dir, n, pattern, err)
 		}
 	}
-	for _, dir := range []string{"node", "internal/api", "origin/jobs", "origin/catalog", "edge"} {
+	for _, dir := range []string{"node", "internal/protocol/api", "origin/jobs", "origin/catalog", "edge"} {
 		f(dir, regexp.MustCompile(`Errorf\(http\.Status\w+, "(\w+)",`))
 	}
 	f("origin/internal/channel/daterange", regexp.MustCompile(`Reason\w+ += "(\w+)"`))

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/api"
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/viewerapi"
 )
 
 type object = map[string]any
@@ -33,7 +33,7 @@ type document struct {
 
 // describeAPI describes the operator's API.
 func describeAPI(origin key) (*document, error) {
-	s, err := newSchemas("internal/api")
+	s, err := newSchemas("internal/protocol/api")
 	if err != nil {
 		return nil, err
 	}

@@ -3,8 +3,8 @@ package main
 import (
 	"strings"
 
-	"weir/internal/api"
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/viewerapi"
 )
 
 const viewerIntroduction = `Every edge of weir serves this API to viewers' apps. A subscriber's link, such as /s/CODE, or a token as /t/TOKEN stands before each path, also before the paths in responses. An edge that is open to all needs neither, and nor does an operation whose x-callers is anyone.
@@ -17,7 +17,7 @@ This page lists every operation and field of the API for viewers' apps. [The vie
 
 // describeViewerAPI returns the OpenAPI document of the viewers' API, and its page of the manual.
 func describeViewerAPI() (openAPI []byte, _ *page, _ error) {
-	s, err := newSchemas("internal/viewerapi")
+	s, err := newSchemas("internal/protocol/viewerapi")
 	if err != nil {
 		return nil, nil, err
 	}

@@ -22,7 +22,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/cluster/internal/nodename"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Header is the field with the signature of a request between members:

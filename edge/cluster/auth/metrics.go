@@ -3,7 +3,7 @@ package auth
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 func newMetrics(r prometheus.Registerer) (refused [len(refusals)]prometheus.Counter) {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/transport/web"
 
 	"github.com/hashicorp/memberlist"
 )

@@ -20,8 +20,8 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/faultlog"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/transport/web"
 )
 
 // A Record is a message that all members apply. Records of one node are applied in the order in

@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // nobody is a cluster of one.

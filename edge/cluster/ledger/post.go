@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Letter returns a POST request to a peer. Signatures cover the query, and the query has the

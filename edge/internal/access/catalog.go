@@ -3,7 +3,7 @@ package access
 import (
 	"context"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // EndBrowsing checks a viewer who was admitted for the catalogue like any other, since the response is none of it: by

@@ -21,9 +21,9 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/streams"
 	"weir/edge/subscribers"
-	"weir/internal/faultlog"
-	"weir/internal/limit"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

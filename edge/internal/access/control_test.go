@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"weir/edge/internal/overload"
-	"weir/internal/limit"
-	"weir/internal/web"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 )
 
 func TestChannelOf(t *testing.T) {

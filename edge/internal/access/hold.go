@@ -9,7 +9,7 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/edge/streams"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

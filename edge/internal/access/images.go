@@ -1,9 +1,9 @@
 package access
 
 import (
-	"weir/internal/limit"
-	"weir/internal/lineup"
-	"weir/internal/web"
+	"weir/internal/protocol/lineup"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 )
 
 // newImageMisses returns the limit of [Control.LimitImageMisses]. An app may request the logos of a long list at once.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

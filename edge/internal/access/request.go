@@ -9,9 +9,9 @@ import (
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/subscribers"
-	"weir/internal/dash"
-	"weir/internal/lineup"
-	"weir/internal/web"
+	"weir/internal/format/dash"
+	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 	"weir/playlist"
 	"weir/token"
 )

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"weir/edge/subscribers"
-	"weir/internal/lineup"
-	"weir/internal/rights"
-	"weir/internal/web"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/rights"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"weir/edge/streams"
 	"weir/edge/visits"
-	"weir/internal/limit"
-	"weir/internal/web"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 )
 
 // A Doorkeeper authorizes sessions when they begin, in addition to tokens.

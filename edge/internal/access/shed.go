@@ -11,9 +11,9 @@ import (
 	"weir/edge/internal/holding"
 	"weir/edge/internal/overload"
 	"weir/edge/internal/request"
-	"weir/internal/limit"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 )
 
 // For how long after its last request a session counts as running.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // hostPattern matches a name or an address, and perhaps a port. Nothing in it can end a URL or an attribute of a list.

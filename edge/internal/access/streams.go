@@ -10,8 +10,8 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/streams"
 	"weir/edge/subscribers"
-	"weir/internal/limit"
-	"weir/internal/web"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/web"
 	"weir/playlist"
 	"weir/token"
 )

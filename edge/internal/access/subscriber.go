@@ -8,8 +8,8 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/edge/subscribers"
-	"weir/internal/subscriber"
-	"weir/internal/web"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

@@ -15,10 +15,10 @@ import (
 
 	"weir/edge/internal/personal"
 	"weir/edge/internal/request"
-	"weir/internal/catchup"
-	"weir/internal/lineup"
-	"weir/internal/subscriber"
-	"weir/internal/web"
+	"weir/internal/protocol/catchup"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

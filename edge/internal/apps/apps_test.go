@@ -17,12 +17,12 @@ import (
 
 	"weir/edge/internal/personal"
 	"weir/edge/internal/playlistio"
-	"weir/internal/api"
-	"weir/internal/directory"
-	"weir/internal/lineup"
-	"weir/internal/subscriber"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/directory"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 	"weir/origin/catalog"
 )
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"weir/edge/internal/playlistio"
-	"weir/internal/disk"
-	"weir/internal/lineup"
+	"weir/internal/protocol/lineup"
+	"weir/internal/storage/disk"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"regexp"
 	"strconv"
 
-	"weir/internal/lineup"
-	"weir/internal/web"
+	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"weir/edge/internal/personal"
-	"weir/internal/lineup"
-	"weir/internal/web"
+	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 )
 
 // ungrouped is the category of what has no group. Most apps list only by categories.

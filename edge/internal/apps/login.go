@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // loginPath is where the viewers' page exchanges a name and a password for the subscriber's link.

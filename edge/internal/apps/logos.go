@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/lineup"
+	"weir/internal/protocol/lineup"
 )
 
 var iconElement = regexp.MustCompile(`</?icon[^>]*>`)

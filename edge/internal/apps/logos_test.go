@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/lineup"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 )
 
 // A countedBody counts how often it is read from its start.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/catchup"
-	"weir/internal/lineup"
-	"weir/internal/web"
+	"weir/internal/protocol/catchup"
+	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 )
 
 const timeshiftPath = "/streaming/timeshift.php"

@@ -16,8 +16,8 @@ import (
 	"weir/edge/internal/personal"
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
-	"weir/internal/lineup"
-	"weir/internal/web"
+	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 )
 
 // These are as an origin has them.

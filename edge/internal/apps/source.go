@@ -6,7 +6,7 @@ import (
 	"html"
 	"time"
 
-	"weir/internal/lineup"
+	"weir/internal/protocol/lineup"
 )
 
 // Poster returns the poster of a series, or that of an episode if the viewer may not request the former.

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/lineup"
-	"weir/internal/web"
+	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 )
 
 // An object is one of JSON. Apps insist on the types that Xtream Codes has, where many numbers are strings.

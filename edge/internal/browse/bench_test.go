@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/lineup"
-	"weir/internal/loadcache"
+	"weir/internal/base/loadcache"
+	"weir/internal/protocol/lineup"
 )
 
 // largeRig has ten videos for each channel, half of which are episodes, and programmes of 45 minutes for a week. Its texts

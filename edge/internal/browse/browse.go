@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"weir/edge/internal/apps"
-	"weir/internal/api"
-	"weir/internal/lineup"
-	"weir/internal/loadcache"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/base/loadcache"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/web"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"weir/edge/internal/apps"
-	"weir/internal/lineup"
-	"weir/internal/synctest"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/web"
 )
 
 // A rig is a Server in front of an origin's documents. A viewer may watch all but the titles whose names contain theirs.

@@ -3,7 +3,7 @@ package browse
 import (
 	"slices"
 
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/viewerapi"
 )
 
 func (v *view) details(q query) (any, error) {

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // minGzipped is from how many bytes on gzip saves a packet.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sort"
 
-	"weir/internal/lineup"
+	"weir/internal/protocol/lineup"
 )
 
 const (

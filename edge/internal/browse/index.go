@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/lineup"
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/viewerapi"
 )
 
 // An index is a lineup as all viewers browse it. It never changes.

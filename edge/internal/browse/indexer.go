@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/lineup"
+	"weir/internal/protocol/lineup"
 )
 
 // An indexer makes one index at a time. Viewers browse the former one while that of a large lineup is made.

@@ -6,7 +6,7 @@ import (
 	"sort"
 	"strings"
 
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/viewerapi"
 )
 
 const maxGenres = 1000

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"net/http"
 
-	"weir/internal/catchup"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/protocol/catchup"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/web"
 )
 
 // These are seconds.

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/api"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/transport/web"
 )
 
 // A query has the parameters of a request that its operation declares, and so no token. An empty one counts as missing.

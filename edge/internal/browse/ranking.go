@@ -5,7 +5,7 @@ import (
 	"context"
 	"math"
 
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/viewerapi"
 )
 
 // A ranking says how much the items of an index are watched. It never changes.

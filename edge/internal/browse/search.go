@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/viewerapi"
 )
 
 const maxSearch = 200 // bytes

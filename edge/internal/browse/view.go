@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"weir/edge/internal/apps"
-	"weir/internal/lineup"
-	"weir/internal/loadcache"
-	"weir/internal/viewerapi"
+	"weir/internal/base/loadcache"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/viewerapi"
 )
 
 // A view is the catalogue as the viewers with some rights see it at one time.

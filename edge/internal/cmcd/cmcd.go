@@ -8,7 +8,7 @@ package cmcd
 import (
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // MaxLength is how many bytes of a query parameter, a header field or an event record are read.

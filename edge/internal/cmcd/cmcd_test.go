@@ -8,7 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // forms returns a dictionary as a query, as a header field and as an event record.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 
 	"github.com/prometheus/client_golang/prometheus"
 )

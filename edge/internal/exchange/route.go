@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/directory"
-	"weir/internal/web"
+	"weir/internal/protocol/directory"
+	"weir/internal/transport/web"
 )
 
 // A Route is what a route changes in requests and responses. The zero Route, the default one, changes nothing.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // ErrFull refuses a viewer for whom the budget has no room.

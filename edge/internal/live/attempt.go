@@ -9,7 +9,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // attempt is one fetch by the stage: the request, and what is known of the response so far.

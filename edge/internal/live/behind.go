@@ -9,7 +9,7 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // handleOlder answers a playlist request when upstream sent a version older than one already

@@ -11,9 +11,9 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/backoff"
-	"weir/internal/directory"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/directory"
+	"weir/internal/transport/web"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // holds are the fetches that wait until a playlist lists their object.

@@ -9,7 +9,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // CapLifetime lowers the lifetime that a response gives downstream caches to most, and reports

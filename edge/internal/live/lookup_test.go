@@ -9,7 +9,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
 	"weir/edge/schedule"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 const onePlaylist = "/v/index.m3u8"

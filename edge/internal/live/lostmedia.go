@@ -9,7 +9,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // errMediaLost makes a fetch go on as if the origin had died before it sent the playlist.

@@ -5,8 +5,8 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/redact"
+	"weir/internal/transport/web"
 )
 
 // peerProgress is how far a playlist has got at the peer that sent a response.

@@ -5,7 +5,7 @@ import (
 
 	"weir/edge/internal/stitch"
 	"weir/edge/schedule"
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 // metrics are the collectors of a [Playlists].

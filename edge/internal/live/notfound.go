@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // notFoundKeys remembers for which objects the cache may hold a 404. It is removed when a playlist

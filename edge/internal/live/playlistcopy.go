@@ -8,7 +8,7 @@ import (
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // playlistCopy is the newest version of a playlist, as upstream sent it.

@@ -11,7 +11,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
-	"weir/internal/contentkey"
+	"weir/internal/protocol/contentkey"
 	"weir/playlist"
 )
 

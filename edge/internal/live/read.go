@@ -15,8 +15,8 @@ import (
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
-	"weir/internal/dash"
-	"weir/internal/web"
+	"weir/internal/format/dash"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

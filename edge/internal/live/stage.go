@@ -7,9 +7,9 @@ import (
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
-	"weir/internal/directory"
-	"weir/internal/faultlog"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/protocol/directory"
+	"weir/internal/transport/web"
 )
 
 // Options configures a [Stage]. If Playlists is nil, the stage reads no playlists and only passes

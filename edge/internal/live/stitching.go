@@ -17,9 +17,9 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
 	"weir/edge/schedule"
-	"weir/internal/backoff"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/base/redact"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

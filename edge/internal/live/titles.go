@@ -11,9 +11,9 @@ import (
 
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
-	"weir/internal/dash"
+	"weir/internal/format/dash"
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/playlist"
 	"weir/token"
 )

@@ -7,7 +7,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // viaEcho responds with the Via field of the request.

@@ -10,7 +10,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

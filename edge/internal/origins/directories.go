@@ -13,11 +13,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/internal/request"
-	"weir/internal/backoff"
-	"weir/internal/directory"
-	"weir/internal/faultlog"
-	"weir/internal/rights"
-	"weir/internal/upstream"
+	"weir/internal/base/backoff"
+	"weir/internal/base/faultlog"
+	"weir/internal/protocol/directory"
+	"weir/internal/protocol/rights"
+	"weir/internal/transport/upstream"
 )
 
 const (

@@ -17,12 +17,12 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/directory"
-	"weir/internal/disk"
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 	"weir/internal/media"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/directory"
+	"weir/internal/protocol/progressive"
+	"weir/internal/storage/disk"
+	"weir/internal/transport/web"
 )
 
 // Encrypted keeps the clear media of encrypted titles out of the cache, at no cost for a hit. It purges a title when the

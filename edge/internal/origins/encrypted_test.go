@@ -12,10 +12,10 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/directory"
+	"weir/internal/base/synctest"
 	"weir/internal/media"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/protocol/directory"
+	"weir/internal/transport/web"
 )
 
 // sends is a peer whose responses have that scheme.

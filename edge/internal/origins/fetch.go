@@ -12,11 +12,11 @@ import (
 	"weir/cache"
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
-	"weir/internal/backoff"
-	"weir/internal/dash"
-	"weir/internal/directory"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/format/dash"
+	"weir/internal/protocol/directory"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 )
 
 // Fetch implements [request.Fetcher]. It tries the origins in order until one has an answer. A response

@@ -11,7 +11,7 @@ import (
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // After a handover both origins have a new publishing, and other renditions move the channel while each responds.

@@ -13,7 +13,7 @@ import (
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

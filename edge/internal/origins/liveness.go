@@ -9,7 +9,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // An origin that hangs or is cut off closes no connection, and a request that it holds on purpose has no

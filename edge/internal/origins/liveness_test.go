@@ -9,8 +9,8 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 func twoOrigins() *Stage {

@@ -32,8 +32,8 @@ import (
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
-	"weir/internal/backoff"
-	"weir/internal/faultlog"
+	"weir/internal/base/backoff"
+	"weir/internal/base/faultlog"
 )
 
 // Options configures a [Stage]. All fields but Shown, Hedge, Probe and Registerer are required.

@@ -11,7 +11,7 @@ import (
 
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Limits for requests that are passed through: the size of the body in bytes, whatever the listener

@@ -10,9 +10,9 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/backoff"
-	"weir/internal/directory"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/directory"
+	"weir/internal/transport/web"
 )
 
 // A request that is held for a move is sent again after a pause that grows between these, or when the directory changes.

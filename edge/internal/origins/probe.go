@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/transport/web"
 )
 
 // A Probe configures active health checks of the origins. They run in addition to what viewers' requests

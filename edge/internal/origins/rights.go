@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"weir/cache"
-	"weir/internal/disk"
-	"weir/internal/loop"
-	"weir/internal/rights"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/rights"
+	"weir/internal/storage/disk"
 )
 
 // rightsPatience is for how long requests wait for the first word of the origins on rights. It is more than retryKnown.

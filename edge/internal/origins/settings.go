@@ -1,6 +1,6 @@
 package origins
 
-import "weir/internal/directory"
+import "weir/internal/protocol/directory"
 
 // Settings returns those in the directories of the origins that respond, in the order of the origins.
 func (o *Stage) Settings() (all []*directory.Settings) {

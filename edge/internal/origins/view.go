@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/directory"
+	"weir/internal/protocol/directory"
 )
 
 // A view says where the channels of a fleet are. It never changes, and is empty unless all origins that respond belong

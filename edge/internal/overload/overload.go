@@ -20,7 +20,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 // A Shedder decides which requests to refuse under load.

@@ -10,8 +10,8 @@ import (
 
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/redact"
+	"weir/internal/transport/web"
 )
 
 // askOwners asks the edge of a ring that owns the key, and if that is unreachable its successor. It

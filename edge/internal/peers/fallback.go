@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/backoff"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/base/redact"
+	"weir/internal/transport/web"
 )
 
 // If the owners of a key are unreachable, or have no answer, an edge asks the origins itself. If that

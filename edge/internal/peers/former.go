@@ -9,7 +9,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // formerOwnerTimeout is how long the former owner may take to respond from its cache.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A Ledger replicates purges between the edges of a cluster, so that none is missed. Package

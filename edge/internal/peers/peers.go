@@ -33,8 +33,8 @@ import (
 	"weir/cache"
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
-	"weir/internal/faultlog"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/transport/web"
 )
 
 // A Peer is another edge, to which requests can be sent.

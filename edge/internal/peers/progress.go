@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/edge/internal/exchange"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // copyWhileAlive writes the body of a peer's response from off on. Whenever no byte has come for half a

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // relayedBodies counts, by key, the bodies that arrive from a peer of this zone, or may do so in a

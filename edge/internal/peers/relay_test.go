@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // A peer that asks for the rest of a body is answered when no body for its key arrives from a peer any more.

@@ -12,9 +12,9 @@ import (
 
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
-	"weir/internal/backoff"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/base/redact"
+	"weir/internal/transport/web"
 )
 
 // resumableBody is a response body that continues from another upstream if the first one fails. It is a

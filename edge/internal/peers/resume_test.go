@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // The header fields that edges exchange do not reach the origin that is asked for the rest of a body.

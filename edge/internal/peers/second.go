@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Load shedding between edges. An overloaded owner sends its peers to the second owner of the key,

@@ -9,7 +9,7 @@ import (
 
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Origin shield: one zone of the cluster can be the shield of the others. Their edges ask the owner of

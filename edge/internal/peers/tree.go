@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"weir/edge/internal/request"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/redact"
+	"weir/internal/transport/web"
 )
 
 // The tree of a hot object (decision 040). Every edge asks the owner first. An edge that already sends the

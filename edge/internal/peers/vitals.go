@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // An edge returns its vitals in VitalsField when it gets OPTIONS with the query VitalsQuery.

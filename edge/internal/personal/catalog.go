@@ -11,8 +11,8 @@ import (
 	"sync"
 
 	"weir/edge/internal/request"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/redact"
+	"weir/internal/transport/web"
 	"weir/playlist/rewrite"
 )
 

@@ -6,7 +6,7 @@ import (
 	"io"
 	"sync"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/playlist/rewrite"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"weir/edge/internal/playlistio"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/playlist/rewrite"
 	"weir/token"
 )

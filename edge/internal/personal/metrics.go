@@ -3,7 +3,7 @@ package personal
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 type rewriteMetrics struct{ gzipped prometheus.Counter }

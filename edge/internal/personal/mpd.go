@@ -11,9 +11,9 @@ import (
 
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
-	"weir/internal/dash"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/redact"
+	"weir/internal/format/dash"
+	"weir/internal/transport/web"
 	"weir/playlist/rewrite"
 	"weir/token"
 )

@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"sync"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // maxCopies is how many bytes the remembered private copies may take.

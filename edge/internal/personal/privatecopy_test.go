@@ -6,8 +6,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // A list is rewritten once for a viewer, and not at all for HEAD or for a viewer who has it, even from another edge.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"weir/edge/internal/playlistio"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 	"weir/playlist"
 	"weir/playlist/rewrite"
 	"weir/token"

@@ -10,8 +10,8 @@ import (
 	"net/http"
 	"sort"
 
-	"weir/internal/spill"
-	"weir/internal/web"
+	"weir/internal/storage/spill"
+	"weir/internal/transport/web"
 	"weir/playlist/rewrite"
 )
 

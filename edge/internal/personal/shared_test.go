@@ -12,7 +12,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/edge/internal/playlistio"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Each subscriber gets the list with their own credentials, whole or from any offset, and it is written once for each

@@ -20,8 +20,8 @@ import (
 
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
-	"weir/internal/dash"
-	"weir/internal/web"
+	"weir/internal/format/dash"
+	"weir/internal/transport/web"
 	"weir/playlist"
 	"weir/playlist/rewrite"
 	"weir/token"

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"weir/edge/internal/playlistio"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/token"
 )
 

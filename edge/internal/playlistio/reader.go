@@ -14,7 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Reader reads playlists from responses, within bounds for all of them together.

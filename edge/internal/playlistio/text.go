@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"weir/edge/internal/request"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/redact"
+	"weir/internal/transport/web"
 	"weir/playlist"
 	"weir/playlist/rewrite"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Answer is the result of a fetch.

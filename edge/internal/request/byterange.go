@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // ByteRange is a range of one version of an object.

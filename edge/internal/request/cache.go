@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weir/cache"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Cache is the cache as the stages of one route use it. The default route uses a [cache.Cache] itself.

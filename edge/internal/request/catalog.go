@@ -3,7 +3,7 @@ package request
 import (
 	"strings"
 
-	"weir/internal/viewerapi"
+	"weir/internal/protocol/viewerapi"
 )
 
 // CatalogField marks the responses that make up the catalogue of weir's origin. Another origin may have private files

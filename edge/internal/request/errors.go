@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/cache"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Reason codes of the edge's own refusals and failures; package token has those of tokens.

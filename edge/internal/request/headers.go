@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/dash"
-	"weir/internal/subscriber"
-	"weir/internal/web"
+	"weir/internal/format/dash"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 	"weir/playlist"
 	"weir/token"
 )

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"weir/cache"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

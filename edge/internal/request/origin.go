@@ -1,6 +1,6 @@
 package request
 
-import "weir/internal/web"
+import "weir/internal/transport/web"
 
 // PublishingField is the header field in which weir's origin names the newest epoch of a media playlist.
 const PublishingField = "Weir-Publishing"

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"weir/cache"
-	"weir/internal/directory"
-	"weir/internal/subscriber"
-	"weir/internal/web"
+	"weir/internal/protocol/directory"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

@@ -3,7 +3,7 @@ package request
 import (
 	"testing"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 func TestResolvePlaylistURIs(t *testing.T) {

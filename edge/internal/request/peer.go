@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Header fields between edges. A response without NodeField was not sent by an edge; one with

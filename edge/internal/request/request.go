@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weir/cache"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Request is one attempt to fetch a target.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/cache"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/playlist"
 	"weir/token"
 )

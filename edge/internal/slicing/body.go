@@ -10,8 +10,8 @@ import (
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/holding"
 	"weir/edge/internal/request"
-	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/transport/web"
 )
 
 // slicedBody is the requested range of an object in slices: n bytes from off on. It is a

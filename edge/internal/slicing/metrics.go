@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/internal/request"
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 type sliceMetrics struct{ slices *prometheus.CounterVec }

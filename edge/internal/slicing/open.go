@@ -6,7 +6,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // openSlices are the slices that viewers are reading. The cache may evict one meanwhile, although that frees nothing.

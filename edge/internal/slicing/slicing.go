@@ -19,7 +19,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/holding"
 	"weir/edge/internal/request"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // For a large object the cache has, under the object's own key, a response without a body, whose

@@ -1,6 +1,6 @@
 package slicing
 
-import "weir/internal/web"
+import "weir/internal/transport/web"
 
 // A viewedSlice is a slice that is read by View and Watch. It is held until the body is closed, since
 // the bytes that View returned must stay valid until then.

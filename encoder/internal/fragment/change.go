@@ -3,7 +3,7 @@ package fragment
 import (
 	"strings"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // Changed reports whether the video's size, scan or codec differs from the header from this chunk on. Encoders signal

@@ -15,7 +15,7 @@ import (
 	"math/bits"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // Flags returns the output options with which FFmpeg writes what a Reader expects.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // run returns the stream that FFmpeg makes with these arguments.

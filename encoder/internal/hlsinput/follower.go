@@ -7,8 +7,8 @@ import (
 	"net/url"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/faultlog"
+	"weir/internal/base/backoff"
+	"weir/internal/base/faultlog"
 	"weir/playlist"
 )
 

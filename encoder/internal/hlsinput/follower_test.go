@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // These tests read the audio of a muxed list: its frames say their length, so none waits for the next segment.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"weir/encoder/internal/subtitle"
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 	"weir/playlist"
 )
 

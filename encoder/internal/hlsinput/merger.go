@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/mpegts"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/format/mpegts"
 )
 
 const separateIndex = `#EXTM3U

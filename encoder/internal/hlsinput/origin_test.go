@@ -20,7 +20,7 @@ import (
 	"github.com/asticode/go-astits"
 
 	"weir/encoder/internal/subtitle"
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 )
 
 // An origin is the servers of a source. Its lists are live: 20 s have passed at the start.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/encoder/internal/subtitle"
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 	"weir/playlist"
 )
 

@@ -13,14 +13,14 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/audio"
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/format/audio"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 )
 
 func testdata(name string) []byte {
-	return must(os.ReadFile("../../../internal/cmaf/testdata/" + name))
+	return must(os.ReadFile("../../../internal/format/cmaf/testdata/" + name))
 }
 
 // fragmented returns an origin whose /list has files of MP4 in a row, each as an init segment and a segment.

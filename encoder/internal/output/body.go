@@ -94,7 +94,7 @@ func (r *bodyReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// ReadShared implements [weir/internal/web.SharedReader].
+// ReadShared implements [weir/internal/transport/web.SharedReader].
 func (r *bodyReader) ReadShared() ([]byte, error) {
 	r.watch.Stop()
 	defer r.watch.Reset(stall)

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/cmaf"
-	"weir/internal/seam"
+	"weir/internal/format/cmaf"
+	"weir/internal/protocol/seam"
 )
 
 // WouldBreak reports whether the channel's first stream would get a discontinuity only because of its format, if it began

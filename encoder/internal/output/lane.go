@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/loop"
+	"weir/internal/base/loop"
 )
 
 // A lane is a queue that one goroutine works off.

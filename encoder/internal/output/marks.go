@@ -5,7 +5,7 @@ import (
 
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/splice"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // breaks are the ad breaks of a stream.

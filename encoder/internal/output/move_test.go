@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"weir/bench/tier"
+	"weir/internal/base/synctest"
 	"weir/internal/media"
-	"weir/internal/progressive"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/origin/encrypt"
 	"weir/playlist"

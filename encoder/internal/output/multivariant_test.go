@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/playlist"
 )
 

@@ -12,9 +12,9 @@ import (
 	"weir/bench/tier"
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/transmux"
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 )
 
 // ffmpegOutput fails the test if FFmpeg reports an error.

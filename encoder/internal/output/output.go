@@ -17,10 +17,10 @@ import (
 
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/splice"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media/tap"
-	"weir/internal/seam"
-	"weir/internal/web"
+	"weir/internal/protocol/seam"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

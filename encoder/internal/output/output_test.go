@@ -14,9 +14,9 @@ import (
 
 	"weir/bench/tier"
 	"weir/encoder/internal/fragment"
-	"weir/internal/cmaf"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/format/cmaf"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // A lost key frame makes a GOP two or three times as long, and Apple's players stop if the target duration rises for

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/cmaf"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/format/cmaf"
 )
 
 // A source loses key frames, or has them far apart. All renditions and the subtitles keep the target duration, except

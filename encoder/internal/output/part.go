@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // minPartTarget fits a third of a second at all usual frame rates, whichever input is on air: 16 frames of AAC last

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/transport/web"
 )
 
 // retryFor is how long the pusher retries a failed upload: long enough for an origin to restart.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 )
 
 // An origin tells two encoders apart by their paths, also at the end of an event, and learns from each playlist whether

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/language"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/language"
 	"weir/playlist"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // A Stream is what one process encodes. Only the one that started last is published.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/playlist"
 )
 

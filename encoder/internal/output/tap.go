@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
 	"weir/internal/media/tap"
 )

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A target is an origin.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"weir/encoder/internal/subtitle"
-	"weir/internal/timedtext"
-	"weir/internal/web"
+	"weir/internal/format/timedtext"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

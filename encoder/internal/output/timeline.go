@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/backoff"
-	"weir/internal/cmaf"
+	"weir/internal/base/backoff"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
-	"weir/internal/seam"
-	"weir/internal/web"
+	"weir/internal/protocol/seam"
+	"weir/internal/transport/web"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/scte35"
+	"weir/internal/format/scte35"
 )
 
 // A Marker is what a channel's segments have said of ad breaks so far. It outlasts inputs and their schedules. It is a

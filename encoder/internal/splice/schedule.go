@@ -16,8 +16,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/mpegts"
-	"weir/internal/scte35"
+	"weir/internal/format/mpegts"
+	"weir/internal/format/scte35"
 	"weir/playlist"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	. "weir/internal/scte35/scte35test"
+	. "weir/internal/format/scte35/scte35test"
 	"weir/playlist"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/timedtext"
+	"weir/internal/format/timedtext"
 )
 
 // Open is the end of a cue that lasts until the next one.

@@ -4,7 +4,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 )
 
 // A magazine sends one page after the other.

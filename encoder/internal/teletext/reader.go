@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 )
 
 // A Reader reads a transport stream that has one stream of teletext, as FFmpeg copies it from a file. It is for one

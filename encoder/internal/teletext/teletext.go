@@ -8,7 +8,7 @@ package teletext
 import (
 	"time"
 
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 )
 
 // marked stands for each page that is marked as subtitles, where the programme map lists none.

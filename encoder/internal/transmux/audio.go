@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"weir/internal/audio"
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
+	"weir/internal/format/audio"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 )
 
 // An audioTrack holds the frames of an audio stream until they are cut.

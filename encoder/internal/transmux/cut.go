@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/audio"
-	"weir/internal/cmaf"
+	"weir/internal/format/audio"
+	"weir/internal/format/cmaf"
 )
 
 // maxHeld bounds the bytes of video that wait for audio.

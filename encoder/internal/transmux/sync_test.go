@@ -13,7 +13,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/encoder/internal/transmux"
-	damage "weir/internal/mpegts/damagetest"
+	damage "weir/internal/format/mpegts/damagetest"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/mpegts"
+	"weir/internal/format/mpegts"
 )
 
 // second is in the ticks of MPEG-TS, in which this package counts.

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 )
 
 // Options configures a Muxer.

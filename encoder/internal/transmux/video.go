@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 )
 
 // A videoTrack puts access units together. A PES packet usually has one, but it may have several, or a part of one.

@@ -12,8 +12,8 @@ import (
 
 	"weir/bench/tier"
 	"weir/encoder/internal/fragment"
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 )
 
 func runFFmpeg(t testing.TB, in []byte, args string) []byte {
@@ -191,12 +191,12 @@ func TestAChangeCostsNoFrame(t *testing.T) {
 // Whatever a source sends, each chunk is a fragment of its header that says the truth about itself, a header starts with
 // a key frame, and no track goes back or has a hole.
 func FuzzTransportStream(f *testing.F) {
-	samples, err := os.ReadDir("../../../internal/mpegts/testdata")
+	samples, err := os.ReadDir("../../../internal/format/mpegts/testdata")
 	if err != nil {
 		f.Fatal(err)
 	}
 	for _, sample := range samples {
-		if p, err := os.ReadFile("../../../internal/mpegts/testdata/" + sample.Name()); err == nil && strings.HasSuffix(sample.Name(), ".ts") {
+		if p, err := os.ReadFile("../../../internal/format/mpegts/testdata/" + sample.Name()); err == nil && strings.HasSuffix(sample.Name(), ".ts") {
 			f.Add(p[:min(len(p), 24<<10)])
 		}
 	}

@@ -12,10 +12,10 @@ import (
 
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/transmux"
-	"weir/internal/audio"
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
-	"weir/internal/mpegts/damagetest"
+	"weir/internal/format/audio"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
+	"weir/internal/format/mpegts/damagetest"
 )
 
 // inSync is how far apart audio and video may be.

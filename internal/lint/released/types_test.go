@@ -1,21 +1,21 @@
 package main
 
 import (
-	"weir/internal/api"
-	"weir/internal/blob"
-	"weir/internal/dash"
-	"weir/internal/directory"
-	"weir/internal/disk"
-	"weir/internal/limit"
-	"weir/internal/lineup"
+	"weir/internal/format/dash"
 	"weir/internal/media"
 	"weir/internal/media/tap"
-	"weir/internal/progressive"
-	"weir/internal/records"
-	"weir/internal/spool"
-	"weir/internal/viewerapi"
-	"weir/internal/web"
-	"weir/internal/wire"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/directory"
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/progressive"
+	"weir/internal/protocol/viewerapi"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
+	"weir/internal/transport/limit"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
 )
 
 // Types of internal packages that exported names mention, as the generated

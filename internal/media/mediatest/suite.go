@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Source holds a source that has published media, and does not change meanwhile, to what outputs rely on. whole has its

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/progressive"
+	"weir/internal/protocol/progressive"
 )
 
 const (

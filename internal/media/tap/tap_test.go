@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 const step = 160 * time.Millisecond

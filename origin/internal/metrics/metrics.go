@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 	"weir/origin/internal/channel/daterange"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/sequence"

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"net/http"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Pages of every host may play (CORS: Fetch, 3.2): what is served is either for everybody or

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Errorf returns an error that becomes a response with that status. reason is one word for

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"sync"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // maxInFlight bounds the bytes of the segments that are being sent.

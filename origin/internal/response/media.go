@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Media responds with the bytes of body, and takes over the caller's reference to it. left is

@@ -3,8 +3,8 @@ package response
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
-	"weir/internal/web"
+	"weir/internal/base/metric"
+	"weir/internal/transport/web"
 )
 
 // A BusyCounter counts the viewers' requests that an origin refuses because too many read stored media.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 const minPiece, maxPiece = 4 << 10, 32 << 10

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

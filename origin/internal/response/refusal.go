@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

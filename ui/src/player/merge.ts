@@ -1,4 +1,4 @@
-// A profile's memory, and how two copies of it become one. The server has the same rule in internal/profile.
+// A profile's memory, and how two copies of it become one. The server has the same rule in internal/protocol/profile.
 
 export interface Item {
   kind: "live" | "vod" | "series";

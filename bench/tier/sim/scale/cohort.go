@@ -13,7 +13,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

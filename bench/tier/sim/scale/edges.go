@@ -16,8 +16,8 @@ import (
 	"weir/edge/cluster"
 	"weir/edge/cluster/memnet"
 	"weir/edge/steering"
-	"weir/internal/loop"
-	"weir/internal/web"
+	"weir/internal/base/loop"
+	"weir/internal/transport/web"
 )
 
 // What the edges' config says: docs/capacity.md's overload.bandwidth, and otherwise the defaults of deploy/edge.yaml.

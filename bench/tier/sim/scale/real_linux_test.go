@@ -27,10 +27,10 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/backoff"
-	"weir/internal/loop"
-	"weir/internal/upstream"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/base/loop"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
 )
 
 var (

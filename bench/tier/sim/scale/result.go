@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A Result is what happened in a run. Its times count from the first viewer.

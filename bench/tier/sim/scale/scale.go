@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/spool"
+	"weir/internal/transport/spool"
 )
 
 // A Deployment is the machines, the channels and the viewers' lines.

@@ -14,7 +14,7 @@ import (
 
 	"weir/bench/report"
 	"weir/bench/tier"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // The flags of make scale.

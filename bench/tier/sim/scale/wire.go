@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // The defaults of fetch.dial_timeout and fetch.stall_timeout, which the HTTP client applies that a wire replaces.

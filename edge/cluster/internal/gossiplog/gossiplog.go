@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/faultlog"
+	"weir/internal/base/faultlog"
 )
 
 // A Writer writes memberlist's lines to a slog.Logger, one level lower, because events that matter

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // Gossip's own lines reach the log by their weight, and a storm of them does

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"weir/encoder/input"
-	"weir/internal/redact"
+	"weir/internal/base/redact"
 )
 
 const (

@@ -1,6 +1,6 @@
 package guide
 
-import "weir/internal/spill"
+import "weir/internal/storage/spill"
 
 // A Disk is where large texts are kept.
 type Disk = spill.Disk

@@ -17,8 +17,8 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/format/textfile"
 	"weir/internal/media"
-	"weir/internal/textfile"
 )
 
 // The IDs of the DRM systems.

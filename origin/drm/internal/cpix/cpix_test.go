@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"weir/bench/fixture/keyserver"
-	"weir/internal/contentkey"
 	"weir/internal/media"
+	"weir/internal/protocol/contentkey"
 )
 
 func exchange() (*Request, string) {

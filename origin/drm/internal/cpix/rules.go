@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/contentkey"
 	"weir/internal/media"
+	"weir/internal/protocol/contentkey"
 )
 
 // A rule says which tracks a key is for.

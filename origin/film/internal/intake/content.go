@@ -10,9 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/audio"
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
+	"weir/internal/format/audio"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 )
 
 const maxPackedAudio = 32 << 20

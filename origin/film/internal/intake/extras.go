@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/textfile"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/textfile"
 	"weir/playlist"
 )
 

@@ -9,7 +9,7 @@ import (
 	"path"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/playlist"
 )
 

@@ -6,7 +6,7 @@ import (
 	"path"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/film/internal/manifest"
 	"weir/playlist"
 )

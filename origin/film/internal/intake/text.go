@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
 	"weir/playlist"
 )
 

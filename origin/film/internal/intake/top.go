@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/playlist"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 const (

@@ -1,6 +1,6 @@
 package supplement
 
-import "weir/internal/imagefile"
+import "weir/internal/format/imagefile"
 
 // MaxPoster bounds the file of a poster.
 const MaxPoster = imagefile.MaxBytes

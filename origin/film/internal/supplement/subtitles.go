@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/api"
-	"weir/internal/language"
+	"weir/internal/format/language"
+	"weir/internal/format/timedtext"
 	"weir/internal/media/menu"
-	"weir/internal/timedtext"
+	"weir/internal/protocol/api"
 	"weir/origin/film/internal/intake"
 	"weir/playlist"
 )

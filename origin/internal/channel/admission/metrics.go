@@ -3,7 +3,7 @@ package admission
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 // Register registers the metrics of c. reg may be nil.

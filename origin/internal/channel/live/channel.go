@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/faultlog"
+	"weir/internal/base/faultlog"
 	"weir/internal/media"
-	"weir/internal/seglog"
-	"weir/internal/web"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/dvr"

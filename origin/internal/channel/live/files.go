@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/seglog"
-	"weir/internal/web"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/dvr"
 )

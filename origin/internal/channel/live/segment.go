@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
-	"weir/internal/seglog"
-	"weir/internal/web"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/pushed"
 	"weir/origin/internal/storage/dvr"
 	"weir/playlist"

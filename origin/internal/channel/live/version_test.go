@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/seglog"
-	"weir/internal/web"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/pushed"
 	"weir/origin/internal/output/hls"
 )

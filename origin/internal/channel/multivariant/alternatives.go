@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/cmaf"
-	"weir/internal/language"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/language"
 	"weir/playlist"
 )
 

@@ -3,7 +3,7 @@ package multivariant
 import (
 	"testing"
 
-	"weir/internal/language"
+	"weir/internal/format/language"
 	"weir/playlist"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"weir/internal/cmaf"
-	"weir/internal/language"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/language"
 	"weir/origin/internal/input/pushed"
 	"weir/playlist"
 )

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"weir/internal/cmaf"
-	"weir/internal/language"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/language"
 	"weir/playlist"
 )
 

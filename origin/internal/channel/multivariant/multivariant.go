@@ -21,7 +21,7 @@ import (
 	"cmp"
 	"slices"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/internal/input/pushed"
 	"weir/playlist"
 )

@@ -1,6 +1,6 @@
 package multivariant
 
-import "weir/internal/language"
+import "weir/internal/format/language"
 
 // LanguageTag returns the tag that HLS requires in place of a code that encoders write: "de" for "ger" and "deu".
 func LanguageTag(code string) string {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/seam"
+	"weir/internal/protocol/seam"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/pushed"
 )

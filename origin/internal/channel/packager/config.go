@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/faultlog"
-	"weir/internal/spool"
+	"weir/internal/base/faultlog"
+	"weir/internal/transport/spool"
 	"weir/origin/internal/input/preamble"
 	"weir/origin/internal/metrics"
 	"weir/origin/internal/storage/recording"

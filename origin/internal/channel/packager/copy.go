@@ -5,9 +5,9 @@ import (
 	"io"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/format/cmaf"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/timeline"
 	"weir/origin/internal/input/pushed"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/spool"
+	"weir/internal/transport/spool"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/timeline"
 	"weir/origin/internal/input/pushed"

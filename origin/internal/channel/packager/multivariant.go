@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/multivariant"
 	"weir/origin/internal/input/pushed"

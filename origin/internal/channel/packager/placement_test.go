@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/faultlog"
+	"weir/internal/base/faultlog"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/timeline"
 	"weir/origin/internal/input/pushed"

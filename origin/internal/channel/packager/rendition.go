@@ -4,8 +4,8 @@ import (
 	"path"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/spool"
+	"weir/internal/format/cmaf"
+	"weir/internal/transport/spool"
 	"weir/origin/internal/channel/daterange"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/multivariant"

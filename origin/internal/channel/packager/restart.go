@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/format/cmaf"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/live"
 )
 

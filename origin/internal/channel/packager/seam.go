@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/timedtext"
 	"weir/internal/media"
-	"weir/internal/seam"
-	"weir/internal/spool"
-	"weir/internal/timedtext"
-	"weir/internal/web"
+	"weir/internal/protocol/seam"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/pushed"
 )

@@ -3,7 +3,7 @@ package packager
 import (
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/internal/channel/daterange"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/timeline"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/pushed"
 	"weir/origin/internal/input/sequence"

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // A Warning is an encoder setting that should be changed. It is no error: some players play the

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // Each mistake has its warning with the option that mends it, and correct settings have none:

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // Of returns the content coding of a request's body; "": it has none.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/input/pushed"
 	"weir/origin/internal/input/uploads"

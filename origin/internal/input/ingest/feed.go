@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/grid"
 	"weir/origin/internal/input/paths"

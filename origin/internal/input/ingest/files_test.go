@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/faultlog"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/input/paths"

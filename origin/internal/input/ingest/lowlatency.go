@@ -3,7 +3,7 @@ package ingest
 import (
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/grid"
 	"weir/origin/internal/input/paths"

@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/input/coding"
 	"weir/origin/internal/input/paths"

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/spool"
+	"weir/internal/format/cmaf"
+	"weir/internal/transport/spool"
 	"weir/origin/internal/input/pushed"
 	"weir/origin/internal/input/uploads"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"weir/bench/tier"
-	"weir/internal/spool"
+	"weir/internal/transport/spool"
 )
 
 // A channel that nobody downloads by sendfile takes no new pages from the kernel for each segment.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/spool"
+	"weir/internal/transport/spool"
 	"weir/origin/internal/input/pushed"
 	"weir/origin/internal/input/remux"
 	"weir/origin/internal/input/uploads"

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/multivariant"
 	"weir/origin/internal/input/grid"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/sequence"
 	"weir/origin/internal/input/uploads"
 	"weir/playlist"

@@ -3,7 +3,7 @@ package ingest
 import (
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/daterange"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/input/sequence"

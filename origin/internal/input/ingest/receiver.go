@@ -9,8 +9,8 @@ import (
 	"path"
 	"time"
 
-	"weir/internal/seam"
-	"weir/internal/web"
+	"weir/internal/protocol/seam"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/input/advice"
 	"weir/origin/internal/input/coding"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/publishers"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/faultlog"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/redact"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/coding"
 	"weir/origin/internal/input/mpdingest"
 	"weir/origin/internal/input/paths"

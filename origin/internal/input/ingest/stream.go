@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/input/mpdingest"
 	"weir/origin/internal/input/pushed"

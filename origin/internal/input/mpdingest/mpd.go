@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/dash"
+	"weir/internal/format/dash"
 	"weir/origin/internal/input/paths"
 )
 

@@ -16,7 +16,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/multivariant"
 )
 

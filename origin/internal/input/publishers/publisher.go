@@ -11,8 +11,8 @@ import (
 	"net/http"
 	"strings"
 
-	"weir/internal/keyring"
-	"weir/internal/web"
+	"weir/internal/base/keyring"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // A stream key may leave out the channel only where there is no doubt about it.

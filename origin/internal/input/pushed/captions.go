@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // A WebVTT segment maps its cue times to media times by "X-TIMESTAMP-MAP";

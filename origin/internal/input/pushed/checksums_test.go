@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"weir/internal/spool"
+	"weir/internal/transport/spool"
 )
 
 // The origins of a pair compare it, and only one of them has a segment in the pieces that its encoder made.

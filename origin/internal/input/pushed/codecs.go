@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // Families are the families of audio codecs in the order in which viewers are offered them: every player

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/audio"
-	"weir/internal/cmaf"
-	"weir/internal/mpegts"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/format/audio"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 )
 
 // A Format is the container of a pushed file, as detected from its bytes.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/cmaf"
-	"weir/internal/spool"
+	"weir/internal/format/cmaf"
+	"weir/internal/transport/spool"
 )
 
 // ffmpeg runs FFmpeg in a new directory, and returns a function that reads the files it has written.

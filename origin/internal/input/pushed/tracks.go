@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"slices"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // One segment need not describe all tracks of a rendition. With open GOPs or intra

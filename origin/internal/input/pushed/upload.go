@@ -8,9 +8,9 @@ import (
 	"hash/maphash"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/seam"
-	"weir/internal/spool"
+	"weir/internal/format/cmaf"
+	"weir/internal/protocol/seam"
+	"weir/internal/transport/spool"
 )
 
 // An Upload is a pushed file whose last byte has arrived. Each PUT makes a new one. The fields from

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/internal/input/sequence"
 )
 

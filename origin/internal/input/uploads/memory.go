@@ -4,7 +4,7 @@ import (
 	"hash/maphash"
 	"time"
 
-	"weir/internal/spool"
+	"weir/internal/transport/spool"
 	"weir/origin/internal/input/pushed"
 )
 

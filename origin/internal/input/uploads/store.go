@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/input/pushed"
 	"weir/origin/internal/input/sequence"

@@ -9,10 +9,10 @@ import (
 	"net/netip"
 	"strings"
 
-	"weir/internal/faultlog"
-	"weir/internal/keyring"
-	"weir/internal/redact"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/keyring"
+	"weir/internal/base/redact"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 	"weir/internal/media"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 	"weir/playlist"
 )

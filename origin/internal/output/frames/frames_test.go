@@ -8,14 +8,14 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 	"weir/internal/media"
-	"weir/internal/mpegts"
 )
 
 // Any segment is refused, or becomes whole packets and a part of a file.
 func FuzzSegment(f *testing.F) {
-	names, _ := filepath.Glob("../../../../internal/*/testdata/*.[mt][ps]*")
+	names, _ := filepath.Glob("../../../../internal/format/*/testdata/*.[mt][ps]*")
 	for _, name := range names {
 		p, err := os.ReadFile(name)
 		if err != nil {

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
+	"weir/internal/format/mpegts"
 	"weir/internal/media"
-	"weir/internal/mpegts"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/base/synctest"
 	"weir/internal/media"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

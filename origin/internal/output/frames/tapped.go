@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/internal/format/mpegts"
 	"weir/internal/media"
 	"weir/internal/media/tap"
-	"weir/internal/mpegts"
 )
 
 // PositionOfBatch returns the position that names a batch of a tap.

@@ -9,12 +9,12 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/audio"
-	"weir/internal/cmaf"
+	"weir/internal/format/audio"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
 	"weir/internal/media"
-	"weir/internal/mpegts"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

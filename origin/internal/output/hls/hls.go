@@ -16,7 +16,7 @@ import (
 	"context"
 
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 	"weir/playlist"
 )

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 )
 
 // The IDs of elements (section 5).

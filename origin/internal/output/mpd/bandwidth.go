@@ -7,9 +7,9 @@ import (
 	"math"
 	"net/http"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 const (

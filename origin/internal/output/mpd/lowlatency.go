@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
 )
 

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/hls"
 	"weir/origin/internal/output/wvtt"
 	"weir/origin/internal/response"

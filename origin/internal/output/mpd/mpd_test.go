@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/timedtext"
 	"weir/internal/media"
-	"weir/internal/timedtext"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/mpd/mpdtest"
 	"weir/origin/internal/response"
 	"weir/playlist"

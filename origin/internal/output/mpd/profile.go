@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
 )
 

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
-	"weir/internal/utc"
-	"weir/internal/web"
+	"weir/internal/protocol/utc"
+	"weir/internal/transport/web"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
 )
 

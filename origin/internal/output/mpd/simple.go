@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
-	"weir/internal/utc"
+	"weir/internal/protocol/utc"
 	"weir/origin/internal/output/slot"
 )
 

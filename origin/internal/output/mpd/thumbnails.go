@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/format/timedtext"
 	"weir/internal/media"
-	"weir/internal/timedtext"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
 	"weir/origin/internal/output/wvtt"
 )

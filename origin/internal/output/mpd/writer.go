@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/utc"
+	"weir/internal/protocol/utc"
 )
 
 // A writer writes XML with one element on each line.

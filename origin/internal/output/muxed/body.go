@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

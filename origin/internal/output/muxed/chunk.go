@@ -11,11 +11,11 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/format/mpegts"
 	"weir/internal/media"
-	"weir/internal/mpegts"
-	"weir/internal/progressive"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/frames"
 	"weir/origin/internal/response"
 )

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/audio"
+	"weir/internal/format/audio"
+	"weir/internal/format/mpegts"
 	"weir/internal/media"
-	"weir/internal/mpegts"
-	"weir/internal/progressive"
+	"weir/internal/protocol/progressive"
 	"weir/origin/internal/output/frames"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"weir/internal/media"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/frames"
 	"weir/origin/internal/response"
 	"weir/playlist"

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/frames"
 	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"

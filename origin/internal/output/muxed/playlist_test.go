@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"weir/bench/tier"
+	"weir/internal/format/mpegts/streamtest"
 	"weir/internal/media"
-	"weir/internal/mpegts/streamtest"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/hls"
 	"weir/origin/internal/output/playback"
 	"weir/origin/internal/response"

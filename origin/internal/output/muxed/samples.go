@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/timedtext"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/timedtext"
 )
 
 const (

@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/format/mpegts"
 	"weir/internal/media"
-	"weir/internal/mpegts"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 	"weir/origin/encrypt"
 	"weir/origin/internal/output/frames"
 	"weir/origin/internal/response"

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"weir/internal/format/mpegts"
 	"weir/internal/media"
-	"weir/internal/mpegts"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/frames"
 	"weir/origin/internal/response"
 )

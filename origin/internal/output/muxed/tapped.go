@@ -7,11 +7,11 @@ import (
 	"path"
 	"time"
 
+	"weir/internal/format/mpegts"
 	"weir/internal/media"
 	"weir/internal/media/tap"
-	"weir/internal/mpegts"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/frames"
 	"weir/origin/internal/response"
 )

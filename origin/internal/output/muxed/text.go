@@ -9,10 +9,10 @@ import (
 	"sort"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/language"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/language"
+	"weir/internal/format/timedtext"
 	"weir/internal/media"
-	"weir/internal/timedtext"
 )
 
 const (

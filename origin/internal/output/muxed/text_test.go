@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"weir/bench/tier"
-	"weir/internal/progressive"
+	"weir/internal/protocol/progressive"
 )
 
 // subtitle adds a track of WebVTT with segments that each last for so long.

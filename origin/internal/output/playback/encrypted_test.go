@@ -19,10 +19,10 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/blob"
+	"weir/internal/base/synctest"
 	"weir/internal/media"
 	"weir/internal/media/mediatest"
-	"weir/internal/synctest"
+	"weir/internal/storage/blob"
 	"weir/origin"
 	"weir/origin/encrypt"
 	"weir/playlist"

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/blob"
-	"weir/internal/blob/blobtest"
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/blob/blobtest"
+	"weir/internal/storage/disk/disktest"
 	"weir/origin"
 	"weir/playlist"
 )

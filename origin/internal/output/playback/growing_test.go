@@ -11,8 +11,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/base/synctest"
 	"weir/internal/media"
-	"weir/internal/synctest"
 	"weir/origin"
 )
 

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/progressive"
-	"weir/internal/utc"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/protocol/utc"
+	"weir/internal/transport/web"
 	"weir/origin/encrypt"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/output/access"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/blob"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
 	"weir/origin"
 	"weir/origin/internal/output/mpd/mpdtest"
 	"weir/playlist"

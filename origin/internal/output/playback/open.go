@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/growing"
 	"weir/origin/internal/output/slot"
 	"weir/origin/internal/output/wvtt"

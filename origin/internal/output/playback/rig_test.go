@@ -20,9 +20,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench"
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/playlist"
 )

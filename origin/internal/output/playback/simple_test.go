@@ -14,8 +14,8 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
+	"weir/internal/base/synctest"
 	"weir/internal/media"
-	"weir/internal/synctest"
 	"weir/origin"
 	"weir/origin/internal/output/mpd/mpdtest"
 )

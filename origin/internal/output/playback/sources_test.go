@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/blob"
 	"weir/internal/media"
 	"weir/internal/media/mediatest"
+	"weir/internal/storage/blob"
 	"weir/origin"
 	"weir/playlist"
 )

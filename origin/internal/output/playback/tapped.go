@@ -7,8 +7,8 @@ import (
 
 	"weir/internal/media"
 	"weir/internal/media/tap"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 	"weir/origin/encrypt"
 	"weir/origin/internal/output/muxed"
 	"weir/origin/internal/response"

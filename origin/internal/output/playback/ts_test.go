@@ -16,12 +16,12 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/blob"
+	"weir/internal/base/synctest"
+	"weir/internal/format/mpegts"
+	"weir/internal/format/mpegts/streamtest"
 	"weir/internal/media"
-	"weir/internal/mpegts"
-	"weir/internal/mpegts/streamtest"
-	"weir/internal/progressive"
-	"weir/internal/synctest"
+	"weir/internal/protocol/progressive"
+	"weir/internal/storage/blob"
 	"weir/origin"
 	"weir/playlist"
 )

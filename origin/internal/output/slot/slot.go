@@ -14,9 +14,9 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/dash"
+	"weir/internal/format/dash"
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

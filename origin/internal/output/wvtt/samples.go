@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/timedtext"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/timedtext"
 )
 
 // Cues that overlap are repeated in each sample, so these bound what a file can become.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/timedtext"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/timedtext"
 )
 
 // ttmlHead begins a document of EBU-TT-D (EBU Tech 3380), which is also one of IMSC 1's text profile.

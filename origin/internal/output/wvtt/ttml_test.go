@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/web"
+	"weir/internal/format/cmaf"
+	"weir/internal/transport/web"
 )
 
 // A television shows each cue at its media time, with its emphasis, in the half of the picture where it belongs.

@@ -15,10 +15,10 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/timedtext"
 	"weir/internal/media"
-	"weir/internal/timedtext"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/playlist"
 )

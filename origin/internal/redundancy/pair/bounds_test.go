@@ -7,7 +7,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 	"weir/origin"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/dvr"
 	"weir/origin/internal/storage/recording"

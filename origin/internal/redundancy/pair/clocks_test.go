@@ -11,7 +11,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/origin/internal/redundancy/pair"
 	"weir/playlist"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/seglog"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/live"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"weir/cache"
 	"weir/edge"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/playlist"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // A viewer of a quiet origin gets a part without delay, and one of a busy origin within gatherFor more.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/internal/channel/live"
 )
 

@@ -21,9 +21,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/faultlog"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/storage/dvr"
 	"weir/origin/internal/storage/recording"

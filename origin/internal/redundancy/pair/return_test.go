@@ -10,9 +10,9 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/disk/disktest"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/protocol/progressive"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/playlist"
 )

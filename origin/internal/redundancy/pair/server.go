@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/response"
 )

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/transport/web"
 )
 
 // Shared is a collection that both origins have, such as the assets. Either origin may change it, also during a

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"weir/internal/spool"
+	"weir/internal/transport/spool"
 	"weir/origin/internal/channel/live"
 )
 

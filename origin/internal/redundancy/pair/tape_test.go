@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A tape knows which run of an encoder made each fragment, and judges by that the discontinuities that a viewer meets.

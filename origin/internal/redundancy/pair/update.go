@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/format/cmaf"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/daterange"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/paths"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // A way is the network from an encoder to an origin. As with FFmpeg's fifo muxer, a slow way holds up no other.

@@ -16,10 +16,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench"
-	"weir/internal/disk/disktest"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin"
 )
 

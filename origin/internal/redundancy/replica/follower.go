@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 	"weir/origin/internal/input/ingest"
 	"weir/origin/internal/input/sequence"
 	"weir/origin/internal/redundancy/pair"

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/seglog"
-	"weir/internal/spool"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/spool"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/input/ingest"
 	"weir/origin/internal/redundancy/failover"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/seam"
+	"weir/internal/protocol/seam"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/channel/timeline"

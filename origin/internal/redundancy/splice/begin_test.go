@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/spool"
+	"weir/internal/format/cmaf"
+	"weir/internal/transport/spool"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/input/uploads"

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/ingest"
 	"weir/origin/internal/redundancy/pair"

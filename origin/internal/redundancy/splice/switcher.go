@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/seam"
+	"weir/internal/protocol/seam"
 	"weir/origin/internal/channel/packager"
 	"weir/origin/internal/input/advice"
 	"weir/origin/internal/input/ingest"

@@ -15,9 +15,9 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/blob/blobtest"
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob/blobtest"
+	"weir/internal/storage/disk/disktest"
 	"weir/origin"
 	"weir/playlist"
 )

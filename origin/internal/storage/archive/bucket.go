@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/blob"
-	"weir/internal/faultlog"
-	"weir/internal/loop"
+	"weir/internal/base/backoff"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
+	"weir/internal/storage/blob"
 	"weir/origin/internal/response"
 )
 

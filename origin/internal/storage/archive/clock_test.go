@@ -8,8 +8,8 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/blob"
-	"weir/internal/disk/disktest"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/disk/disktest"
 	"weir/origin"
 	"weir/playlist"
 )

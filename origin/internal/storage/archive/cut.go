@@ -11,10 +11,10 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/blob"
+	"weir/internal/base/backoff"
 	"weir/internal/media"
-	"weir/internal/seglog"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/seglog"
 	"weir/origin/internal/storage/assets"
 	"weir/origin/internal/storage/dvr"
 )

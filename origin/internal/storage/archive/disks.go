@@ -13,10 +13,10 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/loadcache"
+	"weir/internal/base/loadcache"
 	"weir/internal/media"
-	"weir/internal/seglog"
-	"weir/internal/web"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/dvr"
 )

@@ -10,9 +10,9 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/mpegts/streamtest"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/format/mpegts/streamtest"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 	"weir/origin"
 )
 

@@ -10,10 +10,10 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/blob/blobtest"
-	"weir/internal/mpegts/streamtest"
-	"weir/internal/progressive"
-	"weir/internal/web"
+	"weir/internal/format/mpegts/streamtest"
+	"weir/internal/protocol/progressive"
+	"weir/internal/storage/blob/blobtest"
+	"weir/internal/transport/web"
 )
 
 // file returns the response for the MPEG-TS in the directory of a span.

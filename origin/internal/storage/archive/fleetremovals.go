@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 // kindRemoval is the kind of the records that say when a fleet's channel was last removed. The key is its name.

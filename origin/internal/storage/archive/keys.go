@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/blob"
+	"weir/internal/storage/blob"
 )
 
 // The keys in the bucket. Times are Unix milliseconds, and the hour is in UTC.

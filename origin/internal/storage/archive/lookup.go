@@ -15,10 +15,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/blob"
-	"weir/internal/loadcache"
+	"weir/internal/base/loadcache"
 	"weir/internal/media"
-	"weir/internal/seglog"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/seglog"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/dvr"
 	"weir/origin/internal/storage/recording"

@@ -3,7 +3,7 @@ package archive
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 // Metrics are those of the archive. An origin without a bucket has them too, and they stay at zero.

@@ -9,7 +9,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/directory"
+	"weir/internal/protocol/directory"
 	"weir/origin"
 	"weir/origin/internal/redundancy/checkpoint"
 	"weir/playlist"

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/dvr"

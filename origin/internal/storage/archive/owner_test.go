@@ -9,9 +9,9 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/blob/blobtest"
-	"weir/internal/disk/disktest"
-	"weir/internal/web"
+	"weir/internal/storage/blob/blobtest"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/web"
 )
 
 // An origin that may not write serves the archive and changes nothing in it. Once it may, it uploads what it has kept.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/seglog"
+	"weir/internal/storage/seglog"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/response"

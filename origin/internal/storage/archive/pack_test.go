@@ -13,10 +13,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/blob"
 	"weir/internal/media"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/storage/blob"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/hls"
 	"weir/origin/internal/storage/dvr"
 	"weir/playlist"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/blob"
+	"weir/internal/storage/blob"
 	"weir/origin/internal/input/paths"
 )
 

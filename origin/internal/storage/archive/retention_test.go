@@ -13,9 +13,9 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/blob"
-	"weir/internal/blob/blobtest"
-	"weir/internal/disk/disktest"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/blob/blobtest"
+	"weir/internal/storage/disk/disktest"
 	"weir/origin"
 	"weir/playlist"
 )

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/seglog"
-	"weir/internal/web"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/web"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/storage/dvr"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/mpegts/streamtest"
+	"weir/internal/format/mpegts/streamtest"
 	"weir/origin"
 	"weir/playlist"
 )

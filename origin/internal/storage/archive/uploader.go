@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/seglog"
+	"weir/internal/storage/seglog"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/storage/dvr"
 )

@@ -22,12 +22,12 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"weir/bench"
-	"weir/internal/blob"
-	"weir/internal/blob/blobtest"
-	"weir/internal/disk/disktest"
-	"weir/internal/spool"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/blob"
+	"weir/internal/storage/blob/blobtest"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/playlist"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 // Assets are made and removed on both origins while disks fail, links break and the power is cut. What is served is

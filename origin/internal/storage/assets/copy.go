@@ -10,8 +10,8 @@ import (
 	"net/http"
 	"slices"
 
-	"weir/internal/seglog"
-	"weir/internal/web"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/dvr"
 	"weir/origin/internal/storage/recording"

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/disk"
+	"weir/internal/storage/disk"
 	"weir/origin/internal/input/paths"
 	"weir/playlist"
 )

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/records"
-	"weir/internal/seglog"
+	"weir/internal/storage/records"
+	"weir/internal/storage/seglog"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/dvr"
 	"weir/origin/internal/storage/recording"

@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"path"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 )
 
 // readTombstones reads the empty files, named {serial}.{name}.{ID}, with which earlier releases noted removals in a pair.

@@ -24,9 +24,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/faultlog"
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/base/faultlog"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/dvr"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/seglog"
+	"weir/internal/storage/seglog"
 	"weir/origin/internal/input/paths"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/dvr"

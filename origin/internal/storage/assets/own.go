@@ -10,8 +10,8 @@ import (
 	"math"
 	"path"
 
-	"weir/internal/disk"
-	"weir/internal/records"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
 )
 
 // ownFile is where a Library that was given no records saves its own, beside the directory of programmes.

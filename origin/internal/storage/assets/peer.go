@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

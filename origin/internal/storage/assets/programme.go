@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/seglog"
+	"weir/internal/storage/seglog"
 	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"
 	"weir/origin/internal/storage/dvr"

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/loop"
-	"weir/internal/web"
+	"weir/internal/base/backoff"
+	"weir/internal/base/loop"
+	"weir/internal/transport/web"
 	"weir/origin/internal/storage/recording"
 )
 

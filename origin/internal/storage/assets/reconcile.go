@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/records"
+	"weir/internal/storage/records"
 	"weir/origin/internal/input/paths"
 )
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/records"
-	"weir/internal/web"
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 // serves demands that viewers get these files, and no other asset.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"weir/internal/seglog"
-	"weir/internal/web"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

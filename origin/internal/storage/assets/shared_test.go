@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/disk/disktest"
-	"weir/internal/synctest"
-	"weir/internal/web"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/web"
 	"weir/origin/internal/storage/recording"
 )
 

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/seglog"
+	"weir/internal/storage/seglog"
 	"weir/origin/internal/storage/recording"
 )
 

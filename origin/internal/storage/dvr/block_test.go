@@ -14,8 +14,8 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/media"
-	"weir/internal/seglog"
-	"weir/internal/web"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

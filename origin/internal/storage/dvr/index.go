@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/seglog"
+	"weir/internal/storage/seglog"
 	"weir/playlist"
 )
 

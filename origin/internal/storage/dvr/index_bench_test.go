@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/internal/media"
-	"weir/internal/seglog"
+	"weir/internal/storage/seglog"
 )
 
 // A segment comes and one goes, of three days of DVR, and retention looks.

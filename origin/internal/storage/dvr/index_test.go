@@ -8,7 +8,7 @@ import (
 	"unsafe"
 
 	"weir/internal/media"
-	"weir/internal/seglog"
+	"weir/internal/storage/seglog"
 )
 
 // An encoder that changes its init segment all the time costs a channel that runs for years no

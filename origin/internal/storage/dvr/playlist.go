@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 	"weir/origin/internal/output/hls"
 	"weir/origin/internal/response"
 	"weir/playlist"

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/seglog"
-	"weir/internal/web"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/web"
 	"weir/playlist"
 )
 

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/seglog"
-	"weir/internal/spool"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/spool"
 )
 
 const (

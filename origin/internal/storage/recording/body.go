@@ -5,8 +5,8 @@ import (
 	"hash/crc32"
 	"io"
 
-	"weir/internal/seglog"
-	"weir/internal/web"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

@@ -8,9 +8,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"weir/internal/seglog"
-	"weir/internal/spool"
-	"weir/internal/web"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
 	"weir/origin/internal/response"
 )
 

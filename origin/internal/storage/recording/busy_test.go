@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/seglog"
-	"weir/internal/spool"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/spool"
 )
 
 type blankSource struct{}

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/disk"
-	"weir/internal/duration"
+	"weir/internal/format/duration"
+	"weir/internal/storage/disk"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // The clock is set while the origin runs. Nothing ages by that, and channels take the new date only when it has lasted,

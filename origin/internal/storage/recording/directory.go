@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/disk"
-	"weir/internal/seglog"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/seglog"
 	"weir/origin/internal/input/paths"
 )
 

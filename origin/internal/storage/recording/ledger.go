@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/backoff"
-	"weir/internal/seglog"
+	"weir/internal/base/backoff"
+	"weir/internal/storage/seglog"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/pushed"
 )

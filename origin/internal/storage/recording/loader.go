@@ -6,10 +6,10 @@ import (
 	"reflect"
 	"time"
 
-	"weir/internal/cmaf"
-	"weir/internal/faultlog"
+	"weir/internal/base/faultlog"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
-	"weir/internal/spool"
+	"weir/internal/transport/spool"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/input/pushed"
 	"weir/origin/internal/input/uploads"

@@ -3,7 +3,7 @@ package recording
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/metric"
+	"weir/internal/base/metric"
 )
 
 // Metrics are those of what is on disk. An origin without a store has them, too: then they stay at zero.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"weir/internal/disk"
+	"weir/internal/storage/disk"
 )
 
 const (

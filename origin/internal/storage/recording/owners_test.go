@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"testing"
 
-	"weir/internal/disk/disktest"
+	"weir/internal/storage/disk/disktest"
 )
 
 // The other origin starts with a new disk again and again. Its newest store is always known, also after a restart.

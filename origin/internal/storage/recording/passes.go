@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/seglog"
+	"weir/internal/storage/seglog"
 )
 
 // An origin that follows another may record a number a second time. The log ties a body to its entry by stream and

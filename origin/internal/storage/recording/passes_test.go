@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/disk/disktest"
-	"weir/internal/spool"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/transport/spool"
 )
 
 // A follower records numbers again, while the disk fails and the process dies. A name never gets the media of

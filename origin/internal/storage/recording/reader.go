@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/seglog"
-	"weir/internal/spool"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/spool"
 	"weir/origin/internal/response"
 )
 

@@ -5,9 +5,9 @@ import (
 	"io"
 	"testing"
 
-	"weir/internal/seglog"
-	"weir/internal/spool"
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/spool"
 )
 
 // stalled is a disk that does not answer until it is closed.

@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/faultlog"
-	"weir/internal/loop"
-	"weir/internal/seglog"
-	"weir/internal/spool"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/spool"
 	"weir/origin/internal/channel/daterange"
 )
 

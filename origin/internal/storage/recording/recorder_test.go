@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/disk/disktest"
-	"weir/internal/seglog"
-	"weir/internal/spool"
+	"weir/internal/storage/disk/disktest"
+	"weir/internal/storage/seglog"
+	"weir/internal/transport/spool"
 )
 
 // A disk that fails for days costs depth, not memory: what waits for it is bounded in number,

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
 	"weir/origin/internal/input/preamble"
 	"weir/playlist"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/seglog"
+	"weir/internal/storage/seglog"
 	"weir/origin/internal/channel/daterange"
 )
 

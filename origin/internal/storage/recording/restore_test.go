@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/disk/disktest"
+	"weir/internal/storage/disk/disktest"
 )
 
 // An origin leaves out the numbers from 3 on and records 20. Then it takes that back, and follows a leader that has

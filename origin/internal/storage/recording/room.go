@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/backoff"
+	"weir/internal/base/backoff"
 )
 
 // ErrNoRoom is the error where more bytes would break a bound of the Store.

@@ -27,9 +27,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/disk"
-	"weir/internal/faultlog"
-	"weir/internal/seglog"
+	"weir/internal/base/faultlog"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/seglog"
 )
 
 // Watermarks: what is removed for want of room is removed until there is this much again.

@@ -3,7 +3,7 @@ package recording
 import (
 	"time"
 
-	"weir/internal/seam"
+	"weir/internal/protocol/seam"
 )
 
 // A Tenure is one placement of a channel on an origin of a fleet. It never changes.

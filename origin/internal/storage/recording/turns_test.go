@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/synctest"
+	"weir/internal/base/synctest"
 )
 
 // However many channels there are, the disk syncs so many times a second and no more, and each

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"weir/internal/seglog"
+	"weir/internal/storage/seglog"
 	"weir/origin/internal/input/pushed"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/text/encoding/htmlindex"
 
-	"weir/internal/api"
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
+	"weir/internal/protocol/api"
 )
 
 // An NFO is what Kodi's format says of a movie, a series or an episode. All values are texts, because programs leave

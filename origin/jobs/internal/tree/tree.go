@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 // A File is a file of a tree.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/api"
+	"weir/internal/protocol/api"
 )
 
 func filesOf(paths ...string) (all []File) {

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/textfile"
+	"weir/internal/format/textfile"
 )
 
 // MaxFiles bounds the files and folders of a tree.

@@ -3,7 +3,7 @@ import { signal } from "@preact/signals";
 import createClient from "openapi-fetch";
 import type { components, paths } from "../../openapi";
 
-/** Schema is a type of the API by its name in internal/api. */
+/** Schema is a type of the API by its name in internal/protocol/api. */
 export type Schema<Name extends keyof components["schemas"]> = components["schemas"][Name];
 
 /** An ApiError is a response with an error status, or with status 0 a request that got no response. */

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/cmaf"
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
-	"weir/internal/web"
+	"weir/internal/transport/web"
 )
 
 // An MPD is what tests look at.

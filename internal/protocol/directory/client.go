@@ -1,0 +1,73 @@
+package directory
+
+import (
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	"weir/internal/transport/web"
+)
+
+// contentType tells a directory from what another server has at that path.
+const contentType = "application/vnd.weir.directory+json"
+
+// maxBytes bounds a directory, compressed or not. It is enough for 50,000 channels.
+const maxBytes = 8 << 20
+
+var (
+	// ErrNone says that a server has no directory: it is no origin of weir, or an older one.
+	ErrNone = errors.New("the server has no directory of channels")
+	// ErrUnreadable says that a server has sent a directory that is damaged or too large.
+	ErrUnreadable = errors.New("the directory of channels cannot be read")
+)
+
+// Read requests the directory of an origin, and returns it with its ETag. Given the ETag of an earlier call, it waits
+// for another version, and returns nil if there is none within [MaxWait].
+func Read(ctx context.Context, origin web.Handler, etag string) (*Directory, string, error) {
+	req := &web.Request{Method: http.MethodGet, Path: Path, Header: web.NewHeader("Accept-Encoding", "gzip"), Blocks: true}
+	if etag != "" {
+		req.Header.Add("If-None-Match", etag)
+		req.Header.Add("Prefer", prefersWait)
+	}
+	resp, err := origin.Serve(ctx, req)
+	if err != nil && web.StatusOf(err) >= http.StatusInternalServerError {
+		return nil, "", err
+	} else if err != nil { // a Handler in this process returns an error where one across the network responds with a status
+		return nil, "", ErrNone
+	}
+	defer resp.Close()
+	switch {
+	case resp.Status == http.StatusNotModified && etag != "":
+		return nil, etag, nil
+	case resp.Status >= http.StatusInternalServerError:
+		return nil, "", fmt.Errorf("it answered %d", resp.Status)
+	case resp.Status != http.StatusOK || resp.Get("Content-Type") != contentType || resp.Body == nil:
+		return nil, "", ErrNone
+	}
+	d, err := decode(io.LimitReader(web.NewReader(ctx, resp.Body, 0), maxBytes), resp.Get("Content-Encoding") == "gzip")
+	if err != nil && ctx.Err() == nil && !errors.Is(err, web.ErrAborted) {
+		err = fmt.Errorf("%w, or has more than %d MiB: %w", ErrUnreadable, maxBytes>>20, err)
+	}
+	if err != nil {
+		return nil, "", err
+	}
+	return d, resp.Get("ETag"), nil
+}
+
+func decode(r io.Reader, gzipped bool) (d *Directory, err error) {
+	if gzipped {
+		if r, err = gzip.NewReader(r); err != nil {
+			return nil, err
+		}
+	}
+	text, err := io.ReadAll(io.LimitReader(r, maxBytes))
+	if err != nil {
+		return nil, err
+	}
+	d = new(Directory)
+	return d, json.Unmarshal(text, d)
+}

@@ -1,0 +1,87 @@
+// Package directory is how origins tell edges which origin has which live channel.
+//
+// It promises that edges need nothing else to follow a channel: of two placements of one channel in one fleet, the one
+// with the higher generation is the later.
+package directory
+
+import (
+	"encoding/json"
+	"strings"
+	"time"
+
+	"weir/internal/protocol/rights"
+)
+
+// Path is where an origin's listener for viewers serves its [Directory] as JSON.
+const Path = "/-/directory"
+
+// GenerationField is the header field in which an origin of a fleet names the generation that a response of a live
+// channel belongs to.
+const GenerationField = "Weir-Generation"
+
+// A Directory is what one origin knows. It is never changed, only replaced.
+type Directory struct {
+	// Fleet identifies the fleet's database. It is "" for an origin that is alone or in a pair, which lists its own channels.
+	Fleet    string               `json:"fleet,omitempty"`
+	Self     string               `json:"self,omitempty"` // the name of the origin that responds
+	Channels map[string]Placement `json:"channels"`
+
+	Encrypted Encrypted `json:"encrypted,omitempty"`
+	Unsure    bool      `json:"unsure,omitempty"` // the origin does not know yet what is encrypted
+
+	Rights *rights.Rules `json:"rights,omitempty"` // nil: the origin does not know them yet, or is of an earlier release
+
+	Settings *Settings `json:"settings,omitempty"` // nil: the service has none
+
+	Reports bool `json:"reports,omitempty"` // the origin takes the reports of its edges
+}
+
+// Settings are those of the service that concern edges.
+type Settings struct {
+	Document json.RawMessage `json:"document"`
+	Proofs   [][]byte        `json:"proofs,omitempty"` // its HMACs, by each secret of subscribers that counts
+}
+
+// Encrypted has the schemes of the defaults, /live/ and /vod/, and of the titles that differ from theirs, such as /live/news.
+type Encrypted map[string]string
+
+// Of returns the scheme of the title that a path belongs to; "": it is clear.
+func (e Encrypted) Of(path string) string {
+	for _, area := range [...]string{"/live/", "/vod/"} {
+		if rest, ok := strings.CutPrefix(path, area); ok {
+			name, _, _ := strings.Cut(rest, "/")
+			if scheme, ok := e[path[:len(area)+len(name)]]; ok {
+				return scheme
+			}
+			return e[area]
+		}
+	}
+	return ""
+}
+
+// A Placement says where a channel is published. Outside a fleet it is empty.
+type Placement struct {
+	Generation uint64   `json:"generation,omitempty"` // rises with each move
+	Origins    []string `json:"origins,omitempty"`    // one, or the two of a pair; none: the channel waits for an origin
+	Former     []string `json:"former,omitempty"`     // had the generation before, and may still have its media
+}
+
+// MoveTime is how long after the directory has changed an edge expects a channel to be still on its way.
+const MoveTime = 20 * time.Second
+
+// A Position is what an edge has learned of a channel from the directories of its origins.
+type Position struct {
+	Fleet      string
+	Generation uint64    // the highest
+	Moved      time.Time // when the edge learned of that; zero: it knew no earlier one
+}
+
+// Channel returns the live channel that a path belongs to; "": none.
+func Channel(path string) string {
+	rest, live := strings.CutPrefix(path, "/live/")
+	name, _, within := strings.Cut(rest, "/")
+	if !live || !within {
+		return ""
+	}
+	return name
+}

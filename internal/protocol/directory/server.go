@@ -1,0 +1,150 @@
+package directory
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	"weir/internal/transport/web"
+)
+
+const (
+	// MaxWait is how long a request waits at most for a change. Proxies take a longer silence for a failure.
+	MaxWait = 20 * time.Second
+	// prefersWait, in the field Prefer (RFC 7240 section 4.3), lets a request wait.
+	prefersWait = "wait=20"
+	// checkEvery is how often a server looks for a change while requests wait. Changes in between make one version.
+	checkEvery = 100 * time.Millisecond
+)
+
+// A Server serves a [Directory] at [Path]. A request with the current ETag in If-None-Match and with "Prefer: wait=20"
+// waits for the next version, and receives 304 if there is none by then.
+type Server struct {
+	current   func() *Directory
+	dismissed context.Context
+	dismiss   context.CancelFunc
+
+	mu      sync.Mutex // guards the rest, and is held while current runs
+	version *version
+	from    *Directory // what version was rendered from
+	checked time.Time
+	waiting int         // requests
+	timer   *time.Timer // nil: no request waits
+}
+
+// A version is a rendered directory.
+type version struct {
+	plain, gzipped []byte
+	etag           string
+	replaced       chan struct{}
+}
+
+// NewServer returns a server of what current returns. It calls current once at a time, up to ten times a second, and
+// renders only if the pointer has changed. Nil stands for a directory that is not known yet.
+func NewServer(current func() *Directory) *Server {
+	s := &Server{current: current}
+	s.dismissed, s.dismiss = context.WithCancel(context.Background())
+	return s
+}
+
+// Dismiss ends the requests that wait, and lets no more wait.
+func (s *Server) Dismiss() { s.dismiss() }
+
+// Before returns a handler that serves [Path], and passes all other requests on to next. So it does with the requests
+// that a CDN or an older edge forwards for its viewers, which have CDN-Loop.
+func (s *Server) Before(next web.Handler) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if req.Path != Path || req.Method != http.MethodGet && req.Method != http.MethodHead || req.Header.Has("CDN-Loop") {
+			return next.Serve(ctx, req)
+		}
+		return s.serve(ctx, req)
+	})
+}
+
+func (s *Server) serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	v := s.latest()
+	if v == nil {
+		return nil, web.Errorf(http.StatusServiceUnavailable, "the origin does not know yet where the channels are")
+	}
+	if web.MatchETag(req.Header.Get("If-None-Match"), v.etag) && web.HasToken(req.Header.Get("Prefer"), prefersWait) {
+		s.await(ctx, v)
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		v = s.latest()
+	}
+	resp := web.NewResponse(http.StatusOK, web.Bytes(v.plain),
+		"Content-Type", contentType, "Cache-Control", "no-store", "ETag", v.etag, "Vary", "Accept-Encoding")
+	if web.AcceptsGzip(&req.Header) {
+		resp.Body = web.Bytes(v.gzipped)
+		resp.Header.Add("Content-Encoding", "gzip")
+	}
+	return web.Select(req, resp), nil
+}
+
+// await waits until v is replaced, for MaxWait at most. One timer looks for changes on behalf of all requests.
+func (s *Server) await(ctx context.Context, v *version) {
+	s.mu.Lock()
+	s.waiting++
+	if s.timer == nil {
+		s.timer = time.AfterFunc(checkEvery, s.check)
+	}
+	s.mu.Unlock()
+	select {
+	case <-v.replaced:
+	case <-time.After(MaxWait):
+	case <-s.dismissed.Done():
+	case <-ctx.Done():
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waiting--
+	if s.waiting == 0 {
+		s.timer.Stop()
+		s.timer = nil
+	}
+}
+
+func (s *Server) check() {
+	s.latest()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.timer != nil {
+		s.timer.Reset(checkEvery - time.Since(s.checked))
+	}
+}
+
+// latest returns the current version; nil: there is none yet.
+func (s *Server) latest() *version {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.checked) < checkEvery {
+		return s.version
+	}
+	s.checked = time.Now()
+	d := s.current()
+	if d == nil || d == s.from {
+		return s.version
+	}
+	s.from = d
+	plain, _ := json.Marshal(d) // strings and numbers cannot fail
+	old := s.version
+	if old != nil && bytes.Equal(plain, old.plain) {
+		return old
+	}
+	var gzipped bytes.Buffer
+	w := gzip.NewWriter(&gzipped)
+	_, _ = w.Write(plain) // nor can a write to memory
+	_ = w.Close()
+	s.version = &version{plain, gzipped.Bytes(), fmt.Sprintf(`W/"%.12x"`, sha256.Sum256(plain)), make(chan struct{})}
+	if old != nil {
+		close(old.replaced)
+	}
+	return s.version
+}

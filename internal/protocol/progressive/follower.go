@@ -1,0 +1,257 @@
+package progressive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"path"
+	"strconv"
+	"sync"
+	"time"
+
+	"weir/internal/base/backoff"
+	"weir/internal/transport/web"
+)
+
+const (
+	// giveUp is for how long a stream waits for its next chunk.
+	giveUp   = 2 * time.Minute
+	maxChunk = 128 << 20 // bytes
+	// retryEvery is a grid on the clock, so that the retries of all viewers share one request.
+	retryEvery = 500 * time.Millisecond
+)
+
+var errChanged = errors.New("a chunk broke off, and the origin has other bytes for it now")
+
+// A Follower is the body of an endless stream: the chunks of a variant from a key frame on. It must be read once and in
+// order, as [web.Response.Endless] says. It holds one chunk at a time and copies none, and has a goroutine only while it
+// waits for the next.
+type Follower struct {
+	fetch  Fetch
+	ctx    context.Context // ends the wait for a chunk
+	cancel context.CancelFunc
+	dir    string
+	end    int64
+	live   bool
+	format Format // of what was sent; only the goroutine that loads a chunk uses it
+
+	mu     sync.Mutex // guards what follows
+	chunk  chunk      // without a body: the next one is being fetched, or the stream has ended
+	origin int64      // the offset in the stream of the chunk's first byte
+	state  web.State
+	err    error
+	wake   func() // of the reader who waits for the next chunk
+}
+
+type chunk struct {
+	name, next, tag string
+	format          Format
+	body            web.Body
+	key             int64 // -1: a decoder cannot start in it
+}
+
+// Header returns a response with the header of an endless stream.
+func Header() *web.Response {
+	return web.NewResponse(http.StatusOK, nil, "Content-Type", "video/mp2t", "Cache-Control", "no-store", "Accept-Ranges", "none",
+		"X-Content-Type-Options", "nosniff", "X-Accel-Buffering", "no")
+}
+
+// Open returns the response with a variant's stream, or the origin's refusal of its first chunk. ctx bounds the wait for
+// that chunk. When life ends, the stream ends after the chunk that it is sending. A live stream also ends before a chunk
+// of another format, so that the player connects again.
+func Open(ctx, life context.Context, fetch Fetch, v Variant) (*web.Response, error) {
+	dir, name := path.Split(v.Path)
+	fetch = inMemory(fetch)
+	f := &Follower{fetch: fetch, dir: dir, end: v.End, live: v.Live}
+	for c := (chunk{next: name}); !f.endsAt(c.next); {
+		resp, err := fetch(ctx, dir+c.next)
+		if err != nil {
+			return nil, err
+		}
+		var ok bool
+		if c, ok = chunkOf(c.next, resp); !ok && resp.Status >= http.StatusBadRequest {
+			return resp, nil
+		}
+		if ok && c.key >= 0 {
+			f.ctx, f.cancel = context.WithCancel(life)
+			f.chunk, f.origin, f.format = c, -c.key, c.format
+			resp = Header()
+			resp.Body, resp.Endless = f, true
+			return resp, nil
+		}
+		resp.Close()
+		if !ok {
+			return nil, web.Errorf(http.StatusBadGateway, "the origin's response for %s names no next chunk", c.name)
+		}
+	}
+	return nil, web.Errorf(http.StatusNotFound, "the stream has no key frame")
+}
+
+// inMemory reads the chunks that a cache only passes through, so that they can be viewed.
+func inMemory(fetch Fetch) Fetch {
+	return func(ctx context.Context, path string) (*web.Response, error) {
+		resp, err := fetch(ctx, path)
+		if err != nil {
+			return nil, err
+		}
+		if d, ok := resp.Body.(web.Drainer); ok {
+			defer d.Close()
+			p, err := web.ReadAll(ctx, d, maxChunk)
+			if err != nil {
+				return nil, err
+			}
+			resp.Body = web.Bytes(p)
+		}
+		return resp, nil
+	}
+}
+
+// chunkOf reads the header of a chunk. One that is lost has no body.
+func chunkOf(name string, resp *web.Response) (c chunk, ok bool) {
+	c = chunk{name: name, next: resp.Get(NextField), tag: resp.Get("ETag"), format: Format(resp.Get(FormatField)), key: -1}
+	if resp.Status == http.StatusOK && resp.Body != nil {
+		c.body = resp.Body
+		if key, err := strconv.ParseUint(resp.Get(KeyField), 10, 31); err == nil {
+			c.key = int64(key)
+		}
+	}
+	_, _, ok = ParseChunk(c.next)
+	return c, ok && c.next != name && (c.body != nil || resp.Status == http.StatusNotFound)
+}
+
+func (f *Follower) endsAt(name string) bool {
+	_, time, _ := ParseChunk(name)
+	return f.end > 0 && time >= f.end
+}
+
+// View implements [web.Body]. An offset after the chunk releases that, and starts to fetch the next.
+func (f *Follower) View(off int64) ([]byte, web.State) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	c := f.chunk
+	if c.body == nil {
+		return nil, f.state
+	}
+	p, state := c.body.View(off - f.origin)
+	if len(p) > 0 || state == web.Open {
+		return p, web.Open
+	}
+	c.body.Close()
+	f.chunk.body = nil
+	if state == web.Complete {
+		f.origin = off
+		go f.load(c.next, "")
+	} else { // it continues at the same byte, if the bytes are the same
+		go f.load(c.name, c.tag)
+	}
+	return nil, web.Open
+}
+
+// load fetches the chunk to go on with, which must have the tag if there is one.
+func (f *Follower) load(name, tag string) {
+	c, err := f.await(name, tag != "")
+	if tag != "" && err == nil && c.tag != tag {
+		err = errChanged
+	}
+	changes := f.live && f.format.Differs(c.format)
+	f.format = f.format.Then(c.format)
+	f.mu.Lock()
+	switch {
+	case err == nil && c.body != nil && !changes && f.state == web.Open:
+		f.chunk, c.body = c, nil
+	case err == nil:
+		f.state = web.Complete
+	default:
+		f.state, f.err = web.Aborted, fmt.Errorf("%s%s: %w", f.dir, name, err)
+	}
+	wake := f.wake
+	f.wake = nil
+	f.mu.Unlock()
+	if c.body != nil {
+		c.body.Close()
+	}
+	if wake != nil {
+		wake()
+	}
+}
+
+// await returns the first chunk from a name on that is not lost; one without a body: the stream has ended.
+func (f *Follower) await(name string, pause bool) (none chunk, err error) {
+	for since := time.Now(); !f.endsAt(name) && f.ctx.Err() == nil; {
+		if time.Since(since) > giveUp {
+			return none, errors.Join(errors.New("no chunk has arrived for two minutes"), err)
+		}
+		if pause && !backoff.Sleep(f.ctx, time.Until(time.Now().Truncate(retryEvery).Add(retryEvery))) {
+			break
+		}
+		var resp *web.Response
+		if resp, err = f.fetch(f.ctx, f.dir+name); err != nil {
+			pause = true
+			continue
+		}
+		c, ok := chunkOf(name, resp)
+		if ok && c.body != nil {
+			return c, nil
+		}
+		resp.Close()
+		err, pause = fmt.Errorf("the origin responded with %d", resp.Status), !ok
+		switch {
+		case ok:
+			name = c.next
+		case resp.Status == http.StatusGone:
+			return none, nil
+		case resp.Status == http.StatusUnprocessableEntity:
+			return none, errors.New("the channel has changed to media that MPEG-TS cannot carry")
+		}
+	}
+	return none, nil
+}
+
+// Watch implements [web.Body].
+func (f *Follower) Watch(off int64, wake func()) (stop func()) {
+	f.mu.Lock()
+	body, origin, waits := f.chunk.body, f.origin, f.chunk.body == nil && f.state == web.Open
+	if waits {
+		f.wake = wake
+	}
+	f.mu.Unlock()
+	if body != nil {
+		return body.Watch(off-origin, wake)
+	}
+	if !waits {
+		wake()
+	}
+	return func() {}
+}
+
+// File implements [web.Body].
+func (f *Follower) File(off int64) (fd uintptr, pos, n int64, ok bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.chunk.body == nil {
+		return 0, 0, 0, false
+	}
+	return f.chunk.body.File(off - f.origin)
+}
+
+// Len implements [web.Body].
+func (f *Follower) Len() int64 { return -1 }
+
+// Err returns why the stream was aborted.
+func (f *Follower) Err() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.err
+}
+
+// Close implements [web.Body].
+func (f *Follower) Close() {
+	f.cancel()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.chunk.body != nil {
+		f.chunk.body.Close()
+	}
+	f.chunk.body, f.state, f.wake = nil, web.Aborted, nil
+}

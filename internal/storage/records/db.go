@@ -1,0 +1,403 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	bolt "go.etcd.io/bbolt"
+
+	"weir/internal/storage/blob"
+	"weir/internal/transport/web"
+)
+
+// A page of changes ends at either.
+const (
+	pageRecords = 2000
+	pageBytes   = 2 << 20
+)
+
+// Options configures a [DB].
+type Options struct {
+	// File holds the records. "": they are in memory, and the DB fits any peer and any bucket.
+	File string
+	// WasPaired says that an earlier release ran this origin in a pair. If File is new, the DB belongs to the first peer
+	// that says the same.
+	WasPaired bool
+	// Bucket is where the origin keeps films and archive. nil: it has none.
+	Bucket blob.Store
+	// Foreign reports, for the metric, whether the store that a [Replica] copies is foreign to its bucket. It may be nil.
+	Foreign    func() bool
+	Now        func() time.Time      // nil: time.Now
+	Log        *slog.Logger          // nil: nothing is logged
+	Registerer prometheus.Registerer // nil: no metrics
+}
+
+// A DB is the embedded [Store].
+type DB struct {
+	opts    Options
+	bolt    *bolt.DB
+	run     string // tells this process from others
+	opened  time.Time
+	damaged []string // files that were set aside
+	full    error    // why the records are in memory, and not in their file
+	mirror  Mirror
+
+	writing   sync.Mutex // is held through a transaction, until what follows shows it
+	admitting sync.Mutex // is held while the DB's mark in the bucket is read or written
+
+	mu        sync.Mutex // guards what follows
+	is        identity
+	at        mark
+	changed   map[string]chan struct{} // by kind; "" for any
+	standing  standing
+	conflicts []Conflict
+}
+
+// Open opens a DB, which no other process may have open.
+func Open(o Options) (*DB, error) {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	db := &DB{opts: o, run: newID(), opened: time.Now(), changed: map[string]chan struct{}{}}
+	db.mirror.db = db
+	_, missing := os.Stat(o.File)
+	err := db.open()
+	if isFull(err) && missing != nil { // live channels must not wait for room
+		db.full = &web.Error{Status: http.StatusInsufficientStorage, Reason: "no_space",
+			Err: fmt.Errorf("records cannot be changed until you make room on the disk and restart: %w", err)}
+		_ = os.Remove(o.File) // else the next start sets it aside
+		db.opts.File, db.is = "", identity{}
+		err = db.open()
+	}
+	if err != nil {
+		return nil, err
+	}
+	runtime.AddCleanup(db, func(b *bolt.DB) { _ = b.Close() }, db.bolt) // for owners that have no Close
+	db.register(o.Registerer)
+	return db, nil
+}
+
+func (db *DB) open() (err error) {
+	if db.opts.File == "" {
+		err = db.openVolatile()
+	} else {
+		err = db.openOrReplace()
+	}
+	if err == nil {
+		if err = db.readIdentity(); err != nil {
+			err = errors.Join(err, db.Close())
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("open %s: %w", db.name(), err)
+	}
+	return nil
+}
+
+func (db *DB) name() string { return cmp.Or(db.opts.File, "the records in memory") }
+
+// Close frees the file.
+func (db *DB) Close() error { return db.bolt.Close() }
+
+// A txn is a transaction, and the DB's state as it leaves it.
+type txn struct {
+	*bolt.Tx
+	run   string
+	is    identity
+	at    mark
+	kinds map[string]bool // that it has changed
+	draft *Draft          // collects what it changes; nil: it is to be committed
+	puts  int
+}
+
+// view calls f with a transaction that only reads.
+func (db *DB) view(f func(*txn) error) error {
+	if err := guarded(db.bolt.View, func(tx *bolt.Tx) error { return f(&txn{Tx: tx}) }); err != nil {
+		return db.failure("read", err)
+	}
+	return nil
+}
+
+// update commits what f does, unless it fails.
+func (db *DB) update(f func(*txn) error) error {
+	db.writing.Lock()
+	defer db.writing.Unlock()
+	db.mu.Lock()
+	was := txn{run: db.run, is: db.is, at: db.at}
+	db.mu.Unlock()
+	var t txn
+	do := func(tx *bolt.Tx) error {
+		t = was
+		t.Tx, t.kinds = tx, map[string]bool{}
+		if err := f(&t); err != nil || t.is == was.is {
+			return err
+		}
+		return t.putJSON(metaBucket, identityKey, t.is)
+	}
+	err := guarded(db.bolt.Update, do)
+	if isFull(err) && os.Remove(db.opts.File+ReserveSuffix) == nil {
+		err = guarded(db.bolt.Update, do)
+	}
+	if err != nil {
+		return db.failure("write", err)
+	}
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	db.is, db.at = t.is, t.at
+	for kind, c := range db.changed {
+		if t.kinds[kind] || kind == "" && len(t.kinds) > 0 {
+			close(c)
+			delete(db.changed, kind)
+		}
+	}
+	return nil
+}
+
+// failure gives an error of the file a status.
+func (db *DB) failure(verb string, err error) error {
+	if _, ok := errors.AsType[*web.Error](err); ok {
+		return err
+	}
+	e := &web.Error{Status: http.StatusServiceUnavailable, Reason: "disk", Err: fmt.Errorf("%s %s: %w", verb, db.name(), err)}
+	if isFull(err) {
+		e.Status, e.Reason = http.StatusInsufficientStorage, "no_space"
+	}
+	return e
+}
+
+func position(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
+
+func (t *txn) bucket(name string) *bolt.Bucket { return t.Bucket([]byte(name)) }
+
+func (t *txn) putJSON(bucket, key string, v any) error {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return t.bucket(bucket).Put([]byte(key), text)
+}
+
+// get returns a record, and whether it is stored.
+func (t *txn) get(kind, key string) (r Record, found bool, err error) {
+	if b := t.bucket(recordsBucket).Bucket([]byte(kind)); b != nil {
+		if text := b.Get([]byte(key)); text != nil {
+			found, err = true, json.Unmarshal(text, &r)
+		}
+	}
+	r.Kind, r.Key = kind, key
+	return r, found, err
+}
+
+// put replaces the record that get has returned. nil deletes it.
+func (t *txn) put(old Record, r *Record) error {
+	if t.draft != nil {
+		t.draft.Edits = append(t.draft.Edits, Edit{old.Kind, old.Key, r})
+	}
+	all, err := t.bucket(recordsBucket).CreateBucketIfNotExists([]byte(old.Kind))
+	if err != nil {
+		return err
+	}
+	feed, err := t.bucket(feedsBucket).CreateBucketIfNotExists([]byte(old.Kind))
+	if err != nil {
+		return err
+	}
+	t.puts++
+	if t.puts > pageRecords/2 { // bolt leaves pages half empty, which doubles the memory and the file of an import
+		all.FillPercent, feed.FillPercent = 0.9, 0.9
+	}
+	if err := feed.Delete(position(old.Position)); err != nil || r == nil {
+		return cmp.Or(err, all.Delete([]byte(old.Key)))
+	}
+	if r.Position, err = t.bucket(feedsBucket).NextSequence(); err == nil && t.at.Run != t.run {
+		err = t.bucket(runsBucket).Put(position(r.Position), []byte(t.run))
+	}
+	if err != nil {
+		return err
+	}
+	t.at, t.kinds[old.Kind], t.is.Used = mark{t.run, r.Position}, true, t.is.Used || r.Version > 0
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return errors.Join(all.Put([]byte(old.Key), text), feed.Put(position(r.Position), []byte(old.Key)))
+}
+
+// checked returns a value in the one spelling that all stores give it.
+func checked(kind, key string, value json.RawMessage) (text json.RawMessage, err error) {
+	if value != nil {
+		text, err = json.Marshal(value)
+	}
+	switch {
+	case err != nil:
+	case kind == "" || key == "" || len(kind)+len(key) > MaxKey:
+		err = fmt.Errorf("a kind and a key have 1 to %d bytes together", MaxKey)
+	case len(text) > MaxValue && kind != ConflictKind:
+		err = fmt.Errorf("it has more than %d MiB", MaxValue>>20)
+	default:
+		return text, nil
+	}
+	return nil, &web.Error{Status: http.StatusBadRequest, Reason: "bad_record", Err: fmt.Errorf("%.40s %.80q: %w", kind, key, err)}
+}
+
+// Get implements [Store].
+func (db *DB) Get(_ context.Context, kind, key string) (r Record, err error) {
+	err = db.view(func(t *txn) (err error) {
+		r, _, err = t.get(kind, key)
+		return err
+	})
+	return r, err
+}
+
+// Write implements [Store]. The error is [ErrNotAdopted] while the DB is known to be restored, or foreign to its bucket.
+func (db *DB) Write(_ context.Context, changes ...Change) error {
+	if err := cmp.Or(db.refusal(), db.full); err != nil || len(changes) == 0 {
+		return err
+	}
+	now := db.opts.Now().UnixMilli()
+	return db.update(func(t *txn) error { return t.write(changes, now) })
+}
+
+func (t *txn) write(changes []Change, now int64) error {
+	for _, c := range changes {
+		value, err := checked(c.Kind, c.Key, c.Value)
+		if err != nil {
+			return err
+		}
+		old, _, err := t.get(c.Kind, c.Key)
+		if err != nil {
+			return err
+		}
+		if old.Version != c.Replaces {
+			return &web.Error{Status: http.StatusConflict, Reason: "changed", Err: fmt.Errorf("%s %s: %w", c.Kind, c.Key, ErrChanged)}
+		}
+		r := &Record{Kind: c.Kind, Key: c.Key, Value: value, By: t.run, Version: max(old.Version+1, now, 2)}
+		r.Seen = join(old.writers(), map[string]int64{t.run: r.Version})
+		if c.Forget {
+			r = nil
+		}
+		if err := t.put(old, r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Merge implements [Store].
+func (db *DB) Merge(_ context.Context, yield bool, records ...Record) error {
+	for page := range slices.Chunk(records, pageRecords) {
+		if err := db.update(func(t *txn) error { return t.merge(page, yield) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// MergeEarlierPeer is Merge for what a peer of an earlier release sends. A blank DB stays one that belongs to that peer.
+func (db *DB) MergeEarlierPeer(records []Record) error {
+	if len(records) == 0 {
+		return nil
+	}
+	return db.update(func(t *txn) error {
+		t.is.WasPaired = t.is.WasPaired || !t.is.Used
+		return t.merge(records, false)
+	})
+}
+
+func (t *txn) merge(records []Record, yield bool) error {
+	for _, r := range records {
+		var err error
+		if r.Value, err = checked(r.Kind, r.Key, r.Value); err != nil {
+			return err
+		}
+		if r.Version < 0 || r.Version > 1<<62 || len(r.Seen) > maxWriters {
+			return fmt.Errorf("%s %q has an invalid version", r.Kind, r.Key)
+		}
+		old, found, err := t.get(r.Kind, r.Key)
+		if err != nil {
+			return err
+		}
+		var lost *Record
+		if found {
+			r, lost = merge(old, r, yield && r.Kind != ConflictKind)
+			if r.equals(&old) {
+				continue
+			}
+		}
+		if err := t.put(old, &r); err != nil {
+			return err
+		}
+		if lost != nil && r.Kind != ConflictKind {
+			kept, err := conflictOf(*lost)
+			if err = cmp.Or(err, t.merge([]Record{kept}, false)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Changes implements [Store].
+func (db *DB) Changes(_ context.Context, kind string, after uint64) (page []Record, err error) {
+	err = db.view(func(t *txn) (err error) {
+		page, err = t.changes([]string{kind}, after)
+		return err
+	})
+	return page, err
+}
+
+// allKinds returns the kinds that have had a record.
+func (t *txn) allKinds() (kinds []string) {
+	_ = t.bucket(feedsBucket).ForEachBucket(func(kind []byte) error { kinds = append(kinds, string(kind)); return nil })
+	return kinds
+}
+
+// changes returns a page of the changes of some kinds.
+func (t *txn) changes(kinds []string, after uint64) (page []Record, _ error) {
+	type entry struct {
+		position  uint64
+		kind, key string
+	}
+	var next []entry
+	for _, kind := range kinds {
+		if feed := t.bucket(feedsBucket).Bucket([]byte(kind)); feed != nil {
+			c, n := feed.Cursor(), 0
+			for at, key := c.Seek(position(after + 1)); at != nil && n < pageRecords; at, key = c.Next() {
+				next, n = append(next, entry{binary.BigEndian.Uint64(at), kind, string(key)}), n+1
+			}
+		}
+	}
+	slices.SortFunc(next, func(a, b entry) int { return cmp.Compare(a.position, b.position) })
+	for size := 0; len(page) < min(len(next), pageRecords) && size < pageBytes; {
+		e := next[len(page)]
+		r, _, err := t.get(e.kind, e.key)
+		if err != nil {
+			return nil, err
+		}
+		r.Position = e.position
+		page, size = append(page, r), size+len(r.Value)
+	}
+	return page, nil
+}
+
+// Changed implements [Store].
+func (db *DB) Changed(kind string) <-chan struct{} {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	if db.changed[kind] == nil {
+		db.changed[kind] = make(chan struct{})
+	}
+	return db.changed[kind]
+}

@@ -1,0 +1,130 @@
+package records_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
+	"weir/internal/storage/records/recordstest"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func open(t testing.TB, o records.Options) *records.DB {
+	db := must(records.Open(o))
+	t.Cleanup(func() { _ = db.Close() })
+	return db
+}
+
+func newFile(t testing.TB) string { return filepath.Join(t.TempDir(), "records.db") }
+
+func TestAFileConforms(t *testing.T) {
+	recordstest.Run(t, func(t *testing.T) records.Store { return open(t, records.Options{File: newFile(t)}) })
+}
+
+func TestMemoryConforms(t *testing.T) {
+	recordstest.Run(t, func(t *testing.T) records.Store { return open(t, records.Options{}) })
+}
+
+func TestAFileIsPrivateAndHasOneUser(t *testing.T) {
+	file := newFile(t)
+	open(t, records.Options{File: file})
+	if _, err := records.Open(records.Options{File: file}); !errors.Is(err, disk.ErrLocked) || must(os.Stat(file)).Mode() != 0o600 {
+		t.Error(err, must(os.Stat(file)).Mode())
+	}
+}
+
+func fill(t testing.TB, db *records.DB, n int) {
+	all := make([]records.Record, n)
+	for i := range all {
+		all[i] = records.Record{Kind: "film", Key: fmt.Sprintf("%07d", i), Version: 1,
+			Value: json.RawMessage(`{"version":"0123456789abcdef","title":"The Long Way Round","duration":5400000000000,"bytes":4000000000}`)}
+	}
+	if err := db.Merge(t.Context(), false, all...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Live channels go on air, and the operator learns what to restore.
+func TestADamagedFileIsSetAside(t *testing.T) {
+	for name, damage := range map[string]func([]byte) []byte{
+		"cut":   func(p []byte) []byte { return p[:len(p)/8] },
+		"text":  func([]byte) []byte { return []byte("hello") },
+		"zeros": func(p []byte) []byte { clear(p[len(p)/8 : len(p)/4]); return p },
+		"value": func(p []byte) []byte { return []byte(strings.Replace(string(p), `"title":"`, `"title"""`, 1)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			file := filepath.Join(t.TempDir(), "videos [old]", "records.db") // a name that reads as a pattern
+			db := open(t, records.Options{File: file})
+			fill(t, db, 1000)
+			if err := errors.Join(db.Close(), os.WriteFile(file, damage(must(os.ReadFile(file))), 0o600)); err != nil {
+				t.Fatal(err)
+			}
+			db = open(t, records.Options{File: file})
+			fill(t, db, 1)
+			aside := must(filepath.Glob(strings.ReplaceAll(file, "[", `\[`) + ".damaged-*"))
+			if len(aside) != 1 || !strings.Contains(strings.Join(db.Warnings(), ""), aside[0]) {
+				t.Fatal(aside, db.Warnings())
+			}
+			if err := os.Remove(aside[0]); err != nil || db.Warnings() != nil {
+				t.Error(err, db.Warnings())
+			}
+		})
+	}
+}
+
+// Cutting the file stands for a disk that fails to read.
+func TestAPageThatCannotBeReadIsAnError(t *testing.T) {
+	file := newFile(t)
+	db := open(t, records.Options{File: file})
+	fill(t, db, 1000)
+	if err := os.Truncate(file, 2*int64(os.Getpagesize())); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := db.Get(t.Context(), "film", "0000007"); err == nil || !strings.Contains(err.Error(), file) {
+		t.Error(err)
+	}
+}
+
+func BenchmarkWrite(b *testing.B) {
+	for _, n := range []int{1000, 1_000_000} {
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			db := open(b, records.Options{File: newFile(b)})
+			fill(b, db, n)
+			for i := 0; b.Loop(); i += 7919 {
+				r := must(db.Get(b.Context(), "film", fmt.Sprintf("%07d", i%n)))
+				if err := db.Write(b.Context(), records.Change{Kind: r.Kind, Key: r.Key, Value: r.Value, Replaces: r.Version}); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
+
+func TestALargeWriteFillsItsPages(t *testing.T) {
+	db, err := records.Open(records.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	var changes []records.Change
+	for i := range 5000 {
+		changes = append(changes, records.Change{Kind: "k", Key: fmt.Sprint(10_000 + i), Value: fmt.Appendf(nil, `"%0200d"`, i)})
+	}
+	var file bytes.Buffer
+	if err := errors.Join(db.Write(t.Context(), changes...), db.Snapshot(&file)); err != nil || file.Len() > 5000*550 {
+		t.Errorf("%d bytes for each record, %v", file.Len()/5000, err)
+	}
+}

@@ -1,0 +1,163 @@
+package records
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
+	"syscall"
+	"time"
+
+	bolt "go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
+
+	"weir/internal/storage/disk"
+)
+
+// The buckets of the file. Positions are eight bytes, big-endian.
+const (
+	recordsBucket = "records" // a bucket for each kind: key -> Record
+	feedsBucket   = "feeds"   // a bucket for each kind: position -> key; its sequence is the last position
+	runsBucket    = "runs"    // position -> the process that made the changes from there on
+	membersBucket = "members" // ID of a store that belongs to this one -> the mark up to which its changes were merged
+	metaBucket    = "meta"    // identityKey -> identity
+)
+
+const (
+	// ReserveSuffix ends the name of a file that holds room for removals on a full disk.
+	ReserveSuffix = ".reserve"
+	reserveBytes  = 1 << 20
+
+	damagedSuffix = ".damaged-"
+)
+
+var errDamaged = errors.New("it is damaged")
+
+func newID() string { return strings.ToLower(rand.Text()[:16]) }
+
+// openFile opens or makes a database, and verifies it: a copy that was made while it was written may be torn.
+func openFile(name string, open func(string, int, os.FileMode) (*os.File, error)) (b *bolt.DB, err error) {
+	var file *os.File
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if p := recover(); p != nil {
+			b, err = nil, fmt.Errorf("%w: %v", errDamaged, p)
+			_ = file.Close() // bolt cannot, in the middle of its call
+		}
+	}()
+	b, err = bolt.Open(name, 0o600, &bolt.Options{Timeout: time.Nanosecond, FreelistType: bolt.FreelistMapType,
+		OpenFile: func(name string, flag int, mode os.FileMode) (_ *os.File, err error) {
+			file, err = open(name, flag, mode)
+			return file, err
+		}})
+	switch _, ofSystem := errors.AsType[syscall.Errno](err); {
+	case errors.Is(err, bolterrors.ErrTimeout):
+		return nil, disk.ErrLocked
+	case ofSystem:
+		return nil, err
+	case err != nil:
+		return nil, fmt.Errorf("%w: %w", errDamaged, err)
+	}
+	if err := b.View(func(tx *bolt.Tx) error { return verify(tx, file) }); err != nil {
+		return nil, errors.Join(fmt.Errorf("%w: %w", errDamaged, err), b.Close())
+	}
+	return b, nil
+}
+
+// guarded runs a transaction. A page that the disk cannot read is an error, and does not end the process.
+func guarded(run func(func(*bolt.Tx) error) error, f func(*bolt.Tx) error) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("%w: %v", errDamaged, p)
+		}
+	}()
+	return run(f)
+}
+
+func verify(tx *bolt.Tx, file *os.File) (err error) {
+	if info, err := file.Stat(); err != nil || info.Size() < tx.Size() {
+		return cmp.Or(err, io.ErrUnexpectedEOF)
+	}
+	for problem := range tx.Check() {
+		err = cmp.Or(err, problem)
+	}
+	if all := tx.Bucket([]byte(recordsBucket)); err == nil && all != nil {
+		return all.ForEachBucket(func(kind []byte) error {
+			return all.Bucket(kind).ForEach(func(key, text []byte) error {
+				if !json.Valid(text) {
+					return fmt.Errorf("%s %.80q cannot be read", kind, key)
+				}
+				return nil
+			})
+		})
+	}
+	return err
+}
+
+// openOrReplace opens the file. A damaged one is renamed, so that live channels do not wait for an operator.
+func (db *DB) openOrReplace() (err error) {
+	name := db.opts.File
+	if err := os.MkdirAll(filepath.Dir(name), 0o750); err != nil {
+		return err
+	}
+	if db.bolt, err = openFile(name, os.OpenFile); errors.Is(err, errDamaged) {
+		aside := name + damagedSuffix + newID()
+		db.opts.Log.Error("the file of records is damaged, and is set aside: restore a backup to get back what neither the peer nor other files have", "file", aside, "error", err)
+		if err = os.Rename(name, aside); err == nil {
+			db.bolt, err = openFile(name, os.OpenFile)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	entries, _ := os.ReadDir(filepath.Dir(name)) // without them there is only the log line
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), filepath.Base(name)+damagedSuffix) {
+			db.damaged = append(db.damaged, filepath.Join(filepath.Dir(name), e.Name()))
+		}
+	}
+	db.reserve()
+	return nil
+}
+
+// WasDamaged reports whether a damaged file lay beside the DB's when it was opened.
+func (db *DB) WasDamaged() bool { return len(db.damaged) > 0 }
+
+// openVolatile opens a database in a file that has no name.
+func (db *DB) openVolatile() (err error) {
+	db.bolt, err = bolt.Open("records", 0o600, &bolt.Options{NoSync: true, NoGrowSync: true, FreelistType: bolt.FreelistMapType,
+		OpenFile: func(string, int, os.FileMode) (*os.File, error) { return namelessFile() }})
+	return err
+}
+
+// reserve makes the reserve if it is missing and there is room.
+func (db *DB) reserve() {
+	name := db.opts.File + ReserveSuffix
+	if _, err := os.Stat(name); err != nil {
+		p := make([]byte, reserveBytes)
+		_, _ = rand.Read(p) // a file system that compresses would take no room for zeros
+		if os.WriteFile(name, p, 0o600) != nil {
+			_ = os.Remove(name) // Run tries again
+		}
+	}
+}
+
+func isFull(err error) bool {
+	// bolt passes on only the text of some errors.
+	return err != nil && (strings.Contains(err.Error(), syscall.ENOSPC.Error()) || strings.Contains(err.Error(), syscall.EDQUOT.Error()))
+}
+
+// Snapshot writes a consistent copy of the open file, for tests of restored stores. A backup uses [Copy].
+func (db *DB) Snapshot(w io.Writer) error {
+	return db.bolt.View(func(tx *bolt.Tx) error {
+		_, err := tx.WriteTo(w)
+		return err
+	})
+}
