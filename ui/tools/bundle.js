@@ -40,7 +40,10 @@ const olderSelectors = {
 const { metafile } = await build({ ...bundled, entryPoints: [main], format: "esm", write: false, metafile: true });
 
 const shared = new Set();
-const keyOf = (path) => JSON.stringify(path.replace(/^(src\/player|node_modules)\//, ""));
+
+// During an upgrade main.js and a script may come from two releases, so a module keeps its key when it moves.
+const leftOutOfKeys = /^(node_modules|src\/player(\/(memory|page|playback|service|watch))?)\//;
+const keyOf = (path) => JSON.stringify(path.replace(leftOutOfKeys, ""));
 
 /** Replaces each module that main.js has by a reference to it, and notes it in `shared`. */
 const borrow = {
@@ -71,7 +74,7 @@ for (const file of readdirSync(scripts)) {
 
 const lent = [...shared].sort();
 const contents = [
-  'import "./src/player/polyfills.ts";',
+  'import "./src/player/page/polyfills.ts";',
   `import "./${main}";`,
   ...lent.map((file, i) => `import * as m${i} from "./${file}";`),
   `window.weirModules = {${lent.map((file, i) => `${keyOf(file)}: m${i}`)}};`,

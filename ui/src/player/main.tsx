@@ -1,19 +1,19 @@
 // The script of every page. It has what a title needs for its first frame, and loads the other views when they show.
 
-import "./theme.css";
+import "./page/theme.css";
 import { signal } from "@preact/signals";
 import { type ComponentType, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { followChildsProfile, reloadIfAccountChanged, subPath } from "./link.ts";
-import { needsLogin } from "./login.tsx";
-import { Message } from "./message.tsx";
+import { startSync } from "./memory/sync.ts";
+import { routeTitle, startRouter } from "./page/router.ts";
+import { loadPart } from "./page/scripts.ts";
 import { markUseOfKeys } from "./remote/keys.ts";
-import { routeTitle, startRouter } from "./router.ts";
-import { loadPart } from "./scripts.ts";
-import { loadService } from "./service.ts";
-import { startSync } from "./sync.ts";
+import { followChildsProfile, reloadIfAccountChanged, subPath } from "./service/link.ts";
+import { loadService } from "./service/service.ts";
 import { language, loadTexts } from "./texts/texts.ts";
-import { Embed, Watch } from "./watch.tsx";
+import { needsLogin } from "./watch/login.tsx";
+import { Message } from "./watch/message.tsx";
+import { Embed, Watch } from "./watch/watch.tsx";
 
 const loadApp = loadPart<typeof import("./scripts/app.tsx")>("app", { styles: true });
 const app = signal<ComponentType | undefined>(undefined);

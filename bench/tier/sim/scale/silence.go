@@ -2,7 +2,7 @@ package scale
 
 import "time"
 
-// How weir's player leaves a silent edge, after ui/src/player/edges.ts. The real one is more patient while it
+// How weir's player leaves a silent edge, after ui/src/player/playback/edges.ts. The real one is more patient while it
 // starts, and takes the best of the edges that respond instead of the first.
 const (
 	// A response may be late by patienceShare of the buffer, within these bounds.

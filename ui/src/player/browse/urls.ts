@@ -1,8 +1,8 @@
 // The URLs of the views.
 
-import type { Entry, Programme } from "../api.ts";
-import { type Params, pageURL, subPath } from "../link.ts";
-import { param, route } from "../router.ts";
+import { param, route } from "../page/router.ts";
+import type { Entry, Programme } from "../service/api.ts";
+import { type Params, pageURL, subPath } from "../service/link.ts";
 
 export const viewURL = (view: string, params: Params = {}) =>
   pageURL(undefined, { view: view === "home" ? undefined : view, ...params });

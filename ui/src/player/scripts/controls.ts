@@ -26,7 +26,7 @@ import "media-chrome/dist/menu/media-captions-menu.js";
 import "media-chrome/dist/menu/media-captions-menu-button.js";
 import "media-chrome/dist/menu/media-rendition-menu.js";
 import "media-chrome/dist/menu/media-rendition-menu-button.js";
-import "../screen/screen.css";
+import "../watch/screen/screen.css";
 
-export { translateControls } from "../screen/labels.ts";
-export { EmbeddedScreen, Screen } from "../screen/screen.tsx";
+export { translateControls } from "../watch/screen/labels.ts";
+export { EmbeddedScreen, Screen } from "../watch/screen/screen.tsx";

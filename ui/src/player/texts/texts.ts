@@ -1,8 +1,8 @@
 // The app's texts in the browser's language. Only the player's English is in the script.
 
 import { signal } from "@preact/signals";
-import { request } from "../problem.ts";
-import { fileURL } from "../scripts.ts";
+import { fileURL } from "../page/scripts.ts";
+import { request } from "../service/problem.ts";
 import { type browsing, type controls, player as english } from "./en.json";
 import { directions, localeFor } from "./languages.ts";
 

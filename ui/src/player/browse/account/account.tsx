@@ -1,8 +1,8 @@
 import { Icon } from "../../../design/icons.tsx";
-import { account } from "../../link.ts";
-import { LogOut } from "../../login.tsx";
-import { keepsHistory } from "../../memory.ts";
+import { keepsHistory } from "../../memory/memory.ts";
+import { account } from "../../service/link.ts";
 import { t } from "../../texts/texts.ts";
+import { LogOut } from "../../watch/login.tsx";
 import { Contact, Heading } from "../ui/states.tsx";
 import { viewURL } from "../urls.ts";
 import { Avatar } from "./choose.tsx";

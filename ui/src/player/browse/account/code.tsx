@@ -2,8 +2,8 @@
 
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { encode } from "uqr";
-import type { Account } from "../../link.ts";
-import { type Problem, problemOf } from "../../problem.ts";
+import type { Account } from "../../service/link.ts";
+import { type Problem, problemOf } from "../../service/problem.ts";
 import { t } from "../../texts/texts.ts";
 import { Form, Refusal } from "../ui/form.tsx";
 import { Heading } from "../ui/states.tsx";

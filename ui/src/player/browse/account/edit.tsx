@@ -2,8 +2,8 @@
 
 import { useState } from "preact/hooks";
 import { Icon } from "../../../design/icons.tsx";
-import { forgetProfile } from "../../memory.ts";
-import { back, param } from "../../router.ts";
+import { forgetProfile } from "../../memory/memory.ts";
+import { back, param } from "../../page/router.ts";
 import { t } from "../../texts/texts.ts";
 import { Confirmed, Form, Switch } from "../ui/form.tsx";
 import { Heading, PendingTitle } from "../ui/states.tsx";

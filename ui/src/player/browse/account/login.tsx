@@ -1,10 +1,10 @@
 // A subscriber's login, by name and password or by a code. The browser keeps their link, and never the password.
 
 import { useState } from "preact/hooks";
-import { type Account, account, pageURL, setAccount, subPath } from "../../link.ts";
-import { forgetDevice } from "../../memory.ts";
-import { Failure, request } from "../../problem.ts";
+import { forgetDevice } from "../../memory/memory.ts";
 import { isTelevision } from "../../remote/keys.ts";
+import { type Account, account, pageURL, setAccount, subPath } from "../../service/link.ts";
+import { Failure, request } from "../../service/problem.ts";
 import { t } from "../../texts/texts.ts";
 import { Form } from "../ui/form.tsx";
 import { Contact, Heading } from "../ui/states.tsx";

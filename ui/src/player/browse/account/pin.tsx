@@ -1,7 +1,7 @@
 // The PIN that it takes to leave a child's profile.
 
-import { pageURL, setAccount } from "../../link.ts";
-import { back } from "../../router.ts";
+import { back } from "../../page/router.ts";
+import { pageURL, setAccount } from "../../service/link.ts";
 import { t } from "../../texts/texts.ts";
 import { Form } from "../ui/form.tsx";
 import { Heading } from "../ui/states.tsx";

@@ -2,10 +2,10 @@
 
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import { endpoint, get, type Schema } from "../../api.ts";
-import { account, keepAccount, pageURL, setAccount } from "../../link.ts";
-import { problemOf } from "../../problem.ts";
-import { service } from "../../service.ts";
+import { endpoint, get, type Schema } from "../../service/api.ts";
+import { account, keepAccount, pageURL, setAccount } from "../../service/link.ts";
+import { problemOf } from "../../service/problem.ts";
+import { service } from "../../service/service.ts";
 
 export type Profile = Schema<"Profile">;
 type Household = Schema<"Profiles">;

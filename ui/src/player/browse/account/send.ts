@@ -1,8 +1,8 @@
 // The API's operations that change something. Unlike the player, their callers need the edge's exact reason.
 
-import { apiRoot, type ResponseOf, type Routes } from "../../api.ts";
-import { edgeURL, subPath } from "../../link.ts";
-import { abortAfter, Failure } from "../../problem.ts";
+import { apiRoot, type ResponseOf, type Routes } from "../../service/api.ts";
+import { edgeURL, subPath } from "../../service/link.ts";
+import { abortAfter, Failure } from "../../service/problem.ts";
 
 type BodyOf<O> = O extends { requestBody?: { content: { "application/json": infer T } } } ? T : never;
 

@@ -1,4 +1,4 @@
-import type { Schema } from "../../api.ts";
+import type { Schema } from "../../service/api.ts";
 import { clock, day } from "../../texts/format.ts";
 import { Card, Shelf } from "../ui/cards.tsx";
 import { programmeURL } from "../urls.ts";

@@ -3,9 +3,9 @@
 import "./guide.css";
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { Icon } from "../../../design/icons.tsx";
-import { endpoint } from "../../api.ts";
-import { navigate, param } from "../../router.ts";
-import { now } from "../../service.ts";
+import { navigate, param } from "../../page/router.ts";
+import { endpoint } from "../../service/api.ts";
+import { now } from "../../service/service.ts";
 import { clock, day } from "../../texts/format.ts";
 import { rightToLeft, t } from "../../texts/texts.ts";
 import { ByGenre, Chip, Chips } from "../ui/chips.tsx";

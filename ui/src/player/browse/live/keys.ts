@@ -3,7 +3,7 @@
 import { type Signal, useSignal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { focus } from "../../remote/focus.ts";
-import { now } from "../../service.ts";
+import { now } from "../../service/service.ts";
 import { rightToLeft } from "../../texts/texts.ts";
 import { useKeys } from "../shell/remote.ts";
 

@@ -1,7 +1,7 @@
 import { Icon } from "../../../design/icons.tsx";
-import { type Entry, endpoint, useAPI } from "../../api.ts";
-import { param } from "../../router.ts";
-import { now } from "../../service.ts";
+import { param } from "../../page/router.ts";
+import { type Entry, endpoint, useAPI } from "../../service/api.ts";
+import { now } from "../../service/service.ts";
 import { day, length } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { Facts, timesOf } from "../ui/cards.tsx";

@@ -1,7 +1,7 @@
 import { useComputed } from "@preact/signals";
 import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { Icon } from "../../../design/icons.tsx";
-import { type Entry, imageURL, type Programme, type Schema } from "../../api.ts";
+import { type Entry, imageURL, type Programme, type Schema } from "../../service/api.ts";
 import { rightToLeft, t } from "../../texts/texts.ts";
 import { timesOf } from "../ui/cards.tsx";
 import { Image } from "../ui/images.tsx";

@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
-import { endpoint, useAPI } from "../../api.ts";
+import { navigate } from "../../page/router.ts";
 import { isDigit } from "../../remote/keys.ts";
-import { navigate } from "../../router.ts";
+import { endpoint, useAPI } from "../../service/api.ts";
 import { t } from "../../texts/texts.ts";
 import { playURL } from "../urls.ts";
 import { useKeys } from "./remote.ts";

@@ -1,9 +1,9 @@
 import { Icon } from "../../../design/icons.tsx";
-import type { Schema } from "../../api.ts";
-import { account, subPath } from "../../link.ts";
-import { offersLogin } from "../../login.tsx";
-import { service } from "../../service.ts";
+import type { Schema } from "../../service/api.ts";
+import { account, subPath } from "../../service/link.ts";
+import { service } from "../../service/service.ts";
 import { t } from "../../texts/texts.ts";
+import { offersLogin } from "../../watch/login.tsx";
 import { Avatar } from "../account/choose.tsx";
 import { currentProfile } from "../account/profiles.ts";
 import { Image } from "../ui/images.tsx";

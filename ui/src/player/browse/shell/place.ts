@@ -1,7 +1,7 @@
 // Gives each view the focus, and returns a viewer who goes back to where they were.
 
 import { useLayoutEffect } from "preact/hooks";
-import { depth, route } from "../../router.ts";
+import { depth, route } from "../../page/router.ts";
 
 interface Place {
   url: string;

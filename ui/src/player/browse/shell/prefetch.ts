@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
-import { usePrefetch } from "../../loading.ts";
+import { usePrefetch } from "../../page/loading.ts";
 
 /** Fetches the player's scripts once the viewer presses or points at anything. Until then the line is for Home's images. */
 export function Prefetch() {

@@ -1,9 +1,9 @@
 // What a remote control's keys do while the viewer browses.
 
 import { useLayoutEffect } from "preact/hooks";
+import { back, navigate } from "../../page/router.ts";
 import { focus, moveFocus } from "../../remote/focus.ts";
 import { type Direction, isDirection, type Key, keyOf } from "../../remote/keys.ts";
-import { back, navigate } from "../../router.ts";
 import { currentView, viewURL } from "../urls.ts";
 import { neighbour } from "./neighbour.ts";
 import { firstControl } from "./place.ts";

@@ -3,9 +3,9 @@
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
 import { Icon } from "../../../design/icons.tsx";
-import { type Entry, idOf, type Programme } from "../../api.ts";
-import { viewingOf } from "../../memory.ts";
-import { now } from "../../service.ts";
+import { viewingOf } from "../../memory/memory.ts";
+import { type Entry, idOf, type Programme } from "../../service/api.ts";
+import { now } from "../../service/service.ts";
 import { clock, length, placeOf } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { openURL } from "../urls.ts";

@@ -2,9 +2,9 @@
 
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { endpoint, type Schema, useAPI } from "../../api.ts";
-import type { Params } from "../../link.ts";
-import { param } from "../../router.ts";
+import { param } from "../../page/router.ts";
+import { endpoint, type Schema, useAPI } from "../../service/api.ts";
+import type { Params } from "../../service/link.ts";
 import { t } from "../../texts/texts.ts";
 import { changedURL } from "../urls.ts";
 import { type Layout, Windowed } from "./windowed.tsx";

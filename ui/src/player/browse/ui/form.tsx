@@ -2,8 +2,8 @@
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { explain } from "../../explain.ts";
-import { isRefusal, type Problem, problemOf } from "../../problem.ts";
+import { explain } from "../../service/explain.ts";
+import { isRefusal, type Problem, problemOf } from "../../service/problem.ts";
 import { type TextKey, t } from "../../texts/texts.ts";
 
 const refusals: Record<Problem, TextKey> = {

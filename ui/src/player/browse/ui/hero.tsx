@@ -2,8 +2,8 @@
 
 import type { ComponentChildren } from "preact";
 import { Icon } from "../../../design/icons.tsx";
-import type { Entry } from "../../api.ts";
-import { isFavourite, setFavourite, viewingOf } from "../../memory.ts";
+import { isFavourite, setFavourite, viewingOf } from "../../memory/memory.ts";
+import type { Entry } from "../../service/api.ts";
 import { placeOf } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { playURL } from "../urls.ts";

@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { type Entry, imageURL } from "../../api.ts";
+import { type Entry, imageURL } from "../../service/api.ts";
 
 /** Returns a style that gives a title a colour of its own. */
 export function tint({ name, series }: Entry) {

@@ -3,11 +3,11 @@
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { Icon, type IconName } from "../../../design/icons.tsx";
-import { explain } from "../../explain.ts";
-import { LogOut, useLogin } from "../../login.tsx";
-import { isRefusal, type Problem } from "../../problem.ts";
-import { service } from "../../service.ts";
+import { explain } from "../../service/explain.ts";
+import { isRefusal, type Problem } from "../../service/problem.ts";
+import { service } from "../../service/service.ts";
 import { t } from "../../texts/texts.ts";
+import { LogOut, useLogin } from "../../watch/login.tsx";
 import { viewURL } from "../urls.ts";
 
 /** Names the view, also in the browser's tab. */

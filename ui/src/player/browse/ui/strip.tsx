@@ -1,5 +1,5 @@
 import type { ComponentChildren, ComponentProps } from "preact";
-import { type Entry, idOf } from "../../api.ts";
+import { type Entry, idOf } from "../../service/api.ts";
 import { playURL } from "../urls.ts";
 import { Facts, Progress } from "./cards.tsx";
 import { Synopsis } from "./hero.tsx";

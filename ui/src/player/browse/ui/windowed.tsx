@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { type Path, useAPI } from "../../api.ts";
+import { type Path, useAPI } from "../../service/api.ts";
 import { Pending } from "./states.tsx";
 
 /**

@@ -1,8 +1,8 @@
 // The details of a movie or a series.
 
-import { type Details, type Entry, endpoint, idOf, useAPI } from "../../api.ts";
-import { viewings } from "../../memory.ts";
-import { param } from "../../router.ts";
+import { viewings } from "../../memory/memory.ts";
+import { param } from "../../page/router.ts";
+import { type Details, type Entry, endpoint, idOf, useAPI } from "../../service/api.ts";
 import { length, seasonName } from "../../texts/format.ts";
 import { t } from "../../texts/texts.ts";
 import { Facts, factsOf, Row } from "../ui/cards.tsx";

@@ -1,5 +1,5 @@
-import { type Entry, endpoint } from "../../api.ts";
-import { param } from "../../router.ts";
+import { param } from "../../page/router.ts";
+import { type Entry, endpoint } from "../../service/api.ts";
 import { t } from "../../texts/texts.ts";
 import { Card } from "../ui/cards.tsx";
 import { ByGenre, Chip, Chips } from "../ui/chips.tsx";

@@ -1,0 +1,85 @@
+import { signal } from "@preact/signals";
+import { useEffect } from "preact/hooks";
+import { Icon } from "../../../design/icons.tsx";
+import { favourites, toContinue } from "../../memory/memory.ts";
+import { copyIsRecent } from "../../memory/sync.ts";
+import { type Entry, endpoint, useAPI } from "../../service/api.ts";
+import { pageURL } from "../../service/link.ts";
+import { placeOf } from "../../texts/format.ts";
+import { t } from "../../texts/texts.ts";
+import { useEntries } from "../remembered/lookup.ts";
+import { Facts, factsOf, Row, timesOf } from "../ui/cards.tsx";
+import { Hero, Play, StartOver, Synopsis } from "../ui/hero.tsx";
+import { Contact, Empty, Heading, Pending } from "../ui/states.tsx";
+import { openURL, playURL, viewURL } from "../urls.ts";
+
+/** More titles are looked up than a row shows, since some may be gone. */
+const lookedUp = 30;
+
+/** Whether the profile has been read once. Before that, the first button might change its title under the focus. */
+const remembers = signal(false);
+
+export function Home() {
+  useEffect(() => void copyIsRecent().then(() => (remembers.value = true)), []);
+  const { data: home, problem } = useAPI(endpoint("home"), 60);
+  const begun = useEntries(toContinue().slice(0, lookedUp));
+  const liked = useEntries(favourites().slice(0, lookedUp));
+  if (!home || !remembers.value || !(begun.data || begun.problem)) return <Pending problem={problem} />;
+  const rows = [
+    { heading: t("home.continue"), entries: begun.data, wide: true, urlOf: playURL, all: viewURL("history") },
+    { heading: t("view.favourites"), entries: liked.data, wide: true, all: viewURL("favourites") },
+    { heading: t("home.onNow"), entries: home.on_now, wide: true, all: viewURL("live") },
+    { heading: t("list.new"), entries: home.new },
+    { heading: t("list.popular"), entries: home.popular },
+  ];
+  const [continuing, , onNow, added] = rows;
+  const featured = [continuing, added, onNow].find((row) => row?.entries?.length);
+  return (
+    <>
+      <Heading text={t("view.home")} unseen />
+      {featured?.entries?.[0] ? (
+        <Featured why={featured.heading} entry={featured.entries[0]} />
+      ) : (
+        <Empty icon="channel" text={t("home.empty")}>
+          <Contact />
+        </Empty>
+      )}
+      {rows.map((row) => (
+        <Row key={row.heading} {...row} />
+      ))}
+    </>
+  );
+}
+
+function Featured({ why, entry }: { why: string; entry: Entry }) {
+  const { now, series, kind } = entry;
+  const facts = series
+    ? [placeOf(entry), entry.title]
+    : [...factsOf(entry), now && timesOf(now), kind !== "live" && entry.genres?.[0]];
+  return (
+    <Hero entry={entry}>
+      <p class="eyebrow">{why}</p>
+      <h2 class="two-lines">
+        <bdi>{entry.series_title ?? now?.title ?? entry.title}</bdi>
+      </h2>
+      <p class="dim">
+        <Facts of={facts} />
+      </p>
+      <Synopsis text={entry.description} short />
+      <div class="actions" data-row>
+        {kind !== "series" && <Play entry={entry} />}
+        {now?.url && <StartOver entry={entry} start={now.start} />}
+        {kind !== "live" && (
+          <a
+            id="details"
+            class={`button ${kind === "series" ? "primary" : ""}`}
+            href={series ? pageURL(undefined, { series }) : openURL(entry)}
+          >
+            <Icon name={kind === "series" || series ? "list" : "info"} />
+            {t(kind === "series" || series ? "list.episodes" : "title.details")}
+          </a>
+        )}
+      </div>
+    </Hero>
+  );
+}

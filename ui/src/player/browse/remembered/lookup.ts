@@ -1,0 +1,39 @@
+import { useEffect, useState } from "preact/hooks";
+import type { Item } from "../../memory/memory.ts";
+import { type Entry, endpoint, get, idOf, type Reading } from "../../service/api.ts";
+import { type Problem, problemOf } from "../../service/problem.ts";
+
+/** What the edge said last of each ID. A title that is gone has no entry. */
+const known = new Map<string, Entry | undefined>();
+
+/** So many of the longest names fit the 8 kB that proxies allow a URL. */
+const perRequest = 30;
+
+async function lookUp(ids: string[]) {
+  for (let from = 0; from < ids.length; from += perRequest) {
+    const some = ids.slice(from, from + perRequest);
+    const { titles } = await get(endpoint("titles", { ids: some.join() }));
+    for (const id of some) known.set(id, undefined);
+    for (const title of titles) known.set(idOf(title), title);
+  }
+}
+
+/** Returns the titles that the device remembers by name, without those that were removed or have left the package. */
+export function useEntries(items: Item[]): Reading<Entry[]> {
+  const ids = items.map(idOf);
+  const list = ids.join();
+  const [{ problem }, setOutcome] = useState<{ problem?: Problem }>({});
+  useEffect(() => {
+    if (!list) return;
+    const read = () =>
+      lookUp(list.split(",")).then(
+        () => setOutcome({}),
+        (error) => setOutcome({ problem: problemOf(error) }),
+      );
+    read();
+    const timer = setInterval(() => document.hidden || read(), 60_000);
+    return () => clearInterval(timer);
+  }, [list]);
+  const entries = ids.flatMap((id) => known.get(id) ?? []);
+  return { data: entries.length > 0 || ids.every((id) => known.has(id)) ? entries : undefined, problem };
+}

@@ -1,0 +1,368 @@
+// Plays a stream in a video element, by hls.js, Shaka or natively.
+
+import { signal } from "@preact/signals";
+import type Hls from "hls.js";
+import { cannotDecrypt, decryption, type Locked, lockOf } from "../../decrypt.ts";
+import { type Engine, loadHls } from "../page/scripts.ts";
+import { wantsDASH } from "../service/link.ts";
+import { problemOf } from "../service/problem.ts";
+import { newShaka, type Shaka, type ShakaError, shakaLock, statusOf } from "./dash.ts";
+import { leaveSilentEdges } from "./edges.ts";
+import { Lifetime } from "./lifetime.ts";
+import { pageLine } from "./line.ts";
+import { Live } from "./live.ts";
+import { inspect, steadyURL } from "./playlists.ts";
+import { preference } from "./preference.ts";
+import { FirstSegment } from "./progressive.ts";
+import { Recovery } from "./recovery.ts";
+import { cmcd, Reports } from "./reports.ts";
+import { HeadStart, measureLine, quickStart, seekQuickly } from "./start.ts";
+import { holdSubtitles } from "./subtitles.ts";
+
+/** An iPhone has no MediaSource. Its own player saves power, and has AirPlay. */
+export const native = !("MediaSource" in window);
+
+export interface Source {
+  /** The multivariant playlist. The MPD lies beside it. */
+  url: string;
+  /** Whether this is a channel at its live edge. */
+  live: boolean;
+  /** The seconds at which to start. Without it, the playlist decides. */
+  position?: number;
+}
+
+/** Shaka takes a while to free the video element, also for the next title. */
+let detached: Promise<unknown> | undefined;
+
+export class Playback {
+  native = native;
+  /** Its end frees the video element for another title. */
+  readonly lifetime = new Lifetime();
+  /** Each load has a new instance of one of the engines. */
+  readonly hls = signal<Hls>();
+  readonly shaka = signal<Shaka>();
+  readonly reports: Reports;
+  source: Source = { url: "", live: false };
+
+  readonly #wanted = signal(true);
+  readonly #recovery: Recovery;
+  #loads = 0;
+  #badMedia = false; // The engine has given up for what it has loaded.
+  #encrypted = false; // The native player has met media that it cannot decrypt.
+  #edges: [first: string, steered: string] | undefined;
+  #interstitials = false; // A playlist has had some.
+  #steadyURL: string | undefined; // if the engine plays that form
+  #noSteady = false;
+  #live: Live | undefined;
+  #resume: number | undefined; // the date at which a channel was interrupted
+  #release: (() => void) | undefined;
+
+  constructor(readonly video: HTMLVideoElement) {
+    this.reports = new Reports(video, this);
+    this.#recovery = new Recovery(
+      video,
+      {
+        source: () => this.source,
+        wanted: () => this.wanted,
+        load: () => this.load(),
+        stop: () => this.#stop(),
+        resume: () => this.#resumeHLS(),
+        tryOtherEdge: () => this.#tryOtherEdge(),
+        lacksForm: () => this.#lacksSteady(),
+      },
+      this.lifetime,
+    );
+    this.lifetime.atEnd(() => this.#stop());
+    const on = (type: keyof HTMLVideoElementEventMap, listener: () => void) => this.lifetime.on(video, type, listener);
+    on("play", () => (this.#wanted.value = true));
+    on("pause", () => (this.#wanted.value &&= video.ended || !!video.error || video.readyState < 2));
+    on("ended", () => this.source.live && this.#fail());
+    // A channel that has ended would play its last segments like a video.
+    on("loadedmetadata", () => this.native && this.source.live && Number.isFinite(video.duration) && this.#offAir());
+    // A native player requests no licences. An iPhone can also run hls.js, through its ManagedMediaSource.
+    on("encrypted", () => {
+      if (!this.native) return;
+      this.#encrypted = true;
+      this.native = false;
+      this.load();
+    });
+    on("error", () => {
+      this.reports.error(`media error ${video.error?.code}`);
+      this.#badMedia = true;
+      this.#fail();
+    });
+    let preferred = preference.value;
+    const unsubscribe = preference.subscribe((choice) => {
+      if (choice === preferred) return;
+      preferred = choice;
+      if (this.#loads && this.source.live && this.wanted) this.load(this.source);
+    });
+    this.lifetime.atEnd(unsubscribe);
+  }
+
+  /** What keeps the stream from playing. */
+  get problem() {
+    return this.#recovery.problem;
+  }
+
+  /** Whether the viewer wants to play. The element also pauses when it is emptied. */
+  get wanted() {
+    return this.#wanted.value;
+  }
+
+  get url() {
+    return this.source.url;
+  }
+
+  get bitrate() {
+    const hls = this.hls.value;
+    return (
+      hls?.levels[hls.currentLevel]?.bitrate ?? this.shaka.value?.getVariantTracks().find((t) => t.active)?.bandwidth
+    );
+  }
+
+  /** The Unix seconds at which the frame on the screen was captured. */
+  get date(): number | undefined {
+    const video: HTMLVideoElement & { getStartDate?(): Date } = this.video;
+    if (video.readyState < 1) return undefined;
+    const shaka = this.shaka.value;
+    if (shaka?.isDynamic()) return Number(shaka.getPlayheadTimeAsDate()) / 1000;
+    // The MPD of a span that is over counts from the span's start.
+    if (shaka) return Number(/\/@(\d+)/.exec(this.url)?.[1]) + video.currentTime || undefined;
+    const ms = this.native
+      ? Number(video.getStartDate?.()) + 1000 * video.currentTime
+      : Number(this.hls.value?.playingDate);
+    return ms ? ms / 1000 : undefined;
+  }
+
+  get latency(): number | undefined {
+    const seconds = Date.now() / 1000 - (this.date ?? 0);
+    return this.source.live && this.video.played.length && seconds > 0 && seconds < 3600 ? seconds : undefined;
+  }
+
+  /** Whether a channel plays much further behind live than the line calls for. */
+  get late() {
+    return this.#live?.late ?? false;
+  }
+
+  /** The times of the video element to which it can seek. */
+  get range() {
+    const { seekable } = this.video;
+    return this.shaka.value?.seekRange() ?? { start: 0, end: seekable.length ? seekable.end(0) : 0 };
+  }
+
+  /** Plays a source, or else the present one from where it stands. */
+  load(source?: Source) {
+    if (this.lifetime.ended) return;
+    // Emptying the element drops its pending events, such as that of a call of play just before.
+    if (!this.video.paused) this.#wanted.value = true;
+    this.#stop();
+    // Media that have failed would fail again, so a channel then continues live.
+    if (source || this.#badMedia || this.#recovery.exhausted) this.#resume = undefined;
+    this.#badMedia = false;
+    if (source) this.#edges = undefined;
+    this.source = source ?? this.source;
+    const { url, position } = this.source;
+    const video = this.video;
+    this.#recovery.attempt();
+    this.reports.start();
+    if (this.native) {
+      video.src = position ? `${url}#t=${position}` : this.#chooseForm();
+      this.#play();
+    } else if (wantsDASH) {
+      this.#loadDASH();
+    } else {
+      this.#loadHLS();
+    }
+  }
+
+  async #loadHLS() {
+    const load = this.#loads;
+    const headStart = new HeadStart(this.url);
+    const engine = await loadHls().catch(() => undefined);
+    if (load !== this.#loads) return;
+    if (!engine) {
+      this.#recovery.fail("unreachable");
+    } else if (engine.isSupported()) {
+      this.#startHLS(engine, headStart);
+    } else if (this.#encrypted) {
+      this.#fail(cannotDecrypt());
+    } else {
+      this.native = true;
+      this.load();
+    }
+  }
+
+  #startHLS(engine: Engine, headStart: HeadStart) {
+    const { url, live, position } = this.source;
+    const { Events, ErrorTypes, ErrorDetails } = engine;
+    const line = pageLine();
+    const adapt = (base: Hls["config"]["loader"]) => headStart.loader(holdSubtitles(base, this.video));
+    const loader = adapt(engine.DefaultConfig.loader);
+    const firstSegment = new FirstSegment();
+    const hls = new engine({
+      ...quickStart(line),
+      ...decryption(engine, undefined, loader),
+      loader: firstSegment.loader(engine, loader, adapt),
+      cmcd: cmcd(),
+      startPosition: position ?? -1,
+      liveDurationInfinity: live,
+      capLevelToPlayerSize: true,
+      // That controller starts the stream a second time, at a position of its own. Only other origins need it.
+      ...(!this.#interstitials && { interstitialsController: undefined }),
+    });
+    hls.once(Events.LEVEL_LOADED, (_, { details }) => live && !details.live && queueMicrotask(() => this.#offAir()));
+    hls.on(Events.ERROR, (_, error) => {
+      const { type, details, fatal, response } = error;
+      const failed = type === ErrorTypes.NETWORK_ERROR && details !== ErrorDetails.INTERNAL_ABORTED;
+      // The player of a channel that is off air has no error to report.
+      if ((fatal || failed) && (hls.levels.length || !response?.code)) this.reports.error(details);
+      const lock = lockOf(error);
+      this.#badMedia ||= fatal && !failed;
+      if (fatal || (lock && lock !== "unlicensed")) this.#fail(lock);
+      else if (response?.code === 403) this.#recovery.ask();
+    });
+    const restart = () => this.hls.value === hls && this.load();
+    hls.on(Events.LEVEL_LOADED, (_, { levelInfo, details }) => {
+      if (hls.pathways.length > 1) this.#edges = [this.#edges?.[0] ?? new URL(url).host, new URL(levelInfo.uri).host];
+      if (this.#interstitials || !Object.values(details.dateRanges).some((range) => range?.isInterstitial)) return;
+      this.#interstitials = true;
+      queueMicrotask(restart);
+    });
+    measureLine(hls, line);
+    headStart.attach(hls);
+    this.#live = live ? new Live(hls, this.video, { line, from: this.#resume, restart }) : undefined;
+    if (live) firstSegment.attach(hls, line, restart);
+    else seekQuickly(hls);
+    this.#release = leaveSilentEdges(hls, this.video);
+    this.hls.value = hls;
+    hls.loadSource(url);
+    hls.attachMedia(this.video);
+    this.#play();
+  }
+
+  async #loadDASH() {
+    const { live, position } = this.source;
+    const load = this.#loads;
+    const failed = (error: ShakaError, fatal = error.severity === 2) => {
+      if (load !== this.#loads) return;
+      this.reports.error(`shaka ${error.code}`);
+      if (fatal) this.#fail(shakaLock(error));
+      else if (statusOf(error) === 403) this.#recovery.ask();
+    };
+    try {
+      const [shaka] = await Promise.all([newShaka(), detached]);
+      if (load !== this.#loads) return void shaka.destroy();
+      this.shaka.value = shaka;
+      shaka.addEventListener("error", (event) => failed((event as CustomEvent).detail));
+      shaka.addEventListener("manifestparsed", () => {
+        if (!live) shaka.updateStartTime(shaka.seekRange().start + (position ?? 0));
+      });
+      await shaka.attach(this.video);
+      await shaka.load(this.#chooseForm().replace(/\.m3u8(?=$|\?)/, ".mpd"), null, "application/dash+xml");
+      if (live && !shaka.isDynamic()) this.#offAir();
+      else this.#play();
+    } catch (thrown) {
+      const error = thrown as ShakaError;
+      if (load !== this.#loads) return;
+      // The player of a channel that is off air has no error to report.
+      if (!statusOf(error)) return failed(error, true);
+      if (!`${error.data[2]}`.startsWith("no_dash")) return this.#fail();
+      // A title in MPEG-TS or with AES-128 has no MPD.
+      this.#detach();
+      await detached;
+      if (load === this.#loads) this.#loadHLS();
+    }
+  }
+
+  /** Returns the URL for Shaka or a native player. The page cannot set their latency, but can choose the steady form. */
+  #chooseForm() {
+    const { url, live } = this.source;
+    const steady = preference.value === "steady" || (preference.value === "auto" && pageLine().isWeak());
+    this.#steadyURL = live && steady && !this.#noSteady ? steadyURL(url) : undefined;
+    return this.#steadyURL ?? url;
+  }
+
+  /** Returns whether the channel is there, but its steady form is not. Older origins and other makers' lack it. */
+  async #lacksSteady() {
+    if (!this.#steadyURL) return false;
+    const problem = await inspect(this.#steadyURL).catch(problemOf);
+    this.#noSteady = problem === "unknown";
+    return this.#noSteady;
+  }
+
+  #detach() {
+    detached = this.shaka.value?.destroy() ?? detached;
+    this.shaka.value = undefined;
+  }
+
+  /** Where a browser allows no sound without a click, the stream starts muted. */
+  #play() {
+    if (!this.wanted) return;
+    this.video.play().catch((error: DOMException) => {
+      if (error.name !== "NotAllowedError") return; // A later load has aborted it, or the event error follows.
+      if (this.video.muted) {
+        this.#wanted.value = false;
+      } else {
+        this.video.muted = true;
+        this.#play();
+      }
+    });
+  }
+
+  /** Frees the engine, and notes where to resume. */
+  #stop() {
+    const video = this.video;
+    if (!this.source.live && video.readyState > 0)
+      this.source = { ...this.source, position: video.currentTime - this.range.start };
+    if (video.played.length) this.#resume = this.date;
+    this.#steadyURL = undefined;
+    this.#loads++;
+    this.#recovery.stopped();
+    this.#live?.release();
+    this.#live = undefined;
+    this.#release?.();
+    this.#release = undefined;
+    this.hls.value?.destroy();
+    this.hls.value = undefined;
+    this.#detach();
+    if (video.hasAttribute("src")) {
+      video.removeAttribute("src");
+      video.load();
+    }
+  }
+
+  #offAir() {
+    this.#stop();
+    this.#fail();
+  }
+
+  #fail(lock?: Locked) {
+    if (lock === "insecure" || lock === "undecryptable") {
+      // Another load would fare no better. The engine is in the middle of an event.
+      queueMicrotask(() => this.#stop());
+      this.problem.value = lock;
+      return;
+    }
+    this.#recovery.fail(lock ?? "unplayable");
+  }
+
+  /** Steering may have moved the engine off the page's edge, which may be lost. The two take turns then. */
+  #tryOtherEdge() {
+    if (!this.#edges) return;
+    const [first, steered] = this.#edges;
+    const url = new URL(this.url);
+    url.host = url.host === first ? steered : first;
+    this.source = { ...this.source, url: url.href };
+  }
+
+  /** Has hls.js load again what it has waited for, and returns whether it is fit to. */
+  #resumeHLS() {
+    const hls = this.hls.value;
+    // A steered one may have struck off edges that it could not reach.
+    if (!hls?.hasEnoughToStart || this.#badMedia || this.#edges) return false;
+    hls.stopLoad();
+    hls.startLoad(this.video.currentTime);
+    return true;
+  }
+}

@@ -1,0 +1,52 @@
+// What the page reads in playlists itself, which is the same with hls.js and with a native player.
+
+import { request } from "../service/problem.ts";
+
+/** Returns the text of the first rendition's playlist. */
+async function rendition(url: string, init: RequestInit): Promise<string> {
+  const top = await request(url, { cache: "no-store" });
+  const text = await top.text();
+  const uri = /^#EXT-X-STREAM-INF:.*\s+(\S+)/m.exec(text)?.[1];
+  return uri ? (await request(new URL(uri, top.url), init)).text() : text;
+}
+
+/** Returns the URLs of the playlists of a multivariant playlist's lowest variant: its own, and that of its audio. */
+export function lowestVariant(text: string, url: string): string[] {
+  const variants = [...text.matchAll(/^#EXT-X-STREAM-INF:(.*)\s+(\S+)/gm)].map(([, attributes = "", uri]) => ({
+    bandwidth: Number(/(?:^|,)BANDWIDTH=(\d+)/.exec(attributes)?.[1]),
+    group: /(?:^|,)AUDIO=("[^"]*")/.exec(attributes)?.[1],
+    uri,
+  }));
+  const [lowest] = variants.sort((a, b) => a.bandwidth - b.bandwidth);
+  const audios = (text.match(/^#EXT-X-MEDIA:.*TYPE=AUDIO.*/gm) ?? []).filter((tag) =>
+    tag.includes(`GROUP-ID=${lowest?.group}`),
+  );
+  const audio = audios.find((tag) => tag.includes("DEFAULT=YES")) ?? audios[0];
+  const uris = [lowest?.uri, /URI="([^"]*)"/.exec(audio ?? "")?.[1]];
+  // A URI with a variable is left to the engine.
+  return uris.flatMap((uri) => (uri && !uri.includes("{$") ? new URL(uri, url).href : []));
+}
+
+/** Returns how a stream stands at the edge. `tail` changes whenever its playlist grows. */
+export async function inspect(url: string) {
+  const text = await rendition(url, { cache: "no-store" });
+  return {
+    ended: text.includes("#EXT-X-ENDLIST"),
+    target: Number(/^#EXT-X-TARGETDURATION:(\d+)/m.exec(text)?.[1] ?? 6),
+    tail: text.slice(-500),
+  };
+}
+
+/** Returns the URL of a channel without low latency. */
+export const steadyURL = (url: string) => url.replace(/index(?=\.m3u8($|\?))/, "steady");
+
+/** Returns the URL of a channel's recording, from and until Unix seconds. */
+export function spanURL(url: string, from: number, until?: number): string {
+  return url.replace(/\/[^/]*$/, (file) => `/@${from}${until ? `-${until}` : ""}${file}`);
+}
+
+/** Returns the Unix seconds of a channel's first recorded segment in a span. */
+export async function firstRecorded(url: string, from: number, until: number): Promise<number> {
+  const head = await rendition(spanURL(url, from, until), { headers: { Range: "bytes=0-4095" } });
+  return Date.parse(/^#EXT-X-PROGRAM-DATE-TIME:(.*)/m.exec(head)?.[1] ?? "") / 1000;
+}

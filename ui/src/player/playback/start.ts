@@ -1,0 +1,164 @@
+// What makes hls.js start soon: a first variant that suits the line, and requests that it would make only later.
+
+import type Hls from "hls.js";
+import type { HlsConfig } from "hls.js";
+import { abortAfter } from "../service/problem.ts";
+import { isCached, type Line, timesOf } from "./line.ts";
+import { lowestVariant } from "./playlists.ts";
+import { withSession } from "./reports.ts";
+
+// Two settings keep their defaults on purpose:
+// - maxLiveSyncPlaybackRate changes the rate three times a second, and each change adds about 20 ms of latency.
+// - With a backBufferLength, hls.js 1.7.4 forgets which parts it has, and stalls about once a minute.
+export function quickStart(line: Line): Partial<HlsConfig> {
+  return {
+    // Fragmented MP4 passes through unchanged, and a worker takes a tenth of a second to start.
+    enableWorker: false,
+    // Otherwise hls.js loads the first segment twice.
+    testBandwidth: false,
+    // The first segment need not wait until the video element is ready for it.
+    startFragPrefetch: true,
+    // The first variant loads in a third of its duration, and is no large one, in case the line has changed.
+    ...(line.rate && { abrEwmaDefaultEstimate: Math.min(line.rate / 3, 3.2e6) }),
+  };
+}
+
+/**
+ * Has a video whose buffer is empty, as after a seek, continue with a variant that loads in a third of its duration.
+ * hls.js would allow the whole duration, up to four seconds.
+ */
+export function seekQuickly(hls: Hls) {
+  const { Events } = hls.constructor as typeof Hls;
+  // The setting also bounds the first variant, which has been chosen by now.
+  hls.once(Events.FRAG_BUFFERED, () => {
+    // If no variant is quick enough, hls.js takes the lowest of all, and keeps that one's codec and range.
+    const families = new Set(hls.levels.map((level) => `${level.codecSet} ${level.videoRange}`));
+    const segment = hls.latestLevelDetails?.targetduration;
+    if (segment && families.size === 1) hls.config.maxStarvationDelay = Math.max(segment / 3, 1);
+  });
+}
+
+/** Tells hls.js what is known of the line, and the line of each segment that hls.js loads. */
+export function measureLine(hls: Hls, line: Line) {
+  const { Events } = hls.constructor as typeof Hls;
+  // hls.js has chosen its first variant. With the low estimate, it would give that up at the slightest delay.
+  hls.once(Events.LEVEL_LOADING, () => {
+    if (line.rate) hls.bandwidthEstimate = line.rate;
+  });
+  let kept = -Infinity;
+  hls.on(Events.FRAG_LOADED, (_, { frag, part, networkDetails }) => {
+    if (frag.type !== "main") return;
+    const { loaded, loading } = (part ?? frag).stats;
+    const url = networkDetails instanceof Response ? networkDetails.url : (networkDetails?.responseURL ?? "");
+    if (isCached(url)) return;
+    line.loaded(loaded, timesOf(url) ?? loading, part ? "part" : "segment");
+    if (loading.end - kept < 2000) return;
+    kept = loading.end;
+    line.keep();
+  });
+}
+
+type Loader = HlsConfig["loader"];
+
+interface Fetched {
+  url: string;
+  data: string | ArrayBuffer;
+  arrived: number;
+}
+
+const withoutCMCD = (url: string) => url.replace(/[?&]CMCD=[^&]*/, "");
+
+/** Responses that hls.js has yet to ask for. It receives each of them once. */
+export class HeadStart {
+  readonly #responses = new Map<string, Promise<Fetched | undefined>>();
+
+  #hasEngine = false;
+
+  /** Requests the multivariant playlist. If that comes before the engine, the line is slow, and the lowest variant likely. */
+  constructor(url: string) {
+    this.#request(url, "text").then((top) => {
+      if (!top || this.#hasEngine) return;
+      for (const playlist of lowestVariant(`${top.data}`, top.url)) this.#request(playlist, "text");
+    });
+  }
+
+  /** Serves an instance of hls.js that has `loader`. */
+  attach(hls: Hls) {
+    this.#hasEngine = true;
+    // A playlist that hls.js has not started with would be stale by the time that it wants it.
+    hls.once((hls.constructor as typeof Hls).Events.LEVEL_UPDATED, () => this.#responses.clear());
+    this.#requestAudio(hls);
+  }
+
+  /** hls.js requests a channel's first audio segment only when it has the video. This requests both together. */
+  #requestAudio(hls: Hls) {
+    const { Events } = hls.constructor as typeof Hls;
+    let placed = false;
+    let requested = false;
+    const request = () => {
+      const details = hls.audioTracks[hls.audioTrack]?.details;
+      if (requested || !placed || !details?.live || hls.lowLatencyMode) return;
+      requested = true;
+      const position = hls.startPosition;
+      const audio = details.fragments.find((fragment) => fragment.end > position);
+      for (const file of [audio?.initSegment, audio]) {
+        if (file && !file.gap && !file.byteRange.length) this.#request(file.url, "arrayBuffer");
+      }
+    };
+    hls.once(Events.FRAG_LOADING, () => {
+      placed = true;
+      request();
+    });
+    hls.once(Events.AUDIO_TRACK_UPDATED, request);
+  }
+
+  /** Returns a loader for hls.js that is like `base`, but takes these responses. */
+  loader(base: Loader): Loader {
+    const responses = this.#responses;
+    return class extends base {
+      #wanted = true;
+
+      load(...[context, config, callbacks]: Parameters<InstanceType<Loader>["load"]>) {
+        const coming = responses.get(withoutCMCD(context.url));
+        if (!coming) return super.load(context, config, callbacks);
+        responses.delete(withoutCMCD(context.url));
+        coming.then((response) => {
+          if (!this.#wanted) return;
+          // hls.js repeats a request that has failed, and so learns why.
+          if (!response) return super.load(context, config, callbacks);
+          const { arrived } = response;
+          const size = typeof response.data === "string" ? response.data.length : response.data.byteLength;
+          Object.assign(this.stats, {
+            loading: { start: arrived, first: arrived, end: arrived },
+            loaded: size,
+            total: size,
+          });
+          callbacks.onProgress?.(this.stats, context, response.data, null);
+          callbacks.onSuccess(response, this.stats, context, null);
+        });
+        // The base class tells hls.js of an abort through these.
+        Object.assign(this, { context, callbacks });
+      }
+
+      abort() {
+        this.#wanted = false;
+        super.abort();
+      }
+
+      destroy() {
+        this.#wanted = false;
+        super.destroy();
+      }
+    };
+  }
+
+  #request(url: string, as: "text" | "arrayBuffer") {
+    const read = async () => {
+      const response = await fetch(withSession(url), { signal: abortAfter(10) });
+      return response.ok ? { url: response.url, data: await response[as](), arrived: performance.now() } : undefined;
+    };
+    const coming = read().catch(() => undefined);
+    this.#responses.set(withoutCMCD(url), coming);
+    return coming;
+  }
+}

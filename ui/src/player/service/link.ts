@@ -1,0 +1,129 @@
+// The viewer's link: its token or their subscription, and the URLs that carry it.
+
+import { linkedPreference } from "../playback/preference.ts";
+import type { Schema } from "./api.ts";
+
+export type Kind = "live" | "vod";
+
+/** A channel or a video. */
+export interface Title {
+  kind: Kind;
+  name: string;
+}
+
+/** What a proxy has put before the edge's own paths, such as "/tv". This script is one of /play/files/. */
+export const subPath = new URL("../..", import.meta.url).pathname.slice(0, -1);
+
+const token = new URLSearchParams(location.search).get("token");
+
+/** Whether the link asks for DASH. HLS starts sooner, and stays closer to live. */
+export const wantsDASH = new URLSearchParams(location.search).get("format") === "dash";
+
+/** A subscriber who has logged in. Their link is a prefix of paths. */
+export interface Account {
+  name: string;
+  link: string;
+  /** The ID of the profile that they have chosen on this device. */
+  profile?: string;
+  /** Their profiles, as the edge listed them last. */
+  household?: Schema<"Profiles">;
+}
+
+/** Services below different paths of one host share the browser's storage. */
+const accountKey = `weir-account${subPath}`;
+
+function keptAccount(): Account | undefined {
+  try {
+    const kept: Account = JSON.parse(localStorage.getItem(accountKey) ?? "");
+    return /^\/s\/\w+$/.test(kept.link) ? kept : undefined;
+  } catch {
+    return undefined; // There is none, or the browser allows this page no storage.
+  }
+}
+
+/** Logs in a subscriber who has opened their link, which the edge passes on in the fragment. */
+function linkedAccount(): Account | undefined {
+  const code = /^#link=(\w+)$/.exec(location.hash)?.[1];
+  if (!code) return undefined;
+  const link = `/s/${code}`;
+  const kept = keptAccount();
+  const linked = kept?.link === link ? kept : { name: "", link };
+  try {
+    localStorage.setItem(accountKey, JSON.stringify(linked));
+    history.replaceState(null, "", location.pathname + location.search);
+  } catch {
+    // Without storage the fragment stays, so that a reload works.
+  }
+  return linked;
+}
+
+/** The subscriber, unless the page's URL has a token. */
+export const account = token ? undefined : (linkedAccount() ?? keptAccount());
+
+/** Logs a subscriber in or out, and loads the page again, or else that of a URL. */
+export function setAccount(next: Account | undefined, url?: string) {
+  if (next) localStorage.setItem(accountKey, JSON.stringify(next));
+  else localStorage.removeItem(accountKey);
+  if (url) history.replaceState(null, "", url);
+  location.reload();
+}
+
+const isStillKept = () => {
+  const kept = keptAccount();
+  return kept?.link === account?.link && kept?.profile === account?.profile;
+};
+
+/** Adds to what the device keeps of the subscriber, unless another tab has changed who that is. */
+export function keepAccount(more: Partial<Account>) {
+  if (account && isStillKept()) localStorage.setItem(accountKey, JSON.stringify({ ...account, ...more }));
+}
+
+/** A page that the browser has kept for its Back button must not return a child to an adult's profile. */
+export function reloadIfAccountChanged() {
+  if (!token && !isStillKept()) location.reload();
+}
+
+/** Nor must another tab stay in an adult's profile once the device has entered a child's. */
+export function followChildsProfile({ key }: StorageEvent) {
+  if (key === accountKey && keptAccount()?.household?.child) reloadIfAccountChanged();
+}
+
+/** Returns the URL of a path of the edge. The token is in the path, where relative URIs inherit it. */
+export function edgeURL(path: string): string {
+  return location.origin + subPath + (token ? `/t/${encodeURIComponent(token)}` : (account?.link ?? "")) + path;
+}
+
+export type Params = Record<string, string | number | undefined>;
+
+/** Returns a query with its question mark, without the parameters that are empty. */
+export function queryOf(params: Params): string {
+  const given = Object.entries(params).filter(([, value]) => value !== undefined && value !== "");
+  return given.length ? `?${new URLSearchParams(given.map(([name, value]) => [name, String(value)]))}` : "";
+}
+
+/** Returns the URL of a title's page, or else of the view that the parameters name. */
+export function pageURL(title?: Title, params: Params = {}): string {
+  const path = title ? `${title.kind}/${encodeURIComponent(title.name)}` : "";
+  const query = queryOf({
+    ...(token && { token }),
+    ...(wantsDASH && { format: "dash" }),
+    ...(linkedPreference && { latency: linkedPreference }),
+    ...params,
+  });
+  const credential = /[#&]licence_(header|query)\./.test(location.hash) ? location.hash : "";
+  return `${subPath}/play/${path}${query}${credential}`;
+}
+
+/** The paths that the token opens, each with all below it. The edge checks them: here they only say whether to offer Home. */
+const paths = ((): string[] => {
+  try {
+    const payload = atob(token?.split(".")[1]?.replace(/-/g, "+").replace(/_/g, "/") ?? "");
+    const claims = JSON.parse(new TextDecoder().decode(Uint8Array.from(payload, (c) => c.charCodeAt(0))));
+    return [claims.path].flat().map((path: string) => path.replace(/\/?$/, "/"));
+  } catch {
+    return ["/"]; // There is no token, or one without paths.
+  }
+})();
+
+/** Whether the link is for more than one title. */
+export const linkHasMore = paths.length > 1 || paths.some((path) => path.split("/").length < 4);

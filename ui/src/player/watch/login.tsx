@@ -1,0 +1,39 @@
+// Leads a viewer whom the edge refuses to the login, which is in browse/account.
+
+import { signal } from "@preact/signals";
+import { useEffect } from "preact/hooks";
+import { forgetDevice } from "../memory/memory.ts";
+import { account, pageURL, setAccount } from "../service/link.ts";
+import type { Problem } from "../service/problem.ts";
+import { service } from "../service/service.ts";
+import { t } from "../texts/texts.ts";
+
+/** The login shows instead of what the URL names, and that follows it. */
+export const needsLogin = signal(false);
+
+/** Another site could cover an iframe's form with its own. */
+export const offersLogin = () => window === top && !!service.value?.login;
+
+/** Replaces the page with the login if that solves a problem. It returns whether to hold the problem's message back. */
+export function useLogin(problem: Problem): boolean {
+  const helps = problem === "token_missing" || problem === "subscriber_unknown";
+  const offered = helps && offersLogin();
+  useEffect(() => {
+    if (offered) needsLogin.value = true;
+  }, [offered]);
+  return offered || (helps && !service.value);
+}
+
+/** A child cannot log out, since that would end the age limit without the PIN. */
+export function LogOut() {
+  if (account?.household?.child) return null;
+  const logOut = () => {
+    forgetDevice();
+    setAccount(undefined, pageURL());
+  };
+  return (
+    <button type="button" onClick={logOut}>
+      {t("account.logOut")}
+    </button>
+  );
+}

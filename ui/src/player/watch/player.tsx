@@ -1,0 +1,180 @@
+// The player: Media Chrome's controls around weir-video. The video plays, and messages show, before those have loaded.
+
+import "./video.ts";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { copyIsRecent } from "../memory/sync.ts";
+import { useControls, useEarlyKeys, useLineIsFree, usePrefetch } from "../page/loading.ts";
+import { spanURL } from "../playback/playlists.ts";
+import type { Details, Programme } from "../service/api.ts";
+import { edgeURL, pageURL, type Title } from "../service/link.ts";
+import type { Problem } from "../service/problem.ts";
+import { t } from "../texts/texts.ts";
+import { Message } from "./message.tsx";
+import { keepHistory, pastProgramme, positionOf } from "./resume.ts";
+import type { WeirVideo } from "./video.ts";
+
+interface Props extends Title {
+  /** What the catalogue says. It is null if the title is not listed, and undefined until that is known. */
+  entry: Details | null | undefined;
+  /** Where to begin: seconds of a video, or Unix seconds of a channel. */
+  start?: number;
+  /** An iframe starts muted, keeps no history, and leads to no other title. */
+  embedded?: boolean;
+  /** The service has nothing but this channel. */
+  alone?: boolean;
+}
+
+const autoplay = new URLSearchParams(location.search).get("autoplay") !== "0";
+
+const directoryOf = ({ kind, name }: Title) => edgeURL(`/${kind}/${encodeURIComponent(name)}/`);
+
+/** Plays the title in the element, and the next one when the properties change. */
+function useTitle({ kind, name, start, embedded, entry }: Props) {
+  const element = useRef<WeirVideo>(null);
+  const [opened, setOpened] = useState<{ media?: WeirVideo; past?: Programme; started?: boolean }>({});
+  // A title's last position is noted when the properties are already those of the next.
+  const listed = useRef(entry);
+  useEffect(() => {
+    listed.current = entry;
+  }, [entry]);
+
+  useLayoutEffect(() => {
+    const media = element.current as WeirVideo;
+    media.muted = !!embedded && autoplay;
+    media.volume = keptVolume();
+  }, [embedded]);
+
+  useLayoutEffect(() => {
+    const media = element.current as WeirVideo;
+    const title = { kind, name };
+    const url = `${directoryOf(title)}index.m3u8`;
+    let left = false;
+    const open = (from?: number, past?: Programme) => {
+      if (left) return;
+      const playback = media.open(past ? spanURL(url, past.start, past.end) : url, kind === "live" && !past, from);
+      const shown = () => left || setOpened({ media, past, started: true });
+      playback.lifetime.on(playback.video, "loadeddata", () => setTimeout(shown, 50));
+      if (!embedded) keepHistory(playback, title, () => listed.current);
+      if (autoplay) media.begin();
+      setOpened({ media, past });
+    };
+    setOpened({ media });
+    if (!embedded) media.focus({ preventScroll: true }); // for the keys
+    if (kind === "live" && start) pastProgramme(name, start).then((past) => open(start - (past?.start ?? 0), past));
+    else if (kind === "live" || embedded) open(start);
+    else copyIsRecent().then(() => open(start ?? positionOf(title)));
+    // A reload continues the video.
+    if (kind === "vod" && start !== undefined && !embedded) history.replaceState(history.state, "", pageURL(title));
+    return () => {
+      left = true;
+      media.close();
+    };
+  }, [kind, name, start, embedded]);
+  return { element, ...opened };
+}
+
+/** Tells apart the reasons for which the edge may not find a stream. */
+function refine(problem: Problem | undefined, { kind, entry }: Props, past?: Programme): Problem | undefined {
+  if (past && (problem === "unknown" || problem === "off_air")) return "gone";
+  if (problem !== "unknown") return problem;
+  if (entry === undefined) return undefined;
+  return entry && kind === "live" ? "off_air" : `unknown_${kind}`;
+}
+
+export function Player(props: Props) {
+  const { kind, name, entry, embedded, alone } = props;
+  const directory = directoryOf(props);
+  const { element, media, past, started } = useTitle(props);
+  // The player has started muted, and the viewer has not turned the sound on yet.
+  const [silent, setSilent] = useState(true);
+
+  const shift = media?.timeshift;
+  const problem = refine(media?.playback?.problem.value, props, past);
+  // Only the DVR itself can tell whether a channel that is not listed has one.
+  const mayHaveDVR = entry ? entry.catchup && (started || problem === "off_air") : entry === null && started;
+  const probe = () => mayHaveDVR && shift?.probe(entry?.catchup);
+  useEffect(() => void probe());
+  // A browser may refuse to start without a click.
+  const starting = autoplay && !started && !problem && media?.playback?.wanted !== false;
+  const controls = useControls(useLineIsFree(starting));
+  const hasChrome = !!controls;
+  const earlyKeys = useEarlyKeys(!controls && !embedded);
+  const Screen = embedded ? controls?.EmbeddedScreen : controls?.Screen;
+  usePrefetch(hasChrome && !autoplay && !started);
+
+  return (
+    <div class="player">
+      <media-controller nomutedpref="" autohide={embedded ? 2 : 5} onuserinactivechange={probe}>
+        <weir-video slot="media" ref={element} tabindex="-1">
+          {/* biome-ignore lint/a11y/useMediaCaption: the stream brings its own subtitles. */}
+          <video
+            slot="media"
+            playsInline
+            poster={kind === "vod" && !autoplay ? `${directory}poster.jpg` : undefined}
+            onPlaying={({ currentTarget }) => setSilent((was) => was && currentTarget.muted)}
+            onVolumeChange={({ currentTarget }) => currentTarget.muted || setSilent(false)}
+          >
+            {kind === "vod" && started && (
+              <track default kind="metadata" label="thumbnails" src={`${directory}thumbnails.vtt`} ref={loadTrack} />
+            )}
+          </video>
+        </weir-video>
+        {silent && started && media?.muted && !problem && (
+          <button
+            type="button"
+            slot="middle-chrome"
+            class="unmute"
+            {...{ noautohide: "" }}
+            onClick={() => (media.muted = false)}
+          >
+            {t("player.soundOn")}
+          </button>
+        )}
+        {problem ? (
+          <Message problem={problem} retry={() => media?.playback?.load(shift && { url: shift.url, live: true })} />
+        ) : starting ? (
+          // Media Chrome would take a video that waits for its engine for a paused one.
+          <div
+            slot="centered-chrome"
+            class="spinner"
+            role="status"
+            aria-label={t("player.loading")}
+            {...{ noautohide: "" }}
+          />
+        ) : (
+          hasChrome && <media-loading-indicator slot="centered-chrome" noautohide="" />
+        )}
+        {!autoplay &&
+          !started &&
+          !problem &&
+          (hasChrome ? (
+            <media-play-button slot="centered-chrome" class="start" notooltip="" />
+          ) : (
+            <button
+              type="button"
+              class="start"
+              aria-label={t("player.play")}
+              onClick={() => media?.play().catch(() => {})}
+            >
+              ▶
+            </button>
+          ))}
+        {Screen && media && <Screen {...{ kind, name, entry, alone, media, past, problem, earlyKeys }} />}
+      </media-controller>
+    </div>
+  );
+}
+
+/** Returns the volume that Media Chrome has kept. It would set that only when it has loaded, after the first sound. */
+function keptVolume(): number {
+  try {
+    const volume = Number(localStorage.getItem("media-chrome-pref-volume") ?? 1);
+    return volume >= 0 && volume <= 1 ? volume : 1;
+  } catch {
+    return 1; // The browser allows this page no storage.
+  }
+}
+
+function loadTrack(element: HTMLTrackElement | null) {
+  if (element) element.track.mode = "hidden";
+}

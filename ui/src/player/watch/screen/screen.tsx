@@ -1,0 +1,79 @@
+// All that lies over the picture once the controls have loaded.
+
+import { useState } from "preact/hooks";
+import type { Details, Programme } from "../../service/api.ts";
+import { linkHasMore, type Title } from "../../service/link.ts";
+import type { Problem } from "../../service/problem.ts";
+import type { WeirVideo } from "../video.ts";
+import { About } from "./about.tsx";
+import { Actions } from "./actions.tsx";
+import { Controls } from "./controls.tsx";
+import { Heading } from "./heading.tsx";
+import { useChosenLanguages } from "./languages.ts";
+import { Channels, Episodes } from "./lists.tsx";
+import { UpNext } from "./next.tsx";
+import { useRemote } from "./remote.ts";
+import { useMediaSession } from "./session.ts";
+import { useDial, useZap } from "./zapping.ts";
+
+/** What the player shows. */
+export interface Showing extends Title {
+  media: WeirVideo;
+  /** What the catalogue says. It is null if the title is not listed, and undefined until that is known. */
+  entry: Details | null | undefined;
+  /** A channel's programme that is over, and plays like a video. */
+  past?: Programme;
+  problem?: Problem;
+  /** The service has nothing but this channel. */
+  alone?: boolean;
+}
+
+export type PanelName = "channels" | "episodes" | "about";
+
+export function EmbeddedScreen(showing: Showing) {
+  const { entry, past, media } = showing;
+  useMediaSession(showing);
+  useChosenLanguages(media);
+  return (
+    <>
+      <p slot="top-chrome" class="caption">
+        <b>{entry?.title}</b> {(past ?? entry?.now)?.title}
+      </p>
+      <Controls {...showing} />
+    </>
+  );
+}
+
+export function Screen({ earlyKeys, ...showing }: Showing & { earlyKeys: KeyboardEvent[] }) {
+  const { kind, name, entry, media, alone } = showing;
+  const [panel, setPanel] = useState<PanelName>();
+  const hasMore = linkHasMore && !alone;
+  const ownList = kind === "live" ? "channels" : entry?.series ? "episodes" : undefined;
+  const list = hasMore ? ownList : undefined;
+  const close = () => {
+    media.focus();
+    setPanel(undefined);
+  };
+  const zap = useZap(entry);
+  const dial = useDial(close);
+  useRemote({ ...showing, hasMore, list, open: setPanel, close, zap, dial }, earlyKeys);
+  useMediaSession(showing, zap);
+  useChosenLanguages(media);
+  return (
+    <>
+      {panel === "channels" && <Channels playing={name} close={close} />}
+      {panel === "episodes" && entry && <Episodes playing={entry} close={close} />}
+      {panel === "about" && <About {...showing} close={close} />}
+      <Heading {...showing} hasMore={hasMore} />
+      <Controls {...showing}>
+        <Actions {...showing} list={list} hasMore={hasMore} open={setPanel} />
+      </Controls>
+      <UpNext key={name} {...showing} />
+      {dial.text && (
+        <p class="screen-digits" role="status" {...{ noautohide: "" }}>
+          {dial.text}
+        </p>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,131 @@
+// The time bar of a channel. Its times are Unix seconds, and a seek changes between the live playlist and the DVR's.
+
+import { signal } from "@preact/signals";
+import type { Playback } from "../playback/playback.ts";
+import { firstRecorded, spanURL } from "../playback/playlists.ts";
+import { isRefusal, problemOf } from "../service/problem.ts";
+
+/** How many seconds the bar reaches back at most. A longer one would be too coarse to find a scene. */
+const reach = 4 * 3600;
+/** A seek to within so many seconds of live goes live, and a shorter pause stays live. */
+const nearLive = 5;
+
+/** Viewers who request the same spans share them in the edge's cache. */
+export const roundDown = (seconds: number, step: number) => Math.floor(seconds / step) * step;
+
+export class Timeshift {
+  /** The start of the bar. It is undefined for a channel without DVR. */
+  readonly oldest = signal<number>();
+  /** From the device's clock, which may be wrong, to the date of the live picture. */
+  #offset = 0;
+  /** The date on the bar while the picture has yet to follow, or is paused. */
+  #pinned: number | undefined;
+  /** The date at which the present recording was opened. */
+  #loaded = 0;
+  #timer = 0;
+  #probed = 0;
+  #depth = reach;
+  /** The start of a programme that has been started over, which the bar reaches even if it is long. */
+  #programme = Infinity;
+
+  constructor(
+    readonly playback: Playback,
+    readonly url: string,
+  ) {
+    const { video, lifetime } = playback;
+    lifetime.atEnd(() => clearTimeout(this.#timer));
+    lifetime.on(video, "timeupdate", () => {
+      const date = playback.date;
+      if (date && this.isLive && !video.paused) this.#offset = date - Date.now() / 1000;
+    });
+    lifetime.on(video, "pause", () => {
+      if (!playback.wanted && playback.source.live) this.#pinned ??= playback.date;
+    });
+    lifetime.on(video, "play", () => {
+      if (!playback.source.live || !this.#pinned || this.#timer) return;
+      if (this.now - this.#pinned < nearLive) this.#pinned = undefined;
+      else this.#load(this.oldest.value ? this.#pinned : Infinity);
+    });
+    lifetime.on(video, "loadeddata", () => {
+      if (!this.#timer) this.#pinned = undefined;
+    });
+    // A recording ends when it is as long as the DVR is deep, or with the channel.
+    lifetime.on(video, "ended", () => {
+      if (!playback.source.live) this.#load(this.date > this.#loaded + nearLive ? this.date : Infinity);
+    });
+    // The viewer has reached a time of which the DVR has nothing.
+    playback.problem.subscribe((problem) => {
+      if ((problem === "unknown" || problem === "off_air") && !playback.source.live) this.#load(Infinity);
+    });
+  }
+
+  /** The end of the bar. */
+  get now() {
+    return Date.now() / 1000 + this.#offset;
+  }
+
+  get date() {
+    return this.#pinned ?? this.playback.date ?? (this.playback.source.live ? this.now : this.#loaded);
+  }
+
+  get isLive() {
+    return this.playback.source.live && !this.#pinned && !this.playback.late;
+  }
+
+  /** Finds the start of the recording, at most once a minute. The depth is in seconds, if the catalogue has it. */
+  async probe(depth?: number) {
+    if (Date.now() < this.#probed + 60_000 || this.playback.lifetime.ended) return;
+    this.#probed = Date.now();
+    this.#depth = Math.max(Math.min(depth ?? reach, reach), this.now - this.#programme);
+    const last = roundDown(this.now - nearLive, 600);
+    try {
+      const first = await firstRecorded(this.url, last - Math.ceil(this.#depth), last).catch(() =>
+        firstRecorded(this.url, last, roundDown(this.now, 2)),
+      );
+      if (first) this.oldest.value = Math.max(first, this.now - this.#depth);
+    } catch (error) {
+      // The bar stays as it is if the channel has no DVR, or the link does not allow it. A new DVR needs a moment.
+      if (!depth || isRefusal(problemOf(error))) return;
+      this.#probed = 0;
+      setTimeout(() => this.playback.problem.value || this.probe(depth), 5000);
+    }
+  }
+
+  /** Plays from the start of the present programme. */
+  startAt(date: number) {
+    this.#programme = date;
+    this.#depth = Math.max(this.#depth, this.now - date + 1);
+    this.oldest.value = Math.min(this.oldest.value ?? date, date);
+    this.#probed = 0; // The recording may begin later.
+    this.#load(date);
+  }
+
+  /** Seeks once the viewer has stopped dragging. */
+  seek(date: number) {
+    this.#pinned = Math.min(date, this.now);
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#load(date), 200);
+  }
+
+  #load(wanted: number) {
+    const { playback } = this;
+    const earliest = Math.ceil(Math.max(this.oldest.value ?? Infinity, this.now - this.#depth));
+    const date = Math.max(wanted, earliest);
+    const { currentTime, ended } = playback.video;
+    const { start, end } = playback.range;
+    const position = currentTime + date - (playback.date ?? Number.NaN);
+    this.#timer = 0;
+    this.#pinned = undefined;
+    if (date > this.now - nearLive) {
+      if (!playback.source.live || wanted === Infinity || !playback.wanted || playback.late)
+        playback.load({ url: this.url, live: true });
+    } else if (!playback.source.live && !ended && position >= start && position < end) {
+      playback.video.currentTime = position;
+    } else {
+      const from = Math.max(roundDown(date, 60), earliest);
+      this.#pinned = this.#loaded = date;
+      playback.problem.value = undefined;
+      playback.load({ url: spanURL(this.url, from), live: false, position: date - from });
+    }
+  }
+}
