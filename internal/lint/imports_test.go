@@ -136,7 +136,7 @@ var fences = []fence{
 	{path: "github.com/alecthomas/kong", places: []string{"cmd/..."}},
 	{path: "github.com/mattn/go-isatty", places: []string{"cmd/..."}},
 	{path: "github.com/fsnotify/fsnotify", places: []string{"origin/folder"}},
-	{path: "go.yaml.in/yaml/v3", places: []string{"cmd/...", "node/..."}, tests: true},
+	{path: "go.yaml.in/yaml/v3", places: []string{"cmd/...", "node/...", "bench/load/crowd"}, tests: true},
 	{path: "testing/synctest", places: []string{"internal/base/synctest"}}, // used directly, it can crash the race detector
 	{path: "os/signal", places: []string{"cmd/...", "bench/tier/run"}, tests: true},
 	{path: "os/exec", places: []string{"cmd/...", "node/...", "bench/...", "encoder/ffmpeg", "internal/lint/released", "internal/format/mpegts/damagetest"}, tests: true},
