@@ -23,6 +23,7 @@ ifeq ($(MAKELEVEL),0)
 export GOFLAGS := '-toolexec=env GOGC=off GOMEMLIMIT=768MiB' -gcflags=all=-dwarf=false $(shell go env GOFLAGS 2>/dev/null)
 endif
 TIERS     = origin edge wire encoder players deploy docs kodi devices
+SCOPE     = tiers
 tests     = go run ./bench/tier/run -run '$(value RUN)'
 # With these variables a target checks less than by default, or another binary.
 NARROWING = MAKEFLAGS ARGS CHANNELS FFMPEGS FOR MEMORY QUERY REF VIEWERS WEIR WEIR_DIST WEIR_TEST_BINARY
@@ -80,22 +81,22 @@ uninstall: ## remove what make install installed, except configs and recordings
 
 ## ---- test it -----------------------------------------------------------
 
-test: ## the short tests of every package and the smoke stories; installs FFmpeg, Chromium and npm (RUN=regexp)
+test: ## the short tests of every package and the smoke tests; installs FFmpeg, Chromium and npm (RUN=regexp)
 	@$(submake) -j2 deps precompile TOOLS=test
 	@$(tests) short
 
-check: lint ## gofmt, vet, staticcheck, the pages, scripts, Prometheus files and the house rules
-	$(call step,"house rules")
+check: lint ## gofmt, vet, staticcheck, the pages, scripts, Prometheus files and the lint rules
+	$(call step,"lint rules")
 	@go test -count=1 -vet=off ./internal/lint/...
 
 race: ## the short tests of the concurrent packages under the race detector
 	@.ci/deps race
 	@$(tests) race
 
-changed: ## test, check, and the tiers that the changes since a commit call for (BASE=origin/main)
+changed: ## the linters, the short tests, and the tiers that the changes since a commit call for (BASE=origin/main)
 	@tiers=$$($(tests) changed '$(or $(BASE),$(error name the commit to compare with: BASE=origin/main))') && \
 	echo "tiers for the changes since $(BASE): $${tiers:-none}" && \
-	$(submake) test check && if [ -n "$$tiers" ]; then $(submake) tiers TIERS="$$tiers"; fi
+	$(submake) tiers TIERS="$$tiers" TOOLS="test check $$tiers" SCOPE=short+tiers AHEAD=lint
 
 test-origin: ## tier: ingest, storage, crashes, the pair, older stores
 test-edge: ## tier: caching, tokens, the cluster, other CDNs
@@ -105,15 +106,14 @@ test-players: ## tier: hls.js, Shaka, dash.js, Chromium, mpv, the pages
 test-deploy: ## tier: packages, systemd, compose, Kubernetes, dashboards; as root
 test-docs: ## tier: the commands, and the code in the manual
 test-kodi: ## tier: Kodi as a subscriber's IPTV app
-test-devices: ## tier: VLC, mpv, FFmpeg, GStreamer, Kodi and the players of browsers, by picture and sound
+test-devices: ## tier: VLC, mpv, FFmpeg, GStreamer, Kodi and the players of browsers, by their video and audio
 $(TIERS:%=test-%):
 	@$(submake) tiers TIERS=$(@:test-%=%)
 
 test-ffmpeg: ## tier: the tests that start FFmpeg, with other releases of it; needs micromamba (FFMPEGS="7.1 newest")
 	@list=$$(.ci/ffmpeg $(FFMPEGS)); $(submake) deps TOOLS=ffmpeg; IFS=$$'\n'; $(tests) ffmpeg $$list
 
-test-schema: ## validate every kind of MPD against the standard's schema (DASH_SCHEMA=FILE)
-	@[ -f "$(DASH_SCHEMA)" ] || { echo "Set DASH_SCHEMA to a copy of DASH-MPD.xsd from MPEG's repository DASHSchema." >&2; exit 1; }
+test-schema: need-schema ## validate every kind of MPD against the standard's schema (DASH_SCHEMA=FILE)
 	@$(submake) deps TOOLS="players schema"
 	@export WEIR_DASH_SCHEMA="$(abspath $(DASH_SCHEMA))"; \
 	go test -count=1 ./bench/tier ./origin/internal/output/mpd ./origin/internal/output/playback ./origin/playout && \
@@ -126,11 +126,20 @@ timing: ## the figures that depend on the machine, beside those of the last rele
 	@$(submake) deps
 	@$(tests) timing
 
-release: ## all that a release needs, as one table; repeats only what failed or changed; as root (DASH_SCHEMA=FILE RUN=regexp of parts)
-	@[ "$$(id -u)" = 0 ] || { echo "make release needs root, for the tests of packages and networks." >&2; exit 1; }
+release: need-root need-schema ## all that a release needs, in one run with one table (DASH_SCHEMA=FILE; RUN=regexp repeats parts or tests)
+	@$(submake) deps TOOLS="$(TIERS) check schema"
+	@echo "version $(VERSION)"
+	@unset $(NARROWING); WEIR_DASH_SCHEMA='$(call from_here,$(DASH_SCHEMA))' $(tests) release
+
+periodic: need-root ## the checks that take hours and seldom find a fault: long tests raced, other FFmpegs, timing, stalls, scale (RUN=regexp)
 	@$(submake) deps
-	@.ci/ahead $(TIERS)
-	@unset $(NARROWING); $(tests) release
+	@unset $(NARROWING); $(tests) periodic
+
+need-root:
+	@[ "$$(id -u)" = 0 ] || { echo "This target needs root, for the tests of packages and networks." >&2; exit 1; }
+
+need-schema:
+	@[ -f "$(DASH_SCHEMA)" ] || { echo "Set DASH_SCHEMA to a copy of DASH-MPD.xsd from MPEG's repository DASHSchema." >&2; exit 1; }
 
 vulncheck: ## known vulnerabilities in the code that weir calls; needs the internet
 	@$(tool) govulncheck ./cmd/weir
@@ -148,12 +157,15 @@ tiers:
 	@$(submake) -j2 run-tiers ahead
 
 run-tiers:
-	@$(tests) tiers $(TIERS)
+	@$(tests) $(SCOPE) $(TIERS)
 
-# The first stories mostly wait. Meanwhile this builds, at the lowest priority, what later ones need.
+# The first tests mostly wait. Meanwhile this builds, at the lowest priority, what later ones need.
 ahead:
 	@nice -n 19 .ci/ahead $(TIERS)
 	+@$(if $(AHEAD),nice -n 19 $(submake) $(AHEAD))
+
+old-releases:
+	@go run ./bench/tier/oldweir
 
 lint: fmt-check
 	$(call step,"go vet")
@@ -196,10 +208,7 @@ outage: ## the S3 server killed under 20 live channels (FOR=10m)
 	@go test -count=1 -v -timeout 24h -run TestTheArchive ./bench/tier/trial -outage $(or $(FOR),10m)
 
 upgrade: ## what each release stored opens whole in this tree, alone and as a pair (REF=1.0.0 or a commit; ARGS="-specimen /tmp/1.0.0.zip")
-	@list=$$(go run ./bench/tier/oldweir $(REF:%='%')); IFS=$$'\n'; for old in $$list; do \
-		printf '\n=== %s  upgrade from %s\n' "$$(date +%H:%M:%S)" "$$old"; \
-		go test -count=1 -v -timeout 20m -run TestWhatAnOlderWeir ./bench/tier/trial -old "$$old" $(ARGS); \
-	done
+	@go test -count=1 -vet=off -v -timeout 1h -parallel 4 -run TestWhatAnOlderWeir ./bench/tier/trial -from '$(or $(REF),all)' $(ARGS)
 
 soak: ## an origin with channels that restart and disks that fill, for SOAK (10m): goroutines, memory, descriptors must stay flat
 	@go test -count=1 -v -timeout 24h -run TestSoak ./bench/tier/trial -soak $(SOAK)
@@ -211,10 +220,10 @@ evening: $(if $(WEIR),,quick) ## weir serve with no config, real bit rates and s
 damage: ## a ladder gets a damaged feed by UDP, and each flash and its beep must stay within 40 ms (FOR=10m)
 	@go test -count=1 -v -timeout 24h -run DamagedFeed ./bench/tier/e2e -damage $(or $(FOR),10m)
 
-ten-hours: ## a film of ten hours is transcoded
+ten-hours: ## a video of ten hours is transcoded
 	@go test -count=1 ./encoder/transcode -run TenHours -ten-hours -timeout 30m
 
-scale: ## a million viewers on 311 edges, simulated; writes bin/scale.html, and fails when a bar is missed (ARGS="-viewers 100000 -gbit 10")
+scale: ## a million viewers on 311 edges, simulated; writes bin/scale.html, and fails when a threshold is missed (ARGS="-viewers 100000 -gbit 10")
 	@mkdir -p bin; go test -count=1 -v -timeout 24h -run 'TestScale$$' ./bench/tier/sim/scale -report $(CURDIR)/bin/scale.html -plot $(CURDIR)/bin/scale.svg $(ARGS)
 
 scale-check: ## one scenario in that simulation and with real processes, and the model's error; on an idle machine
@@ -229,7 +238,7 @@ fleet: ## three origins on PostgreSQL: one is killed with its third of CHANNELS=
 bench-pair: ## the same load into a lone origin and into a pair, in turns: what replication costs (FOR=20s)
 	@go test -count=1 -v -timeout 1h -run '^$$' -bench Pair -benchtime 3x ./bench/tier/trial -for $(or $(FOR),20s)
 
-bench-lines: $(if $(WEIR),pages,quick) ## stalls, latency and first frames in Chromium over lines that vary; on an idle machine (TRACES=FOLDER VIEWERS=weir,plain6 FOR=120 AT_ONCE=4)
+bench-lines: $(if $(WEIR),pages,quick) ## stalls, latency and first frames in Chromium over connections that vary; on an idle machine (TRACES=FOLDER VIEWERS=weir,plain6 FOR=120 AT_ONCE=4)
 	@WEIR_TEST_BINARY='$(abspath $(or $(WEIR),bin/quick/weir))' go test -C bench/load/lines -count=1 -timeout 24h -run TestViewersOnLines \
 		-out '$(call from_here,$(or $(OUT),bin/lines))' -traces '$(call from_here,$(TRACES))' -viewers '$(VIEWERS)' -query '$(QUERY)' \
 		$(FOR:%=-for %) $(AT_ONCE:%=-at-once %) $(RETURNS:%=-returns %)

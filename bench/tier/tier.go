@@ -50,8 +50,20 @@ func Long(t testing.TB) {
 	}
 }
 
+// AbridgedAttr is the key of the test attribute that [Short] sets.
+const AbridgedAttr = "abridged"
+
+// Short reports whether make test or make race runs this test, which may then try fewer cases. Unlike
+// [testing.Short] it tells the runner, so that the test's tier tries all of them.
+func Short(t testing.TB) bool {
+	if testing.Short() {
+		t.Attr(AbridgedAttr, "true")
+	}
+	return testing.Short()
+}
+
 // LongIfRaced leaves a test out of make race, where it would take seconds. make test still runs it,
-// and its tier does so under the race detector.
+// and make periodic does so under the race detector.
 func LongIfRaced(t testing.TB) {
 	t.Helper()
 	if Racing {

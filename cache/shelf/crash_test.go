@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"weir/bench/tier"
 	"weir/internal/storage/disk/disktest"
 )
 
@@ -17,7 +18,7 @@ func TestACrashAtAnyWrite(t *testing.T) {
 	f := func(name string, power bool) {
 		t.Run(name, func(t *testing.T) {
 			seeds := uint64(30)
-			if testing.Short() {
+			if tier.Short(t) {
 				seeds = 4
 			}
 			for seed := range seeds {

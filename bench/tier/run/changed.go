@@ -2,7 +2,10 @@ package main
 
 import (
 	"fmt"
+	"os"
+	"os/exec"
 	"slices"
+	"strings"
 
 	"weir/bench/tier"
 )
@@ -23,11 +26,13 @@ func changedSince(base string) (files []string, err error) {
 		{"diff", "-z", "--name-only", "--no-renames", "--end-of-options", base, "--"},
 		{"ls-files", "-z", "--others", "--exclude-standard"},
 	} {
-		out, err := output("git", args...)
+		git := exec.Command("git", args...)
+		git.Stderr = os.Stderr
+		out, err := git.Output()
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("git %s: %w", args[0], err)
 		}
-		files = append(files, splitAtNULs(out)...)
+		files = append(files, strings.FieldsFunc(string(out), func(r rune) bool { return r == 0 })...)
 	}
 	return files, nil
 }

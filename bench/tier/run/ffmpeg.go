@@ -10,10 +10,12 @@ func (r *runner) ffmpeg(dirs []string, tests set) {
 	for _, dir := range dirs {
 		r.report.step("FFmpeg in " + dir)
 		path := "PATH=" + dir + string(os.PathListSeparator) + os.Getenv("PATH")
-		c := call{env: []string{path}, variant: filepath.Dir(dir)}
+		c := pooled()
+		c.env = []string{path}
+		c.variant = filepath.Dir(dir)
+		r.run(c.with("-short"), tests.where(func(t test) bool { return within(t.dir, usingFFmpeg) }))
 
-		c.flags = []string{"-short", "-p", twiceTheCores()}
-		r.run(c, tests.where(func(t test) bool { return within(t.dir, usingFFmpeg) }))
+		c.atOnce = cores()
 		c.flags = []string{"-parallel=6"} // most of them wait for media in real time
 		r.run(c, tests.where(func(t test) bool { return within(t.dir, drivingFFmpeg) && !within(t.dir, usingFFmpeg) }))
 		r.run(c, tests.where(isSmoke))

@@ -1,15 +1,18 @@
 // Command run runs weir's tests for the Makefile, from the root of the repository.
 //
-//	run short            the short tests of every package, then the smoke stories
-//	run race             the short tests of the concurrent packages, under the race detector
-//	run tiers TIER...    each test of these tiers once
-//	run ffmpeg DIR...    the tests that start FFmpeg, with the one in each of these directories
-//	run timing           the tests that measure, against this tree and against the last release
-//	run release          all that a release needs and has not passed yet; -run chooses among its parts
-//	run changed COMMIT   prints the tiers that the changes since a commit call for
+//	run short                the short tests of every package, then the smoke tests
+//	run race                 the short tests of the concurrent packages, under the race detector
+//	run tiers TIER...        each test of these tiers once
+//	run short+tiers TIER...  each test of short and of these tiers once
+//	run ffmpeg DIR...        the tests that start FFmpeg, with the one in each of these directories
+//	run timing               the tests that measure, against this tree and against the last release
+//	run release              all that a release needs, as a table of parts
+//	run periodic             the checks that take long and seldom find a fault, as such a table
+//	run changed COMMIT       prints the tiers that the changes since a commit call for
 //
 // It builds weir once for all tests, and ends with the slowest tests and the counts. The flag -run
-// takes a regular expression, and leaves out the tests whose names do not match.
+// takes a regular expression, and leaves out the tests whose names do not match. For a table it also
+// chooses parts and packages.
 package main
 
 import (
@@ -26,6 +29,8 @@ import (
 
 	"weir/bench/tier"
 )
+
+const commands = "short, race, tiers, short+tiers, ffmpeg, timing, release, periodic, changed"
 
 func main() {
 	only := flag.String("run", "", "run only the tests whose names match this regular expression")
@@ -46,7 +51,7 @@ func exitCode(err error) int {
 
 func run(weir, only string, args []string) error {
 	if len(args) == 0 {
-		return errors.New("name what to run: short, race, tiers, ffmpeg, timing, release or changed")
+		return errors.New("name what to run: " + commands)
 	}
 	pattern, err := regexp.Compile(only)
 	if err != nil {
@@ -73,18 +78,22 @@ func run(weir, only string, args []string) error {
 			return err
 		}
 		r.tiers(tiers, tests)
+	case "short+tiers":
+		tiers, err := parseTiers(args[1:])
+		if err != nil {
+			return err
+		}
+		r.shortAndTiers(tiers, tests)
 	case "ffmpeg":
 		r.ffmpeg(args[1:], tests)
 	case "timing":
 		r.timing(tests)
 	case "release":
-		parts, err := r.resumable(r.parts())
-		if err != nil {
-			return err
-		}
-		return release(ctx, os.Stdout, parts, pattern)
+		return errors.Join(runChecklist(r, "bin/release", choose(releaseParts(all), pattern)), context.Cause(ctx))
+	case "periodic":
+		return errors.Join(runChecklist(r, "bin/periodic", choose(periodicParts(all), pattern)), context.Cause(ctx))
 	default:
-		return fmt.Errorf("%q is none of short, race, tiers, ffmpeg, timing, release and changed", args[0])
+		return fmt.Errorf("%q is none of: %s", args[0], commands)
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

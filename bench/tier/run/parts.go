@@ -1,114 +1,77 @@
 package main
 
 import (
-	"errors"
-	"io"
-	"os/exec"
-	"slices"
-	"strings"
-
-	"weir/bench/tier"
+	"fmt"
+	"regexp"
+	"sync"
 )
 
-// A phase says when a part of the release runs, and what may run beside it.
+// A phase says when a part runs, and what may run beside it.
 type phase uint8
 
 const (
-	first      phase = iota // one at a time, before the others, since it fills Go's cache
-	story                   // one at a time, beside the background
-	pooled                  // several at a time, after the stories
-	background              // at the lowest priority, beside those two
-	alone                   // on the idle machine, at the end
+	inTurn     phase = iota // one at a time, since it runs on the real clock
+	background              // at the lowest priority, on the CPU time that those leave
+	alone                   // at the end, on the idle machine
 )
 
-// A part is what make release runs or leaves out as a whole.
+// A part is a row of the table of make release: a group of tests, or a target of the Makefile.
 type part struct {
-	row, item string // its row of the table, and its name within that row if there are several
-	phase     phase
-	dir       string // the package whose inputs it has, or allFiles or allPackages
-	run       func(log io.Writer) error
-
-	inputs      inputs
-	fingerprint string
+	name   string
+	phase  phase
+	target []string // make's arguments
+	tests  set
+	run    func(*runner, set)
 }
 
-func (p part) String() string { return strings.TrimSpace(p.row + " " + p.item) }
-
-// parts returns all that has to pass for a release.
-func (r *runner) parts() []part {
-	parts := []part{target(first, allFiles, "test"), target(first, allFiles, "check"), target(first, allFiles, "race")}
-	parts = append(parts, r.tierParts()...)
-	parts = append(parts, target(alone, allPackages, "test-ffmpeg"), target(alone, allPackages, "test-schema"))
-	parts = append(parts, target(alone, "bench/tier/trial", "upgrade"))
-	parts = append(parts, r.timingParts()...)
-	return append(parts,
-		target(alone, "bench/load/evening", "evening"),
-		target(alone, "bench/load/lines", "bench-lines"),
-		target(alone, "bench/tier/sim/scale", "scale"),
-	)
-}
-
-// tierParts returns what [runner.tiers] runs for all tiers, with a part for each package.
-func (r *runner) tierParts() (parts []part) {
+// partsOf divides tests into parts that together run each of them once.
+func partsOf(tests set) (parts []part) {
+	take := func(p part, belongs func(test) bool) {
+		p.tests = tests.where(belongs)
+		tests = tests.without(belongs)
+		if len(p.tests) > 0 {
+			parts = append(parts, p)
+		}
+	}
+	once := func(c call) func(*runner, set) {
+		return func(r *runner, tests set) { r.once(c, tests) }
+	}
 	for _, s := range suites {
-		run := r.separately(r.all.of(s.dir), func(own *runner, tests set) {
-			own.env = append(own.env, tier.TiersKey+"="+join(areas(), ","))
-			own.stories(s, tests)
-		})
-		parts = append(parts, part{row: "stories " + s.dir, phase: story, dir: s.dir, run: run})
+		c := call{flags: []string{"-parallel", fmt.Sprint(s.parallel), "-timeout=2h"}}
+		take(part{name: s.dir, run: once(c)}, func(t test) bool { return t.dir == s.dir })
 	}
-	dirs := slices.DeleteFunc(r.all.dirs(), isSuite)
-	r.largestFirst(dirs)
-	for _, dir := range dirs {
-		tests := r.all.of(dir)
-		c := call{nice: isPatient(tests[0])}
-		p := part{row: "packages", item: dir, phase: pooled, dir: dir}
-		switch {
-		case c.nice:
-			p.phase = background
-		case isUnpooled(tests[0]):
-			p.phase = story
-		}
-		p.run = r.separately(tests, func(own *runner, tests set) { own.whole(c, tests) })
-		parts = append(parts, p)
-	}
+	take(part{name: "fake-clock packages", phase: background, run: once(call{nice: true, atOnce: cores()})}, isPatient)
+	take(part{name: "whole nodes", run: once(call{})}, isUnpooled)
+	take(part{name: "other packages", run: once(pooled())}, func(test) bool { return true })
 	return parts
 }
 
-// timingParts returns a part for each test of make timing. They judge the same bars, and do not
-// measure the last release, whose figures decide nothing.
-func (r *runner) timingParts() (parts []part) {
-	for _, t := range r.all.where(isTimed) {
-		run := r.separately(set{t}, func(own *runner, _ set) {
-			own.measure(t, "")
-			compare(own.report, newReport(io.Discard))
-		})
-		parts = append(parts, part{row: "timing", item: t.String(), phase: alone, dir: t.dir, run: run})
-	}
-	return parts
-}
-
-// separately returns a function that runs tests with a report of their own, and fails unless all of them ran.
-func (r *runner) separately(tests set, run func(*runner, set)) func(io.Writer) error {
-	return func(log io.Writer) error {
-		own := &runner{all: r.all, report: newReport(log), env: slices.Clone(r.env), interrupted: r.interrupted}
-		run(own, tests)
-		own.report.expect(tests)
-		err := own.report.close()
-		if errors.Is(err, errNoneRan) { // this machine supports none of them, and the table says so
-			return nil
+// choose keeps the parts whose names match, and of the others the tests whose package or name matches.
+func choose(parts []part, pattern *regexp.Regexp) (chosen []part) {
+	for _, p := range parts {
+		if !pattern.MatchString(p.name) {
+			p.tests = p.tests.where(func(t test) bool { return pattern.MatchString(t.dir) || pattern.MatchString(t.name) })
+			if len(p.tests) == 0 {
+				continue
+			}
 		}
-		return err
+		chosen = append(chosen, p)
 	}
+	return chosen
 }
 
-// target returns the part that calls make with these arguments.
-func target(when phase, dir string, args ...string) part {
-	run := func(log io.Writer) error {
-		cmd := exec.Command("make", args...)
-		cmd.Stdout = log
-		cmd.Stderr = log
-		return cmd.Run()
+// schedule calls run for each part in its phase, and for at most two at a time.
+func schedule(parts []part, run func(part)) {
+	runPhase := func(when phase) {
+		for _, p := range parts {
+			if p.phase == when {
+				run(p)
+			}
+		}
 	}
-	return part{row: "make " + strings.Join(args, " "), phase: when, dir: dir, run: run}
+	var beside sync.WaitGroup
+	beside.Go(func() { runPhase(background) })
+	runPhase(inTurn)
+	beside.Wait()
+	runPhase(alone)
 }

@@ -31,11 +31,12 @@ const (
 // A result is what one run of a test or subtest has said. That of a package has no name.
 type result struct {
 	id
-	variant string
-	outcome outcome
-	seconds float64
-	output  []string // kept only if it has not passed, or has missed a bar
-	figures []tier.Figure
+	variant  string
+	outcome  outcome
+	seconds  float64
+	output   []string // kept only if it has not passed, or has missed a bar
+	figures  []tier.Figure
+	abridged bool // by tier.Short
 }
 
 func (r *result) String() string {
@@ -47,6 +48,14 @@ func (r *result) String() string {
 
 func (r *result) isTopLevel() bool { return r.name != "" && !strings.Contains(r.name, "/") }
 
+// topLevel returns the test function of a test or subtest.
+func (r *result) topLevel() id {
+	name, _, _ := strings.Cut(r.name, "/")
+	return id{r.dir, name}
+}
+
+func (r *result) isLeftOut() bool { return r.outcome == leftToTier || r.outcome == leftToPlainRun }
+
 func (r *result) hasFigures() bool { return len(r.figures) > 0 }
 
 func (r *result) missedABar() bool {
@@ -56,7 +65,8 @@ func (r *result) missedABar() bool {
 // A report collects the results of all calls of go test. It prints each package and each failure at
 // once, and a summary at the end.
 type report struct {
-	began time.Time
+	began         time.Time
+	ignoreFigures bool // since they say nothing about weir in this run
 
 	mu      sync.Mutex // guards what follows
 	out     io.Writer
@@ -121,8 +131,9 @@ func (r *report) take(e event, variant string, running map[id]*result) {
 			res.output = append(res.output, e.Output)
 		}
 	case "attr":
+		res.abridged = res.abridged || e.Key == tier.AbridgedAttr
 		var figure tier.Figure
-		if e.Key == tier.FigureAttr && json.Unmarshal([]byte(e.Value), &figure) == nil {
+		if e.Key == tier.FigureAttr && !r.ignoreFigures && json.Unmarshal([]byte(e.Value), &figure) == nil {
 			res.figures = append(res.figures, figure)
 		}
 	case "pass", "fail", "skip":
@@ -137,7 +148,10 @@ func (r *report) take(e event, variant string, running map[id]*result) {
 	}
 }
 
-// end records a result, and prints it if it is a failure or that of a package.
+// slowSeconds is the duration from which a test gets a line of its own, so that a long package shows progress.
+const slowSeconds = 10
+
+// end records a result, and prints it if it is a failure, or that of a package or a slow test.
 func (r *report) end(res *result, action string, seconds float64) {
 	said := strings.Join(res.output, "")
 	res.seconds = seconds
@@ -160,7 +174,7 @@ func (r *report) end(res *result, action string, seconds float64) {
 		res.outcome = skipped
 		r.faults = append(r.faults, fmt.Sprint(res, " was skipped, and not by package tier"))
 	}
-	if res.name == "" && res.outcome == passed {
+	if res.outcome == passed && (res.name == "" || res.isTopLevel() && seconds >= slowSeconds) {
 		fmt.Fprintf(r.out, "ok  \t%s\t%.1fs\n", res, seconds)
 	}
 	if earlier := r.results[res.String()]; earlier != nil && earlier.outcome == failed {
@@ -193,25 +207,43 @@ func (r *report) failures() (names []string) {
 	return append(names, r.faults...)
 }
 
-// unraced returns the tests and subtests of a package that have asked to run without the race detector.
-func (r *report) unraced(dir string) (names []string) {
-	for _, res := range r.where(func(res *result) bool { return res.dir == dir && res.outcome == leftToPlainRun }) {
-		names = append(names, res.name)
+// families returns the results of each test function and its subtests, without those of variants.
+func (r *report) families() map[id][]*result {
+	families := map[id][]*result{}
+	for _, res := range r.where(func(res *result) bool { return res.variant == "" }) {
+		families[res.topLevel()] = append(families[res.topLevel()], res)
+	}
+	return families
+}
+
+// leftOut returns the names of those tests and their subtests that a short run has left out or abridged.
+func (r *report) leftOut(tests set) (names []string) {
+	families := r.families()
+	for _, t := range tests {
+		for _, res := range families[t.id] {
+			if res.isLeftOut() || res.abridged {
+				names = append(names, res.name)
+			}
+		}
 	}
 	return names
+}
+
+// missed returns the tests that have passed, but with a figure above its threshold.
+func (r *report) missed(tests set) set {
+	families := r.families()
+	hasFailed := func(res *result) bool { return res.outcome == failed }
+	return tests.where(func(t test) bool {
+		results := families[t.id]
+		return slices.ContainsFunc(results, (*result).missedABar) && !slices.ContainsFunc(results, hasFailed)
+	})
 }
 
 // expect fails the run unless each of the tests has run with all its subtests, or was left out in
 // one of the allowed ways. Those that measure must be in the tier that judges their figures.
 func (r *report) expect(tests set, allowed ...outcome) {
-	family := map[id][]*result{}
-	for _, res := range r.where(func(res *result) bool { return res.variant == "" }) {
-		top, _, _ := strings.Cut(res.name, "/")
-		family[id{res.dir, top}] = append(family[id{res.dir, top}], res)
-	}
-	missing := func(res *result) bool {
-		return (res.outcome == leftToTier || res.outcome == leftToPlainRun) && !slices.Contains(allowed, res.outcome)
-	}
+	family := r.families()
+	missing := func(res *result) bool { return res.isLeftOut() && !slices.Contains(allowed, res.outcome) }
 	for _, t := range tests {
 		switch results := family[t.id]; {
 		case slices.ContainsFunc(family[id{dir: t.dir}], func(pkg *result) bool { return pkg.outcome == failed }):
@@ -222,6 +254,21 @@ func (r *report) expect(tests set, allowed ...outcome) {
 			r.fail(fmt.Sprint(t.id, " calls tier.AtMost, but does not name tier.Timing"))
 		}
 	}
+}
+
+// notes returns a line for each test that was skipped, with the reason, and for each failure.
+func (r *report) notes() (lines []string) {
+	wasSkipped := func(res *result) bool {
+		return res.outcome == skipped && res.name != "" && !strings.HasPrefix(res.name, "Fuzz")
+	}
+	for _, res := range r.where(wasSkipped) {
+		reason := strings.TrimSpace(res.output[max(0, len(res.output)-2)])
+		lines = append(lines, fmt.Sprintf("skipped: %s: %s", res, reason))
+	}
+	for _, name := range r.failures() {
+		lines = append(lines, "FAILED: "+name)
+	}
+	return lines
 }
 
 var errNoneRan = errors.New("no test has run")
@@ -239,14 +286,15 @@ func (r *report) close() error {
 		fmt.Fprintf(r.out, "%7.1fs  %s\n", res.seconds, res)
 	}
 	fmt.Fprintln(r.out)
-	for _, res := range r.where(func(res *result) bool {
-		return res.outcome == skipped && res.name != "" && !strings.HasPrefix(res.name, "Fuzz")
-	}) {
-		fmt.Fprintf(r.out, "skipped: %s: %s\n", res, strings.TrimSpace(res.output[max(0, len(res.output)-2)]))
+	for _, res := range r.where((*result).missedABar) {
+		for _, f := range res.figures {
+			if f.Missed {
+				fmt.Fprintf(r.out, "above its threshold of %s: %s: %s is %s\n", f.Bar, res, f.Name, f.Value)
+			}
+		}
 	}
-	failures := r.failures()
-	for _, name := range failures {
-		fmt.Fprintln(r.out, "FAILED:", name)
+	for _, note := range r.notes() {
+		fmt.Fprintln(r.out, note)
 	}
 	fmt.Fprintf(r.out, "The run took %v.", time.Since(r.began).Round(time.Second))
 	if left := count[leftToTier] + count[leftToPlainRun]; left > 0 {
@@ -254,7 +302,7 @@ func (r *report) close() error {
 	}
 	fmt.Fprintf(r.out, "\n%d passed, %d failed, %d skipped\n", count[passed], count[failed], count[skipped])
 	switch {
-	case len(failures) > 0:
+	case r.failed():
 		return errors.New("the run has failed")
 	case count[passed] == 0:
 		return errNoneRan

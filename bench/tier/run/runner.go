@@ -10,7 +10,8 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"weir/bench/tier"
 )
@@ -29,82 +30,95 @@ type call struct {
 	flags   []string
 	env     []string
 	race    bool
+	atOnce  int    // how many packages run at a time; 0: one
 	nice    bool   // at the lowest priority
 	variant string // tells this run of a test from its usual one
 	tree    string // the repository; "": this one
 }
 
-// short runs the short tests, and then the smoke stories alone on the machine.
+// pooled returns the call that runs more packages at a time than there are cores, since many tests wait.
+func pooled() call { return call{atOnce: 2 * cores()} }
+
+// with returns the call with further flags.
+func (c call) with(flags ...string) call {
+	c.flags = slices.Concat(c.flags, flags)
+	return c
+}
+
+func (c call) raced() call {
+	c.race = true
+	return c
+}
+
+// short runs the short tests, and then the smoke tests alone on the machine.
 func (r *runner) short(tests set) {
 	r.report.step("short tests")
-	// Most tests have tiny heaps, and would collect garbage all the time.
-	roomy := call{env: []string{"GOGC=400"}}
+	roomy := pooled()
+	roomy.env = []string{"GOGC=400"} // most tests have tiny heaps, and would collect garbage all the time
 	// The modules beside weir's have only long tests, and large libraries to compile.
-	r.runShort(roomy, tests.where(func(t test) bool { return !isModule(t.dir) }))
+	r.runShort(roomy, tests.without(func(t test) bool { return isModule(t.dir) }))
 	if r.report.failed() {
 		return
 	}
-	r.report.step("smoke stories")
+	r.report.step("smoke tests")
 	r.run(call{flags: []string{"-timeout=10m", "-parallel=6"}}, tests.where(isSmoke))
 	r.report.expect(tests.where(isSmoke))
 }
 
 func (r *runner) race(tests set) {
 	r.report.step("short tests under the race detector")
-	r.runShort(call{race: true}, tests.where(func(t test) bool { return within(t.dir, concurrent) }))
+	r.runShort(pooled().raced(), tests.where(isConcurrent))
+}
+
+// raceAll runs the long tests under the race detector too.
+func (r *runner) raceAll(tests set) {
+	r.report.ignoreFigures = true
+	r.run(call{race: true}, tests.where(isUnpooled))
+	r.run(call{race: true, atOnce: cores()}, tests.without(isUnpooled))
+	r.report.expect(tests, leftToPlainRun)
 }
 
 func (r *runner) runShort(c call, tests set) {
-	c.flags = []string{"-short", "-timeout=20m", "-p", twiceTheCores()}
-	r.run(c, tests)
+	r.run(c.with("-short", "-timeout=20m"), tests)
 	r.report.expect(tests, leftToTier, leftToPlainRun)
 }
 
-// tiers runs each test of the tiers once. Tests on the real clock take turns, by suite. Those that
-// only compute run beside them.
+// tiers runs each test of the tiers once.
 func (r *runner) tiers(tiers []tier.Name, tests set) {
 	if len(tests) == len(r.all) { // else the manual's audit must not expect all of its blocks
 		r.env = append(r.env, tier.TiersKey+"="+join(tiers, ","))
 	}
-	tests = tests.where(func(t test) bool { return t.in(tiers...) })
-	packages := tests.where(func(t test) bool { return !isSuite(t.dir) })
+	schedule(partsOf(tests.where(func(t test) bool { return t.in(tiers...) })), func(p part) {
+		r.report.step(p.name)
+		p.run(r, p.tests)
+	})
+}
 
-	var beside sync.WaitGroup
-	beside.Go(func() { r.whole(call{nice: true}, packages.where(isPatient)) })
-	for _, s := range suites {
-		if stories := tests.of(s.dir); len(stories) > 0 {
-			r.report.step(s.dir)
-			r.stories(s, stories)
+// shortAndTiers runs what make test has beyond the tiers, and if that passes, the tiers.
+func (r *runner) shortAndTiers(tiers []tier.Name, tests set) {
+	r.short(tests.without(func(t test) bool { return t.in(tiers...) }))
+	if !r.report.failed() {
+		r.tiers(tiers, tests)
+	}
+}
+
+// once runs each test once: those of make race under the race detector, and the others without it.
+func (r *runner) once(c call, tests set) {
+	r.run(c.raced().with("-short"), tests.where(isConcurrent))
+	var running errgroup.Group
+	running.SetLimit(max(1, c.atOnce))
+	for _, dir := range r.largestFirst(tests.where(isConcurrent).dirs()) {
+		if names := r.report.leftOut(tests.of(dir)); len(names) > 0 {
+			running.Go(func() error {
+				r.goTest(c, []string{dir}, "-run", exactly(names))
+				return nil
+			})
 		}
 	}
-	r.report.step("packages")
-	for _, dir := range unpooled {
-		r.whole(call{}, packages.of(dir))
-	}
-	r.whole(call{flags: []string{"-p", twiceTheCores()}}, packages.where(func(t test) bool { return !isPatient(t) && !isUnpooled(t) }))
-	beside.Wait()
+	_ = running.Wait() // the report has the failures
+	r.run(c, tests.without(isConcurrent))
 	r.report.expect(tests)
-}
 
-func (r *runner) stories(s suite, tests set) {
-	flags := []string{"-parallel", fmt.Sprint(s.parallel)}
-	if s.dir == longestSuite {
-		flags = append(flags, "-timeout=2h")
-	}
-	r.run(call{flags: flags}, tests)
-}
-
-// whole runs tests under the race detector, then without it those that ask for that, then the
-// variants of their packages.
-func (r *runner) whole(c call, tests set) {
-	raced := c
-	raced.race = true
-	r.run(raced, tests)
-	for _, dir := range tests.dirs() {
-		if names := r.report.unraced(dir); len(names) > 0 {
-			r.goTest(c, []string{dir}, "-run", exactly(names))
-		}
-	}
 	for _, v := range variants {
 		if len(tests.of(v.dir)) > 0 && r.complete(tests, v.dir) {
 			c.variant = v.name
@@ -123,15 +137,19 @@ func (r *runner) run(c call, tests set) {
 			r.goTest(c, []string{dir}, "-run", exactly(tests.of(dir).names()))
 		}
 	}
-	r.largestFirst(together)
-	if len(together) > 0 {
-		r.goTest(c, together)
+	if c.atOnce > 0 && len(together) > 0 {
+		r.goTest(c, r.largestFirst(together), "-p", fmt.Sprint(c.atOnce))
+		return
+	}
+	for _, dir := range together { // -p 1 would also compile on one core
+		r.goTest(c, []string{dir})
 	}
 }
 
 // largestFirst sorts packages so that no large one is left to run alone at the end.
-func (r *runner) largestFirst(dirs []string) {
+func (r *runner) largestFirst(dirs []string) []string {
 	slices.SortStableFunc(dirs, func(a, b string) int { return cmp.Compare(len(r.all.of(b)), len(r.all.of(a))) })
+	return dirs
 }
 
 func (r *runner) complete(tests set, dir string) bool {
@@ -140,10 +158,8 @@ func (r *runner) complete(tests set, dir string) bool {
 
 // goTest calls go test for packages of one module, and hands its events to the report.
 func (r *runner) goTest(c call, dirs []string, flags ...string) {
-	select {
-	case <-r.interrupted:
+	if r.isInterrupted() {
 		return
-	default:
 	}
 	args := []string{"go", "test", "-json", "-count=1", "-vet=off", "-timeout=45m"}
 	// Without a seed, rapid's property tests draw another one in each run.
@@ -153,8 +169,8 @@ func (r *runner) goTest(c call, dirs []string, flags ...string) {
 		env = append(env, "CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0")
 	}
 	if c.nice {
-		args = append([]string{"nice", "-n", "19"}, args...)
-		args = append(args, "-timeout=3h") // the other tests may leave these almost no processor time
+		args = niced(args)
+		args = append(args, "-timeout=3h") // the other tests may leave these almost no CPU time
 	}
 	module := "."
 	if isModule(dirs[0]) {
@@ -180,6 +196,18 @@ func (r *runner) goTest(c call, dirs []string, flags ...string) {
 	}
 }
 
+func (r *runner) isInterrupted() bool {
+	select {
+	case <-r.interrupted:
+		return true
+	default:
+		return false
+	}
+}
+
+// niced returns a command line that runs at the lowest priority.
+func niced(args []string) []string { return append([]string{"nice", "-n", "19"}, args...) }
+
 // exactly returns the pattern for go test -run that matches these tests and subtests.
 func exactly(names []string) string {
 	var patterns []string
@@ -194,5 +222,4 @@ func isModule(dir string) bool {
 	return err == nil
 }
 
-// twiceTheCores is how many packages run at once: many of their tests wait.
-func twiceTheCores() string { return fmt.Sprint(2 * runtime.GOMAXPROCS(0)) }
+func cores() int { return runtime.GOMAXPROCS(0) }

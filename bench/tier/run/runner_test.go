@@ -83,11 +83,35 @@ func TestTiersRunEachOfTheirTestsOnce(t *testing.T) {
 	if err := r.report.close(); err != nil {
 		t.Errorf("%v:\n%s", err, printed)
 	}
-	want := []string{"TestBytes:false", "TestLong:true", "TestQuick:true", "TestSizes/large_(1+):false", "TestSizes/small:true", "TestStory:false"}
+	want := []string{"TestBytes:false", "TestLong:false", "TestQuick:true", "TestSizes/large_(1+):false", "TestSizes/small:true", "TestStory:false"}
 	if got := runs(); !slices.Equal(got, want) {
 		t.Errorf("ran %q, want %q", got, want)
 	}
 	says(t, printed, "\n5 passed, 0 failed, 0 skipped\n")
+}
+
+func TestChangedRunsNoTestTwice(t *testing.T) {
+	tests := mixed()
+	tests["token"] = `func TestElsewhere(t *testing.T) { ran(t) }
+		func TestLongElsewhere(t *testing.T) { tier.Long(t); ran(t) }`
+	r, printed, runs := project(t, tests)
+	r.shortAndTiers([]tier.Name{origin}, r.all)
+	if err := r.report.close(); err != nil {
+		t.Errorf("%v:\n%s", err, printed)
+	}
+	want := strings.Fields(`TestBytes:false TestElsewhere:false TestLong:false TestQuick:true
+		TestSizes/large_(1+):false TestSizes/small:true TestSmoke:false TestStory:false`)
+	if got := runs(); !slices.Equal(got, want) {
+		t.Errorf("ran %q, want %q", got, want)
+	}
+}
+
+func TestATierRunsAnAbridgedTestInFull(t *testing.T) {
+	r, _, runs := project(t, map[string]string{"origin": `func TestSeeds(t *testing.T) { if !tier.Short(t) { ran(t) } }`})
+	r.tiers([]tier.Name{origin}, r.all)
+	if got, want := runs(), []string{"TestSeeds:false"}; !slices.Equal(got, want) {
+		t.Errorf("ran %q, want %q", got, want)
+	}
 }
 
 func TestTheShortRunLeavesLongTestsToTheTiers(t *testing.T) {
@@ -122,7 +146,7 @@ func TestEveryKindOfFailureFailsTheRun(t *testing.T) {
 		"FAILED: origin/skips TestSkips was skipped", "FAILED: origin/leaves TestNeverRuns did not run\n", "FAILED: origin/untimed TestUntimed calls tier.AtMost")
 }
 
-// A slow machine fails no tier. Only make timing judges figures.
+// A slow machine fails no tier. Only make timing and make release judge figures.
 func TestFiguresAreJudgedBesideTheRelease(t *testing.T) {
 	r, printed, _ := project(t, map[string]string{"origin": `func TestStart(t *testing.T) {
 		tier.In(t, tier.Timing)

@@ -34,8 +34,10 @@ func (t test) in(tiers ...tier.Name) bool {
 type set []test
 
 func (s set) where(keep func(test) bool) set {
-	return slices.DeleteFunc(slices.Clone(s), func(t test) bool { return !keep(t) })
+	return s.without(func(t test) bool { return !keep(t) })
 }
+
+func (s set) without(drop func(test) bool) set { return slices.DeleteFunc(slices.Clone(s), drop) }
 
 func (s set) of(dir string) set { return s.where(func(t test) bool { return t.dir == dir }) }
 

@@ -199,13 +199,6 @@ func isSuite(dir string) bool {
 	return slices.ContainsFunc(suites, func(s suite) bool { return s.dir == dir })
 }
 
-func suiteOf(dir string) suite {
-	return suites[slices.IndexFunc(suites, func(s suite) bool { return s.dir == dir })]
-}
-
-// readingAllPages are the suites that any page of the manual concerns.
-var readingAllPages = []string{"bench/tier/manual", "bench/tier/install"}
-
 // concurrent are the packages, with those below them, whose short tests make race runs.
 var concurrent = []string{
 	"cache", "edge", "origin", "token", "encoder/added", "node",
@@ -232,6 +225,8 @@ var punctual = []string{"edge/acme", "edge/census", "edge/cluster", "edge/hooks"
 // unpooled are the packages that run one at a time, like stories. Beside other packages, their nodes miss
 // deadlines, and their transcoding jobs get no processor time, since those have the lowest priority.
 var unpooled = []string{"cmd/weir/demo", "node"}
+
+func isConcurrent(t test) bool { return within(t.dir, concurrent) }
 
 func isUnpooled(t test) bool { return slices.Contains(unpooled, t.dir) }
 

@@ -53,6 +53,15 @@ func (r *runner) timing(tests set) {
 	compare(r.report, release.report)
 }
 
+// judgeAlone runs each test alone, and fails the run if a figure misses its threshold.
+func (r *runner) judgeAlone(tests set) {
+	for _, t := range tests {
+		r.measure(t, "")
+	}
+	r.report.expect(tests)
+	compare(r.report, newReport(io.Discard))
+}
+
 func isTimed(t test) bool { return t.in(tier.Timing) }
 
 // measure runs one test alone, in another tree or ("") in this one.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -257,7 +258,7 @@ func TestMemoryIsBounded(t *testing.T) {
 func TestNoOrderOfEventsBreaksARule(t *testing.T) {
 	all := map[Outcome]int{}
 	n := *seeds
-	if testing.Short() {
+	if tier.Short(t) {
 		n = 6
 	}
 	for seed := range n {

@@ -27,7 +27,7 @@ const (
 
 // dayOr returns how long a simulated day is: shorter for make test.
 func dayOr(t *testing.T, short time.Duration) time.Duration {
-	if testing.Short() {
+	if tier.Short(t) {
 		return short
 	}
 	tier.Unraced(t)

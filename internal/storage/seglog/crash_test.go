@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"weir/bench/tier"
 	"weir/internal/storage/disk/disktest"
 )
 
@@ -14,7 +15,7 @@ import (
 // again, whole, or as a gap; never another one, never a part of one. Hundreds of
 // lives of a log end by kill -9 at a random byte or by a power cut.
 func TestWhatWasSyncedSurvivesEveryCrash(t *testing.T) {
-	lives, n := uint64(0), seeds(300)
+	lives, n := uint64(0), seeds(t, 300)
 	for seed := range n {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			g := newRig(t, seed)
@@ -49,8 +50,8 @@ func TestWhatWasSyncedSurvivesEveryCrash(t *testing.T) {
 }
 
 // seeds returns how many seeds a test tries: all, or with -short a tenth.
-func seeds(all uint64) uint64 {
-	if testing.Short() {
+func seeds(t *testing.T, all uint64) uint64 {
+	if tier.Short(t) {
 		return all / 10
 	}
 	return all

@@ -34,7 +34,7 @@ func (g *rig) fill(closed bool) {
 // names it has or says is damaged, and it goes on. No viewer gets other bytes.
 func TestBitRotAndTruncationNeverGiveWrongBytes(t *testing.T) {
 	damaged, lost := 0, 0
-	for seed := range seeds(400) {
+	for seed := range seeds(t, 400) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			g := newRig(t, seed)
 			g.fill(seed%2 == 0)
