@@ -208,7 +208,7 @@ origin_tls:
 # Which part of the query identifies an object and is sent to the origin. With hls,
 # only the _HLS_ directives are, whatever players append. With all, the whole query
 # is, and the edge is a general cache for any web server that also passes on POST, PUT
-# and other methods. See docs/internals/http-caching.md.
+# and other methods. See docs/reference/http-caching.md.
 query: hls
 
 # If true, responses have a Cache-Status header. It shows where an object came from,
