@@ -217,7 +217,12 @@ func TestAnInvitedOriginGetsInSync(t *testing.T) {
 		m.Serve("public: true")
 		m.joins("origin2", m.Run(m.Block("sh", "weir invite")))
 		m.Eventually("a pair", func() error {
-			return missingFrom(m.Host("origin2").Run(m.Block("sh", "/-/ready")), `"in_sync"`)
+			out, err := m.Host("origin2").Try("sudo weir status") // it fails while there is a warning
+			if err != nil {
+				return fmt.Errorf("%w: %s", err, out)
+			}
+			return missingFrom(out, "in sync")
 		})
+		m.Contains(m.Host("origin2").Run(m.Block("sh", "weir status")), "Other origin", "in sync")
 	})
 }

@@ -39,7 +39,7 @@ spec:
             - {name: rtmp, containerPort: 1935}
             - {name: srt, containerPort: 9710, protocol: UDP}
             - {name: admin, containerPort: 9180}
-          resources: # for weir and all its FFmpegs; docs/internals/performance has what a ladder costs
+          resources: # for weir and all its FFmpegs; docs/reference/figures.md has what a ladder costs
             requests: {cpu: "2", memory: 2Gi}
             limits: {memory: 2Gi}
           readinessProbe:
