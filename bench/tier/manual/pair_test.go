@@ -217,9 +217,9 @@ func TestAnInvitedOriginGetsInSync(t *testing.T) {
 		m.Serve("public: true")
 		m.joins("origin2", m.Run(m.Block("sh", "weir invite")))
 		m.Eventually("a pair", func() error {
-			out, err := m.Host("origin2").Try("sudo weir status") // it fails while there is a warning
-			if err != nil {
-				return fmt.Errorf("%w: %s", err, out)
+			out, code := m.Host("origin2").Try("sudo weir status")
+			if code != 0 { // a warning remains
+				return fmt.Errorf("exit code %d: %s", code, out)
 			}
 			return missingFrom(out, "in sync")
 		})
