@@ -22,7 +22,7 @@ func TestVideoThatWaitsForItsAudioHasNotStalled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		defer cancel(nil)
-		f := &feed{chunk: 200 * time.Millisecond, stall: stall, log: slog.New(slog.DiscardHandler)}
+		f := newFeed(feedOptions{chunk: 200 * time.Millisecond, stall: stall, log: slog.New(slog.DiscardHandler)})
 		r := &reading{feed: f, opened: time.Now(), cancel: cancel, queue: newReadAhead()}
 		go r.readTransport(ctx, true, func(to *receiver) error {
 			for at, datagram := range source {

@@ -34,7 +34,7 @@ type claim struct {
 // claimFor returns the claim of a run. A channel that is always open is refused only for the video of its plan: audio
 // costs little, and its reading would go on anyway.
 func (c *channel) claimFor(r *run) claim {
-	cost, asRead := r.plan.Cost, r.feed.converts.Load()
+	cost, asRead := r.plan.Cost, r.feed.launcher.isConverting()
 	if asRead {
 		cost += r.plan.ReadingCost()
 	}

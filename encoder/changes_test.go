@@ -88,8 +88,8 @@ func (s *stage) play(index int, codec string, length time.Duration, keys bool, f
 	f := s.sources[index].feed
 	begin := fragment.Zero
 	f.mu.Lock()
-	if f.buffer != nil { // it only paused
-		begin = f.buffer.newest + time.Since(f.last)
+	if f.fanout.isLive() { // it only paused
+		begin = f.fanout.position() + time.Since(f.liveness.last)
 	}
 	f.mu.Unlock()
 	for n, end := 0, time.Now().Add(length); time.Now().Before(end) && s.ctx.Err() == nil; n++ {

@@ -85,9 +85,25 @@ func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channe
 		if in.Kind == input.Slate {
 			in, faults, reported = in.Slate(c.Name, input.UsualLook(c.Ladder.Top()), e.tools.Writes), Faults{}, Faults{}
 		}
-		x.sources = append(x.sources, &source{feed: &feed{in: in, tools: e.tools, limits: e.limits, multiplexes: &e.multiplexes, chunk: chunk, lead: c.Segment + 500*time.Millisecond, keep: c.Segment + 200*time.Millisecond,
-			gap: c.Stall, stall: max(5*time.Second, 2*c.Stall), overlap: x.overlap(), copied: c.Ladder.KeepsSource(), noBreaks: c.NoBreaks, faults: faults, reported: reported, log: x.log, session: make(chan *session),
-			lostFrames: &e.lostFrames}})
+		f := newFeed(feedOptions{
+			in:          in,
+			tools:       e.tools,
+			limits:      e.limits,
+			multiplexes: &e.multiplexes,
+			chunk:       chunk,
+			lead:        c.Segment + 500*time.Millisecond,
+			keep:        c.Segment + 200*time.Millisecond,
+			gap:         c.Stall,
+			stall:       max(5*time.Second, 2*c.Stall),
+			overlap:     x.overlap(),
+			copied:      c.Ladder.KeepsSource(),
+			noBreaks:    c.NoBreaks,
+			faults:      faults,
+			reported:    reported,
+			log:         x.log,
+			lostFrames:  &e.lostFrames,
+		})
+		x.sources = append(x.sources, &source{feed: f})
 	}
 	return x
 }

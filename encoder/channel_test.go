@@ -329,7 +329,7 @@ func TestAFilmGoesOnWhenItsEncoderDies(t *testing.T) {
 		film := c.sources[0].feed
 		film.mu.Lock()
 		defer film.mu.Unlock()
-		return film.resumedZero
+		return film.fanout.resumedZero
 	}
 	before := zero()
 	c.mu.Lock()

@@ -74,7 +74,16 @@ func (c *Channel) probe(ctx context.Context, tools *ffmpeg.Tools, in input.Input
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
 	defer func() { cancel(); <-ended }()
-	f := &feed{in: in, tools: tools, multiplexes: &multiplexes{}, chunk: 200 * time.Millisecond, lead: time.Second, keep: time.Second, stall: openTimeout, log: slog.New(slog.DiscardHandler)}
+	f := newFeed(feedOptions{
+		in:          in,
+		tools:       tools,
+		multiplexes: &multiplexes{},
+		chunk:       200 * time.Millisecond,
+		lead:        time.Second,
+		keep:        time.Second,
+		stall:       openTimeout,
+		log:         slog.New(slog.DiscardHandler),
+	})
 	go func() { defer close(ended); f.run(ctx) }()
 	for t := time.NewTicker(20 * time.Millisecond); ; {
 		select {
@@ -107,8 +116,5 @@ func (c *Channel) probeGOP(ctx context.Context, f *feed, x *follower) string {
 			keys++
 		}
 	}
-	f.mayCopy(c.Segment)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.uncopied
+	return f.whyUncopied(c.Segment)
 }

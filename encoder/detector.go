@@ -1,8 +1,6 @@
 package encoder
 
 import (
-	"cmp"
-	"context"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,7 +8,6 @@ import (
 	"time"
 
 	"weir/encoder/ffmpeg"
-	"weir/internal/base/backoff"
 	"weir/internal/format/cmaf"
 )
 
@@ -103,64 +100,4 @@ func (d *detector) args(x *follower) []string {
 		args = append(args, "-map", "0:a:"+strconv.Itoa(programme), "-af", "silencedetect=n=-60dB:d=1,ametadata=mode=print")
 	}
 	return append(args, "-f", "null", "-")
-}
-
-// detect keeps a detector running on the feed until ctx is done or the reading ends.
-func (f *feed) detect(ctx context.Context) {
-	for ctx.Err() == nil {
-		x := f.join(time.Now(), false)
-		if x == nil { // no video key frame is buffered yet
-			backoff.Sleep(ctx, tick)
-			continue
-		}
-		err := f.runDetector(ctx, x)
-		f.leave(x)
-		if err == nil { // the source has changed, or the reading is over
-			continue
-		}
-		f.log.Warn("detector of black, frozen and silent input failed: restarting it", "input", f.in.String(), "error", err, "retry_in", maxBackoff)
-		if !backoff.Sleep(ctx, maxBackoff) {
-			return
-		}
-	}
-}
-
-// runDetector runs one FFmpeg on a follower's chunks. It returns an error if FFmpeg exits early.
-func (f *feed) runDetector(ctx context.Context, x *follower) error {
-	d := &detector{limits: f.faults, reported: f.reported, since: map[string]time.Duration{}}
-	args := d.args(x)
-	proc, err := ffmpeg.Start(ffmpeg.Options{Program: f.tools.Program, Args: args, Input: true, Limits: f.limits, Line: func(l ffmpeg.Line) { d.parseLine(l, x.position()) }})
-	if err != nil {
-		return err
-	}
-	f.mu.Lock()
-	f.detector = commandOf(proc, args, &f.in)
-	f.mu.Unlock()
-	_ = proc.Out.Close()
-	defer context.AfterFunc(ctx, proc.Kill)()
-	var polling sync.WaitGroup
-	polling.Go(func() {
-		t := time.NewTicker(time.Second)
-		defer t.Stop()
-		for {
-			select {
-			case now := <-t.C:
-				f.setFault(d.fault(x.position()), now)
-			case <-proc.Ended():
-				return
-			}
-		}
-	})
-	write(ctx, x, proc)
-	over := ctx.Err() != nil || x.isEnded()
-	proc.Kill()
-	err = proc.Wait()
-	polling.Wait()
-	f.mu.Lock()
-	f.fault, f.detector = "", nil // without a detector the input counts as healthy
-	f.mu.Unlock()
-	if over {
-		return nil
-	}
-	return cmp.Or(err, errEnded)
 }

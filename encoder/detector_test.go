@@ -36,8 +36,8 @@ func TestFrozenAndSilentInputsGiveWay(t *testing.T) {
 // addGOP gives a feed its nth second of video.
 func addGOP(f *feed, n time.Duration) {
 	h := &fragment.Header{Tracks: []cmaf.Single{{Track: cmaf.Track{Kind: cmaf.Video}}}}
-	if f.buffer != nil { // only this goroutine sets it
-		h = f.buffer.header
+	if f.fanout.isLive() { // only this goroutine sets it
+		h = f.fanout.header()
 	}
 	f.add(h, fragment.Chunk{Start: fragment.Zero + n*time.Second, Duration: time.Second, Key: true})
 }
@@ -51,9 +51,9 @@ func TestFaultsAreMeasuredInMediaTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Parallel()
-	f := &feed{tools: &ffmpeg.Tools{Program: program}, faults: Faults{Black: time.Millisecond}, log: slog.New(slog.DiscardHandler)}
-	f.detecting.Go(func() { f.detect(t.Context()) })
-	t.Cleanup(f.detecting.Wait)
+	f := newFeed(feedOptions{tools: &ffmpeg.Tools{Program: program}, faults: Faults{Black: time.Millisecond}, log: slog.New(slog.DiscardHandler)})
+	f.monitor.start(t.Context(), f.detect)
+	t.Cleanup(f.monitor.wait)
 	time.Sleep(tick)
 	addGOP(f, 0)
 	time.Sleep(time.Second + 3*tick)
@@ -72,11 +72,11 @@ func TestFaultsAreMeasuredInMediaTime(t *testing.T) {
 // A long black scene takes a file off air. The file plays on, or viewers would never get it back.
 func TestAFaultyFileIsNotPaused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &feed{log: slog.New(slog.DiscardHandler)}
+		f := newFeed(feedOptions{log: slog.New(slog.DiscardHandler)})
 		addGOP(f, 0)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		time.AfterFunc(5*time.Second, func() { f.setFault(black, time.Now()) })
+		time.AfterFunc(5*time.Second, func() { f.noteFault(black, time.Now()) })
 		if zero := f.pause(ctx); ctx.Err() != nil || time.Since(zero) != time.Second {
 			t.Errorf("it resumes at %v of the file, want 1s: %v", time.Since(zero), ctx.Err())
 		}
@@ -86,15 +86,15 @@ func TestAFaultyFileIsNotPaused(t *testing.T) {
 // A still slide in a copied channel is reported to the origins and stays on air. Silence, which its operator has
 // given a limit, still ends it.
 func TestAReportedFaultChangesNoInput(t *testing.T) {
-	f := &feed{faults: Faults{Silent: time.Minute}, reported: Faults{Frozen: time.Second}, log: slog.New(slog.DiscardHandler)}
-	d := &detector{limits: f.faults, reported: f.reported, since: map[string]time.Duration{frozen: 0, silent: 0}}
+	f := newFeed(feedOptions{faults: Faults{Silent: time.Minute}, reported: Faults{Frozen: time.Second}, log: slog.New(slog.DiscardHandler)})
+	d := &detector{limits: f.monitor.faults, reported: f.monitor.reported, since: map[string]time.Duration{frozen: 0, silent: 0}}
 	c := &channel{sources: []*source{{feed: f}}}
 	for _, want := range []struct {
 		after    time.Duration
 		fault    string
 		givesWay bool
 	}{{0, "", false}, {time.Second, frozen, false}, {time.Minute, silent, true}} {
-		f.setFault(d.fault(want.after), time.Now())
+		f.noteFault(d.fault(want.after), time.Now())
 		if fault, givesWay := c.faultOf(0), f.condition(time.Now()).fault; fault != want.fault || givesWay != want.givesWay {
 			t.Errorf("the fault is %q, and the input gives way: %v; want %+v", fault, givesWay, want)
 		}

@@ -16,7 +16,7 @@
 //   - A demand tracks the viewers of an on-demand channel, whose loop runs only while it has some.
 //   - A lease lets a source connect to a host that allows only so many connections.
 //   - A claim is a run's share of the machine's capacity.
-//   - A feed keeps an input open. It starts one reading after another, and buffers the latest GOPs.
+//   - A feed keeps an input open. It starts one reading after another, and buffers the latest GOPs in its fanout.
 //   - A reading is one connection to the input, or a publisher's session, as chunks of fragmented MP4. Package transmux
 //     makes them of a live source, which an FFmpeg first turns into MPEG-TS if weir does not speak its protocol.
 //   - A follower is one consumer's queue of a feed's chunks. It starts at a key frame and ends with the reading,
@@ -26,7 +26,7 @@
 //   - A detector has another FFmpeg check a follower's chunks for black, frozen and silent media.
 //
 // Media time is a [time.Duration] on a stream's own timeline, and a date is wall-clock time; a clock converts the one
-// to the other. Locks are taken in the order Encoder, channel, feed or run, follower.
+// to the other. Locks are taken in the order Encoder, channel, feed or run, follower or a part of the feed.
 //
 // The exported names of this package and those below it are for cmd/weir, and may change in any release.
 package encoder
@@ -271,7 +271,7 @@ func (e *Encoder) Take(ctx context.Context, channel, publisher string, stream io
 	for _, f := range c.sources {
 		if f.in.Kind == input.Publish {
 			defer time.AfterFunc(reconnectGrace, func() { e.removeIfIdle(c) })
-			return f.take(ctx, channel, &session{publisher: publisher, stream: stream, replaced: make(chan struct{}), ended: make(chan struct{})})
+			return f.publishers.take(ctx, channel, &session{publisher: publisher, stream: stream, replaced: make(chan struct{}), ended: make(chan struct{})})
 		}
 	}
 	return fmt.Errorf("channel %s: none of its inputs is publish (channels.%s.input)", channel, channel)
@@ -287,7 +287,7 @@ func (e *Encoder) Refused(channel string, why error) bool {
 	}
 	for _, f := range c.sources {
 		if f.in.Kind == input.Publish {
-			f.noteRefusal(why)
+			f.publishers.noteRefusal(why)
 		}
 	}
 	return true

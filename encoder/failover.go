@@ -36,9 +36,7 @@ func (c *channel) faultOf(on int) string {
 			return slateFault
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.fault
+	return s.fault()
 }
 
 // prepare starts a run of the best input, unless that input is on air already.

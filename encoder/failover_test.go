@@ -70,9 +70,9 @@ func TestEachFailoverHasAReason(t *testing.T) {
 	}
 	f("it has sent no frame for 2s (stall)", &run{}, &source{feed: &feed{}}, condition{live: true, ready: true, quiet: 3 * time.Second})
 	f("its stream has ended", &run{}, &source{feed: &feed{}}, condition{})
-	f("connection reset", &run{}, &source{feed: &feed{failure: "connection reset"}}, condition{failing: true})
+	f("connection reset", &run{}, &source{feed: &feed{attempts: attempts{lastError: "connection reset"}}}, condition{failing: true})
 	f("the encoder failed", &run{}, &source{feed: &feed{}, crash: "the encoder failed"}, condition{live: true, ready: true})
-	f("it is frozen", &run{}, &source{feed: &feed{fault: frozen}}, condition{live: true, ready: true, fault: true})
+	f("it is frozen", &run{}, &source{feed: &feed{liveness: liveness{fault: frozen}}}, condition{live: true, ready: true, fault: true})
 	f("it has sent no frame yet", nil, &source{feed: &feed{}}, condition{open: true})
 	f("its host has no connection left", nil, &source{feed: &feed{}, refused: "its host has no connection left"}, condition{})
 }
@@ -89,8 +89,8 @@ func TestOriginsAreToldWhatIsWrongOnAir(t *testing.T) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
-	camera, dark := &feed{}, &feed{fault: black}
-	played := &feed{in: input.Input{Kind: input.File}, over: true}
+	camera, dark := &feed{}, &feed{liveness: liveness{fault: black}}
+	played := &feed{in: input.Input{Kind: input.File}, attempts: attempts{over: true}}
 	slate, test := &feed{in: input.Input{Kind: input.Slate}}, &feed{in: input.Input{Kind: input.Test}}
 	f("", 0, camera, slate)
 	f("black", 0, dark)

@@ -6,10 +6,10 @@ import "weir/encoder/ladder"
 func (f *feed) neededRate(rate float64) float64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if rate <= 0 || f.drift != "" { // frames move closer together while weir corrects a clock
+	if rate <= 0 || f.journal.hasDrift() { // frames move closer together while weir corrects a clock
 		return rate
 	}
-	return f.gops.rates.Raise(rate)
+	return f.video.neededRate(rate)
 }
 
 // media describes the run's input, at the frame rate that it has been seen to need.

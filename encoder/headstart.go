@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"weir/encoder/internal/fragment"
 	"weir/internal/base/backoff"
 	"weir/internal/media/tap"
 )
@@ -41,21 +40,21 @@ func (b backlog) plays() bool { return len(b.cuts) > 0 && b.length >= b.cuts[0]+
 func (c *channel) offerHeadStart(whole bool) {
 	h := &headStart{segment: c.Segment, whole: whole && c.Ladder.Copies(), hasBackup: len(c.sources) > 1}
 	for _, s := range c.sources {
-		s.headStart.Store(h)
+		s.offerHeadStart(h)
 	}
 }
 
 // endHeadStart undoes offerHeadStart.
 func (c *channel) endHeadStart() {
 	for _, s := range c.sources {
-		s.headStart.Store(nil)
+		s.offerHeadStart(nil)
 	}
 }
 
 // giveHeadStart advances a new pacer by the part of the backlog that the first viewer receives.
 func (r *reading) giveHeadStart(ctx context.Context, p *pacer, first *arrival) {
 	f := r.feed
-	h := f.headStart.Load()
+	h := f.offeredHeadStart()
 	if h == nil || p.pace != buffered {
 		return
 	}
@@ -69,9 +68,7 @@ func (r *reading) giveHeadStart(ctx context.Context, p *pacer, first *arrival) {
 	if h.hasBackup {
 		p.lentUntil = p.began.Add(burstsShowWithin)
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.backlogEnd, f.backlogPlays = first.Start+given, b.plays()
+	f.expectBacklog(first.Start+given, b.plays())
 }
 
 // gather waits while the source sends much faster than it plays. The first frame's date depends on how much follows it.
@@ -130,22 +127,29 @@ func (h *headStart) share(b backlog, segmented bool) time.Duration {
 	return given
 }
 
-// newBuffer returns the buffer for the chunks under a header. One that starts with a head start keeps all of that for the
-// first run, and dates it in the past. The caller holds f.mu.
-func (f *feed) newBuffer(h *fragment.Header, first *fragment.Chunk, now time.Time) *gopBuffer {
-	g := &gopBuffer{header: h, keep: f.keep}
-	if f.backlogEnd > first.Start {
-		g.keep += f.backlogEnd - first.Start
-		g.clock.observe(now, f.backlogEnd)
-	}
-	return g
+func (f *feed) offerHeadStart(h *headStart) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.fanout.offerHeadStart(h)
+}
+
+func (f *feed) offeredHeadStart() *headStart {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.fanout.offeredHeadStart()
+}
+
+func (f *feed) expectBacklog(end time.Duration, plays bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.fanout.expectBacklog(end, plays)
 }
 
 // needsTap reports whether a first viewer waits, and the source has yet to send the rest of their segment.
 func (f *feed) needsTap() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.headStart.Load() != nil && !f.backlogPlays && !f.in.Paced()
+	return f.fanout.lacksFirstSegment() && !f.in.Paced()
 }
 
 // Tap returns the media of an on-demand channel that has opened without a backlog; nil: it has none.

@@ -29,7 +29,7 @@ func (f *feed) receive(ctx context.Context, write func([]byte, time.Time), count
 	if f.in.Kind != input.SRT {
 		return datagram.Receive(ctx, f.in.URL(), &f.multiplexes.overflows, write, count)
 	}
-	proc, err := f.start(ffmpeg.Options{Args: f.in.Relay()})
+	proc, err := f.launcher.startReader(ffmpeg.Options{Args: f.in.Relay()})
 	if err != nil {
 		return err
 	}

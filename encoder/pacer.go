@@ -48,7 +48,7 @@ func (p *pacer) wait(ctx context.Context, f *feed, c *arrival, stalled *time.Tim
 	due := c.End() - p.start
 	if p.pace < buffered && p.isBursty(c.at, f.gap) {
 		p.pace, p.gain = buffered, due-f.lead-time.Since(p.began)
-		f.warn("input delivers in bursts: it gets a buffer, and viewers see it that much later", "it has paused for longer than stall")
+		f.journal.warn("input delivers in bursts: it gets a buffer, and viewers see it that much later", "it has paused for longer than stall")
 	}
 	switch p.pace {
 	case asItComes:

@@ -91,7 +91,7 @@ func TestASourceThatDeliversInBurstsGetsABuffer(t *testing.T) {
 	for _, bursts := range []time.Duration{3 * time.Second, time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
 			const chunk, burst, from = 200 * time.Millisecond, 3 * time.Second, 9 * time.Second
-			f := &feed{lead: 2500 * time.Millisecond, gap: 1800 * time.Millisecond, log: slog.New(slog.DiscardHandler)}
+			f := newFeed(feedOptions{lead: 2500 * time.Millisecond, gap: 1800 * time.Millisecond, log: slog.New(slog.DiscardHandler)})
 			began, last, stalled, stalls := time.Now(), time.Now(), time.NewTimer(0), 0
 			p := pacer{began: began}
 			for at := time.Duration(0); at < time.Minute; at += chunk {

@@ -57,9 +57,7 @@ func (f *feed) read(ctx context.Context, from *session) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	r := &reading{feed: f, in: f.input(), opened: time.Now(), cancel: cancel, queue: newReadAhead()}
-	f.mu.Lock()
-	f.opened, f.cancelReading, f.texts, f.splices = r.opened, cancel, nil, nil
-	f.mu.Unlock()
+	f.begin(cancel)
 	fetched := make(chan error, 1)
 	go func() {
 		defer r.queue.close()
@@ -70,8 +68,8 @@ func (f *feed) read(ctx context.Context, from *session) error {
 	}
 	cause, err := context.Cause(ctx), <-fetched
 	switch _, explains := errors.AsType[problem](err); {
-	case errors.Is(cmp.Or(cause, err), transmux.ErrConvert) && !f.found.Recode:
-		f.found = input.Listing{Recode: true}
+	case errors.Is(cmp.Or(cause, err), transmux.ErrConvert) && !f.memory.needsRecode():
+		f.memory.noteListing(input.Listing{Recode: true})
 		return errRecode
 	case errors.Is(err, errStreamsChanged), explains && errors.Is(cause, errStalled):
 		return err
@@ -111,7 +109,7 @@ func (r *reading) forward(ctx context.Context) error {
 	stalled := r.watchdog(timeout)
 	defer stalled.Stop()
 	var p *pacer
-	detecting := f.faults == Faults{} && f.reported == Faults{}
+	detecting := false
 	for {
 		x, err := r.queue.next(ctx)
 		if errors.Is(err, io.EOF) && p != nil && p.pace == paused { // a short file reaches its end before it goes on air
@@ -144,7 +142,7 @@ func (r *reading) forward(ctx context.Context) error {
 		}
 		if !detecting && x.Key {
 			detecting = true
-			f.detecting.Go(func() { f.detect(ctx) })
+			f.monitor.start(ctx, f.detect)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package encoder
 import (
 	"bytes"
 	"slices"
-	"time"
 
 	"weir/encoder/internal/fragment"
 	"weir/playlist"
@@ -33,10 +32,9 @@ func (p *program) scheduleSplices() {
 	timestamp, at := p.mux.Newest()
 	for _, section := range p.messages {
 		if news, err := p.splices.Add(section, timestamp, at); err != nil {
-			f.warn("SCTE 35 message of the input is ignored", err.Error())
+			f.journal.warn("SCTE 35 message of the input is ignored", err.Error())
 		} else if news != "" {
-			log := f.logged.Logger(f.log, "scte35", "", time.Second/10) // a source could flood the log
-			log.Info("input has sent an SCTE 35 message", "input", f.in.String(), "reason", news)
+			f.journal.noteSplice(news)
 		}
 	}
 	p.messages = nil
@@ -53,7 +51,7 @@ func (p *program) Breaks(pts int64, cues []playlist.Cue) {
 	}
 	for _, c := range cues {
 		if err := p.splices.AddCue(c, at); err != nil {
-			p.feed.warn("ad break in the input's playlist is ignored", err.Error())
+			p.feed.journal.warn("ad break in the input's playlist is ignored", err.Error())
 		}
 	}
 }

@@ -21,7 +21,7 @@ import (
 
 // Some streams announce their only break once, before their first frame.
 func TestAMessageBeforeTheFirstFrameIsKept(t *testing.T) {
-	r := &reading{feed: &feed{log: slog.New(slog.DiscardHandler)}, queue: newReadAhead()}
+	r := &reading{feed: newFeed(feedOptions{log: slog.New(slog.DiscardHandler)}), queue: newReadAhead()}
 	p := r.newProgram(t.Context(), true)
 	p.Streams([]mpegts.Stream{{PID: 1, Coding: mpegts.H264}, {PID: 2, Coding: mpegts.SCTE35}})
 	p.Unit(&mpegts.Unit{PID: 2, Data: scte35test.Insert(7, true, 14*90000, time.Minute, true)})

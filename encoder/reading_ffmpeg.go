@@ -33,21 +33,11 @@ type ffmpegReading struct {
 	begun   bool          // FFmpeg has written something
 }
 
-// start starts an FFmpeg that reads the input, and shows it in the status.
-func (f *feed) start(o ffmpeg.Options) (*ffmpeg.Process, error) {
-	o.Program, o.Secrets, o.Limits = f.tools.Program, f.in.Unshown(), f.limits
-	proc, err := ffmpeg.Start(o)
-	if err == nil {
-		f.mu.Lock()
-		f.process, f.command = proc, o.Args
-		f.mu.Unlock()
-	}
-	return proc, err
-}
-
 // readByFFmpeg has FFmpeg read the input. piped passes on the source's bytes; nil: FFmpeg fetches them.
 func (r *reading) readByFFmpeg(ctx context.Context, piped func(*receiver) error) error {
-	f, x := r.feed, &ffmpegReading{reading: r, zero: newStartTime(), listed: make(chan struct{}), listing: input.Listing{Recode: r.feed.found.Recode, Sized: r.feed.finite}}
+	f := r.feed
+	x := &ffmpegReading{reading: r, zero: newStartTime(), listed: make(chan struct{})}
+	x.listing = input.Listing{Recode: f.memory.needsRecode(), Sized: f.memory.isFinite()}
 	if r.in.Raw() {
 		if err := f.tools.Need("libx264"); err != nil {
 			return err
@@ -56,20 +46,18 @@ func (r *reading) readByFFmpeg(ctx context.Context, piped func(*receiver) error)
 	if r.in.Kind == input.Test && f.tools.Writes {
 		r.in = r.in.Clock(r.opened.Add(-f.lead))
 	}
-	f.mu.Lock()
-	failures, lastError := f.restarts, f.failure
-	f.mu.Unlock()
+	failures, lastError := f.failures()
 	var err error
 	if r.in, err = r.in.Attempt(failures, lastError, f.tools.DemuxerHas); err != nil {
 		return err
 	}
-	x.how = r.in.Read(&f.found, f.chunk)
+	x.how = r.in.Read(f.memory.listing(), f.chunk)
 	options := ffmpeg.Options{Args: x.how.Args, Input: piped != nil, Pipes: len(x.how.Text), Line: x.parseLine}
 	if x.how.Repeat != "" {
 		options.Input, options.Usual = true, []string{"Packet corrupt", "corrupt input packet"} // continuity counters jump where the file restarts
 		piped = func(*receiver) error { return input.Repeat(x.proc.In, x.how.Repeat) }
 	}
-	if x.proc, err = f.start(options); err != nil {
+	if x.proc, err = f.launcher.startReader(options); err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, x.proc.Kill)()
@@ -127,9 +115,10 @@ func (x *ffmpegReading) parseLine(l ffmpeg.Line) {
 	if !x.listing.Add(l.Text) {
 		return
 	}
-	x.listing.Mute, x.listing.Bare = f.found.Mute, f.found.Bare
+	x.listing.Mute = f.memory.listing().Mute
+	x.listing.Bare = f.memory.listing().Bare
 	switch {
-	case x.in.Kind == input.HLS && x.listing.Finite && f.played:
+	case x.in.Kind == input.HLS && x.listing.Finite && f.memory.wasPlayed():
 		x.cancel(hlsinput.ErrEnded) // FFmpeg would play its last segments over and over
 	case x.needsOtherOptions():
 		x.cancel(errStreamsChanged)
@@ -145,23 +134,21 @@ func (x *ffmpegReading) needsOtherOptions() bool {
 // outcome returns why FFmpeg's reading ended; nil: the source did. err is weir's error, and failure FFmpeg's.
 func (x *ffmpegReading) outcome(ctx context.Context, err, failure error) error {
 	f, cause := x.feed, context.Cause(ctx)
+	known := f.memory.listing()
 	// FFmpeg writes nothing while it waits for audio that a camera announces and does not send.
-	x.listing.Mute = !errors.Is(cause, errAudioReturned) && (f.found.Mute || !x.begun && errors.Is(cause, errStalled))
-	x.listing.Bare = f.found.Bare || errors.Is(cause, transmux.ErrNoSets)
+	x.listing.Mute = !errors.Is(cause, errAudioReturned) && (known.Mute || !x.begun && errors.Is(cause, errStalled))
+	x.listing.Bare = known.Bare || errors.Is(cause, transmux.ErrNoSets)
 	if x.needsOtherOptions() {
-		if x.listing.Mute && !f.found.Mute {
-			f.warn("input is opened again without its audio", "it announces audio, and sends none")
+		if x.listing.Mute && !known.Mute {
+			f.journal.warn("input is opened again without its audio", "it announces audio, and sends none")
 		}
-		f.found = x.listing
+		f.memory.noteListing(x.listing)
 		return errStreamsChanged
 	}
 	if _, explains := errors.AsType[problem](err); err == nil || explains && cause == nil || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = cmp.Or(failure, err)
 	}
-	f.finite = f.finite || x.listing.Finite
-	if wasLive := len(x.listing.Streams) > 0 && !x.listing.Finite; x.in.Kind == input.HLS && (err == nil || wasLive) {
-		f.played = true
-	}
+	f.memory.noteExit(x.in.Kind, &x.listing, err)
 	return err
 }
 
@@ -178,16 +165,14 @@ func (x *ffmpegReading) read(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	chosen := x.in.Chosen(&x.listing)
-	f.noteBitmaps(slices.ContainsFunc(chosen, input.Stream.IsBitmap))
+	f.journal.noteBitmaps(slices.ContainsFunc(chosen, input.Stream.IsBitmap))
 	if !f.noBreaks && slices.ContainsFunc(chosen, func(s input.Stream) bool { return s.Codec == "scte_35" }) {
-		f.warn("SCTE 35 messages of the input are left out", "weir gets them only from a transport stream that FFmpeg does not read")
+		f.journal.warn("SCTE 35 messages of the input are left out", "weir gets them only from a transport stream that FFmpeg does not read")
 	}
 	if x.how.Converts {
-		f.converts.Store(true)
-		defer f.converts.Store(false)
-		f.mu.Lock()
-		f.uncopied = "its codec is not H.264"
-		f.mu.Unlock()
+		f.launcher.beginConverting()
+		defer f.launcher.endConverting()
+		f.refuseCopy("its codec is not H.264")
 	}
 	x.segmented = x.segmented || x.listing.Segmented
 	switch {
@@ -208,7 +193,7 @@ func (x *ffmpegReading) read(ctx context.Context) error {
 	if x.how.Transport {
 		p = x.newProgram(ctx, true)
 		texts = p.texts
-		if !f.found.Bare && !x.measured { // FFmpeg may have them from the source's header
+		if !f.memory.listing().Bare && !x.measured { // FFmpeg may have them from the source's header
 			p.fatal = transmux.ErrNoSets
 		}
 	}

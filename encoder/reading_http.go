@@ -22,13 +22,11 @@ const sniffLength = 1 << 10
 // transport stream.
 func (r *reading) readHTTP(ctx context.Context) error {
 	f := r.feed
-	if f.hls == nil {
-		f.hls = &hlsinput.Source{Address: r.in.Address(), Health: &f.health, Warn: func(err error) {
-			f.warn("a part of the input cannot be read: it continues without", f.in.Explain(err).Error())
-		}}
+	warn := func(err error) {
+		f.journal.warn("a part of the input cannot be read: it continues without", f.in.Explain(err).Error())
 	}
 	client := r.in.Client()
-	f.hls.Client = client
+	f.memory.continueHLS(&hlsinput.Source{Address: r.in.Address(), Client: client, Health: &f.health, Warn: warn})
 	defer client.CloseIdleConnections() // a provider may count them
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.in.URL(), nil)
 	if err != nil {
@@ -60,7 +58,8 @@ func (r *reading) readHTTP(ctx context.Context) error {
 		return r.in.Explain(err)
 	}
 	receive := func(to *receiver) error { return r.in.Explain(to.copyFrom(ctx, body)) }
-	f.finite = resp.ContentLength >= 0
+	finite := resp.ContentLength >= 0
+	f.memory.noteResponse(finite)
 	switch text := bytes.TrimLeft(head, "\xef\xbb\xbf \t\r\n"); {
 	case hlsinput.Detect(head):
 		resp.Body = struct {
@@ -69,11 +68,11 @@ func (r *reading) readHTTP(ctx context.Context) error {
 		}{body, resp.Body}
 		return r.readHLS(ctx, resp)
 	case mpegts.Detect(head):
-		r.pace, r.segmented = buffered, f.finite
-		if f.finite && r.in.Waits() {
+		r.pace, r.segmented = buffered, finite
+		if finite && r.in.Waits() {
 			r.pace = paused
 		}
-		return r.readTransport(ctx, !f.finite, receive)
+		return r.readTransport(ctx, !finite, receive)
 	case len(text) == 0:
 		return errors.New("the server sends nothing")
 	case bytes.HasPrefix(bytes.ToLower(text), []byte("<!doctype html")), bytes.HasPrefix(bytes.ToLower(text), []byte("<html")):
@@ -83,7 +82,7 @@ func (r *reading) readHTTP(ctx context.Context) error {
 	case text[0] == '<' && bytes.Contains(text, []byte("dynamic")): // at the live edge of DASH, FFmpeg polls without a pause
 		r.in = r.in.InRealTime()
 		return leave()
-	case f.finite || text[0] == '<' || r.in.Paced(): // FFmpeg has to seek in a file, and to request the segments of DASH
+	case finite || text[0] == '<' || r.in.Paced(): // FFmpeg has to seek in a file, and to request the segments of DASH
 		return leave()
 	}
 	r.fragmented = len(head) >= 8 && string(head[4:8]) == "ftyp"
@@ -99,10 +98,13 @@ func statusOf(resp *http.Response) string {
 // readHLS reads a source whose playlist is the response.
 func (r *reading) readHLS(ctx context.Context, first *http.Response) error {
 	f := r.feed
-	r.pace, r.segmented, f.finite = buffered, true, false
-	if !f.found.Recode {
+	hls := f.memory.hlsSource()
+	f.memory.noteResponse(false) // the length was that of the playlist
+	r.pace = buffered
+	r.segmented = true
+	if !f.memory.needsRecode() {
 		p := r.newProgram(ctx, false)
-		err := f.hls.Read(ctx, first, struct {
+		err := hls.Read(ctx, first, struct {
 			mpegts.Sink
 			hlsinput.BreakSink
 			hlsinput.TextSink
@@ -112,8 +114,8 @@ func (r *reading) readHLS(ctx context.Context, first *http.Response) error {
 			return err
 		}
 	}
-	if f.hls.HasMarks() && !f.noBreaks {
-		f.warn("ad breaks in the input's playlist are left out", "weir gets them only from a source that FFmpeg does not read")
+	if hls.HasMarks() && !f.noBreaks {
+		f.journal.warn("ad breaks in the input's playlist are left out", "weir gets them only from a source that FFmpeg does not read")
 	}
 	_ = first.Body.Close()
 	r.in = r.in.AsHLS()

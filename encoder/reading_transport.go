@@ -46,7 +46,7 @@ func (r *reading) readTransport(ctx context.Context, broadcast bool, receive fun
 	if r.in.Address() != nil {
 		options.TableInterval = restreamTables
 	}
-	if !f.found.Recode {
+	if !f.memory.needsRecode() {
 		return r.newProgram(ctx, false).demux(options, receive)
 	}
 	measure := mpegts.NewDemuxer(mpegts.Discard, options)
@@ -76,13 +76,11 @@ type program struct {
 // newProgram returns the sink of a reading. anchored: the source's timestamps are media times.
 func (r *reading) newProgram(ctx context.Context, anchored bool) *program {
 	f, p := r.feed, &program{reading: r, splices: &splice.Schedule{}}
-	f.mu.Lock()
-	f.splices = p.splices
-	f.mu.Unlock()
+	f.offerSplices(p.splices)
 	shared := f.in.Multiplex() != ""
 	report := func(e transmux.Event) {
 		if !errors.Is(context.Cause(ctx), context.Canceled) { // the frames that weir cuts off by closing the input are no loss
-			f.noteEvent(e)
+			f.journal.noteEvent(e)
 		}
 	}
 	p.mux = transmux.New(transmux.Options{Chunk: f.chunk, RealTime: r.pace <= buffered && !r.segmented, Anchored: anchored, Copied: f.isCopied, Report: report,

@@ -77,7 +77,7 @@ func (r *run) encode(ctx context.Context, a airFunc) error {
 	r.follower.onGrid.Store(r.plan.Encoder != "" && !r.copiesTop())
 	start := newStartTime()
 	f := r.feed
-	proc, err := ffmpeg.Start(ffmpeg.Options{Program: f.tools.Program, Args: r.plan.Args, Input: true, Pipes: 1, Limits: f.limits, Secrets: f.in.Unshown(), Line: start.read})
+	proc, err := f.launcher.start(ffmpeg.Options{Args: r.plan.Args, Input: true, Pipes: 1, Line: start.read})
 	if err != nil {
 		return err
 	}

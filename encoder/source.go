@@ -75,6 +75,9 @@ func (s *source) fail(now time.Time, seen bool) (wait time.Duration) {
 	return wait
 }
 
+// hasPublisher reports whether a publisher is connected.
+func (s *source) hasPublisher() bool { return s.publishers.isTaken() }
+
 // hasCrashed reports whether the input is open, and a run of it has failed since without another getting on air.
 func (s *source) hasCrashed() bool {
 	return s.cancel != nil && s.crashed != nil && s.failed.After(s.openedAt)
@@ -87,7 +90,7 @@ func (s *source) lacksCapacity() bool { return s.hasCrashed() && s.noRoom }
 func (s *source) aired(p *ladder.Plan) {
 	for _, note := range p.Notes {
 		if !slices.Contains(s.notes, note) {
-			s.log.Warn("input does not fit the ladder: "+note, "input", s.in.String())
+			s.journal.noteMisfit(note)
 		}
 	}
 	s.notes, s.crashed, s.crash = p.Notes, nil, ""

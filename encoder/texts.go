@@ -58,15 +58,13 @@ func (x *liveTexts) publish() {
 	for _, s := range x.teletext {
 		all = append(all, s.pages...)
 	}
-	x.feed.mu.Lock()
-	defer x.feed.mu.Unlock()
-	x.feed.texts = all[:min(len(all), maxTexts)]
+	x.feed.offerTexts(all[:min(len(all), maxTexts)])
 }
 
 // Streams implements [mpegts.Sink]. A page that moves to another PID stays in its rendition.
 func (x *liveTexts) Streams(list []mpegts.Stream) {
 	if slices.ContainsFunc(list, func(s mpegts.Stream) bool { return s.Coding == mpegts.Bitmaps }) {
-		x.feed.noteBitmaps(true)
+		x.feed.journal.noteBitmaps(true)
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -177,7 +175,7 @@ func (x *ffmpegReading) readTexts(ctx context.Context, texts *liveTexts) {
 			texts.add(first)
 		}
 	}
-	if f := x.feed; f.hls != nil && x.in.Kind == input.HLS {
+	if hls := x.feed.memory.hlsSource(); hls != nil && x.in.Kind == input.HLS {
 		zero, began := x.zero.get(x.proc, 0), time.Now()
 		sink := texts.ofHLS(ctx)
 		sink.time = func(timestamp int64) (time.Duration, bool) { // FFmpeg's output starts where it joined the source
@@ -185,8 +183,8 @@ func (x *ffmpegReading) readTexts(ctx context.Context, texts *liveTexts) {
 			return fragment.Zero + passed + ticks(mpegts.Since(timestamp, (zero+passed).Microseconds()*9/100)), true
 		}
 		x.tasks.Go(func() {
-			if err := f.hls.ReadSubtitles(ctx, sink); err != nil && ctx.Err() == nil {
-				f.hls.Warn(err)
+			if err := hls.ReadSubtitles(ctx, sink); err != nil && ctx.Err() == nil {
+				hls.Warn(err)
 			}
 		})
 		time.Sleep(listWithin)

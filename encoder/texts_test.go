@@ -290,7 +290,7 @@ func TestSubtitlesOfHLSAreInTime(t *testing.T) {
 // An operator reads once that subtitles are left out, and not each time that the input is opened.
 func TestSubtitlesThatAreBitmapsAreLoggedOnce(t *testing.T) {
 	var log strings.Builder
-	f := &feed{log: slog.New(slog.NewTextHandler(&log, nil))}
+	f := newFeed(feedOptions{log: slog.New(slog.NewTextHandler(&log, nil))})
 	for range 3 {
 		(&liveTexts{feed: f}).Streams([]mpegts.Stream{{Coding: mpegts.H264}, {PID: 1, Coding: mpegts.Bitmaps}})
 	}

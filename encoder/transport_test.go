@@ -267,7 +267,7 @@ func TestFFmpegReadsOtherPayloadsOfRTPAtTheNamedInterface(t *testing.T) {
 // A channel with scte35: false has no break, and so no discontinuity for one.
 func TestBreaksMayBeIgnored(t *testing.T) {
 	for _, ignored := range []bool{false, true} {
-		r := &reading{feed: &feed{noBreaks: ignored, log: slog.New(slog.DiscardHandler)}, queue: newReadAhead()}
+		r := &reading{feed: newFeed(feedOptions{noBreaks: ignored, log: slog.New(slog.DiscardHandler)}), queue: newReadAhead()}
 		p := r.newProgram(t.Context(), true)
 		p.Streams([]mpegts.Stream{{PID: 1, Coding: mpegts.H264}, {PID: 2, Coding: mpegts.SCTE35}})
 		p.Unit(&mpegts.Unit{PID: 1, PTS: 900000, DTS: 900000, Timed: true, Data: []byte("\x00\x00\x01\x65\x88\x84\x21\xff")})

@@ -1,0 +1,142 @@
+package encoder
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/encoder/internal/transmux"
+	"weir/internal/base/faultlog"
+)
+
+// Repairs counts what weir has made up for in an input.
+type Repairs struct {
+	Silence time.Duration // added to its audio tracks
+	Dropped time.Duration // of its audio tracks
+	Changes int           // of its format or timeline, each with a new stream
+}
+
+// A journal tells the operator what happens to an input: it writes the log lines, and keeps the notes for the status.
+// Any goroutine may use it.
+type journal struct {
+	log    *slog.Logger
+	input  string // without secrets
+	logged faultlog.Log
+
+	mu      sync.Mutex // guards the rest
+	repairs Repairs
+	change  string // when and how the source changed last; "": never
+	drift   string // what is wrong with its clocks; "": nothing
+	bitmaps bool   // it has bitmap subtitles, which was logged
+}
+
+// report returns the notes and repairs for the status.
+func (j *journal) report() (notes []string, _ Repairs) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.DeleteFunc([]string{j.change, j.drift}, func(note string) bool { return note == "" }), j.repairs
+}
+
+// noteEvent logs and records a change or a repair of the source.
+func (j *journal) noteEvent(e transmux.Event) {
+	if e.Kind == transmux.Changed {
+		j.noteChange("source changed: the channel continues at its next key frame", e.Text)
+		return
+	}
+	j.warn("input is repaired", e.Text)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	switch e.Kind {
+	case transmux.Filled:
+		j.repairs.Silence += e.Amount
+	case transmux.Dropped:
+		j.repairs.Dropped += e.Amount
+	default:
+		j.drift = e.Text
+	}
+}
+
+// hasDrift reports whether the current reading has had to correct a clock.
+func (j *journal) hasDrift() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.drift != ""
+}
+
+func (j *journal) forgetDrift() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.drift = ""
+}
+
+// noteChange logs and records how a source that continues has changed.
+func (j *journal) noteChange(message, why string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.log.Info(message, "input", j.input, "reason", why)
+	j.repairs.Changes++
+	j.change = fmt.Sprintf("at %s: %s", time.Now().UTC().Format(time.RFC3339), why)
+}
+
+// repeatAfter is how often a line about a lasting fault is written again. No line is held back: an operator who reads
+// that an input has ended can be sure that it did so then.
+const repeatAfter = time.Minute
+
+// warn logs a fault of the source, at most once a minute.
+func (j *journal) warn(message, why string) {
+	log := j.logged.Logger(j.log, message, why, repeatAfter)
+	log.Warn(message, "input", j.input, "reason", why)
+}
+
+// noteBitmaps warns once of bitmap subtitles.
+func (j *journal) noteBitmaps(there bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if there && !j.bitmaps {
+		j.bitmaps = true
+		j.log.Warn("subtitles of the input are bitmaps, which viewers of HLS cannot get: they are left out; have the source send them as teletext or text", "input", j.input)
+	}
+}
+
+func (j *journal) noteSplice(news string) {
+	log := j.logged.Logger(j.log, "scte35", "", time.Second/10) // a source could flood the log
+	log.Info("input has sent an SCTE 35 message", "input", j.input, "reason", news)
+}
+
+func (j *journal) noteMisfit(note string) {
+	j.log.Warn("input does not fit the ladder: "+note, "input", j.input)
+}
+
+// noteFault logs the detector's result if it differs from the one before.
+func (j *journal) noteFault(was, fault string) {
+	switch fault {
+	case was:
+	case "":
+		j.log.Info("input is no longer "+was, "input", j.input)
+	default:
+		j.log.Warn("input has been "+fault+" for too long", "input", j.input)
+	}
+}
+
+func (j *journal) noteDetectorFailure(err error, wait time.Duration) {
+	j.log.Warn("detector of black, frozen and silent input failed: restarting it",
+		"input", j.input, "error", err, "retry_in", wait)
+}
+
+func (j *journal) notePlayed() { j.log.Info("input was played to its end", "input", j.input) }
+
+// notePublisherEnd logs why a publisher's stream has ended; nil: the publisher left.
+func (j *journal) notePublisherEnd(err error) {
+	if err == nil {
+		j.log.Info("publisher left", "input", j.input)
+	} else {
+		j.log.Warn("publisher's stream failed", "input", j.input, "error", err)
+	}
+}
+
+func (j *journal) noteRetry(err error, wait time.Duration) {
+	log := j.logged.Logger(j.log, "ended", err.Error(), repeatAfter)
+	log.Warn("input ended: opening it again", "input", j.input, "error", err, "retry_in", wait)
+}

@@ -1,0 +1,48 @@
+package encoder
+
+import (
+	"fmt"
+	"time"
+
+	"weir/encoder/internal/fragment"
+	"weir/encoder/ladder"
+)
+
+// A videoCheck measures an input's video, and decides whether it can be a ladder's top rendition as it is. A refusal
+// holds until the channel restarts. feed.mu guards it.
+type videoCheck struct {
+	gops     gopStats // of the chunks under the latest header
+	uncopied string   // why the video cannot be copied; "": it can
+}
+
+func (v *videoCheck) measure(h *fragment.Header, c *fragment.Chunk) { v.gops.add(h, c) }
+
+// restart drops the measurements, for video under a new header.
+func (v *videoCheck) restart() { v.gops = gopStats{} }
+
+// judge refuses to copy the video unless its GOPs are closed and fit a segment, and its bit rate is moderate. h is nil
+// while nothing is read.
+func (v *videoCheck) judge(h *fragment.Header, segment time.Duration) {
+	if h == nil || v.uncopied != "" || h.Video() < 0 {
+		return
+	}
+	t := &h.Tracks[h.Video()]
+	switch usual := ladder.UsualRate(min(t.Width, t.Height), t.FrameRate); {
+	case v.gops.initial > segment+segment/20,
+		v.gops.longest > 2*segment: // after the first GOPs, tolerate one lost key frame
+		v.refuseCopy(fmt.Sprintf("its key frames are more than %v apart (target_duration)", segment))
+	case v.gops.openGOP:
+		v.refuseCopy("its GOPs are open")
+	case v.bitRate() > 5*usual/2:
+		v.refuseCopy(fmt.Sprintf("it has %.1f Mbit/s", float64(v.bitRate())/1e6))
+	}
+}
+
+func (v *videoCheck) refuseCopy(why string) { v.uncopied = why }
+func (v *videoCheck) whyUncopied() string   { return v.uncopied }
+
+// bitRate returns the video's bits a second; 0: not known.
+func (v *videoCheck) bitRate() int64 { return v.gops.rate() }
+
+// neededRate returns the frame rate that keeps all frames measured so far: rate, or a higher one.
+func (v *videoCheck) neededRate(rate float64) float64 { return v.gops.rates.Raise(rate) }
