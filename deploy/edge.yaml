@@ -647,7 +647,7 @@ player:
   # all names below that. Without the key, all sites may.
   #frame_origins: [https://www.example.com]
   # How channels play. With auto, the player stays as close to live as the viewer's
-  # line allows. Choose lowest where seconds matter more than stalls, as in auctions,
+  # network allows. Choose lowest where seconds matter more than stalls, as in auctions,
   # and steady where they do not matter. A link's latency= and the viewer's own choice
   # come first.
   latency: auto
@@ -745,8 +745,8 @@ clients:
 # state. (all live)
 overload:
   # The bytes a second that this machine can send to viewers and edges, such as 1150MB
-  # for a link of 10 Gbit/s. With 0B there is no limit, and weir does not notice a
-  # full link.
+  # for an uplink of 10 Gbit/s. With 0B there is no limit, and weir does not notice a
+  # full uplink.
   bandwidth: 0B
   # How many requests may be in flight, without those that wait for the next part of a
   # low-latency stream. 0 means limits.connections.
@@ -754,9 +754,9 @@ overload:
   # How many requests to origins and edges may be waiting for a response. 0 means as
   # many as there may be connections to them.
   fills: 0
-  # How much of the processor time that its cores and its cgroup allow this process
+  # How much of the CPU time that its cores and its cgroup allow this process
   # may use. Lower it to leave time for other programs. With 0 the edge does not notice
-  # a full processor, which suits benchmarks of throughput.
+  # a full CPU, which suits benchmarks of throughput.
   processor_percent: 100
 
 # The admin listener serves the operator's page (docs/reference/operators-page.md), the API (docs/reference/api.md),

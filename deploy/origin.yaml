@@ -161,7 +161,7 @@ ingest:
   # thousands of encoders.
   connections: 10000
   # An upload that sends nothing for this long is closed. FFmpeg writes in bursts of
-  # one segment. Raise it for encoders whose links have longer outages.
+  # one segment. Raise it for encoders whose connections have longer outages.
   stall_timeout: 30s
   # Where OBS and other encoders push by RTMP, with one port for all channels. Their
   # server is rtmp://origin1/live. Their stream key is SECRET, or CHANNEL?key=SECRET
@@ -239,7 +239,7 @@ fleet:
   # The name of the pair (see peer) that this origin belongs to. Give both origins the
   # same name. The fleet treats them as one origin.
   #pair: studio
-  # What this machine has, for channels that ask for it under needs. (live)
+  # What this machine has, for channels that name it under needs. (live)
   #labels: [gpu, multicast]
   # If false, the fleet gives this node no channels to encode. (live)
   encode: true
@@ -512,7 +512,7 @@ channels:
     stream_id: 0
     # Who the channel and its recordings are suitable for. (live)
     #age_rating: TV-14
-    # If true, apps are told that the channel is only for adults, and children's
+    # If true, weir tells apps that the channel is only for adults, and children's
     # profiles cannot watch it. (live)
     adult: false
     # If true, the channel is left out of the catalogue. It still plays. (live)
@@ -540,7 +540,7 @@ encoder:
   # The CPU time that all channels' encoding may take by weir's estimate, in percent
   # of a core. Beyond it, weir refuses a channel with ladder: copy whose source has
   # to be encoded, such as MPEG-2. 0 means 75 for each core. Raise it if such channels
-  # are refused while the processor has time to spare. (live)
+  # are refused while the CPU has time to spare. (live)
   capacity: 0
   # The file that keeps the channels added by weir channel add. Without it they are
   # kept in store.dir (not by weir encode), or else in systemd's StateDirectory, or
