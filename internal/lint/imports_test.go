@@ -70,12 +70,21 @@ func importTable(t *tree) (out []string) {
 // originGroups are the folders of origin/internal. docs/internals/DESIGN.md says what each holds.
 var originGroups = []string{"input", "channel", "redundancy", "storage", "output", "metrics", "response"}
 
-func groupedOrigin(t *tree) (out []string) {
+// internalGroups are the folders of internal: five groups, the model of media, and these rules.
+var internalGroups = []string{"protocol", "format", "transport", "storage", "base", "media", "lint"}
+
+func groupedOrigin(t *tree) []string { return grouped(t, "origin/internal", originGroups) }
+
+func groupedInternal(t *tree) []string { return grouped(t, "internal", internalGroups) }
+
+// grouped checks that each package below top is in one of its groups.
+func grouped(t *tree, top string, groups []string) (out []string) {
+	names := strings.Join(groups, ", ")
 	for _, f := range t.gos {
-		below, inside := strings.CutPrefix(f.dir, "origin/internal/")
+		below, inside := strings.CutPrefix(f.dir, top+"/")
 		group, _, _ := strings.Cut(below, "/")
-		if inside && !slices.Contains(originGroups, group) {
-			out = append(out, t.at(f.syntax.Package, "package %s is in none of the groups %s", f.dir, strings.Join(originGroups, ", ")))
+		if inside && !slices.Contains(groups, group) {
+			out = append(out, t.at(f.syntax.Package, "package %s is in none of the groups %s", f.dir, names))
 		}
 	}
 	return out
@@ -174,7 +183,7 @@ func thirdParties(t *tree) (out []string) {
 }
 
 // An import that points up is how a clean tree begins to tangle.
-func TestNoImportPointsUpTheHouse(t *testing.T) { holds(t, importTable) }
+func TestNoImportPointsUp(t *testing.T) { holds(t, importTable) }
 
 // A library that only one file knows can be replaced in one day.
 func TestThirdPartiesStayBehindTheirFences(t *testing.T) { holds(t, thirdParties) }
@@ -203,6 +212,13 @@ func TestThePackagesOfTheOriginAreGrouped(t *testing.T) {
 	complains(t, groupedOrigin, "none of the groups", "origin/internal/new/x.go", "package new")
 	content(t, groupedOrigin, "origin/internal/output/new/x.go", "package new", "origin/new/x.go", "package new")
 	holds(t, groupedOrigin)
+}
+
+// A package's path says whether it is a protocol, a format, a transport, a store or a tool.
+func TestThePackagesOfInternalAreGrouped(t *testing.T) {
+	complains(t, groupedInternal, "none of the groups", "internal/new/x.go", "package new")
+	content(t, groupedInternal, "internal/format/new/x.go", "package new", "edge/internal/new/x.go", "package new")
+	holds(t, groupedInternal)
 }
 
 func TestTheFencesCanFail(t *testing.T) {
