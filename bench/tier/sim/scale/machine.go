@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// Seconds of a core, which the model assumes. The named pages of docs/internals/performance measure the same steps, on a
-// machine that takes up to twice as long. make scale-check compares their sum with real processes.
+// Seconds of a core, which the model assumes. The named pages of docs/internals/performance say how to measure the
+// same steps. A slow machine takes up to twice as long. make scale-check compares their sum with real processes.
 const (
-	cpuPerByte        = 3.75e-9 // lines.md: a hundred slow lines over TLS
-	cpuPerRequest     = 19.1e-6 // tls.md: a hit of 2 KiB over HTTP/2
+	cpuPerByte        = 3.75e-9 // README.md: a hundred slow viewers over TLS
+	cpuPerRequest     = 19.1e-6 // README.md: a hit of 2 KiB over HTTP/2
 	cpuPerHandshake   = 868e-6  // connections.md: a full handshake and a new token in a reconnect storm
 	cpuPerPeerRequest = 220e-6  // edges.md: a segment from its owner
 	cpuPerIngestByte  = 5e-9    // README.md: ingest at the origin
