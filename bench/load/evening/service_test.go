@@ -45,7 +45,7 @@ type service struct {
 	samples []sample // only the monitor uses them until it has ended
 }
 
-// startService starts weir with more variables in its environment, and imports the channels.
+// startService starts weir with no settings but those in env, and imports the channels.
 func startService(t *testing.T, env ...string) *service {
 	s := &service{t: t, began: time.Now(), partner: &partner{recent: []*batch{newBatch()}}}
 	// weir copies the video, so small frames of noise cost it as much as large ones.
@@ -57,6 +57,7 @@ func startService(t *testing.T, env ...string) *service {
 	feeding.Go(func() { s.partner.run(t.Context(), damagetest.Loop(s.clip)) })
 	t.Cleanup(feeding.Wait)
 	s.source = server.URL
+	inheritNoSettings(t)
 	s.Node = served.Start(t, served.Options{Weir: *weir, Env: env, OnlyWarnings: true})
 	s.ctx, s.end = context.WithCancel(t.Context())
 	t.Cleanup(s.stop)
