@@ -50,7 +50,7 @@ type viewing struct {
 	strain strain
 }
 
-// TestViewersOnLines is make bench-lines. It reports figures, and fails only if it cannot measure them.
+// TestViewersOnLines is make bench-lines. It fails if a viewer does not play, or weir's player stalls too much.
 func TestViewersOnLines(t *testing.T) {
 	if *out == "" {
 		return // it needs an idle machine, so only make bench-lines runs it
@@ -62,6 +62,11 @@ func TestViewersOnLines(t *testing.T) {
 	fmt.Print("\n", text)
 	must(t, writeResults(*out, text, viewings, b.length))
 	fmt.Println("The tables and plots are in", *out)
+	custom := *traces != "" || *query != ""
+	judged, err := newJudge(b.viewers, b.length, custom).check(viewings, visits)
+	fmt.Printf("The stalls of %d of %d viewings were judged. ", judged, len(viewings))
+	fmt.Println("Only weir's player has thresholds, and only without TRACES and QUERY.")
+	must(t, err)
 }
 
 func newBench(t *testing.T) *bench {
