@@ -83,27 +83,33 @@ func (r *Result) bars() (figures []report.Figure) {
 			Bar: fmt.Sprint("at most ", fetchesBar), Missed: all.MostFetches > fetchesBar},
 		report.Figure{Name: "The same for a playlist version, by plain and blocking requests together", Value: strconv.Itoa(all.MostPlaylistFetches)},
 		report.Figure{Name: "Most peers to which one edge sent one segment", Value: strconv.Itoa(all.MostCopies)})
-	for i, l := range r.Losses[:2] {
-		figures = append(figures, r.stalls("after the loss of the "+string(l.What), r.Between(l.At, r.Losses[i+1].At))...)
-	}
-	return append(figures, r.stalls("before any loss", r.Between(0, half))[0])
+	return slices.Concat(figures, r.lossFigures(0), r.lossFigures(1), []report.Figure{r.stallsBeforeLosses()})
 }
 
-func (r *Result) stalls(when string, s Span) []report.Figure {
-	return []report.Figure{{Name: "Viewers who stalled " + when, Value: count(float64(len(s.Stalls) * r.Party))},
-		{Name: "Their time without video: median, longest", Value: seconds(quantile(s.Stalls, 0.5)) + ", " + seconds(quantile(s.Stalls, 1))},
-		{Name: "Those of them who watch another channel than the most popular", Value: count(float64(s.OthersStalled * r.Party))},
-		{Name: "Viewers who stepped down " + when, Value: count(float64(s.SteppedDown * r.Party))},
-		{Name: "Mean bit rate of those who play: lowest, last", Value: megabits(s.LeastBitrate) + ", " + megabits(s.Bitrate)}}
+// lossFigures returns what viewers notice of the nth loss.
+func (r *Result) lossFigures(n int) []report.Figure {
+	s := r.afterLoss(n)
+	return append(r.stallsAfterLoss(n), report.Figure{
+		Name:  "Viewers who stepped down after the loss of the " + string(r.Losses[n].What),
+		Value: count(float64(s.SteppedDown * r.Party)),
+	}, report.Figure{
+		Name:  "Mean bit rate of those who play: lowest, last",
+		Value: megabits(s.LeastBitrate) + ", " + megabits(s.Bitrate),
+	})
 }
 
 func (r *Result) lostZone(title string) report.Section {
-	at := r.Losses[len(r.Losses)-1].At
-	s := r.Between(at, r.Length)
+	last := len(r.Losses) - 1
+	at := r.Losses[last].At
+	s := r.afterLoss(last)
+	figures := r.lossFigures(last)
+	if last == 0 { // otherwise the section of the earlier losses has it
+		figures = append(figures, r.stallsBeforeLosses())
+	}
 	return report.Section{Title: title, Plots: r.Plots(at-aftermath/3, r.Length),
 		Text: []string{fmt.Sprintf("%s viewers play from %d edges. One of the %d zones drops all packets, with the origin of the most popular channel. "+
 			"The figures are for the %g s after that. %s", count(float64(r.viewers(at))), r.Edges, r.Zones, aftermath.Seconds(), failures(s))},
-		Figures: append(r.stalls("after the loss", s),
+		Figures: append(figures,
 			report.Figure{Name: "Viewers without video at the end", Value: count(s.Stalled + s.Starting)},
 			report.Figure{Name: "Requests served", Value: fmt.Sprintf("%.2f %%", 100*s.Served())},
 			report.Figure{Name: "Start-up: median, p99", Value: seconds(quantile(s.Startups, 0.5)) + ", " + seconds(quantile(s.Startups, 0.99))},
@@ -187,7 +193,7 @@ func (r *Result) assumptions() []string {
 		fmt.Sprintf("Links: the transfers of a machine share its outgoing link evenly, of which %.0f %% is payload. Round trips take %v within a zone, %v between zones "+
 			"and %v to a viewer, whose line has %g Mbit/s. These four are assumptions, not measurements. A viewer's connection takes a round trip each for TCP and TLS, "+
 			"and more for slow start. The links between zones have no limit.", 100*payload, r.LocalTrip, r.ZoneTrip, r.ViewerTrip, r.Line/1e6),
-		fmt.Sprintf("Processors, from docs/internals/performance: %.2f s a gigabyte (lines.md, the highest measured cost), %.0f µs a request (tls.md), %.0f µs a new connection with its token "+
+		fmt.Sprintf("CPU time, as assumed for the steps in docs/internals/performance: %.2f s a gigabyte (README.md, for slow viewers), %.0f µs a request (README.md), %.0f µs a new connection with its token "+
 			"(connections.md), %.0f µs a request between machines (edges.md).", cpuPerByte*1e9, cpuPerRequest*1e6, cpuPerHandshake*1e6, cpuPerPeerRequest*1e6),
 		fmt.Sprintf("Viewers: a modelled player stands for %d, on the link, on the processor and in the load that the edge measures. It makes its own requests until an edge "+
 			"has admitted it. From then on one real request answers the edge's players who want the same URL within %v. While an edge is alive and announces less than %d %% load, "+

@@ -53,6 +53,8 @@ type Scenario struct {
 	Losses   []Loss
 	Silent   bool // lost machines drop all packets; otherwise they refuse connections, as when a process dies
 	Length   time.Duration
+
+	Thresholds map[Part]Threshold // the stalls after a loss that has none are only reported
 }
 
 // A Level is the size of the audience at one time.

@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"runtime/debug"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -78,7 +79,22 @@ func realTime() int64 {
 	return now.Nano() / 1e9
 }
 
-// TestScale is make scale, which fails when a bar is missed.
+// withThresholds gives a scenario the thresholds of the published deployment, unless a flag has changed that.
+func withThresholds(s Scenario, thresholds map[Part]Threshold) Scenario {
+	s.Thresholds = thresholds
+	flag.Visit(func(f *flag.Flag) {
+		ofDeployment := f.Name != "report" && f.Name != "plot" && !strings.HasPrefix(f.Name, "test.")
+		if ofDeployment && f.Value.String() != f.DefValue {
+			s.Thresholds = nil
+		}
+	})
+	if s.Thresholds == nil {
+		fmt.Println("ARGS changes the deployment, so the stalls after a loss are reported but not judged.")
+	}
+	return s
+}
+
+// TestScale is make scale, which fails when a threshold is missed.
 func TestScale(t *testing.T) {
 	if *reportFile == "" {
 		small(t)
@@ -89,22 +105,21 @@ func TestScale(t *testing.T) {
 	if *edges > 0 {
 		d.Edges = *edges
 	}
-	peak := simulate(t, d, Peak(*viewers, time.Minute))
+	peak := simulate(t, d, withThresholds(Peak(*viewers, time.Minute), peakThresholds(d.Edges)))
 	write(t, peak, nil) // after each run, in case the next is interrupted
+	var lostZones []*Result
 	if *spare > 0 {
-		var lostZones []*Result
 		for _, more := range []int{0, *spare} {
 			d.Edges = max(d.Zones, (peak.Edges*(100+more)-1)/(100**shrink)+1)
 			for _, d.Player = range []Player{Stock, Weir} {
-				lostZones = append(lostZones, simulate(t, d, LostZone(*viewers / *shrink)))
+				s := withThresholds(LostZone(*viewers / *shrink), lostZoneThresholds(d.Player, more > 0))
+				lostZones = append(lostZones, simulate(t, d, s))
 				write(t, peak, lostZones)
 			}
 		}
 	}
-	for _, f := range peak.bars() {
-		if f.Missed {
-			t.Errorf("%s is %s, and the bar is %s", f.Name, f.Value, f.Bar)
-		}
+	for _, miss := range misses(Report(peak, lostZones...).Sections...) {
+		t.Error(miss)
 	}
 }
 
@@ -140,7 +155,9 @@ func small(t *testing.T) {
 	d.Edges, d.Party = 18, 20
 	s := Peak(viewers, minute)
 	s.Losses[0].At, s.Losses[1].At = 4*minute, 7*minute+minute/2
+	s.Thresholds = peakThresholds(d.Edges)
 	r := simulate(t, d, s)
+	checkStalls(t, r)
 	if surge := r.Between(0, s.Losses[0].At); surge.Retried > 0 || len(surge.Stalls) > 0 || quantile(surge.Startups, 0.99) >= startupBar {
 		t.Errorf("before any loss: %v retries, %d stalls, start-up p99 %v", surge.Retried, len(surge.Stalls), quantile(surge.Startups, 0.99))
 	}

@@ -13,7 +13,14 @@ func loseZone(t *testing.T, player Player) Span {
 	d := sized(viewers)
 	d.Edges, d.Link = 15, 16e9
 	d.Party, d.Player = 20, player
-	r := simulate(t, d, Scenario{Audience: []Level{{0, 0}, {20 * time.Second, viewers}}, Losses: []Loss{{loss, Zone}}, Silent: true, Length: loss + 40*time.Second})
+	r := simulate(t, d, Scenario{
+		Audience:   []Level{{0, 0}, {20 * time.Second, viewers}},
+		Losses:     []Loss{{loss, Zone}},
+		Silent:     true,
+		Length:     loss + 40*time.Second,
+		Thresholds: lostZoneThresholds(player, true),
+	})
+	checkStalls(t, r)
 	s := r.Between(loss, r.Length)
 	if s.Playing < 0.99*viewers {
 		t.Errorf("%v viewers play at the end", s.Playing)
