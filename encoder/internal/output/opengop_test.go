@@ -150,6 +150,18 @@ func checkJoints(t *testing.T, codec string) {
 	})
 }
 
+// Video with intra refresh cannot reset a decoder. Its still frames must at least leave the reference frames alone, so
+// that a feed which goes on where it stopped still decodes.
+func TestStillFramesOfIntraRefreshDoNoDamage(t *testing.T) {
+	b := newBroadcast(t, "libx264 -x264-params intra-refresh=1:scenecut=0:b-adapt=0:bframes=2")
+	b.watch(t, 1, 4, func(s *station) {
+		out, _ := s.encoder("")
+		b.send(out, 0, b.keys[3])
+		time.Sleep(5 * time.Second)
+		b.send(out, b.keys[3], len(b.chunks))
+	})
+}
+
 const openH264 = "libx264 -x264-params open-gop=1:scenecut=0:b-adapt=0:"
 
 // Chromium stopped with a decoding error at the first joint.

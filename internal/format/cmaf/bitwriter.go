@@ -25,7 +25,14 @@ func (w *bitWriter) ue(v uint32) { w.bits(v+1, 2*bits.Len32(v+1)-1) }
 // copy writes the bits of p from one offset to another.
 func (w *bitWriter) copy(p []byte, from, to int) {
 	r := bitReader{p: p, pos: from}
-	for range to - from {
+	for range min(to-from, -w.pos&7) {
+		w.bits(r.bit(), 1)
+	}
+	for shift := r.pos & 7; r.pos+16 <= to; r.pos += 8 { // with CAVLC this may be a whole slice
+		w.p = append(w.p, byte(be.Uint16(p[r.pos>>3:])>>(8-shift)))
+		w.pos += 8
+	}
+	for range to - r.pos {
 		w.bits(r.bit(), 1)
 	}
 }

@@ -12,9 +12,8 @@ import (
 // other video. So a CRA frame of HEVC becomes a BLA frame, and an I-frame of H.264 becomes an IDR frame. All samples
 // keep their times.
 type Restarter struct {
-	video *videoTrack
-	h264  *restart264 // nil: the video is HEVC
-	done  bool
+	h264 *restart264 // nil: the video is HEVC
+	done bool
 }
 
 // NewRestarter returns the Restarter for a track that begins with a segment, of which first has at least one chunk. It
@@ -24,33 +23,69 @@ func NewRestarter(rawInit, first []byte) (*Restarter, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(init.Tracks) != 1 {
-		return nil, nil
-	}
-	t := &init.Tracks[0]
-	if t.Kind != Video || t.Protected || len(t.Codec) < 4 {
-		return nil, nil
-	}
-	x := &Restarter{video: newVideoTrack(t)}
-	codec, ok := x.video.codec.(headers)
-	if !ok || x.video.lengthSize != 4 {
+	video := rewritable(init)
+	if video == nil {
 		return nil, nil
 	}
 	frame, sample, err := FirstSample(first, init)
 	if err != nil || !frame.Key {
 		return nil, err
 	}
-	units := unitsOf(sample)
-	if sets, ok := codec.(*avcHeaders); ok {
-		x.readSets(units)
-		x.h264 = newRestart264(sets, units)
-		if x.h264 == nil {
-			return nil, nil
-		}
-	} else if !slices.ContainsFunc(units, isCRA) {
-		return nil, nil
+	return restarterAt(video, unitsOf(sample)), nil
+}
+
+// rewritable returns nil unless an init segment has only a track of H.264 or HEVC that is not encrypted.
+func rewritable(init *Init) *videoTrack {
+	if len(init.Tracks) != 1 {
+		return nil
 	}
-	return x, nil
+	t := &init.Tracks[0]
+	if t.Kind != Video || t.Protected || len(t.Codec) < 4 {
+		return nil
+	}
+	video := newVideoTrack(t)
+	if _, ok := video.codec.(headers); !ok || video.lengthSize != 4 {
+		return nil
+	}
+	return video
+}
+
+// restarterAt returns nil unless the NAL units are of the key frame of an open GOP.
+func restarterAt(video *videoTrack, key [][]byte) *Restarter {
+	if _, ok := video.codec.(*avcHeaders); ok {
+		if h264 := newRestart264(video, key); h264 != nil {
+			return &Restarter{h264: h264}
+		}
+	} else if slices.ContainsFunc(key, isCRA) {
+		return &Restarter{}
+	}
+	return nil
+}
+
+// StillFrame returns a key frame in a form that can be repeated before the video that begins with it.
+//
+// That of an open GOP resets the decoder. That of H.264 with intra refresh cannot, so it becomes a frame to which no
+// other refers. Each repetition would otherwise replace or release reference frames again.
+func StillFrame(init *Init, key []byte) []byte {
+	video := rewritable(init)
+	units := unitsOf(key)
+	if video == nil || units == nil {
+		return key
+	}
+	if x := restarterAt(video, units); x != nil {
+		return x.Sample(key)
+	}
+	if _, ok := video.codec.(*avcHeaders); !ok {
+		return key
+	}
+	for i, nal := range units {
+		if s := readUnit264(nal, video); s != nil {
+			p := s.picture264
+			p.priority = 0
+			units[i] = s.as(p)
+		}
+	}
+	return sampleOf(units)
 }
 
 // Done reports whether all further samples stay as they are. That is so for a nil Restarter.
@@ -107,31 +142,26 @@ func (x *Restarter) Sample(sample []byte) []byte {
 		return sample
 	}
 	if x.h264 != nil {
-		x.readSets(units)
 		units, x.done = x.h264.rewrite(units)
 	} else {
 		breakLink(units)
 		x.done = true
 	}
-	out := make([]byte, 0, len(sample))
+	return sampleOf(units)
+}
+
+// sampleOf is the reverse of unitsOf.
+func sampleOf(units [][]byte) []byte {
+	size := 0
+	for _, nal := range units {
+		size += 4 + len(nal)
+	}
+	out := make([]byte, 0, size)
 	for _, nal := range units {
 		out = be.AppendUint32(out, uint32(len(nal)))
 		out = append(out, nal...)
 	}
 	return out
-}
-
-// readSets keeps the parameter sets of a sample. A damaged one leaves the former in force.
-func (x *Restarter) readSets(units [][]byte) {
-	codec := x.video.codec.(headers)
-	for _, nal := range units {
-		if !codec.isSlice(nal) {
-			x.video.try(func() error {
-				_, err := codec.read(nal)
-				return err
-			})
-		}
-	}
 }
 
 // unitsOf returns the NAL units of a sample; nil: a length is wrong.

@@ -1,9 +1,15 @@
 package cmaf
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // maxLeading bounds the pictures that become copies of a key frame: 16 B-frames of two fields.
 const maxLeading = 32
+
+// maxCopied bounds the bytes of those copies, each of which a source can cause with a few bytes.
+const maxCopied = 16 << 20
 
 // A restart264 makes an IDR frame of the key frame of an open GOP, and fits the pictures after it to that.
 //
@@ -11,34 +17,69 @@ const maxLeading = 32
 // renumbered up to the source's next one. Leading pictures, which are shown before the key frame, have lost their
 // references. They become copies of the key frame, because later pictures count on their numbers.
 type restart264 struct {
-	sets     *avcHeaders
+	video    *videoTrack
 	key      []*slice264 // the first picture: a frame or a field
+	copies   int         // how many more may be made of it
 	pictures int         // that have begun
 	trailing bool        // the leading pictures are over
 	number   uint32      // the source's frame_num of the last picture
 	age      int64       // how far that is from the key frame's, without wrapping
+
+	// Some encoders send a new picture parameter set for each picture, under one ID.
+	keySets  pictureSets // that came with the key frame
+	newSets  pictureSets // the source's latest, up to the end of the leading pictures
+	reverted bool        // the decoder has got keySets again, for a copy
+}
+
+// pictureSets holds the NAL units of picture parameter sets by their IDs.
+type pictureSets map[uint32][]byte
+
+// keep ignores any other NAL unit.
+func (p pictureSets) keep(nal []byte) {
+	if nal[0]&31 == pictureSet && len(nal) <= maxHeader {
+		r := bitReader{p: nal[1:]}
+		p[r.ue(255)] = slices.Clone(nal)
+	}
+}
+
+// unlike returns the sets for whose ID the others have a different one.
+func (p pictureSets) unlike(others pictureSets) (units [][]byte) {
+	for _, id := range slices.Sorted(maps.Keys(p)) {
+		if other, ok := others[id]; ok && !slices.Equal(other, p[id]) {
+			units = append(units, p[id])
+		}
+	}
+	return units
 }
 
 // newRestart264 returns nil if a key frame is an IDR frame or cannot become one, as with intra refresh.
-func newRestart264(sets *avcHeaders, units [][]byte) *restart264 {
-	var key []*slice264
+func newRestart264(video *videoTrack, units [][]byte) *restart264 {
+	x := &restart264{video: video, keySets: pictureSets{}, newSets: pictureSets{}}
+	size := 0
 	for _, nal := range units {
-		if !sets.isSlice(nal) {
-			continue
-		}
-		s := readSlice264(slices.Clone(nal), sets)
-		if s != nil && s.first && key != nil { // the second field
+		s := readUnit264(nal, video)
+		if s != nil && s.first && x.key != nil { // the second field
 			break
+		}
+		size += 4 + len(nal)
+		if x.key == nil {
+			x.keySets.keep(nal)
+		}
+		if !video.codec.(headers).isSlice(nal) {
+			continue
 		}
 		if s == nil || !s.intra || s.priority == 0 {
 			return nil
 		}
-		key = append(key, s)
+		s.tail = slices.Clone(s.tail)
+		x.key = append(x.key, s)
 	}
-	if key == nil || !key[0].first {
+	if x.key == nil || !x.key[0].first {
 		return nil
 	}
-	return &restart264{sets: sets, key: key, number: key[0].number}
+	x.number = x.key[0].number
+	x.copies = min(maxLeading, maxCopied/size)
+	return x
 }
 
 // rewrite returns the NAL units of the next sample, and reports whether the source resets the decoder with it.
@@ -47,8 +88,11 @@ func (x *restart264) rewrite(units [][]byte) (out [][]byte, resets bool) {
 		if nal[0]&31 == idrSlice {
 			return units, true
 		}
-		s := readSlice264(nal, x.sets)
+		s := readUnit264(nal, x.video)
 		if s == nil {
+			if !x.trailing {
+				x.newSets.keep(nal)
+			}
 			out = append(out, nal)
 			continue
 		}
@@ -56,14 +100,33 @@ func (x *restart264) rewrite(units [][]byte) (out [][]byte, resets bool) {
 		p := x.renumber(s)
 		switch {
 		case !x.leads(s, p):
+			out = append(out, x.restoreSets()...)
 			out = append(out, s.as(p))
 		case s.first:
-			for _, k := range x.key {
-				out = append(out, k.as(p))
-			}
+			out = append(out, x.copyKey(p)...)
 		}
 	}
 	return out, resets
+}
+
+// copyKey returns the key frame as another picture, behind the parameter sets that it needs.
+func (x *restart264) copyKey(p picture264) [][]byte {
+	x.copies--
+	x.reverted = true
+	units := x.keySets.unlike(x.newSets)
+	for _, k := range x.key {
+		units = append(units, k.as(p))
+	}
+	return units
+}
+
+// restoreSets returns the source's parameter sets that copyKey has displaced.
+func (x *restart264) restoreSets() [][]byte {
+	if !x.reverted {
+		return nil
+	}
+	x.reverted = false
+	return x.newSets.unlike(x.keySets)
 }
 
 // renumber returns the picture of the next slice as it is after the IDR frame.
@@ -96,6 +159,6 @@ func (x *restart264) leads(s *slice264, p picture264) bool {
 	if x.age == 0 || x.trailing {
 		return false
 	}
-	x.trailing = p.order <= 1<<s.orderBits/2 || x.pictures > 2+maxLeading
+	x.trailing = p.order <= 1<<s.orderBits/2 || s.first && x.copies == 0
 	return !x.trailing && s.field == x.key[0].field
 }

@@ -11,6 +11,7 @@ import (
 const (
 	plainSlice = 1
 	idrSlice   = 5
+	pictureSet = 8
 )
 
 // A marking is a memory_management_control_operation and its arguments (7.3.3.3).
@@ -46,6 +47,20 @@ type slice264 struct {
 	orderAt, orderBits    int
 	markingAt, markingEnd int
 	dataAt                int
+}
+
+// readUnit264 is readSlice264 for each NAL unit of a track in turn. It keeps the parameter sets, which may change even
+// between two fields. A damaged one leaves the former in force.
+func readUnit264(nal []byte, video *videoTrack) *slice264 {
+	sets := video.codec.(*avcHeaders)
+	if sets.isSlice(nal) {
+		return readSlice264(nal, sets)
+	}
+	video.try(func() error {
+		_, err := sets.read(nal)
+		return err
+	})
+	return nil
 }
 
 // readSlice264 returns nil for any other NAL unit, for a damaged one, and for slice groups and switching slices, which

@@ -44,12 +44,8 @@ func NewFiller(rawInit, next []byte) (*Filler, error) {
 	if f.held && !f.frame.Key {
 		return nil, errors.New("the video does not begin with a key frame")
 	}
-	if f.held { // only a frame that resets the decoder can be repeated
-		restarter, err := cmaf.NewRestarter(rawInit, next)
-		if err != nil {
-			return nil, err
-		}
-		f.data = restarter.Sample(f.data)
+	if f.held {
+		f.data = cmaf.StillFrame(init, f.data)
 	} else {
 		f.data = audio.SilenceLike(soundOf(rawInit), f.data)
 	}
