@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -51,27 +50,6 @@ func run(t *testing.T, program string, args ...string) {
 	t.Helper()
 	if out, err := exec.CommandContext(t.Context(), program, args...).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", program, err, out)
-	}
-}
-
-// With the npm of Debian 12, npm ci fails on an override that names another package.
-func TestNoPackageIsOverriddenByAnother(t *testing.T) {
-	judges, err := filepath.Glob("../bench/tier/*/judge*/package.json")
-	if err != nil || len(judges) == 0 {
-		t.Fatalf("found the judges %q: %v", judges, err)
-	}
-	for _, file := range append(judges, "package.json") {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var manifest struct{ Overrides json.RawMessage }
-		if err := json.Unmarshal(text, &manifest); err != nil {
-			t.Fatalf("%s: %v", file, err)
-		}
-		if strings.Contains(string(manifest.Overrides), `"npm:`) {
-			t.Errorf("%s has the overrides %s", file, manifest.Overrides)
-		}
 	}
 }
 

@@ -20,7 +20,7 @@ import (
 var libraries = map[string]string{
 	"videojs": "judge/node_modules/video.js/dist/video.min.js",
 	"hlsjs":   "../../../ui/node_modules/hls.js/dist/hls.min.js",
-	"shaka":   "../e2e/judge-shaka/node_modules/shaka-player/dist/shaka-player.compiled.js",
+	"shaka":   "../../../ui/node_modules/shaka-player/dist/shaka-player.compiled.js",
 	"dashjs":  "../e2e/judge-shaka/node_modules/dashjs/dist/modern/umd/dash.all.min.js",
 }
 

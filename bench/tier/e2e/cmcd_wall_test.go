@@ -90,7 +90,7 @@ func (w *wall) do(script string) {
 // events run their recipe.
 func serveWall(t *testing.T, recipes map[string]string) (base string) {
 	t.Helper()
-	const shaka = "judge-shaka/node_modules/shaka-player/dist"
+	const shaka = "../../../ui/node_modules/shaka-player/dist"
 	if _, err := os.Stat(shaka); err != nil {
 		t.Fatalf("Shaka is not installed (make deps): %v", err)
 	}

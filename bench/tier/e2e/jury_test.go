@@ -25,7 +25,7 @@ func openJury(t *testing.T, flags ...chromedp.ExecAllocatorOption) jury {
 	mux := judge(t, nil, "")
 	for path, file := range map[string]string{
 		"/jury":     "judge-shaka/jury.html",
-		"/shaka.js": "judge-shaka/node_modules/shaka-player/dist/shaka-player.compiled.js",
+		"/shaka.js": "../../../ui/node_modules/shaka-player/dist/shaka-player.compiled.js",
 		"/dash.js":  "judge-shaka/node_modules/dashjs/dist/modern/umd/dash.all.min.js",
 	} {
 		if _, err := os.Stat(file); err != nil {

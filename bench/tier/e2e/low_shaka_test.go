@@ -31,7 +31,7 @@ type shakaState struct {
 func TestLowLatencyInShaka(t *testing.T) {
 	story(t, tier.Players, tier.Timing)
 	tier.Need(t, "ffmpeg")
-	const player = "judge-shaka/node_modules/shaka-player/dist/shaka-player.compiled.js"
+	const player = "../../../ui/node_modules/shaka-player/dist/shaka-player.compiled.js"
 	if _, err := os.Stat(player); err != nil {
 		t.Fatalf("Shaka is not installed (make deps): %v", err)
 	}

@@ -42,7 +42,7 @@ func watchDASH(t *testing.T, url string, engines ...string) (show func(what stri
 	files := http.NewServeMux()
 	for path, file := range map[string]string{
 		"/{$}":      judges + "jury.html",
-		"/shaka.js": judges + "node_modules/shaka-player/dist/shaka-player.compiled.js",
+		"/shaka.js": "../../../ui/node_modules/shaka-player/dist/shaka-player.compiled.js",
 		"/dash.js":  judges + "node_modules/dashjs/dist/modern/umd/dash.all.min.js",
 	} {
 		files.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, file) })
