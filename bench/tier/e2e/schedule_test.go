@@ -79,15 +79,8 @@ func TestAScheduledChannelPlaysFromFilmToFilm(t *testing.T) {
 	ffmpeg := start(t, "ffmpeg playing", "ffmpeg", "-nostdin", "-v", "error", "-xerror", "-i", url, "-t", "9", "-map", "0:v:0", "-vf", "scale=1:1", "-fps_mode", "passthrough",
 		"-enc_time_base", "1:1000",
 		"-pix_fmt", "rgb24", "-f", "rawvideo", frames, "-t", "9", "-map", "0:a:0", "-f", "null", "-")
-	if _, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](freeTheStart+fmt.Sprintf("play(%q)", url))); err != nil {
-		t.Fatal(err)
-	}
+	b.playAcrossDiscontinuities(url)
 	b.seesFilmsChange(1)
-	if freed, err := chromedp.Run(b.ctx, chromedp.Evaluate[int]("freed")); err != nil {
-		t.Fatal(err)
-	} else if freed > 0 {
-		t.Log("hls.js needed help to start: see freeTheStart")
-	}
 	victim := "o1"
 	if served := `weir_playout_responses_total{code="200",kind="segment"}`; h.metric("o2", served) > h.metric("o1", served) {
 		victim = "o2"
@@ -131,28 +124,6 @@ func TestAScheduledChannelPlaysFromFilmToFilm(t *testing.T) {
 		}
 	}
 }
-
-// freeTheStart ends one deadlock of hls.js 1.7.4. A playlist update during the start can move audio on to a later
-// segment than the first of video. If a discontinuity lies between them, audio waits for the video behind it, and video
-// for the first audio. This sends audio back, and does nothing once anything is buffered.
-const freeTheStart = `
-window.freed = 0;
-window.Hls = class extends Hls {
-  constructor(...config) {
-    super(...config);
-    this.on(Hls.Events.AUDIO_TRACK_LOADED, (_, { details }) => {
-      if (this.hasEnoughToStart) return;
-      const audio = this.audioStreamController, video = this.inFlightFragments.main;
-      const next = details.fragments.find((f) => f.end > audio.nextLoadPosition + 0.25);
-      if (video.state === 'PARSED' && next?.cc > video.frag.cc &&
-        ['IDLE', 'WAITING_INIT_PTS', 'WAITING_TRACK'].includes(audio.state)) {
-        freed++;
-        audio.syncWithAnchor(video.frag);
-      }
-    });
-  }
-};
-`
 
 // readyMade makes a folder of HLS as FFmpeg writes it: fragmented MP4 of a second, with B-frames and edit lists,
 // and the audio apart.

@@ -2,6 +2,7 @@
 // decodes anything for the page, and the operator is not counted as a viewer.
 import type { HlsConfig } from "hls.js";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { breakStartDeadlock } from "../../deadlock.ts";
 import { decryption, type Locked, lockOf } from "../../decrypt";
 import { Icon, type IconName } from "../../design/icons";
 import { asError, authorization, token } from "./api";
@@ -40,6 +41,7 @@ async function attach(video: HTMLVideoElement, path: string, signal: AbortSignal
     xhrSetup: open,
   });
   signal.addEventListener("abort", () => hls.destroy());
+  breakStartDeadlock(hls);
   hls.loadSource(urlOf(path));
   hls.attachMedia(video);
   return { hls, Events };

@@ -2,6 +2,7 @@
 
 import { signal } from "@preact/signals";
 import type Hls from "hls.js";
+import { breakStartDeadlock } from "../../deadlock.ts";
 import { cannotDecrypt, decryption, type Locked, lockOf } from "../../decrypt.ts";
 import { type Engine, loadHls } from "../page/scripts.ts";
 import { wantsDASH } from "../service/link.ts";
@@ -231,6 +232,7 @@ export class Playback {
     });
     measureLine(hls, line);
     headStart.attach(hls);
+    breakStartDeadlock(hls);
     this.#live = live ? new Live(hls, this.video, { line, from: this.#resume, restart }) : undefined;
     if (live) firstSegment.attach(hls, line, restart);
     else seekQuickly(hls);
