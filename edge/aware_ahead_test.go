@@ -278,7 +278,7 @@ func TestWhatLeftTheWindowIsGivenUp(t *testing.T) {
 		}
 		// Listed are five; for twelve seconds more six others may be wanted; and
 		// there is the playlist.
-		if n := st.e.cache.Stats().Young.Objects; n < 8 || n > 14 {
+		if n := st.e.opts.Cache.Stats().Young.Objects; n < 8 || n > 14 {
 			t.Errorf("%d objects are kept of %d", n, st.n)
 		}
 	})

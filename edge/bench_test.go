@@ -123,3 +123,16 @@ func BenchmarkHit(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkHitByStart calls the edge as an event loop does.
+func BenchmarkHitByStart(b *testing.B) {
+	e, req := hitCase(b, 2<<10, "/live/news/v/seg-00001234.m4s", "video/mp4")
+	b.ReportAllocs()
+	for b.Loop() {
+		resp, pending := e.Start(req, func() {})
+		if pending != nil || resp.Status != 200 {
+			b.Fatal(pending, resp)
+		}
+		resp.Body.Close()
+	}
+}

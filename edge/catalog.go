@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"weir/cache"
+	"weir/edge/internal/access"
 	"weir/edge/internal/apps"
 	"weir/edge/internal/personal"
 	"weir/edge/internal/request"
@@ -12,47 +13,61 @@ import (
 	"weir/token"
 )
 
+// A catalogFilter adapts the shared copies of lists, pages and the EPG to what a viewer may watch.
+type catalogFilter struct {
+	routeID  string
+	queryAll bool
+	access   *access.Control
+	apps     *apps.Server
+	writer   *personal.Writer
+	reply    *responder
+}
+
 // browse adapts a cached response for one of the catalogue's paths to the viewer. If that fails, it closes resp and
 // returns what to answer instead.
-func (e *Edge) browse(ctx context.Context, req *web.Request, q *parsedRequest, resp *web.Response) (instead *web.Response, err error) {
+func (c *catalogFilter) browse(
+	ctx context.Context, req *web.Request, q *parsedRequest, resp *web.Response,
+) (instead *web.Response, err error) {
 	base := resp.Get(request.CatalogField)
 	if base == "" && resp.Status < http.StatusBadRequest {
-		if err := e.access.EndBrowsing(ctx, req, &q.Request); err != nil {
+		if err := c.access.EndBrowsing(ctx, req, &q.Request); err != nil {
 			resp.Close()
-			return e.reply.refuse(req, q.Class, err), nil
+			return c.reply.refuse(req, q.Class, err), nil
 		}
 	}
 	ownLists := q.FiltersList(q.Grant)
-	if ownLists && resp.Status == http.StatusNotFound && !e.access.View(req, &q.Request, true).Opens(q.Path) { // the origin's would show which names exist
+	// The origin's would show which names exist.
+	if ownLists && resp.Status == http.StatusNotFound && !c.access.View(req, &q.Request, true).Opens(q.Path) {
 		resp.Close()
-		return e.reply.refuse(req, cache.Other, apps.ErrNoPage), nil
+		return c.reply.refuse(req, cache.Other, apps.ErrNoPage), nil
 	}
 	// The EPG of a viewer without a token stays one that other caches can share.
 	needsLogos := q.Path == apps.GuidePath && q.Grant.Claims != nil && resp.Header.Has(request.LogosField)
 	if base != "" && (ownLists || needsLogos) && (q.Grant.Account != nil || q.Path != request.ListPath) {
 		var own *web.Response
-		v, err := e.apps.viewer(req, q, e.access.View(req, &q.Request, true)) // every token opens the EPG and the pages
+		// Every token opens the EPG and the pages.
+		v, err := appViewer(c.access, req, q, c.access.View(req, &q.Request, true))
 		if err == nil {
-			own, err = e.apps.Browse(ctx, req, q.Path, v)
+			own, err = c.apps.Browse(ctx, req, q.Path, v)
 		}
 		if own != nil || err != nil {
 			resp.Close()
-			return e.apps.finish(ctx, req, own, err)
+			return c.reply.finish(ctx, req, own, err)
 		}
 	}
-	unzips := !q.Gzip && !e.opts.QueryAll && resp.Get("Content-Encoding") != ""
+	unzips := !q.Gzip && !c.queryAll && resp.Get("Content-Encoding") != ""
 	if base != "" && q.Path == request.ListPath && resp.Status == http.StatusOK {
-		view := e.access.View(req, &q.Request, false)
+		view := c.access.View(req, &q.Request, false)
 		list := personal.List{Base: base, Opens: view.Opens, Reach: view.Reach, Gzip: q.Gzip}
-		if list.Site, err = e.access.Site(req, &q.Request); err != nil {
+		if list.Site, err = c.access.Site(req, &q.Request); err != nil {
 			resp.Close()
-			return e.reply.refuse(req, q.Class, err), nil
+			return c.reply.refuse(req, q.Class, err), nil
 		}
 		list.Prefix, list.Query = tokenInList(req, q)
 		q.HandsDownToken, q.MaxQuality = false, token.Quality{} // it is no playlist of HLS
-		err = e.writer.Relist(ctx, req, resp, &list)
+		err = c.writer.Relist(ctx, req, resp, &list)
 	} else if unzips {
-		err = e.writer.Gunzip(ctx, resp, q.Path)
+		err = c.writer.Gunzip(ctx, resp, q.Path)
 	}
 	if err == nil {
 		return nil, nil
@@ -61,23 +76,26 @@ func (e *Edge) browse(ctx context.Context, req *web.Request, q *parsedRequest, r
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	return e.reply.fail(req, q, err), nil
+	return c.reply.fail(req, q, err), nil
 }
 
 // listBelowPrefix returns a list of a route that strips a prefix, without the titles that are not for the viewer's country.
 // It closes resp unless it returns neither a response nor an error.
-func (e *Edge) listBelowPrefix(ctx context.Context, req *web.Request, q *parsedRequest, resp *web.Response) (instead *web.Response, err error) {
+func (c *catalogFilter) listBelowPrefix(
+	ctx context.Context, req *web.Request, q *parsedRequest, resp *web.Response,
+) (instead *web.Response, err error) {
 	base := resp.Get(request.CatalogField)
 	if base == "" {
 		return nil, nil
 	}
-	view, path := e.access.ViewBelowPrefix(req, &q.Request)
-	own, err := e.apps.Browse(ctx, req, path, &apps.Viewer{Site: base, Opens: view.Opens, Reach: e.route.upstream.ID + view.Reach})
+	view, path := c.access.ViewBelowPrefix(req, &q.Request)
+	own, err := c.apps.Browse(ctx, req, path, &apps.Viewer{Site: base, Opens: view.Opens,
+		Reach: c.routeID + view.Reach})
 	if own == nil && err == nil {
 		return nil, nil
 	}
 	resp.Close()
-	return e.apps.finish(ctx, req, own, err)
+	return c.reply.finish(ctx, req, own, err)
 }
 
 // mayBeScript reports whether a page's script may have sent a request. Browsers send Sec-Fetch-Dest only to secure

@@ -11,17 +11,17 @@ import (
 //
 // Deprecated: use [Edge.Start], which also returns the pending request.
 func (e *Edge) TryServe(req *web.Request) (*web.Response, bool) {
-	e, err := e.routeOf(req.Host, req.Path)
+	r, err := e.router.match(req.Host, req.Path)
 	if err != nil {
-		return e.reply.refuse(req, cache.Other, err), true
+		return r.reply.refuse(req, cache.Other, err), true
 	}
 	var q parsedRequest
-	s := e.begin(req, &q)
+	s := r.viewers.begin(req, &q)
 	if s.o != nil {
 		s.o.Release()
 	}
 	req.Counted = s.next != done && s.next != passThrough // else Serve counts it
-	return e.restrictCaching(&q, s.resp), s.next == done
+	return r.viewers.sharing.restrictCaching(&q, s.resp), s.next == done
 }
 
 // Hold starts a request, and calls wake when its response is ready.

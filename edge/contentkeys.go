@@ -12,6 +12,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/access"
+	"weir/edge/internal/origins"
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/internal/base/redact"
@@ -22,19 +23,24 @@ import (
 	"weir/token"
 )
 
-// contentKeys are the content keys that viewers have requested, by their names. They stay out of the edge's cache, so that
+// A keyServer delivers content keys. It keeps those that viewers have requested out of the edge's cache, so that
 // they reach neither the disk nor another edge. A key never changes, so none expires.
-type contentKeys struct {
-	contentkey.Cache[keyAddress, contentkey.Found]
+type keyServer struct {
+	strip         string // the prefix of paths that the origins do not get
+	originTimeout time.Duration
+	access        *access.Control
+	parser        *request.Parser
+	origins       *origins.Stage
+	objects       *sharedObjects
+	reply         *responder
+
+	known   contentkey.Cache[keyAddress, contentkey.Found]
 	fetches singleflight.Group
-	public  atomic.Bool
+	public  atomic.Bool // as Options.PublicKeys
 }
 
 // A keyAddress has what the origins say of the title's encryption, so that a key is requested again when its secret may have ended.
 type keyAddress struct{ path, encryption string }
-
-// SetPublicKeys changes [Options.PublicKeys] for the requests that follow.
-func (e *Edge) SetPublicKeys(public bool) { e.keys.public.Store(public) }
 
 // maxMultivariant bounds the bytes of the playlist that says which keys a viewer needs.
 const maxMultivariant = 1 << 20
@@ -42,56 +48,57 @@ const maxMultivariant = 1 << 20
 var errKeysClosed = contentkey.Refusal(http.StatusForbidden,
 	"this edge checks no tokens, so it delivers no content keys: set tokens.keys, or drm.public if all may watch")
 
-// serveContentKey responds with a key or a ClearKey licence, to a viewer who may watch the title.
-func (e *Edge) serveContentKey(ctx context.Context, req *web.Request) (*web.Response, error) {
-	if e.origins.MayLearnRights() { // no fetch of media has had to wait for them yet
-		e.origins.LearnRights(ctx)
+// serve responds with a key or a ClearKey licence, to a viewer who may watch the title.
+func (s *keyServer) serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	if s.origins.MayLearnRights() { // no fetch of media has had to wait for them yet
+		s.origins.LearnRights(ctx)
 	}
 	var q parsedRequest
-	if err := e.admit(ctx, req, &q); err != nil {
-		return e.reply.refuse(req, cache.Other, err), nil
+	if err := admit(ctx, s.access, req, &q); err != nil {
+		return s.reply.refuse(req, cache.Other, err), nil
 	}
-	if q.Grant.Claims == nil && !q.Grant.IsFree() && !e.keys.public.Load() {
-		if ok, before := e.reply.quiet.Allow("keys closed", time.Second); ok {
-			e.reply.log.Warn("viewers cannot play an encrypted title", "path", redact.Path(q.Path), "error", errKeysClosed, "suppressed", before)
+	if q.Grant.Claims == nil && !q.Grant.IsFree() && !s.public.Load() {
+		if ok, before := s.reply.quiet.Allow("keys closed", time.Second); ok {
+			s.reply.log.Warn("viewers cannot play an encrypted title", "path", redact.Path(q.Path),
+				"error", errKeysClosed, "suppressed", before)
 		}
-		return e.reply.refuse(req, cache.Other, errKeysClosed), nil
+		return s.reply.refuse(req, cache.Other, errKeysClosed), nil
 	}
-	title, how := e.titleOf(q.Path), cache.Hit
+	title, how := s.titleOf(q.Path), cache.Hit
 	resp, err := contentkey.Respond(ctx, req, func(ctx context.Context, id contentkey.ID) (none contentkey.Found, _ error) {
-		if err := e.checkKeyQuality(ctx, title, contentkey.TracksOf(id), q.MaxQuality.Height); err != nil {
+		if err := s.checkQuality(ctx, title, contentkey.TracksOf(id), q.MaxQuality.Height); err != nil {
 			return none, err
 		}
 		path := title + "/" + contentkey.Name(id)
-		name := keyAddress{path, e.origins.Encryption(path)}
-		if key, ok := e.keys.Get(name); ok {
+		name := keyAddress{path, s.origins.Encryption(path)}
+		if key, ok := s.known.Get(name); ok {
 			return key, nil
 		}
 		how = cache.Miss
 		select {
-		case got := <-e.keys.fetches.DoChan(path, func() (any, error) { return e.fetchContentKey(context.WithoutCancel(ctx), name) }):
+		case got := <-s.fetches.DoChan(path, func() (any, error) { return s.fetch(context.WithoutCancel(ctx), name) }):
 			return got.Val.(contentkey.Found), got.Err
 		case <-ctx.Done():
 			return none, context.Cause(ctx)
 		}
 	})
 	if err != nil && web.StatusOf(err) < http.StatusInternalServerError {
-		return e.reply.refuse(req, cache.Other, err), nil
+		return s.reply.refuse(req, cache.Other, err), nil
 	} else if err != nil {
-		return e.failProgressive(ctx, req, &q, err)
+		return s.reply.failUnlessGone(ctx, req, &q, err)
 	}
-	e.reply.cors.add(req, resp)
-	e.reply.count(cache.Other, outcome(how), resp.Status)
+	s.reply.cors.add(req, resp)
+	s.reply.count(cache.Other, outcome(how), resp.Status)
 	return resp, nil
 }
 
-// checkKeyQuality refuses a key that no rendition within a viewer's limit has. Track types go by pixels and limits by
+// checkQuality refuses a key that no rendition within a viewer's limit has. Track types go by pixels and limits by
 // height, so a wide rendition can be of a higher type than its height suggests.
-func (e *Edge) checkKeyQuality(ctx context.Context, title string, tracks contentkey.Tracks, maxHeight int) error {
+func (s *keyServer) checkQuality(ctx context.Context, title string, tracks contentkey.Tracks, maxHeight int) error {
 	if tracks.Within(maxHeight) {
 		return nil
 	}
-	resp, err := e.fetchShared(ctx, title+"/index.m3u8")
+	resp, err := s.objects.fetch(ctx, title+"/index.m3u8")
 	if err != nil {
 		return err
 	}
@@ -113,22 +120,22 @@ func (e *Edge) checkKeyQuality(ctx context.Context, title string, tracks content
 }
 
 // titleOf returns the directory of the channel or video that a file belongs to, as in /live/news.
-func (e *Edge) titleOf(path string) string {
-	depth := 3 + strings.Count(e.route.upstream.Strip, "/")
+func (s *keyServer) titleOf(path string) string {
+	depth := 3 + strings.Count(s.strip, "/")
 	elements := strings.SplitN(path, "/", depth+1)
 	return strings.Join(elements[:len(elements)-1], "/")
 }
 
-// fetchContentKey requests a key from the origins, and remembers it.
-func (e *Edge) fetchContentKey(ctx context.Context, name keyAddress) (key contentkey.Found, _ error) {
-	if key, ok := e.keys.Get(name); ok { // a fetch has ended since the caller looked
+// fetch requests a key from the origins, and remembers it.
+func (s *keyServer) fetch(ctx context.Context, name keyAddress) (key contentkey.Found, _ error) {
+	if key, ok := s.known.Get(name); ok { // a fetch has ended since the caller looked
 		return key, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*e.opts.OriginTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*s.originTimeout)
 	defer cancel()
-	r := request.Request{Target: e.server.parser.Own(name.path), Started: time.Now()}
+	r := request.Request{Target: s.parser.Own(name.path), Started: time.Now()}
 	r.Header = new(web.NewHeader(contentkey.RequestField, "1", "Accept-Encoding", "identity"))
-	got, err := e.origins.Fetch(ctx, &r, nil)
+	got, err := s.origins.Fetch(ctx, &r, nil)
 	if err != nil {
 		return key, err
 	}
@@ -147,6 +154,6 @@ func (e *Edge) fetchContentKey(ctx context.Context, name keyAddress) (key conten
 		return key, contentkey.Refusal(http.StatusBadGateway, "the origin's response is not a key of 16 bytes")
 	}
 	key = contentkey.Found{Key: contentkey.Key(body), Next: contentkey.NextOf(resp)}
-	e.keys.Put(name, key)
+	s.known.Put(name, key)
 	return key, nil
 }

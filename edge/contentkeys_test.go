@@ -119,7 +119,7 @@ func TestOnlyViewersOfATitleReceiveItsKeys(t *testing.T) {
 				t.Errorf("%s %v: %d %q %v", c.target, c.header, g.Status, g.text, flat(g))
 			}
 		}
-		if stats := e.cache.Stats(); origin.count() != 2 || stats.Bytes != 0 {
+		if stats := e.opts.Cache.Stats(); origin.count() != 2 || stats.Bytes != 0 {
 			t.Errorf("%d requests to the origin, and the cache was used: %+v", origin.count(), stats)
 		}
 		for height, want := range map[int]int{0: 4, 2160: 4, 1080: 3, 720: 3, 576: 2} {

@@ -2,34 +2,71 @@ package edge
 
 import (
 	"context"
-	"errors"
-	"net/http"
+	"strings"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/access"
+	"weir/edge/internal/live"
 	"weir/edge/internal/request"
 	"weir/internal/transport/web"
 )
 
-// errNotStored answers only-if-cached if nothing suitable is cached: "SHOULD either respond using a
-// stored response [...] or respond with a 504" (RFC 9111 section 5.2.1.7).
-var errNotStored = &web.Error{Status: http.StatusGatewayTimeout, Reason: request.ReasonNotStored,
-	Err: errors.New("only-if-cached was requested, and no suitable response is cached")}
+// A negotiator responds to requests whose conditions or cache directives may rule out a fresh cached response.
+type negotiator struct {
+	queryAll       bool
+	honourRequests bool
+	cache          request.Cache
+	live           *live.Stage
+	proxy          *proxy
+	misses         *missServer
+	deliverer      *deliverer
+}
 
-// negotiate answers a request with conditions or cache directives: from the cache if the request accepts
+// serves reports whether a fresh cached response may not be the answer to a GET or HEAD: the
+// request has a condition that only the origin can check, or, with HonourRequests, directives for
+// caches. It is called for each hit, and reads the field names once.
+func (n *negotiator) serves(req *web.Request) bool {
+	if !n.queryAll && !n.honourRequests {
+		return false
+	}
+	for f := range req.Header.All() {
+		switch len(f.Name) {
+		case len("If-Match"), len("If-Unmodified-Since"):
+			if n.queryAll && isOriginCondition(f.Name) {
+				return true
+			}
+		case len("Cache-Control"), len("Pragma"):
+			if n.honourRequests &&
+				(strings.EqualFold(f.Name, "Cache-Control") || strings.EqualFold(f.Name, "Pragma")) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isOriginCondition reports whether a header field is a condition that is "not applicable to a cache"
+// (RFC 9111 section 4.3.2).
+func isOriginCondition(name string) bool {
+	return strings.EqualFold(name, "If-Match") || strings.EqualFold(name, "If-Unmodified-Since")
+}
+
+// serve answers a request with conditions or cache directives: from the cache if the request accepts
 // that, else by asking upstream, if need be for this request only.
-func (e *Edge) negotiate(ctx context.Context, req *web.Request, q parsedRequest, t access.Grant) (*web.Response, error) {
+func (n *negotiator) serve(
+	ctx context.Context, req *web.Request, q parsedRequest, t access.Grant,
+) (*web.Response, error) {
 	// What passes through is not adapted to the viewer, so it would have too many renditions, or be refused to a subscriber.
-	mayPass := e.opts.QueryAll && !q.LimitsRenditions() && !q.FiltersList(t)
+	mayPass := n.queryAll && !q.LimitsRenditions() && !q.FiltersList(t)
 	if mayPass && (req.Header.Has("If-Match") || req.Header.Has("If-Unmodified-Since")) {
 		q.fwd = fwdRequest
-		return e.proxy.pass(ctx, req, &q)
+		return n.proxy.pass(ctx, req, &q)
 	}
-	e.live.EvictIfPeerAhead(&q.Target)
+	n.live.EvictIfPeerAhead(&q.Target)
 	rc := web.ParseRequestControl(&req.Header)
 	now := time.Now()
-	o, _ := e.cache.Peek(q.CacheQuery())
+	o, _ := n.cache.Peek(q.CacheQuery())
 	fresh := o != nil && o.Fresh(now)
 	switch {
 	case o == nil:
@@ -38,7 +75,7 @@ func (e *Edge) negotiate(ctx context.Context, req *web.Request, q parsedRequest,
 		if !fresh {
 			how = cache.Stale
 		}
-		return e.answer(ctx, req, &q, o, how, request.FromNone)
+		return n.deliverer.answer(ctx, req, &q, o, how, request.FromNone)
 	default:
 		// The cached response would be used without validation otherwise.
 		q.Validate = rc.NoCache || !satisfiesAge(&rc, o, now)
@@ -48,12 +85,12 @@ func (e *Edge) negotiate(ctx context.Context, req *web.Request, q parsedRequest,
 		// "MUST NOT store any part of either this request or any response to it"
 		// (RFC 9111 section 5.2.1.5).
 		q.fwd = fwdRequest
-		return e.proxy.pass(ctx, req, &q)
+		return n.proxy.pass(ctx, req, &q)
 	}
 	if fresh && q.Validate {
 		q.fwd = fwdRequest
 	}
-	return e.fetch(ctx, req, q, t)
+	return n.misses.serve(ctx, req, q, t)
 }
 
 // satisfiesAge reports whether a cached response satisfies max-age and min-fresh of the request.
@@ -78,48 +115,4 @@ func acceptsStored(rc *web.RequestControl, o *cache.Object, now time.Time) bool 
 		return false
 	}
 	return o.StaleFor(now, rc.MaxStale)
-}
-
-// serveOnlyIfCached answers requests with only-if-cached. For all others it records why they are
-// forwarded.
-func (e *Edge) serveOnlyIfCached(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, bool) {
-	o := noteForwardReason(e.cache, q)
-	if !req.Header.Has("Cache-Control") || !onlyIfCached(req) {
-		if o != nil {
-			o.Release()
-		}
-		return nil, false
-	}
-	if o == nil {
-		return e.reply.refuse(req, q.Class, errNotStored), true
-	}
-	resp, err := e.answer(ctx, req, q, o, cache.Stale, request.FromNone)
-	return resp, err == nil
-}
-
-func onlyIfCached(req *web.Request) bool {
-	rc := web.ParseRequestControl(&req.Header)
-	return rc.OnlyIfCached
-}
-
-// staleOnError answers with a stale response after upstream has failed, if the request allows that (RFC
-// 5861 section 4).
-func (e *Edge) staleOnError(ctx context.Context, req *web.Request, q *parsedRequest, err error) (*web.Response, bool) {
-	if !e.opts.HonourRequests || !req.Header.Has("Cache-Control") || request.StatusError(err).Status < http.StatusInternalServerError {
-		return nil, false
-	}
-	rc := web.ParseRequestControl(&req.Header)
-	if rc.StaleIfError < 0 {
-		return nil, false
-	}
-	o, _ := e.cache.Peek(q.CacheQuery())
-	if o == nil {
-		return nil, false
-	}
-	if !o.StaleFor(time.Now(), rc.StaleIfError) {
-		o.Release()
-		return nil, false
-	}
-	resp, err := e.answer(ctx, req, q, o, cache.Stale, request.FromNone)
-	return resp, err == nil
 }

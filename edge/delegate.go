@@ -29,9 +29,17 @@ const (
 	statusDelegated = http.StatusUseProxy
 )
 
+// A delegator lets such a cache send segments in the edge's place.
+type delegator struct {
+	routeID string
+	metrics *metrics
+}
+
 // delegate returns the response for a cache with such a recipe, and resp for all others. resp is a stored response that is the
 // same for all viewers, and viewer is how the audience will count the request.
-func (e *Edge) delegate(req *web.Request, q *parsedRequest, resp *web.Response, viewer *audience.Request) *web.Response {
+func (d *delegator) delegate(
+	req *web.Request, q *parsedRequest, resp *web.Response, viewer *audience.Request,
+) *web.Response {
 	asked := req.Header.Get(cacheField)
 	if asked == "" || !mayDelegate(req, q, resp) {
 		return resp
@@ -39,13 +47,13 @@ func (e *Edge) delegate(req *web.Request, q *parsedRequest, resp *web.Response, 
 	if asked == wantsKey && resp.Body != nil && resp.Body.Len() < 0 {
 		return resp
 	}
-	switch key := e.delegationKey(q, resp); asked {
+	switch key := d.key(q, resp); asked {
 	case wantsKey, wantsAnyKey:
-		e.reply.metrics.delegated.Inc()
+		d.metrics.delegated.Inc()
 		resp.Close()
 		return web.NewResponse(statusDelegated, nil, cacheField, key, "Cache-Control", "no-store")
 	case key:
-		e.reply.metrics.filled.Inc()
+		d.metrics.filled.Inc()
 		viewer.Kind = audience.File // it was counted with the key
 		resp.Header.Set(cacheField, key)
 		resp.MakePrivate() // the cache repeats this header to later viewers, who may need a right that this one did not
@@ -61,11 +69,11 @@ func mayDelegate(req *web.Request, q *parsedRequest, resp *web.Response) bool {
 		!q.guarded && q.Renewable == nil && resp.Get("Set-Cookie") == "" && !needsHiddenLength(req, q)
 }
 
-// delegationKey names the bytes of a response. It has their strong ETag, so a cache never has to revalidate or purge them,
+// key names the bytes of a response. It has their strong ETag, so a cache never has to revalidate or purge them,
 // and it is the same at all edges.
-func (e *Edge) delegationKey(q *parsedRequest, resp *web.Response) string {
+func (d *delegator) key(q *parsedRequest, resp *web.Response) string {
 	text := make([]byte, 0, 512)
-	for _, part := range [...]string{e.route.upstream.ID, q.Key, resp.Get("ETag"), resp.Get("Content-Encoding")} {
+	for _, part := range [...]string{d.routeID, q.Key, resp.Get("ETag"), resp.Get("Content-Encoding")} {
 		text = append(append(text, part...), 0)
 	}
 	sum := sha256.Sum256(text)

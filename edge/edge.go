@@ -45,55 +45,23 @@
 package edge
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"sync/atomic"
-
-	"github.com/prometheus/client_golang/prometheus"
+	"sync"
 
 	"weir/cache"
-	"weir/edge/internal/access"
-	"weir/edge/internal/browse"
-	"weir/edge/internal/exchange"
-	"weir/edge/internal/holding"
-	"weir/edge/internal/live"
-	"weir/edge/internal/origins"
-	"weir/edge/internal/overload"
-	"weir/edge/internal/peers"
-	"weir/edge/internal/personal"
-	"weir/edge/internal/request"
-	"weir/edge/internal/slicing"
-	"weir/edge/internal/stitch"
-	"weir/internal/protocol/presence"
+	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
 )
 
 // An Edge serves viewers. It is a [web.AsyncHandler].
 type Edge struct {
-	opts    Options
-	route   *route // that this Edge serves
-	routes  routes // the others, if that is the default one
-	cache   request.Cache
-	shedder *overload.Shedder
-	access  *access.Control
-	live    *live.Stage // first stage of the chain that fetches what the cache lacks
-	origins *origins.Stage
-	writer  *personal.Writer
-	reply   *responder
-	apps    *appServer
-	browser *browse.Server
-	proxy   *proxy
-	steerer *steerer
-	server  *peerServer
-	cmsd    cmsd
-	blocked blockedRequests
-	videos  *holding.Budget
-	copies  atomic.Uint64 // numbers the chunks that the cache passed through
-	keys    contentKeys
-
-	presence *presence.Reporter
+	opts     Options
+	capacity capacity
+	router   *router
 }
+
+var _ web.AsyncHandler = (*Edge)(nil)
 
 // New returns an Edge with only the default route: see [Edge.PrepareRoutes].
 func New(o Options) (*Edge, error) {
@@ -103,86 +71,100 @@ func New(o Options) (*Edge, error) {
 	if o.SliceHeld < 0 {
 		return nil, errors.New("edge: SliceHeld must not be negative")
 	}
-	r := &route{cache: o.Cache, metrics: prometheus.NewRegistry()}
-	e, err := assemble(o, r)
-	if err == nil && o.Registerer != nil {
-		err = o.Registerer.Register(routeMetrics{e, r.metrics})
-	}
-	return e, err
-}
-
-// assemble returns the Edge of a route. It assembles the chain of stages that fetch what the cache lacks,
-// beginning with the last one: live playlists, slices of large files, peers, origins.
-func assemble(o Options, r *route) (*Edge, error) {
-	cors, err := newCORS(o.CORSOrigins, o.QueryAll, o.Log)
+	spec, err := defaultSpec(o)
 	if err != nil {
 		return nil, err
 	}
-	loop := request.Loop{Cluster: o.Cluster, Node: o.Node}
-	headers := &request.HeaderPolicy{Tokens: o.Tokens, Subscribers: o.Subscribers != nil && !o.Public, DropCookies: o.DropCookies, Loop: loop}
-	if !o.HideVia {
-		headers.Via = "1.1 " + o.Node
-	}
-	parser := request.NewParser(headers, o.QueryAll)
-	sender := exchange.New(o.Registerer)
-	sender.Route = r.upstream
-	shared, ofOrigins := r.parent, o.Registerer
-	if shared == nil {
-		videos := holding.New(cmp.Or(o.SliceHeld, o.Cache.Load().Limit/2))
-		shared = &Edge{videos: videos, shedder: overload.New(o.Usage, videos.Share, o.Log, o.Registerer)}
-		ofOrigins = r.metrics
-	}
-	shedder := shared.shedder
-	timeouts := request.Timeouts{Head: o.OriginTimeout, Block: o.BlockTimeout}
-
-	shown := new(stitch.Stitcher)
-	origins := origins.New(origins.Options{List: o.Origins, Shown: shown, Loop: loop, Timeouts: timeouts, Hedge: o.Hedge, Probe: o.Probe,
-		Encrypted: r.encrypted(&o), RightsFile: r.rightsFile(&o), AreWeir: o.Subscribers != nil && r.parent == nil, AskAtOnce: o.knowsCountries(),
-		Sender: sender, Log: o.Log, Registerer: ofOrigins})
-	peers := peers.New(peers.Options{Node: o.Node, Cluster: o.Peers, Shield: o.Shield, Ledger: o.Ledger, Loop: loop,
-		Timeouts: timeouts, HopTimeout: o.HopTimeout, Fallback: o.Fallback, QueryAll: o.QueryAll,
-		Next: origins, Sender: sender, Log: o.Log, Registerer: o.Registerer})
-	slices, err := slicing.New(slicing.Options{Cache: r.cache, MinSize: o.SliceOver, SliceSize: o.Slice, Budget: shared.videos, QueryAll: o.QueryAll,
-		Owns: peers.Owns, Next: origins.Guard(peers), Registerer: o.Registerer})
+	shared := newCapacity(&o)
+	routes, err := newRouter(spec, shared)
 	if err != nil {
 		return nil, err
 	}
-	reporter := newReporter(&o, loop, origins)
-	playlists := live.New(live.Options{Playlists: o.Aware, Stitcher: shown, Cache: r.cache, QueryAll: o.QueryAll, Steering: func() bool { return o.steering() != nil },
-		Headers: headers, Parser: parser, MayPrefetch: shedder.MayPrefetch, Placed: origins.Placed, Responds: origins.Responds, Next: presenceStage{reporter, slices}, Peers: peers, Log: o.Log})
-
-	access := access.New(access.Options{Parser: parser, Shedder: shedder, Tokens: o.Tokens, Clients: o.Clients, Sessions: o.Sessions,
-		Videos: shared.videos, Subscribers: o.Subscribers, Public: o.Public, Plays: o.Plays, TokenPlays: o.TokenPlays,
-		PublicURL: o.PublicURL, OnPort80: o.OnPort80,
-		Default: shared.access, Suffix: r.suffix, Renditions: playlists, Doorkeeper: o.Doorkeeper, OnlyCounts: o.DoorkeeperOnlyCounts,
-		Rights: origins, Countries: o.Countries, Strip: r.upstream.Strip, Streams: o.Streams, RenewWith: o.RenewWith, Log: o.Log})
-	reply := &responder{slices: slices, live: playlists, patience: o.OriginTimeout, cors: cors,
-		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer, origins.Rights), log: o.Log}
-	e := &Edge{
-		opts: o, route: r, routes: routes{changed: make(chan struct{}, 1)}, cache: r.cache, shedder: shedder, access: access, live: playlists, origins: origins, reply: reply,
-		cmsd:     newCMSD(&o),
-		videos:   shared.videos,
-		presence: reporter,
-		writer:   personal.New(steeringName, entryPathway, o.Packed, o.Registerer),
-		proxy:    &proxy{access: access, queryAll: o.QueryAll, headers: headers, origins: origins, cache: r.cache, reply: reply},
-		steerer:  &steerer{opts: o.steering, node: o.Node, access: access, reply: reply},
-		server: &peerServer{node: o.Node, cluster: o.Peers, shielded: o.Shield != nil, ledger: o.Ledger, vitals: o.Vitals, cache: r.cache,
-			parser: parser, live: playlists, slices: slices, peers: peers, shedder: shedder, reply: reply, presence: reporter},
+	if o.Registerer != nil {
+		err = o.Registerer.Register(routeMetrics{routes, spec.metrics})
 	}
-	e.SetPublicKeys(e.opts.PublicKeys)
-	e.apps = newAppServer(e, parser)
-	e.browser = newBrowser(e)
-	return e, nil
+	return &Edge{opts: o, capacity: shared, router: routes}, err
 }
+
+// Serve implements [web.Handler] for viewers. Refusals and failures are responses like any other, with
+// the header fields that let a player read them. The only error is that of ctx.
+func (e *Edge) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	r, err := e.router.match(req.Host, req.Path)
+	if err != nil {
+		return r.reply.refuse(req, cache.Other, err), nil
+	}
+	return r.viewers.Serve(ctx, req)
+}
+
+// Start implements [web.AsyncHandler].
+func (e *Edge) Start(req *web.Request, wake func()) (*web.Response, web.PendingRequest) {
+	r, err := e.router.match(req.Host, req.Path)
+	if err != nil {
+		return r.reply.refuse(req, cache.Other, err), nil
+	}
+	return r.viewers.Start(req, wake)
+}
+
+// PeerHandler returns the handler for requests of other edges. They are authenticated as members of the
+// cluster and need no token, since the other edge has checked its viewers. As the owner of a key the
+// handler asks the shield, if there is one, and the origins, but never a peer of its zone: so two edges that
+// disagree about the owner cannot wait for each other. As a relay it asks an edge that is nearer to the owner.
+func (e *Edge) PeerHandler() web.Handler { return web.HandlerFunc(e.router.servePeer) }
+
+// PrepareRoutes gets other routes ready, and commit puts them in force. A route keeps all that it knows if only its
+// hosts, paths and origins change. Requests in flight finish on the route that they started on. Calls must not overlap.
+func (e *Edge) PrepareRoutes(list []Route) (commit func(), err error) {
+	return e.router.prepare(list, e.opts, e.capacity)
+}
+
+// RouteAt reports whether a route other than the default one serves a host and path, and whether subscribers may watch
+// there. It is for cmd/weir.
+func (e *Edge) RouteAt(host, path string) (routed, subscribers bool) {
+	r, err := e.router.match(host, path)
+	return !r.spec.isDefault(), err == nil && r.spec.opts.Subscribers != nil
+}
+
+// SubPath returns the path of [Options.PublicURL] if a request was made there; or "". It is for cmd/weir.
+func (e *Edge) SubPath(req *web.Request) string { return e.router.defaultRoute.access.SubPath(req) }
 
 // Run measures the load periodically until ctx is done. Load shedding needs it.
-func (e *Edge) Run(ctx context.Context) error { return e.shedder.Run(ctx) }
+func (e *Edge) Run(ctx context.Context) error { return e.capacity.shedder.Run(ctx) }
 
-// Overload returns the current load level, what is refused, and the usage that led to it.
-func (e *Edge) Overload() overload.Overload { return e.shedder.Overload() }
+// RunProbes reads from the origins of each route which one has which channel and what is encrypted, and sends them health checks if the
+// route has a path for those, until ctx is done.
+func (e *Edge) RunProbes(ctx context.Context) error { return e.router.runProbes(ctx) }
 
-var _ web.AsyncHandler = (*Edge)(nil)
+// AwaitEncryption returns when the disk of the cache is purged of the titles that origins have begun to encrypt while the edge
+// was down, or after about a second. [Edge.RunProbes] has to run meanwhile.
+func (e *Edge) AwaitEncryption() {
+	var all sync.WaitGroup
+	for _, r := range e.router.byName() {
+		all.Go(r.origins.AwaitEncryption)
+	}
+	all.Wait()
+}
+
+// Lineup returns the last good lineup of the origins, or nil. It is for cmd/weir.
+func (e *Edge) Lineup() *lineup.Lineup { return e.router.defaultRoute.viewers.apps.lineups.Load() }
+
+// RunLineup keeps that lineup current while there are subscribers, until ctx is done.
+func (e *Edge) RunLineup(ctx context.Context) error {
+	e.router.defaultRoute.viewers.apps.lineups.Run(ctx)
+	return nil
+}
 
 // Purge removes the objects that p selects from the cache of this edge, or makes them stale. A request
 // that comes after it has returned never gets an older copy, whatever other edges have cached.
 func (e *Edge) Purge(p cache.Purge) error { return e.opts.Cache.Purge(p) }
+
+// Readmit checks the tokens of all viewers who wait for a new segment or part, and refuses those who may
+// not watch any more. Call it after tokens were revoked.
+func (e *Edge) Readmit() {
+	for _, r := range e.router.named() {
+		r.viewers.misses.readmit()
+	}
+	e.router.defaultRoute.viewers.misses.readmit()
+}
+
+// SetPublicKeys changes [Options.PublicKeys] for the requests that follow.
+func (e *Edge) SetPublicKeys(public bool) { e.router.defaultRoute.viewers.keys.public.Store(public) }

@@ -246,7 +246,7 @@ func TestBodyThatCannotBeResumedIsCut(t *testing.T) {
 							t.Fatalf("%s, sized %v, cut after %d: %d, %d bytes, %v", how.name, sized, place, g.Status, len(g.text), g.err)
 						}
 					}
-					if o, ok := e.cache.Lookup(cache.Query{Key: path}); ok {
+					if o, ok := e.opts.Cache.Lookup(cache.Query{Key: path}); ok {
 						t.Fatalf("%s, cut after %d: something is kept: %d %d bytes", how.name, place, o.Status(), o.Len())
 					}
 					first.answer, first.cuts, second.answer = healthy, nil, unreachable

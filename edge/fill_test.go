@@ -289,7 +289,7 @@ func TestRequestMetrics(t *testing.T) {
 			case "failovers":
 				got = counted(e, "weir_edge_failovers_total", labels...)
 			case "refused":
-				got = testutil.ToFloat64(e.reply.metrics.refused.WithLabelValues(labels...))
+				got = testutil.ToFloat64(e.router.defaultRoute.reply.metrics.refused.WithLabelValues(labels...))
 			}
 			if got != want {
 				t.Errorf("%s%v is %v, want %v", name, labels, got, want)
@@ -302,7 +302,7 @@ func TestRequestMetrics(t *testing.T) {
 		for _, c := range []struct {
 			k, o, c int
 		}{{0, int(preflight), 1}, {2, 0, 1}, {2, 3, 1}, {2, int(refused), 3}} {
-			if n := testutil.ToFloat64(e.reply.metrics.requests[c.k][c.o][c.c]); n != 1 {
+			if n := testutil.ToFloat64(e.router.defaultRoute.reply.metrics.requests[c.k][c.o][c.c]); n != 1 {
 				t.Errorf("kind %d outcome %v class %s: %v", c.k, outcome(c.o), exchange.CodeClasses[c.c], n)
 			}
 		}

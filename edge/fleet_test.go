@@ -228,7 +228,7 @@ func TestRequestsGoToTheOriginThatHasTheChannel(t *testing.T) {
 		want(w.T, "requests passed on", w.a.passed.Load()+w.b.passed.Load()+w.c.passed.Load(), 0)
 		want(w.T, "requests for the playlist of news", w.b.own.Load(), 2+122)
 		want(w.T, "reads of a directory in a minute", w.a.reads.Load(), 5)
-		want(w.T, "warnings", e.origins.Warnings(), []string{})
+		want(w.T, "warnings", e.router.defaultRoute.origins.Warnings(), []string{})
 		says(w.T, e, directory.Path, 404, "")
 		want(w.T, "reads for a viewer", w.a.reads.Load(), 5)
 	})
@@ -535,14 +535,14 @@ func TestAnEdgeWarnsOfOriginsThatServeDifferentChannels(t *testing.T) {
 			has(w.a, fleets[0], "news", "1", "2", "3", "4")
 			has(w.b, fleets[1], "news", "sport")
 			wait(2 * time.Minute)
-			want(w.T, "warnings", e.origins.Warnings(), []string{`the origins serve different channels, so viewers may receive 404 (http://a lacks "sport"; ` +
+			want(w.T, "warnings", e.router.defaultRoute.origins.Warnings(), []string{`the origins serve different channels, so viewers may receive 404 (http://a lacks "sport"; ` +
 				`http://b lacks "1" "2" "3" and 1 more): give each origin its own paths under routes, or make them one fleet with database`})
-			want(w.T, "placed", e.origins.Placed(sportList).Fleet, "")
+			want(w.T, "placed", e.router.defaultRoute.origins.Placed(sportList).Fleet, "")
 		}
 		want(w.T, "lines in the log", strings.Count(w.log.String(), "level=WARN"), 1)
 
 		w.b.refuses.Store(true) // an origin that is away lacks nothing
 		wait(time.Minute)
-		want(w.T, "warnings", e.origins.Warnings(), []string{})
+		want(w.T, "warnings", e.router.defaultRoute.origins.Warnings(), []string{})
 	})
 }

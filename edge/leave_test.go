@@ -135,8 +135,8 @@ func TestViewersMayLeaveAtAnyMoment(t *testing.T) {
 						}
 						time.Sleep(100 * time.Millisecond)
 					}
-					if n := mine.InUse(); n != 0 || a.Stats().Reading != 0 || a.Stats().Holds != 0 || edges[i].videos.Used() != 0 {
-						t.Errorf("seed %d: %d bytes, %d of playlists, %d holds, %d of slices are left", seed, n, a.Stats().Reading, a.Stats().Holds, edges[i].videos.Used())
+					if n := mine.InUse(); n != 0 || a.Stats().Reading != 0 || a.Stats().Holds != 0 || edges[i].capacity.videos.Used() != 0 {
+						t.Errorf("seed %d: %d bytes, %d of playlists, %d holds, %d of slices are left", seed, n, a.Stats().Reading, a.Stats().Holds, edges[i].capacity.videos.Used())
 					}
 				})
 			}
@@ -170,10 +170,10 @@ func TestViewersMayLeaveAtAnyMoment(t *testing.T) {
 			all.Wait()
 			time.Sleep(2 * time.Minute)
 			for _, e := range edges {
-				if n := e.server.peers.Relaying(); n != 0 {
+				if n := e.router.defaultRoute.peerServer.peers.Relaying(); n != 0 {
 					t.Errorf("seed %d: %d keys still count as relayed", seed, n)
 				}
-				e.cache.Close()
+				e.opts.Cache.Close()
 			}
 			time.Sleep(time.Minute)
 			if n := slab.InUse(); n != 0 {

@@ -58,7 +58,7 @@ func BenchmarkParkedViewers(b *testing.B) {
 				resp.Close()
 			})
 		}
-		for e.cache.Stats().Blocked < n {
+		for e.opts.Cache.Stats().Blocked < n {
 			time.Sleep(time.Millisecond)
 		}
 		runtime.GC()

@@ -154,7 +154,7 @@ func TestLongPlaylistIsCompressedOnce(t *testing.T) {
 		t.Errorf("%v bytes were packed for a playlist of %d", n, cut)
 	}
 	o.put(text)
-	e.cache.Invalidate("/live/a/@1/v/index.m3u8")
+	e.opts.Cache.Invalidate("/live/a/@1/v/index.m3u8")
 	if n := everybody(); n == 0 || n > 2*rewrite.MostStretch {
 		t.Errorf("%v bytes were packed for a few segments more", n)
 	}
@@ -249,7 +249,7 @@ func TestLongLivePlaylistNeverGoesBackwards(t *testing.T) {
 		read := !strings.Contains(path, "@")
 		for i, version := range [][]byte{older, text, older} {
 			o.put(version)
-			e.cache.Evict(path)
+			e.opts.Cache.Evict(path)
 			want := version
 			if read && i == 2 {
 				want = text
@@ -333,7 +333,7 @@ func BenchmarkLongPlaylist(b *testing.B) {
 			b.StopTimer()
 			end := len(text) - 100*(i%1000) // of the last line
 			o.put(text[:end])
-			e.cache.Invalidate("/live/a/v/index.m3u8")
+			e.opts.Cache.Invalidate("/live/a/v/index.m3u8")
 			b.StartTimer()
 			first(e, "gzip").Close()
 		}

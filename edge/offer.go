@@ -14,15 +14,17 @@ import (
 )
 
 // offerFor is [progressive.Offer]. It waits for the measured bit rates if the viewer cannot start on their estimates.
-func (e *Edge) offerFor(ctx context.Context, req *web.Request, q *parsedRequest) ([]progressive.Variant, *web.Response, error) {
+func (s *progressiveServer) offerFor(
+	ctx context.Context, req *web.Request, q *parsedRequest,
+) ([]progressive.Variant, *web.Response, error) {
 	if strings.HasPrefix(q.Path, "/live/") { // only a channel has to open
-		admitted, stop := e.whileAdmitted(ctx, q)
+		admitted, stop := s.watcher.whileAdmitted(ctx, q)
 		defer stop()
 		ctx = admitted
 	}
 	var wait presence.Wait
 	for {
-		list, refusal, err := progressive.Offer(ctx, e.fetchShared, q.Path)
+		list, refusal, err := progressive.Offer(ctx, s.objects.fetch, q.Path)
 		if !needsMeasuredRate(list, q.MaxQuality, req.Method) || !wait.Again(ctx) {
 			return list, refusal, err
 		}
@@ -61,12 +63,13 @@ func withinLimit(list []progressive.Variant, v progressive.Variant, most token.Q
 }
 
 // confirmEstimate ends a stream that has started on an estimate, unless the origin measures a bit rate within the limit.
-func (e *Edge) confirmEstimate(w *watch, stream string, chosen progressive.Variant, most token.Quality) {
+func (s *progressiveServer) confirmEstimate(w *watch, stream string, chosen progressive.Variant, most token.Quality) {
 	rendition := chosen.Path[:strings.LastIndexByte(chosen.Path, '/')+1]
 	isMeasured := func(v progressive.Variant) bool { return !v.Estimated && strings.HasPrefix(v.Path, rendition) }
 	var wait presence.Wait
 	for wait.Again(w.Context()) {
-		list, refusal, _ := progressive.Offer(w.Context(), e.fetchShared, stream) // after an error, the edge asks again
+		// After an error, the edge asks again.
+		list, refusal, _ := progressive.Offer(w.Context(), s.objects.fetch, stream)
 		if refusal != nil {
 			refusal.Close()
 		}
@@ -78,6 +81,6 @@ func (e *Edge) confirmEstimate(w *watch, stream string, chosen progressive.Varia
 		}
 	}
 	if w.Context().Err() == nil {
-		e.revoke(w, access.Forbidden(token.ErrRendition))
+		s.watcher.revoke(w, access.Forbidden(token.ErrRendition))
 	}
 }

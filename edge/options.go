@@ -295,3 +295,8 @@ func (o *Options) complete() error {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return nil
 }
+
+func (o *Options) knowsCountries() bool { return o.Countries != nil && o.Countries.Loaded() }
+
+// limitsPackages reports whether a package of the subscribers is limited to countries.
+func (o *Options) limitsPackages() bool { return o.Subscribers != nil && o.Subscribers.HasCountries() }

@@ -33,7 +33,7 @@ func (g *gauge) usage() overload.Usage {
 
 func (g *gauge) set(e *Edge, percent int64) {
 	g.percent.Store(percent)
-	e.shedder.Measure(time.Now())
+	e.capacity.shedder.Measure(time.Now())
 }
 
 // flood makes the node send at percent of its bandwidth limit for a while.
@@ -43,7 +43,7 @@ func (g *gauge) flood(e *Edge, percent int64) {
 	for range 60 {
 		time.Sleep(measureInterval)
 		g.sent.Add(measureInterval.Milliseconds() * percent)
-		e.shedder.Measure(time.Now())
+		e.capacity.shedder.Measure(time.Now())
 	}
 	g.maxRate.Store(0)
 }
@@ -91,7 +91,7 @@ func TestLoadSheddingRefusesNewSessionsFirst(t *testing.T) {
 		f(old, "/live/sport/index.m3u8", 503) // one more channel is one more session
 		f(old, "/live/news/@20261125T201500Z/hi/index.m3u8", 503)
 		f(old, "/vod/film/hi/seg1.m4s", 503)
-		if e.shedder.MayPrefetch() {
+		if e.capacity.shedder.MayPrefetch() {
 			t.Error("prefetch goes on")
 		}
 		f(young, "/live/news/index.m3u8", 503) // to have been refused is not to have been seen
@@ -210,7 +210,8 @@ func TestRateOfAnAddressIsLimited(t *testing.T) {
 		if got := ask(t, e, from("192.0.2.1", "/live/news/hi/seg0.m4s")); got.Status != 200 {
 			t.Errorf("%d after a second", got.Status)
 		}
-		if n := testutil.ToFloat64(e.reply.metrics.refused.WithLabelValues(access.ReasonAddressRate)); n != 15 {
+		refusals := e.router.defaultRoute.reply.metrics.refused.WithLabelValues(access.ReasonAddressRate)
+		if n := testutil.ToFloat64(refusals); n != 15 {
 			t.Errorf("%v refusals counted", n)
 		}
 	})
@@ -382,13 +383,13 @@ func BenchmarkEnter(b *testing.B) {
 			e := newEdge(b, c.o, &fake{answer: media})
 			req := newRequest("GET", "/t/"+sign(time.Hour, "/live/news/")+c.path)
 			var q access.Request
-			if err := e.access.Parse(req, &q); err != nil {
+			if err := e.router.defaultRoute.access.Parse(req, &q); err != nil {
 				b.Fatal(err)
 			}
 			b.Run("authorize", func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
-					if err := e.access.Authorize(req, &q); err != nil {
+					if err := e.router.defaultRoute.access.Authorize(req, &q); err != nil {
 						b.Fatal(err)
 					}
 				}
@@ -396,7 +397,7 @@ func BenchmarkEnter(b *testing.B) {
 			b.Run("enter", func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
-					if err := e.access.Enter(req, &q); err != nil {
+					if err := e.router.defaultRoute.access.Enter(req, &q); err != nil {
 						b.Fatal(err)
 					}
 				}

@@ -59,7 +59,7 @@ func TestMemoryOfAWaitingViewer(t *testing.T) {
 	used := func(viewers int) int64 {
 		for len(fds) < viewers {
 			say(target)
-			for e.cache.Stats().Blocked < int64(len(fds)) {
+			for e.opts.Cache.Stats().Blocked < int64(len(fds)) {
 				time.Sleep(50 * time.Microsecond)
 			}
 		}

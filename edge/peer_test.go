@@ -397,7 +397,7 @@ func TestRevalidationKeepsTheRequestThatStartedIt(t *testing.T) {
 	get(t, e, "/a.m4s")
 	header := web.NewHeader("Accept-Encoding", "identity")
 	r := (&request.Target{Header: &header}).ForKey("/a.m4s")
-	f := e.live.Get(context.Background(), &r)
+	f := e.router.defaultRoute.viewers.live.Get(context.Background(), &r)
 	r.Path = "/b.m4s"
 	if f.Err != nil || f.Outcome != cache.Stale {
 		t.Fatal(f.Outcome, f.Err)

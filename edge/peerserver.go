@@ -36,12 +36,6 @@ type peerServer struct {
 	presence *presence.Reporter
 }
 
-// PeerHandler returns the handler for requests of other edges. They are authenticated as members of the
-// cluster and need no token, since the other edge has checked its viewers. As the owner of a key the
-// handler asks the shield, if there is one, and the origins, but never a peer of its zone: so two edges that
-// disagree about the owner cannot wait for each other. As a relay it asks an edge that is nearer to the owner.
-func (e *Edge) PeerHandler() web.Handler { return web.HandlerFunc(e.servePeer) }
-
 func (s *peerServer) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	if s.cluster == nil {
 		return s.refuse(req, errNoCluster), nil

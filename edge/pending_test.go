@@ -77,8 +77,8 @@ func TestStartWakesWhenTheResponseIsReady(t *testing.T) {
 			}
 			resp.Close()
 		}
-		e.cache.Evict("/s.m4s")
-		if s := e.cache.Stats(); s.Bytes != 0 {
+		e.opts.Cache.Evict("/s.m4s")
+		if s := e.opts.Cache.Stats(); s.Bytes != 0 {
 			t.Errorf("%d bytes are still held", s.Bytes)
 		}
 	})

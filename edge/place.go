@@ -41,23 +41,24 @@ func (e *Edge) Place(target string) (Place, error) {
 		host, raw = u.Host, raw[len(u.Host):] // as it is written; a URL with user information has no valid path
 		secure = u.Scheme == "https"
 	}
-	raw = e.cutSubPath(host, secure, raw)
+	raw = cutSubPath(e.opts.PublicURL, e.router.defaultRoute.access, host, secure, raw)
 	path, sent, err := web.ParsePath(raw)
 	if err != nil {
 		return Place{}, badTarget("%.200q: %w", redact.Path(raw), err)
 	}
-	e, err = e.routeOf(host, path)
-	route := e.route.name()
+	r, err := e.router.match(host, path)
+	route := r.name()
 	if errors.Is(err, errNoRoute) {
 		route = ""
 	} else if err != nil {
 		return Place{}, err
 	}
-	if e.apps.HasPassword(path) {
+	if r.viewers.apps.api.HasPassword(path) {
 		return Place{}, badTarget("it is a URL of the Xtream Codes API: give weir's own path, as in /live/news/index.m3u8")
 	}
 	var q access.Request
-	if err := e.access.Parse(&web.Request{Method: http.MethodGet, Path: path, Sent: sent, Query: query}, &q); err != nil {
+	req := &web.Request{Method: http.MethodGet, Path: path, Sent: sent, Query: query}
+	if err := r.access.Parse(req, &q); err != nil {
 		return Place{}, err
 	}
 	return Place{Route: route, Path: q.Path, Query: q.Query, Kind: q.Class.String(), Key: q.Key, Owner: q.OwnerKey()}, nil
@@ -65,18 +66,18 @@ func (e *Edge) Place(target string) (Place, error) {
 
 // cutSubPath returns the path of a target as the edge would receive it, without what a proxy removes. A path without a host
 // is the edge's own, unless a token or a link shows that it was copied from a public URL.
-func (e *Edge) cutSubPath(host string, secure bool, path string) string {
-	if e.opts.PublicURL == nil {
+func cutSubPath(publicURL func() string, control *access.Control, host string, secure bool, path string) string {
+	if publicURL == nil {
 		return path
 	}
-	rest, ok := strings.CutPrefix(path, web.PublicURL(strings.TrimSuffix(e.opts.PublicURL(), "/")).Path())
+	rest, ok := strings.CutPrefix(path, web.PublicURL(strings.TrimSuffix(publicURL(), "/")).Path())
 	if !ok || !strings.HasPrefix(rest, "/") {
 		return path
 	}
 	if link, _ := access.CutLink(rest, false); link != "" || strings.HasPrefix(rest, token.PathPrefix) {
 		return rest
 	}
-	if host != "" && e.SubPath(&web.Request{Host: host, TLS: secure}) != "" {
+	if host != "" && control.SubPath(&web.Request{Host: host, TLS: secure}) != "" {
 		return rest
 	}
 	return path

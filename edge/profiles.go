@@ -21,26 +21,41 @@ func cutPrefix(path string) (code, rest string) {
 	return code, rest
 }
 
-// isAboutProfiles reports whether a request is for the edge's service of profiles.
-func (e *Edge) isAboutProfiles(req *web.Request) bool {
-	if e.opts.Profiles == nil || e.opts.Subscribers == nil || !strings.Contains(req.Path, viewerapi.Root) {
+// A profileServer passes requests about subscribers' profiles, and logins by code, to their service.
+type profileServer struct {
+	service *profiles.Service // nil: the route has no profiles
+	access  *access.Control
+	reply   *responder
+}
+
+func newProfileServer(o *Options, control *access.Control, reply *responder) *profileServer {
+	s := &profileServer{access: control, reply: reply}
+	if o.Subscribers != nil {
+		s.service = o.Profiles
+	}
+	return s
+}
+
+// serves reports whether a request is for the edge's service of profiles.
+func (s *profileServer) serves(req *web.Request) bool {
+	if s.service == nil || !strings.Contains(req.Path, viewerapi.Root) {
 		return false
 	}
 	_, path := cutPrefix(req.Path)
-	return e.opts.Profiles.Serves(req.Method, path)
+	return s.service.Serves(req.Method, path)
 }
 
-func (e *Edge) serveProfiles(ctx context.Context, req *web.Request) (*web.Response, error) {
+func (s *profileServer) serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	code, path := cutPrefix(req.Path)
-	r := profiles.Request{Method: req.Method, Path: path, Body: req.Body, Client: e.access.Client(req)}
+	r := profiles.Request{Method: req.Method, Path: path, Body: req.Body, Client: s.access.Client(req)}
 	if code != "" {
-		r.Account = func() (*subscribers.Account, error) { return e.access.Link(req, code) }
-	} else if err := e.access.LimitAddress(req); err != nil {
-		return e.reply.refuse(req, cache.Other, err), nil
+		r.Account = func() (*subscribers.Account, error) { return s.access.Link(req, code) }
+	} else if err := s.access.LimitAddress(req); err != nil {
+		return s.reply.refuse(req, cache.Other, err), nil
 	}
-	resp, err := e.opts.Profiles.Respond(ctx, r)
+	resp, err := s.service.Respond(ctx, r)
 	if errors.Is(err, profiles.ErrUnavailable) { // the service has logged why
-		return e.reply.refuse(req, cache.Other, err), nil
+		return s.reply.refuse(req, cache.Other, err), nil
 	}
-	return e.apps.finish(ctx, req, resp, err)
+	return s.reply.finish(ctx, req, resp, err)
 }

@@ -70,6 +70,18 @@ func (p *proxy) passesOptions(req *web.Request) bool {
 	return true
 }
 
+// serve passes a request through whose method a cache does not handle.
+func (p *proxy) serve(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, error) {
+	if err := admit(ctx, p.access, req, q); err != nil {
+		return p.reply.refuse(req, q.Class, err), nil
+	}
+	if err := p.access.CheckWithoutOffer(ctx, &q.Request); err != nil {
+		return p.reply.refuse(req, q.Class, err), nil
+	}
+	q.fwd = fwdMethod
+	return p.pass(ctx, req, q)
+}
+
 // pass sends one viewer's request to an origin and returns the response. Neither is stored. What the
 // request may have changed is invalidated in the cache before the response is sent: a write is "written
 // through" (RFC 9111 section 4).

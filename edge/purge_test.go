@@ -220,7 +220,7 @@ func TestCacheTagsAreRemovedForViewers(t *testing.T) {
 				}
 			}
 		}
-		edges[1].opts.QueryAll = true
+		edges[1].router.defaultRoute.viewers.misses.queryAll = true
 		if h := flat(ask(t, edges[1], newRequest("HEAD", "/l/only-head.m4s"))); h.Has("Cache-Tag") || h.Has("Surrogate-Key") {
 			t.Errorf("HEAD: %v", h)
 		}

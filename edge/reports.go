@@ -9,9 +9,10 @@ import (
 
 	"weir/cache"
 	"weir/edge/audience"
+	"weir/edge/internal/access"
 	"weir/edge/internal/cmcd"
+	"weir/edge/internal/overload"
 	"weir/internal/transport/web"
-	"weir/token"
 )
 
 // Event reports of players (CTA-5004-B, event mode) are posted beside a channel's playlist, so that its token is
@@ -34,19 +35,27 @@ var (
 		Err: errors.New("this edge takes no CMCD report at the moment")}
 )
 
-// isReport reports whether a request is for the path of event reports.
-func (e *Edge) isReport(req *web.Request) bool {
-	return e.opts.Audience != nil && strings.HasSuffix(req.Path, "/"+reportsName)
+// A reportServer takes the event reports of players.
+type reportServer struct {
+	access  *access.Control
+	shedder *overload.Shedder
+	counter *viewerCounter
+	reply   *responder
 }
 
-// takeReport reads an event report. Under overload these are the first requests that are refused.
-func (e *Edge) takeReport(req *web.Request) *web.Response {
+// serves reports whether a request is for the path of event reports.
+func (s *reportServer) serves(req *web.Request) bool {
+	return s.counter.enabled() && strings.HasSuffix(req.Path, "/"+reportsName)
+}
+
+// serve reads an event report. Under overload these are the first requests that are refused.
+func (s *reportServer) serve(req *web.Request) *web.Response {
 	var q parsedRequest
-	text, err := e.readReport(req, &q)
+	text, err := s.read(req, &q)
 	if err != nil {
-		return e.reply.refuse(req, cache.Other, err)
+		return s.reply.refuse(req, cache.Other, err)
 	}
-	r := e.audienceRequest(req, &q, time.Now())
+	r := s.counter.audienceRequest(req, &q, time.Now())
 	r.Kind = audience.Event
 	first := cmcd.OfEvent(strings.TrimSpace(strings.SplitN(text, "\n", 2)[0]))
 	session, _ := first.Skim()
@@ -56,27 +65,27 @@ func (e *Edge) takeReport(req *web.Request) *web.Response {
 			continue
 		}
 		if sid, _ := r.CMCD.Skim(); sid != session {
-			return e.reply.refuse(req, cache.Other, errReportMixed)
+			return s.reply.refuse(req, cache.Other, errReportMixed)
 		}
-		e.opts.Audience.Record(&r)
+		s.counter.record(&r)
 	}
 	resp := web.NewResponse(http.StatusNoContent, nil, "Cache-Control", "no-store")
-	e.reply.cors.add(req, resp)
-	e.reply.count(cache.Other, reported, resp.Status)
+	s.reply.cors.add(req, resp)
+	s.reply.count(cache.Other, reported, resp.Status)
 	return resp
 }
 
-// readReport admits the viewer, and returns the records.
-func (e *Edge) readReport(req *web.Request, q *parsedRequest) (string, error) {
-	if e.shedder.Level.Load() > 0 {
+// read admits the viewer, and returns the records.
+func (s *reportServer) read(req *web.Request, q *parsedRequest) (string, error) {
+	if s.shedder.Level.Load() > 0 {
 		return "", errReportLater
 	}
-	err := e.access.Parse(req, &q.Request)
+	err := s.access.Parse(req, &q.Request)
 	if err == nil {
-		err = e.access.Authorize(req, &q.Request)
+		err = s.access.Authorize(req, &q.Request)
 	}
 	switch {
-	case e.access.MayAdmitLater(err):
+	case s.access.MayAdmitLater(err):
 		return "", errReportLater
 	case err != nil || req.Body == nil:
 		return "", err
@@ -90,70 +99,4 @@ func (e *Edge) readReport(req *web.Request, q *parsedRequest) (string, error) {
 		return "", errReportTooLarge
 	}
 	return text, nil
-}
-
-// expectViewer fills r in, and announces it to the audience.
-func (e *Edge) expectViewer(r *audience.Request, req *web.Request, q *parsedRequest, now time.Time) {
-	*r = e.audienceRequest(req, q, now)
-	r.CMCD = cmcd.OfRequest(req.Query, &req.Header)
-	switch {
-	case req.Method != http.MethodGet, q.Browses:
-	case q.Class == cache.Segment:
-		r.Kind = audience.Segment
-	case q.Class == cache.Playlist:
-		r.Kind = audience.Playlist
-	}
-	e.opts.Audience.Expect(r)
-}
-
-// countViewer tells the audience of a response, and a player that sends CMCD of the edge's load.
-func (e *Edge) countViewer(r *audience.Request, resp *web.Response) {
-	if resp.Status >= http.StatusMultipleChoices && resp.Status != statusDelegated {
-		r.Kind = audience.File
-	}
-	resp.Sent = e.opts.Audience.Record(r)
-	if r.CMCD.Present() {
-		e.cmsd.add(resp, e.shedder.Level.Load() > 0)
-	}
-}
-
-// readFailed reads what an admitted viewer reports with a request that fails, since players tell of a stall or an
-// error only once. It returns resp.
-func (e *Edge) readFailed(req *web.Request, q *parsedRequest, resp *web.Response) *web.Response {
-	if e.opts.Audience != nil && q.Grant.Client().IsValid() {
-		var viewer audience.Request
-		e.expectViewer(&viewer, req, q, time.Now())
-		e.countViewer(&viewer, resp)
-	}
-	return resp
-}
-
-func (e *Edge) audienceRequest(req *web.Request, q *parsedRequest, now time.Time) audience.Request {
-	path := q.Path
-	if strings.HasPrefix(path, token.PathPrefix) { // a token that is for the origin must not become a channel's name
-		_, _, path, _, _ = token.Extract(path, "", "", "")
-	}
-	return audience.Request{Now: now, Path: path, Suffix: e.route.suffix, Claims: q.Grant.Claims, Client: q.Grant.Client(), Header: &req.Header, Catalog: e.live,
-		Subscriber: q.Grant.Account != nil}
-}
-
-// cmsd has this edge's member of CMSD-Dynamic (CTA-5006).
-type cmsd struct{ calm, duress string }
-
-func newCMSD(o *Options) cmsd {
-	name := o.Node
-	if o.HideCacheStatus {
-		name = o.Cluster
-	}
-	return cmsd{`"` + name + `"`, `"` + name + `";du`}
-}
-
-// add names this edge in a response. Members of upstream servers are left out: they were about another viewer's
-// request, when the object was fetched.
-func (c cmsd) add(resp *web.Response, overloaded bool) {
-	if overloaded {
-		put(resp, "CMSD-Dynamic", c.duress)
-	} else {
-		put(resp, "CMSD-Dynamic", c.calm)
-	}
 }

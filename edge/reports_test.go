@@ -104,9 +104,9 @@ func TestEventReportsNeedATokenAndAreBounded(t *testing.T) {
 			post(413, tok+path, failure+strings.Repeat("x", maxReportBytes))
 			post(400, tok+path, "e=t,sid=\"a\"\ne=e,sid=\"b\"")
 			post(204, tok+path, "\uFEFFe=ps,sid=\"a\",sta=r,ts=1000,v=2\r\n\r\ne=ps,sid=\"a\",sta=p,ts=1700,v=2\r\n")
-			e.shedder.Level.Store(1)
+			e.capacity.shedder.Level.Store(1)
 			post(429, tok+path, failure)
-			e.shedder.Level.Store(0)
+			e.capacity.shedder.Level.Store(0)
 			if c := news(e); c.Viewers != 1 || c.Quality.Stalled != 700*time.Millisecond || c.Quality.Errors != 0 {
 				t.Errorf("%+v", c)
 			}
@@ -157,7 +157,7 @@ func steadyCMCD(viewer int) string {
 func countedHits(t testing.TB, viewers int, counts bool) (*Edge, []*web.Request) {
 	e, req := hitCase(t, 2<<10, "/live/news/v/seg-00001234.m4s", "video/mp4")
 	if counts {
-		e.opts.Audience = audience.New(audience.Options{})
+		e.router.defaultRoute.viewers.counter.audience = audience.New(audience.Options{})
 	}
 	var all []*web.Request
 	for i := range viewers {

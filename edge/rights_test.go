@@ -359,10 +359,10 @@ func TestARunningResponseFollowsTheRightsOfItsTitle(t *testing.T) {
 		open := func(path string) *watch {
 			var q parsedRequest
 			req := comingFrom(inFR, path+"/index.ts")
-			if err := e.admit(t.Context(), req, &q); err != nil {
+			if err := admit(t.Context(), e.router.defaultRoute.access, req, &q); err != nil {
 				t.Fatal(err)
 			}
-			w := e.watch(t.Context(), req, &q)
+			w := e.router.defaultRoute.viewers.progressive.watcher.watch(t.Context(), req, &q)
 			t.Cleanup(w.Close)
 			return w
 		}

@@ -8,7 +8,7 @@ import (
 // routeMetrics collects the metrics of the current routes, which have the label route, and those about the origins
 // of the default route while it has any.
 type routeMetrics struct {
-	edge    *Edge
+	router  *router
 	origins *prometheus.Registry
 }
 
@@ -17,14 +17,14 @@ func (routeMetrics) Describe(chan<- *prometheus.Desc) {}
 
 // Collect leaves out the counters of routes that are still zero: a route has hundreds, and uses few.
 func (m routeMetrics) Collect(out chan<- prometheus.Metric) {
-	if !m.edge.onlyRoutes() {
+	if !m.router.onlyRoutes() {
 		m.origins.Collect(out)
 	}
 	all := make(chan prometheus.Metric, 64)
 	go func() {
 		defer close(all)
-		for _, r := range m.edge.routes.all() {
-			r.metrics.Collect(all)
+		for _, r := range m.router.named() {
+			r.spec.metrics.Collect(all)
 		}
 	}()
 	for one := range all {

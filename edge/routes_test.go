@@ -132,7 +132,7 @@ func TestHostsShareObjectsOnlyWithinARoute(t *testing.T) {
 func TestAPeerWithOtherRoutesNeverAnswers(t *testing.T) {
 	others := map[string]func(other *Edge, wrong web.Handler) web.Handler{
 		"no routes":    func(other *Edge, _ web.Handler) web.Handler { return other.PeerHandler() },
-		"older":        func(other *Edge, _ web.Handler) web.Handler { return other.server },
+		"older":        func(other *Edge, _ web.Handler) web.Handler { return other.router.defaultRoute.peerServer },
 		"other name":   withRoute(t, Route{Name: "z", Hosts: []string{"a.example"}}),
 		"other source": withRoute(t, Route{Name: "a", Hosts: []string{"a.example"}, Source: "another bucket"}),
 		"other strip":  withRoute(t, Route{Name: "a", Hosts: []string{"a.example"}, Strip: "/x"}),
@@ -165,7 +165,7 @@ func TestAPeerWithOtherRoutesNeverAnswers(t *testing.T) {
 func TestAPeerWithOnlyRoutesStaysInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		edges, rings := cluster(t, 2, owned("e2"), Options{}, site("flat"))
-		edges[1].opts.Origins = func() []Origin { return nil }
+		edges[1].router.defaultOrigins = func() []Origin { return nil }
 		setRoutes(t, edges[1], twoHosts(site("a"), site("b"))...)
 		want(t, "default route", viaHost(t, edges[0], "c.example", "/1.ts"), "flat /1.ts")
 		want(t, "refused", counted(edges[1], "weir_edge_peer_requests_total", "refused"), 1)
@@ -263,7 +263,7 @@ func TestRoutesChangeWhileViewersWatch(t *testing.T) {
 		routes[1].ProbePath = "/health"
 		setRoutes(t, e, routes...)
 		viaHost(t, e, "a.example", "/1.ts")
-		running := e.routes.all()[0]
+		running := e.router.named()[0]
 		probes := func() int {
 			slow.mu.Lock()
 			defer slow.mu.Unlock()
@@ -277,7 +277,7 @@ func TestRoutesChangeWhileViewersWatch(t *testing.T) {
 		time.Sleep(time.Second / 2)
 		setRoutes(t, e, Route{Name: "a", Hosts: []string{"a.example", "new.example"}, Origins: originsOf(other)})
 		want(t, "a request of the removed route", <-waiting, "bytes of /1.ts")
-		want(t, "the changed route runs on", e.routes.all()[0], running)
+		want(t, "the changed route runs on", e.router.named()[0], running)
 		want(t, "cached", viaHost(t, e, "new.example", "/1.ts"), "a /1.ts")
 		want(t, "new origin", viaHost(t, e, "a.example", "/2.ts"), "other /2.ts")
 		want(t, "removed", viaHost(t, e, "b.example", "/1.ts"), "flat /1.ts")

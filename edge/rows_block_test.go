@@ -160,7 +160,7 @@ func TestCO09WhoMayNotWatchHoldsNothing(t *testing.T) {
 			says(t, edges[0], prefix+up(20, 2), 403, "")
 		}
 		want(t, "asked", w.count(""), 0)
-		want(t, "waiting", edges[0].cache.Stats().Waiters, 0)
+		want(t, "waiting", edges[0].opts.Cache.Stats().Waiters, 0)
 		l := parks(t, edges[0], "/t/"+sign(time.Hour, "/v/")+up(20, 2))
 		w.air()
 		l.got(200)
@@ -353,7 +353,7 @@ func TestAnOwnerThatGoesAwayIsReplaced(t *testing.T) {
 		edges, _ := towerCluster(t, 5, w, Options{})
 		lists := gather(t, []*Edge{edges[0], edges[2], edges[3]}, 300, up(20, 2))
 		wait(time.Second)
-		edges[1].cache.Close()
+		edges[1].opts.Cache.Close()
 		wait(time.Second)
 		w.air()
 		lists.got(200)
@@ -367,7 +367,7 @@ func TestWhoIsHeldIsNotCountedAsWaiting(t *testing.T) {
 		get(t, e, "/v/index.m3u8")
 		all := gather(t, []*Edge{e}, 100, up(20, 2))
 		part := parks(t, e, "/v/s20.p2.m4s")
-		l, s := e.cache.Load(), e.cache.Stats()
+		l, s := e.opts.Cache.Load(), e.opts.Cache.Stats()
 		if l.Waiters != 0 || l.Blocked != 101 || l.InAir != 0 || s.Blocked != 101 || s.Waiters != 101 || s.InAir != 2 {
 			t.Errorf("%+v, %d blocked, %d waiting, %d in the air", l, s.Blocked, s.Waiters, s.InAir)
 		}
@@ -375,7 +375,7 @@ func TestWhoIsHeldIsNotCountedAsWaiting(t *testing.T) {
 		all.got(200)
 		part.got(200)
 		// One may be the edge's own: for the next part.
-		if s := e.cache.Stats(); s.Blocked > 1 || s.Waiters != s.Blocked || s.InAir != s.Blocked {
+		if s := e.opts.Cache.Stats(); s.Blocked > 1 || s.Waiters != s.Blocked || s.InAir != s.Blocked {
 			t.Errorf("%d blocked, %d waiting, %d in the air", s.Blocked, s.Waiters, s.InAir)
 		}
 	})

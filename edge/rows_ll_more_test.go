@@ -68,11 +68,11 @@ func TestHeadOfWhatIsHeldThroughAnEdge(t *testing.T) {
 			ctx, leave := context.WithCancelCause(context.Background())
 			answered := heads(t, ctx, e, target)
 			want(t, target+": waiting upstream", w.waits(), 1)
-			want(t, target+": waiters before", e.cache.Stats().Waiters, 1)
+			want(t, target+": waiters before", e.opts.Cache.Stats().Waiters, 1)
 			leave(errors.New("gone"))
 			synctest.Wait()
 			(<-answered).Close()
-			want(t, target+": waiters", e.cache.Stats().Waiters, 0)
+			want(t, target+": waiters", e.opts.Cache.Stats().Waiters, 0)
 			// What was asked for goes on, for whoever comes next, and ends by itself.
 			time.Sleep(7 * time.Second)
 			want(t, target+": waiting upstream in the end", w.waits(), 0)

@@ -26,7 +26,7 @@ func TestCA23UnsafeMethodsInvalidateWhatTheyChanged(t *testing.T) {
 			if n != want {
 				t.Errorf("%s answered %d: %d origin requests afterwards, want %d", method, status, n, want)
 			}
-			e.proxy.invalidate("/a", "b=1")
+			e.router.defaultRoute.viewers.proxy.invalidate("/a", "b=1")
 		}
 		for _, method := range []string{"POST", "PUT", "PATCH", "DELETE", "MKCOL", "PURGE", "Frobnicate"} {
 			for _, status := range []int{200, 201, 202, 204, 301, 303, 307} {

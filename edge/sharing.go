@@ -1,6 +1,15 @@
 package edge
 
-import "weir/internal/transport/web"
+import (
+	"weir/edge/internal/access"
+	"weir/internal/transport/web"
+)
+
+// A sharingPolicy tells the caches in front of the edge what they may store.
+type sharingPolicy struct {
+	access           *access.Control
+	cdnChecksViewers func() bool // nil: no
+}
 
 // restrictCaching decides whether shared caches in front of the edge may store a response. They may only if the edge
 // would have admitted any other request for the URL too. A token or a link in the URL is not enough, since it can expire,
@@ -8,11 +17,11 @@ import "weir/internal/transport/web"
 //
 // Every response to a viewer passes here as it leaves the edge. A request that no check has found open to all gets a
 // private one, so a new kind of response needs no line here. resp may be nil.
-func (e *Edge) restrictCaching(q *parsedRequest, resp *web.Response) *web.Response {
-	if resp == nil || e.access.IsOpenToAll(&q.Request) {
+func (p *sharingPolicy) restrictCaching(q *parsedRequest, resp *web.Response) *web.Response {
+	if resp == nil || p.access.IsOpenToAll(&q.Request) {
 		return resp
 	}
-	if e.opts.CDNChecksViewers == nil || !e.opts.CDNChecksViewers() {
+	if p.cdnChecksViewers == nil || !p.cdnChecksViewers() {
 		resp.MakePrivate()
 	}
 	return resp

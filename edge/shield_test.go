@@ -310,7 +310,8 @@ func TestMutualShieldsDoNotLoop(t *testing.T) {
 		if d := time.Since(start); d > time.Second {
 			t.Errorf("it took %v", d)
 		}
-		if n := testutil.ToFloat64(edges[1].reply.metrics.peers.WithLabelValues("refused")); n == 0 {
+		refusals := edges[1].router.defaultRoute.reply.metrics.peers.WithLabelValues("refused")
+		if n := testutil.ToFloat64(refusals); n == 0 {
 			t.Error("nobody counted that it refused")
 		}
 	})

@@ -186,7 +186,7 @@ func TestSlicedBodyViewAndWatch(t *testing.T) {
 		}
 		resp, _ := e.Serve(context.Background(), newRequest("GET", "/film.mp4", "Range", "bytes=0-"))
 		o.answer = unreachable
-		e.cache.Evict("/film.mp4" + request.KeySeparator + `"v1"` + request.KeySeparator + "bytes 131072-196607/1000000")
+		e.opts.Cache.Evict("/film.mp4" + request.KeySeparator + `"v1"` + request.KeySeparator + "bytes 131072-196607/1000000")
 		if p, err := io.ReadAll(web.NewReader(context.Background(), resp.Body, 0)); !errors.Is(err, web.ErrAborted) || string(p) != filmText[:131072] {
 			t.Errorf("%d bytes, %v", len(p), err)
 		}

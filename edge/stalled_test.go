@@ -26,7 +26,7 @@ func TestEncoderStallsAreCountedApartFromErrors(t *testing.T) {
 			if g := get(t, e, target); g.Status != 503 {
 				t.Errorf("%s: %d", target, g.Status)
 			}
-			if n := testutil.ToFloat64(e.reply.metrics.stalled); n != want {
+			if n := testutil.ToFloat64(e.router.defaultRoute.reply.metrics.stalled); n != want {
 				t.Errorf("%s, %q: counted %v times, want %v", target, text, n, want)
 			}
 		}
@@ -46,7 +46,7 @@ func TestEncoderStallIsCountedWhileTheBodyIsPassedThrough(t *testing.T) {
 	if g := get(t, e, "/l/i.m3u8?_HLS_msn=7"); g.Status != 503 || g.text != text {
 		t.Errorf("%d %q, want 503 and what the origin sent", g.Status, g.text)
 	}
-	if n := testutil.ToFloat64(e.reply.metrics.stalled); n != 1 {
+	if n := testutil.ToFloat64(e.router.defaultRoute.reply.metrics.stalled); n != 1 {
 		t.Errorf("counted %v times, want once", n)
 	}
 }

@@ -256,14 +256,14 @@ func TestARunningResponseEndsWithItsRight(t *testing.T) {
 		open := func(prefix string) *watch {
 			var q parsedRequest
 			req := newRequest("GET", prefix+"/live/news/index.ts")
-			err := e.access.Parse(req, &q.Request)
+			err := e.router.defaultRoute.access.Parse(req, &q.Request)
 			if err == nil {
-				err = e.access.Enter(req, &q.Request)
+				err = e.router.defaultRoute.access.Enter(req, &q.Request)
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
-			w := e.watch(t.Context(), req, &q)
+			w := e.router.defaultRoute.viewers.progressive.watcher.watch(t.Context(), req, &q)
 			t.Cleanup(w.Close)
 			return w
 		}

@@ -79,14 +79,14 @@ func TestExpiredTokenDoesNotAffectTheNextOne(t *testing.T) {
 		next := sign(token.Claims{Expires: time.Now().Add(time.Minute), Paths: []string{"/"}})
 		req := newRequest("GET", "/a.m4s?URISigningPackage="+first, "Host", "edge", "Cookie", "weir_token="+next)
 		var q access.Request
-		if err := e.access.Parse(req, &q); err != nil {
+		if err := e.router.defaultRoute.access.Parse(req, &q); err != nil {
 			t.Fatal(err)
 		}
-		if err := e.access.Authorize(req, &q); err != nil || q.Renewable == nil {
+		if err := e.router.defaultRoute.access.Authorize(req, &q); err != nil || q.Renewable == nil {
 			t.Fatalf("%v, renewable %v", err, q.Renewable)
 		}
 		time.Sleep(time.Second)
-		if err := e.access.Authorize(req, &q); err != nil || q.Token != next || q.Renewable != nil || q.ThisHostOnly {
+		if err := e.router.defaultRoute.access.Authorize(req, &q); err != nil || q.Token != next || q.Renewable != nil || q.ThisHostOnly {
 			t.Errorf("%v, renewable %v, here %v", err, q.Renewable, q.ThisHostOnly)
 		}
 	})

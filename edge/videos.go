@@ -4,30 +4,45 @@ import (
 	"context"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
+	"weir/edge/internal/access"
 	"weir/edge/internal/holding"
+	"weir/edge/internal/overload"
 	"weir/internal/transport/web"
 )
 
 // unknownSize is the bytes that an object counts for if its length is not known.
 const unknownSize = 8 << 20
 
-// item returns what an object of this route counts for in the budget of videos.
-func (e *Edge) item(key string, size int64) holding.Item {
+// A videoBudget claims what a route's viewers of files and recordings hold of the cache.
+type videoBudget struct {
+	held    *holding.Budget // of all routes
+	suffix  string          // tells the route's objects from those of another host
+	access  *access.Control
+	shedder *overload.Shedder
+	metrics *metrics
+
+	copies atomic.Uint64 // numbers the chunks that the cache passed through
+}
+
+// claim counts an object of this route. It returns nil if the budget has no room at that rank.
+func (b *videoBudget) claim(key string, size int64, rank holding.Rank) *holding.Claim {
 	if size < 0 {
 		size = unknownSize
 	}
-	return holding.Whole(key+e.route.suffix, size)
+	return b.held.Claim(holding.Whole(key+b.suffix, size), rank)
 }
 
 // recipient tells new viewers from those who watch. An edge that sheds no load keeps no sessions, so no viewer is new.
-func (e *Edge) recipient(req *web.Request, q *parsedRequest) recipient {
-	return recipient{newcomer: e.shedder.Enabled() && !e.access.Continues(req, &q.Request)}
+func (b *videoBudget) recipient(req *web.Request, q *parsedRequest) recipient {
+	return recipient{newcomer: b.shedder.Enabled() && !b.access.Continues(req, &q.Request)}
 }
 
 // A chunkClaim counts the chunk that the MPEG-TS of a recording is at.
 type chunkClaim struct {
-	edge *Edge
+	videos  *videoBudget
+	objects *sharedObjects
 
 	mu    sync.Mutex // guards what follows
 	rank  holding.Rank
@@ -37,35 +52,37 @@ type chunkClaim struct {
 
 // fetch is the [progressive.Fetch] of the stream. It can refuse only the first chunk.
 func (c *chunkClaim) fetch(ctx context.Context, path string) (*web.Response, error) {
-	resp, err := c.edge.fetchShared(ctx, path)
+	resp, err := c.objects.fetch(ctx, path)
 	if err != nil || resp.Body == nil {
 		return resp, err
 	}
 	if _, passed := resp.Body.(web.Drainer); passed { // the stream has a copy of its own
-		path += " " + strconv.FormatUint(c.edge.copies.Add(1), 10)
+		path += " " + strconv.FormatUint(c.videos.copies.Add(1), 10)
 	}
-	if !c.move(c.edge.item(path, resp.Body.Len())) {
+	if !c.move(path, resp.Body.Len()) {
 		resp.Close()
 		return nil, holding.ErrFull
 	}
 	return resp, nil
 }
 
-func (c *chunkClaim) move(to holding.Item) bool {
+func (c *chunkClaim) move(key string, size int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ended {
 		return true
 	}
 	before := c.claim
-	c.claim = c.edge.videos.Claim(to, c.rank)
+	c.claim = c.videos.claim(key, size, c.rank)
 	c.rank = holding.Begun
 	before.Release()
 	return c.claim != nil
 }
 
 // mayPause is the MayPause of the stream. Viewers who shared their first chunk can outgrow the budget later.
-func (c *chunkClaim) mayPause() bool { return c.edge.mayPause(!c.edge.videos.Exceeds(holding.Paused)) }
+func (c *chunkClaim) mayPause() bool {
+	return c.videos.mayPause(!c.videos.held.Exceeds(holding.Paused))
+}
 
 func (c *chunkClaim) end() {
 	c.mu.Lock()

@@ -7,12 +7,20 @@ import (
 	"time"
 
 	"weir/edge/audience"
+	"weir/edge/internal/access"
 	"weir/internal/base/loop"
 	"weir/internal/transport/web"
 )
 
 // watchEvery is how often the right to a running response is checked.
 const watchEvery = 500 * time.Millisecond
+
+// A watcher goes on checking a viewer's right to watch during a long response or a long wait.
+type watcher struct {
+	access  *access.Control
+	counter *viewerCounter
+	metrics *metrics
+}
 
 // A watch follows a response that lasts, such as endless MPEG-TS or a video as one file.
 type watch struct {
@@ -24,16 +32,16 @@ type watch struct {
 }
 
 // watch starts to follow the response to an admitted viewer. The caller closes it.
-func (e *Edge) watch(ctx context.Context, req *web.Request, q *parsedRequest) *watch {
-	w, hold := &watch{}, e.access.Hold(req, &q.Request)
+func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest) *watch {
+	w, hold := &watch{}, wr.access.Hold(req, &q.Request)
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
 	count := func(now time.Time) *atomic.Int64 {
-		if e.opts.Audience == nil {
+		if !wr.counter.enabled() {
 			return nil
 		}
-		r := e.audienceRequest(hold.Req, &parsedRequest{Request: hold.Q}, now)
+		r := wr.counter.audienceRequest(hold.Req, &parsedRequest{Request: hold.Q}, now)
 		r.Kind = audience.Segment
-		return e.opts.Audience.Record(&r)
+		return wr.counter.record(&r)
 	}
 	w.Sent = count(time.Now())
 	w.Progress()
@@ -42,7 +50,7 @@ func (e *Edge) watch(ctx context.Context, req *web.Request, q *parsedRequest) *w
 		for now := range loop.Every(w.ctx, watchEvery) {
 			active := w.active.Swap(false)
 			if err := hold.Check(active); err != nil {
-				e.revoke(w, err)
+				wr.revoke(w, err)
 				return
 			}
 			if active {
@@ -54,8 +62,8 @@ func (e *Edge) watch(ctx context.Context, req *web.Request, q *parsedRequest) *w
 }
 
 // revoke ends a response to which the viewer has no right.
-func (e *Edge) revoke(w *watch, why error) {
-	e.reply.metrics.refused.WithLabelValues(web.ReasonOf(why)).Inc()
+func (wr *watcher) revoke(w *watch, why error) {
+	wr.metrics.refused.WithLabelValues(web.ReasonOf(why)).Inc()
 	w.cancel(why)
 }
 
@@ -70,13 +78,13 @@ func (w *watch) Close() { w.cancel(nil) }
 
 // whileAdmitted returns a context for a viewer's wait, which ends with a [revocation] when they may no longer watch.
 // It reads the memory of the request until stop has returned.
-func (e *Edge) whileAdmitted(ctx context.Context, q *parsedRequest) (_ context.Context, stop func()) {
+func (wr *watcher) whileAdmitted(ctx context.Context, q *parsedRequest) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	viewer := q.Request // a copy, so that the request of a cache hit stays on the stack
 	var checks sync.WaitGroup
 	checks.Go(func() {
 		for range loop.Every(ctx, watchEvery) {
-			if _, err := e.access.Recheck(viewer.Grant, &viewer); err != nil {
+			if _, err := wr.access.Recheck(viewer.Grant, &viewer); err != nil {
 				cancel(revocation{err})
 			}
 		}
@@ -86,3 +94,6 @@ func (e *Edge) whileAdmitted(ctx context.Context, q *parsedRequest) (_ context.C
 		checks.Wait()
 	}
 }
+
+// A revocation is why a waiting viewer is refused after all.
+type revocation struct{ error }

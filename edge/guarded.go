@@ -1,0 +1,81 @@
+package edge
+
+import (
+	"context"
+	"io"
+
+	"weir/internal/transport/web"
+)
+
+// A guarded is a body that breaks off when the right to watch it ends.
+type guarded struct {
+	web.Body
+	watch   *watch
+	revoked context.Context // unlike that of the watch, it does not end with the response
+	stop    func() bool
+	release func() // ends its claim in the budget of videos; nil: it has none
+}
+
+func (wr *watcher) guard(ctx context.Context, req *web.Request, q *parsedRequest) *guarded {
+	g := &guarded{Body: web.Bytes(nil), watch: wr.watch(context.WithoutCancel(ctx), req, q)}
+	revoked, revoke := context.WithCancel(context.Background())
+	g.revoked, g.stop = revoked, context.AfterFunc(g.watch.Context(), revoke)
+	return g
+}
+
+// attach guards the body of a response.
+func (g *guarded) attach(resp *web.Response) *web.Response {
+	g.Body, resp.Body, resp.Revoked = resp.Body, g, g.revoked.Done()
+	if _, ok := g.Body.(web.Drainer); ok {
+		resp.Body = guardedDrainer{g}
+	}
+	return resp
+}
+
+// View implements [web.Body].
+func (g *guarded) View(off int64) ([]byte, web.State) {
+	if g.watch.Context().Err() != nil {
+		return nil, web.Aborted
+	}
+	g.watch.Progress()
+	return g.Body.View(off)
+}
+
+// Err returns why the body was aborted.
+func (g *guarded) Err() error {
+	if err := context.Cause(g.watch.Context()); err != nil {
+		return err
+	}
+	return web.AbortReason(g.Body)
+}
+
+// Close implements [web.Body].
+func (g *guarded) Close() {
+	g.stop()
+	g.watch.Close()
+	g.Body.Close()
+	if g.release != nil {
+		g.release()
+	}
+}
+
+type guardedDrainer struct{ *guarded }
+
+// Drain implements [web.Drainer].
+func (g guardedDrainer) Drain(ctx context.Context, w io.Writer) (int64, error) {
+	return g.Body.(web.Drainer).Drain(ctx, guardedWriter{g.watch, w})
+}
+
+type guardedWriter struct {
+	watch *watch
+	to    io.Writer
+}
+
+// Write implements [io.Writer].
+func (w guardedWriter) Write(p []byte) (int, error) {
+	if err := context.Cause(w.watch.Context()); err != nil {
+		return 0, err
+	}
+	w.watch.Progress()
+	return w.to.Write(p)
+}

@@ -1,0 +1,81 @@
+package edge
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"weir/cache"
+	"weir/edge/internal/live"
+	"weir/edge/internal/request"
+	"weir/internal/protocol/presence"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
+)
+
+// sharedObjects gets the objects that the edge requests in its own name, to make responses of them.
+type sharedObjects struct {
+	parser *request.Parser
+	cache  request.Cache
+	live   *live.Stage
+	reply  *responder
+}
+
+// get returns an object that all viewers share, from the cache or through it.
+func (s *sharedObjects) get(
+	ctx context.Context, r *request.Target,
+) (*cache.Object, cache.Outcome, request.Source, error) {
+	if o, ok := s.cache.Lookup(r.CacheQuery()); ok {
+		return o, request.LookupOutcome(o), request.FromNone, nil
+	}
+	f := s.awaitOpening(ctx, r, s.live.Get(ctx, r))
+	return f.Object, f.Outcome, f.Trace.Source(), f.Err
+}
+
+// fetch is the [progressive.Fetch] of the edge.
+func (s *sharedObjects) fetch(ctx context.Context, path string) (*web.Response, error) {
+	r := s.parser.Own(path)
+	r.Blocking = progressive.IsChunk(path) // an origin holds it until the segment is there
+	o, _, _, err := s.get(ctx, &r)
+	if err != nil {
+		return nil, err
+	}
+	defer o.Release()
+	return o.Response(time.Now()), nil
+}
+
+// fetchWhole is like fetch, but gives an object in slices its body, and does not wait for a channel to open.
+func (s *sharedObjects) fetchWhole(ctx context.Context, path string) (*web.Response, error) {
+	target := s.parser.Own(path)
+	o, ok := s.live.Lookup(&target)
+	if !ok {
+		found := s.live.Get(ctx, &target)
+		o = found.Object
+		if found.Err != nil {
+			return nil, request.StatusError(found.Err)
+		}
+	}
+	resp := o.Response(time.Now())
+	o.Release()
+	return s.reply.present(ctx, &web.Request{Method: http.MethodGet, Path: path}, &target, resp, recipient{})
+}
+
+// isOpening reports whether a fetch has failed only because its on-demand channel is not open yet.
+func isOpening(f live.Found) bool {
+	if f.Err != nil {
+		return presence.IsOpening(f.Err)
+	}
+	return f.Object.Status() == http.StatusServiceUnavailable && f.Object.Header().Get(web.OffAirField) == presence.Opening
+}
+
+// awaitOpening repeats such a fetch for a player. A cache would not wait that long.
+func (s *sharedObjects) awaitOpening(ctx context.Context, r *request.Target, f live.Found) live.Found {
+	var wait presence.Wait
+	for isOpening(f) && r.CDNLoop == "" && wait.Again(ctx) {
+		if f.Err == nil {
+			f.Object.Release()
+		}
+		f = s.live.Get(ctx, r)
+	}
+	return f
+}

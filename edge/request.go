@@ -1,0 +1,33 @@
+package edge
+
+import (
+	"context"
+	"strings"
+
+	"weir/edge/internal/access"
+	"weir/internal/transport/web"
+)
+
+// A parsedRequest is a request of a viewer or of another edge, with what Cache-Status says about it.
+type parsedRequest struct {
+	access.Request
+	fwd      forwardReason // why it was forwarded, for Cache-Status
+	ordinary bool          // the origin has no offer for a path that might be progressive
+	guarded  bool          // the response has to break off when the right to it ends
+	upstream int           // status of the upstream response; 0: not known
+}
+
+// steering reports whether the request is for a steering manifest.
+func (q *parsedRequest) steering() bool { return strings.HasSuffix(q.Path, "/"+steeringName) }
+
+// admit reads a request, and returns why its viewer is refused. It may block.
+func admit(ctx context.Context, control *access.Control, req *web.Request, q *parsedRequest) error {
+	if err := control.Parse(req, &q.Request); err != nil {
+		return err
+	}
+	err := control.Enter(req, &q.Request)
+	if err != nil {
+		err = control.AdmitAfterWait(ctx, req, &q.Request, err)
+	}
+	return err
+}

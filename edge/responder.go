@@ -1,0 +1,174 @@
+package edge
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"weir/cache"
+	"weir/edge/internal/access"
+	"weir/edge/internal/exchange"
+	"weir/edge/internal/holding"
+	"weir/edge/internal/live"
+	"weir/edge/internal/request"
+	"weir/edge/internal/slicing"
+	"weir/edge/subscribers"
+	"weir/internal/base/faultlog"
+	"weir/internal/base/redact"
+	"weir/internal/protocol/utc"
+	"weir/internal/transport/web"
+	"weir/token"
+)
+
+// A responder makes the responses for viewers, and counts them.
+type responder struct {
+	slices   *slicing.Stage
+	live     *live.Stage
+	patience time.Duration // how long to wait for a range that is still arriving
+	cors     *cors
+	status   cacheStatus
+	metrics  *metrics
+	log      *slog.Logger
+	quiet    faultlog.Log
+}
+
+// A recipient is whom a response is for. The zero value is a viewer who is watching already.
+type recipient struct{ peer, newcomer bool }
+
+// rank returns how much of the budget of videos the response may fill.
+func (r recipient) rank() holding.Rank {
+	if r.newcomer {
+		return holding.Newcomer
+	}
+	return holding.Watching
+}
+
+// present applies the conditions and ranges of req to a cached response, and gives an object in slices
+// its body. It waits for a range that is still arriving, and for the
+// head of the first slice: if the object turns out to have changed, it starts again with the new
+// version, since the viewer has not received anything yet.
+func (r *responder) present(ctx context.Context, req *web.Request, of *request.Target, resp *web.Response, to recipient) (*web.Response, error) {
+	for try := 0; ; try++ {
+		sliced := resp.Body != nil && resp.Body.Len() == 0 && r.slices.Open(of, resp)
+		resp = web.Growing{Patience: r.patience, Follow: to.peer}.Select(ctx, req, resp)
+		if !sliced || req.Method == http.MethodHead {
+			return resp, nil
+		}
+		changed, err := r.slices.Begin(ctx, resp, to.rank())
+		if err == nil {
+			return resp, nil
+		}
+		resp.Close()
+		if !changed || try == 2 {
+			return nil, err
+		}
+		anew := *of
+		anew.NoPeer = anew.NoPeer || to.peer
+		found := r.live.Get(ctx, &anew)
+		if found.Err != nil {
+			return nil, found.Err
+		}
+		resp = found.Object.Response(time.Now())
+		found.Object.Release()
+	}
+}
+
+// count counts a response.
+func (r *responder) count(class cache.Class, o outcome, status int) {
+	r.metrics.requests[class][o][min(max(status/100, 1), len(exchange.CodeClasses))-1].Inc()
+	if (status == http.StatusBadGateway || status == http.StatusGatewayTimeout) && o != refused {
+		r.metrics.gateway.Inc()
+	}
+}
+
+// refuse answers a request that the viewer may not make, and logs why.
+func (r *responder) refuse(req *web.Request, class cache.Class, err error) *web.Response {
+	resp := web.ErrorResponse(err)
+	reason := web.ReasonOf(err)
+	if ok, before := r.quiet.Allow(reason, time.Second); ok {
+		_, _, path, _, _ := token.Extract(req.Path, "", "", "")
+		r.log.Info("viewer refused", "reason", reason, "status", resp.Status, "method", req.Method, "path", redact.Path(path),
+			"remote", req.Remote, "suppressed", before)
+	}
+	r.cors.add(req, resp)
+	r.metrics.refused.WithLabelValues(reason).Inc()
+	r.count(class, refused, resp.Status)
+	return resp
+}
+
+// fail answers a request that failed, and logs why.
+func (r *responder) fail(req *web.Request, q *parsedRequest, err error) *web.Response {
+	if errors.Is(err, holding.ErrFull) {
+		return r.refuse(req, q.Class, err)
+	}
+	resp := web.ErrorResponse(request.StatusError(err))
+	if ok, before := r.quiet.Allow("fail", time.Second); ok {
+		r.log.Warn("request failed", "path", redact.Path(q.Path), "status", resp.Status, "error", err, "suppressed", before)
+	}
+	r.cors.add(req, resp)
+	r.count(q.Class, failed, resp.Status)
+	return resp
+}
+
+// failUnlessGone is fail, but returns the error of ctx if the viewer has left.
+func (r *responder) failUnlessGone(
+	ctx context.Context, req *web.Request, q *parsedRequest, err error,
+) (*web.Response, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	return r.fail(req, q, err), nil
+}
+
+// finish does for the result of package apps, browse or profiles what the edge does for all its responses.
+func (r *responder) finish(
+	ctx context.Context, req *web.Request, resp *web.Response, err error,
+) (*web.Response, error) {
+	switch {
+	case err == nil:
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case web.StatusOf(err) < http.StatusInternalServerError, errors.Is(err, subscribers.ErrLoading):
+		return r.refuse(req, cache.Other, err), nil
+	default:
+		target := request.Target{Class: cache.Other, Path: req.Path}
+		return r.fail(req, &parsedRequest{Request: access.Request{Target: target}}, err), nil
+	}
+	if req.Method != http.MethodPost {
+		resp = web.Select(req, resp)
+	}
+	r.cors.add(req, resp)
+	r.count(cache.Other, outcome(cache.Hit), resp.Status)
+	return resp, nil
+}
+
+// preflight answers OPTIONS, as sent by browsers before a cross-origin request. It needs no token
+// ("credentials … never included", Fetch 3.2.2) and is not forwarded.
+func (r *responder) preflight(req *web.Request) *web.Response {
+	resp := web.NewResponse(http.StatusNoContent, nil, "Allow", web.ReadMethods)
+	r.cors.add(req, resp)
+	if resp.Get(web.AllowOrigin) != "" {
+		web.Preflight(req, resp)
+	}
+	r.count(cache.Other, preflight, resp.Status)
+	return resp
+}
+
+// tellTime answers a DASH player's request for the time. It needs no token, and is not forwarded.
+func (r *responder) tellTime(req *web.Request) *web.Response {
+	resp := utc.Response(req)
+	r.cors.add(req, resp)
+	r.count(cache.Other, directed, resp.Status)
+	return resp
+}
+
+// untag removes the header fields with cache tags, which are for caches only.
+func untag(resp *web.Response) {
+	for _, name := range [...]string{"Cache-Tag", "Surrogate-Key"} {
+		if resp.Get(name) != "" {
+			resp.Header.Set(name, "")
+		}
+	}
+}

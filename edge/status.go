@@ -1,0 +1,76 @@
+package edge
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"weir/edge/internal/overload"
+	"weir/internal/protocol/directory"
+)
+
+// Overload returns the current load level, what is refused, and the usage that led to it.
+func (e *Edge) Overload() overload.Overload { return e.capacity.shedder.Overload() }
+
+// OriginsUp returns how many origins of all routes are healthy, of how many.
+func (e *Edge) OriginsUp() (up, all int) {
+	for _, r := range e.router.byName() {
+		u, a := r.origins.Up(time.Now())
+		up, all = up+u, all+a
+	}
+	return up, all
+}
+
+// LimitsTitles reports whether a title of some route is limited to countries. It is for cmd/weir.
+func (e *Edge) LimitsTitles() bool {
+	for _, r := range e.router.byName() {
+		if table := r.origins.Rights(); table != nil && table.Limited > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+const noCountriesWarning = "titles or packages are limited to countries, and the edge refuses them to all viewers: " +
+	"set tokens.countries_file"
+
+// Warnings returns what is wrong with the origins of each route and with the subscribers, although the edge serves viewers.
+func (e *Edge) Warnings() (all []string) {
+	if e.opts.Subscribers != nil {
+		all = e.opts.Subscribers.Warnings()
+	}
+	if e.opts.Profiles != nil {
+		all = append(all, e.opts.Profiles.Warnings()...)
+	}
+	if !e.opts.knowsCountries() && (e.LimitsTitles() || e.opts.limitsPackages()) {
+		all = append(all, noCountriesWarning)
+	}
+
+	routes := e.router.byName()
+	routed := len(e.router.named()) > 0
+	for _, name := range slices.Sorted(maps.Keys(routes)) {
+		wrong := routes[name].origins.Warnings()
+		if !routed {
+			return append(wrong, all...)
+		}
+		if up, _ := routes[name].origins.Up(time.Now()); up == 0 {
+			wrong = append(wrong, "no origin responds")
+		}
+		for _, text := range wrong {
+			all = append(all, "route "+name+": "+text)
+		}
+	}
+	return all
+}
+
+// AnnouncedSettings returns what the origins of the default route say of the service's settings, in their order. Those of
+// other routes may be another party's. It is for cmd/weir, and may change in any release.
+func (e *Edge) AnnouncedSettings() []*directory.Settings {
+	return e.router.defaultRoute.origins.Settings()
+}
+
+// TakesReports reports whether an origin of the default route has announced that it takes the reports of its edges. It is for
+// cmd/weir, and may change in any release.
+func (e *Edge) TakesReports(origin string) bool {
+	return e.router.defaultRoute.origins.TakesReports(origin)
+}
