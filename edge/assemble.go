@@ -2,6 +2,7 @@ package edge
 
 import (
 	"cmp"
+	"sync/atomic"
 
 	"weir/edge/internal/access"
 	"weir/edge/internal/holding"
@@ -10,15 +11,19 @@ import (
 	"weir/edge/internal/personal"
 )
 
-// capacity is what limits the load of all routes together.
-type capacity struct {
-	shedder *overload.Shedder
-	videos  *holding.Budget
+// sharedState is what holds for all routes together.
+type sharedState struct {
+	shedder    *overload.Shedder
+	videos     *holding.Budget
+	publicKeys *atomic.Bool // as Options.PublicKeys
 }
 
-func newCapacity(o *Options) capacity {
+func newSharedState(o *Options) sharedState {
 	videos := holding.New(cmp.Or(o.SliceHeld, o.Cache.Load().Limit/2))
-	return capacity{shedder: overload.New(o.Usage, videos.Share, o.Log, o.Registerer), videos: videos}
+	shedder := overload.New(o.Usage, videos.Share, o.Log, o.Registerer)
+	publicKeys := new(atomic.Bool)
+	publicKeys.Store(o.PublicKeys)
+	return sharedState{shedder: shedder, videos: videos, publicKeys: publicKeys}
 }
 
 // A route has parts of its own, so that it knows nothing of the playlists, origins and tokens of another. All routes
@@ -37,7 +42,7 @@ type route struct {
 func (r *route) name() string { return cmp.Or(r.spec.settings.Name, DefaultRoute) }
 
 // newRoute assembles a route: its chain, and the handlers for viewers and for peers in front of that.
-func newRoute(s *routeSpec, shared capacity, routes appRouter) (*route, error) {
+func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error) {
 	c, err := newChain(s, shared)
 	if err != nil {
 		return nil, err
@@ -63,7 +68,7 @@ func newRoute(s *routeSpec, shared capacity, routes appRouter) (*route, error) {
 
 // newDispatcher assembles the parts that serve the viewers of a route. Each gets only parts that were made before it.
 func newDispatcher(
-	s *routeSpec, shared capacity, c *chain,
+	s *routeSpec, shared sharedState, c *chain,
 	control *access.Control, objects *sharedObjects, reply *responder, routes appRouter,
 ) *dispatcher {
 	o := &s.opts
@@ -103,8 +108,7 @@ func newDispatcher(
 	progressive := &progressiveServer{access: control, parser: c.parser, objects: objects, endless: o.Endless,
 		presence: c.presence, watcher: watcher, videos: videos, deliverer: deliverer, reply: reply}
 	keys := &keyServer{strip: s.upstream.Strip, originTimeout: o.OriginTimeout, access: control, parser: c.parser,
-		origins: c.origins, objects: objects, reply: reply}
-	keys.public.Store(o.PublicKeys)
+		origins: c.origins, objects: objects, reply: reply, public: shared.publicKeys}
 
 	return &dispatcher{
 		access: control, live: c.live, counter: counter, sharing: sharing, reply: reply,

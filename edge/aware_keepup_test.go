@@ -107,7 +107,7 @@ func TestKeepingUpStops(t *testing.T) {
 		synctest.Wait()
 		want(t, "taken up when a player comes by", w.waits(), 1)
 		wait(10 * time.Second)
-		e.capacity.shedder.Level.Store(1)
+		e.shared.shedder.Level.Store(1)
 		comesBy(t, e, w)
 		wait(2 * time.Second)
 		comesBy(t, e, w)

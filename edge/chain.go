@@ -24,7 +24,7 @@ type chain struct {
 }
 
 // newChain assembles the stages, beginning with the last one.
-func newChain(s *routeSpec, shared capacity) (_ *chain, err error) {
+func newChain(s *routeSpec, shared sharedState) (_ *chain, err error) {
 	o := &s.opts
 	loop := request.Loop{Cluster: o.Cluster, Node: o.Node}
 	timeouts := request.Timeouts{Head: o.OriginTimeout, Block: o.BlockTimeout}

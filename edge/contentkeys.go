@@ -33,10 +33,10 @@ type keyServer struct {
 	origins       *origins.Stage
 	objects       *sharedObjects
 	reply         *responder
+	public        *atomic.Bool // as Options.PublicKeys
 
 	known   contentkey.Cache[keyAddress, contentkey.Found]
 	fetches singleflight.Group
-	public  atomic.Bool // as Options.PublicKeys
 }
 
 // A keyAddress has what the origins say of the title's encryption, so that a key is requested again when its secret may have ended.

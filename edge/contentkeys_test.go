@@ -157,6 +157,22 @@ func TestAnEdgeThatChecksNoViewerDeliversKeysOnlyIfTheyArePublic(t *testing.T) {
 	}
 }
 
+// A route went on delivering keys to everybody after a reload had turned drm.public off.
+func TestPublicKeysChangeOnEveryRoute(t *testing.T) {
+	origin := &fake{answer: keysOfNews}
+	e := newEdge(t, Options{PublicKeys: true}, origin)
+	older := Route{Name: "older", Hosts: []string{"older.example"}, Origins: originsOf(origin)}
+	newer := Route{Name: "newer", Hosts: []string{"newer.example"}, Origins: originsOf(origin)}
+	key := "/live/news/" + keyName(contentkey.All)
+	setRoutes(t, e, older)
+	want(t, "bytes of the public key", len(viaHost(t, e, "older.example", key)), 16)
+
+	e.SetPublicKeys(false)
+	setRoutes(t, e, older, newer)
+	want(t, "a route from before the reload", viaHost(t, e, "older.example", key), "403")
+	want(t, "a route from after it", viaHost(t, e, "newer.example", key), "403")
+}
+
 // At a rotation all viewers request the new key at once. Those who come while the origin is away still play.
 func TestASurgeForAKeyIsOneRequestAndOutlivesTheOrigin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -56,9 +56,9 @@ import (
 
 // An Edge serves viewers. It is a [web.AsyncHandler].
 type Edge struct {
-	opts     Options
-	capacity capacity
-	router   *router
+	opts   Options
+	shared sharedState
+	router *router
 }
 
 var _ web.AsyncHandler = (*Edge)(nil)
@@ -75,7 +75,7 @@ func New(o Options) (*Edge, error) {
 	if err != nil {
 		return nil, err
 	}
-	shared := newCapacity(&o)
+	shared := newSharedState(&o)
 	routes, err := newRouter(spec, shared)
 	if err != nil {
 		return nil, err
@@ -83,7 +83,7 @@ func New(o Options) (*Edge, error) {
 	if o.Registerer != nil {
 		err = o.Registerer.Register(routeMetrics{routes, spec.metrics})
 	}
-	return &Edge{opts: o, capacity: shared, router: routes}, err
+	return &Edge{opts: o, shared: shared, router: routes}, err
 }
 
 // Serve implements [web.Handler] for viewers. Refusals and failures are responses like any other, with
@@ -114,7 +114,7 @@ func (e *Edge) PeerHandler() web.Handler { return web.HandlerFunc(e.router.serve
 // PrepareRoutes gets other routes ready, and commit puts them in force. A route keeps all that it knows if only its
 // hosts, paths and origins change. Requests in flight finish on the route that they started on. Calls must not overlap.
 func (e *Edge) PrepareRoutes(list []Route) (commit func(), err error) {
-	return e.router.prepare(list, e.opts, e.capacity)
+	return e.router.prepare(list, e.opts, e.shared)
 }
 
 // RouteAt reports whether a route other than the default one serves a host and path, and whether subscribers may watch
@@ -128,7 +128,7 @@ func (e *Edge) RouteAt(host, path string) (routed, subscribers bool) {
 func (e *Edge) SubPath(req *web.Request) string { return e.router.defaultRoute.access.SubPath(req) }
 
 // Run measures the load periodically until ctx is done. Load shedding needs it.
-func (e *Edge) Run(ctx context.Context) error { return e.capacity.shedder.Run(ctx) }
+func (e *Edge) Run(ctx context.Context) error { return e.shared.shedder.Run(ctx) }
 
 // RunProbes reads from the origins of each route which one has which channel and what is encrypted, and sends them health checks if the
 // route has a path for those, until ctx is done.
@@ -167,4 +167,4 @@ func (e *Edge) Readmit() {
 }
 
 // SetPublicKeys changes [Options.PublicKeys] for the requests that follow.
-func (e *Edge) SetPublicKeys(public bool) { e.router.defaultRoute.viewers.keys.public.Store(public) }
+func (e *Edge) SetPublicKeys(public bool) { e.shared.publicKeys.Store(public) }

@@ -135,8 +135,8 @@ func TestViewersMayLeaveAtAnyMoment(t *testing.T) {
 						}
 						time.Sleep(100 * time.Millisecond)
 					}
-					if n := mine.InUse(); n != 0 || a.Stats().Reading != 0 || a.Stats().Holds != 0 || edges[i].capacity.videos.Used() != 0 {
-						t.Errorf("seed %d: %d bytes, %d of playlists, %d holds, %d of slices are left", seed, n, a.Stats().Reading, a.Stats().Holds, edges[i].capacity.videos.Used())
+					if n := mine.InUse(); n != 0 || a.Stats().Reading != 0 || a.Stats().Holds != 0 || edges[i].shared.videos.Used() != 0 {
+						t.Errorf("seed %d: %d bytes, %d of playlists, %d holds, %d of slices are left", seed, n, a.Stats().Reading, a.Stats().Holds, edges[i].shared.videos.Used())
 					}
 				})
 			}

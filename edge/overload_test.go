@@ -33,7 +33,7 @@ func (g *gauge) usage() overload.Usage {
 
 func (g *gauge) set(e *Edge, percent int64) {
 	g.percent.Store(percent)
-	e.capacity.shedder.Measure(time.Now())
+	e.shared.shedder.Measure(time.Now())
 }
 
 // flood makes the node send at percent of its bandwidth limit for a while.
@@ -43,7 +43,7 @@ func (g *gauge) flood(e *Edge, percent int64) {
 	for range 60 {
 		time.Sleep(measureInterval)
 		g.sent.Add(measureInterval.Milliseconds() * percent)
-		e.capacity.shedder.Measure(time.Now())
+		e.shared.shedder.Measure(time.Now())
 	}
 	g.maxRate.Store(0)
 }
@@ -91,7 +91,7 @@ func TestLoadSheddingRefusesNewSessionsFirst(t *testing.T) {
 		f(old, "/live/sport/index.m3u8", 503) // one more channel is one more session
 		f(old, "/live/news/@20261125T201500Z/hi/index.m3u8", 503)
 		f(old, "/vod/film/hi/seg1.m4s", 503)
-		if e.capacity.shedder.MayPrefetch() {
+		if e.shared.shedder.MayPrefetch() {
 			t.Error("prefetch goes on")
 		}
 		f(young, "/live/news/index.m3u8", 503) // to have been refused is not to have been seen

@@ -104,9 +104,9 @@ func TestEventReportsNeedATokenAndAreBounded(t *testing.T) {
 			post(413, tok+path, failure+strings.Repeat("x", maxReportBytes))
 			post(400, tok+path, "e=t,sid=\"a\"\ne=e,sid=\"b\"")
 			post(204, tok+path, "\uFEFFe=ps,sid=\"a\",sta=r,ts=1000,v=2\r\n\r\ne=ps,sid=\"a\",sta=p,ts=1700,v=2\r\n")
-			e.capacity.shedder.Level.Store(1)
+			e.shared.shedder.Level.Store(1)
 			post(429, tok+path, failure)
-			e.capacity.shedder.Level.Store(0)
+			e.shared.shedder.Level.Store(0)
 			if c := news(e); c.Viewers != 1 || c.Quality.Stalled != 700*time.Millisecond || c.Quality.Errors != 0 {
 				t.Errorf("%+v", c)
 			}

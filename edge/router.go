@@ -39,7 +39,7 @@ type routeTable struct {
 }
 
 // newRouter returns a router with only the default route.
-func newRouter(s *routeSpec, shared capacity) (_ *router, err error) {
+func newRouter(s *routeSpec, shared sharedState) (_ *router, err error) {
 	rt := &router{defaultOrigins: s.opts.Origins, hasLinks: s.opts.Subscribers != nil, changed: make(chan struct{}, 1)}
 	rt.defaultRoute, err = newRoute(s, shared, rt)
 	return rt, err
@@ -129,7 +129,7 @@ func (rt *router) byName() map[string]*route {
 }
 
 // prepare makes the table for a list of routes, and commit puts it in force. New routes inherit the options of base.
-func (rt *router) prepare(list []Route, base Options, shared capacity) (commit func(), err error) {
+func (rt *router) prepare(list []Route, base Options, shared sharedState) (commit func(), err error) {
 	next := &routeTable{byID: map[string]*route{}}
 	var rules []routing.Rule
 	for _, r := range list {
@@ -163,7 +163,7 @@ func (rt *router) prepare(list []Route, base Options, shared capacity) (commit f
 }
 
 // reuseOrBuild returns the running route that can go on as r, or else a new one.
-func (rt *router) reuseOrBuild(r Route, base Options, shared capacity) (*route, error) {
+func (rt *router) reuseOrBuild(r Route, base Options, shared sharedState) (*route, error) {
 	for _, running := range rt.named() {
 		if running.spec.runsAs(r) {
 			return running, nil

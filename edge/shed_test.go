@@ -61,7 +61,7 @@ func TestOverloadedOwnerSendsPeersToSecondOwner(t *testing.T) {
 		edges, rings, origin, from := pressed(t, Options{})
 		served(t, from(0), "/l/here.m4s")
 		want(t, "at ease", origin.count(), 1)
-		edges[0].capacity.shedder.Level.Store(peers.ShedUncachedLevel)
+		edges[0].shared.shedder.Level.Store(peers.ShedUncachedLevel)
 		served(t, from(2), "/l/s.m4s")
 		want(t, "under pressure", origin.count(), 2)
 		sheds(t, edges, map[string]int{"refused": 3, "second": 3})
@@ -81,7 +81,7 @@ func TestOverloadedOwnerSendsPeersToSecondOwner(t *testing.T) {
 			g := ask(t, edges[0].PeerHandler(), newRequest("GET", path, "Weir-Peer", "proof"))
 			want(t, path, g.Status, 200)
 		}
-		edges[0].capacity.shedder.Level.Store(peers.ShedCachedLevel)
+		edges[0].shared.shedder.Level.Store(peers.ShedCachedLevel)
 		g := ask(t, edges[0].PeerHandler(), newRequest("GET", "/l/here.m4s", "Weir-Peer", "proof"))
 		if g.Status != 503 || g.Get(request.RefusedField) != request.ReasonBusy || g.Get(request.NodeField) != "e1" {
 			t.Errorf("%d %v", g.Status, g.Flatten())
@@ -102,7 +102,7 @@ func TestOverloadSendsNoRequestsToTheOrigin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		edges, _, origin, from := pressed(t, Options{})
 		for _, e := range edges {
-			e.capacity.shedder.Level.Store(peers.ShedCachedLevel)
+			e.shared.shedder.Level.Store(peers.ShedCachedLevel)
 		}
 		for i := range 10 {
 			served(t, from(2), fmt.Sprintf("/l/s%d.m4s", i))
@@ -112,7 +112,7 @@ func TestOverloadSendsNoRequestsToTheOrigin(t *testing.T) {
 	})
 	synctest.Test(t, func(t *testing.T) { // the second cannot be reached
 		edges, rings, origin, from := pressed(t, Options{})
-		edges[0].capacity.shedder.Level.Store(peers.ShedCachedLevel)
+		edges[0].shared.shedder.Level.Store(peers.ShedCachedLevel)
 		for _, r := range rings {
 			r.peers["e2"].Handler = web.HandlerFunc(unreachable)
 		}
@@ -128,7 +128,7 @@ func TestOverloadSendsNoRequestsToTheOrigin(t *testing.T) {
 func TestOverloadedOwnerShedsSlices(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		edges, _, _, _ := pressed(t, Options{SliceOver: 64 << 10, Slice: 64 << 10})
-		edges[0].capacity.shedder.Level.Store(peers.ShedUncachedLevel)
+		edges[0].shared.shedder.Level.Store(peers.ShedUncachedLevel)
 		pairs := []string{"Weir-Peer", "proof", request.SliceField, "bytes 65536-131071/1000000", "If-Range", `"x"`, "Range", "bytes=65536-131071"}
 		g := ask(t, edges[0].PeerHandler(), newRequest("GET", "/vod/f.mp4", pairs...))
 		want(t, "refused", g.Get(request.RefusedField), request.ReasonBusy)
@@ -141,7 +141,7 @@ func TestOverloadedOwnerShedsSlices(t *testing.T) {
 func TestViewersCannotBypassLoadShedding(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		edges, rings, origin, _ := pressed(t, Options{QueryAll: true})
-		edges[0].capacity.shedder.Level.Store(peers.ShedUncachedLevel)
+		edges[0].shared.shedder.Level.Store(peers.ShedUncachedLevel)
 		var told string
 		was := rings[2].peers["e1"].Handler
 		rings[2].peers["e1"].Handler = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
@@ -161,7 +161,7 @@ func TestBlockingSegmentRequestMovesToSecondOwner(t *testing.T) {
 		w := newTower(20, 2)
 		edges, rings := towerCluster(t, 3, w, Options{})
 		says(t, edges[2], plainList, 200, "").ends(t, "s20.p1.m4s")
-		edges[1].capacity.shedder.Level.Store(peers.ShedUncachedLevel)
+		edges[1].shared.shedder.Level.Store(peers.ShedUncachedLevel)
 		w.count("")
 		l := parks(t, edges[2], "/v/s20.p2.m4s")
 		wait(1600 * time.Millisecond)
@@ -179,7 +179,7 @@ func TestResumeRequestsAreNotShed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		edges, _, _, _ := pressed(t, Options{})
 		get(t, edges[0], "/l/s.m4s")
-		edges[0].capacity.shedder.Level.Store(peers.ShedCachedLevel)
+		edges[0].shared.shedder.Level.Store(peers.ShedCachedLevel)
 		g := ask(t, edges[0].PeerHandler(), newRequest("GET", "/l/s.m4s", "Weir-Peer", "proof", request.ResumeField, "1", "Range", "bytes=4-"))
 		want(t, "status", g.Status, 206)
 	})
@@ -189,7 +189,7 @@ func TestResumeRequestsAreNotShed(t *testing.T) {
 func TestInitSegmentsAreNotShed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		edges, _, origin, from := pressed(t, Options{})
-		edges[0].capacity.shedder.Level.Store(peers.ShedCachedLevel)
+		edges[0].shared.shedder.Level.Store(peers.ShedCachedLevel)
 		served(t, from(1), "/l/init.mp4")
 		want(t, "requests", origin.count(), 1)
 		sheds(t, edges, nil)

@@ -10,7 +10,7 @@ import (
 )
 
 // Overload returns the current load level, what is refused, and the usage that led to it.
-func (e *Edge) Overload() overload.Overload { return e.capacity.shedder.Overload() }
+func (e *Edge) Overload() overload.Overload { return e.shared.shedder.Overload() }
 
 // OriginsUp returns how many origins of all routes are healthy, of how many.
 func (e *Edge) OriginsUp() (up, all int) {

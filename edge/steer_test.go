@@ -263,7 +263,7 @@ func TestOverloadedEdgeStillSteers(t *testing.T) {
 		edges := threeEdges()
 		edges[0].Used = 130
 		e := awareEdge(t, live.PlaylistsOptions{}, Options{Steering: steeringOf(edges), Usage: func() overload.Usage { return overload.Usage{Requests: 100, MaxRequests: 100} }}, newStudio())
-		e.capacity.shedder.Measure(time.Now())
+		e.shared.shedder.Measure(time.Now())
 		if g := get(t, e, "/live/a/index.m3u8"); g.Status != 503 {
 			t.Errorf("not full: %d", g.Status)
 		}

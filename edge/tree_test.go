@@ -191,7 +191,7 @@ func TestTheTreeHoldsWhenAllEdgesAreOverloaded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newBigCluster(t, 64, Options{}, media)
 		for _, e := range c.edges[2:] {
-			e.capacity.shedder.Level.Store(peers.ShedUncachedLevel)
+			e.shared.shedder.Level.Store(peers.ShedUncachedLevel)
 		}
 		want(t, "receivers", c.watch(t, "/l/s.m4s", ""), 16)
 		want(t, "origin requests", c.origin.count(), 1)
