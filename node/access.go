@@ -247,17 +247,6 @@ func (n *Node) openChanges(name string, store journal.Store, describe func(*api.
 	return p
 }
 
-// part returns what the origin is to its admin listener. It is called once.
-func (b *originNode) part() admin.Part {
-	return b.openChanges(api.PartOrigin, journal.InRecords(b.records, records.ChangeKind), func(n *api.Node, host string) {
-		d := originExposure(b.live.get())
-		b.describePublishers(d, &n.URLs, host)
-		if n.URLs.Viewers == "" && b.live.get().Access.Mode == config.AccessOpen { // else only edges can play from it
-			n.URLs.Viewers = d.viewersURL(b.viewers, host)
-		}
-	})
-}
-
 // part returns what the encoder is to its admin listener. It is called once.
 func (b *encodeNode) part() admin.Part {
 	var store journal.Store

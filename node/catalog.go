@@ -5,50 +5,53 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
+	"weir/internal/storage/records"
 	"weir/internal/transport/web"
-	"weir/node/admin"
 	"weir/node/channels"
 	"weir/node/config"
 	"weir/node/encryption"
 	"weir/node/sources"
 	"weir/origin"
 	"weir/origin/catalog"
-	"weir/origin/film"
 	"weir/origin/images"
 	"weir/origin/policy"
+	"weir/origin/subscribers"
 )
 
 // waitForFilms is for how long after a start apps get no catalogue rather than one without videos. A bucket that stays
 // away must not hide the live channels.
 const waitForFilms = 30 * time.Second
 
-// catalogPart is what apps read.
-type catalogPart struct {
-	// schedule returns the programmes of a channel that is made of videos, and how far back it plays. programmes is nil
-	// for any other channel.
-	schedule func(channel string) (programmes func(from, to time.Time) []catalog.Programme, catchUp time.Duration)
+// A catalogFeed gives the catalogue, which apps read, the origin's channels and their changes.
+type catalogFeed struct {
+	catalogOptions
+	config   func() *config.Origin // in force
+	served   *catalog.Catalog
+	opened   time.Time
+	refusals images.Refusals
 
-	noSubscribers func() bool
-	refusals      images.Refusals
-
-	served  *catalog.Catalog
-	opened  time.Time
-	reloads atomic.Uint64 // counts changes of the schedules, which follow those of the config
-
-	merging sync.Mutex // is held while merged, view or the schedules are replaced
-	merged  atomic.Pointer[channels.FleetListings]
-	view    <-chan struct{} // of the fleet that merged was made of
-
-	// Only catalogContents and catalogChanges use what follows: the last contents, and what they were made of.
-	contents  *catalog.Contents
+	// Only contents and changes use what follows: the last contents, and what they were made of.
+	last      *catalog.Contents
 	from      catalogSources
 	added     uint64                  // the revision of the added channels that the catalogue has
 	undefined map[string]bool         // what UndefinedNames returned then
 	listed    *channels.FleetListings // those that the catalogue has
+}
+
+type catalogOptions struct {
+	records     records.Store
+	lineup      *channels.Lineup
+	titles      *titleIndex
+	videos      *videoLibrary
+	schedules   *scheduledChannels
+	listings    *listingMerger
+	others      *otherOrigins
+	encryption  *encryption.Service
+	sources     *sources.Store
+	subscribers *subscribers.Registry
+	jobs        *late[videoJobs] // cuts recordings
 }
 
 type catalogSources struct {
@@ -69,131 +72,111 @@ var (
 	errCatalogLoading = errors.New("the catalogue waits for the list of videos")
 )
 
-func (b *originNode) openCatalog(cfg *config.Origin) (err error) {
-	o := catalog.Options{Contents: b.catalogContents, Library: &catalogLibrary{node: b}, Records: b.records,
-		Published: b.published, Elsewhere: b.isElsewhere, Radio: b.isRadio, Log: b.log, Registerer: b.o.Registry,
-		Cut: func(ctx context.Context, name, channel string, start, end time.Time) error {
-			_, err := b.jobs.MakeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end})
-			return err
-		}}
-	o.Changes, o.Qualities = b.catalogChanges, b.qualities
-	o.RecordedSince = func(ctx context.Context) map[string]time.Time { return b.origin.RecordedSince(ctx) }
-	o.Image = b.imagePath
+func openCatalog(env *originEnv, cfg *config.Origin, with catalogOptions) (p *catalogFeed, err error) {
+	p = &catalogFeed{catalogOptions: with, config: env.config}
+	o := catalog.Options{
+		Records:       p.records,
+		Library:       &catalogLibrary{inForce: env.config, videos: p.videos, listings: p.listings},
+		Contents:      p.contents,
+		Changes:       p.changes,
+		Qualities:     p.qualities,
+		Published:     p.published,
+		Cut:           p.cut,
+		Image:         p.imagePath,
+		Elsewhere:     p.others.isElsewhere,
+		Radio:         p.titles.isRadio,
+		RecordedSince: func(ctx context.Context) map[string]time.Time { return p.lineup.Origin.RecordedSince(ctx) },
+		Log:           env.log,
+		Registerer:    env.registry,
+	}
 	if cfg.Store.Dir != "" {
-		o.Dir, o.KeepFree = filepath.Join(cfg.Store.Dir, "catalog"), int64(cfg.Store.KeepFree)
+		o.Dir = filepath.Join(cfg.Store.Dir, "catalog")
+		o.KeepFree = int64(cfg.Store.KeepFree)
 	}
-	if b.catalog.served, err = catalog.New(o); err != nil {
-		return err
+	if p.served, err = catalog.New(o); err != nil {
+		return nil, err
 	}
-	b.catalog.opened = time.Now()
-	return nil
+	p.opened = time.Now()
+	return p, nil
 }
 
-func (b *originNode) serveCatalog(cfg *config.Origin) error {
-	c := b.catalog.served
+// serve keeps the catalogue current while the node runs. It returns next with what apps read.
+func (p *catalogFeed) serve(env *originEnv, cfg *config.Origin, next web.Handler) (web.Handler, error) {
 	if cfg.Catalog.Serve {
-		b.public = c.Viewers(b.public)
+		next = p.served.Viewers(next)
 	}
-	b.routes = append(b.routes, admin.CatalogRoutes(c)...)
-	b.routes = append(b.routes, admin.ScheduleRoutes(b.playout.Playout, b.scheduler(), c)...)
-	b.serveSources()
-	b.warners = append(b.warners, c.Warnings)
-	b.life.background("catalogue", c.Run)
-	if b.fleet != nil {
-		b.life.background("listings for the fleet", b.lineup.ReportGone)
+	env.warnOf(p.served.Warnings)
+	env.life.background("catalogue", p.served.Run)
+	if p.others.inFleet {
+		env.life.background("listings for the fleet", p.lineup.ReportGone)
 	}
-	return nil
+	return p.serveImages(env, cfg, next)
 }
 
-// fleetListings returns the listings of the origin's fleet; nil: it is in none, or has not read them yet. It puts their
-// schedules in force.
-func (b *originNode) fleetListings() *channels.FleetListings {
-	if b.fleet == nil || !b.fleet.Started() {
-		return nil
-	}
-	p := &b.catalog
-	p.merging.Lock()
-	defer p.merging.Unlock()
-	view, old := b.fleet.Changed(), p.merged.Load()
-	if old != nil && p.view == view {
-		return old
-	}
-	lineup := b.fleet.Lineup()
-	lineup.Listings[b.fleet.Name()] = b.lineup.EncodedListings() // a reload counts here also while the database is away
-	m := channels.MergeListings(lineup, old)
-	p.view = view
-	b.encryption.Learn(m.Encryption...)
-	b.configureSchedules(m)
-	p.merged.Store(m)
-	return m
+// cut makes an asset of a channel's past.
+func (p *catalogFeed) cut(ctx context.Context, name, channel string, start, end time.Time) error {
+	_, err := p.jobs.get().MakeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end})
+	return err
 }
 
 // qualities returns the lowest quality of each channel here. Only subscribers' lists need that, and a store without records
 // may still join a pair.
-func (b *originNode) qualities() map[string]catalog.Quality {
-	if b.catalog.noSubscribers() {
+func (p *catalogFeed) qualities() map[string]catalog.Quality {
+	if p.subscribers.IsEmpty() {
 		return nil
 	}
-	return channels.LowestQualities(b.origin.Streams())
-}
-
-// isElsewhere reports whether a channel is placed on another origin of the fleet.
-func (b *originNode) isElsewhere(channel string) bool {
-	if b.fleet == nil {
-		return false
-	}
-	p := b.fleet.Placement(channel)
-	return p != nil && p.Origin != "" && p.Origin != b.fleet.Here()
+	return channels.LowestQualities(p.lineup.Origin.Streams())
 }
 
 // published returns the date up to which all renditions of a channel are published, and whether its recordings should
 // wait: the peer leads it, or an origin that may have a part of them is restarting.
-func (b *originNode) published(channel string) (until time.Time, wait bool) {
-	s, _ := b.origin.Stream(channel) // one that is not there has published nothing
+func (p *catalogFeed) published(channel string) (until time.Time, wait bool) {
+	s, _ := p.lineup.Origin.Stream(channel) // one that is not there has published nothing
 	for _, r := range s.Renditions {
 		if !r.Dead && (until.IsZero() || r.Ends.Before(until)) {
 			until = r.Ends
 		}
 	}
-	return until, s.Role == "follower" || b.siblings != nil && b.siblings.MayReturnWith(channel)
+	return until, s.Role == "follower" || p.others.mayReturnWith(channel)
 }
 
-// catalogIsBehind reports whether the other origin may list more. Videos can take hours to copy, but are listed before that.
-func (b *originNode) catalogIsBehind() bool {
-	s, library := b.origin.PeerStatus(), b.films.library
+// isBehind reports whether the other origin may list more. Videos can take hours to copy, but are listed before that.
+func (p *catalogFeed) isBehind() bool {
+	s := p.others.peer.status()
+	library := p.videos.library
 	copiesFilms := slices.Equal(s.Behind, []string{library.Shared().Name()}) && library.ListsPeer()
 	return !s.Ready && !copiesFilms
 }
 
-// catalogContents returns what the origin has besides videos and assets. The catalogue makes one call at a time.
-func (b *originNode) catalogContents() *catalog.Contents {
-	p, library := &b.catalog, b.films.library
-	added := b.added.Revision()
-	from := catalogSources{reloads: p.reloads.Load(), config: b.live.get(), fleet: b.fleetListings(), encrypted: b.encryption.Listed()}
-	if b.fleet != nil && from.fleet == nil {
+// contents returns what the origin has besides videos and assets. The catalogue makes one call at a time.
+func (p *catalogFeed) contents() *catalog.Contents {
+	added := p.lineup.Added.Revision()
+	from := catalogSources{reloads: p.listings.revision(), config: p.config(), fleet: p.listings.refresh(),
+		encrypted: p.encryption.Listed()}
+	if p.others.fleet != nil && from.fleet == nil {
 		from.unavailable = errCatalogJoining
-	} else if b.isPaired() && b.catalogIsBehind() {
+	} else if p.others.peer.isPaired() && p.isBehind() {
 		from.unavailable = errCatalogBehind
-	} else if !library.Loaded() && time.Since(p.opened) < waitForFilms {
+	} else if !p.videos.library.Loaded() && time.Since(p.opened) < waitForFilms {
 		from.unavailable = errCatalogLoading
 	}
-	from.guides = b.sources.Guides()
+	from.guides = p.sources.Guides()
 	from.refusals = p.refusals.Revised()
-	peer := b.origin.PeerStatus()
+	peer := p.others.peer.status()
 	from.noSteady = from.fleet != nil && from.fleet.NoSteady || peer.NoSteady
 	from.noTS = from.fleet != nil && from.fleet.NoTS || peer.NoTS
-	if p.from.fleet != nil { // catalogChanges brings the difference
+	if p.from.fleet != nil { // changes brings the difference
 		p.from.fleet = from.fleet
 	}
 	if from == p.from {
-		return p.contents
+		return p.last
 	}
 	cfg := from.config
 	var names []string
 	p.added, p.listed = added, from.fleet
-	if b.fleet == nil {
-		p.undefined = b.lineup.UndefinedNames()
-		names = b.lineup.NamesWith(p.undefined)
+	if p.others.fleet == nil {
+		p.undefined = p.lineup.UndefinedNames()
+		names = p.lineup.NamesWith(p.undefined)
 	}
 	c := &catalog.Contents{Unavailable: from.unavailable, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL,
 		PublicURL: web.PublicURL(cfg.PublicURL), OnPort80: config.OnPort80(cfg.Listen),
@@ -202,25 +185,25 @@ func (b *originNode) catalogContents() *catalog.Contents {
 	c.RefusesImage = func(ref catalog.ImageRef) bool { return p.refusals.Has(images.Source(ref)) }
 	c.Guides, c.GuideHosts = from.guides.After(cfg.Catalog.Guide)
 	for _, name := range names {
-		c.Channels = append(c.Channels, p.channel(name, channels.ListingOf(new(b.lineup.Settings(name))), c.Zone))
+		c.Channels = append(c.Channels, p.channel(name, channels.ListingOf(new(p.lineup.Settings(name))), c.Zone))
 	}
 	if from.fleet != nil {
-		for _, x := range b.fleetChannels(append(from.fleet.Names(), b.lineup.APINames()...)) {
+		for _, x := range p.fleetChannels(append(from.fleet.Names(), p.lineup.APINames()...)) {
 			if x != nil { // else it was removed meanwhile
 				c.Channels = append(c.Channels, *x)
 			}
 		}
 	}
-	p.contents, p.from = c, from
+	p.last, p.from = c, from
 	return c
 }
 
-// catalogChanges returns the channels that differ from what the catalogue has.
-func (b *originNode) catalogChanges() map[string]*catalog.Channel {
-	if b.fleet != nil {
-		return b.fleetChanges()
+// changes returns the channels that differ from what the catalogue has.
+func (p *catalogFeed) changes() map[string]*catalog.Channel {
+	if p.others.fleet != nil {
+		return p.fleetChanges()
 	}
-	p, l := &b.catalog, b.lineup
+	l := p.lineup
 	names, added := l.Added.ChangedSince(p.added)
 	undefined := l.UndefinedNames()
 	names = append(names, channels.Differing(p.undefined, undefined)...)
@@ -232,132 +215,49 @@ func (b *originNode) catalogChanges() map[string]*catalog.Channel {
 	for _, name := range names {
 		changed[name] = nil
 		if _, named := inFile[name]; named || undefined[name] || l.Added.Definition(name) != nil {
-			changed[name] = new(p.channel(name, channels.ListingOf(new(l.Settings(name))), p.contents.Zone))
+			changed[name] = new(p.channel(name, channels.ListingOf(new(l.Settings(name))), p.last.Zone))
 		}
 	}
 	return changed
 }
 
-// fleetChanges is catalogChanges in a fleet.
-func (b *originNode) fleetChanges() map[string]*catalog.Channel {
-	p := &b.catalog
+// fleetChanges is changes in a fleet.
+func (p *catalogFeed) fleetChanges() map[string]*catalog.Channel {
 	if p.listed == nil {
 		return nil
 	}
-	names, added := b.added.ChangedSince(p.added)
+	names, added := p.lineup.Added.ChangedSince(p.added)
 	if p.listed != p.from.fleet { // the schedules were configured anew with it
-		names = slices.Concat(names, p.from.fleet.Differences(p.listed, b.lineup.APINames), b.playout.Names())
+		names = slices.Concat(names, p.from.fleet.Differences(p.listed, p.lineup.APINames), p.schedules.Names())
 	}
 	p.added, p.listed = added, p.from.fleet
-	return b.fleetChannels(names)
+	return p.fleetChannels(names)
 }
 
 // fleetChannels returns some channels for the catalogue, with nil for one that the fleet does not list.
-func (b *originNode) fleetChannels(names []string) map[string]*catalog.Channel {
+func (p *catalogFeed) fleetChannels(names []string) map[string]*catalog.Channel {
 	some, zones := map[string]*catalog.Channel{}, map[string]*time.Location{}
 	for _, name := range names {
-		if !b.catalog.listed.Has(name) && !b.lineup.IsFromAPI(name) {
+		if !p.listed.Has(name) && !p.lineup.IsFromAPI(name) {
 			some[name] = nil
 			continue
 		}
-		l := b.catalog.listed.Of(name)
+		l := p.listed.Of(name)
 		if zones[l.Zone] == nil {
 			zones[l.Zone] = (&config.Catalog{TimeZone: l.Zone}).Zone()
 		}
-		some[name] = new(b.catalog.channel(name, b.lineup.WithDefinition(name, l), zones[l.Zone]))
+		some[name] = new(p.channel(name, p.lineup.WithDefinition(name, l), zones[l.Zone]))
 	}
 	return some
 }
 
-func (p *catalogPart) channel(name string, cfg channels.Listing, zone *time.Location) catalog.Channel {
+func (p *catalogFeed) channel(name string, cfg channels.Listing, zone *time.Location) catalog.Channel {
 	c := catalog.Channel{Name: name, Listing: cfg.Entry(), CatchUp: cfg.Depth, Keeps: cfg.Depth}
 	if len(cfg.Programmes) > 0 {
 		c.Programmes = append(c.Programmes, func(from, to time.Time) []catalog.Programme { return cfg.Guide(from, to, zone) })
 	}
-	if p.schedule != nil {
-		if programmes, catchUp := p.schedule(name); programmes != nil {
-			c.Programmes, c.CatchUp, c.Keeps = append(c.Programmes, programmes), catchUp, 0
-		}
+	if programmes, catchUp := p.schedules.guide(name); programmes != nil {
+		c.Programmes, c.CatchUp, c.Keeps = append(c.Programmes, programmes), catchUp, 0
 	}
 	return c
-}
-
-// A catalogLibrary has the origin's videos and assets.
-type catalogLibrary struct {
-	node *originNode
-
-	// Only Films uses what follows: its last result, and what that was made of.
-	all      []catalog.Film
-	config   *config.Origin
-	fleet    *channels.NodeListings
-	revision uint64
-	assets   []origin.AssetInfo
-}
-
-// Film implements [catalog.Library].
-func (l *catalogLibrary) Film(name string) (catalog.Film, bool) {
-	configured := filmListings(l.node.live.get(), l.node.catalog.nodeListings())
-	if f, ok := l.node.films.library.Get(name); ok {
-		return catalogFilms(configured, []film.Info{f}, nil)[0], true
-	}
-	if a, ok := l.node.films.assets.Asset(name); ok {
-		return catalogFilms(configured, nil, []origin.AssetInfo{a})[0], true
-	}
-	return catalog.Film{}, false
-}
-
-// Films implements [catalog.Library].
-func (l *catalogLibrary) Films() []catalog.Film {
-	library := l.node.films.library
-	cfg, merged, revision, assets := l.node.live.get(), l.node.catalog.nodeListings(), library.Revision(), l.node.films.assets.Assets()
-	if cfg != l.config || merged != l.fleet || revision != l.revision || !slices.EqualFunc(assets, l.assets, func(x, y origin.AssetInfo) bool {
-		return x.Asset == y.Asset && x.Channel == y.Channel && x.Start.Equal(y.Start) && x.Duration == y.Duration
-	}) {
-		l.all, l.config, l.fleet, l.revision, l.assets = catalogFilms(filmListings(cfg, merged), library.List(), assets), cfg, merged, revision, assets
-	}
-	return l.all
-}
-
-// nodeListings returns those of the origin's fleet, or nil.
-func (p *catalogPart) nodeListings() *channels.NodeListings {
-	if m := p.merged.Load(); m != nil {
-		return m.NodeListings
-	}
-	return nil
-}
-
-// filmListings returns what the config files say of videos and assets.
-func filmListings(cfg *config.Origin, merged *channels.NodeListings) []config.FilmListing {
-	if merged != nil {
-		return merged.Films
-	}
-	return cfg.Catalog.Films
-}
-
-func catalogFilms(configured []config.FilmListing, films []film.Info, assets []origin.AssetInfo) []catalog.Film {
-	all := make([]catalog.Film, 0, len(films)+len(assets))
-	for _, f := range films {
-		l := catalog.Listing{Title: f.Title, Description: f.Description, Tags: f.Tags, Facts: f.Facts}
-		if f.SeriesPoster {
-			l.SeriesImage, l.SeriesImageWins = "/vod/"+f.Name+"/series.jpg", f.ChosenSeriesPoster
-		}
-		if f.Poster {
-			l.Image = "/vod/" + f.Name + "/poster.jpg"
-		}
-		all = append(all, catalog.Film{Name: f.Name, Listing: l, Duration: f.Duration, Made: f.Made, Subtitled: f.Subtitled || len(f.Subtitles) > 0})
-	}
-	for _, a := range assets {
-		all = append(all, catalog.Film{Name: a.Asset, Duration: a.Duration, Channel: a.Channel, Start: a.Start, Made: a.Made,
-			Gaps: a.Gaps, Subtitled: a.Subtitled})
-	}
-	byName := make(map[string]*config.FilmListing, len(configured))
-	for i := range configured {
-		byName[configured[i].Name] = &configured[i]
-	}
-	for i := range all {
-		if f := byName[all[i].Name]; f != nil {
-			all[i].Listing = f.Over(all[i].Listing)
-		}
-	}
-	return all
 }

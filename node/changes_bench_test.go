@@ -45,14 +45,14 @@ func addChannelsBeside(b *testing.B, cfg *config.Origin, others int) {
 	start(b, o.Node, &record{}, nil)
 	c, err := api.New(api.Options{URL: "http://" + o.Addrs().Admin, Token: adminToken})
 	must(c, err)
-	eventually(b, "the node is in its fleet", func() bool { return o.fleet == nil || o.fleet.Lineup().Room > 0 })
+	eventually(b, "the node is in its fleet", func() bool { return o.lineup.Fleet == nil || o.lineup.Fleet.Lineup().Room > 0 })
 	var list api.ImportRequest
 	for i := range others {
 		list.Entries = append(list.Entries, api.Entry{Title: fmt.Sprint("c", i), Input: fmt.Sprint(source, i)})
 	}
 	must(c.Import(b.Context(), list))
-	eventually(b, "FFmpeg is found", func() bool { return o.transcoder.Encoder() != nil })
-	e := o.transcoder.Encoder()
+	eventually(b, "FFmpeg is found", func() bool { return o.channels.transcoder.Encoder() != nil })
+	e := o.channels.transcoder.Encoder()
 	for deadline := time.Now().Add(5 * time.Minute); len(e.Channels()) < others; time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			b.Fatal("the encoder has not received the channels")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -14,24 +13,28 @@ import (
 	"weir/node/config"
 	"weir/node/secrets"
 	"weir/origin/drm"
+	"weir/origin/fleet"
 )
 
-// openKeys makes the content keys, which serveViewers delivers behind the access check.
-func (b *originNode) openKeys(cfg *config.Origin) (err error) {
+// openContentKeys makes the content keys, which [delivery] hands to edges behind the access check.
+func openContentKeys(env *originEnv, cfg *config.Origin, ledger *secrets.Ledger, r *recordStore,
+	others *otherOrigins, titles *late[titleIndex]) (*drm.Keys, error) {
 	var settings atomic.Pointer[drm.Settings]
-	settings.Store(keySettings(cfg, b.secrets.ledger))
-	b.preparers = append(b.preparers, func(c *changes, _, next *config.Origin) error {
-		c.add(func() { settings.Store(keySettings(next, b.secrets.ledger)) }, nil)
-		return nil
+	settings.Store(keySettings(cfg, ledger))
+	env.onReload(func(next *config.Origin) { settings.Store(keySettings(next, ledger)) })
+	k, err := drm.New(drm.Options{
+		Settings:   settings.Load,
+		Records:    r.store,
+		Sync:       r.sync,
+		HasMetPeer: r.pulled,
+		Others:     others.encryptionPeers,
+		Channels:   func(ctx context.Context) map[string]media.Scheme { return titles.get().encryptedChannels(ctx) },
+		Keeps:      func(title string) time.Duration { return titles.get().keeps(title) },
+		Log:        env.log,
+		Registerer: env.registry,
 	})
-	b.keys, err = drm.New(drm.Options{Settings: settings.Load, Records: b.records, Sync: b.syncRecords, Channels: b.encryptedChannels, Others: b.encryptionPeers,
-		HasMetPeer: b.pulled,
-		Keeps: func(title string) time.Duration {
-			c := b.lineup.Settings(strings.TrimPrefix(title, "/live/"))
-			return max(c.DVR, c.Archive, c.Window+c.Retention)
-		}, Log: b.log, Registerer: b.o.Registry})
-	b.warners = append(b.warners, b.keys.Warnings)
-	return err
+	env.warnOf(k.Warnings)
+	return k, err
 }
 
 func keySettings(cfg *config.Origin, ledger *secrets.Ledger) *drm.Settings {
@@ -61,26 +64,14 @@ func CheckContentSecret(ctx context.Context, cfg *config.Origin) (id string, _ e
 	return secret.Check(all, cfg.Encrypts() || cfg.DRM.SecretFile != "")
 }
 
-func (b *originNode) runKeys(*config.Origin) error {
-	b.life.background("content keys", func(ctx context.Context) error {
-		for b.fleet != nil && !b.fleet.Started() { // the secret may have to come from its other origins
+// runContentKeys keeps the keys current while the node runs. f is nil outside a fleet.
+func runContentKeys(env *originEnv, k *drm.Keys, f *fleet.Fleet) {
+	env.life.background("content keys", func(ctx context.Context) error {
+		for f != nil && !f.Started() { // the secret may have to come from its other origins
 			if !backoff.Sleep(ctx, 20*time.Millisecond) {
 				return nil
 			}
 		}
-		return b.keys.Run(ctx)
+		return k.Run(ctx)
 	})
-	return nil
-}
-
-// encryptedChannels returns the schemes of the running channels that are encrypted.
-func (b *originNode) encryptedChannels(ctx context.Context) map[string]media.Scheme {
-	all := map[string]media.Scheme{}
-	verdict, _ := b.encryption.Verdicts(ctx) // /-/ready reports an error, and these are the last that could be read
-	for _, name := range append(b.origin.RunningChannels(), b.playout.Names()...) {
-		if v := verdict("/live/" + name); v.Scheme != media.Clear {
-			all["/live/"+name] = v.Scheme
-		}
-	}
-	return all
 }

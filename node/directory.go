@@ -1,40 +1,20 @@
 package node
 
 import (
-	"context"
 	"slices"
 	"time"
 
 	"weir/internal/protocol/directory"
-	"weir/node/config"
-	"weir/node/reports"
+	"weir/node/channels"
+	"weir/origin/fleet"
 )
 
-// directoryPart serves edges the list of which origin has which channel.
-type directoryPart struct {
-	current func() *directory.Directory // nil: the origin lists its own channels
-	*directory.Server
-}
-
-// openDirectory makes the server of the directory, which serveViewers puts behind the access check.
-func (b *originNode) openDirectory(*config.Origin) error {
-	p := &b.directory
-	if p.current == nil {
-		p.current = b.ownChannels()
+// channelDirectory returns the source of the list of which origin has which channel. f is nil outside a fleet.
+func channelDirectory(f *fleet.Fleet, titles *titleIndex, l *channels.Lineup) func() *directory.Directory {
+	if f != nil {
+		return f.Directory
 	}
-	source := b.withRights(b.encryption.Announcing(p.current))
-	source = b.settings.Announcing(source, b.live.get)
-	p.Server = directory.NewServer(reports.Announcing(source))
-	return nil
-}
-
-// dismissWaiting ends the requests that wait for a playlist, a directory or a change of subscribers.
-func (b *originNode) dismissWaiting(context.Context) error {
-	b.origin.Dismiss()
-	b.playout.Dismiss()
-	b.directory.Dismiss()
-	b.subscribers.Dismiss()
-	return nil
+	return ownChannels(titles, l)
 }
 
 // Outside a fleet, edges need the list of channels only to warn that origins have differed for a while. So a long list
@@ -45,7 +25,7 @@ const (
 )
 
 // ownChannels returns the source of a directory that lists the live and scheduled channels of this origin.
-func (b *originNode) ownChannels() func() *directory.Directory {
+func ownChannels(titles *titleIndex, l *channels.Lineup) func() *directory.Directory {
 	var last *directory.Directory
 	var listed []string
 	var checked time.Time
@@ -54,8 +34,8 @@ func (b *originNode) ownChannels() func() *directory.Directory {
 			return last
 		}
 		checked = time.Now()
-		names := slices.Concat(b.origin.RunningChannels(), b.playout.Names(), b.added.Names())
-		for name, c := range b.live.get().Channels.InFile() {
+		names := slices.Concat(titles.running(), l.Added.Names())
+		for name, c := range l.Config().Channels.InFile() {
 			if len(c.Input) > 0 { // it does not run while it waits for a viewer
 				names = append(names, name)
 			}

@@ -3,159 +3,165 @@ package node
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"slices"
 
 	"weir/internal/media"
+	"weir/internal/storage/blob"
 	"weir/internal/storage/records"
-	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/encryption"
-	"weir/node/parts"
 	"weir/origin"
+	"weir/origin/catalog"
+	"weir/origin/drm"
 	"weir/origin/encrypt"
 	"weir/origin/film"
 	"weir/origin/fleet"
 	"weir/origin/policy"
 )
 
-// encryptionPart decides which titles are encrypted, and encrypts them.
-type encryptionPart struct {
-	*encryption.Service
+// titleEncryption decides which titles are encrypted, and encrypts them.
+type titleEncryption struct {
+	encryptionOptions
+	service   *encryption.Service
 	encrypter *encrypt.Encrypter
-	finder    media.Finder   // of all titles, in the clear
 	pair      *policy.Shared // nil: the origin is in a fleet
 }
 
-func (b *originNode) openEncryption(cfg *config.Origin) error {
-	witness, err := b.witness(cfg)
+type encryptionOptions struct {
+	records *recordStore
+	bucket  blob.Store // nil: no store.s3
+	keys    *drm.Keys
+	others  *otherOrigins
+
+	// These are made with the encrypter or the policy.
+	videos   *late[videoLibrary]
+	titles   *late[titleIndex]
+	listings *late[listingMerger]
+	catalog  *late[catalog.Catalog]
+	finder   *late[programmeSource] // of all titles, in the clear
+}
+
+func openEncryption(env *originEnv, cfg *config.Origin, o encryptionOptions) (*titleEncryption, error) {
+	e := &titleEncryption{encryptionOptions: o}
+	p, err := e.openPolicy(cfg, env.log)
 	if err != nil {
-		return err
-	}
-	p, err := policy.New(policy.Options{Records: b.records, Witness: witness, Known: b.hasHeardOthers, Parts: b.partsOf, Composed: b.composedTitles,
-		Allow:   func(ctx context.Context, t policy.Trial) error { return b.encryption.Allow(ctx, t) },
-		Library: func() policy.Library { return b.catalog.served.Overview() },
-		Episodes: func(series string) (names []string) {
-			for _, f := range b.catalog.served.Episodes(series) {
-				names = append(names, f.Name)
-			}
-			return names
-		}})
-	if err != nil {
-		return err
+		return nil, err
 	}
 	p.Configure(cfg.EncryptionRules())
-	b.preparers = append(b.preparers, func(c *changes, _, next *config.Origin) error {
-		c.add(func() { p.Configure(next.EncryptionRules()) }, nil)
-		return nil
-	})
-	e := &b.encryption
-	if b.database == nil { // a fleet has the rules among its listings
+	env.onReload(func(next *config.Origin) { p.Configure(next.EncryptionRules()) })
+	if !o.others.inFleet { // a fleet has the rules among its listings
 		e.pair = policy.NewShared(p)
-		b.shared = append(b.shared, e.pair)
+		env.shareWithPeer(e.pair)
 	}
-	e.encrypter = encrypt.New(p.Scheme, b.keys, b.o.Registry)
-	e.Service = encryption.New(encryption.Options{Policy: p, Pair: e.pair, Encrypter: e.encrypter, Keys: b.keys, Config: b.live.get, Log: b.log,
-		Others:       b.encryptionPeers,
-		HasMetOthers: b.hasMetOthers,
-		Finder:       func() media.Finder { return e.finder },
-		Running:      func() []string { return slices.Concat(b.origin.RunningChannels(), b.playout.Names()) },
-		Peer:         func() origin.PeerStatus { return b.origin.PeerStatus() },
-		FollowFleet:  func() { b.fleetListings() },
-		Fleet: func() (f encryption.Fleet) {
-			if m := b.catalog.merged.Load(); m != nil {
-				f.NoTS, f.Unprotecting = m.NoTS, m.Unprotecting
-			}
-			return f
-		},
-		AbilitiesChanged: func() {
-			if b.fleet != nil {
-				b.fleet.Refresh()
-			}
-		},
-		HasVideo: func(name string) bool {
-			_, exists := b.films.library.Newest(name)
-			return exists
-		}})
-	e.encrypter.Log, e.encrypter.HasOlderOrigin = b.log, e.HasOlderOrigin
-	exportUnencryptable(b.o.Registry, e.Unencryptable)
-	b.warners = append(b.warners, e.Warnings)
-	return e.AdoptDefinitions(b.added)
+	e.encrypter = encrypt.New(p.Scheme, o.keys, env.registry)
+	e.service = encryption.New(encryption.Options{
+		Policy:           p,
+		Pair:             e.pair,
+		Encrypter:        e.encrypter,
+		Keys:             o.keys,
+		Config:           env.config,
+		Others:           o.others.encryptionPeers,
+		Peer:             o.others.peer.status,
+		AbilitiesChanged: o.others.refreshOffer,
+		HasMetOthers:     func() bool { return o.videos.get().hasMetOthers() },
+		Fleet:            e.fleetAbilities,
+		FollowFleet:      func() { o.listings.get().refresh() },
+		Finder:           func() media.Finder { return o.finder.get() },
+		Running:          func() []string { return o.titles.get().running() },
+		HasVideo:         func(name string) bool { return o.videos.get().has(name) },
+		Log:              env.log,
+	})
+	e.encrypter.Log = env.log
+	e.encrypter.HasOlderOrigin = e.service.HasOlderOrigin
+	exportUnencryptable(env.registry, e.service.Unencryptable)
+	env.warnOf(e.service.Warnings)
+	return e, e.service.AdoptDefinitions(o.records.added)
+}
+
+func (e *titleEncryption) openPolicy(cfg *config.Origin, log *slog.Logger) (*policy.Policy, error) {
+	witness, err := e.witness(cfg, log)
+	if err != nil {
+		return nil, err
+	}
+	return policy.New(policy.Options{
+		Records:  e.records.store,
+		Witness:  witness,
+		Known:    e.hasHeardOthers,
+		Parts:    func(title string) []string { return e.titles.get().partsOf(title) },
+		Composed: func() []string { return e.titles.get().composed() },
+		Allow:    func(ctx context.Context, t policy.Trial) error { return e.service.Allow(ctx, t) },
+		Library:  func() policy.Library { return e.catalog.get().Overview() },
+		Episodes: func(series string) []string { return episodeNames(e.catalog.get(), series) },
+	})
 }
 
 // witness returns where the origin keeps the second copy of its settings.
-func (b *originNode) witness(cfg *config.Origin) (policy.Witness, error) {
-	w := policy.Witness{Bucket: b.storage.bucket, KeysVersion: b.keys.RecordVersion(), Log: b.log,
-		Settled: func() bool { return b.hasMetOthers() && b.records.MayWrite() == nil }}
+func (e *titleEncryption) witness(cfg *config.Origin, log *slog.Logger) (policy.Witness, error) {
+	w := policy.Witness{Bucket: e.bucket, KeysVersion: e.keys.RecordVersion(), Log: log,
+		Settled: func() bool { return e.videos.get().hasMetOthers() && e.records.store.MayWrite() == nil }}
 	if cfg.Store.Dir != "" {
 		w.File = filepath.Join(cfg.Store.Dir, policy.WitnessName)
 	}
-	if db, alone := b.records.(*records.DB); alone && !cfg.Peer.On() && w.File != "" { // other origins have the records too
+	if db := e.records.embedded; db != nil && !cfg.Peer.On() && w.File != "" { // other origins have the records too
 		w.Store = db.ID()
-		w.Suspect = b.keys.HasUnrecordedSecret() && (cfg.DRM.SecretFile == "" || db.WasDamaged())
+		w.Suspect = e.keys.HasUnrecordedSecret() && (cfg.DRM.SecretFile == "" || db.WasDamaged())
 	}
 	if w.Bucket == nil {
 		return w, nil
 	}
 	recorded := map[string]bool{}
-	for r, err := range records.All(context.Background(), b.records, film.Kind) {
+	for r, err := range records.All(context.Background(), e.records.store, film.Kind) {
 		if err != nil {
 			return w, fmt.Errorf("read which videos the store has: %w", err)
 		}
 		recorded[r.Key] = true
 	}
 	w.Had = func(video string) bool {
-		_, isAsset := b.films.assets.Asset(video)
-		return recorded[video] || isAsset || b.films.library.IsInFormer(video)
+		_, isAsset := e.videos.get().assets.Asset(video)
+		return recorded[video] || isAsset || e.videos.get().library.IsInFormer(video)
 	}
 	return w, nil
 }
 
-// hasMetOthers reports whether the store has met the peer's and the bucket's. A write before that makes it foreign to them.
-func (b *originNode) hasMetOthers() bool {
-	return b.pulled() && b.films.library.Loaded()
+// fleetAbilities returns what some origin of the fleet cannot do.
+func (e *titleEncryption) fleetAbilities() encryption.Fleet {
+	m := e.listings.get().last()
+	if m == nil {
+		return encryption.Fleet{}
+	}
+	return encryption.Fleet{NoTS: m.NoTS, Unprotecting: m.Unprotecting}
 }
 
-// serveEncryption adds encryption to the API, whose other routes are complete but for those about channels. It returns these
-// with their encryption.
-func (b *originNode) serveEncryption(channels []admin.Route) []admin.Route {
-	e := &b.encryption
-	a := admin.Encryption{Policy: e.Policy, Catalog: b.catalog.served, Keys: b.keys, CheckName: config.CheckChannelName, Problem: e.WhyNotEncrypted}
-	b.routes = append(a.Marking(b.routes, e.WhyUnserved), a.Routes()...)
-	if b.fleet != nil {
-		b.fleet.Offer(fleet.Encryption, e.Service)
+// forgetPeer drops the rules that came from the config file of the other origin of a pair.
+func (e *titleEncryption) forgetPeer() {
+	if !e.others.inFleet {
+		e.service.Policy.Learn()
 	}
-	b.life.background("encryption", e.Watch)
-	b.life.background("second copy of the encryption settings", e.Policy.Run)
-	return a.Marking(channels, e.WhyUnserved)
 }
 
-// encryptionPeers returns the other origins of the fleet or the pair, for requests about encryption.
-func (b *originNode) encryptionPeers() map[string]web.Handler {
-	switch {
-	case b.fleet != nil:
-		return b.siblings.Clients(fleet.Encryption)
-	case b.health.otherNodes != nil:
-		return b.health.otherNodes()
+// serve watches the titles while the node runs. It returns the routes about channels and all other routes with the
+// encryption of their titles, and adds its own to the others.
+func (e *titleEncryption) serve(env *originEnv, ofChannels, others []admin.Route) (_, _ []admin.Route) {
+	s := e.service
+	a := admin.Encryption{Policy: s.Policy, Catalog: e.catalog.get(), Keys: e.keys,
+		CheckName: config.CheckChannelName, Problem: s.WhyNotEncrypted}
+	others = append(a.Marking(others, s.WhyUnserved), a.Routes()...)
+	if f := e.others.fleet; f != nil {
+		f.Offer(fleet.Encryption, s)
 	}
-	return nil
+	env.life.background("encryption", s.Watch)
+	env.life.background("second copy of the encryption settings", s.Policy.Run)
+	return a.Marking(ofChannels, s.WhyUnserved), others
 }
 
 // hasHeardOthers reports whether the origin has the settings of its fleet and its pair, or has found its peer away.
-func (b *originNode) hasHeardOthers() bool {
-	if b.fleet != nil {
-		return b.fleetListings() != nil
+func (e *titleEncryption) hasHeardOthers() bool {
+	if e.others.fleet != nil {
+		return e.listings.get().refresh() != nil
 	}
-	s := b.origin.PeerStatus()
-	return s.Ready || s.State != origin.PeerStarting && b.pulled() && !slices.Contains(s.Behind, b.encryption.pair.Name())
+	s := e.others.peer.status()
+	return s.Ready || s.State != origin.PeerStarting && e.records.pulled() && !slices.Contains(s.Behind, e.pair.Name())
 }
-
-// titles returns the origin's titles, once it has opened all their stores.
-func (b *originNode) titles() parts.Titles {
-	return parts.Titles{Lineup: b.lineup, Playout: b.playout.Playout, Library: b.films.library, Assets: b.films.assets}
-}
-
-func (b *originNode) partsOf(title string) []string { return b.titles().Of(title) }
-
-func (b *originNode) composedTitles() []string { return b.titles().Composed() }

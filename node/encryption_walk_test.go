@@ -193,7 +193,7 @@ func (s *pairSite) storeFolder(name, ext string, variants ...string) string {
 	if len(variants) > 0 {
 		folder["index.m3u8"] = &fstest.MapFile{Data: []byte(index)}
 	}
-	info, err := s.origin.films.library.Add(s.t.Context(), name, folder, nil)
+	info, err := s.origin.videos.library.Add(s.t.Context(), name, folder, nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -244,7 +244,7 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 				t.Fatal(err)
 			}
 			replaced := s.storeFolder("sintel", ".mp4")
-			defer s.origin.films.library.Hold("sintel", path.Base(replaced))()
+			defer s.origin.videos.library.Hold("sintel", path.Base(replaced))()
 			s.storeFolder("sintel", ".m4s")
 			odd := s.storeFolder("odd", ".jpg")
 			s.schedule("cinema", "0", "sintel", "free")
@@ -296,10 +296,10 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 			play(t, "http://"+down.Addrs().Viewers+free)
 			down.end(t)
 
-			if err := s.origin.origin.RemoveAsset("removed"); err != nil {
+			if err := s.origin.channels.origin.RemoveAsset("removed"); err != nil {
 				t.Fatal(err)
 			}
-			if err := s.origin.films.library.Remove(ctx, "pilot"); err != nil {
+			if err := s.origin.videos.library.Remove(ctx, "pilot"); err != nil {
 				t.Fatal(err)
 			}
 			s.encrypt("series", "Dragons", scheme)

@@ -2,88 +2,170 @@ package node
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"strings"
 	"time"
 
 	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 	"weir/node/config"
+	"weir/origin"
+	"weir/origin/encrypt"
 	"weir/origin/film"
 	"weir/origin/fleet"
 	"weir/origin/jobs"
+	"weir/origin/playout"
+	"weir/origin/policy"
 )
 
 // filmsWait is how long the start waits for the list of videos. After that they are 503 until it has been read.
 const filmsWait = time.Second
 
-// filmsPart is the library of videos.
-type filmsPart struct {
+// A videoLibrary has the videos and assets that an origin serves.
+type videoLibrary struct {
+	records  *recordStore
+	hasStore bool
 	library  *film.Library         // never nil; it refuses videos where the origin has no store
 	assets   fleet.LocalAssets     // the origin's, or those of its fleet
 	announce func(context.Context) // reports a new asset to the fleet
 	partner  *jobs.Partner         // nil: the origin has no folders, or is in a fleet
 }
 
-func (b *originNode) openFilms(cfg *config.Origin) (err error) {
-	o := film.Options{Store: b.storage.objects, Records: b.records, Exclusive: b.storage.bucket == nil, Assets: b.assetNames,
-		Encrypter: b.encryption.encrypter, Log: b.log, Registerer: b.o.Registry}
+func openVideoLibrary(env *originEnv, cfg *config.Origin, stores objectStores, r *recordStore,
+	encrypter *encrypt.Encrypter) (v *videoLibrary, err error) {
+	v = &videoLibrary{records: r, hasStore: stores.objects != nil}
+	o := film.Options{Store: stores.objects, Records: r.store, Exclusive: stores.bucket == nil, Assets: v.assetNames,
+		Encrypter: encrypter, Log: env.log, Registerer: env.registry}
 	hold := &backupHold{dir: cfg.Store.Dir}
-	o.Paused, b.warners = hold.isOn, append(b.warners, hold.warnings)
-	if b.storage.bucket != nil {
-		o.Former = b.storage.disk
+	o.Paused = hold.isOn
+	env.warnOf(hold.warnings)
+	if stores.bucket != nil {
+		o.Former = stores.disk
 	}
-	if b.films.library, err = film.New(o); err != nil {
-		return err
+	if v.library, err = film.New(o); err != nil {
+		return nil, err
 	}
-	if o.Store != nil && b.database == nil { // also with a bucket: the other origin may have none, or another
-		b.shared = append(b.shared, b.films.library.Shared())
+	if o.Store != nil && r.database == nil { // also with a bucket: the other origin may have none, or another
+		env.shareWithPeer(v.library.Shared())
 	}
-	if b.database == nil && (cfg.VOD.Library != "" || cfg.VOD.Watch != "") {
-		b.films.partner = jobs.NewPartner()
-		b.shared = append(b.shared, b.films.partner)
+	if r.database == nil && (cfg.VOD.Library != "" || cfg.VOD.Watch != "") {
+		v.partner = jobs.NewPartner()
+		env.shareWithPeer(v.partner)
 	}
-	return nil
+	return v, nil
 }
 
-func (b *originNode) assetNames() (names []string) {
-	for _, a := range b.films.assets.Assets() {
+func (v *videoLibrary) assetNames() (names []string) {
+	for _, a := range v.assets.Assets() {
 		names = append(names, a.Asset)
 	}
 	return names
 }
 
-func (b *originNode) serveFilms(*config.Origin) error {
-	l := b.films.library
-	b.films.assets, b.films.announce = b.origin, func(context.Context) {}
-	if b.fleet != nil {
-		if err := b.shareFilms(); err != nil {
-			return err
+// serve reads the list of videos, and returns the origin's handler for viewers with them. f is nil outside a fleet.
+func (v *videoLibrary) serve(env *originEnv, own *origin.Origin, f *fleet.Fleet) (web.Handler, error) {
+	public := own.Viewers()
+	l := v.library
+	v.assets = own
+	v.announce = func(context.Context) {}
+	if f != nil {
+		public = v.shareAssets(env, fleet.NewAssets(f, own), public)
+		if err := v.shareVideos(env, f); err != nil {
+			return nil, err
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), filmsWait)
 	defer cancel()
 	_ = l.Refresh(ctx) // Run tries again, and reports
-	b.public = l.Viewers(b.public)
-	b.warners = append(b.warners, l.Warnings)
-	b.life.background("videos", l.Run)
-	return nil
+	env.warnOf(l.Warnings)
+	env.life.background("videos", l.Run)
+	return l.Viewers(public), nil
 }
 
-// shareFilms has the origin serve the assets and videos of its fleet. It copies the titles that its store lacks from the
-// other origins, as in a pair.
-func (b *originNode) shareFilms() error {
-	assets := fleet.NewAssets(b.fleet, b.origin)
-	b.public, b.films.assets, b.films.announce = assets.Viewers(b.public), assets, assets.Announce
-	b.life.background("assets of the fleet", assets.Run)
-	b.warners = append(b.warners, assets.Warnings)
-	if b.storage.objects == nil {
-		b.warners = append(b.warners, func() []string {
-			for range records.All(context.Background(), b.records, film.Kind) {
+// shareAssets returns next with the assets of the whole fleet.
+func (v *videoLibrary) shareAssets(env *originEnv, assets *fleet.Assets, next web.Handler) web.Handler {
+	v.assets = assets
+	v.announce = assets.Announce
+	env.life.background("assets of the fleet", assets.Run)
+	env.warnOf(assets.Warnings)
+	return assets.Viewers(next)
+}
+
+// shareVideos copies the videos that the store lacks from the other origins of the fleet, as in a pair.
+func (v *videoLibrary) shareVideos(env *originEnv, f *fleet.Fleet) error {
+	if !v.hasStore {
+		env.warnOf(func() []string {
+			for range records.All(context.Background(), v.records.store, film.Kind) {
 				return []string{"this origin neither lists nor serves the videos of its fleet: set store.dir or store.s3"}
 			}
 			return nil
 		})
 		return nil
 	}
-	shared := b.films.library.Shared()
-	b.fleet.Offer(fleet.Titles, shared)
-	return shared.Pull(context.Background(), b.fleet.AnyOrigin(fleet.Titles))
+	shared := v.library.Shared()
+	f.Offer(fleet.Titles, shared)
+	return shared.Pull(context.Background(), f.AnyOrigin(fleet.Titles))
+}
+
+func (v *videoLibrary) has(video string) bool {
+	_, exists := v.library.Newest(video)
+	return exists
+}
+
+// recordedAt returns when the media of an asset begin. That is not known of a removed one.
+func (v *videoLibrary) recordedAt(title string) (start time.Time, isAsset bool) {
+	name, isVideo := strings.CutPrefix(title, policy.Video)
+	if !isVideo {
+		return start, false
+	}
+	a, _ := v.assets.Asset(name)
+	return a.Start, true
+}
+
+func assetPath(name string) string { return "/vod/" + name + "/" }
+
+// findProgrammes returns the videos and assets of these names.
+func (v *videoLibrary) findProgrammes(names []string) (map[string]playout.Programme, error) {
+	if !v.library.Loaded() {
+		return nil, errors.New("the list of videos has not been read yet")
+	}
+	found, others := map[string]playout.Programme{}, map[string]bool{}
+	for _, name := range names {
+		if f, ok := v.library.Get(name); ok {
+			found[name] = playout.Programme{Name: name, Version: f.Edition(), Path: f.Path()}
+		} else {
+			others[name] = true
+		}
+	}
+	if len(others) == 0 {
+		return found, nil
+	}
+	for _, a := range v.assets.Assets() {
+		if others[a.Asset] {
+			found[a.Asset] = playout.Programme{Name: a.Asset, Version: fmt.Sprint(a.Channel, "-", a.Start.UnixMilli(), "-", a.End.UnixMilli()), Path: assetPath(a.Asset)}
+		}
+	}
+	return found, nil
+}
+
+// hold keeps the video of a programme from being erased until release is called.
+func (v *videoLibrary) hold(p playout.Programme) (release func()) {
+	if p.Path == assetPath(p.Name) {
+		return func() {}
+	}
+	return v.library.Hold(p.Name, p.Version)
+}
+
+// whyUnavailable returns an error for an asset that no living origin of the fleet has.
+func (v *videoLibrary) whyUnavailable(p playout.Programme) error {
+	if all, ok := v.assets.(*fleet.Assets); ok && p.Path == assetPath(p.Name) {
+		return all.Unavailable(p.Name)
+	}
+	return nil
+}
+
+// hasMetOthers reports whether the store has met the peer's and the bucket's. A write before that makes it foreign to them.
+func (v *videoLibrary) hasMetOthers() bool {
+	return v.records.pulled() && v.library.Loaded()
 }

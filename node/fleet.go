@@ -3,7 +3,9 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/netip"
 	"net/url"
@@ -17,6 +19,7 @@ import (
 	"weir/node/config"
 	"weir/node/listen"
 	"weir/origin/fleet"
+	"weir/origin/jobs"
 	"weir/origin/link"
 )
 
@@ -119,4 +122,10 @@ func withFleet(l *channels.Lineup, f admin.Forwarder, routes []admin.Route) []ad
 		routes = f.Routes(routes)
 	}
 	return admin.WithSummaries(routes, l.Listed)
+}
+
+// newForwarder returns how the right origin of the fleet serves the API, if the origin of l is in one.
+func newForwarder(log *slog.Logger, l *channels.Lineup, db *postgres.Store, q *jobs.Queue) admin.Forwarder {
+	synced := func(ctx context.Context) error { return errors.Join(db.Sync(ctx), l.Stored.Feed.Sync(ctx)) }
+	return admin.Forwarder{Fleet: l.Fleet, Sync: synced, OriginOf: q.OriginOf, Log: log}
 }

@@ -7,15 +7,11 @@ import (
 	"os"
 
 	"weir/internal/protocol/api"
-	"weir/internal/protocol/profile"
 	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/encryption"
 	"weir/node/health"
 	"weir/node/machine"
-	"weir/node/secrets"
-	"weir/node/storemove"
 	"weir/origin/fleet"
 )
 
@@ -95,42 +91,9 @@ func (n *Node) shareHealth(f *fleet.Fleet, name string) {
 	n.health.otherNodes = func() map[string]web.Handler { return f.Others(fleet.Machine) }
 }
 
-// shareHealthWithPeer has the origins of a pair exchange reports. It returns next with the path for that.
-func (b *originNode) shareHealthWithPeer(next web.Handler) web.Handler {
-	if b.fleet == nil { // a fleet has both among its nodes
-		b.health.otherNodes = func() map[string]web.Handler {
-			if !b.peerResponds() { // a peer that is away is a warning already
-				return nil
-			}
-			return map[string]web.Handler{admin.PeerName: &b.pair}
-		}
-	}
-	own := b.peerMachine()
-	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if req.Path == admin.PeerMachinePath {
-			return own.Serve(ctx, req)
-		}
-		if req.Path == secrets.PeerPath {
-			return b.secrets.keeper.Serve(ctx, req)
-		}
-		if encryption.IsPeerPath(req.Path) {
-			return b.encryption.Serve(ctx, req)
-		}
-		if req.Path == storemove.PeerPath {
-			return b.mover.Serve(ctx, req)
-		}
-		if req.Path == profile.Path && b.profiles != nil {
-			return b.profiles.PeerHandler().Serve(ctx, req)
-		}
-		return next.Serve(ctx, req)
-	})
-}
-
-// exportLimits lets the monitor compare the origin with the config that is in force.
-func (b *originNode) exportLimits() {
-	b.demand.CountBusy = newSourceBusyCounter(b.o.Registry).Inc
-	b.demand.CountFull = newEncoderBusyCounter(b.o.Registry).Inc
-	health.ExportOriginLimits(b.o.Registry,
-		func() float64 { return float64(b.live.get().Ingest.MaxChannels) },
-		func() float64 { return float64(b.live.get().Store.KeepFree) })
+// exportOriginLimits lets the monitor compare an origin with the config that is in force.
+func exportOriginLimits(env *originEnv) {
+	health.ExportOriginLimits(env.registry,
+		func() float64 { return float64(env.config().Ingest.MaxChannels) },
+		func() float64 { return float64(env.config().Store.KeepFree) })
 }

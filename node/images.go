@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 
 	"weir/internal/protocol/lineup"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/origin/catalog"
@@ -11,17 +12,18 @@ import (
 )
 
 // imagePath returns what viewers receive for a logo or poster on another host.
-func (b *originNode) imagePath(ref catalog.ImageRef) string {
-	if !b.live.get().Catalog.FetchImages {
+func (p *catalogFeed) imagePath(ref catalog.ImageRef) string {
+	if !p.config().Catalog.FetchImages {
 		return ref.URL
 	}
 	return lineup.ImagePath(ref.URL)
 }
 
-func (b *originNode) serveImages(cfg *config.Origin) error {
-	o := images.Options{Records: b.records, Refusals: &b.catalog.refusals, Log: b.log, Registerer: b.o.Registry}
+// serveImages returns next with the logos and posters.
+func (p *catalogFeed) serveImages(env *originEnv, cfg *config.Origin, next web.Handler) (web.Handler, error) {
+	o := images.Options{Records: p.records, Refusals: &p.refusals, Log: env.log, Registerer: env.registry}
 	o.Find = func(path string) (images.Source, bool) {
-		ref, ok := b.catalog.served.FindImage(path)
+		ref, ok := p.served.FindImage(path)
 		return images.Source(ref), ok
 	}
 	if cfg.Store.Dir != "" {
@@ -29,10 +31,9 @@ func (b *originNode) serveImages(cfg *config.Origin) error {
 	}
 	s, err := images.New(o)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	b.life.onStopBounded("images", s.Close)
-	b.public = s.Viewers(b.public)
-	b.routes = append(b.routes, admin.ImageRoutes(s)...)
-	return nil
+	env.life.onStopBounded("images", s.Close)
+	env.route(admin.ImageRoutes(s)...)
+	return s.Viewers(next), nil
 }

@@ -19,11 +19,12 @@ import (
 	"weir/encoder/ladder"
 	"weir/encoder/transcode"
 	"weir/internal/protocol/api"
+	"weir/internal/storage/blob"
 	"weir/internal/storage/disk"
 	"weir/internal/transport/dns"
-	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/encryption"
 	"weir/origin"
 	"weir/origin/catalog"
 	"weir/origin/film"
@@ -31,25 +32,34 @@ import (
 	"weir/origin/jobs"
 )
 
-// jobsPart adds videos, and keeps their names apart from those of assets.
-type jobsPart struct {
-	origin *origin.Origin
-	filmsPart
-	queue   *jobs.Queue
-	catalog *catalog.Catalog
+// videoJobs adds videos, and keeps their names apart from those of assets.
+type videoJobs struct {
+	jobsOptions
+	queue *jobs.Queue
 }
 
-// runJobs runs the queue that makes videos, and lets operators and other machines reach it.
-func (b *originNode) runJobs(cfg *config.Origin) error {
+type jobsOptions struct {
+	origin     *origin.Origin
+	videos     *videoLibrary
+	catalog    *catalog.Catalog
+	encryption *encryption.Service
+	records    *recordStore
+	bucket     blob.Store   // nil: no store.s3
+	fleet      *fleet.Fleet // nil: the origin is in none
+}
+
+// runVideoJobs runs the queue that makes videos, and lets operators and the fleet reach it.
+func runVideoJobs(env *originEnv, cfg *config.Origin, with jobsOptions) (*videoJobs, error) {
+	p := &videoJobs{jobsOptions: with}
 	o := jobs.Options{
 		Room:       jobs.Room{FS: disk.OS(), Dir: cfg.Store.Dir, KeepFree: int64(cfg.Store.KeepFree)},
-		Library:    b.films.library,
-		Transcoder: filmTranscoder(&cfg.Encoder, b.log),
-		Settings:   func() jobs.Settings { return jobSettings(&b.live.get().VOD) },
-		Partner:    b.films.partner,
-		Protect:    b.encryption.ProtectUpload,
-		Log:        b.log,
-		Registerer: b.o.Registry,
+		Library:    p.videos.library,
+		Transcoder: filmTranscoder(&cfg.Encoder, env.log),
+		Settings:   func() jobs.Settings { return jobSettings(&env.config().VOD) },
+		Partner:    p.videos.partner,
+		Protect:    p.encryption.ProtectUpload,
+		Log:        env.log,
+		Registerer: env.registry,
 	}
 	if cfg.Store.Dir != "" {
 		o.Dir = filepath.Join(cfg.Store.Dir, "jobs")
@@ -57,44 +67,43 @@ func (b *originNode) runJobs(cfg *config.Origin) error {
 	if cfg.VOD.OnOrigin {
 		o.Workers = filmWorkers(cfg, runtime.GOMAXPROCS(0), MemoryLimit())
 	}
-	if b.fleet != nil {
-		o.Fleet = &jobs.Fleet{Name: b.fleet.Name(), Database: b.database, Bucket: b.storage.bucket, Alive: b.fleet.Alive, Takes: hasFFmpeg(cfg)}
+	if p.fleet != nil {
+		o.Fleet = &jobs.Fleet{Name: p.fleet.Name(), Database: p.records.database, Bucket: p.bucket,
+			Alive: p.fleet.Alive, Takes: hasFFmpeg(cfg)}
 	}
 	q, err := jobs.Open(o)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if o.Dir != "" {
-		b.life.background("jobs", q.Run)
+		env.life.background("jobs", q.Run)
 	}
 	if cfg.VOD.Watch != "" {
-		b.life.background("watched videos", func(ctx context.Context) error { return q.Watch(ctx, cfg.VOD.Watch, cfg.VOD.Settle) })
+		env.life.background("watched videos", func(ctx context.Context) error {
+			return q.Watch(ctx, cfg.VOD.Watch, cfg.VOD.Settle)
+		})
 	}
 	if cfg.VOD.Library != "" {
-		b.life.background("library of videos", func(ctx context.Context) error { return q.WatchLibrary(ctx, cfg.VOD.Library, cfg.VOD.Settle) })
+		env.life.background("library of videos", func(ctx context.Context) error {
+			return q.WatchLibrary(ctx, cfg.VOD.Library, cfg.VOD.Settle)
+		})
 	}
-	b.jobs = jobsPart{b.origin, b.films, q, b.catalog.served}
-	b.routes = slices.Concat(b.routes, admin.AssetRoutes(b.jobs, b.jobs, q), admin.DetailRoutes(b.films.library, b.catalog.served), admin.FolderRoutes(q))
-	b.routes = append(b.routes, admin.StoreRoutes(b.records, b.films.library.Adopt)...)
-	b.warners = append(b.warners, q.Warnings)
-	b.dispatchPieces(q)
-	if b.fleet == nil {
-		return nil
+	p.queue = q
+	env.route(admin.AssetRoutes(p, p, q)...)
+	env.route(admin.DetailRoutes(p.videos.library, p.catalog)...)
+	env.route(admin.FolderRoutes(q)...)
+	env.route(admin.StoreRoutes(p.records.store, p.videos.library.Adopt)...)
+	env.warnOf(q.Warnings)
+	if p.fleet == nil {
+		return p, nil
 	}
-	b.fleet.Offer(fleet.Pieces, &jobs.Dispatcher{Queue: q, Publisher: func(string) (string, bool) { return fleetPublisher, true }})
+	anyNode := func(string) (string, bool) { return fleetPublisher, true }
+	p.fleet.Offer(fleet.Pieces, &jobs.Dispatcher{Queue: q, Publisher: anyNode})
 	if cfg.VOD.OnOrigin {
 		w := &jobs.Worker{Beside: q, Transcoder: o.Transcoder, Room: jobs.Room{FS: disk.Private(), Dir: cmp.Or(o.Dir, os.TempDir()), KeepFree: o.Room.KeepFree}}
-		b.encodeForFleet(cfg, b.fleet, w)
+		encodeForFleet(env.life, env.log, cfg, p.fleet, w)
 	}
-	return nil
-}
-
-// forwarder returns how the right origin of the fleet serves the API, if this one is in one.
-func (b *originNode) forwarder() admin.Forwarder {
-	synced := func(ctx context.Context) error {
-		return errors.Join(b.database.Sync(ctx), b.playout.stored.Feed.Sync(ctx))
-	}
-	return admin.Forwarder{Fleet: b.fleet, Sync: synced, OriginOf: b.jobs.queue.OriginOf, Log: b.log}
+	return p, nil
 }
 
 // fleetPublisher stands for a publisher and their key between the nodes of a fleet, whose listener admits no others.
@@ -106,16 +115,16 @@ func hasFFmpeg(cfg *config.Origin) bool {
 }
 
 // encodeForFleet has w encode pieces of the other origins' jobs, if this node encodes.
-func (n *Node) encodeForFleet(cfg *config.Origin, f *fleet.Fleet, w *jobs.Worker) {
+func encodeForFleet(life *lifecycle, log *slog.Logger, cfg *config.Origin, f *fleet.Fleet, w *jobs.Worker) {
 	if !cfg.Fleet.Encode || !hasFFmpeg(cfg) {
 		return
 	}
 	busy := jobs.Busy(f.Records())
-	w.Key, w.Machine, w.Client, w.Log = fleetPublisher, f.Name(), &http.Client{Transport: f.Transport(fleet.Pieces)}, n.log
+	w.Key, w.Machine, w.Client, w.Log = fleetPublisher, f.Name(), &http.Client{Transport: f.Transport(fleet.Pieces)}, log
 	w.Fleet = func() []string {
 		return slices.DeleteFunc(busy(), func(node string) bool { return node == f.Name() || !f.Alive(node) })
 	}
-	n.life.background("videos of the fleet", w.Run)
+	life.background("videos of the fleet", w.Run)
 }
 
 func jobSettings(v *config.VOD) jobs.Settings {
@@ -142,69 +151,42 @@ func filmWorkers(cfg *config.Origin, processors int, memory int64) int {
 	return max(min(processors, int((memory-int64(cfg.MediaMemory()))/each)), 1)
 }
 
-// dispatchPieces has the ingest listener hand pieces to the publishers that vod.encoders names.
-func (b *originNode) dispatchPieces(q *jobs.Queue) {
-	var keys origin.Keyring
-	d := &jobs.Dispatcher{Queue: q, Publisher: func(secret string) (name string, allowed bool) {
-		all := b.publishers.All()
-		for i := range keys.Having(all, secret) {
-			return all[i].Name, slices.Contains(b.live.get().VOD.Encoders, all[i].Name)
-		}
-		return "", false
-	}}
-	b.reports.admitEncoder = d.Admit
-	ingest, beforeBody := b.ingest, b.beforeBody
-	b.ingest = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if d.Handles(req) {
-			return d.Serve(ctx, req)
-		}
-		return ingest.Serve(ctx, req)
-	})
-	b.beforeBody = func(req *web.Request) error {
-		if d.Handles(req) {
-			_, err := d.Admit(req)
-			return err
-		}
-		return beforeBody(req)
-	}
-}
-
 // MakeAsset implements [admin.Assets]. It refuses the name of a video.
-func (p jobsPart) MakeAsset(ctx context.Context, r origin.AssetRequest) (origin.AssetInfo, error) {
+func (p *videoJobs) MakeAsset(ctx context.Context, r origin.AssetRequest) (origin.AssetInfo, error) {
 	release, err := p.queue.Reserve(ctx, r.Asset)
 	if err != nil {
 		return origin.AssetInfo{}, err
 	}
 	defer release()
-	defer p.announce(ctx)
+	defer p.videos.announce(ctx)
 	return p.origin.MakeAsset(ctx, r)
 }
 
 // Assets implements [admin.Assets].
-func (p jobsPart) Assets() []origin.AssetInfo { return p.assets.Assets() }
+func (p *videoJobs) Assets() []origin.AssetInfo { return p.videos.assets.Assets() }
 
 // RemoveAssetByID implements [admin.Assets].
-func (p jobsPart) RemoveAssetByID(name, id string) error { return p.origin.RemoveAssetByID(name, id) }
+func (p *videoJobs) RemoveAssetByID(name, id string) error { return p.origin.RemoveAssetByID(name, id) }
 
 // Films implements [admin.Films].
-func (p jobsPart) Films() (all []api.Film, known bool) {
-	known = p.library.Loaded()
-	for _, i := range p.library.List() {
+func (p *videoJobs) Films() (all []api.Film, known bool) {
+	known = p.videos.library.Loaded()
+	for _, i := range p.videos.library.List() {
 		all = append(all, filmOf(i))
 	}
 	return all, known
 }
 
 // Film implements [admin.Films].
-func (p jobsPart) Film(name string) (api.Film, bool) {
-	i, found := p.library.Get(name)
+func (p *videoJobs) Film(name string) (api.Film, bool) {
+	i, found := p.videos.library.Get(name)
 	return filmOf(i), found
 }
 
 // Listed implements [admin.Films].
-func (p jobsPart) Listed(byName bool) ([]catalog.Item, bool) {
+func (p *videoJobs) Listed(byName bool) ([]catalog.Item, bool) {
 	all, known := p.catalog.Films(byName)
-	return all, known && p.library.Loaded()
+	return all, known && p.videos.library.Loaded()
 }
 
 func filmOf(i film.Info) api.Film {
@@ -213,8 +195,9 @@ func filmOf(i film.Info) api.Film {
 }
 
 // RemoveFilm implements [admin.Films].
-func (p jobsPart) RemoveFilm(ctx context.Context, name, version string) (bool, error) {
-	return removeFilm(ctx, p.library, name, version, slices.ContainsFunc(p.Assets(), func(a origin.AssetInfo) bool { return a.Asset == name }))
+func (p *videoJobs) RemoveFilm(ctx context.Context, name, version string) (bool, error) {
+	isAsset := slices.ContainsFunc(p.Assets(), func(a origin.AssetInfo) bool { return a.Asset == name })
+	return removeFilm(ctx, p.videos.library, name, version, isAsset)
 }
 
 // removeFilm also removes a video that is not listed: its record is lost, or another origin has just written it.
@@ -236,7 +219,8 @@ func removeFilm(ctx context.Context, library *film.Library, name, version string
 func (b *encodeNode) encodeFilms(cfg *config.Origin) error {
 	workers, room := filmWorkers(cfg, runtime.GOMAXPROCS(0), MemoryLimit()), jobs.Room{FS: disk.Private(), Dir: os.TempDir(), KeepFree: int64(cfg.Store.KeepFree)}
 	if f := b.lineup.Fleet; f != nil {
-		b.encodeForFleet(cfg, f, &jobs.Worker{Pieces: workers, Room: room, Transcoder: filmTranscoder(&cfg.Encoder, b.log)})
+		w := &jobs.Worker{Pieces: workers, Room: room, Transcoder: filmTranscoder(&cfg.Encoder, b.log)}
+		encodeForFleet(b.life, b.log, cfg, f, w)
 		return nil
 	}
 	if cfg.Encoder.Key == "" {

@@ -16,7 +16,6 @@ import (
 	"weir/node/membership"
 	"weir/node/operators"
 	"weir/node/secrets"
-	"weir/origin"
 	"weir/origin/fleet"
 )
 
@@ -106,18 +105,13 @@ func (n *Node) applyMembership() (pending []string, _ error) {
 // memberOrigin returns what the node's member needs of its origin.
 func (s *serveNode) memberOrigin() *membership.Origin {
 	b := s.origin
-	o := &membership.Origin{Records: b.records, Sync: b.syncRecords, Publishers: &b.publishers, Operators: b.admin.accounts, Config: s.inForce, Files: s.filesFor, LacksMedia: b.lacksMedia,
-		InSync: func() bool { return b.pulled() && b.origin.PeerStatus().State == origin.PeerInSync }}
-	if b.fleet != nil {
-		o.Fleet = b.fleet
+	o := &membership.Origin{Records: b.records.store, Sync: b.records.sync, Publishers: &b.publishers,
+		Operators: b.admin.accounts, Config: s.inForce, Files: s.filesFor, LacksMedia: b.titles.lacksMedia,
+		InSync: b.records.isInSync}
+	if b.others.fleet != nil {
+		o.Fleet = b.others.fleet
 	}
 	return o
-}
-
-// lacksMedia reports whether the origin has yet to copy videos or assets of other origins.
-func (b *originNode) lacksMedia() bool {
-	videos, _ := b.films.library.Shared().Lacks() // the library's warnings say why
-	return videos || b.origin.LacksAssets()
 }
 
 // inForce returns the config with the secrets that count now, and with the ports that the system has chosen.

@@ -29,7 +29,7 @@ func (s *pairSite) joinsFleet(database string, earlier []*pairSite, lines ...str
 	s.t.Helper()
 	s.operated(append(lines, "database: '"+database+"'", fmt.Sprintf("fleet: {name: origin%d, listen: 127.0.0.1:0}", len(earlier)))...)
 	for _, o := range append(earlier, s) {
-		eventually(s.t, "the origins know each other", func() bool { return len(o.origin.encryptionPeers()) == len(earlier) })
+		eventually(s.t, "the origins know each other", func() bool { return len(o.origin.others.encryptionPeers()) == len(earlier) })
 	}
 }
 
@@ -91,11 +91,11 @@ func TestAnOriginWithoutTheSecretGetsNoEncryptedChannel(t *testing.T) {
 	keyTags(t, a.Addrs().Viewers)
 	b.joinsFleet(database, []*pairSite{a})
 	eventually(t, "the fleet knows what the second origin lacks", func() bool {
-		return strings.Contains(fmt.Sprint(a.origin.fleet.CanSpare("origin0")), "origin1 lacks the secret")
+		return strings.Contains(fmt.Sprint(a.origin.others.fleet.CanSpare("origin0")), "origin1 lacks the secret")
 	})
 	for name, want := range map[string]string{"pay": "origin0", "free": "origin1"} {
 		pushClip(t, b.Addrs().Ingest, "", name)
-		if got := b.origin.fleet.Placement(name).Origin; got != want {
+		if got := b.origin.others.fleet.Placement(name).Origin; got != want {
 			t.Errorf("%s is on %s", name, got)
 		}
 	}
@@ -126,8 +126,8 @@ func TestAChannelLeavesAnOriginWhoseKeyServerFails(t *testing.T) {
 	pushClip(t, a.Addrs().Ingest, "", "free")
 	eventually(t, "the key server fails", a.origin.keys.LacksKeyServer)
 	b := join(false, a)
-	eventually(t, "the encrypted channel moves", func() bool { return b.origin.fleet.Placement("news").Origin == "origin1" })
-	if got := b.origin.fleet.Placement("free").Origin; got != "origin0" {
+	eventually(t, "the encrypted channel moves", func() bool { return b.origin.others.fleet.Placement("news").Origin == "origin1" })
+	if got := b.origin.others.fleet.Placement("free").Origin; got != "origin0" {
 		t.Errorf("the clear channel is on %s", got)
 	}
 }
@@ -205,13 +205,13 @@ func TestACodecThatNoNodeHasIsRefused(t *testing.T) {
 		}
 		next := *r.origin.live.get()
 		next.Channels.Defaults.Codec = "hevc"
-		eventually(t, "hevc is refused as the default", func() bool { return r.origin.transcoder.CheckConfig(&next) != nil })
+		eventually(t, "hevc is refused as the default", func() bool { return r.origin.channels.transcoder.CheckConfig(&next) != nil })
 		wantOffAir(t, define(r, map[string]any{"codec": "hevc"}), "FFmpeg without libx265")
 	}
 	second := run("ffmpeg", database)
-	eventually(t, "the fleet has the codec", func() bool { return first.origin.fleet.CanEncode("news", "hevc") == nil })
+	eventually(t, "the fleet has the codec", func() bool { return first.origin.others.fleet.CanEncode("news", "hevc") == nil })
 	if err := define(first, map[string]any{"codec": "hevc"}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the channel moves to the origin that has it", func() bool { return second.origin.fleet.Encodes("news") })
+	eventually(t, "the channel moves to the origin that has it", func() bool { return second.origin.others.fleet.Encodes("news") })
 }

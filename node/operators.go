@@ -2,13 +2,12 @@ package node
 
 import (
 	"weir/node/admin"
-	"weir/node/config"
 	"weir/node/operators"
 )
 
 // openOperators lets operators have a password for the page.
-func (b *originNode) openOperators(cfg *config.Origin) error {
-	b.admin.accounts = operators.New(operators.Options{Records: b.records, Lasts: cfg.DatabaseURL() != "" || RecordsFile(cfg) != ""})
-	b.routes = append(b.routes, admin.AccountRoutes(b.admin.accounts)...)
-	return nil
+func openOperators(env *originEnv, r *recordStore) *operators.Accounts {
+	accounts := operators.New(operators.Options{Records: r.store, Lasts: !r.volatile})
+	env.route(admin.AccountRoutes(accounts)...)
+	return accounts
 }

@@ -2,98 +2,81 @@ package node
 
 import (
 	"context"
-	"errors"
+	"log/slog"
 	"slices"
-	"sync/atomic"
 
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/protocol/profile"
 	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/encryption"
 	"weir/node/listen"
+	"weir/node/secrets"
+	"weir/node/storemove"
 	"weir/origin"
 	"weir/origin/link"
+	"weir/origin/profiles"
 )
 
-// pairPart is what an origin has as one of a pair, which it becomes at its start or by a reload. As a [web.Handler] it
-// sends requests to the other origin.
-type pairPart struct {
-	slot    *slot
-	handler web.Handler             // responds to the other origin
-	current atomic.Pointer[pairing] // nil: the origin is alone
-
-	// ranAlone says that the origin has had no peer at some time since its start. It then waits for no peer's records.
-	ranAlone atomic.Bool
+// A pairLink forms and ends a pair, at the origin's start or by a reload, and runs the listener for the other origin.
+type pairLink struct {
+	pairOptions
+	log      *slog.Logger
+	registry prometheus.Registerer
+	slot     *slot
 }
 
-// A pairing is the connection to one other origin.
-type pairing struct {
-	link *link.Link
-	addr string // of peer.listen
+type pairOptions struct {
+	client     *peerClient
+	replica    replication
+	handler    web.Handler // responds to the other origin
+	channels   *liveChannels
+	encryption *titleEncryption
 }
 
-var errNoPeer = errors.New("this origin has no peer (peer.origins)")
-
-// Serve implements [web.Handler].
-func (p *pairPart) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
-	if now := p.current.Load(); now != nil {
-		return now.link.Serve(ctx, req)
-	}
-	return nil, errNoPeer
-}
-
-// isPaired reports whether the origin is one of a pair now.
-func (b *originNode) isPaired() bool { return b.live.get().Peer.On() }
-
-// peerResponds reports whether the origin is one of a pair whose other origin is not known to be away.
-func (b *originNode) peerResponds() bool {
-	return b.isPaired() && b.origin.PeerStatus().State != origin.PeerAway
+// A replication is what the origins of a pair keep the same, and by which client.
+type replication struct {
+	client web.Handler
+	shared []origin.Shared
+	wrap   func(web.Handler) web.Handler // [Options.toPeer]
 }
 
 // peer returns how the origin reaches the other one of its pair; nil: it is alone.
-func (b *originNode) peer(cfg *config.Peer) *origin.Peer {
+func (r replication) peer(cfg *config.Peer) *origin.Peer {
 	if !cfg.On() {
 		return nil
 	}
-	peer := &origin.Peer{Client: &b.pair, Shared: append(slices.Clip(b.shared), &b.demand)}
-	if b.o.toPeer != nil {
-		peer.Client = b.o.toPeer(peer.Client)
+	peer := &origin.Peer{Client: r.client, Shared: slices.Clone(r.shared)}
+	if r.wrap != nil {
+		peer.Client = r.wrap(peer.Client)
 	}
 	return peer
 }
 
-// servePeer serves the other origin of a pair, if there is one, and has readiness wait for the catch-up.
-func (b *originNode) servePeer(cfg *config.Peer) error {
-	b.pair.slot = b.life.reserve("pair")
-	b.pair.handler = b.shareHealthWithPeer(b.origin.PeerHandler())
-	b.liveAddrs = append(b.liveAddrs, func(a *Addrs) {
-		switch now := b.pair.current.Load(); {
-		case now == nil:
-		case b.isBehindEdge():
-			a.OriginPeer = now.addr
-		default:
-			a.Peers = now.addr
-		}
-	})
+// openPairLink serves the other origin of a pair, if there is one.
+func openPairLink(env *originEnv, cfg *config.Peer, o pairOptions) (*pairLink, error) {
+	p := &pairLink{pairOptions: o, log: env.log, registry: env.registry, slot: env.life.reserve("pair")}
 	if !cfg.On() {
-		return nil
+		return p, nil
 	}
-	b.state.caughtUp.Store(new(func() bool { return b.origin.PeerStatus().Ready }))
-	return applyNow(func(c *changes) error { return b.prepareLink(c, cfg) })
+	return p, applyNow(func(c *changes) error { return p.prepareLink(c, cfg) })
 }
 
-// preparePair gets ready what a reload changes of the pair: it forms, ends, or gets other addresses or keys.
-func (b *originNode) preparePair(c *changes, old, new *config.Peer) error {
+// prepare gets ready what a reload changes of the pair: it forms, ends, or gets other addresses or keys.
+func (p *pairLink) prepare(c *changes, old, new *config.Peer) error {
 	switch {
 	case slices.Equal(old.Origins, new.Origins) && slices.Equal(old.Keys, new.Keys), !old.On() && !new.On():
 		return nil
 	case !old.On():
-		return b.prepareLink(c, new)
+		return p.prepareLink(c, new)
 	case !new.On():
-		c.add(b.unpair, nil)
-		b.pair.slot.prepare(c) // which stays empty
+		c.add(p.unpair, nil)
+		p.slot.prepare(c) // which stays empty
 		return nil
 	}
-	apply, err := b.pair.current.Load().link.Prepare(linkSettings(new))
+	apply, err := p.client.connection().link.Prepare(linkSettings(new))
 	if err == nil {
 		c.add(apply, nil)
 	}
@@ -101,52 +84,50 @@ func (b *originNode) preparePair(c *changes, old, new *config.Peer) error {
 }
 
 // prepareLink gets the link to the other origin ready, and the listener for it.
-func (b *originNode) prepareLink(c *changes, cfg *config.Peer) (err error) {
+func (p *pairLink) prepareLink(c *changes, cfg *config.Peer) (err error) {
 	next := new(pairing)
 	c.add(func() { // before the listener serves
-		b.pair.current.Store(next)
-		b.origin.Pair(*b.peer(cfg))
+		p.client.connect(next)
+		p.channels.origin.Pair(*p.replica.peer(cfg))
 	}, nil)
-	life := b.pair.slot.prepare(c)
-	if next.link, err = link.New(link.Options{Settings: linkSettings(cfg), Log: b.log, Registerer: b.o.Registry}); err != nil {
+	life := p.slot.prepare(c)
+	next.link, err = link.New(link.Options{Settings: linkSettings(cfg), Log: p.log, Registerer: p.registry})
+	if err != nil {
 		return err
 	}
 	life.onStop("peer link", func(context.Context) error { next.link.Close(); return nil })
-	ln, err := openSocket(life, listen.Options{Key: "peer.listen", Address: cfg.Listen, Log: b.log})
+	ln, err := openSocket(life, listen.Options{Key: "peer.listen", Address: cfg.Listen, Log: p.log})
 	if err != nil {
 		return err
 	}
 	next.addr = ln.Addr()
-	s, err := next.link.NewServer(b.pair.handler)
+	s, err := next.link.NewServer(p.handler)
 	if err != nil {
 		return err
 	}
 	life.serve("peer listener", ln)
-	life.background("viewers of the other origin", func(ctx context.Context) error { return b.demand.FollowPeer(ctx, b.origin) })
+	life.background("viewers of the other origin", p.channels.followPeer)
 	return ln.Replace(s)
 }
 
 // unpair has the origin go on alone.
-func (b *originNode) unpair() {
-	b.origin.Unpair()
-	b.pair.current.Store(nil)
-	b.pair.ranAlone.Store(true)
-	if b.fleet == nil {
-		b.encryption.Policy.Learn() // the other origin's config file no longer counts
-	}
+func (p *pairLink) unpair() {
+	p.channels.origin.Unpair()
+	p.client.disconnect()
+	p.encryption.forgetPeer()
 }
 
 func linkSettings(cfg *config.Peer) link.Settings {
 	return link.Settings{Origins: cfg.Origins, Keys: cfg.Keys}
 }
 
-// peerStatus adds how the origin stands with the other one of its pair. A peer that is away leaves it ready.
-func (b *originNode) peerStatus(s admin.Status) admin.Status {
-	now := b.pair.current.Load()
+// status adds how the origin stands with the other one of its pair. A peer that is away leaves it ready.
+func (p *pairLink) status(s admin.Status) admin.Status {
+	now := p.client.connection()
 	if now == nil {
 		return s
 	}
-	peer := b.origin.PeerStatus()
+	peer := p.client.status()
 	s.Peer = &admin.PeerStatus{State: string(peer.State), Since: peer.Since, Behind: append([]string{}, peer.Behind...)}
 	if peer.State == origin.PeerAway {
 		warning := "the other origin is away, so this one has no backup"
@@ -155,6 +136,31 @@ func (b *originNode) peerStatus(s admin.Status) admin.Status {
 		}
 		s.Warnings = append(s.Warnings, warning)
 	}
-	s.Warnings = slices.Concat(s.Warnings, now.link.Warnings(), peer.Warnings, b.transcoder.Warnings())
+	s.Warnings = slices.Concat(s.Warnings, now.link.Warnings(), peer.Warnings, p.channels.transcoder.Warnings())
 	return s
+}
+
+// A pairRouter passes each request of the other origin to the part that it is for.
+type pairRouter struct {
+	machine, secrets, encryption, mover web.Handler
+
+	profiles *profiles.Server // nil: the origin has no subscribers
+	origin   web.Handler      // takes all other paths
+}
+
+// Serve implements [web.Handler].
+func (r *pairRouter) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	switch {
+	case req.Path == admin.PeerMachinePath:
+		return r.machine.Serve(ctx, req)
+	case req.Path == secrets.PeerPath:
+		return r.secrets.Serve(ctx, req)
+	case encryption.IsPeerPath(req.Path):
+		return r.encryption.Serve(ctx, req)
+	case req.Path == storemove.PeerPath:
+		return r.mover.Serve(ctx, req)
+	case req.Path == profile.Path && r.profiles != nil:
+		return r.profiles.PeerHandler().Serve(ctx, req)
+	}
+	return r.origin.Serve(ctx, req)
 }

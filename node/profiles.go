@@ -6,7 +6,6 @@ import (
 	"weir/edge"
 	edgeprofiles "weir/edge/profiles"
 	"weir/internal/storage/records"
-	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/origin/profiles"
 )
@@ -22,41 +21,30 @@ func profilesFile(cfg *config.Origin) string {
 	return ""
 }
 
-// openProfiles makes the store of viewers' profiles, if the origin can have subscribers.
-func (b *originNode) openProfiles(cfg *config.Origin, subscribers profiles.Subscribers) error {
+// openProfiles makes the store of viewers' profiles. It returns nil if the origin cannot have subscribers.
+func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore,
+	subscribers profiles.Subscribers) (*profiles.Server, error) {
 	file := profilesFile(cfg)
-	if cfg.Subscribers.Secret == "" || file == "" && b.database == nil {
-		return nil
+	if cfg.Subscribers.Secret == "" || file == "" && r.database == nil {
+		return nil, nil
 	}
-	o := profiles.Options{Subscribers: subscribers, Peer: b.peerWithSameRecords, Log: b.log, Registerer: b.o.Registry}
+	o := profiles.Options{Subscribers: subscribers, Peer: r.peerWithSameRecords, Log: env.log, Registerer: env.registry}
 	if file != "" {
 		o.File = records.NewTableFile(file)
-		b.life.onStopBounded("file of profiles", o.File.Close)
+		env.life.onStopBounded("file of profiles", o.File.Close)
 	}
-	if b.database != nil {
-		table, err := b.database.Profiles()
+	if r.database != nil {
+		table, err := r.database.Profiles()
 		if err != nil {
-			return err
+			return nil, err
 		}
 		o.Database = table
-		b.life.onStopBounded("table of profiles", table.Close)
+		env.life.onStopBounded("table of profiles", table.Close)
 	}
-	b.profiles = profiles.New(o)
-	b.warners = append(b.warners, b.profiles.Warnings)
-	b.life.background("profiles", b.profiles.Run)
-	return nil
-}
-
-// peerWithSameRecords returns the other origin of a pair, or nil while that is away or has another service's store.
-func (b *originNode) peerWithSameRecords() web.Handler {
-	db, embedded := b.records.(*records.DB)
-	if !embedded || !b.peerResponds() || !db.Mirror().Pulled() {
-		return nil
-	}
-	if foreign, _ := db.Mirror().Lacks(); foreign { // the records warn of it
-		return nil
-	}
-	return &b.pair
+	s := profiles.New(o)
+	env.warnOf(s.Warnings)
+	env.life.background("profiles", s.Run)
+	return s, nil
 }
 
 // serveProfiles has the edge serve the profiles of its subscribers.

@@ -10,16 +10,9 @@ import (
 
 	"weir/encoder/publish"
 	"weir/internal/storage/records"
-	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/publishers"
 )
-
-func (b *originNode) openPublishers(cfg *config.Origin) error {
-	b.routes = append(b.routes, admin.PublisherRoutes(&b.publishers)...)
-	b.warners = append(b.warners, b.publishers.Warnings)
-	return b.followPublishers(&b.publishers, b.records, cfg)
-}
 
 // followPublishers puts the keys of a store in force, and their changes while the node runs.
 func (n *Node) followPublishers(keys *publishers.Keys, store records.Store, cfg *config.Origin) error {
@@ -97,4 +90,9 @@ func serveRTMP(n *Node, key, address string, r *publish.RTMP) (string, error) {
 // sessions, and show a stream key where edges show a certificate.
 func publisherTLS(viewers *tls.Config) *tls.Config {
 	return &tls.Config{Certificates: viewers.Certificates, GetCertificate: viewers.GetCertificate, MinVersion: viewers.MinVersion, SessionTicketsDisabled: true}
+}
+
+// samePublishers reports whether a reload kept the list, which it does where nothing in it changed.
+func samePublishers(old, new []config.Publisher) bool {
+	return len(old) == len(new) && (len(new) == 0 || &old[0] == &new[0])
 }

@@ -9,15 +9,15 @@ import (
 var notVideo = []string{"mp4a", "mp3", "ac-3", "ec-3", "ac-4", "opus", "flac", "alac", "mhm1", "wvtt", "stpp"}
 
 // isRadio reports whether a channel is published here, and then whether without video.
-func (b *originNode) isRadio(channel string) (radio, published bool) {
+func (t *titleIndex) isRadio(channel string) (radio, published bool) {
 	var codecs []string
-	if s, ok := b.playout.Status(channel); ok {
+	if s, ok := t.playout.Status(channel); ok {
 		for _, r := range s.Renditions {
 			if r.Codecs != "" {
 				codecs = append(codecs, strings.Split(r.Codecs, ",")...)
 			}
 		}
-	} else if s, err := b.origin.Stream(channel); err == nil {
+	} else if s, err := t.lineup.Origin.Stream(channel); err == nil {
 		for _, r := range s.Renditions {
 			if r.Last+1 == r.First && !r.Dead { // it has no segment yet
 				return false, false

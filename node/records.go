@@ -15,14 +15,17 @@ import (
 	"weir/internal/storage/records/postgres"
 	"weir/internal/transport/web"
 	"weir/node/config"
+	"weir/origin"
 )
 
-// recordsPart is the store of records.
-type recordsPart struct {
-	records  records.Owned
+// A recordStore has an origin's records, and knows whether they are as new as those of the other origins.
+type recordStore struct {
+	store    records.Owned
 	database *postgres.Store // the same store if the origin is in a fleet, else nil
-	added    *added.Channels
-	pulled   func() bool // reports whether the records have what the other origin of a pair has, or need not wait for it
+	embedded *records.DB     // the same store if it is not, else nil
+	volatile bool            // the records are only in memory
+	added    *added.Channels // by the API
+	peer     *peerClient
 }
 
 // RecordsFile returns where an origin with this config keeps its records; "": in memory.
@@ -83,37 +86,79 @@ func (n *Node) openDatabase(o Options[config.Origin], encoder bool, bucket blob.
 	return db, checkMoved(context.Background(), o.Config, encoder, db)
 }
 
-// openRecords opens the records, and the channels that were added by the API. It reads those before the bucket or the
-// peer can find the store foreign, so an edit of their file is never refused.
-func (b *originNode) openRecords(cfg *config.Origin) (err error) {
-	if cfg.DatabaseURL() == "" {
-		return b.openEmbedded(cfg)
-	}
-	if b.database, err = b.openDatabase(b.o, false, b.storage.bucket); err != nil {
-		return err
-	}
-	b.records, b.pulled = b.database, func() bool { return true }
-	b.warners = append(b.warners, b.database.Warnings)
-	b.added, err = added.Open(added.Options{Records: b.database, Log: b.log}) // a file would undo the changes of other nodes
-	return err
+// openFleetRecords returns the records of an origin with a database.
+func openFleetRecords(env *originEnv, db *postgres.Store, peer *peerClient) (r *recordStore, err error) {
+	r = &recordStore{store: db, database: db, peer: peer}
+	env.warnOf(db.Warnings)
+	r.added, err = added.Open(added.Options{Records: db, Log: env.log}) // a file would undo the changes of other nodes
+	return r, err
 }
 
-func (b *originNode) openEmbedded(cfg *config.Origin) error {
-	db, err := records.Open(records.Options{File: RecordsFile(cfg), WasPaired: cfg.Peer.On() && wasPaired(cfg), Bucket: b.storage.bucket,
-		Log: b.log, Registerer: b.o.Registry})
+// openEmbeddedRecords opens the records of an origin without a database. It reads the added channels before the bucket
+// or the peer can find the store foreign, so an edit of their file is never refused.
+func openEmbeddedRecords(env *originEnv, cfg *config.Origin, bucket blob.Store,
+	peer *peerClient) (*recordStore, error) {
+	db, err := records.Open(records.Options{File: RecordsFile(cfg), WasPaired: cfg.Peer.On() && wasPaired(cfg),
+		Bucket: bucket, Log: env.log, Registerer: env.registry})
 	switch {
 	case errors.Is(err, disk.ErrLocked) && cfg.Store.Dir != "":
-		return fmt.Errorf("store.dir %s: another origin uses it: %w", cfg.Store.Dir, err)
+		return nil, fmt.Errorf("store.dir %s: another origin uses it: %w", cfg.Store.Dir, err)
 	case err != nil && cfg.Store.Dir != "":
-		return fmt.Errorf("store.dir: %w", err)
+		return nil, fmt.Errorf("store.dir: %w", err)
 	case err != nil:
-		return fmt.Errorf("encoder.channels_file: %w", err)
+		return nil, fmt.Errorf("encoder.channels_file: %w", err)
 	}
-	b.life.onStopBounded("records", db.Close)
-	b.life.background("records", db.Run)
-	b.records, b.pulled = db, func() bool { return b.pair.ranAlone.Load() || db.Mirror().Pulled() }
-	b.shared = append(b.shared, db.Mirror(), added.EarlierPeer{Records: db})
-	b.warners = append(b.warners, db.Warnings)
-	b.added, err = added.Open(added.Options{Records: db, File: cfg.ChannelsFile(false), Paired: cfg.Peer.On(), Fetch: b.syncRecords, Log: b.log})
-	return err
+	env.life.onStopBounded("records", db.Close)
+	env.life.background("records", db.Run)
+	r := &recordStore{store: db, embedded: db, volatile: RecordsFile(cfg) == "", peer: peer}
+	env.shareWithPeer(db.Mirror(), added.EarlierPeer{Records: db})
+	env.warnOf(db.Warnings)
+	r.added, err = added.Open(added.Options{Records: db, File: cfg.ChannelsFile(false), Paired: cfg.Peer.On(),
+		Fetch: r.sync, Log: env.log})
+	return r, err
+}
+
+// pulled reports whether the records have what the other origin of a pair has, or need not wait for it.
+func (r *recordStore) pulled() bool {
+	return r.database != nil || r.peer.ranAlone.Load() || r.embedded.Mirror().Pulled()
+}
+
+// isInSync reports whether the origin has all that the other origin of its pair has.
+func (r *recordStore) isInSync() bool {
+	return r.pulled() && r.peer.status().State == origin.PeerInSync
+}
+
+// sync fetches what the other origins of a fleet or a pair have written.
+func (r *recordStore) sync(ctx context.Context) error {
+	if r.database != nil {
+		return r.database.Sync(ctx)
+	}
+	if r.peer.responds() {
+		return r.embedded.Mirror().Sync(ctx)
+	}
+	return nil
+}
+
+// whyStale returns why other origins may have newer records, or nil.
+func (r *recordStore) whyStale() error {
+	switch err := r.store.MayWrite(); {
+	case errors.Is(err, records.ErrNotAdopted):
+		return err
+	case r.database != nil:
+		return r.database.Err()
+	case !r.pulled():
+		return errors.New("it has not heard from the other origin of its pair since it started")
+	}
+	return nil
+}
+
+// peerWithSameRecords returns the other origin of a pair, or nil while that is away or has another service's store.
+func (r *recordStore) peerWithSameRecords() web.Handler {
+	if r.embedded == nil || !r.peer.responds() || !r.embedded.Mirror().Pulled() {
+		return nil
+	}
+	if foreign, _ := r.embedded.Mirror().Lacks(); foreign { // the records warn of it
+		return nil
+	}
+	return r.peer
 }

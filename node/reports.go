@@ -11,8 +11,10 @@ import (
 	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/encryption"
 	"weir/node/reports"
 	"weir/node/settings"
+	"weir/origin/drm"
 )
 
 // reportsPart is what a node needs to exchange reports with the others. Its origin, edge or encoder each add to it.
@@ -22,9 +24,7 @@ type reportsPart struct {
 	neighbours func() map[string]web.Handler             // nil: the node is no edge
 	origins    func() (map[string]web.Handler, []string) // nil: it posts to none
 
-	// Of an origin:
-	admitEncoder func(*web.Request) (publisher string, _ error) // nil: it makes no videos
-	encrypts     func() bool                                    // any title
+	encrypts func() bool // any title; nil: the node is no origin
 }
 
 // exchangeReports adds the differences and the other machines to the admin listener, once all parts are made.
@@ -54,58 +54,24 @@ func (n *Node) traits(f *reports.Fingerprints) reports.Traits {
 	return all
 }
 
-// takingReports returns next with the path for the nodes that it has some trust in.
-func (n *Node) takingReports(next web.Handler, trustOf func(*web.Request) reports.Trust) web.Handler {
+// taking returns next with the path for the nodes that it has some trust in.
+func (p *reportsPart) taking(next web.Handler, trustOf func(*web.Request) reports.Trust) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if req.Path == reports.OriginPath {
 			if trust := trustOf(req); trust != reports.Stranger {
-				return n.reports.exchange.ServeOrigin(req, trust)
+				return p.exchange.ServeOrigin(req, trust)
 			}
 		}
 		return next.Serve(ctx, req)
 	})
 }
 
-// addReports has the origin compared, and its ingest listener take the reports of encoders.
-func (b *originNode) addReports(*config.Origin) error {
-	b.reports.traits = append(b.reports.traits, func(t reports.Traits, f *reports.Fingerprints) {
-		t.AddOrigin(f, b.live.get(), b.keys.UnrecordedSecret())
+// addOrigin has an origin compared with the other nodes.
+func (p *reportsPart) addOrigin(inForce func() *config.Origin, k *drm.Keys, e *encryption.Service) {
+	p.traits = append(p.traits, func(t reports.Traits, f *reports.Fingerprints) {
+		t.AddOrigin(f, inForce(), k.UnrecordedSecret())
 	})
-	b.reports.encrypts = func() bool { return len(*b.encryption.Listed()) > 0 }
-	b.ingest = b.takingReports(b.ingest, b.trustOfEncoder)
-	admit := b.beforeBody
-	b.beforeBody = func(req *web.Request) error {
-		if req.Path == reports.OriginPath && b.isFromEncoder(req) {
-			return nil
-		}
-		return admit(req)
-	}
-	return nil
-}
-
-func (b *originNode) trustOfEdge(req *web.Request) reports.Trust {
-	cfg := b.live.get()
-	var pullKeys []string
-	for _, k := range cfg.Access.Keys {
-		pullKeys = append(pullKeys, k.Secret)
-	}
-	return reports.TrustOfEdge(req, cfg.Subscribers.Secrets(), pullKeys)
-}
-
-func (b *originNode) trustOfEncoder(req *web.Request) reports.Trust {
-	if b.isFromEncoder(req) {
-		return reports.Member
-	}
-	return reports.Stranger
-}
-
-// isFromEncoder reports whether a request has the key of a publisher in vod.encoders. Other publishers may be customers.
-func (b *originNode) isFromEncoder(req *web.Request) bool {
-	if b.reports.admitEncoder == nil {
-		return false
-	}
-	_, err := b.reports.admitEncoder(req)
-	return err == nil
+	p.encrypts = func() bool { return len(*e.Listed()) > 0 }
 }
 
 // addReports has the edge compared with its neighbours, and by its origins.

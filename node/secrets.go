@@ -18,7 +18,7 @@ import (
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/secrets"
-	"weir/origin"
+	"weir/origin/drm"
 	"weir/origin/fleet"
 	"weir/token"
 )
@@ -66,29 +66,19 @@ func heldByOrigin(c *config.Origin, content string) []secrets.Held {
 	return secrets.OfOrigin(c, content, c.KeySettings(RecordsFile(c)).Secret.Name)
 }
 
-// addSecrets has the origin's secrets replaced.
-func (b *originNode) addSecrets(cfg *config.Origin) error {
-	p := &b.secrets
-	p.parts, p.content = append(p.parts, api.PartOrigin), b.keys.NextChange
-	p.held = append(p.held, func() []secrets.Held { return heldByOrigin(b.live.get(), b.keys.Secret()) })
-	if b.database == nil { // a fleet has both among its nodes
-		p.groups = append(p.groups, secrets.Group{Name: "pair", Members: func() map[string]secrets.Neighbour {
-			if !b.isPaired() {
-				return nil
-			}
-			if b.origin.PeerStatus().State == origin.PeerAway {
-				return map[string]secrets.Neighbour{admin.PeerName: secrets.Away()}
-			}
-			return map[string]secrets.Neighbour{admin.PeerName: secrets.Peer(&b.pair)}
-		}})
+// addOrigin has an origin's secrets replaced. It returns what notices the edges that still use former ones.
+func (p *secretsPart) addOrigin(env *originEnv, k *drm.Keys, others *otherOrigins) *secrets.Stragglers {
+	p.parts = append(p.parts, api.PartOrigin)
+	p.content = k.NextChange
+	p.held = append(p.held, func() []secrets.Held { return heldByOrigin(env.config(), k.Secret()) })
+	if !others.inFleet { // a fleet has both among its nodes
+		p.groups = append(p.groups, secrets.Group{Name: "pair", Members: others.peer.neighbours})
 	}
-	b.stragglers.Follow(p.ledger, cfg)
-	b.preparers = append(b.preparers, func(c *changes, _, next *config.Origin) error {
-		c.add(func() { b.stragglers.Follow(p.ledger, next) }, nil)
-		return nil
-	})
-	b.warners = append(b.warners, b.stragglers.Warnings)
-	return nil
+	stragglers := new(secrets.Stragglers)
+	stragglers.Follow(p.ledger, env.config())
+	env.onReload(func(next *config.Origin) { stragglers.Follow(p.ledger, next) })
+	env.warnOf(stragglers.Warnings)
+	return stragglers
 }
 
 // addSecrets has the edge's secrets replaced.

@@ -63,6 +63,12 @@ type serveNode struct {
 	current   atomic.Pointer[config.Serve] // as it was read last; its parts have the keys that are in force
 }
 
+// A localEdge is what an origin knows of the edge in its node.
+type localEdge struct {
+	domain         *domainPart
+	knowsCountries func() bool
+}
+
 func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	if err := s.openAdmin(cfg.Edge.Admin.Listen); err != nil {
 		return &PartError{"edge", err}
@@ -73,7 +79,8 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	}
 	layers := openLayers(s.Node, &s.o, false)
 	s.edgeTLS = func() *tls.Config { return s.edge.viewers.certificates.Config() } // not called before Run
-	if s.origin, err = s.addOrigin(partOptions(&s.o, &cfg.Origin)); err != nil {
+	var local late[localEdge]
+	if s.origin, err = s.addOrigin(partOptions(&s.o, &cfg.Origin), &local); err != nil {
 		return &PartError{"origin", err}
 	}
 	cfg = layers.loaded() // with the settings in the origin's records
@@ -87,8 +94,7 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	if s.edge, err = s.addEdge(partOptions(&s.o, s.edgeConfig(cfg))); err != nil {
 		return &PartError{"edge", err}
 	}
-	s.origin.rights.edgeKnowsCountries = s.edge.countries.Loaded
-	s.origin.edgeDomain = &s.edge.domain
+	local.bind(&localEdge{domain: &s.edge.domain, knowsCountries: s.edge.countries.Loaded})
 	s.life.background("idle live media", s.dropIdleLive)
 	layers.govern(s.Node, &s.reloading, s.stage)
 	s.refresh = func() error {

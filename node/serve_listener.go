@@ -17,7 +17,7 @@ type outerListener struct {
 }
 
 func (s *serveNode) reserveOuterListener(cfg *config.Origin) {
-	s.outer.slot, s.outer.address = s.origin.outerSlot, cfg.Listen
+	s.outer.slot, s.outer.address = s.origin.delivery.outerSlot, cfg.Listen
 	s.liveAddrs = append(s.liveAddrs, func(a *Addrs) {
 		if l := s.outer.current.Load(); l != nil {
 			a.Origin = l.Addr()
@@ -76,6 +76,6 @@ func (s *serveNode) prepareOuterListener(c *changes, cfg *config.Origin) error {
 	if err != nil {
 		return err
 	}
-	next, err = listenWith(life, ln, "origin", originLimits(cfg), s.origin.viewers.plain.newServer)
+	next, err = listenWith(life, ln, "origin", originLimits(cfg), s.origin.delivery.listeners.plain.newServer)
 	return err
 }

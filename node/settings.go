@@ -3,15 +3,12 @@ package node
 import (
 	"context"
 	"path/filepath"
-	"slices"
-	"strings"
 
 	"weir/internal/protocol/api"
-	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/encryption"
 	"weir/node/settings"
-	"weir/origin"
 )
 
 // settingsPart is what a node needs to go by the service's settings.
@@ -19,8 +16,6 @@ type settingsPart struct {
 	*settings.Keeper
 	layers settings.Node
 	follow func(context.Context) error // passes changes to the keeper
-
-	encoders *settings.EncoderServer // of an origin
 }
 
 // SettingsFile returns where a node with an *Origin, an *Edge or a *Serve keeps its copy of the service's settings; "":
@@ -72,68 +67,46 @@ func (n *Node) loadedOrigin() *config.Origin {
 	return originOf(loaded)
 }
 
-// openSettings reads the settings from the records, and returns the config that the other parts are to be made of. A
-// store that was opened with a shorter DVR would delete the rest.
-func (b *originNode) openSettings() (*config.Origin, error) {
-	store := settings.OpenStore(b.settings.Keeper, b.records, api.OnAll)
-	if err := b.settings.Err(); err != nil {
-		return nil, err
+// readRecords puts the settings in an origin's records in force, and lets operators edit them.
+func (p *settingsPart) readRecords(env *originEnv, r *recordStore, checker *late[settingsChecker]) error {
+	store := settings.OpenStore(p.Keeper, r.store, api.OnAll)
+	if err := p.Err(); err != nil {
+		return err
 	}
-	b.settings.follow = store.Run
-	b.o.Config = b.live.start(b.loadedOrigin())
-	editor := &settings.Editor{Store: store, Check: b.checkSettings, Volatile: b.database == nil && RecordsFile(b.o.Config) == ""}
-	b.routes = append(b.routes, admin.SettingsRoutes(editor)...)
-	b.warners = append(b.warners, func() []string {
-		if !b.pulled() { // a new origin has its copy before its records
+	p.follow = store.Run
+	check := func(ctx context.Context, next any) error { return checker.get().check(ctx, next) }
+	env.route(admin.SettingsRoutes(&settings.Editor{Store: store, Check: check, Volatile: r.volatile})...)
+	env.warnOf(func() []string {
+		if !r.pulled() { // a new origin has its copy before its records
 			return nil
 		}
 		return store.Warnings()
 	})
-	return b.o.Config, nil
+	return nil
 }
 
-// checkSettings returns why the service cannot change to a config.
-func (b *originNode) checkSettings(ctx context.Context, next any) error {
+// A settingsChecker refuses settings that the running parts cannot follow.
+type settingsChecker struct {
+	layers     settings.Node
+	channels   *liveChannels
+	encryption *encryption.Service
+	edge       *late[localEdge] // nil: the node has no edge
+}
+
+// check returns why the service cannot change to a config.
+func (s *settingsChecker) check(ctx context.Context, next any) error {
 	if both, ok := next.(*config.Serve); ok {
-		_, now := b.settings.layers.Configs()
-		if err := b.edgeDomain.checkPorts(now.(*config.Serve).Edge.Domain, both.Edge.Domain); err != nil {
+		_, now := s.layers.Configs()
+		if err := s.edge.get().domain.checkPorts(now.(*config.Serve).Edge.Domain, both.Edge.Domain); err != nil {
 			return err
 		}
 	}
 	cfg := originOf(next)
-	if err := b.lineup.CheckDefaults(cfg); err != nil {
+	if err := s.channels.lineup.CheckDefaults(cfg); err != nil {
 		return err
 	}
-	if err := b.transcoder.CheckConfig(cfg); err != nil {
+	if err := s.channels.transcoder.CheckConfig(cfg); err != nil {
 		return err
 	}
-	return b.encryption.CheckConfig(ctx, cfg)
-}
-
-// serveSettings has the ingest listener tell encoders their settings.
-func (b *originNode) serveSettings(cfg *config.Origin) error {
-	var keys origin.Keyring
-	identify := func(req *web.Request) settings.Publisher {
-		if !cfg.Ingest.Keyed() { // only this machine reaches the listener
-			return settings.Publisher{Known: true, Own: true}
-		}
-		all := b.publishers.All()
-		for i := range keys.Having(all, strings.TrimPrefix(req.Header.Get("Authorization"), "Bearer ")) {
-			p := &all[i]
-			named := slices.Contains(b.live.get().VOD.Encoders, p.Name)
-			own := named || len(p.Channels) == 0 || slices.Contains(p.Channels, "*")
-			return settings.Publisher{Known: true, Own: own, Reports: named && b.isFromEncoder(req)}
-		}
-		return settings.Publisher{}
-	}
-	b.settings.encoders = &settings.EncoderServer{Keeper: b.settings.Keeper, Identify: identify, Next: b.ingest}
-	b.ingest = b.settings.encoders
-	beforeBody := b.beforeBody
-	b.beforeBody = func(req *web.Request) error {
-		if settings.IsEncoderRequest(req) {
-			return nil
-		}
-		return beforeBody(req)
-	}
-	return nil
+	return s.encryption.CheckConfig(ctx, cfg)
 }

@@ -1,45 +1,34 @@
 package node
 
 import (
-	"context"
-
 	"weir/node/admin"
 	"weir/node/channels"
-	"weir/node/config"
 	"weir/node/sources"
-	"weir/origin"
+	"weir/origin/subscribers"
 )
 
-// sourcesPart is the partners' lists.
-type sourcesPart struct {
-	*sources.Store
-	sells func(group string) bool // reports whether a package contains a group
+type sourcesOptions struct {
+	store       *sources.Store
+	records     *recordStore
+	others      *otherOrigins
+	channels    *liveChannels
+	listings    *listingMerger
+	subscribers *subscribers.Registry
 }
 
-func (b *originNode) openSources(*config.Origin) (err error) {
-	b.sources.Store, err = sources.Open(context.Background(), b.records)
-	return err
-}
-
-func (b *originNode) serveSources() {
-	o := sources.Options{Store: b.sources.Store, Lineup: b.lineup, Sync: b.syncRecords, Leads: b.refreshesSources, Sells: b.sources.sells,
-		Begin: func() (*channels.Import, error) { return b.transcoder.NewImport(b.fleetListings()) },
-		Log:   b.log, Registerer: b.o.Registry}
-	if b.fleet != nil {
-		o.Leases, o.Node = b.database, b.fleet.Name()
+// serveSources adds the partners' lists to the API, and refreshes them while the node runs.
+func serveSources(env *originEnv, with sourcesOptions) {
+	o := sources.Options{Store: with.store, Lineup: with.channels.lineup, Sync: with.records.sync,
+		Leads: with.others.mayRefreshSources, Sells: with.subscribers.Sells,
+		Begin: func() (*channels.Import, error) { return with.channels.transcoder.NewImport(with.listings.refresh()) },
+		Log:   env.log, Registerer: env.registry}
+	if f := with.others.fleet; f != nil {
+		o.Leases = with.records.database
+		o.Node = f.Name()
 	}
 	s := sources.New(o)
-	b.routes = append(b.routes, admin.ImportRoute(s.Import))
-	b.routes = append(b.routes, admin.SourceRoutes(s)...)
-	b.warners = append(b.warners, s.Warnings)
-	b.life.background("sources", s.Run)
-}
-
-// refreshesSources reports whether this origin may refresh by the schedule. In a fleet, a lease then decides.
-func (b *originNode) refreshesSources() bool {
-	if b.fleet != nil {
-		return b.fleet.Started()
-	}
-	peer := b.origin.PeerStatus()
-	return !b.isPaired() || peer.Ready && (peer.Arbiter || peer.State == origin.PeerAway)
+	env.route(admin.ImportRoute(s.Import))
+	env.route(admin.SourceRoutes(s)...)
+	env.warnOf(s.Warnings)
+	env.life.background("sources", s.Run)
 }

@@ -14,42 +14,44 @@ import (
 	"weir/origin/jobs"
 )
 
-// storagePart is where an origin keeps what outgrows its disk.
-type storagePart struct {
+// objectStores are where an origin keeps what outgrows its disk.
+type objectStores struct {
 	objects blob.Store // for videos: the bucket, else the disk; nil: there is neither
 	bucket  blob.Store // nil: no store.s3
 	disk    blob.Store // store.dir/objects, also beside a bucket; nil: no store.dir
 }
 
-func (b *originNode) openStorage(cfg *config.Origin) error {
+func openObjectStores(env *originEnv, cfg *config.Origin) (s objectStores, _ error) {
 	if cfg.Store.Dir != "" {
 		if err := backup.CheckWhole(cfg.Store.Dir); err != nil {
-			return err
+			return s, err
 		}
 		d, err := blob.NewDisk(blob.DiskOptions{Dir: filepath.Join(cfg.Store.Dir, "objects"), KeepFree: int64(cfg.Store.KeepFree)})
 		if err != nil {
-			return err
+			return s, err
 		}
-		b.storage.disk, b.storage.objects = d, d
-		b.life.background("incomplete objects", func(context.Context) error {
+		s.disk = d
+		s.objects = d
+		env.life.background("incomplete objects", func(context.Context) error {
 			if err := d.Sweep(); err != nil {
-				b.log.Warn("incomplete files in store.dir/objects cannot be removed", "error", err)
+				env.log.Warn("incomplete files in store.dir/objects cannot be removed", "error", err)
 			}
 			return nil
 		})
 	}
 	if !cfg.Store.S3.On() {
-		return nil
+		return s, nil
 	}
-	bucket, err := NewBucket(&cfg.Store.S3, b.log, b.o.Registry)
+	bucket, err := NewBucket(&cfg.Store.S3, env.log, env.registry)
 	if err != nil {
-		return err
+		return s, err
 	}
-	b.storage.bucket, b.storage.objects = bucket, bucket
-	b.warners = append(b.warners, bucket.Warnings)
-	b.life.onStop("connections to the bucket", func(context.Context) error { bucket.Close(); return nil })
-	b.life.background("bucket", bucket.Run)
-	return nil
+	s.bucket = bucket
+	s.objects = bucket
+	env.warnOf(bucket.Warnings)
+	env.life.onStop("connections to the bucket", func(context.Context) error { bucket.Close(); return nil })
+	env.life.background("bucket", bucket.Run)
+	return s, nil
 }
 
 // NewBucket returns the bucket that an origin with this config uses. It sends no request. log and reg may be nil.

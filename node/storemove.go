@@ -11,34 +11,40 @@ import (
 	"weir/internal/storage/records/postgres"
 	"weir/internal/transport/web"
 	"weir/node/admin"
+	"weir/node/channels"
 	"weir/node/config"
 	"weir/node/listen"
 	"weir/node/storemove"
 )
 
-// openMover lets operators take the running origin into a database.
-func (b *originNode) openMover(cfg *config.Origin) error {
-	m := storemove.New(storemove.Options{URL: cfg.DatabaseURL(), Ready: b.Ready, Covered: b.transcoder.PeerCanContinue, Log: b.log,
-		ID:      func() string { return b.database.ID() },
+// newMover returns what takes the node's running origin into a database, and then has the node assembled anew.
+func (n *Node) newMover(cfg *config.Origin, r *recordStore, peer *peerClient,
+	t *channels.Transcoder) *storemove.Mover {
+	return storemove.New(storemove.Options{URL: cfg.DatabaseURL(), Ready: n.Ready, Covered: t.PeerCanContinue,
+		Log:     n.log,
+		ID:      func() string { return r.database.ID() },
 		Export:  func(ctx context.Context) (*records.Export, error) { return Embedded(ctx, cfg, false) },
-		Prepare: func(ctx context.Context) error { return b.restart.prepare(ctx) },
-		Restart: b.membership.outdated,
+		Prepare: func(ctx context.Context) error { return n.restart.prepare(ctx) },
+		Restart: n.membership.outdated,
 		Service: func() storemove.Service {
-			if b.member == nil {
+			if n.member == nil {
 				return nil
 			}
-			return b.member
+			return n.member
 		},
 		Peer: func() web.Handler {
-			if !b.isPaired() {
+			if !peer.isPaired() {
 				return nil
 			}
-			return &b.pair
+			return peer
 		}})
-	b.mover = m
-	b.routes, b.warners = append(b.routes, admin.StoreMoveRoutes(m)...), append(b.warners, m.Warnings)
-	b.life.background("move into a database", m.Run)
-	return nil
+}
+
+// serveMover lets operators start that move.
+func serveMover(env *originEnv, m *storemove.Mover) {
+	env.route(admin.StoreMoveRoutes(m)...)
+	env.warnOf(m.Warnings)
+	env.life.background("move into a database", m.Run)
 }
 
 // restartPart is what a weir serve needs to be assembled anew in its process.
@@ -80,13 +86,13 @@ const placeWithin = 2 * time.Second
 // placeChannels gives the channels of an origin that has just moved into a database their place, before its edge accepts
 // the viewers who have waited. They would receive 503, at which some players give up.
 func (s *serveNode) placeChannels() {
-	if s.restart.inherited == nil || s.origin.fleet == nil {
+	if s.restart.inherited == nil || s.origin.others.fleet == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), placeWithin)
 	defer cancel()
-	for _, name := range s.origin.origin.RunningChannels() {
-		_ = s.origin.fleet.Place(ctx, name, nil) // the fleet tries again, and warns
+	for _, name := range s.origin.channels.origin.RunningChannels() {
+		_ = s.origin.others.fleet.Place(ctx, name, nil) // the fleet tries again, and warns
 	}
 }
 

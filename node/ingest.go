@@ -1,0 +1,123 @@
+package node
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
+	"weir/node/channels"
+	"weir/node/config"
+	"weir/node/listen"
+	"weir/node/reports"
+	"weir/node/settings"
+	"weir/origin/jobs"
+	"weir/origin/playout"
+)
+
+// ingestIdle is how long an encoder may keep a connection open between two segments.
+const ingestIdle = 2 * time.Minute
+
+// An ingestChain is what the ingest listener serves. Each with method returns it with one more step in front.
+type ingestChain struct {
+	handler    web.Handler
+	beforeBody func(*web.Request) error // refuses a request before its upload
+}
+
+// withPieces hands pieces of videos to encoders.
+func (in ingestChain) withPieces(d *jobs.Dispatcher) ingestChain {
+	return ingestChain{
+		handler: web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			if d.Handles(req) {
+				return d.Serve(ctx, req)
+			}
+			return in.handler.Serve(ctx, req)
+		}),
+		beforeBody: func(req *web.Request) error {
+			if d.Handles(req) {
+				_, err := d.Admit(req)
+				return err
+			}
+			return in.beforeBody(req)
+		},
+	}
+}
+
+// withScheduleCheck refuses a push to a scheduled channel.
+func (in ingestChain) withScheduleCheck(p *playout.Playout) ingestChain {
+	return ingestChain{handler: in.handler, beforeBody: func(req *web.Request) error {
+		if err := in.beforeBody(req); err != nil {
+			return err
+		}
+		if name := pushedChannel(req.Path); p.Has(name) {
+			return channels.ErrScheduled(name)
+		}
+		return nil
+	}}
+}
+
+// withSettings sends encoders their settings. The caller dismisses the requests that wait in the returned server.
+func (in ingestChain) withSettings(k *settings.Keeper, auth *encoderAuth) (ingestChain, *settings.EncoderServer) {
+	s := &settings.EncoderServer{Keeper: k, Identify: auth.identify, Next: in.handler}
+	return ingestChain{handler: s, beforeBody: func(req *web.Request) error {
+		if settings.IsEncoderRequest(req) {
+			return nil
+		}
+		return in.beforeBody(req)
+	}}, s
+}
+
+// withReports takes the reports of encoders.
+func (in ingestChain) withReports(p *reportsPart, auth *encoderAuth) ingestChain {
+	return ingestChain{handler: p.taking(in.handler, auth.trust), beforeBody: func(req *web.Request) error {
+		if req.Path == reports.OriginPath && auth.isEncoder(req) {
+			return nil
+		}
+		return in.beforeBody(req)
+	}}
+}
+
+// serve serves the listener that encoders push to, and returns its address.
+func (in ingestChain) serve(env *originEnv, cfg *config.Ingest) (addr string, _ error) {
+	ln, err := openSocket(env.life, listen.Options{Key: "ingest.listen", Address: cfg.Address(), Log: env.log})
+	if err != nil {
+		return "", err
+	}
+	s, err := wire.NewNet(wire.NetOptions{
+		Handler:         in.handler,
+		Log:             env.log.With("listener", "ingest"),
+		Registerer:      env.registry,
+		Name:            "ingest",
+		MaxBody:         1 << 62, // limited by the origin: a body may have no end, its segments have
+		IdleTimeout:     ingestIdle,
+		ProgressTimeout: cfg.StallTimeout,
+		MaxConns:        cfg.Connections,
+		BadPath:         http.StatusForbidden,
+		BeforeBody:      in.beforeBody,
+		Vital:           true,
+	})
+	if err != nil {
+		return "", err
+	}
+	if err := ln.Replace(s); err != nil {
+		return "", err
+	}
+	env.life.serve("ingest listener", ln)
+	return ln.Addr(), nil
+}
+
+// pushedChannel returns the channel of a request that the origin has admitted for ingest; "": it is for something else.
+func pushedChannel(path string) string {
+	rest, ok := strings.CutPrefix(path, "/ingest/")
+	if !ok {
+		return ""
+	}
+	if keyed, ok := strings.CutPrefix(rest, "k/"); ok {
+		_, rest, _ = strings.Cut(keyed, "/")
+	}
+	name, _, _ := strings.Cut(rest, "/")
+	name, _, _ = strings.Cut(name, "@")
+	return name
+}

@@ -1,0 +1,83 @@
+package node
+
+import (
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"weir/internal/storage/records"
+	"weir/node/channels"
+	"weir/origin/playout"
+)
+
+// A listingMerger merges what the nodes of a fleet list. It keeps the schedules in force that follow from the result,
+// the config file and the API, also outside a fleet.
+type listingMerger struct {
+	log     *slog.Logger
+	lineup  *channels.Lineup
+	playout *playout.Playout
+	others  *otherOrigins
+
+	mu      sync.Mutex // is held while merged, view or the schedules are replaced
+	merged  atomic.Pointer[channels.FleetListings]
+	view    <-chan struct{} // of the fleet that merged was made of
+	reloads atomic.Uint64
+}
+
+// refresh returns the listings of the origin's fleet; nil: it is in none, or has not read them yet. It puts their
+// schedules in force.
+func (l *listingMerger) refresh() *channels.FleetListings {
+	f := l.others.fleet
+	if f == nil || !f.Started() {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	view, old := f.Changed(), l.merged.Load()
+	if old != nil && l.view == view {
+		return old
+	}
+	all := f.Lineup()
+	all.Listings[f.Name()] = l.lineup.EncodedListings() // a reload counts here also while the database is away
+	m := channels.MergeListings(all, old)
+	l.view = view
+	l.lineup.Policy.Learn(m.Encryption...)
+	l.configureSchedules(m)
+	l.merged.Store(m)
+	return m
+}
+
+// last returns what refresh returned last. It takes no lock.
+func (l *listingMerger) last() *channels.FleetListings { return l.merged.Load() }
+
+// nodeListings returns those of the origin's fleet, or nil.
+func (l *listingMerger) nodeListings() *channels.NodeListings {
+	if m := l.last(); m != nil {
+		return m.NodeListings
+	}
+	return nil
+}
+
+// revision counts the changes of the schedules, which follow those of the config.
+func (l *listingMerger) revision() uint64 { return l.reloads.Load() }
+
+// schedulesChanged has the playout, the catalogue and the fleet follow a reload or a change by the API.
+func (l *listingMerger) schedulesChanged() {
+	l.mu.Lock()
+	l.configureSchedules(l.merged.Load())
+	l.mu.Unlock()
+	l.reloads.Add(1)
+	l.others.refreshOffer()
+}
+
+// configureSchedules puts all schedules in force. The caller holds l.mu.
+func (l *listingMerger) configureSchedules(merged *channels.FleetListings) {
+	if err := l.playout.Configure(l.lineup.Stored.WithFiles(l.lineup.Config(), merged)); err != nil {
+		l.log.Error("schedules cannot be changed", "error", err)
+	}
+}
+
+// scheduler returns what the API changes schedules with.
+func (l *listingMerger) scheduler(store records.Store) channels.Scheduler {
+	return channels.Scheduler{Lineup: l.lineup, Records: store, Listings: l.refresh}
+}

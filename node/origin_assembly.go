@@ -1,0 +1,438 @@
+package node
+
+import (
+	"context"
+
+	"weir/internal/protocol/directory"
+	"weir/internal/transport/spool"
+	"weir/internal/transport/web"
+	"weir/node/admin"
+	"weir/node/channels"
+	"weir/node/config"
+	"weir/node/publishers"
+	"weir/node/reports"
+	"weir/node/secrets"
+	"weir/node/sources"
+	"weir/node/storemove"
+	"weir/origin"
+	"weir/origin/catalog"
+	"weir/origin/fleet"
+)
+
+// lateParts are the parts that some earlier part calls. That part receives only the references that it needs.
+type lateParts struct {
+	videos   late[videoLibrary]
+	titles   late[titleIndex]
+	listings late[listingMerger]
+	catalog  late[catalog.Catalog]
+	origin   late[origin.Origin]
+	checker  late[settingsChecker]
+	jobs     late[videoJobs]
+	finder   late[programmeSource]
+	edge     *late[localEdge] // nil: the node has no edge
+}
+
+// assemble makes all parts, in the order that stopping reverses.
+func (b *originNode) assemble(later *lateParts) error {
+	cfg := b.o.Config
+	demand := newDemand(b.o.Registry)
+	exportOriginLimits(b.env)
+	slab := b.openSlab(cfg)
+	b.publishers.SetFile(cfg.Ingest.Publishers)
+	if err := b.openStores(cfg, later); err != nil {
+		return err
+	}
+
+	// All further parts are made with the settings in the records. A store that was opened with a shorter DVR would
+	// delete the rest.
+	if err := b.settings.readRecords(b.env, b.records, &later.checker); err != nil {
+		return err
+	}
+	cfg = b.live.start(b.loadedOrigin())
+	b.o.Config = cfg
+	if err := b.openAccess(cfg, later); err != nil {
+		return err
+	}
+	if err := b.openTitles(cfg, later); err != nil {
+		return err
+	}
+	b.env.shareWithPeer(demand)
+	replica := replication{client: b.others.peer, shared: b.env.shared, wrap: b.o.toPeer}
+	if err := b.openOrigin(cfg, slab, demand, replica, later); err != nil {
+		return err
+	}
+	serveFleet, err := b.openChannels(demand, later)
+	if err != nil {
+		return err
+	}
+
+	// The other origin takes over when its listener here closes, so that closes after all that publishes.
+	mover := b.newMover(cfg, b.records, b.others.peer, b.channels.transcoder)
+	if err := b.servePeer(&cfg.Peer, replica, mover); err != nil {
+		return err
+	}
+	public, err := b.serveTitles(cfg, later)
+	if err != nil {
+		return err
+	}
+	public, err = b.serveCatalog(cfg, public)
+	if err != nil {
+		return err
+	}
+	dir := b.openDirectory(cfg)
+	runContentKeys(b.env, b.keys, b.others.fleet)
+	stragglers := b.secrets.addOrigin(b.env, b.keys, b.others)
+	b.reports.addOrigin(b.env.config, b.keys, b.encryption.service)
+	serveMover(b.env, mover)
+	if err := b.serveViewers(cfg, public, dir, stragglers); err != nil {
+		return err
+	}
+	b.serveAPI()
+	if err := serveFleet(); err != nil {
+		return err
+	}
+	b.life.onStop("blocked playlist requests", b.dismissWaiting)
+	return b.serveIngest(cfg)
+}
+
+// openSlab returns the memory for media. Behind an edge it lies in the Go heap, so that both can have the same bytes.
+func (b *originNode) openSlab(cfg *config.Origin) *spool.Slab {
+	if b.isBehindEdge() {
+		return spool.NewSlab(spool.SlabOptions{})
+	}
+	slab := spool.NewSlab(spool.SlabOptions{Sendable: int64(cfg.Store.Memory)})
+	b.limitHeap(slab)
+	return slab
+}
+
+// openStores opens the objects, the records, and the partners' lists in those.
+func (b *originNode) openStores(cfg *config.Origin, later *lateParts) (err error) {
+	b.stores, err = openObjectStores(b.env, cfg)
+	if err != nil {
+		return err
+	}
+	peer := newPeerClient(b.env.config, &later.origin)
+	b.records, err = b.openRecords(cfg, peer)
+	if err != nil {
+		return err
+	}
+	b.others = &otherOrigins{peer: peer, inFleet: b.records.database != nil}
+	b.sources, err = sources.Open(context.Background(), b.records.store)
+	return err
+}
+
+func (b *originNode) openRecords(cfg *config.Origin, peer *peerClient) (*recordStore, error) {
+	if cfg.DatabaseURL() == "" {
+		return openEmbeddedRecords(b.env, cfg, b.stores.bucket, peer)
+	}
+	db, err := b.openDatabase(b.o, false, b.stores.bucket)
+	if err != nil {
+		return nil, err
+	}
+	return openFleetRecords(b.env, db, peer)
+}
+
+// openAccess makes the parts that decide who may publish, operate and watch.
+func (b *originNode) openAccess(cfg *config.Origin, later *lateParts) (err error) {
+	b.keys, err = openContentKeys(b.env, cfg, b.secrets.ledger, b.records, b.others, &later.titles)
+	if err != nil {
+		return err
+	}
+	b.env.route(admin.PublisherRoutes(&b.publishers)...)
+	b.env.warnOf(b.publishers.Warnings)
+	if err := b.followPublishers(&b.publishers, b.records.store, cfg); err != nil {
+		return err
+	}
+	b.admin.accounts = openOperators(b.env, b.records)
+	b.countries = &countrySupport{peer: b.others.peer, listings: &later.listings, edge: later.edge}
+	b.subscribers = openSubscribers(b.env, cfg, b.records, b.countries, &later.catalog)
+	b.profiles, err = openProfiles(b.env, cfg, b.records, b.subscribers)
+	if err != nil {
+		return err
+	}
+	b.encryption, err = openEncryption(b.env, cfg, encryptionOptions{
+		records:  b.records,
+		bucket:   b.stores.bucket,
+		keys:     b.keys,
+		others:   b.others,
+		videos:   &later.videos,
+		titles:   &later.titles,
+		listings: &later.listings,
+		catalog:  &later.catalog,
+		finder:   &later.finder,
+	})
+	return err
+}
+
+// openTitles opens the videos and the schedules, and makes the lists of all titles.
+func (b *originNode) openTitles(cfg *config.Origin, later *lateParts) (err error) {
+	b.videos, err = openVideoLibrary(b.env, cfg, b.stores, b.records, b.encryption.encrypter)
+	if err != nil {
+		return err
+	}
+	later.videos.bind(b.videos)
+	b.schedules, err = openScheduledChannels(b.env, cfg, playoutOptions{
+		records:   b.records.store,
+		bucket:    b.stores.bucket,
+		videos:    b.videos,
+		encrypter: b.encryption.encrypter,
+		others:    b.others,
+		backdate:  b.o.BackdateSchedules,
+		origin:    &later.origin,
+		catalog:   &later.catalog,
+	})
+	if err != nil {
+		return err
+	}
+	b.lineup = &channels.Lineup{Config: b.env.config, Added: b.records.added, Stored: b.schedules.stored,
+		Policy: b.encryption.service.Policy, Abilities: b.encryption.service}
+	b.titles = &titleIndex{lineup: b.lineup, playout: b.schedules.Playout, videos: b.videos}
+	later.titles.bind(b.titles)
+	b.listings = &listingMerger{log: b.log, lineup: b.lineup, playout: b.schedules.Playout, others: b.others}
+	later.listings.bind(b.listings)
+	b.catalog, err = openCatalog(b.env, cfg, catalogOptions{
+		records:     b.records.store,
+		lineup:      b.lineup,
+		titles:      b.titles,
+		videos:      b.videos,
+		schedules:   b.schedules,
+		listings:    b.listings,
+		others:      b.others,
+		encryption:  b.encryption.service,
+		sources:     b.sources,
+		subscribers: b.subscribers,
+		jobs:        &later.jobs,
+	})
+	if err != nil {
+		return err
+	}
+	later.catalog.bind(b.catalog.served)
+	return nil
+}
+
+// openOrigin opens what packages and records the live channels.
+func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *channels.Demand, replica replication,
+	later *lateParts) error {
+	o, err := origin.New(origin.Options{
+		Defaults:    channels.OriginChannel(cfg.Channels.Defaults),
+		Channels:    b.lineup.OriginChannels(),
+		Publishers:  b.publishers.All,
+		OpenIngest:  !cfg.Ingest.Keyed(),
+		NamedOnly:   !cfg.Ingest.Create,
+		MaxChannels: cfg.Ingest.MaxChannels,
+		MaxUpload:   int64(cfg.Ingest.MaxUpload),
+		KeyRotation: cfg.DRM.Rotate,
+		Store:       originStore(cfg),
+		Bucket:      b.stores.bucket,
+		MayWrite:    b.records.store.MayWrite,
+		Records:     b.records.store,
+		Fleet:       b.others.inFleet,
+		Others:      b.others.clients(fleet.Recorded),
+		Peer:        replica.peer(&cfg.Peer),
+		Memory:      int64(cfg.Store.Memory),
+		Slab:        slab,
+		Encrypter:   b.encryption.encrypter,
+		Tap:         demand.Tap,
+		Log:         b.log,
+		Registerer:  b.o.Registry,
+	})
+	if err != nil {
+		return err
+	}
+	later.origin.bind(o)
+	b.live.running = o.RunningChannels
+	b.env.warnOf(o.ArchiveWarnings, o.ClockWarnings, o.RoomWarnings)
+	b.life.onStop("store", func(context.Context) error { return o.Close() })
+	b.lineup.Origin = o
+	b.lineup.SourceLimit = b.sources.Connections
+	return nil
+}
+
+// openChannels joins the fleet, if there is one, and makes the live channels. serveFleet is that of [Node.joinFleet].
+func (b *originNode) openChannels(demand *channels.Demand, later *lateParts) (serveFleet func() error, err error) {
+	var transcoder late[channels.Transcoder]
+	serveFleet = func() error { return nil }
+	if b.others.inFleet {
+		moved := func(names []string) { transcoder.get().FollowFleet(names) }
+		if serveFleet, err = b.joinFleet(b.o, b.records.database, b.lineup, moved); err != nil {
+			return nil, err
+		}
+		b.others.enterFleet(b.lineup.Fleet)
+		b.env.warnOf(b.lineup.Fleet.Warnings)
+	}
+	if b.channels, err = newLiveChannels(b.env, b.lineup, demand); err != nil {
+		return nil, err
+	}
+	transcoder.bind(b.channels.transcoder)
+	b.lineup.Catalog = b.catalog.served
+	later.checker.bind(&settingsChecker{layers: b.settings.layers, channels: b.channels,
+		encryption: b.encryption.service, edge: later.edge})
+	return serveFleet, nil
+}
+
+// servePeer lets the origin be one of a pair. If it starts as one, readiness waits for the catch-up.
+func (b *originNode) servePeer(cfg *config.Peer, replica replication, mover *storemove.Mover) (err error) {
+	peer := b.others.peer
+	if !b.others.inFleet { // a fleet has both among its nodes
+		b.health.otherNodes = peer.reachable
+	}
+	b.liveAddrs = append(b.liveAddrs, func(a *Addrs) {
+		switch now := peer.connection(); {
+		case now == nil:
+		case b.isBehindEdge():
+			a.OriginPeer = now.addr
+		default:
+			a.Peers = now.addr
+		}
+	})
+	if cfg.On() {
+		b.state.caughtUp.Store(new(func() bool { return peer.status().Ready }))
+	}
+	router := &pairRouter{
+		machine:    b.peerMachine(),
+		secrets:    b.peerSecrets(),
+		encryption: b.encryption.service,
+		mover:      mover,
+		profiles:   b.profiles,
+		origin:     b.channels.origin.PeerHandler(),
+	}
+	b.pair, err = openPairLink(b.env, cfg, pairOptions{
+		client:     peer,
+		replica:    replica,
+		handler:    router,
+		channels:   b.channels,
+		encryption: b.encryption,
+	})
+	return err
+}
+
+// serveTitles runs the channels, the videos, the schedules and the outputs. It returns the handler of all titles.
+func (b *originNode) serveTitles(cfg *config.Origin, later *lateParts) (web.Handler, error) {
+	own := b.channels.origin
+	b.life.background("timers", own.Run)
+	b.others.sharePast(b.env, own, b.schedules.Playout)
+	public, err := b.videos.serve(b.env, own, b.others.fleet)
+	if err != nil {
+		return nil, err
+	}
+	b.jobs, err = runVideoJobs(b.env, cfg, jobsOptions{
+		origin:     own,
+		videos:     b.videos,
+		catalog:    b.catalog.served,
+		encryption: b.encryption.service,
+		records:    b.records,
+		bucket:     b.stores.bucket,
+		fleet:      b.others.fleet,
+	})
+	if err != nil {
+		return nil, err
+	}
+	later.jobs.bind(b.jobs)
+	if err := b.schedules.load(b.env, cfg, public, b.listings); err != nil {
+		return nil, err
+	}
+	public = b.schedules.Viewers(public)
+	finder := &programmeSource{Handler: public}
+	later.finder.bind(finder)
+	b.outputs = pushOutputs(b.env, &outputPlan{lineup: b.lineup, playout: b.schedules.Playout, others: b.others}, finder)
+	if f := b.others.fleet; f != nil {
+		public = b.schedules.withGeneration(f, public)
+	}
+	b.schedules.air(b.env, b.lineup, b.listings)
+	return public, nil
+}
+
+// serveCatalog lets operators and partners' lists change what is listed. It returns next with what apps read.
+func (b *originNode) serveCatalog(cfg *config.Origin, next web.Handler) (web.Handler, error) {
+	b.env.route(admin.CatalogRoutes(b.catalog.served)...)
+	b.env.route(admin.ScheduleRoutes(b.schedules.Playout, b.listings.scheduler(b.records.store), b.catalog.served)...)
+	serveSources(b.env, sourcesOptions{
+		store:       b.sources,
+		records:     b.records,
+		others:      b.others,
+		channels:    b.channels,
+		listings:    b.listings,
+		subscribers: b.subscribers,
+	})
+	return b.catalog.serve(b.env, cfg, next)
+}
+
+// openDirectory makes the rights, and the server that sends edges the channels, their rules and the settings.
+func (b *originNode) openDirectory(cfg *config.Origin) *directory.Server {
+	rights := serveRights(b.env, cfg, rightsOptions{
+		records:     b.records,
+		titles:      b.titles,
+		videos:      b.videos,
+		catalog:     b.catalog.served,
+		subscribers: b.subscribers,
+		countries:   b.countries,
+	})
+	source := channelDirectory(b.others.fleet, b.titles, b.lineup)
+	source = b.encryption.service.Announcing(source)
+	source = rights.announcing(source)
+	source = b.settings.Announcing(source, b.env.config)
+	return directory.NewServer(reports.Announcing(source))
+}
+
+func (b *originNode) serveViewers(cfg *config.Origin, public web.Handler, dir *directory.Server,
+	stragglers *secrets.Stragglers) (err error) {
+	b.delivery, err = openDelivery(b.env, cfg, deliveryOptions{
+		media:       b.channels.viewers(public),
+		keys:        b.keys,
+		directory:   dir,
+		subscribers: b.subscribers.Feed(),
+		profiles:    b.profiles,
+		reports:     &b.reports,
+		stragglers:  stragglers,
+		endless:     &b.state.endless,
+		handover:    b.o.handover,
+	})
+	if err != nil {
+		return err
+	}
+	b.addrs.Viewers, b.addrs.ViewersTLS = b.delivery.listeners.addrs()
+	return nil
+}
+
+// serveAPI completes the API, once all parts have added their routes. In a fleet, the right origin serves each request.
+func (b *originNode) serveAPI() {
+	own := admin.ChannelRoutes(b.channels.origin, b.channels.transcoder)
+	own = admin.WithSchedules(own, b.schedules.Playout, b.listings.scheduler(b.records.store))
+	own, rest := b.encryption.serve(b.env, own, b.env.routes)
+	own = admin.WithOutputs(own, b.outputs.Status)
+	forwarder := newForwarder(b.log, b.lineup, b.records.database, b.jobs.queue)
+	b.api = withFleet(b.lineup, forwarder, append(own, rest...))
+	b.api = admin.WithBatch(b.api, b.channels.transcoder, forwarder)
+}
+
+// dismissWaiting ends the requests that wait for a playlist, a directory or a change of subscribers.
+func (b *originNode) dismissWaiting(context.Context) error {
+	b.channels.origin.Dismiss()
+	b.schedules.Dismiss()
+	b.delivery.dismiss()
+	return nil
+}
+
+// serveIngest opens all ways in for media: the folder, HTTP, the channels' inputs, RTMP and SRT.
+func (b *originNode) serveIngest(cfg *config.Origin) (err error) {
+	if err := b.channels.watchFolder(b.env, &cfg.Ingest); err != nil {
+		return err
+	}
+	auth := newEncoderAuth(b.env.config, &b.publishers, b.jobs.queue)
+	chain := b.channels.ingest.withPieces(auth.pieces)
+	chain = chain.withScheduleCheck(b.schedules.Playout)
+	chain, encoders := chain.withSettings(b.settings.Keeper, auth)
+	chain = chain.withReports(&b.reports, auth)
+	b.addrs.Ingest, err = chain.serve(b.env, &cfg.Ingest)
+	if err != nil {
+		return err
+	}
+	b.life.onStop("endless uploads", func(context.Context) error {
+		b.channels.origin.Leave()
+		return nil
+	})
+	b.life.onStop("requests for settings", encoders.Dismiss)
+	b.channels.encode(b.env, &cfg.Peer, b.records)
+	g := &publishers.Gate{Publishers: b.publishers.All, Open: !cfg.Ingest.Keyed(), Transcoder: b.channels.transcoder}
+	return servePublishers(b.Node, b.o.Registry, cfg, g, b.delivery.listeners)
+}

@@ -1,0 +1,63 @@
+package node
+
+import (
+	"log/slog"
+
+	"weir/node/admin"
+	"weir/node/config"
+	"weir/node/health"
+	"weir/origin"
+)
+
+// An originEnv is what every part of an origin is made with, and where it registers what it adds to the node. The order
+// of registration is kept. No part can reach another through it.
+type originEnv struct {
+	log      *slog.Logger
+	registry health.Metrics
+	life     *lifecycle
+	config   func() *config.Origin // in force
+
+	routes    []admin.Route
+	shared    []origin.Shared
+	warners   []func() []string
+	preparers []func(c *changes, next *config.Origin) error
+}
+
+// route adds operations to the API.
+func (e *originEnv) route(routes ...admin.Route) { e.routes = append(e.routes, routes...) }
+
+// shareWithPeer adds to what the origins of a pair keep the same.
+func (e *originEnv) shareWithPeer(shared ...origin.Shared) { e.shared = append(e.shared, shared...) }
+
+// warnOf adds sources of the warnings that /-/ready shows.
+func (e *originEnv) warnOf(warners ...func() []string) { e.warners = append(e.warners, warners...) }
+
+// onPrepare adds a step that may refuse a reload.
+func (e *originEnv) onPrepare(prepare func(c *changes, next *config.Origin) error) {
+	e.preparers = append(e.preparers, prepare)
+}
+
+// onReload adds a step that cannot fail. It runs once all parts have accepted the config.
+func (e *originEnv) onReload(apply func(next *config.Origin)) {
+	e.onPrepare(func(c *changes, next *config.Origin) error {
+		c.add(func() { apply(next) }, nil)
+		return nil
+	})
+}
+
+// prepare gets the registered steps of a reload ready.
+func (e *originEnv) prepare(c *changes, next *config.Origin) error {
+	for _, prepare := range e.preparers {
+		if err := prepare(c, next); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *originEnv) warnings() (all []string) {
+	for _, warnings := range e.warners {
+		all = append(all, warnings()...)
+	}
+	return all
+}

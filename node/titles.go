@@ -1,0 +1,75 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/media"
+	"weir/node/channels"
+	"weir/node/parts"
+	"weir/origin/playout"
+	"weir/origin/policy"
+	"weir/origin/territories"
+)
+
+// A titleIndex answers questions about titles of any kind: live channels, scheduled channels, videos and assets.
+type titleIndex struct {
+	lineup  *channels.Lineup
+	playout *playout.Playout
+	videos  *videoLibrary
+}
+
+func (t *titleIndex) all() parts.Titles {
+	return parts.Titles{Lineup: t.lineup, Playout: t.playout, Library: t.videos.library, Assets: t.videos.assets}
+}
+
+// partsOf returns the titles whose media a title has.
+func (t *titleIndex) partsOf(title string) []string { return t.all().Of(title) }
+
+// composed returns the titles that may have parts.
+func (t *titleIndex) composed() []string { return t.all().Composed() }
+
+// running returns the live channels that run, and the scheduled ones.
+func (t *titleIndex) running() []string {
+	return slices.Concat(t.lineup.Origin.RunningChannels(), t.playout.Names())
+}
+
+// keeps returns for how long the media of a channel stay playable.
+func (t *titleIndex) keeps(title string) time.Duration {
+	c := t.lineup.Settings(strings.TrimPrefix(title, "/live/"))
+	return max(c.DVR, c.Archive, c.Window+c.Retention)
+}
+
+// encryptedChannels returns the schemes of the running channels that are encrypted.
+func (t *titleIndex) encryptedChannels(ctx context.Context) map[string]media.Scheme {
+	all := map[string]media.Scheme{}
+	verdict, _ := t.lineup.Policy.Verdicts(ctx) // /-/ready reports an error, and these are the last that could be read
+	for _, name := range t.running() {
+		if v := verdict("/live/" + name); v.Scheme != media.Clear {
+			all["/live/"+name] = v.Scheme
+		}
+	}
+	return all
+}
+
+// relays returns the channels that have titles of this service as inputs.
+func (t *titleIndex) relays() (all []territories.Relay) {
+	inFile := maps.Keys(t.lineup.Config().Channels.InFile())
+	for _, name := range slices.AppendSeq(slices.Clone(t.lineup.Added.Names()), inFile) {
+		title := policy.Channel + name
+		if inputs := t.partsOf(title); len(inputs) > 0 && !t.playout.Has(name) {
+			depth := channels.ListingOf(new(t.lineup.Settings(name))).Depth
+			all = append(all, territories.Relay{Title: title, Inputs: inputs, Depth: depth})
+		}
+	}
+	return all
+}
+
+// lacksMedia reports whether the origin has yet to copy videos or assets of other origins.
+func (t *titleIndex) lacksMedia() bool {
+	videos, _ := t.videos.library.Shared().Lacks() // the library's warnings say why
+	return videos || t.lineup.Origin.LacksAssets()
+}
