@@ -141,7 +141,7 @@ func TestTheMPDListsTheOpenSegment(t *testing.T) {
 				got = append(got, slices.Repeat([]string{fmt.Sprint(float64(ticks) / float64(scale))}, 1+more)...)
 			}
 			s.is("durations", strings.Join(got, " "), want)
-			if !strings.Contains(text, `availabilityTimeOffset="1.600" availabilityTimeComplete="false"`) || !strings.Contains(text, `<Latency target="2700"/>`) {
+			if !strings.Contains(text, `availabilityTimeOffset="1.600" availabilityTimeComplete="false"`) || !strings.Contains(text, `<Latency target="2700" max="120000"/>`) {
 				t.Errorf("it offers no low latency:\n%s", text)
 			}
 			if !strings.Contains(text, `suggestedPresentationDelay="PT10S"`) {

@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/format/cmaf"
 	"weir/internal/media"
+	"weir/internal/protocol/seam"
 )
 
 // A channel of low latency also lists its open segment, which players receive while it grows.
@@ -20,6 +21,10 @@ const (
 	lowLead = 500 * time.Millisecond
 	// guessFrom is how many segments before the open one tell how long it will be.
 	guessFrom = 8
+	// maxLatency is well above the latency of a viewer who has waited through the longest hole that is filled. Beyond
+	// it, or 12 s beyond the target if the MPD states none, dash.js seeks to the live edge by way of the end of its
+	// buffer. While it appends a fill, that seek can stay there forever (decision 055).
+	maxLatency = 2 * seam.MaxHole
 )
 
 // openOf returns the open segment of a listing, if it has media. Its place is that of its first part, which can be read.
@@ -87,7 +92,7 @@ func (d *document) writeService(w *writer) {
 		return
 	}
 	w.open("ServiceDescription").number("id", 0).children()
-	w.open("Latency").number("target", d.latency().Milliseconds()).end()
+	w.open("Latency").number("target", d.latency().Milliseconds()).number("max", maxLatency.Milliseconds()).end()
 	w.open("PlaybackRate").attr("min", "1").attr("max", "1.1").end()
 	w.close("ServiceDescription")
 }

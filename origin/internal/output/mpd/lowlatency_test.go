@@ -19,14 +19,30 @@ func TestEarlyAudioIsListedFromTheStartOfItsPeriod(t *testing.T) {
 				s.Date = s.Date.Add(-20 * time.Millisecond)
 			}
 		})
-		for track, l := range x.listings {
-			scale := parseFormat(x.sources[track == "a"].Init()).lead.Timescale
-			list := l.Segments.(media.Slice)
-			for i, s := range list {
-				at := 10*time.Second + s.Date.Sub(noon)
-				list[i].SetTimes(scale, at, at+s.Duration)
-			}
-		}
+		x.setTimes()
 		says(t, x.text(t, Index), `presentationTimeOffset="480000"`, want)
+	}
+}
+
+// A viewer who has waited through an outage is as far behind as it was long. If that is more than the MPD allows,
+// dash.js seeks while it appends the fill, and may show its first frame forever.
+func TestTheLatencyMayExceedTheLongestFill(t *testing.T) {
+	x := newTitle(t, simple(), 3, func(l *media.Listing, _ *media.Segment) {
+		l.Ended = false
+		l.Live = &media.Live{PartTarget: time.Second / 2}
+	})
+	x.setTimes()
+	says(t, x.text(t, Index), `<Latency target="3000" max="120000"/>`)
+}
+
+// setTimes gives the segments the media times that those of a live window have, with 10 s at noon.
+func (x *title) setTimes() {
+	for track, l := range x.listings {
+		scale := parseFormat(x.sources[track == "a"].Init()).lead.Timescale
+		list := l.Segments.(media.Slice)
+		for i, s := range list {
+			at := 10*time.Second + s.Date.Sub(noon)
+			list[i].SetTimes(scale, at, at+s.Duration)
+		}
 	}
 }
