@@ -155,8 +155,7 @@ func TestSmokeHLSJSPlaysLowLatencyOverHTTP2(t *testing.T) {
 	b := open(t, "about:blank", chromedp.Flag("ignore-certificate-errors", true))
 	h.eventually(smokeBound, "the channel", func() error { _, err := h.get(h.url(0, "live")); return err })
 	seen := watchAnswers(t, b, "https://"+encrypted+h.path("live"))
-	// By default the player would take a busy machine for a weak line, and load whole segments for minutes.
-	page := h.lowPage(t, "live", "https://"+encrypted) + "/?engine=hls&latency=lowest"
+	page := h.lowPage(t, "live", "https://"+encrypted) + "/?engine=hls"
 	if err := chromedp.Do(b.ctx, chromedp.Navigate(page)); err != nil {
 		t.Fatal(err)
 	}

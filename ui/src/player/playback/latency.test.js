@@ -11,6 +11,7 @@ class Viewer {
   stalls = 0;
   speeds = new Set();
   changes = 0;
+  leftParts = false;
   #stalled = false;
 
   constructor({ offer = withParts, reserve = 0, weak = false, preference = "auto" } = {}) {
@@ -20,7 +21,7 @@ class Viewer {
     this.policy.place(offer, this.distance, this.buffer);
   }
 
-  watch(seconds, { rate = 10, weak = false, paused = false } = {}) {
+  watch(seconds, { rate = 10, weak = false, paused = false, busy = 0 } = {}) {
     const { policy, offer } = this;
     for (let passed = tick; passed <= seconds; passed += tick) {
       const { speed } = policy;
@@ -35,7 +36,8 @@ class Viewer {
       this.distance += (paused ? 0 : tick) - played;
       this.buffer = Math.min(this.buffer - played + rate * tick, this.distance);
       const { now, distance, buffer } = this;
-      policy.observe(offer, { now, distance, buffer, age: paused ? passed : 0, weak });
+      policy.observe(offer, { now, distance, buffer, age: paused ? passed : 0, weak, busy });
+      this.leftParts ||= !policy.parts;
       this.speeds.add(policy.speed);
       if (policy.speed !== speed) this.changes++;
     }
@@ -65,7 +67,7 @@ test("a weak line starts with a buffer that outlasts a dip, in whole segments", 
 
 test("a playlist that does not arrive is no reason to load parts", () => {
   const { policy } = new Viewer({ weak: true });
-  policy.observe(withParts, { now: 7, distance: 3, buffer: 2, age: 7, weak: true });
+  policy.observe(withParts, { now: 7, distance: 3, buffer: 2, age: 7, weak: true, busy: 0 });
   assert.ok(!policy.parts);
 });
 
@@ -111,6 +113,39 @@ test("the viewer returns to live gently once the line has been good for a while"
   assert.equal(viewer.stalls, 0);
 });
 
+test("a slow start is caught up with parts, and a long pause with whole segments", () => {
+  const behind = (distance) => Object.assign(new Viewer(), { distance, buffer: distance });
+  const viewer = behind(6).watch(120);
+  assert.ok(!viewer.leftParts);
+  near(viewer.distance, 1);
+  assert.ok(behind(20).watch(1).leftParts);
+  assert.ok(!behind(20).watch(1, { busy: 3 }).watch(60).leftParts);
+});
+
+test("a device that is busy now and then is not taken for a dip", () => {
+  const viewer = new Viewer().watch(10);
+  for (let i = 0; i < 5; i++) {
+    viewer.watch(6, { rate: 0, busy: 6 }).watch(10, { rate: 2 });
+    assert.equal(viewer.policy.reserve, 0);
+    near(viewer.watch(150).distance, 1);
+  }
+  assert.ok(!viewer.leftParts);
+});
+
+test("a busy device hides neither a weak connection nor a dip", () => {
+  assert.ok(new Viewer().watch(150, { rate: 1.5, weak: true, busy: 2 }).leftParts);
+  const viewer = new Viewer().watch(10).watch(6, { rate: 0, busy: 6 }).watch(150);
+  viewer.watch(6, { rate: 0, busy: 1 }).watch(5, { busy: 1 });
+  assert.ok(viewer.leftParts);
+  assert.ok(viewer.policy.reserve > 6);
+});
+
+test("a device that keeps stalling gets a buffer", () => {
+  const viewer = new Viewer().watch(10);
+  for (let i = 0; i < 30; i++) viewer.watch(3, { rate: 0, busy: 3 }).watch(25);
+  assert.equal(viewer.stalls, 3);
+});
+
 test("an encoder that pauses is not taken for a dip", () => {
   const viewer = new Viewer().watch(10).watch(20, { paused: true }).watch(1);
   assert.equal(viewer.policy.target(withParts), 1);
@@ -118,9 +153,9 @@ test("an encoder that pauses is not taken for a dip", () => {
 
 test("a gap that the player has crossed is not taken for a dip", () => {
   const { policy } = new Viewer().watch(10);
-  policy.observe(withParts, { now: 11, distance: 20, buffer: 0, age: 0, weak: false });
+  policy.observe(withParts, { now: 11, distance: 20, buffer: 0, age: 0, weak: false, busy: 0 });
   policy.sought();
-  policy.observe(withParts, { now: 12, distance: 1, buffer: 1, age: 0, weak: false });
+  policy.observe(withParts, { now: 12, distance: 1, buffer: 1, age: 0, weak: false, busy: 0 });
   assert.equal(policy.target(withParts), 1);
 });
 
@@ -147,8 +182,8 @@ test("an interrupted viewer misses only what the playlist has lost, unless they 
   const policy = new Policy(0, 0, false);
   assert.equal(policy.landing(withParts, 22), 22);
   assert.equal(policy.landing(withParts, 35), 27);
-  policy.observe(withParts, { now: 1, distance: 1, buffer: 1, age: 0, weak: false });
-  policy.observe(withParts, { now: 3600, distance: 3600, buffer: 0, age: 0, weak: false });
+  policy.observe(withParts, { now: 1, distance: 1, buffer: 1, age: 0, weak: false, busy: 0 });
+  policy.observe(withParts, { now: 3600, distance: 3600, buffer: 0, age: 0, weak: false, busy: 0 });
   assert.equal(policy.landing(withParts, 3600), 1);
 });
 

@@ -26,6 +26,8 @@ export interface Moment {
   age: number;
   /** Whether the line has little more than the stream needs. */
   weak: boolean;
+  /** For how long a busy device has lately kept the page waiting. */
+  busy: number;
 }
 
 /** The distance on a weak line, which outlasts the usual dips of a mobile network. */
@@ -34,6 +36,8 @@ const steadyDistance = 10;
 const [leastPatience, mostPatience] = [30, 240];
 /** Speeds that few viewers notice. The brisk one is for a short while, or for a viewer who wants the lowest latency. */
 const speeds = { slow: 0.92, gentle: 1.05, brisk: 1.1 };
+/** A busy device that stalls so often within so many seconds needs a buffer as much as a weak connection does. */
+const overload = { stalls: 3, within: 240 };
 
 export class Policy {
   preference: Preference = "auto";
@@ -49,11 +53,17 @@ export class Policy {
   #needed: number;
   #patience = leastPatience;
   #stalls = 0;
+  /** The times of the last few stalls. */
+  #stalledAt: number[] = [];
   /** For how long the line still counts as weak. That grows while it is, so one slow download has no lasting effect. */
   #doubt: number;
   /** The least lag of the downloads behind the playlist, and by how much the present dip has exceeded it. */
   #leastLag = Infinity;
   #dip = 0;
+  /** How much of the present lag a busy device explains. That is no part of the dip. */
+  #excused = 0;
+  /** How much of the distance is left from the last time that the device was busy for a second or more. */
+  #busyDistance = 0;
   #observed: number;
 
   /** `reserve` and `weak` are what is known of the line already. */
@@ -71,10 +81,14 @@ export class Policy {
   /** Returns the distance at which to play. */
   target(offer: Offer): number {
     if (this.preference === "lowest") return offer.holdBack;
+    return Math.max(offer.holdBack, Math.min(this.#wanted(offer), deepest(offer)));
+  }
+
+  /** The distance that the connection or a viewer's wish for steady playback calls for. */
+  #wanted(offer: Offer): number {
     const steady = steadyFor(offer);
     const forDips = Math.max(this.#reserve, reserveFor(offer, this.#dip));
-    const wanted = this.preference === "steady" || this.#doubt > 0 ? Math.max(steady, forDips) : forDips;
-    return Math.max(offer.holdBack, Math.min(wanted, deepest(offer)));
+    return this.preference === "steady" || this.#doubt > 0 ? Math.max(steady, forDips) : forDips;
   }
 
   /**
@@ -101,12 +115,14 @@ export class Policy {
   sought() {
     this.#leastLag = Infinity;
     this.#dip = 0;
+    this.#excused = 0;
   }
 
   /** Notes that the picture has stopped for lack of media. */
   stalled() {
     this.#patience = Math.min(leastPatience * 2 ** this.#stalls, mostPatience);
     this.#stalls++;
+    this.#stalledAt = [...this.#stalledAt, this.#observed].slice(-overload.stalls);
   }
 
   /** Learns from a moment of playback, and sets `speed`, `parts` and `filling`. */
@@ -115,9 +131,23 @@ export class Policy {
     this.#observed = moment.now;
     this.#doubt = Math.max(0, Math.min(this.#doubt + (moment.weak ? passed : -passed), leastPatience));
     this.#measureDip(offer, moment);
-    // In a dip the picture nears the end of an old playlist, which is no reason to load parts.
-    this.place(offer, moment.distance + (this.parts ? 0 : moment.age), moment.buffer);
+    this.#busyDistance = moment.busy >= 1 ? moment.distance : Math.min(this.#busyDistance, moment.distance);
+    this.place(offer, this.#distanceToLoadFor(offer, moment), moment.buffer);
     this.speed = this.#speedFor(offer, moment);
+  }
+
+  /** The distance that decides between parts and whole segments. */
+  #distanceToLoadFor(offer: Offer, { distance, age }: Moment) {
+    // In a dip the video nears the end of an old playlist, which is no reason to load parts.
+    if (!this.parts) return distance + age;
+    // What a busy device has added, and a few seconds more, as from a slow start, are caught up with parts.
+    return distance < this.#busyDistance + steadyDistance ? Math.min(distance, this.#wanted(offer)) : distance;
+  }
+
+  /** Whether a lag counts even if the device explains it. A reserve that prevents stalls has to stay, too. */
+  #needsBuffer(now: number) {
+    const stalls = this.#stalledAt.filter((time) => now - time < overload.within).length;
+    return stalls >= overload.stalls || (this.#reserve > 0 && this.#stalls >= overload.stalls);
   }
 
   /** The seconds of media that one request brings. */
@@ -126,16 +156,18 @@ export class Policy {
   }
 
   /** In a dip, downloads fall behind the playlist. An encoder that pauses causes none, since its playlist waits too. */
-  #measureDip(offer: Offer, { now, distance, buffer }: Moment) {
+  #measureDip(offer: Offer, { now, distance, buffer, busy }: Moment) {
     const lag = distance - buffer;
     this.#leastLag = Math.min(this.#leastLag, lag);
     const late = lag - this.#leastLag - this.#step(offer);
     if (late > 0) {
-      this.#dip = Math.max(this.#dip, late);
+      this.#excused = this.#needsBuffer(now) ? 0 : Math.max(this.#excused, busy);
+      this.#dip = Math.max(this.#dip, late - this.#excused);
       return;
     }
     const needed = reserveFor(offer, this.#dip);
     this.#dip = 0;
+    this.#excused = 0;
     if (needed > offer.holdBack && needed > 0.75 * this.#reserve) {
       this.#reserve = Math.max(this.#reserve, needed);
       this.#needed = now;

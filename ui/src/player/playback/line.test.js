@@ -68,6 +68,27 @@ test("an edge that is slow to begin does not make a good line look weak", () => 
   assert.ok(!line.isWeak());
 });
 
+test("a slow download counts unless a busy device explains it", () => {
+  const isWeak = (bytes, end, busy, exact = false) => {
+    const line = new Line(0);
+    line.loaded(bytes, { start: 0, first: 0, end, exact }, "segment", busy);
+    return line.isWeak();
+  };
+  assert.ok(isWeak(18_000, 130, 0));
+  assert.ok(!isWeak(18_000, 130, 0.3));
+  assert.ok(!isWeak(18_000, 130, 0.3, true));
+  assert.ok(isWeak(18_000, 600, 0.3));
+  assert.ok(!isWeak(200_000, 600, 0.3));
+  assert.ok(isWeak(200_000, 600, 0.3, true));
+  assert.ok(isWeak(200_000, 1500, 0.3));
+});
+
+test("a fast download counts on a busy device", () => {
+  const line = new Line(0);
+  line.loaded(20_000, { start: 0, first: 0, end: 20 }, "segment", 1);
+  assert.equal(line.rate, 8e6);
+});
+
 test("the next page knows the line until it has measured for itself", (t) => {
   withStorage(t, storageOf(null));
   const first = Object.assign(new Line(0), { reserve: 4 });

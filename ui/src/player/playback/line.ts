@@ -32,6 +32,8 @@ export interface Times {
   start: number;
   first: number;
   end: number;
+  /** Whether they are the browser's own, which a busy page does not delay. */
+  exact?: boolean;
 }
 
 export class Line {
@@ -64,12 +66,22 @@ export class Line {
     return (this.rate ?? Infinity) < Math.max(weakRate, 1.25 * bitrate);
   }
 
-  /** Notes the download of a segment or a part. */
-  loaded(bytes: number, { start, first, end }: Times, kind: "segment" | "part") {
+  /** Notes the download of a segment or a part, around which the device was `busy` for so many seconds. */
+  loaded(bytes: number, { start, first, end, exact }: Times, kind: "segment" | "part", busy = 0) {
     // The edge may have had to fetch it first, so the time before the first byte counts only where nothing else tells.
     // Without small segments, a listener of radio would never learn that their line has become good.
-    if (bytes >= large) this.measure(bytes - record, (end - first) / 1000);
-    else if (bytes >= tiny && kind === "segment") this.measure(bytes, this.withoutRoundTrip((end - start) / 1000));
+    if (bytes >= large) {
+      this.#measureUnlessBusy(bytes - record, (end - first) / 1000, exact ? 0 : busy);
+    } else if (bytes >= tiny && kind === "segment") {
+      // Milliseconds decide here, and a busy device delays the browser itself by as many.
+      this.#measureUnlessBusy(bytes, this.withoutRoundTrip((end - start) / 1000), busy);
+    }
+  }
+
+  /** Leaves out a slow download that may have been fast but for the device. */
+  #measureUnlessBusy(bytes: number, seconds: number, busy: number) {
+    const isSlow = (duration: number) => rateOf(bytes, duration, this.roundTrip) < weakRate;
+    if (isSlow(seconds) === isSlow(seconds - busy)) this.measure(bytes, seconds);
   }
 
   /** Takes the round trip off a request's seconds. The page may have timed that one behind the last channel's media. */
@@ -151,5 +163,5 @@ export function isCached(url: string): boolean {
 export function timesOf(url: string): Times | undefined {
   const entry = lastDownload(url);
   if (!entry?.responseStart) return undefined;
-  return { start: entry.requestStart, first: entry.responseStart, end: entry.responseEnd };
+  return { start: entry.requestStart, first: entry.responseStart, end: entry.responseEnd, exact: true };
 }

@@ -3,11 +3,15 @@
 import type Hls from "hls.js";
 import type { LevelDetails, PlaylistLoaderConstructor } from "hls.js";
 import { bufferEnd, loadedAhead } from "./buffer.ts";
+import type { Device } from "./device.ts";
 import { type Offer, Policy } from "./latency.ts";
 import type { Line } from "./line.ts";
 import { preference } from "./preference.ts";
 
 const now = () => performance.now() / 1000;
+
+/** A delay of the device shows as a lag of the downloads only with a later playlist, within so many seconds. */
+const lagShowsWithin = 4;
 
 /** The shares of the line's rate that a variant may take: a higher one, and the present or a lower one. */
 const shares = {
@@ -37,6 +41,7 @@ function distanceOf(details: LevelDetails, date: number): number {
 
 export interface LiveOptions {
   line: Line;
+  device: Device;
   /** The Unix seconds at which an interrupted viewer continues. */
   from: number | undefined;
   /** Starts the channel anew. It is called only before the first frame. */
@@ -110,7 +115,7 @@ export class Live {
 
   #check() {
     const { hls, video } = this;
-    const { line, restart } = this.options;
+    const { line, device, restart } = this.options;
     const policy = this.#policy;
     const details = hls.latestLevelDetails;
     // An interstitial has the video element for itself.
@@ -136,7 +141,8 @@ export class Live {
     }
     if (!video.seeking) {
       const weak = line.isWeak(hls.levels[hls.currentLevel]?.bitrate);
-      policy.observe(offer, { now: now(), distance, buffer: loadedAhead(video), age: details.age, weak });
+      const busy = device.delayWithin(lagShowsWithin);
+      policy.observe(offer, { now: now(), distance, buffer: loadedAhead(video), age: details.age, weak, busy });
     }
     line.reserve = policy.reserve;
     this.#setLoading();

@@ -3,6 +3,7 @@
 import type Hls from "hls.js";
 import type { HlsConfig } from "hls.js";
 import { abortAfter } from "../service/problem.ts";
+import type { Device } from "./device.ts";
 import { isCached, type Line, timesOf } from "./line.ts";
 import { lowestVariant } from "./playlists.ts";
 import { withSession } from "./reports.ts";
@@ -39,7 +40,7 @@ export function seekQuickly(hls: Hls) {
 }
 
 /** Tells hls.js what is known of the line, and the line of each segment that hls.js loads. */
-export function measureLine(hls: Hls, line: Line) {
+export function measureLine(hls: Hls, line: Line, device: Device) {
   const { Events } = hls.constructor as typeof Hls;
   // hls.js has chosen its first variant. With the low estimate, it would give that up at the slightest delay.
   hls.once(Events.LEVEL_LOADING, () => {
@@ -51,7 +52,9 @@ export function measureLine(hls: Hls, line: Line) {
     const { loaded, loading } = (part ?? frag).stats;
     const url = networkDetails instanceof Response ? networkDetails.url : (networkDetails?.responseURL ?? "");
     if (isCached(url)) return;
-    line.loaded(loaded, timesOf(url) ?? loading, part ? "part" : "segment");
+    // A short download fits between two ticks of the device's timer, so the seconds before it count too.
+    const busy = device.delayWithin((loading.end - loading.start) / 1000 + 2);
+    line.loaded(loaded, timesOf(url) ?? loading, part ? "part" : "segment", busy);
     if (loading.end - kept < 2000) return;
     kept = loading.end;
     line.keep();
