@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 )
 
 // pagesBuilds are the paths at which commits have the script that bundles their pages. The first two releases have
@@ -17,7 +18,7 @@ var pagesBuilds = []string{"ui/build", "cmd/weir/pages/build"}
 // Release returns the path of the weir of a version in RELEASES, or of any commit. It builds it into bin/releases of
 // this checkout unless it is there.
 func Release(ref string) (weir string, err error) {
-	commit, err := resolve(ref)
+	commit, err := Commit(ref)
 	if err != nil {
 		return "", err
 	}
@@ -26,6 +27,11 @@ func Release(ref string) (weir string, err error) {
 		return "", err
 	}
 	weir = filepath.Join(root, "bin", "releases", "weir-"+commit)
+	lock, err := awaitLock(weir + ".lock") // tests that start together would each build it
+	if err != nil {
+		return "", err
+	}
+	defer lock.Close()
 	if _, err := os.Stat(weir); err == nil {
 		return weir, nil
 	}
@@ -37,16 +43,31 @@ func Release(ref string) (weir string, err error) {
 	if err := Unpack(commit, dir); err != nil {
 		return "", err
 	}
-	building := fmt.Sprint(weir, ".", filepath.Base(dir)) // no other test sees half a file
+	building := fmt.Sprint(weir, ".", filepath.Base(dir)) // an interrupted build leaves no half of a binary
 	if err := Build(dir, building); err != nil {
 		return "", err
 	}
 	return weir, os.Rename(building, weir)
 }
 
+// awaitLock waits until no other goroutine or process has the lock on a file. Closing the file frees it.
+func awaitLock(name string) (*os.File, error) {
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		return nil, err
+	}
+	file, err := os.OpenFile(name, os.O_RDONLY|os.O_CREATE, 0o644)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX); err != nil {
+		return nil, errors.Join(fmt.Errorf("lock %s: %w", name, err), file.Close())
+	}
+	return file, nil
+}
+
 // Unpack writes the source of a version in RELEASES, or of any commit, into a directory, and bundles its own pages.
 func Unpack(ref, dir string) error {
-	commit, err := resolve(ref)
+	commit, err := Commit(ref)
 	if err != nil {
 		return err
 	}
@@ -83,8 +104,8 @@ func bundlePages(dir string) error {
 	return nil
 }
 
-// resolve returns the full hash for a version in RELEASES, or for git's name of a commit.
-func resolve(ref string) (commit string, err error) {
+// Commit returns the full hash for a version in RELEASES, or for git's name of a commit.
+func Commit(ref string) (commit string, err error) {
 	releases, err := Releases()
 	if err != nil {
 		return "", err

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -67,6 +68,16 @@ func TestOnlyARecordedCommitBuildsAsItsVersion(t *testing.T) {
 	f("git checkout -q main~2", "1.1.0")
 }
 
+// A release without a number of its own is recorded with the version that the script prints.
+func TestASnapshotAfterAReleaseCandidateCanBeRecorded(t *testing.T) {
+	sh := scratchRepository(t)
+	version := sh("record 1.1.0-rc.1; commit 2020-01-02; deploy/package/version")
+	sh("record " + version)
+	if last, err := LastRelease(); last.Version != version {
+		t.Errorf("the last release is %q (%v), want %s", last.Version, err, version)
+	}
+}
+
 // Otherwise make timing compares today's player with itself.
 func TestAReleaseIsUnpackedWithItsOwnPages(t *testing.T) {
 	Need(t, "npm")
@@ -104,5 +115,25 @@ func TestBinariesAreCachedByTheirCommit(t *testing.T) {
 	sh("echo 1.1.0 " + commit[:8] + " >>RELEASES")
 	if _, err := Releases(); err == nil || !strings.Contains(err.Error(), "full hash") {
 		t.Errorf("a short hash in RELEASES: %v", err)
+	}
+}
+
+// A build takes minutes, and the upgrade tests all start with the last release.
+func TestTestsThatStartTogetherBuildAReleaseOnce(t *testing.T) {
+	sh := scratchRepository(t)
+	bin := sh(`mkdir bin; cd bin; pwd
+		printf '#!/bin/sh\necho built >>"$0.log"; sleep 0.2; touch "$3"' >go; chmod +x go`)
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	var tests sync.WaitGroup
+	for range 3 {
+		tests.Go(func() {
+			if _, err := Release("1.0.0"); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	tests.Wait()
+	if got := sh("cat bin/go.log"); got != "built" {
+		t.Errorf("the builds are %q, want one", got)
 	}
 }

@@ -12,7 +12,7 @@ import (
 // releasesFile lists the releases, at the root of the source.
 const releasesFile = "RELEASES"
 
-var releaseLine = regexp.MustCompile(`^([0-9][0-9A-Za-z.+-]*)\s+([0-9a-f]{40})\n?$`)
+var releaseLine = regexp.MustCompile(`^([0-9][0-9A-Za-z.+~-]*)\s+([0-9a-f]{40})\n?$`)
 
 // A RecordedRelease is a line of the file RELEASES.
 type RecordedRelease struct {
