@@ -1,15 +1,9 @@
 package trial
 
 import (
-	"archive/zip"
-	"bytes"
-	"encoding/json"
-	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -18,51 +12,16 @@ import (
 
 	"weir/bench"
 	"weir/bench/fixture/s3server"
-	"weir/bench/tier"
 )
-
-var (
-	oldBinary = flag.String("old", "", "an older weir, whose store this one has to open; empty: the last release")
-	specimen  = flag.String("specimen", "", "a zip file to keep that store in, for origin/internal/storage/archive/testdata")
-)
-
-// beforeRecords is the last release without records and subscribers.
-const beforeRecords = "83b6faa3"
-
-// lastRelease returns the commit of the newest release.
-func lastRelease(t *testing.T) string {
-	t.Helper()
-	last, err := tier.LastRelease()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return last.Commit
-}
-
-// older returns the weir that is upgraded from: that of the flag, or else that of the release.
-func older(t *testing.T, release string) string {
-	t.Helper()
-	if *oldBinary != "" {
-		return *oldBinary
-	}
-	old, err := tier.Release(release)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return old
-}
-
-// offers reports whether the help of a release's command has a word.
-func offers(release, command, word string) bool {
-	help, _ := exec.Command(release, command, "--help").CombinedOutput()
-	return bytes.Contains(help, []byte(word))
-}
 
 // What an older weir has stored opens whole: in a lone origin, in a pair whose other disk is empty, and in a bucket
 // that comes later. If the older one can be a pair, that is upgraded one origin after the other.
 func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
 	story(t)
-	old := older(t, lastRelease(t))
+	upgrade{}.run(t, upgradeMedia)
+}
+
+func upgradeMedia(t *testing.T, old string) {
 	const channels = "channels: {defaults: {target_duration: 1s, window: 3s, retention: 3s, dvr: 10m%s}}\n"
 	plain := fmt.Sprintf(channels, "")
 
@@ -71,8 +30,8 @@ func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
 	first.ready()
 	stored := first.fill()
 	first.end(syscall.SIGTERM)
-	if *specimen != "" {
-		stored.keep(t, *specimen, first.data())
+	if *writeSpecimens {
+		keepSpecimen(t, mediaSpecimens, os.DirFS(first.data()), stored)
 	}
 	server := s3server.Start(t)
 	archived := "store: {s3: " + server.Config() + "}\n" + fmt.Sprintf(channels, ", archive: 10m")
@@ -170,18 +129,5 @@ func (s *stock) demand(n *node, prefix string) {
 		if strings.HasPrefix(dir, prefix) && !eventually(func() bool { got, err = n.played(dir); return maps.Equal(got, want) }) {
 			n.Fatalf("%s has %d files for %d, or other bytes (%v)", dir, len(got), len(want), err)
 		}
-	}
-}
-
-// keep writes a zip file with the store's files, whose comment is the stock.
-func (s *stock) keep(t *testing.T, file, dir string) {
-	var out bytes.Buffer
-	z := zip.NewWriter(&out)
-	text, err := json.Marshal(s)
-	if err = errors.Join(err, z.SetComment(string(text)), z.AddFS(os.DirFS(dir)), z.Close()); err == nil {
-		err = os.WriteFile(file, out.Bytes(), 0o644)
-	}
-	if err != nil {
-		t.Fatal(err)
 	}
 }

@@ -27,32 +27,30 @@ import (
 // uploaded. It holds on the way back too, and forward again.
 func TestWhatAnOlderWeirWasToldHolds(t *testing.T) {
 	story(t)
-	old := older(t, beforeRecords) // its files have to be migrated
-	if !offers(old, "catalog", "catalog set") {
-		return // it has only assets, which TestWhatAnOlderWeirStoredOpensWhole covers
-	}
+	// A release without a catalogue has only assets, which TestWhatAnOlderWeirStoredOpensWhole covers.
+	hasCatalogue := func(old string) bool { return offers(old, "catalog", "catalog set") }
+	upgrade{applies: hasCatalogue, also: beforeRecords}.run(t, upgradeRecords) // that one's files have to be migrated
+}
+
+func upgradeRecords(t *testing.T, old string) {
 	config := func(t *testing.T) string {
 		return fmt.Sprintf(shortChannels+"encoder: {channels_file: %s}\n", "3s", filepath.Join(t.TempDir(), "channels.json"))
 	}
 	releases := []string{old, binary, old, binary}
 
-	alone := func(t *testing.T, old string) {
+	t.Run("alone", func(t *testing.T) {
 		t.Parallel()
 		n, all := operate(newOperable(t, config(t)), "air"), newLedger("all", false)
 		n.become(old)
 		all.change(n)
-		for _, release := range []string{old, binary, old, binary} {
+		for _, release := range releases {
 			n.become(release)
 			all.demand(n)
 			all.change(n)
 			all.demand(n)
 			n.quiet()
 		}
-	}
-	t.Run("alone", func(t *testing.T) { alone(t, old) })
-	if last := older(t, lastRelease(t)); last != old {
-		t.Run("alone from the last release", func(t *testing.T) { alone(t, last) })
-	}
+	})
 
 	t.Run("two origins share a bucket", func(t *testing.T) {
 		t.Parallel()

@@ -9,7 +9,6 @@ package trial
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -31,16 +30,12 @@ import (
 	"weir/internal/transport/web"
 )
 
-// binary is the weir under trial. There is none under -short.
+// binary is the weir under trial.
 var binary string
 
 func TestMain(m *testing.M) {
 	if addr := os.Getenv(sinkAddr); addr != "" {
 		os.Exit(sink(addr))
-	}
-	flag.Parse()
-	if testing.Short() {
-		os.Exit(m.Run())
 	}
 	os.Exit(tier.WithBinary(func(weir string) int {
 		binary = weir

@@ -18,7 +18,7 @@ import (
 )
 
 // What older releases have stored opens whole: in a lone origin, in a pair whose other disk is empty, and in a bucket
-// that comes later. Each file in testdata is from `make upgrade REF=COMMIT ARGS="-specimen FILE"`.
+// that comes later. Each file in testdata is from `make upgrade REF=COMMIT ARGS=-specimen`.
 func TestWhatOlderReleasesStoredOpensWhole(t *testing.T) {
 	files, _ := filepath.Glob("testdata/*.zip")
 	if len(files) < 2 {
