@@ -24,6 +24,7 @@ func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
 func upgradeMedia(t *testing.T, old string) {
 	const channels = "channels: {defaults: {target_duration: 1s, window: 3s, retention: 3s, dvr: 10m%s}}\n"
 	plain := fmt.Sprintf(channels, "")
+	server := s3server.Start(t) // first, because its build on a new machine can outlast the DVR
 
 	first := newOperable(t, plain)
 	first.startAs(old)
@@ -33,7 +34,6 @@ func upgradeMedia(t *testing.T, old string) {
 	if *writeSpecimens {
 		keepSpecimen(t, mediaSpecimens, os.DirFS(first.data()), stored)
 	}
-	server := s3server.Start(t)
 	archived := "store: {s3: " + server.Config() + "}\n" + fmt.Sprintf(channels, ", archive: 10m")
 	alone, stranger := newOperable(t, plain), newOperable(t, archived)
 	a, b := newPair(t, archived, archived)
