@@ -26,7 +26,7 @@ TIERS     = origin edge wire encoder players deploy docs kodi devices
 SCOPE     = tiers
 tests     = go run ./bench/tier/run -run '$(value RUN)'
 # With these variables a target checks less than by default, or another binary.
-NARROWING = MAKEFLAGS ARGS CHANNELS FFMPEGS FOR MEMORY QUERY REF VIEWERS WEIR WEIR_DIST WEIR_TEST_BINARY
+NARROWING = MAKEFLAGS ARGS AT_ONCE CHANNELS FFMPEGS FOR MEMORY QUERY REF RETURNS TRACES VIEWERS WEIR WEIR_DIST WEIR_TEST_BINARY
 tool      = go tool -modfile=.ci/tools/go.mod
 submake   = $(MAKE) --no-print-directory
 PKGS      = $$(go list ./... | grep -vE '/bench/(fixture/chromium|load/(growth|lines)|tier/(devices|e2e|hosts|install|kodi|manual|sim|trial))$$')
@@ -207,7 +207,7 @@ redundancy: pages ## a pair of origins suffers faults in random order while real
 outage: ## the S3 server killed under 20 live channels (FOR=10m)
 	@go test -count=1 -v -timeout 24h -run TestTheArchive ./bench/tier/trial -outage $(or $(FOR),10m)
 
-upgrade: ## what each release stored opens whole in this tree, alone and as a pair (REF=1.0.0 or a commit; ARGS="-specimen /tmp/1.0.0.zip")
+upgrade: ## what each release stored opens whole in this tree, alone and as a pair (REF=1.0.0 or a commit; ARGS=-specimen)
 	@go test -count=1 -vet=off -v -timeout 1h -parallel 4 -run TestWhatAnOlderWeir ./bench/tier/trial -from '$(or $(REF),all)' $(ARGS)
 
 soak: ## an origin with channels that restart and disks that fill, for SOAK (10m): goroutines, memory, descriptors must stay flat

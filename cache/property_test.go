@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/tier"
+	testtier "weir/bench/tier"
 	"weir/internal/transport/web"
 )
 
@@ -246,7 +246,7 @@ func (x *chaos) meddler() {
 // upstream sees one question at a time, and nothing is left in the end.
 func TestWhateverHappensEverybodyIsAnsweredOnce(t *testing.T) {
 	seeds := 500
-	if tier.Short(t) {
+	if testtier.Short(t) {
 		seeds = 20
 	}
 	for seed := range seeds {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// schemaKey is the variable that make test-schema sets.
+// schemaKey is the variable that make test-schema and make release set.
 const schemaKey = "WEIR_DASH_SCHEMA"
 
 // xlink stands in for the schema that DASH-MPD.xsd imports from the network.

@@ -84,6 +84,13 @@ func (r *report) step(name string) {
 	fmt.Fprintf(r.out, "\n=== %s  %s\n", time.Now().Format(time.TimeOnly), name)
 }
 
+// Write prints what go test says beside its events.
+func (r *report) Write(p []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.out.Write(p)
+}
+
 func (r *report) fail(fault string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

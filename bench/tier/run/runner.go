@@ -180,7 +180,9 @@ func (r *runner) goTest(c call, dirs []string, flags ...string) {
 		args = append(args, "./"+strings.TrimPrefix(dir, module))
 	}
 	cmd := exec.Command(args[0], slices.Concat(args[1:], c.flags, flags)...)
-	cmd.Dir, cmd.Env, cmd.Stderr = filepath.Join(c.tree, module), slices.Concat(os.Environ(), env, r.env, c.env), os.Stderr
+	cmd.Dir = filepath.Join(c.tree, module)
+	cmd.Env = slices.Concat(os.Environ(), env, r.env, c.env)
+	cmd.Stderr = r.report
 
 	events, err := cmd.StdoutPipe()
 	if err == nil {

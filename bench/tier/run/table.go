@@ -201,8 +201,9 @@ func isSuite(dir string) bool {
 
 // concurrent are the packages, with those below them, whose short tests make race runs.
 var concurrent = []string{
-	"cache", "edge", "origin", "token", "encoder/added", "node",
-	"internal/transport/limit", "internal/base/loadcache", "internal/storage/seglog", "internal/transport/spool", "internal/transport/upstream", "internal/transport/web", "internal/transport/wire",
+	"cache", "edge", "encoder", "node", "origin", "token", "internal/base/loadcache",
+	"internal/protocol/presence", "internal/protocol/progressive", "internal/protocol/subscriber",
+	"internal/storage/records", "internal/storage/seglog", "internal/transport",
 }
 
 // drivingFFmpeg are the packages, with those below them, that write FFmpeg's arguments or read its output. make
