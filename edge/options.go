@@ -138,7 +138,7 @@ type Options struct {
 	// each request. nil: it is off.
 	Xtream func() *time.Location
 
-	// Service returns what the viewers' API says of the service. It is for cmd/weir, and may be nil.
+	// Service returns what the viewers' API says of the service. It is for package node, and may be nil.
 	Service func() viewerapi.Service
 
 	// Watched returns for how many hours each channel of Audience was watched lately. nil: apps get no most watched titles.

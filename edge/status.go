@@ -21,7 +21,7 @@ func (e *Edge) OriginsUp() (up, all int) {
 	return up, all
 }
 
-// LimitsTitles reports whether a title of some route is limited to countries. It is for cmd/weir.
+// LimitsTitles reports whether a title of some route is limited to countries. It is for package node.
 func (e *Edge) LimitsTitles() bool {
 	for _, r := range e.router.byName() {
 		if table := r.origins.Rights(); table != nil && table.Limited > 0 {
@@ -64,13 +64,13 @@ func (e *Edge) Warnings() (all []string) {
 }
 
 // AnnouncedSettings returns what the origins of the default route say of the service's settings, in their order. Those of
-// other routes may be another party's. It is for cmd/weir, and may change in any release.
+// other routes may be another party's. It is for package node, and may change in any release.
 func (e *Edge) AnnouncedSettings() []*directory.Settings {
 	return e.router.defaultRoute.origins.Settings()
 }
 
 // TakesReports reports whether an origin of the default route has announced that it takes the reports of its edges. It is for
-// cmd/weir, and may change in any release.
+// package node, and may change in any release.
 func (e *Edge) TakesReports(origin string) bool {
 	return e.router.defaultRoute.origins.TakesReports(origin)
 }

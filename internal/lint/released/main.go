@@ -37,7 +37,7 @@ const (
 var packages = []string{"cache", "playlist", "token", "origin", "edge"}
 
 // noPromise is the sentence by which the comment of a package below those keeps it out of a release. Such a package is
-// outside an internal directory only because cmd/weir assembles it.
+// outside an internal directory only because package node assembles it.
 const noPromise = "Its exported names are for cmd/weir, and may change in any release."
 
 func main() {
