@@ -81,6 +81,26 @@ func TestAChannelPlaysAfterALongOutage(t *testing.T) {
 	}, reconnect)
 }
 
+// A publisher is away for longer than the window, which is short to save time. dash.js must not conclude that its
+// clock is wrong.
+func TestDashJSPlaysAfterAnOutageLongerThanTheWindow(t *testing.T) {
+	s := newStation(t, "news: {input: [publish], window: 12s}")
+	publisher := tier.Launch(t, s.publisher(first, "news"))
+	s.awaitSegments("news", 3)
+	reconnect := func() {
+		publisher.Kill()
+		time.Sleep(18 * time.Second)
+		tier.Launch(t, s.publisher(second, "news"))
+	}
+	dashJS := slices.DeleteFunc(slices.Clone(table), func(d device) bool { return d.name != "dash.js" })
+	watch(t, dashJS, func(v *viewer) {
+		v.open(s.url(v.t, title{channel: "news"}, v.device))
+		v.sees(first, "the publisher")
+		v.awaitEvent()
+		v.await("the publisher after the outage", func(r record) bool { return r.untilItPlays(second) != nil })
+	}, reconnect)
+}
+
 // A publisher manages only half of real time for a while, and so loses more than a window. Players that compute the live
 // edge from their clock stall meanwhile, and then go on.
 func TestDASHPlaysAfterItsPublisherWasSlow(t *testing.T) {

@@ -68,9 +68,15 @@ func (s *station) addVideo(name string, from source, seconds int, flags ...strin
 // awaitWindow waits until a channel has been on air for longer than a player may stall.
 func (s *station) awaitWindow(channel string) {
 	s.t.Helper()
+	s.awaitSegments(channel, 13)
+}
+
+// awaitSegments waits until a channel lists so many segments.
+func (s *station) awaitSegments(channel string, n uint64) {
+	s.t.Helper()
 	tier.Await(s.t, "the window of "+channel, func() error {
 		c, err := s.API.Channel(s.t.Context(), channel)
-		if err != nil || len(c.Renditions) == 0 || c.Renditions[0].Last < c.Renditions[0].First+12 {
+		if err != nil || len(c.Renditions) == 0 || c.Renditions[0].Last+1 < c.Renditions[0].First+n {
 			return fmt.Errorf("%+v: %v", c.Renditions, err)
 		}
 		return nil

@@ -1,7 +1,8 @@
 // Package mpd renders the MPDs of DASH that viewers receive, from any [media.Source] whose tracks are fragmented MP4.
 //
 // An MPD names the segments that the playlists name, and is rendered once for each version of its listings. It depends
-// on those alone, so that it is the same after a restart and on both origins of a pair (decision 055).
+// on those alone, so that it is the same after a restart and on both origins of a pair (decision 055). Only during
+// an outage does the clock count too: the time-shift buffer then grows in steps, each of which is rendered once.
 //
 // A track is cut into runs, each of which fits one template. A period begins wherever a run of video or audio does, and is
 // named by its date. A live source says where the first run of its window began. Media times are those of the segments in
@@ -56,9 +57,13 @@ type Manifests struct {
 // A rendering is one version of an MPD.
 type rendering struct {
 	version uint64
-	bytes   int // guarded by Manifests.mu
+	bytes   int       // guarded by Manifests.mu
+	until   time.Time // when an outage changes the text; zero: never, or not known yet. Guarded by Manifests.mu.
 	text    func() (*response.Playlist, error)
 }
+
+// expired reports whether the same version has to be rendered again.
+func (r *rendering) expired() bool { return !r.until.IsZero() && time.Until(r.until) <= 0 }
 
 // Serve responds with the MPD of a selection.
 func (m *Manifests) Serve(ctx context.Context, req *web.Request, sel media.Selection, renderings response.Counter) (*web.Response, media.Caching, error) {
@@ -71,12 +76,13 @@ func (m *Manifests) Serve(ctx context.Context, req *web.Request, sel media.Selec
 		defer cancel()
 		d, err := in.document(ctx, &m.inits)
 		if err != nil {
-			m.resize(req.Path, r, -1)
+			m.keep(req.Path, r, -1, time.Time{})
 			return nil, err
 		}
+		until := d.coverOutage(time.Now())
 		text := d.render()
 		renderings.Inc()
-		m.resize(req.Path, r, len(text)+entrySize)
+		m.keep(req.Path, r, len(text)+entrySize, until)
 		return response.NewPlaylist(text, append(hls.Fields(in.listings[0]), "Content-Type", MIMEType)...), nil
 	})
 	text, err := r.text()
@@ -90,7 +96,7 @@ func (m *Manifests) Serve(ctx context.Context, req *web.Request, sel media.Selec
 func (m *Manifests) rendering(path string, version uint64, render func(*rendering) (*response.Playlist, error)) *rendering {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if was := m.all[path]; was != nil && was.version == version {
+	if was := m.all[path]; was != nil && was.version == version && !was.expired() {
 		return was
 	} else if was != nil {
 		m.bytes -= was.bytes
@@ -103,8 +109,9 @@ func (m *Manifests) rendering(path string, version uint64, render func(*renderin
 	return r
 }
 
-// resize notes the size of a rendering, and drops others that do not fit beside it. With a negative size it drops r.
-func (m *Manifests) resize(path string, r *rendering, bytes int) {
+// keep notes the size of a rendering and when it expires, and drops others that do not fit beside it. With a negative
+// size it drops r.
+func (m *Manifests) keep(path string, r *rendering, bytes int, until time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.all[path] != r {
@@ -114,6 +121,7 @@ func (m *Manifests) resize(path string, r *rendering, bytes int) {
 		delete(m.all, path)
 		return
 	}
+	r.until = until
 	r.bytes, m.bytes = bytes, m.bytes+bytes
 	for other, x := range m.all {
 		if m.bytes <= maxKept {

@@ -36,6 +36,7 @@ type document struct {
 	thumbnails *thumbnails
 
 	channelLead time.Duration // [media.Live.Lead] of the channel, if this is its start-over
+	outage      time.Duration // what an outage adds to timeShiftBufferDepth
 }
 
 // A period has one run of each track that has media in it.

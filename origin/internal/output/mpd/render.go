@@ -79,7 +79,7 @@ func (d *document) renderPeriods(dvb bool) (text []byte, lists bool) {
 		w.date("availabilityStartTime", zero).date("publishTime", d.published())
 	}
 	if !d.ended && lead.Live != nil {
-		w.duration("timeShiftBufferDepth", lead.depth()+lead.slack())
+		w.duration("timeShiftBufferDepth", lead.depth()+lead.slack()+d.outage)
 	}
 	if !d.ended && dvb {
 		w.duration("maxSegmentDuration", d.longest())
@@ -100,6 +100,20 @@ func (t *track) depth() time.Duration { return max(t.Live.Depth, (delaySegments+
 // slack returns what is added to the depth for the time that a slow source has lost. Shaka keeps the clock with which it
 // started, and would take even the newest segment for expired. It counts in whole depths, so that it rarely changes.
 func (t *track) slack() time.Duration { return t.Live.Lost.Round(t.depth()) }
+
+// coverOutage notes for how long no media have arrived, in whole depths, and returns when that changes; zero: never.
+// The time-shift buffer has to reach back to the newest segment. If it does not, dash.js sets its clock back to that
+// segment for good, and takes all later ones for unavailable. Rounding leaves players half a depth to load the MPD.
+func (d *document) coverOutage(now time.Time) (until time.Time) {
+	if d.ended || d.tracks[0].Live == nil || d.name == Simple { // those have no depth, or no timeline
+		return time.Time{}
+	}
+	depth := d.tracks[0].depth()
+	r := d.periods[len(d.periods)-1].lists[0]
+	arrived := r.segments[len(r.segments)-1].End().Add(-r.datesLead())
+	d.outage = max(0, now.Sub(arrived)).Round(depth)
+	return arrived.Add(d.outage + depth/2)
+}
 
 // usual returns the median duration of the newest segments, in whole seconds.
 func (t *track) usual() time.Duration {

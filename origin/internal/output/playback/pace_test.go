@@ -85,3 +85,41 @@ func TestTheTimeShiftBufferCoversWhatASlowSourceHasLost(t *testing.T) {
 		r.says(pushEvery(0, 20), `timeShiftBufferDepth="PT20S"`)
 	})
 }
+
+// If the newest segment ever ends before the time-shift buffer starts, dash.js does not play again. An encoder's clock
+// that is wrong changes nothing.
+func TestTheTimeShiftBufferCoversAnOutage(t *testing.T) {
+	o := origin.Options{Defaults: origin.Channel{Window: 20 * time.Second}}
+	for _, wrongBy := range []time.Duration{0, -time.Minute} {
+		inRig(t, o, &strings.Builder{}, func(r *rig) {
+			f := r.ladder(bench.FeedOptions{Date: time.Now().Add(wrongBy)})
+			r.push(f, 12)
+			const usual = `timeShiftBufferDepth="PT20S"`
+			load := func(name string) string { return string(r.body("/live/c/" + name)) }
+			before := map[string]string{"index.mpd": load("index.mpd"), "steady.mpd": load("steady.mpd")}
+			start := time.Now()
+			at := func(outage time.Duration, depth string) {
+				time.Sleep(outage - time.Since(start))
+				for name, text := range before {
+					want := strings.Replace(text, usual, `timeShiftBufferDepth="`+depth+`"`, 1)
+					if got := load(name); got != want {
+						r.Errorf("after %v, %s should have a depth of %s and no other change:\n%s", outage, name, depth, got)
+					}
+				}
+				r.says(load("simple.mpd"), usual)
+			}
+			at(9*time.Second, "PT20S")
+			at(11*time.Second, "PT40S")
+			at(29*time.Second, "PT40S")
+			at(31*time.Second, "PT60S")
+			at(75*time.Second, "PT100S")
+
+			f.Jump(75 * time.Second)
+			r.push(f, 3)
+			for name, text := range before {
+				r.says(text, usual)
+				r.says(load(name), usual)
+			}
+		})
+	}
+}
