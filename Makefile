@@ -22,7 +22,7 @@ export CGO_ENABLED = 0
 ifeq ($(MAKELEVEL),0)
 export GOFLAGS := '-toolexec=env GOGC=off GOMEMLIMIT=768MiB' -gcflags=all=-dwarf=false $(shell go env GOFLAGS 2>/dev/null)
 endif
-TIERS     = origin edge wire encoder players deploy docs kodi devices
+TIERS     = origin edge wire encoder node players app admin deploy docs kodi devices
 SCOPE     = tiers
 tests     = go run ./bench/tier/run -run '$(value RUN)'
 # With these variables a target checks less than by default, or another binary.
@@ -102,7 +102,10 @@ test-origin: ## tier: ingest, storage, crashes, the pair, older stores
 test-edge: ## tier: caching, tokens, the cluster, other CDNs
 test-wire: ## tier: HTTP, TLS, slow and hostile clients
 test-encoder: ## tier: FFmpeg, RTMP, SRT, transcoding
-test-players: ## tier: hls.js, Shaka, dash.js, Chromium, mpv, the pages
+test-node: ## tier: whole nodes, their services, the API and the commands
+test-players: ## tier: hls.js, Shaka, dash.js, Chromium, mpv
+test-app: ## tier: the viewers' app and its player
+test-admin: ## tier: the operator's page
 test-deploy: ## tier: packages, systemd, compose, Kubernetes, dashboards; as root
 test-docs: ## tier: the commands, and the code in the manual
 test-kodi: ## tier: Kodi as a subscriber's IPTV app

@@ -91,7 +91,7 @@ func inspect(p *chromium.Page, name string, texts ...string) {
 
 // A subscriber goes through all views but the player.
 func TestAViewerBrowses(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	s := startListed(t, 3, 300)
 	edit := func(video int, l api.Listing) {
 		s.must(s.API.EditListing(t.Context(), "film", fmt.Sprintf("video-%05d", video), l))
@@ -232,14 +232,14 @@ func TestAViewerBrowses(t *testing.T) {
 }
 
 func TestOneChannelIsTheWholeApp(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	p := chromium.Visit(t, startListed(t, 1, 0).link)
 	p.Shows("This channel is not on air", "Channel 1")
 	p.Holds(`!document.querySelector('.masthead')`)
 }
 
 func TestALongSeasonIsReachableWhole(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	const episodes = 205
 	s := startListed(t, 1, episodes)
 	for i := range episodes {
@@ -261,7 +261,7 @@ func TestALongSeasonIsReachableWhole(t *testing.T) {
 }
 
 func TestNoProfileIsRequestedInVain(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	s := &service{t: t}
 	s.Node = served.Start(t, served.Options{Weir: weirBinary, OnlyWarnings: true, Config: `
 edge: {profiles: {serve: false}}
@@ -298,7 +298,7 @@ const timeKeys = `(window.took = [], !void addEventListener('keydown', (key) =>
 
 // A large service opens with few bytes, and a slow television follows its remote control.
 func TestTheCatalogueIsFluentWith55000Titles(t *testing.T) {
-	story(t, tier.Players, tier.Timing)
+	story(t, tier.App, tier.Timing)
 	s := startListed(t, 5000, 50_000)
 	p := chromium.Visit(t, "about:blank")
 	p.Do(chromedp.EmulateViewport(1920, 1080))

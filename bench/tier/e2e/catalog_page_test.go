@@ -41,7 +41,7 @@ const senses = `(() => {
 // A file that weir vod add has taken is in the catalogue with its poster. Through an edge that wants tokens, a viewer
 // plays it, seeks, uses each menu and the keyboard, and still browses when the origin is dead.
 func TestABrowserPlaysAFilmFromTheCatalogue(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	tier.Need(t, "ffmpeg")
 	h := playerHouse(t, `
 vod: {preset: ultrafast, segment: 2s, ladder: [180p, 90p]}

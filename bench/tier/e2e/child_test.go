@@ -15,7 +15,7 @@ import (
 
 // Neither a second tab nor an operator who turns profiles off lets a child out. The service is below a proxy's path.
 func TestAChildsDeviceStaysInTheProfile(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	s := startListed(t, 2, 1)
 	set := func(key string, value any) {
 		s.must(s.API.ChangeSettings(t.Context(), api.SettingsRequest{Set: map[string]any{key: value}}))

@@ -34,7 +34,7 @@ func (s spectator) onEachPage(t *testing.T, script string) {
 
 // With DASH the player has all the controls that it has with HLS, and keeps the viewer's choices when it loads again.
 func TestThePlayerHasEveryControlWithDASH(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	h := keyedHouse(t, "none")
 	h.operate("vod", "add", h.twoLanguages())
 	s := spectate(t, h.edges[0]+"/play/?format=dash&token="+h.token)
@@ -46,7 +46,7 @@ func TestThePlayerHasEveryControlWithDASH(t *testing.T) {
 
 // A viewer of DASH waits for a channel, goes back in its DVR and returns to live, until their link is revoked.
 func TestThePlayerFollowsAChannelWithDASH(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	h := keyedHouse(t, "none", "news: {window: 8s, "+newsListing+"}")
 	s := spectate(t, h.edges[0]+"/play/live/news?format=dash&token="+h.sign("--path /live/news/ --subject ann"))
 	s.Shows("This channel is not on air")
@@ -71,7 +71,7 @@ func TestThePlayerFollowsAChannelWithDASH(t *testing.T) {
 // The viewers' page and the operator's preview play each scheme without a setting, and only DASH loads Shaka. A browser
 // that cannot decrypt says so.
 func TestThePagesPlayEncryptedTitles(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	h := keyedHouse(t, "cbcs", pattern("cbcs", "encryption: cbcs"), pattern("cenc", "encryption: cenc"), pattern("aes", "encryption: aes-128"))
 	h.addTone("tone", 5)
 	h.awaitListed("aes", 3)
@@ -148,7 +148,7 @@ const widevineByClearKey = `if (navigator.requestMediaKeySystemAccess) {
 // The pages request a vendor's licences at the URL in the origin's config, with the credential of the viewer's link, and
 // say so when the vendor refuses.
 func TestThePagesRequestAVendorsLicences(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	var vendor keyserver.Server
 	var refuses atomic.Bool // all but the credential
 	b64 := base64.RawURLEncoding

@@ -13,7 +13,7 @@ import (
 
 // An operator encrypts a channel in the page, sees that in the list, and then makes it an exception from all.
 func TestSettingEncryptionInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	tier.Need(t, "ffmpeg")
 	n := served.Start(t, served.Options{Weir: weirBinary, Config: `origin: {encoder: {hardware: "off"}}`})
 	if _, err := n.API.Define(t.Context(), "news", map[string]any{"input": "test:160x90", "preset": "ultrafast"}); err != nil {

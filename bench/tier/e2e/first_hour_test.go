@@ -25,7 +25,7 @@ const reportToSite = `
 // With an empty directory and the page alone, an operator puts OBS on air, uploads a video, shows both on their own site,
 // and cuts the viewer off.
 func TestTheFirstHourInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	tier.Need(t, "ffmpeg")
 	file := filepath.Join(t.TempDir(), "Sintel.mp4")
 	const clip = "-nostdin -v error -f lavfi -i testsrc=size=160x90:rate=10 -f lavfi -i sine -t 20 -pix_fmt yuv420p -preset ultrafast "

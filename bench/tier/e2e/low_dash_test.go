@@ -171,7 +171,7 @@ func TestLowLatencyDASHOutlivesTheLeader(t *testing.T) {
 
 // The player page shortens the delay that an MPD suggests to televisions.
 func TestThePlayerStaysNearTheEncoderWithDASH(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	h := keyedHouse(t, "none", pattern("news", "window: 1m"))
 	h.awaitListed("news", 5)
 	s := spectate(t, h.edges[0]+"/play/live/news?format=dash&token="+h.token)

@@ -27,7 +27,7 @@ var (
 // frame is little more than a second old, the first one is there within a second, and
 // nothing stalls. With parts of a second it is three and a half seconds old at most.
 func TestLowLatencyInHLSJS(t *testing.T) {
-	story(t, tier.Players, tier.Timing)
+	story(t, tier.Players, tier.App, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	h, encrypted := buildLow(t, 2)
 	encoder := h.encodeLow(t, "live", "0.333")

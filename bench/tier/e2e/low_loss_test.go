@@ -15,7 +15,7 @@ const recovers = 2.0
 // plays, is killed. The viewer plays on and is as close to live as before. Then the encoder is
 // killed and started again: the viewer goes on from there, and is close to live again.
 func TestLowLatencyOutlivesEdgeAndEncoder(t *testing.T) {
-	story(t, tier.Players, tier.Timing)
+	story(t, tier.Players, tier.App, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	h := build(t, 3)
 	encoder := h.encodeLow(t, "live", "0.333")

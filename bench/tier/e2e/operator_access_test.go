@@ -21,7 +21,7 @@ import (
 // An operator logs in by the link of weir login, makes and revokes links, and finds all that under Changes. A colleague
 // can only look, and another site can do nothing through the operator's browser.
 func TestLinksAndChangesInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	const readOnly = "reader-token-0123456789"
 	keys := filepath.Join(t.TempDir(), "admin.keys")
 	if err := os.WriteFile(keys, []byte("bob "+readOnly+" read-only\n"), 0o600); err != nil {

@@ -36,7 +36,7 @@ const asOBS = "-g 250 -bf 2 -sc_threshold 0 -f flv"
 // A new operator opens the printed link, and four clicks later OBS plays in the page. It plays again after OBS has
 // reconnected, and the channel's key goes with the channel.
 func TestAFirstChannelFromOBSInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	tier.Need(t, "ffmpeg")
 	n := served.Start(t, served.Options{Weir: weirBinary})
 	p := chromium.Visit(t, n.LoginLink())
@@ -82,7 +82,7 @@ func TestAFirstChannelFromOBSInChromium(t *testing.T) {
 
 // An operator runs channels from the page, beside another one who uses the API. All parts share one node.
 func TestRunningChannelsInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	tier.Need(t, "ffmpeg")
 	n := served.Start(t, served.Options{Weir: weirBinary, Config: `origin: {encoder: {hardware: 'off'}, channels: {
 		own: {input: ['rtsp://admin:hunter2@127.0.0.1:9/1'], title: Own, window: 40s}}}`})
@@ -275,7 +275,7 @@ func switchEncodersWithAKey(t *testing.T, n *served.Node, p *chromium.Page) {
 
 // An operator imports 5,000 channels of a provider's list, and the list stays small and quick.
 func TestThousandsOfChannelsInChromium(t *testing.T) {
-	story(t, tier.Players, tier.Timing)
+	story(t, tier.Admin, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	n := served.Start(t, served.Options{Weir: weirBinary, Config: "origin: {ingest: {max_channels: 5000}}"})
 	var list strings.Builder

@@ -15,7 +15,7 @@ import (
 // An operator sees which source of the EPG works and why another does not, and no password. They choose the
 // EPG of a channel that has found none.
 func TestTheSourcesOfTheEPGInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/guide.xml" {
 			fmt.Fprint(w, "<html><body>Your account has expired")

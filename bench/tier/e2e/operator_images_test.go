@@ -23,7 +23,7 @@ import (
 
 // An operator sees an imported logo and uploads another. Viewers get both from weir, without a token.
 func TestLogosInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	logo := func(width int) []byte {
 		var b bytes.Buffer
 		white := &image.Gray{Pix: bytes.Repeat([]byte{255}, width*20), Stride: width, Rect: image.Rect(0, 0, width, 20)}

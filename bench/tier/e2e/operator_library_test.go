@@ -36,7 +36,7 @@ import (
 
 // An operator uploads videos over a bad line, edits one, puts them on air, and records from the EPG, by the page alone.
 func TestTheLibraryInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	tier.Need(t, "ffmpeg")
 	n := served.Start(t, served.Options{Weir: weirBinary, Config: `origin: {vod: {ladder: [180p], preset: ultrafast, segment: 1s}, encoder: {hardware: "off"},
  channels: {news: {title: News 24, dvr: 24h}, sport: {dvr: 0s}, filed: {schedule: [sintel, "20:15 sintel"]}}}`})

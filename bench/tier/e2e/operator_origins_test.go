@@ -16,7 +16,7 @@ import (
 
 // An operator runs two real origins from the page of an edge.
 func TestTwoOriginsFromAnEdgesPageInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	tier.Need(t, "ffmpeg")
 	p := chromium.Visit(t, "about:blank")
 	t.Run("fleet", func(t *testing.T) { runARealFleet(t, p.In(t)) })

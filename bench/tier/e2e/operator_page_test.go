@@ -28,7 +28,7 @@ const findKey = "/" + kb.Backspace
 // An operator opens the page of one edge in Chromium, under its strict policy, and runs the whole cluster
 // from it. All parts share one cluster and one browser.
 func TestTheOperatorsPageInChromium(t *testing.T) {
-	story(t, tier.Players, tier.Edge, tier.Timing)
+	story(t, tier.Admin, tier.Edge, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	h := site{edges: 2, origin: "channels: {news: {input: 'test:320x180', ladder: [144p]}}\nencoder: {hardware: 'off'}\n"}.build(t)
 	h.file("origin.token", pageOriginToken+"\n")

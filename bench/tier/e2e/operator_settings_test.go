@@ -16,7 +16,7 @@ import (
 
 // An operator gives themselves a password, sets the service up and adds an edge, without a config file or a restart.
 func TestSettingsAndMachinesInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	n := served.Start(t, served.Options{Weir: weirBinary, Config: "edge: {xtream: {time_zone: Europe/Berlin}}"})
 	p := chromium.Visit(t, n.LoginLink())
 	p.Shows("Logged in as admin")

@@ -14,7 +14,7 @@ import (
 
 // An operator imports a partner's list, which later loses most of its channels.
 func TestASourceInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	tier.Need(t, "ffmpeg")
 	var channels atomic.Int64
 	channels.Store(5)

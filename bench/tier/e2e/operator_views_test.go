@@ -12,7 +12,7 @@ import (
 // A new operator opens the link that weir serve prints. The empty service leads to its first channel, and every
 // view fits a phone, and has labels and contrast in both themes.
 func TestEveryViewOfANewServiceInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	n := served.Start(t, served.Options{Weir: weirBinary})
 	p := chromium.Visit(t, n.LoginLink())
 	p.Shows("Logged in as", "Put your first channel on air")

@@ -10,7 +10,7 @@ import (
 
 // An operator gives a channel outputs in the page, and sees how they are. A key is never shown again, and stays.
 func TestOutputsInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	tier.Need(t, "ffmpeg")
 	n := served.Start(t, served.Options{Weir: weirBinary, Config: `origin: {encoder: {hardware: "off"}}`})
 	if _, err := n.API.Define(t.Context(), "news", map[string]any{"input": "test:160x90", "preset": "ultrafast"}); err != nil {

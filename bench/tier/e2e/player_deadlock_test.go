@@ -14,7 +14,7 @@ import (
 // A channel passes a discontinuity after the player has loaded its first video, and before the audio's playlist
 // arrives. hls.js alone then waits for ever, and the viewer would see no frame.
 func TestThePlayerStartsBeforeADiscontinuity(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	tier.Need(t, "ffmpeg")
 	const audio, segments = "0", 6
 	dir := t.TempDir()

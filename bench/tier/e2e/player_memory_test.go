@@ -10,7 +10,7 @@ import (
 
 // Without a login the browser alone remembers the position and the language, until the operator turns the history off.
 func TestABrowserRemembersWithoutALogin(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	tier.Need(t, "ffmpeg")
 	h := playerHouse(t, "vod: {preset: ultrafast, segment: 2s, ladder: [90p]}\n")
 	h.onDisk(t)
@@ -52,7 +52,7 @@ func TestABrowserRemembersWithoutALogin(t *testing.T) {
 
 // A viewer who reads Arabic gets away from a channel that is off air, through a list with several pages.
 func TestTheListOverThePictureTurnsItsPages(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	config := "channels:\n"
 	for n := 1; n <= 60; n++ {
 		config += fmt.Sprintf("  c%d: {title: Channel %[1]d, number: %[1]d}\n", n)

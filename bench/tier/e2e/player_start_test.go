@@ -114,7 +114,7 @@ func fetched(name string) string {
 // The video plays and messages show without the controls, which come later. The catalogue fetches the scripts ahead, and
 // a returning viewer only revalidates the page. A script that fails or hangs is requested again.
 func TestThePlayerLoadsFirstWhatPlayingNeeds(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	tier.Need(t, "ffmpeg")
 	h := playerHouse(t, "channels: {sport: {title: Sport}}\n") // with one channel, the app would be just that
 	h.push(t, "news")
@@ -183,7 +183,7 @@ func TestThePlayerLoadsFirstWhatPlayingNeeds(t *testing.T) {
 // The viewer's choice comes before the link's, and that before the operator's. The menu works by mouse and by keys, on a
 // phone, and where the page may store nothing.
 func TestViewersAndOperatorsChooseTheLatency(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	tier.Need(t, "ffmpeg")
 	h := playerHouse(t, "")
 	h.push(t, "news")

@@ -30,7 +30,7 @@ func (h *house) pushRedThenBlue(seconds int) *process {
 // A viewer waits for a channel, which starts by itself. They go back in its DVR and return to live. It plays on after
 // its encoder and its edge were killed, and ends when the link is revoked.
 func TestThePlayerFollowsAChannel(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	tier.Need(t, "ffmpeg")
 	h := playerHouse(t, "store: {dir: data, keep_free: 16MiB}\nchannels: {news: {dvr: 1h, window: 8s, "+newsListing+"}}\n")
 	s := spectate(t, h.edges[0]+"/play/live/news?token="+h.sign("--path /live/news/ --subject ann"))
@@ -92,7 +92,7 @@ func TestThePlayerFollowsAChannel(t *testing.T) {
 
 // Each refusal has plain words, at the start and in the middle of playing, with hls.js and on an iPhone.
 func TestThePlayerSaysWhyNothingPlays(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	tier.Need(t, "ffmpeg")
 	h := playerHouse(t, `channels: {idle: {input: ["test:160x90@10"], on_demand: true, preset: ultrafast, ladder: [90p]}}`+"\nencoder: {hardware: off}\n")
 	h.push(t, "news")
@@ -143,7 +143,7 @@ func TestThePlayerSaysWhyNothingPlays(t *testing.T) {
 
 // An iframe on another site starts muted without a click and without cookies, until a reload names other sites.
 func TestThePlayerFillsAnIframeOnAnotherSite(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	tier.Need(t, "ffmpeg")
 	h := playerHouse(t, "")
 	h.push(t, "news")
@@ -194,7 +194,7 @@ func TestThePlayerFillsAnIframeOnAnotherSite(t *testing.T) {
 
 // With a cold cache, the first frame comes within a second of the navigation.
 func TestThePlayersFirstFrame(t *testing.T) {
-	story(t, tier.Players, tier.Timing)
+	story(t, tier.App, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	h := playerHouse(t, "store: {dir: data, keep_free: 16MiB}\nvod: {preset: ultrafast, segment: 2s}\n")
 	h.onDisk(t)

@@ -108,7 +108,7 @@ func TestTerritoriesAndFreeTitles(t *testing.T) {
 // An operator makes a video free and limits another in the page. A visitor sees the free one, logs in, and reads why the
 // other does not play.
 func TestSettingRightsInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	n, weir := servedVideos(t, "origin: {catalog: {max_age: 1s}}")
 	weir("packages", "add", "basic", "--all")
 	if _, err := n.API.Subscriber(t.Context(), http.MethodPut, "ann", map[string]any{"password": "secret12", "packages": []string{"all"}}); err != nil {

@@ -16,7 +16,7 @@ import (
 // A viewer finds an episode of the library, and plays it with the subtitles that lay beside its file. The operator then
 // changes subtitles and posters by the page and by commands, uploads a folder, and reads what the library ignores.
 func TestABrowserPlaysAnEpisodeWithTheSubtitlesBesideIt(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	tier.Need(t, "ffmpeg")
 	dir := t.TempDir()
 	write := func(name, text string) string {

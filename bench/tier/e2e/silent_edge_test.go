@@ -194,7 +194,7 @@ const noStall = 0.25
 // A viewer's edge goes silent, or its whole zone. No manifest comes in time to help. A viewer with a buffer notices
 // nothing, and one at low latency a short pause.
 func TestThePlayerLeavesASilentEdge(t *testing.T) {
-	story(t, tier.Players, tier.Timing)
+	story(t, tier.App, tier.Timing)
 	h := twoZones(t, "5m")
 	h.encodeLow(t, "steer", "0.333333")
 	h.settled(t, 0, "steer", 7)
@@ -215,7 +215,7 @@ func TestThePlayerLeavesASilentEdge(t *testing.T) {
 // Media from another zone costs the operator, so a viewer with a buffer moves to the neighbour of a silent edge. One of
 // the two edges owns the playlist, and its neighbour is then late with it.
 func TestThePlayerOfASilentEdgeStaysInItsZone(t *testing.T) {
-	story(t, tier.Players, tier.Timing)
+	story(t, tier.App, tier.Timing)
 	h := twoZones(t, "5m")
 	h.encodeLow(t, "steer", "0.333333")
 	h.settled(t, 0, "steer", 7)
@@ -237,7 +237,7 @@ func TestThePlayerOfASilentEdgeStaysInItsZone(t *testing.T) {
 
 // The video is longer than the ten minutes that hls.js loads ahead.
 func TestThePlayerOfAVideoLeavesASilentZone(t *testing.T) {
-	story(t, tier.Players, tier.Timing)
+	story(t, tier.App, tier.Timing)
 	h := twoZones(t, "5m")
 	h.onDisk(t)
 	file := filepath.Join(h.dir, "long.mp4")
@@ -252,7 +252,7 @@ func TestThePlayerOfAVideoLeavesASilentZone(t *testing.T) {
 
 // While the encoder pauses, edges hold the requests of all viewers. Those stay where they are, and ask little.
 func TestThePlayerStaysWhileTheEncoderPauses(t *testing.T) {
-	story(t, tier.Players, tier.Timing)
+	story(t, tier.App, tier.Timing)
 	h := twoZones(t, "5m")
 	encoder := h.encodeLow(t, "steer", "0.333333")
 	h.settled(t, 0, "steer", 3)
@@ -272,7 +272,7 @@ func TestThePlayerStaysWhileTheEncoderPauses(t *testing.T) {
 
 // To a viewer whose line is down for a while, all edges are silent. They continue with their own.
 func TestThePlayerStaysWhenAllEdgesWereSilent(t *testing.T) {
-	story(t, tier.Players, tier.Timing)
+	story(t, tier.App, tier.Timing)
 	h := twoZones(t, "5m")
 	h.encodeLow(t, "steer", "0.333333")
 	h.settled(t, 0, "steer", 7)
@@ -297,7 +297,7 @@ func TestThePlayerStaysWhenAllEdgesWereSilent(t *testing.T) {
 
 // A viewer's line is down for longer than hls.js waits for a playlist, twice over. They continue with their own edge.
 func TestThePlayerStaysAfterALongSilenceOfAllEdges(t *testing.T) {
-	story(t, tier.Players, tier.Timing)
+	story(t, tier.App, tier.Timing)
 	h := twoZones(t, "5m")
 	h.encodeLow(t, "steer", "0.333333")
 	h.settled(t, 0, "steer", 3)
@@ -319,7 +319,7 @@ func TestThePlayerStaysAfterALongSilenceOfAllEdges(t *testing.T) {
 
 // A viewer loses their zone, and later the edge that steers them. They still leave an edge that is drained.
 func TestThePlayerIsSteeredAfterItHasMoved(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	h := twoZones(t, "2s")
 	h.encodeLow(t, "steer", "0.333333")
 	h.settled(t, 0, "steer", 3)

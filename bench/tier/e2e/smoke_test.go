@@ -128,7 +128,7 @@ func TestSmokeRTMPBecomesALadder(t *testing.T) {
 
 // From an empty directory, the page of weir serve adds a channel, and a link to it plays what is pushed.
 func TestSmokeServePlaysAPushFromItsPage(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Players, tier.App)
 	tier.Need(t, "ffmpeg")
 	p := chromium.Visit(t, served.Start(t, served.Options{Weir: weirBinary}).LoginLink())
 	p.Shows("Logged in as")
@@ -143,7 +143,7 @@ func TestSmokeServePlaysAPushFromItsPage(t *testing.T) {
 
 // hls.js plays a low-latency channel with a token: by parts and blocking reloads, all over HTTP/2.
 func TestSmokeHLSJSPlaysLowLatencyOverHTTP2(t *testing.T) {
-	story(t, tier.Players, tier.Wire)
+	story(t, tier.Players, tier.App, tier.Wire)
 	encrypted := testport.Loopback(t, 1)()
 	h := smokeHouse(t, site{edges: 1, more: func(h *house, _ int) string {
 		h.selfSigned("edge", "edge.example")

@@ -19,7 +19,7 @@ const mainMemory = "/catalog/viewer/v1/profiles/main/memory"
 // With keys alone, a television logs in by a code, zaps, plays yesterday's programme, and begins an episode with other
 // subtitles. A phone continues it through another edge, also while the origin and its database are dead.
 func TestATelevisionBeginsWhatAPhoneContinues(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	s := startSmallService(t)
 	edge := s.joinEdge(t)
 	tv, phone := newTelevision(t), newPhone(t)
@@ -89,7 +89,7 @@ func TestATelevisionBeginsWhatAPhoneContinues(t *testing.T) {
 
 // On a busy device, subtitles can arrive before the browser has opened the MediaSource or loaded their track element.
 func TestSubtitlesWaitForASlowBrowser(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	s := startSmallService(t)
 	for name, delay := range map[string]string{
 		"source": `const {set} = Object.getOwnPropertyDescriptor(HTMLMediaElement.prototype, 'src')
@@ -119,7 +119,7 @@ func TestSubtitlesWaitForASlowBrowser(t *testing.T) {
 
 // The same evening works without the APIs and the scripts' selectors that Chromium 79 or Safari 14 lacks, also with DASH.
 func TestTheAppNeedsNoNewerAPIs(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	tier.Need(t, "node")
 	removal, err := exec.CommandContext(t.Context(), "node", "../../../ui/tools/age.js").Output()
 	if err != nil {

@@ -103,7 +103,7 @@ func TestSubscribersByCommandsAndThroughABackup(t *testing.T) {
 
 // An operator makes a package and a subscriber in the page, renews and suspends them, and imports and exports a file.
 func TestSubscribersInChromium(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Admin)
 	n := served.Start(t, served.Options{Weir: weirBinary, Config: `origin: {encoder: {hardware: 'off'}, channels: {
 		news: {input: ['rtsp://127.0.0.1:9/1'], on_demand: true, dvr: 0s, title: News 24, tags: [World]}}}`})
 	get := func(name string) api.Subscriber {

@@ -189,7 +189,7 @@ func TestAnXtreamAppListsAndPlays(t *testing.T) {
 
 // A subscriber opens the viewers' page, mistypes their password, logs in, sees their package, watches, and logs out.
 func TestASubscriberLogsInToTheViewersPage(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.App)
 	s := startService(t)
 	p := chromium.Visit(t, s.Viewers)
 	p.Fill("Name", "Ann ")

@@ -16,7 +16,7 @@ func (r *runner) ffmpeg(dirs []string, tests set) {
 		r.run(c.with("-short"), tests.where(func(t test) bool { return within(t.dir, usingFFmpeg) }))
 
 		c.atOnce = cores()
-		c.flags = []string{"-parallel=6"} // most of them wait for media in real time
+		c.flags = []string{mostlyWaiting}
 		r.run(c, tests.where(func(t test) bool { return within(t.dir, drivingFFmpeg) && !within(t.dir, usingFFmpeg) }))
 		r.run(c, tests.where(isSmoke))
 	}

@@ -24,6 +24,9 @@ type part struct {
 	run    func(*runner, set)
 }
 
+// mostlyWaiting is the flag for packages whose parallel tests wait for media in real time.
+const mostlyWaiting = "-parallel=6"
+
 // partsOf divides tests into parts that together run each of them once.
 func partsOf(tests set) (parts []part) {
 	take := func(p part, belongs func(test) bool) {
@@ -41,7 +44,7 @@ func partsOf(tests set) (parts []part) {
 		take(part{name: s.dir, run: once(c)}, func(t test) bool { return t.dir == s.dir })
 	}
 	take(part{name: "fake-clock packages", phase: background, run: once(call{nice: true, atOnce: cores()})}, isPatient)
-	take(part{name: "whole nodes", run: once(call{})}, isUnpooled)
+	take(part{name: "whole nodes", run: once(call{}.with(mostlyWaiting))}, isUnpooled)
 	take(part{name: "other packages", run: once(pooled())}, func(test) bool { return true })
 	return parts
 }

@@ -13,7 +13,10 @@ const (
 	edge    = tier.Edge
 	wire    = tier.Wire
 	encoder = tier.Encoder
+	node    = tier.Node
 	players = tier.Players
+	app     = tier.App
+	admin   = tier.Admin
 	deploy  = tier.Deploy
 	docs    = tier.Docs
 	kodi    = tier.Kodi
@@ -22,119 +25,139 @@ const (
 
 // areas returns the tiers that together hold every test.
 func areas() []tier.Name {
-	return []tier.Name{origin, edge, wire, encoder, players, deploy, docs, kodi, devices}
+	return []tier.Name{origin, edge, wire, encoder, node, players, app, admin, deploy, docs, kodi, devices}
 }
 
 // paths gives the tiers of a file, or of a directory and all below it; the longest path counts. The
 // tests there belong to these tiers, and a change there calls for them. A change to a path that is
 // not listed calls for every tier, and a test there must name its own.
 var paths = map[string][]tier.Name{
+	"cmd/weir":            {node, docs},
+	"cmd/weir/demo":       {deploy},
+	"cmd/weir/doctor":     {docs, deploy},
+	"cmd/weir/hits.pprof": {deploy},
+
+	"node":            {node, docs},
+	"node/admin":      {node, admin},
+	"node/channels":   {node, encoder},
+	"node/config":     {docs, deploy},
+	"node/membership": {node, edge},
+	"node/player":     {app},
+
 	"origin":                               {origin},
-	"origin/backup":                        {docs, encoder},
-	"origin/images":                        {origin, docs},
-	"origin/catalog":                       {origin, players, docs},
+	"origin/backup":                        {node},
+	"origin/catalog":                       {node, app, docs},
 	"origin/film":                          {origin, encoder},
-	"origin/jobs":                          {encoder},
-	"origin/subscribers":                   {origin},
-	"origin/profiles":                      {origin},
-	"origin/playout":                       {origin, players, devices},
+	"origin/fleet":                         {origin, node},
+	"origin/images":                        {node, admin},
 	"origin/internal/channel/live":         {origin, players},
+	"origin/internal/channel/multivariant": {origin, players},
 	"origin/internal/output/frames":        {origin, players, devices},
 	"origin/internal/output/matroska":      {origin, players, devices},
 	"origin/internal/output/muxed":         {origin, players, devices},
-	"origin/internal/channel/multivariant": {origin, players},
 	"origin/internal/output/playback":      {origin, players},
-	"edge":                                 {edge},
-	"edge/internal/apps":                   {edge, players, kodi},
-	"edge/internal/browse":                 {edge, players},
-	"edge/internal/live":                   {edge, players},
-	"edge/internal/stitch":                 {edge, origin},
-	"edge/steering":                        {edge, players},
-	"edge/acme":                            {origin, edge, encoder, docs},
-	"edge/census":                          {origin, edge, encoder, docs},
-	"edge/hooks":                           {origin, edge, encoder, docs},
-	"edge/profiles":                        {origin, edge},
-	"edge/keys":                            {origin, edge, encoder, docs},
-	"edge/members":                         {origin, edge, encoder, docs},
-	"edge/streamlimit":                     {origin, edge, encoder, docs},
-	"edge/routing":                         {origin, edge, encoder, docs},
-	"edge/purge":                           {origin, edge, encoder, docs},
-	"encoder":                              {encoder},
-	"encoder/added":                        {origin, edge, encoder, docs},
-	"encoder/relay":                        {docs, encoder},
-	"cache":                                {edge},
-	"token":                                {edge, docs},
-	"playlist":                             {players, origin, edge},
-	"cache/weirhttp":                       {origin, edge},
+	"origin/jobs":                          {encoder},
+	"origin/playout":                       {origin, players, devices},
+	"origin/profiles":                      {node, app},
+	"origin/subscribers":                   {origin, node},
 
-	"internal/format/audio": {encoder, origin},
-	"internal/protocol/api": {docs, encoder},
-	"internal/base/backoff": {origin, edge, encoder},
-	"internal/base/loop":    {origin, edge, encoder},
+	"edge":                 {edge},
+	"edge/acme":            {node},
+	"edge/census":          {edge, node},
+	"edge/hooks":           {edge, node},
+	"edge/internal/apps":   {edge, players, kodi},
+	"edge/internal/browse": {app},
+	"edge/internal/live":   {edge, players},
+	"edge/internal/stitch": {edge, origin},
+	"edge/keys":            {node},
+	"edge/members":         {node},
+	"edge/profiles":        {node, app},
+	"edge/purge":           {node},
+	"edge/routing":         {edge},
+	"edge/steering":        {edge, app},
+	"edge/streamlimit":     {node},
 
+	"ui":                   {app, admin},
+	"ui/package-lock.json": {players, app, admin, devices},
+	"ui/src/admin":         {admin},
+	"ui/src/player":        {app},
+
+	"encoder":              {encoder},
+	"encoder/added":        {encoder, node},
+	"encoder/capacity.go":  {encoder, node},
+	"encoder/headstart.go": {encoder, node},
+	"encoder/relay":        {node},
+	"encoder/viewers.go":   {encoder, node},
+
+	"cache":          {edge},
+	"cache/weirhttp": {origin, edge},
+	"playlist":       {players, origin, edge},
+	"token":          {edge, docs},
+
+	"internal/base/backoff":    {origin, edge, encoder},
+	"internal/base/cowmap":     {origin},
+	"internal/base/faultlog":   {wire, origin, edge, encoder},
+	"internal/base/keyring":    {origin},
+	"internal/base/loadcache":  {origin},
+	"internal/base/loop":       {origin, edge, encoder},
+	"internal/base/metric":     {deploy},
+	"internal/base/redact":     {wire, origin, edge, encoder, docs},
+	"internal/base/synctest":   {origin, edge},
+	"internal/base/unexported": {wire, edge, encoder},
+
+	"internal/format/agerating": {edge},
+	"internal/format/audio":     {encoder, origin},
+	"internal/format/cmaf":      {encoder, origin},
+	"internal/format/dash":      {origin, edge, players},
+	"internal/format/duration":  {docs},
+	"internal/format/imagefile": {origin},
+	"internal/format/language":  {encoder},
+	"internal/format/mpegts":    {encoder, origin},
+	"internal/format/scte35":    {encoder, origin},
+	"internal/format/textfile":  {docs},
+	"internal/format/timedtext": {origin, encoder},
+
+	"internal/lint":          {docs},
 	"internal/media/adbreak": {encoder, origin},
 	"internal/media/tap":     {origin},
 
-	"internal/protocol/presence":    {origin, edge},
-	"internal/protocol/progressive": {origin, edge, players},
-	"internal/storage/records":      {origin},
-	"internal/format/imagefile":     {origin},
-	"internal/storage/blob":         {origin},
-	"internal/protocol/viewerapi":   {edge, players},
+	"internal/protocol/api":         {node, admin},
 	"internal/protocol/catchup":     {origin, edge},
-	"internal/protocol/lineup":      {origin, edge},
-	"internal/protocol/rights":      {origin, edge},
-	"internal/format/cmaf":          {encoder, origin},
-	"internal/storage/disk":         {origin, edge},
-	"internal/protocol/directory":   {origin, edge},
 	"internal/protocol/contentkey":  {origin, edge},
-	"internal/base/cowmap":          {origin},
-	"internal/format/dash":          {origin, edge, players},
-	"internal/protocol/subscriber":  {origin, edge},
-	"internal/protocol/profile":     {origin, edge},
-	"internal/format/agerating":     {edge},
-	"internal/transport/dns":        {wire},
-	"internal/format/duration":      {docs},
-	"internal/base/faultlog":        {wire, origin, edge, encoder},
-	"internal/base/redact":          {wire, origin, edge, encoder, docs},
-	"internal/transport/handover":   {origin, edge, docs},
-	"internal/transport/hostaddr":   {edge, docs},
-	"internal/transport/rawsocket":  {origin, encoder},
-	"internal/base/keyring":         {origin},
-	"internal/format/timedtext":     {origin, encoder},
-	"internal/format/language":      {encoder},
-	"internal/transport/limit":      {wire},
-	"internal/base/loadcache":       {origin},
-	"internal/lint":                 {docs},
-	"internal/base/metric":          {deploy},
-	"internal/format/mpegts":        {encoder, origin},
-	"internal/format/scte35":        {encoder, origin},
+	"internal/protocol/directory":   {origin, edge},
+	"internal/protocol/lineup":      {origin, edge},
+	"internal/protocol/presence":    {node, encoder},
+	"internal/protocol/profile":     {node, app},
+	"internal/protocol/progressive": {origin, edge, players},
+	"internal/protocol/rights":      {origin, edge},
 	"internal/protocol/seam":        {encoder, origin},
-	"internal/storage/seglog":       {origin},
-	"internal/storage/spill":        {origin, edge},
-	"internal/transport/spool":      {wire, origin, edge},
-	"internal/base/synctest":        {origin, edge},
-	"internal/format/textfile":      {docs},
-	"internal/base/unexported":      {wire, edge, encoder},
-	"internal/transport/upstream":   {wire, edge},
-	"internal/transport/web":        {wire, origin, edge},
-	"internal/transport/wire":       {wire},
+	"internal/protocol/subscriber":  {origin, edge},
+	"internal/protocol/viewerapi":   {app},
 
-	"cmd/weir":            {docs, encoder},
-	"node/config":         {docs, deploy},
-	"cmd/weir/demo":       {players, deploy},
-	"cmd/weir/doctor":     {docs, deploy},
-	"cmd/weir/hits.pprof": {deploy},
-	"node":                {origin, edge, encoder, docs},
-	"node/admin":          {players, docs},
-	"node/player":         {players},
-	"ui":                  {players},
+	"internal/storage/blob":    {origin},
+	"internal/storage/disk":    {origin, edge},
+	"internal/storage/records": {origin},
+	"internal/storage/seglog":  {origin},
+	"internal/storage/spill":   {origin, edge},
+
+	"internal/transport/dns":       {wire},
+	"internal/transport/handover":  {origin, edge, docs},
+	"internal/transport/hostaddr":  {edge, docs},
+	"internal/transport/limit":     {wire},
+	"internal/transport/rawsocket": {origin, encoder},
+	"internal/transport/spool":     {wire, origin, edge},
+	"internal/transport/upstream":  {wire, edge},
+	"internal/transport/web":       {wire, origin, edge},
+	"internal/transport/wire":      {wire},
 
 	"bench":                 areas(),
 	"bench/tier/e2e":        nil,
 	"bench/load/evening":    {edge},
 	"bench/load/growth":     {edge},
-	"bench/load/lines":      {players},
+	"bench/load/lines":      {app},
+	"bench/load/crowd":      {node},
+	"bench/load/swarm":      {node},
+	"bench/tier/run":        {docs},
 	"bench/tier/devices":    {devices},
 	"bench/tier/hosts":      {edge},
 	"bench/tier/install":    {deploy},
@@ -179,20 +202,28 @@ func tiersOf(path string) []tier.Name {
 	}
 }
 
-// A suite is a package of stories through the binary. The race detector would watch only the
+// A suite is a package of end-to-end tests, through the binary. The race detector would watch only the
 // tests' own code, so they run without it. They mostly wait, so several run side by side.
 type suite struct {
 	dir      string
 	parallel int
 }
 
-// isSmoke reports whether a test is one of the smoke stories of make test.
+// isSmoke reports whether a test is one of the smoke tests of make test.
 func isSmoke(t test) bool { return t.dir == "bench/tier/e2e" && strings.HasPrefix(t.name, "TestSmoke") }
 
 // suites run in this order: those that need a long build come last.
 var suites = []suite{
-	{"bench/tier/e2e", min(3, runtime.GOMAXPROCS(0))}, // a story with a browser and an encoder takes a core
-	{"bench/load/lines", 3}, {"bench/tier/hosts", 4}, {"bench/tier/trial", 4}, {"bench/tier/kodi", 1}, {"bench/tier/devices", 1}, {"bench/tier/manual", 8}, {"bench/load/growth", 1}, {"bench/tier/install", 6}, {"bench/tier/kubernetes", 2},
+	{"bench/tier/e2e", min(3, runtime.GOMAXPROCS(0))}, // a test with a browser and an encoder takes a core
+	{"bench/load/lines", 3},
+	{"bench/tier/hosts", 4},
+	{"bench/tier/trial", 4},
+	{"bench/tier/kodi", 1},
+	{"bench/tier/devices", 1},
+	{"bench/tier/manual", 8},
+	{"bench/load/growth", 1},
+	{"bench/tier/install", 6},
+	{"bench/tier/kubernetes", 2},
 }
 
 func isSuite(dir string) bool {
@@ -217,14 +248,14 @@ var usingFFmpeg = []string{
 }
 
 // patient are the packages, with those below them, whose tests use a fake clock or wait for minutes.
-// They run at the lowest priority, on the processor time that the other tests leave.
+// They run at the lowest priority, on the CPU time that the other tests leave.
 var patient = []string{"bench/tier/sim", "cache", "edge", "origin/catalog", "origin/internal", "origin/playout", "playlist", "token"}
 
 // punctual are the packages below those that also test in real time, and so keep the usual priority.
 var punctual = []string{"edge/acme", "edge/census", "edge/cluster", "edge/hooks", "edge/keys", "edge/members", "edge/purge"}
 
-// unpooled are the packages that run one at a time, like stories. Beside other packages, their nodes miss
-// deadlines, and their transcoding jobs get no processor time, since those have the lowest priority.
+// unpooled are the packages that run one at a time, like suites. Beside other packages, their nodes miss
+// deadlines, and their transcoding jobs get no CPU time, since those have the lowest priority.
 var unpooled = []string{"cmd/weir/demo", "node"}
 
 func isConcurrent(t test) bool { return within(t.dir, concurrent) }

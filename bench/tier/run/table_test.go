@@ -67,7 +67,7 @@ func TestATestOutsideTheTiersIsFound(t *testing.T) {
 
 // After a package has moved, its old row would pick nothing.
 func TestTheTablesNameOnlyWhatExists(t *testing.T) {
-	named := slices.Concat(slices.Collect(maps.Keys(paths)), concurrent, patient, punctual, drivingFFmpeg, usingFFmpeg)
+	named := slices.Concat(slices.Collect(maps.Keys(paths)), concurrent, patient, punctual, unpooled, drivingFFmpeg, usingFFmpeg)
 	for _, s := range suites {
 		named = append(named, s.dir)
 	}
@@ -88,13 +88,15 @@ func TestChangesPickTheirTiers(t *testing.T) {
 			t.Errorf("%s picks %q, want %q", files, got, want)
 		}
 	}
-	const all = "origin edge wire encoder players deploy docs kodi devices"
+	const all = "origin edge wire encoder node players app admin deploy docs kodi devices"
 	f("", "")
 	f("CHANGELOG.md", "")
 	f("origin/ingest.go", "origin")
 	f("origin/internal/channel/live/playlist.go", "origin players")
 	f("origin/internal/output/muxed/chunk.go", "origin players devices")
 	f("docs/edges.md cache/shelf/new.go", "edge docs")
+	f("ui/src/player/main.tsx", "app")
+	f("ui/src/design/base.css", "app admin")
 	f("docs/install.md", "deploy docs")
 	f("origins/new.go", all)
 	f("go.mod", all)
