@@ -60,7 +60,7 @@ func TestARunThatChoosesNothingFails(t *testing.T) {
 func TestAFailedPartFailsTheRunAndStopsNoOther(t *testing.T) {
 	r, printed, runs := project(t, map[string]string{
 		"bench/tier/e2e": `func TestFails(t *testing.T) { ran(t); t.Fail() }`,
-		"encoder":        `func TestPasses(t *testing.T) { ran(t) }`,
+		"cmd/weir":       `func TestPasses(t *testing.T) { ran(t) }`,
 	})
 	if err := os.WriteFile("Makefile", []byte("good:\n\ttrue\nbad:\n\tfalse\n"), 0o644); err != nil {
 		t.Fatal(err)
@@ -77,7 +77,7 @@ func TestAFailedPartFailsTheRunAndStopsNoOther(t *testing.T) {
 }
 
 func TestOnlyAMissedFigureIsMeasuredAgain(t *testing.T) {
-	r, printed, runs := project(t, map[string]string{"encoder": `
+	r, printed, runs := project(t, map[string]string{"cmd/weir": `
 		func stalls(t *testing.T, busy, idle int) {
 			ran(t)
 			if tier.Timed() { busy = idle }
@@ -89,7 +89,7 @@ func TestOnlyAMissedFigureIsMeasuredAgain(t *testing.T) {
 	if runChecklist(r, "logs", partsOf(r.all)) == nil {
 		t.Error("the run has passed")
 	}
-	says(t, printed, "\nother packages  ok", "\nmissed figures  FAILED", "FAILED: encoder TestSlow/hls: stalls is 2")
+	says(t, printed, "\nother packages  ok", "\nmissed figures  FAILED", "FAILED: cmd/weir TestSlow/hls: stalls is 2")
 	if strings.Contains(printed.String(), "TestBusy") {
 		t.Errorf("a busy machine has failed a figure:\n%s", printed)
 	}
