@@ -141,9 +141,11 @@ func TestSmokeServePlaysAPushFromItsPage(t *testing.T) {
 	p.Plays()
 }
 
-// hls.js plays a low-latency channel with a token: by parts and blocking reloads, all over HTTP/2.
+// hls.js plays a low-latency channel with a token: by parts and blocking reloads, all over HTTP/2. The test
+// runs alone, because the player rightly leaves low latency if a starved edge cannot deliver in real time.
 func TestSmokeHLSJSPlaysLowLatencyOverHTTP2(t *testing.T) {
-	story(t, tier.Players, tier.App, tier.Wire)
+	tier.Long(t)
+	tier.In(t, tier.Players, tier.App, tier.Wire)
 	encrypted := testport.Loopback(t, 1)()
 	h := smokeHouse(t, site{edges: 1, more: func(h *house, _ int) string {
 		h.selfSigned("edge", "edge.example")
