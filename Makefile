@@ -107,7 +107,7 @@ test-players: ## tier: hls.js, Shaka, dash.js, Chromium, mpv
 test-app: ## tier: the viewers' app and its player
 test-admin: ## tier: the operator's page
 test-deploy: ## tier: packages, systemd, compose, Kubernetes, dashboards; as root
-test-docs: ## tier: the commands, and the code in the manual
+test-docs: ## tier: the code in the manual
 test-kodi: ## tier: Kodi as a subscriber's IPTV app
 test-devices: ## tier: VLC, mpv, FFmpeg, GStreamer, Kodi and the players of browsers, by their video and audio
 $(TIERS:%=test-%):

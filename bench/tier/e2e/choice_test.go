@@ -23,7 +23,7 @@ func (h *house) push(t *testing.T, to string, args ...string) *process {
 // Audio comes in AC-3 and in AAC, apart and in the video's own files. Chromium has no AC-3: it
 // plays the other.
 func TestChromiumPlaysTheAudioCodecThatItHas(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Players, tier.App)
 	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	h.push(t, "apart/%v", "-map", "0:v", "-map", "1:a", "-map", "1:a", "-c:a:0", "ac3", "-master_pl_name", "master.m3u8",
@@ -57,7 +57,7 @@ func TestChromiumPlaysTheAudioCodecThatItHas(t *testing.T) {
 
 // The better of two renditions dies while somebody watches it with hls.js: they go on with the other.
 func TestViewersLeaveARenditionThatDied(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Players, tier.App)
 	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	hi := h.push(t, "live/hi", "-b:v", "600k")

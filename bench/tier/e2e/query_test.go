@@ -12,7 +12,7 @@ import (
 // A token in the query reaches segments in both ways: written into each URI, as any player
 // takes it, and by a variable, as hls.js does.
 func TestHLSJSPlaysWithATokenInTheQuery(t *testing.T) {
-	story(t, tier.Players, tier.Timing)
+	story(t, tier.Players, tier.App, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	h.encode(t, "live", fmp4, persistent)

@@ -15,7 +15,7 @@ import (
 // where the edge writes the playlists anew for their token in the query. Their player loads what the
 // programme has grown by, not all of it again and again.
 func TestStartOverBeginsAtTheStart(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Players, tier.App)
 	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	h.onDisk(t)

@@ -291,7 +291,7 @@ func (h *house) authority(edge int) string { return strings.TrimPrefix(h.edges[e
 
 // Players that do not know Content Steering play as before: Chromium's own, FFmpeg and mpv.
 func TestPlayersWithoutSteeringPlayOn(t *testing.T) {
-	story(t, tier.Players, tier.Timing)
+	story(t, tier.Players, tier.App, tier.Timing)
 	tier.Need(t, "ffmpeg", "mpv")
 	h := steeredHouse(t, 2, "2s")
 	b := open(t, servePage(t, h.edges, "/t/"+h.token+"/live/steer/index.m3u8")+"/?engine=native")

@@ -54,6 +54,7 @@ var paths = map[string][]tier.Name{
 	"origin/internal/channel/multivariant": {origin, players},
 	"origin/internal/output/frames":        {origin, players, devices},
 	"origin/internal/output/matroska":      {origin, players, devices},
+	"origin/internal/output/mpd":           {origin, players, devices},
 	"origin/internal/output/muxed":         {origin, players, devices},
 	"origin/internal/output/playback":      {origin, players},
 	"origin/jobs":                          {encoder},
