@@ -26,7 +26,7 @@ TIERS     = origin edge wire encoder node players app admin deploy docs kodi dev
 SCOPE     = tiers
 tests     = go run ./bench/tier/run -run '$(value RUN)'
 # With these variables a target checks less than by default, or another binary.
-NARROWING = MAKEFLAGS ARGS AT_ONCE CHANNELS FFMPEGS FOR MEMORY QUERY REF RETURNS TRACES VIEWERS WEIR WEIR_DIST WEIR_TEST_BINARY
+NARROWING = MAKEFLAGS ARGS AT_ONCE CHANNELS FFMPEGS FOR MEMORY QUERY REF RETURNS TRACES VIEWERS WEIR WEIR_DIST WEIR_TEST_BINARY WEIR_TEST_PAGES
 tool      = go tool -modfile=.ci/tools/go.mod
 submake   = $(MAKE) --no-print-directory
 PKGS      = $$(go list ./... | grep -vE '/bench/(fixture/chromium|load/(growth|lines)|tier/(devices|e2e|hosts|install|kodi|manual|sim|trial))$$')

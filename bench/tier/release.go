@@ -86,6 +86,21 @@ func Unpack(ref, dir string) error {
 	return nil
 }
 
+// PagesKey names the variable of the environment that holds the bundled pages of the weir under test, if that is
+// an earlier release. It is for the tests that serve weir's player themselves.
+const PagesKey = "WEIR_TEST_PAGES"
+
+// Pages returns the directory of the pages that [Unpack] has bundled in dir.
+func Pages(dir string) (string, error) {
+	for _, script := range pagesBuilds {
+		dist := filepath.Join(dir, filepath.Dir(script), "dist")
+		if _, err := os.Stat(dist); !errors.Is(err, fs.ErrNotExist) {
+			return dist, err
+		}
+	}
+	return "", fmt.Errorf("%s has no bundled pages", dir)
+}
+
 // bundlePages runs the pages' build of the source in dir, if it has one.
 func bundlePages(dir string) error {
 	for _, path := range pagesBuilds {

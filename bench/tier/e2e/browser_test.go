@@ -68,12 +68,16 @@ func judge(t *testing.T, edges []string, path string) *http.ServeMux {
 	if _, missing := os.Stat(hlsjs); errors.Join(err, err2, missing) != nil {
 		t.Fatalf("the player is not bundled (make pages): %v", errors.Join(err, err2, missing))
 	}
+	pages := bundles.Files()
+	if dir := os.Getenv(tier.PagesKey); dir != "" {
+		pages = os.DirFS(dir)
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/{$}", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, strings.Replace(string(page), "SESSION", string(session), 1))
 	})
 	mux.HandleFunc("/play/files/{name}", func(w http.ResponseWriter, r *http.Request) {
-		http.ServeFileFS(w, r, bundles.Files(), "player/"+r.PathValue("name"))
+		http.ServeFileFS(w, r, pages, "player/"+r.PathValue("name"))
 	})
 	mux.HandleFunc("/player/hls.min.js", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, hlsjs) })
 	return mux

@@ -36,9 +36,15 @@ func (r *runner) timing(tests set) {
 		r.report.fail(err.Error())
 		return
 	}
+	pages, err := tier.Pages(tree)
+	if err != nil {
+		r.report.fail(err.Error())
+		return
+	}
 
 	// The release may fail a newer test, or lack what it needs to compile. It then has no figure.
-	release := &runner{interrupted: r.interrupted, all: r.all, report: newReport(io.Discard), env: []string{tier.BinaryKey + "=" + weir}}
+	env := []string{tier.BinaryKey + "=" + weir, tier.PagesKey + "=" + pages}
+	release := &runner{interrupted: r.interrupted, all: r.all, report: newReport(io.Discard), env: env}
 	for _, t := range tests {
 		r.report.step(t.String())
 		if isSuite(t.dir) {
