@@ -248,9 +248,12 @@ var usingFFmpeg = []string{
 	"origin/film/internal/intake", "origin/folder", "origin/internal/output/muxed", "origin/internal/input/pushed",
 }
 
-// patient are the packages, with those below them, whose tests use a fake clock or wait for minutes.
+// patient are the packages, with those below them, whose tests only compute, use a fake clock or wait for minutes.
 // They run at the lowest priority, on the CPU time that the other tests leave.
-var patient = []string{"bench/tier/sim", "cache", "edge", "origin/catalog", "origin/internal", "origin/playout", "playlist", "token"}
+var patient = []string{
+	"bench/tier/sim", "cache", "edge", "encoder/internal/transmux", "internal/format", "internal/lint", "origin/catalog",
+	"origin/internal", "origin/playout", "playlist", "token",
+}
 
 // punctual are the packages below those that also test in real time, and so keep the usual priority.
 var punctual = []string{"edge/acme", "edge/census", "edge/cluster", "edge/hooks", "edge/keys", "edge/members", "edge/purge"}
