@@ -257,10 +257,10 @@ func (c *Cache) start(w *waiter) {
 		c.startFlight(s, w, fk, nil, true)
 	case k != nil && !w.q.Validate && k.stored.staleFor(now, k.stored.whileRevalidate):
 		c.revalidateInBackground(s, w, fk, k, hasFailed || s.inProgress(fk))
-	case hasFailed && k != nil && web.HiddenByStale(web.StatusOf(failed)) && k.stored.staleFor(now, k.stored.ifError):
+	case hasFailed && k != nil && web.HiddenByStale(web.StatusOf(failed.err)) && k.stored.staleFor(now, k.stored.ifError):
 		c.reply(s, w, &k.stored, Stale, nil)
-	case hasFailed:
-		c.reply(s, w, nil, Hit, failed)
+	case hasFailed && !failed.hidden:
+		c.reply(s, w, nil, Hit, failed.err)
 	case f != nil:
 		if why, ok := c.admit(f, w); !ok {
 			c.reject(s, w, why)

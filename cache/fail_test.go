@@ -265,14 +265,14 @@ func TestWhatIsRememberedIsBounded(t *testing.T) {
 		var s shard
 		s.init(&header.Table{}, &purge.History{})
 		for i := range uint64(5 * maxRemembered) {
-			s.remember(i, errCut, time.Now(), time.Second)
+			s.remember(i, failure{err: errCut, until: time.Now().Add(time.Second)}, time.Now())
 			s.markUnshareable(i, time.Now())
 		}
 		if len(s.failed) > maxRemembered || len(s.unshareable) > maxRemembered {
 			t.Errorf("%d failures and %d passes are remembered", len(s.failed), len(s.unshareable))
 		}
 		time.Sleep(passTTL)
-		s.remember(0, errCut, time.Now(), time.Second)
+		s.remember(0, failure{err: errCut, until: time.Now().Add(time.Second)}, time.Now())
 		s.markUnshareable(0, time.Now())
 		if len(s.failed) != 1 || len(s.unshareable) != 1 {
 			t.Errorf("%d failures and %d passes are remembered after they are over", len(s.failed), len(s.unshareable))

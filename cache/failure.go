@@ -29,6 +29,9 @@ var (
 type failure struct {
 	err   error
 	until time.Time
+	// hidden says that a stale response replaced the error. When that response is evicted or too old, the next
+	// request starts a fill instead of getting the error: upstream may be back, or the fill may have a substitute.
+	hidden bool
 }
 
 // failureTTL returns how long the error of a fill answers other requests: a failing upstream gets

@@ -90,7 +90,8 @@ func (f *flight) unlink() {
 func (f *flight) publish(o result) (displaced []*kept) {
 	now := time.Now()
 	if o.remember != nil && !f.private && !f.outdated && !f.q.AsSaid {
-		f.s.remember(f.c.flightHash(f.fk), o.remember, now, f.c.failureTTL(f.q.Class, o.remember))
+		until := now.Add(f.c.failureTTL(f.q.Class, o.remember))
+		f.s.remember(f.c.flightHash(f.fk), failure{err: o.remember, until: until, hidden: o.how == Stale}, now)
 	}
 	if o.pass && !f.private && !f.outdated {
 		f.s.markUnshareable(f.c.hash(f.q.Key), now)

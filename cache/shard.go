@@ -46,18 +46,18 @@ func (s *shard) init(t *header.Table, p *purge.History) {
 }
 
 // failure returns how the last flight with this key failed, if that was just now.
-func (s *shard) failure(hash uint64, now time.Time) (error, bool) {
+func (s *shard) failure(hash uint64, now time.Time) (failure, bool) {
 	m, ok := s.failed[hash]
 	if ok && !now.Before(m.until) {
 		delete(s.failed, hash)
-		return nil, false
+		return failure{}, false
 	}
-	return m.err, ok
+	return m, ok
 }
 
-func (s *shard) remember(hash uint64, err error, now time.Time, ttl time.Duration) {
+func (s *shard) remember(hash uint64, failed failure, now time.Time) {
 	limitSize(s.failed, func(m failure) bool { return !now.Before(m.until) })
-	s.failed[hash] = failure{err, now.Add(ttl)}
+	s.failed[hash] = failed
 }
 
 // isUnshareable reports whether responses for the key are taken to be private.

@@ -162,6 +162,31 @@ func TestCA21StaleIfError(t *testing.T) {
 	f("panic", func() (*web.Response, error) { panic("no") }, 500)
 }
 
+// An error that a stale response has hidden does not show when that response is evicted. Upstream is asked once
+// more, and its new error is remembered.
+func TestAHiddenErrorEndsWithItsStaleResponse(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c := newCache(t, Options{})
+		down := &upstream{answer: func(int64, *Object) (*web.Response, error) { return nil, web.Errorf(500, "broken") }}
+		hideAndEvict := func(key string) {
+			get(t, c, q(key), says(200, "old", "Cache-Control", "max-age=0, stale-if-error=60"), Miss, "old")
+			get(t, c, q(key), down, Stale, "old")
+			c.Evict(key)
+		}
+		hideAndEvict("/back")
+		get(t, c, q("/back"), says(200, "new", "Cache-Control", "max-age=10"), Miss, "new")
+
+		hideAndEvict("/away")
+		down.wants(t, 2)
+		for range 10 {
+			if _, _, err := c.Get(t.Context(), q("/away"), down.fill); web.StatusOf(err) != 500 {
+				t.Fatalf("got %v, want upstream's error", err)
+			}
+		}
+		down.wants(t, 3)
+	})
+}
+
 // Every waiter learns that a channel is off air, or an edge that asks this one would serve its own stale playlist.
 func TestAllWaitersLearnThatAChannelIsOffAir(t *testing.T) {
 	bubble(t, func(t *testing.T) {

@@ -218,6 +218,32 @@ func TestAnOutageIsHiddenInEachCoding(t *testing.T) {
 	f(0, "Cache-Control", "max-age=1, must-revalidate")
 }
 
+// The first version after an outage evicts the stale playlist in the other coding. Its viewers must not get the
+// error that this playlist has hidden from them: FFmpeg stops at the first one.
+func TestTheEndOfAnOutageIsNoErrorInTheOtherCoding(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStudio()
+		publish := func(first int, tag string) {
+			s.list("/v/index.m3u8", first, 5, "ETag", tag, "Vary", "Accept-Encoding",
+				"Cache-Control", "max-age=1, stale-if-error=60", live.PublishingField, "e1")
+		}
+		publish(10, `"a"`)
+		e := awareEdge(t, live.PlaylistsOptions{}, Options{}, s)
+		get(t, e, "/v/index.m3u8")
+		get(t, e, "/v/index.m3u8", "Accept-Encoding", "gzip")
+
+		s.mu.Lock()
+		s.files["/v/index.m3u8"] = web.NewResponse(503, web.String("oops"))
+		s.mu.Unlock()
+		wait(2 * time.Second)
+		says(t, e, "/v/index.m3u8", 200, windowOf(10, 5))
+
+		publish(11, `"b"`)
+		get(t, e, "/v/index.m3u8", "Accept-Encoding", "gzip")
+		says(t, e, "/v/index.m3u8", 200, windowOf(11, 5))
+	})
+}
+
 // Segments of a live rendition of which upstream says nothing are kept for as long
 // as anybody may want them.
 func TestSegmentsWithoutALifetimeGetTheirAvailability(t *testing.T) {
