@@ -30,7 +30,7 @@ type failure struct {
 	err   error
 	until time.Time
 	// hidden says that a stale response replaced the error. When that response is evicted or too old, the next
-	// request starts a fill instead of getting the error: upstream may be back, or the fill may have a substitute.
+	// request starts a fill instead of getting the error: upstream may be back, or the fill may have its own copy.
 	hidden bool
 }
 

@@ -168,22 +168,26 @@ func TestAHiddenErrorEndsWithItsStaleResponse(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		c := newCache(t, Options{})
 		down := &upstream{answer: func(int64, *Object) (*web.Response, error) { return nil, web.Errorf(500, "broken") }}
-		hideAndEvict := func(key string) {
-			get(t, c, q(key), says(200, "old", "Cache-Control", "max-age=0, stale-if-error=60"), Miss, "old")
+		hideAndEvict := func(key, directives string) {
+			get(t, c, q(key), says(200, "old", "Cache-Control", "max-age=0, "+directives), Miss, "old")
 			get(t, c, q(key), down, Stale, "old")
+			time.Sleep(time.Millisecond) // a fill in the background fails
 			c.Evict(key)
 		}
-		hideAndEvict("/back")
+		hideAndEvict("/back", "stale-if-error=60")
 		get(t, c, q("/back"), says(200, "new", "Cache-Control", "max-age=10"), Miss, "new")
 
-		hideAndEvict("/away")
-		down.wants(t, 2)
+		hideAndEvict("/background", "stale-if-error=60, stale-while-revalidate=5")
+		get(t, c, q("/background"), says(200, "new", "Cache-Control", "max-age=10"), Miss, "new")
+
+		hideAndEvict("/away", "stale-if-error=60")
+		down.wants(t, 3)
 		for range 10 {
 			if _, _, err := c.Get(t.Context(), q("/away"), down.fill); web.StatusOf(err) != 500 {
 				t.Fatalf("got %v, want upstream's error", err)
 			}
 		}
-		down.wants(t, 3)
+		down.wants(t, 4)
 	})
 }
 

@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"weir/edge/internal/live"
 	"weir/edge/schedule"
 	"weir/internal/base/synctest"
+	"weir/internal/transport/spool"
 	"weir/internal/transport/web"
 )
 
@@ -241,6 +243,28 @@ func TestTheEndOfAnOutageIsNoErrorInTheOtherCoding(t *testing.T) {
 		publish(11, `"b"`)
 		get(t, e, "/v/index.m3u8", "Accept-Encoding", "gzip")
 		says(t, e, "/v/index.m3u8", 200, windowOf(11, 5))
+	})
+}
+
+// The origin dies while it sends a playlist in a coding that the cache lacks. The viewer gets the edge's copy.
+func TestATruncatedPlaylistIsHiddenLikeAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pairs := []string{"Cache-Control", "max-age=1, stale-if-error=60", live.PublishingField, "e1", "Vary", "Accept-Encoding"}
+		origin := web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
+			if web.AcceptsGzip(&req.Header) {
+				return web.NewResponse(200, web.String(windowOf(10, 5)), pairs...), nil
+			}
+			w, body := spool.NewSlab(spool.SlabOptions{}).New(0)
+			_, err := w.Write([]byte(windowOf(11, 2)))
+			time.AfterFunc(100*time.Millisecond, func() { w.Abort(web.ErrAborted) })
+			return web.NewResponse(200, body, pairs...), err
+		})
+		e := awareEdge(t, live.PlaylistsOptions{NoPrefetch: true}, Options{}, origin)
+		get(t, e, "/v/index.m3u8", "Accept-Encoding", "gzip")
+		wait(2 * time.Second)
+		says(t, e, "/v/index.m3u8", 200, windowOf(10, 5))
+		wait(time.Minute)
+		says(t, e, "/v/index.m3u8", 502, "")
 	})
 }
 

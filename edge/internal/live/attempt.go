@@ -71,10 +71,8 @@ func (f *attempt) fetchBySchedule(ctx context.Context, prior *cache.Object) (*we
 			return resp, err
 		}
 	}
-	if list && (prior == nil || !prior.StaleIfError(time.Now())) && ctx.Err() == nil { // else the cache serves prior
-		if held, ok := f.serveCopyOnError(resp, err); ok {
-			return held, nil
-		}
+	if held, ok := f.hideFailure(ctx, prior, resp, err); ok {
+		return held, nil
 	}
 	switch {
 	case err != nil:
@@ -99,6 +97,11 @@ func (f *attempt) fetchBySchedule(ctx context.Context, prior *cache.Object) (*we
 			f.repeated, f.waited = true, false
 			return f.fetchBySchedule(ctx, prior)
 		}
+		if err != nil && web.ReasonOf(err) != request.ReasonBehind { // upstream has failed after its header
+			if held, ok := f.hideFailure(ctx, prior, nil, err); ok {
+				return held, nil
+			}
+		}
 	}
 	if list && err == nil && request.IsMPD(f.r.Path) {
 		return f.unlessStalled(ctx, resp)
@@ -109,6 +112,14 @@ func (f *attempt) fetchBySchedule(ctx context.Context, prior *cache.Object) (*we
 		f.prefetcher.followNext(&f.r.Target, 0)
 	}
 	return resp, err
+}
+
+// hideFailure answers with the copy of a playlist if upstream has failed, unless the cache serves prior then.
+func (f *attempt) hideFailure(ctx context.Context, prior *cache.Object, resp *web.Response, err error) (*web.Response, bool) {
+	if f.r.Class != cache.Playlist || prior != nil && prior.StaleIfError(time.Now()) || ctx.Err() != nil {
+		return nil, false
+	}
+	return f.serveCopyOnError(resp, err)
 }
 
 // mayValidate reports whether the cached response prior may be validated upstream. Only the newest
