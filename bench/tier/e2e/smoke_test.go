@@ -207,7 +207,7 @@ func TestSmokeAKilledOriginLosesNothing(t *testing.T) {
 	var bodies []string
 	for n := 1; n <= before; n++ {
 		step(n)
-		bodies = append(bodies, origin.fetch(origin.media[n-1]))
+		bodies = append(bodies, edge.fetch(edge.media[n-1])) // through the edge, which then has it while the origin is dead
 	}
 	h.eventually(smokeBound, "all segments are durable", func() error {
 		if n := h.metric("origin", "weir_store_delay_seconds_count"); n < before {
