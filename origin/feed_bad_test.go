@@ -193,6 +193,37 @@ func TestAStalledUploadIsLeftBehind(t *testing.T) {
 	})
 }
 
+// An encoder pauses within an upload, and continues it. The stall ends with the next part, which may be the first of
+// the next segment.
+func TestAStallWithinASegmentEnds(t *testing.T) {
+	f := func(chunks int) {
+		t.Helper()
+		underClock(t, Options{}, func(r *rig) {
+			e := r.chunker("v", "hi")
+			e.init()
+			e.segment(5)
+			upload := e.open()
+			for range chunks {
+				e.chunk(upload)
+			}
+			time.Sleep(9 * time.Second)
+			r.logged("level=WARN", "has stalled")
+			if chunks == 5 {
+				e.close(upload, 5)
+				upload = e.open()
+			}
+			e.chunk(upload)
+			time.Sleep(time.Second)
+			r.logged("level=INFO", "channel publishes again")
+			if err := upload.end(); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	f(2)
+	f(5)
+}
+
 // The next segment may begin while the one before is not at its end: it waits for that.
 func TestUploadsThatOverlapAreInOrder(t *testing.T) {
 	underClock(t, Options{}, func(r *rig) {

@@ -33,8 +33,8 @@ func (pub *Publication) dropDeadRenditions(now time.Time) {
 	if len(pub.renditions) < 2 {
 		return
 	}
-	if !slices.ContainsFunc(pub.renditions, func(r *Rendition) bool { return now.Sub(r.last) <= pub.rule.silence() }) {
-		return // all have stopped: their encoder is away, and may come back
+	if pub.allSilent(now) {
+		return // their encoder is away, and may come back
 	}
 	for _, x := range pub.renditions {
 		r := pub.Writer(x)
@@ -67,15 +67,17 @@ func (r *Rendition) deadAfter() time.Duration {
 	return max(6*r.TargetDuration(), 2*r.TargetDuration()+r.rule.Hold, r.Intake.Patience*3/2, minDeadAfter)
 }
 
-// noteResumed is called when a segment is about to be published. It notes when publishing resumes after
+// noteResumed is called when a segment or a part is about to be published. It notes when publishing resumes after
 // all renditions had stalled.
 func (pub *Publication) noteResumed(now time.Time) {
-	for _, r := range pub.renditions {
-		if now.Sub(r.last) <= pub.rule.silence() {
-			return
-		}
+	if pub.status.Stalled || pub.allSilent(now) {
+		pub.status.Resumed, pub.status.Stalled = now, false
 	}
-	pub.status.Resumed, pub.status.Stalled = now, false
+}
+
+// allSilent reports whether all renditions have been silent for longer than the rule allows.
+func (pub *Publication) allSilent(now time.Time) bool {
+	return !slices.ContainsFunc(pub.renditions, func(r *Rendition) bool { return now.Sub(r.last) <= pub.rule.silence() })
 }
 
 // IdleFor is how long a channel is kept after its encoder's last upload.

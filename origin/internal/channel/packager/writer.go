@@ -145,6 +145,7 @@ func (r Writer) AppendParts(parts []live.Part, last bool, now time.Time) {
 		return
 	}
 	if len(parts) > 0 {
+		r.pub.noteResumed(now)
 		r.parts, r.last = append(r.parts, parts...), now
 	}
 	// Where a new window begins with this segment, playlists show the old one until the segment is complete: a playlist
