@@ -19,7 +19,7 @@ import (
 
 // noteMoves runs in the player's page before its scripts, and keeps a [journey].
 const noteMoves = `
-const begin = window.begin = () => Object.assign(window.journey ??= {}, {still: 0, skipped: 0, loads: 0, pings: 0, probes: 0, least: 1e9});
+const begin = window.begin = () => Object.assign(window.journey ??= {}, {still: 0, skipped: 0, loads: 0, pings: 0, probes: 0, least: 1e9, errors: []});
 begin();
 new PerformanceObserver((list) => list.getEntries().forEach(({name, responseStatus}) => {
 	const {origin, pathname} = new URL(name);
@@ -33,6 +33,15 @@ window.fetch = (url, init) => {
 	if (init?.method === 'HEAD') journey.probes++;
 	return send(url, init);
 };
+let engine;
+Object.defineProperty(window, 'Hls', {get: () => engine, set(Hls) {
+	const {loadSource} = Hls.prototype;
+	Hls.prototype.loadSource = function (url) {
+		this.on(Hls.Events.ERROR, (_, e) => journey.errors.push(e.details + ': ' + e.error?.message?.replace(/http\S+\/live\//g, '')));
+		loadSource.call(this, url);
+	};
+	engine = Hls;
+}});
 addEventListener('emptied', () => journey.loads++, true);
 let last, moved, looked;
 // The video's time also runs while only its sound plays, so a stall is the time between two frames.
@@ -60,9 +69,10 @@ type journey struct {
 	Least    float64 // buffer
 	Still    float64 // the longest stall
 	Skipped  float64
-	Loads    int // how often the page has emptied the video
-	Pings    int // requests for the time
-	Probes   int // requests to edges that the player might move to
+	Loads    int      // how often the page has emptied the video
+	Pings    int      // requests for the time
+	Probes   int      // requests to edges that the player might move to
+	Errors   []string // of hls.js; some make it change edges
 }
 
 // A traveller watches in weir's player, on a steered house.

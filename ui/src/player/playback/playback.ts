@@ -10,6 +10,7 @@ import { problemOf } from "../service/problem.ts";
 import { newShaka, type Shaka, type ShakaError, shakaLock, statusOf } from "./dash.ts";
 import { Device } from "./device.ts";
 import { leaveSilentEdges } from "./edges.ts";
+import { errorController } from "./errors.ts";
 import { Lifetime } from "./lifetime.ts";
 import { pageLine } from "./line.ts";
 import { Live } from "./live.ts";
@@ -206,6 +207,7 @@ export class Playback {
       ...quickStart(line),
       ...decryption(engine, undefined, loader),
       loader: firstSegment.loader(engine, loader, adapt),
+      errorController: errorController(engine),
       cmcd: cmcd(),
       startPosition: position ?? -1,
       liveDurationInfinity: live,
