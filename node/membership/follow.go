@@ -116,7 +116,10 @@ func (s *state) takeView(v view) {
 	}
 }
 
-var errRemoved = api.Errorf(http.StatusGone, reasonRemoved, "this machine was removed from the service")
+var (
+	errRemoved = api.Errorf(http.StatusGone, reasonRemoved, "this machine was removed from the service")
+	errLeaving = api.Errorf(http.StatusServiceUnavailable, reasonUnknown, "this origin is leaving the service")
+)
 
 // member returns the machine that has sent a request.
 func (m *Member) member(sender string) (machine, error) {
@@ -132,6 +135,9 @@ func (m *Member) member(sender string) (machine, error) {
 
 // inform responds to a member's inquiry.
 func (m *Member) inform(ctx context.Context, sender string, q inquiry) (news, error) {
+	if m.state.Load().hasLeft() {
+		return m.lastNews(sender, q)
+	}
 	if err := m.registry.feed.Sync(ctx); err != nil {
 		return news{}, err
 	}
@@ -146,6 +152,16 @@ func (m *Member) inform(ctx context.Context, sender string, q inquiry) (news, er
 	}
 	if err != nil {
 		return news{}, err
+	}
+	return m.newsFor(from.Role, q.Shared)
+}
+
+// lastNews responds for an origin that is leaving, which decides and records nothing. It still names the other origins,
+// since it may be the only one that an edge or an encoder knows.
+func (m *Member) lastNews(sender string, q inquiry) (news, error) {
+	from, known := m.registry.machine(sender)
+	if !known || from.State != api.MachineJoined || from.Role == api.PartOrigin {
+		return news{}, errLeaving
 	}
 	return m.newsFor(from.Role, q.Shared)
 }

@@ -68,3 +68,24 @@ func TestANewPasswordOfTheDatabaseAsksForARestart(t *testing.T) {
 		}
 	}
 }
+
+// A script replaces the only origin within a second, so the edge has not heard of the new one.
+func TestAnOriginThatLeavesNamesItsSuccessor(t *testing.T) {
+	m := firstMachine(t, "")
+	o := invited(t, m, api.InvitationRequest{Role: api.PartEdge})
+	loaded(t, o)
+	withSecond(t, m, api.PartOrigin)
+	must(t, m.change((*state).leave))
+
+	edge, err := New(Options{Dir: o.Config.State, Log: m.o.Log, Apply: m.o.Apply})
+	must(t, err)
+	c, err := newClient(edge.state.Load())
+	must(t, err)
+	defer c.close()
+	must(t, edge.followOnce(t.Context(), c, edge.state.Load()))
+	if known := namesOf(edge.state.Load().otherOrigins()); !strings.Contains(known, "second") {
+		t.Errorf("the edge knows only %s", known)
+	}
+	_, err = edge.Remove(t.Context(), edge.Name(), false)
+	wantError(t, err, "this origin is leaving")
+}

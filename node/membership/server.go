@@ -103,8 +103,8 @@ func handler[Q, A any](m *Member, serve func(ctx context.Context, sender string,
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&request); err != nil || sender == "" {
 			return nil, api.BadRequest("this is no request of weir join")
 		}
-		if m.state.Load().hasLeft() {
-			return nil, api.Errorf(http.StatusServiceUnavailable, reasonUnknown, "this origin is leaving the service")
+		if m.state.Load().hasLeft() && r.URL.Path != followPath {
+			return nil, errLeaving
 		}
 		return serve(r.Context(), sender, request)
 	}
