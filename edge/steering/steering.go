@@ -1,4 +1,4 @@
-// Package steering decides which edge a viewer should play from (HLS Content Steering).
+// Package steering decides which edge a viewer should play from, for redirects and for content steering.
 //
 // Viewers who play well are left alone: new edges and free capacity are for viewers who begin. They
 // move only if their edge is about to stop or is full, and from a full one only as many as are too
@@ -34,6 +34,17 @@
 //     80 %.
 //   - One that was sent to another zone: home, a tenth at a time, once an edge there is below 50 %.
 //   - One that asks an edge that does not know the player's edge, or is cut off from most others: nowhere.
+//
+// # When a starting player is redirected
+//
+// The edge draws another in the same way, and hands the player over if:
+//
+//   - It would refuse the player, or is drained.
+//   - It is at 90 %, and the other is not.
+//   - The other is in the zone that serves the player, and it is not.
+//   - It is at 50 % or more, and the other is as near and 10 points lower.
+//
+// Only the first two move a player again whom another edge has sent.
 //
 // # Where a player falls back to
 //
@@ -77,7 +88,7 @@ const (
 type Viewer struct {
 	Key  uint64  // identifies the player: the same for each request
 	At   string  // the edge that it plays from; "": not one of these
-	Zone string  // of the edge that it came to first
+	Zone string  // the one that serves its address, or else that of the edge that it came to first
 	Coin float64 // random, from 0 to 1, new for each request
 
 	Network netip.Prefix // as in [Tally]
