@@ -75,12 +75,13 @@ type Cluster struct {
 	draining    atomic.Bool
 	lacks       atomic.Int32 // percent of the weight that does not count yet, as set by ramp
 	ramp        ramp
-	announceDue chan struct{} // signals that lacks or used may have changed
-	used        atomic.Int32  // percent of the node's capacity in use, as set by SetUsed
-	joined      chan struct{} // signals that another member has joined
-	moves       moveBackoff   // used by rejoin's goroutine only
-	up          chan struct{} // closed once gossip listens
-	done        chan struct{} // closed once Run has ended
+	announceDue chan struct{}           // signals that lacks, used or address may have changed
+	used        atomic.Int32            // percent of the node's capacity in use, as set by SetUsed
+	address     atomic.Pointer[Address] // as set by SetAddress; nil: it was never called
+	joined      chan struct{}           // signals that another member has joined
+	moves       moveBackoff             // used by rejoin's goroutine only
+	up          chan struct{}           // closed once gossip listens
+	done        chan struct{}           // closed once Run has ended
 	events      chan Event
 	dropped     atomic.Int64 // events lost because the channel was full
 

@@ -114,6 +114,9 @@ func (c *Cluster) meta() meta {
 	if m.public != "" {
 		m.used, m.readsNotes, m.relaysNotes = uint8(c.used.Load()), true, true
 	}
+	if a := c.address.Load(); a != nil {
+		m.used, m.address, m.proves = uint8(c.used.Load()), *a, true
+	}
 	if k := c.signer.Keys(); k != nil {
 		m.keys = k.Marks
 	}

@@ -161,9 +161,9 @@ const Closed = 255
 
 // SetUsed announces how much of this node's capacity is in use, in percent, or [Closed], so that
 // viewers can be sent to other edges. Each change is gossiped to all members and should be rare.
-// Without Options.Public it is not announced.
+// Without Options.Public or an [Address] it is not announced.
 func (c *Cluster) SetUsed(percent uint8) {
-	if c.opts.Public == "" {
+	if a := c.address.Load(); c.opts.Public == "" && (a == nil || a.Host == "") {
 		return
 	}
 	before := c.used.Swap(int32(percent))
@@ -183,15 +183,19 @@ type Door struct {
 	Used       int  // percent of its capacity in use
 	Closed     bool // it accepts no viewers: it is about to leave, or drained
 	Failing    bool // requests to it have just failed
+
+	Address Address // in the place of Public
+	Proves  bool    // it has called SetAddress, so others can check that they reach this very node
 }
 
 // Doors returns the addresses for viewers of all members that have one, by name.
 func (c *Cluster) Doors() []Door {
 	var doors []Door
 	for _, m := range c.view.Load().members {
-		if m.public != "" {
+		if m.public != "" || m.address.Host != "" {
 			doors = append(doors, Door{Name: m.name, Zone: m.zone, Self: m.self, Public: m.public, Started: time.UnixMilli(m.started),
-				Weight: m.weight, Lacks: int(m.lacks), Used: int(m.used), Closed: m.draining || m.used == Closed, Failing: failing(m)})
+				Weight: m.weight, Lacks: int(m.lacks), Used: int(m.used), Closed: m.draining || m.used == Closed, Failing: failing(m),
+				Address: m.address, Proves: m.proves})
 		}
 	}
 	return doors
@@ -209,12 +213,12 @@ func checkPublic(s string) error {
 	return nil
 }
 
-// sameButUsed reports whether nothing has changed but the capacity in use.
+// sameButUsed reports whether nothing has changed but the capacity in use and the address for viewers.
 func sameButUsed(old, now *member) bool {
 	if old == nil {
 		return false
 	}
 	was := old.meta
-	was.used = now.used
+	was.used, was.address, was.proves = now.used, now.address, now.proves
 	return was == now.meta && old.gossip == now.gossip && old.why == now.why
 }

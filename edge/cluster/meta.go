@@ -17,7 +17,8 @@ import (
 // fields are skipped, so that new ones can be added.
 //
 //	1 byte   version, 1
-//	1 byte   flags: bit 0 draining, bit 1 it reads notes, bit 2 it relays them, bit 3 it exchanges secrets
+//	1 byte   flags: bit 0 draining, bit 1 it reads notes, bit 2 it relays them, bit 3 it exchanges secrets,
+//	         bit 4 it proves its identity to viewers
 //	1 byte   protocol between peers
 //	uvarint  weight, 1 to 1000
 //	1 byte length, then the zone
@@ -33,11 +34,13 @@ type meta struct {
 	keys     [auth.MaxKeys]auth.Mark // marks of its keys, the one in use first; 0: no more
 	started  int64                   // start of the node, milliseconds since 1970; 0: not known
 	public   string                  // address for viewers, "https://host[:port]"; "": none
-	used     uint8                   // percent of its capacity in use, only with public
+	used     uint8                   // percent of its capacity in use, only with public or address
+	address  Address                 // only without public
 
 	readsNotes  bool // see Post; versions that do not would log each note as an error
 	relaysNotes bool // see PostToAll; likewise
 	secrets     bool // see Member.ExchangesSecrets
+	proves      bool // see Door.Proves
 }
 
 // Optional fields.
@@ -46,6 +49,7 @@ const (
 	fieldKeys    = 2 // 4 bytes each
 	fieldStarted = 3 // 8 bytes
 	fieldPublic  = 4 // 1 byte used, then public
+	fieldAddress = 5 // 1 byte used, then address
 )
 
 const (
@@ -59,6 +63,7 @@ const (
 	flagNotes    = 1 << 1
 	flagRelays   = 1 << 2
 	flagSecrets  = 1 << 3
+	flagProves   = 1 << 4
 )
 
 // append encodes m in at most 24+4*auth.MaxKeys+maxZone+maxPeer+maxPublic bytes: memberlist panics
@@ -76,6 +81,9 @@ func (m meta) append(b []byte) []byte {
 	}
 	if m.secrets {
 		flags |= flagSecrets
+	}
+	if m.proves {
+		flags |= flagProves
 	}
 	b = append(b, metaVersion, flags, m.protocol)
 	b = binary.AppendUvarint(b, uint64(m.weight))
@@ -98,6 +106,8 @@ func (m meta) append(b []byte) []byte {
 	}
 	if m.public != "" {
 		b = append(append(b, fieldPublic, byte(1+len(m.public)), m.used), m.public...)
+	} else if m.address.Host != "" {
+		b = m.address.append(append(b, fieldAddress, byte(1+addressHead+len(m.address.Host)), m.used))
 	}
 	return b
 }
@@ -115,6 +125,7 @@ func parseMeta(b []byte) (m meta, err error) {
 	m.draining, m.readsNotes, m.protocol = b[1]&flagDraining != 0, b[1]&flagNotes != 0, b[2]
 	m.relaysNotes = b[1]&flagRelays != 0
 	m.secrets = b[1]&flagSecrets != 0
+	m.proves = b[1]&flagProves != 0
 	w, n := binary.Uvarint(b[3:])
 	if n <= 0 {
 		return meta{}, errMeta
@@ -152,7 +163,11 @@ func (m *meta) parseRest(b []byte) {
 		case which == fieldStarted && len(what) == 8:
 			m.started = int64(binary.BigEndian.Uint64(what))
 		case which == fieldPublic && len(what) > 1 && checkPublic(string(what[1:])) == nil:
-			m.used, m.public = what[0], string(what[1:])
+			m.used, m.public, m.address = what[0], string(what[1:]), Address{}
+		case which == fieldAddress && len(what) > 1 && m.public == "":
+			if a, ok := parseAddress(what[1:]); ok {
+				m.used, m.address = what[0], a
+			}
 		}
 	}
 }

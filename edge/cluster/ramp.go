@@ -83,6 +83,7 @@ func (c *Cluster) runRamp(ctx context.Context) {
 		c.Rise()
 	}
 	var next time.Duration
+	var address *Address
 	said, used := true, int32(-1) // the state that gossip started with may be outdated
 	for {
 		pause := next
@@ -104,10 +105,10 @@ func (c *Cluster) runRamp(ctx context.Context) {
 		if now := int(c.lacks.Load()); next > 0 && c.strained() && max(lacks-now, now-lacks) < strainedStep {
 			lacks = now
 		}
-		was := used
-		used = c.used.Load()
+		was, wasAt := used, address
+		used, address = c.used.Load(), c.address.Load()
 		lacked := c.lacks.Swap(int32(lacks))
-		if lacked != int32(lacks) || used != was || !said {
+		if lacked != int32(lacks) || used != was || address != wasAt || !said {
 			said = c.tryAnnounce()
 		}
 	}
