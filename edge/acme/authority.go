@@ -103,10 +103,13 @@ func (a *authority) order(ctx context.Context, o *order) (*certificate, *account
 	if o.account.fits(a.s) {
 		files.add(o.account.Files)
 	}
-	if o.replaces == nil {
-		err = a.config.ObtainCertSync(ctx, o.name)
-	} else if err = a.seed(files, o.name, o.replaces); err == nil {
-		err = a.config.RenewCertSync(ctx, o.name, true)
+	profile := ""
+	if isAddress(o.name) {
+		profile = addressProfile
+	}
+	err = a.obtain(ctx, files, o, profile)
+	if profile != "" && lacksProfile(err) {
+		err = a.obtain(ctx, files, o, "")
 	}
 	var used *account
 	if registered := files.account(); len(registered) > 0 {
@@ -125,6 +128,23 @@ func (a *authority) order(ctx context.Context, o *order) (*certificate, *account
 		return nil, used, &refusal{err: fmt.Errorf("%w, which cannot be used: %w", errLost, err)}
 	}
 	return c, used, nil
+}
+
+// obtain has certmagic put a new certificate into files.
+func (a *authority) obtain(ctx context.Context, files *scratch, o *order, profile string) error {
+	a.issuer.Profile = profile
+	if o.replaces == nil {
+		return a.config.ObtainCertSync(ctx, o.name)
+	}
+	if err := a.seed(files, o.name, o.replaces); err != nil {
+		return err
+	}
+	return a.config.RenewCertSync(ctx, o.name, true)
+}
+
+// lacksProfile reports whether an order was not sent because the CA does not offer its profile. Only the text tells.
+func lacksProfile(err error) bool {
+	return err != nil && (strings.Contains(err.Error(), "unknown profile") || strings.Contains(err.Error(), "support for profiles"))
 }
 
 // failure returns what an error of certmagic means. Only its text tells how far the order came.
@@ -189,5 +209,9 @@ func (a *authority) advice(ctx context.Context, c *certificate) (w *window, agai
 
 // proofOf returns the certificate that responds to a TLS-ALPN-01 challenge (RFC 8737 section 3).
 func proofOf(c *challenge) (*tls.Certificate, error) {
-	return acmez.TLSALPN01ChallengeCert(rfc.Challenge{Identifier: rfc.Identifier{Type: "dns", Value: c.Name}, KeyAuthorization: c.Answer})
+	id := rfc.Identifier{Type: "dns", Value: c.Name}
+	if isAddress(c.Name) {
+		id.Type = "ip"
+	}
+	return acmez.TLSALPN01ChallengeCert(rfc.Challenge{Identifier: id, KeyAuthorization: c.Answer})
 }

@@ -54,6 +54,7 @@ func (m *Manager) learn(c challenge, replace bool) (err error) {
 	case byHTTP:
 		q.token = c.Token
 	case byTLS:
+		q.name = serverName(c.Name)
 		if c.proof, err = proofOf(&c); err != nil {
 			return err
 		}
@@ -136,7 +137,7 @@ func (f *front) serveChallenge(req *web.Request) *web.Response {
 	}
 	host, _, err := net.SplitHostPort(req.Host)
 	if err != nil {
-		host = req.Host
+		host = strings.Trim(req.Host, "[]")
 	}
 	status, text := http.StatusNotFound, "no such ACME challenge\n"
 	switch c, ours := f.m.challenge(host, byHTTP, token); {

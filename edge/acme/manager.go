@@ -1,9 +1,9 @@
 // Package acme gets certificates from a certificate authority (CA) by ACME (RFC 8555), renews them, and shares
 // them among the edges of a cluster. Each name has a certificate of its own.
 //
-// It promises that only configured names are ordered, that edges which can reach each other place one order for a
-// name, that each of them responds to the CA's challenge from memory, that private keys travel sealed with the cluster's
-// secret, and that nothing the CA does or fails to do takes a certificate out of service.
+// It promises that only configured names and the edge's own host are ordered, that edges which can reach each other
+// place one order for a name, that each of them responds to the CA's challenge from memory, that private keys travel
+// sealed with the cluster's secret, and that nothing the CA does or fails to do takes a certificate out of service.
 //
 // The next attempt after an order has failed:
 //
@@ -87,6 +87,8 @@ type Manager struct {
 
 	mu           sync.Mutex // guards what follows
 	settings     *Settings  // never changed, only replaced
+	configured   Settings   // those without own
+	own          string     // see SetOwn
 	names        map[string]*entry
 	challenges   map[challengeKey]*challenge
 	account      *account // for the next order; nil: none yet
@@ -142,19 +144,14 @@ func (m *Manager) Configure(s Settings) {
 func (m *Manager) configure(s Settings) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	names := make(map[string]*entry, len(s.Names))
-	for _, name := range s.Names {
-		e := m.names[name]
-		if e == nil {
-			e = &entry{}
-		}
+	m.configured = s
+	m.listNames()
+	for _, e := range m.names {
 		e.adviseAt = time.Time{}
 		if e.limitedBy != s.CA || time.Now().After(e.retryAt) {
 			e.failureState = failureState{}
 		}
-		names[name] = e
 	}
-	m.settings, m.names = &s, names
 }
 
 // Run orders and renews certificates until ctx is done.
@@ -333,7 +330,7 @@ func (m *Manager) started() bool {
 func (m *Manager) Warnings() (all []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, name := range m.settings.Names {
+	for _, name := range m.configured.Names {
 		switch e := m.names[name]; {
 		case e.held == nil && e.problem == "":
 			all = append(all, fmt.Sprintf("tls.acme: %s has no certificate yet: it is being ordered", name))
@@ -349,12 +346,12 @@ func (m *Manager) Warnings() (all []string) {
 	return all
 }
 
-// count returns how many names are in a state.
+// count returns how many configured names are in a state.
 func (m *Manager) count(s state) (n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, e := range m.names {
-		is := valid
+	for _, name := range m.configured.Names {
+		e, is := m.names[name], valid
 		if e.held == nil || time.Now().After(e.held.pair.Leaf.NotAfter) {
 			is = missing
 		} else if e.due(m.settings.CA) {

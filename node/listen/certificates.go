@@ -141,7 +141,9 @@ func (c *Certificates) use(l loadedCertificates) {
 	c.tickets.use(l.files.TicketSecrets)
 	choice := newChoice(c.all, slices.Concat(l.all, c.issued))
 	config := l.config.Clone()
-	config.Certificates = choice.defaults
+	// A client that connects to an IP address names no host (RFC 6066 section 3).
+	forAddress := slices.DeleteFunc(slices.Clone(c.issued), func(one tls.Certificate) bool { return len(one.Leaf.DNSNames) > 0 })
+	config.Certificates = append(forAddress, choice.defaults...)
 	config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return c.pick(choice, hello) }
 	c.current.Store(config)
 	c.metrics.show(c.all)
@@ -175,6 +177,32 @@ func (c *Certificates) UseIssued(all []tls.Certificate) {
 	defer c.mu.Unlock()
 	c.issued = all
 	c.use(c.loaded)
+}
+
+// Covers reports whether a certificate in force is for a host.
+func (c *Certificates) Covers(host string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return choice{all: c.all}.covers(host)
+}
+
+// FileCovers reports whether a certificate of the files is for a host.
+func (c *Certificates) FileCovers(host string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return choice{all: c.loaded.all}.covers(host)
+}
+
+// AddTo adds the last certificate of each chain to a pool.
+func (c *Certificates) AddTo(pool *x509.CertPool) {
+	c.mu.Lock()
+	all := c.all
+	c.mu.Unlock()
+	for _, one := range all {
+		if last, err := x509.ParseCertificate(one.Certificate[len(one.Certificate)-1]); err == nil {
+			pool.AddCert(last)
+		}
+	}
 }
 
 // pick implements [tls.Config.GetCertificate].
