@@ -75,6 +75,7 @@ var paths = map[string][]tier.Name{
 	"edge/profiles":        {node, app},
 	"edge/purge":           {node},
 	"edge/routing":         {edge},
+	"edge/reach":           {edge, node},
 	"edge/steering":        {edge, app},
 	"edge/streamlimit":     {node},
 

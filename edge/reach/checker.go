@@ -1,0 +1,141 @@
+package reach
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	probeTimeout = 3 * time.Second
+	slowAfter    = time.Second      // a probe that takes longer puts its site behind the others
+	doubtLasts   = 30 * time.Second // for so long, timeouts may be the fault of this edge's own full uplink
+	busyEvery    = time.Second / 2  // between probes of a site while this edge hands viewers on
+	retryEvery   = 2 * time.Second  // likewise, after a failure
+	idleEvery    = 10 * time.Second
+
+	// So many probes start in one round at most. In a large cluster each site has its turn less often.
+	busyProbes, idleProbes = 8, 1
+)
+
+// ErrUnchecked is the result of a site until its first probe ends.
+var ErrUnchecked = errors.New("it has not been checked yet")
+
+// A Result is what the probes of a site have shown.
+type Result struct {
+	Err     error // nil: viewers can be sent there
+	Slow    bool  // but only if there is no other edge
+	Private bool  // as [Prober.Probe] says
+}
+
+// A Checker is the health check of the edges' sites. Only one goroutine may call its methods.
+type Checker struct {
+	probe   func(context.Context, Claim) (private bool, _ error)
+	log     *slog.Logger
+	checks  map[Claim]*check
+	running sync.WaitGroup
+}
+
+type check struct {
+	Result
+	claim          Claim
+	began, reached time.Time
+	outcome        chan Result // of the probe that is running; nil: none is
+}
+
+// NewChecker returns a Checker that knows no site.
+func NewChecker(probe func(context.Context, Claim) (private bool, _ error), log *slog.Logger) *Checker {
+	return &Checker{probe: probe, log: log}
+}
+
+// Round takes the outcomes of earlier probes, starts those that are due, and forgets all other claims. It does not wait,
+// and should be called a few times a second. Busy says that this edge may be handing viewers on.
+func (c *Checker) Round(ctx context.Context, claims []Claim, busy bool) {
+	now, former := time.Now(), c.checks
+	c.checks = make(map[Claim]*check, len(claims))
+	var due []*check
+	for _, claim := range claims {
+		one := former[claim]
+		if one == nil {
+			one = &check{claim: claim, Result: Result{Err: ErrUnchecked}}
+		}
+		c.checks[claim] = one
+		c.collect(now, one)
+		if one.isDue(now, busy) {
+			due = append(due, one)
+		}
+	}
+	slices.SortFunc(due, func(a, b *check) int { return a.began.Compare(b.began) })
+	for i, one := range due {
+		if i < idleProbes || i < busyProbes && (busy || one.began.IsZero()) {
+			c.start(ctx, now, one)
+		}
+	}
+}
+
+// Of returns the result for a claim of the last round.
+func (c *Checker) Of(claim Claim) Result {
+	if one := c.checks[claim]; one != nil {
+		return one.Result
+	}
+	return Result{Err: ErrUnchecked}
+}
+
+// Wait returns when no probe runs any more.
+func (c *Checker) Wait() { c.running.Wait() }
+
+func (k *check) isDue(now time.Time, busy bool) bool {
+	every := idleEvery
+	if busy {
+		every = busyEvery
+	} else if k.Err != nil || k.Slow {
+		every = retryEvery
+	}
+	return k.outcome == nil && now.Sub(k.began) >= every
+}
+
+func (c *Checker) start(ctx context.Context, now time.Time, one *check) {
+	outcome := make(chan Result, 1)
+	one.began, one.outcome = now, outcome
+	c.running.Go(func() {
+		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+		private, err := c.probe(ctx, one.claim)
+		outcome <- Result{Err: err, Private: private}
+	})
+}
+
+// collect takes the outcome of a check's probe, if that has ended.
+func (c *Checker) collect(now time.Time, one *check) {
+	var got Result
+	select {
+	case got = <-one.outcome:
+		one.outcome = nil
+	default:
+		one.Slow = one.Slow || one.outcome != nil && now.Sub(one.began) > slowAfter
+		return
+	}
+	hadFailed := one.Err != nil && one.Err != ErrUnchecked
+	switch {
+	case got.Err == nil:
+		one.reached = now
+		if hadFailed {
+			c.log.Info("an edge is reached at its URL for viewers", "edge", one.claim.Edge, "url", one.claim.Site)
+		}
+	case one.Err == nil && isTimeout(got.Err) && now.Sub(one.reached) < doubtLasts:
+		got = Result{Slow: true, Private: one.Private}
+	case !hadFailed:
+		c.log.Info("an edge is not reached at its URL for viewers, so none are redirected there",
+			"edge", one.claim.Edge, "url", one.claim.Site, "error", got.Err)
+	}
+	one.Result = got
+}
+
+func isTimeout(err error) bool {
+	e, ok := errors.AsType[net.Error](err)
+	return ok && e.Timeout()
+}

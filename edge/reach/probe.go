@@ -1,0 +1,79 @@
+package reach
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+)
+
+// A Claim is an edge's word that viewers reach it at a site.
+type Claim struct {
+	Edge, Site string
+	Proves     bool // it responds at [Path]; for an edge of release 1.0.0 any response but a server error counts
+}
+
+// A Prober requests the sites of edges as a new viewer would, and sends no credential.
+type Prober struct {
+	Dial    func(ctx context.Context, network, address string) (net.Conn, error)
+	Secrets func() Secrets
+	// Own returns the certificates of this edge with their signers. A viewer who has accepted those accepts them elsewhere.
+	Own func() *x509.CertPool
+}
+
+const maxResponse = 16 << 10 // bytes of its header, and of its body
+
+// Probe returns why a claim does not hold. Private says that no authority of the system vouches for the certificate.
+func (p *Prober) Probe(ctx context.Context, c Claim) (private bool, _ error) {
+	query := newChallenge()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.Site+Path+"?"+query, nil)
+	if err != nil {
+		return false, err
+	}
+	req.Header.Set("User-Agent", "weir")
+	// Each probe connects anew, since a firewall that closes a port lets established connections through.
+	transport := &http.Transport{DialContext: p.Dial, DisableKeepAlives: true, MaxResponseHeaderBytes: maxResponse,
+		TLSHandshakeTimeout: probeTimeout, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} // verify does that
+	defer transport.CloseIdleConnections()
+	resp, err := transport.RoundTrip(req)
+	if err != nil {
+		return false, err
+	}
+	defer resp.Body.Close()
+	if resp.TLS != nil {
+		if private, err = p.verify(req.URL.Hostname(), resp.TLS.PeerCertificates); err != nil {
+			return false, fmt.Errorf("players refuse its certificate: %w", err)
+		}
+	}
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
+	if err != nil {
+		return false, err
+	}
+	if resp.StatusCode >= http.StatusInternalServerError || c.Proves && !p.Secrets().accept(c.Edge, query, string(body)) {
+		return false, fmt.Errorf("another server responds there, with status %d", resp.StatusCode)
+	}
+	return private, nil
+}
+
+func (p *Prober) verify(host string, chain []*x509.Certificate) (private bool, _ error) {
+	o := x509.VerifyOptions{DNSName: host, Intermediates: x509.NewCertPool()}
+	for _, signer := range chain[1:] {
+		o.Intermediates.AddCert(signer)
+	}
+	if _, err := chain[0].Verify(o); err == nil {
+		return false, nil
+	}
+	o.Roots = p.Own()
+	_, err := chain[0].Verify(o)
+	return true, err
+}
+
+// HasUnknownSigner reports whether a probe has failed only because this machine does not know the certificate's authority.
+func HasUnknownSigner(err error) bool {
+	_, is := errors.AsType[x509.UnknownAuthorityError](err)
+	return is
+}

@@ -1,0 +1,50 @@
+package reach
+
+import (
+	"crypto/hkdf"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"net/http"
+	"slices"
+
+	"weir/internal/transport/web"
+)
+
+// Path is where an edge proves to anybody that it belongs to its cluster, on its listeners for viewers.
+const Path = "/weir-edge"
+
+// Secrets are those of the cluster, the one in use first. A cluster without one has the empty secret.
+type Secrets []string
+
+// NewCheck returns the path and query of a request for a proof, and the body with which an edge responds to it.
+func (s Secrets) NewCheck(edge string) (target, want string) {
+	query := newChallenge()
+	return Path + "?" + query, proof(s[0], edge, query)
+}
+
+// Prove responds to a request for [Path].
+func (s Secrets) Prove(edge string, req *web.Request) *web.Response {
+	return web.NewResponse(http.StatusOK, web.String(proof(s[0], edge, req.Query)),
+		"Content-Type", "text/plain", "Cache-Control", "no-store", web.AllowOrigin, "*")
+}
+
+func (s Secrets) accept(edge, query, body string) bool {
+	return slices.ContainsFunc(s, func(secret string) bool { return proof(secret, edge, query) == body })
+}
+
+func newChallenge() string {
+	var random [16]byte
+	rand.Read(random[:])
+	return "challenge=" + hex.EncodeToString(random[:])
+}
+
+// proof has a label, which keeps it apart from all else that a cluster derives from its secret. Edges of different
+// releases must agree on it.
+func proof(secret, edge, query string) string {
+	key, _ := hkdf.Key(sha256.New, []byte(secret), nil, "weir edge proof 1", 32) // these sizes cannot fail
+	mac := hmac.New(sha256.New, key)
+	mac.Write([]byte(edge + "\x00" + query))
+	return hex.EncodeToString(mac.Sum(nil)[:16])
+}

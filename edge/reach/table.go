@@ -1,0 +1,75 @@
+// Package reach finds out at which URLs a viewer can reach the other edges of a cluster.
+//
+// It promises that a URL is offered only after the edge that it belongs to has responded there with a valid certificate,
+// that no viewer leaves HTTPS, and that no viewer is sent around a proxy or into a network that they are not in.
+//
+// Its exported names are for cmd/weir, and may change in any release.
+package reach
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"strings"
+
+	"weir/edge/steering"
+)
+
+// A Table is what an edge knew of itself and the others a moment ago. It never changes.
+type Table struct {
+	Self     steering.Edge
+	Others   []Target // those that have been reached; none: the edge does not redirect
+	Zones    *steering.Zones
+	Verdicts steering.Verdicts
+	Entrance Entrance
+	Secrets  Secrets
+	Rush     *Rush
+}
+
+// A Target is an edge that viewers can be sent to.
+type Target struct {
+	steering.Edge
+	Sites []string   // such as "https://edge2.example.com"
+	Guess netip.Addr // their host, if the edge has chosen that itself; zero: the operator has
+}
+
+// ZoneOf returns the zone from which a viewer should play.
+func (t *Table) ZoneOf(client netip.Addr) string { return cmp.Or(t.Zones.Of(client), t.Self.Zone) }
+
+// Now returns this edge, with the load that the viewers who have just started are about to cause.
+func (t *Table) Now() steering.Edge {
+	self := t.Self
+	self.Used = steering.Announced(self.Used+t.Rush.percent(), false)
+	return self
+}
+
+// For returns the edges that a viewer can reach, each with its site as the Host. It may wait a moment for DNS.
+// Without orTLS the viewer keeps their scheme, since some players follow no redirect to another.
+func (t *Table) For(ctx context.Context, a Arrival, orTLS bool) []steering.Edge {
+	way := t.Entrance.wayOf(ctx, a)
+	if way.proxied {
+		return nil
+	}
+	edges := make([]steering.Edge, 0, len(t.Others))
+	for i := range t.Others {
+		to := &t.Others[i]
+		site := to.site(way.scheme)
+		if site == "" && orTLS {
+			site = to.site("https")
+		}
+		if site != "" && (!to.Guess.IsValid() || way.leadsTo(to.Guess)) {
+			edges = append(edges, to.Edge)
+			edges[len(edges)-1].Host = site
+		}
+	}
+	return edges
+}
+
+func (t *Target) site(scheme string) string {
+	for _, site := range t.Sites {
+		if has, _, _ := strings.Cut(site, ":"); has == scheme {
+			return site
+		}
+	}
+	return ""
+}
