@@ -72,6 +72,8 @@ type request struct {
 	post   string           // the JSON
 	keep   int64            // how many bytes of the answer are kept at most; 0: none, however long it is
 	tap    func() io.Writer // returns what receives the body as it arrives, in place of keep; may be nil
+
+	location *string // receives the Location of a response over a socket; may be nil
 }
 
 // send reads an edge's whole answer over a line. An answer that ends before its end is an error.

@@ -28,6 +28,7 @@ type Client struct {
 
 	mu     sync.Mutex
 	idle   []*clientConn // guarded by mu
+	others []*Client     // to the edges that this one has redirected to; guarded by mu
 	closed bool          // guarded by mu
 }
 
@@ -44,12 +45,24 @@ var bodyBuffers = sync.Pool{New: func() any { return new([64 << 10]byte) }}
 // Close closes the idle connections, and the others when their requests end.
 func (c *Client) Close() {
 	c.mu.Lock()
-	idle := c.idle
+	idle, others := c.idle, c.others
 	c.idle, c.closed = nil, true
 	c.mu.Unlock()
 	for _, conn := range idle {
 		_ = conn.Close()
 	}
+	for _, other := range others {
+		other.Close()
+	}
+}
+
+// to returns the client for the edge that c has redirected to. It is closed with c.
+func (c *Client) to(edge *url.URL) *Client {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	other := &Client{Edge: edge, TLS: c.TLS, NoSocket: c.NoSocket, closed: c.closed}
+	c.others = append(c.others, other)
+	return other
 }
 
 // get implements [getter]. An edge that does not respond counts as status 502, or 504 after a timeout.
@@ -127,6 +140,9 @@ func (c *Client) exchange(ctx context.Context, conn *clientConn, r request, body
 	resp, err := conn.readResponse()
 	if err != nil {
 		return 0, 0, err
+	}
+	if r.location != nil {
+		*r.location = resp.Header.Get("Location")
 	}
 	buf := bodyBuffers.Get().(*[64 << 10]byte)
 	defer bodyBuffers.Put(buf)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -74,6 +75,7 @@ func NewViewer(o ViewerOptions) (*Viewer, error) {
 
 const (
 	defaultTries = 8
+	maxRedirects = 5
 	patience     = 250 * time.Millisecond // between two tries
 )
 
@@ -92,7 +94,7 @@ func (v *Viewer) play(ctx context.Context) error {
 	if isMPD(v.opts.Path) {
 		return v.playDASH(ctx, began)
 	}
-	a, err := v.fetch(ctx, v.opts.Path, "multivariant", maxPlaylist)
+	a, err := v.open(ctx, "multivariant", maxPlaylist)
 	if err != nil {
 		return err
 	}
@@ -266,6 +268,25 @@ func (v *Viewer) unlock(ctx context.Context, base, uri string, has *string) erro
 	return v.media(ctx, base, uri, "key")
 }
 
+// open gets the multivariant playlist or the MPD. After a redirect the viewer plays from where that has led, as players do.
+func (v *Viewer) open(ctx context.Context, what string, keep int64) (*answer, error) {
+	for range maxRedirects + 1 {
+		var location string
+		a, err := v.send(ctx, what, request{target: v.opts.Path, keep: keep, location: &location})
+		if err != nil || a.status == http.StatusOK {
+			return a, err
+		}
+		from := v.edges[v.at].(*Client) // no other getter sets the location
+		to, err := from.Edge.Parse(location)
+		if err != nil || to.Scheme != "https" && to.Scheme != from.Edge.Scheme {
+			return nil, fmt.Errorf("%s: the edge redirects to a URL that is malformed, or leaves HTTPS", what)
+		}
+		v.edges = append(slices.Clip(v.edges), from.to(to))
+		v.at, v.opts.Path = len(v.edges)-1, to.RequestURI()
+	}
+	return nil, fmt.Errorf("%s: more than %d redirects", what, maxRedirects)
+}
+
 // fetch gets target, from the next edge when one fails. A 4xx is the answer
 // and final, as it is for players.
 func (v *Viewer) fetch(ctx context.Context, target, what string, keep int64) (*answer, error) {
@@ -298,6 +319,9 @@ func (v *Viewer) send(ctx context.Context, what string, r request) (*answer, err
 			return a, nil
 		}
 		v.opts.Stats.request(0)
+		if err == nil && a.status == http.StatusFound && r.location != nil && *r.location != "" {
+			return a, nil
+		}
 		failure, final := what+" cut", false
 		if err == nil {
 			err = &statusError{target, a.status}

@@ -162,7 +162,7 @@ func (p *dashPlayer) after(ctx context.Context, v *Viewer, old loadedMPD) (loade
 		return now, nil
 	}
 	loaded := time.Now()
-	a, err := v.fetch(ctx, v.opts.Path, "mpd", dash.MaxBytes)
+	a, err := v.open(ctx, "mpd", dash.MaxBytes)
 	if err != nil {
 		return old, err
 	}
