@@ -468,13 +468,12 @@ cluster:
   # ramp spreads the traffic that this causes, and 0s moves everything at once.
   ramp: 30s
 
-# HLS Content Steering tells players which edge of the cluster to play from. New
-# viewers go where there is room, and those of a draining or full edge move while they
-# play. See docs/edges.md.
+# Edges redirect starting players to where there is room. With content steering, those
+# of a draining or full edge also move while they play. See docs/edges.md.
 steering:
-  # The URL at which players reach this edge. Without it, steering is off. Each edge
-  # needs its own host name, and all need the same scheme and port, because a player
-  # can replace only the host.
+  # The URL at which players reach this edge. Without it, content steering is off. Each
+  # edge needs its own host name, and all need the same scheme and port, because a
+  # player can replace only the host.
   #public: https://edge1.example
   # How often players reload the steering manifest, in whole seconds. A draining edge
   # loses its viewers a few seconds after that. A lower value is faster and causes
@@ -484,6 +483,19 @@ steering:
   # than on other edges. Players report stalls by CMCD. If false, only load decides.
   # (live)
   by_quality: true
+  # If true, an edge that is half full or drained redirects starting players to another.
+  # Set it to false behind a balancer that edges cannot recognise. (live)
+  redirect: true
+  # The name or IP address to which other edges redirect viewers, unless public is given.
+  # The default follows host_pattern, or is the machine's public address. (live)
+  #host: edge1.example.com
+  # What gives each edge its host. {name} stands for the machine's name, and {address} for
+  # its IP address with dashes. (live)
+  #host_pattern: edge-{name}.example.com
+  # The viewers that each cluster.zone serves. The narrowest network decides, and then the
+  # country, which needs tokens.countries_file. Other viewers stay in the zone that they
+  # came to. (live)
+  #zones: [{zone: ams, countries: [NL, BE], networks: [192.0.2.0/24]}]
 
 # The edges count viewers. See docs/monitoring.md.
 viewers:

@@ -9,6 +9,7 @@ import (
 	"weir/edge/internal/origins"
 	"weir/edge/internal/overload"
 	"weir/edge/internal/personal"
+	"weir/edge/internal/request"
 )
 
 // sharedState is what holds for all routes together.
@@ -53,6 +54,7 @@ func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error
 		Subscribers: o.Subscribers, Public: o.Public, Plays: o.Plays, TokenPlays: o.TokenPlays, Streams: o.Streams,
 		PublicURL: o.PublicURL, OnPort80: o.OnPort80, Doorkeeper: o.Doorkeeper, OnlyCounts: o.DoorkeeperOnlyCounts,
 		Default: s.defaultAccess, Suffix: s.suffix, Strip: s.upstream.Strip,
+		Redirects: o.redirects, IsMedia: func(key string) bool { return c.live.Media(&request.Target{Key: key}) },
 		Renditions: c.live, Rights: c.origins, Countries: o.Countries, Log: o.Log})
 	reply := &responder{slices: c.slices, live: c.live, patience: o.OriginTimeout, cors: s.cors, log: o.Log,
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer, c.origins.Rights)}
@@ -81,7 +83,7 @@ func newDispatcher(
 	videos := &videoBudget{held: shared.videos, suffix: s.suffix, access: control, shedder: shared.shedder,
 		metrics: reply.metrics}
 	writer := personal.New(steeringName, entryPathway, o.Packed, o.Registerer)
-	steerer := &steerer{opts: o.steering, node: o.Node, access: control, reply: reply}
+	steerer := &steerer{opts: o.steering, redirects: o.redirects, node: o.Node, access: control, reply: reply}
 
 	// Apps and the catalogue.
 	backend := &appBackend{subscribers: o.Subscribers, access: control, objects: objects, routes: routes,
@@ -113,7 +115,7 @@ func newDispatcher(
 	return &dispatcher{
 		access: control, live: c.live, counter: counter, sharing: sharing, reply: reply,
 		deliverer: deliverer, misses: misses, negotiator: negotiator, progressive: progressive, proxy: proxy,
-		steerer: steerer, keys: keys, apps: appServer,
+		steerer: steerer, redirector: newRedirector(o, control, steerer, reply), keys: keys, apps: appServer,
 		reports:  &reportServer{access: control, shedder: shared.shedder, counter: counter, reply: reply},
 		profiles: newProfileServer(o, control, reply),
 		browser:  newBrowseServer(s, appServer.api, backend, reply),

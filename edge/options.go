@@ -18,6 +18,7 @@ import (
 	"weir/edge/internal/peers"
 	"weir/edge/internal/request"
 	"weir/edge/profiles"
+	"weir/edge/reach"
 	"weir/edge/streams"
 	"weir/edge/subscribers"
 	"weir/internal/protocol/progressive"
@@ -214,6 +215,10 @@ type Options struct {
 	// CurrentSteering takes the place of Steering for an edge that may start to steer while it runs. It must not block,
 	// and may return nil only until then.
 	CurrentSteering func() *Steering
+
+	// Redirects returns the edges to which starting players can be handed. It must not block, and may return nil only
+	// until the edge is in a cluster. It is for package node, and may be nil.
+	Redirects func() *reach.Table
 }
 
 // The types of fields of [Options].

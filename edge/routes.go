@@ -119,7 +119,7 @@ func namedSpec(r Route, o Options, defaultAccess *access.Control) (_ *routeSpec,
 		}
 	}
 	if len(r.Hosts) > 0 || o.Aware == nil { // steering replaces the host, which would lead players to another route
-		o.Steering, o.CurrentSteering = nil, nil
+		o.Steering, o.CurrentSteering, o.Redirects = nil, nil, nil
 	}
 	s.cache = request.RouteCache(o.Cache, s.upstream.ID, judge)
 	s.origins.Store(&r.Origins)

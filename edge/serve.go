@@ -31,6 +31,7 @@ type dispatcher struct {
 	progressive *progressiveServer
 	proxy       *proxy
 	steerer     *steerer
+	redirector  *redirector
 	keys        *keyServer
 	reports     *reportServer
 	profiles    *profileServer
@@ -90,6 +91,8 @@ type step uint8
 const (
 	done        step = iota
 	admission        // the viewer may be admitted after a wait
+	placement        // the viewer may be handed to another edge
+	spareList        // the edges that the app remembers
 	passThrough      // pass the request through to an origin
 	eventReport      // read what a player reports
 	profileCall      // a subscriber's profiles, or a login by code
@@ -145,10 +148,22 @@ func (d *dispatcher) begin(req *web.Request, q *parsedRequest) progress {
 	if q.steering() {
 		return progress{resp: d.steerer.steer(req, q)}
 	}
+	if q.listsSpares() {
+		return progress{next: spareList}
+	}
+	q.Movable = true
 	err := d.access.Enter(req, &q.Request)
+	q.Movable = false
+	return d.proceed(req, q, err)
+}
+
+// proceed goes on with what access control has decided.
+func (d *dispatcher) proceed(req *web.Request, q *parsedRequest, err error) progress {
 	switch {
 	case err == nil:
 		return d.lookUp(req, q)
+	case errors.Is(err, access.ErrMayMove):
+		return progress{next: placement}
 	case d.access.MayAdmitLater(err):
 		return progress{next: admission, err: err}
 	}
@@ -190,6 +205,13 @@ func (d *dispatcher) complete(
 	ctx context.Context, req *web.Request, q *parsedRequest, s progress,
 ) (*web.Response, error) {
 	q.Now = time.Time{}
+	if s.next == placement {
+		if resp := d.redirector.redirect(ctx, req, q); resp != nil {
+			return resp, nil
+		}
+		s = d.proceed(req, q, d.access.Stay(req, &q.Request))
+		q.Now = time.Time{}
+	}
 	if s.next == admission {
 		if err := d.access.AdmitAfterWait(ctx, req, &q.Request, s.err); err != nil {
 			return d.reply.refuse(req, q.Class, err), nil
@@ -200,6 +222,8 @@ func (d *dispatcher) complete(
 	switch s.next {
 	case done:
 		return s.resp, nil
+	case spareList:
+		return d.redirector.listSpares(ctx, req, q), nil
 	case passThrough:
 		return d.proxy.serve(ctx, req, q)
 	case eventReport:

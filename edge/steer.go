@@ -18,6 +18,7 @@ import (
 	"weir/edge/audience"
 	"weir/edge/internal/access"
 	"weir/edge/internal/personal"
+	"weir/edge/reach"
 	"weir/edge/steering"
 	"weir/internal/format/dash"
 	"weir/internal/transport/web"
@@ -102,10 +103,11 @@ type replacement struct {
 
 // A steerer answers requests for steering manifests.
 type steerer struct {
-	opts   func() *Steering // returns nil while steering is off
-	node   string
-	access *access.Control
-	reply  *responder
+	opts      func() *Steering    // returns nil while steering is off
+	redirects func() *reach.Table // has the zones; returns nil while there are none
+	node      string
+	access    *access.Control
+	reply     *responder
 }
 
 // steer returns a steering manifest. It does so under overload as well: that is when it is needed most.
@@ -172,6 +174,9 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 	home = cmp.Or(home, self)
 	if home != nil {
 		v.Zone = home.Zone
+	}
+	if table := s.redirects(); table != nil {
+		v.Zone = cmp.Or(table.Zones.Of(s.access.Client(req)), v.Zone)
 	}
 	verdicts := s.verdicts()
 	chosen, why := verdicts.Choose(edges, v, maxPathways)

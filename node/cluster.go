@@ -20,9 +20,10 @@ import (
 type clusterPart struct {
 	gossipSlot, peersSlot *slot
 
-	peerSocket atomic.Pointer[listen.Listener] // nil: the edge is alone
-	peers      *limitedListener                // likewise; only reloads use it
-	steering   atomic.Pointer[edge.Steering]   // nil: the edge does not steer players
+	peerSocket atomic.Pointer[listen.Listener]       // nil: the edge is alone
+	peers      *limitedListener                      // likewise; only reloads use it
+	steering   atomic.Pointer[edge.Steering]         // nil: the edge does not steer players
+	table      atomic.Pointer[members.SteeringTable] // nil: the edge is alone
 }
 
 // openCluster makes the edge a member of its cluster, if there is one.
@@ -122,7 +123,7 @@ func (e *edgeNode) clusterOptions(cfg *config.Edge, peers string) cluster.Option
 // preparePeers gets ready what the edge does together with the other edges, and the listener that they use.
 func (e *edgeNode) preparePeers(c *changes, cfg *config.Edge, member *cluster.Cluster, ln *listen.Listener) error {
 	life := e.peersSlot.prepare(c)
-	steering := e.openSteering(life, cfg, member)
+	table, steering := e.openSteering(life, cfg, member)
 	life.background("revocations of others", func(ctx context.Context) error { return e.revoker.Pull(ctx, member) })
 	peers, err := listenPlain(life, ln, wire.FastOptions{
 		Handler: e.peerHandler(), Name: "peers", Log: e.log.With("listener", "peers"), Registerer: e.o.Registry,
@@ -132,6 +133,7 @@ func (e *edgeNode) preparePeers(c *changes, cfg *config.Edge, member *cluster.Cl
 	c.add(func() {
 		e.peers = peers
 		e.steering.Store(steering)
+		e.table.Store(table)
 	}, nil)
 	return err
 }
@@ -163,24 +165,6 @@ func (e *edgeNode) leaveCluster(context.Context) error {
 		e.log.Warn("no other edge knows yet that this one leaves: they notice within seconds that it is gone", "error", err)
 	}
 	return nil
-}
-
-// openSteering returns how the edge steers players; nil: it does not.
-func (e *edgeNode) openSteering(life *lifecycle, cfg *config.Edge, member *cluster.Cluster) *edge.Steering {
-	if cfg.Steering.Public == "" {
-		return nil
-	}
-	table := members.NewSteeringTable(e.log)
-	life.background("steering", func(ctx context.Context) error {
-		public := func() string { return e.live.get().Steering.Public }
-		load := func() float64 { return e.edge.Overload().Load }
-		return table.Run(ctx, member, public, load, e.Ready)
-	})
-	quality := &members.QualitySteering{Name: e.name, Cluster: member, Audience: e.audience, Edges: table.Edges, Log: e.log,
-		On: func() bool { return e.live.get().Steering.ByQuality }}
-	life.background("steering by quality", quality.Run)
-	scheme, _, _ := members.SplitPublic(cfg.Steering.Public)
-	return &edge.Steering{TTL: cfg.Steering.TTL, Scheme: scheme, Edges: table.Edges, Verdicts: quality.Verdicts}
 }
 
 // alivePeers returns the other edges in all zones, without those that are lost. The edge must be in a cluster.

@@ -21,9 +21,9 @@ func (e *edgeNode) openPlayer(cfg *config.Edge) error {
 
 // preparePlayer gets ready what a reload changes of the viewers' pages.
 func (e *edgeNode) preparePlayer(c *changes, cfg *config.Edge) (err error) {
-	// Steering starts and stops only with the process.
+	steered := cfg.Steering.Public != "" || cfg.Cluster.On() && cfg.RedirectsOff() == ""
 	s := player.Settings{FrameOrigins: cfg.Player.FrameOrigins, Licensers: cfg.Player.LicenceOrigins,
-		Brand: viewerapi.Identity(cfg.Brand), Latency: cfg.Player.Latency, Steered: e.o.Config.Steering.Public != ""}
+		Brand: viewerapi.Identity(cfg.Brand), Latency: cfg.Player.Latency, Steered: steered}
 	if cfg.Player.Serve {
 		if s.Hosts, err = cfg.Player.HostTable(); err != nil {
 			return fmt.Errorf("player.hosts: %w", err)

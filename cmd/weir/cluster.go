@@ -83,7 +83,30 @@ func printCluster(e env, c *api.Cluster) error {
 		}
 		t.line(m.Name, m.State, dash(m.Zone), m.Weight, percentOf(m.Share), load, version, clock, dash(m.Gossip), dash(m.Peer), dash(whyOf(m, c)))
 	}
-	return t.print(e.out)
+	if err := t.print(e.out); err != nil {
+		return err
+	}
+	printIntakes(e, c.Members)
+	return nil
+}
+
+// printIntakes says which edges take the viewers of others, and why the rest do not.
+func printIntakes(e env, members []api.Member) {
+	heading := "\nRedirected viewers:\n"
+	for _, m := range members {
+		if m.Intake == nil {
+			continue
+		}
+		text := "none go to " + m.Name
+		if m.Intake.Open {
+			text = "they go to " + m.Name + " at " + strings.Join(m.Intake.URLs, " and ")
+		}
+		if m.Intake.Why != "" {
+			text += "; " + m.Intake.Why
+		}
+		fmt.Fprintf(e.out, "%s  %s\n", heading, text)
+		heading = ""
+	}
 }
 
 // agreement says whether edges see the same owners.

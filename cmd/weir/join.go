@@ -27,6 +27,8 @@ type joinCmd struct {
 
 	Name       string `placeholder:"NAME" help:"This machine's name in the service (default: its host name)."`
 	Address    string `placeholder:"HOST" help:"The address at which the other machines reach this one (default: the one from which it reaches the origin)."`
+	PublicHost string `placeholder:"HOST" help:"The name or address to which viewers are redirected (default: by the setting steering.host_pattern, or this machine's public address)."`
+	Zone       string `placeholder:"NAME" help:"The zone of this machine's edge, if you have several sites."`
 	Foreground bool   `xor:"start" help:"Serve in this process, also where the package's service is installed."`
 	NoStart    bool   `xor:"start" help:"Only store what the machine needs. The next weir serve completes the join."`
 
@@ -86,7 +88,8 @@ func (c *joinCmd) join(ctx context.Context, e env, invitation membership.Invitat
 	if err != nil {
 		return withAdvice(usageError{err})
 	}
-	o := membership.JoinOptions{Invitation: invitation, Config: cfg, Name: c.Name, Address: c.Address, Check: c.checkStart}
+	o := membership.JoinOptions{Invitation: invitation, Config: cfg, Name: c.Name, Address: c.Address,
+		PublicHost: c.PublicHost, Zone: c.Zone, Check: c.checkStart}
 	if running, err := statedir.Find(cfg.State); err == nil {
 		return c.checkRunning(o, running)
 	}

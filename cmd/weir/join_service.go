@@ -59,7 +59,8 @@ func (c *joinCmd) joinAsServiceUser(ctx context.Context, e env, invitation membe
 	if err := errors.Join(err, noPath); err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, self, "join", "-", "--no-start", "--config="+file, "--state="+cfg.State, "--name="+c.Name, "--address="+c.Address)
+	cmd := exec.CommandContext(ctx, self, "join", "-", "--no-start", "--config="+file, "--state="+cfg.State, "--name="+c.Name, "--address="+c.Address,
+		"--public-host="+c.PublicHost, "--zone="+c.Zone)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(invitation.Text()), e.out, struct{ io.Writer }{e.err} // pipes, and not root's terminal
 	cmd.Dir, cmd.Env = "/", []string{"PATH=" + os.Getenv("PATH")}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: as, Setsid: true}

@@ -46,7 +46,8 @@ type Options struct {
 	Cluster  func() *cluster.Cluster // returns nil until the edge is in a cluster
 	Edge     *edge.Edge
 	State    Readiness
-	Requests func() int64 // in flight at this edge
+	Requests func() int64                  // in flight at this edge
+	Intake   func(edge string) *api.Intake // called only in a cluster
 
 	MissingKeys func() []string // URLs of key sets of which no keys are known
 	Log         *slog.Logger
@@ -70,6 +71,9 @@ func (r *Reporter) Cluster(ctx context.Context) api.Cluster {
 	for i := range out.Members {
 		m := &out.Members[i]
 		m.Vitals, m.Trouble = vitals[m.Name].vitals, vitals[m.Name].problem
+		if out.On {
+			m.Intake = r.o.Intake(m.Name)
+		}
 		if m.Self {
 			own := r.ownVitals()
 			m.Vitals = &own

@@ -4,71 +4,155 @@ import (
 	"context"
 	"log/slog"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"weir/edge/cluster"
+	"weir/edge/reach"
 	"weir/edge/steering"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
 )
 
 // steeringInterval is how often the load of the edges is put together for players.
 const steeringInterval = 250 * time.Millisecond
 
-// A SteeringTable lists the edges that players can be sent to (HLS content steering).
+// A SteeringTable lists the edges that players can be sent to, by content steering and by redirects.
 type SteeringTable struct {
-	edges atomic.Pointer[[]steering.Edge] // as of a moment ago
-	log   *slog.Logger
+	o       SteeringOptions
+	current atomic.Pointer[steeringView] // as of a moment ago
+	rush    reach.Rush
 
-	gauge  steering.Gauge
-	roll   steering.Roll
-	warned string // the edges that the log last named as unusable
+	// Of Run alone.
+	checker *reach.Checker
+	gauge   steering.Gauge
+	roll    steering.Roll
+	warned  string // the edges that the log last named as unusable
 }
 
-// NewSteeringTable returns an empty table, which Run fills.
-func NewSteeringTable(log *slog.Logger) *SteeringTable {
-	t := &SteeringTable{log: log}
-	t.edges.Store(new([]steering.Edge))
-	return t
+// SteeringOptions configures a [SteeringTable]. All must be given.
+type SteeringOptions struct {
+	Name, Zone string
+	Cluster    steeringCluster
+	Own        func() Own
+	Probe      func(context.Context, reach.Claim) (private bool, _ error)
+	Log        *slog.Logger
 }
 
-// Edges returns the table.
-func (t *SteeringTable) Edges() []steering.Edge { return *t.edges.Load() }
-
-// steeringCluster tells the members of a cluster each other's load.
+// steeringCluster tells the members of a cluster each other's addresses and load.
 type steeringCluster interface {
 	SetUsed(percent uint8)
+	SetAddress(cluster.Address)
 	Doors() []cluster.Door
 }
 
-// Run tells the other edges the load of this one, and updates the table, until ctx is done. public
-// returns steering.public; load is a share of this edge's capacity. An edge that is not ready takes no
-// players, though it serves those it has.
-func (t *SteeringTable) Run(ctx context.Context, c steeringCluster, public func() string, load func() float64, isReady func() bool) error {
-	tick := time.NewTicker(steeringInterval)
-	defer tick.Stop()
-	for {
-		used := uint8(t.gauge.Tell(time.Now(), load()))
-		if !isReady() {
-			used = cluster.Closed
-		}
-		c.SetUsed(used)
-		usable, others := steerableFrom(public(), c.Doors())
-		usable = t.roll.Call(time.Now(), usable)
-		t.edges.Store(&usable)
-		if names := strings.Join(others, ", "); names != t.warned {
-			t.warned = names
-			if names != "" {
-				t.log.Warn("players are not sent to some edges: their steering.public has another scheme or port than this edge's", "edges", names)
-			}
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
+// Own is the state of this edge.
+type Own struct {
+	Load    float64 // a share of its capacity
+	Link    int64   // its uplink in bytes a second; 0: not known
+	Refuses bool    // new viewers of channels
+	Ready   bool    // if not, it takes no players, though it serves those it has
+
+	Address     cluster.Address
+	Entrance    reach.Entrance
+	Uncertified bool   // it serves HTTPS itself, and has no certificate for Entrance.Public
+	Off         string // why it takes no part in redirects; "": it does
+
+	Zones    *steering.Zones
+	Verdicts steering.Verdicts
+	Secrets  reach.Secrets
+}
+
+type steeringView struct {
+	steered   []steering.Edge
+	redirects *reach.Table
+	intakes   map[string]api.Intake // by edge
+	off       string
+}
+
+// NewSteeringTable returns an empty table, which Run fills.
+func NewSteeringTable(o SteeringOptions) *SteeringTable {
+	t := &SteeringTable{o: o, checker: reach.NewChecker(o.Probe, o.Log)}
+	t.current.Store(new(steeringView))
+	return t
+}
+
+// Edges returns the edges for content steering.
+func (t *SteeringTable) Edges() []steering.Edge { return t.current.Load().steered }
+
+// Redirects returns the edges for redirects; nil before Run.
+func (t *SteeringTable) Redirects() *reach.Table { return t.current.Load().redirects }
+
+// Run tells the other edges the address and the load of this one, and updates the table, until ctx is done.
+func (t *SteeringTable) Run(ctx context.Context) error {
+	defer t.checker.Wait()
+	t.update(ctx)
+	for range loop.Every(ctx, steeringInterval) {
+		t.update(ctx)
+	}
+	return nil
+}
+
+func (t *SteeringTable) update(ctx context.Context) {
+	own := t.o.Own()
+	t.rush.Pass(steeringInterval, own.Link)
+	table := &reach.Table{Zones: own.Zones, Verdicts: own.Verdicts, Entrance: own.Entrance, Secrets: own.Secrets, Rush: &t.rush,
+		Self: steering.Edge{Name: t.o.Name, Zone: t.o.Zone, Used: int(100 * own.Load), Closed: !own.Ready}}
+	doors := t.o.Cluster.Doors()
+	self := table.Now()
+	t.checker.Round(ctx, claimsToCheck(doors, &own), own.Zones != nil || !self.Keeps(self.Zone))
+
+	view := &steeringView{redirects: table, off: own.Off, steered: t.steered(doors, own.Entrance.Public)}
+	if own.Off == "" {
+		table.Others, view.intakes = t.targets(doors)
+	}
+	t.current.Store(view)
+	t.announce(&own) // only now can the edge respond to the probes of the others
+}
+
+func (t *SteeringTable) announce(own *Own) {
+	used := uint8(steering.Announced(t.gauge.Tell(time.Now(), own.Load), own.Refuses))
+	if !own.Ready || own.Uncertified && t.ownResult(own.Entrance.Public).Err != nil {
+		used = cluster.Closed
+	}
+	t.o.Cluster.SetAddress(own.Address)
+	t.o.Cluster.SetUsed(used)
+}
+
+func (t *SteeringTable) ownResult(public string) reach.Result {
+	return t.checker.Of(reach.Claim{Edge: t.o.Name, Site: public, Proves: true})
+}
+
+// steered returns the edges for content steering.
+func (t *SteeringTable) steered(doors []cluster.Door, public string) []steering.Edge {
+	if public == "" {
+		return nil
+	}
+	doors = slices.DeleteFunc(slices.Clone(doors), func(d cluster.Door) bool { return d.Public == "" })
+	usable, others := steerableFrom(public, doors)
+	if names := strings.Join(others, ", "); names != t.warned {
+		t.warned = names
+		if names != "" {
+			t.o.Log.Warn("players are not sent to some edges: their steering.public has another scheme or port than this edge's", "edges", names)
 		}
 	}
+	usable = t.roll.Call(time.Now(), usable)
+
+	// An edge that does not reach its own URL does not see the network as viewers do, so the operator's word counts.
+	own := t.ownResult(public)
+	if own.Err != nil {
+		return usable
+	}
+	unreached := map[string]bool{}
+	for _, d := range doors {
+		err := t.checker.Of(claimsOf(d)[0]).Err
+		unreached[d.Name] = err != nil && !(own.Private && reach.HasUnknownSigner(err))
+	}
+	// The viewers of a missing edge stay if they can, and those of a closed one have to be told to leave.
+	return slices.DeleteFunc(usable, func(e steering.Edge) bool { return unreached[e.Name] && !e.Closed })
 }
 
 // steerableFrom returns the edges whose public address differs from own by the host alone, which is
@@ -81,9 +165,14 @@ func steerableFrom(own string, all []cluster.Door) (usable []steering.Edge, othe
 			others = append(others, d.Name)
 			continue
 		}
-		usable = append(usable, steering.Edge{Name: d.Name, Run: strconv.FormatInt(d.Started.Unix(), 36), Host: host, Zone: d.Zone, Weight: d.Weight, Lacks: d.Lacks, Used: d.Used, Closed: d.Closed, Silent: d.Failing})
+		usable = append(usable, edgeOf(d, host))
 	}
 	return usable, others
+}
+
+func edgeOf(d cluster.Door, host string) steering.Edge {
+	return steering.Edge{Name: d.Name, Run: strconv.FormatInt(d.Started.Unix(), 36), Host: host, Zone: d.Zone,
+		Weight: d.Weight, Lacks: d.Lacks, Used: d.Used, Closed: d.Closed, Silent: d.Failing}
 }
 
 // SplitPublic splits a public address. A port that is not written is the default one of the scheme.

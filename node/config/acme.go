@@ -35,6 +35,9 @@ const (
 // On reports whether the node orders certificates.
 func (a *ACME) On() bool { return len(a.Names) > 0 }
 
+// IsPublic reports whether the CA is known to check names from the internet.
+func (a *ACME) IsPublic() bool { return a.CA == letsEncrypt }
+
 // Terms says where the CA's terms of service are.
 func (a *ACME) Terms() string {
 	if a.CA == letsEncrypt {

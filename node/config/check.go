@@ -259,6 +259,7 @@ func (c *Edge) check(s *source) {
 	}
 	c.checkCluster(s)
 	c.checkSteering(s)
+	c.checkZones(s)
 	c.checkLog(s)
 	c.Player.check(s)
 	c.checkXtream(s)

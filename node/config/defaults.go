@@ -80,7 +80,7 @@ func DefaultEdge() *Edge {
 			Disk:   Disk{Max: 10 * GiB, KeepFree: 1 * GiB},
 		},
 		Cluster:  Cluster{Bind: ":7946", Peers: ":8091", Weight: 10, Ramp: 30 * time.Second},
-		Steering: Steering{TTL: 10 * time.Second, ByQuality: true},
+		Steering: Steering{TTL: 10 * time.Second, ByQuality: true, Redirect: true},
 		Hooks:    Hooks{Timeout: time.Second, OnFailure: "allow"},
 		Tokens:   Tokens{Streams: StreamsEndOldest, StreamsPer: StreamsPerAddress},
 		Limits:   defaultLimits(),

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"math"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -82,6 +83,8 @@ func plain(v reflect.Value) any {
 	case time.Duration:
 		return short(x)
 	case Size:
+		return x.String()
+	case netip.Prefix:
 		return x.String()
 	}
 	switch v.Kind() {

@@ -39,13 +39,18 @@ func (c *Edge) checkTiers(s *source) {
 	}
 }
 
-// Steering is how an edge directs players to the edge to play from. It is off while
+// Steering is how an edge directs players to the edge to play from. Content steering is off while
 // Public is not given.
 type Steering struct {
 	Public string        `yaml:"public" kind:"public"`
 	TTL    time.Duration `yaml:"ttl" min:"1s" max:"1h"`
 
 	ByQuality bool `yaml:"by_quality" live:"true"`
+
+	Redirect    bool       `yaml:"redirect" live:"true"`
+	Host        string     `yaml:"host" kind:"edgehost" live:"true"`
+	HostPattern string     `yaml:"host_pattern" kind:"hostpattern" live:"true"`
+	Zones       []ZoneArea `yaml:"zones" live:"true"`
 }
 
 const publicExample = "how viewers reach this edge, as in https://edge1.example or https://edge1.example:8443"

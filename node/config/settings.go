@@ -52,6 +52,11 @@ func settingGroups() []settingGroup {
 			{"tokens.streams", edge, "Too many streams", "With one stream too many, either a viewer's oldest stream ends, or their newest is refused.", ""},
 			{"tokens.streams_per", edge, "Count streams by", "A link has one stream for each address that uses it, or for each channel that it plays.", ""},
 		}},
+		{"Edges", []setting{
+			{"steering.redirect", edge, "Redirect viewers", "An edge that is filling up hands starting players to one with more room.", ""},
+			{"steering.host_pattern", edge, "Edges' names", "Where viewers reach each edge, such as edge-{name}.example.com. Without it they go to its IP address.", ""},
+			{"steering.zones", edge, "Zones", "The countries and networks that each zone serves.", ""},
+		}},
 		{"Brand", []setting{
 			{"brand.name", edge, "Service name", "Viewers see it in the app, and on their home screen.", ""},
 			{"brand.logo", edge, "Logo", "The app shows it on a dark background, and has it as its icon.", ""},

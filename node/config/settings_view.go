@@ -77,7 +77,7 @@ func (x setting) view(group string, c any) api.Setting {
 	out := api.Setting{Key: x.key, Group: group, Title: x.title, Help: x.help, Caution: x.caution,
 		Type: k.Type, List: k.List, Enum: k.Enum, Value: x.masked(plain(value)), Source: api.ByDefault}
 	for _, f := range k.Keys {
-		out.Fields = append(out.Fields, api.SettingField{Name: f.Name, Type: f.Type})
+		out.Fields = append(out.Fields, api.SettingField{Name: f.Name, Type: f.Type, List: f.List})
 	}
 	switch s := sourceOf(c); {
 	case s.flags[key] != "":

@@ -70,6 +70,9 @@ var kinds = map[string]kind{
 	"image":  {imageExample, asIs(checkImage)},
 	"colour": {colourExample, colour},
 
+	"edgehost":    {edgeHostExample, EdgeHost},
+	"hostpattern": {hostPatternExample, hostPattern},
+
 	"dnsname":   {"a DNS name, as in tv.example.com", dnsName},
 	"email":     {"an email address, as in ops@example.com", asIs(checkEmail)},
 	"directory": {"the URL of an ACME directory, as in https://ca.example/acme/directory", asIs(checkDirectory)},

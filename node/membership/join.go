@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/internal/protocol/api"
@@ -21,6 +22,8 @@ type JoinOptions struct {
 	Config     *config.Serve // of this machine; the caller has locked its state directory
 	Name       string        // "": that of the host
 	Address    string        // "": the one from which it reaches the origin
+	PublicHost string        // its steering.host; "": the default
+	Zone       string        // its cluster.zone; "": none
 	// Check returns why the machine could not start with what it has received.
 	Check func(context.Context) error
 }
@@ -42,7 +45,8 @@ func Join(ctx context.Context, o JoinOptions) (api.JoinedMachine, error) {
 	if err != nil {
 		return api.JoinedMachine{}, err
 	}
-	s := &state{Service: o.Invitation.service(), OwnKey: newKey(), Invitation: o.Invitation.id(), Via: o.Invitation.addresses, Roams: o.Address == ""}
+	s := &state{Service: o.Invitation.service(), OwnKey: newKey(), Invitation: o.Invitation.id(), Via: o.Invitation.addresses, Roams: o.Address == "",
+		PublicHost: o.PublicHost, Zone: o.Zone}
 	if was != nil && was.Service == s.Service && !was.hasLeft() {
 		s.OwnKey = was.OwnKey
 	}
@@ -69,7 +73,19 @@ func (o *JoinOptions) check() (err error) {
 	if err == nil && o.Name != "" {
 		err = checkName(o.Name)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	if o.Zone != "" && (!validName.MatchString(o.Zone) || len(o.Zone) > maxName) {
+		return fmt.Errorf("%.80q cannot be the name of a zone (--zone): allowed are up to %d letters, digits, dots, _ and -", o.Zone, maxName)
+	}
+	if o.PublicHost == "" {
+		return nil
+	}
+	if o.PublicHost, err = config.EdgeHost(strings.TrimSpace(o.PublicHost)); err != nil {
+		return fmt.Errorf("--public-host: %w", err)
+	}
+	return nil
 }
 
 // isMember reports whether a machine, whose state may be nil, has all that it needs to serve.
@@ -128,7 +144,10 @@ func hasFiles(dir string) bool {
 // anyway if no origin says so.
 func (o *JoinOptions) rejoin(ctx context.Context, c *client, was, s *state) (none api.JoinedMachine, _ error) {
 	dir := o.Config.State
-	if was.Invitation != s.Invitation || o.Address != "" && o.Address != was.Self.Address {
+	s.PublicHost, s.Zone = cmp.Or(s.PublicHost, was.PublicHost), cmp.Or(s.Zone, was.Zone)
+	hasMoved := o.Address != "" && o.Address != was.Self.Address || s.PublicHost != was.PublicHost || s.Zone != was.Zone
+	if was.Invitation != s.Invitation || hasMoved {
+		was.PublicHost, was.Zone = s.PublicHost, s.Zone
 		was.Via = s.Via // the origins may have other addresses by now
 		was.Self.Address, was.Roams = cmp.Or(o.Address, was.Self.Address), was.Roams && s.Roams
 		was.derive(time.Now())

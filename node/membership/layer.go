@@ -58,6 +58,12 @@ func (s *state) addEdge(l config.Layer) {
 	if !s.isFirst() { // the first edge runs already, and its name decides which keys it owns
 		l["edge.name"] = self.Name
 	}
+	if s.PublicHost != "" {
+		l["edge.steering.host"] = s.PublicHost
+	}
+	if s.Zone != "" {
+		l["edge.cluster.zone"] = s.Zone
+	}
 	l["edge.cluster.secret_file"] = inKeys(clusterKeyFile)
 	l["edge.cluster.bind"] = self.bind(self.Ports.Gossip)
 	l["edge.cluster.advertise"] = self.at(self.Ports.Gossip)

@@ -39,6 +39,8 @@ type state struct {
 	ByHand        []string   `json:"by_hand,omitempty"`         // how the keys begin that the first machine's file has set up
 	Grown         bool       `json:"grown,omitempty"`           // the service has had a second machine
 	HasContentKey bool       `json:"has_content_key,omitempty"` // it has received contentKeyFile
+	PublicHost    string     `json:"public_host,omitempty"`     // as in JoinOptions
+	Zone          string     `json:"zone,omitempty"`            // likewise
 	View          view       `json:"view"`
 	Shared        shared     `json:"shared"`
 }

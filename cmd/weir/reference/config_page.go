@@ -107,7 +107,7 @@ func brackets(k key) string {
 var kindNames = map[string]string{
 	"viewers": "address or `none`", "listen": "address", "hostport": "host and port", "seed": "host and port", "peer": "host and port",
 	"port": "port, address or `none`", "url": "URL", "keyserver": "URL", "public": "URL", "site": "URL", "pathprefix": "path", "directory": "URL", "database": "URL", "weborigin": "URL",
-	"host": "host", "routehost": "host", "dnsname": "host", "originhost": "host or `upstream`", "file": "file", "dir": "directory",
+	"host": "host", "routehost": "host", "dnsname": "host", "edgehost": "host", "hostpattern": "host", "originhost": "host or `upstream`", "file": "file", "dir": "directory",
 	"prefix": "address range", "path": "path", "routepath": "path", "date": "date", "input": "input", "output": "URL", "ladder": "rendition",
 	"fault": "`auto`, `off` or a duration", "hedge": "`auto`, `off` or a duration", "guide": "file or URL",
 }

@@ -19,6 +19,7 @@ import (
 	"weir/edge/internal/holding"
 	"weir/edge/internal/overload"
 	"weir/edge/internal/request"
+	"weir/edge/reach"
 	"weir/edge/streams"
 	"weir/edge/subscribers"
 	"weir/internal/base/faultlog"
@@ -47,6 +48,10 @@ type Options struct {
 
 	PublicURL func() string // as in the Options of package edge
 	OnPort80  bool          // likewise
+
+	// These are needed for requests that are Movable.
+	Redirects func() *reach.Table   // returns nil while the edge is alone
+	IsMedia   func(key string) bool // whether a playlist is known to be a media playlist
 
 	// Default is the Control of the default route, if this is that of another one. They remember sessions together.
 	Default *Control
@@ -143,6 +148,9 @@ func (a *Control) authorizeToken(req *web.Request, q *Request) error {
 		if wait := c.Token(TokenID(t.Claims, q.Token), c.Who(req.Remote.Addr(), &req.Header), q.Time()); wait > 0 {
 			return rateLimited(ReasonTokenRate, "too many requests with this token", wait)
 		}
+	}
+	if q.Movable && a.mayMove(req, q) {
+		return ErrMayMove
 	}
 	if err := a.checkRendition(q); err != nil || q.Browses { // who browses does not watch yet
 		return err

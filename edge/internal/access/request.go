@@ -30,6 +30,7 @@ type Request struct {
 
 	// The small fields stand together, since each viewer who waits keeps a Request.
 	Carrier          token.Carrier
+	Movable          bool // the caller can hand the viewer to another edge: see ErrMayMove
 	NotFirst         bool // the query has another token before this one
 	HandsDownToken   bool // if the response is a playlist, the token has to be added to its URIs
 	ThisHostOnly     bool // the token is valid for URIs of this host only
@@ -68,6 +69,9 @@ func (a *Control) Parse(req *web.Request, q *Request) error {
 		if second, _ := CutLink(q.Path, false); second != "" { // it would get into the cache key
 			return errTwoLinks
 		}
+	}
+	if a.opts.Parser.QueryAll {
+		_, rest = CutVia(rest)
 	}
 	if q.link != "" {
 		q.Token, q.Carrier, q.tokenErr = "", token.None, nil

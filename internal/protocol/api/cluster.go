@@ -98,6 +98,14 @@ type Member struct {
 	Gone     Seconds `json:"gone,omitempty"`    // How long it has been lost or draining. Health checks ignore the member after 300 seconds.
 	Vitals   *Vitals `json:"vitals,omitempty"`  // What it has just reported.
 	Trouble  string  `json:"trouble,omitempty"` // Why it has reported nothing.
+	Intake   *Intake `json:"intake,omitempty"`  // Whether viewers are redirected to it. It is absent outside a cluster.
+}
+
+// An Intake says whether an edge takes the starting viewers of others, as the responding edge sees it.
+type Intake struct {
+	Open bool     `json:"open"`           // True if viewers can be redirected to it now.
+	URLs []string `json:"urls,omitempty"` // Its URLs for viewers at which it has been reached.
+	Why  string   `json:"why,omitempty"`  // Why it takes no viewers, or not all.
 }
 
 // Vitals are what an edge reports of itself.

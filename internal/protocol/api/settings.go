@@ -41,8 +41,9 @@ type Setting struct {
 
 // A SettingField is a field of a setting whose values are objects.
 type SettingField struct {
-	Name string `json:"name"` // Its key.
-	Type string `json:"type"` // As that of a setting.
+	Name string `json:"name"`           // Its key.
+	Type string `json:"type"`           // As that of a setting.
+	List bool   `json:"list,omitempty"` // True if it has a list of that type.
 }
 
 // ServiceSettings are all settings of the service.

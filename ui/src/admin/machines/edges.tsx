@@ -119,8 +119,14 @@ function About({ member: m, cluster }: { member: Member; cluster: Schema<"Cluste
       {nameOf(m)}
       <small>{facts.filter(Boolean).join(", ")}</small>
       <small class={m.state === "other_zone" ? undefined : "warn"}>{faults.filter(Boolean).join("; ")}</small>
+      {m.intake && <Intake {...m.intake} />}
     </>
   );
+}
+
+function Intake({ open, urls = [], why }: Schema<"Intake">) {
+  const verdict = open ? `takes redirected viewers at ${urls.join(" and ")}` : "takes no redirected viewers";
+  return <small class={open ? undefined : "warn"}>{why ? `${verdict}; ${why}` : verdict}</small>;
 }
 
 function Skew({ member: { vitals, self } }: { member: Member }) {

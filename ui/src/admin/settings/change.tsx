@@ -92,7 +92,7 @@ const nameOf = (s: Setting, row: number, field: string) => `${s.key}[${row}].${f
 
 /** Objects has a row of fields for each item of a list. */
 function Objects({ of: s, rows, onAdd }: { of: Setting; rows: number; onAdd: () => void }) {
-  const items = itemsOf(s.value) as Record<string, string | number>[];
+  const items = itemsOf(s.value) as Record<string, unknown>[];
   return (
     <>
       <p>{s.help} To remove a row, clear its fields.</p>
@@ -104,7 +104,7 @@ function Objects({ of: s, rows, onAdd }: { of: Setting; rows: number; onAdd: () 
               label={format.capital(format.words(name))}
               name={nameOf(s, row, name)}
               type={type === "integer" ? "number" : "text"}
-              initial={items[row]?.[name]}
+              initial={itemsOf(items[row]?.[name]).join(", ")}
             />
           ))}
         </div>
@@ -122,9 +122,11 @@ function Objects({ of: s, rows, onAdd }: { of: Setting; rows: number; onAdd: () 
 /** objectsOf reads the fields of Objects, without the empty ones. */
 function objectsOf(s: Setting, rows: number, value: Values) {
   const all = [...Array(rows).keys()].map((row) =>
-    (s.fields ?? []).flatMap(({ name, type }) => {
+    (s.fields ?? []).flatMap(({ name, type, list }): [string, unknown][] => {
       const text = value(nameOf(s, row, name));
-      return text ? [[name, type === "integer" ? Number(text) : text]] : [];
+      if (!text) return [];
+      if (list) return [[name, text.split(/[\s,;]+/).filter(Boolean)]];
+      return [[name, type === "integer" ? Number(text) : text]];
     }),
   );
   return all.filter((fields) => fields.length).map((fields) => Object.fromEntries(fields));

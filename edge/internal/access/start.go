@@ -1,0 +1,116 @@
+package access
+
+import (
+	"errors"
+	"strings"
+
+	"weir/cache"
+	"weir/edge/internal/holding"
+	"weir/edge/internal/overload"
+	"weir/edge/internal/request"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
+)
+
+// ErrMayMove says that a viewer's credential is valid, and that another edge may serve them better. No session or stream
+// has been counted. If they stay, [Control.Stay] goes on.
+var ErrMayMove = errors.New("the viewer may be handed to another edge")
+
+// ViaParameter is in the query of a viewer whom another edge has sent here.
+const ViaParameter = "weir_via"
+
+// mayMove reports whether a request starts playback at an edge that does not simply keep its viewer, or would be refused
+// as a new session.
+func (a *Control) mayMove(req *web.Request, q *Request) bool {
+	if q.Class != cache.Playlist && !progressive.IsStream(q.Path) && !progressive.IsFile(q.Path) {
+		return false
+	}
+	table := a.opts.Redirects()
+	if table == nil || len(table.Others) == 0 || q.Browses || q.ThisHostOnly {
+		return false
+	}
+	if a.WouldRefuse(req, q) {
+		return true
+	}
+	if !a.isStart(req, q) {
+		return false
+	}
+	self := table.Now()
+	if !self.Keeps(table.ZoneOf(q.Grant.client)) {
+		return true
+	}
+	a.countStart(q)
+	return false
+}
+
+// Stay is [Control.Enter] for a viewer who has got [ErrMayMove], and is not handed to another edge.
+func (a *Control) Stay(req *web.Request, q *Request) error {
+	a.countStart(q)
+	req.Counted = true
+	return a.Enter(req, q)
+}
+
+// countStart adds a viewer who is new here to the load that the edge expects.
+func (a *Control) countStart(q *Request) {
+	if table := a.opts.Redirects(); table != nil && !a.isRunning(q) {
+		table.Rush.Add()
+	}
+}
+
+// IsRepeated reports whether players make a request again while they play.
+func (a *Control) IsRepeated(req *web.Request, q *Request) bool {
+	return !startsPlayback(req, q) && (request.IsMPD(q.Path) || !a.isEntryPlaylist(q))
+}
+
+// isStart reports whether a request is the first of a player.
+func (a *Control) isStart(req *web.Request, q *Request) bool {
+	return startsPlayback(req, q) || a.isEntryPlaylist(q) && !(request.IsMPD(q.Path) && a.isRunning(q))
+}
+
+// isEntryPlaylist reports whether a request is for the multivariant playlist or the MPD of a title.
+func (a *Control) isEntryPlaylist(q *Request) bool {
+	return q.Class == cache.Playlist && isEntry(q.Path[len(channelOf(q.Path)):]) && (request.IsMPD(q.Path) || !a.opts.IsMedia(q.Key))
+}
+
+func (a *Control) isRunning(q *Request) bool {
+	return a.sessions != nil && (a.seen(a.sessions, q) || a.opts.Renditions.Recorded(q.Path) && a.seen(a.replays, q))
+}
+
+// WouldRefuse reports whether this edge has no room for the session that a request begins.
+func (a *Control) WouldRefuse(req *web.Request, q *Request) bool {
+	crowded := request.IsRecorded(q.Path) && a.opts.Videos.Exceeds(holding.Newcomer)
+	if !a.opts.Shedder.Enabled() || !a.opts.Shedder.Strained() && !crowded {
+		return false
+	}
+	p := a.priorityOf(req, q, a.opts.Renditions.Recorded(q.Path))
+	if !a.IsRepeated(req, q) && p != overload.Rewinding { // also on a second device, or when the viewer zaps back
+		p = overload.Joining
+	}
+	return (p == overload.Joining || p == overload.Rewinding) && (crowded || a.opts.Shedder.Refuses(p))
+}
+
+// CutVia returns the value of [ViaParameter] in a query, and the rest as it was written.
+func CutVia(query string) (via, rest string) {
+	if !strings.Contains(query, ViaParameter) {
+		return "", query
+	}
+	var others []string
+	for pair := range strings.SplitSeq(query, "&") {
+		if value, ok := strings.CutPrefix(pair, ViaParameter+"="); ok {
+			via = value
+		} else {
+			others = append(others, pair)
+		}
+	}
+	return via, strings.Join(others, "&")
+}
+
+// IsForwarded reports whether a request has come through a proxy or a CDN, as far as it shows.
+func (a *Control) IsForwarded(req *web.Request) bool {
+	for _, name := range [...]string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip", "Forwarded", "Via", "CDN-Loop"} {
+		if req.Header.Has(name) {
+			return true
+		}
+	}
+	return req.HTTP10 || a.isFromProxy(req) // an nginx with nothing but proxy_pass shows only by HTTP/1.0
+}

@@ -1,0 +1,200 @@
+package edge
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/cache"
+	"weir/edge/audience"
+	"weir/edge/internal/access"
+	"weir/edge/reach"
+	"weir/edge/steering"
+	"weir/internal/base/metric"
+	"weir/internal/transport/web"
+	"weir/token"
+)
+
+const (
+	// maxHops is how often a viewer is handed on at most. Players follow only a few redirects.
+	maxHops = 3
+	// hadRoom stands in [access.ViaParameter] for an edge that may get the viewer back if the next one is full.
+	hadRoom = "0"
+	// sparesName is the list of edges that the app remembers. It is beside each multivariant playlist, as steeringName is.
+	sparesName = "weir-edges.json"
+)
+
+// Why a viewer stays, in the metric, beside the reasons of package steering.
+const (
+	keptByPage    = "cors"
+	keptByNetwork = "unreachable"
+)
+
+// A redirector hands starting players to other edges.
+type redirector struct {
+	table    func() *reach.Table // returns nil while the edge is alone
+	queryAll bool
+	access   *access.Control
+	steerer  *steerer
+	reply    *responder
+	placed   *prometheus.CounterVec
+}
+
+func newRedirector(o *Options, control *access.Control, steerer *steerer, reply *responder) *redirector {
+	placed := metric.With(o.Registerer).CounterVec("weir_edge_redirects_total",
+		"Starting players for whom the edge has looked for another. They were redirected: placed, full, gone, home. Or not: stays, unreachable, cors.", "why")
+	metric.Begin(placed, steering.Placed.String(), steering.Full.String(), steering.Gone.String(), steering.Home.String(),
+		steering.Stays.String(), keptByNetwork, keptByPage)
+	return &redirector{table: o.redirects, queryAll: o.QueryAll, access: control, steerer: steerer, reply: reply, placed: placed}
+}
+
+// redirects returns the edges that viewers can be handed to; nil: the edge is alone.
+func (o *Options) redirects() *reach.Table {
+	if o.Redirects == nil {
+		return nil
+	}
+	return o.Redirects()
+}
+
+// redirect returns the response that sends a viewer to another edge; nil: they stay. It may wait a moment for DNS.
+func (r *redirector) redirect(ctx context.Context, req *web.Request, q *parsedRequest) *web.Response {
+	location, why := r.place(ctx, req, q)
+	r.placed.WithLabelValues(why).Inc()
+	if location == "" {
+		return nil
+	}
+	resp := web.NewResponse(http.StatusFound, nil, "Location", location, "Cache-Control", "private, no-store")
+	r.reply.cors.add(req, resp)
+	r.reply.count(q.Class, directed, resp.Status)
+	return resp
+}
+
+// place returns the URL at which a viewer should start, and why; "": here.
+func (r *redirector) place(ctx context.Context, req *web.Request, q *parsedRequest) (location, why string) {
+	table := r.table()
+	via, query := access.CutVia(req.Query)
+	passed := strings.FieldsFunc(via, func(c rune) bool { return c == '-' })
+	if len(passed) >= maxHops {
+		return "", steering.Stays.String()
+	}
+	self := table.Now()
+	refused := r.access.WouldRefuse(req, &q.Request)
+	self.Used = steering.Announced(self.Used, refused)
+	others, why := r.reachable(ctx, req, q, table, refused)
+	if len(others) == 0 {
+		return "", why
+	}
+	if len(passed) > 0 {
+		others = slices.DeleteFunc(others, func(e steering.Edge) bool { return slices.Contains(passed, markOf(e.Name)) })
+	}
+	to, reason := table.Verdicts.Redirect(&self, others, r.viewer(req, q, table), len(passed) > 0)
+	if to == nil {
+		return "", reason.String()
+	}
+	mark := hadRoom
+	if refused || self.Closed {
+		mark = markOf(self.Name)
+	}
+	if q.Grant.Claims != nil && (q.Carrier == token.Cookie || q.Carrier == token.Authorization) { // players send neither to another host
+		query = withParameter(query, token.QueryName, q.Token)
+	}
+	query = withParameter(query, access.ViaParameter, strings.Join(append(passed, mark), "-"))
+	return to.Host + cmp.Or(req.Sent, web.EscapePath(req.Path)) + "?" + query, reason.String()
+}
+
+// reachable returns the other edges at which a viewer could play, or else why there are none.
+func (r *redirector) reachable(
+	ctx context.Context, req *web.Request, q *parsedRequest, table *reach.Table, orTLS bool,
+) (_ []steering.Edge, why string) {
+	site, err := r.access.Site(req, &q.Request)
+	if err != nil {
+		return nil, keptByNetwork
+	}
+	if r.needsThisHost(req, q, site) {
+		return nil, keptByPage
+	}
+	arrival := reach.Arrival{Site: site, Client: q.Grant.Client(), TLS: req.TLS, Forwarded: r.access.IsForwarded(req)}
+	return table.For(ctx, arrival, orTLS), keptByNetwork
+}
+
+// needsThisHost reports whether a request would fail at another host. After a redirect between two other sites, a
+// browser no longer names the origin of its page (Fetch, 2.2.5), and a page that sends cookies needs to be named.
+func (r *redirector) needsThisHost(req *web.Request, q *parsedRequest, site string) bool {
+	h := &req.Header
+	if r.queryAll && q.Grant.Claims == nil && (h.Has("Cookie") || h.Has("Authorization")) { // they are for the origin
+		return true
+	}
+	if !h.Has("Origin") && !h.Has("Sec-Fetch-Mode") && !h.Has("Referer") {
+		return false
+	}
+	if cors := r.reply.cors; len(cors.origins) > 0 {
+		return h.Has("Origin") || !cors.lists(site)
+	}
+	return q.Carrier == token.Cookie
+}
+
+// viewer draws anew for each start, so that a second attempt can end at another edge, and viewers who share a link spread.
+// A request that a player repeats leads to the same edge each time.
+func (r *redirector) viewer(req *web.Request, q *parsedRequest, table *reach.Table) steering.Viewer {
+	client := q.Grant.Client()
+	v := steering.Viewer{Key: rand.Uint64(), Zone: table.ZoneOf(client), Network: audience.NetworkOf(client)}
+	if r.access.IsRepeated(req, &q.Request) {
+		v.Key = r.steerer.viewerKey(req, q)
+	}
+	return v
+}
+
+// markOf returns what stands for an edge in [access.ViaParameter].
+func markOf(edge string) string { return strconv.FormatUint(xxhash.Sum64String(edge)>>36+1, 36) }
+
+func withParameter(query, name, value string) string {
+	if query != "" {
+		query += "&"
+	}
+	return query + name + "=" + url.QueryEscape(value)
+}
+
+// A spare is an edge at which the app can start while its first address is dead. By then the URL may be a stranger's, so
+// the app first requests Check there, and expects Proof.
+type spare struct {
+	URL   string `json:"url"`
+	Check string `json:"check"`
+	Proof string `json:"proof"`
+}
+
+func (q *parsedRequest) listsSpares() bool {
+	return q.Class == cache.Other && strings.HasSuffix(q.Path, "/"+sparesName)
+}
+
+// listSpares responds with the best other edges for a viewer.
+func (r *redirector) listSpares(ctx context.Context, req *web.Request, q *parsedRequest) *web.Response {
+	if err := r.access.Authorize(req, &q.Request); err != nil {
+		return r.reply.refuse(req, q.Class, err)
+	}
+	spares := []spare{}
+	if table := r.table(); table != nil && !q.ThisHostOnly {
+		others, _ := r.reachable(ctx, req, q, table, false)
+		chosen, _ := table.Verdicts.Choose(others, r.viewer(req, q, table), maxPathways)
+		for _, e := range chosen {
+			check, proof := table.Secrets.NewCheck(e.Name)
+			spares = append(spares, spare{URL: e.Host, Check: check, Proof: proof})
+		}
+	}
+	text, err := json.Marshal(map[string][]spare{"edges": spares})
+	if err != nil {
+		return r.reply.fail(req, q, err)
+	}
+	resp := web.NewResponse(http.StatusOK, web.Bytes(text), "Content-Type", "application/json", "Cache-Control", "private, no-store")
+	r.reply.cors.add(req, resp)
+	r.reply.count(cache.Other, directed, resp.Status)
+	return resp
+}

@@ -1,0 +1,176 @@
+package node
+
+import (
+	"cmp"
+	"crypto/x509"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/edge"
+	"weir/edge/cluster"
+	"weir/edge/members"
+	"weir/edge/reach"
+	"weir/edge/steering"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/dns"
+	"weir/node/config"
+)
+
+const (
+	probeDialTimeout = 3 * time.Second
+	addressesEvery   = 30 * time.Second // how often the machine's interfaces are listed
+)
+
+// openSteering returns the table of the edges that players are sent to, and how the edge steers those who play; nil: it
+// only redirects those who start.
+func (e *edgeNode) openSteering(life *lifecycle, cfg *config.Edge, member *cluster.Cluster) (*members.SteeringTable, *edge.Steering) {
+	quality := &members.QualitySteering{Name: e.name, Cluster: member, Audience: e.audience, Log: e.log,
+		On: func() bool { return e.live.get().Steering.ByQuality }}
+	site := &publicSite{name: e.machineName, listeners: e.allViewers, gossip: member.Addr, country: e.countries.Lookup,
+		names: reach.NewNames(dns.Lookup)}
+	secrets := func() reach.Secrets {
+		c := &e.live.get().Cluster
+		return append(reach.Secrets{c.Secret}, c.Accept...)
+	}
+	prober := &reach.Prober{Dial: dns.Dial(probeDialTimeout), Secrets: secrets, Own: site.certificates}
+	own := func() members.Own {
+		o, load := site.update(e.live.get()), e.edge.Overload()
+		o.Load, o.Link, o.Refuses = load.Load, load.Usage.MaxRate, slices.Contains(load.Refused, "joining")
+		o.Ready, o.Verdicts, o.Secrets = e.Ready(), quality.Verdicts(), secrets()
+		return o
+	}
+	table := members.NewSteeringTable(members.SteeringOptions{Name: e.name, Zone: cfg.Cluster.Zone, Cluster: member, Own: own,
+		Probe: prober.Probe, Log: e.log})
+	life.background("steering", table.Run)
+	if cfg.Steering.Public == "" {
+		return table, nil
+	}
+	quality.Edges = table.Edges
+	life.background("steering by quality", quality.Run)
+	scheme, _, _ := members.SplitPublic(cfg.Steering.Public)
+	return table, &edge.Steering{TTL: cfg.Steering.TTL, Scheme: scheme, Edges: table.Edges, Verdicts: quality.Verdicts}
+}
+
+// redirects returns the edges that viewers can be handed to; nil: the edge is alone.
+func (p *clusterPart) redirects() *reach.Table {
+	if table := p.table.Load(); table != nil {
+		return table.Redirects()
+	}
+	return nil
+}
+
+// intake says whether viewers are handed to an edge; nil: this one is alone.
+func (p *clusterPart) intake(edge string) *api.Intake {
+	if table := p.table.Load(); table != nil {
+		return table.Intake(edge)
+	}
+	return nil
+}
+
+// allViewers returns the listeners for viewers. Those of the domain come first, since they have the usual ports.
+func (e *edgeNode) allViewers() []*viewerListeners {
+	if l := e.domain.open.Load(); l != nil {
+		return []*viewerListeners{l.viewerListeners, e.viewers}
+	}
+	return []*viewerListeners{e.viewers}
+}
+
+// A publicSite works out where viewers reach this edge, and has a certificate ordered for that host.
+type publicSite struct {
+	name      func() string
+	listeners func() []*viewerListeners
+	gossip    func() string
+	country   func(netip.Addr) string
+	names     *reach.Names
+
+	// Of update alone.
+	cfg       *config.Edge // of which zones was made
+	zones     *steering.Zones
+	addresses []netip.Addr
+	listed    time.Time
+}
+
+// update returns the state of the edge as far as it follows from the config and the listeners.
+func (s *publicSite) update(cfg *config.Edge) members.Own {
+	if cfg != s.cfg {
+		s.cfg, s.zones = cfg, steering.NewZones(cfg.Steering.Areas(), s.country)
+	}
+	s.listAddresses()
+	own := members.Own{Off: cfg.RedirectsOff(), Zones: s.zones}
+	var plain, secure netip.AddrPort
+	var withTLS *viewerListeners
+	for _, v := range s.listeners() {
+		plainAt, tlsAt := v.addrs()
+		plain, secure = cmp.Or(plain, socketOf(plainAt)), cmp.Or(secure, socketOf(tlsAt))
+		own.Entrance.Ports = append(own.Entrance.Ports, portOf(plainAt), portOf(tlsAt))
+		if v.certificates != nil {
+			withTLS = v
+		}
+	}
+	guess := reach.Guess(cmp.Or(secure, plain).Addr(), socketOf(s.gossip()).Addr(), s.addresses)
+	own.Entrance.Public, own.Entrance.Guess = cfg.Steering.Public, guess
+	own.Entrance.Addresses, own.Entrance.Names = s.addresses, s.names
+	if own.Off == "" && cfg.Steering.Public == "" && guess.IsValid() {
+		named := cmp.Or(cfg.Steering.Host, reach.Expand(cfg.Steering.HostPattern, s.name(), guess))
+		own.Address = cluster.Address{Host: cmp.Or(named, guess.String()), Named: named != "", HTTP: plain.Port(), HTTPS: secure.Port()}
+	}
+	if withTLS != nil {
+		certify(withTLS, cfg, &own)
+	}
+	return own
+}
+
+// certify has a certificate ordered for the edge's own host if no file has one, and notes if steering.public lacks one.
+func certify(v *viewerListeners, cfg *config.Edge, own *members.Own) {
+	scheme, public, _ := members.SplitPublic(cfg.Steering.Public)
+	own.Uncertified = scheme == "https" && !v.certificates.Covers(public)
+	if v.acme == nil {
+		return
+	}
+	host := own.Address.Host
+	address, _ := netip.ParseAddr(host) // a name has none
+	isHopeless := address.IsLoopback() && !own.Address.Named || address.IsValid() && !reach.IsPublic(address) && cfg.TLS.ACME.IsPublic()
+	if isHopeless || v.certificates.FileCovers(host) {
+		host = ""
+	}
+	v.acme.SetOwn(host)
+}
+
+func (s *publicSite) listAddresses() {
+	if time.Since(s.listed) < addressesEvery {
+		return
+	}
+	s.listed = time.Now()
+	all, err := net.InterfaceAddrs()
+	if err != nil {
+		return // the edge goes by the former ones, or by its address in the cluster
+	}
+	s.addresses = nil
+	for _, a := range all {
+		if p, err := netip.ParsePrefix(a.String()); err == nil {
+			s.addresses = append(s.addresses, p.Addr().Unmap())
+		}
+	}
+}
+
+// certificates returns those that viewers get from this edge, with their signers.
+func (s *publicSite) certificates() *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, v := range s.listeners() {
+		if v.certificates != nil {
+			v.certificates.AddTo(pool)
+		}
+	}
+	return pool
+}
+
+// socketOf returns the zero value for a listener that is not configured.
+func socketOf(address string) netip.AddrPort {
+	at, _ := netip.ParseAddrPort(address)
+	return netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
+}
+
+func portOf(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
