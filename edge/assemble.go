@@ -84,6 +84,7 @@ func newDispatcher(
 		metrics: reply.metrics}
 	writer := personal.New(steeringName, entryPathway, o.Packed, o.Registerer)
 	steerer := &steerer{opts: o.steering, redirects: o.redirects, node: o.Node, access: control, reply: reply}
+	redirector := &redirector{table: o.redirects, queryAll: o.QueryAll, access: control, steerer: steerer, reply: reply}
 
 	// Apps and the catalogue.
 	backend := &appBackend{subscribers: o.Subscribers, access: control, objects: objects, routes: routes,
@@ -115,7 +116,7 @@ func newDispatcher(
 	return &dispatcher{
 		access: control, live: c.live, counter: counter, sharing: sharing, reply: reply,
 		deliverer: deliverer, misses: misses, negotiator: negotiator, progressive: progressive, proxy: proxy,
-		steerer: steerer, redirector: newRedirector(o, control, steerer, reply), keys: keys, apps: appServer,
+		steerer: steerer, redirector: redirector, keys: keys, apps: appServer,
 		reports:  &reportServer{access: control, shedder: shared.shedder, counter: counter, reply: reply},
 		profiles: newProfileServer(o, control, reply),
 		browser:  newBrowseServer(s, appServer.api, backend, reply),

@@ -26,7 +26,7 @@ const (
 	refused   = outcome(cache.Pass) + 1 + iota // the viewer may not make this request
 	failed                                     // no upstream had an answer
 	preflight                                  // a CORS preflight was answered
-	directed                                   // a steering manifest was sent
+	directed                                   // a steering manifest or a redirect to another edge was sent
 	reported                                   // a player's event report was read
 	outcomes
 )
@@ -64,6 +64,7 @@ type metrics struct {
 	invalidated prometheus.Counter
 	endless     prometheus.Gauge
 	steered     []prometheus.Counter // by steering.Reason
+	redirects   *prometheus.CounterVec
 }
 
 // refusals returns all reasons for refusing viewers.
@@ -109,6 +110,10 @@ func newMetrics(r prometheus.Registerer, table func() *rights.Table) *metrics {
 	for _, why := range steering.Reasons() {
 		m.steered = append(m.steered, steered.WithLabelValues(why.String()))
 	}
+	m.redirects = f.CounterVec("weir_edge_redirects_total",
+		"Starting players for whom the edge has looked for another. They were redirected: placed, full, gone, home. Or not: stays, unreachable, cors.", "why")
+	metric.Begin(m.redirects, steering.Placed.String(), steering.Full.String(), steering.Gone.String(), steering.Home.String(),
+		steering.Stays.String(), keptByNetwork, keptByPage)
 	for k := range m.requests {
 		for o := range m.requests[k] {
 			for c := range m.requests[k][o] {

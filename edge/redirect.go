@@ -12,14 +12,12 @@ import (
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
-	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cache"
 	"weir/edge/audience"
 	"weir/edge/internal/access"
 	"weir/edge/reach"
 	"weir/edge/steering"
-	"weir/internal/base/metric"
 	"weir/internal/transport/web"
 	"weir/token"
 )
@@ -46,15 +44,6 @@ type redirector struct {
 	access   *access.Control
 	steerer  *steerer
 	reply    *responder
-	placed   *prometheus.CounterVec
-}
-
-func newRedirector(o *Options, control *access.Control, steerer *steerer, reply *responder) *redirector {
-	placed := metric.With(o.Registerer).CounterVec("weir_edge_redirects_total",
-		"Starting players for whom the edge has looked for another. They were redirected: placed, full, gone, home. Or not: stays, unreachable, cors.", "why")
-	metric.Begin(placed, steering.Placed.String(), steering.Full.String(), steering.Gone.String(), steering.Home.String(),
-		steering.Stays.String(), keptByNetwork, keptByPage)
-	return &redirector{table: o.redirects, queryAll: o.QueryAll, access: control, steerer: steerer, reply: reply, placed: placed}
 }
 
 // redirects returns the edges that viewers can be handed to; nil: the edge is alone.
@@ -68,7 +57,7 @@ func (o *Options) redirects() *reach.Table {
 // redirect returns the response that sends a viewer to another edge; nil: they stay. It may wait a moment for DNS.
 func (r *redirector) redirect(ctx context.Context, req *web.Request, q *parsedRequest) *web.Response {
 	location, why := r.place(ctx, req, q)
-	r.placed.WithLabelValues(why).Inc()
+	r.reply.metrics.redirects.WithLabelValues(why).Inc()
 	if location == "" {
 		return nil
 	}

@@ -2,8 +2,10 @@ package node
 
 import (
 	"cmp"
+	"crypto/tls"
 	"crypto/x509"
 	"net"
+	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -35,7 +37,7 @@ func (e *edgeNode) openSteering(life *lifecycle, cfg *config.Edge, member *clust
 		c := &e.live.get().Cluster
 		return append(reach.Secrets{c.Secret}, c.Accept...)
 	}
-	prober := &reach.Prober{Dial: dns.Dial(probeDialTimeout), Secrets: secrets, Own: site.certificates}
+	prober := &reach.Prober{Transport: probeTransport(), Secrets: secrets, Own: site.certificates}
 	own := func() members.Own {
 		o, load := site.update(e.live.get()), e.edge.Overload()
 		o.Load, o.Link, o.Refuses = load.Load, load.Usage.MaxRate, slices.Contains(load.Refused, "joining")
@@ -52,6 +54,11 @@ func (e *edgeNode) openSteering(life *lifecycle, cfg *config.Edge, member *clust
 	life.background("steering by quality", quality.Run)
 	scheme, _, _ := members.SplitPublic(cfg.Steering.Public)
 	return table, &edge.Steering{TTL: cfg.Steering.TTL, Scheme: scheme, Edges: table.Edges, Verdicts: quality.Verdicts}
+}
+
+func probeTransport() *http.Transport {
+	return &http.Transport{DialContext: dns.Dial(probeDialTimeout), DisableKeepAlives: true, MaxResponseHeaderBytes: 16 << 10,
+		TLSHandshakeTimeout: probeDialTimeout, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} // the prober verifies it
 }
 
 // redirects returns the edges that viewers can be handed to; nil: the edge is alone.

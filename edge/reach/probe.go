@@ -2,12 +2,10 @@ package reach
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 )
 
@@ -19,13 +17,15 @@ type Claim struct {
 
 // A Prober requests the sites of edges as a new viewer would, and sends no credential.
 type Prober struct {
-	Dial    func(ctx context.Context, network, address string) (net.Conn, error)
-	Secrets func() Secrets
+	// Transport leaves certificates to the Prober. It connects anew for each request, since a firewall that closes a port
+	// lets established connections through.
+	Transport http.RoundTripper
+	Secrets   func() Secrets
 	// Own returns the certificates of this edge with their signers. A viewer who has accepted those accepts them elsewhere.
 	Own func() *x509.CertPool
 }
 
-const maxResponse = 16 << 10 // bytes of its header, and of its body
+const maxBody = 1 << 10 // bytes that are read of a response
 
 // Probe returns why a claim does not hold. Private says that no authority of the system vouches for the certificate.
 func (p *Prober) Probe(ctx context.Context, c Claim) (private bool, _ error) {
@@ -35,11 +35,7 @@ func (p *Prober) Probe(ctx context.Context, c Claim) (private bool, _ error) {
 		return false, err
 	}
 	req.Header.Set("User-Agent", "weir")
-	// Each probe connects anew, since a firewall that closes a port lets established connections through.
-	transport := &http.Transport{DialContext: p.Dial, DisableKeepAlives: true, MaxResponseHeaderBytes: maxResponse,
-		TLSHandshakeTimeout: probeTimeout, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} // verify does that
-	defer transport.CloseIdleConnections()
-	resp, err := transport.RoundTrip(req)
+	resp, err := p.Transport.RoundTrip(req)
 	if err != nil {
 		return false, err
 	}
@@ -49,7 +45,7 @@ func (p *Prober) Probe(ctx context.Context, c Claim) (private bool, _ error) {
 			return false, fmt.Errorf("players refuse its certificate: %w", err)
 		}
 	}
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxBody))
 	if err != nil {
 		return false, err
 	}

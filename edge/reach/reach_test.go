@@ -2,6 +2,7 @@ package reach
 
 import (
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -97,9 +98,9 @@ func TestAProbeNeedsTheEdgeItselfAndAValidCertificate(t *testing.T) {
 	defer server.Close()
 	own, secrets := x509.NewCertPool(), Secrets{"new", "former"}
 	p := Prober{Secrets: func() Secrets { return secrets }, Own: func() *x509.CertPool { return own },
-		Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+		Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, network, server.Listener.Addr().String())
-		}}
+		}}}
 	f := func(want string, c Claim) {
 		t.Helper()
 		if _, err := p.Probe(t.Context(), c); !strings.Contains(fmt.Sprint(err), want) {
