@@ -220,6 +220,10 @@ evening: $(if $(WEIR),,quick) ## weir serve with no config, real bit rates and s
 	@go test -count=1 -v -timeout 24h -run TestAnEvening ./bench/load/evening -weir $(abspath $(or $(WEIR),bin/quick/weir)) \
 		$(FOR:%=-for %) $(CHANNELS:%=-channels %) $(VIEWERS:%=-viewers %) $(MEMORY:%=-memory %)
 
+surge: ## a match at three joined machines with limited uplinks, with real players; on an idle machine (ARGS=-hidden-limit)
+	@$(submake) deps TOOLS="edge devices"
+	@go test -count=1 -v -timeout 30m -run '^$$' -bench Surge -benchtime 1x ./bench/tier/hosts $(ARGS)
+
 damage: ## a ladder gets a damaged feed by UDP, and each flash and its beep must stay within 40 ms (FOR=10m)
 	@go test -count=1 -v -timeout 24h -run DamagedFeed ./bench/tier/e2e -damage $(or $(FOR),10m)
 
