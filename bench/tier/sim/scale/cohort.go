@@ -41,6 +41,9 @@ type answer struct {
 	bytes   float64 // at full size
 	text    []byte  // of all but media
 	listing *listing
+
+	location string // of a redirect
+	refused  bool   // the edge has responded with an error
 }
 
 var (
@@ -103,8 +106,11 @@ func (e *edgeNode) ask(from netip.AddrPort, host, target string, done func(*answ
 
 func (e *edgeNode) read(name string, resp *web.Response) *answer {
 	defer resp.Close()
+	if resp.Status == http.StatusFound {
+		return &answer{location: resp.Get("Location")}
+	}
 	if resp.Status != http.StatusOK {
-		return &answer{failure: fmt.Sprintf("%d for %s", resp.Status, kindOf(name))}
+		return &answer{refused: true, failure: fmt.Sprintf("%d for %s", resp.Status, kindOf(name))}
 	}
 	if isSegment(name) && complete(resp.Body) {
 		return &answer{bytes: float64(resp.Body.Len()) * e.w.scaleOf(name)}
@@ -139,7 +145,7 @@ type segment struct {
 
 // parse adds the listing to an answer that is a playlist. All edges serve the same texts, so each is parsed once.
 func (w *world) parse(name string, a *answer) *answer {
-	if a.failure != "" || !strings.HasSuffix(name, ".m3u8") {
+	if a.failure != "" || a.location != "" || !strings.HasSuffix(name, ".m3u8") {
 		return a
 	}
 	key := xxhash.Sum64(a.text) ^ xxhash.Sum64String(name)

@@ -15,6 +15,7 @@ import (
 	"weir/edge"
 	"weir/edge/cluster"
 	"weir/edge/cluster/memnet"
+	"weir/edge/reach"
 	"weir/edge/steering"
 	"weir/internal/base/loop"
 	"weir/internal/transport/web"
@@ -40,6 +41,8 @@ type edgeNode struct {
 	regulars []netip.AddrPort   // by channel: the last viewer whom the edge admitted
 
 	strained atomic.Int64 // until when, in Unix seconds, all its players request their own steering manifests
+
+	redirects atomic.Pointer[reach.Table]
 
 	mu     sync.Mutex // guards the steering table below
 	roll   steering.Roll
@@ -83,6 +86,7 @@ func (e *edgeNode) assemble(link gossipLink, join []string) (err error) {
 	if w.Steering {
 		gossip.Public = "https://" + e.name
 		o.Steering = &edge.Steering{TTL: steeringTTL, Scheme: "https", Edges: e.steeringTable}
+		o.Redirects = e.redirects.Load
 	}
 	if e.cluster, err = cluster.New(gossip); err != nil {
 		e.cache.Close()
@@ -116,14 +120,39 @@ func (e *edgeNode) usage() edge.Usage {
 
 func (e *edgeNode) announceLoad(ctx context.Context) error {
 	var gauge steering.Gauge
-	for range loop.Every(ctx, steeringInterval) {
-		used := gauge.Tell(time.Now(), e.edge.Overload().Load)
+	var others []reach.Target
+	var listed time.Time
+	rush := new(reach.Rush)
+	for now := range loop.Every(ctx, steeringInterval) {
+		o := e.edge.Overload()
+		if now.Sub(listed) >= time.Second { // as in steeringTable
+			others, listed = e.targets(), now
+		}
+		rush.Pass(steeringInterval, o.Usage.MaxRate/int64(e.w.Party)) // each start stands for a party
+		self := steering.Edge{Name: e.name, Zone: strconv.Itoa(e.zone), Used: int(100 * o.Load)}
+		e.redirects.Store(&reach.Table{Self: self, Others: others, Rush: rush})
+		used := steering.Announced(gauge.Tell(now, o.Load), slices.Contains(o.Refused, "joining"))
 		e.cluster.SetUsed(uint8(used))
 		if used >= strainedLoad {
 			e.strained.Store(time.Now().Add(steeringTTL).Unix()) // the other edges learn late that it is over
 		}
 	}
 	return nil
+}
+
+// targets returns the edges that starting players can be redirected to. No probes run, so only gossip tells of a lost one.
+func (e *edgeNode) targets() (all []reach.Target) {
+	for _, d := range e.cluster.Doors() {
+		if !d.Self {
+			all = append(all, reach.Target{Edge: edgeOf(d), Sites: []string{d.Public}})
+		}
+	}
+	return all
+}
+
+func edgeOf(d cluster.Door) steering.Edge {
+	return steering.Edge{Name: d.Name, Run: "1", Host: d.Name, Zone: d.Zone, Weight: d.Weight, Lacks: d.Lacks,
+		Used: d.Used, Closed: d.Closed, Silent: d.Failing}
 }
 
 // steeringTable returns the edges as this one knew them up to a second ago. A node renews its table every
@@ -134,8 +163,7 @@ func (e *edgeNode) steeringTable() []steering.Edge {
 	if now := time.Now(); now.Sub(e.tabled) >= time.Second {
 		e.table = e.table[:0] // the only caller, the clock's goroutine, is done with it
 		for _, d := range e.cluster.Doors() {
-			e.table = append(e.table, steering.Edge{Name: d.Name, Run: "1", Host: d.Name, Zone: d.Zone, Weight: d.Weight, Lacks: d.Lacks,
-				Used: d.Used, Closed: d.Closed, Silent: d.Failing})
+			e.table = append(e.table, edgeOf(d))
 		}
 		e.table, e.tabled = e.roll.Call(now, e.table), now
 	}

@@ -224,7 +224,7 @@ func (p *player) end() {
 	}
 }
 
-// get makes a request, and if that fails one retry at another edge.
+// get makes a request, and if that fails one retry.
 func (p *player) get(c *connection, target string, done func(*answer)) {
 	(&request{p: p, c: c, target: target, done: done}).send()
 }

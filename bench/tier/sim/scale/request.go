@@ -2,6 +2,7 @@ package scale
 
 import (
 	"math"
+	"strings"
 	"time"
 )
 
@@ -41,6 +42,13 @@ func (r *request) send() {
 
 func (r *request) sendRetry() {
 	(&request{p: r.p, c: r.c, target: r.target, done: r.done, retry: true}).send()
+}
+
+// follow repeats the request where a redirect says, from where the player then goes on.
+func (r *request) follow(location string) {
+	host, target, _ := strings.Cut(strings.TrimPrefix(location, "https://"), "/")
+	*r.c = connection{edge: r.p.w.hosts[host]}
+	(&request{p: r.p, c: r.c, target: "/" + target, done: r.done, retry: r.retry}).send()
 }
 
 func (r *request) arrive() {
@@ -115,8 +123,15 @@ func (r *request) finish(a *answer) {
 	}
 	p, c, e := r.p, r.c, r.edge
 	r.over = true
+	if a.location != "" {
+		r.follow(a.location)
+		return
+	}
 	if a.failure != "" {
-		p.leave(c, e)
+		// After an error response a real player asks the same address again, unless steering has named another.
+		if !a.refused || c == &p.media && len(p.others) > 0 {
+			p.leave(c, e)
+		}
 		if !r.retry {
 			r.sendRetry()
 			return
