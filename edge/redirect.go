@@ -72,11 +72,13 @@ func (r *redirector) place(ctx context.Context, req *web.Request, q *parsedReque
 	table := r.table()
 	via, query := access.CutVia(req.Query)
 	passed := strings.FieldsFunc(via, func(c rune) bool { return c == '-' })
-	if len(passed) >= maxHops {
+	refused := r.access.WouldRefuse(req, &q.Request)
+	// A page that steering has just moved here reloads its MPD, which looks like a start.
+	isSteered := q.isMPD() && r.steerer.opts() != nil && req.Header.Has("Origin")
+	if len(passed) >= maxHops || isSteered && !refused {
 		return "", steering.Stays.String()
 	}
 	self := table.Now()
-	refused := r.access.WouldRefuse(req, &q.Request)
 	self.Used = steering.Announced(self.Used, refused)
 	others, why := r.reachable(ctx, req, q, table, refused)
 	if len(others) == 0 {

@@ -100,6 +100,7 @@ func TestRunningViewersAreNotRedirected(t *testing.T) {
 			}
 		}
 	}
+	want(t, "a second device with DASH", r.start("/live/news/index.mpd", "User-Agent", "another")[:5], "e1 e2")
 	want(t, "a second device", r.start(matchPath), "e1 e2 200")
 	r.origin.list("/live/sport/hi/index.m3u8", 1, 3)
 	want(t, "a new viewer of one rendition", r.start("/live/sport/hi/index.m3u8"), "e1 e2 200")

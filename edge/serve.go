@@ -152,9 +152,7 @@ func (d *dispatcher) begin(req *web.Request, q *parsedRequest) progress {
 		return progress{next: spareList}
 	}
 	q.Movable = true
-	err := d.access.Enter(req, &q.Request)
-	q.Movable = false
-	return d.proceed(req, q, err)
+	return d.proceed(req, q, d.access.Enter(req, &q.Request))
 }
 
 // proceed goes on with what access control has decided.
@@ -170,8 +168,18 @@ func (d *dispatcher) proceed(req *web.Request, q *parsedRequest, err error) prog
 	return progress{resp: d.counter.readFailed(req, q, d.reply.refuse(req, q.Class, err))}
 }
 
+// admitAfterWait waits once for what access control has lacked.
+func (d *dispatcher) admitAfterWait(ctx context.Context, req *web.Request, q *parsedRequest, lack error) progress {
+	err := d.access.AdmitAfterWait(ctx, req, &q.Request, lack)
+	if err != nil && !errors.Is(err, access.ErrMayMove) {
+		return progress{resp: d.reply.refuse(req, q.Class, err)}
+	}
+	return d.proceed(req, q, err)
+}
+
 // lookUp answers an admitted viewer from the cache, if that does not block.
 func (d *dispatcher) lookUp(req *web.Request, q *parsedRequest) progress {
+	q.Movable = false
 	if q.Class != cache.Playlist && q.isProgressive() {
 		return progress{next: muxing}
 	}
@@ -205,23 +213,16 @@ func (d *dispatcher) complete(
 	ctx context.Context, req *web.Request, q *parsedRequest, s progress,
 ) (*web.Response, error) {
 	q.Now = time.Time{}
-	if s.next == placement {
-		if resp := d.redirector.redirect(ctx, req, q); resp != nil {
-			return resp, nil
-		}
-		s = d.proceed(req, q, d.access.Stay(req, &q.Request))
-		q.Now = time.Time{}
-	}
-	if s.next == admission {
-		if err := d.access.AdmitAfterWait(ctx, req, &q.Request, s.err); err != nil {
-			return d.reply.refuse(req, q.Class, err), nil
-		}
-		s = d.lookUp(req, q)
-		q.Now = time.Time{}
-	}
 	switch s.next {
 	case done:
 		return s.resp, nil
+	case admission:
+		return d.complete(ctx, req, q, d.admitAfterWait(ctx, req, q, s.err))
+	case placement:
+		if resp := d.redirector.redirect(ctx, req, q); resp != nil {
+			return resp, nil
+		}
+		return d.complete(ctx, req, q, d.proceed(req, q, d.access.Stay(req, &q.Request)))
 	case spareList:
 		return d.redirector.listSpares(ctx, req, q), nil
 	case passThrough:

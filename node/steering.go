@@ -120,8 +120,10 @@ func (s *publicSite) update(cfg *config.Edge) members.Own {
 	guess := reach.Guess(cmp.Or(secure, plain).Addr(), socketOf(s.gossip()).Addr(), s.addresses)
 	own.Entrance.Public, own.Entrance.Guess = cfg.Steering.Public, guess
 	own.Entrance.Addresses, own.Entrance.Names = s.addresses, s.names
+	_, public, _ := members.SplitPublic(cfg.Steering.Public)
+	named := cmp.Or(strings.Trim(public, "[]"), cfg.Steering.Host, reach.Expand(cfg.Steering.HostPattern, s.name(), guess))
+	own.Entrance.Host = named
 	if own.Off == "" && cfg.Steering.Public == "" && guess.IsValid() {
-		named := cmp.Or(cfg.Steering.Host, reach.Expand(cfg.Steering.HostPattern, s.name(), guess))
 		own.Address = cluster.Address{Host: cmp.Or(named, guess.String()), Named: named != "", HTTP: plain.Port(), HTTPS: secure.Port()}
 	}
 	if withTLS != nil {
@@ -139,8 +141,9 @@ func certify(v *viewerListeners, cfg *config.Edge, own *members.Own) {
 	}
 	host := own.Address.Host
 	address, _ := netip.ParseAddr(host) // a name has none
-	isHopeless := address.IsLoopback() && !own.Address.Named || address.IsValid() && !reach.IsPublic(address) && cfg.TLS.ACME.IsPublic()
-	if isHopeless || v.certificates.FileCovers(host) {
+	isHopeless := address.IsValid() && !reach.IsPublic(address) && cfg.TLS.ACME.IsPublic()
+	isHidden := !own.Address.Named && (address.IsLoopback() || len(cfg.Clients.TrustedProxies) > 0) // CAs publish their certificates
+	if isHopeless || isHidden || v.certificates.FileCovers(host) {
 		host = ""
 	}
 	v.acme.SetOwn(host)

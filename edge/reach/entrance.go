@@ -7,12 +7,12 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 )
 
 // An Entrance is where viewers arrive at this edge if nothing stands in front of it.
 type Entrance struct {
 	Public    string       // steering.public, at which a proxy for this edge alone may listen; "": none
+	Host      string       // that of Public, or another that the operator has given this edge; "": none
 	Guess     netip.Addr   // as in its own [Target]
 	Addresses []netip.Addr // of the machine's interfaces
 	Ports     []string     // of its listeners for viewers
@@ -32,7 +32,7 @@ type way struct {
 	scheme  string
 	proxied bool
 	client  netip.Addr
-	widest  func() scope // of the viewer's own network and the one through which they have come; it may wait for DNS
+	widest  scope // of the viewer's own network and the one through which they have come
 }
 
 // A scope says from where an address can be reached.
@@ -66,25 +66,43 @@ func (e *Entrance) wayOf(ctx context.Context, a Arrival) way {
 		return way{proxied: true}
 	}
 	w := way{scheme: site.Scheme, client: a.Client.Unmap(), proxied: a.Forwarded || a.TLS != (site.Scheme == "https")}
-	w.widest = sync.OnceValue(func() scope { return max(scopeOf(w.client), e.scopeOf(ctx, site)) })
-	if scheme, host, _ := strings.Cut(e.Public, "://"); w.proxied && strings.EqualFold(host, site.Host) {
-		return way{scheme: scheme, widest: func() scope { return elsewhere }} // only named edges have such a proxy too
+	if scheme, host, _ := strings.Cut(e.Public, "://"); strings.EqualFold(host, site.Host) {
+		if w.proxied {
+			return way{scheme: scheme, widest: elsewhere} // only named edges have such a proxy too
+		}
+		w.widest = max(scopeOf(w.client), scopeOf(e.Guess))
+		return w
 	}
+	if w.proxied {
+		return w
+	}
+	w.widest = max(scopeOf(w.client), e.scopeOf(ctx, site, w.client))
+	// A machine that knows no public address of its own cannot tell a balancer from its NAT. It goes by the operator's names.
+	w.proxied = w.widest == elsewhere && (e.Host != "" || IsPublic(e.Guess))
 	return w
 }
 
-// scopeOf returns the narrowest scope of other edges' addresses that those can reach who have reached a site.
-func (e *Entrance) scopeOf(ctx context.Context, site *url.URL) scope {
-	port := cmp.Or(site.Port(), usualPort(site.Scheme))
-	if !slices.Contains(e.Ports, port) {
+// scopeOf returns the narrowest scope of other edges' addresses that a client can reach who has reached a site.
+func (e *Entrance) scopeOf(ctx context.Context, site *url.URL, client netip.Addr) scope {
+	host, port := site.Hostname(), cmp.Or(site.Port(), usualPort(site.Scheme))
+	literal, _ := netip.ParseAddr(host)                                               // a name has none
+	isMapped := (literal.IsLoopback() || host == "localhost") && !client.IsLoopback() // as a container's port is
+	if isMapped || !slices.Contains(e.Ports, port) {
 		return elsewhere
 	}
-	isOwn := func(a netip.Addr) bool { return a.IsLoopback() || slices.Contains(e.Addresses, a) }
-	all, asked := e.Names.resolve(ctx, site.Hostname(), isOwn)
+	own := e.Addresses
+	if e.Host != "" {
+		outside, _ := e.Names.resolve(ctx, e.Host, func(netip.Addr) bool { return true })
+		own = slices.Concat(own, outside)
+	}
+	isOwn := func(a netip.Addr) bool { return slices.Contains(own, a) }
+	all, asked := e.Names.resolve(ctx, host, isOwn)
 	switch {
 	case !asked:
 		return elsewhere
-	case len(all) == 0, slices.Contains(all, e.Guess), all[0].IsLoopback(): // by the first and the last, only viewers can resolve the name
+	case len(all) == 0, all[0].IsLoopback(): // only the viewer knows where the name leads
+		return scopeOf(e.Guess)
+	case slices.Contains(all, e.Guess):
 		return scopeOf(e.Guess)
 	case slices.ContainsFunc(all, isOwn): // in another network than that of the edges
 		return internet
@@ -102,5 +120,5 @@ func usualPort(scheme string) string {
 // leadsTo reports whether the viewer can reach an address that an edge has chosen itself. A client on this machine is
 // usually a proxy or a tunnel, so it stays here. So does one of the other IP version, to which a token may be bound.
 func (w *way) leadsTo(edge netip.Addr) bool {
-	return edge.Is4() == w.client.Is4() && edge.IsLoopback() == w.client.IsLoopback() && scopeOf(edge) >= w.widest()
+	return edge.Is4() == w.client.Is4() && edge.IsLoopback() == w.client.IsLoopback() && scopeOf(edge) >= w.widest
 }

@@ -27,6 +27,9 @@ var notOfLabel = regexp.MustCompile(`[^a-z0-9]+`)
 // Expand returns the host name that a pattern gives a machine. Its name and its address each stay within one label, since
 // a wildcard certificate covers no more.
 func Expand(pattern, name string, address netip.Addr) string {
+	if pattern == "" {
+		return ""
+	}
 	label := func(s string) string { return strings.Trim(notOfLabel.ReplaceAllString(strings.ToLower(s), "-"), "-") }
 	return strings.NewReplacer("{name}", label(name), "{address}", label(address.StringExpanded())).Replace(pattern)
 }

@@ -67,6 +67,15 @@ func TestViewersAreSentOnlyWhereTheyCanGo(t *testing.T) {
 	f("", Arrival{Site: "https://tv.example", Client: far}, true)
 	f("", Arrival{Site: "http://tv.example/tv", Client: far}, true)
 	f("https://e4.example", Arrival{Site: "https://e1.example", Client: far, Forwarded: true}, false)
+	f("", Arrival{Site: "http://127.0.0.1", Client: near}, false)
+
+	// That address is a balancer's or this machine's NAT, which only its own host tells.
+	outside := Arrival{Site: "https://balanced.example", Client: far, TLS: true}
+	f("https://e4.example", outside, false)
+	table.Entrance.Host = "tv.example"
+	f("", outside, false)
+	table.Entrance.Host = "192.0.2.99"
+	f("https://192.0.2.3 https://e4.example", outside, false)
 }
 
 func TestForgedHostsCostFewLookupsAndDisplaceNoRealName(t *testing.T) {

@@ -142,17 +142,24 @@ func (c *Certificates) use(l loadedCertificates) {
 	choice := newChoice(c.all, slices.Concat(l.all, c.issued))
 	config := l.config.Clone()
 	// A client that connects to an IP address names no host (RFC 6066 section 3).
-	forAddress := slices.DeleteFunc(slices.Clone(c.issued), func(one tls.Certificate) bool { return len(one.Leaf.DNSNames) > 0 })
+	forAddress := slices.DeleteFunc(slices.Clone(c.issued), func(one tls.Certificate) bool {
+		return !isForAddress(one) || !time.Now().Before(one.Leaf.NotAfter)
+	})
 	config.Certificates = append(forAddress, choice.defaults...)
 	config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return c.pick(choice, hello) }
 	c.current.Store(config)
-	c.metrics.show(c.all)
+	// One that is issued for an address lasts under a week, so alerts would always find it about to expire.
+	c.metrics.show(append(slices.DeleteFunc(slices.Clone(c.issued), isForAddress), l.all...))
 	c.awaitExpiry(choice.until)
 	for _, one := range c.all {
 		if !slices.ContainsFunc(former, func(f tls.Certificate) bool { return slices.EqualFunc(f.Certificate, one.Certificate, bytes.Equal) }) {
 			c.o.Log.Info("certificate in force", "certificate", nameOfCertificate(one.Leaf), "until", one.Leaf.NotAfter.UTC().Format(time.RFC3339))
 		}
 	}
+}
+
+func isForAddress(c tls.Certificate) bool {
+	return len(c.Leaf.DNSNames) == 0 && len(c.Leaf.IPAddresses) > 0
 }
 
 // awaitExpiry has the choice made anew at a time; zero: never. The caller holds c.mu.

@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"strings"
+	"sync"
 	"time"
 
 	"weir/edge/internal/holding"
@@ -79,12 +80,15 @@ type Control struct {
 	quiet    faultlog.Log
 
 	imageMisses *limit.Clients
+	devices     func() *limit.Seen // those that have started here; only an edge that can redirect needs them
 }
 
 func New(o Options) *Control {
 	a := &Control{opts: o, imageMisses: newImageMisses()}
+	began := time.Now()
+	a.devices = sync.OnceValue(func() *limit.Seen { return limit.NewSeen(cmp.Or(o.Sessions, 1<<16), sessionWindow, began) })
 	if o.Default != nil {
-		a.sessions, a.replays = o.Default.sessions, o.Default.replays
+		a.sessions, a.replays, a.devices = o.Default.sessions, o.Default.replays, o.Default.devices
 	} else if o.Shedder.Enabled() {
 		a.sessions = limit.NewSeen(cmp.Or(o.Sessions, 1<<16), sessionWindow, time.Now())
 		a.replays = limit.NewSeen(cmp.Or(o.Sessions, 1<<16), replayWindow, time.Now())

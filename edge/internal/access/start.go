@@ -9,6 +9,7 @@ import (
 	"weir/edge/internal/overload"
 	"weir/edge/internal/request"
 	"weir/internal/protocol/progressive"
+	"weir/internal/transport/limit"
 	"weir/internal/transport/web"
 )
 
@@ -32,29 +33,36 @@ func (a *Control) mayMove(req *web.Request, q *Request) bool {
 	if a.WouldRefuse(req, q) {
 		return true
 	}
-	if !a.isStart(req, q) {
+	if !startsPlayback(req, q) && !a.isEntryPlaylist(q) {
 		return false
 	}
-	self := table.Now()
-	if !self.Keeps(table.ZoneOf(q.Grant.client)) {
+	reloads := a.IsRepeated(req, q) && a.isRunning(req, q)
+	if self := table.Now(); !reloads && !self.Keeps(table.ZoneOf(q.Grant.client)) {
 		return true
 	}
-	a.countStart(q)
+	a.noteDevice(req, q)
 	return false
 }
 
 // Stay is [Control.Enter] for a viewer who has got [ErrMayMove], and is not handed to another edge.
 func (a *Control) Stay(req *web.Request, q *Request) error {
-	a.countStart(q)
-	req.Counted = true
+	if !a.WouldRefuse(req, q) {
+		a.noteDevice(req, q)
+	}
+	q.Movable, req.Counted = false, true
 	return a.Enter(req, q)
 }
 
-// countStart adds a viewer who is new here to the load that the edge expects.
-func (a *Control) countStart(q *Request) {
-	if table := a.opts.Redirects(); table != nil && !a.isRunning(q) {
-		table.Rush.Add()
+// noteDevice remembers that a device plays here. One that is new adds to the load that the edge expects.
+func (a *Control) noteDevice(req *web.Request, q *Request) {
+	if !a.isRunning(req, q) {
+		a.opts.Redirects().Rush.Add()
 	}
+	a.devices().Mark(a.deviceOf(req, q), q.Time())
+}
+
+func (a *Control) deviceOf(req *web.Request, q *Request) limit.Sighting {
+	return a.devices().ByAddress(q.Grant.client, req.Header.Get("User-Agent"))
 }
 
 // IsRepeated reports whether players make a request again while they play.
@@ -62,18 +70,15 @@ func (a *Control) IsRepeated(req *web.Request, q *Request) bool {
 	return !startsPlayback(req, q) && (request.IsMPD(q.Path) || !a.isEntryPlaylist(q))
 }
 
-// isStart reports whether a request is the first of a player.
-func (a *Control) isStart(req *web.Request, q *Request) bool {
-	return startsPlayback(req, q) || a.isEntryPlaylist(q) && !(request.IsMPD(q.Path) && a.isRunning(q))
-}
-
 // isEntryPlaylist reports whether a request is for the multivariant playlist or the MPD of a title.
 func (a *Control) isEntryPlaylist(q *Request) bool {
 	return q.Class == cache.Playlist && isEntry(q.Path[len(channelOf(q.Path)):]) && (request.IsMPD(q.Path) || !a.opts.IsMedia(q.Key))
 }
 
-func (a *Control) isRunning(q *Request) bool {
-	return a.sessions != nil && (a.seen(a.sessions, q) || a.opts.Renditions.Recorded(q.Path) && a.seen(a.replays, q))
+// isRunning reports whether this device plays the title here. Its session alone does not tell, since many may share a link.
+func (a *Control) isRunning(req *web.Request, q *Request) bool {
+	hasSession := a.sessions != nil && (a.seen(a.sessions, q) || a.opts.Renditions.Recorded(q.Path) && a.seen(a.replays, q))
+	return hasSession && a.devices().Has(a.deviceOf(req, q), q.Time())
 }
 
 // WouldRefuse reports whether this edge has no room for the session that a request begins.
