@@ -68,6 +68,9 @@ func (a *appBackend) Admit(ctx context.Context, req *web.Request) (*apps.Viewer,
 	return appViewer(a.access, req, q, a.access.View(req, &q.Request, false))
 }
 
+// AdmitGuide implements [apps.Edge].
+func (a *appBackend) AdmitGuide() error { return a.access.AdmitExtra() }
+
 // Fetch implements [apps.Edge].
 func (a *appBackend) Fetch(ctx context.Context, path string) (*web.Response, error) {
 	if a.isDefault {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/edge/internal/apps"
+	"weir/edge/internal/overload"
 	"weir/edge/internal/personal"
 	"weir/internal/transport/web"
 )
@@ -54,5 +55,11 @@ func (a *appServer) serve(ctx context.Context, kind apps.Kind, req *web.Request)
 		req.Path = "/***"
 	}
 	resp, err = a.reply.finish(ctx, req, resp, err)
+	switch {
+	case kind == apps.API && apps.IsGuide(req):
+		a.backend.access.GiveWay(req, resp, overload.Extra)
+	case kind == apps.API, kind == apps.HDHomeRun:
+		a.backend.access.GiveWay(req, resp, overload.List)
+	}
 	return a.sharing.restrictCaching(&parsedRequest{}, resp), err
 }

@@ -52,7 +52,7 @@ func (c *catalogFilter) browse(
 		}
 		if own != nil || err != nil {
 			resp.Close()
-			return c.reply.finish(ctx, req, own, err)
+			return c.finish(ctx, req, q, own, err)
 		}
 	}
 	unzips := !q.Gzip && !c.queryAll && resp.Get("Content-Encoding") != ""
@@ -95,7 +95,16 @@ func (c *catalogFilter) listBelowPrefix(
 		return nil, nil
 	}
 	resp.Close()
-	return c.reply.finish(ctx, req, own, err)
+	return c.finish(ctx, req, q, own, err)
+}
+
+// finish completes a viewer's own copy of a document.
+func (c *catalogFilter) finish(
+	ctx context.Context, req *web.Request, q *parsedRequest, own *web.Response, err error,
+) (*web.Response, error) {
+	own, err = c.reply.finish(ctx, req, own, err)
+	c.access.GiveWay(req, own, access.LaneOf(q.Path))
+	return own, err
 }
 
 // mayBeScript reports whether a page's script may have sent a request. Browsers send Sec-Fetch-Dest only to secure

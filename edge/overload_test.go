@@ -171,7 +171,7 @@ func TestRunMeasuresLoad(t *testing.T) {
 		g.percent.Store(95)
 		time.Sleep(2 * measureInterval)
 		synctest.Wait()
-		if o := e.Overload(); o.Level != 3 || o.Load != 0.95 || strings.Join(o.Refused, " ") != "joining rewinding prefetch" || o.Usage.Requests != 95 {
+		if o := e.Overload(); o.Level != 3 || o.Load != 0.95 || strings.Join(o.Refused, " ") != "joining rewinding extras prefetch" || o.Usage.Requests != 95 {
 			t.Errorf("%+v", o)
 		}
 		if r := counted(e, "weir_edge_load_ratio", "requests"); r != 0.95 {

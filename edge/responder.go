@@ -130,7 +130,7 @@ func (r *responder) finish(
 	case err == nil:
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
-	case web.StatusOf(err) < http.StatusInternalServerError, errors.Is(err, subscribers.ErrLoading):
+	case web.StatusOf(err) < http.StatusInternalServerError, errors.Is(err, subscribers.ErrLoading), access.IsOverload(err):
 		return r.refuse(req, cache.Other, err), nil
 	default:
 		target := request.Target{Class: cache.Other, Path: req.Path}

@@ -9,6 +9,9 @@ import (
 	"weir/internal/protocol/directory"
 )
 
+// Uplink is the part of [Usage] that says what a node has found out about the link to its viewers.
+type Uplink = overload.Uplink
+
 // Overload returns the current load level, what is refused, and the usage that led to it.
 func (e *Edge) Overload() overload.Overload { return e.shared.shedder.Overload() }
 

@@ -3,8 +3,10 @@ package edge
 import (
 	"context"
 
+	"weir/edge/internal/access"
 	"weir/edge/internal/apps"
 	"weir/edge/internal/browse"
+	"weir/edge/internal/overload"
 	"weir/internal/protocol/viewerapi"
 	"weir/internal/transport/web"
 )
@@ -14,8 +16,9 @@ const browsingKind = "browse"
 
 // A browseServer responds to the operations of the viewers' API that list and find titles.
 type browseServer struct {
-	api   *browse.Server
-	reply *responder
+	api    *browse.Server
+	access *access.Control
+	reply  *responder
 }
 
 func newBrowseServer(s *routeSpec, source *apps.Server, backend *appBackend, reply *responder) *browseServer {
@@ -28,7 +31,7 @@ func newBrowseServer(s *routeSpec, source *apps.Server, backend *appBackend, rep
 	}
 	api := browse.New(browse.Options{Source: source, Service: service, Watched: s.watched,
 		Admit: backend.Admit, Limit: backend.access.LimitAddress, Log: s.opts.Log})
-	return &browseServer{api: api, reply: reply}
+	return &browseServer{api: api, access: backend.access, reply: reply}
 }
 
 // serves reports whether a path is that of such an operation.
@@ -38,5 +41,7 @@ func (s *browseServer) serves(path string) bool { return s.api.Has(path) }
 func (s *browseServer) serve(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, error) {
 	s.reply.metrics.apps.WithLabelValues(browsingKind).Inc()
 	resp, err := s.api.Respond(ctx, req, q.Path)
-	return s.reply.finish(ctx, req, resp, err)
+	resp, err = s.reply.finish(ctx, req, resp, err)
+	s.access.GiveWay(req, resp, overload.List)
+	return resp, err
 }

@@ -1,12 +1,15 @@
 package node
 
 import (
+	"net/netip"
+
 	"weir/cache"
 	"weir/edge"
 	"weir/internal/transport/limit"
 	"weir/internal/transport/wire"
 	"weir/node/config"
 	"weir/node/machine"
+	"weir/node/uplink"
 )
 
 // clientRules returns what a config allows each client.
@@ -27,9 +30,32 @@ type capacity struct {
 	meter   *wire.Meter         // of all viewer and peer listeners, and of those that a reload replaced
 	cache   *cache.Cache
 	machine *machine.Sampler
-	members func() int // of the cluster that are alive, this edge included
+	uplink  *uplink.Meter // nil: it is not measured
+	members func() int    // of the cluster that are alive, this edge included
 
 	ignoreMachine bool // a full processor is no overload
+}
+
+// openUplink returns the meter of the link to the edge's viewers.
+func (e *edgeNode) openUplink() *uplink.Meter {
+	m := uplink.New(uplink.Options{Ports: e.viewerPorts, Written: e.meter.Sent, Log: e.log})
+	e.life.background("uplink", m.Run)
+	return m
+}
+
+// viewerPorts returns the TCP ports on which the edge serves viewers.
+func (e *edgeNode) viewerPorts() (ports []uint16) {
+	addresses := []string{e.addrs.Viewers, e.addrs.ViewersTLS}
+	if domain := e.domain.open.Load(); domain != nil {
+		plain, secure := domain.addrs()
+		addresses = append(addresses, plain, secure)
+	}
+	for _, address := range addresses {
+		if a, err := netip.ParseAddrPort(address); err == nil {
+			ports = append(ports, a.Port())
+		}
+	}
+	return ports
 }
 
 // Requests returns how many requests are in flight, without those that an origin blocks until there
@@ -48,6 +74,9 @@ func (c *capacity) Usage() edge.Usage {
 		Held: load.Held, MaxHeld: load.Limit,
 		Processor: c.machine.Use().Own, MaxProcessor: float64(cfg.Overload.ProcessorPercent) / 100,
 		Backlog: c.meter.Backlog(),
+	}
+	if c.uplink != nil {
+		u.Uplink = edge.Uplink(c.uplink.Read())
 	}
 	if c.ignoreMachine {
 		u.MaxProcessor = 0

@@ -154,6 +154,23 @@ var causes = []cause{
 
 	overload("requests", "requests", "raise {edge.overload.requests} or {edge.limits.connections}, or add edges"),
 	overload("bandwidth", "bandwidth", "raise {edge.overload.bandwidth} if the link allows it, or add edges"),
+	{
+		name:    "overload_uplink",
+		events:  []selector{shed("uplink")},
+		harm:    refusedRequest,
+		because: "the edge's uplink is full",
+		use:     pick(edgeLoad, "limit=uplink"),
+		near:    "the bandwidth of the edge's uplink is in use",
+		from:    edgeShare,
+		remedy:  "add edges or use a faster link; if the log has a wrong speed, set {edge.overload.bandwidth}",
+	},
+	{
+		name:   "viewers_behind",
+		use:    pick("weir_edge_viewers_behind_ratio"),
+		near:   "the viewers are falling behind, because the edge's uplink is full",
+		from:   0.01,
+		remedy: "add edges or use a faster link, and lower {edge.overload.bandwidth} if it is set",
+	},
 	overload("fills", "fetches", "check why the origins are slow, or raise {edge.overload.fills}"),
 	overload("waiters", "waiting requests", "check why the origins are slow, or raise {edge.cache.waiting.all}",
 		pick(cacheRejected, "reason=waiters")),

@@ -53,7 +53,7 @@ var excuses = []string{
 	// No viewer is refused.
 	"weir_cache_rejected_total reason=policy|queue|size",
 	"weir_cache_disk_reads_total outcome=busy",
-	"weir_edge_refused_total reason=overload_prefetch",
+	"weir_edge_refused_total reason=overload_prefetch|overload_extras",
 	"weir_edge_peer_requests_total outcome=refused",
 	"weir_edge_hedges_total result=lost",
 	"weir_origin_lead_changes_total reason=peer_lost",

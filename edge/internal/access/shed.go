@@ -24,12 +24,20 @@ const (
 
 var errOverloaded = errors.New("this edge is overloaded and only serves running sessions: try again, or another edge")
 
+var errViewersFirst = errors.New("this edge is busy, and sends EPGs and images only when viewers leave room: try again later")
+
 // shedLoad refuses requests whose priority is too low for the current load. Without overload it costs a
 // segment two atomic loads; playlist requests are remembered, so that running sessions are known when
 // load has to be shed.
 func (a *Control) shedLoad(req *web.Request, q *Request) error {
 	shedder := a.opts.Shedder
-	if !shedder.Enabled() || q.Class != cache.Playlist && !shedder.Strained() {
+	if !shedder.Enabled() || q.Class != cache.Playlist && !q.Browses && !shedder.Strained() {
+		return nil
+	}
+	if q.Browses { // that is no session
+		if p := a.priorityOf(req, q, false); !shedder.Admit(p) {
+			return overloaded(p)
+		}
 		return nil
 	}
 	recorded := a.opts.Renditions.Recorded(q.Path)
@@ -41,9 +49,7 @@ func (a *Control) shedLoad(req *web.Request, q *Request) error {
 		p := a.priorityOf(req, q, recorded)
 		admitted := shedder.Admit(p)
 		if !admitted {
-			// Retries are spread out: if all came at once they would be refused again.
-			return &web.Error{Status: http.StatusServiceUnavailable, Reason: ReasonOverload + "_" + p.String(),
-				RetryAfter: time.Second * time.Duration(1+rand.IntN(5)), Err: errOverloaded}
+			return overloaded(p)
 		}
 	}
 	switch {
@@ -57,9 +63,28 @@ func (a *Control) shedLoad(req *web.Request, q *Request) error {
 	return nil
 }
 
+// overloaded returns the refusal of a priority. Retries are spread out: if all came at once they would be refused again.
+func overloaded(p overload.Priority) error {
+	seconds, why := 1+rand.IntN(5), errOverloaded
+	if p == overload.Extras {
+		seconds, why = 15+rand.IntN(46), errViewersFirst
+	}
+	return &web.Error{Status: http.StatusServiceUnavailable, Reason: ReasonOverload + "_" + p.String(),
+		RetryAfter: time.Duration(seconds) * time.Second, Err: why}
+}
+
+// IsOverload reports whether an error is a refusal because of the load.
+func IsOverload(err error) bool {
+	return errors.Is(err, errOverloaded) || errors.Is(err, errViewersFirst)
+}
+
 // priorityOf returns the priority of a request.
 func (a *Control) priorityOf(req *web.Request, q *Request, recorded bool) overload.Priority {
 	switch {
+	case q.Browses && LaneOf(q.Path) == overload.Extra:
+		return overload.Extras
+	case q.Browses, q.ListsBelowPrefix: // lists are slowed instead, since a viewer needs them to find a channel
+		return overload.Playing
 	case recorded && !a.Continues(req, q):
 		return overload.Rewinding
 	case !recorded && (startsPlayback(req, q) || q.Class == cache.Playlist && !a.seen(a.sessions, q)):

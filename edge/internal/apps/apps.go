@@ -54,6 +54,8 @@ type Edge interface {
 	Login(req *web.Request, name, password string) (*Account, error)
 	// Admit checks the link or token of a request for a path of the catalogue.
 	Admit(ctx context.Context, req *web.Request) (*Viewer, error)
+	// AdmitGuide checks whether the edge has room to send an EPG.
+	AdmitGuide() error
 	// Fetch returns the origin's whole response for a path, through the cache.
 	Fetch(ctx context.Context, path string) (*web.Response, error)
 	// Serve responds to a request for one of weir's own paths.

@@ -88,6 +88,8 @@ func (r *rig) Login(_ *web.Request, name, given string) (*Account, error) {
 	return &Account{Viewer: *r.viewer(name), Subscriber: subscriber.Subscriber{Name: name}, Playing: func() int { return 0 }}, nil
 }
 
+func (r *rig) AdmitGuide() error { return nil }
+
 func (r *rig) Admit(_ context.Context, req *web.Request) (*Viewer, error) {
 	return r.viewer(strings.Split(req.Path, "/")[2]), nil
 }

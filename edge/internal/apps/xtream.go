@@ -52,10 +52,25 @@ func (s *Server) serveAPI(ctx context.Context, req *web.Request) (*web.Response,
 	case r.account.Refusal != nil:
 		return nil, r.account.Refusal
 	}
+	if isGuide(req.Path, f.Get("action")) {
+		if err := s.opts.Edge.AdmitGuide(); err != nil {
+			return nil, err
+		}
+	}
 	if r.lineup, err = s.opts.Lineups.Get(ctx); err != nil {
 		return nil, err
 	}
 	return serve(ctx, r)
+}
+
+// IsGuide reports whether the URL of a request to the API is that of an EPG.
+func IsGuide(req *web.Request) bool {
+	query, _ := url.ParseQuery(req.Query) // it leaves out what is malformed
+	return isGuide(oneSlash(req.Path), query.Get("action"))
+}
+
+func isGuide(path, action string) bool {
+	return path == "/xmltv.php" || action == "get_short_epg" || action == "get_simple_data_table" || action == "get_simple_date_table"
 }
 
 // action returns what responds to a request, or nil for the account, which apps request by many names.
@@ -75,7 +90,8 @@ func (s *Server) action(path, name string) func(context.Context, *apiRequest) (*
 		return movieInfo
 	case "get_series_info":
 		return seriesInfo
-	case "get_short_epg", "get_simple_data_table", "get_simple_date_table":
+	}
+	if isGuide(path, name) {
 		return s.programmes
 	}
 	return nil

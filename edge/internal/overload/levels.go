@@ -1,6 +1,7 @@
 package overload
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -14,13 +15,19 @@ const (
 	Live                      // live media, and the media of running sessions
 	Joining                   // new sessions of live channels
 	Rewinding                 // new sessions of DVR and VOD
+	Extras                    // EPGs and images
 	Prefetch                  // what no viewer has requested yet
 	Priorities
 )
 
 func (p Priority) String() string {
-	return [...]string{"playing", "live", "joining", "rewinding", "prefetch"}[min(p, Priorities-1)]
+	return [...]string{"playing", "live", "joining", "rewinding", "extras", "prefetch"}[min(p, Priorities-1)]
 }
+
+// refusedFrom is the level from which each priority is refused.
+var refusedFrom = [Priorities]int32{Playing: 5, Live: 4, Joining: 3, Rewinding: 2, Extras: 2, Prefetch: 1}
+
+func (p Priority) startsSession() bool { return p == Joining || p == Rewinding }
 
 // Usage is what a node uses at the moment, and its limits. A limit of 0 means none.
 type Usage struct {
@@ -40,17 +47,23 @@ type Usage struct {
 	// Backlog is for how long since the start the listeners could not keep up with their work. It shows a full processor
 	// also where other programs take much of it.
 	Backlog time.Duration `json:"backlog_ns"`
+
+	// Uplink limits the bandwidth where MaxRate is 0. It never leads to refusing running sessions.
+	Uplink Uplink `json:"uplink"`
 }
+
+// limit returns the bytes a second that the node can send; 0: not known.
+func (u *Usage) limit() int64 { return cmp.Or(u.MaxRate, u.Uplink.Speed) }
 
 // A load is the usage as shares of the limits. Only the rate can exceed 1, and only it can lead to
 // refusing running sessions: these open no new connections, and request what others request, too.
-type load struct{ requests, rate, fills, waiters, memory, processor float64 }
+type load struct{ requests, rate, fills, waiters, memory, processor, uplink float64 }
 
 // limitNames are the limits in metrics, in the order of [load.shares].
-var limitNames = [...]string{"requests", "bandwidth", "fills", "waiters", "memory", "processor"}
+var limitNames = [...]string{"requests", "bandwidth", "fills", "waiters", "memory", "processor", "uplink"}
 
 func (l load) shares() []float64 {
-	return []float64{l.requests, l.rate, l.fills, l.waiters, l.memory, l.processor}
+	return []float64{l.requests, l.rate, l.fills, l.waiters, l.memory, l.processor, l.uplink}
 }
 
 func (l load) most() float64 { return slices.Max(l.shares()) }
@@ -59,7 +72,7 @@ func (l load) most() float64 { return slices.Max(l.shares()) }
 // and new viewers are refused well before.
 const endPausesAt = 0.95
 
-// The load levels: at level n the n lowest priorities are refused. A level is entered when the load has
+// The load levels: each refuses more priorities than the one before. A level is entered when the load has
 // been at enter or above for the time after, and left, one at a time, when it has stayed below leave for
 // calmTime. So what was refused returns step by step, and does not bring the overload back at once.
 // Running sessions are not refused for a short burst, as when many viewers start and fetch the last
@@ -70,7 +83,7 @@ var levels = [...]struct {
 }{
 	{},                         // 0: everything is served
 	{enter: 0.70, leave: 0.60}, // 1: no prefetch
-	{enter: 0.80, leave: 0.70}, // 2: nor new sessions of DVR and VOD
+	{enter: 0.80, leave: 0.70}, // 2: nor EPGs, images and new sessions of DVR and VOD
 	{enter: 0.90, leave: 0.80}, // 3: nor any new sessions
 	{enter: 1.10, leave: 1.00, after: 5 * time.Second}, // 4: nor segments: players switch to a lower bitrate
 	{enter: 1.30, leave: 1.20, after: 5 * time.Second}, // 5: nothing is served
@@ -96,22 +109,21 @@ type levelControl struct {
 	cause       atomic.Int32 // the limit that was last high enough to refuse viewers, as an index in limitNames
 	slowStart   slowStart
 	processor   processorMeter
+	bandwidth   bandwidthMeter
+	spare       spare
+	probe       probe
 
-	sent  []sample               // from the last one before rateWindow on
-	rate  float64                // bytes/s, averaged
+	rate  float64                // bytes/s that cannot give way, averaged
 	quiet time.Time              // since when the load has been below the level's leave; zero: it is not
 	over  [len(levels)]time.Time // since when the load has been at each level's enter or above; zero: it is not
 }
 
-// A sample is how many bytes had been sent at one time.
-type sample struct {
-	at    time.Time
-	bytes int64
-}
-
 // Refuses reports whether requests of priority p are refused at the current level.
 func (o *levelControl) Refuses(p Priority) bool {
-	return p >= Priorities-Priority(o.Level.Load()) && (p != Prefetch || !o.onlySending.Load())
+	if p == Extras && o.spare.lanes[Extra].isCrowded() {
+		return true
+	}
+	return o.Level.Load() >= refusedFrom[p] && (p != Prefetch || !o.onlySending.Load())
 }
 
 // refused returns the names of the priorities that are refused.
@@ -127,18 +139,20 @@ func (o *levelControl) refused() []string {
 
 // step updates the level for the usage at now. It returns the load and the new level.
 func (o *levelControl) step(now time.Time, u Usage) (load, int) {
-	o.sent = append(o.sent, sample{now, u.Sent})
-	for len(o.sent) > 1 && now.Sub(o.sent[1].at) >= rateWindow {
-		o.sent = o.sent[1:]
-	}
-	o.rate = float64(max(0, u.Sent-o.sent[0].bytes)) / max(rateWindow, now.Sub(o.sent[0].at)).Seconds()
+	o.rate = o.bandwidth.step(now, u, o.spare.sent.Load())
+	o.spare.step(now, u, o.rate, o.bandwidth.written.rate(time.Second))
+	lasting := o.rate * (1 - u.Uplink.Starting)
 	l := load{
 		requests:  min(1, share(float64(u.Requests), u.MaxRequests)),
-		rate:      share(o.rate, u.MaxRate),
+		rate:      share(lasting, u.MaxRate),
 		fills:     min(1, share(float64(u.Fills), u.MaxFills)),
 		waiters:   min(1, share(float64(u.Waiters), u.MaxWaiters)),
 		memory:    min(1, share(float64(u.Held), u.MaxHeld)),
 		processor: o.processor.step(now, u),
+	}
+	others := l.most()
+	if u.MaxRate == 0 {
+		l.uplink = min(1, share(lasting, u.Uplink.Speed))
 	}
 	level := int(o.Level.Load())
 	for i := range o.over {
@@ -168,6 +182,7 @@ func (o *levelControl) step(now time.Time, u Usage) (load, int) {
 	}
 	o.Level.Store(int32(level))
 	o.slowStart.step(l.processor, o.Refuses(Joining) && limitNames[o.cause.Load()] == "processor")
+	o.probe.step(now, u.Uplink.Learned && o.Refuses(Rewinding) && others < levels[2].leave)
 	return l, level
 }
 

@@ -31,7 +31,7 @@ func TestPrioritiesGoInOrderAndComeBackInTurns(t *testing.T) {
 			}
 		}
 	}
-	if want := []string{"rewinding", "joining", "live", "playing"}; !slices.Equal(gone, want) {
+	if want := []string{"rewinding", "extras", "joining", "live", "playing"}; !slices.Equal(gone, want) {
 		t.Fatalf("refused in the order %v, want %v", gone, want)
 	}
 	if at["rewinding"] != 80 || at["joining"] != 90 || at["live"] != 110 || at["playing"] != 130 {
@@ -45,7 +45,7 @@ func TestPrioritiesGoInOrderAndComeBackInTurns(t *testing.T) {
 		refused := o.refused()
 		for _, name := range slices.Backward(gone) {
 			if !slices.Contains(refused, name) && !slices.Contains(back, name) {
-				if d := now.Sub(last); d < calmTime {
+				if d := now.Sub(last); d < calmTime && name != "rewinding" { // that has the level of extras
 					t.Errorf("%s came back after %v", name, d)
 				}
 				back, last = append(back, name), now
@@ -55,7 +55,7 @@ func TestPrioritiesGoInOrderAndComeBackInTurns(t *testing.T) {
 			t.Fatalf("only %v came back", back)
 		}
 	}
-	if want := []string{"playing", "live", "joining", "rewinding"}; !slices.Equal(back, want) {
+	if want := []string{"playing", "live", "joining", "extras", "rewinding"}; !slices.Equal(back, want) {
 		t.Errorf("came back in the order %v, want %v", back, want)
 	}
 }

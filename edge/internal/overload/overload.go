@@ -8,6 +8,9 @@
 // and the highest share decides. From 70 % the edge prefetches nothing, unless only its bandwidth or processor
 // is that high. From 80 % it refuses new sessions of DVR and VOD, and from 90 % all new sessions. Segments and
 // running sessions are refused only when bandwidth has been 10 % and 30 % over its limit for five seconds.
+//
+// Without a configured bandwidth the limit is that of the [Uplink], which refuses no running session. Lists, EPGs, images
+// and what players read ahead of videos are slowed to the bandwidth that is spare, and so do not count as load.
 package overload
 
 import (
@@ -26,9 +29,10 @@ import (
 // A Shedder decides which requests to refuse under load.
 type Shedder struct {
 	levelControl
-	usage   func() Usage   // nil: nothing is refused
-	videos  func() float64 // the used share of their budget, which refuses viewers by itself
-	loaded  atomic.Uint64  // the load at the last measurement, as float bits
+	usage   func() Usage    // nil: nothing is refused
+	videos  func() float64  // the used share of their budget, which refuses viewers by itself
+	loaded  atomic.Uint64   // the load at the last measurement, as float bits
+	credits [1 << 14]credit // of the sessions of videos, by their hash
 	log     *slog.Logger
 	metrics *shedMetrics
 }
@@ -51,14 +55,17 @@ func (s *Shedder) Run(ctx context.Context) error {
 
 func (s *Shedder) Measure(now time.Time) {
 	before := int(s.Level.Load())
-	l, level := s.step(now, s.usage())
+	u := s.usage()
+	l, level := s.step(now, u)
+	s.metrics.limit.Set(float64(u.limit()))
+	s.metrics.behind.Set(u.Uplink.Behind)
 	s.metrics.load(l, level)
 	s.metrics.videos.Set(s.videos())
 	s.loaded.Store(math.Float64bits(l.most()))
 	if level == before {
 		return
 	}
-	attrs := []any{"level", level, "requests", percent(l.requests), "bandwidth", percent(l.rate), "fills", percent(l.fills),
+	attrs := []any{"level", level, "requests", percent(l.requests), "bandwidth", percent(max(l.rate, l.uplink)), "fills", percent(l.fills),
 		"waiters", percent(l.waiters), "memory", percent(l.memory), "processor", percent(l.processor)}
 	switch {
 	case max(level, before) == 1 && s.onlySending.Load(): // the load that edges are planned for; nothing is refused
@@ -84,17 +91,31 @@ func (s *Shedder) MayPrefetch() bool {
 // Enabled reports whether load is shed at all.
 func (s *Shedder) Enabled() bool { return s.usage != nil }
 
-// Strained reports whether [Shedder.Admit] may refuse anything.
+// Strained reports whether [Shedder.Admit] may refuse anything but [Extras].
 func (s *Shedder) Strained() bool { return s.Level.Load() > 0 || s.slowStart.on.Load() }
 
 // Admit reports whether a viewer's request with priority p is served. A refusal is counted.
 func (s *Shedder) Admit(p Priority) bool {
-	admitted := !s.Refuses(p) && (p < Joining || s.slowStart.take())
-	if !admitted {
-		s.metrics.shed[p].Inc()
+	admitted := !s.Refuses(p)
+	if p.startsSession() {
+		admitted = (admitted || s.probe.take()) && s.slowStart.take()
+	}
+	if admitted {
+		return true
+	}
+	s.metrics.shed[p].Inc()
+	if p != Extras {
 		s.metrics.refusals[s.cause.Load()].Inc()
 	}
-	return admitted
+	return false
+}
+
+// WouldRefuse reports whether [Shedder.Admit] would refuse priority p now. It takes and counts nothing.
+func (s *Shedder) WouldRefuse(p Priority) bool {
+	if !p.startsSession() {
+		return s.Refuses(p)
+	}
+	return s.Refuses(p) && !s.probe.open.Load() || s.slowStart.isUsedUp()
 }
 
 // EndsPauses reports whether those who watch need the connections or the memory of paused viewers.
@@ -110,11 +131,13 @@ type Overload struct {
 	Usage   Usage    `json:"usage"`
 }
 
-// Overload returns the current level, what is refused, and the usage that led to it.
+// Overload returns the current level, what is refused, and the usage that led to it. Its MaxRate is the limit in
+// force, whether that is configured or detected.
 func (s *Shedder) Overload() Overload {
 	o := Overload{Level: int(s.Level.Load()), Load: math.Float64frombits(s.loaded.Load()), Refused: s.refused()}
 	if s.usage != nil {
 		o.Usage = s.usage()
+		o.Usage.MaxRate = o.Usage.limit()
 	}
 	return o
 }

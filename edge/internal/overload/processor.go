@@ -72,5 +72,7 @@ func (s *slowStart) step(load float64, refusing bool) {
 	s.on.Store(s.rate > 0)
 }
 
+func (s *slowStart) isUsedUp() bool { return s.on.Load() && s.left.Load() <= 0 }
+
 // take reports whether one more session may start now.
 func (s *slowStart) take() bool { return !s.on.Load() || s.left.Add(-1) >= 0 }
