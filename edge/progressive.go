@@ -51,6 +51,9 @@ func (s *progressiveServer) serve(ctx context.Context, req *web.Request, q *pars
 		return s.reply.refuse(req, q.Class, refused), nil
 	}
 	best := bestWithin(list, q.MaxQuality)
+	if best >= 0 {
+		q.fileRate = int32(list[best].Bitrate / 8)
+	}
 	switch {
 	case resp != nil || err != nil:
 	case len(list) == 0:
@@ -111,6 +114,9 @@ func (s *progressiveServer) openStream(
 		go s.confirmEstimate(g.watch, strings.Clone(q.Path), v, q.MaxQuality)
 	}
 	resp.MayPause = mayPause
+	if request.IsRecorded(q.Path) {
+		s.access.LimitReadAhead(req, &q.Request, resp, v.Bitrate/8)
+	}
 	s.reply.metrics.endless.Inc()
 	context.AfterFunc(g.watch.Context(), s.reply.metrics.endless.Dec)
 	resp.Sent = g.watch.Sent

@@ -113,6 +113,9 @@ func (d *deliverer) answer(
 	if recorded && cached { // what passes through holds a connection to upstream
 		resp.MayPause = (&pause{videos: d.videos, key: q.Key, size: size}).permit
 	}
+	if recorded || sliced || q.Browses || q.ListsBelowPrefix {
+		d.giveWay(req, q, resp, sliced)
+	}
 	resp.Header.Grow(4)
 	d.reply.status.add(resp, s)
 	d.reply.cors.add(req, resp)

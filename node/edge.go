@@ -263,7 +263,7 @@ func (e *edgeNode) openHooks(cfg *config.Edge) error {
 // openEdge makes what serves viewers of all the parts before it.
 func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	e.capacity = &capacity{config: e.live.get, meter: &e.meter, cache: e.cache, machine: e.machine, members: e.seat.Alive,
-		ignoreMachine: ignoresMachine()}
+		uplink: e.openUplink(), ignoreMachine: ignoresMachine()}
 	e.streams = streamlimit.New(streamlimit.Options{Keeper: e.seat.Keeper, Edges: e.seat.Alive, Log: e.log, Registerer: e.o.Registry,
 		RefuseNewest: func() bool { return e.live.get().Tokens.Streams == config.StreamsRefuseNewest }})
 	e.life.background("streams", e.streams.Run)

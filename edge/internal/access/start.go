@@ -91,7 +91,7 @@ func (a *Control) WouldRefuse(req *web.Request, q *Request) bool {
 	if !a.IsRepeated(req, q) && p != overload.Rewinding { // also on a second device, or when the viewer zaps back
 		p = overload.Joining
 	}
-	return (p == overload.Joining || p == overload.Rewinding) && (crowded || a.opts.Shedder.Refuses(p))
+	return (p == overload.Joining || p == overload.Rewinding) && (crowded || a.opts.Shedder.WouldRefuse(p))
 }
 
 // CutVia returns the value of [ViaParameter] in a query, and the rest as it was written.
