@@ -31,10 +31,13 @@ type Follower struct {
 	fetch  Fetch
 	ctx    context.Context // ends the wait for a chunk
 	cancel context.CancelFunc
-	dir    string
 	end    int64
 	live   bool
-	format Format // of what was sent; only the goroutine that loads a chunk uses it
+
+	// Only the goroutine that loads a chunk uses these.
+	dir      string
+	format   Format   // of what was sent
+	switcher Switcher // nil: the stream keeps its variant
 
 	mu     sync.Mutex // guards what follows
 	chunk  chunk      // without a body: the next one is being fetched, or the stream has ended
@@ -61,9 +64,14 @@ func Header() *web.Response {
 // that chunk. When life ends, the stream ends after the chunk that it is sending. A live stream also ends before a chunk
 // of another format, so that the player connects again.
 func Open(ctx, life context.Context, fetch Fetch, v Variant) (*web.Response, error) {
+	return OpenSwitching(ctx, life, fetch, v, nil)
+}
+
+// OpenSwitching is [Open] for a stream that may go on with other variants.
+func OpenSwitching(ctx, life context.Context, fetch Fetch, v Variant, s Switcher) (*web.Response, error) {
 	dir, name := path.Split(v.Path)
 	fetch = inMemory(fetch)
-	f := &Follower{fetch: fetch, dir: dir, end: v.End, live: v.Live}
+	f := &Follower{fetch: fetch, dir: dir, end: v.End, live: v.Live, switcher: s}
 	for c := (chunk{next: name}); !f.endsAt(c.next); {
 		resp, err := fetch(ctx, dir+c.next)
 		if err != nil {
@@ -141,18 +149,21 @@ func (f *Follower) View(off int64) ([]byte, web.State) {
 	f.chunk.body = nil
 	if state == web.Complete {
 		f.origin = off
-		go f.load(c.next, "")
+		go f.load(c.next, "", false)
 	} else { // it continues at the same byte, if the bytes are the same
-		go f.load(c.name, c.tag)
+		go f.load(c.name, c.tag, true)
 	}
 	return nil, web.Open
 }
 
-// load fetches the chunk to go on with, which must have the tag if there is one.
-func (f *Follower) load(name, tag string) {
+// load fetches the chunk to go on with, which must have the tag if there is one. resumes says that a part of it was sent.
+func (f *Follower) load(name, tag string, resumes bool) {
 	c, err := f.await(name, tag != "")
 	if tag != "" && err == nil && c.tag != tag {
 		err = errChanged
+	}
+	if f.switcher != nil && !resumes && c.body != nil {
+		c = f.offerSwitch(c)
 	}
 	changes := f.live && f.format.Differs(c.format)
 	f.format = f.format.Then(c.format)
