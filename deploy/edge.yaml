@@ -771,6 +771,21 @@ overload:
   # a full CPU, which suits benchmarks of throughput.
   processor_percent: 100
 
+# When viewers get less than the highest quality. The lowest video rendition always
+# stays. See docs/quality.md. (all live)
+quality:
+  # Lower the highest quality step by step from 75 % of the bandwidth, or from 60 % in
+  # a surge, unless another edge has room for new viewers. Turn it off if you would
+  # rather refuse viewers.
+  auto: true
+  # The height below which auto does not go. Without the key, it goes down to the
+  # lowest rendition.
+  #min_height: 480p
+  # No channel or video is offered above this height, whatever the load is.
+  #max_height: 720p
+  # The same for single channels. Set it before an event that will fill your links.
+  #caps: ["news:720p"]
+
 # The admin listener serves the operator's page (docs/reference/operators-page.md), the API (docs/reference/api.md),
 # /metrics, /-/healthy, /-/ready, /-/reload and /debug.
 admin:

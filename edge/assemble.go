@@ -16,6 +16,7 @@ import (
 type sharedState struct {
 	shedder    *overload.Shedder
 	videos     *holding.Budget
+	quality    *qualityControl
 	publicKeys *atomic.Bool // as Options.PublicKeys
 }
 
@@ -24,7 +25,7 @@ func newSharedState(o *Options) sharedState {
 	shedder := overload.New(o.Usage, videos.Share, o.Log, o.Registerer)
 	publicKeys := new(atomic.Bool)
 	publicKeys.Store(o.PublicKeys)
-	return sharedState{shedder: shedder, videos: videos, publicKeys: publicKeys}
+	return sharedState{shedder: shedder, videos: videos, publicKeys: publicKeys, quality: newQualityControl(o, shedder)}
 }
 
 // A route has parts of its own, so that it knows nothing of the playlists, origins and tokens of another. All routes
@@ -95,7 +96,7 @@ func newDispatcher(
 
 	// From a cached object to a response.
 	personaliser := &personaliser{writer: writer, access: control, live: c.live, steerer: steerer,
-		queryVariables: o.QueryVariables, publicURL: o.PublicURL}
+		queryVariables: o.QueryVariables, publicURL: o.PublicURL, governor: &shared.quality.Governor, counter: counter}
 	delegator := &delegator{routeID: s.upstream.ID, metrics: reply.metrics}
 	deliverer := &deliverer{access: control, live: c.live, presence: c.presence, catalog: catalog, minRate: o.MinRate,
 		personaliser: personaliser, delegator: delegator, videos: videos, counter: counter, reply: reply}
@@ -109,7 +110,8 @@ func newDispatcher(
 	negotiator := &negotiator{queryAll: o.QueryAll, honourRequests: o.HonourRequests, cache: s.cache, live: c.live,
 		proxy: proxy, misses: misses, deliverer: deliverer}
 	progressive := &progressiveServer{access: control, parser: c.parser, objects: objects, endless: o.Endless,
-		presence: c.presence, watcher: watcher, videos: videos, deliverer: deliverer, reply: reply}
+		presence: c.presence, watcher: watcher, videos: videos, deliverer: deliverer, reply: reply,
+		governor: &shared.quality.Governor}
 	keys := &keyServer{strip: s.upstream.Strip, originTimeout: o.OriginTimeout, access: control, parser: c.parser,
 		origins: c.origins, objects: objects, reply: reply, public: shared.publicKeys}
 

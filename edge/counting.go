@@ -44,6 +44,16 @@ func (c *viewerCounter) expect(r *audience.Request, req *web.Request, q *parsedR
 	c.audience.Expect(r)
 }
 
+// session is [audience.Counter.Session]. Where viewers are not counted, none is playing.
+func (c *viewerCounter) session(req *web.Request, q *parsedRequest) (id uint64, playing bool) {
+	if !c.enabled() {
+		return 0, false
+	}
+	r := c.audienceRequest(req, q, q.Time())
+	r.CMCD = cmcd.OfRequest(req.Query, &req.Header)
+	return c.audience.Session(r)
+}
+
 // count tells the audience of a response, and a player that sends CMCD of the edge's load.
 func (c *viewerCounter) count(r *audience.Request, resp *web.Response) {
 	if resp.Status >= http.StatusMultipleChoices && resp.Status != statusDelegated {

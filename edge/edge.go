@@ -143,8 +143,13 @@ func (e *Edge) RouteAt(host, path string) (routed, subscribers bool) {
 // SubPath returns the path of [Options.PublicURL] if a request was made there; or "". It is for package node.
 func (e *Edge) SubPath(req *web.Request) string { return e.router.defaultRoute.access.SubPath(req) }
 
-// Run measures the load periodically until ctx is done. Load shedding needs it.
-func (e *Edge) Run(ctx context.Context) error { return e.shared.shedder.Run(ctx) }
+// Run measures the load periodically until ctx is done. Load shedding and [Options.Quality] need it.
+func (e *Edge) Run(ctx context.Context) error {
+	var governing sync.WaitGroup
+	defer governing.Wait()
+	governing.Go(func() { e.shared.quality.run(ctx) })
+	return e.shared.shedder.Run(ctx)
+}
 
 // RunProbes reads from the origins of each route which one has which channel and what is encrypted, and sends them health checks if the
 // route has a path for those, until ctx is done.

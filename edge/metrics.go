@@ -79,6 +79,11 @@ func refusals() []string {
 	return all
 }
 
+func exportQualitySteps(r prometheus.Registerer, steps func() float64) {
+	metric.With(r).GaugeFunc("weir_edge_quality_steps",
+		"By how many renditions the edge has lowered the highest quality, because its bandwidth is nearly used up.", steps)
+}
+
 func newMetrics(r prometheus.Registerer, table func() *rights.Table) *metrics {
 	f := metric.With(r)
 	titles := func() *rights.Table { return cmp.Or(table(), &rights.Table{}) }

@@ -64,7 +64,7 @@ func withinLimit(list []progressive.Variant, v progressive.Variant, most token.Q
 
 // confirmEstimate ends a stream that has started on an estimate, unless the origin measures a bit rate within the limit.
 func (s *progressiveServer) confirmEstimate(w *watch, stream string, chosen progressive.Variant, most token.Quality) {
-	rendition := chosen.Path[:strings.LastIndexByte(chosen.Path, '/')+1]
+	rendition := chosen.Dir()
 	isMeasured := func(v progressive.Variant) bool { return !v.Estimated && strings.HasPrefix(v.Path, rendition) }
 	var wait presence.Wait
 	for wait.Again(w.Context()) {

@@ -203,6 +203,10 @@ type Options struct {
 	// Sessions is how many running sessions are remembered for that, at 16 bytes each. 0: 65,536.
 	Sessions int
 
+	// Quality returns when the edge offers less than the highest quality. [Edge.Run] calls it a few times a second. Live
+	// DASH is lowered only with an Audience. nil: never.
+	Quality func() QualityPolicy
+
 	// MinRate returns how fast a client has to read the segment at path, in bytes a second. 0: unknown.
 	// nil: there is no minimum.
 	MinRate func(path string) int64

@@ -8,6 +8,7 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/live"
 	"weir/edge/internal/personal"
+	"weir/edge/internal/quality"
 	"weir/edge/internal/request"
 	"weir/internal/transport/web"
 	"weir/token"
@@ -19,6 +20,8 @@ type personaliser struct {
 	access         *access.Control
 	live           *live.Stage
 	steerer        *steerer
+	governor       *quality.Governor
+	counter        *viewerCounter
 	queryVariables func() bool   // nil: no
 	publicURL      func() string // nil: there is none
 }
@@ -51,6 +54,9 @@ func (p *personaliser) viewer(req *web.Request, q *parsedRequest) *personal.View
 	if q.LimitsRenditions() {
 		v.MaxQuality = q.MaxQuality
 	}
+	if q.lowered {
+		v.Ceiling, v.Governor = p.ceiling(req, q), p.governor
+	}
 	if q.isMPD() {
 		v.Site, _ = p.access.Site(req, &q.Request) // with a Host that is no host name, URLs stay relative
 		v.Forwarded = req.Header.Has("X-Forwarded-Host")
@@ -65,6 +71,25 @@ func (p *personaliser) viewer(req *web.Request, q *parsedRequest) *personal.View
 		}
 	}
 	return v
+}
+
+// mayLower reports whether a playlist may need a ceiling. An edge that has this one as its origin needs the whole ladder,
+// to enforce the limits of its own viewers.
+func (p *personaliser) mayLower(q *parsedRequest) bool {
+	return !q.Browses && (q.isMPD() || !p.live.Media(&q.Target)) && !request.HasPassedEdge(q.CDNLoop)
+}
+
+// ceiling returns the ceiling for a list of renditions. A player reloads a live MPD, and FFmpeg quits if that has gained or
+// lost a representation. So its ceiling holds for the session, and it has none where sessions are not known.
+func (p *personaliser) ceiling(req *web.Request, q *parsedRequest) quality.Ceiling {
+	if !q.isMPD() || strings.HasPrefix(q.Path, "/vod/") {
+		return p.governor.Ceiling(q.Path, quality.NewGroup())
+	}
+	if !p.counter.enabled() {
+		return quality.Ceiling{}
+	}
+	session, playing := p.counter.session(req, q)
+	return p.governor.SessionCeiling(q.Path, session, playing)
 }
 
 // clockSite returns the site at which a viewer can read the time; "": none is known. Caches in front of the edge may keep
@@ -94,7 +119,7 @@ func (q *parsedRequest) needsRewrite(o *cache.Object) bool {
 	if q.FiltersList(q.Grant) {
 		return true
 	}
-	if !q.HandsDownToken && !q.LimitsRenditions() && !q.Browses {
+	if !q.HandsDownToken && !q.LimitsRenditions() && !q.lowered && !q.Browses {
 		return false
 	}
 	if q.Browses && (!q.Gzip || q.Path == request.ListPath || !o.Header().Has(request.CatalogField)) || strings.HasSuffix(q.Path, request.ThumbnailsName) {

@@ -9,6 +9,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/access"
 	"weir/edge/internal/holding"
+	"weir/edge/internal/quality"
 	"weir/edge/internal/request"
 	"weir/internal/protocol/presence"
 	"weir/internal/protocol/progressive"
@@ -35,6 +36,7 @@ type progressiveServer struct {
 	presence  *presence.Reporter
 	watcher   *watcher
 	videos    *videoBudget
+	governor  *quality.Governor
 	deliverer *deliverer
 	reply     *responder
 }
@@ -74,7 +76,7 @@ func (s *progressiveServer) serve(ctx context.Context, req *web.Request, q *pars
 		if progressive.IsFile(q.Path) {
 			return s.serveFile(ctx, req, q, list[best].Path, false)
 		}
-		resp, err = s.openStream(ctx, req, q, list[best])
+		resp, err = s.openStream(ctx, req, q, list)
 	}
 	if err != nil {
 		return s.reply.failUnlessGone(ctx, req, q, err)
@@ -86,12 +88,16 @@ func (s *progressiveServer) serve(ctx context.Context, req *web.Request, q *pars
 }
 
 func (s *progressiveServer) openStream(
-	ctx context.Context, req *web.Request, q *parsedRequest, v progressive.Variant,
+	ctx context.Context, req *web.Request, q *parsedRequest, list []progressive.Variant,
 ) (*web.Response, error) {
 	if req.Method == http.MethodHead {
 		return progressive.Header(), nil
 	}
+	q.switches = true
 	g := s.watcher.guard(ctx, req, q)
+	chooser := &variantChooser{governor: s.governor, watcher: s.watcher, fetch: s.objects.fetch, watch: g.watch,
+		path: strings.Clone(q.Path), group: quality.NewGroup()}
+	v := chooser.start(list, q.MaxQuality)
 	life, end := context.WithCancel(g.watch.Context())
 	stop := context.AfterFunc(s.endless.Life(), end)
 	context.AfterFunc(life, func() { stop() })
@@ -105,13 +111,13 @@ func (s *progressiveServer) openStream(
 		fetch, mayPause = chunk.fetch, chunk.mayPause
 		g.release = chunk.end
 	}
-	resp, err := progressive.Open(ctx, life, fetch, v)
+	resp, err := progressive.OpenSwitching(ctx, life, fetch, v, chooser.beforeChunk)
 	if err != nil || !resp.Endless {
 		g.Close()
 		return resp, err
 	}
 	if v.Estimated && q.MaxQuality.Bitrate > 0 {
-		go s.confirmEstimate(g.watch, strings.Clone(q.Path), v, q.MaxQuality)
+		go s.confirmEstimate(g.watch, chooser.path, v, q.MaxQuality)
 	}
 	resp.MayPause = mayPause
 	if request.IsRecorded(q.Path) {
@@ -126,7 +132,7 @@ func (s *progressiveServer) openStream(
 var errRefused = errors.New("the origin does not have the variant in this form")
 
 // serveFile responds with the file of a variant, which is cached like any other. It returns errRefused if the origin
-// lacks a file that is optional.
+// lacks a file that is optional. A file has no ceiling, since all ranges that a player requests must be of one variant.
 func (s *progressiveServer) serveFile(
 	ctx context.Context, req *web.Request, q *parsedRequest, path string, optional bool,
 ) (*web.Response, error) {

@@ -14,6 +14,8 @@ type parsedRequest struct {
 	fwd      forwardReason // why it was forwarded, for Cache-Status
 	ordinary bool          // the origin has no offer for a path that might be progressive
 	guarded  bool          // the response has to break off when the right to it ends
+	switches bool          // it is a stream that follows a change of the viewer's limit of quality
+	lowered  bool          // the response may be a list of renditions that has a ceiling
 	fileRate int32         // bytes a second of the video, if the response is guarded; 0: not known
 	upstream int           // status of the upstream response; 0: not known
 }

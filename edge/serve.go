@@ -162,7 +162,7 @@ func (d *dispatcher) proceed(req *web.Request, q *parsedRequest, err error) prog
 		return d.lookUp(req, q)
 	case errors.Is(err, access.ErrMayMove):
 		return progress{next: placement}
-	case d.access.MayAdmitLater(err):
+	case d.access.MayAdmitLater(err), q.mayStepDown(err):
 		return progress{next: admission, err: err}
 	}
 	return progress{resp: d.counter.readFailed(req, q, d.reply.refuse(req, q.Class, err))}
@@ -171,10 +171,13 @@ func (d *dispatcher) proceed(req *web.Request, q *parsedRequest, err error) prog
 // admitAfterWait waits once for what access control has lacked.
 func (d *dispatcher) admitAfterWait(ctx context.Context, req *web.Request, q *parsedRequest, lack error) progress {
 	err := d.access.AdmitAfterWait(ctx, req, &q.Request, lack)
-	if err != nil && !errors.Is(err, access.ErrMayMove) {
-		return progress{resp: d.reply.refuse(req, q.Class, err)}
+	if err == nil || errors.Is(err, access.ErrMayMove) {
+		return d.proceed(req, q, err)
 	}
-	return d.proceed(req, q, err)
+	if resp := d.progressive.stepDown(ctx, req, q, err); resp != nil {
+		return progress{resp: resp}
+	}
+	return progress{resp: d.reply.refuse(req, q.Class, err)}
 }
 
 // lookUp answers an admitted viewer from the cache, if that does not block.
@@ -182,6 +185,9 @@ func (d *dispatcher) lookUp(req *web.Request, q *parsedRequest) progress {
 	q.Movable = false
 	if q.Class != cache.Playlist && q.isProgressive() {
 		return progress{next: muxing}
+	}
+	if p := d.deliverer.personaliser; q.Class == cache.Playlist && p.governor.Active() {
+		q.lowered = p.mayLower(q)
 	}
 	if d.negotiator.serves(req) {
 		return d.miss(req, q, negotiation)

@@ -10,6 +10,7 @@ import (
 	"weir/edge/internal/access"
 	"weir/internal/base/loop"
 	"weir/internal/transport/web"
+	"weir/token"
 )
 
 // watchEvery is how often the right to a running response is checked.
@@ -29,12 +30,15 @@ type watch struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	active atomic.Bool
+	limit  atomic.Pointer[token.Quality]
 }
 
 // watch starts to follow the response to an admitted viewer. The caller closes it.
 func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest) *watch {
 	w, hold := &watch{}, wr.access.Hold(req, &q.Request)
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
+	hold.Switches = q.switches
+	w.limit.Store(new(q.MaxQuality))
 	count := func(now time.Time) *atomic.Int64 {
 		if !wr.counter.enabled() {
 			return nil
@@ -53,6 +57,9 @@ func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest
 				wr.revoke(w, err)
 				return
 			}
+			if hold.Q.MaxQuality != w.Limit() {
+				w.limit.Store(new(hold.Q.MaxQuality))
+			}
 			if active {
 				count(now)
 			}
@@ -69,6 +76,9 @@ func (wr *watcher) revoke(w *watch, why error) {
 
 // Context is done when the right to the response has ended. Its cause says why.
 func (w *watch) Context() context.Context { return w.ctx }
+
+// Limit returns the viewer's limit of quality. It changes only for a stream that switches.
+func (w *watch) Limit() token.Quality { return *w.limit.Load() }
 
 // Progress notes that the viewer has taken bytes. Only that keeps them counted as a stream and a viewer.
 func (w *watch) Progress() { w.active.Store(true) }

@@ -279,6 +279,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	o.Aware = e.playlists
 	o.Clients = e.clients
 	o.Usage = e.capacity.Usage
+	o.Quality = e.qualityPolicy
 	o.Vitals = func() string { return e.reporter.Vitals() } // made below; not called before Run
 	o.Streams = e.streams.Places
 	o.RenewWith = e.signer.Key

@@ -187,6 +187,18 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 	return &ch.bytes
 }
 
+// Session returns the ID of a request's viewer and channel, and whether they have fetched a segment within [Window]. It
+// counts nothing.
+func (c *Counter) Session(r Request) (id uint64, playing bool) {
+	r.Kind = Segment
+	c.Expect(&r)
+	sh := &c.shards[r.id%shards]
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	s := sh.find(r.id)
+	return r.id, s != nil && s.watches && r.Now.Sub(c.began)-s.last <= Window
+}
+
 // begin makes a session, unless there are too many. Half of the room is kept for those who fetch segments. The
 // caller holds sh.mu.
 func (c *Counter) begin(sh *shard, ch *channel, r *Request) *session {

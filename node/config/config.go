@@ -201,6 +201,7 @@ type Edge struct {
 	Limits        Limits    `yaml:"limits"`
 	Clients       Clients   `yaml:"clients"`
 	Overload      Overload  `yaml:"overload"`
+	Quality       Quality   `yaml:"quality"`
 	Admin         EdgeAdmin `yaml:"admin"`
 	Log           Log       `yaml:"log"`
 	Drain         Drain     `yaml:"drain"`

@@ -86,6 +86,7 @@ func DefaultEdge() *Edge {
 		Limits:   defaultLimits(),
 		Clients:  Clients{Burst: 200, TokenBurst: 200, Forwarded: "X-Forwarded-For", MinRatePercent: 25},
 		Overload: Overload{ProcessorPercent: 100},
+		Quality:  Quality{Auto: true},
 		Admin:    EdgeAdmin{Admin: Admin{Listen: "127.0.0.1:9190"}},
 		Log:      Log{Level: "info", Format: "text"},
 		Drain:    defaultDrain(),

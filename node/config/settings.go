@@ -70,6 +70,12 @@ func settingGroups() []settingGroup {
 			{"player.frame_origins", edge, "Embedding sites", "The sites that may embed the player.", ""},
 			{"player.licence_origins", edge, "Licence sites", "The sites of a DRM vendor that the player may contact.", ""},
 		}},
+		{"Quality under load", []setting{
+			{"quality.auto", edge, "Lower automatically", "When bandwidth runs out, edges lower the highest quality before they refuse viewers.", ""},
+			{"quality.min_height", edge, "Not below", "They do not lower it below this height, such as 480p.", ""},
+			{"quality.max_height", edge, "Cap for all", "No channel or video is offered above this height, such as 720p.", ""},
+			{"quality.caps", edge, "Capped channels", "The same for single channels, such as news:720p.", ""},
+		}},
 		{"Profiles", []setting{
 			{"profiles.serve", edge, "Subscribers' profiles", "Subscribers have profiles, which follow them from one device to the next.", ""},
 			{"profiles.history", edge, "Playback history", "The app remembers what viewers have watched, and where they stopped.", ""},

@@ -63,6 +63,8 @@ var kinds = map[string]kind{
 	"input":  {input.Forms, checkInput},
 	"output": {restream.Forms, asIs(checkOutput)},
 	"ladder": {"a height, as in 1080p, or copy, source or audio", asIs(checkRung)},
+	"height": {heightExample, parseHeight},
+	"cap":    {capExample, parseCap},
 	"fault":  {"auto, off or a duration, as in 10s", asIs(checkFault)},
 	"date":   {"a date, as in 2026-12-31T20:00:00Z", asIs(checkDate)},
 

@@ -110,6 +110,7 @@ var kindNames = map[string]string{
 	"host": "host", "routehost": "host", "dnsname": "host", "edgehost": "host", "hostpattern": "host", "originhost": "host or `upstream`", "file": "file", "dir": "directory",
 	"prefix": "address range", "path": "path", "routepath": "path", "date": "date", "input": "input", "output": "URL", "ladder": "rendition",
 	"fault": "`auto`, `off` or a duration", "hedge": "`auto`, `off` or a duration", "guide": "file or URL",
+	"height": "height", "cap": "channel and height",
 }
 
 func typeOf(k key) string {

@@ -18,6 +18,9 @@ type Hold struct {
 	Req *web.Request // a copy of what identifies the viewer
 	Q   Request      // likewise
 
+	// Switches says that the response itself follows a subscriber's limit of quality. Check keeps that in Q.MaxQuality.
+	Switches bool
+
 	a    *Control
 	play streams.Play
 }
@@ -47,7 +50,11 @@ func (h *Hold) Check(active bool) error {
 	if err != nil || t.Claims == nil && a.opts.Doorkeeper == nil {
 		return err
 	}
-	if t.Account != nil && !t.IsFree() && lowered(q.MaxQuality, t.Claims.Most) { // the player reconnects, and gets what it may have now
+	switch {
+	case t.Account == nil || t.IsFree():
+	case h.Switches:
+		q.MaxQuality = t.Claims.Most
+	case lowered(q.MaxQuality, t.Claims.Most): // the player reconnects, and gets what it may have now
 		return Forbidden(token.ErrRendition)
 	}
 	if a.opts.Doorkeeper != nil && active {

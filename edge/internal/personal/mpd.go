@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"weir/edge/internal/playlistio"
+	"weir/edge/internal/quality"
 	"weir/edge/internal/request"
 	"weir/internal/base/redact"
 	"weir/internal/format/dash"
@@ -32,6 +33,7 @@ const maxMPDs = 64 << 20
 type mpdKey struct {
 	text    uint64
 	changes dash.Changes
+	ceiling quality.Ceiling
 	fill    int // how many there are; -1: the text is not compressed
 }
 
@@ -41,6 +43,8 @@ type mpdText struct {
 	plain   *template
 	tag     string
 	sited   bool // it may have URLs with the viewer's site
+	lowered bool // the ceiling has left out a representation
+	depth   int  // as [quality.Ceiling.Limit] returns it
 }
 
 // steeringURL returns the relative URL of the steering manifest for a type of MPD.
@@ -75,12 +79,15 @@ func (w *Writer) personaliseMPD(ctx context.Context, resp *web.Response, v *View
 			return false, unreadableMPD(v, err)
 		}
 	}
-	key := mpdKey{changes: c, fill: -1}
+	key := mpdKey{changes: c, ceiling: v.Ceiling, fill: -1}
 	key.text, _ = t.Digest(w.gzipped.seed)
 	if v.Gzip {
 		key.fill = len(fill)
 	}
 	text, err := w.mpdTexts.get(key, func() (mpdText, int, error) { return w.rewriteMPD(context.WithoutCancel(ctx), &t, key) })
+	if v.Ceiling.IsSet() {
+		v.Governor.NoteDepth(text.depth)
+	}
 	switch {
 	case errors.Is(err, dash.ErrNothingLeft):
 		return false, token.ErrRendition
@@ -96,7 +103,7 @@ func (w *Writer) personaliseMPD(ctx context.Context, resp *web.Response, v *View
 		resp.Body = filled{web.Bytes(nil), text.plain, "", fill}
 	}
 	setRewrittenHeader(resp, text.tag)
-	if private || v.Forwarded && text.sited {
+	if private || text.lowered || v.Forwarded && text.sited {
 		makePrivate(resp)
 	}
 	if v.Gzip {
@@ -114,7 +121,7 @@ func unreadableMPD(v *Viewer, err error) error {
 func (w *Writer) rewriteMPD(ctx context.Context, t *playlistio.Text, key mpdKey) (made mpdText, size int, err error) {
 	size = len(key.changes.Site) + len(key.changes.Path)
 	source, err := t.Whole(ctx, dash.MaxBytes)
-	if err != nil || !key.changes.Touch(source) {
+	if err != nil || !key.ceiling.IsSet() && !key.changes.Touch(source) {
 		return made, size, err
 	}
 	m, err := w.mpds.get(key.text, func() (*dash.MPD, int, error) {
@@ -128,7 +135,12 @@ func (w *Writer) rewriteMPD(ctx context.Context, t *playlistio.Text, key mpdKey)
 	if changes.Steering != "" && !m.Dynamic() {
 		changes.Steering = w.steeringURL(StaticMPD)
 	}
-	text, holes, err := m.Rewrite(changes)
+	text, holes, err := m.RewriteWithin(changes, func(p *dash.Period) (int, int64) {
+		own := token.Quality{Height: changes.Height, Bitrate: changes.Bitrate}
+		limit, depth := key.ceiling.Limit(ladderOfPeriod(p), own)
+		made.lowered, made.depth = made.lowered || limit != own, max(made.depth, depth)
+		return limit.Height, limit.Bitrate
+	})
 	if text == nil {
 		return made, size, err
 	}

@@ -14,17 +14,19 @@ import (
 	"weir/token"
 )
 
-// filterRenditions removes from a multivariant playlist the renditions that exceed most, and makes the
-// response private. Other playlists stay as they are: made is false.
-func (w *Writer) filterRenditions(ctx context.Context, resp *web.Response, t *playlistio.Text, most token.Quality) (made bool, err error) {
+// filterRenditions removes from a multivariant playlist the renditions that exceed the viewer's limit or ceiling, and
+// makes the response private. Other playlists stay as they are: made is false.
+func (w *Writer) filterRenditions(ctx context.Context, resp *web.Response, t *playlistio.Text, v *Viewer) (made bool, err error) {
+	most := v.MaxQuality
+	optional := most.Any() // a ceiling alone keeps nobody from playing
 	_, once := t.Body.(*playlistio.PartialBody)
-	if once && t.IsMedia() {
+	if once && (optional || t.IsMedia()) {
 		return false, nil
 	}
 	text, err := t.Whole(ctx, playlist.MaxBytes)
 	resp.Body = t.Body
 	switch {
-	case errors.Is(err, web.ErrTooLarge) && !once && t.IsMedia():
+	case err != nil && optional, errors.Is(err, web.ErrTooLarge) && !once && t.IsMedia():
 		return false, nil
 	case errors.Is(err, web.ErrTooLarge):
 		return false, t.TooLongError("%d KiB, and renditions are to be left out", playlist.MaxBytes>>10)
@@ -34,8 +36,18 @@ func (w *Writer) filterRenditions(ctx context.Context, resp *web.Response, t *pl
 	if bytes.Contains(text, []byte("/"+progressive.Playlist+"\n")) { // a limit allows the same renditions in every form
 		most.Bitrate = progressive.GrossRate(most.Bitrate)
 	}
+	if v.Ceiling.IsSet() {
+		var depth int
+		most, depth = v.Ceiling.Limit(ladderOf(text), most)
+		v.Governor.NoteDepth(depth)
+	}
+	if most.Any() {
+		return false, nil
+	}
 	few, left, out, err := rewrite.Cap(make([]byte, 0, len(text)), text, most.Height, most.Bitrate)
 	switch {
+	case optional && (err != nil || left == 0):
+		return false, nil
 	case err != nil:
 		return false, fmt.Errorf("remove renditions from playlist: %w", err)
 	case out == 0:

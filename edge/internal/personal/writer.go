@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/internal/playlistio"
+	"weir/edge/internal/quality"
 	"weir/edge/internal/request"
 	"weir/internal/format/dash"
 	"weir/internal/transport/web"
@@ -72,6 +73,9 @@ type Viewer struct {
 	Variables  bool          // if possible, add the token by an HLS variable (EXT-X-DEFINE), the same way for all viewers
 	MaxQuality token.Quality // the best rendition that they may have
 
+	Ceiling  quality.Ceiling   // leaves out further renditions, but never all
+	Governor *quality.Governor // of the Ceiling, if that is set
+
 	// These are for MPDs, some of whose URLs have to be absolute.
 	Site      string         // the scheme and host by which they reached the edge; "": not known
 	Forwarded bool           // Site may be from a header field that is not in the keys of caches
@@ -100,8 +104,8 @@ func (w *Writer) Personalise(ctx context.Context, resp *web.Response, v *Viewer)
 	if err != nil || !request.IsPlaylist(resp.Get("Content-Type")) && !t.IsPlaylist() {
 		return false, err
 	}
-	if !v.MaxQuality.Any() && !v.Media {
-		if made, err = w.filterRenditions(ctx, resp, &t, v.MaxQuality); err != nil {
+	if (!v.MaxQuality.Any() || v.Ceiling.IsSet()) && !v.Media {
+		if made, err = w.filterRenditions(ctx, resp, &t, v); err != nil {
 			return false, err
 		}
 	}

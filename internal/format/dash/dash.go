@@ -131,6 +131,21 @@ func (e *element) all(name string) (list []*element) {
 	return list
 }
 
+// Codecs returns the codecs of the representation, as in RFC 6381; "": it names none.
+func (r *Representation) Codecs() string {
+	return cmp.Or(r.element.attr("codecs"), r.set.attr("codecs"))
+}
+
+// IsTrickMode reports whether the representation is only for seeking and fast forward.
+func (r *Representation) IsTrickMode() bool {
+	for _, e := range r.set.children {
+		if e.attr("schemeIdUri") == "http://dashif.org/guidelines/trickmode" {
+			return true
+		}
+	}
+	return false
+}
+
 // within returns what holds inside an element, if r holds around it.
 func (r Representation) within(e *element) Representation {
 	kind, _, _ := strings.Cut(e.attr("mimeType"), "/")

@@ -72,11 +72,17 @@ type rewriter struct {
 // Rewrite returns the MPD with the changes, and the positions of its holes. All other bytes stay as they are. The text
 // is nil if nothing changes.
 func (m *MPD) Rewrite(c Changes) (text []byte, holes []int, err error) {
+	return m.RewriteWithin(c, func(*Period) (int, int64) { return c.Height, c.Bitrate })
+}
+
+// RewriteWithin is Rewrite with limits for each period, in the place of those of c.
+func (m *MPD) RewriteWithin(c Changes, limits func(*Period) (height int, bitrate int64)) (text []byte, holes []int, err error) {
 	w := rewriter{Changes: c, text: m.text}
 	if c.Site != "" && c.Steering != "" && m.steerable() {
 		w.steer(m)
 	}
 	for i := range m.Periods {
+		w.Height, w.Bitrate = limits(&m.Periods[i])
 		if !w.limit(&m.Periods[i]) {
 			return nil, nil, ErrNothingLeft
 		}

@@ -1,0 +1,101 @@
+package edge
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/edge/internal/overload"
+	"weir/edge/internal/quality"
+	"weir/internal/base/loop"
+)
+
+// QualityPolicy says when an edge offers less than the highest quality.
+type QualityPolicy = quality.Policy
+
+// governEvery is how often the policy and the bandwidth are read.
+const governEvery = 250 * time.Millisecond
+
+// A qualityControl feeds the governor of an edge, and tells operators what that decides.
+type qualityControl struct {
+	quality.Governor
+	policy  func() QualityPolicy // nil: quality is never lowered
+	shedder *overload.Shedder
+	log     *slog.Logger
+}
+
+func newQualityControl(o *Options, shedder *overload.Shedder) *qualityControl {
+	c := &qualityControl{policy: o.Quality, shedder: shedder, log: o.Log}
+	exportQualitySteps(o.Registerer, c.Steps)
+	return c
+}
+
+// run governs until ctx is done.
+func (c *qualityControl) run(ctx context.Context) {
+	if c.policy == nil {
+		return
+	}
+	logged := c.govern(time.Now(), qualityStatus{})
+	for range loop.Every(ctx, governEvery) {
+		logged = c.govern(time.Now(), logged)
+	}
+}
+
+// govern lets the governor take a step, and logs how its status differs from the one before.
+func (c *qualityControl) govern(now time.Time, before qualityStatus) qualityStatus {
+	policy, usage := c.policy(), c.shedder.Overload().Usage
+	c.Step(now, policy, usage.Sent, usage.MaxRate)
+	s := c.status(policy)
+	switch {
+	case s.steps > before.steps:
+		c.log.Warn("bandwidth is nearly used up: lowering the highest quality", "renditions", s.steps)
+	case s.steps < before.steps:
+		c.log.Info("raising the highest quality again", "renditions", s.steps)
+	}
+	if s.caps != before.caps {
+		c.log.Info("the caps of quality have changed", "value", s.caps)
+	}
+	return s
+}
+
+type qualityStatus struct {
+	steps int    // of the viewers who have the most
+	caps  string // as "match at 720p"
+}
+
+func (c *qualityControl) status(p QualityPolicy) qualityStatus {
+	var caps []string
+	if p.MaxHeight > 0 {
+		caps = append(caps, fmt.Sprintf("all titles at %dp", p.MaxHeight))
+	}
+	for _, channel := range slices.Sorted(maps.Keys(p.Caps)) {
+		caps = append(caps, fmt.Sprintf("%s at %dp", channel, p.Caps[channel]))
+	}
+	return qualityStatus{steps: int(math.Ceil(c.Steps())), caps: strings.Join(caps, ", ")}
+}
+
+// QualityWarnings says why viewers get less than the highest quality. It is for package node.
+func (e *Edge) QualityWarnings() (all []string) {
+	c := e.shared.quality
+	if c.policy == nil {
+		return nil
+	}
+	s := c.status(c.policy())
+	if s.steps > 0 {
+		missing := "highest rendition"
+		if s.steps > 1 {
+			missing = fmt.Sprintf("%d highest renditions", s.steps)
+		}
+		all = append(all, "quality is lowered for lack of bandwidth, so viewers do not get the "+missing+
+			": add edges, or limit this by the setting quality.min_height")
+	}
+	if s.caps != "" {
+		all = append(all, fmt.Sprintf("quality is capped (%.200s): to lift that, unset quality.caps or quality.max_height", s.caps))
+	}
+	return all
+}

@@ -1,0 +1,112 @@
+package edge
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"weir/edge/internal/access"
+	"weir/edge/internal/quality"
+	"weir/internal/protocol/progressive"
+	"weir/token"
+)
+
+const (
+	// A switch that has failed is tried again at each chunk for switchGrace, and then every switchRetry. After
+	// switchGrace a stream ends if it is still above the viewer's own limit.
+	switchGrace, switchRetry = 15 * time.Second, 30 * time.Second
+	// offerWithin is for how long a running stream waits for the offer.
+	offerWithin = time.Second
+)
+
+// A variantChooser keeps an endless stream at the best variant that the ceiling and the viewer's limit allow.
+type variantChooser struct {
+	governor *quality.Governor
+	watcher  *watcher
+	fetch    progressive.Fetch
+	watch    *watch
+	path     string // that the viewer has requested
+	group    quality.Group
+
+	playing progressive.Variant
+	bounds  bounds    // as they were last seen
+	pending time.Time // since when playing may not suit them; zero: it does
+	tried   time.Time // when a switch was last tried
+}
+
+// bounds are all that the choice of a variant depends on, beside the offer.
+type bounds struct {
+	ceiling quality.Ceiling
+	own     token.Quality
+}
+
+// start returns the first variant. The viewer's limit has to allow one of the list.
+func (c *variantChooser) start(list []progressive.Variant, own token.Quality) progressive.Variant {
+	c.bounds = bounds{c.governor.Ceiling(c.path, c.group), own}
+	c.playing = list[c.best(list)]
+	return c.playing
+}
+
+// best returns the index of the best variant within the bounds, or -1.
+func (c *variantChooser) best(list []progressive.Variant) int {
+	if !c.bounds.ceiling.IsSet() {
+		return bestWithin(list, c.bounds.own)
+	}
+	ladder := make([]quality.Rendition, len(list))
+	for i, v := range list {
+		ladder[i].Height, ladder[i].Bitrate = v.Height, v.Bitrate
+	}
+	limit, depth := c.bounds.ceiling.Limit(ladder, c.bounds.own)
+	c.governor.NoteDepth(depth)
+	return bestWithin(list, limit)
+}
+
+// beforeChunk is the [progressive.Switcher] of the stream.
+func (c *variantChooser) beforeChunk(ctx context.Context, try func(progressive.Variant) bool) {
+	b := bounds{c.governor.Ceiling(c.path, c.group), c.watch.Limit()}
+	if b != c.bounds {
+		c.bounds, c.pending = b, time.Now()
+	}
+	if c.pending.IsZero() || c.tried.Sub(c.pending) >= switchGrace && time.Since(c.tried) < switchRetry {
+		return
+	}
+	c.tried = time.Now()
+	list := c.offer(ctx)
+	best := c.best(list)
+	if best >= 0 && c.switchTowards(list, best, try) {
+		c.pending = time.Time{}
+		return
+	}
+	hopeless := len(list) > 0 && best < 0 || c.tried.Sub(c.pending) >= switchGrace
+	if hopeless && !withinLimit(list, c.playing, b.own) { // the player reconnects, and gets what it may have now
+		c.watcher.revoke(c.watch, access.Forbidden(token.ErrRendition))
+	}
+}
+
+// offer returns the variants; none if they are not known now.
+func (c *variantChooser) offer(ctx context.Context) []progressive.Variant {
+	ctx, cancel := context.WithTimeout(ctx, offerWithin)
+	defer cancel()
+	list, refusal, _ := progressive.Offer(ctx, c.fetch, c.path) // after an error, the edge asks again
+	if refusal != nil {
+		refusal.Close()
+	}
+	if c.bounds.own.Bitrate > 0 && slices.ContainsFunc(list, func(v progressive.Variant) bool { return v.Estimated }) {
+		return nil
+	}
+	return list
+}
+
+// switchTowards switches to the best variant, or else to the nearest one that the player can follow. It reports whether the
+// stream has the best one.
+func (c *variantChooser) switchTowards(list []progressive.Variant, best int, try func(progressive.Variant) bool) bool {
+	higher := slices.Clone(list[:best])
+	slices.Reverse(higher)
+	for _, v := range slices.Concat(list[best:], higher) {
+		if withinLimit(list, v, c.bounds.own) && (v.Dir() == c.playing.Dir() || try(v)) {
+			c.playing = v
+			return v.Dir() == list[best].Dir()
+		}
+	}
+	return false
+}
