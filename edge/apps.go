@@ -47,7 +47,7 @@ func (a *appServer) serve(ctx context.Context, kind apps.Kind, req *web.Request)
 	if err == nil && kind == apps.CatchUp {
 		resp.Header.Set("Location", a.backend.access.SubPath(req)+resp.Get("Location"))
 	}
-	if err == nil && kind == apps.Media && resp.Status != http.StatusFound { // it is one of the edge's own
+	if err == nil && kind == apps.Media && (resp.Status != http.StatusFound || leadsToAnotherEdge(resp)) { // it is one of the edge's own
 		return resp, nil
 	}
 	if kind == apps.Media { // an app may have put the password anywhere in it

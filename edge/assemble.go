@@ -16,6 +16,7 @@ import (
 type sharedState struct {
 	shedder    *overload.Shedder
 	videos     *holding.Budget
+	overflow   *overflow
 	quality    *qualityControl
 	publicKeys *atomic.Bool // as Options.PublicKeys
 }
@@ -25,7 +26,9 @@ func newSharedState(o *Options) sharedState {
 	shedder := overload.New(o.Usage, videos.Share, o.Log, o.Registerer)
 	publicKeys := new(atomic.Bool)
 	publicKeys.Store(o.PublicKeys)
-	return sharedState{shedder: shedder, videos: videos, publicKeys: publicKeys, quality: newQualityControl(o, shedder)}
+	overflow := &overflow{table: o.redirects}
+	return sharedState{shedder: shedder, videos: videos, publicKeys: publicKeys, overflow: overflow,
+		quality: newQualityControl(o, shedder, overflow.hasRoom)}
 }
 
 // A route has parts of its own, so that it knows nothing of the playlists, origins and tokens of another. All routes
@@ -85,7 +88,8 @@ func newDispatcher(
 		metrics: reply.metrics}
 	writer := personal.New(steeringName, entryPathway, o.Packed, o.Registerer)
 	steerer := &steerer{opts: o.steering, redirects: o.redirects, node: o.Node, access: control, reply: reply}
-	redirector := &redirector{table: o.redirects, queryAll: o.QueryAll, access: control, steerer: steerer, reply: reply}
+	redirector := &redirector{table: o.redirects, queryAll: o.QueryAll, access: control, steerer: steerer,
+		overflow: shared.overflow, reply: reply}
 
 	// Apps and the catalogue.
 	backend := &appBackend{subscribers: o.Subscribers, access: control, objects: objects, routes: routes,

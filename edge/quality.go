@@ -29,8 +29,9 @@ type qualityControl struct {
 	log     *slog.Logger
 }
 
-func newQualityControl(o *Options, shedder *overload.Shedder) *qualityControl {
+func newQualityControl(o *Options, shedder *overload.Shedder, roomElsewhere func() bool) *qualityControl {
 	c := &qualityControl{policy: o.Quality, shedder: shedder, log: o.Log}
+	c.RoomElsewhere = roomElsewhere
 	exportQualitySteps(o.Registerer, c.Steps)
 	return c
 }
@@ -49,7 +50,7 @@ func (c *qualityControl) run(ctx context.Context) {
 // govern lets the governor take a step, and logs how its status differs from the one before.
 func (c *qualityControl) govern(now time.Time, before qualityStatus) qualityStatus {
 	policy, usage := c.policy(), c.shedder.Overload().Usage
-	c.Step(now, policy, usage.Sent, usage.MaxRate)
+	c.Step(now, policy, c.shedder.NeededRate(), usage.MaxRate)
 	s := c.status(policy)
 	switch {
 	case s.steps > before.steps:

@@ -43,6 +43,7 @@ type redirector struct {
 	queryAll bool
 	access   *access.Control
 	steerer  *steerer
+	overflow *overflow
 	reply    *responder
 }
 
@@ -58,6 +59,7 @@ func (o *Options) redirects() *reach.Table {
 func (r *redirector) redirect(ctx context.Context, req *web.Request, q *parsedRequest) *web.Response {
 	location, why := r.place(ctx, req, q)
 	r.reply.metrics.redirects.WithLabelValues(why).Inc()
+	r.overflow.note(why != keptByNetwork && why != keptByPage)
 	if location == "" {
 		return nil
 	}
@@ -142,6 +144,11 @@ func (r *redirector) viewer(req *web.Request, q *parsedRequest, table *reach.Tab
 		v.Key = r.steerer.viewerKey(req, q)
 	}
 	return v
+}
+
+// leadsToAnotherEdge reports whether a redirect is a redirector's.
+func leadsToAnotherEdge(resp *web.Response) bool {
+	return strings.Contains(resp.Get("Location"), access.ViaParameter+"=")
 }
 
 // markOf returns what stands for an edge in [access.ViaParameter].

@@ -185,3 +185,19 @@ func TestOnlyTheListedEdgeHasTheProofThatTheAppExpects(t *testing.T) {
 	want(t, "its proof", ask(t, r, requestTo("e2", s.Check)).text, s.Proof)
 	want(t, "another edge has it", ask(t, r, requestTo("e1", s.Check)).text == s.Proof, false)
 }
+
+func TestRoomElsewhereCountsOnlyIfViewersCanGoThere(t *testing.T) {
+	r := newTierOfEdges(t, 2, Options{})
+	r.load(80, "e1")
+	f := func(room bool, pairs ...string) {
+		t.Helper()
+		for range recentStarts {
+			r.start(matchPath, pairs...)
+		}
+		want(t, "room", r.fleet["e1"].shared.quality.RoomElsewhere(), room)
+	}
+	f(false, "Via", "1.1 cdn")
+	f(true)
+	r.tables["e1"].Others[0].Used = plannedLoad
+	f(false)
+}

@@ -32,6 +32,7 @@ type Shedder struct {
 	usage   func() Usage    // nil: nothing is refused
 	videos  func() float64  // the used share of their budget, which refuses viewers by itself
 	loaded  atomic.Uint64   // the load at the last measurement, as float bits
+	needed  atomic.Int64    // see NeededRate
 	credits [1 << 14]credit // of the sessions of videos, by their hash
 	log     *slog.Logger
 	metrics *shedMetrics
@@ -62,6 +63,7 @@ func (s *Shedder) Measure(now time.Time) {
 	s.metrics.load(l, level)
 	s.metrics.videos.Set(s.videos())
 	s.loaded.Store(math.Float64bits(l.most()))
+	s.needed.Store(int64(s.rate))
 	if level == before {
 		return
 	}
@@ -77,6 +79,9 @@ func (s *Shedder) Measure(now time.Time) {
 		s.log.Info("overload: refusing less", append(attrs, "refused", strings.Join(s.refused(), ","))...)
 	}
 }
+
+// NeededRate returns the bytes a second on the uplink at the last measurement, without those that can give way.
+func (s *Shedder) NeededRate() float64 { return float64(s.needed.Load()) }
 
 // MayPrefetch reports whether there is capacity to fetch what no viewer has requested yet. A refusal is
 // counted.

@@ -34,10 +34,10 @@ type state struct {
 	level int // as in levelControl
 }
 
-// Step takes the policy, the bytes that the edge has sent since its start, and how many it can send a second; 0: any
+// Step takes the policy, the bytes a second that viewers have needed of late, and how many the edge can send; 0: any
 // number. Call it a few times a second.
-func (g *Governor) Step(now time.Time, p Policy, sent, maxRate int64) {
-	share, rise := g.meter.measure(now, sent, maxRate)
+func (g *Governor) Step(now time.Time, p Policy, rate float64, maxRate int64) {
+	share, rise := g.meter.measure(now, rate, maxRate)
 	if p.Auto {
 		g.control.step(now, share, rise, int(g.depth.Load()), g.RoomElsewhere)
 	} else {

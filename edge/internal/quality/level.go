@@ -16,9 +16,7 @@ const (
 )
 
 const (
-	// rateWindow is that of load shedding, and whole segments of the usual durations.
-	rateWindow = 4 * time.Second
-	// A step down shows in full after a segment and that window. In a hurry there is no time to wait for that.
+	// A step down shows in full after a segment and the window of the mean. In a hurry there is no time for that.
 	lowerEvery, hurryEvery = 6 * time.Second, 3 * time.Second
 	// A surge is a rise of the share by surgeRise within surgeWindow. Many players keep the quality with which they start,
 	// so it cannot wait for lowerFrom. It is taken to last for surgeFor, since a step down hides that viewers still arrive.

@@ -6,13 +6,11 @@ import (
 )
 
 // A rateMeter measures the used share of the bandwidth.
-type rateMeter struct{ sent, means, rates series }
+type rateMeter struct{ means, rates series }
 
-// measure takes the bytes that were sent so far. It returns the rate and its rise within surgeWindow, as shares of
+// measure takes the mean rate of the last seconds. It returns the rate and its rise within surgeWindow, as shares of
 // maxRate; 0 if that is 0.
-func (m *rateMeter) measure(now time.Time, sent, maxRate int64) (share, rise float64) {
-	first := m.sent.add(now, float64(sent), rateWindow)
-	mean := max(0, float64(sent)-first.value) / max(rateWindow, now.Sub(first.at)).Seconds()
+func (m *rateMeter) measure(now time.Time, mean float64, maxRate int64) (share, rise float64) {
 	// All endless streams get a segment at once. For a moment the window may have one such burst too many, or too few.
 	m.means.add(now, mean, time.Second)
 	rate := m.means.median()

@@ -38,6 +38,7 @@ func TestACeilingLeavesTheLowestVideo(t *testing.T) {
 
 // A model is an edge whose viewers take a segment every two seconds, and three when they start.
 type model struct {
+	window series // of sent
 	Governor
 	policy  Policy
 	ladder  []int64 // bytes a second, the highest first
@@ -84,8 +85,10 @@ func (m *model) run(seconds, arrivals int) {
 			m.sendSegment()
 		}
 		now, level := time.Unix(0, 0).Add(time.Duration(m.ticks)*time.Second/ticksPerSecond), m.control.level
-		m.Step(now, m.policy, m.sent, m.link)
-		share, _ := m.shedder.measure(now, m.sent, m.link)
+		first := m.window.add(now, float64(m.sent), 4*time.Second)
+		rate := (float64(m.sent) - first.value) / 4
+		m.Step(now, m.policy, rate, m.link)
+		share, _ := m.shedder.measure(now, rate, m.link)
 		m.peak = max(m.peak, share)
 		if m.control.level > level {
 			m.falls++
