@@ -89,7 +89,7 @@ func readyVLC(t testing.TB) program {
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir()}
 	stdin, err := cmd.StdinPipe()
 	must(t, err)
-	frames := logged(t, cmd, "video decoded")
+	frames := logged(t, cmd, "buffers played")
 	tell := func(words ...any) {
 		_, err := fmt.Fprintln(stdin, words...)
 		must(t, err)
@@ -97,7 +97,7 @@ func readyVLC(t testing.TB) program {
 	return program{"VLC", func(link string) { tell("add", link+"/live/match/index.ts") }, func() float64 {
 		tell("stats")
 		time.Sleep(300 * time.Millisecond)
-		return frames() / frameRate
+		return frames() * 1024 / 48000 // of AAC
 	}}
 }
 
