@@ -54,6 +54,7 @@ type round struct {
 // A census describes the connections that carry media, as of the last whole span.
 type census struct {
 	active, behind, slowed int
+	homes                  int     // their remote addresses, up to severalHomes
 	starting               float64 // as in Reading
 }
 
@@ -144,12 +145,16 @@ func (t *connections) find(s socket, r *round) *connection {
 func (t *connections) endSpan(now time.Time) {
 	length := now.Sub(t.spanAt)
 	var next census
+	homes := map[netip.Addr]bool{}
 	for _, c := range t.byID {
 		c.endSpan(now, length)
 		if now.Sub(c.active) >= activeFor {
 			continue
 		}
 		next.active++
+		if len(homes) < severalHomes {
+			homes[c.last.remote] = true
+		}
 		if now.Sub(c.keptUp) < behindAfter-interval/2 {
 			continue
 		}
@@ -158,6 +163,7 @@ func (t *connections) endSpan(now time.Time) {
 			next.slowed++
 		}
 	}
+	next.homes = len(homes)
 	// Players that open a connection for each segment are always young, so the audience must also have grown.
 	growth := 1 - float64(t.actives[len(t.actives)-1])/float64(max(1, next.active))
 	next.starting = max(0, min(t.excessOfYoung(now), growth, maxStarting))

@@ -40,6 +40,10 @@ const (
 	probeAfter  = time.Minute
 	probeGrowth = 0.002
 	probeShare  = 0.65
+
+	// What fewer than severalHomes addresses have taught may be the line of an office, and is kept only for keepBriefly.
+	severalHomes = 4
+	keepBriefly  = 2 * time.Minute
 )
 
 // plateauLengths are the numbers of rounds in which a plateau is looked for.
@@ -51,9 +55,10 @@ type learner struct {
 	behind float64 // as in Reading
 
 	rounds    rounds
-	confirmed time.Time // when the link was last at its limit
-	keptUp    time.Time // when viewers last did not fall behind together
-	full      time.Time // when they last had for fullAfter
+	confirmed time.Time     // when the link was last at its limit
+	keep      time.Duration // for how long that holds
+	keptUp    time.Time     // when viewers last did not fall behind together
+	full      time.Time     // when they last had for fullAfter
 }
 
 // add learns from one more round.
@@ -65,13 +70,22 @@ func (l *learner) add(r round) {
 	if r.at.Sub(l.full) >= fullFor {
 		l.behind = 0
 	}
-	if last := l.rounds.last(fullAfter); r.at.Sub(l.keptUp) >= fullAfter && last.areFull() {
+	last := l.rounds.last(max(fullAfter, 3*r.length)) // one long round would always seem steady
+	if r.at.Sub(l.keptUp) >= fullAfter && last.areFull() {
 		l.behind, l.full = float64(r.behind)/float64(r.active), r.at
-		l.limit, l.confirmed = last.rate(carried), r.at
+		l.confirm(r, last)
 	} else if plateau := l.plateau(); plateau != nil {
-		l.limit, l.confirmed = plateau.rate(carried), r.at
+		l.confirm(r, plateau)
 	} else if l.limit > 0 {
 		l.doubt(r)
+	}
+}
+
+// confirm takes the rate of some rounds for the limit. The last of them is r.
+func (l *learner) confirm(r round, full rounds) {
+	l.limit, l.confirmed, l.keep = full.rate(carried), r.at, keepFor
+	if r.homes < severalHomes {
+		l.keep = keepBriefly
 	}
 }
 
@@ -96,7 +110,7 @@ func (l *learner) plateau() rounds {
 // doubt raises or drops a limit that a round has not confirmed.
 func (l *learner) doubt(r round) {
 	age := r.at.Sub(l.confirmed)
-	if age > keepFor || l.rounds.last(time.Second).rate(carried) > refuted*l.limit {
+	if age > l.keep || l.rounds.last(time.Second).rate(carried) > refuted*l.limit {
 		l.limit = 0
 		return
 	}

@@ -2,6 +2,7 @@ package uplink
 
 import (
 	"math/rand/v2"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -42,7 +43,7 @@ func newNetwork(link float64) *network {
 func (n *network) join(count int, line float64, reader bool) {
 	for range count {
 		id := len(n.viewers)
-		n.viewers = append(n.viewers, &viewer{socket{id: int64(id)}, 6 * bitRate, line, reader, id % 2 * n.random.IntN(80)})
+		n.viewers = append(n.viewers, &viewer{socket{id: int64(id), remote: netip.AddrFrom4([4]byte{192, 0, 2, byte(id)})}, 6 * bitRate, line, reader, id % 2 * n.random.IntN(80)})
 	}
 }
 
@@ -187,4 +188,18 @@ func TestAnOrdinaryAudienceTeachesNothing(t *testing.T) {
 			t.Errorf("%d viewers: a limit of %.0f bit rates", size, n.highest/bitRate)
 		}
 	}
+}
+
+// An operator tries weir bench from their office, hours before the match.
+func TestWhatOneAddressHasTaughtIsSoonForgotten(t *testing.T) {
+	n := newNetwork(50 * bitRate)
+	for i := range 37 {
+		n.join(1, 1e9, false)
+		n.viewers[i].remote = n.viewers[0].remote
+		n.run(interval)
+	}
+	n.wantLimit(t, n.link)
+	n.viewers = nil
+	n.run(keepBriefly + 10*time.Second)
+	n.wantLimit(t, 0)
 }

@@ -17,6 +17,9 @@ import (
 // emulated are the drivers of hypervisors' cards, whose speed is made up.
 var emulated = []string{"virtio_net", "vmxnet3", "hv_netvsc", "vif", "e1000", "8139cp", "8139too", "pcnet32"}
 
+// alsoEmulated are the drivers of real cards that hypervisors emulate too.
+var alsoEmulated = []string{"e1000e", "igb"}
+
 const (
 	trafficMemory = 10 * time.Second // of link.traffic
 	// A card has lied if it carries so many times its speed.
@@ -34,6 +37,7 @@ type link struct {
 // links finds the interface by which viewers are served.
 type links struct {
 	sys       fs.FS // /sys/class/net
+	virtual   bool  // the machine runs under a hypervisor
 	refreshed time.Time
 	byName    map[string]*link
 	byAddress map[netip.Addr]string // all addresses of this machine
@@ -85,7 +89,7 @@ func (l *links) cardSpeed(name string, shapers map[string]int64, depth int) int6
 	megabits, _ := strconv.ParseInt(l.text(name+"/speed"), 10, 32) // 0 and -1 are not known
 	stated := max(0, megabits) * 1e6 / 8
 	if driver, err := fs.ReadLink(l.sys, name+"/device/driver"); err == nil {
-		if slices.Contains(emulated, path.Base(driver)) {
+		if slices.Contains(emulated, path.Base(driver)) || l.virtual && slices.Contains(alsoEmulated, path.Base(driver)) {
 			return 0
 		}
 		return stated
@@ -165,6 +169,11 @@ func (l *links) speed() int64 {
 		return k.shaper
 	}
 	return lowest(k.card, k.shaper)
+}
+
+func isVirtual() bool {
+	text, _ := os.ReadFile("/proc/cpuinfo") // only Linux has it
+	return strings.Contains(string(text), " hypervisor")
 }
 
 // readCounters returns the bytes that each interface has sent.

@@ -77,7 +77,7 @@ func TestTheKernelCountsAViewersBytes(t *testing.T) {
 		_, _ = io.CopyN(io.Discard, pair[1], 1000)
 	}
 	var all []socket
-	if err := eachSocket([]uint16{ln.Addr().(*net.TCPAddr).AddrPort().Port()}, func(s socket) { all = append(all, s) }); err != nil {
+	if _, err := eachSocket([]uint16{ln.Addr().(*net.TCPAddr).AddrPort().Port()}, func(s socket) { all = append(all, s) }); err != nil {
 		tier.Unsupported(t, "no sock_diag: ", err)
 	}
 	if len(all) != 1 || all[0].delivered != 1000 || !new(links).isOwn(all[0].remote) {

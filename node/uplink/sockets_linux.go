@@ -24,22 +24,24 @@ const (
 	sendingStates = 1<<unix.BPF_TCP_ESTABLISHED | 1<<unix.BPF_TCP_FIN_WAIT1 | 1<<unix.BPF_TCP_CLOSE_WAIT | 1<<unix.BPF_TCP_LAST_ACK
 )
 
-// eachSocket calls each for every TCP connection to one of the local ports.
-func eachSocket(ports []uint16, each func(socket)) error {
+// eachSocket calls each for every TCP connection to one of the local ports. It returns how many it has read, with those
+// of other programs.
+func eachSocket(ports []uint16, each func(socket)) (all int, _ error) {
 	for _, family := range [...]byte{unix.AF_INET, unix.AF_INET6} {
 		request := make([]byte, diagRequestSize)
 		copy(request, []byte{family, unix.IPPROTO_TCP, 1 << (diagInfo - 1)})
 		binary.NativeEndian.PutUint32(request[diagStates:], sendingStates)
 		err := dump(unix.NETLINK_SOCK_DIAG, unix.SOCK_DIAG_BY_FAMILY, request, diagSize, func(row []byte) {
+			all++
 			if slices.Contains(ports, binary.BigEndian.Uint16(row[diagPort:])) {
 				each(socketOf(row))
 			}
 		})
 		if err != nil {
-			return fmt.Errorf("list the TCP sockets: %w", err)
+			return all, fmt.Errorf("list the TCP sockets: %w", err)
 		}
 	}
-	return nil
+	return all, nil
 }
 
 func socketOf(row []byte) socket {

@@ -61,6 +61,7 @@ type Meter struct {
 	sent        int64
 	carried     int64   // by the interface since the latest round
 	deducted    int64   // from sent, of bytes that may still arrive
+	owed        int64   // of those, what has yet to be taken from sent
 	uncounted   float64 // bytes for viewers that the interface has yet to count
 	written     int64
 	wroteAt     time.Time
@@ -72,7 +73,7 @@ type Meter struct {
 
 // New returns a meter that knows nothing yet.
 func New(o Options) *Meter {
-	m := &Meter{o: o, links: links{sys: os.DirFS("/sys/class/net")}}
+	m := &Meter{o: o, links: links{sys: os.DirFS("/sys/class/net"), virtual: isVirtual()}}
 	m.latest.Store(&Reading{})
 	return m
 }
@@ -110,6 +111,9 @@ func (m *Meter) measure(now time.Time) {
 	if m.skip < 0 {
 		m.takeRound(now)
 	}
+	part := m.owed / int64(m.skip+1) // all of a long round at once would show as a dip
+	m.sent -= part
+	m.owed -= part
 	m.publish(now)
 }
 
@@ -118,12 +122,13 @@ func (m *Meter) takeRound(now time.Time) {
 	var viewers []socket
 	all := 0
 	if now.Sub(m.carriedAt) < idleAfter {
-		m.warn(eachSocket(m.o.Ports(), func(s socket) {
-			all++
+		var err error
+		all, err = eachSocket(m.o.Ports(), func(s socket) {
 			if !m.links.isOwn(s.remote) {
 				viewers = append(viewers, s)
 			}
-		}))
+		})
+		m.warn(err)
 	}
 	m.round = m.connections.update(now, viewers)
 	m.countArrived()
@@ -140,7 +145,7 @@ func (m *Meter) countArrived() {
 	m.uncounted = min(max(0, -others), lateRounds*r.sent)
 	r.carried = r.delivered + max(0, others)
 	deducted := max(0, m.deducted+m.carried-int64(r.carried))
-	m.sent -= deducted - m.deducted
+	m.owed += deducted - m.deducted
 	m.deducted = min(deducted, lateRounds*m.carried)
 }
 
