@@ -88,6 +88,9 @@ func (p *personaliser) ceiling(req *web.Request, q *parsedRequest) quality.Ceili
 	if !p.counter.enabled() {
 		return quality.Ceiling{}
 	}
+	if req.Header.Has("CDN-Loop") || req.Header.Has("Via") { // a cache hides the sessions, and spares the edge its viewers' reloads
+		return quality.Ceiling{Height: p.governor.Ceiling(q.Path, 0).Height}
+	}
 	session, playing := p.counter.session(req, q)
 	return p.governor.SessionCeiling(q.Path, session, playing)
 }

@@ -121,7 +121,7 @@ func (s *progressiveServer) openStream(
 	}
 	resp.MayPause = mayPause
 	if request.IsRecorded(q.Path) {
-		s.access.LimitReadAhead(req, &q.Request, resp, v.Bitrate/8)
+		s.access.LimitReadAhead(req, &q.Request, resp, list[bestWithin(list, q.MaxQuality)].Bitrate/8) // it may switch up to that
 	}
 	s.reply.metrics.endless.Inc()
 	context.AfterFunc(g.watch.Context(), s.reply.metrics.endless.Dec)

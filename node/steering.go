@@ -40,7 +40,7 @@ func (e *edgeNode) openSteering(life *lifecycle, cfg *config.Edge, member *clust
 	prober := &reach.Prober{Transport: probeTransport(), Secrets: secrets, Own: site.certificates}
 	own := func() members.Own {
 		o, load := site.update(e.live.get()), e.edge.Overload()
-		o.Load, o.Link, o.Refuses = load.Load, load.Usage.MaxRate, slices.Contains(load.Refused, "joining")
+		o.Load, o.Link, o.Refuses = load.Ahead, load.Usage.MaxRate, slices.Contains(load.Refused, "joining")
 		o.Ready, o.Verdicts, o.Secrets = e.Ready(), quality.Verdicts(), secrets()
 		return o
 	}

@@ -49,5 +49,5 @@ func (a *Control) MaySlow(req *web.Request, resp *web.Response) bool {
 	if resp == nil || resp.Body == nil || resp.Status >= http.StatusMultipleChoices || req.Method == http.MethodHead {
 		return false
 	}
-	return a.opts.Shedder.MaySlow(resp.Body.Len(), req.Remote.Addr().IsLoopback() && a.Client(req).IsLoopback())
+	return a.opts.Shedder.MaySlow(resp.Body.Len(), req.Remote.Addr().IsLoopback() && !a.IsForwarded(req))
 }

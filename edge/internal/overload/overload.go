@@ -134,6 +134,9 @@ type Overload struct {
 	Load    float64  `json:"load"` // the largest used share of any limit at the last measurement, from 0 to 1; bandwidth may exceed 1
 	Refused []string `json:"refused"`
 	Usage   Usage    `json:"usage"`
+
+	// Ahead is Load with the bursts of starting players, by which a surge shows seconds earlier.
+	Ahead float64 `json:"-"`
 }
 
 // Overload returns the current level, what is refused, and the usage that led to it. Its MaxRate is the limit in
@@ -143,6 +146,7 @@ func (s *Shedder) Overload() Overload {
 	if s.usage != nil {
 		o.Usage = s.usage()
 		o.Usage.MaxRate = o.Usage.limit()
+		o.Ahead = max(o.Load, min(1, share(s.NeededRate(), o.Usage.MaxRate)))
 	}
 	return o
 }

@@ -21,6 +21,8 @@ const (
 	// A surge is a rise of the share by surgeRise within surgeWindow. Many players keep the quality with which they start,
 	// so it cannot wait for lowerFrom. It is taken to last for surgeFor, since a step down hides that viewers still arrive.
 	surgeRise, surgeWindow, surgeFor = 0.12, 8 * time.Second, 15 * time.Second
+	// surgeSteps bounds what a surge alone takes, since viewers who reconnect after a restart look like one.
+	surgeSteps = 2
 	// fullFor is longer than the burst of the last viewers who started before the edge sent them elsewhere.
 	fullFor = 6 * time.Second
 	// raiseEvery lets a rise show also with segments of ten seconds.
@@ -60,7 +62,7 @@ func (l *levelControl) step(now time.Time, share, rise float64, depth int, roomE
 	}
 	l.busy, l.peak = now, 0
 	from, pause := lowerFrom, lowerEvery
-	if now.Sub(l.surged) < surgeFor {
+	if now.Sub(l.surged) < surgeFor && l.level < surgeSteps*groups {
 		from = surgeFrom
 	}
 	if share >= hurryFrom {
