@@ -12,11 +12,17 @@ import (
 // openPlayer puts the viewers' pages in front of the edge.
 func (e *edgeNode) openPlayer(cfg *config.Edge) error {
 	e.player = player.New(player.Options{Next: e.edge, Routes: e.edge, SubPath: e.edge.SubPath, Files: ui.Files(),
-		Clients: e.clients, Log: e.log, Registerer: e.o.Registry})
+		Alone: e.isAlone, Clients: e.clients, Log: e.log, Registerer: e.o.Registry})
 	var c changes
 	err := e.preparePlayer(&c, cfg)
 	c.commit()
 	return err
+}
+
+// isAlone reports whether the edge knows no other to which it could send viewers.
+func (e *edgeNode) isAlone() bool {
+	table := e.redirects()
+	return table == nil || len(table.Others) == 0
 }
 
 // preparePlayer gets ready what a reload changes of the viewers' pages.

@@ -15,13 +15,15 @@ const pageName = "index.html"
 // noFavicon is in the HTML file, and keeps a browser from requesting one.
 const noFavicon = `<link rel="icon" href="data:,">`
 
-// page returns the HTML for a request, with further header fields. It fits one packet, so it is not compressed.
-func (b *bundle) page(req *web.Request, kind string, s *Settings, subPath string, fields ...string) *web.Response {
+// page returns the HTML for a request, with further attributes of its root and header fields. It fits one packet,
+// so it is not compressed.
+func (b *bundle) page(req *web.Request, kind string, s *Settings, subPath, marks string, fields ...string) *web.Response {
 	preload := ""
 	if script := engine(req, kind); script != "" {
 		preload = `<link rel="preload" as="script" href="` + subPath + filesPath + script + "?v=" + b.version + `">`
 	}
 	text := strings.NewReplacer(
+		"<html", "<html"+marks,
 		"LATENCY", cmp.Or(s.Latency, "auto"),
 		"<title>Player", "<title>"+html.EscapeString(cmp.Or(s.Brand.Name, "Player")),
 		noFavicon, installTags(req, kind, s.Brand, subPath),

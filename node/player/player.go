@@ -38,6 +38,8 @@ type Options struct {
 
 	// SubPath returns what a proxy has removed from the start of a request's path. nil: nothing.
 	SubPath func(*web.Request) string
+	// Alone reports whether no other edge takes viewers now. nil: some may.
+	Alone func() bool
 }
 
 // Settings is what a reload changes.
@@ -46,7 +48,7 @@ type Settings struct {
 	FrameOrigins []string       // the sites that may frame the pages; none: all may
 	Licensers    []string       // the sites of licence servers
 	Latency      string         // how channels play unless the viewer chooses: auto, lowest or steady; "": auto
-	Steered      bool           // players are sent to other edges
+	Steered      bool           // players are sent to other edges, and the app prepares for the loss of this one
 	Brand        viewerapi.Identity
 }
 
@@ -55,6 +57,7 @@ type Handler struct {
 	next     web.AsyncHandler
 	routes   Routes
 	subPath  func(*web.Request) string
+	alone    func() bool
 	bundle   func() (*bundle, error)
 	ready    atomic.Bool // bundle returns at once
 	icons    *loadcache.Cache
@@ -73,6 +76,7 @@ func New(o Options) *Handler {
 	h.icons = loadcache.New(loadcache.Options{Bytes: maxIcons})
 	h.log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	h.routes = o.Routes
+	h.alone = o.Alone
 	h.subPath = o.SubPath
 	if h.subPath == nil {
 		h.subPath = func(*web.Request) string { return "" }
@@ -214,7 +218,11 @@ func (h *Handler) respond(ctx context.Context, req *web.Request, kind string) (*
 	case kind == kindIcon:
 		resp, err = h.icon(ctx, req, settings.Brand, fields...)
 	case kind != kindFile:
-		resp = b.page(req, kind, settings, h.subPath(req), append(fields, "Cache-Control", revalidated(req), "X-Robots-Tag", "noindex")...)
+		marks, caching := h.failover(req, settings, b.version)
+		resp = b.page(req, kind, settings, h.subPath(req), marks, append(fields, "Cache-Control", caching, "X-Robots-Tag", "noindex")...)
+	case name == workerName:
+		// The worker also opens the server's address and subscribers' links.
+		resp = f.response(req, append(fields, "Cache-Control", "no-cache", "Service-Worker-Allowed", "../../")...)
 	case req.Query == "v="+b.version:
 		resp = f.response(req, append(fields, "Cache-Control", "max-age=31536000, immutable")...)
 	default:
@@ -233,11 +241,12 @@ func (h *Handler) respond(ctx context.Context, req *web.Request, kind string) (*
 // policy returns the Content-Security-Policy. Media Chrome puts style elements into its shadow trees, and Media Source
 // Extensions play from blob: URLs. hls.js gives subtitle tracks a data: URL.
 func (s *Settings) policy() string {
-	edges := "'self'"
+	edges, worker := "'self'", ""
 	if s.Steered {
-		edges = "*"
+		edges, worker = "*", "; worker-src 'self'" // the service worker removes itself when a page lacks this
 	}
-	p := "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; manifest-src 'self'; base-uri 'none'; form-action 'none'" +
+	p := "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src " + edges + " data:; manifest-src 'self'" +
+		"; base-uri 'none'; form-action 'none'" + worker +
 		"; connect-src " + strings.Join(append([]string{edges}, s.Licensers...), " ") + "; media-src blob: data: " + edges
 	if len(s.FrameOrigins) > 0 {
 		p += "; frame-ancestors 'self' " + strings.Join(s.FrameOrigins, " ")

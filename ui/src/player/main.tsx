@@ -5,6 +5,7 @@ import { signal } from "@preact/signals";
 import { type ComponentType, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { startSync } from "./memory/sync.ts";
+import { revalidatePage } from "./page/revalidate.ts";
 import { routeTitle, startRouter } from "./page/router.ts";
 import { loadPart } from "./page/scripts.ts";
 import { markUseOfKeys } from "./remote/keys.ts";
@@ -47,6 +48,7 @@ function Page() {
 
 // Any other page that imports this script gets only the element weir-video.
 if (/^\/(play|embed)\b/.test(location.pathname.slice(subPath.length))) {
+  revalidatePage();
   markUseOfKeys();
   startRouter();
   if (!isEmbedded()) startSync(); // An iframe neither resumes nor keeps a history.

@@ -10,7 +10,12 @@ export const itemsOf = (value: unknown): unknown[] => [value ?? []].flat().filte
 export function linesOf(s: Setting, value: unknown) {
   if (s.type === "boolean") return [value ? "On" : "Off"];
   const lines = itemsOf(value).map((item) =>
-    s.fields ? s.fields.map((f) => itemsOf((item as Record<string, unknown>)[f.name]).join(", ")).filter(Boolean).join(": ") : String(item),
+    s.fields
+      ? s.fields
+          .map((f) => itemsOf((item as Record<string, unknown>)[f.name]).join(", "))
+          .filter(Boolean)
+          .join(": ")
+      : String(item),
   );
   return lines.length ? lines : ["Not set"];
 }

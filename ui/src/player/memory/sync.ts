@@ -3,7 +3,7 @@
 
 import { apiRoot } from "../service/api.ts";
 import { account, edgeURL } from "../service/link.ts";
-import { problemOf, request } from "../service/problem.ts";
+import { isTransient, problemOf, request, waitAfter } from "../service/problem.ts";
 import { copy, profile, store } from "./copy.ts";
 import { batch, type Memory, merge, news, notAfter } from "./merge.ts";
 
@@ -61,8 +61,8 @@ async function send() {
 
 function failed(error: unknown) {
   // A refusal, such as that of a service without profiles, would be the same in a moment.
-  if (problemOf(error) !== "unreachable") return;
-  schedule(pause * (0.5 + Math.random()));
+  if (!isTransient(problemOf(error))) return;
+  schedule(waitAfter(error) + pause * (0.5 + Math.random()));
   pause = Math.min(2 * pause, reportEvery);
 }
 

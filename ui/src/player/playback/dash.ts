@@ -4,6 +4,7 @@ import type shaka from "shaka-player/dist/shaka-player.dash-es2021";
 import { cannotDecrypt, clearKey, type Locked, linkedCredential, withQuery } from "../../decrypt.ts";
 import { loadShaka } from "../page/scripts.ts";
 import { cmcd } from "./reports.ts";
+import type { Fetched } from "./start.ts";
 
 export type Shaka = shaka.Player;
 export type ShakaError = shaka.util.Error;
@@ -80,6 +81,23 @@ export async function newShaka(): Promise<Shaka> {
     () => player.getManifest()?.isLowLatency && player.configure({ streaming: { liveSync } }),
   );
   return player;
+}
+
+/** Gives Shaka the first MPD, if the page has it already, and tells where each further one has come from. */
+export async function followMPDs(player: Shaka, first: Fetched | undefined, arrived: (url: string) => void) {
+  const { net, util } = await loadShaka();
+  const network = player.getNetworkingEngine();
+  network?.registerResponseFilter((type, { uri }) => {
+    if (type === net.NetworkingEngine.RequestType.MANIFEST) arrived(uri);
+  });
+  if (!network || !first) return;
+  // A filter cannot respond, so this takes the place of the first request.
+  const { request } = network;
+  network.request = () => {
+    network.request = request;
+    const response = { uri: first.url, data: new TextEncoder().encode(`${first.data}`), headers: {} };
+    return util.AbortableOperation.completed(response) as ReturnType<typeof request>;
+  };
 }
 
 /** The status of the response that an error is about. */

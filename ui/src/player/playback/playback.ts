@@ -6,20 +6,21 @@ import { breakStartDeadlock } from "../../deadlock.ts";
 import { cannotDecrypt, decryption, type Locked, lockOf } from "../../decrypt.ts";
 import { type Engine, loadHls } from "../page/scripts.ts";
 import { wantsDASH } from "../service/link.ts";
-import { problemOf } from "../service/problem.ts";
-import { newShaka, type Shaka, type ShakaError, shakaLock, statusOf } from "./dash.ts";
+import { Failure, isTransient, problemOf, request } from "../service/problem.ts";
+import { atOrigin, atSite, hasPeers, inCluster, loadFailover } from "../service/site.ts";
+import { followMPDs, newShaka, type Shaka, type ShakaError, shakaLock, statusOf } from "./dash.ts";
 import { Device } from "./device.ts";
 import { leaveSilentEdges } from "./edges.ts";
 import { errorController } from "./errors.ts";
 import { Lifetime } from "./lifetime.ts";
 import { pageLine } from "./line.ts";
 import { Live } from "./live.ts";
-import { inspect, steadyURL } from "./playlists.ts";
+import { inspect, placedURL, steadyURL } from "./playlists.ts";
 import { preference } from "./preference.ts";
 import { FirstSegment } from "./progressive.ts";
 import { Recovery } from "./recovery.ts";
-import { cmcd, Reports } from "./reports.ts";
-import { HeadStart, measureLine, quickStart, seekQuickly } from "./start.ts";
+import { cmcd, Reports, withSession } from "./reports.ts";
+import { type Fetched, HeadStart, measureLine, quickStart, seekQuickly, withoutCMCD } from "./start.ts";
 import { holdSubtitles } from "./subtitles.ts";
 
 /** An iPhone has no MediaSource. Its own player saves power, and has AirPlay. */
@@ -46,10 +47,14 @@ export class Playback {
   readonly shaka = signal<Shaka>();
   readonly reports: Reports;
   source: Source = { url: "", live: false };
+  /** In a cluster, the scheme, host and port of the edge that has taken this load. */
+  edge: string | undefined;
 
   readonly #wanted = signal(true);
   readonly #recovery: Recovery;
   #loads = 0;
+  #opening = false; // The first request is under way in a cluster, where it is repeated if necessary.
+  #edgeFailed = false; // The edge is silent or full, so the recovery asks at the source's address.
   #badMedia = false; // The engine has given up for what it has loaded.
   #encrypted = false; // The native player has met media that it cannot decrypt.
   #edges: [first: string, steered: string] | undefined;
@@ -65,11 +70,12 @@ export class Playback {
     this.#recovery = new Recovery(
       video,
       {
-        source: () => this.source,
-        wanted: () => this.wanted,
+        source: () => (this.edge && !this.#edgeFailed ? { ...this.source, url: placedURL(this.url) } : this.source),
+        wanted: () => this.wanted && !this.#opening,
         load: () => this.load(),
         stop: () => this.#stop(),
         resume: () => this.#resumeHLS(),
+        doubtEdge: () => (this.#edgeFailed = true),
         tryOtherEdge: () => this.#tryOtherEdge(),
         lacksForm: () => this.#lacksSteady(),
       },
@@ -79,6 +85,7 @@ export class Playback {
     const on = (type: keyof HTMLVideoElementEventMap, listener: () => void) => this.lifetime.on(video, type, listener);
     on("play", () => (this.#wanted.value = true));
     on("pause", () => (this.#wanted.value &&= video.ended || !!video.error || video.readyState < 2));
+    on("playing", () => hasPeers() && this.#follow());
     on("ended", () => this.source.live && this.#fail());
     // A channel that has ended would play its last segments like a video.
     on("loadedmetadata", () => this.native && this.source.live && Number.isFinite(video.duration) && this.#offAir());
@@ -113,8 +120,13 @@ export class Playback {
     return this.#wanted.value;
   }
 
+  /** The source's URL at the edge that serves it. */
   get url() {
-    return this.source.url;
+    return this.atEdge(this.source.url);
+  }
+
+  atEdge(url: string) {
+    return this.edge ? atOrigin(url, this.edge) : atSite(url);
   }
 
   get bitrate() {
@@ -165,13 +177,10 @@ export class Playback {
     this.#badMedia = false;
     if (source) this.#edges = undefined;
     this.source = source ?? this.source;
-    const { url, position } = this.source;
-    const video = this.video;
     this.#recovery.attempt();
     this.reports.start();
     if (this.native) {
-      video.src = position ? `${url}#t=${position}` : this.#chooseForm();
-      this.#play();
+      this.#loadNatively();
     } else if (wantsDASH) {
       this.#loadDASH();
     } else {
@@ -179,9 +188,59 @@ export class Playback {
     }
   }
 
+  /**
+   * Makes a load's first request for the engine, and so learns which edge takes the viewer, or how long they have to wait.
+   * After any other failure the engine repeats the request, and learns why.
+   */
+  async #open(url: string): Promise<Fetched | undefined> {
+    const load = this.#loads;
+    const awaited = () => load === this.#loads;
+    this.#opening = inCluster();
+    try {
+      const response = await request(this.native ? url : withSession(url), {}, awaited);
+      if (!awaited()) return undefined;
+      this.#arrive(response.url);
+      if (isTransient(this.problem.value)) this.problem.value = undefined;
+      return { url: withoutCMCD(response.url), data: await response.text(), arrived: performance.now() };
+    } catch (error) {
+      const lost = inCluster() && !(error instanceof Failure);
+      if (awaited() && lost) this.#tryOtherEdge();
+      if (awaited() && (lost || problemOf(error) === "busy")) this.#recovery.postpone(error);
+      return undefined;
+    } finally {
+      if (awaited()) this.#opening = false;
+    }
+  }
+
+  /** Notes where a multivariant playlist or an MPD has come from. */
+  #arrive(url: string) {
+    const { origin, pathname } = new URL(".", url);
+    // An edge keeps the path. Another maker's origin may redirect to a host that must not learn the token.
+    if (!inCluster() || pathname !== new URL(".", this.source.url).pathname) return;
+    this.edge = origin;
+    if (origin !== location.origin) this.#follow();
+  }
+
+  /** Without that script, the recovery still finds another edge, but takes longer. */
+  async #follow() {
+    (await loadFailover().catch(() => undefined))?.follow(this);
+  }
+
+  async #loadNatively() {
+    const load = this.#loads;
+    const { position } = this.source;
+    const form = position ? this.source.url : this.#chooseForm();
+    // A native player does not tell where it was redirected to.
+    if (inCluster()) await this.#open(form);
+    if (load !== this.#loads) return;
+    const url = this.edge ? placedURL(this.atEdge(form)) : atSite(form);
+    this.video.src = position ? `${url}#t=${position}` : url;
+    this.#play();
+  }
+
   async #loadHLS() {
     const load = this.#loads;
-    const headStart = new HeadStart(this.url);
+    const headStart = new HeadStart(this.source.url, this.#open(this.source.url));
     const engine = await loadHls().catch(() => undefined);
     if (load !== this.#loads) return;
     if (!engine) {
@@ -215,6 +274,7 @@ export class Playback {
       // That controller starts the stream a second time, at a position of its own. Only other origins need it.
       ...(!this.#interstitials && { interstitialsController: undefined }),
     });
+    hls.once(Events.MANIFEST_LOADED, (_, loaded) => this.#arrive(loaded.url));
     hls.once(Events.LEVEL_LOADED, (_, { details }) => live && !details.live && queueMicrotask(() => this.#offAir()));
     hls.on(Events.ERROR, (_, error) => {
       const { type, details, fatal, response } = error;
@@ -265,8 +325,11 @@ export class Playback {
       shaka.addEventListener("manifestparsed", () => {
         if (!live) shaka.updateStartTime(shaka.seekRange().start + (position ?? 0));
       });
-      await shaka.attach(this.video);
-      await shaka.load(this.#chooseForm().replace(/\.m3u8(?=$|\?)/, ".mpd"), null, "application/dash+xml");
+      const url = this.#chooseForm().replace(/\.m3u8(?=$|\?)/, ".mpd");
+      const [mpd] = await Promise.all([this.#open(url), shaka.attach(this.video)]);
+      if (load !== this.#loads) return;
+      await followMPDs(shaka, mpd, (from) => load === this.#loads && this.#arrive(from));
+      await shaka.load(mpd?.url ?? atSite(url), null, "application/dash+xml");
       if (live && !shaka.isDynamic()) this.#offAir();
       else this.#play();
     } catch (thrown) {
@@ -324,6 +387,8 @@ export class Playback {
       this.source = { ...this.source, position: video.currentTime - this.range.start };
     if (video.played.length) this.#resume = this.date;
     this.#steadyURL = undefined;
+    this.edge = undefined;
+    this.#opening = this.#edgeFailed = false;
     this.#loads++;
     this.#recovery.stopped();
     this.#live?.release();
@@ -358,7 +423,7 @@ export class Playback {
   #tryOtherEdge() {
     if (!this.#edges) return;
     const [first, steered] = this.#edges;
-    const url = new URL(this.url);
+    const url = new URL(this.source.url);
     url.host = url.host === first ? steered : first;
     this.source = { ...this.source, url: url.href };
   }
@@ -368,6 +433,8 @@ export class Playback {
     const hls = this.hls.value;
     // A steered one may have struck off edges that it could not reach.
     if (!hls?.hasEnoughToStart || this.#badMedia || this.#edges) return false;
+    // The recovery has reached another address than the engine would use.
+    if (this.url !== atSite(this.source.url)) return false;
     hls.stopLoad();
     hls.startLoad(this.video.currentTime);
     return true;

@@ -1,7 +1,8 @@
 // Notices that a stream does not play, asks the edge why, and has the stream loaded again once that can help.
 
 import { signal } from "@preact/signals";
-import { Failure, isFinal, isRefusal, type Problem, problemOf } from "../service/problem.ts";
+import { Failure, isFinal, isRefusal, type Problem, problemOf, waitAfter } from "../service/problem.ts";
+import { sleep } from "../service/site.ts";
 import type { Lifetime } from "./lifetime.ts";
 import { inspect } from "./playlists.ts";
 
@@ -20,6 +21,8 @@ export interface Player {
   stop(): void;
   /** Lets the engine go on as it is, which keeps the picture on the screen. Returns false if it cannot. */
   resume(): boolean;
+  /** Has the source name the address at which the player started, instead of the edge that took it. */
+  doubtEdge(): void;
   /** Has the source name another edge, if the player knows one. */
   tryOtherEdge(): void;
   /** Returns whether the engine plays a form of the stream that is missing, and would load another next time. */
@@ -80,6 +83,17 @@ export class Recovery {
     this.ask();
   }
 
+  /** Stops the engine, which would repeat its failed start at once, and loads the stream again when the edge allows. */
+  async postpone(error: unknown) {
+    this.player.stop();
+    const stops = this.#stops;
+    this.#asking = true;
+    this.#attempts = 0;
+    this.problem.value = problemOf(error);
+    await sleep(waitAfter(error) || 1 + 2 * Math.random());
+    if (stops === this.#stops) this.player.load();
+  }
+
   /** Asks the edge why nothing plays, until the stream plays, can be loaded again, or is refused. */
   async ask() {
     if (this.#asking) return;
@@ -90,12 +104,15 @@ export class Recovery {
     let lineFailed = false;
     for (let round = 0; ; round++) {
       const asked = performance.now();
+      let wait = 0;
       const found = await inspect(player.source().url).catch((error) => {
         lineFailed ||= !(error instanceof Failure);
+        wait = waitAfter(error);
         return problemOf(error);
       });
       const lacksForm = typeof found !== "string" && this.#broken && (await player.lacksForm());
       if (stops !== this.#stops) return;
+      if (found === "unreachable" || found === "busy") player.doubtEdge();
       if (found === "unreachable") player.tryOtherEdge();
       if (lacksForm) return player.load();
       let problem = typeof found === "string" ? found : undefined;
@@ -126,7 +143,7 @@ export class Recovery {
       if (problem && stands) this.problem.value = problem;
 
       // The jitter keeps the viewers of a channel from returning at the same moment.
-      await new Promise((done) => setTimeout(done, Math.min(500 * (round + 1), 3000) * (0.75 + Math.random() / 2)));
+      await sleep(wait || Math.min((round + 1) / 2, 3) * (0.75 + Math.random() / 2));
       if (stops !== this.#stops) return;
     }
     this.problem.value = undefined;

@@ -63,13 +63,13 @@ export function measureLine(hls: Hls, line: Line, device: Device) {
 
 type Loader = HlsConfig["loader"];
 
-interface Fetched {
+export interface Fetched {
   url: string;
   data: string | ArrayBuffer;
   arrived: number;
 }
 
-const withoutCMCD = (url: string) => url.replace(/[?&]CMCD=[^&]*/, "");
+export const withoutCMCD = (url: string) => url.replace(/([?&])CMCD=[^&]*&?/, "$1").replace(/[?&]$/, "");
 
 /** Responses that hls.js has yet to ask for. It receives each of them once. */
 export class HeadStart {
@@ -77,9 +77,10 @@ export class HeadStart {
 
   #hasEngine = false;
 
-  /** Requests the multivariant playlist. If that comes before the engine, the line is slow, and the lowest variant likely. */
-  constructor(url: string) {
-    this.#request(url, "text").then((top) => {
+  /** Takes the multivariant playlist. If that comes before the engine, the line is slow, and the lowest variant likely. */
+  constructor(url: string, coming: Promise<Fetched | undefined>) {
+    this.#responses.set(withoutCMCD(url), coming);
+    coming.then((top) => {
       if (!top || this.#hasEngine) return;
       for (const playlist of lowestVariant(`${top.data}`, top.url)) this.#request(playlist, "text");
     });
@@ -162,6 +163,5 @@ export class HeadStart {
     };
     const coming = read().catch(() => undefined);
     this.#responses.set(withoutCMCD(url), coming);
-    return coming;
   }
 }

@@ -3,7 +3,8 @@
 import { useEffect, useState } from "preact/hooks";
 import type { components, paths } from "../../viewerapi.d.ts";
 import { edgeURL, type Params, queryOf } from "./link.ts";
-import { isRefusal, type Problem, problemOf, request } from "./problem.ts";
+import { isRefusal, isTransient, type Problem, problemOf, request, waitAfter } from "./problem.ts";
+import { atSite } from "./site.ts";
 
 export const apiRoot = "/catalog/viewer/v1/";
 
@@ -35,7 +36,7 @@ export interface Reading<T> {
 }
 
 /** The latest responses, by which a view that the viewer returns to is there at once. */
-const readings = new Map<string, Reading<unknown> & { at: number }>();
+const readings = new Map<string, Reading<unknown> & { at: number; holds: number }>();
 const maxReadings = 60;
 const underWay = new Map<string, Promise<void>>();
 /** The seconds until a failed request is sent again, and for which a response counts as new. */
@@ -43,16 +44,18 @@ const pause = 5;
 
 async function read(path: string) {
   let reading: Reading<unknown>;
+  let holds = pause; // the seconds before which no view requests the path again
   try {
     reading = { data: await get(path) };
   } catch (error) {
     const problem = problemOf(error);
+    holds = waitAfter(error);
     const withdrawn = isRefusal(problem) || problem === "unknown";
     reading = { problem, data: withdrawn ? undefined : readings.get(path)?.data };
   }
   underWay.delete(path);
   readings.delete(path);
-  readings.set(path, { ...reading, at: Date.now() });
+  readings.set(path, { ...reading, at: Date.now(), holds });
   for (const oldest of [...readings.keys()].slice(0, -maxReadings)) readings.delete(oldest);
 }
 
@@ -65,13 +68,13 @@ export function useAPI<T>(path: Path<T> | undefined, seconds = 300): Reading<T> 
     let stopped = false;
     const refresh = async () => {
       const last = readings.get(path);
-      const isNew = last && !last.problem && Date.now() - last.at < 1000 * pause;
+      const isNew = last && Date.now() - last.at < 1000 * last.holds;
       if (!isNew && !underWay.has(path)) underWay.set(path, read(path));
       await underWay.get(path);
       if (stopped) return;
       const reading = readings.get(path);
       setOwn({ path, reading });
-      wait(reading?.problem === "unreachable" ? pause : seconds);
+      wait(isTransient(reading?.problem) ? pause : seconds);
     };
     const wait = (time: number) => {
       timer = setTimeout(() => (document.hidden ? wait(1) : refresh()), 1000 * time);
@@ -88,4 +91,4 @@ export function useAPI<T>(path: Path<T> | undefined, seconds = 300): Reading<T> 
 export { idOf } from "../memory/merge.ts";
 
 /** Returns the URL of a poster or logo. One on another host is not loaded. */
-export const imageURL = (path?: string) => (path?.match(/^\/[^/]/) ? edgeURL(path) : undefined);
+export const imageURL = (path?: string) => (path?.match(/^\/[^/]/) ? atSite(edgeURL(path)) : undefined);

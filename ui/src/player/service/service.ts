@@ -6,7 +6,7 @@ import { stopSync } from "../memory/sync.ts";
 import { accentOf } from "../page/colour.ts";
 import { apiRoot, type Schema } from "./api.ts";
 import { subPath } from "./link.ts";
-import { problemOf, request } from "./problem.ts";
+import { isTransient, problemOf, request, waitAfter } from "./problem.ts";
 
 /** It is undefined until the edge has responded, and empty if that does not describe the service. */
 export const service = signal<Partial<Schema<"Service">> | undefined>(undefined);
@@ -20,7 +20,7 @@ export const now = () => Date.now() / 1000 + skew;
 /** Reads the service, until the edge responds, and gives the page its colour. */
 export async function loadService() {
   try {
-    const read: Schema<"Service"> = await (await request(`${subPath}${apiRoot}service`)).json();
+    const read: Schema<"Service"> = await (await request(`${location.origin}${subPath}${apiRoot}service`)).json();
     skew = read.time - Date.now() / 1000;
     for (const [name, colour] of Object.entries(accentOf(read.colour))) {
       document.documentElement.style.setProperty(name, colour);
@@ -30,6 +30,6 @@ export async function loadService() {
     service.value = read;
   } catch (error) {
     service.value ??= {};
-    if (problemOf(error) === "unreachable") setTimeout(loadService, 5000);
+    if (isTransient(problemOf(error))) setTimeout(loadService, 1000 * (waitAfter(error) || 5));
   }
 }

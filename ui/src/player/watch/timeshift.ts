@@ -3,7 +3,8 @@
 import { signal } from "@preact/signals";
 import type { Playback } from "../playback/playback.ts";
 import { firstRecorded, spanURL } from "../playback/playlists.ts";
-import { isRefusal, problemOf } from "../service/problem.ts";
+import { isRefusal, problemOf, waitAfter } from "../service/problem.ts";
+import { sleep } from "../service/site.ts";
 
 /** How many seconds the bar reaches back at most. A longer one would be too coarse to find a scene. */
 const reach = 4 * 3600;
@@ -78,14 +79,17 @@ export class Timeshift {
     this.#probed = Date.now();
     this.#depth = Math.max(Math.min(depth ?? reach, reach), this.now - this.#programme);
     const last = roundDown(this.now - nearLive, 600);
+    const url = this.playback.atEdge(this.url);
     try {
-      const first = await firstRecorded(this.url, last - Math.ceil(this.#depth), last).catch(() =>
-        firstRecorded(this.url, last, roundDown(this.now, 2)),
-      );
+      const first = await firstRecorded(url, last - Math.ceil(this.#depth), last).catch((error) => {
+        if (problemOf(error) === "busy") throw error;
+        return firstRecorded(url, last, roundDown(this.now, 2));
+      });
       if (first) this.oldest.value = Math.max(first, this.now - this.#depth);
     } catch (error) {
       // The bar stays as it is if the channel has no DVR, or the link does not allow it. A new DVR needs a moment.
       if (!depth || isRefusal(problemOf(error))) return;
+      await sleep(waitAfter(error));
       this.#probed = 0;
       setTimeout(() => this.playback.problem.value || this.probe(depth), 5000);
     }

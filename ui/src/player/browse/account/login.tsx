@@ -25,7 +25,7 @@ function logIn({ name, link }: Account) {
 
 async function sendPassword(field: (name: string) => string) {
   const body = new URLSearchParams({ username: field("username").trim(), password: field("password") });
-  logIn(await (await request(`${subPath}/s/login`, { method: "POST", body })).json());
+  logIn(await (await request(`${location.origin}${subPath}/s/login`, { method: "POST", body })).json());
 }
 
 export function Login() {

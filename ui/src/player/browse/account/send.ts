@@ -3,6 +3,7 @@
 import { apiRoot, type ResponseOf, type Routes } from "../../service/api.ts";
 import { edgeURL, subPath } from "../../service/link.ts";
 import { abortAfter, Failure } from "../../service/problem.ts";
+import { atSite } from "../../service/site.ts";
 
 type BodyOf<O> = O extends { requestBody?: { content: { "application/json": infer T } } } ? T : never;
 
@@ -14,7 +15,8 @@ export async function post<R extends keyof Routes>(
 ): Promise<ResponseOf<Routes[R]["post"]>> {
   const path = apiRoot + route.replace("{id}", encodeURIComponent(id));
   const init = { method: "POST", body: JSON.stringify(body ?? {}), signal: abortAfter(20) };
-  const response = await fetch(anonymous ? subPath + path : edgeURL(path), init);
+  const url = anonymous ? location.origin + subPath + path : edgeURL(path);
+  const response = await fetch(atSite?.(url) ?? url, init); // The main.js of 1.0.0 lacks atSite.
   if (!response.ok) throw new Failure(/^[a-z_]+/.exec(await response.text())?.[0] ?? "unreachable");
   return response.json();
 }

@@ -21,9 +21,10 @@ const refusals: Record<Problem, TextKey> = {
 
 export function Refusal({ problem }: { problem?: Problem }) {
   if (!problem) return null;
+  const otherwise = /^(busy|overload)/.test(problem) ? "problem.busy" : "refused.unreachable";
   return (
     <p class="bad" role="alert">
-      {isRefusal(problem) ? explain(problem).join(". ") : t(refusals[problem] ?? "refused.unreachable")}
+      {isRefusal(problem) ? explain(problem).join(". ") : t(refusals[problem] ?? otherwise)}
     </p>
   );
 }

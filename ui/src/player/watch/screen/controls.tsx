@@ -100,7 +100,8 @@ function ChannelBar({ shift }: { shift: Timeshift }) {
     const oldest = shift.oldest.value;
     if (detail === null || !oldest || !canvas.current) return;
     // A browser lets no page copy a frame that it has decrypted.
-    if (!shift.playback.video.mediaKeys) show.current ??= frames(canvas.current, shift.url);
+    const atEdge = () => new URL(new URL(shift.url).pathname, shift.playback.url || shift.url).href;
+    if (!shift.playback.video.mediaKeys) show.current ??= frames(canvas.current, atEdge);
     const step = shift.now - oldest > 600 ? 10 : 2;
     show.current?.(Math.max(Math.ceil(oldest), roundDown(Math.min(oldest + detail, shift.now - 2), step)));
     setDate(oldest + detail);

@@ -30,7 +30,7 @@ async function draw(canvas: HTMLCanvasElement, url: string, second: number) {
 }
 
 /** Returns a function that shows the frame of a Unix second. It loads one at a time, and skips to the last one wanted. */
-export function frames(canvas: HTMLCanvasElement, url: string) {
+export function frames(canvas: HTMLCanvasElement, url: () => string) {
   let wanted = 0;
   let shown = 0;
   let busy = false;
@@ -40,7 +40,7 @@ export function frames(canvas: HTMLCanvasElement, url: string) {
     busy = true;
     while (shown !== wanted) {
       shown = wanted;
-      await draw(canvas, url, shown).catch(() => (canvas.hidden = true));
+      await draw(canvas, url(), shown).catch(() => (canvas.hidden = true));
     }
     busy = false;
   };

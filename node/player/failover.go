@@ -1,0 +1,27 @@
+package player
+
+import (
+	"crypto/sha256"
+	"fmt"
+
+	"weir/internal/transport/web"
+)
+
+// workerName is the service worker, which opens a cluster's app while the page's address is dead.
+const workerName = "worker.js"
+
+// failover returns the attributes that tell a page's script of other edges, and the page's Cache-Control.
+func (h *Handler) failover(req *web.Request, s *Settings, version string) (marks, caching string) {
+	switch {
+	case !s.Steered:
+		return "", revalidated(req)
+	case h.alone != nil && h.alone():
+		return ` data-cluster="alone"`, revalidated(req)
+	case req.Header.Has("Sec-Fetch-Dest"): // browsers send it only to secure origins, where they also allow the worker
+		return " data-cluster", revalidated(req)
+	}
+	// The browser's cache has to do the worker's job, so the page stays fresh for 30 days. Its script revalidates it at
+	// each visit, and loads it again if the stamp has changed.
+	stamp := sha256.Sum256(fmt.Appendln(nil, version, s.Latency, s.policy()))
+	return fmt.Sprintf(` data-cluster data-stamp="%.8x"`, stamp), "private, max-age=2592000"
+}
