@@ -91,7 +91,7 @@ func New(o Options) (*Edge, error) {
 // the header fields that let a player read them. The only error is that of ctx.
 func (e *Edge) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	if e.isProbed(req) {
-		return e.prove(req), nil
+		return e.opts.redirects().Prove(req), nil
 	}
 	r, err := e.router.match(req.Host, req.Path)
 	if err != nil {
@@ -103,7 +103,7 @@ func (e *Edge) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 // Start implements [web.AsyncHandler].
 func (e *Edge) Start(req *web.Request, wake func()) (*web.Response, web.PendingRequest) {
 	if e.isProbed(req) {
-		return e.prove(req), nil
+		return e.opts.redirects().Prove(req), nil
 	}
 	r, err := e.router.match(req.Host, req.Path)
 	if err != nil {
@@ -115,10 +115,6 @@ func (e *Edge) Start(req *web.Request, wake func()) (*web.Response, web.PendingR
 // isProbed reports whether another edge or the app checks that this is the edge that it expects. That holds for all routes.
 func (e *Edge) isProbed(req *web.Request) bool {
 	return req.Path == reach.Path && e.opts.redirects() != nil
-}
-
-func (e *Edge) prove(req *web.Request) *web.Response {
-	return e.opts.redirects().Secrets.Prove(e.opts.Node, req)
 }
 
 // PeerHandler returns the handler for requests of other edges. They are authenticated as members of the

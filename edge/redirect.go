@@ -23,7 +23,8 @@ import (
 )
 
 const (
-	// maxHops is how often a viewer is handed on at most. Players follow only a few redirects.
+	// maxHops is how often a viewer is handed on at most. Players follow only a few redirects. The app claims so
+	// many hops in order to stay at its edge.
 	maxHops = 3
 	// hadRoom stands in [access.ViaParameter] for an edge that may get the viewer back if the next one is full.
 	hadRoom = "0"
@@ -183,7 +184,7 @@ func (r *redirector) listSpares(ctx context.Context, req *web.Request, q *parsed
 		others, _ := r.reachable(ctx, req, q, table, false)
 		chosen, _ := table.Verdicts.Choose(others, r.viewer(req, q, table), maxPathways)
 		for _, e := range chosen {
-			check, proof := table.Secrets.NewCheck(e.Name)
+			check, proof := table.Secrets.NewCheck(e.Name, e.Host)
 			spares = append(spares, spare{URL: e.Host, Check: check, Proof: proof})
 		}
 	}

@@ -1,7 +1,9 @@
 package edge
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -28,6 +30,8 @@ type tierOfEdges struct {
 
 const matchPath = "/live/news/index.m3u8"
 
+func noDNS(context.Context, string) ([]netip.Addr, error) { return nil, errors.New("no such host") }
+
 func newTierOfEdges(t *testing.T, n int, o Options) *tierOfEdges {
 	r := &tierOfEdges{fleet: fleet{}, t: t, origin: newStudio(), tables: map[string]*reach.Table{}, gauges: map[string]*gauge{}}
 	r.origin.put(matchPath, ladder)
@@ -35,6 +39,7 @@ func newTierOfEdges(t *testing.T, n int, o Options) *tierOfEdges {
 	for i := range n {
 		name := fmt.Sprint("e", i+1)
 		table := &reach.Table{Self: steering.Edge{Name: name}, Secrets: reach.Secrets{"secret"}, Rush: new(reach.Rush)}
+		table.Entrance = reach.Entrance{Host: name, Ports: []string{"80"}, Names: reach.NewNames(noDNS)}
 		for j := range n {
 			if other := fmt.Sprint("e", j+1); j != i {
 				table.Others = append(table.Others, reach.Target{Edge: steering.Edge{Name: other, Weight: 10}, Sites: []string{"http://" + other}})
@@ -184,6 +189,8 @@ func TestOnlyTheListedEdgeHasTheProofThatTheAppExpects(t *testing.T) {
 	want(t, "URL", s.URL, "http://e2")
 	want(t, "its proof", ask(t, r, requestTo("e2", s.Check)).text, s.Proof)
 	want(t, "another edge has it", ask(t, r, requestTo("e1", s.Check)).text == s.Proof, false)
+	r.tables["e2"].Entrance.Host = "moved"
+	want(t, "it has it at another host", ask(t, r, requestTo("e2", s.Check)).text == s.Proof, false)
 }
 
 func TestRoomElsewhereCountsOnlyIfViewersCanGoThere(t *testing.T) {

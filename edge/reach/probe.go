@@ -49,7 +49,7 @@ func (p *Prober) Probe(ctx context.Context, c Claim) (private bool, _ error) {
 	if err != nil {
 		return false, err
 	}
-	if resp.StatusCode >= http.StatusInternalServerError || c.Proves && !p.Secrets().accept(c.Edge, query, string(body)) {
+	if resp.StatusCode >= http.StatusInternalServerError || c.Proves && !p.Secrets().accept(c, query, string(body)) {
 		return false, fmt.Errorf("another server responds there, with status %d", resp.StatusCode)
 	}
 	return private, nil

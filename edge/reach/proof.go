@@ -1,13 +1,16 @@
 package reach
 
 import (
+	"cmp"
 	"crypto/hkdf"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"net/http"
+	"net/url"
 	"slices"
+	"strings"
 
 	"weir/internal/transport/web"
 )
@@ -18,20 +21,27 @@ const Path = "/weir-edge"
 // Secrets are those of the cluster, the one in use first. A cluster without one has the empty secret.
 type Secrets []string
 
-// NewCheck returns the path and query of a request for a proof, and the body with which an edge responds to it.
-func (s Secrets) NewCheck(edge string) (target, want string) {
+// NewCheck returns the path and query of a request for a proof, and the body with which an edge responds at its site.
+func (s Secrets) NewCheck(edge, site string) (target, want string) {
 	query := newChallenge()
-	return Path + "?" + query, proof(s[0], edge, query)
+	return Path + "?" + query, proof(s[0], edge, hostOf(site), query)
 }
 
-// Prove responds to a request for [Path].
-func (s Secrets) Prove(edge string, req *web.Request) *web.Response {
-	return web.NewResponse(http.StatusOK, web.String(proof(s[0], edge, req.Query)),
+// Prove responds to a request for [Path]. The proof is for the host that this edge has now, so a stranger who has got its
+// former one gains nothing by passing the request on.
+func (t *Table) Prove(req *web.Request) *web.Response {
+	host := cmp.Or(t.Entrance.Host, t.Entrance.Guess.String())
+	return web.NewResponse(http.StatusOK, web.String(proof(t.Secrets[0], t.Self.Name, host, req.Query)),
 		"Content-Type", "text/plain", "Cache-Control", "no-store", web.AllowOrigin, "*")
 }
 
-func (s Secrets) accept(edge, query, body string) bool {
-	return slices.ContainsFunc(s, func(secret string) bool { return proof(secret, edge, query) == body })
+func (s Secrets) accept(c Claim, query, body string) bool {
+	return slices.ContainsFunc(s, func(secret string) bool { return proof(secret, c.Edge, hostOf(c.Site), query) == body })
+}
+
+func hostOf(site string) string {
+	_, authority, _ := strings.Cut(site, "://")
+	return (&url.URL{Host: authority}).Hostname()
 }
 
 func newChallenge() string {
@@ -42,9 +52,9 @@ func newChallenge() string {
 
 // proof has a label, which keeps it apart from all else that a cluster derives from its secret. Edges of different
 // releases must agree on it.
-func proof(secret, edge, query string) string {
+func proof(secret, edge, host, query string) string {
 	key, _ := hkdf.Key(sha256.New, []byte(secret), nil, "weir edge proof 1", 32) // these sizes cannot fail
 	mac := hmac.New(sha256.New, key)
-	mac.Write([]byte(edge + "\x00" + query))
+	mac.Write([]byte(edge + "\x00" + host + "\x00" + query))
 	return hex.EncodeToString(mac.Sum(nil)[:16])
 }

@@ -102,7 +102,7 @@ func TestForgedHostsCostFewLookupsAndDisplaceNoRealName(t *testing.T) {
 
 func TestAProbeNeedsTheEdgeItselfAndAValidCertificate(t *testing.T) {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		fmt.Fprint(w, proof("former", "e2", r.URL.RawQuery))
+		fmt.Fprint(w, proof("former", "e2", "127.0.0.1", r.URL.RawQuery))
 	}))
 	defer server.Close()
 	own, secrets := x509.NewCertPool(), Secrets{"new", "former"}
