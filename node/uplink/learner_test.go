@@ -139,7 +139,7 @@ func TestTheLimitFollowsALinkThatShrinksAndGrows(t *testing.T) {
 func TestALimitInUseGrowsUnlessItIsConfirmed(t *testing.T) {
 	n := newNetwork(1e9)
 	n.join(10, bitRate, false)
-	n.limit, n.confirmed = 11*bitRate, time.Unix(0, 0)
+	n.limit, n.confirmed, n.keep = 11*bitRate, time.Unix(0, 0), keepFor
 	n.run(5 * time.Minute)
 	n.wantLimit(t, 10*bitRate/probeShare)
 }
