@@ -17,7 +17,9 @@ func (h *Handler) failover(req *web.Request, s *Settings, version string) (marks
 		return "", revalidated(req)
 	case h.alone != nil && h.alone():
 		return ` data-cluster="alone"`, revalidated(req)
-	case req.Header.Has("Sec-Fetch-Dest"): // browsers send it only to secure origins, where they also allow the worker
+	case req.TLS, req.Header.Has("Sec-Fetch-Dest"), // browsers send that only to secure origins, where they allow the worker
+		req.Header.Has("X-Forwarded-For"),                        // behind a proxy the app learns of no other edge
+		len(s.FrameOrigins) > 0 && kindOf(req.Path) == kindEmbed: // a frame that is blocked could never revalidate itself
 		return " data-cluster", revalidated(req)
 	}
 	// The browser's cache has to do the worker's job, so the page stays fresh for 30 days. Its script revalidates it at

@@ -49,6 +49,7 @@ type Settings struct {
 	Licensers    []string       // the sites of licence servers
 	Latency      string         // how channels play unless the viewer chooses: auto, lowest or steady; "": auto
 	Steered      bool           // players are sent to other edges, and the app prepares for the loss of this one
+	MayRedirect  bool           // they may be while a page is still open, since another edge can join
 	Brand        viewerapi.Identity
 }
 
@@ -245,9 +246,13 @@ func (s *Settings) policy() string {
 	if s.Steered {
 		edges, worker = "*", "; worker-src 'self'" // the service worker removes itself when a page lacks this
 	}
+	media := edges
+	if s.MayRedirect {
+		media = "*"
+	}
 	p := "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src " + edges + " data:; manifest-src 'self'" +
 		"; base-uri 'none'; form-action 'none'" + worker +
-		"; connect-src " + strings.Join(append([]string{edges}, s.Licensers...), " ") + "; media-src blob: data: " + edges
+		"; connect-src " + strings.Join(append([]string{media}, s.Licensers...), " ") + "; media-src blob: data: " + media
 	if len(s.FrameOrigins) > 0 {
 		p += "; frame-ancestors 'self' " + strings.Join(s.FrameOrigins, " ")
 	}

@@ -45,15 +45,18 @@ async function listBeside(playlist: string) {
   }
 }
 
+/** The worker's copy needs these also when an embedded player renews it. */
+const views = ["app.js", "app.css"];
+
 /** The browser's cache has all of these by now, except perhaps the views for browsing. */
 function filesFor({ native, shaka }: Playback) {
   const engine = native ? [] : [shaka.value ? "shaka.js" : "hls.js"];
-  const views = location.pathname.startsWith(home) ? ["app.js", "app.css"] : [];
-  return ["main.js", "main.css", "failover.js", "controls.js", "controls.css", `${language}.json`, ...engine, ...views];
+  const shown = location.pathname.startsWith(home) ? views : [];
+  return ["main.js", "main.css", "failover.js", "controls.js", "controls.css", `${language}.json`, ...engine, ...shown];
 }
 
 async function keepApp(files: string[]) {
-  if (await startWorker().catch(() => false)) return store(files);
+  if (await startWorker().catch(() => false)) return store([...new Set([...files, ...views])]);
   for (const name of files) await prefetch(name);
 }
 

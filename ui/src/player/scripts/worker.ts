@@ -92,9 +92,10 @@ async function isAlive(coming: Promise<Response>, signal: AbortSignal): Promise<
   }
 }
 
-/** The edge has left its cluster, or runs a release without this worker. */
-async function retireIfUnwanted({ ok, headers }: Response) {
-  if (!ok || headers.get("Content-Security-Policy")?.includes("worker-src")) return;
+/** The edge has left its cluster, serves no player any more, or runs a release without this worker. */
+async function retireIfUnwanted({ ok, status, headers }: Response) {
+  const isFinal = ok || status === 403 || status === 404;
+  if (!isFinal || headers.get("Content-Security-Policy")?.includes("worker-src")) return;
   await caches.delete(cacheName(subPath));
   await self.registration.unregister();
 }
