@@ -24,7 +24,11 @@ const (
 	playOn       = 30 * time.Second // after the last arrival
 )
 
-var hiddenLimit = flag.Bool("hidden-limit", false, "the surge's uplinks are limited at the switch, where weir cannot read the limit")
+var (
+	hiddenLimit = flag.Bool("hidden-limit", false, "the surge's uplinks are limited at the switch, where weir cannot read the limit")
+	// Without any delay, Linux hands the shaper bursts of 64 KiB, of which its queue holds five.
+	smallBursts = flag.Bool("small-bursts", false, "the surge's machines send at most four packets at once")
+)
 
 // BenchmarkSurge is make surge. All viewers of a match get the URL of the first of three joined machines, which have
 // their defaults. It needs the processor to itself, and fails beyond its thresholds.
@@ -109,6 +113,10 @@ func (s *service) limit(m *machine) {
 	tier.Need(s, "tc")
 	tc := func(format string, args ...any) { must(s, run("tc", strings.Fields(fmt.Sprintf(format, args...))...)) }
 	shaper := fmt.Sprintf("root tbf rate %.0f burst 80k latency 50ms", uplink)
+	if *smallBursts {
+		must(s, ip("-n "+m.host+" link set eth0 gso_max_segs 4"))
+		must(s, onHost(m.host, "sysctl", "-e", "net.ipv4.tcp_tso_rtt_log=0").Run())
+	}
 	if !*hiddenLimit {
 		tc("-n %s qdisc add dev eth0 %s", m.host, shaper)
 		return
