@@ -60,6 +60,7 @@ var excuses = []string{
 	"weir_edge_peers_shed_total",
 	"weir_hook_events_lost_total",
 	"weir_edge_steered_total why=full",
+	"weir_edge_redirects_total why=full",
 	"weir_node_reloads_total result=refused",
 	"weir_store_scrubbed_total result=busy",
 	"weir_vod_jobs_total result=refused",
