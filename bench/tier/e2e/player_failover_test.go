@@ -212,7 +212,7 @@ func TestAReturningViewerStartsWithoutTheFirstAddress(t *testing.T) {
 			h.reload(t, "e1", "serve: true}", "serve: true, latency: "+latency+"}")
 			defer h.reload(t, "e1", ", latency: "+latency, "")
 			first.on("", nil)
-			first.server.CloseClientConnections() // as a machine does that has restarted
+			first.server.CloseClientConnections()                               // as a machine does that has restarted
 			s.Holds(fmt.Sprintf(`setTimeout(() => location.assign(%q))`, link)) // s.Go fails if a page reloads itself
 			s.Holds(`document.documentElement.dataset.latency === '` + latency + `'`)
 			s.playsOn(50)
