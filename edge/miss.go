@@ -122,7 +122,7 @@ func (m *missServer) respond(
 		f.Object.Release()
 		return m.reply.refuse(req, q.Class, err), nil
 	}
-	q.Grant, q.upstream = t, f.Trace.Status()
+	q.Grant, q.upstream = t, int32(f.Trace.Status())
 	return m.deliverer.answer(ctx, req, q, f.Object, f.Outcome, f.Trace.Source())
 }
 

@@ -124,7 +124,7 @@ func (s *peerServer) serveObject(ctx context.Context, req *web.Request, q parsed
 			}
 			return s.fail(f.Err), nil
 		}
-		o, how, from, q.upstream = f.Object, f.Outcome, f.Trace.Source(), f.Trace.Status()
+		o, how, from, q.upstream = f.Object, f.Outcome, f.Trace.Source(), int32(f.Trace.Status())
 	}
 	return s.respond(ctx, req, &q, o, how, from)
 }
@@ -133,7 +133,7 @@ func (s *peerServer) serveObject(ctx context.Context, req *web.Request, q parsed
 func (s *peerServer) respond(ctx context.Context, req *web.Request, q *parsedRequest, o *cache.Object, how cache.Outcome, from request.Source) (*web.Response, error) {
 	now := time.Now()
 	s.presence.Served(q.Path, q.CDNLoop, now)
-	told := statusParams{how: how, fwd: q.fwd, upstream: q.upstream, stored: o.Stored(now), ttl: o.TTL(now), from: from}
+	told := statusParams{how: how, fwd: q.fwd, upstream: int(q.upstream), stored: o.Stored(now), ttl: o.TTL(now), from: from}
 	version := o.Version()
 	resp := o.Response(now)
 	if o.Ended() { // else the peer would treat it as fresh

@@ -17,7 +17,7 @@ type parsedRequest struct {
 	switches bool          // it is a stream that follows a change of the viewer's limit of quality
 	lowered  bool          // the response may be a list of renditions that has a ceiling
 	fileRate int32         // bytes a second of the video, if the response is guarded; 0: not known
-	upstream int           // status of the upstream response; 0: not known
+	upstream int32         // status of the upstream response; 0: not known
 }
 
 // steering reports whether the request is for a steering manifest.

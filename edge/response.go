@@ -38,7 +38,7 @@ func (d *deliverer) answer(
 	if d.counter.enabled() {
 		d.counter.expect(&viewer, req, q, now)
 	}
-	s := statusParams{how: how, fwd: q.fwd, upstream: q.upstream, ttl: o.TTL(now), from: from}
+	s := statusParams{how: how, fwd: q.fwd, upstream: int(q.upstream), ttl: o.TTL(now), from: from}
 	s.stored = how == cache.Hit || o.Stored(now)
 	d.live.RecordRequest(&q.Target, now)
 	d.presence.Served(q.Path, q.CDNLoop, now)

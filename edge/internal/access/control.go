@@ -174,7 +174,6 @@ func (a *Control) authorizeToken(req *web.Request, q *Request) error {
 // verifier caches signature checks; whether the claims allow this request is checked each time.
 func (a *Control) verifyToken(req *web.Request, q *Request) (Grant, error) {
 	client := a.Client(req)
-	q.counted = req.Counted
 	if q.link != "" {
 		return a.verifyLink(q, client)
 	}
@@ -194,7 +193,7 @@ func (a *Control) verifyToken(req *web.Request, q *Request) (Grant, error) {
 			c, err = other, nil
 		}
 	}
-	if !q.counted {
+	if !req.Counted {
 		v.Count(err)
 	}
 	switch {

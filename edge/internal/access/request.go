@@ -37,7 +37,6 @@ type Request struct {
 	tls              bool // the request came over TLS
 	qualityLookedUp  bool // the quality of the rendition was looked up already
 	ListsBelowPrefix bool // it is for a list of the catalogue on a route that strips a prefix: only territories apply to that
-	counted          bool // the result of the token check was counted in the metrics
 }
 
 // Parse reads a viewer's request.
