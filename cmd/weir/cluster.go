@@ -131,7 +131,7 @@ func whyOf(m *api.Member, c *api.Cluster) string {
 		}
 	}
 	if v := m.Vitals; v != nil {
-		if v.Level > 0 {
+		if v.Level > 1 { // level 1 is the planned load, and refuses no viewer
 			why = append(why, "overloaded: refuses some requests")
 		}
 		if v.Hash != c.Hash && m.Zone == c.Zone {

@@ -58,6 +58,11 @@ export function Edges() {
               columns={[
                 { title: "Edge", kind: "title", cell: (m) => <About member={m} cluster={c} /> },
                 { title: "State", cell: (m) => <Badge tone={toneOf(m)}>{m.state}</Badge> },
+                c.on && {
+                  title: "Redirected viewers",
+                  kind: "text",
+                  cell: (m) => m.intake && <Intake {...m.intake} />,
+                },
                 {
                   title: "Fullest limit",
                   cell: (m) => <Load share={m.vitals?.load} tone={m.vitals?.level ? "bad" : undefined} />,
@@ -107,7 +112,7 @@ function About({ member: m, cluster }: { member: Member; cluster: Schema<"Cluste
   const faults = [
     m.why,
     m.trouble,
-    !!vitals?.level && "overloaded: it refuses some requests",
+    (vitals?.level ?? 0) > 1 && "overloaded: it refuses some requests",
     cluster.on &&
       vitals &&
       m.zone === cluster.zone &&
@@ -119,13 +124,12 @@ function About({ member: m, cluster }: { member: Member; cluster: Schema<"Cluste
       {nameOf(m)}
       <small>{facts.filter(Boolean).join(", ")}</small>
       <small class={m.state === "other_zone" ? undefined : "warn"}>{faults.filter(Boolean).join("; ")}</small>
-      {m.intake && <Intake {...m.intake} />}
     </>
   );
 }
 
 function Intake({ open, urls = [], why }: Schema<"Intake">) {
-  const verdict = open ? `takes redirected viewers at ${urls.join(" and ")}` : "takes no redirected viewers";
+  const verdict = open ? `go to ${urls.join(" and ")}` : "none";
   return <small class={open ? undefined : "warn"}>{why ? `${verdict}; ${why}` : verdict}</small>;
 }
 
