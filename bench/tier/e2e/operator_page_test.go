@@ -118,7 +118,7 @@ func runClusterFromPage(t *testing.T, h *house, p *chromium.Page) {
 	p.Go(h.admin["e1"] + "/debug/cluster")
 	const edges, owners = "table[aria-label=edges] tr", "table[aria-label=owners] tr"
 	p.Shows("All members of this zone agree")
-	p.ShowsIn(edges, "e1 (this edge) alive", "e2 alive go to http://")
+	p.ShowsIn(edges, "e1 (this edge) alive", "e2 alive takes viewers at http://")
 	p.Holds(cellsOf("edges", "Share of keys") + `.every(text => text.startsWith('50 %'))`)
 	p.ShowsIn("table[aria-label=origins]", strings.TrimPrefix(h.admin["origin"], "http://"))
 	p.Fill("Path or URL", "/live/a/main/index.m3u8?_HLS_msn=3")

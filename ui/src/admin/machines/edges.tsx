@@ -57,12 +57,7 @@ export function Edges() {
               id={(m) => m.name}
               columns={[
                 { title: "Edge", kind: "title", cell: (m) => <About member={m} cluster={c} /> },
-                { title: "State", cell: (m) => <Badge tone={toneOf(m)}>{m.state}</Badge> },
-                c.on && {
-                  title: "Redirected viewers",
-                  kind: "text",
-                  cell: (m) => m.intake && <Intake {...m.intake} />,
-                },
+                { title: "State", kind: "text", cell: (m) => <State member={m} /> },
                 {
                   title: "Fullest limit",
                   cell: (m) => <Load share={m.vitals?.load} tone={m.vitals?.level ? "bad" : undefined} />,
@@ -128,8 +123,16 @@ function About({ member: m, cluster }: { member: Member; cluster: Schema<"Cluste
   );
 }
 
+function State({ member: m }: { member: Member }) {
+  return (
+    <>
+      <Badge tone={toneOf(m)}>{m.state}</Badge> {m.intake && <Intake {...m.intake} />}
+    </>
+  );
+}
+
 function Intake({ open, urls = [], why }: Schema<"Intake">) {
-  const verdict = open ? `go to ${urls.join(" and ")}` : "none";
+  const verdict = open ? `takes viewers at ${urls.join(" and ")}` : "takes no redirected viewers";
   return <small class={open ? undefined : "warn"}>{why ? `${verdict}; ${why}` : verdict}</small>;
 }
 
