@@ -82,7 +82,7 @@ func (e *Entrance) wayOf(ctx context.Context, a Arrival) way {
 	return w
 }
 
-// scopeOf returns the narrowest scope of other edges' addresses that a client can reach who has reached a site.
+// scopeOf returns the narrowest scope that another edge's address may have, given the site by which a client came.
 func (e *Entrance) scopeOf(ctx context.Context, site *url.URL, client netip.Addr) scope {
 	host, port := site.Hostname(), cmp.Or(site.Port(), usualPort(site.Scheme))
 	literal, _ := netip.ParseAddr(host)                                               // a name has none

@@ -21,7 +21,7 @@ type Prober struct {
 	// lets established connections through.
 	Transport http.RoundTripper
 	Secrets   func() Secrets
-	// Own returns the certificates of this edge with their signers. A viewer who has accepted those accepts them elsewhere.
+	// Own returns the ends of this edge's certificate chains. The probe trusts them too, as this edge's viewers do.
 	Own func() *x509.CertPool
 }
 

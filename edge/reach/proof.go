@@ -27,8 +27,8 @@ func (s Secrets) NewCheck(edge, site string) (target, want string) {
 	return Path + "?" + query, proof(s[0], edge, hostOf(site), query)
 }
 
-// Prove responds to a request for [Path]. The proof is for the host that this edge has now, so a stranger who has got its
-// former one gains nothing by passing the request on.
+// Prove responds to a request for [Path]. The proof covers this edge's current host, so another server at its former
+// host cannot relay the challenge.
 func (t *Table) Prove(req *web.Request) *web.Response {
 	host := cmp.Or(t.Entrance.Host, t.Entrance.Guess.String())
 	return web.NewResponse(http.StatusOK, web.String(proof(t.Secrets[0], t.Self.Name, host, req.Query)),

@@ -44,7 +44,7 @@ func (a *Control) mayMove(req *web.Request, q *Request) bool {
 	return false
 }
 
-// Stay is [Control.Enter] for a viewer who has got [ErrMayMove], and is not handed to another edge.
+// Stay is [Control.Enter] after [ErrMayMove], if the edge does not redirect the viewer.
 func (a *Control) Stay(req *web.Request, q *Request) error {
 	if !a.WouldRefuse(req, q) {
 		a.noteDevice(req, q)

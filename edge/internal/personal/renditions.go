@@ -18,7 +18,7 @@ import (
 // makes the response private. Other playlists stay as they are: made is false.
 func (w *Writer) filterRenditions(ctx context.Context, resp *web.Response, t *playlistio.Text, v *Viewer) (made bool, err error) {
 	most := v.MaxQuality
-	optional := most.Any() // a ceiling alone keeps nobody from playing
+	optional := most.Any() // a ceiling alone never refuses a viewer
 	_, once := t.Body.(*playlistio.PartialBody)
 	if once && (optional || t.IsMedia()) {
 		return false, nil
