@@ -101,9 +101,10 @@ func newDispatcher(
 	// From a cached object to a response.
 	personaliser := &personaliser{writer: writer, access: control, live: c.live, steerer: steerer,
 		queryVariables: o.QueryVariables, publicURL: o.PublicURL, governor: &shared.quality.Governor, counter: counter}
+	adviser := &adviser{governor: &shared.quality.Governor, live: c.live, counter: counter, sharing: sharing}
 	delegator := &delegator{routeID: s.upstream.ID, metrics: reply.metrics}
 	deliverer := &deliverer{access: control, live: c.live, presence: c.presence, catalog: catalog, minRate: o.MinRate,
-		personaliser: personaliser, delegator: delegator, videos: videos, counter: counter, reply: reply}
+		personaliser: personaliser, adviser: adviser, delegator: delegator, videos: videos, counter: counter, reply: reply}
 
 	// Requests that may wait for upstream.
 	proxy := &proxy{access: control, queryAll: o.QueryAll, headers: c.headers, origins: c.origins, cache: s.cache,

@@ -83,7 +83,7 @@ func (p *personaliser) mayLower(q *parsedRequest) bool {
 // lost a representation. So its ceiling holds for the session, and it has none where sessions are not known.
 func (p *personaliser) ceiling(req *web.Request, q *parsedRequest) quality.Ceiling {
 	if !q.isMPD() || strings.HasPrefix(q.Path, "/vod/") {
-		return p.governor.Ceiling(q.Path, quality.NewGroup())
+		return p.governor.Ceiling(q.Path, p.counter.group(req, q))
 	}
 	if !p.counter.enabled() {
 		return quality.Ceiling{}

@@ -22,6 +22,7 @@ type deliverer struct {
 	presence     *presence.Reporter
 	catalog      *catalogFilter
 	personaliser *personaliser
+	adviser      *adviser
 	delegator    *delegator
 	videos       *videoBudget
 	counter      *viewerCounter
@@ -121,6 +122,9 @@ func (d *deliverer) answer(
 	d.reply.cors.add(req, resp)
 	if d.counter.enabled() {
 		d.counter.count(&viewer, resp)
+	}
+	if d.adviser.governor.Advises() {
+		d.adviser.advise(req, q, resp, now)
 	}
 	d.reply.count(q.Class, outcome(how), resp.Status)
 	if q.Blocking {

@@ -48,6 +48,18 @@ func playlistsOf(path string) (renditionPlaylists, bool) {
 	return renditionPlaylists{above + "/index.m3u8", channel + rendition + "/index.m3u8"}, true
 }
 
+// MultivariantOf returns the multivariant playlist for an MPD or a file of a rendition, by weir's own paths; "": none.
+func MultivariantOf(path string) string {
+	if request.IsMPD(path) {
+		path = dirOf(path) + "rendition/"
+	}
+	if film := filmVersionOf(path); film != "" {
+		return film + "/index.m3u8"
+	}
+	h, _ := playlistsOf(path)
+	return h.multivariant
+}
+
 // wholeRendition returns the playlist that stands for a rendition in all its forms: of a time span, without low latency, and
 // in MPEG-TS.
 func wholeRendition(id string) string {
@@ -322,6 +334,11 @@ func (a *Stage) recordTitle(q *request.Target, l *schedule.Listing) {
 	if filmVersionOf(q.Path) != "" || !a.opts.QueryAll && slices.ContainsFunc(l.Variants, isElsewhere) {
 		a.titles.add(q.Path)
 	}
+}
+
+// ReadPlaylist returns the text of a multivariant or live playlist, through the cache; nil: there is none.
+func (a *Stage) ReadPlaylist(ctx context.Context, path string) ([]byte, error) {
+	return a.readPlaylist(ctx, path, maxLiveBytes)
 }
 
 // readPlaylist returns the text of a playlist, through the cache; nil: there is none.

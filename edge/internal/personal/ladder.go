@@ -11,8 +11,8 @@ import (
 	"weir/token"
 )
 
-// ladderOf returns the variants of a multivariant playlist. An attribute that cannot be read counts as absent.
-func ladderOf(text []byte) (ladder []quality.Rendition) {
+// LadderOf returns the variants of a multivariant playlist. An attribute that cannot be read counts as absent.
+func LadderOf(text []byte) (ladder []quality.Rendition) {
 	for line := range bytes.Lines(text) {
 		if attributes, ok := bytes.CutPrefix(bytes.TrimSpace(line), []byte("#EXT-X-STREAM-INF:")); ok {
 			ladder = append(ladder, renditionOf(string(attributes)))

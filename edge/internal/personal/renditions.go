@@ -38,7 +38,7 @@ func (w *Writer) filterRenditions(ctx context.Context, resp *web.Response, t *pl
 	}
 	if v.Ceiling.IsSet() {
 		var depth int
-		most, depth = v.Ceiling.Limit(ladderOf(text), most)
+		most, depth = v.Ceiling.Limit(LadderOf(text), most)
 		v.Governor.NoteDepth(depth)
 	}
 	if most.Any() {

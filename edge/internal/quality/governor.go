@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// announceLift is for how long players are told that the last ceiling is gone. They may have been paused.
+const announceLift = 15 * time.Minute
+
 // A Policy is what the operator has set. The zero value lowers nothing.
 type Policy struct {
 	Auto      bool           // quality falls when bandwidth runs out
@@ -24,6 +27,9 @@ type Governor struct {
 	state atomic.Pointer[state] // nil: no title has a ceiling
 	depth atomic.Int64          // the most steps that a title has shown to have, since the first step
 	pins  pins
+
+	recent  atomic.Bool // lastSet is less than announceLift ago
+	lastSet time.Time   // when a title last had a ceiling
 
 	meter   rateMeter
 	control levelControl
@@ -51,18 +57,32 @@ func (g *Governor) Step(now time.Time, p Policy, rate float64, maxRate int64) {
 		g.state.Store(nil)
 	} else {
 		g.state.Store(&state{p, level})
+		g.lastSet = now
 	}
+	g.recent.Store(now.Sub(g.lastSet) < announceLift)
 	g.pins.expire(now)
 }
 
 // Active reports whether any viewer may have a ceiling.
 func (g *Governor) Active() bool { return g.state.Load() != nil || g.pins.any.Load() }
 
+// Advises reports whether running players have to be told of a ceiling, or that it is gone.
+func (g *Governor) Advises() bool { return g.recent.Load() }
+
+// DiffersByGroup reports whether some groups have got a step back, and others have not.
+func (g *Governor) DiffersByGroup() bool {
+	s := g.state.Load()
+	return s != nil && s.level%groups != 0
+}
+
 // A Group says how early a viewer gets their quality back.
 type Group int
 
 // NewGroup returns a random group.
 func NewGroup() Group { return rand.N[Group](groups) }
+
+// GroupOf returns the group of a session.
+func GroupOf(session uint64) Group { return Group(session % groups) }
 
 // Ceiling returns that of the title to which a path belongs.
 func (g *Governor) Ceiling(path string, viewer Group) Ceiling {
@@ -87,7 +107,7 @@ func (g *Governor) SessionCeiling(path string, session uint64, playing bool) Cei
 	if playing {
 		return g.pins.get(session)
 	}
-	return g.pins.put(session, g.Ceiling(path, Group(session%groups)))
+	return g.pins.put(session, g.Ceiling(path, GroupOf(session)))
 }
 
 // NoteDepth takes the depth that [Ceiling.Limit] has returned. The governor takes no step that no ladder has.
