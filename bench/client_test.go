@@ -68,3 +68,26 @@ func TestAClientKeepsItsConnectionAndNoticesFaults(t *testing.T) {
 		t.Errorf("%d connections were refused, want the one whose certificate is not trusted", refused)
 	}
 }
+
+// A load test of ts.m3u8 goes on when the edge lowers the quality.
+func TestAViewerFollowsASegmentToALowerRendition(t *testing.T) {
+	edge := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "/hd/") {
+			w.Header().Set("Location", "../sd/weir-ts-2.ts?token=a")
+			w.WriteHeader(http.StatusFound)
+		}
+		_, _ = io.WriteString(w, r.RequestURI)
+	}))
+	defer edge.Close()
+	u, _ := url.Parse(edge.URL)
+	c := &Client{Edge: u}
+	defer c.Close()
+	v, err := NewViewer(ViewerOptions{Clients: []*Client{c}, Path: "/live/c/ts.m3u8", Stats: new(Stats)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	a, err := v.sendOnce(t.Context(), request{target: "/live/c/hd/weir-ts-2.ts?token=a", keep: 100})
+	if err != nil || string(a.body) != "/live/c/sd/weir-ts-2.ts?token=a" {
+		t.Errorf("%+v, %v", a, err)
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/internal/base/backoff"
+	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 	"weir/playlist"
 )
@@ -306,7 +307,7 @@ func (v *Viewer) send(ctx context.Context, what string, r request) (*answer, err
 		reporting, news := v.cmcd.report(target, what, v.ladder.current().track)
 		sent := time.Now()
 		r.target = reporting
-		a, err := r.send(ctx, v.edges[v.at], v.line)
+		a, err := v.sendOnce(ctx, r)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
@@ -339,6 +340,23 @@ func (v *Viewer) send(ctx context.Context, what string, r request) (*answer, err
 		}
 	}
 	return nil, last
+}
+
+// sendOnce sends a request, and follows the redirect of a segment of MPEG-TS to another rendition, as mpv and VLC do.
+func (v *Viewer) sendOnce(ctx context.Context, r request) (*answer, error) {
+	if file, _, _ := strings.Cut(r.target, "?"); !progressive.IsSegment(file) {
+		return r.send(ctx, v.edges[v.at], v.line)
+	}
+	r.location = new(string)
+	for redirects := 0; ; redirects++ {
+		a, err := r.send(ctx, v.edges[v.at], v.line)
+		if err != nil || a.status != http.StatusFound || *r.location == "" || redirects == maxRedirects {
+			return a, err
+		}
+		if r.target, err = resolve(r.target, *r.location); err != nil {
+			return nil, err
+		}
+	}
 }
 
 // statusError is an answer that was no.

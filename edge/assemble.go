@@ -124,8 +124,9 @@ func newDispatcher(
 		access: control, live: c.live, counter: counter, sharing: sharing, reply: reply,
 		deliverer: deliverer, misses: misses, negotiator: negotiator, progressive: progressive, proxy: proxy,
 		steerer: steerer, redirector: redirector, keys: keys, apps: appServer,
-		reports:  &reportServer{access: control, shedder: shared.shedder, counter: counter, reply: reply},
-		profiles: newProfileServer(o, control, reply),
-		browser:  newBrowseServer(s, appServer.api, backend, reply),
+		substituter: &substituter{adviser: adviser, access: control, objects: objects, reply: reply},
+		reports:     &reportServer{access: control, shedder: shared.shedder, counter: counter, reply: reply},
+		profiles:    newProfileServer(o, control, reply),
+		browser:     newBrowseServer(s, appServer.api, backend, reply),
 	}
 }

@@ -62,6 +62,7 @@ type metrics struct {
 	stalled     prometheus.Counter
 	gateway     prometheus.Counter
 	invalidated prometheus.Counter
+	lowered     prometheus.Counter
 	endless     prometheus.Gauge
 	steered     []prometheus.Counter // by steering.Reason
 	redirects   *prometheus.CounterVec
@@ -100,6 +101,7 @@ func newMetrics(r prometheus.Registerer, table func() *rights.Table) *metrics {
 			"Viewers' requests for what the encoder did not send in time: the origin held them back, and answered 503."),
 		gateway: f.Counter("weir_edge_gateway_errors_total",
 			"Viewers' requests that got 502 or 504, because an upstream was unreachable, too slow or faulty."),
+		lowered: f.Counter("weir_edge_lowered_segments_total", "Requests for segments of MPEG-TS that were redirected to a lower rendition."),
 		endless: f.Gauge("weir_edge_endless_streams", "Viewers who are receiving endless MPEG-TS."),
 		invalidated: f.Counter("weir_edge_invalidations_total",
 			"Requests with an unsafe method that an origin obeyed, so that what was kept of their URIs was forgotten."),

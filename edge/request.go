@@ -12,7 +12,7 @@ import (
 type parsedRequest struct {
 	access.Request
 	fwd      forwardReason // why it was forwarded, for Cache-Status
-	ordinary bool          // the origin has no offer for a path that might be progressive
+	ordinary bool          // the origin has no offer for a path that might be progressive, or a segment has no substitute
 	guarded  bool          // the response has to break off when the right to it ends
 	switches bool          // it is a stream that follows a change of the viewer's limit of quality
 	lowered  bool          // the response may be a list of renditions that has a ceiling

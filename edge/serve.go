@@ -29,6 +29,7 @@ type dispatcher struct {
 	misses      *missServer
 	negotiator  *negotiator
 	progressive *progressiveServer
+	substituter *substituter
 	proxy       *proxy
 	steerer     *steerer
 	redirector  *redirector
@@ -89,19 +90,20 @@ type progress struct {
 type step uint8
 
 const (
-	done        step = iota
-	admission        // the viewer may be admitted after a wait
-	placement        // the viewer may be handed to another edge
-	spareList        // the edges that the app remembers
-	passThrough      // pass the request through to an origin
-	eventReport      // read what a player reports
-	profileCall      // a subscriber's profiles, or a login by code
-	keyDelivery      // a content key, or a ClearKey licence
-	browsing         // an operation of the viewers' API
-	muxing           // endless MPEG-TS, or a video as one file
-	negotiation      // the request has conditions, or directives for caches
-	delivery         // the object is cached, but making the response may block
-	awaitFetch       // nothing fresh is cached: wait for a fetch
+	done         step = iota
+	admission         // the viewer may be admitted after a wait
+	placement         // the viewer may be handed to another edge
+	spareList         // the edges that the app remembers
+	passThrough       // pass the request through to an origin
+	eventReport       // read what a player reports
+	profileCall       // a subscriber's profiles, or a login by code
+	keyDelivery       // a content key, or a ClearKey licence
+	browsing          // an operation of the viewers' API
+	muxing            // endless MPEG-TS, or a video as one file
+	substitution      // a segment above the ceiling may be redirected to a lower rendition
+	negotiation       // the request has conditions, or directives for caches
+	delivery          // the object is cached, but making the response may block
+	awaitFetch        // nothing fresh is cached: wait for a fetch
 )
 
 // begin does everything that does not block: it parses the request, checks the token, and only then
@@ -186,8 +188,11 @@ func (d *dispatcher) lookUp(req *web.Request, q *parsedRequest) progress {
 	if q.Class != cache.Playlist && q.isProgressive() {
 		return progress{next: muxing}
 	}
-	if p := d.deliverer.personaliser; q.Class == cache.Playlist && p.governor.Active() {
-		q.lowered = p.mayLower(q)
+	if p := d.deliverer.personaliser; p.governor.Active() {
+		if d.substituter.mayApply(req, q) {
+			return progress{next: substitution}
+		}
+		q.lowered = q.Class == cache.Playlist && p.mayLower(q)
 	}
 	if d.negotiator.serves(req) {
 		return d.miss(req, q, negotiation)
@@ -245,6 +250,12 @@ func (d *dispatcher) complete(
 		resp, err := d.progressive.serve(ctx, req, q)
 		if !errors.Is(err, errNoOffer) {
 			return resp, err
+		}
+		q.ordinary = true
+		return d.complete(ctx, req, q, d.lookUp(req, q))
+	case substitution:
+		if resp := d.substituter.redirect(ctx, req, q); resp != nil {
+			return resp, nil
 		}
 		q.ordinary = true
 		return d.complete(ctx, req, q, d.lookUp(req, q))

@@ -15,9 +15,19 @@ import (
 // mayStepDown reports whether a subscriber is refused a rendition of a live channel in HLS with MPEG-TS, because of their
 // limit of quality.
 func (q *parsedRequest) mayStepDown(refusal error) bool {
-	return q.Grant.Account != nil && errors.Is(refusal, token.ErrRendition) &&
-		strings.HasPrefix(q.Path, "/live/") && strings.Count(q.Path, "/") == 4 &&
+	return q.Grant.Account != nil && errors.Is(refusal, token.ErrRendition) && isInLiveRendition(q.Path) &&
 		(progressive.IsPlaylist(q.Path) || progressive.IsSegment(q.Path))
+}
+
+// isInLiveRendition reports whether a path is /live/{channel}/{rendition}/{file}.
+func isInLiveRendition(path string) bool {
+	return strings.HasPrefix(path, "/live/") && strings.Count(path, "/") == 4
+}
+
+// splitRendition returns the three parts of such a path. The first two end with a slash.
+func splitRendition(path string) (channel, rendition, file string) {
+	parts := strings.SplitAfter(path, "/")
+	return "/live/" + parts[2], parts[3], parts[4]
 }
 
 // stepDown redirects such a request to the best rendition that the subscriber may have, if they are watching the channel.
@@ -30,22 +40,33 @@ func (s *progressiveServer) stepDown(ctx context.Context, req *web.Request, q *p
 	if _, playing := s.watcher.counter.session(req, q); !playing {
 		return nil
 	}
-	parts := strings.SplitAfter(q.Path, "/")
-	channel, rendition, file := "/live/"+parts[2], parts[3], parts[4]
-	list, resp, _ := progressive.Offer(ctx, s.objects.fetch, channel+progressive.Stream) // an error leaves no list
-	if resp != nil {
-		resp.Close()
-	}
+	channel, rendition, file := splitRendition(q.Path)
+	list := s.objects.variantsOf(ctx, channel)
 	best := bestWithin(list, q.MaxQuality)
 	if best < 0 || list[best].Dir() == channel+rendition {
 		return nil
 	}
-	location := "../" + web.EscapePath(strings.TrimPrefix(list[best].Dir(), channel)+file)
+	return s.reply.redirectToRendition(req, q, list[best].Dir()+file)
+}
+
+// variantsOf returns the variants in the directory of a channel; none if they are not known now.
+func (s *sharedObjects) variantsOf(ctx context.Context, channel string) []progressive.Variant {
+	list, refusal, _ := progressive.Offer(ctx, s.fetch, channel+progressive.Stream) // an error leaves no list
+	if refusal != nil {
+		refusal.Close()
+	}
+	return list
+}
+
+// redirectToRendition redirects to a path in another rendition. The URL is relative, so it keeps a token or a link.
+func (r *responder) redirectToRendition(req *web.Request, q *parsedRequest, path string) *web.Response {
+	channel, _, _ := splitRendition(q.Path)
+	location := "../" + web.EscapePath(strings.TrimPrefix(path, channel))
 	if req.Query != "" {
 		location += "?" + req.Query
 	}
-	resp = web.NewResponse(http.StatusFound, nil, "Location", location, "Cache-Control", "private, no-store")
-	s.reply.cors.add(req, resp)
-	s.reply.count(q.Class, outcome(cache.Joined), resp.Status)
+	resp := web.NewResponse(http.StatusFound, nil, "Location", location, "Cache-Control", "private, no-store")
+	r.cors.add(req, resp)
+	r.count(q.Class, outcome(cache.Joined), resp.Status)
 	return resp
 }

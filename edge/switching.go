@@ -43,21 +43,21 @@ type bounds struct {
 // start returns the first variant. The viewer's limit has to allow one of the list.
 func (c *variantChooser) start(list []progressive.Variant, own token.Quality) progressive.Variant {
 	c.bounds = bounds{c.governor.Ceiling(c.path, c.group), own}
-	c.playing = list[c.best(list)]
+	c.playing = list[c.bounds.best(list, c.governor)]
 	return c.playing
 }
 
 // best returns the index of the best variant within the bounds, or -1.
-func (c *variantChooser) best(list []progressive.Variant) int {
-	if !c.bounds.ceiling.IsSet() {
-		return bestWithin(list, c.bounds.own)
+func (b bounds) best(list []progressive.Variant, governor *quality.Governor) int {
+	if !b.ceiling.IsSet() {
+		return bestWithin(list, b.own)
 	}
 	ladder := make([]quality.Rendition, len(list))
 	for i, v := range list {
 		ladder[i].Height, ladder[i].Bitrate = v.Height, v.Bitrate
 	}
-	limit, depth := c.bounds.ceiling.Limit(ladder, c.bounds.own)
-	c.governor.NoteDepth(depth)
+	limit, depth := b.ceiling.Limit(ladder, b.own)
+	governor.NoteDepth(depth)
 	return bestWithin(list, limit)
 }
 
@@ -72,7 +72,7 @@ func (c *variantChooser) beforeChunk(ctx context.Context, try func(progressive.V
 	}
 	c.tried = time.Now()
 	list := c.offer(ctx)
-	best := c.best(list)
+	best := c.bounds.best(list, c.governor)
 	if best >= 0 && c.switchTowards(list, best, try) {
 		c.pending = time.Time{}
 		return

@@ -1,0 +1,81 @@
+package edge
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/base/synctest"
+	"weir/internal/format/cmaf"
+	"weir/internal/format/mpegts"
+	"weir/token"
+)
+
+func unitOf(t *testing.T, rendition string) string {
+	packets, err := os.ReadFile("../bench/unit/" + rendition + "/unit.ts")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(packets)
+}
+
+// mpv steps down under a cap and up after it. Where it could not play the lower segment, it gets its own.
+func TestHLSInMPEGTSFollowsACeiling(t *testing.T) {
+	const high, low, lowList = "/live/news/hd/weir-ts-2.ts", "/live/news/sd/weir-ts-2.ts", "/live/news/sd/ts.m3u8"
+	f := func(what, opens string, status int, change func(*studio)) {
+		synctest.Test(t, func(t *testing.T) {
+			src, _, signed := signerOf(t)
+			query := "?" + token.QueryName + "=" + signed(token.Claims{Expires: time.Now().Add(time.Hour), Paths: []string{opens}})
+			s := newsStudio()
+			s.put(high, unitOf(t, "hi"), "Cache-Control", "max-age=60")
+			s.put(low, unitOf(t, "lo"), "Cache-Control", "max-age=60")
+			change(s)
+			e, set := governed(t, Options{Tokens: src}, withChunks(s, "h264"))
+			want(t, what+", before", get(t, e, high+query).Status, 200)
+			set(capNews())
+			for range 2 {
+				want(t, what, get(t, e, high+query).Status, status)
+			}
+			if status == 302 {
+				want(t, what, get(t, e, high+query).Get("Location"), "../sd/weir-ts-2.ts"+query)
+				want(t, what+", the lower one", get(t, e, low+query).Status, 200)
+				want(t, what+", fetches", s.count(low), 1)
+			}
+			want(t, what+", the playlist", get(t, e, "/live/news/hd/ts.m3u8"+query).Status, 200)
+			set(QualityPolicy{})
+			want(t, what+", after", get(t, e, high+query).Status, 200)
+		})
+	}
+	list := func(s *studio, n int) {
+		s.put(lowList, strings.ReplaceAll(windowOf(1, n), "seg", "weir-ts-"), "Cache-Control", "max-age=1")
+	}
+	f("alike", "/", 302, func(*studio) {})
+	f("listed late", "/", 302, func(s *studio) {
+		list(s, 1)
+		time.AfterFunc(time.Second/2, func() { list(s, 2) })
+	})
+	f("not listed", "/", 200, func(s *studio) { list(s, 1) })
+	f("a token for one rendition", "/live/news/hd/", 200, func(*studio) {})
+	f("another codec", "/", 200, func(s *studio) { s.put(low, unitOf(t, "hevc")) })
+	f("no audio", "/", 200, func(s *studio) { s.put(low, unitOf(t, "mute")) })
+	f("encrypted", "/", 200, func(s *studio) { s.put(low, strings.Repeat("x", 1888)) })
+	f("lost", "/", 200, func(s *studio) { s.drop(low) })
+}
+
+func TestInterchangeableSegmentsHaveTheSameTimesAndAudio(t *testing.T) {
+	f := func(what string, is bool, change func(*mpegts.Info)) {
+		t.Helper()
+		segment := func() *mpegts.Info {
+			return &mpegts.Info{StartsIndependent: true, LastPTS: 2 * time.Second, Tracks: []cmaf.Track{{Kind: cmaf.Audio, SampleRate: 48000}}}
+		}
+		other := segment()
+		change(other)
+		want(t, what, interchangeable(segment(), other), is)
+	}
+	f("two frames later", true, func(i *mpegts.Info) { i.FirstPTS = 80 * time.Millisecond })
+	f("a second later", false, func(i *mpegts.Info) { i.FirstPTS = time.Second })
+	f("shorter", false, func(i *mpegts.Info) { i.LastPTS = time.Second })
+	f("no key frame", false, func(i *mpegts.Info) { i.StartsIndependent = false })
+	f("another sample rate", false, func(i *mpegts.Info) { i.Tracks[0].SampleRate = 44100 })
+}
