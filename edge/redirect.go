@@ -3,7 +3,6 @@ package edge
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"weir/cache"
 	"weir/edge/audience"
 	"weir/edge/internal/access"
 	"weir/edge/reach"
@@ -28,8 +26,6 @@ const (
 	maxHops = 3
 	// hadRoom stands in [access.ViaParameter] for an edge that may get the viewer back if the next one is full.
 	hadRoom = "0"
-	// sparesName is the list of edges that the app remembers. It is beside each multivariant playlist, as steeringName is.
-	sparesName = "weir-edges.json"
 )
 
 // Why a viewer stays, in the metric, beside the reasons of package steering.
@@ -160,40 +156,4 @@ func withParameter(query, name, value string) string {
 		query += "&"
 	}
 	return query + name + "=" + url.QueryEscape(value)
-}
-
-// A spare is an edge at which the app can start while its first address is dead. By then the URL may be a stranger's, so
-// the app first requests Check there, and expects Proof.
-type spare struct {
-	URL   string `json:"url"`
-	Check string `json:"check"`
-	Proof string `json:"proof"`
-}
-
-func (q *parsedRequest) listsSpares() bool {
-	return q.Class == cache.Other && strings.HasSuffix(q.Path, "/"+sparesName)
-}
-
-// listSpares responds with the best other edges for a viewer.
-func (r *redirector) listSpares(ctx context.Context, req *web.Request, q *parsedRequest) *web.Response {
-	if err := r.access.Authorize(req, &q.Request); err != nil {
-		return r.reply.refuse(req, q.Class, err)
-	}
-	spares := []spare{}
-	if table := r.table(); table != nil && !q.ThisHostOnly {
-		others, _ := r.reachable(ctx, req, q, table, false)
-		chosen, _ := table.Verdicts.Choose(others, r.viewer(req, q, table), maxPathways)
-		for _, e := range chosen {
-			check, proof := table.Secrets.NewCheck(e.Name, e.Host)
-			spares = append(spares, spare{URL: e.Host, Check: check, Proof: proof})
-		}
-	}
-	text, err := json.Marshal(map[string][]spare{"edges": spares})
-	if err != nil {
-		return r.reply.fail(req, q, err)
-	}
-	resp := web.NewResponse(http.StatusOK, web.Bytes(text), "Content-Type", "application/json", "Cache-Control", "private, no-store")
-	r.reply.cors.add(req, resp)
-	r.reply.count(cache.Other, directed, resp.Status)
-	return resp
 }
