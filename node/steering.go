@@ -77,6 +77,14 @@ func (p *clusterPart) intake(edge string) *api.Intake {
 	return nil
 }
 
+// unreached returns the warnings about edges that should take viewers, and are not reached.
+func (p *clusterPart) unreached() []string {
+	if table := p.table.Load(); table != nil {
+		return table.Warnings()
+	}
+	return nil
+}
+
 // allViewers returns the listeners for viewers. Those of the domain come first, since they have the usual ports.
 func (e *edgeNode) allViewers() []*viewerListeners {
 	if l := e.domain.open.Load(); l != nil {

@@ -22,14 +22,16 @@ const steeringInterval = 250 * time.Millisecond
 
 // A SteeringTable lists the edges that players can be sent to, by content steering and by redirects.
 type SteeringTable struct {
-	o       SteeringOptions
-	current atomic.Pointer[steeringView] // as of a moment ago
-	rush    reach.Rush
+	o        SteeringOptions
+	current  atomic.Pointer[steeringView] // as of a moment ago
+	rush     reach.Rush
+	arrivals reach.Arrivals
 
 	// Of Run alone.
 	checker *reach.Checker
 	gauge   steering.Gauge
 	roll    steering.Roll
+	outages map[reach.Claim]outage
 	warned  string // the edges that the log last named as unusable
 }
 
@@ -71,6 +73,7 @@ type steeringView struct {
 	redirects *reach.Table
 	intakes   map[string]api.Intake // by edge
 	off       string
+	warnings  []string
 }
 
 // NewSteeringTable returns an empty table, which Run fills.
@@ -108,6 +111,10 @@ func (t *SteeringTable) update(ctx context.Context) {
 	view := &steeringView{redirects: table, off: own.Off, steered: t.steered(doors, own.Entrance.Public)}
 	if own.Off == "" {
 		table.Others, view.intakes = t.targets(doors)
+	}
+	view.warnings = t.reviewOutages(doors, &own)
+	if len(t.outages) > 0 {
+		table.Arrivals = &t.arrivals
 	}
 	t.current.Store(view)
 	t.announce(&own) // only now can the edge respond to the probes of the others

@@ -24,6 +24,7 @@ type Table struct {
 	Entrance Entrance
 	Secrets  Secrets
 	Rush     *Rush
+	Arrivals *Arrivals // nil: all other edges have been reached
 }
 
 // A Target is an edge that viewers can be sent to.
@@ -50,6 +51,7 @@ func (t *Table) For(ctx context.Context, a Arrival, orTLS bool) []steering.Edge 
 	if way.proxied {
 		return nil
 	}
+	t.Arrivals.note(way)
 	edges := make([]steering.Edge, 0, len(t.Others))
 	for i := range t.Others {
 		to := &t.Others[i]

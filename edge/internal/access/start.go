@@ -27,7 +27,7 @@ func (a *Control) mayMove(req *web.Request, q *Request) bool {
 		return false
 	}
 	table := a.opts.Redirects()
-	if table == nil || len(table.Others) == 0 || q.Browses || q.ThisHostOnly {
+	if table == nil || len(table.Others) == 0 && table.Arrivals == nil || q.Browses || q.ThisHostOnly {
 		return false
 	}
 	if a.WouldRefuse(req, q) {

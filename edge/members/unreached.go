@@ -1,0 +1,75 @@
+package members
+
+import (
+	"fmt"
+	"time"
+
+	"weir/edge/cluster"
+	"weir/edge/reach"
+)
+
+const (
+	outageGrace = 2 * time.Minute // in which a new edge gets its DNS record and its certificate
+	missLasts   = time.Hour       // for so long a viewer shows that a site is needed
+	needsRoom   = 0.7             // the load from which this edge needs each site of the others
+)
+
+// An outage is the time in which a site fails its checks.
+type outage struct {
+	began  time.Time
+	missed time.Time // when a viewer last came who could have gone there
+}
+
+// Warnings says if an edge should take viewers, and is not reached.
+func (t *SteeringTable) Warnings() []string { return t.current.Load().warnings }
+
+// reviewOutages returns one warning for all edges that are needed and not reached. A host that the operator has given for
+// redirects is always needed. Any other may be closed on purpose, as behind a balancer, so only viewers show the need.
+func (t *SteeringTable) reviewOutages(doors []cluster.Door, own *Own) []string {
+	now, former, couldGo := time.Now(), t.outages, t.arrivals.Take()
+	t.outages = map[reach.Claim]outage{}
+	var faults []string
+	for _, d := range doors {
+		if own.Off != "" || d.Self || d.Closed || d.Failing { // other warnings name an edge that is down
+			continue
+		}
+		to, _ := t.targetOf(d)
+		fault := ""
+		for i, claim := range claimsOf(d) {
+			err := t.checker.Of(claim).Err
+			if err == nil || err == reach.ErrUnchecked {
+				continue
+			}
+			o, known := former[claim]
+			if !known {
+				o.began = now
+			}
+			// An edge in DNS or with content steering has its viewers, although its address lacks a certificate or NAT hides it.
+			isCutOff := len(to.Sites) == 0 && d.Public == ""
+			if (isCutOff || own.Load >= needsRoom) && couldGo(claim.Site, to.Guess) {
+				o.missed = now
+			}
+			t.outages[claim] = o
+			isNeeded := d.Address.Named && i == 0 || now.Sub(o.missed) < missLasts // port 80 may be closed beside 443
+			if fault == "" && isNeeded && now.Sub(o.began) >= outageGrace {
+				fault = fmt.Sprintf("edge %s is not reached at %s, so no viewers are redirected there", d.Name, claim.Site)
+			}
+		}
+		if fault != "" {
+			faults = append(faults, fault)
+		}
+	}
+	return summarize(faults)
+}
+
+// summarize leaves the errors out, since those differ from node to node, and equal warnings share a line.
+func summarize(faults []string) []string {
+	if len(faults) == 0 {
+		return nil
+	}
+	text := faults[0]
+	if len(faults) > 1 {
+		text += fmt.Sprintf(", nor to %d more", len(faults)-1)
+	}
+	return []string{text + ": check its firewall, DNS record and certificate (weir cluster status says why)"}
+}

@@ -1,0 +1,75 @@
+package members
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/edge/cluster"
+	"weir/edge/reach"
+	"weir/internal/base/synctest"
+)
+
+type oneDoor cluster.Door
+
+func (oneDoor) SetUsed(uint8)              {}
+func (oneDoor) SetAddress(cluster.Address) {}
+func (d oneDoor) Doors() []cluster.Door    { return []cluster.Door{cluster.Door(d)} }
+
+func TestAnUnreachedEdgeWarnsOnlyIfItIsNeeded(t *testing.T) {
+	self, client := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("203.0.113.7")
+	f := func(want int, d oneDoor, closed string, own Own, viewer reach.Arrival) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			own.Entrance = reach.Entrance{Guess: self, Addresses: []netip.Addr{self}, Ports: []string{"443"}}
+			opens := time.Now().Add(outageGrace + 10*time.Second)
+			table := NewSteeringTable(SteeringOptions{Cluster: d, Own: func() Own { return own }, Log: slog.New(slog.DiscardHandler),
+				Probe: func(_ context.Context, claim reach.Claim) (bool, error) {
+					if strings.HasPrefix(claim.Site, closed) && time.Now().Before(opens) {
+						return false, errors.New("refused")
+					}
+					return false, nil
+				}})
+			after := func(wait time.Duration, want int) {
+				for range wait / time.Second {
+					table.update(t.Context())
+					table.Redirects().For(t.Context(), viewer, false)
+					time.Sleep(time.Second)
+				}
+				if got := table.Warnings(); len(got) != want {
+					t.Errorf("%+v, %+v: got %q, want %d", d, viewer, got, want)
+				}
+			}
+			after(outageGrace, 0)
+			after(10*time.Second, want)
+			after(5*time.Second, 0)
+		})
+	}
+	const all = "http"
+	direct := reach.Arrival{Site: "https://192.0.2.1", Client: client, TLS: true}
+	balanced := reach.Arrival{Site: "https://192.0.2.99", Client: client, TLS: true}
+	proxied := reach.Arrival{Site: "https://192.0.2.1", Client: client, Forwarded: true}
+	idle, busy := Own{}, Own{Load: 0.8}
+
+	named := oneDoor{Address: cluster.Address{Host: "e2.example", HTTP: 80, HTTPS: 443, Named: true}}
+	f(1, named, "https:", idle, reach.Arrival{})
+	f(0, named, "http:", busy, direct)
+	f(0, named, all, Own{Off: "a balancer"}, direct)
+	f(0, oneDoor{Address: named.Address, Closed: true}, all, busy, direct)
+
+	joined := oneDoor{Address: cluster.Address{Host: "192.0.2.2", HTTP: 80, HTTPS: 443}}
+	f(1, joined, all, idle, direct)
+	f(0, joined, all, busy, balanced)
+	f(0, joined, all, busy, proxied)
+	f(0, oneDoor{Address: cluster.Address{Host: "10.0.0.2", HTTPS: 443}}, all, busy, direct)
+
+	// These have worked without redirects until an upgrade.
+	f(0, joined, "https:", idle, direct)
+	f(1, joined, "https:", busy, direct)
+	f(0, oneDoor{Public: "https://e2.example"}, all, idle, direct)
+	f(1, oneDoor{Public: "https://e2.example"}, all, busy, direct)
+}
