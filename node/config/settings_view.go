@@ -53,6 +53,7 @@ func (x setting) masked(value any) any {
 func AnyEdge() *Edge {
 	c := DefaultEdge()
 	c.Origins, c.Subscribers.SecretFile = []string{"http://origin"}, SubscribersSecretFile
+	c.Tokens.CountriesFile = "countries.mmdb" // steering.zones may need one; it is not read
 	return c
 }
 
