@@ -27,6 +27,7 @@ type machine struct {
 	*node
 	program, state string
 	flags          []string // of weir serve
+	names          string   // the file that it has as /etc/hosts; "": that of the tests
 }
 
 func (s *service) machine(name string) *machine {
@@ -50,6 +51,9 @@ func (m *machine) url(path string) string { return "http://" + m.view + path }
 
 func (m *machine) command(args ...string) *exec.Cmd {
 	named := []string{"unshare", "--uts", "sh", "-c", `hostname "$0" && exec "$@"`, m.name, m.program}
+	if m.names != "" {
+		named = append([]string{"unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`, m.names}, named...)
+	}
 	cmd := onHost(m.host, append(named, args...)...)
 	cmd.Env = append(os.Environ(), "WEIR_STATE="+m.state)
 	return cmd

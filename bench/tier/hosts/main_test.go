@@ -28,9 +28,11 @@ func TestMain(m *testing.M) {
 	}
 	os.Exit(tier.WithBinary(func(weir string) int {
 		binary = weir
-		// The earlier release needs other modules, and Go cannot download them among the hosts.
-		if _, err := tier.Release(beforeInvitations); err != nil {
-			fmt.Fprintln(os.Stderr, err) // only the story that needs it fails
+		// Earlier releases need other modules, and Go cannot download them among the hosts.
+		for _, release := range []string{beforeInvitations, beforeRedirects} {
+			if _, err := tier.Release(release); err != nil {
+				fmt.Fprintln(os.Stderr, err) // only the story that needs it fails
+			}
 		}
 		code, err := enter()
 		if err != nil {
