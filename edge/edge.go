@@ -97,6 +97,9 @@ func (e *Edge) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	if err != nil {
 		return r.reply.refuse(req, cache.Other, err), nil
 	}
+	if hasVoucher(req) {
+		return r.viewers.serveVouched(ctx, req)
+	}
 	return r.viewers.Serve(ctx, req)
 }
 
@@ -108,6 +111,9 @@ func (e *Edge) Start(req *web.Request, wake func()) (*web.Response, web.PendingR
 	r, err := e.router.match(req.Host, req.Path)
 	if err != nil {
 		return r.reply.refuse(req, cache.Other, err), nil
+	}
+	if hasVoucher(req) {
+		return web.StartBlocking(e, req, wake)
 	}
 	return r.viewers.Start(req, wake)
 }

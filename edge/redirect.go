@@ -79,57 +79,69 @@ func (r *redirector) place(ctx context.Context, req *web.Request, q *parsedReque
 	}
 	self := table.Now()
 	self.Used = steering.Announced(self.Used, refused)
-	others, why := r.reachable(ctx, req, q, table, refused)
-	if len(others) == 0 {
-		return "", why
+	draw := func(lastResort bool) (*steering.Edge, string) {
+		others, why := r.reachable(ctx, req, q, table, lastResort)
+		if len(others) == 0 {
+			return nil, why
+		}
+		if len(passed) > 0 {
+			others = slices.DeleteFunc(others, func(e steering.Edge) bool { return slices.Contains(passed, markOf(e.Name)) })
+		}
+		to, reason := table.Verdicts.Redirect(&self, others, r.viewer(req, q, table), len(passed) > 0)
+		return to, reason.String()
 	}
-	if len(passed) > 0 {
-		others = slices.DeleteFunc(others, func(e steering.Edge) bool { return slices.Contains(passed, markOf(e.Name)) })
+	to, why := draw(false)
+	isUncertain := why == keptByPage
+	if to == nil && refused {
+		to, why = draw(true)
 	}
-	to, reason := table.Verdicts.Redirect(&self, others, r.viewer(req, q, table), len(passed) > 0)
 	if to == nil {
-		return "", reason.String()
+		return "", why
 	}
 	mark := hadRoom
 	if refused || self.Closed {
 		mark = markOf(self.Name)
 	}
-	if q.Grant.Claims != nil && (q.Carrier == token.Cookie || q.Carrier == token.Authorization) { // players send neither to another host
-		query = withParameter(query, token.QueryName, q.Token)
+	query = withParameter(withToken(query, req, q), access.ViaParameter, strings.Join(append(passed, mark), "-"))
+	if isUncertain && req.Header.Has("Origin") {
+		query = voucherPrefix + table.Secrets.Vouch(pageOf(req, q.Grant.Client()), q.Time()) + "&" + query
 	}
-	query = withParameter(query, access.ViaParameter, strings.Join(append(passed, mark), "-"))
-	return to.Host + cmp.Or(req.Sent, web.EscapePath(req.Path)) + "?" + query, reason.String()
+	return to.Host + cmp.Or(req.Sent, web.EscapePath(req.Path)) + "?" + query, why
 }
 
-// reachable returns the other edges at which a viewer could play, or else why there are none.
+// withToken adds a token that players would not send to another host. A page's cookie stays out of the URL, where its
+// scripts could read it.
+func withToken(query string, req *web.Request, q *parsedRequest) string {
+	if q.Grant.Claims != nil && (q.Carrier == token.Authorization || q.Carrier == token.Cookie && !isFromPage(req)) {
+		return withParameter(query, token.QueryName, q.Token)
+	}
+	return query
+}
+
+// reachable returns the other edges at which a viewer could play, or else why there are none. As a last resort it includes
+// those at which they probably could.
 func (r *redirector) reachable(
-	ctx context.Context, req *web.Request, q *parsedRequest, table *reach.Table, orTLS bool,
+	ctx context.Context, req *web.Request, q *parsedRequest, table *reach.Table, lastResort bool,
 ) (_ []steering.Edge, why string) {
 	site, err := r.access.Site(req, &q.Request)
 	if err != nil {
 		return nil, keptByNetwork
 	}
-	if r.needsThisHost(req, q, site) {
+	m := r.mobilityOf(req, q, site)
+	needsVoucher := m == uncertain && req.Header.Has("Origin")
+	if m == immobile || m == uncertain && !lastResort || needsVoucher && table.Secrets[0] == "" {
 		return nil, keptByPage
 	}
-	arrival := reach.Arrival{Site: site, Client: q.Grant.Client(), TLS: req.TLS, Forwarded: r.access.IsForwarded(req)}
-	return table.For(ctx, arrival, orTLS), keptByNetwork
-}
-
-// needsThisHost reports whether a request would fail at another host. After a redirect between two other sites, a
-// browser no longer names the origin of its page (Fetch, 2.2.5), and a page that sends cookies needs to be named.
-func (r *redirector) needsThisHost(req *web.Request, q *parsedRequest, site string) bool {
-	h := &req.Header
-	if r.queryAll && q.Grant.Claims == nil && (h.Has("Cookie") || h.Has("Authorization")) { // they are for the origin
-		return true
+	arrival := reach.Arrival{Site: site, Client: q.Grant.Client(), TLS: req.TLS, Forwarded: r.access.IsForwarded(req),
+		Bound: needsVoucher || q.Grant.Claims != nil && q.Grant.Claims.Networks != nil, NoLegacy: needsVoucher || q.ThisHostOnly}
+	edges := table.For(ctx, arrival, lastResort)
+	switch {
+	case q.ThisHostOnly:
+		edges = slices.DeleteFunc(edges, func(e steering.Edge) bool { return !q.IsSignedFor(e.Host) })
+	case m == uncertain && q.Carrier == token.Cookie:
+		edges = slices.DeleteFunc(edges, func(e steering.Edge) bool { return !sharesDomain(site, e.Host) })
 	}
-	if !h.Has("Origin") && !h.Has("Sec-Fetch-Mode") && !h.Has("Referer") {
-		return false
-	}
-	if cors := r.reply.cors; len(cors.origins) > 0 {
-		return h.Has("Origin") || !cors.lists(site)
-	}
-	return q.Carrier == token.Cookie
+	return edges, keptByNetwork
 }
 
 // viewer draws anew for each start, so that a second attempt can end at another edge, and viewers who share a link spread.

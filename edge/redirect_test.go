@@ -22,7 +22,7 @@ import (
 // A tierOfEdges has the edges e1, e2 and so on, whose gossip says for ever that all are idle.
 type tierOfEdges struct {
 	fleet
-	t      *testing.T
+	t      testing.TB
 	origin *studio
 	tables map[string]*reach.Table
 	gauges map[string]*gauge
@@ -32,7 +32,7 @@ const matchPath = "/live/news/index.m3u8"
 
 func noDNS(context.Context, string) ([]netip.Addr, error) { return nil, errors.New("no such host") }
 
-func newTierOfEdges(t *testing.T, n int, o Options) *tierOfEdges {
+func newTierOfEdges(t testing.TB, n int, o Options) *tierOfEdges {
 	r := &tierOfEdges{fleet: fleet{}, t: t, origin: newStudio(), tables: map[string]*reach.Table{}, gauges: map[string]*gauge{}}
 	r.origin.put(matchPath, ladder)
 	r.origin.list("/live/news/hi/index.m3u8", 1, 3)

@@ -65,9 +65,11 @@ func (t *SteeringTable) targets(doors []cluster.Door) (others []reach.Target, in
 
 // targetOf returns an edge with the sites at which it has been reached, and why it has not at the others.
 func (t *SteeringTable) targetOf(d cluster.Door) (to reach.Target, faults []string) {
-	to.Edge = edgeOf(d, "")
+	to.Edge, to.Legacy = edgeOf(d, ""), !d.Proves
 	if d.Public == "" && !d.Address.Named {
 		to.Guess, _ = netip.ParseAddr(d.Address.Host) // a name is always the operator's
+	} else {
+		to.Given, _ = netip.ParseAddr(cmp.Or(d.Address.Host, reach.HostOf(d.Public)))
 	}
 	for _, claim := range claimsOf(d) {
 		r := t.checker.Of(claim)

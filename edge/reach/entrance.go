@@ -25,6 +25,9 @@ type Arrival struct {
 	Client    netip.Addr
 	TLS       bool // of the connection to this edge
 	Forwarded bool // the request has traces of a proxy
+
+	Bound    bool // their token or voucher is valid only from this address
+	NoLegacy bool // an edge of release 1.0.0 would refuse them
 }
 
 // A way is what an arrival shows of where else the viewer can go.
@@ -32,6 +35,7 @@ type way struct {
 	scheme  string
 	proxied bool
 	client  netip.Addr
+	orIPv4  bool  // a viewer who came by IPv6 may try it
 	widest  scope // of the viewer's own network and the one through which they have come
 }
 
@@ -118,7 +122,11 @@ func usualPort(scheme string) string {
 }
 
 // leadsTo reports whether the viewer can reach an address that an edge has chosen itself. A client on this machine is
-// usually a proxy or a tunnel, so it stays here. So does one of the other IP version, to which a token may be bound.
+// usually a proxy or a tunnel, so it stays here.
 func (w *way) leadsTo(edge netip.Addr) bool {
-	return edge.Is4() == w.client.Is4() && edge.IsLoopback() == w.client.IsLoopback() && scopeOf(edge) >= w.widest
+	return w.hasVersionOf(edge) && edge.IsLoopback() == w.client.IsLoopback() && scopeOf(edge) >= w.widest
+}
+
+func (w *way) hasVersionOf(edge netip.Addr) bool {
+	return edge.Is4() == w.client.Is4() || edge.Is4() && w.orIPv4
 }

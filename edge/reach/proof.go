@@ -24,7 +24,7 @@ type Secrets []string
 // NewCheck returns the path and query of a request for a proof, and the body with which an edge responds at its site.
 func (s Secrets) NewCheck(edge, site string) (target, want string) {
 	query := newChallenge()
-	return Path + "?" + query, proof(s[0], edge, hostOf(site), query)
+	return Path + "?" + query, proof(s[0], edge, HostOf(site), query)
 }
 
 // Prove responds to a request for [Path]. The proof covers this edge's current host, so another server at its former
@@ -36,10 +36,11 @@ func (t *Table) Prove(req *web.Request) *web.Response {
 }
 
 func (s Secrets) accept(c Claim, query, body string) bool {
-	return slices.ContainsFunc(s, func(secret string) bool { return proof(secret, c.Edge, hostOf(c.Site), query) == body })
+	return slices.ContainsFunc(s, func(secret string) bool { return proof(secret, c.Edge, HostOf(c.Site), query) == body })
 }
 
-func hostOf(site string) string {
+// HostOf returns the name or the address in a site.
+func HostOf(site string) string {
 	_, authority, _ := strings.Cut(site, "://")
 	return (&url.URL{Host: authority}).Hostname()
 }
@@ -50,11 +51,15 @@ func newChallenge() string {
 	return "challenge=" + hex.EncodeToString(random[:])
 }
 
-// proof has a label, which keeps it apart from all else that a cluster derives from its secret. Edges of different
-// releases must agree on it.
 func proof(secret, edge, host, query string) string {
-	key, _ := hkdf.Key(sha256.New, []byte(secret), nil, "weir edge proof 1", 32) // these sizes cannot fail
+	return sign(secret, "weir edge proof 1", edge, host, query)
+}
+
+// sign takes a label, which keeps a code apart from all else that a cluster derives from its secret. Edges of different
+// releases must agree on it.
+func sign(secret, label string, fields ...string) string {
+	key, _ := hkdf.Key(sha256.New, []byte(secret), nil, label, 32) // these sizes cannot fail
 	mac := hmac.New(sha256.New, key)
-	mac.Write([]byte(edge + "\x00" + host + "\x00" + query))
+	mac.Write([]byte(strings.Join(fields, "\x00")))
 	return hex.EncodeToString(mac.Sum(nil)[:16])
 }

@@ -30,8 +30,10 @@ type Table struct {
 // A Target is an edge that viewers can be sent to.
 type Target struct {
 	steering.Edge
-	Sites []string   // such as "https://edge2.example.com"
-	Guess netip.Addr // their host, if the edge has chosen that itself; zero: the operator has
+	Sites  []string   // such as "https://edge2.example.com"
+	Guess  netip.Addr // their host, if the edge has chosen that itself; zero: the operator has
+	Given  netip.Addr // their host, if the operator has given an address
+	Legacy bool       // it runs release 1.0.0
 }
 
 // ZoneOf returns the zone from which a viewer should play.
@@ -45,18 +47,22 @@ func (t *Table) Now() steering.Edge {
 }
 
 // For returns the edges that a viewer can reach, each with its site as the Host. It may wait a moment for DNS.
-// Without orTLS the viewer keeps their scheme, since some players follow no redirect to another.
-func (t *Table) For(ctx context.Context, a Arrival, orTLS bool) []steering.Edge {
+// Only as a last resort does the viewer change to HTTPS or to IPv4, since a few cannot follow.
+func (t *Table) For(ctx context.Context, a Arrival, lastResort bool) []steering.Edge {
 	way := t.Entrance.wayOf(ctx, a)
 	if way.proxied {
 		return nil
 	}
 	t.Arrivals.note(way)
+	way.orIPv4 = lastResort && !a.Bound
 	edges := make([]steering.Edge, 0, len(t.Others))
 	for i := range t.Others {
 		to := &t.Others[i]
+		if to.Legacy && a.NoLegacy || to.Given.IsValid() && !way.hasVersionOf(to.Given) {
+			continue
+		}
 		site := to.site(way.scheme)
-		if site == "" && orTLS {
+		if site == "" && lastResort {
 			site = to.site("https")
 		}
 		if site != "" && (!to.Guess.IsValid() || way.leadsTo(to.Guess)) {

@@ -69,7 +69,7 @@ func (a *Control) Parse(req *web.Request, q *Request) error {
 			return errTwoLinks
 		}
 	}
-	if a.opts.Parser.QueryAll {
+	if a.opts.Parser.QueryAll || q.hasSignedURL() {
 		_, rest = CutVia(rest)
 	}
 	if q.link != "" {

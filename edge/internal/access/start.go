@@ -11,6 +11,7 @@ import (
 	"weir/internal/protocol/progressive"
 	"weir/internal/transport/limit"
 	"weir/internal/transport/web"
+	"weir/token"
 )
 
 // ErrMayMove says that a viewer's credential is valid, and that another edge may serve them better. No session or stream
@@ -27,7 +28,7 @@ func (a *Control) mayMove(req *web.Request, q *Request) bool {
 		return false
 	}
 	table := a.opts.Redirects()
-	if table == nil || len(table.Others) == 0 && table.Arrivals == nil || q.Browses || q.ThisHostOnly {
+	if table == nil || len(table.Others) == 0 && table.Arrivals == nil || q.Browses {
 		return false
 	}
 	if a.WouldRefuse(req, q) {
@@ -92,6 +93,17 @@ func (a *Control) WouldRefuse(req *web.Request, q *Request) bool {
 		p = overload.Joining
 	}
 	return (p == overload.Joining || p == overload.Rewinding) && (crowded || a.opts.Shedder.WouldRefuse(p))
+}
+
+// IsSignedFor reports whether the viewer's signed URL of RFC 9246 is valid at another site too.
+func (q *Request) IsSignedFor(site string) bool {
+	scheme, host, _ := strings.Cut(site, "://")
+	there := token.Ask{TLS: scheme == "https", Host: host, Path: q.TokenPath(), Query: q.query}
+	return q.hasSignedURL() && q.Grant.Claims != nil && q.Grant.Claims.Opens(there)
+}
+
+func (q *Request) hasSignedURL() bool {
+	return q.Carrier == token.SignedQuery || q.Carrier == token.SignedPath
 }
 
 // CutVia returns the value of [ViaParameter] in a query, and the rest as it was written.
