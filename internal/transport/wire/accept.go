@@ -21,8 +21,12 @@ func (r *connLimiter) accept(ln net.Listener) (net.Conn, error) {
 			pause = 0
 			continue
 		}
-		if err == nil || !isPassing(err) {
-			return c, err
+		if err == nil {
+			r.congestion.choose(c)
+			return c, nil
+		}
+		if !isPassing(err) {
+			return nil, err
 		}
 		r.lost(err)
 		pause = backoff.Next(pause, 5*time.Millisecond, time.Second) // as net/http does

@@ -31,6 +31,7 @@ type connLimiter struct {
 	silent bool       // clients speak TLS: they are not told why they are turned away
 
 	wrongProtocol [mismatches]prometheus.Counter
+	congestion    congestionChooser
 
 	leaving sync.WaitGroup // those that are told why
 	stay    chan struct{}  // one of these is held by each of them
