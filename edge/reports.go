@@ -77,7 +77,7 @@ func (s *reportServer) serve(req *web.Request) *web.Response {
 
 // read admits the viewer, and returns the records.
 func (s *reportServer) read(req *web.Request, q *parsedRequest) (string, error) {
-	if s.shedder.Level.Load() > 0 {
+	if s.shedder.RefusesReports() {
 		return "", errReportLater
 	}
 	err := s.access.Parse(req, &q.Request)

@@ -1,6 +1,7 @@
 package overload
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -72,6 +73,24 @@ func (m *bandwidthMeter) step(now time.Time, u Usage, yielding int64) float64 {
 		return carried
 	}
 	return min(carried, (1+othersShare)*max(firm(m.written, rateWindow), firm(m.written, longWindow)))
+}
+
+// steadyWithin is by how many times a steady rate varies.
+const steadyWithin = 1.15
+
+// A spikeFilter has the last rates, the newest first. All endless streams get a segment at once, so for a moment a window
+// may have one such burst too many, which at most doubles its rate.
+type spikeFilter [5]float64
+
+// add returns the rate that counts. Such a leap from a steady rate does so from its third measurement on.
+func (f *spikeFilter) add(rate float64) float64 {
+	copy(f[1:], f[:])
+	f[0] = rate
+	low, high := slices.Min(f[2:]), slices.Max(f[2:])
+	if high < steadyWithin*low && rate > steadyWithin*high && rate < 2*steadyWithin*high {
+		return high
+	}
+	return rate
 }
 
 const (

@@ -87,6 +87,49 @@ func TestADetectedLimitCountsOnlyLastingDemandOnTheUplink(t *testing.T) {
 	})
 }
 
+func TestAnUplinkThatWasFullAdmitsViewersWhenItHasRoom(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		f := func(share float64, refuses bool) {
+			t.Helper()
+			r.run(20*time.Second, share, share)
+			if r.Refuses(Joining) != refuses {
+				t.Errorf("at %v: %+v", share, r.Overload())
+			}
+		}
+		f(0.92, true)
+		f(0.88, true)
+		f(0.85, false)
+	})
+}
+
+// Endless streams get their segments in one burst, and one of those comes a moment early.
+func TestAnEarlySegmentRefusesNoViewer(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.use.MaxRate = speed
+		for _, idle := range []time.Duration{7, 7, 7, 6, 8, 7} {
+			r.run(idle*measureInterval, 0, 0)
+			r.run(measureInterval, 8*0.65, 0)
+			if r.Strained() {
+				t.Fatalf("%+v", r.Overload())
+			}
+		}
+	})
+}
+
+func TestPlayersStillReportOnAFullUplink(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.run(10*time.Second, 1, 1)
+		if r.RefusesReports() {
+			t.Error("reports are refused for the uplink")
+		}
+		r.use.Processor, r.use.MaxProcessor = 1, 1
+		r.run(10*time.Second, 1, 1)
+		if !r.RefusesReports() {
+			t.Error("reports are taken with a full processor")
+		}
+	})
+}
+
 // A household with a slow line must not close an idle edge to all others.
 func TestALearnedLimitAdmitsAFewProbes(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {

@@ -93,6 +93,10 @@ const (
 	calmTime        = 2 * time.Second
 	measureInterval = 250 * time.Millisecond
 
+	// A level is left when a detected uplink is so far below enter. Its viewers stay for hours, so the wide margin of
+	// leave would refuse others for all that time while there is room.
+	uplinkMargin = 0.03
+
 	// The send rate is the mean over rateWindow, which is whole segments of the usual durations. Players that have stalled
 	// together load each segment together, and a mean that favours the last moments would swing with them.
 	rateWindow = 4 * time.Second
@@ -105,11 +109,13 @@ type levelControl struct {
 	// onlySending says that bandwidth and the processor are the only limits in sight. Prefetching then goes on: it adds to
 	// neither, and without it players find new segments late, fall into step and fill the line all at once.
 	onlySending atomic.Bool
+	onlyLink    atomic.Bool // and the processor is not
 	endsPauses  atomic.Bool
 	cause       atomic.Int32 // the limit that was last high enough to refuse viewers, as an index in limitNames
 	slowStart   slowStart
 	processor   processorMeter
 	bandwidth   bandwidthMeter
+	spikes      spikeFilter
 	spare       spare
 	probe       probe
 
@@ -141,7 +147,7 @@ func (o *levelControl) refused() []string {
 func (o *levelControl) step(now time.Time, u Usage) (load, int) {
 	o.rate = o.bandwidth.step(now, u, o.spare.sent.Load())
 	o.spare.step(now, u, o.rate, o.bandwidth.written.rate(time.Second))
-	lasting := o.rate * (1 - u.Uplink.Starting)
+	lasting := o.spikes.add(o.rate * (1 - u.Uplink.Starting))
 	l := load{
 		requests:  min(1, share(float64(u.Requests), u.MaxRequests)),
 		rate:      share(lasting, u.MaxRate),
@@ -167,7 +173,7 @@ func (o *levelControl) step(now time.Time, u Usage) (load, int) {
 		o.quiet = time.Time{}
 	}
 	switch {
-	case level == 0 || l.most() >= levels[level].leave:
+	case level == 0 || others >= levels[level].leave || l.uplink >= levels[level].enter-uplinkMargin:
 		o.quiet = time.Time{}
 	case o.quiet.IsZero():
 		o.quiet = now
@@ -176,6 +182,7 @@ func (o *levelControl) step(now time.Time, u Usage) (load, int) {
 		o.quiet = now
 	}
 	o.onlySending.Store(max(l.requests, l.fills, l.waiters, l.memory) < levels[1].leave)
+	o.onlyLink.Store(o.onlySending.Load() && l.processor < levels[1].leave)
 	o.endsPauses.Store(max(l.requests, l.memory) >= endPausesAt)
 	if l.most() >= levels[2].enter {
 		o.cause.Store(int32(slices.Index(l.shares(), l.most())))

@@ -123,6 +123,10 @@ func (s *Shedder) WouldRefuse(p Priority) bool {
 	return s.Refuses(p) && !s.probe.open.Load() || s.slowStart.isUsedUp()
 }
 
+// RefusesReports reports whether players have to keep their reports. Those take no bandwidth, and show what a full link
+// does to viewers.
+func (s *Shedder) RefusesReports() bool { return s.Level.Load() > 0 && !s.onlyLink.Load() }
+
 // EndsPauses reports whether those who watch need the connections or the memory of paused viewers.
 func (s *Shedder) EndsPauses() bool { return s.endsPauses.Load() }
 
