@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net/netip"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -26,8 +27,7 @@ const (
 
 var (
 	hiddenLimit = flag.Bool("hidden-limit", false, "the surge's uplinks are limited at the switch, where weir cannot read the limit")
-	// Without any delay, Linux hands the shaper bursts of 64 KiB, of which its queue holds five.
-	smallBursts = flag.Bool("small-bursts", false, "the surge's machines send at most four packets at once")
+	congestion  = flag.String("congestion", "", "the congestion control of the surge's machines, such as cubic or bbr; default: this machine's")
 )
 
 // BenchmarkSurge is make surge. All viewers of a match get the URL of the first of three joined machines, which have
@@ -113,9 +113,9 @@ func (s *service) limit(m *machine) {
 	tier.Need(s, "tc")
 	tc := func(format string, args ...any) { must(s, run("tc", strings.Fields(fmt.Sprintf(format, args...))...)) }
 	shaper := fmt.Sprintf("root tbf rate %.0f burst 80k latency 50ms", uplink)
-	if *smallBursts {
-		must(s, ip("-n "+m.host+" link set eth0 gso_max_segs 4"))
-		must(s, onHost(m.host, "sysctl", "-e", "net.ipv4.tcp_tso_rtt_log=0").Run())
+	if *congestion != "" {
+		network := netip.PrefixFrom(netip.MustParseAddr(m.addr), 16).Masked()
+		must(s, ip(fmt.Sprintf("-n %s route replace %s dev eth0 congctl %s", m.host, network, *congestion)))
 	}
 	if !*hiddenLimit {
 		tc("-n %s qdisc add dev eth0 %s", m.host, shaper)
@@ -164,6 +164,9 @@ func judge(b *testing.B, sessions []session) (s shares) {
 		}
 		if one.startup > 2*time.Second {
 			late = append(late, i)
+		}
+		if one.stalled || one.startup > 2*time.Second {
+			b.Logf("viewer %d starts in %v %s", i, one.startup.Round(time.Millisecond), one.detail)
 		}
 		slowest = max(slowest, one.startup)
 	}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -16,6 +17,7 @@ import (
 type session struct {
 	startup time.Duration // 0: they have not started
 	stalled bool
+	detail  string // of the first stall
 	err     error
 }
 
@@ -54,7 +56,10 @@ func watchTS(ctx context.Context, address string) (s session) {
 	body := bufio.NewReaderSize(resp.Body, 64<<10)
 	for {
 		_, err := io.ReadFull(body, packet[:])
-		s.stalled = s.stalled || s.startup > 0 && time.Since(began) > s.startup+video
+		if over := time.Since(began) - s.startup - video; !s.stalled && s.startup > 0 && over > 0 {
+			s.stalled = true
+			s.detail = fmt.Sprintf("at %s, and stalls after %v for %v, until %s", resp.Request.URL.Host, video, over, time.Now().Format(time.StampMilli))
+		}
 		if ctx.Err() != nil {
 			return s
 		}

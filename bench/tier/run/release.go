@@ -23,6 +23,7 @@ func periodicParts(tests set) []part {
 		target(alone, "test-ffmpeg"),
 		target(alone, "timing"),
 		target(alone, "bench-lines"),
+		target(alone, "surge"),
 		target(alone, "scale"),
 		target(alone, "vulncheck"),
 	}
