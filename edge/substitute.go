@@ -47,7 +47,7 @@ func (s *substituter) mayApply(req *web.Request, q *parsedRequest) bool {
 		return false
 	}
 	ceiling := s.adviser.ceiling(req, q)
-	if !ceiling.IsSet() || q.Carrier == token.Cookie { // the path of a cookie may be that of one rendition
+	if !ceiling.IsSet() || !takesSubstitute(req, q) {
 		return false
 	}
 	if f := s.found.fresh(boundedSegment{q.Path, bounds{ceiling, q.MaxQuality}}, q.Time()); f != nil {
@@ -57,6 +57,19 @@ func (s *substituter) mayApply(req *web.Request, q *parsedRequest) bool {
 	}
 	_, playing := s.adviser.counter.session(req, q)
 	return playing
+}
+
+// takesSubstitute reports whether a player can go on with a segment of another rendition.
+func takesSubstitute(req *web.Request, q *parsedRequest) bool {
+	if q.Carrier == token.Cookie { // the path of a cookie may be that of one rendition
+		return false
+	}
+	// A player that resumes a download would join the bytes of two segments. FFmpeg requests a whole one as a range.
+	if r := req.Header.Get("Range"); r != "" && r != "bytes=0-" {
+		return false
+	}
+	// Apple's rules ask for a discontinuity where the picture size changes, and its players adapt by themselves.
+	return !strings.Contains(req.Header.Get("User-Agent"), "AppleCoreMedia")
 }
 
 // redirect returns nil if the viewer gets the segment that they have requested.

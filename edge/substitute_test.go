@@ -63,6 +63,26 @@ func TestHLSInMPEGTSFollowsACeiling(t *testing.T) {
 	f("lost", "/", 200, func(s *studio) { s.drop(low) })
 }
 
+// Apple's players and a resumed download get their own segment.
+func TestSomeRequestsKeepTheirSegmentUnderACeiling(t *testing.T) {
+	f := func(status int, header ...string) {
+		synctest.Test(t, func(t *testing.T) {
+			s := newsStudio()
+			s.put("/live/news/hd/weir-ts-2.ts", unitOf(t, "hi"), "Cache-Control", "max-age=60")
+			s.put("/live/news/sd/weir-ts-2.ts", unitOf(t, "lo"), "Cache-Control", "max-age=60")
+			e, set := governed(t, Options{}, withChunks(s, "h264"))
+			req := newRequest("GET", "/live/news/hd/weir-ts-2.ts", header...)
+			ask(t, e, req)
+			set(capNews())
+			want(t, strings.Join(header, ": "), ask(t, e, req).Status, status)
+		})
+	}
+	f(302, "User-Agent", "libmpv")
+	f(200, "User-Agent", "AppleCoreMedia/1.0.0.21A329 (iPhone; U; CPU OS 17_0 like Mac OS X; en_us)")
+	f(302, "Range", "bytes=0-")
+	f(206, "Range", "bytes=188-")
+}
+
 func TestInterchangeableSegmentsHaveTheSameTimesAndAudio(t *testing.T) {
 	f := func(what string, is bool, change func(*mpegts.Info)) {
 		t.Helper()
