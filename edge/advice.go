@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"weir/cache"
@@ -21,8 +20,8 @@ import (
 const (
 	cmsdField = "CMSD-Dynamic"
 	// adviceLife is for how long a cache may repeat a suggested bit rate.
-	adviceLife   = 10 * time.Second
-	ladderWithin = 5 * time.Second
+	adviceLife, adviceMaxAge = 10 * time.Second, "max-age=10"
+	ladderWithin             = 5 * time.Second
 )
 
 // An adviser tells running players their ceiling, as the maximum suggested bit rate of CMSD (CTA-5006).
@@ -31,7 +30,8 @@ type adviser struct {
 	live     *live.Stage
 	counter  *viewerCounter
 	sharing  *sharingPolicy
-	ladders  findings[string, titleLadder] // by the path of the multivariant playlist
+	ladders  findings[string, titleLadder]           // by the directory of the multivariant playlist
+	caching  smallMemo[cacheControls, cacheControls] // the results of shortLived
 }
 
 // advise adds the viewer's ceiling to a response with media, a media playlist or an MPD. It does not block.
@@ -39,27 +39,26 @@ func (a *adviser) advise(req *web.Request, q *parsedRequest, resp *web.Response,
 	if resp.Status != http.StatusOK && resp.Status != http.StatusPartialContent || q.guarded || q.Browses || q.Class == cache.Other {
 		return
 	}
-	multivariant := live.MultivariantOf(q.Path)
-	if multivariant == "" || a.sharing.mayReachOthers(req, q) {
+	dir := live.MultivariantDir(q.Path)
+	if dir == "" || a.sharing.mayReachOthers(req, q) {
 		return
 	}
-	parameter := ""
-	if ceiling := a.ceiling(req, q); ceiling.IsSet() {
-		ladder := a.ladder(multivariant, now)
-		if ladder == nil {
-			return
-		}
-		advice := ladder.adviceFor(ceiling)
-		a.governor.NoteDepth(advice.depth)
-		parameter = advice.stored
-		if progressive.IsPlaylist(q.Path) || progressive.IsSegment(q.Path) {
-			parameter = advice.remuxed
-		}
+	member := cmp.Or(resp.Header.Get(cmsdField), `"weir"`) // for a player with CMCD the edge has named itself
+	ceiling := a.ceiling(req, q)
+	if !ceiling.IsSet() { // Shaka Player keeps a bit rate until it gets the field without one
+		resp.Header.Set(cmsdField, member)
+		return
 	}
-	// Shaka Player keeps a bit rate until it gets the field without one. For a player with CMCD the edge has named itself.
-	resp.Header.Set(cmsdField, cmp.Or(resp.Header.Get(cmsdField), `"weir"`)+parameter)
-	if parameter != "" {
-		expireSoon(resp, now)
+	ladder := a.ladder(dir, now)
+	if ladder == nil {
+		return
+	}
+	remuxed := progressive.IsPlaylist(q.Path) || progressive.IsSegment(q.Path)
+	advice := ladder.advice.get(adviceKey{ceiling, member, remuxed}, ladder.adviceFor)
+	a.governor.NoteDepth(advice.depth)
+	resp.Header.Set(cmsdField, advice.member)
+	if advice.limits {
+		a.expireSoon(resp, now)
 	}
 }
 
@@ -80,16 +79,16 @@ func (c *viewerCounter) group(req *web.Request, q *parsedRequest) quality.Group 
 	return quality.GroupOf(session)
 }
 
-// ladder returns that of a multivariant playlist; nil: it has not been read yet.
-func (a *adviser) ladder(multivariant string, now time.Time) *titleLadder {
-	if f := a.ladders.fresh(multivariant, now); f != nil {
+// ladder returns that of the multivariant playlist in a directory; nil: it has not been read yet.
+func (a *adviser) ladder(dir string, now time.Time) *titleLadder {
+	if f := a.ladders.fresh(dir, now); f != nil {
 		return f.value.Load()
 	}
-	path := strings.Clone(multivariant)
-	return a.ladders.lookUp(path, now, func() *titleLadder {
+	kept := strings.Clone(dir)
+	return a.ladders.lookUp(kept, now, func() *titleLadder {
 		ctx, cancel := context.WithTimeout(context.Background(), ladderWithin)
 		defer cancel()
-		text, err := a.live.ReadPlaylist(ctx, path)
+		text, err := a.live.ReadPlaylist(ctx, kept+"/index.m3u8")
 		if err != nil { // the fetch has counted and logged it
 			return nil
 		}
@@ -109,45 +108,89 @@ func (p *sharingPolicy) mayReachOthers(req *web.Request, q *parsedRequest) bool 
 
 // expireSoon keeps browsers, and caches that do not show themselves, from repeating a response after adviceLife. It removes
 // the validators, since a stored field outlasts a 304 that lacks it (RFC 9111 section 3.2).
-func expireSoon(resp *web.Response, now time.Time) {
+func (a *adviser) expireSoon(resp *web.Response, now time.Time) {
 	if resp.Status == http.StatusPartialContent { // clients join ranges by their validators
 		resp.Header.Set("Cache-Control", "private, no-store")
 		resp.MakePrivate()
 		return
 	}
-	if !strings.Contains(resp.Get("Cache-Control"), "no-store") {
+	usual := cacheControls{resp.Joined("Cache-Control"), resp.Joined("CDN-Cache-Control")}
+	short := cacheControls{all: adviceMaxAge}
+	switch {
+	case usual.isOfLastingMedia():
+	case strings.Contains(usual.all, "max-age="), strings.Contains(usual.all, "no-store"):
+		short = a.caching.get(usual, shortLived)
+	default: // the lifetime depends on other fields
 		live.CapLifetime(resp, adviceLife, now)
+		hideFields(resp, "ETag", "Last-Modified")
+		return
 	}
-	for _, name := range [...]string{"ETag", "Last-Modified"} {
+	if short.all != usual.all {
+		resp.Header.Set("Cache-Control", short.all)
+	}
+	if short.cdn != usual.cdn {
+		resp.Header.Set("CDN-Cache-Control", short.cdn)
+	}
+	hideFields(resp, "ETag", "Last-Modified", "Expires")
+}
+
+func hideFields(resp *web.Response, names ...string) {
+	for _, name := range names {
 		if resp.Get(name) != "" {
 			resp.Header.Set(name, "")
 		}
 	}
 }
 
+// cacheControls has the values of Cache-Control and CDN-Cache-Control.
+type cacheControls struct{ all, cdn string }
+
+// isOfLastingMedia reports whether they are those of a segment of weir's origin that outlasts adviceLife. Each segment may
+// have its own max-age, so no memo could hold them.
+func (c cacheControls) isOfLastingMedia() bool {
+	rest, timed := strings.CutPrefix(c.all, "max-age=")
+	number, immutable := strings.CutSuffix(rest, ", immutable")
+	if !timed || !immutable || c.cdn != "" || strings.Contains(number, ",") {
+		return false
+	}
+	seconds, err := strconv.Atoi(number)
+	return err == nil && seconds > int(adviceLife/time.Second)
+}
+
+// shortLived caps the lifetimes at adviceLife.
+func shortLived(c cacheControls) cacheControls {
+	resp := web.NewResponse(http.StatusOK, nil, "Cache-Control", c.all, "CDN-Cache-Control", c.cdn)
+	live.CapLifetime(resp, adviceLife, time.Now())
+	return cacheControls{resp.Get("Cache-Control"), resp.Get("CDN-Cache-Control")}
+}
+
 // A titleLadder has the renditions of a title, and remembers what each ceiling means for them.
 type titleLadder struct {
 	renditions []quality.Rendition
-	advice     sync.Map // from quality.Ceiling to bitrateAdvice
+	advice     smallMemo[adviceKey, bitrateAdvice]
 }
 
-// A bitrateAdvice has the parameters of CMSD for a ceiling. They are empty if that leaves nothing out.
+type adviceKey struct {
+	ceiling quality.Ceiling
+	member  string // of CMSD-Dynamic, without a bit rate
+	remuxed bool   // it is for HLS in MPEG-TS, which declares higher rates
+}
+
 type bitrateAdvice struct {
-	stored, remuxed string // the second is for HLS in MPEG-TS, which declares higher rates
-	depth           int
+	member string // of CMSD-Dynamic
+	limits bool   // the ceiling leaves out a rendition, so member has a bit rate
+	depth  int
 }
 
-func (l *titleLadder) adviceFor(c quality.Ceiling) bitrateAdvice {
-	if known, ok := l.advice.Load(c); ok {
-		return known.(bitrateAdvice)
+func (l *titleLadder) adviceFor(k adviceKey) bitrateAdvice {
+	bitrate, depth := k.ceiling.MaxBitrate(l.renditions)
+	if bitrate <= 0 {
+		return bitrateAdvice{member: k.member, depth: depth}
 	}
-	bitrate, depth := c.MaxBitrate(l.renditions)
-	advice := bitrateAdvice{depth: depth}
-	if bitrate > 0 {
-		advice.stored, advice.remuxed = maxBitrateParameter(bitrate), maxBitrateParameter(progressive.GrossRate(bitrate))
+	if k.remuxed {
+		bitrate = progressive.GrossRate(bitrate)
 	}
-	l.advice.Store(c, advice)
-	return advice
+	return bitrateAdvice{member: k.member + maxBitrateParameter(bitrate), limits: true, depth: depth}
 }
 
 // maxBitrateParameter rounds up to kbit/s.

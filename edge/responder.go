@@ -166,9 +166,5 @@ func (r *responder) tellTime(req *web.Request) *web.Response {
 
 // untag removes the header fields with cache tags, which are for caches only.
 func untag(resp *web.Response) {
-	for _, name := range [...]string{"Cache-Tag", "Surrogate-Key"} {
-		if resp.Get(name) != "" {
-			resp.Header.Set(name, "")
-		}
-	}
+	hideFields(resp, "Cache-Tag", "Surrogate-Key")
 }

@@ -36,28 +36,38 @@ type renditionPlaylists struct {
 // /vod/{asset}/{rendition}/{file}, with or without a time span (/@{span}/) or a film's version before the
 // rendition; false for any other path.
 func playlistsOf(path string) (renditionPlaylists, bool) {
-	if !strings.HasPrefix(path, "/live/") && !strings.HasPrefix(path, "/vod/") {
-		return renditionPlaylists{}, false
-	}
 	dir, _, _ := cutLast(path)
 	above, rendition, ok := cutLast(dir)
-	channel := request.WithoutSpan(above + "/")
-	if depth := strings.Count(channel, "/"); !ok || strings.HasPrefix(rendition, playlist.SpanMark) || depth != 3 && (depth != 4 || !isFilmVersion(above)) {
+	if !ok || strings.HasPrefix(rendition, playlist.SpanMark) || !holdsRenditions(path[:len(above)+1]) {
 		return renditionPlaylists{}, false
 	}
+	channel := request.WithoutSpan(path[:len(above)+1])
 	return renditionPlaylists{above + "/index.m3u8", channel + rendition + "/index.m3u8"}, true
 }
 
-// MultivariantOf returns the multivariant playlist for an MPD or a file of a rendition, by weir's own paths; "": none.
-func MultivariantOf(path string) string {
-	if request.IsMPD(path) {
-		path = dirOf(path) + "rendition/"
+// holdsRenditions reports whether a directory, with its last slash, is the one above the rendition in such a path.
+func holdsRenditions(dir string) bool {
+	if !strings.HasPrefix(dir, "/live/") && !strings.HasPrefix(dir, "/vod/") {
+		return false
 	}
+	depth := strings.Count(request.WithoutSpan(dir), "/")
+	return depth == 3 || depth == 4 && isFilmVersion(dir[:len(dir)-1])
+}
+
+// MultivariantDir returns the directory of the multivariant playlist for an MPD or a file of a rendition, by weir's own
+// paths; "": none. It is a part of path, and has no last slash.
+func MultivariantDir(path string) string {
 	if film := filmVersionOf(path); film != "" {
-		return film + "/index.m3u8"
+		return film
 	}
-	h, _ := playlistsOf(path)
-	return h.multivariant
+	dir, name, ok := cutLast(path)
+	if !request.IsMPD(name) {
+		dir, name, ok = cutLast(dir)
+	}
+	if !ok || strings.HasPrefix(name, playlist.SpanMark) || !holdsRenditions(path[:len(dir)+1]) {
+		return ""
+	}
+	return dir
 }
 
 // wholeRendition returns the playlist that stands for a rendition in all its forms: of a time span, without low latency, and
