@@ -1,6 +1,8 @@
 package members
 
 import (
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"time"
 
@@ -45,7 +47,8 @@ func (t *SteeringTable) reviewOutages(doors []cluster.Door, own *Own) []string {
 				o.began = now
 			}
 			// An edge in DNS or with content steering has its viewers, although its address lacks a certificate or NAT hides it.
-			isCutOff := len(to.Sites) == 0 && d.Public == ""
+			_, isForAnotherHost := errors.AsType[x509.HostnameError](err)
+			isCutOff := len(to.Sites) == 0 && d.Public == "" && !isForAnotherHost
 			if (isCutOff || own.Load >= needsRoom) && couldGo(claim.Site, to.Guess) {
 				o.missed = now
 			}

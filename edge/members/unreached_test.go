@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"log/slog"
 	"net/netip"
@@ -22,6 +23,7 @@ func (d oneDoor) Doors() []cluster.Door    { return []cluster.Door{cluster.Door(
 
 func TestAnUnreachedEdgeWarnsOnlyIfItIsNeeded(t *testing.T) {
 	self, client := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("203.0.113.7")
+	fault := errors.New("refused")
 	f := func(want int, d oneDoor, closed string, own Own, viewer reach.Arrival) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
@@ -30,7 +32,7 @@ func TestAnUnreachedEdgeWarnsOnlyIfItIsNeeded(t *testing.T) {
 			table := NewSteeringTable(SteeringOptions{Cluster: d, Own: func() Own { return own }, Log: slog.New(slog.DiscardHandler),
 				Probe: func(_ context.Context, claim reach.Claim) (bool, error) {
 					if strings.HasPrefix(claim.Site, closed) && time.Now().Before(opens) {
-						return false, errors.New("refused")
+						return false, fault
 					}
 					return false, nil
 				}})
@@ -72,4 +74,8 @@ func TestAnUnreachedEdgeWarnsOnlyIfItIsNeeded(t *testing.T) {
 	f(1, joined, "https:", busy, direct)
 	f(0, oneDoor{Public: "https://e2.example"}, all, idle, direct)
 	f(1, oneDoor{Public: "https://e2.example"}, all, busy, direct)
+	fault = x509.HostnameError{Certificate: new(x509.Certificate), Host: "192.0.2.2"}
+	onlyHTTPS := oneDoor{Address: cluster.Address{Host: "192.0.2.2", HTTPS: 443}}
+	f(0, onlyHTTPS, all, idle, direct)
+	f(1, onlyHTTPS, all, busy, direct)
 }
