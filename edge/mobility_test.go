@@ -64,7 +64,43 @@ func TestAPageWithACookieIsHandedOnWithinItsDomain(t *testing.T) {
 	want(t, "the URL has the token", strings.Contains(target, own), false)
 	g := f("e2", target, "null", own)
 	want(t, "response", []any{g.Status, g.Get(web.AllowOrigin), g.Get("Access-Control-Allow-Credentials")}, "[200 null true]")
-	want(t, "a neighbour's cookie", f("e2", target, "null", another).Status, 403)
+	want(t, "a neighbour's cookie", f("e2", target, "null", another).Status, 503)
+}
+
+// A player tries again after a 503, and gives up at a 403.
+func TestAPageWithAHostOnlyCookieIsToldToRetry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tokens, sign := signer(t)
+		cookie := "weir_token=" + sign(time.Hour, "/live/")
+		r := newTierOfEdges(t, 2, Options{Tokens: tokens})
+		r.load(95, "e1")
+		const site = "http://e2.example.com"
+		r.tables["e1"].Others[0].Sites = []string{site}
+		start := func(name, value string) string {
+			g := ask(t, r.fleet["e1"], requestTo("e1.example.com", matchPath, "Cookie", cookie, name, value))
+			return strings.TrimPrefix(g.Get("Location"), site)
+		}
+		follow := func(target string, pairs ...string) []any {
+			g := ask(t, r.fleet["e2"], requestTo("e2.example.com", target, pairs...))
+			return []any{g.Status, g.Get("Retry-After") != "", g.Get(web.AllowOrigin), g.Get("Access-Control-Allow-Credentials")}
+		}
+		script, video := start("Origin", shopOrigin), start("Sec-Fetch-Mode", "no-cors")
+		want(t, "a script", follow(script, "Origin", "null"), "[503 true null true]")
+		want(t, "a video element", follow(video), "[503 true * ]")
+		want(t, "with a cookie for the domain", follow(video, "Cookie", cookie), "[200 false * ]")
+		preflight := requestTo("e2.example.com", script, "Origin", "null")
+		preflight.Method = "OPTIONS"
+		want(t, "a preflight", ask(t, r.fleet["e2"], preflight).Status, 204)
+
+		for range recentStarts {
+			start("Origin", shopOrigin)
+		}
+		want(t, "others have room for them", r.fleet["e1"].shared.quality.RoomElsewhere(), false)
+		r.tables["e1"].Others[0].Legacy = true
+		want(t, "an edge of 1.0.0", start("Sec-Fetch-Mode", "no-cors"), "")
+		time.Sleep(time.Minute)
+		want(t, "a reload after logging out", follow(video), "[403 false * ]")
+	})
 }
 
 // The other edge would respond with "*", which a browser refuses for a request with credentials.

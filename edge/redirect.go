@@ -56,7 +56,8 @@ func (o *Options) redirects() *reach.Table {
 func (r *redirector) redirect(ctx context.Context, req *web.Request, q *parsedRequest) *web.Response {
 	location, why := r.place(ctx, req, q)
 	r.reply.metrics.redirects.WithLabelValues(why).Inc()
-	r.overflow.note(why != keptByNetwork && why != keptByPage)
+	mayLoseCookie := q.Carrier == token.Cookie && isFromPage(req)
+	r.overflow.note(why != keptByNetwork && why != keptByPage && !mayLoseCookie)
 	if location == "" {
 		return nil
 	}
@@ -103,8 +104,8 @@ func (r *redirector) place(ctx context.Context, req *web.Request, q *parsedReque
 		mark = markOf(self.Name)
 	}
 	query = withParameter(withToken(query, req, q), access.ViaParameter, strings.Join(append(passed, mark), "-"))
-	if isUncertain && req.Header.Has("Origin") {
-		query = voucherPrefix + table.Secrets.Vouch(pageOf(req, q.Grant.Client()), q.Time()) + "&" + query
+	if isUncertain {
+		query = voucherPrefix + table.Secrets.Vouch(pageOf(req, q), q.Time()) + "&" + query
 	}
 	return to.Host + cmp.Or(req.Sent, web.EscapePath(req.Path)) + "?" + query, why
 }
@@ -128,12 +129,13 @@ func (r *redirector) reachable(
 		return nil, keptByNetwork
 	}
 	m := r.mobilityOf(req, q, site)
-	needsVoucher := m == uncertain && req.Header.Has("Origin")
+	needsVoucher := m == uncertain
 	if m == immobile || m == uncertain && !lastResort || needsVoucher && table.Secrets[0] == "" {
 		return nil, keptByPage
 	}
+	isBound := needsVoucher && req.Header.Has("Origin") || q.Grant.Claims != nil && q.Grant.Claims.Networks != nil
 	arrival := reach.Arrival{Site: site, Client: q.Grant.Client(), TLS: req.TLS, Forwarded: r.access.IsForwarded(req),
-		Bound: needsVoucher || q.Grant.Claims != nil && q.Grant.Claims.Networks != nil, NoLegacy: needsVoucher || q.ThisHostOnly}
+		Bound: isBound, NoLegacy: needsVoucher || q.ThisHostOnly}
 	edges := table.For(ctx, arrival, lastResort)
 	switch {
 	case q.ThisHostOnly:

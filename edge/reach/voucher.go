@@ -43,10 +43,21 @@ func (s Secrets) Redeem(voucher string, p Page, now time.Time) (origin string, w
 	return "", false
 }
 
+// ExpectsCookie reports whether a voucher is recent and for a page whose token is a cookie. It checks no signature, so it
+// may only lead to a refusal.
+func ExpectsCookie(voucher string, now time.Time) bool {
+	parts := strings.SplitN(voucher, ".", 4)
+	until, _ := strconv.ParseInt(parts[0], 10, 64) // what is malformed has expired
+	return len(parts) == 4 && parts[3] != "" && now.Unix() < until
+}
+
 // voucher has one code without the cookie, since a preflight has none, and one with it.
 func (p Page) voucher(secret string, until int64) string {
 	const label = "weir page voucher 1"
 	head := strconv.FormatInt(until, 10) + "." + base64.RawURLEncoding.EncodeToString([]byte(p.Origin))
 	code := sign(secret, label, head, p.Client.Unmap().String(), p.Path)
+	if p.Cookie == "" {
+		return head + "." + code + "."
+	}
 	return head + "." + code + "." + sign(secret, label, code, p.Cookie)
 }
