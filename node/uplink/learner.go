@@ -10,9 +10,11 @@ import (
 const (
 	minLimit  = 2e6 / 8 // bytes a second; a slower line is a viewer's
 	maxRounds = 240
+	// A variation needs minGroups values. Larger groups of rounds than maxGroup would hide the pauses between segments.
+	minGroups, maxGroup = 6, 3
 
-	// Viewers fall behind together if for fullAfter at least minSlowed and a third of all are slowed, and the total
-	// rate stays within steadiness.
+	// Viewers fall behind together if for fullAfter a third of all are behind, at least minSlowed and a sixth of all are
+	// slowed, and the total rate stays within steadiness. Those who join a full link are behind, but not slowed.
 	steadiness = 0.12
 	minSlowed  = 6
 	fullAfter  = 3 * time.Second
@@ -64,7 +66,7 @@ type learner struct {
 // add learns from one more round.
 func (l *learner) add(r round) {
 	l.rounds = append(l.rounds[max(0, len(l.rounds)+1-maxRounds):], r)
-	if r.slowed < max(minSlowed, r.active/3) {
+	if r.behind < r.active/3 || r.slowed < max(minSlowed, r.active/6) {
 		l.keptUp = r.at
 	}
 	if r.at.Sub(l.full) >= fullFor {
@@ -177,12 +179,13 @@ func (rs rounds) areFull() bool {
 		min(rs.variation(delivered), rs.variation(carried)) <= steadiness
 }
 
-// variation returns the standard deviation of a rate, as a share of its mean.
+// variation returns the standard deviation of a rate, as a share of its mean. Many rounds are compared in groups,
+// since a busy machine reads its sockets at uneven times.
 func (rs rounds) variation(of quantity) float64 {
 	mean, variance := rs.rate(of), 0.0
-	for i := range rs {
-		deviation := rs[i:i+1].rate(of)/mean - 1
-		variance += deviation * deviation / float64(len(rs))
+	for group := range slices.Chunk(rs, min(max(1, len(rs)/minGroups), maxGroup)) {
+		deviation := group.rate(of)/mean - 1
+		variance += deviation * deviation * float64(len(group)) / float64(len(rs))
 	}
 	return math.Sqrt(variance)
 }

@@ -26,7 +26,8 @@ type viewer struct {
 // A network shares its link fairly among the viewers who wait.
 type network struct {
 	link    float64
-	noise   float64 // by how much lines vary
+	noise   float64       // by how much lines vary
+	jitter  time.Duration // by how much the times of readings are off
 	viewers []*viewer
 	random  *rand.Rand
 	steps   int
@@ -56,7 +57,11 @@ func (n *network) run(d time.Duration) {
 		for _, v := range n.viewers {
 			sockets = append(sockets, v.socket)
 		}
-		r := n.update(time.Unix(0, 0).Add(time.Duration(n.steps)*step), sockets)
+		readAt := time.Unix(0, 0).Add(time.Duration(n.steps) * step)
+		if n.jitter > 0 {
+			readAt = readAt.Add(time.Duration(n.random.Int64N(int64(n.jitter))))
+		}
+		r := n.update(readAt, sockets)
 		r.carried = r.delivered
 		n.add(r)
 		n.highest = max(n.highest, n.limit)
@@ -115,6 +120,29 @@ func TestASurgeShowsTheLimitBeforeViewersFallBehind(t *testing.T) {
 	n.viewers = nil
 	n.run(5 * time.Minute)
 	n.wantLimit(t, n.link)
+}
+
+// The machine also encodes, so that the edge is interrupted while it reads its sockets.
+func TestABusyMachineNoticesAFullLink(t *testing.T) {
+	n := newNetwork(50 * bitRate)
+	n.jitter = interval / 2
+	for range 60 {
+		n.join(1, 1e9, false)
+		n.run(2 * interval)
+	}
+	n.wantLimit(t, n.link)
+}
+
+// Those who join a full link have never been faster.
+func TestNewcomersDoNotHideThatViewersFallBehind(t *testing.T) {
+	n := newNetwork(50 * bitRate)
+	n.join(20, 1e9, false)
+	n.run(15 * time.Second)
+	n.join(70, 1e9, false)
+	n.run(10 * time.Second)
+	if n.behind < 0.9 {
+		t.Errorf("%v are behind", n.behind)
+	}
 }
 
 func TestTheLimitFollowsALinkThatShrinksAndGrows(t *testing.T) {

@@ -96,6 +96,7 @@ func (m *Meter) measure(now time.Time) {
 	busy := now.Sub(m.wroteAt) < idleAfter || m.round.waiting > 0
 	if age := now.Sub(m.links.refreshed); age >= refreshIdle || busy && age >= refreshBusy {
 		m.warn(m.links.refresh(now))
+		now = time.Now() // that can take a good part of a round
 	}
 	var counters map[string]int64
 	if busy {
@@ -130,7 +131,7 @@ func (m *Meter) takeRound(now time.Time) {
 		})
 		m.warn(err)
 	}
-	m.round = m.connections.update(now, viewers)
+	m.round = m.connections.update(time.Now(), viewers)
 	m.countArrived()
 	m.carried = 0
 	m.skip = all / socketsPerInterval
