@@ -101,7 +101,7 @@ func TestARedirectedPlayerOutlivesItsEdges(t *testing.T) {
 
 // The first address gets one request for a video. Its keys, subtitles and reports use the other edge.
 func TestARedirectedPlayerLeavesTheFirstAddressAlone(t *testing.T) {
-	story(t, tier.App)
+	story(t, tier.App, tier.Timing)
 	h := keyedHouse(t, "cbcs", pattern("news", ""))
 	h.operate("vod", "add", h.twoLanguages())
 	h.awaitListed("news", 3)
