@@ -194,7 +194,7 @@ func TestAReturningViewerStartsWithoutTheFirstAddress(t *testing.T) {
 				http.Redirect(w, r, "/shown?browser="+r.Header.Get("Upgrade-Insecure-Requests"), http.StatusFound)
 			})
 			first.on("^/shown", sendText("shown"))
-			s.Go(site + "/s/code") // without that field, a subscriber's link would download their M3U list
+			s.Go(site + "/s/bcdfghjkmnpqrs") // without that field, a subscriber's link would download their M3U list
 			s.Holds(`location.search === '?browser=1'`)
 
 			first.on("", staySilent)

@@ -1,6 +1,6 @@
 // What the page and its service worker agree on. They may be of two releases.
 
-/** The cache has the page as /play/, and its files by their URLs. */
+/** The cache has the page as /play/, and its files by their URLs. It has an empty / if that address leads to the app. */
 export const cacheName = (subPath: string) => `weir-app${subPath}`;
 
 /** It ends the URLs of the files of a page that the worker has served. The worker leaves all other files alone. */

@@ -3,7 +3,7 @@
 import { fileURL, prefetch } from "../page/scripts.ts";
 import type { Playback } from "../playback/playback.ts";
 import { subPath } from "../service/link.ts";
-import { problemOf, request } from "../service/problem.ts";
+import { abortAfter, problemOf, request } from "../service/problem.ts";
 import { substitute } from "../service/site.ts";
 import { language } from "../texts/texts.ts";
 import { cacheName, keptMark } from "./kept.ts";
@@ -14,6 +14,7 @@ const refreshAfter = 3600_000;
 const retryAfter = 300_000;
 
 const version = fileURL("").search;
+const root = `${subPath}/`;
 const home = `${subPath}/play/`;
 let tried = -Infinity;
 
@@ -63,7 +64,6 @@ async function keepApp(files: string[]) {
 /** It throws where the browser allows no worker, as over plain HTTP. */
 async function startWorker() {
   const script = new URL("worker.js", fileURL("")).href;
-  const root = `${subPath}/`;
   const other = await navigator.serviceWorker.getRegistration(root);
   const worker = other?.active ?? other?.waiting ?? other?.installing;
   // The root has the server's address and subscribers' links. Another site on this host may have its own worker there.
@@ -73,6 +73,7 @@ async function startWorker() {
 /** Replaces the worker's copy. The page comes last, so an interruption leaves the former copy whole. */
 async function store(files: string[]) {
   const cache = await caches.open(cacheName(subPath));
+  await noteRoot(cache);
   for (const name of files) {
     const file = await request(fileURL(name));
     if (!file.headers.get("Cache-Control")?.includes("immutable")) return; // The edge has been upgraded.
@@ -85,4 +86,12 @@ async function store(files: string[]) {
   for (const key of await cache.keys()) {
     if (![version, ""].includes(new URL(key.url).search)) await cache.delete(key);
   }
+}
+
+/** Tells the worker whether the server's address leads to the app. The operator may have a page of their own there. */
+async function noteRoot(cache: Cache) {
+  const init = { method: "HEAD", headers: { Accept: "text/html" }, mode: "same-origin", cache: "no-store" } as const;
+  const response = await fetch(root, { ...init, signal: abortAfter(10) }).catch(() => undefined);
+  if (response?.url === location.origin + home) await cache.put(root, new Response());
+  else await cache.delete(root);
 }

@@ -26,6 +26,9 @@ const subPath = new URL("../..", location.href).pathname.slice(0, -1);
 const root = location.origin + subPath;
 const home = `${root}/play/`;
 
+/** The root, a link with the code of a subscriber or of a child, and the paths that the edge keeps for the app. */
+const entrances = /^\/($|s\/(\w{14}){1,2}\/?$|play($|\/)|embed\/)/;
+
 /** When the worker last led a viewer to Home, who then need not wait a second time. */
 let redirected = -Infinity;
 
@@ -47,7 +50,7 @@ self.onfetch = (event) => {
   const path = new URL(request.url).pathname.slice(subPath.length);
   if (path.startsWith("/play/files/")) {
     if (request.url.endsWith(keptMark)) event.respondWith(file(request.url.slice(0, -keptMark.length)));
-  } else if (request.mode === "navigate" && /^\/($|s\/\w+\/?$|play($|\/)|embed\/)/.test(path)) {
+  } else if (request.mode === "navigate" && entrances.test(path)) {
     event.respondWith(open(request, path));
   }
 };
@@ -62,14 +65,16 @@ async function file(url: string) {
 }
 
 async function open(request: Request, path: string): Promise<Response> {
+  if (path === "/" && !(await kept(`${root}/`))) return fetch(request);
   const isPage = /^\/(play|embed)/.test(path);
   const controller = new AbortController();
   // A worker's request has no destination, so the edge tells a browser from an IPTV app by this field.
   const headers = new Headers(request.headers);
   headers.set("Upgrade-Insecure-Requests", "1");
-  // The root may be another site's, whose request stays as it is.
+  // The root may have become another site's, whose request stays as it is.
   const coming = path === "/" ? fetch(request) : fetch(request, { headers, signal: controller.signal });
   if (isPage) coming.then(retireIfUnwanted, () => {});
+  if (path === "/") coming.then(leaveRootIfTaken, () => {});
   const dead = performance.now() - redirected < patience || !(await isAlive(coming, controller.signal));
   const page = dead && (await kept(home));
   if (!page) return coming;
@@ -90,6 +95,11 @@ async function isAlive(coming: Promise<Response>, signal: AbortSignal): Promise<
   } catch {
     return false;
   }
+}
+
+/** The app only redirects at the root, so a page there is the operator's. */
+async function leaveRootIfTaken({ ok }: Response) {
+  if (ok) await (await caches.open(cacheName(subPath))).delete(`${root}/`);
 }
 
 /** The edge has left its cluster, serves no player any more, or runs a release without this worker. */
