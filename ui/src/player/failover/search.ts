@@ -10,7 +10,7 @@ const deadline = 5;
 /** The page's address has this head start on the remembered edges, and each of those on the next. */
 const headStart = 0.5;
 /** A proof holds for so long. The page searches again after half of that, and so returns to its own address. */
-const lease = 60;
+export const lease = 60;
 
 /** Returns whether a host responds at all. An edge tells the time without a token or an origin, even when it is full. */
 export const responds = (origin: string) =>

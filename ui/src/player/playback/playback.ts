@@ -49,6 +49,8 @@ export class Playback {
   source: Source = { url: "", live: false };
   /** In a cluster, the scheme, host and port of the edge that has taken this load. */
   edge: string | undefined;
+  /** Forgets an edge that has been silent for too long, and returns whether it has. failover/lease.ts provides it. */
+  declare hasLostEdge?: () => boolean;
 
   readonly #wanted = signal(true);
   readonly #recovery: Recovery;
@@ -122,11 +124,19 @@ export class Playback {
 
   /** The source's URL at the edge that serves it. */
   get url() {
+    this.hasLostEdge?.(); // It may change the source.
     return this.atEdge(this.source.url);
   }
 
   atEdge(url: string) {
+    this.hasLostEdge?.();
     return this.edge ? atOrigin(url, this.edge) : atSite(url);
+  }
+
+  /** Directs the page's requests and the next load to the page's address. */
+  forgetEdge() {
+    this.edge = this.#edges = undefined;
+    this.source = { ...this.source, url: atOrigin(this.source.url, location.origin) };
   }
 
   get bitrate() {
@@ -171,6 +181,7 @@ export class Playback {
     if (this.lifetime.ended) return;
     // Emptying the element drops its pending events, such as that of a call of play just before.
     if (!this.video.paused) this.#wanted.value = true;
+    this.hasLostEdge?.();
     this.#stop();
     // Media that have failed would fail again, so a channel then continues live.
     if (source || this.#badMedia || this.#recovery.exhausted) this.#resume = undefined;
