@@ -32,8 +32,8 @@ func TestAPausedTitleResumesAtTheFirstAddress(t *testing.T) {
 		first.on(startingPath, b.takeOver)
 
 		// A title that plays from its buffer keeps its edge.
-		for range 2 {
-			s.Holds(passSeconds(40))
+		for range 5 {
+			s.Holds(passSeconds(15))
 			time.Sleep(2 * time.Second)
 		}
 		playsAt(a)
