@@ -50,6 +50,9 @@ func newGate(t *testing.T, edge string) *gate {
 	g.server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		respond := g.note(r)
 		if respond == nil {
+			if strings.HasPrefix(r.URL.Path, "/play/") {
+				r.Header["X-Forwarded-For"] = nil // the proxy then adds none, which would keep the page out of the browser's cache
+			}
 			proxy.ServeHTTP(w, r)
 			return
 		}
