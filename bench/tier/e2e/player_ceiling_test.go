@@ -16,6 +16,9 @@ import (
 func TestTheAppFollowsACeiling(t *testing.T) {
 	story(t, tier.App, tier.Timing)
 	t.Run("channel", func(t *testing.T) {
+		if !tier.Timed() {
+			t.Skip("on a busy machine the encoder falls behind, and a player that stalls does not rise: run make timing")
+		}
 		h := keyedHouse(t, "none", `news: {input: ["test:320x180@10"], ladder: [180p, 90p]}`)
 		h.awaitListed("news", 3)
 		followCeiling(t, h, "live/news", "caps: ['news:90p']")
