@@ -20,6 +20,8 @@ import (
 // token was a cookie.
 const voucherPrefix = "weir_page="
 
+const reasonCookie = access.ReasonOverload + "_cookie"
+
 var errCookieNotSent = errors.New("the first edge is full, and this one has not received the cookie: try again there")
 
 func hasVoucher(req *web.Request) bool { return strings.HasPrefix(req.Query, voucherPrefix) }
@@ -27,7 +29,8 @@ func hasVoucher(req *web.Request) bool { return strings.HasPrefix(req.Query, vou
 // pageOf returns what the first edge vouches for.
 func pageOf(req *web.Request, q *parsedRequest) reach.Page {
 	page := reach.Page{Client: q.Grant.Client(), Path: req.Path, Origin: req.Header.Get("Origin")}
-	if q.Carrier == token.Cookie {
+	needsToken := q.Grant.Claims != nil && !q.Grant.IsFree() // else a video element also plays without its cookie
+	if q.Carrier == token.Cookie && (needsToken || page.Origin != "") {
 		page.Cookie = tokenInCookie(req)
 	}
 	return page
@@ -61,7 +64,7 @@ func (d *dispatcher) serveVouched(ctx context.Context, req *web.Request) (*web.R
 
 // refuseAsBusy responds as the first edge would have, to a page whose cookie is for that host only. A player gives up at a 403.
 func (r *redirector) refuseAsBusy(req *web.Request, isVouched bool) *web.Response {
-	resp := r.reply.refuse(req, cache.Other, &web.Error{Status: http.StatusServiceUnavailable, Reason: access.ReasonOverload + "_cookie",
+	resp := r.reply.refuse(req, cache.Other, &web.Error{Status: http.StatusServiceUnavailable, Reason: reasonCookie,
 		RetryAfter: time.Duration(1+rand.IntN(5)) * time.Second, Err: errCookieNotSent})
 	resp.Header.Set("Cache-Control", "private, no-store")
 	if isVouched && resp.Get(web.AllowOrigin) != "" { // the page asks with credentials, so "*" would hide Retry-After from it
