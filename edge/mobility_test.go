@@ -95,12 +95,20 @@ func TestAPageWithAHostOnlyCookieIsToldToRetry(t *testing.T) {
 		for range recentStarts {
 			start("Origin", shopOrigin)
 		}
-		want(t, "others have room for them", r.fleet["e1"].shared.quality.RoomElsewhere(), false)
+		want(t, "others have room for them", r.fleet["e1"].shared.quality.RoomElsewhere(70), false)
 		r.tables["e1"].Others[0].Legacy = true
 		want(t, "an edge of 1.0.0", start("Sec-Fetch-Mode", "no-cors"), "")
 		time.Sleep(time.Minute)
 		want(t, "a reload after logging out", follow(video), "[403 false * ]")
 	})
+}
+
+// A guest would play there, so a cookie that stays behind is no reason for a 503.
+func TestAVideoElementNeedsNoCookieThatHasNotAdmittedIt(t *testing.T) {
+	var q parsedRequest
+	q.Carrier = token.Cookie
+	want(t, "a video element", pageOf(requestTo("e1", matchPath, "Cookie", "weir_token=old"), &q).Cookie, "")
+	want(t, "a script", pageOf(requestTo("e1", matchPath, "Cookie", "weir_token=old", "Origin", shopOrigin), &q).Cookie, "old")
 }
 
 // The other edge would respond with "*", which a browser refuses for a request with credentials.
@@ -126,7 +134,7 @@ func TestASignedURLGoesOnlyWhereItIsValid(t *testing.T) {
 	}
 	f("e[13]", "e1 e3 200")
 	f("e1", "e1 200")
-	want(t, "others have room for them", r.fleet["e1"].shared.quality.RoomElsewhere(), false)
+	want(t, "others have room for them", r.fleet["e1"].shared.quality.RoomElsewhere(70), false)
 }
 
 func TestAViewerOnIPv6TriesIPv4RatherThanBeingRefused(t *testing.T) {

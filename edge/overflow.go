@@ -7,10 +7,8 @@ import (
 	"weir/edge/reach"
 )
 
-const (
-	plannedLoad  = 70 // percent; an edge below it has room at the highest quality
-	recentStarts = 8  // about so many decide whether viewers can be redirected
-)
+// recentStarts is about how many starts decide whether viewers can be redirected.
+const recentStarts = 8
 
 // An overflow tells whether other edges can take this one's new viewers, so that it need not lower their quality.
 type overflow struct {
@@ -27,10 +25,10 @@ func (o *overflow) note(reaches bool) {
 	o.bound.Store(min(max(o.bound.Load()+step, 0), recentStarts))
 }
 
-// hasRoom reports whether most new viewers can be redirected, and another edge has room for them.
-func (o *overflow) hasRoom() bool {
+// hasRoom reports whether most new viewers can be redirected, and the load of another edge is below a percentage.
+func (o *overflow) hasRoom(below int) bool {
 	t := o.table()
 	return t != nil && o.bound.Load() < recentStarts/2 && slices.ContainsFunc(t.Others, func(e reach.Target) bool {
-		return !e.Closed && !e.Silent && e.Used < plannedLoad
+		return !e.Closed && !e.Silent && e.Used < below
 	})
 }

@@ -29,7 +29,7 @@ type qualityControl struct {
 	log     *slog.Logger
 }
 
-func newQualityControl(o *Options, shedder *overload.Shedder, roomElsewhere func() bool) *qualityControl {
+func newQualityControl(o *Options, shedder *overload.Shedder, roomElsewhere func(below int) bool) *qualityControl {
 	c := &qualityControl{policy: o.Quality, shedder: shedder, log: o.Log}
 	c.RoomElsewhere = roomElsewhere
 	exportQualitySteps(o.Registerer, c.Steps)

@@ -201,10 +201,10 @@ func TestRoomElsewhereCountsOnlyIfViewersCanGoThere(t *testing.T) {
 		for range recentStarts {
 			r.start(matchPath, pairs...)
 		}
-		want(t, "room", r.fleet["e1"].shared.quality.RoomElsewhere(), room)
+		want(t, "room", r.fleet["e1"].shared.quality.RoomElsewhere(70), room)
 	}
 	f(false, "Via", "1.1 cdn")
 	f(true)
-	r.tables["e1"].Others[0].Used = plannedLoad
+	r.tables["e1"].Others[0].Used = 70
 	f(false)
 }

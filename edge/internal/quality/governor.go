@@ -21,8 +21,8 @@ type Policy struct {
 // A Governor keeps the ceilings of an edge. The zero value lowers nothing. Calls of Step must not overlap, and the other
 // methods are safe for concurrent use.
 type Governor struct {
-	// RoomElsewhere reports whether the edge can send starting viewers to another that has room. nil: no.
-	RoomElsewhere func() bool
+	// RoomElsewhere reports whether the edge can send starting viewers to another whose load is below a percentage. nil: no.
+	RoomElsewhere func(below int) bool
 
 	state atomic.Pointer[state] // nil: no title has a ceiling
 	depth atomic.Int64          // the most steps that a title has shown to have, since the first step

@@ -5,10 +5,11 @@ import "time"
 // groups is into how many groups viewers are divided. Quality falls for all at once, and returns for a few at a time.
 const groups = 10
 
-// Shares of the bandwidth. Edges are planned for 70 %. They refuse new viewers of recordings from 80 %, and all from 90 %.
+// Shares of the bandwidth. Edges refuse new viewers of recordings from 80 %, and all from 90 %.
 const (
 	raiseBelow = 0.60
 	surgeFrom  = 0.60 // in the place of lowerFrom during a surge
+	planned    = 0.70 // another edge has room below this, and in a surge below surgeFrom
 	raiseUpTo  = 0.72 // what a rise may lead to
 	lowerFrom  = 0.75
 	hurryFrom  = 0.82
@@ -46,7 +47,7 @@ type levelControl struct {
 }
 
 // step updates the level. depth is the most steps that are known to have an effect.
-func (l *levelControl) step(now time.Time, share, rise float64, depth int, roomElsewhere func() bool) {
+func (l *levelControl) step(now time.Time, share, rise float64, depth int, roomElsewhere func(below int) bool) {
 	if rise >= surgeRise {
 		l.surged = now
 	}
@@ -71,7 +72,7 @@ func (l *levelControl) step(now time.Time, share, rise float64, depth int, roomE
 	if share < from || now.Sub(l.lowered) < pause || l.level >= max(depth, 1)*groups {
 		return
 	}
-	if now.Sub(l.hadRoom) >= fullFor || roomElsewhere == nil || !roomElsewhere() {
+	if now.Sub(l.hadRoom) >= fullFor || roomElsewhere == nil || !roomElsewhere(int(100*min(from, planned))) {
 		l.lower(now)
 	}
 }

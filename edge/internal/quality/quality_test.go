@@ -130,7 +130,7 @@ func TestQualityFallsOnlyWithoutAnotherRemedy(t *testing.T) {
 	f := func(percent int, room, auto bool, want float64) {
 		t.Helper()
 		m := newModel(100, 500, 250, 100)
-		m.RoomElsewhere, m.policy.Auto = func() bool { return room }, auto
+		m.RoomElsewhere, m.policy.Auto = func(int) bool { return room }, auto
 		m.run(600, percent)
 		if m.Steps() != want {
 			t.Errorf("%.1f steps, want %.1f", m.Steps(), want)
@@ -142,6 +142,16 @@ func TestQualityFallsOnlyWithoutAnotherRemedy(t *testing.T) {
 	f(95, true, true, 1)
 	f(95, false, false, 0)
 	f(900, false, true, 2)
+}
+
+// All edges fill at the same pace, so each would wait for the others.
+func TestAnEdgeThatIsAsFullIsNoRemedyInASurge(t *testing.T) {
+	m := newModel(100, 500, 250, 100)
+	m.RoomElsewhere = func(below int) bool { return 65 < below }
+	m.run(25, 68)
+	if m.Steps() == 0 {
+		t.Error("quality has not fallen")
+	}
 }
 
 // One viewer's highest quality is all that it takes to fill this link.
