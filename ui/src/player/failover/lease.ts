@@ -18,6 +18,8 @@ export class Lease {
   #serving: string | undefined;
   #expired = false;
   #busy = false;
+  /** The position at the last check, and the time of that. */
+  #checked = { position: 0, at: 0 };
 
   constructor(readonly playback: Playback) {}
 
@@ -50,10 +52,20 @@ export class Lease {
   /** Returns whether the lease has expired. Each request asks, since after standby it may come before any timer. */
   #check() {
     const { playback } = this;
+    if (playback.native && this.#hasPlayedUnwatched()) this.#heard.clear();
     this.#expired ||= this.#silence(this.#serving ?? playback.edge) > lease;
     if (this.#expired) playback.forgetEdge();
     else if (this.#silence(playback.edge) > lease) playback.edge = this.#serving;
     return this.#expired;
+  }
+
+  /** Returns whether the title has played on while the page was suspended, as it does over AirPlay. */
+  #hasPlayedUnwatched() {
+    const before = this.#checked;
+    this.#checked = { position: this.playback.video.currentTime, at: Date.now() / 1000 };
+    const passed = this.#checked.at - before.at;
+    const played = this.#checked.position - before.position;
+    return passed > renewAfter && Math.abs(passed - played) < passed / 10;
   }
 
   #hear(url: string, isSegment = false) {
