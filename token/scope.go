@@ -73,18 +73,22 @@ func plain(p string) bool {
 	if p == "" || p[0] != '/' {
 		return false
 	}
-	start := 1
-	for i := 1; i <= len(p); i++ {
-		if i < len(p) && p[i] != '/' {
-			if p[i] < ' ' || p[i] == 0x7f || p[i] == '\\' {
+	start, ascii := 1, true
+	for i := 1; i < len(p); i++ {
+		switch c := p[i]; {
+		case c > '/' && c < 0x7f && c != '\\': // nearly all
+		case c == '/':
+			if i == start || isDots(p[start:i]) {
 				return false
 			}
-			continue
-		}
-		if seg := p[start:i]; seg == "." || seg == ".." || seg == "" && i < len(p) {
+			start = i + 1
+		case c < ' ', c == 0x7f, c == '\\':
 			return false
+		case c >= utf8.RuneSelf:
+			ascii = false
 		}
-		start = i + 1
 	}
-	return utf8.ValidString(p)
+	return !isDots(p[start:]) && (ascii || utf8.ValidString(p))
 }
+
+func isDots(segment string) bool { return segment == "." || segment == ".." }

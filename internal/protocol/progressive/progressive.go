@@ -112,7 +112,7 @@ func IsStream(path string) bool {
 
 // IsFile reports whether a viewer's path may be that of a video as one file.
 func IsFile(path string) bool {
-	return (strings.HasSuffix(path, "/"+File) || strings.HasSuffix(path, "/"+Matroska)) && strings.HasPrefix(path, "/vod/")
+	return strings.HasPrefix(path, "/vod/") && (strings.HasSuffix(path, "/"+File) || strings.HasSuffix(path, "/"+Matroska))
 }
 
 // IsOptional reports whether a path is a [Variant.Preferred].
