@@ -23,6 +23,7 @@ func TestATelevisionBeginsWhatAPhoneContinues(t *testing.T) {
 	s := startSmallService(t)
 	edge := s.joinEdge(t)
 	tv, phone := newTelevision(t), newPhone(t)
+	tv.Allow(edge) // the app turns to it while the first machine is dead
 
 	if len(phone.obstaclesToInstalling()) == 0 {
 		t.Error("this Chromium would install an empty page, so it cannot judge the app")

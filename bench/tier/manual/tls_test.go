@@ -82,7 +82,8 @@ func TestHTTPSInACluster(t *testing.T) {
 		// The hosts share their files, so each edge keeps its certificates in memory.
 		edges := m.Edges(3, strings.Replace(httpsWithCA(m, ca), "    dir: /var/lib/weir/edge/acme\n", "", 1))
 		m.Eventually("an order is about to end", func() error { return map[bool]error{false: io.ErrNoProgress}[held.Load()] })
-		i := slices.IndexFunc(edges, func(p *Process) bool { return strings.Contains(p.Log(), "ordering a certificate") })
+		const ordering = `"ordering a certificate" certificate=tv.example.com` // each edge also orders one for its address
+		i := slices.IndexFunc(edges, func(p *Process) bool { return strings.Contains(p.Log(), ordering) })
 		killed.Store(int32(i + 1))
 		edges[i].Stop(syscall.SIGKILL)
 		for j, p := range edges {
@@ -91,7 +92,7 @@ func TestHTTPSInACluster(t *testing.T) {
 				m.Contains(m.Sh(fmt.Sprintf("curl -fsS --cacert %s --resolve tv.example.com:443:10.0.0.%d https://tv.example.com/live/news/index.m3u8", ca.RootFile, j+1)), "#EXTM3U")
 			}
 		}
-		if n := ca.Orders.Load(); n != 2 {
+		if n := ca.Orders.Load() - ca.ForAddresses.Load(); n != 2 {
 			m.Errorf("%d orders, want the one that was cut off and one more", n)
 		}
 	})
