@@ -84,7 +84,7 @@ func (r *redirector) redeem(req *web.Request, secrets reach.Secrets, voucher str
 	if origin == "" {
 		return ""
 	}
-	if !withCookie { // or somebody at the viewer's address could lend their own voucher to a hostile page
+	if !withCookie { // else a hostile page could use the voucher of another client with the viewer's IP address
 		req.Header.Del("Cookie")
 		if r.queryAll {
 			req.Header.Del("Authorization")

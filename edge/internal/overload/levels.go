@@ -109,7 +109,7 @@ type levelControl struct {
 	// onlySending says that bandwidth and the processor are the only limits in sight. Prefetching then goes on: it adds to
 	// neither, and without it players find new segments late, fall into step and fill the line all at once.
 	onlySending atomic.Bool
-	onlyLink    atomic.Bool // and the processor is not
+	onlyLink    atomic.Bool // bandwidth is the only limit in sight
 	endsPauses  atomic.Bool
 	cause       atomic.Int32 // the limit that was last high enough to refuse viewers, as an index in limitNames
 	slowStart   slowStart

@@ -2,7 +2,7 @@ package quality
 
 import "weir/token"
 
-// MaxBitrate returns a bit rate that admits the renditions within the ceiling, and no higher one; 0 if it leaves none out.
+// MaxBitrate returns a rate in bit/s that admits the renditions within the ceiling, and no higher one; 0 if it leaves none out.
 // It lies halfway between two rungs, since the rates of a live channel are measured, and a player may have read other ones.
 // depth is as in [Ceiling.Limit].
 func (c Ceiling) MaxBitrate(ladder []Rendition) (bitrate int64, depth int) {
