@@ -30,7 +30,7 @@ type adviser struct {
 	live     *live.Stage
 	counter  *viewerCounter
 	sharing  *sharingPolicy
-	ladders  findings[string, titleLadder]           // by the directory of the multivariant playlist
+	ladders  backgroundCache[string, titleLadder]    // by the directory of the multivariant playlist
 	caching  smallMemo[cacheControls, cacheControls] // the results of shortLived
 }
 
@@ -85,7 +85,7 @@ func (a *adviser) ladder(dir string, now time.Time) *titleLadder {
 		return f.value.Load()
 	}
 	kept := strings.Clone(dir)
-	return a.ladders.lookUp(kept, now, func() *titleLadder {
+	return a.ladders.start(kept, now, func() *titleLadder {
 		ctx, cancel := context.WithTimeout(context.Background(), ladderWithin)
 		defer cancel()
 		text, err := a.live.ReadPlaylist(ctx, kept+"/index.m3u8")

@@ -42,7 +42,7 @@ func TestCMSDTellsRunningPlayersTheCeiling(t *testing.T) {
 		for _, name := range []string{"Via", "CDN-Loop", "X-Forwarded-For"} {
 			want(t, "caching with "+name, f(segment, "", name, "192.0.2.1"), usual)
 		}
-		wait(findingKept)
+		wait(backgroundKept)
 		f(segment, capped) // while the ladder is read again
 
 		set(QualityPolicy{MaxHeight: 1080})

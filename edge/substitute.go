@@ -33,7 +33,7 @@ type substituter struct {
 	access  *access.Control
 	objects *sharedObjects
 	reply   *responder
-	found   findings[boundedSegment, string] // the paths of the substitutes; "": there is none
+	found   backgroundCache[boundedSegment, string] // the paths of the substitutes; "": there is none
 }
 
 type boundedSegment struct {
@@ -75,18 +75,12 @@ func takesSubstitute(req *web.Request, q *parsedRequest) bool {
 // redirect returns nil if the viewer gets the segment that they have requested.
 func (s *substituter) redirect(ctx context.Context, req *web.Request, q *parsedRequest) *web.Response {
 	segment := boundedSegment{strings.Clone(q.Path), bounds{s.adviser.ceiling(req, q), q.MaxQuality}}
-	f := s.found.lookUp(segment, time.Now(), func() *string { return new(s.find(segment)) })
-	select {
-	case <-f.done:
-	case <-ctx.Done():
-		return nil
-	}
-	lower := *f.value.Load()
-	if lower == "" || !s.access.View(req, &q.Request, false).Opens(lower) {
+	lower := s.found.start(segment, time.Now(), func() *string { return new(s.find(segment)) }).await(ctx)
+	if lower == nil || *lower == "" || !s.access.View(req, &q.Request, false).Opens(*lower) {
 		return nil
 	}
 	s.reply.metrics.lowered.Inc()
-	return s.reply.redirectToRendition(req, q, lower)
+	return s.reply.redirectToRendition(req, q, *lower)
 }
 
 // find returns the path of the best segment within the bounds that a player can take for the given one; "": none.
