@@ -39,7 +39,7 @@ func (a *adviser) advise(req *web.Request, q *parsedRequest, resp *web.Response,
 	if resp.Status != http.StatusOK && resp.Status != http.StatusPartialContent || q.guarded || q.Browses || q.Class == cache.Other {
 		return
 	}
-	dir := live.MultivariantDir(q.Path)
+	dir := ladderDir(q)
 	if dir == "" || a.sharing.mayReachOthers(req, q) {
 		return
 	}
@@ -49,7 +49,7 @@ func (a *adviser) advise(req *web.Request, q *parsedRequest, resp *web.Response,
 		resp.Header.Set(cmsdField, member)
 		return
 	}
-	ladder := a.ladder(dir, now)
+	ladder := a.ladder(dir, now).value.Load()
 	if ladder == nil {
 		return
 	}
@@ -79,10 +79,35 @@ func (c *viewerCounter) group(req *web.Request, q *parsedRequest) quality.Group 
 	return quality.GroupOf(session)
 }
 
-// ladder returns that of the multivariant playlist in a directory; nil: it has not been read yet.
-func (a *adviser) ladder(dir string, now time.Time) *titleLadder {
-	if f := a.ladders.fresh(dir, now); f != nil {
-		return f.value.Load()
+// mayTrust reports whether a player needs no lowered list of renditions, since it says that it obeys CMSD, and will get that.
+func (a *adviser) mayTrust(req *web.Request, q *parsedRequest) bool {
+	isOwn := strings.HasPrefix(q.Path, "/live/") || strings.HasPrefix(q.Path, "/vod/")
+	return isOwn && obeysCMSD(req) && !a.sharing.mayReachOthers(req, q)
+}
+
+// trust waits for the ladder, without which the response could state no ceiling. If that cannot be read, the list is lowered.
+func (a *adviser) trust(ctx context.Context, q *parsedRequest) {
+	q.trusted = true
+	if a.ladder(ladderDir(q), time.Now()).await(ctx) == nil {
+		q.trusted = false
+	}
+}
+
+func obeysCMSD(req *web.Request) bool { return strings.Contains(req.Query, personal.ObeysCMSD) }
+
+// ladderDir returns the directory of the multivariant playlist by which a response gets its ceiling; "": it gets none.
+func ladderDir(q *parsedRequest) string {
+	dir := live.MultivariantDir(q.Path)
+	if dir == "" && q.trusted {
+		return q.Path[:strings.LastIndexByte(q.Path, '/')]
+	}
+	return dir
+}
+
+// ladder returns the load of the multivariant playlist in a directory.
+func (a *adviser) ladder(dir string, now time.Time) *backgroundLoad[titleLadder] {
+	if l := a.ladders.fresh(dir, now); l != nil {
+		return l
 	}
 	kept := strings.Clone(dir)
 	return a.ladders.start(kept, now, func() *titleLadder {
@@ -93,7 +118,7 @@ func (a *adviser) ladder(dir string, now time.Time) *titleLadder {
 			return nil
 		}
 		return &titleLadder{renditions: personal.LadderOf(text)}
-	}).value.Load()
+	})
 }
 
 // mayReachOthers reports whether a cache in front of the edge may repeat the response to other viewers. Such a cache saves

@@ -3,6 +3,7 @@ package edge
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -97,5 +98,27 @@ func TestCMSDIsStableForASession(t *testing.T) {
 			seen[first] = true
 		}
 		want(t, "different values", len(seen), 2)
+	})
+}
+
+// A player that starts under a cap can rise when that is lifted, if it says that it obeys CMSD.
+func TestAPlayerThatObeysCMSDStartsWithTheWholeLadder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newsStudio()
+		s.putTS("/vod/film/", "/index.m3u8", "/", "#EXT-X-ENDLIST\n")
+		e, set := governed(t, Options{}, s)
+		set(QualityPolicy{MaxHeight: 360})
+		f := func(path string, whole bool, cmsd string, header ...string) {
+			t.Helper()
+			g := ask(t, e, newRequest(http.MethodGet, path+"?weir_cmsd=1", header...))
+			want(t, path+" is whole", strings.Contains(g.text, "hd/"), whole)
+			want(t, path, g.Get(cmsdField), cmsd)
+		}
+		for range 2 { // a miss and a hit
+			f("/vod/film/index.m3u8", true, `"weir";mb=2600`)
+			f(newsMPD, true, `"weir";mb=2600`)
+			f("/live/news/index.m3u8", true, `"weir";mb=2600`)
+		}
+		f("/live/news/index.m3u8", false, "", "Via", "1.1 cache") // it would get no ceiling there
 	})
 }

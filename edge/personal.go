@@ -68,6 +68,7 @@ func (p *personaliser) viewer(req *web.Request, q *parsedRequest) *personal.View
 		if s := p.steerer.opts(); s != nil && !q.ThisHostOnly && q.Query == "" &&
 			strings.HasPrefix(v.Site, s.Scheme+":") {
 			v.Steered, v.Pathways = true, p.steerer.pathways(req)
+			v.ObeysCMSD = obeysCMSD(req)
 		}
 	}
 	return v

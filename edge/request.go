@@ -12,10 +12,11 @@ import (
 type parsedRequest struct {
 	access.Request
 	fwd      forwardReason // why it was forwarded, for Cache-Status
-	ordinary bool          // the origin has no offer for a path that might be progressive, or a segment has no substitute
+	ordinary bool          // a step that may block has been taken: for an offer of the origin, a substitute or a ladder
 	guarded  bool          // the response has to break off when the right to it ends
 	switches bool          // it is a stream that follows a change of the viewer's limit of quality
 	lowered  bool          // the response may be a list of renditions that has a ceiling
+	trusted  bool          // it is such a list for a player that obeys CMSD, so it stays whole and states the ceiling
 	fileRate int32         // bytes a second of the video, if the response is guarded; 0: not known
 	upstream int32         // status of the upstream response; 0: not known
 }

@@ -101,6 +101,7 @@ const (
 	browsing          // an operation of the viewers' API
 	muxing            // endless MPEG-TS, or a video as one file
 	substitution      // a segment above the ceiling may be redirected to a lower rendition
+	ladderRead        // a player that obeys CMSD has to get its ceiling with its first response
 	negotiation       // the request has conditions, or directives for caches
 	delivery          // the object is cached, but making the response may block
 	awaitFetch        // nothing fresh is cached: wait for a fetch
@@ -192,7 +193,10 @@ func (d *dispatcher) lookUp(req *web.Request, q *parsedRequest) progress {
 		if d.substituter.mayApply(req, q) {
 			return progress{next: substitution}
 		}
-		q.lowered = q.Class == cache.Playlist && p.mayLower(q)
+		q.lowered = q.Class == cache.Playlist && !q.trusted && p.mayLower(q)
+		if q.lowered && !q.ordinary && d.deliverer.adviser.mayTrust(req, q) {
+			return progress{next: ladderRead}
+		}
 	}
 	if d.negotiator.serves(req) {
 		return d.miss(req, q, negotiation)
@@ -258,6 +262,10 @@ func (d *dispatcher) complete(
 			return resp, nil
 		}
 		q.ordinary = true
+		return d.complete(ctx, req, q, d.lookUp(req, q))
+	case ladderRead:
+		q.ordinary = true
+		d.deliverer.adviser.trust(ctx, q)
 		return d.complete(ctx, req, q, d.lookUp(req, q))
 	case negotiation:
 		return d.negotiator.serve(ctx, req, *q, q.Grant)

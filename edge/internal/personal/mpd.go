@@ -26,6 +26,9 @@ const (
 	StaticMPD     = "static"
 )
 
+// ObeysCMSD is in the query of a player that keeps to the ceiling in CMSD-Dynamic from its first segment on.
+const ObeysCMSD = "weir_cmsd=1"
+
 // maxMPDs is how many bytes the remembered MPDs may take, as they were read and again as they are sent.
 const maxMPDs = 64 << 20
 
@@ -58,6 +61,9 @@ func (w *Writer) personaliseMPD(ctx context.Context, resp *web.Response, v *View
 	if v.Steered {
 		c.Steering, c.Pathway = w.steeringURL(DynamicMPD), w.pathway
 		copy(c.Pathways[:], v.Pathways)
+		if v.ObeysCMSD {
+			c.Path += "?" + ObeysCMSD
+		}
 	}
 	fill := v.Prefix
 	if c.Query {

@@ -83,6 +83,7 @@ type Viewer struct {
 	Prefix    string         // their token or link before Path, escaped
 	Steered   bool           // content steering is added
 	Pathways  []dash.Pathway // that it lists
+	ObeysCMSD bool           // their URLs have to keep [ObeysCMSD]
 }
 
 // Personalise rewrites a response that is a playlist as v says, and reports whether it changed. Other
