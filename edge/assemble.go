@@ -87,7 +87,9 @@ func newDispatcher(
 	videos := &videoBudget{held: shared.videos, suffix: s.suffix, access: control, shedder: shared.shedder,
 		metrics: reply.metrics}
 	writer := personal.New(steeringName, entryPathway, o.Packed, o.Registerer)
-	steerer := &steerer{opts: o.steering, redirects: o.redirects, node: o.Node, access: control, reply: reply}
+	steerer := &steerer{opts: o.steering, redirects: o.redirects, node: o.Node, access: control, reply: reply,
+		quality: &qualitySteerer{governor: &shared.quality.Governor, access: control, live: c.live, writer: writer,
+			counter: counter, sharing: sharing, queryAll: o.QueryAll}}
 	redirector := &redirector{table: o.redirects, queryAll: o.QueryAll, access: control, steerer: steerer,
 		overflow: shared.overflow, reply: reply}
 

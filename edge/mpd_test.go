@@ -404,13 +404,13 @@ func TestDASHPlayersAreSteeredOffADrainedEdge(t *testing.T) {
 		}
 		edges[0].Closed = true
 		m := asked(t, f, requestTo("e1.example:8090", "/live/news/weir-steering.json?dash=1&token="+k))
-		want(t, "clones", fmt.Sprint(m.Priority, m.Clones), "[e2.a] [{_entry e2.a {e2.example:8090 map[token:"+k+"]}}]")
+		want(t, "clones", fmt.Sprint(m.Priority, m.Clones), "[e2.a] [{_entry e2.a {e2.example:8090 map[] map[token:"+k+"]}}]")
 
 		// The MPD of e2 names e2 as the entry, so the way back needs a clone too.
 		edges[0].Closed, edges[1].Closed = false, true
 		reload, _ := url.Parse(m.Reload)
 		m = asked(t, f, requestTo(reload.Host, reload.RequestURI()+`&_DASH_pathway=%22_entry,e2.a%22`))
-		want(t, "back", fmt.Sprint(m.Priority, m.Clones), "[e1.a] [{_entry e1.a {e1.example:8090 map[token:"+k+"]}}]")
+		want(t, "back", fmt.Sprint(m.Priority, m.Clones), "[e1.a] [{_entry e1.a {e1.example:8090 map[] map[token:"+k+"]}}]")
 		// Shaka stays at e2's entry until an MPD lists e1, and says so.
 		m = asked(t, f, requestTo(reload.Host, reload.RequestURI()+`&_DASH_pathway=_entry`))
 		want(t, "back from the entry", fmt.Sprint(m.Priority), "[e1.a]")

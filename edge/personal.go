@@ -57,6 +57,9 @@ func (p *personaliser) viewer(req *web.Request, q *parsedRequest) *personal.View
 	if q.lowered {
 		v.Ceiling, v.Governor = p.ceiling(req, q), p.governor
 	}
+	if q.steered {
+		v.List = channelList(q.Path[strings.LastIndexByte(q.Path, '/')+1:])
+	}
 	if q.isMPD() {
 		v.Site, _ = p.access.Site(req, &q.Request) // with a Host that is no host name, URLs stay relative
 		v.Forwarded = req.Header.Has("X-Forwarded-Host")
@@ -123,7 +126,7 @@ func (q *parsedRequest) needsRewrite(o *cache.Object) bool {
 	if q.FiltersList(q.Grant) {
 		return true
 	}
-	if !q.HandsDownToken && !q.LimitsRenditions() && !q.lowered && !q.Browses {
+	if !q.HandsDownToken && !q.LimitsRenditions() && !q.lowered && !q.steered && !q.Browses {
 		return false
 	}
 	if q.Browses && (!q.Gzip || q.Path == request.ListPath || !o.Header().Has(request.CatalogField)) || strings.HasSuffix(q.Path, request.ThumbnailsName) {

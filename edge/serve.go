@@ -90,21 +90,22 @@ type progress struct {
 type step uint8
 
 const (
-	done         step = iota
-	admission         // the viewer may be admitted after a wait
-	placement         // the viewer may be handed to another edge
-	spareList         // the edges that the app remembers
-	passThrough       // pass the request through to an origin
-	eventReport       // read what a player reports
-	profileCall       // a subscriber's profiles, or a login by code
-	keyDelivery       // a content key, or a ClearKey licence
-	browsing          // an operation of the viewers' API
-	muxing            // endless MPEG-TS, or a video as one file
-	substitution      // a segment above the ceiling may be redirected to a lower rendition
-	ladderRead        // a player that obeys CMSD has to get its ceiling with its first response
-	negotiation       // the request has conditions, or directives for caches
-	delivery          // the object is cached, but making the response may block
-	awaitFetch        // nothing fresh is cached: wait for a fetch
+	done            step = iota
+	admission            // the viewer may be admitted after a wait
+	placement            // the viewer may be handed to another edge
+	spareList            // the edges that the app remembers
+	loweredManifest      // a steering manifest that follows a ceiling
+	passThrough          // pass the request through to an origin
+	eventReport          // read what a player reports
+	profileCall          // a subscriber's profiles, or a login by code
+	keyDelivery          // a content key, or a ClearKey licence
+	browsing             // an operation of the viewers' API
+	muxing               // endless MPEG-TS, or a video as one file
+	substitution         // a segment above the ceiling may be redirected to a lower rendition
+	ladderRead           // a player that obeys CMSD has to get its ceiling with its first response
+	negotiation          // the request has conditions, or directives for caches
+	delivery             // the object is cached, but making the response may block
+	awaitFetch           // nothing fresh is cached: wait for a fetch
 )
 
 // begin does everything that does not block: it parses the request, checks the token, and only then
@@ -149,7 +150,10 @@ func (d *dispatcher) begin(req *web.Request, q *parsedRequest) progress {
 		return progress{next: browsing}
 	}
 	if q.steering() {
-		return progress{resp: d.steerer.steer(req, q)}
+		if d.steerer.mayBlock(req) {
+			return progress{next: loweredManifest}
+		}
+		return progress{resp: d.steerer.steer(context.Background(), req, q, false)}
 	}
 	if q.listsSpares() {
 		return progress{next: spareList}
@@ -198,6 +202,7 @@ func (d *dispatcher) lookUp(req *web.Request, q *parsedRequest) progress {
 			return progress{next: ladderRead}
 		}
 	}
+	q.steered = q.Class == cache.Playlist && isChannelList(q.Path) && d.steerer.quality.applies(req, q)
 	if d.negotiator.serves(req) {
 		return d.miss(req, q, negotiation)
 	}
@@ -240,6 +245,8 @@ func (d *dispatcher) complete(
 		return d.complete(ctx, req, q, d.proceed(req, q, d.access.Stay(req, &q.Request)))
 	case spareList:
 		return d.redirector.listSpares(ctx, req, q), nil
+	case loweredManifest:
+		return d.steerer.steer(ctx, req, q, true), nil
 	case passThrough:
 		return d.proxy.serve(ctx, req, q)
 	case eventReport:

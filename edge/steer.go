@@ -2,6 +2,7 @@ package edge
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"math/rand/v2"
@@ -80,16 +81,18 @@ var errUnsteered = &web.Error{Status: http.StatusGone, Reason: "unsteered",
 type manifest struct {
 	Version  int       `json:"VERSION"`
 	TTL      int       `json:"TTL"` // seconds
-	Reload   string    `json:"RELOAD-URI"`
+	Reload   string    `json:"RELOAD-URI,omitempty"`
 	Priority []string  `json:"PATHWAY-PRIORITY"`
 	Clones   []pathway `json:"PATHWAY-CLONES,omitempty"`
 
 	// Near lists the fallbacks that have room in the viewer's zone, if another zone's comes before one of them. weir's
 	// player prefers them, since it finds out by itself whether the zone is lost. Other players ignore the key.
 	Near []string `json:"WEIR-NEAR,omitempty"`
+
+	host string // of the edge behind the first pathway; "": not known
 }
 
-// A pathway is a clone of another pathway with a different host.
+// A pathway is a clone of another pathway with a different host, or other variants.
 type pathway struct {
 	Base        string      `json:"BASE-ID"`
 	ID          string      `json:"ID"`
@@ -97,8 +100,9 @@ type pathway struct {
 }
 
 type replacement struct {
-	Host   string            `json:"HOST"`
-	Params map[string]string `json:"PARAMS,omitempty"`
+	Host     string            `json:"HOST"`
+	Variants map[string]string `json:"PER-VARIANT-URIS,omitempty"`
+	Params   map[string]string `json:"PARAMS,omitempty"`
 }
 
 // A steerer answers requests for steering manifests.
@@ -107,26 +111,44 @@ type steerer struct {
 	redirects func() *reach.Table // has the zones; returns nil while there are none
 	node      string
 	access    *access.Control
+	quality   *qualitySteerer
 	reply     *responder
 }
 
-// steer returns a steering manifest. It does so under overload as well: that is when it is needed most.
-func (s *steerer) steer(req *web.Request, q *parsedRequest) *web.Response {
-	if s.opts() == nil {
+// mayBlock reports whether a manifest may have to follow a ceiling, for which the edge reads a playlist.
+func (s *steerer) mayBlock(req *web.Request) bool {
+	return s.quality.governor.Active() && qualityRequestOf(req).list != ""
+}
+
+// steer returns a steering manifest. It does so under overload as well: that is when it is needed most. It blocks only if
+// it lowers.
+func (s *steerer) steer(ctx context.Context, req *web.Request, q *parsedRequest, lowers bool) *web.Response {
+	asked := qualityRequestOf(req)
+	if s.opts() == nil && asked.list == "" {
 		return s.reply.refuse(req, q.Class, errUnsteered) // "410 (Gone)": the player does not ask again
 	}
 	err := s.access.Authorize(req, &q.Request)
 	if err != nil {
 		return s.reply.refuse(req, q.Class, err)
 	}
-	m, why := s.manifest(req, q, s.viewerKey(req, q))
+	m := manifest{Version: 1, TTL: int(qualityTTL / time.Second), Priority: []string{entryPathway}}
+	if s.opts() != nil {
+		var why steering.Reason
+		m, why = s.manifest(req, q, s.viewerKey(req, q))
+		s.reply.metrics.steered[why].Inc()
+	}
+	if asked.list != "" && m.Reload != "" {
+		m.Reload += "&" + personal.QualityQuery(asked.list, asked.top)
+	}
+	if lowers && (m.host != "" || s.opts() == nil) {
+		s.quality.lower(ctx, req, q, asked, &m)
+	}
 	text, err := json.Marshal(m)
 	if err != nil {
 		return s.reply.fail(req, q, err)
 	}
 	resp := web.NewResponse(http.StatusOK, web.Bytes(text), "Content-Type", "application/vnd.apple.steering-list", "Cache-Control", "private, no-store")
 	s.reply.cors.add(req, resp)
-	s.reply.metrics.steered[why].Inc()
 	s.reply.count(cache.Other, directed, resp.Status)
 	return resp
 }
@@ -149,7 +171,7 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 	direct := self != nil && strings.EqualFold(host, self.Host)
 
 	asked, _ := url.ParseQuery(req.Query) // malformed parameters are ignored
-	via, at := asked.Get(viaParameter), strings.Trim(asked.Get("_HLS_pathway"), `"`)
+	via, at := asked.Get(viaParameter), usualPathway(strings.Trim(asked.Get("_HLS_pathway"), `"`))
 	isDASH, inQuery := asked.Has(personal.DASHParameter), q.Carrier == token.Query || q.Carrier == token.SignedQuery
 	if isDASH { // the player lists all that it has used since its last request
 		at = strings.Trim(asked.Get("_DASH_pathway"), `"`)
@@ -214,6 +236,9 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 				}
 			}
 			m.Clones = append(m.Clones, pathway{entryPathway, id, to})
+		}
+		if len(m.Priority) == 0 {
+			m.host = edge.Host
 		}
 		m.Priority = append(m.Priority, id)
 		if !isDASH && i > 1 && chosen[1].Zone != v.Zone && verdicts.IsNear(edge, v) {

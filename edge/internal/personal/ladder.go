@@ -11,17 +11,19 @@ import (
 	"weir/token"
 )
 
+const variantTag = "#EXT-X-STREAM-INF:"
+
 // LadderOf returns the variants of a multivariant playlist. An attribute that cannot be read counts as absent.
 func LadderOf(text []byte) (ladder []quality.Rendition) {
 	for line := range bytes.Lines(text) {
-		if attributes, ok := bytes.CutPrefix(bytes.TrimSpace(line), []byte("#EXT-X-STREAM-INF:")); ok {
-			ladder = append(ladder, renditionOf(string(attributes)))
+		if attributes, ok := bytes.CutPrefix(bytes.TrimSpace(line), []byte(variantTag)); ok {
+			ladder = append(ladder, variantOf(string(attributes)).Rendition)
 		}
 	}
 	return ladder
 }
 
-func renditionOf(attributes string) (r quality.Rendition) {
+func variantOf(attributes string) (r Variant) {
 	for attributes != "" {
 		var attribute string
 		attribute, attributes = request.CutUnquoted(attributes, ',', true)
@@ -33,6 +35,10 @@ func renditionOf(attributes string) (r quality.Rendition) {
 			r.Height, _ = strconv.Atoi(lines)
 		case "CODECS":
 			r.Codecs = value
+		case "AUDIO":
+			r.separateAudio = true
+		case "STABLE-VARIANT-ID":
+			r.ID = strings.Trim(value, `"`)
 		}
 	}
 	return r

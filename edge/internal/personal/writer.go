@@ -31,6 +31,7 @@ import (
 // A Writer rewrites playlists for viewers, and remembers what can be shared between them.
 type Writer struct {
 	steered         *rewriteCache // adds the steering manifest
+	qualitySteered  memo[steeredKey, rewrittenText]
 	defined         *rewriteCache // adds the token by a variable
 	marks           memo[uint64, []rewrite.Mark]
 	gzipped         *gzippedPlaylists
@@ -57,6 +58,7 @@ func New(server, pathway string, gzipped int64, r prometheus.Registerer) *Writer
 	}
 	w.marks.maxBytes, w.documents.maxBytes, w.copies.maxBytes = maxMarks, maxGunzipped, maxCopies
 	w.shared.maxBytes, w.mpds.maxBytes, w.mpdTexts.maxBytes = maxShared, maxMPDs, maxMPDs
+	w.qualitySteered.maxBytes = maxSteered
 	w.server, w.pathway = server, pathway
 	return w
 }
@@ -75,6 +77,7 @@ type Viewer struct {
 
 	Ceiling  quality.Ceiling   // leaves out further renditions, but never all
 	Governor *quality.Governor // of the Ceiling, if that is set
+	List     string            // the name of the playlist, if their quality is steered
 
 	// These are for MPDs, some of whose URLs have to be absolute.
 	Site      string         // the scheme and host by which they reached the edge; "": not known
@@ -109,6 +112,9 @@ func (w *Writer) Personalise(ctx context.Context, resp *web.Response, v *Viewer)
 		if made, err = w.filterRenditions(ctx, resp, &t, v); err != nil {
 			return false, err
 		}
+	}
+	if v.List != "" && w.steerQuality(ctx, resp, &t, v.List) {
+		made = true
 	}
 	if v.Token == "" {
 		return made, nil

@@ -67,9 +67,9 @@ func lowestOf(video []Rendition, own token.Quality) (_ token.Quality, ok bool) {
 	}
 	switch {
 	case h264 != nil:
-		return slices.MinFunc(h264, compare), true
+		return slices.MinFunc(h264, Compare), true
 	case all != nil:
-		return slices.MinFunc(all, compare), true
+		return slices.MinFunc(all, Compare), true
 	}
 	return token.Quality{}, false
 }
@@ -77,7 +77,7 @@ func lowestOf(video []Rendition, own token.Quality) (_ token.Quality, ok bool) {
 // rungsOf returns the limit for each step, the highest first. A rung is a height, so that it keeps all its codecs and
 // audio groups. Only a ladder of one height goes by bit rates, of which those within a fifth are one rung.
 func rungsOf(video []Rendition) (rungs []token.Quality) {
-	slices.SortFunc(video, func(a, b Rendition) int { return compare(b.Quality, a.Quality) })
+	slices.SortFunc(video, func(a, b Rendition) int { return Compare(b.Quality, a.Quality) })
 	byBitrate := video[0].Height == video[len(video)-1].Height
 	var last token.Quality
 	for _, r := range video {
@@ -92,7 +92,8 @@ func rungsOf(video []Rendition) (rungs []token.Quality) {
 	return rungs
 }
 
-func compare(a, b token.Quality) int {
+// Compare orders renditions by their heights, and then by their bit rates.
+func Compare(a, b token.Quality) int {
 	return cmp.Or(cmp.Compare(a.Height, b.Height), cmp.Compare(a.Bitrate, b.Bitrate))
 }
 

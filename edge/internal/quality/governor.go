@@ -28,6 +28,7 @@ type Governor struct {
 	depth atomic.Int64          // the most steps that a title has shown to have, since the first step
 	pins  pins
 
+	auto    atomic.Bool // as in the last policy
 	recent  atomic.Bool // lastSet is less than announceLift ago
 	lastSet time.Time   // when a title last had a ceiling
 
@@ -59,12 +60,16 @@ func (g *Governor) Step(now time.Time, p Policy, rate float64, maxRate int64) {
 		g.state.Store(&state{p, level})
 		g.lastSet = now
 	}
+	g.auto.Store(p.Auto)
 	g.recent.Store(now.Sub(g.lastSet) < announceLift)
 	g.pins.expire(now)
 }
 
 // Active reports whether any viewer may have a ceiling.
 func (g *Governor) Active() bool { return g.state.Load() != nil || g.pins.any.Load() }
+
+// MayLower reports whether a viewer who starts now has to expect a ceiling, then or later.
+func (g *Governor) MayLower() bool { return g.auto.Load() || g.state.Load() != nil }
 
 // Advises reports whether running players have to be told of a ceiling, or that it is gone.
 func (g *Governor) Advises() bool { return g.recent.Load() }
