@@ -97,6 +97,7 @@ func (e *Edge) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	if err != nil {
 		return r.reply.refuse(req, cache.Other, err), nil
 	}
+	r.reply.cors.dropForeignCookies(req)
 	if hasVoucher(req) {
 		return r.viewers.serveVouched(ctx, req)
 	}
@@ -112,6 +113,7 @@ func (e *Edge) Start(req *web.Request, wake func()) (*web.Response, web.PendingR
 	if err != nil {
 		return r.reply.refuse(req, cache.Other, err), nil
 	}
+	r.reply.cors.dropForeignCookies(req)
 	if hasVoucher(req) {
 		return web.StartBlocking(e, req, wake)
 	}

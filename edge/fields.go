@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/cache"
+	"weir/edge/internal/access"
 	"weir/edge/internal/request"
 	"weir/internal/transport/web"
 )
@@ -179,6 +180,9 @@ func (c *cors) add(req *web.Request, resp *web.Response) {
 		}
 	} else {
 		origin = c.sameSite(req, resp.Status)
+		if origin == "" && c.isMarked(req) && !req.Header.Has("Cookie") { // any page could read this by "*"
+			origin = req.Header.Get("Origin")
+		}
 		if origin == "" {
 			put(resp, web.AllowOrigin, "*")
 			put(resp, web.ExposeHeaders, web.ExposedHeaders)
@@ -199,6 +203,22 @@ func (c *cors) add(req *web.Request, resp *web.Response) {
 	if origin != "" {
 		resp.Header.Set("Access-Control-Allow-Credentials", "true")
 		put(resp, web.ExposeHeaders, web.ExposedHeaders)
+	}
+}
+
+// honoursMark reports whether [access.CORSMark] has an effect. A listed page needs none, and a path that is passed to
+// upstream has none.
+func (c *cors) honoursMark() bool { return len(c.origins) == 0 && !c.passes }
+
+func (c *cors) isMarked(req *web.Request) bool {
+	return access.HasCORSMark(req.Path) && c.honoursMark()
+}
+
+// dropForeignCookies removes the cookies from a marked request whose page may not read what they open. It then reads what
+// the token in its URL opens. That is so after each redirect, when its Origin is "null" (Fetch, 2.2.5).
+func (c *cors) dropForeignCookies(req *web.Request) {
+	if c.isMarked(req) && req.Header.Has("Origin") && !isSameSiteScript(req) {
+		req.Header.Del("Cookie")
 	}
 }
 

@@ -72,7 +72,7 @@ type metrics struct {
 func refusals() []string {
 	all := append(token.Reasons(), access.ReasonAddressRate, access.ReasonTokenRate, access.ReasonSession, request.ReasonMethod, request.ReasonLoop, request.ReasonDirective,
 		request.ReasonNotStored, errUnsteered.Reason, "bad_path", "bad_host", errNoRoute.Reason)
-	all = append(all, holding.ErrFull.Reason, reasonPaused, reasonCookie, access.ErrTerritory.Reason)
+	all = append(all, holding.ErrFull.Reason, reasonPaused, access.ErrTerritory.Reason)
 	all = append(all, subscribers.Reasons()...)
 	for p := range overload.Priorities {
 		all = append(all, access.ReasonOverload+"_"+p.String())

@@ -1,20 +1,23 @@
 package edge
 
 import (
-	"strings"
+	"net/url"
 
-	"weir/edge/reach"
 	"weir/internal/transport/web"
 	"weir/token"
 )
 
-// A mobility says whether a request would work at another host.
+// A mobility says when a request may be redirected to another host, and what it needs there.
 type mobility uint8
 
 const (
-	mobile    mobility = iota
-	uncertain          // only if a page has the same address and cookie there, so it moves only to avoid a refusal
-	immobile
+	mobile   mobility = iota
+	immobile          // it would fail there, or a page could read a token that it must not
+
+	// The others expose a cookie's token or can fail, so they only avoid a refusal.
+	withQueryToken // the cookie's token moves into the query
+	withVoucher    // likewise, and the page needs a voucher
+	withCORSMark   // any token moves into the path, behind [access.CORSMark]
 )
 
 // mobilityOf returns the mobility of a request that was made at a site.
@@ -31,41 +34,53 @@ func (r *redirector) mobilityOf(req *web.Request, q *parsedRequest, site string)
 		return r.mobilityAcrossOrigins(req, q, origin)
 	}
 	mode, cors := h.Get("Sec-Fetch-Mode"), r.reply.cors
-	needsCORS := mode != "no-cors" && mode != "navigate" // a video element does not, and sends cookies to any host
+	needsCORS := mode != "no-cors" && mode != "navigate" // a video element does not
 	switch {
-	case needsCORS && (q.Carrier == token.Cookie || len(cors.origins) > 0 && !cors.lists(site)):
+	case needsCORS && len(cors.origins) > 0 && !cors.lists(site):
 		return immobile
-	case q.Carrier == token.Cookie:
-		return uncertain
+	case q.Carrier != token.Cookie:
+		return mobile
+	case isCrossSite(req) && !cors.lists(refererOrigin(req)): // a page can learn the URLs of segments, as from reports of its CSP
+		return immobile
+	case needsCORS && cors.honoursMark(): // the request does not show whether the script asks with credentials
+		return withCORSMark
 	}
-	return mobile
+	return withQueryToken
 }
 
-// mobilityAcrossOrigins is that of a page on another host, which needs a voucher unless "*" lets it read.
+// mobilityAcrossOrigins is that of a script on another host. Its cookie's token moves only if it may read responses to
+// requests with cookies (decision 020), since it can read the URL of the redirect too.
 func (r *redirector) mobilityAcrossOrigins(req *web.Request, q *parsedRequest, origin string) mobility {
 	cors := r.reply.cors
 	switch {
 	case cors.lists(origin):
-		return uncertain
+		return withVoucher
 	case len(cors.origins) > 0:
 		return immobile
-	case q.Carrier == token.Cookie && origin != "null":
-		return uncertain
-	case req.Header.Has("Cookie"): // it asks with credentials, and would get "*" where it has no cookie
-		return immobile
+	case !req.Header.Has("Cookie"):
+		return mobile
+	case cors.honoursMark() && isSameSiteScript(req) && !q.ThisHostOnly:
+		return withCORSMark
 	}
-	return mobile
+	return immobile
 }
 
 func isFromPage(req *web.Request) bool {
 	return req.Header.Has("Origin") || req.Header.Has("Sec-Fetch-Mode") || req.Header.Has("Referer")
 }
 
-// sharesDomain reports whether a cookie for the domain of a site, such as example.com for tv.example.com, reaches another.
-func sharesDomain(site, other string) bool {
-	domain := strings.ToLower(reach.HostOf(site))
-	if _, parent, _ := strings.Cut(domain, "."); strings.Contains(parent, ".") {
-		domain = parent
+func isCrossSite(req *web.Request) bool { return req.Header.Get("Sec-Fetch-Site") == "cross-site" }
+
+// isSameSiteScript reports whether a request with cookies and an Origin is from the edge's own site: see [cors.sameSite].
+func isSameSiteScript(req *web.Request) bool {
+	return req.Header.Get("Origin") != "null" && !isCrossSite(req)
+}
+
+// refererOrigin returns the web origin of the page that has a video element; "": not known.
+func refererOrigin(req *web.Request) string {
+	u, err := url.Parse(req.Header.Get("Referer"))
+	if err != nil || u.Host == "" {
+		return ""
 	}
-	return strings.HasSuffix("."+strings.ToLower(reach.HostOf(other)), "."+domain)
+	return u.Scheme + "://" + u.Host
 }

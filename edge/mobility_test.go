@@ -1,13 +1,18 @@
 package edge
 
 import (
+	"fmt"
+	"net/http"
 	"net/netip"
+	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"weir/edge/reach"
 	"weir/internal/base/synctest"
+	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
 	"weir/token"
 )
@@ -49,70 +54,161 @@ func TestAListedPageIsHandedOnRatherThanRefused(t *testing.T) {
 	})
 }
 
-func TestAPageWithACookieIsHandedOnWithinItsDomain(t *testing.T) {
-	tokens, sign := signer(t)
-	own, another := sign(time.Hour, "/live/"), sign(time.Hour, "/")
-	r := newTierOfEdges(t, 2, Options{Tokens: tokens})
-	r.load(95, "e1")
-	f := func(edge, target, origin, cookie string) got {
-		return ask(t, r.fleet[edge], requestTo(edge+".example.com", target, "Origin", origin, "Cookie", "weir_token="+cookie))
+// A browser has a page, and follows redirects. It sends its cookie to e1, and to e2 if that is for the whole domain.
+type browser struct {
+	r       *tierOfEdges
+	origin  string
+	cookies map[string]string // by host
+}
+
+// fetch requests a URL with credentials, and returns the last URL and the response, which the page has to be able to read.
+func (b browser) fetch(address string) (*url.URL, got) {
+	b.r.t.Helper()
+	for origin := b.origin; ; {
+		u, _ := url.Parse(address)
+		req := requestTo(u.Host, u.RequestURI(), "Sec-Fetch-Mode", "cors")
+		if cookie := b.cookies[u.Host]; cookie != "" {
+			req.Header.Add("Cookie", cookie)
+		}
+		isCORS := origin != "http://"+u.Host
+		if isCORS {
+			req.Header.Add("Origin", origin)
+		}
+		g := ask(b.r.t, b.r, req)
+		if isCORS && (g.Get(web.AllowOrigin) != origin || g.Get("Access-Control-Allow-Credentials") != "true") {
+			b.r.t.Errorf("%s may not read %s: %v", origin, address, g.Flatten())
+		}
+		if g.Status != http.StatusFound {
+			return u, g
+		}
+		address = g.Get("Location")
+		if isCORS {
+			origin = "null"
+		}
 	}
-	want(t, "outside the domain", f("e1", matchPath, shopOrigin, own).Status, 503)
-	const site = "http://e2.example.com"
-	r.tables["e1"].Others[0].Sites = []string{site}
-	target := strings.TrimPrefix(f("e1", matchPath, shopOrigin, own).Get("Location"), site)
-	want(t, "the URL has the token", strings.Contains(target, own), false)
-	g := f("e2", target, "null", own)
-	want(t, "response", []any{g.Status, g.Get(web.AllowOrigin), g.Get("Access-Control-Allow-Credentials")}, "[200 null true]")
-	want(t, "a neighbour's cookie", f("e2", target, "null", another).Status, 503)
 }
 
-// A player tries again after a 503, and gives up at a 403.
-func TestAPageWithAHostOnlyCookieIsToldToRetry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		tokens, sign := signer(t)
-		cookie := "weir_token=" + sign(time.Hour, "/live/")
-		r := newTierOfEdges(t, 2, Options{Tokens: tokens})
+// play follows the first URI of each playlist down to a segment, and returns who responded to the last request, and how.
+func (b browser) play(path string) string {
+	b.r.t.Helper()
+	u, g := b.fetch("http://e1" + path)
+	for g.Status == http.StatusOK && strings.HasSuffix(u.Path, ".m3u8") {
+		next, _ := u.Parse(regexp.MustCompile(`(?m)^[^#\n].*`).FindString(g.text))
+		u, g = b.fetch(next.String())
+	}
+	return fmt.Sprint(u.Host, " ", g.Status)
+}
+
+func newTierWithSegments(t *testing.T, n int, o Options) *tierOfEdges {
+	r := newTierOfEdges(t, n, o)
+	r.origin.put(matchPath, "#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1000\nhi/index.m3u8\n")
+	r.origin.put("/live/news/hi/index.m3u8", "#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:2,\n1.ts\n")
+	r.origin.put("/live/news/hi/1.ts", "segment")
+	return r
+}
+
+func TestAPageWithACookieIsHandedOnRatherThanRefused(t *testing.T) {
+	tokens, sign := signer(t)
+	cookie := "weir_token=" + sign(time.Hour, "/live/")
+	for _, listed := range [][]string{nil, {shopOrigin, "http://e1"}} {
+		for _, origin := range []string{shopOrigin, "http://e1"} {
+			for _, cookies := range []map[string]string{{"e1": cookie}, {"e1": cookie, "e2": cookie}} {
+				b := browser{newTierWithSegments(t, 2, Options{Tokens: tokens, CORSOrigins: listed}), origin, cookies}
+				b.r.load(60, "e1")
+				want(t, "there is room", b.play(matchPath), "e1 200")
+				b.r.load(95, "e1")
+				want(t, "there is none", b.play(matchPath), "e2 200")
+			}
+		}
+	}
+}
+
+func TestAPageWithOtherCookiesIsHandedOnRatherThanRefused(t *testing.T) {
+	register := newRegister(t)
+	link := register.put(subscriber.Subscriber{Name: "ann"})[0]
+	tokens, sign := signer(t)
+	good := sign(time.Hour, "/live/")
+	f := func(o Options, path string) {
+		t.Helper()
+		play := func(thirdIsLegacy bool, full ...string) string {
+			r := newTierWithSegments(t, 3, o)
+			r.tables["e1"].Others = r.tables["e1"].Others[:1]
+			r.tables["e2"].Others[1].Legacy = thirdIsLegacy
+			r.load(95, full...)
+			return browser{r, shopOrigin, map[string]string{"e1": "a=b", "e2": "a=b"}}.play(path)
+		}
+		want(t, path, play(false, "e1"), "e2 200")
+		want(t, "a second hop", play(false, "e1", "e2"), "e3 200")
+		want(t, "an edge of 1.0.0", play(true, "e1", "e2"), "e2 503")
+	}
+	f(Options{}, matchPath)
+	f(Options{Tokens: tokens}, "/t/"+good+matchPath)
+	f(Options{Tokens: tokens}, matchPath+"?token="+good)
+	f(Options{Subscribers: register.Copy}, link+matchPath)
+}
+
+func TestASteeredMPDKeepsTheMark(t *testing.T) {
+	tokens, sign := signer(t)
+	prefix, s := "/t/~"+sign(time.Hour, "/live/"), newStudio()
+	s.air(10)
+	f := launch(t, threeEdges()[:2], Options{Tokens: tokens}, s)
+	base := "http://e1.example:8090" + prefix + "/live/news/"
+	g := ask(t, f, requestTo("e1.example:8090", prefix+newsMPD, "Origin", "null"))
+	want(t, "the MPD", []any{g.Get(web.AllowOrigin), strings.Contains(g.text, base+"</BaseURL>")}, "[null true]")
+	for _, name := range []string{"hd/1-10.m4s", steeringName + "?dash=1"} {
+		g = ask(t, f, requestTo("e2.example:8090", prefix+"/live/news/"+name, "Origin", shopOrigin))
+		want(t, name, []any{g.Status, g.Get(web.AllowOrigin)}, "[200 "+shopOrigin+"]")
+	}
+}
+
+func TestACookiesTokenMovesOnlyForPagesThatMayReadWithIt(t *testing.T) {
+	tokens, sign := signer(t)
+	cookie := "weir_token=" + sign(time.Hour, "/live/")
+	f := func(o Options, way string, pairs ...string) {
+		t.Helper()
+		o.Tokens = tokens
+		r := newTierOfEdges(t, 2, o)
 		r.load(95, "e1")
-		const site = "http://e2.example.com"
-		r.tables["e1"].Others[0].Sites = []string{site}
-		start := func(name, value string) string {
-			g := ask(t, r.fleet["e1"], requestTo("e1.example.com", matchPath, "Cookie", cookie, name, value))
-			return strings.TrimPrefix(g.Get("Location"), site)
-		}
-		follow := func(target string, pairs ...string) []any {
-			g := ask(t, r.fleet["e2"], requestTo("e2.example.com", target, pairs...))
-			return []any{g.Status, g.Get("Retry-After") != "", g.Get(web.AllowOrigin), g.Get("Access-Control-Allow-Credentials")}
-		}
-		script, video := start("Origin", shopOrigin), start("Sec-Fetch-Mode", "no-cors")
-		want(t, "a script", follow(script, "Origin", "null"), "[503 true null true]")
-		want(t, "a video element", follow(video), "[503 true * ]")
-		want(t, "with a cookie for the domain", follow(video, "Cookie", cookie), "[200 false * ]")
-		preflight := requestTo("e2.example.com", script, "Origin", "null")
-		preflight.Method = "OPTIONS"
-		want(t, "a preflight", ask(t, r.fleet["e2"], preflight).Status, 204)
-
-		for range recentStarts {
-			start("Origin", shopOrigin)
-		}
-		want(t, "others have room for them", r.fleet["e1"].shared.quality.RoomElsewhere(70), false)
-		r.tables["e1"].Others[0].Legacy = true
-		want(t, "an edge of 1.0.0", start("Sec-Fetch-Mode", "no-cors"), "")
-		time.Sleep(time.Minute)
-		want(t, "a reload after logging out", follow(video), "[403 false * ]")
-	})
+		want(t, "way", r.start(matchPath, append(pairs, "Cookie", cookie)...), way)
+	}
+	const site, mode, hostile = "Sec-Fetch-Site", "Sec-Fetch-Mode", "https://hostile.example"
+	listed := Options{CORSOrigins: []string{shopOrigin}}
+	f(Options{}, "e1 e2 200", mode, "no-cors", site, "same-site")
+	f(listed, "e1 e2 200", mode, "no-cors", site, "cross-site", "Referer", shopOrigin+"/")
+	f(listed, "e1 e2 200", "Origin", shopOrigin, site, "cross-site")
+	f(Options{QueryAll: true}, "e1 e2 200", mode, "cors", site, "same-origin")
+	for _, o := range []Options{{}, listed} {
+		f(o, "e1 503", "Origin", hostile, site, "cross-site")
+		f(o, "e1 503", "Origin", "null")
+		f(o, "e1 503", mode, "no-cors", site, "cross-site", "Referer", hostile+"/")
+		f(o, "e1 503", mode, "navigate", site, "cross-site")
+	}
+	f(listed, "e1 503", "Origin", "https://blog.example.com", site, "same-site")
+	f(Options{QueryAll: true}, "e1 503", "Origin", shopOrigin, site, "same-site")
 }
 
-// A guest would play there, so a cookie that stays behind is no reason for a 503.
-func TestAVideoElementNeedsNoCookieThatHasNotAdmittedIt(t *testing.T) {
-	var q parsedRequest
-	q.Carrier = token.Cookie
-	want(t, "a video element", pageOf(requestTo("e1", matchPath, "Cookie", "weir_token=old"), &q).Cookie, "")
-	want(t, "a script", pageOf(requestTo("e1", matchPath, "Cookie", "weir_token=old", "Origin", shopOrigin), &q).Cookie, "old")
+// Any page can add the mark to a URL, or use a voucher that was made for the viewer's address.
+func TestAHostilePageReadsNothingByTheViewersCookie(t *testing.T) {
+	tokens, sign := signer(t)
+	good := sign(time.Hour, "/live/")
+	r := newTierOfEdges(t, 2, Options{Tokens: tokens})
+	f := func(target, origin, response string) {
+		t.Helper()
+		g := ask(t, r, requestTo("e2", target, "Origin", origin, "Sec-Fetch-Site", "cross-site", "Cookie", "weir_token="+good))
+		want(t, target, fmt.Sprint(g.Status, " ", g.Get(web.AllowOrigin)), response)
+	}
+	f("/t/~"+matchPath, "null", "403 null")
+	f("/t/~old"+matchPath, "https://hostile.example", "403 https://hostile.example")
+	f("/t/"+good+matchPath, "null", "200 *")
+
+	r = newTierOfEdges(t, 2, Options{Tokens: tokens, CORSOrigins: []string{shopOrigin}})
+	f("/t/~"+good+matchPath, "null", "200 ")
+	r.load(95, "e1")
+	location := ask(t, r, requestTo("e1", matchPath, "Origin", shopOrigin, "Cookie", "weir_token="+good)).Get("Location")
+	f(strings.Replace(strings.TrimPrefix(location, "http://e2"), good, "old", 1), "null", "403 null")
 }
 
-// The other edge would respond with "*", which a browser refuses for a request with credentials.
-func TestAPageWithOtherCookiesStays(t *testing.T) {
+func TestAPageWithOtherCookiesStaysWhileThereIsRoom(t *testing.T) {
 	r := newTierOfEdges(t, 2, Options{})
 	r.load(60, "e1")
 	want(t, "with them", r.start(matchPath, "Origin", shopOrigin, "Cookie", "a=b"), "e1 200")

@@ -56,8 +56,7 @@ func (o *Options) redirects() *reach.Table {
 func (r *redirector) redirect(ctx context.Context, req *web.Request, q *parsedRequest) *web.Response {
 	location, why := r.place(ctx, req, q)
 	r.reply.metrics.redirects.WithLabelValues(why).Inc()
-	mayLoseCookie := q.Carrier == token.Cookie && isFromPage(req)
-	r.overflow.note(why != keptByNetwork && why != keptByPage && !mayLoseCookie)
+	r.overflow.note(why != keptByNetwork && why != keptByPage)
 	if location == "" {
 		return nil
 	}
@@ -92,7 +91,6 @@ func (r *redirector) place(ctx context.Context, req *web.Request, q *parsedReque
 		return to, reason.String()
 	}
 	to, why := draw(false)
-	isUncertain := why == keptByPage
 	if to == nil && refused {
 		to, why = draw(true)
 	}
@@ -103,20 +101,25 @@ func (r *redirector) place(ctx context.Context, req *web.Request, q *parsedReque
 	if refused || self.Closed {
 		mark = markOf(self.Name)
 	}
-	query = withParameter(withToken(query, req, q), access.ViaParameter, strings.Join(append(passed, mark), "-"))
-	if isUncertain {
-		query = voucherPrefix + table.Secrets.Vouch(pageOf(req, q), q.Time()) + "&" + query
-	}
-	return to.Host + cmp.Or(req.Sent, web.EscapePath(req.Path)) + "?" + query, why
+	path, query := r.withCredentials(req, q, table, query)
+	return to.Host + path + "?" + withParameter(query, access.ViaParameter, strings.Join(append(passed, mark), "-")), why
 }
 
-// withToken adds a token that players would not send to another host. A page's cookie stays out of the URL, where its
-// scripts could read it.
-func withToken(query string, req *web.Request, q *parsedRequest) string {
-	if q.Grant.Claims != nil && (q.Carrier == token.Authorization || q.Carrier == token.Cookie && !isFromPage(req)) {
-		return withParameter(query, token.QueryName, q.Token)
+// withCredentials returns the path and the query for another host. They have the token if players would not send it there,
+// and what a page needs for CORS.
+func (r *redirector) withCredentials(req *web.Request, q *parsedRequest, table *reach.Table, query string) (_, _ string) {
+	site, _ := r.access.Site(req, &q.Request) // without one, no edge is reachable
+	switch r.mobilityOf(req, q, site) {
+	case withCORSMark:
+		return web.EscapePath(q.MarkedPrefix()) + cmp.Or(q.RawPath, web.EscapePath(q.Path)), query
+	case withVoucher:
+		page := reach.Page{Client: q.Grant.Client(), Path: req.Path, Origin: req.Header.Get("Origin")}
+		query = strings.TrimSuffix(voucherPrefix+table.Secrets.Vouch(page, q.Time())+"&"+query, "&")
 	}
-	return query
+	if q.Grant.Claims != nil && (q.Carrier == token.Authorization || q.Carrier == token.Cookie) {
+		query = withParameter(query, token.QueryName, q.Token)
+	}
+	return cmp.Or(req.Sent, web.EscapePath(req.Path)), query
 }
 
 // reachable returns the other edges at which a viewer could play, or else why there are none. As a last resort it includes
@@ -129,19 +132,17 @@ func (r *redirector) reachable(
 		return nil, keptByNetwork
 	}
 	m := r.mobilityOf(req, q, site)
-	needsVoucher := m == uncertain
-	if m == immobile || m == uncertain && !lastResort || needsVoucher && table.Secrets[0] == "" {
+	needsVoucher := m == withVoucher
+	if m == immobile || m != mobile && !lastResort || needsVoucher && table.Secrets[0] == "" {
 		return nil, keptByPage
 	}
-	isBound := needsVoucher && req.Header.Has("Origin") || q.Grant.Claims != nil && q.Grant.Claims.Networks != nil
+	isBound := needsVoucher || q.Grant.Claims != nil && q.Grant.Claims.Networks != nil
+	isMarked := m == withCORSMark || r.reply.cors.isMarked(req)
 	arrival := reach.Arrival{Site: site, Client: q.Grant.Client(), TLS: req.TLS, Forwarded: r.access.IsForwarded(req),
-		Bound: isBound, NoLegacy: needsVoucher || q.ThisHostOnly}
+		Bound: isBound, NoLegacy: needsVoucher || isMarked || q.ThisHostOnly}
 	edges := table.For(ctx, arrival, lastResort)
-	switch {
-	case q.ThisHostOnly:
+	if q.ThisHostOnly {
 		edges = slices.DeleteFunc(edges, func(e steering.Edge) bool { return !q.IsSignedFor(e.Host) })
-	case m == uncertain && q.Carrier == token.Cookie:
-		edges = slices.DeleteFunc(edges, func(e steering.Edge) bool { return !sharesDomain(site, e.Host) })
 	}
 	return edges, keptByNetwork
 }

@@ -204,13 +204,6 @@ var causes = []cause{
 		remedy:  "raise {edge.cache.memory}, or {edge.overload.requests} if requests are at their limit",
 	},
 	{
-		name:    "overload_cookie",
-		events:  events(viewersRefused, "reason=overload_cookie"),
-		harm:    refusedRequest,
-		because: "another edge is full, and the token's cookie has not followed its redirect",
-		remedy:  "set that cookie for the whole domain, or add edges",
-	},
-	{
 		name:    "waiters_per_object",
 		events:  events(cacheRejected, "reason=followers"),
 		harm:    refusedRequest,

@@ -72,8 +72,11 @@ func (a *Control) Parse(req *web.Request, q *Request) error {
 	if a.opts.Parser.QueryAll || q.hasSignedURL() {
 		_, rest = CutVia(rest)
 	}
+	inPath := q.Token
 	if q.link != "" {
 		q.Token, q.Carrier, q.tokenErr = "", token.None, nil
+	} else if q.Carrier == token.Prefix {
+		q.cutCORSMark()
 	}
 	q.Class, q.host, q.query, q.tls = request.ClassOf(q.Path), req.Host, rest, req.TLS || a.overTLS(req)
 	if q.Class != cache.Segment && (req.Method == http.MethodGet || req.Method == http.MethodHead) {
@@ -81,7 +84,7 @@ func (a *Control) Parse(req *web.Request, q *Request) error {
 		q.ListsBelowPrefix = !q.Browses && a.opts.Strip != "" && isList(a.titlePath(q.Path))
 	}
 	q.HandsDownToken = q.tokenErr == nil && tokens && q.mayHandDownToken()
-	if err := q.SetRawPath(path, sent, q.Token, tokens || own || a.rights() != nil); err != nil {
+	if err := q.SetRawPath(path, sent, inPath, tokens || own || a.rights() != nil); err != nil {
 		return err
 	}
 	return a.opts.Parser.Parse(&q.Target, req, rest)
