@@ -98,8 +98,8 @@ func (e *Edge) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 		return r.reply.refuse(req, cache.Other, err), nil
 	}
 	r.reply.cors.dropForeignCookies(req)
-	if hasVoucher(req) {
-		return r.viewers.serveVouched(ctx, req)
+	if hasSignedOrigin(req) {
+		return r.viewers.serveSignedOrigin(ctx, req)
 	}
 	return r.viewers.Serve(ctx, req)
 }
@@ -114,7 +114,7 @@ func (e *Edge) Start(req *web.Request, wake func()) (*web.Response, web.PendingR
 		return r.reply.refuse(req, cache.Other, err), nil
 	}
 	r.reply.cors.dropForeignCookies(req)
-	if hasVoucher(req) {
+	if hasSignedOrigin(req) {
 		return web.StartBlocking(e, req, wake)
 	}
 	return r.viewers.Start(req, wake)

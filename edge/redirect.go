@@ -109,12 +109,12 @@ func (r *redirector) place(ctx context.Context, req *web.Request, q *parsedReque
 // and what a page needs for CORS.
 func (r *redirector) withCredentials(req *web.Request, q *parsedRequest, table *reach.Table, query string) (_, _ string) {
 	site, _ := r.access.Site(req, &q.Request) // without one, no edge is reachable
-	switch r.mobilityOf(req, q, site) {
+	switch r.modeOf(req, q, site) {
 	case withCORSMark:
 		return web.EscapePath(q.MarkedPrefix()) + cmp.Or(q.RawPath, web.EscapePath(q.Path)), query
-	case withVoucher:
+	case withSignedOrigin:
 		page := reach.Page{Client: q.Grant.Client(), Path: req.Path, Origin: req.Header.Get("Origin")}
-		query = strings.TrimSuffix(voucherPrefix+table.Secrets.Vouch(page, q.Time())+"&"+query, "&")
+		query = strings.TrimSuffix(signedOriginPrefix+table.Secrets.SignOrigin(page, q.Time())+"&"+query, "&")
 	}
 	if q.Grant.Claims != nil && (q.Carrier == token.Authorization || q.Carrier == token.Cookie) {
 		query = withParameter(query, token.QueryName, q.Token)
@@ -131,15 +131,15 @@ func (r *redirector) reachable(
 	if err != nil {
 		return nil, keptByNetwork
 	}
-	m := r.mobilityOf(req, q, site)
-	needsVoucher := m == withVoucher
-	if m == immobile || m != mobile && !lastResort || needsVoucher && table.Secrets[0] == "" {
+	m := r.modeOf(req, q, site)
+	signsOrigin := m == withSignedOrigin
+	if m == neverRedirect || m != plainRedirect && !lastResort || signsOrigin && table.Secrets[0] == "" {
 		return nil, keptByPage
 	}
-	isBound := needsVoucher || q.Grant.Claims != nil && q.Grant.Claims.Networks != nil
+	isBound := signsOrigin || q.Grant.Claims != nil && q.Grant.Claims.Networks != nil
 	isMarked := m == withCORSMark || r.reply.cors.isMarked(req)
 	arrival := reach.Arrival{Site: site, Client: q.Grant.Client(), TLS: req.TLS, Forwarded: r.access.IsForwarded(req),
-		Bound: isBound, NoLegacy: needsVoucher || isMarked || q.ThisHostOnly}
+		Bound: isBound, NoLegacy: signsOrigin || isMarked || q.ThisHostOnly}
 	edges := table.For(ctx, arrival, lastResort)
 	if q.ThisHostOnly {
 		edges = slices.DeleteFunc(edges, func(e steering.Edge) bool { return !q.IsSignedFor(e.Host) })

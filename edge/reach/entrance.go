@@ -26,7 +26,7 @@ type Arrival struct {
 	TLS       bool // of the connection to this edge
 	Forwarded bool // the request has traces of a proxy
 
-	Bound    bool // their token or voucher is valid only from this address
+	Bound    bool // their token or signed origin is valid only from this address
 	NoLegacy bool // an edge of release 1.0.0 would refuse them
 }
 

@@ -7,62 +7,62 @@ import (
 	"weir/token"
 )
 
-// A mobility says when a request may be redirected to another host, and what it needs there.
-type mobility uint8
+// A redirectMode says when a request may be redirected to another host, and what it needs there.
+type redirectMode uint8
 
 const (
-	mobile   mobility = iota
-	immobile          // it would fail there, or a page could read a token that it must not
+	plainRedirect redirectMode = iota
+	neverRedirect              // it would fail there, or a page could read a token that it must not
 
 	// The others expose a cookie's token or can fail, so they only avoid a refusal.
-	withQueryToken // the cookie's token moves into the query
-	withVoucher    // likewise, and the page needs a voucher
-	withCORSMark   // any token moves into the path, behind [access.CORSMark]
+	withQueryToken   // the cookie's token moves into the query
+	withSignedOrigin // likewise, and the page needs a signed origin
+	withCORSMark     // any token moves into the path, behind [access.CORSMark]
 )
 
-// mobilityOf returns the mobility of a request that was made at a site.
-func (r *redirector) mobilityOf(req *web.Request, q *parsedRequest, site string) mobility {
+// modeOf returns the mode for a request that was made at a site.
+func (r *redirector) modeOf(req *web.Request, q *parsedRequest, site string) redirectMode {
 	h := &req.Header
 	switch origin := h.Get("Origin"); {
 	case r.queryAll && q.Grant.Claims == nil && (h.Has("Cookie") || h.Has("Authorization")): // they are for the origin
-		return immobile
+		return neverRedirect
 	case !isFromPage(req):
-		return mobile
+		return plainRedirect
 	case q.Grant.Claims != nil && q.Grant.Claims.Signed.Transport == 1: // a browser may refuse the other host's cookie
-		return immobile
+		return neverRedirect
 	case origin != "" && origin != site:
-		return r.mobilityAcrossOrigins(req, q, origin)
+		return r.crossOriginMode(req, q, origin)
 	}
 	mode, cors := h.Get("Sec-Fetch-Mode"), r.reply.cors
 	needsCORS := mode != "no-cors" && mode != "navigate" // a video element does not
 	switch {
 	case needsCORS && len(cors.origins) > 0 && !cors.lists(site):
-		return immobile
+		return neverRedirect
 	case q.Carrier != token.Cookie:
-		return mobile
+		return plainRedirect
 	case isCrossSite(req) && !cors.lists(refererOrigin(req)): // a page can learn the URLs of segments, as from reports of its CSP
-		return immobile
+		return neverRedirect
 	case needsCORS && cors.honoursMark(): // the request does not show whether the script asks with credentials
 		return withCORSMark
 	}
 	return withQueryToken
 }
 
-// mobilityAcrossOrigins is that of a script on another host. Its cookie's token moves only if it may read responses to
+// crossOriginMode is the mode for a script on another host. Its cookie's token moves only if it may read responses to
 // requests with cookies (decision 020), since it can read the URL of the redirect too.
-func (r *redirector) mobilityAcrossOrigins(req *web.Request, q *parsedRequest, origin string) mobility {
+func (r *redirector) crossOriginMode(req *web.Request, q *parsedRequest, origin string) redirectMode {
 	cors := r.reply.cors
 	switch {
 	case cors.lists(origin):
-		return withVoucher
+		return withSignedOrigin
 	case len(cors.origins) > 0:
-		return immobile
+		return neverRedirect
 	case !req.Header.Has("Cookie"):
-		return mobile
+		return plainRedirect
 	case cors.honoursMark() && isSameSiteScript(req) && !q.ThisHostOnly:
 		return withCORSMark
 	}
-	return immobile
+	return neverRedirect
 }
 
 func isFromPage(req *web.Request) bool {

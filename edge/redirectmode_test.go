@@ -45,7 +45,7 @@ func TestAListedPageIsHandedOnRatherThanRefused(t *testing.T) {
 		f("another path", "", func(req *web.Request) { req.Path = "/live/news/hi/index.m3u8" })
 		f("a later end", "", func(req *web.Request) { req.Query = strings.Replace(req.Query, "=", "=1", 1) })
 		for _, malformed := range []string{"", "...", "99999999999.%.."} {
-			f(malformed, "", func(req *web.Request) { req.Query = voucherPrefix + malformed })
+			f(malformed, "", func(req *web.Request) { req.Query = signedOriginPrefix + malformed })
 		}
 		r.tables["e1"].Others[0].Legacy = true
 		want(t, "an edge of 1.0.0", r.start(matchPath, "Origin", shopOrigin), "e1 503")
@@ -187,7 +187,7 @@ func TestACookiesTokenMovesOnlyForPagesThatMayReadWithIt(t *testing.T) {
 	f(Options{QueryAll: true}, "e1 503", "Origin", shopOrigin, site, "same-site")
 }
 
-// Any page can add the mark to a URL, or use a voucher that was made for the viewer's address.
+// Any page can add the mark to a URL, or use a signed origin that was made for the viewer's address.
 func TestAHostilePageReadsNothingByTheViewersCookie(t *testing.T) {
 	tokens, sign := signer(t)
 	good := sign(time.Hour, "/live/")
