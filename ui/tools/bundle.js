@@ -37,6 +37,15 @@ const olderSelectors = {
     })),
 };
 
+/** Leaves out hls.js's player of I-frame playlists, as its light build does. The app's previews are images. */
+const noIFramePlayer = {
+  name: "i-frames",
+  setup: (bundler) =>
+    bundler.onLoad({ filter: /hls\.mjs$/ }, ({ path }) => ({
+      contents: readFileSync(path, "utf8").replace("iframeController: IFrameController", "iframeController: undefined"),
+    })),
+};
+
 const { metafile } = await build({ ...bundled, entryPoints: [main], format: "esm", write: false, metafile: true });
 
 const shared = new Set();
@@ -68,7 +77,7 @@ for (const file of readdirSync(scripts)) {
     ...bundled,
     entryPoints: [`${scripts}/${file}`],
     globalName: `weirParts[${JSON.stringify(parse(file).name)}]`,
-    plugins: [borrow, olderSelectors],
+    plugins: [borrow, olderSelectors, noIFramePlayer],
   });
 }
 
