@@ -41,7 +41,7 @@ func TestThePlayerHasEveryControlWithDASH(t *testing.T) {
 	s.Click("Play")
 	s.Holds(requested(`index\.mpd`))
 	s.usesEveryControl(h)
-	s.Holds("!" + requested(`\.m3u8\?CMCD`))
+	s.Holds("!" + requested(`\.m3u8\?.*CMCD`))
 }
 
 // A viewer of DASH waits for a channel, goes back in its DVR and returns to live, until their link is revoked.

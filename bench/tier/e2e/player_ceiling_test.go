@@ -24,14 +24,83 @@ func TestTheAppFollowsACeiling(t *testing.T) {
 		followCeiling(t, h, "live/news", "caps: ['news:90p']")
 	})
 	t.Run("video", func(t *testing.T) {
-		h := keyedHouse(t, "none")
-		file := filepath.Join(h.dir, "film.mp4")
-		args := strings.Fields("-v error -f lavfi -i testsrc=s=320x180:r=10:d=400 -pix_fmt yuv420p -preset ultrafast")
-		if said, err := exec.CommandContext(t.Context(), "ffmpeg", append(args, file)...).CombinedOutput(); err != nil {
-			t.Fatalf("ffmpeg: %v: %s", err, said)
+		followCeiling(t, houseWithFilm(t), "vod/film", "max_height: 90p")
+	})
+}
+
+// houseWithFilm has the video film, of 400 s in 180p and 90p.
+func houseWithFilm(t *testing.T) *house {
+	t.Helper()
+	h := keyedHouse(t, "none")
+	file := filepath.Join(h.dir, "film.mp4")
+	args := strings.Fields("-v error -f lavfi -i testsrc=s=320x180:r=10:d=400 -pix_fmt yuv420p -preset ultrafast")
+	if said, err := exec.CommandContext(t.Context(), "ffmpeg", append(args, file)...).CombinedOutput(); err != nil {
+		t.Fatalf("ffmpeg: %v: %s", err, said)
+	}
+	h.operate("vod", "add", file)
+	return h
+}
+
+// failFirstRequest fails the page's own request for the multivariant playlist or the MPD, so that the engine repeats it.
+const failFirstRequest = `{
+	const usual = fetch;
+	window.fetch = (url, init) => window.failed || !/\/index\.(m3u8|mpd)/.test(url) ? usual(url, init) :
+		Promise.resolve(window.failed = new Response('', {status: 502}));
+}`
+
+// shortBuffer keeps hls.js from loading all of a small video at once.
+const shortBuffer = `Object.defineProperty(window, 'Hls', {get: () => window.engine, set(engine) {
+	engine.DefaultConfig.maxMaxBufferLength = 8;
+	window.engine = engine;
+}})`
+
+// A viewer who starts under a cap loads no segment above it, and gets the better picture without a new load when it goes.
+func TestTheAppStartsUnderACeilingAndRises(t *testing.T) {
+	story(t, tier.App)
+	const free, capped = "player:", "quality: {max_height: 90p}\nplayer:"
+	higherSegment := requested(`/180p/(?![^?]*\.m3u8)`)
+	// rises runs start under the cap with each engine, and then lifts the cap.
+	rises := func(t *testing.T, h *house, start func(s spectator, open func(path string))) (viewers []spectator) {
+		h.reload(t, "e1", free, capped)
+		for _, format := range []string{"hls", "dash"} {
+			s := spectate(t, "about:blank")
+			s.atEachLoad(t, `performance.setResourceTimingBufferSize(10000)`)
+			s.atEachLoad(t, shortBuffer)
+			start(s, func(path string) {
+				s.Go(h.edges[0] + path + "?format=" + format + "&token=" + h.token)
+				s.playsOn(10)
+				if chromium.Await[[1]bool](s.Page, "["+higherSegment+"]")[0] {
+					t.Errorf("with %s, %s has requested a segment above the cap", format, path)
+				}
+			})
+			s.Holds(theVideo + `.onemptied = () => window.emptied = true, true`)
+			viewers = append(viewers, s)
 		}
-		h.operate("vod", "add", file)
-		followCeiling(t, h, "vod/film", "max_height: 90p")
+		h.reload(t, "e1", capped, free)
+		for _, s := range viewers {
+			s.Holds(theVideo + `.videoHeight === 180 && ` + higherSegment)
+		}
+		return viewers
+	}
+	t.Run("video", func(t *testing.T) {
+		viewers := rises(t, houseWithFilm(t), func(s spectator, open func(string)) {
+			open("/embed/vod/film")
+			s.atEachLoad(t, failFirstRequest)
+			open("/play/vod/film")
+			s.Holds(`!!window.failed`)
+		})
+		for _, s := range viewers {
+			s.Holds(`!window.emptied`)
+		}
+	})
+	// On a busy machine a channel stalls, and then does not rise by itself. So the viewer chooses the quality.
+	t.Run("channel", func(t *testing.T) {
+		h := keyedHouse(t, "none", `news: {input: ["test:320x180@10"], ladder: [180p, 90p]}`)
+		h.awaitListed("news", 3)
+		rises(t, h, func(s spectator, open func(string)) {
+			open("/play/live/news")
+			s.choose("rendition", "180p")
+		})
 	})
 }
 

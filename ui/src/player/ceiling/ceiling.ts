@@ -4,6 +4,12 @@ import { isCached } from "../playback/line.ts";
 
 export const field = "cmsd-dynamic";
 
+/**
+ * Returns a URL of a multivariant playlist or an MPD that tells the edge that the player obeys ceilings. The edge then
+ * lists all renditions, so the player can rise when a ceiling goes. The app's tokens are in the path, and stay valid.
+ */
+export const obeyingURL = (url: string) => `${url}${url.includes("?") ? "&" : "?"}weir_cmsd=1`;
+
 /** Some responses lack the ceiling, such as those of a shared cache. So it holds for these milliseconds after the last. */
 const holdsFor = 10_000;
 
@@ -23,7 +29,7 @@ export class Ceiling {
 
   constructor(readonly changed: () => void) {}
 
-  /** Takes the field of a media playlist, an MPD or a segment. */
+  /** Takes the field of a playlist, an MPD or a segment. */
   note(url: string, value: Value) {
     if (isCached(url)) return;
     const rate = parse(value);

@@ -4,25 +4,19 @@
 import type Hls from "hls.js";
 import { loadShaka } from "../page/scripts.ts";
 import type { Shaka } from "../playback/dash.ts";
-import type { Playback } from "../playback/playback.ts";
+import type { Fetched } from "../playback/start.ts";
 import { Ceiling, field } from "./ceiling.ts";
 
-const obeying = new WeakSet<Playback>();
-
-/** Has each engine of a playback obey its edge. */
-export function obeyCeiling(playback: Playback | undefined) {
-  // The main.js of 1.0.0 has no atEdge, and does not lend all the modules that this needs.
-  if (!playback?.atEdge || obeying.has(playback)) return;
-  obeying.add(playback);
-  playback.lifetime.atEnd(playback.hls.subscribe((hls) => hls && limitHLS(hls)));
-  playback.lifetime.atEnd(playback.shaka.subscribe((shaka) => shaka && limitDASH(shaka, playback)));
-}
-
-function limitHLS(hls: Hls) {
+/** Call it before hls loads its source. `first` is the multivariant playlist, if the page's request for it succeeds. */
+export function limitHLS(hls: Hls, first: Promise<Fetched | undefined>) {
   const { Events, prototype } = hls.constructor as typeof Hls;
   let chosen = hls.manualLevel;
   const ceiling = new Ceiling(() => {
-    if (hls.media && !hls.autoLevelEnabled) hls.loadLevel = limit(chosen);
+    if (!hls.media) return;
+    const allowed = limit(hls.loadLevel);
+    if (!hls.autoLevelEnabled) hls.loadLevel = limit(chosen);
+    // hls.js keeps its first level until it has a segment of it.
+    else if (!hls.hasEnoughToStart && allowed < hls.loadLevel) hls.nextLoadLevel = allowed;
   });
   const limit = (level: number) => {
     const above = hls.levels.findIndex(({ bitrate }, i) => i > 0 && bitrate > ceiling.rate);
@@ -46,15 +40,18 @@ function limitHLS(hls: Hls) {
     const isExposed = xhr.getAllResponseHeaders().includes(`${field}:`);
     ceiling.note(xhr.responseURL, isExposed ? xhr.getResponseHeader(field) : null);
   };
+  // This runs before hls.js gets that playlist, and so before it chooses its first level.
+  first.then((top) => top && ceiling.note(top.url, top.cmsd));
+  hls.on(Events.MANIFEST_LOADED, note);
   hls.on(Events.LEVEL_LOADED, note);
   hls.on(Events.FRAG_LOADED, note);
 }
 
 type VideoTrack = Parameters<Shaka["selectVideoTrack"]>[0];
 
-async function limitDASH(shaka: Shaka, playback: Playback) {
+/** Await it before Shaka loads. `first` is the MPD, if the page has it already. */
+export async function limitDASH(shaka: Shaka, first: Fetched | undefined, isCurrent: () => boolean) {
   const { MANIFEST, SEGMENT } = (await loadShaka()).net.NetworkingEngine.RequestType;
-  const isCurrent = () => playback.shaka.value === shaka;
   if (!isCurrent()) return;
   const select = shaka.selectVideoTrack.bind(shaka);
   let chosen: VideoTrack | undefined;
@@ -80,4 +77,5 @@ async function limitDASH(shaka: Shaka, playback: Playback) {
   shaka.getNetworkingEngine()?.registerResponseFilter((type, { uri, headers }) => {
     if (type === MANIFEST || type === SEGMENT) ceiling.note(uri, headers[field]);
   });
+  if (first) ceiling.note(first.url, first.cmsd);
 }

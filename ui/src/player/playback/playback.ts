@@ -4,6 +4,8 @@ import { signal } from "@preact/signals";
 import type Hls from "hls.js";
 import { breakStartDeadlock } from "../../deadlock.ts";
 import { cannotDecrypt, decryption, type Locked, lockOf } from "../../decrypt.ts";
+import { field, obeyingURL } from "../ceiling/ceiling.ts";
+import { limitDASH, limitHLS } from "../ceiling/engines.ts";
 import { type Engine, loadHls } from "../page/scripts.ts";
 import { wantsDASH } from "../service/link.ts";
 import { Failure, isTransient, problemOf, request } from "../service/problem.ts";
@@ -212,7 +214,8 @@ export class Playback {
       if (!awaited()) return undefined;
       this.#arrive(response.url);
       if (isTransient(this.problem.value)) this.problem.value = undefined;
-      return { url: withoutCMCD(response.url), data: await response.text(), arrived: performance.now() };
+      const cmsd = response.headers.get(field);
+      return { url: withoutCMCD(response.url), data: await response.text(), arrived: performance.now(), cmsd };
     } catch (error) {
       const lost = inCluster() && !(error instanceof Failure);
       if (awaited() && lost) this.#tryOtherEdge();
@@ -251,13 +254,15 @@ export class Playback {
 
   async #loadHLS() {
     const load = this.#loads;
-    const headStart = new HeadStart(this.source.url, this.#open(this.source.url));
+    const url = obeyingURL(this.source.url);
+    const top = this.#open(url);
+    const headStart = new HeadStart(url, top);
     const engine = await loadHls().catch(() => undefined);
     if (load !== this.#loads) return;
     if (!engine) {
       this.#recovery.fail("unreachable");
     } else if (engine.isSupported()) {
-      this.#startHLS(engine, headStart);
+      this.#startHLS(engine, headStart, top);
     } else if (this.#encrypted) {
       this.#fail(cannotDecrypt());
     } else {
@@ -266,7 +271,7 @@ export class Playback {
     }
   }
 
-  #startHLS(engine: Engine, headStart: HeadStart) {
+  #startHLS(engine: Engine, headStart: HeadStart, top: Promise<Fetched | undefined>) {
     const { url, live, position } = this.source;
     const { Events, ErrorTypes, ErrorDetails } = engine;
     const line = pageLine();
@@ -308,13 +313,14 @@ export class Playback {
     hls.once(Events.DESTROYING, () => device.release());
     measureLine(hls, line, device);
     headStart.attach(hls);
+    limitHLS(hls, top);
     breakStartDeadlock(hls);
     this.#live = live ? new Live(hls, this.video, { line, device, from: this.#resume, restart }) : undefined;
     if (live) firstSegment.attach(hls, line, restart);
     else seekQuickly(hls);
     this.#release = leaveSilentEdges(hls, this.video);
     this.hls.value = hls;
-    hls.loadSource(url);
+    hls.loadSource(obeyingURL(url));
     hls.attachMedia(this.video);
     this.#play();
   }
@@ -336,9 +342,10 @@ export class Playback {
       shaka.addEventListener("manifestparsed", () => {
         if (!live) shaka.updateStartTime(shaka.seekRange().start + (position ?? 0));
       });
-      const url = this.#chooseForm().replace(/\.m3u8(?=$|\?)/, ".mpd");
+      const url = obeyingURL(this.#chooseForm().replace(/\.m3u8(?=$|\?)/, ".mpd"));
       const [mpd] = await Promise.all([this.#open(url), shaka.attach(this.video)]);
       if (load !== this.#loads) return;
+      await limitDASH(shaka, mpd, () => load === this.#loads);
       await followMPDs(shaka, mpd, (from) => load === this.#loads && this.#arrive(from));
       await shaka.load(mpd?.url ?? atSite(url), null, "application/dash+xml");
       if (live && !shaka.isDynamic()) this.#offAir();

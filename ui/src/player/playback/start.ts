@@ -67,6 +67,8 @@ export interface Fetched {
   url: string;
   data: string | ArrayBuffer;
   arrived: number;
+  /** The CMSD-Dynamic field of a multivariant playlist or an MPD. */
+  cmsd?: string | null;
 }
 
 export const withoutCMCD = (url: string) => url.replace(/([?&])CMCD=[^&]*&?/, "$1").replace(/[?&]$/, "");

@@ -1,7 +1,6 @@
 // All that lies over the picture once the controls have loaded.
 
-import { useLayoutEffect, useState } from "preact/hooks";
-import { obeyCeiling } from "../../ceiling/engines.ts";
+import { useState } from "preact/hooks";
 import type { Details, Programme } from "../../service/api.ts";
 import { linkHasMore, type Title } from "../../service/link.ts";
 import type { Problem } from "../../service/problem.ts";
@@ -35,7 +34,6 @@ export function EmbeddedScreen(showing: Showing) {
   const { entry, past, media } = showing;
   useMediaSession(showing);
   useChosenLanguages(media);
-  useLayoutEffect(() => obeyCeiling(media.playback));
   return (
     <>
       <p slot="top-chrome" class="caption">
@@ -61,7 +59,6 @@ export function Screen({ earlyKeys, ...showing }: Showing & { earlyKeys: Keyboar
   useRemote({ ...showing, hasMore, list, open: setPanel, close, zap, dial }, earlyKeys);
   useMediaSession(showing, zap);
   useChosenLanguages(media);
-  useLayoutEffect(() => obeyCeiling(media.playback));
   return (
     <>
       {panel === "channels" && <Channels playing={name} close={close} />}
