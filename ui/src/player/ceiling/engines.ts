@@ -59,6 +59,8 @@ export async function limitDASH(shaka: Shaka, first: Fetched | undefined, isCurr
     if (!isCurrent()) return;
     // Shaka empties its buffer for its other restrictions, and fails if no variant meets those.
     shaka.configure("abr.restrictions.maxBandwidth", ceiling.rate);
+    // After a failed request Shaka would avoid that rendition, and take one above the ceiling. Undefined is its default.
+    shaka.configure({ streaming: { maxDisabledTime: ceiling.rate < Infinity ? 0 : undefined } });
     if (chosen && !shaka.getConfiguration().abr.enabled) select(limit(chosen));
   });
   const limit = (track: VideoTrack) => {
