@@ -68,7 +68,7 @@ func (d *deliverer) answer(
 		}
 	}
 	// The field may also be that of a playlist on disk from before steering was switched off.
-	made := resp.Get(request.SteerableField) != "" && d.personaliser.steer(ctx, q, resp)
+	made := q.Class != cache.Segment && resp.Get(request.SteerableField) != "" && d.personaliser.steer(ctx, q, resp)
 	if q.HandsDownToken || q.LimitsRenditions() || q.lowered || q.steered || q.isMPD() {
 		own, err := d.personaliser.personalise(ctx, req, q, resp)
 		made = made || own

@@ -49,9 +49,15 @@ func (c Carrier) String() string {
 // percent-encoded to look different. Schemes other than Bearer are ignored.
 func Extract(path, query, cookieHeader, authorization string) (raw string, c Carrier, cleanPath, cleanQuery string, err error) {
 	fromPath, cleanPath, errPath := cutPrefix(path)
-	fromQuery, cleanQuery, errQuery := cutQuery(query)
-	signedPath, cleanPath, errSigned := cutSignedPath(cleanPath)
-	signedQuery, cleanQuery, errSignedQuery := cutSigned(cleanQuery, '&')
+	var fromQuery, signedPath, signedQuery string
+	var errQuery, errSigned, errSignedQuery error
+	if query != "" {
+		fromQuery, cleanQuery, errQuery = cutQuery(query)
+		signedQuery, cleanQuery, errSignedQuery = cutSigned(cleanQuery, '&')
+	}
+	if strings.IndexByte(cleanPath, '=') >= 0 {
+		signedPath, cleanPath, errSigned = cutSignedPath(cleanPath)
+	}
 	switch {
 	case fromPath != "" || errPath != nil:
 		return fromPath, Prefix, cleanPath, cleanQuery, errPath

@@ -61,8 +61,11 @@ func (a *Control) Parse(req *web.Request, q *Request) error {
 			_, _, q.Path, _, _ = token.Extract(path, "", "", "")
 		}
 	} else {
-		q.Token, q.Carrier, q.Path, rest, q.tokenErr =
-			token.Extract(path, req.Query, req.Header.Joined("Cookie"), req.Header.Joined("Authorization"))
+		var cookie, authorization string
+		if q.link == "" && !strings.HasPrefix(path, token.PathPrefix) { // else they would not count
+			cookie, authorization = req.Header.Joined("Cookie"), req.Header.Joined("Authorization")
+		}
+		q.Token, q.Carrier, q.Path, rest, q.tokenErr = token.Extract(path, req.Query, cookie, authorization)
 	}
 	if links {
 		if second, _ := CutLink(q.Path, false); second != "" { // it would get into the cache key

@@ -54,25 +54,24 @@ func HasBlockingDirective(key string) bool { return strings.Contains(key, "_HLS_
 // ClassOf guesses the class of an object from its name, for metrics, and so that media are not
 // treated as playlists.
 func ClassOf(path string) cache.Class {
-	name := path[strings.LastIndexByte(path, '/')+1:]
-	dot := strings.LastIndexByte(name, '.')
+	dot := strings.LastIndexByte(path, '.')
 	if dot < 0 {
 		return cache.Other
 	}
-	switch name[dot+1:] {
+	switch path[dot+1:] { // after a dot in a directory comes a slash, so no case matches
 	case "m3u8", "m3u", "mpd":
 		return cache.Playlist
 	case "mp4", "m4v", "m4a", "cmfv", "cmfa", "cmft":
-		if strings.Contains(name, "init") {
+		if strings.Contains(nameOf(path), "init") {
 			return cache.Init
 		}
 		return cache.Segment
 	case "mkv":
-		if name == progressive.Matroska {
+		if nameOf(path) == progressive.Matroska {
 			return cache.Segment
 		}
 	case "vtt":
-		if name == ThumbnailsName {
+		if nameOf(path) == ThumbnailsName {
 			return cache.Other
 		}
 		return cache.Segment
@@ -81,6 +80,8 @@ func ClassOf(path string) cache.Class {
 	}
 	return cache.Other
 }
+
+func nameOf(path string) string { return path[strings.LastIndexByte(path, '/')+1:] }
 
 // IsMPD reports whether a path is that of an MPD, which counts as a playlist.
 func IsMPD(path string) bool { return strings.HasSuffix(path, ".mpd") }
@@ -117,7 +118,7 @@ func WithoutSpan(path string) string {
 // IsRecorded reports whether a path is that of a recording by weir's own scheme: start-over and
 // catch-up ("/live/news/@20261125T201500Z/"), or an asset ("/vod/").
 func IsRecorded(path string) bool {
-	return strings.HasPrefix(path, "/vod/") || strings.Contains(path, "/@")
+	return strings.HasPrefix(path, "/vod/") || strings.IndexByte(path, '@') >= 0 && strings.Contains(path, "/@")
 }
 
 // Spellings returns the paths by which a playlist may name the object with this strict reading, if
