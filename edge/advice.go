@@ -21,7 +21,9 @@ const (
 	cmsdField = "CMSD-Dynamic"
 	// adviceLife is for how long a cache may repeat a suggested bit rate.
 	adviceLife, adviceMaxAge = 10 * time.Second, "max-age=10"
-	ladderWithin             = 5 * time.Second
+	// maxListPath bounds the keys of ladders that are read for a viewer's path before that is known to exist.
+	maxListPath  = 512
+	ladderWithin = 5 * time.Second
 )
 
 // An adviser tells running players their ceiling, as the maximum suggested bit rate of CMSD (CTA-5006).
@@ -82,13 +84,13 @@ func (c *viewerCounter) group(req *web.Request, q *parsedRequest) quality.Group 
 // mayTrust reports whether a player needs no lowered list of renditions, since it says that it obeys CMSD, and will get that.
 func (a *adviser) mayTrust(req *web.Request, q *parsedRequest) bool {
 	isOwn := strings.HasPrefix(q.Path, "/live/") || strings.HasPrefix(q.Path, "/vod/")
-	return isOwn && obeysCMSD(req) && !a.sharing.mayReachOthers(req, q)
+	return isOwn && len(q.Path) <= maxListPath && obeysCMSD(req) && !a.sharing.mayReachOthers(req, q)
 }
 
 // trust waits for the ladder, without which the response could state no ceiling. If that cannot be read, the list is lowered.
 func (a *adviser) trust(ctx context.Context, q *parsedRequest) {
 	q.trusted = true
-	if a.ladder(ladderDir(q), time.Now()).await(ctx) == nil {
+	if ladder := a.ladder(ladderDir(q), time.Now()).await(ctx); ladder == nil || len(ladder.renditions) == 0 {
 		q.trusted = false
 	}
 }

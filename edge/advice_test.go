@@ -119,6 +119,9 @@ func TestAPlayerThatObeysCMSDStartsWithTheWholeLadder(t *testing.T) {
 			f(newsMPD, true, `"weir";mb=2600`)
 			f("/live/news/index.m3u8", true, `"weir";mb=2600`)
 		}
+		s.put("/live/other/master.m3u8", threeRungs, "Cache-Control", "max-age=2")
+		g := get(t, e, "/live/other/master.m3u8?weir_cmsd=1")
+		want(t, "a title whose ladder is not known", []any{g.Status, strings.Contains(g.text, "high/")}, []any{200, false})
 		f("/live/news/index.m3u8", false, "", "Via", "1.1 cache") // it would get no ceiling there
 	})
 }

@@ -210,8 +210,9 @@ func (c *cors) add(req *web.Request, resp *web.Response) {
 // upstream has none.
 func (c *cors) honoursMark() bool { return len(c.origins) == 0 && !c.passes }
 
+// isMarked is false behind a proxy. That may admit viewers by its own cookie, and other pages must not read what it opens.
 func (c *cors) isMarked(req *web.Request) bool {
-	return access.HasCORSMark(req.Path) && c.honoursMark()
+	return access.HasCORSMark(req.Path) && c.honoursMark() && !access.ShowsProxy(req)
 }
 
 // dropForeignCookies removes the cookies from a marked request whose page may not read what they open. It then reads what

@@ -252,3 +252,15 @@ func TestAViewerOnIPv6TriesIPv4RatherThanBeingRefused(t *testing.T) {
 		f(other, 95, 503, netip.MustParsePrefix("2001:db8::/64"))
 	}
 }
+
+// A proxy may admit viewers by its own cookie. A page of another site must not read what that opens.
+func TestTheCORSMarkHasNoEffectBehindAProxy(t *testing.T) {
+	r := newTierOfEdges(t, 1, Options{})
+	f := func(allowed string, header ...string) {
+		t.Helper()
+		header = append(header, "Origin", "https://other.example", "Sec-Fetch-Site", "cross-site", "Cookie", "proxy=1")
+		want(t, "allowed origin", ask(t, r, requestTo("e1", "/t/~"+matchPath, header...)).Get(web.AllowOrigin), allowed)
+	}
+	f("https://other.example")
+	f("*", "X-Forwarded-For", "192.0.2.1")
+}

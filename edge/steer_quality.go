@@ -58,13 +58,18 @@ func channelList(name string) string {
 	return ""
 }
 
-// applies reports whether the player that requests such a playlist is steered. Browsers' own players are not.
+// applies reports whether the player that requests such a playlist is steered.
 func (s *qualitySteerer) applies(req *web.Request, q *parsedRequest) bool {
-	if !s.governor.MayLower() || !isFromPage(req) || obeysCMSD(req) || s.queryAll || q.ThisHostOnly {
+	if !s.governor.MayLower() || !isFromScript(req) || obeysCMSD(req) || s.queryAll || q.ThisHostOnly {
 		return false
 	}
-	isNative := req.Header.Get("Sec-Fetch-Mode") == "no-cors" || req.Header.Has("X-Playback-Session-Id")
-	return !isNative && !s.sharing.mayReachOthers(req, q) && !s.live.Media(&q.Target) && s.site(req, q) != nil
+	return !s.sharing.mayReachOthers(req, q) && !s.live.Media(&q.Target) && s.site(req, q) != nil
+}
+
+// isFromScript is false for a script on the edge's own host without TLS, whose requests look like those of a video element.
+func isFromScript(req *web.Request) bool {
+	usesCORS := req.Header.Has("Origin") || req.Header.Get("Sec-Fetch-Mode") == "cors"
+	return usesCORS && !req.Header.Has("X-Playback-Session-Id") // Apple's player sends that
 }
 
 // site returns what the viewer's absolute URLs begin with; nil: that is not certain.
@@ -97,7 +102,7 @@ func (s *qualitySteerer) lower(ctx context.Context, req *web.Request, q *parsedR
 	ceiling := s.governor.Ceiling(q.Path, s.counter.group(req, q))
 	site := s.site(req, q)
 	path := strings.TrimSuffix(q.Path, steeringName) + r.list
-	if !ceiling.IsSet() || site == nil || !isChannelList(path) {
+	if !ceiling.IsSet() || site == nil || !isChannelList(path) || len(path) > maxListPath {
 		return
 	}
 	variants := s.variantsAt(ctx, path)

@@ -44,6 +44,7 @@ type juror struct {
 
 	restarts bool // its channel's encoder does
 	mayJump  bool // its test counts the jumps as a figure
+	steered  bool // it changes its pathway
 }
 
 // A finding is how a juror's playback stands.
@@ -92,9 +93,12 @@ var outwaited = regexp.MustCompile(`status 503.*: (level|audioTrack)LoadError$`)
 // jumped ends what hls.js reports when it jumps over a part, as it does over one that it has not loaded in time.
 const jumped = "bufferSeekOverHole"
 
-// excuses reports whether a slow machine explains an error of this player in particular.
+// dropped ends what hls.js may report, and survives, for the segment at which it changes its pathway.
+const dropped = "fragParsingError"
+
+// excuses reports whether a slow machine or a change of pathway explains an error of this player in particular.
 func (j juror) excuses(e string) bool {
-	return j.restarts && outwaited.MatchString(e) || j.mayJump && strings.HasSuffix(e, jumped)
+	return j.restarts && outwaited.MatchString(e) || j.mayJump && strings.HasSuffix(e, jumped) || j.steered && strings.HasSuffix(e, dropped)
 }
 
 // finding fails the test if the player has reported an error that a slow machine does not explain.

@@ -123,11 +123,14 @@ func CutVia(query string) (via, rest string) {
 }
 
 // IsForwarded reports whether a request has come through a proxy or a CDN, as far as it shows.
-func (a *Control) IsForwarded(req *web.Request) bool {
+func (a *Control) IsForwarded(req *web.Request) bool { return ShowsProxy(req) || a.isFromProxy(req) }
+
+// ShowsProxy reports whether a request itself shows that it has come through a proxy or a CDN.
+func ShowsProxy(req *web.Request) bool {
 	for _, name := range [...]string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip", "Forwarded", "Via", "CDN-Loop"} {
 		if req.Header.Has(name) {
 			return true
 		}
 	}
-	return req.HTTP10 || a.isFromProxy(req) // an nginx with nothing but proxy_pass shows only by HTTP/1.0
+	return req.HTTP10 // an nginx with nothing but proxy_pass shows only by HTTP/1.0
 }
