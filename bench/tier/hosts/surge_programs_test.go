@@ -48,6 +48,21 @@ func followPrograms(ctx context.Context, t testing.TB, programs []program) {
 	}
 }
 
+// timePlayed counts the seconds for which a page's video has moved. The app plays at 0.92 to fill its buffer, so the
+// position alone would show that as a stall.
+const timePlayed = `window.played ??= (() => {
+	const played = {seconds: 0, slowest: 1, waits: 0};
+	const video = document.querySelector("video");
+	let [position, speed] = [video.currentTime, video.playbackRate];
+	video.ontimeupdate = video.onratechange = () => {
+		played.seconds += (video.currentTime - position) / speed;
+		[position, speed] = [video.currentTime, video.playbackRate];
+		played.slowest = Math.min(played.slowest, speed);
+	};
+	video.onwaiting = () => played.waits++;
+	return played;
+})()`
+
 func readyChromium(t testing.TB) program {
 	page := chromium.Visit(t, "about:blank")
 	open := func(link string) {
@@ -59,7 +74,12 @@ func readyChromium(t testing.TB) program {
 		page.Holds(`localStorage.getItem("weir-account")`)
 		page.Go(site + "/play/live/match")
 	}
-	return program{"Chromium", open, func() float64 { return chromium.Await[float64](page, `document.querySelector("video")?.currentTime`) }}
+	return program{"Chromium", open, func() float64 {
+		page.Holds(`document.querySelector("video")?.currentTime`)
+		played := chromium.Await[struct{ Seconds, Slowest, Waits float64 }](page, timePlayed)
+		t.Logf("Chromium has waited %v times, and its lowest speed was %v", played.Waits, played.Slowest)
+		return played.Seconds
+	}}
 }
 
 // logged starts a program, and returns a function that finds the last number that it has written after a label.
