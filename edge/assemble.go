@@ -9,6 +9,7 @@ import (
 	"weir/edge/internal/origins"
 	"weir/edge/internal/overload"
 	"weir/edge/internal/personal"
+	"weir/edge/internal/quality"
 	"weir/edge/internal/request"
 )
 
@@ -23,12 +24,13 @@ type sharedState struct {
 
 func newSharedState(o *Options) sharedState {
 	videos := holding.New(cmp.Or(o.SliceHeld, o.Cache.Load().Limit/2))
-	shedder := overload.New(o.Usage, videos.Share, o.Log, o.Registerer)
+	governor := new(quality.Governor)
+	shedder := overload.New(withLowered(o.Usage, governor), videos.Share, o.Log, o.Registerer)
 	publicKeys := new(atomic.Bool)
 	publicKeys.Store(o.PublicKeys)
 	overflow := &overflow{table: o.redirects}
 	return sharedState{shedder: shedder, videos: videos, publicKeys: publicKeys, overflow: overflow,
-		quality: newQualityControl(o, shedder, overflow.hasRoom)}
+		quality: newQualityControl(o, governor, shedder, overflow.hasRoom)}
 }
 
 // A route has parts of its own, so that it knows nothing of the playlists, origins and tokens of another. All routes
@@ -88,7 +90,7 @@ func newDispatcher(
 		metrics: reply.metrics}
 	writer := personal.New(steeringName, entryPathway, o.Packed, o.Registerer)
 	steerer := &steerer{opts: o.steering, redirects: o.redirects, node: o.Node, access: control, reply: reply,
-		quality: &qualitySteerer{governor: &shared.quality.Governor, access: control, live: c.live, writer: writer,
+		quality: &qualitySteerer{governor: shared.quality.Governor, access: control, live: c.live, writer: writer,
 			counter: counter, sharing: sharing, queryAll: o.QueryAll}}
 	redirector := &redirector{table: o.redirects, queryAll: o.QueryAll, access: control, steerer: steerer,
 		overflow: shared.overflow, reply: reply}
@@ -102,8 +104,8 @@ func newDispatcher(
 
 	// From a cached object to a response.
 	personaliser := &personaliser{writer: writer, access: control, live: c.live, steerer: steerer,
-		queryVariables: o.QueryVariables, publicURL: o.PublicURL, governor: &shared.quality.Governor, counter: counter}
-	adviser := &adviser{governor: &shared.quality.Governor, live: c.live, counter: counter, sharing: sharing}
+		queryVariables: o.QueryVariables, publicURL: o.PublicURL, governor: shared.quality.Governor, counter: counter}
+	adviser := &adviser{governor: shared.quality.Governor, live: c.live, counter: counter, sharing: sharing}
 	delegator := &delegator{routeID: s.upstream.ID, metrics: reply.metrics}
 	deliverer := &deliverer{access: control, live: c.live, presence: c.presence, catalog: catalog, minRate: o.MinRate,
 		personaliser: personaliser, adviser: adviser, delegator: delegator, videos: videos, counter: counter, reply: reply}
@@ -118,7 +120,7 @@ func newDispatcher(
 		proxy: proxy, misses: misses, deliverer: deliverer}
 	progressive := &progressiveServer{access: control, parser: c.parser, objects: objects, endless: o.Endless,
 		presence: c.presence, watcher: watcher, videos: videos, deliverer: deliverer, reply: reply,
-		governor: &shared.quality.Governor}
+		governor: shared.quality.Governor}
 	keys := &keyServer{strip: s.upstream.Strip, originTimeout: o.OriginTimeout, access: control, parser: c.parser,
 		origins: c.origins, objects: objects, reply: reply, public: shared.publicKeys}
 

@@ -23,17 +23,31 @@ const governEvery = 250 * time.Millisecond
 
 // A qualityControl feeds the governor of an edge, and tells operators what that decides.
 type qualityControl struct {
-	quality.Governor
+	*quality.Governor
 	policy  func() QualityPolicy // nil: quality is never lowered
 	shedder *overload.Shedder
 	log     *slog.Logger
 }
 
-func newQualityControl(o *Options, shedder *overload.Shedder, roomElsewhere func(below int) bool) *qualityControl {
-	c := &qualityControl{policy: o.Quality, shedder: shedder, log: o.Log}
+func newQualityControl(
+	o *Options, governor *quality.Governor, shedder *overload.Shedder, roomElsewhere func(below int) bool,
+) *qualityControl {
+	c := &qualityControl{Governor: governor, policy: o.Quality, shedder: shedder, log: o.Log}
 	c.RoomElsewhere = roomElsewhere
 	exportQualitySteps(o.Registerer, c.Steps)
 	return c
+}
+
+// withLowered adds to a node's usage whether quality is lowered. usage may be nil.
+func withLowered(usage func() Usage, governor *quality.Governor) func() Usage {
+	if usage == nil {
+		return nil
+	}
+	return func() Usage {
+		u := usage()
+		u.Lowered = governor.Steps() > 0
+		return u
+	}
 }
 
 // run governs until ctx is done.

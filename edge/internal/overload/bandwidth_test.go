@@ -212,3 +212,22 @@ func TestVideosKeepTheirBitRateAndReadAheadOnlyWhatIsSpare(t *testing.T) {
 		}
 	})
 }
+
+// Less quality rather than no picture: a viewer at the lowest rendition is not refused for those who keep the highest.
+func TestWhileQualityIsLoweredNewViewersGetMoreOfTheUplink(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		f := func(lowered bool, load float64, refused bool) {
+			t.Helper()
+			r.use.Lowered = lowered
+			r.run(30*time.Second, load, load)
+			if r.Refuses(Joining) != refused {
+				t.Errorf("lowered: %v, at %v: refused is %v", lowered, load, !refused)
+			}
+		}
+		f(true, 0.95, false)
+		f(true, 0.99, true)
+		f(true, 0.95, true)
+		f(true, 0.92, false)
+		f(false, 0.92, true)
+	})
+}

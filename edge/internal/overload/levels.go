@@ -50,6 +50,8 @@ type Usage struct {
 
 	// Uplink limits the bandwidth where MaxRate is 0. It never leads to refusing running sessions.
 	Uplink Uplink `json:"uplink"`
+	// Lowered says that the edge has lowered the highest quality. The edge sets it itself.
+	Lowered bool `json:"-"`
 }
 
 // limit returns the bytes a second that the node can send; 0: not known.
@@ -96,6 +98,9 @@ const (
 	// A level is left when a detected uplink is so far below enter. Its viewers stay for hours, so the wide margin of
 	// leave would refuse others for all that time while there is room.
 	uplinkMargin = 0.03
+	// While quality is lowered, new viewers get so much more of a detected uplink. They need little, and running players
+	// that ignore the ceiling step down only when the link is full.
+	loweredHeadroom = 0.07
 
 	// The send rate is the mean over rateWindow, which is whole segments of the usual durations. Players that have stalled
 	// together load each segment together, and a mean that favours the last moments would swing with them.
@@ -160,9 +165,15 @@ func (o *levelControl) step(now time.Time, u Usage) (load, int) {
 	if u.MaxRate == 0 {
 		l.uplink = min(1, share(lasting, u.Uplink.Speed))
 	}
+	uplinkFor := func(level int) float64 {
+		if u.Lowered && level == int(refusedFrom[Joining]) {
+			return l.uplink - loweredHeadroom
+		}
+		return l.uplink
+	}
 	level := int(o.Level.Load())
 	for i := range o.over {
-		if l.most() < levels[i].enter {
+		if max(others, uplinkFor(i)) < levels[i].enter {
 			o.over[i] = time.Time{}
 		} else if o.over[i].IsZero() {
 			o.over[i] = now
@@ -173,7 +184,7 @@ func (o *levelControl) step(now time.Time, u Usage) (load, int) {
 		o.quiet = time.Time{}
 	}
 	switch {
-	case level == 0 || others >= levels[level].leave || l.uplink >= levels[level].enter-uplinkMargin:
+	case level == 0 || others >= levels[level].leave || uplinkFor(level) >= levels[level].enter-uplinkMargin:
 		o.quiet = time.Time{}
 	case o.quiet.IsZero():
 		o.quiet = now

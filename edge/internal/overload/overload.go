@@ -9,8 +9,9 @@
 // is that high. From 80 % it refuses new sessions of DVR and VOD, and from 90 % all new sessions. Segments and
 // running sessions are refused only when bandwidth has been 10 % and 30 % over its limit for five seconds.
 //
-// Without a configured bandwidth the limit is that of the [Uplink], which refuses no running session. Lists, EPGs, images
-// and what players read ahead of videos are slowed to the bandwidth that is spare, and so do not count as load.
+// Without a configured bandwidth the limit is that of the [Uplink], which refuses no running session, and new ones only from
+// 97 % while quality is lowered. Lists, EPGs, images and what players read ahead of videos are slowed to the bandwidth that
+// is spare, and so do not count as load.
 package overload
 
 import (
