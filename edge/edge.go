@@ -97,8 +97,10 @@ func (e *Edge) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	if err != nil {
 		return r.reply.refuse(req, cache.Other, err), nil
 	}
-	r.reply.cors.dropForeignCookies(req)
-	if hasSignedOrigin(req) {
+	switch {
+	case r.reply.cors.isMarked(req):
+		return r.viewers.serveMarked(ctx, req)
+	case hasSignedOrigin(req):
 		return r.viewers.serveSignedOrigin(ctx, req)
 	}
 	return r.viewers.Serve(ctx, req)
@@ -113,8 +115,7 @@ func (e *Edge) Start(req *web.Request, wake func()) (*web.Response, web.PendingR
 	if err != nil {
 		return r.reply.refuse(req, cache.Other, err), nil
 	}
-	r.reply.cors.dropForeignCookies(req)
-	if hasSignedOrigin(req) {
+	if hasSignedOrigin(req) || r.reply.cors.isMarked(req) {
 		return web.StartBlocking(e, req, wake)
 	}
 	return r.viewers.Start(req, wake)

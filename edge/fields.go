@@ -180,15 +180,17 @@ func (c *cors) add(req *web.Request, resp *web.Response) {
 		}
 	} else {
 		origin = c.sameSite(req, resp.Status)
-		if origin == "" && c.isMarked(req) && !req.Header.Has("Cookie") { // any page could read this by "*"
-			origin = req.Header.Get("Origin")
-		}
 		if origin == "" {
 			put(resp, web.AllowOrigin, "*")
 			put(resp, web.ExposeHeaders, web.ExposedHeaders)
 			return
 		}
 	}
+	allowOrigin(resp, origin)
+}
+
+// allowOrigin lets a web origin read a response with credentials; "": none may.
+func allowOrigin(resp *web.Response, origin string) {
 	// "If Access-Control-Allow-Origin is set to … a particular origin … `Vary`"
 	// must say so, also to those who get none (Fetch, 3.2.5).
 	switch vary := resp.Joined("Vary"); {
@@ -213,14 +215,6 @@ func (c *cors) honoursMark() bool { return len(c.origins) == 0 && !c.passes }
 // isMarked is false behind a proxy. That may admit viewers by its own cookie, and other pages must not read what it opens.
 func (c *cors) isMarked(req *web.Request) bool {
 	return access.HasCORSMark(req.Path) && c.honoursMark() && !access.ShowsProxy(req)
-}
-
-// dropForeignCookies removes the cookies from a marked request whose page may not read what they open. It then reads what
-// the token in its URL opens. That is so after each redirect, when its Origin is "null" (Fetch, 2.2.5).
-func (c *cors) dropForeignCookies(req *web.Request) {
-	if c.isMarked(req) && req.Header.Has("Origin") && !isSameSiteScript(req) {
-		req.Header.Del("Cookie")
-	}
 }
 
 // lists reports whether a web origin is configured, by its name or by a pattern such as

@@ -123,11 +123,11 @@ func (q *parsedRequest) needsRewrite(o *cache.Object) bool {
 		n := o.Len()
 		return o.Filling() || o.Passed() || n > personal.ShortBody || n > personal.ShortBody/16 && o.Header().Has("Content-Encoding")
 	}
+	if !q.HandsDownToken && !q.LimitsRenditions() && !q.lowered && !q.steered && !q.Browses {
+		return q.ListsBelowPrefix && q.FiltersList(q.Grant)
+	}
 	if q.FiltersList(q.Grant) {
 		return true
-	}
-	if !q.HandsDownToken && !q.LimitsRenditions() && !q.lowered && !q.steered && !q.Browses {
-		return false
 	}
 	if q.Browses && (!q.Gzip || q.Path == request.ListPath || !o.Header().Has(request.CatalogField)) || strings.HasSuffix(q.Path, request.ThumbnailsName) {
 		return true

@@ -62,7 +62,7 @@ func (d *deliverer) answer(
 		if instead, err := d.catalog.browse(ctx, req, q, resp); instead != nil || err != nil {
 			return instead, err
 		}
-	} else if q.FiltersList(q.Grant) {
+	} else if q.ListsBelowPrefix && q.FiltersList(q.Grant) {
 		if instead, err := d.catalog.listBelowPrefix(ctx, req, q, resp); instead != nil || err != nil {
 			return instead, err
 		}
@@ -149,11 +149,20 @@ func mayBlock(req *web.Request, o *cache.Object) bool {
 
 // withoutOriginConditions returns the request without the conditions that only an origin can check.
 func withoutOriginConditions(req *web.Request) *web.Request {
-	if !req.Header.Has("If-Match") && !req.Header.Has("If-Unmodified-Since") {
+	if !hasOriginCondition(req) {
 		return req
 	}
 	req = req.Clone()
 	req.Header.Del("If-Match")
 	req.Header.Del("If-Unmodified-Since")
 	return req
+}
+
+func hasOriginCondition(req *web.Request) bool {
+	for f := range req.Header.All() {
+		if n := len(f.Name); (n == len("If-Match") || n == len("If-Unmodified-Since")) && isOriginCondition(f.Name) {
+			return true
+		}
+	}
+	return false
 }

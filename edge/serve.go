@@ -159,7 +159,10 @@ func (d *dispatcher) begin(req *web.Request, q *parsedRequest) progress {
 		return progress{next: spareList}
 	}
 	q.Movable = true
-	return d.proceed(req, q, d.access.Enter(req, &q.Request))
+	if err := d.access.Enter(req, &q.Request); err != nil {
+		return d.proceed(req, q, err)
+	}
+	return d.lookUp(req, q)
 }
 
 // proceed goes on with what access control has decided.

@@ -14,10 +14,6 @@ const CORSMark = "~"
 
 // HasCORSMark reports whether a request's path has the [CORSMark].
 func HasCORSMark(path string) bool {
-	return len(path) > 3 && path[2] == '/' && beginsWithMark(path) // both prefixes have one letter, and this is inlined
-}
-
-func beginsWithMark(path string) bool {
 	if after, ok := strings.CutPrefix(path, subscriber.LinkPrefix); ok {
 		path = after[max(strings.IndexByte(after, '/'), 0):]
 	}
