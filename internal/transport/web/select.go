@@ -23,12 +23,23 @@ func Select(req *Request, resp *Response) *Response {
 	return selectRanges(ranges, resp)
 }
 
+// maySelect reports whether a request may have a precondition or a range. Most have neither, which one pass shows.
+func maySelect(h *Header) bool {
+	for i := range h.fields {
+		name := h.fields[i].Name
+		if mayEqualFold(name, "Range") || len(name) > len("If-") && mayEqualFold(name[:len("If-")], "If-") {
+			return true
+		}
+	}
+	return false
+}
+
 // choose evaluates the preconditions and reads the ranges. Without ranges the response is final.
 func choose(req *Request, resp *Response) (*Response, []Range) {
 	if resp.Status != http.StatusOK || req.Method != http.MethodGet && req.Method != http.MethodHead {
 		return resp, nil
 	}
-	if req.Header.Len() == 0 {
+	if !maySelect(&req.Header) {
 		return resp, nil
 	}
 	if preconditionFailed(req, resp) {

@@ -279,3 +279,18 @@ func TestDateStandsInForLastModified(t *testing.T) {
 	f(200, late, "Date", early, "Last-Modified", "yesterday")
 	f(200, late)
 }
+
+func TestConditionsAndRangesAreFoundInAnyCase(t *testing.T) {
+	f := func(name, value string, want int) {
+		t.Helper()
+		resp, _ := selected(t, "GET", "Accept", "*/*", name, value)
+		if resp.Status != want {
+			t.Errorf("%s: status %d, want %d", name, resp.Status, want)
+		}
+	}
+	f("range", "bytes=0-0", 206)
+	f("if-none-match", `"v1"`, 304)
+	f("IF-MATCH", `"v2"`, 412)
+	f("if-modified-since", FormatHTTPDate(lastModified), 304)
+	f("Realm", "bytes=0-0", 200)
+}
