@@ -93,12 +93,13 @@ var outwaited = regexp.MustCompile(`status 503.*: (level|audioTrack)LoadError$`)
 // jumped ends what hls.js reports when it jumps over a part, as it does over one that it has not loaded in time.
 const jumped = "bufferSeekOverHole"
 
-// dropped ends what hls.js may report, and survives, for the segment at which it changes its pathway.
-const dropped = "fragParsingError"
+// dropped matches what hls.js reports, and survives, for a segment that arrives before the first playlist of a new pathway.
+// It drops that segment, and takes its worker's empty result for the new pathway's if the playlist is there by then.
+var dropped = regexp.MustCompile(`Found no media in main playlist.*fragParsingError$`)
 
 // excuses reports whether a slow machine or a change of pathway explains an error of this player in particular.
 func (j juror) excuses(e string) bool {
-	return j.restarts && outwaited.MatchString(e) || j.mayJump && strings.HasSuffix(e, jumped) || j.steered && strings.HasSuffix(e, dropped)
+	return j.restarts && outwaited.MatchString(e) || j.mayJump && strings.HasSuffix(e, jumped) || j.steered && dropped.MatchString(e)
 }
 
 // finding fails the test if the player has reported an error that a slow machine does not explain.
