@@ -130,6 +130,9 @@ func watchAnswers(t *testing.T, b *browser, src string) *answers {
 		if !ok || !strings.HasPrefix(r.Response.URL, base) || r.Response.URL == base+"_cmcd" {
 			return
 		}
+		if strings.HasPrefix(r.Response.URL, base+"weir-steering.json") { // it is neither a playlist nor media
+			return
+		}
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		a.note(r, src)
