@@ -218,7 +218,8 @@ peer:
 # The PostgreSQL database of a fleet, which holds the records of all its origins and
 # encoders. The URL takes libpq's parameters, such as sslmode=verify-full. What it
 # leaves out comes from PGPASSWORD and the other PG variables. Without it, the origin
-# keeps its records in store.dir. See docs/reference/stores.md.
+# keeps its records in store.dir. A reload changes the URL, but only a restart adds or
+# removes it. See docs/reference/stores.md.
 #database: postgres://weir@db.example:5432/weir
 # A file with the database's URL, which keeps its password out of the config.
 #database_file: database.url

@@ -10,6 +10,7 @@ import (
 	"weir/encoder/added"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
+	"weir/internal/storage/records/postgres"
 	"weir/internal/transport/upstream"
 	"weir/internal/transport/web"
 	"weir/node/admin"
@@ -60,7 +61,7 @@ type encodeNode struct {
 	publishers publishers.Keys
 	lineup     *channels.Lineup
 	transcoder *channels.Transcoder
-	database   records.Store // nil: the encoder is in no fleet
+	database   *postgres.Store // nil: the encoder is in no fleet
 	routes     []admin.Route
 	warners    []func() []string // of /-/ready
 	listeners  viewerListeners   // none: it has only the certificates for RTMPS
@@ -190,6 +191,11 @@ func (b *encodeNode) client(origin, key string) (*upstream.Client, error) {
 func (b *encodeNode) prepare(c *changes, old, new *config.Origin) error {
 	if err := b.prepareAdmin(c, &new.Admin, b.o.Registry); err != nil {
 		return err
+	}
+	if b.database != nil {
+		if err := prepareDatabase(c, b.database, old, new); err != nil {
+			return err
+		}
 	}
 	c.add(func() {
 		if !samePublishers(old.Ingest.Publishers, new.Ingest.Publishers) {

@@ -51,6 +51,7 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 			return db.ID()
 		}}
 	options.ReturnAfter = cfg.ReturnAfter
+	options.Database = db.URL
 	if l.Origin != nil {
 		options.Origin = l.Movable()
 		options.OnAir = l.OnAir

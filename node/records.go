@@ -86,10 +86,21 @@ func (n *Node) openDatabase(o Options[config.Origin], encoder bool, bucket blob.
 	return db, checkMoved(context.Background(), o.Config, encoder, db)
 }
 
+// prepareDatabase gets a new URL ready. The same URL changes nothing, since weir store move may be trying another.
+func prepareDatabase(c *changes, db *postgres.Store, old, new *config.Origin) error {
+	url := new.DatabaseURL()
+	if url == old.DatabaseURL() {
+		return nil
+	}
+	c.add(func() { db.SetURL(url) }, nil)
+	return db.CheckNewURL(context.Background(), url)
+}
+
 // openFleetRecords returns the records of an origin with a database.
 func openFleetRecords(env *originEnv, db *postgres.Store, peer *peerClient) (r *recordStore, err error) {
 	r = &recordStore{store: db, database: db, peer: peer}
 	env.warnOf(db.Warnings)
+	env.onPrepare(func(c *changes, next *config.Origin) error { return prepareDatabase(c, db, env.config(), next) })
 	r.added, err = added.Open(added.Options{Records: db, Log: env.log}) // a file would undo the changes of other nodes
 	return r, err
 }

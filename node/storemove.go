@@ -20,7 +20,7 @@ import (
 // newMover returns what takes the node's running origin into a database, and then has the node assembled anew.
 func (n *Node) newMover(cfg *config.Origin, r *recordStore, peer *peerClient,
 	t *channels.Transcoder) *storemove.Mover {
-	return storemove.New(storemove.Options{URL: cfg.DatabaseURL(), Ready: n.Ready, Covered: t.PeerCanContinue,
+	return storemove.New(storemove.Options{URL: cfg.DatabaseURL(), Store: r.database, Ready: n.Ready, Covered: t.PeerCanContinue,
 		Log:     n.log,
 		ID:      func() string { return r.database.ID() },
 		Export:  func(ctx context.Context) (*records.Export, error) { return Embedded(ctx, cfg, false) },

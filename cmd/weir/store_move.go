@@ -29,6 +29,8 @@ type storeMoveCmd struct {
 func (storeMoveCmd) Help() string {
 	return `With --database, a running weir serve takes its service into PostgreSQL, so that a third origin can join.
 Its origins restart in turn by themselves. HLS and DASH viewers play on, and publishers have to reconnect.
+A service that has a database takes the new URL without a restart. If its database is lost, name an empty
+one. That gets all records from this origin's copy, but not the viewers' profiles.
 
 For nodes that config files have set up, add database to the config, run this on the node's machine, and
 restart the node. Its next start moves what has changed since. A pair needs the command on one origin only.
@@ -101,6 +103,9 @@ func (c *storeMoveCmd) moveService(ctx context.Context, e env) error {
 		fmt.Fprintln(e.err, "The records are in the database. The origins restart in turn to use it.")
 		return awaitStoreMove(ctx, client)
 	}, func(move api.StoreMove) error {
+		if move.LostProfiles {
+			fmt.Fprintln(e.err, "warning: an empty database has replaced the lost one. It has all records, but not the viewers' profiles.")
+		}
 		_, err := fmt.Fprintf(e.out, "The service uses %s. Add origins with: weir invite origin\n", move.Database)
 		return err
 	})

@@ -121,3 +121,25 @@ func TestAPairMovesIntoADatabaseAndTakesAThirdOrigin(t *testing.T) {
 	stopFirst()
 	first.says("2 of 2 nodes alive", "status")
 }
+
+// The database's machine is lost together with an origin. One command lets the operator make changes again.
+func TestAnEmptyDatabaseReplacesALostOne(t *testing.T) {
+	tier.Long(t)
+	lost, pg := pgserver.Start(t), pgserver.Start(t)
+	first := newMember(t).start("serve")
+	ann := first.subscribe("ann")
+	first.do("store", "move", "--database", lost.URL)
+	second := newMember(t).start("join", first.invite("origin"), "--name", "origin2")
+	third := newMember(t).start("join", first.invite("origin"), "--name", "origin3")
+	third.kill()
+	lost.Stop()
+
+	first.says("not the viewers' profiles", "store", "move", "--database", pg.URL)
+	second.until("false", func() string {
+		return fmt.Sprint(strings.Contains(second.get("admin", "/-/ready"), "local copy, and refuses"))
+	})
+	second.serves(first.subscribe("bob"), loggedIn)
+	third.start("serve").serves(second.subscribe("cy"), loggedIn)
+	third.serves(ann, loggedIn)
+	first.says("3 of 3 nodes alive", "status")
+}

@@ -34,6 +34,7 @@ func Diff[T Origin | Edge](old, new *T, running ...string) []Change {
 	switch a := any(old).(type) {
 	case *Origin:
 		markPair(out, a, any(new).(*Origin))
+		markDatabase(out, a, any(new).(*Origin))
 	case *Edge:
 		markCluster(out, &a.Cluster, &any(new).(*Edge).Cluster)
 	}

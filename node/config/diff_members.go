@@ -19,6 +19,11 @@ func markPair(changes []Change, old, new *Origin) {
 	}
 }
 
+// markDatabase lets a reload change the URL of a fleet's database. Only a restart enters or leaves a fleet.
+func markDatabase(changes []Change, old, new *Origin) {
+	mark(changes, old.InFleet() && new.InFleet(), "database", "database_file")
+}
+
 // markCluster lets a reload make a lone edge a member of a cluster, unless it would join under a name, zone or weight that is about
 // to change, or with a shield.
 // Whether gossip is encrypted is decided when it starts, and it ends only with the process.

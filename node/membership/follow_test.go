@@ -8,6 +8,7 @@ import (
 
 	"weir/bench/fixture/testport"
 	"weir/internal/protocol/api"
+	"weir/node/config"
 )
 
 func TestAnEdgeFollowsAnOriginThatWasRestoredAtAnotherAddress(t *testing.T) {
@@ -58,13 +59,21 @@ func TestAnEncoderThatDoesNotReachTheNewDatabaseKeepsItsConfig(t *testing.T) {
 }
 
 // A running node connects with the former password, and would lose its database at the next connection.
-func TestANewPasswordOfTheDatabaseAsksForARestart(t *testing.T) {
+func TestANewPasswordOfTheDatabaseIsApplied(t *testing.T) {
 	m := firstMachine(t, "")
 	withSecond(t, m, api.PartEdge)
-	for want, password := range []string{"former", "next"} {
-		must(t, m.SetDatabase(t.Context(), "postgres://weir:"+password+"@db.example/weir"))
-		if got := m.Warnings(); len(got) != want {
-			t.Errorf("with the %s password it warns of %q", password, got)
+	var applied string
+	m.o.Apply = func() ([]string, error) {
+		cfg, _, err := config.CheckServe("", inState(m.o.Dir))
+		must(t, err)
+		applied = cfg.Origin.DatabaseURL()
+		return nil, nil
+	}
+	for _, password := range []string{"former", "next"} {
+		url := "postgres://weir:" + password + "@db.example/weir"
+		must(t, m.SetDatabase(t.Context(), url))
+		if applied != url || len(m.Warnings()) > 0 {
+			t.Errorf("with the %s password it uses %s, and warns of %q", password, applied, m.Warnings())
 		}
 	}
 }

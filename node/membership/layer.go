@@ -2,6 +2,7 @@ package membership
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -40,6 +41,12 @@ func (s *state) derive(now time.Time) {
 		maps.DeleteFunc(l, func(key string, _ any) bool { return strings.HasPrefix(key, prefix) })
 	}
 	s.Layer = l
+}
+
+// hasConfigOf reports whether two states have the same layer, and the same content in the files that it names.
+func (s *state) hasConfigOf(other *state) bool {
+	sameShared := s.isFirst() || maps.Equal(s.Shared.Files, other.Shared.Files)
+	return reflect.DeepEqual(s.Membership, other.Membership) && sameShared && s.View.Database.URL == other.View.Database.URL
 }
 
 func (s *state) addShared(l config.Layer) {

@@ -193,15 +193,12 @@ func (m *Member) change(edit func(*state)) error {
 	if err := next.write(m.o.Dir); err != nil {
 		return err
 	}
-	if !reflect.DeepEqual(was.Layer, next.Layer) || !next.isFirst() && !maps.Equal(was.Shared.Files, next.Shared.Files) {
+	if !next.hasConfigOf(was) {
 		if err := m.apply(); err != nil {
 			return errors.Join(err, was.write(m.o.Dir)) // the next start needs a layer that works
 		}
 	}
 	m.state.Store(&next)
-	if was.Layer["origin.database_file"] != nil && was.View.Database.URL != next.View.Database.URL {
-		m.report(context.Background(), "restart this machine", errors.New("the URL of the service's database has changed"))
-	}
 	return nil
 }
 
@@ -292,6 +289,12 @@ func (m *Member) Database() string {
 		return s.View.Database.URL
 	}
 	return ""
+}
+
+// NamesDatabaseInFile reports whether this origin's own config file decides which database it uses.
+func (m *Member) NamesDatabaseInFile() bool {
+	c := m.o.Origin.Config()
+	return c.InFile("origin.database") || c.InFile("origin.database_file")
 }
 
 // SetDatabase has all origins and encoders use a database, which has the records already. A pair stays one.

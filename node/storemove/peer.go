@@ -105,6 +105,7 @@ func (m *Mover) checkPeer(ctx context.Context, url, id string) error {
 	}
 	theirs, err := ask(ctx, peer, url)
 	switch {
+	case err != nil && m.o.URL != "": // it learns the URL when it returns, and weir leave would need the database
 	case err != nil:
 		return refusal("the other origin has to move too, and cannot be asked: %v. Bring it back, or remove it with weir leave", err)
 	case theirs.Name == "" || m.standing(ctx).Name == "":
@@ -113,7 +114,7 @@ func (m *Mover) checkPeer(ctx context.Context, url, id string) error {
 		return refusal("origin %s cannot use the database: %s", theirs.Name, theirs.Fault)
 	case theirs.Reached != id:
 		return refusal("origin %s reaches another database by this URL: name a host that is the same for both origins", theirs.Name)
-	case theirs.Database != "" && theirs.Database != id:
+	case theirs.Database != "" && theirs.Database != id && theirs.Database != m.standing(ctx).Database:
 		return refusal("origin %s uses another database already: name that one", theirs.Name)
 	}
 	return nil

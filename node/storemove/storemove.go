@@ -1,6 +1,6 @@
-// Package storemove takes a running service, with one origin or a pair, into PostgreSQL.
+// Package storemove takes a running service, with one origin or a pair, into PostgreSQL, or from a lost database into a new one.
 //
-// It promises that the service names a database only after all its origins have reached that and the records are in it,
+// It promises that the service names a database only after the origins of its pair have reached that and the records are in it,
 // and that the origins of a pair restart in turn (decision 082).
 //
 // Its exported names are for cmd/weir, and may change in any release.
@@ -25,13 +25,15 @@ import (
 type Service interface {
 	List(context.Context) (api.Membership, error)
 	Database() string
+	NamesDatabaseInFile() bool
 	SetDatabase(ctx context.Context, url string) error
 }
 
-// Options configures a [Mover]. All must be given but URL and ID.
+// Options configures a [Mover]. All must be given but URL, ID and Store.
 type Options struct {
-	URL string        // of the database that the origin runs with; "": it has none
-	ID  func() string // of that database
+	URL   string          // of the database that the origin has started with; "": it has none
+	ID    func() string   // of that database
+	Store *postgres.Store // in that database
 
 	Service func() Service     // returns nil unless the node is a weir serve
 	Peer    func() web.Handler // reaches the other origin's [Mover.Serve]; returns nil while the origin is alone
@@ -51,6 +53,9 @@ type Mover struct {
 	o      Options
 	moving atomic.Bool            // a request is under way
 	fault  atomic.Pointer[string] // why the origin cannot restart; nil: nothing is wrong
+
+	switched atomic.Bool // it has gone from one URL to another, for which no origin restarts
+	emptied  atomic.Bool // that of an empty database
 }
 
 // New returns a Mover. It starts nothing.
@@ -60,10 +65,20 @@ func refusal(format string, a ...any) error {
 	return api.Errorf(http.StatusConflict, "not_moved", format, a...)
 }
 
+var errUsed = api.About("database", refusal("the database has the records of another service: name an empty one"))
+
 const byHand = "add database to the config file of each origin, and run weir store move --config FILE"
 
+// url returns that of the database which the origin uses now; "": it has none.
+func (m *Mover) url() string {
+	if m.o.Store != nil {
+		return m.o.Store.URL()
+	}
+	return m.o.URL
+}
+
 // Move copies the records into a database, and makes that the service's. If the origin uses it already, Move only
-// stores the URL.
+// changes the URL.
 func (m *Mover) Move(ctx context.Context, url string) error {
 	url = strings.TrimSpace(strings.TrimPrefix(url, "\ufeff"))
 	if err := checkURL(url); err != nil {
@@ -71,10 +86,10 @@ func (m *Mover) Move(ctx context.Context, url string) error {
 	}
 	service := m.o.Service()
 	switch {
-	case url == m.o.URL && (m.named() == "" || m.named() == url):
+	case url == m.url() && (m.named() == "" || m.named() == url):
 		return nil
-	case m.o.URL != "" && m.named() == "":
-		return refusal("this origin's config names its database: change the URL there")
+	case m.o.URL != "" && m.named() == "", url != m.url() && m.o.URL != "" && service.NamesDatabaseInFile():
+		return refusal("this origin's config names its database: change the URL there, and reload")
 	case service == nil:
 		return refusal("only weir serve moves while it runs: " + byHand)
 	case !m.moving.CompareAndSwap(false, true):
@@ -88,6 +103,9 @@ func (m *Mover) Move(ctx context.Context, url string) error {
 	defer db.Close()
 	if err := m.checkPeer(ctx, url, db.ID()); err != nil {
 		return err
+	}
+	if m.o.URL != "" {
+		return m.replace(ctx, service, db)
 	}
 	if err := m.fill(ctx, db); err != nil {
 		return err
@@ -109,12 +127,6 @@ func checkURL(text string) error {
 
 // fill copies the records into a database that is empty, or that an earlier attempt has filled.
 func (m *Mover) fill(ctx context.Context, db *postgres.Store) error {
-	if m.o.URL != "" {
-		if db.ID() != m.o.ID() {
-			return refusal("the service uses another database, %s: restore a dump of that into the new one first", postgres.Redacted(m.o.URL))
-		}
-		return nil
-	}
 	x, err := m.o.Export(ctx)
 	if err != nil {
 		return fmt.Errorf("read this origin's records: %w", err)
@@ -139,7 +151,7 @@ func claim(ctx context.Context, db *postgres.Store, x *records.Export) error {
 		return err
 	}
 	if !empty {
-		return api.About("database", refusal("the database has the records of another service: name an empty one"))
+		return errUsed
 	}
 	return db.Merge(ctx, false, records.Member(x.ID))
 }
@@ -155,9 +167,10 @@ func (m *Mover) named() string {
 // Status returns where the records are, and whether an origin has yet to follow them.
 func (m *Mover) Status(ctx context.Context) (s api.StoreMove) {
 	if m.o.URL != "" {
-		s.Database = postgres.Redacted(m.o.URL)
+		s.Database = postgres.Redacted(m.url())
 	}
-	if m.named() == "" {
+	s.LostProfiles = m.emptied.Load()
+	if m.named() == "" || m.switched.Load() {
 		return s
 	}
 	own := m.standing(ctx)

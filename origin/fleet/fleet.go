@@ -84,6 +84,8 @@ type Options struct {
 	Records records.Store
 	Leases  records.Leases
 	Lease   time.Duration // how long a silent node keeps its channels. 0: 4 s
+	// Database returns what changes when Records and Leases go on in another database. nil: they never do.
+	Database func() string
 	// ReturnAfter is how long a node has to be back before this origin returns its channels. 0: it never does.
 	ReturnAfter time.Duration
 

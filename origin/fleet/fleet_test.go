@@ -62,6 +62,7 @@ type node struct {
 	name    string
 	cut     atomic.Bool  // from the database
 	frozen  atomic.Bool  // it responds to no other node
+	moved   atomic.Bool  // to another database, where the others have no lease yet
 	slow    atomic.Bool  // it responds to viewers after 2 s
 	silent  atomic.Bool  // its channels have no segments
 	noted   atomic.Int64 // bytes of the leases' notes that it has written or read
@@ -116,6 +117,9 @@ func (n *node) Hold(ctx context.Context, l records.Lease) (string, error) {
 
 func (n *node) Leases(ctx context.Context, kind string, keys ...string) ([]records.Lease, error) {
 	all, err := n.w.leases.Leases(ctx, kind, keys...)
+	if n.moved.Load() {
+		all = slices.DeleteFunc(all, func(l records.Lease) bool { return l.Holder != n.name })
+	}
 	for _, l := range all {
 		n.noted.Add(int64(len(l.Note)))
 	}
@@ -179,6 +183,7 @@ func (w *world) start(address string, offer fleet.Node, onDisk ...string) *node 
 		o.Origin, offer.Channels = n, 1000
 	}
 	o.ReturnAfter, o.Requires = w.returnAfter, w.requires
+	o.Database = func() string { return fmt.Sprint(n.moved.Load()) }
 	if o.Origin != nil && offer.Version != earlierRelease {
 		o.OnAir = func(channel string) bool { return n.Runs(channel) && !n.silent.Load() }
 	}
@@ -509,6 +514,21 @@ func TestAnOriginThatLostTheDatabaseYieldsWhenItIsBack(t *testing.T) {
 		o1.cut.Store(false)
 		settle()
 		w.has("o1:; o2: a b")
+	})
+}
+
+// The other nodes follow into the new database a moment later, and no viewer notices.
+func TestTheFirstNodeInANewDatabaseTakesNoChannels(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1 := w.start("o1", usual)
+		w.start("o2", usual)
+		w.add(fleet.Want{Cost: 10}, "a", "b")
+		settle()
+		w.has("o1: a; o2: b")
+		o1.moved.Store(true)
+		time.Sleep(2 * time.Second)
+		synctest.Wait()
+		w.has("o1: a; o2: b")
 	})
 }
 

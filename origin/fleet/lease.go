@@ -36,6 +36,7 @@ type pulse struct {
 	steady     bool
 	recovering bool      // it has lost the database, and has not been steady since
 	at, since  time.Time // of the last success, and of the first in a row
+	database   string    // as in Options
 
 	heard map[string]Placement // from another node, while this one did not reach the database
 	asked int                  // how often it has asked for them
@@ -48,6 +49,14 @@ func (p *pulse) differs(old *pulse) bool {
 
 // holds reports whether the node has its lease.
 func (p *pulse) holds() bool { return p.err == nil && p.takenBy == "" && p.states != nil }
+
+// noteDatabase takes a change of the database for an outage, since the other nodes have yet to bring their leases there.
+func (p *pulse) noteDatabase(now string) {
+	if p.database != "" && p.database != now {
+		p.at, p.recovering = time.Time{}, true
+	}
+	p.database = now
+}
 
 // isZero reports whether the node has not tried yet.
 func (p *pulse) isZero() bool { return p.err == nil && p.states == nil }
@@ -88,6 +97,9 @@ func (f *Fleet) beat(life context.Context) {
 		f.hear(life, &p)
 		return
 	}
+	if f.o.Database != nil {
+		p.noteDatabase(f.o.Database())
+	}
 	p.takenBy = holder
 	if holder == own.Holder {
 		p.takenBy = ""
@@ -110,6 +122,11 @@ func (f *Fleet) beat(life context.Context) {
 // keepAlive gives the nodes whose leases have expired the states that they had before an outage of the database, since
 // they may only reconnect later than this one. before is nil in a node that has started during the outage.
 func keepAlive(states, before map[string]State) {
+	for name, s := range before {
+		if _, listed := states[name]; !listed { // the database has lost its lease
+			states[name] = s
+		}
+	}
 	for name, s := range states {
 		switch {
 		case s != Dead:

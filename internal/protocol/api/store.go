@@ -77,6 +77,8 @@ type StoreMove struct {
 	Database string `json:"database,omitempty"` // The one that this origin uses, without its password.
 	Moving   bool   `json:"moving"`             // True until this origin and the other one of its pair serve with the service's database.
 	Problem  string `json:"problem,omitempty"`  // Why one of them cannot. It keeps trying.
+
+	LostProfiles bool `json:"lost_profiles,omitempty"` // True if this origin has replaced a lost database by an empty one, which lacks the viewers' profiles.
 }
 
 // MoveStore copies a service's records into a database. Its origins then restart in turn.

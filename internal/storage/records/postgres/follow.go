@@ -60,6 +60,9 @@ func (s *Store) check(ctx context.Context) error {
 
 // listen wakes Run at each change, until its connection fails.
 func (s *Store) listen(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s.stopListening.Store(&cancel)
 	cfg, err := s.config()
 	if err != nil {
 		return err

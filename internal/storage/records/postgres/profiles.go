@@ -39,6 +39,7 @@ func (s *Store) openProfiles(refusal func() error) (*Profiles, error) {
 	if err != nil {
 		return nil, s.failure(err)
 	}
+	s.profilePool.Store(pool)
 	return &Profiles{pool, refusal, s.failure}, nil
 }
 

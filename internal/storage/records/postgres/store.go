@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
@@ -73,6 +74,10 @@ type Store struct {
 	clock     atomic.Pointer[reading]       // nil only while state has a fault
 	suspected atomic.Pointer[records.Lease] // not nil: a call has failed, and no probe has succeeded since
 	refilled  atomic.Pointer[time.Time]
+
+	url           atomic.Pointer[string]             // nil: that of opts
+	profilePool   atomic.Pointer[pgxpool.Pool]       // nil: the profiles are not open
+	stopListening atomic.Pointer[context.CancelFunc] // ends the connection of listen; nil: there was none
 }
 
 // A state is what the last look at the database found.
@@ -129,11 +134,15 @@ func (s *Store) assemble(ctx context.Context) error {
 
 // config returns the settings of a new pool or connection.
 func (s *Store) config() (*pgxpool.Config, error) {
-	cfg, err := parse(s.opts.URL)
-	if err == nil && s.hosts != nil {
+	cfg, err := parse(s.URL())
+	if err != nil {
+		return nil, err
+	}
+	if s.hosts != nil {
 		cfg.ConnConfig.LookupFunc = s.hosts.lookup
 	}
-	return cfg, err
+	cfg.BeforeConnect = func(_ context.Context, next *pgx.ConnConfig) error { return reparse(s.URL(), next) }
+	return cfg, nil
 }
 
 func (s *Store) start(ctx context.Context) error {
@@ -191,7 +200,7 @@ func (s *Store) failure(err error) error {
 	case late:
 		err = fmt.Errorf("it does not respond: %w", context.DeadlineExceeded)
 	}
-	return &web.Error{Status: http.StatusServiceUnavailable, Reason: "database", Err: oneLine{fmt.Errorf("database %s: %w", Redacted(s.opts.URL), err)}}
+	return &web.Error{Status: http.StatusServiceUnavailable, Reason: "database", Err: oneLine{fmt.Errorf("database %s: %w", Redacted(s.URL()), err)}}
 }
 
 // oneLine joins the lines in which pgx lists its attempts to connect.

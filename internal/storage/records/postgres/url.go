@@ -55,19 +55,21 @@ func parse(address string) (*pgxpool.Config, error) {
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, patience/2) // for each host, so that the second of two is reached in time
 	c.RuntimeParams["client_encoding"] = "UTF8"
 	c.AfterConnect = keepSession
-	// Certificates and the password file may have been replaced since.
-	cfg.BeforeConnect = func(_ context.Context, next *pgx.ConnConfig) error {
-		fresh, err := parse(address)
-		if err == nil {
-			fresh.ConnConfig.LookupFunc = next.LookupFunc
-			*next = *fresh.ConnConfig
-		}
-		return err
-	}
+	cfg.BeforeConnect = func(_ context.Context, next *pgx.ConnConfig) error { return reparse(address, next) }
 	if !strings.Contains(address, "pool_max_conns=") {
 		cfg.MaxConns = maxConns
 	}
 	return cfg, nil
+}
+
+// reparse makes the settings of the next connection anew, since certificates and the password file may have been replaced.
+func reparse(address string, next *pgx.ConnConfig) error {
+	fresh, err := parse(address)
+	if err == nil {
+		fresh.ConnConfig.LookupFunc = next.LookupFunc
+		*next = *fresh.ConnConfig
+	}
+	return err
 }
 
 // parseAsLibpq adds the parameters that pgx lacks.
