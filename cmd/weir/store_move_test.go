@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"strings"
 	"sync"
@@ -120,6 +121,15 @@ func TestAPairMovesIntoADatabaseAndTakesAThirdOrigin(t *testing.T) {
 	second.exitsAsLeft()
 	stopFirst()
 	first.says("2 of 2 nodes alive", "status")
+
+	first.until("false", func() string { return fmt.Sprint(strings.Contains(first.get("admin", "/-/ready"), `"peer"`)) })
+	first.do("channel", "add", "final", "--input", "publish", "--pair")
+	first.says("the only origin of its pair", "status")
+	stopFirst = first.watchNews()
+	fourth := newMember(t).start("join", third.invite("origin"), "--name", "origin4")
+	fourth.until("in_sync", func() string { return fourth.get("admin", "/-/ready") })
+	first.until("false", func() string { return fmt.Sprint(strings.Contains(first.get("admin", "/-/ready"), "only origin")) })
+	stopFirst()
 }
 
 // The database's machine is lost together with an origin. One command lets the operator make changes again.

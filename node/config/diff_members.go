@@ -11,11 +11,12 @@ func mark(changes []Change, live bool, keys ...string) {
 	}
 }
 
-// markPair lets a reload form and end a pair. In a fleet only a restart forms one, since fleet.pair makes the origin
-// another node.
+// markPair lets a reload form and end a pair. In a fleet it forms only the one that the origin has started in, since
+// fleet.pair makes the origin another node.
 func markPair(changes []Change, old, new *Origin) {
 	if old.Peer.On() != new.Peer.On() {
-		mark(changes, old.Peer.On() || !old.InFleet() && !new.InFleet(), "peer.listen", "peer.origins", "peer.key_file")
+		sameNode := old.InFleet() == new.InFleet() && (!new.InFleet() || old.Fleet.Pair != "" && old.Fleet.Pair == new.Fleet.Pair)
+		mark(changes, old.Peer.On() || sameNode, "peer.listen", "peer.origins", "peer.key_file")
 	}
 }
 

@@ -139,4 +139,7 @@ func TestOnlyFormingAPairInAFleetNeedsARestart(t *testing.T) {
 	f(inFleet(DefaultOrigin()), inFleet(paired("a:8082", "one")), false)
 	f(inFleet(paired("a:8082", "one")), inFleet(DefaultOrigin()), true)
 	f(paired("a:8082", "one"), paired("b:8082", "two"), true)
+	survivor, completed := inFleet(DefaultOrigin()), inFleet(paired("a:8082", "one"))
+	survivor.Fleet.Pair, completed.Fleet.Pair = "pair", "pair"
+	f(survivor, completed, true)
 }

@@ -192,10 +192,15 @@ func (m *Member) complete(ctx context.Context, key string) error {
 	was := m.registry.view()
 	next := was.with(newcomer)
 	next.Version = was.Version // so that the records take over again if they cannot be written
+	changes := []records.Change{newcomer.change()}
+	if survivor, broken := was.survivorOfPair(); broken && newcomer.Role == api.PartOrigin {
+		next.Database.Pair = []string{survivor.Key, newcomer.Key}
+		changes = append(changes, next.Database.change())
+	}
 	if err := m.change(func(s *state) { s.View = next }); err != nil {
 		return cannotJoin("the origin %s cannot take another machine: %v", m.state.Load().Self.Name, err)
 	}
-	if err := m.registry.write(ctx, newcomer.change()); err != nil {
+	if err := m.registry.write(ctx, changes...); err != nil {
 		return err
 	}
 	m.o.Log.Info("a machine has joined as an "+newcomer.Role, "node", newcomer.Name, "address", newcomer.Address)

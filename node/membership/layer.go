@@ -118,6 +118,15 @@ func (v view) peerOf(m machine, now time.Time) (peer machine, found bool) {
 	return peer, found
 }
 
+// survivorOfPair returns the origin that is left of a fleet's pair, if the other one was removed.
+func (v view) survivorOfPair() (survivor machine, broken bool) {
+	remaining := slices.DeleteFunc(joined(v.Origins), func(o machine) bool { return !slices.Contains(v.Database.Pair, o.Key) })
+	if len(remaining) != 1 {
+		return machine{}, false
+	}
+	return remaining[0], true
+}
+
 func (s *state) addFleet(l config.Layer) {
 	self := s.Self
 	l["origin.database_file"] = inKeys(databaseFile)

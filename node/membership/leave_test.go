@@ -124,3 +124,24 @@ func TestAMachineAtTheAddressOfAFormerOriginHasTheServicesPorts(t *testing.T) {
 		t.Error(s.Layer)
 	}
 }
+
+// A channel with pair: true has its backup again, and a further origin stands alone.
+func TestANewOriginCompletesThePairOfAFleet(t *testing.T) {
+	m := firstMachine(t, "")
+	withSecond(t, m, api.PartOrigin)
+	must(t, m.SetDatabase(t.Context(), "postgres://db.example/weir"))
+	m.o.Origin.Fleet = liveFleet{}
+	_, err := m.Remove(t.Context(), "second", true)
+	must(t, err)
+
+	origin := api.InvitationRequest{Role: api.PartOrigin}
+	edge := loaded(t, invited(t, m, api.InvitationRequest{Role: api.PartEdge}))
+	third, fourth := loaded(t, invited(t, m, origin)), loaded(t, invited(t, m, origin))
+	if edge.Origin.Peer.On() || third.Origin.Fleet.Pair != pairName || fourth.Origin.Peer.On() {
+		t.Errorf("the third origin has the peer %v, and the fourth %v", third.Origin.Peer.Origins, fourth.Origin.Peer.Origins)
+	}
+	peers := fmt.Sprint(m.state.Load().Layer["origin.peer.origins"])
+	if want := fmt.Sprint([]string{third.Origin.Peer.Listen}); peers != want {
+		t.Errorf("the first origin has the peer %s, want %s", peers, want)
+	}
+}

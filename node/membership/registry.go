@@ -42,7 +42,7 @@ type issued struct {
 // A database is where a fleet keeps its records.
 type database struct {
 	URL  string   `json:"url"`
-	Pair []string `json:"pair,omitempty"` // the keys of the origins that were a pair before
+	Pair []string `json:"pair,omitempty"` // the keys of the origins that were a pair before, or have replaced those
 
 	version int64
 }

@@ -65,12 +65,32 @@ func (v *view) problems() (all []string) {
 	return all
 }
 
+// lonePair returns a warning if a node is the only one of its pair, and channels rely on that pair.
+func (v *view) lonePair(node string) []string {
+	pair := v.nodes[node].value.Pair
+	if pair == "" {
+		return nil
+	}
+	for name, other := range v.nodes {
+		if name != node && other.value.Pair == pair {
+			return nil
+		}
+	}
+	for channel, w := range v.plan.wants.All() {
+		if w.Pair && v.placed.Get(channel).value.Origin == pair {
+			return []string{"this is the only origin of its pair, so channels with pair: true have no backup: add another, as by weir invite origin"}
+		}
+	}
+	return nil
+}
+
 // maxWarnings is how many problems a readiness check shows.
 const maxWarnings = 5
 
 // Warnings returns what operators have to fix.
 func (f *Fleet) Warnings() []string {
-	all := f.view.Load().problems()
+	v := f.view.Load()
+	all := append(v.lonePair(f.o.Name), v.problems()...)
 	if len(all) > maxWarnings {
 		return append(all[:maxWarnings], fmt.Sprintf("%d more channels are not placed as they should be (weir fleet status)", len(all)-maxWarnings))
 	}
