@@ -58,7 +58,7 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 		return nil
 	}
 	n.member, err = membership.New(membership.Options{Dir: p.state, Origin: p.ofOrigin, Apply: n.applyMembership, Stop: p.outdated,
-		Busy: p.hasChannels, Channels: p.ownChannels, Log: n.log, Registerer: o.Registerer})
+		Busy: p.hasChannels, Channels: p.ownChannels, Ledger: n.secrets.keeper, Log: n.log, Registerer: o.Registerer})
 	if err != nil {
 		return err
 	}

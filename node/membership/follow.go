@@ -27,6 +27,7 @@ type news struct {
 	View     view              `json:"view"`
 	Shared   *shared           `json:"shared,omitempty"` // nil: the member has it
 	Contents map[string][]byte `json:"contents,omitempty"`
+	Ledger   string            `json:"ledger,omitempty"` // the digest of the origin's
 }
 
 const (
@@ -76,6 +77,7 @@ func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 	if err != nil && !hasReason(err, reasonRemoved) {
 		return err
 	}
+	m.report(ctx, "this machine may lack a secret that has replaced another", m.followLedger(ctx, c, n.Ledger))
 	if s.entersFleet(n.View) {
 		unreached := tryDatabase(ctx, n.View.Database.URL)
 		m.report(ctx, "this encoder does not reach the service's database, and runs its own channels until it does", unreached)
@@ -190,6 +192,9 @@ func (m *Member) note(ctx context.Context, was machine, q inquiry) {
 func (m *Member) newsFor(role string, has int64) (news, error) {
 	s := m.state.Load()
 	n := news{View: s.View.seenBy(role)}
+	if m.o.Ledger != nil && needsLedger(role) && !s.hasLeft() {
+		n.Ledger = m.o.Ledger.Digest()
+	}
 	if s.Shared.Version <= has {
 		return n, nil
 	}

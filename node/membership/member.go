@@ -34,7 +34,7 @@ import (
 	"weir/node/operators"
 )
 
-// Options configures a [Member]. All fields but Origin and Registerer are required.
+// Options configures a [Member]. All fields but Ledger, Origin and Registerer are required.
 type Options struct {
 	Dir string // the state directory
 	// Apply puts the stored layer in force, or changes nothing. It returns the keys that need a restart.
@@ -45,6 +45,7 @@ type Options struct {
 	Channels func() int
 	// Stop has the node drain and stop, because the machine was removed.
 	Stop       func()
+	Ledger     Ledger
 	Origin     *Origin // nil: the machine is an edge or an encoder
 	Log        *slog.Logger
 	Registerer prometheus.Registerer

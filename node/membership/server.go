@@ -29,6 +29,7 @@ const (
 const (
 	reasonUnknown = "unknown" // another origin may know better
 	reasonRemoved = "removed"
+	reasonRole    = "role" // that of the sender does not allow it
 )
 
 // Limits of the listener.
@@ -67,6 +68,7 @@ func (m *Member) listen() error {
 	mux.Handle("POST "+admitPath, handler(m, m.admit))
 	mux.Handle("POST "+followPath, handler(m, m.inform))
 	mux.Handle("POST "+removePath, handler(m, m.removeSender))
+	mux.Handle("POST "+ledgerPath, handler(m, m.exchangeLedger))
 	mux.Handle("POST "+operatorsPath, handler(m, m.listOperators))
 	mux.Handle("POST "+passwordPath, handler(m, m.verifyPassword))
 	next := &server{address: address, http: &http.Server{Handler: mux, MaxHeaderBytes: maxRequest,
@@ -100,7 +102,11 @@ func handler[Q, A any](m *Member, serve func(ctx context.Context, sender string,
 	respond := func(w http.ResponseWriter, r *http.Request) (any, error) {
 		var request Q
 		sender := otherEnd(r.TLS)
-		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&request); err != nil || sender == "" {
+		limit := int64(maxRequest)
+		if r.URL.Path == ledgerPath && m.checkMayExchange(sender) == nil {
+			limit = maxLedger
+		}
+		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, limit)).Decode(&request); err != nil || sender == "" {
 			return nil, api.BadRequest("this is no request of weir join")
 		}
 		if m.state.Load().hasLeft() && r.URL.Path != followPath {

@@ -161,7 +161,7 @@ func (k *Keeper) reconcileAll(ctx context.Context, members []Neighbour) bool {
 	var calls sync.WaitGroup
 	for _, send := range members {
 		calls.Go(func() {
-			if err := k.reconcile(ctx, send); err != nil {
+			if err := k.Reconcile(ctx, send); err != nil {
 				failed.Store(true)
 				k.o.Log.Debug("another node has not said which secrets were replaced", "error", err) // others warn that it is away
 			}
@@ -171,8 +171,11 @@ func (k *Keeper) reconcileAll(ctx context.Context, members []Neighbour) bool {
 	return !failed.Load()
 }
 
-// reconcile takes in what another node knows more, and gives it the ledger if it still lacks something.
-func (k *Keeper) reconcile(ctx context.Context, send Neighbour) error {
+// Digest is the same on two nodes that have nothing to tell each other.
+func (k *Keeper) Digest() string { return k.o.Ledger.digest() }
+
+// Reconcile takes in what another node knows more, and gives it the ledger if it still lacks something.
+func (k *Keeper) Reconcile(ctx context.Context, send Neighbour) error {
 	response, err := k.ask(ctx, send, Message{Digest: k.o.Ledger.digest()})
 	if digest := k.o.Ledger.digest(); err == nil && response.Digest != digest {
 		_, err = k.ask(ctx, send, Message{Replacements: k.o.Ledger.list(), Digest: digest})

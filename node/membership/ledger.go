@@ -1,0 +1,53 @@
+package membership
+
+import (
+	"context"
+	"net/http"
+
+	"weir/internal/protocol/api"
+	"weir/node/secrets"
+)
+
+// ledgerPath is where a machine and an origin tell each other which secrets were replaced. The machine's own key admits
+// it, so this also works after the grace period of the secrets that it has.
+const ledgerPath = "/v1/secrets"
+
+// maxLedger bounds such a request, in bytes.
+const maxLedger = 32 << 20
+
+// A Ledger knows which secrets were replaced. [secrets.Keeper] describes the methods.
+type Ledger interface {
+	Digest() string
+	Exchange(context.Context, secrets.Message) secrets.Response
+	Reconcile(context.Context, secrets.Neighbour) error
+}
+
+// needsLedger reports whether a machine of a role has secrets that can be replaced.
+func needsLedger(role string) bool { return role != api.PartEncoder }
+
+// checkMayExchange returns why a machine gets no part of the ledger.
+func (m *Member) checkMayExchange(sender string) error {
+	from, err := m.member(sender)
+	if err == nil && (!needsLedger(from.Role) || m.o.Ledger == nil) {
+		err = api.Errorf(http.StatusForbidden, reasonRole, "an %s has no secrets that can be replaced", from.Role)
+	}
+	return err
+}
+
+func (m *Member) exchangeLedger(ctx context.Context, sender string, theirs secrets.Message) (none secrets.Response, _ error) {
+	if err := m.checkMayExchange(sender); err != nil {
+		return none, err
+	}
+	theirs.Hops = 0 // each machine asks for itself
+	return m.o.Ledger.Exchange(ctx, theirs), nil
+}
+
+// followLedger catches up with the origin that has responded last, whose ledger has a digest. An earlier release sends none.
+func (m *Member) followLedger(ctx context.Context, c *client, digest string) error {
+	if digest == "" || m.o.Ledger == nil || digest == m.o.Ledger.Digest() {
+		return nil
+	}
+	return m.o.Ledger.Reconcile(ctx, func(ctx context.Context, ours secrets.Message, response *secrets.Response) error {
+		return c.callOne(ctx, c.last, ledgerPath, ours, response)
+	})
+}

@@ -1,0 +1,61 @@
+package membership
+
+import (
+	"context"
+	"testing"
+
+	"weir/internal/protocol/api"
+	"weir/node/secrets"
+)
+
+// A fixedLedger has only a digest, and takes that of the other end.
+type fixedLedger struct{ digest string }
+
+func (l *fixedLedger) Digest() string { return l.digest }
+
+func (l *fixedLedger) Exchange(context.Context, secrets.Message) secrets.Response {
+	return secrets.Response{Digest: l.digest}
+}
+
+func (l *fixedLedger) Reconcile(ctx context.Context, send secrets.Neighbour) error {
+	var response secrets.Response
+	err := send(ctx, secrets.Message{Digest: l.digest}, &response)
+	l.digest = response.Digest
+	return err
+}
+
+// running returns the member of a machine that has joined m, and its client.
+func running(t *testing.T, m *Member, o JoinOptions) (*Member, *client) {
+	t.Helper()
+	other, err := New(Options{Dir: o.Config.State, Log: m.o.Log, Apply: m.o.Apply})
+	must(t, err)
+	c, err := newClient(other.state.Load())
+	must(t, err)
+	t.Cleanup(c.close)
+	return other, c
+}
+
+func TestOnlyMembersThatHaveSecretsLearnWhatHasReplacedThem(t *testing.T) {
+	f := func(role string, removed bool, want string) {
+		t.Helper()
+		m := firstMachine(t, "")
+		m.o.Origin.Publishers, m.o.Ledger = oneKey{}, &fixedLedger{"current"}
+		other, c := running(t, m, withSecond(t, m, role))
+		other.o.Ledger = &fixedLedger{"former"}
+		if removed {
+			_, err := m.Remove(t.Context(), "second", true)
+			must(t, err)
+		}
+		must(t, other.followOnce(t.Context(), c, other.state.Load()))
+		if got := other.o.Ledger.Digest(); got != want {
+			t.Errorf("the %s has the %s ledger", role, got)
+		}
+		err := other.followLedger(t.Context(), c, "unasked")
+		if (err == nil) != (want == "current") {
+			t.Errorf("the %s requests the ledger: %v", role, err)
+		}
+	}
+	f(api.PartEdge, false, "current")
+	f(api.PartEdge, true, "former")
+	f(api.PartEncoder, false, "former")
+}
