@@ -2,6 +2,9 @@ package main
 
 import (
 	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -29,4 +32,42 @@ func TestAnEdgeThatWasOffGetsTheCurrentSecrets(t *testing.T) {
 
 	edge.start("serve").serves(first.subscribe("bob"), loggedIn)
 	edge.until(`"members":2`, func() string { return strings.ReplaceAll(edge.get("admin", "/-/ready"), " ", "") })
+}
+
+// An employee leaves. Their token stops working on both origins, wherever it is replaced, and also on one that was off.
+func TestTheAdminTokenIsReplacedOnAllOrigins(t *testing.T) {
+	tier.Long(t)
+	first := newMember(t).start("serve")
+	second := newMember(t).start("join", first.invite("origin"))
+	second.until("in_sync", func() string { return second.get("admin", "/-/ready") })
+	replace := func(on *member) (former string) {
+		on.until("token_digest", func() string {
+			text, _ := os.ReadFile(filepath.Join(on.state, "keys", "membership.json"))
+			return string(text)
+		})
+		former = on.secret("admin.token")
+		on.kill()
+		on.must(os.Remove(filepath.Join(on.state, "keys", "admin.token")))
+		on.start("serve")
+		return former
+	}
+	responds := func(m *member, token, want string) {
+		t.Helper()
+		m.until(want, func() string {
+			req, err := http.NewRequest(http.MethodGet, "http://"+m.address("admin")+"/api/v1/subscribers", nil)
+			m.must(err)
+			req.Header.Set("Authorization", "Bearer "+token)
+			resp, err := http.DefaultClient.Do(req)
+			m.must(err)
+			defer resp.Body.Close()
+			return resp.Status
+		})
+	}
+	responds(second, replace(first), "401")
+	responds(second, first.secret("admin.token"), "200")
+
+	first.kill()
+	former := replace(second)
+	responds(first.start("serve"), former, "401")
+	responds(first, second.secret("admin.token"), "200")
 }

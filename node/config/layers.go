@@ -39,6 +39,7 @@ type inputs struct {
 
 	membership, inherited Layer
 	service               Service
+	receivedToken         int64 // as in Membership, when the admin token was read
 }
 
 // kindEncoder is the kind of an origin's file that weir encode has loaded.
@@ -68,6 +69,12 @@ func readOnce[T any](from snapshot, name string, read func(string) (T, error)) (
 		from[key] = value
 	}
 	return value, err
+}
+
+// forget has the next load read a file again.
+func (from snapshot) forget(file string) {
+	absolute, _ := filepath.Abs(file) // loading the config reports that error
+	maps.DeleteFunc(from, func(r reading, _ any) bool { return r.name == absolute })
 }
 
 // snapshotFor returns the snapshot for the file that a key names. The files of membership change with their layer.

@@ -26,6 +26,8 @@ const InState = "$WEIR_STATE/"
 type Membership struct {
 	Role  string `json:"role"` // such as [api.PartEdge]; "": the machine is alone
 	Layer Layer  `json:"layer"`
+	// ReceivedToken changes whenever another origin has sent a new AdminTokenFile.
+	ReceivedToken int64 `json:"received_token,omitempty"`
 }
 
 // ReadMembership returns that of a state directory, with absolute paths.
@@ -60,6 +62,10 @@ func (in *inputs) readMembership() (role string, _ error) {
 	m, err := ReadMembership(c.State)
 	if errors.Is(err, fs.ErrPermission) && in.keys != nil { // any user may check a file
 		err = nil
+	}
+	if m.ReceivedToken != in.receivedToken {
+		in.receivedToken = m.ReceivedToken
+		in.read.forget(filepath.Join(c.State, KeysDir, AdminTokenFile))
 	}
 	for _, p := range c.ports() {
 		if own.inFile(p.key) {

@@ -51,6 +51,9 @@ func (m *Member) follow(ctx context.Context) {
 		if c != nil && !s.hasLeft() && len(s.contacts()) > 0 {
 			err = m.followOnce(ctx, c, s)
 		}
+		if c != nil && !s.hasLeft() && m.registry != nil {
+			m.report(ctx, "this origin still accepts the former admin token", m.followAdminToken(ctx, c))
+		}
 		if err == nil {
 			responded = time.Now()
 		}

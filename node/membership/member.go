@@ -146,6 +146,7 @@ func (m *Member) maintain(ctx context.Context) {
 	m.report(ctx, "other machines cannot join or follow this one", m.listen())
 	m.report(ctx, "a change of the service's machines is not in force", m.followRecords(ctx))
 	m.report(ctx, "other machines do not receive the keys of this one's config", m.publishShared())
+	m.report(ctx, "the other origins do not learn of a new admin token", m.announceAdminToken(ctx))
 	m.report(ctx, "a machine that has left is still in the fleet", m.forgetNodes(ctx))
 }
 

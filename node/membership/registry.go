@@ -20,6 +20,7 @@ const (
 	machineKey    = "machine/"
 	invitationKey = "invitation/"
 	databaseKey   = "database"
+	tokenKey      = "admin-token"
 )
 
 // Limits of the records.
@@ -51,6 +52,8 @@ func (m machine) change() records.Change  { return changeOf(machineKey+m.Key, m.
 func (i issued) change() records.Change   { return changeOf(invitationKey+i.ID, i.version, i) }
 func (d database) change() records.Change { return changeOf(databaseKey, d.version, d) }
 
+func (t tokenReplacement) change() records.Change { return changeOf(tokenKey, t.version, t) }
+
 func changeOf(key string, version int64, value any) records.Change {
 	text, _ := json.Marshal(value) // only texts, numbers and times of our own
 	return records.Change{Kind: recordKind, Key: key, Value: text, Replaces: version}
@@ -71,6 +74,7 @@ type registry struct {
 	byKey    map[string]machine
 	byID     map[string]issued
 	database database
+	token    tokenReplacement
 	current  view
 }
 
@@ -91,6 +95,8 @@ func (r *registry) apply(page []records.Record) {
 			decodeInto(r.byID, id, record.Value, issued{version: record.Version})
 		} else if d := (database{version: record.Version}); record.Key == databaseKey && json.Unmarshal(record.Value, &d) == nil {
 			r.database = d
+		} else if t := (tokenReplacement{version: record.Version}); record.Key == tokenKey && json.Unmarshal(record.Value, &t) == nil {
+			r.token = t
 		}
 	}
 	r.current = view{Version: r.database.version, Database: r.database}
@@ -130,6 +136,12 @@ func (r *registry) view() view {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.current
+}
+
+func (r *registry) tokenReplacement() tokenReplacement {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.token
 }
 
 func (r *registry) machine(key string) (machine, bool) {

@@ -69,6 +69,7 @@ func (m *Member) listen() error {
 	mux.Handle("POST "+followPath, handler(m, m.inform))
 	mux.Handle("POST "+removePath, handler(m, m.removeSender))
 	mux.Handle("POST "+ledgerPath, handler(m, m.exchangeLedger))
+	mux.Handle("POST "+adminTokenPath, handler(m, m.sendAdminToken))
 	mux.Handle("POST "+operatorsPath, handler(m, m.listOperators))
 	mux.Handle("POST "+passwordPath, handler(m, m.verifyPassword))
 	next := &server{address: address, http: &http.Server{Handler: mux, MaxHeaderBytes: maxRequest,

@@ -41,6 +41,7 @@ type state struct {
 	HasContentKey bool       `json:"has_content_key,omitempty"` // it has received contentKeyFile
 	PublicHost    string     `json:"public_host,omitempty"`     // as in JoinOptions
 	Zone          string     `json:"zone,omitempty"`            // likewise
+	TokenDigest   string     `json:"token_digest,omitempty"`    // of the admin token that this origin has had last
 	View          view       `json:"view"`
 	Shared        shared     `json:"shared"`
 }

@@ -1,0 +1,97 @@
+package membership
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"weir/internal/protocol/api"
+	"weir/node/config"
+)
+
+// adminTokenPath is where an origin fetches the admin token from another.
+const adminTokenPath = "/v1/admin-token"
+
+// A tokenReplacement is the record of the last new admin token. The token itself is in no record, since encoders can read those.
+type tokenReplacement struct {
+	Digest string `json:"digest"` // "": the token was never replaced
+	Former string `json:"former"`
+	On     string `json:"on"` // the name of the origin that has had it first
+
+	version int64
+}
+
+// tokenDigest returns what only origins can compute, so that it does not help to guess a weak token.
+func (s *state) tokenDigest(token string) string {
+	mac := hmac.New(sha256.New, s.ServiceKey)
+	mac.Write([]byte("weir admin token " + token))
+	return hex.EncodeToString(mac.Sum(nil)[:fingerprintSize])
+}
+
+// announceAdminToken records that this origin has another admin token than before. The caller holds m.changing.
+func (m *Member) announceAdminToken(ctx context.Context) error {
+	s := m.state.Load()
+	own := s.tokenDigest(m.o.Origin.Config().Edge.Admin.Token)
+	if own == s.TokenDigest || s.hasLeft() {
+		return nil
+	}
+	if last := m.registry.tokenReplacement(); s.TokenDigest != "" && last.Digest != own {
+		next := tokenReplacement{Digest: own, Former: s.TokenDigest, On: s.Self.Name, version: last.version}
+		if err := m.registry.write(ctx, next.change()); err != nil {
+			return err
+		}
+		m.o.Log.Info("the admin token was replaced, and the other origins take the new one")
+	}
+	return m.change(func(s *state) { s.TokenDigest = own })
+}
+
+// followAdminToken takes the admin token that another origin has announced.
+func (m *Member) followAdminToken(ctx context.Context, c *client) error {
+	s, last, admin := m.state.Load(), m.registry.tokenReplacement(), m.o.Origin.Config().Edge.Admin
+	own, file := s.tokenDigest(admin.Token), keyPath(m.o.Dir, config.AdminTokenFile)
+	switch {
+	case last.Digest == "", last.Digest == own, own != s.TokenDigest: // in the last case this origin has yet to announce its own
+		return nil
+	case admin.TokenFile != file && own == last.Former:
+		return fmt.Errorf("%s has a new one: put that into %s (edge.admin.token_file), and reload", last.On, admin.TokenFile)
+	case admin.TokenFile != file:
+		return nil
+	}
+	var token string
+	if err := c.call(ctx, s.contacts(), adminTokenPath, last.Digest, &token); err != nil {
+		return fmt.Errorf("no origin sends the new one of %s, so replace it again if that is lost: %w", last.On, err)
+	}
+	if s.tokenDigest(token) != last.Digest {
+		return errors.New("an origin has sent another token than the records name")
+	}
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	if err := writeFile(file, []byte(token+"\n")); err != nil {
+		return err
+	}
+	if err := m.change(func(s *state) { s.TokenDigest, s.ReceivedToken = last.Digest, last.version }); err != nil {
+		return err
+	}
+	m.o.Log.Info("this origin has taken the new admin token", "node", last.On)
+	return nil
+}
+
+// sendAdminToken gives another origin the admin token with a digest.
+func (m *Member) sendAdminToken(_ context.Context, sender, digest string) (string, error) {
+	from, err := m.member(sender)
+	if err != nil {
+		return "", err
+	}
+	if from.Role != api.PartOrigin || from.State != api.MachineJoined {
+		return "", api.Errorf(http.StatusForbidden, reasonRole, "only origins get the admin token")
+	}
+	token := m.o.Origin.Config().Edge.Admin.Token
+	if m.state.Load().tokenDigest(token) != digest {
+		return "", api.Errorf(http.StatusNotFound, reasonUnknown, "this origin does not have that admin token")
+	}
+	return token, nil
+}
