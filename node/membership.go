@@ -76,6 +76,18 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 	return nil
 }
 
+// reloadInherited reads the service's config again, if this origin has taken that over from the first machine.
+func (n *Node) reloadInherited() error {
+	if n.member == nil {
+		return nil
+	}
+	err := n.member.Reload()
+	if err != nil {
+		n.log.Error("reload: the inherited config cannot be applied, nothing changed", "error", err)
+	}
+	return err
+}
+
 func (p *membershipPart) outdated() {
 	if p.onChange != nil {
 		p.onChange()

@@ -179,7 +179,12 @@ func (n *Node) status(s admin.Status) admin.Status {
 
 // Reload reads the config again and applies what can change while the node
 // runs. If anything is wrong with it, nothing changes.
-func (n *Node) Reload() (Applied, error) { return n.reload() }
+func (n *Node) Reload() (Applied, error) {
+	if err := n.reloadInherited(); err != nil {
+		return Applied{}, err
+	}
+	return n.reload()
+}
 
 // Run serves until ctx is done or a part of the node fails, then drains and
 // stops. The error is nil if ctx ended it. It may be called once.

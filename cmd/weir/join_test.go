@@ -329,13 +329,7 @@ func TestAJoinedEdgeFollowsTheConfigOfTheFirstMachine(t *testing.T) {
 	configure("former", true)
 	first.start("serve", "--config", file, "--domain", "tv.example.com", "--https", "127.0.0.1:0")
 	edge := newMember(t).start("join", first.invite("edge"), "--https", "127.0.0.1:0")
-	shown := func() string {
-		conn, err := tls.Dial("tcp", edge.address("viewers_tls"), &tls.Config{InsecureSkipVerify: true})
-		edge.must(err)
-		defer conn.Close()
-		return conn.ConnectionState().PeerCertificates[0].Subject.CommonName
-	}
-	edge.until("former", shown)
+	edge.until("former", edge.certificate)
 	if strings.Contains(edge.log.String(), servesPlainHTTP) {
 		t.Error("an edge with a certificate warns that it has none")
 	}
@@ -343,7 +337,7 @@ func TestAJoinedEdgeFollowsTheConfigOfTheFirstMachine(t *testing.T) {
 
 	configure("renewed", false)
 	first.must(first.cmd.Process.Signal(syscall.SIGHUP))
-	edge.until("renewed", shown)
+	edge.until("renewed", edge.certificate)
 	edge.serves("/playlist.m3u", "token_missing")
 	edge.serves(first.link(), "#EXTM3U")
 }

@@ -36,8 +36,17 @@ func (c *machinesCmd) Run(ctx context.Context, e env) error {
 		for _, m := range all.Machines {
 			t.line(m.Name, m.Role, m.Address, m.State, m.Joined.Format(time.RFC3339))
 		}
-		return t.print(e.out)
+		err := t.print(e.out)
+		sayWhoHasTheConfig(e, all)
+		return err
 	}))
+}
+
+// sayWhoHasTheConfig names the first machine's successor, if there is one.
+func sayWhoHasTheConfig(e env, all api.Membership) {
+	if all.Successor != "" {
+		fmt.Fprintf(e.err, "The first machine was removed. %s has the service's config, in keys/inherited.yaml of its state directory.\n", all.Successor)
+	}
 }
 
 type leaveCmd struct {
@@ -88,10 +97,16 @@ func (c *leaveCmd) remove(ctx context.Context, e env, client *api.Client) (m api
 		return m, err
 	}
 	m, err = client.RemoveMachine(ctx, name, c.Force)
-	if err != nil || !strings.EqualFold(m.Name, all.Self) {
+	if err != nil {
 		return m, err
 	}
-	return m, awaitStop(ctx, client)
+	if strings.EqualFold(m.Name, all.Self) {
+		return m, awaitStop(ctx, client)
+	}
+	if now, err := client.Membership(ctx); err == nil && now.Successor != all.Successor { // weir machines says it too
+		sayWhoHasTheConfig(e, now)
+	}
+	return m, nil
 }
 
 // awaitStop returns when a machine has drained, so that a script can turn it off next.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"os"
@@ -22,6 +23,31 @@ const (
 
 // A Layer has values that can be written as YAML, by their dotted keys in the config file.
 type Layer map[string]any
+
+// YAML returns the layer as a config file.
+func (l Layer) YAML() ([]byte, error) {
+	s := newSource("")
+	top := s.treeOf(l, 0)
+	if err := s.err(); err != nil {
+		return nil, err
+	}
+	return encodeTree(top)
+}
+
+// encodeTree returns the text of a config file; top is nil for an empty one.
+func encodeTree(top *yaml.Node) ([]byte, error) {
+	if top == nil {
+		return nil, nil
+	}
+	var text bytes.Buffer
+	e := yaml.NewEncoder(&text)
+	e.SetIndent(2)
+	if err := e.Encode(top); err != nil {
+		return nil, err
+	}
+	err := e.Close()
+	return text.Bytes(), err
+}
 
 // layerName returns what problems call a layer.
 func layerName(layer int) string {

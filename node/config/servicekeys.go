@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -53,10 +54,7 @@ func (c *Serve) ServiceKeys(dir string) (keys Layer, files map[string]string, _ 
 	if in == nil {
 		return x.keys, x.files, nil
 	}
-	if text, ok := in.read[reading{in.file, reflect.TypeFor[[]byte]()}].([]byte); ok {
-		x.base = filepath.Dir(in.file)
-		x.section(newSource(in.file).parse(text), reflect.TypeFor[Serve](), "")
-	}
+	x.addFile(in)
 	for _, f := range in.flags {
 		if Needs(api.PartOrigin, f.Key) {
 			x.keys[f.Key] = f.Values[0]
@@ -73,12 +71,39 @@ func (c *Serve) ServiceKeys(dir string) (keys Layer, files map[string]string, _ 
 	return x.keys, x.files, x.failure
 }
 
+// ReadServiceKeys is [Serve.ServiceKeys] for a file that no node loads. It checks no key against another.
+func ReadServiceKeys(file, dir string) (keys Layer, files map[string]string, _ error) {
+	in := newInputs(KindServe, file, nil)
+	s, err := in.load(defaultServe())
+	if err == nil {
+		err = s.err()
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	x := extraction{dir: dir, keys: Layer{}, files: map[string]string{}}
+	x.addFile(in)
+	if len(x.omitted) > 0 {
+		return nil, nil, fmt.Errorf("%s: only one machine can have %s: move that to its weir.yaml", file, strings.Join(x.omitted, ", "))
+	}
+	return x.keys, x.files, x.failure
+}
+
 // An extraction takes the service's keys out of a file that was found right. Values stay the texts that were written.
 type extraction struct {
 	base, dir string // of the files here, and on other machines
 	keys      Layer
 	files     map[string]string
+	omitted   []string // keys that hold for one machine
 	failure   error
+}
+
+// addFile adds the keys of the config file, if one was loaded.
+func (x *extraction) addFile(in *inputs) {
+	if text, ok := in.read[reading{in.file, reflect.TypeFor[[]byte]()}].([]byte); ok {
+		x.base = filepath.Dir(in.file)
+		x.section(newSource(in.file).parse(text), reflect.TypeFor[Serve](), "")
+	}
 }
 
 // addPorts keeps the ports that are in viewers' and publishers' URLs, but no address of this machine.
@@ -104,11 +129,15 @@ func (x *extraction) section(n *yaml.Node, t reflect.Type, key string) {
 		case !isField: // the name of a channel
 			if entry := x.value(pair[1], reflect.StructField{Type: reflect.TypeFor[Channel]()}, full); !readsFile(entry) {
 				x.keys[full] = entry
+			} else {
+				x.omitted = append(x.omitted, full)
 			}
 		case f.Type.Kind() == reflect.Struct && !leaf(f.Type):
 			x.section(pair[1], f.Type, full)
 		case Needs(api.PartOrigin, full):
 			x.keys[full] = x.value(pair[1], f, full)
+		default:
+			x.omitted = append(x.omitted, full)
 		}
 	}
 }

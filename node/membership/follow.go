@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"os"
-	"path/filepath"
 	"time"
 
 	"weir/internal/base/loop"
@@ -50,6 +48,7 @@ func (m *Member) follow(ctx context.Context) {
 		}
 		if c != nil && !s.hasLeft() && len(s.contacts()) > 0 {
 			err = m.followOnce(ctx, c, s)
+			m.followed.Store(true)
 		}
 		if c != nil && !s.hasLeft() && m.registry != nil {
 			m.report(ctx, "this origin still accepts the former admin token", m.followAdminToken(ctx, c))
@@ -69,7 +68,7 @@ func (m *Member) follow(ctx context.Context) {
 // followOnce returns an error if no origin has responded.
 func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 	if m.registry != nil {
-		c.last = "" // only the first machine has a change of its config, and two others could ask each other for ever
+		c.last = "" // only the oldest origin has a change of the config, and two others could ask each other for ever
 	}
 	q := s.inquiry()
 	if m.o.Channels != nil {
@@ -94,7 +93,7 @@ func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 		return m.change((*state).leave)
 	}
 	err = m.change(func(s *state) { s.takeView(n.View) })
-	if n.Shared != nil && !s.isFirst() {
+	if n.Shared != nil && !s.isFirst() && m.state.Load().Succession == nil {
 		err = errors.Join(err, m.takeShared(*n.Shared, n.Contents))
 	}
 	m.report(ctx, "a change that an origin has sent is not in force", err)
@@ -201,13 +200,8 @@ func (m *Member) newsFor(role string, has int64) (news, error) {
 	if s.Shared.Version <= has {
 		return n, nil
 	}
-	n.Shared, n.Contents = new(s.Shared.seenBy(role)), map[string][]byte{}
-	for name := range n.Shared.Files {
-		content, err := os.ReadFile(filepath.Join(keyPath(m.o.Dir, sharedDir), name))
-		if err != nil {
-			return news{}, err
-		}
-		n.Contents[name] = content
-	}
-	return n, nil
+	n.Shared = new(s.Shared.seenBy(role))
+	var err error
+	n.Contents, err = readFiles(keyPath(m.o.Dir, sharedDir), n.Shared.Files)
+	return n, err
 }

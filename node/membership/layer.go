@@ -22,6 +22,9 @@ const (
 func (s *state) derive(now time.Time) {
 	s.Role = s.Self.Role
 	s.Grown = s.Grown || s.View.Grown || !s.isFirst()
+	if !s.isSuccessor() {
+		s.Succession = nil
+	}
 	l := config.Layer{}
 	if !s.isFirst() {
 		s.addShared(l)
@@ -50,7 +53,11 @@ func (s *state) hasConfigOf(other *state) bool {
 }
 
 func (s *state) addShared(l config.Layer) {
-	maps.Copy(l, s.Shared.Keys)
+	if s.Succession != nil { // its own file is above the layer, and can drop a key at a reload
+		maps.Copy(l, s.Succession.Inherited)
+	} else {
+		maps.Copy(l, s.Shared.Keys)
+	}
 	sharesHost := func(o machine) bool {
 		wasGone := o.State == api.MachineLeft && !o.Left.After(s.Self.Joined) // as this machine itself, before it joined again
 		return o.Key != s.Self.Key && o.Address == s.Self.Address && !wasGone

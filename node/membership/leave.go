@@ -105,7 +105,9 @@ func (m *Member) removeSender(ctx context.Context, key string, r resignation) (a
 		return api.JoinedMachine{}, err
 	}
 	m.o.Log.Info("a machine was removed", "node", leaver.Name, "address", leaver.Address)
-	return leaver.shown(), m.followRecords(ctx)
+	err = m.followRecords(ctx)
+	m.keepShared(ctx) // the operator's next edit must find the successor in its role
+	return leaver.shown(), err
 }
 
 // relieve has the other machines take over from an origin or an encoder, or returns why they cannot.

@@ -91,10 +91,13 @@ type Member struct {
 	metrics  *metrics
 	refusals faultlog.Log
 	state    atomic.Pointer[state] // as it is on the disk; nil: the machine is alone
+	followed atomic.Bool           // it has asked the other origins since its start
 
 	changing sync.Mutex // is held through each change of the state or the records; guards what follows
 	server   *server    // nil: none listens
 	held     *heldPorts // that a new machine tests; nil: none
+
+	inherited *source // of a successor, as it was at the last reload; nil: it is not read yet
 
 	mu     sync.Mutex        // guards faults
 	faults map[string]string // by what has failed
@@ -145,7 +148,7 @@ func (m *Member) maintain(ctx context.Context) {
 	}
 	m.report(ctx, "other machines cannot join or follow this one", m.listen())
 	m.report(ctx, "a change of the service's machines is not in force", m.followRecords(ctx))
-	m.report(ctx, "other machines do not receive the keys of this one's config", m.publishShared())
+	m.keepShared(ctx)
 	m.report(ctx, "the other origins do not learn of a new admin token", m.announceAdminToken(ctx))
 	m.report(ctx, "a machine that has left is still in the fleet", m.forgetNodes(ctx))
 }
@@ -256,6 +259,9 @@ func (m *Member) List(ctx context.Context) (api.Membership, error) {
 		return out, nil
 	}
 	out.Self, out.Address = s.Self.Name, s.Self.Address
+	if author, found := s.View.author(); found && author.Invitation != "" {
+		out.Successor = author.Name
+	}
 	all := append(s.otherOrigins(), s.Self)
 	if m.registry != nil {
 		if err := m.registry.feed.Sync(ctx); err != nil {

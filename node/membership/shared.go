@@ -2,6 +2,7 @@ package membership
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -34,52 +35,97 @@ func (s shared) seenBy(role string) shared {
 	return s
 }
 
-// publishShared has the first machine pass on a change of its config, or of a file such as a renewed certificate.
-// The caller holds m.changing.
+// keepShared is publishShared with its warning. The caller holds m.changing.
+func (m *Member) keepShared(ctx context.Context) {
+	m.report(ctx, "other machines do not receive the keys of this one's config", m.publishShared())
+}
+
+// publishShared has the first machine or its successor pass on a change of its config, or of a file such as a renewed
+// certificate. The caller holds m.changing.
 func (m *Member) publishShared() error {
-	was := m.state.Load()
-	if !was.isFirst() {
+	s := m.state.Load()
+	mayBeStale := s.Succession == nil && len(s.otherOrigins()) > 0 && !m.followed.Load() // another origin may have a later version
+	if !s.isFirst() && (!s.isSuccessor() || mayBeStale) {
 		return nil
 	}
-	keys, sources, err := m.o.Origin.Config().ServiceKeys(inKeys(sharedDir))
+	keys, files, err := m.o.Origin.Config().ServiceKeys(inKeys(sharedDir))
 	if err != nil {
 		return err
 	}
-	next := shared{Version: was.Shared.Version, Keys: keys, Files: map[string]string{}}
-	changed := map[string][]byte{}
+	own := source{keys, files}
+	if s.isFirst() {
+		return m.publish(own, nil)
+	}
+	inherited, err := m.inherit(own)
+	if err != nil {
+		return err
+	}
+	local := m.localKeys()
+	return m.publish(inherited.below(own, local), &succession{Inherited: inherited.Keys, Local: local})
+}
+
+// publish makes a new version of the shared keys, if they have changed. The caller holds m.changing.
+func (m *Member) publish(from source, succeeded *succession) error {
+	was := m.state.Load()
+	files, changed, err := readChanged(from.Files, was.Shared.Files)
+	if err != nil {
+		return err
+	}
+	next := shared{Version: was.Shared.Version, Keys: from.Keys, Files: files}
+	if !reflect.DeepEqual(next, was.Shared) {
+		next.Version = max(next.Version+1, time.Now().UnixMilli())
+	} else if reflect.DeepEqual(succeeded, was.Succession) {
+		return nil
+	}
+	var former map[string][]byte
+	if succeeded != nil { // its own config names these files, and its next start needs some that work
+		former, err = readFiles(keyPath(m.o.Dir, sharedDir), was.Shared.Files)
+	}
+	if err != nil {
+		return err
+	}
+	err = storeShared(m.o.Dir, was.Shared, next, changed)
+	if err == nil {
+		err = m.change(func(s *state) { s.Shared, s.Succession = next, succeeded })
+	}
+	if err != nil && succeeded != nil {
+		err = errors.Join(err, storeShared(m.o.Dir, next, was.Shared, former))
+	}
+	return err
+}
+
+// readChanged returns [shared.Files] for the originals, and the contents of those that are not as known.
+func readChanged(originals, known map[string]string) (files map[string]string, changed map[string][]byte, _ error) {
+	files, changed = map[string]string{}, map[string][]byte{}
 	var size int64
-	for name, source := range sources {
-		if source == "" {
-			next.Files[name], changed[name] = "", nil
+	for name, original := range originals {
+		if original == "" {
+			files[name], changed[name] = "", nil
 			continue
 		}
-		info, err := os.Stat(source)
+		info, err := os.Stat(original)
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
 		size += info.Size()
 		if size > maxSharedBytes {
-			return fmt.Errorf("the files that the config names, such as %s, have more than %d MiB", source, maxSharedBytes>>20)
+			return nil, nil, fmt.Errorf("the files that the config names, such as %s, have more than %d MiB", original, maxSharedBytes>>20)
 		}
-		next.Files[name] = fmt.Sprint(source, " ", info.Size(), " ", info.ModTime().UnixNano())
-		if next.Files[name] == was.Shared.Files[name] {
+		files[name] = fmt.Sprint(original, " ", info.Size(), " ", info.ModTime().UnixNano())
+		if files[name] == known[name] {
 			continue
 		}
-		changed[name], err = readShared(name, source)
+		changed[name], err = readShared(name, original)
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
 	}
-	if reflect.DeepEqual(next, was.Shared) {
-		return nil
-	}
-	next.Version = max(next.Version+1, time.Now().UnixMilli())
-	return m.takeShared(next, changed)
+	return files, changed, nil
 }
 
 // readShared reads a file for other machines. Of a key that only checks tokens they get the public half.
-func readShared(name, source string) ([]byte, error) {
-	content, err := os.ReadFile(source)
+func readShared(name, original string) ([]byte, error) {
+	content, err := os.ReadFile(original)
 	if err != nil || !strings.Contains(name, "tokens.keys") {
 		return content, err
 	}
@@ -88,7 +134,7 @@ func readShared(name, source string) ([]byte, error) {
 		return public, nil
 	}
 	if bytes.Contains(content, []byte("PRIVATE KEY")) {
-		return nil, fmt.Errorf("%s has a private key, which edges must not get: name a file with its public half", source)
+		return nil, fmt.Errorf("%s has a private key, which edges must not get: name a file with its public half", original)
 	}
 	return content, nil
 }

@@ -44,6 +44,8 @@ type state struct {
 	TokenDigest   string     `json:"token_digest,omitempty"`    // of the admin token that this origin has had last
 	View          view       `json:"view"`
 	Shared        shared     `json:"shared"`
+
+	Succession *succession `json:"succession,omitempty"` // nil: it has not taken over from the first machine
 }
 
 // readState returns the state in a directory; nil: there is none.
@@ -133,4 +135,17 @@ func writeFiles(dir string, files map[string][]byte) error {
 		}
 	}
 	return nil
+}
+
+// readFiles returns the contents of files by their paths in a directory.
+func readFiles(dir string, names map[string]string) (map[string][]byte, error) {
+	contents := map[string][]byte{}
+	for name := range names {
+		content, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			return nil, err
+		}
+		contents[name] = content
+	}
+	return contents, nil
 }

@@ -20,6 +20,8 @@ type Membership struct {
 	MayInvite   bool            `json:"may_invite"`  // Whether it makes invitations. Only origins do.
 	Machines    []JoinedMachine `json:"machines"`    // The machines, by name. An edge or an encoder lists only the origins and itself.
 	Invitations []Invitation    `json:"invitations"` // The invitations that have not expired.
+
+	Successor string `json:"successor,omitempty"` // The origin that has the service's config since the first machine was removed.
 }
 
 // The states of a [JoinedMachine].
