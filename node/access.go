@@ -261,7 +261,11 @@ func (b *encodeNode) part() admin.Part {
 // openHistory opens the lists of the edge's links and changes.
 func (e *edgeNode) openHistory(cfg *config.Edge) error {
 	e.changes = admin.NewChanges(journal.InFile(cfg.StateFile("changes.jsonl")), e.log)
-	e.links = admin.NewLinks(journal.InFile(cfg.StateFile("links.jsonl")), e.log)
+	links := journal.InFile(cfg.StateFile("links.jsonl"))
+	if links != nil && e.o.records != nil {
+		links = journal.Copied(links, journal.InRecords(e.o.records, records.LinkKind), e.log)
+	}
+	e.links = admin.NewLinks(links, e.log)
 	e.life.background("changes of the edge", e.changes.Run)
 	e.life.background("links", e.links.Run)
 	return nil

@@ -83,7 +83,7 @@ func (n *Node) reloadInherited() error {
 	}
 	err := n.member.Reload()
 	if err != nil {
-		n.log.Error("reload: the inherited config cannot be applied, nothing changed", "error", err)
+		n.log.Error("reload: the inherited config cannot be applied, and the former one stays in force", "error", err)
 	}
 	return err
 }

@@ -27,6 +27,7 @@ import (
 
 	"weir/edge/members"
 	"weir/internal/protocol/progressive"
+	"weir/internal/storage/records"
 	"weir/internal/transport/handover"
 	"weir/internal/transport/web"
 	"weir/node/admin"
@@ -64,6 +65,7 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 	Sockets *listen.Sockets
 
 	state    string          // the directory of a weir serve
+	records  records.Store   // of the origin in an edge's node; nil: it has none
 	handover *handover.Table // takes bodies from the origin to the edge of one node; nil: it has only one of them
 
 	toPeer  func(web.Handler) web.Handler // for tests: wraps the client of the other origin of a pair
@@ -178,12 +180,11 @@ func (n *Node) status(s admin.Status) admin.Status {
 }
 
 // Reload reads the config again and applies what can change while the node
-// runs. If anything is wrong with it, nothing changes.
+// runs. If anything is wrong with it, nothing changes. The same holds, apart
+// from it, for the config that an origin has inherited from the first machine.
 func (n *Node) Reload() (Applied, error) {
-	if err := n.reloadInherited(); err != nil {
-		return Applied{}, err
-	}
-	return n.reload()
+	done, err := n.reload()
+	return done, cmp.Or(err, n.reloadInherited())
 }
 
 // Run serves until ctx is done or a part of the node fails, then drains and

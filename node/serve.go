@@ -91,7 +91,9 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	s.reserveOuterListener(&cfg.Origin)
 	s.restart.prepare = s.prepareRestart
 	s.life.onStart(s.placeChannels)
-	if s.edge, err = s.addEdge(partOptions(&s.o, s.edgeConfig(cfg))); err != nil {
+	ofEdge := partOptions(&s.o, s.edgeConfig(cfg))
+	ofEdge.records = s.origin.records.store
+	if s.edge, err = s.addEdge(ofEdge); err != nil {
 		return &PartError{"edge", err}
 	}
 	local.bind(&localEdge{domain: &s.edge.domain, knowsCountries: s.edge.countries.Loaded})

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -54,13 +53,8 @@ func TestTheAdminTokenIsReplacedOnAllOrigins(t *testing.T) {
 	responds := func(m *member, token, want string) {
 		t.Helper()
 		m.until(want, func() string {
-			req, err := http.NewRequest(http.MethodGet, "http://"+m.address("admin")+"/api/v1/subscribers", nil)
-			m.must(err)
-			req.Header.Set("Authorization", "Bearer "+token)
-			resp, err := http.DefaultClient.Do(req)
-			m.must(err)
-			defer resp.Body.Close()
-			return resp.Status
+			status, _ := m.ask("/api/v1/subscribers", token)
+			return status
 		})
 	}
 	responds(second, replace(first), "401")

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -154,6 +153,27 @@ func (m *member) serves(path, want string) {
 	m.until(want, func() string { return m.get("viewers", path) })
 }
 
+// ask requests a path of the API with a token.
+func (m *member) ask(path, token string) (status, body string) {
+	m.Helper()
+	req, err := http.NewRequest(http.MethodGet, "http://"+m.address("admin")+path, nil)
+	m.must(err)
+	req.Header.Set("Authorization", "Bearer "+token)
+	resp, err := http.DefaultClient.Do(req)
+	m.must(err)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	m.must(err)
+	return resp.Status, string(text)
+}
+
+func (m *member) countLinks() string {
+	_, body := m.ask("/api/v1/links", m.secret("admin.token"))
+	var list api.Links
+	m.must(json.Unmarshal([]byte(body), &list))
+	return fmt.Sprint(max(list.Total, len(list.Links)), " links")
+}
+
 // link makes a link, and returns the path of its list of channels.
 func (m *member) link() string {
 	m.Helper()
@@ -266,8 +286,11 @@ func TestTheSecondOriginRunsTheServiceAlone(t *testing.T) {
 	var listed api.Membership
 	first.must(json.Unmarshal([]byte(first.do("machines", "--json")), &listed))
 
+	second.until("1 links", second.countLinks) // and not once for each origin
+
 	first.kill()
 	second.serves(old, "#EXTM3U")
+	second.until("1 links", second.countLinks)
 	edge.serves(second.link(), "#EXTM3U")
 	edge.serves(second.subscribe("bob"), loggedIn)
 	for range 2 {

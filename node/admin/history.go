@@ -111,12 +111,22 @@ func peerRows[T any](ctx context.Context, peers []cluster.Peer, list string, s s
 
 // merged calls all sources at once, and returns the selected part of their rows.
 func merged[T any](s selection, timeOf func(*T) time.Time, sources []func() rows[T]) rows[T] {
+	return selected(s, timeOf, collect(sources))
+}
+
+// collect calls all sources at once.
+func collect[T any](sources []func() rows[T]) []rows[T] {
 	each := make([]rows[T], len(sources))
 	var calls sync.WaitGroup
 	for i, source := range sources {
 		calls.Go(func() { each[i] = source() })
 	}
 	calls.Wait()
+	return each
+}
+
+// selected returns the selected part of the rows of all nodes.
+func selected[T any](s selection, timeOf func(*T) time.Time, each []rows[T]) rows[T] {
 	out := rows[T]{Rows: []T{}}
 	for _, one := range each {
 		out = rows[T]{append(out.Rows, one.Rows...), out.Total + one.Total, append(out.Missing, one.Missing...)}

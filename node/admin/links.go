@@ -25,7 +25,7 @@ import (
 // Limits of links.
 const (
 	usualLinkLife = 30 * 24 * time.Hour
-	maxLinks      = 100_000 // that one edge has made, and that are valid
+	maxLinks      = 100_000 // that one edge lists, and that are valid
 	linkIDLength  = 12      // 60 bits: an ID is no secret, and each character makes the link longer
 	maxSubject    = 128
 	maxStreams    = 100
@@ -38,7 +38,7 @@ type storedLink struct {
 	Key    string `json:"key,omitempty"` // the [secrets.KeyID] of the key that has signed it
 }
 
-// Links are the viewers' links that an edge has made, until they expire.
+// Links are the viewers' links that an edge has made, until they expire. Origins with an edge also have each other's.
 type Links = journal.Journal[storedLink]
 
 // NewLinks returns the links in a store; nil: they are only in memory.
@@ -100,8 +100,29 @@ func (a linkAPI) routes() []Route {
 
 // gather returns the selected links of all edges.
 func (a linkAPI) gather(ctx context.Context, s selection) rows[storedLink] {
-	own := func() rows[storedLink] { return rowsOf(a.Links, s, a.o.Part.Node, matchesLink) }
-	return merged(s, timeOfLink, append(peerRows[storedLink](ctx, a.o.Peers(), "links", s), own))
+	asked := s
+	asked.limit = max(s.limit, usualRows) // a copy is known by its rows
+	own := func() rows[storedLink] { return rowsOf(a.Links, asked, a.o.Part.Node, matchesLink) }
+	each := collect(append(peerRows[storedLink](ctx, a.o.Peers(), "links", asked), own))
+	return selected(s, timeOfLink, withoutCopies(each))
+}
+
+// withoutCopies returns the rows of all edges with each link once. Origins that share their records list the same links,
+// though one may lack the newest.
+func withoutCopies(each []rows[storedLink]) []rows[storedLink] {
+	seen := map[string]bool{}
+	for i := range each {
+		one := &each[i]
+		all := len(one.Rows)
+		one.Rows = slices.DeleteFunc(one.Rows, func(l storedLink) bool { return seen[l.ID] })
+		if len(one.Rows) < all {
+			one.Total = len(one.Rows)
+		}
+		for _, l := range one.Rows {
+			seen[l.ID] = true
+		}
+	}
+	return each
 }
 
 // with returns the newest link of all edges that has a value in a field.
@@ -178,7 +199,7 @@ func (a linkAPI) make(r *http.Request) (int, any, error) {
 		l.URLs = linkURLs(&n, dir, "")
 		return http.StatusOK, l, nil
 	case rowsOf(a.Links, selection{}, "", matchesLink).Total >= maxLinks:
-		return 0, nil, api.Errorf(http.StatusConflict, "too_many", "this edge has made %d links that have not expired: have your site request tokens instead (issue.clients_file)", maxLinks)
+		return 0, nil, api.Errorf(http.StatusConflict, "too_many", "this edge lists %d links that have not expired: have your site request tokens instead (issue.clients_file)", maxLinks)
 	}
 	l.ID, l.Subject, l.Streams, l.By, l.Made = rand.Text()[:linkIDLength], strings.TrimSpace(asked.Subject), asked.Streams, a.guard.caller(r).Name, time.Now().UTC()
 	l.Expires = l.Made.Add(life).Truncate(time.Second)

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"encoding/json"
 	"maps"
 	"regexp"
@@ -81,14 +80,7 @@ func (v Values) YAML(kind string) ([]byte, error) {
 	if i := valueIndex(top, DomainKey); i >= 0 {
 		top.Content[i].LineComment = "in a file, this also moves viewers to port 80 and opens the page to other machines: see ports"
 	}
-	var text bytes.Buffer
-	e := yaml.NewEncoder(&text)
-	e.SetIndent(2)
-	if err := e.Encode(top); err != nil {
-		return nil, err
-	}
-	err := e.Close()
-	return text.Bytes(), err
+	return encodeTree(top)
 }
 
 // ParseSetting returns the value that an operator means, in the form in which it is stored; nil: they have left it blank.

@@ -3,6 +3,7 @@ package journal
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -118,4 +119,40 @@ func TestEntriesOutlastAFaultyStore(t *testing.T) {
 		_ = j.Run(ctx)
 		lists(t, open(InFile(file)), "", 1)
 	})
+}
+
+// A refusingStore takes no entry while it is down.
+type refusingStore struct {
+	Store
+	down bool
+}
+
+func (s *refusingStore) Append(ctx context.Context, lines []Line) error {
+	if s.down {
+		return errors.New("the database is down")
+	}
+	return s.Store.Append(ctx, lines)
+}
+
+// Links outlive the origin that has made them, also those from before an upgrade or from an outage of the database.
+func TestCopiedEntriesOutliveTheirNode(t *testing.T) {
+	db, err := records.Open(records.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	file, log := filepath.Join(t.TempDir(), "list.jsonl"), slog.New(slog.DiscardHandler)
+	add(t, open(InFile(file)), 1001)
+
+	shared := &refusingStore{Store: InRecords(db, "k"), down: true}
+	own, other := open(Copied(InFile(file), shared, log)), open(InRecords(db, "k"))
+	add(t, own, 1002)
+	add(t, other, 1003)
+	lists(t, own, "", 1003, 1002, 1001)
+	lists(t, other, "", 1003)
+
+	shared.down = false
+	add(t, own, 1004)
+	lists(t, other, "", 1004, 1003, 1002, 1001)
+	lists(t, open(InFile(file)), "", 1004, 1002, 1001)
 }

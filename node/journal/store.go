@@ -71,7 +71,11 @@ func (s *recordStore) Next(ctx context.Context) (lines []Line, err error) {
 func (s *recordStore) Forget(ctx context.Context, keys map[string]bool) error {
 	var all []records.Change
 	for key := range keys {
-		all = append(all, records.Change{Kind: s.kind, Key: key, Forget: true})
+		r, err := s.store.Get(ctx, s.kind, key) // a move into a database has given it a version
+		if err != nil {
+			return err
+		}
+		all = append(all, records.Change{Kind: s.kind, Key: key, Replaces: r.Version, Forget: true})
 	}
 	return s.store.Write(ctx, all...)
 }

@@ -51,10 +51,13 @@ func ReadExport(ctx context.Context, file string) (*Export, error) {
 // ChangeKind is the kind of the records that say who changed what. Nothing depends on them.
 const ChangeKind = "change"
 
-// Count returns how many records have a value, without those of [ChangeKind].
+// LinkKind is the kind of the records that list viewers' links. A link plays without its record.
+const LinkKind = "link"
+
+// Count returns how many records have a value, without those of [ChangeKind] and [LinkKind].
 func (x *Export) Count() (n int) {
 	for _, r := range x.Records {
-		if r.Value != nil && r.Kind != ChangeKind {
+		if r.Value != nil && r.Kind != ChangeKind && r.Kind != LinkKind {
 			n++
 		}
 	}
