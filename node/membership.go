@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/edge/cluster"
 	"weir/internal/protocol/api"
 	"weir/node/admin"
 	"weir/node/config"
@@ -58,7 +59,8 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 		return nil
 	}
 	n.member, err = membership.New(membership.Options{Dir: p.state, Origin: p.ofOrigin, Apply: n.applyMembership, Stop: p.outdated,
-		Busy: p.hasChannels, Channels: p.ownChannels, Ledger: n.secrets.keeper, Log: n.log, Registerer: o.Registerer})
+		Busy: p.hasChannels, Channels: p.ownChannels, Ledger: n.secrets.keeper, Edges: n.livingEdges,
+		Log: n.log, Registerer: o.Registerer})
 	if err != nil {
 		return err
 	}
@@ -74,6 +76,20 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 	}
 	o.API, o.Closed = slices.Concat(o.API, admin.MembershipRoutes(n.member)), true
 	return nil
+}
+
+// livingEdges returns the members of the node's cluster that are not lost.
+func (n *Node) livingEdges() (all []membership.Edge) {
+	c := n.seat.Cluster()
+	if c == nil {
+		return nil
+	}
+	for _, m := range c.Members() {
+		if m.State != cluster.Lost {
+			all = append(all, membership.Edge{Name: m.Name, Gossip: m.Gossip})
+		}
+	}
+	return all
 }
 
 // reloadInherited reads the service's config again, if this origin has taken that over from the first machine.
@@ -119,7 +135,7 @@ func (s *serveNode) memberOrigin() *membership.Origin {
 	b := s.origin
 	o := &membership.Origin{Records: b.records.store, Sync: b.records.sync, Publishers: &b.publishers,
 		Operators: b.admin.accounts, Config: s.inForce, Files: s.filesFor, LacksMedia: b.titles.lacksMedia,
-		InSync: b.records.isInSync}
+		InSync: b.records.isInSync, Edge: s.edge.name}
 	if b.others.fleet != nil {
 		o.Fleet = b.others.fleet
 	}

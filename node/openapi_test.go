@@ -123,6 +123,7 @@ func walkMembership(t *testing.T, c *contract) {
 	}
 	first.calls(`
 		GET membership
+		PUT address {"address": "127.0.0.1"}
 		DELETE membership/edge2?force=true
 		DELETE invitations/%s`, made["id"])
 }

@@ -103,6 +103,9 @@ func (f *inviteFlags) invite(ctx context.Context, e env, r api.InvitationRequest
 }
 
 func usesOf(i api.Invitation) string {
+	if i.Stranded {
+		return "no longer"
+	}
 	if i.Reusable {
 		return "many times"
 	}

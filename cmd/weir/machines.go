@@ -13,11 +13,16 @@ import (
 )
 
 type machinesCmd struct {
+	List    machinesListCmd    `cmd:"" default:"withargs" help:"List the machines that have joined."`
+	Address machinesAddressCmd `cmd:"" help:"Give this origin another address or DNS name."`
+}
+
+type machinesListCmd struct {
 	operatorFlags `embed:""`
 }
 
 // Help implements kong's HelpProvider.
-func (machinesCmd) Help() string {
+func (machinesListCmd) Help() string {
 	return `An origin lists all of them, and another machine only the origins and itself. weir status says whether they are well.
 
 Examples:
@@ -25,7 +30,7 @@ Examples:
 }
 
 // Run implements the command.
-func (c *machinesCmd) Run(ctx context.Context, e env) error {
+func (c *machinesListCmd) Run(ctx context.Context, e env) error {
 	ask := func(client *api.Client) (api.Membership, error) { return client.Membership(ctx) }
 	return needsServe(callAPI(c, e, ask, func(all api.Membership) error {
 		if len(all.Machines) == 0 {
@@ -47,6 +52,33 @@ func sayWhoHasTheConfig(e env, all api.Membership) {
 	if all.Successor != "" {
 		fmt.Fprintf(e.err, "The first machine was removed. %s has the service's config, in keys/inherited.yaml of its state directory.\n", all.Successor)
 	}
+}
+
+type machinesAddressCmd struct {
+	Address string `arg:"" help:"The IP address or the DNS name at which the other machines reach this origin."`
+	Force   bool   `help:"Take it even if this origin does not reach itself there, as behind NAT."`
+
+	operatorFlags `embed:""`
+}
+
+// Help implements kong's HelpProvider.
+func (machinesAddressCmd) Help() string {
+	return `The other machines follow within seconds. An origin whose interface gets another IP address needs no
+command, only a restart.
+
+Examples:
+  weir machines address origin1.example.com`
+}
+
+// Run implements the command.
+func (c *machinesAddressCmd) Run(ctx context.Context, e env) error {
+	ask := func(client *api.Client) (api.JoinedMachine, error) {
+		return client.SetAddress(ctx, api.AddressRequest{Address: c.Address, Force: c.Force})
+	}
+	return needsServe(callAPI(c, e, ask, func(m api.JoinedMachine) error {
+		_, err := fmt.Fprintf(e.out, "The other machines now reach %s at %s. Restart weir here, so that its edge gossips from that address.\n", m.Name, m.Address)
+		return err
+	}))
 }
 
 type leaveCmd struct {

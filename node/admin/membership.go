@@ -13,6 +13,7 @@ type Membership interface {
 	Invite(context.Context, api.InvitationRequest) (api.Invitation, error)
 	Withdraw(ctx context.Context, id string) (api.Invitation, error)
 	Remove(ctx context.Context, name string, force bool) (api.JoinedMachine, error)
+	SetAddress(context.Context, api.AddressRequest) (api.JoinedMachine, error)
 }
 
 // MembershipRoutes returns the API about invitations and the machines that have joined.
@@ -28,10 +29,18 @@ func MembershipRoutes(m Membership) []Route {
 	remove := func(r *http.Request) (int, any, error) {
 		return okWith(m.Remove(r.Context(), r.PathValue("name"), r.URL.Query().Get("force") == "true"))
 	}
+	setAddress := func(r *http.Request) (int, any, error) {
+		var wanted api.AddressRequest
+		if err := api.ReadBody(r, &wanted); err != nil {
+			return 0, nil, err
+		}
+		return okWith(m.SetAddress(r.Context(), wanted))
+	}
 	return []Route{
 		{"getMembership", func(r *http.Request) (int, any, error) { return okWith(m.List(r.Context())) }},
 		{"makeInvitation", invite},
 		{"withdrawInvitation", func(r *http.Request) (int, any, error) { return okWith(m.Withdraw(r.Context(), r.PathValue("id"))) }},
 		{"removeMachine", remove},
+		{"setAddress", setAddress},
 	}
 }

@@ -76,6 +76,11 @@ func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 	}
 	var n news
 	err := c.call(ctx, s.contacts(), followPath, q, &n)
+	if err != nil && !isRefusal(err) {
+		if rumours := m.rumours(s); len(rumours) > 0 {
+			err = c.call(ctx, rumours, followPath, q, &n)
+		}
+	}
 	if err != nil && !hasReason(err, reasonRemoved) {
 		return err
 	}
@@ -151,7 +156,9 @@ func (m *Member) inform(ctx context.Context, sender string, q inquiry) (news, er
 	}
 	if from.State == api.MachineJoining {
 		err = m.complete(ctx, sender)
-	} else if from.Role != api.PartOrigin { // which writes its own record
+	} else if from.Role == api.PartOrigin {
+		m.noteMove(ctx, from, q)
+	} else {
 		m.note(ctx, from, q)
 	}
 	if err != nil {

@@ -17,8 +17,7 @@ func TestAnEdgeFollowsAnOriginThatWasRestoredAtAnotherAddress(t *testing.T) {
 	_, err := m.Invite(t.Context(), api.InvitationRequest{Role: api.PartEdge, Address: "localhost"})
 	wantError(t, err, "leave the address out")
 
-	const lost = "127.0.0.2" // which no interface lists
-	must(t, m.change(func(s *state) { s.Self.Address = lost }))
+	must(t, m.change(func(s *state) { s.Self.Address = lostAddress }))
 	must(t, m.followRecords(t.Context()))
 	s := stateOf(t, o)
 	s.View, s.Via = m.registry.view(), nil

@@ -6,8 +6,10 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/http"
+	"net/netip"
 	"os"
 	"slices"
 	"strings"
@@ -131,7 +133,7 @@ func (m *Member) issue(ctx context.Context, r api.InvitationRequest) (api.Invita
 		return api.Invitation{}, err
 	}
 	made := api.Invitation{ID: text.id(), Role: r.Role, Reusable: r.Reusable, Made: now, Expires: expires}
-	if err := m.registry.write(ctx, issued{Invitation: made, Digest: digestOf(text.head.Secret[:])}.change()); err != nil {
+	if err := m.registry.write(ctx, issued{Invitation: made, Digest: digestOf(text.head.Secret[:]), Via: text.addresses}.change()); err != nil {
 		return api.Invitation{}, err
 	}
 	made.Text = text.Text()
@@ -140,6 +142,32 @@ func (m *Member) issue(ctx context.Context, r api.InvitationRequest) (api.Invita
 		made.Ports = append(made.Ports, socket.String())
 	}
 	return made, nil
+}
+
+// isStranded reports whether an invitation that is still of use names only addresses at which the service has no origin.
+// A DNS name may lead to any origin.
+func (i issued) isStranded(v view) bool {
+	origins := joined(v.Origins)
+	isNamed := func(o machine) bool { return slices.Contains(i.Via, o.at(o.Ports.Join)) }
+	if i.Via == nil { // an earlier release has named the origins of that time
+		isNamed = func(o machine) bool { return !o.Joined.After(i.Made) }
+	}
+	isName := func(address string) bool {
+		_, err := netip.ParseAddrPort(address)
+		return err != nil
+	}
+	return i.User == "" && len(origins) > 0 && !slices.ContainsFunc(origins, isNamed) && !slices.ContainsFunc(i.Via, isName)
+}
+
+// checkInvitations returns an error if an autoscaler's invitation leads to no origin.
+func (m *Member) checkInvitations() error {
+	v := m.state.Load().View
+	for _, i := range m.registry.invitations() {
+		if i.Reusable && time.Now().Before(i.Expires) && i.isStranded(v) {
+			return fmt.Errorf("%s names only origins that were removed or have moved: make a new one, and run weir invite withdraw %[1]s", i.ID)
+		}
+	}
+	return nil
 }
 
 // Withdraw makes an invitation useless.
@@ -177,11 +205,13 @@ func (m *Member) prepareService(ctx context.Context, address string) error {
 	case !listed && len(s.otherOrigins()) > 0:
 		return cannotJoin("this origin has not received the service's records yet: use %s", namesOf(s.otherOrigins()))
 	case moves && s.Grown && !hasMoved(s.Self.Address, address):
-		return api.About("address", cannotJoin("the other machines know this one as %s: leave the address out", s.Self.Address))
+		return api.About("address", cannotJoin("the other machines know this one as %s: leave the address out, or change it with weir machines address", s.Self.Address))
 	}
 	c := m.o.Origin.Config()
 	err := m.change(func(s *state) {
-		s.Self.Address = cmp.Or(address, s.Self.Address)
+		if address != "" && address != s.Self.Address {
+			s.setAddress(address)
+		}
 		s.noteByHand(c, m.o.Origin.Fleet)
 	})
 	if err == nil && !listed {
@@ -219,6 +249,7 @@ func (m *Member) found(address string) error {
 		}
 	}
 	s.derive(time.Now())
+	s.followInterface()
 	if err := s.write(m.o.Dir); err != nil {
 		return err
 	}

@@ -149,7 +149,9 @@ func (o *JoinOptions) rejoin(ctx context.Context, c *client, was, s *state) (non
 	if was.Invitation != s.Invitation || hasMoved {
 		was.PublicHost, was.Zone = s.PublicHost, s.Zone
 		was.Via = s.Via // the origins may have other addresses by now
-		was.Self.Address, was.Roams = cmp.Or(o.Address, was.Self.Address), was.Roams && s.Roams
+		if o.Address != "" {
+			was.setAddress(o.Address)
+		}
 		was.derive(time.Now())
 		if err := was.write(dir); err != nil {
 			return none, err

@@ -41,6 +41,7 @@ type place struct {
 	Address string `json:"address"`
 	Ports   ports  `json:"ports"`
 	Node    string `json:"node,omitempty"` // its name in a fleet that was set up by hand
+	Edge    string `json:"edge,omitempty"` // the name of an origin's edge, unless that is the machine's
 }
 
 // at returns the address of one of its ports.
@@ -57,6 +58,7 @@ func (p place) bind(port int) string {
 }
 
 func (m machine) node() string { return cmp.Or(m.Node, m.Name) }
+func (m machine) edge() string { return cmp.Or(m.Edge, m.Name) }
 
 // publisher returns the name of the key with which an encoder pushes.
 func (m machine) publisher() string { return m.Name + "-" + m.Key[:6] }

@@ -34,7 +34,7 @@ import (
 	"weir/node/operators"
 )
 
-// Options configures a [Member]. All fields but Ledger, Origin and Registerer are required.
+// Options configures a [Member]. All fields but Ledger, Edges, Origin and Registerer are required.
 type Options struct {
 	Dir string // the state directory
 	// Apply puts the stored layer in force, or changes nothing. It returns the keys that need a restart.
@@ -44,8 +44,10 @@ type Options struct {
 	// Channels returns how many channels an encoder outside a fleet has. It is nil on other machines.
 	Channels func() int
 	// Stop has the node drain and stop, because the machine was removed.
-	Stop       func()
-	Ledger     Ledger
+	Stop   func()
+	Ledger Ledger
+	// Edges returns the living members of the machine's cluster.
+	Edges      func() []Edge
 	Origin     *Origin // nil: the machine is an edge or an encoder
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
@@ -54,6 +56,7 @@ type Options struct {
 // Origin is what a [Member] needs of the origin on its machine.
 type Origin struct {
 	Records records.Store
+	Edge    string // the name of its edge
 	// Sync reads what other origins have written a moment ago.
 	Sync func(context.Context) error
 	// Config returns the config in force, with the addresses that its listeners really have.
@@ -150,6 +153,7 @@ func (m *Member) maintain(ctx context.Context) {
 	m.report(ctx, "a change of the service's machines is not in force", m.followRecords(ctx))
 	m.keepShared(ctx)
 	m.report(ctx, "the other origins do not learn of a new admin token", m.announceAdminToken(ctx))
+	m.report(ctx, "new machines cannot use an invitation", m.checkInvitations())
 	m.report(ctx, "a machine that has left is still in the fleet", m.forgetNodes(ctx))
 }
 
@@ -160,6 +164,9 @@ func (m *Member) followRecords(ctx context.Context) error {
 	}
 	self := m.state.Load().Self
 	self.Ports.Ingest = portOf(m.o.Origin.Config().Origin.Ingest.Listen)
+	if m.o.Origin.Edge != self.edge() {
+		self.Edge = m.o.Origin.Edge
+	}
 	listed, known := m.registry.machine(self.Key)
 	isMissing := func(o machine) bool {
 		_, known := m.registry.machine(o.Key)
@@ -270,6 +277,7 @@ func (m *Member) List(ctx context.Context) (api.Membership, error) {
 		all = m.registry.machines()
 		for _, i := range m.registry.invitations() {
 			if time.Now().Before(i.Expires) {
+				i.Stranded = i.isStranded(s.View)
 				out.Invitations = append(out.Invitations, i.Invitation)
 			}
 		}

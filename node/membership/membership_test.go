@@ -113,7 +113,7 @@ func TestAMachineThatHasNotJoinedLearnsNothing(t *testing.T) {
 	c, err := newClient(&state{Service: i.service(), OwnKey: newKey()})
 	must(t, err)
 	defer c.close()
-	for _, path := range []string{previewPath, admitPath, followPath, removePath, ledgerPath} {
+	for _, path := range []string{previewPath, admitPath, followPath, removePath, ledgerPath, identityPath} {
 		if err := c.call(t.Context(), i.addresses, path, struct{}{}, new(any)); !hasReason(err, reasonUnknown) {
 			t.Errorf("%s: %v", path, err)
 		}

@@ -34,8 +34,9 @@ const (
 // An issued is what origins keep of an invitation.
 type issued struct {
 	api.Invitation
-	Digest string `json:"digest"`         // of its secret
-	User   string `json:"user,omitempty"` // the key of the machine that has used it up
+	Digest string   `json:"digest"`         // of its secret
+	User   string   `json:"user,omitempty"` // the key of the machine that has used it up
+	Via    []string `json:"via,omitempty"`  // the addresses in it
 
 	version int64
 }

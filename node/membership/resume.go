@@ -62,11 +62,20 @@ func Resume(ctx context.Context, cfg *config.Serve) error {
 		return err
 	}
 	s := *was
+	if err := s.checkNoTwin(ctx, s.Self.Address); err != nil {
+		return err
+	}
+	s.followInterface()
 	if err := s.Self.choosePorts(cfg, nil); err != nil {
 		return err
 	}
 	if err := s.catchUp(ctx, dir); err != nil {
 		return err
+	}
+	if listed := s.listedAddress(); listed != was.Self.Address { // a copy may have replaced this machine while it was off
+		if err := s.checkNoTwin(ctx, listed); err != nil {
+			return err
+		}
 	}
 	s.derive(time.Now())
 	if reflect.DeepEqual(was, &s) {

@@ -23,6 +23,8 @@ const (
 	admitPath   = "/v1/admit"   // use it, and send the secrets
 	followPath  = "/v1/follow"  // what has changed? The first one completes the join.
 	removePath  = "/v1/remove"  // remove the machine that sends this
+
+	identityPath = "/v1/identity" // does the sender have this origin's own key?
 )
 
 // Reasons of refusals that a machine acts on.
@@ -30,6 +32,7 @@ const (
 	reasonUnknown = "unknown" // another origin may know better
 	reasonRemoved = "removed"
 	reasonRole    = "role" // that of the sender does not allow it
+	reasonSelf    = "self" // the sender has this origin's own key
 )
 
 // Limits of the listener.
@@ -68,6 +71,7 @@ func (m *Member) listen() error {
 	mux.Handle("POST "+admitPath, handler(m, m.admit))
 	mux.Handle("POST "+followPath, handler(m, m.inform))
 	mux.Handle("POST "+removePath, handler(m, m.removeSender))
+	mux.Handle("POST "+identityPath, handler(m, m.identify))
 	mux.Handle("POST "+ledgerPath, handler(m, m.exchangeLedger))
 	mux.Handle("POST "+adminTokenPath, handler(m, m.sendAdminToken))
 	mux.Handle("POST "+operatorsPath, handler(m, m.listOperators))

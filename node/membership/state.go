@@ -34,6 +34,7 @@ type state struct {
 	OwnKey        privateKey `json:"own_key"`
 	Self          machine    `json:"self"`                      // without a State while its join is not complete
 	Roams         bool       `json:"roams,omitempty"`           // no operator has chosen its address, so that may change
+	Interface     string     `json:"interface,omitempty"`       // that has had an origin's address last
 	Invitation    string     `json:"invitation,omitempty"`      // the ID of the one that it has taken; "": it is the first machine
 	Via           []string   `json:"via,omitempty"`             // the addresses in that invitation
 	ByHand        []string   `json:"by_hand,omitempty"`         // how the keys begin that the first machine's file has set up

@@ -11,6 +11,7 @@ import (
 const (
 	MembershipPath  = "/api/v1/membership"
 	InvitationsPath = "/api/v1/invitations"
+	AddressPath     = "/api/v1/address"
 )
 
 // Membership says which machines have joined a service, and which may.
@@ -40,6 +41,12 @@ type JoinedMachine struct {
 	Joined  time.Time `json:"joined"`  // When it took its invitation.
 }
 
+// An AddressRequest gives an origin another address.
+type AddressRequest struct {
+	Address string `json:"address"`         // The IP address or the DNS name at which the other machines reach it.
+	Force   bool   `json:"force,omitempty"` // Whether to take it even if the origin does not reach itself there, as behind NAT.
+}
+
 // An InvitationRequest says which machine may join.
 type InvitationRequest struct {
 	Role      string  `json:"role"`                 // The machine becomes an edge, an origin or an encoder.
@@ -50,15 +57,16 @@ type InvitationRequest struct {
 
 // An Invitation lets a machine join.
 type Invitation struct {
-	ID       string    `json:"id"`                // Its public name.
-	Role     string    `json:"role"`              // The machine becomes an edge, an origin or an encoder.
-	Reusable bool      `json:"reusable"`          // Whether any number of edges may use it.
-	Made     time.Time `json:"made"`              // When it was made.
-	Expires  time.Time `json:"expires"`           // When it stops working.
-	UsedBy   string    `json:"used_by,omitempty"` // The machine that has used it up.
-	Text     string    `json:"text,omitempty"`    // The invitation itself, which is a secret and is shown only once.
-	Command  string    `json:"command,omitempty"` // What to run on the new machine. It is shown only once.
-	Ports    []string  `json:"ports,omitempty"`   // The ports of this machine that the new one has to reach, as in 8084/tcp.
+	ID       string    `json:"id"`                 // Its public name.
+	Role     string    `json:"role"`               // The machine becomes an edge, an origin or an encoder.
+	Reusable bool      `json:"reusable"`           // Whether any number of edges may use it.
+	Made     time.Time `json:"made"`               // When it was made.
+	Expires  time.Time `json:"expires"`            // When it stops working.
+	UsedBy   string    `json:"used_by,omitempty"`  // The machine that has used it up.
+	Stranded bool      `json:"stranded,omitempty"` // Whether all origins that it names were removed or have moved, so that no new machine finds the service.
+	Text     string    `json:"text,omitempty"`     // The invitation itself, which is a secret and is shown only once.
+	Command  string    `json:"command,omitempty"`  // What to run on the new machine. It is shown only once.
+	Ports    []string  `json:"ports,omitempty"`    // The ports of this machine that the new one has to reach, as in 8084/tcp.
 }
 
 func membershipOperations() []Operation {
@@ -78,6 +86,10 @@ func membershipOperations() []Operation {
 			Description: "It fails with 409 if the other machines cannot take over. An edge or an encoder removes only itself.",
 			Query:       []Parameter{optional("force", false, "Whether to remove it even if the other machines cannot take over.")},
 			Responses:   ok(JoinedMachine{})},
+		{ID: "setAddress", Route: "PUT " + AddressPath, Summary: "Change the address at which other machines reach this origin",
+			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
+			Description: "The other machines follow within seconds. Its edge gossips from the new address after a restart.", Body: AddressRequest{},
+			Responses: ok(JoinedMachine{})},
 	}
 }
 
@@ -106,5 +118,11 @@ func (c *Client) RemoveMachine(ctx context.Context, name string, force bool) (a 
 		target += "?force=true"
 	}
 	_, err = c.request(ctx, http.MethodDelete, target, nil, &a)
+	return a, err
+}
+
+// SetAddress has the other machines reach an origin at another address.
+func (c *Client) SetAddress(ctx context.Context, r AddressRequest) (a JoinedMachine, err error) {
+	_, err = c.request(ctx, http.MethodPut, AddressPath, r, &a)
 	return a, err
 }

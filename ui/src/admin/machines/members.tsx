@@ -67,7 +67,7 @@ export function Invitations({ of }: { of: Membership }) {
           { title: "For", kind: "title", cell: (i) => (i.reusable ? `Any number of ${i.role}s` : `One ${i.role}`) },
           { title: "ID", kind: "detail", cell: (i) => <code>{i.id}</code> },
           { title: "Made", cell: (i) => format.dateTime(i.made) },
-          { title: "Expires", cell: (i) => format.dateTime(i.expires) },
+          { title: "Expires", cell: (i) => (i.stranded ? "Its origins are gone" : format.dateTime(i.expires)) },
           { title: "Actions", kind: "actions", cell: (i) => <Withdraw id={i.id} /> },
         ]}
       />
