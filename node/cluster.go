@@ -3,7 +3,9 @@ package node
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"sync/atomic"
+	"time"
 
 	"weir/edge"
 	"weir/edge/acme"
@@ -189,4 +191,18 @@ func (e *edgeNode) setClusterSecrets(c *config.Cluster) {
 	if err := member.SetSecrets(append([][]byte{secret}, accept...)); err != nil {
 		e.log.Error("the cluster's new secrets cannot be used: the previous ones stay in force", "error", err)
 	}
+}
+
+// farApart returns a warning if the edge shares its zone with one at another site.
+func (e *edgeNode) farApart() []string {
+	member := e.seat.Cluster()
+	if member == nil {
+		return nil
+	}
+	name, roundTrip := member.Farthest()
+	if name == "" {
+		return nil
+	}
+	return []string{fmt.Sprintf("the edge %s is in the same zone, but a round trip to it takes %v, which delays the viewers of both: "+
+		"give each site its own zone (edge.cluster.zone)", name, roundTrip.Round(10*time.Millisecond))}
 }

@@ -86,7 +86,7 @@ func (n *Node) livingEdges() (all []membership.Edge) {
 	}
 	for _, m := range c.Members() {
 		if m.State != cluster.Lost {
-			all = append(all, membership.Edge{Name: m.Name, Gossip: m.Gossip})
+			all = append(all, membership.Edge{Name: m.Name, Zone: m.Zone, Gossip: m.Gossip, Peers: m.Peer})
 		}
 	}
 	return all

@@ -26,12 +26,18 @@ type inviteFlags struct {
 	operatorFlags `embed:""`
 }
 
+type zoneFlag struct {
+	Zone string `placeholder:"NAME" help:"The zone of the new machine's edge (default: a zone near it, or else a new one)."`
+}
+
 type (
 	inviteEdgeCmd struct {
 		Reusable    bool `help:"Let any number of machines use it, for autoscaling."`
+		zoneFlag    `embed:""`
 		inviteFlags `embed:""`
 	}
 	inviteOriginCmd struct {
+		zoneFlag    `embed:""`
 		inviteFlags `embed:""`
 	}
 	inviteEncoderCmd struct {
@@ -51,7 +57,7 @@ Examples:
 
 // Run implements the command.
 func (c *inviteEdgeCmd) Run(ctx context.Context, e env) error {
-	return c.invite(ctx, e, api.InvitationRequest{Role: api.PartEdge, Reusable: c.Reusable})
+	return c.invite(ctx, e, api.InvitationRequest{Role: api.PartEdge, Reusable: c.Reusable, Zone: c.Zone})
 }
 
 // Help implements kong's HelpProvider.
@@ -65,7 +71,7 @@ Examples:
 
 // Run implements the command.
 func (c *inviteOriginCmd) Run(ctx context.Context, e env) error {
-	return c.invite(ctx, e, api.InvitationRequest{Role: api.PartOrigin})
+	return c.invite(ctx, e, api.InvitationRequest{Role: api.PartOrigin, Zone: c.Zone})
 }
 
 // Help implements kong's HelpProvider.

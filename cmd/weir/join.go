@@ -28,7 +28,7 @@ type joinCmd struct {
 	Name       string `placeholder:"NAME" help:"This machine's name in the service (default: its host name)."`
 	Address    string `placeholder:"HOST" help:"The address at which the other machines reach this one (default: the one from which it reaches the origin)."`
 	PublicHost string `placeholder:"HOST" help:"The name or address to which viewers are redirected (default: by the setting steering.host_pattern, or this machine's public address)."`
-	Zone       string `placeholder:"NAME" help:"The zone of this machine's edge, if you have several sites."`
+	Zone       string `placeholder:"NAME" help:"The zone of this machine's edge (default: that of the invitation, a zone near it, or else a new one)."`
 	Foreground bool   `xor:"start" help:"Serve in this process, also where the package's service is installed."`
 	NoStart    bool   `xor:"start" help:"Only store what the machine needs. The next weir serve completes the join."`
 
@@ -105,10 +105,18 @@ func (c *joinCmd) join(ctx context.Context, e env, invitation membership.Invitat
 		return withAdvice(err, cfg.State)
 	}
 	_, err = fmt.Fprintf(e.out, "This machine is the %s %s, at %s.\n", self.Role, self.Name, self.Address)
+	c.sayZone(e)
 	if problem := c.checkHTTPS(); problem != nil {
 		fmt.Fprintf(e.err, "warning: %v\n", problem)
 	}
 	return err
+}
+
+// sayZone names the zone of the machine's edge, which the join may have chosen.
+func (c *joinCmd) sayZone(e env) {
+	if cfg, err := c.configWithSettings(); err == nil && cfg.Edge.Cluster.Zone != "" { // checkHTTPS reports the error
+		fmt.Fprintf(e.out, "Its edge is in the zone %s.\n", cfg.Edge.Cluster.Zone)
+	}
 }
 
 // checkHTTPS returns an error if viewers come by HTTPS, and the machine has received no certificate. That is so when a

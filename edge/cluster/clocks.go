@@ -31,6 +31,7 @@ func (d delegate) AckPayload() []byte {
 // NotifyPingComplete implements [memberlist.PingDelegate]. Each member is probed
 // about once in as many seconds as there are members.
 func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payload []byte) {
+	d.c.updateDistance(n.Name, rtt)
 	if len(payload) != 9 || payload[0] != clockVersion {
 		return // it does not send its time
 	}

@@ -90,6 +90,7 @@ type Cluster struct {
 	lost        map[string]lostPeer
 	formerAddrs []string             // former gossip addresses of this node, the latest last
 	skews       map[string]skew      // by name of member
+	distances   map[string]distance  // likewise
 	logged      map[string]time.Time // conflicts, and when each was logged
 	peers       map[string]*peer
 	retired     []*peer // peers that have another address now, not closed yet
@@ -116,6 +117,7 @@ func New(opts Options) (*Cluster, error) {
 		members:     map[string]*member{},
 		lost:        map[string]lostPeer{},
 		skews:       map[string]skew{},
+		distances:   map[string]distance{},
 		logged:      map[string]time.Time{},
 		started:     opts.now().UnixMilli(),
 		peers:       map[string]*peer{},

@@ -174,6 +174,7 @@ func (c *Cluster) memberGone(n *memberlist.Node) {
 	}
 	delete(c.members, n.Name)
 	delete(c.skews, n.Name)
+	delete(c.distances, n.Name)
 	if m.peer != nil {
 		m.peer.gone = time.Now()
 	}

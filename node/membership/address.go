@@ -131,16 +131,22 @@ func (m *Member) noteMove(ctx context.Context, was machine, q inquiry) {
 // An Edge is a living member of the cluster, as gossip knows it.
 type Edge struct {
 	Name   string
+	Zone   string
 	Gossip string // its IP address, with a port
+	Peers  string // the address of its listener for other edges; "": it is not known
+}
+
+func (m *Member) edges() []Edge {
+	if m.o.Edges == nil {
+		return nil
+	}
+	return m.o.Edges()
 }
 
 // rumours returns where origins may have moved: to the addresses from which their edges gossip. Only one that has the
 // service's key there gets a request.
 func (m *Member) rumours(s *state) (contacts []string) {
-	if m.o.Edges == nil {
-		return nil
-	}
-	edges := m.o.Edges()
+	edges := m.edges()
 	for _, o := range s.otherOrigins() {
 		for _, e := range edges {
 			if host, _, _ := net.SplitHostPort(e.Gossip); e.Name == o.edge() && host != o.Address {

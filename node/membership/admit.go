@@ -28,6 +28,9 @@ type offer struct {
 	InFleet bool             `json:"in_fleet"`
 	Origin  machine          `json:"origin"` // that responds
 	Taken   map[string][]int `json:"taken"`  // the ports that origins and encoders keep for later, by their addresses
+
+	Zone      string    `json:"zone,omitempty"` // that the invitation names
+	Landmarks landmarks `json:"landmarks,omitempty"`
 }
 
 // An admission has all that a new machine starts with.
@@ -73,7 +76,10 @@ func (m *Member) preview(ctx context.Context, sender string, a application) (off
 	if err != nil {
 		return offer{}, err
 	}
-	o := offer{Role: i.Role, InFleet: m.Database() != "", Origin: m.state.Load().Self, Taken: map[string][]int{}}
+	o := offer{Role: i.Role, InFleet: m.Database() != "", Origin: m.state.Load().Self, Taken: map[string][]int{}, Zone: i.Zone}
+	if i.Role != api.PartEncoder {
+		o.Landmarks = m.landmarks()
+	}
 	for _, other := range joined(m.registry.machines()) {
 		if other.Role != api.PartEdge {
 			o.Taken[other.Address] = append(o.Taken[other.Address], other.Ports.all()...)

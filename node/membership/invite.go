@@ -71,6 +71,7 @@ func namesOf(all []machine) string {
 // checkRequest also fills in the defaults.
 func checkRequest(r *api.InvitationRequest) (err error) {
 	r.Role = strings.ToLower(strings.TrimSpace(r.Role))
+	r.Zone = strings.TrimSpace(r.Zone)
 	r.ExpiresIn = cmp.Or(r.ExpiresIn, api.Seconds(defaultLife))
 	switch life := r.ExpiresIn.Duration(); {
 	case !slices.Contains([]string{api.PartEdge, api.PartOrigin, api.PartEncoder}, r.Role):
@@ -79,6 +80,10 @@ func checkRequest(r *api.InvitationRequest) (err error) {
 		return api.About("expires_in", api.BadRequest("an invitation expires after 1 second to 366 days"))
 	case r.Reusable && r.Role != api.PartEdge:
 		return api.About("reusable", api.BadRequest("only an invitation for edges can be reusable, because an %s can change the service", r.Role))
+	case r.Zone != "" && r.Role == api.PartEncoder:
+		return api.About("zone", api.BadRequest("an encoder has no edge, and so no zone"))
+	case checkZone(r.Zone) != nil:
+		return api.About("zone", api.BadRequest("%v", checkZone(r.Zone)))
 	case strings.TrimSpace(r.Address) == "":
 		r.Address = ""
 		return nil
@@ -132,7 +137,7 @@ func (m *Member) issue(ctx context.Context, r api.InvitationRequest) (api.Invita
 	if _, err := hex.Decode(text.head.Service[:], []byte(s.ServiceKey.fingerprint())); err != nil {
 		return api.Invitation{}, err
 	}
-	made := api.Invitation{ID: text.id(), Role: r.Role, Reusable: r.Reusable, Made: now, Expires: expires}
+	made := api.Invitation{ID: text.id(), Role: r.Role, Reusable: r.Reusable, Zone: r.Zone, Made: now, Expires: expires}
 	if err := m.registry.write(ctx, issued{Invitation: made, Digest: digestOf(text.head.Secret[:]), Via: text.addresses}.change()); err != nil {
 		return api.Invitation{}, err
 	}

@@ -23,7 +23,7 @@ type JoinOptions struct {
 	Name       string        // "": that of the host
 	Address    string        // "": the one from which it reaches the origin
 	PublicHost string        // its steering.host; "": the default
-	Zone       string        // its cluster.zone; "": none
+	Zone       string        // its cluster.zone; "": that of the invitation, or else one by its distance
 	// Check returns why the machine could not start with what it has received.
 	Check func(context.Context) error
 }
@@ -76,8 +76,8 @@ func (o *JoinOptions) check() (err error) {
 	if err != nil {
 		return err
 	}
-	if o.Zone != "" && (!validName.MatchString(o.Zone) || len(o.Zone) > maxName) {
-		return fmt.Errorf("%.80q cannot be the name of a zone (--zone): allowed are up to %d letters, digits, dots, _ and -", o.Zone, maxName)
+	if err := checkZone(o.Zone); err != nil {
+		return err
 	}
 	if o.PublicHost == "" {
 		return nil
@@ -192,6 +192,10 @@ func (o *JoinOptions) join(ctx context.Context, c *client, was, s *state) error 
 		return fmt.Errorf("this machine does not reach the origin %s, because %w. Open them in the firewall", offered.Origin.Name, err)
 	}
 	s.Self.Key, s.Self.Role, s.Self.Address = s.OwnKey.fingerprint(), offered.Role, cmp.Or(o.Address, *c.local.Load())
+	s.Zone = cmp.Or(s.Zone, offered.Zone)
+	if s.Zone == "" {
+		s.Zone = zoneFor(s.Self, offered.Landmarks.measure(ctx))
+	}
 	if err := s.Self.choosePorts(o.Config, offered.Taken[s.Self.Address]); err != nil {
 		return err
 	}

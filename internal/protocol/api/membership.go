@@ -53,6 +53,7 @@ type InvitationRequest struct {
 	ExpiresIn Seconds `json:"expires_in,omitempty"` // For how long the invitation works. The default is an hour, and the limit 366 days.
 	Reusable  bool    `json:"reusable,omitempty"`   // Whether any number of edges may use it, for autoscaling.
 	Address   string  `json:"address,omitempty"`    // The address at which other machines reach this one. The default is one of its own.
+	Zone      string  `json:"zone,omitempty"`       // The zone of the new machine's edge. The default is a zone near it, or else a new one.
 }
 
 // An Invitation lets a machine join.
@@ -60,6 +61,7 @@ type Invitation struct {
 	ID       string    `json:"id"`                 // Its public name.
 	Role     string    `json:"role"`               // The machine becomes an edge, an origin or an encoder.
 	Reusable bool      `json:"reusable"`           // Whether any number of edges may use it.
+	Zone     string    `json:"zone,omitempty"`     // The zone of the new machine's edge, if it names one.
 	Made     time.Time `json:"made"`               // When it was made.
 	Expires  time.Time `json:"expires"`            // When it stops working.
 	UsedBy   string    `json:"used_by,omitempty"`  // The machine that has used it up.

@@ -1,0 +1,23 @@
+package hostaddr
+
+import (
+	"context"
+	"net"
+	"time"
+)
+
+// RoundTrip opens a TCP connection, and returns how long its handshake took. It sends nothing. On Linux the kernel has
+// measured that, so neither DNS nor a busy CPU adds to it.
+func RoundTrip(ctx context.Context, d *net.Dialer, address string) (time.Duration, error) {
+	began := time.Now()
+	conn, err := d.DialContext(ctx, "tcp", address)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	took := time.Since(began)
+	if measured, ok := kernelRoundTrip(conn.(*net.TCPConn)); ok {
+		return measured, nil
+	}
+	return took, nil
+}
