@@ -127,7 +127,7 @@ func newDispatcher(
 	return &dispatcher{
 		access: control, live: c.live, counter: counter, sharing: sharing, reply: reply,
 		deliverer: deliverer, misses: misses, negotiator: negotiator, progressive: progressive, proxy: proxy,
-		steerer: steerer, redirector: redirector, keys: keys, apps: appServer,
+		steerer: steerer, redirector: redirector, keys: keys, apps: appServer, tooFar: o.TooFar,
 		substituter: &substituter{adviser: adviser, access: control, objects: objects, reply: reply},
 		reports:     &reportServer{access: control, shedder: shared.shedder, counter: counter, reply: reply},
 		profiles:    newProfileServer(o, control, reply),

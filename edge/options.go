@@ -223,6 +223,10 @@ type Options struct {
 	// Redirects returns the edges to which starting players can be handed. It must not block, and may return nil only
 	// until the edge is in a cluster. It is for package node, and may be nil.
 	Redirects func() *reach.Table
+
+	// TooFar reports whether the path from the origins cannot carry low latency. Viewers who start a channel in HLS then get
+	// its steady form. It must not block. It is for package node, and may be nil.
+	TooFar func() bool
 }
 
 // The types of fields of [Options].

@@ -38,6 +38,8 @@ type dispatcher struct {
 	profiles    *profileServer
 	browser     *browseServer
 	apps        *appServer
+
+	tooFar func() bool // as in Options
 }
 
 // Serve implements [web.Handler].
@@ -195,6 +197,9 @@ func (d *dispatcher) lookUp(req *web.Request, q *parsedRequest) progress {
 	q.Movable = false
 	if q.Class != cache.Playlist && q.isProgressive() {
 		return progress{next: muxing}
+	}
+	if q.Class == cache.Playlist && d.tooFar != nil && d.tooFar() {
+		q.useSteadyForm()
 	}
 	if p := d.deliverer.personaliser; p.governor.Active() {
 		if d.substituter.mayApply(req, q) {

@@ -44,10 +44,11 @@ type Report struct {
 	Tracks    []Report      // of an MPD: one for each representation
 }
 
-// lastSegments is the length of Report.Before, lastParts that of Report.Parts.
+// lastSegments is the length of Report.Before, lastParts that of Report.Parts. A player that a stall has set back by some
+// seconds catches up only if its parts are still prefetched.
 const (
 	lastSegments = 3
-	lastParts    = 6
+	lastParts    = 24
 )
 
 // maxTags bounds the tags of one version: there are a whole one and two kinds of delta update, in
@@ -292,6 +293,7 @@ func (b *Book) list(r *rendition, v *Version, rep *Report) {
 		rep.report(r, names.added)
 	} else {
 		rep.NewParts = 0
+		rep.report(r, nil)
 	}
 	b.updatePattern(r, rep.Verdict)
 }

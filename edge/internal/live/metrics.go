@@ -18,6 +18,7 @@ type metrics struct {
 	holds         *prometheus.CounterVec
 	impossible    *prometheus.CounterVec
 	expired       prometheus.Counter
+	late          prometheus.Counter
 	marks         *prometheus.CounterVec
 	followed      *prometheus.CounterVec
 	ready         *prometheus.CounterVec
@@ -42,6 +43,7 @@ func newMetrics(a *Playlists, r prometheus.Registerer) *metrics {
 			"Segments that were due and waited for, by how that ended (answered, in_vain), or not for want of places (full).", "result"), "answered", "in_vain", "full"),
 		impossible: metric.Begin(f.CounterVec("weir_edge_impossible_total",
 			"Fills refused because the playlists rule the object out, by why (future, past).", "why"), "future", "past"),
+		late:    f.Counter("weir_edge_late_segments_total", "Live segments that took longer to arrive than their target duration."),
 		expired: f.Counter("weir_edge_expired_total", "Objects given up because they left every playlist and their availability is over."),
 		followed: metric.Begin(f.CounterVec("weir_edge_followed_total",
 			"Versions of playlists that were waited for on behalf of viewers who come by for them, by what came: newer, nothing.", "result"), "newer", "nothing"),

@@ -45,6 +45,7 @@ type Playlists struct {
 	titles    titleTable     // which files belong to which rendition, for tokens that limit the quality
 	holds     holds
 	budget    prefetchBudget // of prefetching
+	arrivals  arrivals
 	reader    playlistio.Reader
 	metrics   *metrics
 }

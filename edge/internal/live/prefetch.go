@@ -79,6 +79,24 @@ func (p *prefetcher) prefetchNew(f *attempt, rep *schedule.Report, now time.Time
 	return coming, patient
 }
 
+// prefetchStart fetches the last segments of a rendition at once for its first viewer, if the origins are far. The player
+// would request them one after the other, and only once it has the init section. The playlist does not wait for them.
+func (p *prefetcher) prefetchStart(f *attempt, rep *schedule.Report, now time.Time) {
+	o := &p.stage.opts
+	if o.TooFar == nil || !o.TooFar() || p.stage.Playlists.opts.NoPrefetch || f.r.ByPeer || rep.Part > 0 || !o.MayPrefetch() {
+		return
+	}
+	p.mu.Lock()
+	if !p.overBudget(true, now) && len(p.queue)+len(rep.Before) <= maxQueue {
+		for _, key := range slices.Backward(rep.Before) {
+			p.expect(key)
+			p.queue = append(p.queue, f.r.ForKey(key))
+		}
+	}
+	p.mu.Unlock()
+	p.start(rep.Target)
+}
+
 // wantedObjects returns which of the newly listed objects viewers of this edge will want, and how
 // long the playlist may wait for them. Unsure says that no viewer has requested the segment before
 // yet. Players that play by parts want no whole segments unless they are behind, and others want no

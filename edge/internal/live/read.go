@@ -342,6 +342,9 @@ func (f *attempt) applyReport(rep *schedule.Report, now time.Time) (coming []<-c
 	if rep.Verdict == schedule.Newer && rep.Kind == schedule.Live {
 		coming, patient = f.prefetcher.prefetchNew(f, rep, now)
 	}
+	if rep.Verdict == schedule.First && rep.Kind == schedule.Live {
+		f.prefetcher.prefetchStart(f, rep, now)
+	}
 	if rep.Kind == schedule.Live {
 		f.prefetcher.prefetchHinted(f, rep, now) // also if only the hints have changed
 	}

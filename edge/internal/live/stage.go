@@ -23,6 +23,7 @@ type Options struct {
 	Headers     *request.HeaderPolicy
 	Parser      *request.Parser
 	MayPrefetch func() bool                                 // reports whether the node has capacity to spare for prefetching
+	TooFar      func() bool                                 // reports whether the origins are too far for low latency; nil: they never are
 	Placed      func(path string) directory.Position        // where a fleet has the channel of a path; nil: not known
 	Responds    func(ctx context.Context, path string) bool // reports whether the origin of that channel is alive
 	Next        request.Fetcher                             // the next stage
@@ -104,6 +105,9 @@ func (a *Stage) fetchForCache(ctx context.Context, r *request.Request, t *reques
 	r.PreviousErr, r.Trace = t.PreviousErr(), t
 	got, err := a.Fetch(ctx, r, prior)
 	t.Record(ctx, got, err)
+	if err == nil {
+		a.timeArrival(ctx, &r.Target, got.Response)
+	}
 	return got.Response, err
 }
 
