@@ -127,6 +127,7 @@ func (e *edgeNode) status() admin.Status {
 	s.Warnings = append(c.Wrong(), e.domain.warnings()...)
 	s.Warnings = append(s.Warnings, e.unreached()...)
 	s.Warnings = append(s.Warnings, e.farApart()...)
+	s.Warnings = append(s.Warnings, e.slowPath()...)
 	s.Warnings = append(s.Warnings, e.edge.QualityWarnings()...)
 	return e.Node.status(e.viewers.status(s))
 }

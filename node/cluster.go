@@ -3,9 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"sync/atomic"
-	"time"
 
 	"weir/edge"
 	"weir/edge/acme"
@@ -16,14 +14,15 @@ import (
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/listen"
+	"weir/node/membership"
 )
 
 // clusterPart is what an edge has as a member of a cluster, which it becomes at its start or by a reload.
 type clusterPart struct {
 	gossipSlot, peersSlot *slot
 
-	peerSocket atomic.Pointer[listen.Listener]       // nil: the edge is alone
-	peers      *limitedListener                      // likewise; only reloads use it
+	peerSocket atomic.Pointer[listen.Port]           // nil: the edge is alone
+	peers      *limitedPort                          // likewise; only reloads use it
 	steering   atomic.Pointer[edge.Steering]         // nil: the edge does not steer players
 	table      atomic.Pointer[members.SteeringTable] // nil: the edge is alone
 }
@@ -77,9 +76,9 @@ func (e *edgeNode) prepareCluster(c *changes, cfg *config.Edge) error {
 }
 
 // prepareGossip returns the edge's membership, and the socket for the other edges.
-func (e *edgeNode) prepareGossip(c *changes, cfg *config.Edge) (*cluster.Cluster, *listen.Listener, error) {
+func (e *edgeNode) prepareGossip(c *changes, cfg *config.Edge) (*cluster.Cluster, *listen.Port, error) {
 	life := e.gossipSlot.prepare(c)
-	ln, err := openSocket(life, listen.Options{Key: "cluster.peers", Address: cfg.Cluster.Peers, Log: e.log})
+	ln, err := openPort(life, listen.Options{Key: "cluster.peers", Address: cfg.Cluster.Peers, Log: e.log}, tunnelOf(e.transport, membership.Peers))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -123,15 +122,16 @@ func (e *edgeNode) clusterOptions(cfg *config.Edge, peers string) cluster.Option
 }
 
 // preparePeers gets ready what the edge does together with the other edges, and the listener that they use.
-func (e *edgeNode) preparePeers(c *changes, cfg *config.Edge, member *cluster.Cluster, ln *listen.Listener) error {
+func (e *edgeNode) preparePeers(c *changes, cfg *config.Edge, member *cluster.Cluster, ln *listen.Port) error {
 	life := e.peersSlot.prepare(c)
 	table, steering := e.openSteering(life, cfg, member)
 	life.background("revocations of others", func(ctx context.Context) error { return e.revoker.Pull(ctx, member) })
-	peers, err := listenPlain(life, ln, wire.FastOptions{
+	server := wire.FastOptions{
 		Handler: e.peerHandler(), Name: "peers", Log: e.log.With("listener", "peers"), Registerer: e.o.Registry,
 		Meter: &e.meter, AnyPath: true, Vital: true,
 		MaxHeader: web.MaxPath, // more than a viewer may send: another edge encodes the viewer's path, and adds a proof of membership
-	}, edgeLimits(cfg))
+	}
+	peers, err := servePort(life, ln, edgeLimits(cfg), func(bool) wire.FastOptions { return server })
 	c.add(func() {
 		e.peers = peers
 		e.steering.Store(steering)
@@ -191,18 +191,4 @@ func (e *edgeNode) setClusterSecrets(c *config.Cluster) {
 	if err := member.SetSecrets(append([][]byte{secret}, accept...)); err != nil {
 		e.log.Error("the cluster's new secrets cannot be used: the previous ones stay in force", "error", err)
 	}
-}
-
-// farApart returns a warning if the edge shares its zone with one at another site.
-func (e *edgeNode) farApart() []string {
-	member := e.seat.Cluster()
-	if member == nil {
-		return nil
-	}
-	name, roundTrip := member.Farthest()
-	if name == "" {
-		return nil
-	}
-	return []string{fmt.Sprintf("the edge %s is in the same zone, but a round trip to it takes %v, which delays the viewers of both: "+
-		"give each site its own zone (edge.cluster.zone)", name, roundTrip.Round(10*time.Millisecond))}
 }

@@ -26,6 +26,7 @@ type delivery struct {
 	log       *slog.Logger
 	config    func() *config.Origin // in force
 	listeners *viewerListeners
+	server    wire.FastOptions   // of those
 	outerSlot *slot              // for a further listener like those
 	unguarded web.Handler        // media, with what only edges request
 	guarded   replaceableHandler // that, behind the access check in force
@@ -41,11 +42,16 @@ type deliveryOptions struct {
 	stragglers  *secrets.Stragglers
 	endless     *progressive.Group
 	handover    *handover.Table // nil: the node has no edge
+	private     bool            // as in Options
 }
 
 func openDelivery(env *originEnv, cfg *config.Origin, o deliveryOptions) (d *delivery, err error) {
 	d = &delivery{deliveryOptions: o, log: env.log, config: env.config}
-	if d.listeners, err = openViewers(env.life, listen.Options{Log: env.log}, cfg.Listen, &cfg.TLS); err != nil {
+	address := cfg.Listen
+	if o.private {
+		address = config.PrivateListen
+	}
+	if d.listeners, err = openViewers(env.life, listen.Options{Log: env.log}, address, &cfg.TLS); err != nil {
 		return nil, err
 	}
 	d.outerSlot = env.life.reserve("listener for other machines")
@@ -60,8 +66,8 @@ func openDelivery(env *originEnv, cfg *config.Origin, o deliveryOptions) (d *del
 		d.unguarded = o.profiles.Before(d.unguarded)
 	}
 	d.guard(cfg.Access)
-	server := wire.FastOptions{Handler: handler, Log: env.log, Registerer: env.registry, Balancer: d.isBalancer}
-	return d, d.listeners.serve(env.life, server, originLimits(cfg), identity{tls: &cfg.TLS})
+	d.server = wire.FastOptions{Handler: handler, Log: env.log, Registerer: env.registry, Balancer: d.isBalancer}
+	return d, d.listeners.serve(env.life, d.server, originLimits(cfg), identity{tls: &cfg.TLS})
 }
 
 // prepareListeners gets the limits and certificates of a reload ready.

@@ -128,7 +128,7 @@ func (n *Node) addEdge(o Options[config.Edge]) (*edgeNode, error) {
 	e.o.Config = e.live.start(o.Config)
 	e.refresh = e.live.refresh
 	e.drain = func() config.Drain { return e.live.get().Drain }
-	e.dialer = &dialer{fetch: o.Config.Fetch, slab: e.slab, log: n.log, reg: o.Registry}
+	e.dialer = &dialer{fetch: o.Config.Fetch, slab: e.slab, log: n.log, reg: o.Registry, transport: n.transport}
 	if o.handover != nil {
 		e.dialer.local, e.dialer.handover = o.Config.Origins[0], o.handover
 	}
@@ -146,6 +146,7 @@ func (e *edgeNode) assemble(cfg *config.Edge) error {
 		}
 	}
 	e.name = edgeName(cfg, cmp.Or(e.addrs.Viewers, e.addrs.ViewersTLS, cfg.Listen))
+	e.membership.edge = e.name
 	e.clients = limit.New(clientRules(&cfg.Clients))
 	for _, open := range []func(*config.Edge) error{
 		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openEdge, e.openRoutes, e.openPlayer, e.openOperations, e.openCensus, e.openHistory, e.addSecrets, e.addReports, e.servePeers, e.serveViewers,
@@ -298,6 +299,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	}
 	o.Peers, o.Ledger, o.CurrentSteering = &e.seat, &e.seat, e.steering.Load
 	o.Redirects = e.redirects
+	e.avoidStallsAtADistance(&o)
 	if c := e.seat.Cluster(); c != nil && c.Shield() != nil {
 		o.Shield = c.Shield()
 	}
@@ -386,7 +388,10 @@ func (e *edgeNode) prepare(c *changes, old, new *config.Edge) error {
 	if err := e.prepareCluster(c, new); err != nil { // before the certificates get the cluster's secret
 		return err
 	}
-	if err := e.viewers.prepare(c, edgeLimits(old), edgeLimits(new), e.identity(new), e.peers); err != nil {
+	if err := e.viewers.prepare(c, edgeLimits(old), edgeLimits(new), e.identity(new)); err != nil {
+		return err
+	}
+	if err := e.peers.prepare(c, edgeLimits(old), edgeLimits(new)); err != nil {
 		return err
 	}
 	if _, err := e.origins.prepare(origins, new, config.RouteS3{}); err != nil {

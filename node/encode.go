@@ -16,6 +16,7 @@ import (
 	"weir/node/admin"
 	"weir/node/channels"
 	"weir/node/config"
+	"weir/node/membership"
 	"weir/node/operators"
 	"weir/node/publishers"
 	"weir/node/settings"
@@ -179,7 +180,8 @@ func (b *encodeNode) client(origin, key string) (*upstream.Client, error) {
 	if key != "" {
 		h.Set("Authorization", "Bearer "+key)
 	}
-	c, err := upstream.New(upstream.Options{Base: base, Log: b.log, Registerer: b.o.Registry, Header: h, TLS: &tls.Config{MinVersion: tls.VersionTLS12}, MaxConns: 4096})
+	c, err := upstream.New(upstream.Options{Base: base, Log: b.log, Registerer: b.o.Registry, Header: h, TLS: &tls.Config{MinVersion: tls.VersionTLS12}, MaxConns: 4096,
+		Router: b.transport.Router(membership.Ingest)})
 	if err != nil {
 		return nil, err
 	}

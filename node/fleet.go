@@ -18,6 +18,7 @@ import (
 	"weir/node/channels"
 	"weir/node/config"
 	"weir/node/listen"
+	"weir/node/membership"
 	"weir/origin/fleet"
 	"weir/origin/jobs"
 	"weir/origin/link"
@@ -27,12 +28,12 @@ import (
 // serves the others from the step that serve adds to its life.
 func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channels.Lineup, changed func([]string)) (serve func() error, err error) {
 	cfg := &o.Config.Fleet
-	ln, err := openSocket(n.life, listen.Options{Key: "fleet.listen", Address: cfg.Listen, Log: n.log})
+	ln, err := openPort(n.life, listen.Options{Key: "fleet.listen", Address: cfg.Listen, Log: n.log}, tunnelOf(n.transport, membership.Nodes))
 	if err != nil {
 		return nil, err
 	}
 	n.addrs.Fleet = ln.Addr()
-	mesh, err := link.NewMesh(string(db.Secret()), n.log)
+	mesh, err := link.NewMesh(string(db.Secret()), n.transport.Router(membership.Nodes), n.log)
 	if err != nil {
 		return nil, err
 	}
@@ -62,13 +63,10 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 	n.membership.placer = l.Fleet
 	n.leave = func(ctx context.Context) { leaveFleet(ctx, l.Fleet) }
 	return func() error {
-		s, err := mesh.NewServer(l.Fleet.Handler(), o.Registry)
-		if err != nil {
-			return err
-		}
+		handler := l.Fleet.Handler()
 		n.life.serve("fleet listener", ln)
 		n.life.background("fleet", l.Fleet.Run)
-		return ln.Replace(s)
+		return ln.Replace(func(bool) (listen.Server, error) { return mesh.NewServer(handler, o.Registry) })
 	}, nil
 }
 

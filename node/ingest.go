@@ -11,6 +11,7 @@ import (
 	"weir/node/channels"
 	"weir/node/config"
 	"weir/node/listen"
+	"weir/node/membership"
 	"weir/node/reports"
 	"weir/node/settings"
 	"weir/origin/jobs"
@@ -81,11 +82,11 @@ func (in ingestChain) withReports(p *reportsPart, auth *encoderAuth) ingestChain
 
 // serve serves the listener that encoders push to, and returns its address.
 func (in ingestChain) serve(env *originEnv, cfg *config.Ingest) (addr string, _ error) {
-	ln, err := openSocket(env.life, listen.Options{Key: "ingest.listen", Address: cfg.Address(), Log: env.log})
+	ln, err := openPort(env.life, listen.Options{Key: "ingest.listen", Address: cfg.Address(), Log: env.log}, tunnelOf(env.transport, membership.Ingest))
 	if err != nil {
 		return "", err
 	}
-	s, err := wire.NewNet(wire.NetOptions{
+	o := wire.NetOptions{
 		Handler:         in.handler,
 		Log:             env.log.With("listener", "ingest"),
 		Registerer:      env.registry,
@@ -97,11 +98,8 @@ func (in ingestChain) serve(env *originEnv, cfg *config.Ingest) (addr string, _ 
 		BadPath:         http.StatusForbidden,
 		BeforeBody:      in.beforeBody,
 		Vital:           true,
-	})
-	if err != nil {
-		return "", err
 	}
-	if err := ln.Replace(s); err != nil {
+	if err := ln.Replace(func(bool) (listen.Server, error) { return wire.NewNet(o) }); err != nil {
 		return "", err
 	}
 	env.life.serve("ingest listener", ln)

@@ -7,8 +7,6 @@ import (
 	"log/slog"
 	"sync"
 	"time"
-
-	"weir/node/listen"
 )
 
 // A lifecycle starts the parts of a node in the order in which they were set up, and stops them in
@@ -76,8 +74,14 @@ func (l *lifecycle) background(name string, f func(ctx context.Context) error) {
 	l.onStop(name, func(context.Context) error { cancel(); return l.wait(&running) })
 }
 
+// A listener is one of package listen.
+type listener interface {
+	Serve() error
+	Shutdown(context.Context) error
+}
+
 // serve has a listener accept connections from the node's start to its stop.
-func (l *lifecycle) serve(name string, ln *listen.Listener) {
+func (l *lifecycle) serve(name string, ln listener) {
 	var serving sync.WaitGroup
 	l.onStart(func() {
 		serving.Go(func() {

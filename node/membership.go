@@ -5,15 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/cluster"
 	"weir/internal/protocol/api"
+	"weir/internal/transport/tunnel"
 	"weir/node/admin"
 	"weir/node/config"
+	"weir/node/listen"
 	"weir/node/membership"
 	"weir/node/operators"
 	"weir/node/secrets"
@@ -25,6 +31,7 @@ type membershipPart struct {
 	state    string // its directory; "": the node is no weir serve
 	onChange func() // [Options.Outdated]
 	ofOrigin *membership.Origin
+	edge     string       // the name of its edge; "": it has none
 	placer   *fleet.Fleet // nil: it is in no fleet
 
 	ownChannels func() int // nil: it is no encoder outside a fleet
@@ -52,6 +59,45 @@ func newJoined[C config.Origin | config.Edge](o Options[config.Serve], part func
 	return n, nil
 }
 
+// openTransport makes the tunnels of a weir serve. They start before all other parts, and stop after them.
+func (n *Node) openTransport(reg prometheus.Registerer) (err error) {
+	if n.membership.state == "" {
+		return nil
+	}
+	n.transport, err = membership.NewTransport(n.membership.state, n.log, reg)
+	if err == nil {
+		n.life.background("tunnels", n.transport.Run)
+	}
+	return err
+}
+
+// tunnelOf returns how joined machines reach a service of the node; nil: they do not.
+func tunnelOf(t *membership.Transport, s tunnel.Service) listen.Tunnel {
+	if t == nil {
+		return nil
+	}
+	return t.Tunnel(s)
+}
+
+// openPort opens a port for other nodes, which is closed at the latest when the node has stopped. t may be nil.
+func openPort(life *lifecycle, o listen.Options, t listen.Tunnel) (*listen.Port, error) {
+	p, err := listen.OpenPort(o, t)
+	if err == nil {
+		life.onStop(o.Key+" socket", p.Shutdown)
+	}
+	return p, err
+}
+
+// removedDrain bounds drain.delay on a machine that was removed, since the others are about to refuse it.
+const removedDrain = time.Second
+
+func (n *Node) drainDelay() time.Duration {
+	if n.member != nil && n.member.HasLeft() {
+		return min(n.drain().Delay, removedDrain)
+	}
+	return n.drain().Delay
+}
+
 // openMember makes the node's member, and adds it to the admin listener, once all parts are made.
 func (n *Node) openMember(o *admin.Options) (err error) {
 	p := &n.membership
@@ -60,7 +106,7 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 	}
 	n.member, err = membership.New(membership.Options{Dir: p.state, Origin: p.ofOrigin, Apply: n.applyMembership, Stop: p.outdated,
 		Busy: p.hasChannels, Channels: p.ownChannels, Ledger: n.secrets.keeper, Edges: n.livingEdges,
-		Log: n.log, Registerer: o.Registerer})
+		Transport: n.transport, Edge: p.edge, Nodes: p.otherNodes, Log: n.log, Registerer: o.Registerer})
 	if err != nil {
 		return err
 	}
@@ -110,6 +156,14 @@ func (p *membershipPart) outdated() {
 	}
 }
 
+// otherNodes returns the names of the other living nodes of the fleet.
+func (p *membershipPart) otherNodes() []string {
+	if p.placer == nil {
+		return nil
+	}
+	return slices.Collect(maps.Keys(p.placer.Others(fleet.Machine)))
+}
+
 // hasChannels reports whether the fleet has channels that only this node publishes or encodes.
 func (p *membershipPart) hasChannels() bool {
 	f := p.placer
@@ -135,7 +189,7 @@ func (s *serveNode) memberOrigin() *membership.Origin {
 	b := s.origin
 	o := &membership.Origin{Records: b.records.store, Sync: b.records.sync, Publishers: &b.publishers,
 		Operators: b.admin.accounts, Config: s.inForce, Files: s.filesFor, LacksMedia: b.titles.lacksMedia,
-		InSync: b.records.isInSync, Edge: s.edge.name}
+		InSync: b.records.isInSync, SeesFetches: s.outer.isSeparate}
 	if b.others.fleet != nil {
 		o.Fleet = b.others.fleet
 	}
@@ -146,6 +200,7 @@ func (s *serveNode) memberOrigin() *membership.Origin {
 func (s *serveNode) inForce() *config.Serve {
 	c, a := *s.current.Load(), s.Addrs()
 	c.Origin, c.Edge = *s.origin.live.get(), *s.edge.live.get()
+	c.Origin.Listen = cmp.Or(s.outer.addr(), c.Origin.Listen)
 	c.Origin.Ingest.Listen = a.Ingest
 	c.Origin.Fleet.Listen = cmp.Or(a.Fleet, c.Origin.Fleet.Listen)
 	c.Edge.Cluster.Bind = cmp.Or(a.Gossip, c.Edge.Cluster.Bind)

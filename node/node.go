@@ -67,6 +67,7 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 	state    string          // the directory of a weir serve
 	records  records.Store   // of the origin in an edge's node; nil: it has none
 	handover *handover.Table // takes bodies from the origin to the edge of one node; nil: it has only one of them
+	private  bool            // the origin listens on a private port, whatever its config says
 
 	toPeer  func(web.Handler) web.Handler // for tests: wraps the client of the other origin of a pair
 	observe observer                      // for tests: wraps the admin listener
@@ -116,7 +117,8 @@ type Node struct {
 	applyLayers func() (Applied, error)
 
 	membership membershipPart
-	member     *membership.Member // nil: the node is no weir serve
+	member     *membership.Member    // nil: the node is no weir serve
+	transport  *membership.Transport // likewise
 
 	drain   func() config.Drain // in force
 	reload  func() (Applied, error)
@@ -147,6 +149,9 @@ func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node
 	n.admin.observe = o.observe
 	n.membership = membershipPart{state: o.state, onChange: o.Outdated}
 	n.metrics = newMetrics(o.Registry, o.Version, &n.state)
+	if err := n.openTransport(o.Registry); err != nil {
+		return nil, err
+	}
 	return n, nil
 }
 
@@ -234,7 +239,7 @@ func (n *Node) serve(ctx context.Context) (failure error) {
 		n.state.set(draining)
 		return failure
 	}
-	n.drainFor(n.drain().Delay)
+	n.drainFor(n.drainDelay())
 	return nil
 }
 

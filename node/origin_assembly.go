@@ -386,6 +386,7 @@ func (b *originNode) serveViewers(cfg *config.Origin, public web.Handler, dir *d
 		stragglers:  stragglers,
 		endless:     &b.state.endless,
 		handover:    b.o.handover,
+		private:     b.o.private,
 	})
 	if err != nil {
 		return err

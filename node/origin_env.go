@@ -6,6 +6,7 @@ import (
 	"weir/node/admin"
 	"weir/node/config"
 	"weir/node/health"
+	"weir/node/membership"
 	"weir/origin"
 )
 
@@ -16,6 +17,8 @@ type originEnv struct {
 	registry health.Metrics
 	life     *lifecycle
 	config   func() *config.Origin // in force
+
+	transport *membership.Transport // nil: the node is no weir serve
 
 	routes    []admin.Route
 	shared    []origin.Shared

@@ -19,6 +19,7 @@ import (
 	"weir/internal/transport/upstream"
 	"weir/internal/transport/web"
 	"weir/node/config"
+	"weir/node/membership"
 	"weir/origin"
 )
 
@@ -32,6 +33,8 @@ type dialer struct {
 	slab  *spool.Slab
 	log   *slog.Logger
 	reg   prometheus.Registerer
+
+	transport *membership.Transport // nil: the node is no weir serve
 
 	local    string          // the URL of the origin in this process; "": there is none
 	handover *handover.Table // has that origin's bodies
@@ -94,6 +97,7 @@ func (o *originClients) prepare(c *changes, cfg *config.Edge, bucket config.Rout
 	case bucket.Bucket != "":
 		err = next.addBucket(o.dialer, requests)
 	}
+	requests.Router = o.dialer.transport.Router(membership.Media)
 	for i, text := range cfg.Origins {
 		if j := slices.IndexFunc(old.origins, func(o edge.Origin) bool { return o.Name == text }); j >= 0 && same {
 			next.origins, next.clients = append(next.origins, old.origins[j]), append(next.clients, old.clients[j])
@@ -162,7 +166,7 @@ func requestSettings(cfg *config.Edge) (o upstream.Options, err error) {
 
 // dialPeer returns a client for another edge.
 func (d *dialer) dialPeer(name, addr string) web.Handler {
-	client, err := d.dial(upstream.Options{Name: name, Base: &url.URL{Scheme: "http", Host: addr}})
+	client, err := d.dial(upstream.Options{Name: name, Base: &url.URL{Scheme: "http", Host: addr}, Router: d.transport.RouterTo(name)})
 	if err != nil { // gossip accepted an address that cannot be in a URL
 		return web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) { return nil, err })
 	}

@@ -13,6 +13,7 @@ import (
 	"weir/node/config"
 	"weir/node/encryption"
 	"weir/node/listen"
+	"weir/node/membership"
 	"weir/node/secrets"
 	"weir/node/storemove"
 	"weir/origin"
@@ -26,6 +27,8 @@ type pairLink struct {
 	log      *slog.Logger
 	registry prometheus.Registerer
 	slot     *slot
+
+	transport *membership.Transport // nil: the node is no weir serve
 }
 
 type pairOptions struct {
@@ -57,7 +60,7 @@ func (r replication) peer(cfg *config.Peer) *origin.Peer {
 
 // openPairLink serves the other origin of a pair, if there is one.
 func openPairLink(env *originEnv, cfg *config.Peer, o pairOptions) (*pairLink, error) {
-	p := &pairLink{pairOptions: o, log: env.log, registry: env.registry, slot: env.life.reserve("pair")}
+	p := &pairLink{pairOptions: o, log: env.log, registry: env.registry, slot: env.life.reserve("pair"), transport: env.transport}
 	if !cfg.On() {
 		return p, nil
 	}
@@ -91,23 +94,19 @@ func (p *pairLink) prepareLink(c *changes, cfg *config.Peer) (err error) {
 		p.channels.origin.Pair(*p.replica.peer(cfg))
 	}, nil)
 	life := p.slot.prepare(c)
-	next.link, err = link.New(link.Options{Settings: linkSettings(cfg), Log: p.log, Registerer: p.registry})
+	next.link, err = link.New(link.Options{Settings: linkSettings(cfg), Log: p.log, Registerer: p.registry, Router: p.transport.Router(membership.Pair)})
 	if err != nil {
 		return err
 	}
 	life.onStop("peer link", func(context.Context) error { next.link.Close(); return nil })
-	ln, err := openSocket(life, listen.Options{Key: "peer.listen", Address: cfg.Listen, Log: p.log})
+	ln, err := openPort(life, listen.Options{Key: "peer.listen", Address: cfg.Listen, Log: p.log}, tunnelOf(p.transport, membership.Pair))
 	if err != nil {
 		return err
 	}
 	next.addr = ln.Addr()
-	s, err := next.link.NewServer(p.handler)
-	if err != nil {
-		return err
-	}
 	life.serve("peer listener", ln)
 	life.background("viewers of the other origin", p.channels.followPeer)
-	return ln.Replace(s)
+	return ln.Replace(func(bool) (listen.Server, error) { return next.link.NewServer(p.handler) })
 }
 
 // unpair has the origin go on alone.

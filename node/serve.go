@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -80,7 +81,10 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	layers := openLayers(s.Node, &s.o, false)
 	s.edgeTLS = func() *tls.Config { return s.edge.viewers.certificates.Config() } // not called before Run
 	var local late[localEdge]
-	if s.origin, err = s.addOrigin(partOptions(&s.o, &cfg.Origin), &local); err != nil {
+	s.outer.isSeparate = cfg.Origin.Listen == config.PrivateListen || s.transport.IsJoined()
+	ofOrigin := partOptions(&s.o, &cfg.Origin)
+	ofOrigin.private = s.outer.isSeparate
+	if s.origin, err = s.addOrigin(ofOrigin, &local); err != nil {
 		return &PartError{"origin", err}
 	}
 	cfg = layers.loaded() // with the settings in the origin's records
@@ -88,7 +92,9 @@ func (s *serveNode) assemble(cfg *config.Serve) (err error) {
 	a := &s.addrs
 	a.Origin, a.OriginTLS = a.Viewers, a.ViewersTLS
 	a.Viewers, a.ViewersTLS = "", ""
-	s.reserveOuterListener(&cfg.Origin)
+	if err := s.openOuterListener(&cfg.Origin); err != nil {
+		return &PartError{"origin", err}
+	}
 	s.restart.prepare = s.prepareRestart
 	s.life.onStart(s.placeChannels)
 	ofEdge := partOptions(&s.o, s.edgeConfig(cfg))
@@ -172,9 +178,7 @@ func (s *serveNode) adminOptions() admin.Options {
 	o.Config = func() []byte {
 		c := *s.current.Load()
 		c.Origin, c.Edge = *s.origin.live.get(), *s.edge.live.get()
-		if l := s.outer.current.Load(); l != nil {
-			c.Origin.Listen = l.Addr()
-		}
+		c.Origin.Listen = cmp.Or(s.outer.addr(), c.Origin.Listen)
 		return c.Effective()
 	}
 	return o

@@ -1,58 +1,64 @@
 package node
 
 import (
+	"cmp"
+	"context"
 	"net"
 	"sync/atomic"
 
+	"weir/internal/transport/web"
+	"weir/internal/transport/wire"
 	"weir/node/config"
 	"weir/node/listen"
+	"weir/node/membership"
+	"weir/node/secrets"
 )
 
-// outerListener is where other machines reach the origin of a weir serve that started without origin.listen. The edge of
-// the process keeps its private port and its connections.
+// outerListener is where other machines reach the origin of a weir serve. It opens, moves and closes while the edge of the
+// process keeps its private port and its connections.
 type outerListener struct {
+	// isSeparate is false if the node has started alone and with origin.listen. Its edge then uses that port too, and only
+	// joined machines come here.
+	isSeparate bool
+
 	slot    *slot
-	address string                          // origin.listen as it is in force; only reloads use it
-	current atomic.Pointer[limitedListener] // nil: there is only the private port
+	address string                      // origin.listen as it is in force; only reloads use it
+	current atomic.Pointer[limitedPort] // nil: there is only the private port
 }
 
-func (s *serveNode) reserveOuterListener(cfg *config.Origin) {
-	s.outer.slot, s.outer.address = s.origin.delivery.outerSlot, cfg.Listen
-	s.liveAddrs = append(s.liveAddrs, func(a *Addrs) {
-		if l := s.outer.current.Load(); l != nil {
-			a.Origin = l.Addr()
-		}
-	})
+// addr returns the address of its socket; "": it has none.
+func (l *outerListener) addr() string {
+	if p := l.current.Load(); p != nil {
+		return p.Addr()
+	}
+	return ""
+}
+
+func (s *serveNode) openOuterListener(cfg *config.Origin) error {
+	s.outer.slot = s.origin.delivery.outerSlot
+	s.liveAddrs = append(s.liveAddrs, func(a *Addrs) { a.Origin = cmp.Or(s.outer.addr(), a.Origin) })
+	return applyNow(func(c *changes) error { return s.prepareOuterListener(c, cfg) })
 }
 
 // stageOrigin gets ready what a reload changes of the origin.
 func (s *serveNode) stageOrigin(c *changes, next *config.Origin) (Applied, error) {
-	old := s.origin.live.get()
-	if old.Listen != config.PrivateListen {
-		return s.origin.live.stage(c, next)
+	old, own := s.origin.live.get(), *next
+	if s.outer.isSeparate {
+		own.Listen = old.Listen
 	}
-	private := *next
-	private.Listen = old.Listen
-	done, err := s.origin.live.stage(c, &private) // first, so that the new access check is in force when the port opens
+	done, err := s.origin.live.stage(c, &own) // first, so that the new access check is in force when the port opens
 	if err != nil {
 		return done, err
 	}
-	switch l := s.outer.current.Load(); {
-	case next.Listen == s.outer.address:
-	case l != nil && samePort(l.Addr(), next.Listen): // both sockets cannot be open at once
+	switch {
+	case !s.outer.isSeparate, next.Listen == s.outer.address:
+	case s.outer.addr() != "" && samePort(s.outer.addr(), next.Listen): // both sockets cannot be open at once
 		done.Restart = append(done.Restart, "listen")
 	default:
 		done.Live = append(done.Live, "listen")
 		return done, s.prepareOuterListener(c, next)
 	}
-	if l := s.outer.current.Load(); l != nil && originLimits(old) != originLimits(next) {
-		r, err := l.prepare(originLimits(next))
-		if err != nil {
-			return done, err
-		}
-		c.add(r.Commit, r.Discard)
-	}
-	return done, nil
+	return done, s.outer.current.Load().prepare(c, originLimits(old), originLimits(next))
 }
 
 func samePort(a, b string) bool {
@@ -64,7 +70,7 @@ func samePort(a, b string) bool {
 // prepareOuterListener opens, moves or closes the listener.
 func (s *serveNode) prepareOuterListener(c *changes, cfg *config.Origin) error {
 	life := s.outer.slot.prepare(c)
-	var next *limitedListener
+	var next *limitedPort
 	c.add(func() {
 		s.outer.address = cfg.Listen
 		s.outer.current.Store(next)
@@ -72,10 +78,33 @@ func (s *serveNode) prepareOuterListener(c *changes, cfg *config.Origin) error {
 	if cfg.Listen == config.PrivateListen {
 		return nil
 	}
-	ln, err := openSocket(life, listen.Options{Key: "listen", Address: cfg.Listen, Log: s.log})
+	o := listen.Options{Key: "listen", Log: s.log}
+	if s.outer.isSeparate {
+		o.Address = cfg.Listen
+	}
+	port, err := openPort(life, o, tunnelOf(s.transport, membership.Media))
 	if err != nil {
 		return err
 	}
-	next, err = listenWith(life, ln, "origin", originLimits(cfg), s.origin.delivery.listeners.plain.newServer)
+	next, err = servePort(life, port, originLimits(cfg), s.outerServer)
 	return err
+}
+
+func (s *serveNode) outerServer(plain bool) wire.FastOptions {
+	o := s.origin.delivery.server
+	o.Name, o.Log = "origin", s.log.With("listener", "origin")
+	if plain {
+		o.Handler = s.notingFetches(o.Handler)
+	}
+	return o
+}
+
+// notingFetches shows the member which clients need the plain port and the machines' pull key.
+func (s *serveNode) notingFetches(next web.Handler) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if s.transport.IsJoined() && secrets.SendsPullKey(req, s.edge.live.get().OriginKey) {
+			s.member.NotePlainFetch(req.Remote.Addr().String())
+		}
+		return next.Serve(ctx, req)
+	})
 }

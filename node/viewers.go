@@ -86,6 +86,38 @@ func (l *limitedListener) prepare(limits serverLimits) (*listen.Replacement, err
 	return l.Prepare(s)
 }
 
+// A limitedPort serves other nodes under limits that a reload can change.
+type limitedPort struct {
+	*listen.Port
+	options func(plain bool) wire.FastOptions
+}
+
+// servePort serves p from the node's start on.
+func servePort(life *lifecycle, p *listen.Port, limits serverLimits, options func(plain bool) wire.FastOptions) (*limitedPort, error) {
+	l := &limitedPort{p, options}
+	if err := p.Replace(l.servers(limits)); err != nil {
+		return nil, err
+	}
+	life.serve(options(true).Name+" listener", p)
+	return l, nil
+}
+
+func (l *limitedPort) servers(limits serverLimits) listen.NewServer {
+	return func(plain bool) (listen.Server, error) { return wire.NewFast(limits.apply(l.options(plain))) }
+}
+
+// prepare gets servers with other limits ready. l may be nil.
+func (l *limitedPort) prepare(c *changes, old, new serverLimits) error {
+	if l == nil || old == new {
+		return nil
+	}
+	commit, discard, err := l.Prepare(l.servers(new))
+	if err == nil {
+		c.add(commit, discard)
+	}
+	return err
+}
+
 // viewerListeners are where viewers reach a node: over plain HTTP, over TLS, or both.
 type viewerListeners struct {
 	name                   string               // in metrics and the log
@@ -247,8 +279,8 @@ func certificateFilesOf(t *config.TLS, cluster *config.Cluster) listen.Files {
 	return f
 }
 
-// prepare gets ready what a reload changes of these listeners, and of others with the same limits.
-func (v *viewerListeners) prepare(c *changes, old, new serverLimits, id identity, others ...*limitedListener) error {
+// prepare gets ready what a reload changes of these listeners.
+func (v *viewerListeners) prepare(c *changes, old, new serverLimits, id identity) error {
 	if v.certificates != nil {
 		commit, err := v.certificates.Prepare(certificateFilesOf(id.tls, id.cluster))
 		if err != nil {
@@ -269,7 +301,7 @@ func (v *viewerListeners) prepare(c *changes, old, new serverLimits, id identity
 		}
 		c.add(commit, nil)
 	}
-	for _, l := range append([]*limitedListener{v.plain, v.tls}, others...) {
+	for _, l := range []*limitedListener{v.plain, v.tls} {
 		if l == nil {
 			continue
 		}

@@ -39,7 +39,8 @@ type Listener struct {
 	key     string
 	address string // as it was configured
 	log     *slog.Logger
-	socket  *net.TCPListener
+	socket  *net.TCPListener // nil: its connections come through tunnel
+	tunnel  Tunnel
 	failed  chan error    // holds that the server ended by itself
 	done    chan struct{} // closed by Shutdown
 
@@ -66,10 +67,16 @@ func Open(o Options) (*Listener, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w (set %s to a free address of this machine)", o.Key, err, o.Key)
 	}
-	l := &Listener{key: o.Key, address: o.Address, log: o.Log, socket: ln.(*net.TCPListener), failed: make(chan error, 1), done: make(chan struct{})}
+	l := newListener(o)
+	l.socket = ln.(*net.TCPListener)
+	return l, nil
+}
+
+func newListener(o Options) *Listener {
+	l := &Listener{key: o.Key, address: o.Address, log: o.Log, failed: make(chan error, 1), done: make(chan struct{})}
 	l.log = cmp.Or(l.log, slog.New(slog.DiscardHandler))
 	l.finishing, l.cutOff = context.WithCancel(context.Background())
-	return l, nil
+	return l
 }
 
 func (o *Options) socket() (net.Listener, error) {
@@ -117,6 +124,9 @@ func (l *Listener) run(s Server, duplicate net.Listener) {
 // Prepare makes s ready to take the place of the current server, if there is one. All that can fail
 // fails here, as where no more files may be opened.
 func (l *Listener) Prepare(s Server) (*Replacement, error) {
+	if l.socket == nil {
+		return &Replacement{l, s, l.tunnel.Listen()}, nil
+	}
 	duplicate, err := l.duplicateSocket()
 	if err != nil {
 		return nil, err
@@ -145,7 +155,10 @@ func (l *Listener) Shutdown(ctx context.Context) error {
 	}
 	defer l.cutOff()
 	defer context.AfterFunc(ctx, l.cutOff)() // servers that were replaced have as long as the current one
-	err := l.socket.Close()
+	var err error
+	if l.socket != nil {
+		err = l.socket.Close()
+	}
 	if s != nil {
 		err = errors.Join(err, shutdown(ctx, s, duplicate))
 	}

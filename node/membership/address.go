@@ -2,53 +2,13 @@ package membership
 
 import (
 	"context"
-	"fmt"
 	"net"
-	"net/http"
 	"net/netip"
 	"time"
 
 	"weir/internal/protocol/api"
 	"weir/internal/transport/hostaddr"
 )
-
-// errSelf is an origin's response to a request with its own key.
-var errSelf = api.Errorf(http.StatusConflict, reasonSelf, "the sender has this origin's own key, so it is a copy of this machine")
-
-// respondsAt reports whether an origin with this machine's key listens at an address.
-func (s *state) respondsAt(ctx context.Context, address string) bool {
-	c, err := newClient(s)
-	if err != nil {
-		return false
-	}
-	defer c.close()
-	at := place{Address: address}.at(s.Self.Ports.Join)
-	return hasReason(c.callOne(ctx, at, identityPath, struct{}{}, new(struct{})), reasonSelf)
-}
-
-// identify refuses a sender that has this origin's key. Other members get an empty response.
-func (m *Member) identify(_ context.Context, sender string, _ struct{}) (none struct{}, _ error) {
-	if sender == m.state.Load().Self.Key {
-		return none, errSelf
-	}
-	_, err := m.member(sender)
-	return none, err
-}
-
-// checkNoTwin returns an error if an origin that has not started yet runs at an address. Each would take the other's place.
-func (s *state) checkNoTwin(ctx context.Context, address string) error {
-	if s.Role != api.PartOrigin || isOwnAddress(address) {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, startPatience)
-	defer cancel()
-	if !s.respondsAt(ctx, address) {
-		return nil
-	}
-	return fmt.Errorf("the origin %s runs at %s already, so one of the two machines is a clone or a restored copy. To replace that one, stop it first. "+
-		"To try a backup, cut this machine off from the service's network. To add an origin, move this state directory away, and run weir join",
-		s.Self.Name, address)
-}
 
 // listedAddress returns that of this origin in its view.
 func (s *state) listedAddress() string {
@@ -115,6 +75,9 @@ const formerWithin = 2 * time.Second
 // noteMove records another origin's new address. That origin records it too, but a pair copies the record only by the new
 // address. One that still responds at its former address has not moved, or can be copied from there.
 func (m *Member) noteMove(ctx context.Context, was machine, q inquiry) {
+	if q.Address == was.Address && was.Tunnel && !q.Tunnel { // an earlier release does not correct its own record
+		m.note(ctx, was, q)
+	}
 	if q.Address == was.Address || q.place.check() != nil {
 		return
 	}
@@ -143,9 +106,9 @@ func (m *Member) edges() []Edge {
 	return m.o.Edges()
 }
 
-// rumours returns where origins may have moved: to the addresses from which their edges gossip. Only one that has the
+// gossipedOrigins returns where origins may have moved: to the addresses from which their edges gossip. Only one that has the
 // service's key there gets a request.
-func (m *Member) rumours(s *state) (contacts []string) {
+func (m *Member) gossipedOrigins(s *state) (contacts []string) {
 	edges := m.edges()
 	for _, o := range s.otherOrigins() {
 		for _, e := range edges {

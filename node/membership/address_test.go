@@ -31,7 +31,7 @@ func TestAnOriginTakesOnlyAnAddressThatLeadsToIt(t *testing.T) {
 // The only origin has rebooted with another address, and its edge has found the others by gossip.
 func TestAnEdgeFindsAnOriginThatHasMoved(t *testing.T) {
 	m := firstMachine(t, "")
-	m.o.Origin.Edge = "first-8090"
+	m.o.Edge = "first-8090"
 	edge, c := running(t, m, withSecond(t, m, api.PartEdge))
 	must(t, edge.change(func(s *state) {
 		moved := s.View.Origins[0]

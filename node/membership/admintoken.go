@@ -10,6 +10,7 @@ import (
 	"net/http"
 
 	"weir/internal/protocol/api"
+	"weir/internal/transport/tunnel"
 	"weir/node/config"
 )
 
@@ -29,7 +30,7 @@ type tokenReplacement struct {
 func (s *state) tokenDigest(token string) string {
 	mac := hmac.New(sha256.New, s.ServiceKey)
 	mac.Write([]byte("weir admin token " + token))
-	return hex.EncodeToString(mac.Sum(nil)[:fingerprintSize])
+	return hex.EncodeToString(mac.Sum(nil)[:tunnel.FingerprintSize])
 }
 
 // announceAdminToken records that this origin has another admin token than before. The caller holds m.changing.
@@ -82,12 +83,8 @@ func (m *Member) followAdminToken(ctx context.Context, c *client) error {
 
 // sendAdminToken gives another origin the admin token with a digest.
 func (m *Member) sendAdminToken(_ context.Context, sender, digest string) (string, error) {
-	from, err := m.member(sender)
-	if err != nil {
-		return "", err
-	}
-	if from.Role != api.PartOrigin || from.State != api.MachineJoined {
-		return "", api.Errorf(http.StatusForbidden, reasonRole, "only origins get the admin token")
+	if from, _ := m.registry.machine(sender); from.State != api.MachineJoined {
+		return "", api.Errorf(http.StatusForbidden, reasonRole, "an origin gets the admin token once its join is complete")
 	}
 	token := m.o.Origin.Config().Edge.Admin.Token
 	if m.state.Load().tokenDigest(token) != digest {

@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
+	"weir/internal/transport/tunnel"
 )
 
 // An application is a new machine's request.
@@ -37,7 +38,7 @@ type offer struct {
 type admission struct {
 	news
 	Self       machine           `json:"self"`
-	ServiceKey privateKey        `json:"service_key,omitempty"`
+	ServiceKey tunnel.Key        `json:"service_key,omitempty"`
 	Secrets    map[string][]byte `json:"secrets"` // by their paths in the state directory
 }
 
@@ -88,13 +89,13 @@ func (m *Member) preview(ctx context.Context, sender string, a application) (off
 	m.changing.Lock()
 	defer m.changing.Unlock()
 	m.held = cmp.Or(m.held, new(heldPorts))
-	_ = m.held.hold(o.Origin.place, o.sockets()) // it fails for those that the node has open already
+	_ = m.held.hold(o.Origin.place, o.sockets(a.Tunnel)) // it fails for those that the node has open already
 	return o, nil
 }
 
 // sockets returns the origin's ports that the new machine tests. Gossip responds to no stranger by UDP.
-func (o offer) sockets() []socket {
-	return slices.DeleteFunc(o.Origin.socketsFor(o.Role, o.InFleet), func(s socket) bool { return s.Network == "udp" })
+func (o offer) sockets(tunnelled bool) []socket {
+	return slices.DeleteFunc(o.Origin.socketsFor(o.Role, o.InFleet, tunnelled), func(s socket) bool { return s.Network == "udp" })
 }
 
 // admit uses an invitation, and responds with the secrets. No machine relies on the new one yet.
@@ -108,17 +109,20 @@ func (m *Member) admit(ctx context.Context, sender string, a application) (out a
 	}
 	self := m.state.Load()
 	newcomer := machine{Key: sender, Name: a.Name, Role: i.Role, State: api.MachineJoining, Invitation: i.ID, Joined: timestamp(),
-		place: place{Address: a.Address, Ports: a.Ports}}
+		place: place{Address: a.Address, Ports: a.Ports, Tunnel: a.Tunnel}}
 	if newcomer.isLoopback() && !self.Self.isLoopback() {
 		return out, cannotJoin("the other machines cannot reach %s: name another address with --address", a.Address)
 	}
-	if err := probe(ctx, newcomer.place, newcomer.socketsFor(api.PartOrigin, m.Database() != "")); err != nil {
+	if err := probe(ctx, newcomer.place, newcomer.socketsFor(api.PartOrigin, m.Database() != "", a.Tunnel)); err != nil {
 		return out, cannotJoin("the origin %s does not reach the new machine, because %v. Open them in the firewall, or name another address with --address", self.Self.Name, err)
 	}
 	m.changing.Lock()
 	defer m.changing.Unlock()
 	out.Self, err = m.enter(ctx, newcomer, a)
 	if err != nil {
+		return out, err
+	}
+	if err := m.followRecords(ctx); err != nil { // for the roster
 		return out, err
 	}
 	out.Secrets, err = m.secretsFor(ctx, out.Self)
@@ -129,7 +133,7 @@ func (m *Member) admit(ctx context.Context, sender string, a application) (out a
 		out.ServiceKey = self.ServiceKey
 	}
 	m.o.Log.Info("a machine has taken an invitation for an "+i.Role, "node", out.Self.Name, "address", a.Address, "id", i.ID)
-	out.news, err = m.newsFor(i.Role, 0)
+	out.news, err = m.newsFor(i.Role, inquiry{place: a.place})
 	return out, err
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/transport/dns"
+	"weir/internal/transport/tunnel"
 )
 
 // Limits of a request to an origin.
@@ -40,13 +41,13 @@ type client struct {
 }
 
 func newClient(s *state) (*client, error) {
-	config, err := s.OwnKey.tlsConfig()
+	config, err := s.OwnKey.Config()
 	if err != nil {
 		return nil, err
 	}
 	config.InsecureSkipVerify = true // no authority vouches for an origin: VerifyConnection decides
 	config.VerifyConnection = func(c tls.ConnectionState) error {
-		switch otherEnd(&c) {
+		switch tunnel.OtherEnd(&c) {
 		case "":
 			return errNotWeir
 		case s.Service:
@@ -78,6 +79,11 @@ func (c *client) prefer(via []string) {
 	}
 }
 
+// passOver has the next call begin with the origin behind the one that has responded last.
+func (c *client) passOver(origins []string) {
+	c.last = origins[(slices.Index(origins, c.last)+1)%len(origins)]
+}
+
 // call sends a request to the origins in turn, until one decides it.
 func (c *client) call(ctx context.Context, origins []string, path string, request, response any) error {
 	failure := errors.New("this machine knows no other origin")
@@ -99,6 +105,12 @@ func (c *client) call(ctx context.Context, origins []string, path string, reques
 func isRefusal(err error) bool {
 	e, ok := errors.AsType[*api.Error](err)
 	return ok && e.Status < http.StatusInternalServerError && e.Reason != reasonUnknown
+}
+
+// isStranger reports whether an origin has said that it does not list this machine.
+func isStranger(err error) bool {
+	e, ok := errors.AsType[*api.Error](err)
+	return ok && e.Reason == reasonUnknown && e.Status == http.StatusForbidden
 }
 
 func hasReason(err error, reason string) bool {

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"weir/internal/base/loop"
+	"weir/internal/base/backoff"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records/postgres"
 )
@@ -16,16 +16,23 @@ type inquiry struct {
 	place
 	Shared   int64 `json:"shared"`             // the version that it has
 	Channels *int  `json:"channels,omitempty"` // as in machine; nil: no news
+
+	Roster        string `json:"roster,omitempty"` // the digest of the one that it has
+	RosterVersion int64  `json:"roster_version,omitempty"`
 }
 
-func (s *state) inquiry() inquiry { return inquiry{place: s.Self.place, Shared: s.Shared.Version} }
+func (s *state) inquiry() inquiry {
+	return inquiry{place: s.Self.place, Shared: s.Shared.Version, Roster: s.Roster.Digest, RosterVersion: s.Roster.Version}
+}
 
 // news is an origin's response.
 type news struct {
 	View     view              `json:"view"`
 	Shared   *shared           `json:"shared,omitempty"` // nil: the member has it
 	Contents map[string][]byte `json:"contents,omitempty"`
-	Ledger   string            `json:"ledger,omitempty"` // the digest of the origin's
+	Ledger   string            `json:"ledger,omitempty"`  // the digest of the origin's
+	Tunnels  bool              `json:"tunnels,omitempty"` // the origin's release has them
+	Roster   *roster           `json:"roster,omitempty"`  // nil: the member has it, or a later one
 }
 
 const (
@@ -33,6 +40,10 @@ const (
 	patience = 30 * time.Second
 	// seenEvery is how often an origin records that a machine of an autoscaler still exists.
 	seenEvery = forgetAfter / 4
+	// leastInterval is the shortest pause between two inquiries, however many strangers call the machine.
+	leastInterval = interval / 10
+	// reachWithin is how long an origin tries a machine's port for tunnels.
+	reachWithin = time.Second
 )
 
 // follow asks the other origins for changes, until ctx is done. Origins do so too: one that was away learns here that it
@@ -40,7 +51,14 @@ const (
 func (m *Member) follow(ctx context.Context) {
 	var c *client
 	responded := time.Now()
-	for range loop.Every(ctx, interval) {
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	for m.awaitTurn(ctx, tick.C) {
+		awaited, end := m.o.Transport.news.begin()
+		if awaited && m.registry != nil && m.state.Load() != nil {
+			_ = m.registry.sync(ctx) // maintain reports records that cannot be read
+			m.refreshRoster(ctx)
+		}
 		s := m.state.Load()
 		var err error
 		if s != nil && c == nil {
@@ -49,7 +67,9 @@ func (m *Member) follow(ctx context.Context) {
 		if c != nil && !s.hasLeft() && len(s.contacts()) > 0 {
 			err = m.followOnce(ctx, c, s)
 			m.followed.Store(true)
+			m.informed.Store(err == nil)
 		}
+		end(err != nil && m.registry == nil)
 		if c != nil && !s.hasLeft() && m.registry != nil {
 			m.report(ctx, "this origin still accepts the former admin token", m.followAdminToken(ctx, c))
 		}
@@ -65,21 +85,51 @@ func (m *Member) follow(ctx context.Context) {
 	}
 }
 
+// awaitTurn returns at the next tick, or sooner if a connection waits for news. It reports false when ctx is done.
+func (m *Member) awaitTurn(ctx context.Context, tick <-chan time.Time) bool {
+	select {
+	case <-tick:
+		return true
+	case <-m.o.Transport.news.wanted:
+		pause := leastInterval - time.Since(m.lastWanted)
+		m.lastWanted = time.Now().Add(max(pause, 0))
+		return pause <= 0 || backoff.Sleep(ctx, pause)
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// refreshRoster has an origin's roster follow its records at once. It leaves that to a change that is under way.
+func (m *Member) refreshRoster(ctx context.Context) {
+	if m.registry.rosterVersion() > m.state.Load().Roster.Version && m.changing.TryLock() {
+		defer m.changing.Unlock()
+		_ = m.followRecords(ctx) // maintain tries again, and warns
+	}
+}
+
 // followOnce returns an error if no origin has responded.
 func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 	if m.registry != nil {
 		c.last = "" // only the oldest origin has a change of the config, and two others could ask each other for ever
 	}
 	q := s.inquiry()
+	if m.registry == nil {
+		q.Edge = m.o.Edge
+	}
 	if m.o.Channels != nil {
 		q.Channels = new(m.o.Channels())
 	}
 	var n news
 	err := c.call(ctx, s.contacts(), followPath, q, &n)
 	if err != nil && !isRefusal(err) {
-		if rumours := m.rumours(s); len(rumours) > 0 {
-			err = c.call(ctx, rumours, followPath, q, &n)
+		if moved := m.gossipedOrigins(s); len(moved) > 0 {
+			err = c.call(ctx, moved, followPath, q, &n)
 		}
+	}
+	if isStranger(err) && m.registry == nil {
+		m.changing.Lock()
+		defer m.changing.Unlock()
+		return errors.Join(err, m.change(func(s *state) { s.Forgotten = true }))
 	}
 	if err != nil && !hasReason(err, reasonRemoved) {
 		return err
@@ -96,6 +146,13 @@ func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 	defer m.changing.Unlock()
 	if err != nil {
 		return m.change((*state).leave)
+	}
+	m.report(ctx, "the list of machines cannot be stored", m.change(func(s *state) {
+		s.takeRosterOf(c.last, n)
+		s.Forgotten = false
+	}))
+	if !n.Tunnels { // another origin may know of new machines
+		c.passOver(s.contacts())
 	}
 	err = m.change(func(s *state) { s.takeView(n.View) })
 	if n.Shared != nil && !s.isFirst() && m.state.Load().Succession == nil {
@@ -125,30 +182,18 @@ func (s *state) takeView(v view) {
 	}
 }
 
-var (
-	errRemoved = api.Errorf(http.StatusGone, reasonRemoved, "this machine was removed from the service")
-	errLeaving = api.Errorf(http.StatusServiceUnavailable, reasonUnknown, "this origin is leaving the service")
-)
+var errLeaving = api.Errorf(http.StatusServiceUnavailable, reasonUnknown, "this origin is leaving the service")
 
-// member returns the machine that has sent a request.
+// member returns the machine that has sent a request, as the records have it now.
 func (m *Member) member(sender string) (machine, error) {
-	found, known := m.registry.machine(sender)
-	if !known {
-		return found, api.Errorf(http.StatusForbidden, reasonUnknown, "the service does not list this machine: stop it, and run weir join with a valid invitation")
-	}
-	if found.State == api.MachineLeft {
-		return found, errRemoved
-	}
-	return found, nil
+	found, _ := m.registry.machine(sender)
+	return found, authorize(found, followPath)
 }
 
 // inform responds to a member's inquiry.
 func (m *Member) inform(ctx context.Context, sender string, q inquiry) (news, error) {
 	if m.state.Load().hasLeft() {
 		return m.lastNews(sender, q)
-	}
-	if err := m.registry.feed.Sync(ctx); err != nil {
-		return news{}, err
 	}
 	from, err := m.member(sender)
 	if err != nil {
@@ -164,7 +209,8 @@ func (m *Member) inform(ctx context.Context, sender string, q inquiry) (news, er
 	if err != nil {
 		return news{}, err
 	}
-	return m.newsFor(from.Role, q.Shared)
+	m.refreshRoster(ctx)
+	return m.newsFor(from.Role, q)
 }
 
 // lastNews responds for an origin that is leaving, which decides and records nothing. It still names the other origins,
@@ -174,7 +220,7 @@ func (m *Member) lastNews(sender string, q inquiry) (news, error) {
 	if !known || from.State != api.MachineJoined || from.Role == api.PartOrigin {
 		return news{}, errLeaving
 	}
-	return m.newsFor(from.Role, q.Shared)
+	return m.newsFor(from.Role, q)
 }
 
 // note records what a machine says of itself. The machine gets its response also while the records take no change.
@@ -182,6 +228,10 @@ func (m *Member) note(ctx context.Context, was machine, q inquiry) {
 	from := was
 	if q.place.check() == nil {
 		from.Address, from.Ports = q.Address, q.Ports
+		from.Tunnel = q.Tunnel && (was.Tunnel || m.reachesTunnel(ctx, from))
+	}
+	if q.Edge != "" && from.Role == api.PartEdge && q.Edge != from.edge() && len(q.Edge) <= maxEdgeName {
+		from.Edge = q.Edge
 	}
 	if q.Channels != nil {
 		from.Channels = *q.Channels
@@ -197,14 +247,25 @@ func (m *Member) note(ctx context.Context, was machine, q inquiry) {
 	}
 }
 
-// newsFor returns the news for a machine of a role that has a version of the shared keys.
-func (m *Member) newsFor(role string, has int64) (news, error) {
+// reachesTunnel reports whether a machine's port for tunnels is open. A firewall that was set up for an earlier release
+// lets that through only to origins, and the machine then goes on without tunnels.
+func (m *Member) reachesTunnel(ctx context.Context, to machine) bool {
+	ctx, cancel := context.WithTimeout(ctx, reachWithin)
+	defer cancel()
+	return to.isCalled(m.Database() != "") && reaches(ctx, "tcp", to.at(to.Ports.Join))
+}
+
+// newsFor returns what a machine of a role lacks.
+func (m *Member) newsFor(role string, q inquiry) (news, error) {
 	s := m.state.Load()
-	n := news{View: s.View.seenBy(role)}
+	n := news{View: s.View.seenBy(role), Tunnels: true}
+	if q.Tunnel && q.Roster != s.Roster.Digest && q.RosterVersion <= s.Roster.Version {
+		n.Roster = &s.Roster
+	}
 	if m.o.Ledger != nil && needsLedger(role) && !s.hasLeft() {
 		n.Ledger = m.o.Ledger.Digest()
 	}
-	if s.Shared.Version <= has {
+	if s.Shared.Version <= q.Shared {
 		return n, nil
 	}
 	n.Shared = new(s.Shared.seenBy(role))

@@ -46,7 +46,7 @@ func TestAnEncoderThatDoesNotReachTheNewDatabaseKeepsItsConfig(t *testing.T) {
 	o := withSecond(t, m, api.PartEncoder)
 	must(t, m.SetDatabase(t.Context(), "postgres://weir@"+testport.Loopback(t, 1)()+"/weir"))
 	must(t, Resume(t.Context(), o.Config))
-	encoder, err := New(Options{Dir: o.Config.State, Log: m.o.Log, Apply: m.o.Apply})
+	encoder, err := New(Options{Dir: o.Config.State, Transport: transportOf(t, o.Config.State), Log: m.o.Log, Apply: m.o.Apply})
 	must(t, err)
 	c, err := newClient(encoder.state.Load())
 	must(t, err)
@@ -85,7 +85,7 @@ func TestAnOriginThatLeavesNamesItsSuccessor(t *testing.T) {
 	withSecond(t, m, api.PartOrigin)
 	must(t, m.change((*state).leave))
 
-	edge, err := New(Options{Dir: o.Config.State, Log: m.o.Log, Apply: m.o.Apply})
+	edge, err := New(Options{Dir: o.Config.State, Transport: transportOf(t, o.Config.State), Log: m.o.Log, Apply: m.o.Apply})
 	must(t, err)
 	c, err := newClient(edge.state.Load())
 	must(t, err)

@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"weir/internal/format/textfile"
+	"weir/internal/transport/tunnel"
 )
 
 // An Invitation is what an operator carries to a new machine.
@@ -25,7 +26,7 @@ type Invitation struct {
 
 // invitationHead is how an invitation's bytes begin. The addresses and a checksum follow.
 type invitationHead struct {
-	Service [fingerprintSize]byte
+	Service [tunnel.FingerprintSize]byte
 	Secret  [16]byte
 	Expires uint32 // only for messages: the origin decides by its record
 }

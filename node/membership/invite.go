@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"weir/internal/protocol/api"
+	"weir/internal/transport/tunnel"
 	"weir/node/config"
 )
 
@@ -134,7 +135,7 @@ func (m *Member) issue(ctx context.Context, r api.InvitationRequest) (api.Invita
 	addresses := append([]string{s.Self.at(s.Self.Ports.Join)}, s.contacts()...)
 	text := Invitation{head: invitationHead{Expires: uint32(expires.Unix())}, addresses: addresses[:min(len(addresses), maxAddresses)]}
 	rand.Read(text.head.Secret[:])
-	if _, err := hex.Decode(text.head.Service[:], []byte(s.ServiceKey.fingerprint())); err != nil {
+	if _, err := hex.Decode(text.head.Service[:], []byte(s.ServiceKey.Fingerprint())); err != nil {
 		return api.Invitation{}, err
 	}
 	made := api.Invitation{ID: text.id(), Role: r.Role, Reusable: r.Reusable, Zone: r.Zone, Made: now, Expires: expires}
@@ -143,7 +144,7 @@ func (m *Member) issue(ctx context.Context, r api.InvitationRequest) (api.Invita
 	}
 	made.Text = text.Text()
 	made.Command = "weir join " + made.Text
-	for _, socket := range s.Self.socketsFor(r.Role, s.View.Database.URL != "") {
+	for _, socket := range s.Self.socketsFor(r.Role, s.View.Database.URL != "", true) {
 		made.Ports = append(made.Ports, socket.String())
 	}
 	return made, nil
@@ -237,9 +238,9 @@ func (m *Member) found(address string) error {
 	if others := joined(m.registry.view().Origins); len(others) > 0 {
 		return cannotJoin("this origin has not joined by an invitation, and lacks the service's identity: use %s", namesOf(others))
 	}
-	s := &state{ServiceKey: newKey(), OwnKey: newKey()}
-	s.Service = s.ServiceKey.fingerprint()
-	s.Self = machine{Key: s.OwnKey.fingerprint(), Name: ownName(api.PartOrigin), Role: api.PartOrigin, State: api.MachineJoined,
+	s := &state{ServiceKey: tunnel.NewKey(), OwnKey: tunnel.NewKey()}
+	s.Service = s.ServiceKey.Fingerprint()
+	s.Self = machine{Key: s.OwnKey.Fingerprint(), Name: ownName(api.PartOrigin), Role: api.PartOrigin, State: api.MachineJoined,
 		place: place{Address: address}, Joined: timestamp()}
 	if err := s.Self.choosePorts(m.o.Origin.Config(), nil); err != nil {
 		return cannotJoin("%v", err)
@@ -259,7 +260,7 @@ func (m *Member) found(address string) error {
 		return err
 	}
 	m.state.Store(s)
-	return nil
+	return m.o.Transport.use(s)
 }
 
 // How the keys of a pair and of a database begin.

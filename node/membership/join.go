@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/internal/protocol/api"
+	"weir/internal/transport/tunnel"
 	"weir/node/config"
 )
 
@@ -45,7 +46,7 @@ func Join(ctx context.Context, o JoinOptions) (api.JoinedMachine, error) {
 	if err != nil {
 		return api.JoinedMachine{}, err
 	}
-	s := &state{Service: o.Invitation.service(), OwnKey: newKey(), Invitation: o.Invitation.id(), Via: o.Invitation.addresses, Roams: o.Address == "",
+	s := &state{Service: o.Invitation.service(), OwnKey: tunnel.NewKey(), Invitation: o.Invitation.id(), Via: o.Invitation.addresses, Roams: o.Address == "",
 		PublicHost: o.PublicHost, Zone: o.Zone}
 	if was != nil && was.Service == s.Service && !was.hasLeft() {
 		s.OwnKey = was.OwnKey
@@ -180,7 +181,7 @@ func (o *JoinOptions) rejoin(ctx context.Context, c *client, was, s *state) (non
 }
 
 func (o *JoinOptions) join(ctx context.Context, c *client, was, s *state) error {
-	a := application{Secret: o.Invitation.head.Secret[:]}
+	a := application{Secret: o.Invitation.head.Secret[:], place: place{Tunnel: true}}
 	var offered offer
 	if err := c.call(ctx, s.Via, previewPath, a, &offered); err != nil {
 		if !isRefusal(err) && !errors.Is(err, errOtherService) && was == nil && time.Now().After(o.Invitation.expires()) {
@@ -188,10 +189,10 @@ func (o *JoinOptions) join(ctx context.Context, c *client, was, s *state) error 
 		}
 		return err
 	}
-	if err := probe(ctx, offered.Origin.place, offered.sockets()); err != nil {
+	if err := probe(ctx, offered.Origin.place, offered.sockets(offered.Origin.Tunnel)); err != nil {
 		return fmt.Errorf("this machine does not reach the origin %s, because %w. Open them in the firewall", offered.Origin.Name, err)
 	}
-	s.Self.Key, s.Self.Role, s.Self.Address = s.OwnKey.fingerprint(), offered.Role, cmp.Or(o.Address, *c.local.Load())
+	s.Self.Key, s.Self.Role, s.Self.Address = s.OwnKey.Fingerprint(), offered.Role, cmp.Or(o.Address, *c.local.Load())
 	s.Zone = cmp.Or(s.Zone, offered.Zone)
 	if s.Zone == "" {
 		s.Zone = zoneFor(s.Self, offered.Landmarks.measure(ctx))
@@ -200,7 +201,7 @@ func (o *JoinOptions) join(ctx context.Context, c *client, was, s *state) error 
 		return err
 	}
 	a.Name, a.Exact, a.place = cmp.Or(o.Name, ownName(offered.Role)), o.Name != "", s.Self.place
-	admitted, err := o.apply(ctx, c, was, s, a, s.Self.socketsFor(api.PartOrigin, offered.InFleet))
+	admitted, err := o.apply(ctx, c, was, s, a, s.Self.socketsFor(api.PartOrigin, offered.InFleet, offered.Origin.Tunnel))
 	if err != nil {
 		return err
 	}
@@ -236,6 +237,7 @@ func (o *JoinOptions) store(ctx context.Context, s *state, a admission) error {
 	dir := o.Config.State
 	s.Self, s.ServiceKey, s.View = a.Self, a.ServiceKey, a.View
 	s.Self.State = ""
+	s.takeRosterOf("", a.news)
 	_, s.HasContentKey = a.Secrets[keyPath("", contentKeyFile)]
 	if err := writeFiles(dir, a.Secrets); err != nil {
 		return err

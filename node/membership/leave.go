@@ -45,7 +45,7 @@ func (m *Member) Remove(ctx context.Context, name string, force bool) (api.Joine
 	if !known || s == nil {
 		return api.JoinedMachine{}, api.Errorf(http.StatusNotFound, "no_such_machine", "no machine has joined as %.64q: weir machines shows those that have", name)
 	}
-	return m.removeSender(ctx, found.Key, resignation{force})
+	return m.remove(ctx, found.Key, force, false)
 }
 
 // resign has another origin remove this machine, so that the record is on one that stays.
@@ -74,14 +74,13 @@ func (m *Member) resign(ctx context.Context, s *state, force bool) (api.JoinedMa
 	return m.state.Load().Self.shown(), err
 }
 
-// removeSender removes the machine with a key, which is not this one.
+// removeSender removes a machine at its own request.
 func (m *Member) removeSender(ctx context.Context, key string, r resignation) (api.JoinedMachine, error) {
-	if err := m.registry.feed.Sync(ctx); err != nil {
-		return api.JoinedMachine{}, err
-	}
-	if _, err := m.member(key); err != nil { // strangers do not get to wait for the lock
-		return api.JoinedMachine{}, err
-	}
+	return m.remove(ctx, key, r.Force, true)
+}
+
+// remove removes the machine with a key, which is not this one.
+func (m *Member) remove(ctx context.Context, key string, force, resigns bool) (api.JoinedMachine, error) {
 	m.changing.Lock()
 	defer m.changing.Unlock()
 	if m.state.Load().hasLeft() {
@@ -89,7 +88,7 @@ func (m *Member) removeSender(ctx context.Context, key string, r resignation) (a
 	}
 	leaver, err := m.member(key)
 	if err == nil && leaver.State == api.MachineJoined && leaver.Role != api.PartEdge {
-		err = m.relieve(ctx, leaver, r.Force)
+		err = m.relieve(ctx, leaver, force)
 	}
 	if err == nil && leaver.Role == api.PartEncoder {
 		err = m.withdrawKey(ctx, leaver)
@@ -99,6 +98,9 @@ func (m *Member) removeSender(ctx context.Context, key string, r resignation) (a
 	}
 	if leaver.State == api.MachineJoined { // else no pair lingers for it
 		leaver.Left = timestamp()
+	}
+	if leaver.Seen.IsZero() || !resigns { // the edges of an autoscaler leave all day, and their invitation would admit them again
+		leaver.Removed = timestamp()
 	}
 	leaver.State = api.MachineLeft
 	if err := m.registry.write(ctx, leaver.change()); err != nil {

@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"weir/internal/protocol/api"
 	"weir/node/secrets"
@@ -20,23 +21,16 @@ type Ledger interface {
 	Digest() string
 	Exchange(context.Context, secrets.Message) secrets.Response
 	Reconcile(context.Context, secrets.Neighbour) error
+	Replace(ctx context.Context, kind string, req api.SecretRequest) (api.Secrets, error)
+	ReplacedAfter(kind string, t time.Time) bool
 }
 
 // needsLedger reports whether a machine of a role has secrets that can be replaced.
 func needsLedger(role string) bool { return role != api.PartEncoder }
 
-// checkMayExchange returns why a machine gets no part of the ledger.
-func (m *Member) checkMayExchange(sender string) error {
-	from, err := m.member(sender)
-	if err == nil && (!needsLedger(from.Role) || m.o.Ledger == nil) {
-		err = api.Errorf(http.StatusForbidden, reasonRole, "an %s has no secrets that can be replaced", from.Role)
-	}
-	return err
-}
-
-func (m *Member) exchangeLedger(ctx context.Context, sender string, theirs secrets.Message) (none secrets.Response, _ error) {
-	if err := m.checkMayExchange(sender); err != nil {
-		return none, err
+func (m *Member) exchangeLedger(ctx context.Context, _ string, theirs secrets.Message) (none secrets.Response, _ error) {
+	if m.o.Ledger == nil {
+		return none, api.Errorf(http.StatusNotFound, reasonUnknown, "this origin has no secrets that can be replaced")
 	}
 	theirs.Hops = 0 // each machine asks for itself
 	return m.o.Ledger.Exchange(ctx, theirs), nil

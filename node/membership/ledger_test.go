@@ -9,7 +9,10 @@ import (
 )
 
 // A fixedLedger has only a digest, and takes that of the other end.
-type fixedLedger struct{ digest string }
+type fixedLedger struct {
+	Ledger
+	digest string
+}
 
 func (l *fixedLedger) Digest() string { return l.digest }
 
@@ -27,7 +30,7 @@ func (l *fixedLedger) Reconcile(ctx context.Context, send secrets.Neighbour) err
 // running returns the member of a machine that has joined m, and its client.
 func running(t *testing.T, m *Member, o JoinOptions) (*Member, *client) {
 	t.Helper()
-	other, err := New(Options{Dir: o.Config.State, Log: m.o.Log, Apply: m.o.Apply})
+	other, err := New(Options{Dir: o.Config.State, Transport: transportOf(t, o.Config.State), Log: m.o.Log, Apply: m.o.Apply})
 	must(t, err)
 	c, err := newClient(other.state.Load())
 	must(t, err)
@@ -39,9 +42,9 @@ func TestOnlyMembersThatHaveSecretsLearnWhatHasReplacedThem(t *testing.T) {
 	f := func(role string, removed bool, want string) {
 		t.Helper()
 		m := firstMachine(t, "")
-		m.o.Origin.Publishers, m.o.Ledger = oneKey{}, &fixedLedger{"current"}
+		m.o.Origin.Publishers, m.o.Ledger = oneKey{}, &fixedLedger{digest: "current"}
 		other, c := running(t, m, withSecond(t, m, role))
-		other.o.Ledger = &fixedLedger{"former"}
+		other.o.Ledger = &fixedLedger{digest: "former"}
 		if removed {
 			_, err := m.Remove(t.Context(), "second", true)
 			must(t, err)

@@ -26,8 +26,10 @@ type machine struct {
 	State string `json:"state"` // such as api.MachineJoined
 	place
 	Invitation string    `json:"invitation,omitempty"` // the ID of the one that it has taken
-	Joined     time.Time `json:"joined"`
+	Joined     time.Time `json:"joined,omitzero"`
 	Left       time.Time `json:"left,omitzero"`
+	// Removed is when it has left with secrets that have to be replaced; zero: it has not.
+	Removed time.Time `json:"removed,omitzero"`
 	// Seen is about when a machine that came by a reusable invitation has last called; zero: it came otherwise.
 	Seen time.Time `json:"seen,omitzero"`
 	// Channels is how many channels only this encoder has, outside a fleet.
@@ -40,8 +42,9 @@ type machine struct {
 type place struct {
 	Address string `json:"address"`
 	Ports   ports  `json:"ports"`
-	Node    string `json:"node,omitempty"` // its name in a fleet that was set up by hand
-	Edge    string `json:"edge,omitempty"` // the name of an origin's edge, unless that is the machine's
+	Node    string `json:"node,omitempty"`   // its name in a fleet that was set up by hand
+	Edge    string `json:"edge,omitempty"`   // the name of its edge, unless that is the machine's
+	Tunnel  bool   `json:"tunnel,omitempty"` // it accepts tunnels on Ports.Join, which an earlier release does not
 }
 
 // at returns the address of one of its ports.
@@ -112,6 +115,9 @@ func (v view) seenBy(role string) view {
 
 // maxName leaves room for what is appended to a name.
 const maxName = 48
+
+// maxEdgeName is the limit of edge.name.
+const maxEdgeName = 64
 
 var (
 	validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)

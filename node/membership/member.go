@@ -30,13 +30,15 @@ import (
 	"weir/internal/base/faultlog"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
+	"weir/internal/transport/tunnel"
 	"weir/node/config"
 	"weir/node/operators"
 )
 
-// Options configures a [Member]. All fields but Ledger, Edges, Origin and Registerer are required.
+// Options configures a [Member]. Dir, Transport, Apply, Busy, Stop and Log are required.
 type Options struct {
-	Dir string // the state directory
+	Dir       string     // the state directory
+	Transport *Transport // of the same directory
 	// Apply puts the stored layer in force, or changes nothing. It returns the keys that need a restart.
 	Apply func() (pending []string, _ error)
 	// Busy reports whether the machine still has channels that others are taking over.
@@ -47,7 +49,10 @@ type Options struct {
 	Stop   func()
 	Ledger Ledger
 	// Edges returns the living members of the machine's cluster.
-	Edges      func() []Edge
+	Edges func() []Edge
+	Edge  string // the name of the machine's own edge; "": it has none
+	// Nodes returns the names of the other living nodes of its fleet.
+	Nodes      func() []string
 	Origin     *Origin // nil: the machine is an edge or an encoder
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
@@ -56,7 +61,8 @@ type Options struct {
 // Origin is what a [Member] needs of the origin on its machine.
 type Origin struct {
 	Records records.Store
-	Edge    string // the name of its edge
+	// SeesFetches says that the node calls [Member.NotePlainFetch] for its plain port.
+	SeesFetches bool
 	// Sync reads what other origins have written a moment ago.
 	Sync func(context.Context) error
 	// Config returns the config in force, with the addresses that its listeners really have.
@@ -95,6 +101,10 @@ type Member struct {
 	refusals faultlog.Log
 	state    atomic.Pointer[state] // as it is on the disk; nil: the machine is alone
 	followed atomic.Bool           // it has asked the other origins since its start
+	informed atomic.Bool           // one has responded to its last inquiry
+	plain    plainUse
+
+	lastWanted time.Time // when a connection has last had it ask for news; only follow uses it
 
 	changing sync.Mutex // is held through each change of the state or the records; guards what follows
 	server   *server    // nil: none listens
@@ -113,6 +123,7 @@ func New(o Options) (*Member, error) {
 		return nil, err
 	}
 	m := &Member{o: o, faults: map[string]string{}}
+	m.plain.needed = map[tunnel.Service]time.Time{}
 	m.state.Store(s)
 	if o.Origin == nil {
 		return m, nil
@@ -130,9 +141,12 @@ func (m *Member) Run(ctx context.Context) error {
 	var following sync.WaitGroup
 	defer following.Wait()
 	following.Go(func() { m.follow(ctx) })
+	if m.registry != nil {
+		following.Go(func() { m.revoke(ctx) })
+	}
 	defer m.closePorts()
 	for {
-		if m.registry != nil && m.state.Load() != nil {
+		if m.state.Load() != nil {
 			m.maintain(ctx)
 		}
 		m.stopIfRemoved()
@@ -142,15 +156,20 @@ func (m *Member) Run(ctx context.Context) error {
 	}
 }
 
-// maintain does what an origin has to do from time to time.
+// maintain does what a machine has to do from time to time.
 func (m *Member) maintain(ctx context.Context) {
 	m.changing.Lock()
 	defer m.changing.Unlock()
 	if m.held != nil && time.Since(m.held.since) > holdFor {
 		m.releasePorts()
 	}
-	m.report(ctx, "other machines cannot join or follow this one", m.listen())
+	m.report(ctx, "other machines cannot reach this one", m.listen())
+	m.report(ctx, "this machine cannot store which of its ports are needed", m.keepPorts(time.Now()))
+	if m.registry == nil {
+		return
+	}
 	m.report(ctx, "a change of the service's machines is not in force", m.followRecords(ctx))
+	m.report(ctx, "some machines have no tunnel, so media and keys travel unencrypted", m.state.Load().checkTunnels())
 	m.keepShared(ctx)
 	m.report(ctx, "the other origins do not learn of a new admin token", m.announceAdminToken(ctx))
 	m.report(ctx, "new machines cannot use an invitation", m.checkInvitations())
@@ -164,8 +183,8 @@ func (m *Member) followRecords(ctx context.Context) error {
 	}
 	self := m.state.Load().Self
 	self.Ports.Ingest = portOf(m.o.Origin.Config().Origin.Ingest.Listen)
-	if m.o.Origin.Edge != self.edge() {
-		self.Edge = m.o.Origin.Edge
+	if m.o.Edge != self.edge() {
+		self.Edge = m.o.Edge
 	}
 	listed, known := m.registry.machine(self.Key)
 	isMissing := func(o machine) bool {
@@ -183,12 +202,16 @@ func (m *Member) followRecords(ctx context.Context) error {
 		if v := m.registry.view(); v.Version >= s.View.Version {
 			s.View = v
 		}
+		s.takeRoster(rosterOf(m.registry.machines(), time.Now(), m.o.Origin.Fleet))
 	})
 	if err != nil || listed.State == api.MachineLeft || listed.place == self.place {
 		return err
 	}
 	listed.place = self.place
-	return m.registry.write(ctx, listed.change())
+	if err := m.registry.write(ctx, listed.change()); err != nil {
+		return err
+	}
+	return m.change(func(s *state) { s.takeRoster(rosterOf(m.registry.machines(), time.Now(), m.o.Origin.Fleet)) })
 }
 
 // change edits a copy of the state, stores it, and puts its layer in force. The caller holds m.changing.
@@ -202,7 +225,11 @@ func (m *Member) change(edit func(*state)) error {
 	if reflect.DeepEqual(was, &next) {
 		return nil
 	}
-	if err := next.write(m.o.Dir); err != nil {
+	if len(next.closedPorts()) < len(was.closedPorts()) {
+		m.releasePorts()
+	}
+	// The layer's clients need their tunnels at once, and a removed machine is refused also on a full disk.
+	if err := errors.Join(m.o.Transport.use(&next), next.write(m.o.Dir)); err != nil {
 		return err
 	}
 	if !next.hasConfigOf(was) {
@@ -297,6 +324,12 @@ func (m *Member) Name() string {
 		return s.Self.Name
 	}
 	return ""
+}
+
+// HasLeft reports whether this machine was removed from its service.
+func (m *Member) HasLeft() bool {
+	s := m.state.Load()
+	return s != nil && s.hasLeft()
 }
 
 // Database returns the URL of the service's database; "": it has none.

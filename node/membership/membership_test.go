@@ -16,6 +16,7 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
+	"weir/internal/transport/tunnel"
 	"weir/node/config"
 	"weir/node/statedir"
 	"weir/token"
@@ -32,6 +33,13 @@ func inState(dir string) config.Flag {
 	return config.Flag{Name: "--state", Key: "state", Values: []string{dir}}
 }
 
+func transportOf(t *testing.T, state string) *Transport {
+	transport, err := NewTransport(state, slog.New(slog.DiscardHandler), nil)
+	must(t, err)
+	t.Cleanup(transport.close)
+	return transport
+}
+
 // firstMachine returns the member of an origin with a config file, which may be "".
 func firstMachine(t *testing.T, file string) *Member {
 	state := t.TempDir()
@@ -43,7 +51,7 @@ func firstMachine(t *testing.T, file string) *Member {
 	db, err := records.Open(records.Options{})
 	must(t, err)
 	t.Cleanup(func() { db.Close() })
-	m, err := New(Options{Dir: state, Log: slog.New(slog.DiscardHandler), Apply: func() ([]string, error) { return nil, nil },
+	m, err := New(Options{Dir: state, Transport: transportOf(t, state), Log: slog.New(slog.DiscardHandler), Apply: func() ([]string, error) { return nil, nil },
 		Origin: &Origin{Records: db, Sync: func(context.Context) error { return nil },
 			Config: func() *config.Serve { return cfg },
 			Files:  func(string) (map[string][]byte, error) { return map[string][]byte{}, nil }}})
@@ -110,7 +118,7 @@ func TestAnInvitationGoesOnlyToItsService(t *testing.T) {
 
 func TestAMachineThatHasNotJoinedLearnsNothing(t *testing.T) {
 	i := invited(t, firstMachine(t, ""), api.InvitationRequest{Role: api.PartEdge}).Invitation
-	c, err := newClient(&state{Service: i.service(), OwnKey: newKey()})
+	c, err := newClient(&state{Service: i.service(), OwnKey: tunnel.NewKey()})
 	must(t, err)
 	defer c.close()
 	for _, path := range []string{previewPath, admitPath, followPath, removePath, ledgerPath, identityPath} {

@@ -17,19 +17,13 @@ const (
 	passwordPath  = "/v1/password"
 )
 
-func (m *Member) listOperators(ctx context.Context, sender string, _ struct{}) (none api.OperatorList, _ error) {
-	if _, err := m.member(sender); err != nil {
-		return none, err
-	}
+func (m *Member) listOperators(ctx context.Context, _ string, _ struct{}) (api.OperatorList, error) {
 	return m.o.Origin.Operators.List(ctx)
 }
 
 // verifyPassword counts all wrong passwords of a machine together, under an address that is made of its fingerprint.
 // If the machine could name its clients, an intruder there could guess without a limit.
-func (m *Member) verifyPassword(ctx context.Context, sender string, r api.LoginRequest) (none api.Operator, _ error) {
-	if _, err := m.member(sender); err != nil {
-		return none, err
-	}
+func (m *Member) verifyPassword(ctx context.Context, sender string, r api.LoginRequest) (api.Operator, error) {
 	sum := sha256.Sum256([]byte(sender))
 	return m.o.Origin.Operators.Verify(ctx, r.Name, r.Password, netip.AddrFrom16([16]byte(sum[:])))
 }

@@ -51,9 +51,10 @@ func (m *machine) choosePorts(c *config.Serve, taken []int) error {
 		}
 	}
 	p, o, e := &m.Ports, config.DefaultOrigin(), config.DefaultEdge()
+	m.Tunnel = true
+	choose(&p.Join, strconv.Itoa(c.Ports.Join), strconv.Itoa(config.DefaultJoinPort), false)
 	if m.Role == api.PartOrigin {
 		p.Ingest = portOf(c.Origin.Ingest.Listen)
-		choose(&p.Join, strconv.Itoa(c.Ports.Join), strconv.Itoa(config.DefaultJoinPort), false)
 		choose(&p.Origin, c.Origin.Listen, o.Listen, true)
 		choose(&p.Pair, c.Origin.Peer.Listen, o.Peer.Listen, c.Origin.Peer.On())
 	}
@@ -105,8 +106,8 @@ type socket struct {
 
 func (s socket) String() string { return fmt.Sprint(s.Port, "/", s.Network) }
 
-// socketsFor returns the ports of m that a machine of a role connects to.
-func (m machine) socketsFor(role string, inFleet bool) (all []socket) {
+// socketsFor returns the ports of m that a machine of a role connects to, with or without a tunnel.
+func (m machine) socketsFor(role string, inFleet, tunnelled bool) (all []socket) {
 	add := func(needed bool, network string, port int, key string) {
 		if needed {
 			all = append(all, socket{network, port, key})
@@ -114,12 +115,14 @@ func (m machine) socketsFor(role string, inFleet bool) (all []socket) {
 	}
 	p, isOrigin := m.Ports, m.Role == api.PartOrigin
 	haveEdges := m.Role != api.PartEncoder && role != api.PartEncoder
-	add(isOrigin, "tcp", p.Join, "ports.join")
-	add(isOrigin && haveEdges, "tcp", p.Origin, "origin.listen")
-	add(isOrigin && role == api.PartEncoder && !inFleet, "tcp", p.Ingest, "ports.ingest")
-	add(isOrigin && role == api.PartOrigin && !inFleet, "tcp", p.Pair, "origin.peer.listen")
-	add(m.Role != api.PartEdge && role != api.PartEdge && inFleet, "tcp", p.Fleet, "origin.fleet.listen")
-	add(haveEdges, "tcp", p.Peers, "edge.cluster.peers")
+	add(isOrigin || tunnelled && m.isCalled(inFleet), "tcp", p.Join, "ports.join")
+	if !tunnelled {
+		add(isOrigin && haveEdges, "tcp", p.Origin, "origin.listen")
+		add(isOrigin && role == api.PartEncoder && !inFleet, "tcp", p.Ingest, "ports.ingest")
+		add(isOrigin && role == api.PartOrigin && !inFleet, "tcp", p.Pair, "origin.peer.listen")
+		add(m.Role != api.PartEdge && role != api.PartEdge && inFleet, "tcp", p.Fleet, "origin.fleet.listen")
+		add(haveEdges, "tcp", p.Peers, "edge.cluster.peers")
+	}
 	add(haveEdges, "tcp", p.Gossip, "edge.cluster.bind")
 	add(haveEdges, "udp", p.Gossip, "edge.cluster.bind")
 	return all

@@ -77,6 +77,7 @@ type registry struct {
 	database database
 	token    tokenReplacement
 	current  view
+	version  int64 // the highest of the machines' records
 }
 
 func newRegistry(store records.Store, pull func(context.Context) error) *registry {
@@ -101,9 +102,11 @@ func (r *registry) apply(page []records.Record) {
 		}
 	}
 	r.current = view{Version: r.database.version, Database: r.database}
+	r.version = 0
 	byAge := func(a, b machine) int { return cmp.Or(a.Joined.Compare(b.Joined), byName(a, b)) }
 	for _, m := range slices.SortedFunc(maps.Values(r.byKey), byAge) {
 		r.current = r.current.with(m)
+		r.version = max(r.version, m.version)
 	}
 }
 
@@ -137,6 +140,12 @@ func (r *registry) view() view {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.current
+}
+
+func (r *registry) rosterVersion() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.version
 }
 
 func (r *registry) tokenReplacement() tokenReplacement {

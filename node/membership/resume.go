@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"syscall"
 	"time"
 
@@ -43,6 +45,7 @@ func Check(dir string) error {
 
 func (s *state) deleteSecrets(dir string) error {
 	s.Membership, s.View, s.Shared = config.Membership{}, view{}, shared{}
+	s.Roster = roster{}
 	failures := []error{s.write(dir)}
 	for _, name := range []string{config.PullKeyFile, config.SubscribersSecretFile, clusterKeyFile, encoderKeyFile, databaseFile, sharedDir} {
 		failures = append(failures, os.RemoveAll(keyPath(dir, name)))
@@ -62,7 +65,10 @@ func Resume(ctx context.Context, cfg *config.Serve) error {
 		return err
 	}
 	s := *was
-	if err := s.checkNoTwin(ctx, s.Self.Address); err != nil {
+	if !was.Self.Tunnel && was.Self.State == api.MachineJoined { // an earlier release has had all plain ports open
+		s.Open = slices.Sorted(maps.Keys(plainKeys()))
+	}
+	if err := s.checkNoClone(ctx, s.Self.Address); err != nil {
 		return err
 	}
 	s.followInterface()
@@ -73,7 +79,7 @@ func Resume(ctx context.Context, cfg *config.Serve) error {
 		return err
 	}
 	if listed := s.listedAddress(); listed != was.Self.Address { // a copy may have replaced this machine while it was off
-		if err := s.checkNoTwin(ctx, listed); err != nil {
+		if err := s.checkNoClone(ctx, listed); err != nil {
 			return err
 		}
 	}
@@ -115,6 +121,8 @@ func (s *state) catchUp(ctx context.Context, dir string) error {
 			n.View.Database = database{}
 		}
 		s.takeView(n.View)
+		s.takeRosterOf(c.last, n)
+		s.Forgotten = false
 	case hasReason(err, reasonRemoved):
 		s.leave()
 	case joining:

@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/storage/disk"
+	"weir/internal/transport/tunnel"
 	"weir/node/config"
 )
 
@@ -30,8 +31,8 @@ type state struct {
 	config.Membership // what the config's loader reads
 
 	Service       string     `json:"service"`               // the fingerprint of ServiceKey
-	ServiceKey    privateKey `json:"service_key,omitempty"` // only origins have it
-	OwnKey        privateKey `json:"own_key"`
+	ServiceKey    tunnel.Key `json:"service_key,omitempty"` // only origins have it
+	OwnKey        tunnel.Key `json:"own_key"`
 	Self          machine    `json:"self"`                      // without a State while its join is not complete
 	Roams         bool       `json:"roams,omitempty"`           // no operator has chosen its address, so that may change
 	Interface     string     `json:"interface,omitempty"`       // that has had an origin's address last
@@ -45,6 +46,11 @@ type state struct {
 	TokenDigest   string     `json:"token_digest,omitempty"`    // of the admin token that this origin has had last
 	View          view       `json:"view"`
 	Shared        shared     `json:"shared"`
+
+	Roster    roster           `json:"roster,omitzero"`
+	Forgotten bool             `json:"forgotten,omitempty"` // the origins do not list it, as after a restore, so it has no tunnels
+	Open      []tunnel.Service `json:"open,omitempty"`      // the plain ports that were needed a moment ago
+	Outsiders []outsider       `json:"outsiders,omitempty"`
 
 	Succession *succession `json:"succession,omitempty"` // nil: it has not taken over from the first machine
 }

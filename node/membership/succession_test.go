@@ -53,7 +53,7 @@ func newSuccessor(t *testing.T, own string) (*successor, shared) {
 	must(t, err)
 	origin := *first.o.Origin // with the same records
 	origin.Config = func() *config.Serve { return s.cfg }
-	s.Member, err = New(Options{Dir: state, Log: first.o.Log, Apply: load, Origin: &origin})
+	s.Member, err = New(Options{Dir: state, Transport: transportOf(t, state), Log: first.o.Log, Apply: load, Origin: &origin})
 	must(t, err)
 	must(t, s.publishShared())
 	if s.state.Load().Succession != nil {

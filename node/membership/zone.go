@@ -41,10 +41,15 @@ func checkZone(zone string) error {
 // landmarks returns this origin and some edges of each zone. An operator chooses the edges of a shield.
 func (m *Member) landmarks() landmarks {
 	self, own := m.state.Load().Self, m.o.Origin.Config().Edge.Cluster
-	all := landmarks{own.Zone: {self.at(self.Ports.Origin)}}
+	all := landmarks{own.Zone: {self.at(self.Ports.Join)}}
+	listed := m.o.Transport.current.Load().byEdge
 	for _, e := range m.edges() {
-		if e.Name != self.edge() && e.Peers != "" && len(all[e.Zone]) < landmarksPerZone {
-			all[e.Zone] = append(all[e.Zone], e.Peers)
+		address := e.Peers
+		if o := listed[e.Name]; o.Tunnel {
+			address = o.at(o.Ports.Join)
+		}
+		if e.Name != self.edge() && address != "" && len(all[e.Zone]) < landmarksPerZone {
+			all[e.Zone] = append(all[e.Zone], address)
 		}
 	}
 	if own.Shield != "" && own.Shield != own.Zone {

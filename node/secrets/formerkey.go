@@ -64,13 +64,18 @@ func (s *Stragglers) Before(next web.Handler) web.Handler {
 	})
 }
 
-func (s *Stragglers) note(req *web.Request, formers []formerKey) {
+// SendsPullKey reports whether a request has a key.
+func SendsPullKey(req *web.Request, key string) bool {
 	sent := req.Header.Get(origin.PullKeyHeader)
 	if sent == "" {
 		_, sent, _ = strings.Cut(req.Header.Get("Authorization"), " ")
 	}
+	return subtle.ConstantTimeCompare([]byte(sent), []byte(key)) == 1
+}
+
+func (s *Stragglers) note(req *web.Request, formers []formerKey) {
 	for _, f := range formers {
-		if subtle.ConstantTimeCompare([]byte(sent), []byte(f.text)) == 1 && time.Now().After(f.since) {
+		if SendsPullKey(req, f.text) && time.Now().After(f.since) {
 			s.last.Store(&straggler{f, req.Remote.Addr().String(), time.Now()})
 		}
 	}

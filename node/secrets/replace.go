@@ -217,3 +217,8 @@ func (c *change) refuse(problems []string) error {
 	}
 	return refusal("nothing was changed, because viewers could be refused (%s): settle that, or go on with --force", strings.Join(problems, "; "))
 }
+
+// ReplacedAfter reports whether a secret of a kind was made after a time, and has replaced another or is about to.
+func (k *Keeper) ReplacedAfter(kind string, t time.Time) bool {
+	return slices.ContainsFunc(k.o.Ledger.list(), func(r replacement) bool { return r.Kind == kind && r.decided() && r.Made.After(t) })
+}

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"crypto/tls"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"weir/internal/base/faultlog"
+	"weir/internal/transport/tunnel"
 )
 
 const (
@@ -29,6 +31,7 @@ const (
 type dialer struct {
 	identity *identity
 	dialTCP  func(ctx context.Context, network, address string) (net.Conn, error)
+	router   tunnel.Router
 	log      *slog.Logger
 	faults   faultlog.Log
 	life     context.Context // of all attempts
@@ -48,10 +51,11 @@ type entry struct {
 	err     error
 	public  ed25519.PublicKey // of the origin that responded; nil: none did
 	known   string            // the IP address and port where one last responded; "": nowhere
+	route   tunnel.Route      // that has led there
 }
 
-func newDialer(id *identity, dialTCP func(context.Context, string, string) (net.Conn, error), log *slog.Logger) *dialer {
-	d := &dialer{identity: id, dialTCP: dialTCP, log: log}
+func newDialer(id *identity, dialTCP tunnel.DialFunc, router tunnel.Router, log *slog.Logger) *dialer {
+	d := &dialer{identity: id, dialTCP: dialTCP, router: router, log: log}
 	d.life, d.end = context.WithCancel(context.Background())
 	return d
 }
@@ -159,24 +163,41 @@ func (d *dialer) lastFailure() error {
 func (d *dialer) attempt(e *entry) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(d.life, dialTimeout)
 	defer cancel()
-	d.mu.Lock()
-	known := e.known
-	d.mu.Unlock()
+	var conn net.Conn
 	var public ed25519.PublicKey
-	conn, err := d.connect(ctx, e.address, known)
+	route, err := d.router(ctx, e.address)
 	if err == nil {
-		conn, public, err = d.handshake(ctx, conn)
+		conn, public, err = d.open(ctx, e, route)
 	}
 	d.mu.Lock()
 	e.tried, e.err, e.public = time.Now(), err, public
 	if err == nil {
-		e.known = conn.RemoteAddr().String()
+		e.known, e.route = conn.RemoteAddr().String(), route
 	}
 	d.mu.Unlock()
 	for _, w := range d.warnings() {
 		d.faults.Of("peer", w).Warn(d.log, "the other origin cannot be reached", "error", w)
 	}
 	return conn, err
+}
+
+// open returns an encrypted connection to an entry. Without a tunnel it also returns the identity of the other end.
+func (d *dialer) open(ctx context.Context, e *entry, route tunnel.Route) (net.Conn, ed25519.PublicKey, error) {
+	var known string
+	d.mu.Lock()
+	if e.route == route {
+		known = e.known
+	}
+	d.mu.Unlock()
+	socket, err := d.connect(ctx, cmp.Or(route.Address, e.address), known)
+	if err != nil {
+		return nil, nil, err
+	}
+	if route.IsDirect() {
+		return d.handshake(ctx, socket)
+	}
+	conn, err := route.Open(ctx, socket)
+	return conn, nil, err
 }
 
 // connect opens a TCP connection. Each attempt looks up the name anew. While DNS does not respond, the address that
@@ -220,10 +241,10 @@ func (d *dialer) connect(ctx context.Context, address, known string) (net.Conn, 
 
 // handshake returns the encrypted connection and the identity of the origin at its other end, or closes socket.
 func (d *dialer) handshake(ctx context.Context, socket net.Conn) (net.Conn, ed25519.PublicKey, error) {
-	c := newConn(socket, tls.Client, d.identity.config())
-	err := c.tls.HandshakeContext(ctx)
+	c := tunnel.NewStream(socket, tls.Client, d.identity.config())
+	err := c.TLS.HandshakeContext(ctx)
 	if err == nil {
-		if public := publicKeyOf(c.tls.ConnectionState()); !public.Equal(d.identity.public) {
+		if public := publicKeyOf(c.TLS.ConnectionState()); !public.Equal(d.identity.public) {
 			return c, public, nil
 		}
 		err = errSelf

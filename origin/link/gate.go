@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/internal/base/faultlog"
+	"weir/internal/transport/tunnel"
 )
 
 const (
@@ -54,14 +55,14 @@ func newGate(id *identity, log *slog.Logger, a advice) *gate {
 
 // A gatedConn makes its handshake at the first Read, and reads as empty if that fails.
 type gatedConn struct {
-	*conn
+	*tunnel.Stream
 	admitted func() bool
 	forget   func()
 }
 
 // enter returns an accepted socket as the server reads it.
 func (g *gate) enter(socket net.Conn) net.Conn {
-	c := &gatedConn{conn: newConn(socket, tls.Server, g.identity.config())}
+	c := &gatedConn{Stream: tunnel.NewStream(socket, tls.Server, g.identity.config())}
 	c.admitted, c.forget = sync.OnceValue(func() bool { return g.admit(c) }), func() { g.forget(c) }
 	var oldest *gatedConn
 	g.mu.Lock()
@@ -81,13 +82,13 @@ func (c *gatedConn) Read(p []byte) (int, error) {
 	if !c.admitted() {
 		return 0, io.EOF
 	}
-	return c.conn.Read(p)
+	return c.Stream.Read(p)
 }
 
 // Close implements [net.Conn].
 func (c *gatedConn) Close() error {
 	c.forget()
-	return c.conn.Close()
+	return c.Stream.Close()
 }
 
 func (g *gate) forget(c *gatedConn) {
@@ -102,8 +103,8 @@ func (g *gate) admit(c *gatedConn) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), dialTimeout)
 	defer cancel()
 	host, _, _ := net.SplitHostPort(c.RemoteAddr().String())
-	err := c.tls.HandshakeContext(ctx)
-	state := c.tls.ConnectionState()
+	err := c.TLS.HandshakeContext(ctx)
+	state := c.TLS.ConnectionState()
 	if err != nil {
 		g.report(host, state.NegotiatedProtocol == protocol, err)
 		return false

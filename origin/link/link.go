@@ -1,4 +1,5 @@
 // Package link connects the two origins of a pair, and the nodes of a fleet: HTTP/1.1 over TLS 1.3, on connections that are kept.
+// Between joined machines a tunnel takes the place of the link's own TLS, and of the shared key.
 //
 // It promises that only a process with the shared key gets requests or responses, whatever the clocks say; that an origin
 // never takes itself for its peer; that connections which died in a partition do not delay the peer's return; and
@@ -20,6 +21,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/transport/dns"
+	"weir/internal/transport/tunnel"
 	"weir/internal/transport/web"
 )
 
@@ -35,6 +37,8 @@ type Options struct {
 	Log        *slog.Logger          // nil: discard
 	Registerer prometheus.Registerer // nil: metrics are kept but not registered
 
+	// Router may lead connections through a tunnel. nil: none does.
+	Router tunnel.Router
 	// Dial opens a TCP connection to a host and port. nil: by the system.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
@@ -45,7 +49,7 @@ const (
 	maxHeader   = 64 << 10
 	maxBody     = 1 << 62 // in effect none: a live stream is one body, and other handlers have bounds of their own
 	keepIdle    = time.Minute
-	stallAfter  = 15 * time.Second // a body that makes no progress is cut
+	stallAfter  = tunnel.StallAfter // a body that makes no progress is cut
 )
 
 // A Link is one origin's end. As a [web.Handler] it sends requests to the other origin, and its [Server] answers
@@ -64,11 +68,14 @@ func New(o Options) (*Link, error) {
 	if o.Dial == nil {
 		o.Dial = dns.Dial(dialTimeout)
 	}
+	if o.Router == nil {
+		o.Router = tunnel.Direct
+	}
 	id, err := newIdentity()
 	if err != nil {
 		return nil, err
 	}
-	l := &Link{opts: o, identity: id, dialer: newDialer(id, o.Dial, o.Log), gate: newGate(id, o.Log, pairAdvice)}
+	l := &Link{opts: o, identity: id, dialer: newDialer(id, o.Dial, o.Router, o.Log), gate: newGate(id, o.Log, pairAdvice)}
 	if l.client, err = newClient(l.dialer.dial); err != nil {
 		return nil, err
 	}

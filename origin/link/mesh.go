@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/transport/dns"
+	"weir/internal/transport/tunnel"
 	"weir/internal/transport/web"
 )
 
@@ -27,12 +28,12 @@ type Mesh struct {
 }
 
 // NewMesh returns a Mesh for the nodes that have a key. It connects to nothing yet.
-func NewMesh(key string, log *slog.Logger) (*Mesh, error) {
+func NewMesh(key string, router tunnel.Router, log *slog.Logger) (*Mesh, error) {
 	id, err := newIdentity()
 	if err != nil {
 		return nil, err
 	}
-	m := &Mesh{identity: id, gate: newGate(id, log, fleetAdvice), dialTCP: dns.Dial(dialTimeout), clients: map[string]*client{}}
+	m := &Mesh{identity: id, gate: newGate(id, log, fleetAdvice), dialTCP: router.Dial(dns.Dial(dialTimeout)), clients: map[string]*client{}}
 	return m, m.Use(key)
 }
 
@@ -77,8 +78,11 @@ func (m *Mesh) dial(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := newConn(socket, tls.Client, m.identity.config())
-	if err = c.tls.HandshakeContext(ctx); err == nil && publicKeyOf(c.tls.ConnectionState()).Equal(m.identity.public) {
+	if _, admitted := socket.(*tunnel.Conn); admitted {
+		return socket, nil
+	}
+	c := tunnel.NewStream(socket, tls.Client, m.identity.config())
+	if err = c.TLS.HandshakeContext(ctx); err == nil && publicKeyOf(c.TLS.ConnectionState()).Equal(m.identity.public) {
 		err = errors.New("it is this node")
 	}
 	if err != nil {

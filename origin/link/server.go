@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/transport/tunnel"
 	"weir/internal/transport/web"
 	"weir/internal/transport/wire"
 )
@@ -61,6 +62,9 @@ func (l gatedListener) Accept() (net.Conn, error) {
 	socket, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
+	}
+	if _, admitted := socket.(*tunnel.Conn); admitted {
+		return socket, nil
 	}
 	return l.gate.enter(socket), nil
 }

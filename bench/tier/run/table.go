@@ -148,6 +148,7 @@ var paths = map[string][]tier.Name{
 	"internal/transport/limit":     {wire},
 	"internal/transport/rawsocket": {origin, encoder},
 	"internal/transport/spool":     {wire, origin, edge},
+	"internal/transport/tunnel":    {node, origin, edge},
 	"internal/transport/upstream":  {wire, edge},
 	"internal/transport/web":       {wire, origin, edge},
 	"internal/transport/wire":      {wire},

@@ -26,6 +26,7 @@ import (
 	"weir/internal/base/faultlog"
 	"weir/internal/transport/dns"
 	"weir/internal/transport/spool"
+	"weir/internal/transport/tunnel"
 	"weir/internal/transport/web"
 )
 
@@ -57,6 +58,9 @@ type Options struct {
 	// BodiesReady says that a request's body of a known length can be read without waiting. The header then goes in
 	// one write with its first bytes, which spares both ends a system call and the upstream a wake-up.
 	BodiesReady bool
+
+	// Router may lead connections to Base's host and port through a tunnel. It is asked at each request. nil: none does.
+	Router tunnel.Router
 
 	// Lookup resolves host names, and Dial connects to an address. nil: by the system.
 	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
@@ -110,6 +114,9 @@ func New(o Options) (*Client, error) {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Lookup == nil {
 		o.Lookup = dns.Lookup
+	}
+	if o.Router == nil || o.Base.Scheme != "http" {
+		o.Router = tunnel.Direct
 	}
 	if o.Dial == nil {
 		o.Dial = (&net.Dialer{KeepAlive: 15 * time.Second}).DialContext
@@ -194,13 +201,17 @@ func (c *Client) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 
 // roundTrip takes a connection of p and sends the request. With a response the caller has to release p.
 func (c *Client) roundTrip(life context.Context, p *pool, x *exchange, out *http.Request) (*http.Response, error) {
+	route, err := c.opts.Router(life, c.opts.Base.Host)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
 	if err := p.limiter.acquire(life); err != nil {
 		return nil, err
 	}
 	if !isPoll(life) {
 		c.metrics.inFlight.Inc()
 	}
-	in, err := p.transport().RoundTrip(out)
+	in, err := p.transport(route).RoundTrip(out)
 	for x.unsolicited() { // net/http retries by itself only if it has not yet taken that for the response
 		if err == nil {
 			_ = in.Body.Close()
@@ -209,7 +220,7 @@ func (c *Client) roundTrip(life context.Context, p *pool, x *exchange, out *http
 			in, err = nil, errUnsolicited
 			break
 		}
-		in, err = p.transport().RoundTrip(out)
+		in, err = p.transport(route).RoundTrip(out)
 	}
 	if err != nil {
 		c.release(life, p)

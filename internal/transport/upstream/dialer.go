@@ -7,6 +7,8 @@ import (
 	"net"
 	"net/netip"
 	"time"
+
+	"weir/internal/transport/tunnel"
 )
 
 // attemptDelay is the Connection Attempt Delay: "One recommended value for a default delay is 250 milliseconds"
@@ -58,8 +60,40 @@ func (d *dialer) dialTLS(ctx context.Context, _, addr string) (net.Conn, error) 
 	return &conn{Conn: c, socket: s}, nil
 }
 
+// dialTunnel is dialTCP for an upstream behind a tunnel.
+func (d *dialer) dialTunnel(ctx context.Context, route tunnel.Route) (net.Conn, error) {
+	c, _, err := d.connectTo(ctx, route.Address)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	c, err = route.Open(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	s := d.count(c)
+	s.startDraining()
+	return &conn{Conn: s, socket: s}, nil
+}
+
 // dial connects to addr. It returns its host as well.
 func (d *dialer) dial(ctx context.Context, addr string) (*socket, string, error) {
+	c, host, err := d.connectTo(ctx, addr)
+	if err != nil {
+		return nil, "", err
+	}
+	return d.count(c), host, nil
+}
+
+// count returns a socket that the metrics show while it is open.
+func (d *dialer) count(c net.Conn) *socket {
+	d.metrics.connections.Inc()
+	return newSocket(c, d.metrics.connections.Dec)
+}
+
+// connectTo opens a TCP connection to addr. It returns its host as well.
+func (d *dialer) connectTo(ctx context.Context, addr string) (net.Conn, string, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		return nil, "", err
@@ -71,11 +105,7 @@ func (d *dialer) dial(ctx context.Context, addr string) (*socket, string, error)
 		return nil, "", err
 	}
 	c, err := d.race(ctx, addrs, port)
-	if err != nil {
-		return nil, "", err
-	}
-	d.metrics.connections.Inc()
-	return newSocket(c, d.metrics.connections.Dec), host, nil
+	return c, host, err
 }
 
 type dialResult struct {

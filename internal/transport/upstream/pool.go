@@ -1,11 +1,15 @@
 package upstream
 
 import (
+	"context"
 	"crypto/tls"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"sync"
 	"time"
+
+	"weir/internal/transport/tunnel"
 )
 
 // A pool has the connections to one upstream for requests of one kind. After ConnLifetime it replaces all of
@@ -21,22 +25,24 @@ type pool struct {
 	mu      sync.Mutex
 	current *http.Transport // guarded by mu
 	expires time.Time       // guarded by mu; when current is replaced
+	route   tunnel.Route    // guarded by mu; of current
 }
 
 func newPool(o *Options, d *dialer, l *limiter, maxIdle int) *pool {
 	return &pool{opts: o, dialer: d, limiter: l, maxIdle: maxIdle}
 }
 
-// transport returns the transport for new requests.
-func (p *pool) transport() *http.Transport {
+// transport returns the transport for new requests. Another route than before ends the lifetime of the connections.
+func (p *pool) transport(route tunnel.Route) *http.Transport {
 	now := time.Now()
 	p.mu.Lock()
 	old := p.current
-	if old != nil && now.Before(p.expires) {
+	if old != nil && now.Before(p.expires) && route == p.route {
 		p.mu.Unlock()
 		return old
 	}
-	t := p.newTransport()
+	t := p.newTransport(route)
+	p.route = route
 	// Edges that started together must not reconnect together.
 	life := p.opts.ConnLifetime
 	p.current, p.expires = t, now.Add(life-rand.N(life/8+1))
@@ -47,10 +53,14 @@ func (p *pool) transport() *http.Transport {
 	return t
 }
 
-func (p *pool) newTransport() *http.Transport {
+func (p *pool) newTransport(route tunnel.Route) *http.Transport {
 	o := p.opts
+	dial := p.dialer.dialTCP
+	if !route.IsDirect() {
+		dial = func(ctx context.Context, _, _ string) (net.Conn, error) { return p.dialer.dialTunnel(ctx, route) }
+	}
 	return &http.Transport{
-		DialContext:            p.dialer.dialTCP,
+		DialContext:            dial,
 		DialTLSContext:         p.dialer.dialTLS,
 		MaxConnsPerHost:        cap(p.limiter.slots),
 		MaxIdleConnsPerHost:    p.maxIdle,

@@ -29,10 +29,17 @@ func clientLeft(c net.Conn) (left bool) {
 	return left
 }
 
+// A tunnelled connection is encrypted by its listener.
+type tunnelled interface{ Socket() net.Conn }
+
 // control calls f with c's descriptor, if it has one. It uses Control and not
 // Read: that would wait for a read of c that is under way.
 func control(c net.Conn, f func(fd int)) {
-	sc, ok := socketOf(c).(syscall.Conn)
+	c = socketOf(c)
+	if t, ok := c.(tunnelled); ok {
+		c = t.Socket()
+	}
+	sc, ok := c.(syscall.Conn)
 	if !ok {
 		return
 	}

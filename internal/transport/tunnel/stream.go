@@ -1,4 +1,4 @@
-package link
+package tunnel
 
 import (
 	"crypto/tls"
@@ -12,29 +12,33 @@ import (
 	"weir/internal/transport/rawsocket"
 )
 
-// A conn is an encrypted connection. It hands the kernel up to batchSize bytes at a time, where crypto/tls would make a
+// A Stream is an encrypted connection. It hands the kernel up to batchSize bytes at a time, where crypto/tls would make a
 // system call for each record of 16 KiB.
-type conn struct {
-	net.Conn // tls
-	tls      *tls.Conn
+type Stream struct {
+	net.Conn // TLS
+	TLS      *tls.Conn
 	socket   *batcher
 }
 
 const batchSize = 128 << 10
 
-func newConn(socket net.Conn, end func(net.Conn, *tls.Config) *tls.Conn, config *tls.Config) *conn {
+// StallAfter is how long the other end may take no data.
+const StallAfter = 15 * time.Second
+
+// NewStream returns one end of a connection before its handshake. end is [tls.Client] or [tls.Server].
+func NewStream(socket net.Conn, end func(net.Conn, *tls.Config) *tls.Conn, config *tls.Config) *Stream {
 	b := &batcher{Conn: rawsocket.Wrap(socket)}
 	t := end(b, config)
-	return &conn{Conn: t, tls: t, socket: b}
+	return &Stream{Conn: t, TLS: t, socket: b}
 }
 
-var errWriteStalled = fmt.Errorf("the other origin took no data for %v", stallAfter)
+var errWriteStalled = fmt.Errorf("the other machine took no data for %v", StallAfter)
 
 // Write implements [net.Conn].
-func (c *conn) Write(p []byte) (n int, err error) {
+func (c *Stream) Write(p []byte) (n int, err error) {
 	for n < len(p) && err == nil {
 		piece := p[n:min(n+batchSize, len(p))]
-		if err = c.socket.batch(func() error { _, err := c.tls.Write(piece); return err }); err == nil {
+		if err = c.socket.batch(func() error { _, err := c.TLS.Write(piece); return err }); err == nil {
 			n += len(piece)
 		}
 	}
@@ -45,14 +49,14 @@ func (c *conn) Write(p []byte) (n int, err error) {
 }
 
 // SetWriteDeadline implements [net.Conn]. It does nothing: TLS cannot go on after a write has timed out, so each one
-// has stallAfter.
-func (c *conn) SetWriteDeadline(time.Time) error { return nil }
+// has StallAfter.
+func (c *Stream) SetWriteDeadline(time.Time) error { return nil }
 
 // CloseWrite lets a server close in two steps, so that its response is not lost in a reset.
-func (c *conn) CloseWrite() error { return c.tls.CloseWrite() }
+func (c *Stream) CloseWrite() error { return c.TLS.CloseWrite() }
 
 // Close implements [net.Conn]. It sends no alert, which could block: HTTP/1.1 delimits its messages itself.
-func (c *conn) Close() error { return c.socket.Close() }
+func (c *Stream) Close() error { return c.socket.Close() }
 
 // A batcher is a socket that can gather writes.
 type batcher struct {
@@ -73,7 +77,7 @@ func (b *batcher) batch(write func() error) error {
 	err := write()
 	b.gather(nil)
 	if err == nil {
-		err = b.Conn.SetWriteDeadline(time.Now().Add(stallAfter))
+		err = b.Conn.SetWriteDeadline(time.Now().Add(StallAfter))
 	}
 	if err == nil {
 		_, err = b.Conn.Write(*buf)

@@ -1,0 +1,96 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	"weir/edge"
+	"weir/internal/base/loop"
+	"weir/internal/base/metric"
+	"weir/internal/transport/upstream"
+	"weir/internal/transport/web"
+)
+
+// avoidStallsAtADistance has a joined edge give up low latency while the path from its origins cannot carry that.
+func (e *edgeNode) avoidStallsAtADistance(o *edge.Options) {
+	if e.transport.IsJoined() {
+		o.TooFar = e.transport.TooFarForLowLatency
+	}
+	if e.transport.IsJoined() && e.dialer.local == "" {
+		e.life.background("spare connections", e.keepSpareConnections)
+	}
+	metric.With(e.o.Registry).GaugeFunc("weir_edge_too_far", "1 while new viewers get the steady form, because the path from the origins cannot carry low latency.",
+		func() float64 {
+			if e.transport.TooFarForLowLatency() {
+				return 1
+			}
+			return 0
+		})
+}
+
+const (
+	// spareConnections are as many as the first viewer of a channel needs at once, for its video and its audio.
+	spareConnections = 8
+	// spareEvery is well below the time for which idle connections are kept.
+	spareEvery = 20 * time.Second
+)
+
+// keepSpareConnections has an edge that is far from its origins keep connections to them open, until ctx is done. A new one
+// costs two round trips.
+func (e *edgeNode) keepSpareConnections(ctx context.Context) error {
+	var last time.Time
+	for now := range loop.Every(ctx, time.Second) {
+		if e.transport.TooFarForLowLatency() && now.Sub(last) >= spareEvery {
+			last = now
+			openConnections(ctx, e.origins.List())
+		}
+	}
+	return nil
+}
+
+// openConnections sends each origin requests at the same time, so that each takes a connection of its own.
+func openConnections(ctx context.Context, origins []edge.Origin) {
+	ctx, cancel := context.WithTimeout(upstream.Polling(ctx), spareEvery/4)
+	defer cancel()
+	var requests sync.WaitGroup
+	for _, o := range origins {
+		for range spareConnections {
+			requests.Go(func() {
+				if resp, err := o.Handler.Serve(ctx, &web.Request{Method: http.MethodOptions, Path: "/"}); err == nil { // probes report the rest
+					resp.Close()
+				}
+			})
+		}
+	}
+	requests.Wait()
+}
+
+// slowPath returns a warning if live media reach the edge more slowly than they play.
+func (e *edgeNode) slowPath() []string {
+	if e.dialer.local != "" && e.live.get().Upstreams() == 1 {
+		return nil
+	}
+	took, target := e.edge.SlowSegments()
+	if took == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the path to this edge is too slow for what it carries: live segments of %v take %v to arrive, so viewers stall. "+
+		"Check its bandwidth and its loss, and for a far edge that the origins' kernel has BBR (modprobe tcp_bbr)", target, took.Round(100*time.Millisecond))}
+}
+
+// farApart returns a warning if the edge shares its zone with one at another site.
+func (e *edgeNode) farApart() []string {
+	member := e.seat.Cluster()
+	if member == nil {
+		return nil
+	}
+	name, roundTrip := member.Farthest()
+	if name == "" {
+		return nil
+	}
+	return []string{fmt.Sprintf("the edge %s is in the same zone, but a round trip to it takes %v, which delays the viewers of both: "+
+		"give each site its own zone (edge.cluster.zone)", name, roundTrip.Round(10*time.Millisecond))}
+}

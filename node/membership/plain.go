@@ -1,0 +1,249 @@
+package membership
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/internal/protocol/api"
+	"weir/internal/transport/tunnel"
+	"weir/node/config"
+)
+
+// A plain port is the one that a service has beside its tunnel, for nodes that cannot use that. The port for ingest is
+// not among them, since publishers need it.
+
+// plainKeys returns the key of the layer that opens each plain port. Without it the operator's file has set the service up.
+func plainKeys() map[tunnel.Service]string {
+	return map[tunnel.Service]string{Media: "origin.listen", Peers: "edge.cluster.peers", Pair: "origin.peer.listen", Nodes: "origin.fleet.listen"}
+}
+
+// closedPorts returns the services whose plain ports no node needs, in order.
+func (s *state) closedPorts() (closed []tunnel.Service) {
+	for service, key := range plainKeys() {
+		if s.Layer[key] != nil && len(s.Roster.Machines) > 0 && !slices.Contains(s.Open, service) && !s.hasPlainCaller(service) {
+			closed = append(closed, service)
+		}
+	}
+	slices.Sort(closed)
+	return closed
+}
+
+// hasPlainCaller reports whether the state has a node that reaches a service of this machine without a tunnel.
+func (s *state) hasPlainCaller(service tunnel.Service) bool {
+	calls := func(m machine) bool { return slices.Contains(callers(service), m.Role) }
+	needs := func(o outsider) bool { return o.needs(service) }
+	return s.Forgotten || slices.ContainsFunc(s.withoutTunnel(), calls) || slices.ContainsFunc(s.Outsiders, needs)
+}
+
+// withoutTunnel returns the machines that run an earlier release, or whose port for tunnels the origins do not reach.
+func (s *state) withoutTunnel() (all []machine) {
+	for _, m := range s.Roster.Machines {
+		if m.State == api.MachineJoined && !m.Tunnel && m.isCalled(s.View.Database.URL != "") {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// checkTunnels returns an error if this origin lists machines that keep plain ports open.
+func (s *state) checkTunnels() error {
+	var names []string
+	for _, m := range s.withoutTunnel() {
+		names = append(names, m.Name)
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	const most = 5
+	if len(names) > most {
+		names = append(names[:most], fmt.Sprint(len(names)-most, " more"))
+	}
+	return errors.New(strings.Join(names, ", ") + ": upgrade weir there and open ports.join (8084) in the firewall, or run weir leave for a machine that is gone")
+}
+
+// An outsider is a node that works with the service without having joined it.
+type outsider struct {
+	Kind string    `json:"kind"`
+	Name string    `json:"name"`
+	Seen time.Time `json:"seen"`
+}
+
+// The kinds of outsiders.
+const (
+	outsideEdge   = "edge"   // a member of the cluster
+	outsideNode   = "node"   // a node of the fleet
+	outsideClient = "client" // a CDN or an edge that fetches with the machines' pull key
+)
+
+func (o outsider) needs(s tunnel.Service) bool {
+	switch o.Kind {
+	case outsideEdge:
+		return s == Media || s == Peers
+	case outsideNode:
+		return s == Nodes
+	}
+	return s == Media
+}
+
+const (
+	// closeAfter is how long a plain port stays open after the last machine has needed it. A CDN or an edge that was set up
+	// by hand makes a request meanwhile, and so keeps it open.
+	closeAfter = 30 * time.Second
+	// An edge or a node is an outsider once it was missing in the roster for unlistedFor. A client is one once it has
+	// fetched for fetchingFor, which is longer than a machine takes to turn to a new tunnel.
+	unlistedFor = 2 * interval
+	fetchingFor = 10 * time.Second
+	// An outsider keeps its ports open for forgetAfter. Its record is written every outsiderEvery.
+	outsiderEvery = time.Hour
+	maxOutsiders  = 100
+)
+
+// plainUse is what a member has seen of the need for its plain ports since its start.
+type plainUse struct {
+	needed   map[tunnel.Service]time.Time // when each was last; guarded by Member.changing
+	unlisted map[outsider]time.Time       // since when the roster has lacked each, which has no Seen; likewise
+
+	mu                    sync.Mutex // guards what follows
+	client                string     // that has fetched last
+	firstFetch, lastFetch time.Time
+}
+
+// NotePlainFetch says that a client has fetched with the machines' pull key on the origin's plain port.
+func (m *Member) NotePlainFetch(client string) {
+	u, now := &m.plain, time.Now()
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if now.Sub(u.lastFetch) > closeAfter {
+		u.firstFetch = now
+	}
+	u.client, u.lastFetch = client, now
+}
+
+// fetches returns the client that has fetched within closeAfter, and for how long there have been such fetches. With
+// reset they count as those of a listed machine.
+func (u *plainUse) fetches(now time.Time, reset bool) (client string, span time.Duration) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if reset {
+		u.firstFetch, u.lastFetch = time.Time{}, time.Time{}
+	}
+	if now.Sub(u.lastFetch) > closeAfter {
+		return "", 0
+	}
+	return u.client, u.lastFetch.Sub(u.firstFetch)
+}
+
+// keepPorts notes which plain ports are needed. The caller holds m.changing.
+func (m *Member) keepPorts(now time.Time) error {
+	s := m.state.Load()
+	if s.hasLeft() {
+		return nil
+	}
+	client, span := m.plain.fetches(now, len(s.withoutTunnel()) > 0 || m.awaitsNewSecret(api.SecretPull) && m.mayReplacePullKey())
+	seen := m.unlistedNodes(s, now)
+	if span >= fetchingFor {
+		seen = append(seen, outsider{Kind: outsideClient, Name: client})
+	}
+	return m.change(func(s *state) {
+		s.noteOutsiders(seen, now)
+		var open []tunnel.Service
+		for _, service := range slices.Sorted(maps.Keys(plainKeys())) {
+			last, known := m.plain.needed[service]
+			stillOpen := slices.Contains(s.Open, service) && !known // as it was before the start
+			if stillOpen || s.hasPlainCaller(service) || service == Media && (client != "" || m.servesCDN()) {
+				last = now
+			}
+			m.plain.needed[service] = last
+			if now.Sub(last) < closeAfter {
+				open = append(open, service)
+			}
+		}
+		s.Open = open
+	})
+}
+
+// servesCDN reports whether this origin's config is made for other clients than its machines.
+func (m *Member) servesCDN() bool {
+	if m.o.Origin == nil {
+		return false
+	}
+	c := m.o.Origin.Config()
+	return c.InFile("origin.listen") || hasSeveralPullKeys(c)
+}
+
+// hasSeveralPullKeys counts names, since a key that is being replaced has two secrets.
+func hasSeveralPullKeys(c *config.Serve) bool {
+	keys := c.Origin.Access.Keys
+	return slices.ContainsFunc(keys, func(k config.Secret) bool { return k.Name != keys[0].Name })
+}
+
+// unlistedNodes returns the living edges and nodes of the fleet that have not joined. Without news from an origin it
+// cannot tell them from new machines. The caller holds m.changing.
+func (m *Member) unlistedNodes(s *state, now time.Time) (all []outsider) {
+	var living []outsider
+	for _, e := range m.edges() {
+		living = append(living, outsider{Kind: outsideEdge, Name: e.Name})
+	}
+	if m.o.Nodes != nil {
+		for _, name := range m.o.Nodes() {
+			living = append(living, outsider{Kind: outsideNode, Name: name})
+		}
+	}
+	if m.registry == nil && !m.informed.Load() || len(s.Roster.Machines) == 0 {
+		living = nil
+	}
+	listed := namesIn(append(slices.Clip(s.Roster.Machines), s.Self), now)
+	since := map[outsider]time.Time{}
+	for _, o := range slices.DeleteFunc(living, func(o outsider) bool { return listed[o] }) {
+		first, known := m.plain.unlisted[o]
+		if !known {
+			first = now
+		}
+		since[o] = first
+		if now.Sub(first) >= unlistedFor {
+			all = append(all, o)
+		}
+	}
+	m.plain.unlisted = since
+	return all
+}
+
+// namesIn returns the names that machines have in the cluster and in the fleet, as outsiders would have them.
+func namesIn(all []machine, now time.Time) map[outsider]bool {
+	names := map[outsider]bool{}
+	for _, m := range all {
+		if m.State != api.MachineLeft || now.Sub(m.Left) < bannedFor {
+			names[outsider{Kind: outsideEdge, Name: m.edge()}] = true
+			names[outsider{Kind: outsideNode, Name: m.node()}] = true
+		}
+	}
+	return names
+}
+
+// noteOutsiders adds those that were just seen, and forgets those that are gone or have joined.
+func (s *state) noteOutsiders(seen []outsider, now time.Time) {
+	if len(seen) == 0 && len(s.Outsiders) == 0 {
+		return
+	}
+	listed := namesIn(s.Roster.Machines, now)
+	all := slices.DeleteFunc(slices.Clone(s.Outsiders), func(o outsider) bool {
+		return now.Sub(o.Seen) > forgetAfter || listed[outsider{Kind: o.Kind, Name: o.Name}]
+	})
+	for _, o := range seen {
+		o.Seen = now.UTC().Truncate(time.Second)
+		i := slices.IndexFunc(all, func(known outsider) bool {
+			return known.Kind == o.Kind && (known.Name == o.Name || o.Kind == outsideClient)
+		})
+		if i < 0 && len(all) < maxOutsiders {
+			all = append(all, o)
+		} else if i >= 0 && now.Sub(all[i].Seen) > outsiderEvery {
+			all[i] = o
+		}
+	}
+	s.Outsiders = all
+}

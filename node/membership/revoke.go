@@ -1,0 +1,119 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+)
+
+// Tunnels refuse a removed machine by its key. Gossip and an origin's plain port know only shared secrets, so an origin
+// replaces those.
+
+const (
+	// spreadWithin is how long all machines take to refuse a removed one. Until then they would tell it the new secret.
+	spreadWithin = 3 * interval / 2
+	// turnEvery is how long an origin leaves the replacement to the next older one.
+	turnEvery = 15 * time.Second
+	// retryAfter is the pause after a replacement that has failed.
+	retryAfter = 5 * time.Second
+)
+
+// revoke replaces the secrets with which removed machines could still gossip or fetch, until ctx is done.
+func (m *Member) revoke(ctx context.Context) {
+	due := map[string]time.Time{} // by the kind of secret
+	for now := range loop.Every(ctx, interval/2) {
+		s := m.state.Load()
+		if s == nil || s.hasLeft() {
+			continue
+		}
+		for _, kind := range []string{api.SecretPull, api.SecretCluster} {
+			what := "a removed machine still has the " + kind + " secret"
+			removed, found := m.formerHolder(kind)
+			if !found || kind == api.SecretPull && slices.Contains(s.closedPorts(), Media) {
+				delete(due, kind)
+				m.report(ctx, what, nil)
+				continue
+			}
+			if err := m.obstacle(s, kind); err != nil {
+				delete(due, kind)
+				m.report(ctx, what, recentOnly(removed, err))
+				continue
+			}
+			if due[kind].IsZero() {
+				turn := slices.IndexFunc(joined(s.View.Origins), func(o machine) bool { return o.Key == s.Self.Key })
+				due[kind] = now.Add(spreadWithin + time.Duration(max(turn, 0))*turnEvery)
+			}
+			if now.Before(due[kind]) {
+				continue
+			}
+			err := m.replace(ctx, kind, removed)
+			due[kind] = time.Now().Add(retryAfter)
+			if err != nil && time.Since(removed.Removed) > maxHandover { // an earlier replacement may have been in the way
+				m.report(ctx, what, err)
+			}
+		}
+	}
+}
+
+// recentOnly returns an obstacle for a day. A machine that has left in good order has deleted its secrets anyway.
+func recentOnly(removed machine, obstacle error) error {
+	if time.Since(removed.Removed) > forgetAfter {
+		return nil
+	}
+	return fmt.Errorf("%s, and %w", removed.Name, obstacle)
+}
+
+// formerHolder returns the machine that has lost its access last, if it has the secret that is in use.
+func (m *Member) formerHolder(kind string) (last machine, found bool) {
+	if m.registry == nil || m.o.Ledger == nil {
+		return last, false
+	}
+	now := time.Now()
+	for _, o := range m.registry.machines() {
+		if o.Removed.After(last.Removed) && needsLedger(o.Role) && !o.hasAccess(now, m.o.Origin.Fleet) {
+			last, found = o, true
+		}
+	}
+	return last, found && !m.o.Ledger.ReplacedAfter(kind, last.Removed)
+}
+
+// awaitsNewSecret reports whether a removed machine has the secret that is in use.
+func (m *Member) awaitsNewSecret(kind string) bool {
+	_, found := m.formerHolder(kind)
+	return found
+}
+
+// obstacle returns why only an operator can replace a secret now.
+func (m *Member) obstacle(s *state, kind string) error {
+	switch {
+	case len(s.withoutTunnel()) > 0:
+		return errors.New("weir replaces it once all machines use tunnels")
+	case !slices.Contains(s.closedPorts(), Peers):
+		return fmt.Errorf("it could learn a new one at edge.cluster.peers, which is open for edges that have not joined. "+
+			"If you do not trust that machine, shut it out in the firewall, and run weir secret replace %s", kind)
+	case kind == api.SecretPull && !m.mayReplacePullKey():
+		return errors.New("origin.listen is open for a CDN or an edge that may use the same. " +
+			"If you do not trust that machine, give those a key of their own in keys/pull.key, and run weir secret replace pull")
+	}
+	return nil
+}
+
+// mayReplacePullKey reports whether all clients of the plain port have pull keys of their own.
+func (m *Member) mayReplacePullKey() bool {
+	isClient := func(o outsider) bool { return o.Kind == outsideClient }
+	return m.o.Origin.SeesFetches && hasSeveralPullKeys(m.o.Origin.Config()) && !slices.ContainsFunc(m.state.Load().Outsiders, isClient)
+}
+
+// replace ends a secret as soon as the nodes can change over. A machine that is away gets the new one when it returns.
+func (m *Member) replace(ctx context.Context, kind string, removed machine) error {
+	_, err := m.o.Ledger.Replace(ctx, kind, api.SecretRequest{Grace: new(api.Seconds(0)), Force: true})
+	if err == nil {
+		m.o.Log.Info("the "+kind+" secret is replaced, because a machine was removed", "node", removed.Name)
+	}
+	return err
+}

@@ -1,0 +1,99 @@
+package membership
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"weir/internal/protocol/api"
+)
+
+// A roster is the list of all machines, by which each one admits and finds the others. A machine in it has the state
+// [api.MachineLeft] once its access has ended.
+type roster struct {
+	Version  int64     `json:"version"` // the highest of its records, so that a stale origin changes nothing
+	Digest   string    `json:"digest"`  // "": an origin of an earlier release has sent none
+	Machines []machine `json:"machines"`
+}
+
+// edgeLingers is how long an edge may still call the others after its removal. It has drained by then.
+const edgeLingers = 4 * time.Second
+
+// hasAccess reports whether a machine may call the others. One that was removed keeps that while it hands its viewers
+// and channels over. fleet may be nil.
+func (m machine) hasAccess(now time.Time, fleet Fleet) bool {
+	since := now.Sub(m.Left)
+	switch {
+	case m.State != api.MachineLeft:
+		return true
+	case m.Role == api.PartEdge:
+		return since < edgeLingers
+	}
+	return since < pairLingers || since < maxHandover && fleet != nil && fleet.Alive(m.node())
+}
+
+// rosterOf returns the roster of the records at a time.
+func rosterOf(all []machine, now time.Time, fleet Fleet) (r roster) {
+	slices.SortFunc(all, byName)
+	for _, m := range all {
+		r.Version = max(r.Version, m.version)
+		listed := machine{Key: m.Key, Name: m.Name, Role: m.Role, State: api.MachineJoined, place: m.place}
+		if !m.hasAccess(now, fleet) {
+			listed.State, listed.Left = api.MachineLeft, m.Left
+		}
+		r.Machines = append(r.Machines, listed)
+	}
+	text, _ := json.Marshal(r.Machines) // only texts, numbers and times of our own
+	r.Digest = fmt.Sprintf("%.12x", sha256.Sum256(text))
+	return r
+}
+
+// takeRoster takes an origin's roster, unless that is stale. A machine whose access has ended never gets it back, although
+// an origin that was cut off may still list it.
+func (s *state) takeRoster(next roster) {
+	if next.Version < s.Roster.Version {
+		return
+	}
+	s.Roster.Version = next.Version
+	if next.Digest == s.Roster.Digest {
+		return
+	}
+	revoked := map[string]machine{}
+	for _, m := range s.Roster.Machines {
+		if m.State == api.MachineLeft {
+			revoked[m.Key] = m
+		}
+	}
+	next.Machines = slices.Clone(next.Machines)
+	for i, m := range next.Machines {
+		if former, found := revoked[m.Key]; found {
+			next.Machines[i] = former
+		}
+	}
+	s.Roster = next
+}
+
+// takeRosterOf takes what the origin at an address has said of the machines. At the same version an origin goes by its
+// own records.
+func (s *state) takeRosterOf(origin string, n news) {
+	switch {
+	case !n.Tunnels:
+		s.noteNoTunnel(origin)
+	case n.Roster != nil && (n.Roster.Version > s.Roster.Version || s.Role != api.PartOrigin):
+		s.takeRoster(*n.Roster)
+	}
+}
+
+// noteNoTunnel has an edge or an encoder connect directly to an origin that was taken back to an earlier release.
+func (s *state) noteNoTunnel(origin string) {
+	i := slices.IndexFunc(s.Roster.Machines, func(m machine) bool {
+		return m.Tunnel && m.State == api.MachineJoined && m.at(m.Ports.Join) == origin
+	})
+	if i < 0 || s.Role == api.PartOrigin {
+		return
+	}
+	s.Roster.Digest, s.Roster.Machines = "", slices.Clone(s.Roster.Machines)
+	s.Roster.Machines[i].Tunnel = false
+}
