@@ -72,7 +72,7 @@ func (c *capacity) Usage() edge.Usage {
 		Fills: load.InAir, MaxFills: int64(cfg.Overload.Fills),
 		Waiters: load.Waiters, MaxWaiters: load.MaxWaiters,
 		Held: load.Held, MaxHeld: load.Limit,
-		Processor: c.machine.Use().Own, MaxProcessor: float64(cfg.Overload.ProcessorPercent) / 100,
+		Processor: c.machine.Own(), MaxProcessor: float64(cfg.Overload.ProcessorPercent) / 100,
 		Backlog: c.meter.Backlog(),
 	}
 	if c.uplink != nil {

@@ -191,8 +191,10 @@ type Door struct {
 // Doors returns the addresses for viewers of all members that have one, by name.
 func (c *Cluster) Doors() []Door {
 	var doors []Door
-	for _, m := range c.view.Load().members {
+	members := c.view.Load().members
+	for i, m := range members {
 		if m.public != "" || m.address.Host != "" {
+			doors = slices.Grow(doors, len(members)-i)
 			doors = append(doors, Door{Name: m.name, Zone: m.zone, Self: m.self, Public: m.public, Started: time.UnixMilli(m.started),
 				Weight: m.weight, Lacks: int(m.lacks), Used: int(m.used), Closed: m.draining || m.used == Closed, Failing: failing(m),
 				Address: m.address, Proves: m.proves})

@@ -69,6 +69,7 @@ type Own struct {
 }
 
 type steeringView struct {
+	doors     []cluster.Door
 	steered   []steering.Edge
 	redirects *reach.Table
 	intakes   map[string]api.Intake // by edge
@@ -106,18 +107,34 @@ func (t *SteeringTable) update(ctx context.Context) {
 		Self: steering.Edge{Name: t.o.Name, Zone: t.o.Zone, Used: int(100 * own.Load), Closed: !own.Ready}}
 	doors := t.o.Cluster.Doors()
 	self := table.Now()
-	t.checker.Round(ctx, claimsToCheck(doors, &own), own.Zones != nil || !self.Keeps(self.Zone))
-
-	view := &steeringView{redirects: table, off: own.Off, steered: t.steered(doors, own.Entrance.Public)}
-	if own.Off == "" {
-		table.Others, view.intakes = t.targets(doors)
-	}
-	view.warnings = t.reviewOutages(doors, &own)
-	if len(t.outages) > 0 {
-		table.Arrivals = &t.arrivals
+	busy := own.Zones != nil || !self.Keeps(self.Zone)
+	view := &steeringView{redirects: table, off: own.Off}
+	if last := t.current.Load(); !busy && t.checker.IsResting() && last.isOf(doors, &own) {
+		table.Others, view.intakes, view.doors = last.redirects.Others, last.intakes, last.doors
+	} else {
+		t.checker.Round(ctx, claimsToCheck(doors, &own), busy)
+		t.describe(view, doors, &own)
 	}
 	t.current.Store(view)
 	t.announce(&own) // only now can the edge respond to the probes of the others
+}
+
+// isOf reports whether a view has what an edge without content steering would make of these doors.
+func (v *steeringView) isOf(doors []cluster.Door, own *Own) bool {
+	return v.redirects != nil && own.Entrance.Public == "" && v.steered == nil && v.off == own.Off && slices.Equal(v.doors, doors)
+}
+
+// describe adds the other edges to a view.
+func (t *SteeringTable) describe(view *steeringView, doors []cluster.Door, own *Own) {
+	table := view.redirects
+	view.doors, view.steered = doors, t.steered(doors, own.Entrance.Public)
+	if own.Off == "" {
+		table.Others, view.intakes = t.targets(doors)
+	}
+	view.warnings = t.reviewOutages(doors, own)
+	if len(t.outages) > 0 {
+		table.Arrivals = &t.arrivals
+	}
 }
 
 func (t *SteeringTable) announce(own *Own) {

@@ -17,6 +17,7 @@ const (
 	busyEvery    = time.Second / 2  // between probes of a site while this edge hands viewers on
 	retryEvery   = 2 * time.Second  // likewise, after a failure
 	idleEvery    = 10 * time.Second
+	restFor      = 5 * time.Second // between any two probes of sites that were reached, while this edge hands no viewers on
 
 	// So many probes start in one round at most. In a large cluster each site has its turn less often.
 	busyProbes, idleProbes = 8, 1
@@ -38,6 +39,8 @@ type Checker struct {
 	log     *slog.Logger
 	checks  map[Claim]*check
 	running sync.WaitGroup
+	rested  time.Time // when a site that was reached may be probed again
+	doubts  bool      // a site has failed, is slow, or is being probed
 }
 
 type check struct {
@@ -57,6 +60,7 @@ func NewChecker(probe func(context.Context, Claim) (private bool, _ error), log 
 func (c *Checker) Round(ctx context.Context, claims []Claim, busy bool) {
 	now, former := time.Now(), c.checks
 	c.checks = make(map[Claim]*check, len(claims))
+	c.doubts = false
 	var due []*check
 	for _, claim := range claims {
 		one := former[claim]
@@ -65,9 +69,11 @@ func (c *Checker) Round(ctx context.Context, claims []Claim, busy bool) {
 		}
 		c.checks[claim] = one
 		c.collect(now, one)
-		if one.isDue(now, busy) {
+		isSound := one.Err == nil && !one.Slow
+		if one.isDue(now, busy) && (busy || !isSound || !now.Before(c.rested)) {
 			due = append(due, one)
 		}
+		c.doubts = c.doubts || !isSound || one.outcome != nil
 	}
 	slices.SortFunc(due, func(a, b *check) int { return a.began.Compare(b.began) })
 	for i, one := range due {
@@ -76,6 +82,9 @@ func (c *Checker) Round(ctx context.Context, claims []Claim, busy bool) {
 		}
 	}
 }
+
+// IsResting reports whether a round with the same claims would change nothing, unless this edge is busy.
+func (c *Checker) IsResting() bool { return !c.doubts && time.Now().Before(c.rested) }
 
 // Of returns the result for a claim of the last round.
 func (c *Checker) Of(claim Claim) Result {
@@ -101,6 +110,7 @@ func (k *check) isDue(now time.Time, busy bool) bool {
 func (c *Checker) start(ctx context.Context, now time.Time, one *check) {
 	outcome := make(chan Result, 1)
 	one.began, one.outcome = now, outcome
+	c.rested, c.doubts = now.Add(restFor), true
 	c.running.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()

@@ -175,7 +175,7 @@ func TestAnIdleEdgeOfALargeClusterProbesLittle(t *testing.T) {
 			c.Round(t.Context(), claims, false)
 			time.Sleep(time.Second / 4)
 		}
-		if n := probes.Load(); n != 320+4*50 { // all within the first 10 s, and then four a second
+		if n := probes.Load(); n != 320+50/5 { // all within the first 10 s, and then one every 5 s
 			t.Errorf("%d probes in a minute", n)
 		}
 	})

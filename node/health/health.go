@@ -42,6 +42,7 @@ type Monitor struct {
 	watches  []watch
 	warnings []warning
 	stale    time.Time // when warnings are
+	asked    time.Time // when any other caller than Run has last had them
 }
 
 // New returns a monitor that has seen nothing yet.
@@ -73,9 +74,17 @@ func (m *Monitor) spell(text string) string {
 // Run takes samples until ctx is done, so that events have their time and the metrics are current.
 func (m *Monitor) Run(ctx context.Context) error {
 	for range loop.Every(ctx, interval) {
-		m.Warnings()
+		if !m.isSampledWithin(interval) {
+			m.current()
+		}
 	}
 	return nil
+}
+
+func (m *Monitor) isSampledWithin(d time.Duration) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.asked.After(time.Now().Add(-d))
 }
 
 // A warning is left out while a part has one that mentions its topic.
@@ -87,6 +96,9 @@ var storeKey = regexp.MustCompile(`(^|[ (])(store\.(?:dir|max|keep_free|memory|s
 // Warnings takes a sample, and returns a line for each cause: first those that have done harm, then the limits that
 // are close, then the given warnings of the node's parts.
 func (m *Monitor) Warnings(ofParts ...string) (all []string) {
+	m.mu.Lock()
+	m.asked = time.Now()
+	m.mu.Unlock()
 	for _, w := range m.current() {
 		mentions := func(text string) bool { return strings.Contains(text, w.topic) }
 		if w.topic == "" || !slices.ContainsFunc(ofParts, mentions) {

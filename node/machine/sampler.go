@@ -45,6 +45,7 @@ type Storage struct {
 const (
 	sampleInterval  = time.Second
 	storageInterval = 5 * time.Second
+	limitsInterval  = 30 * time.Second
 )
 
 // A Sampler measures what a machine has in use. Any goroutine may call it.
@@ -54,14 +55,16 @@ type Sampler struct {
 	dir  string
 
 	latest  atomic.Pointer[sample]
+	own     atomic.Pointer[sample] // of this process alone
 	storage atomic.Pointer[Storage]
 	reading sync.Mutex // held by the one caller who takes the next sample
 }
 
 // A sample is the use since the sample before it, and the kernel's counters for the next one.
 type sample struct {
-	at  time.Time
-	use Use
+	at     time.Time
+	use    Use
+	limits limits
 
 	all, busy, nice, group, own float64 // seconds of processor time
 	network                     procfs.NetDev
@@ -75,6 +78,7 @@ func NewSampler(root, dir string) *Sampler {
 	}
 	s.storage.Store(&Storage{})
 	s.latest.Store(s.read(&sample{}))
+	s.own.Store(&sample{})
 	return s
 }
 
@@ -91,6 +95,22 @@ func (s *Sampler) Use() Use {
 	return use
 }
 
+// Own returns the share of its cores that this process has used in the last second. It reads much less than Use does.
+func (s *Sampler) Own() float64 {
+	last := s.own.Load()
+	if time.Since(last.at) < sampleInterval || s.proc == nil {
+		return last.use.Own
+	}
+	var used syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &used) // it fails only for wrong arguments
+	next := &sample{at: time.Now(), own: time.Duration(used.Utime.Nano() + used.Stime.Nano()).Seconds()}
+	if last.own > 0 {
+		next.use.Own = shareOf(next.own-last.own, s.latest.Load().use.Cores*next.at.Sub(last.at).Seconds())
+	}
+	s.own.CompareAndSwap(last, next)
+	return next.use.Own
+}
+
 // Run measures the disk and the open files until ctx is done.
 func (s *Sampler) Run(ctx context.Context) error {
 	s.storage.Store(s.readStorage())
@@ -103,32 +123,58 @@ func (s *Sampler) Run(ctx context.Context) error {
 func (s *Sampler) read(last *sample) *sample {
 	next := &sample{at: time.Now(), use: Use{Cores: float64(runtime.NumCPU())}}
 	if s.proc != nil {
-		allowed := s.readProcess(next)
-		s.readProcessor(last, next, allowed)
-		s.readMemory(&next.use)
+		s.readLimits(last, next)
+		s.readProcess(next)
+		s.readProcessor(last, next)
+		s.readMemory(next)
 		s.readNetwork(last, next)
 	}
 	return next
 }
 
-// readProcess adds this process to next, and returns the processors that it may run on; nil: not known.
-func (s *Sampler) readProcess(next *sample) []uint64 {
+// limits are what the system allows this process.
+type limits struct {
+	read       time.Time
+	allowed    []uint64 // the processors that it may run on; nil: not known
+	quota      float64  // in cores; 0: there is none
+	quotaGroup string
+	memory     int64
+	memoryFrom string // as [MemoryLimit] says
+}
+
+// readLimits takes the limits over from the last sample, unless those are limitsInterval old.
+func (s *Sampler) readLimits(last, next *sample) {
+	next.limits = last.limits
+	l := &next.limits
+	if next.at.Sub(l.read) < limitsInterval {
+		return
+	}
+	l.read = next.at
+	l.quota, l.quotaGroup = cpuQuota(s.root, "self")
+	l.memory, l.memoryFrom = MemoryLimit(s.root, "self")
 	self, err := s.proc.Self()
 	if err != nil {
-		return nil
+		return
+	}
+	if status, err := self.NewStatus(); err == nil {
+		l.allowed = status.CpusAllowedList
+	}
+}
+
+// readProcess adds this process to next.
+func (s *Sampler) readProcess(next *sample) {
+	self, err := s.proc.Self()
+	if err != nil {
+		return
 	}
 	if stat, err := self.Stat(); err == nil {
 		next.own = stat.CPUTime()
 		next.use.Resident = int64(stat.ResidentMemory())
 	}
-	status, err := self.NewStatus()
-	if err != nil {
-		return nil
-	}
-	return status.CpusAllowedList
 }
 
-func (s *Sampler) readProcessor(last, next *sample, allowed []uint64) {
+func (s *Sampler) readProcessor(last, next *sample) {
+	allowed := next.limits.allowed
 	stat, err := s.proc.Stat()
 	if err != nil {
 		return
@@ -146,9 +192,9 @@ func (s *Sampler) readProcessor(last, next *sample, allowed []uint64) {
 	if cores > 0 {
 		u.Cores = float64(cores)
 	}
-	if quota, group := cpuQuota(s.root, "self"); quota > 0 && quota < u.Cores {
-		u.Cores = quota
-		next.group = groupSeconds(s.root, group)
+	if l := &next.limits; l.quota > 0 && l.quota < u.Cores {
+		u.Cores = l.quota
+		next.group = groupSeconds(s.root, l.quotaGroup)
 	}
 	if last.all == 0 {
 		return
@@ -170,8 +216,9 @@ func shareOf(part, whole float64) float64 {
 	return min(1, max(0, part/whole))
 }
 
-func (s *Sampler) readMemory(u *Use) {
-	limit, from := MemoryLimit(s.root, "self")
+func (s *Sampler) readMemory(next *sample) {
+	u := &next.use
+	limit, from := next.limits.memory, next.limits.memoryFrom
 	u.MemoryLimit = limit
 	if group, found := strings.CutPrefix(from, "cgroup "); found {
 		u.Memory = groupMemory(s.root, group)

@@ -42,6 +42,8 @@ const (
 	maxResponse = 16 << 20 // bytes
 	// queryAll requests also the machines that a node has heard from.
 	queryAll = "all"
+	// queryRound requests the report of the node's last round, which costs it nothing. An earlier release sends a new one.
+	queryRound = "round"
 )
 
 // A report is what a node says of itself. Earlier releases send and read only the machine.
@@ -74,8 +76,9 @@ type Options struct {
 
 // An Exchange is one node's part in the exchange of reports.
 type Exchange struct {
-	o      Options
-	traits atomic.Pointer[Traits] // of the last round
+	o       Options
+	traits  atomic.Pointer[Traits]      // of the last round
+	machine atomic.Pointer[api.Machine] // of the last round
 
 	// Only Run uses these.
 	fingerprints Fingerprints
@@ -113,9 +116,9 @@ func (x *Exchange) Run(ctx context.Context) error {
 }
 
 func (x *Exchange) round(ctx context.Context) {
-	peers := map[string]web.Handler{}
+	nodes, peers := x.o.Nodes(), map[string]web.Handler{}
 	maps.Copy(peers, x.o.Neighbours())
-	maps.Copy(peers, x.o.Nodes())
+	maps.Copy(peers, nodes)
 	origins, secrets := x.o.Origins()
 	own := &report{}
 	if len(peers)+len(origins)+len(x.reports()) > 0 { // a node that is alone spends nothing on fingerprints
@@ -123,10 +126,15 @@ func (x *Exchange) round(ctx context.Context) {
 		x.fingerprints.sweep()
 	}
 	x.traits.Store(&own.Traits)
+	x.machine.Store(new(own.Machine))
 
 	var calls sync.WaitGroup
 	for name, peer := range peers {
-		calls.Go(func() { x.poll(ctx, name, peer) })
+		query := queryRound // of a neighbour only the traits are needed
+		if nodes[name] != nil {
+			query = ""
+		}
+		calls.Go(func() { x.poll(ctx, name, peer, query) })
 	}
 	x.postToAll(ctx, own, origins, secrets)
 	calls.Wait()
@@ -138,8 +146,8 @@ func (x *Exchange) round(ctx context.Context) {
 	x.warnings = warnings
 }
 
-func (x *Exchange) poll(ctx context.Context, name string, peer web.Handler) {
-	r, _, err := fetch(ctx, peer, &web.Request{Method: http.MethodGet, Path: PeerPath})
+func (x *Exchange) poll(ctx context.Context, name string, peer web.Handler, query string) {
+	r, _, err := fetch(ctx, peer, &web.Request{Method: http.MethodGet, Path: PeerPath, Query: query})
 	if err != nil {
 		x.o.Log.Debug("another node has sent no report", "node", name, "error", err) // others warn that it is away
 		return
@@ -184,6 +192,9 @@ func (x *Exchange) Warnings() []string {
 func (x *Exchange) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
 	if req.Query == queryAll {
 		return respond(x.overview())
+	}
+	if last := x.machine.Load(); req.Query == queryRound && last != nil && last.ID != "" {
+		return respond(&report{Machine: *last, Traits: *x.traits.Load()})
 	}
 	return respond(&report{Machine: x.o.Machine(), Traits: *x.traits.Load()})
 }

@@ -25,6 +25,8 @@ const (
 	refreshIdle = 30 * time.Second
 	// idleAfter is for how long the kernel may still be sending what the edge has written.
 	idleAfter = 15 * time.Second
+	// leastWritten is more than an idle edge writes in an interval, for health checks and the others of its cluster.
+	leastWritten = 16 << 10
 	// lateRounds is how far the counter of a card may lag.
 	lateRounds = 8
 	// A learned limit replaces the interface's speed if it is below this share of it.
@@ -90,9 +92,11 @@ func (m *Meter) Run(ctx context.Context) error {
 }
 
 func (m *Meter) measure(now time.Time) {
-	if written := m.o.Written(); written != m.written {
-		m.written, m.wroteAt = written, now
+	written := m.o.Written()
+	if written-m.written >= leastWritten {
+		m.wroteAt = now
 	}
+	m.written = written
 	busy := now.Sub(m.wroteAt) < idleAfter || m.round.waiting > 0
 	if age := now.Sub(m.links.refreshed); age >= refreshIdle || busy && age >= refreshBusy {
 		m.warn(m.links.refresh(now))

@@ -81,6 +81,8 @@ type Group struct {
 	closing atomic.Bool
 	running sync.WaitGroup // the loops, and the clock
 	quit    chan struct{}  // ends the clock
+	slow    atomic.Bool    // the clock ticks once a second, and each tick is for all connections
+	rested  int            // ticks in a row; only the clock uses it
 }
 
 // Start starts the loops. They run until [Group.Drain].
@@ -109,7 +111,8 @@ func Start(o Options) (*Group, error) {
 // stretched applies Options.Stretch to d.
 func (g *Group) stretched(d time.Duration) time.Duration { return d * time.Duration(max(g.Stretch, 1)) }
 
-// clock tells all loops when to look at their connections, for what ends by itself. It also measures their backlog.
+// clock tells all loops when to look at their connections, for what ends by itself. It also measures their backlog. While
+// they rest it ticks only once a second, since waking them is most of what an idle node does.
 func (g *Group) clock() {
 	tick := time.NewTicker(time.Second / looks)
 	defer tick.Stop()
@@ -118,13 +121,40 @@ func (g *Group) clock() {
 		case <-g.quit:
 			return
 		case <-tick.C:
-			for _, l := range g.all {
-				behind := l.wakeForTick()
-				if behind {
-					g.Account.AddBacklog(time.Second / looks / time.Duration(len(g.all)))
-				}
-			}
 		}
+		rests := g.open.Load() <= restingConns && !g.closing.Load()
+		for _, l := range g.all {
+			behind := l.wakeForTick()
+			if behind {
+				g.Account.AddBacklog(time.Second / looks / time.Duration(len(g.all)))
+			}
+			rests = rests && !behind
+		}
+		g.pace(tick, rests)
+	}
+}
+
+// Loops rest while they have had at most restingConns connections, and no backlog, for restingTicks ticks.
+const (
+	restingConns = 64
+	restingTicks = 5 * looks
+)
+
+// pace slows the clock down when the loops have rested for long enough, and speeds it up when they stop resting.
+func (g *Group) pace(tick *time.Ticker, rests bool) {
+	g.rested++
+	if !rests {
+		g.rested = 0
+	}
+	slow := g.rested >= restingTicks
+	if slow == g.slow.Load() {
+		return
+	}
+	g.slow.Store(slow)
+	if slow {
+		tick.Reset(time.Second)
+	} else {
+		tick.Reset(time.Second / looks)
 	}
 }
 
@@ -158,6 +188,9 @@ func (g *Group) Drain() {
 	g.closing.Store(true)
 	for g.open.Load() > 0 || g.workers.Load() > 0 {
 		for _, l := range g.all {
+			if g.slow.Load() { // until the clock has sped up
+				l.tick.Store(true)
+			}
 			l.wake()
 		}
 		time.Sleep(20 * time.Millisecond)

@@ -92,6 +92,8 @@ func (l *loop) run() {
 		if now := l.closing.Load(); now != closing || now && (tick || l.Base.Err() != nil) {
 			closing = now
 			l.look(l.conns)
+		} else if tick && l.slow.Load() {
+			l.look(l.conns)
 		} else if tick {
 			l.phase = (l.phase + 1) % looks
 			l.look(l.conns[l.phase*len(l.conns)/looks : (l.phase+1)*len(l.conns)/looks])
