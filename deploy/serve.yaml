@@ -42,8 +42,8 @@ ports:
   # The port of the operator's page, the API and the metrics, which cannot be none. The
   # default is 9180, on 127.0.0.1 or with a domain on all addresses.
   #admin: 9180
-  # The port at which machines join this origin, and learn of changes. It is a number,
-  # and opens with the first invitation. If 8084 is not free then, weir takes another.
+  # The port at which other machines join this one and call it, over TLS. It is a number, and
+  # opens with the first invitation or a join. If 8084 is not free then, weir takes another.
   join: 8084
 
 # Any keys of weir origin. A reload applies those that it applies there. docs/reference/nodes.md

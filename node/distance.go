@@ -9,7 +9,6 @@ import (
 
 	"weir/edge"
 	"weir/internal/base/loop"
-	"weir/internal/base/metric"
 	"weir/internal/transport/upstream"
 	"weir/internal/transport/web"
 )
@@ -22,13 +21,7 @@ func (e *edgeNode) avoidStallsAtADistance(o *edge.Options) {
 	if e.transport.IsJoined() && e.dialer.local == "" {
 		e.life.background("spare connections", e.keepSpareConnections)
 	}
-	metric.With(e.o.Registry).GaugeFunc("weir_edge_too_far", "1 while new viewers get the steady form, because the path from the origins cannot carry low latency.",
-		func() float64 {
-			if e.transport.TooFarForLowLatency() {
-				return 1
-			}
-			return 0
-		})
+	exportTooFar(e.o.Registry, e.transport.TooFarForLowLatency)
 }
 
 const (

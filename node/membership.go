@@ -12,14 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"weir/edge/cluster"
 	"weir/internal/protocol/api"
-	"weir/internal/transport/tunnel"
 	"weir/node/admin"
 	"weir/node/config"
-	"weir/node/listen"
 	"weir/node/membership"
 	"weir/node/operators"
 	"weir/node/secrets"
@@ -59,45 +55,6 @@ func newJoined[C config.Origin | config.Edge](o Options[config.Serve], part func
 	return n, nil
 }
 
-// openTransport makes the tunnels of a weir serve. They start before all other parts, and stop after them.
-func (n *Node) openTransport(reg prometheus.Registerer) (err error) {
-	if n.membership.state == "" {
-		return nil
-	}
-	n.transport, err = membership.NewTransport(n.membership.state, n.log, reg)
-	if err == nil {
-		n.life.background("tunnels", n.transport.Run)
-	}
-	return err
-}
-
-// tunnelOf returns how joined machines reach a service of the node; nil: they do not.
-func tunnelOf(t *membership.Transport, s tunnel.Service) listen.Tunnel {
-	if t == nil {
-		return nil
-	}
-	return t.Tunnel(s)
-}
-
-// openPort opens a port for other nodes, which is closed at the latest when the node has stopped. t may be nil.
-func openPort(life *lifecycle, o listen.Options, t listen.Tunnel) (*listen.Port, error) {
-	p, err := listen.OpenPort(o, t)
-	if err == nil {
-		life.onStop(o.Key+" socket", p.Shutdown)
-	}
-	return p, err
-}
-
-// removedDrain bounds drain.delay on a machine that was removed, since the others are about to refuse it.
-const removedDrain = time.Second
-
-func (n *Node) drainDelay() time.Duration {
-	if n.member != nil && n.member.HasLeft() {
-		return min(n.drain().Delay, removedDrain)
-	}
-	return n.drain().Delay
-}
-
 // openMember makes the node's member, and adds it to the admin listener, once all parts are made.
 func (n *Node) openMember(o *admin.Options) (err error) {
 	p := &n.membership
@@ -106,7 +63,8 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 	}
 	n.member, err = membership.New(membership.Options{Dir: p.state, Origin: p.ofOrigin, Apply: n.applyMembership, Stop: p.outdated,
 		Busy: p.hasChannels, Channels: p.ownChannels, Ledger: n.secrets.keeper, Edges: n.livingEdges,
-		Transport: n.transport, Edge: p.edge, Nodes: p.otherNodes, Log: n.log, Registerer: o.Registerer})
+		Transport: n.transport, Edge: p.edge, Nodes: p.otherNodes, DrainDelay: func() time.Duration { return n.drain().Delay },
+		Log: n.log, Registerer: o.Registerer})
 	if err != nil {
 		return err
 	}

@@ -31,6 +31,17 @@ func exportUnencryptable(reg prometheus.Registerer, count func() int) {
 		func() float64 { return float64(count()) })
 }
 
+// exportTooFar exports whether an edge has given up low latency.
+func exportTooFar(reg prometheus.Registerer, tooFar func() bool) {
+	metric.With(reg).GaugeFunc("weir_edge_too_far", "1 while new viewers get the steady form, because the path from the origins cannot carry low latency. Else 0.",
+		func() float64 {
+			if tooFar() {
+				return 1
+			}
+			return 0
+		})
+}
+
 func newMetrics(reg prometheus.Registerer, version string, s *state) *metrics {
 	version = cmp.Or(version, "unknown")
 	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),

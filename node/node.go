@@ -239,7 +239,7 @@ func (n *Node) serve(ctx context.Context) (failure error) {
 		n.state.set(draining)
 		return failure
 	}
-	n.drainFor(n.drainDelay())
+	n.drainFor(n.drain().Delay)
 	return nil
 }
 

@@ -24,6 +24,7 @@ var excuses = []string{
 	// The client is wrong, or has no permission.
 	"weir_admin_refusals_total",
 	"weir_node_joins_refused_total",
+	"weir_node_callers_refused_total",
 	"weir_hook_decisions_total result=refused",
 	"weir_edge_refused_total reason=" + strings.Join(token.Reasons(), "|"),
 	"weir_edge_refused_total reason=subscriber_unknown|subscriber_suspended|subscriber_expired",

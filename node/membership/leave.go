@@ -102,6 +102,9 @@ func (m *Member) remove(ctx context.Context, key string, force, resigns bool) (a
 	if leaver.Seen.IsZero() || !resigns { // the edges of an autoscaler leave all day, and their invitation would admit them again
 		leaver.Removed = timestamp()
 	}
+	if force {
+		leaver.Drain = 0
+	}
 	leaver.State = api.MachineLeft
 	if err := m.registry.write(ctx, leaver.change()); err != nil {
 		return api.JoinedMachine{}, err
@@ -167,6 +170,14 @@ func (m *Member) forgetNodes(ctx context.Context) error {
 }
 
 func isConflict(err error) bool { return err != nil && web.StatusOf(err) == http.StatusConflict }
+
+// drainDelay returns what the machine's record has as its Drain. The default is left out, which spares each join a write.
+func (m *Member) drainDelay() time.Duration {
+	if m.o.DrainDelay == nil || m.o.DrainDelay() <= interval {
+		return 0
+	}
+	return m.o.DrainDelay()
+}
 
 // stopIfRemoved stops the node of a machine that was removed, once the others have taken over.
 func (m *Member) stopIfRemoved() {

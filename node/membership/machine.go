@@ -32,6 +32,8 @@ type machine struct {
 	Removed time.Time `json:"removed,omitzero"`
 	// Seen is about when a machine that came by a reusable invitation has last called; zero: it came otherwise.
 	Seen time.Time `json:"seen,omitzero"`
+	// Drain is its drain.delay, for which it keeps its access when it is removed.
+	Drain time.Duration `json:"drain,omitempty"`
 	// Channels is how many channels only this encoder has, outside a fleet.
 	Channels int `json:"channels,omitempty"`
 
@@ -45,6 +47,8 @@ type place struct {
 	Node    string `json:"node,omitempty"`   // its name in a fleet that was set up by hand
 	Edge    string `json:"edge,omitempty"`   // the name of its edge, unless that is the machine's
 	Tunnel  bool   `json:"tunnel,omitempty"` // it accepts tunnels on Ports.Join, which an earlier release does not
+	// Clients says who else fetches from an origin, such as [clientsShareKey]; "": only joined machines do.
+	Clients string `json:"clients,omitempty"`
 }
 
 // at returns the address of one of its ports.

@@ -45,6 +45,8 @@ type Options struct {
 	Busy func() bool
 	// Channels returns how many channels an encoder outside a fleet has. It is nil on other machines.
 	Channels func() int
+	// DrainDelay returns the machine's drain.delay.
+	DrainDelay func() time.Duration
 	// Stop has the node drain and stop, because the machine was removed.
 	Stop   func()
 	Ledger Ledger
@@ -186,6 +188,7 @@ func (m *Member) followRecords(ctx context.Context) error {
 	if m.o.Edge != self.edge() {
 		self.Edge = m.o.Edge
 	}
+	self.Clients = m.clients()
 	listed, known := m.registry.machine(self.Key)
 	isMissing := func(o machine) bool {
 		_, known := m.registry.machine(o.Key)
@@ -204,10 +207,10 @@ func (m *Member) followRecords(ctx context.Context) error {
 		}
 		s.takeRoster(rosterOf(m.registry.machines(), time.Now(), m.o.Origin.Fleet))
 	})
-	if err != nil || listed.State == api.MachineLeft || listed.place == self.place {
+	if err != nil || listed.State == api.MachineLeft || listed.place == self.place && listed.Drain == m.drainDelay() {
 		return err
 	}
-	listed.place = self.place
+	listed.place, listed.Drain = self.place, m.drainDelay()
 	if err := m.registry.write(ctx, listed.change()); err != nil {
 		return err
 	}
@@ -324,12 +327,6 @@ func (m *Member) Name() string {
 		return s.Self.Name
 	}
 	return ""
-}
-
-// HasLeft reports whether this machine was removed from its service.
-func (m *Member) HasLeft() bool {
-	s := m.state.Load()
-	return s != nil && s.hasLeft()
 }
 
 // Database returns the URL of the service's database; "": it has none.

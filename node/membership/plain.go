@@ -37,13 +37,16 @@ func (s *state) closedPorts() (closed []tunnel.Service) {
 func (s *state) hasPlainCaller(service tunnel.Service) bool {
 	calls := func(m machine) bool { return slices.Contains(callers(service), m.Role) }
 	needs := func(o outsider) bool { return o.needs(service) }
+	if service == Media && s.hasClients(clientsHaveKeys, clientsShareKey) {
+		return true
+	}
 	return s.Forgotten || slices.ContainsFunc(s.withoutTunnel(), calls) || slices.ContainsFunc(s.Outsiders, needs)
 }
 
 // withoutTunnel returns the machines that run an earlier release, or whose port for tunnels the origins do not reach.
 func (s *state) withoutTunnel() (all []machine) {
 	for _, m := range s.Roster.Machines {
-		if m.State == api.MachineJoined && !m.Tunnel && m.isCalled(s.View.Database.URL != "") {
+		if m.isAdmitted() && !m.Tunnel && m.isCalled(s.View.Database.URL != "") {
 			all = append(all, m)
 		}
 	}
@@ -144,7 +147,7 @@ func (m *Member) keepPorts(now time.Time) error {
 	if s.hasLeft() {
 		return nil
 	}
-	client, span := m.plain.fetches(now, len(s.withoutTunnel()) > 0 || m.awaitsNewSecret(api.SecretPull) && m.mayReplacePullKey())
+	client, span := m.plain.fetches(now, len(s.withoutTunnel()) > 0 || m.awaitsNewSecret(api.SecretPull) && !s.hasClients(clientsShareKey))
 	seen := m.unlistedNodes(s, now)
 	if span >= fetchingFor {
 		seen = append(seen, outsider{Kind: outsideClient, Name: client})
@@ -155,7 +158,7 @@ func (m *Member) keepPorts(now time.Time) error {
 		for _, service := range slices.Sorted(maps.Keys(plainKeys())) {
 			last, known := m.plain.needed[service]
 			stillOpen := slices.Contains(s.Open, service) && !known // as it was before the start
-			if stillOpen || s.hasPlainCaller(service) || service == Media && (client != "" || m.servesCDN()) {
+			if stillOpen || s.hasPlainCaller(service) || len(s.Roster.Machines) == 0 || service == Media && client != "" {
 				last = now
 			}
 			m.plain.needed[service] = last
@@ -167,13 +170,30 @@ func (m *Member) keepPorts(now time.Time) error {
 	})
 }
 
-// servesCDN reports whether this origin's config is made for other clients than its machines.
-func (m *Member) servesCDN() bool {
-	if m.o.Origin == nil {
-		return false
-	}
+// The values of [place.Clients].
+const (
+	clientsHaveKeys = "own_keys"   // CDNs fetch, with pull keys of their own
+	clientsShareKey = "shared_key" // one of them may use that of the machines
+)
+
+// clients returns who fetches from this origin beside the joined machines.
+func (m *Member) clients() string {
 	c := m.o.Origin.Config()
-	return c.InFile("origin.listen") || hasSeveralPullKeys(c)
+	isClient := func(o outsider) bool { return o.Kind == outsideClient }
+	switch {
+	case slices.ContainsFunc(m.state.Load().Outsiders, isClient), c.Origin.TLS.On(), !m.o.Origin.SeesFetches:
+		return clientsShareKey
+	case hasSeveralPullKeys(c):
+		return clientsHaveKeys
+	case c.InFile("origin.listen"):
+		return clientsShareKey
+	}
+	return ""
+}
+
+// hasClients reports whether any origin has clients of a kind. A CDN turns to another origin when its own fails.
+func (s *state) hasClients(kinds ...string) bool {
+	return slices.ContainsFunc(s.Roster.Machines, func(m machine) bool { return m.isAdmitted() && slices.Contains(kinds, m.Clients) })
 }
 
 // hasSeveralPullKeys counts names, since a key that is being replaced has two secrets.

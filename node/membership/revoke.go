@@ -39,7 +39,7 @@ func (m *Member) revoke(ctx context.Context) {
 				m.report(ctx, what, nil)
 				continue
 			}
-			if err := m.obstacle(s, kind); err != nil {
+			if err := s.obstacle(kind); err != nil {
 				delete(due, kind)
 				m.report(ctx, what, recentOnly(removed, err))
 				continue
@@ -68,18 +68,27 @@ func recentOnly(removed machine, obstacle error) error {
 	return fmt.Errorf("%s, and %w", removed.Name, obstacle)
 }
 
-// formerHolder returns the machine that has lost its access last, if it has the secret that is in use.
+// formerHolder returns the removed machine whose access ends last, if it has the secret that is in use. It finds none while
+// any still has access, and so could learn the next one.
 func (m *Member) formerHolder(kind string) (last machine, found bool) {
 	if m.registry == nil || m.o.Ledger == nil {
 		return last, false
 	}
-	now := time.Now()
+	var end time.Time
 	for _, o := range m.registry.machines() {
-		if o.Removed.After(last.Removed) && needsLedger(o.Role) && !o.hasAccess(now, m.o.Origin.Fleet) {
-			last, found = o, true
+		if o.Removed.IsZero() || !needsLedger(o.Role) {
+			continue
+		}
+		if o.hasAccess(time.Now(), m.o.Origin.Fleet) {
+			return last, false
+		}
+		for _, t := range []time.Time{o.Removed, o.accessEnds()} { // one that was still joining has had no access left
+			if t.After(end) {
+				last, end, found = o, t, true
+			}
 		}
 	}
-	return last, found && !m.o.Ledger.ReplacedAfter(kind, last.Removed)
+	return last, found && !m.o.Ledger.ReplacedAfter(kind, end)
 }
 
 // awaitsNewSecret reports whether a removed machine has the secret that is in use.
@@ -89,24 +98,18 @@ func (m *Member) awaitsNewSecret(kind string) bool {
 }
 
 // obstacle returns why only an operator can replace a secret now.
-func (m *Member) obstacle(s *state, kind string) error {
+func (s *state) obstacle(kind string) error {
 	switch {
 	case len(s.withoutTunnel()) > 0:
 		return errors.New("weir replaces it once all machines use tunnels")
 	case !slices.Contains(s.closedPorts(), Peers):
 		return fmt.Errorf("it could learn a new one at edge.cluster.peers, which is open for edges that have not joined. "+
 			"If you do not trust that machine, shut it out in the firewall, and run weir secret replace %s", kind)
-	case kind == api.SecretPull && !m.mayReplacePullKey():
-		return errors.New("origin.listen is open for a CDN or an edge that may use the same. " +
+	case kind == api.SecretPull && s.hasClients(clientsShareKey):
+		return errors.New("the origins are open for a CDN or an edge that may use the same. " +
 			"If you do not trust that machine, give those a key of their own in keys/pull.key, and run weir secret replace pull")
 	}
 	return nil
-}
-
-// mayReplacePullKey reports whether all clients of the plain port have pull keys of their own.
-func (m *Member) mayReplacePullKey() bool {
-	isClient := func(o outsider) bool { return o.Kind == outsideClient }
-	return m.o.Origin.SeesFetches && hasSeveralPullKeys(m.o.Origin.Config()) && !slices.ContainsFunc(m.state.Load().Outsiders, isClient)
 }
 
 // replace ends a secret as soon as the nodes can change over. A machine that is away gets the new one when it returns.

@@ -18,20 +18,29 @@ type roster struct {
 	Machines []machine `json:"machines"`
 }
 
-// edgeLingers is how long an edge may still call the others after its removal. It has drained by then.
-const edgeLingers = 4 * time.Second
+// stopWithin is how long an edge takes to learn of its removal and to stop, beside its drain.delay.
+const stopWithin = 3 * interval
 
-// hasAccess reports whether a machine may call the others. One that was removed keeps that while it hands its viewers
-// and channels over. fleet may be nil.
-func (m machine) hasAccess(now time.Time, fleet Fleet) bool {
-	since := now.Sub(m.Left)
-	switch {
-	case m.State != api.MachineLeft:
-		return true
-	case m.Role == api.PartEdge:
-		return since < edgeLingers
+// accessEnds returns until when a removed machine may at least call the others, to hand its viewers and channels over.
+func (m machine) accessEnds() time.Time {
+	drained := stopWithin + min(max(m.Drain, interval), maxHandover)
+	if m.Role == api.PartEdge {
+		return m.Left.Add(drained)
 	}
-	return since < pairLingers || since < maxHandover && fleet != nil && fleet.Alive(m.node())
+	return m.Left.Add(max(pairLingers, notice+drained))
+}
+
+// hasAccess reports whether a machine may call the others. fleet may be nil.
+func (m machine) hasAccess(now time.Time, fleet Fleet) bool {
+	if m.State != api.MachineLeft || now.Before(m.accessEnds()) {
+		return true
+	}
+	return m.Role != api.PartEdge && now.Sub(m.Left) < maxHandover && fleet != nil && fleet.Alive(m.node())
+}
+
+// isAdmitted reports whether a machine of a roster may call the others. The zero machine may not.
+func (m machine) isAdmitted() bool {
+	return m.State == api.MachineJoined || m.State == api.MachineJoining
 }
 
 // rosterOf returns the roster of the records at a time.
@@ -40,7 +49,9 @@ func rosterOf(all []machine, now time.Time, fleet Fleet) (r roster) {
 	for _, m := range all {
 		r.Version = max(r.Version, m.version)
 		listed := machine{Key: m.Key, Name: m.Name, Role: m.Role, State: api.MachineJoined, place: m.place}
-		if !m.hasAccess(now, fleet) {
+		if m.State == api.MachineJoining {
+			listed.State = m.State
+		} else if !m.hasAccess(now, fleet) {
 			listed.State, listed.Left = api.MachineLeft, m.Left
 		}
 		r.Machines = append(r.Machines, listed)

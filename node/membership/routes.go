@@ -21,8 +21,10 @@ type routes struct {
 	byKey     map[string]machine
 	byEdge    map[string]machine
 	byAddress map[serviceAt]machine
-	closed    []tunnel.Service // that need no port of their own
-	forgotten bool             // as in state
+	// tunnelPorts has the port for tunnels of some machine that has a port for a service.
+	tunnelPorts map[servicePort]int
+	closed      []tunnel.Service // that need no port of their own
+	forgotten   bool             // as in state
 }
 
 // serviceAt is a service with the host and port that configs have for it.
@@ -31,18 +33,23 @@ type serviceAt struct {
 	address string
 }
 
+type servicePort struct {
+	service tunnel.Service
+	port    int
+}
+
 // newRoutes takes the certificates over from the former routes.
 func newRoutes(s *state, former *routes) (r *routes, err error) {
 	r = &routes{of: s, self: s.OwnKey.Fingerprint(), listen: s.listenAddress(), own: former.own, service: former.service,
 		replaced: make(chan struct{}), byKey: map[string]machine{}, byEdge: map[string]machine{}, byAddress: map[serviceAt]machine{},
-		closed: s.closedPorts(), forgotten: s.Forgotten}
+		tunnelPorts: map[servicePort]int{}, closed: s.closedPorts(), forgotten: s.Forgotten}
 	if r.own == nil {
 		r.own, err = s.OwnKey.Config()
 	}
 	if err == nil && r.service == nil && s.ServiceKey != nil {
 		r.service, err = s.ServiceKey.Config()
 	}
-	for _, state := range []string{api.MachineLeft, api.MachineJoined} { // a new machine may have the place of a removed one
+	for _, state := range []string{api.MachineLeft, api.MachineJoining, api.MachineJoined} { // the last one at a place has it
 		for _, m := range s.Roster.Machines {
 			if m.State == state && m.Key != r.self {
 				r.add(m)
@@ -58,8 +65,12 @@ func (r *routes) add(m machine) {
 		r.byEdge[m.edge()] = m
 	}
 	for _, s := range []tunnel.Service{Media, Ingest, Pair, Nodes} {
-		if port := m.portFor(s); port != 0 {
+		port := m.portFor(s)
+		if port != 0 {
 			r.byAddress[serviceAt{s, m.at(port)}] = m
+		}
+		if port != 0 && m.Tunnel && m.isAdmitted() {
+			r.tunnelPorts[servicePort{s, port}] = m.Ports.Join
 		}
 	}
 }

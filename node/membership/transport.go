@@ -27,6 +27,7 @@ type Transport struct {
 	faults   faultlog.Log
 	current  atomic.Pointer[routes]
 	news     newsRequests
+	aliases  aliases
 	path     path
 
 	mu      sync.Mutex // guards what follows
@@ -60,7 +61,7 @@ func (t *Transport) use(s *state) error {
 	}
 	t.current.Store(next)
 	close(was.replaced)
-	t.endpoint.Disconnect(func(key string) bool { return next.byKey[key].State != api.MachineJoined })
+	t.endpoint.Disconnect(func(key string) bool { return !next.byKey[key].isAdmitted() })
 	return nil
 }
 
@@ -152,8 +153,12 @@ func (t *Transport) Router(s tunnel.Service) tunnel.Router {
 		return tunnel.Direct
 	}
 	return func(ctx context.Context, address string) (tunnel.Route, error) {
-		to := t.find(ctx, s, func(r *routes) machine { return r.byAddress[serviceAt{s, address}] })
-		return t.route(to, to.Address, s)
+		at := serviceAt{s, address}
+		to := t.find(ctx, s, func(r *routes) machine { return r.byAddress[at] })
+		if to.Key == "" {
+			to = t.aliases.find(ctx, t.current.Load(), at)
+		}
+		return t.route(to, address, s)
 	}
 }
 
@@ -163,8 +168,8 @@ func (t *Transport) RouterTo(edge string) tunnel.Router {
 		return tunnel.Direct
 	}
 	return func(ctx context.Context, address string) (tunnel.Route, error) {
-		host, _, _ := net.SplitHostPort(address)
-		return t.route(t.find(ctx, Peers, func(r *routes) machine { return r.byEdge[edge] }), host, Peers)
+		to := t.find(ctx, Peers, func(r *routes) machine { return r.byEdge[edge] })
+		return t.route(to, address, Peers)
 	}
 }
 
@@ -182,13 +187,15 @@ func (t *Transport) find(ctx context.Context, s tunnel.Service, lookUp func(*rou
 // bannedFor is how long no request goes to a removed machine. Later a node that was set up by hand may have its place.
 const bannedFor = 10 * time.Minute
 
-func (t *Transport) route(to machine, host string, s tunnel.Service) (tunnel.Route, error) {
+// route returns the way to a machine, which a client knows by an address.
+func (t *Transport) route(to machine, address string, s tunnel.Service) (tunnel.Route, error) {
 	switch {
 	case to.State == api.MachineLeft && time.Since(to.Left) < bannedFor:
 		return tunnel.Route{}, fmt.Errorf("the machine %s was removed from the service", to.Name)
-	case to.State != api.MachineJoined || !to.Tunnel || t.current.Load().forgotten:
+	case !to.isAdmitted() || !to.Tunnel || t.current.Load().forgotten:
 		return tunnel.Route{}, nil
 	}
+	host, _, _ := net.SplitHostPort(address)
 	return tunnel.Route{From: t.endpoint, Address: place{Address: host}.at(to.Ports.Join), Key: to.Key, Service: s}, nil
 }
 

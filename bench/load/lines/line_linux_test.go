@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"weir/bench/fixture/tun"
 )
 
 // addresses counts the viewers' addresses. None is used twice, so the server's kernel knows nothing of a new line.
@@ -26,9 +28,9 @@ func newLine(t testing.TB, tr *trace) *line {
 	t.Helper()
 	number, address := newAddress()
 	l := &line{t: t, name: fmt.Sprint("line", number), device: fmt.Sprint("viewer", number), address: address}
-	server, err := openTUN(l.name)
+	server, err := tun.Open(l.name)
 	must(t, err)
-	viewer, err := openTUN(l.device)
+	viewer, err := tun.Open(l.device)
 	must(t, err)
 	must(t, ip("netns add "+l.name, "link set "+l.device+" netns "+l.name, "link set "+l.name+" up"))
 	l.connect(address)

@@ -2,8 +2,6 @@ package lines
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -115,22 +113,4 @@ func sleepUntil(ctx context.Context, at time.Time) {
 	if wait := time.Until(at); wait > 0 {
 		backoff.Sleep(ctx, wait)
 	}
-}
-
-// openTUN makes a network device whose packets the file reads and writes. The device ends with the file.
-func openTUN(name string) (*os.File, error) {
-	const path = "/dev/net/tun"
-	request, err := unix.NewIfreq(name)
-	if err != nil {
-		return nil, err
-	}
-	request.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
-	fd, err := unix.Open(path, unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", path, err)
-	}
-	if err := unix.IoctlIfreq(fd, unix.TUNSETIFF, request); err != nil {
-		return nil, errors.Join(fmt.Errorf("make a TUN device: %w", err), unix.Close(fd))
-	}
-	return os.NewFile(uintptr(fd), name), nil
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"weir/bench/fixture/tun"
 	"weir/bench/tier"
 )
 
@@ -69,7 +70,7 @@ func prepareNetwork() error {
 	if err := syscall.Mount("none", "/run", "tmpfs", 0, ""); err != nil {
 		return fmt.Errorf("mount a private /run: %w", err)
 	}
-	probe, err := openTUN("probe")
+	probe, err := tun.Open("probe")
 	if err != nil {
 		return err
 	}

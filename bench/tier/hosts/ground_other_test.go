@@ -17,3 +17,5 @@ func rules(string, ...string) error      { return errGround }
 func endHost(string) error               { return errGround }
 func dropped(string) (int, error)        { return 0, errGround }
 func onHost(string, ...string) *exec.Cmd { panic("BUG: hosts: there are none") }
+
+func (*capture) tap(*service, *machine) {}

@@ -27,6 +27,7 @@ type service struct {
 	hosts    int
 	machines []*machine // those that serve viewers
 	front    *balancer  // the service's public address
+	capture  *capture   // nil: no packets are looked at
 
 	subscriber string            // the path of ann's link
 	live       map[string]string // the path that each player plays
@@ -134,6 +135,8 @@ func (s *service) startViewers() {
 func (s *service) join(name, invitation string) time.Duration {
 	s.Helper()
 	m := s.machine(name)
+	s.capture.include(s, m)
+	s.firewall(m)
 	var refusal error
 	began := time.Now()
 	m.boot("join", invitation, "--foreground")
@@ -147,6 +150,12 @@ func (s *service) join(name, invitation string) time.Duration {
 	})
 	s.admit(m)
 	return time.Since(began)
+}
+
+// firewall lets the other machines reach only the ports that the manual names.
+func (s *service) firewall(m *machine) {
+	s.Helper()
+	must(s, rules(m.host, "iif eth0 ip saddr != "+groundAddr+" tcp flags & (syn | ack) == syn tcp dport != { 7946, 8084, 8090 } drop"))
 }
 
 // admit sends viewers to a machine.

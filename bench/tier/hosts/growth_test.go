@@ -16,6 +16,7 @@ const beforeInvitations = "319b528a"
 // One machine of an earlier release has subscribers, DVR, a recording and an encrypted channel. By invitations alone
 // it grows to three origins and two edges. Each node restarts in turn, and the first machine loses its power. All the
 // while an app, a browser and an old link keep playing, and the catch-up that the earlier release recorded stays.
+// No media, key or subscriber travels between the machines in the clear.
 func TestAServiceGrowsByInvitationsAndLosesItsFirstMachine(test *testing.T) {
 	tier.In(test, tier.Timing)
 	t := story(test)
@@ -27,7 +28,7 @@ func TestAServiceGrowsByInvitationsAndLosesItsFirstMachine(test *testing.T) {
 	s := newService(t)
 	first := s.machine("origin1")
 	first.program = old
-	s.configure(first, "edge: {xtream: {serve: true}}")
+	s.configure(first, "edge: {xtream: {serve: true}}\norigin: {listen: ':8080'}") // the test also fetches as a CDN does
 	first.boot("serve")
 	s.fill(first, s.provider(old))
 	first.stop()
@@ -36,6 +37,13 @@ func TestAServiceGrowsByInvitationsAndLosesItsFirstMachine(test *testing.T) {
 	s.admit(first)
 	s.startViewers()
 	s.check("the upgrade")
+
+	s.capture = newCapture(map[string]string{"a playlist": "#EXTM3U", "a segment": "moof\x00\x00\x00\x10mfhd", "a request for media": " /live/",
+		"a request of nodes": "Weir-Pull-Key", "the pull key": first.key("pull.key"), "the subscribers' secret": first.key("subscribers.secret"),
+		"the admin token": first.key("admin.token"), "a subscriber": `"ann"`})
+	s.capture.include(s, first)
+	defer s.capture.judge(t, "a playlist", "a segment", "a subscriber")
+	s.firewall(first)
 
 	invitation := first.invite("edge", "--reusable")
 	for _, name := range []string{"edge1", "edge2"} {

@@ -97,7 +97,10 @@ func (e *Endpoint) handshake(ctx context.Context, socket net.Conn) (*Conn, error
 	choose := func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		c.service = serviceOf(hello)
 		config := e.o.Config(c.service)
-		if config == nil || e.queue(c.service) == nil {
+		if config == nil {
+			return nil, ErrNoKey
+		}
+		if e.queue(c.service) == nil {
 			return nil, errNotOffered
 		}
 		config = config.Clone()
@@ -113,7 +116,7 @@ func (e *Endpoint) handshake(ctx context.Context, socket net.Conn) (*Conn, error
 	case refusal != nil:
 		e.o.Refused(socket.RemoteAddr(), c.service, refusal)
 	case err == nil:
-	case strings.HasPrefix(err.Error(), "tls: "), errors.Is(err, errNotOffered) && c.service == Unnamed:
+	case strings.HasPrefix(err.Error(), "tls: "), errors.Is(err, ErrNoKey):
 		e.o.Refused(socket.RemoteAddr(), c.service, ErrNoKey)
 	}
 	return c, err // the other failures are those of health checks, and of clients that have given up

@@ -164,6 +164,19 @@ func (r Route) Open(ctx context.Context, socket net.Conn) (net.Conn, error) {
 	return c, nil
 }
 
+// Identify returns the key that the endpoint behind a socket shows for a service, and closes the socket; "": it is none. The
+// key is not proved, and the other end learns nothing of this machine.
+func Identify(ctx context.Context, socket net.Conn, s Service) (key string) {
+	defer socket.Close()
+	config := &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{string(s)}, InsecureSkipVerify: true,
+		VerifyConnection: func(state tls.ConnectionState) error {
+			key = OtherEnd(&state)
+			return errOtherKey
+		}}
+	_ = tls.Client(socket, config).HandshakeContext(ctx) // it always fails
+	return key
+}
+
 // explain replaces the errors of crypto/tls, which clients would take for a mistake in the certificates of their config.
 func explain(err error) error {
 	switch {

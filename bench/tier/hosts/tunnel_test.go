@@ -1,0 +1,90 @@
+package hosts
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/bench/tier"
+)
+
+// beforeTunnels is the last release whose joined machines talked in the clear.
+const beforeTunnels = beforeRedirects
+
+// hasPorts returns an error unless a machine accepts connections on all of some ports, or on none.
+func (m *machine) hasPorts(open bool, ports ...int) error {
+	for _, port := range ports {
+		c, err := net.DialTimeout("tcp", net.JoinHostPort(m.addr, fmt.Sprint(port)), 10*time.Second)
+		if err == nil {
+			c.Close()
+		}
+		if (err == nil) != open {
+			return fmt.Errorf("port %d of %s: %v", port, m.name, err)
+		}
+	}
+	return nil
+}
+
+// A pair with two edges is upgraded one machine at a time while a subscriber watches, and its plain ports close afterwards.
+// They open again for a machine that is taken back. A clone of an edge does not start.
+func TestAServiceOfTheFirstReleaseTurnsToTunnels(test *testing.T) {
+	t := story(test)
+	needHosts(t)
+	old, err := tier.Release(beforeTunnels)
+	must(t, err)
+	s := newService(t)
+	first := s.machine("origin1")
+	first.program = old
+	path := s.airNews(first, "")
+	s.admit(first)
+	for _, name := range []string{"origin2", "edge1", "edge2"} {
+		m := s.machine(name)
+		m.program = old
+		m.boot("join", first.invite(name[:len(name)-1]), "--foreground")
+		s.admit(m)
+	}
+	origin2, edge1, edge2 := s.machines[1], s.machines[2], s.machines[3]
+	allPlay := func() {
+		for _, m := range s.machines {
+			eventually(t, "the channel at "+m.name, func() error { return playsNow(m.url(path)) })
+		}
+	}
+	allPlay()
+	viewer := startPlayer(t, "ann", "http://"+s.front.addr+path)
+	restartAs := func(m *machine, program string) {
+		m.stop()
+		m.program = program
+		m.boot("serve")
+		allPlay()
+		now := time.Now()
+		eventually(t, "the viewer plays on after "+m.name, func() error { return viewer.hasPlayed(now.Add(segmentDuration)) })
+	}
+	for _, m := range []*machine{edge1, origin2, first} {
+		restartAs(m, binary)
+	}
+	eventually(t, "weir status names the last machine", func() error {
+		if out, _ := first.try("status"); !strings.Contains(out, "edge2: upgrade weir there") {
+			return fmt.Errorf("it says %s", out)
+		}
+		return nil
+	})
+	restartAs(edge2, binary)
+	for _, m := range s.machines {
+		eventually(t, "the plain ports close", func() error { return m.hasPorts(false, 8080, 8082, 8091) })
+	}
+	s.allIsWell()
+	allPlay()
+
+	clone := s.machine("clone")
+	must(t, os.CopyFS(clone.state+"/keys", os.DirFS(edge1.state+"/keys")))
+	if _, err := clone.try("serve"); err == nil || !strings.Contains(err.Error(), "the edge edge1 runs at "+edge1.addr+" already") {
+		t.Errorf("the clone says %v", err)
+	}
+
+	restartAs(edge2, old)
+	must(t, errors.Join(first.hasPorts(true, 8080, 8091), edge1.hasPorts(true, 8091), first.hasPorts(false, 8082)))
+}

@@ -1,0 +1,98 @@
+package membership
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/protocol/api"
+	"weir/internal/transport/tunnel"
+)
+
+// wantOpen fails unless these are the plain ports that a machine needs at a time, of those for media and peers.
+func wantOpen(t *testing.T, m *Member, now time.Time, when string, want ...tunnel.Service) {
+	t.Helper()
+	must(t, m.keepPorts(now))
+	for _, s := range []tunnel.Service{Media, Peers} {
+		if open, _ := m.o.Transport.Tunnel(s).NeedsPlain(); open != slices.Contains(want, s) {
+			t.Errorf("%s, %s is open: %v", when, s, open)
+		}
+	}
+}
+
+// setTunnel records whether the second machine has a release with tunnels.
+func setTunnel(t *testing.T, m *Member, has bool) {
+	second, _ := m.registry.named("second")
+	second.Tunnel = has
+	must(t, m.registry.write(t.Context(), second.change()))
+	must(t, m.followRecords(t.Context()))
+}
+
+func TestPlainPortsCloseAfterTheLastUpgrade(t *testing.T) {
+	m, now := firstMachine(t, ""), time.Now()
+	withSecond(t, m, api.PartEdge)
+	wantOpen(t, m, now, "in a new service")
+	setTunnel(t, m, false)
+	wantOpen(t, m, now, "with an earlier release", Media, Peers)
+	if err := m.state.Load().checkTunnels(); !strings.Contains(fmt.Sprint(err), "second: upgrade") {
+		t.Errorf("the warning is %v", err)
+	}
+	setTunnel(t, m, true)
+	wantOpen(t, m, now.Add(closeAfter-time.Second), "just after the upgrade", Media, Peers)
+	wantOpen(t, m, now.Add(closeAfter), "later")
+}
+
+// The firewall of an edge is as it was for the earlier release.
+func TestAMachineGetsNoTunnelThroughAClosedPort(t *testing.T) {
+	m := firstMachine(t, "")
+	edge, c := running(t, m, withSecond(t, m, api.PartEdge))
+	setTunnel(t, m, false)
+	for _, isOpen := range []bool{false, true} {
+		if isOpen {
+			must(t, edge.o.Transport.listen())
+		}
+		must(t, edge.followOnce(t.Context(), c, edge.state.Load()))
+		if listed, _ := m.registry.named("second"); listed.Tunnel != isOpen {
+			t.Errorf("its port is open: %v, and it has a tunnel: %v", isOpen, listed.Tunnel)
+		}
+	}
+}
+
+func TestAnEdgeThatWasSetUpByHandKeepsItsPorts(t *testing.T) {
+	m, now := firstMachine(t, ""), time.Now()
+	withSecond(t, m, api.PartEdge)
+	living := []Edge{{Name: "second"}, {Name: "by-hand"}}
+	m.o.Edges = func() []Edge { return living }
+	wantOpen(t, m, now, "while it could be a new machine")
+	wantOpen(t, m, now.Add(unlistedFor), "when it is not listed", Media, Peers)
+	living = living[:1]
+	wantOpen(t, m, now.Add(time.Hour), "while it restarts", Media, Peers)
+	wantOpen(t, m, now.Add(forgetAfter+time.Hour), "when it is gone")
+}
+
+func TestAClientOfThePlainPortKeepsItOpenThroughAnUpgrade(t *testing.T) {
+	m := firstMachine(t, "")
+	withSecond(t, m, api.PartEdge)
+	m.NotePlainFetch("192.0.2.9")
+	m.plain.firstFetch = m.plain.firstFetch.Add(-fetchingFor)
+	wantOpen(t, m, time.Now(), "while it fetches", Media)
+	wantOpen(t, m, time.Now().Add(time.Hour), "while it rests", Media)
+}
+
+// A CDN fetches from the first machine, and turns to the second origin only when that fails.
+func TestAllOriginsStayOpenForTheCDNOfOne(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "weir.yaml")
+	must(t, os.WriteFile(file, []byte("origin: {listen: '127.0.0.1:18080'}"), 0o600))
+	m := firstMachine(t, file)
+	second, _ := running(t, m, withSecond(t, m, api.PartOrigin))
+	if open, _ := second.o.Transport.Tunnel(Media).NeedsPlain(); !open {
+		t.Error("the second origin is closed")
+	}
+	if err := m.state.Load().obstacle(api.SecretPull); !strings.Contains(fmt.Sprint(err), "a key of their own") {
+		t.Errorf("the CDN's pull key would be replaced: %v", err)
+	}
+}
