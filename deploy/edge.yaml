@@ -421,7 +421,7 @@ cluster:
   # The address at which other edges reach cluster.bind. Set it behind NAT, or with a
   # container's published ports. A name is looked up regularly. The default is the
   # address from which this machine reaches those of join. /-/ready and the log show
-  # it.
+  # it. A reload changes it and advertise_peers, if bind and peers stay.
   #advertise: 192.0.2.10:7946
   # Where other edges request objects from this one. Viewers must not be able to reach
   # it.

@@ -235,7 +235,7 @@ fleet:
   listen: :8083
   # The address at which the other nodes reach fleet.listen. The default has the
   # address from which this machine reaches the database. Set it behind NAT, or with a
-  # container's published port.
+  # container's published port. A reload changes it, if fleet.listen stays.
   #advertise: origin1.example.com:8083
   # The name of the pair (see peer) that this origin belongs to. Give both origins the
   # same name. The fleet treats them as one origin.

@@ -53,10 +53,10 @@ func (e *edgeNode) servePeers(cfg *config.Edge) error {
 	return applyNow(func(c *changes) error { return e.preparePeers(c, cfg, e.seat.Cluster(), e.peerSocket.Load()) })
 }
 
-// prepareCluster gets ready what a reload changes of the cluster: a lone edge becomes a member, or a member gets other seeds.
+// prepareCluster gets ready what a reload changes of the cluster: a lone edge becomes a member, or a member gets other addresses.
 func (e *edgeNode) prepareCluster(c *changes, cfg *config.Edge) error {
 	if member := e.seat.Cluster(); member != nil {
-		c.add(func() { member.SetSeeds(cfg.Cluster.Join) }, nil)
+		c.add(func() { e.updateMember(member, &cfg.Cluster) }, nil)
 		return nil
 	}
 	if !cfg.Cluster.On() {
@@ -73,6 +73,14 @@ func (e *edgeNode) prepareCluster(c *changes, cfg *config.Edge) error {
 		_ = member.Drain(0) // it fails only to inform other members
 	}
 	return e.preparePeers(c, cfg, member, ln)
+}
+
+// updateMember puts a member's seeds and its own addresses in force. The config has checked them as the cluster does.
+func (e *edgeNode) updateMember(member *cluster.Cluster, cfg *config.Cluster) {
+	member.SetSeeds(cfg.Join)
+	if err := member.SetAdvertised(cfg.Advertise, cmp.Or(cfg.AdvertisePeers, e.peerSocket.Load().Addr())); err != nil {
+		e.log.Error("the edge's new addresses cannot be used: the previous ones stay in force", "error", err)
+	}
 }
 
 // prepareGossip returns the edge's membership, and the socket for the other edges.

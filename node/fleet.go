@@ -41,10 +41,14 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 	host, _ := os.Hostname()
 	_, port, _ := net.SplitHostPort(ln.Addr())
 	own := advertised(ln.Addr(), o.Config.DatabaseURL())
-	options := fleet.Options{Name: cmp.Or(cfg.Name, defaultName(cmp.Or(host, n.name), port)), Address: cmp.Or(cfg.Advertise, own), Machine: host + " (" + own + ")",
+	options := fleet.Options{Name: cmp.Or(cfg.Name, defaultName(cmp.Or(host, n.name), port)), Address: own, Machine: host + " (" + own + ")",
 		Records: db, Leases: db, Lease: cfg.Lease, Added: l.AddedWants(), Changed: changed, Dial: mesh.Client, Log: n.log, Registerer: o.Registry,
 		Requires: l.Requires,
-		Self:     func() fleet.Node { return l.Offer(o.Version) },
+		Self: func() fleet.Node {
+			self := l.Offer(o.Version)
+			self.Address = l.Config().Fleet.Advertise
+			return self
+		},
 		ID: func() string { // the secret changes with it, when an operator adopts another database
 			if err := mesh.Use(string(db.Secret())); err != nil {
 				n.log.Error("the fleet's secret cannot be used", "error", err)

@@ -76,7 +76,7 @@ func (c *machinesAddressCmd) Run(ctx context.Context, e env) error {
 		return client.SetAddress(ctx, api.AddressRequest{Address: c.Address, Force: c.Force})
 	}
 	return needsServe(callAPI(c, e, ask, func(m api.JoinedMachine) error {
-		_, err := fmt.Fprintf(e.out, "The other machines now reach %s at %s. Restart weir here, so that its edge gossips from that address.\n", m.Name, m.Address)
+		_, err := fmt.Fprintf(e.out, "The other machines now reach %s at %s.\n", m.Name, m.Address)
 		return err
 	}))
 }

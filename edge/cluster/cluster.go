@@ -65,6 +65,7 @@ type Cluster struct {
 
 	sockets *guard                   // that Listen has opened
 	join    atomic.Pointer[[]string] // Options.Join, as SetSeeds has changed it
+	given   atomic.Pointer[givenAddresses]
 
 	started int64 // milliseconds since 1970
 
@@ -125,6 +126,7 @@ func New(opts Options) (*Cluster, error) {
 		joined:      make(chan struct{}, 1),
 	}
 	c.SetSeeds(opts.Join)
+	c.given.Store(&givenAddresses{opts.Advertise, opts.PeerAddr})
 	if opts.Ramp > 0 {
 		c.lacks.Store(allWithheld)
 	}

@@ -105,7 +105,7 @@ func (c *Cluster) meta() meta {
 		protocol: peerProtocol,
 		weight:   c.opts.Weight,
 		zone:     c.opts.Zone,
-		peer:     c.opts.PeerAddr,
+		peer:     c.given.Load().peer,
 		started:  c.started,
 		lacks:    uint8(c.lacks.Load()),
 		public:   c.opts.Public,

@@ -21,6 +21,23 @@ type advertisement struct {
 	unresolved error // why Advertise could not be used; nil: it was, or is not set
 }
 
+// givenAddresses are Options.Advertise and Options.PeerAddr, as SetAdvertised has changed them.
+type givenAddresses struct{ gossip, peer string }
+
+// SetAdvertised changes Options.Advertise and Options.PeerAddr. The other members learn of that within Options.RejoinEvery.
+func (c *Cluster) SetAdvertised(gossip, peer string) error {
+	o := c.opts
+	o.Advertise, o.PeerAddr = gossip, peer
+	if err := o.complete(); err != nil {
+		return fmt.Errorf("cluster: %w", err)
+	}
+	if next := (givenAddresses{o.Advertise, o.PeerAddr}); next != *c.given.Load() {
+		c.given.Store(&next)
+		c.announceSoon()
+	}
+	return nil
+}
+
 // Where an address comes from.
 const (
 	byAdvertise = "cluster.advertise"
@@ -41,8 +58,8 @@ func (c *Cluster) findAddress(ctx context.Context, seeds []netip.AddrPort) adver
 		return advertisement{}
 	}
 	var unresolved error
-	if c.opts.Advertise != "" {
-		at, err := c.opts.resolve(ctx, c.opts.Advertise, int(c.bound.Port()))
+	if given := c.given.Load().gossip; given != "" {
+		at, err := c.opts.resolve(ctx, given, int(c.bound.Port()))
 		if err == nil && (at[0].Addr().IsUnspecified() || at[0].Addr().IsMulticast()) {
 			err = fmt.Errorf("%v is no address of a machine", at[0].Addr())
 		}
@@ -194,13 +211,13 @@ func (c *Cluster) localOnly() string {
 	if !p.at.IsValid() {
 		return ""
 	}
-	host, _, _ := net.SplitHostPort(c.opts.PeerAddr)
+	host, _, _ := net.SplitHostPort(c.given.Load().peer)
 	ip, _ := netip.ParseAddr(host)
 	switch {
 	case p.at.Addr().IsLoopback():
 		return fmt.Sprintf("other machines cannot reach %v, where %s has them look for this edge: set cluster.bind or cluster.advertise", p.at, p.why)
 	case ip.IsLoopback() || strings.EqualFold(host, "localhost"):
-		return fmt.Sprintf("other machines cannot reach %s, where this edge has them ask for objects: set cluster.peers or cluster.advertise_peers", c.opts.PeerAddr)
+		return fmt.Sprintf("other machines cannot reach %s, where this edge has them ask for objects: set cluster.peers or cluster.advertise_peers", c.given.Load().peer)
 	}
 	return ""
 }

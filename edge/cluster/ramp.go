@@ -84,6 +84,7 @@ func (c *Cluster) runRamp(ctx context.Context) {
 	}
 	var next time.Duration
 	var address *Address
+	given := c.given.Load()
 	said, used := true, int32(-1) // the state that gossip started with may be outdated
 	for {
 		pause := next
@@ -105,10 +106,10 @@ func (c *Cluster) runRamp(ctx context.Context) {
 		if now := int(c.lacks.Load()); next > 0 && c.strained() && max(lacks-now, now-lacks) < strainedStep {
 			lacks = now
 		}
-		was, wasAt := used, address
-		used, address = c.used.Load(), c.address.Load()
+		was, wasAt, wasGiven := used, address, given
+		used, address, given = c.used.Load(), c.address.Load(), c.given.Load()
 		lacked := c.lacks.Swap(int32(lacks))
-		if lacked != int32(lacks) || used != was || address != wasAt || !said {
+		if lacked != int32(lacks) || used != was || address != wasAt || given != wasGiven || !said {
 			said = c.tryAnnounce()
 		}
 	}

@@ -39,7 +39,7 @@ func TestZonesWeightsAndStrangers(t *testing.T) {
 				t.Fatal("the only node of a zone does not own a key")
 			}
 		}
-		w.nodes["d"].opts.PeerAddr = "0.0.0.0:1" // a weir with a bug, or of another time
+		w.nodes["d"].given.Store(&givenAddresses{peer: "0.0.0.0:1"}) // a weir with a bug, or of another time
 		if err := w.nodes["d"].Drain(time.Second); err != nil {
 			t.Error(err)
 		}

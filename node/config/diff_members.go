@@ -20,9 +20,10 @@ func markPair(changes []Change, old, new *Origin) {
 	}
 }
 
-// markDatabase lets a reload change the URL of a fleet's database. Only a restart enters or leaves a fleet.
+// markDatabase lets a reload change the URL of a fleet's database, and a node's address in the fleet. Only a restart enters or leaves a fleet.
 func markDatabase(changes []Change, old, new *Origin) {
 	mark(changes, old.InFleet() && new.InFleet(), "database", "database_file")
+	mark(changes, old.InFleet() && new.InFleet() && old.Fleet.Listen == new.Fleet.Listen, "fleet.advertise")
 }
 
 // markCluster lets a reload make a lone edge a member of a cluster, unless it would join under a name, zone or weight that is about
@@ -38,5 +39,7 @@ func markCluster(changes []Change, old, new *Cluster) {
 			"cluster.advertise", "cluster.peers", "cluster.advertise_peers", "cluster.ramp", "steering.public", "steering.ttl")
 	case old.On() != new.On(), (old.Secret == "") != (new.Secret == ""):
 		mark(changes, false, "cluster.secret_file", "cluster.join")
+	case old.On() && old.Bind == new.Bind && old.Peers == new.Peers:
+		mark(changes, true, "cluster.advertise", "cluster.advertise_peers")
 	}
 }

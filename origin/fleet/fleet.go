@@ -44,7 +44,7 @@ const (
 
 // A Node is what an origin or an encoder machine offers.
 type Node struct {
-	Address  string          `json:"address"` // from [Options]
+	Address  string          `json:"address"` // "": that of [Options]
 	Version  string          `json:"version,omitempty"`
 	Origin   bool            `json:"origin,omitempty"`   // else it only encodes
 	Pair     string          `json:"pair,omitempty"`     // the name of its pair of origins
@@ -306,7 +306,7 @@ func (f *Fleet) catchUp(ctx context.Context) error {
 	stale := f.stale.Swap(false)
 	if stale {
 		f.self, f.dirty = f.o.Self(), true
-		f.self.Address, f.self.Origin = f.o.Address, f.o.Origin != nil
+		f.self.Address, f.self.Origin = cmp.Or(f.self.Address, f.o.Address), f.o.Origin != nil
 	}
 	if stale && f.known.anyUnable() {
 		f.known.refreshes++
