@@ -45,9 +45,10 @@ type Checker struct {
 
 type check struct {
 	Result
-	claim          Claim
-	began, reached time.Time
-	outcome        chan Result // of the probe that is running; nil: none is
+	claim   Claim
+	began   time.Time
+	doubted time.Time   // when the first of the probes began that have timed out in a row; zero: the last one has not
+	outcome chan Result // of the probe that is running; nil: none is
 }
 
 // NewChecker returns a Checker that knows no site.
@@ -110,7 +111,10 @@ func (k *check) isDue(now time.Time, busy bool) bool {
 func (c *Checker) start(ctx context.Context, now time.Time, one *check) {
 	outcome := make(chan Result, 1)
 	one.began, one.outcome = now, outcome
-	c.rested, c.doubts = now.Add(restFor), true
+	c.doubts = true
+	if one.Err == ErrUnchecked || one.Err == nil && !one.Slow { // the retries of one site must not use up the turns of the others
+		c.rested = now.Add(restFor)
+	}
 	c.running.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
@@ -129,14 +133,18 @@ func (c *Checker) collect(now time.Time, one *check) {
 		one.Slow = one.Slow || one.outcome != nil && now.Sub(one.began) > slowAfter
 		return
 	}
+	if !isTimeout(got.Err) {
+		one.doubted = time.Time{}
+	} else if one.doubted.IsZero() {
+		one.doubted = one.began
+	}
 	hadFailed := one.Err != nil && one.Err != ErrUnchecked
 	switch {
 	case got.Err == nil:
-		one.reached = now
 		if hadFailed {
 			c.log.Info("an edge is reached at its URL for viewers", "edge", one.claim.Edge, "url", one.claim.Site)
 		}
-	case one.Err == nil && isTimeout(got.Err) && now.Sub(one.reached) < doubtLasts:
+	case one.Err == nil && isTimeout(got.Err) && now.Sub(one.doubted) < doubtLasts:
 		got = Result{Slow: true, Private: one.Private}
 	case !hadFailed:
 		c.log.Info("an edge is not reached at its URL for viewers, so none are redirected there",

@@ -181,6 +181,27 @@ func TestAnIdleEdgeOfALargeClusterProbesLittle(t *testing.T) {
 	})
 }
 
+// A firewall closes the port of one edge for good, and later that of another.
+func TestASiteThatFailsLeavesTheOthersTheirTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		c := NewChecker(func(_ context.Context, c Claim) (bool, error) {
+			if c.Edge == "first" || time.Since(began) > time.Minute {
+				return false, net.ErrClosed
+			}
+			return false, nil
+		}, slog.New(slog.DiscardHandler))
+		claims := []Claim{{Edge: "first"}, {Edge: "second"}}
+		for range 4 * 80 {
+			c.Round(t.Context(), claims, false)
+			time.Sleep(time.Second / 4)
+		}
+		if c.Of(claims[1]).Err == nil {
+			t.Error("the second edge still counts as reached")
+		}
+	})
+}
+
 func TestAMachineFindsItsHost(t *testing.T) {
 	all := []netip.Addr{ip("127.0.0.1"), ip("10.0.0.2"), ip("100.64.0.2"), ip("2001:db8::2"), ip("192.0.2.2")}
 	for want, got := range map[string]any{
