@@ -60,6 +60,7 @@ func trickling(s *studio, took time.Duration) web.Handler {
 			return s.Serve(ctx, req)
 		}
 		w, body := slab.New(2)
+		w.SetLen(2)
 		_, _ = w.Write([]byte("a"))
 		time.AfterFunc(took, func() {
 			_, _ = w.Write([]byte("b"))

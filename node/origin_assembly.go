@@ -143,7 +143,7 @@ func (b *originNode) openAccess(cfg *config.Origin, later *lateParts) (err error
 	if err := b.followPublishers(&b.publishers, b.records.store, cfg); err != nil {
 		return err
 	}
-	b.admin.accounts = openOperators(b.env, b.records)
+	b.admin.accounts = openOperators(b.env, b.records, b.withdrawInvitationsOf)
 	b.countries = &countrySupport{peer: b.others.peer, listings: &later.listings, edge: later.edge}
 	b.subscribers = openSubscribers(b.env, cfg, b.records, b.countries, &later.catalog)
 	b.profiles, err = openProfiles(b.env, cfg, b.records, b.subscribers)

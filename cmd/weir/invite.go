@@ -149,9 +149,9 @@ func (c *inviteListCmd) Run(ctx context.Context, e env) error {
 		return all.Invitations, err
 	}
 	return needsServe(callAPI(c, e, ask, func(all []api.Invitation) error {
-		t := newTable("ID", "ROLE", "WORKS", "EXPIRES", "USED BY")
+		t := newTable("ID", "ROLE", "WORKS", "EXPIRES", "USED BY", "MADE BY")
 		for _, i := range all {
-			t.line(i.ID, i.Role, usesOf(i), i.Expires.Format(time.RFC3339), dash(i.UsedBy))
+			t.line(i.ID, i.Role, usesOf(i), i.Expires.Format(time.RFC3339), dash(i.UsedBy), dash(i.MadeBy))
 		}
 		return t.print(e.out)
 	}))

@@ -1,14 +1,15 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 
 	"weir/internal/protocol/api"
 	"weir/node/operators"
 )
 
-// AccountRoutes returns the API about the operators who have a password.
-func AccountRoutes(accounts *operators.Accounts) []Route {
+// AccountRoutes returns the API about the operators who have a password. It calls dismiss before it removes one.
+func AccountRoutes(accounts *operators.Accounts, dismiss func(ctx context.Context, operator string) error) []Route {
 	list := func(r *http.Request) (int, any, error) { return okWith(accounts.List(r.Context())) }
 	add := func(r *http.Request) (int, any, error) {
 		var wanted api.OperatorRequest
@@ -26,6 +27,11 @@ func AccountRoutes(accounts *operators.Accounts) []Route {
 		return okWith(accounts.Change(r.Context(), r.PathValue("name"), wanted))
 	}
 	remove := func(r *http.Request) (int, any, error) {
+		if found, err := accounts.Find(r.Context(), r.PathValue("name")); err == nil { // else Remove says why not
+			if err := dismiss(r.Context(), found.Name); err != nil {
+				return 0, nil, err
+			}
+		}
 		return okWith(accounts.Remove(r.Context(), r.PathValue("name")))
 	}
 	return []Route{{"listOperators", list}, {"addOperator", add}, {"changeOperator", change}, {"removeOperator", remove}}

@@ -10,7 +10,7 @@ import (
 // Membership is which machines belong to a service.
 type Membership interface {
 	List(context.Context) (api.Membership, error)
-	Invite(context.Context, api.InvitationRequest) (api.Invitation, error)
+	Invite(ctx context.Context, caller string, r api.InvitationRequest) (api.Invitation, error)
 	Withdraw(ctx context.Context, id string) (api.Invitation, error)
 	Remove(ctx context.Context, name string, force bool) (api.JoinedMachine, error)
 	SetAddress(context.Context, api.AddressRequest) (api.JoinedMachine, error)
@@ -23,7 +23,8 @@ func MembershipRoutes(m Membership) []Route {
 		if err := api.ReadBody(r, &wanted); err != nil {
 			return 0, nil, err
 		}
-		made, err := m.Invite(r.Context(), wanted)
+		caller, _ := r.Context().Value(callerKey{}).(string)
+		made, err := m.Invite(r.Context(), caller, wanted)
 		return http.StatusCreated, made, err
 	}
 	remove := func(r *http.Request) (int, any, error) {

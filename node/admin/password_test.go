@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -26,7 +27,7 @@ func originWithCarol(t *testing.T, access *Access) (http.Handler, *operators.Acc
 	o := anOrigin(access)
 	accounts := operators.New(operators.Options{Records: db, Lasts: true})
 	o.Accounts = accounts
-	o.API = append(o.API, AccountRoutes(accounts)...)
+	o.API = append(o.API, AccountRoutes(accounts, func(context.Context, string) error { return nil })...)
 	h := listener(o).http.Handler
 	answers(t, post(h, api.OperatorsPath, carolLogsIn, asAnn), 201, "carol")
 	return h, accounts

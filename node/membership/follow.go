@@ -17,7 +17,7 @@ type inquiry struct {
 	Shared   int64 `json:"shared"`             // the version that it has
 	Channels *int  `json:"channels,omitempty"` // as in machine; nil: no news
 
-	Drain time.Duration `json:"drain,omitempty"` // as in machine; 0: no news
+	Drain *time.Duration `json:"drain,omitempty"` // as in machine; nil: no news
 
 	Roster        string `json:"roster,omitempty"` // the digest of the one that it has
 	RosterVersion int64  `json:"roster_version,omitempty"`
@@ -118,7 +118,7 @@ func (m *Member) followOnce(ctx context.Context, c *client, s *state) error {
 	if m.registry == nil {
 		q.Edge = m.o.Edge
 	}
-	q.Drain = m.drainDelay()
+	q.Drain = new(m.drainDelay())
 	if m.o.Channels != nil {
 		q.Channels = new(m.o.Channels())
 	}
@@ -236,8 +236,8 @@ func (m *Member) note(ctx context.Context, was machine, q inquiry) {
 	if q.Edge != "" && from.Role == api.PartEdge && q.Edge != from.edge() && len(q.Edge) <= maxEdgeName {
 		from.Edge = q.Edge
 	}
-	if q.Drain > 0 {
-		from.Drain = q.Drain
+	if q.Drain != nil {
+		from.Drain = *q.Drain
 	}
 	if q.Channels != nil {
 		from.Channels = *q.Channels

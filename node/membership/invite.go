@@ -31,8 +31,8 @@ func cannotJoin(format string, args ...any) error {
 	return api.Errorf(http.StatusConflict, "cannot_join", format, args...)
 }
 
-// Invite makes an invitation. The first one gives the service its identity, and opens the port for joining.
-func (m *Member) Invite(ctx context.Context, r api.InvitationRequest) (made api.Invitation, _ error) {
+// Invite makes an invitation for a caller. The first one gives the service its identity, and opens the port for joining.
+func (m *Member) Invite(ctx context.Context, caller string, r api.InvitationRequest) (made api.Invitation, _ error) {
 	if err := cmp.Or(m.checkIsOrigin(), checkRequest(&r)); err != nil {
 		return made, err
 	}
@@ -50,7 +50,7 @@ func (m *Member) Invite(ctx context.Context, r api.InvitationRequest) (made api.
 	if len(m.registry.invitations()) >= maxInvitations {
 		return made, cannotJoin("there are %d invitations: withdraw some, and make one with --reusable for many edges", maxInvitations)
 	}
-	return m.issue(ctx, r)
+	return m.issue(ctx, caller, r)
 }
 
 func (m *Member) checkIsOrigin() error {
@@ -128,7 +128,7 @@ func (m *Member) checkRoom(role string) error {
 	return nil
 }
 
-func (m *Member) issue(ctx context.Context, r api.InvitationRequest) (api.Invitation, error) {
+func (m *Member) issue(ctx context.Context, caller string, r api.InvitationRequest) (api.Invitation, error) {
 	s := m.state.Load()
 	now := timestamp()
 	expires := now.Add(r.ExpiresIn.Duration())
@@ -138,7 +138,7 @@ func (m *Member) issue(ctx context.Context, r api.InvitationRequest) (api.Invita
 	if _, err := hex.Decode(text.head.Service[:], []byte(s.ServiceKey.Fingerprint())); err != nil {
 		return api.Invitation{}, err
 	}
-	made := api.Invitation{ID: text.id(), Role: r.Role, Reusable: r.Reusable, Zone: r.Zone, Made: now, Expires: expires}
+	made := api.Invitation{ID: text.id(), Role: r.Role, Reusable: r.Reusable, Zone: r.Zone, Made: now, MadeBy: caller, Expires: expires}
 	if err := m.registry.write(ctx, issued{Invitation: made, Digest: digestOf(text.head.Secret[:]), Via: text.addresses}.change()); err != nil {
 		return api.Invitation{}, err
 	}
@@ -191,6 +191,25 @@ func (m *Member) Withdraw(ctx context.Context, id string) (was api.Invitation, _
 		return was, api.Errorf(http.StatusNotFound, "no_such_invitation", "no invitation has the ID %.12q: weir invite list shows them", id)
 	}
 	return i.Invitation, m.registry.write(ctx, removal(i.change()))
+}
+
+// WithdrawAllOf makes the invitations of an operator useless, unless a machine has used them up.
+func (m *Member) WithdrawAllOf(ctx context.Context, operator string) error {
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	if err := m.registry.sync(ctx); err != nil {
+		return err
+	}
+	for _, i := range m.registry.invitations() {
+		if i.MadeBy != operator || i.User != "" {
+			continue
+		}
+		if err := m.registry.write(ctx, removal(i.change())); err != nil {
+			return err
+		}
+		m.o.Log.Info("an invitation is withdrawn, because its operator was removed", "id", i.ID)
+	}
+	return nil
 }
 
 // prepareService makes this origin the first machine of a service, unless it belongs to one. The caller holds m.changing.
@@ -263,8 +282,9 @@ func (m *Member) found(address string) error {
 	return m.o.Transport.use(s)
 }
 
-// How the keys of a pair and of a database begin.
+// How the keys of a cluster, of a pair and of a database begin.
 const (
+	byHandCluster  = "edge.cluster."
 	byHandPair     = "origin.peer."
 	byHandDatabase = "origin.database"
 )
@@ -273,7 +293,7 @@ const (
 func (s *state) noteByHand(c *config.Serve, fleet Fleet) {
 	s.ByHand = nil
 	if c.Edge.Cluster.On() && s.Layer["edge.cluster.bind"] == nil {
-		s.ByHand = append(s.ByHand, "edge.cluster.")
+		s.ByHand = append(s.ByHand, byHandCluster)
 	}
 	if c.Origin.Peer.On() && s.Layer["origin.peer.listen"] == nil {
 		s.ByHand = append(s.ByHand, byHandPair)

@@ -49,6 +49,8 @@ type place struct {
 	Tunnel  bool   `json:"tunnel,omitempty"` // it accepts tunnels on Ports.Join, which an earlier release does not
 	// Clients says who else fetches from an origin, such as [clientsShareKey]; "": only joined machines do.
 	Clients string `json:"clients,omitempty"`
+	// OwnCluster says that an origin's file has set its cluster up, so that its plain port for peers stays open.
+	OwnCluster bool `json:"own_cluster,omitempty"`
 }
 
 // at returns the address of one of its ports.
@@ -58,6 +60,9 @@ func (p place) isLoopback() bool { return config.Loopback(p.at(0)) }
 
 // bind returns the address on which the machine listens on a port. Its own may be that of a router.
 func (p place) bind(port int) string {
+	if p.Address == "localhost" { // so that a socket stays when the name takes the place of the address
+		p.Address = "127.0.0.1"
+	}
 	if p.isLoopback() {
 		return p.at(port)
 	}

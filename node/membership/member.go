@@ -12,6 +12,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,7 +102,7 @@ type Member struct {
 	registry *registry // nil: the machine is no origin
 	metrics  *metrics
 	refusals faultlog.Log
-	state    atomic.Pointer[state] // as it is on the disk; nil: the machine is alone
+	state    atomic.Pointer[state] // as it is on the disk, unless that is full; nil: the machine is alone
 	followed atomic.Bool           // it has asked the other origins since its start
 	informed atomic.Bool           // one has responded to its last inquiry
 	plain    plainUse
@@ -110,6 +111,7 @@ type Member struct {
 
 	changing sync.Mutex // is held through each change of the state or the records; guards what follows
 	server   *server    // nil: none listens
+	unsaved  bool       // the disk has not taken the state
 	held     *heldPorts // that a new machine tests; nil: none
 
 	inherited *source // of a successor, as it was at the last reload; nil: it is not read yet
@@ -189,6 +191,7 @@ func (m *Member) followRecords(ctx context.Context) error {
 		self.Edge = m.o.Edge
 	}
 	self.Clients = m.clients()
+	self.OwnCluster = slices.Contains(m.state.Load().ByHand, byHandCluster)
 	listed, known := m.registry.machine(self.Key)
 	isMissing := func(o machine) bool {
 		_, known := m.registry.machine(o.Key)
@@ -197,6 +200,8 @@ func (m *Member) followRecords(ctx context.Context) error {
 	if !known || listed.State == api.MachineJoining || slices.ContainsFunc(m.state.Load().otherOrigins(), isMissing) {
 		return m.change(func(*state) {}) // the records have not arrived yet, but a former pair ends by the clock
 	}
+	takeRoster := func(s *state) { s.takeRoster(rosterOf(m.registry.machines(), time.Now(), m.o.Origin.Fleet)) }
+	unsaved := m.change(takeRoster) // by itself, so that it holds also if the layer cannot change
 	err := m.change(func(s *state) {
 		s.Self = self
 		if listed.State == api.MachineLeft {
@@ -205,16 +210,15 @@ func (m *Member) followRecords(ctx context.Context) error {
 		if v := m.registry.view(); v.Version >= s.View.Version {
 			s.View = v
 		}
-		s.takeRoster(rosterOf(m.registry.machines(), time.Now(), m.o.Origin.Fleet))
 	})
-	if err != nil || listed.State == api.MachineLeft || listed.place == self.place && listed.Drain == m.drainDelay() {
+	if err = cmp.Or(err, unsaved); err != nil || listed.State == api.MachineLeft || listed.place == self.place && listed.Drain == m.drainDelay() {
 		return err
 	}
 	listed.place, listed.Drain = self.place, m.drainDelay()
 	if err := m.registry.write(ctx, listed.change()); err != nil {
 		return err
 	}
-	return m.change(func(s *state) { s.takeRoster(rosterOf(m.registry.machines(), time.Now(), m.o.Origin.Fleet)) })
+	return m.change(takeRoster)
 }
 
 // change edits a copy of the state, stores it, and puts its layer in force. The caller holds m.changing.
@@ -225,16 +229,23 @@ func (m *Member) change(edit func(*state)) error {
 	if !next.hasLeft() { // it drains with the config that it has
 		next.derive(time.Now())
 	}
-	if reflect.DeepEqual(was, &next) {
+	if reflect.DeepEqual(was, &next) && !m.unsaved {
 		return nil
 	}
 	if len(next.closedPorts()) < len(was.closedPorts()) {
 		m.releasePorts()
 	}
-	// The layer's clients need their tunnels at once, and a removed machine is refused also on a full disk.
-	if err := errors.Join(m.o.Transport.use(&next), next.write(m.o.Dir)); err != nil {
+	if err := m.o.Transport.use(&next); err != nil { // first, since the layer's clients need their tunnels at once
 		return err
 	}
+	if err := next.write(m.o.Dir); err != nil {
+		if next.hasConfigOf(was) { // a removed machine is refused also on a full disk
+			m.state.Store(&next)
+			m.unsaved = true
+		}
+		return err
+	}
+	m.unsaved = false
 	if !next.hasConfigOf(was) {
 		if err := m.apply(); err != nil {
 			return errors.Join(err, was.write(m.o.Dir)) // the next start needs a layer that works

@@ -34,7 +34,7 @@ func (m *Member) revoke(ctx context.Context) {
 		for _, kind := range []string{api.SecretPull, api.SecretCluster} {
 			what := "a removed machine still has the " + kind + " secret"
 			removed, found := m.formerHolder(kind)
-			if !found || kind == api.SecretPull && slices.Contains(s.closedPorts(), Media) {
+			if !found {
 				delete(due, kind)
 				m.report(ctx, what, nil)
 				continue
@@ -76,6 +76,9 @@ func (m *Member) formerHolder(kind string) (last machine, found bool) {
 	}
 	var end time.Time
 	for _, o := range m.registry.machines() {
+		if _, mayRejoin := m.registry.invitation(o.Invitation); o.Removed.IsZero() && !o.Seen.IsZero() && !mayRejoin {
+			o.Removed = o.Left
+		}
 		if o.Removed.IsZero() || !needsLedger(o.Role) {
 			continue
 		}
@@ -99,15 +102,16 @@ func (m *Member) awaitsNewSecret(kind string) bool {
 
 // obstacle returns why only an operator can replace a secret now.
 func (s *state) obstacle(kind string) error {
+	hasOwnCluster := func(m machine) bool { return m.isAdmitted() && m.OwnCluster }
 	switch {
 	case len(s.withoutTunnel()) > 0:
 		return errors.New("weir replaces it once all machines use tunnels")
-	case !slices.Contains(s.closedPorts(), Peers):
+	case !slices.Contains(s.closedPorts(), Peers), slices.ContainsFunc(s.Roster.Machines, hasOwnCluster):
 		return fmt.Errorf("it could learn a new one at edge.cluster.peers, which is open for edges that have not joined. "+
 			"If you do not trust that machine, shut it out in the firewall, and run weir secret replace %s", kind)
 	case kind == api.SecretPull && s.hasClients(clientsShareKey):
 		return errors.New("the origins are open for a CDN or an edge that may use the same. " +
-			"If you do not trust that machine, give those a key of their own in keys/pull.key, and run weir secret replace pull")
+			"If you do not trust that machine, check that those have a key of their own in keys/pull.key, and run weir secret replace pull")
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"os"
 	"testing"
 	"time"
 
@@ -32,4 +33,42 @@ func TestASecretIsReplacedAfterTheLastRemovedMachineHasLostItsAccess(t *testing.
 	f(30*time.Second, time.Hour, true)
 	f(30*time.Second, 28*time.Second, true)
 	f(30*time.Second, 20*time.Second, false)
+}
+
+// The state directory of an origin is full, and its records are on another disk.
+func TestARemovedMachineIsRefusedAlsoOnAFullDisk(t *testing.T) {
+	m := firstMachine(t, "")
+	withSecond(t, m, api.PartEdge)
+	second, _ := m.registry.named("second")
+	second.State = api.MachineLeft
+	must(t, m.registry.write(t.Context(), second.change()))
+	dir := m.o.Dir
+	m.o.Dir = os.DevNull
+	for range 2 {
+		if m.followRecords(t.Context()) == nil {
+			t.Error("the failure to write is not reported")
+		}
+		if err := m.o.Transport.admit(t.Context(), second.Key, Media); err != errRemoved {
+			t.Errorf("the machine gets %v", err)
+		}
+	}
+	m.o.Dir = dir
+	must(t, m.followRecords(t.Context()))
+	if err := transportOf(t, dir).admit(t.Context(), second.Key, Media); err != errRemoved {
+		t.Errorf("after a restart it gets %v", err)
+	}
+}
+
+func TestAnAutoscalersEdgeNeedsNewSecretsOnlyOnceItsInvitationIsWithdrawn(t *testing.T) {
+	m := firstMachine(t, "")
+	m.o.Ledger = &datedLedger{}
+	id := invited(t, m, api.InvitationRequest{Role: api.PartEdge, Reusable: true}).Invitation.id()
+	left := time.Now().Add(-time.Minute)
+	must(t, m.registry.write(t.Context(), machine{Key: "a", Role: api.PartEdge, State: api.MachineLeft, Invitation: id, Seen: left, Left: left}.change()))
+	before := m.awaitsNewSecret(api.SecretCluster)
+	_, err := m.Withdraw(t.Context(), id)
+	must(t, err)
+	if after := m.awaitsNewSecret(api.SecretCluster); before || !after {
+		t.Errorf("a new secret is due: %v, and then %v", before, after)
+	}
 }

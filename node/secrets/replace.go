@@ -74,6 +74,9 @@ func (k *Keeper) Replace(ctx context.Context, name string, req api.SecretRequest
 	if err != nil {
 		return none, err
 	}
+	if err := k.o.Ledger.merge([]replacement{r}); err != nil { // or the others would keep an offer that is never decided
+		return none, refusal("nothing was changed: %w", err)
+	}
 	nodes = k.tell(ctx, r)
 	if err := c.check(nodes, r.Old, r.New); err != nil {
 		return none, err

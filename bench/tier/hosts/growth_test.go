@@ -40,9 +40,9 @@ func TestAServiceGrowsByInvitationsAndLosesItsFirstMachine(test *testing.T) {
 
 	s.capture = newCapture(map[string]string{"a playlist": "#EXTM3U", "a segment": "moof\x00\x00\x00\x10mfhd", "a request for media": " /live/",
 		"a request of nodes": "Weir-Pull-Key", "the pull key": first.key("pull.key"), "the subscribers' secret": first.key("subscribers.secret"),
-		"the admin token": first.key("admin.token"), "a subscriber": `"ann"`})
+		"the admin token": first.key("admin.token"), "a subscriber": `"ann"`, "the subscribers' feed": "/-/subscribers"})
 	s.capture.include(s, first)
-	defer s.capture.judge(t, "a playlist", "a segment", "a subscriber")
+	defer s.capture.judge(t, "a playlist", "a segment")
 	s.firewall(first)
 
 	invitation := first.invite("edge", "--reusable")

@@ -63,6 +63,7 @@ type Invitation struct {
 	Reusable bool      `json:"reusable"`           // Whether any number of edges may use it.
 	Zone     string    `json:"zone,omitempty"`     // The zone of the new machine's edge, if it names one.
 	Made     time.Time `json:"made"`               // When it was made.
+	MadeBy   string    `json:"made_by,omitempty"`  // The operator or the admin token that has made it.
 	Expires  time.Time `json:"expires"`            // When it stops working.
 	UsedBy   string    `json:"used_by,omitempty"`  // The machine that has used it up.
 	Stranded bool      `json:"stranded,omitempty"` // Whether all origins that it names were removed or have moved, so that no new machine finds the service.

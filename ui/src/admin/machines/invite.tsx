@@ -76,7 +76,7 @@ function Steps({ to, onClose }: { to: Membership; onClose: () => void }) {
             label="This machine's address"
             name="address"
             initial={to.address}
-            hint="The new machine connects to it. Prefer a private network."
+            hint="The new machine connects to it."
           />
         )}
       </Form>
