@@ -1,16 +1,10 @@
 package node
 
 import (
-	"context"
 	"fmt"
-	"net/http"
-	"sync"
 	"time"
 
 	"weir/edge"
-	"weir/internal/base/loop"
-	"weir/internal/transport/upstream"
-	"weir/internal/transport/web"
 )
 
 // avoidStallsAtADistance has a joined edge give up low latency while the path from its origins cannot carry that.
@@ -22,43 +16,6 @@ func (e *edgeNode) avoidStallsAtADistance(o *edge.Options) {
 		e.life.background("spare connections", e.keepSpareConnections)
 	}
 	exportTooFar(e.o.Registry, e.transport.TooFarForLowLatency)
-}
-
-const (
-	// spareConnections are as many as the first viewer of a channel needs at once, for its video and its audio.
-	spareConnections = 8
-	// spareEvery is well below the time for which idle connections are kept.
-	spareEvery = 20 * time.Second
-)
-
-// keepSpareConnections has an edge that is far from its origins keep connections to them open, until ctx is done. A new one
-// costs two round trips.
-func (e *edgeNode) keepSpareConnections(ctx context.Context) error {
-	var last time.Time
-	for now := range loop.Every(ctx, time.Second) {
-		if e.transport.TooFarForLowLatency() && now.Sub(last) >= spareEvery {
-			last = now
-			openConnections(ctx, e.origins.List())
-		}
-	}
-	return nil
-}
-
-// openConnections sends each origin requests at the same time, so that each takes a connection of its own.
-func openConnections(ctx context.Context, origins []edge.Origin) {
-	ctx, cancel := context.WithTimeout(upstream.Polling(ctx), spareEvery/4)
-	defer cancel()
-	var requests sync.WaitGroup
-	for _, o := range origins {
-		for range spareConnections {
-			requests.Go(func() {
-				if resp, err := o.Handler.Serve(ctx, &web.Request{Method: http.MethodOptions, Path: "/"}); err == nil { // probes report the rest
-					resp.Close()
-				}
-			})
-		}
-	}
-	requests.Wait()
 }
 
 // slowPath returns a warning if live media reach the edge more slowly than they play.

@@ -95,6 +95,8 @@ func (s *serveNode) outerServer(plain bool) wire.FastOptions {
 	o.Name, o.Log = "origin", s.log.With("listener", "origin")
 	if plain {
 		o.Handler = s.notingFetches(o.Handler)
+	} else {
+		o.Handler = &warmer{next: o.Handler}
 	}
 	return o
 }
