@@ -28,7 +28,7 @@ type offer struct {
 	Listed  bool             `json:"listed"` // the machine has joined already
 	InFleet bool             `json:"in_fleet"`
 	Origin  machine          `json:"origin"` // that responds
-	Taken   map[string][]int `json:"taken"`  // the ports that origins and encoders keep for later, by their addresses
+	Taken   map[string][]int `json:"taken"`  // the ports that machines keep for later, by their addresses
 
 	Zone      string    `json:"zone,omitempty"` // that the invitation names
 	Landmarks landmarks `json:"landmarks,omitempty"`
@@ -81,8 +81,8 @@ func (m *Member) preview(ctx context.Context, sender string, a application) (off
 	if i.Role != api.PartEncoder {
 		o.Landmarks = m.landmarks()
 	}
-	for _, other := range joined(m.registry.machines()) {
-		if other.Role != api.PartEdge {
+	for _, other := range m.registry.machines() {
+		if other.State == api.MachineJoined && other.Role != api.PartEdge || other.isAdmitted() && other.isLoopback() {
 			o.Taken[other.Address] = append(o.Taken[other.Address], other.Ports.all()...)
 		}
 	}
