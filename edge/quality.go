@@ -56,7 +56,7 @@ func (c *qualityControl) run(ctx context.Context) {
 		return
 	}
 	logged := c.govern(time.Now(), qualityStatus{})
-	for range loop.Every(ctx, governEvery) {
+	for range loop.OnBeat(ctx, governEvery) {
 		logged = c.govern(time.Now(), logged)
 	}
 }

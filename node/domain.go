@@ -35,7 +35,7 @@ func (e *edgeNode) serveDomain(o wire.FastOptions) {
 	e.life.background("domain", func(ctx context.Context) error {
 		e.reportDomain(e.followDomain(ctx, o))
 		e.restart.inherited.Close() // these listeners are the last to take any
-		for range loop.Every(ctx, time.Second) {
+		for range loop.OnBeat(ctx, time.Second) {
 			e.reportDomain(e.followDomain(ctx, o))
 		}
 		return nil

@@ -116,7 +116,7 @@ func (n *Node) limitHeap(slab *spool.Slab) {
 		defer debug.SetMemoryLimit(limit)
 		heap := []gometrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 		var idle idleHeap
-		for range loop.Every(ctx, time.Second/4) {
+		for range loop.OnBeat(ctx, time.Second/4) {
 			gometrics.Read(heap)
 			live, objects, allocated := heap[0].Value.Uint64(), heap[1].Value.Uint64(), heap[2].Value.Uint64()
 			if os.Getenv("GOGC") == "" {
@@ -126,7 +126,7 @@ func (n *Node) limitHeap(slab *spool.Slab) {
 				}
 			}
 			if idle.collectable(allocated, int64(live), int64(objects)-int64(live)) {
-				debug.FreeOSMemory()
+				idle.collect()
 			}
 			if now := slab.Outside() / step * step; now != last {
 				last = now
@@ -150,6 +150,7 @@ func garbageRate(live int64) int { return int(min(max(4*minGarbage/max(live, 1),
 type idleHeap struct {
 	allocated [60]uint64 // bytes in total, at each of the last calls
 	calls     int
+	returned  bool // in this pause, memory was returned to the system
 }
 
 // collectable reports whether there has been a long pause and there is garbage worth collecting.
@@ -160,5 +161,19 @@ func (h *idleHeap) collectable(allocated uint64, live, garbage int64) bool {
 	quiet := h.calls >= len(h.allocated) && allocated-*oldest < little
 	*oldest = allocated
 	h.calls++
+	h.returned = h.returned && quiet
+	if h.returned {
+		garbage /= 4 // it is the node's own, and keeps coming
+	}
 	return quiet && garbage >= max(worth, live/16) // a collection costs in proportion to what is live
+}
+
+// collect returns memory to the system once in a pause. After that the node keeps the pages that it would soon need again.
+func (h *idleHeap) collect() {
+	if h.returned {
+		runtime.GC()
+		return
+	}
+	h.returned = true
+	debug.FreeOSMemory()
 }

@@ -127,4 +127,12 @@ func TestGarbageIsCollectedWhenIdle(t *testing.T) {
 	if l.collectable(allocated, 500*mib, 5*mib) {
 		t.Error("a large heap is collected for a little garbage")
 	}
+	l.collect()
+	if l.collectable(allocated, 20*mib, 15*mib) || !l.collectable(allocated, 20*mib, 16*mib) {
+		t.Error("the second collection of a pause does not wait for 16 MiB")
+	}
+	l.collectable(allocated+100*mib, 20*mib, 0)
+	if l.returned {
+		t.Error("the memory of the next audience would not be returned")
+	}
 }

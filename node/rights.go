@@ -55,7 +55,7 @@ func (r *titleRights) configure(cfg *config.Origin) { r.configured.Store(new(cfg
 // noteInputs keeps a record of which channels have titles of this service as inputs, until ctx is done.
 func (r *titleRights) noteInputs(ctx context.Context) error {
 	var faults faultlog.Log
-	for range loop.Every(ctx, 2*time.Second) {
+	for range loop.OnBeat(ctx, 2*time.Second) {
 		if !r.videos.hasMetOthers() || r.records.store.MayWrite() != nil { // /-/ready reports that
 			continue
 		}

@@ -31,7 +31,7 @@ const (
 // costs two round trips, and its congestion window takes several more to open.
 func (e *edgeNode) keepSpareConnections(ctx context.Context) error {
 	var last time.Time
-	for now := range loop.Every(ctx, time.Second) {
+	for now := range loop.OnBeat(ctx, time.Second) {
 		if e.transport.TooFarForLowLatency() && now.Sub(last) >= spareEvery {
 			last = now
 			openConnections(ctx, e.origins.List())

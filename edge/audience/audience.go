@@ -38,6 +38,7 @@ import (
 
 	"weir/edge/internal/cmcd"
 	"weir/internal/base/backoff"
+	"weir/internal/base/loop"
 	"weir/internal/transport/web"
 	"weir/token"
 )
@@ -280,7 +281,7 @@ func (c *Counter) Snapshot() *Snapshot { return c.latest.Load() }
 // Run counts every 2 s until ctx is done, and every 5 s where that takes long.
 func (c *Counter) Run(ctx context.Context) error {
 	for pause := 2 * time.Second; ; {
-		if !backoff.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx, loop.ToBeat(pause)) {
 			return nil
 		}
 		start := time.Now()

@@ -189,8 +189,10 @@ type Door struct {
 }
 
 // Doors returns the addresses for viewers of all members that have one, by name.
-func (c *Cluster) Doors() []Door {
-	var doors []Door
+func (c *Cluster) Doors() []Door { return c.AppendDoors(nil) }
+
+// AppendDoors appends [Cluster.Doors] to doors.
+func (c *Cluster) AppendDoors(doors []Door) []Door {
 	members := c.view.Load().members
 	for i, m := range members {
 		if m.public != "" || m.address.Host != "" {

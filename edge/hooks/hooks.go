@@ -104,7 +104,7 @@ func (h *Hooks) Run(ctx context.Context) error {
 	if h.events != nil {
 		sending.Go(func() { h.events.run(last) })
 	}
-	for now := range loop.Every(ctx, time.Second) {
+	for now := range loop.OnBeat(ctx, time.Second) {
 		h.endIdle(now)
 	}
 	h.endIdle(time.Now().Add(visits.Idle)) // all of them

@@ -141,7 +141,7 @@ func (c *Countries) use(f countryFile) {
 
 // Run loads the database when its file changes until ctx is done.
 func (c *Countries) Run(ctx context.Context) error {
-	for range loop.Every(ctx, countriesInterval) {
+	for range loop.OnBeat(ctx, countriesInterval) {
 		c.Refresh()
 	}
 	return nil

@@ -108,7 +108,7 @@ func (r *Revocations) kept() []token.Revocation { return r.Set.All(time.Time{}) 
 func (r *Revocations) Run(ctx context.Context) error {
 	defer r.close()
 	dropped := int64(0)
-	for range loop.Every(ctx, saveInterval) {
+	for range loop.OnBeat(ctx, saveInterval) {
 		if n := r.Set.Dropped(); n > dropped {
 			dropped = n
 			r.log.Warn("the oldest revocations were dropped to make room, and their tokens are valid until they expire: give weir token revoke a --for that matches your tokens")

@@ -20,6 +20,7 @@ import (
 	"weir/edge/cluster"
 	"weir/edge/internal/fanout"
 	"weir/internal/base/backoff"
+	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 	"weir/token"
@@ -193,12 +194,12 @@ func (r *Revoker) Pull(ctx context.Context, m Members) error {
 		if r.Starting() {
 			pause = startInterval
 		}
-		if !backoff.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx, loop.ToBeat(pause)) {
 			return nil
 		}
 		// A look takes time in proportion to the members, so an idle edge of a large cluster looks less often.
 		for n := len(all) / fanout.Direct; n > 0 && !learned && len(pulled) > 0 && !r.pulledBy.Swap(false); n-- {
-			backoff.Sleep(ctx, pullInterval)
+			backoff.Sleep(ctx, loop.ToBeat(pullInterval))
 		}
 	}
 }

@@ -154,7 +154,7 @@ func (v *Verifier) Run(ctx context.Context) error {
 	var forgetting sync.WaitGroup
 	defer forgetting.Wait()
 	forgetting.Go(func() {
-		for range loop.Every(ctx, forgetInterval) {
+		for range loop.OnBeat(ctx, forgetInterval) {
 			v.source.Forget()
 		}
 	})

@@ -38,7 +38,7 @@ func (q *QualitySteering) Verdicts() steering.Verdicts {
 // its verdicts.
 func (q *QualitySteering) Run(ctx context.Context) error {
 	judge := steering.Judge{Edges: q.Edges}
-	for range loop.Every(ctx, steering.ReviewInterval) {
+	for range loop.OnBeat(ctx, steering.ReviewInterval) {
 		if !q.On() {
 			judge = steering.Judge{Edges: q.Edges}
 			q.verdicts.Store(nil)

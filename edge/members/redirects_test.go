@@ -20,7 +20,7 @@ type threeDoors struct{ used uint8 }
 func (c *threeDoors) SetUsed(percent uint8)    { c.used = percent }
 func (*threeDoors) SetAddress(cluster.Address) {}
 
-func (*threeDoors) Doors() []cluster.Door {
+func (*threeDoors) AppendDoors([]cluster.Door) []cluster.Door {
 	return []cluster.Door{{Name: "e1", Self: true, Public: "https://e1"}, {Name: "e2", Public: "https://e2"},
 		{Name: "e3", Address: cluster.Address{Host: "192.0.2.3", HTTP: 8090, HTTPS: 443}, Proves: true}}
 }

@@ -28,6 +28,7 @@ type SteeringTable struct {
 	arrivals reach.Arrivals
 
 	// Of Run alone.
+	doors   []cluster.Door // reused by each update
 	checker *reach.Checker
 	gauge   steering.Gauge
 	roll    steering.Roll
@@ -48,7 +49,7 @@ type SteeringOptions struct {
 type steeringCluster interface {
 	SetUsed(percent uint8)
 	SetAddress(cluster.Address)
-	Doors() []cluster.Door
+	AppendDoors([]cluster.Door) []cluster.Door
 }
 
 // Own is the state of this edge.
@@ -94,7 +95,7 @@ func (t *SteeringTable) Redirects() *reach.Table { return t.current.Load().redir
 func (t *SteeringTable) Run(ctx context.Context) error {
 	defer t.checker.Wait()
 	t.update(ctx)
-	for range loop.Every(ctx, steeringInterval) {
+	for range loop.OnBeat(ctx, steeringInterval) {
 		t.update(ctx)
 	}
 	return nil
@@ -105,7 +106,8 @@ func (t *SteeringTable) update(ctx context.Context) {
 	t.rush.Pass(steeringInterval, own.Link)
 	table := &reach.Table{Zones: own.Zones, Verdicts: own.Verdicts, Entrance: own.Entrance, Secrets: own.Secrets, Rush: &t.rush,
 		Self: steering.Edge{Name: t.o.Name, Zone: t.o.Zone, Used: int(100 * own.Load), Closed: !own.Ready}}
-	doors := t.o.Cluster.Doors()
+	t.doors = t.o.Cluster.AppendDoors(t.doors[:0])
+	doors := t.doors
 	self := table.Now()
 	busy := own.Zones != nil || !self.Keeps(self.Zone)
 	view := &steeringView{redirects: table, off: own.Off}
@@ -127,7 +129,7 @@ func (v *steeringView) isOf(doors []cluster.Door, own *Own) bool {
 // describe adds the other edges to a view.
 func (t *SteeringTable) describe(view *steeringView, doors []cluster.Door, own *Own) {
 	table := view.redirects
-	view.doors, view.steered = doors, t.steered(doors, own.Entrance.Public)
+	view.doors, view.steered = slices.Clone(doors), t.steered(doors, own.Entrance.Public)
 	if own.Off == "" {
 		table.Others, view.intakes = t.targets(doors)
 	}

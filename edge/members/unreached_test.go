@@ -19,7 +19,8 @@ type oneDoor cluster.Door
 
 func (oneDoor) SetUsed(uint8)              {}
 func (oneDoor) SetAddress(cluster.Address) {}
-func (d oneDoor) Doors() []cluster.Door    { return []cluster.Door{cluster.Door(d)} }
+
+func (d oneDoor) AppendDoors(to []cluster.Door) []cluster.Door { return append(to, cluster.Door(d)) }
 
 func TestAnUnreachedEdgeWarnsOnlyIfItIsNeeded(t *testing.T) {
 	self, client := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("203.0.113.7")

@@ -105,7 +105,7 @@ func (s *sender) keepFile(ctx context.Context) {
 	if err := s.load(); err != nil {
 		s.log.Warn("the saved changes to profiles cannot be read: devices send them again", "file", s.file, "error", err)
 	}
-	for range loop.Every(ctx, saveEvery) {
+	for range loop.OnBeat(ctx, saveEvery) {
 		s.save(s.outage.Load() != nil)
 	}
 	s.save(true)

@@ -20,6 +20,8 @@ import (
 const (
 	window   = 5 * time.Minute // for so long an event is reported
 	interval = 5 * time.Second // between samples while no operator looks
+	// calmInterval replaces it while nothing is wrong. Prometheus usually scrapes no more often.
+	calmInterval = 15 * time.Second
 	// A sample is reused for reuseFactor times as long as it took, up to maxReuse, since anybody may request /-/ready.
 	reuseFactor = 10
 	maxReuse    = time.Second
@@ -73,18 +75,22 @@ func (m *Monitor) spell(text string) string {
 
 // Run takes samples until ctx is done, so that events have their time and the metrics are current.
 func (m *Monitor) Run(ctx context.Context) error {
-	for range loop.Every(ctx, interval) {
-		if !m.isSampledWithin(interval) {
+	for range loop.OnBeat(ctx, interval) {
+		if m.isDue() {
 			m.current()
 		}
 	}
 	return nil
 }
 
-func (m *Monitor) isSampledWithin(d time.Duration) bool {
+// isDue reports whether Run has to take a sample.
+func (m *Monitor) isDue() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.asked.After(time.Now().Add(-d))
+	if len(m.warnings) == 0 && time.Since(m.stale) < calmInterval-interval/2 {
+		return false
+	}
+	return time.Since(m.asked) >= interval
 }
 
 // A warning is left out while a part has one that mentions its topic.

@@ -98,7 +98,7 @@ func (j *Journal[T]) Newest() (iter.Seq[*T], error) {
 // forgets unwanted entries that other nodes added.
 func (j *Journal[T]) Run(ctx context.Context) error {
 	go j.sync() // it logs its error, and must not delay a stop
-	for range loop.Every(ctx, syncEvery) {
+	for range loop.OnBeat(ctx, syncEvery) {
 		_ = j.sync()
 	}
 	if len(j.pending()) > 0 {

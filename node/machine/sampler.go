@@ -114,7 +114,7 @@ func (s *Sampler) Own() float64 {
 // Run measures the disk and the open files until ctx is done.
 func (s *Sampler) Run(ctx context.Context) error {
 	s.storage.Store(s.readStorage())
-	for range loop.Every(ctx, storageInterval) {
+	for range loop.OnBeat(ctx, storageInterval) {
 		s.storage.Store(s.readStorage())
 	}
 	return nil

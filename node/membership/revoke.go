@@ -26,7 +26,7 @@ const (
 // revoke replaces the secrets with which removed machines could still gossip or fetch, until ctx is done.
 func (m *Member) revoke(ctx context.Context) {
 	due := map[string]time.Time{} // by the kind of secret
-	for now := range loop.Every(ctx, interval/2) {
+	for now := range loop.OnBeat(ctx, interval/2) {
 		s := m.state.Load()
 		if s == nil || s.hasLeft() {
 			continue

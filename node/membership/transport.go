@@ -69,7 +69,7 @@ func (t *Transport) use(s *state) error {
 func (t *Transport) Run(ctx context.Context) error {
 	_ = t.listen()                                                    // the member tries again, and warns
 	if s := t.current.Load().of; s != nil && s.Role == api.PartEdge { // an origin's edge has its media at hand
-		for range loop.Every(ctx, sampleEvery) {
+		for range loop.OnBeat(ctx, sampleEvery) {
 			t.path.add(t.endpoint.Sample())
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/base/backoff"
+	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/upstream"
 	"weir/internal/transport/web"
@@ -38,6 +39,8 @@ const (
 	// A report is current until the next one is overdue. It is kept for longer, so that one lost request ends no warning.
 	currentFor = interval + timeout + time.Second
 	keepFor    = 3 * interval
+	// describeEvery is how often a node that reports only to neighbours reads its load and its warnings.
+	describeEvery = time.Minute
 
 	maxResponse = 16 << 20 // bytes
 	// queryAll requests also the machines that a node has heard from.
@@ -82,6 +85,7 @@ type Exchange struct {
 
 	// Only Run uses these.
 	fingerprints Fingerprints
+	described    time.Time // when Options.Machine was last called
 	judge        *judge
 	origins      map[string]*originState
 
@@ -109,7 +113,7 @@ func New(o Options) *Exchange {
 
 // Run exchanges and compares reports until ctx is done.
 func (x *Exchange) Run(ctx context.Context) error {
-	for wait := firstRound; backoff.Sleep(ctx, wait); wait = interval {
+	for wait := firstRound; backoff.Sleep(ctx, loop.ToBeat(wait)); wait = interval {
 		x.round(ctx)
 	}
 	return nil
@@ -122,7 +126,7 @@ func (x *Exchange) round(ctx context.Context) {
 	origins, secrets := x.o.Origins()
 	own := &report{}
 	if len(peers)+len(origins)+len(x.reports()) > 0 { // a node that is alone spends nothing on fingerprints
-		own.Traits, own.Machine = x.o.Traits(&x.fingerprints), x.o.Machine()
+		own.Traits, own.Machine = x.o.Traits(&x.fingerprints), x.describe(len(nodes)+len(origins) > 0)
 		x.fingerprints.sweep()
 	}
 	x.traits.Store(&own.Traits)
@@ -144,6 +148,15 @@ func (x *Exchange) round(ctx context.Context) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.warnings = warnings
+}
+
+// describe returns this machine. Neighbours need little more than its name, so for them an older description will do.
+func (x *Exchange) describe(current bool) api.Machine {
+	if last := x.machine.Load(); !current && last != nil && last.ID != "" && time.Since(x.described) < describeEvery {
+		return *last
+	}
+	x.described = time.Now()
+	return x.o.Machine()
 }
 
 func (x *Exchange) poll(ctx context.Context, name string, peer web.Handler, query string) {

@@ -57,7 +57,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	for _, g := range k.o.Groups {
 		asking.Go(func() { k.catchUp(ctx, g) })
 	}
-	for range loop.Every(ctx, time.Second) {
+	for range loop.OnBeat(ctx, time.Second) {
 		_ = k.take(nil) // Warnings has the error
 	}
 	return nil

@@ -83,7 +83,7 @@ func isProven(s *directory.Settings, secrets []string) bool {
 func (k *Keeper) FollowDirectories(ctx context.Context, announced func() []*directory.Settings, inForce func() *config.Edge) error {
 	var heard []*directory.Settings
 	var under *config.Edge
-	for range loop.Every(ctx, lookEvery) {
+	for range loop.OnBeat(ctx, lookEvery) {
 		if all, cfg := announced(), inForce(); !slices.Equal(all, heard) || cfg != under {
 			heard, under = all, cfg
 			k.report(receiving, k.hear(all, cfg))

@@ -136,7 +136,7 @@ func (k *Keeper) share(parts api.Parts) *document {
 
 // Run retries what has failed, until ctx is done.
 func (k *Keeper) Run(ctx context.Context) error {
-	for range loop.Every(ctx, retryEvery) {
+	for range loop.OnBeat(ctx, retryEvery) {
 		k.settle()
 	}
 	return nil

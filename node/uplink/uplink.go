@@ -85,7 +85,7 @@ func (m *Meter) Read() Reading { return *m.latest.Load() }
 
 // Run measures until ctx is done.
 func (m *Meter) Run(ctx context.Context) error {
-	for range loop.Every(ctx, interval) {
+	for range loop.OnBeat(ctx, interval) {
 		m.measure(time.Now())
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/internal/base/backoff"
 	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
 	"weir/internal/protocol/directory"
 	"weir/internal/protocol/rights"
 	"weir/internal/transport/upstream"
@@ -115,7 +116,7 @@ func (d *directories) run(ctx context.Context) {
 			d.log.Warn("origins serve different channels", "error", warning)
 		}
 		select {
-		case <-time.After(time.Second):
+		case <-time.After(loop.ToBeat(time.Second)):
 		case <-d.wake:
 		case <-ctx.Done():
 			return

@@ -49,7 +49,7 @@ func (s *Shedder) Run(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	for range loop.Every(ctx, measureInterval) {
+	for range loop.OnBeat(ctx, measureInterval) {
 		s.Measure(time.Now())
 	}
 	return nil

@@ -5,6 +5,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"weir/internal/base/loop"
 )
 
 // Sweeps come once a second; an exchange younger than minAge is left for the
@@ -45,7 +47,7 @@ func (s *sweeper) remove(w *waiter) {
 
 // run sweeps until stop is closed.
 func (s *sweeper) run(stop <-chan struct{}) {
-	tick := time.NewTicker(sweepEvery)
+	tick := time.NewTimer(loop.ToBeat(sweepEvery))
 	defer tick.Stop()
 	var old []*waiter
 	for {
@@ -53,6 +55,7 @@ func (s *sweeper) run(stop <-chan struct{}) {
 		case <-stop:
 			return
 		case now := <-tick.C:
+			tick.Reset(loop.ToBeat(sweepEvery))
 			old = s.olderThan(now.Add(-minAge), old[:0])
 			for i, w := range old {
 				// An exchange may have ended meanwhile: its context no longer
