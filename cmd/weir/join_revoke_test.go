@@ -95,6 +95,8 @@ func TestRemovingAnOperatorWithdrawsTheirInvitations(t *testing.T) {
 	hers := post("/invitations", post("/login", "", carol).Token, `{"role": "edge"}`).Text
 	first.says("carol", "invite", "list")
 	first.do("operators", "remove", "CAROL", "--yes")
+	post("/operators", first.secret("admin.token"), `{"name": "admin", "password": "correct-horse-battery"}`) // as the token is called
+	first.do("operators", "remove", "admin", "--yes")
 	newMember(t).cannotJoin("withdrawn", hers)
 	newMember(t).start("join", kept)
 }

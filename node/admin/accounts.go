@@ -27,7 +27,11 @@ func AccountRoutes(accounts *operators.Accounts, dismiss func(ctx context.Contex
 		return okWith(accounts.Change(r.Context(), r.PathValue("name"), wanted))
 	}
 	remove := func(r *http.Request) (int, any, error) {
-		if found, err := accounts.Find(r.Context(), r.PathValue("name")); err == nil { // else Remove says why not
+		found, err := accounts.Find(r.Context(), r.PathValue("name"))
+		if err != nil {
+			return 0, nil, err
+		}
+		if found.PasswordID != "" { // else Remove says that there is none
 			if err := dismiss(r.Context(), found.Name); err != nil {
 				return 0, nil, err
 			}

@@ -111,7 +111,7 @@ func serveAPI(w http.ResponseWriter, r *http.Request, route Route, g *guard, log
 		}
 	}
 	r.Body = newBoundedBody(w, r.Body)
-	status, response, err := route.call(r.WithContext(context.WithValue(r.Context(), callerKey{}, by.Name)))
+	status, response, err := route.call(r.WithContext(context.WithValue(r.Context(), callerKey{}, by.label())))
 	if err != nil {
 		status = web.StatusOf(err)
 	}
@@ -142,7 +142,7 @@ func serveAPI(w http.ResponseWriter, r *http.Request, route Route, g *guard, log
 	d.write(w, status)
 }
 
-// callerKey finds the name of a request's caller in its context.
+// callerKey finds the label of a request's caller in its context.
 type callerKey struct{}
 
 // isLogged reports whether a request that ended with err goes into the log. Strangers who fail must not fill it.

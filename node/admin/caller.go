@@ -25,6 +25,7 @@ type caller struct {
 	token   *Token // that the request shows, itself or by a login; nil: none
 	login   bool   // the request has the token of a login, which is valid only if token is set
 	via     string // the name of the token of the edge that passes the request on; "": none does
+	isToken bool   // the name is that of an admin token, and not of an operator
 	hasPass bool   // it is a command of root or of the node's user
 
 	unchecked error // why the operator of a login by password could not be looked up
@@ -48,7 +49,7 @@ func (g *guard) caller(r *http.Request) caller {
 			c.Caller, c.token = api.Caller{Name: t.Name, ReadOnly: t.ReadOnly, Expires: expires}, &t
 		}
 	}
-	c.login = login
+	c.login, c.isToken = login, c.token != nil
 	if login && c.token == nil {
 		c.token, c.unchecked = g.operatorOf(r.Context(), shown, expires)
 		if c.token != nil {
@@ -58,9 +59,18 @@ func (g *guard) caller(r *http.Request) caller {
 	if c.token != nil && !c.login && isPassedOn(r) {
 		said, err := url.ParseQuery(r.Header.Get(operatorField))
 		c.via, c.Name, c.address = c.Name, clip(said.Get("name"), 64), clip(said.Get("address"), 64)
+		c.isToken = false // an edge does not say
 		c.ReadOnly = c.ReadOnly || err != nil || said.Get("read_only") != "false" || c.Name == ""
 	}
 	return c
+}
+
+// label returns the caller's name, marked if it is that of a token, since an operator may have the same.
+func (c caller) label() string {
+	if c.isToken {
+		return "token " + c.Name
+	}
+	return c.Name
 }
 
 // isPassedOn reports whether a request says that an edge sent it. Such a request is only about the origin, and goes no further.
