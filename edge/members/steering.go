@@ -108,22 +108,31 @@ func (t *SteeringTable) update(ctx context.Context) {
 		Self: steering.Edge{Name: t.o.Name, Zone: t.o.Zone, Used: int(100 * own.Load), Closed: !own.Ready}}
 	t.doors = t.o.Cluster.AppendDoors(t.doors[:0])
 	doors := t.doors
-	self := table.Now()
-	busy := own.Zones != nil || !self.Keeps(self.Zone)
+	need := needOf(table.Now(), &own)
 	view := &steeringView{redirects: table, off: own.Off}
-	if last := t.current.Load(); !busy && t.checker.IsResting() && last.isOf(doors, &own) {
+	if last := t.current.Load(); need == reach.Resting && t.checker.IsResting() && last.isOf(doors, &own) {
 		table.Others, view.intakes, view.doors = last.redirects.Others, last.intakes, last.doors
 	} else {
-		t.checker.Round(ctx, claimsToCheck(doors, &own), busy)
+		t.checker.Round(ctx, claimsToCheck(doors, &own), need)
 		t.describe(view, doors, &own)
 	}
 	t.current.Store(view)
 	t.announce(&own) // only now can the edge respond to the probes of the others
 }
 
+func needOf(self steering.Edge, own *Own) reach.Need {
+	switch {
+	case own.Zones != nil || !self.Keeps(self.Zone):
+		return reach.Redirecting
+	case own.Entrance.Public != "":
+		return reach.Steering
+	}
+	return reach.Resting
+}
+
 // isOf reports whether a view has what an edge without content steering would make of these doors.
 func (v *steeringView) isOf(doors []cluster.Door, own *Own) bool {
-	return v.redirects != nil && own.Entrance.Public == "" && v.steered == nil && v.off == own.Off && slices.Equal(v.doors, doors)
+	return v.redirects != nil && v.steered == nil && v.off == own.Off && slices.Equal(v.doors, doors)
 }
 
 // describe adds the other edges to a view.

@@ -17,7 +17,7 @@ const (
 	busyEvery    = time.Second / 2  // between probes of a site while this edge hands viewers on
 	retryEvery   = 2 * time.Second  // likewise, after a failure
 	idleEvery    = 10 * time.Second
-	restFor      = 5 * time.Second // between any two probes of sites that were reached, while this edge hands no viewers on
+	restFor      = 5 * time.Second // between any two probes of sites that were reached, while this edge is resting
 
 	// So many probes start in one round at most. In a large cluster each site has its turn less often.
 	busyProbes, idleProbes = 8, 1
@@ -51,14 +51,24 @@ type check struct {
 	outcome chan Result // of the probe that is running; nil: none is
 }
 
+// A Need says how much an edge depends on the checks.
+type Need uint8
+
+const (
+	Resting     Need = iota // it sends no viewers to others
+	Steering                // it names others to players that ask
+	Redirecting             // it may be handing viewers on
+)
+
 // NewChecker returns a Checker that knows no site.
 func NewChecker(probe func(context.Context, Claim) (private bool, _ error), log *slog.Logger) *Checker {
 	return &Checker{probe: probe, log: log}
 }
 
 // Round takes the outcomes of earlier probes, starts those that are due, and forgets all other claims. It does not wait,
-// and should be called a few times a second. Busy says that this edge may be handing viewers on.
-func (c *Checker) Round(ctx context.Context, claims []Claim, busy bool) {
+// and should be called a few times a second.
+func (c *Checker) Round(ctx context.Context, claims []Claim, need Need) {
+	busy := need == Redirecting
 	now, former := time.Now(), c.checks
 	c.checks = make(map[Claim]*check, len(claims))
 	c.doubts = false
@@ -71,7 +81,7 @@ func (c *Checker) Round(ctx context.Context, claims []Claim, busy bool) {
 		c.checks[claim] = one
 		c.collect(now, one)
 		isSound := one.Err == nil && !one.Slow
-		if one.isDue(now, busy) && (busy || !isSound || !now.Before(c.rested)) {
+		if one.isDue(now, busy) && (need != Resting || !isSound || !now.Before(c.rested)) {
 			due = append(due, one)
 		}
 		c.doubts = c.doubts || !isSound || one.outcome != nil
@@ -84,7 +94,7 @@ func (c *Checker) Round(ctx context.Context, claims []Claim, busy bool) {
 	}
 }
 
-// IsResting reports whether a round with the same claims would change nothing, unless this edge is busy.
+// IsResting reports whether a round with the same claims would change nothing, if this edge is resting.
 func (c *Checker) IsResting() bool { return !c.doubts && time.Now().Before(c.rested) }
 
 // Of returns the result for a claim of the last round.

@@ -143,7 +143,7 @@ func TestTheCheckerFollowsAnEdgeThatFails(t *testing.T) {
 			t.Helper()
 			state.Store(is)
 			for range d / (time.Second / 4) {
-				c.Round(t.Context(), []Claim{{}}, true)
+				c.Round(t.Context(), []Claim{{}}, Redirecting)
 				time.Sleep(time.Second / 4)
 			}
 			if r := c.Of(Claim{}); (r.Err == nil) != usable || usable && r.Slow != slow {
@@ -172,11 +172,19 @@ func TestAnIdleEdgeOfALargeClusterProbesLittle(t *testing.T) {
 			claims[i].Edge = fmt.Sprint(i)
 		}
 		for range 4 * 60 {
-			c.Round(t.Context(), claims, false)
+			c.Round(t.Context(), claims, Resting)
 			time.Sleep(time.Second / 4)
 		}
 		if n := probes.Load(); n != 320+50/5 { // all within the first 10 s, and then one every 5 s
 			t.Errorf("%d probes in a minute", n)
+		}
+		probes.Store(0)
+		for range 4 * 10 {
+			c.Round(t.Context(), claims, Steering)
+			time.Sleep(time.Second / 4)
+		}
+		if n := probes.Load(); n != 4*10 {
+			t.Errorf("%d probes in 10 s of content steering", n)
 		}
 	})
 }
@@ -193,7 +201,7 @@ func TestASiteThatFailsLeavesTheOthersTheirTurns(t *testing.T) {
 		}, slog.New(slog.DiscardHandler))
 		claims := []Claim{{Edge: "first"}, {Edge: "second"}}
 		for range 4 * 80 {
-			c.Round(t.Context(), claims, false)
+			c.Round(t.Context(), claims, Resting)
 			time.Sleep(time.Second / 4)
 		}
 		if c.Of(claims[1]).Err == nil {
