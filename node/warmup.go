@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/edge"
@@ -30,29 +31,38 @@ const (
 // keepSpareConnections has an edge that is far from its origins keep connections to them open, until ctx is done. A new one
 // costs two round trips, and its congestion window takes several more to open.
 func (e *edgeNode) keepSpareConnections(ctx context.Context) error {
-	var last time.Time
+	var next time.Time
 	for now := range loop.OnBeat(ctx, time.Second) {
-		if e.transport.TooFarForLowLatency() && now.Sub(last) >= spareEvery {
-			last = now
-			openConnections(ctx, e.origins.List())
+		if !e.transport.TooFarForLowLatency() || now.Before(next) {
+			continue
+		}
+		next = now.Add(spareEvery)
+		if !openConnections(ctx, e.origins.List()) {
+			next = now.Add(warmFor)
 		}
 	}
 	return nil
 }
 
-// openConnections sends each origin requests at the same time, so that each takes a connection of its own.
-func openConnections(ctx context.Context, origins []edge.Origin) {
+// openConnections sends each origin requests at the same time, so that each takes a connection of its own. It
+// returns false if responses began and did not end in time, since such a path has no room to spare.
+func openConnections(ctx context.Context, origins []edge.Origin) bool {
 	ctx, cancel := context.WithTimeout(upstream.Polling(ctx), spareEvery/4)
 	defer cancel()
 	var requests sync.WaitGroup
+	var slow atomic.Bool
 	for _, o := range origins {
 		for range spareConnections {
 			requests.Go(func() {
-				_, _, _ = web.Fetch(ctx, o.Handler, &web.Request{Method: http.MethodGet, Path: warmUpPath}, warmUpBytes) // probes report failures
+				_, status, err := web.Fetch(ctx, o.Handler, &web.Request{Method: http.MethodGet, Path: warmUpPath}, warmUpBytes)
+				if status == http.StatusOK && err != nil && ctx.Err() != nil { // probes report other failures
+					slow.Store(true)
+				}
 			})
 		}
 	}
 	requests.Wait()
+	return !slow.Load()
 }
 
 // A warmer opens the congestion windows of far edges' spare connections, and passes all other requests on.
