@@ -32,8 +32,6 @@ func (c *Cluster) config() *memberlist.Config {
 	cfg.Keyring = c.ring
 	cfg.TCPTimeout = streamTimeout
 	cfg.PushPullInterval = 0 // see exchangeStates
-	// memberlist compresses each packet with new tables of over 64 KiB, which is most of what an idle edge allocates.
-	cfg.EnableCompression = false
 	// Measured with 30 % packet loss and 200 ms delay: with the defaults (4 and 3) a healthy node
 	// was declared dead once a minute in a cluster of five and fourteen times a minute in one of
 	// fifty, because its refutation is forwarded only four times. So it is forwarded thirty times,
