@@ -87,7 +87,8 @@ func (m *Monitor) Run(ctx context.Context) error {
 func (m *Monitor) isDue() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if len(m.warnings) == 0 && time.Since(m.stale) < calmInterval-interval/2 {
+	calm := len(m.warnings) == 0 && !slices.ContainsFunc(m.watches, func(w watch) bool { return !w.high.IsZero() })
+	if calm && time.Since(m.stale) < calmInterval-interval/2 {
 		return false
 	}
 	return time.Since(m.asked) >= interval

@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -58,6 +59,7 @@ type report struct {
 	received   time.Time
 	postedFrom string // an address; "": it was polled
 	doubtful   bool   // it is compared, but not listed
+	renewed    bool   // it has counted for a round without a request
 	superseded bool   // its sender seems to have restarted
 }
 
@@ -129,7 +131,8 @@ func (x *Exchange) round(ctx context.Context) {
 		own.Traits, own.Machine = x.o.Traits(&x.fingerprints), x.describe(len(nodes)+len(origins) > 0)
 		x.fingerprints.sweep()
 	}
-	x.traits.Store(&own.Traits)
+	before := x.traits.Swap(&own.Traits)
+	agreed := len(x.judge.since) == 0 && reflect.DeepEqual(*before, own.Traits)
 	x.machine.Store(new(own.Machine))
 
 	var calls sync.WaitGroup
@@ -137,6 +140,8 @@ func (x *Exchange) round(ctx context.Context) {
 		query := queryRound // of a neighbour only the traits are needed
 		if nodes[name] != nil {
 			query = ""
+		} else if agreed && x.renew(name) {
+			continue
 		}
 		calls.Go(func() { x.poll(ctx, name, peer, query) })
 	}
@@ -157,6 +162,21 @@ func (x *Exchange) describe(current bool) api.Machine {
 	}
 	x.described = time.Now()
 	return x.o.Machine()
+}
+
+// renew lets the report that a neighbour has sent in the last round count for this one too, if there is one. That halves
+// the requests of a cluster that agrees. An edge whose traits change polls at once, so it is the first to warn.
+func (x *Exchange) renew(name string) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	last := x.heard[name]
+	if last == nil || last.renewed || !last.isCurrent() {
+		return false
+	}
+	renewed := *last
+	renewed.received, renewed.renewed = time.Now(), true
+	x.heard[name] = &renewed
+	return true
 }
 
 func (x *Exchange) poll(ctx context.Context, name string, peer web.Handler, query string) {

@@ -96,6 +96,34 @@ func TestOnlyADifferenceThatLastsIsReported(t *testing.T) {
 	})
 }
 
+func TestNeighboursThatAgreeArePolledLessOften(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var polls atomic.Int32
+		c := startNode(t, "c", polling("d", startNode(t, "d", Options{}))) // a node that is alone has no traits
+		b := startNode(t, "b", Options{Neighbours: polling("c", c).Nodes})
+		counted := web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			polls.Add(1)
+			return b.Serve(ctx, req)
+		})
+		time.Sleep(time.Second / 3)
+		a := startNode(t, "a", Options{Neighbours: polling("b", counted).Nodes})
+		time.Sleep(time.Second / 3)
+		a.staysQuiet(t, 60)
+		if n := polls.Load(); n != 6 {
+			t.Errorf("%d polls in a minute, want 6", n)
+		}
+		b.player.Store(true)
+		time.Sleep(15 * time.Second)
+		if b.Warnings() == nil {
+			t.Error("the edge that has changed does not warn")
+		}
+		time.Sleep(10 * time.Second)
+		if a.Warnings() == nil {
+			t.Error("its neighbour does not warn")
+		}
+	})
+}
+
 func TestANodeOfAnEarlierReleaseDiffersInNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		earlier := web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {

@@ -12,8 +12,8 @@ import (
 	"weir/internal/protocol/api"
 )
 
-// grace is how long nodes may differ while a change spreads.
-const grace = 2 * interval
+// grace is how long nodes may differ while a change spreads: two rounds, which may come a little early.
+const grace = 2*interval - interval/10
 
 // A difference is a value of a key that some nodes use, and others do not accept.
 type difference struct{ key, value string }

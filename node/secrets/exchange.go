@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"weir/internal/base/backoff"
+	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 )
@@ -136,7 +137,7 @@ func (k *Keeper) ask(ctx context.Context, send Neighbour, m Message) (Response, 
 
 // catchUp keeps the ledger the same as those of a group, until ctx is done.
 func (k *Keeper) catchUp(ctx context.Context, g Group) {
-	for wait := catchUpFirst; backoff.Sleep(ctx, wait); {
+	for wait := catchUpFirst; backoff.Sleep(ctx, loop.ToBeat(wait)); {
 		members := slices.Collect(maps.Values(g.Members()))
 		if len(members) == 0 {
 			wait = min(wait+catchUpFirst, catchUpEvery) // it may be about to join

@@ -23,6 +23,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	baseloop "weir/internal/base/loop"
 	"weir/internal/transport/web"
 	"weir/internal/transport/wire/adapter"
 )
@@ -147,13 +148,10 @@ func (g *Group) pace(tick *time.Ticker, rests bool) {
 		g.rested = 0
 	}
 	slow := g.rested >= restingTicks
-	if slow == g.slow.Load() {
-		return
-	}
-	g.slow.Store(slow)
+	wasSlow := g.slow.Swap(slow)
 	if slow {
-		tick.Reset(time.Second)
-	} else {
+		tick.Reset(baseloop.ToBeat(time.Second))
+	} else if wasSlow {
 		tick.Reset(time.Second / looks)
 	}
 }
