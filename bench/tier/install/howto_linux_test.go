@@ -115,7 +115,8 @@ func TestTheHowToAddsASecondMachine(t *testing.T) {
 	}
 
 	plays(second, thisEdge+ann)
-	says(t, second.Run("curl -sS "+thisEdge+"/live/news/index.m3u8 http://origin1:8080/live/news/index.m3u8"), "token_missing", "pull_key")
+	says(t, second.Run("curl -sS "+thisEdge+"/live/news/index.m3u8"), "token_missing")
+	says(t, second.Run("curl -sS http://origin1:8080/live/news/index.m3u8 2>&1 || true"), "Failed to connect")
 	first.Run("weir token revoke --subject ann")
 	second.Await("curl -sS " + thisEdge + ann + " | grep token_revoked")
 	second.Run("weir leave --yes")

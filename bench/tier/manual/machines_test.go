@@ -52,7 +52,7 @@ func TestMachinesJoinAndLeave(t *testing.T) {
 		s := newService(m)
 		edge := m.joins("edge2", m.Run(m.Block("sh", "--reusable")))
 		s.holds("origin1", "http://edge2:8090")
-		m.answers("http://origin1:8080/vod/sintel/index.m3u8", 403, "")
+		m.succeedsSoon(`test "$(curl -s -o /dev/null -w '%{http_code}' http://origin1:8080/vod/sintel/index.m3u8)" = 000`) // it is closed
 		m.Sh("echo 'state: /var/lib/edge2' >weir.yaml; weir check -q weir.yaml")
 		m.Run(m.Block("sh", "weir leave"))
 		m.leaves(edge)
@@ -102,13 +102,13 @@ func TestAnEdgeJoinsADomainOnceItsPortsAreOpen(t *testing.T) {
 		invitation := printedInvitation.FindString(m.Sh("weir invite edge"))
 		for rule, want := range map[string]string{
 			"ipproto tcp sport 8084": "port 8084 of 10.0.0.1 is closed",
-			"ipproto tcp sport 8080": "10.0.0.1 are closed: 8080/tcp",
 			"ipproto udp dport 7946": "10.0.0.2 are closed: 7946/udp",
 		} {
 			m.Sh("ip rule add blackhole " + rule)
 			m.Host("edge2").refuses("weir join --no-start --state /var/lib/edge2 "+invitation, want)
 			m.Sh("ip rule del blackhole " + rule)
 		}
+		m.Sh("ip rule add blackhole ipproto tcp sport 8080") // joined machines do not need the plain port
 		m.joins("edge2", invitation)
 		fetch := "curl -fsS --cacert " + ca.RootFile + " --resolve tv.example.com:443:10.0.0.2 https://tv.example.com"
 		m.succeedsSoon(fetch + "/playlist.m3u")
