@@ -170,7 +170,7 @@ func (x *Exchange) renew(name string) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	last := x.heard[name]
-	if last == nil || last.renewed || !last.isCurrent() {
+	if last == nil || last.renewed || !last.isCurrent() || len(last.Traits) == 0 { // one that has just started has none yet
 		return false
 	}
 	renewed := *last
