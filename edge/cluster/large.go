@@ -47,17 +47,22 @@ type pacedRun struct {
 	ml     *memberlist.Memberlist
 	config *memberlist.Config
 	queue  *memberlist.TransmitLimitedQueue // the messages about members that wait to be gossiped
+	rounds *roundTimer
 }
 
-// startPacing finds the queue of ml, which has a method to shorten it but is not exported itself. Without the queue,
-// gossip runs as memberlist has it.
+// startPacing finds the queue of ml, which has a method to shorten it but is not exported itself, and its ticker.
+// Without them, gossip runs as memberlist has it.
 func (c *Cluster) startPacing(ml *memberlist.Memberlist, config *memberlist.Config) {
 	queue, err := unexported.Field[*memberlist.TransmitLimitedQueue](ml, cmp.Or(c.pacer.queueField, "broadcasts"))
+	var rounds *roundTimer
+	if err == nil {
+		rounds, err = newRoundTimer(ml, config.GossipInterval)
+	}
 	if err != nil {
 		c.log.Warn("gossip is not paced with this build's version of memberlist, so a large cluster may lose members after many have changed at once", "error", err)
 		return
 	}
-	c.pacer.run.Store(&pacedRun{ml: ml, config: config, queue: *queue})
+	c.pacer.run.Store(&pacedRun{ml: ml, config: config, queue: *queue, rounds: rounds})
 }
 
 // shedBacklog is called for each packet, and drops the message that was sent most often if many wait.

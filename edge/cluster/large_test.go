@@ -61,7 +61,7 @@ func TestAnOverloadedClusterCalmsDown(t *testing.T) {
 func TestMemberlistIsTheVersionThatPacingWasCheckedWith(t *testing.T) {
 	const checked = "github.com/hashicorp/memberlist v0.7.0\n"
 	if mod, err := os.ReadFile("../../go.mod"); err != nil || !strings.Contains(string(mod), checked) {
-		t.Errorf("go.mod lacks %q (%v). Before you change this test, check that the new version still has the queue Memberlist.broadcasts, "+
+		t.Errorf("go.mod lacks %q (%v). Before you change this test, check that the new version still has the queue Memberlist.broadcasts and the ticker of gossip as the second of Memberlist.tickers, "+
 			"and after Create reads GossipNodes and SuspicionMult only under the lock that it holds during NotifyAlive", checked, err)
 	}
 }

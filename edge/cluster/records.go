@@ -107,7 +107,11 @@ func (d delegate) NotifyMsg(p []byte) {
 // GetBroadcasts implements [memberlist.Delegate].
 func (d delegate) GetBroadcasts(overhead, limit int) [][]byte {
 	d.c.shedBacklog()
-	return d.c.ledger.Broadcasts(overhead, limit)
+	messages := d.c.ledger.Broadcasts(overhead, limit)
+	if r := d.c.pacer.run.Load(); r != nil {
+		r.rounds.schedule(len(messages) == 0 && r.queue.NumQueued() == 0)
+	}
+	return messages
 }
 
 // LocalState implements [memberlist.Delegate].
