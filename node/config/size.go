@@ -47,12 +47,11 @@ func ParseSize(s string) (Size, error) {
 
 // String writes s in the largest unit that leaves no fraction.
 func (s Size) String() string {
-	if s != 0 {
-		for _, u := range units {
-			if s%u.bytes == 0 && (u.bytes > 1e6 && u.bytes%1024 == 0 || u.bytes == KiB || u.bytes == 1) {
-				return strconv.FormatInt(int64(s/u.bytes), 10) + u.name
-			}
+	name, bytes := "B", Size(1)
+	for _, u := range units {
+		if s != 0 && s%u.bytes == 0 && u.bytes > bytes && (u.bytes%KiB == 0 || u.name == "GB") {
+			name, bytes = u.name, u.bytes
 		}
 	}
-	return strconv.FormatInt(int64(s), 10) + "B"
+	return strconv.FormatInt(int64(s/bytes), 10) + name
 }
