@@ -597,12 +597,21 @@ drm:
   # (live)
   public: false
 
-# The caches in front of this edge. See docs/edges.md.
+# The caches in front of this edge, and the CDNs beside it. See docs/cdn.md.
 cdn:
   # A response is private if the viewer needed a token, a link, a hook or their country
   # for it. If true, it keeps the origin's Cache-Control instead. Set it only if every
   # cache in front of the edge checks the viewers itself. (live)
   checks_viewers: false
+  # The CDNs that send segments in the edges' place, by signed URLs: up to 8, in order
+  # of preference. weir cdn set keeps them in the service's settings instead, for all
+  # edges. kind is cloudfront, bunny or weir, and key signs the URLs. CloudFront takes a
+  # private key as PEM, and the ID of its public half in key_id. The CDN sends pull_key
+  # to the edges in the header Weir-CDN-Key; list two while you replace it. use is
+  # overflow (the default: only when the edges are nearly full), always or off. With
+  # countries, which need tokens.countries_file, it gets only viewers there. At 80 % of
+  # monthly_limit weir warns, and at 100 % an overflow CDN gets no further viewers. (live)
+  #providers: [{name: main, kind: cloudfront, host: cdn.example.com, key: PRIVATE_KEY, key_id: K2JCJMDEHXQW5F, pull_key: SECRET, use: overflow, countries: [US, CA], monthly_limit: 50TB}]
 
 # Your own services can decide who may watch, and receive events about viewers. See
 # docs/tokens.md.

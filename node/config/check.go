@@ -260,6 +260,7 @@ func (c *Edge) check(s *source) {
 	c.checkCluster(s)
 	c.checkSteering(s)
 	c.checkZones(s)
+	c.checkCDNs(s)
 	c.checkLog(s)
 	c.Player.check(s)
 	c.checkXtream(s)

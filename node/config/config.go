@@ -25,6 +25,7 @@ import (
 //	enum      the words allowed
 //	min, max  bounds of a number, size or duration; both are allowed values
 //	required  there is no default and the manual shows an example instead
+//	optional  a field of a list's entry that a stored setting leaves out while it is empty
 //	words     a list that may be a single word, and of whose items each may be a pair, as in 720p: 3Mbit/s
 //	live      a reload applies it; whatever lacks it needs a restart
 //	file      for yaml:"-": what was read from the file this neighbouring key names

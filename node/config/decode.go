@@ -230,6 +230,10 @@ func (s *source) unknown(k *yaml.Node, key string, t reflect.Type) {
 		return
 	}
 	allowed := keysOf(t)
+	if t == reflect.TypeFor[CDNProvider]() && nearest(k.Value, allowed) == "" { // without a blank after its colon, a secret is part of the key
+		s.badAt(k.Line, key, "has an unknown key. Allowed here, each with a colon and a blank: %s", strings.Join(allowed, ", "))
+		return
+	}
 	hint := "unknown key"
 	if k.Value == "<<" {
 		hint = "merging is not supported, write the keys out"

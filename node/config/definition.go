@@ -91,7 +91,9 @@ func plain(v reflect.Value) any {
 	case reflect.Struct:
 		all := map[string]any{}
 		for f := range fields(v.Type()) {
-			all[f.Tag.Get("yaml")] = plain(v.FieldByIndex(f.Index))
+			if value := v.FieldByIndex(f.Index); f.Tag.Get("optional") == "" || !same(value, reflect.Zero(f.Type)) {
+				all[f.Tag.Get("yaml")] = plain(value)
+			}
 		}
 		return all
 	case reflect.Slice:

@@ -60,6 +60,12 @@ func mappingOf(v reflect.Value) *yaml.Node {
 		if f.Tag.Get("kind") == "database" {
 			value = reflect.ValueOf(postgres.Redacted(value.String()))
 		}
+		if f.Tag.Get("kind") == "cdnkey" {
+			value = reflect.ValueOf(Masked)
+		}
+		if f.Tag.Get("kind") == "pullkey" {
+			value = reflect.ValueOf(slices.Repeat([]string{Masked}, value.Len()))
+		}
 		n := nodeOf(value)
 		n.LineComment = loaded(v, f.Tag.Get("yaml"))
 		m.Content = append(m.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: f.Tag.Get("yaml")}, n)
@@ -96,7 +102,8 @@ func nodeOf(v reflect.Value) *yaml.Node {
 		for i := range v.Len() {
 			n.Content = append(n.Content, nodeOf(v.Index(i)))
 		}
-		if _, long := x.([]Route); long {
+		switch x.(type) {
+		case []Route, []CDNProvider: // too long for one line
 			n.Style = 0
 		}
 	}

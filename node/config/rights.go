@@ -14,11 +14,6 @@ type Right struct {
 	Free      bool     `yaml:"free"`
 }
 
-// CDN is what an edge may assume of the caches in front of it.
-type CDN struct {
-	ChecksViewers bool `yaml:"checks_viewers" live:"true"`
-}
-
 // RightsByTitle returns all that a checked config says of rights, by titles such as /live/news.
 func (c *Origin) RightsByTitle() map[string]territories.Setting {
 	all := map[string]territories.Setting{}

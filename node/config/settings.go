@@ -27,13 +27,14 @@ const (
 	DomainKey    = "domain"
 	ProvidersKey = "encoder.source_hosts"
 	OpenToAllKey = "public"
+	CDNsKey      = "cdn.providers"
 	guideKey     = "catalog.guide"
 	storeMaxKey  = "store.max"
 	defaultsKey  = "channels.defaults"
 )
 
 // settingGroups returns all settings, in the order in which operators see them. None may name a local file or program, or
-// concern the admin listener. Those of edges must hold no secret, since a CDN can read them.
+// concern the admin listener. Those of edges travel where a CDN can read them, so only CDNsKey, which is sealed, may hold a secret.
 func settingGroups() []settingGroup {
 	const (
 		edge, origin, encoding = api.OnEdge, api.OnOrigin, api.OnOrigin | api.OnEncoder
@@ -56,6 +57,9 @@ func settingGroups() []settingGroup {
 			{"steering.redirect", edge, "Redirect viewers", "An edge that is filling up hands starting players to one with more room.", ""},
 			{"steering.host_pattern", edge, "Edges' names", "Where viewers reach each edge, such as edge-{name}.example.com. Without it they go to its IP address.", ""},
 			{"steering.zones", edge, "Zones", "The countries and networks that each zone serves.", ""},
+		}},
+		{"CDNs", []setting{
+			{CDNsKey, edge, "CDNs", "They send segments in the edges' place, always or only when the edges are nearly full. The first that fits a viewer gets them.", ""},
 		}},
 		{"Brand", []setting{
 			{"brand.name", edge, "Service name", "Viewers see it in the app, and on their home screen.", ""},

@@ -97,10 +97,14 @@ func ParseSetting(key string, typed, former any) (any, error) {
 	if n == nil {
 		return nil, err
 	}
-	if key == guideKey {
-		if err := unmaskGuides(n, former); err != nil {
-			return nil, err
-		}
+	switch key {
+	case guideKey:
+		err = unmaskGuides(n, former)
+	case CDNsKey:
+		err = completeCDNs(n, former)
+	}
+	if err != nil {
+		return nil, err
 	}
 	s := newSource("")
 	v, f := fieldAt(new(Serve), x.keyIn(KindServe))
@@ -111,6 +115,12 @@ func ParseSetting(key string, typed, former any) (any, error) {
 	s.value(inLayer(n, settingsLayer), v, key, f.Tag)
 	if hosts, ok := v.Interface().([]SourceHost); ok { // as plain, a missing field would be a wrong one
 		(&Origin{Encoder: Encoder{SourceHosts: hosts}}).checkDemand(s)
+	}
+	if all, ok := v.Interface().([]CDNProvider); ok {
+		if len(s.bad) > 0 {
+			return nil, cdnProblem(s.bad[0], all)
+		}
+		s.checkCDNEntries(key, all)
 	}
 	if len(s.bad) > 0 {
 		return nil, errorf("%s", s.bad[0].Text)

@@ -43,8 +43,11 @@ func ValuesOf(c any) Values {
 }
 
 func (x setting) masked(value any) any {
-	if x.key == guideKey {
+	switch x.key {
+	case guideKey:
 		return maskedGuides(value)
+	case CDNsKey:
+		return MaskedCDNs(value)
 	}
 	return value
 }
@@ -53,7 +56,7 @@ func (x setting) masked(value any) any {
 func AnyEdge() *Edge {
 	c := DefaultEdge()
 	c.Origins, c.Subscribers.SecretFile = []string{"http://origin"}, SubscribersSecretFile
-	c.Tokens.CountriesFile = "countries.mmdb" // steering.zones may need one; it is not read
+	c.Tokens.CountriesFile = "countries.mmdb" // zones and CDNs may need one; it is not read
 	return c
 }
 

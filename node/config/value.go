@@ -75,6 +75,11 @@ var kinds = map[string]kind{
 	"edgehost":    {edgeHostExample, EdgeHost},
 	"hostpattern": {hostPatternExample, hostPattern},
 
+	"cdnhost": {cdnHostExample, cdnHost},
+	"cdnkey":  {"the key that signs a CDN's URLs: a secret, or for CloudFront a private key as PEM", pasted},
+	"keyid":   {"the ID of a public key in CloudFront, as in K2JCJMDEHXQW5F", pasted},
+	"pullkey": {"a secret of 16 to 256 characters", pasted},
+
 	"dnsname":   {"a DNS name, as in tv.example.com", dnsName},
 	"email":     {"an email address, as in ops@example.com", asIs(checkEmail)},
 	"directory": {"the URL of an ACME directory, as in https://ca.example/acme/directory", asIs(checkDirectory)},
@@ -100,7 +105,7 @@ func checkPublicKey(s string) error {
 }
 
 // otherNames are those by which people know some words.
-var otherNames = map[string]string{"h265": "hevc", "h.265": "hevc", "x265": "hevc", "avc": "h264", "h.264": "h264", "x264": "h264"}
+var otherNames = map[string]string{"h265": "hevc", "h.265": "hevc", "x265": "hevc", "avc": "h264", "h.264": "h264", "x264": "h264", "false": "off"}
 
 // text checks a string value by its tag and returns it as it is to be kept.
 func (s *source) text(text string, tag reflect.StructTag) (string, error) {

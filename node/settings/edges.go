@@ -24,7 +24,8 @@ const (
 	lookEvery = 250 * time.Millisecond
 )
 
-// Announcing adds the settings of edges to the directories of source. A CDN may read those, so they have no other settings.
+// Announcing adds the settings of edges to the directories of source. A CDN may read those, so they have no other settings,
+// and secrets only sealed.
 func (k *Keeper) Announcing(source func() *directory.Directory, inForce func() *config.Origin) func() *directory.Directory {
 	type state struct {
 		document *document
@@ -56,11 +57,13 @@ func (k *Keeper) announcement(shared *config.Subscribers) *directory.Settings {
 	if _, isServe := loaded.(*config.Serve); !isServe && d.Version == 0 { // the edges of a weir serve warn when it has lost its settings
 		return nil
 	}
-	out := &directory.Settings{Document: d.text()}
+	var secrets []string
 	if shared.On() {
-		for _, secret := range shared.Secrets() {
-			out.Proofs = append(out.Proofs, proof(secret, out.Document))
-		}
+		secrets = shared.Secrets()
+	}
+	out := &directory.Settings{Document: encode(seal(d, secrets))}
+	for _, secret := range secrets {
+		out.Proofs = append(out.Proofs, proof(secret, out.Document))
 	}
 	return out
 }
@@ -95,27 +98,36 @@ func (k *Keeper) FollowDirectories(ctx context.Context, announced func() []*dire
 // hear takes the newest announcement that the edge can trust.
 func (k *Keeper) hear(all []*directory.Settings, cfg *config.Edge) (refusal error) {
 	shared := &cfg.Subscribers.Subscribers
-	var trusted []*document
+	var trusted, ofEarlierReleases []*document
 	var missed error
 	for _, s := range all {
-		d, err := decode(s.Document, api.OnEdge)
+		d, err := decode(s.Document)
 		switch {
 		case err != nil:
 			refusal = err
 		case !shared.On() && (cfg.Closed() || cfg.Hooks.Authorize != ""):
-			refusal = cmp.Or(refusal, checkUnproven(d.Settings, cfg))
+			refusal = cmp.Or(refusal, checkUnproven(d.keys(), cfg))
 		case !shared.On(): // an open edge follows only what can do no harm
-			risky := maps.Clone(d.Settings)
-			maps.DeleteFunc(risky, func(key string, _ any) bool { return isHarmless(key) })
+			risky := slices.DeleteFunc(d.keys(), isHarmless)
 			maps.DeleteFunc(d.Settings, func(key string, _ any) bool { return !isHarmless(key) })
 			missed = cmp.Or(missed, checkUnproven(risky, cfg))
-			trusted = append(trusted, d)
-		case isProven(s, shared.Secrets()):
-			trusted = append(trusted, d)
-		case d.Version > 0:
-			refusal = errors.New("its origins cannot prove theirs: give them the same subscribers.secret_file")
+			trusted = append(trusted, &d.document)
+		case !isProven(s, shared.Secrets()):
+			if d.Version > 0 {
+				refusal = errors.New("its origins cannot prove theirs: give them the same subscribers.secret_file")
+			}
+		case d.Sealed == nil: // its origin cannot say whether the service has CDNs, so the edge keeps its own
+			d.takeSecret(k.current.Load().Settings)
+			ofEarlierReleases = append(ofEarlierReleases, &d.document)
+		default:
+			if err := d.unseal(shared.Secrets()); err != nil {
+				refusal = err
+				continue
+			}
+			trusted = append(trusted, &d.document)
 		}
 	}
+	trusted = append(trusted, ofEarlierReleases...) // the first of one version wins
 	if len(trusted) == 0 {
 		return refusal
 	}
@@ -135,24 +147,24 @@ func isHarmless(key string) bool {
 }
 
 // checkUnproven returns an error if an edge that cannot verify settings misses one that its file leaves open.
-func checkUnproven(values config.Values, cfg *config.Edge) error {
+func checkUnproven(keys []string, cfg *config.Edge) error {
 	for _, x := range config.ListSettings(cfg) {
-		if _, set := values[x.Key]; set && !x.ReadOnly {
+		if slices.Contains(keys, x.Key) && !x.ReadOnly {
 			return fmt.Errorf("its origins set %s, which this edge takes only with proof: give it that key in its file, or their subscribers.secret_file", x.Key)
 		}
 	}
 	return nil
 }
 
-// decode reads a document from the network, without what does not concern a part.
-func decode(text []byte, part api.Parts) (*document, error) {
+// decode reads a document from the network, without what does not concern edges.
+func decode(text []byte) (*edgeDocument, error) {
 	if len(text) > maxDocument {
 		return nil, fmt.Errorf("an origin sends settings of %d bytes, and %d are allowed", len(text), maxDocument)
 	}
-	var d document
+	var d edgeDocument
 	if err := json.Unmarshal(text, &d); err != nil {
 		return nil, fmt.Errorf("an origin sends settings that cannot be read: %w", err)
 	}
-	d.Settings = d.Settings.For(part)
+	d.Settings = d.Settings.For(api.OnEdge)
 	return &d, nil
 }

@@ -61,6 +61,9 @@ func (e *Editor) list(now *stored) []api.Setting {
 		x := &all[i]
 		x.Default, x.Problem = defaults[i].Value, e.node().Unfit()[x.Key]
 		_, x.Stored = now.values[x.Key]
+		if x.Key == config.CDNsKey && x.Stored && x.Problem != "" { // a client that changes one entry sends the others back
+			x.Value = config.MaskedCDNs(now.values[x.Key])
+		}
 	}
 	return all
 }

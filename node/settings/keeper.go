@@ -3,6 +3,7 @@
 // Origins and the encoders of a fleet read them from records. Edges find theirs in the origins' directories, and other
 // encoders request theirs where they push. It promises that a node starts with the last copy that it had, that an origin
 // which is behind takes no change back, and that an edge with the subscribers' secret heeds only origins that have it too.
+// No secret of a setting is in a directory in the clear.
 //
 // Its exported names are for cmd/weir, and may change in any release.
 package settings
@@ -88,6 +89,7 @@ const (
 	applying  = "the service's settings are not in force"
 	saving    = "a restart would lose the service's settings"
 	receiving = "this node keeps the last settings that it had"
+	sealing   = "edges do not receive the setting " + config.CDNsKey
 )
 
 const retryEvery = 2 * time.Second
@@ -126,7 +128,7 @@ func readCopy(file string) (*savedCopy, error) {
 	return &c, nil
 }
 
-// Copy returns the content of [Options.File] for a new node with some parts.
+// Copy returns the content of [Options.File] for a new node with some parts. It has their secrets in the clear.
 func (k *Keeper) Copy(parts api.Parts) []byte { return k.share(parts).text() }
 
 func (k *Keeper) share(parts api.Parts) *document {
@@ -154,6 +156,7 @@ func (k *Keeper) settle() {
 	d := k.current.Load()
 	k.report(applying, k.apply(d))
 	k.report(saving, k.save(d))
+	k.report(sealing, k.checkSealable(d))
 }
 
 func (k *Keeper) apply(d *document) error {
@@ -207,7 +210,7 @@ func (k *Keeper) report(what string, err error) {
 
 // Warnings says which settings are not in effect on this node, and why.
 func (k *Keeper) Warnings() (all []string) {
-	for _, what := range []string{applying, saving, receiving} {
+	for _, what := range []string{applying, saving, receiving, sealing} {
 		if err, fails := k.faults.Load(what); fails {
 			all = append(all, fmt.Sprintf("%s: %v", what, err))
 		}

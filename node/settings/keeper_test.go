@@ -27,6 +27,8 @@ func (n *bareNode[C]) Apply(s config.Service) (err error) {
 
 func (n *bareNode[C]) Unfit() map[string]string { return n.unfit }
 
+func (n *bareNode[C]) Configs() (base, loaded any) { return n.base, n.loaded }
+
 func openBare[C config.Config](dir string, base *C) (*Keeper, *bareNode[C]) {
 	n := &bareNode[C]{base: base, loaded: base}
 	return Open(Options{File: filepath.Join(dir, "settings.json"), Node: n, Log: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()}), n
