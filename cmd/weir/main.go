@@ -199,6 +199,7 @@ type commands struct {
 	Source  sourceCmd      `cmd:"" help:"Add, list, refresh and remove partners' lists: files, URLs and Xtream logins."`
 	Fleet   fleetCmd       `cmd:"" help:"Show the origins and encoder machines that share a database, drain one."`
 	Cluster clusterCmd     `cmd:"" help:"Show the edges of a cluster and which owns what, drain an edge."`
+	CDN     cdnCmd         `cmd:"" name:"cdn" help:"Add, list and check the CDNs that send segments in the edges' place."`
 	Session sessionCmd     `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`
 	Viewers audienceCmd    `cmd:"" help:"Show how many watch on all edges of a cluster and how well, or the totals of each day."`
 	VOD     vodCmd         `cmd:"" name:"vod" help:"Add videos, and cut finished programmes out of channels."`

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ type clientFlags struct {
 	AdminToken string `placeholder:"FILE" help:"File with its admin token (default: the token in $$WEIR_TOKEN, else that of the node on this machine)."`
 	AdminCA    string `name:"admin-ca" env:"WEIR_CA" placeholder:"FILE" help:"PEM file with the CA of its certificate, if this machine does not trust that."`
 	JSON       bool   `name:"json" help:"Print JSON, for scripts."`
+
+	timeout time.Duration // of a request; 0: the client's default
 }
 
 func (f *clientFlags) wantsJSON() bool { return f.JSON }
@@ -39,6 +42,7 @@ func (f *clientFlags) clientFor(kind string) (*api.Client, error) {
 		}
 	}
 	o.SubPath = true
+	o.Timeout = cmp.Or(f.timeout, o.Timeout)
 	c, err := api.New(o)
 	if err != nil && f.Admin == "" {
 		return nil, usageError{fmt.Errorf("%s: %w", envAdmin, err)}

@@ -17,7 +17,7 @@ type settingsCmd struct {
 	List   settingsListCmd   `cmd:"" default:"withargs" help:"List the service's settings, and where each value comes from."`
 	Set    settingsSetCmd    `cmd:"" help:"Change settings on all nodes."`
 	Unset  settingsUnsetCmd  `cmd:"" help:"Give settings their defaults back."`
-	Export settingsExportCmd `cmd:"" help:"Print the settings that are not defaults as a config file, with their passwords."`
+	Export settingsExportCmd `cmd:"" help:"Print the settings that are not defaults as a config file, with their passwords and keys."`
 }
 
 type settingsListCmd struct {
