@@ -67,9 +67,9 @@ func (a *adviser) advise(req *web.Request, q *parsedRequest, resp *web.Response,
 // ceiling returns the one that a running viewer has now.
 func (a *adviser) ceiling(req *web.Request, q *parsedRequest) quality.Ceiling {
 	if !a.governor.DiffersByGroup() {
-		return a.governor.Ceiling(q.Path, 0)
+		return q.ownCeiling(a.governor.Ceiling(q.Path, 0))
 	}
-	return a.governor.Ceiling(q.Path, a.counter.group(req, q))
+	return q.ownCeiling(a.governor.Ceiling(q.Path, a.counter.group(req, q)))
 }
 
 // group returns the same group for all requests of a session.

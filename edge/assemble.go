@@ -55,19 +55,20 @@ func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error
 		return nil, err
 	}
 	o := &s.opts
+	offloader := &offloader{cdns: o.CDNs, countries: o.Countries, live: c.live, presence: c.presence, titles: &titleReader{live: c.live}}
 	control := access.New(access.Options{Parser: c.parser, Shedder: shared.shedder, Videos: shared.videos,
 		Tokens: o.Tokens, RenewWith: o.RenewWith, Clients: o.Clients, Sessions: o.Sessions,
 		Subscribers: o.Subscribers, Public: o.Public, Plays: o.Plays, TokenPlays: o.TokenPlays, Streams: o.Streams,
 		PublicURL: o.PublicURL, OnPort80: o.OnPort80, Doorkeeper: o.Doorkeeper, OnlyCounts: o.DoorkeeperOnlyCounts,
 		Default: s.defaultAccess, Suffix: s.suffix, Strip: s.upstream.Strip,
 		Redirects: o.redirects, IsMedia: func(key string) bool { return c.live.Media(&request.Target{Key: key}) },
-		Renditions: c.live, Rights: c.origins, Countries: o.Countries, Log: o.Log})
+		Renditions: c.live, Rights: c.origins, Countries: o.Countries, Offloaded: offloader.takes, Log: o.Log})
 	reply := &responder{slices: c.slices, live: c.live, patience: o.OriginTimeout, cors: s.cors, log: o.Log,
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer, c.origins.Rights)}
 	objects := &sharedObjects{parser: c.parser, cache: s.cache, live: c.live, reply: reply}
 	return &route{
 		spec: s, origins: c.origins, access: control, objects: objects, reply: reply,
-		viewers: newDispatcher(s, shared, c, control, objects, reply, routes),
+		viewers: newDispatcher(s, shared, c, control, objects, reply, offloader, routes),
 		peerServer: &peerServer{node: o.Node, cluster: o.Peers, shielded: o.Shield != nil, ledger: o.Ledger,
 			vitals: o.Vitals, cache: s.cache, parser: c.parser, live: c.live, slices: c.slices, peers: c.peers,
 			shedder: shared.shedder, reply: reply, presence: c.presence},
@@ -77,14 +78,15 @@ func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error
 // newDispatcher assembles the parts that serve the viewers of a route. Each gets only parts that were made before it.
 func newDispatcher(
 	s *routeSpec, shared sharedState, c *chain,
-	control *access.Control, objects *sharedObjects, reply *responder, routes appRouter,
+	control *access.Control, objects *sharedObjects, reply *responder, offloader *offloader, routes appRouter,
 ) *dispatcher {
 	o := &s.opts
 
 	// What several kinds of request need.
 	sharing := &sharingPolicy{access: control, cdnChecksViewers: o.CDNChecksViewers}
 	counter := &viewerCounter{audience: o.Audience, suffix: s.suffix, live: c.live, shedder: shared.shedder,
-		cmsd: newCMSD(o)}
+		titles: offloader.titles, cmsd: newCMSD(o)}
+	offloader.access, offloader.counter, offloader.reply = control, counter, reply
 	watcher := &watcher{access: control, counter: counter, metrics: reply.metrics}
 	videos := &videoBudget{held: shared.videos, suffix: s.suffix, access: control, shedder: shared.shedder,
 		metrics: reply.metrics}
@@ -108,7 +110,8 @@ func newDispatcher(
 	adviser := &adviser{governor: shared.quality.Governor, live: c.live, counter: counter, sharing: sharing}
 	delegator := &delegator{routeID: s.upstream.ID, metrics: reply.metrics}
 	deliverer := &deliverer{access: control, live: c.live, presence: c.presence, catalog: catalog, minRate: o.MinRate,
-		personaliser: personaliser, adviser: adviser, delegator: delegator, videos: videos, counter: counter, reply: reply}
+		personaliser: personaliser, adviser: adviser, delegator: delegator, videos: videos, counter: counter, reply: reply,
+		signer: newPlaylistSigner(offloader)}
 
 	// Requests that may wait for upstream.
 	proxy := &proxy{access: control, queryAll: o.QueryAll, headers: c.headers, origins: c.origins, cache: s.cache,
@@ -127,7 +130,7 @@ func newDispatcher(
 	return &dispatcher{
 		access: control, live: c.live, counter: counter, sharing: sharing, reply: reply,
 		deliverer: deliverer, misses: misses, negotiator: negotiator, progressive: progressive, proxy: proxy,
-		steerer: steerer, redirector: redirector, keys: keys, apps: appServer, tooFar: o.TooFar,
+		steerer: steerer, redirector: redirector, offloader: offloader, keys: keys, apps: appServer, tooFar: o.TooFar,
 		substituter: &substituter{adviser: adviser, access: control, objects: objects, reply: reply},
 		reports:     &reportServer{access: control, shedder: shared.shedder, counter: counter, reply: reply},
 		profiles:    newProfileServer(o, control, reply),

@@ -71,6 +71,15 @@ func (c *backgroundCache[K, V]) last(key K) *backgroundLoad[V] {
 	return c.old[key]
 }
 
+func (l *backgroundLoad[V]) isDone() bool {
+	select {
+	case <-l.done:
+		return true
+	default:
+		return false
+	}
+}
+
 // await returns the value, and waits for the load only if there is none yet. It returns nil if the load fails or ctx is done.
 func (l *backgroundLoad[V]) await(ctx context.Context) *V {
 	if v := l.value.Load(); v != nil {

@@ -21,6 +21,7 @@ type viewerCounter struct {
 	suffix   string            // of the names of the route's channels
 	live     *live.Stage
 	shedder  *overload.Shedder
+	titles   *titleReader
 	cmsd     cmsd
 }
 
@@ -36,6 +37,8 @@ func (c *viewerCounter) expect(r *audience.Request, req *web.Request, q *parsedR
 	r.CMCD = cmcd.OfRequest(req.Query, &req.Header)
 	switch {
 	case req.Method != http.MethodGet, q.Browses:
+	case q.offload.to != nil: // the edge sees no other request for these segments
+		r.Kind, r.CDN, r.Bitrate = audience.Segment, q.offload.to.Name, c.titles.bitrateOf(q)
 	case q.Class == cache.Segment:
 		r.Kind = audience.Segment
 	case q.Class == cache.Playlist:

@@ -93,6 +93,9 @@ func (e *Edge) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	if e.isProbed(req) {
 		return e.opts.redirects().Prove(req), nil
 	}
+	if e.isFromCDN(req) {
+		return e.router.defaultRoute.viewers.servePull(ctx, req)
+	}
 	r, err := e.router.match(req.Host, req.Path)
 	if err != nil {
 		return r.reply.refuse(req, cache.Other, err), nil
@@ -110,6 +113,9 @@ func (e *Edge) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 func (e *Edge) Start(req *web.Request, wake func()) (*web.Response, web.PendingRequest) {
 	if e.isProbed(req) {
 		return e.opts.redirects().Prove(req), nil
+	}
+	if e.isFromCDN(req) {
+		return web.StartBlocking(e, req, wake)
 	}
 	r, err := e.router.match(req.Host, req.Path)
 	if err != nil {

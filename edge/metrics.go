@@ -26,7 +26,7 @@ const (
 	refused   = outcome(cache.Pass) + 1 + iota // the viewer may not make this request
 	failed                                     // no upstream had an answer
 	preflight                                  // a CORS preflight was answered
-	directed                                   // a steering manifest or a redirect to another edge was sent
+	directed                                   // a steering manifest or a redirect to another edge or a CDN was sent
 	reported                                   // a player's event report was read
 	outcomes
 )
@@ -72,7 +72,7 @@ type metrics struct {
 func refusals() []string {
 	all := append(token.Reasons(), access.ReasonAddressRate, access.ReasonTokenRate, access.ReasonSession, request.ReasonMethod, request.ReasonLoop, request.ReasonDirective,
 		request.ReasonNotStored, errUnsteered.Reason, "bad_path", "bad_host", errNoRoute.Reason)
-	all = append(all, holding.ErrFull.Reason, reasonPaused, access.ErrTerritory.Reason)
+	all = append(all, holding.ErrFull.Reason, reasonPaused, reasonPull, access.ErrTerritory.Reason)
 	all = append(all, subscribers.Reasons()...)
 	for p := range overload.Priorities {
 		all = append(all, access.ReasonOverload+"_"+p.String())

@@ -11,6 +11,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/audience"
+	"weir/edge/cdn"
 	"weir/edge/internal/access"
 	"weir/edge/internal/live"
 	"weir/edge/internal/origins"
@@ -223,6 +224,10 @@ type Options struct {
 	// Redirects returns the edges to which starting players can be handed. It must not block, and may return nil only
 	// until the edge is in a cluster. It is for package node, and may be nil.
 	Redirects func() *reach.Table
+
+	// CDNs send segments in the place of the default route. They need an Aware and Quality, and no QueryAll. It is for package
+	// node, and may be nil.
+	CDNs *cdn.Set
 
 	// TooFar reports whether the path from the origins cannot carry low latency. Viewers who start a channel in HLS then get
 	// its steady form. It must not block. It is for package node, and may be nil.

@@ -51,6 +51,9 @@ func (p *personaliser) viewer(req *web.Request, q *parsedRequest) *personal.View
 		v.Token, v.Parameter = q.Token, q.Parameter()
 		v.Variables = q.Carrier == token.Query && !q.NotFirst && p.queryVariables != nil && p.queryVariables()
 	}
+	if q.isMarked() {
+		v.Mark = q.offload.mark.Query()
+	}
 	if q.LimitsRenditions() {
 		v.MaxQuality = q.MaxQuality
 	}
@@ -87,7 +90,7 @@ func (p *personaliser) mayLower(q *parsedRequest) bool {
 // lost a representation. So its ceiling holds for the session, and it has none where sessions are not known.
 func (p *personaliser) ceiling(req *web.Request, q *parsedRequest) quality.Ceiling {
 	if !q.isMPD() || strings.HasPrefix(q.Path, "/vod/") {
-		return p.governor.Ceiling(q.Path, p.counter.group(req, q))
+		return q.ownCeiling(p.governor.Ceiling(q.Path, p.counter.group(req, q)))
 	}
 	if !p.counter.enabled() {
 		return quality.Ceiling{}
@@ -113,6 +116,17 @@ func (p *personaliser) clockSite(req *web.Request, v *personal.Viewer) string {
 	return ""
 }
 
+// ownCeiling leaves a viewer on a CDN only the operator's caps, since they take none of the edge's bandwidth.
+func (q *parsedRequest) ownCeiling(c quality.Ceiling) quality.Ceiling {
+	if q.offload.isOnCDN() {
+		return quality.Ceiling{Height: c.Height}
+	}
+	return c
+}
+
+// isMarked reports whether the response is a multivariant playlist whose URIs get the viewer's mark.
+func (q *parsedRequest) isMarked() bool { return q.offload.starts && q.offload.mark != 0 }
+
 func (q *parsedRequest) isMPD() bool { return q.Class == cache.Playlist && request.IsMPD(q.Path) }
 
 // needsRewrite reports whether the response may be a playlist that has to be rewritten for the viewer
@@ -123,7 +137,10 @@ func (q *parsedRequest) needsRewrite(o *cache.Object) bool {
 		n := o.Len()
 		return o.Filling() || o.Passed() || n > personal.ShortBody || n > personal.ShortBody/16 && o.Header().Has("Content-Encoding")
 	}
-	if !q.HandsDownToken && !q.LimitsRenditions() && !q.lowered && !q.steered && !q.Browses {
+	if q.offload.finished {
+		return true
+	}
+	if !q.HandsDownToken && !q.LimitsRenditions() && !q.lowered && !q.steered && !q.Browses && q.offload.mark == 0 {
 		return q.ListsBelowPrefix && q.FiltersList(q.Grant)
 	}
 	if q.FiltersList(q.Grant) {

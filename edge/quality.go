@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/edge/cdn"
 	"weir/edge/internal/overload"
 	"weir/edge/internal/quality"
 	"weir/internal/base/loop"
@@ -26,14 +27,16 @@ type qualityControl struct {
 	*quality.Governor
 	policy  func() QualityPolicy // nil: quality is never lowered
 	shedder *overload.Shedder
+	cdns    *cdn.Set             // take viewers before quality is lowered
+	edges   func(below int) bool // whether another edge has room
 	log     *slog.Logger
 }
 
 func newQualityControl(
 	o *Options, governor *quality.Governor, shedder *overload.Shedder, roomElsewhere func(below int) bool,
 ) *qualityControl {
-	c := &qualityControl{Governor: governor, policy: o.Quality, shedder: shedder, log: o.Log}
-	c.RoomElsewhere = roomElsewhere
+	c := &qualityControl{Governor: governor, policy: o.Quality, shedder: shedder, cdns: o.CDNs, edges: roomElsewhere, log: o.Log}
+	c.RoomElsewhere = func(below int) bool { return roomElsewhere(below) || c.cdns.HasRoom(time.Now()) }
 	exportQualitySteps(o.Registerer, c.Steps)
 	return c
 }
@@ -63,8 +66,11 @@ func (c *qualityControl) run(ctx context.Context) {
 
 // govern lets the governor take a step, and logs how its status differs from the one before.
 func (c *qualityControl) govern(now time.Time, before qualityStatus) qualityStatus {
-	policy, usage := c.policy(), c.shedder.Overload().Usage
-	c.Step(now, policy, c.shedder.NeededRate(), usage.MaxRate)
+	policy, load := c.policy(), c.shedder.Overload()
+	if c.cdns.InUse() {
+		c.cdns.Step(now, c.cdnLoad(&load))
+	}
+	c.Step(now, policy, c.shedder.NeededRate(), load.Usage.MaxRate)
 	s := c.status(policy)
 	switch {
 	case s.steps > before.steps:
@@ -76,6 +82,14 @@ func (c *qualityControl) govern(now time.Time, before qualityStatus) qualityStat
 		c.log.Info("the caps of quality have changed", "value", s.caps)
 	}
 	return s
+}
+
+func (c *qualityControl) cdnLoad(o *Overload) cdn.Load {
+	l := cdn.Load{Share: o.Load, Bandwidth: float64(o.Usage.MaxRate), RoomElsewhere: c.edges(cdn.RoomBelow)}
+	if l.Bandwidth > 0 {
+		l.Share = max(l.Share, c.shedder.NeededRate()/l.Bandwidth)
+	}
+	return l
 }
 
 type qualityStatus struct {

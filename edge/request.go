@@ -3,6 +3,7 @@ package edge
 import (
 	"context"
 	"strings"
+	"sync/atomic"
 
 	"weir/edge/internal/access"
 	"weir/internal/transport/web"
@@ -21,6 +22,10 @@ type parsedRequest struct {
 	steered  bool          // it is such a list for a player whose quality is steered
 	fileRate int32         // bytes a second of the video, if the response is guarded; 0: not known
 	upstream int32         // status of the upstream response; 0: not known
+
+	offload      offloading
+	titleAwaited bool          // the offloader has waited for the title
+	pulled       *atomic.Int64 // counts the bytes for the CDN whose request it is; nil: it is a viewer's
 }
 
 // steering reports whether the request is for a steering manifest.

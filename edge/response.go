@@ -24,6 +24,7 @@ type deliverer struct {
 	personaliser *personaliser
 	adviser      *adviser
 	delegator    *delegator
+	signer       *playlistSigner
 	videos       *videoBudget
 	counter      *viewerCounter
 	reply        *responder
@@ -34,6 +35,9 @@ type deliverer struct {
 func (d *deliverer) answer(
 	ctx context.Context, req *web.Request, q *parsedRequest, o *cache.Object, how cache.Outcome, from request.Source,
 ) (*web.Response, error) {
+	if q.pulled != nil {
+		return d.answerPull(ctx, req, q, o, how)
+	}
 	now := q.Time()
 	var viewer audience.Request
 	if d.counter.enabled() {
@@ -69,7 +73,10 @@ func (d *deliverer) answer(
 	}
 	// The field may also be that of a playlist on disk from before steering was switched off.
 	made := q.Class != cache.Segment && resp.Get(request.SteerableField) != "" && d.personaliser.steer(ctx, q, resp)
-	if q.HandsDownToken || q.LimitsRenditions() || q.lowered || q.steered || q.isMPD() {
+	if q.offload.finished || q.offload.mark != 0 && !q.offload.starts {
+		d.signer.sign(ctx, req, q, resp, now)
+	}
+	if q.HandsDownToken || q.LimitsRenditions() || q.lowered || q.steered || q.isMarked() || q.isMPD() {
 		own, err := d.personaliser.personalise(ctx, req, q, resp)
 		made = made || own
 		if err != nil {

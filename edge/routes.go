@@ -108,7 +108,7 @@ func namedSpec(r Route, o Options, defaultAccess *access.Control) (_ *routeSpec,
 		o.RenewWith = nil
 	}
 	o.Aware, o.MinRate = nil, nil
-	o.TooFar = nil // its origins may be elsewhere, and need not be weir
+	o.TooFar, o.CDNs = nil, nil // its origins may be elsewhere, and need not be weir
 	judge := func(_ cache.Query, _ *web.Response, may web.Freshness) web.Freshness { return may }
 	if r.Playlists != nil {
 		p := *r.Playlists

@@ -33,6 +33,7 @@ type dispatcher struct {
 	proxy       *proxy
 	steerer     *steerer
 	redirector  *redirector
+	offloader   *offloader
 	keys        *keyServer
 	reports     *reportServer
 	profiles    *profileServer
@@ -97,6 +98,7 @@ const (
 	placement            // the viewer may be handed to another edge
 	spareList            // the edges that the app remembers
 	loweredManifest      // a steering manifest that follows a ceiling
+	titleRead            // the offloader has to know the title first
 	passThrough          // pass the request through to an origin
 	eventReport          // read what a player reports
 	profileCall          // a subscriber's profiles, or a login by code
@@ -195,6 +197,11 @@ func (d *dispatcher) admitAfterWait(ctx context.Context, req *web.Request, q *pa
 // lookUp answers an admitted viewer from the cache, if that does not block.
 func (d *dispatcher) lookUp(req *web.Request, q *parsedRequest) progress {
 	q.Movable = false
+	if d.offloader.cdns.InUse() {
+		if s, isRouted := d.offloader.route(req, q); isRouted {
+			return s
+		}
+	}
 	if q.Class != cache.Playlist && q.isProgressive() {
 		return progress{next: muxing}
 	}
@@ -210,7 +217,7 @@ func (d *dispatcher) lookUp(req *web.Request, q *parsedRequest) progress {
 			return progress{next: ladderRead}
 		}
 	}
-	q.steered = q.Class == cache.Playlist && isChannelList(q.Path) && d.steerer.quality.applies(req, q)
+	q.steered = q.Class == cache.Playlist && isChannelList(q.Path) && !q.offload.starts && d.steerer.quality.applies(req, q)
 	if d.negotiator.serves(req) {
 		return d.miss(req, q, negotiation)
 	}
@@ -255,6 +262,9 @@ func (d *dispatcher) complete(
 		return d.redirector.listSpares(ctx, req, q), nil
 	case loweredManifest:
 		return d.steerer.steer(ctx, req, q, true), nil
+	case titleRead:
+		d.offloader.awaitTitle(ctx, q)
+		return d.complete(ctx, req, q, d.lookUp(req, q))
 	case passThrough:
 		return d.proxy.serve(ctx, req, q)
 	case eventReport:

@@ -1,13 +1,16 @@
 package edge
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"net/http"
 	"strings"
 
 	"weir/cache"
+	"weir/edge/internal/playlistio"
 	model "weir/internal/media"
+	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 )
 
@@ -29,9 +32,18 @@ func hideLengthFromVLC(req *web.Request, q *parsedRequest, resp *web.Response) {
 }
 
 func needsHiddenLength(req *web.Request, q *parsedRequest) bool {
-	const mark = "." + string(model.AES128) + "-"
-	return q.Class == cache.Segment && strings.Contains(q.Path, mark) && !strings.HasSuffix(q.Path, ".ts") &&
-		strings.Contains(req.Header.Get("User-Agent"), "LibVLC/3.")
+	return q.Class == cache.Segment && strings.Contains(q.Path, aes128Mark) && !strings.HasSuffix(q.Path, ".ts") && isVLC3(req)
+}
+
+const aes128Mark = "." + string(model.AES128) + "-"
+
+// listsHiddenLengths reports whether a playlist has such segments for the viewer, which only the edge can send.
+func listsHiddenLengths(req *web.Request, t *playlistio.Text) bool {
+	return !progressive.IsPlaylist(t.Path) && isVLC3(req) && bytes.Contains(t.Prefix(4<<10), []byte(aes128Mark))
+}
+
+func isVLC3(req *web.Request) bool {
+	return strings.Contains(req.Header.Get("User-Agent"), "LibVLC/3.")
 }
 
 // An unsized is a body that does not tell its length.

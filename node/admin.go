@@ -129,6 +129,7 @@ func (e *edgeNode) status() admin.Status {
 	s.Warnings = append(s.Warnings, e.farApart()...)
 	s.Warnings = append(s.Warnings, e.slowPath()...)
 	s.Warnings = append(s.Warnings, e.edge.QualityWarnings()...)
+	s.Warnings = append(s.Warnings, e.cdns.Warnings()...)
 	return e.Node.status(e.viewers.status(s))
 }
 

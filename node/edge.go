@@ -13,6 +13,7 @@ import (
 	"weir/cache"
 	"weir/edge"
 	"weir/edge/audience"
+	"weir/edge/cdn"
 	"weir/edge/census"
 	"weir/edge/hooks"
 	"weir/edge/keys"
@@ -73,6 +74,7 @@ type edgeNode struct {
 	profiles    *profiles.Service // likewise
 	capacity    *capacity
 	audience    *audience.Counter
+	cdns        *cdn.Set
 	edge        *edge.Edge
 	player      *player.Handler // in front of edge
 
@@ -149,7 +151,7 @@ func (e *edgeNode) assemble(cfg *config.Edge) error {
 	e.membership.edge = e.name
 	e.clients = limit.New(clientRules(&cfg.Clients))
 	for _, open := range []func(*config.Edge) error{
-		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openEdge, e.openRoutes, e.openPlayer, e.openOperations, e.openCensus, e.openHistory, e.addSecrets, e.addReports, e.servePeers, e.serveViewers,
+		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openCDNs, e.openEdge, e.openRoutes, e.openPlayer, e.openOperations, e.openCensus, e.openHistory, e.addSecrets, e.addReports, e.servePeers, e.serveViewers, e.runCDNs,
 	} {
 		if err := open(cfg); err != nil {
 			return err
@@ -272,6 +274,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	e.life.background("audience", e.audience.Run)
 	o := edgeOptions(cfg)
 	o.Audience = e.audience
+	o.CDNs = e.cdns
 	o.Node = e.name
 	o.Cache, o.CacheDir = e.cache, cfg.Cache.Disk.Dir
 	o.Endless = &e.state.endless
@@ -339,7 +342,8 @@ func (e *edgeNode) openCensus(cfg *config.Edge) error {
 
 // routes returns the operator's API.
 func (e *edgeNode) routes() []admin.Route {
-	return slices.Concat(admin.ClusterRoutes(e.reporter), admin.PurgeRoutes(e.purger), admin.SessionRoutes(e.sessions), admin.ViewerRoutes(e.census))
+	return slices.Concat(admin.ClusterRoutes(e.reporter), admin.PurgeRoutes(e.purger), admin.SessionRoutes(e.sessions), admin.ViewerRoutes(e.census),
+		admin.CDNRoutes(cdnService{e.cdns, e.census}))
 }
 
 // serveViewers serves the listeners that viewers use.
@@ -385,6 +389,11 @@ func (e *edgeNode) prepare(c *changes, old, new *config.Edge) error {
 		return err
 	}
 	c.add(countries, nil)
+	cdns, err := e.cdns.Prepare(providersOf(new))
+	if err != nil {
+		return err
+	}
+	c.add(cdns, nil)
 	if err := e.prepareCluster(c, new); err != nil { // before the certificates get the cluster's secret
 		return err
 	}

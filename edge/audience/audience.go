@@ -62,6 +62,7 @@ type Counter struct {
 	channels  *channels
 	errors    playerErrors
 	unsettled unsettled
+	cdns      cdnMeters
 	shards    [shards]shard
 	latest    atomic.Pointer[Snapshot]
 
@@ -100,6 +101,11 @@ type Request struct {
 	Catalog Catalog
 
 	Subscriber bool // Claims are those of a subscriber
+
+	// CDN names the one that sends the segments, if the request stands for them. Bitrate is then that of their rendition with
+	// its audio, in bits a second; 0: not known.
+	CDN     string
+	Bitrate int64
 
 	identity // set by Expect
 }
@@ -181,7 +187,16 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 	if now-s.last > Window && !s.player.inStall {
 		s.watches = false // it plays elsewhere, though its events may still come here
 	}
-	sample := r.Kind == Segment && s.fetched(now, r) && s.sampleDue(now)
+	if r.Kind == Segment && s.offloaded {
+		s.bill(now)
+	}
+	isWatched := r.Kind == Segment && s.fetched(now, r)
+	if r.CDN != "" && r.Kind == Segment {
+		c.offload(s, r, now)
+	} else if isWatched {
+		s.offloaded = false
+	}
+	sample := isWatched && s.sampleDue(now)
 	if r.CMCD.Present() && (sample || r.eventful || s.unsettled) {
 		c.read(s, r, now)
 	}
@@ -230,6 +245,7 @@ func (c *Counter) read(s *session, r *Request, now time.Duration) {
 	}
 	if code := s.player.take(&report, now, s.channel.playerMetrics()); code != "" {
 		c.errors.add(PlayerError{At: r.Now, Channel: s.channel.name, Network: NetworkOf(s.site.addr()), Code: code})
+		s.noteError(code, now)
 	}
 	c.unsettled.set(s, s.player.unsettled())
 }

@@ -102,7 +102,7 @@ func (cs *channels) of(prefix string, begins bool, now time.Time) *channel {
 	}
 	prefix = strings.Clone(prefix)
 	name, live := strings.CutPrefix(prefix, "/live/")
-	live = live && name != "" && name != Other
+	live = live && name != "" && name != Other && CDNOf(name) == ""
 	if !live {
 		name = max(prefix, "/")
 	}

@@ -19,7 +19,7 @@ func (c *Counter) Count() *Snapshot {
 	defer c.counting.Unlock()
 	at := time.Now()
 	n := count{now: at.Sub(c.began), unsettled: &c.unsettled, channels: make(map[*channel]*channelCount),
-		networks: make(map[site]*Network), addresses: make(map[site]bool, c.addresses)}
+		networks: make(map[site]*Network), addresses: make(map[site]bool, c.addresses), cdns: c.beginCDNCounts()}
 	for _, ch := range c.channels.all(at) {
 		n.channels[ch] = &channelCount{groups: make(map[groupKey]uint16), Channel: Channel{Name: ch.name, Since: ch.since, Shift: max(ch.lastShift, 1) - 1}}
 	}
@@ -34,6 +34,7 @@ func (c *Counter) Count() *Snapshot {
 			s.Channels = append(s.Channels, counted.Channel)
 		}
 	}
+	s.addCDNs(n.cdns)
 	slices.SortFunc(s.Channels, func(a, b Channel) int { return cmp.Compare(a.Name, b.Name) })
 	c.latest.Store(s)
 	return s
@@ -46,6 +47,7 @@ type count struct {
 	channels  map[*channel]*channelCount
 	networks  map[site]*Network
 	addresses map[site]bool // of players that report: whether one of them stalls
+	cdns      map[*cdnMeter]*cdnCount
 }
 
 type channelCount struct {
@@ -72,6 +74,9 @@ func (n *count) addShard(sh *shard) {
 		case n.now-s.last <= Window:
 			ch.add(s, n.now)
 			n.addPlayer(ch, s)
+			if s.offloaded {
+				n.addToCDN(s)
+			}
 		case stuck && s.player.stalling(n.now):
 			n.addPlayer(ch, s)
 		}
@@ -138,12 +143,17 @@ func (n *count) largestNetworks() []Network {
 	return list
 }
 
-// finish thins the samples out to their limit, and passes the numbers on to the channel and its metrics.
-func (c *channelCount) finish(ch *channel, at time.Time) {
+// thinOut reduces the samples to their limit.
+func (c *channelCount) thinOut() {
 	for len(c.Samples) > MaxSamples {
 		c.Shift++
 		c.Samples = slices.DeleteFunc(c.Samples, func(s Sample) bool { return bits.LeadingZeros64(s.ID) < int(c.Shift) })
 	}
+}
+
+// finish passes the numbers on to the channel and its metrics.
+func (c *channelCount) finish(ch *channel, at time.Time) {
+	c.thinOut()
 	c.Bytes, c.Watched = ch.bytes.Load(), ch.watched
 	if c.Viewers > 0 || c.Bytes != ch.counted {
 		ch.active = at

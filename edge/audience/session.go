@@ -25,6 +25,7 @@ type session struct {
 	video     bool          // rendition is known to have video
 	unsettled bool          // see [player.unsettled]
 	reports   bool          // its player has sent CMCD
+	offloaded bool          // a CDN sends its segments
 	country   [2]byte       // zero: not known
 
 	billed    time.Duration // how much of watched was added to the channel's
@@ -32,6 +33,7 @@ type session struct {
 	site      site
 	viewer    *viewer
 	player    player
+	cdn       offload
 }
 
 // fetched notes a request for a segment of a rendition. It reports whether that is the rendition that the viewer

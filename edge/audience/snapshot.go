@@ -14,6 +14,7 @@ type Snapshot struct {
 	Channels []Channel     // by name: those that it has sent bytes of in the last hour, or that have viewers
 	Networks []Network     // the largest first, MaxNetworks at most: those with players that report
 	Errors   []PlayerError // the newest first, MaxErrors at most
+	CDNs     []CDN         // that have had viewers. Each is among the Channels too, and only there in the wire form: see [CDNOf]
 }
 
 // Limits of a [Snapshot].

@@ -65,6 +65,7 @@ type Census struct {
 	history history
 	book    *book
 	store   *store
+	cdns    cdnRows
 	led     atomic.Pointer[time.Time] // when an edge with a lower name has last collected
 	older   atomic.Int64              // edges that have refused the keeper in the latest round
 }

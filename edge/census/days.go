@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/edge/audience"
 	"weir/internal/protocol/api"
 )
 
@@ -35,7 +36,7 @@ func (c *Census) Days(ctx context.Context, channel, from, to string) (api.Viewer
 			return out, fmt.Errorf("read the totals of %s: %w", p.Day, err)
 		}
 		for _, r := range content.Rows {
-			if key := [2]string{p.Day, r.Channel}; channel == "" || r.Channel == channel {
+			if key := [2]string{p.Day, r.Channel}; (channel == "" || r.Channel == channel) && audience.CDNOf(r.Channel) == "" {
 				sum := totals[key]
 				sum.add(r)
 				totals[key] = sum
@@ -66,7 +67,9 @@ func (c *Census) Hours(days int) (map[string]float64, error) {
 			return nil, fmt.Errorf("read the totals of %s: %w", p.Day, err)
 		}
 		for _, r := range content.Rows {
-			hours[r.Channel] += float64(r.Watched) / 3.6e6
+			if audience.CDNOf(r.Channel) == "" {
+				hours[r.Channel] += float64(r.Watched) / 3.6e6
+			}
 		}
 	}
 	return hours, nil

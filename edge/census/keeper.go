@@ -194,7 +194,9 @@ func (h *harvest) counts() []count {
 	all := []count{{}}
 	for i := range h.channels {
 		if m := &h.channels[i]; m.Viewers > 0 {
-			all[0].Viewers += m.Viewers
+			if audience.CDNOf(m.Name) == "" { // a CDN's viewers are in their channels too
+				all[0].Viewers += m.Viewers
+			}
 			all = append(all, count{m.Name, m.Viewers, float32(1 - m.Distinct())})
 		}
 	}

@@ -30,7 +30,7 @@ func (c *Census) Viewers(ctx context.Context, channel string) (api.Viewers, erro
 	}
 	for i := range r.channels {
 		m := &r.channels[i]
-		if channel != "" && m.Name != channel || channel == "" && m.Viewers == 0 {
+		if channel != "" && m.Name != channel || channel == "" && m.Viewers == 0 || audience.CDNOf(m.Name) != "" {
 			continue
 		}
 		for _, p := range m.Edges {

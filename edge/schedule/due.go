@@ -306,6 +306,17 @@ func (b *Book) Hinted(key string) bool {
 	return o != nil && o.hint && o.refs > 0 && o.of.blocks
 }
 
+// Ahead reports whether an object is a segment that follows the newest whole one of a live rendition.
+func (b *Book) Ahead(key string, now time.Time) bool {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	if o := b.objects[key]; o != nil && o.refs > 0 && !o.hint {
+		return false
+	}
+	r, n, ok := b.byPattern(key)
+	return ok && r.kind == Live && n > r.pattern.last && r.isCurrent(now)
+}
+
 // Lists reports whether any playlist lists an object, other than as a gap.
 func (b *Book) Lists(key string) bool {
 	b.mu.RLock()

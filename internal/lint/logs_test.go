@@ -56,6 +56,7 @@ var logKeys = map[string]string{
 	"url":         "address of a service that the config names",
 	"remote":      "network address of whoever sent a request or opened a connection",
 	"address":     "network address of this node, or of a peer",
+	"cdn":         "name of a CDN",
 	"zone":        "zone of an edge",
 	"network":     "network from which viewers come, as a prefix",
 	"file":        "a file",

@@ -54,6 +54,9 @@ type Options struct {
 	Redirects func() *reach.Table   // returns nil while the edge is alone
 	IsMedia   func(key string) bool // whether a playlist is known to be a media playlist
 
+	// Offloaded reports whether a CDN would send the segments of an admitted viewer. It is only asked under load, and may be nil.
+	Offloaded func(*web.Request, *Request) bool
+
 	// Default is the Control of the default route, if this is that of another one. They remember sessions together.
 	Default *Control
 	Suffix  string // is added to the channels of sessions, where several hosts may have their paths
@@ -318,7 +321,7 @@ func (a *Control) AdmitAfterWait(ctx context.Context, req *web.Request, q *Reque
 // Recheck checks again, after a wait, what may have changed meanwhile: the time, the keys, the subscription and the rights of
 // the title. It returns the grant as it is now, and does not change q.
 func (a *Control) Recheck(t Grant, q *Request) (Grant, error) {
-	if q.isForImage() {
+	if q.isForImage() || t.has(pull) {
 		return t, nil
 	}
 	t, err := a.recheckToken(t, q)

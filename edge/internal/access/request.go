@@ -93,6 +93,16 @@ func (a *Control) Parse(req *web.Request, q *Request) error {
 	return a.opts.Parser.Parse(&q.Target, req, rest)
 }
 
+// ParsePull reads the request of a CDN, whose key the caller checks. It has no token, and its query does not count.
+func (a *Control) ParsePull(req *web.Request, q *Request) error {
+	q.Path, q.Class = req.Path, request.ClassOf(req.Path)
+	q.Grant = Grant{client: a.Client(req), traits: pull}
+	return a.opts.Parser.Parse(&q.Target, req, "")
+}
+
+// IsSecure reports whether the viewer has used HTTPS.
+func (q *Request) IsSecure() bool { return q.tls }
+
 // isList reports whether a path is one of the catalogue that belongs to no single title.
 func isList(path string) bool { return request.IsCatalog(path) && !strings.HasPrefix(path, "/vod/") }
 
@@ -180,6 +190,7 @@ const (
 	guest                        // that holds only for free titles
 	barred                       // they browse, and some titles are not for their country
 	marksFree                    // they browse with a token, and a page has to tell which titles they may watch beside its paths
+	pull                         // it is a CDN's request
 )
 
 // has reports whether the grant has any of the traits.
@@ -194,6 +205,18 @@ func (g *Grant) set(trait traits, on bool) {
 
 // IsFree reports whether the title is free to all, so that no limit of the viewer's counts.
 func (g *Grant) IsFree() bool { return g.has(free) }
+
+// Ends returns when the viewer's token or subscription runs out; zero: never.
+func (g *Grant) Ends() time.Time {
+	switch {
+	case g.IsFree() || g.Claims == nil:
+	case g.Account == nil:
+		return g.Claims.Expires
+	case g.Account.Expires != 0:
+		return time.Unix(g.Account.Expires, 0)
+	}
+	return time.Time{}
+}
 
 // Client returns the address of the viewer.
 func (g Grant) Client() netip.Addr { return g.client }

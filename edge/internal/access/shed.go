@@ -45,7 +45,7 @@ func (a *Control) shedLoad(req *web.Request, q *Request) error {
 	if crowded && !a.Continues(req, q) { // the rest is for the pauses of those who watch
 		return holding.ErrFull
 	}
-	if shedder.Strained() {
+	if shedder.Strained() && !a.needsNoBandwidth(req, q) {
 		p := a.priorityOf(req, q, recorded)
 		admitted := shedder.Admit(p)
 		if !admitted {
@@ -61,6 +61,11 @@ func (a *Control) shedLoad(req *web.Request, q *Request) error {
 		a.sessions.Mark(a.sessionOf(a.sessions, q), q.Time())
 	}
 	return nil
+}
+
+// needsNoBandwidth reports whether the edge lacks only that, and a CDN sends the viewer's segments.
+func (a *Control) needsNoBandwidth(req *web.Request, q *Request) bool {
+	return a.opts.Offloaded != nil && a.opts.Shedder.LacksOnlyBandwidth() && a.opts.Offloaded(req, q)
 }
 
 // overloaded returns the refusal of a priority. Retries are spread out: if all came at once they would be refused again.

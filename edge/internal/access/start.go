@@ -34,7 +34,7 @@ func (a *Control) mayMove(req *web.Request, q *Request) bool {
 	if a.WouldRefuse(req, q) {
 		return true
 	}
-	if !startsPlayback(req, q) && !a.isEntryPlaylist(q) {
+	if !startsPlayback(req, q) && !a.IsEntry(q) {
 		return false
 	}
 	reloads := a.IsRepeated(req, q) && a.isRunning(req, q)
@@ -68,11 +68,11 @@ func (a *Control) deviceOf(req *web.Request, q *Request) limit.Sighting {
 
 // IsRepeated reports whether players make a request again while they play.
 func (a *Control) IsRepeated(req *web.Request, q *Request) bool {
-	return !startsPlayback(req, q) && (request.IsMPD(q.Path) || !a.isEntryPlaylist(q))
+	return !startsPlayback(req, q) && (request.IsMPD(q.Path) || !a.IsEntry(q))
 }
 
-// isEntryPlaylist reports whether a request is for the multivariant playlist or the MPD of a title.
-func (a *Control) isEntryPlaylist(q *Request) bool {
+// IsEntry reports whether a request is for the multivariant playlist or the MPD of a title.
+func (a *Control) IsEntry(q *Request) bool {
 	return q.Class == cache.Playlist && isEntry(q.Path[len(channelOf(q.Path)):]) && (request.IsMPD(q.Path) || !a.opts.IsMedia(q.Key))
 }
 

@@ -197,6 +197,14 @@ func (a *Playlists) Hinted(q *request.Target) bool {
 	return a != nil && (q.Class == cache.Segment || q.Class == cache.Init) && (dash.IsSlot(q.Path) || a.schedule.Hinted(q.Key))
 }
 
+// Awaits reports whether an object of a live rendition is not complete yet, as far as is known.
+func (a *Playlists) Awaits(q *request.Target) bool {
+	return a != nil && (a.Hinted(q) || a.schedule.Ahead(q.Key, q.Time()))
+}
+
+// Knows reports whether path belongs to a rendition whose playlist was read.
+func (a *Playlists) Knows(path string) bool { return a.Kind(path) != schedule.Unknown }
+
 // qualityOf returns the bit rate and height of a rendition, as its multivariant playlist says.
 func (a *Playlists) qualityOf(id string) (is token.Quality) {
 	is.Bitrate, is.Height = a.schedule.Quality(id)

@@ -115,6 +115,7 @@ type levelControl struct {
 	// neither, and without it players find new segments late, fall into step and fill the line all at once.
 	onlySending atomic.Bool
 	onlyLink    atomic.Bool // bandwidth is the only limit in sight
+	besideLink  atomic.Bool // another limit than bandwidth refuses new viewers
 	endsPauses  atomic.Bool
 	cause       atomic.Int32 // the limit that was last high enough to refuse viewers, as an index in limitNames
 	slowStart   slowStart
@@ -194,6 +195,7 @@ func (o *levelControl) step(now time.Time, u Usage) (load, int) {
 	}
 	o.onlySending.Store(max(l.requests, l.fills, l.waiters, l.memory) < levels[1].leave)
 	o.onlyLink.Store(o.onlySending.Load() && l.processor < levels[1].leave)
+	o.besideLink.Store(max(l.requests, l.fills, l.waiters, l.memory, l.processor) >= levels[refusedFrom[Joining]].enter)
 	o.endsPauses.Store(max(l.requests, l.memory) >= endPausesAt)
 	if l.most() >= levels[2].enter {
 		o.cause.Store(int32(slices.Index(l.shares(), l.most())))

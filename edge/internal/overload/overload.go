@@ -124,6 +124,9 @@ func (s *Shedder) WouldRefuse(p Priority) bool {
 	return s.Refuses(p) && !s.probe.open.Load() || s.slowStart.isUsedUp()
 }
 
+// LacksOnlyBandwidth reports whether the edge has room for viewers who get their segments elsewhere.
+func (s *Shedder) LacksOnlyBandwidth() bool { return !s.besideLink.Load() && !s.slowStart.on.Load() }
+
 // RefusesReports reports whether players have to keep their reports. Those take no bandwidth, and show what a full link
 // does to viewers.
 func (s *Shedder) RefusesReports() bool { return s.Level.Load() > 0 && !s.onlyLink.Load() }

@@ -72,6 +72,7 @@ type Viewer struct {
 	Media      bool          // it is known to be a media playlist, not a multivariant one
 	Token      string        // to be added to each URI; "": none
 	Parameter  string        // name of the query parameter for the token
+	Mark       string        // a further parameter for each URI of a multivariant playlist; "": none
 	Variables  bool          // if possible, add the token by an HLS variable (EXT-X-DEFINE), the same way for all viewers
 	MaxQuality token.Quality // the best rendition that they may have
 
@@ -116,6 +117,9 @@ func (w *Writer) Personalise(ctx context.Context, resp *web.Response, v *Viewer)
 	if v.List != "" && w.steerQuality(ctx, resp, &t, v.List) {
 		made = true
 	}
+	if v.Mark != "" {
+		return true, w.addToken(ctx, resp, &t, strings.TrimPrefix(v.tokenQuery()+"&"+v.Mark, "&"), v.Gzip)
+	}
 	if v.Token == "" {
 		return made, nil
 	}
@@ -124,7 +128,15 @@ func (w *Writer) Personalise(ctx context.Context, resp *web.Response, v *Viewer)
 			return true, err
 		}
 	}
-	return true, w.addToken(ctx, resp, &t, v.Parameter+"="+v.Token, v.Gzip)
+	return true, w.addToken(ctx, resp, &t, v.tokenQuery(), v.Gzip)
+}
+
+// tokenQuery returns "" for a viewer without a Token.
+func (v *Viewer) tokenQuery() string {
+	if v.Token == "" {
+		return ""
+	}
+	return v.Parameter + "=" + v.Token
 }
 
 // addToken adds the query with the token to every URI of a playlist, so that requests for what the

@@ -24,6 +24,7 @@ func Sections() []Section {
 		{"Fleet", "Every node of a fleet serves these, and the operations about channels for the whole fleet.", OnOrigin | OnEncoder, fleetOperations()},
 		{"Viewers' tokens", "Edges sign, check and revoke the tokens of viewers.", OnEdge, tokenOperations()},
 		{"Viewers", "Any edge responds for its whole cluster.", OnEdge, viewerOperations()},
+		{"CDNs", "The setting cdn.providers lists the CDNs. Any edge responds with the totals of its whole cluster.", OnEdge, cdnOperations()},
 		{"Purges", "A purge removes objects from the caches of all edges.", OnEdge, purgeOperations()},
 		{"Cluster", "Any edge responds for its whole cluster.", OnEdge, clusterOperations()},
 	}
@@ -491,6 +492,19 @@ func viewerOperations() []Operation {
 	}
 }
 
+func cdnOperations() []Operation {
+	return []Operation{
+		{ID: "listCDNs", Route: "GET /api/v1/cdns", Summary: "List the CDNs with their viewers and bytes",
+			Allow: Local, Redact: Nothing, Audit: Silent, Forward: Nowhere,
+			Description: "Days are in UTC. The default is the last 31.",
+			Query:       []Parameter{optional("from", "", "The first day, such as 2026-12-01."), optional("to", "", "The last day.")}, Responses: ok(CDNs{})},
+		{ID: "checkCDN", Route: "POST /api/v1/cdn-checks", Summary: "Check a CDN through its public URL",
+			Allow: Operators, Redact: Nothing, Audit: Logged, Forward: Nowhere,
+			Description: "It takes a few seconds, and at most 20. The edge also goes by the result for an entry of cdn.providers.",
+			Body:        CDNCheckRequest{}, Responses: ok(CDNCheck{})},
+	}
+}
+
 func purgeOperations() []Operation {
 	return []Operation{
 		{ID: "purge", Route: "POST /api/v1/purge", Summary: "Purge objects on all edges",
@@ -566,6 +580,7 @@ func Reasons() []Reason {
 		{"token_*", "403", "The token cannot be renewed. The reason is that with which a viewer would be refused, such as `token_expired`."},
 		{"no_operator", "403", "An edge has passed on a request for personal data or the config from a client that showed it no token."},
 		{"read_only", "403", "The admin token is read-only."},
+		{"no_such_cdn", "404", "The edge has no entry of that name in cdn.providers."},
 		{"no_such_channel", "404", "No channel has that name."},
 		{"no_such_source", "404", "No source has that name."},
 		{"bad_list", "409", "A source's list cannot be fetched, or is no list. No channel is changed."},

@@ -1,0 +1,236 @@
+package cdn
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// Shares of what the edge can carry. It lowers quality from 75 % if nothing else helps, and refuses viewers from 80 %.
+const (
+	returnUpTo   = 0.60 // what returning viewers may fill
+	overflowFrom = 0.70 // starting viewers go to a CDN, unless another edge has room
+	moveFrom     = 0.75 // running viewers do too
+	urgentFrom   = 0.85 // another edge's room does not count any more
+)
+
+const (
+	moveEvery = time.Second
+	// Viewers return when the edge has needed no CDN for calmFor. The load shows a step in full before the next.
+	calmFor, returnEvery = 30 * time.Second, 10 * time.Second
+	// occupiedFor is how long a group counts as having viewers on a CDN after their last request.
+	occupiedFor = 20 * time.Second
+	// rushFor is how long the load takes to show a viewer who has started.
+	rushFor = 6 * time.Second
+	// lastResortAfter is how long the load may stay urgent with all viewers moved, before quality is lowered.
+	lastResortAfter = 10 * time.Second
+	// blindReturn is how many groups return at a time if the edge's bandwidth is not known.
+	blindReturn = 4
+)
+
+// A Load is how full the edge is.
+type Load struct {
+	Share         float64 // of its tightest limit
+	Bandwidth     float64 // the bytes a second that it can send; 0: not known
+	RoomElsewhere bool    // another edge can take its starting viewers
+}
+
+// RoomBelow is the load, in percent, below which another edge has room.
+const RoomBelow = 100 * overflowFrom
+
+// An overflowControl decides which viewers are too many for the edge. Set.mu guards it.
+type overflowControl struct {
+	shares
+	load Load
+	rush rush
+
+	needed, movedAt, reviewed time.Time // when a CDN was last needed, viewers were last moved, and returns were considered
+	estimated                 int64     // the bytes of the overflow by the last review
+}
+
+// expected returns the share of the edge that its viewers will soon take.
+func (c *overflowControl) expected(now time.Time, moreBytes float64) float64 {
+	if c.load.Bandwidth == 0 {
+		return c.load.Share
+	}
+	return c.load.Share + (c.rush.rate(now)+moreBytes)/c.load.Bandwidth
+}
+
+// exceeds reports whether a share calls for a CDN by a threshold.
+func (c *overflowControl) exceeds(share, threshold float64) bool {
+	return share >= threshold && !c.load.RoomElsewhere || share >= urgentFrom
+}
+
+// Start reports whether a viewer who starts now is for a CDN. If they take a mark, the edge expects no load of them then.
+// The others only leave it with their group.
+func (s *Set) Start(v *Viewer, bitrate int64, takesMark bool, now time.Time) bool {
+	p := s.state.Load().current()
+	if firstFor(p.always, v) != nil {
+		return true
+	}
+	bytes, hasSpare := float64(bitrate)/8, p.spare(v) != nil
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := &s.control
+	isMoved, isFull := v.group() < c.moved, c.exceeds(c.expected(now, bytes), overflowFrom)
+	if hasSpare && isFull {
+		c.needed = now
+	}
+	if !hasSpare || !isMoved && !(isFull && takesMark) {
+		c.rush.add(now, bytes)
+	}
+	return hasSpare && (isMoved || isFull)
+}
+
+// Expect notes a starting viewer whom no CDN can take.
+func (s *Set) Expect(bitrate int64, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.control.rush.add(now, float64(bitrate)/8)
+}
+
+// IsOverflowing reports whether starting viewers go to a CDN for lack of room.
+func (s *Set) IsOverflowing(now time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.hasSpare() && s.control.exceeds(s.control.expected(now, 0), overflowFrom)
+}
+
+// HasRoom reports whether a CDN can still relieve the edge, so that it need not lower quality.
+func (s *Set) HasRoom(now time.Time) bool {
+	if !s.InUse() {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := &s.control
+	isExhausted := c.moved == groups && now.Sub(c.movedAt) >= lastResortAfter && c.load.Share >= moveFrom
+	return s.hasSpare() && !isExhausted
+}
+
+func (s *Set) hasSpare() bool {
+	options := s.state.Load().current().overflow
+	return len(options) > 0 && !options[0].spent
+}
+
+// Step takes the edge's load, and moves viewers to the CDNs or back. Call it a few times a second while [Set.InUse].
+func (s *Set) Step(now time.Time, load Load) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := &s.control
+	before := c.shares
+	c.load = load
+	expected := c.expected(now, 0)
+	if s.hasSpare() && c.exceeds(expected, overflowFrom) {
+		c.needed = now
+	}
+	if s.hasSpare() && c.exceeds(expected, moveFrom) {
+		c.move(now, expected)
+	}
+	if now.Sub(c.reviewed) >= returnEvery {
+		s.review(now, expected)
+	}
+	if c.shares == before {
+		return
+	}
+	if before.moved == 0 && c.moved > 0 {
+		s.o.Log.Warn("the edge is nearly full: moving viewers to a CDN")
+	}
+	s.publish(now)
+}
+
+// move sends so many more groups to the CDNs that the rest would fit.
+func (c *overflowControl) move(now time.Time, expected float64) {
+	if c.moved == groups || now.Sub(c.movedAt) < moveEvery {
+		return
+	}
+	staying := float64(groups-c.moved) * returnUpTo / expected
+	c.moved, c.movedAt = groups-int(staying), now
+}
+
+// review takes back as many groups as fit. A CDN that has reached its monthly limit loses at least one each time.
+func (s *Set) review(now time.Time, expected float64) {
+	c := &s.control
+	estimated := s.overflowBytes()
+	rate := float64(max(estimated-c.estimated, 0)) / now.Sub(c.reviewed).Seconds()
+	c.estimated, c.reviewed = estimated, now
+	options, occupied := s.state.Load().current().overflow, s.occupied(now)
+	isSpent := len(options) > 0 && options[0].spent
+	if !isSpent && now.Sub(c.needed) < calmFor {
+		return
+	}
+	n := c.fitting(len(occupied), rate, expected)
+	if isSpent {
+		n = max(n, 1)
+	}
+	stay := occupied[:max(len(occupied)-n, 0)]
+	for _, g := range occupied[len(stay):] {
+		c.returned[g] = now.UnixMilli()
+		s.seen[g].Store(0)
+	}
+	if len(stay) > 0 {
+		c.moved = min(c.moved, stay[len(stay)-1]+1)
+		return
+	}
+	c.moved = 0
+	if len(occupied) > 0 {
+		s.o.Log.Info("the viewers have returned from the CDN")
+	}
+}
+
+// fitting returns how many of some groups the edge has room for, if together they take a rate.
+func (c *overflowControl) fitting(occupied int, rate, expected float64) int {
+	switch {
+	case expected >= returnUpTo:
+		return 0
+	case c.load.Bandwidth == 0 || rate == 0:
+		return blindReturn
+	}
+	room := (returnUpTo - expected) * c.load.Bandwidth
+	return int(math.Min(room/rate, 1) * float64(occupied))
+}
+
+// overflowBytes returns what the CDNs for the overflow have sent to this edge's viewers. The caller holds s.mu.
+func (s *Set) overflowBytes() (sum int64) {
+	for _, c := range s.audience() {
+		if e := s.entry(c.Name); e != nil && e.Use == Overflow {
+			sum += c.Bytes
+		}
+	}
+	return sum
+}
+
+// occupied returns the groups that have viewers on a CDN for the overflow, in order.
+func (s *Set) occupied(now time.Time) (all []int) {
+	for g := range groups {
+		if now.Sub(time.Unix(s.seen[g].Load(), 0)) < occupiedFor {
+			all = append(all, g)
+		}
+	}
+	return all
+}
+
+// A rush has the viewers who have started too recently for the load to show them.
+type rush struct{ batches []batch }
+
+type batch struct {
+	at    time.Time
+	bytes float64 // a second
+}
+
+func (r *rush) add(now time.Time, bytes float64) {
+	r.batches = slices.DeleteFunc(r.batches, func(b batch) bool { return now.Sub(b.at) >= rushFor })
+	if n := len(r.batches); n > 0 && now.Sub(r.batches[n-1].at) < rushFor/24 {
+		r.batches[n-1].bytes += bytes
+		return
+	}
+	r.batches = append(r.batches, batch{now, bytes})
+}
+
+// rate returns the bytes a second that the load does not show yet.
+func (r *rush) rate(now time.Time) (sum float64) {
+	for _, b := range r.batches {
+		sum += b.bytes * max(0, 1-now.Sub(b.at).Seconds()/rushFor.Seconds())
+	}
+	return sum
+}

@@ -1,0 +1,213 @@
+package cdn
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// groups is into how many groups viewers are divided.
+const groups = 64
+
+// plansKept is for how long a plan is remembered after the next has replaced it.
+const plansKept = 5 * time.Minute
+
+// A Viewer is what decides where somebody gets their segments.
+type Viewer struct {
+	Mark
+	Country string // only needed while [Set.GoesByCountry]
+	Secure  bool   // they use HTTPS, so their player may refuse HTTP
+}
+
+// A Mark has a viewer's group, and when they were placed on a CDN, if they were. It travels in the URLs of their media
+// playlists, so it holds at any edge. A viewer who makes one up gains nothing but a place on the CDN.
+type Mark int64
+
+// MarkParameter is the query parameter with a [Mark].
+const MarkParameter = "weir_cdn"
+
+// GroupMark returns the mark of a viewer who was not placed, by a hash that is the same for all their requests.
+func GroupMark(hash uint64) Mark { return Mark(hash % groups) }
+
+// PlacedAt returns the mark of a viewer of that group who is placed on a CDN.
+func (m Mark) PlacedAt(now time.Time) Mark { return Mark(now.UnixMilli()*groups) + Mark(m.group()) }
+
+// IsPlaced reports whether the viewer was placed on a CDN.
+func (m Mark) IsPlaced() bool { return m >= groups }
+
+func (m Mark) group() int { return int(m % groups) }
+
+// placed is in Unix milliseconds.
+func (m Mark) placed() int64 { return int64(m / groups) }
+
+// Query returns the parameter with its value.
+func (m Mark) Query() string { return MarkParameter + "=" + strconv.FormatInt(int64(m), 32) }
+
+// maxClockGap is by how much the clock of the edge that has made a mark may be ahead.
+const maxClockGap = 5 * time.Minute
+
+// MarkIn returns the mark in a query; 0: it has none, or one that no edge can have made.
+func MarkIn(query string, now time.Time) Mark {
+	_, text, found := strings.Cut(query, MarkParameter+"=")
+	if !found {
+		return 0
+	}
+	text, _, _ = strings.Cut(text, "&")
+	n, err := strconv.ParseUint(text, 32, 62)
+	if err != nil || Mark(n).placed() > now.UnixMilli()+maxClockGap.Milliseconds() {
+		return 0
+	}
+	return Mark(n)
+}
+
+// A plan says where each viewer gets their segments. It never changes.
+type plan struct {
+	made int64 // Unix milliseconds, and greater than that of the plan before
+
+	always, overflow []option // in the order of preference
+	shares
+}
+
+func (p *plan) equal(q *plan) bool {
+	return p.shares == q.shares && slices.EqualFunc(p.always, q.always, option.equal) && slices.EqualFunc(p.overflow, q.overflow, option.equal)
+}
+
+// shares say which viewers the CDNs for the overflow have.
+type shares struct {
+	moved    int           // all viewers in the groups below this one
+	returned [groups]int64 // and in each group those who were placed after this Unix millisecond
+}
+
+// An option is a CDN that can have viewers.
+type option struct {
+	*Endpoint
+	countries []string
+	spent     bool // it has reached its monthly limit, and only keeps its viewers until they have returned
+}
+
+func (o option) equal(p option) bool {
+	return o.Endpoint == p.Endpoint && o.spent == p.spent && slices.Equal(o.countries, p.countries)
+}
+
+// firstFor returns nil if none of the options may have the viewer.
+func firstFor(options []option, v *Viewer) *option {
+	for i := range options {
+		o := &options[i]
+		if (o.countries == nil || slices.Contains(o.countries, v.Country)) && (!v.Secure || o.IsSecure()) {
+			return o
+		}
+	}
+	return nil
+}
+
+// choose returns the viewer's CDN; nil: the edge serves them.
+func (p *plan) choose(v *Viewer) (to *Endpoint, overflows bool) {
+	if o := firstFor(p.always, v); o != nil {
+		return o.Endpoint, false
+	}
+	if v.group() >= p.moved && v.placed() <= p.returned[v.group()] {
+		return nil, false
+	}
+	if o := firstFor(p.overflow, v); o != nil {
+		return o.Endpoint, true
+	}
+	return nil, false
+}
+
+// spare returns the CDN that can take a further viewer when the edge is full, or nil.
+func (p *plan) spare(v *Viewer) *Endpoint {
+	if o := firstFor(p.overflow, v); o != nil && !o.spent {
+		return o.Endpoint
+	}
+	return nil
+}
+
+// A state is what requests read. It never changes.
+type state struct {
+	plans     []*plan // the oldest first; there is at least one
+	pullKeys  []pullKey
+	inUse     bool
+	byCountry bool // one of the plans goes by countries
+}
+
+func (st *state) current() *plan { return st.plans[len(st.plans)-1] }
+
+// planAt returns the plan that held at a Unix millisecond, or the oldest that is known.
+func (st *state) planAt(milli int64) *plan {
+	for _, p := range slices.Backward(st.plans) {
+		if p.made <= milli {
+			return p
+		}
+	}
+	return st.plans[0]
+}
+
+// publish puts the entries and the shares in force. The caller holds s.mu.
+func (s *Set) publish(now time.Time) {
+	plans := s.state.Load().plans
+	for len(plans) > 1 && now.UnixMilli()-plans[1].made > plansKept.Milliseconds() {
+		plans = plans[1:]
+	}
+	last, next := plans[len(plans)-1], s.nextPlan(now)
+	if !last.equal(next) {
+		next.made = max(now.UnixMilli(), last.made+1)
+		plans = append(slices.Clip(plans), next)
+	}
+	st := &state{plans: plans, pullKeys: s.pullKeys(now)}
+	st.inUse = len(s.entries) > 0 || len(plans) > 1
+	for _, p := range plans {
+		st.byCountry = st.byCountry || slices.ContainsFunc(slices.Concat(p.always, p.overflow), func(o option) bool { return o.countries != nil })
+	}
+	s.state.Store(st)
+}
+
+// nextPlan needs s.mu.
+func (s *Set) nextPlan(now time.Time) *plan {
+	p := &plan{shares: s.control.shares}
+	var spent []option
+	for _, e := range s.entries {
+		o := option{Endpoint: e.serving, countries: e.Countries}
+		switch {
+		case e.serving == nil:
+		case e.Use == Always:
+			p.always = append(p.always, o)
+		case s.isSpent(e):
+			o.spent = true
+			spent = append(spent, o)
+		default:
+			p.overflow = append(p.overflow, o)
+		}
+	}
+	if len(p.overflow) == 0 && len(s.occupied(now)) > 0 {
+		p.overflow = spent
+	}
+	return p
+}
+
+// GoesByCountry reports whether a [Viewer] needs a country.
+func (s *Set) GoesByCountry() bool { return s.state.Load().byCountry }
+
+// For returns the CDN that sends a viewer's segments now; nil: the edge does.
+func (s *Set) For(v *Viewer, now time.Time) *Endpoint {
+	to, overflows := s.state.Load().current().choose(v)
+	if to != nil {
+		touch(&to.used, now)
+	}
+	if overflows {
+		touch(&s.seen[v.group()], now)
+	}
+	return to
+}
+
+// CanTake reports whether a CDN would send a viewer's segments if the edge were full.
+func (s *Set) CanTake(v *Viewer) bool {
+	p := s.state.Load().current()
+	return firstFor(p.always, v) != nil || p.spare(v) != nil
+}
+
+// IsIdle reports whether the edge sends the segments of all viewers who were not placed.
+func (s *Set) IsIdle() bool {
+	p := s.state.Load().current()
+	return len(p.always) == 0 && (p.moved == 0 || len(p.overflow) == 0)
+}

@@ -1,0 +1,305 @@
+package edge
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"weir/cache"
+	"weir/edge/audience"
+	"weir/edge/cdn"
+	"weir/edge/cdn/signature"
+	"weir/edge/internal/access"
+	"weir/edge/internal/live"
+	"weir/edge/internal/request"
+	"weir/internal/format/dash"
+	"weir/internal/protocol/presence"
+	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
+	"weir/token"
+)
+
+// An offloader has CDNs send the segments of admitted viewers (decision 098). One who starts a live channel in HLS gets a
+// mark, and by it playlists with signed URLs. All others request each segment here, and are redirected.
+type offloader struct {
+	cdns      *cdn.Set // nil: the route has none
+	countries Countries
+	access    *access.Control
+	live      *live.Stage
+	presence  *presence.Reporter
+	titles    *titleReader
+	counter   *viewerCounter
+	reply     *responder
+}
+
+// An offloading is what the offloader has decided for a request.
+type offloading struct {
+	mark     cdn.Mark      // the response is a live playlist for a viewer who was placed on a CDN
+	to       *cdn.Endpoint // sends the viewer's segments now; nil: the edge does
+	starts   bool          // the response lists renditions for a viewer who starts on a CDN
+	finished bool          // it is a finished playlist that may get signed URLs
+	signed   bool          // it has got them, and is private already
+	decided  bool          // a viewer who starts has been placed, and counted
+}
+
+// isOnCDN reports whether the viewer needs none of the edge's bandwidth.
+func (o *offloading) isOnCDN() bool { return o.starts || o.to != nil }
+
+// route decides where the segments of a request's viewer come from. It returns false if the edge goes on as usual.
+func (o *offloader) route(req *web.Request, q *parsedRequest) (progress, bool) {
+	if req.Method != http.MethodGet || q.Browses || q.offload.decided {
+		return progress{}, false
+	}
+	if q.Now.IsZero() {
+		q.Now = time.Now()
+	}
+	switch {
+	case q.isProgressive():
+		if progressive.IsStream(q.Path) {
+			o.cdns.Expect(usualBitrate, q.Now)
+		}
+	case q.Class == cache.Segment && !o.cdns.IsIdle():
+		return o.redirectSegment(req, q)
+	case q.Class == cache.Playlist:
+		return o.routePlaylist(req, q)
+	}
+	return progress{}, false
+}
+
+func (o *offloader) routePlaylist(req *web.Request, q *parsedRequest) (progress, bool) {
+	switch mark := cdn.MarkIn(req.Query, q.Now); {
+	case o.access.IsEntry(&q.Request):
+		return o.start(req, q)
+	case mark.IsPlaced() && !request.IsRecorded(q.Path):
+		o.follow(q, mark)
+	case isApple(req) && request.IsRecorded(q.Path):
+		return o.routeFinished(req, q)
+	}
+	return progress{}, false
+}
+
+// start places a viewer who requests a title's multivariant playlist or MPD.
+func (o *offloader) start(req *web.Request, q *parsedRequest) (progress, bool) {
+	isLive := !request.IsRecorded(q.Path)
+	if isLive && q.isMPD() {
+		if _, playing := o.counter.session(req, q); playing {
+			return progress{}, false
+		}
+	}
+	dir := q.Path[:strings.LastIndexByte(q.Path, '/')]
+	t, isRead := o.titles.peek(dir, q)
+	if !isRead {
+		return progress{next: titleRead}, true
+	}
+	q.offload.decided = true
+	if !o.isEligible(req, &q.Request) {
+		o.cdns.Expect(t.topBitrate(), q.Now)
+		return progress{}, false
+	}
+	v, takesMark := o.viewer(req, &q.Request), isLive && !q.isMPD()
+	q.offload.starts = o.cdns.Start(&v, t.topBitrate(), takesMark, q.Now)
+	switch {
+	case !q.offload.starts || !isLive:
+	case takesMark:
+		q.offload.mark = v.PlacedAt(q.Now)
+		if t.hasSteadyForm() {
+			q.useSteadyForm()
+		}
+	case q.Path == dir+"/index.mpd" && t.hasSteadyForm(): // players reload an MPD where they were redirected to
+		return progress{resp: o.redirect(req, q, strings.TrimSuffix("steady.mpd?"+req.Query, "?"))}, true
+	}
+	return progress{}, false
+}
+
+// follow lets the media playlist of a viewer who was placed be signed.
+func (o *offloader) follow(q *parsedRequest, mark cdn.Mark) {
+	dir := dirOf(q.Path)
+	if !signature.Plain(dir) || !opensDirectory(q, dir) || !q.MaxQuality.Any() && live.MultivariantDir(q.Path) == "" {
+		return
+	}
+	v := o.markedViewer(&q.Request, mark)
+	q.offload.mark, q.offload.to = mark, o.cdns.For(&v, q.Now)
+}
+
+// routeFinished decides about a recording's media playlist for a player that must not be redirected for segments. Only
+// video with separate audio is signed. The audio then tells the edge that the viewer watches, and ends with their right.
+func (o *offloader) routeFinished(req *web.Request, q *parsedRequest) (progress, bool) {
+	if !q.Gzip || !o.isEligible(req, &q.Request) {
+		return progress{}, false
+	}
+	v := o.viewer(req, &q.Request)
+	if o.cdns.IsOverflowing(q.Now) {
+		v.Mark = v.PlacedAt(q.Now)
+	}
+	to := o.cdns.For(&v, q.Now)
+	if to == nil {
+		return progress{}, false
+	}
+	t, isRead := o.titles.peek(live.MultivariantDir(q.Path), q)
+	if !isRead {
+		return progress{next: titleRead}, true
+	}
+	dir := dirOf(request.WithoutSpan(q.Path))
+	if r := t.rendition(dir); r.isAlone && r.hasSeparateAudio && signature.Plain(dir) && opensDirectory(q, dir) {
+		q.offload.to, q.offload.finished = to, true
+	}
+	return progress{}, false
+}
+
+// redirectSegment sends a viewer to their CDN for one segment.
+func (o *offloader) redirectSegment(req *web.Request, q *parsedRequest) (progress, bool) {
+	if !o.mayRedirect(req, &q.Request) || needsHiddenLength(req, q) {
+		return progress{}, false
+	}
+	v := o.viewer(req, &q.Request)
+	to := o.cdns.For(&v, q.Now)
+	if to == nil || to.IsSecure() && !v.Secure && !changesScheme(req) {
+		return progress{}, false
+	}
+	t, isRead := o.titles.peek(live.MultivariantDir(q.Path), q)
+	if !isRead {
+		return progress{next: titleRead}, true
+	}
+	prefix := prefixFor(q, t)
+	if prefix == "" || t == nil && !o.live.Knows(q.Path) { // any name would count as a title
+		return progress{}, false
+	}
+	resp := o.redirect(req, q, to.Redirect(web.EscapePath(q.Path), prefix, q.Now))
+	o.presence.Served(q.Path, q.CDNLoop, q.Now)
+	if o.live.Recorded(q.Path) {
+		o.access.MarkReplay(&q.Request, q.Now)
+	}
+	if o.counter.enabled() {
+		var viewer audience.Request
+		q.offload.to = to
+		o.counter.expect(&viewer, req, q, q.Now)
+		resp.Sent = o.counter.record(&viewer)
+	}
+	return progress{resp: resp}, true
+}
+
+func (o *offloader) redirect(req *web.Request, q *parsedRequest, location string) *web.Response {
+	resp := web.NewResponse(http.StatusFound, nil, "Location", location, "Cache-Control", "private, no-store", timingField, "*")
+	o.reply.cors.add(req, resp)
+	o.reply.count(q.Class, directed, resp.Status)
+	return resp
+}
+
+// awaitTitle waits until a request's title has been read.
+func (o *offloader) awaitTitle(ctx context.Context, q *parsedRequest) {
+	dir := live.MultivariantDir(q.Path)
+	if o.access.IsEntry(&q.Request) {
+		dir = q.Path[:strings.LastIndexByte(q.Path, '/')]
+	}
+	o.titles.await(ctx, dir)
+	q.titleAwaited = true
+}
+
+// prefixFor returns what the signature for a segment may open; "": there can be none. It is the segment's directory if the
+// viewer may have all of that, so that one signature serves many requests.
+func prefixFor(q *parsedRequest, t *title) string {
+	dir := dirOf(q.Path)
+	isWithinTitle := strings.Count(dir, "/") >= 3
+	switch {
+	case isWithinTitle && signature.Plain(dir) && opensDirectory(q, dir) && (q.MaxQuality.Any() || t.rendition(dir).isAlone):
+		return dir
+	case signature.Plain(q.Path):
+		return q.Path
+	}
+	return ""
+}
+
+// opensDirectory reports whether an admitted viewer's token is for all files in a directory of the title.
+func opensDirectory(q *parsedRequest, dir string) bool {
+	g := &q.Grant
+	return g.Account != nil || g.Claims == nil || g.IsFree() || g.Claims.Opens(token.Ask{Path: dir})
+}
+
+// dirOf has the last slash.
+func dirOf(path string) string { return path[:strings.LastIndexByte(path, '/')+1] }
+
+// takes reports whether a CDN relieves the edge of a request's viewer, or will as soon as the edge is full.
+func (o *offloader) takes(req *web.Request, q *access.Request) bool {
+	if !o.cdns.InUse() || !o.isEligible(req, q) {
+		return false
+	}
+	switch {
+	case q.Class == cache.Segment && !o.mayRedirect(req, q):
+		return false
+	case q.Class != cache.Segment && q.Class != cache.Playlist && q.Class != cache.Init:
+		return false
+	}
+	v := o.viewer(req, q)
+	return o.cdns.CanTake(&v)
+}
+
+// isEligible reports whether a viewer's player can load from another host, without its credentials.
+func (o *offloader) isEligible(req *web.Request, q *access.Request) bool {
+	switch c := q.Grant.Claims; {
+	case !strings.HasPrefix(q.Path, "/live/") && !strings.HasPrefix(q.Path, "/vod/"):
+		return false
+	case c != nil && c.Signed.Container != "": // such a token is bound to URLs, and segments renew it
+		return false
+	case req.Header.Has(cacheField), request.HasPassedEdge(q.CDNLoop): // a cache has to get the bytes
+		return false
+	case !isFromPage(req):
+		return true
+	}
+	// A browser refuses a response for all pages to a request with credentials (Fetch, 3.2.5).
+	asksWithCookies := req.Header.Has("Origin") && req.Header.Has("Cookie") || o.reply.cors.isMarked(req)
+	return !asksWithCookies && q.Carrier != token.Cookie && q.Carrier != token.Authorization
+}
+
+// mayRedirect reports whether a request is for a whole segment that is complete, by a player that may be redirected.
+func (o *offloader) mayRedirect(req *web.Request, q *access.Request) bool {
+	if !cdn.IsMedia(q.Path) || !web.IsPlain(q.Path) || isPart(q.Path) || isApple(req) || !o.isEligible(req, q) {
+		return false
+	}
+	if r := req.Header.Get("Range"); r != "" && r != "bytes=0-" { // a CDN would pull all of a large file for a key frame
+		return false
+	}
+	return dash.IsSlot(q.Path) || !o.live.Awaits(&q.Target)
+}
+
+// isPart reports whether a path is that of a part of low latency, as in "n0p8-17.p3.m4s".
+func isPart(path string) bool {
+	_, rest, found := strings.Cut(path[strings.LastIndexByte(path, '/'):], ".p")
+	return found && rest != "" && '0' <= rest[0] && rest[0] <= '9'
+}
+
+// isApple reports whether the player is Apple's, whose segments "MUST NOT use HTTP redirects" (HLS authoring 8.18).
+func isApple(req *web.Request) bool {
+	return req.Header.Has("X-Playback-Session-Id") || strings.Contains(req.Header.Get("User-Agent"), "AppleCoreMedia")
+}
+
+// changesScheme reports whether a player is known to follow a redirect from HTTP to HTTPS. By default Android's does not.
+func changesScheme(req *web.Request) bool {
+	agent := req.Header.Get("User-Agent")
+	for _, name := range [...]string{"Lavf", "VLC", "mpv", "Kodi", "GStreamer"} {
+		if strings.Contains(agent, name) {
+			return true
+		}
+	}
+	return isFromPage(req)
+}
+
+// viewer describes one who has no mark. Their group follows from their device.
+func (o *offloader) viewer(req *web.Request, q *access.Request) cdn.Viewer {
+	address := q.Grant.Client().As16()
+	device := xxhash.Sum64(address[:]) ^ xxhash.Sum64String(req.Header.Get("User-Agent"))
+	if c := q.Grant.Claims; c != nil {
+		device ^= xxhash.Sum64String(c.Subject) >> 1
+	}
+	return o.markedViewer(q, cdn.GroupMark(device))
+}
+
+func (o *offloader) markedViewer(q *access.Request, mark cdn.Mark) cdn.Viewer {
+	v := cdn.Viewer{Mark: mark, Secure: q.IsSecure()}
+	if o.countries != nil && o.cdns.GoesByCountry() {
+		v.Country = o.countries.Lookup(q.Grant.Client())
+	}
+	return v
+}

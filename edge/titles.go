@@ -1,0 +1,150 @@
+package edge
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"weir/edge/internal/live"
+	"weir/edge/internal/request"
+	"weir/internal/protocol/progressive"
+	"weir/playlist"
+)
+
+const (
+	// usualBitrate is expected of a viewer whose title is not known, in bits a second.
+	usualBitrate = 5_000_000
+	// titleWithin is for how long the first viewer of a title waits for its multivariant playlist.
+	titleWithin = 2 * time.Second
+)
+
+// A title is what the offloader knows of a channel or a video from its multivariant playlist. nil is one that is not known.
+type title struct {
+	renditions  map[string]rendition // by their directories
+	top         int64                // the highest bit rate
+	lacksSteady bool                 // it is a channel of an origin without the steady form
+}
+
+type rendition struct {
+	bitrate          int64 // on average, with its audio; 0: it is audio or subtitles for other renditions
+	isAlone          bool  // no other has its playlist in or below the directory
+	hasSeparateAudio bool
+}
+
+func (t *title) rendition(dir string) rendition {
+	if t == nil {
+		return rendition{}
+	}
+	return t.renditions[dir]
+}
+
+func (t *title) topBitrate() int64 {
+	if t == nil {
+		return usualBitrate
+	}
+	return cmp.Or(t.top, usualBitrate)
+}
+
+// hasSteadyForm is true for a channel that is not on air yet, since weir's origins have that form.
+func (t *title) hasSteadyForm() bool { return t == nil || !t.lacksSteady }
+
+// A titleReader reads each title once for all viewers.
+type titleReader struct {
+	live   *live.Stage
+	titles backgroundCache[string, title] // by the directory of the multivariant playlist
+}
+
+// peek returns the title in a directory, and false if the request should wait for it. It does not block.
+func (r *titleReader) peek(dir string, q *parsedRequest) (_ *title, isRead bool) {
+	l := r.load(dir, q.Time())
+	if l == nil {
+		return nil, true
+	}
+	t := l.value.Load()
+	return t, t != nil || q.titleAwaited || l.isDone()
+}
+
+func (r *titleReader) await(ctx context.Context, dir string) {
+	ctx, cancel := context.WithTimeout(ctx, titleWithin)
+	defer cancel()
+	if l := r.load(dir, time.Now()); l != nil {
+		l.await(ctx)
+	}
+}
+
+// load returns nil for a directory that cannot be a title's.
+func (r *titleReader) load(dir string, now time.Time) *backgroundLoad[title] {
+	if dir == "" || len(dir) > maxListPath {
+		return nil
+	}
+	if request.IsRecorded(dir) && strings.HasPrefix(dir, "/live/") {
+		dir = strings.TrimSuffix(request.WithoutSpan(dir+"/"), "/") // all spans have the channel's renditions
+	}
+	if l := r.titles.fresh(dir, now); l != nil {
+		return l
+	}
+	kept := strings.Clone(dir)
+	return r.titles.start(kept, now, func() *title { return r.read(kept) })
+}
+
+func (r *titleReader) read(dir string) *title {
+	ctx, cancel := context.WithTimeout(context.Background(), ladderWithin)
+	defer cancel()
+	text, err := r.live.ReadPlaylist(ctx, dir+"/index.m3u8")
+	if text == nil || err != nil { // the fetch has counted and logged an error
+		return nil
+	}
+	t := &title{}
+	if list, err := playlist.ParseMultivariant(text); err == nil {
+		t = titleOf(list, dir+"/")
+	}
+	if strings.HasPrefix(dir, "/live/") {
+		steady, err := r.live.ReadPlaylist(ctx, dir+"/steady.m3u8")
+		t.lacksSteady = steady == nil && err == nil
+	}
+	return t
+}
+
+func titleOf(list *playlist.Multivariant, dir string) *title {
+	t := &title{renditions: map[string]rendition{}}
+	playlists, audioGroups := map[string]bool{}, map[string]bool{}
+	for _, r := range list.Renditions {
+		if r.URI != "" {
+			playlists[dir+r.URI], t.renditions[dirOf(dir+r.URI)] = true, rendition{}
+			audioGroups[r.GroupID] = audioGroups[r.GroupID] || r.Type == "AUDIO"
+		}
+	}
+	for _, v := range list.Variants {
+		bitrate := cmp.Or(v.AverageBandwidth, v.Bandwidth)
+		t.top = max(t.top, bitrate)
+		if _, isAlternative := t.renditions[dirOf(dir+v.URI)]; !isAlternative || !playlists[dir+v.URI] {
+			t.renditions[dirOf(dir+v.URI)] = rendition{bitrate: bitrate, hasSeparateAudio: audioGroups[v.Audio]}
+		}
+		playlists[dir+v.URI] = true
+	}
+	below := map[string]int{}
+	for path := range playlists {
+		for at := dirOf(path); len(at) >= len(dir); at = dirOf(at[:len(at)-1]) {
+			below[at]++
+		}
+	}
+	for at, r := range t.renditions {
+		r.isAlone = below[at] == 1
+		t.renditions[at] = r
+	}
+	return t
+}
+
+// bitrateOf returns the bits a second that a viewer takes who requests a media playlist or a segment; 0: that does not tell.
+func (r *titleReader) bitrateOf(q *parsedRequest) int64 {
+	t, _ := r.peek(live.MultivariantDir(q.Path), q)
+	if t == nil || len(t.renditions) == 0 {
+		return 8 * r.live.Rate(q.Path)
+	}
+	bitrate := t.rendition(dirOf(request.WithoutSpan(q.Path))).bitrate
+	if progressive.IsPlaylist(q.Path) || progressive.IsSegment(q.Path) {
+		return progressive.GrossRate(bitrate)
+	}
+	return bitrate
+}

@@ -1,0 +1,91 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"time"
+
+	"weir/edge/audience"
+	"weir/edge/cdn"
+	"weir/edge/census"
+	"weir/internal/protocol/api"
+	"weir/internal/transport/dns"
+	"weir/node/config"
+)
+
+// openCDNs opens what knows the CDNs that send segments in the edge's place.
+func (e *edgeNode) openCDNs(cfg *config.Edge) error {
+	transport := &http.Transport{DialContext: dns.Dial(probeDialTimeout), TLSHandshakeTimeout: probeDialTimeout,
+		IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: 16 << 10}
+	e.life.onStop("connections to CDNs", func(context.Context) error { transport.CloseIdleConnections(); return nil })
+	e.cdns = cdn.New(cdn.Options{Transport: transport, File: cfg.StateFile("cdns.json"),
+		Audience:  func() []audience.CDN { return e.audience.Snapshot().CDNs },
+		Totals:    func() map[string]cdn.Totals { return cdnTotals(e.census, time.Now()) }, // made below; not called before Run
+		PublicURL: func() string { return e.live.get().PublicURL },
+		Log:       e.log, Registerer: e.o.Registry})
+	commit, err := e.cdns.Prepare(providersOf(cfg))
+	if err == nil {
+		commit()
+	}
+	return err
+}
+
+// runCDNs comes after the viewers' listeners, since a CDN pulls from those while it is checked.
+func (e *edgeNode) runCDNs(*config.Edge) error {
+	e.life.background("CDNs", e.cdns.Run)
+	return nil
+}
+
+func providersOf(cfg *config.Edge) (all []cdn.Provider) {
+	for _, p := range cfg.CDN.Providers {
+		all = append(all, cdn.Provider{Name: p.Name, Kind: p.Kind, Site: p.Host, Key: p.Key, KeyID: p.KeyID, PullKeys: p.PullKey,
+			Use: cmp.Or(p.Use, cdn.Overflow), Countries: p.CountryCodes(), MonthlyLimit: int64(p.MonthlyLimit)})
+	}
+	return all
+}
+
+// cdnTotals returns what each CDN has sent on a day and in its month.
+func cdnTotals(c *census.Census, now time.Time) map[string]cdn.Totals {
+	today := now.UTC().Format(time.DateOnly)
+	days, _, _ := c.CDNDays(today[:len("2006-01-")]+"01", today) // only a malformed day is an error
+	all := map[string]cdn.Totals{}
+	for _, d := range days {
+		t := all[d.CDN]
+		t.Month += d.Bytes
+		if d.Day == today {
+			t.Day = d.Bytes
+		}
+		all[d.CDN] = t
+	}
+	return all
+}
+
+// cdnService is the API about CDNs.
+type cdnService struct {
+	cdns   *cdn.Set
+	census *census.Census
+}
+
+// List implements [admin.CDNService].
+func (s cdnService) List(ctx context.Context, from, to string) (out api.CDNs, err error) {
+	if out.Days, out.Warnings, err = s.census.CDNDays(from, to); err != nil {
+		return out, err
+	}
+	out.CDNs = s.cdns.List()
+	if len(out.CDNs) == 0 {
+		return out, nil
+	}
+	viewers, err := s.census.CDNViewers(ctx)
+	totals := cdnTotals(s.census, time.Now())
+	for i := range out.CDNs {
+		c := &out.CDNs[i]
+		c.Viewers, c.MonthBytes = viewers[c.Name], totals[c.Name].Month
+	}
+	return out, err
+}
+
+// Check implements [admin.CDNService].
+func (s cdnService) Check(ctx context.Context, r api.CDNCheckRequest) (api.CDNCheck, error) {
+	return s.cdns.Check(ctx, r)
+}
