@@ -12,7 +12,10 @@ test("the ceiling is the lowest mb of the field", () => {
 test("a ceiling outlasts responses that lack it, and ignores the browser's cache", (t) => {
   let now = 0;
   t.mock.method(performance, "now", () => now);
-  t.mock.method(performance, "getEntriesByName", (url) => [{ responseStart: 1, transferSize: Number(url === "edge") }]);
+  t.mock.method(performance, "getEntriesByType", () => [
+    { name: "cache", decodedBodySize: 1, transferSize: 0 },
+    { name: "edge", decodedBodySize: 1, transferSize: 301 },
+  ]);
   const ceiling = new Ceiling(() => {});
   const f = (second, from, value, want) => {
     now = 1000 * second;

@@ -2,6 +2,7 @@
 // address may have passed to a stranger. The picture and the buffer stay, until the title resumes at the page's address.
 
 import type Hls from "hls.js";
+import type { FragmentLoaderContext } from "hls.js";
 import { loadShaka } from "../page/scripts.ts";
 import type { Shaka } from "../playback/dash.ts";
 import type { Playback } from "../playback/playback.ts";
@@ -14,7 +15,7 @@ const renewAfter = 15;
 export class Lease {
   /** When each host last responded in this load. That is by the wall clock, since timers stop in standby. */
   readonly #heard = new Map<string, number>();
-  /** The edge that has sent the last segment, which steering may have changed. */
+  /** The edge that has sent the last media playlist or segment, which steering may have changed. */
   #serving: string | undefined;
   #expired = false;
   #busy = false;
@@ -68,12 +69,12 @@ export class Lease {
     return passed > renewAfter && Math.abs(passed - played) < passed / 10;
   }
 
-  #hear(url: string, isSegment = false) {
+  #hear(url: string, serves = false) {
     if (this.#check()) return;
     const { origin, pathname } = new URL(url);
     this.#heard.set(origin, Date.now());
     // An edge keeps the path, unlike the hosts that another maker's origin may name.
-    if (isSegment && pathname.startsWith(new URL(".", this.playback.source.url).pathname)) this.#serving = origin;
+    if (serves && pathname.startsWith(new URL(".", this.playback.source.url).pathname)) this.#serving = origin;
   }
 
   async #tick() {
@@ -101,7 +102,13 @@ export class Lease {
     const { xhrSetup } = hls.config;
     hls.config.xhrSetup = (xhr, url, context) => {
       if (this.#check()) return new Promise(() => {});
-      xhr.addEventListener("load", () => xhr.status < 300 && this.#hear(xhr.responseURL, "frag" in context));
+      xhr.addEventListener("load", () => {
+        if (xhr.status >= 300) return;
+        const { frag } = context as Partial<FragmentLoaderContext>;
+        // A CDN keeps the path too. So a segment counts for the host that was asked, if that has sent its playlist.
+        if (frag) this.#hear(url, frag.baseurl.startsWith(`${new URL(url).origin}/`));
+        else this.#hear(xhr.responseURL, `${context.type}` === "level");
+      });
       return xhrSetup?.(xhr, url, context);
     };
   }
@@ -109,7 +116,11 @@ export class Lease {
   async #guardDASH(shaka: Shaka) {
     const { SEGMENT } = (await loadShaka()).net.NetworkingEngine.RequestType;
     const network = shaka.getNetworkingEngine();
-    network?.registerResponseFilter((type, { uri }) => this.#hear(uri, type === SEGMENT));
+    network?.registerResponseFilter((type, { uri, originalUri }) => {
+      // The edge may have redirected a segment to a CDN.
+      if (type === SEGMENT) this.#hear(originalUri, true);
+      else this.#hear(uri);
+    });
     network?.registerRequestFilter(async () => {
       if (!this.#check()) return;
       // An error would end the playback now, and Shaka cannot be destroyed while a filter waits.

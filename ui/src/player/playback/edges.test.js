@@ -102,6 +102,22 @@ test("the order of a manifest holds if it tells no zones", soon, async (t) => {
   assert.equal(await movesTo(t, {}, { far: 0, near: 0 }), "far");
 });
 
+test("a CDN that is silent does not drive the player from its edge", soon, async (t) => {
+  const fetch = t.mock.method(globalThis, "fetch", async () => ({ ok: true }));
+  const hls = steered(t, {}, { currentTime: 0, buffered: { length: 0 } });
+  const hang = (url) => {
+    const xhr = new EventTarget();
+    hls.config.xhrSetup(xhr, url, {});
+    xhr.dispatchEvent(Object.assign(new Event("progress"), { loaded: 1 }));
+  };
+  hang("http://cdn/1.m4s");
+  hang("http://own/2.m4s"); // The edge has redirected it.
+  while (fetch.mock.callCount() < 2) await sleep(10, undefined, { signal: t.signal });
+  const asked = new Set(fetch.mock.calls.map((call) => `${call.arguments[0]}`));
+  assert.deepEqual([...asked], ["http://own/weir-time"]);
+  assert.equal(hls.levels[0].pathwayId, "_entry");
+});
+
 test("a playlist that times out is requested again, with new time for its body", (t) => {
   const { pLoader } = steered(t, {}).config;
   for (const context of [{}, { deliveryDirectives: { msn: 1 } }]) {

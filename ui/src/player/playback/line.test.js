@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isCached, Line, rateOf } from "./line.ts";
+import { isCached, Line, rateOf, timesOf } from "./line.ts";
 
 /** Returns the seconds from the first byte to the last, for TCP that starts slowly. */
 function download(bytes, rate, roundTrip) {
@@ -122,13 +122,24 @@ test("dips are forgotten while the viewer watches videos", (t) => {
 });
 
 test("a segment from the browser's cache is told from one whose size another host hides", (t) => {
-  const entries = {
-    cached: { responseStart: 5, transferSize: 0 },
-    loaded: { responseStart: 5, transferSize: 9000 },
-    hidden: { responseStart: 0, transferSize: 0 },
-  };
-  t.mock.method(performance, "getEntriesByName", (url) => [entries[url]]);
-  assert.deepEqual(["cached", "loaded", "hidden", "unknown"].filter(isCached), ["cached"]);
+  t.mock.method(performance, "getEntriesByType", () => [
+    { name: "cached", responseStart: 5, transferSize: 0, decodedBodySize: 8700 },
+    { name: "loaded", responseStart: 5, transferSize: 9000, decodedBodySize: 8700 },
+    { name: "hidden", responseStart: 0, transferSize: 0, decodedBodySize: 0 },
+    { name: "timed", responseStart: 5, transferSize: 0, decodedBodySize: 0 },
+  ]);
+  assert.deepEqual(["cached", "loaded", "hidden", "timed", "unknown", ""].filter(isCached), ["cached"]);
+});
+
+test("a segment that an edge has redirected to a CDN has the browser's times", (t) => {
+  const times = { requestStart: 40, responseStart: 50, responseEnd: 90 };
+  t.mock.method(performance, "getEntriesByType", () => [
+    { name: "https://tv/s/code/vod/a/1.m4s?CMCD=x", ...times, transferSize: 9000, decodedBodySize: 8700 },
+    { name: "https://tv/s/code/vod/a/11.m4s", transferSize: 0, decodedBodySize: 8700 },
+  ]);
+  assert.deepEqual(timesOf("https://cdn/vod/a/1.m4s?token=x"), { start: 40, first: 50, end: 90, exact: true });
+  assert.equal(isCached("https://cdn/vod/a/1.m4s?token=x"), false);
+  assert.equal(isCached("https://cdn/vod/a/11.m4s?token=x"), true);
 });
 
 test("a rate that no download confirms grows old", (t) => {

@@ -151,15 +151,21 @@ function roundTrip(): number {
   return Math.min(handshake > 0 ? handshake : Infinity, page.responseStart - page.requestStart) / 1000;
 }
 
-const lastDownload = (url: string) => performance.getEntriesByName(url).pop() as PerformanceResourceTiming | undefined;
+/** Takes a response's URL. The browser lists the one before a redirect, whose path ends in that at the CDN. */
+function lastDownload(url: string) {
+  const path = url.replace(/^\w+:\/\/[^/]*|\?.*/g, "");
+  const entries = performance.getEntriesByType("resource") as PerformanceResourceTiming[];
+  return entries.filter(({ name }) => path && name.split("?")[0]?.endsWith(path)).pop();
+}
 
 /** Returns whether a download has come from the browser's cache, and so says nothing about the line. */
 export function isCached(url: string): boolean {
   const entry = lastDownload(url);
-  return !!entry?.responseStart && entry.transferSize === 0;
+  // A browser may tell the times of another host's response, and hide all its sizes.
+  return !!entry?.decodedBodySize && entry.transferSize === 0;
 }
 
-/** Returns the times of a download. A busy page learns of them late, but the browser knows those of its own host. */
+/** Returns the times of a download. A busy page learns of them late, but the browser knows those of edges and CDNs. */
 export function timesOf(url: string): Times | undefined {
   const entry = lastDownload(url);
   if (!entry?.responseStart) return undefined;
