@@ -29,7 +29,8 @@ func (e *edgeNode) isAlone() bool {
 func (e *edgeNode) preparePlayer(c *changes, cfg *config.Edge) (err error) {
 	steered := cfg.Steering.Public != "" || cfg.Cluster.On() && cfg.RedirectsOff() == ""
 	s := player.Settings{FrameOrigins: cfg.Player.FrameOrigins, Licensers: cfg.Player.LicenceOrigins,
-		Brand: viewerapi.Identity(cfg.Brand), Latency: cfg.Player.Latency, Steered: steered, MayRedirect: cfg.RedirectsOff() == ""}
+		Brand: viewerapi.Identity(cfg.Brand), Latency: cfg.Player.Latency, Steered: steered, MayRedirect: cfg.RedirectsOff() == "",
+		HasCDN: len(cfg.CDN.Providers) > 0}
 	if cfg.Player.Serve {
 		if s.Hosts, err = cfg.Player.HostTable(); err != nil {
 			return fmt.Errorf("player.hosts: %w", err)

@@ -11,7 +11,7 @@ import (
 const workerName = "worker.js"
 
 // failover returns the attributes that tell a page's script of other edges, and the page's Cache-Control.
-func (h *Handler) failover(req *web.Request, s *Settings, version string) (marks, caching string) {
+func (h *Handler) failover(req *web.Request, s *Settings, b *bundle) (marks, caching string) {
 	switch {
 	case !s.Steered:
 		return "", revalidated(req)
@@ -24,6 +24,6 @@ func (h *Handler) failover(req *web.Request, s *Settings, version string) (marks
 	}
 	// The browser's cache has to do the worker's job, so the page stays fresh for 30 days. Its script revalidates it at
 	// each visit, and loads it again if the stamp has changed.
-	stamp := sha256.Sum256(fmt.Appendln(nil, version, s.Latency, s.policy()))
+	stamp := sha256.Sum256(fmt.Appendln(nil, b.version, s.Latency, s.policy(b)))
 	return fmt.Sprintf(` data-cluster data-stamp="%.8x"`, stamp), "private, max-age=2592000"
 }

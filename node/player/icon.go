@@ -12,6 +12,8 @@ import (
 	"image/png"
 	"math"
 	"net/http"
+	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/image/draw"
@@ -37,17 +39,20 @@ const (
 	logoTimeout = 5 * time.Second
 )
 
-func iconPath(size int) string { return fmt.Sprintf("/play/icon-%d.png", size) }
+// iconPrefix is followed by the size, and except in the pages of earlier releases by a hash.
+const iconPrefix = "/play/icon-"
 
 // iconURL changes with the icon, since phones renew an installed one only then.
 func iconURL(size int, brand viewerapi.Identity) string {
-	return fmt.Sprintf("%s?v=%.4x", iconPath(size), sha256.Sum256([]byte(brand.Logo+brand.Colour)))
+	return fmt.Sprintf("%s%d-%.4x.png", iconPrefix, size, sha256.Sum256([]byte(brand.Logo+brand.Colour)))
 }
 
 // iconSize returns 0 for a path that has no icon.
 func iconSize(path string) int {
+	name, isPNG := strings.CutSuffix(strings.TrimPrefix(path, iconPrefix), ".png")
+	number, _, _ := strings.Cut(name, "-")
 	for _, size := range []int{faviconSize, appleSize, launcherSize, splashSize} {
-		if path == iconPath(size) {
+		if isPNG && number == strconv.Itoa(size) {
 			return size
 		}
 	}
@@ -56,7 +61,10 @@ func iconSize(path string) int {
 
 // icon responds with the operator's logo, or while there is none with a play symbol in their colour.
 func (h *Handler) icon(ctx context.Context, req *web.Request, brand viewerapi.Identity, fields ...string) (*web.Response, error) {
-	caching := "max-age=3600"
+	caching := "no-cache"
+	if req.Path == iconURL(iconSize(req.Path), brand) {
+		caching = "max-age=3600"
+	}
 	file, err := h.iconFile(ctx, req, brand)
 	if err != nil && ctx.Err() == nil { // a phone installs no app without an icon
 		h.faults.Any("logo").Warn(h.log, "the app's icon is a play symbol for now", "error", err)

@@ -51,12 +51,29 @@ func TestThePageLeadsToAManifestWithIcons(t *testing.T) {
 	}
 }
 
+// Behind a CDN that ignores the query, a new logo shows at once.
+func TestOnlyThePathOfTodaysIconIsKept(t *testing.T) {
+	h := newHandler(t, Options{})
+	f := func(path string, status int, caching string) {
+		t.Helper()
+		resp, _ := send(t, h, "GET tv"+path)
+		if resp.Status != status || status == 200 && resp.Get("Cache-Control") != caching {
+			t.Errorf("%s: %d with %v", path, resp.Status, resp.Header)
+		}
+	}
+	f(iconURL(appleSize, viewerapi.Identity{}), 200, "max-age=3600")
+	f(iconURL(appleSize, viewerapi.Identity{Colour: "#ff8001"}), 200, "no-cache")
+	f("/play/icon-180.png?v=e3b0c442", 200, "no-cache")
+	f("/play/icon-181.png", 404, "")
+	f("/play/icon-180", 404, "")
+}
+
 func TestTheIconHasTheOperatorsLogoOrColour(t *testing.T) {
 	h := newHandler(t, Options{})
 	f := func(brand viewerapi.Identity, want string) {
 		t.Helper()
 		h.Set(Settings{Hosts: h.settings.Load().Hosts, Brand: brand})
-		_, got := send(t, h, "GET tv"+iconPath(launcherSize))
+		_, got := send(t, h, "GET tv"+iconURL(launcherSize, brand))
 		if icon, err := png.Decode(strings.NewReader(got)); err == nil {
 			got = fmt.Sprint(icon.At(launcherSize/2, launcherSize/2))
 		}

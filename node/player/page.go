@@ -2,7 +2,10 @@ package player
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"fmt"
 	"html"
+	"net/http"
 	"net/url"
 	"strings"
 
@@ -15,12 +18,12 @@ const pageName = "index.html"
 // noFavicon is in the HTML file, and keeps a browser from requesting one.
 const noFavicon = `<link rel="icon" href="data:,">`
 
-// page returns the HTML for a request, with further attributes of its root and header fields. It fits one packet,
+// page returns the HTML for a request, with further attributes of its root and header fields. It is small,
 // so it is not compressed.
 func (b *bundle) page(req *web.Request, kind string, s *Settings, subPath, marks string, fields ...string) *web.Response {
 	preload := ""
 	if script := engine(req, kind); script != "" {
-		preload = `<link rel="preload" as="script" href="` + subPath + filesPath + script + "?v=" + b.version + `">`
+		preload = `<link rel="preload" as="script" href="` + subPath + filesPath + b.version + "/" + script + `">`
 	}
 	text := strings.NewReplacer(
 		"<html", "<html"+marks,
@@ -30,7 +33,10 @@ func (b *bundle) page(req *web.Request, kind string, s *Settings, subPath, marks
 		"<!-- PRELOAD -->", preload,
 		filesPath, subPath+filesPath,
 	).Replace(b.html)
-	return tagged([]byte(text), "text/html; charset=utf-8", append(fields, "Vary", "User-Agent")...)
+	// The tag covers the policy, since a browser would keep the former one after a 304.
+	tag := fmt.Sprintf(`"%.12x"`, sha256.Sum256([]byte(text+s.policy(b))))
+	fields = append(fields, "Vary", "User-Agent", "Content-Type", "text/html; charset=utf-8", "ETag", tag)
+	return web.NewResponse(http.StatusOK, web.Bytes([]byte(text)), fields...)
 }
 
 // engine returns the script that a page will need to play, which the browser can load beside main.js. A wrong guess

@@ -21,7 +21,7 @@ func builtHandler(t *testing.T) *Handler {
 
 // filesOf returns the names of the files that a page makes a browser load, in their order, and their URLs.
 func filesOf(html string) (names, urls []string) {
-	for _, m := range regexp.MustCompile(`"(/play/files/([^?"]+)[^"]*)"`).FindAllStringSubmatch(html, -1) {
+	for _, m := range regexp.MustCompile(`"(/play/files/\w+/([^"]+))"`).FindAllStringSubmatch(html, -1) {
 		names, urls = append(names, m[2]), append(urls, m[1])
 	}
 	return names, urls
@@ -78,6 +78,17 @@ func TestThePageHasTheOperatorsLatency(t *testing.T) {
 	}
 	if again, _ := send(t, h, "GET tv/play/live/news", "If-None-Match", after.Get("ETag")); again.Status != 304 {
 		t.Errorf("a revalidation has status %d", again.Status)
+	}
+}
+
+// A browser that revalidates its copy of the page learns that segments may now come from a CDN.
+func TestThePolicyAllowsACDN(t *testing.T) {
+	h := builtHandler(t)
+	before, _ := send(t, h, "GET tv/play/live/news")
+	h.Set(Settings{Hosts: h.settings.Load().Hosts, HasCDN: true})
+	after, _ := send(t, h, "GET tv/play/live/news", "If-None-Match", before.Get("ETag"))
+	if after.Status != 200 || !strings.HasSuffix(after.Get("Content-Security-Policy"), "connect-src *; media-src blob: data: *") {
+		t.Errorf("%d with %v", after.Status, after.Header)
 	}
 }
 

@@ -50,6 +50,7 @@ type Settings struct {
 	Latency      string         // how channels play unless the viewer chooses: auto, lowest or steady; "": auto
 	Steered      bool           // players are sent to other edges, and the app prepares for the loss of this one
 	MayRedirect  bool           // they may be while a page is still open, since another edge can join
+	HasCDN       bool           // segments may come from a CDN
 	Brand        viewerapi.Identity
 }
 
@@ -207,9 +208,9 @@ func (h *Handler) respond(ctx context.Context, req *web.Request, kind string) (*
 	h.ready.Store(true)
 	settings := h.settings.Load()
 	// The page's URL has the viewer's token, so no request may name it as its referrer.
-	fields := []string{"Content-Security-Policy", settings.policy(), "Referrer-Policy", "no-referrer", "X-Content-Type-Options", "nosniff"}
+	fields := []string{"Content-Security-Policy", settings.policy(b), "Referrer-Policy", "no-referrer", "X-Content-Type-Options", "nosniff"}
 	var resp *web.Response
-	name := strings.TrimPrefix(req.Path, filesPath)
+	version, name := splitFile(req.Path)
 	switch f := b.files[name]; {
 	case kind == kindRefused, kind == kindFile && f == nil:
 		return nil, &web.Error{Status: http.StatusNotFound, Reason: "no_such_page",
@@ -219,12 +220,12 @@ func (h *Handler) respond(ctx context.Context, req *web.Request, kind string) (*
 	case kind == kindIcon:
 		resp, err = h.icon(ctx, req, settings.Brand, fields...)
 	case kind != kindFile:
-		marks, caching := h.failover(req, settings, b.version)
+		marks, caching := h.failover(req, settings, b)
 		resp = b.page(req, kind, settings, h.subPath(req), marks, append(fields, "Cache-Control", caching, "X-Robots-Tag", "noindex")...)
 	case name == workerName:
 		// The worker also opens the server's address and subscribers' links.
 		resp = f.response(req, append(fields, "Cache-Control", "no-cache", "Service-Worker-Allowed", "../../")...)
-	case req.Query == "v="+b.version:
+	case version == b.version:
 		resp = f.response(req, append(fields, "Cache-Control", "max-age=31536000, immutable")...)
 	default:
 		// During an upgrade, the page may have come from an edge with other files. Those must not stay in a cache.
@@ -241,17 +242,18 @@ func (h *Handler) respond(ctx context.Context, req *web.Request, kind string) (*
 
 // policy returns the Content-Security-Policy. Media Chrome puts style elements into its shadow trees, and Media Source
 // Extensions play from blob: URLs. hls.js gives subtitle tracks a data: URL.
-func (s *Settings) policy() string {
+func (s *Settings) policy(b *bundle) string {
 	edges, worker := "'self'", ""
 	if s.Steered {
 		edges, worker = "*", "; worker-src 'self'" // the service worker removes itself when a page lacks this
 	}
 	media := edges
-	if s.MayRedirect {
+	// A list of the CDNs' hosts would lack the former host of an entry, which keeps its viewers for a while.
+	if s.MayRedirect || s.HasCDN {
 		media = "*"
 	}
-	p := "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src " + edges + " data:; manifest-src 'self'" +
-		"; base-uri 'none'; form-action 'none'" + worker +
+	p := "default-src 'none'; script-src 'self' " + b.inline + "; style-src 'self' 'unsafe-inline'; img-src " + edges + " data:" +
+		"; manifest-src 'self'; base-uri 'none'; form-action 'none'" + worker +
 		"; connect-src " + strings.Join(append([]string{media}, s.Licensers...), " ") + "; media-src blob: data: " + media
 	if len(s.FrameOrigins) > 0 {
 		p += "; frame-ancestors 'self' " + strings.Join(s.FrameOrigins, " ")

@@ -28,8 +28,8 @@ func (e teapot) Start(*web.Request, func()) (*web.Response, web.PendingRequest) 
 func newHandler(t testing.TB, o Options, hosts ...string) *Handler {
 	o.Next = teapot{web.Text(http.StatusTeapot, "edge")}
 	if o.Files == nil {
-		o.Files = fstest.MapFS{"player/index.html": {Data: []byte("main.js?v=VERSION")}, "player/main.js": {Data: []byte("script")},
-			"player/main.js.br": {Data: []byte("brotli")}, "licences.txt": {Data: []byte("MIT")}, "admin/admin.js": {}}
+		o.Files = fstest.MapFS{"player/index.html": {Data: []byte("VERSION/main.js")}, "player/main.js": {Data: []byte("script")},
+			"player/main.js.br": {Data: []byte("brotli")}, "licences.txt": {Data: []byte("MIT")}, "admin/admin.js": {}, "player/worker.js": {}}
 	}
 	table, err := routing.New([]routing.Rule{{Name: "player", Hosts: hosts}})
 	if err != nil {
@@ -74,7 +74,8 @@ func TestThePagesStandBeforeTheEdge(t *testing.T) {
 		f("GET TV.example.com:443"+path, 200)
 		f("GET www.example.com"+path, 418)
 	}
-	for _, path := range []string{"/embed/", "/play/live/", "/play/other/news", "/play/live/news/index.m3u8", "/play/files/admin.js"} {
+	for _, path := range []string{"/embed/", "/play/live/", "/play/other/news", "/play/live/news/index.m3u8", "/play/files/admin.js",
+		"/play/files/1/2/main.js", "/play/files/1/worker.js"} {
 		f("GET tv.example.com"+path, 404)
 	}
 	for _, path := range []string{"/", "/playlist.m3u", "/embedded/x", "/live/news/index.m3u8"} {
@@ -83,7 +84,7 @@ func TestThePagesStandBeforeTheEdge(t *testing.T) {
 	f("POST tv.example.com/play/", 405)
 	h.Set(Settings{})
 	f("GET tv.example.com/play/", 418)
-	for kind, want := range map[string]float64{kindCatalog: 2, kindPage: 2, kindEmbed: 1, kindFile: 1, kindRefused: 6} {
+	for kind, want := range map[string]float64{kindCatalog: 2, kindPage: 2, kindEmbed: 1, kindFile: 1, kindRefused: 8} {
 		if got := testutil.ToFloat64(h.requests.WithLabelValues(kind)); got != want {
 			t.Errorf("%v requests of kind %s, want %v", got, kind, want)
 		}
@@ -142,8 +143,13 @@ func TestFilesAreCompressedAndKept(t *testing.T) {
 	if text, _ := io.ReadAll(z); string(text) != "script" || !strings.HasSuffix(resp.Get("Cache-Control"), "immutable") || resp.Get("ETag") == page.Get("ETag") {
 		t.Errorf("%s is %q, with %v", script, text, resp.Header)
 	}
-	if resp, _ := send(t, h, "GET tv/play/files/main.js?v=other"); resp.Get("Cache-Control") != "no-cache" {
-		t.Errorf("the file of another version has %q", resp.Get("Cache-Control"))
+	// A CDN that leaves the query out of its key would keep the last of these beyond an upgrade.
+	version, _, _ := strings.Cut(script, "/")
+	for _, url := range []string{"other/main.js", "other/main.js?v=" + version, "main.js", "main.js?v=other", "main.js?v=" + version} {
+		resp, body := send(t, h, "GET tv/play/files/"+url)
+		if body != "script" || resp.Get("Cache-Control") != "no-cache" {
+			t.Errorf("%s is %q, with %v", url, body, resp.Header)
+		}
 	}
 }
 

@@ -108,7 +108,7 @@ func (s spectator) atEachLoad(t *testing.T, script string) {
 
 // fetched returns an expression for the timing of the page's request for a script.
 func fetched(name string) string {
-	return fmt.Sprintf(`performance.getEntriesByType('resource').find((r) => r.name.includes('/files/%s?'))`, name)
+	return fmt.Sprintf(`performance.getEntriesByType('resource').find((r) => r.name.endsWith('/%s'))`, name)
 }
 
 // The video plays and messages show without the controls, which come later. The catalogue fetches the scripts ahead, and

@@ -5,7 +5,7 @@ import { signal } from "@preact/signals";
 import { type ComponentType, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { startSync } from "./memory/sync.ts";
-import { revalidatePage } from "./page/revalidate.ts";
+import { renewPolicy, revalidatePage } from "./page/revalidate.ts";
 import { routeTitle, startRouter } from "./page/router.ts";
 import { loadPart } from "./page/scripts.ts";
 import { markUseOfKeys } from "./remote/keys.ts";
@@ -54,6 +54,7 @@ if (/^\/(play|embed)\b/.test(location.pathname.slice(subPath.length))) {
   if (!isEmbedded()) startSync(); // An iframe neither resumes nor keeps a history.
   addEventListener("pageshow", (event) => event.persisted && reloadIfAccountChanged());
   addEventListener("storage", followChildsProfile);
+  addEventListener("securitypolicyviolation", renewPolicy);
   render(<Page />, document.body);
   loadService();
   if (routeTitle() && language !== "en") loadTexts().catch((error) => console.warn("The texts stay English.", error));

@@ -13,7 +13,9 @@ import { recall, remember, usable } from "./remembered.ts";
 const refreshAfter = 3600_000;
 const retryAfter = 300_000;
 
-const version = fileURL("").search;
+// The main.js of an earlier release has the version in its query, and lends only fileURL.
+const main = fileURL("main.js");
+const version = main.pathname + main.search;
 const root = `${subPath}/`;
 const home = `${subPath}/play/`;
 let tried = -Infinity;
@@ -63,7 +65,7 @@ async function keepApp(files: string[]) {
 
 /** It throws where the browser allows no worker, as over plain HTTP. */
 async function startWorker() {
-  const script = new URL("worker.js", fileURL("")).href;
+  const script = `${location.origin}${home}files/worker.js`;
   const other = await navigator.serviceWorker.getRegistration(root);
   const worker = other?.active ?? other?.waiting ?? other?.installing;
   // The root has the server's address and subscribers' links. Another site on this host may have its own worker there.
@@ -74,17 +76,19 @@ async function startWorker() {
 async function store(files: string[]) {
   const cache = await caches.open(cacheName(subPath));
   await noteRoot(cache);
+  const query = main.search || `?v=${main.pathname.split("/").slice(-2)[0]}`;
   for (const name of files) {
     const file = await request(fileURL(name));
     if (!file.headers.get("Cache-Control")?.includes("immutable")) return; // The edge has been upgraded.
-    await cache.put(fileURL(name).href, file);
+    await cache.put(new URL(name + query, main).href, file);
   }
   // This page has no token, and its script shows any view.
   const page = await fetch(home, { cache: "no-cache" });
-  if (!(await page.clone().text()).includes(version)) return;
-  await cache.put(home, page);
+  const html = await page.text();
+  if (!html.includes(version)) return;
+  await cache.put(home, new Response(html.replace(/\/files\/\w+\/main\.\w+/g, `$&${query}`), page));
   for (const key of await cache.keys()) {
-    if (![version, ""].includes(new URL(key.url).search)) await cache.delete(key);
+    if (![query, ""].includes(new URL(key.url).search)) await cache.delete(key);
   }
 }
 

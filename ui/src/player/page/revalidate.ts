@@ -1,8 +1,11 @@
-// Over plain HTTP there is no service worker, so a cluster's page stays fresh in the browser's cache. It has a stamp then.
+// Replaces a page that is outdated.
 
 import { abortAfter } from "../service/problem.ts";
 
-/** Loads the page again if the edge now has another release or other settings. */
+/**
+ * Loads the page again if the edge now has another release or other settings. Over plain HTTP there is no service
+ * worker, so a cluster's page stays fresh in the browser's cache. It has a stamp then.
+ */
 export async function revalidatePage() {
   const { stamp } = document.documentElement.dataset;
   // A reload has asked the edge. Another could go on for ever between edges of two releases.
@@ -15,5 +18,20 @@ export async function revalidatePage() {
     location.reload();
   } catch {
     // The page's address is dead, which is what the copy is for.
+  }
+}
+
+/** Loads the page again, once in a tab, if its policy blocks media that the edge now allows, as from a new CDN. */
+export async function renewPolicy({ effectiveDirective, originalPolicy }: SecurityPolicyViolationEvent) {
+  const key = "weir-policy";
+  try {
+    if (!/^(connect|media)/.test(effectiveDirective) || sessionStorage.getItem(key) === originalPolicy) return;
+    const { headers } = await fetch(location.href, { method: "HEAD", cache: "no-store" });
+    const policy = headers.get("Content-Security-Policy");
+    if (!policy?.includes("connect-src *") || policy.includes(originalPolicy)) return;
+    sessionStorage.setItem(key, originalPolicy);
+    location.reload();
+  } catch {
+    // Without storage, the page could reload for ever between edges that differ.
   }
 }

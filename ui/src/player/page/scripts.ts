@@ -8,8 +8,31 @@ import type shaka from "shaka-player/dist/shaka-player.dash-es2021";
 /** A load fails after so many seconds, in which a line of 64 kbit/s carries the largest script. */
 const deadline = 20;
 
+const main = new URL(import.meta.url);
+
+/** The version in the path of main.js. The pages of earlier releases have it in the query. */
+export const version = /\/play\/files\/(\w+)\/[^/]*$/.exec(main.pathname)?.[1];
+
 /** The URL of one of the player's files, with the page's version. */
-export const fileURL = (name: string) => new URL(name + new URL(import.meta.url).search, import.meta.url);
+export const fileURL = (name: string) => new URL(name + main.search, main);
+
+/** Loads a file, and after a failure tries the URL that an edge of an earlier release has for it. */
+export const loadFile = <T>(name: string, load: (url: URL) => Promise<T>) =>
+  load(fileURL(name)).catch((error) =>
+    version ? load(new URL(`../${name}?v=${version}`, main)) : Promise.reject(error),
+  );
+
+/** Adds a script or a style sheet to the page, and waits for it. */
+const add = (tag: string, properties: object) =>
+  new Promise((resolve, reject) => {
+    const element = Object.assign(document.createElement(tag), properties);
+    element.onload = resolve;
+    element.onerror = (event) => {
+      element.remove();
+      reject(event);
+    };
+    document.head.append(element);
+  });
 
 /** Returns a function that loads a script once. After a failure, the next call tries again. */
 function loader<T>(name: string, exported: () => T | undefined): () => Promise<T> {
@@ -33,32 +56,17 @@ function loader<T>(name: string, exported: () => T | undefined): () => Promise<T
       else fail();
     };
     if (exported()) return arrived();
-    const url = fileURL(name);
-    // A browser would join the request that hangs, if the URL were the same.
-    if (hung) url.searchParams.set("retry", `${hung}`);
     const current = arrived;
-    const script = Object.assign(document.createElement("script"), { src: url.href });
-    script.onload = () => arrived();
-    script.onerror = () => {
-      script.remove();
-      if (arrived === current) arrived();
-    };
-    document.head.append(script);
+    loadFile(name, (url) => {
+      // A browser would join the request that hangs, if the URL were the same.
+      if (hung) url.searchParams.set("retry", `${hung}`);
+      return add("script", { src: url });
+    }).then(
+      () => arrived(),
+      () => arrived === current && arrived(),
+    );
   };
   return () => (loading ??= new Promise(load));
-}
-
-/** Adds a style sheet to the page. */
-function loadStyles(name: string): Promise<unknown> {
-  return new Promise((resolve, reject) => {
-    const link = Object.assign(document.createElement("link"), { rel: "stylesheet", href: fileURL(name).href });
-    link.onload = resolve;
-    link.onerror = () => {
-      link.remove();
-      reject(new Error(`${name} did not load`));
-    };
-    document.head.append(link);
-  });
 }
 
 /** Returns a function that loads a file of the folder scripts, and returns its exports. */
@@ -66,7 +74,7 @@ export function loadPart<T>(name: string, { styles = false } = {}): () => Promis
   const loadScript = loader<T>(`${name}.js`, () => Reflect.get(window, "weirParts")?.[name]);
   let styled: Promise<unknown> | undefined;
   return async () => {
-    if (styles) styled ??= loadStyles(`${name}.css`);
+    if (styles) styled ??= loadFile(`${name}.css`, (href) => add("link", { rel: "stylesheet", href }));
     styled?.catch(() => (styled = undefined));
     const [exports] = await Promise.all([loadScript(), styled]);
     return exports;

@@ -1,5 +1,6 @@
 // The viewer's link: its token or their subscription, and the URLs that carry it.
 
+import { version } from "../page/scripts.ts";
 import { linkedPreference } from "../playback/preference.ts";
 import type { Schema } from "./api.ts";
 
@@ -11,8 +12,8 @@ export interface Title {
   name: string;
 }
 
-/** What a proxy has put before the edge's own paths, such as "/tv". This script is one of /play/files/. */
-export const subPath = new URL("../..", import.meta.url).pathname.slice(0, -1);
+/** What a proxy has put before the edge's own paths, such as "/tv". This script lies below /play/files/. */
+export const subPath = new URL(version ? "../../.." : "../..", import.meta.url).pathname.slice(0, -1);
 
 const token = new URLSearchParams(location.search).get("token");
 
