@@ -18,6 +18,7 @@ import {
   usePoll,
   View,
 } from "../ui";
+import { CDNs } from "./cdns";
 import { Change, Reset } from "./change";
 import { Export } from "./export";
 import { AddOperator, Operators } from "./operators";
@@ -75,11 +76,26 @@ function Groups({ of: { settings, version, warnings } }: { of: Schema<"ServiceSe
       {!found.length && <p class="dim">No settings match “{q}”. The config file has further keys.</p>}
       {[...new Set(found.map((s) => s.group))].map((group) => (
         <Card key={group} title={group}>
-          <ul class="lines settings">
-            {found.map((s) => s.group === group && <Row key={s.key} of={s} version={version} />)}
-          </ul>
+          <Group of={found.filter((s) => s.group === group)} version={version} />
         </Card>
       ))}
+    </>
+  );
+}
+
+function Group({ of, version }: { of: Setting[]; version: string }) {
+  const cdns = of.find((s) => s.key === "cdn.providers");
+  const rows = of.filter((s) => s !== cdns);
+  return (
+    <>
+      {cdns && <CDNs of={cdns} version={version} />}
+      {rows.length > 0 && (
+        <ul class="lines settings">
+          {rows.map((s) => (
+            <Row key={s.key} of={s} version={version} />
+          ))}
+        </ul>
+      )}
     </>
   );
 }

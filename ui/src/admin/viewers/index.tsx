@@ -1,4 +1,5 @@
 import { Card, Empty, Facts, format, has, href, Loaded, param, Tabs, View } from "../ui";
+import { CDNs, useCDNs } from "./cdns";
 import { History } from "./chart";
 import { ByChannel, ByEdge, ByNetwork, ByShare, PlayerErrors } from "./now";
 import { countOf, QualityFigures, stalling, useViewers, ViewersFigure } from "./quality";
@@ -27,8 +28,12 @@ export function Viewers() {
 function Audience({ channel }: { channel?: string }) {
   const viewers = useViewers(channel);
   const tab = param("tab");
+  const cdns = useCDNs(tab === "cdns" ? { from: param("from") || undefined, to: param("to") || undefined } : {});
+  // Their totals are not kept by channel.
+  const hasCDNs = tab === "cdns" || (!channel && !!(cdns.data?.cdns.length || cdns.data?.days.length));
   const tabs = {
     edges: "Edges",
+    ...(hasCDNs && { cdns: "CDNs" }),
     countries: "Countries",
     networks: "Networks",
     days: "Days",
@@ -46,6 +51,8 @@ function Audience({ channel }: { channel?: string }) {
       <Card>
         {tab === "days" ? (
           <Days channel={channel} />
+        ) : tab === "cdns" ? (
+          <CDNs of={cdns} />
         ) : tab === "sessions" ? (
           <Sessions channel={channel} />
         ) : (

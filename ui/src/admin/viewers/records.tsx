@@ -2,6 +2,16 @@
 import { api, Field, format, href, Note, paged, param, setParams, Table, usePoll } from "../ui";
 import { channelColumn } from "./now";
 
+/** DayRange sets the params `from` and `to`. */
+export function DayRange() {
+  return (
+    <div class="row">
+      <Field label="From" name="from" type="date" initial={param("from")} onInput={(from) => setParams({ from })} />
+      <Field label="To" name="to" type="date" initial={param("to")} onInput={(to) => setParams({ to })} />
+    </div>
+  );
+}
+
 export function Days({ channel }: { channel?: string }) {
   const query = { channel, from: param("from") || undefined, to: param("to") || undefined };
   const { data, error } = usePoll(
@@ -13,10 +23,7 @@ export function Days({ channel }: { channel?: string }) {
   const sum = (key: "hours" | "bytes") => days?.reduce((n, day) => n + day[key], 0);
   return (
     <>
-      <div class="row">
-        <Field label="From" name="from" type="date" initial={query.from} onInput={(from) => setParams({ from })} />
-        <Field label="To" name="to" type="date" initial={query.to} onInput={(to) => setParams({ to })} />
-      </div>
+      <DayRange />
       <p class="dim">
         Viewers watched {format.count(sum("hours"))} hours and received {format.bytes(sum("bytes"))}{" "}
         {query.from || query.to ? "on these days" : "in the last 31 days"}. Days are in UTC.

@@ -1,0 +1,222 @@
+package e2e
+
+import (
+	"fmt"
+	"mime"
+	"net/http"
+	"path"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/chromedp"
+
+	"weir/bench/fixture/chromium"
+	"weir/bench/fixture/served"
+	"weir/bench/tier"
+	"weir/internal/protocol/api"
+)
+
+// During an upgrade a balancer sends the page's requests for its files to an edge of 1.0.0, which has no version in
+// their paths. The viewer can still browse and watch.
+func TestThePageFindsItsScriptsAtAnEarlierEdge(t *testing.T) {
+	story(t, tier.App)
+	tier.Need(t, "ffmpeg")
+	h := playerHouse(t, "channels: {sport: {title: Sport}}\n") // with one channel, the app would be just that
+	h.push(t, "news")
+	h.awaitListed("news", 3)
+	f := func(name, missing string, former ...string) {
+		t.Run(name, func(t *testing.T) {
+			g := newGate(t, h.edges[0])
+			g.on(`^/play/files/\w+/`+missing, func(w http.ResponseWriter, r *http.Request) {
+				// With another type the browser would log an error, and so fail the test.
+				w.Header().Set("Content-Type", mime.TypeByExtension(path.Ext(r.URL.Path)))
+				w.WriteHeader(http.StatusNotFound)
+			})
+			s := spectate(t, g.url+"/play/?token="+h.sign("--path /live/"))
+			s.Shows("On now")
+			s.Click("news")
+			s.Holds(control("play-button"))
+			s.playsOn(10)
+			for _, file := range former {
+				g.await(t, `^GET /play/files/`+file+`\?v=\w{16}$`, 1)
+			}
+			s.Holds(`['main', 'app', 'controls'].every((name) => [...document.styleSheets].some((s) => s.href?.includes(name + '.css') && s.cssRules.length))`)
+		})
+	}
+	others := []string{"app.js", "app.css", "en.json", "hls.js", "controls.js", "controls.css"}
+	f("all files", "", append(others, "main.js", "main.css")...)
+	f("all but the first", "[^m]", others...)
+}
+
+// The service worker's copy has the files with a version in their path, also once the browser's cache has dropped them.
+func TestTheWorkerServesTheVersionedScripts(t *testing.T) {
+	story(t, tier.App)
+	h := pairOfEdges(t)
+	g := newGate(t, h.edges[0])
+	g.on("weir-edges.json", sendText(fmt.Sprintf(`{"edges": [{"url": %q, "check": "/weir-edge", "proof": "ab"}]}`, h.edges[1])))
+	page := g.url + "/play/live/news?token=" + h.token
+	s := spectate(t, page)
+	s.Allow(h.edges[1])
+	s.Holds(isPrepared + ` && navigator.serviceWorker.ready.then(Boolean)`)
+	s.Go("about:blank")
+	if _, err := chromedp.Call(s.Tab, network.ClearBrowserCache, cdp.Empty{}); err != nil {
+		t.Fatal(err)
+	}
+	g.on("", dropConnection)
+	s.Go(page)
+	s.Holds(control("play-button") + ` && !!window.Hls && document.styleSheets[0].cssRules.length`)
+}
+
+// An edge redirects a video's segments to a CDN, at the same path. The player does not take the CDN for its edge.
+func TestThePlayerTellsACDNFromItsEdge(t *testing.T) {
+	story(t, tier.App)
+	h := keyedHouse(t, "none")
+	h.addTone("tone", 90)
+	withEachEngine(t, h, func(t *testing.T, engine string, open func(string, ...*gate) spectator) {
+		if engine == "native" {
+			return // Chromium's own player takes segments from another host only with the attribute crossorigin.
+		}
+		first, edge, cdn := newGate(t, h.edges[0]), newGate(t, h.edges[0]), newGate(t, h.edges[0])
+		first.on(startingPath, edge.takeOver)
+		edge.on(`\.m4s$`, cdn.takeOver)
+		s := open("/embed/vod/tone", first, edge, cdn)
+		s.playsOn(20)
+		s.Holds(`!!window.weirParts?.failover`)
+		s.Holds(`(` + theVideo + `.currentTime = 70)`)
+		s.playsOn(20)
+		for range 5 {
+			s.Holds(passSeconds(15))
+			time.Sleep(2 * time.Second)
+		}
+		s.Holds(fmt.Sprintf("%s.edge === %q", thePlayback, edge.url))
+		if all := cdn.asked(""); len(all) == 0 || len(all) != len(cdn.asked(`\.m4s\?`)) {
+			t.Errorf("the CDN was asked for %v", all)
+		}
+	})
+}
+
+// A viewer has the page open when the operator adds a CDN. The page reloads itself to get the policy that allows that.
+func TestAPageThatItsPolicyBlocksReloadsOnce(t *testing.T) {
+	story(t, tier.App)
+	h := site{edges: 1, more: func(*house, int) string { return "player: {serve: true}\nsteering: {redirect: false}\n" }}.build(t)
+	g, cdn := newGate(t, h.edges[0]), newGate(t, h.edges[0])
+	cdn.on("", sendText("segment"))
+	b := open(t, g.url+"/embed/live/news") // the browser reports what a policy blocks, which would fail a spectator
+	holds := func(condition string) {
+		t.Helper()
+		eventually(t, 30*time.Second, condition, func() error {
+			ok, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](condition, chromedp.EvalAwaitPromise))
+			if err == nil && !ok {
+				return errNotYet
+			}
+			return err
+		})
+	}
+	reaches := fmt.Sprintf(`fetch(%q).then(() => true, () => false)`, cdn.url+"/1.m4s")
+	holds(`!!window.weirModules && ` + reaches + `.then((reached) => !reached)`)
+	g.await(t, "^HEAD /embed/", 1) // the policy is still the same
+
+	entry := fmt.Sprintf("cdn: {providers: [{name: main, kind: weir, host: %q, key: %s, pull_key: %s}]}\n", cdn.url, strings.Repeat("k", 32), strings.Repeat("p", 32))
+	h.reload(t, "e1", "player:", entry+"player:")
+	holds(reaches)
+	if loads := g.asked("^GET /embed/"); len(loads) != 2 {
+		t.Errorf("the page was loaded by %v, want twice", loads)
+	}
+}
+
+// An operator adds a CDN that is not set up yet, reads what is wrong with it, and replaces its pull key.
+func TestAnOperatorAddsAndChecksACDN(t *testing.T) {
+	story(t, tier.Admin)
+	n := served.Start(t, served.Options{Weir: weirBinary})
+	cdn := newGate(t, n.Viewers)
+	cdn.on("", http.NotFound)
+	p := chromium.Visit(t, n.LoginLink())
+	p.Click("Viewers")
+	p.ShowsIn(".tabs", "Edges Countries")
+
+	p.Click("Settings")
+	p.Click("Add a CDN")
+	p.Fill("Name", "main")
+	p.Fill("Kind", "weir")
+	p.Fill("Host", cdn.url+"/path")
+	p.Fill("Monthly limit", "2TiB")
+	p.Shows("Enter your own key", "Weir-CDN-Key")
+	key, pullKey := p.Value("Key"), p.Value("Pull key")
+	p.Screenshots("add")
+	p.Accessible()
+	p.Click("Add CDN")
+	p.ShowsIn("dialog", "has a path")
+	p.Fill("Host", cdn.url)
+	p.Click("Add CDN")
+	p.ShowsIn("table[aria-label=CDNs]", "weir's token Overflow failed")
+	p.Screenshots("settings")
+
+	p.Click("Check")
+	p.ShowsIn("dialog", cdn.url+" has failed the check")
+	p.ShowsIn("dialog li small", "404")
+	p.Screenshots("check")
+	p.Accessible()
+	p.Click("Close")
+
+	exported := func(secrets ...string) string {
+		t.Helper()
+		p.Click("Export as YAML…")
+		yaml := p.Value("weir.yaml")
+		p.Click("Close")
+		for _, secret := range secrets {
+			if !strings.Contains(yaml, secret) {
+				t.Errorf("the export lacks %s:\n%s", secret, yaml)
+			}
+		}
+		return yaml
+	}
+	p.ClickIn("main", "Edit…")
+	p.Shows("Leave it empty to keep")
+	p.Holds(fmt.Sprintf(`[document.body.innerHTML, ...[...document.querySelectorAll('input, textarea')].map((e) => e.value)]
+		.every((text) => !text.includes(%q) && !text.includes(%q))`, key, pullKey))
+	p.Fill("Use", "Always")
+	p.Click("Make a random pull key")
+	p.Shows("Also accept the former pull key")
+	newPullKey := p.Value("Pull key")
+	p.Click("Save")
+	p.ShowsIn("table[aria-label=CDNs]", "Always")
+	exported(key, pullKey, newPullKey)
+	p.ClickIn("main", "Edit…")
+	p.Click("Also accept the former pull key")
+	p.Click("Save")
+	p.Hides("Edit main")
+	if strings.Contains(exported(key, newPullKey), pullKey) {
+		t.Error("the former pull key is still accepted")
+	}
+
+	p.Click("Viewers")
+	p.Click("CDNs")
+	p.ShowsIn("table[aria-label=CDNs]", "Always failed", "404", "0 % of 2.0 TiB")
+	p.Screenshots("viewers")
+	p.Accessible()
+
+	p.Click("Settings")
+	p.ClickIn("main", "Remove…")
+	p.Click("Remove CDN")
+	p.Shows("There are no CDNs")
+}
+
+// The tab has the totals of a CDN that is gone, and an edge of an earlier release is no error.
+func TestTheTabOfCDNsShowsWhatTheEdgeHas(t *testing.T) {
+	story(t, tier.Admin)
+	n := served.Start(t, served.Options{Weir: weirBinary})
+	g := newGate(t, n.Admin)
+	g.on(api.CDNsPath, sendText(`{"cdns": [], "days": [{"day": "2027-01-01", "cdn": "gone", "peak": 1200, "hours": 30, "bytes": 3221225472}]}`))
+	p := chromium.Visit(t, strings.Replace(n.LoginLink(), n.Admin, g.url, 1))
+	p.Click("Viewers")
+	p.Click("CDNs")
+	p.ShowsIn("[aria-label=days]", "2027-01-01 gone 1,200 30 3.0 GiB")
+	p.Screenshots("days")
+	g.on(api.CDNsPath, func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"error": "no such path", "reason": "no_such_path"}`, http.StatusNotFound)
+	})
+	p.Shows("This edge runs an earlier release")
+}

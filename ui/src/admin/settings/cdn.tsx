@@ -1,0 +1,182 @@
+// The dialog that adds or edits an entry of cdn.providers.
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { api, ChangeButton, CopyField, Dialog, Field, Form, fieldError, type Submit, type Values } from "../ui";
+import { uses } from "../viewers/cdns";
+import { itemsOf, type Setting } from "./value";
+
+export type Props = { of: Setting; version: string };
+
+export type Entry = {
+  name: string;
+  kind: string;
+  host: string;
+  key: string;
+  key_id?: string;
+  pull_key: string[];
+  use?: string;
+  countries?: string[];
+  monthly_limit?: string;
+};
+
+/** The API shows this for a secret, and takes it for the secret of the entry with the same name. */
+const masked = "***";
+
+export const kinds: Record<string, string> = { cloudfront: "CloudFront", bunny: "Bunny", weir: "weir's token" };
+
+const keyHints: Record<string, string> = {
+  cloudfront: "The private key in PEM form, whose public half is in the distribution's key group.",
+  bunny: "The pull zone's URL token authentication key.",
+  weir: "Give the same key to weir's function for Cloudflare, or to its config for nginx.",
+};
+
+export const entriesOf = (s: Setting) => itemsOf(s.value) as Entry[];
+
+export const save = ({ of: { key }, version }: Props, entries: Entry[]) =>
+  api.PATCH("/api/v1/settings", {
+    body: { version, ...(entries.length ? { set: { [key]: entries } } : { unset: [key] }) },
+  });
+
+/** Edit adds an entry if it is given none. */
+export function Edit({ entry, ...now }: Props & { entry?: Entry }) {
+  const [opened, setOpened] = useState<Props>();
+  const close = () => setOpened(undefined);
+  const submit: Submit = async (value) => {
+    const all = entriesOf(now.of);
+    const typed = entryOf(value, entry);
+    if (!entry && all.some((e) => e.name === typed.name)) throw fieldError("name", "Another CDN has this name.");
+    // Another operator's change stops this one only if it is of the same setting.
+    const base = opened && JSON.stringify(opened.of.value) !== JSON.stringify(now.of.value) ? opened : now;
+    await save(base, entry ? all.map((e) => (e.name === entry.name ? typed : e)) : [...all, typed]);
+    return `${typed.name} is saved.`;
+  };
+  return (
+    <>
+      <ChangeButton icon={entry ? undefined : "add"} onClick={() => setOpened(now)}>
+        {entry ? "Edit…" : "Add a CDN"}
+      </ChangeButton>
+      {opened && (
+        <Dialog title={entry ? `Edit ${entry.name}` : "Add a CDN"} wide onClose={close}>
+          <Form verb={entry ? "Save" : "Add CDN"} submit={submit} onDone={close} onCancel={close}>
+            <Fields of={entry} />
+          </Form>
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+/** entryOf reads the form. The node drops the fields that are empty. */
+function entryOf(value: Values, was?: Entry): Entry {
+  return {
+    ...was,
+    name: was?.name ?? value("name"),
+    kind: value("kind"),
+    host: value("host"),
+    key: value("key") || masked,
+    key_id: value("key_id"),
+    pull_key: [value("pull_key") || masked, ...(value("former") ? [masked] : [])],
+    use: value("use"),
+    countries: value("countries").match(/[^\s,;]+/g) ?? [],
+    monthly_limit: value("monthly_limit"),
+  };
+}
+
+const randomKey = () =>
+  Array.from(crypto.getRandomValues(new Uint8Array(32)), (byte) => byte.toString(16).padStart(2, "0")).join("");
+
+function Fields({ of: was }: { of?: Entry }) {
+  const [kind, setKind] = useState(was?.kind ?? "cloudfront");
+  const [newPullKey, setNewPullKey] = useState(false);
+  return (
+    <>
+      <div class="fields">
+        {!was && <Field label="Name" name="name" placeholder="main" required />}
+        <Field label="Kind" name="kind" options={kinds} value={kind} onInput={setKind} />
+        <Field label="Host" name="host" placeholder="cdn.example.com" initial={was?.host} required />
+      </div>
+      <Secret key={kind} label="Key" name="key" rows={3} stored={kind === was?.kind} random={kind === "weir"}>
+        {keyHints[kind]}
+      </Secret>
+      {kind === "cloudfront" && (
+        <Field label="Key ID" name="key_id" hint="CloudFront's ID of the public key." initial={was?.key_id} required />
+      )}
+      <Secret label="Pull key" name="pull_key" stored={!!was} random onChange={(text) => setNewPullKey(!!text)}>
+        Have the CDN send it to the edges in the request header <code>Weir-CDN-Key</code>.
+      </Secret>
+      {was && (newPullKey || was.pull_key.length > 1) && (
+        <Field
+          label="Also accept the former pull key"
+          name="former"
+          type="checkbox"
+          initial
+          hint="Turn this off once the CDN sends the new one."
+        />
+      )}
+      <div class="fields">
+        <Field
+          label="Use"
+          name="use"
+          options={uses}
+          initial={was?.use || "overflow"}
+          hint="Overflow is when the edges are nearly full."
+        />
+        <Field
+          label="Countries"
+          name="countries"
+          initial={was?.countries?.join(", ")}
+          hint="Only viewers there get it, such as US, CA."
+        />
+        <Field
+          label="Monthly limit"
+          name="monthly_limit"
+          initial={was?.monthly_limit?.replace(/^0B$/, "")}
+          hint="The overflow ends at this size, such as 50TB."
+        />
+      </div>
+    </>
+  );
+}
+
+type SecretProps = {
+  label: string;
+  name: string;
+  rows?: number;
+  /** The node has one, which an empty field keeps. */
+  stored: boolean;
+  /** Any value will do, so the page offers one. */
+  random: boolean;
+  onChange?: (text: string) => void;
+  children: ComponentChildren;
+};
+
+function Secret({ label, name, rows, stored, random, onChange, children }: SecretProps) {
+  const [offered, setOffered] = useState(() => (random && !stored ? randomKey() : ""));
+  const toggle = () => {
+    const next = offered ? "" : randomKey();
+    setOffered(next);
+    onChange?.(next);
+  };
+  return (
+    <div class="secret">
+      {offered ? (
+        <>
+          <CopyField label={label} value={offered} hint={[children, " Copy it now, since it is not shown again."]} />
+          <input type="hidden" name={name} value={offered} />
+        </>
+      ) : (
+        <Field
+          {...{ label, name, rows }}
+          required={!stored}
+          onInput={(text) => onChange?.(text.trim())}
+          hint={[children, stored && " Leave it empty to keep the present one."]}
+        />
+      )}
+      {random && (
+        <button type="button" onClick={toggle}>
+          {offered ? "Enter your own" : "Make a random"} {label.toLowerCase()}
+        </button>
+      )}
+    </div>
+  );
+}

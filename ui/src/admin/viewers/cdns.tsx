@@ -1,0 +1,108 @@
+// What the CDNs carry in the edges' place.
+import {
+  api,
+  Badge,
+  format,
+  has,
+  ifServed,
+  Loaded,
+  Note,
+  type Poll,
+  paged,
+  type Schema,
+  Table,
+  type Tone,
+  usePoll,
+} from "../ui";
+import { DayRange } from "./records";
+
+type CDN = Schema<"CDN">;
+
+export const uses: Record<string, string> = { overflow: "Overflow", always: "Always", off: "Off" };
+
+/** useCDNs has no data on a machine without an edge, and null at an edge of an earlier release. */
+export const useCDNs = (query: { from?: string; to?: string } = {}) =>
+  usePoll((signal) => has("edge") && ifServed(api.GET("/api/v1/cdns", { params: { query }, signal })), [query], 5000);
+
+const tones: Record<string, Tone> = { ready: "good", failed: "bad", checking: "info" };
+
+export const StateOf = ({ of }: { of?: CDN }) => (of ? <Badge tone={tones[of.state]}>{of.state}</Badge> : <>–</>);
+
+export function CDNs({ of }: { of: Poll<Schema<"CDNs"> | null> }) {
+  const outdated = <Note>This edge runs an earlier release, which uses no CDNs.</Note>;
+  return (
+    <>
+      <Loaded of={of}>{(all) => (all ? <Now of={all} /> : outdated)}</Loaded>
+      {of.data !== null && <DayRange />}
+      {of.data && <Days of={of.data.days} />}
+    </>
+  );
+}
+
+function Now({ of: { cdns, warnings } }: { of: Schema<"CDNs"> }) {
+  return (
+    <>
+      {warnings?.map((text) => (
+        <Note key={text} tone="warn">
+          {text}
+        </Note>
+      ))}
+      <Table
+        label="CDNs"
+        rows={cdns}
+        id={(c) => c.name}
+        columns={[
+          { title: "CDN", kind: "title", cell: (c) => [c.name, <small key="host">{format.host(c.url)}</small>] },
+          {
+            title: "Use",
+            cell: (c) => [uses[c.use] ?? c.use, <small key="countries">{c.countries?.join(", ")}</small>],
+          },
+          {
+            title: "State at this edge",
+            kind: "text",
+            cell: (c) => [<StateOf key="state" of={c} />, <small key="problem">{c.problem}</small>],
+          },
+          { title: "Viewers", kind: "number", cell: (c) => format.count(c.viewers) },
+          { title: "This month", kind: "number", cell: month },
+        ]}
+      />
+    </>
+  );
+}
+
+function month({ month_bytes: bytes, monthly_limit: limit }: CDN) {
+  if (!limit) return `≈\u00a0${format.bytes(bytes)}`;
+  const share = bytes / limit;
+  return (
+    <>
+      ≈&nbsp;{format.bytes(bytes)}
+      <small class={share >= 1 ? "bad" : share >= 0.8 ? "warn" : undefined}>
+        {format.percent(share)} of {format.bytes(limit)}
+      </small>
+    </>
+  );
+}
+
+function Days({ of }: { of: Schema<"CDNDay">[] }) {
+  const days = of.toSorted((a, b) => b.day.localeCompare(a.day));
+  return (
+    <>
+      <p class="dim">
+        The bytes are estimated from hours and bit rates, so a CDN's bill may differ. Days and months are in UTC.
+      </p>
+      <Table
+        label="days"
+        {...paged(days, (d) => `${d.day} ${d.cdn}`)}
+        id={(d) => d.day + d.cdn}
+        empty="No CDN had viewers on these days."
+        columns={[
+          { title: "Day", kind: "title", cell: (d) => d.day },
+          { title: "CDN", cell: (d) => d.cdn },
+          { title: "Peak", kind: "number", cell: (d) => format.count(d.peak) },
+          { title: "Hours", kind: "number", cell: (d) => format.count(d.hours) },
+          { title: "Estimated data", kind: "number", cell: (d) => format.bytes(d.bytes) },
+        ]}
+      />
+    </>
+  );
+}
