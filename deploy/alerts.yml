@@ -617,3 +617,27 @@ groups:
         annotations:
           summary: "the disk with the day totals of viewers at {{ $labels.instance }} fails: {{ $labels.kind }}"
           action: "Peaks, hours and bytes for the bill are in memory and on the other edges. weir viewers --days at this edge has the error: give viewers.dir room or permissions, or replace its disk. If no other edge saves them, keep a copy of weir viewers --days --json before a restart."
+
+      # Each edge checks a CDN by itself. A new entry is not usable until its first check has passed.
+      - alert: WeirCDNNotUsable
+        expr: count by (cdn) (weir_cdn_usable == 0)
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "CDN {{ $labels.cdn }} is not usable for {{ $value }} of the edges"
+          action: "The reason is in weir status and on the operator's page. weir cdn check names the setting that is wrong. Meanwhile its viewers go to the next CDN or to the edges."
+
+      # All edges of a cluster report the same totals, so a sum would multiply them.
+      - alert: WeirCDNNearMonthlyLimit
+        expr: max by (cdn) (weir_cdn_month_bytes / (weir_cdn_monthly_limit_bytes > 0)) >= 0.8
+        labels: {severity: ticket}
+        annotations:
+          summary: "CDN {{ $labels.cdn }} has sent about {{ $value | humanizePercentage }} of its monthly limit"
+          action: "At 100 % an overflow CDN gets no further viewers, and full edges lower the quality or refuse viewers. Compare the estimate with the CDN's bill, and raise monthly_limit or add edges."
+
+      - alert: WeirCDNSharesPrivateResponses
+        expr: max(weir_cdn_shares_private) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "the CDN at public_url shares private responses between viewers"
+          action: "One viewer may receive the lists or the password of another. Turn that CDN's caching off, or correct the setting that weir cdn check names, and then purge it: docs/cdn.md."

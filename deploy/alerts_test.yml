@@ -1051,3 +1051,59 @@ tests:
               action: "weir status and the node's /-/ready say what to do."
       - alertname: WeirLimitIsNear
         eval_time: 6m
+
+  # One alert covers all edges, and a first check that takes a moment raises none.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_cdn_usable{instance="edge1", cdn="main"}', values: "1 0x7 1"}
+      - {series: 'weir_cdn_usable{instance="edge2", cdn="main"}', values: "1 0x7 1"}
+      - {series: 'weir_cdn_usable{instance="edge3", cdn="main"}', values: "1x9"}
+      - {series: 'weir_cdn_usable{instance="edge1", cdn="new"}', values: "_x5 0 0 0 1"}
+    alert_rule_test:
+      - alertname: WeirCDNNotUsable
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: ticket, cdn: main}
+            exp_annotations:
+              summary: "CDN main is not usable for 2 of the edges"
+              action: "The reason is in weir status and on the operator's page. weir cdn check names the setting that is wrong. Meanwhile its viewers go to the next CDN or to the edges."
+      - alertname: WeirCDNNotUsable
+        eval_time: 9m
+
+  # The edges' totals are not added, a CDN without a limit is never near it, and a new month ends the alert.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_cdn_month_bytes{instance="edge1", cdn="main"}', values: "790 850 0"}
+      - {series: 'weir_cdn_month_bytes{instance="edge2", cdn="main"}', values: "790 850 0"}
+      - {series: 'weir_cdn_monthly_limit_bytes{instance="edge1", cdn="main"}', values: "1000x2"}
+      - {series: 'weir_cdn_monthly_limit_bytes{instance="edge2", cdn="main"}', values: "1000x2"}
+      - {series: 'weir_cdn_month_bytes{instance="edge1", cdn="free"}', values: "5000x2"}
+      - {series: 'weir_cdn_monthly_limit_bytes{instance="edge1", cdn="free"}', values: "0x2"}
+    alert_rule_test:
+      - alertname: WeirCDNNearMonthlyLimit
+        eval_time: 0m
+      - alertname: WeirCDNNearMonthlyLimit
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: ticket, cdn: main}
+            exp_annotations:
+              summary: "CDN main has sent about 85% of its monthly limit"
+              action: "At 100 % an overflow CDN gets no further viewers, and full edges lower the quality or refuse viewers. Compare the estimate with the CDN's bill, and raise monthly_limit or add edges."
+      - alertname: WeirCDNNearMonthlyLimit
+        eval_time: 2m
+
+  # It is enough that one edge has seen it.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_cdn_shares_private{instance="edge1"}', values: "0 1 0"}
+      - {series: 'weir_cdn_shares_private{instance="edge2"}', values: "0x2"}
+    alert_rule_test:
+      - alertname: WeirCDNSharesPrivateResponses
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations:
+              summary: "the CDN at public_url shares private responses between viewers"
+              action: "One viewer may receive the lists or the password of another. Turn that CDN's caching off, or correct the setting that weir cdn check names, and then purge it: docs/cdn.md."
+      - alertname: WeirCDNSharesPrivateResponses
+        eval_time: 2m
