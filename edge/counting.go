@@ -62,9 +62,17 @@ func (c *viewerCounter) count(r *audience.Request, resp *web.Response) {
 	if resp.Status >= http.StatusMultipleChoices && resp.Status != statusDelegated {
 		r.Kind = audience.File
 	}
+	c.noteFailure(r.Path, resp)
 	resp.Sent = c.record(r)
 	if r.CMCD.Present() {
 		c.cmsd.add(resp, c.shedder.Level.Load() > 0)
+	}
+}
+
+// noteFailure tells the audience of a response that upstream is to blame for.
+func (c *viewerCounter) noteFailure(path string, resp *web.Response) {
+	if resp.Status >= http.StatusInternalServerError && c.enabled() {
+		c.audience.NoteFailure(path, c.suffix, time.Now())
 	}
 }
 

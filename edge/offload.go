@@ -75,7 +75,7 @@ func (o *offloader) routePlaylist(req *web.Request, q *parsedRequest) (progress,
 		return o.start(req, q)
 	case mark.IsPlaced() && !request.IsRecorded(q.Path):
 		o.follow(q, mark)
-	case isApple(req) && request.IsRecorded(q.Path):
+	case isApple(req) && strings.HasPrefix(q.Path, "/vod/"):
 		return o.routeFinished(req, q)
 	}
 	return progress{}, false
@@ -95,11 +95,12 @@ func (o *offloader) start(req *web.Request, q *parsedRequest) (progress, bool) {
 		return progress{next: titleRead}, true
 	}
 	q.offload.decided = true
-	if !o.isEligible(req, &q.Request) {
+	takesMark := o.takesMark(&q.Request)
+	if !o.isEligible(req, &q.Request) || !takesMark && isApple(req) {
 		o.cdns.Expect(t.topBitrate(), q.Now)
 		return progress{}, false
 	}
-	v, takesMark := o.viewer(req, &q.Request), isLive && !q.isMPD()
+	v := o.viewer(req, &q.Request, !takesMark)
 	q.offload.starts = o.cdns.Start(&v, t.topBitrate(), takesMark, q.Now)
 	switch {
 	case !q.offload.starts || !isLive:
@@ -114,23 +115,29 @@ func (o *offloader) start(req *web.Request, q *parsedRequest) (progress, bool) {
 	return progress{}, false
 }
 
+// takesMark reports whether a request is for a live channel's multivariant playlist.
+func (o *offloader) takesMark(q *access.Request) bool {
+	return o.access.IsEntry(q) && !request.IsRecorded(q.Path) && !request.IsMPD(q.Path)
+}
+
 // follow lets the media playlist of a viewer who was placed be signed.
 func (o *offloader) follow(q *parsedRequest, mark cdn.Mark) {
 	dir := dirOf(q.Path)
-	if !signature.Plain(dir) || !opensDirectory(q, dir) || !q.MaxQuality.Any() && live.MultivariantDir(q.Path) == "" {
+	if !opensDirectory(q, dir) || !q.MaxQuality.Any() && live.MultivariantDir(q.Path) == "" {
 		return
 	}
 	v := o.markedViewer(&q.Request, mark)
 	q.offload.mark, q.offload.to = mark, o.cdns.For(&v, q.Now)
 }
 
-// routeFinished decides about a recording's media playlist for a player that must not be redirected for segments. Only
+// routeFinished decides about a video's media playlist for a player that must not be redirected for segments. Only
 // video with separate audio is signed. The audio then tells the edge that the viewer watches, and ends with their right.
+// Catch-up shares its directory with the live channel, which a signature must not open for so long.
 func (o *offloader) routeFinished(req *web.Request, q *parsedRequest) (progress, bool) {
 	if !q.Gzip || !o.isEligible(req, &q.Request) {
 		return progress{}, false
 	}
-	v := o.viewer(req, &q.Request)
+	v := o.viewer(req, &q.Request, false)
 	if o.cdns.IsOverflowing(q.Now) {
 		v.Mark = v.PlacedAt(q.Now)
 	}
@@ -142,8 +149,8 @@ func (o *offloader) routeFinished(req *web.Request, q *parsedRequest) (progress,
 	if !isRead {
 		return progress{next: titleRead}, true
 	}
-	dir := dirOf(request.WithoutSpan(q.Path))
-	if r := t.rendition(dir); r.isAlone && r.hasSeparateAudio && signature.Plain(dir) && opensDirectory(q, dir) {
+	dir := dirOf(q.Path)
+	if r := t.rendition(dir); r.isAlone && r.hasSeparateAudio && opensDirectory(q, dir) {
 		q.offload.to, q.offload.finished = to, true
 	}
 	return progress{}, false
@@ -154,9 +161,9 @@ func (o *offloader) redirectSegment(req *web.Request, q *parsedRequest) (progres
 	if !o.mayRedirect(req, &q.Request) || needsHiddenLength(req, q) {
 		return progress{}, false
 	}
-	v := o.viewer(req, &q.Request)
+	v := o.viewer(req, &q.Request, true)
 	to := o.cdns.For(&v, q.Now)
-	if to == nil || to.IsSecure() && !v.Secure && !changesScheme(req) {
+	if to == nil {
 		return progress{}, false
 	}
 	t, isRead := o.titles.peek(live.MultivariantDir(q.Path), q)
@@ -164,8 +171,11 @@ func (o *offloader) redirectSegment(req *web.Request, q *parsedRequest) (progres
 		return progress{next: titleRead}, true
 	}
 	prefix := prefixFor(q, t)
-	if prefix == "" || t == nil && !o.live.Knows(q.Path) { // any name would count as a title
+	switch {
+	case prefix == "", !t.hasDirectory(dirOf(q.Path)) && !o.live.Knows(q.Path): // any name would cost a signature, and count as a title
 		return progress{}, false
+	case prefix == q.Path && !q.titleAwaited: // no other request shares its signature, which is too slow for an event loop
+		return progress{next: titleRead}, true
 	}
 	resp := o.redirect(req, q, to.Redirect(web.EscapePath(q.Path), prefix, q.Now))
 	o.presence.Served(q.Path, q.CDNLoop, q.Now)
@@ -201,10 +211,8 @@ func (o *offloader) awaitTitle(ctx context.Context, q *parsedRequest) {
 // prefixFor returns what the signature for a segment may open; "": there can be none. It is the segment's directory if the
 // viewer may have all of that, so that one signature serves many requests.
 func prefixFor(q *parsedRequest, t *title) string {
-	dir := dirOf(q.Path)
-	isWithinTitle := strings.Count(dir, "/") >= 3
-	switch {
-	case isWithinTitle && signature.Plain(dir) && opensDirectory(q, dir) && (q.MaxQuality.Any() || t.rendition(dir).isAlone):
+	switch dir := dirOf(q.Path); {
+	case opensDirectory(q, dir) && (q.MaxQuality.Any() || t.rendition(dir).isAlone):
 		return dir
 	case signature.Plain(q.Path):
 		return q.Path
@@ -212,10 +220,17 @@ func prefixFor(q *parsedRequest, t *title) string {
 	return ""
 }
 
-// opensDirectory reports whether an admitted viewer's token is for all files in a directory of the title.
+// opensDirectory reports whether a directory can be signed, is within one title, and is open to an admitted viewer's token.
 func opensDirectory(q *parsedRequest, dir string) bool {
+	if !isTitlePath(dir) || strings.Count(dir, "/") < 3 || !signature.Plain(dir) {
+		return false
+	}
 	g := &q.Grant
 	return g.Account != nil || g.Claims == nil || g.IsFree() || g.Claims.Opens(token.Ask{Path: dir})
+}
+
+func isTitlePath(path string) bool {
+	return strings.HasPrefix(path, "/live/") || strings.HasPrefix(path, "/vod/")
 }
 
 // dirOf has the last slash.
@@ -226,20 +241,23 @@ func (o *offloader) takes(req *web.Request, q *access.Request) bool {
 	if !o.cdns.InUse() || !o.isEligible(req, q) {
 		return false
 	}
+	isSigned := q.Class == cache.Playlist && (o.takesMark(q) || cdn.MarkIn(req.Query, q.Time()).IsPlaced() && !request.IsRecorded(q.Path))
+	mayHaveParts := !request.IsRecorded(q.Path) && strings.HasSuffix(q.Path, "/index.m3u8")
 	switch {
-	case q.Class == cache.Segment && !o.mayRedirect(req, q):
-		return false
-	case q.Class != cache.Segment && q.Class != cache.Playlist && q.Class != cache.Init:
+	case isSigned, q.Class == cache.Init:
+	case q.Class == cache.Segment && o.mayRedirect(req, q):
+	case q.Class == cache.Playlist && !mayHaveParts && !isApple(req):
+	default:
 		return false
 	}
-	v := o.viewer(req, q)
+	v := o.viewer(req, q, !isSigned && q.Class != cache.Init)
 	return o.cdns.CanTake(&v)
 }
 
 // isEligible reports whether a viewer's player can load from another host, without its credentials.
 func (o *offloader) isEligible(req *web.Request, q *access.Request) bool {
 	switch c := q.Grant.Claims; {
-	case !strings.HasPrefix(q.Path, "/live/") && !strings.HasPrefix(q.Path, "/vod/"):
+	case !isTitlePath(q.Path):
 		return false
 	case c != nil && c.Signed.Container != "": // such a token is bound to URLs, and segments renew it
 		return false
@@ -287,13 +305,15 @@ func changesScheme(req *web.Request) bool {
 }
 
 // viewer describes one who has no mark. Their group follows from their device.
-func (o *offloader) viewer(req *web.Request, q *access.Request) cdn.Viewer {
+func (o *offloader) viewer(req *web.Request, q *access.Request, isRedirected bool) cdn.Viewer {
 	address := q.Grant.Client().As16()
 	device := xxhash.Sum64(address[:]) ^ xxhash.Sum64String(req.Header.Get("User-Agent"))
 	if c := q.Grant.Claims; c != nil {
 		device ^= xxhash.Sum64String(c.Subject) >> 1
 	}
-	return o.markedViewer(q, cdn.GroupMark(device))
+	v := o.markedViewer(q, cdn.GroupMark(device))
+	v.Plain = isRedirected && !v.Secure && !changesScheme(req)
+	return v
 }
 
 func (o *offloader) markedViewer(q *access.Request, mark cdn.Mark) cdn.Viewer {

@@ -5,12 +5,10 @@ import (
 	"context"
 	"hash/maphash"
 	"net/http"
-	"strings"
 	"time"
 
 	"weir/edge/cdn"
 	"weir/edge/internal/playlistio"
-	"weir/edge/internal/request"
 	"weir/internal/transport/web"
 	"weir/playlist"
 )
@@ -31,61 +29,59 @@ func newPlaylistSigner(o *offloader) *playlistSigner {
 		plain: new(web.NewHeader(fields...)), gzipped: new(web.NewHeader(append(fields, "Content-Encoding", "gzip")...))}
 }
 
-// sign replaces the body of a playlist for which the offloader has decided so. One that cannot be read stays as it is, and
-// then its segments are redirected.
-func (s *playlistSigner) sign(ctx context.Context, req *web.Request, q *parsedRequest, resp *web.Response, now time.Time) {
+// sign replaces the body of a playlist for which the offloader has decided so, and reports whether it has. One that cannot
+// be read stays as it is.
+func (s *playlistSigner) sign(ctx context.Context, req *web.Request, q *parsedRequest, resp *web.Response, now time.Time) bool {
 	if resp.Status != http.StatusOK || resp.Body == nil {
-		return
+		return false
 	}
 	t, err := s.reader.Text(ctx, resp, q.Path)
 	if err != nil || t.UnknownCoding != "" {
-		return
+		return false
 	}
 	digest, isWhole := t.Digest(s.seed)
 	if !isWhole || listsHiddenLengths(req, &t) {
-		return
+		return false
 	}
-	var signed *cdn.Text
 	if q.offload.finished {
-		signed = s.signFinished(ctx, q, &t, now)
-	} else {
-		v := s.offloader.markedViewer(&q.Request, q.offload.mark)
-		read := func() ([]byte, error) {
-			text, err := t.Whole(ctx, playlist.MaxBytes)
-			return bytes.Clone(text), err // the cache may use the body's memory again
-		}
-		isStrict := func() bool { return isFromPage(req) || isApple(req) }
-		signed, _ = s.offloader.cdns.Sign(&cdn.Playlist{Path: q.Path, Digest: digest, Text: read}, &v, isStrict, now)
+		return replacePlaylist(resp, s.signFinished(ctx, q, t, digest, now), s.gzipped)
 	}
-	if signed != nil {
-		s.replacePlaylist(resp, signed, q.Gzip && !q.HandsDownToken)
-		q.offload.signed = !q.HandsDownToken
+	read := func() ([]byte, error) { return copyOf(ctx, t) }
+	isStrict := func() bool { return isFromPage(req) || isApple(req) }
+	v := s.offloader.markedViewer(&q.Request, q.offload.mark)
+	switch text := s.offloader.cdns.Sign(&cdn.Playlist{Path: q.Path, Digest: digest, Text: read}, &v, isStrict, now); {
+	case text == nil:
+		return false
+	case q.Gzip && !q.HandsDownToken:
+		return replacePlaylist(resp, text.Gzipped(), s.gzipped)
+	default:
+		return replacePlaylist(resp, text.Plain, s.plain)
 	}
 }
 
-// maxFinished is the longest finished playlist that is signed, in bytes. It has about ten hours.
-const maxFinished = 2 << 20
-
-func (s *playlistSigner) signFinished(ctx context.Context, q *parsedRequest, t *playlistio.Text, now time.Time) *cdn.Text {
-	text, err := t.Whole(ctx, maxFinished)
-	if err != nil {
-		return nil
-	}
-	dir, way := dirOf(request.WithoutSpan(q.Path)), ""
-	if dir != dirOf(q.Path) {
-		way = "../../" + dir[strings.LastIndexByte(dir[:len(dir)-1], '/')+1:]
-	}
-	return q.offload.to.SignFinished(text, way, dir, q.Grant.Ends(), now)
+func (s *playlistSigner) signFinished(ctx context.Context, q *parsedRequest, t playlistio.Text, digest uint64, now time.Time) web.Body {
+	read := func() ([]byte, error) { return copyOf(ctx, t) }
+	return q.offload.to.SignFinished(&cdn.Playlist{Path: q.Path, Digest: digest, Text: read}, q.Grant.Ends(), now)
 }
 
-// replacePlaylist gives a response a signed text, which no cache may keep.
-func (s *playlistSigner) replacePlaylist(resp *web.Response, text *cdn.Text, gzipped bool) {
+// copyOf returns the text for all viewers, in memory that the cache will not use again.
+func copyOf(ctx context.Context, t playlistio.Text) ([]byte, error) {
+	text, err := t.Whole(context.WithoutCancel(ctx), playlist.MaxBytes)
+	return bytes.Clone(text), err
+}
+
+// replacePlaylist gives a response another text and header, unless that text is nil.
+func replacePlaylist(resp *web.Response, text web.Body, header *web.Header) bool {
+	if text == nil {
+		return false
+	}
 	resp.Body.Close()
-	resp.Base = s.plain
-	if gzipped {
-		resp.Base, resp.Body = s.gzipped, web.Bytes(text.Gzipped())
-	} else {
-		resp.Body = web.Bytes(text.Plain)
+	resp.Base, resp.Body = header, text
+	for resp.Header.Len() > 0 { // it keeps its room for the fields to come
+		for f := range resp.Header.All() {
+			resp.Header.Del(f.Name)
+			break
+		}
 	}
-	resp.Header = web.Header{}
+	return true
 }

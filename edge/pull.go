@@ -22,7 +22,7 @@ const reasonPull = "cdn_pull"
 
 var (
 	errPullKey = &web.Error{Status: http.StatusForbidden, Reason: reasonPull,
-		Err: errors.New(cdn.KeyField + " is no pull_key of cdn.providers")}
+		Err: errors.New(cdn.KeyField + " is not the pull_key of a CDN that may have media: see weir cdn")}
 	errNotMedia = &web.Error{Status: http.StatusForbidden, Reason: reasonPull,
 		Err: errors.New("a CDN's pull key opens only the segments of channels and videos")}
 )
@@ -95,6 +95,7 @@ func (d *deliverer) answerPull(
 	put(resp, timingField, "*")
 	put(resp, "Vary", strings.TrimPrefix(resp.Joined("Vary")+", "+cdn.KeyField, ", ")) // for any other cache on the way
 	resp.Sent = q.pulled
+	d.counter.noteFailure(q.Path, resp)
 	d.reply.count(q.Class, outcome(how), resp.Status)
 	return resp, nil
 }

@@ -74,7 +74,10 @@ func (d *deliverer) answer(
 	// The field may also be that of a playlist on disk from before steering was switched off.
 	made := q.Class != cache.Segment && resp.Get(request.SteerableField) != "" && d.personaliser.steer(ctx, q, resp)
 	if q.offload.finished || q.offload.mark != 0 && !q.offload.starts {
-		d.signer.sign(ctx, req, q, resp, now)
+		q.offload.signed = d.signer.sign(ctx, req, q, resp, now)
+		if !q.offload.signed { // the viewer is counted by their requests for segments
+			q.offload.to, viewer.Kind = nil, audience.File
+		}
 	}
 	if q.HandsDownToken || q.LimitsRenditions() || q.lowered || q.steered || q.isMarked() || q.isMPD() {
 		own, err := d.personaliser.personalise(ctx, req, q, resp)

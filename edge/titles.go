@@ -21,6 +21,7 @@ const (
 
 // A title is what the offloader knows of a channel or a video from its multivariant playlist. nil is one that is not known.
 type title struct {
+	dir         string               // of that playlist, with its last slash
 	renditions  map[string]rendition // by their directories
 	top         int64                // the highest bit rate
 	lacksSteady bool                 // it is a channel of an origin without the steady form
@@ -37,6 +38,15 @@ func (t *title) rendition(dir string) rendition {
 		return rendition{}
 	}
 	return t.renditions[dir]
+}
+
+// hasDirectory reports whether one of the title's playlists is in a directory.
+func (t *title) hasDirectory(dir string) bool {
+	if t == nil {
+		return false
+	}
+	_, has := t.renditions[dir]
+	return has || dir == t.dir
 }
 
 func (t *title) topBitrate() int64 {
@@ -95,7 +105,7 @@ func (r *titleReader) read(dir string) *title {
 	if text == nil || err != nil { // the fetch has counted and logged an error
 		return nil
 	}
-	t := &title{}
+	t := &title{dir: dir + "/"}
 	if list, err := playlist.ParseMultivariant(text); err == nil {
 		t = titleOf(list, dir+"/")
 	}
@@ -107,7 +117,7 @@ func (r *titleReader) read(dir string) *title {
 }
 
 func titleOf(list *playlist.Multivariant, dir string) *title {
-	t := &title{renditions: map[string]rendition{}}
+	t := &title{dir: dir, renditions: map[string]rendition{}}
 	playlists, audioGroups := map[string]bool{}, map[string]bool{}
 	for _, r := range list.Renditions {
 		if r.URI != "" {

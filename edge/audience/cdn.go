@@ -94,6 +94,12 @@ func (s *session) noteError(code string, now time.Duration) {
 	}
 }
 
+// NoteFailure records that the edge could not get something of a channel. Its players' errors then say nothing about a CDN.
+func (c *Counter) NoteFailure(path, suffix string, now time.Time) {
+	prefix, _ := split(path)
+	c.channels.of(prefix+suffix, false, now).failed.Store(int64(now.Sub(c.began)))
+}
+
 // isLoadError reports whether a code says that a segment did not load, in hls.js, in the app with Shaka, or in so many words.
 // Stalls do not count, since a channel's own would take all viewers off the CDN.
 func isLoadError(code string) bool {
@@ -114,7 +120,8 @@ func (n *count) addToCDN(s *session) {
 		return
 	}
 	c.add(s, n.now)
-	fails := s.cdn.failedAt > 0 && n.now-s.cdn.failedAt < loadErrorMemory
+	isRecent := func(at, memory time.Duration) bool { return at > 0 && n.now-at < memory }
+	fails := isRecent(s.cdn.failedAt, loadErrorMemory) && !isRecent(time.Duration(s.channel.failed.Load()), 2*loadErrorMemory)
 	if fails || s.player.byEvents {
 		c.addresses[s.site] = c.addresses[s.site] || fails
 	}

@@ -30,6 +30,7 @@ type channel struct {
 	since  time.Time
 	all    *metrics
 	bytes  atomic.Int64
+	failed atomic.Int64 // when the edge last could not send something of it, as a session's time; 0: never
 
 	reported atomic.Pointer[playerMetrics] // nil: no player has reported yet
 

@@ -13,7 +13,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"crypto/subtle"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -28,12 +27,6 @@ import (
 	"weir/edge/cdn/signature"
 	"weir/internal/base/loop"
 )
-
-// KeyField is the request header field in which a CDN sends its pull key.
-const KeyField = "Weir-CDN-Key"
-
-// formerKeyLife is for how long a pull key holds after it has left the config. Playlists still list the CDN's URLs.
-const formerKeyLife = time.Minute
 
 // When a CDN gets viewers.
 const (
@@ -86,11 +79,10 @@ type Set struct {
 	seen    [groups]atomic.Int64 // when each group last had a viewer on a CDN for the overflow, in Unix seconds
 	windows sync.Map             // of *window, by the path of the playlist
 
-	mu         sync.Mutex // guards what follows, and is held to publish a state
-	entries    []*entry
-	formerKeys []pullKey
-	control    overflowControl
-	totals     map[string]Totals
+	mu      sync.Mutex // guards what follows, and is held to publish a state
+	entries []*entry
+	control overflowControl
+	totals  map[string]Totals
 }
 
 // An entry is a provider with what the edge has found out about it. Set.mu guards it.
@@ -100,18 +92,14 @@ type entry struct {
 	meters  *cdnMeters
 	recheck chan struct{} // has it checked soon
 
-	serving   *Endpoint // nil: it gets no viewers. It may be that of a former Provider, until this one has passed
-	problem   string    // why the last check has failed, or the last endpoint
-	warning   string    // of the last check that has passed
-	heldUntil time.Time // it is not checked before, since players have reported it
-	hold      time.Duration
-}
+	serving *Endpoint // nil: it gets no viewers. It may be that of a former Provider, until this one has passed
+	problem string    // why the last check has failed, or the last endpoint
+	warning string    // of the last check that has passed
+	leaks   bool      // the last check that could tell has got a segment without the right signature
 
-// A pullKey admits a CDN to media.
-type pullKey struct {
-	key    []byte
-	meters *cdnMeters
-	until  time.Time // zero: it is in the config
+	heldUntil time.Time // it is not checked before, since players have reported it
+	blamed    time.Time // when they last did
+	hold      time.Duration
 }
 
 // New returns a Set without CDNs.
@@ -119,6 +107,7 @@ func New(o Options) *Set {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &Set{o: o, passes: openPassFile(o.File, o.Log), changed: make(chan struct{}, 1)}
 	s.state.Store(&state{plans: []*plan{{}}})
+	s.control = overflowControl{shares: s.passes.shares(), needed: time.Now(), reviewed: time.Now()}
 	s.metrics = newMetrics(o.Registerer, s)
 	return s
 }
@@ -137,19 +126,12 @@ func (s *Set) Prepare(list []Provider) (commit func(), err error) {
 func (s *Set) configure(list []Provider, signers []signature.Signer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := time.Now()
-	s.formerKeys = s.pullKeys(now)
-	for i := range s.formerKeys {
-		if s.formerKeys[i].until.IsZero() {
-			s.formerKeys[i].until = now.Add(formerKeyLife)
-		}
-	}
 	entries := make([]*entry, len(list))
 	for i, p := range list {
 		entries[i] = s.updateEntry(p, signers[i])
 	}
 	s.entries = entries
-	s.publish(now)
+	s.publish(time.Now())
 	loop.Wake(s.changed)
 }
 
@@ -158,7 +140,7 @@ func (s *Set) updateEntry(p Provider, sign signature.Signer) *entry {
 	e := s.entry(p.Name)
 	if e == nil {
 		e = &entry{Provider: p, sign: sign, meters: s.metrics.of(p.Name), recheck: make(chan struct{}, 1)}
-		if skew, passed := s.passes.take(p.fingerprint()); passed {
+		if skew, passed := s.passes.take(p.fingerprint()); passed && p.Use != Off {
 			e.serving = newEndpoint(e, skew)
 		}
 		return e
@@ -184,43 +166,8 @@ func (s *Set) entry(name string) *entry {
 	return nil
 }
 
-// pullKeys returns those that hold now. The caller holds s.mu.
-func (s *Set) pullKeys(now time.Time) (all []pullKey) {
-	for _, e := range s.entries {
-		for _, key := range e.PullKeys {
-			all = append(all, pullKey{key: []byte(key), meters: e.meters})
-		}
-	}
-	for _, former := range s.formerKeys {
-		isKnown := slices.ContainsFunc(all, func(k pullKey) bool { return slices.Equal(k.key, former.key) })
-		if !isKnown && now.Before(former.until) {
-			all = append(all, former)
-		}
-	}
-	return all
-}
-
 // InUse reports whether there are CDNs, or were a moment ago. Otherwise no other method need be called for a request.
 func (s *Set) InUse() bool { return s != nil && s.state.Load().inUse }
-
-// AdmitPull counts a CDN's request, and returns the counter for the bytes of its response; nil: the key is wrong.
-func (s *Set) AdmitPull(key string, now time.Time) *atomic.Int64 {
-	m := s.state.Load().puller(key, now)
-	if m == nil {
-		return nil
-	}
-	m.pulls.Inc()
-	return &m.pulled
-}
-
-func (st *state) puller(key string, now time.Time) *cdnMeters {
-	for _, k := range st.pullKeys {
-		if subtle.ConstantTimeCompare(k.key, []byte(key)) == 1 && (k.until.IsZero() || now.Before(k.until)) {
-			return k.meters
-		}
-	}
-	return nil
-}
 
 // Run checks and probes the CDNs until ctx is done.
 func (s *Set) Run(ctx context.Context) error {
@@ -247,12 +194,16 @@ func (s *Set) Run(ctx context.Context) error {
 		again = nil
 		if s.InUse() {
 			s.keepBooks(time.Now())
+			s.savePasses()
 			again = time.After(loop.ToBeat(booksEvery))
 		}
 		select {
 		case <-s.changed:
 		case <-again:
 		case <-ctx.Done():
+			if s.InUse() {
+				s.savePasses()
+			}
 			return nil
 		}
 	}

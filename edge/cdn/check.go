@@ -122,18 +122,19 @@ type offloadChecker struct {
 	*checker
 	site string
 	sign signature.Signer
-	skew time.Duration
+
+	skew  time.Duration // by how much the CDN's clock is ahead
+	leaks bool          // it has served a segment that it should have refused
 }
 
-// checkOffload also returns by how much the CDN's clock is ahead.
-func checkOffload(ctx context.Context, transport http.RoundTripper, p *Provider, sign signature.Signer) (api.CDNCheck, time.Duration) {
+func checkOffload(ctx context.Context, transport http.RoundTripper, p *Provider, sign signature.Signer) *offloadChecker {
 	ctx, cancel := context.WithTimeout(ctx, checkWithin)
 	defer cancel()
 	c := &offloadChecker{checker: newChecker(ctx, transport, p.Site), site: p.Site, sign: sign}
 	c.result.CDN = p.Name
 	c.url = func(path string) string { return c.signed(path, c.dir, signedFor) }
 	c.run()
-	return c.result, c.skew
+	return c
 }
 
 // signed returns the URL of a path with a signature for a prefix, which lasts so long by the CDN's clock.
@@ -150,7 +151,11 @@ func (c *offloadChecker) run() {
 	}
 	c.advise("Its clock agrees with the edge's", c.readClock(unsigned))
 	served := fetch(c.ctx, c.transport, call{url: c.url(c.dir + segment), fields: map[string]string{"Origin": "null"}})
+	if served.PullKey == keyFormer {
+		served.PullKey = keyWrong
+	}
 	if !c.record("A signed segment plays", served.problemOfSigned()) {
+		c.leaks = unsigned.isFromEdge()
 		return
 	}
 	c.record("Web pages may read it", corsProblem(served))
@@ -212,6 +217,7 @@ func (c *offloadChecker) refusal(url, problem string) string {
 	case r.err != nil:
 		return r.problem()
 	case r.isFromEdge():
+		c.leaks = true
 		return problem
 	}
 	return ""

@@ -23,11 +23,15 @@ type Endpoint struct {
 	Name, Site string
 
 	fingerprint string
+	secure      bool // viewers reach it by HTTPS
+	pullKeys    []string
 	sign        signature.Signer
 	skew        time.Duration // by how much its clock is ahead of this edge's
 	meters      *cdnMeters
 	failed      atomic.Bool
 	used        atomic.Int64 // when it last had a viewer, in Unix seconds
+
+	finished finishedPlaylists
 
 	mu         sync.Mutex // guards the maps
 	young, old map[grant]func() string
@@ -40,11 +44,9 @@ type grant struct {
 }
 
 func newEndpoint(e *entry, skew time.Duration) *Endpoint {
-	return &Endpoint{Name: e.Name, Site: e.Site, fingerprint: e.fingerprint(), sign: e.sign, skew: skew, meters: e.meters}
+	return &Endpoint{Name: e.Name, Site: e.Site, fingerprint: e.fingerprint(), secure: strings.HasPrefix(e.Site, "https:"),
+		pullKeys: e.PullKeys, sign: e.sign, skew: skew, meters: e.meters}
 }
-
-// IsSecure reports whether viewers reach it by HTTPS.
-func (e *Endpoint) IsSecure() bool { return strings.HasPrefix(e.Site, "https:") }
 
 // Redirect counts a redirect to an escaped path, and returns its URL. For two minutes at most, that opens all paths with
 // the prefix, which has to be [signature.Plain].

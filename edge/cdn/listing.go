@@ -3,6 +3,7 @@ package cdn
 import (
 	"bytes"
 	"compress/gzip"
+	"fmt"
 	"strconv"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/internal/protocol/progressive"
+	"weir/internal/transport/web"
 )
 
 // A listing is a media playlist, with where the segments stand that a CDN can send.
@@ -26,13 +28,12 @@ type listing struct {
 type segment struct {
 	sequence uint64
 	from, to int           // of its URI in the text
-	name     string        // the URI without the way to the directory
 	starts   time.Duration // after the first that is listed
 	lasts    time.Duration
 }
 
-// readListing finds the segments whose URIs are dir and a name. It finds none in a playlist of low latency or of key frames.
-func readListing(text []byte, dir string) *listing {
+// readListing finds the segments whose URIs are bare names. It finds none in a playlist of low latency or of key frames.
+func readListing(text []byte) *listing {
 	l := &listing{text: text}
 	var sequence uint64
 	var lasts time.Duration
@@ -60,8 +61,8 @@ func readListing(text []byte, dir string) *listing {
 			if content == "" || content[0] == '#' || strings.HasPrefix(content, "\ufeff") {
 				continue
 			}
-			if name, inDir := strings.CutPrefix(content, dir); inDir && isWhole && isFileName(name) {
-				l.segments = append(l.segments, segment{sequence, from, from + len(content), name, l.duration, lasts})
+			if isWhole && isFileName(content) {
+				l.segments = append(l.segments, segment{sequence, from, from + len(content), l.duration, lasts})
 			}
 			if !l.ends.IsZero() {
 				l.ends = l.ends.Add(lasts)
@@ -119,9 +120,7 @@ func (l *listing) render(dir string, sourceOf func(i int) (source, time.Time)) [
 		if from.gap {
 			out = append(out, "#EXT-X-GAP\n"...)
 		}
-		for _, part := range [...]string{from.Site, dir, seg.name, "?", from.query(dir, expires)} {
-			out = append(out, part...)
-		}
+		out = fmt.Appendf(out, "%s%s%s?%s", from.Site, dir, l.text[seg.from:seg.to], from.query(dir, expires))
 		at = seg.to
 	}
 	return append(out, l.text[at:]...)
@@ -129,42 +128,28 @@ func (l *listing) render(dir string, sourceOf func(i int) (source, time.Time)) [
 
 // A Text is a playlist for all viewers with the same sources. It never changes.
 type Text struct {
-	Plain   []byte
-	gzipped func() []byte
+	Plain   web.Body
+	gzipped func() web.Body
 }
 
 func newText(plain []byte) *Text {
-	return &Text{Plain: plain, gzipped: sync.OnceValue(func() []byte { return compress(plain) })}
+	return &Text{Plain: web.Bytes(plain), gzipped: sync.OnceValue(func() web.Body { return compress(plain) })}
 }
 
 // Gzipped compresses the text at its first call.
-func (t *Text) Gzipped() []byte { return t.gzipped() }
+func (t *Text) Gzipped() web.Body { return t.gzipped() }
 
 var compressors = sync.Pool{New: func() any { return gzip.NewWriter(nil) }}
 
-func compress(text []byte) []byte {
+func compress(text []byte) web.Body {
 	z := compressors.Get().(*gzip.Writer)
 	defer compressors.Put(z)
 	var out bytes.Buffer
 	z.Reset(&out)
 	_, _ = z.Write(text) // a bytes.Buffer does not fail
 	_ = z.Close()
-	return out.Bytes()
+	return web.Bytes(out.Bytes())
 }
 
-// finishedFor is by how much the signature of a finished playlist outlasts its media: a night's pause.
-const finishedFor = 24 * time.Hour
-
-// SignFinished returns a finished playlist with signed URLs, for a player that loads it once; nil: it stays as it is. Its URIs
-// lead to the directory dir by way. The signature ends with the viewer's right, unless that is zero.
-func (e *Endpoint) SignFinished(text []byte, way, dir string, right, now time.Time) *Text {
-	l := readListing(text, way)
-	expires := now.Add(l.duration + finishedFor + time.Hour).Truncate(time.Hour)
-	if !right.IsZero() && right.Before(expires) {
-		expires = right.Truncate(expiryStep)
-	}
-	if !l.finished || len(l.segments) == 0 || expires.Sub(now) < signedFor {
-		return nil
-	}
-	return newText(l.render(dir, func(int) (source, time.Time) { return source{Endpoint: e}, expires }))
-}
+// dirOf has the last slash.
+func dirOf(path string) string { return path[:strings.LastIndexByte(path, '/')+1] }

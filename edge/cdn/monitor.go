@@ -3,6 +3,7 @@ package cdn
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"sync"
 	"time"
 
@@ -20,7 +21,8 @@ const (
 	probeEvery, idleProbeEvery = time.Second, 30 * time.Second
 	// A probe passes the edge's own link twice, so it may take longer while that is full.
 	probeWithin, busyProbeWithin = 2 * time.Second, 6 * time.Second
-	probeTries, probePause       = 3, 250 * time.Millisecond
+	probeTries, gatewayTries     = 3, 10
+	probePause                   = 250 * time.Millisecond
 
 	// The edge cannot see a fault that only players have, so it keeps them away for a time that doubles.
 	firstHold, lastHold = time.Minute, 16 * time.Minute
@@ -72,30 +74,36 @@ func (s *Set) check(ctx context.Context, e *entry, final bool) api.CDNCheck {
 	s.mu.Lock()
 	p, sign, former := e.Provider, e.sign, e.serving
 	s.mu.Unlock()
-	result, skew := checkOffload(ctx, s.o.Transport, &p, sign)
+	c := checkOffload(ctx, s.o.Transport, &p, sign)
+	result := c.result
 	if ctx.Err() != nil {
 		return result
 	}
 	isSame := former != nil && former.fingerprint == p.fingerprint()
 	if !result.Passed {
-		s.noteFailedCheck(e, &p, firstProblem(result))
-		if isSame && final {
+		s.noteFailedCheck(e, &p, c)
+		if isSame && final || former != nil && c.leaks {
 			s.fail(e, former, byCheck, firstProblem(result))
 		}
 		return result
 	}
 	// Playlists still list URLs with the former key, which the CDN may have forgotten.
-	if former != nil && !isSame && s.probeOnce(ctx, former, probeWithin, "former") != "" {
+	if former != nil && !isSame && s.probeOnce(ctx, former, probeWithin, "former").problemOfSigned() != "" {
 		former.failed.Store(true)
 	}
-	s.pass(e, &p, skew, firstProblem(result))
+	s.pass(e, &p, c.skew, firstProblem(result))
 	return result
 }
 
-func (s *Set) noteFailedCheck(e *entry, checked *Provider, problem string) {
+func (s *Set) noteFailedCheck(e *entry, checked *Provider, c *offloadChecker) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e.fingerprint() == checked.fingerprint() && e.problem != problem {
+	if e.fingerprint() != checked.fingerprint() {
+		return
+	}
+	e.leaks = e.leaks || c.leaks
+	s.publish(time.Now())
+	if problem := firstProblem(c.result); e.problem != problem {
 		e.problem = problem
 		s.o.Log.Warn("a CDN has failed its check", "cdn", e.Name, "error", problem)
 	}
@@ -104,12 +112,13 @@ func (s *Set) noteFailedCheck(e *entry, checked *Provider, problem string) {
 // pass lets an entry have viewers, unless it has changed since it was checked.
 func (s *Set) pass(e *entry, checked *Provider, skew time.Duration, warning string) {
 	s.mu.Lock()
-	isCurrent := e.fingerprint() == checked.fingerprint() && e.Use != Off
+	isCurrent := e.fingerprint() == checked.fingerprint()
 	isNew := e.serving == nil || e.serving.fingerprint != e.fingerprint() || (e.serving.skew-skew).Abs() > skewStep
 	if isCurrent {
 		e.problem, e.warning, e.heldUntil = "", warning, time.Time{}
+		e.leaks = false
 	}
-	if isCurrent && isNew {
+	if isCurrent && isNew && e.Use != Off {
 		e.serving = newEndpoint(e, skew)
 		s.o.Log.Info("a CDN has passed its check, and can have viewers", "cdn", e.Name)
 	}
@@ -125,8 +134,7 @@ func (s *Set) fail(e *entry, at *Endpoint, by, problem string) {
 	if e.serving == at {
 		e.serving, e.problem = nil, problem
 		if by == byPlayers {
-			e.hold = backoff.Next(e.hold, firstHold, lastHold)
-			e.heldUntil = time.Now().Add(e.hold)
+			e.blame(time.Now())
 		}
 		e.meters.failures.WithLabelValues(by).Inc()
 		s.o.Log.Warn("a CDN has failed: its viewers go to the next one, or to the edges", "cdn", e.Name, "reason", by, "error", problem)
@@ -137,8 +145,37 @@ func (s *Set) fail(e *entry, at *Endpoint, by, problem string) {
 	loop.Wake(e.recheck)
 }
 
+// blame keeps viewers away for a while.
+func (e *entry) blame(now time.Time) {
+	if now.Sub(e.blamed) > 4*lastHold {
+		e.hold = 0
+	}
+	e.hold = backoff.Next(e.hold, firstHold, lastHold)
+	e.blamed, e.heldUntil = now, now.Add(e.hold)
+}
+
+// changeKey lets the entry's new key take over from an endpoint that the CDN has begun to refuse, and reports whether that
+// works. The site has passed its check, and gets the next one at once.
+func (s *Set) changeKey(ctx context.Context, e *entry, at *Endpoint) bool {
+	s.mu.Lock()
+	next := newEndpoint(e, at.skew)
+	s.mu.Unlock()
+	if next.Site != at.Site || next.fingerprint == at.fingerprint || s.probeOnce(ctx, next, probeWithin, "next").problemOfSigned() != "" {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	at.failed.Store(true)
+	if e.serving == at {
+		e.serving, e.problem = next, ""
+		s.publish(time.Now())
+	}
+	loop.Wake(e.recheck)
+	return true
+}
+
 func (s *Set) savePasses() {
-	s.passes.save(func() map[string]time.Duration {
+	s.passes.save(func() passes {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		skews := map[string]time.Duration{}
@@ -147,7 +184,7 @@ func (s *Set) savePasses() {
 				skews[e.serving.fingerprint] = e.serving.skew
 			}
 		}
-		return skews
+		return passes{skews, s.control.moved, s.control.returned}
 	})
 }
 
@@ -163,33 +200,34 @@ func (s *Set) keepProbing(ctx context.Context, e *entry) {
 		probed = now
 		if problem := s.complaintOf(at); problem != "" {
 			s.fail(e, at, byPlayers, problem)
-		} else if problem := s.probe(ctx, at, isBusy); problem != "" && ctx.Err() == nil {
+		} else if problem := s.probe(ctx, at, isBusy); problem != "" && !s.changeKey(ctx, e, at) && ctx.Err() == nil {
 			s.fail(e, at, byProbe, problem)
 		}
 	}
 }
 
-// probe returns why a CDN has failed some requests in a row, or "". Two that get no response are enough.
+// probe returns why a CDN has failed some requests in a row, or "". Two that get no response are enough. An error of its
+// own needs more, since one edge that restarts causes some.
 func (s *Set) probe(ctx context.Context, at *Endpoint, isBusy bool) (problem string) {
 	within, began := probeWithin, time.Now()
 	if isBusy {
 		within = busyProbeWithin
 	}
-	for try := range probeTries {
-		problem = s.probeOnce(ctx, at, within, fmt.Sprint(try))
-		if problem == "" || time.Since(began) >= 2*within || !backoff.Sleep(ctx, probePause) {
-			break
+	for try := 1; ; try++ {
+		r := s.probeOnce(ctx, at, within, fmt.Sprint(try))
+		isEnough := try >= probeTries && r.status < http.StatusInternalServerError || try >= gatewayTries || time.Since(began) >= 2*within
+		if r.problemOfSigned() == "" || isEnough || !backoff.Sleep(ctx, probePause) {
+			return r.problemOfSigned()
 		}
 	}
-	return problem
 }
 
 // probeOnce requests an object that is new in each second, so the CDN has to reach an edge too.
-func (s *Set) probeOnce(ctx context.Context, at *Endpoint, within time.Duration, try string) (problem string) {
+func (s *Set) probeOnce(ctx context.Context, at *Endpoint, within time.Duration, try string) reply {
 	const dir = TestPath + "probe/" + publicObject + "/"
 	now := time.Now()
 	url := fmt.Sprintf("%s%s%d-%s.m4s?%s", at.Site, dir, now.Unix(), try, at.query(dir, expiryAfter(now, signedFor)))
-	return fetch(ctx, s.o.Transport, call{url: url, within: within}).problemOfSigned()
+	return fetch(ctx, s.o.Transport, call{url: url, within: within})
 }
 
 // complaintOf returns what players report of a CDN, if enough of them do. One viewer can make up sessions, but hardly addresses.

@@ -28,6 +28,7 @@ const (
 // What a test object says of the pull key.
 const (
 	keyRight   = "right"
+	keyFormer  = "former" // it still opens media, and would not pass a check
 	keyWrong   = "wrong"
 	keyMissing = "missing"
 )
@@ -83,13 +84,7 @@ func (s *Set) TestObject(req *web.Request, delegates bool) (*web.Response, error
 }
 
 func (s *Set) echoOf(req *web.Request, delegates bool) echo {
-	e := echo{Nonce: rand.Text(), PullKey: keyWrong, Method: req.Method, Delegates: delegates}
-	switch key := req.Header.Get(KeyField); {
-	case key == "":
-		e.PullKey = keyMissing
-	case s.state.Load().puller(key, time.Now()) != nil:
-		e.PullKey = keyRight
-	}
+	e := echo{Nonce: rand.Text(), PullKey: s.judgePullKey(req.Header.Get(KeyField), time.Now()), Method: req.Method, Delegates: delegates}
 	if req.Query == firstQuery || req.Query == secondQuery {
 		e.Query = req.Query
 	}

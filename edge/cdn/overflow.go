@@ -15,13 +15,14 @@ const (
 )
 
 const (
-	moveEvery = time.Second
+	// moveShows is how long the load takes to show that viewers were moved: a segment, and its own mean.
+	moveEvery, moveShows = time.Second, 6 * time.Second
 	// Viewers return when the edge has needed no CDN for calmFor. The load shows a step in full before the next.
 	calmFor, returnEvery = 30 * time.Second, 10 * time.Second
 	// occupiedFor is how long a group counts as having viewers on a CDN after their last request.
 	occupiedFor = 20 * time.Second
 	// rushFor is how long the load takes to show a viewer who has started.
-	rushFor = 6 * time.Second
+	rushFor = 4 * time.Second
 	// lastResortAfter is how long the load may stay urgent with all viewers moved, before quality is lowered.
 	lastResortAfter = 10 * time.Second
 	// blindReturn is how many groups return at a time if the edge's bandwidth is not known.
@@ -45,6 +46,8 @@ type overflowControl struct {
 	rush rush
 
 	needed, movedAt, reviewed time.Time // when a CDN was last needed, viewers were last moved, and returns were considered
+	relief                    float64   // the share that the last move was to take off the edge
+	moves                     int       // since the load was last low enough
 	estimated                 int64     // the bytes of the overflow by the last review
 }
 
@@ -124,7 +127,9 @@ func (s *Set) Step(now time.Time, load Load) {
 	if s.hasSpare() && c.exceeds(expected, overflowFrom) {
 		c.needed = now
 	}
-	if s.hasSpare() && c.exceeds(expected, moveFrom) {
+	if !c.exceeds(expected, moveFrom) {
+		c.moves = 0
+	} else if s.hasSpare() {
 		c.move(now, expected)
 	}
 	if now.Sub(c.reviewed) >= returnEvery {
@@ -139,13 +144,17 @@ func (s *Set) Step(now time.Time, load Load) {
 	s.publish(now)
 }
 
-// move sends so many more groups to the CDNs that the rest would fit.
+// move sends so many more groups to the CDNs that the rest would fit. If that was not enough, some viewers cannot be moved,
+// and each further step is larger.
 func (c *overflowControl) move(now time.Time, expected float64) {
-	if c.moved == groups || now.Sub(c.movedAt) < moveEvery {
+	since := now.Sub(c.movedAt)
+	left := expected - c.relief*max(0, 1-since.Seconds()/moveShows.Seconds())
+	if c.moved == groups || since < moveEvery || left < moveFrom {
 		return
 	}
-	staying := float64(groups-c.moved) * returnUpTo / expected
-	c.moved, c.movedAt = groups-int(staying), now
+	c.moves++
+	staying := float64(groups-c.moved) * math.Pow(returnUpTo/left, float64(c.moves))
+	c.moved, c.movedAt, c.relief = groups-int(staying), now, expected-returnUpTo
 }
 
 // review takes back as many groups as fit. A CDN that has reached its monthly limit loses at least one each time.
@@ -220,7 +229,7 @@ type batch struct {
 
 func (r *rush) add(now time.Time, bytes float64) {
 	r.batches = slices.DeleteFunc(r.batches, func(b batch) bool { return now.Sub(b.at) >= rushFor })
-	if n := len(r.batches); n > 0 && now.Sub(r.batches[n-1].at) < rushFor/24 {
+	if n := len(r.batches); n > 0 && now.Sub(r.batches[n-1].at) < rushFor/16 {
 		r.batches[n-1].bytes += bytes
 		return
 	}

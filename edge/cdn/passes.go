@@ -11,22 +11,32 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/faultlog"
 	"weir/internal/storage/disk"
 )
 
-// A passFile remembers which CDNs have passed, so that their viewers stay with them while an edge restarts.
-type passFile struct {
-	file string // "": there is none
-	log  *slog.Logger
+// passes are the content of a passFile.
+type passes struct {
+	Skews    map[string]time.Duration `json:"passed"` // of the clocks of the CDNs that have, by their fingerprints
+	Moved    int                      `json:"moved"`  // as in shares
+	Returned [groups]int64            `json:"returned"`
+}
 
-	atStart map[string]time.Duration // the skews of their clocks, by their fingerprints. Set.mu guards it
+// A passFile remembers which CDNs have passed and which viewers they have, so that those stay where they are while an
+// edge restarts.
+type passFile struct {
+	file   string // "": there is none
+	log    *slog.Logger
+	faults faultlog.Log
+
+	atStart passes // Set.mu guards it
 
 	mu    sync.Mutex // is held while the file is written
 	saved []byte
 }
 
 func openPassFile(file string, log *slog.Logger) *passFile {
-	f := &passFile{file: file, log: log, saved: []byte("{}")}
+	f := &passFile{file: file, log: log}
 	if file == "" {
 		return f
 	}
@@ -42,16 +52,20 @@ func openPassFile(file string, log *slog.Logger) *passFile {
 
 // take reports once whether a CDN had passed before the edge started.
 func (f *passFile) take(fingerprint string) (skew time.Duration, passed bool) {
-	skew, passed = f.atStart[fingerprint]
-	delete(f.atStart, fingerprint)
+	skew, passed = f.atStart.Skews[fingerprint]
+	delete(f.atStart.Skews, fingerprint)
 	return skew, passed
 }
 
-// save reads the skews under its lock, so that the last call writes the latest.
-func (f *passFile) save(skews func() map[string]time.Duration) {
+func (f *passFile) shares() shares {
+	return shares{moved: min(max(f.atStart.Moved, 0), groups), returned: f.atStart.Returned}
+}
+
+// save calls read under its lock, so that the last call writes the latest.
+func (f *passFile) save(read func() passes) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	text, _ := json.Marshal(skews()) // strings and numbers cannot fail
+	text, _ := json.Marshal(read()) // strings and numbers cannot fail
 	if f.file == "" || bytes.Equal(text, f.saved) {
 		return
 	}
@@ -60,7 +74,7 @@ func (f *passFile) save(skews func() map[string]time.Duration) {
 		err = disk.ReplaceShared(disk.Private(), f.file, text)
 	}
 	if err != nil {
-		f.log.Warn("cannot save which CDNs have passed: after a restart the edge has their viewers for a moment", "file", f.file, "error", err)
+		f.faults.Any("save").Warn(f.log, "cannot save which CDNs have passed: after a restart the edge has their viewers for a moment", "file", f.file, "error", err)
 		return
 	}
 	f.saved = text

@@ -18,6 +18,7 @@ type Viewer struct {
 	Mark
 	Country string // only needed while [Set.GoesByCountry]
 	Secure  bool   // they use HTTPS, so their player may refuse HTTP
+	Plain   bool   // they use HTTP, and have to be redirected by a player that may refuse HTTPS then
 }
 
 // A Mark has a viewer's group, and when they were placed on a CDN, if they were. It travels in the URLs of their media
@@ -94,7 +95,8 @@ func (o option) equal(p option) bool {
 func firstFor(options []option, v *Viewer) *option {
 	for i := range options {
 		o := &options[i]
-		if (o.countries == nil || slices.Contains(o.countries, v.Country)) && (!v.Secure || o.IsSecure()) {
+		isReachable := o.secure && !v.Plain || !o.secure && !v.Secure
+		if isReachable && (o.countries == nil || slices.Contains(o.countries, v.Country)) {
 			return o
 		}
 	}
@@ -154,8 +156,8 @@ func (s *Set) publish(now time.Time) {
 		next.made = max(now.UnixMilli(), last.made+1)
 		plans = append(slices.Clip(plans), next)
 	}
-	st := &state{plans: plans, pullKeys: s.pullKeys(now)}
-	st.inUse = len(s.entries) > 0 || len(plans) > 1
+	st := &state{plans: plans, pullKeys: s.pullKeys(s.state.Load().pullKeys, now)}
+	st.inUse = len(s.entries) > 0 || len(plans) > 1 || len(st.pullKeys) > 0
 	for _, p := range plans {
 		st.byCountry = st.byCountry || slices.ContainsFunc(slices.Concat(p.always, p.overflow), func(o option) bool { return o.countries != nil })
 	}

@@ -45,6 +45,8 @@ func (e *entry) trouble() string {
 	switch {
 	case e.Use == Off:
 		return ""
+	case e.leaks:
+		return "it gets no viewers, and its pull key opens no segments, since " + e.problem
 	case e.serving == nil && e.problem != "":
 		return "it gets no viewers, since " + e.problem
 	case e.serving != nil && e.serving.fingerprint != e.fingerprint() && e.problem != "":

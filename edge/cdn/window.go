@@ -22,7 +22,7 @@ const (
 	windowUnused = 2 * time.Minute
 )
 
-// A Playlist is one version of a live media playlist.
+// A Playlist is one version of a media playlist.
 type Playlist struct {
 	Path   string                 // whose directory has to be [signature.Plain]
 	Digest uint64                 // of its body
@@ -66,15 +66,12 @@ type keptText struct {
 
 // Sign returns a live playlist with the URLs of a placed viewer's CDNs; nil: it stays as it is. Each text is made once for all
 // viewers. isStrict reports whether their player refuses a playlist in which a listed segment has moved.
-func (s *Set) Sign(p *Playlist, v *Viewer, isStrict func() bool, now time.Time) (*Text, error) {
+func (s *Set) Sign(p *Playlist, v *Viewer, isStrict func() bool, now time.Time) *Text {
 	st := s.state.Load()
 	w := s.windowOf(p.Path, now)
 	ver := w.find(p.Digest, st.current(), now)
 	if ver == nil {
-		var err error
-		if ver, err = w.add(p, s, now); err != nil {
-			return nil, err
-		}
+		ver = w.add(p, s, now)
 	}
 	sources, isOffloaded := make([]source, 0, 8), false
 	atStart := st.planAt(v.placed())
@@ -86,12 +83,12 @@ func (s *Set) Sign(p *Playlist, v *Viewer, isStrict func() bool, now time.Time) 
 		sources, isOffloaded = append(sources, from), isOffloaded || from.Endpoint != nil
 	}
 	if !isOffloaded {
-		return nil, nil
+		return nil
 	}
 	if text := ver.text(sources); text != nil {
-		return text, nil
+		return text
 	}
-	return w.render(ver, slices.Clone(sources)), nil
+	return w.render(ver, slices.Clone(sources))
 }
 
 // sourceBy returns the source of a segment that was first listed under a plan.
@@ -111,7 +108,7 @@ func (s *Set) windowOf(path string, now time.Time) *window {
 	found, ok := s.windows.Load(path)
 	if !ok {
 		path = strings.Clone(path)
-		found, _ = s.windows.LoadOrStore(path, &window{dir: path[:strings.LastIndexByte(path, '/')+1], listed: map[uint64]firstListing{}})
+		found, _ = s.windows.LoadOrStore(path, &window{dir: dirOf(path), listed: map[uint64]firstListing{}})
 	}
 	w := found.(*window)
 	touch(&w.used, now)
@@ -137,18 +134,18 @@ func (w *window) find(digest uint64, current *plan, now time.Time) *version {
 	return nil
 }
 
-func (w *window) add(p *Playlist, s *Set, now time.Time) (*version, error) {
+func (w *window) add(p *Playlist, s *Set, now time.Time) *version {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	st := s.state.Load() // under the lock, so that no later segment gets an earlier plan
 	if v := w.find(p.Digest, st.current(), now); v != nil {
-		return v, nil
+		return v
 	}
 	text, err := p.Text()
-	if err != nil {
-		return nil, err
+	if err != nil { // it is too long, and its segments are redirected
+		text = nil
 	}
-	v := &version{listing: readListing(text, ""), digest: p.Digest, current: st.current(), renewAt: now.Add(maxListedFor)}
+	v := &version{listing: readListing(text), digest: p.Digest, current: st.current(), renewAt: now.Add(maxListedFor)}
 	if v.finished && len(w.listed) == 0 { // no player follows it, so its signatures could not be renewed
 		v.segments = nil
 	}
@@ -158,7 +155,7 @@ func (w *window) add(p *Playlist, s *Set, now time.Time) (*version, error) {
 		all = append(all, (*former)[:min(len(*former), maxVersions-1)]...)
 	}
 	w.versions.Store(&all)
-	return v, nil
+	return v
 }
 
 // list gives each segment of a version its plan and its expiry. The caller holds w.mu.

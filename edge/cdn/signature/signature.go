@@ -28,7 +28,8 @@ const (
 // The least lengths of shared secrets, in bytes.
 const minBunnyKey, minWeirKey = 8, 32
 
-// A Signer returns the query, without "?", that opens the paths with a prefix until a time. The prefix has to be [Plain].
+// A Signer returns the query, without "?", that opens the paths with a prefix until a time. The prefix is a directory
+// with its last slash or a whole path, and has to be [Plain].
 type Signer func(prefix string, expires time.Time) string
 
 // New returns the Signer for a CDN at a site such as "https://cdn.example.com". Only CloudFront has a keyID. No error
@@ -69,9 +70,12 @@ func Plain(path string) bool {
 // newBunny signs by Bunny's advanced token authentication: the path, the expiry, and the parameters sorted by name.
 func newBunny(key string) Signer {
 	return func(prefix string, expires time.Time) string {
-		const parameters = "token_ignore_params=true&token_path="
+		signed, sent := "token_ignore_params=true", "token_ignore_params=true"
+		if strings.HasSuffix(prefix, "/") { // without this parameter the token is for one file
+			signed, sent = signed+"&token_path="+prefix, sent+"&token_path="+url.QueryEscape(prefix)
+		}
 		until := strconv.FormatInt(expires.Unix(), 10)
-		return "token=HS256-" + mac(key, prefix+until+parameters+prefix) + "&" + parameters + url.QueryEscape(prefix) + "&expires=" + until
+		return "token=HS256-" + mac(key, prefix+until+signed) + "&" + sent + "&expires=" + until
 	}
 }
 

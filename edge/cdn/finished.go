@@ -1,0 +1,66 @@
+package cdn
+
+import (
+	"strings"
+	"sync"
+	"time"
+
+	"weir/internal/transport/web"
+)
+
+const (
+	// finishedFor is how long the signature of a finished playlist lasts at least: a long video, and a night's pause.
+	finishedFor = 24 * time.Hour
+	maxFinished = 256 // playlists that an endpoint remembers
+)
+
+// finishedPlaylists are the gzipped texts that an endpoint has signed.
+type finishedPlaylists struct {
+	mu    sync.Mutex
+	texts map[finishedKey]func() web.Body // guarded by mu
+}
+
+type finishedKey struct {
+	path    string
+	digest  uint64
+	expires int64
+}
+
+// SignFinished returns a video's playlist with signed URLs and gzipped, for a player that loads it once; nil: it stays as
+// it is. The signature ends with the viewer's right, unless that is zero. It may block.
+func (e *Endpoint) SignFinished(p *Playlist, right, now time.Time) web.Body {
+	expires := now.Add(finishedFor + time.Hour).Truncate(time.Hour)
+	if !right.IsZero() && right.Before(expires) {
+		expires = right.Truncate(expiryStep)
+	}
+	if expires.Sub(now) < signedFor {
+		return nil
+	}
+	return e.finished.get(p, expires, func() web.Body {
+		text, err := p.Text()
+		if err != nil { // it is too long, and plays from the edge
+			return nil
+		}
+		l := readListing(text)
+		if !l.finished || len(l.segments) == 0 {
+			return nil
+		}
+		return compress(l.render(dirOf(p.Path), func(int) (source, time.Time) { return source{Endpoint: e}, expires }))
+	})
+}
+
+// get calls sign once for all who want a playlist with one expiry. The caller that brings sign waits for it.
+func (f *finishedPlaylists) get(p *Playlist, expires time.Time, sign func() web.Body) web.Body {
+	key := finishedKey{strings.Clone(p.Path), p.Digest, expires.Unix()}
+	f.mu.Lock()
+	text := f.texts[key]
+	if text == nil {
+		if f.texts == nil || len(f.texts) >= maxFinished {
+			f.texts = map[finishedKey]func() web.Body{}
+		}
+		text = sync.OnceValue(sign)
+		f.texts[key] = text
+	}
+	f.mu.Unlock()
+	return text()
+}
