@@ -73,6 +73,7 @@ type request struct {
 	keep   int64            // how many bytes of the answer are kept at most; 0: none, however long it is
 	tap    func() io.Writer // returns what receives the body as it arrives, in place of keep; may be nil
 
+	cdn      *Client // gets the request in place of the viewer's edge; may be nil
 	location *string // receives the Location of a response over a socket; may be nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -28,7 +29,7 @@ type Client struct {
 
 	mu     sync.Mutex
 	idle   []*clientConn // guarded by mu
-	others []*Client     // to the edges that this one has redirected to; guarded by mu
+	others []*Client     // to the edges and CDNs that this one has named; guarded by mu
 	closed bool          // guarded by mu
 }
 
@@ -56,13 +57,24 @@ func (c *Client) Close() {
 	}
 }
 
-// to returns the client for the edge that c has redirected to. It is closed with c.
-func (c *Client) to(edge *url.URL) *Client {
+// follow returns the client and the target for a URL that c's edge has named. That client is closed with c.
+func (c *Client) follow(location string) (to *Client, target string, err error) {
+	u, err := c.Edge.Parse(location)
+	if err != nil || u.Scheme != "https" && u.Scheme != c.Edge.Scheme {
+		return nil, "", errors.New("the edge names a URL that is malformed, or leaves HTTPS")
+	}
+	isThere := func(other *Client) bool { return other.Edge.Scheme == u.Scheme && other.Edge.Host == u.Host }
+	if isThere(c) {
+		return c, u.RequestURI(), nil
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	other := &Client{Edge: edge, TLS: c.TLS, NoSocket: c.NoSocket, closed: c.closed}
-	c.others = append(c.others, other)
-	return other
+	if i := slices.IndexFunc(c.others, isThere); i >= 0 {
+		return c.others[i], u.RequestURI(), nil
+	}
+	to = &Client{Edge: u, TLS: c.TLS, NoSocket: c.NoSocket, closed: c.closed}
+	c.others = append(c.others, to)
+	return to, u.RequestURI(), nil
 }
 
 // get implements [getter]. An edge that does not respond counts as status 502, or 504 after a timeout.

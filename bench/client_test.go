@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -86,8 +87,38 @@ func TestAViewerFollowsASegmentToALowerRendition(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, err := v.sendOnce(t.Context(), request{target: "/live/c/hd/weir-ts-2.ts?token=a", keep: 100})
+	a, err := v.sendOnce(t.Context(), "segment", request{target: "/live/c/hd/weir-ts-2.ts?token=a", keep: 100})
 	if err != nil || string(a.body) != "/live/c/sd/weir-ts-2.ts?token=a" {
 		t.Errorf("%+v, %v", a, err)
+	}
+}
+
+// Segments come from a CDN by the playlist's URLs and by redirects, over one connection. A viewer skips what it lacks.
+func TestAViewerLoadsSegmentsFromACDN(t *testing.T) {
+	var asked, peers []string
+	cdn := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		asked, peers = append(asked, r.RequestURI), append(peers, r.RemoteAddr)
+		if r.URL.Path == "/lost.m4s" {
+			w.WriteHeader(http.StatusBadGateway)
+		}
+	}))
+	edge := httptest.NewServer(http.RedirectHandler(cdn.URL+"/b.m4s?token=b", http.StatusFound))
+	defer edge.Close()
+	u, _ := url.Parse(edge.URL)
+	c := &Client{Edge: u}
+	v, err := NewViewer(ViewerOptions{Clients: []*Client{c}, Path: "/live/c/index.m3u8", Stats: new(Stats)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	v.ladder = &ladder{renditions: []rendition{{}}}
+	for _, uri := range []string{cdn.URL + "/a.m4s?token=a", "b.m4s", cdn.URL + "/lost.m4s"} {
+		if err := v.media(t.Context(), "/live/c/hd/index.m3u8", uri, "segment"); err != nil {
+			t.Error(uri, err)
+		}
+	}
+	c.Close()
+	cdn.Close()
+	if !slices.Equal(asked, []string{"/a.m4s?token=a", "/b.m4s?token=b", "/lost.m4s"}) || len(slices.Compact(peers)) != 1 {
+		t.Errorf("the CDN was asked for %q, by %q", asked, peers)
 	}
 }

@@ -3,6 +3,7 @@ package bench
 import (
 	"fmt"
 	"path"
+	"strings"
 	"time"
 
 	"weir/playlist"
@@ -86,7 +87,8 @@ func (r *Rulebook) Check(m *playlist.Media) (broken []string) {
 		if rounded := int((s.Duration + time.Second/2) / time.Second); rounded > m.TargetDuration {
 			say("P1: segment %d lasts %v, more than TARGETDURATION %d", n, s.Duration, m.TargetDuration)
 		}
-		if kind := path.Ext(s.URI); !s.Gap {
+		file, _, _ := strings.Cut(s.URI, "?")
+		if kind := path.Ext(file); !s.Gap {
 			if container != "" && kind != container {
 				say("P8: segment %d is %s after %s, without a discontinuity", n, kind, container)
 			}

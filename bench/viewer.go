@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"weir/internal/base/backoff"
-	"weir/internal/protocol/progressive"
 	"weir/internal/transport/web"
 	"weir/playlist"
 )
@@ -238,6 +237,9 @@ func (v *Viewer) adapt() bool {
 }
 
 func (v *Viewer) media(ctx context.Context, base, uri, what string) error {
+	if edge, ok := v.edges[v.at].(*Client); ok && what == "segment" && strings.Contains(uri, "://") {
+		return v.segmentFromCDN(ctx, edge, uri)
+	}
 	target, err := resolve(base, uri)
 	if err != nil {
 		v.opts.Stats.breach(what + ": " + err.Error())
@@ -245,6 +247,18 @@ func (v *Viewer) media(ctx context.Context, base, uri, what string) error {
 	}
 	_, err = v.fetch(ctx, target, what, 0)
 	return err
+}
+
+// segmentFromCDN loads a segment that a playlist lists on another host. If that fails, the viewer counts it and skips the
+// segment, as players do.
+func (v *Viewer) segmentFromCDN(ctx context.Context, edge *Client, uri string) error {
+	cdn, target, err := edge.follow(uri)
+	if err != nil {
+		v.opts.Stats.breach("segment: " + err.Error())
+		return err
+	}
+	_, _ = v.send(ctx, "segment", request{target: target, cdn: cdn})
+	return ctx.Err()
 }
 
 // keyOf returns the URI at which the edge has the key of a segment; "" if it is clear, or its key lies elsewhere.
@@ -277,13 +291,12 @@ func (v *Viewer) open(ctx context.Context, what string, keep int64) (*answer, er
 		if err != nil || a.status == http.StatusOK {
 			return a, err
 		}
-		from := v.edges[v.at].(*Client) // no other getter sets the location
-		to, err := from.Edge.Parse(location)
-		if err != nil || to.Scheme != "https" && to.Scheme != from.Edge.Scheme {
-			return nil, fmt.Errorf("%s: the edge redirects to a URL that is malformed, or leaves HTTPS", what)
+		to, target, err := v.edges[v.at].(*Client).follow(location) // no other getter sets the location
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", what, err)
 		}
-		v.edges = append(slices.Clip(v.edges), from.to(to))
-		v.at, v.opts.Path = len(v.edges)-1, to.RequestURI()
+		v.edges = append(slices.Clip(v.edges), to)
+		v.at, v.opts.Path = len(v.edges)-1, target
 	}
 	return nil, fmt.Errorf("%s: more than %d redirects", what, maxRedirects)
 }
@@ -307,7 +320,7 @@ func (v *Viewer) send(ctx context.Context, what string, r request) (*answer, err
 		reporting, news := v.cmcd.report(target, what, v.ladder.current().track)
 		sent := time.Now()
 		r.target = reporting
-		a, err := v.sendOnce(ctx, r)
+		a, err := v.sendOnce(ctx, what, r)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
@@ -330,7 +343,7 @@ func (v *Viewer) send(ctx context.Context, what string, r request) (*answer, err
 		}
 		v.opts.Stats.fail(failure)
 		v.cmcd.failed(failure, news)
-		if final {
+		if final || r.cdn != nil {
 			return nil, err
 		}
 		last = err
@@ -342,18 +355,28 @@ func (v *Viewer) send(ctx context.Context, what string, r request) (*answer, err
 	return nil, last
 }
 
-// sendOnce sends a request, and follows the redirect of a segment of MPEG-TS to another rendition, as mpv and VLC do.
-func (v *Viewer) sendOnce(ctx context.Context, r request) (*answer, error) {
-	if file, _, _ := strings.Cut(r.target, "?"); !progressive.IsSegment(file) {
-		return r.send(ctx, v.edges[v.at], v.line)
+// sendOnce sends a request, and follows the redirect of a segment: to a CDN, or to another rendition in MPEG-TS.
+func (v *Viewer) sendOnce(ctx context.Context, what string, r request) (*answer, error) {
+	from := v.edges[v.at]
+	if r.cdn != nil {
+		from = r.cdn
+	}
+	client, isSocket := from.(*Client)
+	if !isSocket || what != "segment" {
+		return r.send(ctx, from, v.line)
 	}
 	r.location = new(string)
 	for redirects := 0; ; redirects++ {
-		a, err := r.send(ctx, v.edges[v.at], v.line)
+		a, err := r.send(ctx, client, v.line)
 		if err != nil || a.status != http.StatusFound || *r.location == "" || redirects == maxRedirects {
 			return a, err
 		}
-		if r.target, err = resolve(r.target, *r.location); err != nil {
+		if strings.Contains(*r.location, "://") {
+			client, r.target, err = client.follow(*r.location)
+		} else {
+			r.target, err = resolve(r.target, *r.location)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
