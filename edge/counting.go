@@ -52,9 +52,17 @@ func (c *viewerCounter) session(req *web.Request, q *parsedRequest) (id uint64, 
 	if !c.enabled() {
 		return 0, false
 	}
+	return c.audience.Session(c.viewerOf(req, q))
+}
+
+func (c *viewerCounter) playsFromEdge(req *web.Request, q *parsedRequest) bool {
+	return c.enabled() && c.audience.PlaysFromEdge(c.viewerOf(req, q))
+}
+
+func (c *viewerCounter) viewerOf(req *web.Request, q *parsedRequest) audience.Request {
 	r := c.audienceRequest(req, q, q.Time())
 	r.CMCD = cmcd.OfRequest(req.Query, &req.Header)
-	return c.audience.Session(r)
+	return r
 }
 
 // count tells the audience of a response, and a player that sends CMCD of the edge's load.

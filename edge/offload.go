@@ -84,10 +84,8 @@ func (o *offloader) routePlaylist(req *web.Request, q *parsedRequest) (progress,
 // start places a viewer who requests a title's multivariant playlist or MPD.
 func (o *offloader) start(req *web.Request, q *parsedRequest) (progress, bool) {
 	isLive := !request.IsRecorded(q.Path)
-	if isLive && q.isMPD() {
-		if _, playing := o.counter.session(req, q); playing {
-			return progress{}, false
-		}
+	if isLive && q.isMPD() && o.counter.playsFromEdge(req, q) { // their player reloads it
+		return progress{}, false
 	}
 	dir := q.Path[:strings.LastIndexByte(q.Path, '/')]
 	t, isRead := o.titles.peek(dir, q)
@@ -265,10 +263,18 @@ func (o *offloader) isEligible(req *web.Request, q *access.Request) bool {
 		return false
 	case !isFromPage(req):
 		return true
+	case isBareVideoElement(req):
+		return false
 	}
 	// A browser refuses a response for all pages to a request with credentials (Fetch, 3.2.5).
 	asksWithCookies := req.Header.Has("Origin") && req.Header.Has("Cookie") || o.reply.cors.isMarked(req)
 	return !asksWithCookies && q.Carrier != token.Cookie && q.Carrier != token.Authorization
+}
+
+// isBareVideoElement reports whether the player is Chromium's own, in a <video> without the attribute crossorigin. That
+// stops at a segment from another host.
+func isBareVideoElement(req *web.Request) bool {
+	return strings.HasSuffix(req.Header.Get("Accept-Encoding"), "identity;q=1, *;q=0") && !req.Header.Has("Origin")
 }
 
 // mayRedirect reports whether a request is for a whole segment that is complete, by a player that may be redirected.

@@ -30,5 +30,6 @@ func BenchmarkSignedPlaylist(b *testing.B) {
 				resp.Close()
 			}
 		})
+		b.Run(name+"-over-sockets", func(b *testing.B) { overSockets(b, r.Edge, v.dir+v.uri, "gzip") })
 	}
 }

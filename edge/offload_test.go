@@ -107,6 +107,10 @@ func TestOtherSegmentsAreRedirectedAndOpenNoMoreThanTheViewerMayWatch(t *testing
 		g := says(t, r, all+"/live/news/index.mpd?weir_cmsd=1", http.StatusFound, "")
 		want(t, "the MPD", g.Get("Location"), "steady.mpd?weir_cmsd=1")
 		says(t, r, all+"/live/news/steady.mpd", http.StatusOK, "")
+		says(t, r, r.ann+"/live/news/hd/e-7.m4s", http.StatusFound, "")
+		says(t, r, r.ann+"/live/news/index.mpd", http.StatusFound, "") // she has reloaded her page
+		says(t, r, r.ann+"/live/news/hd/e-7.p1.m4s", http.StatusOK, "")
+		says(t, r, r.ann+"/live/news/index.mpd", http.StatusOK, "") // she plays in low latency
 	})
 }
 
@@ -122,6 +126,7 @@ func TestSomeRequestsStayOnTheEdge(t *testing.T) {
 			r.ann + "/live/news/hd/e-7.p1.m4s": nil,
 			r.ann + segment + "?range":         {"Range", "bytes=0-3"},
 			r.ann + segment + "?apple":         {"User-Agent", "AppleCoreMedia/1.0"},
+			r.ann + segment + "?video":         {"Referer", "http://page.example/", "Accept-Encoding", "identity;q=1, *;q=0", "Range", "bytes=0-"},
 			r.ann + segment + "?edge":          {"CDN-Loop", "outer; node=e9"},
 			r.ann + segment + "?cookies":       {"Origin", "http://page.example", "Cookie", "a=b"},
 			segment + "?bearer":                {"Origin", "http://page.example", "Authorization", "Bearer " + raw},

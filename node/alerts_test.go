@@ -167,6 +167,7 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 	ec.Cache.Disk.Dir, ec.Cache.Disk.KeepFree = filepath.Join(dir, "cache"), 0
 	tls(&ec.TLS)
 	ec.TLS.HTTP3 = true
+	ec.CDN.Providers = []config.CDNProvider{awayCDN(t)}
 	away := testca.Start(t, testca.Options{Dial: func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }})
 	away.Away.Store(true)
 	ec.TLS.ACME = config.ACME{Names: []string{tv}, Email: "ops@example.com", AgreeTerms: true, CA: away.URL}

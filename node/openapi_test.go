@@ -182,7 +182,7 @@ func TestEachOperationSucceedsAsTheOpenAPIDocumentSays(t *testing.T) {
 	origin := walker{t, startOrigin(t, cfg, func(o *Options[config.Origin]) { o.observe = c.observe }), adminToken}
 	edgeCfg := issuing(t, "http://"+origin.node.Addrs().Viewers)
 	edgeCfg.Name, edgeCfg.Hooks.Sessions = "edge1", true
-	edgeCfg.Cluster.StateDir = t.TempDir()
+	edgeCfg.Cluster.StateDir, edgeCfg.CDN.Providers = t.TempDir(), []config.CDNProvider{awayCDN(t)}
 	edgeCfg.Admin.Origins, edgeCfg.Admin.OriginToken = []string{"http://" + origin.node.Addrs().Admin}, adminToken
 	edge := walker{t, startUnder(c, edgeCfg, NewEdge), adminToken}
 
@@ -398,6 +398,8 @@ func (w walker) walkEdge() {
 		GET viewers
 		GET viewers/history?channel=news
 		GET viewers/days
+		GET cdns
+		POST cdn-checks {"cdn": "main"}
 		GET links
 		DELETE links/%s
 		POST revocations {"subject": "ann", "for": 3600}
@@ -441,4 +443,10 @@ func TestAFleetIsAsTheOpenAPIDocumentSays(t *testing.T) {
 	w.call("DELETE fleet/nodes/encoder1")
 	w.call(`POST store/move {"database": %q}`, pg.URL)
 	c.allSucceeded(true)
+}
+
+// awayCDN is one that refuses connections.
+func awayCDN(t *testing.T) config.CDNProvider {
+	secret := strings.Repeat("k", 32)
+	return config.CDNProvider{Name: "main", Kind: "weir", Host: "http://" + unusedAddr(t), Key: secret, PullKey: []string{secret}, MonthlyLimit: config.GiB}
 }

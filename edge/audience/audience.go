@@ -206,13 +206,27 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 // Session returns the ID of a request's viewer and channel, and whether they have fetched a segment within [Window]. It
 // counts nothing.
 func (c *Counter) Session(r Request) (id uint64, playing bool) {
+	id, playing, _ = c.session(r)
+	return id, playing
+}
+
+// PlaysFromEdge reports whether a request's viewer is playing its channel, and not from a CDN.
+func (c *Counter) PlaysFromEdge(r Request) bool {
+	_, playing, offloaded := c.session(r)
+	return playing && !offloaded
+}
+
+func (c *Counter) session(r Request) (id uint64, playing, offloaded bool) {
 	r.Kind = Segment
 	c.Expect(&r)
 	sh := &c.shards[r.id%shards]
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	s := sh.find(r.id)
-	return r.id, s != nil && s.watches && r.Now.Sub(c.began)-s.last <= Window
+	if s == nil {
+		return r.id, false, false
+	}
+	return r.id, s.watches && r.Now.Sub(c.began)-s.last <= Window, s.offloaded
 }
 
 // begin makes a session, unless there are too many. Half of the room is kept for those who fetch segments. The

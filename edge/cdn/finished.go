@@ -28,7 +28,7 @@ type finishedKey struct {
 
 // SignFinished returns a video's playlist with signed URLs and gzipped, for a player that loads it once; nil: it stays as
 // it is. The signature ends with the viewer's right, unless that is zero. It may block.
-func (e *Endpoint) SignFinished(p *Playlist, right, now time.Time) web.Body {
+func (e *Endpoint) SignFinished(p Playlist, read Reader, right, now time.Time) web.Body {
 	expires := now.Add(finishedFor + time.Hour).Truncate(time.Hour)
 	if !right.IsZero() && right.Before(expires) {
 		expires = right.Truncate(expiryStep)
@@ -37,7 +37,7 @@ func (e *Endpoint) SignFinished(p *Playlist, right, now time.Time) web.Body {
 		return nil
 	}
 	return e.finished.get(p, expires, func() web.Body {
-		text, err := p.Text()
+		text, err := read()
 		if err != nil { // it is too long, and plays from the edge
 			return nil
 		}
@@ -50,7 +50,7 @@ func (e *Endpoint) SignFinished(p *Playlist, right, now time.Time) web.Body {
 }
 
 // get calls sign once for all who want a playlist with one expiry. The caller that brings sign waits for it.
-func (f *finishedPlaylists) get(p *Playlist, expires time.Time, sign func() web.Body) web.Body {
+func (f *finishedPlaylists) get(p Playlist, expires time.Time, sign func() web.Body) web.Body {
 	key := finishedKey{strings.Clone(p.Path), p.Digest, expires.Unix()}
 	f.mu.Lock()
 	text := f.texts[key]

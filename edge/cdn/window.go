@@ -24,10 +24,12 @@ const (
 
 // A Playlist is one version of a media playlist.
 type Playlist struct {
-	Path   string                 // whose directory has to be [signature.Plain]
-	Digest uint64                 // of its body
-	Text   func() ([]byte, error) // is called once for each version, whose bytes the caller must not change
+	Path   string // whose directory has to be [signature.Plain]
+	Digest uint64 // of its body
 }
+
+// A Reader returns the text of a playlist, and is called once for each version. Nobody may change those bytes.
+type Reader func() ([]byte, error)
 
 // A window remembers under which plan each segment of a live playlist was first listed. Players take a listed segment
 // with another URL for an error (HLSbis 6.3.4), so a new plan holds only for new segments.
@@ -66,12 +68,12 @@ type keptText struct {
 
 // Sign returns a live playlist with the URLs of a placed viewer's CDNs; nil: it stays as it is. Each text is made once for all
 // viewers. isStrict reports whether their player refuses a playlist in which a listed segment has moved.
-func (s *Set) Sign(p *Playlist, v *Viewer, isStrict func() bool, now time.Time) *Text {
+func (s *Set) Sign(p Playlist, read Reader, v *Viewer, isStrict func() bool, now time.Time) *Text {
 	st := s.state.Load()
 	w := s.windowOf(p.Path, now)
 	ver := w.find(p.Digest, st.current(), now)
 	if ver == nil {
-		ver = w.add(p, s, now)
+		ver = w.add(p.Digest, read, s, now)
 	}
 	sources, isOffloaded := make([]source, 0, 8), false
 	atStart := st.planAt(v.placed())
@@ -134,18 +136,18 @@ func (w *window) find(digest uint64, current *plan, now time.Time) *version {
 	return nil
 }
 
-func (w *window) add(p *Playlist, s *Set, now time.Time) *version {
+func (w *window) add(digest uint64, read Reader, s *Set, now time.Time) *version {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	st := s.state.Load() // under the lock, so that no later segment gets an earlier plan
-	if v := w.find(p.Digest, st.current(), now); v != nil {
+	if v := w.find(digest, st.current(), now); v != nil {
 		return v
 	}
-	text, err := p.Text()
+	text, err := read()
 	if err != nil { // it is too long, and its segments are redirected
 		text = nil
 	}
-	v := &version{listing: readListing(text), digest: p.Digest, current: st.current(), renewAt: now.Add(maxListedFor)}
+	v := &version{listing: readListing(text), digest: digest, current: st.current(), renewAt: now.Add(maxListedFor)}
 	if v.finished && len(w.listed) == 0 { // no player follows it, so its signatures could not be renewed
 		v.segments = nil
 	}

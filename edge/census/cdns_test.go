@@ -1,0 +1,38 @@
+package census
+
+import (
+	"math"
+	"net/netip"
+	"strconv"
+	"testing"
+	"time"
+
+	"weir/edge/audience"
+	"weir/internal/transport/web"
+	"weir/token"
+)
+
+// Six viewers of 8 Mbit/s at three edges cost 6 MB a second. Their CDN is no channel, and their bytes are not the edges'.
+func TestEveryEdgeHasTheBillOfACDN(t *testing.T) {
+	inFleet(t, edgeNames(3), func(f *fleet) {
+		names := f.names()
+		for range 301 {
+			for v := range 6 {
+				f.edge(names[v%3]).counter.Record(&audience.Request{Now: time.Now(), Path: "/live/news/720p/index.m3u8", Kind: audience.Segment,
+					CDN: "main", Bitrate: 8e6, Header: new(web.Header), Claims: &token.Claims{Session: strconv.Itoa(v)}, Client: netip.MustParseAddr("192.0.2.1")})
+			}
+			time.Sleep(2 * time.Second)
+		}
+		if viewers, err := f.edge(names[0]).CDNViewers(t.Context()); err != nil || len(viewers) != 1 || viewers["main"] != 6 {
+			t.Errorf("the viewers are %v, %v", viewers, err)
+		}
+		time.Sleep(time.Minute)
+		for _, name := range names {
+			days, _, err := f.edge(name).CDNDays("1990-01-01", "2090-01-01")
+			if err != nil || len(days) != 1 || days[0].CDN != "main" || days[0].Peak != 6 || days[0].Bytes != 600*6e6 || math.Abs(days[0].Hours-1) > 1e-6 {
+				t.Errorf("%s has %+v, %v", name, days, err)
+			}
+		}
+		f.bill(6, time.Hour, time.Hour, 0)
+	})
+}
