@@ -119,6 +119,10 @@ func resolve(base, uri string) (string, error) {
 	return p, nil
 }
 
+func hasHost(uri string) bool {
+	return strings.HasPrefix(uri, "https://") || strings.HasPrefix(uri, "http://")
+}
+
 // cadence returns how long a client waits before it loads a playlist again,
 // counted from when the last load began (HLSbis 6.3.4).
 func cadence(m *playlist.Media, changed bool) time.Duration {

@@ -112,7 +112,7 @@ func TestAViewerLoadsSegmentsFromACDN(t *testing.T) {
 	}
 	v.ladder = &ladder{renditions: []rendition{{}}}
 	for _, uri := range []string{cdn.URL + "/a.m4s?token=a", "b.m4s", cdn.URL + "/lost.m4s"} {
-		if err := v.media(t.Context(), "/live/c/hd/index.m3u8", uri, "segment"); err != nil {
+		if err := v.media(t.Context(), "/live/c/hd/index.m3u8", uri, "segment"); (err != nil) != strings.Contains(uri, "lost") {
 			t.Error(uri, err)
 		}
 	}

@@ -196,7 +196,9 @@ reload:
 				init = s.Map.URI
 			}
 			if !s.Gap {
-				if err := v.media(ctx, target, s.URI, "segment"); err != nil {
+				if err := v.media(ctx, target, s.URI, "segment"); errors.Is(err, errSkipped) {
+					continue
+				} else if err != nil {
 					return err
 				}
 			}
@@ -237,7 +239,7 @@ func (v *Viewer) adapt() bool {
 }
 
 func (v *Viewer) media(ctx context.Context, base, uri, what string) error {
-	if edge, ok := v.edges[v.at].(*Client); ok && what == "segment" && strings.Contains(uri, "://") {
+	if edge, ok := v.edges[v.at].(*Client); ok && what == "segment" && hasHost(uri) {
 		return v.segmentFromCDN(ctx, edge, uri)
 	}
 	target, err := resolve(base, uri)
@@ -249,16 +251,20 @@ func (v *Viewer) media(ctx context.Context, base, uri, what string) error {
 	return err
 }
 
-// segmentFromCDN loads a segment that a playlist lists on another host. If that fails, the viewer counts it and skips the
-// segment, as players do.
+// errSkipped says that a CDN has failed, which was counted. Players then go on with the next segment.
+var errSkipped = errors.New("the segment was skipped")
+
+// segmentFromCDN loads a segment that a playlist lists on another host.
 func (v *Viewer) segmentFromCDN(ctx context.Context, edge *Client, uri string) error {
 	cdn, target, err := edge.follow(uri)
 	if err != nil {
 		v.opts.Stats.breach("segment: " + err.Error())
 		return err
 	}
-	_, _ = v.send(ctx, "segment", request{target: target, cdn: cdn})
-	return ctx.Err()
+	if _, err := v.send(ctx, "segment", request{target: target, cdn: cdn}); err != nil {
+		return cmp.Or(ctx.Err(), errSkipped)
+	}
+	return nil
 }
 
 // keyOf returns the URI at which the edge has the key of a segment; "" if it is clear, or its key lies elsewhere.
@@ -371,7 +377,7 @@ func (v *Viewer) sendOnce(ctx context.Context, what string, r request) (*answer,
 		if err != nil || a.status != http.StatusFound || *r.location == "" || redirects == maxRedirects {
 			return a, err
 		}
-		if strings.Contains(*r.location, "://") {
+		if hasHost(*r.location) {
 			client, r.target, err = client.follow(*r.location)
 		} else {
 			r.target, err = resolve(r.target, *r.location)

@@ -290,7 +290,9 @@ func (l *lowPlayer) media(ctx context.Context, pieces <-chan piece, began time.T
 			init = need
 		}
 		if !p.gap {
-			if err := l.load(ctx, p); err != nil {
+			if err := l.load(ctx, p); errors.Is(err, errSkipped) {
+				continue
+			} else if err != nil {
 				return err
 			}
 		}
@@ -307,6 +309,9 @@ func (l *lowPlayer) media(ctx context.Context, pieces <-chan piece, began time.T
 func (l *lowPlayer) load(ctx context.Context, p piece) error {
 	if l.had(ctx, p.uri) {
 		return nil
+	}
+	if !p.part && hasHost(p.uri) {
+		return l.Viewer.media(ctx, p.from.target, p.uri, "segment")
 	}
 	target, err := resolve(p.from.target, p.uri)
 	if err != nil {
