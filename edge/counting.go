@@ -55,8 +55,13 @@ func (c *viewerCounter) session(req *web.Request, q *parsedRequest) (id uint64, 
 	return c.audience.Session(c.viewerOf(req, q))
 }
 
-func (c *viewerCounter) playsFromEdge(req *web.Request, q *parsedRequest) bool {
-	return c.enabled() && c.audience.PlaysFromEdge(c.viewerOf(req, q))
+// reloadsMPD reports whether a request for a live MPD is from a player that already plays it.
+func (c *viewerCounter) reloadsMPD(req *web.Request, q *parsedRequest) bool {
+	if c.enabled() && strings.HasSuffix(q.Path, "/index.mpd") {
+		return c.audience.ReloadsMPD(c.viewerOf(req, q))
+	}
+	_, playing := c.session(req, q)
+	return playing
 }
 
 func (c *viewerCounter) viewerOf(req *web.Request, q *parsedRequest) audience.Request {

@@ -84,7 +84,7 @@ func (o *offloader) routePlaylist(req *web.Request, q *parsedRequest) (progress,
 // start places a viewer who requests a title's multivariant playlist or MPD.
 func (o *offloader) start(req *web.Request, q *parsedRequest) (progress, bool) {
 	isLive := !request.IsRecorded(q.Path)
-	if isLive && q.isMPD() && o.counter.playsFromEdge(req, q) { // their player reloads it
+	if isLive && q.isMPD() && o.counter.reloadsMPD(req, q) {
 		return progress{}, false
 	}
 	dir := q.Path[:strings.LastIndexByte(q.Path, '/')]

@@ -111,6 +111,8 @@ func TestOtherSegmentsAreRedirectedAndOpenNoMoreThanTheViewerMayWatch(t *testing
 		says(t, r, r.ann+"/live/news/index.mpd", http.StatusFound, "") // she has reloaded her page
 		says(t, r, r.ann+"/live/news/hd/e-7.p1.m4s", http.StatusOK, "")
 		says(t, r, r.ann+"/live/news/index.mpd", http.StatusOK, "") // she plays in low latency
+		says(t, r, r.ann+"/live/news/hd/e-8.m4s", http.StatusFound, "")
+		says(t, r, r.ann+"/live/news/index.mpd", http.StatusOK, "") // her player keeps its MPD when she is moved
 	})
 }
 

@@ -66,57 +66,55 @@ func BenchmarkTokens(b *testing.B) {
 // anything: what a viewer's request costs in all.
 func BenchmarkTokensOverSockets(b *testing.B) {
 	for _, c := range tokenCases(b) {
-		b.Run(c.name, func(b *testing.B) { overSockets(b, c.e, c.target, c.coding) })
-	}
-}
-
-func overSockets(b *testing.B, e *Edge, target, coding string) {
-	f, err := wire.NewFast(wire.FastOptions{Handler: e, Log: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		b.Fatal(err)
-	}
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		b.Fatal(err)
-	}
-	go func() { _ = f.Serve(ln) }()
-	defer func() { _ = f.Shutdown(context.Background()) }()
-	conn, err := net.Dial("tcp", ln.Addr().String())
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer conn.Close()
-	req := []byte("GET " + target + " HTTP/1.1\r\nHost: edge.example\r\nUser-Agent: Mozilla/5.0\r\nAccept: */*\r\nAccept-Encoding: " + coding + "\r\n\r\n")
-	buf := make([]byte, 64<<10)
-	size := 0
-	ask := func() {
-		if _, err := conn.Write(req); err != nil {
-			b.Fatal(err)
-		}
-		for got := 0; ; {
-			n, err := conn.Read(buf[got:])
+		b.Run(c.name, func(b *testing.B) {
+			f, err := wire.NewFast(wire.FastOptions{Handler: c.e, Log: slog.New(slog.DiscardHandler)})
 			if err != nil {
 				b.Fatal(err)
 			}
-			got += n
-			if size == 0 {
-				time.Sleep(100 * time.Millisecond) // the first: all of it comes at once
-				_ = conn.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
-				n, _ = conn.Read(buf[got:])
-				_ = conn.SetReadDeadline(time.Time{})
-				size = got + n
-				return
+			ln, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				b.Fatal(err)
 			}
-			if got >= size {
-				return
+			go func() { _ = f.Serve(ln) }()
+			defer func() { _ = f.Shutdown(context.Background()) }()
+			conn, err := net.Dial("tcp", ln.Addr().String())
+			if err != nil {
+				b.Fatal(err)
 			}
-		}
-	}
-	ask()
-	size = 0
-	ask()
-	b.ReportMetric(float64(size), "B/answer")
-	for b.Loop() {
-		ask()
+			defer conn.Close()
+			req := []byte("GET " + c.target + " HTTP/1.1\r\nHost: edge.example\r\nUser-Agent: Mozilla/5.0\r\nAccept: */*\r\nAccept-Encoding: " + c.coding + "\r\n\r\n")
+			buf := make([]byte, 64<<10)
+			size := 0
+			ask := func() {
+				if _, err := conn.Write(req); err != nil {
+					b.Fatal(err)
+				}
+				for got := 0; ; {
+					n, err := conn.Read(buf[got:])
+					if err != nil {
+						b.Fatal(err)
+					}
+					got += n
+					if size == 0 {
+						time.Sleep(100 * time.Millisecond) // the first: all of it comes at once
+						_ = conn.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
+						n, _ = conn.Read(buf[got:])
+						_ = conn.SetReadDeadline(time.Time{})
+						size = got + n
+						return
+					}
+					if got >= size {
+						return
+					}
+				}
+			}
+			ask()
+			size = 0
+			ask()
+			b.ReportMetric(float64(size), "B/answer")
+			for b.Loop() {
+				ask()
+			}
+		})
 	}
 }

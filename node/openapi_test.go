@@ -447,6 +447,6 @@ func TestAFleetIsAsTheOpenAPIDocumentSays(t *testing.T) {
 
 // awayCDN is one that refuses connections.
 func awayCDN(t *testing.T) config.CDNProvider {
-	secret := strings.Repeat("k", 32)
-	return config.CDNProvider{Name: "main", Kind: "weir", Host: "http://" + unusedAddr(t), Key: secret, PullKey: []string{secret}, MonthlyLimit: config.GiB}
+	key, pullKey := strings.Repeat("k", 32), strings.Repeat("p", 32)
+	return config.CDNProvider{Name: "main", Kind: "weir", Host: "http://" + unusedAddr(t), Key: key, PullKey: []string{pullKey}, MonthlyLimit: config.GiB}
 }

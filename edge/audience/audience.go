@@ -206,17 +206,17 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 // Session returns the ID of a request's viewer and channel, and whether they have fetched a segment within [Window]. It
 // counts nothing.
 func (c *Counter) Session(r Request) (id uint64, playing bool) {
-	id, playing, _ = c.session(r)
-	return id, playing
+	r.Kind = Segment
+	c.Expect(&r)
+	sh := &c.shards[r.id%shards]
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	return r.id, sh.find(r.id).isPlaying(r.Now.Sub(c.began))
 }
 
-// PlaysFromEdge reports whether a request's viewer is playing its channel, and not from a CDN.
-func (c *Counter) PlaysFromEdge(r Request) bool {
-	_, playing, offloaded := c.session(r)
-	return playing && !offloaded
-}
-
-func (c *Counter) session(r Request) (id uint64, playing, offloaded bool) {
+// ReloadsMPD reports whether a request for a channel's usual MPD is from a player that began with it on the edge. A viewer
+// who began on a CDN plays another MPD, and so has started anew.
+func (c *Counter) ReloadsMPD(r Request) bool {
 	r.Kind = Segment
 	c.Expect(&r)
 	sh := &c.shards[r.id%shards]
@@ -224,9 +224,10 @@ func (c *Counter) session(r Request) (id uint64, playing, offloaded bool) {
 	defer sh.mu.Unlock()
 	s := sh.find(r.id)
 	if s == nil {
-		return r.id, false, false
+		return false
 	}
-	return r.id, s.watches && r.Now.Sub(c.began)-s.last <= Window, s.offloaded
+	s.keepsMPD = s.isPlaying(r.Now.Sub(c.began)) && (s.keepsMPD || !s.offloaded)
+	return s.keepsMPD
 }
 
 // begin makes a session, unless there are too many. Half of the room is kept for those who fetch segments. The

@@ -26,6 +26,7 @@ type session struct {
 	unsettled bool          // see [player.unsettled]
 	reports   bool          // its player has sent CMCD
 	offloaded bool          // a CDN sends its segments
+	keepsMPD  bool          // see [Counter.ReloadsMPD]
 	country   [2]byte       // zero: not known
 
 	billed    time.Duration // how much of watched was added to the channel's
@@ -34,6 +35,11 @@ type session struct {
 	viewer    *viewer
 	player    player
 	cdn       offload
+}
+
+// isPlaying is false for nil.
+func (s *session) isPlaying(now time.Duration) bool {
+	return s != nil && s.watches && now-s.last <= Window
 }
 
 // fetched notes a request for a segment of a rendition. It reports whether that is the rendition that the viewer

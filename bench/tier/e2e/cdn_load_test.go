@@ -159,7 +159,7 @@ func TestFiveTimesTheUplinkPlaysInFullQuality(t *testing.T) {
 	r, fromEdge := m.watch(func() { lowered = max(lowered, m.nginx.Metric("weir_edge_quality_steps")) })
 	onCDN := m.nginx.Metric("weir_cdn_viewers")
 	t.Logf("%.0f viewers are on the CDN, and the edge has sent %d of %d bytes", onCDN, fromEdge, r.Bytes)
-	if lowered > 0 || onCDN < matchSubscribers*4/5 || onCDN == matchSubscribers {
-		t.Errorf("quality was lowered by %v steps, or the edge has not kept its share", lowered)
+	if lowered > 0 || onCDN < matchSubscribers*4/5 || fromEdge < r.Bytes/50 {
+		t.Errorf("quality was lowered by %v steps, or the edge has not taken the first viewers and the CDN the rest", lowered)
 	}
 }
