@@ -73,7 +73,8 @@ func playlistReloader(b *testing.B, r *offloadRig) func() {
 		}
 		for _, conn := range conns {
 			n, err := conn.Read(response) // it was written at once
-			if must(err); !bytes.HasPrefix(response[:n], []byte("HTTP/1.1 200")) {
+			must(err)
+			if !bytes.HasPrefix(response[:n], []byte("HTTP/1.1 200")) {
 				b.Fatalf("%q", response[:n])
 			}
 		}
