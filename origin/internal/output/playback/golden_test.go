@@ -105,6 +105,7 @@ func TestGoldenTags(t *testing.T) {
 		video, text := "#EXTM3U\n#EXT-X-TARGETDURATION:2\n", "#EXTM3U\n#EXT-X-TARGETDURATION:2\n"
 		for i := range 8 {
 			time.Sleep(2 * time.Second)
+			synctest.Wait() // the origin ticks at this moment too, and must not find the upload already there
 			video += map[int]string{0: "#EXT-X-KEY:METHOD=AES-128,URI=\"https://keys.example/1\"\n", 3: "#EXT-X-CUE-OUT:4\n", 5: "#EXT-X-CUE-IN\n",
 				6: "#EXT-X-KEY:METHOD=AES-128,URI=\"https://keys.example/2\",IV=0x00000000000000000000000000000001\n"}[i]
 			video, text = video+fmt.Sprintf("#EXTINF:2,\n%d.ts\n", i), text+fmt.Sprintf("#EXTINF:2,\n%d.vtt\n", i)
