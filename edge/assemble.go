@@ -11,6 +11,7 @@ import (
 	"weir/edge/internal/personal"
 	"weir/edge/internal/quality"
 	"weir/edge/internal/request"
+	"weir/internal/transport/web"
 )
 
 // sharedState is what holds for all routes together.
@@ -62,7 +63,8 @@ func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error
 		PublicURL: o.PublicURL, OnPort80: o.OnPort80, Doorkeeper: o.Doorkeeper, OnlyCounts: o.DoorkeeperOnlyCounts,
 		Default: s.defaultAccess, Suffix: s.suffix, Strip: s.upstream.Strip,
 		Redirects: o.redirects, IsMedia: func(key string) bool { return c.live.Media(&request.Target{Key: key}) },
-		Renditions: c.live, Rights: c.origins, Countries: o.Countries, Offloaded: offloader.takes, Log: o.Log})
+		Renditions: c.live, Rights: c.origins, Countries: o.Countries, Log: o.Log,
+		Offloaded: func(req *web.Request, q access.Request) bool { return offloader.takes(req, &q) }})
 	reply := &responder{slices: c.slices, live: c.live, patience: o.OriginTimeout, cors: s.cors, log: o.Log,
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer, c.origins.Rights)}
 	objects := &sharedObjects{parser: c.parser, cache: s.cache, live: c.live, reply: reply}

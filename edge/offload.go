@@ -43,6 +43,7 @@ type offloading struct {
 	finished bool          // it is a finished playlist that may get signed URLs
 	signed   bool          // it has got them, and is private already
 	decided  bool          // a viewer who starts has been placed, and counted
+	awaited  bool          // the request has waited for its title
 }
 
 // isOnCDN reports whether the viewer needs none of the edge's bandwidth.
@@ -172,7 +173,7 @@ func (o *offloader) redirectSegment(req *web.Request, q *parsedRequest) (progres
 	switch {
 	case prefix == "", !t.hasDirectory(dirOf(q.Path)) && !o.live.Knows(q.Path): // any name would cost a signature, and count as a title
 		return progress{}, false
-	case prefix == q.Path && !q.titleAwaited: // no other request shares its signature, which is too slow for an event loop
+	case prefix == q.Path && !q.offload.awaited: // no other request shares its signature, which is too slow for an event loop
 		return progress{next: titleRead}, true
 	}
 	resp := o.redirect(req, q, to.Redirect(web.EscapePath(q.Path), prefix, q.Now))
@@ -203,7 +204,7 @@ func (o *offloader) awaitTitle(ctx context.Context, q *parsedRequest) {
 		dir = q.Path[:strings.LastIndexByte(q.Path, '/')]
 	}
 	o.titles.await(ctx, dir)
-	q.titleAwaited = true
+	q.offload.awaited = true
 }
 
 // prefixFor returns what the signature for a segment may open; "": there can be none. It is the segment's directory if the

@@ -23,9 +23,8 @@ type parsedRequest struct {
 	fileRate int32         // bytes a second of the video, if the response is guarded; 0: not known
 	upstream int32         // status of the upstream response; 0: not known
 
-	offload      offloading
-	titleAwaited bool          // the offloader has waited for the title
-	pulled       *atomic.Int64 // counts the bytes for the CDN whose request it is; nil: it is a viewer's
+	offload offloading
+	pulled  *atomic.Int64 // counts the bytes for the CDN whose request it is; nil: it is a viewer's
 }
 
 // steering reports whether the request is for a steering manifest.

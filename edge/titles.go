@@ -72,7 +72,7 @@ func (r *titleReader) peek(dir string, q *parsedRequest) (_ *title, isRead bool)
 		return nil, true
 	}
 	t := l.value.Load()
-	return t, t != nil || q.titleAwaited || l.isDone()
+	return t, t != nil || q.offload.awaited || l.isDone()
 }
 
 func (r *titleReader) await(ctx context.Context, dir string) {

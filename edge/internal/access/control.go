@@ -55,7 +55,8 @@ type Options struct {
 	IsMedia   func(key string) bool // whether a playlist is known to be a media playlist
 
 	// Offloaded reports whether a CDN would send the segments of an admitted viewer. It is only asked under load, and may be nil.
-	Offloaded func(*web.Request, *Request) bool
+	// It gets a copy, since a pointer would move every request to the heap.
+	Offloaded func(*web.Request, Request) bool
 
 	// Default is the Control of the default route, if this is that of another one. They remember sessions together.
 	Default *Control

@@ -65,7 +65,7 @@ func (a *Control) shedLoad(req *web.Request, q *Request) error {
 
 // needsNoBandwidth reports whether the edge lacks only that, and a CDN sends the viewer's segments.
 func (a *Control) needsNoBandwidth(req *web.Request, q *Request) bool {
-	return a.opts.Offloaded != nil && a.opts.Shedder.LacksOnlyBandwidth() && a.opts.Offloaded(req, q)
+	return a.opts.Offloaded != nil && a.opts.Shedder.LacksOnlyBandwidth() && a.opts.Offloaded(req, *q)
 }
 
 // overloaded returns the refusal of a priority. Retries are spread out: if all came at once they would be refused again.

@@ -14,28 +14,29 @@ import (
 
 // Target is an object as an edge requests it from upstream, independent of the viewer.
 type Target struct {
-	Now          time.Time // current time, if the caller has it and does not wait; zero: read the clock
-	Class        cache.Class
+	Now          time.Time                       // current time, if the caller has it and does not wait; zero: read the clock
 	Path         string                          // as [web.ParsePath] reads it, without a token; for the cache key and upstream
 	RawPath      string                          // as origins get it; "": as web.EscapePath writes it
-	ambiguous    bool                            // servers may read the path in two ways
 	Query        string                          // as upstream gets it
 	Key          string                          // cache key
 	RenditionKey string                          // key of the playlist without directives, if there are any; else ""
 	Directives   playlist.Directives             // if the request blocks, and the whole query is not part of the key
 	Header       *web.Header                     // as upstream gets it, without CDN-Loop
 	CDNLoop      string                          // of the viewer's request; it may be forged
-	Gzip         bool                            // the viewer accepts gzip
-	Browses      bool                            // a viewer asks for a path of the catalogue: see [IsCatalog]
 	inform       func(status int, h *web.Header) // receives interim (1xx) responses; nil: they are dropped
-	Validate     bool                            // a cached response must be validated first
-	Blocking     bool                            // an origin may hold the request until the requested version exists
-	MinVersion   uint16                          // number of the newest playlist version that was known when the request arrived; 0: none
 	MaxAge       time.Duration                   // upper bound for the lifetime in downstream caches; 0: as the response says
 
-	NoPeer bool // do not ask other edges of this zone: one of them may be waiting for this request
-	ByPeer bool // another edge sent the request
-	Listed bool // a playlist lists the object, so a 404 of one upstream is not final
+	// The small fields stand together, since each viewer who waits keeps a Target.
+	Class      cache.Class
+	ambiguous  bool   // servers may read the path in two ways
+	Gzip       bool   // the viewer accepts gzip
+	Browses    bool   // a viewer asks for a path of the catalogue: see [IsCatalog]
+	Validate   bool   // a cached response must be validated first
+	Blocking   bool   // an origin may hold the request until the requested version exists
+	MinVersion uint16 // number of the newest playlist version that was known when the request arrived; 0: none
+	NoPeer     bool   // do not ask other edges of this zone: one of them may be waiting for this request
+	ByPeer     bool   // another edge sent the request
+	Listed     bool   // a playlist lists the object, so a 404 of one upstream is not final
 }
 
 // Time returns the current time.
