@@ -495,7 +495,7 @@ func viewerOperations() []Operation {
 func cdnOperations() []Operation {
 	return []Operation{
 		{ID: "listCDNs", Route: "GET /api/v1/cdns", Summary: "List the CDNs with their viewers and bytes",
-			Allow: Local, Redact: Nothing, Audit: Silent, Forward: Nowhere,
+			Allow: Private, Redact: Nothing, Audit: Silent, Forward: Nowhere,
 			Description: "Days are in UTC. The default is the last 31.",
 			Query:       []Parameter{optional("from", "", "The first day, such as 2026-12-01."), optional("to", "", "The last day.")}, Responses: ok(CDNs{})},
 		{ID: "checkCDN", Route: "POST /api/v1/cdn-checks", Summary: "Check a CDN through its public URL",
