@@ -11,6 +11,7 @@ import (
 	"time"
 	_ "time/tzdata" // containers have no zones
 
+	"weir/internal/base/localtime"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/lineup"
 	"weir/origin/catalog"
@@ -94,9 +95,9 @@ func (f *FilmListing) Over(own catalog.Listing) catalog.Listing {
 }
 
 // Guide returns the programmes that overlap [from, to). Those that are on once come first, so that they win over
-// weekly ones that begin with them.
+// weekly ones that begin with them. Those whose time summer time skips come last.
 func (l *Listing) Guide(from, to time.Time, zone *time.Location) []catalog.Programme {
-	var once, weekly []catalog.Programme
+	var once, weekly, moved []catalog.Programme
 	for _, p := range l.Programmes {
 		add := func(all *[]catalog.Programme, start time.Time) {
 			if end := start.Add(p.Length); start.Before(to) && end.After(from) {
@@ -109,22 +110,26 @@ func (l *Listing) Guide(from, to time.Time, zone *time.Location) []catalog.Progr
 			continue
 		}
 		for y, m, d := from.Add(-p.Length).In(zone).Date(); ; d++ {
-			start := time.Date(y, m, d, t.Hour(), t.Minute(), t.Second(), 0, zone)
+			start, skipped := localtime.In(time.Date(y, m, d, t.Hour(), t.Minute(), t.Second(), 0, time.UTC), zone)
 			if !start.Before(to) {
 				break
 			}
-			if len(p.Days) == 0 || slices.Contains(p.Days, strings.ToLower(start.Format("Mon"))) {
+			switch {
+			case len(p.Days) > 0 && !slices.Contains(p.Days, strings.ToLower(start.Format("Mon"))):
+			case skipped:
+				add(&moved, start)
+			default:
 				add(&weekly, start)
 			}
 		}
 	}
-	return append(once, weekly...)
+	return slices.Concat(once, weekly, moved)
 }
 
 // parseStart reads a date, or a time of day.
 func parseStart(text string, zone *time.Location) (t time.Time, daily bool, err error) {
 	for i, layout := range []string{"15:04", "15:04:05", "2006-01-02T15:04", "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", time.RFC3339} {
-		if t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), zone); err == nil && t.Year() < 3000 {
+		if t, err := localtime.Parse(layout, strings.Replace(text, " ", "T", 1), zone); err == nil && t.Year() < 3000 {
 			return t, i < 2, nil
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/encoder/ladder"
+	"weir/internal/base/localtime"
 )
 
 // Encoding is what weir has FFmpeg make of a channel.
@@ -114,7 +115,7 @@ func Date(s string) (time.Time, error) {
 		return time.Time{}, nil
 	}
 	for _, form := range dateForms {
-		if t, err := time.ParseInLocation(form, strings.ToUpper(strings.TrimSpace(s)), time.Local); err == nil {
+		if t, err := localtime.Parse(form, strings.ToUpper(strings.TrimSpace(s)), time.Local); err == nil {
 			return t, nil
 		}
 	}

@@ -74,6 +74,6 @@ func TestJoinedProgrammesHaveNoHoleAndNoOverlap(t *testing.T) {
 		}
 		steps("shown frame", shown, 2, 400) // a cut takes the B-frames before it along
 		steps("decoded frame", decoded, 1, 500)
-		steps("audio frame", heard, 1, 110) // the clip's audio ends before its video
+		steps("audio frame", heard, 21, 21) // although the clip's audio ends before its video
 	})
 }

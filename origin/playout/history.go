@@ -41,15 +41,21 @@ type stretch struct {
 // epoch returns what the names of the stretch's segments begin with. With a number it covers all that decides their bytes.
 // The airings of a run share it, because a period of DASH has one template.
 func (s *stretch) epoch() string {
-	if s.joint == nil {
+	switch {
+	case s.joint == nil:
 		return s.id(s.plan.segmentDuration)
+	case !s.onGrid:
+		return digest(s.plan.inexactID, s.began)
 	}
 	return digest(s.plan.id, s.began)
 }
 
 // withEpoch returns the stretch as it is under an epoch, and false if it does not have that one. Each is also served as if it
-// were not joined, since an origin of an earlier release may have listed it so.
+// were not on the grid, or not joined, since an origin of an earlier release may have listed it so.
 func (s stretch) withEpoch(epoch string) (stretch, bool) {
+	if s.epoch() != epoch {
+		s.onGrid = false
+	}
 	if s.epoch() != epoch {
 		s.joint, s.rest = nil, nil
 	}

@@ -3,11 +3,12 @@ package playout
 import (
 	"slices"
 
+	"weir/internal/format/audio"
 	"weir/internal/format/cmaf"
 )
 
 // maxHole is how much earlier than its video a track may end, if another programme is to be joined to it. Encoders end
-// their tracks a few frames apart, and players skip that.
+// their tracks a few frames apart, and silence fills that.
 const maxHole millis = 100
 
 // A setup is what decides whether a period of a track can go on from another.
@@ -25,14 +26,26 @@ func (p *period) sharedInit(raw []byte) []byte {
 	return cmaf.Neutral(raw)
 }
 
-// setUp notes the digests of a period's init segment.
+// setUp notes the digests and the audio tracks of a period's init segment.
 func (p *period) setUp(raw []byte) error {
+	if u, err := cmaf.NewUnpacker(raw); err == nil { // there is no silence in other codecs
+		p.audio = slices.DeleteFunc(u.Tracks, func(t cmaf.Elementary) bool { return t.Kind != cmaf.Audio })
+	}
 	shared := p.sharedInit(raw)
 	init, err := cmaf.ParseInit(shared)
 	if err == nil {
 		p.setup = setup{Init: digest(shared), Format: digest(init.Format())}
 	}
 	return err
+}
+
+// silence returns a silent frame for a track that has such a frame; nil: there is none.
+func (p *period) silence(track uint32, like []byte) []byte {
+	i := slices.IndexFunc(p.audio, func(t cmaf.Elementary) bool { return t.ID == track })
+	if i < 0 {
+		return nil
+	}
+	return audio.SilenceLike(&p.audio[i], like)
 }
 
 // setups returns those of a track of an aligned programme.

@@ -162,7 +162,7 @@ func earlierRelease(s *site) web.Handler {
 
 // asEarlier returns JSON without the keys that earlier releases lack.
 func asEarlier(text []byte) []byte {
-	return regexp.MustCompile(`,"joins":true|,"setups":\[[^]]*]`).ReplaceAll(text, nil)
+	return regexp.MustCompile(`,"joins":true|,"exact":true|,"setups":\[[^]]*]`).ReplaceAll(text, nil)
 }
 
 // unjoined returns an origin that airs two films as an earlier release does, and one of that release.
@@ -221,6 +221,42 @@ func TestAPairJoinsOnceBothOriginsCan(t *testing.T) {
 			same(s, other)
 		}
 		s.hasSeams("640x360", "a-b", "b-a")
+	})
+}
+
+// A release that joins programmes, but has no grid, makes other bytes. So the names change with the grid, but only once
+// both origins have it, and viewers get no discontinuity for that.
+func TestAPairTakesTheGridOnceBothOriginsCan(t *testing.T) {
+	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
+		l.add(film{name: "a", length: 20 * time.Second})
+		l.add(film{name: "b", length: 25 * time.Second})
+		other, s := l.joining("a", "b"), l.joining("a", "b")
+		s.pull(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			text, err := requestAll(ctx, other.Shared(), req.Path, maxStates)
+			return web.NewResponse(http.StatusOK, web.Bytes(bytes.ReplaceAll(text, []byte(`,"exact":true`), nil))), err
+		}))
+		onAir := func() *plan { return s.channel("tv").history.Load().newest().plan }
+		watch(time.Minute, 5*time.Second, s)
+		if onAir().Exact {
+			t.Fatal("the origin airs what the other cannot serve")
+		}
+		fresh := l.origin(Channel{}, nil, "a", "b")
+		for file, want := range s.bodies {
+			if got := fresh.text(file); got != want {
+				t.Errorf("an origin with the grid has %q for %s, want %q", got, file, want)
+			}
+		}
+		other.pull(s.Shared())
+		s.pull(other.Shared())
+		for range 24 {
+			watch(5*time.Second, 5*time.Second, s)
+			if text := s.text("640x360/index.m3u8"); strings.Contains(text, "#EXT-X-DISCONTINUITY\n") {
+				t.Fatal(text)
+			}
+		}
+		if !onAir().Exact {
+			t.Error("the channel has not taken the grid")
+		}
 	})
 }
 

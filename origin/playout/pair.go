@@ -36,6 +36,7 @@ type channelState struct {
 	Until    int64     `json:"until,omitempty"`  // as in a [past]; never, once the origin airs the channel
 	Listed   bool      `json:"listed,omitempty"` // players may know its numbers
 	Joins    bool      `json:"joins,omitempty"`  // its release can air a schedule that has Joins
+	Exact    bool      `json:"exact,omitempty"`  // and one that has Exact
 	// Programmes is the digest of the programmes that it has for its schedule; "": its history needs others too.
 	Programmes string `json:"programmes,omitempty"`
 }
@@ -104,7 +105,7 @@ func (Shared) Name() string { return sharedName }
 func (s Shared) states() map[string]channelState {
 	all := map[string]channelState{}
 	for name, c := range *s.p.channels.Load() {
-		a := channelState{Settings: *c.settings.Load(), Listed: c.listed.Load(), Joins: true, Programmes: *c.programmes.Load()}
+		a := channelState{Settings: *c.settings.Load(), Listed: c.listed.Load(), Joins: true, Exact: true, Programmes: *c.programmes.Load()}
 		own := c.known()
 		a.Unread = own == nil
 		if own != nil && own.history != nil {

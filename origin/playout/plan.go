@@ -11,6 +11,7 @@ import (
 	"sort"
 	"time"
 
+	"weir/internal/base/localtime"
 	"weir/internal/media"
 )
 
@@ -26,6 +27,17 @@ type schedule struct {
 	Series map[string][]string `json:"series,omitempty"`
 	// Joins says that programmes of one format follow each other without a discontinuity. In earlier releases none did.
 	Joins bool `json:"joins,omitempty"`
+	// Exact says that joined programmes have their audio on one grid, and that a time which summer time skips displaces no
+	// other. In earlier releases neither was so.
+	Exact bool `json:"exact,omitempty"`
+}
+
+// earlier returns the schedule as earlier releases air it, the newest first.
+func (s schedule) earlier() []schedule {
+	s.Exact = false
+	unjoined := s
+	unjoined.Joins = false
+	return []schedule{s, unjoined}
 }
 
 // programmesOf returns the names of the programmes that an entry stands for.
@@ -37,14 +49,14 @@ func (s *schedule) programmesOf(e Entry) []string {
 }
 
 func (s *schedule) equal(other *schedule) bool {
-	return s.Joins == other.Joins && s.Zone == other.Zone && slices.Equal(s.Entries, other.Entries) && maps.Equal(s.Keys, other.Keys) && maps.EqualFunc(s.Series, other.Series, slices.Equal)
+	return s.Joins == other.Joins && s.Exact == other.Exact && s.Zone == other.Zone && slices.Equal(s.Entries, other.Entries) && maps.Equal(s.Keys, other.Keys) && maps.EqualFunc(s.Series, other.Series, slices.Equal)
 }
 
 // A plan says what a schedule has on at any time from since to until. It never changes.
 type plan struct {
 	schedule
 	id              string // the same on all origins that have the same schedule
-	unjoinedID      string // what id is without Joins
+	inexactID       string // what id is without Exact
 	segmentDuration segmentDuration
 	format          format
 	outlines        map[string]*outline // by name
@@ -71,6 +83,8 @@ type block struct {
 	fixed  *sequence // empty in the first block
 	resume int       // the period of the loop that follows it
 	before *airing   // the last of the block before; nil: this is the first
+	// jumped is when the clocks have skipped its time in the schedule; 0: they have not.
+	jumped millis
 }
 
 // An airing is one showing of a period.
@@ -79,6 +93,7 @@ type airing struct {
 	start, end millis // end may cut it short
 	named      millis // start, as the EPG has it
 	inLoop     int    // -1: it has a fixed time
+	onGrid     bool   // its audio lies on the channel's grid
 	position
 	// rest fills the time from end to a fixed time, if that is too short for a segment of its own; nil: nothing does.
 	rest *airing
@@ -124,13 +139,17 @@ func newPlan(s schedule, outlines map[string]*outline, p segmentDuration, since,
 		return nil, errors.New("the schedule is empty")
 	}
 	x.renditions, x.presentation = ladderOf(all)
-	x.unjoinedID = digest(id...)
-	x.id, x.joints = x.unjoinedID, map[*outline][]*setup{}
+	unjoinedID := digest(id...)
+	x.id, x.joints = unjoinedID, map[*outline][]*setup{}
 	for _, o := range x.outlines {
 		x.joints[o] = x.jointsOf(o)
 		if slices.ContainsFunc(x.joints[o], func(j *setup) bool { return j != nil }) {
-			x.id = digest(x.unjoinedID, "joined")
+			x.id = digest(unjoinedID, "joined")
 		}
+	}
+	x.inexactID = x.id
+	if s.Exact {
+		x.id = digest(x.inexactID, "exact")
 	}
 	x.loop = x.sequenceOf(untimed...)
 	x.blocks = []block{{fixed: x.sequenceOf()}}
@@ -166,10 +185,8 @@ func (x *plan) during(since, until millis) (*plan, error) {
 func (x *plan) fixedTimes(zone *time.Location) []block {
 	var daily, dated []block
 	add := func(to *[]block, r *sequence, date, clock time.Time) {
-		// A time that a change of the clocks skips or repeats gives one instant all the same.
-		t := instant(time.Date(date.Year(), date.Month(), date.Day(), clock.Hour(), clock.Minute(), clock.Second(), 0, zone))
-		if t >= 0 {
-			*to = append(*to, block{start: x.segmentDuration.at(x.segmentDuration.from(t - millis(x.segmentDuration)/2)), named: t, fixed: r})
+		if t, jumped := x.instantOf(date, clock, zone); t >= 0 {
+			*to = append(*to, block{start: x.nearestSegment(t), named: t, fixed: r, jumped: jumped})
 		}
 	}
 	for _, e := range x.Entries {
@@ -193,7 +210,44 @@ func (x *plan) fixedTimes(zone *time.Location) []block {
 	}
 	all := append(daily, dated...)
 	slices.SortStableFunc(all, func(a, b block) int { return cmp.Compare(a.start, b.start) })
-	return all
+	return x.withoutOvertaken(all)
+}
+
+// instantOf returns when the clocks of a zone show a time on a date. A time that they skip or repeat gives one instant
+// all the same. jumped is as in a block.
+func (x *plan) instantOf(date, clock time.Time, zone *time.Location) (_, jumped millis) {
+	on := func(zone *time.Location) time.Time {
+		return time.Date(date.Year(), date.Month(), date.Day(), clock.Hour(), clock.Minute(), clock.Second(), 0, zone)
+	}
+	if !x.Exact {
+		return instant(on(zone)), 0
+	}
+	t, skipped := localtime.In(on(time.UTC), zone)
+	if skipped {
+		since, _ := t.ZoneBounds()
+		jumped = instant(since)
+	}
+	return instant(t), jumped
+}
+
+// nearestSegment returns the nearest instant at which a segment can begin.
+func (x *plan) nearestSegment(t millis) millis {
+	return x.segmentDuration.at(x.segmentDuration.from(t - millis(x.segmentDuration)/2))
+}
+
+// withoutOvertaken leaves out the blocks of skipped times that would replace or interrupt the block of a later time.
+func (x *plan) withoutOvertaken(sorted []block) []block {
+	kept := make([]block, 0, len(sorted))
+	from := func(t millis) int {
+		return sort.Search(len(sorted), func(i int) bool { return sorted[i].start >= t })
+	}
+	isOnTime := func(b block) bool { return b.jumped == 0 }
+	for _, b := range sorted {
+		if isOnTime(b) || !slices.ContainsFunc(sorted[from(x.nearestSegment(b.jumped)):from(b.start+1)], isOnTime) {
+			kept = append(kept, b)
+		}
+	}
+	return kept
 }
 
 // within returns what a block that lasts until end has on at t.
@@ -234,7 +288,9 @@ func (x *plan) covers(n int64) bool {
 // at returns the airing that segment n is of, which the plan covers.
 func (x *plan) at(n int64) airing {
 	i := x.blockAt(n)
-	return x.within(&x.blocks[i], x.segmentDuration.at(n), x.blockEnd(i))
+	a := x.within(&x.blocks[i], x.segmentDuration.at(n), x.blockEnd(i))
+	a.onGrid = x.Exact && a.joint != nil
+	return a
 }
 
 func (x *plan) blockAt(n int64) int {

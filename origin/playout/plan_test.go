@@ -66,6 +66,43 @@ func FuzzCutsKeepTheTargetDuration(f *testing.F) {
 	})
 }
 
+// A programme whose time the clocks skip airs an hour later, unless another is due by then.
+func TestSummerTimeReplacesNoProgramme(t *testing.T) {
+	f := func(name, date, want string, lines ...string) {
+		t.Helper()
+		zone, err := time.LoadLocation(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, outlines := schedule{Zone: name, Exact: true, Keys: map[string]string{}, Entries: entries(t, lines...)}, map[string]*outline{}
+		variants := []trackInfo{{rendition: rendition{Kind: kindVariant}}}
+		for _, e := range s.Entries {
+			s.Keys[e.Programme] = e.Programme
+			outlines[e.Programme] = &outline{Programme: Programme{Name: e.Programme}, Periods: []millis{600 * second}, Variants: variants}
+		}
+		x, err := newPlan(s, outlines, segmentDurationOf(6*time.Second), 0, 500*day)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		for _, b := range x.blocks[1:] {
+			if at := b.named.time().In(zone); at.Format(time.DateOnly) == date {
+				got = append(got, at.Format("15:04 ")+b.fixed.periods[0].of.Name)
+			}
+		}
+		if strings.Join(got, ", ") != want {
+			t.Errorf("%s airs %q on %s, want %s", name, got, date, want)
+		}
+	}
+	for name, date := range map[string]string{"America/New_York": "2027-03-14", "Europe/Berlin": "2027-03-28"} {
+		f(name, date, "01:00 a, 03:00 b", "01:00 a", "02:00 b")
+		f(name, date, "03:00 c", "03:00 c", "02:00 b")
+		f(name, date, "03:00 c", "02:30 b", "03:00 c")
+		f(name, date, "03:30 b, 04:00 c", "02:30 b", "04:00 c")
+		f(name, date, "01:30 a, 03:30 b", "01:30 a", date+" 02:30 b")
+	}
+}
+
 func TestEntriesAreReadOrRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		"sintel": "sintel", " 8:05  sintel ": "08:05:00 sintel", "2026-12-31 23:59:59 1984": "2026-12-31 23:59:59 1984",

@@ -54,9 +54,12 @@ type survey struct {
 	series  map[string][]string
 	plan    *plan    // nil: nothing can be aired
 	skipped []string // why, for each programme that is left out
-	mayJoin bool     // no origin of an earlier release has to air the same
-	settled bool     // no programme is to be tried again
+	allowed features
+	settled bool // no programme is to be tried again
 }
+
+// features are those of a schedule that earlier releases lack.
+type features struct{ joins, exact bool }
 
 func newPlanner(c *channel) *planner {
 	return &planner{channel: c, outlines: map[string]*outline{}, failures: map[string]*failure{}, holds: map[string]func(){}}
@@ -153,11 +156,11 @@ func (c *planner) survey(ctx context.Context) error {
 		return err
 	}
 	unavailable := c.dropUnavailable(found)
-	mayJoin := c.mayJoin()
-	if c.surveyed.settled && c.surveyed.mayJoin == mayJoin && c.surveyed.config == cfg && maps.Equal(c.surveyed.found, found) && maps.EqualFunc(c.surveyed.series, series, slices.Equal) {
+	allowed := c.allowed()
+	if c.surveyed.settled && c.surveyed.allowed == allowed && c.surveyed.config == cfg && maps.Equal(c.surveyed.found, found) && maps.EqualFunc(c.surveyed.series, series, slices.Equal) {
 		return nil
 	}
-	next := survey{config: cfg, found: found, series: series, mayJoin: mayJoin, settled: true}
+	next := survey{config: cfg, found: found, series: series, allowed: allowed, settled: true}
 	var fit []*outline
 	for began, i := time.Now(), 0; i < len(names); i++ {
 		if why := unavailable[names[i]]; why != nil {
@@ -217,14 +220,15 @@ func (c *planner) dropUnavailable(found map[string]Programme) map[string]error {
 	return why
 }
 
-// mayJoin reports false while the other origin of the pair runs an earlier release, which could not serve the segments of
-// joined programmes. A channel that has begun to join them goes on with that.
-func (c *planner) mayJoin() bool {
-	if theirs, ok := c.peer.Load().states[c.name]; !ok || theirs.Joins {
-		return true
+// allowed leaves out the features that the other origin of the pair lacks, which could not serve their segments. A channel
+// that has begun with a feature goes on with it.
+func (c *planner) allowed() features {
+	theirs, known := c.peer.Load().states[c.name]
+	if !known {
+		return features{joins: true, exact: true}
 	}
 	on := c.onAir()
-	return on != nil && on.Joins
+	return features{joins: theirs.Joins || on != nil && on.Joins, exact: theirs.Exact || on != nil && on.Exact}
 }
 
 // onAir returns the plan that is in force; nil: none is.
@@ -332,7 +336,7 @@ func (c *planner) outline(ctx context.Context, is Programme) (*outline, *failure
 // scheduleOf returns the schedule with the programmes of one format: that which is on the air as long as any has it, else
 // that of the first.
 func (c *planner) scheduleOf(into *survey, fit []*outline) schedule {
-	s := schedule{Zone: into.config.Zone, Keys: map[string]string{}, Joins: into.mayJoin}
+	s := schedule{Zone: into.config.Zone, Keys: map[string]string{}, Joins: into.allowed.joins, Exact: into.allowed.exact}
 	if len(fit) == 0 {
 		return s
 	}
@@ -408,14 +412,17 @@ func (c *planner) revised(surveyed bool) *history {
 // first returns the plan with which a channel without a journal begins. If an earlier release has aired the schedule on
 // another origin, the channel goes on from there, so that its discontinuity numbers do not fall.
 func (c *planner) first(want *plan) *plan {
-	_, joined := c.others(want.id)
-	if _, unjoined := c.others(want.unjoinedID); joined || !unjoined {
+	if _, aired := c.others(want.id); aired {
 		return want
 	}
-	s := want.schedule
-	s.Joins = false
-	if earlier, err := c.plan(s, c.outlines); err == nil { // else want, which has the same entries, would have failed
-		return earlier
+	for _, s := range want.earlier() {
+		earlier, err := c.plan(s, c.outlines)
+		if err != nil { // want, which has the same entries, would have failed too
+			break
+		}
+		if _, aired := c.others(earlier.id); aired {
+			return earlier
+		}
 	}
 	return want
 }

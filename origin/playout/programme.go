@@ -60,8 +60,9 @@ type period struct {
 	starts []millis // of each file, and the end of the last
 	lacks  millis   // by how much its media end before that, since all tracks are listed to the same end
 	init   file
-	times  cmaf.Retimer // of MPEG-TS it has only Base
-	setup  setup        // as far as its init segment tells
+	times  cmaf.Retimer      // of MPEG-TS it has only Base
+	setup  setup             // as far as its init segment tells
+	audio  []cmaf.Elementary // the tracks for which silence can be made
 }
 
 func (p *programme) lead() *track { return p.tracks[kindVariant][0] }

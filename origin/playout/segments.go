@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/format/cmaf"
 	"weir/internal/media"
 	"weir/origin/internal/response"
 )
@@ -133,14 +134,16 @@ func (c *channel) readFile(ctx context.Context, r rendition, s *stretch, n int64
 	case t != nil:
 		data, err = c.reader.segment(ctx, p, t, &s.airing, int(n-first))
 		if err == nil && s.rest != nil && n+1 == c.segmentDuration.from(s.end) {
-			data, err = c.withRest(ctx, data, r, s.rest)
+			data, err = c.withRest(ctx, data, r, &s.airing)
 		}
 	}
 	return data, response.ContentType(extension, hasVideo), err
 }
 
 // withRest appends the beginning of a programme to the last segment before a fixed time.
-func (c *channel) withRest(ctx context.Context, data []byte, r rendition, rest *airing) ([]byte, error) {
+func (c *channel) withRest(ctx context.Context, data []byte, r rendition, of *airing) ([]byte, error) {
+	rest := *of.rest
+	rest.onGrid = of.onGrid
 	p, err := c.cache.get(ctx, rest.of)
 	if err != nil {
 		return nil, err
@@ -150,7 +153,7 @@ func (c *channel) withRest(ctx context.Context, data []byte, r rendition, rest *
 		return nil, errOtherFormat
 	}
 	x := t.periods[rest.index]
-	more, err := c.reader.join(ctx, p, x, rest, 0, len(rest.clipped(x.starts, 0))-1, true)
+	more, err := c.reader.join(ctx, p, x, &rest, 0, len(rest.clipped(x.starts, 0))-1, true)
 	return append(data, more...), err
 }
 
@@ -205,7 +208,10 @@ func (r reader) segment(ctx context.Context, p *programme, t *track, a *airing, 
 // join returns a track's own segments from one to before another, with the media times of an airing. ends says that they
 // are its last.
 func (r reader) join(ctx context.Context, p *programme, x *period, a *airing, from, to int, ends bool) (data []byte, _ error) {
-	start := p.mediaStart(a)
+	start, move := p.mediaStart(a), x.times.Move
+	if a.onGrid {
+		move = x.times.MoveOnGrid
+	}
 	for _, f := range x.files[from:to] {
 		if !f.exists() {
 			continue
@@ -215,7 +221,7 @@ func (r reader) join(ctx context.Context, p *programme, x *period, a *airing, fr
 			return nil, err
 		}
 		if p.moves(a.index) {
-			more = x.times.Move(more, start-p.lead().periods[a.index].times.Base)
+			more = move(more, start-p.lead().periods[a.index].times.Base)
 			if from == 0 && data == nil {
 				more = x.times.WithoutDelay(more)
 			}
@@ -226,8 +232,12 @@ func (r reader) join(ctx context.Context, p *programme, x *period, a *airing, fr
 			data = append(data, more...)
 		}
 	}
-	if a.joint != nil && (from == 0 || ends) {
-		data = x.times.Trim(data, start, start+(a.end-a.start).duration())
+	end := start + (a.end - a.start).duration()
+	switch {
+	case a.joint == nil, from > 0 && !ends:
+		return data, nil
+	case a.onGrid:
+		return x.times.TrimOnGrid(data, cmaf.Airtime{From: start, To: end, First: from == 0, Last: ends, Silence: x.silence}), nil
 	}
-	return data, nil
+	return x.times.Trim(data, start, end), nil
 }

@@ -25,6 +25,7 @@ type Retimer struct {
 	edits  map[uint32]time.Duration // what the edit lists add to the times of each
 	video  uint32                   // the track with video; 0: none
 	sets   []byte                   // its parameter sets, for its samples
+	grids  map[uint32]grid          // of the audio tracks
 }
 
 // Read sets up a zero Retimer from an init segment and the head of its first segment. It returns the tracks.
@@ -55,6 +56,7 @@ func (x *Retimer) Read(init, head []byte) (tracks []Track, _ error) {
 		x.Movable = true
 		x.Base = durationOf(ticks+x.firstRun(head).delay(), x.scales[lead]) + x.edits[lead]
 	})
+	x.readGrids(head)
 	return tracks, nil
 }
 
@@ -187,7 +189,7 @@ func (x *Retimer) Move(segment []byte, by time.Duration) []byte {
 			scale = videoScale
 			x.rescale(field, 0, 8)
 		}
-		be.PutUint64(field, be.Uint64(field)+uint64(int64(by/time.Second)*scale+(int64(by%time.Second)*scale+int64(time.Second/2))/int64(time.Second)))
+		be.PutUint64(field, be.Uint64(field)+uint64(movedTicks(by, scale)))
 	})
 	inside(segment, []string{"moof", "traf"}, func(traf []byte) {
 		flags, tfhd := x.videoHeader(traf)
@@ -212,6 +214,11 @@ func (x *Retimer) Move(segment []byte, by time.Duration) []byte {
 	})
 	boxes(segment, "sidx", func(box, _ []byte) { copy(box[4:], "free") })
 	return segment
+}
+
+// movedTicks returns what [Retimer.Move] adds to a decode time for a duration.
+func movedTicks(d time.Duration, scale int64) int64 {
+	return int64(d/time.Second)*scale + (int64(d%time.Second)*scale+int64(time.Second/2))/int64(time.Second)
 }
 
 // videoHeader returns the flags and the body of a track fragment's header, if it is of the video.

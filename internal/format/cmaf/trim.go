@@ -26,12 +26,21 @@ type pieceTrack struct {
 // a discontinuity. Audio is cut at the nearest frame. Video is cut only at its end, and its last frame lasts until then.
 // A segment that cannot be read, or of which nothing would be left, stays as it is.
 func (x *Retimer) Trim(segment []byte, from, to time.Duration) []byte {
+	return x.trim(segment, to, func(id uint32, runs []audioRun) { x.trimAudio(id, runs, from, to) })
+}
+
+// trim cuts the video at a time, and calls fit for each audio track that has frames.
+func (x *Retimer) trim(segment []byte, to time.Duration, fit func(id uint32, runs []audioRun)) []byte {
 	pieces, ok := x.pieces(segment)
 	if !ok {
 		return segment
 	}
 	x.trimVideo(pieces, to)
-	x.trimAudio(pieces, from, to)
+	for _, t := range x.init.Tracks {
+		if runs := runsOf(pieces, t.ID); t.Kind == Audio && len(runs) > 0 {
+			fit(t.ID, runs)
+		}
+	}
 	if !slices.ContainsFunc(pieces, func(p *piece) bool { return p.changed }) || !slices.ContainsFunc(pieces, (*piece).hasSamples) {
 		return segment
 	}
@@ -65,6 +74,7 @@ func (x *Retimer) pieces(segment []byte) (all []*piece, ok bool) {
 }
 
 // readSamples reads those of a moof, whose data offsets count in media. left is how many more the segment may have.
+// If media lacks some of their bytes, it reports false, and p has their times all the same.
 func (x *Retimer) readSamples(p *piece, body, media []byte, left *int) bool {
 	shares, err := parseMoof(body, 0) // which bounds the runs before mp4ff allocates for them
 	for _, s := range shares {
@@ -79,6 +89,7 @@ func (x *Retimer) readSamples(p *piece, body, media []byte, left *int) bool {
 		return false
 	}
 	p.number = moof.Mfhd.SequenceNumber
+	whole := true
 	for i, traf := range moof.Trafs {
 		if traf.Tfhd == nil || traf.Tfdt == nil || traf.Tfhd.HasBaseDataOffset() || i > 0 && !traf.Tfhd.DefaultBaseIfMoof() {
 			return false
@@ -92,13 +103,11 @@ func (x *Retimer) readSamples(p *piece, body, media []byte, left *int) bool {
 				t.samples = append(t.samples, mp4.FullSample{Sample: s, DecodeTime: at, Data: data.take(int(s.Size))})
 				at += uint64(s.Dur)
 			}
-			if data.bad || !run.HasDataOffset() {
-				return false
-			}
+			whole = whole && !data.bad && run.HasDataOffset()
 		}
 		p.tracks = append(p.tracks, t)
 	}
-	return true
+	return whole
 }
 
 // trex returns the defaults of a track as the moved init segment has them.
@@ -137,22 +146,37 @@ func (x *Retimer) trimVideo(pieces []*piece, to time.Duration) {
 	}
 }
 
-// trimAudio drops the frames that lie mostly outside the two times.
-func (x *Retimer) trimAudio(pieces []*piece, from, to time.Duration) {
+// An audioRun is the frames that a fragment has of one track, at least one.
+type audioRun struct {
+	*pieceTrack
+	in *piece
+}
+
+func runsOf(pieces []*piece, id uint32) (runs []audioRun) {
 	for _, p := range pieces {
 		for i := range p.tracks {
-			t := &p.tracks[i]
-			if track := x.init.Track(t.id); track == nil || track.Kind != Audio {
-				continue
+			if t := &p.tracks[i]; t.id == id && len(t.samples) > 0 {
+				runs = append(runs, audioRun{t, p})
 			}
-			had := len(t.samples)
-			t.samples = slices.DeleteFunc(t.samples, func(s mp4.FullSample) bool {
-				middle := durationOf(int64(s.DecodeTime)+int64(s.Dur/2), x.scales[t.id])
-				return middle < from || middle >= to
-			})
-			p.changed = p.changed || len(t.samples) < had
 		}
 	}
+	return runs
+}
+
+// trimAudio drops the frames that lie mostly outside the two times, and returns the runs that are left.
+func (x *Retimer) trimAudio(id uint32, runs []audioRun, from, to time.Duration) (left []audioRun) {
+	for _, r := range runs {
+		had := len(r.samples)
+		r.samples = slices.DeleteFunc(r.samples, func(s mp4.FullSample) bool {
+			middle := durationOf(int64(s.DecodeTime)+int64(s.Dur/2), x.scales[id])
+			return middle < from || middle >= to
+		})
+		r.in.changed = r.in.changed || len(r.samples) < had
+		if len(r.samples) > 0 {
+			left = append(left, r)
+		}
+	}
+	return left
 }
 
 func (p *piece) hasSamples() bool {
