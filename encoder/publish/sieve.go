@@ -34,18 +34,21 @@ type sieve struct {
 	*limitedConn
 	handshake int // bytes that are still to pass as they are
 	count     *bytecounter.Reader
+	incoming  *chunkReader // reads from count
 	messages  *rawmessage.Reader
 	chunks    *rawmessage.Writer // writes to passed
 	passed    bytes.Buffer
 	chunkSize uint32 // as the client set it
+	layouts   layouts
 
 	app, name string // what the client connected to, and wants to publish
 }
 
 // newSieve returns a sieve. ack acknowledges received bytes to the client.
 func newSieve(l *limitedConn, ack func(uint32) error) *sieve {
-	s := &sieve{limitedConn: l, handshake: handshakeBytes, chunkSize: minChunk, count: bytecounter.NewReader(l)}
-	s.messages = rawmessage.NewReader(s.count, s.count, ack)
+	s := &sieve{limitedConn: l, handshake: handshakeBytes, chunkSize: minChunk, count: bytecounter.NewReader(l), layouts: layouts{}}
+	s.incoming = newChunkReader(s.count)
+	s.messages = rawmessage.NewReader(s.incoming, s.count, ack)
 	s.chunks = rawmessage.NewWriter(&s.passed, nil, false)
 	return s
 }
@@ -95,7 +98,7 @@ func (s *sieve) enlargeChunks() error {
 	})
 }
 
-// check reports whether a message passes, and changes commands.
+// check reports whether a message passes, and changes commands and audio.
 func (s *sieve) check(m *rawmessage.Message) (ok bool, err error) {
 	switch message.Type(m.Type) {
 	case message.TypeSetChunkSize, message.TypeAbortMessage, message.TypeSetWindowAckSize:
@@ -108,12 +111,13 @@ func (s *sieve) check(m *rawmessage.Message) (ok bool, err error) {
 	case message.TypeCommandAMF0:
 		return s.command(m)
 	case message.TypeDataAMF0:
-		return s.isAdmitted() && len(m.Body) <= maxCommand, nil
+		return s.isAdmitted() && len(m.Body) <= maxCommand && isReadable(m.Body), nil
 	case message.TypeAudio:
 		// An empty audio message signals silence.
 		if len(m.Body) < 3 {
 			return false, nil
 		}
+		m.Body = s.layouts.complete(m.Body)
 		return true, checkAudio(m.Body)
 	case message.TypeVideo:
 		// Short ones are commands for players, and metadata is AMF.
@@ -125,12 +129,19 @@ func (s *sieve) check(m *rawmessage.Message) (ok bool, err error) {
 	return false, nil
 }
 
+// isReadable reports whether the library can read a data message. Some have values of AMF3, which weir does not need.
+func isReadable(data []byte) bool {
+	_, err := amf0.Unmarshal(data)
+	return err == nil
+}
+
 // control applies a protocol control message. The library never sees it, since the sieve reassembles the chunks.
 func (s *sieve) control(t message.Type, value uint32) error {
 	switch t {
 	case message.TypeSetChunkSize:
 		return s.setChunkSize(value)
 	case message.TypeAbortMessage:
+		s.incoming.abort(value)
 		s.messages.AbortChunkStream(value)
 	case message.TypeSetWindowAckSize:
 		// Nothing is acknowledged before the library has a connection to do so.
@@ -149,6 +160,7 @@ func (s *sieve) setChunkSize(size uint32) error {
 	if !s.isAdmitted() {
 		size = min(size, bytesBeforeKey)
 	}
+	s.incoming.size = size
 	return s.messages.SetChunkSize(size)
 }
 
