@@ -44,7 +44,7 @@ func (a *appServer) serve(ctx context.Context, kind apps.Kind, req *web.Request)
 		return a.backend.Serve(ctx, req)
 	}
 	a.reply.metrics.apps.WithLabelValues(string(kind)).Inc()
-	if err == nil && kind == apps.CatchUp {
+	if err == nil && (kind == apps.CatchUp || kind == apps.Form) {
 		resp.Header.Set("Location", a.backend.access.SubPath(req)+resp.Get("Location"))
 	}
 	if err == nil && kind == apps.Media && (resp.Status != http.StatusFound || leadsToAnotherEdge(resp)) { // it is one of the edge's own

@@ -92,11 +92,12 @@ const (
 	Login     Kind = "login"
 	HDHomeRun Kind = "hdhomerun"
 	CatchUp   Kind = "catchup"
+	Form      Kind = "form" // a title in MPEG-TS, by a player that is better off with MP4
 )
 
 // Kinds returns all but None.
 func Kinds() []string {
-	return []string{string(API), string(Media), string(Login), string(HDHomeRun), string(CatchUp)}
+	return []string{string(API), string(Media), string(Login), string(HDHomeRun), string(CatchUp), string(Form)}
 }
 
 // KindOf returns None for a request that is not for the Server. It is quick enough for every request.
@@ -120,6 +121,8 @@ func (s *Server) KindOf(req *web.Request) Kind {
 		}
 	case catchup.Location(path, req.Query, req.Came) != "":
 		return CatchUp
+	case betterForm(req, path) != "":
+		return Form
 	}
 	return None
 }
@@ -161,8 +164,11 @@ func (s *Server) Respond(ctx context.Context, kind Kind, req *web.Request) (*web
 		}
 		resp.Close()
 	}
-	if kind == HDHomeRun {
+	switch kind {
+	case HDHomeRun:
 		return s.serveTuner(ctx, req)
+	case Form:
+		return catchup.Redirect(strings.TrimSuffix(betterForm(req, req.Path)+"?"+req.Query, "?")), nil
 	}
 	return catchup.Redirect(catchup.Location(req.Path, req.Query, time.Now())), nil
 }

@@ -109,7 +109,7 @@ func (s *Server) serveMedia(ctx context.Context, req *web.Request) (*web.Respons
 		return nil, err
 	}
 	if m.extension == "m3u8" {
-		return catchup.Redirect(a.Site + a.Prefix + path), nil
+		return catchup.Redirect(a.Site + a.Prefix + cmp.Or(betterForm(req, path), path)), nil
 	}
 	own := req.Clone()
 	own.Path, own.Sent, own.Query, own.Body, own.Counted = a.Prefix+path, "", "", nil, true

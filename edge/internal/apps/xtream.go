@@ -48,6 +48,7 @@ func (s *Server) serveAPI(ctx context.Context, req *web.Request) (*web.Response,
 	case err != nil:
 		return nil, err
 	case serve == nil:
+		r.lineup = s.opts.Lineups.Load() // a login does not wait for an origin
 		return r.profile()
 	case r.account.Refusal != nil:
 		return nil, r.account.Refusal
@@ -116,7 +117,7 @@ func (r *apiRequest) profile() (*web.Response, error) {
 	return jsonResponse(object{
 		"user_info": object{"username": a.Name, "password": r.Get("password"), "message": "", "auth": 1, "status": status,
 			"exp_date": digits(cmp.Or(a.Expires, never)), "is_trial": "0", "active_cons": digits(a.Playing()), "created_at": digits(a.Created),
-			"max_connections": digits(a.Subscriber.Streams), "allowed_output_formats": []string{"m3u8", "ts"}},
+			"max_connections": digits(a.Subscriber.Streams), "allowed_output_formats": a.outputFormats(r.lineup)},
 		"server_info": object{"url": site.Hostname(), "port": port, "https_port": securePort, "server_protocol": site.Scheme, "rtmp_port": "0",
 			"timezone": r.zone.String(), "timestamp_now": now.Unix(), "time_now": now.In(r.zone).Format(time.DateTime)},
 	})
