@@ -41,8 +41,12 @@ func (j *journal) report() (notes []string, _ Repairs) {
 
 // noteEvent logs and records a change or a repair of the source.
 func (j *journal) noteEvent(e transmux.Event) {
-	if e.Kind == transmux.Changed {
+	switch e.Kind {
+	case transmux.Changed:
 		j.noteChange("source changed: the channel continues at its next key frame", e.Text)
+		return
+	case transmux.Chose:
+		j.warn("smaller videos of the input are left out", e.Text)
 		return
 	}
 	j.warn("input is repaired", e.Text)

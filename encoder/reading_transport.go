@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/encoder/input"
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/splice"
 	"weir/encoder/internal/transmux"
@@ -84,6 +85,7 @@ func (r *reading) newProgram(ctx context.Context, anchored bool) *program {
 		}
 	}
 	p.mux = transmux.New(transmux.Options{Chunk: f.chunk, RealTime: r.pace <= buffered && !r.segmented, Anchored: anchored, Copied: f.isCopied, Report: report,
+		FirstVideo: f.in.Kind == input.Args, // a further input may be there only for its audio
 		Write: func(h *fragment.Header, c fragment.Chunk) {
 			p.chunks++
 			if shared && r.queue.isFull() { // the other programmes must not wait

@@ -77,7 +77,26 @@ func (in *Input) Chosen(l *Listing) (list []Stream) {
 			list = append(list, s)
 		}
 	}
-	return list
+	if in.Kind == Args { // the operator's own filters may name the first
+		return list
+	}
+	return withLargestVideo(list)
+}
+
+// withLargestVideo leaves out the videos that stand before the largest in the codec of the first. Of those that are
+// left, the first is read.
+func withLargestVideo(list []Stream) []Stream {
+	isVideo := func(s Stream) bool { return s.Type == "Video" && !s.Cover }
+	best := slices.IndexFunc(list, isVideo)
+	if best < 0 {
+		return list
+	}
+	for i, s := range list {
+		if isVideo(s) && s.Codec == list[best].Codec && s.Height > list[best].Height {
+			best = i
+		}
+	}
+	return append(slices.DeleteFunc(slices.Clone(list[:best]), isVideo), list[best:]...)
 }
 
 // IsFile reports whether the input can be read faster than it plays: by what FFmpeg has found, or before that by its

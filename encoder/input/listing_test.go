@@ -65,6 +65,24 @@ func TestStreamsOfAMultiplexAreMappedByPID(t *testing.T) {
 	}
 }
 
+// FFmpeg by itself takes the first video, which may be the smallest.
+func TestTheLargestVideoIsMapped(t *testing.T) {
+	f := func(want string, videos ...Stream) {
+		t.Helper()
+		for i := range videos {
+			videos[i].Index, videos[i].Type = i, "Video"
+		}
+		in := Input{Kind: RTSP}
+		if args := strings.Join(in.Read(&Listing{Streams: videos}, time.Second).Args, " "); !strings.Contains(args, want) {
+			t.Errorf("%s is not in %s", want, args)
+		}
+	}
+	small, large := Stream{Codec: "h264", Height: 360}, Stream{Codec: "h264", Height: 1080}
+	f("-map 0:1 -c:v copy", small, large, small)
+	f("-map 0:V:0?", large, small)
+	f("-map 0:V:0?", small, Stream{Codec: "hevc", Height: 2160})
+}
+
 // A generator's speed says nothing about its clock, and a ticker that it draws must not be read a minute ahead.
 func TestAGeneratorIsPlayedLikeAFile(t *testing.T) {
 	for text, want := range map[string]bool{

@@ -27,6 +27,8 @@ type Options struct {
 	RealTime bool
 	// Anchored says that the source's timestamps are media times already. Otherwise media starts at [fragment.Zero].
 	Anchored bool
+	// FirstVideo says that the first of several videos is taken, and not the largest.
+	FirstVideo bool
 	// Copied reports whether players get the video as it is, so that frames which they could fail on are dropped. It may
 	// be nil.
 	Copied func() bool
@@ -53,6 +55,7 @@ const (
 	Filled  EventKind = "filled"  // silence was added
 	Dropped EventKind = "dropped" // audio was dropped
 	Drifted EventKind = "drifted" // a track has no clock, or one that is wrong
+	Chose   EventKind = "chose"   // one of several videos was taken
 )
 
 // ErrConvert is the error for a programme with a track that a decoder has to convert first.
@@ -68,6 +71,7 @@ var ErrNoSets = errors.New("the source sends key frames without parameter sets (
 type Muxer struct {
 	opts     Options
 	timeline timeline
+	survey   *survey     // nil: the video is chosen
 	video    *videoTrack // nil: the programme has none
 	audio    []*audioTrack
 	frames   []frame // of the leading track, that are in no chunk yet
@@ -106,6 +110,8 @@ func (m *Muxer) Err() error { return m.err }
 // Problem returns why the units so far have brought no chunk; nil: nothing is known to be wrong.
 func (m *Muxer) Problem() error {
 	switch {
+	case m.survey != nil && len(m.survey.held) == 0:
+		return ErrNoKeyFrame
 	case m.video == nil || m.header != nil || len(m.frames) > 0:
 		return nil
 	case m.video.bare:
@@ -117,9 +123,37 @@ func (m *Muxer) Problem() error {
 // maxAudio bounds the audio tracks of a programme.
 const maxAudio = 24
 
-// Streams implements [mpegts.Sink]. A track that only moves to another PID continues without a new header.
+// Streams implements [mpegts.Sink]. A track that only moves to another PID continues without a new header. Of several
+// videos the Muxer takes the largest, and keeps that for as long as the programme has it.
 func (m *Muxer) Streams(list []mpegts.Stream) {
-	i := slices.IndexFunc(list, func(s mpegts.Stream) bool { return s.Coding.IsVideo() })
+	m.survey = newSurvey(list)
+	if m.survey == nil || m.opts.FirstVideo {
+		m.survey = nil
+		m.useStreams(list, slices.IndexFunc(list, func(s mpegts.Stream) bool { return s.Coding.IsVideo() }))
+		return
+	}
+	isTaken := func(s mpegts.Stream) bool {
+		return m.video != nil && s.PID == m.video.pid && s.Coding == m.video.coding
+	}
+	if i := slices.IndexFunc(list, isTaken); i >= 0 {
+		m.survey = nil
+		m.useStreams(list, i)
+	}
+}
+
+// endSurvey takes the best video, and the units that have waited for that.
+func (m *Muxer) endSurvey() {
+	s, best := m.survey, m.survey.best()
+	m.survey = nil
+	m.report(Chose, 0, "of %d videos, weir takes the one on PID %d with %dx%d", len(s.candidates), best.PID, best.width, best.height)
+	m.useStreams(s.streams, slices.IndexFunc(s.streams, func(x mpegts.Stream) bool { return x.PID == best.PID }))
+	for i := range s.held {
+		m.Unit(&s.held[i])
+	}
+}
+
+// useStreams takes the audio of a programme, and the video at an index; -1: it has none.
+func (m *Muxer) useStreams(list []mpegts.Stream, i int) {
 	audio := slices.DeleteFunc(slices.Clone(list), func(s mpegts.Stream) bool { return !s.Coding.IsAudio() })
 	if i >= 0 && list[i].Coding == mpegts.OtherVideo || slices.ContainsFunc(audio, func(s mpegts.Stream) bool { return s.Coding >= mpegts.Opus }) {
 		m.err = ErrConvert
@@ -171,6 +205,13 @@ func (m *Muxer) Unit(u *mpegts.Unit) {
 	if m.err != nil {
 		return
 	}
+	if m.survey != nil {
+		m.survey.add(u)
+		if m.survey.isOver {
+			m.endSurvey()
+		}
+		return
+	}
 	m.arrived = u.Arrived
 	video, i := m.video != nil && u.PID == m.video.pid, slices.IndexFunc(m.audio, func(a *audioTrack) bool { return a.stream.PID == u.PID })
 	if u.Timed && (video || i >= 0 && (m.video == nil || m.video.timed == 0)) {
@@ -187,6 +228,9 @@ func (m *Muxer) Unit(u *mpegts.Unit) {
 
 // Flush writes all that is left, at the end of the source.
 func (m *Muxer) Flush() {
+	if m.survey != nil && len(m.survey.held) > 0 {
+		m.endSurvey()
+	}
 	m.interrupt("", m.timeline.usual())
 	m.flushing = true
 	for m.cut(true) {

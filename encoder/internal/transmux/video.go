@@ -283,26 +283,34 @@ func (v *videoTrack) readFormat() (*videoFormat, bool) {
 		return v.format, false
 	}
 	f := &videoFormat{cmaf.Entry{Timescale: second, VPS: s.vps, SPS: s.sps, PPS: s.pps}}
-	var err error
-	switch sps := s.sps[0]; v.coding {
+	switch v.coding {
 	case mpegts.H264:
 		f.Name = "avc1"
-		f.Parameters, err = cmaf.ParametersH264(sps)
 	case mpegts.HEVC:
 		f.Name = "hvc1"
-		f.Parameters, err = cmaf.ParametersH265(sps)
 	default:
 		const mainProfile = 0x61
-		f.Name, f.Object, f.Config = "mp4v", mainProfile, append([]byte{0, 0, 1}, sps...)
-		f.Parameters, err = cmaf.ParametersMPEG2(sps)
+		f.Name, f.Object, f.Config = "mp4v", mainProfile, append([]byte{0, 0, 1}, s.sps[0]...)
 	}
-	if err != nil {
+	var err error
+	if f.Parameters, err = parametersOf(v.coding, s.sps[0]); err != nil {
 		return v.format, false
 	}
 	if v.transfer.VideoRange() != "" {
 		f.Parameters.Transfer = v.transfer
 	}
 	return f, true
+}
+
+// parametersOf reads an SPS, or the sequence header of MPEG-2.
+func parametersOf(coding mpegts.Coding, sps []byte) (cmaf.Parameters, error) {
+	switch coding {
+	case mpegts.H264:
+		return cmaf.ParametersH264(sps)
+	case mpegts.HEVC:
+		return cmaf.ParametersH265(sps)
+	}
+	return cmaf.ParametersMPEG2(sps)
 }
 
 // equal reports whether frames of both formats fit one header. Each key frame brings its own parameter sets, so only
