@@ -61,6 +61,7 @@ type channel struct {
 // env is what all channels share.
 type env struct {
 	tools       *ffmpeg.Tools
+	found       atomic.Pointer[ffmpeg.Tools] // replaces tools that were presumed
 	limits      *ffmpeg.Limits
 	origin      Origin
 	hosts       hosts
@@ -68,6 +69,9 @@ type env struct {
 	multiplexes multiplexes
 	lostFrames  atomic.Int64 // of video, which runs were too slow to take
 }
+
+// ffmpeg returns what FFmpeg is known to be able to do.
+func (e *env) ffmpeg() *ffmpeg.Tools { return cmp.Or(e.found.Load(), e.tools) }
 
 func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channel {
 	x := &channel{Channel: c, env: e, out: out, log: log.With("channel", c.Name)}
@@ -83,11 +87,11 @@ func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channe
 	for _, in := range c.Inputs {
 		faults, reported := c.Faults, c.Reported
 		if in.Kind == input.Slate {
-			in, faults, reported = in.Slate(c.Name, input.UsualLook(c.Ladder.Top()), e.tools.Writes), Faults{}, Faults{}
+			in, faults, reported = in.Slate(c.Name, input.UsualLook(c.Ladder.Top()), e.ffmpeg().Writes), Faults{}, Faults{}
 		}
 		f := newFeed(feedOptions{
 			in:          in,
-			tools:       e.tools,
+			tools:       e.ffmpeg(),
 			limits:      e.limits,
 			multiplexes: &e.multiplexes,
 			chunk:       chunk,
@@ -296,7 +300,7 @@ func (c *channel) startRun(ctx context.Context, index int) *run {
 	}
 	f.mayCopy(c.Segment) // deciding now saves restarting the run
 	r := &run{index: index, feed: f, follower: x, ended: make(chan struct{}), began: time.Now()}
-	settings := c.settings(c.card.tools(c.env.tools, r), &f.in)
+	settings := c.settings(c.card.tools(c.env.ffmpeg(), r), &f.in)
 	settings.Published, settings.Rank = c.toKeep(r.began), index
 	settings.Skip = x.toSplice // the run before has shown the video up to a splice
 	if late := seen.Sub(x.startDate()); late > c.mayRepeat(f) && late < maxGOP {

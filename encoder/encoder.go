@@ -107,6 +107,9 @@ func New(o Options) (*Encoder, error) {
 	return e, nil
 }
 
+// SetTools replaces tools that were presumed. Encoding that has begun goes on as it is.
+func (e *Encoder) SetTools(t *ffmpeg.Tools) { e.env.found.Store(t) }
+
 // Run runs the channels until ctx is done, and returns when all have ended.
 func (e *Encoder) Run(ctx context.Context) error {
 	e.mu.Lock()

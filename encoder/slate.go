@@ -36,7 +36,7 @@ func (c *channel) fitSlates() {
 			look = lookOf(p.StandIn(), look)
 		}
 		if was := s.input(); !reflect.DeepEqual(look, was.Look()) {
-			s.slate.Store(new(c.Inputs[i].Slate(c.Name, look, c.env.tools.Writes)))
+			s.slate.Store(new(c.Inputs[i].Slate(c.Name, look, c.env.ffmpeg().Writes)))
 			s.close() // the next step opens it again
 		}
 	}

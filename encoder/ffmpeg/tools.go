@@ -24,6 +24,7 @@ type Tools struct {
 	// DropsCaptions is set if Hardware cannot write closed captions, as VAAPI in FFmpeg 5.1.
 	DropsCaptions bool
 
+	presumed bool // FFmpeg has not said what it can do
 	release  release
 	encoders map[string]bool
 	lists    map[Kind]func() map[string]bool // of the other components
@@ -97,6 +98,15 @@ func Find(ctx context.Context, program string) (*Tools, error) {
 	return t, nil
 }
 
+// ErrSlow matches the error of an FFmpeg that has not responded within the time of a probe, as on a busy machine.
+var ErrSlow = errors.New("gave no response in time")
+
+// Presume returns what stands in for an FFmpeg that is slow: a complete one without hardware, of the oldest release
+// that weir supports.
+func Presume(program string) *Tools {
+	return &Tools{Program: program, presumed: true, release: release{5, 1}}
+}
+
 // Software returns the same FFmpeg without its hardware encoder.
 func (t Tools) Software() *Tools {
 	t.Hardware, t.Device, t.DropsCaptions = "", "", false
@@ -114,7 +124,7 @@ func (t *Tools) Prober() (string, error) {
 }
 
 // Has reports whether there is an encoder of that name.
-func (t *Tools) Has(encoder string) bool { return t.encoders[encoder] }
+func (t *Tools) Has(encoder string) bool { return t.presumed || t.encoders[encoder] }
 
 // Encoder returns the name of the video encoder for a codec: h264, hevc or av1.
 func (t *Tools) Encoder(codec string) string {
@@ -224,7 +234,7 @@ func output(ctx context.Context, program string, args ...string) ([]byte, error)
 	case err == nil:
 		return out.text, nil
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return nil, errors.New("gave no response in time")
+		return nil, ErrSlow
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	}

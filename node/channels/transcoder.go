@@ -98,12 +98,10 @@ func (t *Transcoder) Run(ctx context.Context) error {
 	for {
 		if !t.lineup.isEmpty() {
 			e, err := t.open(ctx)
-			t.lineup.ffmpegFails.Store(err != nil)
-			if t.lineup.Fleet != nil {
-				t.lineup.Fleet.Refresh()
-			}
+			t.offerToFleet(err == nil && t.lineup.tools.Load() != nil)
 			if err == nil {
 				following.Go(func() { t.followPeer(ctx, e) })
+				following.Go(func() { t.awaitFFmpeg(ctx, e) })
 				return e.Run(ctx)
 			}
 			if text := err.Error(); ctx.Err() == nil && (t.failure.Load() == nil || *t.failure.Load() != text) {
@@ -120,11 +118,19 @@ func (t *Transcoder) Run(ctx context.Context) error {
 	}
 }
 
+// offerToFleet tells a fleet whether this node has an FFmpeg that works.
+func (t *Transcoder) offerToFleet(works bool) {
+	t.lineup.ffmpegFails.Store(!works)
+	if t.lineup.Fleet != nil {
+		t.lineup.Fleet.Refresh()
+	}
+}
+
 // usualCapacity is the percentage of each core that encoder.capacity has by default. The rest serves viewers.
 const usualCapacity = 75
 
-// open finds FFmpeg and returns an encoder with the channels of the config.
-func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
+// findFFmpeg has FFmpeg say what it can do.
+func (t *Transcoder) findFFmpeg(ctx context.Context) (*ffmpeg.Tools, error) {
 	cfg := t.lineup.Config().Encoder
 	tools, why, err := ffmpeg.Detect(ctx, cfg.FFmpeg, cfg.Hardware)
 	if err != nil {
@@ -138,6 +144,37 @@ func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 	t.log.Info("found FFmpeg", "file", tools.Program, "value", tools.Version, "encoder", with)
 	if why != nil {
 		t.log.Info("video is encoded by software: no hardware encoder works (encoder.hardware)", "error", why)
+	}
+	return tools, nil
+}
+
+// awaitFFmpeg keeps asking an FFmpeg that was too slow, and then tells the encoder what it can do.
+func (t *Transcoder) awaitFFmpeg(ctx context.Context, e *encoder.Encoder) {
+	logged := ""
+	for t.lineup.tools.Load() == nil && backoff.Sleep(ctx, lookAgain) {
+		tools, err := t.findFFmpeg(ctx)
+		switch {
+		case err == nil:
+			e.SetTools(tools)
+			t.offerToFleet(true)
+		case ctx.Err() == nil && !errors.Is(err, ffmpeg.ErrSlow) && err.Error() != logged:
+			logged = err.Error()
+			t.log.Error("channels that need FFmpeg cannot be encoded", "error", err, "retry_in", lookAgain)
+		}
+	}
+}
+
+// open finds FFmpeg and returns an encoder with the channels of the config. Copied channels need no FFmpeg, so they do
+// not wait for one that is slow.
+func (t *Transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
+	cfg := t.lineup.Config().Encoder
+	tools, err := t.findFFmpeg(ctx)
+	if errors.Is(err, ffmpeg.ErrSlow) {
+		t.log.Warn("FFmpeg is slow to start: channels begin without a hardware encoder until it responds", "error", err)
+		tools, err = ffmpeg.Presume(cfg.FFmpeg), nil
+	}
+	if err != nil {
+		return nil, err
 	}
 	limits, err := ffmpeg.NewLimits(float64(cfg.CPU)/100, int64(cfg.Memory))
 	if err != nil {

@@ -1,8 +1,11 @@
 package channels
 
 import (
+	"context"
 	"log/slog"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -93,6 +96,36 @@ func TestChannelsAreKnownWhileFFmpegIsLookedFor(t *testing.T) {
 	}
 	if s, ok := x.Status("c"); !ok || s.State != encoder.Starting {
 		t.Errorf("%+v, %v", s, ok)
+	}
+}
+
+// On an overloaded machine FFmpeg takes long to start. The channels do not wait for it, and weir learns later what it can do.
+func TestChannelsStartWhileFFmpegIsSlow(t *testing.T) {
+	tier.Long(t)
+	tier.Need(t, "ffmpeg")
+	t.Parallel()
+	cfg, dir := config.DefaultOrigin(), t.TempDir()
+	cfg.Encoder.Hardware, cfg.Encoder.FFmpeg = "off", filepath.Join(dir, "ffmpeg")
+	script := "#!/bin/sh\n[ -e \"$0.quick\" ] || sleep 60\nexec ffmpeg \"$@\"\n"
+	if err := os.WriteFile(cfg.Encoder.FFmpeg, []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	x, err := NewTranscoder(slog.New(slog.DiscardHandler), prometheus.NewRegistry(), lineupOf(t, func() *config.Origin { return cfg }), web.HandlerFunc(nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	e, err := x.open(t.Context())
+	if err != nil || x.lineup.tools.Load() != nil {
+		t.Fatalf("there is no encoder, or FFmpeg was not slow: %v", err)
+	}
+	if err := os.WriteFile(cfg.Encoder.FFmpeg+".quick", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	x.awaitFFmpeg(ctx, e)
+	if tools := x.lineup.tools.Load(); tools == nil || tools.Version == "" {
+		t.Errorf("FFmpeg is still not known: %+v", tools)
 	}
 }
 
