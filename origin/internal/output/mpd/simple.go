@@ -26,6 +26,15 @@ type grid struct {
 // start returns the date of that slot.
 func (g *grid) start() time.Time { return time.Unix(0, 0).Add(time.Duration(g.first) * g.each) }
 
+// depth returns the timeShiftBufferDepth of a channel whose media end at a date. It reaches back no further than to the
+// availabilityStartTime. FFmpeg subtracts it from the time since then without a sign, and would take every slot for expired.
+func (g *grid) depth(edge time.Time, full time.Duration) time.Duration {
+	const rounding = time.Second // FFmpeg counts whole seconds
+	age := edge.Sub(g.start()) - g.each - rounding
+	// With less than two slots FFmpeg would lose its place for good, since it never reloads the MPD.
+	return min(full, max(age.Truncate(time.Second), 2*g.each))
+}
+
 // renderSimple returns the text of the simple MPD. It names the newest init segment, for viewers who begin now. The
 // others keep theirs, and need the period to keep its id: a timeline brings new parameter sets in its key frames.
 func (d *document) renderSimple() []byte {
@@ -55,7 +64,7 @@ func (d *document) renderSimple() []byte {
 	}
 	// A slot is whole with the segment that reaches its end. FFmpeg reads no time source, so the lead is here.
 	w.date("availabilityStartTime", g.start().Add(g.each-d.lead())).date("publishTime", d.published())
-	w.duration("timeShiftBufferDepth", lead.depth()).children()
+	w.duration("timeShiftBufferDepth", g.depth(d.edge, lead.depth())).children()
 	w.open("Period").attr("id", strconv.FormatUint(lead.segments[0].Timeline, 10)).duration("start", 0).children()
 	d.writeSets(w, &p)
 	w.close("Period")

@@ -21,8 +21,24 @@ func TestANewInitSegmentChangesNothingElseInTheSimpleMPD(t *testing.T) {
 	}
 	before, after := text(5), text(10)
 	says(t, after, `initialization="v/init-next.mp4"`)
-	changes := regexp.MustCompile(`(publishTime|bandwidth|initialization)="[^"]*"`)
+	changes := regexp.MustCompile(`(publishTime|bandwidth|initialization|timeShiftBufferDepth)="[^"]*"`)
 	if changes.ReplaceAllString(before, "") != changes.ReplaceAllString(after, "") {
 		t.Errorf("the MPD was\n%s\nand is\n%s", before, after)
 	}
+}
+
+// FFmpeg requests one slot over and over while the time-shift buffer reaches back to before the availabilityStartTime.
+func TestTheBufferOfAYoungChannelBeginsWithTheChannel(t *testing.T) {
+	g := &grid{each: 2 * time.Second, first: 900_000_000}
+	f := func(age, want time.Duration) {
+		t.Helper()
+		available := g.start().Add(g.each)
+		if got := g.depth(available.Add(age), time.Minute); got != want {
+			t.Errorf("after %v the depth is %v, want %v", age, got, want)
+		}
+	}
+	f(time.Second, 4*time.Second)
+	f(7500*time.Millisecond, 6*time.Second)
+	f(time.Minute, 59*time.Second)
+	f(time.Hour, time.Minute)
 }

@@ -93,7 +93,7 @@ func TestTheTimeShiftBufferCoversAnOutage(t *testing.T) {
 	for _, wrongBy := range []time.Duration{0, -time.Minute} {
 		inRig(t, o, &strings.Builder{}, func(r *rig) {
 			f := r.ladder(bench.FeedOptions{Date: time.Now().Add(wrongBy)})
-			r.push(f, 12)
+			r.push(f, 13)
 			const usual = `timeShiftBufferDepth="PT20S"`
 			load := func(name string) string { return string(r.body("/live/c/" + name)) }
 			before := map[string]string{"index.mpd": load("index.mpd"), "steady.mpd": load("steady.mpd")}
