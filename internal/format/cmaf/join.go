@@ -34,6 +34,14 @@ func NewMember(init []byte) (*Member, error) {
 // Tracks returns its tracks, which the caller must not change.
 func (m *Member) Tracks() []Single { return m.tracks }
 
+// Takes reports whether segments under another init segment can follow in the file, which has only the first. That is so
+// if they have the same [Init.Format] and edit lists.
+func (m *Member) Takes(init []byte) bool {
+	other, err := NewMember(init)
+	sameShift := func(a, b Single) bool { return a.Shift == b.Shift }
+	return err == nil && other.init.Format() == m.init.Format() && slices.EqualFunc(other.tracks, m.tracks, sameShift)
+}
+
 // Samples returns those of a segment as they are stored. Their Track is an index in [Member.Tracks].
 func (m *Member) Samples(segment []byte) ([]AccessUnit, error) {
 	u := Unpacker{init: m.init}

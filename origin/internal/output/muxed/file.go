@@ -219,16 +219,20 @@ func (x *laying) add(ctx context.Context, l *media.Listing, about media.Alternat
 			return noFile(l.Track, "its tracks are separate, and not all fragmented MP4")
 		case s.Init != nil && (before == nil || before.Init == nil || s.Init.Place != before.Init.Place):
 			raw, err := media.Read(ctx, x.sel.Whole, l.Track, s.Init.Place)
-			if err != nil {
+			switch {
+			case err != nil:
 				return err
-			} else if before != nil && !bytes.Equal(raw, init) {
-				return noFile(l.Track, "its init segment changes")
-			} else if before == nil {
+			case before == nil:
 				if member, err = cmaf.NewMember(raw); err != nil {
 					return noFile(l.Track, err)
 				}
-				init, member.Language = raw, language.Code(about.Language)
+				member.Language = language.Code(about.Language)
+			case bytes.Equal(raw, init):
+			case member == nil, s.Timeline != before.Timeline, !member.Takes(raw):
+				// Only on one timeline, as from a channel to its slate, do key frames have the new parameter sets.
+				return noFile(l.Track, "its init segment changes")
 			}
+			init = raw
 		}
 		if member != nil && (before == nil || s.Timeline != before.Timeline) {
 			if at, err = x.start(ctx, member, &p, listed-s.Duration); err != nil {

@@ -263,6 +263,29 @@ func TestDecodeTimesRunOnWhenTheEncodingChanges(t *testing.T) {
 	}
 }
 
+// The slate was on air for some seconds of a recording. It has other parameter sets on the same timeline.
+func TestARecordingWithTheSlateIsOneFile(t *testing.T) {
+	const sets = " -bf 0 -bsf:v dump_extra -map 1:a -c:a aac"
+	f, slate := encode(t, h264+sets+mp4+apart), encode(t, h264+" -profile:v baseline"+sets+mp4+apart)
+	if err := os.Rename(filepath.Join(slate.dir, "0"), filepath.Join(f.dir, "0", "slate")); err != nil {
+		t.Fatal(err)
+	}
+	f.edit(t, "0/index.m3u8", func(text string) string {
+		own := text[strings.Index(text, "#EXT-X-MAP"):strings.Index(text, "#EXTINF")]
+		other := strings.Replace(own, `"init`, `"slate/init`, 1)
+		return strings.NewReplacer("index0.m4s\n", "index0.m4s\n"+other, "index1.m4s\n", "slate/index1.m4s\n"+own).Replace(text)
+	})
+	for _, file := range []string{progressive.File, progressive.Matroska} {
+		resp, p := get(t, f.viewers(), file)
+		if resp.Status != http.StatusOK {
+			t.Fatalf("%s: %d %.200q", file, resp.Status, p)
+		}
+		if _, times := play(t, p, ""); len(times[0]) != 40 {
+			t.Errorf("%s has frames at %v", file, times[0])
+		}
+	}
+}
+
 // Edges of both origins of a pair join each other's chunks, and further viewers cost no remuxing.
 func TestChunksAreTheSameOnEveryOriginAndMadeOnce(t *testing.T) {
 	f := encode(t, h264+" -map 1:a -c:a aac"+mp4+apart)
