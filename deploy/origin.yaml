@@ -415,6 +415,10 @@ channels:
     # Tunes the software encoder for a kind of content. zerolatency saves half a
     # second of latency and costs quality. (live)
     tune: none
+    # If true, ladder: copy encodes H.264 that browsers cannot start to play, such as
+    # most open GOPs, while encoder.capacity has room. Set it to false if all viewers use
+    # IPTV apps, which play such video as it is. (live)
+    encode_for_browsers: true
     # The next input takes over when the current one delivers no frame for this long.
     # 0s means a little less than a segment, and 3s at most. Raise it for uplinks that
     # stutter, if viewers can wait. (live)

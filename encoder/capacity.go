@@ -21,6 +21,7 @@ type capacity struct {
 
 	mu     sync.Mutex
 	claims map[*run]claim
+	extras map[*run]claim // what runs take beyond their claims
 }
 
 // A claim is the processor time of a run.
@@ -70,7 +71,53 @@ func (k *capacity) acquire(r *run, want claim, now time.Time) error {
 	if d := want.channel.demand; d != nil && want.optional {
 		d.contested.Store(true)
 	}
+	k.shedExtras(limit)
 	return nil
+}
+
+// extend lets a run of a channel take more for its extras until release, if that much is free.
+func (k *capacity) extend(r *run, c *channel, cost float64) bool {
+	if k.limit == nil {
+		return true
+	}
+	limit := float64(k.limit())
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.used(c)+k.claims[r].cost+cost > limit {
+		return false
+	}
+	if k.extras == nil {
+		k.extras = map[*run]claim{}
+	}
+	k.extras[r] = claim{channel: c, cost: cost}
+	return true
+}
+
+// used returns what all channels but one take, with their extras. The caller holds k.mu.
+func (k *capacity) used(except *channel) (sum float64) {
+	for _, all := range []map[*run]claim{k.claims, k.extras} {
+		costs := map[*channel]float64{}
+		for _, x := range all {
+			costs[x.channel] = max(costs[x.channel], x.cost)
+		}
+		delete(costs, except)
+		for _, cost := range costs {
+			sum += cost
+		}
+	}
+	return sum
+}
+
+// shedExtras has runs give up their extras, the dearest first, until the rest fits. The caller holds k.mu.
+func (k *capacity) shedExtras(limit float64) {
+	dearestFirst := func(a, b *run) int { return cmp.Compare(k.extras[b].cost, k.extras[a].cost) }
+	for _, r := range slices.SortedFunc(maps.Keys(k.extras), dearestFirst) {
+		if k.used(nil) <= limit {
+			return
+		}
+		r.yields.Store(true)
+		delete(k.extras, r)
+	}
 }
 
 // makeRoom closes as many of the other channels as a claim needs, or none if too few only linger. The caller holds k.mu.
@@ -102,6 +149,7 @@ func (k *capacity) release(r *run) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	delete(k.claims, r)
+	delete(k.extras, r)
 }
 
 // isBusy is [hosts.isBusy] for the channels that are encoded.

@@ -215,7 +215,7 @@ func (c *channel) step(ctx context.Context, now time.Time, workers *sync.WaitGro
 	}
 	c.prepare(ctx, now, on, state)
 	if on >= 0 && c.next == nil && c.card.isDue(c.current, now) {
-		c.next = c.startRun(ctx, on) // if the card refuses again, viewers notice nothing
+		c.next = c.startRun(ctx, on, nil) // if the card refuses again, viewers notice nothing
 	}
 }
 
@@ -285,7 +285,8 @@ func (c *channel) open(ctx context.Context, now time.Time, on int, state []condi
 }
 
 // startRun starts a run of an input. It returns nil if the feed has no key frame buffered, or the card is not free yet.
-func (c *channel) startRun(ctx context.Context, index int) *run {
+// reviewed is the run on air, if the new one is to replace it only with other renditions; otherwise it is nil.
+func (c *channel) startRun(ctx context.Context, index int, reviewed *run) *run {
 	if c.card.isFreeing() {
 		return nil
 	}
@@ -306,14 +307,13 @@ func (c *channel) startRun(ctx context.Context, index int) *run {
 	if late := seen.Sub(x.startDate()); late > c.mayRepeat(f) && late < maxGOP {
 		settings.Skip = late
 	}
+	if r.began.Before(c.sources[index].review.barred) {
+		settings.Thrift = ladder.LeastAudio
+	}
 	c.runs.Go(func() {
-		var err error
-		r.plan, err = plan(&c.Ladder, r.media(), settings)
-		if err == nil {
-			err = c.env.capacity.acquire(r, c.claimFor(r), time.Now())
-		}
+		err := c.planWithin(r, *settings)
 		switch {
-		case err != nil:
+		case err != nil, c.keeps(reviewed, r):
 		case r.plan.Args == nil:
 			err = r.copy(ctx, c.air)
 		default:
@@ -392,7 +392,7 @@ func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first
 	c.current, c.next = r, nil
 	c.endHeadStart()
 	c.published = c.published.With(r.plan, r.feed.in.Kind == input.Slate)
-	c.sources[r.index].aired(r.plan)
+	c.sources[r.index].aired(r)
 	if was != nil {
 		was.finish()
 		if was.index != r.index {
@@ -468,6 +468,7 @@ func (c *channel) runEnded(r *run, err error) {
 			"input", r.feed.in.String(), "error", err, "retry_in", hardwareBackoff)
 		return
 	}
+	c.dropExtras(r, now)
 	wait := source.fail(now, !onAir.IsZero() || source.noRoom)
 	source.crashed, source.crash = r, err.Error()
 	if errors.Is(err, errHangs) {
@@ -486,10 +487,11 @@ func (c *channel) runEnded(r *run, err error) {
 // maxEncoderLag is how far an encoder may lag its input before the channel logs a warning. No startup takes that long.
 const maxEncoderLag = 6 * time.Second
 
-// warnIfSlow logs a warning if the published media, which ends at the date published, lags the input. A new run
-// has time to work off the burst that its input started with.
+// warnIfSlow logs a warning if the published media, which ends at the date published, lags the input, and drops the run's
+// extras. A new run has time to work off the burst that its input started with.
 func (c *channel) warnIfSlow(r *run, published time.Time) {
 	if age := r.follower.endDate().Sub(published); age > maxEncoderLag && time.Since(r.began) > maxEncoderLag {
+		c.dropExtras(r, time.Now())
 		log := c.logged.Logger(c.log, "slow", "", repeatAfter)
 		log.Warn("encoding is slower than the input, and viewers fall behind: give the channel a faster preset, fewer renditions, or more of the processor", "input", r.feed.in.String(), "age", age.Round(time.Second))
 	}

@@ -29,7 +29,8 @@ type Channel struct {
 	Reported Faults
 	Cold     bool // cold standby: the next input is opened only when it is needed
 
-	NoBreaks bool // SCTE 35 messages of the inputs are ignored
+	NoBreaks   bool // SCTE 35 messages of the inputs are ignored
+	NoBrowsers bool // video that only browsers cannot play is copied, where the ladder copies
 
 	Start, End time.Time // of an event; zero: it has none
 	Stopped    bool
@@ -46,7 +47,7 @@ func (c *Channel) settings(tools *ffmpeg.Tools, in *input.Input) *ladder.Setting
 	}
 	// A chunk is half a part, also without low latency: the chunk that follows a segment may be what ends it.
 	return &ladder.Settings{Codec: codec, Preset: c.Preset, Tune: c.Tune, Segment: c.Segment, Chunk: 167 * time.Millisecond, Tools: tools,
-		QuickStart: c.Linger > 0, Slate: in.Kind == input.Slate}
+		QuickStart: c.Linger > 0, Slate: in.Kind == input.Slate, NoBrowsers: c.NoBrowsers}
 }
 
 // ErrListens is the error for an input that cannot be examined, since the source connects to weir.

@@ -66,8 +66,12 @@ func (c *channel) prepare(ctx context.Context, now time.Time, on int, state []co
 	if on >= 0 && best == on && c.current.isOutpaced() {
 		on = -1 // restart the run at a higher frame rate
 	}
+	var reviewed *run
+	if on >= 0 && best == on && c.Ladder.Copies() && c.sources[on].review.isDue(c.current, now) {
+		on, reviewed = -1, c.current
+	}
 	if best >= 0 && best != on && c.next == nil && !now.Before(c.sources[best].retryAt) {
-		c.next = c.startRun(ctx, best)
+		c.next = c.startRun(ctx, best, reviewed)
 		if c.next != nil {
 			c.next.why = c.whyChanged(best, state)
 		}

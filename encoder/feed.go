@@ -96,7 +96,7 @@ func (f *feed) add(h *fragment.Header, c fragment.Chunk) {
 		f.liveness.begin(now)
 	}
 	if f.fanout.header() != h {
-		f.video.restart()
+		f.video.restart(h, &c)
 	}
 	f.liveness.arrive(now, c.Track == max(0, h.Video()))
 	f.video.measure(h, &c)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/encoder/ladder"
+	"weir/internal/format/cmaf"
 )
 
 // A condition is a snapshot of an input's health.
@@ -103,5 +104,16 @@ func (f *feed) media(x *follower) *ladder.Media {
 	first := f.fanout.buffered()
 	uncopied := f.video.whyUncopied()
 	f.mu.Unlock()
-	return describe(x.header, first, uncopied)
+	m := describe(x.header, first, uncopied)
+	if m.Video != nil {
+		m.Video.Obstacle = f.obstacle()
+	}
+	return m
+}
+
+// obstacle returns why browsers cannot start to play the video, as far as is known yet.
+func (f *feed) obstacle() cmaf.Obstacle {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.video.obstacle
 }

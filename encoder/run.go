@@ -9,12 +9,14 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/encoder/ffmpeg"
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/output"
 	"weir/encoder/ladder"
+	"weir/internal/format/cmaf"
 )
 
 // A run publishes the chunks of one follower: copied, or encoded by its own FFmpeg.
@@ -31,6 +33,13 @@ type run struct {
 	skipped  time.Duration  // how much of the follower's first media is not published
 	early    time.Time      // when it was first kept off air because it would repeat published media
 	stream   *output.Stream // is set as it gets on air, and guarded by the channel
+
+	// These are set with the plan.
+	obstacle    cmaf.Obstacle // of the input's video
+	hasExtras   bool
+	lacksExtras bool
+
+	yields atomic.Bool // it has to give up its extras
 
 	mu       sync.Mutex
 	onAir    time.Time

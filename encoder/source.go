@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"weir/encoder/ladder"
 	"weir/internal/base/backoff"
 )
 
@@ -17,6 +16,7 @@ type source struct {
 	closed   chan struct{}      // closed when the feed has stopped; nil: it never ran
 	openedAt time.Time          // when the channel opened it
 	notes    []string           // of the plan that was on air last
+	review   review
 
 	lease       *lease    // nil: the source is closed, or connects to no host
 	refused     string    // why its host's limit keeps it closed; "": it does not
@@ -86,13 +86,20 @@ func (s *source) hasCrashed() bool {
 // lacksCapacity reports whether that run had no room to be encoded.
 func (s *source) lacksCapacity() bool { return s.hasCrashed() && s.noRoom }
 
-// aired records that a run of the input went on air, and logs the new notes of its plan.
-func (s *source) aired(p *ladder.Plan) {
-	for _, note := range p.Notes {
+// aired records that a run of the input went on air.
+func (s *source) aired(r *run) {
+	s.describe(r)
+	s.crashed, s.crash = nil, ""
+	s.noRoom = false
+}
+
+// describe records what the plan of a run says of the input, and logs its new notes.
+func (s *source) describe(r *run) {
+	for _, note := range r.plan.Notes {
 		if !slices.Contains(s.notes, note) {
 			s.journal.noteMisfit(note)
 		}
 	}
-	s.notes, s.crashed, s.crash = p.Notes, nil, ""
-	s.noRoom = false
+	s.notes = r.plan.Notes
+	s.review.note(r, time.Now())
 }

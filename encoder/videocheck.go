@@ -6,19 +6,42 @@ import (
 
 	"weir/encoder/internal/fragment"
 	"weir/encoder/ladder"
+	"weir/internal/format/cmaf"
 )
 
-// A videoCheck measures an input's video, and decides whether it can be a ladder's top rendition as it is. A refusal
-// holds until the channel restarts. feed.mu guards it.
+// A videoCheck measures an input's video, and decides whether browsers can play it, and whether it can be a ladder's top
+// rendition as it is. A refusal of that holds until the channel restarts. feed.mu guards it.
 type videoCheck struct {
 	gops     gopStats // of the chunks under the latest header
 	uncopied string   // why the video cannot be copied; "": it can
+
+	joins    *cmaf.JoinCheck // nil: the video is no H.264
+	obstacle cmaf.Obstacle
 }
 
-func (v *videoCheck) measure(h *fragment.Header, c *fragment.Chunk) { v.gops.add(h, c) }
+func (v *videoCheck) measure(h *fragment.Header, c *fragment.Chunk) {
+	v.gops.add(h, c)
+	if v.joins == nil || v.obstacle != "" || c.Track != h.Video() {
+		return
+	}
+	if c.Key {
+		v.joins.Begin(c.OpensGOP())
+	}
+	v.obstacle = v.joins.Add(c.Media())
+}
 
-// restart drops the measurements, for video under a new header.
-func (v *videoCheck) restart() { v.gops = gopStats{} }
+// restart drops the measurements, for video under a new header. If that goes on with an open GOP, as after a loss, it is
+// taken to have the same obstacle, so that a channel that encodes it does not copy it for a moment.
+func (v *videoCheck) restart(h *fragment.Header, first *fragment.Chunk) {
+	v.gops = gopStats{}
+	v.joins = nil
+	if video := h.Video(); video >= 0 {
+		v.joins = cmaf.NewJoinCheck(h.Tracks[video].Init)
+	}
+	if v.joins == nil || first.Track != h.Video() || !first.OpensGOP() {
+		v.obstacle = ""
+	}
+}
 
 // judge refuses to copy the video unless its GOPs are closed and fit a segment, and its bit rate is moderate. h is nil
 // while nothing is read.

@@ -28,6 +28,7 @@ type VideoInfo struct {
 	Interlaced    bool
 	Turned        bool   // players would have to rotate or mirror it
 	Uncopied      string // why its key frames or bit rate do not allow to publish it as it is; "": they do
+	Obstacle      cmaf.Obstacle
 
 	PeakRate, LargestFrame int64 // of a file, in bits a second and in bits
 }
@@ -71,6 +72,9 @@ func (video *VideoInfo) isHDR() bool { return video.Range == "PQ" || video.Range
 func (video *VideoInfo) is(prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(video.Codec, p) })
 }
+
+// isPlayed reports whether any player of HLS plays the codec.
+func (video *VideoInfo) isPlayed() bool { return video.is("avc", "hvc1", "hev1", "av01", "vp09") }
 
 // isPlainH264 reports whether the profile is Baseline, Main or High. Others have 10 bits or 4:2:2.
 func (video *VideoInfo) isPlainH264() bool { return video.is("avc1.42", "avc1.4d", "avc1.64") }

@@ -26,7 +26,20 @@ type Settings struct {
 	Slate      bool // the source only stands in for others, and adds no rendition to theirs
 	Rank       int  // of the source among the channel's inputs; 0: it is the preferred one
 	Published  Published
+
+	NoBrowsers bool // ladder: copy copies video that only browsers cannot play
+	Thrift     Thrift
 }
+
+// A Thrift is what ladder: copy does without, because the machine has no room to encode it. The channel stays on air.
+type Thrift int
+
+// Each includes those before it.
+const (
+	NoThrift    Thrift = iota
+	CopiesVideo        // also if browsers cannot play it
+	LeastAudio         // the two tracks of a pair are each only in their own codec's group
+)
 
 // Published is what a channel's viewers play already. They cannot go on without it, whatever the next source has.
 type Published struct {
@@ -107,10 +120,13 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 	case !l.copy:
 		p.planVideo()
 		p.keepVideo()
-	case video.is("avc", "hvc1", "hev1", "av01", "vp09"):
-		p.addCopy(min(video.shown()))
-	default:
+	case !video.isPlayed():
+		p.note("the source has video of codec %s, which no HLS player plays: it is encoded in H.264, not copied", video.Codec)
 		p.convertVideo()
+	case video.Obstacle != "":
+		p.planForBrowsers()
+	default:
+		p.addCopy(video.Side())
 	}
 	p.planAudio()
 	if s.Tools.DropsCaptions {
@@ -180,10 +196,25 @@ func (p *plan) planVideo() {
 	p.placeVideo()
 }
 
-// convertVideo plans one rendition in place of a copy that no player would play.
+// planForBrowsers plans the one rendition of video that apps can play, and browsers cannot.
+func (p *plan) planForBrowsers() {
+	const unplayed = "IPTV apps play this video, but browsers and the viewers' app may not, because %s: have the source send closed GOPs, or %s"
+	switch video := p.m.Video; {
+	case p.s.NoBrowsers:
+		p.note(unplayed, video.Obstacle, "turn encode_for_browsers on")
+		p.addCopy(video.Side())
+	case p.s.Thrift >= CopiesVideo:
+		p.note(unplayed, video.Obstacle, "give weir the room to encode it (encoder.capacity)")
+		p.addCopy(video.Side())
+	default:
+		p.note("browsers cannot start to play the video, because %s: it is encoded, not copied (encode_for_browsers)", video.Obstacle)
+		p.convertVideo()
+	}
+}
+
+// convertVideo plans one rendition in place of a copy.
 func (p *plan) convertVideo() {
 	height := min(max(2, p.m.Video.Side()), 1080) &^ 1
-	p.note("the source has video of codec %s, which no HLS player plays: it is encoded in H.264, not copied", p.m.Video.Codec)
 	p.addEncoded(height, p.l.rate(height, p.usual))
 }
 

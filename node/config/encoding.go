@@ -18,6 +18,7 @@ type Encoding struct {
 	Codec       string        `yaml:"codec" enum:"h264,hevc,av1" live:"true"`
 	Preset      string        `yaml:"preset" enum:"ultrafast,superfast,veryfast,faster,fast,medium,slow" live:"true"`
 	Tune        string        `yaml:"tune" enum:"none,zerolatency,film,animation,grain" live:"true"`
+	ForBrowsers bool          `yaml:"encode_for_browsers" live:"true"`
 	Stall       time.Duration `yaml:"stall" min:"0s" max:"10m" live:"true"`
 	Black       string        `yaml:"black" kind:"fault" live:"true"`
 	Frozen      string        `yaml:"frozen" kind:"fault" live:"true"`
@@ -61,7 +62,7 @@ const (
 
 func defaultEncoding() Encoding {
 	return Encoding{Ladder: []string{ladder.Copy}, Codec: "h264", Preset: "veryfast", Tune: "none", Black: FaultAuto, Frozen: FaultAuto, Silent: FaultAuto,
-		ReturnAfter: 30 * time.Second, Standby: true, SCTE35: true, Linger: 30 * time.Second, OnAir: true}
+		ForBrowsers: true, ReturnAfter: 30 * time.Second, Standby: true, SCTE35: true, Linger: 30 * time.Second, OnAir: true}
 }
 
 // checkRung checks one word of a ladder: whether they fit together is checked with the channel.

@@ -40,7 +40,7 @@ func (c *Chunk) OpensGOP() bool {
 
 // units yields the NAL units of H.264 or HEVC, and a last one of nil where a length is wrong.
 func (c *Chunk) units(yield func([]byte) bool) {
-	for rest := c.media(); len(rest) > 5; {
+	for rest := c.Media(); len(rest) > 5; {
 		n := int(binary.BigEndian.Uint32(rest))
 		if n > len(rest)-4 {
 			yield(nil)
@@ -53,8 +53,8 @@ func (c *Chunk) units(yield func([]byte) bool) {
 	}
 }
 
-// media returns what is in the chunk's mdat.
-func (c *Chunk) media() []byte {
+// Media returns what is in the chunk's mdat.
+func (c *Chunk) Media() []byte {
 	moof := int(binary.BigEndian.Uint32(c.Bytes))
 	if moof+8 > len(c.Bytes) {
 		return nil

@@ -196,6 +196,10 @@ func (v *videoTrack) readMessages(sei []byte) {
 	})
 }
 
+// recoveryPoint is an SEI message behind its length. It says that decoding can start at its frame (ITU-T H.264 D.2.8).
+// Chromium starts at no other I-frame than one that has it, or an IDR frame.
+const recoveryPoint = "\x00\x00\x00\x05\x06\x06\x01\x84\x80"
+
 // begin makes a frame of the access unit, at its first slice. Only now are its parameter sets known to be whole.
 func (v *videoTrack) begin(m *Muxer, slice *mpegts.NAL) {
 	for _, x := range []struct{ old, new *[][]byte }{{&v.sets.vps, &v.news.vps}, {&v.sets.sps, &v.news.sps}, {&v.sets.pps, &v.news.pps}} {
@@ -207,6 +211,11 @@ func (v *videoTrack) begin(m *Muxer, slice *mpegts.NAL) {
 	if f.key {
 		v.format, f.key = v.readFormat()
 		v.bare = v.sets.sps == nil
+	}
+	if f.key && v.coding == mpegts.H264 && slice.Kind != mpegts.KeySlice && !v.recovers {
+		m.media = append(m.media, recoveryPoint...)
+		v.size += len(recoveryPoint)
+		f.size = v.size
 	}
 	f.at, f.format = m.lead(v.timestamp(m)), v.format
 	f.delay = v.delay

@@ -271,3 +271,21 @@ func TestAnOpenGOPAfterAStillFrameGetsANewHeader(t *testing.T) {
 		t.Fatalf("%d headers, want a second one at the open GOP: %q", len(list), changes)
 	}
 }
+
+// Some encoders send I-frames without saying that decoding can start there. Chromium would wait for a key frame for ever.
+func TestAnIFrameGetsARecoveryPoint(t *testing.T) {
+	stream := runFFmpeg(t, nil, "V -t 3 -c:v libx264 -preset superfast -g 24 -x264-params open-gop=1:b-adapt=0 -bsf:v filter_units=remove_types=6 -f mpegts")
+	list, _ := remuxed(stream, nil)
+	open := 0
+	for _, c := range list[0].chunks {
+		if c.OpensGOP() {
+			open++
+		}
+	}
+	if n := strings.Count(string(list[0].file()), recoveryPoint); open != 3 || n != open {
+		t.Errorf("%d recovery points in %d open GOPs", n, open)
+	}
+	if !slices.Equal(checksums(t, list[0].file()), checksums(t, stream)) {
+		t.Error("the frames differ from the source's")
+	}
+}

@@ -17,6 +17,7 @@ export const hints: Record<string, string> = {
   codec: "h264 plays everywhere. The others need less bandwidth and more CPU.",
   preset: "A slower one looks better and needs more CPU.",
   tune: "The kind of content.",
+  encode_for_browsers: "Many broadcasts need it with copy. IPTV apps play them either way.",
   dvr: "How far back viewers can go, such as 2h or 7d.",
   dvr_max: "Above it, the oldest media are deleted. 0B is no limit.",
   archive: "How long a bucket keeps it beyond the DVR, such as 30d.",

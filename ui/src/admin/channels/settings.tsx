@@ -37,7 +37,13 @@ const groups: Record<string, Record<string, string>> = {
     hidden: "Hide it from lists",
     programmes: "Programmes",
   },
-  Transcoding: { ladder: "Renditions", codec: "Codec", preset: "Preset", tune: "Tuning" },
+  Transcoding: {
+    ladder: "Renditions",
+    codec: "Codec",
+    preset: "Preset",
+    tune: "Tuning",
+    encode_for_browsers: "Encode what browsers cannot play",
+  },
   "DVR and archive": { dvr: "DVR", dvr_max: "Disk limit", archive: "Archive" },
   "When it is on air": {
     start: "Start",

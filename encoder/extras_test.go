@@ -1,0 +1,104 @@
+package encoder
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weir/encoder/internal/fragment"
+)
+
+const (
+	broadcast = "V A -t 60 -c:a aac -c:v libx264 -preset superfast -g 48 -sc_threshold 0 "
+	openGOPs  = broadcast + "-x264-params open-gop=1:b-adapt=0:bframes=3"
+)
+
+// notes waits until the notes of the channel's first input have some words.
+func (h *house) notes(words string) Status {
+	h.t.Helper()
+	var s Status
+	h.until("a note says "+words, func() bool {
+		s, _ = h.e.Status("c")
+		return s.State == OnAir && strings.Contains(fmt.Sprint(s.Inputs[0].Notes), words)
+	})
+	return s
+}
+
+// startsWithIDR reports whether the second segment from now on does.
+func (h *house) startsWithIDR() bool {
+	h.t.Helper()
+	m := h.publishes("180p", 3)
+	_, media := h.get("/live/c/180p/" + m.Segments[len(m.Segments)-1].URI)
+	return !(&fragment.Chunk{Key: true, Bytes: []byte(media)}).OpensGOP()
+}
+
+// A browser can join a copied channel at each segment, whatever GOPs its source has.
+func TestWhatBrowsersCannotJoinIsEncoded(t *testing.T) {
+	t.Parallel()
+	for why, args := range map[string]string{"its GOPs are open": openGOPs, "it has intra refresh": broadcast + "-x264-params intra-refresh=1:bframes=0"} {
+		t.Run(why, func(t *testing.T) {
+			t.Parallel()
+			h := newHouse(t)
+			h.set(h.channel(clip(t, "a.ts", args), "copy"))
+			h.notes("browsers cannot start to play the video, because " + why)
+			if !h.startsWithIDR() {
+				t.Error("the video is still copied")
+			}
+		})
+	}
+}
+
+// Viewers of IPTV apps keep their channel where weir must not encode it, and the operator reads who cannot watch.
+func TestAChannelStaysOnAirWithoutItsExtras(t *testing.T) {
+	t.Parallel()
+	file := clip(t, "a.ts", openGOPs)
+	for remedy, prepare := range map[string]func(*house, *Channel){
+		"encoder.capacity":            func(h *house, _ *Channel) { h.e.env.capacity.limit = func() int { return 1 } },
+		"turn encode_for_browsers on": func(_ *house, c *Channel) { c.NoBrowsers = true },
+	} {
+		t.Run(remedy, func(t *testing.T) {
+			t.Parallel()
+			h := newHouse(t)
+			c := h.channel(file, "copy")
+			prepare(h, &c)
+			h.set(c)
+			if s := h.notes(remedy); s.Renditions != nil || s.Restarts > 0 || h.startsWithIDR() {
+				t.Errorf("the video is not copied: %+v", s)
+			}
+		})
+	}
+}
+
+// A channel in MPEG-2 plays nowhere unless it is encoded, so it takes the room of one that only browsers need encoded. That
+// one gets the room back when it is free.
+func TestExtrasGiveWayToWhatCannotBeCopied(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	var limit atomic.Int64
+	limit.Store(4) // each takes 2.5
+	h.e.env.capacity.limit = func() int { return int(limit.Load()) }
+	open, mpeg2 := h.channel(clip(t, "a.ts", openGOPs), "copy"), h.channel(clip(t, "b.ts", "V A -t 60 -c:a aac -c:v mpeg2video"), "copy")
+	mpeg2.Name = "d"
+	h.set(open)
+	h.notes("it is encoded")
+
+	h.set(open, mpeg2)
+	h.notes("encoder.capacity")
+	h.until("the channel in MPEG-2 is on air", func() bool {
+		s, _ := h.e.Status("d")
+		return s.State == OnAir
+	})
+
+	limit.Store(6)
+	h.e.mu.Lock()
+	c := h.e.channels["c"]
+	h.e.mu.Unlock()
+	c.mu.Lock()
+	c.sources[0].review.at = time.Now()
+	c.mu.Unlock()
+	if s := h.notes("it is encoded"); s.Restarts > 0 {
+		t.Errorf("%+v", s)
+	}
+}
