@@ -415,6 +415,13 @@ channels:
     # Tunes the software encoder for a kind of content. zerolatency saves half a
     # second of latency and costs quality. (live)
     tune: none
+    # If true, weir makes a frame of each field when it encodes interlaced video. That
+    # keeps sport smooth, and takes twice the CPU time. (live)
+    field_rate: false
+    # The audio tracks that viewers get, in this order. Without it they get all. track is
+    # the number that weir channel show lists. side takes one language of dual mono.
+    # language, role and name replace the input's labels. (live)
+    #audio: [{track: 2, side: left, language: eng, role: main, name: Commentary}]
     # If true, ladder: copy encodes H.264 that browsers cannot start to play, such as
     # most open GOPs, while encoder.capacity has room. Set it to false if all viewers use
     # IPTV apps, which play such video as it is. (live)

@@ -131,7 +131,7 @@ func (c *channel) adjust(to Channel) bool {
 
 // inherit continues the renditions of the channel that this one replaces, unless the operator has configured others.
 func (c *channel) inherit(former *channel) {
-	if c.Stopped || former.over || c.Codec != former.Codec || !reflect.DeepEqual(c.Ladder, former.Ladder) {
+	if c.Stopped || former.over || c.Codec != former.Codec || !reflect.DeepEqual(c.Ladder, former.Ladder) || !slices.Equal(c.Audio, former.Audio) {
 		return
 	}
 	c.published = former.published
@@ -505,6 +505,7 @@ func (c *channel) status() Status {
 	for _, f := range c.sources {
 		x := f.status()
 		x.Error, x.Notes = cmp.Or(f.refused, x.Error, f.crash), slices.Concat(f.notes, x.Notes)
+		x.Tracks = slices.Concat(f.tracks, x.Tracks)
 		if (x.State == "ready" || x.State == "opening" || x.State == "closed" && f.cancel != nil) && x.Error == "" {
 			s.State = Starting
 		}

@@ -16,11 +16,13 @@ type Channel struct {
 	Name       string
 	Inputs     []input.Input // the preferred one first
 	Ladder     ladder.Ladder
-	Codec      string        // of video: h264, hevc, av1
-	Preset     string        // of software encoders
-	Tune       string        // likewise; "": none
-	Segment    time.Duration // how long segments are
-	PartTarget time.Duration // how long their parts are at most; 0: a third of a second
+	Codec      string             // of video: h264, hevc, av1
+	Preset     string             // of software encoders
+	Tune       string             // likewise; "": none
+	FieldRate  bool               // each field of interlaced video that is encoded becomes a frame
+	Audio      []ladder.Selection // nil: all tracks are published
+	Segment    time.Duration      // how long segments are
+	PartTarget time.Duration      // how long their parts are at most; 0: a third of a second
 
 	Stall  time.Duration // the channel fails over after this long without a frame
 	Return time.Duration // the channel fails back once a preferred input has been healthy this long
@@ -47,7 +49,7 @@ func (c *Channel) settings(tools *ffmpeg.Tools, in *input.Input) *ladder.Setting
 	}
 	// A chunk is half a part, also without low latency: the chunk that follows a segment may be what ends it.
 	return &ladder.Settings{Codec: codec, Preset: c.Preset, Tune: c.Tune, Segment: c.Segment, Chunk: 167 * time.Millisecond, Tools: tools,
-		QuickStart: c.Linger > 0, Slate: in.Kind == input.Slate, NoBrowsers: c.NoBrowsers}
+		QuickStart: c.Linger > 0, Slate: in.Kind == input.Slate, NoBrowsers: c.NoBrowsers, FieldRate: c.FieldRate, Audio: c.Audio}
 }
 
 // ErrListens is the error for an input that cannot be examined, since the source connects to weir.

@@ -49,6 +49,7 @@ func (f *feed) status() InputStatus {
 		Error:    cmp.Or(f.publishers.lastRefusal(), lastError),
 		Detector: f.monitor.command(),
 		Health:   f.health.Report(),
+		Tracks:   f.journal.unusedStreams(),
 	}
 	s.Notes, s.Repairs = f.journal.report()
 	s.Command, s.Said = f.launcher.report()

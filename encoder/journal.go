@@ -9,6 +9,7 @@ import (
 
 	"weir/encoder/internal/transmux"
 	"weir/internal/base/faultlog"
+	"weir/internal/format/mpegts"
 )
 
 // Repairs counts what weir has made up for in an input.
@@ -27,9 +28,10 @@ type journal struct {
 
 	mu      sync.Mutex // guards the rest
 	repairs Repairs
-	change  string // when and how the source changed last; "": never
-	drift   string // what is wrong with its clocks; "": nothing
-	bitmaps bool   // it has bitmap subtitles, which was logged
+	change  string   // when and how the source changed last; "": never
+	drift   string   // what is wrong with its clocks; "": nothing
+	bitmaps bool     // it has bitmap subtitles, which was logged
+	unused  []string // the streams of its programme that weir cannot publish
 }
 
 // report returns the notes and repairs for the status.
@@ -102,6 +104,29 @@ func (j *journal) noteBitmaps(there bool) {
 		j.bitmaps = true
 		j.log.Warn("subtitles of the input are bitmaps, which viewers of HLS cannot get: they are left out; have the source send them as teletext or text", "input", j.input)
 	}
+}
+
+// noteStreams records which streams of a programme weir cannot publish.
+func (j *journal) noteStreams(list []mpegts.Stream) {
+	var unused []string
+	for _, s := range list {
+		switch s.Coding {
+		case mpegts.Bitmaps:
+			unused = append(unused, fmt.Sprintf("subtitles: DVB bitmaps on PID %d; left out", s.PID))
+		case mpegts.Other:
+			unused = append(unused, fmt.Sprintf("data: PID %d; left out", s.PID))
+		}
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.unused = unused
+}
+
+// unusedStreams returns those as lines of [InputStatus.Tracks].
+func (j *journal) unusedStreams() []string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.unused
 }
 
 func (j *journal) noteSplice(news string) {

@@ -104,6 +104,7 @@ func (r *reading) newProgram(ctx context.Context, anchored bool) *program {
 // Streams implements [mpegts.Sink].
 func (p *program) Streams(list []mpegts.Stream) {
 	p.streams = list
+	p.feed.journal.noteStreams(list)
 	p.texts.Streams(list)
 	p.mux.Streams(list)
 	p.check()

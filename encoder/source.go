@@ -1,7 +1,9 @@
 package encoder
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +18,7 @@ type source struct {
 	closed   chan struct{}      // closed when the feed has stopped; nil: it never ran
 	openedAt time.Time          // when the channel opened it
 	notes    []string           // of the plan that was on air last
+	tracks   []string           // likewise, its inventory with the subtitles
 	review   review
 
 	lease       *lease    // nil: the source is closed, or connects to no host
@@ -101,5 +104,9 @@ func (s *source) describe(r *run) {
 		}
 	}
 	s.notes = r.plan.Notes
+	s.tracks = r.plan.Inventory
+	for _, x := range r.subtitles(0) {
+		s.tracks = append(s.tracks, fmt.Sprintf("subtitles: %s; published as %s", cmp.Or(x.Title, "text"), x.Name))
+	}
 	s.review.note(r, time.Now())
 }

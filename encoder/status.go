@@ -48,6 +48,7 @@ type InputStatus struct {
 	Restarts int
 	Error    string   // of the last failure
 	Notes    []string // where it does not fit the ladder, how it changed last, and what is wrong with its clocks
+	Tracks   []string // what it had when it was last on air, and what became of each
 	Command  []string
 	Detector []string // command of the FFmpeg that checks it for faults
 	Said     []string

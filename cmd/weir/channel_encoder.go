@@ -384,6 +384,9 @@ func printEncoder(e env, c *api.Channel, now time.Time) error {
 	}
 	for _, in := range x.Inputs {
 		addHealth(t, &in)
+		for _, track := range in.Tracks {
+			t.line("track", in.Input+": "+track)
+		}
 		for _, note := range in.Notes {
 			t.line("note", in.Input+": "+note)
 		}

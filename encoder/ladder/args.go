@@ -95,6 +95,8 @@ func (p *plan) chunk() time.Duration {
 const (
 	// Deinterlace makes one frame of two fields, and passes progressive frames on.
 	Deinterlace = "bwdif=mode=send_frame:deint=interlaced"
+	// splitFields makes a frame of each field instead.
+	splitFields = "bwdif=mode=send_field:deint=interlaced"
 	// ToneMap turns HDR into SDR.
 	ToneMap = "zscale=t=linear:npl=100,format=gbrpf32le,zscale=p=bt709,tonemap=hable:desat=0,zscale=t=bt709:m=bt709:r=tv,format=yuv420p"
 )
@@ -114,6 +116,8 @@ func (p *plan) filters() string {
 	chain := "[0:v:0]" + Deinterlace
 	if video.is("avc1") && !video.Interlaced { // the filter would only hold a frame back
 		chain = "[0:v:0]null"
+	} else if p.fields {
+		chain = "[0:v:0]" + splitFields
 	}
 	chain += p.colourFilter() + "," + p.timing()
 	if video.isHDR() && p.s.Codec == "h264" {
@@ -254,7 +258,7 @@ func (p *plan) audioEncoder(n int, t *Track) []string {
 		resample += ",asetpts=PTS-0.096/TB"
 		args = append(args, fmt.Sprint("-bsf:a:", n), "setts=ts=TS+0.096/TB")
 	}
-	return append(args, fmt.Sprint("-filter:a:", n), resample)
+	return append(args, fmt.Sprint("-filter:a:", n), sideFilter(t.side)+resample)
 }
 
 // Rational writes a frame rate as FFmpeg reads it without a loss.

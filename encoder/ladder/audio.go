@@ -27,7 +27,7 @@ func choices(audio []AudioInfo) (list []choice) {
 		pair := slices.IndexFunc(list, func(c choice) bool {
 			other := audio[c.aac]
 			return c.aac == c.dolby && !s.Apart && !other.Apart && s.Language != "" && language.Same(other.Language, s.Language) &&
-				other.Role == s.Role && other.isDolby() != s.isDolby()
+				other.Role == s.Role && other.name == s.name && other.isDolby() != s.isDolby()
 		})
 		switch {
 		case pair < 0:
@@ -39,6 +39,17 @@ func choices(audio []AudioInfo) (list []choice) {
 		}
 	}
 	return list
+}
+
+// crossed returns a further choice for each pair, which has its tracks the other way round. Most pairs are the same audio
+// twice, but a sport feed may have the stadium in one and the commentary in the other. Its tables do not tell.
+func crossed(list []choice) (more []choice) {
+	for _, c := range list {
+		if c.aac != c.dolby {
+			more = append(more, choice{c.dolby, c.aac})
+		}
+	}
+	return more
 }
 
 // withLanguages gives a track with a role the language of the programme if it declares none, or only one of the codes
@@ -73,7 +84,7 @@ func (s AudioInfo) names() (name, title string) {
 // planAudio plans AAC for each choice, and AC-3 for all or for none: "each Group of the same TYPE MUST have the same set of
 // members" (RFC 8216 4.3.4.1.1).
 func (p *plan) planAudio() {
-	audio := withLanguages(p.m.Audio)
+	audio := withLanguages(p.audio)
 	if len(audio) == 0 {
 		if p.l.copy && !p.s.Published.Audio {
 			p.note("the source has no audio, and ladder: copy publishes none")
@@ -85,7 +96,13 @@ func (p *plan) planAudio() {
 	var names []string
 	var group []Track
 	dolby := p.dolby()
-	for _, c := range choices(audio) {
+	list := choices(audio)
+	if more := crossed(list); p.crosses {
+		list = append(list, more...)
+	} else if more != nil && p.s.Thrift >= LeastAudio && p.s.Audio == nil {
+		p.note("two audio tracks of one language are taken as the same in two codecs, since the machine has no room to encode each in both (encoder.capacity)")
+	}
+	for _, c := range list {
 		s := audio[c.aac]
 		firstName, firstTitle := s.names()
 		name, title := firstName, firstTitle
@@ -93,14 +110,16 @@ func (p *plan) planAudio() {
 			name, title = fmt.Sprint(firstName, "-", n), fmt.Sprint(firstTitle, " ", n)
 		}
 		names = append(names, name)
-		t := Track{Name: name, Title: title, Kind: "audio", Language: s.Language, Role: s.Role, Codec: aac, Rate: 128_000, Source: c.aac}
-		t.Copied = p.l.copy && s.Encoder() == aac
+		t := Track{Name: name, Title: cmp.Or(s.name, title), Kind: "audio", Language: s.Language, Role: s.Role, Codec: aac, Rate: 128_000, Source: s.source, side: s.side}
+		t.Copied = p.l.copy && s.Encoder() == aac && s.side == ""
 		p.tracks = append(p.tracks, t)
 		if dolby == "" {
 			continue
 		}
-		t.Name, t.Codec, t.Rate, t.Source, t.Copied = name+"-ac3", dolby, 192_000, c.dolby, audio[c.dolby].Encoder() == dolby
-		if audio[c.dolby].Channels > 2 {
+		s = audio[c.dolby]
+		t.Name, t.Codec, t.Rate, t.Copied = name+"-ac3", dolby, 192_000, s.Encoder() == dolby
+		t.Source, t.side = s.source, s.side
+		if s.Channels > 2 {
 			t.Rate = 448_000
 		}
 		group = append(group, t)
@@ -113,10 +132,10 @@ func (p *plan) dolby() string {
 	if p.s.Published.Dolby != "" {
 		return p.s.Published.Dolby
 	}
-	if i := slices.IndexFunc(p.m.Audio, AudioInfo.isDolby); i >= 0 {
-		return p.m.Audio[i].Encoder()
+	if i := slices.IndexFunc(p.audio, AudioInfo.isDolby); i >= 0 {
+		return p.audio[i].Encoder()
 	}
-	if !p.l.copy && slices.ContainsFunc(p.m.Audio, func(s AudioInfo) bool { return s.Channels > 2 }) {
+	if !p.l.copy && slices.ContainsFunc(p.audio, func(s AudioInfo) bool { return s.Channels > 2 }) {
 		return AC3
 	}
 	return ""

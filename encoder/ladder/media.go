@@ -104,6 +104,10 @@ type AudioInfo struct {
 	Role            cmaf.Role
 	Late            bool // it starts after the video, as in some files
 	Apart           bool // it is not another track of its language and role in a second codec
+
+	// Of a track that a plan has selected.
+	source     int // its index in the source
+	side, name string
 }
 
 // Encoder returns FFmpeg's name for the codec; "": weir does not publish that codec.
@@ -124,21 +128,27 @@ func (s AudioInfo) isDolby() bool { return s.Encoder() == AC3 || s.Encoder() == 
 
 // String says in a few words what a source has.
 func (m *Media) String() string {
-	var out []string
-	if p := m.Video; p != nil {
-		text := fmt.Sprintf("%s %dx%d", p.Codec, p.Width, p.Height)
-		if p.FrameRate > 0 {
-			text += fmt.Sprintf(", %.5g frames/s", p.FrameRate)
-		}
-		out = append(out, text)
-	} else {
-		out = append(out, "no video")
+	out := []string{"no video"}
+	if m.Video != nil {
+		out[0] = m.Video.String()
 	}
 	for _, s := range m.Audio {
-		out = append(out, fmt.Sprintf("%s, %d channels", strings.Join(strings.Fields(s.Codec+" "+s.Language+" "+string(s.Role)), " "), s.Channels))
+		out = append(out, s.String())
 	}
 	if len(m.Audio) == 0 {
 		out = append(out, "no audio")
 	}
 	return strings.Join(out, "; ")
+}
+
+func (video *VideoInfo) String() string {
+	text := fmt.Sprintf("%s %dx%d", video.Codec, video.Width, video.Height)
+	if video.FrameRate > 0 {
+		text += fmt.Sprintf(", %.5g frames/s", video.FrameRate)
+	}
+	return text
+}
+
+func (s AudioInfo) String() string {
+	return fmt.Sprintf("%s, %d channels", strings.Join(strings.Fields(s.Codec+" "+s.Language+" "+string(s.Role)), " "), s.Channels)
 }

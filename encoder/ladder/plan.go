@@ -27,6 +27,9 @@ type Settings struct {
 	Rank       int  // of the source among the channel's inputs; 0: it is the preferred one
 	Published  Published
 
+	Audio     []Selection // nil: all tracks are published
+	FieldRate bool        // each field of interlaced video that is encoded becomes a frame
+
 	NoBrowsers bool // ladder: copy copies video that only browsers cannot play
 	Thrift     Thrift
 }
@@ -84,24 +87,28 @@ type Track struct {
 	Copied   bool
 	Captions bool
 	Source   int // which of the source's tracks of its kind it is made of
+
+	side string // of audio, as in Selection
 }
 
 // A Plan is what is made of a source.
 type Plan struct {
-	Tracks  []Track
-	Args    []string      // of FFmpeg, which reads the source from pipe:0; nil: all tracks are copied, and none is needed
-	Encoder string        // FFmpeg's name of the video encoder; "": no video is encoded
-	Skipped time.Duration // of the source
-	Notes   []string      // for the operator: where the result differs from what the ladder requests, and why
+	Tracks    []Track
+	Args      []string      // of FFmpeg, which reads the source from pipe:0; nil: all tracks are copied, and none is needed
+	Encoder   string        // FFmpeg's name of the video encoder; "": no video is encoded
+	Skipped   time.Duration // of the source
+	Notes     []string      // for the operator: where the result differs from what the ladder requests, and why
+	Inventory []string      // for the operator: each track of the source, and what becomes of it
 
 	Cost       float64 // an estimate of the processor time, in percent of a core
 	SourceRate float64 // frames a second above which the source needs a new plan; 0: it never does
 	Silent     bool    // FFmpeg generates the audio, and may go on with that for a moment after the source has ended
 
-	source *Media  // as it is encoded
-	frames []frame // of the video tracks
-	rank   int     // as in Settings
-	fitted bool    // it has the video of a preferred source's plan
+	source  *Media  // as it is encoded
+	frames  []frame // of the video tracks
+	rank    int     // as in Settings
+	fitted  bool    // it has the video of a preferred source's plan
+	crosses bool    // each track of a pair is in both groups of audio
 }
 
 // ErrNoVideo is the error for a source without video where the channel needs it.
@@ -118,6 +125,7 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 	case video == nil:
 		return nil, ErrNoVideo
 	case !l.copy:
+		p.splitFields()
 		p.planVideo()
 		p.keepVideo()
 	case !video.isPlayed():
@@ -128,6 +136,7 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 	default:
 		p.addCopy(video.Side())
 	}
+	p.audio = p.selectAudio()
 	p.planAudio()
 	if s.Tools.DropsCaptions {
 		p.dropCaptions()
@@ -137,7 +146,8 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 			p.tracks[i].Rate = 0 // the origin measures it
 		}
 	}
-	out := &Plan{Tracks: p.tracks, Silent: p.silence, source: p.m, frames: p.frames, rank: s.Rank, fitted: p.fitted}
+	out := &Plan{Tracks: p.tracks, Silent: p.silence, frames: p.frames, rank: s.Rank, fitted: p.fitted, crosses: p.crosses}
+	out.source = &Media{Video: p.m.Video, Audio: p.audio}
 	if out.frames == nil {
 		out.frames = p.ownFrames()
 	}
@@ -147,13 +157,15 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 	}
 	if !s.Slate {
 		out.Notes = p.notes
+		out.Inventory = p.inventory(m)
 	}
 	if slices.ContainsFunc(p.tracks, func(t Track) bool { return t.Kind == "video" && !t.Copied }) {
 		out.Encoder = s.Tools.Encoder(s.Codec)
 		out.SourceRate = p.sourceRate()
 	}
-	dropsVideo := m.Video != nil && p.tracks[0].Kind != "video"
-	if dropsVideo || slices.ContainsFunc(p.tracks, func(t Track) bool { return !t.Copied }) {
+	// A stream's segments are cut by its video, or else by its first audio track, so that has to be published.
+	dropsLeader := p.tracks[0].Kind != "video" && (m.Video != nil || p.tracks[0].Source > 0)
+	if dropsLeader || slices.ContainsFunc(p.tracks, func(t Track) bool { return !t.Copied }) {
 		out.Args, out.Skipped = p.build()
 	}
 	return out, nil
@@ -165,7 +177,10 @@ type plan struct {
 	s *Settings
 
 	tracks  []Track
-	silence bool // is generated, since the source has no audio
+	audio   []AudioInfo // that is selected
+	silence bool        // is generated, since the source has no audio
+	crosses bool        // as in Plan
+	fields  bool        // each field becomes a frame
 	notes   []string
 
 	// Where it keeps the format that viewers play.
@@ -214,6 +229,7 @@ func (p *plan) planForBrowsers() {
 
 // convertVideo plans one rendition in place of a copy.
 func (p *plan) convertVideo() {
+	p.splitFields()
 	height := min(max(2, p.m.Video.Side()), 1080) &^ 1
 	p.addEncoded(height, p.l.rate(height, p.usual))
 }

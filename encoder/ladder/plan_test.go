@@ -66,7 +66,7 @@ func TestNoVideoIsScaledUp(t *testing.T) {
 	f("copy", Media{video(720, 576, "mp4v.61"), []AudioInfo{en}}, "576p en*")
 	f("copy", Media{hd, nil}, "1080p*")
 	f("copy", Media{hd, []AudioInfo{de}}, "1080p* de de-ac3*")
-	f("copy", Media{hd, []AudioInfo{stereo, de}}, "1080p* de* de-ac3*")
+	f("copy", Media{hd, []AudioInfo{stereo, de}}, "1080p* de* de-2 de-ac3* de-2-ac3")
 	f("audio", Media{hd, []AudioInfo{de, plus}}, "de en de-ac3* en-ac3") // a group has one codec
 
 	s.Published = Published{Height: 576, Audio: true, Dolby: AC3}

@@ -10,6 +10,19 @@ import (
 // maxSpeedup is how many times faster a source may get before it needs more threads than FFmpeg was started with.
 const maxSpeedup = 4
 
+// splitFields doubles the frame rate of video that may be interlaced, if the operator wants a frame of each field. Any frame
+// of MPEG-2 may be.
+func (p *plan) splitFields() {
+	video := *p.m.Video
+	if !p.s.FieldRate || !video.Interlaced && !video.is("mp4v") || video.FrameRate <= 0 || video.FrameRate > maxRaised/2 {
+		return
+	}
+	video.FrameRate *= 2
+	video.Interlaced = true
+	p.m = &Media{Video: &video, Audio: p.m.Audio}
+	p.fields = true
+}
+
 // followsSource reports whether a ladder without a copied top gets faster when its source does.
 //
 // x264 spends its bit rate by the timestamps, and it holds a frame back for that. With ZeroLatency, and in x265,

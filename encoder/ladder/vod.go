@@ -16,6 +16,7 @@ func Tracks(l *Ladder, m *Media, codec string) (tracks []Track, notes []string) 
 	if !l.audio {
 		p.planBoxes()
 	}
+	p.audio = numbered(m.Audio)
 	p.planAudio()
 	return p.tracks, p.notes
 }

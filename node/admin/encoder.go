@@ -201,7 +201,7 @@ func encoderOf(s *encoder.Status) *api.Encoder {
 			e.Input = in.Input
 		}
 		e.Inputs = append(e.Inputs, api.Input{Input: in.Input, State: in.State, Fault: in.Fault, Rate: in.Rate, Restarts: in.Restarts, Error: in.Error, Notes: in.Notes, Command: in.Command, Detector: in.Detector, Said: in.Said,
-			Health: healthOf(&in)})
+			Tracks: in.Tracks, Health: healthOf(&in)})
 	}
 	return e
 }

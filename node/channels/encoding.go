@@ -29,6 +29,10 @@ func EncoderChannel(cfg *config.Origin, name string, c *config.Channel) (encoder
 	if c.Tune != "none" {
 		x.Tune = c.Tune
 	}
+	x.FieldRate = c.FieldRate
+	for _, t := range c.Audio {
+		x.Audio = append(x.Audio, ladder.Selection(t))
+	}
 	x.Stall = cmp.Or(x.Stall, min(x.Segment*9/10, 3*time.Second))
 	var err error
 	for _, text := range c.Input {

@@ -6,9 +6,11 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"weir/encoder/ladder"
 	"weir/internal/base/localtime"
+	"weir/internal/format/language"
 )
 
 // Encoding is what weir has FFmpeg make of a channel.
@@ -18,6 +20,8 @@ type Encoding struct {
 	Codec       string        `yaml:"codec" enum:"h264,hevc,av1" live:"true"`
 	Preset      string        `yaml:"preset" enum:"ultrafast,superfast,veryfast,faster,fast,medium,slow" live:"true"`
 	Tune        string        `yaml:"tune" enum:"none,zerolatency,film,animation,grain" live:"true"`
+	FieldRate   bool          `yaml:"field_rate" live:"true"`
+	Audio       []AudioTrack  `yaml:"audio" live:"true"`
 	ForBrowsers bool          `yaml:"encode_for_browsers" live:"true"`
 	Stall       time.Duration `yaml:"stall" min:"0s" max:"10m" live:"true"`
 	Black       string        `yaml:"black" kind:"fault" live:"true"`
@@ -37,6 +41,21 @@ type Encoding struct {
 	Cost  int      `yaml:"cost" min:"0" max:"100000" live:"true"`
 	Pair  bool     `yaml:"pair" live:"true"`
 }
+
+// An AudioTrack is one that a channel publishes, as in [ladder.Selection].
+type AudioTrack struct {
+	Track    int    `yaml:"track" min:"1" max:"24" required:"true"`
+	Side     string `yaml:"side" enum:"left,right" optional:"true"`
+	Language string `yaml:"language" kind:"language" optional:"true"`
+	Role     string `yaml:"role" enum:"main,description,dialogue,commentary" optional:"true"`
+	Name     string `yaml:"name" kind:"text" optional:"true"`
+}
+
+// Bounds of a channel's audio. With a Dolby group each track is two renditions, and an origin takes 64 for a channel.
+const (
+	maxAudioTracks = 16
+	maxTrackName   = 60
+)
 
 // Encoder is how weir runs FFmpeg.
 type Encoder struct {
@@ -144,8 +163,39 @@ func (s *source) encoding(key string, ch *Channel, own func(...string) bool) {
 	if !start.IsZero() && !end.IsZero() && !end.After(start) {
 		s.badf(key+".end", "%s is not after start %s", ch.End, ch.Start)
 	}
+	if own("audio") {
+		s.audio(key+".audio", ch.Audio)
+	}
 	s.tuning(key, ch, own)
 	s.protection(key, ch, own)
+}
+
+// audio checks that the tracks of a channel fit into a playlist, and that viewers can tell them apart.
+func (s *source) audio(key string, list []AudioTrack) {
+	if len(list) > maxAudioTracks {
+		s.badf(key, "allowed are up to %d tracks", maxAudioTracks)
+		return
+	}
+	for i, t := range list {
+		isNamesake := func(other AudioTrack) bool { return other.Name == t.Name }
+		switch key := item(key, i); {
+		case t.Track == 0:
+			s.badf(key, "needs track, the number of one of the input's audio tracks, as in {track: 1, language: en}")
+		case utf8.RuneCountInString(t.Name) > maxTrackName || strings.Contains(t.Name, `"`):
+			s.badf(key+".name", "allowed are up to %d characters, and no double quotes", maxTrackName)
+		case t.Name != "" && slices.ContainsFunc(list[:i], isNamesake):
+			s.badf(key+".name", "%q is the name of another track", t.Name)
+		}
+	}
+}
+
+// trackLanguage returns the code of ISO 639-2 for one that has two or three letters.
+func trackLanguage(text string) (string, error) {
+	code := language.Code(strings.TrimSpace(text))
+	if code == "" {
+		return "", errorf("%.40q is not the code of a language: write two or three letters, as in en or eng", text)
+	}
+	return code, nil
 }
 
 // tuning warns of a preset or tune that the channel's codec ignores.

@@ -41,3 +41,28 @@ func TestOnlyKeysWithoutEffectAreWarnedOf(t *testing.T) {
 	f("channels: {defaults: {ladder: 720p, codec: av1, preset: slow}, a: {input: test}}", "defaults.preset")
 	f("channels: {defaults: {ladder: 720p, preset: slow}, a: {input: test, codec: av1}}", "a.preset")
 }
+
+// A wrong row of audio names its field, and a language is taken as people write it.
+func TestAudioTracksAreChecked(t *testing.T) {
+	read := func(audio string) (Channel, error) {
+		c, _, err := ReadChannel([]byte("{input: test, audio: "+audio+"}"), Channel{Encoding: defaultEncoding()}, nil)
+		return c, err
+	}
+	for audio, want := range map[string]string{
+		"[{side: left}]":                               "needs track",
+		"[{track: 0}]":                                 "audio[0].track",
+		"[{track: 1, side: middle}]":                   "audio[0].side",
+		"[{track: 1, language: English}]":              "two or three letters",
+		`[{track: 1, name: 'a "b"'}]`:                  "no double quotes",
+		"[{track: 1, name: A}, {track: 2, name: A}]":   "audio[1].name",
+		"[" + strings.Repeat("{track: 1}, ", 17) + "]": "up to 16",
+	} {
+		if _, err := read(audio); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", audio, err, want)
+		}
+	}
+	c, _ := read("[{track: 2, language: DE}]")
+	if want := []AudioTrack{{Track: 2, Language: "deu"}}; !slices.Equal(c.Audio, want) {
+		t.Errorf("got %+v, want %+v", c.Audio, want)
+	}
+}

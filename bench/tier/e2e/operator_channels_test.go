@@ -123,12 +123,13 @@ func addWithMistakes(t *testing.T, n *served.Node, p *chromium.Page) {
 	// Every key of the API has a field, a label of its own and a sentence of help.
 	p.Holds(openGroups)
 	p.Click("Add a programme")
+	p.Click("Add a track")
 	d, err := n.API.Definition(t.Context(), "news")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for key := range d.Defaults {
-		if key != "input" && key != "programmes" {
+		if key != "input" && key != "programmes" && key != "audio" {
 			p.ShowsIn(".field:has([name="+key+"]) small", ".")
 		}
 	}
@@ -143,6 +144,9 @@ func addWithMistakes(t *testing.T, n *served.Node, p *chromium.Page) {
 	p.Fill("Programme", "Weather")
 	p.Fill("Starts at", "20:15")
 	p.Fill("Length", "5m")
+	p.Fill("Track of the input", "1")
+	p.Fill("Role", "Main audio")
+	p.Fill("Name in menus", "Studio")
 	p.Click("Low latency")
 	p.Holds(`[...document.querySelectorAll('details')].map(d => d.open = false)`)
 	p.Click("Add channel")
@@ -161,7 +165,7 @@ func addWithMistakes(t *testing.T, n *served.Node, p *chromium.Page) {
 	p.Holds(`[...document.querySelectorAll('[aria-label=renditions] td.title')].map(e => e.innerText.trim()).join() === '180p,144p,audio'`)
 	p.Screenshots("channel")
 	p.Accessible()
-	wantSettings(t, n, "map[dvr:2h input:[test:320x180@10 rtsp://admin:***@127.0.0.1:9/2] ladder:[180p 144p] low_latency:false number:7 preset:ultrafast "+
+	wantSettings(t, n, "map[audio:[map[name:Studio role:main track:1]] dvr:2h input:[test:320x180@10 rtsp://admin:***@127.0.0.1:9/2] ladder:[180p 144p] low_latency:false number:7 preset:ultrafast "+
 		"programmes:[map[days:[] description: length:5m start:20:15 title:Weather]] tags:[News UK] title:Nëws "+pageMarkup+"]")
 
 	p.Go(n.Admin + "/#/channels?add=1")

@@ -166,6 +166,7 @@ type Input struct {
 	Restarts int      `json:"restarts"`                   // How often it was opened again.
 	Error    string   `json:"error,omitempty"`            // Why it last failed, or why its publisher was refused.
 	Notes    []string `json:"notes,omitempty"`            // Where it does not fit the ladder, and how its format last changed.
+	Tracks   []string `json:"tracks,omitempty"`           // Its tracks when it was last on air, and what became of each.
 	Command  []string `json:"command,omitempty"`          // The arguments of the FFmpeg that reads it.
 	Detector []string `json:"detector_command,omitempty"` // The arguments of the FFmpeg that checks it for faults.
 	Said     []string `json:"said,omitempty"`             // FFmpeg's last warnings and errors.

@@ -112,7 +112,7 @@ export function Inputs({ of: { encoder: e } }: Of) {
                     {i.error}
                   </small>
                 )}
-                {i.notes?.map((text) => (
+                {[...(i.tracks ?? []), ...(i.notes ?? [])].map((text) => (
                   <small key={text}>{text}</small>
                 ))}
               </>

@@ -30,9 +30,10 @@ import {
   labelOf,
   type Properties,
   parse,
-  programmesOf,
+  rowsOf,
   type Settings,
   seamless,
+  tables,
   textOf,
   useProperties,
 } from "./settings";
@@ -72,7 +73,7 @@ function changesOf(data: FormData, properties: Properties, { settings, defaults 
   const value = (name: string) => String(data.get(name) ?? "").trim();
   const changes: Settings = {};
   for (const [key, p] of Object.entries(properties)) {
-    if (["input", "programmes", "version"].includes(key)) continue;
+    if (key === "input" || key === "version" || key in tables) continue;
     if (value(key) !== initialOf(key, p, settings, defaults).trim()) changes[key] = parse(key, value(key), p);
   }
   const source = value("source");
@@ -80,11 +81,13 @@ function changesOf(data: FormData, properties: Properties, { settings, defaults 
   if (source === "multicast" && !first.includes("://")) first = `udp://@${first}`;
   const inputs = source === "http" ? [] : [first, ...items(value("backups"), "\n")];
   if (inputs.join("\n") !== inputsOf(settings).join("\n")) changes.input = inputs;
-  const before = (settings.programmes ?? []) as Settings[];
-  const rows = [...data.keys()].filter((name) => /^programmes.*title$/.test(name)).length;
-  const programmes = programmesOf((i, key) => value(`programmes[${i}].${key}`), rows);
-  const unchanged = programmesOf((i, key) => textOf(before[i]?.[key], {}), before.length);
-  if (JSON.stringify(programmes) !== JSON.stringify(unchanged)) changes.programmes = programmes;
+  for (const [name, { columns }] of Object.entries(tables)) {
+    const before = (settings[name] ?? []) as Settings[];
+    const fields = [...data.keys()].filter((field) => field.startsWith(`${name}[`)).length;
+    const rows = rowsOf(name, (i, key) => value(`${name}[${i}].${key}`), fields / Object.keys(columns).length);
+    const unchanged = rowsOf(name, (i, key) => textOf(before[i]?.[key], {}), before.length);
+    if (JSON.stringify(rows) !== JSON.stringify(unchanged)) changes[name] = rows;
+  }
   return changes;
 }
 
@@ -273,7 +276,7 @@ function conflict(before: Settings, after: Settings) {
     value === undefined ? "the default" : typeof value === "boolean" ? (value ? "on" : "off") : textOf(value, {});
   const theirs = Object.keys({ ...before, ...after })
     .filter((key) => JSON.stringify(before[key]) !== JSON.stringify(after[key]))
-    .map((key) => (key === "programmes" ? labelOf(key) : `${labelOf(key)} is now ${show(after[key])}`));
+    .map((key) => (key in tables ? labelOf(key) : `${labelOf(key)} is now ${show(after[key])}`));
   const what = theirs.length ? `: ${theirs.join("; ")}` : "";
   return `Nothing was saved, because another operator has changed this channel${what}. Save again to apply your changes on top of theirs.`;
 }

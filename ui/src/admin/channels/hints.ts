@@ -17,6 +17,8 @@ export const hints: Record<string, string> = {
   codec: "h264 plays everywhere. The others need less bandwidth and more CPU.",
   preset: "A slower one looks better and needs more CPU.",
   tune: "The kind of content.",
+  field_rate: "It keeps interlaced sport smooth, and needs twice the CPU.",
+  audio: "Without any, viewers get all tracks. The channel's inputs list their numbers.",
   encode_for_browsers: "Many broadcasts need it with copy. IPTV apps play them either way.",
   dvr: "How far back viewers can go, such as 2h or 7d.",
   dvr_max: "Above it, the oldest media are deleted. 0B is no limit.",

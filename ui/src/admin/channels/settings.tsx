@@ -42,8 +42,10 @@ const groups: Record<string, Record<string, string>> = {
     codec: "Codec",
     preset: "Preset",
     tune: "Tuning",
+    field_rate: "A frame for each field",
     encode_for_browsers: "Encode what browsers cannot play",
   },
+  Audio: { audio: "Audio tracks" },
   "DVR and archive": { dvr: "DVR", dvr_max: "Disk limit", archive: "Archive" },
   "When it is on air": {
     start: "Start",
@@ -152,7 +154,7 @@ export function Groups(props: Props & { backups: string[] }) {
             <div class="columns">
               {keys.map((key) => {
                 if (key === "backups") return <Backups key={key} initial={backups} />;
-                if (key === "programmes") return <Programmes key={key} {...props} />;
+                if (key in tables) return <Rows key={key} name={key} {...props} />;
                 return <Setting key={key} name={key} {...props} />;
               })}
             </div>
@@ -205,47 +207,87 @@ function Backups({ initial }: { initial: string[] }) {
   );
 }
 
-const programmeKeys = { title: "Programme", start: "Starts at", length: "Length", days: "Days", description: "About" };
-const examples: Record<string, string> = { start: "20:15", length: "30m", days: "sat, sun" };
+type Column = { label: string; example?: string; options?: [string, string][]; parse?: (text: string) => unknown };
 
-function Programmes({ settings }: Props) {
-  const initial = (settings.programmes ?? []) as Settings[];
+/** The settings that are lists of mappings: the button that adds a row, and the fields of one. */
+export const tables: Record<string, { add: string; columns: Record<string, Column> }> = {
+  programmes: {
+    add: "Add a programme",
+    columns: {
+      title: { label: "Programme" },
+      start: { label: "Starts at", example: "20:15" },
+      length: { label: "Length", example: "30m" },
+      days: { label: "Days", example: "sat, sun", parse: (text) => items(text, ",") },
+      description: { label: "About" },
+    },
+  },
+  audio: {
+    add: "Add a track",
+    columns: {
+      track: { label: "Track of the input", example: "1", parse: (text) => Number(text) || text },
+      side: {
+        label: "Side",
+        options: [
+          ["", "Both"],
+          ["left", "Left"],
+          ["right", "Right"],
+        ],
+      },
+      language: { label: "Language", example: "en" },
+      role: {
+        label: "Role",
+        options: [
+          ["", "As in the input"],
+          ["main", "Main audio"],
+          ["commentary", "Commentary"],
+          ["description", "Audio description"],
+          ["dialogue", "Hard of hearing"],
+        ],
+      },
+      name: { label: "Name in menus", example: "Stadium" },
+    },
+  },
+};
+
+function Rows({ name, settings }: Props & { name: string }) {
+  const initial = (settings[name] ?? []) as Settings[];
   const [count, setCount] = useState(initial.length);
   return (
     <fieldset class="stack wide">
-      <legend>Programmes</legend>
+      <legend>{labelOf(name)}</legend>
       {[...Array(count).keys()].map((i) => (
         <div key={i} class="fields">
-          {Object.entries(programmeKeys).map(([key, label]) => (
+          {Object.entries(tables[name]?.columns ?? {}).map(([key, column]) => (
             <Field
               key={key}
-              label={label}
-              name={`programmes[${i}].${key}`}
+              label={column.label}
+              name={`${name}[${i}].${key}`}
               initial={textOf(initial[i]?.[key], {})}
-              placeholder={examples[key]}
+              placeholder={column.example}
+              options={column.options}
             />
           ))}
         </div>
       ))}
       <small>
-        {hints.programmes} To remove one, clear its fields. <code>programmes</code>
+        {hints[name]} To remove one, clear its fields. <code>{name}</code>
       </small>
       <div class="row">
         <button type="button" onClick={() => setCount(count + 1)}>
           <Icon name="add" />
-          Add a programme
+          {tables[name]?.add}
         </button>
       </div>
     </fieldset>
   );
 }
 
-/** programmesOf returns up to `most` programmes from the fields that `value` reads, without the empty ones. */
-export function programmesOf(value: (i: number, key: string) => ReturnType<Values>, most: number) {
+/** rowsOf returns up to `most` rows of a table from the fields that `value` reads, without the empty ones. */
+export function rowsOf(name: string, value: (i: number, key: string) => ReturnType<Values>, most: number) {
   const all = Array.from({ length: most }, (_, i) =>
-    Object.keys(programmeKeys).flatMap((key) => {
+    Object.entries(tables[name]?.columns ?? {}).flatMap(([key, column]) => {
       const text = value(i, key);
-      return text ? [[key, key === "days" ? items(text, ",") : text]] : [];
+      return text ? [[key, column.parse?.(text) ?? text]] : [];
     }),
   );
   return all.filter((fields) => fields.length).map((fields) => Object.fromEntries(fields));
