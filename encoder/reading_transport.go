@@ -52,7 +52,8 @@ func (r *reading) readTransport(ctx context.Context, broadcast bool, receive fun
 	}
 	measure := mpegts.NewDemuxer(mpegts.Discard, options)
 	r.measured = true
-	r.in = r.in.Piped("-f", "mpegts", "-scan_all_pmts", "0", "-fpsprobesize", "0")
+	// FFmpeg would search 5 MB of SMPTE 302M for Dolby E, which takes longer than an input may at a low bit rate.
+	r.in = r.in.Piped("-f", "mpegts", "-scan_all_pmts", "0", "-fpsprobesize", "0", "-max_probe_packets", "32")
 	return r.readByFFmpeg(ctx, func(to *receiver) error {
 		return receive(&receiver{health: &f.health, write: func(p []byte, arrived time.Time) {
 			measure.Write(p, arrived)

@@ -85,6 +85,7 @@ func TestFFmpegRunsOnlyWhereItIsNeeded(t *testing.T) {
 		"SRT":                           {sent(usual, "srt", "-f mpegts %s?mode=listener"), "-f data"},
 		"FLV":                           {served(clip(t, "a.flv", usualClip+" -flvflags no_duration_filesize"), "/"), "pipe:0"},
 		"Opus":                          {sent(clip(t, "a.ts", usualClip+" -c:a libopus"), "udp", "-f mpegts %s"), "-c:a:0 aac"},
+		"SMPTE 302M":                    {sent(clip(t, "a.ts", usualClip+" -c:a s302m -ac 2 -strict -2"), "udp", "-f mpegts %s"), "-c:a:0 aac"},
 		"AAC of a rare layout": {func(h *house) string { // which only its first frame describes
 			url, _ := streamer(h.t, clip(h.t, "a.ts", usualClip+" -channel_layout 2.1"))
 			return url
