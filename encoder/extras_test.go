@@ -67,6 +67,9 @@ func TestAChannelStaysOnAirWithoutItsExtras(t *testing.T) {
 			if s := h.notes(remedy); s.Renditions != nil || s.Restarts > 0 || h.startsWithIDR() {
 				t.Errorf("the video is not copied: %+v", s)
 			}
+			if h.media("180p").IndependentSegments {
+				t.Error("the playlist says that each segment decodes without the one before")
+			}
 		})
 	}
 }

@@ -17,6 +17,7 @@ type share struct {
 	undeclared uint64 // number of samples whose duration it does not
 	samples    int
 	first      firstSample
+	earliest   int32      // when the first sample to be shown is, from base; only the first run counts
 	sizes      FrameSizes // of the samples whose size the fragment declares
 }
 
@@ -26,6 +27,7 @@ type firstSample struct {
 	flagged bool
 	size    uint32
 	sized   bool
+	delay   int32 // its composition offset
 	at      int64 // of its bytes, from the first byte of the moof; 0: not known
 }
 
@@ -182,6 +184,9 @@ func (t *traf) addRun(f fields) error {
 		own := fields{p: samples.p[sizeAt:]}
 		first.size, first.sized = own.u32(), true
 	}
+	if t.samples == 0 && flags&0x800 != 0 {
+		first.delay, t.earliest = t.presentation(samples.p, size, duration)
+	}
 	if t.samples == 0 {
 		t.first = first
 	}
@@ -206,4 +211,26 @@ func (t *traf) addRun(f fields) error {
 		t.undeclared += uint64(n)
 	}
 	return nil
+}
+
+// presentation returns when the first sample of a run is shown, and when the earliest is. Each sample has size bytes, which
+// end with its composition offset, and begin with its duration if timed.
+func (t *traf) presentation(samples []byte, size int, timed bool) (first, earliest int32) {
+	first = int32(be.Uint32(samples[size-4:]))
+	earliest = first
+	if !timed && !t.hasDur { // only the init segment has the durations
+		return first, earliest
+	}
+	var at int64
+	for ; len(samples) > 0; samples = samples[size:] {
+		if shown := at + int64(int32(be.Uint32(samples[size-4:]))); shown < int64(earliest) {
+			earliest = int32(shown)
+		}
+		if timed {
+			at += int64(be.Uint32(samples))
+		} else {
+			at += int64(t.duration)
+		}
+	}
+	return first, earliest
 }

@@ -33,10 +33,13 @@ type Segment struct {
 	End time.Duration
 	// Independent says that a decoder can start with the first sample.
 	Independent bool
-	FrameRate   float64 // in frames a second, not rounded; 0: not declared, or no video
-	Keys        []KeyFrame
-	AudioCuts   []KeyFrame // where fragments of audio alone can be cut: at each chunk
-	Sound       Sound
+	// Leading says that fragments have frames which are shown before the first one. Those of an open GOP need the segment
+	// before.
+	Leading   bool
+	FrameRate float64 // in frames a second, not rounded; 0: not declared, or no video
+	Keys      []KeyFrame
+	AudioCuts []KeyFrame // where fragments of audio alone can be cut: at each chunk
+	Sound     Sound
 }
 
 // Outline gathers what the fragments of a media segment say by themselves, as the bytes flow
@@ -98,6 +101,7 @@ func (o *Outline) Segment(init *Init) Segment {
 	}
 	var last Timing
 	var samples, ticks uint64
+	var firstShown int64
 	for i := range o.chunks {
 		c := &o.chunks[i]
 		for j := range c.shares {
@@ -109,6 +113,12 @@ func (o *Outline) Segment(init *Init) Segment {
 			at, ok := mediaTime(t.BaseTime, lead.Timescale)
 			if i == 0 {
 				s.Start, s.Timed = at, ok
+			}
+			if samples == 0 {
+				firstShown = int64(t.BaseTime) + int64(x.first.delay)
+			}
+			if lead.Kind == Video && int64(t.BaseTime)+int64(x.earliest) < firstShown {
+				s.Leading = true
 			}
 			if ok && t.Independent && lead.Kind == Video {
 				s.Keys = append(s.Keys, c.key(x, init, at))

@@ -159,6 +159,7 @@ func (r Writer) AppendParts(parts []live.Part, last bool, now time.Time) {
 func (r Writer) complete(last []live.Part, now time.Time) {
 	open, u, parts := r.open, r.open.Upload, append(r.parts, last...)
 	r.updateFrameRate(u.FrameRate)
+	r.independent = r.independent && !u.OpenGOP // its first chunk could not tell
 	key := leadingKeyFrame(u)
 	u.KeyFrames, u.AudioCuts = u.KeyFrames[:min(1, len(u.KeyFrames)):min(1, len(u.KeyFrames))], nil
 	r.open, r.parts = nil, nil

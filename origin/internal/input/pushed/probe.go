@@ -106,7 +106,10 @@ func (p *Probe) Complete(init *cmaf.Init) {
 	if p.Outline == nil {
 		return
 	}
-	p.setSegment(p.Outline.Segment(init))
+	s := p.Outline.Segment(init)
+	p.setSegment(s)
+	p.OpenGOP = s.Independent && s.Leading
+	p.Independent = s.Independent && !s.Leading
 	p.Outline = nil
 }
 
