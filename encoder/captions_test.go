@@ -103,3 +103,29 @@ func TestClosedCaptionsStayInTheVideo(t *testing.T) {
 		}
 	}
 }
+
+// A broadcast has French captions in its second field, which begin after some seconds. Players offer them too.
+func TestCaptionsOfTheSecondFieldAreDeclared(t *testing.T) {
+	t.Parallel()
+	film, err := os.ReadFile(clip(t, "a.h264", "V -t 30 -c:v libx264 -preset ultrafast -g 50 -bf 0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	film = withCaptions(film, "HELLO VIEWER")
+	later := len(film) / 6
+	rollUp := []byte{0xfd, odd(0x15), odd(0x25)}
+	file := filepath.Join(t.TempDir(), "b.h264")
+	if err := os.WriteFile(file, append(film[:later], bytes.Replace(film[later:], []byte(dtvcc), rollUp, 1)...), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	h := newHouse(t)
+	h.set(h.channel(clip(t, "a.ts", "-r 25 -i "+file+" -c copy"), "copy"))
+	var text string
+	h.until("CC3 is declared", func() bool {
+		_, text = h.get("/live/c/index.m3u8")
+		return strings.Contains(text, `INSTREAM-ID="CC3"`)
+	})
+	if n := strings.Count(text, "INSTREAM-ID"); n != 2 || h.shows("on air", 0).Restarts > 0 {
+		t.Errorf("%d channels of captions:\n%s", n, text)
+	}
+}

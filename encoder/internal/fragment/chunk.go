@@ -1,7 +1,6 @@
 package fragment
 
 import (
-	"bytes"
 	"encoding/binary"
 	"time"
 )
@@ -20,12 +19,6 @@ type Chunk struct {
 
 // End is when the chunk is over.
 func (c *Chunk) End() time.Duration { return c.Start + c.Duration }
-
-// HasCaptions reports whether video carries CEA-608 or 708 captions, in an SEI message of H.264 or HEVC or in user data
-// of MPEG-2 (ATSC A/53 part 4). Only old versions of FFmpeg list them with the stream.
-func (c *Chunk) HasCaptions() bool {
-	return bytes.Contains(c.Bytes, []byte("\xb5\x00\x31GA94\x03")) || bytes.Contains(c.Bytes, []byte("\x00\x01\xb2GA94\x03"))
-}
 
 // OpensGOP reports whether H.264 starts with a key frame that is no IDR frame, so that the frames after it may
 // refer to the segment before.

@@ -85,7 +85,7 @@ func (o *Output) multivariant() []byte {
 			v.ClosedCaptions = "cc"
 			if captions == "" {
 				captions = r.Captions
-				m.Renditions = append(m.Renditions, playlist.Rendition{Type: "CLOSED-CAPTIONS", GroupID: "cc", Name: "CC1", Language: captions, InstreamID: "CC1", Autoselect: true})
+				m.Renditions = append(m.Renditions, o.captionMenu(captions)...)
 			}
 		}
 		m.Variants = append(m.Variants, v)

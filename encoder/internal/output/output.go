@@ -48,17 +48,18 @@ type Output struct {
 	ctx        context.Context // of uploads; nil before Run and after it
 	uploads    sync.WaitGroup
 	renditions map[string]*rendition
-	stream     *Stream       // on air; nil: none
-	tap        *tap.Tap      // of the first stream; nil: it has none
-	number     uint64        // of the segment that the next stream starts with
-	streams    uint64        // how many there have been
-	chunks     uint32        // likewise
-	published  time.Time     // when the newest segment was complete
-	fault      string        // what is wrong with the media on air; "": nothing
-	marker     splice.Marker // after the newest segment that is committed
-	edge       seam.Edge     // of the segments that are complete, or as an origin has it
-	asking     bool          // no origin has told its edge yet, and a stream would wait for that
-	placed     bool          // a stream has taken its place behind it
+	stream     *Stream                  // on air; nil: none
+	tap        *tap.Tap                 // of the first stream; nil: it has none
+	number     uint64                   // of the segment that the next stream starts with
+	streams    uint64                   // how many there have been
+	chunks     uint32                   // likewise
+	published  time.Time                // when the newest segment was complete
+	fault      string                   // what is wrong with the media on air; "": nothing
+	marker     splice.Marker            // after the newest segment that is committed
+	edge       seam.Edge                // of the segments that are complete, or as an origin has it
+	captions   fragment.CaptionChannels // that any stream has used
+	asking     bool                     // no origin has told its edge yet, and a stream would wait for that
+	placed     bool                     // a stream has taken its place behind it
 }
 
 // New returns an Output that has published nothing.

@@ -62,6 +62,7 @@ func (s *Stream) Write(c fragment.Chunk) bool {
 		return false
 	}
 	if s.place.begun[c.Track] || s.join(&c) {
+		s.noteCaptions(&c)
 		s.restart(&c)
 		s.take(c)
 	}
