@@ -63,6 +63,31 @@ func TestPlainHLSPlaysAcrossAReconnect(t *testing.T) {
 	}, reconnect)
 }
 
+// A viewer opens the simple MPD of a channel that has one segment, as that of a channel on demand has.
+func TestTheSimpleMPDPlaysFromAChannelsFirstSeconds(t *testing.T) {
+	s := newStation(t, "news: {input: [publish]}")
+	var players []device
+	for _, d := range table {
+		if slices.Contains([]string{"mpv", "FFmpeg", "GStreamer playbin"}, d.name) {
+			d.file = simple
+			players = append(players, d)
+		}
+	}
+	publish := func() {
+		tier.Launch(t, s.publisher(first, "news"))
+		s.awaitSegments("news", 1)
+	}
+	watch(t, players, func(v *viewer) {
+		v.awaitEvent()
+		v.open(s.url(v.t, title{channel: "news"}, v.device))
+		v.sees(first, "the publisher")
+		v.await("the channel's twentieth second", func(r record) bool { return r.since(20).untilItPlays(first) != nil })
+		if seen := v.room.record().seconds(first); !slices.IsSorted(seen) {
+			v.t.Errorf("the player has jumped back: %v", seen)
+		}
+	}, publish)
+}
+
 // A publisher is away for longer than a delta update reaches back. weir then lists all of the fill at once.
 func TestAChannelPlaysAfterALongOutage(t *testing.T) {
 	s := newStation(t, "news: {input: [publish]}")

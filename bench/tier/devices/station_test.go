@@ -113,6 +113,8 @@ func (s *station) url(t *testing.T, of title, d device) (url string) {
 		url = of.below(link.URLs.HLS)
 	case dash:
 		url = of.below(link.URLs.DASH)
+	case simple:
+		url = strings.TrimSuffix(link.URLs.DASH, dash) + simple
 	}
 	dir, file := path.Split(url)
 	if *otherFile != "" {

@@ -24,6 +24,9 @@ const (
 	dash    = "index.mpd"
 )
 
+// simple is the MPD for players that fail on the other. It lies beside that.
+const simple = "simple.mpd"
+
 var table = []device{
 	{name: "VLC", start: newVLC, file: forApps, scheme: "aes-128", plain: true},
 	{name: "mpv", start: newMPV, file: forApps, scheme: "aes-128", plain: true},
