@@ -75,35 +75,42 @@ func (k *capacity) acquire(r *run, want claim, now time.Time) error {
 	return nil
 }
 
-// extend lets a run of a channel take more for its extras until release, if that much is free.
-func (k *capacity) extend(r *run, c *channel, cost float64) bool {
+// extend lets a run of a channel take more for its extras until release, if that much is free. Channels that only linger
+// give their extras up for one that is watched.
+func (k *capacity) extend(r *run, c *channel, cost float64, now time.Time) bool {
 	if k.limit == nil {
 		return true
 	}
 	limit := float64(k.limit())
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.used(c)+k.claims[r].cost+cost > limit {
+	kept := map[*run]claim{r: {channel: c, cost: cost}}
+	maps.Copy(kept, k.extras)
+	if k.used(kept) > limit && c.isWatched(now) {
+		maps.DeleteFunc(kept, func(_ *run, x claim) bool { return !x.channel.isWatched(now) })
+	}
+	if k.used(kept) > limit {
 		return false
 	}
-	if k.extras == nil {
-		k.extras = map[*run]claim{}
+	for other := range k.extras {
+		if _, stays := kept[other]; !stays {
+			other.yields.Store(true)
+		}
 	}
-	k.extras[r] = claim{channel: c, cost: cost}
+	k.extras = kept
 	return true
 }
 
-// used returns what all channels but one take, with their extras. The caller holds k.mu.
-func (k *capacity) used(except *channel) (sum float64) {
-	for _, all := range []map[*run]claim{k.claims, k.extras} {
-		costs := map[*channel]float64{}
-		for _, x := range all {
-			costs[x.channel] = max(costs[x.channel], x.cost)
+// used returns what all channels take with these extras. Of a channel's two runs only one stays. The caller holds k.mu.
+func (k *capacity) used(extras map[*run]claim) (sum float64) {
+	costs := map[*channel]float64{}
+	for _, all := range []map[*run]claim{k.claims, extras} {
+		for r, x := range all {
+			costs[x.channel] = max(costs[x.channel], k.claims[r].cost+extras[r].cost)
 		}
-		delete(costs, except)
-		for _, cost := range costs {
-			sum += cost
-		}
+	}
+	for _, cost := range costs {
+		sum += cost
 	}
 	return sum
 }
@@ -112,7 +119,7 @@ func (k *capacity) used(except *channel) (sum float64) {
 func (k *capacity) shedExtras(limit float64) {
 	dearestFirst := func(a, b *run) int { return cmp.Compare(k.extras[b].cost, k.extras[a].cost) }
 	for _, r := range slices.SortedFunc(maps.Keys(k.extras), dearestFirst) {
-		if k.used(nil) <= limit {
+		if k.used(k.extras) <= limit {
 			return
 		}
 		r.yields.Store(true)

@@ -307,9 +307,7 @@ func (c *channel) startRun(ctx context.Context, index int, reviewed *run) *run {
 	if late := seen.Sub(x.startDate()); late > c.mayRepeat(f) && late < maxGOP {
 		settings.Skip = late
 	}
-	if r.began.Before(c.sources[index].review.barred) {
-		settings.Thrift = ladder.LeastAudio
-	}
+	settings.Barred = r.began.Before(c.sources[index].review.barred)
 	c.runs.Go(func() {
 		err := c.planWithin(r, *settings)
 		switch {
@@ -468,7 +466,11 @@ func (c *channel) runEnded(r *run, err error) {
 			"input", r.feed.in.String(), "error", err, "retry_in", hardwareBackoff)
 		return
 	}
-	c.dropExtras(r, now)
+	if r.hasExtras { // the input may be healthy, so it is not held against that
+		c.dropExtras(r, now)
+		c.log.Warn("encoding for some viewers failed: the channel goes on without it", "input", r.feed.in.String(), "error", err, "retry_in", extrasBackoff)
+		return
+	}
 	wait := source.fail(now, !onAir.IsZero() || source.noRoom)
 	source.crashed, source.crash = r, err.Error()
 	if errors.Is(err, errHangs) {
@@ -491,7 +493,9 @@ const maxEncoderLag = 6 * time.Second
 // extras. A new run has time to work off the burst that its input started with.
 func (c *channel) warnIfSlow(r *run, published time.Time) {
 	if age := r.follower.endDate().Sub(published); age > maxEncoderLag && time.Since(r.began) > maxEncoderLag {
-		c.dropExtras(r, time.Now())
+		if r.fallsBehind() { // one that works off a first viewer's head start lags too
+			c.dropExtras(r, time.Now())
+		}
 		log := c.logged.Logger(c.log, "slow", "", repeatAfter)
 		log.Warn("encoding is slower than the input, and viewers fall behind: give the channel a faster preset, fewer renditions, or more of the processor", "input", r.feed.in.String(), "age", age.Round(time.Second))
 	}

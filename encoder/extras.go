@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/encoder/ladder"
+	"weir/internal/base/backoff"
 	"weir/internal/format/cmaf"
 )
 
@@ -22,6 +23,8 @@ type review struct {
 	obstacle cmaf.Obstacle // that its last plan knew of
 	at       time.Time     // when to look for room; zero: that plan has all extras
 	barred   time.Time     // no extras are tried until then
+	granted  time.Time     // since when it has had extras; zero: it has none
+	losses   int           // how often in a row it has soon lost them again
 }
 
 // isDue reports whether the run on air of a source may have another plan now.
@@ -33,9 +36,30 @@ func (v *review) isDue(r *run, now time.Time) bool {
 func (v *review) note(r *run, now time.Time) {
 	v.obstacle = r.obstacle
 	v.at = time.Time{}
-	if r.lacksExtras {
-		v.at = now.Add(extrasRetry)
+	if !r.lacksExtras {
+		if r.hasExtras && v.granted.IsZero() {
+			v.granted = now
+		}
+		return
 	}
+	// Beside a channel that fails over and over, the room comes and goes, and browsers would stop each time.
+	switch {
+	case v.granted.IsZero():
+	case now.Sub(v.granted) < extrasBackoff:
+		v.losses++
+	default:
+		v.losses = 0
+	}
+	v.granted = time.Time{}
+	v.at = now.Add(backoff.Doubled(v.losses, extrasRetry, extrasBackoff))
+}
+
+// fallsBehind reports whether a run produces its media more slowly than they play.
+func (r *run) fallsBehind() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_, speed := r.meter.rates()
+	return speed < 0.98
 }
 
 // dropExtras has the next runs of a run's source do without extras for a while, if it has any. The caller holds c.mu.
@@ -46,9 +70,9 @@ func (c *channel) dropExtras(r *run, now time.Time) {
 	}
 }
 
-// planWithin gives a run the fullest plan for which the machine has room, but with no less thrift than the settings have.
+// planWithin gives a run the fullest plan for which the machine has room.
 func (c *channel) planWithin(r *run, settings ladder.Settings) (err error) {
-	m, allowed := r.media(), settings.Thrift
+	m := r.media()
 	if m.Video != nil {
 		r.obstacle = m.Video.Obstacle
 	}
@@ -69,7 +93,7 @@ func (c *channel) planWithin(r *run, settings ladder.Settings) (err error) {
 		if err == nil && p.Cost <= r.plan.Cost {
 			return nil
 		}
-		if err == nil && thrift >= allowed && c.env.capacity.extend(r, c, p.Cost-r.plan.Cost) {
+		if err == nil && !settings.Barred && c.env.capacity.extend(r, c, p.Cost-r.plan.Cost, time.Now()) {
 			r.plan, r.hasExtras = p, true
 			return nil
 		}
@@ -81,7 +105,8 @@ func (c *channel) planWithin(r *run, settings ladder.Settings) (err error) {
 // keeps reports whether a run that was started to review the one on air has the same renditions. Viewers then stay with
 // that one, and only its notes change.
 func (c *channel) keeps(was, next *run) bool {
-	if was == nil || was.yields.Load() || !slices.Equal(was.plan.Tracks, next.plan.Tracks) {
+	isSame := func(a, b ladder.Track) bool { return a.Name == b.Name && a.Copied == b.Copied }
+	if was == nil || was.yields.Load() || !slices.EqualFunc(was.plan.Tracks, next.plan.Tracks, isSame) {
 		return false
 	}
 	c.mu.Lock()

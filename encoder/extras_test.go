@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -71,6 +72,55 @@ func TestAChannelStaysOnAirWithoutItsExtras(t *testing.T) {
 				t.Error("the playlist says that each segment decodes without the one before")
 			}
 		})
+	}
+}
+
+// The FFmpeg that encodes for browsers hangs. Viewers of apps get the copy again, and not the backup.
+func TestFailedExtrasAreNoFailedInput(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	news := h.channel(clip(t, "a.ts", openGOPs)+" slate", "copy")
+	news.Stall = 4 * time.Second // FFmpeg may hang for twice as long
+	h.set(news)
+	h.notes("it is encoded")
+	h.e.mu.Lock()
+	c := h.e.channels["c"]
+	h.e.mu.Unlock()
+	c.mu.Lock()
+	r := c.current
+	c.mu.Unlock()
+	h.publishes("180p", 1)
+	if err := syscall.Kill(r.process.PID(), syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	if s := h.notes("see in the log"); s.Input != 0 || s.Switches > 0 || s.Inputs[0].Error != "" || s.Renditions != nil {
+		t.Errorf("%+v", s)
+	}
+}
+
+// A viewer zaps between two channels that need encoding for browsers, on a machine with room for one.
+func TestALingeringChannelGivesItsExtrasUp(t *testing.T) {
+	k := capacity{limit: func() int { return 100 }}
+	left, watched, third := &run{}, &run{}, &run{}
+	if !k.extend(left, &channel{demand: &demand{}}, 90, time.Now()) || !k.extend(watched, &channel{}, 90, time.Now()) || !left.yields.Load() {
+		t.Error("the channel that is watched has no room")
+	}
+	if k.extend(third, &channel{}, 90, time.Now()) || watched.yields.Load() {
+		t.Error("a channel that is watched has lost its room")
+	}
+}
+
+// A channel that keeps losing its room asks for it less and less often, so that browsers do not stop twice a minute.
+func TestExtrasThatAreLostAgainAreTriedLater(t *testing.T) {
+	var v review
+	now := time.Now()
+	for _, want := range []time.Duration{time.Minute, 2 * time.Minute, 4 * time.Minute} {
+		v.note(&run{hasExtras: true}, now)
+		v.note(&run{lacksExtras: true}, now)
+		v.note(&run{lacksExtras: true}, now)
+		if got := v.at.Sub(now); got != want {
+			t.Errorf("after %v, want %v", got, want)
+		}
 	}
 }
 

@@ -100,7 +100,7 @@ func (p *plan) planAudio() {
 	if more := crossed(list); p.crosses {
 		list = append(list, more...)
 	} else if more != nil && p.s.Thrift >= LeastAudio && p.s.Audio == nil {
-		p.note("two audio tracks of one language are taken as the same in two codecs, since the machine has no room to encode each in both (encoder.capacity)")
+		p.note("each of two audio tracks in one language is only in its own codec: if they differ, %s", p.s.remedy())
 	}
 	for _, c := range list {
 		s := audio[c.aac]
@@ -111,6 +111,7 @@ func (p *plan) planAudio() {
 		}
 		names = append(names, name)
 		t := Track{Name: name, Title: cmp.Or(s.name, title), Kind: "audio", Language: s.Language, Role: s.Role, Codec: aac, Rate: 128_000, Source: s.source, side: s.side}
+		t.Named = s.name != ""
 		t.Copied = p.l.copy && s.Encoder() == aac && s.side == ""
 		p.tracks = append(p.tracks, t)
 		if dolby == "" {

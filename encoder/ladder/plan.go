@@ -32,6 +32,15 @@ type Settings struct {
 
 	NoBrowsers bool // ladder: copy copies video that only browsers cannot play
 	Thrift     Thrift
+	Barred     bool // the thrift is not for lack of room: FFmpeg has failed, or was too slow
+}
+
+// remedy returns what ends the thrift.
+func (s *Settings) remedy() string {
+	if s.Barred {
+		return "see in the log why FFmpeg could not encode it"
+	}
+	return "give weir the room to encode it (encoder.capacity)"
 }
 
 // A Thrift is what ladder: copy does without, because the machine has no room to encode it. The channel stays on air.
@@ -76,6 +85,7 @@ func (was Published) With(p *Plan, slate bool) Published {
 type Track struct {
 	Name     string
 	Title    string // of audio, for menus: starts with its language
+	Named    bool   // the title is the operator's instead
 	Kind     string // video or audio
 	Height   int
 	Place    int // of video in the multivariant playlist; of equal places, the better rendition comes first
@@ -219,7 +229,7 @@ func (p *plan) planForBrowsers() {
 		p.note(unplayed, video.Obstacle, "turn encode_for_browsers on")
 		p.addCopy(video.Side())
 	case p.s.Thrift >= CopiesVideo:
-		p.note(unplayed, video.Obstacle, "give weir the room to encode it (encoder.capacity)")
+		p.note(unplayed, video.Obstacle, p.s.remedy())
 		p.addCopy(video.Side())
 	default:
 		p.note("browsers cannot start to play the video, because %s: it is encoded, not copied (encode_for_browsers)", video.Obstacle)

@@ -135,6 +135,9 @@ func costOf(c *config.Channel, onDemand bool) float64 {
 		if c.Codec != "h264" {
 			cost *= 3
 		}
+		if c.FieldRate {
+			cost *= 2
+		}
 	}
 	if onDemand {
 		return cost / 10

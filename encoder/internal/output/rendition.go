@@ -1,6 +1,7 @@
 package output
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -17,6 +18,7 @@ type Rendition struct {
 	Kind     string // as in package cmaf
 	Language string
 	Title    string    // for menus; "": by the language
+	Named    bool      // the title is the operator's
 	Role     cmaf.Role // of audio
 	Group    string    // of audio: its codec
 	Captions string    // language of the closed captions in the video; "": there are none
@@ -111,9 +113,10 @@ func (r *rendition) distance(x *Rendition) (n int) {
 // continueWith gives the rendition another track. It keeps its name, and what the track does not declare, as a slate's.
 func (r *rendition) continueWith(x Rendition) {
 	x.Name = r.Name
-	if x.Language == "" {
-		x.Language, x.Title = r.Language, r.Title
+	if x.Language == "" && !x.Named {
+		x.Title = r.Title
 	}
+	x.Language = cmp.Or(x.Language, r.Language)
 	if x.Captions == "" {
 		x.Captions = r.Captions
 	}

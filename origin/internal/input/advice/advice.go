@@ -191,7 +191,7 @@ func (p *Rendition) segments(target int, r *report) {
 	}
 	if open > 0 && (p.TS || !slices.ContainsFunc(p.Tracks, isHEVC)) { // in MP4, a decoder of HEVC skips the frames that it cannot decode
 		r.warn("open_gop", p.Name, fix{" (-flags +cgop, -x264-params open-gop=0)", ": have the source send closed GOPs" + orEncode},
-			"%d of the newest %d segments start with frames that refer to the segment before, and browsers can neither start nor switch there", open, len(p.Segments))
+			"%d of the newest %d segments start with frames that refer to the segment before, and browsers may fail to start or switch there", open, len(p.Segments))
 	}
 	if dependent > 0 {
 		options := "-sc_threshold 0 -force_key_frames \"expr:gte(t,n_forced*T)\", with T of -hls_time"
