@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -40,6 +41,21 @@ func (m *Member) Takes(init []byte) bool {
 	other, err := NewMember(init)
 	sameShift := func(a, b Single) bool { return a.Shift == b.Shift }
 	return err == nil && other.init.Format() == m.init.Format() && slices.EqualFunc(other.tracks, m.tracks, sameShift)
+}
+
+// HasSets reports whether a segment's H.264, if it has any, begins with parameter sets of its own.
+func (m *Member) HasSets(segment []byte) (bool, error) {
+	samples, err := m.Samples(segment)
+	if err != nil {
+		return false, err
+	}
+	for _, s := range samples {
+		if strings.HasPrefix(m.tracks[s.Track].Codec, "avc") {
+			const sequenceSet = 7
+			return slices.ContainsFunc(unitsOf(s.Data), func(nal []byte) bool { return nal[0]&31 == sequenceSet }), nil
+		}
+	}
+	return true, nil
 }
 
 // Samples returns those of a segment as they are stored. Their Track is an index in [Member.Tracks].

@@ -202,7 +202,7 @@ func lay(ctx context.Context, sel media.Selection, lead *media.Listing, isMatros
 // add adds the segments of a track. Their times are still those of the media.
 func (x *laying) add(ctx context.Context, l *media.Listing, about media.Alternative) (err error) {
 	var member *cmaf.Member
-	var init []byte
+	var header, init []byte // the file's init segment, and the present one
 	var before *media.Segment
 	var listed, at time.Duration
 	for s := range l.Segments.All() {
@@ -226,11 +226,18 @@ func (x *laying) add(ctx context.Context, l *media.Listing, about media.Alternat
 				if member, err = cmaf.NewMember(raw); err != nil {
 					return noFile(l.Track, err)
 				}
-				member.Language = language.Code(about.Language)
+				header, member.Language = raw, language.Code(about.Language)
 			case bytes.Equal(raw, init):
 			case member == nil, s.Timeline != before.Timeline, !member.Takes(raw):
-				// Only on one timeline, as from a channel to its slate, do key frames have the new parameter sets.
 				return noFile(l.Track, "its init segment changes")
+			default: // as from a channel to its slate
+				joint := []*media.Segment{&s}
+				if !bytes.Equal(init, header) {
+					joint = append(joint, before)
+				}
+				if err := x.needSets(ctx, member, l.Track, joint...); err != nil {
+					return err
+				}
 			}
 			init = raw
 		}
@@ -248,7 +255,30 @@ func (x *laying) add(ctx context.Context, l *media.Listing, about media.Alternat
 	if before == nil && len(x.members) > 0 { // audio that has only gaps
 		return nil
 	}
+	if !bytes.Equal(init, header) {
+		if err := x.needSets(ctx, member, l.Track, before); err != nil {
+			return err
+		}
+	}
 	x.members, x.about = append(x.members, member), append(x.about, about)
+	return nil
+}
+
+// needSets refuses the file unless these segments bring their own parameter sets. The file has only those of its first init
+// segment. So the first segment after a change needs its own, and the last under other ones stands for those before it.
+func (x *laying) needSets(ctx context.Context, member *cmaf.Member, track string, segments ...*media.Segment) error {
+	for _, s := range segments {
+		data, err := media.Read(ctx, x.sel.Whole, track, placeOf(s))
+		if err != nil {
+			return err
+		}
+		has, err := member.HasSets(data)
+		if err != nil {
+			return noFile(track, err)
+		} else if !has {
+			return noFile(track, "its init segment changes, and its key frames have no parameter sets")
+		}
+	}
 	return nil
 }
 

@@ -263,10 +263,10 @@ func TestDecodeTimesRunOnWhenTheEncodingChanges(t *testing.T) {
 	}
 }
 
-// The slate was on air for some seconds of a recording. It has other parameter sets on the same timeline.
-func TestARecordingWithTheSlateIsOneFile(t *testing.T) {
-	const sets = " -bf 0 -bsf:v dump_extra -map 1:a -c:a aac"
-	f, slate := encode(t, h264+sets+mp4+apart), encode(t, h264+" -profile:v baseline"+sets+mp4+apart)
+// withSlate returns a recording whose second segment has other parameter sets on the same timeline.
+func withSlate(t *testing.T, options string) *folder {
+	options += " -bf 0 -map 1:a -c:a aac" + mp4 + apart
+	f, slate := encode(t, h264+options), encode(t, h264+" -profile:v baseline"+options)
 	if err := os.Rename(filepath.Join(slate.dir, "0"), filepath.Join(f.dir, "0", "slate")); err != nil {
 		t.Fatal(err)
 	}
@@ -275,6 +275,15 @@ func TestARecordingWithTheSlateIsOneFile(t *testing.T) {
 		other := strings.Replace(own, `"init`, `"slate/init`, 1)
 		return strings.NewReplacer("index0.m4s\n", "index0.m4s\n"+other, "index1.m4s\n", "slate/index1.m4s\n"+own).Replace(text)
 	})
+	return f
+}
+
+// The slate was on air for some seconds of a recording. Where that file could not be decoded, viewers get an error instead.
+func TestARecordingWithTheSlateIsOneFile(t *testing.T) {
+	if resp, p := get(t, withSlate(t, "").viewers(), progressive.File); resp.Status != http.StatusUnprocessableEntity {
+		t.Errorf("without parameter sets in its key frames: %d %.200q", resp.Status, p)
+	}
+	f := withSlate(t, " -bsf:v dump_extra")
 	for _, file := range []string{progressive.File, progressive.Matroska} {
 		resp, p := get(t, f.viewers(), file)
 		if resp.Status != http.StatusOK {
