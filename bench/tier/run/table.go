@@ -102,6 +102,7 @@ var paths = map[string][]tier.Name{
 	"internal/base/faultlog":   {wire, origin, edge, encoder},
 	"internal/base/keyring":    {origin},
 	"internal/base/loadcache":  {origin},
+	"internal/base/localtime":  {origin},
 	"internal/base/loop":       {origin, edge, encoder},
 	"internal/base/metric":     {deploy},
 	"internal/base/redact":     {wire, origin, edge, encoder, docs},
