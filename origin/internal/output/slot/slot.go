@@ -28,10 +28,12 @@ const (
 	maxAhead = time.Minute
 	// life is short, because the origins of a split pair fill a slot from different segments.
 	life = 30 * time.Second
-
-	// nothing is the body of a slot without segments: a box that players skip (ISO 14496-12 8.1.2).
-	nothing = "\x00\x00\x00\x08free"
 )
+
+// nothing is the body of a slot without segments: QuickTime's placeholder, which players skip, around media data without
+// samples. FFmpeg probes 2 KiB of a slot, and reads on until it finds media data. If the slot ends before that, it takes the
+// whole stream for ended. GStreamer fails on such data unless they are in a placeholder.
+var nothing = "\x00\x00\x10\x00wide\x00\x00\x00\x00mdat" + strings.Repeat("\x00", 0x1000-16)
 
 // ErrOver says that the timeline has ended before the slot.
 var ErrOver = response.Gone("timeline_over", "the timeline has ended before this segment", 0)
