@@ -115,7 +115,7 @@ channels:
 			t.Errorf("no %q in\n%s", want, said)
 		}
 	}
-	show(`\nhealth +udp://\S+: \d+ kbit/s, PCR jitter \S+, no errors\n\n`)
+	show(`\nhealth +udp://\S+: \d+ kbit/s, PCR jitter \S+, no errors\ntrack +udp://\S+: video: .* published as 36p\n`)
 
 	lossy.Store(true)
 	got := h.awaitInput("udp", "the sender's counts", func(in api.Input) bool {

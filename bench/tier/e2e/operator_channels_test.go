@@ -202,7 +202,7 @@ func editBesideAnother(t *testing.T, n *served.Node, p *chromium.Page) {
 	wantSettings(t, n, "dvr:2h")
 	p.Click("Save")
 	p.Shows("Channel 7 HD is saved")
-	wantSettings(t, n, "map[dvr:3h input:[test:320x180@10 rtsp://admin:***@127.0.0.1:9/2] ladder:[180p 144p] number:8 preset:ultrafast programmes:[map[")
+	wantSettings(t, n, "map[audio:[map[name:Studio role:main track:1]] dvr:3h input:[test:320x180@10 rtsp://admin:***@127.0.0.1:9/2] ladder:[180p 144p] number:8 preset:ultrafast programmes:[map[")
 	wantSettings(t, n, "tags:[Sport] title:Channel 7 HD]")
 	p.Plays()
 	p.Click("EPG")
