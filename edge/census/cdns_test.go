@@ -16,6 +16,7 @@ import (
 func TestEveryEdgeHasTheBillOfACDN(t *testing.T) {
 	inFleet(t, edgeNames(3), func(f *fleet) {
 		names := f.names()
+		time.Sleep(250 * time.Millisecond) // so that no request comes in the instant in which its edge counts
 		for range 301 {
 			for v := range 6 {
 				f.edge(names[v%3]).counter.Record(&audience.Request{Now: time.Now(), Path: "/live/news/720p/index.m3u8", Kind: audience.Segment,
