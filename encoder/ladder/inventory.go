@@ -27,5 +27,5 @@ func (p *plan) inventory(m *Media) (lines []string) {
 	for i, s := range m.Audio {
 		add(fmt.Sprint("audio ", i+1), s.String(), "audio", i)
 	}
-	return slices.Clip(lines)
+	return slices.Clip(lines) // the encoder appends the subtitles, and must not change the plan
 }

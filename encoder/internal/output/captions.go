@@ -8,8 +8,8 @@ import (
 	"weir/playlist"
 )
 
-// noteCaptions declares the channels of closed captions that a chunk is the first to use. One shows only when somebody
-// speaks, so that can be at any time.
+// noteCaptions declares the channels of closed captions that a chunk is the first to use. A source sends a channel's
+// commands only with its captions, so the first may come at any time.
 func (s *Stream) noteCaptions(c *fragment.Chunk) {
 	list := s.tracks[c.Track]
 	if c.Track != s.leader || len(list) == 0 || list[0].Captions == "" {
