@@ -219,6 +219,12 @@ func Upload(h Hardware, tenBits bool) string {
 
 // output runs a command that ends by itself. The error is the first line that it wrote: the others are consequences.
 func output(ctx context.Context, program string, args ...string) ([]byte, error) {
+	text, _, err := timedOutput(ctx, program, args...)
+	return text, err
+}
+
+// timedOutput is output, and also returns the CPU time that the command took.
+func timedOutput(ctx context.Context, program string, args ...string) ([]byte, time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
@@ -232,19 +238,19 @@ func output(ctx context.Context, program string, args ...string) ([]byte, error)
 	}
 	switch {
 	case err == nil:
-		return out.text, nil
+		return out.text, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), nil
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return nil, ErrSlow
+		return nil, 0, ErrSlow
 	case ctx.Err() != nil:
-		return nil, ctx.Err()
+		return nil, 0, ctx.Err()
 	}
 	for line := range strings.Lines(string(errs.text)) {
 		line = strings.TrimSpace(line)
 		if line != "" && !strings.HasPrefix(line, "libva info:") { // which ignores FFmpeg's log level
-			return nil, errors.New(line)
+			return nil, 0, errors.New(line)
 		}
 	}
-	return nil, err
+	return nil, 0, err
 }
 
 // cappedOutput takes what a program writes. One that writes too much loses its pipe, which ends it.

@@ -25,6 +25,11 @@ func from(top int) (words []string) {
 	return append(words, floorWord)
 }
 
+// Heights returns those of the renditions of a named ladder, the highest first.
+func Heights(top int) []int {
+	return append(slices.DeleteFunc(slices.Clone(heights), func(h int) bool { return h > top }), floorHeight)
+}
+
 // DefaultVOD returns the default of vod.ladder, which copies no source.
 func DefaultVOD() []string { return from(1080) }
 

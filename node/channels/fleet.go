@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"weir/encoder/ladder"
 	"weir/internal/base/cowmap"
 	"weir/internal/protocol/seam"
 	"weir/node/config"
@@ -42,6 +41,13 @@ func (l *Lineup) Offer(version string) fleet.Node {
 	n.UnableToEncode = l.missingCodecs()
 	if l.encodesForFleet() && !l.ffmpegFails.Load() {
 		n.Capacity = float64(cmp.Or(cfg.Fleet.Capacity, 100*runtime.GOMAXPROCS(0)))
+	}
+	if n.Capacity > 0 && l.measuresLadder() {
+		if slowness := l.slowness.Load(); slowness != nil {
+			n.Slowness = *slowness
+		} else {
+			n.Measuring = true
+		}
 	}
 	for name, c := range cfg.Channels.InFile() {
 		if len(c.Input) > 0 || l.Origin != nil && len(c.Schedule) > 0 {
@@ -118,31 +124,12 @@ func (l *Lineup) streamedWant(name string) *fleet.Want {
 func (l *Lineup) want(c *config.Channel, encoded bool) fleet.Want {
 	onDemand := lingerOf(l.Config(), c) > 0
 	w := fleet.Want{Needs: c.Needs, Pair: c.Pair, Local: c.Pair || onDemand}
-	if encoded {
-		w.Cost = cmp.Or(float64(c.Cost), costOf(c, onDemand))
+	if encoded && c.Cost > 0 {
+		w.Cost = float64(c.Cost)
+	} else if encoded {
+		w.Cost, w.Ladder = costOf(c, onDemand)
 	}
 	return w
-}
-
-// costOf estimates what encoding a channel costs, in percent of a core. One in ten channels on demand is taken to be open.
-func costOf(c *config.Channel, onDemand bool) float64 {
-	cost := 1.0
-	if steps, err := ladder.Parse(c.Ladder); err == nil && steps.AudioOnly() && !steps.Copies() {
-		cost = 3
-	} else if err == nil && !steps.Copies() {
-		height := float64(cmp.Or(steps.Top(), 1080)) / 720
-		cost = max(5, 50*height*height)
-		if c.Codec != "h264" {
-			cost *= 3
-		}
-		if c.FieldRate {
-			cost *= 2
-		}
-	}
-	if onDemand {
-		return cost / 10
-	}
-	return cost
 }
 
 // Movable returns the lineup's origin as its fleet sees it.

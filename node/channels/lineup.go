@@ -40,6 +40,7 @@ type Lineup struct {
 	SourceLimit func(host string) int
 
 	definitions sync.Map                     // a *definition by name, since parsing is slow
+	slowness    atomic.Pointer[float64]      // see [fleet.Node.Slowness]; nil: it is not measured yet
 	ffmpegFails atomic.Bool                  // so the fleet must give this node nothing to encode
 	tools       atomic.Pointer[ffmpeg.Tools] // nil: FFmpeg has not been found yet
 }

@@ -101,7 +101,10 @@ func (t *Transcoder) Run(ctx context.Context) error {
 			t.offerToFleet(err == nil && t.lineup.tools.Load() != nil)
 			if err == nil {
 				following.Go(func() { t.followPeer(ctx, e) })
-				following.Go(func() { t.awaitFFmpeg(ctx, e) })
+				following.Go(func() {
+					t.awaitFFmpeg(ctx, e)
+					t.measureLadder(ctx)
+				})
 				return e.Run(ctx)
 			}
 			if text := err.Error(); ctx.Err() == nil && (t.failure.Load() == nil || *t.failure.Load() != text) {

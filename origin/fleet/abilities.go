@@ -20,6 +20,7 @@ func (p *plan) inability(lacked map[string]string, channel string) string {
 
 // addAbilities gives a pair those of its second origin.
 func (at *place) addAbilities(n *Node) {
+	at.Slowness = max(at.Slowness, n.Slowness)
 	at.Unable = lackedByBoth(at.Unable, n.Unable)
 	at.UnableToEncode = lackedByBoth(at.UnableToEncode, n.UnableToEncode)
 }

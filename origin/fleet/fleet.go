@@ -52,6 +52,9 @@ type Node struct {
 	Channels int             `json:"channels,omitempty"` // how many it may publish
 	Labels   []string        `json:"labels,omitempty"`
 	File     map[string]Want `json:"file,omitempty"` // the channels that its config file defines
+	// Slowness is how many times its estimate a [Want.Ladder] costs here; 0: once. Measuring says that this is not known yet.
+	Slowness  float64 `json:"slowness,omitempty"`
+	Measuring bool    `json:"measuring,omitempty"`
 	// Unable says, by ability, why the origin lacks that, as in "has no secret". See [Options.Requires].
 	Unable map[string]string `json:"unable,omitempty"`
 	// UnableToEncode is the same for its encoder.
@@ -63,6 +66,7 @@ type Node struct {
 // A Want is what a channel needs.
 type Want struct {
 	Cost   float64  `json:"cost,omitempty"`   // of encoding it, in percent of a core; 0: weir does not encode it
+	Ladder bool     `json:"ladder,omitempty"` // Cost is an estimate for video, which a slow node takes more for
 	Needs  []string `json:"needs,omitempty"`  // labels of the node that encodes it, or else of its origin
 	Pair   bool     `json:"pair,omitempty"`   // a pair of origins has to publish it
 	Local  bool     `json:"local,omitempty"`  // its origin has to encode it

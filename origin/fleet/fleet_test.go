@@ -324,6 +324,25 @@ func TestChannelsAreSpreadByFreeCapacityAndStay(t *testing.T) {
 	})
 }
 
+// A slow node takes fewer ladders, and as many copied channels. One that has not measured yet takes no ladder.
+func TestALadderCostsWhatANodeHasMeasured(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1 := w.start("o1", fleet.Node{Capacity: 200, Slowness: 1.64})
+		w.start("o2", fleet.Node{Capacity: 200, Measuring: true})
+		w.add(fleet.Want{Cost: 50, Ladder: true}, "a", "b", "c")
+		w.has("o1: a b; o2:")
+		if got := o1.Placement("a").Cost; got != 82 {
+			t.Errorf("a ladder costs %v", got)
+		}
+		if got := o1.Placement("c").Problem; !strings.Contains(got, "has 36.0 left (fleet.capacity), and the channel costs 82.0") {
+			t.Error(got)
+		}
+		w.add(fleet.Want{Cost: 180}, "d")
+		w.add(fleet.Want{Cost: 30}, "e")
+		w.has("o1: a b e; o2: d")
+	})
+}
+
 // The origin that dies is also the one that places.
 func TestADeadOriginsChannelsContinueFromItsCheckpoints(t *testing.T) {
 	inWorld(t, func(w *world) {

@@ -51,8 +51,7 @@ func (f *Fleet) Status(ctx context.Context) api.Fleet {
 
 // usage returns how many channels a place publishes or encodes, and what encoding them costs.
 func (v *view) usage(place string) (channels int, load float64) {
-	u := v.plan.usage[place]
-	return u.hosted, u.load
+	return v.plan.usage[place].hosted, v.plan.loadOf(place)
 }
 
 func (v *view) problems() (all []string) {
@@ -108,7 +107,7 @@ func (f *Fleet) Placement(channel string) *api.Placement {
 		return nil
 	}
 	p := v.placed.Get(channel).value
-	out := &api.Placement{Origin: p.Origin, Generation: p.Generation, Cost: w.Cost, Problem: v.plan.problems[channel]}
+	out := &api.Placement{Origin: p.Origin, Generation: p.Generation, Cost: v.plan.places[p.Encoder].costOf(&w), Problem: v.plan.problems[channel]}
 	if w.Cost > 0 {
 		out.Encoder = p.Encoder
 	}

@@ -21,7 +21,7 @@ type Placement struct {
 }
 
 func (w Want) equal(x Want) bool {
-	return w.Cost == x.Cost && slices.Equal(w.Needs, x.Needs) && w.Pair == x.Pair && w.Local == x.Local &&
+	return w.Cost == x.Cost && w.Ladder == x.Ladder && slices.Equal(w.Needs, x.Needs) && w.Pair == x.Pair && w.Local == x.Local &&
 		w.Pushed == x.Pushed && w.By == x.By && w.Digest == x.Digest
 }
 
@@ -33,6 +33,14 @@ type place struct {
 	open     bool     // one of them is alive and not draining
 	load     float64
 	channels int
+}
+
+// costOf returns what encoding a channel costs at the place, which may be nil.
+func (at *place) costOf(w *Want) float64 {
+	if at != nil && w.Ladder {
+		return w.Cost * max(1, at.Slowness)
+	}
+	return w.Cost
 }
 
 func placeOf(name string, n *Node) string { return cmp.Or(n.Pair, name) }
@@ -73,9 +81,16 @@ type plan struct {
 
 // A usage is what the records give a place to do.
 type usage struct {
-	load      float64 // of encoding, in percent of a core
+	load      float64 // of encoding, in percent of a core, by the estimates
+	ladders   float64 // the share of that which a slow place takes more for
 	published int     // channels
 	hosted    int     // channels that it publishes, encodes, or both
+}
+
+// loadOf returns what the records give a place to encode, in percent of its cores.
+func (p *plan) loadOf(name string) float64 {
+	u := p.usage[name]
+	return u.load + (p.places[name].costOf(&Want{Cost: u.ladders, Ladder: true}) - u.ladders)
 }
 
 func newPlan(k *facts) *plan {
@@ -153,9 +168,10 @@ func (p *plan) addUsage(k *facts, name string, sign int) {
 	encoder := p.usage[s.value.Encoder]
 	encoder.hosted += sign
 	if !p.isRemoved(k, name) {
-		const steps = 1e9 // in a percent; rounding to them keeps errors from adding up
-		encoder.load = math.Round((encoder.load+float64(sign)*s.value.Want.Cost)*steps) / steps
-		encoder.load = max(0, encoder.load)
+		encoder.load = addCost(encoder.load, float64(sign)*s.value.Want.Cost)
+		if s.value.Want.Ladder {
+			encoder.ladders = addCost(encoder.ladders, float64(sign)*s.value.Want.Cost)
+		}
 	}
 	p.usage[s.value.Encoder] = encoder
 	origin := p.usage[s.value.Origin]
@@ -164,6 +180,12 @@ func (p *plan) addUsage(k *facts, name string, sign int) {
 		origin.hosted += sign
 	}
 	p.usage[s.value.Origin] = origin
+}
+
+// addCost adds to a load so that errors of rounding do not add up.
+func addCost(load, cost float64) float64 {
+	const steps = 1e9 // in a percent
+	return max(0, math.Round((load+cost)*steps)/steps)
 }
 
 // isSettled reports whether the record of a channel can stay as it is.
@@ -184,7 +206,7 @@ func (p *plan) findMoves(k *facts) {
 	p.moves = map[string]Placement{}
 	p.problems = maps.Clone(p.conflicts)
 	for _, at := range p.order {
-		at.load = p.usage[at.name].load
+		at.load = p.loadOf(at.name)
 		at.channels = p.usage[at.name].published
 	}
 	// Channels that were on air come before new ones, those that need a pair before those that could fill it, and big
@@ -270,7 +292,7 @@ func (p *plan) readFiles(k *facts) {
 // count adds a placement to the load of its places, or takes it away.
 func (p *plan) count(x Placement, sign int) {
 	if at := p.places[x.Encoder]; at != nil {
-		at.load += float64(sign) * x.Want.Cost
+		at.load += float64(sign) * at.costOf(&x.Want)
 	}
 	if at := p.places[x.Origin]; at != nil {
 		at.channels += sign
@@ -328,8 +350,10 @@ func (p *plan) refusesToEncode(at *place, name string, w Want) string {
 		return lack
 	case !at.open:
 		return "is dead or draining"
-	case w.Cost > 0 && (at.load+w.Cost)/at.Capacity > 1+tolerance:
-		return fmt.Sprintf("has %.1f left (fleet.capacity), and the channel costs %.1f", max(0, at.Capacity-at.load), w.Cost)
+	case w.Ladder && at.Measuring:
+		return "is measuring what a ladder costs"
+	case w.Cost > 0 && (at.load+at.costOf(&w))/at.Capacity > 1+tolerance:
+		return fmt.Sprintf("has %.1f left (fleet.capacity), and the channel costs %.1f", max(0, at.Capacity-at.load), at.costOf(&w))
 	}
 	return ""
 }
@@ -392,7 +416,7 @@ func (p *plan) choose(name string, w Want, old Placement) (best Placement, why s
 		}
 		share := 0
 		if w.Cost > 0 {
-			share = int(1e6 * (at.load + w.Cost) / at.Capacity)
+			share = int(1e6 * (at.load + at.costOf(&w)) / at.Capacity)
 		}
 		if rank := to.rank(w, to.name != old.Origin, at.name != old.Encoder, share); best.Origin == "" || slices.Compare(rank, bestRank) < 0 {
 			best, bestRank = Placement{Origin: to.name, Encoder: at.name, Want: w}, rank

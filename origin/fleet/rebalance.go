@@ -44,7 +44,7 @@ func encodingLoad() measure {
 			return x.Encoder
 		},
 		of: func(at *place, w *Want) float64 {
-			return (at.load + cmp.Or(w, &Want{}).Cost) / max(at.Capacity, tolerance)
+			return (at.load + at.costOf(cmp.Or(w, &Want{}))) / max(at.Capacity, tolerance)
 		},
 		moved: func(x Placement, to *place) Placement {
 			x.Encoder = to.name
