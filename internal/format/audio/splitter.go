@@ -177,6 +177,9 @@ func newConfig(f Frame, p []byte) *Config {
 	default: // EC3SpecificBox (F.6) of the independent substream
 		kbits := 2 * (int(p[2]&7)<<8 | int(p[3]) + 1) * 8 * f.SampleRate / f.Samples / 1000
 		e.Name, e.Config, c.Samples = "ec-3", []byte{byte(kbits >> 5), byte(kbits << 3), rate<<6 | p[5]>>3<<1, acmod<<1 | lfe, 0}, 1536
+		if objects := objectsOf(p); objects > 0 { // flag_ec3_extension_type_a and its index (ETSI TS 103 420 C.3.1)
+			e.Config = append(e.Config, 1, objects)
+		}
 	}
 	return c
 }

@@ -3,7 +3,6 @@ package multivariant
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"weir/internal/format/cmaf"
@@ -68,7 +67,7 @@ func (says *Announced) alternative(kind, group string, r *Rendition) playlist.Re
 	code := told.Language
 	for _, t := range r.Tracks {
 		if t.Kind == cmaf.Audio && t.Channels > 0 {
-			x.Channels = strconv.Itoa(t.Channels)
+			x.Channels = t.ChannelsAttribute()
 		}
 		code = cmp.Or(code, t.Language)
 	}

@@ -50,7 +50,8 @@ type Rendition struct {
 func (r Rendition) Equal(o Rendition) bool {
 	same := func(a, b cmaf.Track) bool {
 		return a.Kind == b.Kind && a.Codec == b.Codec && a.Width == b.Width && a.Height == b.Height &&
-			a.Channels == b.Channels && a.Language == b.Language && a.VideoRange == b.VideoRange
+			a.Channels == b.Channels && (a.Codec != "ec-3" || a.ChannelsAttribute() == b.ChannelsAttribute()) &&
+			a.Language == b.Language && a.VideoRange == b.VideoRange
 	}
 	return r.Name == o.Name && r.Path == o.Path && r.Gone == o.Gone && r.Format == o.Format && r.FrameRate == o.FrameRate &&
 		r.Independent == o.Independent && r.Language == o.Language && r.BitRates == o.BitRates &&
