@@ -213,7 +213,7 @@ func (r *Rulebook) dates(m *playlist.Media, say func(string, ...any)) {
 		}
 		if off := at.Sub(end); !end.IsZero() && !at.IsZero() {
 			switch {
-			case !s.Discontinuity && off.Abs() > r.frame():
+			case !s.Discontinuity && off.Abs() >= time.Second: // less corrects a drift (HLSbis 6.2.1)
 				say("P20: segment %d is dated %v from where its predecessor ends, without a discontinuity", n, off)
 			case off < -time.Second:
 				say("P20: segment %d is dated %v before its predecessor ends", n, -off)

@@ -129,7 +129,7 @@ func TestTheRulesCatchEachLieOfALowLatencyStream(t *testing.T) {
 	f("LL-29", edit(live(1, 0, "abc"), func(m *playlist.Media) { m.EndList, m.Hints = true, []playlist.Hint{{URI: "x"}} }))
 	f("P12", lowLive(1, 0, "abc", 1))
 	f("P20", edit(lowLive(1, 0, "abc", 1), func(m *playlist.Media) {
-		m.Partial.ProgramDateTime = m.Partial.ProgramDateTime.Add(50 * time.Millisecond)
+		m.Partial.ProgramDateTime = m.Partial.ProgramDateTime.Add(time.Second)
 	}))
 }
 

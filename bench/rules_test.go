@@ -85,7 +85,7 @@ func TestTheRulesCatchEachLie(t *testing.T) {
 			m.Segments[1].ProgramDateTime = m.Segments[1].ProgramDateTime.Add(by)
 		}
 	}
-	f("P20", nil, edit(live(1, 0, "ab"), late(50*time.Millisecond)))
+	f("P20", nil, edit(live(1, 0, "ab"), late(time.Second)))
 	f("P20", nil, edit(live(1, 0, "a|b"), late(-2*time.Second)))
 	f("P20", nil, edit(live(1, 0, "a|b"), func(m *playlist.Media) { m.Segments[1].ProgramDateTime = time.Time{} }))
 }

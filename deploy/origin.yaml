@@ -244,8 +244,8 @@ fleet:
   #labels: [gpu, multicast]
   # If false, the fleet gives this node no channels to encode. (live)
   encode: true
-  # How much encoding this node accepts, in percent of a core. 0 means all its cores.
-  # (live)
+  # How much encoding this node accepts, in percent of a core. 0 means all its cores,
+  # and has the node measure what a ladder costs when it starts. (live)
   capacity: 0
   # How long a node may be silent before its channels move to others. Raise it if the
   # database or the network pauses for longer.
@@ -449,6 +449,10 @@ channels:
     # If true, weir also reads the next input, so that it can take over at once. false
     # saves that bandwidth, and makes viewers wait some seconds at a failover. (live)
     standby: true
+    # If true, viewers of MPEG-TS get the DVB and teletext subtitles of an input. They
+    # are stored with the video, so the viewers of other forms download them too. Set
+    # it to false if nobody watches MPEG-TS. (live)
+    ts_subtitles: true
     # If true, the ad breaks that an input marks by SCTE 35 reach viewers in the form
     # of ad_markers. If no rendition is copied, the start and the end of each break
     # restart the encoder. (live)

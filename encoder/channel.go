@@ -102,6 +102,7 @@ func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channe
 			overlap:     x.overlap(),
 			copied:      c.Ladder.KeepsSource(),
 			noBreaks:    c.NoBreaks,
+			noRelay:     c.NoTSSubtitles,
 			faults:      faults,
 			reported:    reported,
 			log:         x.log,
@@ -325,8 +326,8 @@ func (c *channel) startRun(ctx context.Context, index int, reviewed *run) *run {
 	return r
 }
 
-// publishedUntil returns the date up to which media is published. It uses the input's current clock, because the
-// published dates drift by minutes over weeks. The caller holds c.mu.
+// publishedUntil returns the date up to which media is published. It uses the input's current clock, which the
+// published dates only follow in steps. The caller holds c.mu.
 func (c *channel) publishedUntil() time.Time {
 	if r := c.current; r != nil {
 		if at := r.zero().Add(r.stream.Newest() - fragment.Zero); at.After(c.seen) {
@@ -339,7 +340,7 @@ func (c *channel) publishedUntil() time.Time {
 // overlap is how much media viewers may see twice at a failover. With less they would wait for a key frame.
 func (c *channel) overlap() time.Duration { return c.Segment / 2 }
 
-// mayRepeat returns how much media viewers may see twice at a change to a feed. Each repetition makes the channel's dates
+// mayRepeat returns how much media viewers may see twice at a change to a feed. Each repetition makes the viewers
 // later, so from a second on there is no further one until a hole has taken that back. The caller holds c.mu.
 func (c *channel) mayRepeat(next *feed) time.Duration {
 	if r := c.current; r != nil && r.feed != next && r.stream.Lead() > time.Second {
@@ -381,6 +382,7 @@ func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first
 	}
 	r.stream = c.out.Begin(h, list, r.zero(), !r.copiesTop())
 	r.stream.Follows(c.seen)
+	r.stream.FollowClock(r.zero)
 	if !c.Ladder.Copies() { // if the GOPs turn out too long, prepare replaces the run, which still drains its queue
 		r.stream.KeepTarget()
 	}

@@ -31,8 +31,9 @@ type Channel struct {
 	Reported Faults
 	Cold     bool // cold standby: the next input is opened only when it is needed
 
-	NoBreaks   bool // SCTE 35 messages of the inputs are ignored
-	NoBrowsers bool // video that only browsers cannot play is copied, where the ladder copies
+	NoBreaks      bool // SCTE 35 messages of the inputs are ignored
+	NoBrowsers    bool // video that only browsers cannot play is copied, where the ladder copies
+	NoTSSubtitles bool // MPEG-TS does not get the DVB and teletext subtitles of the inputs
 
 	Start, End time.Time // of an event; zero: it has none
 	Stopped    bool

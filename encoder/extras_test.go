@@ -65,13 +65,26 @@ func TestAChannelStaysOnAirWithoutItsExtras(t *testing.T) {
 			c := h.channel(file, "copy")
 			prepare(h, &c)
 			h.set(c)
-			if s := h.notes(remedy); s.Renditions != nil || s.Restarts > 0 || h.startsWithIDR() {
+			if s := h.notes(remedy); s.Renditions != nil || s.Restarts > 0 || !s.AppsOnly || h.startsWithIDR() {
 				t.Errorf("the video is not copied: %+v", s)
 			}
 			if h.media("180p").IndependentSegments {
 				t.Error("the playlist says that each segment decodes without the one before")
 			}
 		})
+	}
+}
+
+// No frame of intra refresh is whole, although MP4 flags some as key frames.
+func TestCopiedIntraRefreshIsNotCalledIndependent(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	c := h.channel(clip(t, "a.ts", broadcast+"-x264-params intra-refresh=1:bframes=0"), "copy")
+	c.NoBrowsers = true
+	h.set(c)
+	h.notes("it has intra refresh")
+	if h.publishes("180p", 3).IndependentSegments {
+		t.Error("the playlist says that each segment decodes without the one before")
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/splice"
+	"weir/encoder/internal/subtitle"
 )
 
 // A fanout passes the chunks of a reading to its followers, and holds what a new follower starts with.
@@ -21,6 +22,7 @@ type fanout struct {
 	followers   []*follower
 	buffer      *gopBuffer // nil: nothing is read
 	texts       []text
+	relay       *subtitle.Relay  // nil: the source cannot have such subtitles, or they are not wanted
 	splices     *splice.Schedule // nil: the source cannot have any
 	resumedZero time.Time        // date of fragment.Zero after a pause
 
@@ -79,6 +81,7 @@ func (o *fanout) endFollowers() {
 func (o *fanout) join(seen time.Time, airs bool) *follower {
 	x := o.buffer.follow(seen.Add(-o.overlap))
 	x.texts = o.texts
+	x.relay = o.relay
 	x.splices = o.splices
 	x.airs = airs
 	if airs {
@@ -93,6 +96,7 @@ func (o *fanout) remove(x *follower) {
 }
 
 func (o *fanout) offerTexts(texts []text)         { o.texts = texts }
+func (o *fanout) offerRelay(r *subtitle.Relay)    { o.relay = r }
 func (o *fanout) offerSplices(s *splice.Schedule) { o.splices = s }
 
 // resume dates a paused file so that it goes on now with its first buffered frame, but not before the date seen.

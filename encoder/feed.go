@@ -11,6 +11,7 @@ import (
 	"weir/encoder/input"
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/splice"
+	"weir/encoder/internal/subtitle"
 	"weir/internal/format/mpegts"
 )
 
@@ -26,6 +27,7 @@ type feed struct {
 	gap         time.Duration
 	stall       time.Duration
 	noBreaks    bool
+	noRelay     bool
 
 	// These guard themselves.
 	slate      atomic.Pointer[input.Input] // is read in place of in; nil: in is
@@ -63,6 +65,7 @@ type feedOptions struct {
 
 	copied   bool   // viewers can get its video as it is
 	noBreaks bool   // SCTE 35 is ignored
+	noRelay  bool   // DVB and teletext subtitles are not passed on to MPEG-TS
 	faults   Faults // for which the channel fails over
 	reported Faults // which are only reported
 }
@@ -77,6 +80,7 @@ func newFeed(o feedOptions) *feed {
 		gap:         o.gap,
 		stall:       o.stall,
 		noBreaks:    o.noBreaks,
+		noRelay:     o.noRelay,
 		journal:     journal{log: o.log, input: o.in.String()},
 		launcher:    launcher{in: &o.in, tools: o.tools, limits: o.limits},
 		publishers:  publisherSlot{arrivals: make(chan *session)},
@@ -108,6 +112,13 @@ func (f *feed) offerTexts(texts []text) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.fanout.offerTexts(texts)
+}
+
+// offerRelay gives new followers the reading's subtitles for MPEG-TS.
+func (f *feed) offerRelay(r *subtitle.Relay) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.fanout.offerRelay(r)
 }
 
 // offerSplices gives new followers the reading's ad breaks.

@@ -105,6 +105,7 @@ func (f *feed) begin(cancel context.CancelCauseFunc) {
 	defer f.mu.Unlock()
 	f.attempts.begin(cancel)
 	f.fanout.offerTexts(nil)
+	f.fanout.offerRelay(nil)
 	f.fanout.offerSplices(nil)
 }
 

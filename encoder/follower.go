@@ -9,6 +9,7 @@ import (
 
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/splice"
+	"weir/encoder/internal/subtitle"
 	"weir/internal/base/loop"
 )
 
@@ -25,6 +26,7 @@ type follower struct {
 	first    time.Duration    // media time of the first chunk
 	toSplice time.Duration    // from first to the splice that the follower starts at, which B-frames delay; else 0
 	texts    []text           // the input's subtitles
+	relay    *subtitle.Relay  // those of them that MPEG-TS carries as they came; nil: it cannot have any
 	splices  *splice.Schedule // its ad breaks; nil: it cannot have any
 	onGrid   atomic.Bool      // the consumer encodes the video, with key frames of its own
 

@@ -28,10 +28,12 @@ type journal struct {
 
 	mu      sync.Mutex // guards the rest
 	repairs Repairs
-	change  string   // when and how the source changed last; "": never
-	drift   string   // what is wrong with its clocks; "": nothing
-	bitmaps bool     // it has bitmap subtitles, which was logged
-	unused  []string // the streams of its programme that weir cannot publish
+	change  string // when and how the source changed last; "": never
+	drift   string // what is wrong with its clocks; "": nothing
+	bitmaps bool   // it has bitmap subtitles, which was logged
+
+	subtitles []string        // of its programme, that only MPEG-TS can carry
+	unread    []mpegts.Unread // the streams of its programme that weir cannot use
 }
 
 // report returns the notes and repairs for the status.
@@ -106,27 +108,45 @@ func (j *journal) noteBitmaps(there bool) {
 	}
 }
 
-// noteStreams records which streams of a programme weir cannot publish.
-func (j *journal) noteStreams(list []mpegts.Stream) {
-	var unused []string
+// noteStreams records the DVB subtitles of a programme. relays says that MPEG-TS gets them.
+func (j *journal) noteStreams(list []mpegts.Stream, relays bool) {
+	fate := "left out (ts_subtitles)"
+	if relays {
+		fate = "only in MPEG-TS"
+	}
+	var lines []string
 	for _, s := range list {
-		switch s.Coding {
-		case mpegts.Bitmaps:
-			unused = append(unused, fmt.Sprintf("subtitles: DVB bitmaps on PID %d; left out", s.PID))
-		case mpegts.Other:
-			unused = append(unused, fmt.Sprintf("data: PID %d; left out", s.PID))
+		if s.Coding == mpegts.Bitmaps {
+			lines = append(lines, fmt.Sprintf("subtitles: DVB bitmaps on PID %d; %s", s.PID, fate))
 		}
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.unused = unused
+	j.subtitles = lines
 }
 
-// unusedStreams returns those as lines of [InputStatus.Tracks].
+// noteUnread records the streams of a programme that weir cannot use, and warns once of each that is audio.
+func (j *journal) noteUnread(list []mpegts.Unread) {
+	j.mu.Lock()
+	known := j.unread
+	j.unread = list
+	j.mu.Unlock()
+	for _, x := range list {
+		if x.Kind == "audio" && !slices.Contains(known, x) {
+			j.warn("an audio track of the input is left out", fmt.Sprintf("PID %d: %s", x.PID, x.Why))
+		}
+	}
+}
+
+// unusedStreams returns those that not all viewers get, as lines of [InputStatus.Tracks].
 func (j *journal) unusedStreams() []string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.unused
+	lines := slices.Clone(j.subtitles)
+	for _, x := range j.unread {
+		lines = append(lines, fmt.Sprintf("%s: PID %d; left out, because %s", x.Kind, x.PID, x.Why))
+	}
+	return lines
 }
 
 func (j *journal) noteSplice(news string) {

@@ -12,7 +12,7 @@ type collector struct {
 	all func() []Status
 
 	onAir, input, faulty, ready, speed, fps *prometheus.Desc
-	restarts, switches, dropped             *prometheus.Desc
+	restarts, switches, dropped, appsOnly   *prometheus.Desc
 
 	// These are by input.
 	bitRate, jitter, errors, lost, datagrams, repaired *prometheus.Desc
@@ -28,6 +28,7 @@ func NewCollector(all func() []Status) prometheus.Collector {
 		onAir:    desc("weir_encoder_on_air", "1 while the channel has an input on air, 0 while it should and has none."),
 		input:    desc("weir_encoder_input", "Which of its inputs the channel has on air, from 1; 0: none."),
 		faulty:   desc("weir_encoder_input_faulty", "1 while the input on air is black, frozen or silent."),
+		appsOnly: desc("weir_encoder_apps_only", "1 while the channel copies video that browsers may not play."),
 		ready:    desc("weir_encoder_inputs_ready", "Inputs of the channel that deliver frames now."),
 		speed:    desc("weir_encoder_speed", "Seconds of media published per second, over the last 10 s."),
 		fps:      desc("weir_encoder_frames_per_second", "Video frames published per second, over the last 10 s."),
@@ -46,7 +47,7 @@ func NewCollector(all func() []Status) prometheus.Collector {
 
 // Describe implements [prometheus.Collector].
 func (c *collector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.onAir, c.input, c.faulty, c.ready, c.speed, c.fps, c.restarts, c.switches, c.dropped,
+	for _, d := range []*prometheus.Desc{c.onAir, c.input, c.faulty, c.ready, c.speed, c.fps, c.restarts, c.switches, c.dropped, c.appsOnly,
 		c.bitRate, c.jitter, c.errors, c.lost, c.datagrams, c.repaired} {
 		to <- d
 	}
@@ -72,6 +73,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 		}
 		emit(c.input, prometheus.GaugeValue, float64(s.Input+1))
 		emit(c.faulty, prometheus.GaugeValue, oneIf(s.Input >= 0 && s.Inputs[s.Input].Fault != ""))
+		emit(c.appsOnly, prometheus.GaugeValue, oneIf(s.AppsOnly))
 		emit(c.ready, prometheus.GaugeValue, float64(ready))
 		if s.Progress.Speed > 0 {
 			emit(c.speed, prometheus.GaugeValue, s.Progress.Speed)

@@ -52,7 +52,7 @@ func (r *reading) readByFFmpeg(ctx context.Context, piped func(*receiver) error)
 		return err
 	}
 	x.how = r.in.Read(f.memory.listing(), f.chunk)
-	options := ffmpeg.Options{Args: x.how.Args, Input: piped != nil, Pipes: len(x.how.Text), Line: x.parseLine}
+	options := ffmpeg.Options{Args: x.how.Args, Input: piped != nil, Pipes: x.how.Pipes(), Line: x.parseLine}
 	if x.how.Repeat != "" {
 		options.Input, options.Usual = true, []string{"Packet corrupt", "corrupt input packet"} // continuity counters jump where the file restarts
 		piped = func(*receiver) error { return input.Repeat(x.proc.In, x.how.Repeat) }
@@ -165,7 +165,7 @@ func (x *ffmpegReading) read(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	chosen := x.in.Chosen(&x.listing)
-	f.journal.noteBitmaps(slices.ContainsFunc(chosen, input.Stream.IsBitmap))
+	f.journal.noteBitmaps(slices.ContainsFunc(chosen, func(s input.Stream) bool { return s.IsBitmap() && !s.IsDVB() }))
 	if !f.noBreaks && slices.ContainsFunc(chosen, func(s input.Stream) bool { return s.Codec == "scte_35" }) {
 		f.journal.warn("SCTE 35 messages of the input are left out", "weir gets them only from a transport stream that FFmpeg does not read")
 	}

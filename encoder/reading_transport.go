@@ -51,12 +51,16 @@ func (r *reading) readTransport(ctx context.Context, broadcast bool, receive fun
 		return r.newProgram(ctx, false).demux(options, receive)
 	}
 	measure := mpegts.NewDemuxer(mpegts.Discard, options)
+	var census census
 	r.measured = true
 	// FFmpeg would search 5 MB of SMPTE 302M for Dolby E, which takes longer than an input may at a low bit rate.
 	r.in = r.in.Piped("-f", "mpegts", "-scan_all_pmts", "0", "-fpsprobesize", "0", "-max_probe_packets", "32")
 	return r.readByFFmpeg(ctx, func(to *receiver) error {
 		return receive(&receiver{health: &f.health, write: func(p []byte, arrived time.Time) {
 			measure.Write(p, arrived)
+			if census.isDue(arrived) {
+				f.journal.noteUnread(measure.Unread())
+			}
 			to.write(p, arrived)
 		}})
 	})
@@ -67,6 +71,7 @@ type program struct {
 	*reading
 	mux      *transmux.Muxer
 	texts    *liveTexts
+	relay    *relay
 	streams  []mpegts.Stream
 	splices  *splice.Schedule
 	messages [][]byte // of SCTE 35, which the schedule lacks
@@ -99,14 +104,16 @@ func (r *reading) newProgram(ctx context.Context, anchored bool) *program {
 			r.queue.put(ctx, h, c)
 		}})
 	p.texts = &liveTexts{feed: f, time: p.mux.Time}
+	p.relay = newRelay(f, p.mux.Time)
 	return p
 }
 
 // Streams implements [mpegts.Sink].
 func (p *program) Streams(list []mpegts.Stream) {
 	p.streams = list
-	p.feed.journal.noteStreams(list)
+	p.feed.journal.noteStreams(list, !p.feed.noRelay)
 	p.texts.Streams(list)
+	p.relay.Streams(list)
 	p.mux.Streams(list)
 	p.check()
 }
@@ -114,6 +121,7 @@ func (p *program) Streams(list []mpegts.Stream) {
 // Unit implements [mpegts.Sink].
 func (p *program) Unit(u *mpegts.Unit) {
 	p.texts.Unit(u)
+	p.relay.Unit(u)
 	p.mux.Unit(u)
 	held := p.mux.Held()
 	if held > p.held {
@@ -137,6 +145,31 @@ func (p *program) check() {
 	}
 }
 
+// A census says when to look which streams of a programme weir cannot use: every few seconds, once all have had time to come.
+type census struct{ last time.Time }
+
+func (c *census) isDue(now time.Time) bool {
+	if c.last.IsZero() {
+		c.last = now
+	}
+	if now.Sub(c.last) < problemAfter {
+		return false
+	}
+	c.last = now
+	return true
+}
+
+// unread returns the streams that the demuxer cannot read, and the audio in which the muxer finds nothing.
+func (p *program) unread(d *mpegts.Demuxer) []mpegts.Unread {
+	list := d.Unread()
+	for _, pid := range p.mux.Mute() {
+		if !slices.ContainsFunc(list, func(x mpegts.Unread) bool { return x.PID == pid }) {
+			list = append(list, mpegts.Unread{PID: pid, Kind: "audio", Why: "it has no frames of the codec that the source announces"})
+		}
+	}
+	return list
+}
+
 // A problem is why a source that sends something brings no frames.
 type problem struct{ error }
 
@@ -151,10 +184,14 @@ const problemAfter = 3 * time.Second
 func (p *program) demux(o mpegts.DemuxerOptions, receive func(*receiver) error) error {
 	d := mpegts.NewDemuxer(p, o)
 	var since time.Time // of the last chunk, or of the first bytes
+	var census census
 	chunks := -1
 	write := func(b []byte, arrived time.Time) (err error) {
 		defer recoverTo(&err)
 		d.Write(b, arrived)
+		if census.isDue(arrived) && !p.measured {
+			p.feed.journal.noteUnread(p.unread(d))
+		}
 		if chunks != p.chunks {
 			chunks, since = p.chunks, arrived
 		} else if arrived.Sub(since) > problemAfter && (p.streams != nil || arrived.Sub(since) > o.TableInterval) {

@@ -16,6 +16,7 @@ func (r *run) renditions() []output.Rendition {
 	list := make([]output.Rendition, len(r.plan.Tracks))
 	for i, t := range r.plan.Tracks {
 		list[i] = output.Rendition{Name: t.Name, Title: t.Title, Named: t.Named, Track: i, Kind: t.Kind, Language: t.Language, Role: t.Role, Group: t.Codec, Rate: t.Rate, Place: t.Place}
+		list[i].Refreshes = t.Kind == cmaf.Video && t.Copied && r.obstacle == cmaf.IntraRefresh
 		if t.Captions {
 			list[i].Captions = "en"
 		}

@@ -206,7 +206,11 @@ func (r *run) forward(h *fragment.Header, list []output.Rendition, a airFunc, ne
 			} else if s == nil {
 				continue
 			}
-			s.Mark(r.follower.splices, fragment.Zero-r.from-r.skipped)
+			later := fragment.Zero - r.from - r.skipped
+			s.Mark(r.follower.splices, later)
+			if r.follower.relay != nil {
+				s.Relay(r.follower.relay, later)
+			}
 		}
 		if !s.Write(c) {
 			return errOffAir
@@ -245,6 +249,7 @@ func (r *run) describe(s *Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s.Since, s.Progress = r.onAir, r.progress
+	s.AppsOnly = r.obstacle != "" && r.copiesTop()
 	s.Progress.FPS, s.Progress.Speed = r.meter.rates()
 	s.Progress.Dropped += r.follower.dropped()
 	if r.plan.Args != nil {

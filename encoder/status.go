@@ -31,6 +31,7 @@ type Status struct {
 	Input      int       // index of the input on air; -1: none
 	Inputs     []InputStatus
 	Renditions []string // that are encoded; none: the input is published as it is
+	AppsOnly   bool     // it copies video that browsers may not play
 	Progress   Progress
 	Restarts   int // of encoders and inputs that failed
 	Switches   int // changes of the input on air

@@ -63,9 +63,6 @@ func (x *liveTexts) publish() {
 
 // Streams implements [mpegts.Sink]. A page that moves to another PID stays in its rendition.
 func (x *liveTexts) Streams(list []mpegts.Stream) {
-	if slices.ContainsFunc(list, func(s mpegts.Stream) bool { return s.Coding == mpegts.Bitmaps }) {
-		x.feed.journal.noteBitmaps(true)
-	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	var former []text
@@ -97,12 +94,7 @@ func (x *liveTexts) Unit(u *mpegts.Unit) {
 		if s.pid != u.PID {
 			continue
 		}
-		// Some broadcasters give teletext no timestamps, or those of another clock: it is shown as it arrives.
-		timestamp := u.PTS
-		if u.PCR >= 0 && (!u.Timed || ticks(mpegts.Since(u.PTS, u.PCR)).Abs() > 10*time.Second) {
-			timestamp = u.PCR
-		}
-		at, ok := x.time(timestamp)
+		at, ok := x.time(shownAt(u))
 		if !ok {
 			return
 		}
@@ -110,6 +102,15 @@ func (x *liveTexts) Unit(u *mpegts.Unit) {
 			s.pages[c.Page].track.Add(subtitle.Cue{Start: c.At, End: subtitle.Open, Text: c.Text})
 		}
 	}
+}
+
+// shownAt returns the timestamp of a unit of subtitles. Some broadcasters give them none, or those of another clock. They
+// are shown as they arrive.
+func shownAt(u *mpegts.Unit) int64 {
+	if u.PCR >= 0 && (!u.Timed || ticks(mpegts.Since(u.PTS, u.PCR)).Abs() > 10*time.Second) {
+		return u.PCR
+	}
+	return u.PTS
 }
 
 // ticks converts the 90 kHz of MPEG-TS.
@@ -174,6 +175,10 @@ func (x *ffmpegReading) readTexts(ctx context.Context, texts *liveTexts) {
 		case <-time.After(listWithin):
 			texts.add(first)
 		}
+	}
+	if x.how.Relays {
+		relay := newRelay(x.feed, nil)
+		x.tasks.Go(func() { relay.readFile(x.proc.Pipes[len(x.how.Text)]) })
 	}
 	if hls := x.feed.memory.hlsSource(); hls != nil && x.in.Kind == input.HLS {
 		zero, began := x.zero.get(x.proc, 0), time.Now()

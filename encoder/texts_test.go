@@ -17,7 +17,6 @@ import (
 
 	"weir/bench/tier"
 	"weir/encoder/internal/teletext/teletexttest"
-	"weir/internal/format/mpegts"
 	"weir/internal/protocol/seam"
 	"weir/playlist"
 )
@@ -292,7 +291,7 @@ func TestSubtitlesThatAreBitmapsAreLoggedOnce(t *testing.T) {
 	var log strings.Builder
 	f := newFeed(feedOptions{log: slog.New(slog.NewTextHandler(&log, nil))})
 	for range 3 {
-		(&liveTexts{feed: f}).Streams([]mpegts.Stream{{Coding: mpegts.H264}, {PID: 1, Coding: mpegts.Bitmaps}})
+		f.journal.noteBitmaps(true)
 	}
 	if n := strings.Count(log.String(), "\n"); n != 1 || !strings.Contains(log.String(), "they are left out") {
 		t.Errorf("%d lines: %s", n, log.String())

@@ -232,6 +232,46 @@ func TestAnAdvertisementCostsNoContent(t *testing.T) {
 	}
 }
 
+// A second language that weir cannot use costs only itself, and the operator reads why.
+func TestAnUnusableTrackIsNamed(t *testing.T) {
+	t.Parallel()
+	whole, err := os.ReadFile(clip(t, "a.ts", "V A -map 0 -map 1 -map 1 -t 12 -c:a aac -c:v libx264 -preset ultrafast -g 25"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for why, spoil := range map[string]func(packet []byte){
+		"it is scrambled":                         func(p []byte) { p[3] |= 0x80 },
+		"the source announces it, and sends none": func(p []byte) { p[1], p[2] = 0x1f, 0xff },
+		"it has no frames of the codec":           func(p []byte) { clear(p[min(188, 4+int(p[1]>>6&1)*16):]) },
+	} {
+		t.Run(why, func(t *testing.T) {
+			t.Parallel()
+			stream := slices.Clone(whole)
+			for p := range slices.Chunk(stream, 188) {
+				if p[1]&0x1f == 1 && p[2] == 2 {
+					spoil(p)
+				}
+			}
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				for piece := range slices.Chunk(stream, len(stream)/120) {
+					if _, err := w.Write(piece); err != nil || http.NewResponseController(w).Flush() != nil {
+						return
+					}
+					time.Sleep(100 * time.Millisecond)
+				}
+			}))
+			t.Cleanup(server.Close)
+			h := newHouse(t)
+			h.set(h.channel(server.URL, "copy"))
+			h.until("the status names the track", func() bool {
+				s, _ := h.e.Status("c")
+				return s.State == OnAir && strings.Contains(fmt.Sprint(s.Inputs[0].Tracks), "audio: PID 258; left out, because "+why)
+			})
+			h.publishes("audio", 1)
+		})
+	}
+}
+
 // Small devices send headers that net/http refuses.
 func TestFFmpegReadsAServerWithMalformedHeaders(t *testing.T) {
 	t.Parallel()

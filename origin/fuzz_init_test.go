@@ -115,7 +115,7 @@ func FuzzInits(f *testing.F) {
 		}
 		underClock(t, Options{Defaults: Channel{Window: 8 * time.Second, Retention: 5 * time.Second}}, func(r *rig) {
 			var wg sync.WaitGroup
-			p, b := &mp4Pusher{r: r, wg: &wg}, &book{said: map[uint64]said{}}
+			p, b := &mp4Pusher{r: r, wg: &wg}, &book{said: map[uint64]said{}, stepped: r.stepped}
 			defer func() {
 				for len(p.under) > 0 {
 					p.end(0, io.ErrUnexpectedEOF)

@@ -142,7 +142,7 @@ func (w *watch) look(name string) {
 		w.r.Fatalf("%v\n%s", err, a.body)
 	}
 	if w.b[name] == nil {
-		w.b[name] = &book{said: map[uint64]said{}, retargets: true}
+		w.b[name] = &book{said: map[uint64]said{}, retargets: true, stepped: w.r.stepped}
 	}
 	for _, broken := range w.b[name].check(m) {
 		w.r.Fatalf("%s: %s\n%s", name, broken, a.body)

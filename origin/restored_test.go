@@ -150,7 +150,7 @@ func TestAWindowThatBeganAnewDoesSoAfterARestart(t *testing.T) {
 		}
 	})
 	f("pushed faster than time", func(m *machine, e *bench.Encoder) {
-		for range 20 {
+		for range 40 {
 			_ = e.Step(m.Context())
 		}
 		time.Sleep(5 * time.Second)

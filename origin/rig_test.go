@@ -27,6 +27,7 @@ import (
 
 // rig is an origin under test, and what pushes to it and watches it.
 type rig struct {
+	hasStepped bool
 	*testing.T
 	o     *Origin
 	reg   *prometheus.Registry
@@ -178,7 +179,7 @@ func (r *rig) media(name string) *playlist.Media {
 	}
 	b := r.books[name]
 	if b == nil {
-		b = &book{said: map[uint64]said{}, retargets: r.retargets}
+		b = &book{said: map[uint64]said{}, retargets: r.retargets, stepped: r.stepped}
 		r.books[name] = b
 	}
 	for _, broken := range b.check(m) {
@@ -231,6 +232,12 @@ func (r *rig) logged(words ...string) {
 		}
 	}
 	r.Errorf("no log line has %q:\n%s", words, r.log.String())
+}
+
+// stepped reports whether the origin has moved dates towards the clock, or the one before it was seen to.
+func (r *rig) stepped() bool {
+	r.hasStepped = r.hasStepped || r.metric("weir_origin_dates_corrected_seconds_total") > 0
+	return r.hasStepped
 }
 
 // metric returns the sum of a metric's values over all label sets that have these values.
@@ -303,7 +310,8 @@ type book struct {
 	last *playlist.Media
 	said map[uint64]said // by media sequence number
 
-	retargets bool // see rig
+	retargets bool        // see rig
+	stepped   func() bool // reports whether the origin has moved dates towards the clock
 }
 
 type said struct {
@@ -346,6 +354,7 @@ func (b *book) check(m *playlist.Media) (broken []string) {
 		// Dates are rendered in milliseconds.
 		switch off := s.ProgramDateTime.Sub(end); {
 		case i == 0:
+		case off.Abs() > 2*time.Millisecond && off.Abs() < time.Second && !s.Discontinuity && b.stepped != nil && b.stepped():
 		case off < -2*time.Millisecond:
 			say("P20: segment %d begins %v before its predecessor ends", n, -off)
 		case !s.Discontinuity && off > 2*time.Millisecond:

@@ -135,7 +135,12 @@ func defaultProgram(all []Stream) int {
 // neither its pages nor when they are cleared.
 func textFlags(s Stream) []string {
 	if s.IsTeletext() {
-		return []string{"-c:s", "copy", "-f", "mpegts", "-muxdelay", "0", "-muxpreload", "0", "-mpegts_copyts", "1"}
+		return copiedSubtitles()
 	}
 	return []string{"-c:s", "webvtt", "-f", "webvtt"}
+}
+
+// copiedSubtitles are the options for subtitles in a transport stream of their own.
+func copiedSubtitles() []string {
+	return []string{"-c:s", "copy", "-f", "mpegts", "-muxdelay", "0", "-muxpreload", "0", "-mpegts_copyts", "1"}
 }

@@ -27,6 +27,7 @@ type Reading struct {
 	Transport bool // pipe:1 has a transport stream; or else fragmented MP4
 	Converts  bool // the video is encoded, nearly without loss, since a transport stream cannot carry it
 	Text      []Stream
+	Relays    bool   // one more pipe has the DVB and teletext subtitles of a file, as a transport stream
 	Repeat    string // the file that FFmpeg reads from pipe:0, over and over; "": none
 }
 
@@ -100,8 +101,30 @@ func (in *Input) Read(found *Listing, chunk time.Duration) Reading {
 		r.Args = append(append(r.Args, "-map", s.specifier()), textFlags(s)...)
 		r.Args = append(r.Args, "-output_ts_offset", zero, "-flush_packets", "1", fmt.Sprint("pipe:", 3+i))
 	}
+	r.relay(chosen, zero)
 	r.Args = append(r.Args, in.idleOutputs(found)...)
 	return r
+}
+
+// relay adds the output for [Reading.Relays], if fragmented MP4 leaves out such subtitles.
+func (r *Reading) relay(chosen []Stream, zero string) {
+	for _, s := range chosen {
+		if s.IsDVB() && !r.Transport {
+			r.Args, r.Relays = append(r.Args, "-map", s.specifier()), true
+		}
+	}
+	if r.Relays {
+		r.Args = append(append(r.Args, copiedSubtitles()...), "-max_interleave_delta", "1")
+		r.Args = append(r.Args, "-output_ts_offset", zero, "-flush_packets", "1", fmt.Sprint("pipe:", 3+len(r.Text)))
+	}
+}
+
+// Pipes returns how many pipes FFmpeg writes beside pipe:1.
+func (r *Reading) Pipes() int {
+	if r.Relays {
+		return len(r.Text) + 1
+	}
+	return len(r.Text)
 }
 
 // repeatSets returns the bitstream filters that put the header's parameter sets before each key frame. By itself FFmpeg
@@ -191,7 +214,7 @@ func (r *Reading) choose(in *Input, chosen []Stream, recode bool) {
 				r.Args = append(r.Args, option("c"), "copy")
 			}
 			audio++
-		case s.IsTeletext() && r.Transport:
+		case s.IsDVB() && r.Transport:
 			r.Args = append(r.Args, "-map", source, "-c:s", "copy")
 		case s.Type == "Subtitle" && slices.Contains(textThatFits, s.Codec) && len(r.Text) < maxTexts:
 			r.Text = append(r.Text, s)
@@ -230,7 +253,7 @@ func (r *Reading) fits(in *Input, found *Listing, chosen []Stream) bool {
 		case s.Type == "Audio" && !r.Transport && s.Codec != "aac",
 			s.Type == "Audio" && r.Transport && !r.copies(in, s, found.Recode),
 			s.Type == "Video" && !s.Cover && !r.copies(in, s, found.Recode),
-			s.Type == "Subtitle" && slices.Contains(textThatFits, s.Codec):
+			s.Type == "Subtitle" && (slices.Contains(textThatFits, s.Codec) || s.IsDVB()):
 			return false
 		}
 	}

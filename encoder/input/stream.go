@@ -70,6 +70,9 @@ func (s Stream) specifier() string {
 // IsTeletext reports whether the stream is DVB teletext.
 func (s Stream) IsTeletext() bool { return s.Codec == "dvb_teletext" }
 
+// IsDVB reports whether the stream is subtitles that a transport stream of DVB carries: teletext or bitmaps.
+func (s Stream) IsDVB() bool { return s.IsTeletext() || s.Codec == "dvb_subtitle" }
+
 // IsBitmap reports whether the stream has bitmap subtitles, which cannot become text.
 func (s Stream) IsBitmap() bool {
 	switch s.Codec {

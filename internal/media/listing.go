@@ -77,8 +77,8 @@ type Live struct {
 	Unseen     time.Duration // of the newest segments, which such players may not know yet
 	Published  time.Time     // when the listing was
 	Depth      time.Duration // that the window has when it is full
-	Lead       time.Duration // by which the dates of the newest segments were ahead of the clock when they arrived
-	Lost       time.Duration // by which the dates have lately fallen behind the clock, because the source was slow
+	Lead       time.Duration // by which the media dates of the newest segments were ahead of the clock when they arrived
+	Lost       time.Duration // by which the media dates have lately fallen behind the clock, because the source was slow
 	PartTarget time.Duration
 	Parts      [][]Part // of the last segments, as many as are still played by parts
 	Open       *Segment // follows the last, and has only OpenParts yet; nil: none does

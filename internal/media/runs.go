@@ -7,6 +7,7 @@ import "time"
 type Run struct {
 	Timeline uint64        `json:"timeline"`
 	Date     time.Time     `json:"date"`
+	Slew     time.Duration `json:"slew,omitempty"`  // as in a [Segment]
 	At       time.Duration `json:"at"`              // the media time at Date
 	Timed    bool          `json:"timed,omitempty"` // At is known
 	Gap      bool          `json:"gap,omitempty"`
@@ -17,7 +18,7 @@ type Run struct {
 
 // Run returns the run that the segment would start.
 func (s *Segment) Run() Run {
-	r := Run{Timeline: s.Timeline, Date: s.Date, Timed: s.Timescale != 0, Gap: s.Gap, Video: s.HasVideo()}
+	r := Run{Timeline: s.Timeline, Date: s.Date, Slew: s.Slew, Timed: s.Timescale != 0, Gap: s.Gap, Video: s.HasVideo()}
 	if r.Timed {
 		r.At = DurationOf(s.Start, s.Timescale)
 	}

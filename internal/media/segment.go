@@ -17,6 +17,7 @@ type Segment struct {
 	Ext      string // ends its name
 	Date     time.Time
 	Duration time.Duration // as it is listed
+	Slew     time.Duration // that was added to Date, so that dates follow the clock; see [Segment.MediaDate]
 	Size     int64         // bytes of the file as a channel has stored it; 0: only [Sized] or [Source.Open] tells
 	Gap      bool
 	Skipped  bool // it is a gap for a number that an origin may have used before it died
@@ -82,6 +83,13 @@ func (s *Segment) Where() Place {
 
 // End returns the date at which the segment ends.
 func (s *Segment) End() time.Time { return s.Date.Add(s.Duration) }
+
+// MediaDate returns the date without its slew. On a timeline, media dates go on exactly as the media do, and so drift
+// from the clock with the source. Formats that time their media by dates use these.
+func (s *Segment) MediaDate() time.Time { return s.Date.Add(-s.Slew) }
+
+// MediaEnd returns the media date at which the segment ends.
+func (s *Segment) MediaEnd() time.Time { return s.Date.Add(s.Duration - s.Slew) }
 
 // StartsPeriod reports whether the segment's media do not continue those of the one before it. A period is a run of
 // segments with consecutive numbers on one timeline; numbers are missing where a live window started anew.

@@ -25,7 +25,8 @@ const (
 // EncoderChannel returns what the encoder needs to know of a channel, which need not be in cfg.
 func EncoderChannel(cfg *config.Origin, name string, c *config.Channel) (encoder.Channel, error) {
 	x := encoder.Channel{Name: name, Codec: c.Codec, Preset: c.Preset, Segment: cmp.Or(c.TargetDuration, usualSegment), PartTarget: c.PartTarget,
-		Stall: c.Stall, Return: c.ReturnAfter, Cold: !c.Standby, NoBreaks: !c.SCTE35, NoBrowsers: !c.ForBrowsers, Stopped: !c.OnAir, Linger: lingerOf(cfg, c)}
+		Stall: c.Stall, Return: c.ReturnAfter, Cold: !c.Standby, NoBreaks: !c.SCTE35, NoBrowsers: !c.ForBrowsers,
+		NoTSSubtitles: !c.TSSubtitles, Stopped: !c.OnAir, Linger: lingerOf(cfg, c)}
 	if c.Tune != "none" {
 		x.Tune = c.Tune
 	}

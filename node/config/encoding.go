@@ -29,6 +29,7 @@ type Encoding struct {
 	Silent      string        `yaml:"silent" kind:"fault" live:"true"`
 	ReturnAfter time.Duration `yaml:"return_after" min:"1s" max:"24h" live:"true"`
 	Standby     bool          `yaml:"standby" live:"true"`
+	TSSubtitles bool          `yaml:"ts_subtitles" live:"true"`
 	SCTE35      bool          `yaml:"scte35" live:"true"`
 	OnDemand    bool          `yaml:"on_demand" live:"true"`
 	Linger      time.Duration `yaml:"linger" min:"1s" max:"24h" live:"true"`
@@ -81,7 +82,7 @@ const (
 
 func defaultEncoding() Encoding {
 	return Encoding{Ladder: []string{ladder.Copy}, Codec: "h264", Preset: "veryfast", Tune: "none", Black: FaultAuto, Frozen: FaultAuto, Silent: FaultAuto,
-		ForBrowsers: true, ReturnAfter: 30 * time.Second, Standby: true, SCTE35: true, Linger: 30 * time.Second, OnAir: true}
+		ForBrowsers: true, ReturnAfter: 30 * time.Second, Standby: true, TSSubtitles: true, SCTE35: true, Linger: 30 * time.Second, OnAir: true}
 }
 
 // checkRung checks one word of a ladder: whether they fit together is checked with the channel.

@@ -131,7 +131,9 @@ func keepLanguage(c *frames.Chunk, want string) error {
 			index[i], others = -1, append(others, s.Language)
 			continue
 		}
-		s.PID = mpegts.FirstPID + uint16(len(kept))
+		if !s.Coding.IsSubtitles() {
+			s.PID = mpegts.FirstPID + uint16(len(kept))
+		}
 		kept = append(kept, s)
 	}
 	if !slices.ContainsFunc(kept, func(s mpegts.Stream) bool { return s.Coding.IsAudio() }) {

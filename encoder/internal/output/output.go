@@ -147,7 +147,7 @@ func (o *Output) Begin(h *fragment.Header, list []Rendition, at time.Time, exact
 	}
 	s := &Stream{o: o, header: h, tracks: make([][]*rendition, len(h.Tracks)), leader: max(0, h.Video()),
 		made: make([]int, len(h.Tracks)), parts: make([]part, len(h.Tracks)), first: o.number, zero: at.Add(-fragment.Zero), exact: exact}
-	o.stream, s.breaks.marker = s, o.marker
+	o.stream, s.breaks.marker, s.clock.followed = s, o.marker, s.zero
 	o.streams++
 	o.assign(list)
 	master := complete("master.m3u8", o.multivariant())

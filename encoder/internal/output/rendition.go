@@ -25,6 +25,8 @@ type Rendition struct {
 	Rate     int64     // bits a second, as far as is known
 	Place    int       // of video in the multivariant playlist; of equal places, the higher rate comes first
 
+	Refreshes bool // the video has intra refresh, so its segments are not independent
+
 	Text            Text   // of subtitles, which are no track
 	Characteristics string // of subtitles, as CHARACTERISTICS has it
 }
@@ -153,6 +155,6 @@ func (r *rendition) substitute(list []Rendition) bool {
 	if best == nil {
 		return false
 	}
-	r.Track = best.Track
+	r.Track, r.Refreshes = best.Track, best.Refreshes
 	return true
 }

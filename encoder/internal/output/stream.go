@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
+	"weir/encoder/internal/subtitle"
 	"weir/internal/format/cmaf"
 )
 
@@ -21,16 +22,18 @@ import (
 // last segment that is not committed is left out, and needs no gaps. A whole part never waits, so a stream that ends
 // right after one can still leave a gap in another track.
 type Stream struct {
-	o      *Output
-	header *fragment.Header
-	tracks [][]*rendition // that each track is published as
-	texts  texts
-	breaks breaks
-	place  place
-	leader int
-	exact  bool      // key frames are exactly a segment apart, so that its end is known when it comes
-	tapped bool      // it writes to the tap of o
-	zero   time.Time // date of time 0 on the stream's clock
+	o       *Output
+	header  *fragment.Header
+	tracks  [][]*rendition // that each track is published as
+	texts   texts
+	relayed map[int]*subtitle.Reader // by track of video
+	breaks  breaks
+	place   place
+	clock   inputClock
+	leader  int
+	exact   bool      // key frames are exactly a segment apart, so that its end is known when it comes
+	tapped  bool      // it writes to the tap of o
+	zero    time.Time // date of time 0 on the stream's clock
 
 	starts    []time.Duration // where the newest segments start
 	first     uint64          // number of the first of them
@@ -139,6 +142,9 @@ func (s *Stream) write(c *fragment.Chunk) {
 		s.o.targets[0].fail(fmt.Errorf("dividing a chunk into parts: %w", err))
 	}
 	var pieces [][]byte
+	if box := s.subtitlesBefore(c); box != nil {
+		pieces = append(pieces, box)
+	}
 	for _, chunk := range chunks {
 		moof, mdat := s.stamp(chunk, c.Track)
 		pieces = append(pieces, moof, mdat)
@@ -327,6 +333,7 @@ func (s *Stream) isLast(c *fragment.Chunk) bool {
 
 // cut starts a segment in all tracks. A track that lags too far gets a gap, so that players do not wait for it.
 func (s *Stream) cut(at time.Duration) {
+	s.zero = s.zero.Add(s.clock.follow(at - s.starts[len(s.starts)-1]))
 	s.starts, s.hasCut = append(s.starts, at), true
 	for track := range s.tracks {
 		for track != s.leader && s.made[track]+1+maxLag < len(s.starts) {

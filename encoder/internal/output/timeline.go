@@ -21,9 +21,6 @@ import (
 const (
 	// edgeWait is how long the first stream waits for an origin that starts at the same time.
 	edgeWait = 4 * time.Second
-	// maxLead is how far ahead of the clock a channel's dates may be so that its timeline goes on, if that is more than four
-	// segments. It is where an origin sets them back.
-	maxLead = 5 * time.Second
 	// catchUp is how much longer than a hole its fill may be, so that dates which lag the clock get nearer to it.
 	catchUp = time.Second
 	// smallLag is by how much dates may lag the clock before an ad break takes some of that back.
@@ -120,7 +117,7 @@ func (o *Output) format() string {
 }
 
 // Follows tells the stream up to which date the channel was published before it, by the clock as it is now. The dates of
-// the stream before have drifted with its source, and that is no hole. It is called before the first Write.
+// the stream before may lag that, which is no hole. It is called before the first Write.
 func (s *Stream) Follows(date time.Time) {
 	s.o.mu.Lock()
 	defer s.o.mu.Unlock()
@@ -143,7 +140,7 @@ func (s *Stream) takePlace(first *fragment.Chunk) {
 		return
 	}
 	p.restarters = map[int]*cmaf.Restarter{}
-	ahead := time.Until(edge.Date) > max(maxLead, 4*s.o.opts.Segment)
+	ahead := time.Until(edge.Date) > seam.FarAhead
 	p.after, p.continues = edge.At, edge.Takes(p.format, date) && !ahead
 	hole := min(edge.Hole(date), seam.MaxHole)
 	if !p.follows.IsZero() {
@@ -236,8 +233,7 @@ func (s *Stream) restart(c *fragment.Chunk) {
 	c.Bytes = rewritten
 }
 
-// trim removes the frames of audio that would overlap the past of their renditions, and reports whether any are left. Audio
-// that then begins within a frame of its past is moved there, which spares it a segment for that hole.
+// trim removes the frames of audio that would overlap the past of their renditions, and reports whether any are left.
 func (s *Stream) trim(c *fragment.Chunk) bool {
 	p, end := &s.place, s.endOf(c.Track)
 	each := max(1, c.Duration/time.Duration(max(1, c.Samples)))
@@ -254,10 +250,27 @@ func (s *Stream) trim(c *fragment.Chunk) bool {
 		cut := media.DurationOf(int64(ticks), scale)
 		c.Bytes, c.Start, c.Duration, c.Samples = tail, c.Start+cut, c.Duration-cut, c.Samples-int(frames)
 	}
-	if hole := c.Start + p.later - end; p.continues && hole <= each {
-		p.nudges[c.Track] = -hole
+	if p.continues {
+		p.nudges[c.Track] = s.nudge(c, end, each)
 	}
 	return true
+}
+
+// nudge returns what moves the first chunk of audio onto the grid of its past, which ends then. Browsers play frames back
+// to back, so a hole of half a frame would cost lip sync at each stream. each is the duration of a frame.
+func (s *Stream) nudge(c *fragment.Chunk, end, each time.Duration) time.Duration {
+	start := c.Start + s.place.later
+	if slices.ContainsFunc(s.tracks[c.Track], func(r *rendition) bool { return r.end > 0 }) {
+		if start-end <= each { // that spares it a segment for the hole
+			return end - start
+		}
+		return (start - end).Round(each) - (start - end)
+	}
+	// An earlier encoder has made the past. It had the grid that begins at 0, unless it was the channel's first.
+	scale := s.header.Tracks[c.Track].Timescale
+	frame := max(1, media.TicksOf(each, scale))
+	frames := max((media.TicksOf(start, scale)+frame/2)/frame, (media.TicksOf(end, scale)+frame-1)/frame)
+	return media.DurationOf(frames*frame, scale) - start
 }
 
 // endOf returns the channel's media time at which the renditions of a track have ended before the stream.
@@ -320,7 +333,8 @@ func (s *Stream) noteEnd(r *rendition) {
 
 // mark returns what the encoder tells an origin of a rendition's next segment, which starts then on the stream's clock.
 func (s *Stream) mark(r *rendition, at time.Duration) string {
-	m := seam.Mark{Format: s.place.format, First: r.unmarked, Continues: r.unmarked && s.place.continues, At: at + s.place.later}
+	m := seam.Mark{Format: s.place.format, First: r.unmarked, Continues: r.unmarked && s.place.continues, At: at + s.place.later, Clock: s.clock.date(at)}
+	m.Dependent = r.Refreshes
 	r.unmarked = false
 	return m.String()
 }

@@ -39,6 +39,9 @@ type publisher struct {
 	outlasts bool          // its last frame of audio ends after the video, as an encoder's does
 	lacks    int64         // so many frames of audio at its end
 	follows  time.Time     // as in [Stream.Follows]
+	clocked  bool          // the stream follows its clock, as those of an encoder do
+	chunk    time.Duration // 0: 200 ms
+	frame    int64         // ticks of a frame of video; 0: 3600
 }
 
 func (p publisher) header(t *testing.T) (*fragment.Header, []Rendition) {
@@ -47,7 +50,7 @@ func (p publisher) header(t *testing.T) (*fragment.Header, []Rendition) {
 	entries := []cmaf.Entry{{Name: "avc1", Timescale: 90000, SPS: [][]byte{sps}, PPS: [][]byte{{0x68, 0xce, 0x3c, 0x80}}, Parameters: cmaf.Parameters{Width: 320, Height: 240}}}
 	list := []Rendition{{Name: "video", Kind: cmaf.Video, Rate: 1e6}}
 	for i := range 1 + p.tracks {
-		config := map[int][]byte{0: {0x11, 0x90}, 44100: {0x12, 0x10}}[p.rate]
+		config := map[int][]byte{0: {0x11, 0x90}, 44100: {0x12, 0x10}, 11025: {0x15, 0x10}}[p.rate]
 		entries = append(entries, cmaf.Entry{Name: "mp4a", Timescale: uint32(cmp.Or(p.rate, 48000)), Channels: 2, Object: 0x40, Config: config})
 		list = append(list, Rendition{Name: "audio" + "2"[:i], Track: 1 + i, Kind: cmaf.Audio, Group: "aac", Rate: 1e5})
 	}
@@ -73,12 +76,17 @@ func (p publisher) send(t *testing.T, out *Output, lasts time.Duration) time.Tim
 	s, sent := out.Begin(h, list, began, false), make([]int64, len(h.Tracks)) // frames, by track
 	defer s.End()
 	s.Follows(p.follows)
-	for until := 200 * time.Millisecond; until <= lasts; until += 200 * time.Millisecond {
-		time.Sleep(time.Until(began.Add(until + until/(200*time.Millisecond)*p.slow)))
+	zero, chunk := began, cmp.Or(p.chunk, 200*time.Millisecond)
+	if p.clocked {
+		s.FollowClock(func() time.Time { return zero })
+	}
+	for until := chunk; until <= lasts; until += chunk {
+		zero = began.Add(until / (200 * time.Millisecond) * p.slow)
+		time.Sleep(time.Until(zero.Add(until)))
 		for i, track := range h.Tracks {
 			each, data := int64(1024), []byte(nil)
 			if track.Kind == cmaf.Video {
-				each = 3600
+				each = cmp.Or(p.frame, 3600)
 			}
 			var over int64
 			if p.outlasts && track.Kind == cmaf.Audio {
@@ -112,8 +120,9 @@ type station struct {
 
 	mu      sync.Mutex
 	seen    map[string][]seen
-	tags    int        // the most discontinuities in one playlist
-	periods [][]string // of each MPD that differs in them from the one before
+	tags    int           // the most discontinuities in one playlist
+	periods [][]string    // of each MPD that differs in them from the one before
+	step    time.Duration // the largest that the dates may take
 }
 
 // seen is a segment as the viewer has received it.
@@ -289,7 +298,7 @@ func (s *station) judge(timelines int, publishers string) {
 			hole, late := x.start-before.end, x.ProgramDateTime.Sub(before.ProgramDateTime.Add(before.Duration))
 			if x.timeline != before.timeline {
 				lines++
-			} else if x.Gap || x.number != before.number+1 || hole.Abs() > 50*time.Microsecond || late.Abs() > 2*time.Millisecond {
+			} else if x.Gap || x.number != before.number+1 || hole.Abs() > 50*time.Microsecond || late.Abs() > s.step+2*time.Millisecond {
 				s.t.Errorf("%s: segment %d follows %d after %v of media time and %v of dates; a gap: %v", name, x.number, before.number, hole, late, x.Gap)
 			}
 			if hole < -50*time.Microsecond || name != "text" && (x.end-x.start-x.Duration).Abs() > time.Millisecond {
@@ -380,14 +389,15 @@ func TestPublisherThatReconnectsContinuesTheTimeline(t *testing.T) {
 func TestChangeOfInputContinuesTheTimeline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStation(t, origin.Options{})
+		s.step = 100 * time.Millisecond
 		out, _ := s.encoder("")
-		publisher{name: 'a'}.send(t, out, 9*time.Second)
-		b := publisher{name: 'b', early: time.Second}.send(t, out, 8*time.Second)
+		publisher{name: 'a', clocked: true}.send(t, out, 9*time.Second)
+		b := publisher{name: 'b', early: time.Second, clocked: true}.send(t, out, 8*time.Second)
 		time.Sleep(3 * time.Second)
-		c := publisher{name: 'c'}.send(t, out, 8*time.Second)
+		c := publisher{name: 'c', clocked: true}.send(t, out, 8*time.Second)
 		s.judge(1, "abc")
 		s.checkDates('b', b, time.Second)
-		s.checkDates('c', c, 0)
+		s.checkDates('c', c.Add(-s.step), s.step) // steps have taken some of it back already
 		s.checkPeriods(1)
 	})
 }
@@ -431,6 +441,7 @@ func TestDriftIsNoHole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStation(t, origin.Options{})
 		out, _ := s.encoder("")
+		s.step = time.Second
 		publisher{name: 'a', slow: 40 * time.Millisecond}.send(t, out, 40*time.Second)
 		publisher{name: 'b', follows: time.Now()}.send(t, out, 4*time.Second)
 		s.judge(1, "ab")
@@ -446,12 +457,14 @@ func TestDriftIsNoHole(t *testing.T) {
 	})
 }
 
-// The clock of a source is fast. Its dates are set back at the next change, and are true from there on.
+// A source sends a file five times as fast as it plays, which no steps make up for. Its dates are set back at the next
+// change, and are true from there on.
 func TestDatesFarAheadAreSetBackAtADiscontinuity(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStation(t, origin.Options{})
 		out, _ := s.encoder("")
-		publisher{name: 'a', slow: -60 * time.Millisecond}.send(t, out, 40*time.Second)
+		s.step = time.Second
+		publisher{name: 'a', slow: -160 * time.Millisecond, clocked: true}.send(t, out, 200*time.Second)
 		time.Sleep(time.Second)
 		b := publisher{name: 'b'}.send(t, out, 8*time.Second)
 		s.judge(2, "ab")

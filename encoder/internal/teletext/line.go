@@ -45,23 +45,26 @@ func triplet(b []byte) (n int, ok bool) {
 	return w>>2&1 | w>>4&7<<1 | w>>8&0x7f<<4 | w>>16&0x7f<<11, true
 }
 
-// line takes a line of teletext. Its bits come in the order in which they are sent.
-func (r *Decoder) line(p *[42]byte) {
+// line takes a line of teletext. Its bits come in the order in which they are sent. It reports whether subtitles need
+// the line: it is of one of their pages, it is the header that ends one, or it selects the character sets.
+func (r *Decoder) line(p *[42]byte) (needed bool) {
 	for i := range p {
 		p[i] = bits.Reverse8(p[i])
 	}
 	low, ok := nibble(p[0])
 	high, fine := nibble(p[1])
 	if !ok || !fine {
-		return
+		return false
 	}
 	m, row, data := &r.magazines[low&7], low>>3|high<<1, p[2:]
 	switch {
 	case row == 0:
+		completed := len(r.ready)
 		r.header(low&7, data)
+		needed = len(r.ready) > completed
 	case row == 29:
 		if region, ok := regionIn(data); ok {
-			m.region = region
+			m.region, needed = region, true
 		}
 	case m.page == nil:
 	case row < len(m.page.rows):
@@ -78,6 +81,7 @@ func (r *Decoder) line(p *[42]byte) {
 			m.page.region = region
 		}
 	}
+	return needed || m.page != nil && row < 30 // later rows belong to no page
 }
 
 // regionIn reads which character sets a line X/28/0 or M/29/0 selects.

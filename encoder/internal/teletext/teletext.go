@@ -28,6 +28,7 @@ type Decoder struct {
 	magazines [8]magazine
 	kept      map[int]*screen // last content of each subtitle page, by its index in pages
 	ready     []Caption
+	subtitles []byte // see [Decoder.Subtitles]
 }
 
 // NewDecoder returns a Decoder for the pages that the programme map lists.
@@ -45,11 +46,23 @@ func (r *Decoder) Pages() []mpegts.Page { return r.pages }
 // completes.
 func (r *Decoder) Decode(at time.Duration, p []byte) []Caption {
 	r.now, r.ready = at, nil
+	r.subtitles = append(r.subtitles[:0], p[:min(len(p), 1)]...)
 	for p = p[min(len(p), 1):]; len(p) >= 2; p = p[min(len(p), 2+int(p[1])):] {
 		if plain, subtitles := p[0] == 2, p[0] == 3; (plain || subtitles) && p[1] == 44 && len(p) >= 46 {
 			line := [42]byte(p[4:46])
-			r.line(&line)
+			if r.line(&line) {
+				r.subtitles = append(r.subtitles, p[:46]...)
+			}
 		}
 	}
 	return r.ready
+}
+
+// Subtitles returns the last payload with only the lines that its subtitles need, until the next Decode; nil: it had none.
+// The other pages of a teletext service take some 200 kbit/s.
+func (r *Decoder) Subtitles() []byte {
+	if len(r.subtitles) <= 1 {
+		return nil
+	}
+	return r.subtitles
 }

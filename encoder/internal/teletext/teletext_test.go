@@ -13,6 +13,7 @@ import (
 	"weir/bench/tier"
 	"weir/encoder/internal/teletext"
 	"weir/encoder/internal/teletext/teletexttest"
+	"weir/internal/format/mpegts"
 )
 
 // film has FFmpeg make a transport stream, and adds the captions.
@@ -163,3 +164,26 @@ func FuzzReader(f *testing.F) {
 		}
 	})
 }
+
+// MPEG-TS gets the lines of the listed page with the header that ends it, and none of the other pages.
+func TestOnlyTheLinesOfSubtitlesAreKept(t *testing.T) {
+	var units payloads
+	d := mpegts.NewDemuxer(&units, mpegts.DemuxerOptions{})
+	d.Write(teletexttest.Stream(teletexttest.Caption{Text: "listed"}, teletexttest.Caption{At: time.Second, Impaired: true, Text: "another page"}), time.Time{})
+	pages := []mpegts.Page{{Number: 0x150}}
+	source, receiver := teletext.NewDecoder(pages), teletext.NewDecoder(pages)
+	source.Decode(0, units[0])
+	if got := receiver.Decode(0, source.Subtitles()); len(source.Subtitles()) != 1+3*46 || len(got) != 1 || got[0].Text != "listed" {
+		t.Errorf("%d bytes give %+v", len(source.Subtitles()), got)
+	}
+	source.Decode(time.Second, units[1])
+	if kept := source.Subtitles(); kept != nil {
+		t.Errorf("%d bytes of another page are kept", len(kept))
+	}
+}
+
+// payloads is a sink that keeps those of all units.
+type payloads [][]byte
+
+func (*payloads) Streams([]mpegts.Stream) {}
+func (p *payloads) Unit(u *mpegts.Unit)   { *p = append(*p, bytes.Clone(u.Data)) }

@@ -337,3 +337,13 @@ func (a *audioTrack) judge(f *audioFrame, at, length int64) verdict {
 	}
 	return drop
 }
+
+// Mute returns the PIDs of the audio tracks in which no frame has been found yet.
+func (m *Muxer) Mute() (pids []uint16) {
+	for _, a := range m.audio {
+		if a.perSec == 0 {
+			pids = append(pids, a.stream.PID)
+		}
+	}
+	return pids
+}

@@ -207,6 +207,18 @@ func TestProblemsAreNamed(t *testing.T) {
 	}
 }
 
+// An operator reads what a stream is that viewers do not get.
+func TestUnknownStreamsAreNamed(t *testing.T) {
+	ac4 := []*astits.Descriptor{{Tag: astits.DescriptorTagRegistration, Length: 4, Registration: &astits.DescriptorRegistration{FormatIdentifier: 0x41432d34}}}
+	_, d := demux(DemuxerOptions{}, packetSize, broadcast(t, 10,
+		astits.PMTElementaryStream{ElementaryPID: 700, StreamType: astits.StreamTypePrivateData, ElementaryStreamDescriptors: ac4},
+		astits.PMTElementaryStream{ElementaryPID: 701, StreamType: astits.StreamTypeMetadata})...)
+	want := []Unread{{700, "audio", "weir cannot decode AC-4"}, {701, "data", "weir does not pass on timed metadata, such as ID3"}}
+	if got := d.Unread(); !slices.Equal(got, want) {
+		t.Errorf("%v, want %v", got, want)
+	}
+}
+
 // Broadcasters say in five ways what an audio track is for.
 func TestRolesAreRead(t *testing.T) {
 	language := func(code string, kind byte) *astits.Descriptor {

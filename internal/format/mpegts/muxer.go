@@ -1,6 +1,7 @@
 package mpegts
 
 import (
+	"bytes"
 	"encoding/binary"
 	"slices"
 
@@ -41,7 +42,8 @@ type Muxer struct {
 	tablesAt int64 // when the tables are due again
 }
 
-// NewMuxer returns a Muxer for at most 32 streams whose codings it [Carries]. The first has [FirstPID].
+// NewMuxer returns a Muxer for at most 32 streams whose codings it [Carries], and those of [SubtitlesOf]. The first has
+// [FirstPID].
 func NewMuxer(streams []Stream) *Muxer {
 	m := &Muxer{streams: streams}
 	programme := []byte{0xe0 | FirstPID>>8, FirstPID & 0xff, 0xf0, 0}
@@ -54,12 +56,16 @@ func NewMuxer(streams []Stream) *Muxer {
 }
 
 // streamTypes are those of ISO 13818-1 table 2-34, and of ATSC A/52 for Dolby.
-var streamTypes = map[Coding]byte{H264: 0x1b, HEVC: 0x24, MPEG2: 0x02, ADTS: 0x0f, LATM: 0x11, MPEGAudio: 0x03, AC3: 0x81, EAC3: 0x87}
+var streamTypes = map[Coding]byte{H264: 0x1b, HEVC: 0x24, MPEG2: 0x02, ADTS: 0x0f, LATM: 0x11, MPEGAudio: 0x03, AC3: 0x81, EAC3: 0x87,
+	Teletext: 0x06, Bitmaps: 0x06}
 
 // Carries reports whether a [Muxer] can write a coding.
 func Carries(c Coding) bool { return streamTypes[c] != 0 }
 
 func descriptorsOf(s Stream) (d []byte) {
+	if s.Coding.IsSubtitles() {
+		return subtitleDescriptor(s)
+	}
 	if format := map[Coding]string{HEVC: "HEVC", AC3: "AC-3", EAC3: "EAC3"}[s.Coding]; format != "" {
 		d = append(append(d, 0x05, 4), format...) // registration_descriptor
 	}
@@ -101,6 +107,7 @@ func Gap() []byte {
 }
 
 func (m *Muxer) write(frames []Frame, from, to int64, tablesFirst bool) (packets []byte, key int) {
+	frames = m.stuffSubtitles(frames)
 	heads, counts, size := make([][]byte, len(frames)), make([]int, len(frames)), 0
 	totals := make([]int, len(m.streams))
 	for i := range frames {
@@ -135,6 +142,28 @@ func (m *Muxer) write(frames []Frame, from, to int64, tablesFirst bool) (packets
 		m.writeFrame(f, heads[i], counts[i])
 	}
 	return m.end(to), key
+}
+
+// stuffSubtitles returns the frames with those of subtitles stuffed, so that each of their streams can fill a multiple of
+// 16 packets.
+func (m *Muxer) stuffSubtitles(frames []Frame) []Frame {
+	if !slices.ContainsFunc(m.streams, func(s Stream) bool { return s.Coding.IsSubtitles() }) {
+		return frames
+	}
+	frames = slices.Clone(frames)
+	last, packets := map[int]*Frame{}, map[int]int{}
+	for i := range frames {
+		f := &frames[i]
+		if c := m.streams[f.Stream].Coding; c.IsSubtitles() {
+			f.Data = stuffed(c, f.Data, 0)
+			last[f.Stream] = f
+			packets[f.Stream] += (len(m.head(f)) + len(f.Data) + payloadSize - 1) / payloadSize
+		}
+	}
+	for stream, f := range last {
+		f.Data = stuffed(m.streams[stream].Coding, f.Data, -packets[stream]&15)
+	}
+	return frames
 }
 
 // Pause returns the packets between a chunk that ends at from and one that starts at to: tables and the running clock, or
@@ -258,11 +287,15 @@ func (m *Muxer) head(f *Frame) []byte {
 		p = appendTime(appendTime(p, 3, f.PTS), 1, f.DTS)
 	}
 	c := m.streams[f.Stream].Coding
-	if n := len(p) - 6 + len(f.Data); c.IsAudio() && n < 1<<16 {
+	if c == Teletext {
+		p[8] = teletextHead - 9
+		p = append(p, bytes.Repeat([]byte{0xff}, teletextHead-len(p))...)
+	}
+	if n := len(p) - 6 + len(f.Data); !c.IsVideo() && n < 1<<16 {
 		binary.BigEndian.PutUint16(p[4:], uint16(n))
 	}
 	switch {
-	case c == AC3 || c == EAC3:
+	case c == AC3, c == EAC3, c.IsSubtitles():
 		p[3] = 0xbd
 	case c.IsVideo():
 		p[3] = 0xe0

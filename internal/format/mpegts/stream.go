@@ -44,6 +44,8 @@ type Stream struct {
 	Language string // ISO 639-2; "": not declared
 	Role     cmaf.Role
 	Pages    []Page // of teletext: those with subtitles
+
+	Descriptor []byte // that announces subtitles; nil: Pages tell
 }
 
 // A Page is a teletext page with subtitles.
@@ -72,6 +74,9 @@ func describeStream(es *astits.PMTElementaryStream) Stream {
 		}
 		if d.Teletext != nil {
 			s.addPages(d.Teletext)
+		}
+		if d.Subtitling != nil && s.Coding == Bitmaps {
+			s.Descriptor = bitmapDescriptor(d.Subtitling)
 		}
 	}
 	if s.Language == "qad" || s.Language == "nar" { // what broadcasters call audio description

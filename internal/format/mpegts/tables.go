@@ -34,6 +34,7 @@ type program struct {
 	section []byte // its map; nil: none has come
 	clock   uint16 // PID of its PCR
 	streams []Stream
+	unknown []Unread // its other streams
 }
 
 // Bounds of the tables: a multiplex has a few dozen programmes, and a programme a dozen streams.
@@ -159,11 +160,14 @@ func (t *tables) readMap(p *program, section []byte) bool {
 		return false
 	}
 	p.section, p.clock, p.streams = slices.Clone(section), table.PMT.PCRPID, []Stream{}
+	p.unknown = nil
 	for _, es := range table.PMT.ElementaryStreams {
 		s := describeStream(es)
 		taken := s.PID == 0 || s.PID == p.pid || slices.ContainsFunc(p.streams, func(o Stream) bool { return o.PID == s.PID })
 		if s.Coding != Other && !taken && len(p.streams) < maxStreams {
 			p.streams = append(p.streams, s)
+		} else if s.Coding == Other && len(p.unknown) < maxStreams {
+			p.unknown = append(p.unknown, describeUnknown(es))
 		}
 	}
 	return true

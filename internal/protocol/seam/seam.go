@@ -2,7 +2,7 @@
 //
 // The encoder asks its origin for the channel's [Edge], begins each stream behind the one before, and says with a [Mark]
 // whether players can go on. The origin then closes the hole between the two with a [Filler]. So media times never go
-// back, and they keep their distance from the dates for as long as a timeline lasts (decision 065).
+// back (decision 065). The dates follow them, but for each [Step] towards the clock.
 package seam
 
 import (
@@ -10,6 +10,7 @@ import (
 	"encoding/hex"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -67,6 +68,8 @@ type Mark struct {
 	First     bool          // it is the first of its rendition in that stream
 	Continues bool          // it is the first, and its stream continues the timeline
 	At        time.Duration // where it begins, if it continues: subtitles do not tell
+	Dependent bool          // its first frame is no whole picture, although it is flagged as a key frame
+	Clock     time.Time     // when it began, by the clock that the dates are to follow; zero: the encoder does not say
 }
 
 // String returns the mark as the value of a header field.
@@ -77,6 +80,12 @@ func (m Mark) String() string {
 		fields.Set("continues", m.At.String())
 	case m.First:
 		fields.Set("breaks", "1")
+	}
+	if m.Dependent {
+		fields.Set("dependent", "1")
+	}
+	if !m.Clock.IsZero() {
+		fields.Set("clock", strconv.FormatInt(m.Clock.UnixMilli(), 10))
 	}
 	return fields.Encode()
 }
@@ -91,5 +100,9 @@ func ParseMark(field string) Mark {
 	}
 	fields, _ := url.ParseQuery(field) // it returns those that are valid
 	at, err := time.ParseDuration(fields.Get("continues"))
-	return Mark{Format: fields.Get("format"), First: err == nil || fields.Has("breaks"), Continues: err == nil, At: at}
+	m := Mark{Format: fields.Get("format"), First: err == nil || fields.Has("breaks"), Continues: err == nil, At: at, Dependent: fields.Has("dependent")}
+	if millis, err := strconv.ParseInt(fields.Get("clock"), 10, 48); err == nil {
+		m.Clock = time.UnixMilli(millis).UTC()
+	}
+	return m
 }

@@ -35,6 +35,7 @@ type Set struct {
 	Discontinuities        *prometheus.CounterVec
 	TooLong                *prometheus.CounterVec
 	Filled                 *prometheus.CounterVec
+	Slewed                 *prometheus.CounterVec
 	Gathered               *prometheus.CounterVec
 	Parts                  *prometheus.CounterVec
 	PartsUnfit             *prometheus.CounterVec
@@ -71,6 +72,7 @@ func New(opts Options) *Set {
 		Segments:        f.CounterVec("weir_origin_segments_total", "Segments published, gaps not counted.", "channel"),
 		Gaps:            f.CounterVec("weir_origin_gaps_total", "EXT-X-GAP published, by why there were no media.", "channel", "reason"),
 		Filled:          f.CounterVec("weir_origin_segments_filled_total", "Segments of a held picture, silence or no subtitles, published between two streams of weir's encoder.", "channel"),
+		Slewed:          f.CounterVec("weir_origin_dates_corrected_seconds_total", "Steps by which the dates of segments were moved towards the clock, in either direction.", "channel"),
 		Discontinuities: f.CounterVec("weir_origin_discontinuities_total", "EXT-X-DISCONTINUITY published.", "channel"),
 		Parts:           f.CounterVec("weir_origin_parts_total", "Partial segments published.", "channel"),
 		PartsUnfit:      f.CounterVec("weir_origin_parts_too_long_total", "Partial segments longer than PART-TARGET: a chunk of the encoder was.", "channel"),
@@ -164,7 +166,7 @@ func (m *Set) Begin(channel, state string) {
 	}
 	m.States.WithLabelValues(channel, state).Set(1) // SetState would visit the series of all channels
 	m.Warnings.WithLabelValues(channel).Set(0)
-	for _, v := range []*prometheus.CounterVec{m.Segments, m.Discontinuities, m.Parts, m.PartsUnfit, m.Repeated, m.Filler, m.Filled, m.Gathered} {
+	for _, v := range []*prometheus.CounterVec{m.Segments, m.Discontinuities, m.Parts, m.PartsUnfit, m.Repeated, m.Filler, m.Filled, m.Slewed, m.Gathered} {
 		v.WithLabelValues(channel)
 	}
 	for why := sequence.GapLost; why <= sequence.GapRestart; why++ {
@@ -194,6 +196,7 @@ func (m *Set) Forget(channel string) {
 	m.TooLong.DeletePartialMatch(is)
 	m.Gathered.Delete(is)
 	m.Filled.Delete(is)
+	m.Slewed.Delete(is)
 	m.LastPublish.Delete(is)
 	m.Warnings.Delete(is)
 	m.Renditions.Delete(is)

@@ -18,7 +18,7 @@ const (
 // lead returns [media.Live.Lead]; false: none of the newest segments has media.
 func (s *Version) lead() (lead time.Duration, known bool) {
 	for _, seg := range s.Window[max(0, len(s.Window)-leadOf):] {
-		if by := seg.Date.Add(seg.Duration).Sub(seg.Listed); seg.Upload != nil && seg.Timeline == s.lastListed().Timeline && (!known || by > lead) {
+		if by := seg.MediaDate().Add(seg.Duration).Sub(seg.Listed); seg.Upload != nil && seg.Timeline == s.lastListed().Timeline && (!known || by > lead) {
 			lead, known = by, true
 		}
 	}
@@ -28,7 +28,7 @@ func (s *Version) lead() (lead time.Duration, known bool) {
 // A slip is the time that a source has lost against the clock. A clock that is only wrong, or drifts, loses none.
 type slip struct {
 	lost     time.Duration
-	lag      time.Duration // of the dates behind the clock
+	lag      time.Duration // of the media dates behind the clock
 	timeline uint64        // that has those dates
 	at       time.Time     // when they had that lag; zero: never
 }

@@ -46,6 +46,7 @@ type Segment struct {
 	Name     string
 	Duration time.Duration
 	Date     time.Time
+	Slew     time.Duration  // as in [media.Segment]
 	Init     *Init          // nil: needs none
 	Upload   *pushed.Upload // nil: a gap
 	KeyFrame cmaf.KeyFrame  // its frame in the I-frame playlist; Length 0: none
@@ -70,9 +71,12 @@ func (s *Segment) Past() media.Segment {
 	if s.Upload != nil {
 		size = s.Upload.Buffer.Size()
 	}
-	return media.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: path.Ext(s.Name), Date: s.Date, Duration: s.Duration,
+	return media.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: path.Ext(s.Name), Date: s.Date, Slew: s.Slew, Duration: s.Duration,
 		Size: size, Gap: s.Upload == nil, Skipped: s.Skipped, Init: s.Init.Indexed(), Tags: s.Tags}
 }
+
+// MediaDate is [media.Segment.MediaDate].
+func (s *Segment) MediaDate() time.Time { return s.Date.Add(-s.Slew) }
 
 // A Part is a Partial Segment (HLSbis 3.2): some of the chunks of its segment, one behind the
 // other. Nothing of it ever changes.

@@ -112,5 +112,6 @@ func (r Writer) takeOver(format pushed.Format, now time.Time) {
 			r.next = max(r.next, b.Last().Number+1)
 		}
 	}
-	r.timeline, r.date, r.format, r.placed = last.Timeline, last.End(), format, true
+	r.timeline, r.format, r.placed = last.Timeline, format, true
+	r.date, r.slew = last.End(), last.Slew
 }

@@ -27,6 +27,7 @@ type Copy struct {
 	Timeline uint64
 	Date     time.Time
 	GapEpoch string // of gaps for numbers that may have been used
+	Follows  bool   // it directly follows the segment that was copied last, so its own date does not count
 	Joins    bool   // it is the first of an encoder that continues the timeline, so the hole before it is filled
 }
 
@@ -90,7 +91,13 @@ func (r Writer) seek(x *Copy, now time.Time) bool {
 	if line > r.pub.status.Lines.Latest.Number && line != r.timeline {
 		r.pub.openTimeline(timeline.Line{Number: line, At: x.Segment.Start + x.Later, Timed: x.Segment.Timed, Date: date})
 	}
-	target := r.TargetDuration()
+	if x.Follows && r.placed && line == r.timeline && r.skippedNumbers == 0 {
+		if u := x.Segment.Upload; u != nil {
+			r.followClock(u.Seam.Clock, now)
+		}
+		date = r.date
+	}
+	target, slew := r.TargetDuration(), r.pub.slewOn(line)
 	lost, missed := date.Sub(r.date), line-r.timeline
 	if r.placed && (missed > timeline.MaxFillers || lost < -2*target || missed == 0 && r.pieces(lost, 1) == 0) {
 		r.newWindow = true
@@ -116,14 +123,15 @@ func (r Writer) seek(x *Copy, now time.Time) bool {
 	}
 	switch {
 	case !continues:
-		r.next, r.skippedNumbers, r.date = r.next+r.skippedNumbers, 0, date
+		r.next, r.skippedNumbers = r.next+r.skippedNumbers, 0
+		r.date, r.slew = date, slew
 	case f != nil:
 		r.pub.noteResumed(now)
 		r.listFill(f, r.initLike(x.Segment.Init), x.GapEpoch, now)
 	case missed > 0:
 		r.fillSkipped(x.GapEpoch, date, now)
 		(&placement{r: r, now: now}).discontinuity(line, date)
-		r.date = sequence.Later(r.date, date)
+		r.date, r.slew = sequence.Later(r.date, date), slew
 		r.bandwidth.Cut()
 	case lost > pushed.Continuity:
 		r.listLost(x.Segment.Name, lost, now)

@@ -93,7 +93,7 @@ func (pub *Publication) applyChannel(x *pair.ChannelUpdate) {
 		pub.target.follow(&x.ChannelState, x.Block)
 		pub.rule.first, pub.rule.Part, pub.rule.Epoch = x.First, x.Part, x.Names
 	}
-	pub.status.Lines.Opened, pub.status.Lines.Latest = x.Opened, timeline.Line{Number: x.Timeline, At: x.At, Timed: x.Timed, Date: x.Date}
+	pub.status.Lines.Opened, pub.status.Lines.Latest = x.Opened, timeline.Line{Number: x.Timeline, At: x.At, Timed: x.Timed, Date: x.Date, Slew: x.Slew}
 	if x.Withdrawn {
 		pub.View.Withdraw()
 	} else {
@@ -231,7 +231,7 @@ func (r follower) applySegment(x *pair.Segment, u *pair.Update, join, open bool,
 	if r.open != nil && r.open.Number == x.Number && r.settled == x.Number && len(r.parts) <= len(x.Parts) &&
 		(x.Offset > 0 || !x.Gap && pushed.SamePrefix(r.open.Upload.Buffer, x.Media, r.parts[len(r.parts)-1].To)) {
 		copy(seg.Parts, live.Renamed(r.open.Name, r.parts)) // its viewers know the names and the date of the split
-		x.Date = r.open.Date
+		x.Date, x.Slew = r.open.Date, r.open.Slew
 	}
 	if x.Offset == 0 {
 		r.moveTo(x, now)
@@ -285,7 +285,8 @@ func (r follower) moveTo(x *pair.Segment, now time.Time) {
 		line = r.log[n-1].Timeline + 1
 		r.pub.Env.Metrics.Discontinuities.WithLabelValues(r.pub.Name).Inc()
 	}
-	r.next, r.timeline, r.date, r.placed, r.newWindow = x.Number, line, x.Date, true, false
+	r.next, r.timeline, r.placed, r.newWindow = x.Number, line, true, false
+	r.date, r.slew = x.Date, x.Slew
 }
 
 // initOf returns the rendition's init segment of that name, and adds it if there is none.

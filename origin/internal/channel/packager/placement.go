@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/internal/format/cmaf"
+	"weir/internal/protocol/seam"
 	"weir/origin/internal/channel/live"
 	"weir/origin/internal/channel/timeline"
 	"weir/origin/internal/input/pushed"
@@ -55,7 +56,7 @@ func (r Writer) place(s *sequence.Step, m *material, now time.Time) (init *live.
 		}
 	}
 	r.updateFrameRate(rate)
-	r.independent = r.independent && m.independent
+	r.independent = r.independent && m.independent && !s.Upload.Seam.Dependent
 	return init, true
 }
 
@@ -67,7 +68,7 @@ func (p *placement) judge() (ok bool) {
 	r, s, m := p.r, p.step, p.media
 	if mark := s.Upload.Seam; mark.First {
 		if line := &r.pub.status.Lines.Latest; mark.Continues && !p.misdated() {
-			p.fill = r.planFill(s.Upload, s.Init, m.start, line.DateOf(mark.At, false))
+			p.fill = r.planFill(s.Upload, s.Init, m.start, line.DateOf(mark.At, r.slew, false))
 		}
 		if p.fill == nil {
 			p.how = followsNot
@@ -135,6 +136,10 @@ func (p *placement) numbers() int {
 // changes to another.
 func (p *placement) listBefore(init *live.Init) {
 	r := p.r
+	if p.how == followsOn && p.fill == nil && r.skippedNumbers == 0 {
+		r.noteRounding(p.media.start)
+		r.followClock(p.step.Upload.Seam.Clock, p.now)
+	}
 	if p.fill != nil && p.how == followsOn {
 		r.listFill(p.fill, init, r.rule.Epoch, p.now)
 	}
@@ -190,9 +195,10 @@ func (p *placement) changeTimeline() {
 	if r.placed && !back && !misdated && (guess.Before(r.date) || r.continues(s, m)) {
 		guess = r.date
 	}
+	latest := pub.status.Lines.Latest.Number
 	at := timeline.Position{
-		Line:  timeline.Line{Number: r.timeline, At: m.start, Timed: m.timed, Date: guess},
-		Fresh: !r.placed, TS: s.Upload.Format.Wraps(),
+		Line:  timeline.Line{Number: r.timeline, At: m.start, Timed: m.timed, Date: guess, Slew: pub.slewAt(guess)},
+		Fresh: !r.placed, TS: s.Upload.Format.Wraps(), LatestSlew: pub.slewOn(latest),
 	}
 	if p.how == followsAll {
 		at.FollowTo = p.joins()
@@ -215,6 +221,10 @@ func (p *placement) changeTimeline() {
 		at.Number = pub.status.Lines.Latest.Number
 	}
 	number, date := pub.status.Lines.Next(at, slack)
+	if number != latest && (s.NewRun || back || misdated) && !guess.Equal(r.date) { // the dates are of another clock
+		pub.arrivals = timeline.Arrivals{}
+	}
+	slew := pub.slewOn(number)
 	pub.status.Revision++ // so that no two timelines have the same number, not even after a crash
 	switch {
 	case back && date.Before(r.date):
@@ -228,7 +238,7 @@ func (p *placement) changeTimeline() {
 	if r.placed && !r.newWindow {
 		p.discontinuity(number, date)
 	}
-	r.timeline, r.date, r.placed = number, date, true
+	r.timeline, r.date, r.slew, r.placed = number, date, slew, true
 	r.bandwidth.Cut()
 }
 
@@ -423,17 +433,16 @@ func plausibleDate(pdt, now time.Time) bool {
 }
 
 // mayGoBack reports whether a segment that begins a timeline may have an earlier date than the
-// segments before it. Those must be dated ahead of the clock, and the push that dated them so must
+// segments before it. Those must be dated far ahead of the clock, and the push that dated them so must
 // be over: while it lasts, segments come faster than they play. They then leave the playlist, so
 // each must have been listed once, except after a restart, when those not listed are only numbers.
 func (r *Rendition) mayGoBack(s *sequence.Step, now time.Time) bool {
 	listed := r.restored || r.next == r.View.Live.Latest().Next
-	return r.placed && r.Ahead(now) && listed && now.Sub(r.last) >= s.Duration/2
+	return r.placed && r.date.Sub(now) > seam.FarAhead && listed && now.Sub(r.last) >= s.Duration/2
 }
 
-// Ahead reports whether dates are ahead of the clock: the encoder pushed faster than real time, or
-// its clock was fast. They stay ahead while its media continue, since they follow media times; a
-// new timeline corrects them.
+// Ahead reports whether dates are ahead of the clock: the encoder has pushed so much faster than real
+// time that steps have not made up for it yet.
 func (r *Rendition) Ahead(now time.Time) bool {
 	return r.date.Sub(now) > max(maxClockAhead, 2*r.TargetDuration())
 }

@@ -28,6 +28,7 @@ type Publication struct {
 	left       farewell
 	before     map[string]*live.Before // the windows of the channel's former origin, for renditions that are added
 	format     string                  // of the newest stream of weir's encoder that a rendition has begun; "": not known
+	arrivals   timeline.Arrivals       // of its segments
 	filled     cutting                 // of the hole that was filled last
 
 	firstUnused   map[string]uint64 // by rendition: the first number that the restored log has not used; nil: it is not restored
@@ -123,6 +124,9 @@ func (pub *Publication) Cut(f *pair.Floor, begins func() timeline.Line, now time
 
 // openTimeline makes l the newest timeline.
 func (pub *Publication) openTimeline(l timeline.Line) {
+	if l != pub.status.Lines.Latest {
+		l.Slew, pub.arrivals = pub.slewAt(l.Date), timeline.Arrivals{}
+	}
 	pub.status.Lines.Latest, pub.status.Lines.Opened = l, true
 	pub.status.Revision++
 }

@@ -76,8 +76,10 @@ type mediaClock struct {
 	unproven      bool          // the next segment follows a discontinuity unless it proves to continue
 	unlistedLoss  time.Duration // estimate of how long the lost segments lasted that no playlist listed
 	date          time.Time     // of the next segment
+	slew          time.Duration // that date has
 	datedAt       time.Time     // when its dates were last taken from a clock
 	datesAhead    time.Duration // by how much gaps for skipped numbers moved dates ahead
+	unlisted      time.Duration // by how much the rounded durations of its segments fall short of their media
 	expectedStart time.Duration // media time of the next segment, if nothing is lost
 	timed         bool          // expectedStart is known
 }
@@ -132,7 +134,8 @@ func (pub *Publication) newRendition(name, path string) *Rendition {
 // appendSegment appends a segment to the log. It sets the number, name, timeline and date, and
 // takes over the caller's reference on the upload.
 func (r *Rendition) appendSegment(seg *live.Segment, now time.Time) {
-	seg.Number, seg.Timeline, seg.Date, seg.Listed = r.next, r.timeline, r.date, now
+	seg.Number, seg.Timeline, seg.Listed = r.next, r.timeline, now
+	seg.Date, seg.Slew = r.date, r.slew
 	ext := ".gap"
 	if n := len(r.log); n > 0 {
 		ext = path.Ext(r.log[n-1].Name)

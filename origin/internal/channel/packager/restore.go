@@ -15,7 +15,7 @@ import (
 func (pub *Publication) Restore(from *recording.Restored, source recording.Source, alone bool, now time.Time) {
 	s, env := &from.Channel, pub.Env
 	pub.status.Epoch, pub.status.Since = s.Epoch, s.Since
-	pub.status.Lines = timeline.Lines{First: FirstTimeline(s.Since), Opened: s.Opened, Latest: timeline.Line{Number: s.Timeline, At: s.At, Timed: s.Timed, Date: s.Date}}
+	pub.status.Lines = timeline.Lines{First: FirstTimeline(s.Since), Opened: s.Opened, Latest: timeline.Line{Number: s.Timeline, At: s.At, Timed: s.Timed, Date: s.Date, Slew: s.Slew}}
 	pub.target.setRule(s.Target, s.First)
 	pub.rule.Part, pub.rule.Chosen, pub.rule.configured = max(0, s.Part), s.TargetChosen, s.TargetConfigured
 	if s.Withdrawn {
@@ -36,7 +36,7 @@ func (pub *Publication) Restore(from *recording.Restored, source recording.Sourc
 		pub.Writer(r).restore(from, &rs, &load, now)
 		pub.View.Add(r.View)
 		if l := &pub.status.Lines.Latest; r.placed && r.timeline > l.Number { // its segments are later than the recorded state of the channel
-			*l, pub.status.Lines.Opened = timeline.Line{Number: r.timeline, At: r.expectedStart, Timed: r.timed, Date: r.date}, true
+			*l, pub.status.Lines.Opened = timeline.Line{Number: r.timeline, At: r.expectedStart, Timed: r.timed, Date: r.date, Slew: r.slew}, true
 		}
 	}
 	pub.firstUnused, pub.logIncomplete = from.Floors(), from.Missing
@@ -78,7 +78,7 @@ func (r Writer) restore(log *recording.Restored, s *recording.RenditionState, lo
 	if n := len(segments); n > 0 {
 		x := &segments[n-1]
 		r.next, r.timeline, r.placed, r.unproven, r.restored = x.Number+1, x.Timeline, true, true, true
-		r.date = x.Date.Add(x.Duration)
+		r.date, r.slew = x.Date.Add(x.Duration), x.Slew
 		r.expectedStart, r.timed, r.format = x.Start+x.Duration, x.Timed, pushed.Format(x.Format)
 		r.last = now.Add(-max(0, now.Sub(time.UnixMilli(x.Listed)))) // monotonic, and not in the future
 	}

@@ -35,7 +35,7 @@ func restoredRun(began media.Began, list []recording.RestoredSegment, video bool
 		if x.Number < recorded {
 			continue
 		}
-		s := &media.Segment{Number: x.Number, Timeline: x.Timeline, Epoch: x.Epoch, Ext: x.Ext, Date: x.Date, Gap: x.Body.IsZero(), Start: int64(x.Start),
+		s := &media.Segment{Number: x.Number, Timeline: x.Timeline, Epoch: x.Epoch, Ext: x.Ext, Date: x.Date, Slew: x.Slew, Gap: x.Body.IsZero(), Start: int64(x.Start),
 			Init: &media.Init{Place: media.Place{Name: x.Init}}}
 		if x.Timed {
 			s.Timescale = uint32(time.Second)

@@ -73,7 +73,8 @@ func (pub *Publication) Seal(now time.Time) {
 func (pub *Publication) Snapshot(s *recording.ChannelState) {
 	s.Epoch, s.First, s.Since, s.Withdrawn = pub.status.Epoch, secondsSince2025(pub.status.Since), pub.status.Since, pub.View.Withdrawn()
 	l := &pub.status.Lines.Latest
-	s.Opened, s.Timeline, s.At, s.Timed, s.Date = pub.status.Lines.Opened, l.Number, l.At, l.Timed, l.Date
+	s.Opened, s.Timeline = pub.status.Lines.Opened, l.Number
+	s.At, s.Timed, s.Date, s.Slew = l.At, l.Timed, l.Date, l.Slew
 	if pub.rule != nil {
 		s.Target, s.TargetChosen, s.TargetConfigured, s.Part = pub.rule.Target, pub.rule.Chosen, pub.rule.configured, pub.rule.Part
 		if s.Tenure != nil {

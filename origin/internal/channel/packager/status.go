@@ -66,6 +66,7 @@ type RenditionStatus struct {
 	SkippedNumbers uint64 // that gaps will take first
 	Timeline       uint64
 	Date           time.Time
+	Slew           time.Duration
 	Placed         bool // it is on a timeline
 	NewWindow      bool // the next segment begins a new window
 
@@ -84,7 +85,7 @@ func (r *Rendition) Status() RenditionStatus {
 	return RenditionStatus{
 		Rendition: r, Revision: r.revision, Newest: r.newest, Log: r.log, Window: r.log[r.from:], ListedFrom: r.listedFrom(), Open: r.open, Parts: r.parts,
 		LastTags: r.lastTags, Longest: r.longest, Last: r.last, GapCount: r.gapCount,
-		Next: r.next, SkippedNumbers: r.skippedNumbers, Timeline: r.timeline, Date: r.date, Placed: r.placed, NewWindow: r.newWindow,
+		Next: r.next, SkippedNumbers: r.skippedNumbers, Timeline: r.timeline, Date: r.date, Slew: r.slew, Placed: r.placed, NewWindow: r.newWindow,
 		Format: r.format, Tracks: r.tracks, Rate: r.rate, Settled: r.settled, Restored: r.restored, Gone: r.gone, Ended: r.ended,
 	}
 }

@@ -58,6 +58,7 @@ func (r Writer) Append(s *sequence.Step, media func() (*pushed.Upload, []live.Pa
 	if len(parts) > 0 {
 		dur = live.Total(parts)
 	}
+	dur += r.makeUp(dur, parts)
 	r.pub.Store.Retain(u)
 	key := leadingKeyFrame(u)
 	u.KeyFrames, u.AudioCuts = slices.Clone(u.KeyFrames[:min(1, len(u.KeyFrames))]), nil // only the first is used from here on
@@ -106,6 +107,7 @@ func (r Writer) publishGap(s *sequence.Step, now time.Time) (listed, ok bool) {
 func (r Writer) appendMedia(seg *live.Segment, now time.Time) {
 	r.appendSegment(seg, now)
 	r.measure(seg.Upload.Buffer.Size(), seg.KeyFrame.Length, seg.Duration, now)
+	r.pub.noteArrival(seg, now)
 	r.pub.Env.Metrics.Segments.WithLabelValues(r.pub.Name).Inc()
 	r.pub.Env.Metrics.PublishedAt(r.pub.Name, now)
 }
@@ -129,7 +131,8 @@ func (r Writer) OpenSegment(s *sequence.Step, first cmaf.Span, now time.Time) bo
 
 // openSegment gives seg the next number and date, and makes it the open segment with the parts that it has.
 func (r Writer) openSegment(seg *live.Segment, ext string, now time.Time) {
-	seg.Number, seg.Timeline, seg.Date, seg.Listed, seg.Name = r.next, r.timeline, r.date, now, dvr.SegmentName(seg.Epoch, r.next, ext)
+	seg.Number, seg.Timeline, seg.Listed, seg.Name = r.next, r.timeline, now, dvr.SegmentName(seg.Epoch, r.next, ext)
+	seg.Date, seg.Slew = r.date, r.slew
 	seg.Header = response.MediaHeader(response.ContentType(ext, r.HasVideo()), seg.Name)
 	r.open, r.parts, r.last = seg, seg.Parts, now
 	seg.Parts = nil
@@ -158,6 +161,9 @@ func (r Writer) AppendParts(parts []live.Part, last bool, now time.Time) {
 // complete publishes the open segment with its last parts.
 func (r Writer) complete(last []live.Part, now time.Time) {
 	open, u, parts := r.open, r.open.Upload, append(r.parts, last...)
+	if len(last) > 0 {
+		r.makeUp(live.Total(parts), parts[len(r.parts):])
+	}
 	r.updateFrameRate(u.FrameRate)
 	r.independent = r.independent && !u.OpenGOP // its first chunk could not tell
 	key := leadingKeyFrame(u)

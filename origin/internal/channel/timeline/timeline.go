@@ -1,9 +1,9 @@
 // Package timeline keeps the renditions of a channel on common timelines, so that the same media times
 // have the same discontinuity sequence numbers and dates in all of them.
 //
-// EXT-X-PROGRAM-DATE-TIME follows the media while an encoder runs, and the encoder's clock where that
-// is plausible. An encoder that pushed faster than real time leaves dates in the future. The next run
-// is dated correctly, and the wrong dates leave the playlist with their segments.
+// EXT-X-PROGRAM-DATE-TIME begins with the encoder's clock where that is plausible. It then follows the media,
+// with small steps that keep it near the clock. An encoder that pushed far faster than real time leaves dates in
+// the future. The next run is dated correctly, and the wrong dates leave the playlist with their segments.
 //
 // Media times decide continuity (package packager), because an encoder whose input paused counts on as
 // if nothing had happened. If the wall clock moved too, media were lost and become gaps. A loss above one
@@ -31,11 +31,12 @@ type Line struct {
 	At     time.Duration // a media time on it
 	Timed  bool          // At is known
 	Date   time.Time     // the date of At
+	Slew   time.Duration // that Date has
 }
 
-// DateOf returns the date of media time at; ts: media times wrap around.
-func (l *Line) DateOf(at time.Duration, ts bool) time.Time {
-	return l.Date.Add(pushed.TimeDifference(at, l.At, ts))
+// DateOf returns the date of media time at, with that slew; ts: media times wrap around.
+func (l *Line) DateOf(at, slew time.Duration, ts bool) time.Time {
+	return l.Date.Add(pushed.TimeDifference(at, l.At, ts) + slew - l.Slew)
 }
 
 // Lines are the timelines of a channel.
@@ -80,6 +81,9 @@ type Position struct {
 	OthersUntil time.Time // up to which date other renditions are published; zero: there are none
 	JoinedUntil time.Time // likewise for those that are already on the latest timeline
 
+	// LatestSlew is the slew that the latest timeline has by now.
+	LatestSlew time.Duration
+
 	// Jitter is by how much Date may be off because it comes from the time of an upload; 0: it does not.
 	Jitter time.Duration
 }
@@ -105,8 +109,12 @@ func (ts *Lines) Next(at Position, slack time.Duration) (uint64, time.Time) {
 		date = at.Date
 		near := latest && at.Date.Sub(l.Date).Abs() <= slack
 		if l.Timed && at.Timed {
-			date = l.DateOf(at.At, at.TS)
-			near = date.Sub(at.Date).Abs() <= slack && (latest || date.Before(until))
+			drifted := l.DateOf(at.At, l.Slew, at.TS) // as an encoder has it whose dates take no steps
+			date = drifted
+			if latest {
+				date = l.DateOf(at.At, at.LatestSlew, at.TS)
+			}
+			near = min(date.Sub(at.Date).Abs(), drifted.Sub(at.Date).Abs()) <= slack && (latest || date.Before(until))
 		} else if at.Date.Sub(l.Date).Abs() < at.Jitter {
 			date = l.Date
 		}

@@ -51,6 +51,7 @@ type Rendition struct {
 // A Segment is a published segment that has media.
 type Segment struct {
 	Timeline    uint64
+	Slew        time.Duration // of its date
 	Date        time.Time
 	Declared    time.Duration
 	Measured    time.Duration // 0: not known
@@ -83,6 +84,8 @@ const (
 	orEncode = ", or have weir encode the video (channels.*.ladder with heights, without source)"
 	// maxBurst is how far ahead weir's encoder may date a healthy source that starts with a burst, as Icecast does.
 	maxBurst = time.Minute
+	// offSpeed is by how much a source has to be too slow or too fast for a warning, over speedOf segments at least.
+	offSpeed, speedOf = 0.05, 8
 )
 
 // NoAudio is the code of the warning that no rendition has audio.
@@ -114,12 +117,16 @@ func Check(all []Rendition, target int) []Warning {
 				"%d parts were longer than PART-TARGET, %v, since a chunk was, and players may stall", p.LongParts, p.PartTarget)
 		}
 		if p.Ahead > maxBurst || p.Ahead > 0 && !r.managed {
-			r.warn("dates_ahead", p.Name, fix{": the encoder pushes faster than time passes (-re before -i), or its clock was fast; dates are right again when it is started anew", ": have the source send in real time, and run NTP on the machine that encodes"},
+			r.warn("dates_ahead", p.Name, fix{": the encoder pushes faster than time passes (-re before -i), or its clock was fast; start it anew to correct the dates at once", ": have the source send in real time, and run NTP on the machine that encodes"},
 				"what is live is dated %v ahead of the clock, so that ad breaks and start-over by time miss", p.Ahead.Round(time.Second))
 		}
 		if p.Behind > 0 {
 			r.warn("dates_behind", p.Name, fix{": set the clock of the encoder's machine, or give it less to encode if it is too slow, unless it is meant so", ": run NTP on the machine that encodes or, if it is too slow, choose a faster channels.*.preset or a smaller channels.*.ladder"},
 				"what is live is dated %v behind the clock, and ad breaks, start-over and recordings go by these dates", p.Behind.Round(time.Second))
+		}
+		if speed := p.speed(); speed < 1-offSpeed || speed > 1+offSpeed && !r.managed {
+			r.warn("source_speed", p.Name, fix{": give the encoder less to encode if it is too slow, and -re before -i if it reads a file", ": look at the source, and at the network to it"},
+				"media arrive at %.0f %% of the speed at which they play, so viewers stall or fall behind", 100*speed)
 		}
 		hasAudio = hasAudio || p.Packed
 		hasAAC = hasAAC || p.AAC
@@ -242,4 +249,19 @@ func unaligned(all []Rendition, target int, r *report) {
 				"%d of %d segments begin elsewhere than those of %s, and switching between them stutters", apart, of, first.Name)
 		}
 	}
+}
+
+// speed returns how fast the newest media have arrived, as the steps of their dates tell; 1: as fast as they play. One
+// pause or burst does not count, once the steps have made up for it.
+func (p *Rendition) speed() float64 {
+	if len(p.Segments) <= speedOf {
+		return 1
+	}
+	list := p.Segments[len(p.Segments)-speedOf-1:]
+	first, last := &list[0], &list[speedOf]
+	passed := last.Date.Sub(first.Date)
+	if first.Timeline != last.Timeline || passed <= 0 || last.Slew == list[speedOf-1].Slew {
+		return 1
+	}
+	return float64(passed-(last.Slew-first.Slew)) / float64(passed)
 }

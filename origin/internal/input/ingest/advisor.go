@@ -96,7 +96,7 @@ func (r *Input) facts(now time.Time) advice.Rendition {
 		if seg.Init != nil {
 			p.TrackDelay = seg.Init.Upload.TrackDelay
 		}
-		s := advice.Segment{Timeline: seg.Timeline, Date: seg.Date, Declared: seg.Duration, Independent: u.Independent, OpenGOP: u.OpenGOP,
+		s := advice.Segment{Timeline: seg.Timeline, Date: seg.Date, Slew: seg.Slew, Declared: seg.Duration, Independent: u.Independent, OpenGOP: u.OpenGOP,
 			Known: u.Timed && (u.Format == pushed.TS || u.Format == pushed.FMP4)}
 		if u.Timed && u.End > u.Start {
 			s.Measured = u.End - u.Start

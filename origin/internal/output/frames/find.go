@@ -26,6 +26,8 @@ const (
 	block = 10 * time.Minute
 	// margin is longer than any segment.
 	margin = time.Minute
+	// maxSlew is what a clock drifts in years, and maxGuesses bounds the searches of the past for one position.
+	maxSlew, maxGuesses = time.Hour, 4
 	// Frames that last longer than their segment is listed delay those after them, within these bounds. FFmpeg lists open
 	// GOPs so. Readers that start at different segments soon have the same delay, which is the largest.
 	minLate, maxLate = second / 100, second / 2
@@ -39,8 +41,8 @@ type Position struct {
 	Time   int64 // as of a frame
 }
 
-func positionOf(s *media.Segment) Position { return Position{s.Number, Ticks(s.Date)} }
-func after(s *media.Segment) Position      { return Position{s.Number + 1, Ticks(s.End())} }
+func positionOf(s *media.Segment) Position { return Position{s.Number, Ticks(s.MediaDate())} }
+func after(s *media.Segment) Position      { return Position{s.Number + 1, Ticks(s.MediaEnd())} }
 
 // segmentsOf returns the segments of a listing, with dates.
 func segmentsOf(l *media.Listing) []media.Segment {
@@ -49,7 +51,8 @@ func segmentsOf(l *media.Listing) []media.Segment {
 		return media.Once(&l.Memo, "dated", func() []media.Segment {
 			list, date := slices.Clone(list), time.Unix(10, 0)
 			for i := range list {
-				list[i].Date, date = date, date.Add(list[i].Duration)
+				list[i].Date, list[i].Slew = date, 0
+				date = list[i].End()
 			}
 			return list
 		})
@@ -69,10 +72,10 @@ func Start(ctx context.Context, src media.Source, track string) (at Position, en
 	}
 	list, first := segmentsOf(l), 0
 	if l.Ended {
-		end = Ticks(list[len(list)-1].End())
+		end = Ticks(list[len(list)-1].MediaEnd())
 	}
 	for i := len(list) - 2; l.Live != nil && i >= 0 && first == 0; i-- {
-		if list[len(list)-1].End().Sub(list[i].Date) >= headStart {
+		if list[len(list)-1].MediaEnd().Sub(list[i].MediaDate()) >= headStart {
 			first = i
 		}
 	}
@@ -81,6 +84,12 @@ func Start(ctx context.Context, src media.Source, track string) (at Position, en
 
 // First returns the position of the oldest segment of a listing.
 func First(l *media.Listing) Position { return positionOf(&segmentsOf(l)[0]) }
+
+// TimeOf returns the time that frames will have at a date after a listing.
+func TimeOf(date time.Time, l *media.Listing) int64 {
+	list := segmentsOf(l)
+	return Ticks(date.Add(-list[len(list)-1].Slew))
+}
 
 // A Found is a segment in its listing.
 type Found struct {
@@ -95,7 +104,7 @@ type Found struct {
 
 // At returns the position of the segment.
 func (f *Found) At() Position {
-	return Position{f.list[f.index].Number, Ticks(f.list[f.index].Date) + f.late}
+	return Position{f.list[f.index].Number, Ticks(f.list[f.index].MediaDate()) + f.late}
 }
 
 // Name returns the name of the segment's file.
@@ -108,8 +117,12 @@ func (f *Found) Next() Position { return after(&f.list[f.index]) }
 func Find(ctx context.Context, src media.Source, track string, at Position) (*Found, error) {
 	l, _, err := src.List(ctx, track, media.Query{})
 	// At the front of a window the audio and the segment before may have left theirs.
-	if err != nil || l.Live != nil && at.Time <= Ticks(segmentsOf(l)[0].Date) {
-		if f, err := findPast(ctx, src, track, at); f != nil || err != nil {
+	if err != nil || l.Live != nil && at.Time <= Ticks(segmentsOf(l)[0].MediaDate()) {
+		var slew time.Duration
+		if err == nil {
+			slew = segmentsOf(l)[0].Slew
+		}
+		if f, err := findPast(ctx, src, track, at, slew); f != nil || err != nil {
 			return f, err
 		}
 	}
@@ -132,15 +145,15 @@ func Find(ctx context.Context, src media.Source, track string, at Position) (*Fo
 // but if the dates have gone back with a clock that was set, the numbers do.
 func findIn(l *media.Listing, whole, lister media.Source, track string, at Position) *Found {
 	list := segmentsOf(l)
-	wentBack := Ticks(list[len(list)-1].End().Add(3*time.Second)) < at.Time
+	wentBack := Ticks(list[len(list)-1].MediaEnd().Add(3*time.Second)) < at.Time
 	late := func(s *media.Segment) int64 {
-		if by := at.Time - Ticks(s.Date); s.Number == at.Number && by > minLate && by <= maxLate {
+		if by := at.Time - Ticks(s.MediaDate()); s.Number == at.Number && by > minLate && by <= maxLate {
 			return by
 		}
 		return 0
 	}
 	i := slices.IndexFunc(list, func(s media.Segment) bool {
-		return !s.Gap && (late(&s) > 0 || wentBack && s.Number >= at.Number || Ticks(s.Date.Add(s.Duration/2)) > at.Time)
+		return !s.Gap && (late(&s) > 0 || wentBack && s.Number >= at.Number || Ticks(s.MediaDate().Add(s.Duration/2)) > at.Time)
 	})
 	if i < 0 {
 		return nil
@@ -172,31 +185,46 @@ func findRetained(ctx context.Context, src media.Source, track string, at Positi
 	return nil
 }
 
-// findPast returns nil without an error if the past has no such segment.
-func findPast(ctx context.Context, src media.Source, track string, at Position) (*Found, error) {
+// findPast returns nil without an error if the past has no such segment. The past is listed by dates, and a position has a
+// media date. So it starts from a guess of the slew between the two, and corrects that by the segments that it finds.
+func findPast(ctx context.Context, src media.Source, track string, at Position, slew time.Duration) (*Found, error) {
 	recorded, ok := src.(media.Recorded)
 	if !ok {
 		return nil, nil
 	}
-	date := dateOf(at.Time)
+	for guesses := 1; ; guesses++ {
+		f, near, err := findAround(ctx, src, recorded, track, at, dateOf(at.Time).Add(slew))
+		isRight := f != nil && f.At() == at
+		if err != nil || isRight || near == nil || near.Slew == slew || guesses == maxGuesses {
+			return f, err
+		}
+		slew = near.Slew
+	}
+}
+
+// findAround looks for a position in the past around a date. It also returns the nearest segment that it has seen, if any.
+func findAround(ctx context.Context, src media.Source, recorded media.Recorded, track string, at Position, date time.Time) (_ *Found, near *media.Segment, _ error) {
 	from := date.Truncate(block).Add(-margin)
-	// The block may not be over, may start before the oldest recording, or may have nothing after the position.
-	for _, span := range []playlist.Span{{Start: from, End: from.Add(block + 2*margin)}, {Start: from}, {Start: date.Truncate(time.Second).Add(time.Second)}} {
+	// The block may not be over, may start before the oldest recording, or may have nothing after the position. The last
+	// span is for a channel that has ended before a wrong guess.
+	for _, span := range []playlist.Span{{Start: from, End: from.Add(block + 2*margin)}, {Start: from}, {Start: date.Truncate(time.Second).Add(time.Second)}, {Start: from.Add(-maxSlew)}} {
 		past, err := recorded.Past(span.String()[len(playlist.SpanMark):])
 		var l *media.Listing
 		if err == nil {
 			l, _, err = past.List(ctx, track, media.Query{})
 		}
 		if err != nil && web.StatusOf(err) >= http.StatusInternalServerError {
-			return nil, err
+			return nil, nil, err
 		} else if err != nil {
 			continue
 		}
 		if f := findIn(l, src, past, track, at); f != nil && (l.Span.Open() || f.list[f.index].Date.Before(span.End.Add(-margin))) {
-			return f, nil
+			return f, &f.list[f.index], nil
 		}
+		list := segmentsOf(l)
+		near = &list[len(list)-1]
 	}
-	return nil, nil
+	return nil, near, nil
 }
 
 // await returns a later listing than l, or the same after a short time if the source cannot wait.
@@ -228,7 +256,7 @@ func (f *Found) audio(ctx context.Context, track string, during *media.Segment) 
 	defer cancel()
 	for ; err == nil; l, err = await(patient, lister, l, until) {
 		list = segmentsOf(l)
-		behind := during.End().Sub(list[len(list)-1].End())
+		behind := during.MediaEnd().Sub(list[len(list)-1].MediaEnd())
 		late = !l.Ended && behind > near
 		if !late || behind > 3*l.Target {
 			break
@@ -246,7 +274,7 @@ func (f *Found) listAudio(ctx context.Context, track string, during *media.Segme
 	lister := f.lister
 	l, _, err := lister.List(ctx, track, media.Query{})
 	if isAbsent(err) { // the recording of the audio may begin later than the span in which the video was found
-		past, failed := findPast(ctx, f.whole, track, positionOf(during))
+		past, failed := findPast(ctx, f.whole, track, positionOf(during), during.Slew)
 		if past == nil {
 			return nil, nil, failed
 		}

@@ -1,8 +1,8 @@
 // Package frames reads a track of any [media.Source], with its audio, as frames in decode order.
 //
-// The times of frames are the dates of their segments, in 90 kHz since 1970. So they run on over discontinuities, advance
-// with the clock where media are missing, and are the same for every reader on every origin. A title without dates starts
-// at 10 s. Only the frames of [Lookup] keep their stored times.
+// The times of frames are the media dates of their segments, in 90 kHz since 1970. So they run on over discontinuities,
+// advance with the clock where media are missing, and are the same for every reader on every origin. A title without dates
+// starts at 10 s. Only the frames of [Lookup] keep their stored times.
 package frames
 
 import (
@@ -37,7 +37,7 @@ const (
 
 // A Chunk is the frames of one segment of a track, and those of its audio in that time.
 type Chunk struct {
-	Streams []mpegts.Stream // the video first, if there is any, then the default audio
+	Streams []mpegts.Stream // the video first, if there is any, then the default audio; subtitles last
 	Frames  []mpegts.Frame  // by DTS
 	At      Position        // of the segment; it is later than the one requested if media are missing
 	Next    Position
@@ -140,7 +140,7 @@ func (f *Found) Read(ctx context.Context, arena *spool.Arena) (*Chunk, error) {
 		if s.Init != nil && slices.ContainsFunc(c.Frames, func(f mpegts.Frame) bool { return f.DTS <= 0 }) { // no clock is before them
 			c.follow(new(Chunk), 0)
 		}
-	} else if i >= 0 && !f.list[i].Gap && s.StartsPeriod(&f.list[i]) && s.Date.Sub(f.list[i].End()).Abs() < time.Second {
+	} else if i >= 0 && !f.list[i].Gap && s.StartsPeriod(&f.list[i]) && s.MediaDate().Sub(f.list[i].MediaEnd()).Abs() < time.Second {
 		switch before, err := f.read(ctx, i, 0); {
 		case err == nil:
 			c.follow(before, max(0, c.At.Time-before.Next.Time)*min(f.late, 1))
@@ -165,7 +165,7 @@ func (c *Chunk) follow(before *Chunk, late int64) {
 		if s.Coding.IsVideo() {
 			f.DTS = max(f.DTS, last[s.PID]+second/1000)
 			f.PTS, last[s.PID] = max(f.PTS, f.DTS), f.DTS
-		} else if f.DTS < last[s.PID]+second/50 {
+		} else if s.Coding.IsAudio() && f.DTS < last[s.PID]+second/50 {
 			continue
 		}
 		kept = append(kept, f)
@@ -221,6 +221,7 @@ func (f *Found) read(ctx context.Context, index int, late int64) (*Chunk, error)
 	if len(c.Streams) == 0 {
 		return nil, Unsupported(f.track, "neither video nor audio")
 	}
+	c.addSubtitles(&own.subtitles, shift)
 	if keepsTimes {
 		c.At.Time, c.Next.Time = own.storedSpan(s)
 	}
@@ -233,6 +234,18 @@ func (c *Chunk) add(f mpegts.Frame, stream int, shift int64) {
 	f.Stream, f.PTS, f.DTS = stream, f.PTS+shift, f.DTS+shift
 	if f.DTS > c.At.Time-far && f.DTS < c.Next.Time+far {
 		c.Frames = append(c.Frames, f)
+	}
+}
+
+// addSubtitles adds the DVB and teletext subtitles that came with the video.
+func (c *Chunk) addSubtitles(x *mpegts.Subtitles, shift int64) {
+	first := len(c.Streams)
+	for i, s := range x.Streams {
+		s.PID = mpegts.SubtitlePID + uint16(i)
+		c.Streams = append(c.Streams, s)
+	}
+	for _, f := range x.Frames {
+		c.add(f, first+f.Stream, shift)
 	}
 }
 
@@ -270,7 +283,7 @@ func (f *Found) addAudio(ctx context.Context, c *Chunk, a media.Alternative, pid
 			describe(&c.Streams[stream], a)
 		}
 		// Media times keep audio and video in sync more exactly than dates, where both are of one clock.
-		by := Ticks(s.Date) + c.At.Time - Ticks(during.Date) - x.start
+		by := Ticks(s.MediaDate()) + c.At.Time - Ticks(during.MediaDate()) - x.start
 		if off := mpegts.Since(shift, by); s.Timeline == during.Timeline && x.timed && max(off, -off) < 2*second {
 			by += off
 		}
@@ -288,10 +301,10 @@ func (f *Found) addAudio(ctx context.Context, c *Chunk, a media.Alternative, pid
 		if s.Gap {
 			continue
 		}
-		if nearest == nil || s.Date.Before(during.End()) {
+		if nearest == nil || s.MediaDate().Before(during.MediaEnd()) {
 			nearest = s
 		}
-		if from, to := cut(s, during.Date), cut(s, during.End()); from < to {
+		if from, to := cut(s, during.MediaDate()), cut(s, during.MediaEnd()); from < to {
 			err = errors.Join(err, add(s, from, to))
 		}
 	}
@@ -301,14 +314,14 @@ func (f *Found) addAudio(ctx context.Context, c *Chunk, a media.Alternative, pid
 	return err
 }
 
-// cut returns where a date cuts a segment of audio, in ticks from its start. The chunks on both sides get the same result.
+// cut returns where a media date cuts a segment of audio, in ticks from its start. The chunks on both sides get the same result.
 func cut(s *media.Segment, at time.Time) int64 {
 	const beyond = 1 << 40
-	switch d := at.Sub(s.Date); {
+	switch d := at.Sub(s.MediaDate()); {
 	case d <= min(near, s.Duration/2):
 		return -beyond
 	case d >= s.Duration-near:
 		return beyond
 	}
-	return Ticks(at) - Ticks(s.Date)
+	return Ticks(at) - Ticks(s.MediaDate())
 }

@@ -66,7 +66,26 @@ func Record(ctx context.Context, span media.Source, p *media.Presentation, l *me
 		}
 		r.Audio = append(r.Audio, audio)
 	}
+	r.joinTimelines()
 	return r, nil
+}
+
+// joinTimelines gives the first segment of each timeline the slew of the one before it. A channel takes its slew back
+// there, which would be a pause in the recording that viewers never had.
+func (r *Recording) joinTimelines() {
+	added := map[uint64]time.Duration{} // to the slews of each timeline
+	for i := range r.Segments {
+		s := &r.Segments[i]
+		if _, known := added[s.Timeline]; !known && i > 0 && s.Timeline != r.Segments[i-1].Timeline {
+			added[s.Timeline] = r.Segments[i-1].Slew - s.Slew
+		}
+		s.Slew += added[s.Timeline]
+	}
+	for _, a := range r.Audio {
+		for i := range a.Segments {
+			a.Segments[i].Slew += added[a.Segments[i].Timeline]
+		}
+	}
 }
 
 func withMedia(l *media.Listing) []media.Segment {
@@ -82,8 +101,8 @@ func (a *Audio) During(s *media.Segment) []media.Segment {
 
 func (a *Audio) during(s *media.Segment) (from, to int) {
 	list := a.Segments
-	from = sort.Search(len(list), func(i int) bool { return cut(&list[i], s.Date) < cut(&list[i], list[i].End()) })
-	to = sort.Search(len(list), func(i int) bool { return cut(&list[i], s.End()) < 0 })
+	from = sort.Search(len(list), func(i int) bool { return cut(&list[i], s.MediaDate()) < cut(&list[i], list[i].MediaEnd()) })
+	to = sort.Search(len(list), func(i int) bool { return cut(&list[i], s.MediaEnd()) < 0 })
 	return from, max(from, to)
 }
 
@@ -94,7 +113,7 @@ func (r *Recording) Read(ctx context.Context, whole media.Source, index int, are
 	if err != nil {
 		return nil, err
 	}
-	if index > 0 && r.runs[index].first == index && r.Segments[index].Date.Sub(r.Segments[index-1].End()).Abs() < time.Second {
+	if index > 0 && r.runs[index].first == index && r.Segments[index].MediaDate().Sub(r.Segments[index-1].MediaEnd()).Abs() < time.Second {
 		before, err := r.read(ctx, whole, index-1, arena)
 		if err == nil {
 			c.follow(before, 0)

@@ -49,7 +49,7 @@ func Lookup(ctx context.Context, src media.Source, track string, want media.Segm
 		return nil, response.NoFile(want.Name(), response.Soon)
 	}
 	f.list, f.index = []media.Segment{s}, 0
-	switch past, err := findPast(ctx, src, track, positionOf(&s)); {
+	switch past, err := findPast(ctx, src, track, positionOf(&s), s.Slew); {
 	case err != nil:
 		return nil, err
 	case past != nil:
@@ -114,7 +114,7 @@ func describeFile(ctx context.Context, src media.Source, track, name string) (me
 // keeps segments for some time after they have left its window, and a span may begin within that other segment.
 func (f *Found) withRetained(ctx context.Context, track string, list []media.Segment, during *media.Segment) ([]media.Segment, error) {
 	var earlier []media.Segment
-	for s := list[0]; s.Ext != "" && s.Number > 0 && s.Date.Sub(during.Date) > near && len(earlier) < maxRetained; {
+	for s := list[0]; s.Ext != "" && s.Number > 0 && s.MediaDate().Sub(during.MediaDate()) > near && len(earlier) < maxRetained; {
 		before := media.Segment{Epoch: s.Epoch, Number: s.Number - 1, Ext: s.Ext}
 		var err error
 		if s, err = describeFile(ctx, f.whole, track, before.Name()); isAbsent(err) {
@@ -133,7 +133,7 @@ func (f *Found) withRetained(ctx context.Context, track string, list []media.Seg
 
 // storedSpan returns the stored times that a segment fills: from its first decode time to that of the next segment.
 func (x *unpacked) storedSpan(s *media.Segment) (from, to int64) {
-	from, lasts := x.start, Ticks(s.End())-Ticks(s.Date)
+	from, lasts := x.start, Ticks(s.MediaEnd())-Ticks(s.MediaDate())
 	if i := slices.IndexFunc(x.frames, func(f mpegts.Frame) bool { return f.Stream == 0 }); i >= 0 {
 		from = x.frames[i].DTS
 	}

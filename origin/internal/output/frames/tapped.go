@@ -22,6 +22,7 @@ func ReadBatch(t *tap.Tap, b *tap.Batch, track string) (*Chunk, error) {
 		return nil, err
 	}
 	c := &Chunk{At: PositionOfBatch(b), Next: Position{b.Number + 1, Ticks(b.End)}, Shift: shift}
+	var subtitles mpegts.Subtitles
 	for i, a := range tracksOf(t.Presentation, track) {
 		x, err := unpackFragments(t, a.Track, b.Fragments)
 		if err != nil {
@@ -34,7 +35,11 @@ func ReadBatch(t *tap.Tap, b *tap.Batch, track string) (*Chunk, error) {
 		for _, f := range x.frames {
 			c.add(f, i, shift)
 		}
+		if i == 0 {
+			subtitles = x.subtitles
+		}
 	}
+	c.addSubtitles(&subtitles, shift)
 	slices.SortStableFunc(c.Frames, func(a, b mpegts.Frame) int { return cmp.Compare(a.DTS, b.DTS) })
 	return c, nil
 }

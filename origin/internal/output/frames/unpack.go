@@ -31,6 +31,8 @@ type unpacked struct {
 	lasts   int64 // its video at least; 0: it has none
 	timed   bool  // the times are the encoder's
 
+	subtitles mpegts.Subtitles
+
 	left   time.Duration
 	fields []string
 }
@@ -148,12 +150,18 @@ func (x *unpacked) parseMP4(init, p []byte) error {
 	if err != nil {
 		return err
 	}
+	messages, _ := cmaf.ReadInBand(p, mpegts.SubtitleScheme) // damage that matters is an error of Unpack too
 	u.InPlace = true
 	units, err := u.Unpack(p)
 	x.frames = make([]mpegts.Frame, 0, len(units))
 	for _, unit := range units {
 		if i, ok := index[uint16(unit.Track)]; ok {
 			x.frames = append(x.frames, mpegts.Frame{Stream: i, PTS: unit.PTS, DTS: unit.DTS, Key: unit.Key || x.streams[i].Coding.IsAudio(), Data: unit.Data})
+		}
+	}
+	for _, m := range messages {
+		if m.Sample < len(x.frames) {
+			_ = x.subtitles.Add(m.Data, x.frames[m.Sample].DTS) // damaged subtitles cost only themselves
 		}
 	}
 	x.timed = true
@@ -188,6 +196,11 @@ func (x *unpacked) parseTS(p []byte) error {
 	d := mpegts.NewDemuxer(sink, mpegts.DemuxerOptions{})
 	d.Write(p, time.Time{})
 	d.Flush()
+	for i := 0; i < len(x.subtitles.Frames) && len(x.frames) > 0; i++ { // their timestamps wrap
+		f, first := &x.subtitles.Frames[i], x.frames[0].DTS
+		f.PTS = first + mpegts.Since(f.PTS, first)
+		f.DTS = f.PTS
+	}
 	x.timed = true
 	return sink.err
 }
@@ -205,10 +218,14 @@ type demuxed struct {
 func (d *demuxed) Streams(all []mpegts.Stream) {
 	if len(d.frames) == 0 {
 		d.index, d.err = d.addStreams(all)
+		d.subtitles = mpegts.Subtitles{Streams: mpegts.SubtitlesOf(all)}
 	}
 }
 
 func (d *demuxed) Unit(u *mpegts.Unit) {
+	if i := slices.IndexFunc(d.subtitles.Streams, func(s mpegts.Stream) bool { return s.PID == u.PID }); i >= 0 && u.Timed {
+		d.subtitles.AddUnit(i, u.PTS, bytes.Clone(u.Data))
+	}
 	i, ok := d.index[u.PID]
 	last, continues := d.last[i]
 	if !ok || !u.Timed {

@@ -71,7 +71,7 @@ func (d *document) writeEvents(w *writer, p *period) {
 	if d.ended || i+1 < len(d.periods) {
 		until = start.Add(p.duration())
 	}
-	all := eventsOf(d.tracks[0].Listing)
+	all := d.tracks[0].events
 	for _, scheme := range []string{spliceScheme, rangeScheme} {
 		list := slices.DeleteFunc(slices.Clone(all), func(e event) bool {
 			return e.scheme != scheme || e.date.Before(from) || !until.IsZero() && !e.date.Before(until)

@@ -191,6 +191,7 @@ func (d *document) starts() (all []*period) {
 			for _, r := range runs {
 				if r.Timeline >= lead.segments[0].Timeline { // else its date may be of a clock that was set back since
 					r.Timed = false // its delay is not known
+					r.Date = r.Date.Add(-r.Slew)
 					list = append(list, start{r, former})
 				}
 			}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sort"
 	"sync"
 	"time"
 
@@ -19,9 +20,10 @@ type track struct {
 	kind     string            // cmaf.Video, cmaf.Audio or cmaf.Text
 	variant  media.Variant     // the smallest that has it; zero: none does
 	about    media.Alternative // zero: it is none
-	segments []media.Segment   // all have dates
+	segments []media.Segment   // all have dates, which are their media dates
 	open     bool              // the last of them still grows
 	runs     []*run
+	events   []event
 	bitRate  int64 // the peak of audio
 }
 
@@ -61,7 +63,7 @@ func (in *input) newTrack(l *media.Listing, lines map[uint64]time.Time) *track {
 				date = cmp.Or(lines[s.Timeline-first], date)
 				lines[s.Timeline-first] = date
 			}
-			s.Date = date
+			s.Date, s.Slew = date, 0
 			date = s.End()
 		}
 	}
@@ -69,7 +71,26 @@ func (in *input) newTrack(l *media.Listing, lines map[uint64]time.Time) *track {
 		t.segments, t.open = append(t.segments, s), true
 	}
 	t.cut()
+	t.takeMediaDates()
 	return t
+}
+
+// takeMediaDates gives the segments, the runs and the events their media dates. A period ties media times to dates for
+// good, so its dates can take no steps. The runs have to be cut already, since keys rotate by the true dates.
+func (t *track) takeMediaDates() {
+	t.events = eventsOf(t.Listing)
+	for i := range t.events {
+		e := &t.events[i]
+		after := sort.Search(len(t.segments), func(i int) bool { return t.segments[i].Date.Sub(e.date) > time.Millisecond })
+		e.date = e.date.Add(-t.segments[max(0, after-1)].Slew)
+	}
+	for i := range t.segments {
+		s := &t.segments[i]
+		s.Date, s.Slew = s.MediaDate(), 0
+	}
+	for _, r := range t.runs {
+		r.Date, r.Slew = r.Date.Add(-r.Slew), 0
+	}
 }
 
 // isUndated reports whether segments are those of a video, whose dates mean nothing if it has any.

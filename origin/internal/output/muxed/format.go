@@ -21,10 +21,14 @@ var codecs = map[mpegts.Coding]string{mpegts.H264: "h264", mpegts.HEVC: "hevc", 
 // between stereo and surround at each break, so players have to follow that, as they do a new size of the picture.
 var readOnce = map[mpegts.Coding]audio.Format{mpegts.ADTS: audio.ADTS, mpegts.MPEGAudio: audio.MPEG}
 
+// formatOf leaves out subtitles, which a slate or a fill does not have: no player has to start anew for those.
 func formatOf(c *frames.Chunk) progressive.Format {
-	tracks := make([]string, len(c.Streams))
+	var tracks []string
 	for i, s := range c.Streams {
-		tracks[i] = codecs[s.Coding]
+		if s.Coding.IsSubtitles() { // they come last
+			break
+		}
+		tracks = append(tracks, codecs[s.Coding])
 		format, ok := readOnce[s.Coding]
 		if !ok {
 			continue
@@ -67,5 +71,5 @@ func afterChanges(ctx context.Context, src media.Source, l *media.Listing, start
 }
 
 func positionOf(s *media.Segment) frames.Position {
-	return frames.Position{Number: s.Number, Time: frames.Ticks(s.Date)}
+	return frames.Position{Number: s.Number, Time: frames.Ticks(s.MediaDate())}
 }

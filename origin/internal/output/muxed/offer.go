@@ -3,12 +3,12 @@
 package muxed
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"weir/internal/media"
 	"weir/internal/protocol/progressive"
@@ -33,7 +33,10 @@ func ServeStreamOffer(ctx context.Context, req *web.Request, sel media.Selection
 		if err != nil {
 			return progressive.Variant{}, err
 		}
-		v := progressive.Variant{End: cmp.Or(planned, end), Live: l.Live != nil}
+		v := progressive.Variant{End: end, Live: l.Live != nil}
+		if !planned.IsZero() {
+			v.End = frames.TimeOf(planned, l)
+		}
 		if v.Live && req.Header.Has(progressive.FirstField) {
 			at = frames.First(l)
 		}
@@ -41,7 +44,7 @@ func ServeStreamOffer(ctx context.Context, req *web.Request, sel media.Selection
 			at = afterChanges(ctx, src, l, at)
 		}
 		v.Path = sel.Title + "/" + track + "/" + progressive.ChunkName(at.Number, at.Time)
-		if planned == 0 && hasFile(l) {
+		if planned.IsZero() && hasFile(l) {
 			v.Whole = sel.Title + "/" + l.Span.String() + "/" + track + "/" + progressive.Whole
 		}
 		return v, nil
@@ -49,17 +52,17 @@ func ServeStreamOffer(ctx context.Context, req *web.Request, sel media.Selection
 }
 
 // published returns the source in which a stream starts. A span that is not over has no listing yet, so that is its
-// published part, and the stream goes on to the span's end. For any other selection, end is 0.
-func published(ctx context.Context, req *web.Request, sel media.Selection) (_ media.Source, end int64, _ error) {
+// published part, and the stream goes on to the span's end. For any other selection, end is zero.
+func published(ctx context.Context, req *web.Request, sel media.Selection) (_ media.Source, end time.Time, _ error) {
 	p, _, err := sel.Describe(ctx)
 	text, _, _ := strings.Cut(strings.TrimPrefix(req.Path, sel.Title+"/"+playlist.SpanMark), "/")
 	span, none := playlist.ParseSpan(text)
 	whole, recorded := sel.Whole.(media.Recorded)
 	if err != nil || none != nil || !recorded || p.Span.Open() {
-		return sel.Source, 0, nil // offer reports the error
+		return sel.Source, end, nil // offer reports the error
 	}
 	src, err := whole.Past(p.Span.String()[len(playlist.SpanMark):])
-	return src, frames.Ticks(span.End), err
+	return src, span.End, err
 }
 
 // ServeFileOffer responds with the file of each variant, or of the selected track.

@@ -172,11 +172,11 @@ func rateOf(t *cmaf.Track) float64 {
 func timesOf(r *frames.Recording, i int) (before, from, to int64) {
 	s := &r.Segments[i]
 	zero := zeroOf(r)
-	from, to = frames.Ticks(s.Date)-zero, frames.Ticks(s.End())-zero
+	from, to = frames.Ticks(s.MediaDate())-zero, frames.Ticks(s.MediaEnd())-zero
 	if i == 0 {
 		return from, from, to
 	}
-	before = frames.Ticks(r.Segments[i-1].End()) - zero
+	before = frames.Ticks(r.Segments[i-1].MediaEnd()) - zero
 	if before > from && before < min(to, from+second/2) {
 		from = before
 	}
@@ -184,7 +184,7 @@ func timesOf(r *frames.Recording, i int) (before, from, to int64) {
 }
 
 // zeroOf returns the time of the frames that is 0 in the file.
-func zeroOf(r *frames.Recording) int64 { return frames.Ticks(r.Segments[0].Date) - fileStart }
+func zeroOf(r *frames.Recording) int64 { return frames.Ticks(r.Segments[0].MediaDate()) - fileStart }
 
 // renderSlot returns the packets of a slot, without padding. A segment that cannot be parsed has none.
 func renderSlot(ctx context.Context, r *frames.Recording, src media.Source, i int, scratch *spool.Arena) ([]byte, error) {

@@ -19,7 +19,7 @@ import (
 
 const (
 	// revision has to change whenever the same segments give other bytes: caches join ranges that have one entity tag.
-	revision = 1
+	revision = 2
 	// maxSpanSegments bounds those of a span's file, with its audio. A day with three languages has 172,800 of 2 s.
 	maxSpanSegments = 200_000
 	// maxLevel bounds how often the spare room of the slots is doubled.
@@ -157,7 +157,7 @@ func digestOf(r *frames.Recording) string {
 		for i := range list {
 			s := &list[i]
 			line = s.AppendName(line[:0])
-			for _, n := range [...]int64{int64(s.Number), int64(s.Timeline), s.Date.UnixNano(), int64(s.Duration), s.Size} {
+			for _, n := range [...]int64{int64(s.Number), int64(s.Timeline), s.MediaDate().UnixNano(), int64(s.Duration), s.Size} {
 				line = strconv.AppendInt(append(line, ' '), n, 10)
 			}
 			line = append(line, '\n')

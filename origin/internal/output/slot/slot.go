@@ -1,7 +1,7 @@
 // Package slot serves a live track as segments of one duration, for players that compute numbers from their clock.
 //
 // Slot n is the time from n to n+1 durations after Unix time 0. It has the segments of one timeline whose middles lie in
-// it: usually one, and several or none where segments are irregular. So its media begin within half a segment of its
+// it by their media dates: usually one, and several or none where segments are irregular. So its media begin within half a segment of its
 // time however long the channel runs, and it depends on no state (decision 064).
 package slot
 
@@ -109,19 +109,19 @@ func (s *slot) among(all []media.Segment, l *media.Listing) (segments []media.Se
 		if x.Timeline != s.timeline {
 			continue
 		}
-		end = x.End()
-		if middle := x.Date.Add(x.Duration / 2); !x.Gap && !middle.Before(s.from) && middle.Before(s.until) {
+		end = x.MediaEnd()
+		if middle := x.MediaDate().Add(x.Duration / 2); !x.Gap && !middle.Before(s.from) && middle.Before(s.until) {
 			segments = append(segments, x)
 		}
 	}
 	first, last := &all[0], &all[len(all)-1]
 	over := l.Ended || last.Timeline != s.timeline
 	// Nothing has left a window that is not full yet. Players of such a channel start before its first segment.
-	young := last.End().Sub(first.Date) < l.Live.Depth-l.Target && last.End().Sub(s.from) < l.Live.Depth
+	young := last.MediaEnd().Sub(first.MediaDate()) < l.Live.Depth-l.Target && last.MediaEnd().Sub(s.from) < l.Live.Depth
 	switch {
 	case over && !end.After(s.from), s.from.Sub(end) > maxAhead:
 		return nil, false, ErrOver
-	case first.Date.After(s.from) && !young:
+	case first.MediaDate().After(s.from) && !young:
 		return nil, false, response.NoFile(s.name, response.Soon)
 	}
 	return segments, over || !end.Before(s.until), nil

@@ -62,8 +62,8 @@ var twinName = regexp.MustCompile(`^[a-z]+-(n?[1-9]\d{0,12}|0)-(?:([^-/]+)-)?(0|
 // a video have to be from [Dated].
 func (x *Format) Of(s media.Segment, zero time.Time) media.Segment {
 	at := millis(zero)
-	s.Start = max(0, millis(s.Date)-at)
-	s.Timescale, s.Ticks = timescale, max(1, millis(s.End())-at-s.Start)
+	s.Start = max(0, millis(s.MediaDate())-at)
+	s.Timescale, s.Ticks = timescale, max(1, millis(s.MediaEnd())-at-s.Start)
 	s.Epoch = strings.TrimSuffix(x.prefix+strings.Replace(strconv.FormatInt(at, 10), "-", "n", 1)+"-"+s.Epoch, "-")
 	s.Ext, s.Init, s.Place, s.Tags = ".m4s", x.init, nil, nil
 	return s
@@ -76,7 +76,7 @@ func Dated(l *media.Listing) iter.Seq[media.Segment] {
 	return func(yield func(media.Segment) bool) {
 		date := time.Unix(0, 0)
 		for s := range l.Segments.All() {
-			s.Date, s.Epoch = date, ""
+			s.Date, s.Slew, s.Epoch = date, 0, ""
 			if !yield(s) {
 				return
 			}

@@ -29,6 +29,7 @@ type Run struct {
 	Gap       bool            `json:"gap,omitempty"`
 	Init      string          `json:"init,omitempty"` // its name in [Checkpoint.Inits]
 	Date      time.Time       `json:"date"`
+	Slew      time.Duration   `json:"slew,omitempty"`
 	At        time.Duration   `json:"at,omitempty"` // the media time at Date, if it has an init segment
 	Durations []time.Duration `json:"durations"`
 }
@@ -40,7 +41,7 @@ func (x *Checkpoint) SetWindows(all map[string]*live.Before) {
 		w := Window{Began: b.Began}
 		for i := range b.Segments {
 			s := &b.Segments[i]
-			if i == 0 || s.StartsRun(&b.Segments[i-1], 0) {
+			if i == 0 || s.StartsRun(&b.Segments[i-1], 0) || s.Slew != b.Segments[i-1].Slew {
 				w.Runs = append(w.Runs, x.runOf(s))
 			}
 			r, lasts := &w.Runs[len(w.Runs)-1], s.Duration
@@ -55,7 +56,7 @@ func (x *Checkpoint) SetWindows(all map[string]*live.Before) {
 
 // runOf returns the run that a segment begins, and adds its init segment.
 func (x *Checkpoint) runOf(s *media.Segment) Run {
-	r := Run{Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Gap: s.Gap, Date: s.Date, At: s.Run().At}
+	r := Run{Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Gap: s.Gap, Date: s.Date, Slew: s.Slew, At: s.Run().At}
 	if s.Init != nil {
 		r.Init, x.Inits[s.Init.Name] = s.Init.Name, s.Init.Raw
 	}
@@ -74,7 +75,7 @@ func (x *Checkpoint) Before() map[string]*live.Before {
 	for name, w := range x.Windows {
 		b := &live.Before{Began: w.Began}
 		for _, r := range w.Runs {
-			s := media.Segment{Timeline: r.Timeline, Epoch: r.Epoch, Ext: r.Ext, Gap: r.Gap, Init: inits[r.Init], Date: r.Date, Elsewhere: true}
+			s := media.Segment{Timeline: r.Timeline, Epoch: r.Epoch, Ext: r.Ext, Gap: r.Gap, Init: inits[r.Init], Date: r.Date, Slew: r.Slew, Elsewhere: true}
 			for _, s.Duration = range r.Durations {
 				s.Number = w.Began.Number + uint64(len(b.Segments))
 				if s.Init != nil && !s.Gap {

@@ -145,7 +145,7 @@ func (c *Cursor) segment(l Log, in *Reading) (Segment, bool) {
 	log := l.Memory
 	if len(log) == 0 || c.next < log[0].Number {
 		if s, ok := l.Index.From(c.next); ok && (len(log) == 0 || s.Number < log[0].Number) {
-			x := Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Date: s.Date, Duration: s.Duration,
+			x := Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Date: s.Date, Slew: s.Slew, Duration: s.Duration,
 				Age: max(0, in.Now.Sub(s.Published)), Tags: s.Tags, Gap: s.Gap}
 			if s.Init != nil && len(s.Init.Raw) > 0 {
 				x.Init = in.needs(s.Init.Name, s.Init.Raw)
@@ -165,7 +165,7 @@ func (c *Cursor) segment(l Log, in *Reading) (Segment, bool) {
 // describe returns a segment of Log.Memory, with a reference on its media or a way to load them.
 // open are its parts if it is not complete.
 func (c *Cursor) describe(s *live.Segment, in *Reading, open []live.Part) Segment {
-	x := Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: path.Ext(s.Name), Date: s.Date, Duration: s.Duration,
+	x := Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: path.Ext(s.Name), Date: s.Date, Slew: s.Slew, Duration: s.Duration,
 		Age: in.Now.Sub(s.Listed), Start: s.Start, Timed: s.Timed, KeyFrame: s.KeyFrame, Parts: s.Parts, Tags: s.Tags}
 	switch at, load := s.Disk.Load(), in.Load; {
 	case s.Upload != nil && s.Upload.Buffer.TryRef():

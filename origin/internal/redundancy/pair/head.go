@@ -55,6 +55,7 @@ func segmentFields(c *codec, s *Segment) {
 	c.flags(&s.Timed, &s.Gap)
 	asJSON(c, &s.Tags)
 	list(c, &s.Parts, maxParts, partFields)
+	numbers(c, &s.Slew)
 }
 
 func partFields(c *codec, p *live.Part) {

@@ -125,6 +125,7 @@ type Segment struct {
 	Epoch    string
 	Ext      string
 	Date     time.Time
+	Slew     time.Duration
 	Duration time.Duration
 	Age      time.Duration // since it was published
 	Start    time.Duration

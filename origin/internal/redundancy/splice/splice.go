@@ -211,11 +211,17 @@ func (sp *Splice) copyNext(pub *packager.Publication, t *track, now time.Time) b
 	if t.owns {
 		x.Epoch = r.Open.Epoch
 	}
+	var before *live.Segment
 	if r.Open == nil {
-		x.Timeline, x.Date = sp.place(pub, t, s)
+		before = t.predecessor(s)
+		x.Follows = before != nil
+		x.Timeline, x.Date = sp.place(pub, t, s, x.Follows)
 	}
 	if !pub.Writer(t.to).Copy(&x, now) {
 		return false
+	}
+	if before != nil && x.Timeline == r.Timeline {
+		sp.noteSteps(t, t.to.Status().Slew-r.Slew, s.Slew-before.Slew)
 	}
 	t.next, t.begun, t.owns = s.Number, t.to.Status().Date, !complete
 	if complete {
@@ -279,8 +285,9 @@ func (sp *Splice) awaitsCompanion(pub *packager.Publication, t *track, s *live.S
 	return waits
 }
 
-// place returns the channel's timeline and date for the segment that a track publishes next.
-func (sp *Splice) place(pub *packager.Publication, t *track, s *live.Segment) (uint64, time.Time) {
+// place returns the channel's timeline and date for the segment that a track publishes next. follows says that it
+// directly follows the one before.
+func (sp *Splice) place(pub *packager.Publication, t *track, s *live.Segment, follows bool) (uint64, time.Time) {
 	r, line := t.to.Status(), sp.timeline(t, s)
 	if line > pub.Status().Lines.Latest.Number && sp.fork == nil {
 		began := s.Listed.Add(-s.Duration)
@@ -290,10 +297,33 @@ func (sp *Splice) place(pub *packager.Publication, t *track, s *live.Segment) (u
 	case t.adrift && line == r.Timeline && s.Timeline != t.line:
 		t.line, t.shift = s.Timeline, r.Date.Sub(s.Date)
 	case t.adrift && line == sp.base+sp.lines:
+	case follows && !t.adrift && line == r.Timeline: // another track may be a step further
 	case s.Timeline == sp.line:
 		t.adrift, t.shift = false, sp.shift
 	}
 	return line, s.Date.Add(t.shift)
+}
+
+// predecessor returns the source's segment that the track has copied last, if s directly follows that; else nil.
+func (t *track) predecessor(s *live.Segment) *live.Segment {
+	for _, before := range slices.Backward(t.from.Status().Log) {
+		if t.next > 0 && before.Number == s.Number-1 && before.Timeline == s.Timeline {
+			return before
+		}
+		if before.Number < s.Number {
+			break
+		}
+	}
+	return nil
+}
+
+// noteSteps keeps the shift true where the dates of the source and those of the channel take different steps towards the
+// clock. ours and theirs are the steps before the segment that a track has begun.
+func (sp *Splice) noteSteps(t *track, ours, theirs time.Duration) {
+	t.shift += ours - theirs
+	if !t.adrift && ours != theirs {
+		sp.shift = t.shift
+	}
 }
 
 // Encoder returns the state of the splice's encoder, and whether the splice has begun. sp may be nil.

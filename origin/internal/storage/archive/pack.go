@@ -53,6 +53,7 @@ type indexSegment struct {
 	Epoch    string                `json:"e"`
 	Ext      string                `json:"x"`
 	Date     int64                 `json:"d"` // Unix nanoseconds
+	Slew     time.Duration         `json:"w,omitempty"`
 	Duration time.Duration         `json:"l"`
 	Init     string                `json:"i,omitempty"`
 	Tags     *playlist.SegmentTags `json:"r,omitempty"`
@@ -77,7 +78,7 @@ func newIndexRendition(r *live.Rendition) indexRendition {
 
 // segment returns a segment as the index lists it, and adds its init segment.
 func (x *index) segment(s *dvr.Stored, gap bool) indexSegment {
-	is := indexSegment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Date: s.Date.UnixNano(), Duration: s.Duration, Tags: s.Tags, Gap: gap}
+	is := indexSegment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Date: s.Date.UnixNano(), Slew: s.Slew, Duration: s.Duration, Tags: s.Tags, Gap: gap}
 	if s.Init != nil && s.Init.Raw != nil {
 		is.Init, x.Inits[s.Init.Name] = s.Init.Name, s.Init.Raw
 	}
@@ -198,7 +199,7 @@ type entry struct {
 }
 
 // entryCost is about how many bytes of memory an entry takes.
-const entryCost = 192
+const entryCost = 200
 
 // newPack returns a pack, and how many bytes of memory it takes.
 func newPack(channel string, id packID, x *index) (*pack, int64) {
@@ -213,7 +214,7 @@ func newPack(channel string, id packID, x *index) (*pack, int64) {
 		entries := make([]entry, len(r.Segments))
 		for i := range r.Segments {
 			s, e := &r.Segments[i], &entries[i]
-			e.Segment = media.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Date: time.Unix(0, s.Date).UTC(),
+			e.Segment = media.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Date: time.Unix(0, s.Date).UTC(), Slew: s.Slew,
 				Duration: s.Duration, Size: s.Size, Gap: s.Gap, Init: p.inits[s.Init], Tags: s.Tags}
 			e.key, e.at = p.key, seglog.Ref{File: 1, Offset: offset, Size: s.Size, Sum: s.Sum}
 			offset, tagged = offset+s.Size, tagged || s.Tags != nil

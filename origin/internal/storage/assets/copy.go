@@ -114,7 +114,7 @@ func (t *transfer) write(ctx context.Context, c *Cut, read ReadFunc, install fun
 }
 
 func (t *transfer) writeSegment(ctx context.Context, log *seglog.Log, rendition string, s *dvr.Stored, read ReadFunc, buf *bytes.Buffer) error {
-	meta, err := json.Marshal(recording.SegmentState{Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Tags: s.Tags})
+	meta, err := json.Marshal(recording.SegmentState{Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Slew: s.Slew, Tags: s.Tags})
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return err
 	}

@@ -83,6 +83,7 @@ type listedSegment struct {
 	Epoch    string                `json:"epoch"`
 	Ext      string                `json:"ext"`
 	Date     int64                 `json:"date"` // Unix nanoseconds
+	Slew     time.Duration         `json:"slew,omitempty"`
 	Duration time.Duration         `json:"duration"`
 	Init     string                `json:"init,omitempty"`
 	Tags     *playlist.SegmentTags `json:"tags,omitempty"`
@@ -93,7 +94,7 @@ type listedSegment struct {
 
 func listed(s *dvr.Stored) listedSegment {
 	x := listedSegment{
-		Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Date: s.Date.UnixNano(), Duration: s.Duration,
+		Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Date: s.Date.UnixNano(), Slew: s.Slew, Duration: s.Duration,
 		Tags: s.Tags, Gap: s.Gap, Size: s.Body.Size, Sum: s.Body.Sum,
 	}
 	if s.Init != nil {

@@ -131,7 +131,7 @@ func (p *programme) readLog() (*recording.Programme, map[string]*rendition, erro
 			if s.Init != "" && init == nil {
 				body = seglog.Ref{} // nothing plays it without
 			}
-			r.index.Add(&media.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: cmp.Or(s.Epoch, p.is.Epoch), Ext: s.Ext, Date: s.Date, Duration: s.Duration, Gap: body.IsZero(), Init: init, Tags: s.Tags}, body, s.Date)
+			r.index.Add(&media.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: cmp.Or(s.Epoch, p.is.Epoch), Ext: s.Ext, Date: s.Date, Slew: s.Slew, Duration: s.Duration, Gap: body.IsZero(), Init: init, Tags: s.Tags}, body, s.Date)
 		}
 	}
 	return log, renditions, nil

@@ -143,7 +143,7 @@ func (t *transfer) copyAll(ctx context.Context, from remote, log *seglog.Log) er
 // copySegment writes a segment to the log. A transfer that was paused at it announces it again, and the log keeps
 // one of the two.
 func (t *transfer) copySegment(ctx context.Context, from remote, log *seglog.Log, rendition string, s *listedSegment) error {
-	meta, err := json.Marshal(recording.SegmentState{Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Tags: s.Tags})
+	meta, err := json.Marshal(recording.SegmentState{Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Slew: s.Slew, Tags: s.Tags})
 	if err != nil {
 		return err
 	}

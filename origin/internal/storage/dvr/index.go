@@ -58,6 +58,7 @@ type entry struct {
 	timeline   uint64
 	date       int64 // Unix nanoseconds of its first sample
 	dur        time.Duration
+	slew       time.Duration
 	published  moment
 	until      moment     // it may be requested until then, DVR or not
 	body       seglog.Ref // where its media are; zero: it is a gap
@@ -108,7 +109,7 @@ func (x *Index) Add(seg *media.Segment, body seglog.Ref, until time.Time) {
 // log; zero: it has none, or is not written yet. Its age counts from published, whatever its date is. It stays
 // until no viewer may request it any more: not before until.
 func (x *Index) Keep(seg *media.Segment, body seglog.Ref, published, until time.Time) {
-	s := entry{number: seg.Number, timeline: seg.Timeline, date: seg.Date.UnixNano(), dur: seg.Duration, published: x.moment(published), until: x.moment(until), body: body}
+	s := entry{number: seg.Number, timeline: seg.Timeline, date: seg.Date.UnixNano(), dur: seg.Duration, slew: seg.Slew, published: x.moment(published), until: x.moment(until), body: body}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if seg.Tags != nil {
@@ -212,7 +213,7 @@ func (x *Index) entry(number uint64) (*entry, *page) {
 // segment returns an entry as playlists list it. The caller holds x.mu.
 func (x *Index) segment(s *entry) media.Segment {
 	name := x.names.at(s.name)
-	return media.Segment{Number: s.number, Timeline: s.timeline, Epoch: name.epoch, Ext: name.ext, Date: time.Unix(0, s.date).UTC(), Duration: s.dur,
+	return media.Segment{Number: s.number, Timeline: s.timeline, Epoch: name.epoch, Ext: name.ext, Date: time.Unix(0, s.date).UTC(), Slew: s.slew, Duration: s.dur,
 		Size: s.body.Size, Gap: s.gap(), Init: x.inits[s.init], Tags: x.tags[s.number]}
 }
 

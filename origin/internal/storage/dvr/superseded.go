@@ -15,7 +15,7 @@ import (
 const (
 	// Stale is how long a date has to be over before no new segment is expected for it.
 	Stale = 10 * time.Minute
-	// maxOverlap is by how much the dates of neighbours may overlap.
+	// maxOverlap is by how much the dates of segments may overlap.
 	maxOverlap = 50 * time.Millisecond
 )
 
@@ -31,16 +31,21 @@ func Merge[T any](listed, superseded []T, segment func(*T) *media.Segment) []T {
 	}
 	for i := range slices.Backward(superseded) {
 		s := segment(&superseded[i])
-		if n := len(run); n > 0 && s.End().Sub(segment(&run[n-1]).Date) > maxOverlap {
+		if n := len(run); n > 0 && reaches(s, segment(&run[n-1])) {
 			merge()
 		}
-		next := sort.Search(len(listed), func(i int) bool { return segment(&listed[i]).End().Sub(s.Date) > maxOverlap })
-		if !s.Gap && (next == len(listed) || s.End().Sub(segment(&listed[next]).Date) <= maxOverlap) {
+		next := sort.Search(len(listed), func(i int) bool { return reaches(segment(&listed[i]), s) })
+		if !s.Gap && (next == len(listed) || !reaches(s, segment(&listed[next]))) {
 			run = append(run, superseded[i])
 		}
 	}
 	merge()
 	return listed
+}
+
+// reaches reports whether a segment ends after another begins. A step of the dates between neighbours does not count.
+func reaches(s, other *media.Segment) bool {
+	return other.StartsPeriod(s) && s.End().Sub(other.Date) > maxOverlap
 }
 
 // superseded returns those between two dates, in Unix nanoseconds, whose time no new segment will take.

@@ -157,7 +157,7 @@ func (r *Recorder) Verify(ctx context.Context, view *live.Channel, renditions []
 // SegmentOf returns a segment as it is recorded, with a reference on its media.
 func SegmentOf(rendition string, seg *live.Segment, format pushed.Format) Segment {
 	x := Segment{Rendition: rendition, Number: seg.Number, Date: seg.Date, Duration: seg.Duration, Published: seg.Listed, State: SegmentState{
-		Timeline: seg.Timeline, Epoch: seg.Epoch, Ext: path.Ext(seg.Name), Start: seg.Start, Timed: seg.Timed, Format: uint8(format), Listed: seg.Listed.UnixMilli(), Tags: seg.Tags,
+		Timeline: seg.Timeline, Epoch: seg.Epoch, Ext: path.Ext(seg.Name), Slew: seg.Slew, Start: seg.Start, Timed: seg.Timed, Format: uint8(format), Listed: seg.Listed.UnixMilli(), Tags: seg.Tags,
 	}}
 	if seg.Init != nil && len(seg.Init.Raw) > 0 {
 		x.InitName, x.Init = seg.Init.Name, seg.Init.Raw

@@ -61,12 +61,12 @@ func (l *Loader) Load(s *RenditionState, segments []RestoredSegment, first int, 
 		}
 		listed := l.moment(time.UnixMilli(x.Listed), x.Lag)
 		if i < first {
-			is := media.Segment{Number: x.Number, Timeline: x.Timeline, Epoch: x.Epoch, Ext: x.Ext, Date: x.Date, Duration: x.Duration, Gap: x.Body.IsZero(), Init: l.inits[x.Init].Indexed(), Tags: lastTags}
+			is := media.Segment{Number: x.Number, Timeline: x.Timeline, Epoch: x.Epoch, Ext: x.Ext, Date: x.Date, Slew: x.Slew, Duration: x.Duration, Gap: x.Body.IsZero(), Init: l.inits[x.Init].Indexed(), Tags: lastTags}
 			view.Index.Keep(&is, x.Body, listed, listed.Add(s.Longest+max(view.Retention, s.Longest+x.Duration)))
 			continue
 		}
 		seg := &live.Segment{
-			Number: x.Number, Timeline: x.Timeline, Epoch: x.Epoch, Name: dvr.SegmentName(x.Epoch, x.Number, x.Ext), Duration: x.Duration, Date: x.Date,
+			Number: x.Number, Timeline: x.Timeline, Epoch: x.Epoch, Name: dvr.SegmentName(x.Epoch, x.Number, x.Ext), Duration: x.Duration, Date: x.Date, Slew: x.Slew,
 			Init: l.inits[x.Init], Listed: listed, Recorded: true, Start: x.Start, Timed: x.Timed, Tags: lastTags,
 		}
 		log = append(log, seg)

@@ -32,7 +32,8 @@ type ChannelState struct {
 	Timeline uint64        `json:"timeline"` // the newest
 	At       time.Duration `json:"at"`       // a media time on it
 	Timed    bool          `json:"timed"`
-	Date     time.Time     `json:"date"` // that belongs to At
+	Date     time.Time     `json:"date"`           // that belongs to At
+	Slew     time.Duration `json:"slew,omitempty"` // that Date has
 	Opened   bool          `json:"opened"`
 	Part     time.Duration `json:"part,omitempty"` // PART-TARGET
 	CueDelay time.Duration `json:"cue_delay,omitempty"`
@@ -115,6 +116,7 @@ type SegmentState struct {
 	Timeline uint64                `json:"t"`
 	Epoch    string                `json:"e,omitempty"` // of its name; the log has it only where it is not the channel's
 	Ext      string                `json:"x"`           // of its name
+	Slew     time.Duration         `json:"w,omitempty"` // of its date
 	Start    time.Duration         `json:"m,omitempty"` // media time of the first sample
 	Timed    bool                  `json:"k,omitempty"`
 	Format   uint8                 `json:"f,omitempty"`

@@ -154,7 +154,7 @@ func (r *Restored) Segments(rendition string) []RestoredSegment {
 		s := RestoredSegment{Number: e.Number, Date: e.Date.UTC(), Duration: e.Duration, Init: e.Blob, Body: e.Body}
 		s.SegmentState, s.Err = decode[SegmentState]("entry", e.Meta)
 		if s.Err != nil {
-			s.SegmentState, s.Body = SegmentState{Timeline: last.Timeline, Epoch: last.Epoch, Ext: ".gap", Listed: e.Date.UnixMilli(), Lag: last.Lag}, seglog.Ref{}
+			s.SegmentState, s.Body = SegmentState{Timeline: last.Timeline, Epoch: last.Epoch, Ext: ".gap", Slew: last.Slew, Listed: e.Date.UnixMilli(), Lag: last.Lag}, seglog.Ref{}
 		}
 		if s.Init != "" && r.Inits[s.Init] == nil {
 			s.Body = seglog.Ref{} // nothing plays it without

@@ -47,6 +47,7 @@ export const hints: Record<string, string> = {
   block_for: "How long a player may wait for the next part. 0s is automatic.",
   renditions: "The channel waits for these when it starts, such as hd, sd.",
   memory: "0B is no limit.",
+  ts_subtitles: "IPTV apps get the input's DVB and teletext subtitles. All viewers download them.",
   scte35: "Viewers receive the ad breaks that the input marks.",
   ad_markers: "daterange is the standard, and original keeps the encoder's tags.",
   needs: "Only machines with all these labels encode it, such as gpu, berlin.",

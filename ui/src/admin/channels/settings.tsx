@@ -44,6 +44,7 @@ const groups: Record<string, Record<string, string>> = {
     tune: "Tuning",
     field_rate: "A frame for each field",
     encode_for_browsers: "Encode what browsers cannot play",
+    ts_subtitles: "Subtitles in MPEG-TS",
   },
   Audio: { audio: "Audio tracks" },
   "DVR and archive": { dvr: "DVR", dvr_max: "Disk limit", archive: "Archive" },

@@ -1,0 +1,49 @@
+package timeline
+
+import "time"
+
+const (
+	// arrivalWindow is for how long a punctual segment proves that the source is not slow, at least.
+	arrivalWindow = 15 * time.Second
+	// settling is for how long an encoder may send what it had buffered before that counts as a fast clock.
+	settling = 10 * time.Second
+)
+
+// Arrivals tell how far a channel's dates have drifted, where its encoder does not say.
+//
+// Dates that are behind the clock may be meant so, or be of an encoder with a long delay. They are off only by as much as
+// they have fallen behind since the encoder started. Dates are ahead once segments end after they have arrived, by more
+// than an encoder's first one did. The zero value has seen no segment.
+type Arrivals struct {
+	since  time.Time     // when the first segment arrived
+	turned time.Time     // when the present window began
+	lead   time.Duration // the largest in it, of media dates over the clock
+	before time.Duration // likewise in the window before
+	best   time.Duration // the largest lead of dates so far, up to most
+	most   time.Duration // the lead that dates may have
+}
+
+// Note records that a segment has arrived, which ends at that media date and has that slew.
+func (a *Arrivals) Note(end time.Time, slew time.Duration, arrived time.Time) {
+	lead := end.Round(0).Sub(arrived.Round(0)) // by the wall clock
+	switch {
+	case a.since.IsZero():
+		*a = Arrivals{since: arrived, turned: arrived, lead: lead, before: lead, best: lead + slew, most: min(maxLead, max(0, lead+slew))}
+	case arrived.Sub(a.turned) > arrivalWindow:
+		a.turned, a.lead, a.before = arrived, lead, a.lead
+	}
+	a.lead = max(a.lead, lead)
+	a.best = min(a.most, max(a.best, lead+slew))
+}
+
+// Off returns how much later the dates should be that have that slew; negative: earlier.
+func (a *Arrivals) Off(slew time.Duration, now time.Time) time.Duration {
+	if a.since.IsZero() || now.Sub(a.since) < settling {
+		return 0
+	}
+	lead := max(a.lead, a.before) + slew
+	if lead > a.most {
+		return a.most - lead
+	}
+	return max(0, a.best-lead)
+}
