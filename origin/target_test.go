@@ -127,6 +127,7 @@ func TestTheTargetDurationOutlastsARestart(t *testing.T) {
 				m.opts.Defaults.TargetDuration = after * time.Second
 				m.again()
 				p.r, m.retargets = m.rig, true
+				m.hasStepped = true // the origin before, since the encoder pushes faster than time
 				m.hasTarget(fmt.Sprintf("from %d to %d, after restart %d", before, after, i), want)
 				p.push(6, 2)
 				m.hasTarget(fmt.Sprintf("from %d to %d, later", before, after), later)

@@ -8,8 +8,12 @@ import (
 	"time"
 )
 
-// sampled is how much video a measurement encodes.
-const sampled = 2 * time.Second
+const (
+	// sampled is how much video a measurement encodes.
+	sampled = 2 * time.Second
+	// measureWithin leaves time for a slow machine whose channels all start at once.
+	measureWithin = 2 * time.Minute
+)
 
 // Cost measures what it takes to encode video of 25 frames a second in these heights, with libx264 and the usual preset. It
 // returns percent of a core. It counts CPU time, so other work on the machine changes it little.
@@ -20,7 +24,7 @@ func (t *Tools) Cost(ctx context.Context, heights []int) (percent float64, _ err
 		args = append(args, "-vf", "scale=-2:"+strconv.Itoa(h))
 		args = append(args, strings.Fields("-c:v libx264 -preset veryfast -threads 1 -f null -")...)
 	}
-	_, took, err := timedOutput(ctx, t.Program, args...)
+	_, took, err := timedOutput(ctx, measureWithin, t.Program, args...)
 	if err != nil {
 		return 0, err
 	}

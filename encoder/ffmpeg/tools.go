@@ -219,13 +219,13 @@ func Upload(h Hardware, tenBits bool) string {
 
 // output runs a command that ends by itself. The error is the first line that it wrote: the others are consequences.
 func output(ctx context.Context, program string, args ...string) ([]byte, error) {
-	text, _, err := timedOutput(ctx, program, args...)
+	text, _, err := timedOutput(ctx, queryTimeout, program, args...)
 	return text, err
 }
 
-// timedOutput is output, and also returns the CPU time that the command took.
-func timedOutput(ctx context.Context, program string, args ...string) ([]byte, time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+// timedOutput is output with that timeout, and also returns the CPU time that the command took.
+func timedOutput(ctx context.Context, timeout time.Duration, program string, args ...string) ([]byte, time.Duration, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Cancel = func() error { return signalGroup(cmd.Process, syscall.SIGKILL) }

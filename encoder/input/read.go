@@ -51,14 +51,15 @@ func (in *Input) Read(found *Listing, chunk time.Duration) Reading {
 	if found.Bare {
 		filters = repeatSets(chosen) + filters
 	}
-	if r.fits(in, found, chosen) {
-		chosen = nil
-	}
 	from, inputs := "0:", 0
 	for _, w := range in.source {
 		if w == "-i" {
 			inputs++
 		}
+	}
+	relays := slices.ContainsFunc(chosen, Stream.IsDVB) && inputs <= 1 // several inputs have no subtitles mapped
+	if r.fits(in, found, chosen) && !relays {
+		chosen = nil
 	}
 	if in.Program > 0 {
 		from = fmt.Sprintf("0:p:%d:", in.Program)
@@ -253,7 +254,7 @@ func (r *Reading) fits(in *Input, found *Listing, chosen []Stream) bool {
 		case s.Type == "Audio" && !r.Transport && s.Codec != "aac",
 			s.Type == "Audio" && r.Transport && !r.copies(in, s, found.Recode),
 			s.Type == "Video" && !s.Cover && !r.copies(in, s, found.Recode),
-			s.Type == "Subtitle" && (slices.Contains(textThatFits, s.Codec) || s.IsDVB()):
+			s.Type == "Subtitle" && slices.Contains(textThatFits, s.Codec):
 			return false
 		}
 	}

@@ -58,7 +58,7 @@ func (f *Fleet) Move(ctx context.Context, channel, to string, force bool) (api.M
 	}
 	moves := []move{{channel: channel, from: v.placed.Get(channel).value}}
 	m := &moves[0]
-	p.count(p.counted(&v.facts, channel), -1)
+	p.count(channel, p.counted(&v.facts, channel), -1)
 	m.to, m.refusal = p.chooseAt(at, channel, m.from)
 	if m.to.site() == m.from.site() && p.isOpen(m.from.Origin, m.from.Encoder) {
 		return api.Moves{Moves: []api.Move{}}, f.forgetHomes(ctx, func(*view) []string { return []string{channel} })
@@ -156,12 +156,12 @@ func (p *plan) counted(k *facts, name string) Placement {
 
 // shiftLoad moves the load of a channel to another placement, or returns why that is refused.
 func (p *plan) shiftLoad(name string, from, to Placement) (refusal string) {
-	p.count(from, -1)
+	p.count(name, from, -1)
 	refusal = p.refuses(name, to)
 	if refusal != "" {
 		to = from
 	}
-	p.count(to, 1)
+	p.count(name, to, 1)
 	return refusal
 }
 

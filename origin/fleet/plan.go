@@ -20,8 +20,9 @@ type Placement struct {
 	Home       Site   `json:"home,omitzero"` // where it was until that stopped, died or was drained
 }
 
+// equal ignores Ladder, which the records of earlier releases lack: an upgrade moves no channel.
 func (w Want) equal(x Want) bool {
-	return w.Cost == x.Cost && w.Ladder == x.Ladder && slices.Equal(w.Needs, x.Needs) && w.Pair == x.Pair && w.Local == x.Local &&
+	return w.Cost == x.Cost && slices.Equal(w.Needs, x.Needs) && w.Pair == x.Pair && w.Local == x.Local &&
 		w.Pushed == x.Pushed && w.By == x.By && w.Digest == x.Digest
 }
 
@@ -169,7 +170,7 @@ func (p *plan) addUsage(k *facts, name string, sign int) {
 	encoder.hosted += sign
 	if !p.isRemoved(k, name) {
 		encoder.load = addCost(encoder.load, float64(sign)*s.value.Want.Cost)
-		if s.value.Want.Ladder {
+		if p.want(k, name).Ladder {
 			encoder.ladders = addCost(encoder.ladders, float64(sign)*s.value.Want.Cost)
 		}
 	}
@@ -224,7 +225,7 @@ func (p *plan) findMoves(k *facts) {
 			continue
 		}
 		old := k.placed.Get(name).value
-		p.count(old, -1)
+		p.count(name, old, -1)
 		next, why := p.choose(name, p.wants.Get(name), old)
 		if why != "" {
 			next, p.problems[name] = old, why
@@ -232,7 +233,7 @@ func (p *plan) findMoves(k *facts) {
 			next.Home = p.homeAfter(old, next)
 			p.moves[name] = next
 		}
-		p.count(next, 1)
+		p.count(name, next, 1)
 	}
 }
 
@@ -289,8 +290,9 @@ func (p *plan) readFiles(k *facts) {
 	}
 }
 
-// count adds a placement to the load of its places, or takes it away.
-func (p *plan) count(x Placement, sign int) {
+// count adds a placement of a channel to the load of its places, or takes it away.
+func (p *plan) count(name string, x Placement, sign int) {
+	x.Want.Ladder = p.wants.Get(name).Ladder
 	if at := p.places[x.Encoder]; at != nil {
 		at.load += float64(sign) * at.costOf(&x.Want)
 	}

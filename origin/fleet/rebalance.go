@@ -92,6 +92,7 @@ func balance(k *facts) []move {
 	b := balancer{plan: newPlan(k)}
 	for name, s := range k.placed.All() {
 		if !b.plan.unsettled[name] && !b.plan.isRemoved(k, name) {
+			s.value.Want = b.plan.wants.Get(name)
 			b.channels = append(b.channels, &move{channel: name, from: s.value, to: s.value})
 		}
 	}
@@ -139,13 +140,13 @@ func (b *balancer) pass(load measure) (moved bool) {
 // relieve gives a channel to the place that then has the least load, if that is less than its present place has.
 func (b *balancer) relieve(from *place, m *move, load measure) (moved bool) {
 	least, was := load.of(from, nil), m.to
-	b.plan.count(was, -1)
+	b.plan.count(m.channel, was, -1)
 	for _, at := range b.plan.order {
 		x, then := load.moved(was, at), load.of(at, &was.Want)
 		if then < least-tolerance && b.plan.refuses(m.channel, x) == "" {
 			m.to, least, moved = x, then, true
 		}
 	}
-	b.plan.count(m.to, 1)
+	b.plan.count(m.channel, m.to, 1)
 	return moved
 }

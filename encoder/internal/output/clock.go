@@ -18,8 +18,9 @@ const (
 type inputClock struct {
 	zero     func() time.Time // see [Stream.FollowClock]; nil: the stream follows no clock
 	began    time.Time
-	followed time.Time // the date of time 0 by that clock, as far as the stream has followed it
-	newest   time.Time // that date as it was at the last cut; zero: the stream is settling
+	followed time.Time     // the date of time 0 by that clock, as far as the stream has followed it
+	moved    time.Duration // how far that is from where it began
+	newest   time.Time     // that date as it was at the last cut; zero: the stream is settling
 }
 
 // FollowClock has the stream's dates follow the clock of its input, and the origins' too. zero returns the date that
@@ -42,7 +43,7 @@ func (k *inputClock) follow(segment time.Duration) time.Duration {
 		return 0
 	}
 	step := seam.Limit(drift, segment)
-	k.followed = k.followed.Add(step)
+	k.followed, k.moved = k.followed.Add(step), k.moved+step
 	return step
 }
 

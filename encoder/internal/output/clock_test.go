@@ -183,7 +183,7 @@ func (s *station) checkTimeSource(want time.Duration) {
 
 // After a drift, the next origin has to go on with the same media dates, or viewers of MPEG-TS and DASH would jump.
 func TestASlewOutlastsARestartAndAMove(t *testing.T) {
-	f := func(name string, change func(s *station, first, second origin.Options)) {
+	f := func(name string, slow time.Duration, next publisher, change func(s *station, first, second origin.Options)) {
 		t.Run(name, func(t *testing.T) {
 			first, second := withStore(t), withStore(t)
 			synctest.Test(t, func(t *testing.T) {
@@ -193,32 +193,60 @@ func TestASlewOutlastsARestartAndAMove(t *testing.T) {
 					t.Fatal(err)
 				}
 				out, end := s.encoder("")
-				publisher{name: 'a', slow: -40 * time.Millisecond, clocked: true}.send(t, out, 100*time.Second)
+				publisher{name: 'a', slow: slow, clocked: true}.send(t, out, 100*time.Second)
 				end()
 				time.Sleep(3 * time.Second)
 				change(s, first, second)
 				out, _ = s.encoder("")
-				publisher{name: 'b', clocked: true}.send(t, out, 40*time.Second)
-				s.checkTimeSource(20 * time.Second)
+				next.name, next.clocked = 'b', true
+				next.send(t, out, 40*time.Second)
+				s.checkTimeSource(-500 * slow)
 				if lead := s.lead("video"); lead > time.Second || lead < -3*time.Second {
 					t.Errorf("the video is dated %v from the clock", lead)
 				}
 			})
 		})
 	}
-	f("restart", func(s *station, first, _ origin.Options) {
+	restart := func(s *station, first, _ origin.Options) {
 		s.stop()
 		if err := s.start(first).Moves().Continue("c", 1, nil); err != nil {
 			s.t.Fatal(err)
 		}
-	})
-	f("move", func(s *station, _, second origin.Options) {
-		former := s.origin.Load().Moves()
-		former.Yield("c")
-		checkpoint := former.Checkpoint("c")
+	}
+	death := func(s *station, _, second origin.Options) {
+		checkpoint := s.origin.Load().Moves().Checkpoint("c")
 		s.stop()
 		if err := s.start(second).Moves().Continue("c", 2, checkpoint); err != nil {
 			s.t.Fatal(err)
+		}
+	}
+	move := func(s *station, first, second origin.Options) {
+		s.origin.Load().Moves().Yield("c")
+		death(s, first, second)
+	}
+	const fast, slow = -40 * time.Millisecond, 40 * time.Millisecond
+	f("restart", fast, publisher{}, restart)
+	f("restart with another format", slow, publisher{rate: 44100}, restart)
+	f("move", fast, publisher{}, move)
+	f("death", fast, publisher{}, death)
+}
+
+// The first viewer of a channel on demand stays on its tap, whose clock references must keep their distance from the frames.
+func TestATapTakesNoSteps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStation(t, origin.Options{})
+		out, _ := s.encoder("")
+		var lasts time.Duration
+		time.AfterFunc(time.Second, func() {
+			first := out.Tap().First()
+			for b := first; b != nil; b = out.Tap().Await(t.Context(), b.Number+1) {
+				lasts = b.End.Sub(first.Start)
+			}
+		})
+		publisher{name: 'a', slow: 20 * time.Millisecond, clocked: true, tapped: true}.send(t, out, 40*time.Second)
+		synctest.Wait()
+		if lasts < 38*time.Second || lasts > 40*time.Second {
+			t.Errorf("40 s of media last %v in the tap", lasts)
 		}
 	})
 }

@@ -28,7 +28,8 @@ func (s *Stream) writeTap(r *rendition, c *fragment.Chunk, boxes [][]byte) {
 	if !s.tapped {
 		return
 	}
-	f := tap.Fragment{Track: r.Name, Start: s.zero.Add(c.Start), End: s.zero.Add(c.End()), Boxes: boxes}
+	zero := s.zero.Add(-s.clock.moved) // a tap has media dates, like the chunks that follow it
+	f := tap.Fragment{Track: r.Name, Start: zero.Add(c.Start), End: zero.Add(c.End()), Boxes: boxes}
 	if s.o.tap == nil {
 		s.o.tap = tap.New(tap.Source{Encoder: s.o.opts.Encoder, Presentation: s.presentation(), Inits: s.inits(), Key: f, Copied: !s.exact})
 	}

@@ -39,6 +39,7 @@ type publisher struct {
 	outlasts bool          // its last frame of audio ends after the video, as an encoder's does
 	lacks    int64         // so many frames of audio at its end
 	follows  time.Time     // as in [Stream.Follows]
+	tapped   bool          // it also writes to a tap
 	clocked  bool          // the stream follows its clock, as those of an encoder do
 	chunk    time.Duration // 0: 200 ms
 	frame    int64         // ticks of a frame of video; 0: 3600
@@ -77,6 +78,9 @@ func (p publisher) send(t *testing.T, out *Output, lasts time.Duration) time.Tim
 	defer s.End()
 	s.Follows(p.follows)
 	zero, chunk := began, cmp.Or(p.chunk, 200*time.Millisecond)
+	if p.tapped {
+		s.OpenTap()
+	}
 	if p.clocked {
 		s.FollowClock(func() time.Time { return zero })
 	}
@@ -389,7 +393,7 @@ func TestPublisherThatReconnectsContinuesTheTimeline(t *testing.T) {
 func TestChangeOfInputContinuesTheTimeline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStation(t, origin.Options{})
-		s.step = 100 * time.Millisecond
+		s.step = 150 * time.Millisecond
 		out, _ := s.encoder("")
 		publisher{name: 'a', clocked: true}.send(t, out, 9*time.Second)
 		b := publisher{name: 'b', early: time.Second, clocked: true}.send(t, out, 8*time.Second)
@@ -601,6 +605,7 @@ func TestFailoverOfAPairContinuesTheTimeline(t *testing.T) {
 			var cut atomic.Bool
 			leader := &station{t: t}
 			s := newStation(t, origin.Options{Peer: linkTo(leader, &cut)})
+			s.step = 20 * time.Millisecond // the backup repeats media
 			leader.start(origin.Options{Peer: linkTo(s, &cut)})
 			time.Sleep(5 * time.Second)
 			var sending sync.WaitGroup
@@ -638,6 +643,7 @@ func TestFailoverToAnotherEncoderContinuesTheTimeline(t *testing.T) {
 			opts := withStore(t)
 			synctest.Test(t, func(t *testing.T) {
 				s := newStation(t, opts)
+				s.step = 20 * time.Millisecond // the backup repeats media
 				main, _ := s.encoder("main")
 				var sending sync.WaitGroup
 				sending.Go(func() { publisher{name: 'a'}.send(t, main, 21*time.Second) })

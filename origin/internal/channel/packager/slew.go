@@ -94,14 +94,26 @@ func (pub *Publication) slewOn(number uint64) time.Duration {
 	return 0
 }
 
-// slewAt returns the slew of a timeline that begins at a date. Its media dates get as near to its dates as they can
-// without going back.
+// slewAt returns the slew of a timeline that begins at a date. While viewers may still be waiting, that is the slew so far.
+// After a longer outage the media dates get as near to the dates as they can without going back.
 func (pub *Publication) slewAt(date time.Time) time.Duration {
-	r := pub.renditions.foremost(func(*Rendition) bool { return true })
-	if r == nil || r.date.Sub(date) > timeline.ClocksAgree { // the dates themselves go back
-		return 0
+	var ends time.Time
+	var slew time.Duration
+	if r := pub.renditions.foremost(func(*Rendition) bool { return true }); r != nil {
+		ends, slew = r.date, r.slew
 	}
-	return min(0, r.slew+max(0, date.Sub(r.date))).Truncate(time.Millisecond)
+	for _, b := range pub.before { // the channel's former origin
+		if last := b.Last(); last.End().After(ends) {
+			ends, slew = last.End(), last.Slew
+		}
+	}
+	switch outage := date.Sub(ends); {
+	case ends.IsZero(), outage < -timeline.ClocksAgree: // the dates themselves go back
+		return 0
+	case outage > seam.MaxHole:
+		return min(0, slew+outage).Truncate(time.Millisecond)
+	}
+	return slew
 }
 
 // foremost returns the rendition with the latest date among those that count; nil: none has a date.

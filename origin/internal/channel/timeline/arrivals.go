@@ -1,6 +1,10 @@
 package timeline
 
-import "time"
+import (
+	"time"
+
+	"weir/internal/protocol/seam"
+)
 
 const (
 	// arrivalWindow is for how long a punctual segment proves that the source is not slow, at least.
@@ -28,12 +32,21 @@ func (a *Arrivals) Note(end time.Time, slew time.Duration, arrived time.Time) {
 	lead := end.Round(0).Sub(arrived.Round(0)) // by the wall clock
 	switch {
 	case a.since.IsZero():
-		*a = Arrivals{since: arrived, turned: arrived, lead: lead, before: lead, best: lead + slew, most: min(maxLead, max(0, lead+slew))}
+		*a = Arrivals{since: arrived, turned: arrived, lead: lead, before: lead, best: lead + slew, most: allowedLead(lead + slew)}
 	case arrived.Sub(a.turned) > arrivalWindow:
 		a.turned, a.lead, a.before = arrived, lead, a.lead
 	}
 	a.lead = max(a.lead, lead)
 	a.best = min(a.most, max(a.best, lead+slew))
+}
+
+// allowedLead returns the lead that dates may keep, given that of the first segment. Those that are far ahead from the
+// start are of another origin's clock, and nothing tells which of the two is wrong.
+func allowedLead(first time.Duration) time.Duration {
+	if first > seam.FarAhead {
+		return first
+	}
+	return min(maxLead, max(0, first))
 }
 
 // Off returns how much later the dates should be that have that slew; negative: earlier.

@@ -117,7 +117,7 @@ func Check(all []Rendition, target int) []Warning {
 				"%d parts were longer than PART-TARGET, %v, since a chunk was, and players may stall", p.LongParts, p.PartTarget)
 		}
 		if p.Ahead > maxBurst || p.Ahead > 0 && !r.managed {
-			r.warn("dates_ahead", p.Name, fix{": the encoder pushes faster than time passes (-re before -i), or its clock was fast; start it anew to correct the dates at once", ": have the source send in real time, and run NTP on the machine that encodes"},
+			r.warn("dates_ahead", p.Name, fix{": the encoder pushes faster than time passes (-re before -i), or its clock was fast; weir corrects the dates in steps once it pushes in real time, and at its next start if they are over a minute ahead", ": have the source send in real time, and run NTP on the machine that encodes"},
 				"what is live is dated %v ahead of the clock, so that ad breaks and start-over by time miss", p.Ahead.Round(time.Second))
 		}
 		if p.Behind > 0 {
