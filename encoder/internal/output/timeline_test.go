@@ -605,7 +605,7 @@ func TestFailoverOfAPairContinuesTheTimeline(t *testing.T) {
 			var cut atomic.Bool
 			leader := &station{t: t}
 			s := newStation(t, origin.Options{Peer: linkTo(leader, &cut)})
-			s.step = 20 * time.Millisecond // the backup repeats media
+			s.step = 500 * time.Millisecond // the backup repeats media, and steps take that back
 			leader.start(origin.Options{Peer: linkTo(s, &cut)})
 			time.Sleep(5 * time.Second)
 			var sending sync.WaitGroup
@@ -643,7 +643,7 @@ func TestFailoverToAnotherEncoderContinuesTheTimeline(t *testing.T) {
 			opts := withStore(t)
 			synctest.Test(t, func(t *testing.T) {
 				s := newStation(t, opts)
-				s.step = 20 * time.Millisecond // the backup repeats media
+				s.step = 500 * time.Millisecond // the backup repeats media, and steps take that back
 				main, _ := s.encoder("main")
 				var sending sync.WaitGroup
 				sending.Go(func() { publisher{name: 'a'}.send(t, main, 21*time.Second) })
