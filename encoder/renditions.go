@@ -1,11 +1,13 @@
 package encoder
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/output"
 	"weir/encoder/internal/subtitle"
 	"weir/internal/format/cmaf"
@@ -22,6 +24,22 @@ func (r *run) renditions() []output.Rendition {
 		}
 	}
 	return list
+}
+
+// keepAtmos declares the Dolby Atmos of the tracks that FFmpeg copies, which FFmpeg 5.1 leaves out of its header.
+func (r *run) keepAtmos(h *fragment.Header) error {
+	audio := slices.DeleteFunc(slices.Clone(r.follower.header.Tracks), func(t cmaf.Single) bool { return t.Kind != cmaf.Audio })
+	for i, t := range r.plan.Tracks {
+		if t.Kind != cmaf.Audio || !t.Copied || audio[t.Source].Objects() == 0 {
+			continue
+		}
+		init, err := cmaf.WithObjects(h.Tracks[i].Init, audio[t.Source].Objects())
+		if err != nil {
+			return fmt.Errorf("declare the Atmos of %s: %w", t.Name, err)
+		}
+		h.Tracks[i].Init = init
+	}
+	return nil
 }
 
 // subtitles returns the run's subtitle renditions. later is how far the run's media time is ahead of the input's.

@@ -159,6 +159,9 @@ func (r *run) publish(proc *ffmpeg.Process, start *startTime, alive func(), a ai
 	if len(h.Tracks) != len(r.plan.Tracks) {
 		return fmt.Errorf("FFmpeg makes %d tracks instead of %d", len(h.Tracks), len(r.plan.Tracks))
 	}
+	if err := r.keepAtmos(h); err != nil {
+		return err
+	}
 	// FFmpeg maps its start time, plus the skipped duration, to fragment.Zero.
 	r.from = start.get(proc, r.follower.first)
 	list := append(r.renditions(), r.subtitles(fragment.Zero-r.from-r.skipped)...)

@@ -43,5 +43,11 @@ func TestAtmosIsDeclared(t *testing.T) {
 		if got := init.Tracks[0].ChannelsAttribute(); got != want {
 			t.Errorf("%s: CHANNELS is %s, want %s", bits, got, want)
 		}
+		if raw, err = cmaf.WithObjects(raw, 12); err != nil {
+			t.Fatal(err)
+		}
+		if init, err = cmaf.ParseInit(raw); err != nil || init.Tracks[0].ChannelsAttribute() != "12/JOC" {
+			t.Errorf("%s: the objects cannot be declared afterwards: %v", bits, err)
+		}
 	}
 }

@@ -2,7 +2,6 @@ package cmaf
 
 import (
 	"bytes"
-	"strconv"
 
 	"github.com/Eyevinn/mp4ff/mp4"
 )
@@ -38,20 +37,4 @@ func (t *Track) ChannelMap() (speakers uint16) {
 		}
 	}
 	return speakers
-}
-
-// ChannelsAttribute returns the CHANNELS of an audio track (HLSbis 4.4.6.1): the number of its channels, or that of its
-// objects and JOC for Dolby Atmos; "": it is not known.
-func (t *Track) ChannelsAttribute() string {
-	if _, body, ok := bytes.Cut(t.Config, []byte("dec3")); ok {
-		decoded, _ := decodeConfig(box{name: "dec3", body: body}) // one that cannot be read says nothing
-		// ETSI TS 103 420 C.3.1: flag_ec3_extension_type_a and complexity_index_type_a follow the substreams.
-		if c, ok := decoded.(*mp4.Dec3Box); ok && len(c.Reserved) >= 2 && c.Reserved[0]&1 == 1 && c.Reserved[1] > 0 {
-			return strconv.Itoa(int(c.Reserved[1])) + "/JOC"
-		}
-	}
-	if t.Channels <= 0 {
-		return ""
-	}
-	return strconv.Itoa(t.Channels)
 }
