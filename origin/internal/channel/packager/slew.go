@@ -1,6 +1,7 @@
 package packager
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -78,9 +79,11 @@ func (r *Rendition) mediaDate() time.Time { return r.date.Add(-r.slew) }
 
 // noteArrival notes when a segment of video or audio has come in.
 func (pub *Publication) noteArrival(s *live.Segment, now time.Time) {
-	if s.Upload.Format != pushed.WebVTT && s.Timeline == pub.status.Lines.Latest.Number {
-		pub.arrivals.Note(s.MediaDate().Add(s.Duration), s.Slew, now)
+	if s.Upload.Format == pushed.WebVTT || s.Timeline != pub.status.Lines.Latest.Number {
+		return
 	}
+	arrived := cmp.Or(s.Upload.Done, now) // it may have waited for others, or for the channel's leader
+	pub.arrivals.Note(s.MediaDate().Add(s.Duration), s.Slew, arrived)
 }
 
 // slewOn returns the present slew of a timeline, for a rendition that joins it.

@@ -1,10 +1,6 @@
 package timeline
 
-import (
-	"time"
-
-	"weir/internal/protocol/seam"
-)
+import "time"
 
 const (
 	// arrivalWindow is for how long a punctual segment proves that the source is not slow, at least.
@@ -17,7 +13,8 @@ const (
 //
 // Dates that are behind the clock may be meant so, or be of an encoder with a long delay. They are off only by as much as
 // they have fallen behind since the encoder started. Dates are ahead once segments end after they have arrived, by more
-// than an encoder's first one did. The zero value has seen no segment.
+// than the first one did: that may be of another machine's clock, and nothing tells which of the two is wrong. The zero
+// value has seen no segment.
 type Arrivals struct {
 	since  time.Time     // when the first segment arrived
 	turned time.Time     // when the present window began
@@ -32,21 +29,12 @@ func (a *Arrivals) Note(end time.Time, slew time.Duration, arrived time.Time) {
 	lead := end.Round(0).Sub(arrived.Round(0)) // by the wall clock
 	switch {
 	case a.since.IsZero():
-		*a = Arrivals{since: arrived, turned: arrived, lead: lead, before: lead, best: lead + slew, most: allowedLead(lead + slew)}
+		*a = Arrivals{since: arrived, turned: arrived, lead: lead, before: lead, best: lead + slew, most: max(0, lead+slew)}
 	case arrived.Sub(a.turned) > arrivalWindow:
 		a.turned, a.lead, a.before = arrived, lead, a.lead
 	}
 	a.lead = max(a.lead, lead)
 	a.best = min(a.most, max(a.best, lead+slew))
-}
-
-// allowedLead returns the lead that dates may keep, given that of the first segment. Those that are far ahead from the
-// start are of another origin's clock, and nothing tells which of the two is wrong.
-func allowedLead(first time.Duration) time.Duration {
-	if first > seam.FarAhead {
-		return first
-	}
-	return min(maxLead, max(0, first))
 }
 
 // Off returns how much later the dates should be that have that slew; negative: earlier.

@@ -76,8 +76,8 @@ func (d *document) contentOf(r *representation) content {
 			first = slices.IndexFunc(d.Alternatives, isAudio)
 		}
 		is.main, is.language = first < 0 || d.Alternatives[first].Track == r.Track, cmp.Or(a.Language, lead.Language)
-		declared, _ := strconv.Atoi(strings.Split(a.Channels, "/")[0]) // 0 if it states none
-		if strings.Contains(a.Channels, "/JOC") && lead.Codec == "ec-3" {                      // it counts objects
+		declared, _ := strconv.Atoi(strings.Split(a.Channels, "/")[0])    // 0 if it states none
+		if strings.Contains(a.Channels, "/JOC") && lead.Codec == "ec-3" { // it counts objects
 			declared = 0
 		}
 		is.channels, is.speakers = cmp.Or(declared, lead.Channels), r.format.speakers

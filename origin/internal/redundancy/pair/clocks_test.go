@@ -111,7 +111,7 @@ func TestAFailoverToAnotherClockKeepsDatesAndDVR(t *testing.T) {
 		}
 		is(w, "discontinuities", strings.Count(after, "#EXT-X-DISCONTINUITY\n"), 1)
 		for i, s := range all[1:] {
-			if step := s.ProgramDateTime.Sub(all[i].ProgramDateTime); step < target-20*time.Millisecond || step > 2*target {
+			if step := s.ProgramDateTime.Sub(all[i].ProgramDateTime); step < target || step > 2*target {
 				w.Errorf("the date of %s is %v after the last", s.URI, step)
 			}
 		}

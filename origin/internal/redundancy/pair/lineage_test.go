@@ -152,7 +152,7 @@ func inRecordingPair(t *testing.T, f func(w *world, e *encoder, check func()), b
 		f(w, e, func() {
 			_, kept := w.a.get("/live/c/" + path)
 			is(w, "A's recording", kept, recorded)
-			is(w, "its segments", w.a.playsAll(path, "hi"), 55)
+			is(w, "its segments", w.a.playsAll(path, "hi"), 54)
 		})
 	})
 }
