@@ -126,6 +126,9 @@ func TestPlayersWatchLiveCatchUpAndAVideo(t *testing.T) {
 				live[i].restarts = true
 			}
 			h.operate("channel", "stop", "news")
+			if slices.Contains(seatings, shakaOnHLS) { // it reports no end of a span whose dates took steps, so no media may repeat
+				time.Sleep(3 * time.Second)
+			}
 			h.operate("channel", "start", "news")
 			h.eventually(smokeBound, "the restart", func() error {
 				if h.metric("origin", "weir_origin_segments_filled_total") == 0 {
