@@ -242,7 +242,32 @@ func (d *demuxed) Unit(u *mpegts.Unit) {
 	if c := d.streams[i].Coding; c.IsVideo() {
 		d.classify(&f, c, u.Random || !continues)
 	}
-	d.last[i], d.frames = len(d.frames), append(d.frames, f)
+	d.frames = appendSplit(d.frames, f, d.streams[i].Coding)
+	d.last[i] = len(d.frames) - 1
+}
+
+var audioFormats = map[mpegts.Coding]audio.Format{mpegts.ADTS: audio.ADTS, mpegts.MPEGAudio: audio.MPEG, mpegts.AC3: audio.Dolby, mpegts.EAC3: audio.Dolby}
+
+// appendSplit appends a unit, and one of audio frame by frame if it has only whole ones. FFmpeg packs several into a PES
+// packet. Kodi's catch-up add-on gives the later ones no time, and then often freezes as it starts.
+func appendSplit(list []mpegts.Frame, unit mpegts.Frame, c mpegts.Coding) []mpegts.Frame {
+	format, ok := audioFormats[c]
+	if !ok {
+		return append(list, unit)
+	}
+	before, samples := len(list), int64(0)
+	for rest := unit.Data; len(rest) > 0; {
+		header, ok := audio.Read(format, rest)
+		if !ok || header.Size == 0 || header.Size > len(rest) || header.Samples == 0 { // the last adds channels to another frame
+			return append(list[:before], unit)
+		}
+		f := unit
+		f.PTS += samples * second / int64(header.SampleRate)
+		f.DTS, f.Data = f.PTS, rest[:header.Size:header.Size]
+		list, rest = append(list, f), rest[header.Size:]
+		samples += int64(header.Samples)
+	}
+	return list
 }
 
 // classify decides whether a decoder can start with a frame of video, and gives a key frame the parameter sets that it

@@ -104,7 +104,7 @@ func (m *measurer) add(ctx context.Context, c *contents, track string, s *media.
 			c.Keys += count(keyRate)
 			c.Bytes += count(keyRate) * int64(cmp.Or(len(t.Config), setsBytes))
 		}
-		if !isTS {
+		if !isTS || t.Kind == cmaf.Audio { // which is split into its frames
 			c.Frames += count(rateOf(t)) + 1
 		}
 		c.Streams++

@@ -188,7 +188,11 @@ func TestCatchUpIsAFileWithAllFrames(t *testing.T) {
 			}
 			nulls, longest := padding(p)
 			t.Logf("%d kbit/s are padding", nulls*8/4000)
-			if nulls*8/4 > 200_000 || longest > 10*188 {
+			most := 200_000
+			if strings.HasPrefix(name, "MPEG-TS") { // its slots have room for splitting two tracks of audio into frames
+				most = 260_000
+			}
+			if nulls*8/4 > most || longest > 10*188 {
 				t.Errorf("%d bytes of %d are padding, with %d in a row", nulls, len(p), longest)
 			}
 		})

@@ -32,7 +32,7 @@ func (n *node) file(dir string, header ...string) answer {
 func TestCatchUpIsTheSameFileWhereverItsSegmentsAre(t *testing.T) {
 	tier.Long(t)
 	// If these change, so must the constant revision in package muxed: caches would join ranges of both versions.
-	for ts, want := range map[bool]uint32{false: 0xd87690e5, true: 0x8c1f29b9} {
+	for ts, want := range map[bool]uint32{false: 0xd87690e5, true: 0x3be07139} {
 		t.Run(fmt.Sprint("MPEG-TS ", ts), func(t *testing.T) {
 			inWorld(t, byMinute, func(w *world) {
 				a, b := w.pair()
