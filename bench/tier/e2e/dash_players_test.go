@@ -126,8 +126,10 @@ func TestPlayersWatchLiveCatchUpAndAVideo(t *testing.T) {
 				live[i].restarts = true
 			}
 			h.operate("channel", "stop", "news")
+			held := 0                                  // frames for which the fill holds one picture, at most
 			if slices.Contains(seatings, shakaOnHLS) { // it reports no end of a span whose dates took steps, so no media may repeat
 				time.Sleep(3 * time.Second)
+				held = 2 * smokeRate
 			}
 			h.operate("channel", "start", "news")
 			h.eventually(smokeBound, "the restart", func() error {
@@ -163,7 +165,7 @@ func TestPlayersWatchLiveCatchUpAndAVideo(t *testing.T) {
 				ask[int](p, "video.defaultPlaybackRate = video.playbackRate = 2")
 			}
 			for _, p := range recorded {
-				p.seesAll(frames - smokeRate) // players cut what overlaps at a discontinuity
+				p.seesAll(frames - held - smokeRate) // players cut what overlaps at a discontinuity
 			}
 			sent, published := h.metric("origin", `weir_origin_answers_total{code_class="2xx",kind="segment"}`), h.metric("origin", "weir_origin_segments_total")
 			if scheme == "cbcs-cenc" { // each format has its own
