@@ -30,6 +30,8 @@ func (a *Arrivals) Note(end time.Time, slew time.Duration, arrived time.Time) {
 	switch {
 	case a.since.IsZero():
 		*a = Arrivals{since: arrived, turned: arrived, lead: lead, before: lead, best: lead + slew, most: max(0, lead+slew)}
+	case arrived.Equal(a.since): // a further piece of the first upload
+		a.most = max(a.most, lead+slew)
 	case arrived.Sub(a.turned) > arrivalWindow:
 		a.turned, a.lead, a.before = arrived, lead, a.lead
 	}
