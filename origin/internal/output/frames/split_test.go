@@ -21,7 +21,8 @@ func TestEachFrameOfAudioGetsItsTime(t *testing.T) {
 		}
 	}
 	unit.Data = unit.Data[:29]
-	if got = appendSplit(got, unit, mpegts.ADTS); len(got) != 4 || len(got[3].Data) != 29 {
+	got = appendSplit(got, unit, mpegts.ADTS)
+	if len(got) != 4 || len(got[3].Data) != 29 {
 		t.Errorf("a cut unit gives %+v", got[3:])
 	}
 }
