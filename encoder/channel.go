@@ -528,6 +528,7 @@ func (c *channel) status() Status {
 		s.State, s.Input, s.Error = OnAir, r.index, ""
 		s.Inputs[r.index].State = "on_air"
 		r.describe(&s)
+		s.AppsOnly = c.sources[r.index].review.obstacle != "" && r.copiesTop() // the run may be older than that finding
 		s.Command, s.Said = r.ffmpeg()
 		if s.Command == nil {
 			s.Command, s.Said = s.Inputs[r.index].Command, s.Inputs[r.index].Said

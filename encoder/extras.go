@@ -109,6 +109,9 @@ func (c *channel) keeps(was, next *run) bool {
 	if was == nil || was.yields.Load() || !slices.EqualFunc(was.plan.Tracks, next.plan.Tracks, isSame) {
 		return false
 	}
+	if next.obstacle == cmaf.IntraRefresh && was.obstacle != next.obstacle { // it calls its segments independent
+		return false
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sources[was.index].describe(next)

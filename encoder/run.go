@@ -252,7 +252,6 @@ func (r *run) describe(s *Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s.Since, s.Progress = r.onAir, r.progress
-	s.AppsOnly = r.obstacle != "" && r.copiesTop()
 	s.Progress.FPS, s.Progress.Speed = r.meter.rates()
 	s.Progress.Dropped += r.follower.dropped()
 	if r.plan.Args != nil {

@@ -80,9 +80,10 @@ func TestEachFieldBecomesAFrame(t *testing.T) {
 		c := h.channel(clip(t, "a.ts", "-f lavfi -i testsrc2=size=320x180:rate=50 A -t 4.2 -vf interlace -flags +ilme+ildct -c:a aac -c:v "+codec), words...)
 		c.FieldRate = true
 		h.set(c)
+		s := h.shows("on air", 0) // before the file ends
 		h.until("a segment is published", func() bool { m := h.media("180p"); return m != nil && len(m.Segments) > 0 })
 		got := h.decodes("180p", h.media("180p").Segments[0])
-		if s := h.shows("on air", 0); !strings.HasSuffix(got, ",progressive,100") || !strings.Contains(strings.Join(s.Command, " "), "send_field") {
+		if !strings.HasSuffix(got, ",progressive,100") || !strings.Contains(strings.Join(s.Command, " "), "send_field") {
 			t.Errorf("%s: %s by %q", codec, got, s.Command)
 		}
 	}

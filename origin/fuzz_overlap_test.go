@@ -128,7 +128,8 @@ func (d *duel) push(e *encoder, i int, c bench.Cut) {
 	}
 }
 
-// inOrder demands that nothing that was pushed later is followed by what was pushed before.
+// inOrder demands that nothing that was pushed later is followed by what was pushed before. Only two encoders' segments
+// that were pushed directly after each other may change places.
 func (d *duel) inOrder(name string) {
 	d.Helper()
 	m, err := playlist.ParseMedia([]byte(d.get("/live/c/" + name + "/index.m3u8").body))
@@ -145,7 +146,8 @@ func (d *duel) inOrder(name string) {
 		if !ok {
 			continue
 		}
-		if at <= last {
+		neighbours := x.Discontinuity && at == last-2 // each rendition counts one
+		if at <= last && !neighbours {
 			d.Errorf("%s: %s was pushed before its predecessor: %q", name, x.URI, d.seen(name))
 		}
 		last = at
