@@ -255,7 +255,7 @@ func (c *Channels) write(read channels, values texts, alsoEqual bool, others ...
 	for key, value := range values {
 		was := read[nameOf(key)]
 		if old := was.record(key); alsoEqual || !bytes.Equal(value, old.Value) {
-			changes = append(changes, records.Change{Kind: kind, Key: key, Value: value, Replaces: old.Version})
+			changes = append(changes, records.Change{Kind: kind, Key: key, Value: value, Replaces: old.Version, ByField: true})
 		}
 	}
 	changes = append(changes, others...)

@@ -124,7 +124,7 @@ func (s *Accounts) Remove(ctx context.Context, name string) (none api.Operator, 
 	if err != nil {
 		return none, err
 	}
-	return accountOf(r).shown(r.Key), s.o.Records.Write(ctx, records.Change{Kind: kind, Key: r.Key, Replaces: r.Version})
+	return accountOf(r).shown(r.Key), s.o.Records.Write(ctx, records.Change{Kind: kind, Key: r.Key, Replaces: r.Version, ByField: true})
 }
 
 var validName = regexp.MustCompile(`^[a-z0-9][a-z0-9._@-]{0,63}$`)
@@ -166,5 +166,5 @@ func (s *Accounts) write(ctx context.Context, r records.Record, c api.OperatorCh
 	if err != nil {
 		return none, err
 	}
-	return a.shown(r.Key), s.o.Records.Write(ctx, records.Change{Kind: kind, Key: r.Key, Value: value, Replaces: r.Version})
+	return a.shown(r.Key), s.o.Records.Write(ctx, records.Change{Kind: kind, Key: r.Key, Value: value, Replaces: r.Version, ByField: true})
 }

@@ -255,7 +255,8 @@ func (s *entries) write(all changes, planned uint64) error {
 		} else if v == nil {
 			text = nil
 		}
-		batch, growth = append(batch, records.Change{Kind: recordKind, Key: key, Value: text, Replaces: old.version}), growth+len(text)-old.size
+		batch = append(batch, records.Change{Kind: recordKind, Key: key, Value: text, Replaces: old.version, ByField: text != nil})
+		growth += len(text) - old.size
 	}
 	s.mu.Lock()
 	revision, excess := s.revision, s.bytes+growth-maxBytes

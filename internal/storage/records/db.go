@@ -285,6 +285,9 @@ func (t *txn) write(changes []Change, now int64) error {
 		}
 		r := &Record{Kind: c.Kind, Key: c.Key, Value: value, By: t.run, Version: max(old.Version+1, now, 2)}
 		r.Seen = join(old.writers(), map[string]int64{t.run: r.Version})
+		if c.ByField {
+			r.Fields = fieldsAfter(&old, r)
+		}
 		if c.Forget {
 			r = nil
 		}
@@ -331,7 +334,7 @@ func (t *txn) merge(records []Record, yield bool) error {
 		}
 		var lost *Record
 		if found {
-			r, lost = merge(old, r, yield && r.Kind != ConflictKind)
+			r, lost = merge(old, r, yield && mayConflict(r.Kind))
 			if r.equals(&old) {
 				continue
 			}
@@ -339,7 +342,7 @@ func (t *txn) merge(records []Record, yield bool) error {
 		if err := t.put(old, &r); err != nil {
 			return err
 		}
-		if lost != nil && r.Kind != ConflictKind {
+		if lost != nil && mayConflict(r.Kind) {
 			kept, err := conflictOf(*lost)
 			if err = cmp.Or(err, t.merge([]Record{kept}, false)); err != nil {
 				return err

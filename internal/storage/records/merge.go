@@ -64,7 +64,13 @@ func merge(ours, theirs Record, yield bool) (result Record, lost *Record) {
 		!unversioned && !yield && later.Seen[""] >= earlier.Version: // by way of an earlier release, which drops Seen
 	case !unversioned && earlier.knows(&later): // later is the outcome of a conflict, whose winner was replaced meanwhile
 		result = earlier
-	case bytes.Equal(ours.Value, theirs.Value): // both made the same change
+	case bytes.Equal(ours.Value, theirs.Value) && (ours.Value == nil || !haveOneBase(&ours, &theirs)): // both made the same change
+	case haveOneBase(&ours, &theirs) && later.Value == nil:
+		lost = &earlier
+	case haveOneBase(&ours, &theirs) && earlier.Value == nil:
+		result, lost = earlier, &later
+	case haveOneBase(&ours, &theirs):
+		return mergeFields(&ours, &theirs, yield)
 	case yield:
 		result = theirs
 		if ours.Value != nil {

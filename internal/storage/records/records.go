@@ -6,7 +6,7 @@
 //
 // [DB] keeps records in one file, and a [Mirror] keeps the files of a pair the same. A change that knew of another
 // replaces it, whatever the clocks say. Of two that did not know of each other one wins, and the other stays as a
-// [Conflict]. A DB has an identity: one that is foreign, or was restored from a copy, changes nothing of its peer or
+// [Conflict], unless they are of different fields ([Change.ByField]). A DB has an identity: one that is foreign, or was restored from a copy, changes nothing of its peer or
 // its bucket until an operator adopts it.
 //
 // Package postgres has the store of a fleet, for which a DB is the local copy: a [Replica].
@@ -48,6 +48,8 @@ type Record struct {
 	// It is nil for a record of an earlier release.
 	Seen map[string]int64 `json:"seen,omitempty"`
 	By   string           `json:"by,omitempty"` // the one of them that wrote the value
+	// Fields has the last change of each field that was changed by itself. It is nil if the value was written as a whole.
+	Fields map[string]Stamp `json:"fields,omitempty"`
 	// Position is the record's place among the changes of the store that it was read from.
 	Position uint64 `json:"position,omitempty"`
 }
@@ -57,6 +59,9 @@ type Change struct {
 	Kind, Key string
 	Value     json.RawMessage // nil: remove it
 	Replaces  int64           // the version that the key must have
+	// ByField says that the value is an object whose fields do not depend on each other. If two such changes do not know
+	// of each other, each keeps the fields that only it has changed, and a removal prevails.
+	ByField bool
 	// Forget deletes the record from this store without a trace: feeds and the peer do not learn of it.
 	Forget bool
 }

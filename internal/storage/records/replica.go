@@ -105,7 +105,7 @@ func (t *txn) join(theirs Record) error {
 	if err != nil {
 		return err
 	}
-	if !found || ours.Value == nil || ours.Kind == ConflictKind {
+	if !found || ours.Value == nil || !mayConflict(ours.Kind) {
 		return t.merge([]Record{theirs}, false)
 	}
 	result, lost := merge(theirs, ours, true)
