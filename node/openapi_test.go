@@ -357,7 +357,10 @@ func (w walker) walkStore() {
 		GET store/move
 		GET store/conflicts
 		POST store/conflicts/a/restore
-		DELETE store/conflicts/b`)
+		DELETE store/conflicts/b
+		GET store/kept
+		POST store/kept/take {}
+		POST store/kept/discard {}`)
 }
 
 func (w walker) walkSubscribers() {

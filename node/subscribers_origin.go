@@ -1,6 +1,8 @@
 package node
 
 import (
+	"path/filepath"
+
 	"weir/internal/protocol/api"
 	"weir/node/admin"
 	"weir/node/config"
@@ -14,6 +16,7 @@ func openSubscribers(env *originEnv, cfg *config.Origin, r *recordStore, countri
 	registry := subscribers.New(subscribers.Options{
 		Records:         r.store,
 		Volatile:        r.volatile,
+		Journal:         importJournal(cfg),
 		Sync:            r.sync,
 		Stale:           r.whyStale,
 		Secret:          cfg.Subscribers.Secret,
@@ -26,9 +29,18 @@ func openSubscribers(env *originEnv, cfg *config.Origin, r *recordStore, countri
 	registry.SetSecrets(cfg.Subscribers.Secrets())
 	env.onReload(func(next *config.Origin) { registry.SetSecrets(next.Subscribers.Secrets()) })
 	env.route(admin.SubscriberRoutes(registry)...)
+	env.route(admin.KeptRoutes(registry)...)
 	env.warnOf(registry.Warnings)
 	env.life.background("subscribers", registry.Run)
 	return registry
+}
+
+// importJournal returns the file that has an import of subscribers while it is stored; "": the origin has no directory.
+func importJournal(cfg *config.Origin) string {
+	if cfg.Store.Dir == "" {
+		return ""
+	}
+	return filepath.Join(cfg.Store.Dir, "import.pending")
 }
 
 // packageChoices returns what packages can contain, with the widest choices first.

@@ -17,6 +17,7 @@ type storeCmd struct {
 	Conflicts storeConflictsCmd `cmd:"" help:"List the changes that lost a conflict and are kept."`
 	Restore   storeRestoreCmd   `cmd:"" help:"Put a change that lost a conflict in force."`
 	Discard   storeDiscardCmd   `cmd:"" help:"Delete a change that lost a conflict."`
+	Kept      storeKeptCmd      `cmd:"" help:"List, take back or discard the subscribers that only edges had."`
 }
 
 type storeAdoptCmd struct {
@@ -84,8 +85,26 @@ func printConflicts(e env, all []api.Conflict) error {
 	if err := t.print(e.out); err != nil {
 		return err
 	}
+	values, differ := newTable("ID", "FIELD", "IN FORCE", "LOST"), false
+	for _, c := range all {
+		differ = addDifferences(values, c.ID, c.Differences) || differ
+	}
+	if differ {
+		fmt.Fprintln(e.out)
+		if err := values.print(e.out); err != nil {
+			return err
+		}
+	}
 	_, err := fmt.Fprintln(e.out, "\nThese changes lost, and are kept: weir store restore ID puts one in force, weir store discard ID deletes it.")
 	return err
+}
+
+// addDifferences adds a line for each difference and reports whether there was one.
+func addDifferences(t *table, of string, all []api.Difference) (added bool) {
+	for _, d := range all {
+		t.line(printable(of), dash(printable(d.Field)), dash(printable(d.Now)), dash(printable(d.Other)))
+	}
+	return len(all) > 0
 }
 
 // conflictArgs are common to the commands that settle a conflict.
@@ -102,7 +121,8 @@ type storeRestoreCmd struct {
 
 // Help implements kong's HelpProvider.
 func (storeRestoreCmd) Help() string {
-	return `The change replaces what is in force now, on both origins of a pair. What it replaces is not kept.`
+	return `The change replaces the fields that weir store conflicts shows, on both origins of a pair.
+What it replaces is not kept.`
 }
 
 // Run implements the command.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -62,6 +63,7 @@ func (c *Copy) Run(ctx context.Context) error {
 		}
 		at, faults, failing, slowest = by, nil, time.Time{}, 0
 		c.recovered()
+		c.offer(ctx, slices.Concat(origins[at:], origins[:at]))
 	}
 	return nil
 }
@@ -160,7 +162,9 @@ func (c *Copy) fetch(ctx context.Context, origin web.Handler, cursor string, may
 		}
 		changes++
 		whole = whole || change.Op == subscriber.Reset || len(frames) > maxPending
-		if !whole {
+		if !whole && change.Op == subscriber.Commit && c.hasOffers() { // as in writeWhole
+			frames = (&subscriber.Change{Op: subscriber.Commit}).Append(frames)
+		} else if !whole {
 			frames = change.Append(frames)
 		}
 		return c.apply(change)
@@ -194,7 +198,7 @@ func (c *Copy) Starting() bool { return !c.started.Load() }
 
 // Warnings returns what keeps the copy from being current, or from surviving a restart.
 func (c *Copy) Warnings() (all []string) {
-	for _, text := range [...]*string{c.trouble.Load(), c.file.trouble.Load()} {
+	for _, text := range [...]*string{c.trouble.Load(), c.unoffered.Load(), c.file.trouble.Load()} {
 		if text != nil {
 			all = append(all, *text)
 		}

@@ -182,8 +182,11 @@ func (c *Copy) writeWhole(w io.Writer) error {
 	var frames []byte
 	c.mu.RLock()
 	t, cursor := c.table, c.cursor
-	for _, p := range c.packages {
-		frames = (&subscriber.Change{Op: subscriber.SetPackage, Package: p.source}).Append(frames)
+	for name := range c.packages {
+		frames = c.packageChange(name).Append(frames)
+	}
+	for name, stamp := range c.history.removals {
+		frames = (&subscriber.Change{Op: subscriber.RemoveSubscriber, Name: name, Stamp: stamp}).Append(frames)
 	}
 	c.mu.RUnlock()
 	change := subscriber.Change{Op: subscriber.SetSubscriber}
@@ -193,12 +196,13 @@ func (c *Copy) writeWhole(w io.Writer) error {
 		if i < len(t.chunks) {
 			for r := range t.in(i) {
 				t.unpack(r, &change.Subscriber)
+				change.Stamp = r.stamp()
 				frames = change.Append(frames)
 			}
 		}
 		more = i+1 < len(t.chunks)
 		if !more {
-			if c.cursor != cursor {
+			if c.cursor != cursor || len(c.history.offers) > 0 { // after a restart, a reset finds those again
 				cursor = ""
 			}
 			frames = (&subscriber.Change{Op: subscriber.Commit, Cursor: cursor}).Append(frames)

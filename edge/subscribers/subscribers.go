@@ -1,7 +1,7 @@
 // Package subscribers keeps an edge's copy of all subscribers and packages.
 //
 // It promises that a login and a link are checked without another machine, also after a restart; that a change holds as
-// soon as an origin has sent it, whatever the disk does; and that wrong guesses are slowed in a fixed amount of memory.
+// soon as an origin has sent it, whatever the disk does; that an origin which lacks changes takes none away; and that wrong guesses are slowed in a fixed amount of memory.
 //
 // Its exported names are for cmd/weir, and may change in any release.
 package subscribers
@@ -54,6 +54,8 @@ type Copy struct {
 	started atomic.Bool            // that, or the first attempts have failed
 	trouble atomic.Pointer[string] // why no origin sends changes
 
+	unoffered atomic.Pointer[string] // why no origin takes what only this edge has
+
 	applying sync.Mutex // is held while the copy is changed, so that code reads what mu guards without that lock
 
 	mu       sync.RWMutex
@@ -61,6 +63,7 @@ type Copy struct {
 	packages map[string]*contents
 	cursor   string // stands for the content; "": that is between two batches' ends
 	batch    batch
+	history  history
 
 	// accounts has those in use. An entry is added and removed only under mu, so none outlives its record.
 	accounts [shards]struct {
@@ -87,6 +90,7 @@ func New(o Options) *Copy {
 	c := &Copy{o: o, keys: subscriber.NewKeys(o.Secret), guesses: limit.NewGuesses(o.Clients, time.Now()), packages: map[string]*contents{}}
 	c.table = newTable(0, []*subscriber.Keys{c.keys})
 	c.file = &file{name: o.File, wake: make(chan struct{}, 1), whole: true}
+	c.history = newHistory()
 	c.unchecked = make(chan *Account, maxUnchecked)
 	c.metrics = newMetrics(o.Registerer, c)
 	return c
@@ -225,7 +229,8 @@ func (c *Copy) account(code subscriber.Code) *Account {
 // A batch is what the copy remembers between a batch's first change and its Commit.
 type batch struct {
 	reset    bool
-	packages map[string]bool // that a reset has not repeated yet
+	horizon  subscriber.Horizon // of the reset
+	packages map[string]bool    // that a reset has not repeated yet
 	scratch  record
 	added    int // records since the last collection
 }
@@ -246,7 +251,9 @@ func (c *Copy) apply(change *subscriber.Change) error {
 	}
 	if change.Op == subscriber.Commit && c.batch.reset {
 		c.eachRecord(func(r record) {
-			if r[0] == doubted {
+			if r[0] == doubted && c.keepsOmitted(r.stamp(), func() *subscriber.Change { return c.table.changeOf(r) }) {
+				r[0] = current
+			} else if r[0] == doubted {
 				c.remove(r)
 			}
 		})
@@ -270,39 +277,66 @@ func (c *Copy) change(change *subscriber.Change) error {
 	switch change.Op {
 	case subscriber.Reset:
 		c.batch.reset, c.batch.packages = true, map[string]bool{}
+		c.batch.horizon = change.Horizon
 		for name := range c.packages {
 			c.batch.packages[name] = true
 		}
 	case subscriber.SetSubscriber:
-		return c.set(&change.Subscriber)
+		return c.set(&change.Subscriber, change.Stamp)
 	case subscriber.RemoveSubscriber:
+		c.history.noteRemoval(change.Name, change.Stamp)
 		if r := c.table.named(change.Name); r != nil {
 			c.remove(r)
 		}
 	case subscriber.SetPackage:
-		delete(c.batch.packages, change.Package.Name)
-		if p := c.packages[change.Package.Name]; p == nil || !p.source.Equal(&change.Package) {
-			c.packages[change.Package.Name] = contentsOf(change.Package)
-			c.dropAccounts()
-		}
+		c.setPackage(change.Package, change.Stamp)
 	case subscriber.RemovePackage:
-		delete(c.packages, change.Name)
-		c.dropAccounts()
+		c.removePackage(change.Name)
 	case subscriber.Commit:
 		for name := range c.batch.packages {
-			delete(c.packages, name)
-			c.dropAccounts()
+			if !c.keepsOmitted(c.history.packages[name], func() *subscriber.Change { return c.packageChange(name) }) {
+				c.removePackage(name)
+			}
 		}
 		c.cursor, c.batch = change.Cursor, batch{}
 	}
 	return nil
 }
 
-func (c *Copy) set(s *subscriber.Subscriber) error {
-	r := c.table.pack(c.batch.scratch[:0], s)
+func (c *Copy) setPackage(p subscriber.Package, stamp subscriber.Stamp) {
+	delete(c.batch.packages, p.Name)
+	former := c.packages[p.Name]
+	differs := former == nil || !former.source.Equal(&p)
+	if former != nil && differs && c.keepsOwn(c.history.packages[p.Name], stamp, func() *subscriber.Change { return c.packageChange(p.Name) }) {
+		return
+	}
+	c.history.packages[p.Name] = stamp
+	if differs {
+		c.packages[p.Name] = contentsOf(p)
+		c.dropAccounts()
+	}
+}
+
+func (c *Copy) removePackage(name string) {
+	delete(c.packages, name)
+	delete(c.history.packages, name)
+	c.dropAccounts()
+}
+
+func (c *Copy) packageChange(name string) *subscriber.Change {
+	return &subscriber.Change{Op: subscriber.SetPackage, Package: c.packages[name].source, Stamp: c.history.packages[name]}
+}
+
+func (c *Copy) set(s *subscriber.Subscriber, stamp subscriber.Stamp) error {
+	r := c.table.pack(c.batch.scratch[:0], s, stamp)
 	c.batch.scratch = r
 	former := c.table.named(s.Name)
-	if former != nil && former.says(r) {
+	switch {
+	case former == nil && c.keepsRemoval(s.Name, stamp):
+		return nil
+	case former == nil:
+	case former.says(r) && former.stamp().Version >= stamp.Version,
+		!former.says(r) && c.keepsOwn(former.stamp(), stamp, func() *subscriber.Change { return c.table.changeOf(former) }):
 		former[0] = current
 		return nil
 	}

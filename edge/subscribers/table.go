@@ -29,7 +29,7 @@ type table struct {
 	numbers  map[string]uint64
 }
 
-// A record is a state, a code, a hash, the name and the values, the last two each behind its length.
+// A record is a state, a code, a hash, the name, the values and the stamp, the last three each behind its length.
 type record []byte
 
 // The states of records.
@@ -49,11 +49,21 @@ func (r record) code() subscriber.Code { return subscriber.Code(binary.BigEndian
 func (r record) hash() subscriber.Hash { return subscriber.Hash(r[hashAt:]) }
 func (r record) name() []byte          { return r[nameAt+1:][:r[nameAt]] }
 
-// values returns the numbers of the record, and its size.
-func (r record) values() (values []byte, size int) {
+// values returns the numbers of the record, and where they end.
+func (r record) values() (values []byte, end int) {
 	at := nameAt + 1 + int(r[nameAt])
-	size = at + 2 + int(binary.BigEndian.Uint16(r[at:]))
-	return r[at+2 : size], size
+	end = at + 2 + int(binary.BigEndian.Uint16(r[at:]))
+	return r[at+2 : end], end
+}
+
+func (r record) size() int {
+	_, end := r.values()
+	return end + 1 + int(r[end])
+}
+
+func (r record) stamp() subscriber.Stamp {
+	_, end := r.values()
+	return subscriber.ParseStamp(r[end+1 : r.size()])
 }
 
 // An index has the positions of records, plus one, with open addressing.
@@ -104,7 +114,7 @@ func (t *table) named(name string) record {
 }
 
 // pack appends the record of s, without its code.
-func (t *table) pack(r record, s *subscriber.Subscriber) record {
+func (t *table) pack(r record, s *subscriber.Subscriber, stamp subscriber.Stamp) record {
 	r = append(append(append(append(r, make([]byte, hashAt)...), s.Hash[:]...), byte(len(s.Name))), s.Name...)
 	at := len(r)
 	r = append(r, 0, 0)
@@ -124,6 +134,9 @@ func (t *table) pack(r record, s *subscriber.Subscriber) record {
 		r = binary.AppendUvarint(r, n)
 	}
 	binary.BigEndian.PutUint16(r[at:], uint16(len(r)-at-2))
+	at = len(r)
+	r = stamp.Append(append(r, 0))
+	r[at] = byte(len(r) - at - 1)
 	return r
 }
 
@@ -142,8 +155,18 @@ func (t *table) unpack(r record, s *subscriber.Subscriber) {
 	}
 }
 
-// says reports whether r has the same content as a packed record.
-func (r record) says(packed record) bool { return bytes.HasPrefix(r[hashAt:], packed[hashAt:]) }
+// says reports whether r has the same content as a packed record, whatever its stamp.
+func (r record) says(packed record) bool {
+	_, end := packed.values()
+	return bytes.HasPrefix(r[hashAt:], packed[hashAt:end])
+}
+
+// changeOf returns the change that makes a record.
+func (t *table) changeOf(r record) *subscriber.Change {
+	change := &subscriber.Change{Op: subscriber.SetSubscriber, Stamp: r.stamp()}
+	t.unpack(r, &change.Subscriber)
+	return change
+}
 
 var errFull = errors.New("the subscribers take more than 4 GiB")
 
@@ -200,7 +223,7 @@ func (t *table) remove(r record) []subscriber.Code {
 func (t *table) in(chunk int) iter.Seq[record] {
 	return func(yield func(record) bool) {
 		for rest := record(t.chunks[chunk]); len(rest) > 0; {
-			_, size := rest.values()
+			size := rest.size()
 			if rest[0] != dead && !yield(rest[:size]) {
 				return
 			}

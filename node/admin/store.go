@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
+	"weir/node/compare"
 	"weir/origin/film"
 )
 
@@ -62,12 +63,16 @@ func Conflicts(ctx context.Context, store records.Store) ([]api.Conflict, error)
 	kept, err := records.Conflicts(ctx, store)
 	all := make([]api.Conflict, len(kept))
 	for i, c := range kept {
+		now, err := store.Get(ctx, c.Lost.Kind, c.Lost.Key)
+		if err != nil {
+			return nil, err
+		}
 		all[i] = conflictOf(c)
+		all[i].Differences = compare.Values(c.Lost.Kind, now.Value, c.Over(now.Value))
 	}
 	return all, err
 }
 
-// conflictOf reads only the values of videos. Others may hold secrets, as a channel's inputs do.
 func conflictOf(c records.Conflict) api.Conflict {
 	out := api.Conflict{ID: c.ID, Kind: c.Lost.Kind, Name: c.Lost.Key, Removal: c.Lost.Value == nil}
 	if made := time.UnixMilli(c.Lost.Version).UTC(); made.Year() > 1970 && made.Year() <= 9999 { // JSON has no later times

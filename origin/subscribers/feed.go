@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"sync"
@@ -42,6 +43,7 @@ type Feed struct {
 	o           *Options
 	secrets     atomic.Pointer[[]*subscriber.Keys] // that edges may have; links are shown by the first
 	render      func() (frames []byte, digest uint64)
+	take        func(ctx context.Context, offered io.Reader) (frames []byte, _ error)
 	loaded      context.Context // is done when the store has been read
 	setLoaded   context.CancelFunc
 	dismissed   context.Context
@@ -70,9 +72,9 @@ type snapshot struct {
 	digest uint64
 }
 
-func newFeed(o *Options, keys *subscriber.Keys, render func() ([]byte, uint64), m metrics) *Feed {
-	f := &Feed{o: o, render: render, changed: make(chan struct{}), metrics: m}
-	f.secrets.Store(&[]*subscriber.Keys{keys})
+func newFeed(r *Registry, m metrics) *Feed {
+	f := &Feed{o: &r.o, render: r.snapshot, take: r.takeOffers, changed: make(chan struct{}), metrics: m}
+	f.secrets.Store(&[]*subscriber.Keys{r.keys})
 	f.loaded, f.setLoaded = context.WithCancel(context.Background())
 	f.dismissed, f.dismiss = context.WithCancel(context.Background())
 	return f
@@ -83,19 +85,14 @@ func (f *Feed) isLoaded() bool { return f.loaded.Err() != nil }
 // Dismiss ends the requests that wait, and lets no more wait.
 func (f *Feed) Dismiss() { f.dismiss() }
 
-// publish notes that a subscriber or a package was replaced. nil stands for none. Edges learn of it at the next wake.
+// publish notes that a subscriber or a package was replaced. before is nil if there was none, and after may be a removal.
+// Edges learn of it at the next wake.
 func (f *Feed) publish(before, after *subscriber.Change, version int64) {
-	_, minus := frameOf(before)
-	frame, plus := frameOf(after)
-	if after == nil && before != nil && before.Op == subscriber.SetPackage {
-		frame, _ = frameOf(&subscriber.Change{Op: subscriber.RemovePackage, Name: before.Package.Name})
-	} else if after == nil && before != nil {
-		frame, _ = frameOf(&subscriber.Change{Op: subscriber.RemoveSubscriber, Name: before.Subscriber.Name})
-	}
+	minus, plus := shareOf(before), shareOf(after)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if plus != minus && f.isLoaded() {
-		f.marks, f.log = append(f.marks, mark{f.digest, len(f.log)}), append(f.log, frame...)
+		f.marks, f.log = append(f.marks, mark{f.digest, len(f.log)}), after.Append(f.log)
 	}
 	f.digest, f.newest = f.digest+plus-minus, max(f.newest, version)
 	if len(f.log) > maxLog {
@@ -108,14 +105,15 @@ func (f *Feed) publish(before, after *subscriber.Change, version int64) {
 	}
 }
 
-// frameOf returns the frame of a change, and its share of a digest.
-func frameOf(c *subscriber.Change) (frame []byte, share uint64) {
-	if c == nil {
-		return nil, 0
+// shareOf returns what a change adds to a digest. Its stamp is no part of that, so origins of all releases agree.
+func shareOf(c *subscriber.Change) uint64 {
+	if c == nil || c.Op == subscriber.RemoveSubscriber || c.Op == subscriber.RemovePackage {
+		return 0
 	}
-	frame = c.Append(make([]byte, 0, 96))
-	sum := sha256.Sum256(frame)
-	return frame, binary.BigEndian.Uint64(sum[:])
+	content := *c
+	content.Stamp = subscriber.Stamp{}
+	sum := sha256.Sum256(content.Append(make([]byte, 0, 96)))
+	return binary.BigEndian.Uint64(sum[:])
 }
 
 func (f *Feed) wake() {
@@ -176,13 +174,17 @@ func (f *Feed) all() ([]byte, delta) {
 // that an edge or a CDN forwards for its viewers, which have CDN-Loop.
 func (f *Feed) Before(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if req.Path != subscriber.FeedPath || f.o.Secret == "" || req.Method != http.MethodGet || req.Header.Has("CDN-Loop") || !req.Header.Has(subscriber.CredentialField) {
+		offers := req.Method == http.MethodPost && req.Body != nil
+		if req.Path != subscriber.FeedPath || f.o.Secret == "" || req.Method != http.MethodGet && !offers || req.Header.Has("CDN-Loop") || !req.Header.Has(subscriber.CredentialField) {
 			return next.Serve(ctx, req)
 		}
 		if !f.admits(req.Header.Get(subscriber.CredentialField)) {
 			f.requests.WithLabelValues(resultWrongSecret).Inc()
 			f.wrongSecret.Store(time.Now().Unix())
 			return web.NewResponse(http.StatusConflict, nil, "Cache-Control", "no-store"), nil
+		}
+		if offers {
+			return f.serveOffer(ctx, req), nil
 		}
 		all, d, err := f.serve(ctx, req.Header.Get(subscriber.CursorField))
 		switch {
@@ -192,7 +194,7 @@ func (f *Feed) Before(next web.Handler) web.Handler {
 			return web.NewResponse(http.StatusConflict, nil, "Cache-Control", "no-store"), nil
 		case err != nil:
 			f.requests.WithLabelValues(resultUnavailable).Inc()
-			return web.NewResponse(http.StatusServiceUnavailable, web.String(err.Error()), "Content-Type", subscriber.RefusalType, "Cache-Control", "no-store"), nil
+			return refusal(err), nil
 		case all == nil:
 			f.requests.WithLabelValues(resultChanges).Inc()
 		default:
@@ -201,6 +203,20 @@ func (f *Feed) Before(next web.Handler) web.Handler {
 		commit := subscriber.Change{Op: subscriber.Commit, Cursor: fmt.Sprintf("%x-%x", d.digest, d.newest)}
 		return web.NewResponse(http.StatusOK, web.Joined(all, d.frames, commit.Append(nil)), "Content-Type", subscriber.FeedType, "Cache-Control", "no-store"), nil
 	})
+}
+
+func refusal(why error) *web.Response {
+	return web.NewResponse(http.StatusServiceUnavailable, web.String(why.Error()), "Content-Type", subscriber.RefusalType, "Cache-Control", "no-store")
+}
+
+// serveOffer responds to [subscriber.Offer].
+func (f *Feed) serveOffer(ctx context.Context, req *web.Request) *web.Response {
+	frames, err := f.take(ctx, io.LimitReader(req.Body, subscriber.MaxOffer))
+	if err != nil {
+		return refusal(err)
+	}
+	frames = (&subscriber.Change{Op: subscriber.Commit}).Append(frames)
+	return web.NewResponse(http.StatusOK, web.Bytes(frames), "Content-Type", subscriber.FeedType, "Cache-Control", "no-store")
 }
 
 func (f *Feed) admits(credential string) bool {
@@ -241,7 +257,7 @@ func (f *Feed) serve(ctx context.Context, cursor string) (all []byte, d delta, e
 	case errors.Is(stale, records.ErrNotAdopted) && newest > 0, stale != nil && d.newest < newest:
 		return nil, d, fmt.Errorf("its subscribers may be outdated, so the edge keeps its own: %w", stale)
 	case d.newest == 0 && newest > 0:
-		return nil, d, errors.New("its store has never had a subscriber, so the edge keeps its own: restore the origin's store.dir, or add a subscriber to start anew")
+		return nil, d, errors.New("its store has never had a subscriber, so the edge keeps its own: restore the origin's store.dir, or add a subscriber, and weir store kept then lists the edge's")
 	}
 	all, d = f.all()
 	return all, d, nil

@@ -14,7 +14,6 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/subscriber"
-	"weir/internal/storage/records"
 )
 
 // Limits of an import.
@@ -40,7 +39,7 @@ type importer struct {
 
 	names, ids map[string]int // the lines that have them
 	problems   []problem
-	changes    []records.Change
+	edits      []edit
 	passwords  strings.Builder
 	result     api.SubscribersImport
 	noPackage  int
@@ -63,8 +62,12 @@ func (r *Registry) Import(ctx context.Context, file []byte, o ImportOptions) (ou
 	if len(im.names) > maxRows {
 		return out, im.refusal()
 	}
-	if err := r.change(ctx, func() ([]records.Change, error) { return im.plan(ctx) }); err != nil {
+	rest, err := r.storeImport(ctx, im.plan)
+	if err != nil {
 		return out, err
+	}
+	if rest != "" {
+		im.result.Warnings = append(im.result.Warnings, rest)
 	}
 	return im.result, nil
 }
@@ -137,7 +140,7 @@ func (im *importer) about(line, field int, err error) error {
 	return problem{line, im.header[im.columns[field]] + ": " + err.Error()}
 }
 
-func (im *importer) plan(ctx context.Context) ([]records.Change, error) {
+func (im *importer) plan(ctx context.Context) ([]edit, error) {
 	generated := csv.NewWriter(&im.passwords)
 	generated.UseCRLF = true
 	for row, err := range im.rows() {
@@ -170,10 +173,10 @@ func (im *importer) plan(ctx context.Context) ([]records.Change, error) {
 			im.noPackage++
 		}
 		if !im.dryRun && len(im.problems) == 0 {
-			im.changes, err = im.replace(ctx, im.changes, old, e)
-			if err != nil {
+			if err := im.avoidDeadLink(ctx, old, e); err != nil {
 				return nil, err
 			}
+			im.edits = append(im.edits, edit{old, e})
 		}
 		if password != "" {
 			im.result.Generated++
@@ -184,7 +187,7 @@ func (im *importer) plan(ctx context.Context) ([]records.Change, error) {
 	return im.finish()
 }
 
-func (im *importer) finish() ([]records.Change, error) {
+func (im *importer) finish() ([]edit, error) {
 	switch {
 	case len(im.problems) > 0:
 		return nil, im.refusal()
@@ -197,12 +200,12 @@ func (im *importer) finish() ([]records.Change, error) {
 	if im.noPackage > 0 {
 		im.result.Warnings = append(im.warnings, fmt.Sprintf("subscribers without a package may watch nothing, and this import leaves %d without one", im.noPackage))
 	}
-	changes := im.changes
-	im.changes, im.names, im.ids, im.sheet = nil, nil, nil, nil
+	edits := im.edits
+	im.edits, im.names, im.ids, im.sheet = nil, nil, nil, nil
 	im.passwords.Reset()
 	// The store inserts keys in order in linear time, and others in quadratic time.
-	slices.SortFunc(changes, func(a, b records.Change) int { return strings.Compare(a.Key, b.Key) })
-	return changes, nil
+	slices.SortFunc(edits, func(a, b edit) int { return strings.Compare(a.next.key, b.next.key) })
+	return edits, nil
 }
 
 // footer matches the name in a line below a table.

@@ -18,7 +18,9 @@ type entry struct {
 	hash             subscriber.Hash
 	created, expires int64 // Unix seconds
 	version          int64
+	stamp            subscriber.Stamp
 	terms            unique.Handle[terms]
+	isKept           bool // it comes from an offer
 }
 
 // terms are what many subscribers have in common.
@@ -57,13 +59,18 @@ func decodeEntry(rec records.Record) (*entry, error) {
 	if err := json.Unmarshal(rec.Value, &s); err != nil {
 		return nil, err
 	}
+	return s.entry(rec)
+}
+
+// entry returns s with the key and the version of a record.
+func (s *stored) entry(rec records.Record) (*entry, error) {
 	if subscriber.Fold(s.Name) != rec.Key || len(s.Name) > subscriber.MaxName || len(s.Hash) != len(subscriber.Hash{}) ||
 		strings.Count(s.Packages, ",") >= subscriber.MaxPackages || strings.Contains(s.Name, "\x00") || strings.Contains(s.Packages, "\x00") ||
 		min(s.Created, s.Expires, int64(s.Streams), int64(s.MaxHeight), s.MaxBitrate) < 0 {
 		return nil, errors.New("it has a value that is not allowed")
 	}
-	return &entry{subscriber.Fold(s.Name), s.Name, s.ExternalID, s.Note, subscriber.Hash(s.Hash), s.Created, s.Expires, rec.Version,
-		unique.Make(terms{s.Packages, s.Streams, s.MaxHeight, s.MaxBitrate, s.Suspended, s.Secret})}, nil
+	return &entry{subscriber.Fold(s.Name), s.Name, s.ExternalID, s.Note, subscriber.Hash(s.Hash), s.Created, s.Expires, rec.Version, stampOf(&rec),
+		unique.Make(terms{s.Packages, s.Streams, s.MaxHeight, s.MaxBitrate, s.Suspended, s.Secret}), false}, nil
 }
 
 // change returns the entry as the feed has it; nil for nil.
@@ -72,7 +79,7 @@ func (e *entry) change() *subscriber.Change {
 		return nil
 	}
 	t := e.terms.Value()
-	return &subscriber.Change{Op: subscriber.SetSubscriber, Subscriber: subscriber.Subscriber{Name: e.name, Hash: e.hash, Created: e.created,
+	return &subscriber.Change{Op: subscriber.SetSubscriber, Stamp: e.stamp, Subscriber: subscriber.Subscriber{Name: e.name, Hash: e.hash, Created: e.created,
 		Expires: e.expires, Packages: split(t.packages), Streams: t.streams, MaxHeight: t.maxHeight, MaxBitrate: t.maxBitrate, Suspended: t.suspended}}
 }
 

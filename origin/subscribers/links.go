@@ -54,15 +54,25 @@ func (r *Registry) NewLink(ctx context.Context, name string) (api.Subscriber, er
 // replace appends the changes that put e in the place of old, which may be nil. It gives e another link if its own has
 // been replaced before.
 func (r *Registry) replace(ctx context.Context, changes []records.Change, old, e *entry) ([]records.Change, error) {
-	if old == nil || e.hash != old.hash {
-		dead, err := r.isDead(ctx, e.hash)
-		if err != nil {
-			return nil, err
-		}
-		if dead {
-			e.hash = e.hash.WithNewLink()
-		}
+	if err := r.avoidDeadLink(ctx, old, e); err != nil {
+		return nil, err
 	}
+	return r.store(ctx, changes, old, e)
+}
+
+func (r *Registry) avoidDeadLink(ctx context.Context, old, e *entry) error {
+	if old != nil && e.hash == old.hash {
+		return nil
+	}
+	dead, err := r.isDead(ctx, e.hash)
+	if dead {
+		e.hash = e.hash.WithNewLink()
+	}
+	return err
+}
+
+// store is replace for an entry that has its link.
+func (r *Registry) store(ctx context.Context, changes []records.Change, old, e *entry) ([]records.Change, error) {
 	if old != nil && e.hash != old.hash {
 		key := deadLinkKey(old.hash)
 		mark, err := r.o.Records.Get(ctx, deadLinkKind, key)

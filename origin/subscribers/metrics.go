@@ -16,9 +16,10 @@ const (
 
 type metrics struct{ requests *prometheus.CounterVec }
 
-func newMetrics(reg prometheus.Registerer, subscribers func() float64) metrics {
+func newMetrics(reg prometheus.Registerer, subscribers, kept func() float64) metrics {
 	with := metric.With(reg)
 	with.GaugeFunc("weir_origin_subscribers", "Subscribers in the origin's store.", subscribers)
+	with.GaugeFunc("weir_origin_subscribers_kept", "Changes of subscribers and packages that edges had and the store lacks.", kept)
 	return metrics{metric.Begin(with.CounterVec("weir_origin_subscriber_feed_requests_total", "Requests of edges for subscribers, by result.", "result"),
 		resultChanges, resultAll, resultWrongSecret, resultUnavailable)}
 }

@@ -50,12 +50,24 @@ func packageChange(p *api.Package) *subscriber.Change {
 }
 
 // setPackage replaces a package in memory, or with nil removes it. The caller holds r.mu.
-func (r *Registry) setPackage(name string, p *api.Package, version int64) {
-	r.feed.publish(packageChange(r.packages[name]), packageChange(p), version)
-	r.packages[name] = p
+func (r *Registry) setPackage(name string, p *api.Package, stamp subscriber.Stamp, version int64) {
+	before := packageChange(r.packages[name])
+	r.packages[name], r.packageStamps[name] = p, stamp
 	if p == nil {
 		delete(r.packages, name)
+		delete(r.packageStamps, name)
 	}
+	r.feed.publish(before, r.servedPackage(name), version)
+}
+
+// servedPackage returns the change that gives an edge a package as it is now. The caller holds r.mu.
+func (r *Registry) servedPackage(name string) *subscriber.Change {
+	c := packageChange(r.packages[name])
+	if c == nil {
+		return &subscriber.Change{Op: subscriber.RemovePackage, Name: name}
+	}
+	c.Stamp = r.packageStamps[name]
+	return c
 }
 
 // packageNames returns the names in order. The caller holds r.mu.
@@ -222,7 +234,7 @@ func (r *Registry) RemovePackage(ctx context.Context, name, version string) (was
 		case was.Subscribers > 0:
 			return nil, api.Errorf(http.StatusConflict, "in_use", "package %s still has subscribers (%d): give them other packages first", was.Name, was.Subscribers)
 		}
-		return []records.Change{{Kind: packageKind, Key: was.Name, Replaces: current}}, checkVersion(packageKind, name, version, current)
+		return []records.Change{{Kind: packageKind, Key: was.Name, Replaces: current, ByField: true}}, checkVersion(packageKind, name, version, current)
 	})
 	return was, err
 }

@@ -1,7 +1,8 @@
 // Package subscribers keeps an origin's subscribers and packages in its store of records, and serves edges their feed.
 //
 // It promises that no password is stored, logged, quoted in an error or exported, that a repeated change writes nothing,
-// that a link which was replaced never works again, and that an import is stored whole or not at all.
+// that a link which was replaced never works again, and that an import is stored whole or not at all. What only edges
+// have stays in force until an operator decides.
 //
 // Its exported names are for cmd/weir, and may change in any release.
 package subscribers
@@ -32,6 +33,7 @@ const (
 	subscriberKind = "subscriber"
 	packageKind    = "package"
 	deadLinkKind   = "dead-link"
+	offerKind      = records.OfferKind
 )
 
 // Options configures a [Registry].
@@ -40,6 +42,8 @@ type Options struct {
 	Secret  string // "": subscribers are off, and all requests say so
 	// Volatile says that a restart loses the records, so changes are refused.
 	Volatile bool
+	// Journal is the file that has a large import while it is stored in steps. "": other changes wait for all of it.
+	Journal string
 	// Choices returns what the catalogue has now.
 	Choices func() []api.PackageChoice
 	// NoCatalog says that edges do not receive the catalogue, and so know no groups and series.
@@ -58,8 +62,10 @@ type Options struct {
 type Registry struct {
 	o        Options
 	keys     *subscriber.Keys // of passwords; the feed has those of links, which can be replaced
-	follows  [2]*records.Feed
+	follows  [3]*records.Feed
 	writing  sync.Mutex // is held from the reading of what a change replaces until it is in the index
+	applying sync.Mutex // is held while a page of one of the follows is applied
+	imports  imports
 	feed     *Feed
 	removals removals
 
@@ -67,6 +73,11 @@ type Registry struct {
 	index
 	packages   map[string]*api.Package // without their counts
 	unreadable map[string]bool         // kinds and keys of records
+
+	packageStamps map[string]subscriber.Stamp
+	horizon       subscriber.Horizon
+	offers        map[string]*offer // that are not settled, by the keys of their records
+	kept          int               // how many of those are in force
 }
 
 // New returns a Registry that has read nothing yet.
@@ -74,9 +85,14 @@ func New(o Options) *Registry {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	r := &Registry{o: o, keys: subscriber.NewKeys(o.Secret), index: newIndex(), packages: map[string]*api.Package{}, unreadable: map[string]bool{}}
 	r.removals.young = map[string]int64{}
-	r.feed = newFeed(&o, r.keys, r.snapshot, newMetrics(o.Registerer, r.size))
-	r.follows = [...]*records.Feed{records.NewFeed(stoppable{o.Records}, packageKind, r.apply), records.NewFeed(stoppable{o.Records}, subscriberKind, r.apply)}
-	r.setPackage(allPackage, &api.Package{Name: allPackage, PackageRequest: api.PackageRequest{All: true}}, 0)
+	r.packageStamps, r.horizon = map[string]subscriber.Stamp{}, subscriber.Horizon{}
+	r.offers = map[string]*offer{}
+	r.imports.wake = make(chan struct{}, 1)
+	r.feed = newFeed(r, newMetrics(o.Registerer, r.size, r.keptSize))
+	for i, kind := range [...]string{offerKind, packageKind, subscriberKind} {
+		r.follows[i] = records.NewFeed(stoppable{o.Records}, kind, r.apply)
+	}
+	r.setPackage(allPackage, &api.Package{Name: allPackage, PackageRequest: api.PackageRequest{All: true}}, subscriber.Stamp{}, 0)
 	return r
 }
 
@@ -112,19 +128,23 @@ func (r *Registry) Run(ctx context.Context) error {
 				if err == nil && !r.feed.isLoaded() {
 					err = r.catchUp(ctx)
 				}
+				if err == nil {
+					err = r.settleVoid(ctx)
+				}
 				if err != nil && ctx.Err() == nil {
 					faults.Any("read").Warn(r.o.Log, "the subscribers cannot be read, retrying", "error", err)
 				}
 			})
 		})
 	}
+	tasks.Go(func() { r.finishImports(ctx) })
 	tasks.Wait()
 	return nil
 }
 
 // catchUp returns when the index has all that the local store has.
 func (r *Registry) catchUp(ctx context.Context) error {
-	err := errors.Join(r.follows[0].Sync(ctx), r.follows[1].Sync(ctx))
+	err := errors.Join(r.follows[0].Sync(ctx), r.follows[1].Sync(ctx), r.follows[2].Sync(ctx))
 	if err == nil {
 		r.feed.setLoaded()
 	}
@@ -148,28 +168,33 @@ func (r *Registry) ready(ctx context.Context) error {
 func (r *Registry) change(ctx context.Context, plan func() ([]records.Change, error)) error {
 	r.writing.Lock()
 	defer r.writing.Unlock()
+	if err := r.readyToChange(ctx); err != nil {
+		return err
+	}
+	changes, err := plan()
+	if err != nil || len(changes) == 0 {
+		return err
+	}
+	replaced := r.replaceOffers(changes)
+	if err := r.o.Records.Write(ctx, changes...); err != nil {
+		return err
+	}
+	return r.settle(context.WithoutCancel(ctx), replaced)
+}
+
+func (r *Registry) readyToChange(ctx context.Context) error {
 	if err := r.ready(ctx); err != nil {
 		return err
 	}
 	if r.o.Volatile {
 		return api.Errorf(http.StatusConflict, "no_store", "this origin would forget its subscribers at a restart: set store.dir")
 	}
-	if ctx.Err() != nil { // the client has given up behind an import, and may have sent a later change since
-		return context.Cause(ctx)
-	}
-	changes, err := plan()
-	if err != nil || len(changes) == 0 {
-		return err
-	}
-	if err := r.o.Records.Write(ctx, changes...); err != nil {
-		return err
-	}
-	return r.catchUp(context.WithoutCancel(ctx))
+	return context.Cause(ctx) // the client may have given up behind an import, and have sent a later change since
 }
 
 // record returns the change that gives a key a value; nil removes it. version is that of the value in the index, or 0.
 func (r *Registry) record(ctx context.Context, kind, key string, version int64, value any) (c records.Change, err error) {
-	c = records.Change{Kind: kind, Key: key, Replaces: version}
+	c = records.Change{Kind: kind, Key: key, Replaces: version, ByField: true}
 	if version == 0 { // a removal has a version too
 		old, err := r.o.Records.Get(ctx, kind, key)
 		if err != nil {
@@ -187,46 +212,79 @@ func (r *Registry) record(ctx context.Context, kind, key string, version int64, 
 	return c, err
 }
 
-// apply takes in a page of changes. A record that cannot be read counts as removed.
+// apply takes in a page of changes.
 func (r *Registry) apply(page []records.Record) {
+	r.applying.Lock()
+	defer r.applying.Unlock()
 	for _, rec := range page {
-		var e *entry
-		var p *api.Package
-		var err error
-		switch {
-		case rec.Value == nil:
-		case rec.Kind == packageKind:
-			p, err = decodePackage(rec)
-		default:
-			e, err = decodeEntry(rec)
+		if rec.Kind == offerKind {
+			r.applyOffer(rec)
+		} else {
+			r.applyRecord(rec)
 		}
-		if err != nil {
-			r.o.Log.Warn("a subscriber or a package cannot be read: add it again", "record", rec.Kind+" "+rec.Key, "error", err)
-		}
-		r.mu.Lock()
-		if err != nil {
-			r.unreadable[rec.Kind+" "+rec.Key] = true
-		} else if len(r.unreadable) > 0 {
-			delete(r.unreadable, rec.Kind+" "+rec.Key)
-		}
-		if rec.Kind != packageKind {
-			old := r.set(rec.Key, e)
-			r.removals.note(old, e)
-			r.feed.publish(old.change(), e.change(), rec.Version)
-		} else if rec.Key != allPackage {
-			r.setPackage(rec.Key, p, rec.Version)
-		}
-		r.mu.Unlock()
 	}
 	r.feed.wake()
 }
 
+// A content is a subscriber, a package, or the lack of one.
+type content struct {
+	entry *entry
+	pack  *api.Package
+	stamp subscriber.Stamp
+}
+
+func decodeContent(rec records.Record) (c content, err error) {
+	c.stamp = stampOf(&rec)
+	switch {
+	case rec.Value == nil:
+	case rec.Kind == packageKind:
+		c.pack, err = decodePackage(rec)
+	default:
+		c.entry, err = decodeEntry(rec)
+	}
+	return c, err
+}
+
+// applyRecord puts a subscriber or a package in force. A record that cannot be read counts as removed.
+func (r *Registry) applyRecord(rec records.Record) {
+	c, err := decodeContent(rec)
+	if err != nil {
+		r.o.Log.Warn("a subscriber or a package cannot be read: add it again", "record", rec.Kind+" "+rec.Key, "error", err)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err != nil {
+		r.unreadable[rec.Kind+" "+rec.Key] = true
+	} else if len(r.unreadable) > 0 {
+		delete(r.unreadable, rec.Kind+" "+rec.Key)
+	}
+	for process, version := range rec.Seen {
+		writer := records.WriterOf(process)
+		r.horizon[writer] = max(r.horizon[writer], version)
+	}
+	c = r.withOffer(&rec, c)
+	if rec.Kind != packageKind {
+		old := r.set(rec.Key, c.entry)
+		r.removals.note(old, c.entry)
+		r.feed.publish(old.change(), c.subscriberChange(rec.Key), rec.Version)
+	} else if rec.Key != allPackage {
+		r.setPackage(rec.Key, c.pack, c.stamp, rec.Version)
+	}
+}
+
+func (c content) subscriberChange(key string) *subscriber.Change {
+	if c.entry == nil {
+		return &subscriber.Change{Op: subscriber.RemoveSubscriber, Name: key, Stamp: c.stamp}
+	}
+	return c.entry.change()
+}
+
 // snapshot returns the frames of all packages and subscribers, and the digest of that content.
 func (r *Registry) snapshot() (frames []byte, digest uint64) {
-	frames = (&subscriber.Change{Op: subscriber.Reset}).Append(nil)
 	r.mu.Lock()
-	for _, p := range r.packages {
-		frames = packageChange(p).Append(frames)
+	frames = (&subscriber.Change{Op: subscriber.Reset, Horizon: r.horizon}).Append(nil)
+	for name := range r.packages {
+		frames = r.servedPackage(name).Append(frames)
 	}
 	all, digest := r.sorted(), r.feed.currentDigest()
 	r.mu.Unlock()
@@ -260,7 +318,11 @@ func (r *Registry) Warnings() (all []string) {
 	if n := len(r.unreadable); n > 0 { // anybody may read a warning, so it names no customer
 		all = append(all, fmt.Sprintf("%d subscribers or packages cannot be read: add them again. The log has their names", n))
 	}
-	return append(all, r.feed.warnings()...)
+	if r.kept > 0 {
+		all = append(all, fmt.Sprintf("edges had changes of subscribers or packages that the store lacks (%d), as after a restore or while the other origin "+
+			"is away. They stay in force: weir store kept lists them, and takes them back", r.kept))
+	}
+	return slices.Concat(all, r.imports.warnings(), r.feed.warnings())
 }
 
 // checkVersion compares the version that a request names with the one in force; 0: there is none.

@@ -95,6 +95,9 @@ func (r *Registry) describe(e *entry) api.Subscriber {
 	if e.expires != 0 {
 		s.Expires = time.Unix(e.expires, 0).UTC()
 	}
+	if e.isKept {
+		s.Warnings = append(s.Warnings, "only edges had them like this: weir store kept shows the difference, and any change takes them back")
+	}
 	if t.packages == "" {
 		s.Warnings = append(s.Warnings, "they have no package, so there is nothing that they may watch")
 	}
@@ -192,7 +195,7 @@ func (r *Registry) Remove(ctx context.Context, name, version string) (was api.Su
 			return nil, err
 		}
 		was = r.describe(e)
-		return []records.Change{{Kind: subscriberKind, Key: e.key, Replaces: e.version}}, checkVersion(subscriberKind, name, version, e.version)
+		return []records.Change{{Kind: subscriberKind, Key: e.key, Replaces: e.version, ByField: true}}, checkVersion(subscriberKind, name, version, e.version)
 	})
 	return was, err
 }
@@ -231,7 +234,7 @@ func (r *Registry) edited(old *entry, name string, req *api.SubscriberRequest) (
 		return nil, err
 	}
 	e.terms = unique.Make(t)
-	if old != nil && e == *old {
+	if old != nil && e == *old && !old.isKept {
 		return old, nil
 	}
 	return &e, nil

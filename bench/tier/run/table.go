@@ -172,6 +172,7 @@ var paths = map[string][]tier.Name{
 	"bench/tier/manual":      {docs},
 	"bench/load/peers":       {wire},
 	"bench/tier/sim":         {edge},
+	"bench/tier/partition":   {origin},
 	"bench/tier/trial":       {origin},
 
 	"deploy":             {deploy, docs},

@@ -20,7 +20,7 @@ func Sections() []Section {
 		{"Operators", "Operators log in to the page of any node with a name and a password.", OnOrigin, operatorOperations()},
 		{"Secrets", "A node responds for its cluster, its pair or fleet, and its admin.origins. No response shows a secret.", OnOrigin | OnEdge, secretOperations()},
 		{"Membership", "Only weir serve has these, in whichever role it has joined.", OnServe, membershipOperations()},
-		{"Store", "An origin keeps operators' changes in its store of records.", OnOrigin, storeOperations()},
+		{"Store", "An origin keeps operators' changes in its store of records.", OnOrigin, append(storeOperations(), keptOperations()...)},
 		{"Fleet", "Every node of a fleet serves these, and the operations about channels for the whole fleet.", OnOrigin | OnEncoder, fleetOperations()},
 		{"Viewers' tokens", "Edges sign, check and revoke the tokens of viewers.", OnEdge, tokenOperations()},
 		{"Viewers", "Any edge responds for its whole cluster.", OnEdge, viewerOperations()},

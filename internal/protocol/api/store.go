@@ -21,7 +21,7 @@ type Adoption struct {
 	Conflicts []Conflict `json:"conflicts"` // All conflicts that are not settled.
 }
 
-// A Conflict describes a change that lost to another. It never has the record's value, which may hold secrets.
+// A Conflict describes a change that lost to another. It has no secret of the record's value.
 type Conflict struct {
 	ID      string    `json:"id"`                // It identifies the conflict in requests.
 	Kind    string    `json:"kind"`              // The kind of record that was changed.
@@ -30,6 +30,8 @@ type Conflict struct {
 	Removal bool      `json:"removal"`           // True if the change removed the record.
 	Version string    `json:"version,omitempty"` // The version of a video.
 	Title   string    `json:"title,omitempty"`   // The title of a video.
+
+	Differences []Difference `json:"differences,omitempty"` // What is in force, and what the change would make of it.
 }
 
 // Conflicts is a list of conflicts.

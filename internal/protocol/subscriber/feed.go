@@ -50,6 +50,8 @@ const (
 	SetPackage       Op = 'P' // Package is new or changed
 	RemovePackage    Op = 'p' // Name is gone
 	Commit           Op = 'C' // the edge now has what Cursor stands for
+
+	stamped Op = 'V' // has the Stamp of the next frame; an earlier release skips it
 )
 
 // A Change is one frame of the feed. Only the field that its Op names is set.
@@ -58,6 +60,9 @@ type Change struct {
 	Subscriber Subscriber
 	Package    Package
 	Name       string
+	Stamp      Stamp // of a subscriber, a package, or the removal of one; zero: it is not known
+	// Horizon is set in the Reset of an origin that takes offers.
+	Horizon Horizon
 	// Cursor stands for the content of a copy, not for a place in one store. So it is valid at every origin of a pair or
 	// a fleet, and after restarts. An origin that does not know it sends a Reset.
 	Cursor string
@@ -66,6 +71,9 @@ type Change struct {
 // Append appends the frame of a change: its Op, the length of the rest, and the rest. Frames can be joined, also in a file.
 func (c *Change) Append(dst []byte) []byte {
 	body := make([]byte, 0, 256)
+	if c.Stamp.Version != 0 {
+		dst = appendFrame(dst, stamped, c.Stamp.Append(body))
+	}
 	switch s := &c.Subscriber; c.Op {
 	case SetSubscriber:
 		var suspended int64
@@ -86,8 +94,14 @@ func (c *Change) Append(dst []byte) []byte {
 		body = append(body, c.Name...)
 	case Commit:
 		body = append(body, c.Cursor...)
+	case Reset:
+		body = c.Horizon.append(body)
 	}
-	return append(binary.AppendUvarint(append(dst, byte(c.Op)), uint64(len(body))), body...)
+	return appendFrame(dst, c.Op, body)
+}
+
+func appendFrame(dst []byte, op Op, body []byte) []byte {
+	return append(binary.AppendUvarint(append(dst, byte(op)), uint64(len(body))), body...)
 }
 
 // Decode yields the changes in r, and at most one error: io.ErrUnexpectedEOF if the last frame is cut off. The next
@@ -97,6 +111,7 @@ func Decode(r io.Reader) iter.Seq2[*Change, error] {
 		in := bufio.NewReaderSize(r, 16<<10)
 		var c Change
 		var body []byte
+		var stamp Stamp
 		for {
 			op, err := in.ReadByte()
 			if errors.Is(err, io.EOF) {
@@ -115,6 +130,11 @@ func Decode(r io.Reader) iter.Seq2[*Change, error] {
 			if err != nil {
 				yield(nil, err)
 				return
+			}
+			c.Stamp = stamp
+			stamp = Stamp{}
+			if c.Op == stamped {
+				stamp = ParseStamp(body)
 			}
 			if known && !yield(&c, nil) {
 				return
@@ -150,6 +170,7 @@ func (c *Change) parse(op Op, body []byte) (known bool, _ error) {
 	case Commit:
 		c.Cursor = string(body)
 	case Reset:
+		c.Horizon = parseHorizon(body)
 	default:
 		return false, nil
 	}
@@ -186,6 +207,11 @@ func Fetch(ctx context.Context, origin web.Handler, keys *Keys, cursor string, a
 	if cursor != "" {
 		req.Header.Add(CursorField, cursor)
 	}
+	return receive(ctx, origin, req, apply)
+}
+
+// receive sends a request, and passes the batch of the response to apply.
+func receive(ctx context.Context, origin web.Handler, req *web.Request, apply func(*Change) error) error {
 	resp, err := origin.Serve(ctx, req)
 	status := web.StatusOf(err)
 	if err == nil {

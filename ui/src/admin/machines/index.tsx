@@ -1,6 +1,7 @@
 import { machineProblems } from "../overview/problems";
 import { Card, Facts, Failure, format, has, Note, node, View } from "../ui";
 import { Edges, Owners } from "./edges";
+import { Kept } from "./kept";
 import { Invite } from "./invite";
 import { Invitations, Members, useMembership } from "./members";
 import { Disk, Fleet, Origins, Peer, State, Store } from "./origins";
@@ -50,6 +51,7 @@ export function Machines() {
       {origins.data && <Origins of={origins.data.origins} />}
       {fleet.data && <Fleet of={fleet.data} />}
       {has("origin") && <Store warnings={origin ? warningsOf(passedTo?.status) : own} />}
+      {has("origin") && <Kept warnings={origin ? warningsOf(passedTo?.status) : own} />}
       {has("edge") && (status.members ?? 0) > 0 && <Owners />}
     </View>
   );

@@ -14,6 +14,7 @@ import {
   Table,
   usePoll,
 } from "../ui";
+import { Differences } from "./differences";
 import { Load } from "./edges";
 import { useForce } from "./force";
 import { MoveChannel, Rebalance } from "./moves";
@@ -196,7 +197,7 @@ export function Store({ warnings }: { warnings: string[] }) {
         empty={!error && "No change has lost a conflict."}
         columns={[
           { title: "Record", kind: "title", cell: (c) => [c.name, <small key="kind">{c.title ?? c.kind}</small>] },
-          { title: "Change", cell: (c) => (c.removal ? "removed" : "added or edited") },
+          { title: "Change", cell: (c) => (c.removal ? "removed" : <Differences of={c.differences} other="lost" />) },
           { title: "Made", cell: (c) => format.dateTime(c.made) },
           { title: "Actions", kind: "actions", cell: (c) => <Settle of={c} /> },
         ]}
@@ -214,7 +215,7 @@ function Settle({ of: { id, name } }: { of: Schema<"Conflict"> }) {
   return (
     <>
       <Action label="Restore…" title={`Restore the change to ${name}?`} verb="Restore change" submit={restore}>
-        <p>It replaces the record that is in force.</p>
+        <p>It replaces the values that are in force.</p>
       </Action>
       <Action label="Discard…" title={`Discard the change to ${name}?`} verb="Discard change" danger submit={discard}>
         <p>The record that is in force stays, and this change is deleted.</p>

@@ -1,0 +1,269 @@
+package subscribers
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unique"
+
+	"weir/internal/base/backoff"
+	"weir/internal/base/loop"
+	"weir/internal/protocol/subscriber"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
+)
+
+// A large import is stored in steps, and other changes pass between those. It is still stored whole: it is first written to
+// a journal, from which the origin goes on after a failure or a restart.
+const (
+	importStep  = 2000 // subscribers
+	importRetry = 5 * time.Second
+)
+
+// imports is what a Registry knows of the import that it is storing.
+type imports struct {
+	wake    chan struct{}
+	trouble atomic.Pointer[string] // why the rest is not stored
+
+	mu      sync.Mutex // is held through an import; guards the rest; it comes before Registry.writing
+	read    bool       // the journal was looked for since the start
+	rest    []edit
+	planned int64 // when, in Unix milliseconds
+}
+
+// An edit is what a row of an import does to a subscriber. old is nil for a new one.
+type edit struct{ old, next *entry }
+
+// over returns what the edit makes of the subscriber as they are now; nil: nothing. A change that has passed the import
+// counts as the later one, so an edit that is repeated does nothing.
+func (x edit) over(now *entry) *entry {
+	old := x.old
+	switch {
+	case now == old:
+		return x.next
+	case now == nil, old != nil && now.created != old.created: // they were removed meanwhile
+		return nil
+	case old == nil:
+		old = &entry{terms: unique.Make(terms{})}
+	}
+	e, t := *now, now.terms.Value()
+	was, next := old.terms.Value(), x.next.terms.Value()
+	if e.hash == old.hash {
+		e.hash, t.secret = x.next.hash, next.secret
+	}
+	carry(&e.externalID, old.externalID, x.next.externalID)
+	carry(&e.note, old.note, x.next.note)
+	carry(&e.expires, old.expires, x.next.expires)
+	carry(&t.packages, was.packages, next.packages)
+	carry(&t.streams, was.streams, next.streams)
+	carry(&t.maxHeight, was.maxHeight, next.maxHeight)
+	carry(&t.maxBitrate, was.maxBitrate, next.maxBitrate)
+	carry(&t.suspended, was.suspended, next.suspended)
+	e.terms = unique.Make(t)
+	if e == *now {
+		return nil
+	}
+	return &e
+}
+
+// carry changes a field that still is as the import has found it.
+func carry[T comparable](field *T, found, next T) {
+	if *field == found {
+		*field = next
+	}
+}
+
+// storeImport stores what plan returns. After an error nothing is stored. If the store fails halfway, rest says so.
+func (r *Registry) storeImport(ctx context.Context, plan func(context.Context) ([]edit, error)) (rest string, _ error) {
+	im := &r.imports
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	if err := r.readyToChange(ctx); err != nil {
+		return "", err
+	}
+	if err := r.storeRest(ctx); err != nil {
+		return "", fmt.Errorf("nothing was imported, because the former import is not all stored yet: %w", err)
+	}
+	im.planned = time.Now().UnixMilli()
+	edits, err := plan(ctx)
+	if err != nil {
+		return "", err
+	}
+	if len(edits) <= importStep || r.o.Journal == "" {
+		return "", r.storeStep(ctx, edits)
+	}
+	if err := writeJournal(r.o.Journal, im.planned, edits); err != nil {
+		return "", fmt.Errorf("nothing was imported, because store.dir does not take the import's journal: %w", err)
+	}
+	if err := r.storeStep(ctx, edits[:importStep]); err != nil {
+		return "", errors.Join(err, os.Remove(r.o.Journal))
+	}
+	im.rest = edits[importStep:]
+	if r.storeRest(context.WithoutCancel(ctx)) != nil {
+		loop.Wake(im.wake)
+		return *im.trouble.Load(), nil
+	}
+	return "", nil
+}
+
+// storeStep stores some edits in one write. The caller holds r.imports.mu.
+func (r *Registry) storeStep(ctx context.Context, edits []edit) error {
+	err := records.ErrChanged
+	for try := 0; try < maxOvertaken && errors.Is(err, records.ErrChanged); try++ {
+		err = r.change(ctx, func() (changes []records.Change, err error) {
+			for _, x := range edits {
+				if changes, err = r.appendEdit(ctx, changes, x); err != nil {
+					return nil, err
+				}
+			}
+			return changes, nil
+		})
+	}
+	return err
+}
+
+func (r *Registry) appendEdit(ctx context.Context, changes []records.Change, x edit) ([]records.Change, error) {
+	now, _ := r.find(x.next.key)
+	e := x.over(now)
+	if e == nil {
+		return changes, nil
+	}
+	more, err := r.store(ctx, changes, now, e)
+	if err != nil {
+		return nil, err
+	}
+	if removed := more[len(more)-1].Replaces; now == nil && removed > r.imports.planned+clockSlack*1000 { // as under the journal of an old backup
+		return changes, nil
+	}
+	return more, nil
+}
+
+// storeRest stores what is left of an import, and then removes its journal. The caller holds r.imports.mu.
+func (r *Registry) storeRest(ctx context.Context) (err error) {
+	im := &r.imports
+	if !im.read && r.o.Journal != "" {
+		im.planned, im.rest, err = readJournal(r.o.Journal)
+		im.read = err == nil
+	}
+	for err == nil && len(im.rest) > 0 {
+		n := min(importStep, len(im.rest))
+		err = r.storeStep(ctx, im.rest[:n])
+		if err == nil {
+			clear(im.rest[:n])
+			im.rest = im.rest[n:]
+		}
+	}
+	if err == nil && im.rest != nil {
+		err = os.RemoveAll(r.o.Journal)
+	}
+	if err != nil {
+		im.trouble.Store(new(fmt.Sprintf("an import of subscribers is not all stored yet (%d are left), and the origin keeps trying: %v", len(im.rest), err)))
+		return err
+	}
+	im.rest = nil
+	im.trouble.Store(nil)
+	return nil
+}
+
+// finishImports stores the rest of an import that a failure or a restart has cut off, until ctx is done.
+func (r *Registry) finishImports(ctx context.Context) {
+	for r.o.Journal != "" && ctx.Err() == nil {
+		r.imports.mu.Lock()
+		err := r.storeRest(ctx)
+		r.imports.mu.Unlock()
+		if err != nil {
+			backoff.Sleep(ctx, importRetry)
+			continue
+		}
+		select {
+		case <-r.imports.wake:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (im *imports) warnings() []string {
+	if text := im.trouble.Load(); text != nil {
+		return []string{*text}
+	}
+	return nil
+}
+
+// A journalLine is an edit in the journal, which starts with the time of the plan.
+type journalLine struct {
+	Old  *stored `json:"old,omitempty"`
+	Next *stored `json:"next"`
+}
+
+func writeJournal(name string, planned int64, edits []edit) error {
+	temp := name + ".new"
+	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	out := bufio.NewWriterSize(f, 256<<10)
+	lines := json.NewEncoder(out)
+	err = lines.Encode(planned)
+	for i := 0; i < len(edits) && err == nil; i++ {
+		line := journalLine{Next: edits[i].next.stored()}
+		if edits[i].old != nil {
+			line.Old = edits[i].old.stored()
+		}
+		err = lines.Encode(line)
+	}
+	if err = errors.Join(err, out.Flush(), f.Sync(), f.Close()); err == nil {
+		err = os.Rename(temp, name)
+	}
+	if err == nil {
+		err = disk.OS().SyncDir(filepath.Dir(name))
+	}
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(temp), os.RemoveAll(name))
+	}
+	return nil
+}
+
+// readJournal returns no edits if there is no journal.
+func readJournal(name string) (planned int64, edits []edit, _ error) {
+	if err := os.RemoveAll(name + ".new"); err != nil { // that import was never confirmed
+		return 0, nil, err
+	}
+	f, err := os.Open(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, nil, nil
+	} else if err != nil {
+		return 0, nil, err
+	}
+	defer f.Close()
+	lines := json.NewDecoder(f)
+	err = lines.Decode(&planned)
+	for err == nil && lines.More() {
+		var x edit
+		x, err = readEdit(lines)
+		edits = append(edits, x)
+	}
+	if err != nil {
+		return 0, nil, fmt.Errorf("%s is damaged: delete it, and repeat the import: %w", name, err)
+	}
+	return planned, edits, nil
+}
+
+func readEdit(lines *json.Decoder) (x edit, err error) {
+	line := journalLine{Next: new(stored)}
+	if err := lines.Decode(&line); err != nil || line.Next == nil {
+		return x, errors.Join(err, errors.New("a line cannot be read"))
+	}
+	rec := records.Record{Key: subscriber.Fold(line.Next.Name)}
+	if x.next, err = line.Next.entry(rec); err == nil && line.Old != nil {
+		x.old, err = line.Old.entry(rec)
+	}
+	return x, err
+}

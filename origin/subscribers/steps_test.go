@@ -1,0 +1,95 @@
+package subscribers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"weir/internal/base/synctest"
+	"weir/internal/storage/records"
+)
+
+// A stepStore calls a function before each write of many records.
+type stepStore struct {
+	records.Store
+	steps  atomic.Int64
+	before func(step int64) error
+}
+
+func (s *stepStore) Write(ctx context.Context, changes ...records.Change) error {
+	if len(changes) > 10 {
+		if err := s.before(s.steps.Add(1)); err != nil {
+			return err
+		}
+	}
+	return s.Store.Write(ctx, changes...)
+}
+
+const large = 2*importStep + 100
+
+func sheetOf(streams int) []byte {
+	sheet := []byte("name,password,streams\n")
+	for i := range large {
+		sheet = fmt.Appendf(sheet, "fan%05d,password,%d\n", i, streams)
+	}
+	return sheet
+}
+
+func withJournal(name string) func(*Options) { return func(o *Options) { o.Journal = name } }
+
+func (r running) withStreams(streams int) (n int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range r.byKey {
+		if e.terms.Value().streams == streams {
+			n++
+		}
+	}
+	return n
+}
+
+// The disk fills up halfway through the monthly renewal. Meanwhile the shop adds and changes customers, and then the origin
+// restarts. The import ends whole, and undoes none of that.
+func TestALargeImportLetsChangesPassAndOutlastsARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, journal := newStore(t, ""), filepath.Join(t.TempDir(), "import")
+		full := &stepStore{Store: db, before: func(step int64) error {
+			if step > 4 {
+				return errors.New("no space")
+			}
+			return nil
+		}}
+		r := start(t, on(full), withJournal(journal))
+		_, err := r.Import(t.Context(), sheetOf(1), ImportOptions{})
+		check(t, err)
+		result, err := r.Import(t.Context(), sheetOf(2), ImportOptions{})
+		if err != nil || !strings.Contains(fmt.Sprint(result.Warnings), "2100 are left") || len(r.Warnings()) != 1 || r.withStreams(2) != importStep {
+			t.Fatalf("%+v, %v, %q", result, err, r.Warnings())
+		}
+		r.put("fan04000", `{"suspended": true}`)
+		r.put("fan04001", `{"streams": 5}`)
+		_, err = r.Remove(t.Context(), "fan04002", "")
+		check(t, err)
+
+		r = start(t, on(db), withJournal(journal))
+		synctest.Wait()
+		suspended, _ := r.Get(t.Context(), "fan04000")
+		if _, kept := os.Stat(journal); r.withStreams(2) != large-2 || r.withStreams(5) != 1 || r.size() != large-1 || !suspended.Suspended || kept == nil {
+			t.Errorf("%d are renewed, of %v; %+v; %v", r.withStreams(2), r.size(), suspended, kept)
+		}
+	})
+}
+
+func TestALargeImportThatCannotBeginStoresNothing(t *testing.T) {
+	journal := filepath.Join(t.TempDir(), "import")
+	r := start(t, on(&stepStore{Store: newStore(t, ""), before: func(int64) error { return errors.New("no space") }}), withJournal(journal))
+	_, err := r.Import(t.Context(), sheetOf(1), ImportOptions{})
+	if _, kept := os.Stat(journal); err == nil || !r.IsEmpty() || kept == nil {
+		t.Errorf("%v, %v", err, kept)
+	}
+}
