@@ -32,6 +32,9 @@ const (
 	MachineLeft    = "left"
 )
 
+// MachinesMissing begins an origin's warning about the machines that have joined and are silent.
+const MachinesMissing = "machines are missing: "
+
 // A JoinedMachine is the first machine of a service, or one that has taken an invitation.
 type JoinedMachine struct {
 	Name    string    `json:"name"`    // Its name in the service.
@@ -39,6 +42,8 @@ type JoinedMachine struct {
 	Address string    `json:"address"` // The address at which the other machines reach it.
 	State   string    `json:"state"`   // It is joining until it has stored its secrets, then joined, and left once it is removed.
 	Joined  time.Time `json:"joined"`  // When it took its invitation.
+
+	Missing time.Time `json:"missing,omitzero"` // Since when it is silent, if it is missing. Only origins know that, and an autoscaled edge is never missing.
 }
 
 // An AddressRequest gives an origin another address.
