@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"path/filepath"
 
 	"weir/edge"
@@ -32,6 +33,7 @@ func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore,
 	if file != "" {
 		o.File = records.NewTableFile(file)
 		env.life.onStopBounded("file of profiles", o.File.Close)
+		env.life.background("copies of the profiles", func(ctx context.Context) error { return o.File.ServeCopies(ctx, env.log) })
 	}
 	if r.database != nil {
 		table, err := r.database.Profiles()

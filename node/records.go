@@ -78,6 +78,7 @@ func (n *Node) openDatabase(o Options[config.Origin], encoder bool, bucket blob.
 	}
 	n.life.onStopBounded("records", db.Close)
 	n.life.background("records", db.Run)
+	n.life.background("copies of the records", db.ServeCopies)
 	if encoder && n.membership.state != "" {
 		if err := bringChannels(context.Background(), o.Config, db); err != nil {
 			return nil, fmt.Errorf("move this encoder's channels into the service's database: %w", err)
@@ -121,6 +122,7 @@ func openEmbeddedRecords(env *originEnv, cfg *config.Origin, bucket blob.Store,
 	}
 	env.life.onStopBounded("records", db.Close)
 	env.life.background("records", db.Run)
+	env.life.background("copies of the records", db.ServeCopies)
 	r := &recordStore{store: db, embedded: db, volatile: RecordsFile(cfg) == "", peer: peer}
 	env.shareWithPeer(db.Mirror(), added.EarlierPeer{Records: db})
 	env.warnOf(db.Warnings)

@@ -92,7 +92,7 @@ func Make(ctx context.Context, s Store, dir string, progress Progress) (_ Summar
 	if err := m.mark(); err != nil {
 		return Summary{}, err
 	}
-	defer func() { _, _ = m.dir.Remove(newManifest), m.dir.Remove(newRecords) }()
+	defer func() { _, _, _ = m.dir.Remove(newManifest), m.dir.Remove(newRecords), m.dir.Remove(newProfiles) }()
 	h := header{Format: format, Made: time.Now().UTC().Truncate(time.Second), Owner: ownerOf(used)}
 	if h.Store, err = m.readFormer(ctx); err != nil {
 		return Summary{}, err
@@ -138,7 +138,7 @@ func (m *maker) mark() error {
 func (m *maker) readFormer(ctx context.Context) (id string, err error) {
 	var ids []string // a store that was moved into a database has two
 	for _, name := range []string{recordsFile, fleetFile} {
-		if found, err := m.copyRecords(ctx, name); err == nil {
+		if found, err := m.storeID(ctx, name); err == nil {
 			id, ids = found, append(ids, found)
 		} else if !errors.Is(err, fs.ErrNotExist) { // the store of an earlier release has none
 			return "", err
@@ -171,12 +171,55 @@ func (m *maker) readFormer(ctx context.Context) (id string, err error) {
 	return id, nil
 }
 
-// copyRecords makes newRecords.
-func (m *maker) copyRecords(ctx context.Context, name string) (id string, err error) {
-	if err := m.dir.RemoveAll(newRecords); err != nil {
-		return "", err
+// storeID returns the first ID of a file of records.
+func (m *maker) storeID(ctx context.Context, name string) (string, error) {
+	id, err := records.ServedID(ctx, filepath.Join(m.store.Name(), name))
+	if errors.Is(err, records.ErrNotServed) {
+		id, _, err = m.copyRecords(ctx, name)
 	}
-	return records.Copy(ctx, filepath.Join(m.store.Name(), name), filepath.Join(m.dir.Name(), newRecords))
+	return id, err
+}
+
+// copyRecords makes newRecords. The sum is nil unless a running origin has handed the copy out.
+func (m *maker) copyRecords(ctx context.Context, name string) (id string, sum []byte, err error) {
+	if err := m.dir.RemoveAll(newRecords); err != nil {
+		return "", nil, err
+	}
+	return records.CopyAndSum(ctx, filepath.Join(m.store.Name(), name), filepath.Join(m.dir.Name(), newRecords), meter{&m.copier})
+}
+
+// A meter counts what is written to it as progress.
+type meter struct{ *copier }
+
+func (m meter) Write(p []byte) (int, error) {
+	m.done += int64(len(p))
+	m.progress(m.done, max(m.done, m.total))
+	return len(p), nil
+}
+
+// addMade adds a file that was made in the backup's directory. With its sum, it becomes the copy, and is not read again.
+func (m *maker) addMade(ctx context.Context, listedAs, name string, sum []byte) error {
+	info, err := m.dir.Stat(name)
+	if err != nil {
+		return err
+	}
+	if sum == nil {
+		return m.add(ctx, listedAs, info, m.dir.Root, name)
+	}
+	e := entryOf(listedAs, info)
+	e.sum = [sha256.Size]byte(sum)
+	if _, taken := m.copies[e.id()]; taken { // a coarse clock has given the former backup's copy the same time
+		e.modified = time.Now().UnixNano()
+	}
+	if err := m.dir.MkdirAll(path.Dir(e.id().name()), 0o700); err != nil {
+		return fmt.Errorf("%s: %w", m.dir.Name(), err)
+	}
+	if err := m.dir.Rename(name, e.id().name()); err != nil {
+		return fmt.Errorf("%s: %w", m.dir.Name(), err)
+	}
+	m.Copied += e.size
+	m.pending = append(m.pending, e.line()...)
+	return m.list(e)
 }
 
 // measure finds how many bytes are to be copied, and which copies are still of use.
@@ -269,28 +312,23 @@ func (m *maker) write(ctx context.Context, h header, s Store) error {
 		if name != recordsFile && name != fleetFile {
 			return add(name, info)
 		}
-		_, err := m.copyRecords(ctx, name)
-		if err == nil && name == fleetFile && s.Refresh != nil {
+		_, sum, err := m.copyRecords(ctx, name)
+		if err != nil {
+			return err
+		}
+		if name == fleetFile && s.Refresh != nil {
+			sum = nil // the copy changes
 			if err := s.Refresh(ctx, filepath.Join(m.dir.Name(), newRecords)); err != nil {
 				m.Notes = append(m.Notes, "the backup has the records as this origin last saw them: "+err.Error())
 			} else {
 				fresh = true
 			}
 		}
-		if err == nil {
-			info, err = m.dir.Stat(newRecords)
-		}
-		if err != nil {
+		m.readNamed() // those of a fleet come last, and count
+		if err := m.addMade(ctx, storePrefix+name, newRecords, sum); err != nil {
 			return err
 		}
-		if err := m.add(ctx, storePrefix+name, info, m.dir.Root, newRecords); err != nil {
-			return err
-		}
-		if err := walk(ctx, m.store, assetsDir, add); err != nil {
-			return err
-		}
-		m.readNamed(ctx) // those of a fleet come last, and count
-		return nil
+		return walk(ctx, m.store, assetsDir, add)
 	})
 	if err != nil {
 		return err

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"path"
@@ -26,15 +25,13 @@ type titles struct {
 }
 
 // readNamed reads the titles in newRecords.
-func (m *maker) readNamed(ctx context.Context) {
-	all, err := records.ReadExport(ctx, filepath.Join(m.dir.Name(), newRecords))
+func (m *maker) readNamed() {
+	all, err := records.ReadKinds(filepath.Join(m.dir.Name(), newRecords), assets.Kind, film.Kind)
 	if err != nil {
 		m.Notes = append(m.Notes, "cannot tell whether the backup has all assets and videos: "+err.Error())
 		return
 	}
-	m.titles.named = slices.DeleteFunc(all.Records, func(r records.Record) bool {
-		return r.Value == nil || r.Kind != assets.Kind && r.Kind != film.Kind
-	})
+	m.titles.named = slices.DeleteFunc(all, func(r records.Record) bool { return r.Value == nil })
 }
 
 // noteTitle notes the title that a file of the backup describes, if any.

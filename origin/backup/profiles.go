@@ -18,12 +18,7 @@ const (
 // addProfiles adds viewers' profiles, from their file or else from the database. Fresh says that the database has responded
 // as the fleet's.
 func (m *maker) addProfiles(ctx context.Context, s Store, fresh bool) error {
-	thaw, err := records.FreezeTable(ctx, filepath.Join(s.Dir, records.ProfilesFile))
-	if err != nil {
-		return err
-	}
-	found, err := m.addProfilesFrom(ctx, m.store.Root, records.ProfilesFile)
-	err = errors.Join(err, thaw())
+	found, err := m.addProfilesFile(ctx, filepath.Join(s.Dir, records.ProfilesFile))
 	switch {
 	case err != nil || s.DumpProfiles == nil:
 		return err
@@ -33,15 +28,32 @@ func (m *maker) addProfiles(ctx context.Context, s Store, fresh bool) error {
 	case !fresh:
 		return m.keepProfiles()
 	}
-	if err := m.dir.RemoveAll(newProfiles); err != nil {
-		return err
-	}
 	dump := records.NewTableFile(filepath.Join(m.dir.Name(), newProfiles))
 	err = errors.Join(s.DumpProfiles(ctx, dump), dump.Close())
 	if err == nil {
 		_, err = m.addProfilesFrom(ctx, m.dir.Root, newProfiles)
 	}
 	return errors.Join(err, dump.Remove())
+}
+
+// addProfilesFile adds the store's file. Only an origin that hands out no copy has to wait with its changes.
+func (m *maker) addProfilesFile(ctx context.Context, file string) (found bool, _ error) {
+	if err := m.dir.RemoveAll(newProfiles); err != nil {
+		return false, err
+	}
+	sum, err := records.CopyTable(ctx, file, filepath.Join(m.dir.Name(), newProfiles), meter{&m.copier})
+	switch {
+	case err == nil:
+		return true, m.addMade(ctx, profilesPath, newProfiles, sum)
+	case !errors.Is(err, records.ErrNotServed) && !errors.Is(err, fs.ErrNotExist):
+		return false, err
+	}
+	thaw, err := records.FreezeTable(ctx, file)
+	if err != nil {
+		return false, err
+	}
+	found, err = m.addProfilesFrom(ctx, m.store.Root, records.ProfilesFile)
+	return found, errors.Join(err, thaw())
 }
 
 func (m *maker) addProfilesFrom(ctx context.Context, dir *os.Root, name string) (found bool, err error) {

@@ -22,19 +22,54 @@ const (
 // Copy makes a consistent copy of a file of records, which another process may be writing, and verifies it. It
 // returns the ID that the store had first, which no adoption changes.
 func Copy(ctx context.Context, from, to string) (id string, err error) {
-	content, err := readFile(ctx, from)
-	if err != nil {
-		return "", err
+	id, _, err = CopyAndSum(ctx, from, to, io.Discard)
+	return id, err
+}
+
+// CopyAndSum is [Copy]. If a running origin hands the copy out, it also writes that to tee, and returns its SHA-256.
+// Otherwise the sum is nil, and the file is read again until no change comes between.
+func CopyAndSum(ctx context.Context, from, to string, tee io.Writer) (id string, sum []byte, err error) {
+	sum, err = fetchFile(ctx, from, to, tee)
+	if errors.Is(err, ErrNotServed) {
+		err = copyBetweenCommits(ctx, from, to)
 	}
-	if err := os.WriteFile(to, content, 0o600); err != nil {
-		return "", err
+	if err != nil {
+		return "", nil, err
 	}
 	db := &DB{opts: Options{File: from}}
 	if db.bolt, err = openFile(to, os.OpenFile); err != nil {
-		return "", fmt.Errorf("%s: %w", from, err)
+		return "", nil, fmt.Errorf("%s: %w", from, err)
 	}
 	err = errors.Join(db.readIdentity(), db.Close())
-	return cmp.Or(db.is.First, db.is.ID), err
+	return db.firstID(), sum, err
+}
+
+// CopyTable copies the file of a [TableFile] that a running origin has open, also to tee, and returns its SHA-256. After
+// [ErrNotServed], use [FreezeTable].
+func CopyTable(ctx context.Context, from, to string, tee io.Writer) (sum []byte, err error) {
+	return fetchFile(ctx, from, to, tee)
+}
+
+// ServedID returns what [Copy] would, without a copy. The error is [ErrNotServed] unless a running origin has the file open.
+func ServedID(ctx context.Context, file string) (string, error) {
+	served, err := dialFile(ctx, file)
+	if err != nil {
+		return "", err
+	}
+	return served.id, served.conn.Close()
+}
+
+func (db *DB) firstID() string {
+	is, _, _ := db.state()
+	return cmp.Or(is.First, is.ID)
+}
+
+func copyBetweenCommits(ctx context.Context, from, to string) error {
+	content, err := readFile(ctx, from)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(to, content, 0o600)
 }
 
 func readFile(ctx context.Context, name string) ([]byte, error) {

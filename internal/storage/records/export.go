@@ -2,8 +2,12 @@ package records
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"time"
+
+	bolt "go.etcd.io/bbolt"
 )
 
 // An Export is all that an embedded store has, on its way into a shared one.
@@ -17,21 +21,17 @@ type Export struct {
 
 // ReadExport reads a file of records, which another process may be writing. It leaves the file as it is.
 func ReadExport(ctx context.Context, file string) (*Export, error) {
-	content, err := readFile(ctx, file)
-	if err != nil {
-		return nil, err
-	}
-	db := &DB{opts: Options{File: file}}
-	db.bolt, err = openFile("", func(string, int, os.FileMode) (*os.File, error) {
-		f, err := namelessFile()
-		if err == nil {
-			_, err = f.Write(content)
-		}
-		return f, err
+	var unread error
+	b, err := openFile("", func(string, int, os.FileMode) (f *os.File, _ error) {
+		f, unread = namelessCopy(ctx, file)
+		return f, unread
 	})
-	if err != nil {
+	if unread != nil {
+		return nil, unread
+	} else if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
+	db := &DB{opts: Options{File: file}, bolt: b}
 	defer db.Close()
 	if err := db.readIdentity(); err != nil {
 		return nil, err
@@ -46,6 +46,56 @@ func ReadExport(ctx context.Context, file string) (*Export, error) {
 	return x, db.view(func(t *txn) error {
 		return t.bucket(membersBucket).ForEach(func(id, _ []byte) error { x.Members = append(x.Members, string(id)); return nil })
 	})
+}
+
+// namelessCopy returns a consistent copy of a file of records.
+func namelessCopy(ctx context.Context, file string) (*os.File, error) {
+	f, err := namelessFile()
+	if err != nil {
+		return nil, err
+	}
+	err = fetchInto(ctx, file, f)
+	if errors.Is(err, ErrNotServed) {
+		err = refill(ctx, f, file)
+	}
+	if err != nil {
+		_ = f.Close() // it has no name, so nothing is lost
+		return nil, err
+	}
+	return f, nil
+}
+
+// refill replaces what f has by the content of a file.
+func refill(ctx context.Context, f *os.File, file string) error {
+	content, err := readFile(ctx, file)
+	if err != nil {
+		return err
+	}
+	if _, err := f.WriteAt(content, 0); err != nil {
+		return err
+	}
+	return f.Truncate(int64(len(content)))
+}
+
+// ReadKinds returns the records of some kinds in a file that [Copy] has made, removals too. It reads no others.
+func ReadKinds(file string, kinds ...string) (all []Record, _ error) {
+	b, err := bolt.Open(file, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Nanosecond})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	db := &DB{opts: Options{File: file}, bolt: b}
+	defer db.Close()
+	err = db.view(func(t *txn) error {
+		for after := uint64(0); ; {
+			page, err := t.changes(kinds, after)
+			if len(page) == 0 {
+				return err
+			}
+			all = append(all, page...)
+			after = page[len(page)-1].Position
+		}
+	})
+	return all, err
 }
 
 // ChangeKind is the kind of the records that say who changed what. Nothing depends on them.

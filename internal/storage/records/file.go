@@ -35,11 +35,37 @@ const (
 	reserveBytes  = 1 << 20
 
 	damagedSuffix = ".damaged-"
+
+	leastGrowth = 32 << 10 // bytes that are added to a file at once
 )
 
 var errDamaged = errors.New("it is damaged")
 
 func newID() string { return strings.ToLower(rand.Text()[:16]) }
+
+// openBolt opens or makes a database with room to grow. To map a larger file, bolt has the writer wait for all readers,
+// among which may be a backup.
+func openBolt(name string, open func(string, int, os.FileMode) (*os.File, error)) (*bolt.DB, error) {
+	o := bolt.Options{Timeout: time.Nanosecond, FreelistType: bolt.FreelistMapType, OpenFile: open}
+	spare := spareAddresses()
+	if spare == 0 {
+		return bolt.Open(name, 0o600, &o)
+	}
+	var size int64
+	if info, err := os.Stat(name); err == nil { // else it is new, or bolt says why not
+		size = info.Size()
+	}
+	roomy := o
+	roomy.InitialMmapSize = int(size + spare)
+	b, err := bolt.Open(name, 0o600, &roomy)
+	if errors.Is(err, syscall.ENOMEM) {
+		return bolt.Open(name, 0o600, &o)
+	} else if err != nil {
+		return nil, err
+	}
+	b.AllocSize = int(min(max(size/8, leastGrowth), int64(b.AllocSize))) // else a large map makes each file 16 MiB
+	return b, nil
+}
 
 // openFile opens or makes a database, and verifies it: a copy that was made while it was written may be torn.
 func openFile(name string, open func(string, int, os.FileMode) (*os.File, error)) (b *bolt.DB, err error) {
@@ -51,11 +77,10 @@ func openFile(name string, open func(string, int, os.FileMode) (*os.File, error)
 			_ = file.Close() // bolt cannot, in the middle of its call
 		}
 	}()
-	b, err = bolt.Open(name, 0o600, &bolt.Options{Timeout: time.Nanosecond, FreelistType: bolt.FreelistMapType,
-		OpenFile: func(name string, flag int, mode os.FileMode) (_ *os.File, err error) {
-			file, err = open(name, flag, mode)
-			return file, err
-		}})
+	b, err = openBolt(name, func(name string, flag int, mode os.FileMode) (_ *os.File, err error) {
+		file, err = open(name, flag, mode)
+		return file, err
+	})
 	switch _, ofSystem := errors.AsType[syscall.Errno](err); {
 	case errors.Is(err, bolterrors.ErrTimeout):
 		return nil, disk.ErrLocked
@@ -154,10 +179,14 @@ func isFull(err error) bool {
 	return err != nil && (strings.Contains(err.Error(), syscall.ENOSPC.Error()) || strings.Contains(err.Error(), syscall.EDQUOT.Error()))
 }
 
-// Snapshot writes a consistent copy of the open file, for tests of restored stores. A backup uses [Copy].
+// Snapshot writes a consistent copy of the open file, and blocks no change. Another process uses [Copy].
 func (db *DB) Snapshot(w io.Writer) error {
-	return db.bolt.View(func(tx *bolt.Tx) error {
+	return guarded(db.bolt.View, writingTo(w))
+}
+
+func writingTo(w io.Writer) func(*bolt.Tx) error {
+	return func(tx *bolt.Tx) error {
 		_, err := tx.WriteTo(w)
 		return err
-	})
+	}
 }

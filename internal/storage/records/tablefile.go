@@ -2,10 +2,12 @@ package records
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"slices"
@@ -62,7 +64,7 @@ func (t *TableFile) open(ctx context.Context, create bool) (*bolt.DB, error) {
 		return nil, nil
 	}
 	err := guarded(func(func(*bolt.Tx) error) (err error) {
-		t.bolt, err = bolt.Open(t.name, 0o600, &bolt.Options{Timeout: time.Nanosecond, FreelistType: bolt.FreelistMapType})
+		t.bolt, err = openBolt(t.name, os.OpenFile)
 		return err
 	}, nil)
 	if errors.Is(err, errDamaged) { // bolt has kept the file open
@@ -115,6 +117,19 @@ func (t *TableFile) view(ctx context.Context, read func(tableTx)) error {
 		}
 		return nil
 	}))
+}
+
+// Snapshot writes a consistent copy of the file, and blocks no change. The error is [fs.ErrNotExist] before the first write.
+func (t *TableFile) Snapshot(w io.Writer) error {
+	return t.viewFile(context.Background(), writingTo(w))
+}
+
+func (t *TableFile) viewFile(ctx context.Context, read func(*bolt.Tx) error) error {
+	db, err := t.open(ctx, false)
+	if db == nil || err != nil {
+		return t.named(cmp.Or(err, fs.ErrNotExist))
+	}
+	return t.named(guarded(db.View, read))
 }
 
 // errSameRows rolls a transaction back, which spares the disk a commit.

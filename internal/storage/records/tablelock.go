@@ -24,6 +24,7 @@ func locksOf(file string) (gate, write string) {
 }
 
 // FreezeTable keeps the process that has a [TableFile] open from writing until thaw is called, so that it can be copied.
+// It is for a process that [CopyTable] does not reach.
 func FreezeTable(ctx context.Context, file string) (thaw func() error, err error) {
 	gate, write := locksOf(file)
 	if _, err := os.Stat(write); errors.Is(err, fs.ErrNotExist) { // no origin has written since a restore

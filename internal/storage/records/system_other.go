@@ -1,0 +1,15 @@
+//go:build !linux
+
+package records
+
+import (
+	"errors"
+	"net"
+)
+
+// identityOf fails, because only Linux has sockets with abstract names.
+func identityOf(string) (string, error) { return "", errors.ErrUnsupported }
+
+func isTrusted(*net.UnixConn, string) bool { return false }
+
+func spareAddresses() int64 { return 0 }
