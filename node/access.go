@@ -171,7 +171,7 @@ func (n *Node) prepareAdmin(c *changes, cfg *config.Admin, reg prometheus.Regist
 	if cfg.TLS.CertFile == "" {
 		return nil
 	}
-	files := listen.Files{Pairs: []listen.KeyPair{{CertFile: cfg.TLS.CertFile, KeyFile: cfg.TLS.KeyFile}}}
+	files := listen.Files{Pairs: []listen.KeyPair{{CertFile: cfg.TLS.CertFile, KeyFile: cfg.TLS.KeyFile, ConfigKey: "admin.tls.cert_file"}}}
 	if own := n.admin.certificates.Load(); own != nil {
 		commit, err := own.Prepare(files)
 		if err == nil {

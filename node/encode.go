@@ -167,7 +167,7 @@ func (b *encodeNode) status() admin.Status {
 	for _, warnings := range b.warners {
 		s.Warnings = append(s.Warnings, warnings()...)
 	}
-	return b.Node.status(s)
+	return b.Node.status(b.listeners.status(s))
 }
 
 // client returns a client of an origin's ingest listener.

@@ -63,7 +63,7 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 	}
 	n.member, err = membership.New(membership.Options{Dir: p.state, Origin: p.ofOrigin, Apply: n.applyMembership, Stop: p.outdated,
 		Busy: p.hasChannels, Channels: p.ownChannels, Ledger: n.secrets.keeper, Edges: n.livingEdges,
-		Transport: n.transport, Edge: p.edge, Nodes: p.otherNodes, DrainDelay: func() time.Duration { return n.drain().Delay },
+		Transport: n.transport, Edge: p.edge, Nodes: p.otherNodes, Reported: n.reported, DrainDelay: func() time.Duration { return n.drain().Delay },
 		Log: n.log, Registerer: o.Registerer})
 	if err != nil {
 		return err
@@ -81,6 +81,9 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 	o.API, o.Closed = slices.Concat(o.API, admin.MembershipRoutes(n.member)), true
 	return nil
 }
+
+// reported returns when machines have last sent their reports. It must not be called before Run.
+func (n *Node) reported() map[string]time.Time { return n.reports.exchange.Heard() }
 
 // livingEdges returns the members of the node's cluster that are not lost.
 func (n *Node) livingEdges() (all []membership.Edge) {

@@ -181,6 +181,9 @@ func (n *Node) status(s admin.Status) admin.Status {
 		s.Warnings = append(s.Warnings, n.warnings()...)
 	}
 	s.Warnings = append(s.Warnings, n.settings.Warnings()...)
+	if own := n.admin.certificates.Load(); own != nil && n.admin.exposure().admin.TLS.CertFile != "" {
+		s.Warnings = append(s.Warnings, own.Warnings()...)
+	}
 	return n.state.status(s)
 }
 

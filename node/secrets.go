@@ -97,6 +97,7 @@ func (e *edgeNode) addSecrets(*config.Edge) error {
 		for _, m := range c.Members() {
 			peer := c.Peer(m.Name)
 			switch {
+			case m.State == cluster.Lost && e.transport.IsExpendable(m.Name): // if it returns, an origin tells it
 			case m.State == cluster.Lost:
 				all[m.Name] = secrets.Away()
 			case peer != nil && !m.ExchangesSecrets:

@@ -251,8 +251,9 @@ func (v *viewerListeners) acmeSettings(id identity) acme.Settings {
 	return s
 }
 
-// status adds to s which certificates the node lacks.
+// status adds to s which certificates the node lacks, and which end soon.
 func (v *viewerListeners) status(s admin.Status) admin.Status {
+	s.Warnings = append(s.Warnings, v.certificates.Warnings()...)
 	if v.acme == nil {
 		return s
 	}
@@ -274,7 +275,11 @@ func certificateFilesOf(t *config.TLS, cluster *config.Cluster) listen.Files {
 		f.MinVersion = tls.VersionTLS13
 	}
 	for _, p := range t.Pairs() {
-		f.Pairs = append(f.Pairs, listen.KeyPair{CertFile: p.CertFile, KeyFile: p.KeyFile})
+		pair := listen.KeyPair{CertFile: p.CertFile, KeyFile: p.KeyFile}
+		if p.CertFile != t.CertFile {
+			pair.ConfigKey = "tls.certificates"
+		}
+		f.Pairs = append(f.Pairs, pair)
 	}
 	return f
 }

@@ -39,7 +39,11 @@ func (c *machinesListCmd) Run(ctx context.Context, e env) error {
 		}
 		t := newTable("NAME", "ROLE", "ADDRESS", "STATE", "SINCE")
 		for _, m := range all.Machines {
-			t.line(m.Name, m.Role, m.Address, m.State, m.Joined.Format(time.RFC3339))
+			state, since := m.State, m.Joined
+			if !m.Missing.IsZero() {
+				state, since = "missing", m.Missing
+			}
+			t.line(m.Name, m.Role, m.Address, state, since.Format(time.RFC3339))
 		}
 		err := t.print(e.out)
 		sayWhoHasTheConfig(e, all)

@@ -38,7 +38,7 @@ type Readiness interface {
 	SetDrained(on bool)
 }
 
-// Options configures a reporter. All must be given.
+// Options configures a reporter. All but Expendable must be given.
 type Options struct {
 	Name, Zone, Version string
 	Weight              int
@@ -49,6 +49,9 @@ type Options struct {
 	Requests func() int64                  // in flight at this edge
 	Intake   func(edge string) *api.Intake // called only in a cluster
 
+	// Expendable reports whether the service does without an edge, as without one of an autoscaler.
+	Expendable func(edge string) bool
+
 	MissingKeys func() []string // URLs of key sets of which no keys are known
 	Log         *slog.Logger
 }
@@ -56,13 +59,16 @@ type Options struct {
 // A Reporter shows operators the edges of a cluster: which are alive, who owns what, which secrets
 // they have. It requests the state of the others.
 type Reporter struct {
-	o      Options
-	survey *survey
+	o       Options
+	survey  *survey
+	excuses excuses
 
 	draining sync.Mutex // held while this edge is drained or undrained
 }
 
-func NewReporter(o Options) *Reporter { return &Reporter{o: o, survey: newSurvey()} }
+func NewReporter(o Options) *Reporter {
+	return &Reporter{o: o, survey: newSurvey(), excuses: excuses{expendable: o.Expendable}}
+}
 
 // Cluster returns what this edge knows of the cluster, and what the others say of themselves.
 func (r *Reporter) Cluster(ctx context.Context) api.Cluster {
@@ -79,7 +85,7 @@ func (r *Reporter) Cluster(ctx context.Context) api.Cluster {
 			m.Vitals = &own
 		}
 	}
-	out.Agree = agreement(&out)
+	out.Agree = agreement(&out, r.excuses.covers)
 	return out
 }
 
@@ -95,6 +101,7 @@ func (r *Reporter) Snapshot() api.Cluster {
 			Protocol: m.Protocol, Gossip: m.Gossip, Peer: m.Peer, Gone: api.Seconds(m.Gone),
 		})
 	}
+	r.excuses.grant(out.Members)
 	return out
 }
 
@@ -136,12 +143,13 @@ func clusterWarnings(c *cluster.Cluster) (out []string) {
 }
 
 // agreement says whether the living members of the zone see the same owners.
-func agreement(c *api.Cluster) string {
+func agreement(c *api.Cluster, expendable func(*api.Member) bool) string {
 	agree := api.Agreed
 	for _, m := range c.Members {
 		switch {
 		case m.Self: // an edge alone has no hash
 		case m.Zone != c.Zone || m.State == string(cluster.Lost) || m.State == string(cluster.Unroutable):
+		case m.Vitals == nil && expendable(&m): // it may have vanished, and else it is soon failing
 		case m.Vitals == nil || m.Vitals.Hash == "":
 			agree = api.Unknown
 		case m.Vitals.Hash != c.Hash:

@@ -102,7 +102,7 @@ func TestParseVitals(t *testing.T) {
 func TestAgreementIsUnknownWithoutVitals(t *testing.T) {
 	f := func(want string, members ...api.Member) {
 		t.Helper()
-		if got := agreement(&api.Cluster{Zone: "eu", Hash: "1", Members: members}); got != want {
+		if got := agreement(&api.Cluster{Zone: "eu", Hash: "1", Members: members}, new(excuses).covers); got != want {
 			t.Errorf("%+v: %s, want %s", members, got, want)
 		}
 	}

@@ -27,7 +27,12 @@ import (
 const CertificateInterval = 30 * time.Second
 
 // A KeyPair names the files of a certificate chain and of its key.
-type KeyPair struct{ CertFile, KeyFile string }
+type KeyPair struct {
+	CertFile, KeyFile string
+	ConfigKey         string // that names CertFile; "": tls.cert_file
+}
+
+func (p KeyPair) configKey() string { return cmp.Or(p.ConfigKey, "tls.cert_file") }
 
 // Files say what a TLS listener shows to clients, and what it requires of them.
 type Files struct {

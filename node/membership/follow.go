@@ -202,6 +202,7 @@ func (m *Member) inform(ctx context.Context, sender string, q inquiry) (news, er
 	if err != nil {
 		return news{}, err
 	}
+	m.attendance.hear(sender, time.Now())
 	if from.State == api.MachineJoining {
 		err = m.complete(ctx, sender)
 	} else if from.Role == api.PartOrigin {

@@ -32,6 +32,8 @@ type machine struct {
 	Removed time.Time `json:"removed,omitzero"`
 	// Seen is about when a machine that came by a reusable invitation has last called; zero: it came otherwise.
 	Seen time.Time `json:"seen,omitzero"`
+	// Autoscaled stands for Seen in a roster, which must not change with each call. An earlier release leaves it out.
+	Autoscaled bool `json:"autoscaled,omitempty"`
 	// Drain is its drain.delay, for which it keeps its access when it is removed.
 	Drain time.Duration `json:"drain,omitempty"`
 	// Channels is how many channels only this encoder has, outside a fleet.

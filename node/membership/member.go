@@ -55,7 +55,9 @@ type Options struct {
 	Edges func() []Edge
 	Edge  string // the name of the machine's own edge; "": it has none
 	// Nodes returns the names of the other living nodes of its fleet.
-	Nodes      func() []string
+	Nodes func() []string
+	// Reported returns when the node has last had the reports of machines, by their names. It may be nil.
+	Reported   func() map[string]time.Time
 	Origin     *Origin // nil: the machine is an edge or an encoder
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
@@ -107,6 +109,8 @@ type Member struct {
 	informed atomic.Bool           // one has responded to its last inquiry
 	plain    plainUse
 
+	attendance *attendance // only an origin reviews it
+
 	lastWanted time.Time // when a connection has last had it ask for news; only follow uses it
 
 	changing sync.Mutex // is held through each change of the state or the records; guards what follows
@@ -126,14 +130,14 @@ func New(o Options) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &Member{o: o, faults: map[string]string{}}
+	m := &Member{o: o, faults: map[string]string{}, attendance: newAttendance(s)}
 	m.plain.needed = map[tunnel.Service]time.Time{}
 	m.state.Store(s)
 	if o.Origin == nil {
 		return m, nil
 	}
 	m.registry = newRegistry(o.Origin.Records, o.Origin.Sync)
-	m.metrics = newMetrics(o.Registerer, m.registry)
+	m.metrics = newMetrics(o.Registerer, m)
 	return m, nil
 }
 
@@ -147,6 +151,7 @@ func (m *Member) Run(ctx context.Context) error {
 	following.Go(func() { m.follow(ctx) })
 	if m.registry != nil {
 		following.Go(func() { m.revoke(ctx) })
+		following.Go(func() { m.watch(ctx) })
 	}
 	defer m.closePorts()
 	for {
@@ -178,6 +183,8 @@ func (m *Member) maintain(ctx context.Context) {
 	m.report(ctx, "the other origins do not learn of a new admin token", m.announceAdminToken(ctx))
 	m.report(ctx, "new machines cannot use an invitation", m.checkInvitations())
 	m.report(ctx, "a machine that has left is still in the fleet", m.forgetNodes(ctx))
+	m.report(ctx, "the pair has only one origin", m.registry.view().checkPair(time.Now()))
+	m.report(ctx, "this origin cannot store which machines are missing", m.keepMissing())
 }
 
 // followRecords puts in force what this origin's records say. The caller holds m.changing.
@@ -293,9 +300,13 @@ func (m *Member) report(ctx context.Context, what string, err error) {
 
 // Warnings returns what operators have to fix.
 func (m *Member) Warnings() []string {
+	var missing []string
+	if m.registry != nil {
+		missing = missingWarning(m.missingNames())
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return slices.Sorted(maps.Values(m.faults))
+	return append(missing, slices.Sorted(maps.Values(m.faults))...)
 }
 
 // List returns the machines and the invitations that this machine knows of.
@@ -324,9 +335,12 @@ func (m *Member) List(ctx context.Context) (api.Membership, error) {
 		}
 	}
 	slices.SortFunc(all, byName)
+	missing := m.attendance.absent()
 	for _, one := range all {
 		if one.State != api.MachineLeft {
-			out.Machines = append(out.Machines, one.shown())
+			shown := one.shown()
+			shown.Missing = missing[one.Key]
+			out.Machines = append(out.Machines, shown)
 		}
 	}
 	return out, nil

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"weir/internal/protocol/api"
 	"weir/internal/storage/disk"
@@ -51,6 +52,8 @@ type state struct {
 	Forgotten bool             `json:"forgotten,omitempty"` // the origins do not list it, as after a restore, so it has no tunnels
 	Open      []tunnel.Service `json:"open,omitempty"`      // the plain ports that were needed a moment ago
 	Outsiders []outsider       `json:"outsiders,omitempty"`
+
+	Missing map[string]time.Time `json:"missing,omitempty"` // since when an origin misses machines, by their keys
 
 	Succession *succession `json:"succession,omitempty"` // nil: it has not taken over from the first machine
 }

@@ -36,12 +36,12 @@ type Cluster struct {
 const goneFor = 5 * time.Minute
 
 // Wrong returns what is wrong with an edge and its cluster: its warnings, members that are
-// not alive, and that they disagree. It does not include that the edge is not ready.
+// neither alive nor excused, and that they disagree. It does not include that the edge is not ready.
 func (c *Cluster) Wrong() []string {
 	wrong := slices.Clone(c.Warnings)
 	for i := range c.Members {
 		m := &c.Members[i]
-		if m.State == "alive" || m.State == "other_zone" || m.Self && c.Draining || m.Gone.Duration() > goneFor {
+		if m.State == "alive" || m.State == "other_zone" || m.Self && c.Draining || m.Excused || m.Gone.Duration() > goneFor {
 			continue
 		}
 		text := "member " + m.Name + " is " + strings.ReplaceAll(m.State, "_", " ")
@@ -96,6 +96,7 @@ type Member struct {
 	Gossip   string  `json:"gossip"`            // The address that it gossips from.
 	Peer     string  `json:"peer"`              // The address at which it serves other edges.
 	Gone     Seconds `json:"gone,omitempty"`    // How long it has been lost or draining. Health checks ignore the member after 300 seconds.
+	Excused  bool    `json:"excused,omitempty"` // True if it is not alive and that is no problem: an autoscaler takes it away, or its machine has left.
 	Vitals   *Vitals `json:"vitals,omitempty"`  // What it has just reported.
 	Trouble  string  `json:"trouble,omitempty"` // Why it has reported nothing.
 	Intake   *Intake `json:"intake,omitempty"`  // Whether viewers are redirected to it. It is absent outside a cluster.

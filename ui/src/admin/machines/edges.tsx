@@ -118,7 +118,7 @@ function About({ member: m, cluster }: { member: Member; cluster: Schema<"Cluste
     <>
       {nameOf(m)}
       <small>{facts.filter(Boolean).join(", ")}</small>
-      <small class={m.state === "other_zone" ? undefined : "warn"}>{faults.filter(Boolean).join("; ")}</small>
+      <small class={m.state === "other_zone" || m.excused ? undefined : "warn"}>{faults.filter(Boolean).join("; ")}</small>
     </>
   );
 }
@@ -126,7 +126,7 @@ function About({ member: m, cluster }: { member: Member; cluster: Schema<"Cluste
 function State({ member: m }: { member: Member }) {
   return (
     <>
-      <Badge tone={toneOf(m)}>{m.state}</Badge> {m.intake && <Intake {...m.intake} />}
+      <Badge tone={m.excused ? "dim" : toneOf(m)}>{m.state}</Badge> {m.intake && <Intake {...m.intake} />}
     </>
   );
 }

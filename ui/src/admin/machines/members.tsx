@@ -21,10 +21,7 @@ export function Members({ of }: { of: Membership }) {
           { title: "Machine", kind: "title", cell: (m) => (m.name === of.self ? `${m.name} (this machine)` : m.name) },
           { title: "Role", cell: (m) => m.role },
           { title: "Address", cell: (m) => m.address },
-          {
-            title: "Joined",
-            cell: (m) => (m.state === "joined" ? format.dateTime(m.joined) : <Badge tone="warn">{m.state}</Badge>),
-          },
+          { title: "Joined", cell: (m) => <Standing of={m} /> },
           {
             title: "Actions",
             kind: "actions",
@@ -33,6 +30,16 @@ export function Members({ of }: { of: Membership }) {
         ]}
       />
     </Card>
+  );
+}
+
+function Standing({ of: m }: { of: Schema<"JoinedMachine"> }) {
+  if (m.state !== "joined") return <Badge tone="warn">{m.state}</Badge>;
+  if (!m.missing) return <>{format.dateTime(m.joined)}</>;
+  return (
+    <>
+      <Badge tone="bad">missing</Badge> <small>since {format.dateTime(m.missing)}</small>
+    </>
   );
 }
 

@@ -1,0 +1,86 @@
+package listen
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// A certificate ends soon in the last quarter of its life, within these limits. Tools renew it when a third is left.
+const (
+	leastNotice = 24 * time.Hour
+	mostNotice  = 14 * 24 * time.Hour
+)
+
+// Warnings returns a line for each certificate of the files that clients refuse, or soon will. The Certificates may be nil.
+func (c *Certificates) Warnings() (all []string) {
+	if c == nil {
+		return nil
+	}
+	c.mu.Lock()
+	loaded, issued := c.loaded, c.issued
+	c.mu.Unlock()
+	now := time.Now()
+	for i, one := range loaded.all {
+		fault := faultOfChain(one, now)
+		if fault == "" || hasSuccessor(one.Leaf, issued, loaded.all, now) {
+			continue
+		}
+		// It names no file, since each machine has its copy elsewhere, and equal warnings share a line.
+		all = append(all, fmt.Sprintf("the certificate for %.100s (%s) %s: replace its files, which weir reads again within %v",
+			nameOfCertificate(one.Leaf), loaded.files.Pairs[i].configKey(), fault, CertificateInterval))
+	}
+	return all
+}
+
+// faultOfChain returns what is wrong with the dates of a certificate or its issuer; "": nothing. Clients may do without the
+// rest of the chain.
+func faultOfChain(c tls.Certificate, now time.Time) string {
+	fault := faultOfDates(c.Leaf, now)
+	if fault != "" || len(c.Certificate) < 2 {
+		return fault
+	}
+	issuer, err := x509.ParseCertificate(c.Certificate[1])
+	if err != nil {
+		return "has a chain that cannot be read"
+	}
+	fault = faultOfDates(issuer, now)
+	if fault == "" {
+		return ""
+	}
+	return "has an issuer whose certificate " + fault
+}
+
+func faultOfDates(c *x509.Certificate, now time.Time) string {
+	const layout = "2006-01-02 15:04 UTC"
+	notice := min(max(c.NotAfter.Sub(c.NotBefore)/4, leastNotice), mostNotice)
+	switch left := c.NotAfter.Sub(now); {
+	case left <= 0:
+		return "expired on " + c.NotAfter.UTC().Format(layout) + ", so clients refuse it"
+	case now.Before(c.NotBefore):
+		return "is not valid before " + c.NotBefore.UTC().Format(layout) + ", so clients refuse it"
+	case left <= notice:
+		return "expires on " + c.NotAfter.UTC().Format(layout)
+	}
+	return ""
+}
+
+// hasSuccessor reports whether the clients of a certificate get a sound one when it ends. A file of another algorithm is for
+// other clients.
+func hasSuccessor(leaf *x509.Certificate, issued, files []tls.Certificate, now time.Time) bool {
+	names := slices.Clone(leaf.DNSNames)
+	for _, address := range leaf.IPAddresses {
+		names = append(names, address.String())
+	}
+	var sound choice
+	for i, other := range slices.Concat(issued, files) {
+		fits := i < len(issued) || other.Leaf.PublicKeyAlgorithm == leaf.PublicKeyAlgorithm
+		if fits && faultOfChain(other, now) == "" {
+			sound.all = append(sound.all, other)
+		}
+	}
+	isLeftOver := func(name string) bool { return !sound.covers(name) }
+	return len(names) > 0 && !now.Before(leaf.NotBefore) && !slices.ContainsFunc(names, isLeftOver)
+}

@@ -1,0 +1,60 @@
+package listen
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/base/synctest"
+)
+
+const day = 24 * time.Hour
+
+// dated returns a certificate that is valid between two times from now.
+func dated(t *testing.T, name string, from, until time.Duration) tls.Certificate {
+	t.Helper()
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	template := &x509.Certificate{DNSNames: []string{name}, NotBefore: time.Now().Add(from), NotAfter: time.Now().Add(until)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	leaf, err := x509.ParseCertificate(der)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return tls.Certificate{Certificate: [][]byte{der}, Leaf: leaf, PrivateKey: key}
+}
+
+// A renewal has failed, and the operator hears of it before browsers refuse the service.
+func TestACertificateThatEndsSoonIsAWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := func(want string, issued []tls.Certificate, files ...tls.Certificate) {
+			t.Helper()
+			c := &Certificates{issued: issued, loaded: loadedCertificates{all: files, files: Files{Pairs: make([]KeyPair, len(files))}}}
+			got := strings.Join(c.Warnings(), "\n")
+			if !strings.Contains(got, want) || (got == "") != (want == "") {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+		tv := func(from, until time.Duration) tls.Certificate { return dated(t, "tv.test", from, until) }
+		f("", nil, tv(-75*day, 15*day))
+		f("tv.test (tls.cert_file) expires on 2000-01-14 00:00 UTC", nil, tv(-77*day, 13*day))
+		f("", nil, tv(-4*day, 2*day))
+		f("expires", nil, tv(-6*day, 36*time.Hour))
+		f("expires", nil, tv(0, 23*time.Hour))
+		f("expired on 1999-12-31", nil, tv(-90*day, -day))
+		f("not valid before 2000-01-02", nil, tv(day, 90*day))
+
+		old, fresh := tv(-89*day, day), tv(0, 90*day)
+		f("", []tls.Certificate{fresh}, old)
+		f("", nil, old, fresh)
+		f("tv.test", nil, dated(t, "other.test", 0, 90*day), old)
+		fresh.Certificate = append(fresh.Certificate, old.Certificate[0])
+		f("has an issuer whose certificate expires", nil, fresh)
+	})
+}
