@@ -642,6 +642,12 @@ subscribers:
   # weir secret replace has made, and any other needs a restart. (live)
   #secret_file: /etc/weir/subscribers.secret
 
+# Subscribers' playbacks and refusals, for when they call. See docs/subscribers.md. (all live)
+activity:
+  # Keep them for two weeks. Turn it off if you may not store what customers watch:
+  # that also erases what is stored. Give all origins the same.
+  keep: true
+
 # Channels and videos that are limited to countries, or free to all. An entry wins over
 # what the page and weir rights have set. Give all origins the same. See docs/subscribers.md.
 # (all live)

@@ -65,7 +65,7 @@ func newRoute(s *routeSpec, shared sharedState, routes appRouter) (*route, error
 		Redirects: o.redirects, IsMedia: func(key string) bool { return c.live.Media(&request.Target{Key: key}) },
 		Renditions: c.live, Rights: c.origins, Countries: o.Countries, Log: o.Log,
 		Offloaded: func(req *web.Request, q access.Request) bool { return offloader.takes(req, &q) }})
-	reply := &responder{slices: c.slices, live: c.live, patience: o.OriginTimeout, cors: s.cors, log: o.Log,
+	reply := &responder{slices: c.slices, live: c.live, patience: o.OriginTimeout, cors: s.cors, log: o.Log, refusals: newRefusalNoter(o),
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer, c.origins.Rights)}
 	objects := &sharedObjects{parser: c.parser, cache: s.cache, live: c.live, reply: reply}
 	return &route{
@@ -89,7 +89,7 @@ func newDispatcher(
 	counter := &viewerCounter{audience: o.Audience, suffix: s.suffix, live: c.live, shedder: shared.shedder,
 		titles: offloader.titles, cmsd: newCMSD(o)}
 	offloader.access, offloader.counter, offloader.reply = control, counter, reply
-	watcher := &watcher{access: control, counter: counter, metrics: reply.metrics}
+	watcher := &watcher{access: control, counter: counter, metrics: reply.metrics, refusals: reply.refusals}
 	videos := &videoBudget{held: shared.videos, suffix: s.suffix, access: control, shedder: shared.shedder,
 		metrics: reply.metrics}
 	writer := personal.New(steeringName, entryPathway, o.Packed, o.Registerer)

@@ -105,8 +105,12 @@ func (c *viewerCounter) audienceRequest(req *web.Request, q *parsedRequest, now 
 	if strings.HasPrefix(path, token.PathPrefix) { // a token that is for the origin must not become a channel's name
 		_, _, path, _, _ = token.Extract(path, "", "", "")
 	}
+	var created int64
+	if a := q.Grant.Account; a != nil {
+		created = a.Created
+	}
 	return audience.Request{Now: now, Path: path, Suffix: c.suffix, Claims: q.Grant.Claims, Client: q.Grant.Client(),
-		Header: &req.Header, Catalog: c.live, Subscriber: q.Grant.Account != nil}
+		Header: &req.Header, Catalog: c.live, Subscriber: q.Grant.Account != nil, Created: created}
 }
 
 // cmsd has this edge's member of CMSD-Dynamic (CTA-5006).

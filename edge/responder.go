@@ -30,6 +30,7 @@ type responder struct {
 	cors     *cors
 	status   cacheStatus
 	metrics  *metrics
+	refusals refusalNoter
 	log      *slog.Logger
 	quiet    faultlog.Log
 }
@@ -93,6 +94,7 @@ func (r *responder) refuse(req *web.Request, class cache.Class, err error) *web.
 			"remote", req.Remote, "suppressed", before)
 	}
 	r.cors.add(req, resp)
+	r.refusals.ofLink(req, req.Path, err)
 	r.metrics.refused.WithLabelValues(reason).Inc()
 	r.count(class, refused, resp.Status)
 	return resp
@@ -103,7 +105,9 @@ func (r *responder) fail(req *web.Request, q *parsedRequest, err error) *web.Res
 	if errors.Is(err, holding.ErrFull) {
 		return r.refuse(req, q.Class, err)
 	}
-	resp := web.ErrorResponse(request.StatusError(err))
+	failure := request.StatusError(err)
+	resp := web.ErrorResponse(failure)
+	r.refusals.ofLink(req, req.Path, failure)
 	if ok, before := r.quiet.Allow("fail", time.Second); ok {
 		r.log.Warn("request failed", "path", redact.Path(q.Path), "status", resp.Status, "error", err, "suppressed", before)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"weir/edge/audience"
 	"weir/edge/internal/access"
+	"weir/edge/subscribers"
 	"weir/internal/base/loop"
 	"weir/internal/transport/web"
 	"weir/token"
@@ -18,9 +19,10 @@ const watchEvery = 500 * time.Millisecond
 
 // A watcher goes on checking a viewer's right to watch during a long response or a long wait.
 type watcher struct {
-	access  *access.Control
-	counter *viewerCounter
-	metrics *metrics
+	access   *access.Control
+	counter  *viewerCounter
+	metrics  *metrics
+	refusals refusalNoter
 }
 
 // A watch follows a response that lasts, such as endless MPEG-TS or a video as one file.
@@ -31,12 +33,16 @@ type watch struct {
 	cancel context.CancelCauseFunc
 	active atomic.Bool
 	limit  atomic.Pointer[token.Quality]
+
+	account      *subscribers.Account // nil: the viewer is no subscriber
+	path, player string
 }
 
 // watch starts to follow the response to an admitted viewer. The caller closes it.
 func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest) *watch {
 	w, hold := &watch{}, wr.access.Hold(req, &q.Request)
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
+	w.account, w.path, w.player = q.Grant.Account, hold.Q.Path, hold.Req.Header.Get("User-Agent")
 	hold.Switches = q.switches
 	w.limit.Store(new(q.MaxQuality))
 	count := func(now time.Time) *atomic.Int64 {
@@ -71,6 +77,7 @@ func (wr *watcher) watch(ctx context.Context, req *web.Request, q *parsedRequest
 // revoke ends a response to which the viewer has no right.
 func (wr *watcher) revoke(w *watch, why error) {
 	wr.metrics.refused.WithLabelValues(web.ReasonOf(why)).Inc()
+	wr.refusals.of(w.account, w.path, w.player, why)
 	w.cancel(why)
 }
 

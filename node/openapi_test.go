@@ -372,6 +372,7 @@ func (w walker) walkSubscribers() {
 		POST subscribers/ann/password
 		POST subscribers/ann/link
 		GET subscribers/ann
+		GET subscribers/ann/activity
 		GET subscribers?external_id=17
 		GET subscribers-export
 		POST subscribers-import name,password

@@ -150,6 +150,7 @@ func (b *originNode) openAccess(cfg *config.Origin, later *lateParts) (err error
 	if err != nil {
 		return err
 	}
+	serveActivity(b.env, b.subscribers, b.profiles, &later.catalog)
 	b.encryption, err = openEncryption(b.env, cfg, encryptionOptions{
 		records:  b.records,
 		bucket:   b.stores.bucket,

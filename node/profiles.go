@@ -7,8 +7,11 @@ import (
 	"weir/edge"
 	edgeprofiles "weir/edge/profiles"
 	"weir/internal/storage/records"
+	"weir/node/admin"
 	"weir/node/config"
+	"weir/origin/catalog"
 	"weir/origin/profiles"
+	"weir/origin/subscribers"
 )
 
 // profilesFile returns where an origin keeps viewers' profiles unless it has a database; "": nowhere.
@@ -29,7 +32,8 @@ func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore,
 	if cfg.Subscribers.Secret == "" || file == "" && r.database == nil {
 		return nil, nil
 	}
-	o := profiles.Options{Subscribers: subscribers, Peer: r.peerWithSameRecords, Log: env.log, Registerer: env.registry}
+	o := profiles.Options{Subscribers: subscribers, Peer: r.peerWithSameRecords, Log: env.log, Registerer: env.registry,
+		KeepsActivity: func() bool { return env.config().Activity.Keep }}
 	if file != "" {
 		o.File = records.NewTableFile(file)
 		env.life.onStopBounded("file of profiles", o.File.Close)
@@ -49,11 +53,28 @@ func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore,
 	return s, nil
 }
 
+// serveActivity has the API show subscribers' playbacks and refusals. The store may be nil.
+func serveActivity(env *originEnv, registry *subscribers.Registry, store *profiles.Server, served *late[catalog.Catalog]) {
+	a := admin.Activity{Subscriber: registry.Get, Title: func(isVideo bool, name string) string {
+		kind := catalog.KindChannel
+		if isVideo {
+			kind = catalog.KindFilm
+		}
+		listing, _ := served.get().Listing(kind, name) // one that is gone has no title
+		return listing.Title
+	}}
+	if store != nil {
+		a.Read = store.Activity
+	}
+	env.route(a.Routes()...)
+}
+
 // serveProfiles has the edge serve the profiles of its subscribers.
 func (e *edgeNode) serveProfiles(cfg *config.Edge, o *edge.Options) {
 	e.profiles = edgeprofiles.New(edgeprofiles.Options{Subscribers: e.subscribers, Origins: e.subscribersOrigins, Keeper: e.seat.Keeper,
 		Settings: func() edgeprofiles.Settings { return edgeprofiles.Settings(e.live.get().Profiles) },
-		File:     cfg.StateFile(config.ProfileChangesFile), Log: e.log, Registerer: e.o.Registry})
+		Edge:     e.name, Playbacks: e.audience.TakePlaybacks,
+		File: cfg.StateFile(config.ProfileChangesFile), Log: e.log, Registerer: e.o.Registry})
 	o.Profiles = e.profiles
 	e.life.background("profiles of the edge", e.profiles.Run)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -22,7 +23,7 @@ import (
 type subscribersCmd struct {
 	Add      subscriberAddCmd      `cmd:"" help:"Add a subscriber, and print their password and link."`
 	List     subscriberListCmd     `cmd:"" help:"List or search the subscribers."`
-	Show     subscriberShowCmd     `cmd:"" help:"Show a subscriber with their link."`
+	Show     subscriberShowCmd     `cmd:"" help:"Show a subscriber with their link, playbacks and refusals."`
 	Set      subscriberSetCmd      `cmd:"" help:"Change a subscriber's packages, limits or expiry."`
 	Renew    subscriberRenewCmd    `cmd:"" help:"Extend a subscription. The link and the password stay."`
 	Suspend  subscriberSuspendCmd  `cmd:"" help:"End a subscriber's streams, and refuse new ones."`
@@ -45,38 +46,42 @@ type subscriberArg struct {
 func (c *subscriberArg) call(ctx context.Context, e env, link bool, request func(*api.Client) (api.Subscriber, error)) error {
 	var client *api.Client
 	return callAPI(&c.operatorFlags, e, func(cl *api.Client) (api.Subscriber, error) { client = cl; return request(cl) }, func(s api.Subscriber) error {
-		t := newTable()
-		t.line("name", s.Name)
-		if s.Password != "" {
-			t.line("password", s.Password)
-			fmt.Fprintln(e.err, "Pass the password on now: weir cannot show it again.")
-		}
-		if link && s.Link != "" {
-			n, err := client.Node(ctx)
-			if err != nil || n.URLs.Viewers == "" { // the password must still be printed
-				s.Warnings = append(s.Warnings, "this node does not know the viewers' URL: put that in front of the link, or set public_url")
-			}
-			t.line("link", n.URLs.Viewers+s.Link)
-		} else if link {
-			s.Warnings = append(s.Warnings, "the link is shown only with an admin token that is not read-only: use sudo, or give --admin-token")
-		}
-		t.line("state", s.State)
-		t.line("expires", expiryOf(s))
-		t.line("packages", dash(strings.Join(s.Packages, ", ")))
-		t.line("streams", streamsOf(s))
-		for _, more := range [][2]string{{"max height", strconv.Itoa(s.MaxHeight)}, {"max bit rate", rate(s.MaxBitrate)}} {
-			if more[1] != "0" && more[1] != "-" {
-				t.line(more[0], more[1])
-			}
-		}
-		for _, more := range [][2]string{{"external ID", s.ExternalID}, {"note", strings.Join(strings.Fields(s.Note), " ")}} {
-			if more[1] != "" {
-				t.line(more[0], more[1])
-			}
-		}
-		printWarnings(e, s.Warnings)
-		return t.print(e.out)
+		return printSubscriber(ctx, e, client, s, link)
 	})
+}
+
+func printSubscriber(ctx context.Context, e env, client *api.Client, s api.Subscriber, link bool) error {
+	t := newTable()
+	t.line("name", s.Name)
+	if s.Password != "" {
+		t.line("password", s.Password)
+		fmt.Fprintln(e.err, "Pass the password on now: weir cannot show it again.")
+	}
+	if link && s.Link != "" {
+		n, err := client.Node(ctx)
+		if err != nil || n.URLs.Viewers == "" { // the password must still be printed
+			s.Warnings = append(s.Warnings, "this node does not know the viewers' URL: put that in front of the link, or set public_url")
+		}
+		t.line("link", n.URLs.Viewers+s.Link)
+	} else if link {
+		s.Warnings = append(s.Warnings, "the link is shown only with an admin token that is not read-only: use sudo, or give --admin-token")
+	}
+	t.line("state", s.State)
+	t.line("expires", expiryOf(s))
+	t.line("packages", dash(strings.Join(s.Packages, ", ")))
+	t.line("streams", streamsOf(s))
+	for _, more := range [][2]string{{"max height", strconv.Itoa(s.MaxHeight)}, {"max bit rate", rate(s.MaxBitrate)}} {
+		if more[1] != "0" && more[1] != "-" {
+			t.line(more[0], more[1])
+		}
+	}
+	for _, more := range [][2]string{{"external ID", s.ExternalID}, {"note", strings.Join(strings.Fields(s.Note), " ")}} {
+		if more[1] != "" {
+			t.line(more[0], more[1])
+		}
+	}
+	printWarnings(e, s.Warnings)
+	return t.print(e.out)
 }
 
 func (c *subscriberArg) patch(ctx context.Context, e env, r api.SubscriberRequest) error {
@@ -188,12 +193,41 @@ func (c *subscriberSetCmd) Run(ctx context.Context, e env) error {
 
 type subscriberShowCmd struct {
 	subscriberArg `embed:""`
+
+	All bool `help:"Print all playbacks and refusals of the last two weeks, not only the latest ten."`
+}
+
+// A shownSubscriber is a subscriber with their activity, unless that cannot be read.
+type shownSubscriber struct {
+	api.Subscriber
+	Activity *api.SubscriberActivity `json:"activity,omitempty"`
 }
 
 // Run implements the command.
 func (c *subscriberShowCmd) Run(ctx context.Context, e env) error {
-	return c.call(ctx, e, true, func(client *api.Client) (api.Subscriber, error) {
-		return client.Subscriber(ctx, http.MethodGet, c.Name, nil)
+	var client *api.Client
+	read := func(cl *api.Client) (s shownSubscriber, err error) {
+		client = cl
+		s.Subscriber, err = client.Subscriber(ctx, http.MethodGet, c.Name, nil)
+		if err != nil {
+			return s, err
+		}
+		activity, err := client.SubscriberActivity(ctx, c.Name)
+		if err != nil { // as at a node of an earlier release
+			s.Warnings = append(s.Warnings, "their playbacks and refusals cannot be read: "+err.Error())
+			return s, nil
+		}
+		s.Activity = &activity
+		return s, nil
+	}
+	return callAPI(&c.operatorFlags, e, read, func(s shownSubscriber) error {
+		if err := printSubscriber(ctx, e, client, s.Subscriber, true); err != nil || s.Activity == nil {
+			return err
+		}
+		if c.All {
+			return printActivity(e, s.Activity, math.MaxInt)
+		}
+		return printActivity(e, s.Activity, usualEvents)
 	})
 }
 

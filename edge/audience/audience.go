@@ -63,6 +63,7 @@ type Counter struct {
 	errors    playerErrors
 	unsettled unsettled
 	cdns      cdnMeters
+	playbacks playbacks
 	shards    [shards]shard
 	latest    atomic.Pointer[Snapshot]
 
@@ -84,6 +85,7 @@ func New(o Options) *Counter {
 	o.MaxViewers = cmp.Or(o.MaxViewers, 1_000_000)
 	c := &Counter{opts: o, began: time.Now(), metrics: newMetrics(o.Registerer)}
 	c.channels = newChannels(c.metrics)
+	c.playbacks.began = c.began
 	c.latest.Store(&Snapshot{Edge: o.Edge, At: c.began})
 	return c
 }
@@ -100,7 +102,8 @@ type Request struct {
 	CMCD    cmcd.Data
 	Catalog Catalog
 
-	Subscriber bool // Claims are those of a subscriber
+	Subscriber bool  // Claims are those of a subscriber
+	Created    int64 // when that was added, in Unix seconds
 
 	// CDN names the one that sends the segments, if the request stands for them. Bitrate is then that of their rendition with
 	// its audio, in bits a second; 0: not known.
@@ -241,7 +244,8 @@ func (c *Counter) begin(sh *shard, ch *channel, r *Request) *session {
 		c.metrics.uncounted.Inc()
 		return nil
 	}
-	s := session{id: r.id, channel: ch, site: siteOf(r.Client), viewer: viewerOfRequest(r, r.Now.Sub(c.began))}
+	s := session{id: r.id, channel: ch, site: siteOf(r.Client), viewer: viewerOfRequest(r, r.Now.Sub(c.began)), subscribes: r.Subscriber}
+	s.viewer.subscription = subscriptionOf(r, ch)
 	if c.opts.Country != nil {
 		copy(s.country[:], c.opts.Country(r.Client))
 	}

@@ -18,7 +18,7 @@ func (c *Counter) Count() *Snapshot {
 	c.counting.Lock()
 	defer c.counting.Unlock()
 	at := time.Now()
-	n := count{now: at.Sub(c.began), unsettled: &c.unsettled, channels: make(map[*channel]*channelCount),
+	n := count{now: at.Sub(c.began), unsettled: &c.unsettled, playbacks: &c.playbacks, channels: make(map[*channel]*channelCount),
 		networks: make(map[site]*Network), addresses: make(map[site]bool, c.addresses), cdns: c.beginCDNCounts()}
 	for _, ch := range c.channels.all(at) {
 		n.channels[ch] = &channelCount{groups: make(map[groupKey]uint16), Channel: Channel{Name: ch.name, Since: ch.since, Shift: max(ch.lastShift, 1) - 1}}
@@ -44,6 +44,7 @@ func (c *Counter) Count() *Snapshot {
 type count struct {
 	now       time.Duration
 	unsettled *unsettled
+	playbacks *playbacks
 	channels  map[*channel]*channelCount
 	networks  map[site]*Network
 	addresses map[site]bool // of players that report: whether one of them stalls
@@ -69,6 +70,7 @@ func (n *count) addShard(sh *shard) {
 		switch ch := n.channels[s.channel]; {
 		case n.now-s.lastSeen > Window && !stuck, n.now-s.lastSeen > cmcd.MaxWait:
 			n.unsettled.set(s, false)
+			n.playbacks.pass(s, n.now, true)
 			return false
 		case ch == nil || !s.watches: // nil: the channel began during the count
 		case n.now-s.last <= Window:
@@ -80,6 +82,7 @@ func (n *count) addShard(sh *shard) {
 		case stuck && s.player.stalling(n.now):
 			n.addPlayer(ch, s)
 		}
+		n.playbacks.pass(s, n.now, false)
 		return true
 	})
 }

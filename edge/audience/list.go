@@ -14,12 +14,13 @@ import (
 // maxPlayer is how many bytes of a User-Agent are kept.
 const maxPlayer = 200
 
-// A viewer says whose a session is. Only [Counter.List] reads it.
+// A viewer says whose a session is. No request reads it.
 type viewer struct {
 	issuer, subject, session string
 	client                   netip.Addr
 	player                   unique.Handle[string]
 	began                    time.Duration
+	subscription
 }
 
 func viewerOfRequest(r *Request, now time.Duration) *viewer {
@@ -36,7 +37,10 @@ func viewerOfRequest(r *Request, now time.Duration) *viewer {
 func (c *Counter) List(match func(*visits.Visit) bool, most int) (some []visits.Over, all int) {
 	now := time.Since(c.began)
 	newest := map[viewer]time.Duration{} // when each device began its last session
-	device := func(v viewer) viewer { v.began = 0; return v }
+	device := func(v viewer) viewer {
+		v.began, v.subscription = 0, subscription{}
+		return v
+	}
 	var listed []session
 	c.eachWatching(now, func(s *session) {
 		if v := s.visit(); match(&v) {

@@ -35,6 +35,9 @@ type session struct {
 	viewer    *viewer
 	player    player
 	cdn       offload
+
+	subscribes bool // the viewer is a subscriber
+	passed     passed
 }
 
 // isPlaying is false for nil.

@@ -6,6 +6,10 @@ import (
 	"weir/internal/base/metric"
 )
 
+func newDroppedEvents(r prometheus.Registerer) prometheus.Counter {
+	return metric.With(r).Counter("weir_edge_activity_dropped_total", "Playbacks and refusals of subscribers that the edge had no room to note.")
+}
+
 func newMetrics(r prometheus.Registerer, q *queue) (failures prometheus.Counter) {
 	f := metric.With(r)
 	f.GaugeFunc("weir_edge_profiles_queued_bytes", "Changes to profiles that no origin has stored yet.", func() float64 { return float64(q.bytes()) })

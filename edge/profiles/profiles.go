@@ -1,4 +1,5 @@
-// Package profiles serves the viewers' API about profiles, and logs televisions in by a code.
+// Package profiles serves the viewers' API about profiles, and logs televisions in by a code. It also takes
+// subscribers' playbacks and refusals to the origins.
 //
 // It promises that a link reaches only its own profiles, that a child gets the subscriber's link only for the PIN, and
 // that changes to a memory and logins are accepted while no origin responds.
@@ -22,6 +23,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/edge/audience"
 	"weir/edge/cluster"
 	"weir/edge/internal/request"
 	"weir/edge/subscribers"
@@ -43,18 +45,22 @@ type Options struct {
 	Settings    func() Settings
 	File        string // keeps the changes that no origin has taken over a restart; "": none
 
+	Edge      string                                  // its name
+	Playbacks func(stopping bool) []audience.Playback // as [audience.Counter.TakePlaybacks]; nil: none are noted
+
 	Log        *slog.Logger          // nil: discard
 	Registerer prometheus.Registerer // nil: no metrics
 }
 
 // A Service is one edge's part in profiles. It is safe for concurrent use.
 type Service struct {
-	o       Options
-	routes  []route
-	origins *origins
-	queue   *queue
-	sender  *sender
-	logins  *profile.Logins
+	o        Options
+	routes   []route
+	origins  *origins
+	queue    *queue
+	sender   *sender
+	activity *activity
+	logins   *profile.Logins
 
 	requests *limit.Keyed // of each subscriber, and apart from that of their children
 	starts   *limit.Keyed // of logins, from each address
@@ -84,6 +90,7 @@ func New(o Options) *Service {
 		polls:    limit.NewKeyed(limit.Rate{PerSecond: 1, Burst: 30})}
 	s.origins = &origins{list: o.Origins, subscribers: o.Subscribers, log: o.Log, failures: newMetrics(o.Registerer, s.queue)}
 	s.sender = &sender{queue: s.queue, origins: s.origins, file: o.File, log: o.Log}
+	s.activity = newActivity(&o, s.origins, newDroppedEvents(o.Registerer))
 	handlers := map[string]handler{
 		"listProfiles":  {serve: s.list, children: true},
 		"addProfile":    {serve: s.add},
@@ -103,10 +110,11 @@ func New(o Options) *Service {
 	return s
 }
 
-// Run passes changes on to the origins, and follows children's limits, until ctx is done.
+// Run passes changes and activity on to the origins, and follows children's limits, until ctx is done.
 func (s *Service) Run(ctx context.Context) error {
 	var following sync.WaitGroup
 	following.Go(func() { s.followLimits(ctx) })
+	following.Go(func() { s.activity.run(ctx) })
 	s.sender.run(ctx)
 	following.Wait()
 	return nil

@@ -50,6 +50,7 @@ type Origin struct {
 	Drain     Drain     `yaml:"drain"`
 
 	Subscribers Subscribers `yaml:"subscribers"`
+	Activity    Activity    `yaml:"activity"`
 	DRM         DRM         `yaml:"drm"`
 	Rights      []Right     `yaml:"rights" live:"true"`
 

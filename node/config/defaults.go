@@ -10,6 +10,8 @@ func DefaultOrigin() *Origin {
 		Access: Access{Mode: AccessOpen},
 		Ingest: Ingest{Listen: ":8081", MaxUpload: 64 * MiB, MaxChannels: 1000, Create: true, Connections: 10_000,
 			StallTimeout: 30 * time.Second, SRT: SRT{Latency: 200 * time.Millisecond}, Watch: Watch{Poll: time.Second}},
+		Activity: Activity{Keep: true},
+
 		Fleet: defaultFleet(),
 		Peer:  Peer{Listen: ":" + peerPort},
 		Store: Store{Memory: 1 * GiB, KeepFree: 1 * GiB, S3: S3{PathStyle: "auto", Timeout: 20 * time.Second}},

@@ -83,6 +83,7 @@ func settingGroups() []settingGroup {
 		{"Profiles", []setting{
 			{"profiles.serve", edge, "Subscribers' profiles", "Subscribers have profiles, which follow them from one device to the next.", ""},
 			{"profiles.history", edge, "Playback history", "The app remembers what viewers have watched, and where they stopped.", ""},
+			{"activity.keep", origin, "Playbacks and refusals", "A subscriber's view shows what they played and were refused in the last two weeks.", "Turning it off erases those of all subscribers for good."},
 		}},
 		{"IPTV apps", []setting{
 			{"xtream.serve", edge, "Xtream Codes API", "Subscribers can log in to apps with their name and password.", ""},

@@ -15,7 +15,7 @@ func (s *Server) PeerHandler() web.Handler {
 			return profile.Reply{}, profile.ErrUnknownOp
 		}
 		rows, next, err := s.o.File.Scan(ctx, c.Cursor, false)
-		return profile.Reply{Changes: changesOf(rows), Cursor: next}, err
+		return profile.Reply{Changes: changesOf(rows), Notes: notesOf(rows), Cursor: next}, err
 	})
 }
 
@@ -47,7 +47,7 @@ func (s *Server) pullPage(ctx context.Context, peer web.Handler) (more bool, err
 	if page.Cursor == cursor || page.Cursor == "" {
 		return false, nil
 	}
-	if err := s.take(ctx, page.Changes); err != nil {
+	if _, err := s.takeBatch(ctx, page.Changes, page.Notes); err != nil {
 		return false, err
 	}
 	return true, s.o.File.SavePeerCursor(ctx, page.Cursor)

@@ -1,4 +1,5 @@
-// Package profiles stores viewers' profiles for edges, in a file that a pair mirrors or in a fleet's database.
+// Package profiles stores viewers' profiles for edges, in a file that a pair mirrors or in a fleet's database. Beside
+// them it keeps each subscriber's playbacks and refusals for two weeks.
 //
 // It promises that a batch is durable when it is acknowledged, that an attempt at a PIN is stored before it is answered,
 // that a subscriber's profiles are deleted with them, and that it holds no profile in memory.
@@ -45,10 +46,11 @@ type Subscribers interface {
 
 // Options configures a [Server]. Subscribers is required, and File or Database.
 type Options struct {
-	File        *records.TableFile // with a Database, its content is moved there
-	Database    records.Table
-	Subscribers Subscribers
-	Peer        func() web.Handler // returns the other origin of a pair, or nil; may be nil
+	File          *records.TableFile // with a Database, its content is moved there
+	Database      records.Table
+	Subscribers   Subscribers
+	Peer          func() web.Handler // returns the other origin of a pair, or nil; may be nil
+	KeepsActivity func() bool        // false erases all playbacks and refusals; nil: true
 
 	Log        *slog.Logger          // nil: discard
 	Registerer prometheus.Registerer // nil: no metrics
@@ -74,7 +76,11 @@ type failure struct {
 // New returns a Server.
 func New(o Options) *Server {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	s := &Server{o: o, store: &store{table: o.Database, log: o.Log}, logins: profile.NewLogins(), metrics: newMetrics(o.Registerer)}
+	if o.KeepsActivity == nil {
+		o.KeepsActivity = func() bool { return true }
+	}
+	s := &Server{o: o, store: &store{table: o.Database, keepsActivity: o.KeepsActivity, log: o.Log},
+		logins: profile.NewLogins(), metrics: newMetrics(o.Registerer)}
 	if o.Database == nil {
 		s.store.table = o.File
 	}
@@ -143,7 +149,7 @@ func (s *Server) respond(ctx context.Context, c *profile.Call) (reply profile.Re
 	case waiting > maxCalls:
 		err = errBusy
 	case c.Op == profile.Store:
-		err = s.take(limited, c.Changes)
+		reply.Receipt, err = s.takeBatch(limited, c.Changes, c.Notes)
 	default:
 		reply.Household, err = s.household(limited, c)
 	}

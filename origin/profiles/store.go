@@ -24,9 +24,10 @@ const (
 
 // A store keeps households in a table.
 type store struct {
-	table  records.Table
-	log    *slog.Logger
-	faults faultlog.Log
+	table         records.Table
+	keepsActivity func() bool
+	log           *slog.Logger
+	faults        faultlog.Log
 }
 
 // keysOf returns the keys of the base and the recent row of each owner.
@@ -41,7 +42,7 @@ func ownerOf(row records.Row) subscriber.ID { return subscriber.ID(row.Key[len(b
 
 func changesOf(rows []records.Row) (all []profile.Change) {
 	for _, row := range rows {
-		if json.Valid(row.Value) { // decode reports a damaged one when it is read
+		if !isActivity(row) && json.Valid(row.Value) { // decode reports a damaged one when it is read
 			all = append(all, profile.Change{Owner: ownerOf(row), Household: row.Value})
 		}
 	}
@@ -131,12 +132,12 @@ func fitsRecent(h profile.Household) bool {
 	return titles <= maxRecent && h.Lock == profile.Lock{}
 }
 
-// remove deletes the households of distinct owners. It writes nothing if none of them has one.
+// remove deletes the households and the activity of distinct owners. It writes nothing if none of them has any.
 func (s *store) remove(ctx context.Context, owners []subscriber.ID) error {
 	if len(owners) == 0 {
 		return nil
 	}
-	keys := keysOf(owners...)
+	keys := append(keysOf(owners...), activityKeys(owners...)...)
 	values, err := s.table.Get(ctx, keys)
 	if err != nil || !slices.ContainsFunc(values, func(v []byte) bool { return v != nil }) {
 		return err

@@ -15,21 +15,25 @@ const (
 	sweepEvery = 24 * time.Hour
 )
 
-// A sweeper deletes the profiles of former subscribers.
+// A sweeper deletes the profiles of former subscribers, and the activity that is no longer kept.
 type sweeper struct {
 	store       *store
 	subscribers Subscribers
 	due         time.Time // when all keys are checked
+	erased      bool      // all activity was erased since it was last kept
 }
 
 func (s *sweeper) sweep(ctx context.Context) error {
 	removed, all := s.subscribers.TakeRemoved()
 	err := s.removeGone(ctx, removed)
-	if err == nil && (!all || time.Now().After(s.due)) {
+	off := !s.store.keepsActivity()
+	erases := off && !s.erased
+	s.erased = off
+	if err == nil && (!all || erases || time.Now().After(s.due)) {
 		err = s.sweepAll(ctx)
 		s.due = time.Now().Add(sweepEvery)
 	}
-	if err != nil {
+	if err != nil || erases { // another origin of a fleet may have gone on storing for a moment
 		s.due = time.Now().Add(firstSweep)
 	}
 	return err
@@ -45,6 +49,9 @@ func (s *sweeper) sweepAll(ctx context.Context) error {
 			owners[i] = ownerOf(row)
 		}
 		if err := s.removeGone(ctx, owners); err != nil {
+			return err
+		}
+		if err := s.store.expire(ctx, rows); err != nil {
 			return err
 		}
 	}

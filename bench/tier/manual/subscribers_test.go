@@ -33,7 +33,9 @@ func TestSellingSubscriptions(t *testing.T) {
 		m.Save(m.Block("text", "exp_date"), "customers.csv")
 		m.Run(m.Block("sh", "subscribers import"))
 		m.Contains(m.Sh("weir subscribers export"), "bob,,basic,2030-01-31T23:59:59Z,1,")
-		m.Contains(m.Sh("weir subscribers show ann"), "active")
+		m.Contains(m.Run(m.Block("sh", "subscribers show")), "active", "refusals")
+		m.Run(m.Block("sh", "activity.keep"))
+		m.Contains(m.Sh("weir subscribers show ann"), "not kept")
 	})
 }
 

@@ -70,6 +70,11 @@ type Options struct {
 	Links   bool // the edge admits subscribers
 	// Xtream returns the time zone of the Xtream Codes API, or nil while that is off.
 	Xtream func() *time.Location
+
+	// Refused is told why a subscriber who has logged in does not get a path, which begins with their link. It may be nil.
+	Refused func(req *web.Request, path string, why error)
+	// LoginFailed is told of each login that fails, whether or not a subscriber has the name. It may be nil.
+	LoginFailed func(req *web.Request, name string, why error)
 }
 
 // A Server responds to apps.

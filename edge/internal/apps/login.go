@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strings"
 
+	"weir/edge/subscribers"
+	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
 )
 
@@ -72,9 +74,36 @@ func unescape(text string) string {
 	return text
 }
 
-// login checks the name and the password of a form. Many apps do not escape them, so a + in the query may be a plus or a
-// space. It corrects the form's password.
+// login checks the name and the password of a form, and reports a refusal.
 func (s *Server) login(req *web.Request, f form) (*Account, error) {
+	a, err := s.tryPasswords(req, f)
+	switch {
+	case err == nil && a.Refusal != nil:
+		s.reportRefusal(req, a, nil, a.Refusal)
+	case err != nil && s.opts.LoginFailed != nil:
+		s.opts.LoginFailed(req, f.Get("username"), err)
+	}
+	return a, err
+}
+
+// reportRefusal reports why a subscriber who has logged in is refused. The entry may be nil.
+func (s *Server) reportRefusal(req *web.Request, a *Account, e *lineup.Entry, why error) {
+	if s.opts.Refused == nil {
+		return
+	}
+	path := a.Prefix
+	if e != nil {
+		path += e.Dir
+	}
+	if e != nil && web.StatusOf(why) == http.StatusNotFound { // the app is not told that the title exists
+		why = subscribers.ErrPackage
+	}
+	s.opts.Refused(req, path, why)
+}
+
+// tryPasswords checks the name and the password of a form. Many apps do not escape them, so a + in the query may be a plus or a
+// space. It corrects the form's password.
+func (s *Server) tryPasswords(req *web.Request, f form) (*Account, error) {
 	if plus := unescape(f.rawPassword); strings.Contains(f.rawPassword, "+") {
 		if a, err := s.opts.Edge.Login(req, f.Get("username"), plus); web.StatusOf(err) != http.StatusForbidden {
 			f.Set("password", plus)

@@ -99,6 +99,7 @@ func (s *Server) serveMedia(ctx context.Context, req *web.Request) (*web.Respons
 	id, _ := strconv.Atoi(m.id) // 0 is no entry's
 	e := l.ByID(id)
 	if err := a.refusalOf(e); err != nil { // the redirect would name a title that the packages lack
+		s.reportRefusal(req, a, e, err)
 		return nil, err
 	}
 	if e.Encrypted && m.extension != "jpg" { // many apps choose the extension themselves

@@ -191,6 +191,7 @@ func subscriberOperations() []Operation {
 		{ID: "getSubscriber", Route: "GET " + one, Summary: "Get a subscriber",
 			Allow: Private, Redact: SubscriberLink, Audit: Silent, Forward: Nowhere,
 			Responses: ok(Subscriber{})},
+		activityOperation(),
 		{ID: "setSubscriber", Route: "PUT " + one, Summary: "Add or change a subscriber",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
 			Description: "A repeated request changes nothing more.", Body: SubscriberRequest{},

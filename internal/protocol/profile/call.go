@@ -31,7 +31,7 @@ type Op string
 
 // The calls, and the fields that they need. Those from Read to SetPIN return the Household, with the memory of Profile alone.
 const (
-	Store   Op = "store"   // Changes
+	Store   Op = "store"   // Changes or Notes; returns Receipt
 	Read    Op = "read"    // Owner, perhaps Profile
 	Add     Op = "add"     // Owner, Profile, Fields
 	Replace Op = "replace" // likewise
@@ -40,13 +40,14 @@ const (
 	TryPIN  Op = "try_pin" // likewise
 	Poll    Op = "poll"    // Code, Device; returns Link once the code is confirmed
 	Confirm Op = "confirm" // Code, Owner, Link
-	Pull    Op = "pull"    // Cursor; returns Changes and the next Cursor to the other origin of a pair
+	Pull    Op = "pull"    // Cursor; returns Changes, Notes and the next Cursor to the other origin of a pair
 )
 
 // A Call is a request of one node to another.
 type Call struct {
 	Op      Op                      `json:"op"`
 	Changes []Change                `json:"changes,omitempty"`
+	Notes   []Note                  `json:"notes,omitempty"` // origins of earlier releases ignore them
 	Owner   subscriber.ID           `json:"owner,omitempty"`
 	Profile string                  `json:"profile,omitempty"`
 	Fields  viewerapi.ProfileFields `json:"fields,omitzero"`
@@ -63,11 +64,28 @@ type Change struct {
 	Household json.RawMessage `json:"household"`
 }
 
+// A Note is to be merged into a subscriber's [Activity].
+type Note struct {
+	Owner    subscriber.ID `json:"owner"`
+	Activity []byte        `json:"activity"` // packed
+}
+
+// A Receipt says what an origin does with notes. One of an earlier release sends none.
+type Receipt string
+
+// The receipts.
+const (
+	Kept    Receipt = "kept"
+	NotKept Receipt = "not_kept" // the operator has turned that off
+)
+
 // A Reply is the result of a [Call].
 type Reply struct {
 	Household Household `json:"household,omitzero"`
 	Link      []byte    `json:"link,omitempty"`
 	Changes   []Change  `json:"changes,omitempty"`
+	Notes     []Note    `json:"notes,omitempty"`
+	Receipt   Receipt   `json:"receipt,omitempty"`
 	Cursor    string    `json:"cursor,omitempty"`
 }
 

@@ -1,5 +1,5 @@
 // Package profile is what origins and edges both know of viewers' profiles: their values, how two copies are merged,
-// the codes that log televisions in, and the calls between nodes.
+// the codes that log televisions in, subscribers' playbacks and refusals, and the calls between nodes.
 //
 // It promises that changes can be merged late, twice and in any order, and that the result has a bounded size.
 package profile

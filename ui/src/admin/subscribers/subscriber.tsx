@@ -22,6 +22,7 @@ import {
   usePoll,
   View,
 } from "../ui";
+import { Activity } from "./activity";
 import { endOf, expiry, monthsAfter, requestOf, State, SubscriberFields, type Subscription } from "./fields";
 
 const route = "/api/v1/subscribers/{name}";
@@ -72,6 +73,7 @@ export function Subscriber({ name }: { name: string }) {
                 <Settings of={s} />
               </Card>
             </div>
+            <Activity name={s.name} />
           </>
         )}
       </Loaded>

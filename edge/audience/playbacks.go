@@ -1,0 +1,110 @@
+package audience
+
+import (
+	"strings"
+	"sync"
+	"time"
+
+	"weir/edge/internal/request"
+	"weir/internal/protocol/subscriber"
+)
+
+// A subscriber's session is passed on when it begins and ends, and seldom between.
+const (
+	// PlaybackEvery is how often a playback that runs is passed on.
+	PlaybackEvery = 5 * time.Minute
+	// troubleEvery is how often one is whose player reports further stalls or errors.
+	troubleEvery = 30 * time.Second
+	// maxPlaybacks is how many wait for [Counter.TakePlaybacks].
+	maxPlaybacks = 100_000
+)
+
+// A Playback is the session of a subscriber, as it is so far.
+type Playback struct {
+	Subscriber  subscriber.ID
+	Title       string // the prefix of its paths, such as /live/news
+	CatchUp     bool   // it began as the catch-up of a channel
+	Player      string // the User-Agent
+	Began, Last time.Time
+	Ended       bool
+
+	Reports        bool // the player sends CMCD, which tells the rest
+	FirstFrame     time.Duration
+	Stalled        time.Duration
+	Stalls, Errors int
+}
+
+// A subscription is what a viewer has if they are a subscriber.
+type subscription struct {
+	created int64
+	title   string
+	catchUp bool
+}
+
+func subscriptionOf(r *Request, ch *channel) subscription {
+	if !r.Subscriber {
+		return subscription{}
+	}
+	s := subscription{created: r.Created, title: ch.prefix, catchUp: strings.HasPrefix(r.Path, "/live/") && request.IsRecorded(r.Path)}
+	if ch.name == Other || r.Suffix != "" {
+		prefix, _ := split(r.Path)
+		s.title = strings.Clone(prefix[:min(len(prefix), maxName)])
+	}
+	return s
+}
+
+// passed is what a session had when it was last passed on.
+type passed struct {
+	at       time.Duration
+	troubles int32
+	ever     bool
+	started  bool
+}
+
+// isDue reports whether a session that goes on is to be passed on.
+func (s *session) isDue(now time.Duration) bool {
+	since := now - s.passed.at
+	return !s.passed.ever || since >= PlaybackEvery || !s.passed.started && s.player.firstFrame > 0 ||
+		since >= troubleEvery && s.passed.troubles != s.player.troubles()
+}
+
+func (p *player) troubles() int32 { return int32(p.stalls + p.errors) }
+
+// playbacks wait to be taken.
+type playbacks struct {
+	began time.Time // as of the Counter
+
+	mu  sync.Mutex
+	all []Playback
+}
+
+// pass adds a session if it is a subscriber's playback, and due. The caller holds the mutex of its shard.
+func (w *playbacks) pass(s *session, now time.Duration, ended bool) {
+	if !s.subscribes || !s.watches && !s.passed.ever || !ended && !s.isDue(now) {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.all) >= maxPlaybacks { // one that goes on stays due
+		return
+	}
+	v, p := s.viewer, &s.player
+	s.passed = passed{at: now, troubles: p.troubles(), ever: true, started: p.firstFrame > 0}
+	w.all = append(w.all, Playback{Subscriber: subscriber.NewID(v.subject, v.created), Title: v.title, CatchUp: v.catchUp, Player: v.player.Value(),
+		Began: w.began.Add(v.began), Last: w.began.Add(max(s.last, v.began)), Ended: ended,
+		Reports: s.reports, FirstFrame: p.firstFrame, Stalled: p.stalled, Stalls: p.stalls, Errors: p.errors})
+}
+
+// TakePlaybacks returns the subscribers' playbacks that the counts since its last call have found to be new, changed or over.
+// An edge that is stopping receives all others too, as ended.
+func (c *Counter) TakePlaybacks(stopping bool) []Playback {
+	if stopping {
+		now := time.Since(c.began)
+		c.eachWatching(now, func(s *session) { c.playbacks.pass(s, now, true) })
+	}
+	c.playbacks.mu.Lock()
+	defer c.playbacks.mu.Unlock()
+	all := c.playbacks.all
+	c.playbacks.all = nil
+	return all
+}

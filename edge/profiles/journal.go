@@ -1,0 +1,202 @@
+package profiles
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/edge/audience"
+	"weir/internal/protocol/profile"
+	"weir/internal/protocol/subscriber"
+)
+
+const (
+	// sameEvent is the longest pause within a run of refusals, or within a playback.
+	sameEvent = 5 * time.Minute
+	// remember is how long an event that was sent waits for more. A playback that runs is heard of sooner.
+	remember = sameEvent + audience.PlaybackEvery
+	// A run of refusals is sent again when it has become twice as long, within these limits.
+	soonestRepeat, latestRepeat = 2 * time.Second, time.Minute
+	// noteFrame is what a note takes in a batch, beside its values.
+	noteFrame = len(`{"owner":"","activity":"===="},`)
+)
+
+// A journal has the events of one kind that an edge has yet to send, or that may still grow. It is safe for concurrent use.
+type journal struct {
+	capacity int // events, at about 400 bytes each
+	edge     string
+	dropped  prometheus.Counter
+
+	mu      sync.Mutex
+	byOwner map[subscriber.ID][]entry
+	size    int
+}
+
+type entry struct {
+	profile.Event
+	unsent bool
+	due    int64 // it is not sent before then
+
+	// A playback is made of sessions, since a pause or a full buffer ends one.
+	session int64  // when the last one began
+	before  counts // of the others
+}
+
+type counts struct{ stalls, stalled, errors int64 }
+
+// refuse counts a refusal. It keeps none of the topic's memory.
+func (j *journal) refuse(owner subscriber.ID, topic profile.Topic, now time.Time) {
+	at := now.UnixMilli()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	e := j.find(owner, topic, func(e *entry) bool { return at-e.Until <= sameEvent.Milliseconds() })
+	if e == nil {
+		e = j.add(owner, topic, at)
+	}
+	if e != nil {
+		e.Until, e.unsent = max(e.Until, at), true
+		e.Count++
+	}
+}
+
+// play notes how far a session has come.
+func (j *journal) play(p *audience.Playback) {
+	topic := profile.Topic{Kind: profile.Played, Title: profile.Printable(p.Title), CatchUp: p.CatchUp, Device: profile.Printable(p.Player)}
+	began := p.Began.UnixMilli()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	e := j.find(p.Subscriber, topic, func(e *entry) bool { return e.session == began })
+	if e == nil {
+		e = j.find(p.Subscriber, topic, func(e *entry) bool { return e.Ended && began > e.Until && began-e.Until <= sameEvent.Milliseconds() })
+	}
+	if e == nil {
+		e = j.add(p.Subscriber, topic, began)
+	}
+	if e == nil {
+		return
+	}
+	if e.session != began {
+		e.session, e.before = began, counts{e.Stalls, e.Stalled, e.Errors}
+	}
+	e.Until, e.Ended, e.unsent = p.Last.UnixMilli(), p.Ended, true
+	e.Reports, e.Start = e.Reports || p.Reports, cmp.Or(e.Start, p.FirstFrame.Milliseconds())
+	e.Stalls = e.before.stalls + int64(p.Stalls)
+	e.Stalled = e.before.stalled + p.Stalled.Milliseconds()
+	e.Errors = e.before.errors + int64(p.Errors)
+}
+
+// find returns an entry of a topic, or nil. The caller holds j.mu.
+func (j *journal) find(owner subscriber.ID, topic profile.Topic, matches func(*entry) bool) *entry {
+	own := j.byOwner[owner]
+	for i := range own {
+		if e := &own[i]; e.Topic == topic && matches(e) {
+			return e
+		}
+	}
+	return nil
+}
+
+// add returns a new entry, or nil if the journal is full. A subscriber who has as many as an origin would keep loses their
+// own oldest. The caller holds j.mu.
+func (j *journal) add(owner subscriber.ID, topic profile.Topic, at int64) *entry {
+	own := j.byOwner[owner]
+	i := len(own)
+	switch {
+	case len(own) >= topic.Kind.Limit():
+		i = oldest(own)
+		if own[i].unsent {
+			j.dropped.Inc()
+		}
+	case j.size >= j.capacity:
+		j.dropped.Inc()
+		return nil
+	default:
+		own = append(own, entry{})
+		j.byOwner[owner] = own
+		j.size++
+	}
+	kept := profile.Topic{Kind: topic.Kind, Title: strings.Clone(topic.Title), CatchUp: topic.CatchUp, Device: strings.Clone(topic.Device),
+		Reason: strings.Clone(topic.Reason)}
+	own[i] = entry{Event: profile.Event{Topic: kept, At: at, Until: at, Edge: j.edge}}
+	return &own[i]
+}
+
+func oldest(entries []entry) (at int) {
+	for i := range entries {
+		if entries[i].Until < entries[at].Until {
+			at = i
+		}
+	}
+	return at
+}
+
+// A noteBatch has the events for one call.
+type noteBatch struct {
+	events map[subscriber.ID]profile.Activity
+	room   int  // in bytes
+	full   bool // an event has not fitted
+}
+
+// add reports whether there was room for an event.
+func (b *noteBatch) add(owner subscriber.ID, e *profile.Event) bool {
+	packed := profile.PackedEvent + len(e.Title) + len(e.Device) + len(e.Reason) + len(e.Edge)
+	size := 0
+	if b.events[owner] == nil {
+		packed += profile.PackedFrame
+		size = noteFrame + len(`\u0000`)*len(owner) // JSON may escape each byte
+	}
+	size += packed*4/3 + 1 // as base64
+	if size > b.room {
+		b.full = true
+		return false
+	}
+	b.room -= size
+	b.events[owner] = append(b.events[owner], *e)
+	return true
+}
+
+func (b *noteBatch) notes() (all []profile.Note) {
+	for owner, events := range b.events {
+		all = append(all, profile.Note{Owner: owner, Activity: events.Pack()})
+	}
+	return all
+}
+
+// fill gives a batch the events that are due and fit, and forgets those that are over. With all, each unsent one is due.
+func (j *journal) fill(b *noteBatch, now time.Time, all bool) {
+	at := now.UnixMilli()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	crowded := j.size > j.capacity*3/4 // room for new events is worth more than the joining of repeats
+	for owner, own := range j.byOwner {
+		for i := range own {
+			if e := &own[i]; e.unsent && (all || at >= e.due) && !b.full && b.add(owner, &e.Event) {
+				e.sent(at)
+			}
+		}
+		kept := slices.DeleteFunc(own, func(e entry) bool { return !e.unsent && (crowded || at-e.Until > remember.Milliseconds()) })
+		j.size -= len(own) - len(kept)
+		if len(kept) == 0 {
+			delete(j.byOwner, owner)
+		} else if len(kept) < len(own) {
+			j.byOwner[owner] = kept
+		}
+	}
+}
+
+func (e *entry) sent(at int64) {
+	e.unsent = false
+	if e.Kind != profile.Played { // package audience spaces those
+		e.due = at + min(max(at-e.At, soonestRepeat.Milliseconds()), latestRepeat.Milliseconds())
+	}
+}
+
+func (j *journal) clear() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.byOwner, j.size = map[subscriber.ID][]entry{}, 0
+}

@@ -1,0 +1,125 @@
+package profile
+
+import (
+	"encoding/binary"
+	"errors"
+)
+
+// Packed activity is a mark, a list of texts, and the events. Each event is a list of numbers, of which some are
+// positions among the texts. A later release may append numbers. A list begins with its length, and all numbers are
+// unsigned varints.
+//
+// A row is rewritten for each playback, and nearly all its texts repeat: as JSON it would be ten times as large.
+const (
+	// packedMark is no JSON, so origins of earlier releases do not take a row for profiles.
+	packedMark = 1
+
+	eventNumbers = 15
+	maxEvents    = 1000
+
+	// PackedEvent is the most bytes that an event takes beside its texts, and PackedFrame the most that the rest takes.
+	PackedEvent = 1 + 4*2 + 7*binary.MaxVarintLen64 + 4 + 4*2
+	PackedFrame = 1 + 2 + 2
+)
+
+var errPacked = errors.New("the activity of a subscriber is malformed")
+
+// Pack returns the activity as bytes, which are the same for equal ones, and nil if it is empty.
+func (a Activity) Pack() []byte {
+	if len(a) == 0 {
+		return nil
+	}
+	var texts []byte
+	positions := map[string]int64{}
+	position := func(text string) int64 {
+		at, known := positions[text]
+		if !known {
+			at = int64(len(positions))
+			positions[text] = at
+			texts = append(binary.AppendUvarint(texts, uint64(len(text))), text...)
+		}
+		return at
+	}
+	events := binary.AppendUvarint(nil, uint64(len(a)))
+	for _, e := range a {
+		events = append(events, eventNumbers)
+		for _, n := range [eventNumbers]int64{int64(e.Kind), position(e.Title), position(e.Device), position(e.Reason), position(e.Edge),
+			e.At, e.Until - e.At, e.Count, e.Start, e.Stalled, e.Stalls, e.Errors, bit(e.CatchUp), bit(e.Ended), bit(e.Reports)} {
+			events = binary.AppendUvarint(events, uint64(n))
+		}
+	}
+	packed := binary.AppendUvarint([]byte{packedMark}, uint64(len(positions)))
+	return append(append(packed, texts...), events...)
+}
+
+func bit(set bool) int64 { return int64(compareBools(set, false)) }
+
+// Unpack reads what [Activity.Pack] has made. It leaves out the kinds of later releases.
+func Unpack(packed []byte) (Activity, error) {
+	if len(packed) == 0 {
+		return nil, nil
+	}
+	r := &unpacker{rest: packed[1:], failed: packed[0] != packedMark}
+	texts := make([]string, r.length(4*maxEvents))
+	for i := range texts {
+		size := r.length(MaxText)
+		texts[i], r.rest = string(r.rest[:size]), r.rest[size:]
+	}
+	text := func(position int64) string {
+		if uint64(position) >= uint64(len(texts)) {
+			r.failed = true
+			return ""
+		}
+		return texts[position]
+	}
+	count := r.length(maxEvents)
+	all := make(Activity, 0, count)
+	for range count {
+		n := r.numbers()
+		if uint64(n[0]) < uint64(Kinds) {
+			all = append(all, Event{Topic: Topic{Kind: Kind(n[0]), Title: text(n[1]), Device: text(n[2]), Reason: text(n[3]), CatchUp: n[12] != 0},
+				Edge: text(n[4]), At: n[5], Until: n[5] + n[6], Count: n[7], Start: n[8], Stalled: n[9], Stalls: n[10], Errors: n[11],
+				Ended: n[13] != 0, Reports: n[14] != 0})
+		}
+	}
+	if r.failed {
+		return nil, errPacked
+	}
+	return all, nil
+}
+
+// An unpacker reads numbers. After it has failed they are 0.
+type unpacker struct {
+	rest   []byte
+	failed bool
+}
+
+func (r *unpacker) number() uint64 {
+	n, size := binary.Uvarint(r.rest)
+	if size <= 0 || r.failed {
+		r.failed = true
+		return 0
+	}
+	r.rest = r.rest[size:]
+	return n
+}
+
+// length reads that of a list, each of whose items takes a byte or more.
+func (r *unpacker) length(limit int) int {
+	n := r.number()
+	if n > uint64(min(limit, len(r.rest))) {
+		r.failed = true
+		return 0
+	}
+	return int(n)
+}
+
+// numbers reads those of an event.
+func (r *unpacker) numbers() (known [eventNumbers]int64) {
+	for i := range r.length(len(r.rest)) {
+		if n := r.number(); i < len(known) {
+			known[i] = int64(n)
+		}
+	}
+	return known
+}
