@@ -311,6 +311,40 @@ store:
     # A request fails when it has made no progress for this long.
     timeout: 20s
 
+# Snapshots of the records, the profiles and the keys, without media. They are in
+# store.dir/snapshots. See docs/backups.md.
+backups:
+  # How often one is made. weir waits at least a hundred times as long as the last one
+  # took. With 0s, only operators and restores make them. (live)
+  every: 1h
+  # All of the last day are kept, and then the first of each day for this long. (live)
+  keep: 30d
+  # The most that they may take, in each place. Above it those within a day go first,
+  # and then the oldest days. The newest always stays. (live)
+  max: 2GiB
+  # A directory that gets a copy of each, best one that another machine has. (live)
+  #dir: /mnt/backups/weir
+  # A bucket that gets a copy of each. Snapshots hold your keys, so it must be private.
+  s3:
+    # The name of the bucket, which must exist.
+    #bucket: backups
+    # The bucket's server, as for store.s3.
+    #endpoint: https://s3.example.com
+    # The bucket's region, as for store.s3.
+    #region: eu-central-1
+    # The directory in the bucket for the copies.
+    #prefix: weir
+    # Where the bucket's name goes in requests, as for store.s3.
+    path_style: auto
+    # The CAs, in PEM, that may sign the server's certificate.
+    #ca_file: s3-ca.pem
+    # A file with the access keys, as for store.s3.
+    #credentials_file: s3.credentials
+    # The section of the credentials file.
+    #profile: default
+    # A request fails when it has made no progress for this long.
+    timeout: 20s
+
 # How channels are published. A channel appears when its encoder first pushes, so it
 # need not be listed here.
 channels:

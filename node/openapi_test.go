@@ -391,6 +391,9 @@ func (w walker) walkSubscribers() {
 		GET packages/basic
 		DELETE subscribers/ann
 		DELETE packages/basic`)
+	w.calls(`
+		GET snapshots
+		POST snapshots/%s/restore {"all": ["subscribers"], "dry_run": true}`, w.call("POST snapshots")["id"])
 }
 
 func (w walker) walkEdge() {

@@ -84,6 +84,9 @@ func (b *originNode) assemble(later *lateParts) error {
 	stragglers := b.secrets.addOrigin(b.env, b.keys, b.others)
 	b.reports.addOrigin(b.env.config, b.keys, b.encryption.service)
 	serveMover(b.env, mover)
+	if err := b.keepSnapshots(cfg); err != nil {
+		return err
+	}
 	if err := b.serveViewers(cfg, public, dir, stragglers); err != nil {
 		return err
 	}

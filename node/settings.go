@@ -15,6 +15,7 @@ import (
 type settingsPart struct {
 	*settings.Keeper
 	layers settings.Node
+	editor *settings.Editor            // nil: the node is no origin
 	follow func(context.Context) error // passes changes to the keeper
 }
 
@@ -75,7 +76,8 @@ func (p *settingsPart) readRecords(env *originEnv, r *recordStore, checker *late
 	}
 	p.follow = store.Run
 	check := func(ctx context.Context, next any) error { return checker.get().check(ctx, next) }
-	env.route(admin.SettingsRoutes(&settings.Editor{Store: store, Check: check, Volatile: r.volatile})...)
+	p.editor = &settings.Editor{Store: store, Check: check, Volatile: r.volatile}
+	env.route(admin.SettingsRoutes(p.editor)...)
 	env.warnOf(func() []string {
 		if !r.pulled() { // a new origin has its copy before its records
 			return nil

@@ -145,7 +145,7 @@ func (c *backupCmd) Run(ctx context.Context, e env) error {
 }
 
 type restoreCmd struct {
-	Dir         string `arg:"" help:"The directory that weir backup wrote."`
+	Dir         string `arg:"" help:"The directory that weir backup wrote, or the zip file of a snapshot."`
 	Check       bool   `xor:"check" help:"Only verify the checksums. This needs no config."`
 	SkipDamaged bool   `xor:"check" help:"Restore a backup that has damaged or missing files, without them."`
 
@@ -156,6 +156,9 @@ type restoreCmd struct {
 func (restoreCmd) Help() string {
 	return `Stop the origin and move its store.dir away first: a restore replaces nothing. It verifies the checksum of
 each file, and names those that are damaged or missing. No origin starts on an unfinished restore.
+
+A snapshot has no videos and no catch-up. To bring back only some subscribers, packages, channels or settings
+while weir runs, use weir snapshots restore.
 
 When root runs it, the files go to the owner of an empty store.dir, or else to the user who had them.
 
@@ -199,6 +202,9 @@ func (c *restoreCmd) Run(ctx context.Context, e env) error {
 	if got.Damaged > 0 {
 		got.Notes = append(got.Notes, fmt.Sprintf("damaged or missing files were left out: %d", got.Damaged))
 	}
+	if backup.IsSnapshot(c.Dir) {
+		got.Notes = append(got.Notes, "a snapshot has no media: videos and catch-up that were only in store.dir are not restored")
+	}
 	if cfg.DatabaseURL() != "" {
 		got.Notes = append(got.Notes, "if the database is lost too, make an empty one, start the origin, and run weir store adopt against it")
 	} else if cfg.Peer.On() || cfg.Store.S3.On() || c.Config == "" && c.Data != "" {
@@ -219,6 +225,8 @@ func (c *restoreCmd) check(ctx context.Context, e env, m *meter, o backup.ReadOp
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return errors.New("interrupted")
+	case errors.Is(err, backup.ErrDamaged) && backup.IsSnapshot(c.Dir):
+		return fmt.Errorf("%w; use another snapshot, or another copy of this one", err)
 	case errors.Is(err, backup.ErrDamaged):
 		return fmt.Errorf("%w; to repair it, delete the damaged copies and run weir backup again", err)
 	case err != nil:

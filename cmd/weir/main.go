@@ -184,45 +184,46 @@ When something is wrong:
 
 // commands are all of weir, as kong reads them.
 type commands struct {
-	Serve   serveCmd       `cmd:"" help:"Run weir on one machine: an origin, an edge, the operator's page and the player."`
-	Start   startCmd       `cmd:"" help:"Start the service of the package, now and at each boot, and print a link to its page."`
-	Status  statusCmd      `cmd:"" help:"Show on one screen whether all is well."`
-	Invite  inviteCmd      `cmd:"" help:"Make an invitation with which another machine joins as an edge, an origin or an encoder."`
-	Join    joinCmd        `cmd:"" help:"Take an invitation, and serve on this machine."`
-	Members machinesCmd    `cmd:"" name:"machines" help:"List the machines that have joined."`
-	Leave   leaveCmd       `cmd:"" help:"Drain a machine, and remove it from the service."`
-	Demo    demoCmd        `cmd:"" help:"Run the whole system on this machine: an origin, edges, a live channel, a player page."`
-	Encode  encodeCmd      `cmd:"" help:"Run an encoder, which has FFmpeg encode channels and pushes them to origins."`
-	Origin  originCmd      `cmd:"" help:"Run an origin, which takes streams from encoders and serves them to edges."`
-	Edge    edgeCmd        `cmd:"" help:"Run an edge, which serves viewers and requests each object once from other edges or origins."`
-	Channel channelCmd     `cmd:"" help:"Add, import, list, start, stop and remove channels, switch encoders, mark ad breaks."`
-	Source  sourceCmd      `cmd:"" help:"Add, list, refresh and remove partners' lists: files, URLs and Xtream logins."`
-	Fleet   fleetCmd       `cmd:"" help:"Show the origins and encoder machines that share a database, drain one."`
-	Cluster clusterCmd     `cmd:"" help:"Show the edges of a cluster and which owns what, drain an edge."`
-	CDN     cdnCmd         `cmd:"" name:"cdn" help:"Add, list and check the CDNs that send segments in the edges' place."`
-	Session sessionCmd     `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`
-	Viewers audienceCmd    `cmd:"" help:"Show how many watch on all edges of a cluster and how well, or the totals of each day."`
-	VOD     vodCmd         `cmd:"" name:"vod" help:"Add videos, and cut finished programmes out of channels."`
-	Catalog catalogCmd     `cmd:"" help:"Show and change the titles and programmes that apps receive."`
-	Sched   scheduleCmd    `cmd:"" name:"schedule" help:"Make, change and remove channels that air videos around the clock."`
-	Encrypt encryptionCmd  `cmd:"" name:"encryption" help:"Encrypt channels and videos, and list those that are."`
-	Setting settingsCmd    `cmd:"" name:"settings" help:"Show and change the settings that hold for all nodes."`
-	Rights  rightsCmd      `cmd:"" help:"Limit channels, videos and packages to countries, or make titles free to all."`
-	Store   storeCmd       `cmd:"" help:"Adopt an origin's store that is foreign or restored, move it into a database, settle conflicts."`
-	Publish publisherCmd   `cmd:"" name:"publisher" help:"Make, list and withdraw the keys with which encoders push."`
-	Secret  secretCmd      `cmd:"" help:"Replace the secrets of links, subscribers, content keys, origins and the cluster."`
-	Subs    subscribersCmd `cmd:"" name:"subscribers" help:"Add, list, renew, suspend, import and export subscribers."`
-	Package packagesCmd    `cmd:"" name:"packages" help:"Make and change the packages of channels and videos that subscribers have."`
-	Purge   purgeCmd       `cmd:"" help:"Remove objects from the caches of all edges of a cluster."`
-	Check   checkCmd       `cmd:"" help:"Check config files and print the effective config."`
-	Backup  backupCmd      `cmd:"" help:"Copy the store of an origin, which may be running, into a directory."`
-	Restore restoreCmd     `cmd:"" help:"Verify a backup, and restore an origin's store from it."`
-	Doctor  doctorCmd      `cmd:"" help:"Find what on this machine will hurt with many viewers, and say how to fix it."`
-	Login   loginCmd       `cmd:"" help:"Print a link that opens the operator's page, logged in."`
-	Staff   operatorsCmd   `cmd:"" name:"operators" help:"Add, list and remove the operators who log in to the page with a password."`
-	Token   tokenCmd       `cmd:"" help:"Make, check and revoke viewers' tokens, and make keys."`
-	Bench   benchCmd       `cmd:"" help:"Load tests with simulated viewers and idle connections."`
-	Version versionCmd     `cmd:"" help:"Print the version."`
+	Serve     serveCmd       `cmd:"" help:"Run weir on one machine: an origin, an edge, the operator's page and the player."`
+	Start     startCmd       `cmd:"" help:"Start the service of the package, now and at each boot, and print a link to its page."`
+	Status    statusCmd      `cmd:"" help:"Show on one screen whether all is well."`
+	Invite    inviteCmd      `cmd:"" help:"Make an invitation with which another machine joins as an edge, an origin or an encoder."`
+	Join      joinCmd        `cmd:"" help:"Take an invitation, and serve on this machine."`
+	Members   machinesCmd    `cmd:"" name:"machines" help:"List the machines that have joined."`
+	Leave     leaveCmd       `cmd:"" help:"Drain a machine, and remove it from the service."`
+	Demo      demoCmd        `cmd:"" help:"Run the whole system on this machine: an origin, edges, a live channel, a player page."`
+	Encode    encodeCmd      `cmd:"" help:"Run an encoder, which has FFmpeg encode channels and pushes them to origins."`
+	Origin    originCmd      `cmd:"" help:"Run an origin, which takes streams from encoders and serves them to edges."`
+	Edge      edgeCmd        `cmd:"" help:"Run an edge, which serves viewers and requests each object once from other edges or origins."`
+	Channel   channelCmd     `cmd:"" help:"Add, import, list, start, stop and remove channels, switch encoders, mark ad breaks."`
+	Source    sourceCmd      `cmd:"" help:"Add, list, refresh and remove partners' lists: files, URLs and Xtream logins."`
+	Fleet     fleetCmd       `cmd:"" help:"Show the origins and encoder machines that share a database, drain one."`
+	Cluster   clusterCmd     `cmd:"" help:"Show the edges of a cluster and which owns what, drain an edge."`
+	CDN       cdnCmd         `cmd:"" name:"cdn" help:"Add, list and check the CDNs that send segments in the edges' place."`
+	Session   sessionCmd     `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`
+	Viewers   audienceCmd    `cmd:"" help:"Show how many watch on all edges of a cluster and how well, or the totals of each day."`
+	VOD       vodCmd         `cmd:"" name:"vod" help:"Add videos, and cut finished programmes out of channels."`
+	Catalog   catalogCmd     `cmd:"" help:"Show and change the titles and programmes that apps receive."`
+	Sched     scheduleCmd    `cmd:"" name:"schedule" help:"Make, change and remove channels that air videos around the clock."`
+	Encrypt   encryptionCmd  `cmd:"" name:"encryption" help:"Encrypt channels and videos, and list those that are."`
+	Setting   settingsCmd    `cmd:"" name:"settings" help:"Show and change the settings that hold for all nodes."`
+	Rights    rightsCmd      `cmd:"" help:"Limit channels, videos and packages to countries, or make titles free to all."`
+	Store     storeCmd       `cmd:"" help:"Adopt an origin's store that is foreign or restored, move it into a database, settle conflicts."`
+	Publish   publisherCmd   `cmd:"" name:"publisher" help:"Make, list and withdraw the keys with which encoders push."`
+	Secret    secretCmd      `cmd:"" help:"Replace the secrets of links, subscribers, content keys, origins and the cluster."`
+	Subs      subscribersCmd `cmd:"" name:"subscribers" help:"Add, list, renew, suspend, import and export subscribers."`
+	Package   packagesCmd    `cmd:"" name:"packages" help:"Make and change the packages of channels and videos that subscribers have."`
+	Purge     purgeCmd       `cmd:"" help:"Remove objects from the caches of all edges of a cluster."`
+	Check     checkCmd       `cmd:"" help:"Check config files and print the effective config."`
+	Backup    backupCmd      `cmd:"" help:"Copy the store of an origin, which may be running, into a directory."`
+	Snapshots snapshotsCmd   `cmd:"" help:"List an origin's snapshots, make one, or undo a mistake from one while weir runs."`
+	Restore   restoreCmd     `cmd:"" help:"Verify a backup, and restore an origin's store from it."`
+	Doctor    doctorCmd      `cmd:"" help:"Find what on this machine will hurt with many viewers, and say how to fix it."`
+	Login     loginCmd       `cmd:"" help:"Print a link that opens the operator's page, logged in."`
+	Staff     operatorsCmd   `cmd:"" name:"operators" help:"Add, list and remove the operators who log in to the page with a password."`
+	Token     tokenCmd       `cmd:"" help:"Make, check and revoke viewers' tokens, and make keys."`
+	Bench     benchCmd       `cmd:"" help:"Load tests with simulated viewers and idle connections."`
+	Version   versionCmd     `cmd:"" help:"Print the version."`
 
 	Man        manCmd        `cmd:"" help:"Write the man pages."`
 	Completion completionCmd `cmd:"" help:"Print a script that completes weir's commands and flags in bash, zsh or fish."`

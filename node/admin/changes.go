@@ -138,6 +138,8 @@ func objectOf(r *http.Request, body []byte, response any) string {
 		words = []string{x.By, x.Value}
 	case api.ServiceSettings:
 		words = keysOfSettings(body, x)
+	case api.Snapshot:
+		words = []string{x.ID}
 	case api.Purge:
 		words = []string{x.Scope, shownOfPurge(x)}
 	case api.Link:

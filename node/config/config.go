@@ -53,6 +53,7 @@ type Origin struct {
 	Activity    Activity    `yaml:"activity"`
 	DRM         DRM         `yaml:"drm"`
 	Rights      []Right     `yaml:"rights" live:"true"`
+	Backups     Backups     `yaml:"backups"`
 
 	Database       string `yaml:"database" kind:"database"`
 	DatabaseFile   string `yaml:"database_file" kind:"file"`

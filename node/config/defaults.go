@@ -27,6 +27,7 @@ func DefaultOrigin() *Origin {
 		VOD:     defaultVOD(),
 		Catalog: defaultCatalog(),
 		DRM:     defaultDRM(),
+		Backups: defaultBackups(),
 		Limits:  defaultLimits(),
 		Admin:   Admin{Listen: "127.0.0.1:9180"},
 		Log:     Log{Level: "info", Format: "text"},

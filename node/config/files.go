@@ -40,6 +40,7 @@ func (c *Origin) readFiles(s *source) {
 	c.readDatabase(s)
 	if !s.encoder {
 		c.readStorage(s)
+		c.readBackups(s)
 		c.readCatalog(s)
 		c.Subscribers.readFiles(s)
 		c.DRM.readFiles(s)

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 )
@@ -80,13 +81,18 @@ func (id copyID) name() string {
 }
 
 // readManifest calls each for all entries of a backup. Only its result says whether the manifest is intact.
-func readManifest(dir *os.Root, each func(entry) error) (h header, err error) {
-	f, _, err := openFile(dir, manifestFile)
+func readManifest(dir *os.Root, each func(entry) error) (header, error) {
+	return readManifestOf(directory{Root: dir}, each)
+}
+
+func readManifestOf(from source, each func(entry) error) (h header, err error) {
+	name := filepath.Join(from.Name(), manifestFile)
+	f, _, err := from.open(manifestFile)
 	if err != nil {
 		return h, err
 	}
 	defer f.Close()
-	damaged := func(err error) error { return fmt.Errorf("%s is damaged: %w", f.Name(), err) }
+	damaged := func(err error) error { return fmt.Errorf("%s is damaged: %w", name, err) }
 	text, err := gzip.NewReader(f)
 	if err != nil {
 		return h, damaged(err)
@@ -97,7 +103,7 @@ func readManifest(dir *os.Root, each func(entry) error) (h header, err error) {
 		return h, damaged(err)
 	}
 	if h.Format != format {
-		return h, fmt.Errorf("%s has format %d, and this weir reads format %d: upgrade weir", f.Name(), h.Format, format)
+		return h, fmt.Errorf("%s has format %d, and this weir reads format %d: upgrade weir", name, h.Format, format)
 	}
 	for lines.Scan() {
 		e, err := parseEntry(lines.Text())

@@ -34,7 +34,7 @@ type reader struct {
 	copier
 	Summary
 	opts  ReadOptions
-	dir   directory
+	dir   source
 	owner owner
 	lost  map[string]bool // the paths of damaged files
 }
@@ -42,10 +42,10 @@ type reader struct {
 // openBackup verifies the manifest of a backup. The caller closes r.dir.
 func openBackup(ctx context.Context, dir string, o ReadOptions) (r *reader, err error) {
 	r = &reader{copier: copier{progress: o.Progress}, opts: o, lost: map[string]bool{}}
-	if r.dir, err = openDirectory(ctx, dir, false); err != nil {
+	if r.dir, err = openSource(ctx, dir); err != nil {
 		return nil, err
 	}
-	h, err := readManifest(r.dir.Root, func(e entry) error {
+	h, err := readManifestOf(r.dir, func(e entry) error {
 		r.count(e)
 		r.progress(0, 0)
 		return context.Cause(ctx)
@@ -74,7 +74,7 @@ func Check(ctx context.Context, dir string, o ReadOptions) (Summary, error) {
 
 // each calls do for all entries, and goes on after those that are damaged.
 func (r *reader) each(do func(entry) error) error {
-	_, err := readManifest(r.dir.Root, func(e entry) error {
+	_, err := readManifestOf(r.dir, func(e entry) error {
 		var err error = readError{fmt.Errorf("it is a link to %q", e.link)}
 		if !r.lost[e.link] {
 			err = do(e)
@@ -101,15 +101,15 @@ func (r *reader) read(ctx context.Context, e entry, to io.Writer) error {
 	damaged := func(how string) error {
 		return readError{fmt.Errorf("its copy %s %s", filepath.Join(r.dir.Name(), name), how)}
 	}
-	f, info, err := openFile(r.dir.Root, name)
+	f, size, err := r.dir.open(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return damaged("is missing")
 	} else if err != nil {
 		return damaged("cannot be read: " + err.Error())
 	}
 	defer f.Close()
-	if info.Size() != e.size {
-		return damaged(fmt.Sprintf("has %d bytes instead of %d", info.Size(), e.size))
+	if size != e.size {
+		return damaged(fmt.Sprintf("has %d bytes instead of %d", size, e.size))
 	}
 	sum, err := r.copy(ctx, to, f, e.size)
 	if err == nil && sum != e.sum {
@@ -118,11 +118,16 @@ func (r *reader) read(ctx context.Context, e entry, to io.Writer) error {
 	return err
 }
 
-// Restore puts a backup into a store.dir that is missing, is empty, or has an unfinished restore. Until it has
+// Restore puts a backup or a snapshot into a store.dir that is missing, is empty, or has an unfinished restore. Until it has
 // succeeded, [CheckWhole] fails for that directory.
 func Restore(ctx context.Context, dir string, s Store, o ReadOptions) (Summary, error) {
 	if err := checkApart(dir, s); err != nil {
 		return Summary{}, err
+	}
+	if IsSnapshot(dir) && !o.SkipDamaged { // it is small enough to be read twice
+		if found, err := Check(ctx, dir, o); err != nil {
+			return found, err
+		}
 	}
 	r, err := openBackup(ctx, dir, o)
 	if err != nil {

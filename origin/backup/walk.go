@@ -47,6 +47,8 @@ func isLeftOut(name string) bool {
 	switch name {
 	case lockFile, recordsFile + records.ReserveSuffix, fleetFile + records.ReserveSuffix, records.ProfilesFile + records.LockSuffix, "objects/.incoming":
 		return true
+	case SnapshotsDir: // they are backups themselves
+		return true
 	case "catalog/images": // a restored origin fetches them again; uploads are records
 		return true
 	case "clean": // with this mark a restored origin would use the names of segments again that caches still hold

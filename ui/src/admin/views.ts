@@ -1,5 +1,6 @@
 import type { ComponentType } from "preact";
 import { Changes, Links } from "./access";
+import { Backups } from "./backups";
 import { Channels, StreamKeys } from "./channels";
 import { EPG } from "./epg";
 import { Machines } from "./machines";
@@ -29,5 +30,6 @@ export const views: ViewEntry[] = [
   { path: "viewers", title: "Viewers", icon: "viewers", view: Viewers },
   { path: "machines", title: "Machines", icon: "machine", view: Machines },
   { path: "settings", title: "Settings", icon: "settings", view: Settings },
+  { path: "backups", title: "Backups", icon: "again", view: Backups },
   { path: "changes", title: "Changes", icon: "list", view: Changes },
 ];

@@ -1,0 +1,41 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+
+	"weir/internal/protocol/api"
+)
+
+// Snapshots are an origin's snapshots.
+type Snapshots interface {
+	List() (api.Snapshots, error)
+	Make(context.Context) (api.Snapshot, error)
+}
+
+// A Restorer brings back parts of a snapshot.
+type Restorer interface {
+	Restore(ctx context.Context, id string, r api.SnapshotRestore) (api.Restored, error)
+}
+
+// SnapshotRoutes returns the API about snapshots.
+func SnapshotRoutes(s Snapshots, restorer Restorer) []Route {
+	return []Route{
+		{"listSnapshots", func(*http.Request) (int, any, error) {
+			all, err := s.List()
+			return http.StatusOK, all, err
+		}},
+		{"makeSnapshot", func(r *http.Request) (int, any, error) {
+			made, err := s.Make(r.Context())
+			return http.StatusCreated, made, err
+		}},
+		{"restoreSnapshot", func(r *http.Request) (int, any, error) {
+			var asked api.SnapshotRestore
+			if err := api.ReadBody(r, &asked); err != nil {
+				return 0, nil, err
+			}
+			done, err := restorer.Restore(r.Context(), r.PathValue("snapshot"), asked)
+			return http.StatusOK, markDry(asked.DryRun, done), err
+		}},
+	}
+}

@@ -1,0 +1,53 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"weir/node/admin"
+	"weir/node/config"
+	"weir/node/snapshots"
+	"weir/origin"
+)
+
+// keepSnapshots has the origin make snapshots, and lets operators restore from them.
+func (b *originNode) keepSnapshots(cfg *config.Origin) error {
+	o := snapshots.Options{Config: b.env.config, State: b.membership.state, Records: b.records.embedded, Log: b.log, Registerer: b.env.registry}
+	if b.records.database != nil {
+		o.Records = b.records.database
+	}
+	if b.profiles != nil {
+		o.Profiles = b.profiles.Table()
+	}
+	if cfg.Backups.S3.On() {
+		bucket, err := NewBucket(&cfg.Backups.S3, nil, nil)
+		if err != nil {
+			return fmt.Errorf("backups.s3: %w", err)
+		}
+		o.Bucket = bucket
+		b.life.onStop("connections to the bucket of backups", func(context.Context) error {
+			bucket.Close()
+			return nil
+		})
+	}
+	keeper := snapshots.New(o)
+	restorer := &snapshots.Restorer{Keeper: keeper, Records: b.records.store, Sync: b.records.sync,
+		Subscribers: b.subscribers, Profiles: b.profiles, Settings: b.settings.editor, FollowChannels: b.followChannelRecords, InFleet: b.others.inFleet}
+	b.env.route(admin.SnapshotRoutes(keeper, restorer)...)
+	b.env.warnOf(keeper.Warnings)
+	b.env.onReload(func(*config.Origin) { keeper.Wake() })
+	b.life.background("snapshots", keeper.Run)
+	return nil
+}
+
+// followChannelRecords puts in force what was written past the editors of channels and schedules.
+func (b *originNode) followChannelRecords(ctx context.Context, started []string) (err error) {
+	b.records.added.CatchUp()
+	for _, name := range started {
+		if s, unknown := b.channels.origin.Stream(name); unknown == nil && s.State == origin.StateEnded {
+			err = errors.Join(err, b.channels.origin.Resume(name))
+		}
+	}
+	return errors.Join(err, b.schedules.stored.Feed.Sync(ctx), b.channels.transcoder.Apply())
+}

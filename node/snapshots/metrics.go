@@ -1,0 +1,43 @@
+package snapshots
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/base/metric"
+)
+
+// The places of snapshots.
+const (
+	placeLocal  = "local"
+	placeDir    = "dir"
+	placeBucket = "s3"
+)
+
+type metrics struct {
+	newest, bytes *prometheus.GaugeVec
+	failures      *prometheus.CounterVec
+}
+
+func newMetrics(reg prometheus.Registerer) metrics {
+	with := metric.With(reg)
+	m := metrics{
+		newest:   with.GaugeVec("weir_snapshot_newest_timestamp_seconds", "When the newest snapshot in a place was made, or 0.", "place"),
+		bytes:    with.GaugeVec("weir_snapshot_bytes", "The size of the snapshots in a place.", "place"),
+		failures: with.CounterVec("weir_snapshot_failures_total", "Attempts to make or to copy a snapshot that have failed, by place.", "place"),
+	}
+	for _, place := range []string{placeLocal, placeDir, placeBucket} {
+		m.note(place, time.Time{}, nil)
+	}
+	return m
+}
+
+func (m metrics) note(place string, newest time.Time, all []file) {
+	var total int64
+	for _, f := range all {
+		total += f.size
+	}
+	m.newest.WithLabelValues(place).Set(float64(max(0, newest.Unix())))
+	m.bytes.WithLabelValues(place).Set(float64(total))
+}

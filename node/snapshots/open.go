@@ -1,0 +1,79 @@
+package snapshots
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"weir/internal/protocol/api"
+	"weir/internal/storage/records"
+	"weir/origin/backup"
+)
+
+// An opened is the verified content of a snapshot.
+type opened struct {
+	id       string
+	records  *records.Image
+	profiles records.Table // it is empty if the snapshot has none
+}
+
+// read unpacks a snapshot, and calls use if it is intact. One snapshot is open at a time.
+func (k *Keeper) read(ctx context.Context, id string, use func(*opened) error) error {
+	if k.dir == "" {
+		return errNoStore
+	}
+	if err := k.opening.take(ctx); err != nil {
+		return err
+	}
+	defer k.opening.give()
+	f, ok := fileOf(strings.TrimSuffix(id, suffix)+suffix, 0)
+	if !ok || !backup.IsSnapshot(k.pathOf(f)) {
+		return api.Errorf(http.StatusNotFound, "no_such_snapshot", "this origin has no snapshot %.40q: weir snapshots list has their IDs", id)
+	}
+	k.mu.Lock()
+	k.opened = f
+	k.openedAt = time.Now()
+	k.mu.Unlock()
+	s, err := k.newScratch(ctx, "opened")
+	if err != nil {
+		return failure("the snapshot cannot be unpacked", err)
+	}
+	defer func() {
+		if err := s.remove(); err != nil {
+			k.o.Log.Warn("an unpacked snapshot cannot be deleted", "error", err)
+		}
+	}()
+	image, err := unpack(ctx, k.pathOf(f), s)
+	if errors.Is(err, backup.ErrDamaged) {
+		return api.Errorf(http.StatusConflict, "damaged_snapshot", "snapshot %s is damaged, so nothing was changed: choose another, or put a copy of it into %s: %w", f.id(), k.dir, err)
+	} else if err != nil {
+		return failure("the snapshot cannot be unpacked", err)
+	}
+	defer image.Close()
+	return use(&opened{f.id(), image, s.table()})
+}
+
+func unpack(ctx context.Context, snapshot string, s *scratch) (*records.Image, error) {
+	var profiles string
+	name, err := s.write("records.db", func(toRecords io.Writer) (err error) {
+		profiles, err = s.write(records.ProfilesFile, func(toProfiles io.Writer) error { return backup.Unpack(ctx, snapshot, toRecords, toProfiles) })
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if info, err := os.Stat(profiles); err == nil && info.Size() == 0 { // a table without a file is empty
+		if err := os.Remove(profiles); err != nil {
+			return nil, err
+		}
+	}
+	image, err := records.OpenImage(name)
+	if err != nil {
+		return nil, errors.Join(backup.ErrDamaged, err)
+	}
+	return image, nil
+}

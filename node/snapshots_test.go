@@ -1,0 +1,238 @@
+package node
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weir/bench/fixture/pgserver"
+	"weir/bench/fixture/s3server"
+	"weir/bench/tier"
+	"weir/internal/protocol/api"
+	"weir/origin"
+)
+
+func (o operator) makesSnapshot() string {
+	o.t.Helper()
+	made, err := o.MakeSnapshot(o.t.Context())
+	if err != nil {
+		o.t.Fatal(err)
+	}
+	return made.ID
+}
+
+// restores checks how many are added, changed and kept.
+func (o operator) restores(id string, r api.SnapshotRestore, want string) api.Restored {
+	o.t.Helper()
+	done, err := o.RestoreSnapshot(o.t.Context(), id, r)
+	if got := fmt.Sprint(done.Added, done.Changed, done.Kept); err != nil || got != want {
+		o.t.Fatalf("%+v: %+v, %v, want %s", r, done, err, want)
+	}
+	return done
+}
+
+// sends makes requests, each a method, a path below the API and a body, and returns the last response as text.
+func (o operator) sends(requests ...string) string {
+	o.t.Helper()
+	var last map[string]any
+	for _, request := range requests {
+		last = walker{o.t, o.running, adminToken}.call("%s", request)
+	}
+	return fmt.Sprint(last)
+}
+
+func (o operator) subscriberNow(name string) api.Subscriber {
+	s, _ := o.Subscriber(o.t.Context(), http.MethodGet, name, nil) // a missing one is zero
+	return s
+}
+
+// undoesAt makes mistakes at one origin, undoes them there, and expects both origins to be as before.
+func undoesAt(a, b operator) {
+	t := a.t
+	a.sends(`PUT packages/basic {"channels": ["news"]}`, `PUT subscribers/Ann {"packages": ["basic"], "password": "the password"}`,
+		`PUT channels/news/encoder {"input": "test", "on_air": false, "title": "News 24"}`, `PATCH settings {"set": {"brand.name": "Ours"}}`)
+	link := a.subscriberNow("ann").Link
+	tv := openApp(t, profilesEdge(t, b), link)
+	tv.gets("200", "profiles", `{"name":"Tom"}`)
+	openApp(t, profilesEdge(t, a), link).awaits("profiles", "Tom")
+	id := a.makesSnapshot()
+
+	b.sends("DELETE subscribers/ann", "DELETE packages/basic", `PATCH catalog/channels/news {"title": "Oops"}`, `PUT rights/channels/news {"countries": ["DE"]}`,
+		"DELETE channels/news", `PATCH settings {"set": {"brand.name": "Oops", "player.latency": "steady"}}`)
+	eventually(t, "the end of the link", func() bool { return !strings.HasPrefix(tv.call("profiles", ""), "200") })
+	eventually(t, "the end of the profiles", func() bool {
+		rows, _, err := a.origin.profiles.Table().Scan(t.Context(), "", true)
+		others, _, _ := b.origin.profiles.Table().Scan(t.Context(), "", true)
+		return err == nil && len(rows)+len(others) == 0
+	})
+
+	request := api.SnapshotRestore{Subscribers: []string{"ANN"}, Channels: []string{"News"}, All: []string{"settings"}, DryRun: true}
+	preview := a.restores(id, request, "3 2 0")
+	if text := fmt.Sprint(preview.Items); !strings.Contains(text, "Oops Ours") || a.subscriberNow("ann").Name != "" || preview.Before != "" {
+		t.Fatalf("the preview is %+v", preview)
+	}
+	request.DryRun = false
+	if done := a.restores(id, request, "3 2 0"); done.Before == "" {
+		t.Error("the state before is not saved")
+	}
+	for _, o := range []operator{a, b} {
+		if s := o.subscriberNow("ann"); s.Link != link || s.Name != "Ann" {
+			t.Errorf("the subscriber is %+v", s)
+		}
+		eventually(t, "the channel", func() bool {
+			text := o.sends("GET channels/news/encoder")
+			return strings.Contains(text, "input:[test]") && strings.Contains(text, "News 24")
+		})
+		if text := o.sends("GET settings/export"); !strings.Contains(text, "Ours") || strings.Contains(text, "steady") {
+			t.Errorf("the settings are %s", text)
+		}
+		if text := o.sends("GET packages/basic") + o.sends("GET rights/channels/news"); !strings.Contains(text, "channels:[news]") || strings.Contains(text, "DE") {
+			t.Errorf("the package and the rights are %s", text)
+		}
+	}
+	openApp(t, profilesEdge(t, b), link).awaits("profiles", "Tom")
+	tv.awaits("profiles", "Tom")
+	a.restores(id, request, "0 0 3")
+}
+
+func TestAPairUndoesMistakesFromOneOriginsSnapshot(t *testing.T) {
+	tier.Long(t)
+	a, b := newPairSites(t)
+	for _, s := range []*pairSite{a, b} {
+		s.write("subscribers.secret", originsSecret)
+		s.startWithStore("subscribers: {secret_file: subscribers.secret}")
+	}
+	undoesAt(a.operator, b.operator)
+}
+
+func TestAFleetUndoesMistakesFromOneOriginsSnapshot(t *testing.T) {
+	tier.Long(t)
+	pg := pgserver.Start(t)
+	join := func() operator {
+		c := profilesOrigin(t)
+		c.Database, c.Fleet.Listen = pg.URL, "127.0.0.1:0"
+		return newOperator(t, c)
+	}
+	a := join()
+	undoesAt(a, join())
+
+	pg.Stop()
+	a.makesSnapshot()
+	if all, err := a.Snapshots(t.Context()); err != nil || !strings.Contains(fmt.Sprint(all.Warnings), "not viewers' profiles") {
+		t.Errorf("without the database: %+v, %v", all, err)
+	}
+}
+
+func TestARestoreOfWhatIsMissingUndoesNoRenewal(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t, profilesOrigin(t))
+	file := []byte("name,password,external_id\n")
+	for i := range 2500 { // more than one write
+		file = fmt.Appendf(file, "c%04d,hunter2,%[1]d\n", i)
+	}
+	if _, err := o.ImportSubscribers(t.Context(), bytes.NewReader(file), nil); err != nil {
+		t.Fatal(err)
+	}
+	id := o.makesSnapshot()
+	o.sends("DELETE subscribers/c0001", "DELETE subscribers/c2499", `PATCH subscribers/c0002 {"expires": "2099-01-01"}`, `PUT subscribers/newer {"external_id": "1"}`)
+	all := api.SnapshotRestore{All: []string{"subscribers"}, Missing: true}
+	done := o.restores(id, all, "2 0 2498")
+	if o.subscriberNow("c0002").Expires.IsZero() || o.subscriberNow("c2499").ExternalID != "2499" || o.subscriberNow("c0001").ExternalID != "" || len(done.Items[0].Notes) != 1 {
+		t.Errorf("%+v", done)
+	}
+	all.Missing = false
+	o.restores(id, all, "0 1 2499")
+	if !o.subscriberNow("c0002").Expires.IsZero() || o.subscriberNow("newer").ExternalID != "1" {
+		t.Error("the expiry has stayed, or a newer subscriber has not")
+	}
+}
+
+func TestAReplacedLinkReturnsOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t, profilesOrigin(t))
+	leaked := o.linkOf("ann")
+	id := o.makesSnapshot()
+	o.sends("POST subscribers/ann/link")
+	second := o.subscriberNow("ann").Link
+	ann := api.SnapshotRestore{Subscribers: []string{"ann"}}
+	if done := o.restores(id, ann, "0 0 1"); o.subscriberNow("ann").Link != second || len(done.Items) != 1 {
+		t.Errorf("the link has changed, or no note says why not: %+v", done)
+	}
+	o.sends("DELETE subscribers/ann")
+	o.restores(id, ann, "1 0 0")
+	if o.subscriberNow("ann").Link == leaked {
+		t.Error("the leaked link works again")
+	}
+	ann.ReplacedLinks = true
+	if done := o.restores(id, ann, "0 1 0"); o.subscriberNow("ann").Link != leaked || strings.Contains(fmt.Sprint(done), leaked) {
+		t.Errorf("the link has not returned, or shows: %+v", done)
+	}
+}
+
+func TestARestoreThatIsRefusedChangesNothing(t *testing.T) {
+	t.Parallel()
+	c := profilesOrigin(t)
+	o := newOperator(t, c)
+	o.linkOf("ann")
+	id := o.makesSnapshot()
+	o.sends("DELETE subscribers/ann", `PATCH settings {"set": {"brand.name": "Newer"}}`)
+	refuses := func(r api.SnapshotRestore, want string) {
+		t.Helper()
+		r.Subscribers, r.Settings = append(r.Subscribers, "ann"), append(r.Settings, "brand.name")
+		_, err := o.RestoreSnapshot(t.Context(), id, r)
+		if !strings.Contains(fmt.Sprint(err), want) || o.subscriberNow("ann").Name != "" || !strings.Contains(o.sends("GET settings/export"), "Newer") {
+			t.Errorf("%+v: %v, want %q and no change", r, err, want)
+		}
+	}
+	refuses(api.SnapshotRestore{Subscribers: []string{"zoe"}}, `no subscriber "zoe"`)
+	refuses(api.SnapshotRestore{Packages: []string{"gold"}}, `no package "gold"`)
+	refuses(api.SnapshotRestore{Channels: []string{"nope"}}, `no channel "nope"`)
+	refuses(api.SnapshotRestore{Settings: []string{"brand.nam"}}, "brand.nam")
+	refuses(api.SnapshotRestore{All: []string{"videos"}}, "videos")
+	name := filepath.Join(c.Store.Dir, "snapshots", id+".zip")
+	content, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	content[200] ^= 1
+	if err := os.WriteFile(name, content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	refuses(api.SnapshotRestore{}, "is damaged")
+}
+
+func TestARestoredChannelIsOnAirAgain(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	o := newOperator(t, profilesOrigin(t))
+	publishes := func() bool {
+		s, err := o.origin.channels.origin.Stream("news")
+		return err == nil && s.State == origin.StateLive && !s.LastPush.IsZero() && !o.origin.records.added.IsStopped("news")
+	}
+	o.sends(`PUT channels/news/encoder {"input": "test", "ladder": ["144p"]}`)
+	eventually(t, "the channel", publishes)
+	id := o.makesSnapshot()
+	o.sends("POST channels/news/end")
+	o.restores(id, api.SnapshotRestore{All: []string{"channels"}}, "0 1 0")
+	eventually(t, "the channel after the restore", publishes)
+}
+
+func TestSnapshotsAreCopiedToTheirOwnBucket(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	c, server := profilesOrigin(t), s3server.Start(t)
+	c.Backups.S3.Bucket, c.Backups.S3.Endpoint, c.Backups.S3.CredentialsFile = s3server.Bucket, server.URL, server.CredentialsFile
+	o := newOperator(t, c)
+	id := o.makesSnapshot()
+	eventually(t, "the copy", func() bool { all, _ := o.Snapshots(t.Context()); return !all.Away.IsZero() })
+	if keys := server.Keys(); len(keys) != 1 || !strings.HasSuffix(keys[0], "/"+id+".zip") {
+		t.Errorf("the bucket has %v", keys)
+	}
+	server.Kill()
+	o.makesSnapshot()
+	eventually(t, "the warning", func() bool { return strings.Contains(o.sends("GET /-/ready"), "not copied to backups.s3") })
+}
