@@ -613,6 +613,17 @@ cdn:
   # monthly_limit weir warns, and at 100 % an overflow CDN gets no further viewers. (live)
   #providers: [{name: main, kind: cloudfront, host: cdn.example.com, key: PRIVATE_KEY, key_id: K2JCJMDEHXQW5F, pull_key: SECRET, use: overflow, countries: [US, CA], monthly_limit: 50TB}]
 
+# Where one edge of a cluster sends a message when no origin responds. In weir serve,
+# the origin sends all other problems there too. See docs/alerts.md.
+alerts:
+  # Up to 8 targets: the URLs of webhooks, and mail servers. Slack, Discord, Telegram and
+  # ntfy are recognised; #format=ntfy or the like at the end names the format of another
+  # host. weir settings set keeps them for all nodes instead. (live)
+  #to: ["https://ntfy.sh/SECRET-TOPIC", "smtp://USER:PASSWORD@mail.example.com:587?from=weir@example.com&to=ops@example.com"]
+  # The service requests this URL every minute. Set it to that of a monitor elsewhere,
+  # which then notices when all your machines are gone. (live)
+  #heartbeat: https://monitor.example/ping/SECRET
+
 # Your own services can decide who may watch, and receive events about viewers. See
 # docs/tokens.md.
 hooks:

@@ -833,6 +833,17 @@ admin:
     # including those from ACME. (live)
     as_viewers: false
 
+# Where the service sends a message when a problem begins, and when it ends. See
+# docs/alerts.md.
+alerts:
+  # Up to 8 targets: the URLs of webhooks, and mail servers. Slack, Discord, Telegram and
+  # ntfy are recognised; #format=ntfy or the like at the end names the format of another
+  # host. weir settings set keeps them for all nodes instead. (live)
+  #to: ["https://ntfy.sh/SECRET-TOPIC", "smtp://USER:PASSWORD@mail.example.com:587?from=weir@example.com&to=ops@example.com"]
+  # The service requests this URL every minute. Set it to that of a monitor elsewhere,
+  # which then notices when all your machines are gone. (live)
+  #heartbeat: https://monitor.example/ping/SECRET
+
 # weir logs to standard error.
 log:
   # The least important level that is logged. debug has a line for each request.

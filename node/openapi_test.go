@@ -407,6 +407,7 @@ func (w walker) walkEdge() {
 		GET viewers/days
 		GET cdns
 		POST cdn-checks {"cdn": "main"}
+		POST alert-tests
 		GET links
 		DELETE links/%s
 		POST revocations {"subject": "ann", "for": 3600}

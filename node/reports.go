@@ -25,11 +25,13 @@ type reportsPart struct {
 	origins    func() (map[string]web.Handler, []string) // nil: it posts to none
 
 	encrypts func() bool // any title; nil: the node is no origin
+
+	originsUp func() (up, all int) // nil: the node is no edge
 }
 
 // exchangeReports adds the differences and the other machines to the admin listener, once all parts are made.
 func (n *Node) exchangeReports(o *admin.Options) {
-	x := reports.New(reports.Options{Log: n.log, Registerer: o.Registerer, Traits: n.traits,
+	x := reports.New(reports.Options{Log: n.log, Registerer: o.Registerer, Traits: n.traits, Alerts: n.sendAlerts(o),
 		Machine: func() api.Machine { return n.admin.server.Machine() },
 		Nodes:   n.health.otherNodes, Neighbours: n.reports.neighbours, Origins: n.reports.origins})
 	n.reports.exchange = x
@@ -78,6 +80,7 @@ func (p *reportsPart) addOrigin(inForce func() *config.Origin, k *drm.Keys, e *e
 func (e *edgeNode) addReports(*config.Edge) error {
 	p := &e.reports
 	p.neighbours, p.origins = e.neighbours, e.reportedOrigins
+	p.originsUp = func() (int, int) { return e.edge.OriginsUp() }
 	p.traits = append(p.traits, func(t reports.Traits, f *reports.Fingerprints) {
 		pulls := slices.ContainsFunc(e.origins.List(), func(o edge.Origin) bool { return o.Name != e.dialer.local })
 		t.AddEdge(f, reports.Edge{Config: e.live.get(), Counting: e.secrets.ledger.CountingKeys, Fetched: e.verifier.Fetched(),

@@ -187,6 +187,7 @@ type commands struct {
 	Serve     serveCmd       `cmd:"" help:"Run weir on one machine: an origin, an edge, the operator's page and the player."`
 	Start     startCmd       `cmd:"" help:"Start the service of the package, now and at each boot, and print a link to its page."`
 	Status    statusCmd      `cmd:"" help:"Show on one screen whether all is well."`
+	Alerts    alertsCmd      `cmd:"" help:"Test the mail addresses and webhooks to which problems are sent."`
 	Invite    inviteCmd      `cmd:"" help:"Make an invitation with which another machine joins as an edge, an origin or an encoder."`
 	Join      joinCmd        `cmd:"" help:"Take an invitation, and serve on this machine."`
 	Members   machinesCmd    `cmd:"" name:"machines" help:"List the machines that have joined."`

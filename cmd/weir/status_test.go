@@ -15,6 +15,7 @@ import (
 	"weir/node"
 	"weir/node/config"
 	"weir/node/statedir"
+	"weir/node/status"
 )
 
 func TestStatusSaysWhetherAllIsWell(t *testing.T) {
@@ -53,7 +54,7 @@ func TestStatusSaysWhetherAllIsWell(t *testing.T) {
 			t.Fatal(errs)
 		}
 	}
-	var s summary
+	var s status.Summary
 	for until := time.Now().Add(time.Minute); s.Channels == nil || s.Channels.Problems < maxProblems+2; time.Sleep(50 * time.Millisecond) {
 		_, out, errs = weir(t, "", "status", "--json")
 		if json.Unmarshal([]byte(out), &s) != nil || time.Now().After(until) {
@@ -71,8 +72,8 @@ func TestStatusSaysWhetherAllIsWell(t *testing.T) {
 
 func TestStatusFitsOnAScreen(t *testing.T) {
 	var out strings.Builder
-	s := summary{Problems: make([]string, maxProblems+2)}
-	err := s.print(&out)
+	s := status.Summary{Problems: make([]string, maxProblems+2)}
+	err := printSummary(&out, &s)
 	if text := out.String(); err != nil || !strings.HasPrefix(text, "12 problems need") || !strings.Contains(text, "  and 2 more") {
 		t.Errorf("%v:\n%s", err, text)
 	}
@@ -139,7 +140,7 @@ func TestStatusAsksEachNodeOfTheMachine(t *testing.T) {
 			c, _ := api.New(api.Options{URL: url, Timeout: map[string]time.Duration{hung: 50 * time.Millisecond}[url]})
 			clients = append(clients, c)
 		}
-		s, err := summarize(t.Context(), clients)
+		s, err := status.Summarize(t.Context(), clients)
 		if got := fmt.Sprint(len(s.Nodes), s.Problems, err); !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("%q: %s, want %s", urls, got, want)
 		}

@@ -109,6 +109,9 @@ var fences = []fence{
 	{path: "github.com/go-jose/go-jose/v4", places: []string{"token/keyset.go", "token/jwe.go"}, tests: true}, // the second opinion of the fuzzers
 	{path: "github.com/oschwald/maxminddb-golang/v2", places: []string{"node/config/files.go"}},
 	{path: "github.com/minio/minio-go/v7", places: []string{"internal/storage/blob/s3"}},
+	{path: "github.com/wneessen/go-mail", places: []string{"node/alerts/mail.go"}, tests: true},
+	{path: "github.com/emersion/go-smtp", tests: true},
+	{path: "github.com/emersion/go-sasl", tests: true},
 	{path: "github.com/prometheus/procfs", places: []string{"node/machine"}, tests: true},
 	{path: "go.etcd.io/bbolt", places: []string{"internal/storage/records"}},
 	{path: "github.com/jackc/pgx/v5", places: []string{"internal/storage/records/postgres", "bench/fixture/pgserver"}},

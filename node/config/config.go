@@ -54,6 +54,7 @@ type Origin struct {
 	DRM         DRM         `yaml:"drm"`
 	Rights      []Right     `yaml:"rights" live:"true"`
 	Backups     Backups     `yaml:"backups"`
+	Alerts      Alerts      `yaml:"alerts"`
 
 	Database       string `yaml:"database" kind:"database"`
 	DatabaseFile   string `yaml:"database_file" kind:"file"`
@@ -212,6 +213,7 @@ type Edge struct {
 	Subscribers EdgeSubscribers `yaml:"subscribers"`
 	DRM         EdgeDRM         `yaml:"drm"`
 	CDN         CDN             `yaml:"cdn"`
+	Alerts      Alerts          `yaml:"alerts"`
 
 	OriginKey string `yaml:"-" file:"origin_key_file" live:"true"` // the secret in OriginKeyFile
 

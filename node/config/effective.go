@@ -60,6 +60,9 @@ func mappingOf(v reflect.Value) *yaml.Node {
 		if f.Tag.Get("kind") == "database" {
 			value = reflect.ValueOf(postgres.Redacted(value.String()))
 		}
+		if v.Type() == reflect.TypeFor[Alerts]() {
+			value = reflect.ValueOf(maskedAlerts(plain(value)))
+		}
 		if f.Tag.Get("kind") == "cdnkey" {
 			value = reflect.ValueOf(Masked)
 		}

@@ -166,6 +166,7 @@ func (c *Serve) shareSections(s *source) {
 			move()
 		}
 	}
+	c.checkAlerts(s)
 	share("admin", func() { c.Edge.Admin.Admin = c.Origin.Admin })
 	share("drain", func() { c.Edge.Drain = c.Origin.Drain })
 	share("log", func() {

@@ -28,13 +28,15 @@ const (
 	ProvidersKey = "encoder.source_hosts"
 	OpenToAllKey = "public"
 	CDNsKey      = "cdn.providers"
+	AlertsKey    = "alerts.to"
+	HeartbeatKey = "alerts.heartbeat"
 	guideKey     = "catalog.guide"
 	storeMaxKey  = "store.max"
 	defaultsKey  = "channels.defaults"
 )
 
 // settingGroups returns all settings, in the order in which operators see them. None may name a local file or program, or
-// concern the admin listener. Those of edges travel where a CDN can read them, so only CDNsKey, which is sealed, may hold a secret.
+// concern the admin listener. Those of edges travel where a CDN can read them, so only those that node/settings seals may hold a secret.
 func settingGroups() []settingGroup {
 	const (
 		edge, origin, encoding = api.OnEdge, api.OnOrigin, api.OnOrigin | api.OnEncoder
@@ -52,6 +54,10 @@ func settingGroups() []settingGroup {
 			{OpenToAllKey, 0, "Open to all", "Anybody may watch, without a link or a subscription.", "While this is on, paid channels and videos are free too."},
 			{"tokens.streams", edge, "Too many streams", "With one stream too many, either a viewer's oldest stream ends, or their newest is refused.", ""},
 			{"tokens.streams_per", edge, "Count streams by", "A link has one stream for each address that uses it, or for each channel that it plays.", ""},
+		}},
+		{"Alerts", []setting{
+			{AlertsKey, edge | origin, "Send problems to", "The webhook URLs of Slack, Discord, Telegram, ntfy or your own program, or a mail server as in " + mailExample + ".", ""},
+			{HeartbeatKey, edge | origin, "Heartbeat", "weir requests this URL every minute, so that a monitor elsewhere notices when all your machines are gone.", ""},
 		}},
 		{"Edges", []setting{
 			{"steering.redirect", edge, "Redirect viewers", "An edge that is filling up hands starting players to one with more room.", ""},

@@ -102,6 +102,8 @@ func ParseSetting(key string, typed, former any) (any, error) {
 		err = unmaskGuides(n, former)
 	case CDNsKey:
 		err = completeCDNs(n, former)
+	case AlertsKey, HeartbeatKey:
+		unmaskAlerts(n, former)
 	}
 	if err != nil {
 		return nil, err
@@ -148,7 +150,7 @@ func typedNode(k Key, typed any) (*yaml.Node, error) {
 	case !k.List || k.Kind == "ladder": // one height stands for a whole ladder
 		return nodeOfJSON(text), nil
 	}
-	if k.Kind == "guide" { // a URL and its options may have commas and blanks
+	if k.Kind == "guide" || k.Kind == "alert" { // a URL and its options may have commas and blanks
 		text = nextURL.ReplaceAllString(text, "\n$1")
 	} else {
 		text = strings.Join(strings.Fields(strings.ReplaceAll(text, ",", " ")), "\n")
@@ -160,7 +162,7 @@ func typedNode(k Key, typed any) (*yaml.Node, error) {
 	return list, nil
 }
 
-var nextURL = regexp.MustCompile(`(?i)[,\s]+(https?://)`)
+var nextURL = regexp.MustCompile(`(?i)[,\s]+((?:http|smtp)s?://)`)
 
 func parseList(text string) (*yaml.Node, error) {
 	s := newSource("")

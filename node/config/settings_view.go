@@ -48,6 +48,8 @@ func (x setting) masked(value any) any {
 		return maskedGuides(value)
 	case CDNsKey:
 		return MaskedCDNs(value)
+	case AlertsKey, HeartbeatKey:
+		return maskedAlerts(value)
 	}
 	return value
 }

@@ -81,6 +81,9 @@ var kinds = map[string]kind{
 	"keyid":   {"the ID of a public key in CloudFront, as in K2JCJMDEHXQW5F", pasted},
 	"pullkey": {"a secret of 16 to 256 characters", pasted},
 
+	"alert":     {alertExample, asIs(checkAlertTarget)},
+	"heartbeat": {heartbeatExample, asIs(checkHeartbeat)},
+
 	"dnsname":   {"a DNS name, as in tv.example.com", dnsName},
 	"email":     {"an email address, as in ops@example.com", asIs(checkEmail)},
 	"directory": {"the URL of an ACME directory, as in https://ca.example/acme/directory", asIs(checkDirectory)},

@@ -48,13 +48,16 @@ const (
 	queryAll = "all"
 	// queryRound requests the report of the node's last round, which costs it nothing. An earlier release sends a new one.
 	queryRound = "round"
+	// queryAlerts requests also what an origin has announced. An earlier release sends its report without that.
+	queryAlerts = "alerts"
 )
 
 // A report is what a node says of itself. Earlier releases send and read only the machine.
 type report struct {
 	api.Machine
-	Traits Traits        `json:"traits,omitempty"`
-	Others []api.Machine `json:"others,omitempty"`
+	Traits Traits          `json:"traits,omitempty"`
+	Others []api.Machine   `json:"others,omitempty"`
+	Alerts json.RawMessage `json:"alerts,omitempty"` // only within a pair or a fleet
 
 	received   time.Time
 	postedFrom string // an address; "": it was polled
@@ -75,8 +78,15 @@ type Options struct {
 	Nodes, Neighbours func() map[string]web.Handler
 	// Origins returns the origins that have said that they take reports, and the secrets that the node shares with them.
 	Origins    func() (byName map[string]web.Handler, secrets []string)
+	Alerts     Alerts // nil: the node takes no part in them
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
+}
+
+// Alerts is what the origins of a pair or a fleet tell each other, so that only one of them announces a problem.
+type Alerts interface {
+	Tell() json.RawMessage // nil: nothing
+	Hear(json.RawMessage) error
 }
 
 // An Exchange is one node's part in the exchange of reports.
@@ -139,7 +149,7 @@ func (x *Exchange) round(ctx context.Context) {
 	for name, peer := range peers {
 		query := queryRound // of a neighbour only the traits are needed
 		if nodes[name] != nil {
-			query = ""
+			query = queryAlerts
 		} else if agreed && x.renew(name) {
 			continue
 		}
@@ -185,7 +195,12 @@ func (x *Exchange) poll(ctx context.Context, name string, peer web.Handler, quer
 		x.o.Log.Debug("another node has sent no report", "node", name, "error", err) // others warn that it is away
 		return
 	}
-	r.Name, r.received = name, time.Now()
+	if query == queryAlerts && r.Alerts != nil && x.o.Alerts != nil {
+		if err := x.o.Alerts.Hear(r.Alerts); err != nil {
+			x.o.Log.Debug("another origin's alerts cannot be read: both may send them", "node", name, "error", err)
+		}
+	}
+	r.Name, r.received, r.Alerts = name, time.Now(), nil
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.heard[name] = r
@@ -229,7 +244,11 @@ func (x *Exchange) Serve(_ context.Context, req *web.Request) (*web.Response, er
 	if last := x.machine.Load(); req.Query == queryRound && last != nil && last.ID != "" {
 		return respond(&report{Machine: *last, Traits: *x.traits.Load()})
 	}
-	return respond(&report{Machine: x.o.Machine(), Traits: *x.traits.Load()})
+	own := &report{Machine: x.o.Machine(), Traits: *x.traits.Load()}
+	if req.Query == queryAlerts && x.o.Alerts != nil {
+		own.Alerts = x.o.Alerts.Tell()
+	}
+	return respond(own)
 }
 
 // overview returns this machine and those whose reports it has, without traits.

@@ -98,7 +98,7 @@ func (k *Keeper) FollowDirectories(ctx context.Context, announced func() []*dire
 // hear takes the newest announcement that the edge can trust.
 func (k *Keeper) hear(all []*directory.Settings, cfg *config.Edge) (refusal error) {
 	shared := &cfg.Subscribers.Subscribers
-	var trusted, ofEarlierReleases []*document
+	var trusted []*edgeDocument
 	var missed error
 	for _, s := range all {
 		d, err := decode(s.Document)
@@ -111,27 +111,28 @@ func (k *Keeper) hear(all []*directory.Settings, cfg *config.Edge) (refusal erro
 			risky := slices.DeleteFunc(d.keys(), isHarmless)
 			maps.DeleteFunc(d.Settings, func(key string, _ any) bool { return !isHarmless(key) })
 			missed = cmp.Or(missed, checkUnproven(risky, cfg))
-			trusted = append(trusted, &d.document)
+			trusted = append(trusted, d)
 		case !isProven(s, shared.Secrets()):
 			if d.Version > 0 {
 				refusal = errors.New("its origins cannot prove theirs: give them the same subscribers.secret_file")
 			}
-		case d.Sealed == nil: // its origin cannot say whether the service has CDNs, so the edge keeps its own
-			d.takeSecret(k.current.Load().Settings)
-			ofEarlierReleases = append(ofEarlierReleases, &d.document)
 		default:
-			if err := d.unseal(shared.Secrets()); err != nil {
+			if err := d.unseal(shared.Secrets(), k.current.Load().Settings); err != nil {
 				refusal = err
 				continue
 			}
-			trusted = append(trusted, &d.document)
+			trusted = append(trusted, d)
 		}
 	}
-	trusted = append(trusted, ofEarlierReleases...) // the first of one version wins
 	if len(trusted) == 0 {
 		return refusal
 	}
-	return cmp.Or(k.takeNewest(trusted), missed)
+	slices.SortStableFunc(trusted, func(a, b *edgeDocument) int { return a.unknown() - b.unknown() }) // the first of one version wins
+	var documents []*document
+	for _, d := range trusted {
+		documents = append(documents, &d.document)
+	}
+	return cmp.Or(k.takeNewest(documents), missed)
 }
 
 // isHarmless reports whether another party may choose a setting for an edge at which all may watch anyway. It must not

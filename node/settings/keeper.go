@@ -128,6 +128,9 @@ func readCopy(file string) (*savedCopy, error) {
 	return &c, nil
 }
 
+// File returns [Options.File].
+func (k *Keeper) File() string { return k.o.File }
+
 // Copy returns the content of [Options.File] for a new node with some parts. It has their secrets in the clear.
 func (k *Keeper) Copy(parts api.Parts) []byte { return k.share(parts).text() }
 

@@ -13,61 +13,99 @@ import (
 	"weir/node/config"
 )
 
-// An edgeDocument is a document as the directory has it, where a CDN can read it. The setting with the CDNs' keys is
-// not among its clear ones.
+// An edgeDocument is a document as the directory has it, where a CDN can read it. The settings with secrets are not among
+// its clear ones.
 type edgeDocument struct {
 	document
-	// Sealed has that setting once for each secret of subscribers that counts. It is empty if the service has no such
-	// setting, and nil if the origin is of a release that does not know it.
-	Sealed [][]byte `json:"sealed,omitzero"`
+	// Each of these has its settings once for each secret of subscribers that counts. It is empty if the service has no such
+	// setting, and nil if the origin is of a release that does not know them.
+	Sealed       [][]byte `json:"sealed,omitzero"`
+	SealedAlerts [][]byte `json:"sealed_alerts,omitzero"`
 }
 
-// seal takes the secret setting out of d, which must be the caller's own, and encrypts it for each of the secrets.
+// An envelope is a field of an edgeDocument, with the keys of the settings that it holds.
+type envelope struct {
+	sealed *[][]byte
+	keys   []string
+}
+
+// envelopes returns one for each release that has added secret settings, since an edge reads the absence of a key from an
+// envelope as "not set".
+func (d *edgeDocument) envelopes() []envelope {
+	return []envelope{{&d.Sealed, []string{config.CDNsKey}}, {&d.SealedAlerts, []string{config.AlertsKey, config.HeartbeatKey}}}
+}
+
+// seal takes the secret settings out of d, which must be the caller's own, and encrypts them for each of the secrets.
 func seal(d *document, secrets []string) *edgeDocument {
-	value, set := d.Settings[config.CDNsKey]
-	delete(d.Settings, config.CDNsKey)
-	out := &edgeDocument{*d, [][]byte{}}
-	if !set {
-		return out
-	}
-	text := encode(config.Values{config.CDNsKey: value})
-	for _, secret := range secrets {
-		out.Sealed = append(out.Sealed, sealer(secret).Seal(nil, nil, text, nil))
+	out := &edgeDocument{document: *d}
+	for _, e := range out.envelopes() {
+		*e.sealed = [][]byte{}
+		values := config.Values{}
+		e.copy(values, d.Settings)
+		if len(values) == 0 {
+			continue
+		}
+		for key := range values {
+			delete(d.Settings, key)
+		}
+		for _, secret := range secrets {
+			*e.sealed = append(*e.sealed, sealer(secret).Seal(nil, nil, encode(values), nil))
+		}
 	}
 	return out
 }
 
-// unseal puts the secret setting back among the others.
-func (d *edgeDocument) unseal(secrets []string) error {
-	if len(d.Sealed) == 0 {
-		return nil
+// unseal puts the secret settings back among the others. Of those that its origin does not know, the edge keeps its own.
+func (d *edgeDocument) unseal(secrets []string, own config.Values) error {
+	for _, e := range d.envelopes() {
+		values, err := e.open(secrets)
+		if err != nil {
+			return err
+		}
+		if *e.sealed == nil {
+			values = own
+		}
+		e.copy(d.Settings, values)
+	}
+	return nil
+}
+
+// unknown returns how many envelopes the origin does not know.
+func (d *edgeDocument) unknown() int {
+	return len(slices.DeleteFunc(d.envelopes(), func(e envelope) bool { return *e.sealed != nil }))
+}
+
+func (e envelope) open(secrets []string) (config.Values, error) {
+	if len(*e.sealed) == 0 {
+		return nil, nil
 	}
 	for _, secret := range secrets {
-		for _, sealed := range d.Sealed {
+		for _, sealed := range *e.sealed {
 			var values config.Values
 			if text, err := sealer(secret).Open(nil, nil, sealed, nil); err == nil && json.Unmarshal(text, &values) == nil {
-				d.takeSecret(values)
-				return nil
+				return values, nil
 			}
 		}
 	}
-	return errors.New("it cannot decrypt its origins' " + config.CDNsKey + ": give them the same subscribers.secret_file")
+	return nil, errors.New("it cannot decrypt its origins' " + e.keys[0] + ": give them the same subscribers.secret_file")
 }
 
-// keys returns those of the settings that d has, sealed or not.
+// copy copies those of the envelope's settings that are set.
+func (e envelope) copy(to, from config.Values) {
+	for _, key := range e.keys {
+		if value, set := from[key]; set {
+			to[key] = value
+		}
+	}
+}
+
+// keys returns those of the settings that d has and that viewers would miss, sealed or not.
 func (d *edgeDocument) keys() []string {
 	all := slices.Collect(maps.Keys(d.Settings))
 	if len(d.Sealed) > 0 {
 		all = append(all, config.CDNsKey)
 	}
 	return all
-}
-
-// takeSecret gives d the secret setting of other values, if they have it.
-func (d *edgeDocument) takeSecret(from config.Values) {
-	if value, set := from[config.CDNsKey]; set {
-		d.Settings[config.CDNsKey] = value
-	}
 }
 
 // sealer returns AES-256-GCM with a key of its own. No proof equals that key, since proofs have another label.

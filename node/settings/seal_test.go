@@ -69,7 +69,7 @@ func TestTheKeysOfCDNsReachEdgesOnlySealed(t *testing.T) {
 			t.Errorf("with %s, the edge has %v: %v", secret, got, err)
 		}
 	}
-	if err := d.unseal([]string{"a-third-secret"}); err == nil {
+	if err := d.unseal([]string{"a-third-secret"}, nil); err == nil {
 		t.Error("another secret opens the setting")
 	}
 	if got := k.Warnings(); len(got) > 0 {
@@ -135,4 +135,32 @@ func TestCDNsThatDoNotFitTheNodeAreListedAllTheSame(t *testing.T) {
 	if text := string(encode(x)); x.Problem == "" || !strings.Contains(text, "cdn.example.com") || strings.Contains(text, "hush") {
 		t.Error(text)
 	}
+}
+
+// A CDN could otherwise post to the operators' chat.
+func TestTheTargetsOfAlertsReachEdgesOnlySealed(t *testing.T) {
+	withAlerts := func(version int64) *document {
+		return &document{version, config.Service{Settings: config.Values{config.AlertsKey: []any{"https://ntfy.sh/hush"}, config.HeartbeatKey: "https://a.example/hush"}}}
+	}
+	k, dir := originWith(t, withAlerts(1), oneSecret)
+	if text := string(dir.Settings.Document) + string(k.Copy(api.OnEncoder)); strings.Contains(text, "hush") || !strings.Contains(text, `"sealed":[]`) {
+		t.Errorf("others read %s", text)
+	}
+	earlier := func(version int64) *directory.Settings { // it knows CDNs, and no alerts
+		text := encode(&edgeDocument{document: document{Version: version}, Sealed: [][]byte{}})
+		return &directory.Settings{Document: text, Proofs: [][]byte{proof(oneSecret, text)}}
+	}
+	edge, hear := edgeWith(t, oneSecret)
+	f := func(want bool, all ...*directory.Settings) {
+		t.Helper()
+		err := hear(all...)
+		if got := edge.loaded.Alerts; err != nil || (len(got.To) == 1) != want || (got.Heartbeat != "") != want {
+			t.Errorf("the edge has %v: %v", got, err)
+		}
+	}
+	f(true, earlier(1), dir.Settings)
+	f(true, earlier(2))
+	f(false, earlier(3), announced(t, &document{Version: 3}, oneSecret))
+	edge, hear = edgeWith(t, "") // it cannot tell who has chosen the targets
+	f(false, dir.Settings)
 }

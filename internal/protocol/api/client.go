@@ -41,6 +41,8 @@ type Options struct {
 	Roots *x509.CertPool // who may sign the certificate of an https listener; nil: the system's CAs
 
 	SubPath bool // URL may have a path, below which a proxy serves the listener
+
+	Transport http.RoundTripper // reaches the listener; nil: the network
 }
 
 // usualPorts are the default ports of admin listeners.
@@ -78,6 +80,7 @@ func New(o Options) (*Client, error) {
 		MaxResponseHeaderBytes: 64 << 10,
 		DisableKeepAlives:      true,
 	}
+	c.http.Transport = cmp.Or(o.Transport, c.http.Transport)
 	c.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return c, nil
 }

@@ -18,6 +18,7 @@ func Sections() []Section {
 		{"Rights", "Edges serve a limited title only in its countries, and a free one without a token. A setting holds for a name, also before its title exists.", OnOrigin, rightsOperations()},
 		{"Subscribers", "Subscribers are customers with a name, a password and a link, and packages say what they may watch. They need subscribers.secret_file.", OnOrigin, subscriberOperations()},
 		{"Operators", "Operators log in to the page of any node with a name and a password.", OnOrigin, operatorOperations()},
+		{"Alerts", "The setting alerts.to lists where the service sends its problems.", OnOrigin, alertOperations()},
 		{"Secrets", "A node responds for its cluster, its pair or fleet, and its admin.origins. No response shows a secret.", OnOrigin | OnEdge, secretOperations()},
 		{"Membership", "Only weir serve has these, in whichever role it has joined.", OnServe, membershipOperations()},
 		{"Store", "An origin keeps operators' changes in its store of records.", OnOrigin, append(storeOperations(), keptOperations()...)},

@@ -64,7 +64,7 @@ type SettingsRequest struct {
 
 // A SettingsExport has the settings that are not defaults.
 type SettingsExport struct {
-	YAML string `json:"yaml"` // A config file. It has the passwords of EPG sources.
+	YAML string `json:"yaml"` // A config file. It has the secrets of EPG sources, CDNs and alerts.
 }
 
 // ServiceSettings returns the settings of the service.

@@ -24,7 +24,8 @@ function ConfigFile() {
   const poll = usePoll((signal) => api.GET("/api/v1/settings/export", { params, signal }), [kind], 0);
   const kinds = Object.keys(files).map((key): [string, string] => [key, `weir ${key}`]);
   const file = files[kind] ?? "";
-  const hint = "It has the passwords of EPG sources. Keys that you put into a config file become read-only here.";
+  const hint =
+    "It has the secrets of EPG sources, CDNs and alerts. Keys that you put into a config file become read-only here.";
   return (
     <>
       <Field label="For" name="for" options={kinds} value={kind} onInput={setKind} />

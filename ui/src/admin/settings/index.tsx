@@ -18,6 +18,7 @@ import {
   usePoll,
   View,
 } from "../ui";
+import { TestAlerts } from "./alerts";
 import { CDNs } from "./cdns";
 import { Change, Reset } from "./change";
 import { Export } from "./export";
@@ -96,6 +97,7 @@ function Group({ of, version }: { of: Setting[]; version: string }) {
           ))}
         </ul>
       )}
+      <TestAlerts of={rows.filter((s) => s.key.startsWith("alerts."))} />
     </>
   );
 }

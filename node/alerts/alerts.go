@@ -1,0 +1,225 @@
+// Package alerts tells operators by mail and by webhooks when a problem of the service begins, and when it ends.
+//
+// Of the origins that hear each other, the one that has run longest looks for problems and sends. The others keep a copy of
+// what it has announced. An edge sends only that no origin responds (decision 103).
+//
+// It promises that neither a restart nor a successor repeats a message, that a problem which comes and goes causes few, that
+// a target which fails delays nothing else and becomes a warning, and that no message, log or error has a target's secret.
+//
+// Its exported names are for cmd/weir, and may change in any release.
+package alerts
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/base/loop"
+	"weir/internal/protocol/api"
+	"weir/node/config"
+	"weir/node/status"
+)
+
+const (
+	lookEvery = 10 * time.Second
+	tick      = time.Second
+
+	sendTimeout = 30 * time.Second
+	testTimeout = 10 * time.Second // below that of the API's clients
+)
+
+// Options configures an [Announcer]. All but File, Deputy and Registerer are required.
+type Options struct {
+	Name   func() string        // of this machine
+	Config func() config.Alerts // in force
+	// Find returns the problems that there are now. Unless complete is true, there may be others.
+	Find func(context.Context) (all []status.Finding, complete bool)
+	// Deputy reports whether an edge has to stand in for the origins now; nil: the node is an origin.
+	Deputy     func() bool
+	File       string // keeps what is announced and what is unsent over a restart; "": nothing does
+	Log        *slog.Logger
+	Registerer prometheus.Registerer
+
+	deliver func(context.Context, config.AlertTarget, *message) error // for tests
+	request func(ctx context.Context, heartbeat string) error         // for tests
+}
+
+// An Announcer is one node's part in the alerts of its service.
+type Announcer struct {
+	o       Options
+	metrics *metrics
+	changed chan struct{} // wakes what writes the file
+
+	mu        sync.Mutex // guards the rest
+	election  election
+	tracker   *tracker
+	outboxes  []*outbox
+	restored  map[string][]*message // from the file, by the IDs of their targets, until the targets are known
+	heartbeat heartbeat
+	unsaved   error
+}
+
+// New returns an Announcer that has read its file. One that cannot be read does not keep the node from starting.
+func New(o Options) *Announcer {
+	if o.deliver == nil {
+		o.deliver, o.request = deliver, requestHeartbeat
+	}
+	a := &Announcer{o: o, changed: make(chan struct{}, 1), election: newElection(), tracker: newTracker()}
+	a.metrics = newMetrics(o.Registerer, a)
+	if err := a.load(); err != nil {
+		o.Log.Warn("cannot read which problems were announced: those that last are sent again", "file", o.File, "error", err)
+	}
+	return a
+}
+
+// Run sends alerts until ctx is done.
+func (a *Announcer) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	running.Go(func() { a.keepSaved(ctx) })
+	running.Go(func() { a.watch(ctx) })
+	for range loop.OnBeat(ctx, tick) {
+		cfg := a.o.Config()
+		a.follow(cfg)
+		a.flush(ctx, &running)
+		a.beat(ctx, &running, cfg.Heartbeat)
+	}
+	running.Wait()
+	a.save() // a delivery may have ended last
+	return nil
+}
+
+// follow puts a config in force. A target that stays keeps its unsent messages.
+func (a *Announcer) follow(cfg config.Alerts) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.election.stand(len(cfg.To) > 0 || cfg.Heartbeat != "")
+	if slices.EqualFunc(a.outboxes, cfg.To, func(b *outbox, url string) bool { return b.url == url }) {
+		return
+	}
+	var next []*outbox
+	for _, url := range cfg.To {
+		if i := slices.IndexFunc(a.outboxes, func(b *outbox) bool { return b.url == url }); i >= 0 {
+			next = append(next, a.outboxes[i])
+			continue
+		}
+		b := newOutbox(url)
+		b.queue = a.restored[b.id()]
+		next = append(next, b)
+	}
+	a.outboxes, a.restored = next, nil
+}
+
+// role returns what the node has to do now.
+func (a *Announcer) role() role {
+	if a.o.Deputy == nil {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		return a.election.role()
+	}
+	if a.o.Deputy() {
+		return inCharge
+	}
+	return watching
+}
+
+// watch looks for problems while there is somebody to tell.
+func (a *Announcer) watch(ctx context.Context) {
+	var next time.Time
+	for range loop.OnBeat(ctx, tick) {
+		now := time.Now()
+		switch {
+		case len(a.o.Config().To) == 0 || a.role() == following:
+			a.mu.Lock()
+			a.tracker.forget()
+			a.mu.Unlock()
+		case !now.Before(next):
+			next = now.Add(lookEvery - tick/2)
+			a.look(ctx, now)
+		}
+	}
+}
+
+func (a *Announcer) look(ctx context.Context, now time.Time) {
+	found, complete := a.o.Find(ctx)
+	if ctx.Err() != nil { // the node's parts are stopping
+		return
+	}
+	name, leads := a.o.Name(), a.role() == inCharge
+	found = cleaned(found, secretsOf(a.o.Config()))
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.tracker.see(now, found, complete)
+	if !leads && a.o.Deputy == nil { // an edge ends what it has begun
+		return
+	}
+	began, ended := a.tracker.announce(now, leads)
+	if len(began)+len(ended) == 0 {
+		return
+	}
+	m := newMessage(name, began, ended, a.tracker.open())
+	a.o.Log.Info("sending an alert", "value", m.Subject)
+	for _, b := range a.outboxes {
+		a.enqueue(b, m)
+	}
+}
+
+// Warnings says which targets do not take their messages.
+func (a *Announcer) Warnings() (all []string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, b := range a.outboxes {
+		if b.err != nil {
+			all = append(all, fmt.Sprintf("alerts do not reach %s: %v (%s; weir alerts test)", b.name(), b.err, config.AlertsKey))
+		}
+	}
+	if a.heartbeat.failures >= missedBeats {
+		all = append(all, fmt.Sprintf("the heartbeat does not reach its monitor: %v (%s)", a.heartbeat.err, config.HeartbeatKey))
+	}
+	if a.unsaved != nil {
+		all = append(all, fmt.Sprintf("a restart would repeat or lose alerts: %v", a.unsaved))
+	}
+	return all
+}
+
+// Test sends a message to all targets at once, and requests the heartbeat.
+func (a *Announcer) Test(ctx context.Context) (api.AlertTest, error) {
+	cfg := a.o.Config()
+	if len(cfg.To) == 0 && cfg.Heartbeat == "" {
+		return api.AlertTest{}, api.BadRequest("there is nowhere to send alerts: set %s", config.AlertsKey)
+	}
+	a.follow(cfg)
+	a.mu.Lock()
+	outboxes := a.outboxes
+	a.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, testTimeout)
+	defer cancel()
+	m := testMessage(a.o.Name())
+	results := make([]api.AlertResult, len(outboxes))
+	var sending sync.WaitGroup
+	for i, b := range outboxes {
+		sending.Go(func() {
+			results[i] = api.AlertResult{Target: config.MaskedAlert(b.url), Format: b.target.Format, Error: textOf(a.test(ctx, b, m))}
+		})
+	}
+	var ofHeartbeat []api.AlertResult
+	if cfg.Heartbeat != "" {
+		err := explain(ctx, a.o.request(ctx, cfg.Heartbeat), cfg.Heartbeat)
+		ofHeartbeat = []api.AlertResult{{Target: config.MaskedAlert(cfg.Heartbeat), Format: "heartbeat", Error: textOf(err)}}
+	}
+	sending.Wait()
+	results = append(results, ofHeartbeat...)
+	failed := slices.ContainsFunc(results, func(r api.AlertResult) bool { return r.Error != "" })
+	return api.AlertTest{Passed: !failed, Targets: results}, nil
+}
+
+func textOf(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}

@@ -1,0 +1,243 @@
+package alerts
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"io"
+	"log/slog"
+	"mime"
+	"mime/quotedprintable"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/mail"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/emersion/go-sasl"
+	"github.com/emersion/go-smtp"
+	client "github.com/wneessen/go-mail/smtp"
+
+	"weir/node/config"
+	"weir/node/status"
+)
+
+const title = "<!channel> @everyone **Füße** & [x](y) `z` =?utf-8?b?eA==?=\r\nBcc: eve@example.com"
+
+func messageWithTitle() *message {
+	return newMessage("m1", cleaned([]status.Finding{finding(status.Video, "v", title)}, nil), nil, 1)
+}
+
+func targetOf(t *testing.T, url string) config.AlertTarget {
+	t.Helper()
+	target, err := config.ParseAlertTarget(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return target
+}
+
+func TestEachChatGetsItsFormatAndTitlesStayText(t *testing.T) {
+	type request struct {
+		*http.Request
+		body string
+	}
+	requests := make(chan request, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		requests <- request{r, string(body)}
+	}))
+	defer server.Close()
+	post := func(path string, m *message) (r request, fields object) {
+		t.Helper()
+		if err := deliver(t.Context(), targetOf(t, server.URL+path), m); err != nil {
+			t.Fatal(err)
+		}
+		r = <-requests
+		if r.Header.Get("Content-Type") == "application/json" && json.Unmarshal([]byte(r.body), &fields) != nil {
+			t.Fatalf("%s: %s", path, r.body)
+		}
+		return r, fields
+	}
+	has := func(text any, want string) bool { return strings.Contains(text.(string), want) }
+	m := messageWithTitle()
+	if _, got := post("/x#format=slack", m); !has(got["text"], "&lt;!channel&gt; @everyone **Füße** &amp; [x]") || got["mrkdwn"] != false {
+		t.Errorf("Slack: %v", got)
+	}
+	r, got := post("/x#format=discord", m)
+	if !has(got["content"], "\\<!channel\\> \\@everyone \\*\\*Füße\\*\\* & \\[x\\](y) \\`z\\`") || !has(r.body, `"allowed_mentions":{"parse":[]}`) {
+		t.Errorf("Discord: %s", r.body)
+	}
+	if _, got := post("/bot1:abc/sendMessage?chat_id=-100", m); got["text"] != m.Text || got["chat_id"] != "-100" || got["parse_mode"] != nil {
+		t.Errorf("Telegram: %v", got)
+	}
+	r, _ = post("/topic#format=ntfy", m)
+	if subject, _ := new(mime.WordDecoder).DecodeHeader(r.Header.Get("Title")); r.body != m.Text || subject != m.Subject || r.URL.Path != "/topic" {
+		t.Errorf("ntfy: %v %s", r.Header, r.body)
+	}
+	if _, got := post("/x", m); got["text"] != m.Text || got["open"] != 1.0 || len(got["ended"].([]any)) != 0 {
+		t.Errorf("JSON: %v", got)
+	}
+	long := &message{Text: strings.Repeat("*ü", 5000)}
+	_, discord := post("/x#format=discord", long)
+	ntfy, _ := post("/x#format=ntfy", long)
+	if len(discord["content"].(string)) > 2000 || len(ntfy.body) > 4096 {
+		t.Error("a long message would be refused")
+	}
+}
+
+// A mailServer takes mail from ann, and repeats a wrong password in its error.
+type mailServer struct {
+	addr    string
+	roots   *x509.CertPool
+	letters chan string // each begins with a line of its recipients
+}
+
+type mailSession struct {
+	*mailServer
+	to []string
+}
+
+func (*mailSession) AuthMechanisms() []string             { return []string{sasl.Plain} }
+func (*mailSession) Mail(string, *smtp.MailOptions) error { return nil }
+func (*mailSession) Reset()                               {}
+func (*mailSession) Logout() error                        { return nil }
+
+func (*mailSession) Auth(string) (sasl.Server, error) {
+	return sasl.NewPlainServer(func(_, user, password string) error {
+		if user != "ann" || password != "se/cret" {
+			return errors.New(password + " is wrong")
+		}
+		return nil
+	}), nil
+}
+
+func (s *mailSession) Rcpt(to string, _ *smtp.RcptOptions) error {
+	s.to = append(s.to, to)
+	return nil
+}
+
+func (s *mailSession) Data(r io.Reader) error {
+	text, err := io.ReadAll(r)
+	s.letters <- "Envelope: " + strings.Join(s.to, " ") + "\r\n" + string(text)
+	return err
+}
+
+func listen(t *testing.T) net.Listener {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { ln.Close() })
+	return ln
+}
+
+// serveMail starts a server with "starttls", "smtps" or no TLS. One with TLS takes no login without it.
+func serveMail(t *testing.T, security string) *mailServer {
+	certified := httptest.NewTLSServer(nil)
+	certified.Close()
+	ln := listen(t)
+	m := &mailServer{ln.Addr().String(), x509.NewCertPool(), make(chan string, 4)}
+	m.roots.AddCert(certified.Certificate())
+	server := smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) { return &mailSession{mailServer: m}, nil }))
+	secure := &tls.Config{Certificates: certified.TLS.Certificates}
+	switch security {
+	case "starttls":
+		server.TLSConfig = secure
+	case "smtps":
+		ln = tls.NewListener(ln, secure)
+	default:
+		server.AllowInsecureAuth = true
+	}
+	go server.Serve(ln)
+	t.Cleanup(func() { server.Close() })
+	return m
+}
+
+const addresses = "?from=weir@example.com&to=a@example.com,b+tv@example.com"
+
+func TestMailArrivesAsPlainTextWithEachKindOfTLS(t *testing.T) {
+	for security, scheme := range map[string]string{"": "smtp", "starttls": "smtp", "smtps": "smtps"} {
+		server, m := serveMail(t, security), messageWithTitle()
+		target := targetOf(t, scheme+"://ann:se%2Fcret@"+server.addr+addresses)
+		if err := sendMail(t.Context(), target, m, server.roots); err != nil {
+			t.Fatalf("%q: %v", security, err)
+		}
+		letter, err := mail.ReadMessage(strings.NewReader(<-server.letters))
+		if err != nil {
+			t.Fatal(err)
+		}
+		h := letter.Header
+		subject, _ := new(mime.WordDecoder).DecodeHeader(h.Get("Subject"))
+		body, _ := io.ReadAll(quotedprintable.NewReader(letter.Body))
+		if subject != m.Subject || h.Get("Bcc") != "" || h.Get("Envelope") != "a@example.com b+tv@example.com" ||
+			!strings.HasPrefix(h.Get("Content-Type"), "text/plain") || !strings.Contains(string(body), m.Began[0]) {
+			t.Errorf("%q: %v\n%s", security, h, body)
+		}
+		if security != "" && sendMail(t.Context(), target, m, x509.NewCertPool()) == nil {
+			t.Errorf("%q: an unknown certificate is taken", security)
+		}
+	}
+}
+
+func TestAPasswordLeavesTheMachineOnlyWithTLS(t *testing.T) {
+	l := &login{user: "ann", password: "secret"}
+	if _, sent, err := l.Start(&client.ServerInfo{Name: "mail.example", Auth: []string{"PLAIN"}}); err == nil || sent != nil {
+		t.Errorf("sent %q", sent)
+	}
+	if _, _, err := l.Start(&client.ServerInfo{Name: "mail.example", Auth: []string{"LOGIN"}, TLS: true}); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestATestReportsEachTargetWithoutItsSecret(t *testing.T) {
+	const secret = "very-secret-token"
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch strings.Split(r.URL.Path, "/")[1] {
+		case "moved":
+			http.Redirect(w, r, "/well/"+secret, http.StatusTemporaryRedirect)
+		case "gone":
+			http.Error(w, r.URL.Path, http.StatusNotFound)
+		}
+	}))
+	defer web.Close()
+	// One hangs up at once, and one never says anything.
+	rude, silent, server := listen(t), listen(t), serveMail(t, "")
+	go func() {
+		for conn, err := rude.Accept(); err == nil; conn, err = rude.Accept() {
+			conn.Close()
+		}
+	}()
+	cfg := config.Alerts{Heartbeat: web.URL + "/well/" + secret, To: []string{
+		web.URL + "/well/" + secret,
+		"smtp://" + server.addr + addresses,
+		web.URL + "/moved/" + secret,
+		web.URL + "/gone/" + secret,
+		"http://" + rude.Addr().String() + "/bot1:" + secret + "/sendMessage?chat_id=1",
+		"smtp://ann:" + secret + "@" + server.addr + addresses,
+		"smtp://ann:" + secret + "@" + silent.Addr().String() + addresses,
+	}}
+	var log bytes.Buffer
+	a := New(Options{Name: func() string { return "m1" }, Config: func() config.Alerts { return cfg }, Log: slog.New(slog.NewTextHandler(&log, nil))})
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+	defer cancel()
+	result, err := a.Test(ctx)
+	var got []string
+	for _, r := range result.Targets {
+		got = append(got, r.Format+" "+r.Error+".")
+	}
+	want := []string{"json .", "mail .", "redirect (307)", "404 Not Found", "telegram ", "*** is wrong", "does not respond in time", "heartbeat ."}
+	if err != nil || result.Passed || !slices.EqualFunc(got, want, strings.Contains) || len(a.Warnings()) != 5 {
+		t.Errorf("%v: %q, with the warnings %q", err, got, a.Warnings())
+	}
+	shown, _ := json.Marshal([]any{result, a.Warnings(), log.String()})
+	if bytes.Contains(shown, []byte(secret)) {
+		t.Errorf("the secret is shown: %s", shown)
+	}
+}

@@ -1,0 +1,167 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/base/backoff"
+	"weir/internal/protocol/api"
+)
+
+// What a [Finding] may be about.
+const (
+	Machine   = "machine" // that has joined, and is missing
+	Edge      = "edge"    // that its cluster has lost, and that has not joined by an invitation
+	FleetNode = "fleet node"
+	Channel   = "channel"
+	Video     = "video"
+	Node      = "node" // that has a warning
+)
+
+// A Finding is one problem.
+type Finding struct {
+	Key   string   `json:"-"`              // stays the same while the problem lasts
+	Kind  string   `json:"kind,omitempty"` // of what Names are; "": it is about the whole service
+	Names []string `json:"names,omitempty"`
+	Text  string   `json:"text,omitempty"`
+}
+
+// MachineKey returns the key of the finding that a machine is missing.
+func MachineKey(name string) string { return named(Machine, name, "").Key }
+
+func named(kind, name, text string) Finding {
+	return Finding{Key: kind + " " + name, Kind: kind, Names: []string{name}, Text: text}
+}
+
+const (
+	// lookTimeout bounds the summary, so that parts which hang do not delay the news of a missing machine.
+	lookTimeout = 15 * time.Second
+	// Machines that fail together become missing within together of each other. That is so until they have been silent for settled.
+	together, settled = 3 * time.Second, 28 * time.Second
+)
+
+// Find returns the problems that one node knows. Unless complete is true, there may be others.
+func Find(ctx context.Context, c *api.Client) (all []Finding, complete bool) {
+	bounded, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	s, err := Summarize(bounded, []*api.Client{c})
+	s.has("the problems", err)
+	joined, err := c.Membership(ctx)
+	isRecent := func(m api.JoinedMachine) bool { return !m.Missing.IsZero() && time.Since(m.Missing) < settled }
+	if slices.ContainsFunc(joined.Machines, isRecent) && backoff.Sleep(ctx, together) {
+		joined, err = c.Membership(ctx)
+	}
+	s.has("the joined machines", err)
+	return s.find(joined.Machines), !s.incomplete
+}
+
+// find returns each problem once. A machine's death comes first, and stands for what gossip and the fleet say of it.
+func (s *Summary) find(joined []api.JoinedMachine) []Finding {
+	f := finder{joined: joined, members: s.members, index: map[string]int{}}
+	for _, m := range joined {
+		if !m.Missing.IsZero() {
+			f.add(named(Machine, m.Name, "missing since "+m.Missing.UTC().Format("2 Jan 15:04 MST")+" (weir machines)"))
+		}
+	}
+	for _, m := range s.members {
+		if m.State == "lost" { // a cluster's warning ends after five minutes, though the edge is not back
+			f.addLost(m.Name)
+		}
+	}
+	warned := map[string]bool{}
+	for _, m := range s.Machines {
+		for _, text := range m.Warnings {
+			warned[text] = true
+			f.addWarning(m.Name, text)
+		}
+	}
+	for _, text := range s.notes {
+		if !warned[text] {
+			f.addWarning("", text)
+		}
+	}
+	for _, x := range s.findings {
+		if x.Kind != FleetNode || !f.has(MachineKey(x.Names[0])) {
+			f.add(x)
+		}
+	}
+	return f.all
+}
+
+// A finder merges what several nodes say.
+type finder struct {
+	joined  []api.JoinedMachine
+	members []api.Member
+	all     []Finding
+	index   map[string]int // in all, by key
+}
+
+func (f *finder) has(key string) bool {
+	_, known := f.index[key]
+	return known
+}
+
+func (f *finder) add(x Finding) {
+	i, known := f.index[x.Key]
+	if !known {
+		f.index[x.Key] = len(f.all)
+		f.all = append(f.all, x)
+	} else if len(x.Names) > 0 && !slices.Contains(f.all[i].Names, x.Names[0]) {
+		f.all[i].Names = append(f.all[i].Names, x.Names[0])
+	}
+}
+
+// goneMember matches what [api.Cluster.Wrong] says of an edge that does not respond.
+var goneMember = regexp.MustCompile(`^member (\S+) is (lost|failing)`)
+
+// addWarning adds a warning of a node; "": of none in particular.
+func (f *finder) addWarning(node, text string) {
+	member := goneMember.FindStringSubmatch(text)
+	switch {
+	case strings.HasPrefix(text, api.MachinesMissing) && len(f.joined) > 0: // each has a finding of its own
+	case member != nil && member[2] == "lost":
+		f.addLost(member[1])
+	case member != nil && f.has(MachineKey(f.machineOf(member[1]))):
+	case node == "" || strings.HasPrefix(text, api.NodesDiffer): // that names the nodes
+		f.add(Finding{Key: warningKey(node, text), Text: text})
+	default:
+		f.add(Finding{Key: warningKey(node, text), Kind: Node, Names: []string{node}, Text: text})
+	}
+}
+
+func (f *finder) addLost(edge string) {
+	if f.machineOf(edge) == "" { // else it is missing, autoscaled, or has left
+		f.add(named(Edge, edge, "lost by the other edges (weir cluster status)"))
+	}
+}
+
+// machineOf returns the name of the joined machine with an edge; "": there is none. Only the first machine's edge has another name.
+func (f *finder) machineOf(edge string) (name string) {
+	var host string
+	if i := slices.IndexFunc(f.members, func(m api.Member) bool { return m.Name == edge }); i >= 0 {
+		host, _, _ = net.SplitHostPort(f.members[i].Gossip) // without an address it is known by its name alone
+	}
+	for _, m := range f.joined {
+		if m.Name == edge {
+			return edge
+		}
+		if m.Role == api.PartOrigin && m.Address == host {
+			name = cmp.Or(name, m.Name)
+		}
+	}
+	return name
+}
+
+// warningKey leaves out the error that follows a clause, since one outage is first a timeout, and then a refused connection.
+func warningKey(node, text string) string {
+	clause, _, _ := strings.Cut(text, ": ")
+	if len(strings.Fields(clause)) >= 3 {
+		text = clause
+	}
+	return "warning " + api.CauseOf(node, text)
+}

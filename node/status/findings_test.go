@@ -1,0 +1,40 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"weir/internal/protocol/api"
+)
+
+func keysOf(all []Finding) (keys []string) {
+	for _, f := range all {
+		keys = append(keys, fmt.Sprint(f.Key, f.Names))
+	}
+	return keys
+}
+
+func TestADeadMachineIsOneFindingHoweverManySeeIt(t *testing.T) {
+	gone := []string{"member host-8090 is lost: no ping", "member m3 is failing", "member auto is lost", "member byhand is lost"}
+	s := Summary{notes: gone, findings: []Finding{named(FleetNode, "m1", "dead")},
+		members:  []api.Member{{Name: "host-8090", State: "lost", Gossip: "10.0.0.1:7946"}, {Name: "long-ago", State: "lost"}},
+		Machines: []api.Machine{{Name: "m2", Warnings: append(gone, api.MachinesMissing+"m1 and m3")}, {Name: "m4", Warnings: gone}}}
+	got := keysOf(s.find([]api.JoinedMachine{{Name: "m1", Role: api.PartOrigin, Address: "10.0.0.1", Missing: time.Now()},
+		{Name: "m2"}, {Name: "m3", Missing: time.Now()}, {Name: "auto"}}))
+	want := []string{"machine m1[m1]", "machine m3[m3]", "edge long-ago[long-ago]", "edge byhand[byhand]"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAWarningKeepsItsKeyWhileItsFiguresAndErrorsChange(t *testing.T) {
+	s := Summary{Machines: []api.Machine{
+		{Name: "m1", Warnings: []string{"the disk of m1 is 91 % full", "cannot reach the bucket: timeout"}},
+		{Name: "m2", Warnings: []string{"the disk of m2 is 97 % full", "cannot reach the bucket: connection refused", "clocks differ"}}}}
+	want := []string{"warning the disk of i % full[m1 m2]", "warning cannot reach the bucket[m1 m2]", "warning clock differ[m2]"}
+	if got := keysOf(s.find(nil)); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
