@@ -1,7 +1,6 @@
 package packager
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -82,8 +81,12 @@ func (pub *Publication) noteArrival(s *live.Segment, now time.Time) {
 	if s.Upload.Format == pushed.WebVTT || s.Timeline != pub.status.Lines.Latest.Number {
 		return
 	}
-	arrived := cmp.Or(s.Upload.Done, now) // it may have waited for others, or for the channel's leader
-	pub.arrivals.Note(s.MediaDate().Add(s.Duration), s.Slew, arrived)
+	end := s.MediaDate().Add(s.Duration)
+	if s.Upload.Done.IsZero() {
+		pub.arrivals.NoteListed(end, s.Slew, now)
+		return
+	}
+	pub.arrivals.Note(end, s.Slew, s.Upload.Done) // it may have waited for others, or for the channel's leader
 }
 
 // slewOn returns the present slew of a timeline, for a rendition that joins it.

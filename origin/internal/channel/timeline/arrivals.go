@@ -39,6 +39,15 @@ func (a *Arrivals) Note(end time.Time, slew time.Duration, arrived time.Time) {
 	a.best = min(a.most, max(a.best, lead+slew))
 }
 
+// NoteListed is like Note for a segment of which only the time of its listing is known, as at the follower of a pair.
+// A channel's first segments are listed late, so they do not say what lead the dates may have.
+func (a *Arrivals) NoteListed(end time.Time, slew time.Duration, listed time.Time) {
+	if !a.since.IsZero() && listed.Sub(a.since) < settling {
+		a.most = max(a.most, end.Round(0).Sub(listed.Round(0))+slew)
+	}
+	a.Note(end, slew, listed)
+}
+
 // Off returns how much later the dates should be that have that slew; negative: earlier.
 func (a *Arrivals) Off(slew time.Duration, now time.Time) time.Duration {
 	if a.since.IsZero() || now.Sub(a.since) < settling {

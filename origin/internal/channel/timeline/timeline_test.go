@@ -67,3 +67,22 @@ func TestWhoFollowsOpensNoTimeline(t *testing.T) {
 		t.Error("99 never was")
 	}
 }
+
+// The follower of a pair learns only when its leader has listed a segment, and the first waits for the encoder to be healthy.
+func TestALateFirstListingIsNoDrift(t *testing.T) {
+	var a Arrivals
+	start := time.Date(2027, 3, 1, 12, 0, 0, 0, time.UTC)
+	a.NoteListed(start.Add(2*time.Second), 0, start.Add(900*time.Millisecond))
+	now := start
+	for range 10 {
+		now = now.Add(2 * time.Second)
+		a.NoteListed(now.Add(2*time.Second), 0, now)
+	}
+	if off := a.Off(0, now); off != 0 {
+		t.Errorf("a punctual source is off by %v", off)
+	}
+	a.NoteListed(now.Add(5*time.Second), 0, now.Add(2*time.Second))
+	if off := a.Off(0, now.Add(2*time.Second)); off != -time.Second {
+		t.Errorf("a source that has gained a second is off by %v", off)
+	}
+}
