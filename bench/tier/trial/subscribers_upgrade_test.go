@@ -1,0 +1,71 @@
+package trial
+
+import (
+	"encoding/json"
+	"fmt"
+	"syscall"
+	"testing"
+)
+
+// Subscribers that an older weir has stored keep their links and values while their pair is upgraded, and both origins
+// take changes meanwhile. Afterwards changes to different fields of such a subscriber survive a partition.
+func TestAnOlderPairsSubscribersHold(t *testing.T) {
+	story(t)
+	hasSubscribers := func(old string) bool { return offers(old, "subscribers", "subscribers add") }
+	upgrade{applies: hasSubscribers}.run(t, upgradeSubscribers)
+}
+
+func upgradeSubscribers(t *testing.T, old string) {
+	config := fmt.Sprintf(shortChannels, "3s") + subscribersConfig(t)
+	one, other := newPair(t, config, config)
+	a, b := operate(one, "air@a"), operate(other, "air@b")
+	both := func(want string) {
+		t.Helper()
+		for _, n := range []*operated{a, b} {
+			n.inSync()
+			n.awaitSubscriber("ann", want)
+			n.quiet()
+		}
+	}
+	a.become(old)
+	b.become(old)
+	a.inSync()
+	var ann struct{ Link string }
+	a.call("PUT", "/subscribers/ann", `{"password": "correct-horse", "streams": 1, "note": "old"}`, &ann)
+	both(`{"streams": 1, "note": "old"}`)
+
+	a.become(binary)
+	both(fmt.Sprintf(`{"link": %q}`, ann.Link))
+	a.call("PATCH", "/subscribers/ann", `{"streams": 2}`, nil)
+	both(`{"streams": 2, "note": "old"}`)
+	b.call("PATCH", "/subscribers/ann", `{"note": "mixed"}`, nil)
+	both(`{"streams": 2, "note": "mixed"}`)
+
+	b.become(binary)
+	both(`{"streams": 2, "note": "mixed"}`)
+	b.end(syscall.SIGTERM)
+	a.call("PATCH", "/subscribers/ann", `{"streams": 3}`, nil)
+	a.end(syscall.SIGTERM)
+	b.startAs(binary)
+	b.ready()
+	b.call("PATCH", "/subscribers/ann", `{"note": "apart"}`, nil)
+	a.startAs(binary)
+	a.ready()
+	both(fmt.Sprintf(`{"streams": 3, "note": "apart", "link": %q}`, ann.Link))
+}
+
+// awaitSubscriber fails unless the subscriber comes to have the fields of a JSON object.
+func (n *operated) awaitSubscriber(name, fields string) {
+	n.Helper()
+	var got, want any
+	if err := json.Unmarshal([]byte(fields), &want); err != nil {
+		n.Fatal(err)
+	}
+	has := func() bool {
+		n.call("GET", "/subscribers/"+name, "", &got)
+		return includes(got, want)
+	}
+	if !eventually(has) {
+		n.Fatalf("the origin (older: %t) has %v, want %s", n.older, got, fields)
+	}
+}
