@@ -84,6 +84,7 @@ var logKeys = map[string]string{
 	"renditions":  "number of renditions, or their names",
 	"segments":    "number of segments",
 	"files":       "number of files",
+	"records":     "number of records",
 	"assets":      "number of finished programmes",
 	"edges":       "number of edges",
 	"gaps":        "number of segments that are published as gaps",

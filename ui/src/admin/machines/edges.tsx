@@ -118,7 +118,9 @@ function About({ member: m, cluster }: { member: Member; cluster: Schema<"Cluste
     <>
       {nameOf(m)}
       <small>{facts.filter(Boolean).join(", ")}</small>
-      <small class={m.state === "other_zone" || m.excused ? undefined : "warn"}>{faults.filter(Boolean).join("; ")}</small>
+      <small class={m.state === "other_zone" || m.excused ? undefined : "warn"}>
+        {faults.filter(Boolean).join("; ")}
+      </small>
     </>
   );
 }

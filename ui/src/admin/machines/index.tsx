@@ -1,8 +1,8 @@
 import { machineProblems } from "../overview/problems";
 import { Card, Facts, Failure, format, has, Note, node, View } from "../ui";
 import { Edges, Owners } from "./edges";
-import { Kept } from "./kept";
 import { Invite } from "./invite";
+import { Kept } from "./kept";
 import { Invitations, Members, useMembership } from "./members";
 import { Disk, Fleet, Origins, Peer, State, Store } from "./origins";
 import { useFleet, useMachines, useOrigins, warningsOf } from "./status";
