@@ -1,7 +1,6 @@
 package records
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -15,13 +14,10 @@ import (
 type ImageWriter = func(size int64) (io.Writer, error)
 
 // WriteImage writes the DB's file as one transaction sees it. Changes go on meanwhile.
-func (db *DB) WriteImage(to ImageWriter) error { return writeImage(db.bolt, to) }
+func (db *DB) WriteImage(to ImageWriter) error { return guarded(db.bolt.View, imageTo(to)) }
 
 // FirstID returns the ID that the DB had first, which no adoption changes.
-func (db *DB) FirstID() string {
-	is, _, _ := db.state()
-	return cmp.Or(is.First, is.ID)
-}
+func (db *DB) FirstID() string { return db.firstID() }
 
 // WriteImage is [DB.WriteImage] for a table. It does not call to if the table has no file.
 func (t *TableFile) WriteImage(ctx context.Context, to ImageWriter) error {
@@ -29,18 +25,17 @@ func (t *TableFile) WriteImage(ctx context.Context, to ImageWriter) error {
 	if db == nil || err != nil {
 		return t.named(err)
 	}
-	return writeImage(db, to)
+	return guarded(db.View, imageTo(to))
 }
 
-func writeImage(db *bolt.DB, to ImageWriter) error {
-	return guarded(db.View, func(tx *bolt.Tx) error {
+func imageTo(to ImageWriter) func(*bolt.Tx) error {
+	return func(tx *bolt.Tx) error {
 		w, err := to(tx.Size())
 		if err != nil {
 			return err
 		}
-		_, err = tx.WriteTo(w)
-		return err
-	})
+		return writingTo(w)(tx)
+	}
 }
 
 // An Image reads the records in a file that [DB.WriteImage] has written.
