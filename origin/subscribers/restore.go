@@ -126,18 +126,24 @@ func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (er
 	if old != nil && w.o.Missing {
 		if old.created == e.created {
 			out.ID = subscriber.NewID(e.key, e.created)
+		} else {
+			out.Notes = []string{"one of this name was added after the snapshot, and stays: restore them by name to get the former one back"}
 		}
 		return nil
 	}
 	out.ID = subscriber.NewID(e.key, e.created)
 	e.version = 0
 	if old != nil {
-		e.version = old.version
+		e.version, e.stamp = old.version, old.stamp // so that only their values are compared
+	}
+	isEdit := old != nil && old.created == e.created
+	if old != nil && !isEdit {
+		out.Notes = append(out.Notes, "one of this name was added after the snapshot, and is replaced: that one's link and profiles end")
 	}
 	if err := errors.Join(w.settleLink(ctx, old, e, &out), w.settleExternalID(ctx, old, e, &out), w.addPackagesOf(ctx, e)); err != nil {
 		return err
 	}
-	if old != nil && *old == *e {
+	if old != nil && *old == *e { // one whom only edges had is not equal, and is stored
 		return nil
 	}
 	if old != nil {
@@ -146,6 +152,8 @@ func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (er
 		}
 	}
 	c, err := w.r.record(ctx, subscriberKind, e.key, e.version, e.stored())
+	// A return is no edit. It must neither lose to a removal that so far only edges have told of, nor mix with a namesake.
+	c.ByField = isEdit
 	out.After = c.Value
 	w.changes = append(w.changes, c)
 	return err
