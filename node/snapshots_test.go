@@ -146,6 +146,7 @@ func TestARestoreOfWhatIsMissingUndoesNoRenewal(t *testing.T) {
 	}
 	all.Missing = false
 	o.restores(id, all, "0 1 2499")
+	o.restores(id, all, "0 0 2500")
 	if !o.subscriberNow("c0002").Expires.IsZero() || o.subscriberNow("newer").ExternalID != "1" {
 		t.Error("the expiry has stayed, or a newer subscriber has not")
 	}
@@ -219,6 +220,41 @@ func TestARestoredChannelIsOnAirAgain(t *testing.T) {
 	o.sends("POST channels/news/end")
 	o.restores(id, api.SnapshotRestore{All: []string{"channels"}}, "0 1 0")
 	eventually(t, "the channel after the restore", publishes)
+}
+
+// The partner changes the addresses of its streams now and then, so a channel that returns has to follow its list.
+func TestAnImportedChannelReturnsToItsSource(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t, profilesOrigin(t))
+	entries := []api.Entry{{Title: "Day One", Input: "http://127.0.0.1:9/1.ts"}}
+	if _, err := o.Import(t.Context(), api.ImportRequest{Source: "partner", Entries: entries}); err != nil {
+		t.Fatal(err)
+	}
+	id := o.makesSnapshot()
+	o.sends("DELETE channels/day-one")
+	eventually(t, "the source's note of the removal", func() bool {
+		member, err := o.origin.records.store.Get(t.Context(), "source", "partner/day-one")
+		return err == nil && bytes.Contains(member.Value, []byte(`"deleted"`))
+	})
+	o.restores(id, api.SnapshotRestore{All: []string{"channels"}, Missing: true}, "1 0 0")
+	if source, err := o.Source(t.Context(), "partner"); err != nil || source.Listed != 1 || source.Deleted != 0 {
+		t.Errorf("the source is %+v, %v", source, err)
+	}
+	eventually(t, "the title", func() bool { return strings.Contains(o.sends("GET catalog/channels/day-one"), "title:Day One") })
+}
+
+// Else the restore, or an edit of another field at the other origin of a pair that is split, would be lost.
+func TestAChannelIsRestoredByField(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t, profilesOrigin(t))
+	o.sends(`PUT channels/news/encoder {"input": "test", "on_air": false}`)
+	id := o.makesSnapshot()
+	o.sends(`PUT channels/news/encoder {"input": "test", "ladder": ["144p"], "on_air": false}`)
+	o.restores(id, api.SnapshotRestore{Channels: []string{"news"}}, "0 1 0")
+	now, err := o.origin.records.store.Get(t.Context(), "channel", "news")
+	if err != nil || now.StampOf("ladder") != now.Stamp() || now.StampOf("input") == now.Stamp() {
+		t.Errorf("%+v, %v", now, err)
+	}
 }
 
 func TestSnapshotsAreCopiedToTheirOwnBucket(t *testing.T) {

@@ -142,6 +142,8 @@ type pass struct {
 	choices map[string]choice
 	dry     bool
 
+	sources []string // that channels can return to
+
 	out    api.Restored
 	listed map[string]int // by action
 }

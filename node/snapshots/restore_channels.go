@@ -14,6 +14,7 @@ import (
 
 const (
 	scheduleKind = "schedule"
+	catalogKind  = "catalog"
 	onAirSuffix  = "/on_air"
 )
 
@@ -23,15 +24,16 @@ type channelPart struct {
 	label     string // begins the names of its fields in a preview
 	defines   bool   // a channel exists by it
 	outlives  bool   // the channel's removal leaves it
+	byField   bool   // as its editor writes it, so that a change of another field at another origin holds too
 }
 
 // channelParts leaves out the channel's encryption: a removal does not touch that, and its records guard recordings.
 func channelParts() []channelPart {
 	return []channelPart{
-		{kind: channelKind, key: "%s", defines: true},
+		{kind: channelKind, key: "%s", defines: true, byField: true},
 		{kind: channelKind, key: "%s" + onAirSuffix, label: "on_air"},
 		{kind: scheduleKind, key: "%s", label: "schedule", defines: true},
-		{kind: "catalog", key: "channel/%s", label: "catalogue", outlives: true},
+		{kind: catalogKind, key: "channel/%s", label: "catalogue", outlives: true, byField: true},
 		{kind: "rights", key: "/live/%s", label: "rights", outlives: true},
 	}
 }
@@ -44,7 +46,10 @@ type partVersions struct {
 
 func (p *pass) restoreChannels(ctx context.Context) error {
 	names, err := p.chosenChannels()
-	if err != nil {
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	if err := p.readSources(ctx); err != nil {
 		return err
 	}
 	for some := range slices.Chunk(names, perWrite/len(channelParts())) {
@@ -132,12 +137,20 @@ func (p *pass) planChannel(ctx context.Context, name string) (changes []records.
 		return nil, p.lacks(channelKind, name, ". A snapshot does not have the channels of the config file")
 	}
 	returns := was && !is
+	if returns {
+		if changes, err = p.planMemberships(ctx, name); err != nil {
+			return nil, err
+		}
+	}
+	imported := len(changes) > 0 // then its removal has erased what the list had said in the catalogue
 	parts = slices.DeleteFunc(parts, func(v partVersions) bool {
-		stays := is && !was || p.req.Missing && (!returns || v.outlives && v.now.Value != nil) // a restore removes no channel
+		outlives := v.outlives && !(imported && v.kind == catalogKind)
+		stays := is && !was || p.req.Missing && (!returns || outlives && v.now.Value != nil) // a restore removes no channel
 		return stays || bytes.Equal(v.now.Value, v.saved.Value)
 	})
 	for _, v := range parts {
-		changes = append(changes, records.Change{Kind: v.kind, Key: fmt.Sprintf(v.key, name), Value: v.saved.Value, Replaces: v.now.Version})
+		changes = append(changes, records.Change{Kind: v.kind, Key: fmt.Sprintf(v.key, name), Value: v.saved.Value, Replaces: v.now.Version,
+			ByField: v.byField})
 	}
 	if returns {
 		p.note("a channel returns without its catch-up, and one that was removed just now goes on air when its last segments have expired")
