@@ -1,11 +1,14 @@
 package edge
 
 import (
+	"net/http"
+	"strings"
 	"time"
 
 	"weir/edge/internal/access"
 	"weir/edge/profiles"
 	"weir/edge/subscribers"
+	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/transport/web"
 )
@@ -45,6 +48,28 @@ func (n refusalNoter) of(account *subscribers.Account, path, player string, err 
 	if n.service != nil && account != nil {
 		n.service.NoteRefusal(account, path, player, web.ReasonOf(err))
 	}
+}
+
+// ofOrigin notes an origin's error that keeps a title from playing, as when a channel is not on air.
+func (n refusalNoter) ofOrigin(req *web.Request, q *parsedRequest, status int) {
+	if n.service == nil || q.Grant.Account == nil || !beginsPlayback(q.Path) {
+		return
+	}
+	switch player := req.Header.Get("User-Agent"); {
+	case status == http.StatusNotFound, status == http.StatusGone:
+		n.service.NoteRefusal(q.Grant.Account, q.Path, player, profile.NotOnAir)
+	case status >= http.StatusInternalServerError:
+		n.service.NoteRefusal(q.Grant.Account, q.Path, player, profile.OriginError)
+	}
+}
+
+// beginsPlayback reports whether a player starts with a path. Players get over a missing segment, part or image.
+func beginsPlayback(path string) bool {
+	switch path[strings.LastIndexByte(path, '/')+1:] {
+	case "index.m3u8", "steady.m3u8", "ts.m3u8", "index.mpd", "steady.mpd", "index.ts", "video.mp4", "video.mkv":
+		return true
+	}
+	return false
 }
 
 // ofLogin notes that a login with a name has failed.

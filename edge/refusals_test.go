@@ -43,6 +43,9 @@ func TestPlaybacksAndRefusalsReachTheOriginUnderTheirSubscriber(t *testing.T) {
 				const lineup = `{"channels": [{"dir": "/live/film/", "id": 9}], "videos": []}`
 				return web.NewResponse(http.StatusOK, web.Bytes([]byte(lineup)), request.CatalogField, "1"), nil
 			}
+			if strings.Contains(req.Path, "/news/@16") || strings.HasSuffix(req.Path, "/gone.m4s") {
+				return web.Text(http.StatusNotFound, "no_such_channel"), nil
+			}
 			return media(ctx, req)
 		}}
 		e := newEdge(t, Options{Subscribers: r.Copy, Profiles: service, Audience: viewers, Xtream: func() *time.Location { return time.UTC }}, origin)
@@ -53,6 +56,8 @@ func TestPlaybacksAndRefusalsReachTheOriginUnderTheirSubscriber(t *testing.T) {
 		ann := r.Holder(strings.TrimPrefix(links[0], subscriber.LinkPrefix), time.Now())
 		for _, target := range []string{
 			links[0] + "/live/news/hd/1.m4s",
+			links[0] + "/live/news/hd/gone.m4s",
+			links[0] + "/live/news/@1600000000/index.m3u8",
 			links[0] + "/vod/sintel/index.m3u8",
 			r.LinkOf(ann, &subscriber.Child{AgeLimit: 6}) + "/live/news/@1700000000/index.m3u8",
 			links[1] + "/live/news/index.m3u8",
@@ -88,6 +93,7 @@ func TestPlaybacksAndRefusalsReachTheOriginUnderTheirSubscriber(t *testing.T) {
 7 ann /live/film false subscriber_package 1 tv edge1
 7 ann /live/news false  0 tv edge1
 7 ann /live/news true age_limit 1 tv edge1
+7 ann /live/news true not_on_air 1 tv edge1
 7 ann /vod/sintel false subscriber_package 1 tv edge1
 `
 		if all := strings.Join(got, ""); all != want {

@@ -137,6 +137,9 @@ func (d *deliverer) answer(
 		d.adviser.advise(req, q, resp, now)
 	}
 	d.reply.count(q.Class, outcome(how), resp.Status)
+	if resp.Status >= http.StatusNotFound {
+		d.reply.refusals.ofOrigin(req, q, resp.Status)
+	}
 	if q.Blocking {
 		countEncoderStall(resp, d.reply.metrics.stalled)
 	}

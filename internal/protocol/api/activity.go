@@ -41,7 +41,7 @@ type SubscriberPlayback struct {
 type SubscriberRefusal struct {
 	SubscriberEvent
 	Count       int64  `json:"count"`       // How many requests were refused.
-	Reason      string `json:"reason"`      // The code that the viewer received, or wrong_password.
+	Reason      string `json:"reason"`      // The code that the viewer received, or wrong_password, not_on_air or origin_error.
 	Explanation string `json:"explanation"` // The reason in plain words.
 }
 

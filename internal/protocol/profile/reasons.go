@@ -6,6 +6,12 @@ import "strings"
 // since it would tell them that the name exists.
 const WrongPassword = "wrong_password"
 
+// The reasons of the errors that an edge passes on from an origin. It does not read their own codes.
+const (
+	NotOnAir    = "not_on_air"
+	OriginError = "origin_error"
+)
+
 // Explain returns in plain words why a subscriber was refused. It returns "" for the reasons that are not noted, since they
 // do not keep a customer from watching.
 func Explain(reason string) string {
@@ -36,6 +42,10 @@ func Explain(reason string) string {
 		return "Their address or their link made too many requests."
 	case "busy", "fallback":
 		return "The edge was overloaded."
+	case NotOnAir:
+		return "The channel was not on air, or the origin had no such title."
+	case OriginError:
+		return "The origin could not serve this title."
 	case "no_origin":
 		return "The edge has no origin."
 	}
