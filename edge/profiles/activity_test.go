@@ -127,6 +127,22 @@ func TestAFloodIsBoundedAndDisplacesNeitherPlaybacksNorProfiles(t *testing.T) {
 	})
 }
 
+// Each call is one transaction at the origin, and fifty such edges have 500,000 viewers.
+func TestAKickOffReachesTheOriginInFewCallsWithinHalfAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const viewers = 10_000
+		s, o := noting()
+		for i := range viewers {
+			s.activity.journals[profile.Played].play(&audience.Playback{Subscriber: subscriber.NewID(fmt.Sprintf("customer%07d", i), 1_700_000_000),
+				Title: "/live/sport", Player: strings.Repeat("x", 120), Began: time.Now(), Last: time.Now()})
+		}
+		s.sendFor(t, 30*time.Second)
+		if len(o.stored) != viewers || o.calls > viewers/150 {
+			t.Error(len(o.stored), "viewers in", o.calls, "calls")
+		}
+	})
+}
+
 func TestAnEdgeNotesNothingWhileTheOriginsKeepNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, o := noting()

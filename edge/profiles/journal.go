@@ -147,7 +147,7 @@ func (b *noteBatch) add(owner subscriber.ID, e *profile.Event) bool {
 	size := 0
 	if b.events[owner] == nil {
 		packed += profile.PackedFrame
-		size = noteFrame + len(`\u0000`)*len(owner) // JSON may escape each byte
+		size = noteFrame + sizeInJSON(owner)
 	}
 	size += packed*4/3 + 1 // as base64
 	if size > b.room {
@@ -157,6 +157,18 @@ func (b *noteBatch) add(owner subscriber.ID, e *profile.Event) bool {
 	b.room -= size
 	b.events[owner] = append(b.events[owner], *e)
 	return true
+}
+
+// sizeInJSON returns the most bytes that an ID takes within a string.
+func sizeInJSON(id subscriber.ID) (size int) {
+	for _, c := range []byte(id) {
+		if c < ' ' || c > '~' || strings.IndexByte(`"\<>&`, c) >= 0 {
+			size += len(`\u0000`)
+		} else {
+			size++
+		}
+	}
+	return size
 }
 
 func (b *noteBatch) notes() (all []profile.Note) {
