@@ -14,13 +14,13 @@ import (
 	"weir/origin/subscribers"
 )
 
-// profilesFile returns where an origin keeps viewers' profiles unless it has a database; "": nowhere.
-func profilesFile(cfg *config.Origin) string {
+// tableFile returns where an origin keeps the table with a file name unless it has a database; "": nowhere.
+func tableFile(cfg *config.Origin, name string) string {
 	switch {
 	case cfg.Store.Dir != "":
-		return filepath.Join(cfg.Store.Dir, records.ProfilesFile)
+		return filepath.Join(cfg.Store.Dir, name)
 	case cfg.ChannelsFile(false) != "":
-		return cfg.ChannelsFile(false) + "." + records.ProfilesFile
+		return cfg.ChannelsFile(false) + "." + name
 	}
 	return ""
 }
@@ -28,23 +28,25 @@ func profilesFile(cfg *config.Origin) string {
 // openProfiles makes the store of viewers' profiles. It returns nil if the origin cannot have subscribers.
 func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore,
 	subscribers profiles.Subscribers) (*profiles.Server, error) {
-	file := profilesFile(cfg)
+	file := tableFile(cfg, records.ProfilesFile)
 	if cfg.Subscribers.Secret == "" || file == "" && r.database == nil {
 		return nil, nil
 	}
 	o := profiles.Options{Subscribers: subscribers, Peer: r.peerWithSameRecords, Log: env.log, Registerer: env.registry,
-		KeepsActivity: func() bool { return env.config().Activity.Keep }}
+		Activity: profiles.ActivityOptions{Keeps: func() bool { return env.config().Activity.Keep }}}
 	if file != "" {
 		o.File = records.NewTableFile(file)
 		env.life.onStopBounded("file of profiles", o.File.Close)
 		env.life.background("copies of the profiles", func(ctx context.Context) error { return o.File.ServeCopies(ctx, env.log) })
+		o.Activity.File = records.NewTableFile(tableFile(cfg, records.ActivityFile))
+		env.life.onStopBounded("file of activity", o.Activity.File.Close)
 	}
 	if r.database != nil {
 		table, err := r.database.Profiles()
 		if err != nil {
 			return nil, err
 		}
-		o.Database = table
+		o.Database, o.Activity.Database = table, table.Activity()
 		env.life.onStopBounded("table of profiles", table.Close)
 	}
 	s := profiles.New(o)

@@ -163,7 +163,7 @@ func TestAProfileFollowsItsSubscriberAndEndsWithThem(t *testing.T) {
 	}
 	phone.awaits(mainMemory, `200 {"now"`)
 	eventually(t, "the deletion", func() bool {
-		rows := storedProfiles(t, profilesFile(c))
+		rows := storedProfiles(t, tableFile(c, records.ProfilesFile))
 		return !strings.Contains(rows, "ann") && strings.Contains(rows, "bunny")
 	})
 }

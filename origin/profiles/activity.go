@@ -2,22 +2,64 @@ package profiles
 
 import (
 	"context"
+	"errors"
+	"log/slog"
 	"maps"
 	"slices"
-	"strings"
+	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/base/faultlog"
 	"weir/internal/protocol/profile"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"
+	"weir/internal/transport/web"
 )
 
 const (
-	// activityPrefix begins the key of the row with a subscriber's playbacks and refusals, which no viewer's call reads.
+	// activityPrefix begins the key of a subscriber's row.
 	activityPrefix = "a"
 	// maxAhead is how far an edge's clock may be ahead. A later event would outlast its two weeks, and displace true ones.
 	maxAhead = 24 * time.Hour
+	// maxTurn is how long a batch waits for those before it. It leaves the write the rest of callTimeout.
+	maxTurn = callTimeout / 2
 )
+
+// errQueue is no failure of the store: at a kick-off all edges have batches at once, and they keep them.
+var errQueue = errors.New("it is still storing the playbacks and refusals of other edges")
+
+// An activityStore keeps subscribers' playbacks and refusals in a table of their own, which is in no backup.
+type activityStore struct {
+	file        *records.TableFile
+	table       records.Table // the file, or else a database
+	subscribers Subscribers
+	keeps       func() bool
+	merged      prometheus.Counter
+	log         *slog.Logger
+
+	turn   chan struct{} // has a value during a merge, so that profiles always find a connection to the database
+	moving atomic.Bool   // the file may have what the database lacks
+	faults faultlog.Log
+}
+
+// newActivityStore returns nil if the options have no table for one.
+func newActivityStore(o *Options, merged prometheus.Counter) *activityStore {
+	if o.Activity.File == nil && o.Activity.Database == nil {
+		return nil
+	}
+	s := &activityStore{file: o.Activity.File, table: o.Activity.Database, subscribers: o.Subscribers, keeps: o.Activity.Keeps,
+		merged: merged, log: o.Log, turn: make(chan struct{}, 1)}
+	s.moving.Store(s.table != nil && s.file != nil)
+	if s.table == nil {
+		s.table = s.file
+	}
+	return s
+}
+
+// isOn is false for nil.
+func (s *activityStore) isOn() bool { return s != nil && s.keeps() }
 
 func activityKeys(owners ...subscriber.ID) (keys []string) {
 	for _, owner := range owners {
@@ -26,69 +68,57 @@ func activityKeys(owners ...subscriber.ID) (keys []string) {
 	return keys
 }
 
-func isActivity(row records.Row) bool { return strings.HasPrefix(row.Key, activityPrefix) }
-
 func notesOf(rows []records.Row) (all []profile.Note) {
 	for _, row := range rows {
-		if isActivity(row) {
-			all = append(all, profile.Note{Owner: ownerOf(row), Activity: row.Value})
-		}
+		all = append(all, profile.Note{Owner: ownerOf(row), Activity: row.Value})
 	}
 	return all
 }
 
 // Activity returns the recent playbacks and refusals of a subscriber, and whether any are kept.
 func (s *Server) Activity(ctx context.Context, owner subscriber.ID) (_ profile.Activity, kept bool, _ error) {
-	if !s.store.keepsActivity() {
+	if !s.activity.isOn() {
 		return nil, false, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	values, err := s.store.table.Get(ctx, activityKeys(owner))
+	values, err := s.activity.table.Get(ctx, activityKeys(owner))
 	if err != nil {
 		return nil, true, err
 	}
-	return s.store.unpack(values[0]).Recent(time.Now()), true, nil
+	return s.activity.unpack(values[0]).Recent(time.Now()), true, nil
 }
 
-// takeBatch stores what an edge, the peer or the file has.
-func (s *Server) takeBatch(ctx context.Context, changes []profile.Change, notes []profile.Note) (profile.Receipt, error) {
-	if err := s.take(ctx, changes); err != nil {
-		return "", err
-	}
-	if !s.store.keepsActivity() {
+// take stores notes, but for those of subscribers who were deleted while they were on the way. The store may be nil.
+func (s *activityStore) take(ctx context.Context, notes []profile.Note) (profile.Receipt, error) {
+	if !s.isOn() {
 		return profile.NotKept, nil
 	}
-	return profile.Kept, s.takeNotes(ctx, notes)
-}
-
-// takeNotes stores activity, but for that of subscribers who were deleted while it was on the way.
-func (s *Server) takeNotes(ctx context.Context, notes []profile.Note) error {
 	if len(notes) == 0 {
-		return nil
+		return profile.Kept, nil
 	}
 	latest := time.Now().Add(maxAhead).UnixMilli()
 	pending := map[subscriber.ID]profile.Activity{}
 	for _, n := range notes {
-		events := slices.DeleteFunc(s.store.unpack(n.Activity), func(e profile.Event) bool { return max(e.At, e.Until) > latest })
+		events := slices.DeleteFunc(s.unpack(n.Activity), func(e profile.Event) bool { return max(e.At, e.Until) > latest })
 		pending[n.Owner] = append(pending[n.Owner], events...)
 	}
-	gone, err := s.o.Subscribers.Gone(ctx, slices.Collect(maps.Keys(pending)))
+	gone, err := s.subscribers.Gone(ctx, slices.Collect(maps.Keys(pending)))
 	if err != nil {
-		return err
+		return "", err
 	}
 	for _, owner := range gone {
 		delete(pending, owner)
 	}
-	if err := s.store.mergeActivity(ctx, pending); err != nil {
-		return err
+	if err := s.merge(ctx, pending); err != nil {
+		return "", err
 	}
-	s.metrics.notes.Add(float64(len(pending)))
-	return nil
+	s.merged.Add(float64(len(pending)))
+	return profile.Kept, nil
 }
 
 // unpack takes what cannot be read for empty, or it would block all batches.
-func (s *store) unpack(value []byte) profile.Activity {
+func (s *activityStore) unpack(value []byte) profile.Activity {
 	a, err := profile.Unpack(value)
 	if err != nil {
 		s.faults.Any("unpack").Warn(s.log, "the playbacks and refusals of a subscriber are damaged, and are left out", "error", err)
@@ -96,14 +126,22 @@ func (s *store) unpack(value []byte) profile.Activity {
 	return a
 }
 
-// mergeActivity adds events to rows, and erases from those what is no longer kept.
-func (s *store) mergeActivity(ctx context.Context, pending map[subscriber.ID]profile.Activity) error {
+// merge adds events to rows in one transaction, and erases from those what is no longer kept.
+func (s *activityStore) merge(ctx context.Context, pending map[subscriber.ID]profile.Activity) error {
 	if len(pending) == 0 {
 		return nil
 	}
+	select {
+	case s.turn <- struct{}{}:
+		defer func() { <-s.turn }()
+	case <-time.After(maxTurn):
+		return errQueue
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 	owners := slices.Sorted(maps.Keys(pending))
 	return s.table.Update(ctx, activityKeys(owners...), func(values [][]byte) {
-		if !s.keepsActivity() {
+		if !s.keeps() {
 			clear(values)
 			return
 		}
@@ -114,26 +152,52 @@ func (s *store) mergeActivity(ctx context.Context, pending map[subscriber.ID]pro
 	})
 }
 
-// expire erases what is no longer kept from the activity among some rows, of which it needs only the keys.
-func (s *store) expire(ctx context.Context, rows []records.Row) error {
-	var owners []subscriber.ID
-	for _, n := range notesOf(rows) {
-		owners = append(owners, n.Owner)
-	}
-	if len(owners) == 0 {
-		return nil
-	}
+// expire erases what is no longer kept from the rows of some subscribers.
+func (s *activityStore) expire(ctx context.Context, owners []subscriber.ID) error {
 	values, err := s.table.Get(ctx, activityKeys(owners...))
 	if err != nil {
 		return err
 	}
 	outdated := map[subscriber.ID]profile.Activity{}
-	now, keeps := time.Now(), s.keepsActivity()
+	now, keeps := time.Now(), s.keeps()
 	for i, value := range values {
 		all := s.unpack(value)
 		if value != nil && (!keeps || len(all) == 0 || len(all.Recent(now)) < len(all)) {
 			outdated[owners[i]] = nil
 		}
 	}
-	return s.mergeActivity(ctx, outdated)
+	for err = errQueue; errors.Is(err, errQueue); { // a failed sweep would begin anew
+		err = s.merge(ctx, outdated)
+	}
+	return err
+}
+
+// moveFile merges the file into the database, as after weir store move, and deletes it.
+func (s *activityStore) moveFile(ctx context.Context) error {
+	if !s.moving.Load() {
+		return nil
+	}
+	for rows, err := range records.Pages(ctx, s.file, false) {
+		if err == nil {
+			_, err = s.take(ctx, notesOf(rows))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	s.moving.Store(false)
+	return s.file.Remove()
+}
+
+// pullActivity is [Server.pull] for activity.
+func (s *Server) pullActivity(ctx context.Context) error { return s.pullAll(ctx, s.pullActivityPage) }
+
+func (s *Server) pullActivityPage(ctx context.Context, peer web.Handler) (more bool, err error) {
+	if !s.activity.isOn() {
+		return false, nil
+	}
+	return s.pullInto(ctx, s.activity.file, peer, profile.PullNotes, func(ctx context.Context, page profile.Reply) error {
+		_, err := s.activity.take(ctx, page.Notes)
+		return err
+	})
 }

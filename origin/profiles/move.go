@@ -15,7 +15,7 @@ func (s *Server) moveFile(ctx context.Context) error {
 	}
 	for rows, err := range records.Pages(ctx, s.o.File, false) {
 		if err == nil {
-			_, err = s.takeBatch(ctx, changesOf(rows), notesOf(rows))
+			err = s.take(ctx, changesOf(rows))
 		}
 		if err != nil {
 			return err

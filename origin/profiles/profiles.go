@@ -46,26 +46,36 @@ type Subscribers interface {
 
 // Options configures a [Server]. Subscribers is required, and File or Database.
 type Options struct {
-	File          *records.TableFile // with a Database, its content is moved there
-	Database      records.Table
-	Subscribers   Subscribers
-	Peer          func() web.Handler // returns the other origin of a pair, or nil; may be nil
-	KeepsActivity func() bool        // false erases all playbacks and refusals; nil: true
+	File        *records.TableFile // with a Database, its content is moved there
+	Database    records.Table
+	Subscribers Subscribers
+	Peer        func() web.Handler // returns the other origin of a pair, or nil; may be nil
+	Activity    ActivityOptions
 
 	Log        *slog.Logger          // nil: discard
 	Registerer prometheus.Registerer // nil: no metrics
 }
 
+// ActivityOptions say where playbacks and refusals are kept. Without a table there are none.
+type ActivityOptions struct {
+	File     *records.TableFile // required in a pair; with a Database, its content is moved there
+	Database records.Table
+	Keeps    func() bool // required with a table; false erases all
+}
+
 // A Server responds to the calls of edges. It is safe for concurrent use.
 type Server struct {
-	o       Options
-	store   *store
-	logins  *profile.Logins
-	metrics metrics
-	calls   atomic.Int64
-	moving  atomic.Bool // the file may have what the database lacks
-	faults  faultlog.Log
-	failure atomic.Pointer[failure] // the last one
+	o        Options
+	store    *store
+	activity *activityStore // nil: there is no table for it
+	logins   *profile.Logins
+	metrics  metrics
+	calls    atomic.Int64
+	moving   atomic.Bool // the file may have what the database lacks
+	faults   faultlog.Log
+	failure  atomic.Pointer[failure] // the last one
+
+	activityFailure atomic.Pointer[failure] // likewise
 }
 
 type failure struct {
@@ -76,29 +86,33 @@ type failure struct {
 // New returns a Server.
 func New(o Options) *Server {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	if o.KeepsActivity == nil {
-		o.KeepsActivity = func() bool { return true }
-	}
-	s := &Server{o: o, store: &store{table: o.Database, keepsActivity: o.KeepsActivity, log: o.Log},
-		logins: profile.NewLogins(), metrics: newMetrics(o.Registerer)}
+	s := &Server{o: o, store: &store{table: o.Database, log: o.Log}, logins: profile.NewLogins(), metrics: newMetrics(o.Registerer)}
 	if o.Database == nil {
 		s.store.table = o.File
 	}
+	s.activity = newActivityStore(&o, s.metrics.notes)
 	s.moving.Store(o.Database != nil && o.File != nil)
 	return s
 }
 
-// Run follows the peer, moves the file into the database, and deletes the profiles of former subscribers, until ctx is done.
+// Run follows the peer, moves the files into the database, and deletes what is no longer kept, until ctx is done.
 func (s *Server) Run(ctx context.Context) error {
 	sweeper := &sweeper{store: s.store, subscribers: s.o.Subscribers, due: time.Now().Add(firstSweep)}
 	var tasks sync.WaitGroup
-	for _, task := range []func(context.Context) error{s.pull, s.moveFile, sweeper.sweep} {
-		tasks.Go(func() {
-			for range loop.Every(ctx, time.Second) {
-				s.note(ctx, task(ctx))
-			}
-		})
+	repeat := func(note func(context.Context, error), all ...func(context.Context) error) {
+		for _, task := range all {
+			tasks.Go(func() {
+				for range loop.Every(ctx, time.Second) {
+					note(ctx, task(ctx))
+				}
+			})
+		}
 	}
+	if s.activity != nil {
+		sweeper.activity = newActivitySweeper(s.activity, sweeper.due)
+		repeat(s.noteOfActivity, s.pullActivity, s.activity.moveFile, sweeper.activity.sweep)
+	}
+	repeat(s.note, s.pull, s.moveFile, sweeper.sweep)
 	tasks.Wait()
 	return nil
 }
@@ -115,12 +129,27 @@ func (s *Server) note(ctx context.Context, err error) {
 	}
 }
 
-// Warnings returns why profiles have failed within the last minute.
-func (s *Server) Warnings() []string {
-	if f := s.failure.Load(); f != nil && time.Since(f.at) < warnFor {
-		return []string{"viewers' profiles cannot be read or stored: " + f.err.Error()}
+// noteOfActivity is note for playbacks and refusals.
+func (s *Server) noteOfActivity(ctx context.Context, err error) {
+	if err == nil || errors.Is(err, errQueue) || ctx.Err() != nil {
+		return
 	}
-	return nil
+	s.metrics.failures.Inc()
+	s.faults.Any("activity").Warn(s.o.Log, "subscribers' playbacks and refusals cannot be stored: edges keep them, and retry", "error", err)
+	if web.ReasonOf(err) != "database" {
+		s.activityFailure.Store(&failure{err, time.Now()})
+	}
+}
+
+// Warnings returns why profiles or activity have failed within the last minute.
+func (s *Server) Warnings() (all []string) {
+	if f := s.failure.Load(); f != nil && time.Since(f.at) < warnFor {
+		all = append(all, "viewers' profiles cannot be read or stored: "+f.err.Error())
+	}
+	if f := s.activityFailure.Load(); f != nil && time.Since(f.at) < warnFor {
+		all = append(all, "subscribers' playbacks and refusals cannot be stored (activity.keep): "+f.err.Error())
+	}
+	return all
 }
 
 // Before returns a handler that serves the calls of edges, and passes all other requests on to next. So it does with the
@@ -148,8 +177,12 @@ func (s *Server) respond(ctx context.Context, c *profile.Call) (reply profile.Re
 	switch {
 	case waiting > maxCalls:
 		err = errBusy
+	case c.Op == profile.Store && len(c.Changes) == 0:
+		reply.Receipt, err = s.activity.take(limited, c.Notes)
+		s.noteOfActivity(ctx, err)
+		return reply, err
 	case c.Op == profile.Store:
-		reply.Receipt, err = s.takeBatch(limited, c.Changes, c.Notes)
+		err = s.take(limited, c.Changes)
 	default:
 		reply.Household, err = s.household(limited, c)
 	}

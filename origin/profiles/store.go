@@ -24,10 +24,9 @@ const (
 
 // A store keeps households in a table.
 type store struct {
-	table         records.Table
-	keepsActivity func() bool
-	log           *slog.Logger
-	faults        faultlog.Log
+	table  records.Table
+	log    *slog.Logger
+	faults faultlog.Log
 }
 
 // keysOf returns the keys of the base and the recent row of each owner.
@@ -40,9 +39,17 @@ func keysOf(owners ...subscriber.ID) (keys []string) {
 
 func ownerOf(row records.Row) subscriber.ID { return subscriber.ID(row.Key[len(basePrefix):]) }
 
+func ownersOf(rows []records.Row) []subscriber.ID {
+	owners := make([]subscriber.ID, len(rows))
+	for i, row := range rows {
+		owners[i] = ownerOf(row)
+	}
+	return owners
+}
+
 func changesOf(rows []records.Row) (all []profile.Change) {
 	for _, row := range rows {
-		if !isActivity(row) && json.Valid(row.Value) { // decode reports a damaged one when it is read
+		if json.Valid(row.Value) { // decode reports a damaged one when it is read
 			all = append(all, profile.Change{Owner: ownerOf(row), Household: row.Value})
 		}
 	}
@@ -132,15 +139,18 @@ func fitsRecent(h profile.Household) bool {
 	return titles <= maxRecent && h.Lock == profile.Lock{}
 }
 
-// remove deletes the households and the activity of distinct owners. It writes nothing if none of them has any.
+// remove deletes the households of distinct owners. It writes nothing if none of them has one.
 func (s *store) remove(ctx context.Context, owners []subscriber.ID) error {
-	if len(owners) == 0 {
+	return removeRows(ctx, s.table, keysOf(owners...))
+}
+
+func removeRows(ctx context.Context, table records.Table, keys []string) error {
+	if len(keys) == 0 {
 		return nil
 	}
-	keys := append(keysOf(owners...), activityKeys(owners...)...)
-	values, err := s.table.Get(ctx, keys)
+	values, err := table.Get(ctx, keys)
 	if err != nil || !slices.ContainsFunc(values, func(v []byte) bool { return v != nil }) {
 		return err
 	}
-	return s.table.Update(ctx, keys, func(values [][]byte) { clear(values) })
+	return table.Update(ctx, keys, func(values [][]byte) { clear(values) })
 }

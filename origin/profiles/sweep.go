@@ -15,25 +15,26 @@ const (
 	sweepEvery = 24 * time.Hour
 )
 
-// A sweeper deletes the profiles of former subscribers, and the activity that is no longer kept.
+// A sweeper deletes the profiles of former subscribers.
 type sweeper struct {
 	store       *store
 	subscribers Subscribers
 	due         time.Time // when all keys are checked
-	erased      bool      // all activity was erased since it was last kept
+
+	activity *activitySweeper // is told who was removed; may be nil
 }
 
 func (s *sweeper) sweep(ctx context.Context) error {
 	removed, all := s.subscribers.TakeRemoved()
+	if s.activity != nil {
+		s.activity.noteRemoved(removed, all)
+	}
 	err := s.removeGone(ctx, removed)
-	off := !s.store.keepsActivity()
-	erases := off && !s.erased
-	s.erased = off
-	if err == nil && (!all || erases || time.Now().After(s.due)) {
+	if err == nil && (!all || time.Now().After(s.due)) {
 		err = s.sweepAll(ctx)
 		s.due = time.Now().Add(sweepEvery)
 	}
-	if err != nil || erases { // another origin of a fleet may have gone on storing for a moment
+	if err != nil {
 		s.due = time.Now().Add(firstSweep)
 	}
 	return err
@@ -44,14 +45,7 @@ func (s *sweeper) sweepAll(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		owners := make([]subscriber.ID, len(rows))
-		for i, row := range rows {
-			owners[i] = ownerOf(row)
-		}
-		if err := s.removeGone(ctx, owners); err != nil {
-			return err
-		}
-		if err := s.store.expire(ctx, rows); err != nil {
+		if err := s.removeGone(ctx, ownersOf(rows)); err != nil {
 			return err
 		}
 	}

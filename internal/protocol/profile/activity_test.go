@@ -2,7 +2,6 @@ package profile
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -54,15 +53,15 @@ func TestNoKindOfEventDisplacesAnother(t *testing.T) {
 	}
 }
 
-// Origins of earlier releases take each row of valid JSON for profiles, and edges fill their batches by the constants.
-func TestPackedActivityIsNoJSONAndNoLargerThanPromised(t *testing.T) {
+// Edges fill their batches by the constants.
+func TestPackedActivityIsNoLargerThanPromised(t *testing.T) {
 	var a Activity
 	for i := range maxEvents {
 		text := func(field int) string { return fmt.Sprintf("%0*d", MaxText, 4*i+field) }
 		a = append(a, Event{Topic: Topic{Title: text(0), Device: text(1), Reason: text(2)}, Edge: text(3), At: -1, Until: -2,
 			Count: -1, Start: -1, Stalled: -1, Stalls: -1, Errors: math.MinInt64})
 	}
-	if packed := a.Pack(); json.Valid(packed) || len(packed) > PackedFrame+len(a)*(PackedEvent+4*MaxText) {
+	if packed := a.Pack(); len(packed) > PackedFrame+len(a)*(PackedEvent+4*MaxText) {
 		t.Error(len(packed))
 	}
 }

@@ -31,7 +31,7 @@ type Op string
 
 // The calls, and the fields that they need. Those from Read to SetPIN return the Household, with the memory of Profile alone.
 const (
-	Store   Op = "store"   // Changes or Notes; returns Receipt
+	Store   Op = "store"   // Changes, or else Notes; returns Receipt for those
 	Read    Op = "read"    // Owner, perhaps Profile
 	Add     Op = "add"     // Owner, Profile, Fields
 	Replace Op = "replace" // likewise
@@ -40,7 +40,9 @@ const (
 	TryPIN  Op = "try_pin" // likewise
 	Poll    Op = "poll"    // Code, Device; returns Link once the code is confirmed
 	Confirm Op = "confirm" // Code, Owner, Link
-	Pull    Op = "pull"    // Cursor; returns Changes, Notes and the next Cursor to the other origin of a pair
+	Pull    Op = "pull"    // Cursor; returns Changes and the next Cursor to the other origin of a pair
+
+	PullNotes Op = "pull_notes" // likewise with Notes
 )
 
 // A Call is a request of one node to another.

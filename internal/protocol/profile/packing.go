@@ -11,7 +11,7 @@ import (
 //
 // A row is rewritten for each playback, and nearly all its texts repeat: as JSON it would be ten times as large.
 const (
-	// packedMark is no JSON, so origins of earlier releases do not take a row for profiles.
+	// packedMark is the version of the format.
 	packedMark = 1
 
 	eventNumbers = 15

@@ -8,6 +8,9 @@ import (
 // ProfilesFile is the name of the [TableFile] in store.dir that has viewers' profiles.
 const ProfilesFile = "profiles.db"
 
+// ActivityFile is the name of the one that has subscribers' playbacks and refusals.
+const ActivityFile = "activity.db"
+
 // A Table has values that are too many, and change too often, to be records. No node holds them in memory, they have no
 // versions, and writing them delays no record.
 type Table interface {

@@ -21,6 +21,7 @@ const (
 
 // Profiles is the [records.Table] of viewers' profiles. It has its own connections, and takes no lock that records need.
 type Profiles struct {
+	table   string
 	pool    *pgxpool.Pool
 	refusal func() error
 	failure func(error) error
@@ -40,7 +41,12 @@ func (s *Store) openProfiles(refusal func() error) (*Profiles, error) {
 		return nil, s.failure(err)
 	}
 	s.profilePool.Store(pool)
-	return &Profiles{pool, refusal, s.failure}, nil
+	return &Profiles{"weir_profiles", pool, refusal, s.failure}, nil
+}
+
+// Activity returns the table of subscribers' playbacks and refusals, which shares the connections of p.
+func (p *Profiles) Activity() records.Table {
+	return &Profiles{"weir_activity", p.pool, p.refusal, p.failure}
 }
 
 // DumpProfiles copies the profiles of a database into a table.
@@ -77,8 +83,8 @@ func keyBytes(keys []string) [][]byte {
 }
 
 // queueValues has a batch read the values of keys.
-func queueValues(batch *pgx.Batch, keys [][]byte, values *[][]byte) {
-	batch.Queue(`SELECT (SELECT value FROM weir_profiles WHERE key = u.key) FROM unnest($1::bytea[]) WITH ORDINALITY AS u (key, n) ORDER BY n`,
+func (p *Profiles) queueValues(batch *pgx.Batch, keys [][]byte, values *[][]byte) {
+	batch.Queue(`SELECT (SELECT value FROM `+p.table+` WHERE key = u.key) FROM unnest($1::bytea[]) WITH ORDINALITY AS u (key, n) ORDER BY n`,
 		keys).Query(func(rows pgx.Rows) (err error) {
 		*values, err = pgx.CollectRows(rows, pgx.RowTo[[]byte])
 		return err
@@ -88,7 +94,7 @@ func queueValues(batch *pgx.Batch, keys [][]byte, values *[][]byte) {
 // Get implements [records.Table].
 func (p *Profiles) Get(ctx context.Context, keys []string) (values [][]byte, err error) {
 	var batch pgx.Batch
-	queueValues(&batch, keyBytes(keys), &values)
+	p.queueValues(&batch, keyBytes(keys), &values)
 	err = p.use(ctx, func(ctx context.Context) error { return transact(ctx, p.pool, &batch) })
 	return values, err
 }
@@ -103,9 +109,9 @@ func (p *Profiles) Update(ctx context.Context, keys []string, change func([][]by
 	// The timeout frees the locks of a node that hangs.
 	read.Queue(fmt.Sprintf(`SET LOCAL idle_in_transaction_session_timeout = %d`, patience.Milliseconds()))
 	// This locks the rows that exist without writing them, and reserves the others. The order prevents deadlocks.
-	read.Queue(`INSERT INTO weir_profiles (key) SELECT key FROM unnest($1::bytea[]) AS key ORDER BY key
+	read.Queue(`INSERT INTO `+p.table+` (key) SELECT key FROM unnest($1::bytea[]) AS key ORDER BY key
 		ON CONFLICT (key) DO UPDATE SET value = NULL WHERE false`, all)
-	queueValues(&read, all, &before)
+	p.queueValues(&read, all, &before)
 	return p.use(ctx, func(ctx context.Context) error {
 		// The pool closes a connection that comes back within a transaction.
 		return p.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
@@ -114,13 +120,13 @@ func (p *Profiles) Update(ctx context.Context, keys []string, change func([][]by
 			}
 			after := slices.Clone(before)
 			change(after)
-			return conn.SendBatch(ctx, commitValues(all, before, after)).Close()
+			return conn.SendBatch(ctx, p.commitValues(all, before, after)).Close()
 		})
 	})
 }
 
 // commitValues returns the statements that write what has changed.
-func commitValues(keys, before, after [][]byte) *pgx.Batch {
+func (p *Profiles) commitValues(keys, before, after [][]byte) *pgx.Batch {
 	var removed, changed, values [][]byte
 	for i, key := range keys {
 		if after[i] == nil {
@@ -130,8 +136,8 @@ func commitValues(keys, before, after [][]byte) *pgx.Batch {
 		}
 	}
 	batch := new(pgx.Batch)
-	batch.Queue(`DELETE FROM weir_profiles WHERE key = ANY ($1::bytea[])`, removed)
-	batch.Queue(`INSERT INTO weir_profiles (key, value) SELECT * FROM unnest($1::bytea[], $2::bytea[])
+	batch.Queue(`DELETE FROM `+p.table+` WHERE key = ANY ($1::bytea[])`, removed)
+	batch.Queue(`INSERT INTO `+p.table+` (key, value) SELECT * FROM unnest($1::bytea[], $2::bytea[])
 		ON CONFLICT (key) DO UPDATE SET value = excluded.value`, changed, values)
 	batch.Queue(`COMMIT`)
 	return batch
@@ -140,7 +146,7 @@ func commitValues(keys, before, after [][]byte) *pgx.Batch {
 // Scan implements [records.Table], in the order of keys.
 func (p *Profiles) Scan(ctx context.Context, cursor string, keysOnly bool) (rows []records.Row, next string, err error) {
 	var batch pgx.Batch
-	batch.Queue(`SELECT key, CASE WHEN NOT $2 THEN value END FROM weir_profiles WHERE key > $1 ORDER BY key LIMIT $3`,
+	batch.Queue(`SELECT key, CASE WHEN NOT $2 THEN value END FROM `+p.table+` WHERE key > $1 ORDER BY key LIMIT $3`,
 		[]byte(cursor), keysOnly, profilePage).Query(func(found pgx.Rows) error {
 		var key, value []byte
 		_, err := pgx.ForEachRow(found, []any{&key, &value}, func() error {

@@ -95,6 +95,12 @@ CREATE TABLE IF NOT EXISTS weir_profiles (
 	key   bytea PRIMARY KEY,
 	value bytea -- JSON; null only within a transaction
 ) WITH (fillfactor = 70);
+`}, {oldestReader: 1, sql: `
+-- Subscribers' playbacks and refusals. They are apart from the profiles, so that no backup has to read them.
+CREATE TABLE IF NOT EXISTS weir_activity (
+	key   bytea PRIMARY KEY,
+	value bytea -- null only within a transaction
+) WITH (fillfactor = 70);
 `}}
 
 // migrationLock is the key of the advisory lock that a migration holds: "weir" in ASCII.
