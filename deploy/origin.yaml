@@ -314,13 +314,13 @@ store:
 # Snapshots of the records, the profiles and the keys, without media. They are in
 # store.dir/snapshots. See docs/backups.md.
 backups:
-  # How often one is made. weir waits at least a hundred times as long as the last one
-  # took. With 0s, one is made only on request, or before a restore. (live)
+  # How often one is made. If the last one took more than a hundredth of this, weir waits
+  # up to four times as long. With 0s, only operators and restores make them. (live)
   every: 1h
   # All of the last day are kept, and then the first of each day for this long. (live)
   keep: 30d
   # The most that they may take, in each place. Above it those within a day go first,
-  # and then the oldest days. The newest always stays. (live)
+  # except the last three, and then the oldest. The newest always stays. (live)
   max: 2GiB
   # A directory that gets a copy of each, best one that another machine has. (live)
   #dir: /mnt/backups/weir

@@ -38,7 +38,9 @@ const (
 	retryAfter = time.Minute
 	// restFactor is how many times as long as a snapshot took the next one waits at least.
 	restFactor = 100
-	day        = 24 * time.Hour
+	// maxRest bounds that wait, in intervals, so that one stall of a disk does not stop the snapshots for a day.
+	maxRest = 4
+	day     = 24 * time.Hour
 )
 
 // Records are the records of an origin, as a snapshot reads them.
@@ -105,6 +107,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		tasks.Go(func() { c.run(ctx) })
 	}
 	k.restUntil(time.Now().Add(min(settleFor, k.o.Config().Backups.Every)))
+	k.removeUnpacked(ctx)
 	if _, err := k.survey(); err != nil {
 		k.work.end(err)
 	}
@@ -184,7 +187,7 @@ func (k *Keeper) Make(ctx context.Context) (api.Snapshot, error) {
 		k.work.abandon()
 		return api.Snapshot{}, context.Cause(ctx)
 	}
-	pause := min(restFactor*time.Since(began), day)
+	pause := min(restFactor*time.Since(began), maxRest*k.o.Config().Backups.Every)
 	if err == nil {
 		lacks = cmp.Or(lacks, k.prune())
 		k.o.Log.Debug("a snapshot is made", "file", k.pathOf(made), "took", time.Since(began))
@@ -309,7 +312,10 @@ func (k *Keeper) List() (api.Snapshots, error) {
 
 // Warnings says why snapshots are not made, or not copied.
 func (k *Keeper) Warnings() []string {
-	all := k.work.warnings()
+	var all []string
+	if k.o.Config().Backups.Every > 0 { // else no retry would end the warning, and an operator who makes one sees the error
+		all = k.work.warnings()
+	}
 	for _, c := range k.copiers {
 		if _, on := c.place(); on {
 			all = append(all, c.work.warnings()...)

@@ -158,13 +158,14 @@ func TestWithoutAnIntervalNoSnapshotComesByItself(t *testing.T) {
 	})
 }
 
-func TestRetentionGivesUpHoursBeforeDaysAndNeverTheNewest(t *testing.T) {
-	now := time.Date(2027, 1, 10, 3, 0, 0, 0, time.UTC)
+func TestRetentionGivesUpEarlierHoursThenDaysThenTheLastHours(t *testing.T) {
+	now := time.Date(2027, 1, 10, 6, 0, 0, 0, time.UTC)
 	var all []file
-	for _, hours := range []time.Duration{99, 51, 50, 27, 26, 3, 2, 1, 0} {
+	for _, hours := range []time.Duration{99, 54, 53, 30, 29, 6, 5, 4, 3, 2, 1, 0} {
 		all = append(all, file{now.Add(-hours * time.Hour), 10})
 	}
-	for limit, want := range map[config.Size][]int{1000: {51, 27, 3, 2, 1, 0}, 50: {51, 27, 3, 1, 0}, 30: {27, 3, 0}, 1: {0}} {
+	for limit, want := range map[config.Size][]int{1000: {54, 30, 6, 5, 4, 3, 2, 1, 0}, 80: {54, 30, 6, 4, 3, 2, 1, 0},
+		60: {30, 6, 3, 2, 1, 0}, 30: {2, 1, 0}, 1: {0}} {
 		kept, surplus := retain(all, config.Backups{Keep: 3 * day, Max: limit}, now)
 		var ages []int
 		for _, f := range kept {
@@ -197,6 +198,49 @@ func TestAFullDiskOrBucketWarnsUntilARetrySucceeds(t *testing.T) {
 		r.bucket.full.Store(false)
 		if all := r.after(retryAfter); len(all.Warnings) > 0 || all.Away.IsZero() {
 			t.Fatalf("afterwards: %+v", all)
+		}
+	})
+}
+
+func TestTurningSnapshotsOffEndsTheirWarning(t *testing.T) {
+	r := newRig(t)
+	r.disk.free.Store(1)
+	if _, err := r.Make(t.Context()); err == nil || len(r.Warnings()) != 1 {
+		t.Fatalf("%v, %q", err, r.Warnings())
+	}
+	r.cfg.Backups.Every = 0
+	if all := r.Warnings(); len(all) > 0 {
+		t.Error(all)
+	}
+}
+
+// stalledRecords take long, as on a disk that hangs for a while.
+type stalledRecords struct{ Records }
+
+func (s stalledRecords) WriteImage(to records.ImageWriter) error {
+	time.Sleep(20 * time.Minute)
+	return s.Records.WriteImage(to)
+}
+
+func TestOneSlowSnapshotDoesNotStopThemForADay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.o.Records = stalledRecords{r.db}
+		defer r.start()()
+		if all := r.after(5 * time.Hour); len(all.Snapshots) != 2 {
+			t.Errorf("%+v", all)
+		}
+	})
+}
+
+func TestAStartDeletesWhatACrashHasLeftOfARestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		must(t, os.MkdirAll(r.scratchDir(openedTask), 0o700))
+		defer r.start()()
+		r.after(time.Second)
+		if left, err := os.ReadDir(r.dir); len(left) > 0 || err != nil {
+			t.Errorf("%v, %v", left, err)
 		}
 	})
 }

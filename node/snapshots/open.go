@@ -14,6 +14,8 @@ import (
 	"weir/origin/backup"
 )
 
+const openedTask = "opened"
+
 // An opened is the verified content of a snapshot.
 type opened struct {
 	id       string
@@ -38,7 +40,7 @@ func (k *Keeper) read(ctx context.Context, id string, use func(*opened) error) e
 	k.opened = f
 	k.openedAt = time.Now()
 	k.mu.Unlock()
-	s, err := k.newScratch(ctx, "opened")
+	s, err := k.newScratch(ctx, openedTask)
 	if err != nil {
 		return failure("the snapshot cannot be unpacked", err)
 	}
@@ -55,6 +57,17 @@ func (k *Keeper) read(ctx context.Context, id string, use func(*opened) error) e
 	}
 	defer image.Close()
 	return use(&opened{f.id(), image, s.table()})
+}
+
+// removeUnpacked deletes what a crash has left of a restore, which is as large as the store.
+func (k *Keeper) removeUnpacked(ctx context.Context) {
+	if k.opening.take(ctx) != nil {
+		return
+	}
+	defer k.opening.give()
+	if err := os.RemoveAll(k.scratchDir(openedTask)); err != nil {
+		k.o.Log.Warn("an unpacked snapshot cannot be deleted", "error", err)
+	}
 }
 
 func unpack(ctx context.Context, snapshot string, s *scratch) (*records.Image, error) {

@@ -16,6 +16,8 @@ const (
 	suffix   = ".zip"
 	// maxRecent bounds the snapshots that are not the first of their day.
 	maxRecent = 200
+	// lastHours is how many of those outlast the older days, since most mistakes are noticed soon.
+	lastHours = 3
 	// clockSlack is how far ahead of the clock a snapshot may be. Several within a second take the next seconds.
 	clockSlack = time.Minute
 )
@@ -68,7 +70,7 @@ func newestOf(all []file, now time.Time) file {
 }
 
 // retain keeps all snapshots of the last day, and the first of each earlier day. While they are too large, the oldest go
-// that are not the first of their day, and then the oldest days. The newest always stays.
+// that are not the first of their day, but for the last few, and then the oldest of the rest. The newest always stays.
 func retain(all []file, limits config.Backups, now time.Time) (kept, surplus []file) {
 	newest := newestOf(all, now)
 	var recent, daily []file
@@ -88,7 +90,9 @@ func retain(all []file, limits config.Backups, now time.Time) (kept, surplus []f
 		}
 		total += f.size
 	}
-	for i, f := range slices.Concat(recent, daily) {
+	early := max(0, len(recent)-lastHours)
+	rest := slices.SortedFunc(slices.Values(slices.Concat(recent[early:], daily)), byTime)
+	for i, f := range slices.Concat(recent[:early], rest) {
 		if total > int64(limits.Max) || i < len(recent)-maxRecent {
 			surplus = append(surplus, f)
 			total -= f.size

@@ -30,9 +30,11 @@ type scratch struct {
 	profiles *records.TableFile // nil: it was not used
 }
 
+func (k *Keeper) scratchDir(task string) string { return filepath.Join(k.dir, "."+task) }
+
 // newScratch empties the directory of a task, of which a crash may have left files. The caller has the task's turn.
 func (k *Keeper) newScratch(ctx context.Context, task string) (*scratch, error) {
-	s := &scratch{ctx: ctx, fs: k.o.FS, dir: filepath.Join(k.dir, "."+task), keepFree: int64(k.o.Config().Store.KeepFree)}
+	s := &scratch{ctx: ctx, fs: k.o.FS, dir: k.scratchDir(task), keepFree: int64(k.o.Config().Store.KeepFree)}
 	return s, s.named(cmp.Or(os.RemoveAll(s.dir), os.MkdirAll(s.dir, 0o700)))
 }
 
