@@ -88,8 +88,8 @@ func (o *offer) over(rec *records.Record, real content) (c content, differs bool
 		isLater = true
 	case value != nil && real.entry != nil: // two subscribers of one name
 		isLater = value.Created > real.entry.created
-	case value != nil: // an edit undoes no removal
-		isLater = isLater && value.Created >= rec.Version/1000
+	case value != nil: // an edit undoes no removal, but a restore from a snapshot does
+		isLater = isLater && (value.Created >= rec.Version/1000 || editsOf(c.stamp)[wholeEdit] > rec.Version)
 	case real.entry != nil: // likewise
 		isLater = o.Version > rec.StampOf("created").Version
 	}

@@ -13,7 +13,10 @@ type edgeField struct {
 	take func(into, from *stored)
 }
 
-const edgeFieldCount = 7
+const (
+	edgeFieldCount = 8
+	wholeEdit      = 7 // the position of the last change that wrote all fields: the subscriber was added or restored
+)
 
 // edgeFields returns them all. Edges store their positions in this list, so it only grows at its end.
 func edgeFields() [edgeFieldCount]edgeField {
@@ -25,6 +28,7 @@ func edgeFields() [edgeFieldCount]edgeField {
 		{"max_height", func(into, from *stored) { into.MaxHeight = from.MaxHeight }},
 		{"max_bitrate", func(into, from *stored) { into.MaxBitrate = from.MaxBitrate }},
 		{"suspended", func(into, from *stored) { into.Suspended = from.Suspended }},
+		wholeEdit: {"", func(_, _ *stored) {}},
 	}
 }
 
