@@ -30,7 +30,8 @@ func wantContents(t *testing.T, dir string, files ...string) {
 
 func TestARestoredStoreHasTheFilesAndLinksButNoWorkInProgress(t *testing.T) {
 	kept := []string{"live/news/1.weirlog", "media", "jobs/a.1.json", "{}", "jobs/a.1/source", "upload", "catalog/odd \"name\"\n\xfc", "", "channels", "inside"}
-	s := newStore(t, append([]string{"jobs/a.1/piece-0/half.m4s", "x", "objects/.incoming/1", "x", "lost+found/1", "x", "live/lost+found/1", "x"}, kept...)...)
+	s := newStore(t, append([]string{"jobs/a.1/piece-0/half.m4s", "x", "objects/.incoming/1", "x", "lost+found/1", "x", "live/lost+found/1", "x",
+		"activity.db", "x", "activity.db.lock/write/1", "x"}, kept...)...)
 	write(s.Dir, "vod/final/asset.json", "{}")
 	check(os.Link(filepath.Join(s.Dir, "live/news/1.weirlog"), filepath.Join(s.Dir, "vod/final/1.weirlog")))
 	outside := t.TempDir()

@@ -49,6 +49,8 @@ func isLeftOut(name string) bool {
 		return true
 	case SnapshotsDir: // they are backups themselves
 		return true
+	case records.ActivityFile, records.ActivityFile + records.LockSuffix: // it is personal data that may be kept for only two weeks
+		return true
 	case "catalog/images": // a restored origin fetches them again; uploads are records
 		return true
 	case "clean": // with this mark a restored origin would use the names of segments again that caches still hold
