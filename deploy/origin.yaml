@@ -315,7 +315,7 @@ store:
 # store.dir/snapshots. See docs/backups.md.
 backups:
   # How often one is made. If the last one took more than a hundredth of this, weir waits
-  # up to four times as long. With 0s, only operators and restores make them. (live)
+  # up to four times as long. With 0s, one is made only on request or before a restore. (live)
   every: 1h
   # All of the last day are kept, and then the first of each day for this long. (live)
   keep: 30d
