@@ -92,7 +92,7 @@ func TestEachChatGetsItsFormatAndTitlesStayText(t *testing.T) {
 	}
 }
 
-// A mailServer takes mail from ann, and repeats a wrong password in its error.
+// A mailServer takes mail from ann unless it is spam or for a mailbox that is gone, and repeats a wrong password in its error.
 type mailServer struct {
 	addr    string
 	roots   *x509.CertPool
@@ -106,7 +106,7 @@ type mailSession struct {
 
 func (*mailSession) AuthMechanisms() []string             { return []string{sasl.Plain} }
 func (*mailSession) Mail(string, *smtp.MailOptions) error { return nil }
-func (*mailSession) Reset()                               {}
+func (s *mailSession) Reset()                             { s.to = nil }
 func (*mailSession) Logout() error                        { return nil }
 
 func (*mailSession) Auth(string) (sasl.Server, error) {
@@ -119,12 +119,18 @@ func (*mailSession) Auth(string) (sasl.Server, error) {
 }
 
 func (s *mailSession) Rcpt(to string, _ *smtp.RcptOptions) error {
+	if strings.HasPrefix(to, "gone@") {
+		return &smtp.SMTPError{Code: 550, Message: "no such user"}
+	}
 	s.to = append(s.to, to)
 	return nil
 }
 
 func (s *mailSession) Data(r io.Reader) error {
 	text, err := io.ReadAll(r)
+	if bytes.Contains(text, []byte("casino")) {
+		return &smtp.SMTPError{Code: 554, Message: "this is spam"}
+	}
 	s.letters <- "Envelope: " + strings.Join(s.to, " ") + "\r\n" + string(text)
 	return err
 }
@@ -182,6 +188,49 @@ func TestMailArrivesAsPlainTextWithEachKindOfTLS(t *testing.T) {
 		}
 		if security != "" && sendMail(t.Context(), target, m, x509.NewCertPool()) == nil {
 			t.Errorf("%q: an unknown certificate is taken", security)
+		}
+	}
+}
+
+// sendQueued makes one attempt for each of some messages, and returns the target's outbox.
+func sendQueued(t *testing.T, url string, texts ...string) (*Announcer, *outbox) {
+	a := New(Options{Log: slog.New(slog.DiscardHandler)})
+	a.follow(config.Alerts{To: []string{url}})
+	b := a.outboxes[0]
+	for _, text := range texts {
+		a.enqueue(b, &message{Subject: "weir", Text: text})
+	}
+	for range texts {
+		a.send(t.Context(), b, b.queue[0])
+	}
+	return a, b
+}
+
+// A colleague has left, and their mailbox was deleted.
+func TestAMailboxThatIsGoneKeepsNoMailFromTheOthers(t *testing.T) {
+	server := serveMail(t, "")
+	a, b := sendQueued(t, "smtp://"+server.addr+"?from=weir@example.com&to=a@example.com,gone@example.com,b@example.com", "news")
+	if got := a.Warnings(); len(server.letters) != 2 || len(b.queue) != 0 || len(got) != 1 || !strings.Contains(got[0], "no mail for gone@example.com (") {
+		t.Errorf("%d mails, %d to be sent again, and the warnings %q", len(server.letters), len(b.queue), got)
+	}
+	if _, b := sendQueued(t, "smtp://"+server.addr+"?from=weir@example.com&to=gone@example.com,gone@example.org", "news"); len(b.queue) != 1 {
+		t.Error("a message that nobody has got is dropped")
+	}
+}
+
+func TestAMessageThatIsRefusedHoldsUpNoLaterOne(t *testing.T) {
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); bytes.Contains(body, []byte("casino")) {
+			w.WriteHeader(http.StatusBadRequest)
+		}
+	}))
+	defer web.Close()
+	for _, url := range []string{web.URL, "smtp://" + serveMail(t, "").addr + addresses} {
+		if a, _ := sendQueued(t, url, "channel casino"); len(a.Warnings()) != 1 {
+			t.Errorf("%s: nobody learns of the loss", url)
+		}
+		if a, b := sendQueued(t, url, "channel casino", "machine m2"); len(b.queue) != 0 || a.Warnings() != nil {
+			t.Errorf("%s: %d messages wait, with the warnings %q", url, len(b.queue), a.Warnings())
 		}
 	}
 }

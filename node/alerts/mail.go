@@ -6,9 +6,12 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	netmail "net/mail"
 	"slices"
+	"strings"
 
 	"github.com/wneessen/go-mail"
 	"github.com/wneessen/go-mail/smtp"
@@ -22,10 +25,6 @@ const maxReplies = 256 << 10
 
 // sendMail sends a message as plain text. roots may sign the server's certificate; nil: the system's CAs.
 func sendMail(ctx context.Context, t config.AlertTarget, m *message, roots *x509.CertPool) error {
-	letter, err := letterOf(t, m)
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithCancel(ctx) // which closes the connection
 	defer cancel()
 	secure := &tls.Config{ServerName: t.URL.Hostname(), RootCAs: roots}
@@ -42,24 +41,63 @@ func sendMail(ctx context.Context, t config.AlertTarget, m *message, roots *x509
 	if err != nil {
 		return err
 	}
-	err = client.DialAndSendWithContext(ctx, letter)
-	if letter.IsDelivered() { // an error of the farewell must not have it sent again
+	if err := client.DialWithContext(ctx); err != nil {
+		return err
+	}
+	defer client.Close() // an error of the farewell must not have it sent again
+	err = post(client, t.From.String(), t.To, m)
+	if !isRefusal(err, mail.ErrSMTPRcptTo) || len(t.To) == 1 {
+		return err
+	}
+	// The library sends nothing if one mailbox is gone, and does not say which.
+	var refused []string
+	for i, one := range t.To {
+		if post(client, t.From.String(), t.To[i:i+1], m) != nil {
+			refused = append(refused, one.Address)
+		}
+	}
+	switch len(refused) {
+	case 0:
 		return nil
+	case len(t.To):
+		return err
+	}
+	return finalError{fmt.Errorf("it takes no mail for %s", strings.Join(refused, ", "))}
+}
+
+// post sends one mail on the client's connection.
+func post(client *mail.Client, from string, to []*netmail.Address, m *message) error {
+	letter, err := letterOf(from, to, m)
+	if err != nil {
+		return err
+	}
+	err = client.Send(letter)
+	switch {
+	case letter.IsDelivered():
+		return nil
+	case isRefusal(err, mail.ErrSMTPDataClose): // as by a filter of spam
+		return finalError{err}
 	}
 	return err
 }
 
-func letterOf(t config.AlertTarget, m *message) (*mail.Msg, error) {
+// isRefusal reports whether a server has ended a step with a permanent error (RFC 5321, 4.2.1).
+func isRefusal(err error, step mail.SendErrReason) bool {
+	e, ok := errors.AsType[*mail.SendError](err)
+	return ok && e.Reason == step && e.ErrorCode()/100 == 5
+}
+
+func letterOf(from string, recipients []*netmail.Address, m *message) (*mail.Msg, error) {
 	letter := mail.NewMsg(mail.WithNoDefaultUserAgent())
 	var to []string
-	for _, address := range t.To {
+	for _, address := range recipients {
 		to = append(to, address.String())
 	}
 	letter.Subject(m.Subject)
 	letter.SetDateWithValue(m.Time)
 	letter.SetGenHeader("Auto-Submitted", "auto-generated") // RFC 3834, 5: it gets no automatic replies
 	letter.SetBodyString(mail.TypeTextPlain, m.Text+"\n")
-	return letter, errors.Join(letter.From(t.From.String()), letter.To(to...))
+	return letter, errors.Join(letter.From(from), letter.To(to...))
 }
 
 // dialMail returns a connection that ends with ctx.

@@ -3,6 +3,7 @@ package alerts
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -17,6 +18,10 @@ const (
 	maxQueue              = 20 // messages; the oldest makes room
 	firstRetry, lastRetry = 5 * time.Second, 2 * time.Minute
 )
+
+// A finalError says that a target refuses this one message for good, or has taken it for only some recipients. It is not sent
+// again, since it would hold up all later ones. The target is a warning until it takes one.
+type finalError struct{ error }
 
 // An outbox has the messages that one target has yet to take. Announcer.mu guards all but url and target.
 type outbox struct {
@@ -77,27 +82,32 @@ func (a *Announcer) flush(ctx context.Context, running *sync.WaitGroup) {
 func (a *Announcer) send(ctx context.Context, b *outbox, m *message) {
 	bounded, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	err := explain(bounded, a.o.deliver(bounded, b.target, m), b.url)
+	err := a.o.deliver(bounded, b.target, m)
+	_, isFinal := errors.AsType[finalError](err)
+	err = explain(bounded, err, b.url)
 	if err != nil && ctx.Err() != nil { // the node stops, and keeps the message in its file
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	b.sending = false
-	if err == nil {
+	if err == nil || isFinal {
 		b.remove(func(other *message) bool { return other == m })
+		loop.Wake(a.changed)
 	}
 	a.attempted(b, err)
 }
 
 // test sends a message past the queue. One that fails is retried, so that the warning ends by itself once the target works.
 func (a *Announcer) test(ctx context.Context, b *outbox, m *message) error {
-	err := explain(ctx, a.o.deliver(ctx, b.target, m), b.url)
+	err := a.o.deliver(ctx, b.target, m)
+	_, isFinal := errors.AsType[finalError](err)
+	err = explain(ctx, err, b.url)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err == nil {
 		b.remove(func(other *message) bool { return other.Test })
-	} else if len(b.queue) == 0 {
+	} else if len(b.queue) == 0 && !isFinal {
 		a.enqueue(b, m)
 	}
 	a.attempted(b, err)

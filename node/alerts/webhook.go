@@ -82,6 +82,8 @@ func call(ctx context.Context, method, url string, header http.Header, body []by
 		return nil
 	case status/100 == 3:
 		return fmt.Errorf("it responds with a redirect (%d): give the URL that it leads to", status)
+	case status == http.StatusBadRequest || status == http.StatusRequestEntityTooLarge || status == http.StatusUnprocessableEntity:
+		return finalError{fmt.Errorf("it refuses a message with %d %s: check the URL and its format", status, http.StatusText(status))}
 	case status/100 == 4 && status != http.StatusTooManyRequests:
 		return fmt.Errorf("it responds with %d %s: check the URL and its format", status, http.StatusText(status))
 	default:
