@@ -71,9 +71,10 @@ func (t *tracker) forget() {
 	clear(t.absent)
 }
 
-func (t *tracker) isOpen(key string) bool {
-	e, known := t.Entries[key]
-	return known && !e.Ended
+// isOpen reports whether a problem has been announced. That a machine is missing is news, even if its edge was in trouble.
+func (t *tracker) isOpen(f status.Finding) bool {
+	e, known := t.Entries[f.Key]
+	return known && !e.Ended && (f.Kind != status.Machine || e.Kind == status.Machine)
 }
 
 func (t *tracker) open() (n int) {
@@ -88,12 +89,12 @@ func (t *tracker) open() (n int) {
 // see takes the result of a look.
 func (t *tracker) see(now time.Time, found []status.Finding, complete bool) {
 	// One that comes and goes stays pending, or it would never be due.
-	maps.DeleteFunc(t.pending, func(key string, s sighting) bool { return t.isOpen(key) || now.Sub(s.last) > firstHold })
+	maps.DeleteFunc(t.pending, func(_ string, s sighting) bool { return t.isOpen(s.Finding) || now.Sub(s.last) > firstHold })
 	present := map[string]bool{}
 	tracked := t.open() + len(t.pending)
 	for _, f := range found {
 		s, isPending := t.pending[f.Key]
-		if !isPending && !t.isOpen(f.Key) {
+		if !isPending && !t.isOpen(f) {
 			tracked++
 			if tracked > 2*maxOpen || tracked > maxOpen && f.Kind != status.Machine {
 				f = status.Finding{Key: overflow, Text: "there are more problems than alerts keep track of (weir status)"}
@@ -101,7 +102,7 @@ func (t *tracker) see(now time.Time, found []status.Finding, complete bool) {
 			}
 		}
 		present[f.Key] = true
-		if !t.isOpen(f.Key) {
+		if !t.isOpen(f) {
 			t.pending[f.Key] = sighting{f, cmp.Or(s.first, now), now}
 		}
 	}
@@ -128,6 +129,8 @@ func (t *tracker) announce(now time.Time, mayBegin bool) (began, ended []status.
 	}
 	if !due {
 		began = nil
+	} else if !urgent { // what only this look has seen may be gone by the next
+		began = slices.DeleteFunc(began, func(f status.Finding) bool { return t.pending[f.Key].first.Equal(now) })
 	}
 	ended = t.ended(now, due)
 	if len(began)+len(ended) == 0 || !t.spend(now, urgent) {
@@ -148,7 +151,7 @@ func (t *tracker) announce(now time.Time, mayBegin bool) (began, ended []status.
 func (t *tracker) begin(now time.Time, f status.Finding) {
 	was, known := t.Entries[f.Key]
 	e := entry{Finding: f, Changed: max(now.UnixMilli(), was.Changed+1)}
-	if known && now.Sub(time.UnixMilli(was.Changed)) < recursWithin {
+	if known && was.Ended && now.Sub(time.UnixMilli(was.Changed)) < recursWithin {
 		e.Repeats = was.Repeats + 1
 	}
 	t.Entries[f.Key] = e

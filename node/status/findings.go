@@ -16,7 +16,7 @@ import (
 // What a [Finding] may be about.
 const (
 	Machine   = "machine" // that has joined, and is missing
-	Edge      = "edge"    // that its cluster has lost, and that has not joined by an invitation
+	Edge      = "edge"    // that does not respond to its cluster, and that no origin misses
 	FleetNode = "fleet node"
 	Channel   = "channel"
 	Video     = "video"
@@ -70,7 +70,7 @@ func (s *Summary) find(joined []api.JoinedMachine) []Finding {
 	}
 	for _, m := range s.members {
 		if m.State == "lost" { // a cluster's warning ends after five minutes, though the edge is not back
-			f.addLost(m.Name)
+			f.addGone(m.Name, lostText)
 		}
 	}
 	warned := map[string]bool{}
@@ -125,8 +125,9 @@ func (f *finder) addWarning(node, text string) {
 	switch {
 	case strings.HasPrefix(text, api.MachinesMissing) && len(f.joined) > 0: // each has a finding of its own
 	case member != nil && member[2] == "lost":
-		f.addLost(member[1])
-	case member != nil && f.has(MachineKey(f.machineOf(member[1]))):
+		f.addGone(member[1], lostText)
+	case member != nil:
+		f.addGone(member[1], "failing the requests of other edges (weir cluster status)")
 	case node == "" || strings.HasPrefix(text, api.NodesDiffer): // that names the nodes
 		f.add(Finding{Key: warningKey(node, text), Text: text})
 	default:
@@ -134,9 +135,19 @@ func (f *finder) addWarning(node, text string) {
 	}
 }
 
-func (f *finder) addLost(edge string) {
-	if f.machineOf(edge) == "" { // else it is missing, autoscaled, or has left
-		f.add(named(Edge, edge, "lost by the other edges (weir cluster status)"))
+const lostText = "lost by the other edges (weir cluster status)"
+
+// addGone adds an edge that does not respond to its cluster, unless it is autoscaled or has left.
+func (f *finder) addGone(edge, text string) {
+	if slices.ContainsFunc(f.members, func(m api.Member) bool { return m.Name == edge && m.Excused }) {
+		return
+	}
+	gone := named(Edge, edge, text)
+	if machine := f.machineOf(edge); machine != "" { // gossip is the first to notice a death, which is one problem
+		gone.Key = MachineKey(machine)
+	}
+	if !f.has(gone.Key) {
+		f.add(gone)
 	}
 }
 
@@ -159,9 +170,10 @@ func (f *finder) machineOf(edge string) (name string) {
 
 // warningKey leaves out the error that follows a clause, since one outage is first a timeout, and then a refused connection.
 func warningKey(node, text string) string {
-	clause, _, _ := strings.Cut(text, ": ")
-	if len(strings.Fields(clause)) >= 3 {
-		text = clause
+	clause, rest, _ := strings.Cut(text, ": ")
+	if len(strings.Fields(clause)) < 3 && !strings.HasSuffix(clause, " fail") { // a label, such as "route films"
+		next, _, _ := strings.Cut(rest, ": ")
+		clause += " " + next
 	}
-	return "warning " + api.CauseOf(node, text)
+	return "warning " + api.CauseOf(node, clause)
 }

@@ -19,7 +19,8 @@ func keysOf(all []Finding) (keys []string) {
 func TestADeadMachineIsOneFindingHoweverManySeeIt(t *testing.T) {
 	gone := []string{"member host-8090 is lost: no ping", "member m3 is failing", "member auto is lost", "member byhand is lost"}
 	s := Summary{notes: gone, findings: []Finding{named(FleetNode, "m1", "dead")},
-		members:  []api.Member{{Name: "host-8090", State: "lost", Gossip: "10.0.0.1:7946"}, {Name: "long-ago", State: "lost"}},
+		members: []api.Member{{Name: "host-8090", State: "lost", Gossip: "10.0.0.1:7946"}, {Name: "long-ago", State: "lost"},
+			{Name: "auto", State: "lost", Excused: true}},
 		Machines: []api.Machine{{Name: "m2", Warnings: append(gone, api.MachinesMissing+"m1 and m3")}, {Name: "m4", Warnings: gone}}}
 	got := keysOf(s.find([]api.JoinedMachine{{Name: "m1", Role: api.PartOrigin, Address: "10.0.0.1", Missing: time.Now()},
 		{Name: "m2"}, {Name: "m3", Missing: time.Now()}, {Name: "auto"}}))
@@ -36,5 +37,30 @@ func TestAWarningKeepsItsKeyWhileItsFiguresAndErrorsChange(t *testing.T) {
 	want := []string{"warning the disk of i % full[m1 m2]", "warning cannot reach the bucket[m1 m2]", "warning clock differ[m2]"}
 	if got := keysOf(s.find(nil)); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// Gossip keeps an edge as lost long after weir leave, or after the origins have forgotten an autoscaler's.
+func TestAnEdgeThatHasLeftIsNoFindingAndOneThatOnlyGossipLosesIsOne(t *testing.T) {
+	s := Summary{notes: []string{"member m2 is failing: requests to it failed"},
+		members: []api.Member{{Name: "left", State: "lost", Excused: true}, {Name: "firewalled", State: "lost"}}}
+	got := keysOf(s.find([]api.JoinedMachine{{Name: "m1"}, {Name: "m2"}, {Name: "firewalled"}}))
+	if want := []string{"machine firewalled[firewalled]", "machine m2[m2]"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAShortFirstClauseKeepsItsKeyToo(t *testing.T) {
+	for _, c := range []struct {
+		a, b string
+		same bool
+	}{
+		{"snapshots fail: mkdir: no space left on device", "snapshots fail: write: no space left on device", true},
+		{"origin m1: it does not respond: timeout", "origin m1: it does not respond: connection refused", true},
+		{"route films: no origin responds", "route films: origins serve different channels", false},
+	} {
+		if (warningKey("m1", c.a) == warningKey("m1", c.b)) != c.same {
+			t.Errorf("%q and %q are one problem: %v", c.a, c.b, !c.same)
+		}
 	}
 }
