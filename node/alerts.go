@@ -3,11 +3,13 @@ package node
 import (
 	"cmp"
 	"context"
+	"net"
 	"slices"
 	"strings"
 	"time"
 
 	"weir/internal/protocol/api"
+	"weir/internal/transport/web"
 	"weir/node/admin"
 	"weir/node/alerts"
 	"weir/node/config"
@@ -28,7 +30,8 @@ func (n *Node) sendAlerts(o *admin.Options) reports.Alerts {
 	case api.PartOrigin:
 		options.Find = n.findProblems
 	case api.PartEdge:
-		options.Find, options.Deputy = n.findNoOrigin, n.standsInForOrigins
+		lookout := &alerts.Lookout{Origins: n.originsByName, Speaks: n.speaksForCluster}
+		options.Find, options.Deputy = lookout.Find, lookout.StandsIn
 	default:
 		return nil
 	}
@@ -64,24 +67,33 @@ func (n *Node) findProblems(ctx context.Context) ([]status.Finding, bool) {
 	return status.Find(ctx, client)
 }
 
-func (n *Node) hasNoOrigin() bool {
-	up, all := n.reports.originsUp()
-	return up == 0 && all > 0
-}
-
-func (n *Node) findNoOrigin(context.Context) ([]status.Finding, bool) {
-	if !n.hasNoOrigin() {
-		return nil, true
+// originsByName returns an edge's origins by the names of their machines, or else by their hosts.
+func (n *Node) originsByName() map[string]web.Handler {
+	var joined api.Membership
+	if n.member != nil {
+		joined, _ = n.member.List(context.Background()) // on an edge it reads no store, and so does not fail
 	}
-	return []status.Finding{{Key: "origins", Text: "no origin responds, so the edges serve only what they have cached"}}, true
-}
-
-// standsInForOrigins reports whether no origin responds, and this is the one edge of its cluster that says so.
-func (n *Node) standsInForOrigins() bool {
-	if c := n.seat.Cluster(); c != nil {
-		if _, self := c.Keeper("alerts"); !self {
-			return false
+	all := map[string]web.Handler{}
+	for _, o := range n.reports.fetchesFrom() {
+		name := hostOfOrigin(o.Name)
+		host, _, _ := net.SplitHostPort(name) // one without a port has not joined
+		for _, m := range joined.Machines {
+			if m.Role == api.PartOrigin && m.Address == host && all[m.Name] == nil {
+				name = m.Name
+				break
+			}
 		}
+		all[name] = o.Handler
 	}
-	return n.hasNoOrigin()
+	return all
+}
+
+// speaksForCluster reports whether this is the one edge of its cluster that says when no origin responds.
+func (n *Node) speaksForCluster() bool {
+	c := n.seat.Cluster()
+	if c == nil {
+		return true
+	}
+	_, self := c.Keeper("alerts")
+	return self
 }

@@ -26,7 +26,7 @@ type reportsPart struct {
 
 	encrypts func() bool // any title; nil: the node is no origin
 
-	originsUp func() (up, all int) // nil: the node is no edge
+	fetchesFrom func() []edge.Origin // those of the default route; nil: the node is no edge
 }
 
 // exchangeReports adds the differences and the other machines to the admin listener, once all parts are made.
@@ -80,7 +80,7 @@ func (p *reportsPart) addOrigin(inForce func() *config.Origin, k *drm.Keys, e *e
 func (e *edgeNode) addReports(*config.Edge) error {
 	p := &e.reports
 	p.neighbours, p.origins = e.neighbours, e.reportedOrigins
-	p.originsUp = func() (int, int) { return e.edge.OriginsUp() }
+	p.fetchesFrom = func() []edge.Origin { return e.origins.List() }
 	p.traits = append(p.traits, func(t reports.Traits, f *reports.Fingerprints) {
 		pulls := slices.ContainsFunc(e.origins.List(), func(o edge.Origin) bool { return o.Name != e.dialer.local })
 		t.AddEdge(f, reports.Edge{Config: e.live.get(), Counting: e.secrets.ledger.CountingKeys, Fetched: e.verifier.Fetched(),

@@ -5,16 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/internal/base/synctest"
+	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/node/status"
 )
@@ -86,8 +89,9 @@ func (s *service) exchange() {
 	}
 }
 
-func (s *service) start(name string, deputy func() bool) *Announcer {
-	a := New(Options{Name: func() string { return name }, File: filepath.Join(s.dir, name), Log: slog.New(slog.DiscardHandler), Deputy: deputy,
+// start runs an origin, or with a lookout an edge.
+func (s *service) start(name string, lookout *Lookout) *Announcer {
+	o := Options{Name: func() string { return name }, File: filepath.Join(s.dir, name), Log: slog.New(slog.DiscardHandler),
 		Config: func() (cfg config.Alerts) {
 			s.do(func() { cfg = s.cfg })
 			return cfg
@@ -108,7 +112,11 @@ func (s *service) start(name string, deputy func() bool) *Announcer {
 		request: func(context.Context, string) error {
 			s.do(func() { s.beats++ })
 			return nil
-		}})
+		}}
+	if lookout != nil {
+		o.Find, o.Deputy = lookout.Find, lookout.StandsIn
+	}
+	a := New(o)
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { a.Run(ctx) })
@@ -116,7 +124,7 @@ func (s *service) start(name string, deputy func() bool) *Announcer {
 		cancel()
 		running.Wait()
 	}
-	if deputy == nil {
+	if lookout == nil {
 		s.do(func() { s.origins[name] = a })
 	}
 	return a
@@ -197,6 +205,26 @@ func TestASuccessorReportsAWarningAboutItsPeerWithinAMinute(t *testing.T) {
 		s.lasts(50*time.Second, finding(status.Node, "m2", "the other origin is away"))
 		s.expect("the other origin is away")
 	}, "m1", "m2")
+}
+
+func TestAMachineWhoseEdgeWasInTroubleIsStillReportedWhenItDies(t *testing.T) {
+	inService(t, func(s *service) {
+		s.lasts(time.Hour, status.Finding{Key: status.MachineKey("e1"), Kind: status.Edge, Names: []string{"e1"}, Text: "failing"})
+		s.expect("Problem: edge e1: failing")
+		s.lasts(12*time.Second, missing("e1"))
+		s.expect("Problem: machine e1: missing\n\n1 problem is open.")
+		s.lasts(90 * time.Second)
+		s.expect("Ended: machine e1")
+	}, "m1")
+}
+
+func TestWhatOneLookHasSeenDoesNotJoinAMessage(t *testing.T) {
+	inService(t, func(s *service) {
+		for i := range 6 { // each look sees another one
+			s.lasts(lookEvery, stalled("news"), stalled(fmt.Sprint("brief", i)))
+		}
+		s.expect("Problem: channel news: No upload has come\n\n1 problem is open.")
+	}, "m1")
 }
 
 func TestAfterAPartitionTheProblemsOfBothSidesEnd(t *testing.T) {
@@ -352,19 +380,48 @@ func TestOneOriginRequestsTheHeartbeatEveryMinute(t *testing.T) {
 	}, "m1", "m2", "m3")
 }
 
-func TestOnlyTheEdgeThatStandsInBeginsAProblemAndItAlsoEndsIt(t *testing.T) {
-	inService(t, func(s *service) {
-		for _, name := range []string{"e1", "e2"} {
-			s.start(name, func() (standsIn bool) {
-				s.do(func() { standsIn = name == "e2" && s.problems != nil })
-				return standsIn
+// No viewer is watching, so nothing else asks the origin.
+func TestOneEdgeReportsItsOnlyOriginWithinAMinuteAndAlsoItsReturn(t *testing.T) {
+	for how, dead := range map[string]web.HandlerFunc{
+		"refuses": func(context.Context, *web.Request) (*web.Response, error) {
+			return nil, errors.New("connection refused")
+		},
+		"hangs": func(ctx context.Context, _ *web.Request) (*web.Response, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		},
+		"behind a proxy": func(context.Context, *web.Request) (*web.Response, error) {
+			return web.Text(http.StatusBadGateway, ""), nil
+		},
+	} {
+		t.Run(how, func(t *testing.T) {
+			inService(t, func(s *service) {
+				var isDead atomic.Bool
+				origin := web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+					if isDead.Load() {
+						return dead(ctx, req)
+					}
+					return web.Text(http.StatusNotFound, ""), nil
+				})
+				away := func(d time.Duration) {
+					isDead.Store(true)
+					time.Sleep(d)
+					isDead.Store(false)
+				}
+				for _, name := range []string{"e1", "e2"} {
+					s.start(name, &Lookout{Speaks: func() bool { return name == "e2" },
+						Origins: func() map[string]web.Handler { return map[string]web.Handler{"m1": origin} }})
+				}
+				away(15 * time.Second) // a restart
+				time.Sleep(5 * time.Minute)
+				s.expect()
+				away(47 * time.Second)
+				s.expect("Problem: no origin responds (m1), so this edge serves only what it has cached\n\n1 problem is open. From weir on e2")
+				time.Sleep(time.Hour)
+				s.expect("Ended: no origin responds")
 			})
-		}
-		s.lasts(45*time.Second, status.Finding{Key: "origins", Text: "no origin responds"})
-		s.expect("Problem: no origin responds\n\n1 problem is open. From weir on e2")
-		s.lasts(time.Hour)
-		s.expect("Ended: no origin responds")
-	})
+		})
+	}
 }
 
 func TestNoMessageHasASecretOrASecondLine(t *testing.T) {
