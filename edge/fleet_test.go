@@ -288,7 +288,7 @@ func TestAMoveIsNoErrorForViewers(t *testing.T) {
 	for name, c := range map[string]struct {
 		dies  func(o *fleetOrigin)
 		ahead int     // segments by which the successor's numbers are
-		held  float64 // the two blocking requests, and the two revalidations that a silent origin has when the channel moves
+		held  float64 // at most: the two blocking requests, and the revalidations that a silent origin has when the channel moves
 	}{
 		"refused":              {refuses, 6, 2},
 		"silent":               {fallsSilent, 6, 4},
@@ -323,7 +323,10 @@ func TestAMoveIsNoErrorForViewers(t *testing.T) {
 				}
 				want(w.T, "edges taken for dead", view.failures(), []string{})
 				want(w.T, "moves", counted(peer, "weir_edge_channel_moves_total"), 1)
-				want(w.T, "held", counted(shield, "weir_edge_fleet_requests_total", "held"), c.held)
+				// Revalidations pause between attempts. When they do depends on the order of requests at one instant.
+				if held := counted(shield, "weir_edge_fleet_requests_total", "held"); held < 2 || held > c.held {
+					w.Errorf("%v requests were held, want 2 to %v", held, c.held)
+				}
 				if log := w.log.String(); strings.Contains(log, "origin=o1") || strings.Contains(log, "origin=o3") || strings.Contains(log, "reach each other") {
 					w.Errorf("a healthy origin is blamed:\n%s", log)
 				}
