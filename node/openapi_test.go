@@ -179,6 +179,9 @@ func TestEachOperationSucceedsAsTheOpenAPIDocumentSays(t *testing.T) {
 	cfg.Admin.Token, cfg.Store.Dir, cfg.Store.KeepFree, cfg.Channels.Defaults.DVR = adminToken, t.TempDir(), 16*config.MiB, time.Hour
 	cfg.Ingest.RequireKey, cfg.Encoder.FFmpeg = true, filepath.Join(t.TempDir(), "ffmpeg") // without it a job fails and can be retried
 	cfg.Subscribers.Secret = "a secret of subscribers"
+	webhook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(webhook.Close)
+	cfg.Alerts.To = []string{webhook.URL}
 	origin := walker{t, startOrigin(t, cfg, func(o *Options[config.Origin]) { o.observe = c.observe }), adminToken}
 	edgeCfg := issuing(t, "http://"+origin.node.Addrs().Viewers)
 	edgeCfg.Name, edgeCfg.Hooks.Sessions = "edge1", true
@@ -191,6 +194,7 @@ func TestEachOperationSucceedsAsTheOpenAPIDocumentSays(t *testing.T) {
 	origin.walkCatalogue()
 	origin.walkStore()
 	origin.walkSubscribers()
+	origin.call("POST alert-tests")
 	edge.walkEdge()
 	edge.calls(`
 		GET secrets
@@ -407,7 +411,6 @@ func (w walker) walkEdge() {
 		GET viewers/days
 		GET cdns
 		POST cdn-checks {"cdn": "main"}
-		POST alert-tests
 		GET links
 		DELETE links/%s
 		POST revocations {"subject": "ann", "for": 3600}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"log/slog"
 	"net/http/httptest"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -11,14 +12,14 @@ import (
 	"weir/internal/storage/records"
 )
 
-// Anyone on the origin's machine may list conflicts, so no answer has the inputs of a channel.
-func TestConflictsShowNoValueButAFilms(t *testing.T) {
+// Read-only operators may list conflicts, so no response has the password of a channel's input.
+func TestConflictsShowValuesWithoutTheirSecrets(t *testing.T) {
 	db, err := records.Open(records.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	const secret = `{"input": ["http://host/?pw=secret"], "title": "secret", "version": "secret"}`
+	const secret = `{"input": ["http://host/?pw=secret"], "title": "News"}`
 	for key, lost := range map[string]json.RawMessage{"news": json.RawMessage(secret), "removed": nil} {
 		if err := db.Merge(t.Context(), false,
 			records.Record{Kind: "channel", Key: key, Value: lost, Version: 1795637700000, By: "a", Seen: map[string]int64{"a": 1795637700000}},
@@ -45,8 +46,12 @@ func TestConflictsShowNoValueButAFilms(t *testing.T) {
 	for _, c := range all.Conflicts {
 		var settled api.Conflict
 		f("POST", "/"+c.ID+"/restore", &settled)
-		if settled != c || c.Removal != (c.Name == "removed") || c.Made.Unix() != 1795637700 {
+		if !reflect.DeepEqual(settled, c) || c.Removal != (c.Name == "removed") || c.Made.Unix() != 1795637700 {
 			t.Errorf("%+v was listed, and %+v is restored", c, settled)
+		}
+		want := []api.Difference{{Field: "input", Other: "http://host/?***"}, {Field: "title", Other: "News"}}
+		if !c.Removal && !reflect.DeepEqual(c.Differences, want) {
+			t.Errorf("the differences are %+v", c.Differences)
 		}
 	}
 }

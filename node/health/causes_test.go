@@ -61,6 +61,8 @@ var excuses = []string{
 	"weir_origin_lead_changes_total reason=peer_lost",
 	"weir_edge_peers_shed_total",
 	"weir_hook_events_lost_total",
+	"weir_edge_activity_dropped_total",
+	"weir_node_alert_messages_total result=dropped", // the target's failure is a warning
 	"weir_edge_steered_total why=full",
 	"weir_edge_redirects_total why=full",
 	"weir_node_reloads_total result=refused",

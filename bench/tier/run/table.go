@@ -120,6 +120,7 @@ var paths = map[string][]tier.Name{
 	"internal/format/scte35":    {encoder, origin},
 	"internal/format/textfile":  {docs},
 	"internal/format/timedtext": {origin, encoder},
+	"internal/format/useragent": {edge},
 
 	"internal/lint":          {docs},
 	"internal/media/adbreak": {encoder, origin},
