@@ -17,7 +17,7 @@ import (
 const greetWithin = 10 * time.Second
 
 // ErrNotServed says that no process hands out copies of a file, or that it has stopped in the middle of one. Its origin
-// may be stopped, of an earlier release, or in another network namespace. One that runs has logged its own failure.
+// may be stopped, of an earlier release, or on another machine. One that runs has logged its own failure.
 var ErrNotServed = errors.New("no running origin hands out a copy")
 
 // A servedFile is a connection to the [copyServer] of a file.
@@ -39,7 +39,10 @@ func dialFile(ctx context.Context, file string) (*servedFile, error) {
 	}
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Net: "unix", Name: name})
 	if err != nil {
-		return nil, ErrNotServed
+		conn = knock(ctx, file)
+	}
+	if conn == nil {
+		return nil, cmp.Or(context.Cause(ctx), ErrNotServed)
 	}
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	if isTrusted(conn, file) { // any user can take a name that is free

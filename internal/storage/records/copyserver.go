@@ -68,6 +68,10 @@ func (s copyServer) run(ctx context.Context) {
 	if s.file == "" {
 		return
 	}
+	var serving sync.WaitGroup
+	defer serving.Wait()
+	slots := make(chan struct{}, maxCopies)
+	accept := func(socket *net.UnixListener) { s.accept(ctx, socket, slots, &serving) }
 	socket, err := s.listen()
 	if errors.Is(err, errors.ErrUnsupported) {
 		return
@@ -76,27 +80,42 @@ func (s copyServer) run(ctx context.Context) {
 		return
 	}
 	defer socket.Close()
-	defer context.AfterFunc(ctx, func() { _ = socket.Close() })()
-	var serving sync.WaitGroup
-	defer serving.Wait()
-	slots := make(chan struct{}, maxCopies)
+	serving.Go(func() { accept(socket) })
+	if err := s.answerKnocks(ctx, accept); err != nil { // most machines never need that, and a backup that does says so
+		s.log.Debug("weir backup in another container has to read this file between its changes", "file", s.file, "error", err)
+	}
+	<-ctx.Done()
+}
+
+// accept serves the clients of a socket until that is closed. Each takes a slot.
+func (s copyServer) accept(ctx context.Context, socket *net.UnixListener, slots chan struct{}, serving *sync.WaitGroup) {
 	for ctx.Err() == nil {
 		conn, err := socket.AcceptUnix()
-		if err != nil {
+		if errors.Is(err, net.ErrClosed) {
+			return
+		} else if err != nil {
 			backoff.Sleep(ctx, acceptPause)
 			continue
 		}
-		if !isTrusted(conn, s.file) || len(slots) == cap(slots) {
+		if !isTrusted(conn, s.file) || !takeSlot(slots) {
 			_ = conn.Close() // it reads the file itself, if it may
 			continue
 		}
-		slots <- struct{}{}
 		serving.Go(func() {
 			defer func() { <-slots }()
 			if err := s.serve(ctx, conn); err != nil && ctx.Err() == nil {
 				s.log.Warn("a copy for a backup has broken off", "file", s.file, "error", err)
 			}
 		})
+	}
+}
+
+func takeSlot(slots chan<- struct{}) bool {
+	select {
+	case slots <- struct{}{}:
+		return true
+	default:
+		return false
 	}
 }
 

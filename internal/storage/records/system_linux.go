@@ -22,6 +22,17 @@ func identityOf(dir string) (string, error) {
 	return fmt.Sprintf("%d/%d", stat.Dev, stat.Ino), nil
 }
 
+// lockByte takes a shared lock on one byte of a file or directory, until that is closed.
+func lockByte(f *os.File, at int64) error {
+	return unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK, Start: at, Len: 1})
+}
+
+// isByteLocked reports whether another open file has a lock on a byte.
+func isByteLocked(f *os.File, at int64) bool {
+	lock := unix.Flock_t{Type: unix.F_WRLCK, Start: at, Len: 1}
+	return unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &lock) == nil && lock.Type != unix.F_UNLCK
+}
+
 // unmappedUser is what the kernel reports for every user whom this namespace does not know.
 const unmappedUser = 65534
 
