@@ -33,7 +33,7 @@ var (
 	errNotWeir      = errors.New("another program listens there")
 )
 
-// A client sends requests to the origins of one service, one at a time.
+// A client sends requests to the origins of one service. Only callOne may be used concurrently.
 type client struct {
 	transport *http.Transport
 	last      string                 // the origin that has responded last

@@ -152,6 +152,8 @@ func (m *Member) Run(ctx context.Context) error {
 	if m.registry != nil {
 		following.Go(func() { m.revoke(ctx) })
 		following.Go(func() { m.watch(ctx) })
+	} else {
+		following.Go(func() { m.greet(ctx) })
 	}
 	defer m.closePorts()
 	for {

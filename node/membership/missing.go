@@ -14,7 +14,7 @@ import (
 )
 
 // An origin compares the machines that should be there with those that it hears. A machine inquires each second, but only
-// at one origin. The others have its report every five seconds.
+// at one origin. The others have its greeting or its report, of which an earlier release sends only the latter.
 
 const (
 	// missingAfter is how long a machine may be silent. A restart takes less.

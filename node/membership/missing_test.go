@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/fixture/testport"
 	"weir/internal/base/synctest"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/tunnel"
@@ -152,5 +153,24 @@ func TestOnlyEdgesThatAreAutoscaledOrHaveLeftAreExpendable(t *testing.T) {
 	r.closed = []tunnel.Service{Peers}
 	if !transport.IsExpendable("forgotten") || transport.IsExpendable("self") {
 		t.Error("where all edges have joined, one that the origins have forgotten is not told from this one")
+	}
+}
+
+// The edge inquires at another origin, and its own file names only that one, so it posts no report here either.
+func TestAnEdgeGreetsTheOriginsThatItDoesNotFollow(t *testing.T) {
+	m := firstMachine(t, "")
+	s := stateOf(t, withSecond(t, m, api.PartEdge))
+	followed := s.View.Origins[0]
+	followed.Key, followed.Ports.Join = "followed", portOf(testport.Loopback(t, 1)())
+	s.View.Origins = append([]machine{followed}, s.View.Origins...)
+	c, err := newClient(s)
+	must(t, err)
+	defer c.close()
+	version, began := m.registry.rosterVersion(), time.Now()
+	s.greetOrigins(t.Context(), c)
+	m.attendance.mu.Lock()
+	defer m.attendance.mu.Unlock()
+	if heard := m.attendance.heard[s.Self.Key]; heard.Before(began) || m.registry.rosterVersion() != version {
+		t.Errorf("it was heard at %v, and the records went from version %d to %d", heard, version, m.registry.rosterVersion())
 	}
 }

@@ -1,0 +1,53 @@
+package membership
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/base/loop"
+)
+
+// greetEvery lets two greetings get lost before a machine is missing.
+const greetEvery = 8 * time.Second
+
+// greet lets all origins hear an edge or an encoder, until ctx is done. Its inquiries go to only one of them, and its
+// reports only to those that its config names.
+func (m *Member) greet(ctx context.Context) {
+	var c *client
+	for range loop.OnBeat(ctx, greetEvery) {
+		s := m.state.Load()
+		if s == nil || !m.informed.Load() { // else its inquiries try all origins
+			continue
+		}
+		if c == nil {
+			c, _ = newClient(s) // follow reports that error
+		}
+		if c != nil {
+			s.greetOrigins(ctx, c)
+		}
+	}
+	if c != nil {
+		c.close()
+	}
+}
+
+// greetOrigins sends each origin an inquiry that tells nothing and asks for nothing, so that none changes a record.
+func (s *state) greetOrigins(ctx context.Context, c *client) {
+	origins := s.otherOrigins()
+	isOwnAndAutoscaled := func(o machine) bool { return o.Key == s.Self.Key && o.Autoscaled }
+	if len(origins) < 2 || s.hasLeft() || slices.ContainsFunc(s.Roster.Machines, isOwnAndAutoscaled) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, greetEvery)
+	defer cancel()
+	var calls sync.WaitGroup
+	for _, o := range origins {
+		calls.Go(func() {
+			_ = c.callOne(ctx, o.at(o.Ports.Join), followPath, inquiry{Shared: math.MaxInt64}, new(news)) // that origin warns
+		})
+	}
+	calls.Wait()
+}
