@@ -96,10 +96,32 @@ func fetchFile(ctx context.Context, from, to string, tee io.Writer) (sum []byte,
 		return nil, err
 	}
 	hash := sha256.New()
-	err = fetchInto(ctx, from, io.MultiWriter(f, hash, tee))
+	err = fetchInto(ctx, from, io.MultiWriter(&steadyFile{file: f}, hash, tee))
 	if err = cmp.Or(err, f.Close()); err != nil {
 		_ = os.Remove(to) // the first error says more
 		return nil, err
 	}
 	return hash.Sum(nil), nil
+}
+
+// syncEvery is how many bytes of a copy may wait for the disk.
+const syncEvery = 4 << 20
+
+// A steadyFile reaches the disk in pieces. All at once, it would hold up the commits of an origin on the same disk.
+type steadyFile struct {
+	file interface {
+		io.Writer
+		Sync() error
+	}
+	unsynced int
+}
+
+func (f *steadyFile) Write(p []byte) (int, error) {
+	n, err := f.file.Write(p)
+	f.unsynced += n
+	if err != nil || f.unsynced < syncEvery {
+		return n, err
+	}
+	f.unsynced = 0
+	return n, f.file.Sync()
 }
