@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -49,5 +50,16 @@ func TestABackupBesideChangesReadsTheStoreOnce(t *testing.T) {
 		if len(must(records.ReadKinds(filepath.Join(restored(t, dir), recordsFile), "k"))) == 0 {
 			t.Error("the backup lacks the changes from before it")
 		}
+	}
+}
+
+// The origin opens them for a backup in another container.
+func TestABackupLeavesOutTheSocketsOfCopies(t *testing.T) {
+	s := newStore(t)
+	for _, name := range []string{recordsFile, fleetFile, records.ProfilesFile} {
+		check(syscall.Mknod(filepath.Join(s.Dir, name+records.SocketSuffix), syscall.S_IFSOCK|0o600, 0))
+	}
+	if made, err := Make(t.Context(), s, t.TempDir(), func(int64, int64) {}); err != nil || made.Files != 1 {
+		t.Errorf("%d files: %v", made.Files, err)
 	}
 }

@@ -47,6 +47,8 @@ func isLeftOut(name string) bool {
 	switch name {
 	case lockFile, recordsFile + records.ReserveSuffix, fleetFile + records.ReserveSuffix, records.ProfilesFile + records.LockSuffix, "objects/.incoming":
 		return true
+	case recordsFile + records.SocketSuffix, fleetFile + records.SocketSuffix, records.ProfilesFile + records.SocketSuffix:
+		return true
 	case SnapshotsDir: // they are backups themselves
 		return true
 	case records.ActivityFile, records.ActivityFile + records.LockSuffix: // it is personal data that may be kept for only two weeks
