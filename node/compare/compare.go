@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -69,7 +70,7 @@ func show(kind, field string, value any) string {
 }
 
 func isShown(kind string) bool {
-	return slices.Contains([]string{"subscriber", "package", "channel", "catalog", "rights", "schedule", "setting", "operator"}, kind)
+	return slices.Contains([]string{"subscriber", "package", "channel", "catalog", "rights", "schedule", "setting", "operator", "encryption"}, kind)
 }
 
 // isSecret reports whether the name of a field suggests that it holds a secret, or what a guess can be checked against.
@@ -78,10 +79,15 @@ func isSecret(field string) bool {
 	return slices.ContainsFunc([]string{"hash", "secret", "pass", "key", "token", "salt", "header", "cookie", "auth"}, has)
 }
 
+var startsAsURL = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+]*://`)
+
 func textOf(value any) string {
 	var parts []string
 	switch v := value.(type) {
 	case string:
+		if startsAsURL.MatchString(v) { // its password may have spaces, at which a URL in a text would end
+			return redact.URL(v)
+		}
 		return redact.Text(v)
 	case []any:
 		for _, item := range v {
