@@ -18,6 +18,8 @@ const (
 	// Beyond manyOffers, the copy offers only what the origin probably lacks.
 	manyOffers   = 100_000
 	offerTimeout = 10 * time.Second
+	// After offerTurn the copy follows the feed again, and offers the rest after the next batch.
+	offerTurn = 250 * time.Millisecond
 )
 
 // A history is what the copy needs beside its records to notice that an origin lacks changes. Copy.mu guards it.
@@ -104,7 +106,7 @@ func (c *Copy) hasOffers() bool {
 	return len(c.history.offers) > 0
 }
 
-// offer passes what only this edge may have to the first of the origins that takes it.
+// offer passes what only this edge may have to the first of the origins that takes it, for one turn.
 func (c *Copy) offer(ctx context.Context, origins []request.Origin) {
 	if !c.hasOffers() {
 		return
@@ -112,7 +114,8 @@ func (c *Copy) offer(ctx context.Context, origins []request.Origin) {
 	var failure error
 	for _, origin := range origins {
 		failure = nil
-		for failure == nil && c.hasOffers() {
+		began := time.Now()
+		for failure == nil && c.hasOffers() && time.Since(began) < offerTurn {
 			failure = c.offerSome(ctx, origin)
 		}
 		if failure == nil || ctx.Err() != nil {

@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
+	"weir/origin/subscribers"
 )
 
 const customer = `{"password": "pw", "expires": "2030-01-31", "streams": 1}`
@@ -104,6 +105,34 @@ func TestAStaleOriginLosesNobodyAndItsPeerEndsTheWarning(t *testing.T) {
 		if conflicts, _ := records.Conflicts(s.Context(), s.at(1).db); err != nil || newer.Note != "paid" || len(conflicts) > 0 {
 			s.Errorf("%+v, %v, %v", newer, conflicts, err)
 		}
+	})
+}
+
+// The backup is from before a large import. A customer who pays now does not wait until the edge has given all of that back.
+func TestANewCustomerPlaysWhileTheEdgeGivesManyBack(t *testing.T) {
+	const many = 4000
+	inService(t, func(s *service) {
+		s.put(0, "ann", customer)
+		backup := s.backUp(0)
+		sheet := []byte("name,password\n")
+		for i := range many {
+			sheet = fmt.Appendf(sheet, "%s%d,pw\n", strings.Repeat("fan", 40), i)
+		}
+		_, err := s.at(0).Import(s.Context(), sheet, subscribers.ImportOptions{})
+		s.ok(err)
+		s.settle()
+		s.start(0, backup)
+		s.slow.Store(true)
+		s.reach(0)
+
+		s.ok(s.try(0, "fresh", customer))
+		time.Sleep(2 * time.Second)
+		s.admits("fresh:2030,1", "fresh")
+		if _, kept, err := s.at(0).Kept(s.Context(), 0); err != nil || kept == 0 || kept == many {
+			s.Errorf("the edge is not halfway, with %d: %v", kept, err)
+		}
+		time.Sleep(time.Minute)
+		s.keeps(0, many)
 	})
 }
 

@@ -38,6 +38,7 @@ type service struct {
 	edge     *edgesubscribers.Copy
 	stopEdge func()
 	edgeFile string
+	slow     atomic.Bool // an offer takes a second
 
 	mu      sync.Mutex
 	reached int             // by the edge; -1: neither
@@ -128,6 +129,9 @@ func (s *service) serveEdge(ctx context.Context, req *web.Request) (*web.Respons
 	s.mu.Unlock()
 	if i < 0 {
 		return nil, errors.New("connection refused")
+	}
+	if req.Body != nil && s.slow.Load() {
+		time.Sleep(time.Second)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
