@@ -63,11 +63,14 @@ type Registry struct {
 	o        Options
 	keys     *subscriber.Keys // of passwords; the feed has those of links, which can be replaced
 	follows  [3]*records.Feed
-	writing  sync.Mutex // is held from the reading of what a change replaces until it is in the index
 	applying sync.Mutex // is held while a page of one of the follows is applied
 	imports  imports
 	feed     *Feed
 	removals removals
+
+	// writing is full from the reading of what a change replaces until it is in the index. Those who wait get their turns
+	// in order, whereas a mutex would let the next step of an import overtake them.
+	writing chan struct{}
 
 	mu sync.Mutex // guards the rest; it comes before the Feed's
 	index
@@ -87,6 +90,7 @@ func New(o Options) *Registry {
 	r.removals.young = map[string]int64{}
 	r.packageStamps, r.horizon = map[string]subscriber.Stamp{}, subscriber.Horizon{}
 	r.offers = map[string]*offer{}
+	r.writing = make(chan struct{}, 1)
 	r.imports.wake = make(chan struct{}, 1)
 	r.feed = newFeed(r, newMetrics(o.Registerer, r.size, r.keptSize))
 	for i, kind := range [...]string{offerKind, packageKind, subscriberKind} {
@@ -166,8 +170,8 @@ func (r *Registry) ready(ctx context.Context) error {
 
 // change stores what plan returns. No other change of this origin comes between.
 func (r *Registry) change(ctx context.Context, plan func() ([]records.Change, error)) error {
-	r.writing.Lock()
-	defer r.writing.Unlock()
+	r.writing <- struct{}{}
+	defer func() { <-r.writing }()
 	if err := r.readyToChange(ctx); err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ import (
 // A large import is stored in steps, and other changes pass between those. It is still stored whole: it is first written to
 // a journal, from which the origin goes on after a failure or a restart.
 const (
-	importStep  = 2000 // subscribers
+	importStep  = 500 // subscribers; a new customer waits for one step
 	importRetry = 5 * time.Second
 )
 

@@ -68,19 +68,41 @@ func TestALargeImportLetsChangesPassAndOutlastsARestart(t *testing.T) {
 		_, err := r.Import(t.Context(), sheetOf(1), ImportOptions{})
 		check(t, err)
 		result, err := r.Import(t.Context(), sheetOf(2), ImportOptions{})
-		if err != nil || !strings.Contains(fmt.Sprint(result.Warnings), "2100 are left") || len(r.Warnings()) != 1 || r.withStreams(2) != importStep {
+		if err != nil || !strings.Contains(fmt.Sprint(result.Warnings), fmt.Sprint(large-importStep, " are left")) || len(r.Warnings()) != 1 || r.withStreams(2) != importStep {
 			t.Fatalf("%+v, %v, %q", result, err, r.Warnings())
 		}
-		r.put("fan04000", `{"suspended": true}`)
-		r.put("fan04001", `{"streams": 5}`)
-		_, err = r.Remove(t.Context(), "fan04002", "")
+		r.put("fan01000", `{"suspended": true}`)
+		r.put("fan01001", `{"streams": 5}`)
+		_, err = r.Remove(t.Context(), "fan01002", "")
 		check(t, err)
 
 		r = start(t, on(db), withJournal(journal))
 		synctest.Wait()
-		suspended, _ := r.Get(t.Context(), "fan04000")
+		suspended, _ := r.Get(t.Context(), "fan01000")
 		if _, kept := os.Stat(journal); r.withStreams(2) != large-2 || r.withStreams(5) != 1 || r.size() != large-1 || !suspended.Suspended || kept == nil {
 			t.Errorf("%d are renewed, of %v; %+v; %v", r.withStreams(2), r.size(), suspended, kept)
+		}
+	})
+}
+
+// A customer pays while the monthly renewal is being stored, and waits only for the step that has begun.
+func TestANewCustomerWaitsForOneStepOfAnImport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := &stepStore{Store: newStore(t, "")}
+		r := start(t, on(store), withJournal(filepath.Join(t.TempDir(), "import")))
+		synctest.Wait() // until it has looked for a journal
+		store.before = func(step int64) error {
+			if step == 1 {
+				go r.put("new", `{"password": "password"}`)
+				synctest.Wait()
+			} else if _, err := r.find("new"); err != nil {
+				t.Errorf("step %d has overtaken the customer", step)
+			}
+			return nil
+		}
+		_, err := r.Import(t.Context(), sheetOf(1), ImportOptions{})
+		if err != nil || store.steps.Load() != 3 || r.size() != large+1 {
+			t.Errorf("%v subscribers in %d steps: %v", r.size(), store.steps.Load(), err)
 		}
 	})
 }

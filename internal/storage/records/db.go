@@ -28,6 +28,9 @@ const (
 	pageBytes   = 2 << 20
 )
 
+// A transaction with more than bulkPuts records counts as part of an import.
+const bulkPuts = 100
+
 // Options configures a [DB].
 type Options struct {
 	// File holds the records. "": they are in memory, and the DB fits any peer and any bucket.
@@ -215,7 +218,7 @@ func (t *txn) put(old Record, r *Record) error {
 		return err
 	}
 	t.puts++
-	if t.puts > pageRecords/2 { // bolt leaves pages half empty, which doubles the memory and the file of an import
+	if t.puts > bulkPuts { // bolt leaves pages half empty, which doubles the memory and the file of an import
 		all.FillPercent, feed.FillPercent = 0.9, 0.9
 	}
 	if err := feed.Delete(position(old.Position)); err != nil || r == nil {
