@@ -193,7 +193,7 @@ func (r *Registry) storeOffers(ctx context.Context, news []records.Record) error
 	if err := r.o.Records.Merge(ctx, false, news...); err != nil {
 		return err
 	}
-	r.o.Log.Warn("an edge had changes of subscribers or packages that the store lacks: they stay in force, and weir store kept lists them", "records", len(news))
+	r.faults.Any("kept").Warn(r.o.Log, "an edge had changes of subscribers or packages that the store lacks: they stay in force, and weir store kept lists them", "records", len(news))
 	return r.catchUp(ctx)
 }
 

@@ -67,6 +67,7 @@ type Registry struct {
 	imports  imports
 	feed     *Feed
 	removals removals
+	faults   faultlog.Log
 
 	// writing is full from the reading of what a change replaces until it is in the index. Those who wait get their turns
 	// in order, whereas a mutex would let the next step of an import overtake them.
@@ -125,7 +126,6 @@ func (s stoppable) Changes(ctx context.Context, kind string, after uint64) ([]re
 // Run follows the store until ctx is done.
 func (r *Registry) Run(ctx context.Context) error {
 	var tasks sync.WaitGroup
-	var faults faultlog.Log
 	for _, f := range r.follows {
 		tasks.Go(func() {
 			f.Run(ctx, func(err error) {
@@ -136,7 +136,7 @@ func (r *Registry) Run(ctx context.Context) error {
 					err = r.settleVoid(ctx)
 				}
 				if err != nil && ctx.Err() == nil {
-					faults.Any("read").Warn(r.o.Log, "the subscribers cannot be read, retrying", "error", err)
+					r.faults.Any("read").Warn(r.o.Log, "the subscribers cannot be read, retrying", "error", err)
 				}
 			})
 		})
