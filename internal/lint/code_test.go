@@ -68,7 +68,7 @@ var sockets = map[string][]string{
 // rim lists the packages and files that may have sockets, besides cmd, node and bench.
 var rim = []string{
 	"internal/transport/wire", "internal/transport/wire/wiretest", "internal/transport/upstream", "internal/transport/dns", "internal/storage/blob/s3", "internal/protocol/api/client.go",
-	"edge/cluster", "internal/transport/hostaddr", "internal/storage/records/copyserver.go",
+	"edge/cluster", "internal/transport/hostaddr", "internal/storage/records/copyserver.go", "internal/storage/records/copyknock.go",
 	"encoder/input/client.go", "encoder/input/confined.go", "encoder/relay", "origin/jobs/worker.go", "origin/restream/datagrams.go", "origin/restream/rtmpconn.go",
 }
 
