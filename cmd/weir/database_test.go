@@ -114,7 +114,7 @@ func TestOriginsMoveIntoADatabaseAndSurviveItsLoss(t *testing.T) {
 	a.says(0, "wk", "publisher", "add", "van", "*") // between the move and the restart
 	a.stop()
 	for range 2 {
-		second.runs(`CHANGE.*\n\w+ +channel +news .*\n\nThese`, "store", "move", "--config")
+		second.runs(`CHANGE.*\n\w+ +channel +news .*\n\nID .*\n\w+ +ladder +- +720p\n\nThese`, "store", "move", "--config")
 	}
 	a, b = first.start(), second.start()
 	a.plays("intro", version, "Ours")
