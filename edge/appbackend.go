@@ -86,7 +86,7 @@ func (a *appBackend) Serve(ctx context.Context, req *web.Request) (*web.Response
 
 // appViewer describes an admitted viewer to package apps.
 func appViewer(c *access.Control, req *web.Request, q *parsedRequest, view access.View) (v *apps.Viewer, err error) {
-	v = &apps.Viewer{Opens: view.Opens, Reach: view.Reach, Guest: view.Guest, Free: view.Free, Barred: view.Barred}
+	v = &apps.Viewer{Opens: view.Opens, Reach: view.Reach, Guest: view.Guest, Free: view.Free, Barred: view.Barred, AgeLimit: view.AgeLimit}
 	v.Prefix, v.Query = tokenInList(req, q)
 	if q.Grant.Claims != nil {
 		v.Streams = q.Grant.Claims.Streams

@@ -77,6 +77,7 @@ func openCatalog(env *originEnv, cfg *config.Origin, with catalogOptions) (p *ca
 	o := catalog.Options{
 		Records:       p.records,
 		Library:       &catalogLibrary{inForce: env.config, videos: p.videos, listings: p.listings},
+		Assets:        func() []catalog.Film { return catalogFilms(nil, nil, p.videos.assets.Assets()) },
 		Contents:      p.contents,
 		Changes:       p.changes,
 		Qualities:     p.qualities,
@@ -252,12 +253,13 @@ func (p *catalogFeed) fleetChannels(names []string) map[string]*catalog.Channel 
 }
 
 func (p *catalogFeed) channel(name string, cfg channels.Listing, zone *time.Location) catalog.Channel {
-	c := catalog.Channel{Name: name, Listing: cfg.Entry(), CatchUp: cfg.Depth, Keeps: cfg.Depth}
+	c := catalog.Channel{Name: name, Listing: cfg.Entry(), CatchUp: cfg.Depth, Keeps: cfg.Depth, Window: cfg.Window}
 	if len(cfg.Programmes) > 0 {
 		c.Programmes = append(c.Programmes, func(from, to time.Time) []catalog.Programme { return cfg.Guide(from, to, zone) })
 	}
-	if programmes, catchUp := p.schedules.guide(name); programmes != nil {
-		c.Programmes, c.CatchUp, c.Keeps = append(c.Programmes, programmes), catchUp, 0
+	if programmes, status := p.schedules.guide(name); programmes != nil {
+		c.Programmes = append(c.Programmes, programmes)
+		c.CatchUp, c.Keeps, c.Window = status.DVR, 0, status.Window
 	}
 	return c
 }

@@ -72,7 +72,7 @@ func catalogFilms(configured []config.FilmListing, films []film.Info, assets []o
 		all = append(all, catalog.Film{Name: f.Name, Listing: l, Duration: f.Duration, Made: f.Made, Subtitled: f.Subtitled || len(f.Subtitles) > 0})
 	}
 	for _, a := range assets {
-		all = append(all, catalog.Film{Name: a.Asset, Duration: a.Duration, Channel: a.Channel, Start: a.Start, Made: a.Made,
+		all = append(all, catalog.Film{Name: a.Asset, Duration: a.Duration, Channel: a.Channel, Start: a.Start, End: a.End, Made: a.Made,
 			Gaps: a.Gaps, Subtitled: a.Subtitled})
 	}
 	byName := make(map[string]*config.FilmListing, len(configured))

@@ -207,11 +207,11 @@ func (p *scheduledChannels) warnings(l *channels.Lineup) []string {
 	return all
 }
 
-// guide returns the programmes of a scheduled channel, and how far back it plays.
-func (p *scheduledChannels) guide(channel string) (func(from, to time.Time) []catalog.Programme, time.Duration) {
+// guide returns the programmes of a scheduled channel, and its status.
+func (p *scheduledChannels) guide(channel string) (func(from, to time.Time) []catalog.Programme, playout.Status) {
 	s, ok := p.Status(channel)
 	if !ok {
-		return nil, 0
+		return nil, s
 	}
 	return func(from, to time.Time) (list []catalog.Programme) {
 		for _, a := range p.Airings(channel, from, to, maxGuide) {
@@ -220,5 +220,5 @@ func (p *scheduledChannels) guide(channel string) (func(from, to time.Time) []ca
 			}
 		}
 		return list
-	}, s.DVR
+	}, s
 }

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/format/agerating"
 	"weir/internal/protocol/subscriber"
 )
 
@@ -115,19 +114,4 @@ func (c *Copy) childLink(parent *Account, child subscriber.Child) *childLink {
 	l.enforce(parent, child, 0)
 	parent.children.Store(new(append([]*childLink{l}, known[:min(len(known), maxChildren-1)]...)))
 	return l
-}
-
-// IsOldEnough reports whether the age limit, if the account has one, allows the title that a path belongs to.
-func (a *Account) IsOldEnough(path string) bool { return a.Child == nil || a.suitsChild(path) }
-
-func (a *Account) suitsChild(path string) bool {
-	e := a.lineup().Find(path)
-	if e == nil || e.Adult { // a title that the lineup lacks may have any rating
-		return false
-	}
-	age, rated := agerating.Parse(e.AgeRating)
-	if !rated {
-		return a.Child.Unrated
-	}
-	return age <= int(a.Child.AgeLimit)
 }

@@ -11,6 +11,7 @@ import (
 	"weir/internal/base/cowmap"
 	"weir/internal/base/loop"
 	"weir/internal/protocol/directory"
+	"weir/internal/protocol/lineup"
 	"weir/node/config"
 	"weir/origin/catalog"
 	"weir/origin/fleet"
@@ -35,7 +36,8 @@ type listings struct {
 // A Listing is what a config file says of a channel to apps.
 type Listing struct {
 	config.Listing `json:"listing,omitzero"`
-	Depth          time.Duration    `json:"depth,omitempty"` // how far back it plays
+	Depth          time.Duration    `json:"depth,omitempty"`  // how far back it plays
+	Window         time.Duration    `json:"window,omitempty"` // of its live playlists; 0: at most [lineup.ShortWindow]
 	Schedule       *playout.Channel `json:"schedule,omitempty"`
 
 	Zone string `json:"-"` // of its programmes
@@ -43,7 +45,11 @@ type Listing struct {
 
 // ListingOf returns the listing of a channel's settings.
 func ListingOf(c *config.Channel) Listing {
-	return Listing{Listing: c.Listing, Depth: max(c.DVR, c.Archive)}
+	l := Listing{Listing: c.Listing, Depth: max(c.DVR, c.Archive)}
+	if c.Window > lineup.ShortWindow {
+		l.Window = c.Window
+	}
+	return l
 }
 
 // listings returns those of this node.
@@ -230,7 +236,8 @@ func (l *Lineup) Listed() func(name string) catalog.Listing {
 // WithDefinition returns the listing of a channel in a fleet, or that of its definition where this says more.
 func (l *Lineup) WithDefinition(name string, inFiles Listing) Listing {
 	if c, ok := l.defined(name); ok && !reflect.DeepEqual(ListingOf(&c), ListingOf(new(l.inherited(name)))) {
-		inFiles.Listing, inFiles.Depth = c.Listing, ListingOf(&c).Depth
+		defined := ListingOf(&c)
+		inFiles.Listing, inFiles.Depth, inFiles.Window = defined.Listing, defined.Depth, defined.Window
 	}
 	return inFiles
 }

@@ -38,6 +38,7 @@ type Channel struct {
 	Listing
 	CatchUp time.Duration // how far back /live/NAME/@START-END/ plays
 	Keeps   time.Duration // how far back [Options.Cut] reaches
+	Window  time.Duration // how far back its live playlists reach; 0: at most a minute
 	Radio   bool          // it is a radio station, whatever [Options.Radio] reports
 
 	// Programmes are sources of programmes; an earlier one wins over a later one. Each returns those that overlap
@@ -52,6 +53,7 @@ type Film struct {
 	Duration time.Duration
 	Channel  string    // that it was cut from; "": none
 	Start    time.Time // on that channel
+	End      time.Time // likewise; it is later than Duration says if the channel had an outage
 	Made     time.Time
 	Gaps     int // segments that lack their media
 
@@ -121,6 +123,8 @@ type Options struct {
 	Published func(channel string) (until time.Time, wait bool)
 	// Elsewhere reports whether another origin of a fleet publishes a channel, and so records it. nil: none does.
 	Elsewhere func(channel string) bool
+	// Assets returns the films of the Library that were cut from channels. nil: there are none.
+	Assets func() []Film
 	// Radio reports whether a channel is published here, and then whether without video. nil: none is.
 	Radio func(channel string) (radio, published bool)
 	// Qualities returns the lowest quality of each channel that is published here with video. nil: none is known.
@@ -230,6 +234,7 @@ func (c *Catalog) Run(ctx context.Context) error {
 	if c.opts.RecordedSince != nil {
 		every(2*time.Second, func() { c.followRecorded(ctx) })
 	}
+	every(time.Minute, (&ageKeeper{catalog: c}).check)
 	every(time.Hour, c.recorder.forgetRemoved)
 	var yesterday time.Time // entries expire a day late, so that a clock that is wrong for hours erases nothing
 	every(24*time.Hour, func() {

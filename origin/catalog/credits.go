@@ -42,11 +42,3 @@ func (s *series) rating() float64 {
 	}
 	return math.Round(10*sum/max(n, 1)) / 10
 }
-
-// ageLimits returns those of a title, with what its series adds. So a new episode is not open to children. s may be nil.
-func ageLimits(l *Listing, s *series) (rating string, adult bool) {
-	if s == nil {
-		return l.AgeRating, l.Adult
-	}
-	return cmp.Or(l.AgeRating, s.ageRating), l.Adult || s.adult
-}

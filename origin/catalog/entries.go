@@ -34,6 +34,7 @@ type value struct {
 	Edit      *Edit      `json:"edit,omitempty"`      // at channel/NAME and film/NAME
 	Programme *Programme `json:"programme,omitempty"` // at programme/CHANNEL/START
 	Recording *Recording `json:"recording,omitempty"` // at recording/NAME
+	Aired     *aired     `json:"aired,omitempty"`     // at aired/NAME
 	Radio     bool       `json:"radio,omitempty"`     // at radio/CHANNEL
 	Lowest    Quality    `json:"lowest,omitzero"`     // at quality/CHANNEL
 	Renamed   string     `json:"renamed,omitempty"`   // at series/DIGEST: the title that this series has received

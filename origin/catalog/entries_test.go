@@ -19,8 +19,6 @@ import (
 	"weir/internal/transport/web"
 )
 
-const day = 24 * time.Hour
-
 // titles returns those of the channel news, at any time.
 func (r *rig) titles() string {
 	r.Helper()

@@ -29,10 +29,11 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 		return all
 	}
 	former := v.formerTitles()
-	hide := func(dir string, from *Listing) {
-		e := &lineup.Entry{Groups: groups(from.Tags), Series: from.Series, Former: former[slugOf(from.Series)]}
+	hide := func(dir string, from *Listing, e *lineup.Entry) {
+		e.Groups, e.Series, e.Former = groups(from.Tags), from.Series, former[slugOf(from.Series)]
 		e.AgeRating, e.Adult = ageLimits(from, v.series[slugOf(from.Series)])
-		if len(e.Groups) > 0 || e.Series != "" || e.AgeRating != "" || e.Adult {
+		hasAge := e.AgeRating != "" || e.Adult || e.MinAge > 0 || len(e.Stricter) > 0
+		if len(e.Groups) > 0 || e.Series != "" || hasAge {
 			l.Hidden[lineup.Digest(dir)] = e
 		}
 	}
@@ -43,6 +44,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 		e.SubNumber, e.Radio, e.AgeRating, e.Adult = c.SubNumber, c.Radio, c.AgeRating, c.Adult
 		e.Tuner, e.Lowest = numbers[i], v.entries.get(qualityKey(c.Name)).Lowest
 		e.Recorded = v.recorded.all()[c.Name]
+		v.setPeriods(e, c)
 		if set[e.ID] != c.Name {
 			e.ID = ids.of(e.Dir)
 		}
@@ -50,13 +52,15 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 	}
 	for _, c := range v.channels {
 		if c.Hidden {
-			hide("/live/"+c.Name+"/", &c.Listing)
+			e := &lineup.Entry{}
+			v.setPeriods(e, c)
+			hide("/live/"+c.Name+"/", &c.Listing, e)
 		}
 	}
 	for _, f := range v.all.films {
 		e := &lineup.Entry{Dir: "/vod/" + f.Name + "/", Title: f.Title, Description: f.Description, Image: f.Image, Groups: groups(f.Tags),
 			Season: f.Season, Episode: f.Episode, Year: f.Year, Rating: f.Rating, Credits: creditsOf(f),
-			Duration: float64(f.Duration.Milliseconds()) / 1000, Added: max(f.Made.Unix(), 0), Subtitled: f.Subtitled}
+			Duration: float64(f.Duration.Milliseconds()) / 1000, Added: max(f.Made.Unix(), 0), Subtitled: f.Subtitled, MinAge: f.minAge}
 		e.ID = ids.of(e.Dir)
 		e.AgeRating, e.Adult = ageLimits(&f.Listing, f.series)
 		if f.series != nil {
@@ -73,7 +77,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 			continue
 		}
 		if f := v.film(item.Name); f != nil {
-			hide("/vod/"+f.Name+"/", &f.Listing)
+			hide("/vod/"+f.Name+"/", &f.Listing, &lineup.Entry{MinAge: f.minAge})
 		}
 	}
 	for _, slug := range slices.Sorted(maps.Keys(v.tags)) {

@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"time"
 
 	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/progressive"
@@ -57,7 +56,6 @@ func (v *view) m3u(base string) []byte {
 			m.attribute("radio", "true")
 		}
 		if c.CatchUp > 0 {
-			const day = 24 * time.Hour
 			m.attribute("catchup", "default")
 			m.attribute("catchup-days", strconv.Itoa(int((c.CatchUp+day-1)/day))) // apps read whole days
 			m.attribute("catchup-source", base+v.appPlaylist(catchUpPath(c.Name)))

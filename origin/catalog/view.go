@@ -57,6 +57,7 @@ type view struct {
 type film struct {
 	Film
 	order  string
+	minAge int     // of the programmes in a recording that has no rating
 	series *series // nil: none, or the view has no lists
 }
 
@@ -140,12 +141,7 @@ func (v *view) merged(from Film) film {
 	if r := v.entries.get(recordingKey(f.Name)).Recording; r != nil && r.is(&f) {
 		f.Title, f.Description = cmp.Or(f.Title, r.Title), cmp.Or(f.Description, r.Description)
 	}
-	if c := v.table.get(f.Channel); c != nil { // or a child could watch its recordings
-		f.AgeRating, f.Adult = cmp.Or(f.AgeRating, c.AgeRating), f.Adult || c.Adult
-	} else if f.Channel != "" { // the edits outlast the channel
-		l := cmp.Or(v.entries.get(KindChannel.key(f.Channel)).Edit, &Edit{}).apply(Listing{})
-		f.AgeRating, f.Adult = cmp.Or(f.AgeRating, l.AgeRating), f.Adult || l.Adult
-	}
+	v.inheritAge(&f)
 	if f.Year == 0 && f.Released != "" {
 		f.Year = yearOf(f.Released)
 	}

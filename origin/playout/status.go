@@ -18,8 +18,9 @@ type Status struct {
 	Published      time.Time // when the newest segment was listed; zero: it is off the air
 	TargetDuration time.Duration
 	DVR            time.Duration
-	First, Last    uint64      // the numbers of the listed segments
-	Renditions     []Rendition // none: it is off the air
+	Window         time.Duration // how much a live playlist lists
+	First, Last    uint64        // the numbers of the listed segments
+	Renditions     []Rendition   // none: it is off the air
 	Warnings       []string
 }
 
@@ -36,6 +37,7 @@ func (p *Playout) Status(channel string) (Status, bool) {
 		return Status{}, false
 	}
 	s := Status{TargetDuration: c.segmentDuration.target(), DVR: c.dvr, Warnings: *c.warnings.Load()}
+	s.Window = c.segmentDuration.at(c.window).duration()
 	h, last := c.history.Load(), c.last()
 	if h == nil {
 		return s, true

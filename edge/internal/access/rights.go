@@ -176,6 +176,8 @@ type View struct {
 	Reach string                 // equal for two viewers only if Opens is
 	Guest bool                   // they list only what is free
 
+	AgeLimit *int // of a child's profile; nil: it is none
+
 	Free   func(path string) bool  // whether its title is free to all
 	Barred func(path string) error // ErrTerritory if only their country keeps it from the lists, and else nil
 }
@@ -219,6 +221,7 @@ func (a *Control) View(req *web.Request, q *Request, anyPath bool) View {
 // ofChild returns the view without the titles above a child's age limit.
 func (v View) ofChild(account *subscribers.Account) View {
 	opens, barred := v.Opens, v.Barred
+	v.AgeLimit = new(int(account.Child.AgeLimit))
 	v.Reach += fmt.Sprint(" up to ", account.Child.AgeLimit, account.Child.Unrated)
 	v.Opens = func(path string) bool { return opens(path) && account.IsOldEnough(path) }
 	v.Barred = func(path string) error {

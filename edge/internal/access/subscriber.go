@@ -81,7 +81,7 @@ func (a *Control) verifyLink(q *Request, client netip.Addr) (Grant, error) {
 }
 
 func (a *Control) allows(account *subscribers.Account, q *Request, client netip.Addr, now time.Time) error {
-	if account.Child != nil && !q.Browses && !account.IsOldEnough(q.TokenPath()) { // first, since a free title lifts the others
+	if account.Child != nil && !q.Browses && !account.MayPlay(q.TokenPath(), now) { // first, since a free title lifts the others
 		return subscribers.ErrAge
 	}
 	if err := account.Active(now); err != nil || q.Browses {

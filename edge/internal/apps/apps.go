@@ -33,6 +33,7 @@ type Viewer struct {
 	Guest      bool                   // they have neither a token nor a subscription, and may watch only what is free
 	Streams    int                    // how many they may watch at once; 0: any number
 	Most       token.Quality          // the best that they may watch; Reach differs with it
+	AgeLimit   *int                   // of a child's profile; nil: it is none. Reach differs with it
 
 	Free   func(path string) bool  // whether its title is free to all; nil: none is
 	Barred func(path string) error // the refusal if only their country keeps them from it; nil: it never does

@@ -25,6 +25,8 @@ type rig struct {
 	files   atomic.Pointer[map[string]string] // by path; nil: the origin hangs
 	watched map[string]float64
 	checks  int // of a viewer's rights
+
+	ageLimit *int // of all viewers
 }
 
 func newRig(t testing.TB, l *lineup.Lineup, xmltv string) *rig {
@@ -63,7 +65,7 @@ func (r *rig) Fetch(ctx context.Context, path string) (*web.Response, error) {
 }
 
 func (r *rig) Admit(_ context.Context, req *web.Request) (*apps.Viewer, error) {
-	return &apps.Viewer{Reach: req.Host, Opens: func(path string) bool {
+	return &apps.Viewer{Reach: req.Host, AgeLimit: r.ageLimit, Opens: func(path string) bool {
 		r.checks++
 		return !strings.Contains(path, req.Host)
 	}}, nil

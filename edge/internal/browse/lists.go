@@ -6,6 +6,7 @@ import (
 	"sort"
 	"strings"
 
+	"weir/internal/format/agerating"
 	"weir/internal/protocol/viewerapi"
 )
 
@@ -20,7 +21,9 @@ func (v *view) home(query) (any, error) {
 			if len(chosen) == viewerapi.RowLength {
 				break
 			}
-			if v.lists(x) && (onlyAdult || !x.entry.Adult) {
+			age := x.entry.Stricter.During(v.now, v.now+1)
+			adult := x.entry.Adult || age == agerating.Adult
+			if v.lists(x) && !v.locks(age) && (onlyAdult || !adult) {
 				chosen = append(chosen, x)
 			}
 		}

@@ -1,11 +1,13 @@
 package browse
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 
+	"weir/internal/format/agerating"
 	"weir/internal/protocol/catchup"
 	"weir/internal/protocol/viewerapi"
 	"weir/internal/transport/web"
@@ -73,7 +75,11 @@ func (v *view) nowAndNext(channel *item) (now, next *viewerapi.Programme) {
 
 func (v *view) programmeOf(channel *item, s slot) viewerapi.Programme {
 	p := viewerapi.Programme{Title: v.guide.titles[s.title], Start: int64(s.start), End: int64(s.end)}
+	age := ageOf(channel, s)
+	p.Adult, p.Locked = age == agerating.Adult, v.locks(age)
 	switch {
+	case p.Locked:
+		p.Title = cmp.Or(channel.entry.Title, channel.name)
 	case !v.replays(channel, s):
 	case p.End > v.now:
 		p.URL = fmt.Sprintf("%s@%d/index.m3u8", channel.entry.Dir, p.Start)
@@ -82,6 +88,14 @@ func (v *view) programmeOf(channel *item, s slot) viewerapi.Programme {
 	}
 	return p
 }
+
+// ageOf returns the age of a programme if that is above its channel's, or else 0.
+func ageOf(channel *item, s slot) int {
+	return channel.entry.Stricter.During(int64(s.start), int64(s.end))
+}
+
+// locks reports whether the viewers are too young for an age.
+func (v *view) locks(age int) bool { return v.viewer.AgeLimit != nil && age > *v.viewer.AgeLimit }
 
 // replays reports whether a channel's catch-up reaches back to the start of a programme. Of one that is over, it is
 // enough that the end was recorded.
@@ -111,7 +125,7 @@ func (s *Server) addDescriptions(ctx context.Context, channel string, to ...*vie
 	all, _ := s.opts.Source.Programmes(ctx, channel) // the response does without, and the edge reports an origin that fails
 	for _, known := range all {
 		for _, p := range to {
-			if p != nil && p.Description == "" && p.Start == known.Start.Unix() && p.End == known.End.Unix() {
+			if p != nil && !p.Locked && p.Description == "" && p.Start == known.Start.Unix() && p.End == known.End.Unix() {
 				p.Description = known.Description
 			}
 		}

@@ -87,6 +87,9 @@ func (v *view) searchProgrammes(p pattern, limit int) []viewerapi.Broadcast {
 			if !matches[s.title] || v.guide.folded[s.title] == channel.foldedTitle {
 				continue
 			}
+			if v.viewer.AgeLimit != nil && v.locks(ageOf(channel, s)) {
+				continue
+			}
 			start, end := int64(s.start), int64(s.end)
 			switch {
 			case start <= v.now && v.now < end:

@@ -13,6 +13,36 @@ import (
 // Max is the highest age that a rating has.
 const Max = 21
 
+// Adult stands for the age of a title that is marked as adult. No age limit allows it.
+const Adult = Max + 1
+
+// Of returns the lowest age limit that allows a title with that rating and mark. It is 0 without a rating.
+func Of(rating string, adult bool) int {
+	if adult {
+		return Adult
+	}
+	age, _ := Parse(rating)
+	return age
+}
+
+// Stricter returns the rating with the higher age, or the first of two equal ones. Any rating is stricter than none.
+func Stricter(first, second string) string {
+	firstAge, firstRated := Parse(first)
+	secondAge, secondRated := Parse(second)
+	if first == "" || secondAge > firstAge || secondRated && !firstRated {
+		return second
+	}
+	return first
+}
+
+// Text returns a rating with that age, such as 16+.
+func Text(age int) string {
+	if age == Adult {
+		age = 18
+	}
+	return strconv.Itoa(age) + "+"
+}
+
 // slashed rewrites the ratings whose slash does not stand between two ratings.
 var slashed = strings.NewReplacer("N/A", "", "U/A", "UA", "M/1", "1", "M/3", "3", "M/6", "6")
 

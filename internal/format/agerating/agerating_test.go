@@ -23,3 +23,11 @@ func TestRatingsAreReadAsPeopleWriteThem(t *testing.T) {
 		}
 	}
 }
+
+func TestTheStricterRatingKeepsItsText(t *testing.T) {
+	for _, c := range [][3]string{{"FSK 6", "R", "R"}, {"R", "FSK 6", "R"}, {"12A", "FSK 12", "12A"}, {"NR", "G", "G"}, {"G", "NR", "G"}, {"", "NR", "NR"}} {
+		if got := Stricter(c[0], c[1]); got != c[2] {
+			t.Errorf("of %q and %q: %q, want %q", c[0], c[1], got, c[2])
+		}
+	}
+}

@@ -54,7 +54,7 @@ type Entry struct {
 	Former      []string `json:"former,omitempty"`     // the titles that its series had before, which packages may still name
 	Encrypted   bool     `json:"encrypted,omitempty"`  // it is no MPEG-TS stream and no file
 	TS          bool     `json:"ts,omitempty"`         // it has ts.m3u8, which older origins lack
-	AgeRating   string   `json:"age_rating,omitempty"` // its own, or that of its series or of the channel that it was cut from
+	AgeRating   string   `json:"age_rating,omitempty"` // its own or its series'; for a recording the strictest with its channel's and its programmes'
 	Adult       bool     `json:"adult,omitempty"`      // likewise
 
 	// Only for channels.
@@ -68,7 +68,12 @@ type Entry struct {
 	Tuner     string  `json:"tuner,omitempty"`    // its number in /guide.xml, which no other has; older origins give none
 	Lowest    Quality `json:"lowest,omitzero"`    // when it was last published; zero: not known
 
+	// Only for channels with programmes that are for older viewers than the channel.
+	Stricter Periods `json:"stricter,omitempty"` // as far back as its catch-up, and two days ahead
+	Window   int64   `json:"window,omitempty"`   // how far back its live playlists reach, in seconds; 0: at most [ShortWindow]
+
 	// Only for videos.
+	MinAge    int     `json:"min_age,omitempty"` // of the programmes in a recording that has no rating
 	Season    int     `json:"season,omitempty"`
 	Episode   int     `json:"episode,omitempty"`
 	Year      int     `json:"year,omitempty"`

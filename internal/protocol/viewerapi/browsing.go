@@ -63,6 +63,8 @@ type Programme struct {
 	Start       int64  `json:"start"`                 // When it starts.
 	End         int64  `json:"end"`                   // When it ends.
 	URL         string `json:"url,omitempty"`         // The path of an HLS playlist that begins with it, if it has started and catch-up reaches it.
+	Adult       bool   `json:"adult,omitempty"`       // It is only for adults, although its channel is not.
+	Locked      bool   `json:"locked,omitempty"`      // It is above the profile's age limit. It has its channel's title, and neither a description nor a URL.
 }
 
 // Counts say what a viewer may watch, and so which sections an app needs.

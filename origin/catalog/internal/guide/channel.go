@@ -31,7 +31,7 @@ type Guide struct {
 // Key returns a channel's XMLTV ID as it is compared: apps disregard case, so EPGs do not keep to one.
 func Key(id string) string { return strings.ToLower(strings.TrimSpace(id)) }
 
-// A Channel is what XMLTV says of one channel. Of its programmes only the times are in memory. A nil Channel has none.
+// A Channel is what XMLTV says of one channel. Of its programmes only the times and ages are in memory. A nil Channel has none.
 type Channel struct {
 	Title string `json:"title,omitempty"`
 	Logo  string `json:"logo,omitempty"`
@@ -49,6 +49,7 @@ type Channel struct {
 type slot struct {
 	start, off    uint32 // in Unix seconds, and in bytes
 	seconds, size int32  // seconds is negative if the programme has no end
+	age           uint8  // of its highest rating
 }
 
 // A place has a programme's XMLTV, from behind the attributes start, stop and channel to before the end tag.
@@ -56,10 +57,11 @@ type place struct {
 	spool *Spool
 	off   int64
 	size  int32
+	age   uint8 // of its highest rating
 }
 
 func slotOf(p *Programme) slot {
-	return slot{uint32(min(max(p.Start.Unix(), 0), math.MaxUint32)), uint32(p.text.off), int32(min(max(p.End.Unix()-p.Start.Unix(), -1), math.MaxInt32)), p.text.size}
+	return slot{uint32(min(max(p.Start.Unix(), 0), math.MaxUint32)), uint32(p.text.off), int32(min(max(p.End.Unix()-p.Start.Unix(), -1), math.MaxInt32)), p.text.size, p.text.age}
 }
 
 func (s slot) end() int64 { return int64(s.start) + int64(s.seconds) }
@@ -69,7 +71,7 @@ func (s slot) begins() time.Time { return time.Unix(int64(s.start), 0).UTC() }
 func (c *Channel) programmes(slots []slot) []Programme {
 	all := make([]Programme, len(slots))
 	for i, s := range slots {
-		all[i] = Programme{Start: s.begins(), End: time.Unix(s.end(), 0).UTC(), text: place{c.spool, int64(s.off), s.size}}
+		all[i] = Programme{Start: s.begins(), End: time.Unix(s.end(), 0).UTC(), text: place{c.spool, int64(s.off), s.size, s.age}}
 	}
 	return all
 }
@@ -82,7 +84,7 @@ func (c *Channel) add(start, end time.Time, text []byte) error {
 	if c.spool.Len() > math.MaxUint32 {
 		return errors.New("the programmes of this origin's channels take more than 4 GiB")
 	}
-	c.settled = append(c.settled, slotOf(&Programme{Start: start, End: end, text: place{off: c.spool.Len(), size: int32(len(text))}}))
+	c.settled = append(c.settled, slotOf(&Programme{Start: start, End: end, text: place{off: c.spool.Len(), size: int32(len(text)), age: ageIn(text)}}))
 	_, err := c.spool.Write(text)
 	return err
 }

@@ -19,15 +19,20 @@ const lookedUp = 30;
 /** Whether the profile has been read once. Before that, the first button might change its title under the focus. */
 const remembers = signal(false);
 
+const suitsTheRoom = ({ adult, now }: Entry) => !(adult || now?.adult || now?.locked);
+
 export function Home() {
   useEffect(() => void copyIsRecent().then(() => (remembers.value = true)), []);
   const { data: home, problem } = useAPI(endpoint("home"), 60);
   const begun = useEntries(toContinue().slice(0, lookedUp));
   const liked = useEntries(favourites().slice(0, lookedUp));
   if (!home || !remembers.value || !(begun.data || begun.problem)) return <Pending problem={problem} />;
+  // The edge puts adult titles on Home only for a viewer who has no others.
+  const onlyAdult = [...home.on_now, ...home.new].some((entry) => entry.adult);
+  const forHome = (all?: Entry[]) => all?.filter((entry) => onlyAdult || suitsTheRoom(entry));
   const rows = [
-    { heading: t("home.continue"), entries: begun.data, wide: true, urlOf: playURL, all: viewURL("history") },
-    { heading: t("view.favourites"), entries: liked.data, wide: true, all: viewURL("favourites") },
+    { heading: t("home.continue"), entries: forHome(begun.data), wide: true, urlOf: playURL, all: viewURL("history") },
+    { heading: t("view.favourites"), entries: forHome(liked.data), wide: true, all: viewURL("favourites") },
     { heading: t("home.onNow"), entries: home.on_now, wide: true, all: viewURL("live") },
     { heading: t("list.new"), entries: home.new },
     { heading: t("list.popular"), entries: home.popular },

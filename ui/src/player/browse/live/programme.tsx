@@ -18,7 +18,7 @@ export function ProgrammeDetails() {
   );
   if (!data) return <PendingTitle problem={problem} />;
   const { channel, programme } = data;
-  const { start, end, url } = programme;
+  const { start, end, url, locked } = programme;
   const isOn = start <= now() && now() < end;
   return (
     <>
@@ -30,7 +30,8 @@ export function ProgrammeDetails() {
         <p class="dim">
           <Facts of={[day(1000 * start), timesOf(programme), length(end - start)]} />
         </p>
-        {!isOn && !url && <p>{t(start > now() ? "live.notYet" : "live.notKept")}</p>}
+        {locked && <p>{t("problem.age_limit")}</p>}
+        {!locked && !isOn && !url && <p>{t(start > now() ? "live.notYet" : "live.notKept")}</p>}
         <div class="actions" data-row>
           {!isOn && url && (
             <a id="play" class="button primary" href={playURL(channel, start)}>
@@ -39,7 +40,7 @@ export function ProgrammeDetails() {
             </a>
           )}
           {isOn ? (
-            <Play entry={channel} />
+            !locked && <Play entry={channel} />
           ) : (
             <a id="live" class="button" href={playURL(channel)}>
               <Icon name="channel" />

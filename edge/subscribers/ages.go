@@ -1,0 +1,63 @@
+package subscribers
+
+import (
+	"strings"
+	"time"
+
+	"weir/internal/format/agerating"
+	"weir/internal/format/dash"
+	"weir/internal/protocol/lineup"
+	"weir/playlist"
+)
+
+// IsOldEnough reports whether the age limit, if the account has one, allows the title that a path belongs to.
+func (a *Account) IsOldEnough(path string) bool {
+	return a.Child == nil || a.suitsChild(a.lineup().Find(path))
+}
+
+// MayPlay is like IsOldEnough, but the programmes that the path plays now count too.
+func (a *Account) MayPlay(path string, now time.Time) bool {
+	if a.Child == nil {
+		return true
+	}
+	e := a.lineup().Find(path)
+	return a.suitsChild(e) && ageOfProgrammes(e, path, now) <= int(a.Child.AgeLimit)
+}
+
+func (a *Account) suitsChild(e *lineup.Entry) bool {
+	if e == nil || e.Adult || e.MinAge > int(a.Child.AgeLimit) { // a title that the lineup lacks may have any rating
+		return false
+	}
+	age, rated := agerating.Parse(e.AgeRating)
+	if !rated {
+		return a.Child.Unrated
+	}
+	return age <= int(a.Child.AgeLimit)
+}
+
+// ageOfProgrammes returns the highest age among an entry's periods that a path below its directory plays now, or 0.
+// The names of segments have no time, and catch-up shares them with the live channel. So only what lists them has an age.
+func ageOfProgrammes(e *lineup.Entry, path string, now time.Time) int {
+	if len(e.Stricter) == 0 {
+		return 0
+	}
+	from, to := now.Unix()-max(e.Window, int64(lineup.ShortWindow/time.Second)), now.Unix()+1
+	_, rest, isSpan := strings.Cut(path, "/"+playlist.SpanMark)
+	if !isSpan && !listsMedia(path) && !dash.IsSlot(path) { // a player of slots may never load its MPD again
+		return 0
+	}
+	if isSpan {
+		text, _, _ := strings.Cut(rest, "/")
+		span, _ := playlist.ParseSpan(text) // a malformed one is open, and begins before all periods
+		from = span.Start.Unix()
+		if !span.Open() {
+			to = min(to, span.End.Unix())
+		}
+	}
+	return e.Stricter.During(from, to)
+}
+
+// listsMedia reports whether a path is that of a playlist, an MPD or endless MPEG-TS.
+func listsMedia(path string) bool {
+	return strings.HasSuffix(path, ".m3u8") || strings.HasSuffix(path, ".mpd") || strings.HasSuffix(path, "/index.ts")
+}

@@ -1,0 +1,54 @@
+package lineup
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// ShortWindow is the most that a live playlist reaches back, unless its entry has a Window.
+const ShortWindow = time.Minute
+
+// A Period is a time in which a channel shows what is for older viewers than the channel itself.
+type Period struct {
+	Start int64 `json:"start"` // in Unix seconds
+	End   int64 `json:"end"`
+	Age   int   `json:"age"` // as package agerating counts, up to its Adult
+}
+
+// Periods are those of one channel, in any order. They may overlap.
+type Periods []Period
+
+// During returns the highest age of those that overlap [from, to), or 0.
+func (all Periods) During(from, to int64) (age int) {
+	for _, p := range all {
+		if p.Start < to && p.End > from {
+			age = max(age, p.Age)
+		}
+	}
+	return age
+}
+
+// Shortened returns at most so many periods, which ask for no lower age at any time. If joining neighbours of one age is
+// not enough, the earliest become one. It reuses the memory of all.
+func (all Periods) Shortened(most int) Periods {
+	slices.SortFunc(all, func(a, b Period) int { return cmp.Or(cmp.Compare(a.Start, b.Start), cmp.Compare(a.Age, b.Age)) })
+	kept := all[:0]
+	for _, p := range all {
+		if n := len(kept); n > 0 && kept[n-1].Age == p.Age && p.Start <= kept[n-1].End {
+			kept[n-1] = kept[n-1].with(p)
+		} else {
+			kept = append(kept, p)
+		}
+	}
+	for len(kept) > max(most, 1) {
+		kept[1] = kept[0].with(kept[1])
+		kept = kept[1:]
+	}
+	return kept
+}
+
+// with returns the period that also covers a later one.
+func (p Period) with(later Period) Period {
+	return Period{Start: p.Start, End: max(p.End, later.End), Age: max(p.Age, later.Age)}
+}

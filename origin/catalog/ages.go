@@ -1,0 +1,208 @@
+package catalog
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/format/agerating"
+	"weir/internal/protocol/api"
+	"weir/internal/protocol/lineup"
+	"weir/origin/catalog/internal/guide"
+)
+
+// The strictest age rating holds. A channel's passes on to its recordings, and a programme's to the channel while it is
+// on, to its catch-up and to its recordings. A video's passes on to the programmes that air it.
+
+const (
+	day = 24 * time.Hour
+	// ratedAhead is how long after today's start the lineup has the ages of programmes, so that it changes once a day.
+	ratedAhead = 3 * day
+	// maxPeriods is how many periods the channels of a lineup share. Each may have minPeriods.
+	maxPeriods = 500_000
+	minPeriods = 128
+	// cutSlack is how much of its neighbours a recording may have without their ratings, since it consists of whole segments.
+	cutSlack = 10 * time.Second
+	// grownUp is the age above which no programme is rated.
+	grownUp = 18
+
+	airedPrefix = "aired/"
+)
+
+// ageLimits returns those of a title, with what its series adds. So a new episode is not open to children. s may be nil.
+func ageLimits(l *Listing, s *series) (rating string, adult bool) {
+	if s == nil {
+		return l.AgeRating, l.Adult
+	}
+	return cmp.Or(l.AgeRating, s.ageRating), l.Adult || s.adult
+}
+
+// tighten gives a title another's rating and mark where those are stricter.
+func tighten(f *api.Facts, rating string, adult bool) {
+	f.AgeRating, f.Adult = agerating.Stricter(f.AgeRating, rating), f.Adult || adult
+}
+
+// inheritAge gives a recording the limits of its channel and of the programmes in it.
+func (v *view) inheritAge(f *film) {
+	if f.Channel == "" {
+		return
+	}
+	age := v.entries.get(airedPrefix + f.Name).Aired.ageOf(&f.Film)
+	if c := v.table.get(f.Channel); c != nil {
+		tighten(&f.Facts, c.AgeRating, c.Adult)
+		from, to := f.core()
+		age = max(age, c.filed.Above(0, from, to).During(from.Unix(), to.Unix()))
+	} else { // the edits outlast the channel
+		l := cmp.Or(v.entries.get(KindChannel.key(f.Channel)).Edit, &Edit{}).apply(Listing{})
+		tighten(&f.Facts, l.AgeRating, l.Adult)
+	}
+	if _, rated := agerating.Parse(f.AgeRating); rated && age > 0 || age >= grownUp {
+		tighten(&f.Facts, agerating.Text(age), age == agerating.Adult)
+	} else { // its other programmes may be for anybody or for nobody, so it stays unrated
+		f.minAge = age
+	}
+}
+
+// core returns the time of a recording on its channel, without the slack at its ends.
+func (f *Film) core() (from, to time.Time) {
+	slack := min(cutSlack, f.Duration/4)
+	return f.Start.Add(slack), later(f.End, f.Start.Add(f.Duration)).Add(-slack)
+}
+
+// above returns the times in [from, to) at which any source of a channel's EPG has a programme above an age.
+func (v *view) above(c *channel, age int, from, to time.Time) lineup.Periods {
+	all := c.filed.Above(age, from, to)
+	ofFilm := map[string]int{} // a schedule airs a video many times
+	add := func(programmes []Programme) {
+		for _, p := range programmes {
+			needs, known := ofFilm[p.Film]
+			if !known {
+				needs = v.ageOfFilm(p.Film)
+				ofFilm[p.Film] = needs
+			}
+			if needs > age {
+				all = append(all, lineup.Period{Start: p.Start.Unix(), End: p.End.Unix(), Age: needs})
+			}
+		}
+	}
+	add(guide.Between(c.told, from, to))
+	for _, source := range c.Programmes {
+		for start := from; start.Before(to); start = start.Add(day) { // a source returns only so many at once
+			add(source(start, earlier(start.Add(day), to)))
+		}
+	}
+	return all
+}
+
+// ageOfFilm returns the lowest age limit that allows a video, or 0 if there is none of that name.
+func (v *view) ageOfFilm(name string) int {
+	f := v.film(name)
+	if f == nil {
+		return 0
+	}
+	return max(f.minAge, agerating.Of(ageLimits(&f.Listing, v.series[slugOf(f.Series)])))
+}
+
+// setPeriods tells a channel's entry when its programmes are for older viewers than the channel is.
+func (v *view) setPeriods(e *lineup.Entry, c *channel) {
+	now := time.Now()
+	from := now.Add(-min(max(c.CatchUp, c.Window, time.Hour), maxPast)).Truncate(day)
+	all := v.above(c, agerating.Of(c.AgeRating, c.Adult), from, now.Truncate(day).Add(ratedAhead))
+	e.Stricter = all.Shortened(max(minPeriods, maxPeriods/len(v.channels)))
+	if len(e.Stricter) > 0 {
+		e.Window = int64(c.Window / time.Second)
+	}
+}
+
+// An aired says which age the programmes in a recording had. The EPG forgets them after some days.
+type aired struct {
+	Channel string    `json:"channel"`
+	Start   time.Time `json:"start"`
+	Age     int       `json:"age"`
+}
+
+// ageOf returns the age if f is that recording and not another one of its name, or else 0. a may be nil.
+func (a *aired) ageOf(f *Film) int {
+	if a == nil || a.Channel != f.Channel || !a.Start.Equal(f.Start) {
+		return 0
+	}
+	return a.Age
+}
+
+// An ageKeeper stores the ages of recordings while the EPG still has their programmes.
+type ageKeeper struct {
+	catalog *Catalog
+	missing map[string]time.Time // by key: since when a recording is gone
+	failed  bool
+}
+
+func (k *ageKeeper) check() {
+	v := k.catalog.view()
+	if v.contents.Unavailable != nil {
+		return
+	}
+	found := changes{}
+	k.forgetRemoved(v, found)
+	films := v.contents.Films
+	if assets := k.catalog.opts.Assets; assets != nil {
+		films = slices.Concat(films, assets())
+	}
+	for i := range films {
+		if a := v.newlyAired(&films[i]); a != nil {
+			found[airedPrefix+films[i].Name] = &value{Aired: a}
+		}
+	}
+	if len(found) == 0 {
+		return
+	}
+	err := v.entries.update(func() (changes, error) { return found, nil })
+	if err != nil && !k.failed {
+		k.catalog.opts.Log.Warn("the catalogue cannot store the age ratings of recordings, retrying", "error", err)
+	}
+	k.failed = err != nil
+}
+
+// newlyAired returns what to store of a video, or nil unless it is a recording whose programmes are above its stored age.
+func (v *view) newlyAired(f *Film) *aired {
+	c := v.table.get(f.Channel)
+	if c == nil {
+		return nil
+	}
+	from, to := f.core()
+	stored := v.entries.get(airedPrefix + f.Name).Aired.ageOf(f)
+	age := v.above(c, stored, from, to).During(from.Unix(), to.Unix())
+	if age == 0 {
+		return nil
+	}
+	return &aired{Channel: f.Channel, Start: f.Start.UTC(), Age: age}
+}
+
+// forgetRemoved adds the removals of ages whose recordings have been gone for long. Until then one may be on its way from
+// the other origin.
+func (k *ageKeeper) forgetRemoved(v *view, found changes) {
+	missing := map[string]time.Time{}
+	for _, key := range v.entries.airedKeys() {
+		if v.film(strings.TrimPrefix(key, airedPrefix)) != nil {
+			continue
+		}
+		missing[key] = cmp.Or(k.missing[key], time.Now())
+		if time.Since(missing[key]) > forgetAfter {
+			found[key] = nil
+		}
+	}
+	k.missing = missing
+}
+
+// airedKeys returns the keys of the entries that have an aired, in order.
+func (s *entries) airedKeys() (keys []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for key, e := range s.all {
+		if e.Aired != nil {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}
