@@ -41,7 +41,7 @@ func ageOfProgrammes(e *lineup.Entry, path string, now time.Time) int {
 	if len(e.Stricter) == 0 {
 		return 0
 	}
-	from, to := now.Unix()-max(e.Window, int64(lineup.ShortWindow/time.Second)), now.Unix()+1
+	from, to := now.Unix()-e.Window, now.Unix()+1
 	_, rest, isSpan := strings.Cut(path, "/"+playlist.SpanMark)
 	if !isSpan && !listsMedia(path) && !dash.IsSlot(path) { // a player of slots may never load its MPD again
 		return 0

@@ -30,9 +30,9 @@ func TestAPathHasTheAgeOfAllThatItPlays(t *testing.T) {
 	for _, live := range []string{"index.m3u8", "hd/index.m3u8", "steady.mpd", "index.ts"} {
 		f(live, -1, 0)
 		f(live, 0, 18)
-		f(live, 3659, 18)
-		f(live, 3660, 12)
-		f(live, 7260, 0)
+		f(live, 3599, 18)
+		f(live, 3600, 12)
+		f(live, 7200, 0)
 	}
 	f("hd/a1-17.m4s", 60, 0) // it may be of an earlier programme's catch-up
 	f("@1799996400-1800000000/index.m3u8", 60, 0)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// ShortWindow is the most that a live playlist reaches back, unless its entry has a Window.
+// ShortWindow is up to which length the window of a channel with an EPG does not count: its times are no more exact.
 const ShortWindow = time.Minute
 
 // A Period is a time in which a channel shows what is for older viewers than the channel itself.
