@@ -137,6 +137,7 @@ func TestAWatchedFolderMayBeAway(t *testing.T) {
 		r := newRig(t, 1, watching)
 		r.put("film.mkv", "a")
 		time.Sleep(later)
+		synctest.Wait() // a scan is due at this instant, and would fail with another error
 		r.must(os.Rename(r.watched, r.watched+".away"))
 		time.Sleep(later)
 		if len(r.Warnings()) != 1 || r.log.count("cannot be watched") != 1 {
