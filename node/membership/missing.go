@@ -13,8 +13,8 @@ import (
 	"weir/internal/protocol/api"
 )
 
-// An origin compares the machines that should be there with those that it hears. A machine inquires each second, but only
-// at one origin. The others have its greeting or its report, of which an earlier release sends only the latter.
+// An origin compares the machines that should be there with those that send it requests. A machine polls one origin each
+// second, and sends the others greetings and reports. A machine of an earlier release sends no greetings.
 
 const (
 	// missingAfter is how long a machine may be silent. A restart takes less.

@@ -59,7 +59,7 @@ func (v *view) inheritAge(f *film) {
 	}
 	if _, rated := agerating.Parse(f.AgeRating); rated && age > 0 || age >= grownUp {
 		tighten(&f.Facts, agerating.Text(age), age == agerating.Adult)
-	} else { // its other programmes may be for anybody or for nobody, so it stays unrated
+	} else { // it may also have unrated programmes, so it stays unrated
 		f.minAge = age
 	}
 }

@@ -194,7 +194,7 @@ func (w *restoration) markLink(ctx context.Context, h subscriber.Hash, value jso
 	return err
 }
 
-// settleExternalID leaves an ID with the subscriber who has got it since, so that a billing system still finds only one.
+// settleExternalID does not restore an external ID that another subscriber has now, so that a billing system finds only one.
 func (w *restoration) settleExternalID(ctx context.Context, old, e *entry, out *Outcome) error {
 	w.r.mu.Lock()
 	other := w.r.byExternalID[e.externalID]

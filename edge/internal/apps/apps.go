@@ -72,9 +72,9 @@ type Options struct {
 	// Xtream returns the time zone of the Xtream Codes API, or nil while that is off.
 	Xtream func() *time.Location
 
-	// Refused is told why a subscriber who has logged in does not get a path, which begins with their link. It may be nil.
+	// The Server calls Refused when it refuses a path to a subscriber who has logged in. The path begins with their link. It may be nil.
 	Refused func(req *web.Request, path string, why error)
-	// LoginFailed is told of each login that fails, whether or not a subscriber has the name. It may be nil.
+	// The Server calls LoginFailed for each login that fails, whether or not a subscriber has the name. It may be nil.
 	LoginFailed func(req *web.Request, name string, why error)
 }
 

@@ -10,7 +10,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// An ImageWriter is told the size of a file's image, and returns where that is to be written.
+// An ImageWriter receives the size of a file's image in bytes, and returns the writer for that image.
 type ImageWriter = func(size int64) (io.Writer, error)
 
 // WriteImage writes the DB's file as one transaction sees it. Changes go on meanwhile.
