@@ -112,6 +112,7 @@ func (v *view) titleOf(x *item) viewerapi.Title {
 	t.URL = e.Dir + "index.m3u8"
 	if x.kind == viewerapi.Live {
 		t.Now, t.Next = v.nowAndNext(x)
+		t.Event = v.eventOf(x)
 	}
 	if s := x.series; s != nil {
 		t.Series, t.SeriesTitle = s.name, s.entry.Title

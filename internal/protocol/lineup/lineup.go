@@ -67,6 +67,7 @@ type Entry struct {
 	Steady    bool    `json:"steady,omitempty"`   // it has steady.m3u8, which older origins lack
 	Tuner     string  `json:"tuner,omitempty"`    // its number in /guide.xml, which no other has; older origins give none
 	Lowest    Quality `json:"lowest,omitzero"`    // when it was last published; zero: not known
+	Event     *Event  `json:"event,omitempty"`    // nil: it is always on air
 
 	// Only for channels with programmes that are for older viewers than the channel.
 	Stricter Periods `json:"stricter,omitempty"` // as far back as its catch-up, and two days ahead

@@ -43,6 +43,7 @@ type Title struct {
 	CatchUp   int64      `json:"catchup,omitempty"`    // How far back a channel can be watched.
 	Now       *Programme `json:"now,omitempty"`        // What a channel shows now.
 	Next      *Programme `json:"next,omitempty"`       // What it shows next.
+	Event     *Event     `json:"event,omitempty"`      // When the channel is on air, if it is an event.
 
 	Year     int     `json:"year,omitempty"`     // When a video or a series was released.
 	Rating   float64 `json:"rating,omitempty"`   // Its rating, up to 10.
