@@ -10,6 +10,7 @@ const keys = {
   back: ["Escape", "Backspace", "GoBack", "BrowserBack", 461, 10009],
   channelUp: ["ChannelUp", "PageUp", 33, 427],
   channelDown: ["ChannelDown", "PageDown", 34, 428],
+  lastChannel: ["MediaLast", "ColorF0Red", 403, 10190],
   play: ["MediaPlay", 415],
   pause: ["MediaPause", 19],
   playPause: ["MediaPlayPause", 179, 402, 10252],
