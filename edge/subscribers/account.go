@@ -53,7 +53,8 @@ type Account struct {
 
 	code     subscriber.Code // the subscriber's own
 	link     *childLink      // nil unless it is a child's
-	contents []*contents
+	contents []*contents     // of their packages and their running passes
+	passes   *passes         // nil: they have none
 	lineup   func() *lineup.Lineup
 	opened   atomic.Pointer[opened]     // the last title that a group or a series has opened
 	client   atomic.Pointer[netip.Addr] // that used the link last

@@ -40,7 +40,7 @@ func (l *childLink) enforce(parent *Account, other subscriber.Child, changed int
 	child.AgeLimit = min(child.AgeLimit, other.AgeLimit)
 	child.Unrated = child.Unrated && other.Unrated
 	l.account.Store(&Account{Subscriber: parent.Subscriber, Code: l.code, Claims: parent.Claims, Child: &child,
-		code: parent.code, link: l, contents: parent.contents, lineup: parent.lineup})
+		code: parent.code, link: l, contents: parent.contents, passes: parent.passes, lineup: parent.lineup})
 }
 
 func (a *Account) childLinks() []*childLink {

@@ -194,7 +194,7 @@ func (c *Copy) account(code subscriber.Code) *Account {
 	s.mu.RLock()
 	a := s.all[code]
 	s.mu.RUnlock()
-	if a != nil {
+	if a != nil && a.passes.areCurrent() {
 		return a
 	}
 	c.mu.RLock()
@@ -206,11 +206,7 @@ func (c *Copy) account(code subscriber.Code) *Account {
 	a = &Account{Code: code.Text(), code: code, lineup: c.o.Lineup}
 	c.table.unpack(r, &a.Subscriber)
 	a.Claims = token.Claims{Issuer: Issuer, Subject: a.Name, Streams: min(a.Streams, token.MaxStreams), Most: token.Quality{Height: a.MaxHeight, Bitrate: a.MaxBitrate}}
-	for _, name := range a.Packages {
-		if p := c.packages[name]; p != nil {
-			a.contents = append(a.contents, p)
-		}
-	}
+	a.takePackages(c.packages)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.all == nil {

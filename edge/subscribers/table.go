@@ -126,18 +126,29 @@ func (t *table) pack(r record, s *subscriber.Subscriber, stamp subscriber.Stamp)
 		r = binary.AppendUvarint(r, uint64(n))
 	}
 	for _, name := range s.Packages {
-		n, known := t.numbers[name]
-		if !known {
-			n = uint64(len(t.packages))
-			t.numbers[name], t.packages = n, append(t.packages, name)
+		if pass, isPass := subscriber.ParsePass(name); isPass {
+			r = binary.AppendUvarint(append(r, passMark), uint64(pass.Ends))
+			name = pass.Package
 		}
-		r = binary.AppendUvarint(r, n)
+		r = binary.AppendUvarint(r, t.numberOf(name))
 	}
 	binary.BigEndian.PutUint16(r[at:], uint16(len(r)-at-2))
 	at = len(r)
 	r = stamp.Append(append(r, 0))
 	r[at] = byte(len(r) - at - 1)
 	return r
+}
+
+// passMark stands before the end of a pass and the number of its package. Ends get no numbers, since those are never freed.
+const passMark = 0
+
+// numberOf returns the number of a package, from 1.
+func (t *table) numberOf(name string) uint64 {
+	if t.numbers[name] == 0 {
+		t.packages = append(t.packages, name)
+		t.numbers[name] = uint64(len(t.packages))
+	}
+	return t.numbers[name]
 }
 
 // unpack reads a record into s, and reuses its slice of packages.
@@ -151,7 +162,13 @@ func (t *table) unpack(r record, s *subscriber.Subscriber) {
 	*s = subscriber.Subscriber{Name: string(r.name()), Hash: r.hash(), Created: next(), Expires: next(), Streams: int(next()),
 		MaxHeight: int(next()), MaxBitrate: next(), Suspended: next() != 0, Packages: s.Packages[:0]}
 	for len(values) > 0 {
-		s.Packages = append(s.Packages, t.packages[next()])
+		if n := next(); n != passMark {
+			s.Packages = append(s.Packages, t.packages[n-1])
+			continue
+		}
+		pass := subscriber.Pass{Ends: next()}
+		pass.Package = t.packages[next()-1]
+		s.Packages = append(s.Packages, pass.Item())
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 const (
 	MaxName     = 128 // bytes
 	MaxPassword = 128 // bytes
-	MaxPackages = 64  // of one subscriber
+	MaxPackages = 64  // of one subscriber, with their passes
 )
 
 // A Subscriber is what an edge needs to know of a customer.
@@ -27,7 +27,7 @@ type Subscriber struct {
 	Hash       Hash
 	Created    int64    // Unix seconds
 	Expires    int64    // Unix seconds; 0: never
-	Packages   []string // a name that no package has opens nothing
+	Packages   []string // names, and each [Pass]; a name that no package has opens nothing
 	Streams    int      // concurrent streams; 0: no limit
 	MaxHeight  int      // lines; 0: no limit
 	MaxBitrate int64    // bits a second; 0: no limit

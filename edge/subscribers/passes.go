@@ -1,0 +1,133 @@
+package subscribers
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/protocol/lineup"
+	"weir/internal/protocol/subscriber"
+)
+
+// A HeldPackage is a package that an account has.
+type HeldPackage struct {
+	Name string
+	Ends time.Time // of a pass; zero: it lasts as long as the subscription
+}
+
+// HeldPackages returns the account's packages by name, each once, without the passes that have ended. Unlike
+// [subscriber.Subscriber.Packages], it is fit for showing.
+func (a *Account) HeldPackages(now time.Time) []HeldPackage {
+	var all []HeldPackage
+	for _, item := range a.Packages {
+		pass, isPass := subscriber.ParsePass(item)
+		switch {
+		case !isPass:
+			all = append(all, HeldPackage{Name: item})
+		case !pass.Ended(now) && !slices.Contains(a.Packages, pass.Package):
+			all = append(all, HeldPackage{pass.Package, time.Unix(pass.Ends, 0).UTC()})
+		}
+	}
+	slices.SortFunc(all, func(a, b HeldPackage) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+// passes are those of an account. The copy makes the account anew when one of them ends, so all that follows from an
+// account's contents, such as [Account.Reach], needs no clock.
+type passes struct {
+	running  []runningPass
+	ended    []*contents
+	lasting  []*contents // the packages without an end
+	from, to int64       // the account is right from this second on, and before that one; a clock may also be set back
+}
+
+type runningPass struct {
+	*contents
+	ends int64
+}
+
+// areCurrent reports whether the account still has the right packages. Without passes it does not read the clock.
+func (p *passes) areCurrent() bool {
+	if p == nil {
+		return true
+	}
+	now := time.Now().Unix()
+	return p.from <= now && now < p.to
+}
+
+// takePackages gives a new account the contents of its packages and of its running passes.
+func (a *Account) takePackages(all map[string]*contents) {
+	var own []subscriber.Pass
+	for _, item := range a.Packages {
+		if pass, isPass := subscriber.ParsePass(item); isPass {
+			own = append(own, pass)
+		} else if c := all[item]; c != nil {
+			a.contents = append(a.contents, c)
+		}
+	}
+	if own == nil {
+		return
+	}
+	now := time.Now()
+	p := &passes{lasting: a.contents, to: math.MaxInt64}
+	for _, pass := range own {
+		switch c := all[pass.Package]; {
+		case c == nil:
+		case pass.Forgotten(now):
+			p.from = max(p.from, pass.Ends)
+		case pass.Ended(now):
+			p.from = max(p.from, pass.Ends)
+			p.ended = append(p.ended, c)
+		default:
+			p.to = min(p.to, pass.Ends)
+			p.running = append(p.running, runningPass{c, pass.Ends})
+			a.contents = append(a.contents, c)
+		}
+	}
+	a.passes = p
+}
+
+// HadPassFor reports whether a pass that has ended would open a normalised path.
+func (a *Account) HadPassFor(path string) bool {
+	return a.passes != nil && slices.ContainsFunc(a.passes.ended, a.containsTitleOf(path, anyCountry))
+}
+
+// EndOf returns when the account stops opening a normalised path in a country: at its expiry, or before that at the end of
+// the last pass for the title. Zero means never.
+func (a *Account) EndOf(path, country string) time.Time {
+	end := a.endOfPasses(path, country)
+	if end == 0 || a.Expires != 0 && a.Expires < end {
+		end = a.Expires
+	}
+	if end == 0 {
+		return time.Time{}
+	}
+	return time.Unix(end, 0)
+}
+
+// endOfPasses returns 0 unless only passes open a path.
+func (a *Account) endOfPasses(path, country string) (end int64) {
+	if a.passes == nil {
+		return 0
+	}
+	opens := a.containsTitleOf(path, country)
+	if slices.ContainsFunc(a.passes.lasting, opens) {
+		return 0
+	}
+	for _, pass := range a.passes.running {
+		if opens(pass.contents) {
+			end = max(end, pass.ends)
+		}
+	}
+	return end
+}
+
+// containsTitleOf returns a function that reports whether one package opens a path in a country.
+func (a *Account) containsTitleOf(path, country string) func(*contents) bool {
+	dir := lineup.DirOf(path)
+	e := a.lineup().Find(dir)
+	return func(c *contents) bool {
+		return dir != "" && c.holdsIn(country) && (c.all || c.dirs[dir] || e != nil && c.has(e))
+	}
+}
