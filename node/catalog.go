@@ -80,6 +80,7 @@ func openCatalog(env *originEnv, cfg *config.Origin, with catalogOptions) (p *ca
 		Assets:        func() []catalog.Film { return catalogFilms(nil, nil, p.videos.assets.Assets()) },
 		Contents:      p.contents,
 		Changes:       p.changes,
+		Revision:      p.schedules.Revision,
 		Qualities:     p.qualities,
 		Published:     p.published,
 		Cut:           p.cut,
@@ -259,6 +260,7 @@ func (p *catalogFeed) channel(name string, cfg channels.Listing, zone *time.Loca
 	}
 	if programmes, status := p.schedules.guide(name); programmes != nil {
 		c.Programmes = append(c.Programmes, programmes)
+		c.Loading = func() bool { return p.schedules.IsPlanning(name) }
 		c.CatchUp, c.Keeps, c.Window = status.DVR, 0, status.Window
 	}
 	return c

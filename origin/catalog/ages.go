@@ -106,6 +106,7 @@ func (v *view) ageOfFilm(name string) int {
 
 // setPeriods tells a channel's entry when its programmes are for older viewers than the channel is.
 func (v *view) setPeriods(e *lineup.Entry, c *channel) {
+	e.AgesLoading = v.loading || c.Loading != nil && c.Loading()
 	now := time.Now()
 	from := now.Add(-min(max(c.CatchUp, c.Window, time.Hour), maxPast)).Truncate(day)
 	all := v.above(c, agerating.Of(c.AgeRating, c.Adult), from, now.Truncate(day).Add(ratedAhead))

@@ -47,6 +47,38 @@ func TestTheLineupHasTheProgrammesAboveTheirChannelsAge(t *testing.T) {
 	})
 }
 
+// Edges keep the former periods meanwhile, so that a restart opens nothing to children.
+func TestTheLineupSaysThatAgesAreLoading(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := ratedEvening(t)
+		loading := func() bool { return r.lineup().Find("/live/news/").AgesLoading }
+		same(t, loading(), false)
+		r.stop()
+		r.open()
+		same(t, r.periodsOf("news"), "")
+		same(t, loading(), true)
+		r.run()
+		same(t, r.periodsOf("news"), "-120 to -60: 18; -60 to 0: 12; ")
+		same(t, loading(), false)
+	})
+}
+
+func TestAScheduleThatWasPlannedHasItsAgesAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var airings []Programme
+		c := news()
+		c.Channels[0].Programmes = append(c.Channels[0].Programmes, func(from, to time.Time) []Programme { return source(airings...)(from, to) })
+		c.Channels[0].Loading = func() bool { return airings == nil }
+		c.Films = []Film{{Name: "crime", Listing: Listing{Facts: api.Facts{AgeRating: "16"}}}}
+		r := newRig(t, c)
+		r.opts.Revision = func() uint64 { return uint64(len(airings)) }
+		same(t, r.lineup().Find("/live/news/").AgesLoading, true)
+		airings = []Programme{{Film: "crime", Start: at(0), End: at(10)}}
+		same(t, r.periodsOf("news"), "0 to 10: 16; ")
+		same(t, r.lineup().Find("/live/news/").AgesLoading, false)
+	})
+}
+
 func TestAScheduleHasTheAgesOfItsVideos(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		airs := func(film string, from int) Programme {

@@ -44,6 +44,8 @@ type Channel struct {
 	// Programmes are sources of programmes; an earlier one wins over a later one. Each returns those that overlap
 	// [from, to) in a slice that the catalogue may change, and must not wait.
 	Programmes []func(from, to time.Time) []Programme
+	// Loading reports whether one of those does not know its programmes yet. nil: all do.
+	Loading func() bool
 }
 
 // A Film is a stored programme, at /vod/NAME/.
@@ -107,6 +109,9 @@ type Options struct {
 	// Changes is called after each call of Contents. It returns the channels that were added, changed or removed (nil)
 	// since its last call, or since the Contents were made. So one change needs no new Contents. nil: there are none.
 	Changes func() map[string]*Channel
+	// Revision returns another number whenever a source of a channel has other programmes. nil: apps learn of those
+	// within a minute.
+	Revision func() uint64
 	// Library has films besides those of the Contents. nil: there are none.
 	Library Library
 	// Dir keeps the last good guide, and without Records also changes and recordings. "": they are lost at a restart.
@@ -290,9 +295,13 @@ func (c *Catalog) view() *view {
 	if len(changed) > 0 {
 		c.changes++
 	}
-	from := sources{contents, c.guides.Guide(), revision, c.changes, c.recorded.Load()}
-	if contents.Guide == "" && len(contents.Guides) == 0 {
-		from.guide = nil
+	from := sources{contents: contents, revision: revision, changes: c.changes, recorded: c.recorded.Load()}
+	if contents.Guide != "" || len(contents.Guides) > 0 {
+		from.loading = c.guides.IsLoading() // first, or it might pass the guide from before the loading for whole
+		from.guide = c.guides.Guide()
+	}
+	if c.opts.Revision != nil {
+		from.schedules = c.opts.Revision()
 	}
 	if c.current == nil || c.current.sources != from {
 		c.current = newView(from, c.entries, c.opts.Library, c.current)

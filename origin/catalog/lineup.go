@@ -32,7 +32,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 	hide := func(dir string, from *Listing, e *lineup.Entry) {
 		e.Groups, e.Series, e.Former = groups(from.Tags), from.Series, former[slugOf(from.Series)]
 		e.AgeRating, e.Adult = ageLimits(from, v.series[slugOf(from.Series)])
-		hasAge := e.AgeRating != "" || e.Adult || e.MinAge > 0 || len(e.Stricter) > 0
+		hasAge := e.AgeRating != "" || e.Adult || e.MinAge > 0 || len(e.Stricter) > 0 || e.AgesLoading
 		if len(e.Groups) > 0 || e.Series != "" || hasAge {
 			l.Hidden[lineup.Digest(dir)] = e
 		}

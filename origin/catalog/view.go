@@ -19,6 +19,9 @@ type sources struct {
 	revision uint64       // of the entries
 	changes  uint64       // of single channels
 	recorded *recordedSince
+
+	loading   bool   // the guide lacks programmes that are still being read
+	schedules uint64 // as [Options.Revision]
 }
 
 // A view is all sources merged. Only its table and its documents change. Making one costs the same however many

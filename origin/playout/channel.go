@@ -73,6 +73,11 @@ func (c *channel) last() int64 {
 	}
 }
 
+func (c *channel) setHistory(h *history) {
+	c.history.Store(h)
+	c.revision.Add(1)
+}
+
 func (c *channel) wake() {
 	loop.Wake(c.woken)
 }

@@ -463,7 +463,7 @@ func (c *planner) publish(ctx context.Context, h *history) {
 		return
 	}
 	c.hold(h)
-	c.history.Store(h)
+	c.setHistory(h)
 	if e := h.newest(); was == nil || was.newest().Plan != e.Plan {
 		state := "on the air"
 		if e.plan == nil {

@@ -164,6 +164,7 @@ type common struct {
 	dismissed chan struct{} // closed when no request may wait any more
 	peer      atomic.Pointer[peerState]
 	fleet     atomic.Pointer[[]*peerState] // of [Options.Others]
+	revision  atomic.Uint64                // how often a channel has had another history
 }
 
 // New returns a Playout without channels.

@@ -54,7 +54,7 @@ func (c *planner) start(ctx context.Context) {
 	}
 	if h != nil && ctx.Err() == nil {
 		c.listed.Store(true)
-		c.history.Store(h)
+		c.setHistory(h)
 		c.restored.Store(&past{}) // lets go of the old plans
 	}
 }
@@ -200,14 +200,14 @@ func (c *planner) takePast(ctx context.Context) {
 		c.listing.Lock()
 		if !c.listed.Load() {
 			h = (&history{born: theirs.born, renditions: h.renditions}).with(theirs.editions) // with the renditions of both
-			c.history.Store(h)
+			c.setHistory(h)
 			c.listed.Store(true)
 		}
 		c.listing.Unlock()
 	}
 	c.unsaved = c.store(ctx, h)
 	c.hold(h)
-	c.history.Store(h)
+	c.setHistory(h)
 	c.untaken.Store(nil)
 }
 

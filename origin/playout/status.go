@@ -98,6 +98,15 @@ func (p *Playout) Airings(channel string, from, to time.Time, most int) (list []
 	return list
 }
 
+// Revision returns a number that grows whenever [Playout.Airings] may return others for the same time.
+func (p *Playout) Revision() uint64 { return p.revision.Load() }
+
+// IsPlanning reports whether a channel's airings are not known yet, as after a start.
+func (p *Playout) IsPlanning(channel string) bool {
+	c := p.channel(channel)
+	return c != nil && !c.tried.Load() && c.history.Load() == nil
+}
+
 // times returns when the programme of a stretch began, with its earlier periods, and when the stretch's period ends.
 func (h *history) times(s *stretch, p segmentDuration) (start, end millis) {
 	start, end = s.named, s.end

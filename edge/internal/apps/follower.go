@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -155,9 +156,16 @@ func (f *Follower) refresh(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("fetch the lineup: %w", err)
 	}
-	if err := f.use(text); err != nil {
+	l, err := lineup.Parse(text)
+	if err != nil {
 		return err
 	}
+	if l.KeepAges(f.Load()) { // an origin that starts must not open programmes to children
+		if text, err = json.Marshal(l); err != nil {
+			return fmt.Errorf("keep the programmes' ages: %w", err)
+		}
+	}
+	f.current.Store(l)
 	f.tag = tag
 	if err := f.save(text); err != nil {
 		f.log.Warn("the lineup is not saved: after a restart the edge needs an origin for it", "file", f.file, "error", err)

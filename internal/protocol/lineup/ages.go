@@ -52,3 +52,27 @@ func (all Periods) Shortened(most int) Periods {
 func (p Period) with(later Period) Period {
 	return Period{Start: p.Start, End: max(p.End, later.End), Age: max(p.Age, later.Age)}
 }
+
+// KeepAges gives the channels whose ages are loading the periods that they had in the former lineup, which may be nil. It
+// reports whether any had some. Only the caller may have l yet.
+func (l *Lineup) KeepAges(former *Lineup) (kept bool) {
+	if former == nil {
+		return false
+	}
+	keep := func(e, was *Entry) {
+		if e == nil || !e.AgesLoading || was == nil || len(was.Stricter) == 0 {
+			return
+		}
+		both := slices.Concat(was.Stricter, e.Stricter)
+		e.Stricter = both.Shortened(len(both))
+		e.Window = max(e.Window, was.Window)
+		kept = true
+	}
+	for _, e := range l.Channels {
+		keep(e, former.Find(e.Dir))
+	}
+	for digest, e := range l.Hidden {
+		keep(e, former.Hidden[digest])
+	}
+	return kept
+}

@@ -73,6 +73,9 @@ type Entry struct {
 	Stricter Periods `json:"stricter,omitempty"` // as far back as its catch-up, and two days ahead
 	Window   int64   `json:"window,omitempty"`   // how far back its live playlists reach, in seconds; 0: at most [ShortWindow]
 
+	// AgesLoading says that the origin is still reading the channel's programmes, so that Stricter may lack some.
+	AgesLoading bool `json:"ages_loading,omitempty"`
+
 	// Only for videos.
 	MinAge    int     `json:"min_age,omitempty"` // of the programmes in a recording that has no rating
 	Season    int     `json:"season,omitempty"`

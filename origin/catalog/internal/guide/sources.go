@@ -98,6 +98,12 @@ func (s *Sources) Guide() *Guide { return s.guide.Load() }
 // Statuses returns how each source is. The caller must not change them.
 func (s *Sources) Statuses() []Status { return *s.statuses.Load() }
 
+// IsLoading reports whether the saved programmes, or the first ones of a source, are still being read.
+func (s *Sources) IsLoading() bool {
+	all := s.Statuses()
+	return len(all) == 0 || slices.ContainsFunc(all, func(s Status) bool { return s.Checked.IsZero() && s.Read.IsZero() })
+}
+
 // Wait returns when no download runs. They end with the context of Refresh.
 func (s *Sources) Wait() { s.downloads.Wait() }
 
