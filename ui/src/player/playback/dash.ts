@@ -3,6 +3,7 @@
 import type shaka from "shaka-player/dist/shaka-player.dash-es2021";
 import { cannotDecrypt, clearKey, type Locked, linkedCredential, withQuery } from "../../decrypt.ts";
 import { loadShaka } from "../page/scripts.ts";
+import { keepsSpeed } from "./platform.ts";
 import { cmcd } from "./reports.ts";
 import type { Fetched } from "./start.ts";
 
@@ -74,6 +75,8 @@ export async function newShaka(): Promise<Shaka> {
     manifest: { retryParameters: { baseDelay: 100 }, dash: { autoCorrectDrift: false, manifestPreprocessorTXml } },
     streaming: { lowLatencyMode: true }, // which counts only for an MPD that offers it
   });
+  // With liveSync off, Shaka would take the speeds that the MPD allows.
+  if (keepsSpeed()) player.configure("streaming.liveSync", { enabled: true, minPlaybackRate: 1, maxPlaybackRate: 1 });
   // Otherwise Shaka stays as late as its start took. The target counts from the MPD's own distance to live.
   const liveSync = { enabled: true, targetLatency: 0, targetLatencyTolerance: 0.3 };
   player.addEventListener(

@@ -203,3 +203,19 @@ test("on any line the speed stays unobtrusive, and the distance inside the playl
     near(viewer.watch(900).distance, 1);
   }
 });
+
+test("a device that keeps its speed does so through dips and on a weak line, where others change it", () => {
+  const speedsOf = (keepsSpeed, preference) => {
+    const viewer = new Viewer({ preference });
+    viewer.policy.keepsSpeed = keepsSpeed;
+    viewer.watch(10);
+    viewer.watch(3, { rate: 0 });
+    viewer.watch(60, { weak: true });
+    viewer.watch(300);
+    return [...viewer.speeds].filter((speed) => speed !== 1);
+  };
+  for (const preference of ["auto", "lowest"]) {
+    assert.notDeepEqual(speedsOf(false, preference), []);
+    assert.deepEqual(speedsOf(true, preference), []);
+  }
+});

@@ -41,6 +41,8 @@ const overload = { stalls: 3, within: 240 };
 
 export class Policy {
   preference: Preference = "auto";
+  /** Whether the device plays well only at the speed 1. Only stalls then add to the distance, and nothing lessens it. */
+  keepsSpeed = false;
   /** The speed at which to play. */
   speed = 1;
   /** Whether to load parts. Whole segments cost a weak line fewer round trips. */
@@ -133,7 +135,7 @@ export class Policy {
     this.#measureDip(offer, moment);
     this.#busyDistance = moment.busy >= 1 ? moment.distance : Math.min(this.#busyDistance, moment.distance);
     this.place(offer, this.#distanceToLoadFor(offer, moment), moment.buffer);
-    this.speed = this.#speedFor(offer, moment);
+    this.speed = this.keepsSpeed ? 1 : this.#speedFor(offer, moment);
   }
 
   /** The distance that decides between parts and whole segments. */

@@ -6,6 +6,7 @@ import { bufferEnd, loadedAhead } from "./buffer.ts";
 import type { Device } from "./device.ts";
 import { type Offer, Policy } from "./latency.ts";
 import type { Line } from "./line.ts";
+import { keepsSpeed } from "./platform.ts";
 import { preference } from "./preference.ts";
 
 const now = () => performance.now() / 1000;
@@ -44,6 +45,8 @@ export interface LiveOptions {
   device: Device;
   /** The Unix seconds at which an interrupted viewer continues. */
   from: number | undefined;
+  /** Whether to stay at the steady distance, whatever the line. */
+  steady: boolean;
   /** Starts the channel anew. It is called only before the first frame. */
   restart: () => void;
 }
@@ -64,7 +67,9 @@ export class Live {
     const { line } = options;
     this.#startedWeak = line.isWeak();
     this.#policy = new Policy(now(), line.reserve, this.#startedWeak);
-    this.#policy.preference = preference.value; // The page loads the channel again for another choice.
+    // The page loads the channel again for another choice.
+    this.#policy.preference = options.steady ? "steady" : preference.value;
+    this.#policy.keepsSpeed = keepsSpeed();
     hls.config.pLoader = waitingLoader(hls);
     const { Events, ErrorDetails } = hls.constructor as typeof Hls;
     // hls.js empties its buffer for another language or quality.

@@ -7,9 +7,11 @@ import { cannotDecrypt, decryption, type Locked, lockOf } from "../../decrypt.ts
 import { field, obeyingURL } from "../ceiling/ceiling.ts";
 import { limitDASH, limitHLS } from "../ceiling/engines.ts";
 import { type Engine, loadHls } from "../page/scripts.ts";
+import { isTelevision } from "../remote/keys.ts";
 import { wantsDASH } from "../service/link.ts";
-import { Failure, isTransient, problemOf, request } from "../service/problem.ts";
+import { Failure, isFinal, isTransient, problemOf, request } from "../service/problem.ts";
 import { atOrigin, atSite, hasPeers, inCluster, loadFailover } from "../service/site.ts";
+import { hasAirPlay, isWireless, offerAirPlay, wirelessChanged } from "./airplay.ts";
 import { followMPDs, newShaka, type Shaka, type ShakaError, shakaLock, statusOf } from "./dash.ts";
 import { Device } from "./device.ts";
 import { leaveSilentEdges } from "./edges.ts";
@@ -17,6 +19,7 @@ import { errorController } from "./errors.ts";
 import { Lifetime } from "./lifetime.ts";
 import { pageLine } from "./line.ts";
 import { Live } from "./live.ts";
+import { isWebKit, startsSteady } from "./platform.ts";
 import { inspect, placedURL, steadyURL } from "./playlists.ts";
 import { preference } from "./preference.ts";
 import { FirstSegment } from "./progressive.ts";
@@ -61,6 +64,8 @@ export class Playback {
   #edgeFailed = false; // The edge is silent or full, so the recovery asks at the source's address.
   #badMedia = false; // The engine has given up for what it has loaded.
   #encrypted = false; // The native player has met media that it cannot decrypt.
+  #lock: Locked | undefined; // why the engine has left the stream to the native player, until that shows a frame
+  #suspended = false; // A television has hidden the app, and the stream is yet to be loaded again.
   #edges: [first: string, steered: string] | undefined;
   #interstitials = false; // A playlist has had some.
   #steadyURL: string | undefined; // if the engine plays that form
@@ -68,6 +73,7 @@ export class Playback {
   #live: Live | undefined;
   #resume: number | undefined; // the date at which a channel was interrupted
   #release: (() => void) | undefined;
+  #withdrawAirPlay: (() => void) | undefined;
 
   constructor(readonly video: HTMLVideoElement) {
     this.reports = new Reports(video, this);
@@ -75,7 +81,7 @@ export class Playback {
       video,
       {
         source: () => (this.edge && !this.#edgeFailed ? { ...this.source, url: placedURL(this.url) } : this.source),
-        wanted: () => this.wanted && !this.#opening,
+        wanted: () => this.wanted && !this.#opening && !this.#suspended,
         load: () => this.load(),
         stop: () => this.#stop(),
         resume: () => this.#resumeHLS(),
@@ -87,7 +93,11 @@ export class Playback {
     );
     this.lifetime.atEnd(() => this.#stop());
     const on = (type: keyof HTMLVideoElementEventMap, listener: () => void) => this.lifetime.on(video, type, listener);
-    on("play", () => (this.#wanted.value = true));
+    on("play", () => {
+      this.#wanted.value = true;
+      if (this.#suspended) this.load(this.source);
+    });
+    on("loadeddata", () => (this.#lock = undefined));
     on("pause", () => (this.#wanted.value &&= video.ended || !!video.error || video.readyState < 2));
     on("playing", () => hasPeers() && this.#follow());
     on("ended", () => this.source.live && this.#fail());
@@ -96,6 +106,7 @@ export class Playback {
     // A native player requests no licences. An iPhone can also run hls.js, through its ManagedMediaSource.
     on("encrypted", () => {
       if (!this.native) return;
+      if (this.#lock) return this.#fail(this.#lock);
       this.#encrypted = true;
       this.native = false;
       this.load();
@@ -103,8 +114,9 @@ export class Playback {
     on("error", () => {
       this.reports.error(`media error ${video.error?.code}`);
       this.#badMedia = true;
-      this.#fail();
+      this.#fail(this.#lock);
     });
+    if (hasAirPlay()) this.#followAirPlay();
     let preferred = preference.value;
     const unsubscribe = preference.subscribe((choice) => {
       if (choice === preferred) return;
@@ -181,6 +193,8 @@ export class Playback {
   /** Plays a source, or else the present one from where it stands. */
   load(source?: Source) {
     if (this.lifetime.ended) return;
+    // Only now, so that listeners which note the position come first.
+    if (!this.#loads && isTelevision()) this.lifetime.on(document, "visibilitychange", () => this.#followVisibility());
     // Emptying the element drops its pending events, such as that of a call of play just before.
     if (!this.video.paused) this.#wanted.value = true;
     this.hasLostEdge?.();
@@ -190,6 +204,8 @@ export class Playback {
     this.#badMedia = false;
     if (source) this.#edges = undefined;
     this.source = source ?? this.source;
+    this.#suspended = isTelevision() && document.hidden;
+    if (this.#suspended) return;
     this.#recovery.attempt();
     this.reports.start();
     if (this.native) {
@@ -199,6 +215,35 @@ export class Playback {
     } else {
       this.#loadHLS();
     }
+  }
+
+  /** A hidden app must free a television's decoder and its line. Other devices play on, as for radio. */
+  #followVisibility() {
+    if (isFinal(this.problem.value ?? "")) return;
+    if (document.hidden) {
+      this.#suspended = true;
+      this.#stop();
+    } else if (this.#suspended && (this.wanted || !this.source.live)) {
+      // A paused channel waits for Play, and so keeps its place in the DVR.
+      this.load(this.source);
+    }
+  }
+
+  /** Leaves a title to the native player once it is sent to a receiver, which then requests the stream itself. */
+  #followAirPlay() {
+    const { video, lifetime } = this;
+    this.native ||= isWireless(video);
+    // Safari may have emptied the element by the time that it tells of the receiver.
+    lifetime.on(video, "timeupdate", () => this.#notePosition());
+    lifetime.on(video, wirelessChanged, () => {
+      if (this.native || !isWireless(video) || video.mediaKeys) return;
+      this.native = true;
+      if (this.#loads) this.load();
+    });
+  }
+
+  #offerAirPlay() {
+    if (hasAirPlay() && !this.#encrypted) this.#withdrawAirPlay = offerAirPlay(this.video, this.url);
   }
 
   /**
@@ -246,6 +291,7 @@ export class Playback {
     const form = position ? this.source.url : this.#chooseForm();
     // A native player does not tell where it was redirected to.
     if (inCluster()) await this.#open(form);
+    if (detached) await detached;
     if (load !== this.#loads) return;
     const url = this.edge ? placedURL(this.atEdge(form)) : atSite(form);
     this.video.src = position ? `${url}#t=${position}` : url;
@@ -254,7 +300,8 @@ export class Playback {
 
   async #loadHLS() {
     const load = this.#loads;
-    const url = obeyingURL(this.source.url);
+    // Safari's line is measured by the download of the engine, so Live alone sees to its distance.
+    const url = obeyingURL(this.#formOf(isTelevision() && preference.value !== "lowest"));
     const top = this.#open(url);
     const headStart = new HeadStart(url, top);
     const engine = await loadHls().catch(() => undefined);
@@ -272,7 +319,8 @@ export class Playback {
   }
 
   #startHLS(engine: Engine, headStart: HeadStart, top: Promise<Fetched | undefined>) {
-    const { url, live, position } = this.source;
+    const { live, position } = this.source;
+    const url = this.#steadyURL ?? this.source.url;
     const { Events, ErrorTypes, ErrorDetails } = engine;
     const line = pageLine();
     const adapt = (base: Hls["config"]["loader"]) => headStart.loader(holdSubtitles(base, this.video));
@@ -315,13 +363,15 @@ export class Playback {
     headStart.attach(hls);
     limitHLS(hls, top);
     breakStartDeadlock(hls);
-    this.#live = live ? new Live(hls, this.video, { line, device, from: this.#resume, restart }) : undefined;
+    const steady = startsSteady(preference.value, false, line.rate);
+    this.#live = live ? new Live(hls, this.video, { line, device, from: this.#resume, steady, restart }) : undefined;
     if (live) firstSegment.attach(hls, line, restart);
     else seekQuickly(hls);
     this.#release = leaveSilentEdges(hls, this.video);
     this.hls.value = hls;
     hls.loadSource(obeyingURL(url));
     hls.attachMedia(this.video);
+    this.#offerAirPlay();
     this.#play();
   }
 
@@ -348,6 +398,8 @@ export class Playback {
       await limitDASH(shaka, mpd, () => load === this.#loads);
       await followMPDs(shaka, mpd, (from) => load === this.#loads && this.#arrive(from));
       await shaka.load(mpd?.url ?? atSite(url), null, "application/dash+xml");
+      if (load !== this.#loads) return;
+      this.#offerAirPlay();
       if (live && !shaka.isDynamic()) this.#offAir();
       else this.#play();
     } catch (thrown) {
@@ -365,8 +417,15 @@ export class Playback {
 
   /** Returns the URL for Shaka or a native player. The page cannot set their latency, but can choose the steady form. */
   #chooseForm() {
+    const line = pageLine();
+    const chosen = preference.value;
+    const weak = chosen === "auto" && line.isWeak();
+    return this.#formOf(chosen === "steady" || weak || startsSteady(chosen, this.native, line.rate));
+  }
+
+  /** Returns the URL to load, and notes whether it is that of the steady form. */
+  #formOf(steady: boolean) {
     const { url, live } = this.source;
-    const steady = preference.value === "steady" || (preference.value === "auto" && pageLine().isWeak());
     this.#steadyURL = live && steady && !this.#noSteady ? steadyURL(url) : undefined;
     return this.#steadyURL ?? url;
   }
@@ -398,11 +457,15 @@ export class Playback {
     });
   }
 
+  #notePosition() {
+    if (this.source.live || !this.video.readyState) return;
+    this.source = { ...this.source, position: this.video.currentTime - this.range.start };
+  }
+
   /** Frees the engine, and notes where to resume. */
   #stop() {
     const video = this.video;
-    if (!this.source.live && video.readyState > 0)
-      this.source = { ...this.source, position: video.currentTime - this.range.start };
+    this.#notePosition();
     if (video.played.length) this.#resume = this.date;
     this.#steadyURL = undefined;
     this.edge = undefined;
@@ -415,6 +478,8 @@ export class Playback {
     this.#release = undefined;
     this.hls.value?.destroy();
     this.hls.value = undefined;
+    this.#withdrawAirPlay?.();
+    this.#withdrawAirPlay = undefined;
     this.#detach();
     if (video.hasAttribute("src")) {
       video.removeAttribute("src");
@@ -428,13 +493,23 @@ export class Playback {
   }
 
   #fail(lock?: Locked) {
-    if (lock === "insecure" || lock === "undecryptable") {
-      // Another load would fare no better. The engine is in the middle of an event.
+    if (lock !== "insecure" && lock !== "undecryptable") return this.#recovery.fail(lock ?? "unplayable");
+    // The engine is in the middle of an event, and may report the same failure again.
+    if (this.native && (this.hls.value || this.shaka.value)) return;
+    if (this.#mayDecryptNatively(lock)) {
+      this.#lock = lock;
+      this.native = true;
+      queueMicrotask(() => this.load());
+    } else {
       queueMicrotask(() => this.#stop());
       this.problem.value = lock;
-      return;
     }
-    this.#recovery.fail(lock ?? "unplayable");
+  }
+
+  /** Safari has no ClearKey, but its own player fetches the key that a playlist names, even without HTTPS. */
+  #mayDecryptNatively(lock: Locked) {
+    if (this.native || this.#encrypted || (lock === "insecure" && !isWebKit())) return false;
+    return !!this.video.canPlayType("application/vnd.apple.mpegurl");
   }
 
   /** Steering may have moved the engine off the page's edge, which may be lost. The two take turns then. */

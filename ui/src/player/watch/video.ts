@@ -32,6 +32,8 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
     const playback = new Playback(this.nativeEl);
     playback.hls.subscribe((hls) => hls && this.#showHLS(hls));
     playback.shaka.subscribe((shaka) => shaka && this.#showDASH(shaka));
+    // A native player that takes over, as for AirPlay, brings its own tracks.
+    playback.lifetime.on(this.nativeEl, "emptied", () => playback.native && this.#hideEngine());
     // Media Chrome and the engines all use the text tracks of the video element, which each load replaces.
     const { textTracks } = this.nativeEl;
     textTracks.onchange = () => {
@@ -139,6 +141,11 @@ export class WeirVideo extends MediaTracksMixin(CustomVideoElement) {
       this.#chosen.audio = track.label;
       select(Number(track.id));
     };
+  }
+
+  #hideEngine() {
+    this.#showRenditions([], () => {});
+    this.#showAudio([], () => {});
   }
 
   #showHLS(hls: Hls) {
