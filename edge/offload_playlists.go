@@ -61,7 +61,7 @@ func (s *playlistSigner) sign(ctx context.Context, req *web.Request, q *parsedRe
 
 func (s *playlistSigner) signFinished(ctx context.Context, q *parsedRequest, t playlistio.Text, digest uint64, now time.Time) web.Body {
 	read := func() ([]byte, error) { return copyOf(ctx, t) }
-	return q.offload.to.SignFinished(cdn.Playlist{Path: q.Path, Digest: digest}, read, q.Grant.Ends(), now)
+	return q.offload.to.SignFinished(cdn.Playlist{Path: q.Path, Digest: digest}, read, s.offloader.access.EndOfRight(&q.Request), now)
 }
 
 // copyOf returns the text for all viewers, in memory that the cache will not use again.

@@ -372,7 +372,7 @@ func (w walker) walkSubscribers() {
 		PUT packages/basic {"channels": ["news"], "groups": ["Sport"]}
 		PUT packages/basic {"all": true}
 		PUT subscribers/ann {"packages": ["basic"], "expires": "2030-01-31", "streams": 2, "external_id": "17"}
-		PATCH subscribers/ann {"suspended": true}
+		PATCH subscribers/ann {"suspended": true, "passes": {"all": "2030-01-01"}}
 		POST subscribers/ann/password
 		POST subscribers/ann/link
 		GET subscribers/ann

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"net/http"
 	"net/url"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,7 +26,7 @@ type subscribersCmd struct {
 	Add      subscriberAddCmd      `cmd:"" help:"Add a subscriber, and print their password and link."`
 	List     subscriberListCmd     `cmd:"" help:"List or search the subscribers."`
 	Show     subscriberShowCmd     `cmd:"" help:"Show a subscriber with their link, playbacks and refusals."`
-	Set      subscriberSetCmd      `cmd:"" help:"Change a subscriber's packages, limits or expiry."`
+	Set      subscriberSetCmd      `cmd:"" help:"Change a subscriber's packages, passes, limits or expiry."`
 	Renew    subscriberRenewCmd    `cmd:"" help:"Extend a subscription. The link and the password stay."`
 	Suspend  subscriberSuspendCmd  `cmd:"" help:"End a subscriber's streams, and refuse new ones."`
 	Resume   subscriberResumeCmd   `cmd:"" help:"Let a suspended subscriber watch again."`
@@ -69,6 +71,9 @@ func printSubscriber(ctx context.Context, e env, client *api.Client, s api.Subsc
 	t.line("state", s.State)
 	t.line("expires", expiryOf(s))
 	t.line("packages", dash(strings.Join(s.Packages, ", ")))
+	for _, name := range slices.Sorted(maps.Keys(s.Passes)) {
+		t.line("pass", name+" until "+at(s.Passes[name], time.Now()))
+	}
 	t.line("streams", streamsOf(s))
 	for _, more := range [][2]string{{"max height", strconv.Itoa(s.MaxHeight)}, {"max bit rate", rate(s.MaxBitrate)}} {
 		if more[1] != "0" && more[1] != "-" {
@@ -113,6 +118,7 @@ func streamsOf(s api.Subscriber) string {
 // subscriberFlags are a subscriber's values.
 type subscriberFlags struct {
 	Packages      []string `aliases:"package" placeholder:"NAME" help:"Their packages; '' for none. A new subscriber has the package all while there is no other."`
+	Pass          []string `placeholder:"PACKAGE=WHEN" help:"Give them a package until some time, such as final=4h, with WHEN as for --expires. final= removes that pass. Their other passes stay."`
 	Expires       *string  `placeholder:"WHEN" help:"When the subscription ends: 30d from now, the end of a day such as 2027-01-31 in UTC, a time such as 2027-01-31T18:00:00+01:00, or never."`
 	Streams       *int     `placeholder:"N" help:"How many concurrent streams they may have; 0 for no limit."`
 	MaxHeight     *int     `placeholder:"LINES" help:"The highest video that they may watch, such as 720; 0 for no limit."`
@@ -128,10 +134,13 @@ func (f *subscriberFlags) request(e env) (api.SubscriberRequest, error) {
 		r.Packages = new(slices.DeleteFunc(f.Packages, func(name string) bool { return name == "" }))
 	}
 	if f.Expires != nil {
-		if d, err := duration.Parse(strings.TrimPrefix(*f.Expires, "+")); err == nil {
-			r.Expires = new(time.Now().Add(d).Format(time.RFC3339))
-		}
+		r.Expires = new(timeOrDurationFromNow(*f.Expires))
 	}
+	passes, err := f.passes()
+	if err != nil {
+		return r, err
+	}
+	r.Passes = passes
 	if f.MaxBitrate != nil {
 		n, err := subscribers.ParseBitrate(*f.MaxBitrate)
 		r.MaxBitrate = &n
@@ -147,6 +156,41 @@ func (f *subscriberFlags) request(e env) (api.SubscriberRequest, error) {
 	return r, nil
 }
 
+// timeOrDurationFromNow returns a duration as the time at which it ends, and any other text as it is.
+func timeOrDurationFromNow(text string) string {
+	if d, err := duration.Parse(strings.TrimPrefix(text, "+")); err == nil {
+		return time.Now().Add(d).Format(time.RFC3339)
+	}
+	return text
+}
+
+// passes returns those of the flags as a request has them, or nil.
+func (f *subscriberFlags) passes() (map[string]string, error) {
+	if f.Pass == nil {
+		return nil, nil
+	}
+	all := map[string]string{}
+	for _, pass := range f.Pass {
+		name, when, hasEnd := strings.Cut(pass, "=")
+		if !hasEnd { // the error does not quote it, since it may have been meant as a password
+			return nil, usageError{errors.New("--pass takes a package and its end, such as final=4h: for a password, use --password-stdin")}
+		}
+		all[name] = timeOrDurationFromNow(strings.TrimSpace(when))
+	}
+	return all, nil
+}
+
+// heldPackages returns the names of a subscriber's packages and running passes.
+func heldPackages(s api.Subscriber) []string {
+	names := slices.Clone(s.Packages)
+	for _, name := range slices.Sorted(maps.Keys(s.Passes)) {
+		if time.Now().Before(s.Passes[name]) {
+			names = append(names, name+" (pass)")
+		}
+	}
+	return names
+}
+
 type subscriberAddCmd struct {
 	subscriberArg   `embed:""`
 	subscriberFlags `embed:""`
@@ -159,7 +203,8 @@ Without flags, the subscription has no end and no limit of streams.
 
 Examples:
   weir subscribers add ann --expires 30d --streams 2
-  weir subscribers add bob --packages basic,sport --max-height 720 --external-id 1017`
+  weir subscribers add bob --packages basic,sport --max-height 720 --external-id 1017
+  weir subscribers add cy --pass final=2027-05-30T23:30:00+02:00`
 }
 
 // Run implements the command.
@@ -182,7 +227,7 @@ type subscriberSetCmd struct {
 // Run implements the command.
 func (c *subscriberSetCmd) Run(ctx context.Context, e env) error {
 	r, err := c.request(e)
-	if err == nil && r == (api.SubscriberRequest{}) {
+	if err == nil && reflect.ValueOf(r).IsZero() {
 		err = usageError{errors.New("there is nothing to change: give a flag, such as --packages or --expires")}
 	}
 	if err != nil {
@@ -323,7 +368,7 @@ func (c *subscriberRemoveCmd) Run(ctx context.Context, e env) error {
 type subscriberListCmd struct {
 	Words      []string `arg:"" optional:"" help:"Only those that have all these words in their name, external ID or note."`
 	State      string   `placeholder:"STATE" help:"Only those that are active, expired or suspended."`
-	Package    string   `placeholder:"NAME" help:"Only those that have this package."`
+	Package    string   `placeholder:"NAME" help:"Only those that have this package, or a running pass for it."`
 	ExternalID string   `name:"external-id" placeholder:"ID" help:"Only the one with this ID."`
 	After      string   `placeholder:"NAME" help:"Start after this name."`
 	Limit      int      `default:"100" help:"How many to list, up to 10000."`
@@ -344,7 +389,7 @@ func (c *subscriberListCmd) Run(ctx context.Context, e env) error {
 		}
 		t := newTable("NAME", "STATE", "EXPIRES", "PACKAGES", "STREAMS", "EXTERNAL ID")
 		for _, s := range a.Subscribers {
-			t.line(s.Name, s.State, expiryOf(s), cmp.Or(strings.Join(s.Packages, ","), "-"), streamsOf(s), dash(s.ExternalID))
+			t.line(s.Name, s.State, expiryOf(s), cmp.Or(strings.Join(heldPackages(s), ","), "-"), streamsOf(s), dash(s.ExternalID))
 		}
 		err := t.print(e.out)
 		if a.Next != "" {

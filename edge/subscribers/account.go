@@ -26,6 +26,7 @@ var (
 	ErrSuspended = refusal("subscriber_suspended", "the subscription is suspended")
 	ErrExpired   = refusal("subscriber_expired", "the subscription has expired")
 	ErrPackage   = refusal("subscriber_package", "the subscription does not include this")
+	ErrPassEnded = refusal("subscriber_pass_ended", "the pass for this has ended")
 	ErrAge       = refusal("age_limit", "the age limit of this profile does not allow this")
 	ErrStreams   = refusal("subscriber_streams", "more streams are playing than the subscription allows")
 	ErrLoading   = &web.Error{Status: http.StatusServiceUnavailable, Reason: "subscribers_loading", RetryAfter: 2 * time.Second,
@@ -41,7 +42,7 @@ func refusal(reason, text string) *web.Error {
 
 // Reasons returns the reason codes of all refusals.
 func Reasons() []string {
-	return []string{ErrUnknown.Reason, ErrSuspended.Reason, ErrExpired.Reason, ErrPackage.Reason, ErrAge.Reason, ErrStreams.Reason, ErrLoading.Reason, ReasonGuessing}
+	return []string{ErrUnknown.Reason, ErrSuspended.Reason, ErrExpired.Reason, ErrPackage.Reason, ErrPassEnded.Reason, ErrAge.Reason, ErrStreams.Reason, ErrLoading.Reason, ReasonGuessing}
 }
 
 // An Account is a subscriber as they were at one moment. It is shared and must not be changed.

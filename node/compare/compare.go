@@ -16,6 +16,7 @@ import (
 
 	"weir/internal/base/redact"
 	"weir/internal/protocol/api"
+	"weir/internal/protocol/subscriber"
 )
 
 const (
@@ -65,8 +66,21 @@ func show(kind, field string, value any) string {
 	case kind == "subscriber" && isNumber && (field == "expires" || field == "created"):
 		seconds, _ := number.Int64() // weir has written it
 		return time.Unix(seconds, 0).UTC().Format(time.RFC3339)
+	case kind == "subscriber" && field == "packages":
+		value = withDates(fmt.Sprint(value))
 	}
 	return fmt.Sprintf("%.*s", maxText, textOf(value))
+}
+
+// withDates returns a subscriber's list of packages with the ends of its passes as dates.
+func withDates(list string) string {
+	items := strings.Split(list, ",")
+	for i, item := range items {
+		if pass, isPass := subscriber.ParsePass(item); isPass {
+			items[i] = pass.Package + " until " + time.Unix(pass.Ends, 0).UTC().Format(time.RFC3339)
+		}
+	}
+	return strings.Join(items, ",")
 }
 
 func isShown(kind string) bool {

@@ -13,7 +13,7 @@ import (
 const (
 	// byteOrderMark makes Excel read a file as UTF-8.
 	byteOrderMark = "\uFEFF"
-	exportHeader  = byteOrderMark + "name,external_id,packages,expires,streams,max_height,max_bitrate,suspended,note\r\n"
+	exportHeader  = byteOrderMark + "name,external_id,packages,expires,streams,max_height,max_bitrate,suspended,note,passes\r\n"
 	// exportPart is the size from which a part of an export is complete.
 	exportPart = 4 << 20
 )
@@ -32,8 +32,10 @@ func (r *Registry) Export(ctx context.Context, after string) (part api.Subscribe
 	}
 	w := csv.NewWriter(&text)
 	w.UseCRLF = true
+	now := time.Now()
 	for all = all[upTo(all, after):]; len(all) > 0 && part.Next == ""; all = all[1:] {
 		e, t := all[0], all[0].terms.Value()
+		h := e.holdings(now)
 		expires, suspended := "", "no"
 		if e.expires != 0 {
 			expires = time.Unix(e.expires, 0).UTC().Format(time.RFC3339)
@@ -41,8 +43,8 @@ func (r *Registry) Export(ctx context.Context, after string) (part api.Subscribe
 		if t.suspended {
 			suspended = "yes"
 		}
-		_ = w.Write([]string{escape(e.name), escape(e.externalID), escape(t.packages), expires, limit(int64(t.streams)), limit(int64(t.maxHeight)),
-			limit(t.maxBitrate), suspended, escape(e.note)}) // it writes to memory
+		_ = w.Write([]string{escape(e.name), escape(e.externalID), escape(strings.Join(h.packages, ",")), expires, limit(int64(t.streams)), limit(int64(t.maxHeight)),
+			limit(t.maxBitrate), suspended, escape(e.note), escape(h.passesCell())}) // it writes to memory
 		if text.Len() >= exportPart && len(all) > 1 {
 			part.Next = e.key
 		}

@@ -43,6 +43,7 @@ type importer struct {
 	passwords  strings.Builder
 	result     api.SubscribersImport
 	noPackage  int
+	pastPasses int
 }
 
 // Import adds the subscribers of a CSV file, and changes those that exist. A column that the file lacks changes nothing.
@@ -96,6 +97,12 @@ func (im *importer) refusal() error {
 // survey finds what only all rows together show: names that occur twice, the order of dates, and digits that were cut off.
 func (im *importer) survey() {
 	orders := map[string]int{} // a line that proves each
+	lastField := 0             // that has proved one
+	noteOrder := func(line, field int, date string) {
+		if order := orderOf(date); order != "" && orders[order] == 0 {
+			orders[order], lastField = line, field
+		}
+	}
 	var long [fieldCount]struct{ line, zeros, others int }
 	for row, err := range im.rows() {
 		if err != nil {
@@ -111,8 +118,10 @@ func (im *importer) survey() {
 				return
 			}
 		}
-		if order := orderOf(row.cells[fieldExpires]); order != "" && orders[order] == 0 {
-			orders[order] = row.line
+		noteOrder(row.line, fieldExpires, row.cells[fieldExpires])
+		passes, _ := splitPasses(row.cells[fieldPasses]) // plan reports it
+		for _, pass := range passes {
+			noteOrder(row.line, fieldPasses, pass.end)
 		}
 		for _, field := range [...]int{fieldName, fieldExternalID, fieldPassword} {
 			if cell, l := row.cells[field], &long[field]; isCutOff(cell) {
@@ -128,7 +137,7 @@ func (im *importer) survey() {
 		}
 	}
 	if day, month := orders[dayFirst], orders[monthFirst]; day != 0 && month != 0 {
-		im.refuse(im.about(max(day, month), fieldExpires, fmt.Errorf("line %d has the day first, and line %d the month: write all dates alike", day, month)))
+		im.refuse(im.about(max(day, month), lastField, fmt.Errorf("line %d has the day first, and line %d the month: write all dates alike", day, month)))
 	}
 	for order := range orders {
 		im.order = cmp.Or(im.order, order)
@@ -200,6 +209,9 @@ func (im *importer) finish() ([]edit, error) {
 	if im.noPackage > 0 {
 		im.result.Warnings = append(im.warnings, fmt.Sprintf("subscribers without a package may watch nothing, and this import leaves %d without one", im.noPackage))
 	}
+	if im.pastPasses > 0 {
+		im.result.Warnings = append(im.result.Warnings, fmt.Sprintf("passes whose end is in the past open nothing, and the new and changed lines have %d of those", im.pastPasses))
+	}
 	edits := im.edits
 	im.edits, im.names, im.ids, im.sheet = nil, nil, nil, nil
 	im.passwords.Reset()
@@ -221,6 +233,7 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 		return nil, nil, "", err
 	}
 	old, _ = im.find(name)
+	removeOtherPasses(req.Passes, old)
 	if old == nil && req.Password == nil { // else the name is free
 		if _, marked := readText(row.cells[fieldName]); !marked && row.cells[fieldSuspended] == "" && (row.alone && strings.ContainsAny(name, " :#") || footer.MatchString(name)) {
 			return nil, nil, "", problem{row.line, `it looks like a total or a remark: delete the line, or write the name as ="NAME" if it is a subscriber`}
@@ -233,6 +246,9 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 	}
 	if e, err = im.edited(old, name, &req); err != nil {
 		return nil, nil, "", problem{row.line, api.FieldsOf(err)[0].Error()}
+	}
+	if e != old {
+		im.pastPasses += len(pastPasses(req.Passes, time.Now()))
 	}
 	if strings.EqualFold(row.cells[fieldStatus], "expired") && !e.terms.Value().suspended {
 		if err := checkExpired(e.expires); err != nil {
@@ -291,6 +307,8 @@ func (im *importer) request(row *row) (name string, req api.SubscriberRequest, f
 			req.Note = &text
 		case fieldPackages:
 			req.Packages = new(readList(cell))
+		case fieldPasses:
+			req.Passes, err = im.readPasses(cell)
 		case fieldExpires:
 			text, err = im.calendar.read(cell)
 			req.Expires = &text

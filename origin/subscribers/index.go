@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 	"unique"
 
 	"weir/internal/protocol/subscriber"
@@ -25,7 +26,7 @@ type entry struct {
 
 // terms are what many subscribers have in common.
 type terms struct {
-	packages           string // sorted, with commas between them
+	packages           string // with the passes, sorted, with commas between them
 	streams, maxHeight int
 	maxBitrate         int64
 	suspended          bool
@@ -64,13 +65,14 @@ func decodeEntry(rec records.Record) (*entry, error) {
 
 // entry returns s with the key and the version of a record.
 func (s *stored) entry(rec records.Record) (*entry, error) {
+	packages := fitted(s.Packages)
 	if subscriber.Fold(s.Name) != rec.Key || len(s.Name) > subscriber.MaxName || len(s.Hash) != len(subscriber.Hash{}) ||
-		strings.Count(s.Packages, ",") >= subscriber.MaxPackages || strings.Contains(s.Name, "\x00") || strings.Contains(s.Packages, "\x00") ||
+		strings.Count(packages, ",") >= subscriber.MaxPackages || strings.Contains(s.Name, "\x00") || strings.Contains(s.Packages, "\x00") ||
 		min(s.Created, s.Expires, int64(s.Streams), int64(s.MaxHeight), s.MaxBitrate) < 0 {
 		return nil, errors.New("it has a value that is not allowed")
 	}
 	return &entry{subscriber.Fold(s.Name), s.Name, s.ExternalID, s.Note, subscriber.Hash(s.Hash), s.Created, s.Expires, rec.Version, stampOf(&rec),
-		unique.Make(terms{s.Packages, s.Streams, s.MaxHeight, s.MaxBitrate, s.Suspended, s.Secret}), false}, nil
+		unique.Make(terms{packages, s.Streams, s.MaxHeight, s.MaxBitrate, s.Suspended, s.Secret}), false}, nil
 }
 
 // change returns the entry as the feed has it; nil for nil.
@@ -86,14 +88,16 @@ func (e *entry) change() *subscriber.Change {
 // An index finds subscribers.
 type index struct {
 	byKey, byExternalID map[string]*entry
-	byPackage, bySecret map[string]int // how many have it
+	byPackage, bySecret map[string]int           // how many have it
+	byPass              map[string]map[int64]int // by package and end, without those who have the package anyway
 
 	order []*entry // by key, as it was before the changes of dirty; it is never changed, only replaced
 	dirty []string
 }
 
 func newIndex() index {
-	return index{byKey: map[string]*entry{}, byExternalID: map[string]*entry{}, byPackage: map[string]int{}, bySecret: map[string]int{}}
+	return index{byKey: map[string]*entry{}, byExternalID: map[string]*entry{}, byPackage: map[string]int{}, bySecret: map[string]int{},
+		byPass: map[string]map[int64]int{}}
 }
 
 // set replaces the entry of a key, or with nil removes it. It returns the one before.
@@ -124,8 +128,38 @@ func (x *index) count(e *entry, n int) {
 	t := e.terms.Value()
 	x.bySecret[t.secret] += n
 	for name := range strings.SplitSeq(t.packages, ",") {
-		x.byPackage[name] += n
+		if pass, isPass := subscriber.ParsePass(name); !isPass {
+			x.byPackage[name] += n
+		} else if !slices.Contains(split(t.packages), pass.Package) {
+			x.countPass(pass, n)
+		}
 	}
+}
+
+func (x *index) countPass(pass subscriber.Pass, n int) {
+	byEnd := x.byPass[pass.Package]
+	if byEnd == nil {
+		byEnd = map[int64]int{}
+		x.byPass[pass.Package] = byEnd
+	}
+	byEnd[pass.Ends] += n
+	if byEnd[pass.Ends] == 0 {
+		delete(byEnd, pass.Ends)
+	}
+	if len(byEnd) == 0 {
+		delete(x.byPass, pass.Package)
+	}
+}
+
+// holders returns how many subscribers have a package, or a running pass for it.
+func (x *index) holders(name string) int {
+	all, now := x.byPackage[name], time.Now().Unix()
+	for end, n := range x.byPass[name] {
+		if now < end {
+			all += n
+		}
+	}
+	return all
 }
 
 // sorted returns all entries by key. The caller may read them without a lock.

@@ -82,7 +82,7 @@ func (r *Registry) findPackage(name string) (p api.Package, version int64, _ err
 		return p, 0, api.Errorf(http.StatusNotFound, "no_such_package", "there is no package %.80q: weir packages list has their names", name)
 	}
 	p = *found
-	p.Subscribers = r.byPackage[p.Name]
+	p.Subscribers = r.holders(p.Name)
 	version, _ = strconv.ParseInt(p.Version, 10, 64) // the package all has none
 	return p, version, nil
 }
@@ -96,7 +96,7 @@ func (r *Registry) Packages(ctx context.Context) (all []api.Package, _ error) {
 	defer r.mu.Unlock()
 	for i, name := range r.packageNames() {
 		all = append(all, *r.packages[name])
-		all[i].Subscribers = r.byPackage[name]
+		all[i].Subscribers = r.holders(name)
 	}
 	return all, nil
 }
@@ -232,7 +232,7 @@ func (r *Registry) RemovePackage(ctx context.Context, name, version string) (was
 		case was.Name == allPackage:
 			return nil, api.Errorf(http.StatusConflict, "in_use", "the package all is built in, and cannot be removed")
 		case was.Subscribers > 0:
-			return nil, api.Errorf(http.StatusConflict, "in_use", "package %s still has subscribers (%d): give them other packages first", was.Name, was.Subscribers)
+			return nil, api.Errorf(http.StatusConflict, "in_use", "package %s still has subscribers (%d): give them other packages first, and remove their passes for it or let those end", was.Name, was.Subscribers)
 		}
 		return []records.Change{{Kind: packageKind, Key: was.Name, Replaces: current, ByField: true}}, checkVersion(packageKind, name, version, current)
 	})

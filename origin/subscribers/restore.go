@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 	"unique"
 
 	"weir/internal/protocol/subscriber"
@@ -216,8 +217,9 @@ func (w *restoration) settleExternalID(ctx context.Context, old, e *entry, out *
 }
 
 func (w *restoration) addPackagesOf(ctx context.Context, e *entry) error {
+	now := time.Now()
 	w.r.mu.Lock()
-	missing := slices.DeleteFunc(split(e.terms.Value().packages), func(name string) bool {
+	missing := slices.DeleteFunc(e.holdings(now).held(now), func(name string) bool {
 		return w.r.packages[name] != nil || w.packages[name] || w.planned[name]
 	})
 	w.r.mu.Unlock()

@@ -25,6 +25,7 @@ const (
 	fieldName = iota
 	fieldExternalID
 	fieldPackages
+	fieldPasses
 	fieldExpires
 	fieldStreams
 	fieldMaxHeight
@@ -43,6 +44,7 @@ var headings = [fieldCount][]string{
 	fieldName:       {"username", "login", "loginname", "user", "benutzername", "usuario", "name", "subscriber", "account", "accountname", "email"},
 	fieldExternalID: {"externalid", "billingid", "customerid", "clientid", "customernumber", "customerno", "accountid", "kundennummer", "userid", "id"},
 	fieldPackages:   {"packages", "package", "bouquets", "bouquet", "plans", "plan", "tariff", "pakete", "paket"},
+	fieldPasses:     {"passes"}, // a column pass has passwords
 	fieldExpires: {"expires", "expiresat", "expireson", "expiry", "expirydate", "expdate", "exp", "expire", "expiredate", "expiration", "expirationdate",
 		"validuntil", "validto", "validthrough", "paiduntil", "enddate", "ablaufdatum", "gültigbis", "until"},
 	fieldStreams: {"streams", "maxstreams", "concurrentstreams", "maxconnections", "maxconnection", "maxcons", "connections", "maxsessions", "screens",

@@ -72,7 +72,7 @@ func stampOf(rec *records.Record) subscriber.Stamp {
 	}
 	var e edits
 	for i, field := range edgeFields() {
-		e[i] = rec.Fields[field.name].Version
+		e[i] = rec.EditOf(field.name)
 	}
 	s.Edits = e.encode(s.Version)
 	return s
@@ -83,9 +83,10 @@ func stampOf(rec *records.Record) subscriber.Stamp {
 func takeLaterFields(into *stored, rec *records.Record, from *stored, stamp subscriber.Stamp) subscriber.Stamp {
 	e, isMixed := editsOf(stamp), false
 	for i, field := range edgeFields() {
-		if e[i] > rec.StampOf(field.name).Version {
+		own := rec.EditOf(field.name)
+		if e[i] > max(own, rec.StampOf(field.name).Version) {
 			field.take(into, from)
-		} else if own := rec.Fields[field.name].Version; own > e[i] {
+		} else if own > e[i] {
 			e[i], isMixed = own, true
 		}
 	}

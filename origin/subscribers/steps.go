@@ -62,7 +62,7 @@ func (x edit) over(now *entry) *entry {
 	carry(&e.externalID, old.externalID, x.next.externalID)
 	carry(&e.note, old.note, x.next.note)
 	carry(&e.expires, old.expires, x.next.expires)
-	carry(&t.packages, was.packages, next.packages)
+	carryHoldings(&t.packages, was.packages, next.packages)
 	carry(&t.streams, was.streams, next.streams)
 	carry(&t.maxHeight, was.maxHeight, next.maxHeight)
 	carry(&t.maxBitrate, was.maxBitrate, next.maxBitrate)

@@ -74,7 +74,7 @@ func (q *Query) matches(e *entry, now time.Time) bool {
 			return false
 		}
 	}
-	return (q.State == "" || e.state(now) == q.State) && (q.Package == "" || slices.Contains(split(e.terms.Value().packages), q.Package))
+	return (q.State == "" || e.state(now) == q.State) && (q.Package == "" || slices.Contains(e.holdings(now).held(now), q.Package))
 }
 
 func (e *entry) state(now time.Time) string {
@@ -89,8 +89,9 @@ func (e *entry) state(now time.Time) string {
 
 // describe returns a subscriber without their link.
 func (r *Registry) describe(e *entry) api.Subscriber {
-	t := e.terms.Value()
-	s := api.Subscriber{Name: e.name, State: e.state(time.Now()), ExternalID: e.externalID, Note: e.note, Packages: split(t.packages), Streams: t.streams,
+	t, now := e.terms.Value(), time.Now()
+	h := e.holdings(now)
+	s := api.Subscriber{Name: e.name, State: e.state(now), ExternalID: e.externalID, Note: e.note, Packages: h.packages, Passes: h.ends(), Streams: t.streams,
 		MaxHeight: t.maxHeight, MaxBitrate: t.maxBitrate, Suspended: t.suspended, Created: time.Unix(e.created, 0).UTC(), Version: fmt.Sprint(e.version)}
 	if e.expires != 0 {
 		s.Expires = time.Unix(e.expires, 0).UTC()
@@ -98,9 +99,7 @@ func (r *Registry) describe(e *entry) api.Subscriber {
 	if e.isKept {
 		s.Warnings = append(s.Warnings, "only edges had them like this: weir store kept shows the difference, and any change takes them back")
 	}
-	if t.packages == "" {
-		s.Warnings = append(s.Warnings, "they have no package, so there is nothing that they may watch")
-	}
+	s.Warnings = append(s.Warnings, h.warnings(e.expires, now)...)
 	if t.secret != r.keys.HashID() {
 		s.Warnings = append(s.Warnings, "their password was set with another secret, and does not work: put the former subscribers.secret_file back, or give them a new password")
 	}
@@ -173,6 +172,7 @@ func (r *Registry) setOnce(ctx context.Context, name string, req api.SubscriberR
 	if err == nil {
 		s, err = r.withLink(name)
 		s.Password = generated
+		s.Warnings = append(s.Warnings, pastPasses(req.Passes, time.Now())...)
 	}
 	return s, added, err
 }
@@ -230,7 +230,7 @@ func (r *Registry) edited(old *entry, name string, req *api.SubscriberRequest) (
 	take(&t.maxBitrate, req.MaxBitrate)
 	take(&t.suspended, req.Suspended)
 	e.externalID, e.note = strings.TrimSpace(e.externalID), strings.TrimSpace(strings.ReplaceAll(strings.ReplaceAll(e.note, byteOrderMark, ""), "\r\n", "\n"))
-	if err := cmp.Or(badExpiry, checkValues(&e, &t), r.relate(&e, &t, req.Packages, old == nil)); err != nil {
+	if err := cmp.Or(badExpiry, checkValues(&e, &t), r.relate(&e, &t, req, old == nil)); err != nil {
 		return nil, err
 	}
 	e.terms = unique.Make(t)
@@ -276,8 +276,8 @@ func checkValues(e *entry, t *terms) error {
 	return nil
 }
 
-// relate sets the packages, and checks what depends on other records.
-func (r *Registry) relate(e *entry, t *terms, packages *[]string, isNew bool) error {
+// relate sets the packages and the passes, and checks what depends on other records.
+func (r *Registry) relate(e *entry, t *terms, req *api.SubscriberRequest, isNew bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if other := r.byExternalID[e.externalID]; other != nil && other.key != e.key {
@@ -286,26 +286,7 @@ func (r *Registry) relate(e *entry, t *terms, packages *[]string, isNew bool) er
 				api.FieldError{Field: "external_id", Text: "subscriber " + other.name + " has this ID"})
 		}
 	}
-	if packages == nil {
-		if isNew && len(r.packages) == 1 {
-			t.packages = allPackage
-		}
-		return nil
-	}
-	names := make([]string, len(*packages))
-	for i, name := range *packages {
-		names[i] = subscriber.Fold(strings.TrimSpace(name))
-		if r.packages[names[i]] == nil && !slices.Contains(split(t.packages), names[i]) {
-			return api.Invalid("packages", "name %d in the list is no package: add it first, or choose among %.200s", i+1, strings.Join(r.packageNames(), ", "))
-		}
-	}
-	slices.Sort(names)
-	names = slices.Compact(names)
-	if len(names) > subscriber.MaxPackages {
-		return api.Invalid("packages", "has more than %d names", subscriber.MaxPackages)
-	}
-	t.packages = strings.Join(names, ",")
-	return nil
+	return r.setHoldings(t, req, isNew)
 }
 
 // parseExpiry reads the expiry of a request.

@@ -29,6 +29,7 @@ func TestSellingSubscriptions(t *testing.T) {
 		m.Get(link+"/live/news/index.m3u8", "#EXTM3U")
 		m.Contains(m.Sh("curl -fsS http://tv.example.com:8090/s/login -d username=ann -d password="+password), `"link"`)
 		m.Run(m.Block("sh", "subscribers renew"))
+		m.Contains(m.Run(m.Block("sh", "--pass final")), "final until")
 		m.Contains(m.Run(m.Block("sh", "tokens.streams")), "refuse-newest")
 		m.Save(m.Block("text", "exp_date"), "customers.csv")
 		m.Run(m.Block("sh", "subscribers import"))

@@ -8,7 +8,7 @@ import (
 )
 
 // Subscribers that an older weir has stored keep their links and values while their pair is upgraded, and both origins
-// take changes meanwhile. Afterwards changes to different fields of such a subscriber survive a partition.
+// take changes meanwhile, which keep a pass. Afterwards changes to different fields of such a subscriber survive a partition.
 func TestAnOlderPairsSubscribersHold(t *testing.T) {
 	story(t)
 	hasSubscribers := func(old string) bool { return offers(old, "subscribers", "subscribers add") }
@@ -38,11 +38,13 @@ func upgradeSubscribers(t *testing.T, old string) {
 	both(fmt.Sprintf(`{"link": %q}`, ann.Link))
 	a.call("PATCH", "/subscribers/ann", `{"streams": 2}`, nil)
 	both(`{"streams": 2, "note": "old"}`)
+	a.call("PATCH", "/subscribers/ann", `{"passes": {"all": "2099-01-01"}, "packages": [], "max_height": 720}`, nil)
+	both(`{"max_height": 720}`)
 	b.call("PATCH", "/subscribers/ann", `{"note": "mixed"}`, nil)
 	both(`{"streams": 2, "note": "mixed"}`)
 
 	b.become(binary)
-	both(`{"streams": 2, "note": "mixed"}`)
+	both(`{"streams": 2, "note": "mixed", "packages": [], "passes": {"all": "2099-01-01T23:59:59Z"}}`)
 	b.end(syscall.SIGTERM)
 	a.call("PATCH", "/subscribers/ann", `{"streams": 3}`, nil)
 	a.end(syscall.SIGTERM)

@@ -206,16 +206,17 @@ func (g *Grant) set(trait traits, on bool) {
 // IsFree reports whether the title is free to all, so that no limit of the viewer's counts.
 func (g *Grant) IsFree() bool { return g.has(free) }
 
-// Ends returns when the viewer's token or subscription runs out; zero: never.
-func (g *Grant) Ends() time.Time {
-	switch {
+// EndOfRight returns when the token, the subscription or the pass by which a request was admitted runs out; zero: never.
+func (a *Control) EndOfRight(q *Request) time.Time {
+	switch g := &q.Grant; {
 	case g.IsFree() || g.Claims == nil:
+		return time.Time{}
 	case g.Account == nil:
 		return g.Claims.Expires
-	case g.Account.Expires != 0:
-		return time.Unix(g.Account.Expires, 0)
+	case g.Account.HasCountries():
+		return g.Account.EndOf(q.TokenPath(), a.countryOf(g.client))
 	}
-	return time.Time{}
+	return q.Grant.Account.EndOf(q.TokenPath(), "")
 }
 
 // Client returns the address of the viewer.

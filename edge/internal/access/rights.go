@@ -166,6 +166,8 @@ func (a *Control) checkPackages(account *subscribers.Account, path string, clien
 		return nil
 	case account.HasCountries() && account.Opens(path):
 		return ErrTerritory
+	case account.HadPassFor(path):
+		return subscribers.ErrPassEnded
 	}
 	return subscribers.ErrPackage
 }
@@ -179,7 +181,7 @@ type View struct {
 	AgeLimit *int // of a child's profile; nil: it is none
 
 	Free   func(path string) bool  // whether its title is free to all
-	Barred func(path string) error // ErrTerritory if only their country keeps it from the lists, and else nil
+	Barred func(path string) error // the refusal if only their country or the end of a pass keeps it from the lists, and else nil
 }
 
 // View returns what an admitted viewer may watch. With anyPath, the paths of their token do not count. The result does not
@@ -209,6 +211,9 @@ func (a *Control) View(req *web.Request, q *Request, anyPath bool) View {
 	v.Opens, v.Barred = opens, func(path string) error {
 		if !opens(path) && (table.Of(path).Free || paid(path) || account != nil && account.Opens(path)) {
 			return ErrTerritory
+		}
+		if account != nil && account.HadPassFor(path) && !opens(path) {
+			return subscribers.ErrPassEnded
 		}
 		return nil
 	}

@@ -31,7 +31,7 @@ type Subscriber struct {
 	State      string    `json:"state" enum:"active,expired,suspended"`
 	ExternalID string    `json:"external_id,omitempty"` // Their ID in your billing system.
 	Note       string    `json:"note,omitempty"`        // Your own text about them.
-	Packages   []string  `json:"packages"`              // What they may watch.
+	Packages   []string  `json:"packages"`              // What they may watch for as long as the subscription lasts.
 	Expires    time.Time `json:"expires,omitzero"`      // When the subscription ends. If it is absent, it never does.
 	Streams    int       `json:"streams,omitempty"`     // How many concurrent streams they may have. If it is absent, there is no limit.
 	MaxHeight  int       `json:"max_height,omitempty"`  // The highest video that they may watch, in lines.
@@ -41,7 +41,9 @@ type Subscriber struct {
 	Version    string    `json:"version"`               // It differs after each change.
 	Link       string    `json:"link,omitempty"`        // The path of their link, to put behind the viewers' URL. Lists and read-only tokens do not get it.
 	Password   string    `json:"password,omitempty"`    // Only the response to the request for which weir has generated it has this.
-	Warnings   []string  `json:"warnings,omitempty"`    // Why they cannot watch or log in, other than by their state.
+	Warnings   []string  `json:"warnings,omitempty"`    // Why they cannot watch or log in, other than by their state, and what to check about their passes.
+	// The packages that they have until some time, each with its end. A pass stays here for up to 30 days after that.
+	Passes map[string]time.Time `json:"passes,omitempty"`
 }
 
 // A SubscriberRequest adds or changes a subscriber. A field that is left out stays as it is.
@@ -49,7 +51,9 @@ type SubscriberRequest struct {
 	Password   *string   `json:"password,omitempty"`    // Without it, weir generates one for a new subscriber. Another password changes the link too.
 	ExternalID *string   `json:"external_id,omitempty"` // Their ID in your billing system, which no other subscriber may have.
 	Note       *string   `json:"note,omitempty"`        // Your own text about them, of up to 1,000 bytes.
-	Packages   *[]string `json:"packages,omitempty"`    // What they may watch. The default is the package all while there is no other, and then none.
+	Packages   *[]string `json:"packages,omitempty"`    // What they may watch. The default is the package all while there is no other and the request has no passes, and else none.
+	// Names of packages, each with the end of a pass for it: a time or a date, as for expires. "" or null removes that pass. Passes that are not named stay, and so do packages.
+	Passes map[string]string `json:"passes,omitempty"`
 	// When the subscription ends: a time by RFC 3339, a date such as 2027-01-31 for the end of that day in UTC, or never, which is the default.
 	Expires    *string `json:"expires,omitempty"`
 	Streams    *int    `json:"streams,omitempty"`     // How many concurrent streams they may have, up to 100. The default, 0, sets no limit.
@@ -83,7 +87,7 @@ type PackageRequest struct {
 type Package struct {
 	Name string `json:"name"` // Its name, in lower case.
 	PackageRequest
-	Subscribers int      `json:"subscribers"`        // How many subscribers have it.
+	Subscribers int      `json:"subscribers"`        // How many subscribers have it, or a running pass for it.
 	Warnings    []string `json:"warnings,omitempty"` // Which of its names the catalogue does not have now. Lists leave this out.
 }
 
@@ -184,7 +188,7 @@ func subscriberOperations() []Operation {
 				optional("q", "", "Words that must all occur in the name, external ID or note. Case does not count."),
 				optional("external_id", "", "Only the subscriber with exactly this ID."),
 				optional("state", "", "Only those that are active, expired or suspended."),
-				optional("package", "", "Only those that have this package."),
+				optional("package", "", "Only those that have this package, or a running pass for it."),
 				optional("after", "", "Only those after this name. Unlike offset, it skips none and repeats none while the list changes."),
 				optional("offset", 0, "How many to skip."), optional("limit", 0, "How many to list at most. The default is 100, and the limit 10,000."),
 			}, Responses: ok(Subscribers{})},
@@ -235,7 +239,7 @@ func subscriberOperations() []Operation {
 			Responses: []Response{{200, Package{}, "The package existed."}, {201, Package{}, "The package is new."}}},
 		{ID: "removePackage", Route: "DELETE /api/v1/packages/{name}", Summary: "Remove a package",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: Nowhere,
-			Description: "It fails with 409 while a subscriber has it.",
+			Description: "It fails with 409 while a subscriber has it, or a running pass for it.",
 			Query:       version, Responses: ok(Package{})},
 	}
 }

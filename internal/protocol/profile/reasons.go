@@ -22,6 +22,8 @@ func Explain(reason string) string {
 		return "The login was not checked, after too many wrong passwords."
 	case "subscriber_package":
 		return "Their packages do not include this title."
+	case "subscriber_pass_ended":
+		return "Their pass for this title had ended."
 	case "subscriber_expired":
 		return "The subscription had expired."
 	case "subscriber_suspended":

@@ -54,6 +54,7 @@ func objectOf(value json.RawMessage) (o object) {
 	if json.Unmarshal(value, &o) != nil || o[wholeValue] != nil {
 		return nil
 	}
+	o.splitItems()
 	return o
 }
 
@@ -66,7 +67,7 @@ func (o object) take(field string, from object) {
 }
 
 func (o object) encode() json.RawMessage {
-	text, _ := json.Marshal(o) // its values were decoded
+	text, _ := json.Marshal(o.withItemsJoined()) // its values were decoded
 	return text
 }
 
@@ -88,6 +89,7 @@ func fieldsAfter(old, next *Record) map[string]Stamp {
 			}
 		}
 	}
+	forgetItems(stamps, is, next.Version)
 	return stamps
 }
 

@@ -21,6 +21,7 @@ import {
 import { Export, Import } from "./csv";
 import { expiry, requestOf, State, SubscriberFields } from "./fields";
 import { AddPackage, PackageList } from "./packages";
+import { held } from "./passes";
 import { Access, Subscriber } from "./subscriber";
 import "./style.css";
 
@@ -96,7 +97,7 @@ function Lists() {
               { title: "Name", kind: "title", cell: (s) => <a href={href(["subscribers", s.name])}>{s.name}</a> },
               { title: "State", cell: (s) => <State of={s} /> },
               { title: "Expires", cell: (s) => expiry(s, format.date) },
-              { title: "Packages", cell: (s) => s.packages.join(", ") || <span class="warn">None</span> },
+              { title: "Packages", cell: (s) => held(s) || <span class="warn">None</span> },
               { title: "Streams", cell: (s) => s.streams ?? "No limit" },
               { title: "External ID", kind: "detail", cell: (s) => s.external_id || "–" },
             ]}

@@ -24,6 +24,7 @@ import {
 } from "../ui";
 import { Activity } from "./activity";
 import { endOf, expiry, monthsAfter, requestOf, State, SubscriberFields, type Subscription } from "./fields";
+import { held, Passes } from "./passes";
 
 const route = "/api/v1/subscribers/{name}";
 
@@ -56,7 +57,7 @@ export function Subscriber({ name }: { name: string }) {
                 <Facts
                   of={{
                     Expires: expiry(s),
-                    Packages: s.packages.join(", ") || "None",
+                    Packages: held(s) || "None",
                     "Concurrent streams": s.streams ?? "No limit",
                     Watching: has("edge") && (
                       <a href={href(["viewers"], { tab: "sessions", subject: s.name })}>Show their sessions</a>
@@ -73,6 +74,7 @@ export function Subscriber({ name }: { name: string }) {
                 <Settings of={s} />
               </Card>
             </div>
+            <Passes of={s} />
             <Activity name={s.name} />
           </>
         )}
