@@ -83,6 +83,7 @@ func openCatalog(env *originEnv, cfg *config.Origin, with catalogOptions) (p *ca
 		Revision:      p.schedules.Revision,
 		Qualities:     p.qualities,
 		Published:     p.published,
+		Airing:        p.airing,
 		Cut:           p.cut,
 		Image:         p.imagePath,
 		Elsewhere:     p.others.isElsewhere,
@@ -104,6 +105,7 @@ func openCatalog(env *originEnv, cfg *config.Origin, with catalogOptions) (p *ca
 
 // serve keeps the catalogue current while the node runs. It returns next with what apps read.
 func (p *catalogFeed) serve(env *originEnv, cfg *config.Origin, next web.Handler) (web.Handler, error) {
+	next = p.served.Replays(next)
 	if cfg.Catalog.Serve {
 		next = p.served.Viewers(next)
 	}
@@ -140,6 +142,18 @@ func (p *catalogFeed) published(channel string) (until time.Time, wait bool) {
 		}
 	}
 	return until, s.Role == "follower" || p.others.mayReturnWith(channel)
+}
+
+// airing returns the date up to which a channel is published, and whether its playlists end there. Of a pair, only the
+// leader says so.
+func (p *catalogFeed) airing(channel string) (until time.Time, ended bool) {
+	s, _ := p.lineup.Origin.Stream(channel) // one that is not there has published nothing
+	for _, r := range s.Renditions {
+		if s.Role != "follower" && r.Ends.After(until) {
+			until = r.Ends
+		}
+	}
+	return until, s.Ended
 }
 
 // isBehind reports whether the other origin may list more. Videos can take hours to copy, but are listed before that.
@@ -255,6 +269,7 @@ func (p *catalogFeed) fleetChannels(names []string) map[string]*catalog.Channel 
 
 func (p *catalogFeed) channel(name string, cfg channels.Listing, zone *time.Location) catalog.Channel {
 	c := catalog.Channel{Name: name, Listing: cfg.Entry(), CatchUp: cfg.Depth, Keeps: cfg.Depth, Window: cfg.Window}
+	c.Event = p.lineup.EventOf(name, cfg.Event)
 	if len(cfg.Programmes) > 0 {
 		c.Programmes = append(c.Programmes, func(from, to time.Time) []catalog.Programme { return cfg.Guide(from, to, zone) })
 	}
@@ -262,6 +277,7 @@ func (p *catalogFeed) channel(name string, cfg channels.Listing, zone *time.Loca
 		c.Programmes = append(c.Programmes, programmes)
 		c.Loading = func() bool { return p.schedules.IsPlanning(name) }
 		c.CatchUp, c.Keeps, c.Window = status.DVR, 0, status.Window
+		c.Event = catalog.Event{} // a schedule has no start and no end
 	}
 	return c
 }

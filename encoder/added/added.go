@@ -48,6 +48,9 @@ type Channels struct {
 
 	index // changed by the feed
 
+	extraFeed  *records.Feed
+	extraTimes sync.Map // an ExtraTime by channel; changed by extraFeed
+
 	mu        sync.Mutex // is held through writes, so readers must not wait for it; guards the next four
 	saved     texts      // the entries that the file has; nil: it has to be written
 	rendering rendering  // of saved; nil: this process has not written the file
@@ -61,7 +64,8 @@ type Channels struct {
 func Open(o Options) (*Channels, error) {
 	c := &Channels{opts: o}
 	c.feed = records.NewFeed(o.Records, kind, c.apply)
-	if err := c.feed.Sync(context.Background()); err != nil {
+	c.extraFeed = records.NewFeed(o.Records, extraTimeKind, c.applyExtraTimes)
+	if err := c.syncFeeds(); err != nil {
 		return nil, err
 	}
 	if o.File != "" {
@@ -267,16 +271,20 @@ func (c *Channels) write(read channels, values texts, alsoEqual bool, others ...
 
 // Sync puts in force what the records have now. It does not wait for a change that is being written.
 func (c *Channels) Sync() {
-	if err := c.feed.Sync(context.Background()); err != nil {
+	if err := c.syncFeeds(); err != nil {
 		c.fail(err)
 	}
+}
+
+func (c *Channels) syncFeeds() error {
+	return errors.Join(c.feed.Sync(context.Background()), c.extraFeed.Sync(context.Background()))
 }
 
 // CatchUp is Sync that also writes the file. A failure is a warning: the records keep the channels.
 func (c *Channels) CatchUp() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	err := c.feed.Sync(context.Background())
+	err := c.syncFeeds()
 	if err == nil {
 		err = c.save(nil, nil)
 	}
@@ -301,7 +309,7 @@ const retryEvery = 5 * time.Second
 func (c *Channels) Run(ctx context.Context, changed func()) {
 	defer c.CatchUp()
 	for ctx.Err() == nil {
-		next := c.opts.Records.Changed(kind)
+		next, extended := c.opts.Records.Changed(kind), c.opts.Records.Changed(extraTimeKind)
 		c.CatchUp()
 		changed()
 		var retry <-chan time.Time
@@ -310,6 +318,7 @@ func (c *Channels) Run(ctx context.Context, changed func()) {
 		}
 		select {
 		case <-next:
+		case <-extended:
 		case <-retry:
 		case <-ctx.Done():
 		}

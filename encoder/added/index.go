@@ -90,6 +90,19 @@ func (x *index) set(name string, c channel) {
 	} else if listed && !added {
 		x.names = slices.Delete(x.names, at, at+1)
 	}
+	x.noteChange(name)
+}
+
+// touch notes that something else than its two records has changed of a channel.
+func (x *index) touch(name string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.byName.LoadOrStore(name, channel{}) // for a caller of ChangedSince that is far behind
+	x.noteChange(name)
+}
+
+// noteChange starts a new revision. The caller holds x.mu.
+func (x *index) noteChange(name string) {
 	if len(x.recent) == maxRecent {
 		x.recent = x.recent[1:]
 	}

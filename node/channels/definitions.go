@@ -79,7 +79,11 @@ func (d definitions) get(name string) (api.Definition, error) {
 		for _, p := range slices.Concat(broken, warnings) {
 			out.Warnings = append(out.Warnings, p.String())
 		}
-		out.Warnings = append(out.Warnings, cfg.DVRWarnings(c.DVR)...)
+		if own["dvr"] != nil {
+			out.Warnings = append(out.Warnings, cfg.DVRWarnings(c.DVR)...)
+		} else {
+			out.Defaults["dvr"] = c.Settings()["dvr"] // an event has a longer one
+		}
 		if why := cfg.WhyAlwaysOpen(&c); c.OnDemand && why != "" {
 			out.Warnings = append(out.Warnings, "on_demand does nothing: "+why)
 		}
@@ -146,7 +150,8 @@ func (d definitions) accept(name string, own api.Settings, whole bool, check vet
 		return nil, api.BadRequest("channel %s: %w", name, err)
 	}
 	c, err := readDefinition(jsonOf(own), d.inherited(name), store)
-	if end, _ := config.Date(c.End); err == nil && !end.IsZero() && !end.After(time.Now()) {
+	endBefore, _ := config.Date(before.End) // a replay's other settings may still change
+	if end, _ := config.Date(c.End); err == nil && !end.IsZero() && !end.After(time.Now()) && !end.Equal(endBefore) {
 		err = api.FieldError{Field: "end", Text: c.End + " is over"}
 	}
 	if err != nil {

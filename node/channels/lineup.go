@@ -100,7 +100,7 @@ func (l *Lineup) encoded(name string) (config.Channel, bool) {
 	if l.state(name) == origin.StateEnded { // the origin remembers that over a restart, and refuses uploads
 		c.OnAir = false
 	}
-	return c, true
+	return l.withExtraTime(name, c), true
 }
 
 // definition returns how a channel that was added is to be encoded.
@@ -286,7 +286,7 @@ func (l *Lineup) published(name string) config.Channel {
 	c := l.Settings(name)
 	c.Input = []string{string(input.Publish)}
 	c.OnAir = c.OnAir && !l.Added.IsStopped(name)
-	return c
+	return l.withExtraTime(name, c)
 }
 
 // IsPublished reports whether the origin has an encoder's channel of that name.

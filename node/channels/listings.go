@@ -39,13 +39,14 @@ type Listing struct {
 	Depth          time.Duration    `json:"depth,omitempty"`  // how far back it plays
 	Window         time.Duration    `json:"window,omitempty"` // of its live playlists; 0: at most [lineup.ShortWindow]
 	Schedule       *playout.Channel `json:"schedule,omitempty"`
+	Event          Plan             `json:"event,omitzero"`
 
 	Zone string `json:"-"` // of its programmes
 }
 
 // ListingOf returns the listing of a channel's settings.
 func ListingOf(c *config.Channel) Listing {
-	l := Listing{Listing: c.Listing, Depth: max(c.DVR, c.Archive)}
+	l := Listing{Listing: c.Listing, Depth: max(c.DVR, c.Archive), Event: planOf(c)}
 	if c.Window > lineup.ShortWindow {
 		l.Window = c.Window
 	}
@@ -238,6 +239,7 @@ func (l *Lineup) WithDefinition(name string, inFiles Listing) Listing {
 	if c, ok := l.defined(name); ok && !reflect.DeepEqual(ListingOf(&c), ListingOf(new(l.inherited(name)))) {
 		defined := ListingOf(&c)
 		inFiles.Listing, inFiles.Depth, inFiles.Window = defined.Listing, defined.Depth, defined.Window
+		inFiles.Event = defined.Event
 	}
 	return inFiles
 }

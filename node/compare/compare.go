@@ -84,7 +84,7 @@ func withDates(list string) string {
 }
 
 func isShown(kind string) bool {
-	return slices.Contains([]string{"subscriber", "package", "channel", "catalog", "rights", "schedule", "setting", "operator", "encryption"}, kind)
+	return slices.Contains([]string{"subscriber", "package", "channel", "extra_time", "catalog", "rights", "schedule", "setting", "operator", "encryption"}, kind)
 }
 
 // isSecret reports whether the name of a field suggests that it holds a secret, or what a guess can be checked against.

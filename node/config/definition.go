@@ -25,6 +25,9 @@ func ReadChannel(text []byte, defaults Channel, store *Store) (_ Channel, warnin
 	if len(s.bad) == 0 {
 		s.definition(&c, cmp.Or(store, &Store{Dir: "any", Memory: math.MaxInt64, S3: S3{Bucket: "any"}}))
 	}
+	if !s.given("dvr") {
+		c.DVR = c.DVRForEvent(c.DVR)
+	}
 	for _, all := range []Problems{s.bad, s.warn} {
 		for i := range all {
 			all[i].Line, all[i].Key = 0, strings.TrimPrefix(all[i].Key, ".")

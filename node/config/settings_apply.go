@@ -230,4 +230,7 @@ func (c *Origin) adopt(next *Origin, key string) {
 			c.Channels.Named[channel] = entry
 		}
 	}
+	if name == "dvr" {
+		c.Channels.keepReplays(said)
+	}
 }

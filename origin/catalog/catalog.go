@@ -40,6 +40,7 @@ type Channel struct {
 	Keeps   time.Duration // how far back [Options.Cut] reaches
 	Window  time.Duration // how far back its live playlists reach; 0: at most a minute
 	Radio   bool          // it is a radio station, whatever [Options.Radio] reports
+	Event   Event         // without a start it is always on air
 
 	// Programmes are sources of programmes; an earlier one wins over a later one. Each returns those that overlap
 	// [from, to) in a slice that the catalogue may change, and must not wait.
@@ -126,6 +127,9 @@ type Options struct {
 	// Published returns the date up to which a channel is published, and whether its recordings should wait for another
 	// origin: that of a pair leads it, or one of a fleet may return with a part of it.
 	Published func(channel string) (until time.Time, wait bool)
+	// Airing returns the date up to which this origin has published a channel, and whether its playlists end there. nil: no
+	// event has a replay.
+	Airing func(channel string) (until time.Time, ended bool)
 	// Elsewhere reports whether another origin of a fleet publishes a channel, and so records it. nil: none does.
 	Elsewhere func(channel string) bool
 	// Assets returns the films of the Library that were cut from channels. nil: there are none.
@@ -155,6 +159,7 @@ type Catalog struct {
 	warning  atomic.Pointer[string] // about channels that lack an EPG
 	running  atomic.Bool
 	recorded atomic.Pointer[recordedSince]
+	replays  atomic.Pointer[map[string]string] // the span of each event that is over, by channel
 
 	mu      sync.Mutex // held while a view is built, so that it is built once
 	current *view
@@ -235,6 +240,9 @@ func (c *Catalog) Run(ctx context.Context) error {
 	}
 	if c.opts.Qualities != nil {
 		every(2*time.Second, (&qualities{entries: c.entries, opts: c.opts}).check)
+	}
+	if c.opts.Airing != nil {
+		every(time.Second, (&airingKeeper{catalog: c}).check)
 	}
 	if c.opts.RecordedSince != nil {
 		every(2*time.Second, func() { c.followRecorded(ctx) })

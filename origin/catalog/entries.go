@@ -35,6 +35,7 @@ type value struct {
 	Programme *Programme `json:"programme,omitempty"` // at programme/CHANNEL/START
 	Recording *Recording `json:"recording,omitempty"` // at recording/NAME
 	Aired     *aired     `json:"aired,omitempty"`     // at aired/NAME
+	Airing    *airing    `json:"airing,omitempty"`    // at airing/CHANNEL
 	Radio     bool       `json:"radio,omitempty"`     // at radio/CHANNEL
 	Lowest    Quality    `json:"lowest,omitzero"`     // at quality/CHANNEL
 	Renamed   string     `json:"renamed,omitempty"`   // at series/DIGEST: the title that this series has received
@@ -151,7 +152,7 @@ func (s *entries) noteChannel(key string, e *entry) {
 	_, name, _ := strings.Cut(key, "/")
 	if channel, _ := cutProgrammeKey(key); channel != "" {
 		name = channel
-	} else if key != KindChannel.key(name) && key != radioKey(name) {
+	} else if key != KindChannel.key(name) && key != radioKey(name) && key != airingKey(name) {
 		return
 	}
 	if s.edited == nil {

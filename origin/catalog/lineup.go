@@ -44,6 +44,7 @@ func (v *view) lineup() (text []byte, changes time.Time) {
 		e.SubNumber, e.Radio, e.AgeRating, e.Adult = c.SubNumber, c.Radio, c.AgeRating, c.Adult
 		e.Tuner, e.Lowest = numbers[i], v.entries.get(qualityKey(c.Name)).Lowest
 		e.Recorded = v.recorded.all()[c.Name]
+		e.Event = v.eventOf(c)
 		v.setPeriods(e, c)
 		if set[e.ID] != c.Name {
 			e.ID = ids.of(e.Dir)

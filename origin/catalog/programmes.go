@@ -32,6 +32,8 @@ type channel struct {
 	told  []Programme    // by SetProgrammes
 	filed *guide.Channel // by XMLTV; nil: nothing
 
+	airing *airing // of its event; nil: nothing of that was published
+
 	chosen  bool     // the operator has set its GuideID. Those of a list are often for another EPG
 	matched *Station // that it has found by its name; nil: none
 	logo    ImageRef // unless XMLTV has named it
@@ -67,12 +69,17 @@ func (v *view) listChannels() {
 
 // programmes returns those of a channel that overlap [from, to), one for each time.
 func (v *view) programmes(c *channel, from, to time.Time) []Programme {
-	return loaded(c, v.settled(c, from, to))
+	all, _ := v.onAir(c, from, to)
+	return loaded(c, all)
 }
 
-// sharing is programmes with those that share a slot.
+// sharing is programmes with those that share a slot, and with those that an event does not air.
 func (v *view) sharing(c *channel, from, to time.Time) []Programme {
-	return loaded(c, c.filed.WithOthers(v.settled(c, from, to), from, to))
+	all, isEvent := v.onAir(c, from, to)
+	if isEvent {
+		all = guide.Overlay(all, v.settled(c, from, to))
+	}
+	return loaded(c, c.filed.WithOthers(all, from, to))
 }
 
 // maxListed is one programme a minute for two weeks.
@@ -102,7 +109,14 @@ func loaded(c *channel, all []Programme) []Programme {
 
 // forApps is listed without the texts of XMLTV.
 func (v *view) forApps(c *channel, from, to time.Time) []Programme {
-	all := c.filed.WithOthers(v.settled(c, from, to), from, to)
+	all, isEvent := v.onAir(c, from, to)
+	if isEvent {
+		return all
+	}
+	all = c.filed.WithOthers(all, from, to)
+	if end := c.Event.End; !end.IsZero() {
+		to = earlier(to, end)
+	}
 	if len(all) == 0 && c.CatchUp > 0 { // apps offer catch-up by programme
 		hour := time.Now().Truncate(time.Hour)
 		for t := later(from, hour.Add(-min(c.CatchUp, maxPast))).Truncate(time.Hour); t.Before(earlier(to, hour.Add(48*time.Hour))); t = t.Add(time.Hour) {
@@ -112,7 +126,7 @@ func (v *view) forApps(c *channel, from, to time.Time) []Programme {
 	return all
 }
 
-// settled is programmes without the texts of XMLTV.
+// settled returns what all sources have for [from, to), one programme for each time, without the texts of XMLTV.
 func (v *view) settled(c *channel, from, to time.Time) []Programme {
 	all := c.filed.Between(from, to)
 	// What begins before from may be cut short by a programme that is over by then.

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"time"
@@ -10,9 +11,11 @@ import (
 // the time, and each change makes all edges fetch the lineup.
 const recordedSlack = 15 * time.Minute
 
-// recordedSince has the Unix seconds at which those recordings begin that are shorter than their channel's catch-up. It
-// never changes.
-type recordedSince struct{ byChannel map[string]int64 }
+// recordedSince says where recordings begin. It never changes.
+type recordedSince struct {
+	byChannel  map[string]int64 // in Unix seconds, of those that are shorter than their channel's catch-up
+	lostEvents map[string]bool  // the channels whose recordings no longer have the beginning of their event
+}
 
 func (r *recordedSince) all() map[string]int64 {
 	if r == nil {
@@ -24,8 +27,8 @@ func (r *recordedSince) all() map[string]int64 {
 // followRecorded keeps apps from offering the programmes that were on before a recording began.
 func (c *Catalog) followRecorded(ctx context.Context) {
 	was, is := c.recorded.Load().all(), map[string]int64{}
-	table := c.view().table
-	for name, since := range c.opts.RecordedSince(ctx) {
+	table, starts := c.view().table, c.opts.RecordedSince(ctx)
+	for name, since := range starts {
 		channel := table.get(name)
 		if channel == nil || time.Since(since) >= channel.Keeps-recordedSlack {
 			continue
@@ -35,7 +38,13 @@ func (c *Catalog) followRecorded(ctx context.Context) {
 			is[name] = was[name]
 		}
 	}
-	if !maps.Equal(was, is) {
-		c.recorded.Store(&recordedSince{is})
+	lostBefore, lost := cmp.Or(c.recorded.Load(), &recordedSince{}).lostEvents, map[string]bool{}
+	for _, channel := range table.all() {
+		if starts != nil && channel.airing.isLost(starts[channel.Name]) {
+			lost[channel.Name] = true
+		}
+	}
+	if !maps.Equal(was, is) || !maps.Equal(lostBefore, lost) {
+		c.recorded.Store(&recordedSince{is, lost})
 	}
 }

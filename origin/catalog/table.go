@@ -78,6 +78,7 @@ func (t *table) merge(name string) *channel {
 		c.Title, c.Image = cmp.Or(c.Title, c.filed.Title), cmp.Or(c.Image, c.filed.Logo)
 	}
 	c.Radio = c.Radio || t.entries.get(radioKey(name)).Radio
+	c.airing = t.entries.get(airingKey(name)).Airing.of(c.Event)
 	c.Title = cmp.Or(oneLine(c.Title), name)
 	if c.Number == 0 {
 		c.SubNumber = 0

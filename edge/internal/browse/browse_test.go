@@ -242,6 +242,7 @@ func TestProgrammesFromBeforeTheRecordingDoNotPlay(t *testing.T) {
 		for since, want := range map[int64]string{
 			946682000: "-|/live/news/@946679400-946683000/index.m3u8|/live/news/@946683000/index.m3u8|-",
 			946683000: "-|-|/live/news/@946683000/index.m3u8|-",
+			946683004: "-|-|/live/news/@946683006/index.m3u8|-", // the encoder was late
 			946684000: "-|-|-|-",
 		} {
 			l.Channels[0].Recorded = since

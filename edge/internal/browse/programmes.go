@@ -82,7 +82,7 @@ func (v *view) programmeOf(channel *item, s slot) viewerapi.Programme {
 		p.Title = cmp.Or(channel.entry.Title, channel.name)
 	case !v.replays(channel, s):
 	case p.End > v.now:
-		p.URL = fmt.Sprintf("%s@%d/index.m3u8", channel.entry.Dir, p.Start)
+		p.URL = fmt.Sprintf("%s@%d/index.m3u8", channel.entry.Dir, startOver(channel, s))
 	default:
 		p.URL = channel.entry.Dir + catchup.Span(p.Start, p.End-p.Start) + "index.m3u8"
 	}
@@ -98,11 +98,14 @@ func ageOf(channel *item, s slot) int {
 func (v *view) locks(age int) bool { return v.viewer.AgeLimit != nil && age > *v.viewer.AgeLimit }
 
 // replays reports whether a channel's catch-up reaches back to the start of a programme. Of one that is over, it is
-// enough that the end was recorded.
+// enough that the end was recorded. One that runs may lack what its feed was late.
 func (v *view) replays(channel *item, s slot) bool {
 	ago := v.now - int64(s.start)
 	since, end := channel.entry.Recorded, int64(s.end)
-	recorded := int64(s.start) >= since || end > since && end <= v.now
+	recorded := end > since && (end <= v.now || since-int64(s.start) <= lateStart)
+	if e := channel.entry.Event; e != nil {
+		recorded = end > since && !(e.NoReplay && end <= v.now)
+	}
 	return ago >= 0 && ago < channel.entry.CatchUp && recorded
 }
 

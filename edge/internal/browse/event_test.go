@@ -1,0 +1,34 @@
+package browse
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"weir/internal/base/synctest"
+	"weir/internal/protocol/lineup"
+)
+
+// The edge's clock moves an event on, also while the lineup stays the same. One whose feed came late can be started over.
+func TestAnEventIsUpcomingLiveAReplayAndOver(t *testing.T) {
+	const xmltv = `<programme start="20000101010000 +0000" stop="20000101030000 +0000" channel="final"><title>Final</title></programme>` + "\n"
+	const start, end = 946688400, 946695600
+	f := func(e lineup.Event, recorded int64, after time.Duration, state, url string) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			e.Start, e.End = start, end
+			channel := &lineup.Entry{Dir: "/live/final/", GuideID: "final", CatchUp: 86400, Recorded: recorded, Event: &e}
+			r := newRig(t, &lineup.Lineup{Channels: []*lineup.Entry{channel}, Videos: []*lineup.Entry{}}, xmltv)
+			time.Sleep(time.Hour + after)
+			r.want("title?id=live/final", "event.state", state)
+			r.want(fmt.Sprint("programme?channel=final&at=", start), "programme.url", url)
+		})
+	}
+	f(lineup.Event{NoReplay: true}, 0, -time.Second, "upcoming", "-")
+	f(lineup.Event{NoReplay: true, Cancelled: true}, 0, -time.Second, "over", "-")
+	f(lineup.Event{}, start-1, time.Minute, "live", "/live/final/@946688400/index.m3u8")
+	f(lineup.Event{}, start+1200, time.Hour, "live", "/live/final/@946689602/index.m3u8")
+	f(lineup.Event{}, start+1200, 2*time.Hour, "replay", "/live/final/@946688400-946695600/index.m3u8")
+	f(lineup.Event{NoReplay: true}, 0, 2*time.Hour, "over", "-")
+	f(lineup.Event{}, 0, 24*time.Hour, "over", "-")
+}
