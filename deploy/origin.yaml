@@ -368,7 +368,8 @@ channels:
     # How far back viewers can go for start-over and catch-up, at URLs such as
     # /live/news/@20261125T201500Z/index.m3u8. Recordings are cut from this too. It
     # needs store.dir, and about the bit rate of all renditions x dvr of disk space.
-    # 0s keeps only the window.
+    # 0s keeps only the window. A channel with a start that would inherit more than 0s
+    # keeps at least 7d, for its replay.
     dvr: 0s
     # How far back viewers can go beyond dvr, at the same URLs, such as 30d. The
     # bucket keeps that much. It needs store.s3 and store.dir. 0s means no archive.
@@ -497,9 +498,11 @@ channels:
     # How long the inputs of an on-demand channel stay open after the last viewer's
     # request. (live)
     linger: 30s
-    # When an event starts. weir reads the inputs from then on. (live)
+    # When an event starts. Until then viewers see a countdown, and only operators can
+    # see its inputs. See docs/events.md. (live)
     #start: 2026-12-31T20:00:00Z
-    # When an event ends. The playlists end then, and viewers play to the end. (live)
+    # When an event ends. The playlists end then, and viewers play to the end.
+    # weir channel extend gives it extra time. (live)
     #end: 2026-12-31T23:00:00Z
     # If false, weir does not read the channel's inputs. (live)
     on_air: true

@@ -44,6 +44,8 @@ type channel struct {
 	runs    sync.WaitGroup
 	workers sync.WaitGroup // the feeds, which may start before the channel does
 
+	stopUploads func() // only the channel's loop uses it
+
 	mu        sync.Mutex // guards what follows, the sources, and Start, End and Return
 	began     time.Time
 	current   *run      // on air
@@ -56,6 +58,11 @@ type channel struct {
 	published ladder.Published
 	fitted    *ladder.Plan // whose format the slates have
 	card      card
+
+	ending      ending    // is set with over
+	played      bool      // it is over because its files are
+	rescheduled bool      // it is over, and has received other times since
+	previewed   time.Time // when an operator last requested a preview
 }
 
 // env is what all channels share.
@@ -119,14 +126,15 @@ func (c *channel) adjust(to Channel) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	adjusted := c.Channel
-	if !c.over {
+	if !c.played {
 		adjusted.Start, adjusted.End = to.Start, to.End
 	}
 	adjusted.Return = to.Return
 	if !reflect.DeepEqual(adjusted, to) {
 		return false
 	}
-	c.Start, c.End, c.Return = to.Start, to.End, to.Return
+	c.Return = to.Return
+	c.reschedule(to.Start, to.End)
 	return true
 }
 
@@ -141,13 +149,22 @@ func (c *channel) inherit(former *channel) {
 
 // publish runs the channel and its uploads, until ctx is done or the channel goes idle.
 func (c *channel) publish(ctx context.Context) {
-	uploads, stop := context.WithCancel(context.WithoutCancel(ctx))
-	var out sync.WaitGroup
-	out.Go(func() { c.out.Run(uploads) })
+	c.startUploads(ctx)
 	c.run(ctx)
-	c.out.Flush()
-	stop()
-	out.Wait()
+	c.stopUploads()
+}
+
+// startUploads runs the channel's output until c.stopUploads is called.
+func (c *channel) startUploads(ctx context.Context) {
+	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
+	out := c.out
+	var uploads sync.WaitGroup
+	uploads.Go(func() { out.Run(ctx) })
+	c.stopUploads = func() {
+		out.Flush()
+		stop()
+		uploads.Wait()
+	}
 }
 
 // run runs the channel until ctx is done or it goes idle.
@@ -165,6 +182,7 @@ func (c *channel) run(ctx context.Context) {
 	t := time.NewTimer(every)
 	defer t.Stop()
 	for ctx.Err() == nil && !c.goesIdle(time.Now()) {
+		c.reopen(ctx)
 		c.step(ctx, time.Now(), &c.workers)
 		t.Reset(every - time.Duration(time.Now().UnixNano())%every) // all channels at once, which wakes the process once
 		select {
@@ -198,11 +216,11 @@ func (c *channel) step(ctx context.Context, now time.Time, workers *sync.WaitGro
 	}
 	if played && !c.over {
 		c.log.Info("all inputs were played to their ends: the channel ends")
-		c.over = true
-		workers.Go(func() { c.end(ctx, now) })
+		c.played = true
+		c.end(ctx, now, workers)
 	}
 	if !c.isWanted(ctx, now, workers) {
-		c.stop()
+		c.standBy(ctx, now, workers)
 		c.began = now // openGrace counts from the start of the event
 		return
 	}
@@ -220,29 +238,16 @@ func (c *channel) step(ctx context.Context, now time.Time, workers *sync.WaitGro
 	}
 }
 
-// isWanted reports whether the channel should be on air, and ends it when its event is over.
-func (c *channel) isWanted(ctx context.Context, now time.Time, workers *sync.WaitGroup) bool {
-	switch {
-	case c.over:
-		return false
-	case !c.End.IsZero() && !now.Before(c.End):
-		c.over = true
-		c.log.Info("event reached its end time: ending the channel")
-		end := c.End
-		workers.Go(func() { c.end(ctx, end) })
-		return false
-	}
-	return !c.Stopped && !now.Before(c.Start)
-}
-
-// end publishes EXT-X-ENDLIST once all runs have drained.
-func (c *channel) end(ctx context.Context, at time.Time) {
-	c.runs.Wait()
-	c.out.Finish(ctx, at)
-}
-
 // stop closes all inputs.
 func (c *channel) stop() {
+	c.endRuns()
+	for _, s := range c.sources {
+		s.close()
+	}
+}
+
+// endRuns has all runs drain their queues and end.
+func (c *channel) endRuns() {
 	for _, r := range []*run{c.current, c.next} {
 		if r != nil {
 			r.finish()
@@ -250,9 +255,6 @@ func (c *channel) stop() {
 	}
 	c.seen = c.publishedUntil()
 	c.current, c.next = nil, nil
-	for _, s := range c.sources {
-		s.close()
-	}
 }
 
 // open opens the inputs that are needed, and closes the others. It needs the one on air, all that are preferred to it,
@@ -362,7 +364,7 @@ func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first
 	if c.next != r {
 		return nil, false
 	}
-	if c.holdsBack(r, h, list, date) {
+	if c.isRehearsal(r, date) || c.holdsBack(r, h, list, date) {
 		return nil, true
 	}
 	if date.Before(c.publishedUntil().Add(-c.mayRepeat(r.feed) - 100*time.Millisecond)) {
@@ -508,6 +510,7 @@ func (c *channel) status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := Status{Channel: c.Name, State: Failing, OnDemand: c.demand != nil, Input: -1, Switches: c.switches, Restarts: c.crashes}
+	s.Start, s.End = c.Start, c.End
 	for _, f := range c.sources {
 		x := f.status()
 		x.Error, x.Notes = cmp.Or(f.refused, x.Error, f.crash), slices.Concat(f.notes, x.Notes)
@@ -535,7 +538,7 @@ func (c *channel) status() Status {
 		}
 	}
 	switch {
-	case c.over, s.OnDemand && !c.End.IsZero() && !now.Before(c.End):
+	case c.over && !c.rescheduled, s.OnDemand && !c.End.IsZero() && !now.Before(c.End):
 		s.State = Ended
 	case c.Stopped:
 		s.State = Stopped

@@ -234,9 +234,8 @@ func (e *Encoder) serveViewers(ctx context.Context, c *channel) {
 			return
 		}
 		// Nothing of the last viewing may be listed again, and the origin would wait for segments that it has dropped.
-		out, _ := e.newOutput(&c.Channel) // it has accepted these options before
 		c.mu.Lock()
-		c.out, c.seen, c.published, c.displaced = out, time.Time{}, ladder.Published{}, false
+		c.out, c.seen, c.published, c.displaced = c.out.Successor(), time.Time{}, ladder.Published{}, false
 		c.mu.Unlock()
 	}
 }

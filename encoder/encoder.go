@@ -14,6 +14,7 @@
 //   - A channel is the control loop. At every tick it opens and closes sources, and chooses the one to put on air.
 //   - A source is one of the channel's inputs: a feed, and the channel's backoff for failed runs of it.
 //   - A demand tracks the viewers of an on-demand channel, whose loop runs only while it has some.
+//   - Before and after its event a channel stands by: it reads its inputs for a preview, and publishes nothing.
 //   - A lease lets a source connect to a host that allows only so many connections.
 //   - A claim is a run's share of the machine's capacity.
 //   - A feed keeps an input open. It starts one reading after another, and buffers the latest GOPs in its fanout.

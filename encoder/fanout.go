@@ -54,7 +54,7 @@ func (o *fanout) add(h *fragment.Header, c fragment.Chunk, now time.Time) {
 // newBuffer returns the buffer for the chunks under a header. One that starts with a head start keeps all of that for
 // the first run, and dates it in the past.
 func (o *fanout) newBuffer(h *fragment.Header, first *fragment.Chunk, now time.Time) *gopBuffer {
-	g := &gopBuffer{header: h, keep: o.keep}
+	g := &gopBuffer{id: now.UnixNano(), header: h, keep: o.keep}
 	if o.backlogEnd > first.Start {
 		g.keep += o.backlogEnd - first.Start
 		g.clock.observe(now, o.backlogEnd)

@@ -9,6 +9,8 @@ import (
 
 // A gopBuffer holds an input's latest GOPs, so that a new follower starts at once and with a whole segment.
 type gopBuffer struct {
+	id     int64 // tells it from the input's other buffers
+	added  int64 // how many chunks it has taken
 	header *fragment.Header
 	clock  clock
 	keep   time.Duration // the least duration to retain
@@ -40,6 +42,7 @@ func (g *gopBuffer) add(c fragment.Chunk) {
 		return
 	}
 	g.chunks = append(g.chunks, c)
+	g.added++
 	g.bytes += len(c.Bytes)
 	g.newest = max(g.newest, c.End())
 	for len(g.keys) > 1 && g.newest-g.chunks[g.keys[1]].Start >= g.keep {

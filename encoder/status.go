@@ -28,6 +28,7 @@ type Status struct {
 	State      State
 	OnDemand   bool      // its inputs are open only while it has viewers
 	Since      time.Time // when the current run went on air
+	Start, End time.Time // of its event; zero: it has none
 	Input      int       // index of the input on air; -1: none
 	Inputs     []InputStatus
 	Renditions []string // that are encoded; none: the input is published as it is

@@ -242,11 +242,13 @@ func (w walker) walkChannels() {
 		POST channels/news/dateranges {"id": "break", "start": %q, "planned_duration": 90, "x": {"X-PRICE": 1.5}}
 		POST channels/news/dateranges {"id": "break", "duration": 88.5}
 		GET channels/news/dateranges
-		PUT channels/sport/encoder {"input": [{"url": "http://%[2]s/a.m3u8", "user_agent": "weir"}, "slate"], "ladder": "240p", "linger": "0.5d", "on_air": false}
+		PUT channels/sport/encoder {"input": [{"url": "http://%[2]s/a.m3u8", "user_agent": "weir"}, "slate"], "ladder": "240p", "linger": "0.5d", "on_air": false, "end": "2099-01-01 20:00"}
+		POST channels/sport/extend {"by": 600}
 		POST channels-batch {"channels": ["sport", "none"], "settings": {"linger": "1m"}, "add_tags": ["Sport"]}
 		POST channels/sport/start
 		GET channels/sport
 		GET channels/sport/encoder
+		GET channels/sport/preview?after=0-0
 		POST channels/sport/stop
 		POST import {"entries": [{"title": "Radio", "input": "http://%[2]s/1"}], "dry_run": true}
 		GET channels?q=sport&order=status&limit=10

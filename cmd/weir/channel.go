@@ -20,6 +20,7 @@ type channelCmd struct {
 	Start     channelStartCmd  `cmd:"" help:"Start a channel again that was stopped."`
 	Stop      channelStopCmd   `cmd:"" help:"Stop encoding a channel: its playlists stall."`
 	Switch    channelSwitchCmd `cmd:"" help:"Put another of a channel's encoders on air."`
+	Extend    channelExtendCmd `cmd:"" help:"Give an event extra time."`
 	End       channelEndCmd    `cmd:"" help:"End a channel: viewers play to its end, uploads are refused."`
 	Resume    channelResumeCmd `cmd:"" help:"Accept uploads again for a channel that was ended."`
 	Remove    channelRemoveCmd `cmd:"" help:"Remove a channel and its media at once."`
@@ -240,6 +241,7 @@ func (c *channelShowCmd) Run(ctx context.Context, e env) error {
 	if x.Placement != nil {
 		t.line("origin", placementOf(x.Placement))
 	}
+	addEvent(t, &x, now)
 	addFailover(t, &x, now)
 	if x.Refused != "" {
 		t.line("refused", x.Refused)

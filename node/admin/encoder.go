@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"time"
 
 	"weir/encoder"
 	"weir/internal/protocol/api"
@@ -18,6 +19,8 @@ type Encoder interface {
 	Define(channel string, text []byte) error // as the config file would say it
 	Forget(channel string) error              // undoes Define; an unknown channel is no error
 	SetOnAir(channel string, on bool) error
+	Extend(channel string, by time.Duration) error // moves the end of its event
+	Preview(channel, after string) (encoder.Preview, bool)
 	Refresh(channel string) error // follows the origin, after a channel was ended, resumed or removed there
 	Forgets() string              // why a restart forgets changes; "": they are kept
 }
@@ -45,6 +48,8 @@ func (a encoderAPI) routes() []Route {
 		{"forgetChannel", a.forget},
 		{"startChannel", a.setOnAir(true)},
 		{"stopChannel", a.setOnAir(false)},
+		{"extendEvent", a.extend},
+		{"previewInput", a.preview},
 	}
 }
 
@@ -194,7 +199,7 @@ func encoderOf(s *encoder.Status) *api.Encoder {
 	e := &api.Encoder{
 		State: string(s.State), OnDemand: s.OnDemand, Since: s.Since, Renditions: s.Renditions, FPS: s.Progress.FPS, Speed: s.Progress.Speed, Frames: s.Progress.Frames,
 		Dropped: s.Progress.Dropped, Duplicated: s.Progress.Duplicated, Restarts: s.Restarts, Switches: s.Switches, Error: s.Error, Command: s.Command, Said: s.Said,
-		Inputs: []api.Input{},
+		Inputs: []api.Input{}, Event: eventOf(s),
 	}
 	for i, in := range s.Inputs {
 		if i == s.Input {

@@ -118,7 +118,7 @@ func decode(ctx context.Context, resp *web.Response, v any) error {
 	return api.Errorf(resp.Status, failure.Reason, "%w", &failure)
 }
 
-// atOrigin returns a call that the channel's origin serves, or local where that is this node or none.
+// atOrigin returns a call that the channel's origin or its encoder serves, or local where that is this node or none.
 func (a fleetAPI) atOrigin(op *api.Operation, local Call) Call {
 	_, returnsChannel := op.Responses[0].Body.(api.Channel)
 	return func(r *http.Request) (status int, response any, err error) {
@@ -137,7 +137,7 @@ func (a fleetAPI) atOrigin(op *api.Operation, local Call) Call {
 		} else if len(text) > 0 {
 			req.Body = bytes.NewReader(text)
 		}
-		resp, err := a.fleet.Router().Call(ctx, name, false, req)
+		resp, err := a.fleet.Router().Call(ctx, name, op.Forward == api.ToEncoder, req)
 		switch {
 		case err != nil:
 		case resp == nil:

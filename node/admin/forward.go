@@ -43,7 +43,7 @@ func (f Forwarder) Routes(routes []Route) []Route {
 		switch op.Forward {
 		case api.Nowhere:
 			return local
-		case api.ToChannel, api.ToChannelUnstored:
+		case api.ToChannel, api.ToChannelUnstored, api.ToEncoder:
 			return a.atOrigin(op, local)
 		case api.ToAllChannels:
 			return a.list(local)
@@ -57,7 +57,7 @@ func (f Forwarder) Routes(routes []Route) []Route {
 // serviceOf returns the service at which nodes of all versions expect an operation; "": it is never forwarded.
 func serviceOf(op *api.Operation) fleet.Service {
 	switch op.Forward {
-	case api.ToChannel, api.ToChannelUnstored, api.ToAllChannels:
+	case api.ToChannel, api.ToChannelUnstored, api.ToEncoder, api.ToAllChannels:
 		return fleet.API
 	case api.ToJob, api.ToAllJobs, api.ToChannelsAssets:
 		return fleet.VOD

@@ -177,8 +177,8 @@ func findChannels(all []api.Channel, r *http.Request) (out api.Channels, _ error
 		return out, err
 	}
 	state, order := q.Get("state"), channelOrders[cmp.Or(q.Get("order"), "name")]
-	if state != "" && state != api.WithProblems && !slices.Contains(api.Statuses, state) {
-		return out, api.Invalid("state", "allowed are %s and %s", strings.Join(api.Statuses, ", "), api.WithProblems)
+	if state != "" && state != api.WithProblems && state != api.EndsSoon && !slices.Contains(api.Statuses, state) {
+		return out, api.Invalid("state", "allowed are %s, %s and %s", strings.Join(api.Statuses, ", "), api.EndsSoon, api.WithProblems)
 	} else if order == nil {
 		return out, api.Invalid("order", "allowed are name, number and status")
 	}
@@ -187,7 +187,7 @@ func findChannels(all []api.Channel, r *http.Request) (out api.Channels, _ error
 	for i := range all {
 		c := &all[i]
 		addUp(&out.Counts, c)
-		if (state == "" || state == c.Status || state == api.WithProblems && len(c.Problems) > 0) &&
+		if (state == "" || state == c.Status || state == api.WithProblems && len(c.Problems) > 0 || state == api.EndsSoon && endsSoon(c)) &&
 			(len(p.words) == 0 || p.matches(searched(c))) {
 			found = append(found, c)
 		}

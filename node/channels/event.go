@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"weir/encoder"
 	"weir/encoder/added"
 	"weir/internal/protocol/api"
 	"weir/node/admin"
@@ -58,6 +59,14 @@ func (l *Lineup) withExtraTime(name string, c config.Channel) config.Channel {
 }
 
 func dateText(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// Preview implements [admin.Encoder].
+func (t *Transcoder) Preview(name, after string) (encoder.Preview, bool) {
+	if e := t.encoder.Load(); e != nil {
+		return e.Preview(name, after)
+	}
+	return encoder.Preview{}, false
+}
 
 // Extend implements [admin.Encoder].
 func (t *Transcoder) Extend(name string, by time.Duration) error {

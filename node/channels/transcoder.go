@@ -494,6 +494,8 @@ func (t *Transcoder) unencoded(name string, c *config.Channel) encoder.Status {
 	if !c.OnAir {
 		x.State = encoder.Stopped
 	}
+	x.Start, _ = config.Date(c.Start) // both were checked
+	x.End, _ = config.Date(c.End)
 	for _, text := range c.Input {
 		in, _ := input.Parse(text) // the config has checked it
 		x.Inputs = append(x.Inputs, encoder.InputStatus{Input: in.String(), State: "closed"})

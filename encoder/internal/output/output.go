@@ -90,6 +90,12 @@ func New(o Options) (*Output, error) {
 	return x, nil
 }
 
+// Successor returns an Output with the same options that has published nothing.
+func (o *Output) Successor() *Output {
+	next, _ := New(o.opts) // it has accepted them before
+	return next
+}
+
 // Run uploads until ctx is done, and returns when all uploads have ended. Files queued before Run are uploaded, too.
 func (o *Output) Run(ctx context.Context) {
 	o.opts.Backlog.outputs.Add(1)

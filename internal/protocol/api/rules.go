@@ -53,6 +53,7 @@ const (
 	AfterSync                               // that node, once it has read what the others have written
 	ToChannel                               // the origin of {channel}
 	ToChannelUnstored                       // that origin, for a change that needs no database
+	ToEncoder                               // the node that reads the inputs of {channel}
 	ToChannelsAssets                        // the origin of the body's channel, which has the DVR to cut from
 	ToChannelsCatalog                       // the origin of {channel}, or of the body's, which knows what it airs
 	ToJob                                   // the origin with the job of {film}, of {name}, or of the body's film

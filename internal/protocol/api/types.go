@@ -141,6 +141,7 @@ type Encoder struct {
 	State      string    `json:"state" enum:"on_air,starting,failing,waiting,idle,stopped,ended"`
 	OnDemand   bool      `json:"on_demand,omitempty"`  // True if its inputs are open only while it has viewers.
 	Since      time.Time `json:"since,omitzero"`       // When the current input went on air.
+	Event      *Event    `json:"event,omitempty"`      // When the channel is on air, if it has a start or an end.
 	Input      string    `json:"input,omitempty"`      // The input that is on air.
 	Inputs     []Input   `json:"inputs"`               // Its inputs, the preferred one first.
 	Renditions []string  `json:"renditions,omitempty"` // The renditions that it encodes. It is absent if the input is copied.
