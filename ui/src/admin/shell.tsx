@@ -2,6 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Wordmark } from "../design/icons";
+import { EndingEvents } from "./channels/event";
 import { Login, logOut } from "./login";
 import {
   ApiError,
@@ -91,6 +92,7 @@ function Shell({ banner }: { banner: ComponentChildren }) {
             This node has no admin token, so the page can change nothing. Set <code>admin.token_file</code>.
           </Note>
         )}
+        <EndingEvents />
         <Boundary key={place}>
           {entry ? (
             <entry.view path={rest} />

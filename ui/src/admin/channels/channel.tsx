@@ -35,6 +35,8 @@ import {
 } from "../ui";
 import { ChannelViewers } from "../viewers";
 import { Details, Encoders, Inputs, Outputs, Renditions } from "./details";
+import { EventCard, isOffAir } from "./event";
+import { FeedPreview } from "./feed";
 import { EditChannel, useDefinition } from "./form";
 import { PushCard, useKeys, withdraw } from "./keys";
 import { at, back, type Channel, done, isPushed, pathOf, Start, Status, titleOf } from "./parts";
@@ -80,6 +82,7 @@ function Now({ of: c, definition }: { of: Channel; definition?: Definition }) {
   return (
     <>
       <Sentences tone={c.status === "live" ? "warn" : "bad"} all={c.problems} />
+      <EventCard of={c} />
       {has("origin") && (
         <div class="columns">
           <Card>
@@ -121,6 +124,7 @@ function Sentences({ tone, all }: { tone: "bad" | "warn" | "info"; all?: string[
 /** Screen plays a channel as soon as it is live, and else says why there is nothing to see. */
 function Screen({ of: c }: { of: Channel }) {
   const [opened, setOpened] = useState(false);
+  if (isOffAir(c)) return <FeedPreview of={c} />;
   // The preview's requests open a channel on demand and keep it open.
   const onDemand = !!c.encoder?.on_demand && ["live", "idle", "waiting"].includes(c.status ?? "");
   if (onDemand ? opened : c.status === "live" || (c.complete && !c.gone_at && c.renditions.length > 0)) {

@@ -20,6 +20,7 @@ import {
 } from "../ui";
 import { countOf, useViewers } from "../viewers/quality";
 import { BatchTools, Select, useSelection } from "./batch";
+import { startOf } from "./event";
 import { type Channel, inputName, pathOf, Start, Status, statuses, titleOf } from "./parts";
 
 export function ChannelList() {
@@ -106,6 +107,7 @@ export function ChannelList() {
             },
             { title: "Channel", kind: "title", sort: "name", cell: (c) => <Title of={c} /> },
             { title: "Status", sort: "status", cell: (c) => <Status of={c} /> },
+            rows?.some(startOf) && { title: "Event", cell: (c) => startOf(c) && format.dateTime(startOf(c)) },
             rows?.some((c) => c.number) && { title: "Number", sort: "number", cell: (c) => c.number },
             rows?.some((c) => c.tags) && { title: "Groups", cell: (c) => c.tags?.join(", ") },
             { title: "Source", kind: "detail", cell: (c) => <span class="dim">{sourceOf(c)}</span> },

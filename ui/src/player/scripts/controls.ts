@@ -29,4 +29,5 @@ import "media-chrome/dist/menu/media-rendition-menu-button.js";
 import "../watch/screen/screen.css";
 
 export { translateControls } from "../watch/screen/labels.ts";
+export { EventNotice } from "../watch/screen/notice.tsx";
 export { EmbeddedScreen, Screen } from "../watch/screen/screen.tsx";

@@ -1,5 +1,6 @@
 // Times, durations and episode numbers in the viewer's language.
 
+import { now } from "../service/service.ts";
 import { locale, t } from "./texts.ts";
 
 type Time = string | number | Date;
@@ -23,7 +24,7 @@ export const clock = (time: Time, seconds = false) => (seconds ? toSecond : toMi
 /** Returns "Today", "Yesterday", "Tomorrow" or a date. */
 export function day(time: Time): string {
   const midnight = (of: Time) => new Date(of).setHours(0, 0, 0, 0);
-  const days = Math.round((midnight(time) - midnight(Date.now())) / 86_400_000);
+  const days = Math.round((midnight(time) - midnight(1000 * now())) / 86_400_000);
   const name = (["time.yesterday", "time.today", "time.tomorrow"] as const)[days + 1];
   return name ? t(name) : toDate(time);
 }

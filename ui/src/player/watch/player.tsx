@@ -9,6 +9,7 @@ import type { Details, Programme } from "../service/api.ts";
 import { edgeURL, pageURL, type Title } from "../service/link.ts";
 import type { Problem } from "../service/problem.ts";
 import { t } from "../texts/texts.ts";
+import { recordedFrom, useEvent } from "./event.ts";
 import { Message } from "./message.tsx";
 import { keepHistory, pastProgramme, positionOf } from "./resume.ts";
 import type { WeirVideo } from "./video.ts";
@@ -29,7 +30,7 @@ const autoplay = new URLSearchParams(location.search).get("autoplay") !== "0";
 const directoryOf = ({ kind, name }: Title) => edgeURL(`/${kind}/${encodeURIComponent(name)}/`);
 
 /** Plays the title in the element, and the next one when the properties change. */
-function useTitle({ kind, name, start, embedded, entry }: Props) {
+function useTitle({ kind, name, start, embedded, entry }: Props, { held, replay }: ReturnType<typeof useEvent>) {
   const element = useRef<WeirVideo>(null);
   const [opened, setOpened] = useState<{ media?: WeirVideo; past?: Programme; started?: boolean }>({});
   // A title's last position is noted when the properties are already those of the next.
@@ -60,7 +61,14 @@ function useTitle({ kind, name, start, embedded, entry }: Props) {
     };
     setOpened({ media });
     if (!embedded) media.focus({ preventScroll: true }); // for the keys
-    if (kind === "live" && start) pastProgramme(name, start).then((past) => open(start - (past?.start ?? 0), past));
+    if (held) return;
+    const openAt = async (at: number) => {
+      const past = await pastProgramme(name, at);
+      if (replay) open(0, { title: "", ...past, ...replay });
+      else open(past ? at - past.start : await recordedFrom(name, at), past);
+    };
+    const at = replay?.start ?? start;
+    if (kind === "live" && at) openAt(at);
     else if (kind === "live" || embedded) open(start);
     else copyIsRecent().then(() => open(start ?? positionOf(title)));
     // A reload continues the video.
@@ -69,27 +77,29 @@ function useTitle({ kind, name, start, embedded, entry }: Props) {
       left = true;
       media.close();
     };
-  }, [kind, name, start, embedded]);
+  }, [kind, name, start, embedded, held, replay]);
   return { element, ...opened };
 }
 
 /** Tells apart the reasons for which the edge may not find a stream. */
 function refine(problem: Problem | undefined, { kind, entry }: Props, past?: Programme): Problem | undefined {
   if (past && (problem === "unknown" || problem === "off_air")) return "gone";
+  if (entry === undefined && (problem === "unknown" || problem === "off_air")) return undefined;
   if (problem !== "unknown") return problem;
-  if (entry === undefined) return undefined;
   return entry && kind === "live" ? "off_air" : `unknown_${kind}`;
 }
 
 export function Player(props: Props) {
   const { kind, name, entry, embedded, alone } = props;
   const directory = directoryOf(props);
-  const { element, media, past, started } = useTitle(props);
+  const event = useEvent(name, entry, props.start);
+  const { element, media, past, started } = useTitle(props, event);
   // The player has started muted, and the viewer has not turned the sound on yet.
   const [silent, setSilent] = useState(true);
 
   const shift = media?.timeshift;
-  const problem = refine(media?.playback?.problem.value, props, past);
+  const problem = event.held ? "off_air" : refine(media?.playback?.problem.value, props, past);
+  const notice = event.noticeFor(problem, started);
   // Only the DVR itself can tell whether a channel that is not listed has one.
   const mayHaveDVR = entry ? entry.catchup && (started || problem === "off_air") : entry === null && started;
   const probe = () => mayHaveDVR && shift?.probe(entry?.catchup);
@@ -100,7 +110,9 @@ export function Player(props: Props) {
   const hasChrome = !!controls;
   const earlyKeys = useEarlyKeys(!controls && !embedded);
   const Screen = embedded ? controls?.EmbeddedScreen : controls?.Screen;
-  usePrefetch(hasChrome && !autoplay && !started);
+  // The controls of an earlier release lack it.
+  const EventNotice = controls?.EventNotice;
+  usePrefetch(hasChrome && (!autoplay || event.held) && !started);
 
   return (
     <div class="player">
@@ -130,9 +142,11 @@ export function Player(props: Props) {
             {t("player.soundOn")}
           </button>
         )}
-        {problem ? (
+        {notice && EventNotice ? (
+          <EventNotice notice={notice} entry={entry} playReplay={event.playReplay} leave={event.leave} />
+        ) : problem && (!notice || controls) ? (
           <Message problem={problem} retry={() => media?.playback?.load(shift && { url: shift.url, live: true })} />
-        ) : starting ? (
+        ) : starting || notice ? (
           // Media Chrome would take a video that waits for its engine for a paused one.
           <div
             slot="centered-chrome"

@@ -6,6 +6,7 @@ import { navigate } from "../../page/router.ts";
 import { endpoint, get } from "../../service/api.ts";
 import { account, pageURL } from "../../service/link.ts";
 import { t } from "../../texts/texts.ts";
+import { playsFrom } from "../event.ts";
 import type { PanelName, Showing } from "./screen.tsx";
 import { play } from "./transport.ts";
 import { switchTo } from "./zapping.ts";
@@ -31,14 +32,14 @@ export function Actions({ kind, name, entry, past, media, problem, list, hasMore
     const programme = shown?.programme.url ? shown.programme : entry?.now;
     if (shift !== media.timeshift) return; // The viewer has zapped meanwhile.
     play(media);
-    if (shift && programme) shift.startAt(programme.start);
+    if (shift && programme) shift.startAt(playsFrom(programme));
     else media.currentTime = 0;
   };
   return (
     <div class="screen-actions">
       {list && <Action icon="list" text={t(`screen.${list}`)} act={() => open(list)} />}
       {(shift ? entry?.now?.url : !problem) && <Action icon="again" text={t("screen.startOver")} act={startOver} />}
-      {past && <Action icon="channel" text={t("screen.goLive")} act={() => switchTo({ kind, name })} />}
+      {past && (entry?.event?.state ?? "live") === "live" && <Action icon="channel" text={t("screen.goLive")} act={() => switchTo({ kind, name })} />}
       {next && <Action icon="skip" text={t("screen.nextEpisode")} act={() => switchTo(next)} />}
       {entry && hasMore && (
         <Action icon="heart" text={t("screen.favourite")} pressed={liked} act={() => setFavourite(item, !liked)} />

@@ -1,0 +1,74 @@
+// The times of an event, its extra time, and the warning before its end.
+import { api, body, Card, ChangeButton, Facts, format, href, Note, now, toast, usePoll } from "../ui";
+import { at, type Channel, hasChannels, titleOf } from "./parts";
+
+/** For so many milliseconds after the end weir keeps an encoder connected. */
+const waitsForExtraTime = 30 * 60_000;
+
+export const startOf = (c: Channel) => c.encoder?.event?.start;
+
+const endOf = (c: Channel) => Date.parse(c.encoder?.event?.end ?? "");
+
+/** mayGoOn is true for an event that runs, or that its end has cut a short while ago. */
+const mayGoOn = (c: Channel) =>
+  c.state !== "ended" && c.state !== "removed" && now() < endOf(c) + waitsForExtraTime && c.encoder?.state !== "waiting";
+
+/** isOffAir is true where an event's inputs may deliver what viewers do not get: before its start, and after its end. */
+export const isOffAir = (c: Channel) =>
+  c.encoder?.state === "waiting" ||
+  (c.encoder?.state === "ended" && mayGoOn(c) && c.encoder.inputs.some((input) => input.state === "ready"));
+
+function Extend({ of: c, minutes, primary }: { of: Channel; minutes: number; primary?: boolean }) {
+  async function extend() {
+    const request = { ...at(c.channel), body: { by: 60 * minutes } };
+    const changed = await body(api.POST("/api/v1/channels/{channel}/extend", request));
+    if (changed.warning) toast(changed.warning, "warn");
+    return `${titleOf(c)} has ${minutes} more minutes.`;
+  }
+  return (
+    <ChangeButton kind={primary ? "primary" : undefined} onClick={extend}>
+      Add {minutes} minutes
+    </ChangeButton>
+  );
+}
+
+function when(time?: string) {
+  if (!time) return undefined;
+  const ahead = (Date.parse(time) - now()) / 1000;
+  return `${format.dateTime(time)}, ${ahead > 0 ? `in ${format.duration(Math.round(ahead))}` : format.ago(time)}`;
+}
+
+export function EventCard({ of: c }: { of: Channel }) {
+  const event = c.encoder?.event;
+  if (!event) return null;
+  const buttons = mayGoOn(c) && [5, 15, 30].map((minutes) => <Extend key={minutes} of={c} minutes={minutes} />);
+  const isCut = c.encoder?.state === "ended" && isOffAir(c);
+  return (
+    <Card title="Event" actions={buttons}>
+      <Facts across of={{ Start: when(event.start), End: when(event.end) ?? "When you end it" }} />
+      {isCut && <Note tone="warn">The event has ended, but its feed still runs. Extra time puts it on air again.</Note>}
+    </Card>
+  );
+}
+
+/** EndingEvents warns in every view before an end cuts a running feed. */
+export function EndingEvents() {
+  const params = { query: { state: "ending", limit: 5 } };
+  // An origin of an earlier release refuses that state, and the views say what else fails.
+  const { data } = usePoll((signal) => hasChannels() && api.GET("/api/v1/channels", { params, signal }), [], 5000);
+  return (
+    <>
+      {data?.channels.map((c) => (
+        <Note key={c.channel} tone="warn">
+          <div class="row ending" role="status">
+            <span>
+              <a href={href(["channels", c.channel])}>{titleOf(c)}</a> ends at {format.clock(endOf(c))}, which cuts its
+              running feed.
+            </span>
+            <Extend of={c} minutes={15} primary />
+          </div>
+        </Note>
+      ))}
+    </>
+  );
+}
