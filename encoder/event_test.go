@@ -34,6 +34,43 @@ func TestAnEventIsRescheduledEndsAndIsRepeated(t *testing.T) {
 	h.publishes("90p", 1)
 }
 
+// An operator previews the feed for some seconds, of which the origin receives nothing, also not after the start. Extra
+// time after the end needs no new connection.
+func TestAFeedIsPreviewedAndStaysConnected(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	cam := h.camera(h.port(), "-g", "25")
+	c := h.channel(cam.url, "copy")
+	c.Stall, c.Start = time.Hour, time.Now().Add(time.Hour)
+	h.set(c)
+	var first, p Preview
+	h.until("the preview starts", func() bool { first, _ = h.e.Preview("c", ""); return first.Next != "" })
+	if len(first.Tracks) != 2 || first.Tracks[0].Init == nil || len(first.Tracks[0].Media) == 0 {
+		t.Fatalf("the first preview has %d tracks, or lacks their media", len(first.Tracks))
+	}
+	p = first
+	for range 10 {
+		h.until("the preview goes on", func() bool { p, _ = h.e.Preview("c", p.Next); return len(p.Tracks[0].Media) > 0 })
+	}
+	if status, _ := h.get("/live/c/index.m3u8"); status != 404 {
+		t.Errorf("before the start the origin responds with %d", status)
+	}
+	c.Start = time.Now()
+	h.set(c)
+	if early := c.Start.Sub(h.publishes("180p", 1).Segments[0].ProgramDateTime); early > 2*startSlack {
+		t.Errorf("viewers get %v from before the start", early)
+	}
+	c.End = time.Now()
+	h.set(c)
+	h.until("the playlist ends", func() bool { return h.media("180p").EndList })
+	c.End = time.Now().Add(time.Hour)
+	h.set(c)
+	h.until("extra time is live", func() bool { m := h.media("180p"); return m != nil && !m.EndList })
+	if p, _ = h.e.Preview("c", first.Next); p.Tracks[0].Init != nil {
+		t.Error("the input was opened again")
+	}
+}
+
 // The channel is stopped, or weir is down, when an event ends. Viewers still get to the end of its playlists.
 func TestAnEventEndsThatIsNotOnAir(t *testing.T) {
 	t.Parallel()

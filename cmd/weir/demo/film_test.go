@@ -40,9 +40,9 @@ func TestTheDemoHasAGuideAndAFilm(t *testing.T) {
 	}
 	var home viewerapi.Home
 	lacksGuide := func(c viewerapi.Title) bool {
-		return c.Now == nil || c.Next == nil || c.Now.End-c.Now.Start <= 2*filmSeconds
+		return c.Event == nil && (c.Now == nil || c.Next == nil || c.Now.End-c.Now.Start <= 2*filmSeconds)
 	}
-	want := viewerapi.Counts{Channels: 6, Movies: 8, Series: 1}
+	want := viewerapi.Counts{Channels: 7, Movies: 8, Series: 1}
 	for end := time.Now().Add(8 * ample); home.Counts != want || slices.ContainsFunc(home.OnNow, lacksGuide); time.Sleep(200 * time.Millisecond) {
 		home = viewerapi.Home{}
 		read(base+viewerapi.Root+"home", &home)

@@ -35,6 +35,9 @@ func (s *stage) fillLibrary(ctx context.Context, ffmpeg string) error {
 	if err := l.addTestCard(ctx); err != nil {
 		return fmt.Errorf("add %s: %w", filmName, err)
 	}
+	if err := l.addEvent(ctx); err != nil {
+		return fmt.Errorf("add %s: %w", eventName, err)
+	}
 	for i, v := range videos() {
 		err := l.addVideo(ctx, v)
 		if err == nil && v.station != nil {

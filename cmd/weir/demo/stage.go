@@ -346,7 +346,7 @@ func (s *stage) introduce(out io.Writer, duration time.Duration) error {
 	line("watch", "http://%s/play/live/%s?token=%s\n", edge.Addrs().Viewers, Channel, t)
 	if s.dir != "" {
 		line("browse", "http://%s/play/?token=%s", edge.Addrs().Viewers, t)
-		line("", "More channels, movies and a series appear there during the first minute.\n")
+		line("", "A match, more channels, movies and a series appear there during the first minute.\n")
 	}
 	line("operate", "%s", login)
 	line("", "That link logs in once. After that, log in with %s\n", s.admin)

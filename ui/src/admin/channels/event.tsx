@@ -11,7 +11,10 @@ const endOf = (c: Channel) => Date.parse(c.encoder?.event?.end ?? "");
 
 /** mayGoOn is true for an event that runs, or that its end has cut a short while ago. */
 const mayGoOn = (c: Channel) =>
-  c.state !== "ended" && c.state !== "removed" && now() < endOf(c) + waitsForExtraTime && c.encoder?.state !== "waiting";
+  c.state !== "ended" &&
+  c.state !== "removed" &&
+  now() < endOf(c) + waitsForExtraTime &&
+  c.encoder?.state !== "waiting";
 
 /** isOffAir is true where an event's inputs may deliver what viewers do not get: before its start, and after its end. */
 export const isOffAir = (c: Channel) =>

@@ -39,7 +39,9 @@ export function Actions({ kind, name, entry, past, media, problem, list, hasMore
     <div class="screen-actions">
       {list && <Action icon="list" text={t(`screen.${list}`)} act={() => open(list)} />}
       {(shift ? entry?.now?.url : !problem) && <Action icon="again" text={t("screen.startOver")} act={startOver} />}
-      {past && (entry?.event?.state ?? "live") === "live" && <Action icon="channel" text={t("screen.goLive")} act={() => switchTo({ kind, name })} />}
+      {past && (entry?.event?.state ?? "live") === "live" && (
+        <Action icon="channel" text={t("screen.goLive")} act={() => switchTo({ kind, name })} />
+      )}
       {next && <Action icon="skip" text={t("screen.nextEpisode")} act={() => switchTo(next)} />}
       {entry && hasMore && (
         <Action icon="heart" text={t("screen.favourite")} pressed={liked} act={() => setFavourite(item, !liked)} />
