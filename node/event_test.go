@@ -39,14 +39,14 @@ func TestAnEventOfTheConfigFileGetsExtraTime(t *testing.T) {
 				return strings.Contains(text, fmt.Sprintf(`"end":%d`, want.Unix()))
 			})
 			var refusal api.Error
-			say(t, "POST", url+"/news/extend", adminToken, "", &refusal)
+			say(t, "POST", url+"/news/extend", adminToken, "{}", &refusal)
 			if refusal.Reason != "no_end" {
 				t.Errorf("a channel without an end: %+v", refusal)
 			}
 		})
 	}
 	plan(end)
-	run("extended", end.Add(20*time.Minute), "", `{"by": 300}`)
+	run("extended", end.Add(20*time.Minute), "{}", `{"by": 300}`)
 	run("restarted", end.Add(20*time.Minute))
 	plan(end.Add(time.Minute))
 	run("moved", end.Add(time.Minute))

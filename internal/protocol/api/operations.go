@@ -131,7 +131,7 @@ func channelOperations() []Operation {
 			Responses: ok(Channel{})},
 		{ID: "extendEvent", Route: "POST /api/v1/channels/{channel}/extend", On: both, Summary: "Give an event extra time",
 			Allow: Operators, Redact: Nothing, Audit: Listed, Forward: ToChannel,
-			Description: "The body may be empty. It moves the channel's end, which viewers and the encoder do not notice. After the end it puts the channel on air again. For a channel of the config file it holds until that file has another end.",
+			Description: "It moves the channel's end, which viewers and the encoder do not notice. After the end it puts the channel on air again. For a channel of the config file it holds until that file has another end.",
 			Body:        ExtendRequest{}, Responses: ok(Channel{})},
 		{ID: "previewInput", Route: "GET /api/v1/channels/{channel}/preview", On: both, Summary: "Get the latest seconds of a channel's input",
 			Allow: TokenHolders, Redact: URLPaths, Audit: Silent, Forward: ToEncoder,

@@ -30,7 +30,7 @@ export function EventNotice({ notice, entry, playReplay, leave }: Props) {
   }, [isOver]);
   return (
     <div id="event-notice" class="message" data-notice={notice} slot="centered-chrome" {...{ noautohide: "" }}>
-      {notice === "upcoming" ? entry && <Countdown {...entry} /> : <h2 role="alert">{t(`notice.${notice}`)}</h2>}
+      {notice === "upcoming" ? entry && <Countdown {...entry} /> : <h2 aria-live="polite">{t(`notice.${notice}`)}</h2>}
       {(notice === "late" || notice === "cancelled") && <p>{t(`notice.${notice}Advice`)}</p>}
       {notice === "ended" && state === "over" && <p>{t("notice.noReplay")}</p>}
       {notice === "ended" && state === "replay" && (
