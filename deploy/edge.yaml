@@ -663,8 +663,14 @@ brand:
   #logo: /catalog/images/0123456789abcdef0123456789abcdef
   # The colour of buttons and highlights. It needs quotes, since # begins a comment.
   #colour: "#2f81f7"
-  # How viewers reach you. The app shows it as text.
+  # How viewers reach you. They can click a URL or an email address in it.
   #contact: help@tv.example.com
+  # Where visitors buy a subscription. The app shows it at the login, on a television
+  # as a QR code. It replaces {title} by what they have opened, such as live/final.
+  #sign_up_url: https://shop.example.com/join?title={title}
+  # Where subscribers renew, or buy a package that they lack. The app also replaces
+  # {subscriber} by their name. See docs/subscribers.md.
+  #renew_url: https://shop.example.com/renew?name={subscriber}&title={title}
 
 # The viewers' app at /play/, with a page for each channel and video,
 # and the embedded player below /embed/. See docs/player.md.           (all live)
@@ -707,6 +713,9 @@ profiles:
   # Remember what viewers have watched, and where they stopped. Without it, profiles
   # still have favourites, languages and age limits.
   history: true
+  # Subscribers can change their password, and log their other devices out. Turn it
+  # off if your own site manages passwords. It does not depend on serve.
+  self_service: true
 
 # Limits on the clients of listen and cluster.peers. (all live)
 limits:

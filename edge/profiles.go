@@ -47,14 +47,14 @@ func (s *profileServer) serves(req *web.Request) bool {
 
 func (s *profileServer) serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	code, path := cutPrefix(req.Path)
-	r := profiles.Request{Method: req.Method, Path: path, Body: req.Body, Client: s.access.Client(req)}
+	r := profiles.Request{Method: req.Method, Path: path, Body: req.Body, Client: s.access.Client(req), Player: req.Header.Get("User-Agent")}
 	if code != "" {
 		r.Account = func() (*subscribers.Account, error) { return s.access.Link(req, code) }
 	} else if err := s.access.LimitAddress(req); err != nil {
 		return s.reply.refuse(req, cache.Other, err), nil
 	}
 	resp, err := s.service.Respond(ctx, r)
-	if errors.Is(err, profiles.ErrUnavailable) { // the service has logged why
+	if errors.Is(err, profiles.ErrUnavailable) || errors.Is(err, profiles.ErrUnconfirmed) { // the service has logged why
 		return s.reply.refuse(req, cache.Other, err), nil
 	}
 	return s.reply.finish(ctx, req, resp, err)

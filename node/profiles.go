@@ -27,12 +27,12 @@ func tableFile(cfg *config.Origin, name string) string {
 
 // openProfiles makes the store of viewers' profiles. It returns nil if the origin cannot have subscribers.
 func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore,
-	subscribers profiles.Subscribers) (*profiles.Server, error) {
+	registry *subscribers.Registry) (*profiles.Server, error) {
 	file := tableFile(cfg, records.ProfilesFile)
 	if cfg.Subscribers.Secret == "" || file == "" && r.database == nil {
 		return nil, nil
 	}
-	o := profiles.Options{Subscribers: subscribers, Peer: r.peerWithSameRecords, Log: env.log, Registerer: env.registry,
+	o := profiles.Options{Subscribers: registry, ChangeLogin: registry.ChangeLogin, Peer: r.peerWithSameRecords, Log: env.log, Registerer: env.registry,
 		Activity: profiles.ActivityOptions{Keeps: func() bool { return env.config().Activity.Keep }}}
 	if file != "" {
 		o.File = records.NewTableFile(file)

@@ -14,7 +14,8 @@ func (e *edgeNode) serveViewerAPI(cfg *config.Edge, o *edge.Options) {
 	o.LineupFile = cfg.StateFile("lineup.json.gz")
 	o.Service = func() viewerapi.Service {
 		cfg := e.live.get()
-		return viewerapi.Service{Identity: viewerapi.Identity(cfg.Brand), Profiles: cfg.Profiles.Serve && e.profiles != nil, History: cfg.Profiles.History}
+		return viewerapi.Service{Identity: viewerapi.Identity(cfg.Brand), Profiles: cfg.Profiles.Serve && e.profiles != nil, History: cfg.Profiles.History,
+			SelfService: cfg.Profiles.SelfService && e.profiles != nil}
 	}
 	o.Watched = func() (map[string]float64, error) { return e.census.Hours(popularDays) }
 }

@@ -85,6 +85,12 @@ func printSubscriber(ctx context.Context, e env, client *api.Client, s api.Subsc
 			t.line(more[0], more[1])
 		}
 	}
+	if !s.ChangedPassword.IsZero() {
+		t.line("changed password", at(s.ChangedPassword, time.Now()))
+	}
+	if !s.LoggedOutOthers.IsZero() {
+		t.line("logged out others", at(s.LoggedOutOthers, time.Now()))
+	}
 	printWarnings(e, s.Warnings)
 	return t.print(e.out)
 }

@@ -1,5 +1,5 @@
 // Package profiles serves the viewers' API about profiles, and logs televisions in by a code. It also takes
-// subscribers' playbacks and refusals to the origins.
+// subscribers' playbacks and refusals, and their own changes of a password or a link, to the origins.
 //
 // It promises that a link reaches only its own profiles, that a child gets the subscriber's link only for the PIN, and
 // that changes to a memory and logins are accepted while no origin responds.
@@ -35,7 +35,7 @@ import (
 )
 
 // Settings say what the operator offers.
-type Settings struct{ Serve, History bool }
+type Settings struct{ Serve, History, SelfService bool }
 
 // Options configures a [Service]. The first four are required.
 type Options struct {
@@ -103,8 +103,12 @@ func New(o Options) *Service {
 		"startLogin":    {serve: s.startLogin, always: true},
 		"pollLogin":     {serve: s.pollLogin, always: true},
 		"confirmLogin":  {serve: s.confirmLogin, always: true},
+
+		"getSubscription": {serve: s.subscription, always: true},
+		"changePassword":  {serve: s.changePassword, always: true},
+		"logOutOthers":    {serve: s.logOutOthers, always: true},
 	}
-	for _, op := range slices.Concat(viewerapi.ProfileOperations(), viewerapi.LoginOperations()) {
+	for _, op := range slices.Concat(viewerapi.ProfileOperations(), viewerapi.LoginOperations(), viewerapi.AccountOperations()) {
 		s.routes = append(s.routes, route{op, handlers[op.ID]})
 	}
 	return s
@@ -155,6 +159,7 @@ type Request struct {
 	Method, Path string
 	Body         io.Reader // may be nil
 	Client       netip.Addr
+	Player       string // the User-Agent
 	// Account checks the viewer's link. It is nil if they have none.
 	Account func() (*subscribers.Account, error)
 }

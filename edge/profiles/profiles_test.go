@@ -42,7 +42,7 @@ func (s *Service) post(t *testing.T, path, body string) string {
 const memoryPath, sintel = "profiles/main/memory", `{"kind":"vod","name":"sintel","at":1}`
 
 func TestBadInputIsRefusedBeforeItIsQueuedOrSent(t *testing.T) {
-	s := alone(&Settings{true, true})
+	s := alone(&Settings{Serve: true, History: true})
 	history := func(old, new string) string { return `{"history":[` + strings.Replace(sintel, old, new, 1) + `]}` }
 	for path, bodies := range map[string][]string{
 		memoryPath: {"", "[", history("vod", "book"), history("sintel", ""), history("sintel", "<b>"), history("sintel", strings.Repeat("x", 201)),

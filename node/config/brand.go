@@ -14,6 +14,9 @@ type Brand struct {
 	Logo    string `yaml:"logo" kind:"image" live:"true"`
 	Colour  string `yaml:"colour" kind:"colour" live:"true"`
 	Contact string `yaml:"contact" kind:"text" live:"true"`
+
+	SignUpURL string `yaml:"sign_up_url" kind:"shop" live:"true"`
+	RenewURL  string `yaml:"renew_url" kind:"shop" live:"true"`
 }
 
 const (

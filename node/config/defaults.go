@@ -45,7 +45,7 @@ func DefaultEdge() *Edge {
 		Player: Player{Latency: PlayerLatencyAuto},
 		Xtream: Xtream{TimeZone: "UTC"},
 
-		Profiles: Profiles{Serve: true, History: true},
+		Profiles: Profiles{Serve: true, History: true, SelfService: true},
 
 		OriginHost: OriginHostUpstream,
 		OriginTLS:  OriginTLS{MinVersion: "1.2"},

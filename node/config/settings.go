@@ -71,7 +71,9 @@ func settingGroups() []settingGroup {
 			{"brand.name", edge, "Service name", "Viewers see it in the app, and on their home screen.", ""},
 			{"brand.logo", edge, "Logo", "The app shows it on a dark background, and has it as its icon.", ""},
 			{"brand.colour", edge, "Colour", "The colour of the app's buttons and highlights, such as #2f81f7.", ""},
-			{"brand.contact", edge, "Contact", "How viewers reach you, such as an email address or a phone number.", ""},
+			{"brand.contact", edge, "Contact", "How viewers reach you, such as an email address, a URL or a phone number.", ""},
+			{"brand.sign_up_url", edge, "Sign-up URL", "Where visitors buy a subscription. The app puts the title that they have opened in the place of {title}.", ""},
+			{"brand.renew_url", edge, "Renewal URL", "Where subscribers renew, or buy a package. The app fills in {subscriber} and {title}.", ""},
 		}},
 		{"Player", []setting{
 			{"player.serve", edge, "Web player", "Viewers can watch in a browser, at /play/.", ""},
@@ -89,6 +91,7 @@ func settingGroups() []settingGroup {
 		{"Profiles", []setting{
 			{"profiles.serve", edge, "Subscribers' profiles", "Subscribers have profiles, which follow them from one device to the next.", ""},
 			{"profiles.history", edge, "Playback history", "The app remembers what viewers have watched, and where they stopped.", ""},
+			{"profiles.self_service", edge, "Self-service", "Subscribers can change their password, and log their other devices out.", ""},
 			{"activity.keep", origin, "Playbacks and refusals", "A subscriber's view shows what they played and were refused in the last two weeks.", "Turning it off erases those of all subscribers for good."},
 		}},
 		{"IPTV apps", []setting{

@@ -72,6 +72,7 @@ var kinds = map[string]kind{
 	"brand":  {brandExample, asIs(checkBrand)},
 	"image":  {imageExample, asIs(checkImage)},
 	"colour": {colourExample, colour},
+	"shop":   {shopExample, shopURL},
 
 	"edgehost":    {edgeHostExample, EdgeHost},
 	"hostpattern": {hostPatternExample, hostPattern},

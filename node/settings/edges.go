@@ -141,7 +141,7 @@ func isHarmless(key string) bool {
 	switch key {
 	case "brand.colour", "player.serve", "player.latency", "player.hosts", "xtream.serve", "xtream.time_zone", "tokens.streams", "tokens.streams_per":
 		return true
-	case "profiles.serve", "profiles.history", "quality.auto", "quality.min_height", "quality.max_height", "quality.caps":
+	case "profiles.serve", "profiles.history", "profiles.self_service", "quality.auto", "quality.min_height", "quality.max_height", "quality.caps":
 		return true
 	}
 	return false

@@ -51,6 +51,8 @@ type Options struct {
 	Subscribers Subscribers
 	Peer        func() web.Handler // returns the other origin of a pair, or nil; may be nil
 	Activity    ActivityOptions
+	// ChangeLogin stores a subscriber's own change of their password or link; nil: none is confirmed.
+	ChangeLogin func(context.Context, *subscriber.LoginChange) error
 
 	Log        *slog.Logger          // nil: discard
 	Registerer prometheus.Registerer // nil: no metrics
@@ -177,6 +179,9 @@ func (s *Server) respond(ctx context.Context, c *profile.Call) (reply profile.Re
 	switch {
 	case waiting > maxCalls:
 		err = errBusy
+	case c.Op == profile.Store && c.Login != nil && s.o.ChangeLogin != nil:
+		err = s.o.ChangeLogin(limited, c.Login)
+		return profile.Reply{LoginStored: err == nil}, err // the edge logs a failure
 	case c.Op == profile.Store && len(c.Changes) == 0:
 		reply.Receipt, err = s.activity.take(limited, c.Notes)
 		s.noteOfActivity(ctx, err)

@@ -44,6 +44,7 @@ type importer struct {
 	result     api.SubscribersImport
 	noPackage  int
 	pastPasses int
+	repeated   int // passwords that their subscribers have replaced
 }
 
 // Import adds the subscribers of a CSV file, and changes those that exist. A column that the file lacks changes nothing.
@@ -205,6 +206,9 @@ func (im *importer) finish() ([]edit, error) {
 	case im.result.Generated > 0 && !im.dryRun:
 		im.result.Passwords = byteOrderMark + "name,password,link\r\n" + im.passwords.String()
 	}
+	if im.repeated > 0 {
+		im.warnings = append(im.warnings, fmt.Sprintf("subscribers who have replaced the file's password by their own keep that, and the file has %d of them", im.repeated))
+	}
 	im.result.Warnings = im.warnings
 	if im.noPackage > 0 {
 		im.result.Warnings = append(im.warnings, fmt.Sprintf("subscribers without a package may watch nothing, and this import leaves %d without one", im.noPackage))
@@ -243,6 +247,9 @@ func (im *importer) read(row *row) (old, e *entry, generated string, err error) 
 	}
 	if field := im.lostZeros(row, old); field >= 0 {
 		return nil, nil, "", im.about(row.line, field, errors.New("weir has this number with zeros in front, which a spreadsheet has dropped: "+asText))
+	}
+	if im.repeatsReplaced(old, req.Password) {
+		im.repeated++
 	}
 	if e, err = im.edited(old, name, &req); err != nil {
 		return nil, nil, "", problem{row.line, api.FieldsOf(err)[0].Error()}

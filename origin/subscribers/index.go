@@ -21,7 +21,8 @@ type entry struct {
 	version          int64
 	stamp            subscriber.Stamp
 	terms            unique.Handle[terms]
-	isKept           bool // it comes from an offer
+	isKept           bool        // it comes from an offer
+	own              *ownChanges // nil: they have made none
 }
 
 // terms are what many subscribers have in common.
@@ -47,11 +48,13 @@ type stored struct {
 	MaxHeight  int    `json:"max_height,omitempty"`
 	MaxBitrate int64  `json:"max_bitrate,omitempty"`
 	Suspended  bool   `json:"suspended,omitempty"`
+
+	Own *ownChanges `json:"own_login,omitempty"`
 }
 
 func (e *entry) stored() *stored {
 	t := e.terms.Value()
-	return &stored{e.name, e.hash[:], t.secret, e.externalID, e.note, e.created, e.expires, t.packages, t.streams, t.maxHeight, t.maxBitrate, t.suspended}
+	return &stored{e.name, e.hash[:], t.secret, e.externalID, e.note, e.created, e.expires, t.packages, t.streams, t.maxHeight, t.maxBitrate, t.suspended, e.own}
 }
 
 // decodeEntry refuses what would make edges refuse the whole feed.
@@ -72,7 +75,7 @@ func (s *stored) entry(rec records.Record) (*entry, error) {
 		return nil, errors.New("it has a value that is not allowed")
 	}
 	return &entry{subscriber.Fold(s.Name), s.Name, s.ExternalID, s.Note, subscriber.Hash(s.Hash), s.Created, s.Expires, rec.Version, stampOf(&rec),
-		unique.Make(terms{packages, s.Streams, s.MaxHeight, s.MaxBitrate, s.Suspended, s.Secret}), false}, nil
+		unique.Make(terms{packages, s.Streams, s.MaxHeight, s.MaxBitrate, s.Suspended, s.Secret}), false, s.Own}, nil
 }
 
 // change returns the entry as the feed has it; nil for nil.

@@ -23,3 +23,8 @@ func newMetrics(reg prometheus.Registerer, subscribers, kept func() float64) met
 	return metrics{metric.Begin(with.CounterVec("weir_origin_subscriber_feed_requests_total", "Requests of edges for subscribers, by result.", "result"),
 		resultChanges, resultAll, resultWrongSecret, resultUnavailable)}
 }
+
+func newOwnCounts(reg prometheus.Registerer) *prometheus.CounterVec {
+	return metric.Begin(metric.With(reg).CounterVec("weir_origin_self_service_total", "Subscribers' own changes of their password or link, by action.", "action"),
+		actionPassword, actionLogout)
+}

@@ -26,6 +26,7 @@ import (
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/subscriber"
 	"weir/internal/storage/records"
+	ratelimit "weir/internal/transport/limit"
 )
 
 // The kinds of records. The key of a subscriber is their folded name.
@@ -69,6 +70,9 @@ type Registry struct {
 	removals removals
 	faults   faultlog.Log
 
+	ownLimit  *ratelimit.Keyed // of subscribers' own changes
+	ownCounts *prometheus.CounterVec
+
 	// writing is full from the reading of what a change replaces until it is in the index. Those who wait get their turns
 	// in order, whereas a mutex would let the next step of an import overtake them.
 	writing chan struct{}
@@ -93,6 +97,7 @@ func New(o Options) *Registry {
 	r.offers = map[string]*offer{}
 	r.writing = make(chan struct{}, 1)
 	r.imports.wake = make(chan struct{}, 1)
+	r.ownLimit, r.ownCounts = ratelimit.NewKeyed(ownChangeRate), newOwnCounts(o.Registerer)
 	r.feed = newFeed(r, newMetrics(o.Registerer, r.size, r.keptSize))
 	for i, kind := range [...]string{offerKind, packageKind, subscriberKind} {
 		r.follows[i] = records.NewFeed(stoppable{o.Records}, kind, r.apply)

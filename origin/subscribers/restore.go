@@ -138,6 +138,9 @@ func (w *restoration) addSubscriber(ctx context.Context, rec records.Record) (er
 		e.version, e.stamp = old.version, old.stamp // so that only their values are compared
 	}
 	isEdit := old != nil && old.created == e.created
+	if isEdit {
+		e.own = old.own // their own changes have happened
+	}
 	if old != nil && !isEdit {
 		out.Notes = append(out.Notes, "one of this name was added after the snapshot, and is replaced: that one's link and profiles end")
 	}

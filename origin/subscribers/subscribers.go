@@ -96,6 +96,7 @@ func (r *Registry) describe(e *entry) api.Subscriber {
 	if e.expires != 0 {
 		s.Expires = time.Unix(e.expires, 0).UTC()
 	}
+	e.describeOwn(&s)
 	if e.isKept {
 		s.Warnings = append(s.Warnings, "only edges had them like this: weir store kept shows the difference, and any change takes them back")
 	}
@@ -150,6 +151,7 @@ const maxOvertaken = 5
 
 func (r *Registry) setOnce(ctx context.Context, name string, req api.SubscriberRequest, add bool) (s api.Subscriber, added bool, _ error) {
 	var generated string
+	var repeated bool
 	err := r.change(ctx, func() ([]records.Change, error) {
 		old, err := r.find(name)
 		added = old == nil
@@ -163,6 +165,7 @@ func (r *Registry) setOnce(ctx context.Context, name string, req api.SubscriberR
 			generated = subscriber.NewPassword()
 			req.Password = &generated
 		}
+		repeated = r.repeatsReplaced(old, req.Password)
 		e, err := r.edited(old, name, &req)
 		if err != nil || e == old {
 			return nil, err
@@ -173,6 +176,9 @@ func (r *Registry) setOnce(ctx context.Context, name string, req api.SubscriberR
 		s, err = r.withLink(name)
 		s.Password = generated
 		s.Warnings = append(s.Warnings, pastPasses(req.Passes, time.Now())...)
+	}
+	if repeated {
+		s.Warnings = append(s.Warnings, ownPasswordStays)
 	}
 	return s, added, err
 }
@@ -210,7 +216,7 @@ func (r *Registry) edited(old *entry, name string, req *api.SubscriberRequest) (
 	} else if err := checkName(name); err != nil {
 		return nil, err
 	}
-	if p := req.Password; p != nil {
+	if p := req.Password; p != nil && !r.repeatsReplaced(old, p) {
 		if *p == "" || !isLine(*p, subscriber.MaxPassword) {
 			return nil, api.Invalid("password", "must be one line of 1 to %d bytes", subscriber.MaxPassword)
 		}
@@ -218,6 +224,7 @@ func (r *Registry) edited(old *entry, name string, req *api.SubscriberRequest) (
 			e.hash = hash
 		}
 		t.secret = r.keys.HashID()
+		e.forgetReplaced()
 	}
 	var badExpiry error
 	if req.Expires != nil {

@@ -30,6 +30,8 @@ func TestSellingSubscriptions(t *testing.T) {
 		m.Contains(m.Sh("curl -fsS http://tv.example.com:8090/s/login -d username=ann -d password="+password), `"link"`)
 		m.Run(m.Block("sh", "subscribers renew"))
 		m.Contains(m.Run(m.Block("sh", "--pass final")), "final until")
+		m.Run(m.Block("sh", "brand.renew_url"))
+		m.Get("/catalog/viewer/v1/service", "https://shop.example.com/renew?name={subscriber}")
 		m.Contains(m.Run(m.Block("sh", "tokens.streams")), "refuse-newest")
 		m.Save(m.Block("text", "exp_date"), "customers.csv")
 		m.Run(m.Block("sh", "subscribers import"))

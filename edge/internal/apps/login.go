@@ -2,6 +2,7 @@ package apps
 
 import (
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -30,7 +31,8 @@ func (s *Server) serveLogin(req *web.Request) (*web.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if a.Refusal != nil {
+	mayRenew := errors.Is(a.Refusal, subscribers.ErrExpired) && f.Get("even_expired") == "true"
+	if a.Refusal != nil && !mayRenew {
 		return nil, a.Refusal
 	}
 	return jsonResponse(map[string]string{"link": a.Prefix, "name": a.Name})

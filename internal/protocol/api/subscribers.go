@@ -44,11 +44,14 @@ type Subscriber struct {
 	Warnings   []string  `json:"warnings,omitempty"`    // Why they cannot watch or log in, other than by their state, and what to check about their passes.
 	// The packages that they have until some time, each with its end. A pass stays here for up to 30 days after that.
 	Passes map[string]time.Time `json:"passes,omitempty"`
+
+	ChangedPassword time.Time `json:"changed_password,omitzero"`  // When they last changed their password themselves.
+	LoggedOutOthers time.Time `json:"logged_out_others,omitzero"` // When they last logged their other devices out, which replaced their link.
 }
 
 // A SubscriberRequest adds or changes a subscriber. A field that is left out stays as it is.
 type SubscriberRequest struct {
-	Password   *string   `json:"password,omitempty"`    // Without it, weir generates one for a new subscriber. Another password changes the link too.
+	Password   *string   `json:"password,omitempty"`    // Without it, weir generates one for a new subscriber. Another password changes the link too. Your last one, which they have since replaced by their own, changes nothing and returns a warning.
 	ExternalID *string   `json:"external_id,omitempty"` // Their ID in your billing system, which no other subscriber may have.
 	Note       *string   `json:"note,omitempty"`        // Your own text about them, of up to 1,000 bytes.
 	Packages   *[]string `json:"packages,omitempty"`    // What they may watch. The default is the package all while there is no other and the request has no passes, and else none.

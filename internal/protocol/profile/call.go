@@ -31,7 +31,7 @@ type Op string
 
 // The calls, and the fields that they need. Those from Read to SetPIN return the Household, with the memory of Profile alone.
 const (
-	Store   Op = "store"   // Changes, or else Notes; returns Receipt for those
+	Store   Op = "store"   // Changes, Notes or Login; returns Receipt for notes, and LoginStored
 	Read    Op = "read"    // Owner, perhaps Profile
 	Add     Op = "add"     // Owner, Profile, Fields
 	Replace Op = "replace" // likewise
@@ -50,6 +50,7 @@ type Call struct {
 	Op      Op                      `json:"op"`
 	Changes []Change                `json:"changes,omitempty"`
 	Notes   []Note                  `json:"notes,omitempty"` // origins of earlier releases ignore them
+	Login   *subscriber.LoginChange `json:"login,omitempty"` // likewise
 	Owner   subscriber.ID           `json:"owner,omitempty"`
 	Profile string                  `json:"profile,omitempty"`
 	Fields  viewerapi.ProfileFields `json:"fields,omitzero"`
@@ -89,6 +90,8 @@ type Reply struct {
 	Notes     []Note    `json:"notes,omitempty"`
 	Receipt   Receipt   `json:"receipt,omitempty"`
 	Cursor    string    `json:"cursor,omitempty"`
+
+	LoginStored bool `json:"login_stored,omitempty"`
 }
 
 // An envelope has a reply or an error.

@@ -2,8 +2,8 @@ package profile
 
 import "strings"
 
-// WrongPassword is the reason of a login with a subscriber's name and another password. No viewer receives this code,
-// since it would tell them that the name exists.
+// WrongPassword is the reason of a login with a subscriber's name and another password. Only a viewer who has the link
+// receives this code, since it tells them that the name exists.
 const WrongPassword = "wrong_password"
 
 // The reasons of the errors that an edge passes on from an origin. It does not read their own codes.

@@ -6,15 +6,19 @@ type Identity struct {
 	Logo    string `json:"logo,omitempty"`    // The path of its logo, which needs no credentials.
 	Colour  string `json:"colour,omitempty"`  // Its accent colour, such as #2f81f7.
 	Contact string `json:"contact,omitempty"` // How viewers reach the operator, as plain text.
+	// Where visitors buy a subscription. Replace {title} by the ID of the title that they want, and {subscriber} by their name. Percent-encode both, and leave them empty if there is none.
+	SignUpURL string `json:"sign_up_url,omitempty"`
+	RenewURL  string `json:"renew_url,omitempty"` // Where subscribers renew, or buy a package. It has the same placeholders.
 }
 
 // A Service is what an app has to know before a viewer logs in.
 type Service struct {
 	Identity
-	Login    bool  `json:"login"`    // The service has subscribers, who can log in.
-	Profiles bool  `json:"profiles"` // Subscribers have profiles.
-	History  bool  `json:"history"`  // Apps may keep what viewers have watched.
-	Time     int64 `json:"time"`     // The time of the edge, for devices whose clocks are wrong.
+	Login       bool  `json:"login"`        // The service has subscribers, who can log in.
+	Profiles    bool  `json:"profiles"`     // Subscribers have profiles.
+	History     bool  `json:"history"`      // Apps may keep what viewers have watched.
+	SelfService bool  `json:"self_service"` // Subscribers can change their password, and log their other devices out.
+	Time        int64 `json:"time"`         // The time of the edge, for devices whose clocks are wrong.
 }
 
 // The kinds of titles.
@@ -158,6 +162,7 @@ type Login struct {
 
 // Credentials are a subscriber's name and password.
 type Credentials struct {
-	Username string `json:"username"` // Their name.
-	Password string `json:"password"` // Their password.
+	Username    string `json:"username"`               // Their name.
+	Password    string `json:"password"`               // Their password.
+	EvenExpired bool   `json:"even_expired,omitempty"` // With true, an expired subscriber gets their link too, by which an app can show their expiry.
 }

@@ -37,6 +37,7 @@ func Sections() []api.Section {
 		{Name: "Browsing", Description: "These list only what the viewer may watch. Any other title is 404, as if it did not exist.", Operations: browsingOperations()},
 		{Name: "Profiles", Description: "These need a subscriber's link, and their times are Unix milliseconds. While no origin responds, all but changes to a memory are 503.", Operations: ProfileOperations()},
 		{Name: "Login by code", Description: "A television shows a code, and the subscriber confirms it on a device that is logged in.", Operations: LoginOperations()},
+		{Name: "Account", Description: "These need the subscriber's own link, which may have expired. After a change without a response, or with 503 change_unconfirmed, log in: another link shows that it was made.", Operations: AccountOperations()},
 		{Name: "Playback", Description: "The URIs in playlists are relative, so they keep the viewer's prefix.", Operations: playbackOperations()},
 	}
 }

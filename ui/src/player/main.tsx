@@ -5,9 +5,9 @@ import { signal } from "@preact/signals";
 import { type ComponentType, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { startSync } from "./memory/sync.ts";
+import { loadApp } from "./page/loading.ts";
 import { renewPolicy, revalidatePage } from "./page/revalidate.ts";
 import { routeTitle, startRouter } from "./page/router.ts";
-import { loadPart } from "./page/scripts.ts";
 import { markUseOfKeys } from "./remote/keys.ts";
 import { followChildsProfile, reloadIfAccountChanged, subPath } from "./service/link.ts";
 import { loadService } from "./service/service.ts";
@@ -16,7 +16,6 @@ import { needsLogin } from "./watch/login.tsx";
 import { Message } from "./watch/message.tsx";
 import { Embed, Watch } from "./watch/watch.tsx";
 
-const loadApp = loadPart<typeof import("./scripts/app.tsx")>("app", { styles: true });
 const app = signal<ComponentType | undefined>(undefined);
 
 /** Loads the views for browsing until that succeeds, and shows them. */

@@ -67,6 +67,8 @@ export function Subscriber({ name }: { name: string }) {
                     "External ID": s.external_id,
                     Note: s.note,
                     Added: format.date(s.created),
+                    "Changed their password": s.changed_password && format.dateTime(s.changed_password),
+                    "Logged out other devices": s.logged_out_others && format.dateTime(s.logged_out_others),
                   }}
                 />
               </Card>

@@ -49,6 +49,19 @@ export function stopStoring() {
   dropped = true;
 }
 
+/** Keeps the main profile's copy for the subscriber's next link. */
+export function moveCopy(link: string) {
+  const [from, to] = [account?.link ?? link, link].map((one) => `${keyPrefix}main-${checksum(one)}`) as [
+    string,
+    string,
+  ];
+  const kept = localStorage.getItem(from);
+  if (!kept || from === to) return;
+  stopStoring();
+  localStorage.removeItem(from);
+  localStorage.setItem(to, kept);
+}
+
 /** Replaces fields of the copy. */
 export function store(fields: Copy) {
   const next = { ...copy.peek(), ...fields };

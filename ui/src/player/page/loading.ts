@@ -35,6 +35,8 @@ export function useLineIsFree(starting: boolean): boolean {
   return free;
 }
 
+export const loadApp = loadPart<typeof import("../scripts/app.tsx")>("app", { styles: true });
+
 type Controls = typeof import("../scripts/controls.ts");
 
 const loadControls = loadPart<Controls>("controls", { styles: true });

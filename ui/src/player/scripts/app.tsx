@@ -1,1 +1,2 @@
+export { Help } from "../browse/account/shop.tsx";
 export { App } from "../browse/shell/app.tsx";

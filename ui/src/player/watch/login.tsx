@@ -3,7 +3,7 @@
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { forgetDevice } from "../memory/memory.ts";
-import { account, pageURL, setAccount } from "../service/link.ts";
+import { account, pageURL, reloadIfAccountChanged, setAccount } from "../service/link.ts";
 import type { Problem } from "../service/problem.ts";
 import { service } from "../service/service.ts";
 import { t } from "../texts/texts.ts";
@@ -14,11 +14,16 @@ export const needsLogin = signal(false);
 /** Another site could cover an iframe's form with its own. */
 export const offersLogin = () => window === top && !!service.value?.login;
 
+/** Whether another tab has written to the storage, as it does when it has replaced the subscriber's link. */
+let storageChanged = false;
+addEventListener("storage", () => (storageChanged = true));
+
 /** Replaces the page with the login if that solves a problem. It returns whether to hold the problem's message back. */
 export function useLogin(problem: Problem): boolean {
   const helps = problem === "token_missing" || problem === "subscriber_unknown";
   const offered = helps && offersLogin();
   useEffect(() => {
+    if (offered && storageChanged) reloadIfAccountChanged();
     if (offered) needsLogin.value = true;
   }, [offered]);
   return offered || (helps && !service.value);

@@ -1,11 +1,11 @@
 // The two screens of a login by code: the television shows the code, and a phone that is logged in confirms it.
 
-import { useEffect, useMemo, useState } from "preact/hooks";
-import { encode } from "uqr";
+import { useEffect, useState } from "preact/hooks";
 import type { Account } from "../../service/link.ts";
 import { type Problem, problemOf } from "../../service/problem.ts";
 import { t } from "../../texts/texts.ts";
 import { Form, Refusal } from "../ui/form.tsx";
+import { QRCode } from "../ui/qr.tsx";
 import { Heading } from "../ui/states.tsx";
 import { linkPath, viewURL } from "../urls.ts";
 import { post } from "./send.ts";
@@ -66,16 +66,6 @@ export function ShowCode({ onConfirmed }: { onConfirmed: (account: Account) => v
       </div>
       {code && <QRCode text={`${location.origin}${linkPath}#code=${code}`} />}
     </div>
-  );
-}
-
-function QRCode({ text }: { text: string }) {
-  const { data, size } = useMemo(() => encode(text, { border: 4 }), [text]);
-  const modules = data.flatMap((row, y) => row.map((dark, x) => (dark ? `M${x} ${y}h1v1h-1z` : "")));
-  return (
-    <svg viewBox={`0 0 ${size} ${size}`} shape-rendering="crispEdges" aria-hidden="true">
-      <path d={modules.join("")} />
-    </svg>
   );
 }
 

@@ -1,15 +1,18 @@
 // A subscriber's login, by name and password or by a code. The browser keeps their link, and never the password.
 
 import { useState } from "preact/hooks";
+import { moveCopy } from "../../memory/copy.ts";
 import { forgetDevice } from "../../memory/memory.ts";
 import { isTelevision } from "../../remote/keys.ts";
-import { type Account, account, pageURL, setAccount, subPath } from "../../service/link.ts";
-import { Failure, request } from "../../service/problem.ts";
+import { type Account, account, pageURL, setAccount } from "../../service/link.ts";
+import { Failure } from "../../service/problem.ts";
 import { t } from "../../texts/texts.ts";
 import { Form } from "../ui/form.tsx";
-import { Contact, Heading } from "../ui/states.tsx";
+import { Heading } from "../ui/states.tsx";
 import { currentView } from "../urls.ts";
 import { ShowCode } from "./code.tsx";
+import { logInWith } from "./send.ts";
+import { Contact, Offer, signUpURL } from "./shop.tsx";
 
 /** Continues with what the viewer came for. A token in the URL would hide the login. */
 function logIn({ name, link }: Account) {
@@ -17,6 +20,7 @@ function logIn({ name, link }: Account) {
   next.searchParams.delete("token");
   if (account && account.name !== name) forgetDevice();
   try {
+    if (account?.name === name) moveCopy?.(link); // The main.js of 1.0.0 lacks it.
     setAccount({ name, link }, next.href);
   } catch {
     throw new Failure("no_storage");
@@ -24,8 +28,7 @@ function logIn({ name, link }: Account) {
 }
 
 async function sendPassword(field: (name: string) => string) {
-  const body = new URLSearchParams({ username: field("username").trim(), password: field("password") });
-  logIn(await (await request(`${location.origin}${subPath}/s/login`, { method: "POST", body })).json());
+  logIn(await logInWith(field("username").trim(), field("password")));
 }
 
 export function Login() {
@@ -59,6 +62,7 @@ export function Login() {
           {t(byCode ? "login.byPassword" : "login.byCode")}
         </button>
       )}
+      <Offer url={signUpURL()} verb="shop.signUp" />
       <Contact />
     </div>
   );

@@ -1,8 +1,8 @@
 // The API's operations that change something. Unlike the player, their callers need the edge's exact reason.
 
 import { apiRoot, type ResponseOf, type Routes } from "../../service/api.ts";
-import { edgeURL, subPath } from "../../service/link.ts";
-import { abortAfter, Failure } from "../../service/problem.ts";
+import { type Account, edgeURL, subPath } from "../../service/link.ts";
+import { abortAfter, Failure, problemOf, request } from "../../service/problem.ts";
 import { atSite } from "../../service/site.ts";
 
 type BodyOf<O> = O extends { requestBody?: { content: { "application/json": infer T } } } ? T : never;
@@ -19,4 +19,20 @@ export async function post<R extends keyof Routes>(
   const response = await fetch(atSite?.(url) ?? url, init); // The main.js of 1.0.0 lacks atSite.
   if (!response.ok) throw new Failure(/^[a-z_]+/.exec(await response.text())?.[0] ?? "unreachable");
   return response.json();
+}
+
+/** Returns the subscriber's link. One who has expired gets it too, and so sees their expiry and can renew. */
+export async function logInWith(username: string, password: string): Promise<Account> {
+  const body = new URLSearchParams({ username, password, even_expired: "true" });
+  return (await request(`${location.origin}${subPath}/s/login`, { method: "POST", body })).json();
+}
+
+/** Waits a few seconds at most until the page's address knows a new link. Another edge may have made it. */
+export async function awaitLink(link: string) {
+  const url = `${location.origin}${subPath}${link}${apiRoot}account`;
+  for (let attempt = 0; attempt < 10; attempt++) {
+    const problem = await request(url, { signal: abortAfter(2) }).then(() => "", problemOf);
+    if (problem !== "subscriber_unknown") return;
+    await new Promise((done) => setTimeout(done, 500));
+  }
 }

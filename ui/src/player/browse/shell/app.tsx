@@ -14,7 +14,9 @@ import { Account } from "../account/account.tsx";
 import { ChooseProfile } from "../account/choose.tsx";
 import { ConfirmCode } from "../account/code.tsx";
 import { EditProfile } from "../account/edit.tsx";
+import { EndNotice } from "../account/expiry.tsx";
 import { Login } from "../account/login.tsx";
+import { ChangePassword, LogOutOthers } from "../account/password.tsx";
 import { ChangePIN } from "../account/pin.tsx";
 import { mayChoose, mustChoose, useProfiles } from "../account/profiles.ts";
 import { Home } from "../home/home.tsx";
@@ -51,6 +53,8 @@ const subscribersViews = new Map<string, ComponentType>([
   ["profiles", ChooseProfile],
   ["profile", EditProfile],
   ["pin", ChangePIN],
+  ["password", ChangePassword],
+  ["devices", LogOutOthers],
   ["link", ConfirmCode],
 ]);
 
@@ -63,7 +67,8 @@ export function App() {
   const plain = (content: ComponentChildren) => <Shell>{content}</Shell>;
   if (!service.value) return plain(<Pending />);
   if (needsLogin.value || (wantsLogin && offersLogin())) return plain(<Login />);
-  if (problem && isRefusal(problem)) return plain(<Pending problem={problem} />);
+  const seesAccount = problem === "subscriber_expired" && ["account", "password", "devices"].includes(view);
+  if (problem && isRefusal(problem) && !seesAccount) return plain(<Pending problem={problem} />);
   if (view === "home" && mustChoose()) return plain(<ChooseProfile />);
   const channel = view === "home" && home && onlyChannel(home);
   if (channel) return <Watch kind="live" name={channel.name} alone />;
@@ -71,6 +76,7 @@ export function App() {
   const View = views.get(view) ?? (account && window === top ? subscribersViews.get(view) : undefined) ?? Home;
   return (
     <Shell counts={home?.counts}>
+      {View === Home && <EndNotice />}
       <View />
     </Shell>
   );

@@ -13,7 +13,8 @@ interface Place {
 /** The places of the history's entries, by depth. */
 const places: Place[] = [];
 
-const controls = 'main a:not([tabindex="-1"]), main button, main input';
+/** A hasty OK on Home should play, and not lead to the shop. */
+const controls = 'main a:not([tabindex="-1"]):not(#renew), main button, main input';
 
 /** Returns the control at which a view begins. In a view that has scrolled, that is the first on the screen. */
 export function firstControl(): HTMLElement | undefined {

@@ -17,6 +17,11 @@ const refusals: Record<Problem, TextKey> = {
   no_such_profile: "state.gone",
   bad_request: "refused.input",
   no_storage: "refused.storage",
+  wrong_password: "refused.password",
+  bad_password: "refused.newPassword",
+  passwords_differ: "refused.differ",
+  self_service_off: "refused.selfService",
+  change_unconfirmed: "refused.unconfirmed",
 };
 
 export function Refusal({ problem }: { problem?: Problem }) {

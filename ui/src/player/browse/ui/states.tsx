@@ -8,7 +8,11 @@ import { isRefusal, type Problem } from "../../service/problem.ts";
 import { service } from "../../service/service.ts";
 import { t } from "../../texts/texts.ts";
 import { LogOut, useLogin } from "../../watch/login.tsx";
+import { Help, Purchase, useShopURL, wantedTitle } from "../account/shop.tsx";
+import { isChild } from "../account/subscription.ts";
 import { viewURL } from "../urls.ts";
+
+export { Contact } from "../account/shop.tsx";
 
 /** Names the view, also in the browser's tab. */
 export function Heading({ text, unseen }: { text: string; unseen?: boolean }) {
@@ -39,11 +43,17 @@ export const Pending = ({ problem }: { problem?: Problem }) => (problem ? <Troub
 
 /** Is Pending for one title, which may have been removed. */
 export function PendingTitle({ problem }: { problem?: Problem }) {
-  if (problem !== "unknown") return <Pending problem={problem} />;
+  return problem === "unknown" ? <Gone /> : <Pending problem={problem} />;
+}
+
+/** The edge does not tell a title that is gone from one that the viewer has not bought. */
+function Gone() {
+  const mayBeSold = !!useShopURL() && !!wantedTitle();
   return (
     <div class="vacant" role="alert">
       <Icon name="info" />
-      <Heading text={t("state.gone")} />
+      <Heading text={t(mayBeSold ? "state.withheld" : "state.gone")} />
+      {mayBeSold && <Purchase onBought={() => location.reload()} />}
       <a class="button" href={viewURL("home")}>
         {t("view.home")}
       </a>
@@ -59,25 +69,20 @@ function Trouble({ problem }: { problem: Problem }) {
       <Icon name="warning" />
       <Heading text={headline} />
       <p>{advice}</p>
-      <Contact />
+      <Help problem={problem} retry={() => location.reload()} />
       <div class="actions" data-row>
         {isRefusal(problem) && problem !== "token_missing" && problem !== "token_expired" && (
           <button type="button" onClick={() => location.reload()}>
             {t("player.retry")}
           </button>
         )}
+        {problem === "subscriber_expired" && !isChild() && (
+          <a class="button" href={viewURL("account")}>
+            {t("view.account")}
+          </a>
+        )}
         {problem.startsWith("subscriber_") && <LogOut />}
       </div>
     </div>
-  );
-}
-
-export function Contact() {
-  const contact = service.value?.contact;
-  if (!contact) return null;
-  return (
-    <p class="dim">
-      {t("state.contact")} <bdi>{contact}</bdi>
-    </p>
   );
 }

@@ -1,0 +1,34 @@
+// What the subscriber has bought, and until when. The edge responds from its own copy.
+
+import { endpoint, type Schema, useAPI } from "../../service/api.ts";
+import { account } from "../../service/link.ts";
+import { locale } from "../../texts/texts.ts";
+import { household } from "./profiles.ts";
+
+export type Subscription = Schema<"Subscription">;
+
+/** Whether the device is in a child's profile. The length of its link tells that before the profiles have loaded. */
+export const isChild = () => !!household.value?.child || /^\/s\/\w{28}$/.test(account?.link ?? "");
+
+/** Reads the subscription every so many seconds. A guest and a child have none. */
+export const useSubscription = (seconds?: number) =>
+  useAPI(account && !isChild() ? endpoint("account") : undefined, seconds);
+
+/** Returns when nothing plays any more: at the expiry, or with the last of the packages. */
+export function endOf({ expires = Infinity, packages }: Subscription): number {
+  return packages.length ? Math.min(expires, Math.max(...packages.map(({ ends = Infinity }) => ends))) : expires;
+}
+
+let format: Intl.DateTimeFormat | undefined;
+
+/** Returns the date and the time of day of Unix seconds. */
+export function dateOf(seconds: number): string {
+  format ??= new Intl.DateTimeFormat(`${locale}-u-nu-latn-ca-gregory`, {
+    year: "numeric",
+    month: "long",
+    day: "numeric",
+    hour: "numeric",
+    minute: "2-digit",
+  });
+  return format.format(1000 * seconds);
+}

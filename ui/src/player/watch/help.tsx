@@ -1,0 +1,26 @@
+// Adds the operator's shop and contact to a message. They are part of app.js, so that the first frame does not wait for them.
+
+import { useEffect, useState } from "preact/hooks";
+import { loadApp } from "../page/loading.ts";
+import type { Problem } from "../service/problem.ts";
+import { service } from "../service/service.ts";
+import { loadTexts } from "../texts/texts.ts";
+
+export function LateHelp(props: { problem: Problem; retry: () => void }) {
+  const [app, setApp] = useState<Awaited<ReturnType<typeof loadApp>>>();
+  const { contact, sign_up_url, renew_url } = service.value ?? {};
+  const wanted = !!(contact || sign_up_url || renew_url) || props.problem === "subscriber_expired";
+  useEffect(() => {
+    let timer = 0;
+    const load = () =>
+      Promise.all([loadApp(), loadTexts()]).then(
+        ([exports]) => setApp(exports),
+        () => (timer = setTimeout(load, 3000)),
+      );
+    if (wanted) load();
+    return () => clearTimeout(timer);
+  }, [wanted]);
+  // The app.js of 1.0.0 has no Help.
+  if (app?.Help) return <app.Help {...props} />;
+  return contact ? <p dir="auto">{contact}</p> : null;
+}
