@@ -10,7 +10,7 @@ import (
 //go:embed dist
 var dist embed.FS
 
-// Files returns the bundles: the directories admin and player, and licences.txt. A binary that was built
+// Files returns the bundles: the directories admin, player and launcher, and licences.txt. A binary that was built
 // without npm has none of them.
 func Files() fs.FS {
 	files, err := fs.Sub(dist, "dist")

@@ -214,6 +214,7 @@ type commands struct {
 	Secret    secretCmd      `cmd:"" help:"Replace the secrets of links, subscribers, content keys, origins and the cluster."`
 	Subs      subscribersCmd `cmd:"" name:"subscribers" help:"Add, list, renew, suspend, import and export subscribers."`
 	Package   packagesCmd    `cmd:"" name:"packages" help:"Make and change the packages of channels and videos that subscribers have."`
+	TVApp     tvAppCmd       `cmd:"" name:"tv-app" help:"Write your app for the televisions of LG and Samsung."`
 	Purge     purgeCmd       `cmd:"" help:"Remove objects from the caches of all edges of a cluster."`
 	Check     checkCmd       `cmd:"" help:"Check config files and print the effective config."`
 	Backup    backupCmd      `cmd:"" help:"Copy the store of an origin, which may be running, into a directory."`

@@ -81,24 +81,23 @@ func (h *Handler) iconFile(ctx context.Context, req *web.Request, brand viewerap
 	size := iconSize(req.Path)
 	return loadcache.Compute(ctx, h.icons, iconURL(size, brand), func() ([]byte, int64, error) {
 		icon := image.NewRGBA(image.Rect(0, 0, size, size))
-		draw.Draw(icon, icon.Rect, paint(background), image.Point{}, draw.Src)
-		if brand.Logo == "" {
-			drawSymbol(icon, cmp.Or(brand.Colour, defaultColour))
-		} else {
-			logo, err := h.fetchLogo(ctx, req, brand.Logo)
-			if err != nil {
-				return nil, 0, fmt.Errorf("read brand.logo: %w", err)
-			}
-			drawLogo(icon, logo)
+		draw.Draw(icon, icon.Rect, Paint(Background), image.Point{}, draw.Src)
+		logo, err := h.fetchLogo(ctx, req, brand.Logo)
+		if err != nil {
+			return nil, 0, fmt.Errorf("read brand.logo: %w", err)
 		}
+		DrawEmblem(icon, logo, brand.Colour)
 		var out bytes.Buffer
-		err := png.Encode(&out, icon)
+		err = png.Encode(&out, icon)
 		return out.Bytes(), int64(out.Cap()), err
 	})
 }
 
-// fetchLogo requests the logo from the edge, as the viewer would.
+// fetchLogo requests the logo from the edge, as the viewer would. Without a path it returns nil.
 func (h *Handler) fetchLogo(ctx context.Context, req *web.Request, path string) (image.Image, error) {
+	if path == "" {
+		return nil, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, logoTimeout)
 	defer cancel()
 	resp, err := h.next.Serve(ctx, &web.Request{Method: http.MethodGet, Host: req.Host, Path: path, Remote: req.Remote, Counted: true})
@@ -113,6 +112,11 @@ func (h *Handler) fetchLogo(ctx context.Context, req *web.Request, path string) 
 	if err != nil {
 		return nil, err
 	}
+	return DecodeLogo(file)
+}
+
+// DecodeLogo reads a PNG or JPEG file, unless its image is too large.
+func DecodeLogo(file []byte) (image.Image, error) {
 	size, _, err := image.DecodeConfig(bytes.NewReader(file))
 	if err != nil {
 		return nil, err
@@ -122,6 +126,15 @@ func (h *Handler) fetchLogo(ctx context.Context, req *web.Request, path string) 
 	}
 	logo, _, err := image.Decode(bytes.NewReader(file))
 	return logo, err
+}
+
+// DrawEmblem draws a logo on a square icon, or for nil a play symbol in the brand's colour.
+func DrawEmblem(icon *image.RGBA, logo image.Image, colour string) {
+	if logo == nil {
+		drawSymbol(icon, cmp.Or(colour, DefaultColour))
+	} else {
+		drawLogo(icon, logo)
+	}
 }
 
 // drawLogo fits a logo into the safe zone of a maskable icon, which is a circle of four fifths of its size.
@@ -143,11 +156,11 @@ func drawSymbol(icon *image.RGBA, colour string) {
 	triangle.LineTo(0.78*size, 0.5*size)
 	triangle.LineTo(0.35*size, 0.75*size)
 	triangle.ClosePath()
-	triangle.Draw(icon, icon.Rect, paint(colour), image.Point{})
+	triangle.Draw(icon, icon.Rect, Paint(colour), image.Point{})
 }
 
-// paint takes a colour as #rrggbb.
-func paint(colour string) image.Image {
+// Paint takes a colour as #rrggbb.
+func Paint(colour string) image.Image {
 	c := color.RGBA{A: 0xff}
 	_, _ = fmt.Sscanf(colour, "#%02x%02x%02x", &c.R, &c.G, &c.B) // the config has checked it
 	return image.NewUniform(c)

@@ -16,10 +16,10 @@ import (
 // manifestPath has the Web App Manifest, by which a phone installs the app to its home screen.
 const manifestPath = "/play/manifest.webmanifest"
 
-// These are as the app's theme.css has them.
+// The colours of the app's pages and of a brand without its own, as the app's theme.css has them.
 const (
-	background    = "#0b0e14"
-	defaultColour = "#52c4e4"
+	Background    = "#0b0e14"
+	DefaultColour = "#52c4e4"
 )
 
 const defaultName = "TV"
@@ -37,7 +37,7 @@ func installTags(req *web.Request, kind string, brand viewerapi.Identity, subPat
 		favicon = link("icon", iconURL(faviconSize, brand))
 	}
 	return favicon + link("manifest", manifestPath+tokenQuery(req)) + link("apple-touch-icon", iconURL(appleSize, brand)) +
-		`<meta name="theme-color" content="` + background + `">`
+		`<meta name="theme-color" content="` + Background + `">`
 }
 
 // tokenQuery returns a query with only the request's token, or "". An installed app has to start with that.
@@ -62,8 +62,8 @@ func manifest(req *web.Request, brand viewerapi.Identity, subPath string, fields
 		"scope":            home,
 		"start_url":        home + tokenQuery(req),
 		"display":          "standalone",
-		"background_color": background,
-		"theme_color":      background,
+		"background_color": Background,
+		"theme_color":      Background,
 		"icons":            icons,
 	})
 	if err != nil {

@@ -84,7 +84,7 @@ func TestTheIconHasTheOperatorsLogoOrColour(t *testing.T) {
 	serveLogo := func(width int) {
 		var file bytes.Buffer
 		logo := image.NewRGBA(image.Rect(0, 0, width, 10))
-		draw.Draw(logo, logo.Rect, paint("#00ff00"), image.Point{}, draw.Src)
+		draw.Draw(logo, logo.Rect, Paint("#00ff00"), image.Point{}, draw.Src)
 		if err := png.Encode(&file, logo); err != nil {
 			t.Fatal(err)
 		}

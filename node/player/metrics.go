@@ -8,8 +8,8 @@ import (
 
 func newRequests(reg prometheus.Registerer) *prometheus.CounterVec {
 	return metric.Begin(metric.With(reg).CounterVec("weir_player_requests_total",
-		"Requests for the player's pages, by kind: catalog, page, embed, file, manifest, icon or refused.", "kind"),
-		kindCatalog, kindPage, kindEmbed, kindFile, kindManifest, kindIcon, kindRefused)
+		"Requests for the player's pages, by kind: catalog, page, embed, file, manifest, icon, login or refused.", "kind"),
+		kindCatalog, kindPage, kindEmbed, kindFile, kindManifest, kindIcon, kindLogin, kindRefused)
 }
 
 func newLimited(reg prometheus.Registerer) prometheus.Counter {

@@ -1,6 +1,7 @@
 // Package player serves the viewers' pages in front of an edge: the catalogue at /play/, a page for each channel and
 // video at /play/live/NAME and /play/vod/NAME, and the same below /embed/ for iframes. It leads browsers there from the
 // server's address and from subscribers' links, and has the manifest and the icons by which phones install the app.
+// A cookie that it sets keeps a device's login when the browser erases the page's storage.
 //
 // It promises that the pages need no token: their script requests the catalogue and the media as any
 // player does, so the edge decides what a viewer gets. All other requests reach the edge after a look at their path.
@@ -164,6 +165,7 @@ const (
 	kindFile     = "file"
 	kindManifest = "manifest"
 	kindIcon     = "icon"
+	kindLogin    = "login"
 	kindRefused  = "refused"
 )
 
@@ -178,6 +180,8 @@ func kindOf(path string) string {
 		return kindCatalog
 	case strings.HasPrefix(path, filesPath):
 		return kindFile
+	case isLoginPath(path):
+		return kindLogin
 	case path == manifestPath:
 		return kindManifest
 	case len(parts) == 2 && iconSize(path) > 0:
@@ -196,6 +200,9 @@ func (h *Handler) respond(ctx context.Context, req *web.Request, kind string) (*
 			h.limited.Inc()
 			return nil, &web.Error{Status: http.StatusTooManyRequests, Reason: "rate_address", RetryAfter: wait, Err: errors.New("too many requests from this address")}
 		}
+	}
+	if kind == kindLogin {
+		return serveLogin(req)
 	}
 	if req.Method != http.MethodGet && req.Method != http.MethodHead {
 		return nil, &web.Error{Status: http.StatusMethodNotAllowed, Reason: "method", Header: web.NewHeader("Allow", "GET, HEAD"),

@@ -43,6 +43,7 @@ var paths = map[string][]tier.Name{
 	"node/config":     {docs, deploy},
 	"node/membership": {node, edge},
 	"node/player":     {app},
+	"node/tvapp":      {app, docs},
 
 	"origin":                               {origin},
 	"origin/backup":                        {node},

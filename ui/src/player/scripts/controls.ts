@@ -27,7 +27,12 @@ import "media-chrome/dist/menu/media-captions-menu-button.js";
 import "media-chrome/dist/menu/media-rendition-menu.js";
 import "media-chrome/dist/menu/media-rendition-menu-button.js";
 import "../watch/screen/screen.css";
+import { registerKeys } from "../remote/tizen.ts";
+import { updateCookie } from "../service/cookie.ts";
 
 export { translateControls } from "../watch/screen/labels.ts";
 export { EventNotice } from "../watch/screen/notice.tsx";
 export { EmbeddedScreen, Screen } from "../watch/screen/screen.tsx";
+
+registerKeys();
+updateCookie(); // A viewer who logs in for a title may never browse.

@@ -33,13 +33,24 @@ export interface Account {
 /** Services below different paths of one host share the browser's storage. */
 const accountKey = `weir-account${subPath}`;
 
-function keptAccount(): Account | undefined {
+export function keptAccount(): Account | undefined {
   try {
     const kept: Account = JSON.parse(localStorage.getItem(accountKey) ?? "");
     return /^\/s\/\w+$/.test(kept.link) ? kept : undefined;
   } catch {
     return undefined; // There is none, or the browser allows this page no storage.
   }
+}
+
+/** Where cookie.ts has the edge keep a copy of the login, and the storage's key for what that copy is. */
+export const cookiePath = `${subPath}/play/login`;
+export const cookieKey = `weir-cookie${subPath}`;
+
+/** Makes that copy void until it is replaced. So a logout or a child's profile holds even if no edge responds. */
+export function voidCookie() {
+  localStorage.setItem(cookieKey, "void");
+  // biome-ignore lint/suspicious/noDocumentCookie: old browsers have no Cookie Store.
+  document.cookie = `weir-login-void=1;Path=${cookiePath};Max-Age=34560000`;
 }
 
 /** Logs in a subscriber who has opened their link, which the edge passes on in the fragment. */
@@ -51,6 +62,7 @@ function linkedAccount(): Account | undefined {
   const linked = kept?.link === link ? kept : { name: "", link };
   try {
     localStorage.setItem(accountKey, JSON.stringify(linked));
+    if (linked !== kept) voidCookie();
     history.replaceState(null, "", location.pathname + location.search);
   } catch {
     // Without storage the fragment stays, so that a reload works.
@@ -65,7 +77,8 @@ export const account = token ? undefined : (linkedAccount() ?? keptAccount());
 export function setAccount(next: Account | undefined, url?: string) {
   if (next) localStorage.setItem(accountKey, JSON.stringify(next));
   else localStorage.removeItem(accountKey);
-  if (url) history.replaceState(null, "", url);
+  voidCookie();
+  if (url) history.replaceState(history.state, "", url);
   location.reload();
 }
 

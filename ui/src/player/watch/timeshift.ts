@@ -75,7 +75,7 @@ export class Timeshift {
 
   /** Finds the start of the recording, at most once a minute. The depth is in seconds, if the catalogue has it. */
   async probe(depth?: number) {
-    if (Date.now() < this.#probed + 60_000 || this.playback.lifetime.ended) return;
+    if (Date.now() < this.#probed + 60_000 || this.playback.lifetime.ended || document.hidden) return;
     this.#probed = Date.now();
     this.#depth = Math.max(Math.min(depth ?? reach, reach), this.now - this.#programme);
     const last = roundDown(this.now - nearLive, 600);

@@ -29,7 +29,9 @@ import { Pending } from "../ui/states.tsx";
 import { currentView } from "../urls.ts";
 import { VideoDetails } from "../videos/details.tsx";
 import { Library } from "../videos/library.tsx";
+import { useCookie } from "./cookie.ts";
 import { Dial } from "./dial.tsx";
+import { ConfirmExit, useExit } from "./exit.tsx";
 import { Header } from "./header.tsx";
 import { useKeptPlace } from "./place.ts";
 import { Prefetch } from "./prefetch.ts";
@@ -61,12 +63,15 @@ const subscribersViews = new Map<string, ComponentType>([
 export function App() {
   const { data: home, problem } = useAPI(endpoint("home"), 60);
   useProfiles();
+  useExit();
+  const restoring = useCookie();
 
   const view = currentView();
   const wantsLogin = view === "login" || (subscribersViews.has(view) && !account);
   const plain = (content: ComponentChildren) => <Shell>{content}</Shell>;
+  if (view === "exit") return plain(<ConfirmExit />);
   if (!service.value) return plain(<Pending />);
-  if (needsLogin.value || (wantsLogin && offersLogin())) return plain(<Login />);
+  if (needsLogin.value || (wantsLogin && offersLogin())) return plain(restoring ? <Pending /> : <Login />);
   const seesAccount = problem === "subscriber_expired" && ["account", "password", "devices"].includes(view);
   if (problem && isRefusal(problem) && !seesAccount) return plain(<Pending problem={problem} />);
   if (view === "home" && mustChoose()) return plain(<ChooseProfile />);

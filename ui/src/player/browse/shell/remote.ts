@@ -65,7 +65,7 @@ function focusMenu() {
   scrollTo(0, 0);
 }
 
-/** Back leads from a long list to the menu, and from there to the view before. At Home it is the television's. */
+/** Back leads from a long list to the menu, and from there to the view before. At Home it is for exit.tsx. */
 function leave(from: HTMLElement): boolean {
   if (currentSection() && from.closest("main") && scrollY > 0) focusMenu();
   else if (currentView() !== "home") back();

@@ -1,0 +1,185 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"weir/bench/fixture/chromium"
+	"weir/bench/tier"
+)
+
+// behindSwitch returns the URL of a proxy before a service, which fails the requests whose paths begin with a text.
+func (s *service) behindSwitch() (site string, fail func(prefix string)) {
+	edge, err := url.Parse(s.Viewers)
+	s.must(edge, err)
+	var failing atomic.Value
+	failing.Store("")
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if prefix := failing.Load().(string); prefix != "" && strings.HasPrefix(r.URL.Path, prefix) {
+			http.Error(w, "Bad Gateway", http.StatusBadGateway)
+			return
+		}
+		httputil.NewSingleHostReverseProxy(edge).ServeHTTP(w, r)
+	}))
+	s.t.Cleanup(proxy.Close)
+	return proxy.URL, func(prefix string) { failing.Store(prefix) }
+}
+
+// writeTVApp returns the directory that weir tv-app has filled.
+func writeTVApp(t *testing.T, site string) string {
+	t.Helper()
+	dir := t.TempDir()
+	if out, err := exec.CommandContext(t.Context(), weirBinary, "tv-app", site, "--out", dir).CombinedOutput(); err != nil {
+		t.Fatalf("weir tv-app: %v\n%s", err, out)
+	}
+	return dir
+}
+
+func TestLGsPackagerAcceptsTheApp(t *testing.T) {
+	story(t, tier.App)
+	packager, err := filepath.Abs("judge-webos/node_modules/@webos-tools/cli/bin/ares-package.js")
+	if err != nil {
+		t.Fatal(err)
+	}
+	needPackage(t, packager)
+	dir := writeTVApp(t, startListed(t, 2, 1).Viewers)
+	run := func(args ...string) string {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), "node", append([]string{packager}, args...)...)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+t.TempDir())
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("ares-package %s: %v\n%s", args, err, out)
+		}
+		return string(out)
+	}
+	run("webos")
+	made, _ := filepath.Glob(filepath.Join(dir, "*_1.0.0_all.ipk"))
+	if len(made) != 1 {
+		t.Fatalf("the packages are %q", made)
+	}
+	if info := run("--info-detail", made[0]); !strings.Contains(info, `"disableBackHistoryAPI": true`) {
+		t.Errorf("the package has:\n%s", info)
+	}
+}
+
+// samsungsAPI is there only for the package's own page. A model throws for a key that it lacks.
+const samsungsAPI = `if (location.protocol === 'file:') window.tizen = {
+	tvinputdevice: {registerKey(name) {
+		if (name === 'MediaPlayPause') throw new DOMException(name, 'InvalidValuesError')
+		localStorage.keys = (localStorage.keys ?? '') + name + ' '
+	}},
+	application: {getCurrentApplication: () => ({exit: () => window.exited = true})},
+}`
+
+// The package waits for the service, opens it, and exits when the viewer confirms Return at Home.
+func TestTheAppForTizen(t *testing.T) {
+	story(t, tier.App)
+	s := startListed(t, 2, 1)
+	site, fail := s.behindSwitch()
+	launcher := "file://" + writeTVApp(t, site) + "/tizen/index.html"
+	keyReturn := remoteKey{code: 10009}
+	tv := newTelevision(t)
+	tv.posesAs(onTizen)
+	tv.atEachLoad(t, samsungsAPI)
+	tv.Allow(site)
+
+	fail("/")
+	tv.Go(launcher)
+	tv.Shows("TV "+markup, "The service cannot be reached", "Call "+markup)
+	tv.focuses("Try again")
+	tv.examine("launcher")
+	tv.expects(`['0', '9', 'ChannelUp', 'PreviousChannel', 'MediaPlay', 'MediaStop'].filter((name) => !localStorage.keys.split(' ').includes(name))`, "")
+	tv.push(keyRight, keyOK)
+	tv.Holds(`window.exited`)
+
+	tv.Go(launcher)
+	tv.Shows("The service cannot be reached")
+	fail("")
+	tv.Holds(`document.querySelector('output')`)
+	tv.Click("Log in with a password")
+	tv.Fill("Name", "ann")
+	tv.Fill("Password", annsPassword)
+	tv.Click("Log in")
+	tv.Shows("On now")
+	tv.opens("Movies")
+	tv.Holds(`location.search === '?view=movies'`)
+	tv.Click("Home")
+	tv.Shows("On now")
+	tv.push(keyReturn)
+	tv.focuses("Exit")
+	tv.examine("exit")
+	tv.push(keyReturn)
+	tv.Shows("On now")
+	tv.push(keyReturn)
+	tv.focuses("Exit")
+	tv.push(keyOK)
+	tv.Holds(`window.exited`)
+}
+
+// In the package, Back is a key, and at Home it is passed to webOS. A set that is too old for the app says so.
+func TestTheAppForWebOS(t *testing.T) {
+	story(t, tier.App)
+	s := startListed(t, 2, 1)
+	launcher := "file://" + writeTVApp(t, s.Viewers) + "/webos/index.html"
+	tv := newTelevision(t)
+	tv.atEachLoad(t, `window.exits = 0; window.PalmSystem = {platformBack: () => exits++}`)
+	tv.Go(s.link)
+	tv.Shows("On now")
+	tv.Go(launcher)
+	tv.Shows("On now")
+	tv.opens("Movies")
+	tv.Holds(`location.search === '?view=movies'`)
+	tv.push(keyBack)
+	tv.Shows("On now")
+	tv.expects(`exits`, "0")
+	tv.push(keyBack)
+	tv.expects(`exits`, "1")
+
+	tv.posesAs(strings.Replace(onWebOS, "Chrome/87", "Chrome/68", 1))
+	tv.Go(launcher)
+	tv.Shows("This television is too old for the app")
+	tv.push(keyBack)
+	tv.expects(`exits`, "1")
+}
+
+// In a television's browser, a step back in the history closes what is open, then goes up, and at Home leaves the app.
+func TestBackAsAStepInTheHistory(t *testing.T) {
+	story(t, tier.App)
+	s := startListed(t, 3, 1)
+	tv := newTelevision(t)
+	stepTo := func(url string) {
+		t.Helper()
+		tv.Holds(`!void history.back()`)
+		tv.Holds(fmt.Sprintf(`location.href.endsWith(%q) && !history.state?.spare && !document.querySelector('.side-panel')`, url))
+	}
+	tv.Go(s.link)
+	tv.Shows("On now")
+	tv.opens("Live")
+	tv.Click("Group 2") // which replaces the view's URL
+	list := chromium.Await[string](tv.Page, `location.search.includes('Group') && location.search`)
+	tv.Keys("2")
+	tv.ShowsIn(".player h1", "Channel 2")
+	tv.push(keyChannelUp)
+	tv.ShowsIn(".player h1", "Channel 3")
+	for range 2 {
+		tv.push(keyUp)
+		tv.Holds(`!!document.querySelector('.side-panel')`)
+		stepTo("/live/c3")
+	}
+	tv.push(keyPause) // after a key, a step that closes nothing still leaves
+	stepTo(list)
+	stepTo("/play/")
+	tv.Shows("On now")
+	tv.push(keyUp)
+	stepTo("about:blank")
+}
