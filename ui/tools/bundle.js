@@ -37,12 +37,17 @@ const olderSelectors = {
     })),
 };
 
-/** Leaves out hls.js's player of I-frame playlists, as its light build does. The app's previews are images. */
-const noIFramePlayer = {
-  name: "i-frames",
+/**
+ * Leaves out hls.js's player of I-frame playlists, as its light build does, since the app's previews are images. It also
+ * leaves out the texts of its debug log, which the app never turns on. The arguments' side effects stay.
+ */
+const smallerHls = {
+  name: "hls",
   setup: (bundler) =>
     bundler.onLoad({ filter: /hls\.mjs$/ }, ({ path }) => ({
-      contents: readFileSync(path, "utf8").replace("iframeController: IFrameController", "iframeController: undefined"),
+      contents: readFileSync(path, "utf8")
+        .replace("iframeController: IFrameController", "iframeController: undefined")
+        .replaceAll(/^ *(?=this\.log\()/gm, "/* @__PURE__ */ "),
     })),
 };
 
@@ -77,7 +82,7 @@ for (const file of readdirSync(scripts)) {
     ...bundled,
     entryPoints: [`${scripts}/${file}`],
     globalName: `weirParts[${JSON.stringify(parse(file).name)}]`,
-    plugins: [borrow, olderSelectors, noIFramePlayer],
+    plugins: [borrow, olderSelectors, smallerHls],
   });
 }
 
